@@ -18,6 +18,8 @@ type Source struct {
 	at string
 	// hosts overrides the field that names the hosts.
 	hosts string
+	// grpc is set for a GRPCRoute, whose rules have no timeout or retry fields.
+	grpc bool
 }
 
 type sourceAPI uint8
@@ -73,6 +75,8 @@ func (s Source) Field(path string) string {
 		switch field := fields[s.api][path]; {
 		case path == "hosts" && s.hosts != "":
 			return s.hosts
+		case s.grpc && (strings.HasPrefix(field, ".timeouts") || strings.HasPrefix(field, ".retry")):
+			return at
 		case strings.HasPrefix(field, ".."):
 			return parent(at, ".") + field[1:]
 		case strings.HasPrefix(field, "."):
@@ -98,11 +102,11 @@ func routeSource(o *snapshot.Object, f *ir.RouteFragment) Source {
 	rule, _, inRule := strings.Cut(f.At, ".http.")
 	switch spec, _ := o.Spec.(*v3alpha1.MappingSpec); {
 	case spec != nil:
-		if s.api = mappingAPI; spec.Hostname == "" && spec.DeprecatedHost != "" {
+		if s.api = mappingAPI; o.APIVersion == "getambassador.io/v2" || spec.Hostname == "" && spec.DeprecatedHost != "" {
 			s.hosts = "spec.host"
 		}
 	case o.Group == gatewayGroup:
-		s.api = gatewayAPI
+		s.api, s.grpc = gatewayAPI, o.Kind == "GRPCRoute"
 		if parts := strings.Split(f.Route.Name, "-"); s.at == "" && len(parts) > 2 { // NAME-RULE-MATCH
 			s.at = "spec.rules[" + parts[len(parts)-2] + "]"
 		}
