@@ -222,8 +222,13 @@ func (b *builder) forward(r builtRoute, f *ir.Forward, declared *ir.RouteFragmen
 			r.Retries.Attempts = *p.NumRetries
 		}
 	}
-	for _, c := range f.Clusters {
+	for i, c := range f.Clusters {
 		b.addBackends(r, c.Cluster, share*weightOf(c, f.Clusters), declared.Shadow)
+		if i == 0 && len(f.Clusters) > 1 && r.source.api != gatewayAPI { // a Wasm module's list has no source rule
+			for k := range r.Backends {
+				r.Backends[k].Primary = true
+			}
+		}
 		r.addHeaders(c.RequestHeaders, c.ResponseHeaders)
 	}
 	for _, m := range f.Mirrors {
