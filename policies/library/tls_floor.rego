@@ -19,6 +19,11 @@ package chancery.host.tls_floor
 
 gateway_api if input.origin.group == "gateway.networking.k8s.io"
 
+mapping if {
+	input.origin.group == "getambassador.io"
+	input.origin.kind == "Mapping"
+}
+
 versions["tls.min_version"] := input.host.tls.min_version
 
 versions["tls.max_version"] := input.host.tls.max_version
@@ -63,7 +68,7 @@ routes_cleartext if {
 routes_cleartext if {
 	input.route.cleartext
 	input.route.action == "forward"
-	input.origin.group != "getambassador.io"
+	not mapping
 	input.route.protocol in {"http", "grpc"}
 	not acme_challenge
 }

@@ -23,6 +23,12 @@ test_http_listener if denials({"host": {"protocol": "http", "cleartext": "route"
 
 test_cleartext_route if denials({"route": {"protocol": "http", "cleartext": true, "action": "forward"}}) == 1
 
+cleartext_from(kind) := {"origin": {"group": "getambassador.io", "kind": kind}, "route": {"protocol": "http", "cleartext": true, "action": "forward"}}
+
+test_mapping_follows_its_host if denials(cleartext_from("Mapping")) == 0
+
+test_route_added_to_a_host if denials(cleartext_from("Host")) == 1
+
 test_redirect if denials({"route": {"protocol": "http", "cleartext": true, "action": "redirect"}}) == 0
 
 test_acme if denials({"route": {"protocol": "http", "cleartext": true, "action": "forward", "match": {"type": "exact", "path": "/.well-known/acme-challenge/x"}}}) == 0
