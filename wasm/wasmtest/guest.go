@@ -97,6 +97,47 @@ func (g Guest) Bytes() []byte {
 	return m.Bytes()
 }
 
+// Reply is a fixed response to the requests that contain all of Markers.
+type Reply struct {
+	Markers    []string
+	Operations []abi.Operation
+}
+
+// Replying returns a guest that responds with the first reply that matches a request, and otherwise changes nothing.
+func Replying(manifest abi.Manifest, replies ...Reply) Guest {
+	g := Guest{Manifest: manifest}
+	for _, r := range replies {
+		answer, err := json.Marshal(abi.Response{Operations: r.Operations})
+		if err != nil {
+			panic(err)
+		}
+		var match []byte
+		for _, marker := range r.Markers {
+			match = Code(match, find(marker))
+		}
+		g.Translate = Code(g.Translate, Block(match, Packed(uint32(AnswerAt+len(g.Answer)), uint32(len(answer))), Op(Return)))
+		g.Answer += string(answer)
+	}
+	if AnswerAt+len(g.Answer) > InputAt {
+		panic("the responses overlap the input")
+	}
+	g.Translate = Code(g.Translate, Packed(0, 0))
+	return g
+}
+
+// find is code that leaves the enclosing block unless the request contains the marker.
+func find(marker string) []byte {
+	var compare []byte
+	for i, b := range []byte(marker) {
+		compare = Code(compare, Get(2), Op(0x2d, 0), U32(uint32(i)), Const32(int32(b)), Op(0x47), BrIf(0)) // i32.load8_u, i32.ne
+	}
+	return Code(Get(0), Const32(1), Op(Sub32), Put(2), Loop(
+		Get(2), Const32(1), Op(Add32), Tee(2),
+		Const32(int32(len(marker))), Op(Add32), Get(0), Get(1), Op(Add32), Op(GtS32), BrIf(1),
+		compare,
+	))
+}
+
 // Spin is code that never ends.
 var Spin = Code(Loop(Br(0)), Packed(0, 0))
 
