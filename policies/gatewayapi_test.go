@@ -23,7 +23,7 @@ func TestGatewayAPI(t *testing.T) {
 		doc(gatewayV1, "ListenerSet", "shop/own", "parentRef: {name: own}, listeners: [{name: b, protocol: HTTP, port: 82, hostname: shop.example.com}]") +
 		doc(gatewayV1, "ListenerSet", "shop/foreign", "parentRef: {name: own}, listeners: [{name: c, protocol: HTTP, port: 83, hostname: '*.example.com'}]") +
 		gatewayRoute("TCPRoute", "shop/many", "tcp", backend)
-	found, denied := compiler(admitter(rules()), nil).Compile(world(t, manifest)).Diagnostics, map[string]bool{}
+	found, denied := compiler(admitter(rules())).Compile(world(t, manifest)).Diagnostics, map[string]bool{}
 	for _, d := range found {
 		if d.Code.ID == "CH-POLICY-040" {
 			denied[d.Object.Kind+"/"+d.Object.Name] = true

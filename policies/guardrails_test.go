@@ -20,19 +20,6 @@ import (
 
 const slowRule = "package chancery.route.slow\n\ndeny contains {\"msg\": \"too slow\"} if input.route.timeout_ms > 30000\n"
 
-func TestRouteDenialNamesTheSourceField(t *testing.T) {
-	slow := traits{host: "shop.test", backend: "web", timeout: 40000}
-	for form, field := range map[string]string{
-		"Mapping": "spec.timeout_ms", "HTTPRoute": "spec.rules[0].timeouts.request", "Ingress": "spec.rules[0].http.paths[0]",
-		"Knative": "spec.rules[0].http.paths[0].timeout", "module-fragment": "spec", "ir-change": "spec.timeout_ms",
-	} {
-		module := &fakeModule{}
-		if got := decisions(compiler(admitter(rules("slow.rego", slowRule)), module).Compile(matrixInput(t, form, slow, traits{}, module))); got != "x "+field+" error" {
-			t.Errorf("%s: %s", form, got)
-		}
-	}
-}
-
 func TestEffectiveValues(t *testing.T) {
 	to := func(address string) string { return shopMapping("x", "service: '"+address+"'") }
 	const where = `[[b.namespace, b.service, b.external, b.loopback] | some b in input.route.backends]`
@@ -68,7 +55,7 @@ func TestEffectiveValues(t *testing.T) {
 	} {
 		rego := "# METADATA\n# custom: {inputs: [host]}\npackage chancery.route.p\nwarn contains json.marshal(" + c.query + ") if input.origin.name == \"x\""
 		var got []string
-		r := compiler(admitter(rules("p.rego", rego)), nil).Compile(world(t, platform()+c.manifest))
+		r := compiler(admitter(rules("p.rego", rego))).Compile(world(t, platform()+c.manifest))
 		for _, d := range r.Diagnostics {
 			if d.Policy != "" {
 				got = append(got, d.Message)
@@ -100,7 +87,7 @@ func TestRoutePolicyModes(t *testing.T) {
 		"tenant": {own("shop", "p", "", strings.Replace(slowRule, "route.slow", "tenants.shop.slow", 1)) + shopMapping("own", "service: web, timeout_ms: 40000"),
 			"own spec.timeout_ms error", false},
 	} {
-		r := compiler(admitter(nil), nil).Compile(world(t, objects+c.manifest))
+		r := compiler(admitter(nil)).Compile(world(t, objects+c.manifest))
 		if keep := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.KeepPrevious }); decisions(r) != c.want || keep != c.keep {
 			t.Errorf("%s: %q, keep %t\n%s", name, decisions(r), keep, lines(r.Diagnostics))
 		}
@@ -111,7 +98,7 @@ func TestRouteExceptionExpiresAndIsLoggedOnce(t *testing.T) {
 	now, supply, log := time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC), rules("slow.rego", slowRule), ""
 	a := policies.New(policies.Options{Point: "compile", Namespaces: []string{"platform"}, Supply: func() *policies.Supply { return supply },
 		Now: func() time.Time { return now }, Decided: func(d decision.Transition) { log += d.From + ">" + d.To + " " }})
-	c, s := compiler(a, nil), world(t, exception("platform", "slow", "one", "2026-07-01T00:00:00Z")+mapping("x", "one", ", timeout_ms: 40000"))
+	c, s := compiler(a), world(t, exception("platform", "slow", "one", "2026-07-01T00:00:00Z")+mapping("x", "one", ", timeout_ms: 40000"))
 	withheld := parse(t, "m.yaml", mapping("x", "one", ""))
 	withheld[0].Withheld = true
 	dropped := s.Derive(withheld, nil, nil)
@@ -125,25 +112,6 @@ func TestRouteExceptionExpiresAndIsLoggedOnce(t *testing.T) {
 	}
 	if n := a.Counts().Routes.Load(); log != ">info info>error " || n != 1 {
 		t.Errorf("%d evaluations, log %q", n, log)
-	}
-}
-
-func TestRouteAddedByModuleIsClosed(t *testing.T) {
-	module := &fakeModule{link: func(p *ir.Program) *ir.Program {
-		out, config, host := *p, *p.RouteConfigs[0], *p.RouteConfigs[0].VirtualHosts[0]
-		host.Routes = []*ir.Route{{Name: "added", Own: true, Origins: host.Origins, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"},
-			Forward: &ir.Forward{TimeoutMillis: 40000, Clusters: []ir.WeightedCluster{{Cluster: p.Clusters[0].Name}}}}}
-		config.VirtualHosts = []*ir.VirtualHost{&host}
-		out.RouteConfigs = append([]*ir.RouteConfig{&config}, p.RouteConfigs[1:]...)
-		return &out
-	}}
-	c, s := compiler(admitter(rules("slow.rego", slowRule)), module), world(t, platform())
-	for range 2 {
-		r := c.Compile(s)
-		if route := r.Program.RouteConfigs[0].VirtualHosts[0].Routes[0]; route.Direct == nil || route.Direct.Status != 503 ||
-			!slices.Contains(codes(r.Diagnostics), "CH-POLICY-038") || slices.Contains(codes(r.Diagnostics), "CH-POLICY-040") {
-			t.Errorf("%+v\n%s", route, lines(r.Diagnostics))
-		}
 	}
 }
 
@@ -167,7 +135,7 @@ func TestMergeAcrossRouteKinds(t *testing.T) {
 		"other listeners":     {route("HTTPRoute", old, "http", "") + route("HTTPRoute", young, "https", ""), youngestWins, "; old 0; young 0"},
 		"TCPRoutes":           {route("TCPRoute", old, "tcp", "") + route("TCPRoute", young, "tcp", ""), youngestWins, "old  error; young tcp"},
 	} {
-		r := compiler(admitter(rules("p.rego", c.rego)), nil).Compile(world(t, platform()+c.manifest))
+		r := compiler(admitter(rules("p.rego", c.rego))).Compile(world(t, platform()+c.manifest))
 		var served []string
 		for _, config := range r.Program.RouteConfigs {
 			for _, host := range config.VirtualHosts {
@@ -198,7 +166,7 @@ func TestGuardrailsWarmEqualsCold(t *testing.T) {
 	supplies := []*policies.Supply{rules("e.rego", echo, "s.rego", slowRule), rules("e.rego", echo, "m.rego", youngestWins), rules("s.rego", slowRule, "m.rego", shortestTimeout), nil}
 	supply := supplies[0]
 	build := func(forgetful bool) *translators.Compiler {
-		return compiler(policies.New(policies.Options{Point: "compile", Forgetful: forgetful, Supply: func() *policies.Supply { return supply }}), nil)
+		return compiler(policies.New(policies.Options{Point: "compile", Forgetful: forgetful, Supply: func() *policies.Supply { return supply }}))
 	}
 	render := func(r *translators.Result) string {
 		program, err := json.Marshal(r.Program)
@@ -232,7 +200,7 @@ func TestGuardrailsWarmEqualsCold(t *testing.T) {
 
 func TestOneChangeEvaluatesOnlyItsRoutes(t *testing.T) {
 	a := admitter(rules("slow.rego", slowRule))
-	c, s := compiler(a, nil), world(t, platform())
+	c, s := compiler(a), world(t, platform())
 	const rule = "{backendRefs: [{name: web, port: 80}], matches: [{path: {value: /a}}, {path: {value: /b}}]}"
 	for _, step := range []struct {
 		what, manifest string
@@ -312,11 +280,13 @@ func BenchmarkOneObjectChanged(b *testing.B) {
 			var times []time.Duration
 			for b.Loop() {
 				edits++
-				r := traits{host: "h1.example.com", backend: "web", labels: "owner: a", timeout: 1 + edits%60000, upstreamTLS: true, rateLimited: true}
+				backend, timeout := "web", 1+edits%60000
 				if field == "backend" {
-					r.backend, r.timeout = fmt.Sprint("s", edits), 1000
+					backend, timeout = fmt.Sprint("s", edits), 1000
 				}
-				s, g.spent = s.Derive(parse(b, "x.yaml", asMapping(r)), nil, nil), 0
+				edited := doc(emissaryV3, "Mapping", "shop/x, labels: {owner: a}", fmt.Sprintf("hostname: h1.example.com, prefix: /a/, service: 'https://%s:80', "+
+					"timeout_ms: %d, labels: {ambassador: [{g: [{remote_address: {key: remote_address}}]}]}", backend, timeout))
+				s, g.spent = s.Derive(parse(b, "x.yaml", edited), nil, nil), 0
 				admit := c.Compile(s).Timings.Admit
 				times = append(times, admit+g.spent)
 				s.Forget()
