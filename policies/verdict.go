@@ -83,9 +83,18 @@ func (w *world) question(o *snapshot.Object) *question {
 // selectPolicies returns the policies that match the object and accept the named input.
 func (w *world) selectPolicies(o *snapshot.Object, input string, accepts func(engine.Inputs) bool) *question {
 	q := &question{owner: w.tenancy.Name(o.Namespace)}
+	selects := func(m *api.Match, o *snapshot.Object, tenant string) bool {
+		return m.Takes(o, tenant) && m.TakesNamespace(o, w.labels[o.Namespace])
+	}
+	// An embedded object can name any namespace, so the policies for its author's namespace select it too.
+	var atHome *snapshot.Object
+	if author := o.Root().Namespace; author != o.Namespace && author != "" {
+		atHome = new(*o)
+		atHome.Namespace = author
+	}
 	pick := func(from []*engine.Policy) (out []*engine.Policy) {
 		for _, p := range from {
-			if !accepts(p.Inputs) || !p.Spec.Match.Takes(o, q.owner) || !p.Spec.Match.TakesNamespace(o, w.labels[o.Namespace]) {
+			if !accepts(p.Inputs) || !selects(&p.Spec.Match, o, q.owner) && (atHome == nil || !selects(&p.Spec.Match, atHome, w.tenancy.Name(atHome.Namespace))) {
 				continue
 			}
 			if p.Broken != nil || p.Quarantined() {

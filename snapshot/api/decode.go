@@ -59,6 +59,9 @@ func DecodeAll(doc []byte, src snapshot.Source, parent *snapshot.Object) ([]*sna
 	if !r.open(ordered) {
 		return nil, r.rejection(ordered)
 	}
+	if found := checkEmbedded(r.object); found != nil {
+		return nil, found
+	}
 	if r.form.decode != nil {
 		r.object.Spec = r.form.decode(r)
 	}

@@ -7,12 +7,13 @@ const Version = "chancery.dev/guardrails/v1"
 
 // Origin identifies the source object.
 type Origin struct {
-	Group       string            `json:"group"`
-	Kind        string            `json:"kind"`
-	Namespace   string            `json:"namespace"`
-	Name        string            `json:"name"`
-	Labels      map[string]string `json:"labels"`
-	Annotations map[string]string `json:"annotations"`
+	Group           string            `json:"group"`
+	Kind            string            `json:"kind"`
+	Namespace       string            `json:"namespace"`
+	Name            string            `json:"name"`
+	Labels          map[string]string `json:"labels"`
+	Annotations     map[string]string `json:"annotations"`
+	AuthorNamespace string            `json:"author_namespace" doc:"Namespace of the annotated object, or of the input of a Wasm module, that defines the source object; otherwise equal to namespace"`
 }
 
 // Route is input.route.

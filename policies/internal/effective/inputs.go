@@ -96,7 +96,7 @@ func (b *builder) encode(r *Route, h *Host) []byte {
 		Origin  Origin `json:"origin"`
 		Route   *Route `json:"route,omitzero"`
 		Host    *Host  `json:"host,omitzero"`
-	}{Version, Origin{o.Group, o.Kind, o.Namespace, o.Name, o.Labels, o.Annotations}, r, h})
+	}{Version, Origin{o.Group, o.Kind, o.Namespace, o.Name, o.Labels, o.Annotations, cmp.Or(o.Root().Namespace, o.Namespace)}, r, h})
 }
 
 // marshal returns nil on an error, which makes the evaluation fail closed.
