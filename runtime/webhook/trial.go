@@ -83,7 +83,7 @@ func (t *Trial) Compiles() int64 { return t.compiles.Load() }
 
 // Outcome is what a trial found.
 type Outcome struct {
-	// Own are the findings about the object itself, Others those about others that are not there now.
+	// Own are the diagnostics about the object and those that it embeds. Others are the new diagnostics about other objects.
 	Own, Others []snapshot.Diagnostic
 	// Effects are what would change.
 	Effects *compare.Effects
@@ -151,8 +151,23 @@ func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Ob
 	if err := t.prepare(ctx, live, judge); err != nil {
 		return nil, err
 	}
-	// The source's diagnostics about the object concern the version that this one replaces.
-	findings := slices.DeleteFunc(slices.Clone(live.Findings()), func(d snapshot.Diagnostic) bool { return d.Object == about })
+	// The object replaces its stored version, together with the embedded objects and the source's diagnostics.
+	own := map[snapshot.Ref]bool{about: true}
+	replaced, obsolete := embedded(live, live.Get(about.GroupKind(), about.Namespace, about.Name))
+	for _, o := range replaced {
+		gone, own[o.Ref] = append(gone, o.Ref), true
+	}
+	findings := slices.DeleteFunc(slices.Clone(live.Findings()), func(d snapshot.Diagnostic) bool { return own[d.Object] || slices.Contains(obsolete, d) })
+	if len(put) > 0 {
+		children, found := embedded(live, put[0])
+		for _, o := range children {
+			put, own[o.Ref] = append(put, o), true
+		}
+		for _, d := range found {
+			own[d.Object] = own[d.Object] || live.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name) == nil
+		}
+		findings = append(findings, found...)
+	}
 	r, err := t.evaluate(ctx, live.Derive(put, gone, findings))
 	if err != nil {
 		return nil, err
@@ -169,7 +184,7 @@ func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Ob
 	}
 	for _, d := range r.Diagnostics {
 		switch {
-		case d.Object == about:
+		case own[d.Object]:
 			out.Own = append(out.Own, d)
 		case !t.known[identify(&d)]:
 			out.Others = append(out.Others, d)

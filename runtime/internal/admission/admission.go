@@ -204,7 +204,7 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	}
 	for i := range out.Own {
 		d := out.Own[i]
-		if d.Policy != "" && !d.Compiled && policies.Judged(o.GroupKind()) {
+		if d.Object == o.Ref && d.Policy != "" && !d.Compiled && policies.Judged(o.GroupKind()) {
 			continue // said already
 		}
 		if d.Severity == snapshot.Error && (webhook.OfOthers(d.Code) || q.Operation == "CREATE" && gatewayapi.ReportedInStatus(&d)) {
