@@ -54,7 +54,7 @@ func tlsConfigName(listener string, t *ir.DownstreamTLS) string {
 }
 
 // planTLS makes a chain for each server name, and one route configuration for all chains of one TLS identity.
-func (p *httpPlan) planTLS() {
+func (p *httpPlan) planTLS(tlsOnly []*ir.HostFragment) {
 	if !p.listener.TLS {
 		return
 	}
@@ -63,7 +63,7 @@ func (p *httpPlan) planTLS() {
 	}
 	chains := map[string]*chain{}
 	byConfig := map[string][]*ir.HostFragment{}
-	for _, h := range p.hosts {
+	for _, h := range append(slices.Clip(p.hosts), tlsOnly...) {
 		if h.TLS == nil || h.Closed != "" {
 			continue
 		}
@@ -106,6 +106,11 @@ func (p *httpPlan) planTLS() {
 	}
 }
 
+// borrowsTLS reports whether a wider host may serve the names of this one over TLS.
+func (t *topology) borrowsTLS(h *ir.HostFragment) bool {
+	return h.TLS == nil && h.Closed == "" && !t.targeted.guarded(h)
+}
+
 func serverNames(sni string) []string {
 	if sni == "*" {
 		return nil
@@ -126,8 +131,9 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 	var refusing []*ir.HostFragment
 	wide := slices.DeleteFunc(slices.Clone(hosts), func(m *ir.HostFragment) bool { return !strings.Contains(m.Domain, "*") })
 	if len(wide) > 0 { // An exact name covers no other.
+		unassigned := slices.ContainsFunc(wide, p.linker.unassignedHost)
 		for _, h := range p.hosts {
-			if mine[h.Domain] || h.TLS == nil && h.Closed == "" && !p.topology.targeted.guarded(h) {
+			if mine[h.Domain] || p.topology.borrowsTLS(h) && !(unassigned && p.linker.reserved(h.SNI)) {
 				continue
 			}
 			if slices.ContainsFunc(wide, func(m *ir.HostFragment) bool { return covers(m.SNI, h.SNI) }) {

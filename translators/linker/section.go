@@ -22,7 +22,7 @@ type sectionPlan struct {
 // planSections makes the listeners of all sections. used notes the route sets that stand.
 func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[*routeSet]bool) {
 	var plans []*sectionPlan
-	at := map[string]*sectionPlan{}
+	at, candidates := map[string]*sectionPlan{}, map[*sectionPlan][]*ir.SectionFragment{}
 	l.routes.settleKinds(l.tenantOf)
 	for _, s := range sortedFragments(l, func(f *ir.Fragments) []*ir.SectionFragment { return f.Sections }) {
 		for _, address := range s.Addresses {
@@ -42,6 +42,11 @@ func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[
 				at[name] = p
 				plans = append(plans, p)
 			}
+			candidates[p] = append(candidates[p], s)
+		}
+	}
+	for _, p := range plans {
+		for _, s := range p.refuseUnassigned(candidates[p]) {
 			p.add(s)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 //
 //   - Virtual hosts always ignore the port in a request's host.
 //   - A real host does not remove the default hosts of other tenants.
+//   - A wildcard host or section of a namespace without a Tenant does not receive a tenant's host.
 //   - HTTPRoutes and GRPCRoutes compete for a host only within one tenant.
 func (l *Linker) SetGrants(g *tenancy.Grants) {
 	l.grants, l.topologyDirty = g, true

@@ -86,16 +86,21 @@ func (l *Linker) rebuildTopology() {
 	tcp := sortedFragments(l, func(f *ir.Fragments) []*ir.TCPRouteFragment { return f.TCPRoutes })
 	bound, settled := map[*ir.HostFragment]bool{}, make([][]*ir.HostFragment, len(listeners))
 	standing := map[*ir.HostFragment]bool{}
+	var shields []*ir.HostFragment
+	tlsOnly := make([][]*ir.HostFragment, len(listeners))
 	for i, lf := range listeners {
 		settled[i] = withFallbacks(l.settleHosts(&t, lf, hosts, bound), fallbacks, lf)
+		var added []*ir.HostFragment
+		added, tlsOnly[i] = l.shields(&t, lf, hosts, settled[i])
+		shields, settled[i] = append(append(shields, added...), tlsOnly[i]...), append(settled[i], added...)
 		for _, h := range settled[i] {
 			standing[h] = true
 		}
 	}
 	t.planQUIC(listeners, settled)
-	l.assignSets(&t, slices.DeleteFunc(slices.Concat(hosts, fallbacks), func(h *ir.HostFragment) bool { return (bound[h] || h.Fallback) && !standing[h] }), old.setOf, tcp)
+	l.assignSets(&t, slices.DeleteFunc(slices.Concat(hosts, fallbacks, shields), func(h *ir.HostFragment) bool { return (bound[h] || h.Fallback) && !standing[h] }), old.setOf, tcp)
 	for i, lf := range listeners {
-		l.attachListener(&t, lf, settled[i], tcp)
+		l.attachListener(&t, lf, settled[i], tlsOnly[i], tcp)
 	}
 	busy := map[snapshot.Ref]bool{}
 	note := func(o *snapshot.Object, used bool) {
@@ -121,22 +126,24 @@ func (l *Linker) rebuildTopology() {
 	l.topology = t
 }
 
-// activeHosts drops synthesized hosts where there is a real one. Shared ones are an Ingress' own: they keep nobody else from
-// being served, but for their name.
+// activeHosts drops synthesized hosts if there is a real one. A Shared host, which is an Ingress' own, replaces only the host of its
+// name. Only the platform's hosts replace the default hosts of other tenants.
 func (l *Linker) activeHosts() (hosts, fallbacks []*ir.HostFragment) {
 	hosts = sortedFragments(l, func(f *ir.Fragments) []*ir.HostFragment { return f.Hosts })
 	named := map[string]bool{}
-	real := false
+	var forAll, forUnreserved bool // whether the synthesized hosts are replaced
 	for _, h := range hosts {
 		if h.Fallback {
 			fallbacks = append(fallbacks, h)
 			continue
 		}
-		real = real || !h.Synthesized && !h.Shared && l.tenantOf(h.Origin) == nil
+		if !h.Synthesized && (!h.Shared || l.grants.Enforced() && h.Domain == "*") && l.tenantOf(h.Origin) == nil {
+			forAll, forUnreserved = forAll || !l.unassigned(h.Origin), true
+		}
 		named[h.Domain] = named[h.Domain] || !h.Synthesized
 	}
 	return slices.DeleteFunc(hosts, func(h *ir.HostFragment) bool {
-		return h.Fallback || h.Synthesized && (real || named[h.Domain] || l.grants.Enforced() && named["*"])
+		return h.Fallback || h.Synthesized && (forAll || named[h.Domain] || forUnreserved && !l.reserved(h.Domain))
 	}), fallbacks
 }
 
@@ -231,8 +238,8 @@ func bindingTakes(b ir.HostBinding, h *ir.HostFragment) bool {
 	return (b.Namespace == "" || b.Namespace == h.Origin.Namespace) && labelsTaken(b.Labels, h.Origin.Labels)
 }
 
-// attachListener plans one listener with all that attaches to it.
-func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached []*ir.HostFragment, tcp []*ir.TCPRouteFragment) {
+// attachListener plans one listener with its hosts and TCP routes. The hosts in tlsOnly are not served in clear text.
+func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached, tlsOnly []*ir.HostFragment, tcp []*ir.TCPRouteFragment) {
 	out := &ir.Listener{Name: lf.Name, Address: lf.Address, Port: lf.Port, UDP: lf.UDP, ProxyProtocol: lf.ProxyProtocol,
 		TLSInspector: lf.TLS && !lf.UDP, BufferLimit: lf.BufferLimit}
 	if lf.Origin != nil {
@@ -245,7 +252,7 @@ func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached [
 	}
 	if lf.HTTP {
 		p := &httpPlan{linker: l, topology: t, listener: lf, out: out, hosts: attached, tcpNames: takenNames}
-		p.planTLS()
+		p.planTLS(tlsOnly)
 		switch {
 		case lf.UDP: // QUIC is never clear text
 		case !takesAll:

@@ -1,0 +1,123 @@
+package linker
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file keeps the wildcards of namespaces without a Tenant off the hosts that tenants own or share.
+
+// unassigned reports whether tenants are isolated and the object belongs neither to one of them nor to the platform.
+func (l *Linker) unassigned(o *snapshot.Object) bool {
+	return o != nil && l.grants.Enforced() && l.grants.Owner(o.Namespace) == tenancy.Owner{}
+}
+
+// reserved reports whether tenants are isolated and own or share every name of the host pattern.
+func (l *Linker) reserved(pattern string) bool {
+	if !l.grants.Enforced() {
+		return false
+	}
+	_, reserved := l.grants.Host(pattern)
+	return reserved
+}
+
+// unassignedHost is like unassigned. Synthesized hosts are the platform's.
+func (l *Linker) unassignedHost(h *ir.HostFragment) bool {
+	return !h.Synthesized && l.unassigned(h.Origin)
+}
+
+// shields returns a host for each reserved name that an unassigned host of the listener would otherwise receive. settled are the
+// listener's hosts. Those in tlsOnly are for names whose own host has no TLS and uses the certificate of a wider one.
+func (l *Linker) shields(t *topology, lf *ir.ListenerFragment, hosts, settled []*ir.HostFragment) (all, tlsOnly []*ir.HostFragment) {
+	wildcards := filter(settled, func(h *ir.HostFragment) bool { return l.unassignedHost(h) && strings.Contains(h.SNI, "*") })
+	if len(wildcards) == 0 {
+		return nil, nil
+	}
+	trusted := filter(hosts, func(h *ir.HostFragment) bool { return !l.unassignedHost(h) && bindingTakes(lf.Hosts, h) })
+	tlsTrusted := filter(trusted, func(h *ir.HostFragment) bool { return h.TLS != nil })
+	tlsWildcards := filter(wildcards, func(h *ir.HostFragment) bool {
+		return !t.borrowsTLS(h) || slices.ContainsFunc(tlsTrusted, func(evicted *ir.HostFragment) bool { return evicted.Domain == h.Domain })
+	})
+	for _, name := range l.grants.Reserved {
+		owner, rivals := ownerAndRivals(trusted, wildcards, name)
+		if len(rivals) > 0 && !slices.ContainsFunc(settled, func(h *ir.HostFragment) bool { return h.Domain == name }) {
+			fallback := &ir.HostFragment{Insecure: ir.InsecureRoute}
+			if slices.ContainsFunc(rivals, t.restricts) { // the name must not lose guards that its tenant may rely on
+				fallback.Closed = "only a namespace without a Tenant has a Host for the name"
+			}
+			all = append(all, renamed(cmp.Or(owner, fallback), name))
+		}
+		if owner != nil && t.borrowsTLS(owner) {
+			if wider, rivals := ownerAndRivals(tlsTrusted, tlsWildcards, name); wider != nil && len(rivals) > 0 {
+				tlsOnly = append(tlsOnly, renamed(wider, name))
+			}
+		}
+	}
+	return all, tlsOnly
+}
+
+// ownerAndRivals returns the narrowest trusted host that covers the name, or nil, and the wildcards that would take precedence over it.
+func ownerAndRivals(trusted, wildcards []*ir.HostFragment, name string) (owner *ir.HostFragment, rivals []*ir.HostFragment) {
+	for _, h := range trusted {
+		if covers(h.SNI, name) && (owner == nil || h.SNI == owner.SNI && older(h.Origin, owner.Origin) || h.SNI != owner.SNI && covers(owner.SNI, h.SNI)) {
+			owner = h
+		}
+	}
+	return owner, filter(wildcards, func(h *ir.HostFragment) bool {
+		return overlaps(h.SNI, name) && (owner == nil || displaces(h.SNI, owner.SNI))
+	})
+}
+
+func filter(hosts []*ir.HostFragment, keep func(*ir.HostFragment) bool) (out []*ir.HostFragment) {
+	for _, h := range hosts {
+		if keep(h) {
+			out = append(out, h)
+		}
+	}
+	return out
+}
+
+func renamed(h *ir.HostFragment, name string) *ir.HostFragment {
+	out := *h
+	out.Domain, out.SNI = name, name
+	return &out
+}
+
+// restricts reports whether the host does more than route every request in clear text.
+func (t *topology) restricts(h *ir.HostFragment) bool {
+	return h.TLS != nil || h.Insecure != ir.InsecureRoute || h.Closed != "" || h.Select != nil || t.targeted.guarded(h)
+}
+
+// displaces reports whether a wildcard can take precedence over a pattern for the names that both match.
+func displaces(wildcard, pattern string) bool {
+	return wildcard == pattern || !covers(wildcard, pattern)
+}
+
+// refuseUnassigned removes the sections of unassigned namespaces that would receive a reserved name in place of another section.
+func (p *sectionPlan) refuseUnassigned(sections []*ir.SectionFragment) []*ir.SectionFragment {
+	l := p.linker
+	return slices.DeleteFunc(slices.Clone(sections), func(s *ir.SectionFragment) bool {
+		if !l.unassigned(s.Origin) {
+			return false
+		}
+		for _, name := range l.grants.Reserved {
+			var owner *ir.SectionFragment
+			for _, other := range sections {
+				if !l.unassigned(other.Origin) && other.ReadTLS == s.ReadTLS && covers(other.Hostname, name) && (owner == nil || covers(owner.Hostname, other.Hostname)) {
+					owner = other
+				}
+			}
+			if owner != nil && owner.Hostname != name && overlaps(s.Hostname, name) && displaces(s.Hostname, owner.Hostname) {
+				p.topology.refuse(s, fmt.Sprintf("%s serves the tenant host %q on port %d, and this namespace has no Tenant", nameOf(owner.Origin), name, s.Port))
+				return true
+			}
+		}
+		return false
+	})
+}
