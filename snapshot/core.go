@@ -26,6 +26,8 @@ type Service struct {
 	Ports        []ServicePort `json:"ports,omitempty"`
 	// IPFamilies holds "IPv4", "IPv6" or both, with the primary family first.
 	IPFamilies []string `json:"ipFamilies,omitempty"`
+	// HasSelector is set if Kubernetes derives the Service's endpoints from the Pods of its namespace.
+	HasSelector bool `json:"-"`
 }
 
 // ServicePort is one port of a Service. TargetPort is a number or a name, "" when absent (then it equals Port).
@@ -73,4 +75,6 @@ type Endpoint struct {
 	Serving     bool
 	Terminating bool
 	Zone        string
+	// Hostname is the endpoint's DNS label below its Service; "" if it has none.
+	Hostname string
 }

@@ -88,6 +88,9 @@ func Write(out io.Writer, s *snapshot.Snapshot, m Meta) error {
 		w.text(":[")
 		first := true
 		for o := range s.List(l.kind) {
+			if _, internal := o.PodRecord(); internal {
+				continue
+			}
 			if o.Parent != nil {
 				key := fmt.Sprintf("%s/%s.%s", o.Parent.Kind, o.Parent.Name, o.Parent.Namespace)
 				annotated[key] = append(annotated[key], o)

@@ -22,6 +22,7 @@ type serviceSpec struct {
 	ExternalName string        `json:"externalName"`
 	Ports        []servicePort `json:"ports"`
 	IPFamilies   []string      `json:"ipFamilies"`
+	Selector     any           `json:"selector"`
 }
 
 type servicePort struct {
@@ -63,7 +64,8 @@ func (s intOrString) Example() string { return "an integer or a string" }
 func decodeService(r *reader) any {
 	var spec serviceSpec
 	r.readMember("spec", &spec)
-	s := &snapshot.Service{Type: spec.Type, ClusterIP: spec.ClusterIP, ExternalName: spec.ExternalName}
+	selector, _ := spec.Selector.(map[string]any)
+	s := &snapshot.Service{Type: spec.Type, ClusterIP: spec.ClusterIP, ExternalName: spec.ExternalName, HasSelector: len(selector) > 0}
 	if len(spec.IPFamilies) > 0 {
 		s.IPFamilies = spec.IPFamilies
 	}
@@ -127,7 +129,8 @@ type sliceEndpoint struct {
 		Serving     *bool `json:"serving"`
 		Terminating *bool `json:"terminating"`
 	} `json:"conditions"`
-	Zone string `json:"zone"`
+	Zone     string `json:"zone"`
+	Hostname string `json:"hostname"`
 }
 
 // decodeEndpointSlice reads a slice. Absent conditions count as the API says: ready and, with it, serving; not
@@ -151,6 +154,7 @@ func decodeEndpointSlice(r *reader) any {
 			Serving:     ready,
 			Terminating: e.Conditions.Terminating != nil && *e.Conditions.Terminating,
 			Zone:        e.Zone,
+			Hostname:    e.Hostname,
 		}
 		if e.Conditions.Serving != nil {
 			s.Endpoints[i].Serving = *e.Conditions.Serving
@@ -174,7 +178,8 @@ func slicePorts(ports []endpointPort) []snapshot.EndpointPort {
 // ports become further objects, which are completed when the first is sealed. Source: Kubernetes API reference, Endpoints v1.
 func decodeEndpoints(r *reader) any {
 	type address struct {
-		IP string `json:"ip"`
+		IP       string `json:"ip"`
+		Hostname string `json:"hostname"`
 	}
 	var subsets []struct {
 		Addresses         []address      `json:"addresses"`
@@ -190,7 +195,7 @@ func decodeEndpoints(r *reader) any {
 			at, all = len(all), append(all, &snapshot.EndpointSlice{Service: r.object.Name, Ports: ports})
 		}
 		for _, a := range subset.Addresses {
-			all[at].Endpoints = append(all[at].Endpoints, snapshot.Endpoint{Addresses: []string{a.IP}, Ready: true, Serving: true})
+			all[at].Endpoints = append(all[at].Endpoints, snapshot.Endpoint{Addresses: []string{a.IP}, Ready: true, Serving: true, Hostname: a.Hostname})
 		}
 		for _, a := range subset.NotReadyAddresses {
 			all[at].Endpoints = append(all[at].Endpoints, snapshot.Endpoint{Addresses: []string{a.IP}})

@@ -20,6 +20,14 @@ type unit struct {
 	content *content
 }
 
+// decode reads an object of the resource.
+func (r *Resource) decode(u *unstructured.Unstructured, asWritten bool) *unit {
+	if r == pods {
+		return podAddresses(u)
+	}
+	return decode(u, asWritten)
+}
+
 // decode reads an object and drops the parts that no stage uses. asWritten means that the API server does not convert
 // between versions, so package api needs the object's history to interpret it.
 func decode(u *unstructured.Unstructured, asWritten bool) *unit {
@@ -81,7 +89,7 @@ func trim(u *unstructured.Unstructured) {
 		endpoints, _ := u.Object["endpoints"].([]any)
 		for _, e := range endpoints {
 			if endpoint, ok := e.(map[string]any); ok {
-				for _, field := range []string{"targetRef", "nodeName", "hints", "deprecatedTopology", "hostname"} {
+				for _, field := range []string{"targetRef", "nodeName", "hints", "deprecatedTopology"} {
 					delete(endpoint, field)
 				}
 			}

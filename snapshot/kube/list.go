@@ -54,6 +54,16 @@ func List(ctx context.Context, o Options, extra []snapshot.GroupKind, local []*s
 			return nil, err
 		}
 	}
+	if o.Pods {
+		if err := l.kind(ctx, servedPods()); err != nil {
+			return nil, err
+		}
+		if _, hidden := l.hidden.Load(pods.GroupKind()); !hidden {
+			s.world.mu.Lock()
+			s.world.podsListed()
+			s.world.mu.Unlock()
+		}
+	}
 	current, _ := s.world.snapshot()
 	return current, nil
 }
@@ -110,7 +120,7 @@ func (l *lister) object(ctx context.Context, k *served, item runtime.Object) err
 			return l.unlessHidden(k, err)
 		}
 	}
-	decoded := decode(whole, k.asWritten)
+	decoded := k.what.decode(whole, k.asWritten)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.set(nil, decoded)

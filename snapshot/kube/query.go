@@ -89,7 +89,7 @@ func (q *query) selected(o metav1.ListOptions) metav1.ListOptions {
 	if q.fields != "" {
 		fields = append(fields, q.fields)
 	}
-	if f := q.source.options.FieldSelector; f != "" && !q.what.Cluster {
+	if f := q.source.options.FieldSelector; f != "" && !q.what.Cluster && q.what != pods {
 		fields = append(fields, f)
 	}
 	o.FieldSelector = strings.Join(fields, ",")
@@ -169,7 +169,7 @@ func (q *query) report(code *snapshot.Code, resumes bool, doubt time.Duration, m
 		q.behind = q.behind || !resumes || !q.synced
 		if !q.synced && q.definesPolicy() {
 			q.source.log.Error("not ready: cannot list a kind that configures guards", "kind", q.resource.GroupResource().String(), "error", message, "help", code.Cure)
-		} else if !q.synced {
+		} else if !q.synced && q.what != pods {
 			q.doubted = time.Now().Add(doubt)
 			q.source.log.Warn("the first snapshot is waiting for a kind that cannot be listed", "kind", q.resource.GroupResource().String(), "for", doubt, "error", message)
 			time.AfterFunc(doubt+time.Millisecond, q.source.poke)
@@ -212,7 +212,7 @@ func key(obj any) (string, metav1.Object) {
 // unit makes the unit of what the reflector hands over.
 func (q *query) unit(o metav1.Object) *unit {
 	if u, whole := o.(*unstructured.Unstructured); whole {
-		return decode(u, q.asWritten)
+		return q.what.decode(u, q.asWritten)
 	}
 	return &unit{version: o.GetResourceVersion(), content: &content{query: q, namespace: o.GetNamespace(), name: o.GetName()}}
 }
@@ -283,6 +283,9 @@ func (q *query) Replace(list []any, _ string) error {
 	}
 	if q.behind && q.what.builtIn {
 		q.source.rediscover() // nothing needs to be read in its place any more
+	}
+	if q.what == pods && !q.synced {
+		w.podsListed()
 	}
 	q.units, q.inherited, q.synced, q.behind, q.trouble = now, false, true, false, nil
 	q.source.poke()

@@ -110,10 +110,11 @@ func emissary(kind, name string) *Resource {
 	return &Resource{Group: snapshot.EmissaryGroup, Kind: kind, Name: name, versions: []string{"v3alpha1", "v2", "v1"}}
 }
 
-// Resources returns everything that is watched, for whoever grants the permissions: the kinds in the order of group and
-// name, with one entry for all of chancery.dev, without those that are read only in place of others or on request. Beside these the names of CustomResourceDefinitions are watched.
+// Resources returns the kinds that an installation needs permission to read, sorted by group and name, with one entry for all of
+// chancery.dev. It omits Knative's kinds, those of Also, and those that are read only in place of others. The names of
+// CustomResourceDefinitions are watched too.
 func Resources() []Resource {
-	all := []Resource{{Group: groupChancery, Kind: "*", Name: "*"}}
+	all := []Resource{{Group: groupChancery, Kind: "*", Name: "*"}, *pods}
 	for _, r := range resources {
 		if r.inPlaceOf == (snapshot.GroupKind{}) && !r.knative {
 			all = append(all, *r)

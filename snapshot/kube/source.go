@@ -36,6 +36,8 @@ type Options struct {
 	LabelSelector, FieldSelector string
 	// Knative watches Knative's Ingresses too.
 	Knative bool
+	// Pods adds the addresses of the cluster's Pods to the result of List. A Source has WatchPods instead.
+	Pods bool
 	// AllSecrets reads the content of every Secret, not only of those that objects of the cluster mention: somebody else may.
 	AllSecrets bool
 	// Patience is how long a snapshot waits for Secrets that are mentioned in it for the first time; default 3 s. The first
@@ -64,6 +66,10 @@ type Source struct {
 	look chan struct{} // there may be other kinds
 	gets chan struct{} // has room for the Secrets that are read at a time
 
+	// requestPods closes podsRequested.
+	requestPods   func()
+	podsRequested chan struct{}
+
 	mu      sync.Mutex
 	outage  time.Time // since when the API server does not answer; zero while it does
 	also    also
@@ -75,6 +81,8 @@ func New(o Options) (*Source, error) {
 	config := rest.CopyConfig(o.Config)
 	config.QPS = -1 // watches are few, and held up at the start they would hold up traffic
 	s := &Source{options: o, log: o.Logger, world: newWorld(), wake: make(chan struct{}, 1), look: make(chan struct{}, 1), gets: make(chan struct{}, 16)}
+	s.podsRequested = make(chan struct{})
+	s.requestPods = sync.OnceFunc(func() { close(s.podsRequested) })
 	if s.options.Patience <= 0 {
 		s.options.Patience = 3 * time.Second
 	}
@@ -107,6 +115,7 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 	ctx, cancel := context.WithCancel(klog.NewContext(ctx, logr.FromSlogHandler(quiet{s.log.Handler()})))
 	defer s.running.Wait()
 	defer cancel()
+	s.running.Go(func() { s.watchPodsOnRequest(ctx) })
 	known := make(chan struct{})
 	s.running.Go(func() { s.discover(ctx, func() { close(known) }) })
 	select {

@@ -4,6 +4,7 @@ package tenancy
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 	"strings"
 
@@ -38,10 +39,19 @@ type Tenant struct {
 	// Paths have prefixes without a trailing slash.
 	Paths []Path
 	Ports []int
-	// Secrets and Backends name objects in other namespaces, as "namespace/name" or "namespace/*". Backends also holds CIDR ranges.
+	// Secrets and Backends name objects in other namespaces, as "namespace/name" or "namespace/*". Backends also holds CIDR ranges,
+	// and DNS names that are exact or "*.suffix".
 	Secrets, Backends []string
 	// Limits are the maximum numbers of objects by kind.
 	Limits map[string]int
+}
+
+// AllowsAddress reports whether a CIDR range in Backends contains the address.
+func (t *Tenant) AllowsAddress(address netip.Addr) bool {
+	return slices.ContainsFunc(t.Backends, func(grant string) bool {
+		granted, err := netip.ParsePrefix(grant)
+		return err == nil && granted.Contains(address)
+	})
 }
 
 // Owner is the authority of a namespace. The zero value is that of an unassigned namespace.
@@ -60,11 +70,13 @@ type Grants struct {
 	owners map[string]Owner
 	hosts  map[string]*Tenant // nil for a shared host
 	ports  map[int]*Tenant
+	// granted holds the namespaces of the Services in Backends.
+	granted map[string]bool
 }
 
 // New returns the grants of the tenants. A platform namespace keeps its authority even if a tenant lists it.
 func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
-	g := &Grants{Mode: mode, Tenants: tenants, owners: map[string]Owner{}, hosts: map[string]*Tenant{}, ports: map[int]*Tenant{}}
+	g := &Grants{Mode: mode, Tenants: tenants, owners: map[string]Owner{}, hosts: map[string]*Tenant{}, ports: map[int]*Tenant{}, granted: map[string]bool{}}
 	for _, t := range tenants {
 		for _, namespace := range t.Namespaces {
 			g.owners[namespace] = Owner{Tenant: t}
@@ -77,6 +89,11 @@ func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
 		}
 		for _, port := range t.Ports {
 			g.ports[port] = t
+		}
+		for _, backend := range t.Backends {
+			if namespace, _, ok := strings.Cut(backend, "/"); ok {
+				g.granted[namespace] = true
+			}
 		}
 	}
 	for _, namespace := range append([]string{""}, platformNamespaces...) {
@@ -91,6 +108,11 @@ func (g *Grants) Enforced() bool { return g != nil && g.Mode == Enforce }
 
 // Owner returns the authority of a namespace.
 func (g *Grants) Owner(namespace string) Owner { return g.owners[namespace] }
+
+// Mentions reports whether the namespace belongs to the platform or to a tenant, or has a Service that is granted to a tenant.
+func (g *Grants) Mentions(namespace string) bool {
+	return g.owners[namespace] != Owner{} || g.granted[namespace]
+}
 
 // Port returns the tenant that owns the port, or nil.
 func (g *Grants) Port(port int) *Tenant { return g.ports[port] }

@@ -1,0 +1,51 @@
+package kube
+
+import (
+	"context"
+	"net/netip"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// pods is read only on request, and only for the addresses. It is not in resources, because a Wasm module may read whole Pods
+// at the same time. A finished Pod still reports an address that another Pod may have by now.
+var pods = &Resource{Kind: "Pod", Name: "pods", versions: []string{"v1"}, unlabelled: true,
+	fields: []string{"status.phase!=Succeeded,status.phase!=Failed"}}
+
+func servedPods() *served { return &served{what: pods, version: pods.versions[0]} }
+
+// WatchPods adds the addresses of the cluster's Pods to later snapshots; see snapshot.PodAddress and snapshot.PodList. The watch
+// lasts until Run returns. Further calls have no effect.
+func (s *Source) WatchPods() { s.requestPods() }
+
+// watchPodsOnRequest starts the watch when WatchPods is called.
+func (s *Source) watchPodsOnRequest(ctx context.Context) {
+	select {
+	case <-ctx.Done():
+	case <-s.podsRequested:
+		s.begin(ctx, servedPods())
+	}
+}
+
+// podAddresses returns the records of a Pod's addresses. A Pod in the host's network has none, because it shares its address
+// with the node.
+func podAddresses(pod *unstructured.Unstructured) *unit {
+	out := &unit{version: pod.GetResourceVersion()}
+	if shared, _, _ := unstructured.NestedBool(pod.Object, "spec", "hostNetwork"); shared {
+		return out
+	}
+	entries, _, _ := unstructured.NestedSlice(pod.Object, "status", "podIPs")
+	for _, entry := range entries {
+		fields, _ := entry.(map[string]any)
+		text, _ := fields["ip"].(string)
+		if address, err := netip.ParseAddr(text); err == nil {
+			out.objects = append(out.objects, snapshot.PodAddress(pod.GetNamespace(), address))
+		}
+	}
+	return out
+}
+
+// podsListed records that every Pod has been read. The lock of w is held.
+func (w *world) podsListed() { w.take(&unit{objects: []*snapshot.Object{snapshot.PodList()}}) }
