@@ -149,11 +149,13 @@ func (c *Compiler) Compile(s *snapshot.Snapshot) *Result {
 	r.Counts.Attached = c.link(s, edits)
 	r.Counts.Linked = c.linked.Groups
 	linkedAt := time.Now()
+	stale := touched(changes)
+	withheld := c.confineBackends(changes, stale)
 	r.Program = c.linked.Program
-	r.Program.EndpointSets = c.endpoints.update(s, c.linked.Requests, changes)
+	r.Program.EndpointSets = c.endpoints.update(s, c.linked.Requests, stale)
 	r.Counts.EndpointSets, r.endpointRequests = c.endpoints.made, c.linked.Requests
 	endpointsAt := time.Now()
-	extending := low.Diagnostics
+	extending := append(low.Diagnostics, withheld...)
 	if x != nil {
 		var found []snapshot.Diagnostic
 		if r.Program, found = x.Link(s, r.Program); r.Program != c.linked.Program {
@@ -228,7 +230,7 @@ func (c *Compiler) Refuse(texts map[*ir.Unit]string) { c.emitter.Refuse(texts) }
 func (c *Compiler) Endpoints(s *snapshot.Snapshot) (changed []*ir.Resource, ok bool) {
 	c.admitting.Lock()
 	defer c.admitting.Unlock()
-	if !c.fresh() {
+	if !c.fresh() || c.tenancy != nil && s.PodsListed() != c.given.PodsListed() {
 		return nil, false
 	}
 	changes := s.Changes(c.given)
@@ -261,10 +263,13 @@ func (c *Compiler) Endpoints(s *snapshot.Snapshot) (changed []*ir.Resource, ok b
 		s, _ = c.options.Admitter.Admit(s)
 	}
 	s = c.admitted(s, &Lowered{})
+	stale := touched(changes)
 	if c.tenancy != nil {
-		s, _ = c.tenancy.Objects(e.snapshot, s)
+		if s, _ = c.tenancy.Objects(e.snapshot, s); c.tenancy.Endpoints(changes, stale) {
+			return nil, false // only a compile reports diagnostics
+		}
 	}
-	for _, set := range c.endpoints.refresh(s, changes) {
+	for _, set := range c.endpoints.refresh(s, stale) {
 		if r, _ := envoy.EndpointResource(set); r != nil {
 			changed = append(changed, r)
 		}

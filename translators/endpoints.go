@@ -7,13 +7,16 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/internal/confine"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// endpointTable keeps the endpoint sets that the program's clusters ask for. A set is a function of its request, the
-// Service and the Service's slices; it is made anew only when one of these changed. It is the fast path's only stage.
+// endpointTable keeps the endpoint sets that the program's clusters ask for. A set depends on its request, the Service, the
+// Service's slices and, for a tenant's Service, the addresses that the tenant may use.
 type endpointTable struct {
+	grants   *tenancy.Grants
 	requests []*ir.EndpointRequest
 	sets     map[string]*ir.EndpointSet
 	// wanted lists the requests of one Service.
@@ -23,7 +26,7 @@ type endpointTable struct {
 	made   int
 }
 
-type service struct{ namespace, name string }
+type service = confine.Service
 
 func newEndpointTable() *endpointTable {
 	return &endpointTable{sets: map[string]*ir.EndpointSet{}, wanted: map[service][]*ir.EndpointRequest{}}
@@ -39,9 +42,9 @@ func touched(changes []snapshot.Change) map[service]bool {
 			}
 			switch spec := o.Spec.(type) {
 			case *snapshot.Service:
-				out[service{o.Namespace, o.Name}] = true
+				out[service{Namespace: o.Namespace, Name: o.Name}] = true
 			case *snapshot.EndpointSlice:
-				out[service{o.Namespace, spec.Service}] = true
+				out[service{Namespace: o.Namespace, Name: spec.Service}] = true
 			}
 		}
 	}
@@ -49,10 +52,10 @@ func touched(changes []snapshot.Change) map[service]bool {
 }
 
 // update brings the sets up to date and returns them sorted by name; the slice is the same while nothing changed.
-func (t *endpointTable) update(s *snapshot.Snapshot, requests []*ir.EndpointRequest, changes []snapshot.Change) []*ir.EndpointSet {
+func (t *endpointTable) update(s *snapshot.Snapshot, requests []*ir.EndpointRequest, stale map[service]bool) []*ir.EndpointSet {
 	t.made = 0
 	t.request(s, requests)
-	t.refresh(s, changes)
+	t.refresh(s, stale)
 	if t.stale {
 		t.stale = false
 		t.list = make([]*ir.EndpointSet, len(t.requests))
@@ -83,7 +86,7 @@ func (t *endpointTable) request(s *snapshot.Snapshot, requests []*ir.EndpointReq
 	had := make(map[string]*ir.EndpointRequest, len(gone))
 	for _, r := range gone {
 		had[r.Name] = r
-		k := service{r.Namespace, r.Service}
+		k := confine.ServiceOf(r)
 		if left := slices.DeleteFunc(t.wanted[k], func(o *ir.EndpointRequest) bool { return o == r }); len(left) > 0 {
 			t.wanted[k] = left
 		} else {
@@ -91,7 +94,7 @@ func (t *endpointTable) request(s *snapshot.Snapshot, requests []*ir.EndpointReq
 		}
 	}
 	for _, r := range come {
-		k := service{r.Namespace, r.Service}
+		k := confine.ServiceOf(r)
 		t.wanted[k] = append(t.wanted[k], r)
 		if was := had[r.Name]; was == nil || *was != *r {
 			t.sets[r.Name] = t.make(s, r)
@@ -103,13 +106,13 @@ func (t *endpointTable) request(s *snapshot.Snapshot, requests []*ir.EndpointReq
 	}
 }
 
-// refresh makes the sets of the Services that changed anew and returns those that differ from before.
-func (t *endpointTable) refresh(s *snapshot.Snapshot, changes []snapshot.Change) []*ir.EndpointSet {
+// refresh rebuilds the sets of the Services and returns those that changed.
+func (t *endpointTable) refresh(s *snapshot.Snapshot, stale map[service]bool) []*ir.EndpointSet {
 	if len(t.wanted) == 0 {
 		return nil
 	}
 	var changed []*ir.EndpointSet
-	for k := range touched(changes) {
+	for k := range stale {
 		for _, r := range t.wanted[k] {
 			was := t.sets[r.Name]
 			now := t.make(s, r)
@@ -126,15 +129,16 @@ func (t *endpointTable) refresh(s *snapshot.Snapshot, changes []snapshot.Change)
 
 func (t *endpointTable) make(s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.EndpointSet {
 	t.made++
-	return endpointSet(s, s, r)
+	return endpointSet(s, s, t.grants, r)
 }
 
 // endpointSet resolves a request with the Service in services and the slices in s.
-func endpointSet(services, s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.EndpointSet {
-	set := &ir.EndpointSet{Name: r.Name}
+func endpointSet(services, s *snapshot.Snapshot, grants *tenancy.Grants, r *ir.EndpointRequest) *ir.EndpointSet {
+	set := &ir.EndpointSet{Name: r.Name, Hostname: r.Hostname}
+	filter := confine.NewEndpointFilter(grants, s, confine.ServiceOf(r))
 	if r.Resolver != (ir.Origin{}) {
 		set.Origins = []ir.Origin{r.Resolver}
-		set.Endpoints = foreign(s, r)
+		set.Endpoints = foreign(s, r, filter)
 		return set
 	}
 	o := services.Get(snapshot.KindService, r.Namespace, r.Service)
@@ -170,7 +174,7 @@ func endpointSet(services, s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.Endp
 		for _, e := range slice.Endpoints {
 			for _, address := range e.Addresses {
 				ip, err := netip.ParseAddr(address)
-				if err != nil {
+				if err != nil || r.Pod != "" && r.Pod != podLabel(e, address) || !filter.Keeps(ip) {
 					continue
 				}
 				family := &v6
@@ -201,6 +205,13 @@ func endpointSet(services, s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.Endp
 	return set
 }
 
+var addressSeparators = strings.NewReplacer(".", "-", ":", "-")
+
+// podLabel returns the label of an endpoint in its Service's DNS domain, as CoreDNS assigns it.
+func podLabel(e snapshot.Endpoint, address string) string {
+	return cmp.Or(e.Hostname, addressSeparators.Replace(address))
+}
+
 // familyEndpoints are a Service's endpoints of one IP family. Only one family is used, because a dual-stack pod appears in
 // both and may listen on only one.
 type familyEndpoints struct {
@@ -228,7 +239,7 @@ func ipFamilies(s *snapshot.Service) []string {
 }
 
 // foreign returns the endpoints of slices that belong to no Service.
-func foreign(s *snapshot.Snapshot, r *ir.EndpointRequest) []ir.Endpoint {
+func foreign(s *snapshot.Snapshot, r *ir.EndpointRequest, filter confine.EndpointFilter) []ir.Endpoint {
 	var all []ir.Endpoint
 	for o := range s.EndpointSlices(r.Namespace, r.Service) {
 		slice, ok := o.Spec.(*snapshot.EndpointSlice)
@@ -238,7 +249,7 @@ func foreign(s *snapshot.Snapshot, r *ir.EndpointRequest) []ir.Endpoint {
 		for _, port := range slice.Ports {
 			for _, e := range slice.Endpoints {
 				for _, address := range e.Addresses {
-					if e.Ready {
+					if ip, _ := netip.ParseAddr(address); e.Ready && filter.Keeps(ip) {
 						all = append(all, ir.Endpoint{Address: address, Port: uint32(port.Port), Zone: e.Zone})
 					}
 				}

@@ -21,12 +21,12 @@ func (r *Result) EndpointUpdates(s *snapshot.Snapshot, changes []snapshot.Change
 	}
 	for _, request := range r.endpointRequests {
 		namespace, name := request.Namespace, request.Service
-		if !services[service{namespace, name}] ||
+		if !services[service{Namespace: namespace, Name: name}] ||
 			s.Get(snapshot.KindService, namespace, name) != r.Snapshot.Get(snapshot.KindService, namespace, name) ||
 			!slices.Equal(slices.Collect(r.Admitted.EndpointSlices(namespace, name)), slices.Collect(r.Snapshot.EndpointSlices(namespace, name))) {
 			continue
 		}
-		if set := endpointSet(r.Admitted, s, request); len(set.Endpoints) > 0 {
+		if set := endpointSet(r.Admitted, s, r.Intermediate.Grants, request); len(set.Endpoints) > 0 {
 			updates = appendEndpoints(updates, set)
 		}
 	}

@@ -27,6 +27,23 @@ func (c *Compiler) confineObjects(admitted *snapshot.Snapshot, low *Lowered) *sn
 	return out
 }
 
+// confineBackends keeps the linked clusters of tenants within their grants, and returns diagnostics for the endpoints that are
+// withheld. It adds to stale the Services whose endpoint sets must be rebuilt for that.
+func (c *Compiler) confineBackends(changes []snapshot.Change, stale map[service]bool) []snapshot.Diagnostic {
+	if grants := c.tenancy.Grants(); grants != c.endpoints.grants {
+		c.endpoints.grants = grants
+		for k := range c.endpoints.wanted {
+			stale[k] = true
+		}
+	}
+	if c.tenancy == nil {
+		return nil
+	}
+	c.linked.Program, c.linked.Requests = c.tenancy.Clusters(c.linked.Program, c.linked.Requests, changes)
+	c.tenancy.Endpoints(changes, stale)
+	return c.tenancy.WithheldEndpoints()
+}
+
 // serves reports whether the object is meant for this installation, and not for another ambassador_id or GatewayClass.
 func (c *Compiler) serves(s *snapshot.Snapshot, o *snapshot.Object) bool {
 	switch front := c.byKind[o.GroupKind()].(type) {

@@ -46,7 +46,7 @@ var descriptions = map[string]map[string]string{
 		"paths[].prefix":    "One or more path segments, such as /shop.",
 		"ports":             "Ports reserved for the tenant's listeners and TCP routes.",
 		"secrets":           "Secrets in other namespaces that the tenant may use, as namespace/name or namespace/*.",
-		"backends":          "Backends outside its namespaces that the tenant may use, such as namespace/name or namespace/*.",
+		"backends":          "Backends outside its namespaces that the tenant may use: Services (namespace/name or namespace/*), DNS names (exact or *.suffix) and CIDR ranges.",
 		"limits":            "Maximum number of objects by kind, such as {Mapping: 100}.",
 		"maxPolicies":       "Maximum number of the tenant's own policies. The default is 20.",
 	},

@@ -17,8 +17,8 @@ import (
 var (
 	exactHost    = regexp.MustCompile(`^[a-z0-9_-]+([.][a-z0-9_-]+)*$`)
 	pathPrefix   = regexp.MustCompile(`^(/[.]?[A-Za-z0-9_~-][A-Za-z0-9_.~-]*)+/?$`)
-	backendGrant = regexp.MustCompile(objectGrant.String() + `|^[0-9a-f.:]+/[0-9]{1,3}$|` + consulGrant.String())
-	consulGrant  = regexp.MustCompile(`^([*]|[a-z0-9_-]+)[a-z0-9_.-]*[.]consul$`)
+	backendGrant = regexp.MustCompile(objectGrant.String() + `|^[0-9a-f.:]+/[0-9]{1,3}$|` + nameGrant.String())
+	nameGrant    = regexp.MustCompile(`^([*]|[a-z0-9_-]+)([.][a-z0-9_-]+)*[.][a-z0-9_-]*[a-z][a-z0-9_-]*$`)
 	objectGrant  = regexp.MustCompile(`^[a-z0-9-]+/([*]|[a-z0-9.-]+)$`)
 )
 
@@ -36,8 +36,8 @@ func (w *World) checkGrants(t *Tenant) {
 		check(objectGrant, name, fmt.Sprintf("spec.secrets[%d]", i), "namespace/name or namespace/*")
 	}
 	for i, name := range t.Spec.Backends {
-		if _, err := netip.ParsePrefix(name); err != nil && !consulGrant.MatchString(name) {
-			check(objectGrant, name, fmt.Sprintf("spec.backends[%d]", i), "namespace/name, namespace/*, a CIDR range or NAME.service.consul")
+		if _, err := netip.ParsePrefix(name); err != nil && !nameGrant.MatchString(name) {
+			check(objectGrant, name, fmt.Sprintf("spec.backends[%d]", i), "namespace/name, namespace/*, a lower-case DNS name such as api.example.com or *.example.com, or a CIDR range such as 192.0.2.7/32")
 		}
 	}
 	for i, port := range t.Spec.Ports {

@@ -197,6 +197,7 @@ type TenantSpec struct {
 	// Ports are reserved for the tenant's own listeners and TCP routes.
 	Ports []int `json:"ports,omitzero"`
 	// Secrets and Backends grant Secrets and Services in other namespaces, as "namespace/name" or "namespace/*".
+	// Backends also grants DNS names and CIDR ranges.
 	Secrets  []string `json:"secrets,omitzero"`
 	Backends []string `json:"backends,omitzero"`
 	// Limits are most numbers of objects by kind, for example {"Mapping": 100, "Host": 5}.

@@ -14,7 +14,7 @@ import (
 )
 
 // dispensableKinds can be hidden by RBAC without hiding a route or guard. Certificates are replaced by placeholders.
-var dispensableKinds = []string{"Secret", "ConfigMap", "Endpoints", "EndpointSlice", "LogService", "TracingService", "DevPortal"}
+var dispensableKinds = []string{"Secret", "ConfigMap", "Endpoints", "EndpointSlice", "Pod", "LogService", "TracingService", "DevPortal"}
 
 // withGaps adds to an access report the reasons why the cluster can behave differently from the compiled input.
 func withGaps(r access.Report, old, now *translators.Result) access.Report {

@@ -105,7 +105,7 @@ func (a *app) liveCluster(ctx context.Context) (*input.Cluster, error) {
 		return nil, err
 	}
 	namespace, _, err := loader.Namespace()
-	return &input.Cluster{Options: a.kubeOptions(config, nil), DefaultNamespace: namespace, ExtraKinds: a.moduleKinds}, err
+	return &input.Cluster{Options: a.kubeOptions(config, nil), DefaultNamespace: namespace, ExtraKinds: a.moduleKinds, HasTenants: a.hasTenants}, err
 }
 
 // moduleKinds returns the kinds that the Wasm modules of a snapshot read.

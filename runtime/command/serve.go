@@ -26,6 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/consul"
+	"github.com/chancery-gateway/chancery/snapshot/kube"
 )
 
 func (a *app) serveCommand() *cobra.Command {
@@ -122,12 +123,13 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	if o.Replica != nil {
 		a.shareRevisions(o.Replica)
 	}
+	cluster, _ := o.Source.(*kube.Source)
 	if o.Source, err = a.joined(&o); err != nil {
 		return err
 	}
 	held := policyHold{a.modules.Extend(o.Source), a.settings.PlatformNamespaces(), log}
 	// Consul comes last, because Tenants from --policies affect its watches.
-	withConsul := consul.New(governed(held, rules), a.config().ConsulOptions(log))
+	withConsul := consul.New(a.withPods(governed(held, rules), cluster, log), a.config().ConsulOptions(log))
 	o.Settings, o.Version, o.Source, o.Envoy, o.EnvoyOutput = s, Version, withConsul, envoy, a.out
 	o.NewCompiler = func() pipeline.Compiler { return a.config().NewCompiler() }
 	o.Changed = func(appeared, vanished []snapshot.Diagnostic) { a.tell(log, appeared, vanished) }

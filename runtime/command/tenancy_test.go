@@ -81,6 +81,10 @@ func TestTenantGrants(t *testing.T) {
 		{"unassigned HTTPRoute", "HTTPRoute free/x $PARENT, rules: [{$REFS}]", "002 spec.hostnames", "7081 other.test/ = free; 7081 a.test/ = 404; 7081 b.test/ = 404"},
 		{"unassigned mirror", "Mapping default/p hostname: '*', prefix: /p, service: web\nMapping free/x hostname: '*', prefix: /p, shadow: true, service: web", "002 spec.hostname", "7080 a.test/p = default"},
 		{"unassigned Host", "Host free/x hostname: a.test", "001 spec.hostname", "7080 a.test/cart/ = a"},
+		{"unassigned wildcard Host", "Host free/x hostname: '*.test', requestPolicy: {insecure: {action: Redirect}}\nMapping free/m hostname: '*', prefix: /, service: web",
+			"002 spec.hostname", "7080 a.test/cart/ = a; 7080 other.test/ = 301"},
+		{"TLS on the platform's clear-text port", "Gateway b/x gatewayClassName: ours, listeners: [{name: l, port: 7081, protocol: TLS, tls: {mode: Passthrough}, hostname: b.test}]",
+			"003 spec.listeners[0].port", "7081 a.test/cart/ = a"},
 		{"unassigned TCPMapping", "TCPMapping free/x port: 7080, service: web", "003 spec.port", "7080 a.test/cart/ = a"},
 		{"backend", own + "service: web.a", "006 spec.service", "7080 b.test/ = 503"},
 		{"backend by FQDN", own + "service: 'http://pod.WEB.a.svc.cluster.local.', resolver: kubernetes-service", "006 spec.service", "7080 b.test/ = 503"},
@@ -101,7 +105,21 @@ func TestTenantGrants(t *testing.T) {
 		{"backend by alias", own + "service: alias\nService b/alias type: ExternalName, externalName: web.a.svc", "006 spec.service", "7080 b.test/ = 503"},
 		{"granted backend", own + "service: web.default", "", "7080 b.test/ = default"},
 		{"ReferenceGrant", own + "service: web.a\nReferenceGrant a/g from: [{group: getambassador.io, kind: Mapping, namespace: b}], to: [{group: '', kind: Service}]", "", "7080 b.test/ = a"},
-		{"external backend", own + "service: www.example.com", "", "7080 b.test/ = www.example.com"},
+		{"external name", own + "service: www.example.com", "006 spec.service", "7080 b.test/ = 503"},
+		{"granted name", own + "service: www.example.com\n" + tenantB + "backends: [www.example.com]", "", "7080 b.test/ = www.example.com"},
+		{"granted domain", own + "service: WWW.example.com.\n" + tenantB + "backends: ['*.example.com']", "", "7080 b.test/ = www.example.com."},
+		{"name beside a granted domain", own + "service: www.notexample.com\n" + tenantB + "backends: ['*.example.com']", "006 spec.service", "7080 b.test/ = 503"},
+		{"external name by alias", own + "service: alias\nService b/alias type: ExternalName, externalName: www.example.com", "006 spec.service", "7080 b.test/ = 503"},
+		{"external name like an own Service", own + "service: web.b.svc.example.com, resolver: kubernetes-service", "006 spec.service", "7080 b.test/ = 503"},
+		{"external name like a granted address", own + "service: 10-20-0-7.b.pod.example.com", "006 spec.service", "7080 b.test/ = 503"},
+		{"absolute name like an own Service", own + "service: web.b.", "006 spec.service", "7080 b.test/ = 503"},
+		{"external name as a mirror", "Mapping b/z hostname: b.test, prefix: /, service: web\n" + own + "shadow: true, service: www.example.com", "006 spec.service", "7080 b.test/ = b"},
+		{"external name of a TCPMapping", "TCPMapping b/x port: 7002, service: www.example.com", "006 spec.service", "7002 any/ = 404"},
+		{"external name as an auth server", own + "service: web\nRoutePolicy b/x targetRefs: [{group: getambassador.io, kind: Mapping, name: x}], " +
+			"externalAuth: {http: {url: 'http://www.example.com'}}", "006 spec.externalAuth", "7080 b.test/ = 503"},
+		{"another tenant's alias", own + "service: alias.a\nService a/alias type: ExternalName, externalName: web.free.svc\n" + tenantB + "backends: [a/alias]", "006 spec.service", "7080 b.test/ = 503"},
+		{"public address", own + "service: 192.0.2.7", "006 spec.service", "7080 b.test/ = 503"},
+		{"loopback outside a cluster", own + "service: 127.0.0.1", "", "7080 b.test/ = 127.0.0.1"},
 		{"Secret", own + "service: web\nHost b/x hostname: b.test, tlsSecret: {name: cert, namespace: a}", "006 spec.tlsSecret", "7080 b.test/ = 503; 7443 b.test/ = 421"},
 		{"granted Secret", own + "service: web\nHost b/x hostname: b.test, tlsSecret: {name: cert, namespace: a}\n" + tenantB + "secrets: [a/cert]", "", "7443 b.test/ = b"},
 		{"client certificate", own + "service: web, tls: c\nTLSContext b/c secret: cert.a", "006 spec.tls", "7080 b.test/ = 503"},
@@ -117,7 +135,7 @@ func TestTenantGrants(t *testing.T) {
 		{"Gateway for own host", "Gateway b/x gatewayClassName: ours, listeners: [{name: l, port: 7081, protocol: HTTP, hostname: b.test}]\nHTTPRoute b/x parentRefs: [{name: x}], rules: [{$REFS}]", "", "7081 b.test/ = b"},
 		{"other installations", "Gateway b/x gatewayClassName: theirs, listeners: [{name: l, port: 7081, protocol: HTTP}]\nAuthService b/x ambassador_id: [other], auth_service: web", "", "7081 a.test/cart/ = a"},
 		{"gateway-wide", "AuthService b/x auth_service: web", "004 metadata.namespace, 009", "7080 a.test/cart/ = a"},
-		{"annotation", embedded + "kind: Mapping, namespace: a, hostname: a.test, prefix: /cart/1, service: www.example.com", "005 metadata.namespace", "7080 a.test/cart/1 = a"},
+		{"annotation", embedded + "kind: Mapping, namespace: a, hostname: a.test, prefix: /cart/1, service: 127.0.0.1", "005 metadata.namespace", "7080 a.test/cart/1 = a"},
 		{"denied Service", embedded + "kind: Mapping, hostname: b.test, prefix: /, service: web\n" +
 			`Policy default/p match: {kinds: [Service]}, rego: "package chancery.admission.p\ndeny contains \"no\" if input.object.metadata.name == \"holder\""`, "008", "7080 b.test/ = 404"},
 		{"limit", tenantB + "limits: {Mapping: 1}\n" + own + "service: web\nMapping b/z@2001 hostname: b.test, prefix: /z, service: web", "007 metadata", "7080 b.test/ = 404; 7080 b.test/z = b"},
@@ -141,6 +159,18 @@ func TestTenantGrants(t *testing.T) {
 				t.Errorf("warnings %q, want %q", got, c.codes)
 			}
 		})
+	}
+}
+
+func TestUnassignedHostDoesNotServeUncoveredTenantNames(t *testing.T) {
+	for settings, want := range map[string]string{
+		"$CLEAR":                          "7080 x.a.test/cart/ = a; 7080 api.test/a/ = a",
+		"tlsSecret: {name: cert}, $CLEAR": "7080 x.a.test/cart/ = 503; 7443 api.test/a/ = 421; 7443 a.test/cart/ = 421",
+		"$CLEAR\nRoutePolicy free/p targetRefs: [{group: getambassador.io, kind: Host, name: x}], externalAuth: {http: {url: 'http://web'}}": "7080 x.a.test/cart/ = 503",
+	} {
+		objects := tenantManifests(tenantPlatform+"Host a/h hostname: a.test, $CLEAR\nHost free/x hostname: '*', "+settings) + tenantSecrets(t)
+		r := newTenantCompiler(tenancy.Enforce, nil).Compile(decodeTenantInput(t, objects).addTo(snapshot.Empty()))
+		expectDestinations(t, r, "7080 a.test/cart/ = a; "+want)
 	}
 }
 

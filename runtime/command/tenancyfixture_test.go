@@ -39,7 +39,7 @@ IngressClass /ours controller: chancery.dev/ingress-controller
 GatewayClass /ours controllerName: chancery.dev/gateway-controller
 Gateway default/shared gatewayClassName: ours, allowedListeners: {namespaces: {from: All}}, listeners: [` +
 		`{name: http, port: 7081, protocol: HTTP, $ALL}, {name: tls, port: 7444, protocol: TLS, tls: {mode: Passthrough}, $ALL}, {name: tcp, port: 7001, protocol: TCP, $ALL}]
-Service a/web clusterIP: 10.96.0.1, ports: [{port: 80}]
+Service a/web clusterIP: 10.96.0.1, selector: {app: web}, ports: [{port: 80}]
 Service b/web ports: [{port: 80}]
 Service free/web ports: [{port: 80}]
 Service default/web ports: [{port: 80}]
@@ -97,7 +97,7 @@ func tenantManifests(lines string) string {
 
 // tenantSecrets returns a Secret named cert for each owner.
 func tenantSecrets(t *testing.T) (manifests string) {
-	for _, namespace := range []string{"default", "a", "b"} {
+	for _, namespace := range []string{"default", "a", "b", "free"} {
 		dir := t.TempDir()
 		if err := demo.WriteCertificate(dir, namespace, "cert", []string{namespace + ".test"}); err != nil {
 			t.Fatal(err)

@@ -64,8 +64,8 @@ Annotated b/holder name: e, <apiVersion: chancery.dev/v1alpha1, kind: <Tenant, o
 
 var neighborChoice = regexp.MustCompile(`<[^<>]*>`)
 
-func randomNeighbor(rng *rand.Rand) string {
-	line := neighborTemplates[rng.IntN(len(neighborTemplates))]
+func randomLine(rng *rand.Rand, templates []string) string {
+	line := templates[rng.IntN(len(templates))]
 	for strings.Contains(line, "<") {
 		line = neighborChoice.ReplaceAllStringFunc(line, func(choice string) string {
 			options := strings.Split(choice[1:len(choice)-1], "|")
@@ -129,22 +129,29 @@ func expectColdResult(t *testing.T, warm *translators.Result) {
 	}
 }
 
-// findInterference replaces one of tenant b's objects in each step. It describes the first step that affects tenant a.
-func findInterference(t *testing.T, compile func(*snapshot.Snapshot) *translators.Result, manifests string, seed uint64, steps int) string {
+// neighbor describes the objects that must not affect tenant a.
+type neighbor struct {
+	templates []string
+	// observe returns the part of a request's handling that must stay the same.
+	observe func(*ir.Program, simulator.Request) handling
+}
+
+// findInterference replaces one of the neighbor's objects in each step. It describes the first step that affects tenant a.
+func findInterference(t *testing.T, compile func(*snapshot.Snapshot) *translators.Result, n neighbor, manifests string, seed uint64, steps int) string {
 	base := decodeTenantInput(t, manifests).addTo(snapshot.Empty())
 	requests := append(requestsOfTenantA(7080, 7443, 7081), tenantRequest("7444 a.test/"), tenantRequest("7444 x.a.test/"), tenantRequest("7001 a.test/"))
 	first := compile(base)
 	expectDestinations(t, first, "7080 a.test/cart/1 = a; 7080 x.a.test/cart/1 = a; 7080 api.test/a/1 = a; 7081 a.test/cart/1 = a; 7444 a.test/ = a; 7001 a.test/ = a")
 	var want []handling
 	for _, r := range requests {
-		want = append(want, handlingOf(first.Program, r))
+		want = append(want, n.observe(first.Program, r))
 	}
 	rng := rand.New(rand.NewPCG(seed, 0))
 	var lines [8]string
 	var inputs [len(lines)]tenantInput
 	for step := range steps {
 		i := rng.IntN(len(lines))
-		lines[i] = randomNeighbor(rng)
+		lines[i] = randomLine(rng, n.templates)
 		inputs[i] = decodeTenantInput(t, tenantManifests(lines[i]))
 		s := base
 		for _, in := range inputs {
@@ -152,7 +159,7 @@ func findInterference(t *testing.T, compile func(*snapshot.Snapshot) *translator
 		}
 		result := compile(s)
 		for j, r := range requests {
-			if got := handlingOf(result.Program, r); !reflect.DeepEqual(got, want[j]) {
+			if got := n.observe(result.Program, r); !reflect.DeepEqual(got, want[j]) {
 				return fmt.Sprintf("step %d, %s on port %d:\n got %+v\nwant %+v\nafter %s\nwith\n%s", step, r, r.Port, got, want[j], lines[i], strings.Join(lines[:], "\n"))
 			}
 		}
@@ -192,14 +199,59 @@ LogService default/log service: web, driver: http, driver_config: {}, grpc: true
 			}
 			return r
 		}
-		if found := findInterference(t, withFallback(t), manifests, uint64(100+seed), 300); found != "" {
+		if found := findInterference(t, withFallback(t), neighbor{neighborTemplates, handlingOf}, manifests, uint64(100+seed), 300); found != "" {
 			t.Errorf("with fallbacks, seed %d, %s", seed, found)
 		}
-		if found := findInterference(t, compile, manifests, uint64(seed), 2500); found != "" {
+		if found := findInterference(t, compile, neighbor{neighborTemplates, handlingOf}, manifests, uint64(seed), 2500); found != "" {
 			t.Errorf("seed %d, %s", seed, found)
 		}
-		if findInterference(t, newTenantCompiler(tenancy.Warn, nil).Compile, manifests, uint64(seed), 100) == "" {
+		if findInterference(t, newTenantCompiler(tenancy.Warn, nil).Compile, neighbor{neighborTemplates, handlingOf}, manifests, uint64(seed), 100) == "" {
 			t.Errorf("seed %d finds no interference without isolation", seed)
+		}
+	}
+}
+
+// unassignedTemplates are the hosts and routes of a namespace without a Tenant.
+var unassignedTemplates = strings.Split(strings.NewReplacer(
+	"$N", "free/<m|k>@<2001|2030>", "$WILD", "<*.test|*.test|a.test|*.a.test|other.test>", "$SECRET", "<cert|cert|missing>",
+).Replace(`Host $N hostname: '<$WILD|*|*|a.*|*test|*.test:7080|*:7443>', <$CLEAR|tlsSecret: {name: $SECRET}|requestPolicy: {insecure: {action: Reject}}|tlsSecret: {name: cert}, tls: {ca_secret: cert, cert_required: true}>
+Mapping $N hostname: '<$WILD|*>', prefix: </|/cart/|/a/>, precedence: 9, service: web
+Ingress $N ingressClassName: ours, rules: [{<host: '$WILD', |>http: {paths: [{path: </|/.well-known/acme-challenge/t>, pathType: Prefix, backend: $BACKEND}]}}]<|, tls: [{<hosts: ['$WILD'], |>secretName: $SECRET}]>
+RoutePolicy $N targetRefs: [{group: getambassador.io, kind: Host, name: <m|k>}], <ipAllow: [192.0.2.1]|externalAuth: {http: {url: 'http://web'}}>
+<Gateway $N gatewayClassName: ours|ListenerSet $N parentRef: {name: shared, namespace: default}>, listeners: [{name: l, hostname: '$WILD', <port: 7081, protocol: HTTP|port: 7444, protocol: TLS, tls: {mode: Passthrough}>}]
+HTTPRoute $N <$PARENT|parentRefs: [{name: m}]>, rules: [{$REFS}]`), "\n")
+
+func TestUnassignedNamespacesLeaveTenantHosts(t *testing.T) {
+	// Once a name has a virtual host of its own, its routes lose their condition on the host, and so accept a port there.
+	withoutMatch := func(p *ir.Program, r simulator.Request) handling {
+		if r.Host == "a.test:7080" {
+			return handling{}
+		}
+		h := handlingOf(p, r)
+		for i, o := range h.Outcomes {
+			if o.Matched != nil {
+				h.Outcomes[i].Matched = new(*o.Matched)
+				h.Outcomes[i].Matched.Match = ir.Match{}
+			}
+		}
+		return h
+	}
+	for seed, hosts := range []string{"", tenantWildcardHost, tenantOwnHosts, tenantWildcardHost + tenantOwnHosts} {
+		manifests := tenantManifests(tenantPlatform+hosts) + tenantSecrets(t)
+		compiler, steps := newTenantCompiler(tenancy.Enforce, nil), 0
+		compile := func(s *snapshot.Snapshot) *translators.Result {
+			r := compiler.Compile(s)
+			if steps++; steps%25 == 0 {
+				expectColdResult(t, r)
+			}
+			return r
+		}
+		n := neighbor{unassignedTemplates, withoutMatch}
+		if hosts == "" {
+			n.templates = n.templates[1:] // any Host outside the tenants' namespaces removes the default host
+		}
+		if found := findInterference(t, compile, n, manifests, uint64(seed), 400); found != "" {
+			t.Errorf("seed %d, %s", seed, found)
 		}
 	}
 }
@@ -256,7 +308,7 @@ func TestTenantNonInterferenceOnEnvoy(t *testing.T) {
 		lines := fmt.Sprintf("Mapping default/marker hostname: other.test, prefix: /, precedence: 2, rewrite: /round%d, service: '127.0.0.1:7900'\n", round) +
 			"Mapping b/all hostname: '*', prefix: '.*', prefix_regex: true, precedence: 9, service: '127.0.0.1:7900'\n"
 		for range min(round, 1) * 20 {
-			lines += randomNeighbor(rng) + "\n"
+			lines += randomLine(rng, neighborTemplates) + "\n"
 		}
 		s.write("b.yaml", expand(lines))
 		if await("7080 other.test/", fmt.Sprintf("200 b /round%d", round)); round == 0 {

@@ -76,7 +76,10 @@ func (v *Overview) describeProgram(r *translators.Result, served ir.ResourceSet)
 			Service: c.EndpointSet, Targets: append([]ClusterTarget{}, endpoints[c.EndpointSet]...),
 		}
 		if c.Host != "" {
-			info.Service, info.Targets = net.JoinHostPort(c.Host, fmt.Sprint(c.Port)), []ClusterTarget{{c.Host, c.Port}}
+			info.Service = net.JoinHostPort(c.Host, fmt.Sprint(c.Port))
+		}
+		if c.Host != "" && c.EndpointSet == "" {
+			info.Targets = []ClusterTarget{{c.Host, c.Port}}
 		}
 		for _, t := range c.More {
 			info.Targets = append(info.Targets, ClusterTarget{t.Host, t.Port})

@@ -152,12 +152,12 @@ func backendName(c *ir.Cluster) string {
 	switch {
 	case c == nil:
 		return "missing cluster (returns 503)"
+	case c.Host != "":
+		return net.JoinHostPort(c.Host, fmt.Sprint(c.Port))
 	case c.Service != "" && strings.HasPrefix(c.EndpointSet, "k8s/"):
 		return c.Service + "." + c.Namespace + ":" + path.Base(c.EndpointSet)
 	case c.EndpointSet != "":
 		return c.EndpointSet
-	case c.Host != "":
-		return net.JoinHostPort(c.Host, fmt.Sprint(c.Port))
 	}
 	return c.Name
 }

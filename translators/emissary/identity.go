@@ -98,6 +98,10 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 		e.text("cluster IP")
 		e.text(c.ClusterIP)
 	}
+	if c.DNSName != "" {
+		e.text("DNS name")
+		e.text(c.DNSName)
+	}
 	return sha256.Sum256(e)
 }
 

@@ -87,8 +87,8 @@ func optional(n *uint32) *wrapperspb.UInt32Value {
 
 // loadAssignment lists the targets of a cluster that does not use EDS.
 func loadAssignment(c *ir.Cluster) *endpointv3.ClusterLoadAssignment {
-	targets := []*endpointv3.LbEndpoint{lbEndpoint(cmp.Or(c.ClusterIP, c.Host), c.Port)}
-	if c.ClusterIP != "" {
+	targets := []*endpointv3.LbEndpoint{lbEndpoint(cmp.Or(c.ClusterIP, c.DNSName, c.Host), c.Port)}
+	if c.ClusterIP != "" || c.DNSName != "" {
 		targets[0].GetEndpoint().Hostname = c.Host // for auto_host_rewrite
 	}
 	for _, t := range c.More {

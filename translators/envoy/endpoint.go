@@ -26,7 +26,9 @@ func endpointMessage(s *ir.EndpointSet, f *faults) *endpointv3.ClusterLoadAssign
 			}
 			byZone[e.Zone] = group
 		}
-		group.LbEndpoints = append(group.LbEndpoints, lbEndpoint(e.Address, e.Port))
+		endpoint := lbEndpoint(e.Address, e.Port)
+		endpoint.GetEndpoint().Hostname = s.Hostname
+		group.LbEndpoints = append(group.LbEndpoints, endpoint)
 	}
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: s.Name}
 	for _, z := range sortedKeys(byZone) {

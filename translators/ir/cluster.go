@@ -22,6 +22,7 @@ type Cluster struct {
 	StatName  string    `json:"statName,omitempty"`
 	Discovery Discovery `json:"discovery"`
 	// Host and Port are the target for DNS and static discovery. Host may be an IP literal (without brackets).
+	// With EDS, they are empty or hold the address that the endpoint set replaces.
 	Host string `json:"host,omitempty"`
 	Port uint32 `json:"port,omitempty"`
 	// More are further targets that share the load (DNS and static discovery); sorted.
@@ -50,6 +51,8 @@ type Cluster struct {
 	OutlierDetection *OutlierDetection `json:"outlierDetection,omitempty"`
 	// ClusterIP is the address of the Service that Host names. If it is set, Envoy does not resolve Host.
 	ClusterIP string `json:"clusterIp,omitempty"`
+	// DNSName is the name that Envoy resolves in place of Host, unless ClusterIP is set.
+	DNSName string `json:"dnsName,omitempty"`
 	// HeaderCase keeps custom header spellings towards HTTP/1 upstreams (Module header_case_overrides).
 	HeaderCase []string `json:"headerCase,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`
@@ -134,6 +137,8 @@ type EndpointSet struct {
 	// Endpoints are sorted by address and port, without duplicates. Only ready ones (or, when none is ready, serving
 	// terminating ones) are in it.
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
+	// Hostname is the name of every endpoint, for automatic host rewrites; "" for none.
+	Hostname string `json:"hostname,omitempty"`
 	Origins   []Origin   `json:"origins,omitempty"`
 }
 

@@ -70,6 +70,10 @@ type EndpointRequest struct {
 	UDP bool `json:",omitempty"`
 	// PodPort makes Port a port of the pods, which the Service need not list. That is its meaning with a headless Service's DNS name.
 	PodPort bool `json:",omitempty"`
+	// Pod, if set, selects the endpoints with this label in the Service's DNS domain.
+	Pod string `json:",omitempty"`
+	// Hostname becomes that of the EndpointSet.
+	Hostname string `json:",omitempty"`
 	// Resolver is the object that found endpoints which belong to no Service, such as Consul's: then Service is the name that
 	// their slices carry, and all ports of these count. It is zero for a Service's.
 	Resolver Origin

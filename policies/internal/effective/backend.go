@@ -79,25 +79,35 @@ func (b *builder) addBackends(r builtRoute, name string, share float64, mirror b
 
 // destinations reads the fields that Envoy connects to. Cluster.Service is only a label, which a Wasm module need not update.
 func (b *builder) destinations(c *ir.Cluster) (out []Backend) {
-	if c.Discovery != ir.DiscoveryEDS {
-		for _, t := range append([]ir.Target{{Host: c.Host, Port: c.Port}}, c.More...) {
-			to := b.resolve(t.Host, c.Namespace, maxAliases)
-			to.Port = t.Port
-			out = append(out, to)
+	// actual is the address that replaces Host, if any.
+	actual, port, more := cmp.Or(c.ClusterIP, c.DNSName), c.Port, c.More
+	if c.Discovery == ir.DiscoveryEDS {
+		parts := strings.Split(c.EndpointSet, "/")
+		if len(parts) < 4 {
+			return nil
 		}
-		return out
+		if parts[0] != "k8s" {
+			return []Backend{{Address: parts[3] + ".service." + parts[0], External: true}}
+		}
+		number, _ := strconv.ParseUint(parts[3], 10, 16)
+		actual, port, more = parts[2]+"."+parts[1]+".svc", uint32(number), nil
 	}
-	switch parts := strings.Split(c.EndpointSet, "/"); {
-	case len(parts) < 4:
-		return nil
-	case parts[0] == "k8s":
-		to := b.resolve(parts[2]+"."+parts[1]+".svc", "", maxAliases)
-		port, _ := strconv.ParseUint(parts[3], 10, 16)
-		to.Port = uint32(port)
-		return []Backend{to}
-	default:
-		return []Backend{{Address: parts[3] + ".service." + parts[0], External: true}}
+	to := b.resolve(cmp.Or(c.Host, actual), c.Namespace, maxAliases)
+	if actual != "" && c.Host != "" {
+		// Host keeps the route's spelling, which is the same in every entry point, unless it names another destination.
+		other := b.resolve(actual, "", maxAliases)
+		if sameService := other.Service != "" && other.Service == to.Service && other.Namespace == to.Namespace; !sameService && other.Address != to.Address {
+			to = other
+		}
 	}
+	to.Port = port
+	out = append(out, to)
+	for _, t := range more {
+		to := b.resolve(t.Host, c.Namespace, maxAliases)
+		to.Port = t.Port
+		out = append(out, to)
+	}
+	return out
 }
 
 // resolve classifies an address as cluster DNS would. local is the namespace in which a single label is looked up.

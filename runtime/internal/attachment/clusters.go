@@ -39,7 +39,7 @@ type resolvedCluster struct {
 // withAddress returns c with the fields of from that determine the destination.
 func withAddress(c ir.Cluster, from *ir.Cluster) ir.Cluster {
 	c.Discovery, c.Host, c.Port, c.More, c.EndpointSet = from.Discovery, from.Host, from.Port, from.More, from.EndpointSet
-	c.Service, c.Namespace, c.ClusterIP = from.Service, from.Namespace, from.ClusterIP
+	c.Service, c.Namespace, c.ClusterIP, c.DNSName = from.Service, from.Namespace, from.ClusterIP, from.DNSName
 	return c
 }
 

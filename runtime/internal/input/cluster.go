@@ -22,6 +22,8 @@ type Cluster struct {
 	DefaultNamespace string
 	// ExtraKinds returns the kinds that the Wasm modules of a snapshot read.
 	ExtraKinds func(context.Context, *snapshot.Snapshot) ([]snapshot.GroupKind, error)
+	// HasTenants reports whether a snapshot is evaluated with Tenants, which need the addresses of Pods.
+	HasTenants func(*snapshot.Snapshot) bool
 }
 
 // under lays each revision over the objects of the cluster.
@@ -35,7 +37,7 @@ func (c *Cluster) under(ctx context.Context, revisions []*snapshot.Snapshot) ([]
 		}
 		extra = append(extra, kinds...)
 	}
-	if len(extra) > 0 {
+	if c.Pods = c.Namespace == "" && slices.ContainsFunc(out, c.HasTenants); c.Pods || len(extra) > 0 {
 		return c.read(ctx, revisions, extra)
 	}
 	return out, err

@@ -7,7 +7,7 @@ var (
 		"A tenant's object uses a host or path that its Tenant does not list, or a namespace without a Tenant uses a tenant's host.",
 		"Use a granted host, or extend spec.hosts or spec.paths of the Tenant.")
 	codeNarrowed = snapshot.Notice.Code("CH-TENANT-002", "Wildcard route confined",
-		"The route's match includes hosts or paths of other owners. It serves only the rest.",
+		"A route's match or a wildcard Host includes hosts or paths of other owners. It serves only the rest.",
 		"Name the intended host and path to remove this diagnostic.")
 	codePort = snapshot.Forbidden.Code("CH-TENANT-003", "Port outside the grant",
 		"The object needs a port, address or listener that belongs to the platform or to another tenant, or that is not granted.",
@@ -19,7 +19,7 @@ var (
 		"An object from an annotation or a Wasm module belongs to the owner of the object that it came from.",
 		"Remove the namespace, or create the object in that namespace.")
 	codeReference = snapshot.Forbidden.Code("CH-TENANT-006", "Secret or backend outside the grant",
-		"A tenant's object refers to a Secret or Service outside the tenant's namespaces, to an internal IP address, or to a key file of the gateway.",
+		"A tenant's object refers to a Secret or Service outside the tenant's namespaces, a DNS name, an IP address or a key file of the gateway, and the Tenant does not grant it.",
 		"Extend spec.secrets or spec.backends of the Tenant, or create a ReferenceGrant in the target namespace.")
 	codeLimit = snapshot.Forbidden.Code("CH-TENANT-007", "Tenant limit exceeded",
 		"The tenant has more objects of this kind than spec.limits allows. The oldest ones are served.",
@@ -29,4 +29,7 @@ var (
 	codeIgnoredGuard = snapshot.Closed.Code("CH-TENANT-009", "Routes closed for a tenant's gateway-wide guard",
 		"A tenant's AuthService or Module resource restricts access. Chancery ignores the object, and the gateway has no guard of that kind.",
 		"Move the guard to a platform namespace, or delete the object to serve the routes without it.")
+	codeEndpoint = snapshot.Notice.Code("CH-TENANT-010", "Endpoint outside the grant",
+		"A tenant's Service or ConsulResolver lists an address that is neither a Pod of the tenant nor granted. The address receives no traffic.",
+		"Remove the endpoint, or add a CIDR range or the Pod's namespace to spec.backends of the Tenant.")
 )

@@ -134,8 +134,7 @@ func (c *confinement) checkReferences(f *ir.Fragments) {
 		}
 	}
 	for _, cluster := range f.Clusters {
-		if to, forbidden := r.forbiddenService(cluster); forbidden {
-			v := r.forbid(to, "spec.backends")
+		if _, v := r.checkBackend(cluster); v != nil {
 			v.path, c.clusters[cluster.Name] = c.field("spec.service", ""), v
 		} else if tls := cluster.TLS; tls != nil {
 			c.clusters[cluster.Name] = cmp.Or(c.secrets[tls.Certificate], c.secrets[tls.Validation])
@@ -163,8 +162,14 @@ func (c *confinement) addHost(h *ir.HostFragment) {
 		return
 	}
 	out := *h
-	if c.owner.Tenant != nil {
+	reserved := c.reservedWithin(h.SNI)
+	if len(reserved) > 0 {
 		out.Domain = h.SNI // a domain with a port changes how Envoy matches all other hosts of the listener
+	}
+	if len(reserved) > 0 && c.owner.Tenant == nil && !h.Synthesized && !h.Fallback { // the linker excludes them
+		c.report(c.object.About(snapshot.Warning, codeNarrowed, cmp.Or(h.At, c.field("spec.hostname", "")),
+			fmt.Sprintf("the certificate and settings for %q do not apply to the hosts of tenants, such as %q, because this namespace has no Tenant", h.SNI, reserved[0]),
+			"if tenants rely on them, add the namespace to --policy-namespaces"))
 	}
 	v, at := c.overLimit(), h.At
 	if v == nil {

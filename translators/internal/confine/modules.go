@@ -115,8 +115,8 @@ func (p *programPass) checkBackend(use backendUse) violation {
 // checkCluster rejects another tenant's Service. The platform installs Wasm modules, so they may use its Services.
 func (p *programPass) checkCluster(origin ir.Origin, c *ir.Cluster) violation {
 	r := referrer{p.grants, snapshot.NewView(p.visible()), origin, p.grants.Owner(origin.Namespace).Tenant}
-	if to, forbidden := r.forbiddenService(c); forbidden && p.grants.Owner(to.Namespace).Tenant != nil {
-		return *r.forbid(to, "spec.backends")
+	if to, v := r.checkBackend(c); v != nil && p.grants.Owner(to.service.Namespace).Tenant != nil {
+		return *v
 	}
 	return violation{}
 }

@@ -3,6 +3,7 @@ package confine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
@@ -33,13 +34,16 @@ type socket struct {
 	exclusive bool
 	// addressed is set if the object chooses its own IP address.
 	addressed bool
+	// tls is set if the claim reads the server name of TLS connections.
+	tls bool
 }
 
 func socketsOf(o *snapshot.Object) (out []socket) {
 	listener := func(i int, l gw.Listener, addressed bool) {
 		at := fmt.Sprintf("spec.listeners[%d]", i)
 		s := socket{object: o, name: string(l.Name), portPath: at + ".port", hostPath: at + ".hostname", port: int(l.Port), host: "*",
-			addressed: addressed, exclusive: l.Protocol == gw.TCPProtocolType || l.Protocol == gw.UDPProtocolType}
+			addressed: addressed, exclusive: l.Protocol == gw.TCPProtocolType || l.Protocol == gw.UDPProtocolType,
+			tls: l.Protocol == gw.HTTPSProtocolType || l.Protocol == gw.TLSProtocolType}
 		if l.Hostname != nil && *l.Hostname != "" && !s.exclusive {
 			s.host = strings.ToLower(string(*l.Hostname))
 		}
@@ -47,10 +51,10 @@ func socketsOf(o *snapshot.Object) (out []socket) {
 	}
 	switch spec := o.Spec.(type) {
 	case *v3alpha1.ListenerSpec:
-		return []socket{{object: o, portPath: "spec.port", port: int(spec.Port), host: "*"}}
+		return []socket{{object: o, portPath: "spec.port", port: int(spec.Port), host: "*", tls: readsTLS(spec)}}
 	case *v3alpha1.TCPMappingSpec:
 		host := cmp.Or(strings.ToLower(spec.Host), "*")
-		return []socket{{object: o, portPath: "spec.port", hostPath: "spec.host", port: int(spec.Port), host: host, exclusive: host == "*", addressed: spec.Address != ""}}
+		return []socket{{object: o, portPath: "spec.port", hostPath: "spec.host", port: int(spec.Port), host: host, exclusive: host == "*", addressed: spec.Address != "", tls: host != "*"}}
 	case *gw.GatewaySpec:
 		for i, l := range spec.Listeners {
 			listener(i, l, len(spec.Addresses) > 0)
@@ -102,7 +106,7 @@ func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared []socket)
 		case attaches && granted && !wanted.addressed && !servesHTTP(spec):
 		case owner.Tenant == nil && (!attaches || !wanted.exclusive || !servesHTTP(spec)):
 		case wanted.joins(other):
-			joined = true
+			joined = joined || other.tls || !wanted.tls // the first TLS claim adds a listener filter, which drains the port
 		default:
 			return &violation{codePort, wanted.portPath, fmt.Sprintf("port %d belongs to %s", wanted.port, other.object.Ref), "attach routes to that listener, or use another port"}
 		}
@@ -120,6 +124,10 @@ func servesHTTP(spec *v3alpha1.ListenerSpec) bool {
 		}
 	}
 	return strings.HasPrefix(string(spec.Protocol), "HTTP")
+}
+
+func readsTLS(spec *v3alpha1.ListenerSpec) bool {
+	return slices.Contains(spec.ProtocolStack, "TLS") || spec.Protocol == "TLS" || strings.HasPrefix(string(spec.Protocol), "HTTPS")
 }
 
 func portViolation(owner tenancy.Owner, path string, port int) *violation {

@@ -1,7 +1,8 @@
-// Package confine isolates tenants. It works in three steps, and does nothing if there are no tenants:
+// Package confine isolates tenants. It works in these steps, and does nothing if there are no tenants:
 //
 //   - Objects removes the objects that front ends must not read, because reading them changes other objects' fragments.
 //   - Fragments limits each object's fragments to its owner's grant.
+//   - Clusters replaces the DNS names and cluster IPs that a tenant could redirect, and Endpoints checks the addresses behind them.
 //   - Program handles the rules that depend on the linked result, including changes by Wasm modules.
 package confine
 
@@ -26,6 +27,9 @@ type Stage struct {
 	foreign map[snapshot.Ref]foreignFragments
 	configs map[*ir.RouteConfig]*ir.RouteConfig
 	hosts   map[hostName]*confinedHost
+
+	pins  pins
+	audit audit
 }
 
 // New returns the stage for the grants, or nil if grants is nil. serves reports whether an object is meant for this installation.
@@ -34,7 +38,7 @@ func New(grants *tenancy.Grants, serves func(*snapshot.Snapshot, *snapshot.Objec
 		return nil
 	}
 	return &Stage{grants: grants, serves: serves, in: snapshot.Empty(), out: snapshot.Empty(),
-		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}}
+		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, audit: newAudit()}
 }
 
 // Grants returns the stage's grants. s may be nil.

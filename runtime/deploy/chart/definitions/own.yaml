@@ -367,9 +367,9 @@ spec:
               description: A Tenant grants hosts, paths and ports to a set of namespaces. Set namespaces or namespaceSelector.
               properties:
                 backends:
-                  description: Backends outside its namespaces that the tenant may use, such as namespace/name or namespace/*.
+                  description: 'Backends outside its namespaces that the tenant may use: Services (namespace/name or namespace/*), DNS names (exact or *.suffix) and CIDR ranges.'
                   items:
-                    pattern: ^[a-z0-9-]+/([*]|[a-z0-9.-]+)$|^[0-9a-f.:]+/[0-9]{1,3}$|^([*]|[a-z0-9_-]+)[a-z0-9_.-]*[.]consul$
+                    pattern: ^[a-z0-9-]+/([*]|[a-z0-9.-]+)$|^[0-9a-f.:]+/[0-9]{1,3}$|^([*]|[a-z0-9_-]+)([.][a-z0-9_-]+)*[.][a-z0-9_-]*[a-z][a-z0-9_-]*$
                     type: string
                   type: array
                 hosts:

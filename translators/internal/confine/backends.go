@@ -1,0 +1,72 @@
+package confine
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// checkBackend returns the first destination behind the cluster that the object may not use, and the violation. The violation is
+// nil if there is none.
+func (r referrer) checkBackend(c *ir.Cluster) (destination, *violation) {
+	hosts := []string{hostOf(c)}
+	for _, more := range c.More {
+		hosts = append(hosts, more.Host)
+	}
+	for _, host := range append(hosts, c.ClusterIP, c.DNSName) {
+		if host == "" {
+			continue
+		}
+		chooser, via := r, ""
+		for _, d := range (resolver{r.grants, r.view}).follow(host) {
+			if v := chooser.checkDestination(d); v != nil {
+				v.message += via
+				return d, v
+			}
+			// The owner of an ExternalName Service chooses its target.
+			if owner := r.grants.Owner(d.service.Namespace).Tenant; owner != chooser.tenant {
+				chooser.tenant, chooser.from = owner, d.service
+			}
+			via = "; it is the externalName of " + d.service.String()
+		}
+	}
+	return destination{}, nil
+}
+
+func (r referrer) checkDestination(d destination) *violation {
+	const field = "spec.backends"
+	if d.service.Name != "" && !r.allows(d.service, r.tenant.Backends) {
+		v := r.forbid(d.service, field)
+		if d.short {
+			v.help += fmt.Sprintf("; if %q is an external name, end it with a dot", d.name)
+		}
+		return v
+	}
+	if d.local() {
+		return nil
+	}
+	address := d.address
+	if d.name == "localhost" || strings.HasSuffix(d.name, ".localhost") {
+		address = netip.AddrFrom4([4]byte{127, 0, 0, 1})
+	}
+	switch {
+	case address.IsValid():
+		// In a cluster, loopback leads to the gateway's own listeners and sidecars.
+		if r.tenant.AllowsAddress(address) || address.IsLoopback() && !r.view.PodsListed() {
+			return nil
+		}
+		return r.forbid(snapshot.Ref{Kind: "address", Name: singleAddress(address)}, field)
+	case slices.ContainsFunc(r.tenant.Backends, func(grant string) bool { return !strings.Contains(grant, "/") && covers(grant, d.name) }):
+		return nil
+	case strings.HasSuffix(d.name, ".consul"):
+		return r.forbid(snapshot.Ref{Kind: "Consul service", Name: d.name}, field)
+	}
+	return r.forbid(snapshot.Ref{Kind: "DNS name", Name: d.name}, field)
+}
+
+// singleAddress returns the CIDR range that contains only the address.
+func singleAddress(a netip.Addr) string { return netip.PrefixFrom(a, a.BitLen()).String() }

@@ -1,0 +1,107 @@
+package confine
+
+import (
+	"cmp"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// pin is the replacement for a linked cluster, and its endpoint request if it needs one.
+type pin struct {
+	cluster *ir.Cluster
+	request *ir.EndpointRequest
+}
+
+// pins caches the last call of Clusters.
+type pins struct {
+	byCluster map[*ir.Cluster]pin
+	// listed is the result of PodsListed.
+	listed bool
+	// The arguments and results of the call.
+	linked, clusters         []*ir.Cluster
+	linkedRequests, requests []*ir.EndpointRequest
+}
+
+// Clusters makes tenants' clusters independent of what tenants can write to kube-proxy and to the cluster's DNS, which would
+// follow an EndpointSlice or an externalName before Chancery has checked it:
+//
+//   - A tenant's Service is reached through its endpoints, which EndpointFilter checks.
+//   - A tenant's ExternalName Service is replaced with its target.
+//   - The short name of another Service is qualified, so that public DNS cannot answer for it.
+//
+// It changes nothing unless the snapshot lists the cluster's Pods. Call it after Objects, with the changes since the last call.
+func (s *Stage) Clusters(p *ir.Program, requests []*ir.EndpointRequest, changes []snapshot.Change) (*ir.Program, []*ir.EndpointRequest) {
+	last, listed := &s.pins, s.in.PodsListed()
+	resolveAgain := listed != last.listed || slices.ContainsFunc(changes, func(c snapshot.Change) bool {
+		k := c.Ref().GroupKind()
+		return k == snapshot.KindService || k == snapshot.KindNamespace
+	})
+	if resolveAgain || !slices.Equal(p.Clusters, last.linked) || !slices.Equal(requests, last.linkedRequests) {
+		next := pins{listed: listed, linked: p.Clusters, clusters: p.Clusters, linkedRequests: requests, requests: requests}
+		if listed {
+			s.pinAll(&next, resolveAgain)
+		}
+		s.audit.watch(s, next.requests, listed != last.listed)
+		s.pins = next
+	}
+	if !s.grants.Enforced() {
+		return p, requests
+	}
+	out := *p
+	out.Clusters = s.pins.clusters
+	return &out, s.pins.requests
+}
+
+// pinAll fills in the results of next. Pins that are equal to those of the last call keep their pointers.
+func (s *Stage) pinAll(next *pins, resolveAgain bool) {
+	next.byCluster = make(map[*ir.Cluster]pin, len(s.pins.byCluster))
+	next.clusters, next.requests = slices.Clone(next.linked), slices.Clone(next.linkedRequests)
+	for i, c := range next.linked {
+		p, cached := s.pins.byCluster[c]
+		if !cached || resolveAgain {
+			if now := s.pin(c); !reflect.DeepEqual(now, p) {
+				p = now
+			}
+		}
+		if next.byCluster[c], next.clusters[i] = p, cmp.Or(p.cluster, c); p.request != nil {
+			next.requests = append(next.requests, p.request)
+		}
+	}
+	slices.SortStableFunc(next.requests, func(a, b *ir.EndpointRequest) int { return strings.Compare(a.Name, b.Name) })
+	next.requests = slices.CompactFunc(next.requests, func(a, b *ir.EndpointRequest) bool { return a.Name == b.Name })
+}
+
+// pin returns the zero value for a cluster that needs no change.
+func (s *Stage) pin(c *ir.Cluster) pin {
+	if c.Discovery == ir.DiscoveryEDS || !slices.ContainsFunc(c.Origins, func(o ir.Origin) bool { return s.grants.Owner(o.Namespace).Tenant != nil }) {
+		return pin{}
+	}
+	r := resolver{s.grants, snapshot.NewView(s.visible())}
+	chain := r.follow(hostOf(c))
+	to, out := chain[len(chain)-1], *c
+	out.ClusterIP = ""
+	switch {
+	case to.local() && s.grants.Owner(to.service.Namespace).Tenant != nil:
+		request := &ir.EndpointRequest{Namespace: to.service.Namespace, Service: to.service.Name, Port: c.Port, Pod: to.pod, Hostname: c.Host}
+		request.Name = fmt.Sprintf("k8s/%s/%s/%d/as/%s", request.Namespace, request.Service, c.Port, c.Host)
+		spec := r.service(to)
+		request.PodPort = to.pod != "" || spec != nil && spec.ClusterIP == "None"
+		out.Discovery, out.EndpointSet, out.Namespace, out.Service = ir.DiscoveryEDS, request.Name, request.Namespace, request.Service
+		out.DNSFamily, out.RespectDNSTTL = "", false
+		return pin{&out, request}
+	case len(chain) > 1 && to.address.IsValid():
+		out.ClusterIP = to.address.String()
+	case len(chain) == 1 && (!to.short || c.ClusterIP != ""):
+		return pin{}
+	case to.short:
+		out.DNSName = to.name + ".svc"
+	default:
+		out.DNSName = to.name + "." // as in a CNAME record, the search path does not apply
+	}
+	return pin{cluster: &out}
+}

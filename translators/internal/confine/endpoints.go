@@ -1,0 +1,207 @@
+package confine
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// Service identifies a group of EndpointSlices: those of a Kubernetes Service, or of a Consul service of one resolver.
+type Service struct{ Namespace, Name string }
+
+// ServiceOf returns the group that a request reads.
+func ServiceOf(r *ir.EndpointRequest) Service { return Service{r.Namespace, r.Service} }
+
+// EndpointFilter selects the addresses that a Service may list. The zero value keeps all.
+type EndpointFilter struct {
+	snapshot *snapshot.Snapshot
+	service  Service
+	tenant   *tenancy.Tenant
+	// podsListed is set if the snapshot shows which namespace has each Pod address.
+	podsListed bool
+	// hasSelector is set only without podsListed.
+	hasSelector bool
+}
+
+// NewEndpointFilter returns the filter for a Service. grants may be nil.
+func NewEndpointFilter(grants *tenancy.Grants, s *snapshot.Snapshot, service Service) EndpointFilter {
+	if !grants.Enforced() {
+		return EndpointFilter{}
+	}
+	return filterFor(grants, s, service)
+}
+
+func filterFor(grants *tenancy.Grants, s *snapshot.Snapshot, service Service) EndpointFilter {
+	f := EndpointFilter{snapshot: s, service: service, tenant: grants.Owner(service.Namespace).Tenant, podsListed: s.PodsListed()}
+	if f.podsListed {
+		return f
+	}
+	if o := s.Get(snapshot.KindService, service.Namespace, service.Name); o != nil {
+		spec, _ := o.Spec.(*snapshot.Service)
+		f.hasSelector = spec != nil && spec.HasSelector
+	}
+	return f
+}
+
+// Keeps reports whether an address may receive traffic. A tenant's slice may list granted addresses, and Pods of the
+// tenant or of a namespace that is granted as a whole.
+//
+// Files do not show the Pods. There, the slices of a Service with a selector count as written by Kubernetes, and loopback
+// addresses as local backends.
+func (f EndpointFilter) Keeps(address netip.Addr) bool {
+	if f.tenant == nil {
+		return true
+	}
+	address = address.Unmap()
+	if !f.podsListed {
+		return f.hasSelector || address.IsLoopback() || f.tenant.AllowsAddress(address)
+	}
+	hasPod := func(namespace string) bool { return f.snapshot.HasPod(namespace, address) }
+	return hasPod(f.service.Namespace) || f.tenant.AllowsAddress(address) || slices.ContainsFunc(f.tenant.Namespaces, hasPod) ||
+		slices.ContainsFunc(f.tenant.Backends, func(grant string) bool {
+			namespace, whole := strings.CutSuffix(grant, "/*")
+			return whole && hasPod(namespace)
+		})
+}
+
+// audit tracks the endpoints of the tenants' Services that clusters use, in either mode.
+type audit struct {
+	// addresses holds the addresses that each Service lists, and listing is its inverse.
+	addresses map[Service][]netip.Addr
+	listing   map[netip.Addr][]Service
+	// violations holds the Services that list a forbidden address.
+	violations map[Service]violation
+	// pending holds the Services that the next call of Endpoints must check.
+	pending map[Service]bool
+}
+
+func newAudit() audit {
+	return audit{map[Service][]netip.Addr{}, map[netip.Addr][]Service{}, map[Service]violation{}, map[Service]bool{}}
+}
+
+// watch replaces the tracked Services with those of the requests. With all set, it checks the known ones again too.
+func (a *audit) watch(s *Stage, requests []*ir.EndpointRequest, all bool) {
+	wanted := make(map[Service]bool, len(a.addresses))
+	for _, r := range requests {
+		if service := ServiceOf(r); s.grants.Owner(r.Namespace).Tenant != nil {
+			wanted[service] = true
+			if _, known := a.addresses[service]; all || !known {
+				a.pending[service] = true
+			}
+		}
+	}
+	for service := range a.addresses {
+		if !wanted[service] {
+			a.remove(service)
+			delete(a.pending, service)
+		}
+	}
+}
+
+func (a *audit) remove(service Service) {
+	for _, address := range a.addresses[service] {
+		if a.listing[address] = slices.DeleteFunc(a.listing[address], func(s Service) bool { return s == service }); len(a.listing[address]) == 0 {
+			delete(a.listing, address)
+		}
+	}
+	delete(a.addresses, service)
+	delete(a.violations, service)
+}
+
+// Endpoints checks the tracked Services that the changes affect, and reports whether the result of WithheldEndpoints changes.
+// stale holds the Services whose own objects changed. Endpoints adds those that are affected in another way.
+func (s *Stage) Endpoints(changes []snapshot.Change, stale map[Service]bool) (changed bool) {
+	a := &s.audit
+	for _, c := range changes {
+		for _, o := range [...]*snapshot.Object{c.Old, c.New} {
+			if address, ok := o.PodRecord(); ok {
+				for _, service := range a.listing[address] {
+					stale[service] = true
+				}
+			}
+		}
+	}
+	for service := range a.pending {
+		stale[service] = true
+	}
+	for service := range stale {
+		if _, known := a.addresses[service]; known || a.pending[service] {
+			before := a.violations[service]
+			a.check(filterFor(s.grants, s.visible(), service))
+			changed = changed || a.violations[service] != before
+		}
+	}
+	// The caller may abandon this snapshot for a compile, whose changes would then not cover these Services.
+	if a.pending = map[Service]bool{}; changed {
+		for service := range stale {
+			if _, known := a.addresses[service]; known {
+				a.pending[service] = true
+			}
+		}
+	}
+	return changed
+}
+
+// check records the addresses of the filter's Service, and its violation if it has one.
+func (a *audit) check(f EndpointFilter) {
+	a.remove(f.service)
+	var addresses []netip.Addr
+	for o := range f.snapshot.EndpointSlices(f.service.Namespace, f.service.Name) {
+		slice, ok := o.Spec.(*snapshot.EndpointSlice)
+		if !ok {
+			continue
+		}
+		for _, e := range slice.Endpoints {
+			for _, text := range e.Addresses {
+				address, err := netip.ParseAddr(text)
+				if err != nil || !e.Ready && !e.Serving {
+					continue
+				}
+				address = address.Unmap()
+				addresses, a.listing[address] = append(addresses, address), append(a.listing[address], f.service)
+				if _, found := a.violations[f.service]; !found && !f.Keeps(address) {
+					a.violations[f.service] = f.violation(o, address)
+				}
+			}
+		}
+	}
+	a.addresses[f.service] = addresses
+}
+
+func (f EndpointFilter) violation(slice *snapshot.Object, address netip.Addr) violation {
+	source := slice.Ref.String()
+	if strings.HasPrefix(f.service.Name, "consul:") {
+		source = "the tenant's ConsulResolver"
+	}
+	return violation{code: codeEndpoint,
+		message: fmt.Sprintf("endpoint %s from %s receives no traffic: it is not granted to tenant %s, and is not known to be one of its Pods", address, source, f.tenant.Name),
+		help:    fmt.Sprintf("remove the endpoint, or add %q or a wider range to spec.backends of the Tenant", singleAddress(address))}
+}
+
+// WithheldEndpoints returns a warning for each object that uses a Service with a forbidden address.
+func (s *Stage) WithheldEndpoints() (out []snapshot.Diagnostic) {
+	if len(s.audit.violations) == 0 {
+		return nil
+	}
+	bySet := map[string]violation{}
+	for _, r := range s.pins.requests {
+		if v, ok := s.audit.violations[ServiceOf(r)]; ok {
+			bySet[r.Name] = v
+		}
+	}
+	for _, c := range s.pins.clusters {
+		v, ok := bySet[c.EndpointSet]
+		if !ok {
+			continue
+		}
+		for _, origin := range c.Origins {
+			out = append(out, s.inMode(snapshot.Diagnostic{Severity: snapshot.Warning, Code: v.code, Object: origin, Message: v.message, Help: v.help}))
+		}
+	}
+	return out
+}
