@@ -174,7 +174,8 @@ func (s *Supply) Check() []snapshot.Diagnostic {
 			}
 			ok = true
 		}
-		return ok || slices.Contains(w.tenancy.Findings, d)
+		advisory := func(m engine.Module) bool { return m.Advisory && m.File == d.Position.File }
+		return ok || slices.Contains(w.tenancy.Findings, d) || slices.ContainsFunc(s.Modules, advisory)
 	}
 	found := slices.DeleteFunc(w.findings, func(d snapshot.Diagnostic) bool { return d.Severity != snapshot.Error || tolerated(d) })
 	if s.Incomplete != nil {

@@ -97,10 +97,10 @@ func (w *world) selectPolicies(o *snapshot.Object, input string, accepts func(en
 			if !accepts(p.Inputs) || !selects(&p.Spec.Match, o, q.owner) && (atHome == nil || !selects(&p.Spec.Match, atHome, w.tenancy.Name(atHome.Namespace))) {
 				continue
 			}
-			if p.Broken != nil || p.Quarantined() {
-				q.broken = append(q.broken, p)
-			} else {
+			if p.Broken == nil && !p.Quarantined() {
 				out = append(out, p)
+			} else if p.FailsFor(o, w.labels[o.Namespace]) {
+				q.broken = append(q.broken, p)
 			}
 		}
 		return out

@@ -108,7 +108,7 @@ func (w *World) read(o *snapshot.Object, invalid *snapshot.Diagnostic) {
 	case KindTenant:
 		t := &Tenant{Object: o}
 		if t.Invalid = validate(&t.Spec, func() { w.checkTenant(t); w.checkGrants(t) }); t.Invalid != nil {
-			t.Spec = salvageSpec[TenantSpec](o)
+			t.Spec = SalvageSpec[TenantSpec](o)
 			if invalid != nil {
 				t.Spec.Namespaces = appendNamespaces(t.Spec.Namespaces, invalid.Document)
 			}
@@ -120,7 +120,7 @@ func (w *World) read(o *snapshot.Object, invalid *snapshot.Diagnostic) {
 			w.Exceptions = append(w.Exceptions, e)
 			return
 		}
-		e.Spec = salvageSpec[ExceptionSpec](o)
+		e.Spec = SalvageSpec[ExceptionSpec](o)
 		e.Expiry, _ = time.Parse(time.RFC3339, e.Spec.Expires) // an unreadable time counts as expired
 		w.InvalidExceptions = append(w.InvalidExceptions, e)
 	}

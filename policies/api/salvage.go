@@ -71,8 +71,9 @@ func appendNamespaces(known []string, document string) []string {
 	return slices.Compact(known)
 }
 
-// salvageSpec returns the readable part of an invalid object's spec. It tells which objects the invalid one was meant to guard.
-func salvageSpec[T any](o *snapshot.Object) T {
+// SalvageSpec returns the readable part of an invalid object's spec, which identifies the objects that it was meant to guard.
+// The fields of T need JSON tags.
+func SalvageSpec[T any](o *snapshot.Object) T {
 	var body struct {
 		Spec T `json:"spec"`
 	}
@@ -145,7 +146,7 @@ func anagram(a, b string) bool {
 
 // salvagePolicy returns the readable part of an invalid Policy. Unknown values select the strictest setting.
 func salvagePolicy(o *snapshot.Object) PolicySpec {
-	s := salvageSpec[PolicySpec](o)
+	s := SalvageSpec[PolicySpec](o)
 	if !slices.Contains([]Enforcement{EnforceWarn, EnforceDryRun, EnforceAudit}, s.Enforcement) {
 		s.Enforcement = EnforceDeny
 	}

@@ -29,6 +29,13 @@ type Module struct {
 	RegoV0 bool
 	// Generated marks code that Chancery adds, which does not count toward test coverage.
 	Generated bool
+	// Broken, if set, is the error in the object from which the Rego module was generated. Only its METADATA is loaded, as a
+	// broken policy.
+	Broken *snapshot.Diagnostic
+	// Selects, if set, is the part of the policy's match that its rules evaluate. See Policy.FailsFor.
+	Selects func(o *snapshot.Object, namespaceLabels map[string]string) bool
+	// Advisory marks shared code that belongs only to policies that are not enforced. Its errors do not reject a revision.
+	Advisory bool
 }
 
 // IsTest reports whether the module is only for `chancery policy test`.

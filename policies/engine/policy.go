@@ -44,6 +44,12 @@ type Policy struct {
 	reads      projection
 	has        map[string]bool // names of entry points
 	modules    []*module
+	selects    func(*snapshot.Object, map[string]string) bool
+}
+
+// FailsFor reports whether a broken or quarantined policy affects an object that Spec.Match selects.
+func (p *Policy) FailsFor(o *snapshot.Object, namespaceLabels map[string]string) bool {
+	return p.selects == nil || p.selects(o, namespaceLabels)
 }
 
 // Stats counts what a policy did. All fields may be read at any time.

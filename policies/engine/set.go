@@ -131,7 +131,10 @@ func (b *builder) collect() {
 		b.in.Modules = b.in.Modules[:maxModules]
 	}
 	for i := range b.in.Modules {
-		if m := &b.in.Modules[i]; !m.IsTest() {
+		if m := &b.in.Modules[i]; m.Broken != nil {
+			b.report(*m.Broken)
+			b.failClosed(m, m.Broken)
+		} else if !m.IsTest() {
 			if _, failed := b.add(m); failed != nil {
 				b.failClosed(m, failed)
 			}
@@ -343,7 +346,7 @@ func (b *builder) instance(o *api.Policy, tenant string) *Policy {
 // bind joins an instance with its package.
 func (b *builder) bind(p *Policy, at *pkg) *Policy {
 	p.Rules, p.has, p.Broken = at.rules, at.has, cmp.Or(p.Broken, at.broken, b.brokenDependency(b.set.units[p.Tenant], at))
-	p.modules, p.reads, p.Inputs = at.mods, at.reads, at.inputs
+	p.modules, p.reads, p.Inputs, p.selects = at.mods, at.reads, at.inputs, at.mods[0].Selects
 	if d := p.finish(at.digest); d != nil && p.Broken == nil {
 		b.report(*d)
 		p.Broken = d

@@ -53,7 +53,11 @@ func (m *Module) PackageError() *snapshot.Diagnostic {
 // failClosed adds a broken policy in place of a file that did not load, so that the objects it matches are not admitted unchecked.
 func (b *builder) failClosed(m *Module, cause *snapshot.Diagnostic) {
 	name, meta := header(*m)
-	b.unloaded = append(b.unloaded, &Policy{ID: m.File, Package: name, Meta: meta, Spec: merged(api.PolicySpec{}, meta.Spec), Broken: cause})
+	p := &Policy{ID: m.File, Package: name, Meta: meta, Spec: merged(api.PolicySpec{}, meta.Spec), Broken: cause, selects: m.Selects}
+	if m.Generated {
+		p.ID = cmp.Or(meta.ID, p.ID)
+	}
+	b.unloaded = append(b.unloaded, p)
 }
 
 // placeholders returns the broken policies that replace unloaded files and sources.
@@ -124,4 +128,4 @@ func (p *Policy) DependsOnMatch() bool {
 
 // CodeIncomplete reports a file of a policy source that cannot be decoded.
 var CodeIncomplete = snapshot.Notice.Code("CH-POLICY-084", "Invalid file in a policy source",
-	"A YAML or JSON file in --policies cannot be decoded, so policies or their data may be missing.", "Correct the file.")
+	"A YAML or JSON file in --policies cannot be decoded, so policies or their data may be missing; or a Gatekeeper constraint or its template is invalid.", "Correct the file.")

@@ -76,6 +76,19 @@ func TestBrokenDryRunDoesNotRejectRevision(t *testing.T) {
 	}
 }
 
+func TestBrokenDryRunConstraintDoesNotRejectRevision(t *testing.T) {
+	dir, state := folder(t, map[string]string{"a.rego": rego}), t.TempDir()
+	running := run(t, dir, state, nil)
+	before := running.Current().Digest
+	put(t, dir, "c.yaml", "{apiVersion: constraints.gatekeeper.sh/v1beta1, kind: T, metadata: {name: c}, spec: {enforcementAction: dryrun}}")
+	running.look(t.Context(), false)
+	for _, w := range []*Watcher{running, run(t, dir, state, nil), run(t, dir, "", nil)} {
+		if s := w.Current(); !w.Ready() || s.Digest == before || found(s) != "CH-POLICY-084" {
+			t.Errorf("ready %t, digest %s, diagnostics %v", w.Ready(), s.Digest, s.Findings)
+		}
+	}
+}
+
 func TestEmptySource(t *testing.T) {
 	for _, files := range []map[string]string{{}, {"README.md": "x"}, {"p.yaml": "\n"}, {".manifest": "{}", "data.json": "{}\n"}} {
 		if _, err := Read(t.Context(), []string{folder(t, files)}, nil); !errors.Is(err, ErrEmpty) {

@@ -72,13 +72,7 @@ func (j *joiner) adapt() {
 	conftest := adapter.Conftest(j.Modules)
 	constraints, found := adapter.Gatekeeper(j.gatekeeper)
 	j.Modules = slices.Concat(j.Modules, conftest, constraints)
-	for _, d := range found {
-		if d.Severity == snapshot.Error {
-			j.incomplete(d)
-		} else {
-			j.Findings = append(j.Findings, d)
-		}
-	}
+	j.Findings = append(j.Findings, found...)
 }
 
 // fileName returns the name of a file of a source. name is empty if the source is that file.

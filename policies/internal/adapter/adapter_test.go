@@ -95,6 +95,7 @@ func TestConstraintMatch(t *testing.T) {
 		"": "cart shop web",
 		"kinds: [{apiGroups: [''], kinds: ['*']}]":                            "shop web",
 		"kinds: [{apiGroups: [getambassador.io], kinds: [Mapping, Service]}]": "cart",
+		"kinds: [{apiGroups: ['', apps], kinds: [Service]}]":                  "web",
 		"scope: Cluster":                            "shop",
 		"scope: Namespaced, namespaces: ['sh*']":    "cart",
 		"excludedNamespaces: [shop]":                "web",
@@ -109,6 +110,11 @@ func TestConstraintMatch(t *testing.T) {
 				want = append(want, "error "+name+": hit")
 			}
 			expect(t, admitter(read(t, "t.yaml", constraint("Always", "match: {"+match+"}")+always)), load(t, objects), want...)
+			for _, broken := range []string{"paramters: {}", "parameters: {text: 1}"} {
+				if got := denied(t, read(t, "t.yaml", constraint("Always", broken+", match: {"+match+"}")+always)); got != names {
+					t.Errorf("with %s: denied %q, want %q", broken, got, names)
+				}
+			}
 		})
 	}
 }
@@ -130,22 +136,90 @@ func TestTemplatesHaveSeparatePackages(t *testing.T) {
 	expect(t, admitter(read(t, "t.yaml", old+current+constraint("Old", "")+constraint("New", ""))), load(t, cart), "error cart: getambassador.io", "error cart: shop")
 }
 
-func TestInvalidGatekeeperObjectsFailClosed(t *testing.T) {
-	for name, text := range map[string]string{
-		"no template": constraint("Always", ""),
-		"field":       always + constraint("Always", "match: {name: none}, paramters: {}"),
-		"parameter":   always + constraint("Always", "match: {name: none}, parameters: {text: 1}"),
-		"action":      always + constraint("Always", "match: {name: none}, enforcementAction: block"),
-		"CEL":         template("T", "code: [{engine: K8sNativeValidation}]") + constraint("T", ""),
-		"syntax":      template("T", `rego: "package p\nviolation[x] {"`) + constraint("T", ""),
-		"unsafe":      template("T", `rego: "package p\nviolation[x] { true }"`) + constraint("T", ""),
-	} {
-		s := read(t, "t.yaml", text)
-		if out, found := admitter(s).Admit(load(t, cart)); len(s.Check()) == 0 || len(out.Kinds()) > 0 {
-			t.Errorf("%s: admitted %v with %v", name, out.Kinds(), found)
+// denied returns the sorted names of the test objects that the policies do not admit.
+func denied(t *testing.T, s *policies.Supply) string {
+	t.Helper()
+	in := load(t, objects)
+	out, _ := admitter(s).Admit(in)
+	var names []string
+	for _, kind := range in.Kinds() {
+		for o := range in.List(kind) {
+			if out.Get(kind, o.Namespace, o.Name) == nil {
+				names = append(names, o.Name)
+			}
 		}
 	}
+	slices.Sort(names)
+	return strings.Join(names, " ")
+}
+
+func TestBrokenConstraintAffectsOnlyItself(t *testing.T) {
+	const rule = `package p\nviolation[1] { true }`
+	valid := template("T", `rego: "`+rule+`"`)
+	scoped := func(action, point string) string {
+		return "enforcementAction: scoped, scopedEnforcementActions: [{action: " + action + ", enforcementPoints: [{name: " + point + "}]}]"
+	}
+	for name, c := range map[string]struct{ template, spec, match string }{
+		"no template":    {},
+		"field":          {template: valid, spec: ", paramters: {}"},
+		"parameter":      {template: valid, spec: ", parameters: {text: 1}"},
+		"too large":      {template: valid, spec: ", parameters: {text: " + strings.Repeat("a", 300<<10) + "}"},
+		"match":          {template: valid, match: ", kinds: zz"},
+		"selector":       {template: valid, match: ", labelSelector: {matchExpressions: [{key: a, operator: Is}]}"},
+		"CEL":            {template: template("T", "code: [{engine: K8sNativeValidation}]")},
+		"syntax":         {template: template("T", `rego: "package p\nviolation[x] {"`)},
+		"no package":     {template: template("T", `rego: "violation[1] { true }"`)},
+		"unsafe":         {template: template("T", `rego: "package p\nviolation[x] { true }", libs: ["package lib.a\nb[x] { true }"]`)},
+		"template field": {template: template("T", "rego: 1")},
+		"template kind":  {template: strings.Replace(valid, "kind: T", "kind: 'T T'", 1)},
+		"schema":         {template: strings.Replace(valid, "type: string", "type: text", 1)},
+		"two targets":    {template: template("T", "}, {")},
+		"two templates":  {template: valid + template("T", `rego: "`+rule+`\n"`)},
+	} {
+		for action, want := range map[string]string{
+			"enforcementAction: deny":             "cart",
+			"enforcementAction: block":            "cart",
+			scoped("deny", "'*'"):                 "cart",
+			"enforcementAction: warn":             "",
+			"enforcementAction: dryrun":           "",
+			scoped("warn", "'*'"):                 "",
+			scoped("deny", "audit.gatekeeper.sh"): "",
+			scoped("deny", "vap.k8s.io"):          "",
+		} {
+			// Another constraint in the same file stays enforced.
+			other := always + constraint("Always", "match: {name: web}")
+			s := read(t, "t.yaml", other+c.template+constraint("T", action+c.spec+", match: {name: cart"+c.match+"}"))
+			if got, rejections := denied(t, s), s.Check(); got != strings.TrimSpace(want+" web") || (len(rejections) > 0) != (want != "") {
+				t.Errorf("%s, %s: denied %q, revision rejected by %v", name, action, got, rejections)
+			}
+		}
+	}
+	expect(t, admitter(read(t, "t.yaml", constraint("T", "enforcementAction: dryrun"))), load(t, cart),
+		"error c: no ConstraintTemplate defines the kind T", "warning cart: policy T/c cannot evaluate the object: no ConstraintTemplate defines the kind T")
+	if _, found := admitter(read(t, "t.yaml", always+constraint("Always", "match: {name: none}, paramters: {}"))).Admit(load(t, cart)); len(found) != 1 {
+		t.Errorf("want only the constraint's error, got %v", found)
+	}
 	expect(t, admitter(read(t, "t.yaml", always)), load(t, cart), "warning always: no constraint uses the template")
+}
+
+func TestDuplicateConstraints(t *testing.T) {
+	deny, dryrun := constraint("Always", "match: {name: cart}"), constraint("Always", "enforcementAction: dryrun")
+	for _, c := range []struct {
+		first, second, want string
+		rejected            bool
+	}{
+		{dryrun, deny, "cart", false},
+		{deny, dryrun, "cart", false},
+		{deny, deny + always, "cart", false},
+		{dryrun, constraint("Always", "enforcementAction: warn"), "", false},
+		{deny, constraint("Always", "match: {name: web}"), "cart web", true},
+	} {
+		for _, s := range []*policies.Supply{read(t, "a.yaml", always+c.first+c.second), read(t, "a.yaml", always+c.first, "b.yaml", c.second)} {
+			if got, rejections := denied(t, s), s.Check(); got != c.want || (len(rejections) > 0) != c.rejected {
+				t.Errorf("%s%sdenied %q, revision rejected by %v", c.first, c.second, got, rejections)
+			}
+		}
+	}
 }
 
 func TestInventory(t *testing.T) {

@@ -20,41 +20,32 @@ import (
 var reviewModule []byte
 
 type constraintSpec struct {
-	Match                    constraintMatch
-	Parameters               map[string]any
-	EnforcementAction        string
-	ScopedEnforcementActions []scopedAction
+	Match                    constraintMatch `json:"match"`
+	Parameters               map[string]any  `json:"parameters"`
+	EnforcementAction        string          `json:"enforcementAction"`
+	ScopedEnforcementActions []scopedAction  `json:"scopedEnforcementActions"`
 }
 
 type scopedAction struct {
-	Action            string
-	EnforcementPoints []struct{ Name string }
+	Action            string             `json:"action"`
+	EnforcementPoints []enforcementPoint `json:"enforcementPoints"`
 }
 
-// constraintMatch is evaluated by review.rego.
-type constraintMatch struct {
-	Kinds []struct {
-		APIGroups []string `json:"apiGroups,omitempty"`
-		Kinds     []string `json:"kinds,omitempty"`
-	} `json:"kinds,omitempty"`
-	Scope              string                `json:"scope,omitempty"`
-	Source             string                `json:"source,omitempty"`
-	Name               string                `json:"name,omitempty"`
-	Namespaces         []string              `json:"namespaces,omitempty"`
-	ExcludedNamespaces []string              `json:"excludedNamespaces,omitempty"`
-	LabelSelector      *metav1.LabelSelector `json:"labelSelector,omitempty"`
-	NamespaceSelector  *metav1.LabelSelector `json:"namespaceSelector,omitempty"`
+type enforcementPoint struct {
+	Name string `json:"name"`
 }
 
-// kinds returns the kinds that can match, or nil for all.
-func (m *constraintMatch) kinds() (out []string) {
-	for _, k := range m.Kinds {
-		if len(k.Kinds) == 0 || slices.Contains(k.Kinds, "*") {
-			return nil
-		}
-		out = append(out, k.Kinds...)
-	}
-	return out
+// constraint is a decoded constraint. If invalid is set, the spec holds only the readable part.
+type constraint struct {
+	constraintSpec
+	object  *snapshot.Object
+	invalid error
+	// actions are those that apply at Chancery's enforcement points. Each becomes a policy.
+	actions []api.PolicySpec
+}
+
+func (c *constraint) enforced() bool {
+	return slices.ContainsFunc(c.actions, func(a api.PolicySpec) bool { return a.Enforcement == api.EnforceDeny })
 }
 
 var enforcementPoints = map[string][]api.Point{
@@ -64,7 +55,7 @@ var enforcementPoints = map[string][]api.Point{
 	"gator.gatekeeper.sh":      {api.PointCLI},
 }
 
-func decodeConstraint(o *snapshot.Object) (*constraintSpec, error) {
+func decodeSpec(o *snapshot.Object) (constraintSpec, error) {
 	var body struct {
 		APIVersion, Kind string
 		Metadata         json.RawMessage
@@ -73,26 +64,46 @@ func decodeConstraint(o *snapshot.Object) (*constraintSpec, error) {
 	decoder := json.NewDecoder(bytes.NewReader(o.Raw))
 	decoder.DisallowUnknownFields()
 	if err := decoder.Decode(&body); err != nil {
-		return nil, err
+		return api.SalvageSpec[constraintSpec](o), err
 	}
-	spec := &body.Spec
-	for _, selector := range []*metav1.LabelSelector{spec.Match.LabelSelector, spec.Match.NamespaceSelector} {
+	for _, selector := range []*metav1.LabelSelector{body.Spec.Match.LabelSelector, body.Spec.Match.NamespaceSelector} {
 		if _, err := metav1.LabelSelectorAsSelector(selector); err != nil {
-			return nil, err
+			return body.Spec, err
 		}
 	}
-	if spec.EnforcementAction != "scoped" {
-		spec.ScopedEnforcementActions = []scopedAction{{cmp.Or(spec.EnforcementAction, "deny"), []struct{ Name string }{{"*"}}}}
+	return body.Spec, nil
+}
+
+// decodeConstraint reads a constraint. An unreadable action counts as deny, and unreadable enforcement points count as all.
+func decodeConstraint(o *snapshot.Object) *constraint {
+	c := &constraint{object: o}
+	if c.constraintSpec, c.invalid = decodeSpec(o); c.Parameters == nil {
+		c.Parameters = map[string]any{}
 	}
-	for _, scoped := range spec.ScopedEnforcementActions {
+	actions, everywhere := c.ScopedEnforcementActions, []enforcementPoint{{"*"}}
+	if c.EnforcementAction != "scoped" || c.invalid != nil && len(actions) == 0 {
+		actions = []scopedAction{{cmp.Or(c.EnforcementAction, "deny"), everywhere}}
+	}
+	for _, scoped := range actions {
+		action := api.PolicySpec{Enforcement: api.Enforcement(scoped.Action)}
 		if !slices.Contains([]string{"deny", "warn", "dryrun"}, scoped.Action) {
-			return nil, fmt.Errorf(`the enforcement action must be "deny", "warn" or "dryrun", found %q`, scoped.Action)
+			c.invalid = cmp.Or(c.invalid, fmt.Errorf(`the enforcement action must be "deny", "warn" or "dryrun", found %q`, scoped.Action))
+			action.Enforcement = api.EnforceDeny
+		}
+		if c.invalid != nil && len(scoped.EnforcementPoints) == 0 {
+			scoped.EnforcementPoints = everywhere
+		}
+		for _, p := range scoped.EnforcementPoints {
+			action.Points = append(action.Points, enforcementPoints[p.Name]...)
+		}
+		if !slices.ContainsFunc(action.Points, func(p api.Point) bool { return p != api.PointAudit }) {
+			action.Enforcement = api.EnforceAudit
+		}
+		if len(action.Points) > 0 && c.Match.Source != "Generated" {
+			c.actions = append(c.actions, action)
 		}
 	}
-	if spec.Parameters == nil {
-		spec.Parameters = map[string]any{}
-	}
-	return spec, nil
+	return c
 }
 
 const constraintModule = `# METADATA
@@ -103,49 +114,79 @@ package chancery.admission.gatekeeper_%x
 deny contains message(key, value) if {
 	data.chancery.lib.gatekeeper.matches(%s)
 	request := {"review": data.chancery.lib.gatekeeper.review, "parameters": input.parameters}
-	results := data.gatekeeper.%s.template.violation with input as request
+	results := data.gatekeeper[%q].template.violation with input as request
 	some key, value in results
 }
 ` + messageFunction
 
-func (g *gatekeeper) addConstraint(o *snapshot.Object) {
-	t := g.templates[o.Kind]
+// addConstraints adds the enforced constraints first, so that the others cannot take their names.
+func (g *gatekeeper) addConstraints(all []*constraint) {
+	names := map[string][]snapshot.Hash{}
+	for _, enforced := range []bool{true, false} {
+		for _, c := range all {
+			id := c.object.Kind + "/" + c.object.Name
+			earlier := names[id]
+			if c.enforced() != enforced || slices.Contains(earlier, c.object.Hash) {
+				continue
+			}
+			if names[id] = append(earlier, c.object.Hash); len(earlier) > 0 {
+				c.invalid = cmp.Or(c.invalid, fmt.Errorf("another %s is also named %q", c.object.Kind, c.object.Name))
+				id += fmt.Sprintf("/duplicate-%d", len(earlier))
+			}
+			g.addConstraint(c, id)
+		}
+	}
+}
+
+// addConstraint adds one policy for each action. The policies of an invalid constraint are broken.
+func (g *gatekeeper) addConstraint(c *constraint, name string) {
+	o, t := c.object, g.templates[c.object.Kind]
+	if len(c.actions) == 0 {
+		g.warn(o, "spec", "the constraint applies only to generated resources or to enforcement points that Chancery lacks", "")
+		return
+	}
+	var broken *snapshot.Diagnostic
 	if t == nil {
-		g.fail(o, "kind", "no ConstraintTemplate defines the kind "+o.Kind, "add the template to --policies")
-		return
+		broken = invalid(o, "kind", "no ConstraintTemplate defines the kind "+o.Kind, "add the template to --policies")
+	} else {
+		t.used, t.enforced, broken = true, t.enforced || c.enforced(), t.broken
 	}
-	if t.used = true; len(t.modules) == 0 {
-		g.fail(t.object, "spec.targets[0]", "the template has no Rego rule named violation", "add one; CEL is not supported")
-		return
+	if broken == nil && c.invalid != nil {
+		broken = invalid(o, "spec", "invalid constraint: "+jsonerror.Explain(c.invalid).Error(), "")
 	}
-	spec, err := decodeConstraint(o)
-	if err != nil {
-		g.fail(o, "spec", "invalid constraint: "+jsonerror.Explain(err).Error(), "")
-		return
+	for i, action := range c.actions {
+		id := name
+		if i > 0 {
+			id += fmt.Sprintf("/%d", i+1)
+		}
+		m := c.module(id, action, t, broken)
+		// The engine would lose the action of a Rego module whose METADATA does not parse.
+		if found := engine.Syntax(&m); len(found) > 0 && broken == nil {
+			broken = invalid(o, "spec", "cannot load the constraint: "+found[0].Message, found[0].Help)
+			m = c.module(id, action, t, broken)
+		}
+		if g.modules = append(g.modules, m); broken == nil {
+			t.evaluated = true
+		}
 	}
-	added := 0
-	for _, scoped := range spec.ScopedEnforcementActions {
-		var points []api.Point
-		for _, p := range scoped.EnforcementPoints {
-			points = append(points, enforcementPoints[p.Name]...)
-		}
-		if len(points) == 0 || spec.Match.Source == "Generated" {
-			continue
-		}
-		id := o.Kind + "/" + o.Name
-		if added++; added > 1 {
-			id += fmt.Sprintf("/%d", added)
-		}
-		custom := map[string]any{"id": id, "enforcement": scoped.Action, "points": points,
-			"match": api.Match{Kinds: spec.Match.kinds()}, "defaults": withDefaults(spec.Parameters, t.schema)}
+	if broken != nil && !slices.Contains(g.diagnostics, *broken) {
+		g.diagnostics = append(g.diagnostics, *broken)
+	}
+}
+
+// module generates the policy for one action. A broken policy has neither parameters nor a match in its text.
+func (c *constraint) module(id string, action api.PolicySpec, t *template, broken *snapshot.Diagnostic) engine.Module {
+	custom, match := map[string]any{"id": id, "enforcement": action.Enforcement, "points": action.Points}, []byte("{}")
+	if broken == nil {
+		custom["match"], custom["defaults"] = api.Match{Kinds: c.Match.kinds()}, withDefaults(c.Parameters, t.schema)
 		if t.schema["type"] == "object" { // older templates have schemas that are not valid JSON Schema
 			custom["parameters"] = t.schema
 		}
-		metadata, _ := json.Marshal(custom) // both were decoded from JSON
-		match, _ := json.Marshal(spec.Match)
-		g.modules = append(g.modules, engine.Module{File: o.Source.Position.File + "#" + id, Generated: true, Text: fmt.Appendf(nil, constraintModule, metadata, id, match, o.Kind)})
+		match, _ = json.Marshal(c.Match)
 	}
-	if added == 0 {
-		g.warn(o, "spec", "the constraint applies only to generated resources or to enforcement points that Chancery lacks", "")
+	metadata, _ := json.Marshal(custom) // both were decoded from JSON
+	return engine.Module{
+		File: c.object.Source.Position.File + "#" + id, Text: fmt.Appendf(nil, constraintModule, metadata, id, match, c.object.Kind),
+		Generated: true, Broken: broken, Selects: c.Match.selects,
 	}
 }

@@ -26,7 +26,10 @@ type template struct {
 	object  *snapshot.Object
 	modules []engine.Module
 	schema  map[string]any
-	used    bool
+	// broken is the error that the template's constraints report, or nil.
+	broken *snapshot.Diagnostic
+	// used is set if a constraint needs the template, enforced if such a constraint can deny, and evaluated if one is not broken.
+	used, enforced, evaluated bool
 }
 
 type gatekeeper struct {
@@ -35,31 +38,35 @@ type gatekeeper struct {
 	diagnostics []snapshot.Diagnostic
 }
 
-// Gatekeeper returns one policy for each constraint among the objects. After an error, some constraint is not enforced.
+// Gatekeeper returns one policy for each constraint among the objects. Each error belongs to a broken policy.
 func Gatekeeper(objects []*snapshot.Object) ([]engine.Module, []snapshot.Diagnostic) {
 	g := &gatekeeper{templates: map[string]*template{}}
-	var constraints []*snapshot.Object
+	var constraints []*constraint
 	for _, o := range objects {
 		switch {
 		case o.Group == "templates.gatekeeper.sh" && o.Kind == "ConstraintTemplate":
 			g.addTemplate(o)
 		case o.Group == "constraints.gatekeeper.sh":
-			constraints = append(constraints, o)
+			constraints = append(constraints, decodeConstraint(o))
 		case !slices.Contains([]string{"Config", "SyncSet", "Suite"}, o.Kind): // the inventory needs no configuration
 			g.warn(o, "kind", o.Kind+" is not supported and has no effect", "use ConstraintTemplates and constraints")
 		}
 	}
-	for _, o := range constraints {
-		g.addConstraint(o)
-	}
+	g.addConstraints(constraints)
 	if len(g.modules) > 0 {
 		g.modules = append(g.modules, engine.Module{File: "gatekeeper/review.rego#built-in", Generated: true, Text: reviewModule})
 	}
 	for _, kind := range slices.Sorted(maps.Keys(g.templates)) {
-		if t := g.templates[kind]; t.used {
-			g.modules = append(g.modules, t.modules...)
-		} else {
+		switch t := g.templates[kind]; {
+		case !t.used && t.broken != nil:
+			g.warn(t.object, "", "no constraint uses the template, which is invalid: "+t.broken.Message, t.broken.Help)
+		case !t.used:
 			g.warn(t.object, "", "no constraint uses the template", "add an object of kind "+kind+" to --policies")
+		case t.evaluated:
+			for _, m := range t.modules {
+				m.Advisory = !t.enforced
+				g.modules = append(g.modules, m)
+			}
 		}
 	}
 	return g.modules, g.diagnostics
@@ -74,8 +81,11 @@ func (g *gatekeeper) warn(o *snapshot.Object, path, message, help string) {
 	g.report(o, o.About(snapshot.Warning, codeNoEffect, path, message, help))
 }
 
-func (g *gatekeeper) fail(o *snapshot.Object, path, message, help string) {
-	g.report(o, o.About(snapshot.Error, engine.CodeIncomplete, path, message, help))
+// invalid returns the error of a template or constraint.
+func invalid(o *snapshot.Object, path, message, help string) *snapshot.Diagnostic {
+	d := o.About(snapshot.Error, engine.CodeIncomplete, path, message, help)
+	manifest.Resolve(o.Source, &d)
+	return &d
 }
 
 type regoSource struct {
@@ -110,19 +120,25 @@ func (g *gatekeeper) addTemplate(o *snapshot.Object) {
 	}
 	err := json.Unmarshal(o.Raw, &body)
 	crd, targets := body.Spec.CRD.Spec, body.Spec.Targets
-	switch kind := crd.Names.Kind; {
-	case err != nil:
-		g.fail(o, "spec", "cannot decode the template: "+jsonerror.Explain(err).Error(), "")
-		return
-	case !identifier.MatchString(kind) || g.templates[kind] != nil:
-		g.fail(o, "spec.crd.spec.names.kind", fmt.Sprintf("%q is not a valid and unique kind", kind), "use a name such as K8sRequiredLabels")
-		return
-	case len(targets) != 1:
-		g.fail(o, "spec.targets", fmt.Sprintf("expected one target, found %d", len(targets)), "")
+	kind := crd.Names.Kind
+	if first := g.templates[kind]; first != nil {
+		if first.object.Hash != o.Hash {
+			first.broken = invalid(o, "spec.crd.spec.names.kind", fmt.Sprintf("another template also defines the kind %q", kind), "remove one of them")
+		}
 		return
 	}
 	t := &template{object: o, schema: crd.Validation.OpenAPIV3Schema}
-	g.templates[crd.Names.Kind] = t
+	switch g.templates[kind] = t; {
+	case err != nil:
+		t.broken = invalid(o, "spec", "cannot decode the template: "+jsonerror.Explain(err).Error(), "")
+	case !identifier.MatchString(kind):
+		t.broken = invalid(o, "spec.crd.spec.names.kind", fmt.Sprintf("%q is not a valid kind", kind), "use a name such as K8sRequiredLabels")
+	case len(targets) != 1:
+		t.broken = invalid(o, "spec.targets", fmt.Sprintf("expected one target, found %d", len(targets)), "")
+	}
+	if t.broken != nil {
+		return
+	}
 	source, path := targets[0].regoSource, "spec.targets[0]"
 	for i, code := range targets[0].Code {
 		if code.Engine == "Rego" && source.Rego == "" {
@@ -130,19 +146,24 @@ func (g *gatekeeper) addTemplate(o *snapshot.Object) {
 		}
 	}
 	if !violationRule.MatchString(source.Rego) {
-		return // an error only if a constraint needs it
+		t.broken = invalid(o, "spec.targets[0]", "the template has no Rego rule named violation", "add one; CEL is not supported")
+		return
 	}
 	if strings.Contains(source.Rego, "userInfo") {
 		g.warn(o, path+".rego", "input.review.userInfo is always undefined", "leave rules about users to Gatekeeper")
 	}
 	// Templates reuse package names, so each one gets its own root. Editing the text preserves line numbers.
-	root := "gatekeeper." + crd.Names.Kind
+	root := "gatekeeper." + kind
 	add := func(text, field, name string) {
 		text = packageName.ReplaceAllString(text, "package "+root+"."+name)
 		text = libReference.ReplaceAllString(text, "${1}data."+root+".lib")
 		at := o.About(snapshot.Info, nil, path+"."+field, "", "")
 		manifest.Resolve(o.Source, &at)
-		t.modules = append(t.modules, engine.Module{File: at.Position.File + "#" + o.Name + "." + field, Line: at.Position.Line, Text: []byte(text), RegoV0: source.Version != "v1"})
+		m := engine.Module{File: at.Position.File + "#" + o.Name + "." + field, Line: at.Position.Line, Text: []byte(text), RegoV0: source.Version != "v1"}
+		if found := engine.Syntax(&m); len(found) > 0 && t.broken == nil {
+			t.broken = &found[0]
+		}
+		t.modules = append(t.modules, m)
 	}
 	add(source.Rego, "rego", "template")
 	for i, lib := range source.Libs {
