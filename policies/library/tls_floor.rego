@@ -3,7 +3,9 @@
 # description: >-
 #   Hosts terminate a modern TLS version with strong ciphers, and redirect or reject clear text. A Gateway may
 #   have an HTTP listener for redirects; routes that forward clear text there are denied instead, as are Ingress
-#   routes. A weak TLSContext is denied too.
+#   routes. A weak TLSContext is denied too. forbiddenCiphers applies to the OpenSSL name and the standard name of
+#   each cipher that cipher_suites can enable. ALL and unknown names count as every cipher, and exclusions such as
+#   !SHA1 are ignored.
 # custom:
 #   severity: high
 #   inputs: [host, route, TLSContext]
@@ -41,11 +43,79 @@ deny contains {"msg": sprintf("TLS version v%s is below %s", [version, input.par
 	version < trim_prefix(input.parameters.minVersion, "v")
 }
 
-deny contains {"msg": sprintf("cipher %s is weak", [cipher]), "path": path} if {
+# An entry is a BoringSSL cipher string. Terms that remove or reorder ciphers are skipped, so they cannot hide a weak one.
+deny contains {"msg": weakness(term), "path": path} if {
 	some path, list in ciphers
-	some cipher in list
-	some part in input.parameters.forbiddenCiphers
-	contains(cipher, part)
+	some entry in list
+	some term in regex.find_n(`[!@]?[\w.+-]+`, entry, -1)
+	not regex.match(`^[!@+-]`, term)
+}
+
+weakness(term) := sprintf("cipher %s is weak", [term]) if {
+	forbidden(term)
+} else := sprintf("%s can enable the weak cipher %s; list strong ciphers by name", [term, min(weak)]) if {
+	weak := {name |
+		some name in enabled_by(term)
+		some spelling in [name, standard_names[name]]
+		forbidden(spelling)
+	}
+	count(weak) > 0
+}
+
+forbidden(name) if contains(name, input.parameters.forbiddenCiphers[_])
+
+# A term is a cipher's name, or aliases joined by "+". Any other term, such as ALL, counts as every cipher.
+enabled_by(term) := {term} if {
+	standard_names[term]
+} else := named if {
+	named := {name | standard_names[name] == term}
+	count(named) > 0
+} else := set() if {
+	term in {"TLS_AES_128_GCM_SHA256", "TLS_AES_256_GCM_SHA384", "TLS_CHACHA20_POLY1305_SHA256"} # TLS 1.3 is not configurable
+} else := selected if {
+	parts := split(term, "+")
+	every part in parts {
+		aliases[part]
+	}
+	selected := {name |
+		some name, standard in standard_names
+		every part in parts {
+			contains(standard, aliases[part])
+		}
+	}
+} else := object.keys(standard_names)
+
+# Each alias selects at most the ciphers whose standard name contains this text.
+aliases := {
+	"ECDHE": "ECDHE", "EECDH": "ECDHE", "ECDH": "ECDHE", "kECDHE": "ECDHE", "kEECDH": "ECDHE",
+	"ECDSA": "ECDSA", "aECDSA": "ECDSA", "aRSA": "RSA", "RSA": "TLS_RSA", "kRSA": "TLS_RSA",
+	"AES": "AES", "AES128": "AES_128", "AES256": "AES_256", "AESGCM": "GCM", "CHACHA20": "CHACHA20",
+}
+
+# BoringSSL's ciphers for TLS 1.2 and below. It accepts both names.
+standard_names := {
+	"AES128-SHA": "TLS_RSA_WITH_AES_128_CBC_SHA",
+	"AES256-SHA": "TLS_RSA_WITH_AES_256_CBC_SHA",
+	"AES128-GCM-SHA256": "TLS_RSA_WITH_AES_128_GCM_SHA256",
+	"AES256-GCM-SHA384": "TLS_RSA_WITH_AES_256_GCM_SHA384",
+	"DES-CBC3-SHA": "TLS_RSA_WITH_3DES_EDE_CBC_SHA",
+	"PSK-AES128-CBC-SHA": "TLS_PSK_WITH_AES_128_CBC_SHA",
+	"PSK-AES256-CBC-SHA": "TLS_PSK_WITH_AES_256_CBC_SHA",
+	"ECDHE-PSK-AES128-CBC-SHA": "TLS_ECDHE_PSK_WITH_AES_128_CBC_SHA",
+	"ECDHE-PSK-AES256-CBC-SHA": "TLS_ECDHE_PSK_WITH_AES_256_CBC_SHA",
+	"ECDHE-PSK-CHACHA20-POLY1305": "TLS_ECDHE_PSK_WITH_CHACHA20_POLY1305_SHA256",
+	"ECDHE-ECDSA-AES128-SHA": "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA",
+	"ECDHE-ECDSA-AES256-SHA": "TLS_ECDHE_ECDSA_WITH_AES_256_CBC_SHA",
+	"ECDHE-ECDSA-AES128-SHA256": "TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256",
+	"ECDHE-ECDSA-AES128-GCM-SHA256": "TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256",
+	"ECDHE-ECDSA-AES256-GCM-SHA384": "TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384",
+	"ECDHE-ECDSA-CHACHA20-POLY1305": "TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305_SHA256",
+	"ECDHE-RSA-AES128-SHA": "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA",
+	"ECDHE-RSA-AES256-SHA": "TLS_ECDHE_RSA_WITH_AES_256_CBC_SHA",
+	"ECDHE-RSA-AES128-SHA256": "TLS_ECDHE_RSA_WITH_AES_128_CBC_SHA256",
+	"ECDHE-RSA-AES128-GCM-SHA256": "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256",
+	"ECDHE-RSA-AES256-GCM-SHA384": "TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384",
+	"ECDHE-RSA-CHACHA20-POLY1305": "TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305_SHA256",
 }
 
 deny contains {"msg": "the host has no TLS certificate", "path": "tls"} if {

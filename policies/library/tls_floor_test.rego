@@ -32,3 +32,26 @@ test_route_added_to_a_host if denials(cleartext_from("Host")) == 1
 test_redirect if denials({"route": {"protocol": "http", "cleartext": true, "action": "redirect"}}) == 0
 
 test_acme if denials({"route": {"protocol": "http", "cleartext": true, "action": "forward", "match": {"type": "exact", "path": "/.well-known/acme-challenge/x"}}}) == 0
+
+cipher_denials(entry) := denials({"host": {"tls": {"cipher_suites": [entry]}}, "parameters": {"forbiddenCiphers": ["3DES", "AES128-SHA"]}})
+
+test_weak_cipher_strings if {
+	every entry in [
+		"ALL", "HIGH", "DEFAULT", "DEFAULT+AESGCM", "DEFAULT-AES128-GCM-SHA256", "ECDHE", "kRSA+AES128", "DES-CBC3-SHA",
+		"TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA", "[ECDHE-RSA-AES128-GCM-SHA256|AES]", "AESGCM:ALL", "AESGCM, SHA1",
+		"ALL!ECDHE-RSA-AES128-GCM-SHA256", "ALL:-RSA", "!RSA:ALL",
+	] {
+		cipher_denials(entry) == 1
+	}
+}
+
+test_strong_cipher_strings if {
+	every entry in [
+		"ECDHE-RSA-AES128-GCM-SHA256", "TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256", "TLS_AES_128_GCM_SHA256", "ECDHE+AESGCM:CHACHA20",
+		"[ECDHE-ECDSA-AES128-GCM-SHA256|ECDHE-ECDSA-CHACHA20-POLY1305]", "AESGCM:!3DES:-ALL:+RSA:@STRENGTH",
+	] {
+		cipher_denials(entry) == 0
+	}
+}
+
+test_no_forbidden_ciphers if denials({"host": {"tls": {"cipher_suites": ["ALL"]}}, "parameters": {"forbiddenCiphers": []}}) == 0
