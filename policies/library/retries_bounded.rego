@@ -2,7 +2,8 @@
 # title: Bounded retries
 # description: >-
 #   A route retries at most max times. A larger default in the Module resource is denied there, so that it does
-#   not affect the routes that would inherit it.
+#   not affect the routes that would inherit it. The request headers x-envoy-retry-on, x-envoy-retry-grpc-on and
+#   x-envoy-max-retries count if the route adds them. A number that depends on the request counts as unlimited.
 # custom:
 #   severity: medium
 #   inputs: [route, Module]
@@ -14,7 +15,7 @@
 #   defaults: {max: 3}
 package chancery.route.retries_bounded
 
-attempts["retries.attempts"] := input.route.retries.attempts
+attempts[path] := input.route.retries.attempts if path := object.get(input.route.retries, "field", "retries.attempts")
 
 attempts["spec.config.retry_policy.num_retries"] := input.object.spec.config.retry_policy.num_retries
 

@@ -146,6 +146,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 	switch {
 	case node.Forward != nil:
 		b.forward(r, node.Forward, declared, share)
+		r.addRetryHeaders(node.Features)
 	case node.Redirect != nil:
 		to := node.Redirect
 		r.Action, r.Status, r.Redirect = "redirect", to.Code, &Redirect{to.Scheme, to.Host, to.Port, to.Path}

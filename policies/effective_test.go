@@ -1,0 +1,76 @@
+package policies_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/knative"
+	"github.com/chancery-gateway/chancery/translators/routepolicy"
+)
+
+// libraryCompiler returns a compiler that enforces one library policy in the namespace shop.
+func libraryCompiler(t *testing.T, library string) *translators.Compiler {
+	policy := parse(t, "policy.yaml", doc("chancery.dev/v1alpha1", "Policy", "/p", "match: {namespaces: [shop]}, library: "+library))
+	a, front := admitter(&policies.Supply{Objects: policy}), emissary.New(emissary.Options{Namespace: "platform"})
+	fronts := []translators.FrontEnd{front, gatewayapi.New(front, gatewayapi.Options{}), knative.New(front, "default"), routepolicy.New(front)}
+	return translators.New(translators.Options{Admitter: a, Guardrails: a, FrontEnds: fronts})
+}
+
+// libraryDenials returns the field and message of each error.
+func libraryDenials(t *testing.T, library, manifest string) string {
+	t.Helper()
+	var out []string
+	for _, d := range libraryCompiler(t, library).Compile(world(t, platform()+manifest)).Diagnostics {
+		if d.Severity == snapshot.Error {
+			out = append(out, d.Path+": "+d.Message)
+		}
+	}
+	slices.Sort(out)
+	return strings.Join(out, "; ")
+}
+
+func routePolicy(kind, fields string) string {
+	group := "gateway.networking.k8s.io"
+	if kind == "Mapping" {
+		group = "getambassador.io"
+	}
+	return doc("chancery.dev/v1alpha1", "RoutePolicy", "shop/settings", "targetRefs: [{group: "+group+", kind: "+kind+", name: x}], "+fields)
+}
+
+func TestRetryHeadersCountAsRetries(t *testing.T) {
+	const on, policy = "x-envoy-retry-on: {value: 5xx}, ", ", retry_policy: {retry_on: 5xx, num_retries: 2}"
+	const field, eight, unlimited = "spec.add_request_headers.x-envoy-max-retries", ": 8 retries exceed the limit of 3", ": 4294967295 retries exceed the limit of 3"
+	const filters = "filters: [{type: RequestHeaderModifier, requestHeaderModifier: {set: [{name: X-Envoy-Max-Retries, value: '8'}], " +
+		"add: [{name: x-envoy-retry-grpc-on, value: unavailable}]}}]"
+	mapping := func(headers, attempts, fields string) string {
+		return shopMapping("x", "service: web, add_request_headers: {"+headers+"x-envoy-max-retries: {value: '"+attempts+"'}}"+fields)
+	}
+	for _, c := range []struct{ manifest, want string }{
+		{mapping(on, "8", ""), field + eight},
+		{mapping("", "+8", policy), field + eight},
+		{mapping(on, "%REQ(x-n)%", ""), field + unlimited},
+		{mapping(on, "99999999999", ""), field + unlimited},
+		{mapping("", "0", ", retry_policy: {retry_on: 5xx, num_retries: 8}"), "spec.retry_policy.num_retries" + eight},
+		{gatewayRoute("HTTPRoute", "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80}], "+filters+"}]"), "spec.rules[0].filters" + eight},
+		{gatewayRoute("GRPCRoute", "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80, "+filters+"}]}]"), "spec.rules[0].filters" + eight},
+		{doc("networking.internal.knative.dev/v1alpha1", "Ingress", "shop/x",
+			"rules: [{hosts: [shop.test], http: {paths: [{splits: [{serviceName: web}], appendHeaders: {x-envoy-retry-on: 5xx, x-envoy-max-retries: '8'}}]}}]"),
+			"spec.rules[0].http.paths[0].splits[0].appendHeaders" + eight},
+		{shopMapping("x", "service: web"+policy) + routePolicy("Mapping", "externalAuth: {http: {url: 'http://next.shop'}, responseHeaders: [x-envoy-max-retries]}"),
+			"spec.retry_policy.num_retries" + unlimited},
+		{mapping(on, "3", ""), ""},
+		{mapping("", "8", ""), ""},
+		{mapping("", "many", policy), ""},
+		{shopMapping("x", "service: web, add_response_headers: {x-envoy-max-retries: {value: '8'}}"+policy), ""},
+	} {
+		if got := libraryDenials(t, "retries_bounded", c.manifest); got != c.want {
+			t.Errorf("%sgot %q, want %q", c.manifest, got, c.want)
+		}
+	}
+}
