@@ -74,3 +74,45 @@ func TestRetryHeadersCountAsRetries(t *testing.T) {
 		}
 	}
 }
+
+func TestUnlimitedTimeoutsAreDenied(t *testing.T) {
+	const request, idle = ": timeout_ms 0 means no limit", ": idle_timeout_ms 0 means no limit"
+	route := func(kind, fields string) string {
+		return gatewayRoute(kind, "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80}]"+fields+"}]")
+	}
+	http, plain := route("HTTPRoute", ""), shopMapping("x", "service: web")
+	unlimitedDefault := doc(emissaryV3, "Module", "platform/ambassador", "config: {cluster_request_timeout_ms: 0}")
+	for _, c := range []struct{ manifest, want string }{
+		{shopMapping("x", "service: web, idle_timeout_ms: 0"), "spec.idle_timeout_ms" + idle},
+		{shopMapping("x", "service: web, idle_timeout_ms: 0") + unlimitedDefault, "spec.idle_timeout_ms" + idle},
+		{shopMapping("x", "service: web, timeout_ms: 0"), "spec.timeout_ms" + request},
+		{http + routePolicy("HTTPRoute", "timeouts: {idle: 0s}"), "spec.rules[0]" + idle},
+		{http + routePolicy("HTTPRoute", "timeouts: {request: 0s}"), "spec.rules[0].timeouts.request" + request},
+		{route("GRPCRoute", "") + routePolicy("GRPCRoute", "timeouts: {request: 0s, idle: 5s}"), "spec.rules[0]" + request},
+		{route("HTTPRoute", ", timeouts: {backendRequest: 0s}"), "spec.rules[0].timeouts.request" + request},
+		{http, ""},
+		{http + routePolicy("HTTPRoute", "timeouts: {idle: 5s}"), ""},
+		{route("HTTPRoute", ", timeouts: {request: 5s}") + routePolicy("HTTPRoute", "timeouts: {request: 0s}"), ""},
+		{plain + unlimitedDefault, ""},
+		{plain + unlimitedDefault + routePolicy("Mapping", "timeouts: {request: 5s}"), ""},
+	} {
+		if got := libraryDenials(t, "timeouts_bounded, parameters: {required: false}", c.manifest); got != c.want {
+			t.Errorf("%sgot %q, want %q", c.manifest, got, c.want)
+		}
+	}
+	if got := libraryDenials(t, "timeouts_bounded", plain+routePolicy("Mapping", "timeouts: {request: 3s}")); got != "" {
+		t.Errorf("a RoutePolicy that sets the default timeout: %s", got)
+	}
+}
+
+// These RoutePolicies give the route equal timeouts, but only one of them asks for an unlimited request.
+func TestRoutePolicyChangeEvaluatesTimeoutsAgain(t *testing.T) {
+	c := libraryCompiler(t, "timeouts_bounded, parameters: {required: false}")
+	s := world(t, platform()+gatewayRoute("HTTPRoute", "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80}]}]"))
+	for _, step := range [][2]string{{"idle: 5s", ""}, {"idle: 5s, request: 0s", "x spec.rules[0].timeouts.request error"}, {"idle: 5s", ""}} {
+		s = s.Derive(parse(t, "step.yaml", routePolicy("HTTPRoute", "timeouts: {"+step[0]+"}")), nil, nil)
+		if got := decisions(c.Compile(s)); got != step[1] {
+			t.Errorf("%s: got %q, want %q", step[0], got, step[1])
+		}
+	}
+}

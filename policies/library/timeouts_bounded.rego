@@ -1,9 +1,9 @@
 # METADATA
 # title: Bounded timeouts
 # description: >-
-#   The request, connect and idle timeouts of an HTTP route are at most max, and the request timeout is not turned
-#   off. With required, a Mapping or HTTPRoute must set a request timeout. A GRPCRoute has no such field and need
-#   not. The default connect timeout of 3000 ms is always allowed.
+#   The request, connect and idle timeouts of an HTTP route are at most max. Neither the route nor a RoutePolicy turns
+#   the request or idle timeout off with 0. With required, a Mapping or HTTPRoute must set a request timeout. A
+#   GRPCRoute has no such field and need not. The default connect timeout of 3000 ms is always allowed.
 # custom:
 #   severity: medium
 #   parameters:
@@ -24,6 +24,12 @@ deny contains {"msg": "timeout_ms is missing", "path": "timeout_ms"} if {
 deny contains {"msg": "timeout_ms 0 means no limit", "path": "timeout_ms"} if {
 	input.route.timeout_ms == 0
 	not input.route.timeout_omitted
+}
+
+deny contains {"msg": "idle_timeout_ms 0 means no limit", "path": "idle_timeout_ms"} if {
+	input.route.idle_timeout_ms == 0
+	input.route.protocol in {"http", "grpc"}
+	not input.route.idle_timeout_implied
 }
 
 timeouts["timeout_ms"] := input.route.timeout_ms

@@ -18,6 +18,12 @@ test_above_limit if denials({"route": {"timeout_ms": 1001, "idle_timeout_ms": 10
 
 test_unlimited if denials({"route": {"timeout_ms": 0}}) == 1
 
+test_unlimited_idle if denials({"route": {"idle_timeout_ms": 0}}) == 1
+
+test_implied_idle if denials({"route": {"idle_timeout_ms": 0, "idle_timeout_implied": true}}) == 0
+
+test_unlimited_idle_tcp if denials({"route": {"protocol": "tcp", "idle_timeout_ms": 0}}) == 0
+
 test_omitted if denials({"route": {"timeout_omitted": true}}) == 1
 
 test_optional if denials({"route": {"timeout_omitted": true}, "parameters": {"required": false}}) == 0

@@ -35,9 +35,10 @@ type Route struct {
 	Weight   *int      `json:"weight,omitzero" doc:"Percentage that the source object asks for in a split with other routes"`
 
 	Timeout        *int64   `json:"timeout_ms,omitzero" doc:"Request timeout; 0 means unlimited. Absent unless the route forwards HTTP"`
-	TimeoutOmitted bool     `json:"timeout_omitted" doc:"True if timeout_ms is a default because a Mapping or a Gateway API route sets none"`
+	TimeoutOmitted bool     `json:"timeout_omitted" doc:"True if timeout_ms is a default because neither a Mapping or Gateway API route nor a RoutePolicy sets one"`
 	ConnectTimeout int64    `json:"connect_timeout_ms,omitzero" doc:"Longest connect timeout of the backends"`
 	IdleTimeout    *int64   `json:"idle_timeout_ms,omitzero" doc:"Absent if Envoy's default applies; 0 means unlimited"`
+	IdleImplied    bool     `json:"idle_timeout_implied,omitzero" doc:"True if idle_timeout_ms is 0 only because a request timeout of 0 turned it off"`
 	Retries        *Retries `json:"retries,omitzero"`
 
 	HeaderChanges []HeaderChange `json:"header_changes" doc:"Changes of the route and of its backends"`

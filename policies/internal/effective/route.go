@@ -146,6 +146,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 	switch {
 	case node.Forward != nil:
 		b.forward(r, node.Forward, declared, share)
+		b.setTimeouts(r, node, declared.Route.Forward)
 		r.addRetryHeaders(node.Features)
 	case node.Redirect != nil:
 		to := node.Redirect
@@ -226,11 +227,7 @@ func (r builtRoute) addHeaders(request, response ir.HeaderChanges) {
 }
 
 func (b *builder) forward(r builtRoute, f *ir.Forward, declared *ir.RouteFragment, share float64) {
-	r.Action, r.Timeout, r.IdleTimeout = "forward", &f.TimeoutMillis, f.IdleTimeoutMillis
-	if original := declared.Route.Forward; original == nil || original.TimeoutMillis == f.TimeoutMillis {
-		r.TimeoutOmitted = r.source.api == mappingAPI && b.mapping().Timeout == nil ||
-			r.source.api == gatewayAPI && f.TimeoutMillis == 0 && b.rule(r.source).Timeouts.Request == ""
-	}
+	r.Action = "forward"
 	r.setRewrite(Rewrite{Prefix: f.PrefixRewrite, Host: f.HostRewrite, AutoHost: f.AutoHostRewrite}, f.RegexRewrite, "rewrite.pattern")
 	if p := f.Retry; p != nil {
 		r.Retries = &Retries{Attempts: 1, On: strings.Split(p.On, ","), PerTryTimeout: p.PerTryTimeoutMillis}

@@ -149,7 +149,7 @@ func (s Source) headerField(inMapping string) string {
 
 // sourceRule holds the parts of a Gateway API rule that the IR does not preserve.
 type sourceRule struct {
-	Timeouts    struct{ Request string }
+	Timeouts    struct{ Request, BackendRequest string }
 	BackendRefs []struct {
 		Name, Namespace string
 		Port            uint32

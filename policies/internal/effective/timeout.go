@@ -1,0 +1,42 @@
+package effective
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// setTimeouts sets the request and idle timeouts, and marks those that no object asks for. declared is the action before
+// RoutePolicies and ir-phase Wasm modules, or nil.
+func (b *builder) setTimeouts(r builtRoute, node *ir.Route, declared *ir.Forward) {
+	f := node.Forward
+	declared = cmp.Or(declared, f)
+	r.Timeout, r.IdleTimeout = &f.TimeoutMillis, f.IdleTimeoutMillis
+	policySetsTimeout, setsIdle := false, equals(b.mapping().IdleTimeout, 0)
+	for _, ref := range node.Policies {
+		if own := b.fragments[ref]; own != nil && len(own.Attachments) > 0 {
+			if p := own.Attachments[0].Policy; p.Namespaces == nil || slices.Contains(p.Namespaces, b.object.Namespace) {
+				policySetsTimeout = policySetsTimeout || equals(p.Settings.TimeoutMillis, f.TimeoutMillis)
+				setsIdle = setsIdle || equals(p.Settings.IdleTimeoutMillis, 0)
+			}
+		}
+	}
+	if declared.TimeoutMillis == f.TimeoutMillis && !policySetsTimeout {
+		r.TimeoutOmitted = r.source.api == mappingAPI && b.mapping().Timeout == nil ||
+			r.source.api == gatewayAPI && f.TimeoutMillis == 0 && !b.rule(r.source).setsTimeout()
+	}
+	if equals(f.IdleTimeoutMillis, 0) && !setsIdle {
+		// The idle timeout stays off if a policy replaces the request timeout of 0. A Gateway API rule has no idle timeout field.
+		r.IdleImplied = f.TimeoutMillis == 0 || equals(declared.IdleTimeoutMillis, 0) && (declared.TimeoutMillis == 0 || r.source.api == gatewayAPI)
+	}
+}
+
+// setsTimeout reports whether the rule sets the request timeout, or turns it off with a backendRequest of 0.
+func (r sourceRule) setsTimeout() bool {
+	perTry, err := time.ParseDuration(r.Timeouts.BackendRequest)
+	return r.Timeouts.Request != "" || err == nil && perTry == 0
+}
+
+func equals[T comparable](p *T, value T) bool { return p != nil && *p == value }
