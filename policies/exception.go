@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/policies/schema"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -38,6 +39,13 @@ func (w *world) nextExpiry(now time.Time) (next time.Time) {
 func (w *world) exceptionFindings(now time.Time) (out []snapshot.Diagnostic) {
 	for _, x := range w.exceptions {
 		known := slices.ContainsFunc(w.set.Policies, func(p *engine.Policy) bool { return p.ID == x.Spec.Policy })
+		target := x.Spec.Target
+		if hint := schema.KindHint(target.Kind); hint != "" {
+			out = append(out, x.Object.About(snapshot.Warning, engine.CodeNoEffect, "spec.target.kind", fmt.Sprintf("no object has the kind %q", target.Kind), hint))
+		}
+		if hint := schema.GroupHint(target.Group); hint != "" {
+			out = append(out, x.Object.About(snapshot.Warning, engine.CodeNoEffect, "spec.target.group", fmt.Sprintf("%q is not a valid API group", target.Group), hint))
+		}
 		switch {
 		case !known:
 			out = append(out, x.Object.About(snapshot.Warning, codeIdle, "spec.policy", fmt.Sprintf("there is no policy %q", x.Spec.Policy), ""))

@@ -23,6 +23,19 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 		{admission + deny + `data.chancery.index.services["a/b"].namspace == "a"`, `field "namspace"`},
 		{admission + deny + "{ some s in data.chancery.index.services; some p in s.ports; p.number == 1 }", `field "number"`},
 		{route + deny + `input.route.protocol == "HTTP"`, `never has the value "HTTP"`},
+		{route + deny + `input.route.protocol in {"grpc", "HTTP"}`, `never has the value "HTTP"`},
+		{route + deny + `"JWT" in input.route.auth.methods`, `never has the value "JWT"`},
+		{route + deny + `input.route.guards[_].type == "ipAllow"`, `never has the value "ipAllow"`},
+		{route + deny + `input.route.header_changes[_].name == "X-Foo"`, `never has the value "X-Foo"`},
+		{route + deny + `input.point == "serve"`, `never has the value "serve"`},
+		{admission + deny + `input.point == "serve"`, `never has the value "serve"`},
+		{route + deny + `input.origin.kind == "mapping"`, `never has the value "mapping"`},
+		{admission + deny + `input.object.kind in ["Ingresses"]`, `never has the value "Ingresses"`},
+		{route + deny + `input.route.timeout_ms > "30000"`, `comparing it with the string "30000"`},
+		{"package chancery.host.p\n" + deny + `input.host.tls.min_version < 1.2`, `comparing it with the number 1.2`},
+		{route + deny + `input.route.timeout_ms > input.parameters.max`, `field "max"`},
+		{"# METADATA\n# custom: {defaults: {max: 1}}\n" + admission + deny + `input.parameters.mxa`, `field "mxa"`},
+		{route + "g(b) if b.externl\nf(b) if g(b)\n" + deny + "{ some b in input.route.backends; f(b) }", `field "externl"`},
 		{custom("match: {kinds: [Secret]}", admission), "policies do not receive it"},
 		{custom("match: {kinds: [Deployment]}", admission), "evaluated only in files"},
 		{custom("match: {kinds: [AuthService]}", route), "declares no routes"},
@@ -35,6 +48,13 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 		{admission + deny + "count(violation) > 0\nviolation contains 1", ""},
 		{admission + deny + "{ data.teams.shop; data.chancery.lib.l.strict; data.teams[_] }", ""},
 		{admission + deny + `data.chancery.index.services["a/b"].labels.any == "a"`, ""},
+		{route + deny + `{ input.origin.kind in {"Mapping", "UDPMapping", "Page"}; input.route.guards[_].type == "jwt"; input.route.timeout_ms > 1 }`, ""},
+		{route + deny + `{ input.route.header_changes[_].value == "X"; input.route.match.query[_].name == "X" }`, ""},
+		{"# METADATA\n# custom: {defaults: {max: 1}}\n" + route + deny + `input.parameters.max`, ""},
+		{"# METADATA\n# custom: {parameters: {type: object, properties: {max: {type: number}}}}\n" + route + deny + `input.parameters.max`, ""},
+		{route + "big if input.parameters.max\n" + deny + "big with input.parameters.max as 1", ""},
+		{route + "f(x) if x.external\nf(x) if x.fail_open\n" + deny + "{ f(input.route.backends[_]); f(input.route.guards[_]) }", ""},
+		{route + "f(x) if x.other\n" + deny + `{ f(input.route.auth); f({"other": true}) }`, ""},
 		{custom("match: {kinds: [Greeting, Ingress], tenants: [shop]}", route), ""},
 	} {
 		supply := rules("p.rego", c.rego, "l.rego", "package chancery.lib.l\nstrict := true")
@@ -47,6 +67,15 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 	}
 	if _, found := admitter(fullLibrary()).Admit(world(t, "")); len(found) > 0 {
 		t.Errorf("the library has diagnostics:\n%s", lines(found))
+	}
+}
+
+func TestExceptionWithoutEffectIsReported(t *testing.T) {
+	for _, target := range []string{"kind: mapping", "group: getambassador.io/v3alpha1, kind: Mapping"} {
+		manifest := strings.Replace(exception("platform", "slow", "one", "2027-01-01T00:00:00Z"), "kind: Mapping", target, 1)
+		if _, found := admitter(rules("slow.rego", slowRule)).Admit(world(t, manifest)); len(found) != 1 || found[0].Code.ID != "CH-POLICY-037" {
+			t.Errorf("%s: %s", target, lines(found))
+		}
 	}
 }
 

@@ -2,15 +2,12 @@ package engine
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
-	"github.com/chancery-gateway/chancery/policies/schema"
 	"github.com/chancery-gateway/chancery/snapshot"
-	kinds "github.com/chancery-gateway/chancery/snapshot/api"
 )
 
 // CodeNoEffect reports a policy, rule or condition that loads but can never apply.
@@ -21,11 +18,11 @@ var CodeNoEffect = snapshot.Notice.Code("CH-POLICY-037", "Policy or rule has no 
 // Unreachable returns warnings about rules that can never fire. hasData reports whether a path below data has a value.
 func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out []snapshot.Diagnostic) {
 	for _, u := range s.units {
-		used := map[*module]bool{}
+		users := map[*module][]*pkg{}
 		for _, p := range u.packages {
 			if p.isPolicy() {
 				for _, m := range u.closure(p) {
-					used[m] = true
+					users[m] = append(users[m], p)
 				}
 			}
 		}
@@ -34,12 +31,12 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 				if p.broken != nil {
 					continue
 				}
-				if p.isPolicy() || !used[m] {
+				if p.isPolicy() || users[m] == nil {
 					out = append(out, u.unevaluatedRules(p, m)...)
 				}
-				if compiled := u.compiler.Modules[m.File]; used[m] && compiled != nil {
+				if compiled := u.compiler.Modules[m.File]; users[m] != nil && !m.Generated && compiled != nil {
 					out = append(out, u.missingData(m, compiled, hasData)...)
-					out = append(out, schemaMismatches(p, m, compiled)...)
+					out = append(out, u.schemaMismatches(m, compiled, s.knownInput(u, p, users[m]))...)
 				}
 			}
 		}
@@ -102,77 +99,4 @@ func (u *unit) missingData(m *module, compiled *ast.Module, hasData func(string,
 		})
 	}
 	return out
-}
-
-// schemaMismatches covers what OPA's type checker ignores in a schema: the entries of maps, and enumerations.
-func schemaMismatches(p *pkg, m *module, compiled *ast.Module) []snapshot.Diagnostic {
-	nested := func(name string, s schema.Schema) schema.Schema {
-		return schema.Schema{"properties": schema.Schema{name: s}, "additionalProperties": schema.Schema{}}
-	}
-	roots := map[ast.Var]schema.Schema{"data": nested("chancery", nested("index", schema.Index()))}
-	if p.inputs.Compiled() {
-		roots["input"] = schema.CompiledInput(true, true, p.inputs.Kinds, nil)
-	}
-	c := &schemaCheck{module: m}
-	for _, rule := range compiled.Rules {
-		c.variables = maps.Clone(roots)
-		ast.WalkExprs(rule, c.expression)
-	}
-	return c.found
-}
-
-// schemaCheck follows schemas through the variables of one compiled rule.
-type schemaCheck struct {
-	*module
-	variables map[ast.Var]schema.Schema
-	found     []snapshot.Diagnostic
-}
-
-func (c *schemaCheck) expression(e *ast.Expr) bool {
-	if t, ok := e.Terms.(*ast.Term); ok {
-		c.schemaOf(t, e.Location)
-	}
-	operands := e.Operands()
-	for i, t := range operands {
-		s := c.schemaOf(t, e.Location)
-		if s == nil || len(operands) != 2 || !e.IsEquality() && !e.Operator().Equal(ast.NotEqual.Ref()) {
-			continue
-		}
-		switch other := operands[1-i].Value.(type) {
-		case ast.Var:
-			if e.IsEquality() && !e.Negated && c.variables[other] == nil {
-				c.variables[other] = s
-			}
-		case ast.String:
-			if values, ok := s["enum"].([]any); ok && !slices.Contains(values, any(string(other))) {
-				c.found = append(c.found, c.noEffect(e.Location, fmt.Sprintf("the field never has the value %s", other), fmt.Sprintf("use one of %q", values)))
-			}
-		}
-	}
-	return false
-}
-
-// schemaOf returns the schema of a variable or reference, or nil if it is unknown. It reports fields that do not exist.
-func (c *schemaCheck) schemaOf(t *ast.Term, at *ast.Location) schema.Schema {
-	r, ok := t.Value.(ast.Ref)
-	if !ok {
-		r = ast.Ref{t}
-	}
-	s := c.variables[headOf(r)]
-	for _, step := range r[1:] {
-		name, constant := step.Value.(ast.String)
-		properties, _ := s["properties"].(schema.Schema)
-		var next schema.Schema
-		for _, candidate := range []any{s["items"], s["additionalProperties"], properties[string(name)]} {
-			if found, ok := candidate.(schema.Schema); ok {
-				next = found
-			}
-		}
-		if next == nil && constant && properties != nil {
-			c.found = append(c.found, c.noEffect(at, fmt.Sprintf("field %s does not exist, so the reference is always undefined", name),
-				kinds.DidYouMean(string(name), slices.Sorted(maps.Keys(properties)))))
-		}
-		s = next
-	}
-	return s
 }

@@ -17,7 +17,7 @@ func CompiledInput(routes, hosts bool, kinds []string, parameters any) Schema {
 	properties := Schema{
 		"version":    described("Version of this schema", Schema{"type": "string", "enum": []any{effective.Version}}),
 		"origin":     described("Source object", Of(reflect.TypeFor[effective.Origin]())),
-		"point":      described("Enforcement point: cli, webhook or compile", text),
+		"point":      described("Enforcement point: cli, webhook or compile", Point()),
 		"namespace":  described("Namespace of the source object", object(Schema{"name": text, "labels": strMap})),
 		"tenant":     described("Tenant of the source object; the fields are empty if it has none", tenant),
 		"parameters": parameters,
@@ -36,18 +36,28 @@ func CompiledInput(routes, hosts bool, kinds []string, parameters any) Schema {
 	return s
 }
 
-// annotated adds a field's doc and oneof tags to its schema.
+// LowerCase is the pattern of a string without upper-case letters.
+const LowerCase = "^[^A-Z]*$"
+
+// annotated adds a field's doc, case and oneof tags to its schema. The oneof tag of a list applies to its items.
 func annotated(s Schema, tag reflect.StructTag) Schema {
 	if doc := tag.Get("doc"); doc != "" {
 		s = described(doc, s)
+	}
+	if tag.Get("case") == "lower" {
+		s = maps.Clone(s)
+		s["pattern"] = LowerCase
 	}
 	var values []any
 	for _, v := range strings.Fields(tag.Get("oneof")) {
 		values = append(values, v)
 	}
 	if values != nil {
-		s = maps.Clone(s)
-		s["enum"] = values
+		if s = maps.Clone(s); s["items"] != nil {
+			s["items"] = Schema{"type": "string", "enum": values}
+		} else {
+			s["enum"] = values
+		}
 	}
 	return s
 }

@@ -4,6 +4,7 @@ package schema
 
 import (
 	"encoding"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
 
@@ -137,6 +139,35 @@ func byName(name string) snapshot.GroupKind {
 	return snapshot.GroupKind{Group: group, Kind: kind}
 }
 
+// KindHint returns a suggestion if name is a known kind in the wrong case or in the plural, and "" otherwise. Other names may be
+// the kinds of a Wasm module.
+func KindHint(name string) (hint string) {
+	for _, k := range api.Kinds() {
+		if name == k.Kind {
+			return ""
+		}
+		if slices.ContainsFunc([]string{"", "s", "es"}, func(plural string) bool { return strings.EqualFold(name, k.Kind+plural) }) {
+			hint = fmt.Sprintf("did you mean %q?", k.Kind)
+		}
+	}
+	return hint
+}
+
+// GroupHint returns a suggestion if name is an apiVersion instead of an API group, and "" otherwise.
+func GroupHint(name string) string {
+	group, _, versioned := strings.Cut(name, "/")
+	if name == "v1" {
+		group, versioned = "", true
+	}
+	if !versioned {
+		return ""
+	}
+	return fmt.Sprintf("use %q, without the version", group)
+}
+
+// Point returns the schema of input.point. Policies for the audit point are evaluated at the compile point.
+func Point() Schema { return Schema{"type": "string", "enum": []any{"cli", "webhook", "compile"}} }
+
 // Objects returns the schema of objects of any of the kinds, named "Kind" or "Kind.group"; without names of every kind that
 // is known. Where one of the kinds has an open spec nothing is known of the spec.
 func Objects(names []string) Schema {
@@ -166,7 +197,7 @@ func Input(kinds []string, parameters any) Schema {
 		"object":     described("The object, converted to its newest API version", o),
 		"old":        described("The last admitted version of the object; absent for a new object", o),
 		"operation":  described("CREATE, UPDATE or DELETE", text),
-		"point":      described("Enforcement point: cli, webhook, compile or audit", text),
+		"point":      described("Enforcement point: cli, webhook or compile", Point()),
 		"namespace":  described("Namespace of the object", object(Schema{"name": text, "labels": strMap})),
 		"tenant":     described("Tenant of the namespace; the fields are empty if it has none", tenant),
 		"parameters": parameters,

@@ -222,6 +222,22 @@ func TestDuplicateConstraints(t *testing.T) {
 	}
 }
 
+func TestRulesWithoutEffect(t *testing.T) {
+	expect(t, admitter(read(t, "t.yaml", always+constraint("Always", "match: {kinds: [{apiGroups: [getambassador.io/v3alpha1]}]}"))), load(t, cart),
+		`warning c: "getambassador.io/v3alpha1" is not a valid API group, so it matches no objects`)
+	for rego, want := range map[string]int{
+		`deny contains "x" if input.route.timeout_ms > 1`:                                             1,
+		`deny contains "x" if input.kind == "mapping"`:                                                1,
+		`deny contains "x" if input.spec.host`:                                                        0,
+		"slow if input.route.slow\ndeny contains \"x\" if slow with input as {\"route\": input.spec}": 0,
+	} {
+		_, found := admitter(read(t, "p.rego", "package main\n"+rego)).Admit(load(t, cart))
+		if len(found) != want || want > 0 && found[0].Code.ID != "CH-POLICY-037" {
+			t.Errorf("%s: %v", rego, found)
+		}
+	}
+}
+
 func TestInventory(t *testing.T) {
 	a := admitter(read(t, "t.yaml", constraint("T", "match: {kinds: [{kinds: [Mapping]}]}")+template("T", fmt.Sprintf("rego: %q", `package p
 violation[{"msg": ns}] { data.inventory.namespace[ns][_].Service[input.review.object.spec.service] }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/policies/schema"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 )
@@ -144,6 +145,14 @@ func (g *gatekeeper) addConstraint(c *constraint, name string) {
 	if len(c.actions) == 0 {
 		g.warn(o, "spec", "the constraint applies only to generated resources or to enforcement points that Chancery lacks", "")
 		return
+	}
+	for i, k := range c.Match.Kinds {
+		for _, group := range k.APIGroups {
+			if group != nil && schema.GroupHint(*group) != "" {
+				g.report(o, o.About(snapshot.Warning, engine.CodeNoEffect, fmt.Sprintf("spec.match.kinds[%d].apiGroups", i),
+					fmt.Sprintf("%q is not a valid API group, so it matches no objects", *group), schema.GroupHint(*group)))
+			}
+		}
 	}
 	var broken *snapshot.Diagnostic
 	if t == nil {

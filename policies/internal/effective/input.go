@@ -50,7 +50,7 @@ type Route struct {
 
 // Guard is one guard of a single route.
 type Guard struct {
-	Type        string        `json:"type" doc:"addresses, localRateLimit, jwt, oidc, apiKey, basicAuth, externalAuth or custom"`
+	Type        string        `json:"type" oneof:"addresses localRateLimit jwt oidc apiKey basicAuth externalAuth custom"`
 	Description string        `json:"description" doc:"For messages; the wording may change"`
 	FailOpen    bool          `json:"fail_open"`
 	Sources     []GuardSource `json:"sources" doc:"Objects that configure the guard"`
@@ -140,7 +140,7 @@ type Retries struct {
 type HeaderChange struct {
 	Direction string `json:"direction" oneof:"request response"`
 	Action    string `json:"action" oneof:"set add remove"`
-	Name      string `json:"name" doc:"In lower case"`
+	Name      string `json:"name" case:"lower" doc:"In lower case"`
 	Value     string `json:"value"`
 	Field     string `json:"field" doc:"Field of the source object, for the path of a result"`
 }
@@ -148,7 +148,7 @@ type HeaderChange struct {
 // Auth describes how clients are authenticated.
 type Auth struct {
 	Required          bool              `json:"required" doc:"True if external or client_certificate is true, or methods is not empty"`
-	Methods           []string          `json:"methods" doc:"Types of the guards that authenticate: jwt, oidc, apiKey, basicAuth, externalAuth"`
+	Methods           []string          `json:"methods" oneof:"jwt oidc apiKey basicAuth externalAuth" doc:"Types of the guards that authenticate"`
 	External          bool              `json:"external" doc:"True if the AuthService checks requests"`
 	FailOpen          bool              `json:"fail_open" doc:"True if requests pass unauthenticated while the authorization services are unavailable"`
 	Bypassed          bool              `json:"bypassed" doc:"True if the route turns the AuthService off"`

@@ -1,0 +1,233 @@
+package engine
+
+import (
+	"fmt"
+	"maps"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"github.com/chancery-gateway/chancery/policies/schema"
+	"github.com/chancery-gateway/chancery/snapshot"
+	kinds "github.com/chancery-gateway/chancery/snapshot/api"
+)
+
+// Keywords that only the schemas in this file have.
+const (
+	// keyKind marks a string that holds the kind of an object.
+	keyKind = "x-kind"
+	// keyAbsent marks a field that never exists. Its value is the help text.
+	keyAbsent = "x-absent"
+	// keyHelp is the help text for an unknown field that resembles no known one.
+	keyHelp = "x-help"
+)
+
+// openObject returns the schema of an object that may have further properties.
+func openObject(properties schema.Schema) schema.Schema {
+	return schema.Schema{"properties": properties, "additionalProperties": schema.Schema{}}
+}
+
+// knownInput returns what is certain about the input of a package, or nil. users are the policy packages that evaluate it.
+func (s *Set) knownInput(u *unit, p *pkg, users []*pkg) schema.Schema {
+	kind := schema.Schema{keyKind: true}
+	object := openObject(schema.Schema{"kind": kind})
+	replaced := slices.ContainsFunc(users, func(user *pkg) bool { return slices.ContainsFunc(u.closure(user), (*module).replacesInput) })
+	var input schema.Schema
+	switch {
+	case p.inputs.Compiled():
+		input = schema.CompiledInput(true, true, p.inputs.Kinds, nil)
+		input["properties"].(schema.Schema)["origin"].(schema.Schema)["properties"].(schema.Schema)["kind"] = kind
+	case replaced:
+		return nil
+	case strings.HasPrefix(p.name, mergeRoot):
+		input = openObject(schema.Schema{})
+	case p.isPolicy():
+		input = openObject(schema.Schema{"object": object, "point": schema.Point()})
+	case p.name == "main" && !slices.ContainsFunc(users, func(user *pkg) bool { return !user.mods[0].Generated }):
+		for _, name := range []string{"route", "host", "origin", "object", "review"} {
+			object["properties"].(schema.Schema)[name] = schema.Schema{keyAbsent: "in package main, input is the source object; " +
+				"for other input, use chancery.route.<name>, chancery.host.<name> or chancery.admission.<name>"}
+		}
+		return object
+	default:
+		return nil
+	}
+	if parameters := s.suppliedParameters(u, users); parameters != nil && !replaced {
+		input["properties"].(schema.Schema)["parameters"] = parameters
+	}
+	return input
+}
+
+// replacesInput reports whether an author's rule evaluates an expression "with input as" something else.
+func (m *module) replacesInput() (found bool) {
+	ast.WalkWiths(m.parsed, func(w *ast.With) bool {
+		found = found || strings.HasPrefix(w.Target.String(), "input")
+		return found
+	})
+	return found && !m.Generated
+}
+
+// suppliedParameters returns the schema of the parameters that the policies of the packages have. It returns nil if one of them
+// is broken, or declares a schema, which OPA's type checker uses.
+func (s *Set) suppliedParameters(u *unit, packages []*pkg) schema.Schema {
+	names := schema.Schema{}
+	for _, p := range s.Policies {
+		if p.Tenant != u.tenant || !slices.Contains(packages, u.packages[p.Package]) {
+			continue
+		}
+		if p.Broken != nil || p.Meta.Parameters != nil {
+			return nil
+		}
+		for _, key := range p.parameters.Value.(ast.Object).Keys() {
+			names[string(key.Value.(ast.String))] = schema.Schema{}
+		}
+	}
+	return schema.Schema{"properties": names, keyHelp: "declare the parameter under custom.defaults or custom.parameters in the METADATA"}
+}
+
+// schemaMismatches covers what OPA's type checker ignores: the entries of maps, the arguments of functions, and impossible values.
+func (u *unit) schemaMismatches(m *module, compiled *ast.Module, input schema.Schema) []snapshot.Diagnostic {
+	index := openObject(schema.Schema{"chancery": openObject(schema.Schema{"index": schema.Index()})})
+	c := &schemaCheck{module: m, arguments: map[argument]schema.Schema{}}
+	visited := map[*ast.Rule]bool{}
+	var visit func(*ast.Rule)
+	visit = func(rule *ast.Rule) {
+		if visited[rule] {
+			return
+		}
+		visited[rule] = true
+		// The arguments of a function are known once all its callers have been checked.
+		callersKnown := true
+		for node := range u.compiler.Graph.Dependents(rule) {
+			if caller, _ := node.(*ast.Rule); slices.Contains(compiled.Rules, caller) {
+				visit(caller)
+			} else {
+				callersKnown = false
+			}
+		}
+		c.variables = map[ast.Var]schema.Schema{"data": index, "input": input}
+		for i, parameter := range rule.Head.Args {
+			if v, ok := parameter.Value.(ast.Var); ok && callersKnown {
+				c.variables[v] = c.arguments[argument{compiled.Package.Path.Extend(rule.Head.Ref()).String(), i}]
+			}
+		}
+		ast.WalkExprs(rule, c.expression)
+	}
+	for _, rule := range compiled.Rules {
+		visit(rule)
+	}
+	return c.found
+}
+
+// schemaCheck follows schemas through the variables of compiled rules.
+type schemaCheck struct {
+	*module
+	variables map[ast.Var]schema.Schema
+	// arguments holds the schema on which all calls agree, or nil.
+	arguments map[argument]schema.Schema
+	found     []snapshot.Diagnostic
+}
+
+type argument struct {
+	function string
+	position int
+}
+
+func (c *schemaCheck) warn(at *ast.Location, help, format string, args ...any) {
+	c.found = append(c.found, c.noEffect(at, fmt.Sprintf(format, args...), help))
+}
+
+func (c *schemaCheck) expression(e *ast.Expr) bool {
+	if t, ok := e.Terms.(*ast.Term); ok {
+		c.schemaOf(t, e.Location)
+	}
+	operands := e.Operands()
+	for i, t := range operands {
+		s, operator := c.schemaOf(t, e.Location), e.Operator().String()
+		if strings.HasPrefix(operator, "data.") {
+			key := argument{operator, i}
+			if earlier, called := c.arguments[key]; called && !reflect.DeepEqual(earlier, s) {
+				s = nil
+			}
+			c.arguments[key] = s
+		} else if s != nil && len(operands) == 2 {
+			c.comparison(e, s, i)
+		}
+	}
+	return false
+}
+
+// comparison checks an expression with two operands, of which the one at the position has the schema.
+func (c *schemaCheck) comparison(e *ast.Expr, s schema.Schema, position int) {
+	other := e.Operand(1 - position)
+	switch e.Operator().String() {
+	case ast.Equality.Name, ast.NotEqual.Name:
+		if v, ok := other.Value.(ast.Var); ok && e.IsEquality() && !e.Negated && c.variables[v] == nil {
+			c.variables[v] = s
+		}
+		c.value(s, other, e.Location)
+	case ast.Member.Name:
+		if position == 1 {
+			items, _ := s["items"].(schema.Schema)
+			c.value(items, other, e.Location)
+		} else if list, ok := other.Value.(interface{ Foreach(func(*ast.Term)) }); ok {
+			list.Foreach(func(t *ast.Term) { c.value(s, t, e.Location) })
+		}
+	case ast.LessThan.Name, ast.LessThanEq.Name, ast.GreaterThan.Name, ast.GreaterThanEq.Name:
+		// Rego orders values of different types by their type.
+		if have, found := s["type"], ast.ValueName(other.Value); have == "number" && found == "string" || have == "string" && found == "number" {
+			c.warn(e.Location, fmt.Sprintf("compare it with a %s", have), "the field is a %s, so comparing it with the %s %s always has the same result", have, found, other)
+		}
+	}
+}
+
+// value reports a constant string that a field with the schema cannot have.
+func (c *schemaCheck) value(s schema.Schema, t *ast.Term, at *ast.Location) {
+	constant, ok := t.Value.(ast.String)
+	if !ok {
+		return
+	}
+	text, help := string(constant), ""
+	if values, ok := s["enum"].([]any); ok && !slices.Contains(values, any(text)) {
+		help = fmt.Sprintf("use one of %q", values)
+	} else if s["pattern"] == schema.LowerCase && text != strings.ToLower(text) {
+		help = "write it in lower case"
+	} else if s[keyKind] != nil {
+		help = schema.KindHint(text)
+	}
+	if help != "" {
+		c.warn(at, help, "the field never has the value %s", constant)
+	}
+}
+
+// schemaOf returns the schema of a variable or reference, or nil if it is unknown. It reports fields that do not exist.
+func (c *schemaCheck) schemaOf(t *ast.Term, at *ast.Location) schema.Schema {
+	r, ok := t.Value.(ast.Ref)
+	if !ok {
+		r = ast.Ref{t}
+	}
+	s := c.variables[headOf(r)]
+	for _, step := range r[1:] {
+		name, constant := step.Value.(ast.String)
+		properties, _ := s["properties"].(schema.Schema)
+		var next schema.Schema
+		for _, candidate := range []any{s["items"], s["additionalProperties"], properties[string(name)]} {
+			if found, ok := candidate.(schema.Schema); ok {
+				next = found
+			}
+		}
+		help, absent := next[keyAbsent].(string)
+		if next == nil && constant && properties != nil {
+			if help, absent = kinds.DidYouMean(string(name), slices.Sorted(maps.Keys(properties))), true; help == "" {
+				help, _ = s[keyHelp].(string)
+			}
+		}
+		if absent {
+			c.warn(at, help, "field %s does not exist, so the reference is always undefined", name)
+		}
+		s = next
+	}
+	return s
+}
