@@ -226,7 +226,7 @@ type ExceptionSpec struct {
 	Expires string `json:"expires"`
 }
 
-// Target names one object. Group may be left out for Emissary's kinds.
+// Target names one object. Without a Group, it names the object of that kind in any API group.
 type Target struct {
 	Group     string `json:"group,omitzero"`
 	Kind      string `json:"kind"`
@@ -236,5 +236,5 @@ type Target struct {
 
 // Is reports whether the target names the object.
 func (t Target) Is(r snapshot.Ref) bool {
-	return t.Kind == r.Kind && t.Namespace == r.Namespace && t.Name == r.Name && (t.Group == r.Group || t.Group == "" && r.Group == snapshot.EmissaryGroup)
+	return t.Kind == r.Kind && t.Namespace == r.Namespace && t.Name == r.Name && (t.Group == "" || t.Group == r.Group)
 }
