@@ -3,9 +3,9 @@
 # description: >-
 #   Hosts terminate a modern TLS version with strong ciphers, and redirect or reject clear text. A Gateway may
 #   have an HTTP listener for redirects; routes that forward clear text there are denied instead, as are Ingress
-#   routes. A weak TLSContext is denied too. forbiddenCiphers applies to the OpenSSL name and the standard name of
-#   each cipher that cipher_suites can enable. ALL and unknown names count as every cipher, and exclusions such as
-#   !SHA1 are ignored.
+#   routes. A Mapping is not denied for clear text, so the policy must match its Hosts. A weak TLSContext is denied
+#   too. forbiddenCiphers applies to the OpenSSL name and the standard name of each cipher that cipher_suites can
+#   enable. ALL and unknown names count as every cipher, and exclusions such as !SHA1 are ignored.
 # custom:
 #   severity: high
 #   inputs: [host, route, TLSContext]
