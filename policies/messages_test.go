@@ -23,3 +23,12 @@ func TestErrorsHideInternals(t *testing.T) {
 		}
 	}
 }
+
+func TestEmbeddedPolicyNamesTheNamespaceOfItsParent(t *testing.T) {
+	objects := parse(t, "m.yaml", service("free/s", "")+own("platform", "slow", "", slowRule))
+	objects[1].Parent = objects[0]
+	_, found := admitter(nil).Admit(world(t, "").Derive(objects, nil, nil))
+	if got := lines(found); !strings.Contains(got, `namespace "free" is not authorized`) {
+		t.Error(got)
+	}
+}

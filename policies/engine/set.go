@@ -147,7 +147,7 @@ func (b *builder) collect() {
 		tenant, ok := b.in.Owner(p.Object)
 		if !ok {
 			b.report(p.Object.About(snapshot.Error, codeNamespace, "metadata.namespace",
-				fmt.Sprintf("namespace %q is not authorized to define policies", p.Object.Namespace), "move the object, or add the namespace to --policy-namespaces"))
+				fmt.Sprintf("namespace %q is not authorized to define policies", p.Object.Root().Namespace), "move the object, or add the namespace to --policy-namespaces"))
 			continue
 		}
 		if b.count[tenant]++; tenant != "" && b.count[tenant] > b.in.MaxPolicies(tenant) {
