@@ -116,3 +116,20 @@ func TestRoutePolicyChangeEvaluatesTimeoutsAgain(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeoutHeaderCountsAsTimeout(t *testing.T) {
+	const field = "spec.add_request_headers.x-envoy-upstream-rq-timeout-ms: timeout_ms "
+	for _, c := range []struct{ timeout, header, want string }{
+		{"1000", "0", field + "0 means no limit"},
+		{"1000", "%REQ(x-n)%", field + "0 means no limit"},
+		{"1000", "90000", field + "90000 is above 60000"},
+		{"90000", "1000", "spec.timeout_ms: timeout_ms 90000 is above 60000"},
+		{"1000", "2000", ""},
+		{"1000", "long", ""},
+	} {
+		manifest := shopMapping("x", "service: web, timeout_ms: "+c.timeout+", add_request_headers: {x-envoy-upstream-rq-timeout-ms: {value: '"+c.header+"'}}")
+		if got := libraryDenials(t, "timeouts_bounded", manifest); got != c.want {
+			t.Errorf("%sgot %q, want %q", manifest, got, c.want)
+		}
+	}
+}

@@ -15,7 +15,7 @@
 #   defaults: {max: 3}
 package chancery.route.retries_bounded
 
-attempts[path] := input.route.retries.attempts if path := object.get(input.route.retries, "field", "retries.attempts")
+attempts["retries.attempts"] := input.route.retries.attempts
 
 attempts["spec.config.retry_policy.num_retries"] := input.object.spec.config.retry_policy.num_retries
 

@@ -3,7 +3,8 @@
 # description: >-
 #   The request, connect and idle timeouts of an HTTP route are at most max. Neither the route nor a RoutePolicy turns
 #   the request or idle timeout off with 0. With required, a Mapping or HTTPRoute must set a request timeout. A
-#   GRPCRoute has no such field and need not. The default connect timeout of 3000 ms is always allowed.
+#   GRPCRoute has no such field and need not. The default connect timeout of 3000 ms is always allowed. A longer
+#   timeout in an added x-envoy-upstream-rq-timeout-ms header counts as the request timeout.
 # custom:
 #   severity: medium
 #   parameters:

@@ -133,7 +133,6 @@ type Retries struct {
 	Attempts      uint32   `json:"attempts" doc:"Number of retries after the first try; 4294967295 if each request can set it"`
 	On            []string `json:"on" doc:"Envoy retry_on conditions"`
 	PerTryTimeout *int64   `json:"per_try_timeout_ms,omitzero"`
-	Field         string   `json:"field,omitzero" doc:"Field of the source object, for the path of a result; absent unless a header sets attempts"`
 }
 
 // HeaderChange is one change to a header.

@@ -147,7 +147,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 	case node.Forward != nil:
 		b.forward(r, node.Forward, declared, share)
 		b.setTimeouts(r, node, declared.Route.Forward)
-		r.addRetryHeaders(node.Features)
+		r.applyRouterHeaders(node.Features)
 	case node.Redirect != nil:
 		to := node.Redirect
 		r.Action, r.Status, r.Redirect = "redirect", to.Code, &Redirect{to.Scheme, to.Host, to.Port, to.Path}

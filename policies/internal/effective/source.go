@@ -18,6 +18,8 @@ type Source struct {
 	at string
 	// hosts overrides the field that names the hosts.
 	hosts string
+	// timeout and attempts override the fields of timeout_ms and retries.attempts if a header sets them.
+	timeout, attempts string
 	// grpc is set for a GRPCRoute, whose rules have no timeout or retry fields.
 	grpc bool
 }
@@ -75,6 +77,10 @@ func (s Source) Field(path string) string {
 		switch field := fields[s.api][path]; {
 		case path == "hosts" && s.hosts != "":
 			return s.hosts
+		case path == "timeout_ms" && s.timeout != "":
+			return s.timeout
+		case path == "retries.attempts" && s.attempts != "":
+			return s.attempts
 		case s.grpc && (strings.HasPrefix(field, ".timeouts") || strings.HasPrefix(field, ".retry")):
 			return at
 		case strings.HasPrefix(field, ".."):
