@@ -17,7 +17,7 @@ func TestDecodeCoreKinds(t *testing.T) {
 		name, doc, ref string
 		spec           any
 	}{
-		{"Service", samples["Service"], "Service/shop/quote", &snapshot.Service{IPFamilies: []string{"IPv4"}, Type: "ClusterIP", ClusterIP: "10.0.0.17", Ports: []snapshot.ServicePort{
+		{"Service", samples["Service"], "Service/shop/quote", &snapshot.Service{HasSelector: true, IPFamilies: []string{"IPv4"}, Type: "ClusterIP", ClusterIP: "10.0.0.17", Ports: []snapshot.ServicePort{
 			{Name: "http", Protocol: "TCP", Port: 80, TargetPort: "8080"}, {Name: "metrics", Protocol: "TCP", Port: 9090, TargetPort: "metrics"}}}},
 		{"Service of an external name", `{"apiVersion":"v1","kind":"Service","metadata":{"name":"s"},"spec":{"type":"ExternalName","externalName":"example.com","ports":[{"port":1,"targetPort":null}]}}`,
 			"Service/default/s", &snapshot.Service{Type: "ExternalName", ExternalName: "example.com", Ports: []snapshot.ServicePort{{Port: 1}}}},

@@ -213,6 +213,11 @@ type HostFragment struct {
 	At string
 }
 
+// Restricts reports whether the host does more than serve every route in clear text.
+func (h *HostFragment) Restricts() bool {
+	return h.TLS != nil || h.Insecure != InsecureRoute || h.Closed != "" || h.Select != nil
+}
+
 // HostPatternKind says how a route names the hosts that it wants to be on.
 type HostPatternKind uint8
 

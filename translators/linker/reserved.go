@@ -48,7 +48,8 @@ func (l *Linker) shields(t *topology, lf *ir.ListenerFragment, hosts, settled []
 		owner, rivals := ownerAndRivals(trusted, wildcards, name)
 		if len(rivals) > 0 && !slices.ContainsFunc(settled, func(h *ir.HostFragment) bool { return h.Domain == name }) {
 			fallback := &ir.HostFragment{Insecure: ir.InsecureRoute}
-			if slices.ContainsFunc(rivals, t.restricts) { // the name must not lose guards that its tenant may rely on
+			if slices.ContainsFunc(rivals, func(h *ir.HostFragment) bool { return h.Restricts() || t.targeted.guarded(h) }) {
+				// The name must not lose guards that its tenant may rely on.
 				fallback.Closed = "only a namespace without a Tenant has a Host for the name"
 			}
 			all = append(all, renamed(cmp.Or(owner, fallback), name))
@@ -87,11 +88,6 @@ func renamed(h *ir.HostFragment, name string) *ir.HostFragment {
 	out := *h
 	out.Domain, out.SNI = name, name
 	return &out
-}
-
-// restricts reports whether the host does more than route every request in clear text.
-func (t *topology) restricts(h *ir.HostFragment) bool {
-	return h.TLS != nil || h.Insecure != ir.InsecureRoute || h.Closed != "" || h.Select != nil || t.targeted.guarded(h)
 }
 
 // displaces reports whether a wildcard can take precedence over a pattern for the names that both match.

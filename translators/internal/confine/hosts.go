@@ -1,0 +1,74 @@
+package confine
+
+import (
+	"cmp"
+	"fmt"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func (c *confinement) addHost(h *ir.HostFragment) {
+	if !c.grants.MayClaim(c.owner, h.SNI) {
+		c.reject(c.hostViolation(c.owner, c.field("spec.hostname", ""), h.SNI), h.At)
+		return
+	}
+	out := *h
+	reserved := c.reservedWithin(h.SNI)
+	if len(reserved) > 0 {
+		out.Domain = h.SNI // a domain with a port changes how Envoy matches all other hosts of the listener
+	}
+	if len(reserved) > 0 && c.owner.Tenant == nil && !h.Synthesized && c.hasSettings(h) { // the linker excludes them
+		c.report(c.object.About(snapshot.Warning, codeNarrowed, cmp.Or(h.At, c.field("spec.hostname", "")),
+			fmt.Sprintf("the certificate and settings for %q do not apply to the hosts of tenants, such as %q, because this namespace has no Tenant", h.SNI, reserved[0]),
+			"if tenants rely on them, add the namespace to --policy-namespaces"))
+	}
+	v, at := c.overLimit(), h.At
+	if v == nil {
+		v = firstOf(c.secrets, secretsOf(h.TLS))
+		if spec, ok := c.object.Spec.(*v3alpha1.HostSpec); ok && v != nil {
+			if spec.TLSSecret != nil && firstOf(c.secrets, h.TLS.Certificates) != nil {
+				at = "spec.tlsSecret"
+			} else if spec.TLSContext != nil {
+				at = "spec.tlsContext"
+			}
+		}
+	}
+	if v != nil {
+		c.reject(v, at)
+		out.Closed, out.TLS = v.message, nil
+	}
+	c.result.Hosts = append(c.result.Hosts, &out)
+}
+
+// hasSettings reports whether the host, or a RoutePolicy that may target it, can affect the requests that it serves.
+func (c *confinement) hasSettings(h *ir.HostFragment) bool {
+	if h.Restricts() {
+		return true
+	}
+	for o := range c.view.List(v1alpha1.KindRoutePolicy) {
+		if o.Namespace == c.object.Namespace {
+			return true
+		}
+	}
+	return false
+}
+
+// overLimit checks the limit for Hosts. Such a Host is closed and not removed, or a wider host would serve its routes.
+func (c *confinement) overLimit() *violation {
+	limit, limited := c.limit(c.object.Ref)
+	if !limited || c.object.GroupKind() != v3alpha1.KindHost {
+		return nil
+	}
+	for other := range c.view.List(v3alpha1.KindHost) {
+		if c.grants.Owner(other.Namespace) == c.owner && c.object.NewerThan(other) {
+			limit--
+		}
+	}
+	if limit > 0 {
+		return nil
+	}
+	return limitViolation(c.owner.Tenant, c.object.Kind)
+}
