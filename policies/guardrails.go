@@ -110,6 +110,13 @@ func (g *guardrails) observe(s *snapshot.Snapshot, changes []snapshot.Change, ke
 	}
 }
 
+// SetLinked records the program before Wasm modules and tenancy changed it. The compiler calls it before Check.
+func (a *Admitter) SetLinked(p *ir.Program) {
+	if a.guardrails != nil {
+		a.guardrails.tracker.SetLinked(p)
+	}
+}
+
 // Check implements translators.Guardrails. Call it after Merge.
 func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	g, w := a.guardrails, a.world

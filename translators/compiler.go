@@ -172,6 +172,9 @@ func (c *Compiler) Compile(s *snapshot.Snapshot) *Result {
 	if c.options.Guardrails != nil {
 		var found []snapshot.Diagnostic
 		begun := time.Now()
+		if g, ok := c.options.Guardrails.(interface{ SetLinked(*ir.Program) }); ok {
+			g.SetLinked(c.linked.Program)
+		}
 		r.Program, found = c.options.Guardrails.Check(s, r.Program)
 		checking = time.Since(begun)
 		if c.closesDenied && c.restrict == nil {

@@ -143,6 +143,8 @@ routes_cleartext if {
 	not acme_challenge
 }
 
+routes_cleartext if input.route.bypasses_redirect
+
 acme_challenge if {
 	input.route.match.type != "regex"
 	startswith(input.route.match.path, "/.well-known/acme-challenge/")

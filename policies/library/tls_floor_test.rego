@@ -27,6 +27,8 @@ cleartext_from(kind) := {"origin": {"group": "getambassador.io", "kind": kind}, 
 
 test_mapping_follows_its_host if denials(cleartext_from("Mapping")) == 0
 
+test_mapping_that_bypasses_its_redirect if denials(object.union(cleartext_from("Mapping"), {"route": {"bypasses_redirect": true}})) == 1
+
 test_route_added_to_a_host if denials(cleartext_from("Host")) == 1
 
 test_redirect if denials({"route": {"protocol": "http", "cleartext": true, "action": "redirect"}}) == 0

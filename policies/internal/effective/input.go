@@ -18,13 +18,14 @@ type Origin struct {
 
 // Route is input.route.
 type Route struct {
-	Protocol       string   `json:"protocol" oneof:"http grpc tcp tls udp" doc:"tls is a TCP route that is selected by SNI"`
-	Action         string   `json:"action" oneof:"forward redirect respond mirror"`
-	Served         bool     `json:"served" doc:"False if no listener serves the route"`
-	Hosts          []string `json:"hosts" doc:"Host names and wildcards on which the route is served; requested_hosts if it is not served"`
-	RequestedHosts []string `json:"requested_hosts" doc:"Host names and wildcards that the route asks for"`
-	Ports          []uint32 `json:"ports"`
-	Cleartext      bool     `json:"cleartext" doc:"True if a client can use the route without TLS"`
+	Protocol         string   `json:"protocol" oneof:"http grpc tcp tls udp" doc:"tls is a TCP route that is selected by SNI"`
+	Action           string   `json:"action" oneof:"forward redirect respond mirror"`
+	Served           bool     `json:"served" doc:"False if no listener serves the route"`
+	Hosts            []string `json:"hosts" doc:"Host names and wildcards on which the route is served; requested_hosts if it is not served"`
+	RequestedHosts   []string `json:"requested_hosts" doc:"Host names and wildcards that the route asks for"`
+	Ports            []uint32 `json:"ports"`
+	Cleartext        bool     `json:"cleartext" doc:"True if a client can use the route without TLS"`
+	BypassesRedirect bool     `json:"bypasses_redirect,omitzero" doc:"True if a Wasm module makes the route cleartext although its host redirects or rejects clear text"`
 
 	Match    *Match    `json:"match,omitzero" doc:"Absent for tcp, tls and udp"`
 	Rewrite  *Rewrite  `json:"rewrite,omitzero"`

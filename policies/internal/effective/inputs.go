@@ -75,7 +75,7 @@ func combine(routes []builtRoute) []builtRoute {
 	places := map[string]int{}
 	for _, r := range routes {
 		rest := *r.Route
-		rest.Hosts, rest.RequestedHosts, rest.Ports, rest.Cleartext = nil, nil, nil, false
+		rest.Hosts, rest.RequestedHosts, rest.Ports, rest.Cleartext, rest.BypassesRedirect = nil, nil, nil, false, false
 		key := r.source.at + string(marshal(&rest))
 		i, found := places[key]
 		if !found {
@@ -85,6 +85,7 @@ func combine(routes []builtRoute) []builtRoute {
 		to := &out[i]
 		to.Hosts, to.RequestedHosts = append(to.Hosts, r.Hosts...), append(to.RequestedHosts, r.RequestedHosts...)
 		to.Ports, to.Cleartext, to.added = append(to.Ports, r.Ports...), to.Cleartext || r.Cleartext, append(to.added, r.added...)
+		to.BypassesRedirect = to.BypassesRedirect || r.BypassesRedirect
 	}
 	return out
 }

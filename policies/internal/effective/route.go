@@ -51,8 +51,11 @@ func (b *builder) httpRoutes() {
 			if len(named[node.Name]) == 0 {
 				r.RequestedHosts = append(r.RequestedHosts, hosts...)
 			}
-			insecure := !p.host.httpsOnly || slices.ContainsFunc(node.Match.Headers, matchesInsecure) || len(named[node.Name]) == 0 && !intercepted(p)
-			r.Cleartext = r.Cleartext || insecure && at.chain.TLS == nil && !at.offloaded
+			insecure := !p.host.httpsOnly || slices.ContainsFunc(node.Match.Headers, matchesInsecure)
+			if at.chain.TLS == nil && !at.offloaded {
+				r.BypassesRedirect = r.BypassesRedirect || p.host.bypassing[p.route]
+				r.Cleartext = r.Cleartext || insecure || r.BypassesRedirect
+			}
 		}
 	}
 	for _, f := range b.own.Routes {
@@ -61,21 +64,6 @@ func (b *builder) httpRoutes() {
 			r.Hosts = slices.Clone(r.RequestedHosts)
 		}
 	}
-}
-
-// intercepted reports whether an earlier route responds to all clear-text requests for a placement. The linker redirects each
-// route separately, so a route that a Wasm module adds later may have no redirect.
-func intercepted(p placement) bool {
-	routes, own := p.host.node.Routes, &p.route.Match
-	return slices.ContainsFunc(routes[:max(slices.Index(routes, p.route), 0)], func(r *ir.Route) bool {
-		m := &r.Match
-		if r.Forward != nil || len(m.Headers) != 1 || !matchesInsecure(m.Headers[0]) || len(m.Query) > 0 || m.Fraction != nil {
-			return false
-		}
-		prefix := m.PathKind == ir.PathPrefix
-		samePaths := m.PathKind == own.PathKind && m.Path == own.Path || prefix && own.PathKind != ir.PathRegex && strings.HasPrefix(own.Path, m.Path)
-		return prefix && m.Path == "/" || samePaths && (m.IgnoreCase || !own.IgnoreCase)
-	})
 }
 
 func requestedShare(weight *int) float64 {

@@ -1,6 +1,7 @@
 package effective
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -22,6 +23,8 @@ type Tracker struct {
 	// probes are the gateway's own health routes by name. They are exempt from policies.
 	probes  map[string]*ir.Route
 	program *ir.Program
+	// linked is nil until SetLinked is called.
+	linked  *ir.Program
 	changed map[snapshot.Ref]bool
 	domains []Dependency // changed during the current Update
 	// moved is set when a listener or the domains of a virtual host change.
@@ -49,6 +52,8 @@ type virtualHost struct {
 	config *routeConfig
 	// httpsOnly is set if leading routes redirect or reject requests by x-forwarded-proto.
 	httpsOnly bool
+	// bypassing holds the routes that a Wasm module exposes to clear text.
+	bypassing map[*ir.Route]bool
 }
 
 // placement is a route in a virtual host.
@@ -177,11 +182,12 @@ func (t *Tracker) updateConfig(c *routeConfig, node *ir.RouteConfig) {
 		if h.node == v {
 			continue
 		}
-		before := h.node.Routes
-		if only := httpsOnly(v.Routes); only != h.httpsOnly || !slices.Equal(v.Domains, h.node.Domains) || !slices.Equal(v.Origins, h.node.Origins) {
+		before, linked := h.node.Routes, t.linkedHost(node, v)
+		only, exposed := httpsOnly(linked.Routes), bypassing(linked, v)
+		if only != h.httpsOnly || !maps.Equal(exposed, h.bypassing) || !slices.Equal(v.Domains, h.node.Domains) || !slices.Equal(v.Origins, h.node.Origins) {
 			t.replaceRoutes(h, before, nil)
 			t.setDomains(h, v.Domains)
-			before, h.httpsOnly, t.moved = nil, only, true
+			before, h.httpsOnly, h.bypassing, t.moved = nil, only, exposed, true
 		}
 		t.replaceRoutes(h, before, v.Routes)
 		h.node = v
@@ -204,20 +210,6 @@ func (t *Tracker) setDomains(h *virtualHost, domains []string) {
 		h.config.domains[name] = h
 		t.domains = append(t.domains, Dependency{"domain", name})
 	}
-}
-
-func httpsOnly(routes []*ir.Route) bool {
-	for _, r := range routes {
-		// The linker puts only its own routes and ACME challenges before the redirect.
-		if insecure := slices.ContainsFunc(r.Match.Headers, matchesInsecure); insecure == r.Own {
-			return insecure
-		}
-	}
-	return false
-}
-
-func matchesInsecure(m ir.ValueMatch) bool {
-	return m.Name == "x-forwarded-proto" && m.Value == "https" && m.Invert
 }
 
 // replaceRoutes updates the placements of the routes that differ between two versions of a virtual host.

@@ -3,6 +3,7 @@ package policymatrix
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -59,6 +60,44 @@ func TestRouteAddedByModule(t *testing.T) {
 				t.Errorf("the request gets %s, want %s", got, c.outcome)
 			}
 		})
+	}
+}
+
+func TestModuleBypassesRedirect(t *testing.T) {
+	const proxied = "http://shop.test:8081"
+	f := newFixture(t)
+	manifests := traits{minTLS: "1.2", timeout: 1000}.withDefaults().manifests("Mapping") +
+		doc(emissaryV3, "Listener", "platform/proxied", "port: 8081, protocol: HTTP, l7Depth: 1, securityModel: XFP, hostBinding: {namespace: {from: ALL}}")
+	before := f.evaluate(t, manifests, nil).Program
+	at := simulate(t, before, proxied+"/a/").RouteConfig
+	config := before.RouteConfigs[slices.IndexFunc(before.RouteConfigs, func(c *ir.RouteConfig) bool { return c.Name == at })]
+	host := config.VirtualHosts[slices.IndexFunc(config.VirtualHosts, func(v *ir.VirtualHost) bool { return v.Name == "shop.test" })]
+	redirect := slices.IndexFunc(host.Routes, func(r *ir.Route) bool { return r.Redirect != nil && from(r.Origins, "x") })
+	route := slices.IndexFunc(host.Routes, func(r *ir.Route) bool { return r.Forward != nil && from(r.Origins, "x") })
+	set := func(index int, field, text string) abi.Step {
+		return abi.Step{Op: abi.Add, Path: fmt.Sprint("/routes/", index, field), Value: value(t, text)}
+	}
+	for name, c := range map[string]struct {
+		step   abi.Step
+		denied bool
+	}{
+		"timeout":           {set(route, "/forward/timeoutMillis", "2000"), false},
+		"narrower match":    {set(route, "/match/path", "/a/b/"), false},
+		"wider match":       {set(route, "/match/path", "/a"), true},
+		"narrower redirect": {set(redirect, "/match/path", "/a/b/"), true},
+		"removed redirect":  {abi.Step{Op: abi.Remove, Path: fmt.Sprint("/routes/", redirect)}, true},
+	} {
+		var p patches
+		p.addToHost(config, host, []abi.Step{c.step}, named(host.Routes[route].Name))
+		r := f.evaluate(t, shopPolicy("library: tls_floor", "")+manifests, p.guest(t))
+		if got := decisions(r); strings.HasPrefix(got, "CH-POLICY-040 Mapping/shop/x") != c.denied || (got == "") == c.denied {
+			t.Errorf("%s: got %q, want a denial: %t\n%s", name, got, c.denied, diagnostics(r))
+		}
+		for _, path := range []string{"/a", "/a/", "/a/b/"} {
+			if got := outcome(simulate(t, r.Program, proxied+path)); got == "forward" {
+				t.Errorf("%s: %s is forwarded in clear text", name, path)
+			}
+		}
 	}
 }
 
