@@ -96,7 +96,7 @@ func tenantManifests(lines string) string {
 }
 
 // tenantSecrets returns a Secret named cert for each owner.
-func tenantSecrets(t *testing.T) (manifests string) {
+func tenantSecrets(t testing.TB) (manifests string) {
 	for _, namespace := range []string{"default", "a", "b", "free"} {
 		dir := t.TempDir()
 		if err := demo.WriteCertificate(dir, namespace, "cert", []string{namespace + ".test"}); err != nil {
@@ -118,7 +118,7 @@ type tenantInput struct {
 	found   []snapshot.Diagnostic
 }
 
-func decodeTenantInput(t *testing.T, manifests string) (in tenantInput) {
+func decodeTenantInput(t testing.TB, manifests string) (in tenantInput) {
 	var add func([]manifest.Document, *snapshot.Object)
 	add = func(documents []manifest.Document, parent *snapshot.Object) {
 		for _, d := range documents {

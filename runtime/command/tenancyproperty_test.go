@@ -44,6 +44,7 @@ RateLimitService $N service: $TO, protocol_version: v3
 LogService $N service: $TO, driver: http, driver_config: {}, grpc: true, protocol_version: v3
 TracingService $N service: $TO, driver: zipkin
 DevPortal $N default: true
+Service b/<web|a|m> <type: ExternalName, externalName: <web.a.svc|a.test>|clusterIP: <None|10.96.0.1>>, ports: [{port: <80|x>}]
 FilterPolicy $N rules: <1|[{host: <$HOST|$GLOB>, path: '*', filters: [{name: jwt}]}]>
 <KubernetesServiceResolver|KubernetesEndpointResolver|ConsulResolver> b/<pods|endpoint>
 Ingress $N ingressClassName: ours, rules: [{<host: $HOST, |>http: {paths: [{path: <$PATH|/.well-known/acme-challenge/t>, pathType: <Prefix|Exact|1>, backend: $BACKEND}]}}]<|, tls: [{<hosts: [$HOST], |>secretName: $SECRET}]>

@@ -24,14 +24,14 @@ func pod(namespace, address string) *snapshot.Object {
 }
 
 // tenantCluster returns the platform of the fixtures as the API server shows it, with Pods.
-func tenantCluster(t *testing.T) *snapshot.Snapshot {
+func tenantCluster(t testing.TB) *snapshot.Snapshot {
 	platform := strings.Replace(tenantPlatform, "{resolver: endpoint}", "{}", 1) + "Service b/web clusterIP: 10.96.0.2, selector: {app: web}, ports: [{port: 80}]\n"
 	s := asStored(t, tenantManifests(platform+tenantWildcardHost)+tenantSecrets(t)+endpointSlice("a/web", podOfA)).addTo(snapshot.Empty())
 	return s.Derive([]*snapshot.Object{snapshot.PodList(), pod("a", podOfA), pod("b", podOfB), pod("default", podOfPlatform)}, nil, nil)
 }
 
 // asStored decodes objects and gives them a UID, as the API server does.
-func asStored(t *testing.T, manifests string) tenantInput {
+func asStored(t testing.TB, manifests string) tenantInput {
 	return decodeTenantInput(t, strings.ReplaceAll(manifests, "\nmetadata: {", "\nmetadata: {uid: u, "))
 }
 
@@ -243,11 +243,50 @@ Service b/other <type: ExternalName, externalName: $TO|clusterIP: None, ipFamili
 				}
 			}
 		}
+		if got := reached(r, "7080 a.test/any/"); got != podOfA+":8080" {
+			t.Fatalf("step %d: tenant a's route connects to %q", step, got)
+		}
 		if step%10 == 0 {
 			expectColdResult(t, r)
 		}
 	}
 	if connected < 500 {
 		t.Errorf("only %d connections were checked", connected)
+	}
+}
+
+// BenchmarkTenantCluster measures single changes among 5,000 Services of a tenant, each with a route and two Pods.
+func BenchmarkTenantCluster(b *testing.B) {
+	const services = 5000
+	address := func(i, n int) string { return fmt.Sprintf("10.%d.%d.%d", 100+n, i/256, i%256) }
+	route := func(i, timeout int) string {
+		return fmt.Sprintf("Mapping b/m%d hostname: b.test, prefix: /%[1]d/, service: s%[1]d, timeout_ms: %d\n", i, timeout)
+	}
+	service := func(i, port int) string {
+		return fmt.Sprintf("Service b/s%d clusterIP: %s, ports: [{port: 80}, {name: other, port: %d}]\n", i, address(i, 9), port)
+	}
+	var manifests strings.Builder
+	var pods []*snapshot.Object
+	for i := range services {
+		manifests.WriteString(tenantManifests(route(i, 1)+service(i, 81)) + endpointSlice(fmt.Sprint("b/s", i), address(i, 0), address(i, 1)))
+		pods = append(pods, pod("b", address(i, 0)), pod("b", address(i, 1)))
+	}
+	base := asStored(b, manifests.String()).addTo(tenantCluster(b)).Derive(pods, nil, nil)
+	for name, version := range map[string]func(int) string{
+		"endpoints": func(n int) string { return endpointSlice("b/s7", address(7, n)) },
+		"route":     func(n int) string { return tenantManifests(route(7, 2+n)) },
+		"Service":   func(n int) string { return tenantManifests(service(7, 82+n)) },
+	} {
+		b.Run(name, func(b *testing.B) {
+			s, c, versions := base, newTenantCompiler(tenancy.Enforce, nil), []tenantInput{asStored(b, version(0)), asStored(b, version(1))}
+			c.Compile(s)
+			for i := 0; b.Loop(); i++ {
+				s = versions[i%2].addTo(s)
+				if _, fast := c.Endpoints(s); !fast {
+					c.Compile(s)
+				}
+				s.Forget()
+			}
+		})
 	}
 }

@@ -3,7 +3,6 @@ package confine
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -15,6 +14,8 @@ import (
 type pin struct {
 	cluster *ir.Cluster
 	request *ir.EndpointRequest
+	// reads are the dependencies that the view recorded.
+	reads []snapshot.Ref
 }
 
 // pins caches the last call of Clusters.
@@ -37,14 +38,18 @@ type pins struct {
 // It changes nothing unless the snapshot lists the cluster's Pods. Call it after Objects, with the changes since the last call.
 func (s *Stage) Clusters(p *ir.Program, requests []*ir.EndpointRequest, changes []snapshot.Change) (*ir.Program, []*ir.EndpointRequest) {
 	last, listed := &s.pins, s.in.PodsListed()
-	resolveAgain := listed != last.listed || slices.ContainsFunc(changes, func(c snapshot.Change) bool {
-		k := c.Ref().GroupKind()
-		return k == snapshot.KindService || k == snapshot.KindNamespace
-	})
-	if resolveAgain || !slices.Equal(p.Clusters, last.linked) || !slices.Equal(requests, last.linkedRequests) {
+	changed := map[snapshot.Ref]bool{}
+	for _, c := range changes {
+		if k := c.Ref().GroupKind(); len(last.byCluster) > 0 && (k == snapshot.KindService || k == snapshot.KindNamespace) {
+			for _, ref := range append(c.Lookups(), c.Ref()) {
+				changed[ref] = true
+			}
+		}
+	}
+	if listed != last.listed || len(changed) > 0 || !slices.Equal(p.Clusters, last.linked) || !slices.Equal(requests, last.linkedRequests) {
 		next := pins{listed: listed, linked: p.Clusters, clusters: p.Clusters, linkedRequests: requests, requests: requests}
 		if listed {
-			s.pinAll(&next, resolveAgain)
+			s.pinAll(&next, changed)
 		}
 		s.audit.watch(s, next.requests, listed != last.listed)
 		s.pins = next
@@ -57,16 +62,16 @@ func (s *Stage) Clusters(p *ir.Program, requests []*ir.EndpointRequest, changes 
 	return &out, s.pins.requests
 }
 
-// pinAll fills in the results of next. Pins that are equal to those of the last call keep their pointers.
-func (s *Stage) pinAll(next *pins, resolveAgain bool) {
+// pinAll fills in the results of next. It reuses the pins that have read nothing that changed.
+func (s *Stage) pinAll(next *pins, changed map[snapshot.Ref]bool) {
 	next.byCluster = make(map[*ir.Cluster]pin, len(s.pins.byCluster))
 	next.clusters, next.requests = slices.Clone(next.linked), slices.Clone(next.linkedRequests)
 	for i, c := range next.linked {
 		p, cached := s.pins.byCluster[c]
-		if !cached || resolveAgain {
-			if now := s.pin(c); !reflect.DeepEqual(now, p) {
-				p = now
-			}
+		if !cached || len(changed) > 0 && slices.ContainsFunc(p.reads, func(ref snapshot.Ref) bool { return changed[ref] }) {
+			view := snapshot.NewView(s.visible())
+			p = s.pin(c, resolver{s.grants, view})
+			p.reads, _ = view.Reads()
 		}
 		if next.byCluster[c], next.clusters[i] = p, cmp.Or(p.cluster, c); p.request != nil {
 			next.requests = append(next.requests, p.request)
@@ -77,11 +82,10 @@ func (s *Stage) pinAll(next *pins, resolveAgain bool) {
 }
 
 // pin returns the zero value for a cluster that needs no change.
-func (s *Stage) pin(c *ir.Cluster) pin {
+func (s *Stage) pin(c *ir.Cluster, r resolver) pin {
 	if c.Discovery == ir.DiscoveryEDS || !slices.ContainsFunc(c.Origins, func(o ir.Origin) bool { return s.grants.Owner(o.Namespace).Tenant != nil }) {
 		return pin{}
 	}
-	r := resolver{s.grants, snapshot.NewView(s.visible())}
 	chain := r.follow(hostOf(c))
 	to, out := chain[len(chain)-1], *c
 	out.ClusterIP = ""
@@ -93,7 +97,7 @@ func (s *Stage) pin(c *ir.Cluster) pin {
 		request.PodPort = to.pod != "" || spec != nil && spec.ClusterIP == "None"
 		out.Discovery, out.EndpointSet, out.Namespace, out.Service = ir.DiscoveryEDS, request.Name, request.Namespace, request.Service
 		out.DNSFamily, out.RespectDNSTTL = "", false
-		return pin{&out, request}
+		return pin{cluster: &out, request: request}
 	case len(chain) > 1 && to.address.IsValid():
 		out.ClusterIP = to.address.String()
 	case len(chain) == 1 && (!to.short || c.ClusterIP != ""):
