@@ -63,10 +63,11 @@ func TestTenantGrants(t *testing.T) {
 	for _, c := range []struct{ name, objects, codes, destinations string }{
 		{"own host", own + "service: web", "", "7080 b.test/ = b"},
 		{"ownership beats age", "Mapping b/x@2001 hostname: a.test, prefix: /cart/, service: web", "001 spec.hostname", "7080 a.test/cart/ = a"},
+		{"v2 Mapping", "Annotated b/holder apiVersion: getambassador.io/v2, kind: Mapping, name: x, host: a.test, prefix: /, service: web", "001 spec.host", "7080 a.test/ = 404"},
 		{"host of no tenant", "Mapping b/x hostname: other.test, prefix: /, service: web", "001 spec.hostname", "7080 other.test/ = 404"},
 		{"wildcard", "Mapping b/x@2001 hostname: '*', prefix: /any/, service: web", "002 spec.hostname",
 			"7080 b.test/any/ = b; 7080 x.b.test:7080/any/ = b; 7080 a.test/any/ = a; 7080 other.test/any/ = 404"},
-		{"host regex", "Mapping b/x host: '[ab].test', host_regex: true, prefix: /, service: web", "002 spec.hostname", "7080 b.test/ = b; 7080 x.b.test/ = 404; 7080 a.test/ = 404"},
+		{"host regex", "Mapping b/x host: '[ab].test', host_regex: true, prefix: /, service: web", "002 spec.host", "7080 b.test/ = b; 7080 x.b.test/ = 404; 7080 a.test/ = 404"},
 		{"default backend", "Ingress b/x ingressClassName: ours, defaultBackend: $BACKEND", "002 spec.defaultBackend", "7080 b.test/ = b; 7080 a.test/ = 404"},
 		{"HTTPRoute without hosts", "HTTPRoute b/x $PARENT, rules: [{$REFS}]", "002 spec.hostnames", "7081 b.test/ = b; 7081 api.test/b = b; 7081 api.test/c = 404; 7081 a.test/ = 404"},
 		{"HTTPRoute with two hosts", "HTTPRoute b/x $PARENT, hostnames: [a.test, b.test], rules: [{$REFS}]", "001 spec.hostnames", "7081 b.test/ = b; 7081 a.test/ = 404"},

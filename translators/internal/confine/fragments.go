@@ -10,6 +10,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -157,6 +158,9 @@ func firstOf(violations map[string]*violation, names []string) (v *violation) {
 
 func (c *confinement) addRoute(f *ir.RouteFragment) {
 	host, field := "*", cmp.Or(c.field("spec.hostname", "spec.hostnames"), f.At)
+	if spec, ok := c.object.Spec.(*v3alpha1.MappingSpec); ok && (c.object.APIVersion == "getambassador.io/v2" || spec.Hostname == "" && spec.DeprecatedHost != "") {
+		field = "spec.host"
+	}
 	if f.Hosts.Kind == ir.HostGlob {
 		host = f.Hosts.Value
 	}
