@@ -138,8 +138,8 @@ type EndpointSet struct {
 	// terminating ones) are in it.
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
 	// Hostname is the name of every endpoint, for automatic host rewrites; "" for none.
-	Hostname string `json:"hostname,omitempty"`
-	Origins   []Origin   `json:"origins,omitempty"`
+	Hostname string   `json:"hostname,omitempty"`
+	Origins  []Origin `json:"origins,omitempty"`
 }
 
 // Endpoint is one address.
