@@ -175,6 +175,12 @@ func TestUnassignedHostDoesNotServeUncoveredTenantNames(t *testing.T) {
 	}
 }
 
+func TestUnassignedHostLeavesTenantsTheirDefaultHost(t *testing.T) {
+	objects := tenantPlatform + "Host free/x hostname: other.test, $CLEAR\nMapping default/p hostname: '*', prefix: /p, service: web"
+	r := newTenantCompiler(tenancy.Enforce, nil).Compile(decodeTenantInput(t, tenantManifests(objects)).addTo(snapshot.Empty()))
+	expectDestinations(t, r, "7080 a.test/cart/ = a; 7080 api.test/a/ = a; 7080 other.test/p = default; 7080 third.test/p = 404")
+}
+
 func TestUnreadableAnnotationHasNoAuthority(t *testing.T) {
 	for _, rest := range []string{"config: 1", "config: {ip_allow: [{peer: 10.0.0.0/8}]}, x: ["} {
 		objects := "Annotated b/holder apiVersion: getambassador.io/v3alpha1, kind: Module, name: ambassador, namespace: default, " + rest

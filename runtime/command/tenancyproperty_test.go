@@ -249,7 +249,7 @@ func TestUnassignedNamespacesLeaveTenantHosts(t *testing.T) {
 		}
 		n := neighbor{unassignedTemplates, withoutMatch}
 		if hosts == "" {
-			n.templates = n.templates[1:] // any Host outside the tenants' namespaces removes the default host
+			n.templates = n.templates[1:] // a Host that covers a tenant's name removes the default host
 		}
 		if found := findInterference(t, compile, n, manifests, uint64(seed), 400); found != "" {
 			t.Errorf("seed %d, %s", seed, found)

@@ -2,6 +2,7 @@ package confine
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
@@ -32,7 +33,7 @@ func (s *Stage) global(f *ir.Fragments, v *snapshot.View) *ir.Fragments {
 		})
 	}
 	for _, host := range s.grants.Reserved {
-		if owner, _ := s.grants.Host(host); !configured[owner] {
+		if owner, _ := s.grants.Host(host); owner == nil || !configured[owner] {
 			own := *fallback
 			own.Domain, own.SNI = host, host
 			out.Hosts = append(out.Hosts, &own)
@@ -41,7 +42,22 @@ func (s *Stage) global(f *ir.Fragments, v *snapshot.View) *ir.Fragments {
 	return &out
 }
 
-// tenantsWithHosts returns the tenants that have a Host, including an unreadable one.
+// unrelatedHost reports whether a readable Host belongs to an unassigned namespace and covers no name of a tenant. Such a Host
+// must not remove the tenants' default hosts.
+func (s *Stage) unrelatedHost(r snapshot.Ref) bool {
+	o := get(s.in, r)
+	if o == nil || s.grants.Owner(r.Namespace) != (tenancy.Owner{}) {
+		return false
+	}
+	spec, ok := o.Spec.(*v3alpha1.HostSpec)
+	if !ok || spec.Hostname == "" {
+		return false
+	}
+	name, _, _ := strings.Cut(strings.ToLower(spec.Hostname), ":")
+	return len(s.reservedWithin(name)) == 0
+}
+
+// tenantsWithHosts returns the tenants that have a Host, including an unreadable one. nil stands for the other namespaces.
 func (s *Stage) tenantsWithHosts(v *snapshot.View) map[*tenancy.Tenant]bool {
 	out := map[*tenancy.Tenant]bool{}
 	for o := range v.List(v3alpha1.KindHost) {
@@ -52,7 +68,6 @@ func (s *Stage) tenantsWithHosts(v *snapshot.View) map[*tenancy.Tenant]bool {
 	for _, d := range v.Refusals(v3alpha1.KindHost) {
 		out[s.grants.Owner(d.Object.Namespace).Tenant] = true
 	}
-	delete(out, nil)
 	return out
 }
 

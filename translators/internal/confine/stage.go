@@ -72,6 +72,8 @@ func (s *Stage) Restrict(v *snapshot.View, o *snapshot.Object) {
 		case k == v3alpha1.KindTLSContext, k.Kind == "Ingress":
 			owner := s.grants.Owner(r.Namespace)
 			return !owner.Platform && owner.Tenant != viewer
+		case k == v3alpha1.KindHost && o == nil && s.unrelatedHost(r):
+			return true
 		case k == v3alpha1.KindHost, k == v3alpha1.KindTCPMapping,
 			k == v3alpha1.KindKubernetesServiceResolver, k == v3alpha1.KindKubernetesEndpointResolver, k == v3alpha1.KindConsulResolver:
 			tenant := s.grants.Owner(r.Namespace).Tenant
