@@ -1,6 +1,9 @@
 package snapshot
 
-import "net/netip"
+import (
+	"net/netip"
+	"slices"
+)
 
 // podRecord is the Spec of the objects that record Pods' addresses. No decoder returns it, so a manifest, an annotation or a Wasm
 // module cannot forge a record. The objects have the kind EndpointSlice, so that their changes take the endpoint fast path.
@@ -39,10 +42,27 @@ func (s *Snapshot) PodsListed() bool {
 	return ok
 }
 
-// PodsListed is like Snapshot.PodsListed, and records the read.
-func (v *View) PodsListed() bool {
-	_, ok := v.Get(KindEndpointSlice, "", podPrefix).PodRecord()
-	return ok
+// PodsError returns the reason why a running source cannot list the Pods, or nil if it has listed them or has not failed.
+func (s *Snapshot) PodsError() *Diagnostic {
+	i := slices.IndexFunc(s.findings, func(d Diagnostic) bool { return d.Object == Ref{Kind: "Pod"} && d.Code.Class == Unresolved })
+	if i < 0 || s.PodsListed() {
+		return nil
+	}
+	return &s.findings[i]
+}
+
+// PodsRequested reports whether the snapshot is of a cluster whose Pods the source has listed or has failed to list.
+func (s *Snapshot) PodsRequested() bool { return s.PodsListed() || s.PodsError() != nil }
+
+// PodsRequested is like Snapshot.PodsRequested, and records the reads.
+func (v *View) PodsRequested() bool {
+	if _, listed := v.Get(KindEndpointSlice, "", podPrefix).PodRecord(); listed {
+		return true
+	}
+	if !slices.Contains(v.kinds, KindFinding) {
+		v.kinds = append(v.kinds, KindFinding)
+	}
+	return v.snapshot.PodsError() != nil
 }
 
 // HasPod reports whether a Pod of the namespace has the address.

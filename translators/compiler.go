@@ -233,7 +233,7 @@ func (c *Compiler) Refuse(texts map[*ir.Unit]string) { c.emitter.Refuse(texts) }
 func (c *Compiler) Endpoints(s *snapshot.Snapshot) (changed []*ir.Resource, ok bool) {
 	c.admitting.Lock()
 	defer c.admitting.Unlock()
-	if !c.fresh() || c.tenancy != nil && s.PodsListed() != c.given.PodsListed() {
+	if !c.fresh() || c.tenancy != nil && (s.PodsListed() != c.given.PodsListed() || s.PodsRequested() != c.given.PodsRequested()) {
 		return nil, false
 	}
 	changes := s.Changes(c.given)

@@ -27,8 +27,8 @@ func (c *Compiler) confineObjects(admitted *snapshot.Snapshot, low *Lowered) *sn
 	return out
 }
 
-// confineBackends keeps the linked clusters of tenants within their grants, and returns diagnostics for the endpoints that are
-// withheld. It adds to stale the Services whose endpoint sets must be rebuilt for that.
+// confineBackends keeps the linked clusters of tenants within their grants, and returns warnings about their Services and
+// endpoints. It adds to stale the Services whose endpoint sets must be rebuilt for that.
 func (c *Compiler) confineBackends(changes []snapshot.Change, stale map[service]bool) []snapshot.Diagnostic {
 	if grants := c.tenancy.Grants(); grants != c.endpoints.grants {
 		c.endpoints.grants = grants
@@ -41,7 +41,7 @@ func (c *Compiler) confineBackends(changes []snapshot.Change, stale map[service]
 	}
 	c.linked.Program, c.linked.Requests = c.tenancy.Clusters(c.linked.Program, c.linked.Requests, changes)
 	c.tenancy.Endpoints(changes, stale)
-	return c.tenancy.WithheldEndpoints()
+	return c.tenancy.BackendWarnings()
 }
 
 // serves reports whether the object is meant for this installation, and not for another ambassador_id or GatewayClass.

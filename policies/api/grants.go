@@ -70,6 +70,12 @@ func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...
 		}
 	}
 	t.checkLimits(one)
+	for i, name := range one.Spec.Backends {
+		if strings.HasSuffix(strings.TrimSuffix(name, ".cluster.local"), ".svc") {
+			t.Findings = append(t.Findings, one.Object.About(snapshot.Warning, codeValue, fmt.Sprintf("spec.backends[%d]", i),
+				fmt.Sprintf("%q is a DNS name, which does not grant a Service", name), "use namespace/name or namespace/*"))
+		}
+	}
 }
 
 func (s *TenantSpec) includes(p tenancy.Path) bool {

@@ -124,7 +124,7 @@ func TestTenantBackendsInACluster(t *testing.T) {
 		{"headless Service", mapping + "'set:81'\nService b/set clusterIP: None", endpointSlice("b/set", podOfA, podOfB), "010", podOfB + ":81"},
 		{"own Pod by name", mapping + "'pod-1.set.b:81'\nService b/set clusterIP: None", endpointSlice("b/set", "10.20.0.7", podOfB), "", podOfB + ":81"},
 		{"other Pod by name", mapping + "pod-0.set.b.svc\nService b/set clusterIP: None", endpointSlice("b/set", podOfA, podOfB), "010", ""},
-		{"missing Service", mapping + "public.b", "", "", ""},
+		{"missing Service", mapping + "public.b", "", "011", ""},
 		{"missing granted Service", mapping + "public.tools" + grant + "[tools/*]", "", "", "public.tools.svc"},
 		{"granted Service", mapping + "web.default\nService default/web clusterIP: 10.96.0.3, ports: [{port: 80}]", "", "", "10.96.0.3"},
 		{"alias of a granted name", mapping + "alias\nService b/alias type: ExternalName, externalName: www.example.com" + grant + "[www.example.com]", "", "", "www.example.com."},
@@ -136,8 +136,9 @@ func TestTenantBackendsInACluster(t *testing.T) {
 		{"granted loopback", mapping + "localhost" + grant + "[127.0.0.1/32]", "", "", "localhost"},
 		{"own ConsulResolver", consul + "[db.service.consul]", fromConsul, "010", podOfB + ":8080"},
 		{"own ConsulResolver with a range", consul + "[db.service.consul, 10.20.0.0/24]", fromConsul, "010", "10.20.0.7:8080 " + podOfB + ":8080"},
+		{"terminating endpoint without a Pod", mapping + "web", strings.Replace(endpointSlice("b/web", podOfA), "hostname:", "conditions: {ready: false, serving: true, terminating: true}, hostname:", 1), "", ""},
 		{"embedded EndpointSlice", mapping + "web", embedded(endpointSlice("b/web", podOfA)), "", ""},
-		{"embedded cluster IP", mapping + "made", embedded("{apiVersion: v1, kind: Service, metadata: {name: made, uid: u}, spec: {clusterIP: " + podOfA + ", ports: [{port: 80}]}}"), "", ""},
+		{"embedded cluster IP", mapping + "made", embedded("{apiVersion: v1, kind: Service, metadata: {name: made, uid: u}, spec: {clusterIP: " + podOfA + ", ports: [{port: 80}]}}"), "011", ""},
 		{"forged record of a Pod", mapping + "web", endpointSlice("b/web", podOfA) + endpointSlice("b/pod:"+podOfA, podOfA), "010", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -161,6 +162,35 @@ func TestTenantEndpointsInFiles(t *testing.T) {
 		if got := reached(r, "7080 b.test/"); got != want || (tenancyCodes(r) == "010") == strings.Contains(want, podOfA) {
 			t.Errorf("%s: connects to %q, want %q\n%v", service, got, want, r.Diagnostics)
 		}
+	}
+}
+
+func TestTenantBackendsWhilePodsCannotBeListed(t *testing.T) {
+	objects := "Mapping b/x hostname: b.test, prefix: /, service: manual\nService b/manual clusterIP: 10.96.0.9, ports: [{port: 80}]\n" +
+		"Mapping b/y hostname: b.test, prefix: /local/, service: 127.0.0.1"
+	in := asStored(t, tenantManifests(objects)+endpointSlice("b/manual", podOfA))
+	starting := in.addTo(tenantCluster(t)).Derive(nil, []snapshot.Ref{snapshot.PodList().Ref}, nil)
+	forbidden := snapshot.Diagnostic{Severity: snapshot.Warning, Code: &snapshot.Code{ID: "CH-KUBE-001", Class: snapshot.Unresolved}, Object: snapshot.Ref{Kind: "Pod"}}
+	c := newTenantCompiler(tenancy.Enforce, nil)
+	c.Compile(starting)
+	r := c.Compile(starting.Derive(nil, nil, []snapshot.Diagnostic{forbidden}))
+	for request, want := range map[string]string{"7080 b.test/": "", "7080 b.test/local/": "503", "7080 a.test/any/": podOfA + ":8080"} {
+		if got := reached(r, request); got != want {
+			t.Errorf("%s connects to %q, want %q", request, got, want)
+		}
+	}
+	if !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool {
+		return d.Object.String() == "Tenant/b" && d.Code.ID == "CH-TENANT-011"
+	}) {
+		t.Errorf("the Tenant has no warning: %v", r.Diagnostics)
+	}
+	expectColdResult(t, r)
+}
+
+func TestTenantGrantOfAServiceByDNSName(t *testing.T) {
+	in := decodeTenantInput(t, tenantManifests("Tenant /b owner: b, namespaces: [b], backends: [www.example.com, '*.svc.cluster.local']"))
+	if found := newTenantCompiler(tenancy.Enforce, nil).Compile(in.addTo(snapshot.Empty())).Diagnostics; len(found) != 1 || found[0].Path != "spec.backends[1]" {
+		t.Errorf("got %v, want one warning about the second entry", found)
 	}
 }
 

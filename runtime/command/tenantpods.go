@@ -64,9 +64,7 @@ func (h *podHold) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) err
 
 // logWaiting logs why the source cannot list the Pods, if it has reported that.
 func (h *podHold) logWaiting(s *snapshot.Snapshot) {
-	for _, d := range s.Findings() {
-		if d.Object == (snapshot.Ref{Kind: "Pod"}) && !h.reported.Swap(true) {
-			h.log.Error("not ready: cannot list Pods, which tenant isolation needs", "error", d.Message, "help", d.Help)
-		}
+	if d := s.PodsError(); d != nil && !h.reported.Swap(true) {
+		h.log.Error("not ready: cannot list Pods, which tenant isolation needs", "error", d.Message, "help", d.Help)
 	}
 }

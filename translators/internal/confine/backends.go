@@ -56,10 +56,12 @@ func (r referrer) checkDestination(d destination) *violation {
 	switch {
 	case address.IsValid():
 		// In a cluster, loopback leads to the gateway's own listeners and sidecars.
-		if r.tenant.AllowsAddress(address) || address.IsLoopback() && !r.view.PodsListed() {
+		if r.tenant.AllowsAddress(address) || address.IsLoopback() && !r.view.PodsRequested() {
 			return nil
 		}
-		return r.forbid(snapshot.Ref{Kind: "address", Name: singleAddress(address)}, field)
+		v := r.forbid(snapshot.Ref{Kind: "address", Name: singleAddress(address)}, field)
+		v.help = "route to a Service; or, if the address is not that of a Pod, " + v.help
+		return v
 	case slices.ContainsFunc(r.tenant.Backends, func(grant string) bool { return !strings.Contains(grant, "/") && covers(grant, d.name) }):
 		return nil
 	case strings.HasSuffix(d.name, ".consul"):

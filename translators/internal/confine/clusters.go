@@ -14,6 +14,8 @@ import (
 type pin struct {
 	cluster *ir.Cluster
 	request *ir.EndpointRequest
+	// missing is set if the request is for a Service that the snapshot lacks.
+	missing bool
 	// reads are the dependencies that the view recorded.
 	reads []snapshot.Ref
 }
@@ -21,8 +23,10 @@ type pin struct {
 // pins caches the last call of Clusters.
 type pins struct {
 	byCluster map[*ir.Cluster]pin
-	// listed is the result of PodsListed.
-	listed bool
+	// requested and listed are the results of PodsRequested and PodsListed.
+	requested, listed bool
+	// missing are the diagnostics about Services that the snapshot lacks.
+	missing []snapshot.Diagnostic
 	// The arguments and results of the call.
 	linked, clusters         []*ir.Cluster
 	linkedRequests, requests []*ir.EndpointRequest
@@ -35,9 +39,9 @@ type pins struct {
 //   - A tenant's ExternalName Service is replaced with its target.
 //   - The short name of another Service is qualified, so that public DNS cannot answer for it.
 //
-// It changes nothing unless the snapshot lists the cluster's Pods. Call it after Objects, with the changes since the last call.
+// It changes nothing for a snapshot of files. Call it after Objects, with the changes since the last call.
 func (s *Stage) Clusters(p *ir.Program, requests []*ir.EndpointRequest, changes []snapshot.Change) (*ir.Program, []*ir.EndpointRequest) {
-	last, listed := &s.pins, s.in.PodsListed()
+	last, requested, listed := &s.pins, s.in.PodsRequested(), s.in.PodsListed()
 	changed := map[snapshot.Ref]bool{}
 	for _, c := range changes {
 		if k := c.Ref().GroupKind(); len(last.byCluster) > 0 && (k == snapshot.KindService || k == snapshot.KindNamespace) {
@@ -46,9 +50,9 @@ func (s *Stage) Clusters(p *ir.Program, requests []*ir.EndpointRequest, changes 
 			}
 		}
 	}
-	if listed != last.listed || len(changed) > 0 || !slices.Equal(p.Clusters, last.linked) || !slices.Equal(requests, last.linkedRequests) {
-		next := pins{listed: listed, linked: p.Clusters, clusters: p.Clusters, linkedRequests: requests, requests: requests}
-		if listed {
+	if requested != last.requested || listed != last.listed || len(changed) > 0 || !slices.Equal(p.Clusters, last.linked) || !slices.Equal(requests, last.linkedRequests) {
+		next := pins{requested: requested, listed: listed, linked: p.Clusters, clusters: p.Clusters, linkedRequests: requests, requests: requests}
+		if requested {
 			s.pinAll(&next, changed)
 		}
 		s.audit.watch(s, next.requests, listed != last.listed)
@@ -76,6 +80,11 @@ func (s *Stage) pinAll(next *pins, changed map[snapshot.Ref]bool) {
 		if next.byCluster[c], next.clusters[i] = p, cmp.Or(p.cluster, c); p.request != nil {
 			next.requests = append(next.requests, p.request)
 		}
+		if p.missing {
+			next.missing = s.warnUsers(next.missing, c, violation{code: codeUnchecked,
+				message: fmt.Sprintf("Service %s/%s was not found, so requests get status 503", p.request.Namespace, p.request.Service),
+				help:    "create the Service, and give it the labels that --label-selector requires"})
+		}
 	}
 	slices.SortStableFunc(next.requests, func(a, b *ir.EndpointRequest) int { return strings.Compare(a.Name, b.Name) })
 	next.requests = slices.CompactFunc(next.requests, func(a, b *ir.EndpointRequest) bool { return a.Name == b.Name })
@@ -97,7 +106,7 @@ func (s *Stage) pin(c *ir.Cluster, r resolver) pin {
 		request.PodPort = to.pod != "" || spec != nil && spec.ClusterIP == "None"
 		out.Discovery, out.EndpointSet, out.Namespace, out.Service = ir.DiscoveryEDS, request.Name, request.Namespace, request.Service
 		out.DNSFamily, out.RespectDNSTTL = "", false
-		return pin{cluster: &out, request: request}
+		return pin{cluster: &out, request: request, missing: spec == nil}
 	case len(chain) > 1 && to.address.IsValid():
 		out.ClusterIP = to.address.String()
 	case len(chain) == 1 && (!to.short || c.ClusterIP != ""):

@@ -32,4 +32,7 @@ var (
 	codeEndpoint = snapshot.Notice.Code("CH-TENANT-010", "Endpoint outside the grant",
 		"A tenant's Service or ConsulResolver lists an address that is neither a Pod of the tenant nor granted. The address receives no traffic.",
 		"Remove the endpoint, or add a CIDR range or the Pod's namespace to spec.backends of the Tenant.")
+	codeUnchecked = snapshot.Notice.Code("CH-TENANT-011", "Cannot check a tenant's endpoints",
+		"Chancery cannot list Pods, or a tenant's route names a Service that does not exist or that --label-selector hides.",
+		"Allow Chancery to list and watch Pods, or create or label the Service.")
 )

@@ -113,7 +113,7 @@ func (a *audit) remove(service Service) {
 	delete(a.violations, service)
 }
 
-// Endpoints checks the tracked Services that the changes affect, and reports whether the result of WithheldEndpoints changes.
+// Endpoints checks the tracked Services that the changes affect, and reports whether the result of BackendWarnings changes.
 // stale holds the Services whose own objects changed. Endpoints adds those that are affected in another way.
 func (s *Stage) Endpoints(changes []snapshot.Change, stale map[Service]bool) (changed bool) {
 	a := &s.audit
@@ -164,7 +164,8 @@ func (a *audit) check(f EndpointFilter) {
 				}
 				address = address.Unmap()
 				addresses, a.listing[address] = append(addresses, address), append(a.listing[address], f.service)
-				if _, found := a.violations[f.service]; !found && !f.Keeps(address) {
+				// A terminating endpoint often outlasts its Pod by a moment.
+				if _, found := a.violations[f.service]; !found && !e.Terminating && !f.Keeps(address) {
 					a.violations[f.service] = f.violation(o, address)
 				}
 			}
@@ -180,13 +181,21 @@ func (f EndpointFilter) violation(slice *snapshot.Object, address netip.Addr) vi
 	}
 	return violation{code: codeEndpoint,
 		message: fmt.Sprintf("endpoint %s from %s receives no traffic: it is not granted to tenant %s, and is not known to be one of its Pods", address, source, f.tenant.Name),
-		help:    fmt.Sprintf("remove the endpoint, or add %q or a wider range to spec.backends of the Tenant", singleAddress(address))}
+		help: fmt.Sprintf("remove the endpoint, or extend spec.backends of the Tenant: with NAMESPACE/* for another namespace's Pod, "+
+			"or with %q for a hostNetwork Pod or a server outside the cluster", singleAddress(address))}
 }
 
-// WithheldEndpoints returns a warning for each object that uses a Service with a forbidden address.
-func (s *Stage) WithheldEndpoints() (out []snapshot.Diagnostic) {
+// BackendWarnings returns the warnings about the Services and endpoints of the last calls of Clusters and Endpoints.
+func (s *Stage) BackendWarnings() []snapshot.Diagnostic {
+	out := slices.Clone(s.pins.missing)
+	if cause := s.in.PodsError(); cause != nil {
+		for _, t := range s.grants.Tenants {
+			out = append(out, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeUnchecked, Object: snapshot.Ref{Group: "chancery.dev", Kind: "Tenant", Name: t.Name},
+				Message: "isolation is incomplete: Chancery cannot list Pods, so it does not check the endpoints of Services that have a selector", Help: cause.Help})
+		}
+	}
 	if len(s.audit.violations) == 0 {
-		return nil
+		return out
 	}
 	bySet := map[string]violation{}
 	for _, r := range s.pins.requests {
@@ -195,13 +204,17 @@ func (s *Stage) WithheldEndpoints() (out []snapshot.Diagnostic) {
 		}
 	}
 	for _, c := range s.pins.clusters {
-		v, ok := bySet[c.EndpointSet]
-		if !ok {
-			continue
+		if v, ok := bySet[c.EndpointSet]; ok {
+			out = s.warnUsers(out, c, v)
 		}
-		for _, origin := range c.Origins {
-			out = append(out, s.inMode(snapshot.Diagnostic{Severity: snapshot.Warning, Code: v.code, Object: origin, Message: v.message, Help: v.help}))
-		}
+	}
+	return out
+}
+
+// warnUsers appends a warning for each object that uses the cluster.
+func (s *Stage) warnUsers(out []snapshot.Diagnostic, c *ir.Cluster, v violation) []snapshot.Diagnostic {
+	for _, origin := range c.Origins {
+		out = append(out, s.inMode(snapshot.Diagnostic{Severity: snapshot.Warning, Code: v.code, Object: origin, Message: v.message, Help: v.help}))
 	}
 	return out
 }
