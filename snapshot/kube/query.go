@@ -110,7 +110,8 @@ func (q *query) answered(ctx context.Context, err error) {
 		q.source.reachable(nil)
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		if q.trouble != nil {
+		// Until the list of Pods is complete, only the error shows that they were requested.
+		if q.trouble != nil && (q.what != pods || q.synced) {
 			q.trouble = nil
 			if q.what.builtIn && !q.behind {
 				q.source.rediscover() // another kind may have been read in its place
