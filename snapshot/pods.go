@@ -44,8 +44,11 @@ func (s *Snapshot) PodsListed() bool {
 
 // PodsError returns the reason why a running source cannot list the Pods, or nil if it has listed them or has not failed.
 func (s *Snapshot) PodsError() *Diagnostic {
+	if s.PodsListed() {
+		return nil
+	}
 	i := slices.IndexFunc(s.findings, func(d Diagnostic) bool { return d.Object == Ref{Kind: "Pod"} && d.Code.Class == Unresolved })
-	if i < 0 || s.PodsListed() {
+	if i < 0 {
 		return nil
 	}
 	return &s.findings[i]
