@@ -1,9 +1,10 @@
 package webhook
 
 import (
+	"slices"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 // embedded returns the objects that the annotation of o defines, except those that another object of live defines already, and
@@ -12,18 +13,10 @@ func embedded(live *snapshot.Snapshot, o *snapshot.Object) (objects []*snapshot.
 	if o == nil {
 		return nil, nil
 	}
-	for _, d := range manifest.Annotations(o) {
-		if found = append(found, d.Warnings...); d.Err != nil {
-			found = append(found, *d.Err)
-			continue
-		}
-		children, problems := api.DecodeAll(d.JSON, snapshot.Source{}, o)
-		found = append(found, problems...)
-		for _, child := range children {
-			if there := live.Get(child.GroupKind(), child.Namespace, child.Name); there == nil || there.Root().Ref == o.Ref {
-				objects = append(objects, child)
-			}
-		}
-	}
+	objects, found = api.DecodeAnnotation(o)
+	objects = slices.DeleteFunc(objects, func(child *snapshot.Object) bool {
+		there := live.Get(child.GroupKind(), child.Namespace, child.Name)
+		return there != nil && there.Root().Ref != o.Ref
+	})
 	return objects, found
 }

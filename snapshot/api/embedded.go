@@ -5,10 +5,21 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
-// configAnnotation holds the objects that a Service or an Ingress embeds.
-const configAnnotation = "getambassador.io/config"
+// DecodeAnnotation returns the objects that the annotation of a Service or an Ingress defines, and the diagnostics from reading them.
+func DecodeAnnotation(parent *snapshot.Object) (objects []*snapshot.Object, found []snapshot.Diagnostic) {
+	for _, d := range manifest.Annotations(parent) {
+		if found = append(found, d.Warnings...); d.Err != nil {
+			found = append(found, *d.Err)
+			continue
+		}
+		children, problems := DecodeAll(d.JSON, snapshot.Source{}, parent)
+		objects, found = append(objects, children...), append(found, problems...)
+	}
+	return objects, found
+}
 
 var codeEmbedded = snapshot.Forbidden.Code("CH-API-013", "An annotation cannot define this object",
 	"An annotation defines a Service, endpoints, a cluster-scoped object, or an object in another namespace that is not of Emissary's kinds. That would bypass the RBAC rules for the kind.",
@@ -18,7 +29,7 @@ var codeEmbedded = snapshot.Forbidden.Code("CH-API-013", "An annotation cannot d
 // namespace, as in Emissary. The stages that read the kinds of chancery.dev check their authority.
 func checkEmbedded(o *snapshot.Object) []snapshot.Diagnostic {
 	parent := o.Parent
-	if parent == nil || parent.Annotations[configAnnotation] == "" || o.Group == groupChancery || strings.HasSuffix("."+o.Group, "."+snapshot.EmissaryGroup) {
+	if parent == nil || parent.Annotations[manifest.Annotation] == "" || o.Group == groupChancery || strings.HasSuffix("."+o.Group, "."+snapshot.EmissaryGroup) {
 		return nil
 	}
 	var reason string
@@ -30,5 +41,5 @@ func checkEmbedded(o *snapshot.Object) []snapshot.Diagnostic {
 	default:
 		return nil
 	}
-	return []snapshot.Diagnostic{parent.About(snapshot.Error, codeEmbedded, "metadata.annotations."+configAnnotation, o.Ref.String()+" is ignored: "+reason, codeEmbedded.Cure)}
+	return []snapshot.Diagnostic{parent.About(snapshot.Error, codeEmbedded, "metadata.annotations."+manifest.Annotation, o.Ref.String()+" is ignored: "+reason, codeEmbedded.Cure)}
 }

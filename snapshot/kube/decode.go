@@ -5,7 +5,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 // unit is one object of the API server as far as it is kept: what it became, with the objects of its annotation.
@@ -47,16 +46,8 @@ func decode(u *unstructured.Unstructured, asWritten bool) *unit {
 	objects, findings := api.DecodeAll(text, snapshot.Source{}, nil)
 	out.objects, out.findings, out.lost = objects, findings, len(objects) == 0
 	for _, parent := range objects {
-		for _, d := range manifest.Annotations(parent) {
-			out.findings = append(out.findings, d.Warnings...)
-			if d.Err != nil {
-				out.findings = append(out.findings, *d.Err)
-				continue
-			}
-			children, findings := api.DecodeAll(d.JSON, snapshot.Source{}, parent)
-			out.objects = append(out.objects, children...)
-			out.findings = append(out.findings, findings...)
-		}
+		children, findings := api.DecodeAnnotation(parent)
+		out.objects, out.findings = append(out.objects, children...), append(out.findings, findings...)
 	}
 	return out
 }
