@@ -51,13 +51,14 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 		return usage("entrypoint needs a Kubernetes cluster: %w; set KUBECONFIG, or use \"chancery serve PATH...\" with manifests in files", err)
 	}
 	o := a.kubeOptions(config, log)
+	sum := sha256.Sum256([]byte(config.Host + "\x00" + s.AmbassadorID + "\x00" + o.Namespace))
+	o.StateDir = filepath.Join(s.StateDir, "cluster-"+hex.EncodeToString(sum[:6]))
 	source, err := kube.New(o)
 	if err != nil {
 		return &status{exitUsage, err}
 	}
-	sum := sha256.Sum256([]byte(config.Host + "\x00" + s.AmbassadorID + "\x00" + o.Namespace))
 	g := gateway.Options{
-		Source: source, Snapshots: true, StateDir: filepath.Join(s.StateDir, "cluster-"+hex.EncodeToString(sum[:6])), Log: log, Ready: ready,
+		Source: source, Snapshots: true, StateDir: o.StateDir, Log: log, Ready: ready,
 	}
 	if s.UpdateStatus {
 		options := state.Options{Config: config, ID: s.AmbassadorID, Namespace: ownNamespace(s), Log: log,

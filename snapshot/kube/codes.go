@@ -4,7 +4,7 @@ import "github.com/chancery-gateway/chancery/snapshot"
 
 var (
 	codeForbidden = snapshot.Unresolved.Code("CH-KUBE-001", "No permission to read a kind",
-		"The service account has no permission to list and watch the kind, so its objects are unknown.",
+		"The service account has no permission to list and watch the kind. If it was listed before, its last known objects stay active. Otherwise they are unknown, and routes that they could guard fail closed.",
 		"Apply the ClusterRole of the install manifest, or grant get, list and watch on the kind. Chancery keeps retrying.")
 	codeVanished = snapshot.Unresolved.Code("CH-KUBE-002", "CRD disappeared",
 		"The API server no longer serves the kind, although its objects were not deleted. Its CustomResourceDefinition is missing.",
@@ -18,7 +18,10 @@ var (
 	codeAbsent = snapshot.Unresolved.Code("CH-KUBE-006", "Missing CRD for a Wasm module",
 		"A Wasm module translates a kind that the API server does not serve.",
 		"Apply the kind's CustomResourceDefinition. Chancery watches the kind as soon as it is served.")
+	codeOutage = snapshot.Notice.Code("CH-KUBE-007", "The API server is unavailable",
+		"The API server does not respond, rejects Chancery's credentials or fails discovery. The last known objects and endpoints stay active, and changes in the cluster have no effect.",
+		"Check the API server, the network path to it and the service account token. Chancery keeps retrying.")
 	codeUnreadable = snapshot.Unresolved.Code("CH-KUBE-005", "Cannot list a kind",
-		"The API server returns an error for the list request, for example because the conversion webhook is unavailable.",
+		"The API server returns an error for the list request, for example because the conversion webhook is unavailable. If the kind was listed before, its last known objects stay active. A starting process waits for it.",
 		"Fix the reported error. Chancery keeps retrying.")
 )

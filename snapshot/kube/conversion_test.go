@@ -76,14 +76,12 @@ func TestConversionWebhookThatIsDown(t *testing.T) {
 	client.Apply("{apiVersion: v1, kind: Service, metadata: {name: meanwhile, namespace: default}, spec: {ports: [{port: 80}]}}")
 	w.until("another kind goes on", func(s *snapshot.Snapshot) bool { return s.Get(snapshot.KindService, "default", "meanwhile") != nil })
 
-	took := kubetest.Eventually(t, patience, "what the API server says of it", func(context.Context) bool { return codes(w.now()) == "CH-KUBE-005 Mapping" })
+	took := kubetest.Eventually(t, patience, "what the API server says of it", func(context.Context) bool {
+		_, found := w.Stale()
+		return len(found) == 1 && found[0].Code.ID == "CH-KUBE-005" && found[0].Object.Kind == "Mapping" && strings.Contains(found[0].Message, "conversion webhook")
+	})
 	t.Logf("told after %s", took) // client-go asks ten times before it says so
-	for _, d := range w.now().Findings() {
-		if !strings.Contains(d.Message, "conversion webhook") {
-			t.Errorf("the finding is %s", d)
-		}
-	}
-	// A source that starts now waits for the kind, since without it routes would be closed, and says for what and how long.
+	// A source that starts now waits for the kind, since without it routes would be closed, and logs that.
 	var log safeBuffer
 	late, err := kube.New(kube.Options{Config: c.Config(), Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
@@ -106,7 +104,7 @@ func TestConversionWebhookThatIsDown(t *testing.T) {
 		})
 	}()
 	kubetest.Eventually(t, patience, "it says what it waits for", func(context.Context) bool {
-		return strings.Contains(log.String(), "kind=mappings.getambassador.io for=2m0s")
+		return strings.Contains(log.String(), "kind=mappings.getambassador.io")
 	})
 
 	apply(none)

@@ -2,61 +2,32 @@ package kube
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/watch"
-	"k8s.io/client-go/tools/cache"
-	"k8s.io/klog/v2"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
-
-// definitions is the resource of CustomResourceDefinitions.
-var definitions = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 
 // looks are the times after a change of definitions at which the API server is asked which kinds there are: it serves a
 // new kind a moment after its definition says so.
 var looks = []time.Duration{10 * time.Millisecond, 100 * time.Millisecond, 500 * time.Millisecond, 2 * time.Second, 5 * time.Second}
 
-// settling is the longest that the first answer may lack kinds that are defined.
+// settling limits the wait for a result of discovery that the CRDs cannot confirm.
 const settling = 15 * time.Second
 
-// discover keeps one query under way for each kind that there is. It calls known once, after the first answer that has
-// every kind that is defined: an API server that has just started does not serve them for a moment.
+// discover keeps one query running for each kind that the API server serves. It calls known once, after the first complete
+// result.
 func (s *Source) discover(ctx context.Context, known func()) {
 	s.running.Go(func() { s.watchDefinitions(ctx) })
-	active := map[schema.GroupKind]*served{}
-	begun, retry := time.Now(), 100*time.Millisecond
-	for {
-		wanted, calls := s.wanted()
-		found, names, err := s.kinds(ctx, wanted)
-		if ctx.Err() != nil {
-			return
-		}
-		s.reachable(err)
-		if err == nil && (s.complete(ctx, names) || time.Since(begun) > settling) {
-			s.apply(ctx, active, found, wanted)
-			s.looked(calls, wanted, found)
-			known()
-			break
-		}
-		if err != nil {
-			begun = time.Now()
-		}
-		select {
-		case <-ctx.Done():
-			return
-		case <-time.After(retry):
-		}
-		retry = min(2*retry, 2*time.Second)
-	}
+	d := discoverer{Source: s, active: map[schema.GroupKind]*served{}}
+	d.refreshUntilComplete(ctx)
+	known()
 	next := time.NewTimer(s.options.Rescan)
 	defer next.Stop()
 	for pending := []time.Duration(nil); ; {
@@ -64,16 +35,14 @@ func (s *Source) discover(ctx context.Context, known func()) {
 		case <-ctx.Done():
 			return
 		case <-s.look:
-			pending = looks
-			next.Reset(pending[0])
+			if len(pending) < len(looks) { // otherwise the first look is due already, and must not be postponed
+				pending = looks
+				next.Reset(pending[0])
+			}
 			continue
 		case <-next.C:
 		}
-		wanted, calls := s.wanted()
-		if found, _, err := s.kinds(ctx, wanted); err == nil {
-			s.apply(ctx, active, found, wanted)
-			s.looked(calls, wanted, found)
-		}
+		d.refreshUntilComplete(ctx)
 		if len(pending) > 1 {
 			next.Reset(pending[1] - pending[0])
 			pending = pending[1:]
@@ -84,36 +53,54 @@ func (s *Source) discover(ctx context.Context, known func()) {
 	}
 }
 
-// complete reports whether every kind that is defined is among the names that are served. Whoever may not read the
-// definitions has to believe it.
-func (s *Source) complete(ctx context.Context, names map[string]bool) bool {
-	list, err := s.metadata.Resource(definitions).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
-	if err != nil {
-		return apierrors.IsForbidden(err)
+// discoverer is the state of discover.
+type discoverer struct {
+	*Source
+	active map[schema.GroupKind]*served
+}
+
+// refreshUntilComplete runs discovery until it succeeds or ctx ends.
+func (d *discoverer) refreshUntilComplete(ctx context.Context) {
+	begun := time.Now()
+	for pause := 100 * time.Millisecond; ; pause = min(2*pause, 2*time.Second) {
+		err := d.refresh(ctx, time.Since(begun) > settling)
+		if ctx.Err() != nil {
+			return
+		}
+		switch {
+		case err == nil:
+			d.recordDiscovery(nil)
+			return
+		case !errors.Is(err, errUnconfirmed):
+			d.recordDiscovery(err)
+			begun = time.Now()
+		}
+		sleep(ctx, pause)
 	}
-	for _, d := range list.Items {
-		if ofOurs(d.Name) && !names[d.Name] {
-			return false
+}
+
+// refresh runs discovery once, and starts and stops queries accordingly.
+func (d *discoverer) refresh(ctx context.Context, acceptUnconfirmed bool) error {
+	request, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	wanted, calls := d.wanted()
+	found, names, err := d.kinds(request, wanted)
+	if err != nil {
+		return err
+	}
+	// Snapshots wait for the first result, and for that of a call of Also. They would lack the kinds that it omits.
+	if len(d.active) == 0 || !d.discovered() {
+		err := d.verify(request, found, names, wanted)
+		if errors.Is(err, errUnconfirmed) && (acceptUnconfirmed || len(d.active) > 0) {
+			err = nil
+		}
+		if err != nil {
+			return err
 		}
 	}
-	return true
-}
-
-// ofOurs reports whether the definition of this name is of one of our groups.
-func ofOurs(name string) bool {
-	_, group, _ := strings.Cut(name, ".")
-	return slices.Contains(customGroups, group)
-}
-
-// gone reports whether a kind that is not served is not defined either. Without permission to read the definition, it is
-// gone when it has not been served for several looks.
-func (s *Source) gone(ctx context.Context, k *served) bool {
-	_, err := s.metadata.Resource(definitions).Get(ctx, k.what.Name+"."+k.what.Group, metav1.GetOptions{})
-	if apierrors.IsForbidden(err) {
-		k.missed++
-		return k.missed > len(looks)
-	}
-	return apierrors.IsNotFound(err)
+	d.apply(ctx, request, found, wanted)
+	d.looked(calls, wanted, d.active)
+	return nil
 }
 
 // served is a kind as the API server serves it.
@@ -142,7 +129,7 @@ func (s *Source) kinds(ctx context.Context, wanted map[schema.GroupKind]bool) (f
 		return nil, nil, err
 	}
 	for _, g := range groups.Groups {
-		if err := s.others(ctx, g, wanted, found); err != nil {
+		if err := s.others(ctx, g, wanted, found, names); err != nil {
 			return nil, nil, err
 		}
 		if !slices.Contains(customGroups, g.Name) {
@@ -209,63 +196,60 @@ func known(group string, versions []string, there map[string][]metav1.APIResourc
 	return out
 }
 
-// apply begins and ends queries.
-func (s *Source) apply(ctx context.Context, active, found map[schema.GroupKind]*served, wanted map[schema.GroupKind]bool) {
+// apply starts and stops queries. They run until ctx ends; request limits the requests of apply itself.
+func (d *discoverer) apply(ctx, request context.Context, found map[schema.GroupKind]*served, wanted map[schema.GroupKind]bool) {
 	for k, is := range found {
-		was := active[k]
-		is.convert(ctx, s, was)
+		was := d.active[k]
+		if was != nil && is.isDowngradeOf(was) && !d.withdrawn(request, was) {
+			continue
+		}
+		_ = is.convert(request, d.Source, was) // the next discovery tries again
 		if was != nil && was.version == is.version && was.asWritten == is.asWritten {
 			was.definition, was.missed = is.definition, 0
 			continue
 		}
 		if was != nil {
-			s.end(was)
+			d.end(was, false)
 		}
-		s.begin(ctx, is)
-		active[k] = is
+		d.begin(ctx, is)
+		d.active[k] = is
 	}
-	for k, was := range active {
+	for k, was := range d.active {
 		if was.what.also && !wanted[k] {
-			s.end(was) // looked takes its objects out
-			delete(active, k)
+			d.end(was, false) // looked takes its objects out
+			delete(d.active, k)
 			continue
 		}
 		switch with := was.what.with; {
 		case found[k] != nil:
-		case with != (snapshot.GroupKind{}) && active[schema.GroupKind(with)] != nil:
-			// it may be served again in a moment
+		case with != (snapshot.GroupKind{}) && (d.active[schema.GroupKind(with)] != nil || d.world.hasObjects(with)):
+			// the objects that refer to this kind are still active
 		case with != (snapshot.GroupKind{}) || was.what.inPlaceOf != (snapshot.GroupKind{}):
-			s.drop(was)
-			delete(active, k)
-		case s.gone(ctx, was):
-			s.log.Info("the API server no longer serves a kind", "kind", k.String())
-			s.end(was)
-			delete(active, k)
+			d.drop(was)
+			delete(d.active, k)
+		case d.withdrawn(request, was):
+			d.log.Info("the API server no longer serves a kind", "kind", k.String())
+			d.end(was, true)
+			delete(d.active, k)
 		}
 	}
 }
 
-// convert finds out whether the API server converts between the kind's versions.
-func (k *served) convert(ctx context.Context, s *Source, was *served) {
-	if k.what.Group != snapshot.EmissaryGroup {
-		return
+// isDowngradeOf reports whether k has another version only because discovery omits the version of was.
+func (k *served) isDowngradeOf(was *served) bool {
+	return slices.Index(k.what.versions, was.version) < slices.Index(k.what.versions, k.version)
+}
+
+// hasObjects reports whether a query, running or ended, holds objects of the kind.
+func (w *world) hasObjects(k snapshot.GroupKind) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for q := range w.queries {
+		if q.what.GroupKind() == k && len(q.units) > 0 {
+			return true
+		}
 	}
-	if was != nil {
-		k.asWritten, k.definition = was.asWritten, was.definition
-	}
-	name := k.what.Name + "." + k.what.Group
-	o, err := s.metadata.Resource(definitions).Get(ctx, name, metav1.GetOptions{ResourceVersion: "0"})
-	if err != nil || o.ResourceVersion == k.definition {
-		return
-	}
-	d, err := s.client.Resource(definitions).Get(ctx, name, metav1.GetOptions{})
-	if err != nil {
-		return // the next look asks again
-	}
-	k.definition = o.ResourceVersion
-	strategy, _, _ := unstructured.NestedString(d.Object, "spec", "conversion", "strategy")
-	versions, _, _ := unstructured.NestedSlice(d.Object, "spec", "versions")
-	k.asWritten = strategy != "Webhook" && len(versions) > 1
+	return false
 }
 
 // begin starts the queries of a kind. What it held when it vanished is taken over, so that nothing is missing until it
@@ -281,7 +265,7 @@ func (s *Source) begin(ctx context.Context, k *served) {
 		q := &query{source: s, what: k.what, resource: k.what.version(k.version), fields: f, asWritten: k.asWritten, units: map[string]*unit{}}
 		for old := range s.world.queries {
 			if old.cancel == nil && old.what.GroupKind() == q.what.GroupKind() && old.fields == f {
-				q.units, q.inherited = old.units, true
+				q.units, q.inherited, q.synced, q.trouble, q.startup = old.units, true, old.synced, old.trouble, old.startup
 				delete(s.world.queries, old)
 			}
 		}
@@ -294,18 +278,18 @@ func (s *Source) begin(ctx context.Context, k *served) {
 	}
 }
 
-// end stops the queries of a kind. A definition that is deleted takes its objects with it one by one; those that are
-// there still were never deleted, so they stay, with a finding that says so.
-func (s *Source) end(k *served) {
-	for _, q := range k.queries {
-		q.cancel()
-	}
+// end stops the queries of a kind and keeps their content for begin. Deleting a CRD deletes its objects first. If the kind
+// has vanished and still has objects, they were never deleted, so they stay active with a diagnostic.
+func (s *Source) end(k *served, vanished bool) {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
 	for _, q := range k.queries {
-		q.cancel = nil
-		if len(q.units) == 0 {
+		q.cancel()
+		q.cancel, q.failure = nil, nil
+		if vanished && !q.synced {
 			delete(s.world.queries, q)
+		}
+		if !vanished || len(q.units) == 0 {
 			continue
 		}
 		q.trouble = &snapshot.Diagnostic{
@@ -317,13 +301,12 @@ func (s *Source) end(k *served) {
 	s.poke()
 }
 
-// unreadable reports whether the API server refuses to show a kind, or did and has not shown all of it yet: what is read in
-// its place stays until then.
+// unreadable reports whether a kind is denied or not served, and has not been listed since. Its fallback is watched until then.
 func (s *Source) unreadable(k snapshot.GroupKind) bool {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
 	for q := range s.world.queries {
-		if q.what.GroupKind() == k && q.cancel != nil && (q.trouble != nil || q.behind) {
+		if q.what.GroupKind() == k && q.cancel != nil && q.expired() {
 			return true
 		}
 	}
@@ -344,49 +327,3 @@ func (s *Source) drop(k *served) {
 	}
 	s.poke()
 }
-
-// watchDefinitions asks for a look at the kinds whenever a definition of one of our groups changes. Without permission
-// for that, the regular looks have to do.
-func (s *Source) watchDefinitions(ctx context.Context) {
-	client := s.metadata.Resource(definitions)
-	lw := &cache.ListWatch{
-		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) { return client.List(ctx, o) },
-		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			return client.Watch(ctx, o)
-		},
-	}
-	logger := klog.FromContext(ctx)
-	cache.NewReflectorWithOptions(cache.ToListWatcherWithWatchListSemantics(lw, s.client), &metav1.PartialObjectMetadata{}, (*definitionStore)(s), cache.ReflectorOptions{
-		Logger: &logger, Name: "definitions", TypeDescription: "CustomResourceDefinition", Backoff: &backoff,
-	}).RunWithContext(ctx)
-}
-
-// definitionStore is a source as the store of definitions: it keeps none.
-type definitionStore Source
-
-// Add implements cache.ReflectorStore.
-func (d *definitionStore) Add(obj any) error { return d.Update(obj) }
-
-// Update implements cache.ReflectorStore.
-func (d *definitionStore) Update(obj any) error {
-	if o, ok := obj.(*metav1.PartialObjectMetadata); ok {
-		s := (*Source)(d)
-		_, group, _ := strings.Cut(o.Name, ".")
-		if wanted, _ := s.wanted(); ofOurs(o.Name) || hasGroup(wanted, group) {
-			s.rediscover()
-		}
-	}
-	return nil
-}
-
-// Delete implements cache.ReflectorStore.
-func (d *definitionStore) Delete(obj any) error { return d.Update(obj) }
-
-// Replace implements cache.ReflectorStore.
-func (d *definitionStore) Replace([]any, string) error {
-	(*Source)(d).rediscover()
-	return nil
-}
-
-// Resync implements cache.ReflectorStore.
-func (d *definitionStore) Resync() error { return nil }

@@ -78,7 +78,7 @@ type lister struct {
 func (l *lister) kind(ctx context.Context, k *served) error {
 	// Without access to the CRD, assume Chancery's own, which has no conversion webhook.
 	k.asWritten = k.what.Group == snapshot.EmissaryGroup
-	k.convert(ctx, l.Source, nil)
+	_ = k.convert(ctx, l.Source, nil)
 	selectors := k.what.fields
 	if len(selectors) == 0 {
 		selectors = []string{""}

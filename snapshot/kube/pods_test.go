@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"net/netip"
 	"testing"
-	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
@@ -13,8 +13,8 @@ func TestPodsStayRequestedWhileAccessIsRestored(t *testing.T) {
 	source := &Source{world: newWorld(), log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1)}
 	q := &query{source: source, what: pods, cancel: func() {}, units: map[string]*unit{}}
 	source.world.queries[q] = struct{}{}
-	q.report(codeForbidden, false, time.Second, "forbidden")
-	q.answered(t.Context(), nil)
+	q.recordError(t.Context(), apierrors.NewForbidden(q.resource.GroupResource(), "", nil))
+	q.recordResumed()
 	if s, _ := source.world.snapshot(); !s.PodsRequested() || s.PodsListed() {
 		t.Errorf("before the list: requested %t, listed %t", s.PodsRequested(), s.PodsListed())
 	}

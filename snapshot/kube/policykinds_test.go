@@ -1,20 +1,28 @@
 package kube
 
 import (
-	"log/slog"
+	"net/http"
+	"net/http/httptest"
 	"testing"
-	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/client-go/rest"
 )
 
 func TestFirstSnapshotWaitsForPolicyKinds(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler()) // fails the access review
+	defer server.Close()
 	for _, c := range []struct {
 		kind, namespace string
 		waits           bool
 	}{{"Policy", "", true}, {"Policy", "single", true}, {"Tenant", "", true}, {"Tenant", "single", false}, {"Translator", "", true}, {"PolicyException", "", false}} {
-		source := &Source{options: Options{Namespace: c.namespace}, world: &world{}, log: slog.New(slog.DiscardHandler), wake: make(chan struct{}, 1)}
+		source, err := New(Options{Config: &rest.Config{Host: server.URL}, Namespace: c.namespace})
+		if err != nil {
+			t.Fatal(err)
+		}
 		q := &query{source: source, what: &Resource{Group: groupChancery, Kind: c.kind}}
-		if q.report(codeForbidden, false, -time.Second, "forbidden"); q.settled() == c.waits {
-			t.Errorf("%+v: settled is %t after the grace period", c, q.settled())
+		if wait := q.waitAfter(t.Context(), apierrors.NewForbidden(q.resource.GroupResource(), "", nil)); (wait == unlimited) != c.waits {
+			t.Errorf("%+v: the first snapshot waits for %s", c, wait)
 		}
 		if q.synced = true; !q.settled() {
 			t.Errorf("%+v: not settled after a successful list", c)

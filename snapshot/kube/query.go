@@ -4,17 +4,14 @@ import (
 	"context"
 	"fmt"
 	"strings"
-	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
-	"k8s.io/klog/v2"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -37,16 +34,15 @@ type query struct {
 	units  map[string]*unit
 	// inherited units are those of a query that ended; their resourceVersions prove nothing.
 	inherited bool
-	synced    bool
-	trouble   *snapshot.Diagnostic
-	// behind is set from when the API server refused to show the kind until it has been listed again.
-	behind bool
-	// doubted is until when the trouble may be a passing one.
-	doubted time.Time
+	// synced is set once the kind has been listed, by this query or by the one that it replaces.
+	synced bool
+	// trouble is the diagnostic that snapshots carry: the kind has never been listed, or its CRD has disappeared. Later stages
+	// fail closed on it, so an error about a listed kind must never be stored here.
+	trouble *snapshot.Diagnostic
+	// failure is set while requests fail.
+	failure *failure
+	startup
 }
-
-// backoff paces the attempts after something broke. It starts fast, since an API server is usually back at once.
-var backoff = wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 8, Cap: 10 * time.Second}
 
 // run lists and watches until ctx ends.
 func (q *query) run(ctx context.Context) {
@@ -67,20 +63,27 @@ func (q *query) reflect(ctx context.Context, of runtime.Object, list func(contex
 	watcher func(context.Context, metav1.ListOptions) (watch.Interface, error)) {
 	lw := &cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			l, err := list(ctx, q.selected(o))
-			q.answered(ctx, err)
+			request, cancel := context.WithTimeout(ctx, listTimeout)
+			defer cancel()
+			l, err := list(request, q.selected(o))
+			if err != nil && !isOrdinaryExpiry(o, err) {
+				q.recordError(ctx, err)
+			}
 			return l, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			w, err := watcher(ctx, q.selected(o))
-			q.answered(ctx, err)
+			w, err := watchWithTimeout(ctx, q.selected(o), watcher)
+			switch streamsList := o.SendInitialEvents != nil; {
+			case err == nil && !streamsList:
+				q.recordResumed()
+			case err == nil, isOrdinaryExpiry(o, err), streamsList && fallsBackToList(err):
+			default:
+				q.recordError(ctx, err)
+			}
 			return w, err
 		},
 	}
-	logger := klog.FromContext(ctx)
-	cache.NewReflectorWithOptions(cache.ToListWatcherWithWatchListSemantics(lw, q.source.client), of, q, cache.ReflectorOptions{
-		Logger: &logger, Name: q.resource.String(), TypeDescription: q.resource.String(), Backoff: &backoff,
-	}).RunWithContext(ctx)
+	runReflector(ctx, lw, q.source.client, of, q, q.resource)
 }
 
 // selected adds the selectors to the options.
@@ -99,99 +102,53 @@ func (q *query) selected(o metav1.ListOptions) metav1.ListOptions {
 	return o
 }
 
-// answered notes what became of a request.
-func (q *query) answered(ctx context.Context, err error) {
+// recordResumed clears the failure, because a watch continues from the last known resourceVersion.
+func (q *query) recordResumed() {
+	q.source.world.mu.Lock()
+	defer q.source.world.mu.Unlock()
+	q.failure = nil
+}
+
+// recordError records a failed list or watch request. A kind that has been listed keeps its content, and snapshots do not change.
+func (q *query) recordError(ctx context.Context, err error) {
 	if ctx.Err() != nil {
 		return
 	}
-	w := q.source.world
-	switch {
-	case err == nil:
-		q.source.reachable(nil)
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		// Until the list of Pods is complete, only the error shows that they were requested.
-		if q.trouble != nil && (q.what != pods || q.synced) {
-			q.trouble = nil
-			if q.what.builtIn && !q.behind {
-				q.source.rediscover() // another kind may have been read in its place
-			}
-			q.source.poke()
-		}
-	case apierrors.IsForbidden(err):
-		q.report(codeForbidden, false, 3*time.Second, fmt.Sprintf("%s may not be read: %v", q.resource.GroupResource(), err))
-	case apierrors.IsNotFound(err) && q.what.builtIn:
-		q.report(codeUnreadable, false, 3*time.Second, fmt.Sprintf("%s are not served: %v", q.resource.GroupResource(), err))
-	case apierrors.IsNotFound(err):
-		q.source.rediscover() // the kind may be gone
-	case apierrors.IsResourceExpired(err) || apierrors.IsGone(err):
-		// The reflector knows what to do.
-	case apierrors.IsTooManyRequests(err):
-		// It was asked ten times by now. It is busy, or cannot read what it has stored, for want of a conversion webhook for
-		// example, and its message says so.
-		q.report(codeUnreadable, true, q.doubt(), fmt.Sprintf("%s cannot be read: %v", q.resource.GroupResource(), err))
-	case apierrors.ReasonForError(err) != metav1.StatusReasonUnknown && !apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsUnauthorized(err):
-		q.report(codeUnreadable, false, q.doubt(), fmt.Sprintf("%s cannot be read: %v", q.resource.GroupResource(), err))
-	default:
-		q.source.reachable(err) // among these a token that has expired: nothing is known, so nothing may go
+	q.source.probeSoon()
+	if apierrors.IsNotFound(err) && !q.what.builtIn {
+		q.source.rediscover() // the CRD may have been deleted
 	}
-}
-
-// doubt is how long a kind that cannot be read may be readable in a moment: a conversion webhook that starts beside us takes its time,
-// and without a kind that traffic hangs on, routes would be closed.
-func (q *query) doubt() time.Duration {
-	if q.essential() {
-		return 2 * time.Minute
-	}
-	return 30 * time.Second
-}
-
-// report notes a kind that the API server refuses to show. At the start it counts as known to be empty after a while: one
-// kind must not keep all others from working, but an API server that has just started knows no permissions either, and
-// a conversion webhook may take longer than we do. resumes is set where the query goes on from where it was, as after a
-// 429, and does not list again.
-func (q *query) report(code *snapshot.Code, resumes bool, doubt time.Duration, message string) {
 	w := q.source.world
 	w.mu.Lock()
-	defer w.mu.Unlock()
+	q.failure = q.failure.continued(err)
+	listed := q.synced
+	w.mu.Unlock()
+	if !listed {
+		q.recordUnlisted(ctx, err)
+	}
+}
+
+// diagnostic describes an error of a request for the kind.
+func (q *query) diagnostic(err error) snapshot.Diagnostic {
+	code, problem := codeUnreadable, "cannot be read"
+	if apierrors.IsForbidden(err) {
+		code, problem = codeForbidden, "may not be read"
+	} else if apierrors.IsNotFound(err) {
+		problem = "are not served"
+	}
 	severity := snapshot.Warning
-	if q.essential() {
+	if q.affectsRouting() {
 		severity = snapshot.Error
 	}
-	if q.trouble == nil || q.trouble.Code != code {
-		q.trouble = &snapshot.Diagnostic{
-			Severity: severity, Code: code, Object: snapshot.Ref{Group: q.what.Group, Kind: q.what.Kind},
-			APIVersion: q.resource.GroupVersion().String(), Message: message, Help: code.Cure,
-		}
-		q.source.poke()
-		if q.what.builtIn {
-			q.source.rediscover() // another kind may be read in its place
-		}
-		q.behind = q.behind || !resumes || !q.synced
-		if !q.synced && q.definesPolicy() {
-			q.source.log.Error("not ready: cannot list a kind that configures guards", "kind", q.resource.GroupResource().String(), "error", message, "help", code.Cure)
-		} else if !q.synced && q.what != pods {
-			q.doubted = time.Now().Add(doubt)
-			q.source.log.Warn("the first snapshot is waiting for a kind that cannot be listed", "kind", q.resource.GroupResource().String(), "for", doubt, "error", message)
-			time.AfterFunc(doubt+time.Millisecond, q.source.poke)
-		}
+	return snapshot.Diagnostic{
+		Severity: severity, Code: code, Object: snapshot.Ref{Group: q.what.Group, Kind: q.what.Kind}, APIVersion: q.resource.GroupVersion().String(),
+		Message: fmt.Sprintf("%s %s: %v", q.resource.GroupResource(), problem, err), Help: code.Cure,
 	}
 }
 
-// essential reports whether what Envoy is to do hangs on the kind.
-func (q *query) essential() bool {
+// affectsRouting reports whether the Envoy configuration of every installation depends on this kind.
+func (q *query) affectsRouting() bool {
 	return q.what.builtIn && q.what.with == (snapshot.GroupKind{}) || q.what.Group == snapshot.EmissaryGroup || q.what.Group == snapshot.EdgeStackGroup
-}
-
-// settled reports whether the query needs no more waiting for. The world's lock is held.
-func (q *query) settled() bool {
-	return q.synced || q.trouble != nil && !q.definesPolicy() && time.Now().After(q.doubted)
-}
-
-// definesPolicy reports whether treating the kind as empty would remove guardrails. An installation for a single namespace may
-// lack the cluster-wide permission for Tenants, and has no other namespace to isolate.
-func (q *query) definesPolicy() bool {
-	return q.what.Group == groupChancery && (q.what.Kind == "Policy" || q.what.Kind == "RoutePolicy" || q.what.Kind == "Translator" || q.what.Kind == "Tenant" && q.source.options.Namespace == "")
 }
 
 // runNames is run for kinds of which only the names are watched.
@@ -282,13 +239,13 @@ func (q *query) Replace(list []any, _ string) error {
 			w.set(before[k], is)
 		}
 	}
-	if q.behind && q.what.builtIn {
+	if q.expired() && q.what.builtIn {
 		q.source.rediscover() // nothing needs to be read in its place any more
 	}
 	if q.what == pods && !q.synced {
 		w.podsListed()
 	}
-	q.units, q.inherited, q.synced, q.behind, q.trouble = now, false, true, false, nil
+	q.units, q.inherited, q.synced, q.trouble, q.failure, q.startup = now, false, true, nil, nil, startup{}
 	q.source.poke()
 	return nil
 }

@@ -32,6 +32,9 @@ type content struct {
 	name      string
 	// has is the resourceVersion of the content that the unit's objects were made of.
 	has string
+	// failure is set while the content cannot be read, and startup limits how long the first snapshot waits for it.
+	failure *failure
+	startup
 }
 
 // silent are the kinds that cannot mention a Secret and are many.
@@ -165,7 +168,9 @@ func (s *Source) readSecret(u *unit) {
 			return
 		}
 		s.gets <- struct{}{} // a few at a time
-		o, err := s.client.Resource(c.query.resource).Namespace(c.namespace).Get(ctx, c.name, metav1.GetOptions{})
+		request, cancel := context.WithTimeout(ctx, requestTimeout)
+		o, err := s.client.Resource(c.query.resource).Namespace(c.namespace).Get(request, c.name, metav1.GetOptions{})
+		cancel()
 		<-s.gets
 		if err == nil {
 			has := o.GetResourceVersion()
@@ -173,14 +178,15 @@ func (s *Source) readSecret(u *unit) {
 			s.poke()
 			return
 		}
-		if apierrors.IsNotFound(err) {
-			w.takeSecret(u, nil, u.version) // the watch will say so too
-			s.poke()
-			return
+		// A 404 is retried too. If the Secret was deleted, the watch reports that and ends this loop.
+		wait := unlimited
+		if apierrors.IsForbidden(err) && !s.started.Load() {
+			wait = s.waitAfterDenial(ctx, "get", c.query.resource, c.namespace, c.name)
 		}
-		if apierrors.IsForbidden(err) {
-			c.query.report(codeForbidden, true, 3*time.Second, c.query.what.Name+" may be listed but not read: "+err.Error())
-		}
+		w.mu.Lock()
+		c.failure = c.failure.continued(err)
+		c.limit(wait, s.poke)
+		w.mu.Unlock()
 		sleep(ctx, pause)
 	}
 }
@@ -194,9 +200,6 @@ func (w *world) takeSecret(u, read *unit, has string) {
 	}
 	delete(w.mentions.reading, u)
 	u.content.has = has
-	if read == nil {
-		return
-	}
 	before := &unit{objects: u.objects, findings: u.findings}
 	delete(w.talking, u)
 	w.set(before, read)
@@ -205,6 +208,18 @@ func (w *world) takeSecret(u, read *unit, has string) {
 	if len(u.findings) > 0 {
 		w.talking[u] = struct{}{}
 	}
+}
+
+// secretsSettled reports whether the first snapshot need not wait for the content of any Secret.
+func (w *world) secretsSettled() bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	for u := range w.mentions.reading {
+		if u.content.has == "" && !u.content.expired() {
+			return false
+		}
+	}
+	return true
 }
 
 // awaits returns how long the next snapshot should wait for Secrets whose content is not known at all, most for each.

@@ -9,6 +9,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -41,7 +42,7 @@ type Options struct {
 	// AllSecrets reads the content of every Secret, not only of those that objects of the cluster mention: somebody else may.
 	AllSecrets bool
 	// Patience is how long a snapshot waits for Secrets that are mentioned in it for the first time; default 3 s. The first
-	// snapshot waits ten times as long: it must not close what an earlier run has served.
+	// snapshot must not close what an earlier run has served, so it waits until they are read or RBAC denies that.
 	Patience time.Duration
 	// MinInterval, if set, is the least time between two snapshots when changes keep coming. Endpoint changes and the first few
 	// other changes do not wait for it. By default the consumer does the pacing.
@@ -49,6 +50,8 @@ type Options struct {
 	// Rescan is the time between two looks at which kinds there are, beside those that CustomResourceDefinitions cause;
 	// default 30 s.
 	Rescan time.Duration
+	// StateDir, if set, is where the source records which kinds it has listed, so that the next process waits for them.
+	StateDir string
 	// Logger is told of what cannot be watched; default slog.Default.
 	Logger *slog.Logger
 }
@@ -64,14 +67,22 @@ type Source struct {
 
 	wake chan struct{} // there may be a new snapshot
 	look chan struct{} // there may be other kinds
+	ping chan struct{} // a request has failed, so the API server may be down
 	gets chan struct{} // has room for the Secrets that are read at a time
 
 	// requestPods closes podsRequested.
 	requestPods   func()
 	podsRequested chan struct{}
 
-	mu      sync.Mutex
-	outage  time.Time // since when the API server does not answer; zero while it does
+	// listedBefore has the kinds, as "plural.group", that the previous process had listed.
+	listedBefore []string
+	// started is set once a snapshot has been delivered.
+	started atomic.Bool
+
+	mu sync.Mutex
+	// outage and discoveryFailure are set while the probe and discovery fail.
+	outage, discoveryFailure *failure
+
 	also    also
 	running sync.WaitGroup
 }
@@ -81,7 +92,7 @@ func New(o Options) (*Source, error) {
 	config := rest.CopyConfig(o.Config)
 	config.QPS = -1 // watches are few, and held up at the start they would hold up traffic
 	s := &Source{options: o, log: o.Logger, world: newWorld(), wake: make(chan struct{}, 1), look: make(chan struct{}, 1), gets: make(chan struct{}, 16)}
-	s.podsRequested = make(chan struct{})
+	s.podsRequested, s.ping, s.listedBefore = make(chan struct{}), make(chan struct{}, 1), readListed(o.StateDir)
 	s.requestPods = sync.OnceFunc(func() { close(s.podsRequested) })
 	if s.options.Patience <= 0 {
 		s.options.Patience = 3 * time.Second
@@ -110,12 +121,13 @@ func New(o Options) (*Source, error) {
 
 // Run delivers a first snapshot once every kind has been listed, and another one each time that the cluster says
 // something else, until the context ends.
-// While the API server cannot be reached, nothing is delivered. The error is nil when the context ended.
+// Errors about kinds that have been listed deliver nothing; see Stale. The error is nil when the context ended.
 func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
 	ctx, cancel := context.WithCancel(klog.NewContext(ctx, logr.FromSlogHandler(quiet{s.log.Handler()})))
 	defer s.running.Wait()
 	defer cancel()
 	s.running.Go(func() { s.watchPodsOnRequest(ctx) })
+	s.running.Go(func() { s.probe(ctx) })
 	known := make(chan struct{})
 	s.running.Go(func() { s.discover(ctx, func() { close(known) }) })
 	select {
@@ -127,6 +139,7 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 	defer timer.Stop()
 	var rested time.Time // deriving snapshots blocks the watches, so it may take at most half of the time
 	pace := rate.NewLimiter(rate.Every(s.options.MinInterval), burst)
+	recorded := s.listedBefore
 	for first := true; ; {
 		select {
 		case <-ctx.Done():
@@ -142,23 +155,21 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 			timer.Reset(wait)
 			continue
 		}
-		if first && !s.settled() {
+		if first && !(s.settled() && s.world.secretsSettled()) {
 			continue
 		}
-		patience := s.options.Patience
-		if first {
-			patience *= 10
-		}
-		if wait := s.world.awaits(patience); wait > 0 {
+		if wait := s.world.awaits(s.options.Patience); wait > 0 {
 			timer.Reset(wait)
 			continue
 		}
+		recorded = s.recordListed(recorded)
 		owed, begun := s.owes(), time.Now()
 		if current, changed := s.world.snapshot(); changed || first || owed {
 			if !endpointsOnly {
 				pace.Allow()
 			}
 			rested, first = time.Now().Add(time.Since(begun)), false
+			s.started.Store(true)
 			deliver(current)
 		}
 	}
@@ -172,7 +183,7 @@ func (s *Source) settled() bool {
 	s.world.mu.Lock()
 	defer s.world.mu.Unlock()
 	for q := range s.world.queries {
-		if !q.settled() || q.trouble != nil && s.standInIsDue(q.what.GroupKind()) {
+		if !q.settled() || q.expired() && s.standInIsDue(q.what.GroupKind()) {
 			return false
 		}
 	}
@@ -196,30 +207,6 @@ func (s *Source) standInIsDue(k snapshot.GroupKind) bool {
 
 // Resolve does nothing: objects of a cluster stand in no file.
 func (s *Source) Resolve([]snapshot.Diagnostic) {}
-
-// Outage returns how long the API server has not answered, 0 while it does.
-func (s *Source) Outage() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.outage.IsZero() {
-		return 0
-	}
-	return time.Since(s.outage)
-}
-
-// reachable notes that the API server answered, or with what error it did not.
-func (s *Source) reachable(err error) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	switch {
-	case err != nil && s.outage.IsZero():
-		s.outage = time.Now()
-		s.log.Warn("the API server is unavailable; serving the last known cluster state", "error", err)
-	case err == nil && !s.outage.IsZero():
-		s.log.Info("the API server is available again", "after", time.Since(s.outage).Round(time.Millisecond))
-		s.outage = time.Time{}
-	}
-}
 
 // namespaceOf returns the namespace that queries of a kind are confined to, "" for none.
 func (s *Source) namespaceOf(r *Resource) string {
@@ -248,7 +235,18 @@ func send(c chan struct{}) {
 // quiet passes on what the client library says only where we have no word of our own for it.
 type quiet struct{ slog.Handler }
 
-// Enabled implements slog.Handler: the library tells of each failed attempt, which reachable tells once.
+// Enabled implements slog.Handler: the library tells of each failed attempt, which Stale reports once.
 func (q quiet) Enabled(ctx context.Context, _ slog.Level) bool {
 	return q.Handler.Enabled(ctx, slog.LevelDebug)
 }
+
+// Handle implements slog.Handler. The library logs errors without asking Enabled.
+func (q quiet) Handle(ctx context.Context, r slog.Record) error {
+	if !q.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return q.Handler.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (q quiet) WithAttrs(attrs []slog.Attr) slog.Handler { return quiet{q.Handler.WithAttrs(attrs)} }

@@ -41,10 +41,14 @@ func (s *Source) Also(kinds []snapshot.GroupKind) {
 
 // Listed reports whether the kinds of the last call of Also have been listed, or cannot be.
 func (s *Source) Listed() bool {
+	return s.discovered() && s.settled()
+}
+
+// discovered reports whether discovery has covered the kinds of the last call of Also.
+func (s *Source) discovered() bool {
 	s.mu.Lock()
-	looked := s.also.looked == s.also.calls
-	s.mu.Unlock()
-	return looked && s.settled()
+	defer s.mu.Unlock()
+	return s.also.looked == s.also.calls
 }
 
 // owes reports whether a snapshot is to be delivered because the kinds of Also have been listed.
@@ -66,12 +70,12 @@ func (s *Source) wanted() (map[schema.GroupKind]bool, int) {
 	return s.also.kinds, s.also.calls
 }
 
-// looked notes that the API server was asked for the kinds of so many calls of Also, and which of them it does not serve.
+// looked notes that the API server was asked for the kinds of so many calls of Also, and which of them are not watched.
 // The objects of kinds that nobody wants any more go.
-func (s *Source) looked(calls int, wanted map[schema.GroupKind]bool, found map[schema.GroupKind]*served) {
+func (s *Source) looked(calls int, wanted map[schema.GroupKind]bool, active map[schema.GroupKind]*served) {
 	var absent []snapshot.Diagnostic
 	for k := range wanted {
-		if found[k] == nil {
+		if active[k] == nil {
 			absent = append(absent, snapshot.Diagnostic{
 				Severity: snapshot.Warning, Code: codeAbsent, Object: snapshot.Ref{Group: k.Group, Kind: k.Kind},
 				Message: "a Wasm module reads " + k.String() + ", which the API server does not serve", Help: codeAbsent.Cure,
@@ -95,8 +99,8 @@ func (s *Source) looked(calls int, wanted map[schema.GroupKind]bool, found map[s
 	s.poke()
 }
 
-// others asks which of the wanted kinds a group serves, in which version.
-func (s *Source) others(ctx context.Context, g metav1.APIGroup, wanted map[schema.GroupKind]bool, found map[schema.GroupKind]*served) error {
+// others asks which of the wanted kinds a group serves, in which version. It adds all of the group's resources to names.
+func (s *Source) others(ctx context.Context, g metav1.APIGroup, wanted map[schema.GroupKind]bool, found map[schema.GroupKind]*served, names map[string]bool) error {
 	if !hasGroup(wanted, g.Name) {
 		return nil
 	}
@@ -115,6 +119,7 @@ func (s *Source) others(ctx context.Context, g metav1.APIGroup, wanted map[schem
 			return err
 		}
 		for _, a := range list.APIResources {
+			names[a.Name+"."+g.Name] = true
 			k := schema.GroupKind{Group: g.Name, Kind: a.Kind}
 			if wanted[k] && found[k] == nil && !strings.Contains(a.Name, "/") && slices.Contains(a.Verbs, "watch") {
 				found[k] = &served{version: v, what: &Resource{Group: g.Name, Kind: a.Kind, Name: a.Name, Cluster: !a.Namespaced, versions: versions, also: true}}

@@ -1,0 +1,167 @@
+package kube
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+const (
+	probeInterval = 5 * time.Second
+	probeTimeout  = 10 * time.Second
+	// staleAfter is how long requests may fail before Stale reports that.
+	staleAfter = 5 * time.Second
+)
+
+// failure is an unbroken series of failed requests. It is immutable.
+type failure struct {
+	since time.Time
+	err   error
+}
+
+// continued returns the series after another error. f may be nil. The error is replaced only if its reason differs, so that
+// diagnostics do not change with each retry.
+func (f *failure) continued(err error) *failure {
+	switch {
+	case f == nil:
+		return &failure{time.Now(), err}
+	case apierrors.ReasonForError(err) != apierrors.ReasonForError(f.err):
+		return &failure{f.since, err}
+	}
+	return f
+}
+
+// age returns the duration of the series, or 0 if f is nil.
+func (f *failure) age() time.Duration {
+	if f == nil {
+		return 0
+	}
+	return time.Since(f.since)
+}
+
+// Outage returns how long the API server has been unreachable or has rejected the credentials, and 0 while it responds.
+func (s *Source) Outage() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.outage.age()
+}
+
+// Stale returns for how long errors have kept the source from following the cluster or a part of it, and diagnostics for these
+// errors. It ignores those of the last few seconds. Snapshots do not carry the diagnostics, so they cannot affect the configuration.
+func (s *Source) Stale() (longest time.Duration, found []snapshot.Diagnostic) {
+	s.mu.Lock()
+	outage, discovery := s.outage, s.discoveryFailure
+	s.mu.Unlock()
+	consequence := "; the last known state stays active"
+	if !s.started.Load() {
+		consequence = "; no new configuration is compiled until it can be read"
+	}
+	add := func(f *failure, describe func(error) snapshot.Diagnostic) {
+		if f.age() < staleAfter {
+			return
+		}
+		longest = max(longest, f.age())
+		d := describe(f.err)
+		d.Message += consequence
+		if !slices.ContainsFunc(found, func(seen snapshot.Diagnostic) bool { return seen.Object == d.Object }) {
+			found = append(found, d)
+		}
+	}
+	serverError := func(problem string) func(error) snapshot.Diagnostic {
+		return func(err error) snapshot.Diagnostic {
+			return snapshot.Diagnostic{Severity: snapshot.Error, Code: codeOutage, Message: problem + ": " + err.Error(), Help: codeOutage.Cure}
+		}
+	}
+	if outage.age() >= staleAfter {
+		add(outage, serverError("the API server is unavailable"))
+		return longest, found
+	}
+	add(discovery, serverError("discovery on the API server fails"))
+	w := s.world
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	// Several queries and Secrets can share a kind. The oldest failure represents it, so that the diagnostic is stable.
+	oldest := map[*failure]*query{}
+	for q := range w.queries {
+		if reported := q.trouble != nil && q.settled() && s.started.Load(); q.failure != nil && !reported {
+			oldest[q.failure] = q
+		}
+	}
+	for u := range w.mentions.reading {
+		if c := u.content; c.failure != nil {
+			oldest[c.failure] = c.query
+		}
+	}
+	for _, f := range slices.SortedFunc(maps.Keys(oldest), func(a, b *failure) int { return a.since.Compare(b.since) }) {
+		add(f, oldest[f].diagnostic)
+	}
+	return longest, snapshot.SortDiagnostics(found)
+}
+
+// probe checks that the API server responds, until ctx ends. Watches cannot show that: an idle watch looks the same as one
+// whose packets are dropped.
+func (s *Source) probe(ctx context.Context) {
+	for {
+		request, cancel := context.WithTimeout(ctx, probeTimeout)
+		err := s.discovery.RESTClient().Get().AbsPath("/version").MaxRetries(0).Do(request).Error()
+		cancel()
+		if ctx.Err() != nil {
+			return
+		}
+		if apierrors.IsForbidden(err) || apierrors.IsNotFound(err) || apierrors.IsTooManyRequests(err) {
+			err = nil // the server responds, and the queries report their own errors
+		}
+		s.recordProbe(err)
+		sleep(ctx, time.Second)
+		if err != nil {
+			continue
+		}
+		select {
+		case <-ctx.Done():
+		case <-s.ping:
+		case <-time.After(probeInterval - time.Second):
+		}
+	}
+}
+
+// probeSoon brings the next probe forward.
+func (s *Source) probeSoon() { send(s.ping) }
+
+func (s *Source) recordProbe(err error) {
+	s.mu.Lock()
+	before := s.outage
+	if err != nil {
+		s.outage = before.continued(err)
+	} else if before != nil {
+		s.outage, s.discoveryFailure = nil, nil
+	}
+	s.mu.Unlock()
+	switch {
+	case err != nil && before == nil:
+		s.log.Warn("the API server is unavailable; serving the last known cluster state", "error", err)
+	case err == nil && before != nil:
+		s.log.Info("the API server is available again", "after", before.age().Round(time.Millisecond))
+		// The outage explains the failures so far. A query that still fails records that with its next attempt.
+		s.world.mu.Lock()
+		defer s.world.mu.Unlock()
+		for q := range s.world.queries {
+			q.failure = nil
+		}
+	}
+}
+
+func (s *Source) recordDiscovery(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil {
+		s.discoveryFailure = nil
+		return
+	}
+	s.discoveryFailure = s.discoveryFailure.continued(err)
+	s.probeSoon()
+}

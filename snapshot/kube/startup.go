@@ -1,0 +1,243 @@
+package kube
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+)
+
+// A first snapshot that lacks a kind removes or closes routes that the previous process or another replica serves. It therefore
+// waits without limit, unless the error is likely to be permanent. These are the limits.
+const (
+	unlimited time.Duration = -1
+	// confirmedWait applies if RBAC denies the kind or the API server does not have it.
+	confirmedWait = 3 * time.Second
+	// unconfirmedWait applies to a 403 if the access review fails too, as it does while an API server starts.
+	unconfirmedWait = 30 * time.Second
+	// extensionWait applies to the kinds of Wasm modules, whose conversion webhooks may depend on the gateway.
+	extensionWait = 2 * time.Minute
+	// revokedWait replaces the other limits for a kind that the previous process had listed.
+	revokedWait = 10 * time.Minute
+)
+
+// startup is the state of the wait for a kind or a Secret that has never been read. The world's lock guards it.
+type startup struct {
+	// wait is the limit for the last error, and deadline is its end. The deadline is zero if there is no limit.
+	wait     time.Duration
+	deadline time.Time
+}
+
+// limit sets the wait and reports whether it has changed. wake is called when it ends.
+func (s *startup) limit(wait time.Duration, wake func()) bool {
+	if wait == s.wait {
+		return false
+	}
+	s.wait, s.deadline = wait, time.Time{}
+	if wait != unlimited {
+		s.deadline = time.Now().Add(wait)
+		time.AfterFunc(wait, wake)
+	}
+	return true
+}
+
+func (s *startup) expired() bool { return !s.deadline.IsZero() && !time.Now().Before(s.deadline) }
+
+// settled reports whether snapshots need not wait for the query. The world's lock is held.
+func (q *query) settled() bool {
+	return q.synced || q.trouble != nil && (q.what == pods || q.expired())
+}
+
+// definesPolicy reports whether treating the kind as empty would remove guardrails. An installation for a single namespace may
+// lack the cluster-wide permission for Tenants, and has no other namespace to isolate.
+func (q *query) definesPolicy() bool {
+	return q.what.Group == groupChancery && (q.what.Kind == "Policy" || q.what.Kind == "RoutePolicy" || q.what.Kind == "Translator" || q.what.Kind == "Tenant" && q.source.options.Namespace == "")
+}
+
+// concernsKind reports whether an error is the API server's response about the kind, as opposed to a failure of the connection,
+// the credentials or the whole server, or a CRD that is being deleted.
+func (q *query) concernsKind(err error) bool {
+	if apierrors.IsNotFound(err) {
+		return q.what.builtIn
+	}
+	return apierrors.ReasonForError(err) != metav1.StatusReasonUnknown && !isExpiry(err) &&
+		!apierrors.IsServiceUnavailable(err) && !apierrors.IsTimeout(err) && !apierrors.IsUnauthorized(err)
+}
+
+// recordUnlisted records an error about a kind that has never been listed. Snapshots report that its objects are unknown.
+func (q *query) recordUnlisted(ctx context.Context, err error) {
+	s, d := q.source, q.diagnostic(err)
+	s.world.mu.Lock()
+	wait, settled := q.wait, q.settled()
+	if !settled && !q.concernsKind(err) {
+		q.limit(unlimited, nil)
+	}
+	s.world.mu.Unlock()
+	if !q.concernsKind(err) {
+		return
+	}
+	if !settled {
+		wait = q.waitAfter(ctx, err)
+	}
+	s.world.mu.Lock()
+	defer s.world.mu.Unlock()
+	if q.cancel == nil {
+		return
+	}
+	isNew := q.trouble == nil || q.trouble.Code != d.Code
+	if isNew {
+		q.trouble = &d
+		s.poke()
+	}
+	wake := func() {
+		s.poke()
+		if q.what.builtIn {
+			s.rediscover() // another kind may be read in its place
+		}
+	}
+	changed := q.limit(wait, wake) || isNew
+	if !changed || q.what == pods || s.started.Load() {
+		return
+	}
+	kind := q.resource.GroupResource().String()
+	switch {
+	case q.definesPolicy():
+		s.log.Error("not ready: cannot list a kind that configures guards", "kind", kind, "error", d.Message, "help", d.Help)
+	case wait == unlimited:
+		s.log.Warn("the first snapshot is waiting for a kind that cannot be listed", "kind", kind, "error", d.Message)
+	default:
+		s.log.Warn("the first snapshot is waiting for a kind that cannot be listed", "kind", kind, "for", wait, "error", d.Message)
+	}
+}
+
+// waitAfter returns how long snapshots wait for the kind after this error.
+func (q *query) waitAfter(ctx context.Context, err error) time.Duration {
+	s := q.source
+	switch {
+	case q.definesPolicy() || q.what == pods:
+		return unlimited
+	case apierrors.IsForbidden(err):
+		return s.waitAfterDenial(ctx, "list", q.resource, s.namespaceOf(q.what), "")
+	case apierrors.IsNotFound(err) && s.lacks(ctx, q.resource):
+		return s.unlessListedBefore(q.resource, confirmedWait)
+	case q.what.also:
+		return s.unlessListedBefore(q.resource, extensionWait)
+	}
+	return unlimited
+}
+
+// waitAfterDenial returns how long snapshots wait after a 403.
+func (s *Source) waitAfterDenial(ctx context.Context, verb string, r schema.GroupVersionResource, namespace, name string) time.Duration {
+	switch allowed, err := s.isAllowed(ctx, verb, r, namespace, name); {
+	case err != nil:
+		return s.unlessListedBefore(r, unconfirmedWait)
+	case allowed:
+		return unlimited
+	case name != "": // one Secret that was never readable must not delay every restart
+		return confirmedWait
+	}
+	return s.unlessListedBefore(r, confirmedWait)
+}
+
+func (s *Source) unlessListedBefore(r schema.GroupVersionResource, wait time.Duration) time.Duration {
+	if slices.Contains(s.listedBefore, r.GroupResource().String()) {
+		return revokedWait
+	}
+	return wait
+}
+
+// lacks reports whether discovery confirms that the API server does not serve a resource.
+func (s *Source) lacks(ctx context.Context, r schema.GroupVersionResource) bool {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	list, err := s.discovery.ServerResourcesForGroupVersionWithContext(ctx, r.GroupVersion().String())
+	if err != nil {
+		return apierrors.IsNotFound(err)
+	}
+	return !slices.ContainsFunc(list.APIResources, func(a metav1.APIResource) bool { return a.Name == r.Resource })
+}
+
+var accessReviews = schema.GroupVersionResource{Group: "authorization.k8s.io", Version: "v1", Resource: "selfsubjectaccessreviews"}
+
+// isAllowed asks the API server whether it authorizes a request. By default, every authenticated user may ask.
+func (s *Source) isAllowed(ctx context.Context, verb string, r schema.GroupVersionResource, namespace, name string) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	review, err := s.client.Resource(accessReviews).Create(ctx, &unstructured.Unstructured{Object: map[string]any{
+		"apiVersion": accessReviews.GroupVersion().String(), "kind": "SelfSubjectAccessReview",
+		"spec": map[string]any{"resourceAttributes": map[string]any{"verb": verb, "group": r.Group, "resource": r.Resource, "namespace": namespace, "name": name}},
+	}}, metav1.CreateOptions{})
+	if err != nil {
+		return false, err
+	}
+	allowed, _, err := unstructured.NestedBool(review.Object, "status", "allowed")
+	return allowed, err
+}
+
+// isDenied reports whether err is a 403 for a cluster-wide request, and no access review contradicts it.
+func (s *Source) isDenied(ctx context.Context, err error, verb string, r schema.GroupVersionResource) bool {
+	if !apierrors.IsForbidden(err) {
+		return false
+	}
+	allowed, _ := s.isAllowed(ctx, verb, r, "", "")
+	return !allowed
+}
+
+// listedFile is the file in Options.StateDir that holds a listedKinds.
+const listedFile = "listed-kinds.json"
+
+type listedKinds struct {
+	Version int `json:"version"`
+	// Kinds are sorted names of the form "plural.group".
+	Kinds []string `json:"kinds"`
+}
+
+// readListed returns the kinds that the previous process had listed. A missing or damaged file has none.
+func readListed(dir string) []string {
+	if dir == "" {
+		return nil
+	}
+	var stored listedKinds
+	data, err := os.ReadFile(filepath.Join(dir, listedFile))
+	if err != nil || json.Unmarshal(data, &stored) != nil {
+		return nil
+	}
+	return stored.Kinds
+}
+
+// recordListed stores the listed kinds if they differ from the recorded ones, and returns them.
+func (s *Source) recordListed(recorded []string) []string {
+	dir := s.options.StateDir
+	if dir == "" {
+		return nil
+	}
+	var kinds []string
+	s.world.mu.Lock()
+	for q := range s.world.queries {
+		if q.synced && q.cancel != nil {
+			kinds = append(kinds, q.resource.GroupResource().String())
+		}
+	}
+	s.world.mu.Unlock()
+	slices.Sort(kinds)
+	if kinds = slices.Compact(kinds); slices.Equal(kinds, recorded) {
+		return recorded
+	}
+	data, err := json.Marshal(listedKinds{Version: 1, Kinds: kinds})
+	name := filepath.Join(dir, listedFile)
+	if err = errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(name+".new", data, 0o600)); err == nil {
+		err = os.Rename(name+".new", name)
+	}
+	if err != nil {
+		s.log.Warn("cannot record the listed kinds", "error", err)
+	}
+	return kinds
+}
