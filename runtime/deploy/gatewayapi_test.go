@@ -209,7 +209,7 @@ func TestGatewayAPI(t *testing.T) {
 	}
 }
 
-// secureBackend answers over TLS with a certificate for the name, which is its own authority, on the machine's own address.
+// secureBackend answers over TLS with a certificate for the name, which is its own authority, on podIP.
 func secureBackend(t testing.TB, name string) (authority, address string, port int) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -222,7 +222,7 @@ func secureBackend(t testing.TB, name string) (authority, address string, port i
 	if err != nil {
 		t.Fatal(err)
 	}
-	address = ownAddress(t)
+	address = podAddress(t)
 	l, err := tls.Listen("tcp", net.JoinHostPort(address, "0"), &tls.Config{Certificates: []tls.Certificate{{Certificate: [][]byte{der}, PrivateKey: key}}})
 	if err != nil {
 		t.Fatal(err)

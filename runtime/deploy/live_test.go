@@ -3,6 +3,8 @@ package deploy_test
 import (
 	"bytes"
 	"context"
+	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -11,7 +13,6 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -35,11 +36,27 @@ import (
 // asProgram lets the test binary be the program, so that tests can measure it and kill it.
 const asProgram = "DEPLOY_TEST_AS_PROGRAM"
 
+// errNoNamespace is why the tests do not run in a network namespace of their own; nil if they do.
+var errNoNamespace = errors.New("only integration tests get one")
+
 func TestMain(m *testing.M) {
 	if os.Getenv(asProgram) != "" {
+		go exitWithParent()
 		os.Exit(command.Main(os.Args, os.Stdin, os.Stdout, os.Stderr))
 	}
+	flag.Parse()
+	if os.Getenv("SKIP_INTEGRATION") == "" && flag.Lookup("test.list").Value.String() == "" {
+		errNoNamespace = isolateNetwork()
+	}
 	kubetest.Main(m)
+}
+
+// exitWithParent ends a program that a killed test binary left behind.
+func exitWithParent() {
+	for parent := os.Getppid(); os.Getppid() == parent; {
+		time.Sleep(time.Second)
+	}
+	os.Exit(1)
 }
 
 // buffer is written by the program while the test reads.
@@ -257,27 +274,23 @@ func (g *gateway) stage(name string) float64 {
 	return g.metric(`chancery_stage_duration_seconds_sum{stage="` + name + `"}`)
 }
 
-// ownAddress returns the machine's own address: the API server takes no loopback endpoints.
-func ownAddress(t testing.TB) string {
+// podIP is the address of backends in the tests' network namespace. The API server rejects loopback addresses in endpoints.
+const podIP = "10.250.0.1"
+
+// podAddress returns podIP. The test cannot run outside the namespace, where that address could be another machine's.
+func podAddress(t testing.TB) string {
 	t.Helper()
-	all, err := net.InterfaceAddrs()
-	if err != nil {
-		t.Fatal(err)
+	testenv.Integration(t)
+	if errNoNamespace != nil {
+		testenv.Missing(t, "the test needs a network namespace: "+errNoNamespace.Error())
 	}
-	at := slices.IndexFunc(all, func(a net.Addr) bool {
-		ip := a.(*net.IPNet).IP
-		return ip.To4() != nil && ip.IsGlobalUnicast()
-	})
-	if at < 0 {
-		t.Skip("the machine has no address but the loopback's")
-	}
-	return all[at].(*net.IPNet).IP.String()
+	return podIP
 }
 
-// backend answers every request with its name, on the machine's own address.
+// backend answers every request with its name, on podIP.
 func backend(t testing.TB, name string) (address string, port int) {
 	t.Helper()
-	address = ownAddress(t)
+	address = podAddress(t)
 	l, err := net.Listen("tcp", net.JoinHostPort(address, "0"))
 	if err != nil {
 		t.Fatal(err)

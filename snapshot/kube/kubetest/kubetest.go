@@ -175,6 +175,7 @@ func (c *Cluster) StartAPIServer() (err error) {
 	c.apiProcess, err = run(filepath.Join(c.dir, "kube-apiserver"), append([]string{"--etcd-servers=http://127.0.0.1:" + strconv.Itoa(c.etcd),
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=" + filepath.Join(c.data, "key"),
 		"--service-account-signing-key-file=" + filepath.Join(c.data, "key"), "--secure-port=" + strconv.Itoa(c.api), "--bind-address=127.0.0.1",
+		"--advertise-address=192.0.2.1", // never dialed; without it, the server needs a default route
 		"--cert-dir=" + filepath.Join(c.data, "certificates"), "--token-auth-file=" + filepath.Join(c.data, "tokens"),
 		"--authorization-mode=RBAC", "--service-cluster-ip-range=10.96.0.0/16", "--disable-admission-plugins=ServiceAccount"}, c.flags...)...)
 	if err != nil {
