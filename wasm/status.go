@@ -20,6 +20,8 @@ type Status struct {
 	// Live is the version that runs, nil when none does; Previous are those that can be rolled back to, newest first.
 	Live     *Version
 	Previous []Version
+	// Outdated is set while the live version was loaded for an earlier spec.
+	Outdated bool
 	// Candidate is the version that was looked at last. When its stage is promoted and it has no error, it is the live one.
 	Candidate Candidate
 	// Breaker is the live version's; ProbeAt is when the next call is let through while it is open.
@@ -78,7 +80,7 @@ func (h *Host) Status() []Status {
 		}
 		if m := l.live; m != nil {
 			v := m.version(l.since)
-			s.Live = &v
+			s.Live, s.Outdated = &v, m.print != l.print && l.candidate.stage != StagePromoted
 			s.Breaker, s.ProbeAt = m.breaker.status()
 			s.Idle, s.Made = m.pool.size()
 			s.Counts, s.Logs = m.stats.read()

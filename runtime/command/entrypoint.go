@@ -75,7 +75,7 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 		}
 		g.Observe = func(o gateway.Observation) {
 			writer.Observe(state.Observation{Snapshot: o.Result.Snapshot, Findings: o.Findings, Statuses: o.Result.Statuses, Answered: o.Answered, Program: o.Result.Program,
-				LiveDigests: a.modules.LiveDigests()})
+				Outdated: a.modules.Outdated(), LiveDigests: a.modules.LiveDigests()})
 		}
 		writing, end := context.WithCancel(context.WithoutCancel(ctx))
 		ended := make(chan error, 1)

@@ -103,11 +103,27 @@ func (m *Modules) Reports() []Report {
 func (m *Modules) LiveDigests() map[snapshot.Ref]string {
 	digests := map[snapshot.Ref]string{}
 	for _, s := range m.host.Status() {
-		if namespace, name, ok := strings.Cut(s.Name, "/"); ok && s.Live != nil {
-			digests[snapshot.Ref{Group: KindTranslator.Group, Kind: KindTranslator.Kind, Namespace: namespace, Name: name}] = s.Live.Digest.String()
+		if ref, ok := translatorOf(s.Name); ok && s.Live != nil {
+			digests[ref] = s.Live.Digest.String()
 		}
 	}
 	return digests
+}
+
+// Outdated returns the Translators whose live version was loaded for an earlier spec.
+func (m *Modules) Outdated() (translators []snapshot.Ref) {
+	for _, s := range m.host.Status() {
+		if ref, ok := translatorOf(s.Name); ok && s.Outdated {
+			translators = append(translators, ref)
+		}
+	}
+	return translators
+}
+
+// translatorOf returns the Translator that configures a module. A module from a directory has none.
+func translatorOf(module string) (snapshot.Ref, bool) {
+	namespace, name, ok := strings.Cut(module, "/")
+	return snapshot.Ref{Group: KindTranslator.Group, Kind: KindTranslator.Kind, Namespace: namespace, Name: name}, ok
 }
 
 func version(v wasm.Version) Version {

@@ -18,6 +18,11 @@ const (
 	programmed = "Programmed"
 )
 
+// reasonPending is the reason of a Translator whose Wasm module is loading.
+const reasonPending = "Pending"
+
+var kindTranslator = snapshot.GroupKind{Group: "chancery.dev", Kind: "Translator"}
+
 // compose returns the merge patch that lets an object's status say what is wanted. needed is false when it says so
 // already; turned tells that the object went from good to bad or back, or is bad from the start.
 func compose(o *unstructured.Unstructured, r snapshot.Ref, want Outcome, now time.Time) (patch map[string]any, turned, needed bool) {
@@ -40,8 +45,11 @@ func compose(o *unstructured.Unstructured, r snapshot.Ref, want Outcome, now tim
 		}
 		kept = append(kept, c)
 	}
-	kept = append(kept, condition(old, accepted, want.Fault == "" || want.Refused, acceptedReason(want), acceptedMessage(want), generation, now),
-		condition(old, programmed, want.Fault == "", programmedReason(want), want.Fault, generation, now))
+	isProgrammed := condition(old, programmed, want.Fault == "", programmedReason(want), want.Fault, generation, now)
+	if r.GroupKind() == kindTranslator && want.Fault == "" && (want.LiveDigest == "" || want.outdated) {
+		isProgrammed = condition(old, programmed, false, reasonPending, "the Wasm module of this spec is not live yet", generation, now)
+	}
+	kept = append(kept, condition(old, accepted, want.Fault == "" || want.Refused, acceptedReason(want), acceptedMessage(want), generation, now), isProgrammed)
 	status := map[string]any{"observedGeneration": generation, "conditions": kept}
 	switch r.GroupKind() {
 	case v3alpha1.KindMapping:
@@ -49,7 +57,7 @@ func compose(o *unstructured.Unstructured, r snapshot.Ref, want Outcome, now tim
 		if want.Fault != "" {
 			status["state"], status["reason"] = "Inactive", want.Fault
 		}
-	case snapshot.GroupKind{Group: "chancery.dev", Kind: "Translator"}:
+	case kindTranslator:
 		if status["liveDigest"] = nil; want.LiveDigest != "" {
 			status["liveDigest"] = want.LiveDigest
 		}
@@ -63,7 +71,8 @@ func compose(o *unstructured.Unstructured, r snapshot.Ref, want Outcome, now tim
 		}
 	}
 	good := want.Fault == ""
-	turned = was == nil && !good || was != nil && (old[programmed].Status == metav1.ConditionTrue) != good
+	wasGood := was == nil || old[programmed].Status == metav1.ConditionTrue || old[programmed].Reason == reasonPending
+	turned = wasGood != good
 	patch = map[string]any{"metadata": map[string]any{"resourceVersion": o.GetResourceVersion()}, "status": status}
 	return patch, turned, !says(before, status)
 }

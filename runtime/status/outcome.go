@@ -33,6 +33,8 @@ type Outcome struct {
 	Secret bool
 	// LiveDigest is the digest of a Translator's live Wasm module, or "".
 	LiveDigest string
+	// outdated means that the live Wasm module was loaded for an earlier spec.
+	outdated bool
 	// Addresses are the entries of an Ingress' status.loadBalancer.ingress, JSON; the same for a Gateway that is given none, and the
 	// supported features of a GatewayClass.
 	Addresses string

@@ -104,6 +104,8 @@ type Observation struct {
 	Program *ir.Program
 	// LiveDigests are the digests of the live Wasm modules, by Translator.
 	LiveDigests map[snapshot.Ref]string
+	// Outdated are the Translators whose live Wasm module was loaded for an earlier spec.
+	Outdated []snapshot.Ref
 }
 
 // New returns a writer that has not begun.
@@ -245,7 +247,7 @@ func (w *Writer) look() {
 	addPreviousSecrets(w.wanted, o)
 	for ref, digest := range o.LiveDigests {
 		if out, ok := w.wanted[ref]; ok {
-			out.LiveDigest = digest
+			out.LiveDigest, out.outdated = digest, slices.Contains(o.Outdated, ref)
 			w.wanted[ref] = out
 		}
 	}
