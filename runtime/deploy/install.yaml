@@ -291,7 +291,7 @@ webhooks:
   - apiGroups: [networking.k8s.io, gateway.networking.k8s.io]
     apiVersions: ["*"]
     operations: [DELETE]
-    resources: [backendtlspolicies, gateways, grpcroutes, httproutes, ingresses, listenersets, tcproutes, tlsroutes]
+    resources: [backendtlspolicies, gateways, grpcroutes, httproutes, ingresses, listenersets, tcproutes, tlsroutes, udproutes]
     scope: Namespaced
   - apiGroups: [networking.k8s.io]
     apiVersions: [v1]
@@ -301,7 +301,7 @@ webhooks:
   - apiGroups: [gateway.networking.k8s.io]
     apiVersions: ["*"]
     operations: [CREATE, UPDATE]
-    resources: [backendtlspolicies, gatewayclasses, gateways, grpcroutes, httproutes, listenersets, tcproutes, tlsroutes]
+    resources: [backendtlspolicies, gatewayclasses, gateways, grpcroutes, httproutes, listenersets, tcproutes, tlsroutes, udproutes]
     scope: "*"
 ---
 # Applies the mutations of policies when objects are stored.
