@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
@@ -33,7 +34,9 @@ type policyDiff struct {
 	Verdicts []verdictChange `json:"verdicts"`
 	// Tenants count, by tenant ("" for none), the objects that would be denied anew.
 	Tenants map[string]int `json:"deniedAnewByTenant"`
-	Config  any            `json:"config"`
+	// Removed says what would answer the requests of each removed route.
+	Removed []access.Removal `json:"removedRoutes"`
+	Config  any              `json:"config"`
 }
 
 func (a *app) policyDiffCommand() *cobra.Command {
@@ -42,8 +45,8 @@ func (a *app) policyDiffCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "diff OLD NEW --from PATH",
 		Short: "Compare the decisions of two sets of policies",
-		Long: `Evaluates the objects in --from with both sets of policies. Prints the changed decisions by tenant, and the changes to the
-Envoy configuration. Use it before moving a policy from dryrun to warn to deny.
+		Long: `Evaluates the objects in --from with both sets of policies. Prints the changed decisions by tenant, what would answer the
+requests of each removed route, and the changes to the Envoy configuration. Use it before moving a policy from dryrun to warn to deny.
 
 Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invalid.`,
 		Example: `  chancery policy diff guardrails/ guardrails-next/ --from manifests/`,
@@ -85,6 +88,8 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			}
 			d := &policyDiff{Verdicts: []verdictChange{}, Tenants: map[string]int{}}
 			d.compare(verdicts[0], verdicts[1])
+			removed, _ := access.Removed(results[0], results[1], 0)
+			d.Removed = append([]access.Removal{}, removed...)
 			config := compare.Results(results[0], results[1])
 			d.Config = config
 			if format == "json" {
@@ -185,6 +190,12 @@ func (d *policyDiff) write(w io.Writer) error {
 			s = ""
 		}
 		fmt.Fprintf(&b, "newly denied: %d object%s %s\n", d.Tenants[t], s, name)
+	}
+	if len(d.Removed) > 0 {
+		b.WriteString("requests of removed routes\n")
+	}
+	for _, r := range d.Removed {
+		fmt.Fprintf(&b, "  %s\n", r)
 	}
 	_, err := io.WriteString(w, b.String())
 	return err

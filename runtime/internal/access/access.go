@@ -59,8 +59,12 @@ type Widening struct {
 	PathMoved bool
 	// SameDomain means that both sides choose the virtual host by the same domain.
 	SameDomain bool
+	// Authenticated means that Route requires authentication or a client certificate.
+	Authenticated bool
 
 	closing closing
+	// refused means that the baseline does not accept the connection. Only Removed sets it.
+	refused bool
 }
 
 // Comparer compares programs. It caches by node pointer, so that a comparison after a small change is cheap. The zero value is
@@ -74,6 +78,7 @@ type Comparer struct {
 
 	solver          solver
 	cache, previous map[tableKey]*tablePair
+	removal         *removalSearch // set by Removed
 }
 
 // connection is a class of connections that both programs handle uniformly.
@@ -87,6 +92,7 @@ type connection struct {
 	weakenings  []Weakening
 	// newCredentials names the Secrets that accept more than in the baseline.
 	newCredentials []string
+	removal        *removalSearch
 }
 
 // Compare returns the widenings from base to next in a stable order.
@@ -97,10 +103,10 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	for _, l := range next.Listeners {
 		for _, conn := range connections(side{program: base, listener: counterpart(base, l)}, side{program: next, listener: l}) {
 			first := len(out)
-			conn.newCredentials = credentials
+			conn.newCredentials, conn.removal = credentials, c.removal
 			if conn.next.chain.HTTP != nil {
 				out = c.compareHosts(out, conn)
-			} else if w, ok := conn.compareTCP(); ok {
+			} else if w, widens := conn.compareTCP(); widens && c.removal == nil || c.removal != nil && c.removal.removedChain(&w) {
 				out = append(out, w)
 			}
 			for i := first; i < len(out); i++ {

@@ -91,7 +91,7 @@ func (c *Comparer) tables(conn *connection, was, now *ir.VirtualHost) *tablePair
 // compareTables pairs each rule of now with the rules of was that its requests could reach. A baseline rule is out of the
 // running once now has had a rule with the same match, so tables that mostly agree take linear time.
 func (c *connection) compareTables(s *solver, was, now *ir.VirtualHost) *tablePair {
-	if !slices.ContainsFunc(now.Routes, func(r *ir.Route) bool { return r.Forward != nil }) {
+	if c.removal != nil && was == now || !slices.ContainsFunc(now.Routes, c.compares) {
 		return &tablePair{}
 	}
 	noRoute := &rule{total: true, conditions: conditions(&ir.Match{PathKind: ir.PathPrefix, Path: "/"}, "")}
@@ -116,14 +116,21 @@ func (c *connection) compareTables(s *solver, was, now *ir.VirtualHost) *tablePa
 		}
 		open = slices.DeleteFunc(open, func(b int) bool { return passed[t.base[b].key] })
 		for _, route := range r.routes {
-			if route.Forward == nil || ir.GuardsOf(c.next.chain, route).Closed() {
+			if !c.compares(route) || ir.GuardsOf(c.next.chain, route).Closed() {
 				continue
 			}
 			fresh := !twinned || !slices.ContainsFunc(t.base[last].routes, func(x *ir.Route) bool { return slices.Equal(x.Origins, route.Origins) })
-			moved := fresh && c.pathMoved(s, t, r, route)
+			compare := c.compareRoute
+			if c.removal != nil {
+				if twinned && t.base[last].keeps(route) || !c.removal.examines(route.Origins, route.Name+route.Match.Path) {
+					continue
+				}
+				compare = c.replacement
+			}
+			moved := fresh && c.removal == nil && c.pathMoved(s, t, r, route)
 			consider := func(b int) {
 				if other := t.base[b]; mayOverlap(other.prefix, r.prefix) && !passed[other.key] && (other.total || other.normalization != nil || other.key == r.key) {
-					if w, ok := c.compareRoute(other, route); ok {
+					if w, ok := compare(other, route); ok {
 						w.NewRoute, w.PathMoved = fresh, moved
 						t.candidates = append(t.candidates, &candidate{w, b, n})
 					}
@@ -144,6 +151,14 @@ func (c *connection) compareTables(s *solver, was, now *ir.VirtualHost) *tablePa
 		return &tablePair{}
 	}
 	return t
+}
+
+// compares reports whether a route of the next program is of interest. Only one that forwards can widen access.
+func (c *connection) compares(r *ir.Route) bool {
+	if c.removal != nil {
+		return serves(r)
+	}
+	return r.Forward != nil
 }
 
 // compareRoute compares a forwarding route with a baseline rule. A split is as open as its most open branch.
@@ -177,7 +192,9 @@ func (c *connection) compareRoute(was *rule, now *ir.Route) (Widening, bool) {
 	if w.Backends = c.next.backends(now.Forward.Clusters); w.Baseline != nil {
 		w.BaselineOrigins = w.Baseline.Origins
 	}
-	return w, allowsSomeClient(ir.GuardsOf(c.next.chain, now))
+	guards := ir.GuardsOf(c.next.chain, now)
+	w.Authenticated = guards.Authenticated() || guards.TLS != nil && guards.TLS.RequireClientCertificate
+	return w, allowsSomeClient(guards)
 }
 
 // pathMoved reports whether the baseline has a route of the same object that differs only by a path which lies outside all

@@ -1,0 +1,60 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestPolicyDiffNamesWhatAnswersRemovedRoutes(t *testing.T) {
+	dir := t.TempDir()
+	write := func(name, text string) string {
+		path := filepath.Join(dir, name)
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+		return path
+	}
+	mapping := func(namespace, name, host, fields string) string {
+		return fmt.Sprintf("---\n{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %s, namespace: %s}, spec: {hostname: %q, service: web, %s}}\n", name, namespace, host, fields)
+	}
+	manifests := write("manifests.yaml", `
+{apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: l, namespace: default}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
+---
+{apiVersion: getambassador.io/v3alpha1, kind: Host, metadata: {name: h, namespace: default}, spec: {hostname: "*", requestPolicy: {insecure: {action: Route}}}}
+---
+{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p, namespace: shop}, spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: old-guarded}], ipAllow: [192.0.2.0/24]}}
+`+mapping("other", "site", "a.test", "prefix: /")+mapping("shop", "old-taken", "a.test", "prefix: /taken/")+
+		mapping("shop", "site", "b.test", "prefix: /")+mapping("shop", "old-guarded", "b.test", "prefix: /guarded/")+
+		mapping("other", "posts", "c.test", "prefix: /, method: POST")+mapping("shop", "old-split", "c.test", "prefix: /split/"))
+	before := write("before.rego", "package chancery.route.names\ndeny contains \"no\" if input.origin.name == \"none\"\n")
+	after := write("after.rego", "package chancery.route.names\ndeny contains \"no\" if startswith(input.origin.name, \"old-\")\n")
+	args := []string{"policy", "diff", before, after, "--from", manifests, "--envoy", "none"}
+
+	code, out, errs := call(t, "", append(args, "--format", "json")...)
+	var d policyDiff
+	if err := json.Unmarshal([]byte(out), &d); err != nil || code != exitErrors {
+		t.Fatal(code, err, out, errs)
+	}
+	var got []string
+	for _, r := range d.Removed {
+		got = append(got, fmt.Sprint(r.Object, " ", r.Match, ": ", r.Request.Method, " ", r.AnsweredBy, r.Backends, r.Status))
+	}
+	want := []string{
+		"Mapping/shop/old-split prefix /split/: POST Mapping/other/posts[web.other:80] 0",
+		"Mapping/shop/old-taken prefix /taken/: GET Mapping/other/site[web.other:80] 0",
+		"Mapping/shop/old-guarded prefix /guarded/: GET [] 503",
+		"Mapping/shop/old-split prefix /split/: GET [] 404",
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+	}
+	line := "  Mapping/shop/old-taken: GET http://a.test/taken/ (port 8080) would reach web.other:80 through Mapping/other/site\n"
+	if _, out, _ := call(t, "", args...); !strings.Contains(out, line) {
+		t.Errorf("the output lacks %q:\n%s", line, out)
+	}
+}
