@@ -9,6 +9,7 @@ import (
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
+	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/index"
 	"github.com/chancery-gateway/chancery/policies/internal/effective"
@@ -298,6 +299,7 @@ func (a *Admitter) decideRoutes(d *routeDecision) {
 		d.reads = append(d.reads, e.answer.Reads...)
 		v := a.world.enforce(&entry{object: d.object, question: d.question(e), results: e.answer.Results, failures: e.answer.Failures}, now)
 		for _, f := range v.findings {
+			f.Missing = e.missing(&f)
 			if f.Path = e.Source.Field(f.Path); e.Added != nil {
 				f.Path, f.Message = "", "route added by a Wasm module: "+f.Message
 				if f.Severity == snapshot.Error {
@@ -318,6 +320,21 @@ func (a *Admitter) decideRoutes(d *routeDecision) {
 	}
 	all.findings = snapshot.SortDiagnostics(all.findings)
 	a.recordDecision(d, all)
+}
+
+// missing returns what another object could supply to lift a denial, provided that the gateway withholds the route until then.
+func (e *evaluation) missing(d *snapshot.Diagnostic) snapshot.Missing {
+	if d.Code != engine.CodeDenied || e.Added != nil {
+		return 0
+	}
+	for i := range e.answer.Results {
+		r := &e.answer.Results[i]
+		withholds := r.Policy.Spec.At(api.PointCompile) == api.EnforceDeny && r.Policy.Spec.OnDeny != "report"
+		if withholds && r.Policy.ID == d.Policy && r.Rule.Position == d.Rule && r.Path == d.Path && r.Message == d.Message {
+			return e.Missing(r.RouteFields)
+		}
+	}
+	return 0
 }
 
 // addTo adds the decisions on the object's routes and hosts to its admission verdict.

@@ -41,3 +41,16 @@ func (c Class) Code(id, title, cause, fix string) *Code {
 
 // DependsOnOthers reports whether a change to another object can fix an error of this class.
 func (c Class) DependsOnOthers() bool { return c == Unresolved || c == Conflict }
+
+// Missing is what another object must supply before a route is served. The zero value means nothing.
+type Missing uint8
+
+// The things that a route can wait for.
+const (
+	// MissingGuard is authentication or an address rule that a policy requires.
+	MissingGuard Missing = iota + 1
+	// MissingSetting is another inherited setting that a policy requires, such as a timeout.
+	MissingSetting
+	// MissingModule is a live Wasm module.
+	MissingModule
+)

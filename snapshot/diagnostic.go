@@ -87,6 +87,8 @@ type Diagnostic struct {
 	Compiled bool `json:"-"`
 	// KeepPrevious is set on an error of class Denied if the policy lets the object's previous version keep serving.
 	KeepPrevious bool `json:"-"`
+	// Missing is set on an error that the arrival of another object can fix, although its class also covers other errors.
+	Missing Missing `json:"-"`
 	// Document is the text of an object that could not be decoded, from which the evaluator recovers the readable part.
 	// It is never printed.
 	Document string `json:"-"`

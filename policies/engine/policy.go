@@ -101,6 +101,9 @@ type Rule struct {
 	fallback bool
 	// field is the path of results that have none.
 	field string
+	// source is the text of a deny, warn or mutate rule, and reads returns its references.
+	source *ast.Rule
+	reads  func() inputReads
 }
 
 // entryPoints of admission packages. The rules are asked under the name with suffix, in which each result is paired with
@@ -137,7 +140,7 @@ func inspect(mods []*module) (rules []*Rule, has map[string]bool, twins map[*mod
 				}
 				has[name] = true
 				copied.Rules = append(copied.Rules, twin(r, name, len(rules)))
-				rules = append(rules, &Rule{Name: name, Position: m.at(r.Location), Title: titleOf(r), field: testedField(r, m.parsed)})
+				rules = append(rules, &Rule{Name: name, Position: m.at(r.Location), Title: titleOf(r), field: testedField(r, m.parsed), source: r})
 			default:
 				near = append(near, name)
 			}

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -76,6 +77,9 @@ func (b *builder) check(u *unit) {
 		p.digest = digest(all)
 		if p.isPolicy() {
 			p.reads = project(p.mods, u.reached)
+		}
+		for _, r := range p.rules {
+			r.reads = sync.OnceValue(func() inputReads { return collectReads(r.source, all) })
 		}
 	}
 }

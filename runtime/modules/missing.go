@@ -47,7 +47,7 @@ func (r *run) closeUnguarded(p *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 	granted := func(o ir.Origin) bool { return slices.Contains(namespaces, o.Namespace) }
 	var found []snapshot.Diagnostic
 	report := func(object snapshot.Ref, effect string) {
-		found = append(found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeMissing, Object: object,
+		found = append(found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeMissing, Object: object, Missing: snapshot.MissingModule,
 			Message: fmt.Sprintf("required Wasm module %s has no usable version or cannot list its kinds; %s", names, effect)})
 	}
 	p = closeWhere(p, func(e exposure) bool {

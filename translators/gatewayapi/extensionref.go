@@ -71,6 +71,15 @@ func (l *lowering) extensionRef(path string, ref *gw.LocalObjectReference, e *ef
 	return unsupported
 }
 
+// awaitModule marks the error about an ExtensionRef to a custom kind, which a Wasm module can still claim.
+func (l *lowering) awaitModule(path string, ref *gw.LocalObjectReference) {
+	for i := range l.out.Diagnostics {
+		if d := &l.out.Diagnostics[i]; d.Path == path+".extensionRef" && ref.Group != "" && !strings.Contains(path, ".backendRefs[") {
+			d.Missing = snapshot.MissingModule
+		}
+	}
+}
+
 // MayRefer reports whether the objects share a namespace, or a ReferenceGrant allows the reference.
 func MayRefer(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 	return granted(v, from, to)

@@ -105,6 +105,7 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 				missing()
 			} else if why := l.extensionRef(at, f.ExtensionRef, e); why != "" {
 				refuse(codeUnsupported, gw.RouteReasonUnsupportedValue, ".extensionRef", why, knownFilters(speaks))
+				l.awaitModule(at, f.ExtensionRef)
 			}
 		default:
 			refuse(codeUnsupported, gw.RouteReasonUnsupportedValue, ".type", fmt.Sprintf("filter %s is not supported", f.Type), knownFilters(speaks))

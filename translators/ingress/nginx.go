@@ -121,8 +121,12 @@ func (l *lowering) checkAnnotations() {
 			l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "remove it, or configure the feature with an HTTPRoute or a Mapping")
 		default:
 			l.closed = true
-			l.fail(codeGuard, path, fmt.Sprintf("annotation %s can restrict access and is not supported; the paths of this Ingress return 503", key),
+			d := l.o.About(snapshot.Error, codeGuard, path, fmt.Sprintf("annotation %s can restrict access and is not supported; the paths of this Ingress return 503", key),
 				"see docs/ingress-nginx.md for the Wasm module that applies annotations, or replace this one with a RoutePolicy")
+			if l.claims.Annotation == nil { // no live Wasm module reads annotations
+				d.Missing = snapshot.MissingModule
+			}
+			l.out.Diagnostics = append(l.out.Diagnostics, d)
 		}
 	}
 }

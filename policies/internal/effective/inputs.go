@@ -20,6 +20,8 @@ type Input struct {
 	Source Source
 	// Added identifies the nodes of a route that an ir-phase Wasm module added. Dropping an object does not remove them.
 	Added []Node
+
+	inherited fieldSet
 }
 
 // Node identifies an HTTP route, or a TCP filter chain by port and name.
@@ -46,8 +48,9 @@ type builder struct {
 
 type builtRoute struct {
 	*Route
-	source Source
-	added  []Node
+	source    Source
+	added     []Node
+	inherited fieldSet
 }
 
 // Inputs returns the routes and hosts of an object in a stable order, and their dependencies.
@@ -58,7 +61,7 @@ func (t *Tracker) Inputs(o *snapshot.Object, services *Services) ([]Input, []Dep
 	inputs := b.hosts()
 	for _, r := range combine(b.routes) {
 		r.Hosts, r.RequestedHosts, r.Ports = sortedSet(r.Hosts), sortedSet(r.RequestedHosts), sortedSet(r.Ports)
-		inputs = append(inputs, Input{JSON: b.encode(r.Route, nil), Source: r.source, Added: r.added})
+		inputs = append(inputs, Input{JSON: b.encode(r.Route, nil), Source: r.source, Added: r.added, inherited: r.inherited})
 	}
 	slices.SortFunc(inputs, func(x, y Input) int {
 		return cmp.Or(cmp.Compare(x.Source.at, y.Source.at), bytes.Compare(x.JSON, y.JSON))

@@ -147,6 +147,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 		r.Status = node.Direct.Status
 	}
 	b.guards(r.Route, chain, node)
+	r.inherited = b.inheritedFields(r)
 	b.routes = append(b.routes, r)
 	return r.Route
 }

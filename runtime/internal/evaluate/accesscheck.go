@@ -16,7 +16,9 @@ type accessCheck struct {
 	compiler *translators.Compiler
 	intent   intent
 	comparer access.Comparer
-	closer   access.Closer
+	// unguarded is the comparer of unguardedRequests.
+	unguarded access.Comparer
+	closer    access.Closer
 	// idle counts the rounds since the intended configuration was last needed.
 	idle int
 }
@@ -82,6 +84,7 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	if again {
 		return true
 	}
+	closing = append(closing, f.unguardedRequests(in, drafted, intended, served)...)
 	for _, c := range closures {
 		x := f.rejections[c.Origin]
 		if x == nil {

@@ -1,0 +1,138 @@
+package engine
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+)
+
+// RouteFields returns those of the candidates, dotted fields of input.route, that can change the result. They are the fields
+// that its rule reads, directly or through other rules. If the result has a path that is not a candidate, there are none.
+// isCandidate decides that for a path.
+func (r *Result) RouteFields(candidates []string, isCandidate func(path string) bool) []string {
+	var explicit struct{ Path string } // Result.Path may be derived from the rule
+	if json.Unmarshal(r.Value, &explicit) == nil && explicit.Path != "" && !isCandidate(explicit.Path) {
+		return nil
+	}
+	reads := r.Rule.reads()
+	return slices.DeleteFunc(slices.Clone(candidates), func(field string) bool { return !reads.includes("route." + field) })
+}
+
+// inputReads holds the references of a rule and of the rules that it uses, as dotted names without their variable steps.
+type inputReads struct {
+	// absolute references start at input. relative ones start at a variable or a rule, which may hold any part of the input.
+	absolute, relative map[string]bool
+}
+
+// includes reports whether the references lead to the field, or into it. Reading an object as a whole does not read its fields.
+func (r inputReads) includes(field string) bool { return r.leads(r.absolute, field) }
+
+func (r inputReads) leads(references map[string]bool, field string) bool {
+	for name := range references {
+		if name == field || strings.HasPrefix(name, field+".") {
+			return true
+		}
+		if rest, ok := strings.CutPrefix(field, name+"."); ok && r.leads(r.relative, rest) {
+			return true
+		}
+	}
+	return references[""] && r.leads(r.relative, field)
+}
+
+// readCollector walks rules and collects their references.
+type readCollector struct {
+	inputReads
+	// pending holds the rules that were not visited yet, by their dotted path. A visited path keeps an empty entry.
+	pending map[string][]*ast.Rule
+}
+
+// collectReads returns the references of a rule. modules are those that it can refer to.
+func collectReads(rule *ast.Rule, modules []*module) inputReads {
+	c := readCollector{inputReads{map[string]bool{}, map[string]bool{}}, map[string][]*ast.Rule{}}
+	for _, m := range modules {
+		for _, r := range m.parsed.Rules {
+			path := dotted(m.parsed.Package.Path) + "." + string(headOf(r.Head.Ref()))
+			c.pending[path] = append(c.pending[path], r)
+		}
+	}
+	c.visit(rule)
+	delete(c.relative, "")
+	return c.inputReads
+}
+
+func (c *readCollector) visit(rule *ast.Rule) {
+	var v *ast.GenericVisitor
+	v = ast.NewGenericVisitor(func(x any) bool {
+		switch x := x.(type) {
+		case *ast.Expr:
+			terms, _ := x.Terms.([]*ast.Term)
+			c.addKey(terms)
+		case *ast.Term:
+			switch value := x.Value.(type) {
+			case ast.Call:
+				c.addKey(value)
+			case ast.Var:
+				c.add(rule.Module, ast.Ref{x})
+			case ast.Ref:
+				if c.add(rule.Module, value); headOf(value) == "" {
+					v.Walk(value[0])
+				}
+				walkSteps(v, value)
+				return true
+			}
+		}
+		return false
+	})
+	v.Walk(rule)
+}
+
+// addKey records the key of a call of object.get.
+func (c *readCollector) addKey(call []*ast.Term) {
+	if len(call) < 4 || call[0].Value.String() != ast.ObjectGet.Name {
+		return
+	}
+	steps := call[2:3]
+	if path, ok := call[2].Value.(*ast.Array); ok {
+		steps = nil
+		path.Foreach(func(t *ast.Term) { steps = append(steps, t) })
+	}
+	c.relative[strings.Join(stepNames(steps), ".")] = true
+}
+
+func (c *readCollector) add(m *ast.Module, r ast.Ref) {
+	for _, i := range m.Imports {
+		if path, ok := i.Path.Value.(ast.Ref); ok && i.Name() == headOf(r) {
+			r = path.Concat(r[1:])
+			break
+		}
+	}
+	names := stepNames(r[1:])
+	if r[0].Equal(ast.InputRootDocument) {
+		c.absolute[strings.Join(names, ".")] = true
+		return
+	}
+	path, rest := dotted(m.Package.Path)+"."+string(headOf(r)), names
+	if r[0].Equal(ast.DefaultRootDocument) {
+		for path = ""; len(rest) > 0 && c.pending[path] == nil; rest = rest[1:] {
+			path = strings.TrimPrefix(path+"."+rest[0], ".")
+		}
+	}
+	c.relative[strings.Join(rest, ".")] = true
+	if rules := c.pending[path]; len(rules) > 0 {
+		c.pending[path] = []*ast.Rule{}
+		for _, rule := range rules {
+			c.visit(rule)
+		}
+	}
+}
+
+func stepNames(steps []*ast.Term) (names []string) {
+	for _, t := range steps {
+		if s, ok := t.Value.(ast.String); ok {
+			names = append(names, string(s))
+		}
+	}
+	return names
+}
