@@ -87,7 +87,7 @@ func TestDryRunSaysWhatWouldChange(t *testing.T) {
 		}
 		g.answers("/served/", 503, "")
 	})
-	t.Run("labels and statuses pass at once", func(t *testing.T) {
+	t.Run("finalizers and statuses are not reviewed", func(t *testing.T) {
 		o := author.object("v3alpha1", "Mapping", "served", "")
 		kubetest.Eventually(t, patience, "its status is written", func(context.Context) bool { return state(t, client, "Mapping", ns, "served") != "" })
 		looked, trials := g.reviews("allowed")+g.reviews("refused"), g.metric("chancery_admission_compiles_total")
@@ -96,7 +96,7 @@ func TestDryRunSaysWhatWouldChange(t *testing.T) {
 		kubetest.Eventually(t, patience, "two writes, each asked about at both doors, pass at once", func(context.Context) bool {
 			passed := g.reviews("passed")
 			attempt++
-			for _, patch := range []string{`{"metadata": {"labels": {"a": "%d"}}}`, `{"metadata": {"annotations": {"a": "%d"}}}`} {
+			for _, patch := range []string{`{"metadata": {"finalizers": ["example.com/a%d"]}}`, `{"metadata": {"finalizers": null}, "status": {"reason": "%d"}}`} {
 				if _, err := author.Of(o).Patch(t.Context(), "served", types.MergePatchType, fmt.Appendf(nil, patch, attempt), metav1.PatchOptions{}); err != nil {
 					t.Fatal(err)
 				}

@@ -89,6 +89,8 @@ type Outcome struct {
 	Effects *compare.Effects
 	// Access describes how access would widen, one line per change. It is set only by DryRun.
 	Access []string
+	// Removed describes what would answer the requests of removed routes, one line per answer, for the first few routes.
+	Removed []string
 }
 
 var (
@@ -189,6 +191,10 @@ func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Ob
 		case !t.known[identify(&d)]:
 			out.Others = append(out.Others, d)
 		}
+	}
+	deferErrors(out.Own, func() bool { return access.Serving(r.Program, own) < access.Serving(t.base.Program, own) })
+	if e := out.Effects; e.Removed+e.Changed+len(e.Drains) > 0 {
+		out.Removed = describeRemoved(t.base, r)
 	}
 	return out, nil
 }

@@ -2,7 +2,6 @@
 package admission
 
 import (
-	"bytes"
 	"context"
 	"encoding/base64"
 	"encoding/json"
@@ -57,12 +56,11 @@ func Offline(ctx context.Context, e *evaluate.Offline, cluster *snapshot.Snapsho
 	a.Trial.Observe(cluster)
 	r := &admissionResponse{UID: q.UID, Allowed: true}
 	if !a.ignores(q) {
-		r = a.answer(q)
-		own := len(r.Warnings)
-		a.compileFor(ctx, q, r)
+		r = a.validate(ctx, q)
 		if len(cluster.Kinds()) == 0 && e.Extender == nil {
-			r.Warnings = r.Warnings[:own] // they would only be about missing Listeners and Hosts
+			r.Warnings = r.Warnings[:r.policyWarnings] // the others would only be about missing Listeners and Hosts
 		}
+		r.limitWarnings()
 	}
 	review.Response = r
 	return review, r.Allowed, nil
@@ -79,9 +77,9 @@ func parseReview(text []byte) (review admissionReview, q *admissionRequest, err 
 	return review, q, nil
 }
 
-// ignores reports whether the request is about an object of another installation, or changes only status or metadata.
+// ignores reports whether the request is about an object of another installation, or changes nothing that is evaluated.
 func (a *Reviewer) ignores(q *admissionRequest) bool {
-	return !a.ours(a.live(), q) || q.SubResource != "" || q.Operation == "CONNECT" || q.Operation == "UPDATE" && sameSpec(q.Object, q.OldObject)
+	return !a.ours(a.live(), q) || q.SubResource != "" || q.Operation == "CONNECT" || classify(q) == noChange
 }
 
 // Review answers an AdmissionReview: by schema and policies first, then by what a compile says. The verdict is what the
@@ -93,24 +91,51 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (answer
 	}
 	verdict = webhook.Allowed
 	switch {
-	case a.ignores(q) || q.Operation == "DELETE" && (mutate || !q.DryRun && evaluate.IsRoute(snapshot.Ref{Kind: q.Kind.Kind})):
+	case a.ignores(q),
+		q.Operation == "DELETE" && (mutate || !q.DryRun && evaluate.IsRoute(snapshot.Ref{Kind: q.Kind.Kind})),
+		mutate && classify(q) == metadataChange:
 		verdict, review.Response = webhook.Passed, &admissionResponse{UID: q.UID, Allowed: true}
 	case mutate:
 		review.Response = a.mutated(q)
 	default:
-		review.Response = a.answer(q)
+		review.Response = a.validate(ctx, q)
 		review.Response.PatchType, review.Response.Patch = "", ""
-		a.compileFor(ctx, q, review.Response)
 	}
 	r := review.Response
 	if !r.Allowed {
 		verdict = webhook.Refused
 	}
-	if n := len(r.Warnings); n > mostWarnings {
-		r.Warnings = append(r.Warnings[:mostWarnings-1], fmt.Sprintf("and %d more warnings; `chancery check` shows all", n-mostWarnings+1))
-	}
+	r.limitWarnings()
 	answer, err = json.Marshal(review)
 	return answer, verdict, err
+}
+
+// validate evaluates the object, and the configuration with it. An edit of labels or annotations is rejected only for errors that
+// the stored version does not have, so that controllers can still update a rejected object.
+func (a *Reviewer) validate(ctx context.Context, q *admissionRequest) *admissionResponse {
+	run := func(q *admissionRequest, tolerate func(errorID) bool) *admissionResponse {
+		r := a.answer(q, tolerate)
+		r.policyWarnings = len(r.Warnings)
+		a.compileFor(ctx, q, r)
+		return r
+	}
+	r := run(q, nil)
+	if classify(q) != metadataChange {
+		return r
+	}
+	stored := *q
+	if stored.Object = q.OldObject; !r.Allowed && a.ours(a.live(), &stored) {
+		known := map[errorID]bool{}
+		run(&stored, func(id errorID) bool {
+			known[id] = true
+			return true
+		})
+		if len(known) > 0 && ctx.Err() == nil {
+			r = run(q, func(id errorID) bool { return known[id] })
+		}
+	}
+	r.PatchType, r.Patch = "", "" // the mutating webhook leaves such an update alone
+	return r
 }
 
 // ours reports whether the object is one of those that this installation reads. Whose an Ingress is, its class says.
@@ -165,7 +190,7 @@ func (a *Reviewer) mutated(q *admissionRequest) *admissionResponse {
 		r.Warnings = nil
 		return r
 	}
-	if said := a.answer(q); said.Allowed {
+	if said := a.answer(q, nil); said.Allowed {
 		r.PatchType, r.Patch = said.PatchType, said.Patch
 	}
 	return r
@@ -203,9 +228,15 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 		out.Own = nil
 	}
 	for i := range out.Own {
+		if d := &out.Own[i]; d.Missing != 0 {
+			r.say(d)
+		}
+	}
+	r.policyWarnings = len(r.Warnings)
+	for i := range out.Own {
 		d := out.Own[i]
-		if d.Object == o.Ref && d.Policy != "" && !d.Compiled && policies.Judged(o.GroupKind()) {
-			continue // said already
+		if d.Missing != 0 || d.Object == o.Ref && d.Policy != "" && !d.Compiled && policies.Judged(o.GroupKind()) {
+			continue // reported already
 		}
 		if d.Severity == snapshot.Error && (webhook.OfOthers(d.Code) || q.Operation == "CREATE" && gatewayapi.ReportedInStatus(&d)) {
 			d.Severity = snapshot.Warning
@@ -214,6 +245,9 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	}
 	if !r.Allowed {
 		return
+	}
+	for _, line := range out.Removed {
+		r.warn(line)
 	}
 	for i := range out.Others {
 		if d := out.Others[i]; d.Severity != snapshot.Info {
@@ -236,30 +270,9 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	}
 }
 
-// sameSpec reports whether two objects say the same apart from metadata and status.
-func sameSpec(a, b []byte) bool {
-	spec := func(text []byte) (string, []byte) {
-		var o struct {
-			APIVersion string          `json:"apiVersion"`
-			Spec       json.RawMessage `json:"spec"`
-		}
-		if json.Unmarshal(text, &o) != nil {
-			return "", nil
-		}
-		var plain bytes.Buffer
-		if len(o.Spec) > 0 && json.Compact(&plain, o.Spec) != nil {
-			return "", nil
-		}
-		return o.APIVersion, plain.Bytes()
-	}
-	versionA, specA := spec(a)
-	versionB, specB := spec(b)
-	return versionA != "" && versionA == versionB && bytes.Equal(specA, specB)
-}
-
-// answer judges one request against the live snapshot.
-func (a *Reviewer) answer(q *admissionRequest) *admissionResponse {
-	r := &admissionResponse{UID: q.UID, Allowed: true}
+// answer decodes the object and evaluates the admission policies. tolerate, which may be nil, selects errors to report as warnings.
+func (a *Reviewer) answer(q *admissionRequest, tolerate func(errorID) bool) *admissionResponse {
+	r := &admissionResponse{UID: q.UID, Allowed: true, tolerate: tolerate}
 	if q.Operation == "DELETE" || q.Operation == "CONNECT" {
 		return r // policies are about what is there, not about its end
 	}

@@ -3,8 +3,8 @@ package admission
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"net/http"
-	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/policies"
@@ -39,6 +39,11 @@ type admissionResponse struct {
 	Warnings  []string         `json:"warnings,omitempty"`
 	PatchType string           `json:"patchType,omitempty"`
 	Patch     string           `json:"patch,omitempty"`
+
+	tolerate func(errorID) bool
+	// policyWarnings counts the leading warnings, which hold without the cluster's Listeners and Hosts too.
+	policyWarnings int
+	warned         map[string]bool
 }
 
 type admissionStatus struct {
@@ -47,11 +52,28 @@ type admissionStatus struct {
 	Message string `json:"message"`
 }
 
-// The API server cuts what is longer, and shows nothing of an answer that is longer still.
+// The API server truncates every warning to 256 characters once their total exceeds 4096, and drops the later ones.
 const (
-	mostWarnings = 20
-	mostMessage  = 8 << 10
+	maxWarnings     = 20
+	maxWarningBytes = 1 << 10
+	maxWarningTotal = 4000
+	mostMessage     = 8 << 10
 )
+
+// limitWarnings keeps the warnings that the API server passes on whole, and counts the rest.
+func (r *admissionResponse) limitWarnings() {
+	total := 0
+	for i, text := range r.Warnings {
+		if len(text) > maxWarningBytes {
+			r.Warnings[i] = strings.ToValidUTF8(text[:maxWarningBytes], "") + "…"
+		}
+		left := len(r.Warnings) - i
+		if total += len(r.Warnings[i]); total > maxWarningTotal || i == maxWarnings-1 && left > 1 {
+			r.Warnings = append(r.Warnings[:i], fmt.Sprintf("and %d more warnings; `chancery check` shows all", left))
+			return
+		}
+	}
+}
 
 // refuse turns the object away; each reason is a line.
 func (r *admissionResponse) refuse(message string) {
@@ -69,17 +91,20 @@ func (r *admissionResponse) refuse(message string) {
 
 // warn adds a warning that has not been said.
 func (r *admissionResponse) warn(text string) {
-	if !slices.Contains(r.Warnings, text) {
-		r.Warnings = append(r.Warnings, text)
+	if r.warned == nil {
+		r.warned = map[string]bool{}
+	}
+	if !r.warned[text] {
+		r.warned[text], r.Warnings = true, append(r.Warnings, text)
 	}
 }
 
-// say refuses for an error, and warns of a warning.
+// say rejects the object for an error that is not tolerated, and adds a warning for other errors and for warnings.
 func (r *admissionResponse) say(d *snapshot.Diagnostic) {
-	switch d.Severity {
-	case snapshot.Error:
+	switch {
+	case d.Severity == snapshot.Error && (r.tolerate == nil || !r.tolerate(identify(d))):
 		r.refuse(webhook.Sentence(d))
-	case snapshot.Warning:
+	case d.Severity != snapshot.Info:
 		r.warn(webhook.Sentence(d))
 	}
 }

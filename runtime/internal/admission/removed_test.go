@@ -1,0 +1,62 @@
+package admission
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+var denyAdmin = routeRule(`deny contains "no" if startswith(input.origin.name, "admin")`)
+
+func TestWarningsNameWhatAnswersRemovedRoutes(t *testing.T) {
+	for _, api := range routeAPIs {
+		admin := api.route("name: admin, namespace: shop", "/admin/")
+		for name, x := range map[string]struct {
+			objects []string
+			want    string
+		}{
+			"nothing":          {nil, "would get status 404"},
+			"another team":     {[]string{api.route("name: site, namespace: other", "/")}, " through " + api.kind + "/other/site"},
+			"the same backend": {[]string{api.route("name: site, namespace: shop", "/")}, " through " + api.kind + "/shop/site"},
+			"closed":           {[]string{api.route("name: site, namespace: shop", "/"), api.guard("admin")}, "would get status 503"},
+		} {
+			t.Run(api.kind+"/"+name, func(t *testing.T) {
+				c := newCluster(t, append(x.objects, admin)...)
+				_, text := c.review(denyAdmin, "")
+				line, _, _ := strings.Cut(text, "\n")
+				if !strings.HasPrefix(line, "removes a route of "+api.kind+"/shop/admin: GET http://shop.test/admin") || !strings.HasSuffix(line, x.want) || strings.Count(text, "removes a route") != 1 {
+					t.Errorf("got %q, want one removed route with %q", text, x.want)
+				}
+				t.Log(line)
+				if _, text := c.review(strings.Replace(denyAdmin, "rego:", "onDeny: keepLastGood, rego:", 1), ""); strings.Contains(text, "removes a route") {
+					t.Errorf("with keepLastGood: %q", text)
+				}
+				if _, text := c.review(strings.Replace(admin, "name: web", "name: next", 1), admin); api == ingresses && strings.Contains(text, "removes a route") {
+					t.Errorf("with another backend: %q", text)
+				}
+			})
+		}
+	}
+}
+
+func TestWarningsAboutRemovedTCPRoutes(t *testing.T) {
+	for _, route := range []string{
+		`{apiVersion: getambassador.io/v3alpha1, kind: TCPMapping, metadata: {name: admin, namespace: shop}, spec: {port: 9000, service: "web:80"}}`,
+		`{apiVersion: gateway.networking.k8s.io/v1, kind: TCPRoute, metadata: {name: admin, namespace: shop}, spec: {parentRefs: [{name: g, namespace: edge}], rules: [{backendRefs: [{name: web, port: 80}]}]}}`,
+	} {
+		if _, text := newCluster(t, route).review(denyAdmin, ""); strings.Count(text, "removes a route") != 1 || !strings.Contains(text, "/shop/admin: TCP connection (port ") {
+			t.Errorf("got %q", text)
+		}
+	}
+}
+
+func TestWarningsAreBoundedWithManyHosts(t *testing.T) {
+	var objects []string
+	for i := range 1000 {
+		objects = append(objects, strings.Replace(httpRoutes.route(fmt.Sprintf("name: admin-%d, namespace: shop", i), "/admin/"), "shop.test", fmt.Sprintf("h%d.test", i), 1))
+	}
+	_, text := newCluster(t, objects...).review(denyAdmin, "")
+	if n := strings.Count(text, "removes a route"); n != 10 || len(text) > 4096 || !strings.Contains(text, "removes more routes") || !strings.Contains(text, " more warnings") {
+		t.Errorf("got %d removed routes in %d bytes: %s", n, len(text), text)
+	}
+}

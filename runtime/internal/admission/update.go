@@ -1,0 +1,77 @@
+package admission
+
+import (
+	"bytes"
+	"encoding/json"
+	"maps"
+	"reflect"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// change classifies a request by the parts of the object that it changes.
+type change uint8
+
+const (
+	// contentChange is a creation, a deletion, or an update outside metadata and status.
+	contentChange change = iota
+	// metadataChange is an update of only labels or annotations.
+	metadataChange
+	// noChange is an update of nothing that is evaluated, such as status, finalizers or owner references.
+	noChange
+)
+
+// objectVersion is one side of an update.
+type objectVersion struct {
+	Metadata struct {
+		Labels, Annotations map[string]string
+		Finalizers          []string
+		DeletionTimestamp   string
+	}
+	// content is everything except metadata and status. A custom kind need not have a spec.
+	content map[string]any
+}
+
+func readVersion(text []byte) (v objectVersion, ok bool) {
+	d := json.NewDecoder(bytes.NewReader(text))
+	d.UseNumber()
+	if d.Decode(&v.content) != nil || v.content == nil || json.Unmarshal(text, &v) != nil {
+		return v, false
+	}
+	delete(v.content, "metadata")
+	delete(v.content, "status")
+	return v, true
+}
+
+func classify(q *admissionRequest) change {
+	if q.Operation != "UPDATE" {
+		return contentChange
+	}
+	now, nowOK := readVersion(q.Object)
+	old, oldOK := readVersion(q.OldObject)
+	if !nowOK || !oldOK {
+		return contentChange
+	}
+	m, was := now.Metadata, old.Metadata
+	finalizes := was.DeletionTimestamp != "" && len(m.Finalizers) < len(was.Finalizers)
+	switch {
+	case finalizes && len(m.Finalizers) == 0: // the API server deletes the object
+		return noChange
+	case !reflect.DeepEqual(now.content, old.content):
+		return contentChange
+	case finalizes, maps.Equal(m.Labels, was.Labels) && maps.Equal(m.Annotations, was.Annotations):
+		return noChange
+	}
+	return metadataChange
+}
+
+// errorID identifies an error across versions of an object.
+type errorID struct {
+	code                  *snapshot.Code
+	object                snapshot.Ref
+	policy, path, message string
+}
+
+func identify(d *snapshot.Diagnostic) errorID {
+	return errorID{d.Code, d.Object, d.Policy, d.Path, d.Message}
+}
