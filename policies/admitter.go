@@ -68,6 +68,9 @@ type Admitter struct {
 	vacated  map[claimed]bool
 	defaults *defaults
 	review   *review
+	// ledger evaluates tenants' admission policies. repeated is the argument of the last BeginRound.
+	ledger   *engine.Ledger
+	repeated bool
 
 	// The state of Merge and Check. It outlives reset, because the linker still holds merged fragments.
 	routeClaims *routeClaims
@@ -101,6 +104,7 @@ func (a *Admitter) reset() {
 	a.active, a.last, a.out, a.supply, a.world = false, snapshot.Empty(), snapshot.Empty(), nil, nil
 	a.entries, a.readers, a.talking = map[snapshot.Ref]*entry{}, map[index.Key]map[snapshot.Ref]struct{}{}, map[snapshot.Ref]*entry{}
 	a.expiry, a.merges, a.vacated, a.defaults = time.Time{}, map[claimed]*merged{}, map[claimed]bool{}, &defaults{}
+	a.ledger = engine.NewLedger(false)
 }
 
 // Counts returns the counters.
@@ -155,13 +159,14 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 	expired := !a.expiry.IsZero() && !now.Before(a.expiry)
 	a.guardrails.observe(s, changes, keys, expired)
 	a.routeClaims.observe(keys)
+	a.observeForTenants(changes, keys)
 	dirty, claims := a.concerned(changes, keys), a.staleClaims(keys)
 	if renewed {
 		dirty = everything(s, dirty)
 	}
 	put, remove := a.passThrough(changes)
 	a.world.set.BeginPass()
-	decided := a.judge(s, dirty)
+	decided := a.askTenants(a.judge(s, dirty))
 	if expired || renewed {
 		a.expiry = a.world.nextExpiry(now)
 		decided = append(decided, slices.Collect(maps.Values(a.talking))...)
@@ -352,8 +357,9 @@ func (a *Admitter) findings(now time.Time) []snapshot.Diagnostic {
 	for _, m := range a.merges {
 		out = append(out, m.findings...)
 	}
+	out = append(out, a.ledger.Diagnostics()...)
 	for _, p := range a.world.set.Policies {
-		if p.Quarantined() {
+		if quarantined(p) {
 			out = append(out, quarantineFinding(p, a.world.point))
 		}
 	}

@@ -3,7 +3,6 @@ package policies_test
 import (
 	"fmt"
 	"runtime"
-	"slices"
 	"strings"
 	"testing"
 )
@@ -37,15 +36,6 @@ func TestBudgetBelongsToOnePolicy(t *testing.T) {
 				t.Errorf("%s: policy %s quarantined: %t, want %t", mode, p.ID, p.Quarantined(), want)
 			}
 		}
-	}
-}
-
-func TestTenantPolicyHasCompileBudget(t *testing.T) {
-	rego := strings.Replace(costly("priority: 0"), "admission", "tenants.shop", 1)
-	out, found := admitter(nil).Admit(world(t, twoTenants+own("shop", "p", "", rego)+mapping("bank", "other", "")+
-		strings.ReplaceAll(manyMappings(2500), "namespace: x", "namespace: shop")))
-	if got := mappings(out); got != "bank/other" || !slices.Contains(codes(found), "CH-POLICY-049") {
-		t.Errorf("admitted %.100s", got)
 	}
 }
 

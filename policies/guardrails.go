@@ -27,6 +27,7 @@ type guardrails struct {
 	services  effective.Services
 	world     *world
 	memory    *engine.Memory
+	ledger    *engine.Ledger
 	decisions map[snapshot.Ref]*routeDecision
 	denials   map[snapshot.Ref]*denial
 	// reporting are the decisions that have diagnostics.
@@ -81,6 +82,7 @@ func (a *Admitter) Merge(changes []ir.Change, all iter.Seq2[snapshot.Ref, *ir.Fr
 		a.guardrails = &guardrails{
 			tracker: effective.NewTracker(), decisions: map[snapshot.Ref]*routeDecision{}, reporting: map[snapshot.Ref]*routeDecision{}, denials: map[snapshot.Ref]*denial{},
 			sources: dependents[effective.Dependency]{}, readers: dependents[index.Key]{}, changed: map[snapshot.Ref]bool{}, stale: map[snapshot.Ref]bool{},
+			ledger: engine.NewLedger(true),
 		}
 		a.guardrails.services.Update(a.last, nil)
 		for ref, f := range all {
@@ -157,6 +159,7 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 		}
 		a.evaluateRoutes(pending)
 	}
+	a.askTenantsAboutRoutes(pending)
 	a.reportRoutes(pending)
 	if len(g.closed) > 0 {
 		p = p.Close(func(_ *ir.VirtualHost, r *ir.Route) bool { return g.closed[effective.Node{Route: r}] },
@@ -164,7 +167,7 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 				return g.closed[effective.Node{Service: l.Service, Port: l.Port, Chain: c.Name}]
 			})
 	}
-	return p, append(a.routeClaims.diagnostics(), g.diagnostics...)
+	return p, slices.Concat(a.routeClaims.diagnostics(), g.diagnostics, g.ledger.Diagnostics())
 }
 
 // deriveInputs updates the inputs of changed objects and returns their decisions. Unchanged inputs keep their answers.
@@ -230,11 +233,7 @@ func (a *Admitter) evaluateRoutes(pending map[snapshot.Ref]*routeDecision) {
 		q, document := j.question(j.evaluation), index.NewDocument(j.JSON)
 		q.prepare(w.set, a.guardrails.memory)
 		input := w.routeInput(j.object, document)
-		own := q.judgeTenant.About(context.Background(), document, j.object.Namespace, input, w.store)
 		j.answer = q.judge.About(context.Background(), document, j.object.Namespace, input, w.store)
-		j.answer.Results = append(j.answer.Results, own.Results...)
-		j.answer.Failures = append(j.answer.Failures, own.Failures...)
-		j.answer.Reads = append(j.answer.Reads, own.Reads...)
 	})
 }
 
@@ -283,7 +282,7 @@ func (a *Admitter) reportRoutes(pending map[snapshot.Ref]*routeDecision) {
 		}
 	}
 	for _, p := range a.world.set.Policies {
-		if p.Inputs.Compiled() && p.Quarantined() {
+		if p.Inputs.Compiled() && quarantined(p) {
 			g.diagnostics = append(g.diagnostics, quarantineFinding(p, a.world.point))
 		}
 	}

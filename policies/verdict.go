@@ -29,15 +29,15 @@ type question struct {
 	key    string
 	owner  string
 
-	prepared                      sync.Once
-	judge, judgeTenant, mutations *engine.Query
-	operations                    sync.Map // of *engine.Rule to operation
+	prepared         sync.Once
+	judge, mutations *engine.Query
+	operations       sync.Map // of *engine.Rule to operation
 }
 
 // prepare compiles the questions when they are first asked.
 func (q *question) prepare(s *engine.Set, m *engine.Memory) {
 	q.prepared.Do(func() {
-		q.judge, q.judgeTenant = s.Prepare(engine.Judge, q.platform).Remember(m), s.Prepare(engine.Judge, q.tenant).Remember(m)
+		q.judge = s.Prepare(engine.Judge, q.platform).Remember(m)
 		q.mutations = s.Prepare(engine.Mutate, q.platform).Remember(m)
 	})
 }
@@ -97,7 +97,7 @@ func (w *world) selectPolicies(o *snapshot.Object, input string, accepts func(en
 			if !accepts(p.Inputs) || !selects(&p.Spec.Match, o, q.owner) && (atHome == nil || !selects(&p.Spec.Match, atHome, w.tenancy.Name(atHome.Namespace))) {
 				continue
 			}
-			if p.Broken == nil && !p.Quarantined() {
+			if p.Broken == nil && !quarantined(p) {
 				out = append(out, p)
 			} else if p.FailsFor(o, w.labels[o.Namespace]) {
 				q.broken = append(q.broken, p)
@@ -133,31 +133,35 @@ func (w *world) surround(o *snapshot.Object) surroundings {
 	if have, ok := w.around[o.Namespace]; ok {
 		return have
 	}
-	labels, owner, namespaces, hosts, limits := map[string]string{}, "", []string{}, []string{}, map[string]int{}
-	if ns := w.labels[o.Namespace]; ns != nil {
-		labels = ns
-	}
-	name, paths := w.tenancy.Name(o.Namespace), []tenancy.Path{}
-	if t := w.tenancy.Of(o.Namespace); t != nil {
-		owner, namespaces, hosts, limits = t.Spec.Owner, w.tenancy.Namespaces(name), t.Spec.Hosts, t.Spec.Limits
-		paths = append(paths, t.Spec.Paths...)
-	}
-	value := func(v any) *ast.Term {
+	value := func(v any) (*ast.Term, string) {
 		text, err := json.Marshal(v)
 		if err != nil {
-			return ast.NullTerm()
+			return ast.NullTerm(), ""
 		}
 		parsed, err := index.Value(text)
 		if err != nil {
-			return ast.NullTerm()
+			return ast.NullTerm(), ""
 		}
 		parsed.Hash()
-		return ast.NewTerm(parsed)
+		return ast.NewTerm(parsed), fmt.Sprintf("%x", index.PrintOf(text))
 	}
-	s := surroundings{
-		namespace: value(map[string]any{"name": o.Namespace, "labels": labels}),
-		tenant:    value(map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": nonNil(hosts), "paths": paths, "limits": limits}),
+	name := w.tenancy.Name(o.Namespace)
+	s, known := w.owners[name]
+	if !known {
+		owner, namespaces, hosts, paths, limits := "", []string{}, []string{}, []tenancy.Path{}, map[string]int{}
+		if t := w.tenancy.Of(o.Namespace); t != nil {
+			owner, namespaces, hosts, limits = t.Spec.Owner, w.tenancy.Namespaces(name), t.Spec.Hosts, t.Spec.Limits
+			paths = append(paths, t.Spec.Paths...)
+		}
+		s.tenant, s.scope = value(map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": nonNil(hosts), "paths": paths, "limits": limits})
+		w.owners[name] = s
 	}
+	labels := w.labels[o.Namespace]
+	if labels == nil {
+		labels = map[string]string{}
+	}
+	namespace, scope := value(map[string]any{"name": o.Namespace, "labels": labels})
+	s.namespace, s.scope = namespace, s.scope+scope
 	w.around[o.Namespace] = s
 	return s
 }
@@ -214,12 +218,10 @@ func (a *Admitter) ask(e *entry) {
 	ctx := context.Background()
 	document := a.mutate(ctx, e)
 	input := a.input(e.form, document, document == e.document)
-	for _, q := range []*engine.Query{e.question.judge, e.question.judgeTenant} {
-		answer := q.About(ctx, document, e.object.Namespace, input, w.store)
-		e.results = append(e.results, answer.Results...)
-		e.failures = append(e.failures, answer.Failures...)
-		e.reads = append(e.reads, answer.Reads...)
-	}
+	answer := e.question.judge.About(ctx, document, e.object.Namespace, input, w.store)
+	e.results = append(e.results, answer.Results...)
+	e.failures = append(e.failures, answer.Failures...)
+	e.reads = append(e.reads, answer.Reads...)
 	slices.SortFunc(e.reads, func(a, b index.Key) int {
 		return cmp.Or(strings.Compare(a.Table, b.Table), strings.Compare(a.Name, b.Name))
 	})

@@ -33,6 +33,7 @@ type world struct {
 	mergers    []*engine.Policy
 	byTenant   map[string][]*engine.Policy
 	around     map[string]surroundings // by namespace
+	owners     map[string]surroundings // by tenant, without the namespace
 	labels     map[string]map[string]string
 	questions  map[string]*question
 	mu         sync.Mutex
@@ -43,7 +44,7 @@ func (a *Admitter) newWorld(s *snapshot.Snapshot, supply *Supply, before *world)
 		supply = &Supply{}
 	}
 	w := &world{point: a.options.Point, byTenant: map[string][]*engine.Policy{}, around: map[string]surroundings{}}
-	w.labels, w.questions = map[string]map[string]string{}, map[string]*question{}
+	w.labels, w.questions, w.owners = map[string]map[string]string{}, map[string]*question{}, map[string]surroundings{}
 	for o := range s.List(snapshot.KindNamespace) {
 		if o.Parent == nil { // an annotation cannot label a namespace
 			w.labels[o.Name] = o.Labels
@@ -97,7 +98,7 @@ func (w *world) sameData(other *world) bool {
 // quarantined returns the number of policies in quarantine.
 func (w *world) quarantined() (n int) {
 	for _, p := range w.set.Policies {
-		if p.Quarantined() {
+		if quarantined(p) {
 			n++
 		}
 	}
@@ -105,4 +106,8 @@ func (w *world) quarantined() (n int) {
 }
 
 // surroundings are the parts of the input that follow from the namespace.
-type surroundings struct{ namespace, tenant *ast.Term }
+type surroundings struct {
+	namespace, tenant *ast.Term
+	// scope identifies both.
+	scope string
+}

@@ -44,6 +44,12 @@ type Admitter interface {
 	Fresh() bool
 }
 
+// RoundObserver is implemented by an Admitter whose budgets cover all compiles of one snapshot.
+type RoundObserver interface {
+	// BeginRound is called before each compile. repeated is set if the compile follows a call of Refuse.
+	BeginRound(repeated bool)
+}
+
 // Compiler turns snapshots into results and keeps whatever the next snapshot leaves unchanged. Its answers depend on the
 // snapshot alone, never on what it compiled before. It is not safe for concurrent use.
 type Compiler struct {
@@ -63,6 +69,8 @@ type Compiler struct {
 	extended  extended
 	// closesDenied is set for a caller that only supplies an Admitter, and so expects the compiler to enforce its policies.
 	closesDenied bool
+	// repeated is set between Refuse and the next compile.
+	repeated bool
 
 	attachments attach.Stage
 	// withheld are the RoutePolicies that were not admitted.
@@ -127,6 +135,10 @@ func New(o Options) *Compiler {
 func (c *Compiler) Compile(s *snapshot.Snapshot) *Result {
 	start := time.Now()
 	r := &Result{Snapshot: s, Admitted: s, Intermediate: Intermediate{Compiler: c, Reconfigured: !c.fresh()}}
+	if o, ok := c.options.Admitter.(RoundObserver); ok {
+		o.BeginRound(c.repeated)
+	}
+	c.repeated = false
 	var x Extension
 	if c.options.Extender != nil {
 		x = c.options.Extender.Begin()
@@ -226,7 +238,11 @@ func (c *Compiler) Compile(s *snapshot.Snapshot) *Result {
 }
 
 // Refuse makes the next compiles do without these units of earlier results; texts holds Envoy's sentence for each.
-func (c *Compiler) Refuse(texts map[*ir.Unit]string) { c.emitter.Refuse(texts) }
+// The evaluator calls it before each further round for a snapshot.
+func (c *Compiler) Refuse(texts map[*ir.Unit]string) {
+	c.repeated = true
+	c.emitter.Refuse(texts)
+}
 
 // Endpoints is the fast path: when nothing but endpoints changed since the last snapshot, it brings those up to date past
 // all other stages and returns the endpoint resources that differ. ok is false when a Compile is needed instead.

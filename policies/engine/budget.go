@@ -13,12 +13,23 @@ const (
 	stepTime = 250 * time.Nanosecond
 	// freeSteps of each evaluation are not charged to the compile budget: a cheap policy scales to any number of objects.
 	freeSteps = 1000
-	// advisorySteps and tenantSteps are the budgets for one compile of a policy that is not enforced, and of a tenant's
-	// enforced policy. An enforced platform policy has none, because exceeding it would deny correct objects.
+	// advisorySteps is the budget for one compile of a platform policy that is not enforced. An enforced one has none,
+	// because exceeding it would deny correct objects.
 	advisorySteps = 2_000_000
-	tenantSteps   = 20_000_000
 	// toleratedOverruns is how many evaluations in one compile may exceed the deadline without causing a quarantine.
 	toleratedOverruns = 3
+	// backstopFactor times its deadline, and at least minBackstop, limits the cost of one evaluation of a platform policy.
+	backstopFactor, minBackstop = 50, 20_000_000
+)
+
+// The limits of one tenant's policies, in steps of the meter's cost. See Ledger.
+const (
+	// tenantSteps is for the decisions on all of the tenant's objects. Enforced policies can use tenantEnforcedSteps of it.
+	tenantSteps, tenantEnforcedSteps = 3_600_000, 3_000_000
+	// tenantEvaluationSteps is for one evaluation, so that one costly object does not stop the policy for the others.
+	tenantEvaluationSteps = 1_400_000
+	// subjectSteps is charged for each policy that matches an object, route or host, and diagnosticSteps for each result.
+	subjectSteps, diagnosticSteps = 4, 30
 )
 
 // usage is the work of one policy revision.
@@ -42,6 +53,14 @@ func (u *usage) charge(steps int64, overrun bool) {
 // stepLimit returns the budget for one evaluation.
 func (p *Policy) stepLimit() int64 { return int64(p.Spec.TimeLimit() / stepTime) }
 
+// costLimit returns the most that one evaluation may cost, in steps.
+func (p *Policy) costLimit() int64 {
+	if p.Tenant != "" {
+		return tenantEvaluationSteps
+	}
+	return max(times(backstopFactor, p.stepLimit()), minBackstop)
+}
+
 // BeginPass resets the budgets for one compile.
 func (s *Set) BeginPass() {
 	for _, p := range s.Policies {
@@ -50,15 +69,15 @@ func (s *Set) BeginPass() {
 	}
 }
 
-// Checkpoint quarantines each policy that has used up its own budget. Call it between fixed batches of evaluations, with
+// Checkpoint quarantines each platform policy that has used up its own budget. Call it between fixed batches of evaluations, with
 // none in flight, so that the outcome does not depend on their order.
 func (s *Set) Checkpoint(at api.Point) {
 	for _, p := range s.Policies {
 		u := &p.Stats.usage
 		switch {
+		case p.Tenant != "":
 		case u.overruns.Load() > max(toleratedOverruns, u.completed.Load()),
-			p.Spec.At(at) != api.EnforceDeny && u.steps.Load() > advisorySteps,
-			p.Tenant != "" && u.steps.Load() > tenantSteps:
+			p.Spec.At(at) != api.EnforceDeny && u.steps.Load() > advisorySteps:
 			p.Stats.quarantined.Store(true)
 		}
 	}

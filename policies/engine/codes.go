@@ -66,7 +66,7 @@ var (
 	CodeWaived = snapshot.Notice.Code("CH-POLICY-043", "Denial waived by an exception",
 		"A PolicyException names this policy and this object and has not expired.", "Correct the object before the exception expires.")
 	CodeTimeout = snapshot.Denied.Code("CH-POLICY-044", "Policy deadline exceeded",
-		"Evaluation of the object exceeded the policy's deadline. The policy fails closed unless onFailure is open.", "Make the rule cheaper, or raise its deadline.")
+		"Evaluation of the object exceeded the policy's deadline, or the fixed limit for a tenant's policy. The policy fails closed unless onFailure is open.", "Make the rule cheaper.")
 	CodeFailed = snapshot.Denied.Code("CH-POLICY-045", "Policy evaluation failed",
 		"A built-in function failed, or complete rules conflict. The policy fails closed unless onFailure is open.", "Correct the rule at the reported position.")
 	CodeCaps = snapshot.Denied.Code("CH-POLICY-046", "Too many policy results",
@@ -78,7 +78,8 @@ var (
 	CodeOrder = snapshot.Notice.Code("CH-POLICY-072", "Merge policy depends on claim order",
 		"The result of a resolve rule changes with the order of the claims.", "Decide by the content of the claims (age, tenant, fields), not by their position in the list.")
 	CodeQuarantined = snapshot.Notice.Code("CH-POLICY-049", "Policy quarantined",
-		"The policy repeatedly exceeded its deadline. It is not evaluated until it changes.", "Make the rule cheaper, or raise its deadline.")
+		"A platform policy that repeatedly exceeded its deadline or budget is not evaluated until it changes. A tenant's policy is not evaluated while the tenant's policies exceed their budget.",
+		"Make the rule cheaper, or narrow its match.")
 )
 
 // faults are the codes of findings that mean that a policy, not an object, is wrong.

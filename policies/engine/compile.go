@@ -19,6 +19,8 @@ type unit struct {
 	tenant   string
 	packages map[string]*pkg
 	compiler *ast.Compiler
+	// attempted is the cost of compiling a tenant's unit so far.
+	attempted int64
 }
 
 // pkg is one package of a unit.
@@ -50,13 +52,19 @@ func (p *pkg) isPolicy() bool {
 func (u *unit) compile() []snapshot.Diagnostic {
 	var found []snapshot.Diagnostic
 	for {
-		c, errs := u.try()
+		c, errs := u.attempt(u)
 		if len(errs) == 0 {
 			u.compiler = c
 			return found
 		}
 		blamed := false
+		byFile := map[string]int{}
 		for _, e := range errs {
+			if e.Location != nil && u.tenant != "" {
+				if byFile[e.Location.File]++; byFile[e.Location.File] > maxTenantErrors {
+					continue
+				}
+			}
 			d, p := u.blame(e)
 			if p == nil || slices.Contains(found, d) {
 				continue
@@ -71,7 +79,7 @@ func (u *unit) compile() []snapshot.Diagnostic {
 			for _, name := range slices.Sorted(maps.Keys(u.packages)) {
 				if p := u.packages[name]; p.broken == nil && p.isPolicy() {
 					alone := &unit{tenant: u.tenant, packages: map[string]*pkg{name: p}}
-					if _, errs := alone.try(); len(errs) > 0 {
+					if _, errs := u.attempt(alone); len(errs) > 0 {
 						d := p.mods[0].about(codeCompile, errs[0].Location, firstLine(errs[0].Message), "")
 						p.broken, blamed = &d, true
 						found = append(found, d)
@@ -89,6 +97,19 @@ func (u *unit) compile() []snapshot.Diagnostic {
 			}
 		}
 	}
+}
+
+// maxTenantErrors is the number of compile errors that are reported for one Rego module of a tenant.
+const maxTenantErrors = 20
+
+// attempt compiles the unit or a part of it, unless that exceeds the tenant's limit.
+func (u *unit) attempt(part *unit) (*ast.Compiler, ast.Errors) {
+	steps := part.compileSteps()
+	if steps > 0 && u.attempted+steps > tenantAttemptSteps {
+		return nil, ast.Errors{ast.NewError(ast.CompileErr, nil, "not compiled, because the errors in other policies of tenant %s used up its limit for compiling", u.tenant)}
+	}
+	u.attempted += steps
+	return part.try()
 }
 
 // try compiles every package that is not broken.
@@ -267,7 +288,11 @@ func nearest(e *ast.RefErrInvalidDetail) string {
 	}
 	slices.Sort(names)
 	names = slices.Compact(names)
-	slices.SortStableFunc(names, func(a, b string) int { return distance(have, a) - distance(have, b) })
+	distances := map[string]int{}
+	for _, name := range names {
+		distances[name] = distance(have, name)
+	}
+	slices.SortStableFunc(names, func(a, b string) int { return distances[a] - distances[b] })
 	if len(names) > 5 {
 		return strings.Join(names[:5], ", ") + ", ..."
 	}

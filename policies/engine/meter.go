@@ -1,142 +1,231 @@
 package engine
 
 import (
-	"runtime"
-	"strings"
-	"time"
-
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/topdown"
 )
 
-const (
-	bytesPerStep = 64
-	// backstopFactor times the deadline is the CPU time after which work that steps do not capture is stopped.
-	backstopFactor = 50
-	minBackstop    = 5 * time.Second
-)
-
-// meter counts the steps of one evaluation. It implements topdown.Cancel, which OPA polls before every expression.
-// Only the evaluating goroutine uses it.
+// meter measures one evaluation in two ways. Only the evaluating goroutine uses it.
+//
+// The deadline counts expressions and the operands of a few builtins. Stored policies depend on that count, so it cannot
+// become stricter. The cost also counts all other work, and is proportional to CPU time.
 type meter struct {
-	steps, limit int64
-	polls        int
-	deadline     time.Duration
-	started      time.Time
-	// pinned is set once the goroutine is locked to a thread, whose CPU time was cpuStart then.
-	pinned   bool
-	cpuStart time.Duration
+	steps, deadline int64
+	// cost and maxCost are in bytes, of which bytesPerStep make a step.
+	cost, maxCost int64
+	// patterns holds the program size of each regular expression that the evaluation has paid to compile.
+	patterns map[ast.String]int64
+	// collections are by rule, by the first expression of a comprehension, or by the argument of a call.
+	collections map[ast.Node]*collection
+	// crowding is the longest search for a free slot in a collection.
+	crowding int64
 }
 
-func (m *meter) exhausted() bool { return m.steps > m.limit }
+// collection follows the hash table of a set or object that OPA builds. OPA hashes an array as the sum of its elements,
+// so a set of pairs of numbers takes quadratic time.
+type collection struct {
+	// key and value are the terms that a comprehension collects; either may be nil.
+	key, value *ast.Term
+	slots      map[int]*ast.Term
+}
 
-// Cancel uses up the budget.
-func (m *meter) Cancel() { m.steps = m.limit + 1 }
+// The costs of OPA's operations, in bytes.
+const (
+	bytesPerStep   = 64
+	expressionCost = 96
+	eventCost      = 112
+	// evaluationCost covers building the input and setting up the query.
+	evaluationCost = 40 * bytesPerStep
+	// resultFactor times the size of the results covers converting them to JSON and reading them.
+	resultFactor = 4
+	// unpolledCost is how far an evaluation may exceed its limit without OPA polling for cancellation.
+	unpolledCost = 1000 * bytesPerStep
+)
 
-// Cancelled counts one step and reports whether the budget is used up.
+func newMeter(p *Policy, maxSteps int64) *meter {
+	return &meter{deadline: p.stepLimit(), cost: evaluationCost, maxCost: maxSteps * bytesPerStep}
+}
+
+func (m *meter) pastDeadline() bool { return m.steps > m.deadline }
+func (m *meter) tooCostly() bool    { return m.cost > m.maxCost }
+func (m *meter) exhausted() bool    { return m.pastDeadline() || m.tooCostly() }
+
+// costSteps returns the cost in steps. It is one more than the maximum if the evaluation was stopped there.
+func (m *meter) costSteps() int64 {
+	return (min(m.cost, m.maxCost+1) + bytesPerStep - 1) / bytesPerStep
+}
+
+// Cancel implements topdown.Cancel.
+func (m *meter) Cancel() { m.steps = m.deadline + 1 }
+
+// Cancelled implements topdown.Cancel, which OPA polls before every expression.
 func (m *meter) Cancelled() bool {
 	m.steps++
-	if m.polls++; m.polls%256 == 0 && m.pastBackstop() {
-		m.Cancel()
-	}
+	m.cost += expressionCost
 	return m.exhausted()
 }
 
-// pastBackstop reads the thread's CPU time only for evaluations that are already late, because that takes a system call.
-func (m *meter) pastBackstop() bool {
-	elapsed := time.Since(m.started)
-	if elapsed < m.deadline {
-		return false
-	}
-	if !m.pinned {
-		runtime.LockOSThread()
-		m.pinned = true
-		m.cpuStart, _ = threadTime()
-	}
-	if now, ok := threadTime(); ok {
-		elapsed = now - m.cpuStart
-	}
-	return elapsed > max(backstopFactor*m.deadline, minBackstop)
-}
-
-func (m *meter) release() {
-	if m.pinned {
-		runtime.UnlockOSThread()
-	}
-}
-
-// OPA has no per-query hook for its own builtins, so they are wrapped in its registry. Queries without a meter are unaffected.
-func init() {
-	for _, name := range allowed {
-		inner := topdown.GetBuiltin(name)
-		lookup := name == ast.Count.Name || name == ast.ObjectGet.Name || strings.HasPrefix(name, "is_")
-		if inner == nil || lookup {
-			continue
-		}
-		topdown.RegisterBuiltinFunc(name, func(ctx topdown.BuiltinContext, args []*ast.Term, yield func(*ast.Term) error) error {
-			if m, ok := ctx.Cancel.(*meter); ok {
-				if m.steps += builtinBytes(name, args, m.limit*bytesPerStep) / bytesPerStep; m.exhausted() {
-					return topdown.Halt{Err: errOverBudget}
-				}
-			}
-			return inner(ctx, args, yield)
-		})
-	}
-}
-
-// builtinBytes estimates how many bytes a call reads or writes. It stops counting an operand at limit.
-func builtinBytes(name string, args []*ast.Term, limit int64) (n int64) {
-	size := func(i int) int64 { return sizeOf(args[i].Value, limit) }
-	switch name {
-	case ast.Member.Name, ast.MemberWithKey.Name:
-		if list, ok := args[1].Value.(*ast.Array); ok {
-			n = int64(list.Len())
-		}
-		return n + size(0)
-	case ast.Concat.Name:
-		if list, ok := args[1].Value.(interface{ Len() int }); ok {
-			n = size(0) * int64(list.Len())
-		}
-	case ast.Replace.Name, ast.RegexReplace.Name:
-		n = size(0) * size(2)
-	case ast.ReplaceN.Name:
-		n = size(0) * size(1)
-	}
-	for i := range args {
-		n += size(i)
+// size returns the cost of visiting a value. It stops counting where the meter would be exhausted.
+func (m *meter) size(t *ast.Term) int64 {
+	n := sizeOf(t.Value, elementCost, m.maxCost-m.cost)
+	if _, isSet := t.Value.(ast.Set); isSet {
+		return times(n, 1+m.crowding/4)
 	}
 	return n
 }
 
-func sizeOf(v ast.Value, limit int64) (n int64) {
-	const perElement = 4
-	add := func(t *ast.Term) bool {
-		n += perElement + sizeOf(t.Value, limit-n-perElement)
-		return n > limit
+// lookup returns the cost of finding a key in a set or object.
+func (m *meter) lookup(key *ast.Term) int64 { return times(m.size(key), 1+m.crowding/2) }
+
+// Enabled implements topdown.QueryTracer. Tracing shows the work inside an expression, such as the iteration in
+// `list[_][_] == 1`. It slows the evaluation down, so only tenants' policies are traced.
+func (m *meter) Enabled() bool { return true }
+
+// Config implements topdown.QueryTracer.
+func (m *meter) Config() topdown.TraceConfig { return topdown.TraceConfig{} }
+
+// TraceEvent implements topdown.QueryTracer. It charges for each value that OPA builds, hashes or compares.
+func (m *meter) TraceEvent(e topdown.Event) {
+	m.cost += eventCost
+	switch node := e.Node.(type) {
+	case *ast.Expr:
+		switch e.Op {
+		case topdown.EvalOp:
+			m.chargeExpression(&e, node)
+		case topdown.UnifyOp:
+			m.chargeUnification(node.Operand(0), node.Operand(1))
+		}
+	case *ast.Rule:
+		if e.Op == topdown.ExitOp {
+			m.chargeVariables(&e, node.Head.Value)
+			m.chargeInsertion(&e, node, node.Head.Key)
+			for _, key := range node.Head.Reference[min(1, len(node.Head.Reference)):] {
+				m.chargeInsertion(&e, node, key)
+			}
+		}
+	case ast.Body:
+		if e.Op != topdown.ExitOp || len(node) == 0 {
+			break
+		}
+		if c := m.collections[node[0]]; c != nil && (c.key != nil || c.value != nil) {
+			m.chargeVariables(&e, c.value)
+			if m.chargeInsertion(&e, node[0], c.key) && c.value != nil {
+				m.cost += elementCost * int64(len(c.slots)) // OPA hashes the whole object again if a key repeats
+			}
+		}
 	}
-	switch v := v.(type) {
-	case ast.String:
-		return int64(len(v))
-	case ast.Number:
-		return int64(len(v)) * int64(len(v)) // parsing and multiplication are quadratic
-	case *ast.Array:
-		for i := range v.Len() {
-			if add(v.Elem(i)) {
-				break
+	if m.cost > m.maxCost+unpolledCost {
+		panic(errOverBudget) // a tracer cannot return an error; plan.run recovers
+	}
+}
+
+func (m *meter) chargeExpression(e *topdown.Event, expr *ast.Expr) {
+	for _, w := range expr.With {
+		m.cost += evaluationCost // OPA copies the replaced document and starts with empty caches
+		m.chargeVariables(e, w.Value)
+	}
+	switch terms := expr.Terms.(type) {
+	case *ast.Term:
+		m.chargeOperand(e, terms)
+	case []*ast.Term:
+		if operator, ok := terms[0].Value.(ast.Ref); ok && operator[0].Equal(ast.DefaultRootDocument) {
+			m.cost += expressionCost
+			for _, argument := range terms[1:] { // the arguments are keys of the function's cache
+				if plugged := e.Plug(argument); ast.IsScalar(plugged.Value) || !plugged.IsGround() {
+					m.cost += m.size(plugged)
+				} else {
+					m.chargeInsertion(e, argument, argument)
+				}
+			}
+			return
+		}
+		for _, t := range terms[1:] {
+			m.chargeOperand(e, t)
+		}
+	}
+}
+
+func (m *meter) chargeOperand(e *topdown.Event, t *ast.Term) {
+	collects := func(body ast.Body, key, value *ast.Term) { *m.collection(body[0]) = collection{key: key, value: value} }
+	switch v := t.Value.(type) {
+	case ast.Ref:
+		m.cost += elementCost * int64(len(v))
+		for _, key := range v[1:] {
+			if !key.IsGround() {
+				m.cost += m.lookup(e.Plug(key))
 			}
 		}
-	case ast.Set:
-		for _, t := range v.Slice() {
-			if add(t) {
-				break
-			}
+	case *ast.Array, ast.Object, ast.Set:
+		m.chargeVariables(e, t)
+	case *ast.ArrayComprehension:
+		collects(v.Body, nil, v.Term)
+	case *ast.SetComprehension:
+		collects(v.Body, v.Term, nil)
+	case *ast.ObjectComprehension:
+		collects(v.Body, v.Key, v.Value)
+	}
+}
+
+// chargeVariables charges for the values of the terms that are not constants. Terms may be nil.
+func (m *meter) chargeVariables(e *topdown.Event, terms ...*ast.Term) {
+	for _, t := range terms {
+		if t != nil && !t.IsGround() && !m.tooCostly() {
+			m.cost += m.size(e.Plug(t))
 		}
-	case ast.Object:
-		for _, key := range v.Keys() {
-			if add(key) || add(v.Get(key)) {
-				break
-			}
+	}
+}
+
+func (m *meter) collection(of ast.Node) *collection {
+	if m.collections == nil {
+		m.collections = map[ast.Node]*collection{}
+	}
+	if m.collections[of] == nil {
+		m.collections[of] = &collection{}
+	}
+	return m.collections[of]
+}
+
+// chargeInsertion charges for adding a key, which may be nil, to a collection. It reports whether the key was there.
+func (m *meter) chargeInsertion(e *topdown.Event, into ast.Node, key *ast.Term) (repeated bool) {
+	if key == nil || m.tooCostly() {
+		return false
+	}
+	key = e.Plug(key)
+	c, size := m.collection(into), elementCost+m.size(key)
+	if c.slots == nil {
+		c.slots = map[int]*ast.Term{}
+	}
+	m.cost += 2 * size
+	for probes := 0; !m.tooCostly(); probes++ {
+		slot := key.Hash() + probes
+		if c.slots[slot] == nil {
+			c.slots[slot], m.crowding = key, max(m.crowding, int64(probes))
+			return false
 		}
+		if c.slots[slot].Equal(key) {
+			return true
+		}
+		m.cost += size
+	}
+	return false
+}
+
+// chargeUnification charges for the values that OPA compares as a whole. It traces the elements of arrays and objects.
+func (m *meter) chargeUnification(a, b *ast.Term) {
+	switch a.Value.(type) {
+	case ast.Set, ast.String, ast.Number:
+		m.cost += m.comparison(a, b)
+	}
+}
+
+// comparison returns the cost of comparing two values. Either one bounds it, so a scalar is preferred.
+func (m *meter) comparison(a, b *ast.Term) int64 {
+	if ast.IsScalar(b.Value) {
+		a, b = b, a
+	}
+	n := m.size(a)
+	if _, isNumber := a.Value.(ast.Number); isNumber && ast.IsScalar(b.Value) { // both are parsed
+		return n + m.size(b)
 	}
 	return n
 }

@@ -70,6 +70,8 @@ type module struct {
 	refers []string
 	// wild is set when it names data as a whole, or by something computed.
 	wild *ast.Location
+	// compileSteps is set for a tenant's module.
+	compileSteps int64
 }
 
 // at returns the place of a location in the module's file.
@@ -125,6 +127,9 @@ func parse(m *Module) (*module, []snapshot.Diagnostic) {
 	}
 	out := &module{Module: m, parsed: parsed, pkg: dotted(parsed.Package.Path), digest: sha256.Sum256(slices.Concat([]byte(m.File+"\x00"), m.Text))}
 	out.references()
+	if m.Tenant != "" {
+		out.compileSteps = compileSteps(parsed)
+	}
 	return out, nil
 }
 

@@ -73,44 +73,57 @@ func (s *Set) compile(ph Phase, one *Policy) *plan {
 
 // evaluate runs the plan, records its cost and returns the answer with the number of steps that it took.
 func (p *plan) evaluate(ctx context.Context, input InputFunc, store *index.Store) (Answer, int64) {
-	policy, stats := p.policy, p.policy.Stats
+	policy := p.policy
 	if policy.Quarantined() {
 		return Answer{Failures: []Failure{{policy, CodeTimeout, "the policy is quarantined"}}}, 0
 	}
-	var a Answer
+	m := newMeter(policy, policy.costLimit())
+	a := p.evaluateWith(ctx, input, store, &index.Reading{Tenant: policy.Tenant}, m)
+	policy.Stats.usage.charge(min(m.steps, m.deadline), m.exhausted())
+	return a, m.steps
+}
+
+// evaluateWith runs the plan under the caller's meter and updates the policy's statistics.
+func (p *plan) evaluateWith(ctx context.Context, input InputFunc, store *index.Store, reading *index.Reading, m *meter) (a Answer) {
+	policy, stats := p.policy, p.policy.Stats
 	document, err := input(policy.parameters)
-	m := &meter{limit: policy.stepLimit(), deadline: policy.Spec.TimeLimit(), started: time.Now()}
+	started := time.Now()
 	if err != nil {
 		err = fmt.Errorf("the object cannot be read: %w", err)
 	} else {
-		a, err = p.run(ctx, document, store, m)
+		a, err = p.run(ctx, document, store, reading, m)
 	}
-	stats.observe(time.Since(m.started))
-	stats.usage.charge(min(m.steps, m.limit), m.exhausted())
+	stats.observe(time.Since(started))
+	stats.cost.Add(m.costSteps())
 	if err != nil {
 		stats.Errors.Add(1)
-		a.Failures = append(a.Failures, policy.failure(err))
+		a.Failures = append(a.Failures, policy.failure(err, m))
 	}
-	return a, m.steps
+	return a
 }
 
 // indexed lets the engine leave out rules of which its index says that they cannot hold. Tests turn it off to compare.
 var indexed = true
 
 // run evaluates the plan until it ends or the meter stops it.
-func (p *plan) run(ctx context.Context, input ast.Value, store *index.Store, m *meter) (a Answer, err error) {
+func (p *plan) run(ctx context.Context, input ast.Value, store *index.Store, reading *index.Reading, m *meter) (a Answer, err error) {
 	if p.err != nil {
 		return Answer{}, p.err
 	}
-	defer m.release()
-	reading := &index.Reading{Tenant: p.policy.Tenant}
 	defer func() {
 		if r := recover(); r != nil { // a fault of the engine is one of this question
 			err = fmt.Errorf("the engine failed: %v", r)
 		}
+		if m.exhausted() { // takes precedence over an earlier builtin error
+			err = errOverBudget
+		}
 		a.Reads = reading.Keys
 	}()
-	err = topdown.NewQuery(p.body).WithQueryCompiler(p.compiler).WithCompiler(p.c).WithStore(store).WithTransaction(reading).
+	query := topdown.NewQuery(p.body)
+	if p.policy.Tenant != "" {
+		query = query.WithQueryTracer(m)
+	}
+	err = query.WithQueryCompiler(p.compiler).WithCompiler(p.c).WithStore(store).WithTransaction(reading).
 		WithInput(ast.NewTerm(input)).WithIndexing(indexed).WithCancel(m).WithMetrics(metrics.NoOp()).WithStrictBuiltinErrors(true).WithTime(time.Unix(0, 0)).
 		Iter(ctx, func(r topdown.QueryResult) error {
 			if p.outputs[0].entry == "resolve" {
@@ -118,6 +131,9 @@ func (p *plan) run(ctx context.Context, input ast.Value, store *index.Store, m *
 			}
 			for _, o := range p.outputs {
 				if t := r[o.name]; t != nil {
+					if m.cost += resultFactor * m.size(t); m.tooCostly() {
+						return errOverBudget
+					}
 					if f := a.read(o.policy, o.entry, t.Value); f != nil {
 						a.Failures = append(a.Failures, *f)
 					}
@@ -125,9 +141,6 @@ func (p *plan) run(ctx context.Context, input ast.Value, store *index.Store, m *
 			}
 			return nil
 		})
-	if m.exhausted() { // takes precedence over an earlier builtin error
-		err = errOverBudget
-	}
 	return a, err
 }
 

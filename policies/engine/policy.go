@@ -66,6 +66,10 @@ type Stats struct {
 	usage          usage
 	// quarantined is set once the policy has run over its deadline too often, or over its budget for one compile.
 	quarantined atomic.Bool
+	// objectsOverBudget and routesOverBudget are set while a tenant's policy is over the budget of that stage.
+	objectsOverBudget, routesOverBudget atomic.Bool
+	// cost is the cost of all evaluations, in steps.
+	cost atomic.Int64
 }
 
 // Bounds are those of Times.
@@ -84,8 +88,13 @@ func (s *Stats) observe(took time.Duration) {
 	s.Measured.Add(took.Nanoseconds())
 }
 
-// Quarantined reports whether the policy is not asked any more because it ran over its deadline too often.
-func (p *Policy) Quarantined() bool { return p.Stats.quarantined.Load() }
+// Steps returns the cost of all evaluations so far, in the unit of a tenant's budget.
+func (s *Stats) Steps() int64 { return s.cost.Load() }
+
+// Quarantined reports whether the policy is not evaluated because it exceeded its budget, or its deadline too often.
+func (p *Policy) Quarantined() bool {
+	return p.Stats.quarantined.Load() || p.Stats.objectsOverBudget.Load() || p.Stats.routesOverBudget.Load()
+}
 
 // IsMerge reports whether the policy settles competing claims.
 func (p *Policy) IsMerge() bool { return strings.HasPrefix(p.Package, mergeRoot) }

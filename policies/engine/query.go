@@ -115,9 +115,12 @@ func (a *Answer) take(b Answer) {
 	a.Results, a.Failures, a.Reads = append(a.Results, b.Results...), append(a.Failures, b.Failures...), append(a.Reads, b.Reads...)
 }
 
-func (p *Policy) failure(err error) Failure {
+func (p *Policy) failure(err error, m *meter) Failure {
 	if errors.Is(err, errOverBudget) {
 		p.Stats.Timeouts.Add(1)
+		if m.tooCostly() && p.Tenant != "" {
+			return Failure{p, CodeTimeout, fmt.Sprintf("exceeded the limit of %d steps for one evaluation of a tenant's policy, which no deadline raises", p.costLimit())}
+		}
 		return Failure{p, CodeTimeout, fmt.Sprintf("exceeded its budget of %d steps (deadline %s)", p.stepLimit(), p.Spec.TimeLimit())}
 	}
 	message := firstLine(err.Error())

@@ -64,6 +64,8 @@ type compiled struct {
 	key      string
 	unit     *unit
 	findings []snapshot.Diagnostic
+	// before is the unit that this one replaced. While a Policy is invalid, loads alternate between it and its previous version.
+	before *compiled
 }
 
 // NewLoader returns a loader that has loaded nothing.
@@ -109,6 +111,8 @@ type builder struct {
 	count     map[string]int           // policies by tenant
 	unparsed  map[*api.Policy]*snapshot.Diagnostic
 	unloaded  []*Policy
+	// compileSteps is the cost of each tenant's modules so far.
+	compileSteps map[string]int64
 	// advisory is set while the modules of policies that are not enforced are added.
 	advisory bool
 }
@@ -126,6 +130,7 @@ func (b *builder) report(ds ...snapshot.Diagnostic) { b.set.Findings = append(b.
 // collect parses every module and puts it into its unit.
 func (b *builder) collect() {
 	b.tenants, b.count, b.unparsed = map[*api.Policy]string{}, map[string]int{}, map[*api.Policy]*snapshot.Diagnostic{}
+	b.compileSteps = map[string]int64{}
 	if len(b.in.Modules) > maxModules {
 		b.report(b.in.Modules[0].about(codeTooBig, nil, fmt.Sprintf("%d modules", len(b.in.Modules)), fmt.Sprintf("the limit is %d", maxModules)))
 		b.in.Modules = b.in.Modules[:maxModules]
@@ -243,10 +248,15 @@ func (b *builder) add(m *Module) (*module, *snapshot.Diagnostic) {
 	if m.Tenant != "" {
 		found = append(found, parsed.escapes()...)
 	}
+	if total := b.compileSteps[m.Tenant] + parsed.compileSteps; total > tenantCompileSteps {
+		found = append(found, m.about(codeTooBig, nil, fmt.Sprintf("compiling the Rego of tenant %s would take %d steps, %d of them for this policy; the limit is %d", m.Tenant, total, parsed.compileSteps, tenantCompileSteps),
+			"remove rules, split long rule bodies, or nest fewer comprehensions"))
+	}
 	if len(found) > 0 {
 		b.report(found...)
 		return nil, &found[0]
 	}
+	b.compileSteps[m.Tenant] += parsed.compileSteps
 	u := b.set.units[m.Tenant]
 	if u == nil {
 		u = &unit{tenant: m.Tenant, packages: map[string]*pkg{}}

@@ -26,7 +26,14 @@ func (b *builder) unit(tenant string) {
 	}
 	slices.Sort(parts)
 	key := strings.Join(parts, "\n")
-	if last := b.loader.units[tenant]; last != nil && last.key == key {
+	last := b.loader.units[tenant]
+	if tenant != "" && last != nil && last.before != nil && last.before.key == key {
+		earlier := last.before
+		last.before, earlier.before = nil, last
+		last, b.loader.units[tenant] = earlier, earlier
+		b.rememberGood(last.unit)
+	}
+	if last != nil && last.key == key {
 		b.set.units[tenant] = last.unit
 		b.report(last.findings...)
 		return
@@ -34,7 +41,19 @@ func (b *builder) unit(tenant string) {
 	known := len(b.set.Findings)
 	b.check(u)
 	b.loader.Compiled++
-	b.loader.units[tenant] = &compiled{key, u, slices.Clone(b.set.Findings[known:])}
+	if last != nil {
+		last.before = nil
+	}
+	b.loader.units[tenant] = &compiled{key, u, slices.Clone(b.set.Findings[known:]), last}
+}
+
+// rememberGood records the packages of a compiled unit as the last good ones.
+func (b *builder) rememberGood(u *unit) {
+	for name, p := range u.packages {
+		if p.broken == nil {
+			b.loader.good[u.tenant+" "+name] = p.mods
+		}
+	}
 }
 
 // check inspects the packages of a unit and compiles it. A package whose new form is broken goes on in its last good one.
@@ -52,11 +71,11 @@ func (b *builder) check(u *unit) {
 		}
 	}
 	b.report(u.compile()...)
+	b.rememberGood(u)
 	replaced := false
 	for _, name := range slices.Sorted(maps.Keys(u.packages)) {
 		p, key := u.packages[name], u.tenant+" "+name
 		if p.broken == nil {
-			b.loader.good[key] = p.mods
 			continue
 		}
 		if last := b.loader.good[key]; last != nil && !slices.EqualFunc(last, p.mods, func(a, b *module) bool { return a.digest == b.digest }) {

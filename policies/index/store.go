@@ -17,6 +17,8 @@ type Reading struct {
 	Tenant string
 	// Keys are the entries that were read, in order, with repetitions.
 	Keys []Key
+	// Visible, if not nil, caches the results of Store.Visible. Its owner removes the entries that change.
+	Visible map[Key]ast.Value
 }
 
 // ID is there for storage.Transaction.
@@ -103,25 +105,37 @@ func (s *Store) read(r *Reading, path storage.Path) (ast.Value, error) {
 		}
 		return doc, nil
 	}
-	table, ok := s.index.tables[path[0]]
-	if !ok {
+	if _, ok := s.index.tables[path[0]]; !ok {
 		return nil, notFound
 	}
-	if len(path) == 1 {
-		r.Keys = append(r.Keys, Key{Table: path[0]})
-		return s.table(path[0], table, r.Tenant), nil
+	key, rest := Key{Table: path[0]}, path[1:]
+	if len(rest) > 0 && rest[0] != "" { // the key without a name stands for the whole table
+		key.Name, rest = rest[0], rest[1:]
 	}
-	r.Keys = append(r.Keys, Key{path[0], path[1]})
-	v, ok := table[path[1]]
-	if !ok {
-		return nil, notFound
-	}
-	if r.Tenant != "" {
-		if v = s.index.visible(path[0], path[1], v, r.Tenant); v == nil {
-			return nil, notFound
+	r.Keys = append(r.Keys, key)
+	v, cached := r.Visible[key]
+	if !cached {
+		if v = s.Visible(key, r.Tenant); r.Visible != nil {
+			r.Visible[key] = v
 		}
 	}
-	return within(v, path[2:])
+	if v == nil {
+		return nil, notFound
+	}
+	return within(v, rest)
+}
+
+// Visible returns an entry or a whole table as a tenant, or the platform (""), sees it. It returns nil if there is none.
+func (s *Store) Visible(key Key, tenant string) ast.Value {
+	table := s.index.tables[key.Table]
+	if key.Name == "" {
+		return s.table(key.Table, table, tenant)
+	}
+	v := table[key.Name]
+	if v == nil || tenant == "" {
+		return v
+	}
+	return s.index.visible(key.Table, key.Name, v, tenant)
 }
 
 // table returns a whole table; the platform's is kept until the table changes.

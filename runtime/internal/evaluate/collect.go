@@ -6,6 +6,7 @@ import (
 	"time"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -284,6 +285,12 @@ func (f *Fallback) stale(in *round, expired map[snapshot.Ref]*rejection, reopene
 			context = true
 		}
 	}
+	// Any route of a tenant counts towards the budget of its policies.
+	tenants := map[string]bool{}
+	for namespace := range routes {
+		tenants[in.tenant(namespace)] = true
+	}
+	failedPolicy := func(d snapshot.Diagnostic) bool { return d.Code == engine.CodeBroken }
 	var resolved []snapshot.Diagnostic
 	for _, x := range expired {
 		resolved = append(resolved, x.errors...)
@@ -294,10 +301,20 @@ func (f *Fallback) stale(in *round, expired map[snapshot.Ref]*rejection, reopene
 			return false
 		case everything:
 			return true
+		case x.class == snapshot.Denied && slices.ContainsFunc(x.errors, failedPolicy) && in.tenant(x.ref.Namespace) != "" && tenants[in.tenant(x.ref.Namespace)]:
+			return true
 		case x.class == snapshot.Denied:
 			return context || IsRoute(x.ref) && (routes[x.ref.Namespace] || len(routes) > 0 && x.action == usePrevious)
 		}
 		// Objects that share a rejected unit get the same message, and a change of any of them may fix it.
 		return context && IsRoute(x.ref) && x.class == snapshot.Invalid || len(x.errors) > 0 && hasMessage(resolved, x.errors[0].Message)
 	}
+}
+
+// tenant returns the Tenant of a namespace, or "".
+func (in *round) tenant(namespace string) (name string) {
+	if in.compiler != nil {
+		name, _ = in.compiler.Owner(namespace)
+	}
+	return name
 }

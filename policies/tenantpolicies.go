@@ -1,0 +1,114 @@
+package policies
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/policies/index"
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// A tenant's policies share a budget, so a decision on one object can depend on the tenant's other objects. They are
+// therefore evaluated by an engine.Ledger, after the platform's policies.
+
+// BeginRound implements translators.RoundObserver.
+func (a *Admitter) BeginRound(repeated bool) { a.repeated = repeated }
+
+func (a *Admitter) round(input func(*engine.Subject, *index.Document) engine.InputFunc) engine.Round {
+	w := a.world
+	return engine.Round{Set: w.set, Store: w.store, Policies: w.byTenant, Input: input, Parallel: parallel, Repeated: a.repeated,
+		Enforced: func(p *engine.Policy) bool { return w.enforcement(p) == api.EnforceDeny }}
+}
+
+// observeForTenants passes changes to the ledgers of both stages.
+func (a *Admitter) observeForTenants(changes []snapshot.Change, keys map[index.Key]struct{}) {
+	a.ledger.Invalidate(keys)
+	if a.guardrails != nil {
+		a.guardrails.ledger.Invalidate(keys)
+	}
+	for _, c := range changes {
+		if c.New == nil {
+			a.ledger.Submit(c.Ref(), nil)
+		}
+		if a.guardrails != nil && c.Old != nil && c.Old.Withheld && (c.New == nil || !c.New.Withheld) {
+			a.guardrails.ledger.Submit(c.Ref(), nil) // Check submits its routes again if it has any
+		}
+	}
+}
+
+// askTenants adds the decisions of tenants' admission policies to the evaluated entries. It returns these entries and
+// all others whose decisions changed, by reference.
+func (a *Admitter) askTenants(evaluated []*entry) []*entry {
+	for _, e := range evaluated {
+		var subjects []engine.Subject
+		if len(e.question.tenant) > 0 {
+			subjects = []engine.Subject{{Object: e.form, JSON: e.form.Raw, Scope: a.world.surround(e.form).scope, Policies: e.question.tenant}}
+			if r := a.review; r != nil && r.ref == e.object.Ref {
+				subjects[0].Request = r.String()
+			}
+		}
+		a.ledger.Submit(e.object.Ref, subjects)
+	}
+	changed := a.ledger.Settle(a.round(func(s *engine.Subject, d *index.Document) engine.InputFunc { return a.input(s.Object, d, true) }))
+	if len(changed) == 0 {
+		return evaluated
+	}
+	for _, ref := range changed {
+		e := a.entries[ref]
+		answer := withTenantAnswer(engine.Answer{Results: e.results, Failures: e.failures}, a.ledger.Answer(ref, 0))
+		e.results, e.failures, evaluated = answer.Results, answer.Failures, append(evaluated, e)
+	}
+	slices.SortFunc(evaluated, func(x, y *entry) int { return x.object.Ref.Compare(y.object.Ref) })
+	return slices.Compact(evaluated)
+}
+
+// askTenantsAboutRoutes adds the decisions of tenants' route and host policies to the pending decisions, and makes all
+// others pending that changed.
+func (a *Admitter) askTenantsAboutRoutes(pending map[snapshot.Ref]*routeDecision) {
+	g, w := a.guardrails, a.world
+	for ref, d := range pending {
+		var subjects []engine.Subject
+		if len(w.byTenant[d.routes.owner]) > 0 {
+			scope := w.surround(d.object).scope
+			for i := range d.evaluations {
+				e := &d.evaluations[i]
+				subjects = append(subjects, engine.Subject{Object: d.object, JSON: e.JSON, Scope: scope, Policies: d.question(e).tenant})
+			}
+		}
+		// A withheld object has no routes. It stays charged, because a new process would evaluate them.
+		if o := a.last.Get(ref.GroupKind(), ref.Namespace, ref.Name); o == nil || !o.Withheld {
+			g.ledger.Submit(ref, subjects)
+		}
+	}
+	changed := g.ledger.Settle(a.round(func(s *engine.Subject, d *index.Document) engine.InputFunc { return w.routeInput(s.Object, d) }))
+	for _, ref := range changed {
+		d := g.decisions[ref]
+		if d == nil {
+			continue
+		}
+		pending[ref] = d
+		for i := range d.evaluations {
+			d.evaluations[i].answer = withTenantAnswer(d.evaluations[i].answer, g.ledger.Answer(ref, i))
+		}
+	}
+}
+
+// withTenantAnswer returns a copy of an answer in which the decisions of a tenant's policies are replaced.
+func withTenantAnswer(answer, tenant engine.Answer) engine.Answer {
+	answer.Results = append(slices.DeleteFunc(slices.Clone(answer.Results), func(r engine.Result) bool { return r.Policy.Tenant != "" }), tenant.Results...)
+	answer.Failures = append(slices.DeleteFunc(slices.Clone(answer.Failures), func(f engine.Failure) bool { return f.Policy.Tenant != "" }), tenant.Failures...)
+	return answer
+}
+
+// quarantined reports whether a platform policy is quarantined. A tenant's policy still matches objects while it is over
+// budget, so that its ledger can tell when the budget suffices again.
+func quarantined(p *engine.Policy) bool { return p.Tenant == "" && p.Quarantined() }
+
+// String identifies the request for the ledger.
+func (r *review) String() string {
+	if r.old == nil {
+		return r.operation
+	}
+	return r.operation + " " + r.old.String()
+}
