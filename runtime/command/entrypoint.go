@@ -58,7 +58,7 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 		return &status{exitUsage, err}
 	}
 	g := gateway.Options{
-		Source: source, Snapshots: true, StateDir: o.StateDir, Log: log, Ready: ready,
+		Source: source, ClusterStale: source.Stale, Snapshots: true, StateDir: o.StateDir, Log: log, Ready: ready,
 	}
 	if s.UpdateStatus {
 		options := state.Options{Config: config, ID: s.AmbassadorID, Namespace: ownNamespace(s), Log: log,

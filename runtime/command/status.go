@@ -41,7 +41,11 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 				return err
 			}
 			if format == "json" {
-				return writeJSON(a.out, map[string]any{"envoy": v.EnvoyStatus, "nodes": v.Nodes, "errors": v.Errors, "policies": v.Policies, "modules": v.Modules})
+				status := map[string]any{"envoy": v.EnvoyStatus, "nodes": v.Nodes, "errors": v.Errors, "policies": v.Policies, "modules": v.Modules}
+				if v.Cluster != nil {
+					status["api_server"] = v.Cluster
+				}
+				return writeJSON(a.out, status)
 			}
 			return writeStatus(a.out, v)
 		},
@@ -106,6 +110,7 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	e := v.EnvoyStatus
 	fmt.Fprintf(w, "chancery %s, %s\n", v.System.Version, report.Count(len(v.Errors), "error"))
+	writeClusterStatus(w, v.Cluster)
 	fmt.Fprintf(w, "local Envoy: %s", e.Process.State)
 	if e.Process.PID != 0 {
 		fmt.Fprintf(w, ", pid %d, up %s, restarts %d, ready %t", e.Process.PID, e.Uptime, e.Process.Restarts, e.Ready)
@@ -147,6 +152,19 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 	}
 	fmt.Fprintln(out)
 	return writeModules(out, v.Modules)
+}
+
+func writeClusterStatus(w io.Writer, c *gateway.ClusterStatus) {
+	switch {
+	case c == nil:
+	case c.StaleSeconds == 0:
+		fmt.Fprintln(w, "API server: connected")
+	default:
+		fmt.Fprintf(w, "API server: failing for %s\n", time.Duration(c.StaleSeconds)*time.Second)
+		for _, message := range c.Errors {
+			fmt.Fprintf(w, "  %s\n", message)
+		}
+	}
 }
 
 func ago(t time.Time) string {

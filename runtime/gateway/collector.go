@@ -19,6 +19,7 @@ import (
 var (
 	descReady    = prometheus.NewDesc("chancery_ready", "1 while the readiness check passes.", nil, nil)
 	descStale    = prometheus.NewDesc("chancery_config_stale", "1 while the configuration comes from the state directory because nothing has been compiled.", nil, nil)
+	descCluster  = prometheus.NewDesc("chancery_api_server_stale_seconds", "Time for which the Kubernetes API server has been unreachable or has returned errors for a watched kind; 0 while Chancery follows the cluster, and with files.", nil, nil)
 	descConfig   = prometheus.NewDesc("chancery_config_info", "Always 1. The hash covers the published configuration except endpoints.", []string{"hash"}, nil)
 	descClients  = prometheus.NewDesc("chancery_xds_clients", "Connected xDS clients.", nil, nil)
 	descRejected = prometheus.NewDesc("chancery_xds_rejected_resources", "Published resources that a connected client has NACKed, summed over clients.", nil, nil)
@@ -32,7 +33,7 @@ type stateCollector struct{ *Gateway }
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descReady, descStale, descConfig, descClients, descRejected, descExpiry, descLogLevel, descInfo} {
+	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descLogLevel, descInfo} {
 		to <- d
 	}
 }
@@ -49,6 +50,7 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	ready, _ := g.isReady(context.Background())
 	gauge(descReady, number[ready])
 	gauge(descStale, number[g.stale.Load()])
+	gauge(descCluster, cmp.Or(g.clusterStatus(), &ClusterStatus{}).StaleSeconds)
 	gauge(descLogLevel, number[s.LogLevel == "debug"], "debug")
 	gauge(descInfo, 1, g.options.Version, s.AmbassadorID, g.clusterID(cmp.Or(g.newest.Load(), snapshot.Empty())), python[s.SingleNamespace])
 	if set := g.server.Served(); set != nil {

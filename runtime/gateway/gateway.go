@@ -49,6 +49,9 @@ type Options struct {
 	Settings *settings.Settings
 	Version  string
 	Source   Source
+	// ClusterStale, if set, returns for how long errors from the API server have kept Source from following the cluster, and
+	// diagnostics for them. See kube.Source.Stale.
+	ClusterStale func() (time.Duration, []snapshot.Diagnostic)
 	// NewCompiler returns a compiler that remembers nothing.
 	NewCompiler func() pipeline.Compiler
 	// Envoy is the binary to run, "" for none.
@@ -256,6 +259,9 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 			g.pipeline.Deliver(s)
 		})
 	})
+	if g.options.ClusterStale != nil {
+		part("API server monitor", g.reportClusterErrors)
+	}
 	if g.options.Replica != nil {
 		part("shared state", g.shareState)
 	}

@@ -40,6 +40,8 @@ type Overview struct {
 		Version     string            `json:"version,omitempty"`
 		Process     supervisor.Status `json:"process"`
 	} `json:"envoy_status"`
+	// Cluster is nil if the objects come from files.
+	Cluster *ClusterStatus `json:"api_server,omitempty"`
 	// Validator is the Envoy that judges configuration before the traffic sees it; nil without one.
 	Validator *validator.Status `json:"validator,omitempty"`
 	// Errors are pairs of "name.namespace.1", as Emissary names an object, and what is wrong.
@@ -94,6 +96,7 @@ func (g *Gateway) overviewWithoutRoutes(ctx context.Context) *Overview {
 	v.System.SingleNamespace = g.settings.SingleNamespace
 	v.System.Hostname, _ = os.Hostname() // "" where the system does not know
 	v.System.BootTime = g.booted.UTC().Format(time.RFC3339)
+	v.Cluster = g.clusterStatus()
 	e := &v.EnvoyStatus
 	status, version, ok := g.child()
 	e.Process, e.Version = status, version

@@ -17,6 +17,9 @@ func (g *Gateway) state(ctx context.Context) page.State {
 		Uptime: time.Since(g.booted).Round(time.Second), Process: string(e.Process.State), EnvoyVersion: e.Version, EnvoyUptime: e.Uptime, EnvoyState: e.State,
 		Stale: e.Stale, SinceUpdate: e.SinceUpdate, Result: g.pipeline.Result(), Findings: g.pipeline.Findings(), Nodes: v.Nodes, Validator: v.Validator, Modules: v.Modules,
 	}
+	if c := v.Cluster; c != nil {
+		s.InCluster, s.ClusterStale = true, time.Duration(c.StaleSeconds)*time.Second
+	}
 	s.Ready, s.Why = g.isReady(ctx)
 	var inForce struct{ Policies []page.Policy }
 	if text, err := json.Marshal(v.Policies); err == nil && json.Unmarshal(text, &inForce) == nil { // what the JSON form says, too

@@ -36,6 +36,9 @@ type State struct {
 	// Stale: what is served is an earlier run's. SinceUpdate is how long ago the configuration was published, "" for never.
 	Stale       bool
 	SinceUpdate string
+	// InCluster is set if objects come from an API server. ClusterStale is how long errors have prevented reading them.
+	InCluster    bool
+	ClusterStale time.Duration
 	// Result is the last compile; nil before the first.
 	Result   *translators.Result
 	Findings []snapshot.Diagnostic

@@ -92,7 +92,7 @@ func New(o Options) (*Source, error) {
 	config := rest.CopyConfig(o.Config)
 	config.QPS = -1 // watches are few, and held up at the start they would hold up traffic
 	s := &Source{options: o, log: o.Logger, world: newWorld(), wake: make(chan struct{}, 1), look: make(chan struct{}, 1), gets: make(chan struct{}, 16)}
-	s.podsRequested, s.ping, s.listedBefore = make(chan struct{}), make(chan struct{}, 1), readListed(o.StateDir)
+	s.podsRequested, s.ping = make(chan struct{}), make(chan struct{}, 1)
 	s.requestPods = sync.OnceFunc(func() { close(s.podsRequested) })
 	if s.options.Patience <= 0 {
 		s.options.Patience = 3 * time.Second
@@ -103,6 +103,7 @@ func New(o Options) (*Source, error) {
 	if s.log == nil {
 		s.log = slog.Default()
 	}
+	s.listedBefore = s.readListed()
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("creating the Kubernetes client: %w", err)

@@ -2,9 +2,6 @@ package kube
 
 import (
 	"context"
-	"encoding/json"
-	"errors"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -13,6 +10,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
 // A first snapshot that lacks a kind removes or closes routes that the previous process or another replica serves. It therefore
@@ -191,24 +190,23 @@ func (s *Source) isDenied(ctx context.Context, err error, verb string, r schema.
 	return !allowed
 }
 
-// listedFile is the file in Options.StateDir that holds a listedKinds.
+// listedFile is the file in Options.StateDir that holds the sorted names of the listed kinds, as "plural.group".
 const listedFile = "listed-kinds.json"
 
+var listedFormat = statefile.Format{Name: "listed-kinds", Version: 1, Layout: statefile.JSONMember}
+
 type listedKinds struct {
-	Version int `json:"version"`
-	// Kinds are sorted names of the form "plural.group".
 	Kinds []string `json:"kinds"`
 }
 
-// readListed returns the kinds that the previous process had listed. A missing or damaged file has none.
-func readListed(dir string) []string {
-	if dir == "" {
+// readListed returns the kinds that the previous process had listed.
+func (s *Source) readListed() []string {
+	if s.options.StateDir == "" {
 		return nil
 	}
-	var stored listedKinds
-	data, err := os.ReadFile(filepath.Join(dir, listedFile))
-	if err != nil || json.Unmarshal(data, &stored) != nil {
-		return nil
+	stored, err := statefile.ReadJSON[listedKinds](listedFormat, filepath.Join(s.options.StateDir, listedFile))
+	if statefile.IsDamaged(err) {
+		s.log.Warn("cannot read the listed kinds of the previous process", "error", err)
 	}
 	return stored.Kinds
 }
@@ -231,12 +229,7 @@ func (s *Source) recordListed(recorded []string) []string {
 	if kinds = slices.Compact(kinds); slices.Equal(kinds, recorded) {
 		return recorded
 	}
-	data, err := json.Marshal(listedKinds{Version: 1, Kinds: kinds})
-	name := filepath.Join(dir, listedFile)
-	if err = errors.Join(err, os.MkdirAll(dir, 0o700), os.WriteFile(name+".new", data, 0o600)); err == nil {
-		err = os.Rename(name+".new", name)
-	}
-	if err != nil {
+	if err := listedFormat.WriteJSON(filepath.Join(dir, listedFile), listedKinds{kinds}); err != nil {
 		s.log.Warn("cannot record the listed kinds", "error", err)
 	}
 	return kinds

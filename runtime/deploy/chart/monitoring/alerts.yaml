@@ -13,6 +13,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $labels.instance }} serves the stored configuration of an earlier run.'
+  - alert: ChanceryAPIServerUnavailable
+    expr: chancery_api_server_stale_seconds > 0
+    for: 2m
+    labels: {severity: critical}
+    annotations:
+      summary: '{{ $labels.instance }} cannot read from the API server and serves the last known routes and endpoints. Run chancery status.'
   - alert: ChanceryPipelineStalled
     expr: chancery_pipeline_busy_seconds > 60
     for: 1m

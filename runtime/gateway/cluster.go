@@ -1,0 +1,42 @@
+package gateway
+
+import (
+	"context"
+	"time"
+)
+
+// ClusterStatus describes the connection to the Kubernetes API server.
+type ClusterStatus struct {
+	// StaleSeconds is how long errors have kept Chancery from following the cluster or a part of it; 0 while it follows.
+	StaleSeconds int64 `json:"stale_seconds"`
+	// Errors are the messages of the diagnostics for these errors.
+	Errors []string `json:"errors,omitempty"`
+}
+
+// clusterStatus returns nil if the source is not a cluster.
+func (g *Gateway) clusterStatus() *ClusterStatus {
+	if g.options.ClusterStale == nil {
+		return nil
+	}
+	stale, found := g.options.ClusterStale()
+	s := &ClusterStatus{StaleSeconds: int64(stale.Seconds())}
+	for _, d := range found {
+		s.Errors = append(s.Errors, d.Message)
+	}
+	return s
+}
+
+// reportClusterErrors adds errors from the API server to the diagnostics until ctx ends. They bypass the compiler.
+func (g *Gateway) reportClusterErrors(ctx context.Context) error {
+	tick := time.NewTicker(time.Second)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-tick.C:
+			_, found := g.options.ClusterStale()
+			g.pipeline.Add("API server", found)
+		}
+	}
+}
