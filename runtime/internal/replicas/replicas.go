@@ -10,6 +10,7 @@ import (
 	"reflect"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -53,6 +54,8 @@ type Replica struct {
 	pruned time.Time
 	// loaded is closed when the components have received the stored state.
 	loaded chan struct{}
+	// awaited is set by AwaitState.
+	awaited atomic.Bool
 }
 
 // New returns the replica that self describes. instance distinguishes processes with the same name.
@@ -93,12 +96,13 @@ func (r *Replica) Load(ctx context.Context) {
 	}
 }
 
-// AwaitState delays the first configuration until Run has applied the stored state, for a limited time.
+// AwaitState delays the first configuration until Run has applied the stored state, or RBAC has denied reading it. Call it once
+// the cluster has been listed: before that, a 403 may come from an API server that is starting.
 func (r *Replica) AwaitState(ctx context.Context) {
+	r.awaited.Store(true)
 	select {
 	case <-r.loaded:
 	case <-ctx.Done():
-	case <-time.After(30 * time.Second):
 	}
 }
 
@@ -107,12 +111,20 @@ func (r *Replica) Run(ctx context.Context, status func() Status, report func([]s
 	var watching sync.WaitGroup
 	defer watching.Wait()
 	watching.Go(func() { r.watch(ctx) })
-	loaded := sync.OnceFunc(func() { close(r.loaded) })
+	loaded := false
 	var reported []snapshot.Diagnostic
 	for running := true; running; running = sleep(ctx, time.Second) {
+		awaited := r.awaited.Load()
+		if awaited && !loaded {
+			for _, s := range r.sections() {
+				s.retryAt = time.Time{}
+			}
+		}
 		found := r.sync(ctx, status)
-		if !slices.ContainsFunc(r.sections(), func(s *Section) bool { return !s.known() && !apierrors.IsForbidden(s.readErr) }) {
-			loaded()
+		isPending := func(s *Section) bool { return !s.known() && !(awaited && apierrors.IsForbidden(s.readErr)) }
+		if !loaded && !slices.ContainsFunc(r.sections(), isPending) {
+			loaded = true
+			close(r.loaded)
 		}
 		if !slices.Equal(found, reported) && ctx.Err() == nil {
 			reported = found
