@@ -123,6 +123,9 @@ func (a *Admitter) Fresh() bool {
 	return supply == a.supply && (a.expiry.IsZero() || a.options.Now().Before(a.expiry))
 }
 
+// Expiry implements translators.Expiring: it returns when the next exception expires or comes near its expiry.
+func (a *Admitter) Expiry() time.Time { return a.expiry }
+
 // Admit returns the snapshot to compile, and what the policies found. Without any policy it returns s itself.
 func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.Diagnostic) {
 	supply := a.options.Supply()

@@ -3,6 +3,7 @@ package snapshot
 import (
 	"iter"
 	"slices"
+	"time"
 )
 
 // View is what one pure stage may read of a snapshot. It records each read, so that the result can be kept for as long as
@@ -12,6 +13,7 @@ type View struct {
 	refs     []Ref
 	kinds    []GroupKind
 	hidden   func(Ref) bool
+	expiry   time.Time
 }
 
 // NewView returns a view that has read nothing.
@@ -45,6 +47,16 @@ func (v *View) visible(r Ref) bool { return v.hidden == nil || !v.hidden(r) }
 
 // Reads returns what was read: objects by reference, and whole kinds.
 func (v *View) Reads() ([]Ref, []GroupKind) { return v.refs, v.kinds }
+
+// ExpireAt records that the result depends on the clock and must be computed again at t.
+func (v *View) ExpireAt(t time.Time) {
+	if v.expiry.IsZero() || t.Before(v.expiry) {
+		v.expiry = t
+	}
+}
+
+// Expiry returns the earliest time that was passed to ExpireAt, or zero.
+func (v *View) Expiry() time.Time { return v.expiry }
 
 // Refused reports whether the input holds an object of the kind that its source refused (a type error, a failed schema),
 // so that the snapshot lacks it. A stage that opens up where there is no object at all asks first. It is recorded as a read

@@ -33,6 +33,8 @@ type Options struct {
 	EnvoyVersion string
 	// ClientTimeouts apply to every listener.
 	ClientTimeouts envoy.ClientTimeouts
+	// Now must be the clock of the front ends; nil means time.Now.
+	Now func() time.Time
 }
 
 // Admitter stands between the snapshot and the front ends. The compiler asks; policies answer.
@@ -60,6 +62,7 @@ type Compiler struct {
 	entries   map[snapshot.Ref]*entry
 	readers   map[snapshot.Ref]*readers
 	listed    map[snapshot.GroupKind]int
+	expiries  map[snapshot.Ref]time.Time // of the entries that depend on the clock
 	findings  findings
 	statuses  statuses
 	linker    *linker.Linker
@@ -111,6 +114,7 @@ func New(o Options) *Compiler {
 		entries:      map[snapshot.Ref]*entry{},
 		readers:      map[snapshot.Ref]*readers{},
 		listed:       map[snapshot.GroupKind]int{},
+		expiries:     map[snapshot.Ref]time.Time{},
 		closures:     map[snapshot.Ref][]ir.Closure{},
 		findings:     newFindings(o.Locate),
 		statuses:     newStatuses(),
@@ -225,7 +229,7 @@ func (c *Compiler) Compile(s *snapshot.Snapshot) *Result {
 	}
 	c.statuses.refuse(c.linked.Refused)
 	c.statuses.keepAway(c.linked.RefusedRoutes)
-	r.Statuses = c.statuses.list()
+	r.Statuses, r.Intermediate.Expiry = c.statuses.list(), c.expiry()
 	r.Diagnostics = c.findings.list(r.Snapshot, changes, heard, refused, extending, c.linked.Diagnostics, out.Diagnostics)
 	c.last = s
 	if c.extended.snapshot != r.Snapshot {
@@ -364,6 +368,7 @@ func (c *Compiler) lower(s *snapshot.Snapshot, changes []snapshot.Change) []link
 		mark(ref)
 	}
 	c.withholdPolicies(s, mark)
+	c.markExpired(mark)
 	if c.grantsChanged {
 		c.grantsChanged = false
 		for ref := range c.entries {
@@ -430,6 +435,9 @@ func (c *Compiler) relower(s *snapshot.Snapshot, t target) linker.Change {
 	}
 	e.refs, e.kinds = v.Reads()
 	c.remember(e)
+	if expiry := v.Expiry(); !expiry.IsZero() {
+		c.expiries[ref] = expiry
+	}
 	edit.New = e.fragments
 	var said []snapshot.Diagnostic
 	var status *ir.Status
@@ -461,6 +469,7 @@ func (c *Compiler) remember(e *entry) {
 func (c *Compiler) forget(e *entry) {
 	delete(c.entries, e.ref)
 	delete(c.closures, e.ref)
+	delete(c.expiries, e.ref)
 	for _, r := range e.refs {
 		if there := c.readers[r]; there != nil && there.drop(e) {
 			delete(c.readers, r)

@@ -3,6 +3,7 @@ package translators
 import (
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
@@ -24,6 +25,8 @@ type Intermediate struct {
 	Reconfigured bool
 	// Grants are the tenants of this compile, or nil.
 	Grants *tenancy.Grants
+	// Expiry is the earliest time at which the same input may give another result, or zero.
+	Expiry time.Time
 }
 
 // Effective returns the program as Envoy runs it, with the routes and chains that the back end rejected closed or removed.

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"
 	. "github.com/chancery-gateway/chancery/wasm/internal/assemble"
@@ -175,6 +176,36 @@ func TestTransientFailuresAreTriedAgain(t *testing.T) {
 	if s := find(t, h, "m"); s.Live == nil || note(t, runOne(h, unitOf("u", "a"))) != "up" {
 		t.Errorf("a failed fetch touched what is live: %+v", s)
 	}
+}
+
+func TestModuleLoadsWhenItsSignatureBecomesValid(t *testing.T) {
+	private, public, _ := trust.GenerateKey()
+	key, _ := trust.ParsePrivateKey(private)
+	module := guest{Answer: setHeader("signed")}.Bytes()
+	info, err := Inspect(module)
+	if err != nil {
+		t.Fatal(err)
+	}
+	statement := StatementOf(info)
+	statement.NotBefore = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
+	signature, err := trust.Sign(key, statement, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var now atomic.Pointer[time.Time]
+	now.Store(new(statement.NotBefore.Add(-50 * time.Millisecond)))
+	h := newTestHost(t, func(c *Config) {
+		c.Trust, c.backoff, c.Now = rootOf(t, public), time.Hour, func() time.Time { return *now.Load() }
+	})
+	src := &memory{}
+	src.put(module, signature, nil)
+	h.Apply([]Spec{{Name: "m", Source: src, Grant: grantAll()}})
+	testenv.Eventually(t, "a retry at the start of the signature's validity", func() bool {
+		s := find(t, h, "m")
+		return s.Live == nil && fault.Is(s.Candidate.Err, fault.Signature) && s.Candidate.RetryAt.Equal(statement.NotBefore)
+	})
+	now.Store(&statement.NotBefore)
+	testenv.Eventually(t, "the module is live", func() bool { return find(t, h, "m").Live != nil })
 }
 
 // TestSignatureComesLater: a module that was refused for its signature is looked at again when it has another one, be it that

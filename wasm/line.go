@@ -4,6 +4,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"runtime/debug"
 	"time"
@@ -155,6 +156,9 @@ func (l *line) run() {
 			pause = min(max(2*pause, l.host.config.backoff), backoffMost)
 			if l.live == nil && !l.optional {
 				pause = min(pause, backoffMissing)
+			}
+			if e, _ := errors.AsType[*fault.Error](err); !e.Until.IsZero() {
+				pause = min(pause, e.Until.Sub(l.host.config.Now()))
 			}
 			l.candidate.retryAt = l.host.config.Now().Add(pause)
 			timer = time.After(pause)

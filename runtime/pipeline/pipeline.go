@@ -73,6 +73,7 @@ type Pipeline struct {
 	heard       []snapshot.Diagnostic // the source's findings that the last compile took up
 	last        *snapshot.Snapshot    // as it was delivered
 	again       <-chan time.Time      // the last snapshot is to be proven once more then; nil for not
+	expiry      time.Time             // when the clock outdates the last compile; zero for never
 	renew       chan struct{}         // everything is to be compiled and proven anew
 
 	pending   *delivery // the snapshot that waits for a compile
@@ -153,6 +154,10 @@ func (p *Pipeline) Run(ctx context.Context) {
 			}
 		case <-p.again:
 			p.compileStep(ctx, p.newest())
+		case <-p.checkExpiry():
+			if !time.Now().Before(p.expiry) {
+				p.compileStep(ctx, p.newest())
+			}
 		case <-p.reevaluate:
 			if p.last != nil {
 				p.compileStep(ctx, delivery{p.last, time.Now()})
@@ -164,6 +169,15 @@ func (p *Pipeline) Run(ctx context.Context) {
 			}
 		}
 	}
+}
+
+// checkExpiry returns a channel that fires when the last compile may have expired. Timers ignore steps of the wall clock and
+// a suspended machine, so a distant expiry is checked every few seconds.
+func (p *Pipeline) checkExpiry() <-chan time.Time {
+	if p.expiry.IsZero() {
+		return nil
+	}
+	return time.After(min(time.Until(p.expiry), 10*time.Second))
 }
 
 // newest takes the latest snapshot out of the queue. If there is none, it returns the last one again.
@@ -214,13 +228,16 @@ func (p *Pipeline) compileStep(ctx context.Context, d delivery) {
 	p.setBusy(begun)
 	defer p.setBusy(time.Time{})
 	o := p.options
-	p.last, p.again = d.snapshot, nil
+	p.last, p.again, p.expiry = d.snapshot, nil, time.Time{}
 	b := batch{changes: p.coalesced, received: d.since, started: begun}
 	p.coalesced = 0
 	mark := o.Publisher.EndpointMark()
 	r, proof, ok := p.prove(ctx)
 	if !ok {
 		return
+	}
+	if r != nil {
+		p.expiry = r.Intermediate.Expiry
 	}
 	if proof.Retry > 0 {
 		p.again = time.After(proof.Retry)

@@ -174,3 +174,32 @@ func TestFindings(t *testing.T) {
 		t.Errorf("findings %v", p.Findings())
 	}
 }
+
+// expiringOnce is a compiler whose first result expires soon.
+type expiringOnce struct {
+	*recorder
+	expiry time.Time
+}
+
+func (c *expiringOnce) Compile(s *snapshot.Snapshot) *translators.Result {
+	r := c.recorder.Compile(s)
+	if c.expiry.IsZero() {
+		c.expiry = time.Now().Add(20 * time.Millisecond)
+		r.Intermediate.Expiry = c.expiry
+	} else if time.Now().Before(c.expiry) {
+		c.note("early")
+	}
+	return r
+}
+
+func TestExpiredResultIsCompiledAgain(t *testing.T) {
+	r := &recorder{}
+	o := options(r)
+	o.NewCompiler = func() Compiler { return &expiringOnce{recorder: r} }
+	p := New(o)
+	var done sync.WaitGroup
+	t.Cleanup(done.Wait)
+	done.Go(func() { p.Run(t.Context()) })
+	p.Deliver(world(1))
+	testenv.Eventually(t, "a second compile", func() bool { return r.said() == "compile:1 publish compile:1 publish" })
+}

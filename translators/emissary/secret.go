@@ -89,6 +89,9 @@ func (l *lowering) certificate(path string, n secretName) (name string, withCA b
 		l.warn(codeTLSExpired, path, fmt.Sprintf("the certificate of Secret %s expired at %s", n, pair.notAfter.UTC().Format(time.RFC3339)), "")
 	} else if now.Before(pair.notBefore) {
 		l.warn(codeTLSExpired, path, fmt.Sprintf("the certificate of Secret %s is not valid before %s", n, pair.notBefore.UTC().Format(time.RFC3339)), "")
+		l.v.ExpireAt(pair.notBefore)
+	} else {
+		l.v.ExpireAt(pair.notAfter.Add(time.Nanosecond))
 	}
 	l.addSecret(&ir.Secret{Name: n.String(), Certificate: cert, Key: key, Fingerprint: pair.fingerprint, Origins: []ir.Origin{o.Ref}})
 	return n.String(), len(s.Data["root-cert.pem"]) > 0, nil

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -17,6 +18,8 @@ type Error struct {
 	Message string
 	// Temporary failures may pass by themselves; they are tried again.
 	Temporary bool
+	// Until, if set, is when a temporary failure ends.
+	Until time.Time
 	// Err is the cause, where there is one.
 	Err error
 }

@@ -182,7 +182,9 @@ func (r *Root) Verify(text []byte, want Statement, now time.Time) ([]string, err
 		}
 	}
 	if now.Before(said.NotBefore) {
-		return nil, fault.New(fault.Signature, "the signature is not valid before %s", said.NotBefore.Format(time.RFC3339))
+		err := fault.Retry(fault.Signature, "the signature is not valid before %s", said.NotBefore.Format(time.RFC3339))
+		err.Until = said.NotBefore
+		return nil, err
 	}
 	var by, unknown []string
 	for _, g := range f.Signatures {

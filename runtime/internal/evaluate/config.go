@@ -47,6 +47,8 @@ func (c Config) ForDryRun() Config {
 	return c
 }
 
+var _ translators.Expiring = (*policies.Admitter)(nil)
+
 // NewAdmitter returns the stage that evaluates policies.
 func (c Config) NewAdmitter() *policies.Admitter {
 	s := c.Settings
