@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
@@ -129,13 +130,13 @@ func (l *link) cut() {
 	l.open = nil
 }
 
-// TestTroubleOfTheAPIServerCostsNoRequest: a network that is cut while objects change and what was watched from is forgotten
-// (410 Gone), an API server that is killed, and a definition that is lost.
+// While connections are refused, the outage is reported and an exception expires. Edits made meanwhile take effect afterwards.
+// A lost CRD removes no route.
 func TestTroubleOfTheAPIServerCostsNoRequest(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())
-	client.Apply(string(deploy.CRDs))
+	client.Apply(allDefinitions(t))
 	port := porttest.Free(t, 1)[0]
 	address, at := backend(t, "one")
 	mapping := func(name string) string {
@@ -146,7 +147,16 @@ func TestTroubleOfTheAPIServerCostsNoRequest(t *testing.T) {
 ---
 {apiVersion: getambassador.io/v3alpha1, kind: Host, metadata: {name: h}, spec: {hostname: "*", requestPolicy: {insecure: {action: Route}}}}
 ---
-`, port) + mapping("m") + "\n---\n" + mapping("goes"))
+`, port) + mapping("m") + "\n---\n" + mapping("goes") + "\n---\n" + mapping("waived"))
+	client.Apply(`{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: p}, spec: {match: {kinds: [Mapping]},
+ rego: "package chancery.admission.p\ndeny contains \"no\" if input.object.metadata.name == \"waived\""}}`)
+	waiveFor := func(d time.Duration) string {
+		expires := time.Now().Add(d).UTC().Format(time.RFC3339)
+		client.Apply(`{apiVersion: chancery.dev/v1alpha1, kind: PolicyException, metadata: {name: x},
+ spec: {policy: p, target: {kind: Mapping, namespace: default, name: waived}, owner: me, reason: it is needed, expires: "` + expires + `"}}`)
+		return expires
+	}
+	waiveFor(time.Hour)
 	config := c.Config()
 	network := newLink(t, strings.TrimPrefix(config.Host, "https://"))
 	config.Host = "https://" + network.address
@@ -154,29 +164,42 @@ func TestTroubleOfTheAPIServerCostsNoRequest(t *testing.T) {
 	g.ready()
 	g.answers("/m/", 200, "one /m/")
 	wrong := g.traffic("/m/")
-	restart := func() {
-		c.KillAPIServer()
-		if err := c.StartAPIServer(); err != nil {
-			t.Fatal(err)
-		}
+	g.answers("/waived/", 200, "one")
+	health := &gateway{t: t, host: "127.0.0.1", port: g.health}
+	reports := func(state string, stale bool) {
+		t.Helper()
+		kubetest.Eventually(t, patience, "the metric shows: "+state, func(context.Context) bool { return g.metric("chancery_api_server_stale_seconds") > 0 == stale })
+		kubetest.Eventually(t, patience, "status and the page show: "+state, func(context.Context) bool {
+			var out bytes.Buffer
+			command.Main([]string{"chancery", "status", "--health-port", fmt.Sprint(g.health)}, nil, &out, &out)
+			_, page := health.get("/ambassador/v0/diag/")
+			return strings.Contains(out.String(), "API server: "+state) && strings.Contains(page, ">"+state) && strings.Contains(page, "CH-KUBE-007") == stale
+		})
 	}
+	reports("connected", false)
 
+	expires := waiveFor(5 * time.Second)
+	kubetest.Eventually(t, patience, "the new expiry is known", func(context.Context) bool {
+		_, text := health.get("/ambassador/v0/diag/?filter=diagnostics")
+		return strings.Contains(text, expires)
+	})
 	network.cut()
+	g.answers("/waived/", 404, "")
+	reports("failing for", true)
 	for i := range 20 {
 		client.Apply(mapping(fmt.Sprintf("meanwhile%d", i)))
 	}
 	client.Delete(mapping("goes"))
-	restart() // it remembers nothing of what was watched from
+	if err := c.RestartAPIServer(); err != nil { // so that watches cannot resume
+		t.Fatal(err)
+	}
 	g.answers("/goes/", 200, "one")
 	begun := time.Now()
 	network.mend()
 	g.answers("/goes/", 404, "")
 	g.answers("/meanwhile19/", 200, "one")
 	t.Logf("all that happened meanwhile is live %s after the network is back", time.Since(begun).Round(time.Millisecond))
-
-	restart()
-	client.Apply(mapping("restarted"))
-	t.Logf("a Mapping made after a restart of the API server is live after %s", g.answers("/restarted/", 200, "one").Round(time.Millisecond))
+	reports("connected", false)
 
 	if err := c.Wipe("/registry/apiextensions.k8s.io/customresourcedefinitions/mappings.getambassador.io"); err != nil {
 		t.Fatal(err)
