@@ -17,8 +17,8 @@ func describeRemoved(before, after *translators.Result) (lines []string) {
 	for _, r := range removals[:min(len(removals), maxRemovedLines)] {
 		lines = append(lines, "removes a route of "+r.String())
 	}
-	if more && len(lines) > 0 || len(removals) > maxRemovedLines {
-		lines = append(lines, "removes more routes than are listed here; see `chancery diff` and `chancery policy diff`")
+	if more || len(removals) > maxRemovedLines {
+		lines = append(lines, "may remove more routes than are listed here; see `chancery diff` and `chancery policy diff`")
 	}
 	return lines
 }

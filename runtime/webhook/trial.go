@@ -192,7 +192,7 @@ func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Ob
 			out.Others = append(out.Others, d)
 		}
 	}
-	deferErrors(out.Own, func() bool { return access.Serving(r.Program, own) < access.Serving(t.base.Program, own) })
+	deferErrors(out.Own, func() bool { return access.Serving(r, about) < access.Serving(t.base, about) })
 	if e := out.Effects; e.Removed+e.Changed+len(e.Drains) > 0 {
 		out.Removed = describeRemoved(t.base, r)
 	}

@@ -97,7 +97,7 @@ type connection struct {
 
 // Compare returns the widenings from base to next in a stable order.
 func (c *Comparer) Compare(base, next *ir.Program) []Widening {
-	c.previous, c.cache, c.solver = c.cache, make(map[tableKey]*tablePair, len(c.cache)), solver{earlier: c.solver.values}
+	c.previous, c.cache, c.solver = c.cache, make(map[tableKey]*tablePair, len(c.cache)), solver{earlier: c.solver.values, maxWork: c.solver.maxWork}
 	var out []Widening
 	credentials := newCredentials(base, next)
 	for _, l := range next.Listeners {

@@ -92,6 +92,9 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 				}
 				for _, scope := range c.scopes(conn, p, x) {
 					r, result := c.confirm(conn, m, p, tables, x, scope)
+					if c.solver.exhausted() {
+						return out
+					}
 					if result == impossible {
 						continue
 					}
@@ -154,10 +157,10 @@ func (c *Comparer) confirm(conn *connection, m hostMap, p domainPair, t *tablePa
 		if d := m.base.pick(s, r[hostField]); rank(d) > rank(p.base) {
 			return []condition{m.base.condition(d)}
 		}
-		path := r[pathField]
+		path, host := r[pathField], r[hostField]
 		for _, earlier := range [][]*rule{t.next[:x.next], t.base[:x.base]} {
 			for _, e := range earlier {
-				if e.total && mayOverlap(e.prefix, path) && s.matches(onPath(e.conditions), r) {
+				if e.total && mayOverlap(e.hostPrefix, host) && mayOverlap(e.prefix, path) && s.matches(onPath(e.conditions), r) {
 					return onPath(e.conditions)
 				}
 			}

@@ -36,11 +36,15 @@ func (r Removal) String() string {
 	return r.Object + ": " + Change{Request: &r.Request, Protocol: r.Protocol}.example() + " " + r.Message
 }
 
+// workPerRoute bounds the solver in a limited search. A wildcard host in a large shared route table can need far more.
+const workPerRoute = 10
+
 // Removed returns what would answer the requests of each route that old serves and now does not. Answers by a backend come
-// first. If limit is positive, it examines only that many routes, and more reports whether it left others out.
+// first. If limit is positive, it examines at most that many routes with bounded work, and more reports whether it stopped early.
 func Removed(old, now *translators.Result, limit int) (removals []Removal, more bool) {
 	before := old.Effective()
 	c := Comparer{IgnoreServerName: true, removal: &removalSearch{limit: limit, examined: map[routeKey]bool{}, kept: keptObjects(now)}}
+	c.solver.maxWork = limit * workPerRoute
 	seen := map[[3]string]bool{}
 	// With the programs swapped, a removed route is one that the baseline lacks.
 	for _, w := range c.Compare(now.Effective(), before) {
@@ -59,7 +63,7 @@ func Removed(old, now *translators.Result, limit int) (removals []Removal, more 
 	slices.SortStableFunc(removals, func(a, b Removal) int {
 		return cmp.Or(min(len(b.Backends), 1)-min(len(a.Backends), 1), strings.Compare(a.Object, b.Object), strings.Compare(a.Match, b.Match))
 	})
-	return removals, c.removal.more
+	return removals, c.removal.more || c.solver.exhausted()
 }
 
 func (r *Removal) describeAnswer(w *Widening) {
@@ -149,9 +153,13 @@ func serves(r *ir.Route) bool {
 	return !r.Own && (r.Direct == nil || r.Direct.Status < http.StatusInternalServerError)
 }
 
-// Serving counts the HTTP routes and TCP chains of the objects that do not fail closed.
-func Serving(p *ir.Program, objects map[snapshot.Ref]bool) (n int) {
-	selected := func(ref ir.Origin) bool { return objects[ref] }
+// Serving counts the HTTP routes and TCP chains of an object that do not fail closed. It includes those of the objects that it
+// embeds, or that Wasm modules generate from it.
+func Serving(result *translators.Result, object snapshot.Ref) (n int) {
+	p, selected := result.Program, func(ref ir.Origin) bool {
+		o := result.Admitted.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		return ref == object || o != nil && o.Root().Ref == object
+	}
 	for _, config := range p.RouteConfigs {
 		for _, v := range config.VirtualHosts {
 			for _, r := range v.Routes {

@@ -13,6 +13,7 @@ type rule struct {
 	conditions []condition
 	key        string
 	prefix     string // of the path
+	hostPrefix string
 	// total means that no matching request passes on to later rules.
 	total bool
 	// normalization is set on a rule that stands for a setting of the connection manager.
@@ -22,7 +23,17 @@ type rule struct {
 func newRule(m *ir.Match, strippedPort string) *rule {
 	r := &rule{conditions: conditions(m, strippedPort)}
 	r.key, r.prefix = key(r.conditions), r.conditions[0].literalPrefix()
+	for _, c := range r.conditions {
+		if c.field == hostField && !c.invert {
+			r.hostPrefix = c.literalPrefix()
+		}
+	}
 	return r
+}
+
+// mayOverlap reports whether the literal parts of two rules allow a common request.
+func (r *rule) mayOverlap(other *rule) bool {
+	return mayOverlap(r.hostPrefix, other.hostPrefix) && mayOverlap(r.prefix, other.prefix)
 }
 
 func rules(v *ir.VirtualHost, strippedPort string) []*rule {
@@ -129,7 +140,7 @@ func (c *connection) compareTables(s *solver, was, now *ir.VirtualHost) *tablePa
 			}
 			moved := fresh && c.removal == nil && c.pathMoved(s, t, r, route)
 			consider := func(b int) {
-				if other := t.base[b]; mayOverlap(other.prefix, r.prefix) && !passed[other.key] && (other.total || other.normalization != nil || other.key == r.key) {
+				if other := t.base[b]; other.mayOverlap(r) && !passed[other.key] && (other.total || other.normalization != nil || other.key == r.key) {
 					if w, ok := compare(other, route); ok {
 						w.NewRoute, w.PathMoved = fresh, moved
 						t.candidates = append(t.candidates, &candidate{w, b, n})

@@ -36,6 +36,8 @@ type solver struct {
 	regexps     map[string]*regexp.Regexp
 	branches    int
 	largeStates int
+	// work counts the constraints of the values that no simple candidate supplied. Above a positive maxWork, these are undecided.
+	work, maxWork int
 	// values caches constructed values; earlier holds those of the comparison before.
 	values, earlier map[string]constructed
 }
@@ -44,6 +46,8 @@ type constructed struct {
 	value  string
 	result outcome
 }
+
+func (s *solver) exhausted() bool { return s.maxWork > 0 && s.work > s.maxWork }
 
 func (s *solver) regexp(pattern string) *regexp.Regexp {
 	re, ok := s.regexps[pattern]
@@ -163,6 +167,9 @@ func (s *solver) assign(r request, field string, all []constraint) outcome {
 	}
 	if pinned {
 		return impossible
+	}
+	if s.work += len(constraints); s.exhausted() {
+		return undecided
 	}
 	id := fmt.Sprintf("%s%#v", field, constraints)
 	c, cached := s.values[id]

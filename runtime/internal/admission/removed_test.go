@@ -56,7 +56,7 @@ func TestWarningsAreBoundedWithManyHosts(t *testing.T) {
 		objects = append(objects, strings.Replace(httpRoutes.route(fmt.Sprintf("name: admin-%d, namespace: shop", i), "/admin/"), "shop.test", fmt.Sprintf("h%d.test", i), 1))
 	}
 	_, text := newCluster(t, objects...).review(denyAdmin, "")
-	if n := strings.Count(text, "removes a route"); n != 10 || len(text) > 4096 || !strings.Contains(text, "removes more routes") || !strings.Contains(text, " more warnings") {
+	if n := strings.Count(text, "removes a route"); n != 10 || len(text) > 4096 || !strings.Contains(text, "may remove more routes") || !strings.Contains(text, " more warnings") {
 		t.Errorf("got %d removed routes in %d bytes: %s", n, len(text), text)
 	}
 }
