@@ -26,6 +26,9 @@ type Options struct {
 	Supply func() *Supply
 	// History, if set, returns the same pointer, which may be nil, until the history changes.
 	History func() *History
+	// Previous, if set, returns the version of an object that was last admitted into a served configuration, or nil. It replaces the
+	// Admitter's own memory, and is fed from Admitted. If it changes for another reason, History must change too.
+	Previous func(*snapshot.Object) *snapshot.Object
 	// Namespaces are those in which Policy and PolicyException objects speak for the platform; "" (no namespace) always does.
 	Namespaces []string
 	// Tenancy is the mode of Grants. Set it if the compiler enforces them; if it is empty, the oldest claim wins between tenants.
@@ -49,6 +52,8 @@ type Admitter struct {
 	counts  Counts
 	// inForce is the set of the last Admit, for others to look at beside.
 	inForce atomic.Pointer[engine.Set]
+	// admitted is the result of Admitted. It outlives reset.
+	admitted atomic.Pointer[Admitted]
 
 	active  bool
 	last    *snapshot.Snapshot
@@ -59,6 +64,8 @@ type Admitter struct {
 	entries map[snapshot.Ref]*entry
 	readers map[index.Key]map[snapshot.Ref]struct{}
 	talking map[snapshot.Ref]*entry
+	// kept are the denied objects for which a previous version is admitted.
+	kept map[snapshot.Ref]*entry
 	// expiry is when the next exception ends or comes near its end; zero for never.
 	expiry time.Time
 	// said are the findings of the last Admit; they stand while no verdict changes.
@@ -96,6 +103,7 @@ func New(o Options) *Admitter {
 		o.Now = time.Now
 	}
 	a := &Admitter{options: o, loader: engine.NewLoader()}
+	a.admitted.Store(&Admitted{Objects: snapshot.Empty()})
 	a.reset()
 	return a
 }
@@ -103,6 +111,7 @@ func New(o Options) *Admitter {
 func (a *Admitter) reset() {
 	a.active, a.last, a.out, a.supply, a.world = false, snapshot.Empty(), snapshot.Empty(), nil, nil
 	a.entries, a.readers, a.talking = map[snapshot.Ref]*entry{}, map[index.Key]map[snapshot.Ref]struct{}{}, map[snapshot.Ref]*entry{}
+	a.kept = map[snapshot.Ref]*entry{}
 	a.expiry, a.merges, a.vacated, a.defaults = time.Time{}, map[claimed]*merged{}, map[claimed]bool{}, &defaults{}
 	a.ledger = engine.NewLedger(false)
 }
@@ -134,6 +143,7 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 			a.inForce.Store(nil)
 			a.reset()
 		}
+		a.admitted.Store(&Admitted{Objects: s})
 		return s, nil
 	}
 	now := a.options.Now()
@@ -142,8 +152,8 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 	if history := a.currentHistory(); history != a.history {
 		a.history, renewed = history, renewed || history != nil
 	}
+	before := a.world
 	if renewed {
-		before := a.world
 		a.world = a.newWorld(s, supply, before)
 		a.inForce.Store(a.world.set)
 		a.counts.Loaded++
@@ -182,6 +192,7 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 		a.decide(e, now)
 	}
 	p, r := a.settle(decided, claims, now)
+	a.recordAdmitted(decided, remove, before)
 	put, remove = append(put, p...), append(remove, r...)
 	out := a.out.Derive(put, remove, a.guardrails.withDeniedHosts(s))
 	a.out.Forget()
@@ -326,8 +337,7 @@ func (a *Admitter) renew(o *snapshot.Object) *entry {
 		if old.object == o {
 			e.document = old.document
 		}
-		e.verdict, e.admitted, e.candidate, e.claim, e.under = old.verdict, old.admitted, old.candidate, old.claim, old.under
-		e.withdrawn = old.withdrawn
+		e.verdict, e.admitted, e.candidate, e.claim, e.withdrawn = old.verdict, old.admitted, old.candidate, old.claim, old.withdrawn
 		a.forget(old)
 	}
 	a.entries[o.Ref] = e
@@ -337,6 +347,7 @@ func (a *Admitter) renew(o *snapshot.Object) *entry {
 func (a *Admitter) forget(e *entry) {
 	delete(a.entries, e.object.Ref)
 	delete(a.talking, e.object.Ref)
+	delete(a.kept, e.object.Ref)
 	for _, k := range e.reads {
 		delete(a.readers[k], e.object.Ref)
 		if len(a.readers[k]) == 0 {

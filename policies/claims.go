@@ -84,23 +84,20 @@ func (a *Admitter) settle(decided []*entry, stale map[claimed]bool, now time.Tim
 	maps.Copy(dirty, stale)
 	touched := map[snapshot.Ref]*entry{}
 	for _, e := range decided {
-		if e.withdrawn { // it was not let in
-			e.withdrawn, e.admitted = false, nil
-		}
-		a.restoreAdmitted(e)
-		switch {
+		e.withdrawn = false
+		delete(a.kept, e.object.Ref)
+		switch previous := a.keptVersion(e, now); {
 		case e.object.Withheld:
 			e.admitted = nil
+		case previous != nil:
+			e.admitted, a.kept[e.object.Ref] = previous, e
 		case !e.verdict.denied:
 			e.admitted = e.form
-		case e.verdict.keep && a.stillGood(e, now):
-			// what was admitted last stays: the entry has it from the one before
 		case e.verdict.platform:
 			e.admitted = nil
 		default:
 			e.admitted, e.withdrawn = e.form, true
 		}
-		e.under = a.world.set.Digest
 		e.candidate = e.admitted
 		touched[e.object.Ref] = e
 		if e.object.Kind == "Module" && (contested || e.claim != claimed{}) {

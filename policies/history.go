@@ -1,6 +1,9 @@
 package policies
 
 import (
+	"slices"
+	"time"
+
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -14,6 +17,60 @@ type History struct {
 	Accepted map[string]*snapshot.Object
 }
 
+// Admitted is the immutable outcome of one Admit, from which later calls take previous versions.
+type Admitted struct {
+	// Objects holds each admitted object after mutation and before merging, and the last valid version of each Policy, Tenant
+	// and PolicyException. It may lack the other kinds that are not Judged.
+	Objects *snapshot.Snapshot
+	// Kept maps each denied or invalid object to the previous version that replaces it in Objects.
+	Kept map[*snapshot.Object]*snapshot.Object
+}
+
+// Admitted returns the outcome of the last Admit. It is safe for concurrent use.
+func (a *Admitter) Admitted() *Admitted { return a.admitted.Load() }
+
+// recordAdmitted updates Admitted. before is the world of the previous Admit, or nil if there were no policies.
+func (a *Admitter) recordAdmitted(decided []*entry, deleted []snapshot.Ref, before *world) {
+	objects, w := a.Admitted().Objects, a.world
+	if len(decided)+len(deleted) == 0 && before == w {
+		return
+	}
+	put, remove := make([]*snapshot.Object, 0, len(decided)), slices.Clone(deleted)
+	if before == nil {
+		objects = snapshot.Empty()
+	}
+	kept := make(map[*snapshot.Object]*snapshot.Object, len(a.kept))
+	for _, e := range a.kept {
+		kept[e.object] = e.admitted
+	}
+	for _, e := range decided {
+		if e.admitted == nil || e.withdrawn {
+			remove = append(remove, e.object.Ref)
+		} else {
+			put = append(put, e.admitted)
+		}
+	}
+	for _, o := range w.written {
+		valid := w.accepted.get(o)
+		if valid != nil && valid.Ref == o.Ref && valid.Hash != o.Hash {
+			kept[o] = valid
+		}
+		if valid != nil && before != w {
+			put = append(put, valid)
+		}
+	}
+	if before != w {
+		for _, kind := range [...]snapshot.GroupKind{api.KindPolicy, api.KindTenant, api.KindException} {
+			for o := range objects.List(kind) {
+				remove = append(remove, o.Ref)
+			}
+		}
+	}
+	objects = objects.Derive(put, remove, nil)
+	objects.Forget()
+	a.admitted.Store(&Admitted{objects, kept})
+}
+
 func (a *Admitter) currentHistory() *History {
 	if a.options.History == nil {
 		return nil
@@ -21,35 +78,116 @@ func (a *Admitter) currentHistory() *History {
 	return a.options.History()
 }
 
-// restoreAdmitted treats a denied object as admitted earlier if another process serves exactly this version of it.
-func (a *Admitter) restoreAdmitted(e *entry) {
-	if a.history != nil && e.admitted == nil && e.verdict.keep && a.history.Admitted[e.object.Ref] == e.form.Hash.String() {
-		e.admitted, e.under = e.form, ""
+// lastAdmitted returns the last admitted version of the object, or nil. A recreated object has none.
+func (a *Admitter) lastAdmitted(o *snapshot.Object) (previous *snapshot.Object) {
+	if a.options.Previous != nil {
+		previous = a.options.Previous(o)
+	} else {
+		previous = a.Admitted().Objects.Get(o.GroupKind(), o.Namespace, o.Name)
 	}
+	if previous == nil || previous.Withheld || previous.UID != "" && o.UID != "" && previous.UID != o.UID {
+		return nil
+	}
+	return previous
 }
 
-// restoreAccepted adds the history's versions of invalid policy objects to the previous ones.
-func (l *objectLoader) restoreAccepted(s *snapshot.Snapshot) {
-	if l.history == nil {
-		return
+// keptVersion returns the previous version that replaces a denied object, or nil. The current platform policies mutate that
+// version, and can remove it.
+func (a *Admitter) keptVersion(e *entry, now time.Time) *snapshot.Object {
+	if !e.verdict.denied || !e.verdict.keep || e.object.Withheld {
+		return nil
 	}
-	var objects []*snapshot.Object
-	for hash, previous := range l.history.Accepted {
-		if o := s.Get(previous.GroupKind(), previous.Namespace, previous.Name); o != nil && o.Hash.String() == hash {
-			objects = append(objects, previous)
+	if a.history != nil && a.history.Admitted[e.object.Ref] == e.form.Hash.String() {
+		return e.form
+	}
+	previous := a.lastAdmitted(e.object)
+	switch {
+	case previous == nil:
+		return nil
+	case previous.Hash == e.form.Hash:
+		return e.form
+	}
+	q, p := a.world.platformQuestion(previous), e.previous
+	if p == nil || p.question.key != q.key || p.object.Hash != previous.Hash && p.form.Hash != previous.Hash {
+		p = &entry{object: previous, question: q}
+		e.previous = p
+		a.ask(p)
+		a.note(e, p.reads)
+	}
+	if v := a.world.enforce(p, now); v.denied && !v.keep {
+		return nil
+	}
+	return p.form
+}
+
+// platformQuestion returns the usable platform policies that match the object.
+func (w *world) platformQuestion(o *snapshot.Object) *question {
+	all := w.question(o)
+	key := "platform|" + all.key
+	if w.questions[key] == nil {
+		w.questions[key] = &question{platform: all.platform, owner: all.owner, key: key}
+	}
+	return w.questions[key]
+}
+
+// get returns the last valid version of a policy object of the snapshot, or nil.
+func (a acceptedObjects) get(o *snapshot.Object) *snapshot.Object {
+	key := objectKey{namespace: o.Namespace, name: o.Name}
+	switch kind, _ := api.Intended(o.GroupKind()); {
+	case kind == api.KindPolicy && a.policies[key] != nil:
+		return a.policies[key].Object
+	case kind == api.KindTenant && a.tenants[key] != nil:
+		return a.tenants[key].Object
+	case kind == api.KindException && a.exceptions[key] != nil:
+		return a.exceptions[key].Object
+	}
+	return nil
+}
+
+// restoreAccepted adds the versions that other processes accepted to the previous versions of the snapshot's policy objects.
+func (l *objectLoader) restoreAccepted(current *api.World) {
+	w := l.into
+	for _, p := range slices.Concat(current.Policies, current.InvalidPolicies) {
+		w.written = append(w.written, p.Object)
+	}
+	for _, t := range current.Tenants {
+		w.written = append(w.written, t.Object)
+	}
+	for _, e := range slices.Concat(current.Exceptions, current.InvalidExceptions) {
+		w.written = append(w.written, e.Object)
+	}
+	var restored []*snapshot.Object
+	for _, o := range w.written {
+		if previous := l.storedVersion(o); previous != nil {
+			restored = append(restored, previous)
 		}
 	}
-	if l.previous.policies == nil {
-		l.previous = newAcceptedObjects()
-	}
-	read := api.Read(snapshot.Empty().Derive(objects, nil, nil))
+	read := api.Read(snapshot.Empty().Derive(restored, nil, nil))
 	for _, p := range read.Policies {
 		l.previous.policies[l.key(p.Object)] = p
 	}
 	for _, t := range read.Tenants {
-		l.previous.tenants[l.key(t.Object)] = t
+		if t.Invalid == nil {
+			l.previous.tenants[l.key(t.Object)] = t
+		}
 	}
 	for _, e := range read.Exceptions {
 		l.previous.exceptions[l.key(e.Object)] = e
 	}
+}
+
+// storedVersion returns another replica's last valid version of a policy object, or else that of an earlier process.
+func (l *objectLoader) storedVersion(o *snapshot.Object) *snapshot.Object {
+	if l.history != nil {
+		if shared := l.history.Accepted[o.Hash.String()]; shared != nil && shared.Ref == o.Ref {
+			return shared
+		}
+	}
+	if l.previous.get(o) != nil {
+		return nil
+	}
+	intended := *o
+	kind, _ := api.Intended(o.GroupKind())
+	intended.Group, intended.Kind = kind.Group, kind.Kind
+	return l.lastAdmitted(&intended)
 }

@@ -38,8 +38,8 @@ type objectLoader struct {
 // and fails closed if there is none.
 func (a *Admitter) loadObjects(w *world, s *snapshot.Snapshot, supply *Supply, before *world) {
 	l := a.newObjectLoader(w, supply.Objects, before)
-	l.restoreAccepted(s)
 	own, theirs := api.Read(snapshot.Empty().Derive(supply.Objects, nil, nil)), api.Read(s)
+	l.restoreAccepted(theirs)
 	w.undecoded = api.Undecoded(s)
 	w.findings = slices.Concat(supply.Findings, own.Findings, theirs.Findings)
 	l.loadTenants(append(own.Tenants, theirs.Tenants...), s)
@@ -52,7 +52,7 @@ func (a *Admitter) loadObjects(w *world, s *snapshot.Snapshot, supply *Supply, b
 }
 
 func (a *Admitter) newObjectLoader(w *world, supplied []*snapshot.Object, before *world) *objectLoader {
-	l := &objectLoader{Admitter: a, into: w, supplied: map[*snapshot.Object]bool{}}
+	l := &objectLoader{Admitter: a, into: w, previous: newAcceptedObjects(), supplied: map[*snapshot.Object]bool{}}
 	if before != nil {
 		l.previous = before.accepted
 	}
@@ -124,6 +124,7 @@ func (l *objectLoader) loadPolicies(policies []*api.Policy, supply *Supply) {
 		w.set = l.loader.Load(engine.Input{
 			Modules: slices.Clone(supply.Modules), Policies: policies, Library: library.Find, LibraryNames: library.Names(),
 			Data: supply.Digest, Incomplete: supply.Incomplete, MaxPolicies: w.tenancy.MaxPolicies,
+			NoFallback: l.options.Previous != nil, // a new process would not have the Loader's packages
 			Owner: func(o *snapshot.Object) (string, bool) {
 				if l.ofPlatform(o) {
 					return "", true

@@ -21,6 +21,7 @@ type world struct {
 	tenants    string // what tenancy was made from
 	grants     *tenancy.Grants
 	accepted   acceptedObjects
+	written    []*snapshot.Object // the snapshot's Policies, Tenants and PolicyExceptions, valid or not
 	undecoded  []snapshot.Diagnostic
 	index      *index.Index
 	store      *index.Store

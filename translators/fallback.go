@@ -56,6 +56,9 @@ func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Frag
 	return preview
 }
 
+// Admitter returns Options.Admitter.
+func (c *Compiler) Admitter() Admitter { return c.options.Admitter }
+
 // Owner returns the Tenant of a namespace ("" for none) and whether it is a platform namespace.
 func (c *Compiler) Owner(namespace string) (tenant string, platform bool) {
 	a, ok := c.options.Admitter.(Authority)

@@ -34,6 +34,8 @@ type Input struct {
 	LibraryNames []string
 	// Incomplete, if set, is the reason why unknown policies may be missing. Every object then fails closed.
 	Incomplete *snapshot.Diagnostic
+	// NoFallback leaves a broken package broken, instead of replacing it with the last one that this Loader compiled.
+	NoFallback bool
 }
 
 // Set is an immutable set of policies, ready to be asked. It is safe for concurrent use.
@@ -75,6 +77,10 @@ func NewLoader() *Loader {
 
 // Load makes a set. What is wrong is in its findings; the rest is in force.
 func (l *Loader) Load(in Input) *Set {
+	if in.NoFallback {
+		clear(l.good)
+		clear(l.files)
+	}
 	b := &builder{loader: l, in: in, set: &Set{units: map[string]*unit{}}, used: map[[32]byte]*module{}, files: map[string]*module{}, wanted: map[*api.Policy]string{}, byPackage: map[string][]*api.Policy{}}
 	b.collect()
 	for _, tenant := range slices.Sorted(maps.Keys(b.set.units)) {

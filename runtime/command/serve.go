@@ -19,6 +19,7 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -69,7 +70,8 @@ func (a *app) serve(ctx context.Context, paths []string, ready func(gateway.Addr
 	if err != nil {
 		return failure("state directory: %w", err)
 	}
-	return a.gateway(ctx, gateway.Options{Source: source, StateDir: dir, Log: log, Ready: ready})
+	a.fallbacks = &evaluate.Shared{}
+	return a.gateway(ctx, gateway.Options{Source: source, StateDir: dir, Log: log, Ready: ready, Fallbacks: a.fallbacks})
 }
 
 // gateway runs the gateway over a source, whose options lack what the settings say, until ctx ends.

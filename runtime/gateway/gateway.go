@@ -79,8 +79,9 @@ type Options struct {
 	Posted    http.Handler
 	// EnvoyOutput takes Envoy's standard output (access logs); nil for our own.
 	EnvoyOutput io.Writer
-	// Replica and Fallbacks share state with the other replicas in a cluster. Both are nil elsewhere.
-	Replica   *replicas.Replica
+	// Replica shares state with the other replicas in a cluster; it is nil elsewhere.
+	Replica *replicas.Replica
+	// Fallbacks passes previous versions to the compilers of NewCompiler and to Replica.
 	Fallbacks *evaluate.Shared
 	// FleetTLS, if set, replaces the certificate files of --fleet-address. The process is not ready while it returns an error.
 	FleetTLS func() (*tls.Config, error)

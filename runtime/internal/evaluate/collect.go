@@ -79,6 +79,9 @@ func (in *round) retained(x *rejection) *snapshot.Object {
 // guardrailsDeny reports whether the compiled version must go. A policy that keeps previous versions tolerates the last accepted one.
 func (in *round) guardrailsDeny(x *rejection) bool {
 	errors := in.guardrails[x.ref]
+	if x.unserved && slices.ContainsFunc(errors, isPolicyFailure) {
+		return true // the failure must not undo an earlier denial
+	}
 	return hasClass(errors, snapshot.Denied) && (forbidsPrevious(errors) || hashOf(get(in.result.Snapshot, x.ref)) != hashOf(x.previous))
 }
 
@@ -125,6 +128,7 @@ func (f *Fallback) reject(in *round, ref snapshot.Ref) *rejection {
 			}
 		}
 		f.rejections[ref] = x
+		f.state.Load().restore(x)
 		f.adopt(in, x)
 	}
 	return x

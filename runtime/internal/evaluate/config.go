@@ -29,7 +29,7 @@ type Config struct {
 	Point    policy.Point
 	// RoutePoint, if set, replaces Point for route and host policies.
 	RoutePoint policy.Point
-	// Shared holds the fallbacks of other replicas; nil for none.
+	// Shared supplies the previous versions of this and other processes; nil for none.
 	Shared *Shared
 	// Extender runs the Wasm modules; nil for none.
 	Extender translators.Extender
@@ -52,8 +52,12 @@ var _ translators.Expiring = (*policies.Admitter)(nil)
 // NewAdmitter returns the stage that evaluates policies.
 func (c Config) NewAdmitter() *policies.Admitter {
 	s := c.Settings
-	a := policies.New(policies.Options{Point: c.Point, Supply: c.Policies, AmbassadorID: s.AmbassadorID, Namespaces: s.PlatformNamespaces(), Decided: c.Decided,
-		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint, History: c.Shared.history})
+	o := policies.Options{Point: c.Point, Supply: c.Policies, AmbassadorID: s.AmbassadorID, Namespaces: s.PlatformNamespaces(), Decided: c.Decided,
+		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint}
+	if c.Shared != nil {
+		o.History, o.Previous = c.Shared.history, c.Shared.lastAdmitted
+	}
+	a := policies.New(o)
 	if c.Admitting != nil {
 		c.Admitting(a)
 	}

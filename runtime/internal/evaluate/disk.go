@@ -18,8 +18,12 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
-// file holds the last known good objects as gzip of one JSON object per line.
-const file = "last-good.objects"
+// file holds the last known good objects as gzip of one JSON object per line. Fallback records follow in lines that start with
+// recordPrefix. Builds that do not know them skip those lines.
+const (
+	file         = "last-good.objects"
+	recordPrefix = `{"object":`
+)
 
 var fileFormat = statefile.Format{Name: "last good objects", Version: 1, Layout: statefile.BinaryHeader}
 
@@ -60,7 +64,7 @@ func text(o *snapshot.Object) ([]byte, error) {
 }
 
 // save writes the objects in one step; only the owner may read them, for there are keys among them.
-func save(dir string, s *snapshot.Snapshot) (err error) {
+func save(dir string, state *lastGood) (err error) {
 	if dir == "" {
 		return nil
 	}
@@ -74,17 +78,24 @@ func save(dir string, s *snapshot.Snapshot) (err error) {
 	if err != nil {
 		return err
 	}
-	for _, k := range s.Kinds() {
-		for o := range s.List(k) {
+	for _, k := range state.accepted.Kinds() {
+		for o := range state.accepted.List(k) {
 			line, err := text(o)
 			if err != nil {
 				return err
 			}
-			// The file does not record parents, so an object from another namespace's annotation would come back as genuine.
+			// Only a record has the parent. Without it, an object from another namespace's annotation would come back as genuine.
 			if line == nil || o.Root().Namespace != o.Namespace {
 				continue
 			}
 			if _, err := z.Write(append(slices.Clip(line), '\n')); err != nil {
+				return err
+			}
+		}
+	}
+	for _, r := range state.records() {
+		if line := r.encode(); line != nil {
+			if _, err := z.Write(append(line, '\n')); err != nil {
 				return err
 			}
 		}
@@ -95,22 +106,23 @@ func save(dir string, s *snapshot.Snapshot) (err error) {
 	return fileFormat.Write(filepath.Join(dir, file), body.Bytes())
 }
 
-// load returns what save wrote; nil without an error when there is nothing.
-func load(dir string) (*snapshot.Snapshot, error) {
+// load returns what save wrote. The state is empty if there is no usable file.
+func load(dir string) (*lastGood, error) {
 	if dir == "" {
-		return nil, nil
+		return restoreState(nil, nil), nil
 	}
-	objects, err := statefile.Read(fileFormat, filepath.Join(dir, file), decode)
+	state, err := statefile.Read(fileFormat, filepath.Join(dir, file), decode)
+	if err == nil {
+		return state, nil
+	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, nil
+		err = nil
 	}
-	if err != nil {
-		return nil, err
-	}
-	return snapshot.Empty().Derive(objects, nil, nil), nil
+	return restoreState(nil, nil), err
 }
 
-func decode(body []byte) ([]*snapshot.Object, error) {
+// decode skips the lines that this build cannot read.
+func decode(body []byte) (*lastGood, error) {
 	z, err := gzip.NewReader(bytes.NewReader(body))
 	if err != nil {
 		return nil, err
@@ -120,10 +132,15 @@ func decode(body []byte) ([]*snapshot.Object, error) {
 		return nil, err
 	}
 	var objects []*snapshot.Object
+	var records []*fallbackRecord
 	for line := range bytes.Lines(lines) {
-		if o, _ := api.Decode(bytes.TrimSpace(line), snapshot.Source{}, nil); o != nil { // what is no object any more is of no use
+		if bytes.HasPrefix(line, []byte(recordPrefix)) {
+			if r := decodeRecord(line); r != nil {
+				records = append(records, r)
+			}
+		} else if o, _ := api.Decode(bytes.TrimSpace(line), snapshot.Source{}, nil); o != nil {
 			objects = append(objects, o)
 		}
 	}
-	return objects, nil
+	return restoreState(objects, records), nil
 }

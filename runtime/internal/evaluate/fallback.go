@@ -25,7 +25,7 @@ type FallbackOptions struct {
 	// Dir stores the previous versions across restarts; "" stores nothing.
 	Dir string
 	Log *slog.Logger
-	// Shared, if set, exchanges fallbacks with other replicas.
+	// Shared, if set, passes previous versions to the admission stage and exchanges fallbacks with other replicas.
 	Shared *Shared
 }
 
@@ -38,6 +38,7 @@ type Fallback struct {
 	reopen        atomic.Bool
 	held          atomic.Int64
 	accepted      atomic.Pointer[snapshot.Snapshot] // the previous version of each object
+	state         atomic.Pointer[lastGood]          // accepted, with what was served of it
 	substitutions atomic.Pointer[[]substitution]
 
 	validation validation
@@ -64,10 +65,7 @@ func NewFallback(o FallbackOptions) (*Fallback, error) {
 	}
 	f := &Fallback{options: o, validation: validation{open: o.OpenValidator}, rejections: map[snapshot.Ref]*rejection{}}
 	stored, err := load(o.Dir)
-	if stored == nil {
-		stored = snapshot.Empty()
-	}
-	f.accepted.Store(stored)
+	f.remember(stored)
 	f.shared = o.Shared.current()
 	f.substitutions.Store(new([]substitution))
 	return f, err
@@ -106,7 +104,7 @@ func (f *Fallback) Reopen() { f.reopen.Store(true) }
 func (f *Fallback) Held() int { return int(f.held.Load()) }
 
 // Save writes the previous versions to the state directory.
-func (f *Fallback) Save() error { return save(f.options.Dir, f.accepted.Load()) }
+func (f *Fallback) Save() error { return save(f.options.Dir, f.state.Load()) }
 
 // validatorRetry is the delay before units that could not be validated are tried again.
 const validatorRetry = time.Second
@@ -248,7 +246,8 @@ func (f *Fallback) publish() {
 // accept records the served versions as the previous versions of later rejections. If the result was not validated, it only
 // forgets deleted objects.
 func (f *Fallback) accept(in *round, validated bool) {
-	s, put := in.result.Snapshot, f.keptPolicyObjects(in)
+	s := in.result.Snapshot
+	var put []*snapshot.Object
 	var remove []snapshot.Ref
 	if !validated {
 		s = f.accepted.Load()
@@ -272,7 +271,7 @@ func (f *Fallback) accept(in *round, validated bool) {
 		s = s.Derive(put, remove, nil)
 		s.Forget()
 	}
-	f.accepted.Store(s)
+	f.remember(f.newState(in, s))
 }
 
 // finish corrects the result for its readers: dropped objects still exist, and a source's note that it retains a version

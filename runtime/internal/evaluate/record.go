@@ -6,12 +6,14 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"sync/atomic"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
-// fallbackRecord is one replica's fallback for one rejected version of an object. Its JSON form is stored in the cluster.
+// fallbackRecord is one replica's fallback for one rejected version of an object. Its JSON form is stored in the cluster,
+// and in the state directory without Rejected.
 type fallbackRecord struct {
 	Object snapshot.Ref `json:"object"`
 	// Rejected is the fingerprint of the only version that the record applies to.
@@ -19,15 +21,20 @@ type fallbackRecord struct {
 	// Previous is the last known good version. Even if it is not served, it determines which requests are closed. If it is
 	// embedded, the objects that carry it come first.
 	Previous []storedObject `json:"previous,omitempty"`
-	// Admitted is the hash of the previous version after mutation, if the object is denied.
-	Admitted string `json:"admitted,omitempty"`
+	// Admitted is the hash of the version that the admission stage passes on for a denied object. Mutated is that version, in the
+	// same form as Previous, if it differs from Previous.
+	Admitted string         `json:"admitted,omitempty"`
+	Mutated  []storedObject `json:"mutated,omitempty"`
 	// Withdrawn means that the previous version is too open. Dropped means that the object is new and breaks shared configuration.
 	Withdrawn bool `json:"withdrawn,omitempty"`
 	Dropped   bool `json:"dropped,omitempty"`
+	// Unserved means that no version of the object is admitted.
+	Unserved bool `json:"unserved,omitempty"`
 
-	previous *snapshot.Object
-	// obsolete is set once the object has changed. A Secret has no generation, so its fingerprint can recur later.
-	obsolete bool
+	// admitted is nil if the record has only the hash.
+	previous, admitted *snapshot.Object
+	// obsolete is set in an imported record once the object has changed. A Secret has no generation, so its fingerprint can recur later.
+	obsolete *atomic.Bool
 }
 
 type storedObject struct {
@@ -40,37 +47,68 @@ func recordName(ref snapshot.Ref) string {
 	return path.Join(ref.Namespace, ref.Kind+"."+ref.Group+"_"+ref.Name)
 }
 
+func (r fallbackRecord) withAdmitted(o *snapshot.Object) *fallbackRecord {
+	r.admitted, r.Admitted = o, o.Hash.String()
+	return &r
+}
+
+// describes reports whether o is the rejected version of an imported record, or the previous version that replaces it.
+func (r *fallbackRecord) describes(o *snapshot.Object) bool {
+	return !r.obsolete.Load() && (r.Rejected == fingerprint(o) || r.previous != nil && fingerprint(r.previous) == fingerprint(o))
+}
+
 // encode returns nil if the previous version is of a kind that is not stored.
 func (r fallbackRecord) encode() []byte {
-	r.Previous = nil
-	for o := r.previous; o != nil; o = o.Parent {
-		data, err := text(o)
-		if err != nil || data == nil {
-			return nil
-		}
-		r.Previous = slices.Insert(r.Previous, 0, storedObject{o.APIVersion, data})
+	if r.Previous = encodeWithParents(r.previous); r.Previous == nil && r.previous != nil {
+		return nil
+	}
+	if r.Mutated = nil; hashOf(r.admitted) != hashOf(r.previous) {
+		r.Mutated = encodeWithParents(r.admitted)
 	}
 	data, _ := json.Marshal(r) // The objects are valid JSON.
 	return data
 }
 
+func encodeWithParents(o *snapshot.Object) (chain []storedObject) {
+	for ; o != nil; o = o.Parent {
+		data, err := text(o)
+		if err != nil || data == nil {
+			return nil
+		}
+		chain = slices.Insert(chain, 0, storedObject{o.APIVersion, data})
+	}
+	return chain
+}
+
 // decodeRecord returns nil if this build cannot read the record.
 func decodeRecord(data []byte) *fallbackRecord {
-	r := &fallbackRecord{}
+	r := &fallbackRecord{obsolete: new(atomic.Bool)}
 	if json.Unmarshal(data, r) != nil {
 		return nil
 	}
-	for _, stored := range r.Previous {
+	r.previous, r.admitted = decodeWithParents(r.Previous, r.Object), decodeWithParents(r.Mutated, r.Object)
+	if r.previous == nil && r.Previous != nil || r.admitted == nil && r.Mutated != nil {
+		return nil
+	}
+	if r.previous != nil && r.Admitted == r.previous.Hash.String() {
+		r.admitted = r.previous
+	}
+	return r
+}
+
+// decodeWithParents returns nil unless the chain ends with a readable object of this name.
+func decodeWithParents(chain []storedObject, ref snapshot.Ref) (last *snapshot.Object) {
+	for _, stored := range chain {
 		o, _ := api.Decode(stored.JSON, snapshot.Source{}, nil)
 		if o == nil {
 			return nil
 		}
-		o.APIVersion, o.Parent, r.previous = stored.APIVersion, r.previous, o
+		o.APIVersion, o.Parent, last = stored.APIVersion, last, o
 	}
-	if r.previous != nil && r.previous.Ref != r.Object {
+	if last == nil || last.Ref != ref {
 		return nil
 	}
-	return r
+	return last
 }
 
 // fingerprint identifies a version in every replica. It covers the UID, so it never matches a recreated object.

@@ -48,6 +48,8 @@ type rejection struct {
 	// mayKeep allows the previous version. optional allows dropping a new object that breaks shared configuration.
 	mayKeep, optional bool
 	previousFailed    bool
+	// unserved means that no version of the object was admitted into the last served configuration.
+	unserved bool
 	// droppedElsewhere means that another replica has seen the object break shared configuration.
 	droppedElsewhere bool
 	// vetoed holds earlier versions that are more open than a later one asked for. It outlives further broken edits.

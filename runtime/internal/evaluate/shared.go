@@ -5,19 +5,19 @@ import (
 	"cmp"
 	"maps"
 	"reflect"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 
 	"github.com/chancery-gateway/chancery/policies"
-	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// Shared exchanges fallbacks with other replicas. A version from another replica is only a candidate: it goes through the same
-// policies, validation and access check as a local one. The zero value is ready to use, and a nil Shared shares nothing.
+// Shared passes the previous versions of a Fallback to the admission stage, and exchanges fallbacks with other replicas. A version
+// from another replica is only a candidate: it goes through the same policies, validation and access check as a local one. The zero
+// value is ready to use, and a nil Shared shares nothing.
 type Shared struct {
+	local    atomic.Pointer[lastGood]
 	imported atomic.Pointer[importedRecords]
 	exported atomic.Pointer[exportedRecords]
 }
@@ -46,6 +46,17 @@ func (s *Shared) current() *importedRecords {
 }
 
 func (s *Shared) history() *policies.History { return s.current().history }
+
+// lastAdmitted implements policies.Options.Previous. A shared record takes precedence, so that replicas agree.
+func (s *Shared) lastAdmitted(o *snapshot.Object) *snapshot.Object {
+	if r := s.current().records[o.Ref]; r != nil && r.describes(o) && (r.Withdrawn || r.admitted != nil) {
+		return r.admitted
+	}
+	if local := s.local.Load(); local != nil {
+		return served(local.admitted, o.Ref)
+	}
+	return nil
+}
 
 // Exchange imports the stored records and returns this replica's. If reevaluate is set, the caller must evaluate its snapshot
 // again; until then, Exchange returns the stored records. Calls must not overlap.
@@ -95,7 +106,7 @@ func policyHistory(records map[snapshot.Ref]*fallbackRecord) *policies.History {
 
 // previousOf returns the last known good version of a readable object, or nil.
 func (f *Fallback) previousOf(o *snapshot.Object) *snapshot.Object {
-	if r := f.shared.records[o.Ref]; r != nil && !r.obsolete && r.previous != nil && r.Rejected == fingerprint(o) {
+	if r := f.shared.records[o.Ref]; r != nil && !r.obsolete.Load() && r.previous != nil && r.Rejected == fingerprint(o) {
 		return r.previous
 	}
 	return get(f.accepted.Load(), o.Ref)
@@ -104,7 +115,7 @@ func (f *Fallback) previousOf(o *snapshot.Object) *snapshot.Object {
 // adopt applies the shared record for the rejected version, if there is one. It reports whether the candidates changed.
 func (f *Fallback) adopt(in *round, x *rejection) (changed bool) {
 	r := f.shared.records[x.ref]
-	if r == nil || r.obsolete || r.Rejected != x.fingerprint() {
+	if r == nil || r.obsolete.Load() || r.Rejected != x.fingerprint() {
 		return false
 	}
 	switch {
@@ -116,6 +127,7 @@ func (f *Fallback) adopt(in *round, x *rejection) (changed bool) {
 		if root := get(in.given, r.previous.Root().Ref); root == nil || root.UID == r.previous.Root().UID {
 			x.previous, x.previousFailed, x.optional, changed = r.previous, false, false, true
 			x.drafts, x.withheldCopy = nil, nil // Both use the previous version.
+			x.unserved = r.Unserved
 		}
 	}
 	if r.Withdrawn && x.previous != nil {
@@ -127,23 +139,8 @@ func (f *Fallback) adopt(in *round, x *rejection) (changed bool) {
 // retire stops using the record of a rejection that has ended, even if the leader fails to remove it.
 func (f *Fallback) retire(x *rejection) {
 	if r := f.shared.records[x.ref]; r != nil && x.written != nil && r.Rejected == fingerprint(x.written) {
-		r.obsolete = true
+		r.obsolete.Store(true)
 	}
-}
-
-// keptPolicyObjects returns the previous versions that the admission stage enforces in place of invalid ones.
-func (f *Fallback) keptPolicyObjects(in *round) (kept []*snapshot.Object) {
-	code := engine.Kept(snapshot.Diagnostic{}).Code
-	for i := range in.result.Diagnostics {
-		if d := &in.result.Diagnostics[i]; d.Code == code {
-			if o := get(in.given, d.Object); o != nil {
-				if previous := f.previousOf(o); previous != nil && previous.UID == o.UID && !slices.Contains(kept, previous) {
-					kept = append(kept, previous)
-				}
-			}
-		}
-	}
-	return kept
 }
 
 // export offers the fallbacks of a final round to other replicas.
@@ -151,23 +148,34 @@ func (f *Fallback) export(in *round) {
 	if f.options.Shared == nil {
 		return
 	}
-	var records []fallbackRecord
+	records := map[snapshot.Ref]*fallbackRecord{}
 	for _, d := range in.given.Findings() {
 		if d.Object.Name == "" && d.Code.Class == snapshot.Unresolved { // The kind cannot be listed, so its objects may still exist.
 			for ref, r := range f.shared.records {
 				if ref.GroupKind() == d.Object.GroupKind() {
-					records = append(records, *r)
+					records[ref] = r
 				}
 			}
 		}
 	}
-	for _, previous := range f.keptPolicyObjects(in) {
-		records = append(records, fallbackRecord{Object: previous.Ref, Rejected: fingerprint(get(in.given, previous.Ref)), previous: previous})
-	}
 	for _, x := range f.rejections {
-		if r, ok := in.record(x); ok {
-			records = append(records, r)
+		if r := in.record(x); r != nil {
+			records[x.ref] = r
 		}
+	}
+	for rejected, kept := range in.admission().Kept {
+		r := records[kept.Ref]
+		switch {
+		case r != nil:
+		case configuresEvaluation(kept.Ref):
+			r = &fallbackRecord{Object: kept.Ref, Rejected: fingerprint(rejected), previous: kept}
+		default: // generated by a Wasm module, or served without validation
+			r = &fallbackRecord{Object: kept.Ref, Rejected: fingerprint(rejected)}
+		}
+		if !configuresEvaluation(kept.Ref) {
+			r = r.withAdmitted(kept)
+		}
+		records[kept.Ref] = r
 	}
 	f.options.Shared.exported.Store(&exportedRecords{revision: f.shared.revision, encoded: sync.OnceValue(func() map[string][]byte {
 		encoded := map[string][]byte{}
@@ -180,10 +188,10 @@ func (f *Fallback) export(in *round) {
 	})})
 }
 
-// record describes the fallback of x. ok is false if a replica without history reaches the same result.
-func (in *round) record(x *rejection) (r fallbackRecord, ok bool) {
-	r.Object = x.ref
-	switch admitted := in.admitted(x.ref); {
+// record describes the fallback of x. It returns nil if a replica without history reaches the same result.
+func (in *round) record(x *rejection) *fallbackRecord {
+	r := &fallbackRecord{Object: x.ref}
+	switch admitted := served(in.admission().Objects, x.ref); {
 	case x.previous == nil:
 		r.Dropped = x.action == drop && x.optional
 	case x.vetoed[x.previous.Hash]:
@@ -191,10 +199,13 @@ func (in *round) record(x *rejection) (r fallbackRecord, ok bool) {
 	case x.class == snapshot.Denied && x.action != drop && admitted != nil:
 		r.previous, r.Admitted = x.previous, admitted.Hash.String()
 	case x.class == snapshot.Unreadable, x.class == snapshot.Invalid && x.previous.Hash != x.version.hash:
-		r.previous = x.previous
+		r.previous, r.Unserved = x.previous, admitted == nil
 	}
-	if r.previous != nil || r.Dropped {
-		r.Rejected = x.fingerprint()
+	if r.previous == nil && !r.Dropped {
+		return nil
 	}
-	return r, r.Rejected != ""
+	if r.Rejected = x.fingerprint(); r.Rejected == "" {
+		return nil
+	}
+	return r
 }

@@ -30,7 +30,10 @@ type testReplica struct {
 	diagnostics []snapshot.Diagnostic
 }
 
-func newTestReplica(t *testing.T, v Validator) *testReplica {
+func newTestReplica(t *testing.T, v Validator) *testReplica { return newTestProcess(t, v, "") }
+
+// newTestProcess returns a replica with a state directory.
+func newTestProcess(t *testing.T, v Validator, dir string) *testReplica {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	settings.AddFlags(flags)
 	s, err := settings.Load(flags)
@@ -38,7 +41,10 @@ func newTestReplica(t *testing.T, v Validator) *testReplica {
 		t.Fatal(err)
 	}
 	r := &testReplica{t: t}
-	f, _ := NewFallback(FallbackOptions{Shared: &r.Shared, OpenValidator: func(context.Context, *ir.Bootstrap) (Validator, error) { return v, nil }})
+	f, err := NewFallback(FallbackOptions{Dir: dir, Shared: &r.Shared, OpenValidator: func(context.Context, *ir.Bootstrap) (Validator, error) { return v, nil }})
+	if err != nil {
+		t.Fatal(err)
+	}
 	r.evaluator = Evaluator{Compiler: Config{Settings: s, Point: policy.PointCompile, Shared: &r.Shared}.NewCompiler(), Fallback: f}
 	return r
 }
@@ -47,6 +53,9 @@ func newTestReplica(t *testing.T, v Validator) *testReplica {
 func (r *testReplica) serve(s *snapshot.Snapshot) (resources string) {
 	result, err := r.evaluator.Evaluate(r.t.Context(), s)
 	if err != nil {
+		r.t.Fatal(err)
+	}
+	if err := r.evaluator.Fallback.Save(); err != nil {
 		r.t.Fatal(err)
 	}
 	r.diagnostics = result.Diagnostics
