@@ -188,9 +188,7 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 		}
 	}
 	vacated := len(a.vacated) > 0
-	for _, e := range decided {
-		a.decide(e, now)
-	}
+	decided = a.decideAll(decided, now)
 	p, r := a.settle(decided, claims, now)
 	a.recordAdmitted(decided, remove, before)
 	put, remove = append(put, p...), append(remove, r...)

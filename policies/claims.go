@@ -91,7 +91,7 @@ func (a *Admitter) settle(decided []*entry, stale map[claimed]bool, now time.Tim
 			e.admitted = nil
 		case previous != nil:
 			e.admitted, a.kept[e.object.Ref] = previous, e
-		case !e.verdict.denied:
+		case !e.verdict.denied || isFact(e.object):
 			e.admitted = e.form
 		case e.verdict.platform:
 			e.admitted = nil

@@ -55,6 +55,7 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 		v.Broken = append(v.Broken, p.ID)
 	}
 	a.guardrails.addTo(v)
+	v.Denied = v.Denied || slices.ContainsFunc(v.Findings, func(d snapshot.Diagnostic) bool { return d.KeepServing && d.Severity == snapshot.Error })
 	return v
 }
 

@@ -298,10 +298,12 @@ func (a *Admitter) decideRoutes(d *routeDecision) {
 		d.reads = append(d.reads, e.answer.Reads...)
 		v := a.world.enforce(&entry{object: d.object, question: d.question(e), results: e.answer.Results, failures: e.answer.Failures}, now)
 		for _, f := range v.findings {
-			f.Missing = e.missing(&f)
+			if !f.KeepServing { // otherwise the route would not stay closed until the other object arrives
+				f.Missing = e.missing(&f)
+			}
 			if f.Path = e.Source.Field(f.Path); e.Added != nil {
 				f.Path, f.Message = "", "route added by a Wasm module: "+f.Message
-				if f.Severity == snapshot.Error {
+				if f.Severity == snapshot.Error && !f.KeepServing {
 					f.Code = codeModuleRoute
 				}
 			}

@@ -94,7 +94,7 @@ func (a *Admitter) lastAdmitted(o *snapshot.Object) (previous *snapshot.Object) 
 // keptVersion returns the previous version that replaces a denied object, or nil. The current platform policies mutate that
 // version, and can remove it.
 func (a *Admitter) keptVersion(e *entry, now time.Time) *snapshot.Object {
-	if !e.verdict.denied || !e.verdict.keep || e.object.Withheld {
+	if !e.keepsPrevious() {
 		return nil
 	}
 	if a.history != nil && a.history.Admitted[e.object.Ref] == e.form.Hash.String() {
@@ -114,7 +114,7 @@ func (a *Admitter) keptVersion(e *entry, now time.Time) *snapshot.Object {
 		a.ask(p)
 		a.note(e, p.reads)
 	}
-	if v := a.world.enforce(p, now); v.denied && !v.keep {
+	if v := a.world.enforce(p, now); v.denied && !v.keep && !isFact(previous) {
 		return nil
 	}
 	return p.form

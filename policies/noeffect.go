@@ -60,6 +60,9 @@ func (w *world) emptyMatches(p *engine.Policy) (out []snapshot.Diagnostic) {
 			warn("spec.points", "use cli, webhook, compile or audit", "%q is not an enforcement point", point)
 		}
 	}
+	if !slices.Contains([]string{"", "remove", "keepLastGood", onDenyReport}, p.Spec.OnDeny) {
+		warn("spec.onDeny", "use remove, keepLastGood or report", "onDeny %q is not valid, so denied objects are removed", p.Spec.OnDeny)
+	}
 	if p.IsMerge() && p.Spec.Enforcement != api.EnforceDeny {
 		warn("spec.enforcement", "use deny, and preview the effect with `chancery policy diff`", "a merge policy with enforcement %s is never evaluated", p.Spec.Enforcement)
 	}
@@ -79,7 +82,7 @@ func excludedKind(p *engine.Policy, name string) string {
 	}
 	kind, _, _ := strings.Cut(name, ".")
 	known := slices.ContainsFunc(schema.Kinds, match.TakesKind) || match.TakesKind(snapshot.KindService)
-	hasRoutes := strings.HasSuffix(kind, "Route") || strings.HasSuffix(kind, "Mapping") || kind == "Ingress"
+	hasRoutes := snapshot.Ref{Kind: kind}.IsRoute()
 	hasHosts := slices.Contains([]string{"Host", "Gateway", "ListenerSet", "Ingress", "TCPMapping"}, kind)
 	switch in := p.Inputs; {
 	case !known, in.TakesObject(kind), in.Routes && hasRoutes, in.Hosts && hasHosts:

@@ -69,7 +69,10 @@ type entry struct {
 
 // verdict is what came of it.
 type verdict struct {
+	// denied means that the version must not be served. keep allows the previous version in its place.
 	denied, keep bool
+	// incomplete means that a policy that mutates has failed, so the object may lack mutations.
+	incomplete bool
 	// platform is set if a platform policy denies the object or fails on it.
 	platform bool
 	findings []snapshot.Diagnostic
@@ -243,36 +246,38 @@ func about(o *snapshot.Object, s snapshot.Severity, c *snapshot.Code, p *engine.
 
 // enforce applies enforcement modes and exceptions to the results of an evaluation.
 func (w *world) enforce(e *entry, now time.Time) (v verdict) {
-	refuse := func(p *engine.Policy, keep bool) {
-		v.keep = (v.keep || !v.denied) && keep
-		v.denied, v.platform = true, v.platform || p.Tenant == ""
-	}
 	for _, r := range e.results {
-		p, severity, code := r.Policy, snapshot.Warning, engine.CodeWarned
-		at := w.enforcement(p)
-		help := ""
-		switch {
+		p := r.Policy
+		d := about(e.object, snapshot.Warning, engine.CodeWarned, p, r.Rule, r.Path, r.Message, "")
+		switch at := w.enforcement(p); {
 		case at == api.EnforceDryRun || at == api.EnforceAudit:
-			severity, code = snapshot.Info, engine.CodeDryRun
+			d.Severity, d.Code = snapshot.Info, engine.CodeDryRun
 		case r.Rule.Name == "warn" || at == api.EnforceWarn:
 		default:
+			d.Severity, d.Code = snapshot.Error, engine.CodeDenied
 			if x := w.waiver(p, e.object, now); x != nil {
-				severity, code = snapshot.Info, engine.CodeWaived
-				help = fmt.Sprintf("waived until %s by %s for %s: %s", x.Spec.Expires, x.Object.Ref, x.Spec.Owner, x.Spec.Reason)
-				break
+				d.Severity, d.Code = snapshot.Info, engine.CodeWaived
+				d.Help = fmt.Sprintf("waived until %s by %s for %s: %s", x.Spec.Expires, x.Object.Ref, x.Spec.Owner, x.Spec.Reason)
+			} else if p.Spec.OnDeny == onDenyReport {
+				w.reportOnly(&d, p)
+			} else {
+				v.deny(p.Tenant == "", p.Spec.KeepsLastGood())
 			}
-			severity, code = snapshot.Error, engine.CodeDenied
-			refuse(p, p.Spec.KeepsLastGood())
 		}
-		v.findings = append(v.findings, about(e.object, severity, code, p, r.Rule, r.Path, r.Message, help))
+		v.findings = append(v.findings, d)
 	}
 	fail := func(p *engine.Policy, c *snapshot.Code, message, help string) {
-		if at := w.enforcement(p); at != api.EnforceDeny || p.Spec.FailsOpen() {
-			v.findings = append(v.findings, about(e.object, snapshot.Warning, c, p, nil, "", message, help))
-			return
+		d, mutates := about(e.object, snapshot.Error, c, p, nil, "", message, help), len(p.Spec.Writes) > 0
+		switch {
+		case w.enforcement(p) != api.EnforceDeny || p.Spec.FailsOpen():
+			d.Severity = snapshot.Warning
+		case p.Spec.OnDeny == onDenyReport && !mutates:
+			w.reportOnly(&d, p)
+		default:
+			v.deny(p.Tenant == "", true)
+			v.incomplete = v.incomplete || mutates && p.Tenant == ""
 		}
-		refuse(p, true)
-		v.findings = append(v.findings, about(e.object, snapshot.Error, c, p, nil, "", message, help))
+		v.findings = append(v.findings, d)
 	}
 	for _, f := range e.failures {
 		fail(f.Policy, f.Code, fmt.Sprintf("policy %s: %s", f.Policy.ID, f.Message), "")
@@ -285,7 +290,8 @@ func (w *world) enforce(e *entry, now time.Time) (v verdict) {
 		fail(p, engine.CodeBroken, fmt.Sprintf("policy %s cannot evaluate the object: %s", p.ID, why), "correct the policy, or set onFailure: open")
 	}
 	for _, f := range e.mutation.faults {
-		refuse(f.policy, true)
+		v.deny(f.policy.Tenant == "", true)
+		v.incomplete = true
 		v.findings = append(v.findings, f.finding)
 	}
 	for _, n := range e.mutation.notes {
@@ -293,15 +299,14 @@ func (w *world) enforce(e *entry, now time.Time) (v verdict) {
 			v.findings = append(v.findings, n)
 		}
 	}
-	for i := range v.findings {
-		v.findings[i].KeepPrevious = v.keep && v.findings[i].Severity == snapshot.Error
-	}
+	v.markErrors(e.object)
 	return v
 }
 
 // decide records the admission decision on an object.
 func (a *Admitter) decide(e *entry, now time.Time) {
 	v := a.world.enforce(e, now)
+	a.inheritDenial(e, &v)
 	if a.options.Decided != nil {
 		a.tell(e, e.verdict.findings, v.findings, now)
 	}
@@ -339,6 +344,9 @@ func (a *Admitter) tell(e *entry, before, after []snapshot.Diagnostic, now time.
 	worst := func(ds []snapshot.Diagnostic) map[string]snapshot.Diagnostic {
 		m := map[string]snapshot.Diagnostic{}
 		for _, d := range ds {
+			if d.Policy == "" {
+				continue // inherited from a Service, whose own decision is logged
+			}
 			if have, ok := m[d.Policy]; !ok || d.Severity < have.Severity {
 				m[d.Policy] = d
 			}

@@ -12,7 +12,7 @@ const (
 	Unreadable
 	// Invalid means that the object's own content is wrong. Its previous version may keep serving.
 	Invalid
-	// Denied means that a policy denied the object or could not evaluate it. See Diagnostic.KeepPrevious.
+	// Denied means that a policy denied the object or could not evaluate it. See Diagnostic.KeepPrevious and KeepServing.
 	Denied
 	// Forbidden means that the object claims something outside its namespace's authority. The claim is dropped, and no
 	// route is closed on its behalf.

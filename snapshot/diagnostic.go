@@ -89,6 +89,9 @@ type Diagnostic struct {
 	KeepPrevious bool `json:"-"`
 	// Missing is set on an error that the arrival of another object can fix, although its class also covers other errors.
 	Missing Missing `json:"-"`
+	// KeepServing is set on a diagnostic of class Denied that does not change what is served. As an error, it still fails commands
+	// and admission reviews.
+	KeepServing bool `json:"-"`
 	// Document is the text of an object that could not be decoded, from which the evaluator recovers the readable part.
 	// It is never printed.
 	Document string `json:"-"`

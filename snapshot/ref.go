@@ -33,6 +33,11 @@ func (r Ref) String() string {
 // GroupKind returns the group and kind of the object.
 func (r Ref) GroupKind() GroupKind { return GroupKind{Group: r.Group, Kind: r.Kind} }
 
+// IsRoute reports whether objects of the kind only add routes, so that no other object's translation depends on them.
+func (r Ref) IsRoute() bool {
+	return strings.HasSuffix(r.Kind, "Mapping") || strings.HasSuffix(r.Kind, "Route") || r.Kind == "Ingress"
+}
+
 // Compare orders references by group, kind, namespace and name.
 func (r Ref) Compare(o Ref) int {
 	switch {

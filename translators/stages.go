@@ -66,7 +66,7 @@ func CloseObjects(p *ir.Program, objects map[snapshot.Ref]bool) *ir.Program {
 func deniedObjects(diagnostics []snapshot.Diagnostic) map[snapshot.Ref]bool {
 	denied := map[snapshot.Ref]bool{}
 	for _, d := range diagnostics {
-		if d.Severity == snapshot.Error && d.Code.Class == snapshot.Denied {
+		if d.Severity == snapshot.Error && d.Code.Class == snapshot.Denied && !d.KeepServing {
 			denied[d.Object] = true
 		}
 	}

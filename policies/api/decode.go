@@ -97,7 +97,7 @@ func (w *World) checkPolicy(p *Policy) bool {
 		ok = w.fail(o, codeValue, "spec.match.namespaceSelector", err.Error(), "use matchLabels and matchExpressions as in a Kubernetes label selector")
 	}
 	if s.OnDeny != "" {
-		oneOf("spec.onDeny", s.OnDeny, "remove", "keepLastGood")
+		oneOf("spec.onDeny", s.OnDeny, "remove", "keepLastGood", "report")
 	}
 	if s.OnFailure != "" {
 		oneOf("spec.onFailure", s.OnFailure, "closed", "open")

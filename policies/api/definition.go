@@ -65,7 +65,7 @@ var definitions = []definition{
 			"": must([]any{rule(`[has(self.rego) && self.rego != '', has(self.library) && self.library != '', has(self.package) && self.package != ''].filter(is, is).size() == 1`,
 				"set exactly one of rego, library and package")}),
 			"enforcement": one("", "deny", "warn", "dryrun", "audit"), "points[]": one("cli", "webhook", "compile", "audit"),
-			"onDeny": one("", "remove", "keepLastGood"), "onFailure": one("", "closed", "open"),
+			"onDeny": one("", "remove", "keepLastGood", "report"), "onFailure": one("", "closed", "open"),
 			"deadline": must([]any{rule(`self == '' || self.matches('^[+]?(([0-9]+([.][0-9]*)?|[.][0-9]+)(ns|us|µs|μs|ms|s|m|h))+$') && duration(self) > duration('0s') && duration(self) <= duration('10s')`,
 				"must be a duration such as 50ms, at most 10s")}),
 			"writes": {"maxItems": maxWrites},

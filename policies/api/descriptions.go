@@ -18,7 +18,7 @@ var descriptions = map[string]map[string]string{
 		"enforcement":              "Effect of a denial. The default is deny.",
 		"points":                   "Enforcement points at which the policy is evaluated. The default is all.",
 		"priority":                 "The higher priority wins when mutations conflict. With equal priorities, neither is applied.",
-		"onDeny":                   "Whether a denied object is removed (default) or keeps its last admitted version.",
+		"onDeny":                   "Whether the gateway removes a denied object (default), keeps its last admitted version, or serves it and reports the violation.",
 		"onFailure":                "Whether the policy fails closed (default) or open if it cannot be evaluated.",
 		"writes":                   "Fields that mutate may change, such as spec.timeout_ms or metadata.labels.",
 		"deadline":                 "Evaluation budget for one object. The default is 100ms, and the maximum is 10s.",

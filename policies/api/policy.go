@@ -82,8 +82,9 @@ type PolicySpec struct {
 	Points []Point `json:"points,omitzero"`
 	// Priority orders policies, highest first: of two mutations of one path that conflict none is applied unless the priorities differ.
 	Priority int `json:"priority,omitzero"`
-	// OnDeny is remove (default) or keepLastGood: a denied object then stays in the form that was last admitted.
-	// +kubebuilder:validation:Enum={remove,keepLastGood}
+	// OnDeny selects what the gateway serves for a denied object: nothing (remove, the default), its last admitted version
+	// (keepLastGood), or the object itself (report).
+	// +kubebuilder:validation:Enum={remove,keepLastGood,report}
 	OnDeny string `json:"onDeny,omitzero"`
 	// OnFailure is closed (default) or open: what becomes of an object that the policy cannot judge because it is broken.
 	// +kubebuilder:validation:Enum={closed,open}

@@ -57,7 +57,7 @@ var (
 // Findings about objects, when rules are asked.
 var (
 	CodeDenied = snapshot.Denied.Code("CH-POLICY-040", "Object denied by a policy",
-		"An enforced policy denies the object. The object is not applied, or its last admitted version stays active.",
+		"An enforced policy denies the object. The object is not applied, or its last admitted version stays active. The gateway still uses a Namespace, a Service, and an object whose policy has onDeny: report.",
 		"Change the object as described in the message, or ask the policy owner for an exception.")
 	CodeWarned = snapshot.Notice.Code("CH-POLICY-041", "Policy warning",
 		"A policy warns about the object, or would deny it if it were enforced.", "Change the object as described in the message.")

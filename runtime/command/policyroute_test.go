@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -194,4 +195,50 @@ func TestHostPolicyDoesNotUncoverDefaultHost(t *testing.T) {
 	if code, out, errs := call(t, manifest, "compile", "-", "--envoy", "none"); code != exitErrors || strings.Contains(out, "/clear/") || !strings.Contains(errs, "CH-POLICY-040") {
 		t.Errorf("exit code %d, or the route is served\n%s", code, errs)
 	}
+}
+
+// The steps of "Roll out a policy" in docs/policies.md, with a route that violates the policy throughout.
+func TestPolicyRollout(t *testing.T) {
+	rules := func(fields string) string {
+		return "# METADATA\n# custom: {match: {kinds: [Mapping]}, " + fields + "}\npackage chancery.admission.owner\n\ndeny contains \"no owner\" if not input.object.metadata.labels.owner\n"
+	}
+	const host = "shop.localhost"
+	s := start(t, map[string]string{"base.yaml": listeners, "m.yaml": mapping("m", host, "/m/", backend(t, "one"))})
+	source, decisions := &served{t: t, dir: t.TempDir()}, filepath.Join(t.TempDir(), "decisions")
+	reports := func(severity string) func() bool {
+		return func() bool {
+			return slices.ContainsFunc(s.findings(), func(f report.Finding) bool { return f.Code == "CH-POLICY-040" && f.Severity == severity })
+		}
+	}
+	expect := func(step, severity string, status int) {
+		t.Helper()
+		testenv.Eventually(t, step+": the diagnostic", reports(severity))
+		testenv.Eventually(t, step+": the response", func() bool { got, _ := s.get(host, "/m/"); return got == status })
+	}
+	restart := func() { s.stop(context.Canceled); s.run() }
+
+	source.write("p.rego", rules("onDeny: report"))
+	if code, out, errs := call(t, "", "check", s.dir, "--envoy", "none", "--policies", source.dir); code != exitErrors || !strings.Contains(out, "error: no owner [CH-POLICY-040]") {
+		t.Errorf("check: exit code %d\n%s%s", code, out, errs)
+	}
+	s.args = append(s.args, "--policies", source.dir, "--policy-log", decisions, "--state-dir", t.TempDir(), "--shutdown-grace", "1s")
+	restart()
+	expect("report", "warning", 200)
+	if _, metrics := (&served{t: t, clear: s.health}).get("127.0.0.1", "/metrics"); !strings.Contains(metrics, `chancery_policy_reported_objects{policy="owner"} 1`) {
+		t.Error("the metrics lack the violation")
+	}
+	testenv.Eventually(t, "the decision is logged", func() bool {
+		text, _ := os.ReadFile(decisions)
+		return strings.Contains(string(text), "CH-POLICY-040")
+	})
+
+	source.write("p.rego", rules("onDeny: keepLastGood"))
+	expect("keepLastGood", "error", 200)
+	restart()
+	expect("after a restart", "error", 200)
+	if _, metrics := (&served{t: t, clear: s.health}).get("127.0.0.1", "/metrics"); strings.Contains(metrics, "chancery_policy_reported_objects{") {
+		t.Error("the metrics still have the violation")
+	}
+	source.write("p.rego", rules("onDeny: remove"))
+	expect("remove", "error", 404)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -24,6 +25,7 @@ var (
 	descClients  = prometheus.NewDesc("chancery_xds_clients", "Connected xDS clients.", nil, nil)
 	descRejected = prometheus.NewDesc("chancery_xds_rejected_resources", "Published resources that a connected client has NACKed, summed over clients.", nil, nil)
 	descExpiry   = prometheus.NewDesc("chancery_certificate_expiry_timestamp_seconds", "Expiry of each leaf certificate in use.", []string{"secret"}, nil)
+	descReported = prometheus.NewDesc("chancery_policy_reported_objects", "Objects that a policy denies and the gateway still uses: Namespaces, Services, and all under `onDeny: report`.", []string{"policy"}, nil)
 	descLogLevel = prometheus.NewDesc("ambassador_log_level", "1 if debug logging is enabled.", []string{"level"}, nil)
 	descInfo     = prometheus.NewDesc("ambassador_diagnostics_info", "Always 1.", []string{"version", "ambassador_id", "cluster_id", "single_namespace"}, nil)
 )
@@ -33,7 +35,7 @@ type stateCollector struct{ *Gateway }
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descLogLevel, descInfo} {
+	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descReported, descLogLevel, descInfo} {
 		to <- d
 	}
 }
@@ -66,6 +68,9 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	gauge(descClients, int64(len(nodes)))
 	gauge(descRejected, int64(rejected))
+	for policy, objects := range reportedObjects(g.pipeline.Findings()) {
+		gauge(descReported, int64(len(objects)), policy)
+	}
 	if r := g.pipeline.Result(); r != nil {
 		for _, secret := range r.Program.Secrets {
 			if leaf := firstCertificate(secret.Certificate); leaf != nil {
@@ -73,6 +78,20 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 			}
 		}
 	}
+}
+
+// reportedObjects returns the denied objects that are still served, by policy.
+func reportedObjects(diagnostics []snapshot.Diagnostic) map[string]map[snapshot.Ref]bool {
+	objects := map[string]map[snapshot.Ref]bool{}
+	for i := range diagnostics {
+		if d := &diagnostics[i]; d.KeepServing && d.Code == engine.CodeDenied {
+			if objects[d.Policy] == nil {
+				objects[d.Policy] = map[snapshot.Ref]bool{}
+			}
+			objects[d.Policy][d.Object] = true
+		}
+	}
+	return objects
 }
 
 // configHash leaves out endpoints, which change too often to compare between replicas.

@@ -48,12 +48,13 @@ type policyResult struct {
 	Properties map[string]string   `json:"properties"`
 }
 
-// policyReports returns the results of audit and dryrun policies by namespace.
+// policyReports returns the violations of served objects by namespace: the results of audit and dryrun policies, and the denials
+// that are only reported.
 func policyReports(o Observation) map[string]policyReport {
 	reports := map[string]policyReport{}
 	for i := range o.Findings {
 		d := &o.Findings[i]
-		if d.Code != engine.CodeDryRun {
+		if d.Code != engine.CodeDryRun && (d.Code != engine.CodeDenied || !d.KeepServing) {
 			continue
 		}
 		object := o.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)

@@ -258,3 +258,13 @@ func TestDataChangeEvaluatesAgain(t *testing.T) {
 	next.Modules, current = current.Modules, next
 	expect(t, a, s, "error cart: NO")
 }
+
+func TestConstraintOnDeny(t *testing.T) {
+	annotated := func(value string) *policies.Supply {
+		return read(t, "all.yaml", always+strings.Replace(constraint("Always", ""), "name: c", "name: c, annotations: {chancery.dev/on-deny: "+value+"}", 1))
+	}
+	expect(t, admitter(annotated("report")), load(t, cart), "warning cart: hit")
+	if found := annotated("reprot").Check(); len(found) != 1 || !strings.Contains(found[0].Message, "chancery.dev/on-deny") {
+		t.Errorf("a misspelled value gives %v", found)
+	}
+}

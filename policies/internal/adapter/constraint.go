@@ -20,6 +20,9 @@ import (
 //go:embed review.rego
 var reviewModule []byte
 
+// onDenyAnnotation sets a constraint's onDeny. Gatekeeper ignores it.
+const onDenyAnnotation = "chancery.dev/on-deny"
+
 type constraintSpec struct {
 	Match                    constraintMatch `json:"match"`
 	Parameters               map[string]any  `json:"parameters"`
@@ -81,12 +84,17 @@ func decodeConstraint(o *snapshot.Object) *constraint {
 	if c.constraintSpec, c.invalid = decodeSpec(o); c.Parameters == nil {
 		c.Parameters = map[string]any{}
 	}
+	onDeny := o.Annotations[onDenyAnnotation]
+	if !slices.Contains([]string{"", "remove", "keepLastGood", "report"}, onDeny) {
+		c.invalid = cmp.Or(c.invalid, fmt.Errorf(`the annotation %s must be "remove", "keepLastGood" or "report", found %q`, onDenyAnnotation, onDeny))
+		onDeny = ""
+	}
 	actions, everywhere := c.ScopedEnforcementActions, []enforcementPoint{{"*"}}
 	if c.EnforcementAction != "scoped" || c.invalid != nil && len(actions) == 0 {
 		actions = []scopedAction{{cmp.Or(c.EnforcementAction, "deny"), everywhere}}
 	}
 	for _, scoped := range actions {
-		action := api.PolicySpec{Enforcement: api.Enforcement(scoped.Action)}
+		action := api.PolicySpec{Enforcement: api.Enforcement(scoped.Action), OnDeny: onDeny}
 		if !slices.Contains([]string{"deny", "warn", "dryrun"}, scoped.Action) {
 			c.invalid = cmp.Or(c.invalid, fmt.Errorf(`the enforcement action must be "deny", "warn" or "dryrun", found %q`, scoped.Action))
 			action.Enforcement = api.EnforceDeny
@@ -185,7 +193,7 @@ func (g *gatekeeper) addConstraint(c *constraint, name string) {
 
 // module generates the policy for one action. A broken policy has neither parameters nor a match in its text.
 func (c *constraint) module(id string, action api.PolicySpec, t *template, broken *snapshot.Diagnostic) engine.Module {
-	custom, match := map[string]any{"id": id, "enforcement": action.Enforcement, "points": action.Points}, []byte("{}")
+	custom, match := map[string]any{"id": id, "enforcement": action.Enforcement, "points": action.Points, "onDeny": action.OnDeny}, []byte("{}")
 	if broken == nil {
 		custom["match"], custom["defaults"] = api.Match{Kinds: c.Match.kinds()}, withDefaults(c.Parameters, t.schema)
 		if t.schema["type"] == "object" { // older templates have schemas that are not valid JSON Schema

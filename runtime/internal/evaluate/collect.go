@@ -30,7 +30,7 @@ func newRound(given *snapshot.Snapshot, r *translators.Result) *round {
 func indexErrors(diagnostics []snapshot.Diagnostic) (index errorIndex) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
-		if d.Severity != snapshot.Error {
+		if d.Severity != snapshot.Error || d.KeepServing {
 			continue
 		}
 		if c := d.Code.Class; c == snapshot.Invalid || c == snapshot.Denied || c == snapshot.Unresolved || c == snapshot.Unreadable {

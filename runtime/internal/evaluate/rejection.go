@@ -113,10 +113,8 @@ func (x *rejection) report(in *round) (out []snapshot.Diagnostic) {
 	return out
 }
 
-// IsRoute reports whether objects of the kind only add routes, so that no other object's translation depends on them.
-func IsRoute(ref snapshot.Ref) bool {
-	return isMapping(ref) || strings.HasSuffix(ref.Kind, "Route") || ref.Kind == "Ingress"
-}
+// IsRoute is ref.IsRoute.
+func IsRoute(ref snapshot.Ref) bool { return ref.IsRoute() }
 
 func isMapping(ref snapshot.Ref) bool { return strings.HasSuffix(ref.Kind, "Mapping") }
 

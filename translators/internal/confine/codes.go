@@ -24,8 +24,6 @@ var (
 	codeLimit = snapshot.Forbidden.Code("CH-TENANT-007", "Tenant limit exceeded",
 		"The tenant has more objects of this kind than spec.limits allows. The oldest ones are served.",
 		"Delete an object, or raise the limit.")
-	codeParentDenied = snapshot.Denied.Code("CH-TENANT-008", "Embedded object of a denied object",
-		"A policy denied the object whose annotation defines this one.", "Fix the annotated object.")
 	codeIgnoredGuard = snapshot.Closed.Code("CH-TENANT-009", "Routes closed for a tenant's gateway-wide guard",
 		"A tenant's AuthService or Module resource restricts access. Chancery ignores the object, and the gateway has no guard of that kind.",
 		"Move the guard to a platform namespace, or delete the object to serve the routes without it.")

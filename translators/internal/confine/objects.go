@@ -156,7 +156,7 @@ func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared
 	case owner.Platform:
 		return nil
 	case root != o && get(given, root.Ref) != nil && get(s.in, root.Ref) == nil:
-		return &violation{codeParentDenied, "", fmt.Sprintf("a policy denied %s, which defines this object", root.Ref), "fix " + root.Ref.String()}
+		return &violation{tenancy.CodeParentDenied, "", fmt.Sprintf("a policy denied %s, which defines this object", root.Ref), "fix " + root.Ref.String()}
 	case owner.Tenant != nil && tenancy.GatewayWide(o.GroupKind()) && s.serves(s.in, o):
 		return &violation{codeGatewayWide, "metadata.namespace",
 			fmt.Sprintf("tenant %s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant.Name, o.Kind), "move it to a platform namespace"}

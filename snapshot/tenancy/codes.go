@@ -1,0 +1,7 @@
+package tenancy
+
+import "github.com/chancery-gateway/chancery/snapshot"
+
+// CodeParentDenied reports an object in the annotation of a denied object.
+var CodeParentDenied = snapshot.Denied.Code("CH-TENANT-008", "Embedded object of a denied object",
+	"A policy denied the object whose annotation defines this one.", "Fix the annotated object.")
