@@ -1,7 +1,10 @@
 package evaluate
 
 import (
+	"crypto/x509"
+	"encoding/pem"
 	"fmt"
+	"net/http/httptest"
 	"os"
 	"reflect"
 	"strings"
@@ -51,6 +54,19 @@ func TestHistorySurvivesTheProcess(t *testing.T) {
 	failingMutator := policyLine("q", "admission", writes, strings.Replace(connect, "77", "to_number(input.object.spec.prefix)", 1))
 	host := emissaryLine("Host", "shop", "hostname: shop.test, requestPolicy: {insecure: {action: Route}}")
 	tenantRoute := strings.Replace(emissaryLine("Mapping", "t", "hostname: shop.test, prefix: /t/, service: t"), "default", "shop", 1)
+	issuer := httptest.NewTLSServer(nil)
+	issuer.Close()
+	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
+	if err != nil {
+		t.Fatal(err)
+	}
+	secure := func(certificate []byte) string {
+		return emissaryLine("Listener", "tls", "port: 8443, protocol: HTTPS, securityModel: SECURE, hostBinding: {namespace: {from: ALL}}") +
+			emissaryLine("Host", "secure", "hostname: example.com, tlsSecret: {name: s}") +
+			fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: default, uid: first}, type: kubernetes.io/tls, stringData: {tls.crt: %q, tls.key: %q}}\n",
+				pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+	}
+	renewed, broken := secure(issuer.Certificate().Raw), secure([]byte("invalid"))
 	foreign := embedded("service: a, namespace: third")
 
 	for name, c := range map[string]struct {
@@ -80,6 +96,8 @@ func TestHistorySurvivesTheProcess(t *testing.T) {
 		"a failure undoes no route denial":        {[]string{a, a + route(remove, denyAll), a + route(remove, failRoute)}, ""},
 		"too open": {[]string{auth + mapping("service: a, bypass_auth: true"), auth + mapping("service: 'a:b'"), auth + mapping("service: 'a:b', bypass_auth: true")},
 			auth + mapping("service: 'a:b', bypass_auth: true")},
+
+		"a certificate outlasts a policy change": {[]string{renewed, broken, broken + admission(remove, denySlow)}, renewed},
 
 		"invalid Policy": {[]string{a + admission(remove, denySlow), a + admission(remove+", onFailure: x", denySlow), b + admission(remove+", onFailure: x", denySlow)}, b},
 		"Rego that does not compile": {[]string{slow + admission(remove+", enforcement: warn", denySlow), slow + admission(remove, "deny contains x if true"),

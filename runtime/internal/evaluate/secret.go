@@ -13,7 +13,8 @@ import (
 func (f *Fallback) collectSecrets(in *round) {
 	for o := range in.given.List(snapshot.KindSecret) {
 		was := f.previousOf(o)
-		if was == nil || was.Hash == o.Hash || f.rejections[o.Ref] != nil {
+		rejected := f.rejections[o.Ref] != nil && f.rejections[o.Ref].class != 0 // a rejection has no class while it is evaluated again
+		if was == nil || was.Hash == o.Hash || rejected {
 			continue
 		}
 		if err := material(o); err != nil && material(was) == nil {
