@@ -20,7 +20,9 @@ CRANE_VERSION := v0.22.1
 IMAGE ?= chancery:$(VERSION)
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 BASE_IMAGE ?= gcr.io/distroless/cc-debian12
-# The last release, whose exported Go API must keep working.
+# The released commits, whose exported Go API must keep working.
+RELEASES := c4752e7 bda368b
+# The release against which the targets of docs/performance.md are set.
 RELEASE := c4752e7
 
 CACHE := $(CURDIR)/.cache
@@ -72,8 +74,8 @@ lint: $(STATICCHECK) ## gofmt, go vet, staticcheck, and the rules of runtime/lay
 	$(STATICCHECK) ./... ./.ci/*/
 	$(GO) test -count=1 -run 'TestLayout' ./runtime
 
-apidiff: $(APIDIFF) ## compare the exported Go API with the last release
-	@.ci/apidiff $(APIDIFF) $(RELEASE)
+apidiff: $(APIDIFF) ## compare the exported Go API with each release
+	@.ci/apidiff $(APIDIFF) $(RELEASES)
 
 bench: build $(ENVOY) ## measure the targets of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
