@@ -3,6 +3,7 @@ package endtoend
 import (
 	"context"
 	"crypto/sha256"
+	"crypto/tls"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -21,16 +22,28 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-const stateFixture = "../../testdata/state"
+// The fixtures that released builds wrote.
+const (
+	firstRelease  = "../../testdata/state"
+	secondRelease = "../../testdata/state-bda368b"
+)
 
-// releasedState is a copy of the state directory that the first release wrote. It is the test's working directory.
+// releasedRoutes are the paths of each fixture with their status. /legacy is mutated, and kept by onDeny: keepLastGood.
+var releasedRoutes = map[string]map[string]int{
+	firstRelease:  {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently},
+	secondRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect},
+}
+
+// releasedState is a copy of a fixture. It is the test's working directory.
 type releasedState struct {
-	t *testing.T
+	t       *testing.T
+	fixture string
 	// source is the subdirectory for the manifests, and input their text.
 	source, input string
 	sourceDown    atomic.Bool
@@ -43,9 +56,9 @@ func (s *releasedState) check(err error) {
 	}
 }
 
-func copyReleasedState(t *testing.T) *releasedState {
-	s, dir := &releasedState{t: t}, t.TempDir()
-	original, err := filepath.Abs(stateFixture)
+func copyReleasedState(t *testing.T, fixture string) *releasedState {
+	s, dir := &releasedState{t: t, fixture: fixture}, t.TempDir()
+	original, err := filepath.Abs(fixture)
 	s.check(errors.Join(err, os.CopyFS(dir, os.DirFS(original))))
 	t.Chdir(dir) // the stored policy revision refers to the relative path "policies"
 	sum := sha256.Sum256([]byte(filepath.Join(dir, "input.yaml")))
@@ -66,13 +79,24 @@ func copyReleasedState(t *testing.T) *releasedState {
 	return s
 }
 
-// serve runs Chancery until it serves the Mapping and the Wasm module's route. It returns the log and the files set aside.
-func (s *releasedState) serve(envoy string) (string, []string) {
+// breakSources leaves the stored state as the only source of the Wasm module, the policies and the valid versions of objects.
+func (s *releasedState) breakSources() {
+	s.sourceDown.Store(true)
+	s.check(os.RemoveAll("policies"))
+	s.input = strings.Replace(s.input, `"host_redirect": true`, `"host_redirect": true, "timeout_ms": "soon"`, 1)
+	if s.fixture == secondRelease {
+		s.input = strings.NewReplacer("embedded.example.com", "a:b", `"tls.crt": "LS0t`, `"tls.crt": "AAAA`,
+			`"deadline": "1s"`, `"deadline": "soon"`, `"sha256": "2f70`, `"sha256": "0000`).Replace(s.input)
+	}
+}
+
+// serve runs a command until it serves the fixture's routes from a compiled configuration. It returns the log and the files set aside.
+func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	t, ports, log := s.t, porttest.Free(s.t, 4), &buffer{}
 	put(t, "input.yaml", []byte(regexp.MustCompile(`"port": \d+`).ReplaceAllString(s.input, fmt.Sprintf(`"port": %d`, ports[0]))))
-	args := strings.Fields(fmt.Sprintf("chancery serve input.yaml --state-dir state --policies policies --module-keys keys --bind-address 127.0.0.1 "+
+	args := strings.Fields(fmt.Sprintf("chancery %s --state-dir state --policies policies --module-keys keys --bind-address 127.0.0.1 "+
 		"--health-address 127.0.0.1 --ads-address 127.0.0.1:0 --envoy-concurrency 1 --shutdown-grace 1s --health-port %d --admin-port %d --ready-port %d",
-		ports[1], ports[2], ports[3]))
+		subcommand, ports[1], ports[2], ports[3]))
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -84,12 +108,19 @@ func (s *releasedState) serve(envoy string) (string, []string) {
 			t.Log(log)
 		}
 	})
-	for path, want := range map[string]int{"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently} {
+	testenv.Eventually(t, "the first compile", func() bool { return ctx.Err() != nil || strings.Contains(log.String(), "configuration published") })
+	for path, want := range releasedRoutes[s.fixture] {
 		testenv.Eventually(t, path, func() bool {
 			if ctx.Err() != nil {
 				t.Fatalf("Chancery exited:\n%s", log)
 			}
 			return plainStatus(ports[0], path) == want
+		})
+	}
+	if s.fixture == secondRelease {
+		testenv.Eventually(t, "the certificate is served", func() bool {
+			c, err := tls.Dial("tcp", fmt.Sprint("127.0.0.1:", ports[0]), &tls.Config{ServerName: "secure.test", InsecureSkipVerify: true})
+			return err == nil && c.Close() == nil && c.ConnectionState().PeerCertificates[0].Subject.CommonName == "secure.test"
 		})
 	}
 	var damaged []string
@@ -113,16 +144,31 @@ func plainStatus(port int, path string) int {
 	return response.StatusCode
 }
 
-// The module, its signature, the policy and the valid version of the Mapping are available only from the state directory.
 func TestReleasedStateOpensWhole(t *testing.T) {
 	envoy := testenv.Envoy(t)
-	s := copyReleasedState(t)
-	s.sourceDown.Store(true)
-	s.check(os.RemoveAll("policies"))
-	s.input = strings.Replace(s.input, `"host_redirect": true`, `"host_redirect": true, "timeout_ms": "soon"`, 1)
-	log, damaged := s.serve(envoy)
-	if len(damaged) > 0 || !strings.Contains(log, "serving the last known good configuration") {
-		t.Errorf("set aside: %v\n%s", damaged, log)
+	for fixture := range releasedRoutes {
+		t.Run(filepath.Base(fixture), func(t *testing.T) {
+			s := copyReleasedState(t, fixture)
+			s.breakSources()
+			log, damaged := s.serve(envoy, "serve input.yaml")
+			if len(damaged) > 0 || !strings.Contains(log, "serving the last known good configuration") {
+				t.Errorf("set aside: %v\n%s", damaged, log)
+			}
+		})
+	}
+}
+
+// A new pod has only the Secrets that the released build wrote while the sources were broken.
+func TestReleasedSecretsOpenWhole(t *testing.T) {
+	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
+	s := copyReleasedState(t, secondRelease)
+	secrets, err := os.ReadFile("secrets.yaml")
+	s.check(errors.Join(err, os.RemoveAll("state")))
+	kubetest.NewClient(t, config).Apply(string(secrets))
+	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, config))
+	s.breakSources()
+	if log, _ := s.serve(envoy, "entrypoint --namespace default --update-status=false --config-dir input.yaml"); strings.Contains(log, "CH-RUN-010") {
+		t.Errorf("the Secrets are unusable:\n%s", log)
 	}
 }
 
@@ -133,13 +179,13 @@ func TestDamagedStateFileNeverStopsTheStart(t *testing.T) {
 		"modules/promoted.json", "modules/modules/*.wasm", "modules/modules/*.sig", "policies/record.json", "policies/*.json.gz",
 	} {
 		t.Run(filepath.Base(pattern), func(t *testing.T) {
-			s := copyReleasedState(t)
+			s := copyReleasedState(t, firstRelease)
 			files, _ := filepath.Glob(filepath.Join(s.source, pattern))
 			data, err := os.ReadFile(files[0])
 			s.check(err)
 			clear(data[len(data)/2:])
 			put(t, files[0], data)
-			log, damaged := s.serve(envoy)
+			log, damaged := s.serve(envoy, "serve input.yaml")
 			if !slices.Equal(damaged, files) || !strings.Contains(log, filepath.Base(files[0])+" is damaged") {
 				t.Errorf("set aside %v, want %v\n%s", damaged, files, log)
 			}
