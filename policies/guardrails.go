@@ -298,9 +298,7 @@ func (a *Admitter) decideRoutes(d *routeDecision) {
 		d.reads = append(d.reads, e.answer.Reads...)
 		v := a.world.enforce(&entry{object: d.object, question: d.question(e), results: e.answer.Results, failures: e.answer.Failures}, now)
 		for _, f := range v.findings {
-			if !f.KeepServing { // otherwise the route would not stay closed until the other object arrives
-				f.Missing = e.missing(&f)
-			}
+			f.Missing = e.missing(&f)
 			if f.Path = e.Source.Field(f.Path); e.Added != nil {
 				f.Path, f.Message = "", "route added by a Wasm module: "+f.Message
 				if f.Severity == snapshot.Error && !f.KeepServing {
@@ -330,7 +328,7 @@ func (e *evaluation) missing(d *snapshot.Diagnostic) snapshot.Missing {
 	}
 	for i := range e.answer.Results {
 		r := &e.answer.Results[i]
-		withholds := r.Policy.Spec.At(api.PointCompile) == api.EnforceDeny && r.Policy.Spec.OnDeny != "report"
+		withholds := r.Policy.Spec.At(api.PointCompile) == api.EnforceDeny && r.Policy.Spec.OnDeny != onDenyReport
 		if withholds && r.Policy.ID == d.Policy && r.Rule.Position == d.Rule && r.Path == d.Path && r.Message == d.Message {
 			return e.Missing(r.RouteFields)
 		}

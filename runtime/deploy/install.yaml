@@ -448,11 +448,12 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 onDeny:
-                  description: Whether a denied object is removed (default) or keeps its last admitted version.
+                  description: Whether the gateway removes a denied object (default), keeps its last admitted version, or serves it and reports the violation.
                   enum:
                     - ""
                     - remove
                     - keepLastGood
+                    - report
                   type: string
                 onFailure:
                   description: Whether the policy fails closed (default) or open if it cannot be evaluated.
