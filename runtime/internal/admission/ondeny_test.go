@@ -30,6 +30,7 @@ func TestOnDenyReport(t *testing.T) {
 	host := func(name string) *snapshot.Object {
 		return emissary("Host", name, "requestPolicy: {insecure: {action: Route}}, hostname: "+name+".test")
 	}
+	listener := emissary("Listener", "l", "port: 8080, protocol: HTTP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}")
 	embedded := object("v1", "Service", `s, annotations: {getambassador.io/config: "{apiVersion: getambassador.io/v2, kind: Mapping, name: bad3, prefix: /e, service: s}"}`, "ports: [{port: 80}]")
 
 	for stage, c := range map[string]struct {
@@ -50,8 +51,7 @@ func TestOnDenyReport(t *testing.T) {
 				}
 				return string(text), verdict
 			}
-			live := snapshot.Empty().Derive([]*snapshot.Object{host("bad"), mapping("bad"),
-				emissary("Listener", "l", "port: 8080, protocol: HTTP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}")}, nil, nil)
+			live := snapshot.Empty().Derive([]*snapshot.Object{listener, host("bad"), mapping("bad")}, nil, nil)
 			policy := object("chancery.dev/v1alpha1", "Policy", "p", fmt.Sprintf("onDeny: report, match: {kinds: [%s]}, rego: %q", c.violations[0].Kind, rules))
 			reviewer.Trial.Observe(live)
 			if answer, verdict := review(policy); verdict != webhook.Allowed || strings.Contains(answer, "remove") {
@@ -73,7 +73,7 @@ func TestOnDenyReport(t *testing.T) {
 
 	// The gateway would serve the route, so the webhook must not store it to wait for its guard.
 	reviewer := reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "default"})
-	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{object("chancery.dev/v1alpha1", "Policy", "p", "library: require_auth, onDeny: report")}, nil, nil))
+	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{listener, host("bad"), object("chancery.dev/v1alpha1", "Policy", "p", "library: require_auth, onDeny: report")}, nil, nil))
 	answer, verdict, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "CREATE", "object": %s}}`, mapping("open").Raw))
 	if err != nil || verdict != webhook.Refused {
 		t.Errorf("a route without a guard: %s, %v", answer, err)
