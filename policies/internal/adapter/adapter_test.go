@@ -136,17 +136,15 @@ func TestTemplatesHaveSeparatePackages(t *testing.T) {
 	expect(t, admitter(read(t, "t.yaml", old+current+constraint("Old", "")+constraint("New", ""))), load(t, cart), "error cart: getambassador.io", "error cart: shop")
 }
 
-// denied returns the sorted names of the test objects that the policies do not admit.
+// denied returns the sorted names of the test objects that the policies deny.
 func denied(t *testing.T, s *policies.Supply) string {
 	t.Helper()
-	in := load(t, objects)
-	out, _ := admitter(s).Admit(in)
+	a := admitter(s)
+	a.Admit(load(t, objects))
 	var names []string
-	for _, kind := range in.Kinds() {
-		for o := range in.List(kind) {
-			if out.Get(kind, o.Namespace, o.Name) == nil {
-				names = append(names, o.Name)
-			}
+	for _, v := range a.Verdicts() {
+		if v.Denied {
+			names = append(names, v.Object.Name)
 		}
 	}
 	slices.Sort(names)
