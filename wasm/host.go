@@ -48,6 +48,8 @@ type Config struct {
 	Validate func(ctx context.Context, p abi.Phase, u *Unit, items []abi.Item) error
 	// Review is the last check before a promotion; an error rejects the candidate. It may be nil.
 	Review func(context.Context, Promotion) error
+	// ShareLive keeps each live version in the state of Exchange, so that a new replica reviews a candidate against it.
+	ShareLive bool
 	// Sample returns units of the present input, to try new modules on; nil for none.
 	Sample func(p abi.Phase) []Unit
 	// SampleFor replaces Sample. It returns the units that a compile would give this module.

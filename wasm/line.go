@@ -242,6 +242,8 @@ type attempt struct {
 	signature [sha256.Size]byte
 	cached    bool
 	signers   []string
+	// staged, if set, replaces the shadow run and the host's review.
+	staged func(context.Context, Promotion) error
 }
 
 // enter notes that the candidate reached a stage.
@@ -418,11 +420,14 @@ func (c *attempt) try(ctx context.Context, m, live *module) error {
 	if err := m.selfTest(ctx); err != nil {
 		return err
 	}
+	if c.staged != nil {
+		return c.line.review(ctx, c.staged, m, live)
+	}
 	c.enter(StageShadow)
 	report, err := c.line.host.shadow(ctx, m, live)
 	c.note(func(n *candidate) { n.shadow = report })
 	if err != nil {
 		return err
 	}
-	return c.line.host.review(ctx, m, live)
+	return c.line.review(ctx, c.line.host.config.Review, m, live)
 }

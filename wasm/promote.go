@@ -2,6 +2,8 @@ package wasm
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"slices"
 	"time"
 
@@ -25,21 +27,56 @@ type Promotion struct {
 	Name string
 	// Upgrade is false for a module's first version and for a revert to a lower, pinned version.
 	Upgrade bool
+	// Replaces is false for a module's first version.
+	Replaces bool
+	// Revision identifies the candidate's bytes and configuration. AcceptedElsewhere means that another replica runs it.
+	Revision          string
+	AcceptedElsewhere bool
 	// Before and After are the live modules without and with the promotion. Runs on them leave no trace. They are valid
 	// until Config.Review returns and must not be released.
 	Before, After *Set
 }
 
-func (h *Host) review(ctx context.Context, candidate, live *module) error {
-	if h.config.Review == nil {
+func revision(digest string, print []byte) string { return fmt.Sprintf("%s %x", digest, print) }
+
+// Stage loads the module of a spec and passes it to review in place of promoting it. It does not call review if the module does not
+// load or is live already.
+func (h *Host) Stage(ctx context.Context, s Spec, review func(Promotion)) {
+	if s.check() != nil {
+		return
+	}
+	scratch := newLine(h, s)
+	defer scratch.cancel()
+	scratch.print = fingerprint(&s)
+	h.mu.Lock()
+	if l := h.lines[s.Name]; l != nil {
+		scratch.live = l.live // It is only compared, so it needs no reference.
+	}
+	h.mu.Unlock()
+	c := &attempt{line: scratch, spec: s, print: scratch.print, staged: func(_ context.Context, p Promotion) error {
+		review(p)
+		return errStaged
+	}}
+	_, _ = c.bring(ctx) // The host reports a failure once the spec is applied.
+}
+
+// errStaged makes an attempt release its module.
+var errStaged = errors.New("the module was only staged")
+
+func (l *line) review(ctx context.Context, review func(context.Context, Promotion) error, candidate, live *module) error {
+	if review == nil {
 		return nil
 	}
+	h, id := l.host, revision(candidate.code.info.Digest.String(), candidate.print[:])
+	h.mu.Lock()
+	elsewhere := l.sharing.acceptedElsewhere == id
+	h.mu.Unlock()
 	current := h.Acquire()
 	defer current.Release()
 	name := candidate.spec.Name
 	others := slices.DeleteFunc(slices.Clone(current.modules), func(m *module) bool { return m.spec.Name == name })
-	return h.config.Review(ctx, Promotion{
-		Name: name, Upgrade: live != nil && !candidate.reverted,
+	return review(ctx, Promotion{
+		Name: name, Upgrade: live != nil && !candidate.reverted, Replaces: live != nil, Revision: id, AcceptedElsewhere: elsewhere,
 		Before: &Set{host: h, modules: current.modules, aside: true},
 		After:  &Set{host: h, modules: append(others, candidate), aside: true},
 	})

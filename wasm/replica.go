@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/chancery-gateway/chancery/wasm/fault"
 )
 
 // SharedState is what other replicas need to run the same version of a module while its source does not provide that version.
@@ -25,6 +27,8 @@ type sharedVersion struct {
 // sharing is guarded by the host's mutex.
 type sharing struct {
 	decided time.Time
+	// acceptedElsewhere is the Promotion.Revision of the stored version.
+	acceptedElsewhere string
 	// tried identifies the last attempt to switch to another replica's version. loading is set while it runs.
 	tried   string
 	loading bool
@@ -71,18 +75,19 @@ func (h *Host) Exchange(name string, stored SharedState, window time.Duration) S
 		l.follow(stored)
 	}
 	failing := l.specErr != nil || l.retrying != nil || l.candidate.err != nil
+	needed := failing || h.config.ShareLive
 	switch {
 	case l.live == nil || s.loading || l.busy && !failing:
 		return stored
-	case !failing && h.config.Now().Sub(s.decided) > window:
+	case !needed && h.config.Now().Sub(s.decided) > window:
 		s.exported, s.exportKey = nil, ""
 		return SharedState{Decided: s.decided}
 	}
 	v := sharedVersion{acceptedVersion: h.cache.accepted[name]}
 	header, _ := json.Marshal(v) // The settings of a live version are valid JSON.
-	if key := fmt.Sprint(failing, string(header)); key != s.exportKey {
+	if key := fmt.Sprint(needed, string(header)); key != s.exportKey {
 		var binary []byte
-		if failing {
+		if needed {
 			binary, v.Signature = h.cache.load(l.live.code.info.Digest)
 			header, _ = json.Marshal(v)
 		}
@@ -95,6 +100,12 @@ func (h *Host) Exchange(name string, stored SharedState, window time.Duration) S
 func (l *line) follow(stored SharedState) {
 	h, s := l.host, &l.sharing
 	v, binary, ok := stored.decode()
+	if id := revision(v.Document.SHA256, v.Fingerprint); id != s.acceptedElsewhere {
+		s.acceptedElsewhere = id
+		if h.config.ShareLive && fault.IsTemporary(l.candidate.err) {
+			l.poke()
+		}
+	}
 	if !ok || s.loading || stored.Decided.Before(s.decided) {
 		return
 	}

@@ -30,11 +30,15 @@ func (w *Watcher) resume(key *Key) {
 				s.tree, s.revision, s.order.last, s.good = old[at].tree, old[at].revision, old[at].revision, true
 			}
 		}
-		if slices.ContainsFunc(w.sources, func(s *source) bool { return !s.good }) {
+		sources := w.sources
+		if w.review != nil { // A change of the paths is reviewed like any other.
+			sources = old
+		}
+		if slices.ContainsFunc(sources, func(s *source) bool { return !s.good }) {
 			return
 		}
 		// Earlier releases stored revisions without checking them.
-		if s, _ := join(w.sources); len(w.check(s)) == 0 {
+		if s, _ := join(sources); len(w.check(s)) == 0 {
 			w.accepted = s
 			return
 		}
@@ -64,29 +68,40 @@ func (w *Watcher) look(ctx context.Context, retry bool) bool {
 			read = true
 		}
 	}
-	return read && w.update()
+	return read && w.update(ctx)
 }
 
 // update accepts or rejects the content of the sources as a whole, and reports whether Current changed.
-func (w *Watcher) update() bool {
+func (w *Watcher) update(ctx context.Context) bool {
 	next, unusable := join(w.sources)
-	var rejections []snapshot.Diagnostic
 	if unusable != nil {
-		next, rejections = &policies.Supply{}, []snapshot.Diagnostic{unusable.Finding}
-	} else {
-		rejections = w.check(next)
+		return w.apply(nil, []snapshot.Diagnostic{unusable.Finding}, nil)
 	}
+	if rejections := w.check(next); len(rejections) > 0 {
+		return w.apply(next, rejections, nil)
+	}
+	return w.apply(next, nil, w.hold(ctx, next))
+}
+
+// apply records the decision on a revision, and reports whether Current changed. next is nil if a source is unusable.
+func (w *Watcher) apply(next *policies.Supply, rejections []snapshot.Diagnostic, held *heldRevision) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if w.held = held; held != nil {
+		rejections = held.rejections
+	}
 	w.sharing.failing = len(rejections) > 0 || slices.ContainsFunc(w.sources, func(s *source) bool { return s.failure != nil })
-	if len(rejections) == 0 {
-		w.accept(next)
-	}
-	if unusable == nil {
-		w.remember(next, len(rejections) > 0)
-	}
-	if len(rejections) > 0 {
+	switch {
+	case held != nil && held.undecided:
+		next = w.accepted
+	case next == nil:
+		next = w.fallback(&policies.Supply{}, rejections)
+	case len(rejections) > 0:
+		w.remember(next, true)
 		next = w.fallback(next, rejections)
+	default:
+		w.accept(next)
+		w.remember(next, false)
 	}
 	if w.newest != nil && next.Digest == w.newest.Digest && slices.Equal(next.Findings, w.newest.Findings) {
 		return false

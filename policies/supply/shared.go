@@ -33,6 +33,8 @@ type sharing struct {
 	decided time.Time
 
 	imported SharedState
+	// acceptedElsewhere is the digest of the accepted revision in imported. It needs no review, so that replicas agree.
+	acceptedElsewhere string
 	// pending is the decoded import until it has been applied. resumed is set once it has been tried as the accepted revision.
 	pending *sharedRecord
 	resumed bool
@@ -49,13 +51,15 @@ func (w *Watcher) Exchange(stored SharedState, window time.Duration) SharedState
 	if w.receive(stored); !w.Ready() || s.pending != nil && s.pending.Accepted == w.accepted.Digest {
 		return stored
 	}
-	if !s.failing && w.record.Chosen == "" && time.Since(s.decided) > window {
+	// A new pod needs the accepted revision in order to review the one in its sources.
+	needed := s.failing || w.review != nil
+	if !needed && w.record.Chosen == "" && time.Since(s.decided) > window {
 		return SharedState{Decided: s.decided}
 	}
-	if key := fmt.Sprint(w.accepted.Digest, w.record.Chosen, s.failing); key != s.exportKey {
+	if key := fmt.Sprint(w.accepted.Digest, w.record.Chosen, needed); key != s.exportKey {
 		record := sharedRecord{Accepted: w.accepted.Digest, Chosen: w.record.Chosen, Contents: map[string][]content{}, Highest: w.record.Highest}
 		for _, r := range w.record.Revisions {
-			if r.Digest == record.Chosen || r.Digest == record.Accepted && s.failing {
+			if r.Digest == record.Chosen || r.Digest == record.Accepted && needed {
 				record.Contents[r.Digest] = r.sources
 			}
 		}
@@ -70,12 +74,15 @@ func (w *Watcher) receive(stored SharedState) {
 	if stored.Data == s.imported.Data && stored.Decided.Equal(s.imported.Decided) {
 		return
 	}
-	if s.imported, s.pending, s.resumed = stored, nil, false; stored.Data == "" {
+	if s.imported, s.pending, s.resumed, s.acceptedElsewhere = stored, nil, false, ""; stored.Data == "" {
 		return
 	}
 	if err := json.Unmarshal([]byte(stored.Data), &s.pending); err != nil {
 		w.log.Warn("ignoring the policy revision of another replica", "error", err)
 		s.pending = nil
+	}
+	if s.pending != nil {
+		s.acceptedElsewhere = s.pending.Accepted
 	}
 }
 

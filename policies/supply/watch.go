@@ -22,6 +22,7 @@ type Watcher struct {
 	store   store
 	current atomic.Pointer[policies.Supply]
 	woken   chan struct{}
+	review  Review
 	// rejections are the errors of the revision with the digest checked.
 	checked    string
 	rejections []snapshot.Diagnostic
@@ -29,6 +30,7 @@ type Watcher struct {
 	mu       sync.Mutex
 	accepted *policies.Supply // the last revision that loaded, or nil
 	newest   *policies.Supply // accepted, with the current diagnostics of the sources
+	held     *heldRevision
 	record   *record
 	sharing  sharing
 }
@@ -46,6 +48,8 @@ type Options struct {
 	Remote Remote
 	// Shared is the state of other replicas at startup; see Watcher.Exchange.
 	Shared SharedState
+	// Review, if set, must accept each revision except the first. The accepted revision is then always part of the shared state.
+	Review Review
 }
 
 // Interval is the time between two looks at files; web addresses are asked every tenth time.
@@ -57,7 +61,7 @@ func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	w := &Watcher{sources: newSources(paths, o.Key, o.Remote), log: o.Log, store: store{o.Dir, o.Log}, woken: make(chan struct{}, 1)}
+	w := &Watcher{sources: newSources(paths, o.Key, o.Remote), log: o.Log, store: store{o.Dir, o.Log}, woken: make(chan struct{}, 1), review: o.Review}
 	w.record = w.store.load()
 	for _, s := range w.sources {
 		s.order.highest = w.record.Highest[s.name()]
@@ -66,7 +70,7 @@ func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
 	w.receive(o.Shared)
 	w.resumeShared()
 	if !w.look(ctx, true) {
-		w.update()
+		w.update(ctx)
 	}
 	w.followRollback()
 	if d := w.Current().Incomplete; d != nil && !o.Wait {
@@ -91,7 +95,7 @@ func (w *Watcher) Run(ctx context.Context, changed func()) {
 			continue
 		case <-tick.C:
 		}
-		if updated := w.look(ctx, w.resumeShared() || n%10 == 0); w.followRollback() || updated {
+		if updated := w.look(ctx, w.resumeShared() || n%10 == 0) || w.reviewAgain(ctx); w.followRollback() || updated {
 			changed()
 		}
 	}

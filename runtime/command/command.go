@@ -23,6 +23,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/decision"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/supply"
+	"github.com/chancery-gateway/chancery/runtime/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/settings"
@@ -72,6 +73,8 @@ type app struct {
 	point policy.Point
 	// watcher keeps the revisions of the operator's policies in a running Chancery; nil for none.
 	watcher *supply.Watcher
+	// brake is nil outside a gateway with --max-withdrawn-percent.
+	brake *brake.Brake
 	// admitter is that of the newest compiler.
 	admitter atomic.Pointer[policies.Admitter]
 	// decisions takes what policies decide; nil for nothing.

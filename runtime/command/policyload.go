@@ -85,6 +85,9 @@ func (a *app) watchPolicies(ctx context.Context, dir string, replica *replicas.R
 	if replica != nil {
 		o.Shared = sharedPolicies(replica.Policies.Stored())
 	}
+	if a.brake != nil {
+		o.Review = a.brake.ReviewPolicies
+	}
 	w, err := supply.New(ctx, paths, o)
 	if err != nil {
 		return nil, usage("--policies: %w", err)

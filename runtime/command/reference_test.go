@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/reference"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -21,7 +22,8 @@ func TestReferencePages(t *testing.T) {
 	own, ownErr := deploy.OwnDefinitions()
 	emissary, readErr := os.ReadFile("../deploy/crds.yaml")
 	kinds, kindsErr := reference.Kinds(own, emissary)
-	metrics, metricsErr := reference.Metrics(gateway.DescribeMetrics, new(policyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe)
+	metrics, metricsErr := reference.Metrics(gateway.DescribeMetrics, new(policyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
+		new(brake.Brake).Describe)
 	code, library, stderr := call(t, "", "policy", "docs")
 	if err := errors.Join(ownErr, readErr, kindsErr, metricsErr); err != nil || code != exitFine {
 		t.Fatal(err, stderr)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"strings"
 
 	"k8s.io/client-go/rest"
 
@@ -53,6 +54,9 @@ func (a *app) shareRevisions(r *replicas.Replica) {
 		}
 		for name, state := range a.modules.Exchange(states, replicas.DecisionWindow) {
 			own[name] = replicas.Entry(state)
+		}
+		if a.brake != nil {
+			own[heldEntry] = replicas.Entry{Data: []byte(strings.Join(a.brake.Unloaded(), "\n"))}
 		}
 		return own
 	}

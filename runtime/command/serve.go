@@ -93,6 +93,12 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 		log.Warn(line)
 	}
 	a.point = policy.PointCompile
+	moduleOptions := modules.Options{Log: log}
+	if b := a.brakeFor(&o); b != nil {
+		if moduleOptions.Review = b.ReviewModule; s.Validator {
+			b.Envoy = envoy
+		}
+	}
 	rules, err := a.watchPolicies(ctx, o.StateDir, o.Replica, log)
 	if err != nil {
 		return err
@@ -116,7 +122,7 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	if rules != nil {
 		o.PolicyActions = a.policyActions()
 	}
-	if a.modules, err = a.newModules(o.StateDir, modules.Options{Log: log}); err != nil {
+	if a.modules, err = a.newModules(o.StateDir, moduleOptions); err != nil {
 		return err
 	}
 	defer a.modules.Close()
@@ -131,7 +137,7 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	}
 	held := policyHold{a.modules.Extend(o.Source), a.settings.PlatformNamespaces(), log}
 	// Consul comes last, because Tenants from --policies affect its watches.
-	withConsul := consul.New(a.withPods(governed(held, rules), cluster, log), a.config().ConsulOptions(log))
+	withConsul := consul.New(a.withPods(governed(a.withBrake(held, log), rules), cluster, log), a.config().ConsulOptions(log))
 	o.Settings, o.Version, o.Source, o.Envoy, o.EnvoyOutput = s, Version, withConsul, envoy, a.out
 	o.NewCompiler = func() pipeline.Compiler { return a.config().NewCompiler() }
 	o.Changed = func(appeared, vanished []snapshot.Diagnostic) { a.tell(log, appeared, vanished) }

@@ -25,6 +25,7 @@ func (a *app) answerReviews(ctx context.Context, config *rest.Config, g *gateway
 		return nil, &status{exitUsage, &gateway.InUse{What: "webhook address", Address: a.settings.WebhookAddress, Setting: "webhook-address", Err: err}}
 	}
 	reviewer := admission.New(a.config)
+	reviewer.Brake = a.brakeFor(g)
 	trial := reviewer.Trial
 	if source, reads := g.Source.(interface {
 		Mentioned(context.Context, *snapshot.Object) []*snapshot.Object

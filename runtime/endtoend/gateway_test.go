@@ -68,22 +68,31 @@ func (x *buffer) String() string {
 func start(t testing.TB, files map[string]string, more ...string) *gateway {
 	t.Helper()
 	testenv.Envoy(t)
-	p := porttest.Free(t, 3)
-	g := &gateway{t: t, dir: t.TempDir(), state: t.TempDir(), health: p[0], admin: p[1], log: &buffer{}, code: make(chan int, 1)}
+	g := &gateway{t: t, dir: t.TempDir(), state: t.TempDir(), log: &buffer{}}
 	for name, content := range files {
 		g.write(name, content)
 	}
+	g.run(more...)
+	return g
+}
+
+// run starts a process and waits until it is ready.
+func (g *gateway) run(more ...string) {
+	t := g.t
+	t.Helper()
+	p, code := porttest.Free(t, 3), make(chan int, 1)
+	g.health, g.admin, g.code = p[0], p[1], code
 	args := []string{"chancery", "serve", g.dir, "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(g.health),
 		"--admin-port", strconv.Itoa(g.admin), "--ready-port", strconv.Itoa(p[2]), "--ads-address", "127.0.0.1:0", "--envoy-concurrency", "1",
 		"--shutdown-grace", "1s", "--state-dir", g.state}
 	args = append(args, more...)
 	ctx, cancel := context.WithCancel(context.Background())
 	g.end = cancel
-	go func() { g.code <- command.Run(ctx, args, strings.NewReader(""), io.Discard, g.log) }()
+	go func() { code <- command.Run(ctx, args, strings.NewReader(""), io.Discard, g.log) }()
 	t.Cleanup(func() {
 		cancel()
 		select {
-		case <-g.code:
+		case <-code:
 		case <-time.After(2 * time.Minute):
 			t.Error("the program does not end")
 		}
@@ -100,7 +109,6 @@ func start(t testing.TB, files map[string]string, more ...string) *gateway {
 		r.Body.Close()
 		return r.StatusCode == http.StatusOK
 	})
-	return g
 }
 
 // write puts a file in place at once, as an editor does.

@@ -40,6 +40,8 @@ type Options struct {
 	CA string
 	// Poll is how often remote sources are looked at; 0 for only when something changed.
 	Poll time.Duration
+	// Review, if set, must accept each promotion that passes the dry run of ValidateWith.
+	Review func(context.Context, Change) error
 }
 
 // Modules is a translators.Extender over a host of modules. One compiler uses it at a time.
@@ -87,7 +89,7 @@ func New(o Options) (*Modules, error) {
 	m := &Modules{options: o, poke: make(chan struct{}, 1), baseline: new(atomic.Pointer[baseline])}
 	host, err := wasm.NewHost(wasm.Config{
 		Logger: o.Log, Trust: o.Trust, CacheDir: o.CacheDir, Poll: o.Poll, Validate: validate, SampleFor: m.sample,
-		Durable: o.Durable, Review: m.review,
+		Durable: o.Durable, Review: m.review, ShareLive: o.Review != nil,
 		Changed: func() { m.stale.Store(true); m.wake() },
 	})
 	if err != nil {

@@ -23,11 +23,18 @@ func (m *Modules) ValidateWith(dryRun func(ctx context.Context, candidate transl
 // Snapshot returns the last argument of Take. Unlike the served snapshot, it is available before the first compile.
 func (m *Modules) Snapshot() *snapshot.Snapshot { return m.taken.Load() }
 
-// review rejects a candidate that introduces errors.
+func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
+	if err := m.rejectErrors(ctx, p); err != nil || m.options.Review == nil {
+		return err
+	}
+	return m.options.Review(ctx, m.change(p))
+}
+
+// rejectErrors rejects a candidate that introduces errors.
 //
 // An upgrade may introduce none. A first version or a revert may fail on single objects, because one tenant's object must
 // not keep a required module from loading. Their rejection is retried, since it may depend on a module that is still loading.
-func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
+func (m *Modules) rejectErrors(ctx context.Context, p wasm.Promotion) error {
 	if m.dryRun == nil {
 		return nil
 	}

@@ -16,7 +16,7 @@ type Group struct {
 var subjects = []struct{ title, prefixes string }{
 	{"General", ""},
 	{"Routing", "adopt- bind- default- disable-strict- emissary- gateway- ingress- istio- knative- publish-diagnostics"},
-	{"Policies and tenants", "polic tenan source-"},
+	{"Policies and tenants", "polic tenan source- max-withdrawn-"},
 	{"Wasm modules", "module"},
 	{"Envoy", "envoy admin- ready- drain- shutdown-"},
 	{"Client limits", "max- request- tls- envoy-max-"},

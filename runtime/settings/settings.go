@@ -129,6 +129,8 @@ type Settings struct {
 	// signed each of them, "" for none.
 	Modules    string
 	ModuleKeys string
+	// MaxWithdrawnPercent is the share of routes that an unconfirmed change of policies or Wasm modules may stop; nil for no limit.
+	MaxWithdrawnPercent *int
 
 	LogLevel  string
 	LogFormat string

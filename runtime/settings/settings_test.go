@@ -146,6 +146,7 @@ func TestProblems(t *testing.T) {
 	}{
 		{name: "flag", args: []string{"--health-port", "99999"}, want: []string{"flag --health-port", `"health-port"`, `"99999"`, "from 0 to 65535"}},
 		{name: "variable", env: map[string]string{"AMBASSADOR_DRAIN_TIME": "soon"}, want: []string{"environment AMBASSADOR_DRAIN_TIME", `"soon"`, "a duration such as"}},
+		{name: "percent", args: []string{"--max-withdrawn-percent", "10%"}, want: []string{"flag --max-withdrawn-percent", `from 0 to 100, or "off"`}},
 		{name: "number without unit", args: []string{"--drain-time", "30"}, want: []string{"flag --drain-time", "a unit is required"}},
 		{name: "file value", file: "\nlog-level: loud\n", want: []string{"chancery.yaml:2", `"log-level"`, `"loud"`, "debug, info, warn, error"}},
 		{name: "unknown key", file: "drian-time: 3s\n", want: []string{"chancery.yaml:1", `"drian-time"`, "is not a known setting", `did you mean "drain-time"?`}},

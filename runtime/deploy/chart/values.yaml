@@ -281,6 +281,10 @@ ownDefinitions:
 apiext:
   inProcess: false
 
+# Hold a change of policies or Wasm modules that would stop more than this percentage of the served routes, until it is confirmed.
+# 0 allows no route to stop, and null turns the check off. See docs/rollouts.md.
+maxWithdrawnPercent: null
+
 # Custom kinds that Wasm modules read. The chart grants read access to them and sends them to the admission webhook, so that a
 # Wasm module can reject them. See docs/wasm-modules.md.
 moduleKinds: []

@@ -153,7 +153,7 @@ func sameGuards(a, b *ir.FilterChain) bool {
 }
 
 func (s side) with(chain *ir.FilterChain) side {
-	if chain != nil && chain.TCP != nil && len(chain.TCP.Clusters) == 1 && chain.TCP.Clusters[0].Cluster == closedName {
+	if chain != nil && ClosesConnections(chain) {
 		chain = nil
 	}
 	if s.chain = chain; chain != nil && chain.HTTP != nil {

@@ -159,6 +159,11 @@ var (
 	closedCluster   = &ir.Cluster{Name: closedName, Discovery: ir.DiscoveryEDS, EndpointSet: closedName, ConnectTimeoutMillis: 1000, LoadBalancer: "round_robin"}
 )
 
+// ClosesConnections reports whether a Closer put the filter chain in place of an open one.
+func ClosesConnections(c *ir.FilterChain) bool {
+	return c.TCP != nil && len(c.TCP.Clusters) == 1 && c.TCP.Clusters[0].Cluster == closedName
+}
+
 // patchKey includes the parent, because route configurations that share a virtual host can close different requests.
 type patchKey struct {
 	parent string

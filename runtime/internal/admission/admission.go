@@ -16,6 +16,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/quarantine"
@@ -29,7 +30,9 @@ import (
 
 // Reviewer answers reviews against the snapshot that its Trial last observed. It is safe for concurrent use.
 type Reviewer struct {
-	Trial  *webhook.Trial
+	Trial *webhook.Trial
+	// Brake is nil without --max-withdrawn-percent.
+	Brake  *brake.Brake
 	config func() evaluate.Config
 
 	mu       sync.Mutex
@@ -54,6 +57,9 @@ func Offline(ctx context.Context, e *evaluate.Offline, cluster *snapshot.Snapsho
 	a := New(func() evaluate.Config { return e.Config })
 	a.Trial.OpenValidator = func(ctx context.Context, b *ir.Bootstrap) (quarantine.Judge, error) { return e.OpenValidator(ctx, b) }
 	a.Trial.Observe(cluster)
+	if e.Settings.MaxWithdrawnPercent != nil {
+		a.Brake = brake.New(a.config)
+	}
 	r := &admissionResponse{UID: q.UID, Allowed: true}
 	if !a.ignores(q) {
 		r = a.validate(ctx, q)
@@ -120,6 +126,7 @@ func (a *Reviewer) validate(ctx context.Context, q *admissionRequest) *admission
 		return r
 	}
 	r := run(q, nil)
+	a.applyBrake(ctx, q, r)
 	if classify(q) != metadataChange {
 		return r
 	}

@@ -61,6 +61,12 @@ groups:
     labels: {severity: warning}
     annotations:
       summary: 'Wasm module {{ $labels.module }} is suspended, or its newest version was rejected.'
+  - alert: ChanceryRevisionHeld
+    expr: chancery_held_revisions > 0
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} holds a revision of {{ $labels.source }} that would stop too many routes. Run chancery status.'
   - alert: ChanceryCertificateExpiring
     expr: min by (namespace, job, secret) (chancery_certificate_expiry_timestamp_seconds) - time() < 14 * 86400
     for: 1h

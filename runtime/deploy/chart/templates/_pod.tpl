@@ -94,6 +94,9 @@ spec:
     {{- if $webhook }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_ADDRESS" "0.0.0.0:9443" }}
     {{- end }}
+    {{- if not (kindIs "invalid" $.Values.maxWithdrawnPercent) }}
+    {{- $_ := set $env "CHANCERY_MAX_WITHDRAWN_PERCENT" (toString (int $.Values.maxWithdrawnPercent)) }}
+    {{- end }}
     {{- if $apiext }}
     {{- $env = merge $env (dict "CHANCERY_APIEXT_ADDRESS" "0.0.0.0:9444" "CHANCERY_APIEXT_SERVICE" "chancery-apiext") }}
     {{- end }}

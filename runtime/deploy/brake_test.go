@@ -1,0 +1,134 @@
+package deploy_test
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/runtime/deploy"
+	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/wasm/abi"
+	"github.com/chancery-gateway/chancery/wasm/wasmtest"
+)
+
+var changeID = regexp.MustCompile(`change-[0-9a-f]{16}`)
+
+func TestChartSetsMaxWithdrawnPercent(t *testing.T) {
+	const variable = `"name":"CHANCERY_MAX_WITHDRAWN_PERCENT"`
+	for values, want := range map[string]string{"{}": "", "{maxWithdrawnPercent: 0}": variable + `,"value":"0"`, "{maxWithdrawnPercent: 10}": variable + `,"value":"10"`} {
+		env := asJSON(t, container(t, rendered(t, "chancery", "edge", values))["env"])
+		if got := regexp.MustCompile(variable + `,"value":"\w*"`).FindString(env); got != want {
+			t.Errorf("%s gives %q, want %q", values, got, want)
+		}
+	}
+}
+
+func TestReplicasHoldRevisions(t *testing.T) {
+	dir, ns := t.TempDir(), strings.ToLower(t.Name())
+	rules, module := filepath.Join(dir, "p.rego"), filepath.Join(dir, "v.wasm")
+	deny := func(name string) {
+		replaceFile(t, rules, fmt.Appendf(nil, "package chancery.admission.p\ndeny contains \"no\" if input.object.metadata.name == %q\n", name))
+	}
+	deny("nothing")
+	replaceFile(t, module, versionModule(ns, "1.0.0"))
+	p := startReplicas(t, strings.ReplaceAll(pages, "pages.example.com", "replicas.example.com"), "--policies", rules, "--modules", dir, "--max-withdrawn-percent", "10")
+	p.client.Apply(`{apiVersion: replicas.example.com/v1, kind: MaintenancePage, metadata: {name: v, namespace: ` + ns + `}, spec: {}}`)
+	mapping := func(confirmed string) {
+		p.client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: %s, annotations: {chancery.dev/confirm-withdrawal: %q}},
+ spec: {hostname: "*", prefix: /m/, service: %q}}`, ns, confirmed, p.web.URL))
+	}
+	mapping("")
+	p.answers("/m/", 200, "")
+	p.answers("/version/", 200, "1.0.0")
+	p.awaitStored("policies", "contents")
+	p.awaitStored("modules", "/version/")
+
+	t.Log("The sources change while no pod runs, so only the shared Secrets have the accepted revisions.")
+	for _, g := range p.pods {
+		g.stop()
+	}
+	deny("m")
+	replaceFile(t, module, wasmtest.Replying(abi.Manifest{ABI: "1.0", Name: "version", Version: "2.0.0", Phases: []abi.Phase{abi.Lower},
+		Reads: []string{"MaintenancePage.replicas.example.com"}, Writes: []abi.Scope{{Kind: "ir/RouteFragment"}}}).Bytes())
+	var ids []string
+	for _, g := range p.pods {
+		if err := os.RemoveAll(g.state); err != nil {
+			t.Fatal(err)
+		}
+		g.start()
+		g.ready()
+		testenv.Eventually(t, "both revisions are held", func() bool {
+			_, body := (&gateway{host: "127.0.0.1", port: g.health}).get("/ambassador/v0/diag/?filter=diagnostics")
+			ids = changeID.FindAllString(body, -1)
+			return len(ids) == 2
+		})
+	}
+	p.answers("/m/", 200, "")
+	p.answers("/version/", 200, "1.0.0")
+
+	mapping(strings.Join(ids, ","))
+	p.answers("/m/", 404, "")
+	p.answers("/version/", 404, "")
+}
+
+// The webhook and the gateway name a Translator's change alike, and a new pod does not take its module for a first installation.
+func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
+	c, client, ns, port := bed(t)
+	definitions, err := deploy.OwnDefinitions()
+	if err != nil {
+		t.Fatal(err)
+	}
+	client.Apply(string(definitions))
+	g, author := guarded(t, c, client, ns, port, "--max-withdrawn-percent", "50", "--shutdown-grace", "0s")
+	web := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	defer web.Close()
+	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: %s}, spec: {hostname: "*", prefix: /m/, service: %q}}`, ns, web.URL))
+	g.answers("/m/", 200, "")
+
+	const kind = "xds/envoy.config.route.v3.RouteConfiguration"
+	module := filepath.Join(t.TempDir(), "close.wasm")
+	closeAll := abi.Operation{Op: "patch", Kind: kind, Name: ns + "/l/clear", Reason: "test", Patch: []abi.Step{{Op: "replace", Path: "/virtualHosts/0/routes",
+		Value: json.RawMessage(`[{"match": {"prefix": "/"}, "directResponse": {"status": 410}}]`)}}}
+	replaceFile(t, module, wasmtest.Replying(abi.Manifest{ABI: "1.0", Name: "close", Version: "1.0.0", Phases: []abi.Phase{abi.XDS},
+		Reads: []string{kind}, Writes: []abi.Scope{{Kind: kind}}}, wasmtest.Reply{Markers: []string{"/m/"}, Operations: []abi.Operation{closeAll}}).Bytes())
+	translator := func(confirmed string) string {
+		return fmt.Sprintf(`{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: close, namespace: %s, annotations: {chancery.dev/confirm-withdrawal: %q}},
+ spec: {source: {file: %q}, grant: {phases: [xds], reads: ["*"], writes: [{kind: "*"}], namespaces: ["*"]}}}`, ns, confirmed, module)
+	}
+	var id string
+	testenv.Eventually(t, "the webhook rejects the Translator", func() bool {
+		_, err := author.try(kubetest.Objects(t, []byte(translator("")))[0])
+		id = changeID.FindString(fmt.Sprint(err))
+		return id != ""
+	})
+	if _, err := author.try(kubetest.Objects(t, []byte(translator(id)))[0]); err != nil {
+		t.Fatal(err)
+	}
+
+	client.Delete(author.hook)
+	defer client.Apply(author.hook) // The cleanup deletes it.
+	testenv.Eventually(t, "the webhook is off", func() bool {
+		_, err := author.try(kubetest.Objects(t, []byte(translator("")))[0])
+		return err == nil
+	})
+	client.Apply(translator(""))
+	(&replicaPair{t: t, ns: ns}).awaitStored("modules", "_held", ns+"/close")
+	g.answers("/m/", 200, "")
+
+	g.stop()
+	if err := os.RemoveAll(g.state); err != nil {
+		t.Fatal(err)
+	}
+	g.start()
+	unready := regexp.MustCompile(`not ready: a required Wasm module.*would stop 1 of 1 served routes.*` + id)
+	testenv.Eventually(t, "the new pod holds the module", func() bool { return unready.MatchString(g.log.String()) })
+	client.Apply(translator(id))
+	g.answers("/m/", 410, "")
+}

@@ -1,0 +1,150 @@
+// Package brake implements --max-withdrawn-percent. It evaluates one snapshot without and with a change of policies or Wasm modules,
+// and holds the change if it would stop too many routes and is not confirmed.
+package brake
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var codeHeld = snapshot.Notice.Code("CH-RUN-030", "A change would stop too many routes",
+	"A revision of --policies or of a Wasm module, or an object in the admission webhook, would remove or close more routes than --max-withdrawn-percent allows.",
+	"Fix the routes or the change. If the change is deliberate, confirm it with the annotation that the message names.")
+
+var codeDeferred = snapshot.Notice.Code("CH-RUN-031", "A new Wasm module version waits for the start",
+	"With --max-withdrawn-percent, a new process starts with the accepted version, and then counts the routes that the new one would stop.",
+	"No action is needed.")
+
+// Brake reviews changes. It is safe for concurrent use.
+type Brake struct {
+	// Envoy is the binary that validates the output of a new Wasm module version; "" for none. Set it before modules load.
+	Envoy string
+
+	config  func() evaluate.Config
+	created time.Time
+	// turn holds a token during an evaluation, because each keeps a complete configuration in memory.
+	turn chan struct{}
+	// warm makes a series of webhook reviews incremental. It is guarded by turn.
+	warm *evaluation
+
+	// served is the gateway's newest snapshot; nil before the first.
+	served atomic.Pointer[snapshot.Snapshot]
+
+	mu       sync.Mutex
+	policies *measurement
+	modules  map[string]*measurement // of held revisions, by Wasm module name
+	// unloaded names the Wasm modules whose first version was held, also by an earlier process or another replica.
+	unloaded     []string
+	unloadedFile string
+}
+
+// New returns a brake for the gateway with this configuration. The configuration's settings must set a limit.
+func New(config func() evaluate.Config) *Brake {
+	return &Brake{config: config, created: time.Now(), turn: make(chan struct{}, 1), modules: map[string]*measurement{}}
+}
+
+// measurement is the effect of one change on one snapshot.
+type measurement struct {
+	withdrawal
+	// err is set if the change cannot be evaluated. It is then held.
+	err      error
+	id       string
+	snapshot *snapshot.Snapshot
+	// repeatAt is the earliest time to measure the change again.
+	repeatAt time.Time
+}
+
+// A held change is measured again at most every minPause, and for at most a tenth of the time.
+const minPause, pauseFactor = 2 * time.Second, 9
+
+// outdated reports whether it is time to measure the change on the newer snapshot s.
+func (m *measurement) outdated(s *snapshot.Snapshot) bool {
+	if s == m.snapshot || time.Now().Before(m.repeatAt) {
+		return false
+	}
+	return !slices.Equal(s.Findings(), m.snapshot.Findings()) || slices.ContainsFunc(s.Changes(m.snapshot), func(c snapshot.Change) bool {
+		kind := c.Ref().GroupKind()
+		return kind != snapshot.KindEndpoints && kind != snapshot.KindEndpointSlice
+	})
+}
+
+// evaluation evaluates a snapshot like the gateway, but its results are never served.
+type evaluation struct {
+	evaluate.Evaluator
+	config evaluate.Config
+}
+
+func (b *Brake) dryRunConfig() evaluate.Config {
+	c := b.config().ForDryRun()
+	c.Point = policy.PointCompile
+	return c
+}
+
+// newEvaluation returns an evaluation that starts from the gateway's previous versions. open may be nil.
+func (b *Brake) newEvaluation(c evaluate.Config, open func(context.Context, *ir.Bootstrap) (evaluate.Validator, error)) *evaluation {
+	c, fallback := c.Fork(open)
+	return &evaluation{evaluate.Evaluator{Compiler: c.NewCompiler(), Fallback: fallback}, c}
+}
+
+// measure evaluates s, calls change, and evaluates the snapshot that it returns. The second evaluation can fall back to the
+// versions of the first, as the gateway would. It fails only if ctx ends.
+func (e *evaluation) measure(ctx context.Context, id string, s *snapshot.Snapshot, change func() *snapshot.Snapshot) (*measurement, error) {
+	start := time.Now()
+	var after *translators.Result
+	before, err := e.Evaluate(ctx, s)
+	if err == nil {
+		after, err = e.Evaluate(ctx, change())
+	}
+	if ctx.Err() != nil {
+		return nil, context.Cause(ctx)
+	}
+	m := &measurement{err: err, id: id, snapshot: s, repeatAt: time.Now().Add(max(minPause, pauseFactor*time.Since(start)))}
+	if err == nil {
+		m.withdrawal = count(before, after)
+	}
+	return m, nil
+}
+
+func (b *Brake) acquire(ctx context.Context) (release func(), err error) {
+	select {
+	case b.turn <- struct{}{}:
+		return func() { <-b.turn }, nil
+	case <-ctx.Done():
+		return nil, context.Cause(ctx)
+	}
+}
+
+func (b *Brake) limit() int { return *b.config().Settings.MaxWithdrawnPercent }
+
+// holds reports whether the change exceeds the limit, and the platform does not confirm it in s.
+func (b *Brake) holds(m *measurement, s *snapshot.Snapshot) bool {
+	exceeds := m.err != nil || 100*len(m.stopped) > b.limit()*m.served
+	return exceeds && !platformConfirms(s, b.config().Settings, m.id)
+}
+
+// describe completes a sentence whose subject is the change.
+func (b *Brake) describe(m *measurement) string {
+	if m.err != nil {
+		return fmt.Sprintf("cannot be checked against --max-withdrawn-percent: %v", m.err)
+	}
+	return fmt.Sprintf("would stop %d of %d served routes, such as %s, and --max-withdrawn-percent is %d", len(m.stopped), m.served, m.stopped[0], b.limit())
+}
+
+// confirmation returns the instruction for confirming a change on the named object.
+func confirmation(id, object string) string {
+	return fmt.Sprintf("if this is deliberate, add the annotation %s=%s to %s", annotation, id, object)
+}
+
+func (b *Brake) platformObject() string {
+	return "Namespace " + b.config().Settings.Namespace + ", or to a Chancery or Emissary resource in it"
+}

@@ -1,0 +1,268 @@
+package brake
+
+import (
+	"slices"
+	"strings"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/trace"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/wasm/abi"
+)
+
+// withdrawal is the effect of a change on the served routes.
+type withdrawal struct {
+	served int
+	// stopped holds the object of each stopped route, sorted.
+	stopped []snapshot.Ref
+}
+
+// count returns the routes that before serves and that after removes or closes with an error status.
+//
+// A route is a Mapping, a path of an Ingress, a rule of an HTTPRoute or GRPCRoute, a route that a Wasm module makes, or a TCP, TLS
+// or UDP route. A route with several hosts, listeners or matches counts once, and is stopped if it loses at least half of them.
+func count(before, after *translators.Result) (w withdrawal) {
+	was, now := newRouting(before), newRouting(after)
+	pairs := map[[2]*routeTable]int{}
+	for at, tables := range was.tables {
+		for host, table := range tables {
+			pairs[[2]*routeTable{table, now.lookup(at, host)}]++
+		}
+	}
+	places, lost := map[routeID]int{}, map[routeID]int{}
+	for pair, n := range pairs {
+		for _, r := range pair[0].routes {
+			if places[r.id] += n; !pair[1].serves(r) {
+				lost[r.id] += n
+			}
+		}
+	}
+	for id, n := range lost {
+		if 2*n >= places[id] {
+			w.stopped = append(w.stopped, id.object)
+		}
+	}
+	slices.SortFunc(w.stopped, snapshot.Ref.Compare)
+	w.served = len(places)
+	return w
+}
+
+// routeID identifies a route within one result.
+type routeID struct {
+	object snapshot.Ref
+	rule   uint32
+	name   string
+}
+
+// routeKey recognizes a route in another result. source is the outermost object, because a Wasm module may rename its output.
+type routeKey struct {
+	source snapshot.Ref
+	text   string
+}
+
+type servedRoute struct {
+	id routeID
+	// A policy may change the match of a route, and a Wasm module its name. Either key is enough to recognize it.
+	byName, byMatch routeKey
+}
+
+// routeTable holds the served routes of a virtual host or a TCP filter chain.
+type routeTable struct {
+	routes []*servedRoute
+	keys   map[routeKey]bool
+}
+
+func (t *routeTable) serves(r *servedRoute) bool {
+	if t == nil {
+		return false
+	}
+	if t.keys == nil {
+		t.keys = make(map[routeKey]bool, 2*len(t.routes))
+		for _, own := range t.routes {
+			t.keys[own.byName], t.keys[own.byMatch] = true, true
+		}
+	}
+	return t.keys[r.byName] || t.keys[r.byMatch]
+}
+
+// entrance is one kind of connection to a listener's socket.
+type entrance struct {
+	service, address string
+	port             uint32
+	udp, tls, http   bool
+}
+
+// routing holds the route tables of a result by entrance and host name.
+type routing struct {
+	result *translators.Result
+	tables map[entrance]map[string]*routeTable
+	routes map[*ir.Route]*servedRoute
+	// rewritten means that a Wasm module changed Envoy resources, which the IR does not show.
+	rewritten bool
+}
+
+func newRouting(r *translators.Result) *routing {
+	x := &routing{result: r, tables: map[entrance]map[string]*routeTable{}, routes: map[*ir.Route]*servedRoute{}}
+	for _, list := range r.Written {
+		x.rewritten = x.rewritten || slices.ContainsFunc(list, func(w translators.Written) bool { return w.Phase == string(abi.XDS) })
+	}
+	p := r.Effective()
+	entrances := map[string][]entrance{} // by route configuration
+	for _, l := range p.Listeners {
+		if x.rewritten && x.resource(ir.TypeListener, l.Name) == nil {
+			continue
+		}
+		for _, c := range l.Chains {
+			at := entrance{l.Service, l.Address, l.Port, l.UDP, c.TLS != nil, c.HTTP != nil}
+			if x.tables[at] == nil {
+				x.tables[at] = map[string]*routeTable{}
+			}
+			if c.HTTP == nil {
+				x.add(at, c.Match.ServerNames, x.chainTable(c))
+			} else if name := c.HTTP.RouteConfig; !slices.Contains(entrances[name], at) {
+				entrances[name] = append(entrances[name], at)
+			}
+		}
+	}
+	for _, config := range p.RouteConfigs {
+		emitted := x.emitted(config.Name)
+		for _, v := range config.VirtualHosts {
+			table := x.hostTable(v, emitted)
+			for _, at := range entrances[config.Name] {
+				x.add(at, v.Domains, table)
+			}
+		}
+	}
+	return x
+}
+
+func (x *routing) add(at entrance, hosts []string, t *routeTable) {
+	if len(hosts) == 0 {
+		hosts = []string{"*"}
+	}
+	for _, host := range hosts {
+		x.tables[at][host] = t
+	}
+}
+
+// lookup returns the table of the most specific name that covers the host, or nil.
+func (x *routing) lookup(at entrance, host string) *routeTable {
+	tables := x.tables[at]
+	if t := tables[host]; t != nil {
+		return t
+	}
+	for i := range len(host) {
+		if t := tables["*"+host[i:]]; t != nil {
+			return t
+		}
+	}
+	return tables["*"]
+}
+
+func (x *routing) chainTable(c *ir.FilterChain) *routeTable {
+	t := &routeTable{}
+	if c.TCP == nil || access.ClosesConnections(c) {
+		return t
+	}
+	for _, ref := range c.Origins {
+		if source, ok := x.source(ref); ok && evaluate.IsRoute(ref) {
+			key := routeKey{source, ref.String()}
+			t.routes = append(t.routes, &servedRoute{routeID{object: ref}, key, key})
+		}
+	}
+	return t
+}
+
+func (x *routing) hostTable(v *ir.VirtualHost, emitted func(*ir.Route) bool) *routeTable {
+	t := &routeTable{}
+	closed := map[string][]*ir.Match{} // the matches of earlier error responses, by path
+	for _, r := range v.Routes {
+		hides := func(m *ir.Match) bool { return takesAll(m, &r.Match, v.Domains) }
+		switch {
+		case r.Direct != nil && isError(r.Direct.Status):
+			closed[r.Match.Path] = append(closed[r.Match.Path], &r.Match)
+		case r.Own || !emitted(r) || slices.ContainsFunc(closed[r.Match.Path], hides) || slices.ContainsFunc(closed["/"], hides):
+		default:
+			if served := x.identify(r); served != nil {
+				t.routes = append(t.routes, served)
+			}
+		}
+	}
+	return t
+}
+
+func isError(status uint32) bool { return status >= 400 }
+
+// takesAll reports whether the first match takes every request that the second takes, for one of the domains.
+func takesAll(first, second *ir.Match, domains []string) bool {
+	samePath := first.PathKind == second.PathKind && first.Path == second.Path
+	everyPath := first.Path == "/" && (first.PathKind == ir.PathPrefix || first.PathKind == ir.PathSegments)
+	narrows := func(v ir.ValueMatch) bool {
+		namesDomain := v.Name == ":authority" && v.Kind == ir.ValueExact && !v.Invert && slices.Contains(domains, v.Value)
+		return !namesDomain && !slices.Contains(second.Headers, v)
+	}
+	narrowsQuery := func(v ir.ValueMatch) bool { return !slices.Contains(second.Query, v) }
+	sameShare := first.Fraction == nil || first.Fraction == second.Fraction
+	return (samePath || everyPath) && sameShare && !slices.ContainsFunc(first.Headers, narrows) && !slices.ContainsFunc(first.Query, narrowsQuery)
+}
+
+// identify returns nil for a route that Chancery adds, such as a probe.
+func (x *routing) identify(r *ir.Route) *servedRoute {
+	served, known := x.routes[r]
+	if known || len(r.Origins) == 0 {
+		return served
+	}
+	ref := r.Origins[max(0, slices.IndexFunc(r.Origins, evaluate.IsRoute))]
+	if source, ok := x.source(ref); ok && ref.Kind != "Module" {
+		match := r.Match
+		match.Fraction = nil
+		served = &servedRoute{routeID{object: ref, rule: r.Rule}, routeKey{source, r.Name}, routeKey{source, trace.Match(&match)}}
+		if r.Rule == 0 {
+			served.id.name = r.Name
+		}
+	}
+	x.routes[r] = served
+	return served
+}
+
+// source returns the outermost object that carries or generates ref. ok is false for a synthesized object.
+func (x *routing) source(ref snapshot.Ref) (source snapshot.Ref, ok bool) {
+	for _, s := range []*snapshot.Snapshot{x.result.Admitted, x.result.Snapshot} {
+		if o := s.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil {
+			return o.Root().Ref, true
+		}
+	}
+	return source, false
+}
+
+func (x *routing) resource(typeURL, name string) *ir.Resource {
+	all := x.result.Resources[typeURL]
+	if i, found := slices.BinarySearchFunc(all, name, func(r *ir.Resource, name string) int { return strings.Compare(r.Name, name) }); found {
+		return all[i]
+	}
+	return nil
+}
+
+// emitted returns a function that reports whether Envoy's route configuration still has a route, without an error status.
+func (x *routing) emitted(name string) func(*ir.Route) bool {
+	if !x.rewritten {
+		return func(*ir.Route) bool { return true }
+	}
+	config := &routev3.RouteConfiguration{}
+	if r := x.resource(ir.TypeRouteConfig, name); r != nil {
+		_ = proto.Unmarshal(r.Value, config) // The back end has validated it.
+	}
+	open := map[string]bool{}
+	for _, host := range config.VirtualHosts {
+		for _, r := range host.Routes {
+			open[r.Name] = open[r.Name] || !isError(r.GetDirectResponse().GetStatus())
+		}
+	}
+	return func(r *ir.Route) bool { return open[r.Name] }
+}

@@ -1,0 +1,221 @@
+package brake
+
+import (
+	"context"
+	"errors"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"path/filepath"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/statefile"
+	"github.com/chancery-gateway/chancery/wasm"
+	"github.com/chancery-gateway/chancery/wasm/fault"
+)
+
+// ReviewPolicies implements supply.Options.Review. It is cheap while the revision and the snapshot stay the same.
+func (b *Brake) ReviewPolicies(ctx context.Context, active, next *policies.Supply) (rejections []snapshot.Diagnostic, decided bool) {
+	s, id := b.served.Load(), changeID("policies", next.Digest)
+	if s == nil {
+		return nil, false
+	}
+	b.mu.Lock()
+	m := b.policies
+	b.mu.Unlock()
+	if m == nil || m.id != id || m.outdated(s) {
+		var err error
+		if m, err = b.measurePolicies(ctx, id, s, active, next); err != nil {
+			return nil, false
+		}
+	}
+	if b.holds(m, s) {
+		rejections = []snapshot.Diagnostic{{Severity: snapshot.Error, Code: codeHeld,
+			Message: "the new revision of --policies is held: it " + b.describe(m) + "; " + confirmation(id, b.platformObject())}}
+	} else {
+		m = nil
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.policies = m
+	return rejections, true
+}
+
+func (b *Brake) measurePolicies(ctx context.Context, id string, s *snapshot.Snapshot, active, next *policies.Supply) (*measurement, error) {
+	release, err := b.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	c := b.dryRunConfig()
+	c.Policies = func() *policies.Supply { return active }
+	return b.newEvaluation(c, nil).measure(ctx, id, s, func() *snapshot.Snapshot {
+		active = next
+		return s
+	})
+}
+
+// ReviewModule implements modules.Options.Review. Its rejections are temporary, so the host tries the version again.
+func (b *Brake) ReviewModule(ctx context.Context, c modules.Change) error {
+	starting := b.served.Load() == nil
+	firstInstallation := starting && !c.Replaces && !slices.Contains(b.Unloaded(), c.Name)
+	if firstInstallation || c.AcceptedElsewhere {
+		return nil
+	}
+	// Until the start, the snapshot may lack the kinds that modules read. The wait is bounded, because the start may need this version.
+	if starting && c.Replaces && time.Since(b.created) < 2*firstWait {
+		return fault.Retry(codeDeferred, "it is checked against --max-withdrawn-percent after the start")
+	}
+	m, err := b.measureModule(ctx, c, c.Snapshot, b.Envoy)
+	if err != nil {
+		return fault.Retry(fault.Host, "%w", err)
+	}
+	held := b.holds(m, c.Snapshot)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if delete(b.modules, c.Name); !held {
+		return nil
+	}
+	b.modules[c.Name] = m
+	if !c.Replaces && !slices.Contains(b.unloaded, c.Name) {
+		b.unloaded = slices.Sorted(slices.Values(append(b.unloaded, c.Name)))
+	}
+	return fault.Retry(codeHeld, "it %s; %s", b.describe(m), confirmation(m.id, b.platformObject()))
+}
+
+func (b *Brake) measureModule(ctx context.Context, c modules.Change, s *snapshot.Snapshot, envoy string) (*measurement, error) {
+	release, err := b.acquire(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer release()
+	offline := evaluate.NewOffline(ctx, b.dryRunConfig(), envoy)
+	defer offline.Close()
+	offline.Extender = c.Without
+	if offline.Policies != nil { // Both evaluations need the same revision.
+		active := offline.Policies()
+		offline.Policies = func() *policies.Supply { return active }
+	}
+	e := b.newEvaluation(offline.Config, offline.OpenValidator)
+	return e.measure(ctx, changeID("module", c.Name, c.Revision), s, func() *snapshot.Snapshot {
+		e.config.Extender = c.With
+		e.Compiler = e.config.NewCompiler()
+		return s
+	})
+}
+
+// Unloaded returns the names of the Wasm modules whose first version is held. A process that starts with such a module must not
+// take it for part of a first installation.
+func (b *Brake) Unloaded() []string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return slices.Clone(b.unloaded)
+}
+
+var unloadedFormat = statefile.Format{Name: "held modules", Version: 1, Layout: statefile.JSONMember}
+
+type storedNames struct {
+	Modules []string `json:"modules"`
+}
+
+// Restore sets Unloaded to the names in the state directory and those of another replica. Call it before Wasm modules load.
+func (b *Brake) Restore(stateDir string, shared []string, log *slog.Logger) {
+	b.unloadedFile = filepath.Join(stateDir, "held-modules.json")
+	stored, err := statefile.ReadJSON[storedNames](unloadedFormat, b.unloadedFile)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		log.Warn("cannot load the list of held Wasm modules", "error", err)
+	}
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.unloaded = slices.Compact(slices.Sorted(slices.Values(append(stored.Modules, shared...))))
+}
+
+// Watch returns a source that shows each snapshot to the brake. The first one waits while undecided reports true, so that a new
+// process does not serve an outdated revision of the policies. While it runs, held Wasm modules are tried again.
+func (b *Brake) Watch(s modules.Source, m *modules.Modules, undecided func() bool, log *slog.Logger) modules.Source {
+	return &watched{s, b, m, undecided, log}
+}
+
+type watched struct {
+	modules.Source
+	brake     *Brake
+	modules   *modules.Modules
+	undecided func() bool
+	log       *slog.Logger
+}
+
+const (
+	pollInterval = 100 * time.Millisecond
+	// firstWait bounds the wait of the first snapshot.
+	firstWait = 30 * time.Second
+)
+
+// Run runs the source until ctx ends.
+func (w *watched) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
+	ctx, cancel := context.WithCancel(ctx)
+	var group sync.WaitGroup
+	defer group.Wait()
+	defer cancel()
+	group.Go(func() { w.followModules(ctx) })
+	return w.Source.Run(ctx, func(s *snapshot.Snapshot) {
+		if w.brake.served.Swap(s) == nil {
+			w.modules.Host().Look()
+			for end := time.Now().Add(firstWait); w.undecided() && ctx.Err() == nil && time.Now().Before(end); {
+				time.Sleep(pollInterval)
+			}
+		}
+		deliver(s)
+	})
+}
+
+// followModules retries held Wasm modules and stores Unloaded, until ctx ends.
+func (w *watched) followModules(ctx context.Context) {
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	var stored []string
+	for ctx.Err() == nil {
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+		s := w.modules.Snapshot()
+		if s == nil {
+			continue
+		}
+		if due := w.brake.dueModules(s, w.modules.Host()); len(due) > 0 {
+			w.modules.Host().Look(due...)
+		}
+		if names := w.brake.Unloaded(); !slices.Equal(names, stored) {
+			if err := unloadedFormat.WriteJSON(w.brake.unloadedFile, storedNames{names}); err != nil {
+				w.log.Warn("cannot store the list of held Wasm modules", "error", err)
+			}
+			stored = names
+		}
+	}
+}
+
+// dueModules returns the held Wasm modules that s may release, and removes their measurements. It also removes the modules that
+// are live or deleted from Unloaded.
+func (b *Brake) dueModules(s *snapshot.Snapshot, host *wasm.Host) (due []string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	maps.DeleteFunc(b.modules, func(name string, m *measurement) bool {
+		// A confirmation need not wait for the pause, which can be long.
+		if s != m.snapshot && !b.holds(m, s) || m.outdated(s) {
+			due = append(due, name)
+			return true
+		}
+		return false
+	})
+	b.unloaded = slices.DeleteFunc(b.unloaded, func(name string) bool {
+		status, err := host.Find(name)
+		return status.Live != nil || err != nil && b.served.Load() != nil
+	})
+	return due
+}

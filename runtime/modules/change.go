@@ -1,0 +1,35 @@
+package modules
+
+import (
+	"context"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/wasm"
+)
+
+// Change is a promotion, prepared for dry runs. It is valid until the function that receives it returns.
+type Change struct {
+	wasm.Promotion
+	// Without and With run the live modules without and with the promotion.
+	Without, With translators.Extender
+	// Snapshot is the last argument of Take.
+	Snapshot *snapshot.Snapshot
+}
+
+func (m *Modules) change(p wasm.Promotion) Change {
+	without, with := m.fork(), m.fork()
+	without.fixed, with.fixed = p.Before, p.After
+	return Change{p, without, with, m.Snapshot()}
+}
+
+// Stage loads the Wasm module of a Translator in s and passes it to review, without making it live. It does not call review if the
+// Translator is invalid or its module does not load.
+func (m *Modules) Stage(ctx context.Context, translator *snapshot.Object, s *snapshot.Snapshot, review func(Change)) {
+	scratch := m.fork() // authorize records the Secrets that it reads
+	scratch.specs.secrets = map[snapshot.Ref]*snapshot.Object{}
+	spec, err := m.spec(translator.Namespace+"/"+translator.Name, translator)
+	if err == nil && scratch.authorize(&spec, translator, s) == nil {
+		m.host.Stage(ctx, spec, func(p wasm.Promotion) { review(m.change(p)) })
+	}
+}
