@@ -26,7 +26,7 @@ func TestMonitoring(t *testing.T) {
 		object("Host", "a", "hostname: a.test, tlsSecret: {name: tls}"), service("pods", &backend{port: 9}),
 		object("Mapping", "tagged", `hostname: a.test, prefix: /a/, method: PUT, precedence: 2, service: "127.0.0.1:9", cluster_tag: tag-1`),
 		object("Mapping", "pods", "hostname: a.test, prefix: /pods/, service: pods.app, resolver: endpoint"),
-	)}, "--modules", modules, "--policies", policies)
+	)}, "--modules", modules, "--policies", policies, "--max-withdrawn-percent", "50")
 	scrape := func(query string) string { _, text := getLocal(t, g.health, "/metrics"+query); return text }
 
 	t.Run("diagnostics JSON", func(t *testing.T) {
