@@ -76,11 +76,16 @@ func TestConversionWebhookThatIsDown(t *testing.T) {
 	client.Apply("{apiVersion: v1, kind: Service, metadata: {name: meanwhile, namespace: default}, spec: {ports: [{port: 80}]}}")
 	w.until("another kind goes on", func(s *snapshot.Snapshot) bool { return s.Get(snapshot.KindService, "default", "meanwhile") != nil })
 
+	defer func() {
+		if _, found := w.Stale(); t.Failed() {
+			t.Logf("current errors: %v", found)
+		}
+	}()
 	took := kubetest.Eventually(t, patience, "what the API server says of it", func(context.Context) bool {
 		_, found := w.Stale()
 		return len(found) == 1 && found[0].Code.ID == "CH-KUBE-005" && found[0].Object.Kind == "Mapping" && strings.Contains(found[0].Message, "conversion webhook")
 	})
-	t.Logf("told after %s", took) // client-go asks ten times before it says so
+	t.Logf("told after %s", took)
 	// A source that starts now waits for the kind, since without it routes would be closed, and logs that.
 	var log safeBuffer
 	late, err := kube.New(kube.Options{Config: c.Config(), Logger: slog.New(slog.NewTextHandler(&log, nil))})

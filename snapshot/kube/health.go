@@ -7,6 +7,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -24,17 +25,19 @@ type failure struct {
 	err   error
 }
 
-// continued returns the series after another error. f may be nil. The error is replaced only if its reason differs, so that
-// diagnostics do not change with each retry.
+// continued returns the series after another error. f may be nil. One connection error does not replace another: their
+// texts contain ports and URLs, so diagnostics would change with each retry.
 func (f *failure) continued(err error) *failure {
 	switch {
 	case f == nil:
 		return &failure{time.Now(), err}
-	case apierrors.ReasonForError(err) != apierrors.ReasonForError(f.err):
+	case isStatus(err) || isStatus(f.err):
 		return &failure{f.since, err}
 	}
 	return f
 }
+
+func isStatus(err error) bool { return apierrors.ReasonForError(err) != metav1.StatusReasonUnknown }
 
 // age returns the duration of the series, or 0 if f is nil.
 func (f *failure) age() time.Duration {

@@ -63,22 +63,24 @@ func (q *query) reflect(ctx context.Context, of runtime.Object, list func(contex
 	watcher func(context.Context, metav1.ListOptions) (watch.Interface, error)) {
 	lw := &cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			request, cancel := context.WithTimeout(ctx, listTimeout)
+			request, cancel := context.WithTimeout(context.WithValue(ctx, noRetries{}, true), listTimeout)
 			defer cancel()
 			l, err := list(request, q.selected(o))
 			if err != nil && !isOrdinaryExpiry(o, err) {
 				q.recordError(ctx, err)
+				honorRetryAfter(ctx, err)
 			}
 			return l, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			w, err := watchWithTimeout(ctx, q.selected(o), watcher)
+			w, err := watchWithTimeout(context.WithValue(ctx, noRetries{}, true), q.selected(o), watcher)
 			switch streamsList := o.SendInitialEvents != nil; {
 			case err == nil && !streamsList:
 				q.recordResumed()
 			case err == nil, isOrdinaryExpiry(o, err), streamsList && fallsBackToList(err):
 			default:
 				q.recordError(ctx, err)
+				honorRetryAfter(ctx, err)
 			}
 			return w, err
 		},

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -19,7 +20,7 @@ import (
 var (
 	// relistBackoff paces lists. It starts fast, because an API server is usually back at once.
 	relistBackoff = wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 8, Cap: 10 * time.Second}
-	// watchBackoff paces watches after a refused connection, or after the client has used up its retries of a 429.
+	// watchBackoff paces watches after a refused connection or a 429.
 	watchBackoff = wait.Backoff{Duration: 100 * time.Millisecond, Factor: 2, Jitter: 0.5, Steps: 8, Cap: 2 * time.Second}
 )
 
@@ -47,6 +48,29 @@ func runReflector(ctx context.Context, lw *cache.ListWatch, client any, of runti
 		if !watchingSince.IsZero() && time.Since(watchingSince) > time.Second {
 			backoff = relistBackoff
 		}
+	}
+}
+
+// noRetries is the context key of requests that the client must not repeat. It would wait for Retry-After up to ten times, which
+// hides the API server's error for minutes and can exceed the request's timeout. The caller uses honorRetryAfter instead.
+type noRetries struct{}
+
+// retryFilter removes Retry-After from the responses to requests with noRetries.
+type retryFilter struct{ http.RoundTripper }
+
+// RoundTrip implements http.RoundTripper.
+func (f retryFilter) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := f.RoundTripper.RoundTrip(r)
+	if err == nil && r.Context().Value(noRetries{}) != nil {
+		response.Header.Del("Retry-After")
+	}
+	return response, err
+}
+
+// honorRetryAfter waits for as long as an error asks, within a limit.
+func honorRetryAfter(ctx context.Context, err error) {
+	if seconds, ok := apierrors.SuggestsClientDelay(err); ok {
+		sleep(ctx, min(time.Duration(seconds)*time.Second, relistBackoff.Cap))
 	}
 }
 

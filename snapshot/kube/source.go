@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"net/http"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -91,6 +92,7 @@ type Source struct {
 func New(o Options) (*Source, error) {
 	config := rest.CopyConfig(o.Config)
 	config.QPS = -1 // watches are few, and held up at the start they would hold up traffic
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return retryFilter{next} })
 	s := &Source{options: o, log: o.Logger, world: newWorld(), wake: make(chan struct{}, 1), look: make(chan struct{}, 1), gets: make(chan struct{}, 16)}
 	s.podsRequested, s.ping = make(chan struct{}), make(chan struct{}, 1)
 	s.requestPods = sync.OnceFunc(func() { close(s.podsRequested) })

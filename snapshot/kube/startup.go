@@ -28,6 +28,9 @@ const (
 	revokedWait = 10 * time.Minute
 )
 
+// cacheWait is how long a kind that was never listed may get 429 before snapshots report it.
+const cacheWait = 10 * time.Second
+
 // startup is the state of the wait for a kind or a Secret that has never been read. The world's lock guards it.
 type startup struct {
 	// wait is the limit for the last error, and deadline is its end. The deadline is zero if there is no limit.
@@ -76,11 +79,13 @@ func (q *query) recordUnlisted(ctx context.Context, err error) {
 	s, d := q.source, q.diagnostic(err)
 	s.world.mu.Lock()
 	wait, settled := q.wait, q.settled()
-	if !settled && !q.concernsKind(err) {
+	// An API server returns 429 for a moment while it fills the cache of a kind, for example for a new CRD.
+	counts := q.concernsKind(err) && (!apierrors.IsTooManyRequests(err) || q.failure.age() >= cacheWait)
+	if !settled && !counts {
 		q.limit(unlimited, nil)
 	}
 	s.world.mu.Unlock()
-	if !q.concernsKind(err) {
+	if !counts {
 		return
 	}
 	if !settled {
