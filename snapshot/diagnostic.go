@@ -92,6 +92,8 @@ type Diagnostic struct {
 	// KeepServing is set on a diagnostic of class Denied that does not change what is served. As an error, it still fails commands
 	// and admission reviews.
 	KeepServing bool `json:"-"`
+	// EntryOnly is set on an error if the stage left out only the list entry at Path, which allows less. It needs no fallback.
+	EntryOnly bool `json:"-"`
 	// Document is the text of an object that could not be decoded, from which the evaluator recovers the readable part.
 	// It is never printed.
 	Document string `json:"-"`

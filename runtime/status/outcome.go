@@ -80,7 +80,7 @@ func Outcomes(s *snapshot.Snapshot, findings []snapshot.Diagnostic, id string) m
 			out = Outcome{APIVersion: d.APIVersion} // it could not be read
 		}
 		switch {
-		case d.Severity == snapshot.Error:
+		case d.Severity == snapshot.Error && !d.EntryOnly:
 			out.Fault = join(out.Fault, sentence(d))
 			out.Refused = out.Refused || refusal(d.Code)
 		default:

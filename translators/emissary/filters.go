@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -135,56 +136,51 @@ func (r *reader) gzip() *ir.Compressor {
 	return out
 }
 
-// addressRules reads ip_allow and ip_deny. Both hold where both are set. A list that cannot be read closes the gateway; so
-// does a single unreadable range that was to be denied, while one that was to be allowed is left out.
+// addressRules reads ip_allow and ip_deny; a request must pass both. An invalid entry of ip_allow is left out. An invalid entry
+// of ip_deny, or a list without a valid entry, closes the gateway.
 func (r *reader) addressRules() *ir.AddressRules {
-	allow, allowFault, allows := r.addressRanges("ip_allow")
-	deny, denyFault, denies := r.addressRanges("ip_deny")
-	if !allows && !denies {
-		return nil
-	}
+	allow, allowInvalid, allows := r.addressRanges("ip_allow", r.l.omit)
+	deny, denyInvalid, _ := r.addressRanges("ip_deny", func(c *snapshot.Code, path, message, help string) {
+		r.l.report(snapshot.Error, c, path, message, help)
+	})
 	out := &ir.AddressRules{Allow: allow, Deny: deny}
+	const effect = ": every request gets status 403"
 	switch {
-	case denyFault:
+	case denyInvalid:
 		out.Closed = "ip_deny cannot be read"
+		r.invalid("ip_deny", out.Closed+effect, "")
 	case allows && len(allow) == 0:
 		out.Closed = "ip_allow has no readable range"
+		if allowInvalid {
+			r.invalid("ip_allow", out.Closed+effect, "")
+		}
 	case !allows && len(deny) == 0:
-		return nil // An empty list denies nobody.
-	}
-	if allowFault || denyFault {
-		key := "ip_allow"
-		if denyFault {
-			key = "ip_deny"
-		}
-		if out.Closed != "" {
-			r.invalid(key, out.Closed+": every request gets status 403", "")
-		}
+		return nil
 	}
 	return out
 }
 
-// addressRanges reads a list of {peer: CIDR} and {remote: CIDR}. fault says that something in it is unreadable.
-func (r *reader) addressRanges(key string) (list []ir.AddressRange, fault, there bool) {
-	v, there := r.get(key)
-	if !there {
+// addressRanges reads a list of {peer: CIDR} and {remote: CIDR}, and passes each invalid entry to report.
+func (r *reader) addressRanges(key string, report func(c *snapshot.Code, path, message, help string)) (list []ir.AddressRange, invalid, present bool) {
+	v, present := r.get(key)
+	if !present {
 		return nil, false, false
 	}
-	items, is := v.([]any)
-	if !is {
+	items, ok := v.([]any)
+	if !ok {
 		r.invalid(key, show(v)+" is not a list", "[{remote: 192.0.2.0/24}]")
 		return nil, true, true
 	}
 	for i, item := range items {
 		one, err := addressRange(item)
 		if err != nil {
-			r.invalid(fmt.Sprintf("%s[%d]", key, i), err.Error(), "use {peer: CIDR} or {remote: CIDR}")
-			fault = true
+			report(codeModuleValue, fmt.Sprintf("%s.%s[%d]", r.path, key, i), err.Error(), "use {peer: CIDR} or {remote: CIDR}")
+			invalid = true
 			continue
 		}
 		list = append(list, one)
 	}
-	return list, fault, true
+	return list, invalid, true
 }
 
 func addressRange(item any) (ir.AddressRange, error) {

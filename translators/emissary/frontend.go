@@ -252,6 +252,13 @@ func (l *lowering) fail(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Error, c, path, message, help)
 }
 
+// omit reports an invalid entry in a list of allowed things. The object is served without the entry.
+func (l *lowering) omit(c *snapshot.Code, path, message, help string) {
+	d := l.o.About(snapshot.Error, c, path, message, help)
+	d.EntryOnly = true
+	l.out.Diagnostics = append(l.out.Diagnostics, d)
+}
+
 // warn reports what is odd but served.
 func (l *lowering) warn(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Warning, c, path, message, help)

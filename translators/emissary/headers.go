@@ -64,13 +64,15 @@ func (l *lowering) headerChanges(r *ir.Route, spec *api.MappingSpec) {
 // cors makes a cross-origin policy.
 func (l *lowering) cors(path string, c *api.CORS) *ir.CORS {
 	out := &ir.CORS{
-		Origins: c.Origins, Methods: strings.Join(c.Methods, ", "), Headers: strings.Join(c.Headers, ", "),
+		Methods: strings.Join(c.Methods, ", "), Headers: strings.Join(c.Headers, ", "),
 		ExposeHeaders: strings.Join(c.ExposedHeaders, ", "), MaxAge: c.MaxAge, Credentials: c.Credentials,
 	}
 	for i, origin := range c.Origins {
 		if origin == "" || checkHeaderText(origin) != nil {
-			l.fail(codeMappingValue, path+".origins["+strconv.Itoa(i)+"]", fmt.Sprintf("%q is not a valid origin", origin), "use an origin such as https://example.com, or \"*\" for all")
+			l.omit(codeMappingValue, path+".origins["+strconv.Itoa(i)+"]", fmt.Sprintf("%q is not a valid origin", origin), "use an origin such as https://example.com, or \"*\" for all")
+			continue
 		}
+		out.Origins = append(out.Origins, origin)
 	}
 	for _, field := range []struct{ name, value string }{
 		{"methods", out.Methods}, {"headers", out.Headers}, {"exposed_headers", out.ExposeHeaders}, {"max_age", out.MaxAge},

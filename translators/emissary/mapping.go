@@ -167,7 +167,7 @@ func (l *lowering) upgrades(spec *api.MappingSpec) []string {
 	out := make([]string, 0, len(list))
 	for i, name := range list {
 		if name == "" || checkHeaderText(name) != nil {
-			l.fail(codeMappingValue, "spec.allow_upgrade["+strconv.Itoa(i)+"]", fmt.Sprintf("%q is not a valid protocol", name), "use a protocol such as websocket")
+			l.omit(codeMappingValue, "spec.allow_upgrade["+strconv.Itoa(i)+"]", fmt.Sprintf("%q is not a valid protocol", name), "use a protocol such as websocket")
 			continue
 		}
 		if !slices.ContainsFunc(out, func(other string) bool { return strings.EqualFold(other, name) }) {

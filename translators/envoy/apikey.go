@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"fmt"
 	"strings"
 	"unicode/utf8"
 
@@ -31,18 +32,20 @@ func translateAPIKey(b *featureBuilder, c *ir.APIKey) {
 	b.hideHeaders(headers...)
 
 	data, owners := b.secretData(c.Keys), map[string]string{}
+	var problems []string
 	for _, client := range sortedKeys(data) {
 		key := strings.TrimSpace(string(data[client]))
 		if key == "" || !utf8.ValidString(key) {
-			b.invalidSecret(c.Keys, "the key of client %q must be text that is not empty", client)
-			return
+			problems = append(problems, fmt.Sprintf("the key of client %q must be text that is not empty", client))
+			continue
 		}
 		if other, taken := owners[key]; taken {
-			b.invalidSecret(c.Keys, "clients %q and %q must have different keys", other, client)
-			return
+			problems = append(problems, fmt.Sprintf("clients %q and %q must have different keys", other, client))
+			continue
 		}
 		owners[key] = client
 		m.Credentials = append(m.Credentials, &apikeyv3.Credential{Client: client, Key: key})
 	}
+	b.skipEntries(c.Keys, problems, len(m.Credentials))
 	b.add(orderCredentials, m)
 }

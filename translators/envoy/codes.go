@@ -71,7 +71,7 @@ var (
 		"The path refers to a device, a kernel file system or the credentials of the process. Reading it could block Envoy indefinitely.",
 		"Use a regular file, for example on a mounted volume.")
 	codeCredentials = snapshot.Unresolved.Code("CH-ENVOY-023", "Invalid credentials in a Secret",
-		"A guard refers to a Secret whose content has the wrong format. The guarded routes fail closed.",
+		"A guard refers to a Secret whose content has the wrong format. An invalid user or API key is ignored. Without a valid one, the guarded routes fail closed.",
 		"Correct the Secret. Basic auth requires {SHA} hashes, and each API key must be unique.")
 	// TooOld is a feature that an Envoy lacks.
 	TooOld = snapshot.Invalid.Code("CH-ENVOY-022", "Feature requires a newer Envoy",

@@ -68,7 +68,8 @@ type translatedFeature struct {
 	clients         *configv3.Principal
 	identityHeaders []string
 	secrets         []*ir.Resource
-	faults          faults
+	// faults close the feature's routes. skipped describes the entries of a Secret that the feature works without.
+	faults, skipped faults
 }
 
 // featureBuilder is passed to a feature's translator. Any fault closes the routes that have the feature.
@@ -118,6 +119,22 @@ func (b *featureBuilder) secretValue(ref ir.SecretRef) []byte {
 
 func (b *featureBuilder) invalidSecret(ref ir.SecretRef, format string, args ...any) {
 	b.faults.add(codeCredentials, "", "Secret %s/%s: %s", ref.Namespace, ref.Name, fmt.Sprintf(format, args...))
+}
+
+// skipEntries reports the invalid entries of a list of credentials. The guard works without them unless no entry is valid.
+func (b *featureBuilder) skipEntries(ref ir.SecretRef, problems []string, valid int) {
+	if len(problems) == 0 {
+		return
+	}
+	message := problems[0]
+	if more := len(problems) - 1; more > 0 {
+		message += fmt.Sprintf(" (and %d more)", more)
+	}
+	if valid == 0 {
+		b.invalidSecret(ref, "%s", message)
+		return
+	}
+	b.skipped.add(codeCredentials, "", "Secret %s/%s: %s", ref.Namespace, ref.Name, message)
 }
 
 // addSecret adds a generic secret to the resource set.

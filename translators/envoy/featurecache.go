@@ -160,6 +160,9 @@ func (e *Emitter) featureConfig(r *ir.Route, list []*cachedFeature) (settings ma
 	var distinct []*translatedFeature
 	key := ""
 	for i, c := range list {
+		if len(c.skipped) > 0 {
+			report(r.Features[i], c.skipped, snapshot.Warning, "ignore invalid credentials")
+		}
 		if len(c.faults) > 0 {
 			report(r.Features[i], c.faults, snapshot.Error, failClosed)
 		} else if !strings.Contains(key, c.id) {

@@ -15,10 +15,10 @@ func (l *location) restrictAddresses() {
 	if older := "whitelist-source-range"; l.text(older) != "" && l.text(allowlist) == "" {
 		allowlist = older
 	}
-	if ranges := l.ranges(allowlist); ranges != nil {
+	if ranges := l.ranges(allowlist, true); ranges != nil {
 		l.addGuard(allowlist, sdk.Feature{Addresses: &sdk.AddressRules{Allow: ranges}})
 	}
-	if ranges := l.ranges("denylist-source-range"); ranges != nil {
+	if ranges := l.ranges("denylist-source-range", false); ranges != nil {
 		l.addGuard("denylist-source-range", sdk.Feature{Addresses: &sdk.AddressRules{Deny: ranges}})
 	}
 	for _, f := range slices.Concat(l.server.snippet.guards, l.snippet.guards) {
@@ -30,16 +30,25 @@ func (l *location) restrictAddresses() {
 	}
 }
 
-func (in *ingress) ranges(name string) (out []sdk.AddressRange) {
+// ranges reads a list of address ranges. An allow list works without its invalid entries, unless it has no others.
+func (in *ingress) ranges(name string, allow bool) (out []sdk.AddressRange) {
 	if in.text(name) == "" {
 		return nil
 	}
+	var invalid []int
 	for i, text := range strings.Split(strings.TrimSuffix(in.text(name), ","), ",") {
-		r, ok := parseRange(strings.TrimSpace(text))
-		if !ok {
-			in.fail(name, fmt.Sprintf("entry %d is not a valid IP address or CIDR range", i+1), "write a list such as 10.0.0.0/8,192.0.2.7")
+		if r, ok := parseRange(strings.TrimSpace(text)); ok {
+			out = append(out, r)
+		} else {
+			invalid = append(invalid, i+1)
 		}
-		out = append(out, r)
+	}
+	report, effect := in.fail, ""
+	if allow && len(out) > 0 {
+		report, effect = in.warn, ", so it is ignored"
+	}
+	for _, n := range invalid {
+		report(name, fmt.Sprintf("entry %d is not a valid IP address or CIDR range%s", n, effect), "write a list such as 10.0.0.0/8,192.0.2.7")
 	}
 	return out
 }

@@ -183,9 +183,12 @@ addresses:
   - {PATH: /in, whitelist-source-range: "192.0.2.0/24, 127.0.0.1"}
   - {PATH: /admin/ui, allowlist-source-range: 192.0.2.0/24}
   - {PATH: /denied, whitelist-source-range: 127.0.0.0/8, denylist-source-range: 127.0.0.1/32}
-  - {PATH: /typo, whitelist-source-range: "127.0.0.1, 10.0.0/8"}
+  - {PATH: /typo, denylist-source-range: "192.0.2.1, 10.0.0/8"}
   - {PATH: /any, whitelist-source-range: 127.0.0.1, auth-url: AUTH_URL, satisfy: any}
   - {PATH: "/a:b", whitelist-source-range: 192.0.2.0/24}
+  - {PATH: /entry, whitelist-source-range: "127.0.0.1, 10.0.0/8"}
+  - {PATH: /others, whitelist-source-range: "192.0.2.1, 127.0.0/8"}
+  - {PATH: /only, whitelist-source-range: 127.0.0/8}
   requests:
   - [/in, 200]
   - [/in/a%2Fb//c, 200]
@@ -199,7 +202,10 @@ addresses:
   - [/typo, 503]
   - [//typo, not backend]
   - [/any, 401]
-  report: [4 error whitelist-source-range, 5 warning satisfy]
+  - [/entry, 200]
+  - [/others, 403]
+  - [/only, 503]
+  report: [4 error denylist-source-range, 5 warning satisfy, 7 warning whitelist-source-range, 8 warning whitelist-source-range, 9 error whitelist-source-range]
 basic-auth:
   ingresses:
   - {}
