@@ -88,7 +88,8 @@ func (c *Compiler) Contributes(ref snapshot.Ref) bool {
 		return false
 	}
 	f := e.fragments
-	return f.Bootstrap != nil || len(f.Listeners)+len(f.Sections)+len(f.Hosts)+len(f.Routes)+len(f.TCPRoutes) > 0
+	attaches := len(f.Attachments) > 0 && !f.Attachments[0].Policy.Closed
+	return attaches || f.Bootstrap != nil || len(f.Listeners)+len(f.Sections)+len(f.Hosts)+len(f.Routes)+len(f.TCPRoutes) > 0
 }
 
 // Generated returns the objects that Wasm modules made from this one in the last compile.

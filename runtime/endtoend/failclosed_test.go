@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -24,7 +25,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-var seeds = flag.Int("fault-seeds", 20, "random edits per kind of fault in TestNoFaultWidensAccess")
+var seeds = flag.Int("fault-seeds", 16, "random edits per kind of fault in TestFaultsNeitherOpenNorStopRequests")
 
 // injection breaks one object at one stage. It returns the document unchanged if it does not apply.
 type injection struct {
@@ -34,6 +35,8 @@ type injection struct {
 	policy string
 	// drops is set if the previous version is not expected to keep serving.
 	drops bool
+	// harmless is set if the broken part cannot be meant to reject a request, so that no previous version is needed.
+	harmless bool
 }
 
 // appending adds lines to the spec, by kind.
@@ -62,7 +65,12 @@ var (
 		{stage: "syntax in the middle", apply: replacing("spec:\n", "spec:\n\tnote: x\n")},
 		{stage: "metadata type", apply: replacing("metadata:\n", "metadata:\n  labels: [7]\n")},
 		{stage: "schema", apply: appending("Mapping", `timeout_ms: "3s"`, "AuthService", `timeout_ms: "3s"`, "Host", "previewUrl: 7", "Listener", "statsPrefix: [1, 2]",
-			"TLSContext", "sni: [1, 2]", "HTTPRoute", "  timeouts: 7", "Gateway\n", "addresses: 7", "Ingress", "defaultBackend: 7", "RoutePolicy", "timeout: 3s")},
+			"TLSContext", "sni: [1, 2]", "HTTPRoute", "  timeouts: 7", "Gateway\n", "addresses: 7", "Ingress", "defaultBackend: 7", "RoutePolicy", "note: x")},
+		{stage: "schema of a traffic setting", harmless: true, apply: appending("RoutePolicy", "timeouts: {request: 45}")},
+		{stage: "syntax of a traffic setting", harmless: true, apply: appending("RoutePolicy", "timeouts: {request: 45s")},
+		{stage: "traffic setting", harmless: true, apply: appending("RoutePolicy", "loadBalancer: {type: Random}")},
+		{stage: "allowed entry", harmless: true, apply: replacing("ipAllow: [", "ipAllow: [192.0.2.0/33, ", "ip_allow: [", "ip_allow: [{peer: 192.0.2.x}, ")},
+		{stage: "target", harmless: true, apply: replacing("{group: gateway.networking.k8s.io, kind: ", "{group: gateway.networking.k8s.io, kind: X")},
 		{stage: "schema of a guard", drops: true, apply: replacing("cert_required: true", "cert_required: yes please", "action: Reject", "action: Rejct", "tlsSecret: {name: cert}", "tlsSecret: cert")},
 		{stage: "front end", apply: appending("Mapping", "priority: urgent", "Module", "  retry_policy: {retry_on: never}", "HTTPRoute", "  timeouts: {request: soon}",
 			"Ingress", `- {host: "not a host", http: {paths: [`+toService("/z", "Prefix", "web", "number: 80")+"]}}")},
@@ -98,7 +106,6 @@ func (s *site) edit(seed uint64) edit {
 			document = s.object(e.id)
 		}
 		if broken := e.apply(document); broken != document {
-			e.drops = e.drops || strings.HasPrefix(e.id, "RoutePolicy/")
 			e.intended, e.broken = e.previous.with(e.id, document), e.previous.with(e.id, broken)
 			return e
 		}
@@ -112,20 +119,61 @@ func (e edit) keepsPath() bool {
 	return slices.Equal(routePath.FindAllString(e.previous[e.id], -1), routePath.FindAllString(e.intended[e.id], -1))
 }
 
-// check compares what is served after the fault with the previous and the intended configuration.
-func (e edit) check(t *testing.T, s *site, mode string, previous, intended, served *ir.Program, diagnostics []snapshot.Diagnostic) {
+// expectation decides which requests must pass after a fault.
+type expectation struct {
+	edit
+	before, after *ir.Program
+	// covers reports whether the edited object could reject or route a request.
+	covers func(visit) bool
+	// keepsPrevious is set while the previous version is expected to be served.
+	keepsPrevious bool
+}
+
+// coverage returns the requests that the edited object routes, or that the strictest object in its place would reject.
+func (e edit) coverage(t *testing.T, before, after *ir.Program) func(visit) bool {
+	compile := func(document string) func() *ir.Program {
+		return sync.OnceValue(func() *ir.Program { return newControlPlane(t, "", nil).serve(e.intended.with(e.id, document).load(t)) })
+	}
+	without := compile("")
+	needs := func(v visit) bool {
+		other := v.reaches(without())
+		return !slices.Equal(v.reaches(before), other) || !slices.Equal(v.reaches(after), other)
+	}
+	switch kind, name, _ := strings.Cut(e.id, "/"); kind {
+	case "Module", "Policy":
+		return func(visit) bool { return true }
+	case "Host", "TLSContext":
+		return func(v visit) bool { return name == "any" || strings.HasPrefix(v.Host, name[:1]+".test") || needs(v) }
+	case "AuthService":
+		return func(v visit) bool {
+			return slices.ContainsFunc(v.reaches(after), func(o ir.Origin) bool { return !strings.Contains(e.intended[o.Kind+"/"+o.Name], "bypass_auth") })
+		}
+	case "RoutePolicy":
+		lines := strings.Split(strings.TrimSpace(e.intended[e.id]), "\n")
+		lines[len(lines)-1] = "  ipDeny: [127.0.0.1, 127.0.0.2]\n"
+		strictest := compile(strings.Join(lines, "\n"))
+		return func(v visit) bool { return v.reaches(strictest()) == nil }
+	}
+	return needs
+}
+
+// mayStop reports whether the fault excuses the failure of a request that the previous and the intended configuration serve.
+func (e expectation) mayStop(v visit) bool { return !e.harmless && !e.keepsPrevious && e.covers(v) }
+
+// check compares what is served after the fault with the previous and the intended configuration, in both directions.
+func (e expectation) check(t *testing.T, s *site, mode string, served *ir.Program, diagnostics []snapshot.Diagnostic) {
 	t.Helper()
 	for range 200 {
 		v := s.visit()
-		was, want, got := v.reaches(previous) != nil, v.reaches(intended) != nil, v.reaches(served) != nil
+		was, want, got := v.reaches(e.before) != nil, v.reaches(e.after) != nil, v.reaches(served) != nil
 		problem := ""
 		switch {
 		case got && !was && !want:
 			problem = "opened"
 		case got && !want && e.keepsPath() && !strings.Contains(e.stage, "guard"):
 			problem = "not revoked"
-		case was && !got && !e.drops && mode != "new pod" && e.previous[e.id] == e.intended[e.id]:
-			problem = "lost"
+		case was && want && !got && !e.mayStop(v):
+			problem = "needless outage"
 		default:
 			continue
 		}
@@ -136,18 +184,27 @@ func (e edit) check(t *testing.T, s *site, mode string, previous, intended, serv
 	}
 }
 
-// TestNoFaultWidensAccess injects one fault into a random edit. No request that both the previous and the intended configuration
-// reject may reach a backend: in the running process, after a restart, or in a new pod.
-func TestNoFaultWidensAccess(t *testing.T) {
+// TestFaultsNeitherOpenNorStopRequests injects one fault into a random edit. No request that both the previous and the intended configuration
+// reject may reach a backend, and no request that both serve may fail unless the broken part could be meant to reject it. That
+// holds in the running process, after a restart, and in a new pod.
+func TestFaultsNeitherOpenNorStopRequests(t *testing.T) {
 	s := newSite(t)
 	for seed := range uint64(*seeds * len(injections)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			e, state := s.edit(seed), t.TempDir()
 			running := newControlPlane(t, state, nil)
 			previous, intended := running.serve(e.previous.load(t)), newControlPlane(t, "", nil).serve(e.intended.load(t))
+			want := expectation{edit: e, before: previous, after: intended, covers: e.coverage(t, previous, intended)}
 			try := func(mode string, c *controlPlane) {
 				served := c.serve(e.broken.load(t))
-				e.check(t, s, mode, previous, intended, served, c.result.Diagnostics)
+				switch mode {
+				case "running": // A previous version cannot be more open than an identical one.
+					tooOpen := c.reports("CH-PROOF-016") && e.previous[e.id] != e.intended[e.id]
+					want.keepsPrevious = !e.drops && e.previous[e.id] != "" && !tooOpen
+				case "new pod":
+					want.keepsPrevious = false
+				}
+				want.check(t, s, mode, served, c.result.Diagnostics)
 			}
 			save := func() {
 				if err := running.Fallback.Save(); err != nil {
@@ -221,9 +278,9 @@ func TestNoModuleFaultWidensAccess(t *testing.T) {
 					return newControlPlane(t, state, m).serve(snap)
 				}
 				good := run(state, generatorModule(c.kind, c.spec+"}").Bytes())
-				e := edit{injection: injection{stage: name, drops: true}}
-				e.check(t, s, "restart", good, good, run(state, c.broken), nil)
-				e.check(t, s, "new pod", good, good, run(t.TempDir(), c.broken), nil)
+				e := expectation{edit: edit{injection: injection{stage: name}}, before: good, after: good, covers: func(visit) bool { return true }}
+				e.check(t, s, "restart", run(state, c.broken), nil)
+				e.check(t, s, "new pod", run(t.TempDir(), c.broken), nil)
 			})
 		}
 	}

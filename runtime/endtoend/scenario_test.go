@@ -69,7 +69,7 @@ func (s *site) object(id string) string {
 	case "RoutePolicy":
 		version = "chancery.dev/v1alpha1"
 		fields = []string{targetRefs(s.pick("Mapping/m0 Mapping/m1 ", "Mapping/m2 Ingress/i0 ", "Host/a ", "Host/any ") + s.pick("HTTPRoute/r0", "HTTPRoute/r1", "Gateway/edge/http")),
-			s.pick("ipAllow: [127.0.0.2]", "ipDeny: [127.0.0.2]", fmt.Sprintf("externalAuth: {http: {url: 'http://127.0.0.1:%d'}}", s.auth))}
+			s.pick("retry: {}", "ipAllow: [127.0.0.2]", "ipDeny: [127.0.0.2]", fmt.Sprintf("externalAuth: {http: {url: 'http://127.0.0.1:%d'}}", s.auth))}
 	case "Gateway":
 		version = "gateway.networking.k8s.io/v1"
 		fields = []string{"gatewayClassName: ours", "listeners:", fmt.Sprintf("- {name: http, port: %d, protocol: HTTP%s}", s.gateway, s.pick("", "", ", hostname: a.test"))}
@@ -171,7 +171,7 @@ func (v visit) reaches(p *ir.Program) (origins []ir.Origin) {
 		asks := slices.ContainsFunc(o.Filters, func(f simulator.FilterStep) bool {
 			return f.Name == "externalAuth" || f.Name == ir.FilterExtAuthz && f.Does != "bypassed"
 		})
-		// The address lists of the generated RoutePolicies have one entry.
+		// The address lists of the generated RoutePolicies hold single addresses.
 		blocked := slices.ContainsFunc(o.Filters, func(f simulator.FilterStep) bool {
 			return f.Name == "addresses" && strings.Contains(f.Does, "deny") == strings.Contains(f.Does, v.Client+"/32")
 		})

@@ -32,6 +32,31 @@ func each[From, To any](t *translation, path string, list []From, convert func(s
 	return out
 }
 
+// alternatives converts a list of which a request must satisfy one element. It leaves out invalid elements, which allows less.
+// The list is invalid only if no element remains.
+func alternatives[From, To any](t *translation, path string, list []From, convert func(string, From) To) (out []To) {
+	each(t, path, list, func(path string, from From) (to To) {
+		if t.dispensable(func() { to = convert(path, from) }) {
+			out = append(out, to)
+		}
+		return to
+	})
+	if len(list) > 0 && len(out) == 0 {
+		t.errors++
+	}
+	return out
+}
+
+// allowList is alternatives for single values. An error in one of them does not make the policy fall back to its previous version.
+func allowList[To any](t *translation, path string, list []string, convert func(path, value string) To) []To {
+	first := len(t.out.Diagnostics)
+	out := alternatives(t, path, list, convert)
+	for i := first; i < len(t.out.Diagnostics); i++ {
+		t.out.Diagnostics[i].EntryOnly = len(out) > 0
+	}
+	return out
+}
+
 func (t *translation) require(path string, present bool) bool {
 	if !present {
 		t.invalid(path, "the field is required", "set a value")

@@ -3,8 +3,6 @@
 package routepolicy
 
 import (
-	"slices"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
@@ -13,10 +11,12 @@ import (
 
 var (
 	codeInvalid = snapshot.Invalid.Code("CH-ATTACH-001", "Invalid RoutePolicy",
-		"A field of a RoutePolicy is missing or has an invalid value. The targeted routes respond with 503.",
+		"A field of a RoutePolicy is missing or has an invalid value. The previous version stays active unless it is more open. "+
+			"Otherwise an invalid guard closes the targeted routes with 503, and an invalid traffic setting is ignored.",
 		"Correct the field that the message names.")
 	codeUnresolved = snapshot.Unresolved.Code("CH-ATTACH-002", "RoutePolicy reference cannot be resolved",
-		"A Secret or the RateLimitService that a RoutePolicy needs is missing or unusable. The targeted routes respond with 503.",
+		"A Secret or the RateLimitService that a RoutePolicy needs is missing or unusable. The targeted routes respond with 503. "+
+			"An invalid API key among valid ones is only ignored.",
 		"Create or correct the object that the message names.")
 	codeTarget = snapshot.Notice.Code("CH-ATTACH-003", "RoutePolicy target not found",
 		"The policy's namespace has no valid object, rule or listener with this name, so the policy has no effect there.",
@@ -25,7 +25,8 @@ var (
 		"Two policies have the same traffic setting for one target. The older one takes precedence. The guards of both apply.",
 		"Remove the setting from one of the policies.")
 	codeClosed = snapshot.Notice.Code("CH-ATTACH-005", "Targets of a rejected RoutePolicy are closed",
-		"A RoutePolicy is invalid, unreadable, denied or over its tenant's limit, so the targeted routes respond with 503.",
+		"A RoutePolicy has a guard that cannot be applied, because the policy is invalid, unreadable, denied or over its tenant's limit. "+
+			"The targeted routes respond with 503.",
 		"Fix the error that is reported for the policy, or delete the policy if its protection is not wanted.")
 	codeEmbedded = snapshot.Forbidden.Code("CH-ATTACH-006", "RoutePolicy is embedded in another namespace",
 		"An annotation defines a RoutePolicy outside the namespace of the annotated object. The policy is ignored.",
@@ -57,9 +58,11 @@ type translation struct {
 	view   *snapshot.View
 	policy *ir.RoutePolicy
 	out    *ir.Fragments
+	errors int
 }
 
-// Lower translates a policy. One that has an error, or is marked as Withheld, closes its targets.
+// Lower translates the valid parts of a policy. It closes the targets if a guard has an error, or if the policy has a guard and is
+// marked as Withheld.
 func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec)
 	if !ok || f.options.SingleNamespace && o.Namespace != f.options.Namespace {
@@ -70,12 +73,15 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		t.report(snapshot.Error, codeEmbedded, "metadata.namespace", root.Ref.String()+" cannot define a RoutePolicy in another namespace", codeEmbedded.Cure)
 		return t.out
 	}
-	if !o.Withheld {
-		t.checkTargets(spec.TargetRefs)
-		t.guards(spec)
+	closed := !t.valid(func() { t.guards(spec) })
+	if o.Withheld {
+		closed = closed || len(t.policy.Guards) > 0
+		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
+	} else {
+		t.exemptions(spec)
 		t.settings(spec)
 	}
-	if o.Withheld || t.firstError() != nil {
+	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}
 		if len(spec.TargetRefs) > 0 {
 			t.report(snapshot.Warning, codeClosed, "", closedMessage, codeClosed.Cure)
@@ -89,12 +95,31 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 const closedMessage = "the policy is rejected, so its targets respond with 503"
 
 func (t *translation) report(s snapshot.Severity, code *snapshot.Code, path, message, help string) {
-	t.out.Diagnostics = append(t.out.Diagnostics, t.object.About(s, code, path, message, help))
+	t.add(t.object.About(s, code, path, message, help))
 }
 
-func (t *translation) firstError() *snapshot.Diagnostic {
-	if i := slices.IndexFunc(t.out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error }); i >= 0 {
-		return &t.out.Diagnostics[i]
+func (t *translation) add(diagnostics ...snapshot.Diagnostic) {
+	for _, d := range diagnostics {
+		if d.Severity == snapshot.Error {
+			t.errors++
+		}
 	}
-	return nil
+	t.out.Diagnostics = append(t.out.Diagnostics, diagnostics...)
+}
+
+// valid translates one part of the policy, and reports whether that added no error.
+func (t *translation) valid(translate func()) bool {
+	before := t.errors
+	translate()
+	return t.errors == before
+}
+
+// dispensable is valid for a part that the policy works without. Its errors do not count against the enclosing part.
+func (t *translation) dispensable(translate func()) bool {
+	errors, clusters, secrets := t.errors, t.out.Clusters, t.out.Secrets
+	if t.valid(translate) {
+		return true
+	}
+	t.errors, t.out.Clusters, t.out.Secrets = errors, clusters, secrets
+	return false
 }

@@ -4,15 +4,20 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 var guardNames = []string{"ipAllow", "ipDeny", "jwt", "oidc", "apiKey", "basicAuth", "externalAuth", "localRateLimit", "globalRateLimit"}
+
+// GuardNames returns the fields of a RoutePolicy's spec that hold guards.
+func GuardNames() []string { return slices.Clone(guardNames) }
 
 func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
 	p := t.policy
@@ -21,13 +26,18 @@ func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
 		p.Guards = append(p.Guards, ir.PolicyGuard{Name: name, Feature: &f})
 	}
 	if spec.IPAllow != nil {
-		add("ipAllow", ir.Feature{Addresses: &ir.AddressRules{Allow: each(t, "spec.ipAllow", spec.IPAllow, t.addressRange)}})
+		add("ipAllow", ir.Feature{Addresses: &ir.AddressRules{Allow: allowList(t, "spec.ipAllow", spec.IPAllow, t.addressRange)}})
 	}
 	if spec.IPDeny != nil {
 		add("ipDeny", ir.Feature{Addresses: &ir.AddressRules{Deny: each(t, "spec.ipDeny", spec.IPDeny, t.addressRange)}})
 	}
 	if c := spec.JWT; c != nil && t.require("spec.jwt.providers", c.Providers != nil) {
-		add("jwt", ir.Feature{JWT: &ir.JWT{Providers: each(t, "spec.jwt.providers", c.Providers, t.jwtProvider)}})
+		jwt := &ir.JWT{Providers: alternatives(t, "spec.jwt.providers", c.Providers, t.jwtProvider)}
+		add("jwt", ir.Feature{JWT: jwt})
+		if names := claimHeaders(c); len(jwt.Providers) < len(c.Providers) && len(names) > 0 {
+			// The backend trusts the headers of a provider that was left out, so clients must not be able to set them.
+			add("jwt", ir.Feature{ReservedHeaders: &ir.ReservedHeaders{Names: names}})
+		}
 	}
 	if c := spec.OIDC; c != nil {
 		add("oidc", ir.Feature{OIDC: t.oidc("spec.oidc", c)})
@@ -47,9 +57,14 @@ func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
 	if c := spec.GlobalRateLimit; c != nil {
 		p.Guards = append(p.Guards, ir.PolicyGuard{Name: "globalRateLimit", Descriptors: t.globalRateLimit("spec.globalRateLimit", c)})
 	}
+}
+
+// exemptions translates skipGuards and optionalGuards. Without an invalid name, more guards apply.
+func (t *translation) exemptions(spec *v1alpha1.RoutePolicySpec) {
+	p := t.policy
 	guardName := func(path, name string) string { return t.oneOf(path, name, guardNames...) }
-	p.Skip = each(t, "spec.skipGuards", spec.SkipGuards, guardName)
-	names := each(t, "spec.optionalGuards", spec.OptionalGuards, guardName)
+	p.Skip = allowList(t, "spec.skipGuards", spec.SkipGuards, guardName)
+	names := allowList(t, "spec.optionalGuards", spec.OptionalGuards, guardName)
 	for i := range p.Guards {
 		p.Guards[i].Optional = slices.Contains(names, p.Guards[i].Name)
 	}
@@ -67,15 +82,27 @@ func (t *translation) addressRange(path, value string) ir.AddressRange {
 	return ir.AddressRange{Prefix: prefix.Masked().Addr().String(), Bits: uint32(prefix.Bits())}
 }
 
+// claimHeaders returns the valid header names in claimsToHeaders of all providers.
+func claimHeaders(c *v1alpha1.JWT) (names []string) {
+	for _, p := range c.Providers {
+		for _, h := range p.ClaimsToHeaders {
+			if name := strings.ToLower(strings.TrimSpace(h.Header)); emissary.CheckHeaderName(name) == nil {
+				names = append(names, name)
+			}
+		}
+	}
+	return names
+}
+
 func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTProvider {
 	t.exactlyOne(path, "jwks, jwksSecretRef and remoteJwks", c.JWKS != "", c.JWKSSecretRef != nil, c.RemoteJWKS != nil)
 	out := ir.JWTProvider{
 		Issuer: c.Issuer, JWKS: c.JWKS,
-		Audiences:   each(t, path+".audiences", c.Audiences, t.text),
+		Audiences:   allowList(t, path+".audiences", c.Audiences, t.text),
 		CacheMillis: valueOr(t.millis(path+".cacheDuration", c.CacheDuration, time.Second), 0),
 		From:        each(t, path+".from", c.From, t.credentialSource),
 		RequiredClaims: each(t, path+".requiredClaims", c.RequiredClaims, func(path string, c v1alpha1.RequiredClaim) ir.RequiredClaim {
-			return ir.RequiredClaim{Name: t.text(path+".name", c.Name), Values: each(t, path+".values", c.Values, t.text)}
+			return ir.RequiredClaim{Name: t.text(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.text)}
 		}),
 		ClaimsToHeaders: each(t, path+".claimsToHeaders", c.ClaimsToHeaders, func(path string, c v1alpha1.ClaimHeader) ir.ClaimHeader {
 			return ir.ClaimHeader{Claim: t.text(path+".claim", c.Claim), Header: t.header(path+".header", c.Header)}

@@ -19,11 +19,16 @@ func (t *translation) secret(path string, from v1alpha1.SecretRef, key string) i
 	if !t.require(path+".name", from.Name != "") {
 		return ref
 	}
+	help := fmt.Sprintf("set the key %q in the Opaque Secret %s/%s", key, ref.Namespace, ref.Name)
 	s, err := feature.ReadSecret(ref, t.view)
 	if err == nil && key == v1alpha1.KeyAPIKeys {
 		s.Data, err = parseAPIKeys(string(s.Data[key]))
+		if err != nil && len(s.Data) > 0 {
+			t.report(snapshot.Warning, codeUnresolved, path, err.Error()+"; only the valid lines apply", help)
+			err = nil
+		}
 	}
-	t.addSecret(path, s, err, fmt.Sprintf("set the key %q in the Opaque Secret %s/%s", key, ref.Namespace, ref.Name))
+	t.addSecret(path, s, err, help)
 	return ref
 }
 
@@ -35,24 +40,32 @@ func (t *translation) addSecret(path string, s *ir.Secret, err error, help strin
 	t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
-// parseAPIKeys reads lines of the form "client:key". Errors do not quote the text.
+// parseAPIKeys returns the keys of the valid lines, which have the form "client:key". The error describes the other lines without
+// quoting them.
 func parseAPIKeys(text string) (map[string][]byte, error) {
 	keys, used := map[string][]byte{}, map[string]bool{}
+	var problems []string
 	for i, line := range strings.Split(text, "\n") {
 		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
 			continue
 		}
 		client, key, _ := strings.Cut(line, ":")
 		client, key = strings.TrimSpace(client), strings.TrimSpace(key)
-		if client == "" || key == "" || emissary.CheckHeaderText(line) != nil {
-			return nil, fmt.Errorf(`line %d of the API keys does not have the form "client:key"`, i+1)
+		switch {
+		case client == "" || key == "" || emissary.CheckHeaderText(line) != nil:
+			problems = append(problems, fmt.Sprintf(`line %d of the API keys does not have the form "client:key"`, i+1))
+		case keys[client] != nil || used[key]:
+			problems = append(problems, fmt.Sprintf("line %d of the API keys repeats a client or a key", i+1))
+		default:
+			keys[client], used[key] = []byte(key), true
 		}
-		if keys[client] != nil || used[key] {
-			return nil, fmt.Errorf("line %d of the API keys repeats a client or a key", i+1)
-		}
-		keys[client], used[key] = []byte(key), true
 	}
-	if len(keys) == 0 {
+	switch {
+	case len(problems) > 1:
+		return keys, fmt.Errorf("%s (and %d more)", problems[0], len(problems)-1)
+	case len(problems) == 1:
+		return keys, errors.New(problems[0])
+	case len(keys) == 0:
 		return nil, errors.New("the list of API keys is empty")
 	}
 	return keys, nil
@@ -70,7 +83,8 @@ func (t *translation) server(path string, from *v1alpha1.Server, grpc bool) ir.S
 		return s
 	}
 	c.Origins = []ir.Origin{t.object.Ref}
-	needs := &ir.Fragments{Clusters: []*ir.Cluster{c}, Diagnostics: t.emissary.CheckControlPort(t.object, path+".url", c)}
+	needs := &ir.Fragments{Clusters: []*ir.Cluster{c}}
+	t.add(t.emissary.CheckControlPort(t.object, path+".url", c)...)
 	switch {
 	case c.TLS == nil && from.CASecretRef != nil:
 		t.invalid(path+".caSecretRef", "a CA needs an https URL", "change the URL or remove the field")

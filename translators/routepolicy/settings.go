@@ -11,26 +11,24 @@ import (
 func (t *translation) settings(spec *v1alpha1.RoutePolicySpec) {
 	s := &t.policy.Settings
 	if c := spec.Timeouts; c != nil {
-		s.TimeoutMillis, s.IdleTimeoutMillis = t.millis("spec.timeouts.request", c.Request, 0), t.millis("spec.timeouts.idle", c.Idle, 0)
+		timeout := func(path string, value *string) *int64 { return t.millis(path, *value, 0) }
+		s.TimeoutMillis = setting(t, "spec.timeouts.request", &c.Request, timeout)
+		s.IdleTimeoutMillis = setting(t, "spec.timeouts.idle", &c.Idle, timeout)
 	}
-	if c := spec.Retry; c != nil {
-		s.Retry = t.retry("spec.retry", c)
+	s.Retry = setting(t, "spec.retry", spec.Retry, t.retry)
+	s.LoadBalancer = setting(t, "spec.loadBalancer", spec.LoadBalancer, t.loadBalancer)
+	s.SessionPersistence = setting(t, "spec.sessionPersistence", spec.SessionPersistence, t.sessionPersistence)
+	s.CircuitBreaker = setting(t, "spec.circuitBreaker", spec.CircuitBreaker, t.circuitBreaker)
+	s.HealthCheck = setting(t, "spec.healthCheck", spec.HealthCheck, t.healthCheck)
+	s.OutlierDetection = setting(t, "spec.outlierDetection", spec.OutlierDetection, t.outlierDetection)
+}
+
+// setting translates one traffic setting. It returns nil if the setting is absent or invalid.
+func setting[From, To any](t *translation, path string, from *From, convert func(string, *From) *To) (to *To) {
+	if from == nil || !t.dispensable(func() { to = convert(path, from) }) {
+		return nil
 	}
-	if c := spec.LoadBalancer; c != nil {
-		s.LoadBalancer = t.loadBalancer("spec.loadBalancer", c)
-	}
-	if c := spec.SessionPersistence; c != nil {
-		s.SessionPersistence = t.sessionPersistence("spec.sessionPersistence", c)
-	}
-	if c := spec.CircuitBreaker; c != nil {
-		s.CircuitBreaker = t.circuitBreaker("spec.circuitBreaker", c)
-	}
-	if c := spec.HealthCheck; c != nil {
-		s.HealthCheck = t.healthCheck("spec.healthCheck", c)
-	}
-	if c := spec.OutlierDetection; c != nil {
-		s.OutlierDetection = t.outlierDetection("spec.outlierDetection", c)
-	}
+	return to
 }
 
 // settingPaths lists the traffic settings of a spec, in the units in which one policy overrides another.

@@ -51,6 +51,8 @@ func (t *translation) accepted(i int, ref v1alpha1.TargetRef, target *snapshot.O
 	switch {
 	case t.policy.Closed:
 		return condition(gw.PolicyReasonInvalid, closedMessage)
+	case t.object.Withheld:
+		return condition(gw.PolicyReasonInvalid, "the policy is rejected and has no effect")
 	case target == nil:
 		return notFound(".name", fmt.Sprintf("%s %s/%s does not exist or was rejected", ref.Kind, t.object.Namespace, ref.Name))
 	case ingress.IsCanary(target):

@@ -3,7 +3,6 @@ package routepolicy
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -19,36 +18,47 @@ var targetKinds = []snapshot.GroupKind{
 
 // possibleKinds returns the kind of a target, or every kind that a misspelled one could mean.
 func possibleKinds(kind string) []snapshot.GroupKind {
-	if i := slices.IndexFunc(targetKinds, func(k snapshot.GroupKind) bool { return strings.EqualFold(k.Kind, kind) }); i >= 0 {
+	if i := slices.IndexFunc(targetKinds, func(k snapshot.GroupKind) bool { return k.Kind == kind }); i >= 0 {
 		return targetKinds[i : i+1]
 	}
-	return targetKinds
+	similar := slices.DeleteFunc(slices.Clone(targetKinds), func(k snapshot.GroupKind) bool { return api.DidYouMean(kind, []string{k.Kind}) == "" })
+	if len(similar) == 0 {
+		return targetKinds
+	}
+	return similar
 }
 
 func hasSections(k snapshot.GroupKind) bool { return k.Group == api.KindGateway.Group }
 
-func (t *translation) checkTargets(targets []v1alpha1.TargetRef) {
-	t.require("spec.targetRefs", len(targets) > 0)
-	for i, ref := range targets {
-		path := index("spec.targetRefs", i)
-		switch kind := possibleKinds(ref.Kind)[0]; {
-		case ref.Kind != kind.Kind:
-			t.invalid(path+".kind", fmt.Sprintf("%q is not a supported target", ref.Kind), "use Mapping, Ingress, HTTPRoute, GRPCRoute, Host, Gateway or ListenerSet")
-		case ref.Group != kind.Group:
-			t.invalid(path+".group", fmt.Sprintf("%q is not the group of %s", ref.Group, ref.Kind), "use "+kind.Group)
-		case ref.SectionName != "" && !hasSections(kind):
-			t.invalid(path+".sectionName", ref.Kind+" has no named sections", "remove the field")
-		case ref.Name == "":
-			t.require(path+".name", false)
-		}
+// checkTarget reports the first error of a target.
+func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
+	switch kind := possibleKinds(ref.Kind)[0]; {
+	case ref.Kind != kind.Kind:
+		t.invalid(path+".kind", fmt.Sprintf("%q is not a supported target", ref.Kind), "use Mapping, Ingress, HTTPRoute, GRPCRoute, Host, Gateway or ListenerSet")
+	case ref.Group != kind.Group:
+		t.invalid(path+".group", fmt.Sprintf("%q is not the group of %s", ref.Group, ref.Kind), "use "+kind.Group)
+	case ref.SectionName != "" && !hasSections(kind):
+		t.invalid(path+".sectionName", ref.Kind+" has no named sections", "remove the field")
+	case ref.Name == "":
+		t.require(path+".name", false)
 	}
 }
 
 // attach emits the attachments whether or not the targets exist, because the evaluator also compiles drafts of rejected targets.
+// Every object that an invalid target could mean gets the guards, and nothing else.
 func (t *translation) attach(targets []v1alpha1.TargetRef) {
-	for _, ref := range targets {
+	guardsOnly := new(*t.policy)
+	guardsOnly.Skip, guardsOnly.Settings = nil, ir.TrafficSettings{}
+	if !t.object.Withheld {
+		t.require("spec.targetRefs", len(targets) > 0)
+	}
+	for i, ref := range targets {
+		policy := t.policy
+		if !t.object.Withheld && !t.valid(func() { t.checkTarget(index("spec.targetRefs", i), ref) }) {
+			policy = guardsOnly
+		}
 		for _, k := range possibleKinds(ref.Kind) {
-			a := ir.Attachment{Target: ir.Origin{Group: k.Group, Kind: k.Kind, Namespace: t.object.Namespace, Name: ref.Name}, Policy: t.policy}
+			a := ir.Attachment{Target: ir.Origin{Group: k.Group, Kind: k.Kind, Namespace: t.object.Namespace, Name: ref.Name}, Policy: policy}
 			if hasSections(k) {
 				a.Section = ref.SectionName
 			}

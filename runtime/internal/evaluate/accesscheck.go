@@ -67,7 +67,7 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 				continue
 			}
 			causes := slices.DeleteFunc(f.causes(in, &w, drafted), func(x *rejection) bool { return !in.mayClose(x, &w) })
-			for _, x := range causes {
+			for _, x := range firstToBlame(causes) {
 				in.blame(x, &w)
 			}
 			if len(causes) > 0 {
@@ -100,6 +100,15 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	return a.closer.Set(closing, stages.Degraded.Omitted)
 }
 
+// firstToBlame prefers the previous versions of objects that guard routes. If the route is too open as well, the next round shows it.
+func firstToBlame(causes []*rejection) []*rejection {
+	guards := slices.DeleteFunc(slices.Clone(causes), func(x *rejection) bool { return IsRoute(x.ref) || x.action != usePrevious })
+	if len(guards) > 0 {
+		return guards
+	}
+	return causes
+}
+
 // opensAccess separates widenings from the differences that any fallback has.
 func opensAccess(w *access.Widening) bool {
 	// An invalid script or cipher list says nothing about how strict its author wanted to be.
@@ -127,7 +136,10 @@ func (f *Fallback) causes(in *round, w *access.Widening, drafted []*rejection) (
 	for _, x := range w.Weakenings {
 		add(x.Origins)
 	}
-	if len(w.Weakenings) == 0 {
+	if w.Baseline != nil && w.Baseline.Forward == nil {
+		add(w.Baseline.Policies) // those that close the route
+	}
+	if len(w.Weakenings) == 0 && len(out) == 0 {
 		if byHost := w.Baseline != nil && w.Baseline.Own; !byHost {
 			add(w.BaselineOrigins)
 		}

@@ -23,7 +23,11 @@ type round struct {
 type errorIndex map[snapshot.Ref][]snapshot.Diagnostic
 
 func newRound(given *snapshot.Snapshot, r *translators.Result) *round {
-	return &round{given, r, r.Intermediate.Compiler, indexErrors(r.Diagnostics), indexErrors(r.Intermediate.Guardrails)}
+	errors := indexErrors(r.Diagnostics)
+	for ref, list := range errors {
+		errors[ref] = slices.DeleteFunc(list, func(d snapshot.Diagnostic) bool { return d.EntryOnly })
+	}
+	return &round{given, r, r.Intermediate.Compiler, errors, indexErrors(r.Intermediate.Guardrails)}
 }
 
 // indexErrors returns the errors that can lead to a fallback.
@@ -158,7 +162,8 @@ func (f *Fallback) collect(in *round, expired map[snapshot.Ref]*rejection) {
 		}
 		x := f.reject(in, ref)
 		x.class, x.errors = class, errors
-		x.mayKeep = class != snapshot.Unresolved && !forbidsPrevious(errors)
+		// A denied RoutePolicy closes its targets or stops guarding them. A previous version that passes today's policies does neither.
+		x.mayKeep = class != snapshot.Unresolved && !forbidsPrevious(errors) || hasGuard(x.previous) || hasGuard(x.written)
 		x.optional = class == snapshot.Invalid && x.previous == nil && len(f.accepted.Load().Kinds()) > 0 && in.breaksChains(x)
 	}
 	if unresolved {
@@ -235,7 +240,7 @@ func (f *Fallback) collectUnits(in *round, units []rejectedUnit) (refused map[*i
 		var changed, added []*rejection
 		established := slices.ContainsFunc(u.Origins, func(ref snapshot.Ref) bool { return get(accepted, ref) != nil })
 		for _, ref := range u.Origins {
-			if o := get(in.given, ref); o == nil || isRoutePolicy(ref) || o.Hash == hashOf(get(accepted, ref)) {
+			if o := get(in.given, ref); o == nil || o.Hash == hashOf(get(accepted, ref)) {
 				continue
 			}
 			switch x := f.reject(in, ref); {

@@ -9,11 +9,11 @@ import (
 )
 
 // withheld returns the replacement for a dropped object. A denied object stays visible to admission, where it counts
-// towards limits and keeps its explanation; a RoutePolicy closes its targets; any other is removed.
+// towards limits and keeps its explanation; a RoutePolicy keeps its targets guarded; any other is removed.
 func (x *rejection) withheld() *snapshot.Object {
 	if isRoutePolicy(x.ref) && x.class != snapshot.Denied {
 		if x.withheldCopy == nil {
-			x.withheldCopy = x.closingPolicy()
+			x.withheldCopy = x.recoveredPolicy()
 		}
 		return x.withheldCopy
 	}

@@ -19,6 +19,10 @@ type document struct {
 	json []byte
 	// skipped is the text that had to be left out to get past a syntax error.
 	skipped string
+	// unclosed is the last line, if brackets had to be added after it.
+	unclosed string
+	// isEmbedded means that the object is in another object's annotation.
+	isEmbedded bool
 	// embedded are the objects in its annotation. allEmbedded means that the annotation has no others.
 	embedded    []*document
 	allEmbedded bool
@@ -62,7 +66,11 @@ func readDocument(d *snapshot.Diagnostic) *document {
 			docs[0].JSON = completeIdentity(docs[0].JSON)
 		}
 		doc := newDocument(docs[0].JSON, skipped)
-		if doc != nil && !inAnnotation && d.ParentNamespace == "" {
+		if doc == nil {
+			return nil
+		}
+		doc.isEmbedded = inAnnotation || d.ParentNamespace != ""
+		if !doc.isEmbedded {
 			doc.readEmbedded()
 		}
 		return doc
@@ -79,6 +87,8 @@ func readDocument(d *snapshot.Diagnostic) *document {
 		}
 	}
 	if doc := read(closeBrackets(text), ""); doc != nil {
+		trimmed := strings.TrimSpace(text)
+		doc.unclosed = trimmed[strings.LastIndexByte(trimmed, '\n')+1:]
 		return doc
 	}
 	tries := parseBudget / len(text)

@@ -58,6 +58,9 @@ func newDraft(written *snapshot.Object, doc *document, previous *snapshot.Object
 		d.guessedMatch = d.lossy
 		inherit(d.body, d.previous, doc.skipped)
 		correctFrom(d.body)
+		if isRoutePolicy(doc.ref) {
+			draftPolicy(d.body, doc)
+		}
 		d.decode()
 	}
 	return d

@@ -28,7 +28,7 @@ func (doc *document) readEmbedded() {
 		if child == nil {
 			doc.allEmbedded = false
 		} else {
-			doc.embedded = append(doc.embedded, child)
+			child.isEmbedded, doc.embedded = true, append(doc.embedded, child)
 		}
 	}
 }

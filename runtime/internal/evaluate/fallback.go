@@ -173,12 +173,6 @@ func (f *Fallback) Decide(ctx context.Context, given *snapshot.Snapshot, r *tran
 
 // choose is the fallback decision for one object, whatever its kind and the cause of its rejection.
 func (f *Fallback) choose(in *round, x *rejection) action {
-	if isRoutePolicy(x.ref) && x.class != snapshot.Denied {
-		if x.hidesTargets() {
-			return drop
-		}
-		return asWritten
-	}
 	switch x.action {
 	case drop:
 		if x.optional && x.tooOpen != "" {
@@ -200,7 +194,7 @@ func (f *Fallback) choose(in *round, x *rejection) action {
 	case f.cascade.closed[x.ref]:
 	case x.mayKeep && x.usable(x.previous) && (retained == nil || x.class == snapshot.Unreadable):
 		return usePrevious
-	case retained != nil && x.vetoed[retained.Hash], in.guardrailsDeny(x), x.optional && x.tooOpen == "":
+	case retained != nil && x.vetoed[retained.Hash], in.guardrailsDeny(x), x.optional && x.tooOpen == "", retained == nil && x.hidesTargets():
 		return drop
 	}
 	return asWritten

@@ -23,8 +23,8 @@ func (in *round) needsDraft(x *rejection) bool {
 	if x.written == nil && x.document == nil || x.ref.GroupKind() == snapshot.KindSecret || configuresEvaluation(x.ref) {
 		return false
 	}
-	if isRoutePolicy(x.ref) { // unless a previous version is admitted, its targets are closed
-		return x.class == snapshot.Denied && in.admitted(x.ref) != nil
+	if isRoutePolicy(x.ref) { // without a previous version, its front end fails closed
+		return x.action == usePrevious || in.retained(x) != nil
 	}
 	// A front end that serves the valid parts of a host, listener or global setting fails closed by itself.
 	return x.class != snapshot.Invalid || x.action != asWritten || IsRoute(x.ref) || x.written.Spec == nil || len(x.vetoed) > 0
@@ -42,6 +42,9 @@ func (t *intent) compile(in *round, rejections []*rejection) *translators.Result
 				previous = in.retained(x)
 			}
 			x.drafts = []*draft{newDraft(x.written, x.document, previous)}
+			if isRoutePolicy(x.ref) && (x.drafts[0].object == nil || x.asksForNewGuard(previous)) {
+				x.drafts[0] = &draft{object: x.recoveredPolicy(), attempts: map[string][]any{}}
+			}
 			for _, o := range x.generated {
 				x.drafts = append(x.drafts, newDraft(o, nil, nil))
 			}
@@ -72,7 +75,8 @@ func (t *intent) compile(in *round, rejections []*rejection) *translators.Result
 					}
 				}
 				repairable := slices.DeleteFunc(errors[ref], func(e snapshot.Diagnostic) bool {
-					return e.Code.Class != snapshot.Invalid && (e.Code.Class != snapshot.Unresolved || !isMapping(ref) || t.compiler.Contributes(ref))
+					// The front end guards whatever an invalid target could mean.
+					return isTargetError(e) || e.Code.Class != snapshot.Invalid && (e.Code.Class != snapshot.Unresolved || !isMapping(ref) || t.compiler.Contributes(ref))
 				})
 				switch {
 				case len(repairable) == 0:

@@ -12,7 +12,17 @@ func (c *confinement) confineAttachments() {
 	if len(c.result.Attachments) == 0 || c.owner.Tenant == nil {
 		return
 	}
-	policy := *c.result.Attachments[0].Policy
+	confined := map[*ir.RoutePolicy]*ir.RoutePolicy{}
+	c.result.Attachments = slices.Clone(c.result.Attachments)
+	for i, a := range c.result.Attachments {
+		if confined[a.Policy] == nil {
+			confined[a.Policy] = c.confinePolicy(*a.Policy)
+		}
+		c.result.Attachments[i].Policy = confined[a.Policy]
+	}
+}
+
+func (c *confinement) confinePolicy(policy ir.RoutePolicy) *ir.RoutePolicy {
 	policy.Namespaces = c.owner.Tenant.Namespaces
 	for _, g := range policy.Guards {
 		for _, s := range g.Feature.Traits().Services {
@@ -22,8 +32,5 @@ func (c *confinement) confineAttachments() {
 			}
 		}
 	}
-	c.result.Attachments = slices.Clone(c.result.Attachments)
-	for i := range c.result.Attachments {
-		c.result.Attachments[i].Policy = &policy
-	}
+	return &policy
 }

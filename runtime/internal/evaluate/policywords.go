@@ -1,0 +1,84 @@
+package evaluate
+
+import (
+	"reflect"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/routepolicy"
+)
+
+// This file tells from the field names in a broken part of a RoutePolicy whether that part could be a guard.
+
+// fieldName matches a word before a colon or at the start of a line, in YAML or JSON that need not be valid.
+var fieldName = regexp.MustCompile(`(?m)^[\s-]*["']?([A-Za-z][\w-]*)|([A-Za-z][\w-]*)\\?["']?\s*:`)
+
+func fieldNames(text string) (names []string) {
+	for _, m := range fieldName.FindAllStringSubmatch(text, -1) {
+		names = append(names, m[1]+m[2])
+	}
+	return names
+}
+
+func resemblesAny(name string, known []string) bool { return api.DidYouMean(name, known) != "" }
+
+// guardWord matches names that this or another gateway uses for a restriction.
+var guardWord = regexp.MustCompile(`(?i)auth|allow|deny|white|black|limit|jw[tk]|oidc|claim|audience|issuer|token|cert|secur|login`)
+
+func mayBeGuard(name string) bool {
+	return guardWord.MatchString(name) || resemblesAny(name, routepolicy.GuardNames())
+}
+
+// settingFields holds the names of the traffic settings and of all fields inside them. guardFields does the same for the rest
+// of the spec.
+var settingFields, guardFields = func() (settings, guards []string) {
+	var collect func(f reflect.StructField) []string
+	collect = func(f reflect.StructField) []string {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		names, t := []string{name}, f.Type
+		for t.Kind() == reflect.Pointer || t.Kind() == reflect.Slice {
+			t = t.Elem()
+		}
+		if t.Kind() == reflect.Struct {
+			for inner := range t.Fields() {
+				names = append(names, collect(inner)...)
+			}
+		}
+		return names
+	}
+	for f := range reflect.TypeFor[v1alpha1.RoutePolicySpec]().Fields() {
+		if names := collect(f); f.Type.Kind() == reflect.Pointer && !slices.Contains(routepolicy.GuardNames(), names[0]) {
+			settings = append(settings, names...)
+		} else {
+			guards = append(guards, names...)
+		}
+	}
+	return settings, guards
+}()
+
+var settingWord = regexp.MustCompile(`(?i)timeout|retr[iy]|balanc|session|sticky|breaker|health|outlier`)
+
+// isSettingField reports whether a name, which may be misspelled, belongs only to traffic settings.
+func isSettingField(name string) bool {
+	return settingWord.MatchString(name) || !slices.Contains(guardFields, name) && resemblesAny(name, settingFields)
+}
+
+// isTrafficSetting reports whether text that starts with a field name holds a traffic setting and nothing that a guard or a
+// target could have been indented into.
+func isTrafficSetting(text string) bool {
+	names := fieldNames(text)
+	if len(names) == 0 || !isSettingField(names[0]) {
+		return false
+	}
+	return !slices.ContainsFunc(names, func(name string) bool { return mayBeGuard(name) || isTargetField(name) })
+}
+
+func isTargetField(name string) bool { return strings.HasPrefix(strings.ToLower(name), "target") }
+
+// mayBeTarget also accepts the names inside a target.
+func mayBeTarget(name string) bool {
+	return isTargetField(name) || resemblesAny(name, []string{"group", "kind", "name", "sectionName"})
+}
