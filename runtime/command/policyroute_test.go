@@ -65,7 +65,11 @@ func TestRoutePolicyAtEveryEntryPoint(t *testing.T) {
 		run(exitFine, ref+": denied\n  evaluated slow", "policy", "explain", rules, from, "--object", ref)
 		run(exitFine, `"timeout_ms": 40000`, "policy", "explain", rules, from, "--object", ref, "--format", "json")
 		run(exitFine, " 1 evaluation,", "policy", "bench", rules, from, "--rounds", "1")
-		run(exitErrors, "too slow (policy slow", "check", "--policies", rules, "--admission-review", "-", base)
+		admission := exitFine // A RoutePolicy can still lower an inherited timeout, so the webhook only warns.
+		if c.kind == "HTTPRoute" {
+			admission = exitErrors
+		}
+		run(admission, "too slow (policy slow", "check", "--policies", rules, "--admission-review", "-", base)
 		for point, code := range map[string]int{"webhook": exitErrors, "compile": exitFine} {
 			scoped := writeFile(t, "slow.rego", "# METADATA\n# custom: {points: ["+point+"]}\n"+slowRoutes)
 			run(code, "allowed", "check", "--policies", scoped, "--admission-review", "-", base)
