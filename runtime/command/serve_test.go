@@ -100,9 +100,15 @@ func (s *served) run() {
 	s.t.Helper()
 	ctx, cancel := context.WithCancelCause(context.Background())
 	s.end = cancel
-	go func() { s.code <- Run(ctx, s.args, strings.NewReader(""), io.Discard, s.errs) }()
+	ended := make(chan struct{})
+	go func() {
+		code := Run(ctx, s.args, strings.NewReader(""), io.Discard, s.errs)
+		close(ended)
+		s.code <- code
+	}()
 	s.t.Cleanup(func() {
 		cancel(nil)
+		<-ended // It writes to the state directory during shutdown.
 		if s.t.Failed() {
 			s.t.Logf("standard error:\n%s", s.errs.String())
 		}
