@@ -110,9 +110,9 @@ type Rule struct {
 	fallback bool
 	// field is the path of results that have none.
 	field string
-	// source is the text of a deny, warn or mutate rule, and reads returns its references.
+	// source is the text of a deny, warn or mutate rule, and reads returns its references. It is a pointer to keep Rule comparable.
 	source *ast.Rule
-	reads  func() inputReads
+	reads  *func() inputReads
 }
 
 // entryPoints of admission packages. The rules are asked under the name with suffix, in which each result is paired with

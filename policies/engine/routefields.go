@@ -16,7 +16,7 @@ func (r *Result) RouteFields(candidates []string, isCandidate func(path string) 
 	if json.Unmarshal(r.Value, &explicit) == nil && explicit.Path != "" && !isCandidate(explicit.Path) {
 		return nil
 	}
-	reads := r.Rule.reads()
+	reads := (*r.Rule.reads)()
 	return slices.DeleteFunc(slices.Clone(candidates), func(field string) bool { return !reads.includes("route." + field) })
 }
 

@@ -98,7 +98,7 @@ func (b *builder) check(u *unit) {
 			p.reads = project(p.mods, u.reached)
 		}
 		for _, r := range p.rules {
-			r.reads = sync.OnceValue(func() inputReads { return collectReads(r.source, all) })
+			r.reads = new(sync.OnceValue(func() inputReads { return collectReads(r.source, all) }))
 		}
 	}
 }

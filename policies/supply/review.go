@@ -8,11 +8,14 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// Review decides whether a revision that loads may replace the active one. It returns the errors that reject it. Until it has
-// decided, the active revision stays. It is called at every Interval until it accepts the revision.
-type Review func(ctx context.Context, active, next *policies.Supply) (rejections []snapshot.Diagnostic, decided bool)
+// Reviewer decides whether a revision that loads may replace the active one.
+type Reviewer interface {
+	// ReviewPolicies returns the errors that reject the next revision. Until it has decided, the active revision stays. It is called
+	// at every Interval until it accepts the revision.
+	ReviewPolicies(ctx context.Context, active, next *policies.Supply) (rejections []snapshot.Diagnostic, decided bool)
+}
 
-// heldRevision is a revision that Review has not accepted.
+// heldRevision is a revision that the Reviewer has not accepted.
 type heldRevision struct {
 	supply     *policies.Supply
 	rejections []snapshot.Diagnostic
@@ -38,7 +41,7 @@ func (w *Watcher) hold(ctx context.Context, next *policies.Supply) *heldRevision
 	if exempt {
 		return nil
 	}
-	rejections, decided := w.review(ctx, active, next)
+	rejections, decided := w.review.ReviewPolicies(ctx, active, next)
 	switch {
 	case !decided:
 		return &heldRevision{supply: next, undecided: true}

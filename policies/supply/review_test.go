@@ -13,7 +13,7 @@ import (
 
 func TestReviewCoversANewPathInANewPod(t *testing.T) {
 	held := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeChosen, Message: "held"}
-	pod := func(name string, shared SharedState, review Review) *Watcher {
+	pod := func(name string, shared SharedState, review Reviewer) *Watcher {
 		path := filepath.Join(t.TempDir(), name+".rego")
 		if err := os.WriteFile(path, []byte("package chancery.admission."+name+"\ndeny contains \"no\" if false\n"), 0o600); err != nil {
 			t.Fatal(err)
@@ -25,9 +25,9 @@ func TestReviewCoversANewPathInANewPod(t *testing.T) {
 		return w
 	}
 	var decided bool
-	review := func(context.Context, *policies.Supply, *policies.Supply) ([]snapshot.Diagnostic, bool) {
+	review := reviewFunc(func(context.Context, *policies.Supply, *policies.Supply) ([]snapshot.Diagnostic, bool) {
 		return []snapshot.Diagnostic{held}, decided
-	}
+	})
 	first := pod("first", SharedState{}, review)
 	second := pod("second", first.Exchange(SharedState{}, 0), review)
 	accepted := first.Current().Digest
@@ -48,4 +48,10 @@ func TestReviewCoversANewPathInANewPod(t *testing.T) {
 	if changed, s := second.reviewAgain(t.Context()), second.Current(); !changed || s.Digest != next || len(s.Findings) > 0 {
 		t.Errorf("after the leader has accepted the revision, the new pod has %+v", s)
 	}
+}
+
+type reviewFunc func(context.Context, *policies.Supply, *policies.Supply) ([]snapshot.Diagnostic, bool)
+
+func (f reviewFunc) ReviewPolicies(ctx context.Context, active, next *policies.Supply) ([]snapshot.Diagnostic, bool) {
+	return f(ctx, active, next)
 }

@@ -22,7 +22,7 @@ type Watcher struct {
 	store   store
 	current atomic.Pointer[policies.Supply]
 	woken   chan struct{}
-	review  Review
+	review  Reviewer
 	// rejections are the errors of the revision with the digest checked.
 	checked    string
 	rejections []snapshot.Diagnostic
@@ -49,7 +49,7 @@ type Options struct {
 	// Shared is the state of other replicas at startup; see Watcher.Exchange.
 	Shared SharedState
 	// Review, if set, must accept each revision except the first. The accepted revision is then always part of the shared state.
-	Review Review
+	Review Reviewer
 }
 
 // Interval is the time between two looks at files; web addresses are asked every tenth time.

@@ -86,7 +86,7 @@ func (a *app) watchPolicies(ctx context.Context, dir string, replica *replicas.R
 		o.Shared = sharedPolicies(replica.Policies.Stored())
 	}
 	if a.brake != nil {
-		o.Review = a.brake.ReviewPolicies
+		o.Review = a.brake
 	}
 	w, err := supply.New(ctx, paths, o)
 	if err != nil {

@@ -20,7 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/fault"
 )
 
-// ReviewPolicies implements supply.Options.Review. It is cheap while the revision and the snapshot stay the same.
+// ReviewPolicies implements supply.Reviewer. It is cheap while the revision and the snapshot stay the same.
 func (b *Brake) ReviewPolicies(ctx context.Context, active, next *policies.Supply) (rejections []snapshot.Diagnostic, decided bool) {
 	s, id := b.served.Load(), changeID("policies", next.Digest)
 	if s == nil {
