@@ -80,13 +80,11 @@ func (in *round) retained(x *rejection) *snapshot.Object {
 	return nil
 }
 
-// guardrailsDeny reports whether the compiled version must go. A policy that keeps previous versions tolerates the last accepted one.
+// guardrailsDeny reports whether the compiled version must go. A policy that keeps previous versions tolerates the last accepted one,
+// but does not bring back a version that an earlier denial removed.
 func (in *round) guardrailsDeny(x *rejection) bool {
 	errors := in.guardrails[x.ref]
-	if x.unserved && slices.ContainsFunc(errors, isPolicyFailure) {
-		return true // the failure must not undo an earlier denial
-	}
-	return hasClass(errors, snapshot.Denied) && (forbidsPrevious(errors) || hashOf(get(in.result.Snapshot, x.ref)) != hashOf(x.previous))
+	return hasClass(errors, snapshot.Denied) && (x.unserved || forbidsPrevious(errors) || hashOf(get(in.result.Snapshot, x.ref)) != hashOf(x.previous))
 }
 
 // previousFails reports whether the previous version, which this round compiled, is denied or no better than the new one.

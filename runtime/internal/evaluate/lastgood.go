@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/policies"
-	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -63,11 +62,6 @@ func (g *lastGood) restore(x *rejection) {
 	if x.previous != nil && g.withdrawn[x.ref] {
 		x.vetoed[x.previous.Hash] = true
 	}
-}
-
-// isPolicyFailure reports whether the error is that of a policy that could not evaluate the object.
-func isPolicyFailure(d snapshot.Diagnostic) bool {
-	return d.Code.Class == snapshot.Denied && engine.Faulty(d)
 }
 
 // records returns what the text of the accepted objects lacks: parents, withdrawals and the effects of admission.

@@ -94,6 +94,9 @@ func TestHistorySurvivesTheProcess(t *testing.T) {
 		"another policy removes the kept version": {[]string{slow, b + admission(keep, denyAll) + policyLine("q", "admission", remove, denySlow)}, ""},
 		"a failure undoes no denial":              {[]string{a, a + admission(remove, denyAll), a + admission(remove, fail)}, ""},
 		"a failure undoes no route denial":        {[]string{a, a + route(remove, denyAll), a + route(remove, failRoute)}, ""},
+		"keepLastGood undoes no denial":           {[]string{a, a + admission(remove, denyAll), a + admission(keep, denyAll)}, ""},
+		"keepLastGood undoes no route denial":     {[]string{a, a + route(remove, denyAll), a + route(keep, denyAll)}, ""},
+		"keepLastGood restores no older version":  {[]string{a, a + route(remove, denyAll), b + route(remove, denyAll), b + route(keep, denyAll)}, ""},
 		"too open": {[]string{auth + mapping("service: a, bypass_auth: true"), auth + mapping("service: 'a:b'"), auth + mapping("service: 'a:b', bypass_auth: true")},
 			auth + mapping("service: 'a:b', bypass_auth: true")},
 
