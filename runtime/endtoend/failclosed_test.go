@@ -199,7 +199,7 @@ func TestFaultsNeitherOpenNorStopRequests(t *testing.T) {
 				served := c.serve(e.broken.load(t))
 				switch mode {
 				case "running": // A previous version cannot be more open than an identical one.
-					tooOpen := c.reports("CH-PROOF-016") && e.previous[e.id] != e.intended[e.id]
+					tooOpen := (c.reports("CH-PROOF-015") || c.reports("CH-PROOF-016")) && e.previous[e.id] != e.intended[e.id]
 					want.keepsPrevious = !e.drops && e.previous[e.id] != "" && !tooOpen
 				case "new pod":
 					want.keepsPrevious = false

@@ -216,3 +216,10 @@ func TestDryRunWarnsAboutAccess(t *testing.T) {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }
+
+func TestGuardedRouteKeepsItsOldPathAfterABrokenMove(t *testing.T) {
+	base, p := shop(t), newControlPlane(t, "", nil)
+	p.serve(base.with("admin", object("Mapping", "admin", "hostname: a.test, prefix: /old/, service: admin")).load(t))
+	moved := base.with("admin", object("Mapping", "admin", "hostname: a.test, prefix: /new/, service: admin, timeout_ms: soon"))
+	p.expect(p.serve(moved.load(t)), "http://a.test/old/", "admin", "http://a.test/new/", "503", "http://a.test/", "site")
+}

@@ -228,6 +228,7 @@ func (in *round) mayClose(x *rejection, w *access.Widening) bool {
 func (in *round) blame(x *rejection, w *access.Widening) {
 	x.noteClosed(w)
 	switch retained := in.retained(x); {
+	case x.cannotServe(w):
 	case x.action == usePrevious:
 		x.vetoed[x.previous.Hash], x.tooOpen = true, x.closed
 	case retained != nil:
@@ -237,6 +238,13 @@ func (in *round) blame(x *rejection, w *access.Widening) {
 	case x.class == snapshot.Denied && !IsRoute(x.ref):
 		x.mayKeep = true // a previous version that passes today's policies is better than closing what it guards
 	}
+}
+
+// cannotServe reports whether the requests reach another route, and would do so without x's previous version too. An invalid route
+// other than a Mapping could serve them with its valid rules.
+func (x *rejection) cannotServe(w *access.Widening) bool {
+	hasValidRules := x.class == snapshot.Invalid && !isMapping(x.ref)
+	return IsRoute(x.ref) && !hasValidRules && w.Route != nil && !slices.Contains(w.Origins, x.ref)
 }
 
 func (x *rejection) noteClosed(w *access.Widening) {
