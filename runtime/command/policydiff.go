@@ -155,14 +155,25 @@ func (d *policyDiff) compare(old, now map[snapshot.Ref]*policies.Verdict) {
 				c.Why = append(c.Why, "gone: "+s)
 			}
 		}
+		startsRemoving := c.Old == "denied" && !slices.ContainsFunc(before.Findings, engine.Faulty) && !removes(before) && removes(after)
+		if startsRemoving {
+			c.Why = append(c.Why, "new: the gateway stops serving the object")
+		}
 		if len(c.Why) == 0 && c.Old == c.New {
 			continue
 		}
-		if c.New == "denied" && c.Old != "denied" {
+		if c.New == "denied" && c.Old != "denied" || startsRemoving {
 			d.Tenants[c.Tenant]++
 		}
 		d.Verdicts = append(d.Verdicts, c)
 	}
+}
+
+// removes reports whether a denial takes the object out of a running gateway. v may be nil.
+func removes(v *policies.Verdict) bool {
+	return v != nil && v.Denied && slices.ContainsFunc(v.Findings, func(d snapshot.Diagnostic) bool {
+		return d.Severity == snapshot.Error && d.Code.Class == snapshot.Denied && !d.KeepPrevious && !d.KeepServing
+	})
 }
 
 func (d *policyDiff) write(w io.Writer) error {

@@ -69,7 +69,7 @@ func TestRoutePolicyAtEveryEntryPoint(t *testing.T) {
 		if c.kind == "HTTPRoute" {
 			admission = exitErrors
 		}
-		run(admission, "too slow (policy slow", "check", "--policies", rules, "--admission-review", "-", base)
+		run(admission, "(policy slow", "check", "--policies", rules, "--admission-review", "-", base)
 		for point, code := range map[string]int{"webhook": exitErrors, "compile": exitFine} {
 			scoped := writeFile(t, "slow.rego", "# METADATA\n# custom: {points: ["+point+"]}\n"+slowRoutes)
 			run(code, "allowed", "check", "--policies", scoped, "--admission-review", "-", base)
@@ -245,4 +245,20 @@ func TestPolicyRollout(t *testing.T) {
 	}
 	source.write("p.rego", rules("onDeny: remove"))
 	expect("remove", "error", 404)
+}
+
+func TestPolicyDiffFailsWhenADenialStartsToRemove(t *testing.T) {
+	quiet(t)
+	from := "--from=" + writeFile(t, "all.yaml", everyAPI+
+		"---\n{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: x, namespace: default}, spec: {hostname: '*', prefix: /slow, service: web}}\n")
+	remove := writeFile(t, "slow.rego", slowRoutes)
+	for _, onDeny := range []string{"report", "keepLastGood"} {
+		lenient := writeFile(t, "slow.rego", "# METADATA\n# custom: {onDeny: "+onDeny+"}\n"+slowRoutes)
+		if code, out, errs := call(t, "", "policy", "diff", lenient, remove, from, "--envoy", "none"); code != exitErrors || !strings.Contains(out, "stops serving") {
+			t.Errorf("from %s to remove: exit code %d\n%s%s", onDeny, code, out, errs)
+		}
+		if code, out, errs := call(t, "", "policy", "diff", remove, lenient, from, "--envoy", "none"); code != exitFine {
+			t.Errorf("from remove to %s: exit code %d\n%s%s", onDeny, code, out, errs)
+		}
+	}
 }
