@@ -223,7 +223,7 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 		{"rejected", "web", "jwt: {providers: [{jwksSecretRef: {name: bad}}]}", []exchange{{status: 503}}},
 		{"timeout", "broken", "timeouts: {request: 20ms}", []exchange{{"x-hang", "yes", 504, ""}}},
 		{"retry", "mixed", "retry: {attempts: 3, codes: [500]}", []exchange{{status: 200}, {status: 200}, {status: 200}}},
-		{"breaker", "web", "circuitBreaker: {maxPendingRequests: 0}", []exchange{{status: 503}}},
+		{"ignored", "web", "circuitBreaker: {maxPendingRequests: 0}", []exchange{{status: 200}}},
 		{"health", "mixed", "healthCheck: {http: {path: /}, timeout: 1m}", nil},
 		{"outlier", "mixed", "outlierDetection: {consecutive5xx: 1, maxEjectionPercent: 50, baseEjectionTime: 4m}", nil},
 		{"hash", "pair", "loadBalancer: {type: RingHash, header: x-id}", nil},

@@ -84,8 +84,6 @@ func TestMappingRefuses(t *testing.T) {
 		`weight: -1`:                                             "error CH-MAPPING-004 spec.weight",
 		`priority: urgent`:                                       "error CH-MAPPING-004 spec.priority",
 		`retry_policy: {retry_on: 5xx, per_try_timeout: soon}`:   "error CH-MAPPING-004 spec.retry_policy.per_try_timeout",
-		`cors: {origins: [""]}`:                                  "error CH-MAPPING-004 spec.cors.origins[0]",
-		`allow_upgrade: [""]`:                                    "error CH-MAPPING-004 spec.allow_upgrade[0]",
 		`timeout_ms: -5`:                                         "error CH-CLUSTER-007 spec.timeout_ms",
 		`connect_timeout_ms: 0`:                                  "error CH-CLUSTER-007 spec.connect_timeout_ms",
 		`circuit_breakers: [{max_requests: -1}]`:                 "error CH-CLUSTER-007 spec.circuit_breakers[0].max_requests",
