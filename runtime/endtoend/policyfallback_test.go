@@ -54,6 +54,7 @@ func TestBrokenRoutePolicyWithAGuard(t *testing.T) {
 	checkBrokenEdits(t, good, previous, []brokenEdit{
 		// A new guard that cannot be applied closes the targets.
 		{with("ipAlow: [192.0.2.0/24]"), "CH-API-005 spec.ipAlow", "503", "503"},
+		{with("jtw: {}"), "CH-API-005 spec.jtw", "503", "503"},
 		{with("authorization: {}"), "CH-API-005 spec.authorization", "503", "503"},
 		{with("localRateLimit: {requests: 1, unit: Hour, perClient: true}"), "CH-API-005 spec.localRateLimit.perClient", "503", "503"},
 		{guarded + officeOnly + "\n", "CH-API-005 ipAllow", "503", "503"},

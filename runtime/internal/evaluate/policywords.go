@@ -23,7 +23,11 @@ func fieldNames(text string) (names []string) {
 	return names
 }
 
-func resemblesAny(name string, known []string) bool { return api.DidYouMean(name, known) != "" }
+// resemblesAny also accepts swapped letters, which are too many edits for a short name such as jwt.
+func resemblesAny(name string, known []string) bool {
+	letters := func(s string) []byte { return slices.Sorted(slices.Values([]byte(strings.ToLower(s)))) }
+	return api.DidYouMean(name, known) != "" || slices.ContainsFunc(known, func(k string) bool { return slices.Equal(letters(k), letters(name)) })
+}
 
 // guardWord matches names that this or another gateway uses for a restriction.
 var guardWord = regexp.MustCompile(`(?i)auth|allow|deny|white|black|limit|jw[tk]|oidc|claim|audience|issuer|token|cert|secur|login`)
