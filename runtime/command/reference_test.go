@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/brake"
-	"github.com/chancery-gateway/chancery/runtime/internal/reference"
+	"github.com/chancery-gateway/chancery/runtime/internal/docgen"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/wasm"
 )
@@ -21,16 +21,16 @@ func TestReferencePages(t *testing.T) {
 	quiet(t)
 	own, ownErr := deploy.OwnDefinitions()
 	emissary, readErr := os.ReadFile("../deploy/crds.yaml")
-	kinds, kindsErr := reference.Kinds(own, emissary)
-	metrics, metricsErr := reference.Metrics(gateway.DescribeMetrics, new(policyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
+	kinds, kindsErr := docgen.Kinds(own, emissary)
+	metrics, metricsErr := docgen.Metrics(gateway.DescribeMetrics, new(policyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
 		new(brake.Brake).Describe)
 	code, library, stderr := call(t, "", "policy", "docs")
 	if err := errors.Join(ownErr, readErr, kindsErr, metricsErr); err != nil || code != exitFine {
 		t.Fatal(err, stderr)
 	}
 	for name, want := range map[string]string{
-		"cli.md":              reference.CLI(new(app).root()),
-		"settings.md":         reference.Settings(),
+		"cli.md":              docgen.CLI(new(app).root()),
+		"settings.md":         docgen.Settings(),
 		"kinds.md":            kinds,
 		"metrics.md":          metrics,
 		"diagnostic-codes.md": codesPage(),

@@ -5,7 +5,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -20,8 +20,8 @@ func (r *run) Attach(s *snapshot.Snapshot, fronts []translators.FrontEnd, previo
 	if len(handles) == 0 && previous == nil {
 		return nil, nil
 	}
-	if r.attached, _ = previous.(*attachment.Stage); r.attached == nil {
-		r.attached = attachment.New(fronts)
+	if r.attached, _ = previous.(*wasmroutes.Stage); r.attached == nil {
+		r.attached = wasmroutes.New(fronts)
 	}
 	return r.attached, r.attached.Begin(r.present.snapshot, s, handles, func(h wasm.Handle, u wasm.Unit) wasm.Outcome { return r.on.Attach(context.Background(), h, u) })
 }

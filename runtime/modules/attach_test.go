@@ -12,7 +12,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
@@ -225,7 +225,7 @@ func TestAttachInputIsBoundedOnASharedHost(t *testing.T) {
 	set := start(t, patching(t)).host.Acquire()
 	defer set.Release()
 	f := emissary.New(emissary.Options{})
-	units := attachment.Units(world(t, objects), []translators.FrontEnd{f, ingress.New(f)}, set.Handles(abi.Attach)[0], 1000)
+	units := wasmroutes.Units(world(t, objects), []translators.FrontEnd{f, ingress.New(f)}, set.Handles(abi.Attach)[0], 1000)
 	var names []string
 	for _, item := range units[len(units)-1].Items()[1:] {
 		names = append(names, item.Name)

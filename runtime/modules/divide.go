@@ -3,7 +3,7 @@ package modules
 import (
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -15,7 +15,7 @@ func keyOf(i abi.Item) abi.Origin {
 }
 
 func refOf(o abi.Origin) snapshot.Ref {
-	k := attachment.Kind(o.Kind)
+	k := wasmroutes.Kind(o.Kind)
 	return snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: o.Namespace, Name: o.Name}
 }
 

@@ -3,7 +3,7 @@ package modules
 import (
 	"fmt"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -45,7 +45,7 @@ func (r *run) findings(o *wasm.Outcome, unit, blocked string, about func() []sna
 	for _, f := range o.Findings {
 		d := snapshot.Diagnostic{Severity: severity(f.Severity), Code: codeFinding, Path: f.Path, Message: "module " + f.Module + ": " + f.Message, Help: f.Help}
 		if i := f.Item; i != nil {
-			k := attachment.Kind(i.Kind)
+			k := wasmroutes.Kind(i.Kind)
 			d.Object = snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: i.Namespace, Name: i.Name}
 		}
 		if d.Object.Kind == "" || len(d.Object.Kind) > 3 && d.Object.Kind[:3] == kindPrefixIR || len(d.Object.Kind) > 4 && d.Object.Kind[:4] == kindPrefixXDS {

@@ -8,7 +8,7 @@ import (
 	"strconv"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -109,7 +109,7 @@ func (m *nodeMemo) take(u *nodeUnit, o *wasm.Outcome) {
 		if w.Origin != nil {
 			if n, ok := before[w.Origin.Kind+"\x00"+w.Origin.Name]; ok {
 				origins[w.Kind+"\x00"+w.Name] = n.origins()
-			} else if k := attachment.Kind(w.Origin.Kind); w.Origin.Namespace != "" {
+			} else if k := wasmroutes.Kind(w.Origin.Kind); w.Origin.Namespace != "" {
 				origins[w.Kind+"\x00"+w.Name] = []ir.Origin{{Group: k.Group, Kind: k.Kind, Namespace: w.Origin.Namespace, Name: w.Origin.Name}}
 			}
 		}

@@ -12,7 +12,7 @@ import (
 
 	jsonv2 "github.com/go-json-experiment/json"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
@@ -138,7 +138,7 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 
 // first returns the first object of a kind.
 func first(s *snapshot.Snapshot, kind string) []snapshot.Ref {
-	for o := range s.List(attachment.Kind(kind)) {
+	for o := range s.List(wasmroutes.Kind(kind)) {
 		return []snapshot.Ref{o.Ref}
 	}
 	return nil
@@ -156,7 +156,7 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 		if w.Origin == nil {
 			continue
 		}
-		k := attachment.Kind(w.Origin.Kind)
+		k := wasmroutes.Kind(w.Origin.Kind)
 		source := s.Get(k, w.Origin.Namespace, w.Origin.Name)
 		if source == nil {
 			continue // an item that another module added: its own origin is told there
@@ -275,7 +275,7 @@ func (m made) name() string { return m.ref }
 // decodeObject reads an object that modules made. It is as if it had stood beside its source.
 func decodeObject(i abi.Item, source *snapshot.Object) (made, []snapshot.Diagnostic) {
 	m := made{ref: i.Kind + " " + i.Namespace + "/" + i.Name}
-	if !api.Known(attachment.Kind(i.Kind)) || attachment.Kind(i.Kind).Group == groupChancery || attachment.Kind(i.Kind) == snapshot.KindSecret {
+	if !api.Known(wasmroutes.Kind(i.Kind)) || wasmroutes.Kind(i.Kind).Group == groupChancery || wasmroutes.Kind(i.Kind) == snapshot.KindSecret {
 		return m, []snapshot.Diagnostic{source.About(snapshot.Error, codeInvalid, "", "Wasm modules cannot create objects of kind "+i.Kind, "create an object of a built-in routing kind, such as Mapping.getambassador.io")}
 	}
 	o, found := api.Decode(i.Value, snapshot.Source{}, nil)

@@ -10,7 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -190,7 +190,7 @@ type run struct {
 	// closed are the resources that a required module failed on.
 	closed []*ir.Resource
 	// attached is nil until a module of phase attach has been live.
-	attached *attachment.Stage
+	attached *wasmroutes.Stage
 	// fragments are the routes made in phase lower.
 	fragments map[snapshot.Ref]*ir.Fragments
 }
@@ -237,7 +237,7 @@ func (m *Modules) sample(h wasm.Handle, p abi.Phase) []wasm.Unit {
 // unitsFor returns up to limit units that the module would receive.
 func (last present) unitsFor(h wasm.Handle, p abi.Phase, limit int) []wasm.Unit {
 	if p == abi.Attach {
-		return attachment.Units(last.snapshot, last.fronts, h, limit)
+		return wasmroutes.Units(last.snapshot, last.fronts, h, limit)
 	}
 	units := last.units(p, readsOf(h.Manifest.Reads))
 	return units[:min(len(units), limit)]

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -50,7 +50,7 @@ func (m *Modules) rejectErrors(ctx context.Context, p wasm.Promotion) error {
 		starting, lowers := m.baseline.Load() == nil, p.After.Len(abi.Lower) > p.Before.Len(abi.Lower)
 		attaches := p.After.Len(abi.Attach) > p.Before.Len(abi.Attach)
 		maps.DeleteFunc(introduced, func(k errorKey, _ snapshot.Diagnostic) bool {
-			return starting || lowers || attaches || k.code == codeFailed || k.code == codeRefused || k.code == attachment.CodeFailed
+			return starting || lowers || attaches || k.code == codeFailed || k.code == codeRefused || k.code == wasmroutes.CodeFailed
 		})
 	}
 	// Discard the errors that the live modules have too, and then those that an edit fixed between the two runs.
@@ -97,7 +97,7 @@ func (m *Modules) errorsWith(ctx context.Context, set *wasm.Set) (map[errorKey]s
 	}
 	errs := map[errorKey]snapshot.Diagnostic{}
 	for _, d := range found {
-		if d.Severity == snapshot.Error && d.Code != codeFinding && d.Code != attachment.CodeReported && d.Code != attachment.CodeUnresolved {
+		if d.Severity == snapshot.Error && d.Code != codeFinding && d.Code != wasmroutes.CodeReported && d.Code != wasmroutes.CodeUnresolved {
 			errs[errorKey{d.Code, d.Object, d.Path}] = d
 		}
 	}

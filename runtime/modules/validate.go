@@ -5,7 +5,7 @@ import (
 	"fmt"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/attachment"
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/envoy"
@@ -17,7 +17,7 @@ import (
 // validate judges what modules made of a unit: it must decode, and the back end must have nothing against it that it did not have before.
 func validate(_ context.Context, p abi.Phase, u *wasm.Unit, items []abi.Item) error {
 	if p == abi.Attach {
-		return nil // package attachment validates, because it needs the snapshot
+		return nil // package wasmroutes validates, because it needs the snapshot
 	}
 	before := map[string]abi.Item{}
 	for _, i := range u.Items() {
@@ -86,7 +86,7 @@ func validateLowered(i abi.Item) error {
 		f.Route.Origins = nil
 		return validateRoute(f.Route)
 	}
-	if !api.Known(attachment.Kind(i.Kind)) {
+	if !api.Known(wasmroutes.Kind(i.Kind)) {
 		return fmt.Errorf("a Wasm module cannot create objects of this kind")
 	}
 	o, found := api.Decode(i.Value, snapshot.Source{}, nil)

@@ -1,5 +1,5 @@
-// Package reference renders the generated pages of the manual from the program's own definitions.
-package reference
+// Package docgen renders the generated pages of the manual from the program's own definitions.
+package docgen
 
 import (
 	"fmt"

@@ -1,6 +1,6 @@
-// Package attachment implements the Wasm phase attach. It selects the route objects that a module claims, gives the module their
+// Package wasmroutes implements the Wasm phase attach. It selects the route objects that a module claims, gives the module their
 // routes with the attached objects, and turns the result back into IR fragments. Routes that a module cannot translate fail closed.
-package attachment
+package wasmroutes
 
 import (
 	"slices"
