@@ -1,44 +1,68 @@
 package ir
 
-import "slices"
+import (
+	"net/http"
+	"slices"
+)
+
+// Closed returns a route that responds to the requests of r with the status, so that they do not fall through to a wider route.
+// It keeps only the match and the identity of r. With own set, the response precedes all guards. Without it, the AuthService
+// and the RoutePolicies still apply to the route.
+func (r *Route) Closed(status uint32, own bool) *Route {
+	return &Route{Name: r.Name, Match: r.Match, Direct: &DirectResponse{Status: status}, Own: own, Rule: r.Rule, Origins: r.Origins}
+}
+
+// Rejects reports whether the route responds to all its requests with an error status.
+func (r *Route) Rejects() bool { return r.Direct != nil && r.Direct.Status >= http.StatusBadRequest }
 
 // Close returns a copy of the program in which the selected routes respond with 503 and the selected filter chains are
 // removed. Other nodes keep their pointers.
 func (p *Program) Close(routes func(*VirtualHost, *Route) bool, chains func(*Listener, *FilterChain) bool) *Program {
-	out := *p
-	out.Listeners, out.RouteConfigs = slices.Clone(p.Listeners), slices.Clone(p.RouteConfigs)
-	for i, l := range p.Listeners {
-		selected := func(c *FilterChain) bool { return chains(l, c) }
-		if slices.ContainsFunc(l.Chains, selected) {
-			copied := *l
-			copied.Chains = slices.DeleteFunc(slices.Clone(l.Chains), selected)
-			out.Listeners[i] = &copied
-		}
-	}
-	out.Listeners = slices.DeleteFunc(out.Listeners, func(l *Listener) bool { return len(l.Chains) == 0 && !slices.Contains(p.Listeners, l) })
-	for i, c := range p.RouteConfigs {
-		copied := *c
-		copied.VirtualHosts = slices.Clone(c.VirtualHosts)
-		for j, v := range c.VirtualHosts {
-			if closed := closeRoutes(v, routes); closed != v {
-				copied.VirtualHosts[j], out.RouteConfigs[i] = closed, &copied
-			}
-		}
-	}
-	return &out
+	return new(Rewriter[struct{}]).Close(new(*p), func(_ *RouteConfig, v *VirtualHost, r *Route) bool { return routes(v, r) }, chains)
 }
 
-func closeRoutes(v *VirtualHost, selected func(*VirtualHost, *Route) bool) *VirtualHost {
-	out := v
-	for i, r := range v.Routes {
-		if !selected(v, r) {
-			continue
+// Close returns the program with the selected routes responding with 503, and without the selected filter chains.
+// A listener that loses its last filter chain is removed. It visits all chains before the first route. A Rewriter that closes
+// must do nothing else.
+func (w *Rewriter[State]) Close(p *Program, routes func(*RouteConfig, *VirtualHost, *Route) bool, chains func(*Listener, *FilterChain) bool) *Program {
+	p = w.Listeners(p, func(l *Listener) *Listener {
+		open := slices.DeleteFunc(slices.Clone(l.Chains), func(c *FilterChain) bool { return chains(l, c) })
+		switch len(open) {
+		case len(l.Chains):
+			return l
+		case 0:
+			return nil
 		}
-		if out == v {
-			copied := *v
-			copied.Routes, out = slices.Clone(v.Routes), &copied
-		}
-		out.Routes[i] = &Route{Name: r.Name, Own: true, Match: r.Match, Direct: &DirectResponse{Status: 503}, Origins: r.Origins}
+		out := *l
+		out.Chains = open
+		return &out
+	})
+	return w.Routes(p, func(t *RouteTable[State]) {
+		rest := t.Routes
+		t.Routes = Replace(t.Host.Routes, func(r *Route) *Route {
+			last := rest[0]
+			rest = rest[1:]
+			switch {
+			case !routes(t.Config, t.Host, r):
+				return r
+			case last != r: // the last call closed it too
+				return last
+			}
+			return r.Closed(http.StatusServiceUnavailable, true)
+		})
+	})
+}
+
+// CloseObjects closes the routes, hosts and TCP filter chains of the objects.
+func (w *Rewriter[State]) CloseObjects(p *Program, objects map[Origin]bool) *Program {
+	if len(objects) == 0 {
+		*w = Rewriter[State]{}
+		return p
 	}
-	return out
+	closed := func(origins []Origin) bool {
+		return slices.ContainsFunc(origins, func(ref Origin) bool { return objects[ref] })
+	}
+	return w.Close(p, func(_ *RouteConfig, v *VirtualHost, r *Route) bool {
+		return closed(r.Origins) || closed(v.Origins) || r.Forward != nil && slices.ContainsFunc(r.Forward.Mirrors, func(m Mirror) bool { return closed(m.Origins) })
+	}, func(_ *Listener, chain *FilterChain) bool { return chain.TCP != nil && closed(chain.Origins) })
 }

@@ -1,0 +1,94 @@
+package ir
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Covers reports whether m matches every request that other matches. It returns false when unsure: regular expressions, header
+// and query conditions and fractions cover only their equals.
+func (m *Match) Covers(other *Match) bool {
+	// Envoy draws one random number for each request, so equal fractions select the same requests.
+	sameShare := m.Fraction == nil || other.Fraction != nil && *m.Fraction == *other.Fraction
+	return sameShare && m.coversPath(other) && containsAll(other.Headers, m.Headers) && containsAll(other.Query, m.Query)
+}
+
+// MayOverlap reports whether some request may match both m and other. It returns true when unsure: it compares only the paths,
+// and of a regular expression only the literal prefix.
+func (m *Match) MayOverlap(other *Match) bool {
+	a, b := m.paths(), other.paths()
+	if a.ignoreCase || b.ignoreCase {
+		a.shortest, b.shortest = lowerASCII(a.shortest), lowerASCII(b.shortest)
+	}
+	return a.contains(b.shortest) || b.contains(a.shortest)
+}
+
+func (m *Match) coversPath(other *Match) bool {
+	if m.PathKind == PathRegex {
+		return other.PathKind == PathRegex && other.Path == m.Path
+	}
+	wide := m.paths()
+	if wide.kind == PathPrefix && wide.shortest == "/" {
+		return true
+	}
+	if other.PathKind == PathRegex || other.IgnoreCase && !m.IgnoreCase {
+		return false
+	}
+	narrow := other.paths()
+	if wide.ignoreCase {
+		wide.shortest, narrow.shortest = lowerASCII(wide.shortest), lowerASCII(narrow.shortest)
+	}
+	if wide.shortest == narrow.shortest {
+		return wide.kind == narrow.kind || wide.kind == PathPrefix || narrow.kind == PathExact
+	}
+	return wide.contains(narrow.shortest)
+}
+
+// pathSet is a normalized path condition other than a regular expression.
+type pathSet struct {
+	kind PathKind
+	// shortest is in the set, and is a prefix of all other paths in it.
+	shortest   string
+	ignoreCase bool
+}
+
+// paths returns the paths that m matches. For a regular expression, it returns a superset.
+func (m *Match) paths() pathSet {
+	set := pathSet{m.PathKind, m.Path, m.IgnoreCase}
+	switch m.PathKind {
+	case PathExact:
+		return set
+	case PathSegments:
+		if set.shortest = strings.TrimRight(m.Path, "/"); set.shortest != "" {
+			return set
+		}
+	case PathRegex:
+		set = pathSet{}
+		if re, err := regexp.Compile(m.Path); err == nil {
+			set.shortest, _ = re.LiteralPrefix()
+		}
+	}
+	return pathSet{PathPrefix, cmp.Or(set.shortest, "/"), set.ignoreCase}
+}
+
+func (s pathSet) contains(path string) bool {
+	rest, ok := strings.CutPrefix(path, s.shortest)
+	return ok && (rest == "" || s.kind == PathPrefix || s.kind == PathSegments && rest[0] == '/')
+}
+
+// lowerASCII folds case as Envoy does.
+func lowerASCII(s string) string {
+	b := []byte(s)
+	for i, c := range b {
+		if 'A' <= c && c <= 'Z' {
+			b[i] += 'a' - 'A'
+		}
+	}
+	return string(b)
+}
+
+func containsAll(list, wanted []ValueMatch) bool {
+	return !slices.ContainsFunc(wanted, func(v ValueMatch) bool { return !slices.Contains(list, v) })
+}

@@ -1,0 +1,135 @@
+package ir
+
+import (
+	"maps"
+	"reflect"
+	"slices"
+)
+
+// Rewriter replaces routes and listeners of successive programs. Later stages recognize unchanged nodes by pointer, so it copies
+// only the nodes above a change, and returns its previous copy of a node if the input and the replacements are the same.
+// State is the caller's cache for one virtual host. The zero value is ready to use. It is not safe for concurrent use.
+type Rewriter[State any] struct {
+	tables map[tableName]*RouteTable[State]
+	// configs and listeners map the nodes that the last call changed to their replacements.
+	configs   map[*RouteConfig]*RouteConfig
+	listeners map[*Listener]*Listener
+	calls     int
+}
+
+type tableName struct{ config, host string }
+
+// RouteTable is one virtual host during Rewriter.Routes. The caller sets Routes and State.
+type RouteTable[State any] struct {
+	Config *RouteConfig
+	Host   *VirtualHost
+	// Changed is false if the last call had the same Host in a route configuration of the same name.
+	Changed bool
+	// Routes starts as Host.Routes if Changed is set, and as the last result otherwise. Replace the slice; do not edit it.
+	Routes []*Route
+	// State is kept for as long as the names of Config and Host are in use.
+	State State
+
+	result *VirtualHost
+	call   int
+}
+
+// Routes calls rewrite for every virtual host, and returns the program with the resulting routes, or p if none differ.
+func (w *Rewriter[State]) Routes(p *Program, rewrite func(*RouteTable[State])) *Program {
+	if w.tables == nil {
+		w.tables = map[tableName]*RouteTable[State]{}
+	}
+	w.calls++
+	last, seen := w.configs, 0
+	w.configs = make(map[*RouteConfig]*RouteConfig, len(last))
+	configs := Replace(p.RouteConfigs, func(c *RouteConfig) *RouteConfig {
+		seen += len(c.VirtualHosts)
+		hosts := Replace(c.VirtualHosts, func(v *VirtualHost) *VirtualHost { return w.host(c, v, rewrite) })
+		if sameNodes(hosts, c.VirtualHosts) {
+			return c
+		}
+		out := last[c]
+		if out == nil || !sameNodes(hosts, out.VirtualHosts) {
+			out = new(*c)
+			out.VirtualHosts = hosts
+		}
+		w.configs[c] = out
+		return out
+	})
+	if len(w.tables) != seen {
+		maps.DeleteFunc(w.tables, func(_ tableName, t *RouteTable[State]) bool { return t.call != w.calls })
+	}
+	if !sameNodes(configs, p.RouteConfigs) {
+		p = new(*p)
+		p.RouteConfigs = configs
+	}
+	return p
+}
+
+func (w *Rewriter[State]) host(c *RouteConfig, v *VirtualHost, rewrite func(*RouteTable[State])) *VirtualHost {
+	t := w.tables[tableName{c.Name, v.Name}]
+	if t == nil {
+		t = &RouteTable[State]{}
+		w.tables[tableName{c.Name, v.Name}] = t
+	}
+	t.Config, t.Changed, t.call = c, t.Host != v, w.calls
+	if t.Changed {
+		t.Host, t.Routes, t.result = v, v.Routes, v
+	}
+	before := t.Routes
+	rewrite(t)
+	if sameNodes(t.Routes, before) {
+		return t.result
+	}
+	t.result = v
+	if !sameNodes(t.Routes, v.Routes) {
+		t.result = new(*v)
+		t.result.Routes = t.Routes
+	}
+	return t.result
+}
+
+// Listeners returns the program with each listener replaced as by Replace, or p if none differ. A replacement that equals
+// the last one keeps that pointer.
+func (w *Rewriter[State]) Listeners(p *Program, replace func(*Listener) *Listener) *Program {
+	last := w.listeners
+	w.listeners = map[*Listener]*Listener{}
+	listeners := Replace(p.Listeners, func(l *Listener) *Listener {
+		out := replace(l)
+		if out == l {
+			return l
+		}
+		if reflect.DeepEqual(out, last[l]) {
+			out = last[l]
+		}
+		w.listeners[l] = out
+		return out
+	})
+	if !sameNodes(listeners, p.Listeners) {
+		p = new(*p)
+		p.Listeners = listeners
+	}
+	return p
+}
+
+// Replace maps a list of nodes, in order, and leaves out those that become nil. It returns the list itself if no node changes.
+func Replace[Node any](list []*Node, replace func(*Node) *Node) []*Node {
+	var out []*Node
+	for i, node := range list {
+		replacement := replace(node)
+		if out == nil && replacement != node {
+			out = append(make([]*Node, 0, len(list)), list[:i]...)
+		}
+		if out != nil && replacement != nil {
+			out = append(out, replacement)
+		}
+	}
+	if out == nil {
+		return list
+	}
+	return out
+}
+
+func sameNodes[Node any](a, b []*Node) bool {
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
+}
