@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
@@ -47,10 +48,7 @@ func (w *world) claimScope(o *snapshot.Object) string {
 		return o.Ref.String()
 	}
 	owner := g.Owner(o.Namespace)
-	mayClaim := func(domain string) bool {
-		host, _, _ := strings.Cut(strings.ToLower(domain), ":")
-		return g.MayClaim(owner, host)
-	}
+	mayClaim := func(domain string) bool { return g.MayClaim(owner, hostname.WithoutPort(strings.ToLower(domain))) }
 	entitled := owner.Tenant == nil
 	switch spec := o.Spec.(type) {
 	case *v3alpha1.HostSpec:

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
 
 // Tenancy says which tenant a namespace belongs to.
@@ -98,11 +99,7 @@ func selects(want, have map[string]string) bool {
 
 // HostCovers reports whether the granted pattern (exact or "*.suffix") covers the host name or pattern. "*.a" covers "b.a" and "*.b.a", not "a".
 func HostCovers(granted, host string) bool {
-	if granted == host {
-		return true
-	}
-	suffix, ok := strings.CutPrefix(granted, "*")
-	return ok && strings.HasPrefix(suffix, ".") && strings.HasSuffix(host, suffix) && len(host) > len(suffix)
+	return granted == host || strings.HasPrefix(granted, "*.") && hostname.Covers(granted, host)
 }
 
 // Of returns the tenant of a namespace, nil for none.

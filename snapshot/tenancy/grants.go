@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
 
 // Mode selects how the compiler handles an object that exceeds its grant.
@@ -121,16 +122,12 @@ func (g *Grants) Port(port int) *Tenant { return g.ports[port] }
 // host that tenants share by path.
 func (g *Grants) Host(pattern string) (owner *Tenant, reserved bool) {
 	pattern = strings.TrimSuffix(pattern, ".")
-	if owner, reserved = g.hosts[pattern]; owner != nil {
-		return owner, true
-	}
-	for i := 1; i < len(pattern); i++ {
-		if pattern[i] == '.' {
-			if owner = g.hosts["*"+pattern[i:]]; owner != nil {
-				return owner, true
-			}
+	for wider := range hostname.CoveringByLabel(pattern) {
+		if owner = g.hosts[wider]; owner != nil {
+			return owner, true
 		}
 	}
+	_, reserved = g.hosts[pattern]
 	return nil, reserved
 }
 

@@ -3,6 +3,7 @@ package linker
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -14,7 +15,7 @@ func isChallenge(f *ir.RouteFragment) bool { return f.Always }
 // bypassesSelector reports whether a challenge route attaches by name alone. A solver Ingress is generated without a Host's
 // labels, and the selector of an Ingress's own host is generated too. Between a Mapping and a Host, the selector applies.
 func bypassesSelector(h *ir.HostFragment, f *ir.RouteFragment) bool {
-	return isChallenge(f) && f.Hosts.Kind == ir.HostGlob && (h.Shared || f.Sole) && overlaps(h.SNI, f.Hosts.Value)
+	return isChallenge(f) && f.Hosts.Kind == ir.HostGlob && (h.Shared || f.Sole) && hostname.Overlaps(h.SNI, f.Hosts.Value)
 }
 
 // hasChallenge reports whether a challenge route attaches to the host.
@@ -33,7 +34,7 @@ func withFallbacks(settled, fallbacks []*ir.HostFragment, lf *ir.ListenerFragmen
 		return settled // no clear text
 	}
 	for _, f := range fallbacks {
-		if bindingTakes(lf.Hosts, f) && !slices.ContainsFunc(settled, func(h *ir.HostFragment) bool { return covers(h.Domain, f.Domain) }) {
+		if bindingTakes(lf.Hosts, f) && !slices.ContainsFunc(settled, func(h *ir.HostFragment) bool { return hostname.Covers(h.Domain, f.Domain) }) {
 			settled = append(settled, f)
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -51,7 +52,7 @@ func (t targetedHosts) guarded(h *ir.HostFragment) bool { return h.Origin != nil
 func (p *httpPlan) protectGuarded(plan *configPlan, hosts []*ir.HostFragment) {
 	var covered []*ir.HostFragment
 	for _, h := range hosts {
-		wider := func(other *ir.HostFragment) bool { return other != h && covers(other.SNI, h.SNI) }
+		wider := func(other *ir.HostFragment) bool { return other != h && hostname.Covers(other.SNI, h.SNI) }
 		if p.topology.targeted.guarded(h) && slices.ContainsFunc(hosts, wider) {
 			covered, plan.apart = append(covered, h), true
 		}

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -136,7 +137,7 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 			if mine[h.Domain] || p.topology.borrowsTLS(h) && !(unassigned && p.linker.reserved(h.SNI)) {
 				continue
 			}
-			if slices.ContainsFunc(wide, func(m *ir.HostFragment) bool { return covers(m.SNI, h.SNI) }) {
+			if slices.ContainsFunc(wide, func(m *ir.HostFragment) bool { return hostname.Covers(m.SNI, h.SNI) }) {
 				foreign, refusing = append(foreign, h.Domain), append(refusing, h)
 				if h.Domain != h.SNI {
 					plan.ported = true

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -121,25 +122,17 @@ func (s *sectionTable) settle(tenantOf func(*snapshot.Object) *tenancy.Tenant) {
 
 // taker returns who has a name that meets this one: itself, a wildcard that covers it, or, for a wildcard, one that it covers.
 func taker(taken map[string]*snapshot.Object, name string) *snapshot.Object {
-	for n := name; ; {
+	for n := range hostname.CoveringByLabel(name) {
 		if by := taken[n]; by != nil {
 			return by
 		}
-		i := strings.IndexByte(strings.TrimPrefix(n, "*."), '.')
-		if i < 0 {
-			break
-		}
-		n = "*" + strings.TrimPrefix(n, "*.")[i:]
-	}
-	if by := taken["*"]; by != nil {
-		return by
 	}
 	if !strings.HasPrefix(name, "*") {
 		return nil
 	}
 	var first *snapshot.Object
 	for n, by := range taken {
-		if covers(name, n) && (first == nil || first.NewerThan(by)) {
+		if hostname.Covers(name, n) && (first == nil || first.NewerThan(by)) {
 			first = by
 		}
 	}

@@ -11,40 +11,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-func TestOverlaps(t *testing.T) {
-	for _, c := range []struct {
-		a, b string
-		want bool
-	}{
-		{"*", "anything.example.com", true},
-		{"*", "*.example.com", true},
-		{"example.com", "example.com", true},
-		{"example.com", "www.example.com", false},
-		{"*.example.com", "www.example.com", true},
-		{"*.example.com", "example.com", false},
-		{"*example.com", "example.com", false},
-		{"*example.com", "myexample.com", true},
-		{"*.example.com", "a.b.example.com", true},
-		{"*.example.com", "*.b.example.com", true},
-		{"*.example.com", "*.example.org", false},
-		{"*.example.com", "*example.com", true},
-		{"www.*", "www.example.com", true},
-		{"www.*", "api.example.com", false},
-		{"www.*", "*.com", true},
-		{"www.*", "www.example.*", true},
-		{"api.*", "www.*", false},
-		{"*.example.com", ".example.com", false},
-	} {
-		for _, p := range [][2]string{{c.a, c.b}, {c.b, c.a}} {
-			if got := overlaps(p[0], p[1]); got != c.want {
-				t.Errorf("overlaps(%q, %q) = %v", p[0], p[1], got)
-			}
-		}
-	}
-}
 
 func object(kind, namespace, name string, labels map[string]string) *snapshot.Object {
 	return &snapshot.Object{Ref: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: kind, Namespace: namespace, Name: name}, Labels: labels}
@@ -167,7 +136,7 @@ func (w *world) fragments(ref snapshot.Ref) *ir.Fragments {
 		f.Listeners = append(f.Listeners, l)
 	case "Host":
 		d := pick(r, hostNames)
-		h := &ir.HostFragment{Origin: o, Domain: d, SNI: withoutPort(d), Select: pick(r, []map[string]string{nil, nil, {"team": "red"}, {"tier": "web", "team": "red"}}),
+		h := &ir.HostFragment{Origin: o, Domain: d, SNI: hostname.WithoutPort(d), Select: pick(r, []map[string]string{nil, nil, {"team": "red"}, {"tier": "web", "team": "red"}}),
 			SelectAny: r.IntN(8) == 0, Insecure: pick(r, []ir.InsecureAction{ir.InsecureRedirect, ir.InsecureReject, ir.InsecureRoute})}
 		if r.IntN(2) == 0 {
 			h.TLS = &ir.DownstreamTLS{Certificates: []string{pick(r, []string{"x/cert", "y/cert"})}}

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -20,7 +21,7 @@ func (l *Linker) attachPassthrough(t *topology, lf *ir.ListenerFragment, out *ir
 	slices.SortStableFunc(routes, func(a, b *ir.TCPRouteFragment) int { return a.Origin.Created.Compare(b.Origin.Created) })
 	for _, f := range routes {
 		conflicts := func(h *ir.HostFragment) bool {
-			return h.Demanding && covers(h.SNI, f.SNI) || h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
+			return h.Demanding && hostname.Covers(h.SNI, f.SNI) || h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
 		}
 		if taken[f.SNI] || slices.ContainsFunc(hosts, conflicts) {
 			t.findings = append(t.findings, f.Origin.About(snapshot.Warning, codePassthrough, "spec.rules",

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -22,19 +23,19 @@ func (p *configPlan) spread() {
 	for _, h := range p.hosts {
 		for _, d := range h.domains {
 			taken[d] = true
-			if strings.HasPrefix(d, "*") && withoutPort(d) != d {
+			if strings.HasPrefix(d, "*") && hostname.WithoutPort(d) != d {
 				globs = append(globs, d)
 			}
 		}
 	}
 	for _, h := range p.hosts {
 		for _, d := range h.domains {
-			if strings.Contains(d, "*") || withoutPort(d) != d {
+			if strings.Contains(d, "*") || hostname.WithoutPort(d) != d {
 				continue
 			}
 			names := []string{d + ":*"}
 			for _, g := range globs {
-				if name := withoutPort(g); covers(name, d) {
+				if name := hostname.WithoutPort(g); hostname.Covers(name, d) {
 					names = append(names, d+g[len(name):])
 				}
 			}
@@ -62,7 +63,7 @@ func (p *configPlan) keepOut(refusing []*ir.HostFragment, serves func(*hostPlan)
 				continue
 			}
 			for _, d := range h.domains {
-				if strings.Contains(d, "*") && d != r.SNI && covers(withoutPort(d), r.SNI) {
+				if strings.Contains(d, "*") && d != r.SNI && hostname.Covers(hostname.WithoutPort(d), r.SNI) {
 					h.refuses = append(h.refuses, l.guard(r.SNI, t))
 					break
 				}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -66,12 +67,12 @@ func (l *Linker) shields(t *topology, lf *ir.ListenerFragment, hosts, settled []
 // ownerAndRivals returns the narrowest trusted host that covers the name, or nil, and the wildcards that would take precedence over it.
 func ownerAndRivals(trusted, wildcards []*ir.HostFragment, name string) (owner *ir.HostFragment, rivals []*ir.HostFragment) {
 	for _, h := range trusted {
-		if covers(h.SNI, name) && (owner == nil || h.SNI == owner.SNI && older(h.Origin, owner.Origin) || h.SNI != owner.SNI && covers(owner.SNI, h.SNI)) {
+		if hostname.Covers(h.SNI, name) && (owner == nil || h.SNI == owner.SNI && older(h.Origin, owner.Origin) || h.SNI != owner.SNI && hostname.Covers(owner.SNI, h.SNI)) {
 			owner = h
 		}
 	}
 	return owner, filter(wildcards, func(h *ir.HostFragment) bool {
-		return overlaps(h.SNI, name) && (owner == nil || displaces(h.SNI, owner.SNI))
+		return hostname.Overlaps(h.SNI, name) && (owner == nil || displaces(h.SNI, owner.SNI))
 	})
 }
 
@@ -92,7 +93,7 @@ func renamed(h *ir.HostFragment, name string) *ir.HostFragment {
 
 // displaces reports whether a wildcard can take precedence over a pattern for the names that both match.
 func displaces(wildcard, pattern string) bool {
-	return wildcard == pattern || !covers(wildcard, pattern)
+	return wildcard == pattern || !hostname.Covers(wildcard, pattern)
 }
 
 // refuseUnassigned removes the sections of unassigned namespaces that would receive a reserved name in place of another section.
@@ -105,11 +106,11 @@ func (p *sectionPlan) refuseUnassigned(sections []*ir.SectionFragment) []*ir.Sec
 		for _, name := range l.grants.Reserved {
 			var owner *ir.SectionFragment
 			for _, other := range sections {
-				if !l.unassigned(other.Origin) && other.ReadTLS == s.ReadTLS && covers(other.Hostname, name) && (owner == nil || covers(owner.Hostname, other.Hostname)) {
+				if !l.unassigned(other.Origin) && other.ReadTLS == s.ReadTLS && hostname.Covers(other.Hostname, name) && (owner == nil || hostname.Covers(owner.Hostname, other.Hostname)) {
 					owner = other
 				}
 			}
-			if owner != nil && owner.Hostname != name && overlaps(s.Hostname, name) && displaces(s.Hostname, owner.Hostname) {
+			if owner != nil && owner.Hostname != name && hostname.Overlaps(s.Hostname, name) && displaces(s.Hostname, owner.Hostname) {
 				p.topology.refuse(s, fmt.Sprintf("%s serves the tenant host %q on port %d, and this namespace has no Tenant", nameOf(owner.Origin), name, s.Port))
 				return true
 			}

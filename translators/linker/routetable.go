@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -239,16 +240,13 @@ func (t *routeTable) bucketsOf(sni string) []*bucket {
 	}
 	if strings.Contains(sni, "*") {
 		for p := range t.buckets {
-			if p.kind == ir.HostGlob && overlaps(sni, p.value) {
+			if p.kind == ir.HostGlob && hostname.Overlaps(sni, p.value) {
 				take(p)
 			}
 		}
 	} else {
-		take(pattern{ir.HostGlob, sni})
-		take(pattern{ir.HostGlob, "*"})
-		for i := 1; i < len(sni); i++ {
-			take(pattern{ir.HostGlob, "*" + sni[i:]})
-			take(pattern{ir.HostGlob, sni[:i] + "*"})
+		for glob := range hostname.Covering(sni) {
+			take(pattern{ir.HostGlob, glob})
 		}
 	}
 	slices.SortFunc(out, func(a, b *bucket) int { return strings.Compare(a.pattern.String(), b.pattern.String()) })

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -105,7 +106,7 @@ func (p *sectionPlan) add(s *ir.SectionFragment) {
 func (p *sectionPlan) owner(name string, tls bool) *ir.SectionFragment {
 	var best *ir.SectionFragment
 	for _, s := range p.sections {
-		if s.ReadTLS == tls && covers(s.Hostname, name) && (best == nil || covers(best.Hostname, s.Hostname)) {
+		if s.ReadTLS == tls && hostname.Covers(s.Hostname, name) && (best == nil || hostname.Covers(best.Hostname, s.Hostname)) {
 			best = s
 		}
 	}
@@ -287,22 +288,10 @@ func (t *routeTable) sectionSet(section, domain string) *routeSet {
 		table = &sectionTable{}
 	}
 	var buckets []*bucket
-	take := func(name string) {
+	for name := range hostname.CoveringByLabel(domain) {
 		if b := table.names[name]; b != nil && len(b.fragments) > 0 {
 			buckets = append(buckets, b)
 		}
-	}
-	take(domain)
-	for rest := strings.TrimPrefix(domain, "*."); ; {
-		i := strings.IndexByte(rest, '.')
-		if i < 0 {
-			break
-		}
-		rest = rest[i+1:]
-		take("*." + rest)
-	}
-	if domain != "*" {
-		take("*")
 	}
 	key := "section\x00" + section
 	expected := 0

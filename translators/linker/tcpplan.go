@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -80,7 +81,7 @@ func compareOrigins(a, b *snapshot.Object) int {
 func tlsHost(hosts []*ir.HostFragment, sni string) *ir.HostFragment {
 	var best *ir.HostFragment
 	for _, h := range hosts {
-		if h.TLS == nil || h.Closed != "" || !covers(h.SNI, sni) {
+		if h.TLS == nil || h.Closed != "" || !hostname.Covers(h.SNI, sni) {
 			continue
 		}
 		if best == nil || len(strings.TrimSuffix(h.SNI, "*")) > len(strings.TrimSuffix(best.SNI, "*")) {

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -327,7 +328,7 @@ func demanding(h *ir.HostFragment, named map[string][]*ir.HostFragment) *ir.Host
 	if !h.Shared || h.Origin == nil {
 		return nil
 	}
-	for name := h.SNI; name != ""; name = wider(name) {
+	for name := range hostname.CoveringByLabel(h.SNI) {
 		for _, o := range named[name] {
 			if o.Demanding && o.Origin.Namespace != h.Origin.Namespace && o.Domain != h.Domain {
 				return o
@@ -338,17 +339,6 @@ func demanding(h *ir.HostFragment, named map[string][]*ir.HostFragment) *ir.Host
 		}
 	}
 	return nil
-}
-
-// wider returns the next wider wildcard that covers a name, "" for none.
-func wider(name string) string {
-	if name == "*" {
-		return ""
-	}
-	if _, rest, more := strings.Cut(strings.TrimPrefix(name, "*."), "."); more {
-		return "*." + rest
-	}
-	return "*"
 }
 
 // sameClaim reports whether two shared claims to one name differ in nothing but in who makes them.

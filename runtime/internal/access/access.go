@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -221,7 +222,7 @@ func (c *connection) example(r request) simulator.Request {
 		Method: cmp.Or(r[methodField], "GET"), Scheme: c.scheme(), Host: cmp.Or(r[hostField], unlistedHost), Path: cmp.Or(r[pathField], "/"),
 		TLS: c.tls, SNI: c.sni(), Port: c.next.listener.Port, Listener: c.next.listener.Name,
 	}
-	if name := withoutPort(out.Host, anyPort); c.tls && slices.Contains(c.serverNames, name) {
+	if name := hostname.WithoutPort(out.Host); c.tls && slices.Contains(c.serverNames, name) {
 		out.SNI = name
 	}
 	separator := "?"

@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -31,7 +32,7 @@ func mapHosts(s *solver, c *connection) hostMap {
 				seen[p] = true
 				m.pairs[m.next.hosts[p.next]] = append(m.pairs[m.next.hosts[p.next]], p)
 			}
-			if withoutPort(name, anyPort) != name {
+			if hostname.WithoutPort(name) != name {
 				return
 			}
 		}
@@ -123,7 +124,7 @@ func (c *Comparer) scopes(conn *connection, p domainPair, x *candidate) (out [][
 	}
 	names := conn.serverNames // with a port that their virtual host does not accept
 	if p.base != "*" {
-		name := withoutPort(p.base, anyPort)
+		name := hostname.WithoutPort(p.base)
 		if own := conn.baseChains.pick(true, name); own != nil && own.HTTP != nil && own.HTTP.RouteConfig != conn.base.config.Name {
 			return nil
 		}

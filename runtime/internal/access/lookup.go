@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -121,10 +122,10 @@ func indexChains(l *ir.Listener) chainIndex {
 
 // pick follows Envoy's filter chain match. It returns nil if no chain matches or the handshake cannot succeed.
 func (index chainIndex) pick(tls bool, serverName string) *ir.FilterChain {
-	chains := index[serverName]
-	for i := 1; chains == nil && i < len(serverName); i++ {
-		if serverName[i] == '.' {
-			chains = index["*"+serverName[i:]]
+	var chains []*ir.FilterChain
+	for name := range hostname.CoveringByLabel(serverName) {
+		if chains = index[name]; chains != nil {
+			break
 		}
 	}
 	if chains == nil {

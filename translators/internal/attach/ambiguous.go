@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -134,7 +135,7 @@ func (x *routeIndex) firstWeaker(i int) int {
 		return first
 	}
 	host := exactHost(r)
-	name, _, _ := strings.Cut(host, ":")
+	name := hostname.WithoutPort(host)
 	search := func(positions []int) {
 		start, _ := slices.BinarySearch(positions, i+1)
 		for _, j := range positions[start:] {

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -62,7 +63,7 @@ func (r referrer) checkDestination(d destination) *violation {
 		v := r.forbid(snapshot.Ref{Kind: "address", Name: singleAddress(address)}, field)
 		v.help = "route to a Service; or, if the address is not that of a Pod, " + v.help
 		return v
-	case slices.ContainsFunc(r.tenant.Backends, func(grant string) bool { return !strings.Contains(grant, "/") && covers(grant, d.name) }):
+	case slices.ContainsFunc(r.tenant.Backends, func(grant string) bool { return !strings.Contains(grant, "/") && hostname.Covers(grant, d.name) }):
 		return nil
 	case strings.HasSuffix(d.name, ".consul"):
 		return r.forbid(snapshot.Ref{Kind: "Consul service", Name: d.name}, field)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -251,7 +252,7 @@ func narrow(f *ir.RouteFragment, r region) *ir.RouteFragment {
 	if f.Section != "" {
 		return &out
 	}
-	if f.Authority != nil && (f.Hosts.Kind == ir.HostRegex || f.Hosts.Port != "" || !covers(f.Hosts.Value, r.host)) {
+	if f.Authority != nil && (f.Hosts.Kind == ir.HostRegex || f.Hosts.Port != "" || !hostname.Covers(f.Hosts.Value, r.host)) {
 		out.Route.Match.Headers = append(out.Route.Match.Headers, *f.Authority)
 	}
 	authority := anyPortCondition(r.host)

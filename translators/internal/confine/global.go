@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -53,8 +54,7 @@ func (s *Stage) unrelatedHost(r snapshot.Ref) bool {
 	if !ok || spec.Hostname == "" {
 		return false
 	}
-	name, _, _ := strings.Cut(strings.ToLower(spec.Hostname), ":")
-	return len(s.reservedWithin(name)) == 0
+	return len(s.reservedWithin(hostname.WithoutPort(strings.ToLower(spec.Hostname)))) == 0
 }
 
 // tenantsWithHosts returns the tenants that have a Host, including an unreadable one. nil stands for the other namespaces.

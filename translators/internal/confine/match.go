@@ -5,26 +5,10 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-// covers reports whether every name of the host pattern narrow matches wide. A pattern is a name, "*", "*suffix" or "prefix*".
-func covers(wide, narrow string) bool {
-	if suffix, ok := strings.CutPrefix(wide, "*"); ok {
-		return len(narrow) > len(suffix) && strings.HasSuffix(narrow, suffix)
-	}
-	if prefix, ok := strings.CutSuffix(wide, "*"); ok {
-		return len(narrow) > len(prefix) && strings.HasPrefix(narrow, prefix)
-	}
-	return wide == narrow
-}
-
-// overlaps reports whether some name matches both host patterns.
-func overlaps(a, b string) bool {
-	return covers(a, b) || covers(b, a) ||
-		strings.HasPrefix(a, "*") && strings.HasSuffix(b, "*") || strings.HasPrefix(b, "*") && strings.HasSuffix(a, "*")
-}
 
 // region is the part of a match that lies within one entry of a grant.
 type region struct {
@@ -39,13 +23,13 @@ func (s *Stage) regions(t *tenancy.Tenant, host string, m *ir.Match) (out []regi
 		return []region{{host: host}}
 	}
 	for _, granted := range t.Hosts {
-		if overlaps(host, granted) {
+		if hostname.Overlaps(host, granted) {
 			out = append(out, region{host: granted})
 		}
 	}
 	for _, p := range t.Paths {
 		switch {
-		case m == nil || !covers(host, p.Host):
+		case m == nil || !hostname.Covers(host, p.Host):
 		case below(m, p.Prefix):
 			out = append(out, region{host: p.Host})
 		case reaches(m, p.Prefix):
@@ -102,7 +86,7 @@ func (s *Stage) reservedWithin(patterns ...string) (out []string) {
 			out = append(out, strings.TrimSuffix(p, "."))
 		} else if strings.Contains(p, "*") {
 			for _, host := range s.grants.Reserved {
-				if overlaps(strings.TrimSuffix(p, "."), host) {
+				if hostname.Overlaps(strings.TrimSuffix(p, "."), host) {
 					out = append(out, host)
 				}
 			}

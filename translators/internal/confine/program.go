@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -155,17 +156,18 @@ func servedHosts(host *ir.VirtualHost, r *ir.Route) (out []string) {
 		if m.Name != ":authority" || m.Invert {
 			continue
 		}
-		switch name, _, ported := strings.Cut(strings.ToLower(m.Value), ":"); {
-		case m.Kind == ir.ValueExact, m.Kind == ir.ValuePrefix && ported:
+		value := strings.ToLower(m.Value)
+		switch name := hostname.WithoutPort(value); {
+		case m.Kind == ir.ValueExact, m.Kind == ir.ValuePrefix && name != value:
 			required = name
 		case m.Kind == ir.ValueSuffix && strings.HasPrefix(name, "."):
 			required = "*" + name
 		}
 	}
 	for _, domain := range host.Domains {
-		if name, _, _ := strings.Cut(domain, ":"); covers(name, required) {
+		if name := hostname.WithoutPort(domain); hostname.Covers(name, required) {
 			return []string{required}
-		} else if overlaps(name, required) {
+		} else if hostname.Overlaps(name, required) {
 			out = append(out, name)
 		}
 	}
