@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -143,20 +144,12 @@ func writtenHosts(o *snapshot.Object) []string {
 
 // takesHost reports whether a host as it is written in a Mapping or Host takes the request's, whose port does not matter here.
 func takesHost(pattern string, regex bool, host string) bool {
-	host, pattern = strings.ToLower(withoutPort(host)), strings.ToLower(pattern)
+	host, pattern = strings.ToLower(hostname.WithoutPort(host)), strings.ToLower(pattern)
 	if regex {
 		return matches(pattern, host)
 	}
-	pattern = withoutPort(pattern)
-	switch {
-	case pattern == "" || pattern == "*":
-		return true
-	case strings.HasPrefix(pattern, "*"):
-		return strings.HasSuffix(host, pattern[1:])
-	case strings.HasSuffix(pattern, "*"):
-		return strings.HasPrefix(host, pattern[:len(pattern)-1])
-	}
-	return host == pattern
+	pattern = hostname.WithoutPort(cmp.Or(pattern, "*"))
+	return hostname.Covers(pattern, host) || host == strings.Trim(pattern, "*") // the "*" of a Mapping may be empty
 }
 
 // matches reports whether the expression matches all of the text. One that cannot be read, which is what the finding is about,
@@ -171,13 +164,6 @@ func matches(expression, text string) bool {
 		return strings.HasPrefix(text, begin)
 	}
 	return matched
-}
-
-func withoutPort(host string) string {
-	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
-		return host[:i]
-	}
-	return host
 }
 
 // takesPath reports whether the Mapping's prefix takes the path.

@@ -363,7 +363,7 @@ func TestTakesHost(t *testing.T) {
 		want    bool
 	}{
 		{"", false, "a.b", true}, {"*", false, "a.b", true}, {"A.b", false, "a.B:80", true}, {"a.b:8080", false, "a.b", true}, {"*.b", false, "a.b", true}, {"*.b", false, "b", false},
-		{"a.*", false, "a.b", true}, {"a.*", false, "b.a.b", false}, {"a", false, "a.b", false}, {"a.+", true, "a.b", true}, {"a", true, "a.b", false}, {"[", true, "a.b", true}, {"[::1]", false, "[::1]:80", true},
+		{"*a.b", false, "a.b", true}, {"a.*", false, "a.b", true}, {"a.*", false, "b.a.b", false}, {"a", false, "a.b", false}, {"a.+", true, "a.b", true}, {"a", true, "a.b", false}, {"[", true, "a.b", true}, {"[::1]", false, "[::1]:80", true},
 	} {
 		if got := takesHost(c.pattern, c.regex, c.host); got != c.want {
 			t.Errorf("%q takes %q: %v", c.pattern, c.host, got)

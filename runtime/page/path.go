@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -41,7 +42,7 @@ func requestPath(p *ir.Program, t *simulator.Trace, o *simulator.Outcome) (path 
 	if host == nil {
 		return failAt("Host")
 	}
-	path = append(path, hop{Title: "Host", Lines: []string{withoutPort(t.Request.Host)}, Note: host.Why, Sources: sources(host.Origins)})
+	path = append(path, hop{Title: "Host", Lines: []string{hostname.WithoutPort(t.Request.Host)}, Note: host.Why, Sources: sources(host.Origins)})
 	if o.Kind == simulator.NotFound {
 		return failAt("Route")
 	}

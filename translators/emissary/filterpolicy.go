@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	v2 "github.com/chancery-gateway/chancery/snapshot/api/v2"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -163,15 +164,10 @@ func plainHostGlob(glob string) bool {
 	return !strings.ContainsAny(glob, unsupportedGlob) && checkGlob(glob) == nil
 }
 
-// globContains reports whether outer matches every name that inner matches. Both are plain host globs.
+// globContains reports whether outer matches every name that inner matches. Both are plain host globs. Unlike Envoy's wildcard,
+// the "*" of a glob may be empty.
 func globContains(outer, inner string) bool {
-	if suffix, ok := strings.CutPrefix(outer, "*"); ok {
-		return strings.HasSuffix(inner, suffix)
-	}
-	if prefix, ok := strings.CutSuffix(outer, "*"); ok {
-		return strings.HasPrefix(inner, prefix)
-	}
-	return outer == inner
+	return hostname.Covers(outer, inner) || inner == strings.Trim(outer, "*")
 }
 
 // globRegex translates a glob, replacing "*" with star and appending tail. ok is false if Envoy cannot evaluate the result.

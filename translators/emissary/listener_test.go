@@ -145,6 +145,16 @@ func TestTCPMapping(t *testing.T) {
 }
 
 // The TCPMappings of one port ask for one and the same listener, which reads TLS as soon as one has a server name.
+func TestCoversServerName(t *testing.T) {
+	for domain, want := range map[string]bool{
+		"": true, "*": true, "DB.example.com:443": true, "*.example.com": true, "example.com": false, "db.*": false, "db.example.com:x": false,
+	} {
+		if got := coversServerName(domain, "db.example.com"); got != want {
+			t.Errorf("hostname %q: got %t", domain, got)
+		}
+	}
+}
+
 func TestTCPListener(t *testing.T) {
 	w := newWorld(t, `
 {kind: TCPMapping, metadata: {name: a}, spec: {port: 5671, service: a}}

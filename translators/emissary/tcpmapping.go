@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -69,7 +70,7 @@ func (l *lowering) idleTimeout(text string) *int64 {
 // the name (the linker takes that Host's) or none does.
 func (l *lowering) serverTLS(sni string) *ir.DownstreamTLS {
 	for o := range l.v.List(api.KindHost) {
-		if h, ok := l.f.expanded(o).Spec.(*api.HostSpec); ok && l.f.Owns(o) && wantsTLS(h) && covers(h.Hostname, sni) {
+		if h, ok := l.f.expanded(o).Spec.(*api.HostSpec); ok && l.f.Owns(o) && wantsTLS(h) && coversServerName(h.Hostname, sni) {
 			return nil
 		}
 	}
@@ -98,18 +99,10 @@ func wantsTLS(h *api.HostSpec) bool {
 	return h.TLSSecret != nil && h.TLSSecret.Name != "" || h.TLSContext != nil && h.TLSContext.Name != "" || h.TLS != nil
 }
 
-// covers reports whether the Host's name, without port, takes the server name.
-func covers(hostname, sni string) bool {
-	name, _, err := splitDomain(cmp.Or(hostname, "*"))
-	switch {
-	case err != nil:
-		return false
-	case name == "*" || name == sni:
-		return true
-	case name[0] == '*':
-		return len(sni) > len(name)-1 && strings.HasSuffix(sni, name[1:])
-	}
-	return false
+// coversServerName reports whether a Host's hostname covers the server name. "prefix*" does not, because SNI cannot match it.
+func coversServerName(domain, sni string) bool {
+	name, _, err := splitDomain(cmp.Or(domain, "*"))
+	return err == nil && (name == "*" || !strings.HasSuffix(name, "*")) && hostname.Covers(name, sni)
 }
 
 // tcpListener is the listener that the TCPMappings of one address and port need; equal for all of them. It reads TLS as

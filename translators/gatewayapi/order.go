@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -62,7 +63,7 @@ func (a *attachment) matchingHostname(name string) string {
 		if h == name {
 			return name
 		}
-		if len(h) > len(best) && strings.HasPrefix(h, "*") && meet(name, h) == name {
+		if len(h) > len(best) && hostname.Covers(h, name) {
 			best = h
 		}
 	}

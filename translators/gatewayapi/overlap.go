@@ -9,6 +9,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -111,17 +112,12 @@ func (w *world) secretNames(l *lowering, of *snapshot.Object, ref *gw.SecretObje
 	return out
 }
 
-// meet returns what two host names have in common: the narrower one of two that cover one another, "" for nothing. "*" is every
-// name, "*.x" every name with a label before x.
+// meet returns the narrower of two hostnames if one covers the other, or "".
 func meet(a, b string) string {
 	switch {
-	case a == b || b == "*":
+	case hostname.Covers(b, a):
 		return a
-	case a == "*":
-		return b
-	case strings.HasPrefix(b, "*.") && strings.HasSuffix(a, b[1:]) && len(a) > len(b)-1:
-		return a
-	case strings.HasPrefix(a, "*.") && strings.HasSuffix(b, a[1:]) && len(b) > len(a)-1:
+	case hostname.Covers(a, b):
 		return b
 	}
 	return ""
