@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -55,7 +56,9 @@ func (b *builder) hosts() (inputs []Input) {
 func (b *builder) host(h Host, source Source, port uint32) (inputs []Input) {
 	var settings []*HostTLS
 	for _, e := range b.exposures[b.object.Ref] {
-		named := slices.ContainsFunc(serverNames(e.match), func(n string) bool { return withoutPort(n) == h.Name || e.stream != nil && covers(h.Name, n) })
+		named := slices.ContainsFunc(serverNames(e.match), func(n string) bool {
+			return hostname.WithoutPort(n) == h.Name || e.stream != nil && hostname.Covers(h.Name, n)
+		})
 		if port != 0 && e.port != port || (e.stream != nil) != (h.Protocol == "tls") || !named {
 			continue
 		}

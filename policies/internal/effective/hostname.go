@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -22,17 +23,15 @@ func (b *builder) servedHosts(p placement) []string {
 
 // takenByOther reports whether a narrower virtual host receives all requests for the name.
 func (b *builder) takenByOther(h *virtualHost, name string) bool {
-	for domain := name; h.config.domains[domain] != h; {
+	for domain := range hostname.CoveringByLabel(name) {
+		if h.config.domains[domain] == h || domain == "*" && name != "*" {
+			break
+		}
 		b.reads = append(b.reads, Dependency{"domain", domain})
 		if h.config.domains[domain] != nil {
 			// Envoy prefers the longest suffix, which need not start at a dot.
-			return domain == name || !slices.ContainsFunc(h.node.Domains, func(own string) bool { return len(own) > len(domain) && covers(own, name) })
+			return domain == name || !slices.ContainsFunc(h.node.Domains, func(own string) bool { return len(own) > len(domain) && hostname.Covers(own, name) })
 		}
-		_, rest, found := strings.Cut(strings.TrimPrefix(domain, "*."), ".")
-		if !found {
-			break
-		}
-		domain = "*." + rest
 	}
 	return false
 }
@@ -42,7 +41,7 @@ func (b *builder) takenByOther(h *virtualHost, name string) bool {
 func narrow(domains []string, conditions []ir.ValueMatch) []string {
 	var hosts []string
 	for _, d := range domains {
-		hosts = append(hosts, withoutPort(d))
+		hosts = append(hosts, hostname.WithoutPort(d))
 	}
 	for _, c := range conditions {
 		if c.Name != ":authority" || c.Invert {
@@ -51,10 +50,10 @@ func narrow(domains []string, conditions []ir.ValueMatch) []string {
 		want := authorityHost(c)
 		for i, h := range hosts {
 			switch {
-			case covers(h, want):
+			case hostname.Covers(h, want):
 				hosts[i] = want
-			case covers(want, h):
-			case strings.HasPrefix(h, "*") && strings.HasSuffix(want, "*"), strings.HasSuffix(h, "*") && strings.HasPrefix(want, "*"):
+			case hostname.Overlaps(h, want):
+			case h == strings.Trim(want, "*"): // unlike a wildcard, a prefix or suffix condition also matches its own value
 			default:
 				hosts[i] = ""
 			}
@@ -67,7 +66,7 @@ func narrow(domains []string, conditions []ir.ValueMatch) []string {
 // authorityHost returns a host name or wildcard that covers everything that a condition matches.
 func authorityHost(c ir.ValueMatch) string {
 	value := strings.ToLower(c.Value)
-	switch name := withoutPort(value); {
+	switch name := hostname.WithoutPort(value); {
 	case c.Kind == ir.ValueExact, c.Kind == ir.ValuePrefix && name != value:
 		return name
 	case c.Kind == ir.ValuePrefix:
@@ -96,7 +95,7 @@ func regexHost(pattern string) string {
 	if len(parts) == 0 || parts[len(parts)-1].Op != syntax.OpLiteral {
 		return "*"
 	}
-	name := withoutPort(strings.ToLower(string(parts[len(parts)-1].Rune)))
+	name := hostname.WithoutPort(strings.ToLower(string(parts[len(parts)-1].Rune)))
 	if len(parts) == 1 {
 		return name
 	}
@@ -118,22 +117,4 @@ func isHostTrailer(re *syntax.Regexp) bool {
 		re = re.Sub[0]
 	}
 	return re.Op == syntax.OpLiteral && re.Rune[0] == ':'
-}
-
-func withoutPort(host string) string {
-	if i := strings.LastIndexByte(host, ':'); i > strings.LastIndexByte(host, ']') {
-		return host[:i]
-	}
-	return host
-}
-
-// covers reports whether the pattern matches every name that the other pattern or name matches.
-func covers(pattern, other string) bool {
-	if suffix, ok := strings.CutPrefix(pattern, "*"); ok {
-		return strings.HasSuffix(other, suffix)
-	}
-	if prefix, ok := strings.CutSuffix(pattern, "*"); ok {
-		return strings.HasPrefix(other, prefix)
-	}
-	return pattern == other
 }
