@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -171,21 +172,14 @@ func byServerName(l *ir.Listener) map[string]*ir.FilterChain {
 	return all
 }
 
-// serving returns what the most specific of the names leads to that takes the name: itself, "*." and a rest of it, or "*".
+// serving returns the value of the most specific pattern that covers the name, or nil.
 func serving[T any](all map[string]*T, name string) *T {
-	if v := all[name]; v != nil {
-		return v
-	}
-	for rest := strings.TrimPrefix(name, "*."); ; {
-		_, after, more := strings.Cut(rest, ".")
-		if !more {
-			return all["*"]
-		}
-		if v := all["*."+after]; v != nil {
+	for pattern := range hostname.Covering(name) {
+		if v := all[pattern]; v != nil {
 			return v
 		}
-		rest = after
 	}
+	return nil
 }
 
 // host tells that a host name changes hands.
@@ -286,15 +280,14 @@ func (e *effects) routes(domain string, a, b *ir.VirtualHost) {
 // forOtherHost reports whether v serves the domain, and the route's conditions on the host exclude all of v's domains.
 func forOtherHost(r *ir.Route, v *ir.VirtualHost, domain string) bool {
 	return slices.Contains(v.Domains, domain) && slices.ContainsFunc(r.Match.Headers, func(h ir.ValueMatch) bool {
-		host, _, hasPort := strings.Cut(strings.ToLower(h.Value), ":")
-		exact := h.Kind == ir.ValueExact || h.Kind == ir.ValuePrefix && hasPort
+		host := hostname.WithoutPort(strings.ToLower(h.Value))
+		exact := h.Kind == ir.ValueExact || h.Kind == ir.ValuePrefix && len(host) < len(h.Value)
 		if h.Name != ":authority" || h.Invert || !exact && h.Kind != ir.ValueSuffix {
 			return false
 		}
 		return !slices.ContainsFunc(v.Domains, func(name string) bool {
-			name, _, _ = strings.Cut(name, ":")
-			_, suffix, wildcard := strings.Cut(name, "*")
-			return name == host || wildcard && strings.HasSuffix(host, suffix) || h.Kind == ir.ValueSuffix && strings.HasSuffix(name, host)
+			name = hostname.WithoutPort(name)
+			return hostname.Covers(name, host) || !exact && hostname.Overlaps(name, "*"+host)
 		})
 	})
 }

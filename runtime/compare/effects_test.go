@@ -56,6 +56,8 @@ func TestEffects(t *testing.T) {
 		{"the same anew", table(any(), a), table(any(), prefix("/a/", "a", theirs)), mine, "0 0 0", ""},
 		{"a host under a wildcard", table(map[string][]ir.Origin{"*.example.com": {their}}, a),
 			table(map[string][]ir.Origin{"*.example.com": {their}, "a.example.com": {ours}}, a), ours, "0 0 0", "takes over host a.example.com from Host/their"},
+		{"a host under a prefix wildcard", table(map[string][]ir.Origin{"a.*": {their}}, a),
+			table(map[string][]ir.Origin{"a.*": {their}, "a.example.com": {ours}}, a), ours, "0 0 0", "takes over host a.example.com from Host/their"},
 		{"a host that is given up", table(map[string][]ir.Origin{"*": {their}, "a.example.com": {ours}}, a), table(map[string][]ir.Origin{"*": {their}}, a), ours, "0 0 0",
 			"loses host a.example.com to Host/their\ndrains connections of l, chain a.example.com because the filter chain is removed"},
 	} {
@@ -75,7 +77,7 @@ func TestNewHostEndsOnlyRoutesThatItCovers(t *testing.T) {
 	shop := prefix("/", "a", theirs)
 	shop.Match.Headers = []ir.ValueMatch{{Name: ":authority", Kind: ir.ValueExact, Value: "shop.test"}}
 	wildcard := map[string][]ir.Origin{"*": {{Kind: "Host", Name: "default-host"}}}
-	for domain, want := range map[string]int{"tls.test": 0, "*.other.test": 0, "shop.test": 1, "*.test": 1} {
+	for domain, want := range map[string]int{"tls.test": 0, "*.other.test": 0, "tls.*": 0, "shop.test": 1, "*.test": 1, "shop.*": 1} {
 		after := table(wildcard, shop)
 		config := after.RouteConfigs[0]
 		config.VirtualHosts = append(config.VirtualHosts, &ir.VirtualHost{Domains: []string{domain}, Origins: []ir.Origin{ours}})

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -154,15 +155,12 @@ func (x *routing) add(at entrance, hosts []string, t *routeTable) {
 // lookup returns the table of the most specific name that covers the host, or nil.
 func (x *routing) lookup(at entrance, host string) *routeTable {
 	tables := x.tables[at]
-	if t := tables[host]; t != nil {
-		return t
-	}
-	for i := range len(host) {
-		if t := tables["*"+host[i:]]; t != nil {
+	for pattern := range hostname.Covering(host) {
+		if t := tables[pattern]; t != nil {
 			return t
 		}
 	}
-	return tables["*"]
+	return nil
 }
 
 func (x *routing) chainTable(c *ir.FilterChain) *routeTable {

@@ -113,6 +113,18 @@ func TestCount(t *testing.T) {
 	}
 }
 
+func TestLookupFollowsEnvoy(t *testing.T) {
+	tables := map[string]*routeTable{"a.test": {}, "*.test": {}, "*shop.example": {}, "www.*": {}, "*": {}}
+	x := &routing{tables: map[entrance]map[string]*routeTable{{}: tables}}
+	for host, want := range map[string]string{
+		"a.test": "a.test", "www.test": "*.test", "www.example": "www.*", "myshop.example": "*shop.example", "shop.example": "*", "*.b.test": "*.test",
+	} {
+		if x.lookup(entrance{}, host) != tables[want] {
+			t.Errorf("%s is not served by %s", host, want)
+		}
+	}
+}
+
 func TestLimit(t *testing.T) {
 	for _, c := range []struct {
 		percent, stopped, served int
