@@ -13,7 +13,7 @@ import (
 func (x *rejection) withheld() *snapshot.Object {
 	if isRoutePolicy(x.ref) && x.class != snapshot.Denied {
 		if x.withheldCopy == nil {
-			x.withheldCopy = x.recoveredPolicy()
+			x.withheldCopy = x.recoveredPolicy(x.policyParts())
 		}
 		return x.withheldCopy
 	}

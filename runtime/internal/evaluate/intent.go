@@ -42,8 +42,11 @@ func (t *intent) compile(in *round, rejections []*rejection) *translators.Result
 				previous = in.retained(x)
 			}
 			x.drafts = []*draft{newDraft(x.written, x.document, previous)}
-			if isRoutePolicy(x.ref) && (x.drafts[0].object == nil || x.asksForNewGuard(previous)) {
-				x.drafts[0] = &draft{object: x.recoveredPolicy(), attempts: map[string][]any{}}
+			if isRoutePolicy(x.ref) {
+				parts := x.policyParts()
+				if x.drafts[0].object == nil || x.class != snapshot.Denied && parts.asksForNewGuard(previous) {
+					x.drafts[0] = &draft{object: x.recoveredPolicy(parts), attempts: map[string][]any{}}
+				}
 			}
 			for _, o := range x.generated {
 				x.drafts = append(x.drafts, newDraft(o, nil, nil))

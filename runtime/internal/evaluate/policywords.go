@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -36,9 +37,8 @@ func mayBeGuard(name string) bool {
 	return guardWord.MatchString(name) || resemblesAny(name, routepolicy.GuardNames())
 }
 
-// settingFields holds the names of the traffic settings and of all fields inside them. guardFields does the same for the rest
-// of the spec.
-var settingFields, guardFields = func() (settings, guards []string) {
+// specFields returns the names of the traffic settings and of all fields inside them, and the same for the rest of the spec.
+var specFields = sync.OnceValues(func() (settings, guards []string) {
 	var collect func(f reflect.StructField) []string
 	collect = func(f reflect.StructField) []string {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
@@ -61,12 +61,13 @@ var settingFields, guardFields = func() (settings, guards []string) {
 		}
 	}
 	return settings, guards
-}()
+})
 
 var settingWord = regexp.MustCompile(`(?i)timeout|retr[iy]|balanc|session|sticky|breaker|health|outlier`)
 
 // isSettingField reports whether a name, which may be misspelled, belongs only to traffic settings.
 func isSettingField(name string) bool {
+	settingFields, guardFields := specFields()
 	return settingWord.MatchString(name) || !slices.Contains(guardFields, name) && resemblesAny(name, settingFields)
 }
 

@@ -140,14 +140,14 @@ func draftPolicy(body map[string]any, doc *document) {
 	spec["targetRefs"], body["spec"] = apparentTargets(body, doc), spec
 }
 
-// asksForNewGuard reports whether a broken part of a RoutePolicy names a restriction that the previous version lacks.
-func (x *rejection) asksForNewGuard(previous *snapshot.Object) bool {
-	if previous == nil || x.class == snapshot.Denied {
+// asksForNewGuard reports whether a broken part names a restriction that the previous version lacks. previous may be nil.
+func (p *policyParts) asksForNewGuard(previous *snapshot.Object) bool {
+	if previous == nil {
 		return false
 	}
 	spec, _ := json.Marshal(decodeJSON(previous.Raw)["spec"]) // decoded from JSON
 	known := fieldNames(string(spec))
-	return slices.ContainsFunc(fieldNames(strings.Join(x.policyParts().broken, "\n")), func(name string) bool {
+	return slices.ContainsFunc(fieldNames(strings.Join(p.broken, "\n")), func(name string) bool {
 		return mayBeGuard(name) && !resemblesAny(name, known)
 	})
 }
@@ -155,7 +155,7 @@ func (x *rejection) asksForNewGuard(previous *snapshot.Object) bool {
 // recoveredPolicy returns the replacement for a RoutePolicy that hides its targets. If only traffic settings and entries of
 // ipAllow are broken, that is the rest of the policy. Otherwise it is a withheld policy, which closes its targets if either version
 // could have a guard. If the targets are broken too, it also has those of the previous version.
-func (x *rejection) recoveredPolicy() *snapshot.Object {
+func (x *rejection) recoveredPolicy(p policyParts) *snapshot.Object {
 	var source snapshot.Source
 	if cause := x.version.cause; cause != nil {
 		if cause.ParentNamespace != "" && cause.ParentNamespace != x.ref.Namespace {
@@ -167,7 +167,6 @@ func (x *rejection) recoveredPolicy() *snapshot.Object {
 	if x.written != nil {
 		source, parent = x.written.Source, x.written.Parent
 	}
-	p := x.policyParts()
 	if p.repaired && len(p.broken) == 0 && !x.document.isEmbedded {
 		text, _ := json.Marshal(p.body) // decoded from JSON
 		if o, _ := api.Decode(text, source, nil); o != nil {
