@@ -3,9 +3,13 @@
 package routepolicy
 
 import (
+	"strconv"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -54,6 +58,7 @@ func (*FrontEnd) Ambient(*snapshot.View) *ir.Fragments { return nil }
 // translation is the work on one policy.
 type translation struct {
 	*FrontEnd
+	policyfield.Checker
 	object *snapshot.Object
 	view   *snapshot.View
 	policy *ir.RoutePolicy
@@ -69,6 +74,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		return nil
 	}
 	t := &translation{FrontEnd: f, object: o, view: v, policy: &ir.RoutePolicy{Origin: o}, out: &ir.Fragments{}}
+	t.Checker = policyfield.Checker{Policy: o.Ref, Invalid: t.invalid}
 	if root := o.Root(); root.Namespace != o.Namespace {
 		t.report(snapshot.Error, codeEmbedded, "metadata.namespace", root.Ref.String()+" cannot define a RoutePolicy in another namespace", codeEmbedded.Cure)
 		return t.out
@@ -79,7 +85,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
 	} else {
 		t.exemptions(spec)
-		t.settings(spec)
+		t.policy.Settings = traffic.Translate(t.Checker, spec)
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}
@@ -97,6 +103,12 @@ const closedMessage = "the policy is rejected, so its targets respond with 503"
 func (t *translation) report(s snapshot.Severity, code *snapshot.Code, path, message, help string) {
 	t.add(t.object.About(s, code, path, message, help))
 }
+
+func (t *translation) invalid(path, message, help string) {
+	t.report(snapshot.Error, codeInvalid, path, message, help)
+}
+
+func index(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
 func (t *translation) add(diagnostics ...snapshot.Diagnostic) {
 	for _, d := range diagnostics {

@@ -11,60 +11,70 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-var guardNames = []string{"ipAllow", "ipDeny", "jwt", "oidc", "apiKey", "basicAuth", "externalAuth", "localRateLimit", "globalRateLimit"}
+// guard declares one guard of a spec.
+type guard struct {
+	name      string
+	isSet     bool
+	translate func(path string)
+}
+
+func (t *translation) guardsOf(s *v1alpha1.RoutePolicySpec) []guard {
+	return []guard{
+		{"ipAllow", s.IPAllow != nil, func(path string) {
+			t.addGuard(path, ir.Feature{Addresses: &ir.AddressRules{Allow: allowList(t, path, s.IPAllow, t.addressRange)}})
+		}},
+		{"ipDeny", s.IPDeny != nil, func(path string) {
+			t.addGuard(path, ir.Feature{Addresses: &ir.AddressRules{Deny: policyfield.Each(t.Checker, path, s.IPDeny, t.addressRange)}})
+		}},
+		{"jwt", s.JWT != nil, func(path string) { t.jwt(path, s.JWT) }},
+		{"oidc", s.OIDC != nil, func(path string) { t.addGuard(path, ir.Feature{OIDC: t.oidc(path, s.OIDC)}) }},
+		{"apiKey", s.APIKey != nil, func(path string) { t.addGuard(path, ir.Feature{APIKey: t.apiKey(path, s.APIKey)}) }},
+		{"basicAuth", s.BasicAuth != nil, func(path string) { t.addGuard(path, ir.Feature{BasicAuth: t.basicAuth(path, s.BasicAuth)}) }},
+		{"externalAuth", s.ExternalAuth != nil, func(path string) {
+			t.addGuard(path, ir.Feature{ExternalAuth: t.externalAuth(path, s.ExternalAuth)})
+		}},
+		{"localRateLimit", s.LocalRateLimit != nil, func(path string) {
+			t.addGuard(path, ir.Feature{LocalRateLimit: t.localRateLimit(path, s.LocalRateLimit)})
+		}},
+		{"globalRateLimit", s.GlobalRateLimit != nil, func(path string) {
+			t.policy.Guards = append(t.policy.Guards, ir.PolicyGuard{Name: guardName(path), Descriptors: t.globalRateLimit(path, s.GlobalRateLimit)})
+		}},
+	}
+}
 
 // GuardNames returns the fields of a RoutePolicy's spec that hold guards.
-func GuardNames() []string { return slices.Clone(guardNames) }
+func GuardNames() (names []string) {
+	for _, g := range new(translation).guardsOf(&v1alpha1.RoutePolicySpec{}) {
+		names = append(names, g.name)
+	}
+	return names
+}
 
 func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
-	p := t.policy
-	add := func(name string, f ir.Feature) {
-		f.Origins, f.At = []ir.Origin{t.object.Ref}, "spec."+name
-		p.Guards = append(p.Guards, ir.PolicyGuard{Name: name, Feature: &f})
-	}
-	if spec.IPAllow != nil {
-		add("ipAllow", ir.Feature{Addresses: &ir.AddressRules{Allow: allowList(t, "spec.ipAllow", spec.IPAllow, t.addressRange)}})
-	}
-	if spec.IPDeny != nil {
-		add("ipDeny", ir.Feature{Addresses: &ir.AddressRules{Deny: each(t, "spec.ipDeny", spec.IPDeny, t.addressRange)}})
-	}
-	if c := spec.JWT; c != nil && t.require("spec.jwt.providers", c.Providers != nil) {
-		jwt := &ir.JWT{Providers: alternatives(t, "spec.jwt.providers", c.Providers, t.jwtProvider)}
-		add("jwt", ir.Feature{JWT: jwt})
-		if names := claimHeaders(c); len(jwt.Providers) < len(c.Providers) && len(names) > 0 {
-			// The backend trusts the headers of a provider that was left out, so clients must not be able to set them.
-			add("jwt", ir.Feature{ReservedHeaders: &ir.ReservedHeaders{Names: names}})
+	for _, g := range t.guardsOf(spec) {
+		if g.isSet {
+			g.translate("spec." + g.name)
 		}
 	}
-	if c := spec.OIDC; c != nil {
-		add("oidc", ir.Feature{OIDC: t.oidc("spec.oidc", c)})
-	}
-	if c := spec.APIKey; c != nil {
-		add("apiKey", ir.Feature{APIKey: t.apiKey("spec.apiKey", c)})
-	}
-	if c := spec.BasicAuth; c != nil {
-		add("basicAuth", ir.Feature{BasicAuth: t.basicAuth("spec.basicAuth", c)})
-	}
-	if c := spec.ExternalAuth; c != nil {
-		add("externalAuth", ir.Feature{ExternalAuth: t.externalAuth("spec.externalAuth", c)})
-	}
-	if c := spec.LocalRateLimit; c != nil {
-		add("localRateLimit", ir.Feature{LocalRateLimit: t.localRateLimit("spec.localRateLimit", c)})
-	}
-	if c := spec.GlobalRateLimit; c != nil {
-		p.Guards = append(p.Guards, ir.PolicyGuard{Name: "globalRateLimit", Descriptors: t.globalRateLimit("spec.globalRateLimit", c)})
-	}
+}
+
+func guardName(path string) string { return strings.TrimPrefix(path, "spec.") }
+
+func (t *translation) addGuard(path string, f ir.Feature) {
+	f.Origins, f.At = []ir.Origin{t.object.Ref}, path
+	t.policy.Guards = append(t.policy.Guards, ir.PolicyGuard{Name: guardName(path), Feature: &f})
 }
 
 // exemptions translates skipGuards and optionalGuards. Without an invalid name, more guards apply.
 func (t *translation) exemptions(spec *v1alpha1.RoutePolicySpec) {
 	p := t.policy
-	guardName := func(path, name string) string { return t.oneOf(path, name, guardNames...) }
-	p.Skip = allowList(t, "spec.skipGuards", spec.SkipGuards, guardName)
-	names := allowList(t, "spec.optionalGuards", spec.OptionalGuards, guardName)
+	known := func(path, name string) string { return t.OneOf(path, name, GuardNames()...) }
+	p.Skip = allowList(t, "spec.skipGuards", spec.SkipGuards, known)
+	names := allowList(t, "spec.optionalGuards", spec.OptionalGuards, known)
 	for i := range p.Guards {
 		p.Guards[i].Optional = slices.Contains(names, p.Guards[i].Name)
 	}
@@ -82,6 +92,18 @@ func (t *translation) addressRange(path, value string) ir.AddressRange {
 	return ir.AddressRange{Prefix: prefix.Masked().Addr().String(), Bits: uint32(prefix.Bits())}
 }
 
+func (t *translation) jwt(path string, c *v1alpha1.JWT) {
+	if !t.Require(path+".providers", c.Providers != nil) {
+		return
+	}
+	jwt := &ir.JWT{Providers: alternatives(t, path+".providers", c.Providers, t.jwtProvider)}
+	t.addGuard(path, ir.Feature{JWT: jwt})
+	if names := claimHeaders(c); len(jwt.Providers) < len(c.Providers) && len(names) > 0 {
+		// The backend trusts the headers of a provider that was left out, so clients must not be able to set them.
+		t.addGuard(path, ir.Feature{ReservedHeaders: &ir.ReservedHeaders{Names: names}})
+	}
+}
+
 // claimHeaders returns the valid header names in claimsToHeaders of all providers.
 func claimHeaders(c *v1alpha1.JWT) (names []string) {
 	for _, p := range c.Providers {
@@ -95,17 +117,17 @@ func claimHeaders(c *v1alpha1.JWT) (names []string) {
 }
 
 func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTProvider {
-	t.exactlyOne(path, "jwks, jwksSecretRef and remoteJwks", c.JWKS != "", c.JWKSSecretRef != nil, c.RemoteJWKS != nil)
+	t.ExactlyOne(path, "jwks, jwksSecretRef and remoteJwks", c.JWKS != "", c.JWKSSecretRef != nil, c.RemoteJWKS != nil)
 	out := ir.JWTProvider{
 		Issuer: c.Issuer, JWKS: c.JWKS,
-		Audiences:   allowList(t, path+".audiences", c.Audiences, t.text),
-		CacheMillis: valueOr(t.millis(path+".cacheDuration", c.CacheDuration, time.Second), 0),
-		From:        each(t, path+".from", c.From, t.credentialSource),
-		RequiredClaims: each(t, path+".requiredClaims", c.RequiredClaims, func(path string, c v1alpha1.RequiredClaim) ir.RequiredClaim {
-			return ir.RequiredClaim{Name: t.text(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.text)}
+		Audiences:   allowList(t, path+".audiences", c.Audiences, t.Text),
+		CacheMillis: policyfield.ValueOr(t.Millis(path+".cacheDuration", c.CacheDuration, time.Second), 0),
+		From:        policyfield.Each(t.Checker, path+".from", c.From, t.credentialSource),
+		RequiredClaims: policyfield.Each(t.Checker, path+".requiredClaims", c.RequiredClaims, func(path string, c v1alpha1.RequiredClaim) ir.RequiredClaim {
+			return ir.RequiredClaim{Name: t.Text(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.Text)}
 		}),
-		ClaimsToHeaders: each(t, path+".claimsToHeaders", c.ClaimsToHeaders, func(path string, c v1alpha1.ClaimHeader) ir.ClaimHeader {
-			return ir.ClaimHeader{Claim: t.text(path+".claim", c.Claim), Header: t.header(path+".header", c.Header)}
+		ClaimsToHeaders: policyfield.Each(t.Checker, path+".claimsToHeaders", c.ClaimsToHeaders, func(path string, c v1alpha1.ClaimHeader) ir.ClaimHeader {
+			return ir.ClaimHeader{Claim: t.Text(path+".claim", c.Claim), Header: t.Header(path+".header", c.Header)}
 		}),
 	}
 	if err := feature.CheckPublicKeys(&ir.JWT{Providers: []ir.JWTProvider{out}}); err != nil {
@@ -121,26 +143,26 @@ func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTPro
 }
 
 func (t *translation) credentialSource(path string, c v1alpha1.CredentialSource) ir.CredentialSource {
-	t.exactlyOne(path, "header, query and cookie", c.Header != "", c.Query != "", c.Cookie != "")
+	t.ExactlyOne(path, "header, query and cookie", c.Header != "", c.Query != "", c.Cookie != "")
 	if c.Prefix != "" && c.Header == "" {
 		t.invalid(path+".prefix", "only a header can have a prefix", "remove the field")
 	}
 	return ir.CredentialSource{
-		Header: optional(t.header, path+".header", c.Header), Prefix: optional(t.text, path+".prefix", c.Prefix),
-		Query: optional(t.text, path+".query", c.Query), Cookie: optional(t.token, path+".cookie", c.Cookie),
+		Header: policyfield.Optional(t.Header, path+".header", c.Header), Prefix: policyfield.Optional(t.Text, path+".prefix", c.Prefix),
+		Query: policyfield.Optional(t.Text, path+".query", c.Query), Cookie: policyfield.Optional(t.Token, path+".cookie", c.Cookie),
 	}
 }
 
 func (t *translation) oidc(path string, c *v1alpha1.OIDC) *ir.OIDC {
 	return &ir.OIDC{
-		AuthorizationURL:   t.absoluteURL(path+".authorizationUrl", c.AuthorizationURL),
+		AuthorizationURL:   t.AbsoluteURL(path+".authorizationUrl", c.AuthorizationURL),
 		Token:              t.server(path+".token", &c.Token, false),
-		EndSessionURL:      optional(t.absoluteURL, path+".endSessionUrl", c.EndSessionURL),
-		ClientID:           t.text(path+".clientId", c.ClientID),
+		EndSessionURL:      policyfield.Optional(t.AbsoluteURL, path+".endSessionUrl", c.EndSessionURL),
+		ClientID:           t.Text(path+".clientId", c.ClientID),
 		ClientSecret:       t.secret(path+".clientSecretRef", c.ClientSecretRef, v1alpha1.KeyClientSecret),
-		Scopes:             each(t, path+".scopes", c.Scopes, t.text),
-		RedirectPath:       optional(t.urlPath, path+".redirectPath", c.RedirectPath),
-		LogoutPath:         optional(t.urlPath, path+".logoutPath", c.LogoutPath),
+		Scopes:             policyfield.Each(t.Checker, path+".scopes", c.Scopes, t.Text),
+		RedirectPath:       policyfield.Optional(t.URLPath, path+".redirectPath", c.RedirectPath),
+		LogoutPath:         policyfield.Optional(t.URLPath, path+".logoutPath", c.LogoutPath),
 		ForwardAccessToken: c.ForwardAccessToken,
 	}
 }
@@ -153,16 +175,16 @@ func (t *translation) apiKey(path string, c *v1alpha1.APIKey) *ir.APIKey {
 	}
 	return &ir.APIKey{
 		Keys:         t.secret(path+".secretRef", c.SecretRef, v1alpha1.KeyAPIKeys),
-		From:         each(t, path+".from", c.From, t.credentialSource),
-		ClientHeader: optional(t.header, path+".clientHeader", c.ClientHeader),
+		From:         policyfield.Each(t.Checker, path+".from", c.From, t.credentialSource),
+		ClientHeader: policyfield.Optional(t.Header, path+".clientHeader", c.ClientHeader),
 	}
 }
 
 func (t *translation) basicAuth(path string, c *v1alpha1.BasicAuth) *ir.BasicAuth {
 	return &ir.BasicAuth{
 		Users:      t.secret(path+".secretRef", c.SecretRef, v1alpha1.KeyHtpasswd),
-		Realm:      optional(t.text, path+".realm", c.Realm),
-		UserHeader: optional(t.header, path+".userHeader", c.UserHeader),
+		Realm:      policyfield.Optional(t.Text, path+".realm", c.Realm),
+		UserHeader: policyfield.Optional(t.Header, path+".userHeader", c.UserHeader),
 	}
 }
 
@@ -170,10 +192,10 @@ func (t *translation) basicAuth(path string, c *v1alpha1.BasicAuth) *ir.BasicAut
 const maxAuthBody = 1 << 20
 
 func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.ExternalAuth {
-	t.exactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
+	t.ExactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
 	out := &ir.ExternalAuth{
-		RequestHeaders:  each(t, path+".requestHeaders", c.RequestHeaders, t.header),
-		ResponseHeaders: each(t, path+".responseHeaders", c.ResponseHeaders, t.header),
+		RequestHeaders:  policyfield.Each(t.Checker, path+".requestHeaders", c.RequestHeaders, t.Header),
+		ResponseHeaders: policyfield.Each(t.Checker, path+".responseHeaders", c.ResponseHeaders, t.Header),
 		FailOpen:        c.FailOpen,
 	}
 	if c.HTTP != nil {
@@ -181,7 +203,7 @@ func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.Ex
 	} else if c.GRPC != nil {
 		out.Service = t.server(path+".grpc", c.GRPC, true)
 	}
-	if n := t.number(path+".maxBodyBytes", c.MaxBodyBytes, 1, maxAuthBody); n != nil {
+	if n := t.Number(path+".maxBodyBytes", c.MaxBodyBytes, 1, maxAuthBody); n != nil {
 		out.Body = &ir.ExtAuthzBody{MaxBytes: *n}
 	}
 	return out
@@ -191,11 +213,11 @@ var units = map[string]time.Duration{"Second": time.Second, "Minute": time.Minut
 
 func (t *translation) localRateLimit(path string, c *v1alpha1.LocalRateLimit) *ir.LocalRateLimit {
 	return &ir.LocalRateLimit{
-		Requests:         *t.number(path+".requests", &c.Requests, 1, maxCount),
-		IntervalMillis:   units[t.oneOf(path+".unit", c.Unit, "Second", "Minute", "Hour")].Milliseconds(),
-		Burst:            valueOr(t.number(path+".burst", c.Burst, 1, maxCount), 0),
+		Requests:         *t.Number(path+".requests", &c.Requests, 1, policyfield.MaxCount),
+		IntervalMillis:   units[t.OneOf(path+".unit", c.Unit, "Second", "Minute", "Hour")].Milliseconds(),
+		Burst:            policyfield.ValueOr(t.Number(path+".burst", c.Burst, 1, policyfield.MaxCount), 0),
 		PerClientAddress: c.PerClientAddress,
-		PerHeader:        optional(t.header, path+".perHeader", c.PerHeader),
+		PerHeader:        policyfield.Optional(t.Header, path+".perHeader", c.PerHeader),
 	}
 }
 
@@ -203,22 +225,47 @@ func (t *translation) globalRateLimit(path string, c *v1alpha1.GlobalRateLimit) 
 	if !slices.ContainsFunc(t.emissary.Frame(t.object, t.view).Chain.Filters, func(f *ir.Filter) bool { return f.Name == ir.FilterRateLimit }) {
 		t.report(snapshot.Error, codeUnresolved, path, "there is no usable RateLimitService", "create a RateLimitService, or use localRateLimit")
 	}
-	t.require(path+".descriptors", c.Descriptors != nil)
-	return each(t, path+".descriptors", c.Descriptors, func(path string, d v1alpha1.Descriptor) ir.RateLimitDescriptor {
-		t.require(path+".entries", d.Entries != nil)
-		return ir.RateLimitDescriptor{Actions: each(t, path+".entries", d.Entries, t.descriptorEntry)}
+	t.Require(path+".descriptors", c.Descriptors != nil)
+	return policyfield.Each(t.Checker, path+".descriptors", c.Descriptors, func(path string, d v1alpha1.Descriptor) ir.RateLimitDescriptor {
+		t.Require(path+".entries", d.Entries != nil)
+		return ir.RateLimitDescriptor{Actions: policyfield.Each(t.Checker, path+".entries", d.Entries, t.descriptorEntry)}
 	})
 }
 
 func (t *translation) descriptorEntry(path string, e v1alpha1.DescriptorEntry) ir.RateLimitAction {
-	t.exactlyOne(path, "value, header and clientAddress", e.Value != "", e.Header != "", e.ClientAddress)
+	t.ExactlyOne(path, "value, header and clientAddress", e.Value != "", e.Header != "", e.ClientAddress)
 	switch {
 	case e.Header != "":
-		return ir.RateLimitAction{Kind: ir.RateLimitHeader, Key: t.text(path+".key", e.Key), Header: t.header(path+".header", e.Header)}
+		return ir.RateLimitAction{Kind: ir.RateLimitHeader, Key: t.Text(path+".key", e.Key), Header: t.Header(path+".header", e.Header)}
 	case e.Value != "":
 		return ir.RateLimitAction{Kind: ir.RateLimitGeneric, Key: e.Key, Value: e.Value}
 	case e.ClientAddress && e.Key != "":
 		t.invalid(path+".key", `the key of the client address is always "remote_address"`, "remove the field")
 	}
 	return ir.RateLimitAction{Kind: ir.RateLimitRemoteAddress}
+}
+
+// alternatives converts a list of which a request must satisfy one element. It leaves out invalid elements, which allows less.
+// The list is invalid only if no element remains.
+func alternatives[From, To any](t *translation, path string, list []From, convert func(string, From) To) (out []To) {
+	policyfield.Each(t.Checker, path, list, func(path string, from From) (to To) {
+		if t.dispensable(func() { to = convert(path, from) }) {
+			out = append(out, to)
+		}
+		return to
+	})
+	if len(list) > 0 && len(out) == 0 {
+		t.errors++
+	}
+	return out
+}
+
+// allowList is alternatives for single values. An error in one of them does not make the policy fall back to its previous version.
+func allowList[To any](t *translation, path string, list []string, convert func(path, value string) To) []To {
+	first := len(t.out.Diagnostics)
+	out := alternatives(t, path, list, convert)
+	for i := first; i < len(t.out.Diagnostics); i++ {
+		t.out.Diagnostics[i].EntryOnly = len(out) > 0
+	}
+	return out
 }

@@ -10,13 +10,14 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // secret adds one entry of a Secret to the fragments.
 func (t *translation) secret(path string, from v1alpha1.SecretRef, key string) ir.SecretRef {
 	ref := ir.SecretRef{Namespace: t.object.Namespace, Name: from.Name, Key: key}
-	if !t.require(path+".name", from.Name != "") {
+	if !t.Require(path+".name", from.Name != "") {
 		return ref
 	}
 	help := fmt.Sprintf("set the key %q in the Opaque Secret %s/%s", key, ref.Namespace, ref.Name)
@@ -73,8 +74,8 @@ func parseAPIKeys(text string) (map[string][]byte, error) {
 
 // server adds the cluster of a server to the fragments.
 func (t *translation) server(path string, from *v1alpha1.Server, grpc bool) ir.Service {
-	s := ir.Service{URL: from.URL, GRPC: grpc, TimeoutMillis: valueOr(t.millis(path+".timeout", from.Timeout, time.Millisecond), 0)}
-	if !t.require(path+".url", from.URL != "") {
+	s := ir.Service{URL: from.URL, GRPC: grpc, TimeoutMillis: policyfield.ValueOr(t.Millis(path+".timeout", from.Timeout, time.Millisecond), 0)}
+	if !t.Require(path+".url", from.URL != "") {
 		return s
 	}
 	c, err := feature.ClusterFor(&s, t.object.Namespace)

@@ -12,6 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -20,7 +22,7 @@ func (t *translation) status(spec *v1alpha1.RoutePolicySpec) {
 	o := t.object
 	status := &ir.Status{Object: o.Ref, APIVersion: o.APIVersion, Generation: o.Generation}
 	t.out.Status = status
-	settings := settingPaths(spec)
+	settings := traffic.Paths(spec)
 	for i, ref := range spec.TargetRefs {
 		kind := snapshot.GroupKind{Group: ref.Group, Kind: ref.Kind}
 		var target *snapshot.Object
@@ -74,9 +76,9 @@ func hasHTTPSection(target *snapshot.Object, name gw.SectionName) bool {
 	http := func(p gw.ProtocolType) bool { return p == gw.HTTPProtocolType || p == gw.HTTPSProtocolType }
 	switch spec := target.Spec.(type) {
 	case *gw.HTTPRouteSpec:
-		return slices.ContainsFunc(spec.Rules, func(r gw.HTTPRouteRule) bool { return valueOr(r.Name, "") == name })
+		return slices.ContainsFunc(spec.Rules, func(r gw.HTTPRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
 	case *gw.GRPCRouteSpec:
-		return slices.ContainsFunc(spec.Rules, func(r gw.GRPCRouteRule) bool { return valueOr(r.Name, "") == name })
+		return slices.ContainsFunc(spec.Rules, func(r gw.GRPCRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
 	case *gw.GatewaySpec:
 		return slices.ContainsFunc(spec.Listeners, func(l gw.Listener) bool { return l.Name == name && http(l.Protocol) })
 	case *gw.ListenerSetSpec:

@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -40,7 +41,7 @@ func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
 	case ref.SectionName != "" && !hasSections(kind):
 		t.invalid(path+".sectionName", ref.Kind+" has no named sections", "remove the field")
 	case ref.Name == "":
-		t.require(path+".name", false)
+		t.Require(path+".name", false)
 	}
 }
 
@@ -50,7 +51,7 @@ func (t *translation) attach(targets []v1alpha1.TargetRef) {
 	guardsOnly := new(*t.policy)
 	guardsOnly.Skip, guardsOnly.Settings = nil, ir.TrafficSettings{}
 	if !t.object.Withheld {
-		t.require("spec.targetRefs", len(targets) > 0)
+		t.Require("spec.targetRefs", len(targets) > 0)
 	}
 	for i, ref := range targets {
 		policy := t.policy
@@ -73,7 +74,7 @@ func targetKey(namespace string, ref v1alpha1.TargetRef) string {
 
 // settingsByTarget finds the policies that have traffic settings for a target.
 var settingsByTarget = snapshot.NewIndex("routepolicy/settings", func(o *snapshot.Object) (keys []string) {
-	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok && len(settingPaths(spec)) > 0 {
+	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok && len(traffic.Paths(spec)) > 0 {
 		for _, ref := range spec.TargetRefs {
 			keys = append(keys, targetKey(o.Namespace, ref))
 		}
@@ -86,7 +87,7 @@ func (t *translation) conflicts(target v1alpha1.TargetRef, paths []string) (lost
 	for _, path := range paths {
 		winner := t.object
 		for o := range t.view.Lookup(settingsByTarget, targetKey(t.object.Namespace, target)) {
-			if winner.NewerThan(o) && slices.Contains(settingPaths(o.Spec.(*v1alpha1.RoutePolicySpec)), path) {
+			if winner.NewerThan(o) && slices.Contains(traffic.Paths(o.Spec.(*v1alpha1.RoutePolicySpec)), path) {
 				winner = o
 			}
 		}

@@ -11,12 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-var codeHealthCheck = snapshot.Notice.Code("CH-ATTACH-008", "gRPC health check needs an HTTP/2 backend",
-	"A RoutePolicy sets a gRPC health check for a route whose backend uses HTTP/1.1. The backend is not checked.",
-	"Use an HTTP health check, or configure the backend for gRPC.")
 
 // backend is a copy of a cluster with the settings of policies. It belongs to one source object, so that other routes to the same
 // Service share neither the settings nor the circuit breaker's counters.
@@ -34,20 +31,8 @@ func (p *pass) cluster(name string) *ir.Cluster {
 	return nil
 }
 
-// breakerOf returns the circuit breaker that applies to the route's priority, or nil. c may be nil.
-func breakerOf(c *ir.Cluster, f *ir.Forward) *ir.CircuitBreaker {
-	if c != nil {
-		for i, b := range c.CircuitBreakers {
-			if b.Priority == cmp.Or(f.Priority, "default") {
-				return &c.CircuitBreakers[i]
-			}
-		}
-	}
-	return nil
-}
-
 // separateBackends points the route at copies of its clusters that have the settings.
-func (p *pass) separateBackends(a *attachedRoute, source *snapshot.Object, s ir.BackendSettings) {
+func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.TrafficSettings) {
 	f := a.route.Forward
 	f.Clusters = slices.Clone(f.Clusters)
 	for i, target := range f.Clusters {
@@ -56,21 +41,8 @@ func (p *pass) separateBackends(a *attachedRoute, source *snapshot.Object, s ir.
 			continue // the back end reports it
 		}
 		c := new(*shared)
-		if s.LoadBalancer != nil {
-			c.LoadBalancer = s.LoadBalancer.Policy
-		}
-		if s.CircuitBreaker != nil {
-			c.CircuitBreakers = []ir.CircuitBreaker{*overrideBreaker(breakerOf(shared, f), s.CircuitBreaker)}
-			c.CircuitBreakers[0].Priority = cmp.Or(f.Priority, "default")
-		}
-		if h := s.HealthCheck; h != nil && h.GRPC != nil && !c.HTTP2 {
-			a.diagnostics = append(a.diagnostics, source.About(snapshot.Warning, codeHealthCheck, "",
-				"the gRPC health check of a RoutePolicy is ignored, because the backend uses HTTP/1.1", codeHealthCheck.Cure))
-		} else if h != nil {
-			c.HealthChecks = []ir.HealthCheck{*h}
-		}
-		c.OutlierDetection = cmp.Or(s.OutlierDetection, c.OutlierDetection)
-		b := newBackend(c, source, s != ir.BackendSettings{CircuitBreaker: s.CircuitBreaker})
+		r.Apply(s, c)
+		b := newBackend(c, r.Source, s.BackendSettings != ir.BackendSettings{CircuitBreaker: s.CircuitBreaker})
 		b = cmp.Or(p.last.backends[c.Name], p.next.backends[c.Name], b)
 		p.next.backends[c.Name], f.Clusters[i].Cluster, a.backends = b, c.Name, append(a.backends, b)
 	}

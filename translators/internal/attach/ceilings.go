@@ -1,9 +1,8 @@
 package attach
 
 import (
-	"cmp"
-
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -27,7 +26,7 @@ func (p *pass) bound(a *attachedRoute, parent *ir.RoutePolicy, child *snapshot.O
 	}
 	bounded, diagnostics := p.Merger.MergeDefaults(parent.Origin, child, numbersOf(parent.Settings), numbersOf(s))
 	a.diagnostics = append(a.diagnostics, diagnostics...)
-	return mapNumbers(s, func(path string, n int64) int64 {
+	return traffic.MapNumbers(s, func(path string, n int64) int64 {
 		if replacement, ok := bounded[path]; ok {
 			return replacement
 		}
@@ -37,35 +36,9 @@ func (p *pass) bound(a *attachedRoute, parent *ir.RoutePolicy, child *snapshot.O
 
 func numbersOf(s ir.TrafficSettings) map[string]int64 {
 	numbers := map[string]int64{}
-	mapNumbers(s, func(path string, n int64) int64 {
+	traffic.MapNumbers(s, func(path string, n int64) int64 {
 		numbers[path] = n
 		return n
 	})
 	return numbers
-}
-
-// mapNumbers returns a copy of the settings with f applied to each number that a merge policy can bound.
-func mapNumbers(s ir.TrafficSettings, f func(path string, n int64) int64) ir.TrafficSettings {
-	mapNumber(&s.TimeoutMillis, "timeout_ms", f)
-	mapNumber(&s.IdleTimeoutMillis, "idle_timeout_ms", f)
-	if s.Retry != nil {
-		s.Retry = new(*s.Retry)
-		s.Retry.NumRetries = cmp.Or(s.Retry.NumRetries, new(uint32(1))) // Envoy's default
-		mapNumber(&s.Retry.NumRetries, "retry_policy.num_retries", f)
-	}
-	if s.CircuitBreaker != nil {
-		b := new(*s.CircuitBreaker)
-		mapNumber(&b.MaxConnections, "circuit_breakers.max_connections", f)
-		mapNumber(&b.MaxPendingRequests, "circuit_breakers.max_pending_requests", f)
-		mapNumber(&b.MaxRequests, "circuit_breakers.max_requests", f)
-		mapNumber(&b.MaxRetries, "circuit_breakers.max_retries", f)
-		s.CircuitBreaker = b
-	}
-	return s
-}
-
-func mapNumber[N int64 | uint32](field **N, path string, f func(string, int64) int64) {
-	if *field != nil {
-		*field = new(N(f(path, int64(**field))))
-	}
 }

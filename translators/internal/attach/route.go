@@ -1,7 +1,6 @@
 package attach
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -11,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -128,7 +128,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 		if l.Settings == (ir.TrafficSettings{}) || l.level == levelSplit || l.Namespaces != nil && !slices.Contains(l.Namespaces, r.Origins[0].Namespace) {
 			continue
 		}
-		if s = override(s, p.bound(a, nil, l.Origin, l.Settings)); l.level < levelSplit {
+		if s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings)); l.level < levelSplit {
 			parents = append(parents, l)
 		}
 	}
@@ -139,88 +139,24 @@ func (p *pass) applySettings(a *attachedRoute) {
 	if source == nil {
 		return // the diagnostics route
 	}
-	s = p.withOwnFields(s, r, source)
+	r.Forward = new(*r.Forward)
+	subject := &traffic.Route{Route: r, Source: source}
+	switch spec := source.Spec.(type) {
+	case *gw.HTTPRouteSpec:
+		subject.HTTPRule = ruleOf(spec.Rules, r)
+	case *v3alpha1.MappingSpec:
+		subject.Mapping = *spec
+	}
+	if len(r.Forward.Clusters) > 0 {
+		subject.Cluster = p.cluster(r.Forward.Clusters[0].Cluster)
+	}
+	s = subject.WithOwnFields(s)
 	for _, l := range slices.Backward(parents) {
 		s = p.bound(a, l.RoutePolicy, source, s)
 	}
-	f := new(*r.Forward)
-	r.Forward, f.Retry, f.IdleTimeoutMillis = f, cmp.Or(s.Retry, f.Retry), cmp.Or(s.IdleTimeoutMillis, f.IdleTimeoutMillis)
-	if s.TimeoutMillis != nil {
-		if f.TimeoutMillis = *s.TimeoutMillis; f.TimeoutMillis == 0 { // the default idle timeout must not end such a request
-			f.IdleTimeoutMillis = cmp.Or(f.IdleTimeoutMillis, s.TimeoutMillis)
-		}
-	}
-	if s.LoadBalancer != nil {
-		f.Hash = s.LoadBalancer.Hash
-	}
-	if s.SessionPersistence != nil {
-		r.Features = append(r.Features, s.SessionPersistence)
-	}
+	subject.Apply(s, nil)
 	if s.BackendSettings != (ir.BackendSettings{}) {
-		p.separateBackends(a, source, s.BackendSettings)
+		p.separateBackends(a, subject, s)
 	}
-}
-
-// override returns the defaults with the fields that are set in s.
-func override(defaults, s ir.TrafficSettings) ir.TrafficSettings {
-	s.TimeoutMillis = cmp.Or(s.TimeoutMillis, defaults.TimeoutMillis)
-	s.IdleTimeoutMillis = cmp.Or(s.IdleTimeoutMillis, defaults.IdleTimeoutMillis)
-	s.Retry = cmp.Or(s.Retry, defaults.Retry)
-	s.LoadBalancer = cmp.Or(s.LoadBalancer, defaults.LoadBalancer)
-	s.SessionPersistence = cmp.Or(s.SessionPersistence, defaults.SessionPersistence)
-	s.CircuitBreaker = overrideBreaker(defaults.CircuitBreaker, s.CircuitBreaker)
-	s.HealthCheck = cmp.Or(s.HealthCheck, defaults.HealthCheck)
-	s.OutlierDetection = cmp.Or(s.OutlierDetection, defaults.OutlierDetection)
-	return s
-}
-
-func overrideBreaker(defaults, b *ir.CircuitBreaker) *ir.CircuitBreaker {
-	if defaults == nil || b == nil {
-		return cmp.Or(b, defaults)
-	}
-	return &ir.CircuitBreaker{
-		MaxConnections:     cmp.Or(b.MaxConnections, defaults.MaxConnections),
-		MaxPendingRequests: cmp.Or(b.MaxPendingRequests, defaults.MaxPendingRequests),
-		MaxRequests:        cmp.Or(b.MaxRequests, defaults.MaxRequests),
-		MaxRetries:         cmp.Or(b.MaxRetries, defaults.MaxRetries),
-	}
-}
-
-// withOwnFields lets the fields of the route's source object override the policies. The IR alone does not tell them from global defaults.
-func (p *pass) withOwnFields(s ir.TrafficSettings, r *ir.Route, source *snapshot.Object) ir.TrafficSettings {
-	f := r.Forward
-	var timeout, retry bool
-	switch spec := source.Spec.(type) {
-	case *gw.HTTPRouteSpec:
-		rule := ruleOf(spec.Rules, r)
-		retry = rule.Retry != nil
-		timeout = rule.Timeouts != nil && (rule.Timeouts.Request != nil || rule.Timeouts.BackendRequest != nil && !retry)
-	case *v3alpha1.MappingSpec:
-		timeout, retry = spec.Timeout != nil, spec.RetryPolicy != nil
-		if spec.IdleTimeout != nil {
-			s.IdleTimeoutMillis = f.IdleTimeoutMillis
-		}
-		if spec.CircuitBreakers != nil && s.CircuitBreaker != nil && len(f.Clusters) > 0 {
-			s.CircuitBreaker = overrideBreaker(s.CircuitBreaker, breakerOf(p.cluster(f.Clusters[0].Cluster), f))
-		}
-		if spec.LoadBalancer != nil {
-			s.LoadBalancer = nil
-		}
-		if len(spec.HealthChecks) > 0 {
-			s.HealthCheck = nil
-		}
-		if spec.OutlierDetection != "" {
-			s.OutlierDetection = nil
-		}
-	}
-	if timeout {
-		s.TimeoutMillis = &f.TimeoutMillis
-	}
-	if retry {
-		s.Retry = f.Retry
-	}
-	if slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.SessionPersistence != nil }) {
-		s.SessionPersistence = nil
-	}
-	return s
+	a.diagnostics = append(a.diagnostics, subject.Diagnostics...)
 }
