@@ -53,7 +53,7 @@ test-integration: envoy servers ## run the other tests: API server, Helm, Consul
 # These are slow under the race detector and run one-shot commands, which other tests cover there.
 SEQUENTIAL_TESTS := TenantNonInterference|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials
 race: envoy servers ## run the concurrent packages' tests under the race detector (needs a C compiler)
-	CGO_ENABLED=1 $(GO) test -race -timeout 40m -skip '^Test($(SEQUENTIAL_TESTS))$$' ./runtime/command ./runtime/apiext ./runtime/pipeline ./runtime/supervisor ./runtime/health ./runtime/quarantine ./runtime/webhook ./runtime/status ./xds/... ./snapshot ./snapshot/consul ./snapshot/files ./snapshot/istio ./snapshot/join ./snapshot/kube ./snapshot/porttest
+	CGO_ENABLED=1 $(GO) test -race -timeout 40m -skip '^Test($(SEQUENTIAL_TESTS))$$' ./runtime/command ./runtime/apiext ./runtime/pipeline ./runtime/supervisor ./runtime/health ./runtime/internal/evaluate ./runtime/webhook ./runtime/status ./xds/... ./snapshot ./snapshot/consul ./snapshot/files ./snapshot/istio ./snapshot/join ./snapshot/kube ./snapshot/porttest
 	CGO_ENABLED=1 $(GO) test -race -timeout 40m -run 'TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoysRefusal' ./runtime/deploy
 	CGO_ENABLED=1 $(GO) test -race -timeout 40m -short -run 'HotSwaps|HostileSoak|Breaker|FailurePolicies|NeverEnter|Rollback|GivesUp' ./wasm
 	CGO_ENABLED=1 $(GO) test -race -run 'TestOutputDoesNotDependOnCores' ./translators

@@ -4,9 +4,13 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
+	"go/ast"
+	"go/parser"
+	"go/token"
 	"io"
 	"os"
 	"os/exec"
+	"path"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -60,6 +64,34 @@ var rules = []struct {
 		"main only picks a command"},
 }
 
+// layers divide runtime, the lowest first. A package imports only packages of lower layers. runtime/README.md has the same table.
+var layers = []struct {
+	name     string
+	packages []string
+	reason   string
+}{
+	{"foundation", []string{
+		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fence", "internal/fleet",
+		"internal/gatewayschema", "internal/matchtext", "internal/provision", "internal/references", "internal/secretdata",
+	}, "any package may use these, so they depend on nothing else in runtime"},
+	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/replicas", "internal/wasmroutes"},
+		"these work on one snapshot, program or state file, whichever entry point supplies it"},
+	{"evaluation", []string{"compare", "modules", "internal/evaluate"},
+		"every entry point must get the same result, so evaluation cannot depend on its caller"},
+	{"consumers", []string{"page", "pipeline", "status", "command/internal/brake"},
+		"each runs the evaluator or presents its results, and works without the others"},
+	{"adapters", []string{"quarantine"},
+		"adapters wrap lower layers for outside callers; they are below the webhook only because its API names quarantine.Judge"},
+	{"webhook", []string{"webhook"},
+		"dry runs and the CA are shared by several servers, and depend on none of them"},
+	{"servers", []string{"apiext", "gateway", "command/internal/admission", "command/internal/issuer"},
+		"only a command connects one server to another"},
+	{"programs", []string{"command", "deploy"},
+		"these assemble servers into commands and manifests, and the binary must not embed the manifests"},
+	{"tools", []string{"deploy/generate", "deploy/generate/apiext", "deploy/generate/chart", "endtoend", "internal/gatewayschema/generate", "internal/policymatrix"},
+		"generators and test suites are not part of the binary"},
+}
+
 // objectTypes are the decoded source objects, which only sources and front ends look into.
 var objectTypes = module + "/snapshot/api"
 
@@ -89,8 +121,8 @@ func packages(t *testing.T) []goPackage {
 	}
 }
 
-func below(path, folder string) bool {
-	return folder == "" || path == folder || strings.HasPrefix(path, folder+"/")
+func below(dir, folder string) bool {
+	return folder == "" || dir == folder || strings.HasPrefix(dir, folder+"/")
 }
 
 func TestLayoutImports(t *testing.T) {
@@ -112,6 +144,82 @@ func TestLayoutImports(t *testing.T) {
 				}
 			}
 			break
+		}
+	}
+}
+
+func TestLayoutRuntimeLayers(t *testing.T) {
+	readme, err := os.ReadFile("README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	layerOf := map[string]int{}
+	for i, l := range layers {
+		for _, name := range l.packages {
+			layerOf[name] = i
+		}
+		if row := "| " + l.name + " | `" + strings.Join(l.packages, "`, `") + "` |"; !bytes.Contains(readme, []byte(row)) {
+			t.Errorf("README.md lacks the row %s", row)
+		}
+	}
+	found := 0
+	for _, p := range packages(t) {
+		name, ok := strings.CutPrefix(p.ImportPath, module+"/runtime/")
+		if !ok {
+			continue
+		}
+		own, ok := layerOf[name]
+		if !ok {
+			t.Errorf("runtime/%s belongs to no layer; add it to layers and to README.md", name)
+			continue
+		}
+		found++
+		for _, imported := range p.Imports {
+			other, ok := strings.CutPrefix(imported, module+"/runtime/")
+			switch {
+			case !ok:
+			case layerOf[other] >= own:
+				t.Errorf("%s (%s) imports %s (%s): %s", name, layers[own].name, other, layers[layerOf[other]].name, layers[own].reason)
+			case below(name, "internal") && !below(other, "internal") && layerOf[other] > 0:
+				t.Errorf("%s imports %s: public packages build on runtime/internal, which may use only those of the foundation", name, other)
+			}
+		}
+	}
+	if found != len(layerOf) {
+		t.Errorf("layers names %d packages, but only %d of them exist", len(layerOf), found)
+	}
+}
+
+// TestLayoutAdapters checks that adapters serve only outside callers. quarantine.Judge is not an adapter: it is an interface in the
+// signatures of gateway and webhook, and moving it would change their API.
+func TestLayoutAdapters(t *testing.T) {
+	adapters := map[string]func(name string) bool{
+		module + "/runtime/quarantine": func(name string) bool { return name != "Judge" },
+		module + "/runtime/pipeline":   func(name string) bool { return name == "Prover" || name == "Proof" },
+		module + "/runtime/webhook":    func(name string) bool { return name == "OfOthers" },
+	}
+	for _, p := range packages(t) {
+		for _, imported := range p.Imports {
+			isAdapter := adapters[imported]
+			if isAdapter == nil || p.ImportPath == module+"/runtime/quarantine" {
+				continue
+			}
+			for _, f := range p.GoFiles {
+				files := token.NewFileSet()
+				file, err := parser.ParseFile(files, filepath.Join(p.Dir, f), nil, parser.SkipObjectResolution)
+				if err != nil {
+					t.Fatal(err)
+				}
+				for node := range ast.Preorder(file) {
+					s, ok := node.(*ast.SelectorExpr)
+					if !ok {
+						continue
+					}
+					if x, ok := s.X.(*ast.Ident); ok && x.Name == path.Base(imported) && isAdapter(s.Sel.Name) {
+						t.Errorf("%s uses the adapter %s.%s; call what it wraps", files.Position(s.Pos()), x.Name, s.Sel.Name)
+					}
+				}
+			}
 		}
 	}
 }

@@ -5,7 +5,7 @@ import (
 	"io"
 	"os"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/admission"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/admission"
 )
 
 // reviewAdmission answers an AdmissionReview as the webhook would, on standard output. The exit code is 0 when the object is allowed, 1 when not.

@@ -4,8 +4,8 @@ import (
 	"log/slog"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/internal/brake"
 )
 
 // heldEntry is the entry of the modules section that lists brake.Brake.Unloaded. It is not a valid key of a Wasm module.

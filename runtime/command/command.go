@@ -23,13 +23,15 @@ import (
 	"github.com/chancery-gateway/chancery/policies/decision"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/supply"
-	"github.com/chancery-gateway/chancery/runtime/internal/brake"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
+
+var _ evaluate.ModuleHost = (*modules.Modules)(nil)
 
 // The exit codes of every command.
 const (

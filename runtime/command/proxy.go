@@ -10,8 +10,8 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/issuer"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 )
 
@@ -63,9 +63,9 @@ func (a *app) issueFleetCertificates(ctx context.Context, config *rest.Config, g
 	if err != nil {
 		return nil, failure("create the Kubernetes client: %w", err)
 	}
-	issuer := fleet.NewIssuer(client, namespace, name, g.Log)
-	g.FleetTLS = issuer.ServerTLS
-	return runUntilStopped(ctx, issuer.Run), nil
+	certificates := issuer.New(client, namespace, name, g.Log)
+	g.FleetTLS = certificates.ServerTLS
+	return runUntilStopped(ctx, certificates.Run), nil
 }
 
 // runUntilStopped starts a task that keeps running during shutdown. stop cancels it and waits for it.

@@ -7,12 +7,20 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/admission"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/internal/admission"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/kube"
 )
+
+// mentionReader is a source that reads some objects, such as Secrets, only when another object refers to them.
+type mentionReader interface {
+	Mentioned(context.Context, *snapshot.Object) []*snapshot.Object
+}
+
+var _ mentionReader = (*kube.Source)(nil)
 
 // answerReviews answers the API server's admission reviews beside the gateway; end ends that.
 func (a *app) answerReviews(ctx context.Context, config *rest.Config, g *gateway.Options) (end func(), err error) {
@@ -27,9 +35,7 @@ func (a *app) answerReviews(ctx context.Context, config *rest.Config, g *gateway
 	reviewer := admission.New(a.config)
 	reviewer.Brake = a.brakeFor(g)
 	trial := reviewer.Trial
-	if source, reads := g.Source.(interface {
-		Mentioned(context.Context, *snapshot.Object) []*snapshot.Object
-	}); reads {
+	if source, reads := g.Source.(mentionReader); reads {
 		trial.Mentioned = source.Mentioned
 	}
 	measures := webhook.NewMeasures(trial)

@@ -16,9 +16,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
-	"github.com/chancery-gateway/chancery/runtime/quarantine"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -113,7 +113,7 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 	}
 	go server.Serve(ctx, l, nil)
 	var judge *validator.Validator
-	q, err := quarantine.New(quarantine.Options{Require: true, Open: func(ctx context.Context, boot *ir.Bootstrap) (quarantine.Judge, error) {
+	q, err := evaluate.NewFallback(evaluate.FallbackOptions{RequireValidator: true, OpenValidator: func(ctx context.Context, boot *ir.Bootstrap) (evaluate.Validator, error) {
 		var err error
 		judge, err = validator.New(validator.Options{Envoy: binary, Version: "bench", Runtime: envoy.Runtime(boot)})
 		return judge, err
@@ -122,7 +122,7 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 		b.Fatal(err)
 	}
 	published := make(chan uint64, 1)
-	p := pipeline.New(pipeline.Options{Publisher: server, Prover: q, Metrics: metrics.New("bench"), Log: log,
+	p := pipeline.New(pipeline.Options{Publisher: server, Fallback: q, Metrics: metrics.New("bench"), Log: log,
 		NewCompiler: func() pipeline.Compiler {
 			return translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{AmbassadorID: "default", Namespace: "app", BindAddress: "127.0.0.1"})}})
 		},

@@ -220,7 +220,7 @@ func Run(ctx context.Context, o Options) error {
 	g.proving = g.newProving()
 	defer g.proving.close()
 	g.pipeline = pipeline.New(pipeline.Options{
-		NewCompiler: o.NewCompiler, Cold: !s.FastReconfigure, Publisher: g.server, Prover: g.proving.quarantine, Metrics: g.metrics, Log: o.Log,
+		NewCompiler: o.NewCompiler, Cold: !s.FastReconfigure, Publisher: g.server, Fallback: g.proving.fallback, Metrics: g.metrics, Log: o.Log,
 		Resolve: o.Source.Resolve, Changed: g.changed, Published: g.published,
 		Acknowledged: g.server.Acknowledged, MaxDelay: s.ReconfigMaxDelay,
 	})

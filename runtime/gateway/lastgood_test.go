@@ -4,8 +4,8 @@ import (
 	"context"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
-	"github.com/chancery-gateway/chancery/runtime/quarantine"
 	"github.com/chancery-gateway/chancery/xds"
 )
 
@@ -15,7 +15,7 @@ func TestShutdownStoresOnlyAcceptedConfiguration(t *testing.T) {
 	for unacknowledged, want := range map[uint64]bool{0: true, 1: false} {
 		g := &Gateway{options: Options{Envoy: "envoy", StateDir: t.TempDir()}, server: xds.New(xds.Options{}), metrics: metrics.New("test"), save: make(chan uint64, 1)}
 		g.proving = &proving{gateway: g}
-		g.proving.quarantine, _ = quarantine.New(quarantine.Options{})
+		g.proving.fallback, _ = evaluate.NewFallback(evaluate.FallbackOptions{})
 		g.agreement.publication = unacknowledged
 		g.save <- 0 // an endpoint update
 		if err := g.keepLastGood(stopped); err != nil {

@@ -8,15 +8,14 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
-	"github.com/chancery-gateway/chancery/runtime/quarantine"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds/validator"
 )
 
-// proving is the proof stage: Chancery's own rules, the validating Envoy where there is one, and what follows from their verdicts.
+// proving holds the evaluator's fallbacks and the validating Envoy, if there is one.
 type proving struct {
-	gateway    *Gateway
-	quarantine *quarantine.Quarantine
+	gateway  *Gateway
+	fallback *evaluate.Fallback
 	// asks: there is an Envoy to ask, or has to be one.
 	asks bool
 
@@ -27,12 +26,12 @@ type proving struct {
 // newProving loads what earlier runs knew. The Envoy starts with the first result, whose settings it needs.
 func (g *Gateway) newProving() *proving {
 	p := &proving{gateway: g, asks: g.binary != "" && g.settings.Validator || g.settings.RequireValidator}
-	o := quarantine.Options{Require: g.settings.RequireValidator, Dir: g.options.StateDir, Log: g.log, Shared: g.options.Fallbacks}
+	o := evaluate.FallbackOptions{RequireValidator: g.settings.RequireValidator, Dir: g.options.StateDir, Log: g.log, Shared: g.options.Fallbacks}
 	if p.asks {
-		o.Open = p.open
+		o.OpenValidator = p.open
 	}
 	var err error
-	p.quarantine, err = quarantine.New(o)
+	p.fallback, err = evaluate.NewFallback(o)
 	if err != nil {
 		g.log.Warn("cannot load the last known good versions of objects", "error", err)
 	}
@@ -42,12 +41,12 @@ func (g *Gateway) newProving() *proving {
 	g.metrics.WatchValidator(func() metrics.Validator {
 		s := p.status()
 		return metrics.Validator{Up: s.Running, Judged: s.Judged, Refused: s.Refused, CacheHits: s.CacheHits, Responses: s.Responses, Took: s.Took, Starts: s.Starts, Deaths: s.Deaths, Hangs: s.Hangs,
-			Held: uint64(p.quarantine.Held())}
+			Held: uint64(p.fallback.Held())}
 	})
 	return p
 }
 
-func (p *proving) open(ctx context.Context, b *ir.Bootstrap) (quarantine.Judge, error) {
+func (p *proving) open(ctx context.Context, b *ir.Bootstrap) (evaluate.Validator, error) {
 	g := p.gateway
 	if g.binary == "" || !g.settings.Validator {
 		return nil, errors.New("--require-validator conflicts with --envoy none and --validator=false")
@@ -74,7 +73,7 @@ func (p *proving) open(ctx context.Context, b *ir.Bootstrap) (quarantine.Judge, 
 // renew has everything judged anew, by an Envoy such as the traffic has now: its settings or its version may be others.
 func (p *proving) renew() {
 	if p.asks {
-		p.quarantine.Reopen()
+		p.fallback.Reopen()
 		p.gateway.pipeline.Renew()
 	}
 }
@@ -91,7 +90,7 @@ func (p *proving) status() validator.Status {
 
 // save writes verdicts and last good forms to the disk.
 func (p *proving) save() {
-	if err := p.quarantine.Save(); err != nil {
+	if err := p.fallback.Save(); err != nil {
 		p.gateway.log.Warn("cannot store the last known good versions of objects", "error", err)
 	}
 	p.mu.Lock()

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/references"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -44,7 +45,11 @@ type Options struct {
 	NewCompiler func() Compiler
 	Cold        bool
 	Publisher   Publisher
-	// Prover judges each result before it is published; nil publishes what compiles.
+	// Fallback is the evaluator's validation and fallback decision. Without it, every result is published.
+	Fallback evaluate.Decider
+	// Prover is used if Fallback is nil.
+	//
+	// Deprecated: It remains for callers outside this module. Run a gateway.Gateway, which uses the evaluator.
 	Prover  Prover
 	Metrics *metrics.Metrics
 	Log     *slog.Logger
@@ -100,6 +105,9 @@ type delivery struct {
 
 // New returns a pipeline that has not begun.
 func New(o Options) *Pipeline {
+	if o.Fallback == nil && o.Prover != nil {
+		o.Fallback = proverAdapter{o.Prover}
+	}
 	return &Pipeline{
 		options: o, next: make(chan delivery, 1), applying: make(chan batch, 16), renew: make(chan struct{}, 1),
 		reevaluate: make(chan struct{}, 1),
@@ -232,23 +240,23 @@ func (p *Pipeline) compileStep(ctx context.Context, d delivery) {
 	b := batch{changes: p.coalesced, received: d.since, started: begun}
 	p.coalesced = 0
 	mark := o.Publisher.EndpointMark()
-	r, proof, ok := p.prove(ctx)
+	r, decision, ok := p.evaluate(ctx)
 	if !ok {
 		return
 	}
 	if r != nil {
 		p.expiry = r.Intermediate.Expiry
 	}
-	if proof.Retry > 0 {
-		p.again = time.After(proof.Retry)
+	if decision.Retry > 0 {
+		p.again = time.After(decision.Retry)
 	}
-	if o.Prover != nil {
+	if o.Fallback != nil {
 		p.mu.Lock()
-		p.added["proof of units"] = proof.Findings
+		p.added["proof of units"] = decision.Findings
 		p.mu.Unlock()
 	}
-	if proof.Hold {
-		o.Log.Warn("the configuration is not published: the validator is unavailable", "retry", proof.Retry)
+	if decision.Hold {
+		o.Log.Warn("the configuration is not published: the validator is unavailable", "retry", decision.Retry)
 		p.tell()
 		return
 	}

@@ -1,4 +1,5 @@
-// Package quarantine connects the evaluator's validation and fallback decision to a pipeline.
+// Package quarantine adapts the evaluator to a pipeline for callers outside this module. Everything in it is deprecated except
+// Judge, which is part of the API of packages gateway and webhook.
 package quarantine
 
 import (
@@ -14,6 +15,8 @@ import (
 )
 
 // The diagnostic codes CH-PROOF-011 to CH-PROOF-014.
+//
+// Deprecated: Compare snapshot.Code.ID.
 var (
 	Held     = evaluate.CodeEnvoyRejected
 	Unproven = evaluate.CodeNoValidator
@@ -27,6 +30,8 @@ type Judge interface {
 }
 
 // Options configure a Quarantine.
+//
+// Deprecated: See Quarantine.
 type Options struct {
 	// Open is called for the first result, with the serving Envoy's bootstrap, and again while it fails. If it is nil, only
 	// Chancery's own checks apply.
@@ -41,9 +46,13 @@ type Options struct {
 }
 
 // Quarantine implements pipeline.Prover.
+//
+// Deprecated: Run a gateway.Gateway, which validates results and chooses fallbacks itself.
 type Quarantine struct{ fallback *evaluate.Fallback }
 
 // New loads the stored previous versions. If that fails, it returns the error together with a usable Quarantine.
+//
+// Deprecated: See Quarantine.
 func New(o Options) (*Quarantine, error) {
 	options := evaluate.FallbackOptions{RequireValidator: o.Require, Dir: o.Dir, Log: o.Log, Shared: o.Shared}
 	if o.Open != nil {
@@ -76,4 +85,6 @@ func (q *Quarantine) Save() error { return q.fallback.Save() }
 func Locate(ds []snapshot.Diagnostic, s *snapshot.Snapshot) { evaluate.Locate(ds, s) }
 
 // Field returns the path of the field that an Envoy error message quotes, or "".
+//
+// Deprecated: Diagnostics carry the path.
 func Field(o *snapshot.Object, message string) string { return evaluate.Field(o, message) }

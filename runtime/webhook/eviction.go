@@ -20,7 +20,7 @@ func evictions(before, after *translators.Result, o *snapshot.Object) (found []s
 	path := map[string]string{"Listener": "spec.port", "TCPMapping": "spec.port", "Gateway": "spec.listeners", "ListenerSet": "spec.listeners"}[o.Kind]
 	// A dry run has no previous versions, so it cannot know which ports a rejected object holds.
 	rejected := func(d snapshot.Diagnostic) bool {
-		return d.Object == o.Ref && d.Severity == snapshot.Error && !d.KeepServing && !OfOthers(d.Code)
+		return d.Object == o.Ref && d.Severity == snapshot.Error && !d.KeepServing && !d.Code.Class.DependsOnOthers()
 	}
 	if path == "" || !exists(before, o.Ref) || slices.ContainsFunc(before.Diagnostics, rejected) {
 		return nil

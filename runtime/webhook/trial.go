@@ -35,7 +35,7 @@ type Trial struct {
 
 	mu       sync.Mutex
 	live     *snapshot.Snapshot
-	judge    quarantine.Judge
+	judge    evaluate.Validator
 	replaced bool          // judge changed since the last review
 	turn     chan struct{} // holds a token while a review is under way, who may use what follows
 
@@ -200,7 +200,7 @@ func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Ob
 }
 
 // prepare brings the compiler to what is live.
-func (t *Trial) prepare(ctx context.Context, live *snapshot.Snapshot, judge quarantine.Judge) error {
+func (t *Trial) prepare(ctx context.Context, live *snapshot.Snapshot, judge evaluate.Validator) error {
 	if t.evaluator == nil {
 		t.basis = nil
 		t.evaluator = evaluate.DryRun(t.NewCompiler(), func(ctx context.Context, b *ir.Bootstrap) (evaluate.Validator, error) {
@@ -277,4 +277,6 @@ func Sentence(d *snapshot.Diagnostic) string {
 }
 
 // OfOthers reports whether a change to another object can fix an error with this code.
+//
+// Deprecated: Use c.Class.DependsOnOthers.
 func OfOthers(c *snapshot.Code) bool { return c.Class.DependsOnOthers() }

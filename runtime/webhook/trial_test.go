@@ -160,7 +160,7 @@ func TestTrialAsksEnvoy(t *testing.T) {
 	trial.Prove(refusing{bad.Ref})
 	out, err := trial.Review(t.Context(), bad)
 	if err != nil || !slices.ContainsFunc(out.Own, func(d snapshot.Diagnostic) bool {
-		return grave(d) && d.Code.ID == "CH-PROOF-010" && strings.Contains(d.Message, "Envoy's own words") && !webhook.OfOthers(d.Code)
+		return grave(d) && d.Code.ID == "CH-PROOF-010" && strings.Contains(d.Message, "Envoy's own words") && !d.Code.Class.DependsOnOthers()
 	}) {
 		t.Errorf("what Envoy refuses gives %+v, %v", out, err)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/trace"
+	"github.com/chancery-gateway/chancery/runtime/internal/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -52,7 +52,7 @@ func Removed(old, now *translators.Result, limit int) (removals []Removal, more 
 		if w.Route != nil {
 			m := w.Route.Match
 			m.Fraction, m.Headers = nil, slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool { return h.Name == hostField || h.Name == protoField })
-			r.Match = trace.Match(&m)
+			r.Match = matchtext.Describe(&m)
 		}
 		r.describeAnswer(&w)
 		if id := [3]string{r.Object, r.Match, r.Message}; !seen[id] {

@@ -26,6 +26,12 @@ type Compiler interface {
 	Refuse(messages map[*ir.Unit]string)
 }
 
+// Decider is implemented by *Fallback.
+type Decider interface {
+	Substitute(*snapshot.Snapshot) *snapshot.Snapshot
+	Decide(ctx context.Context, given *snapshot.Snapshot, r *translators.Result) Decision
+}
+
 // Decision is the outcome of one round.
 type Decision struct {
 	// Again asks for another compile, without the Refused units.

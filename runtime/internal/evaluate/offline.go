@@ -82,10 +82,16 @@ func (o *Offline) Evaluate(ctx context.Context, s *snapshot.Snapshot, static boo
 	if o.envoy != "" {
 		o.Validating += e.Deciding + time.Since(start)
 	}
-	if m, ok := o.Extender.(interface{ Findings() []snapshot.Diagnostic }); ok {
+	if m, ok := o.Extender.(ModuleHost); ok {
 		diagnostics = append(diagnostics, m.Findings()...)
 	}
 	r.Diagnostics = snapshot.SortDiagnostics(diagnostics)
 	r.Intermediate.Compiler = nil // releases its caches
 	return r, nil
+}
+
+// ModuleHost is an Extender that loads Wasm modules.
+type ModuleHost interface {
+	// Findings returns the diagnostics about modules that did not load.
+	Findings() []snapshot.Diagnostic
 }

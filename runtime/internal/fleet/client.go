@@ -1,9 +1,11 @@
+// Package fleet connects remote Envoy proxies to the control plane.
 package fleet
 
 import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
 	"io"
 	"log/slog"
 	"net"
@@ -60,5 +62,13 @@ func (c *Client) relay(ctx context.Context, local net.Conn) {
 	}
 	if ctx.Err() == nil {
 		c.Log.Warn("no connection to the control plane; Envoy keeps its configuration", "address", c.Address, "error", cmp.Or(err, io.EOF))
+	}
+}
+
+// MutualTLS returns the configuration for either end of a fleet connection.
+func MutualTLS(own tls.Certificate, trusted *x509.CertPool) *tls.Config {
+	return &tls.Config{
+		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2"}, Certificates: []tls.Certificate{own},
+		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trusted, RootCAs: trusted,
 	}
 }

@@ -1,6 +1,5 @@
-// Package fleet connects remote Envoy proxies to the control plane. It issues the certificates for mutual TLS, and implements the
-// proxy's side of the connection.
-package fleet
+// Package issuer maintains the certificates for mutual TLS between the control plane and remote Envoy proxies.
+package issuer
 
 import (
 	"bytes"
@@ -15,6 +14,7 @@ import (
 
 	"k8s.io/client-go/dynamic"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
 	"github.com/chancery-gateway/chancery/runtime/internal/secretdata"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 )
@@ -38,8 +38,8 @@ type Issuer struct {
 	publishedAt time.Time
 }
 
-// NewIssuer returns an issuer for the control plane behind a Service.
-func NewIssuer(client dynamic.Interface, namespace, service string, log *slog.Logger) *Issuer {
+// New returns an issuer for the control plane behind a Service.
+func New(client dynamic.Interface, namespace, service string, log *slog.Logger) *Issuer {
 	i := &Issuer{client: secretdata.Secret{Client: client, Namespace: namespace, Name: service + "-client"}}
 	i.authority = &webhook.Authority{
 		Client: client, Namespace: namespace, Name: service + "-ca", Log: log, Now: time.Now,
@@ -93,7 +93,7 @@ func (i *Issuer) ServerTLS() (*tls.Config, error) {
 	}
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(i.authority.Bundle())
-	config := MutualTLS(*pair, trusted)
+	config := fleet.MutualTLS(*pair, trusted)
 	config.VerifyConnection = func(s tls.ConnectionState) error {
 		if s.PeerCertificates[0].IsCA { // A TLSContext could refer to the CA's Secret.
 			return errors.New("the CA certificate is not a valid client certificate")
@@ -101,12 +101,4 @@ func (i *Issuer) ServerTLS() (*tls.Config, error) {
 		return nil
 	}
 	return config, nil
-}
-
-// MutualTLS returns the configuration for either end of a fleet connection.
-func MutualTLS(own tls.Certificate, trusted *x509.CertPool) *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS12, NextProtos: []string{"h2"}, Certificates: []tls.Certificate{own},
-		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: trusted, RootCAs: trusted,
-	}
 }

@@ -1,4 +1,4 @@
-package quarantine
+package evaluate_test
 
 import (
 	"context"
@@ -10,6 +10,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
@@ -18,27 +19,27 @@ import (
 	"github.com/chancery-gateway/chancery/xds/validator"
 )
 
-// chain is a compiler with its quarantine: what stands between a source and the traffic.
+// chain is a compiler with its fallbacks.
 type chain struct {
-	t *testing.T
-	q *Quarantine
-	c *translators.Compiler
-	s *snapshot.Snapshot
+	t        *testing.T
+	fallback *evaluate.Fallback
+	c        *translators.Compiler
+	s        *snapshot.Snapshot
 }
 
 const listener = `{"apiVersion":"getambassador.io/v3alpha1","kind":"Listener","metadata":{"name":"l","namespace":"app"},"spec":{"port":8080,"protocol":"HTTP","securityModel":"XFP","hostBinding":{"namespace":{"from":"ALL"}}}}`
 
-func newChain(t *testing.T, dir string, judge Judge) *chain {
+func newChain(t *testing.T, dir string, judge evaluate.Validator) *chain {
 	t.Helper()
-	o := Options{Dir: dir}
+	o := evaluate.FallbackOptions{Dir: dir}
 	if judge != nil {
-		o.Open = func(context.Context, *ir.Bootstrap) (Judge, error) { return judge, nil }
+		o.OpenValidator = func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { return judge, nil }
 	}
-	q, err := New(o)
+	fallback, err := evaluate.NewFallback(o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	c := &chain{t: t, q: q, c: translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{})}}), s: snapshot.Empty()}
+	c := &chain{t: t, fallback: fallback, c: translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{})}}), s: snapshot.Empty()}
 	return c
 }
 
@@ -47,8 +48,8 @@ func (c *chain) deliver(s *snapshot.Snapshot) (*translators.Result, []snapshot.D
 	c.t.Helper()
 	c.s = s
 	for range 10 {
-		r := c.c.Compile(c.q.Take(s))
-		p := c.q.Prove(c.t.Context(), s, r)
+		r := c.c.Compile(c.fallback.Substitute(s))
+		p := c.fallback.Decide(c.t.Context(), s, r)
 		if !p.Again {
 			return r, append(slices.Clone(r.Diagnostics), p.Findings...)
 		}
@@ -102,7 +103,7 @@ func about(ds []snapshot.Diagnostic, name string) (codes []string) {
 
 // TestFaultyForm: one bad edit takes no live route away, whichever rule of ours refuses it, with an Envoy to ask and without.
 func TestFaultyForm(t *testing.T) {
-	for _, judge := range []Judge{nil, &court{}} {
+	for _, judge := range []evaluate.Validator{nil, &court{}} {
 		for name, bad := range map[string]string{
 			"front end": `{"hostname":"*","prefix":"/new/","service":"a:99999"}`,
 			"header":    `{"hostname":"*","prefix":"/new/","service":"a","add_request_headers":{"x a":{"value":"y"}}}`,
@@ -122,10 +123,10 @@ func TestFaultyForm(t *testing.T) {
 					t.Errorf("served are %s: %v", got, ds)
 				}
 				said := about(ds, "a")
-				if len(said) < 2 || !slices.Contains(said, Faulty.ID) || c.q.Held() != 1 {
+				if len(said) < 2 || !slices.Contains(said, evaluate.CodePreviousServed.ID) || c.fallback.Held() != 1 {
 					t.Errorf("said is %v", ds)
 				}
-				if rest := about(ds, "c"); len(rest) == 0 || slices.Contains(rest, Faulty.ID) { // new: it simply loses
+				if rest := about(ds, "c"); len(rest) == 0 || slices.Contains(rest, evaluate.CodePreviousServed.ID) { // new: it simply loses
 					t.Errorf("said is %v", ds)
 				}
 				for _, d := range ds {
@@ -133,7 +134,7 @@ func TestFaultyForm(t *testing.T) {
 						t.Errorf("no field is named: %v", d)
 					}
 				}
-				if err := c.q.Save(); err != nil {
+				if err := c.fallback.Save(); err != nil {
 					t.Fatal(err)
 				}
 				bads := c.s
@@ -143,7 +144,7 @@ func TestFaultyForm(t *testing.T) {
 					t.Errorf("after a restart served are %s", routesOf(r))
 				}
 				r, ds = c.deliver(c.put(object("Mapping", "a", `{"hostname":"*","prefix":"/cured/","service":"a"}`)))
-				if got := routesOf(r); got != "/b2/ /cured/" || c.q.Held() != 0 || len(about(ds, "a")) > 0 {
+				if got := routesOf(r); got != "/b2/ /cured/" || c.fallback.Held() != 0 || len(about(ds, "a")) > 0 {
 					t.Errorf("cured: %s, %v", got, ds)
 				}
 				r, _ = c.deliver(c.put(object("Mapping", "a", bad)))
@@ -169,7 +170,7 @@ func TestUnreadableAtStart(t *testing.T) {
 	dir := t.TempDir()
 	c := newChain(t, dir, nil)
 	c.deliver(c.put(listener, object("Mapping", "a", `{"hostname":"*","prefix":"/a/","service":"a"}`)))
-	if err := c.q.Save(); err != nil {
+	if err := c.fallback.Save(); err != nil {
 		t.Fatal(err)
 	}
 	_, found := api.Decode([]byte(object("Mapping", "a", `{"hostname":"*","prefix":7}`)), snapshot.Source{}, nil)
@@ -180,7 +181,7 @@ func TestUnreadableAtStart(t *testing.T) {
 	s := later.put(listener).Derive(nil, nil, found)
 	for range 2 {
 		r, ds := later.deliver(s)
-		if got := routesOf(r); got != "/a/" || !slices.Contains(about(ds, "a"), Faulty.ID) {
+		if got := routesOf(r); got != "/a/" || !slices.Contains(about(ds, "a"), evaluate.CodePreviousServed.ID) {
 			t.Errorf("served are %s: %v", got, ds)
 		}
 	}
@@ -221,7 +222,7 @@ func TestReopen(t *testing.T) {
 	judge := patient{"large"}
 	c := newChain(t, "", nil)
 	opened := 0
-	c.q, _ = New(Options{Open: func(context.Context, *ir.Bootstrap) (Judge, error) { opened++; return judge, nil }})
+	c.fallback, _ = evaluate.NewFallback(evaluate.FallbackOptions{OpenValidator: func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { opened++; return judge, nil }})
 	mapping := func(name, prefix string) string {
 		return object("Mapping", name, fmt.Sprintf(`{"hostname":"*","prefix":"/%s/","service":"s"}`, prefix))
 	}
@@ -231,10 +232,10 @@ func TestReopen(t *testing.T) {
 		t.Fatalf("served are %s", got)
 	}
 	judge = patient{"old"}
-	c.q.Reopen()
+	c.fallback.Reopen()
 	c.c = translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{})}}) // as Pipeline.Renew does
 	r, ds := c.deliver(c.s)
-	if got := routesOf(r); got != "/b/ /large-a/ /large-c/" || opened != 2 || c.q.Held() != 0 {
+	if got := routesOf(r); got != "/b/ /large-a/ /large-c/" || opened != 2 || c.fallback.Held() != 0 {
 		t.Errorf("served are %s after %d judges: %v", got, opened, ds)
 	}
 }

@@ -1,4 +1,4 @@
-package quarantine
+package evaluate_test
 
 import (
 	"slices"
@@ -8,6 +8,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -63,20 +64,20 @@ func TestNewcomer(t *testing.T) {
 				if got := listenersOf(r); got != c.served {
 					t.Errorf("spoiled: listeners %q, want %q: %v", got, c.served, ds)
 				}
-				if got := about(ds, "ambassador"); len(got) == 0 || c.omitted != slices.Contains(got, Omitted.ID) || slices.Contains(got, Held.ID) {
+				if got := about(ds, "ambassador"); len(got) == 0 || c.omitted != slices.Contains(got, evaluate.CodeOmitted.ID) || slices.Contains(got, evaluate.CodeEnvoyRejected.ID) {
 					t.Errorf("said is %v", ds)
 				}
 				if got := restricted(r); got != (c.served != "" && !c.omitted) {
 					t.Errorf("access is restricted: %v", got)
 				}
-				if ask.q.Held() != 0 {
-					t.Errorf("%d objects are said to be in their last good form", ask.q.Held())
+				if ask.fallback.Held() != 0 {
+					t.Errorf("%d objects are said to be in their last good form", ask.fallback.Held())
 				}
 				if c.served == "" {
 					break
 				}
 			}
-			if err := ask.q.Save(); err != nil {
+			if err := ask.fallback.Save(); err != nil {
 				t.Fatal(err)
 			}
 			later := newChain(t, dir, patient{"spoiled"})
@@ -102,10 +103,10 @@ func TestNeverGood(t *testing.T) {
 			c.deliver(c.put(listener, object("Mapping", "b", `{"hostname":"*","prefix":"/b/","service":"b"}`)))
 			c.deliver(c.put(object("Mapping", "a", form)))
 			r, ds := c.deliver(c.put(object("Mapping", "a", `{"hostname":"*","prefix":"/x/(","prefix_regex":true,"service":"a"}`)))
-			if got := about(ds, "a"); routesOf(r) != "/b/" || len(got) == 0 || slices.Contains(got, Faulty.ID) || slices.Contains(got, Held.ID) {
+			if got := about(ds, "a"); routesOf(r) != "/b/" || len(got) == 0 || slices.Contains(got, evaluate.CodePreviousServed.ID) || slices.Contains(got, evaluate.CodeEnvoyRejected.ID) {
 				t.Errorf("served are %s: %v", routesOf(r), ds)
 			}
-			if c.q.Held() != 0 {
+			if c.fallback.Held() != 0 {
 				t.Error("it has a good form")
 			}
 		})

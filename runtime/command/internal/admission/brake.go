@@ -4,7 +4,7 @@ import (
 	"context"
 	"fmt"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/brake"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 

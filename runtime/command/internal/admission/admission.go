@@ -16,7 +16,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/internal/brake"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/quarantine"
@@ -245,7 +245,7 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 		if d.Missing != 0 || d.Object == o.Ref && d.Policy != "" && !d.Compiled && policies.Judged(o.GroupKind()) {
 			continue // reported already
 		}
-		if d.Severity == snapshot.Error && (webhook.OfOthers(d.Code) || q.Operation == "CREATE" && gatewayapi.ReportedInStatus(&d)) {
+		if d.Severity == snapshot.Error && (d.Code.Class.DependsOnOthers() || q.Operation == "CREATE" && gatewayapi.ReportedInStatus(&d)) {
 			d.Severity = snapshot.Warning
 		}
 		r.say(&d)

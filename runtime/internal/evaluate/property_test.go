@@ -1,4 +1,4 @@
-package quarantine
+package evaluate_test
 
 import (
 	"context"
@@ -80,7 +80,7 @@ func TestRandomEdits(t *testing.T) {
 				if step%20 != 19 {
 					continue
 				}
-				if err := c.q.Save(); err != nil {
+				if err := c.fallback.Save(); err != nil {
 					t.Fatal(err)
 				}
 				later := newChain(t, dir, strict{})

@@ -1,4 +1,4 @@
-package fleet
+package issuer
 
 import (
 	"crypto/tls"
@@ -10,6 +10,7 @@ import (
 
 	"k8s.io/client-go/dynamic"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
 	"github.com/chancery-gateway/chancery/runtime/internal/secretdata"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
@@ -26,7 +27,7 @@ func handshake(t *testing.T, i *Issuer, files map[string][]byte) error {
 	}
 	trusted := x509.NewCertPool()
 	trusted.AppendCertsFromPEM(files[BundleKey])
-	client := MutualTLS(pair, trusted)
+	client := fleet.MutualTLS(pair, trusted)
 	client.ServerName, client.Time, server.Time = "xds.default.svc", i.authority.Now, i.authority.Now
 	l, err := tls.Listen("tcp", "127.0.0.1:0", server)
 	if err != nil {
@@ -54,7 +55,7 @@ func TestRotation(t *testing.T) {
 	client, now := dynamic.NewForConfigOrDie(config), time.Now()
 	var replicas [2]*Issuer
 	for n := range replicas {
-		replicas[n] = NewIssuer(client, "default", "xds", slog.New(slog.DiscardHandler))
+		replicas[n] = New(client, "default", "xds", slog.New(slog.DiscardHandler))
 		replicas[n].authority.Now = func() time.Time { return now }
 	}
 	read := func(name string) map[string][]byte {

@@ -1,0 +1,47 @@
+// Package matchtext formats route matches for diagnostics and command output.
+package matchtext
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// Describe returns text such as `GET prefix /shop/, header x-user = "a"`.
+func Describe(m *ir.Match) string {
+	var parts []string
+	method := ""
+	for _, h := range m.Headers {
+		if h.Name == ":method" && h.Kind == ir.ValueExact && !h.Invert {
+			method = h.Value + " "
+			continue
+		}
+		parts = append(parts, "header "+value(h))
+	}
+	for _, q := range m.Query {
+		parts = append(parts, "query "+value(q))
+	}
+	if m.Fraction != nil {
+		parts = append(parts, fmt.Sprintf("%d of %d requests", m.Fraction.Numerator, m.Fraction.Denominator))
+	}
+	path := string(m.PathKind) + " " + m.Path
+	if m.IgnoreCase {
+		path += " (case-insensitive)"
+	}
+	return method + strings.Join(append([]string{path}, parts...), ", ")
+}
+
+func value(v ir.ValueMatch) string {
+	not := ""
+	if v.Invert {
+		not = "not "
+	}
+	switch v.Kind {
+	case ir.ValuePresent:
+		return not + v.Name
+	case ir.ValueExact:
+		return fmt.Sprintf("%s%s = %q", not, v.Name, v.Value)
+	}
+	return fmt.Sprintf("%s%s %s %q", not, v.Name, v.Kind, v.Value)
+}
