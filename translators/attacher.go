@@ -19,12 +19,6 @@ type Attacher interface {
 	Lower(o *snapshot.Object, v *snapshot.View) (*ir.Fragments, bool)
 }
 
-func (c *Compiler) beginAttach(x Extension, s *snapshot.Snapshot) {
-	if a, ok := x.(AttachingExtension); ok {
-		c.extended.attacher, c.extended.stale = a.Attach(s, c.options.FrontEnds, c.extended.attacher)
-	}
-}
-
 // lowerObject runs the Attacher or the object's front end.
 func (c *Compiler) lowerObject(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	if a := c.extended.attacher; a != nil {

@@ -6,19 +6,22 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
-// link links the edits and applies the RoutePolicies. It returns the number of routes to which they were applied again.
-func (c *Compiler) link(s *snapshot.Snapshot, edits []linker.Change) (attached int) {
-	for _, e := range edits {
-		c.attachments.Update(e.Old, e.New)
+func (c *Compiler) attachPolicies(x *compilation) {
+	r := c.attachments.Apply(x.Admitted, x.linked.Program, x.linked.Requests)
+	x.linked.Program, x.linked.Requests, x.Counts.Attached = r.Program, r.Requests, r.Attached
+	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
+}
+
+func (c *Compiler) guardWasmRoutes(x *compilation) {
+	if x.Program != x.linked.Program {
+		x.Program = c.attachments.GuardModuleRoutes(x.Admitted, x.Program)
 	}
-	c.linked = c.linker.Link(c.merge(edits))
-	r := c.attachments.Apply(s, c.linked.Program, c.linked.Requests)
-	c.linked.Program, c.linked.Requests = r.Program, r.Requests
-	c.linked.Diagnostics = append(slices.Clip(c.linked.Diagnostics), r.Diagnostics...)
-	return r.Attached
+}
+
+func (c *Compiler) rejectAmbiguous(x *compilation) {
+	x.update(c.attachments.RejectAmbiguous(x.Program))
 }
 
 // withholdPolicies records the RoutePolicies that admission or tenancy removed, and calls changed for each that differs from the

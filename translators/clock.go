@@ -14,10 +14,7 @@ type Expiring interface {
 
 // markExpired marks the objects whose translation the clock has outdated.
 func (c *Compiler) markExpired(mark func(snapshot.Ref)) {
-	now := time.Now()
-	if c.options.Now != nil {
-		now = c.options.Now()
-	}
+	now := c.options.Now()
 	for ref, expiry := range c.expiries {
 		if !now.Before(expiry) {
 			mark(ref)
@@ -27,7 +24,7 @@ func (c *Compiler) markExpired(mark func(snapshot.Ref)) {
 
 // expiry returns the earliest time at which the clock outdates a part of the last compile, or zero.
 func (c *Compiler) expiry() (earliest time.Time) {
-	if a, ok := c.options.Admitter.(Expiring); ok {
+	if a, ok := c.admitter.(Expiring); ok {
 		earliest = a.Expiry()
 	}
 	for _, expiry := range c.expiries {

@@ -9,6 +9,57 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// Endpoints is the fast path: when nothing but endpoints changed since the last snapshot, it brings those up to date past
+// all other stages and returns the endpoint resources that differ. ok is false when a Compile is needed instead.
+func (c *Compiler) Endpoints(s *snapshot.Snapshot) (changed []*ir.Resource, ok bool) {
+	c.admitting.Lock()
+	defer c.admitting.Unlock()
+	if !c.fresh() || c.tenancy != nil && (s.PodsListed() != c.given.PodsListed() || s.PodsRequested() != c.given.PodsRequested()) {
+		return nil, false
+	}
+	changes := s.Changes(c.given)
+	for _, ch := range changes {
+		k := ch.Ref().GroupKind()
+		if k != snapshot.KindEndpointSlice && k != snapshot.KindEndpoints || c.listed[k] > 0 || c.readers[ch.Ref()] != nil {
+			return nil, false
+		}
+		if slices.ContainsFunc(ch.Lookups(), func(r snapshot.Ref) bool { return c.readers[r] != nil }) {
+			return nil, false
+		}
+	}
+	e := &c.extended
+	if len(e.objects) > 0 {
+		put, gone := make([]*snapshot.Object, 0, len(changes)), []snapshot.Ref(nil)
+		for _, ch := range changes {
+			if ch.New != nil {
+				put = append(put, ch.New)
+			} else {
+				gone = append(gone, ch.Ref())
+			}
+		}
+		e.snapshot = e.snapshot.Derive(put, gone, s.Findings())
+		defer e.snapshot.Forget()
+	} else {
+		e.snapshot = s
+	}
+	c.given, s = s, e.snapshot
+	s, _ = c.admitter.Admit(s)
+	s = c.admitted(s, &Lowered{})
+	stale := touched(changes)
+	if c.tenancy != nil {
+		if s, _ = c.tenancy.Objects(e.snapshot, s); c.tenancy.Endpoints(changes, stale) {
+			return nil, false // only a compile reports diagnostics
+		}
+	}
+	for _, set := range c.endpoints.refresh(s, stale) {
+		if r, _ := envoy.EndpointResource(set); r != nil {
+			changed = append(changed, r)
+		}
+	}
+	c.last = s
+	return changed, true
+}
+
 // EndpointUpdates returns the endpoint resources of r's clusters that the changes affect, with the endpoints of a newer
 // snapshot. It may run concurrently with a compile. It leaves these to the compile of s:
 //   - a Service that has changed too, because its ports may no longer match its slices;

@@ -1,6 +1,7 @@
 package translators
 
 import (
+	"cmp"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,12 +12,24 @@ import (
 	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
-// Extender changes what the compiler makes, between its stages. The compiler asks; modules answer.
+// Extender changes what the compiler makes, between its passes.
 type Extender interface {
 	// Begin returns what holds from the start of one compile to its end; nil when nothing is to be changed.
 	Begin() Extension
 	// Fresh reports whether the last answers stand for a snapshot in which nothing but endpoints has changed.
 	Fresh() bool
+}
+
+// DryRunExtender is an Extender whose compiles leave a trace, such as the status of Wasm modules.
+type DryRunExtender interface {
+	// Aside returns an Extender with the same results that leaves no trace.
+	Aside() Extender
+}
+
+// PreviewExtender is an Extender that behaves differently in Compiler.Preview than in other dry runs.
+type PreviewExtender interface {
+	// Preview returns an Extender for compiling the intended configuration.
+	Preview() Extender
 }
 
 // Extension is an Extender during one compile. Its answers depend on what it is given; what is as before keeps its pointers.
@@ -133,13 +146,38 @@ type rewrittenResource struct {
 	shown, used bool
 }
 
+// noExtension is the Extender of a compiler without one, and the Extension of a compile without one.
+type noExtension struct{}
+
+func (noExtension) Begin() Extension                                                { return nil }
+func (noExtension) Fresh() bool                                                     { return true }
+func (noExtension) Lower(*snapshot.Snapshot, func(snapshot.GroupKind) bool) Lowered { return Lowered{} }
+func (noExtension) Refused(*ir.Resource, string) []snapshot.Diagnostic              { return nil }
+func (noExtension) End() [][]Written                                                { return nil }
+
+func (noExtension) Link(_ *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
+	return p, nil
+}
+
+func (noExtension) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []snapshot.Diagnostic) {
+	return set, nil
+}
+
+func (c *Compiler) wasmLower(x *compilation) {
+	x.extension = cmp.Or[Extension](c.extender.Begin(), noExtension{})
+	x.Admitted, x.generated = c.extend(x.extension, x.Snapshot)
+	x.report(x.generated.Diagnostics)
+	c.given = x.Snapshot
+}
+
+func (c *Compiler) wasmIR(x *compilation) { x.update(x.extension.Link(x.Admitted, x.Program)) }
+
+func (c *Compiler) wasmXDS(x *compilation) { x.report(c.rewrite(x.extension, x.Admitted, &x.output)) }
+
 // extend adds what the extension makes of objects of unknown kinds.
 func (c *Compiler) extend(x Extension, s *snapshot.Snapshot) (*snapshot.Snapshot, Lowered) {
 	e := &c.extended
-	var low Lowered
-	if x != nil {
-		low = x.Lower(s, func(k snapshot.GroupKind) bool { return c.byKind[k] != nil })
-	}
+	low := x.Lower(s, func(k snapshot.GroupKind) bool { return c.byKind[k] != nil })
 	if len(low.Objects) == 0 && len(e.objects) == 0 {
 		e.snapshot = s
 		return s, low
@@ -180,27 +218,6 @@ func (c *Compiler) extend(x Extension, s *snapshot.Snapshot) (*snapshot.Snapshot
 	c.findings.lower(now)
 	e.objects = now
 	return e.snapshot, low
-}
-
-// admitted drops what was made of objects that the policies refused.
-func (c *Compiler) admitted(s *snapshot.Snapshot, low *Lowered) *snapshot.Snapshot {
-	refused := func(o *snapshot.Object) bool { return s.Get(o.GroupKind(), o.Namespace, o.Name) == nil }
-	var gone []snapshot.Ref
-	for ref, o := range c.extended.objects {
-		if o.Parent != nil && refused(o.Parent) {
-			gone = append(gone, ref)
-		}
-	}
-	for ref := range low.Fragments {
-		if s.Get(ref.GroupKind(), ref.Namespace, ref.Name) == nil {
-			delete(low.Fragments, ref)
-		}
-	}
-	if len(gone) == 0 {
-		return s
-	}
-	slices.SortFunc(gone, snapshot.Ref.Compare)
-	return s.Derive(nil, gone, s.Findings())
 }
 
 // foreign returns the linker's changes for fragments that an extension made, in the order of the references.

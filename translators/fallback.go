@@ -1,8 +1,6 @@
 package translators
 
 import (
-	"maps"
-	"slices"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -39,21 +37,27 @@ type Authority interface {
 	Mutate(*snapshot.Object) *snapshot.Object
 }
 
-// Restrict makes later compiles pass the program through restrict just before the back end.
-func (c *Compiler) Restrict(restrict func(*ir.Program) *ir.Program) { c.restrict = restrict }
-
-// Preview returns a compiler with the same front ends, tenancy and Wasm modules that evaluates no policies and stops before
-// the back end. It passes the fragments of each object through adjust.
-func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Fragments) *Compiler {
-	o := Options{FrontEnds: c.options.FrontEnds, Grants: c.options.Grants}
-	if x, ok := c.options.Extender.(interface{ Preview() Extender }); ok {
-		o.Extender = x.Preview()
-	} else if x, ok := c.options.Extender.(interface{ Aside() Extender }); ok {
-		o.Extender = x.Aside()
+// Restrict makes later compiles pass the program through restrict just before the back end. nil restores the default.
+func (c *Compiler) Restrict(restrict func(*ir.Program) *ir.Program) {
+	switch {
+	case restrict != nil:
+		c.restrict = func(x *compilation) *ir.Program { return restrict(x.Program) }
+	case c.options.Guardrails != nil: // the caller handles denials
+		c.restrict = func(x *compilation) *ir.Program { return x.Program }
+	default: // a caller that supplies only an Admitter expects the compiler to enforce its policies
+		var closer ir.Rewriter[struct{}]
+		c.restrict = func(x *compilation) *ir.Program { return closer.CloseObjects(x.Program, deniedObjects(x.violations)) }
 	}
-	preview := New(o)
-	preview.preview = adjust
-	return preview
+}
+
+func (c *Compiler) failClosed(x *compilation) {
+	x.Intermediate.Unrestricted = x.Program
+	x.Program = c.restrict(x)
+}
+
+// CloseObjects returns the program with the routes, hosts and TCP chains of the objects closed.
+func CloseObjects(p *ir.Program, objects map[snapshot.Ref]bool) *ir.Program {
+	return new(ir.Rewriter[struct{}]).CloseObjects(p, objects)
 }
 
 // Admitter returns Options.Admitter.
@@ -61,7 +65,7 @@ func (c *Compiler) Admitter() Admitter { return c.options.Admitter }
 
 // Owner returns the Tenant of a namespace ("" for none) and whether it is a platform namespace.
 func (c *Compiler) Owner(namespace string) (tenant string, platform bool) {
-	a, ok := c.options.Admitter.(Authority)
+	a, ok := c.admitter.(Authority)
 	if !ok {
 		return "", false
 	}
@@ -72,7 +76,7 @@ func (c *Compiler) Owner(namespace string) (tenant string, platform bool) {
 
 // Mutate returns the object as the active policies would change it if they admitted it.
 func (c *Compiler) Mutate(o *snapshot.Object) *snapshot.Object {
-	a, ok := c.options.Admitter.(Authority)
+	a, ok := c.admitter.(Authority)
 	if !ok {
 		return o
 	}
@@ -104,15 +108,5 @@ func (c *Compiler) Generated(ref snapshot.Ref) (objects []*snapshot.Object) {
 
 // fresh reports whether policies and Wasm modules are unchanged since the last compile.
 func (c *Compiler) fresh() bool {
-	return (c.options.Admitter == nil || c.options.Admitter.Fresh()) && (c.options.Extender == nil || c.options.Extender.Fresh())
-}
-
-func (c *Compiler) listClosures() (out []ir.Closure) {
-	if len(c.closures) == 0 {
-		return nil
-	}
-	for _, ref := range slices.SortedFunc(maps.Keys(c.closures), snapshot.Ref.Compare) {
-		out = append(out, c.closures[ref]...)
-	}
-	return out
+	return c.admitter.Fresh() && c.extender.Fresh()
 }

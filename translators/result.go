@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -21,6 +22,12 @@ type FrontEnd interface {
 	// Ambient returns the fragments that follow from the input as a whole (synthesized hosts, probes, bootstrap); may be nil.
 	Ambient(v *snapshot.View) *ir.Fragments
 }
+
+var (
+	_ concurrentFrontEnd = (*emissary.FrontEnd)(nil)
+	_ owningFrontEnd     = (*emissary.FrontEnd)(nil)
+	_ redactor           = (*emissary.FrontEnd)(nil)
+)
 
 // Result is the outcome of one compile. Nothing in it changes afterwards.
 type Result struct {

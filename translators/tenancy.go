@@ -1,55 +1,68 @@
 package translators
 
 import (
-	"slices"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/confine"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // confineObjects removes the objects that exceed their tenant's grant from the admitted ones, and confines the fragments of Wasm
-// modules. It adds its diagnostics to low.
-func (c *Compiler) confineObjects(admitted *snapshot.Snapshot, low *Lowered) *snapshot.Snapshot {
-	if c.options.Grants == nil {
-		return admitted
-	}
+// modules.
+func (c *Compiler) confineObjects(x *compilation) {
 	if grants := c.options.Grants(); grants != c.tenancy.Grants() {
 		c.tenancy, c.grantsChanged = confine.New(grants, c.serves), true
 		c.linker.SetGrants(grants)
 	}
 	if c.tenancy == nil {
-		return admitted
+		return
 	}
-	out, rejected := c.tenancy.Objects(c.extended.snapshot, admitted)
-	fragments, confined := c.tenancy.ModuleFragments(low.Fragments)
-	low.Fragments, low.Diagnostics = fragments, slices.Concat(low.Diagnostics, rejected, confined)
-	return out
+	admitted, rejected := c.tenancy.Objects(c.extended.snapshot, x.Admitted)
+	fragments, confined := c.tenancy.ModuleFragments(x.generated.Fragments)
+	x.Admitted, x.generated.Fragments, x.Intermediate.Grants = admitted, fragments, c.tenancy.Grants()
+	x.report(rejected)
+	x.report(confined)
 }
 
-// confineBackends keeps the linked clusters of tenants within their grants, and returns warnings about their Services and
-// endpoints. It adds to stale the Services whose endpoint sets must be rebuilt for that.
-func (c *Compiler) confineBackends(changes []snapshot.Change, stale map[service]bool) []snapshot.Diagnostic {
+// confineBackends keeps the linked clusters of tenants within their grants, and warns about their Services and endpoints.
+// It marks as stale the Services whose endpoint sets must be rebuilt for that.
+func (c *Compiler) confineBackends(x *compilation) {
 	if grants := c.tenancy.Grants(); grants != c.endpoints.grants {
 		c.endpoints.grants = grants
 		for k := range c.endpoints.wanted {
-			stale[k] = true
+			x.stale[k] = true
 		}
 	}
 	if c.tenancy == nil {
-		return nil
+		return
 	}
-	c.linked.Program, c.linked.Requests = c.tenancy.Clusters(c.linked.Program, c.linked.Requests, changes)
-	c.tenancy.Endpoints(changes, stale)
-	return c.tenancy.BackendWarnings()
+	x.linked.Program, x.linked.Requests = c.tenancy.Clusters(x.linked.Program, x.linked.Requests, x.changes)
+	c.tenancy.Endpoints(x.changes, x.stale)
+	x.report(c.tenancy.BackendWarnings())
 }
+
+func (c *Compiler) confineProgram(x *compilation) {
+	if c.tenancy != nil {
+		x.update(c.tenancy.Program(x.linked.Program, x.Program))
+	}
+}
+
+func (c *Compiler) findIgnoredGuards(x *compilation) {
+	if c.tenancy != nil {
+		closures, found := c.tenancy.IgnoredGuards(c.extended.snapshot, x.Program)
+		x.Intermediate.Closures = append(x.Intermediate.Closures, closures...)
+		x.report(found)
+	}
+}
+
+// owningFrontEnd is implemented by a front end that can decide without a translation whether an object is meant for it.
+type owningFrontEnd interface{ Owns(*snapshot.Object) bool }
 
 // serves reports whether the object is meant for this installation, and not for another ambassador_id or GatewayClass.
 func (c *Compiler) serves(s *snapshot.Snapshot, o *snapshot.Object) bool {
 	switch front := c.byKind[o.GroupKind()].(type) {
 	case nil:
 		return false
-	case interface{ Owns(*snapshot.Object) bool }:
+	case owningFrontEnd:
 		return front.Owns(o)
 	default:
 		f := front.Lower(o, snapshot.NewView(s))

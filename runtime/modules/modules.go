@@ -122,6 +122,12 @@ func (m *Modules) wake() {
 	}
 }
 
+var (
+	_ translators.DryRunExtender     = (*Modules)(nil)
+	_ translators.PreviewExtender    = (*Modules)(nil)
+	_ translators.AttachingExtension = (*run)(nil)
+)
+
 // Fresh implements translators.Extender.
 func (m *Modules) Fresh() bool { return !m.stale.Load() && !m.looks.Load() }
 

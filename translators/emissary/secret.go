@@ -155,12 +155,15 @@ func parsePair(cert, key []byte) checkedPair {
 	if err != nil {
 		return checkedPair{code: codeTLSMaterial, text: "the key (tls.key) of Secret %s " + err.Error()}
 	}
-	public, ok := signer.Public().(interface{ Equal(crypto.PublicKey) bool })
+	public, ok := signer.Public().(comparableKey)
 	if !ok || !public.Equal(leaf.PublicKey) {
 		return checkedPair{code: codeTLSMismatch, text: "the key of Secret %s does not match its certificate"}
 	}
 	return checkedPair{notBefore: leaf.NotBefore, notAfter: leaf.NotAfter, names: leaf.DNSNames}
 }
+
+// comparableKey is implemented by all public keys of the standard library.
+type comparableKey interface{ Equal(crypto.PublicKey) bool }
 
 // parseCertificates checks a PEM chain and returns its first certificate.
 func parseCertificates(text []byte) (first *x509.Certificate, err error) {

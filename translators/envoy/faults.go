@@ -48,10 +48,13 @@ type violation interface {
 	Cause() error
 }
 
+// violations is the error of ValidateAll.
+type violations interface{ AllErrors() []error }
+
 func (f *faults) flatten(path string, err error) {
 	switch e := err.(type) {
 	case nil:
-	case interface{ AllErrors() []error }:
+	case violations:
 		for _, one := range e.AllErrors() {
 			f.flatten(path, one)
 		}

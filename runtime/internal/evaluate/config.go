@@ -41,13 +41,18 @@ type Config struct {
 // ForDryRun returns a configuration whose results leave no trace in the decision log or in the status of policies and Wasm modules.
 func (c Config) ForDryRun() Config {
 	c.Decided, c.Admitting = nil, nil
-	if x, ok := c.Extender.(interface{ Aside() translators.Extender }); ok {
+	if x, ok := c.Extender.(translators.DryRunExtender); ok {
 		c.Extender = x.Aside()
 	}
 	return c
 }
 
-var _ translators.Expiring = (*policies.Admitter)(nil)
+var (
+	_ translators.Authority     = (*policies.Admitter)(nil)
+	_ translators.Expiring      = (*policies.Admitter)(nil)
+	_ translators.LinkObserver  = (*policies.Admitter)(nil)
+	_ translators.RoundObserver = (*policies.Admitter)(nil)
+)
 
 // NewAdmitter returns the stage that evaluates policies.
 func (c Config) NewAdmitter() *policies.Admitter {

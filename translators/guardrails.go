@@ -21,20 +21,30 @@ type Guardrails interface {
 	Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic)
 }
 
-// merge passes the edits through Guardrails.Merge.
-func (c *Compiler) merge(edits []linker.Change) []linker.Change {
-	if c.options.Guardrails == nil {
-		return edits
-	}
-	changes := make([]ir.Change, len(edits))
-	for i, e := range edits {
+// LinkObserver is implemented by Guardrails that compare the program with its form before Wasm modules and tenancy changed it.
+type LinkObserver interface {
+	// SetLinked is called before each Check.
+	SetLinked(*ir.Program)
+}
+
+func (c *Compiler) merge(x *compilation) {
+	changes := make([]ir.Change, len(x.edits))
+	for i, e := range x.edits {
 		changes[i] = ir.Change(e)
 	}
-	edits = edits[:0]
-	for _, change := range c.options.Guardrails.Merge(changes, c.allFragments) {
-		edits = append(edits, linker.Change(change))
+	x.edits = x.edits[:0]
+	for _, change := range c.guardrails.Merge(changes, c.allFragments) {
+		x.edits = append(x.edits, linker.Change(change))
 	}
-	return edits
+}
+
+func (c *Compiler) checkGuardrails(x *compilation) {
+	if o, ok := c.guardrails.(LinkObserver); ok {
+		o.SetLinked(x.linked.Program)
+	}
+	x.Program, x.violations = c.guardrails.Check(x.Admitted, x.Program)
+	x.report(x.violations)
+	x.Intermediate.Guardrails = c.findings.place(x.Snapshot, slices.Clone(x.violations))
 }
 
 func (c *Compiler) allFragments(yield func(snapshot.Ref, *ir.Fragments) bool) {
@@ -48,19 +58,6 @@ func (c *Compiler) allFragments(yield func(snapshot.Ref, *ir.Fragments) bool) {
 			return
 		}
 	}
-}
-
-// CloseObjects returns the program with the routes, hosts and TCP chains of the objects closed.
-func CloseObjects(p *ir.Program, objects map[snapshot.Ref]bool) *ir.Program {
-	if len(objects) == 0 {
-		return p
-	}
-	closed := func(origins []ir.Origin) bool {
-		return slices.ContainsFunc(origins, func(ref ir.Origin) bool { return objects[ref] })
-	}
-	return p.Close(func(v *ir.VirtualHost, r *ir.Route) bool {
-		return closed(r.Origins) || closed(v.Origins) || r.Forward != nil && slices.ContainsFunc(r.Forward.Mirrors, func(m ir.Mirror) bool { return closed(m.Origins) })
-	}, func(_ *ir.Listener, chain *ir.FilterChain) bool { return chain.TCP != nil && closed(chain.Origins) })
 }
 
 func deniedObjects(diagnostics []snapshot.Diagnostic) map[snapshot.Ref]bool {

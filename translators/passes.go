@@ -1,0 +1,111 @@
+package translators
+
+import (
+	"slices"
+	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy"
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/linker"
+)
+
+// pipeline returns the passes of a compile, in order. docs/architecture.md describes each.
+func pipeline() []pass {
+	return []pass{
+		{"wasm-lower", (*Compiler).wasmLower, admitTime},
+		{"admit", (*Compiler).admit, admitTime},
+		{"confine-objects", (*Compiler).confineObjects, admitTime},
+		{"translate", (*Compiler).translateObjects, lowerTime},
+		{"merge", (*Compiler).merge, linkTime},
+		{"link", (*Compiler).link, linkTime},
+		{"attach-policies", (*Compiler).attachPolicies, linkTime},
+		{"confine-backends", (*Compiler).confineBackends, endpointsTime},
+		{"endpoints", (*Compiler).addEndpoints, endpointsTime},
+		{"wasm-ir", (*Compiler).wasmIR, emitTime},
+		{"guard-wasm-routes", (*Compiler).guardWasmRoutes, emitTime},
+		{"confine-program", (*Compiler).confineProgram, emitTime},
+		{"guardrails", (*Compiler).checkGuardrails, guardrailsTime},
+		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
+		{"fail-closed", (*Compiler).failClosed, emitTime},
+		{"reject-ambiguous", (*Compiler).rejectAmbiguous, emitTime},
+		{"emit", (*Compiler).emit, emitTime},
+		{"wasm-xds", (*Compiler).wasmXDS, emitTime},
+		{"report", (*Compiler).finish, emitTime},
+	}
+}
+
+// pass is one step of a compile. Its caches belong to the Compiler, and its input and output to the compilation.
+type pass struct {
+	name string
+	run  func(*Compiler, *compilation)
+	// timing selects the duration that includes the pass.
+	timing func(*Timings) *time.Duration
+}
+
+func admitTime(t *Timings) *time.Duration      { return &t.Admit }
+func lowerTime(t *Timings) *time.Duration      { return &t.Lower }
+func linkTime(t *Timings) *time.Duration       { return &t.Link }
+func endpointsTime(t *Timings) *time.Duration  { return &t.Endpoints }
+func guardrailsTime(t *Timings) *time.Duration { return &t.Guardrails }
+func emitTime(t *Timings) *time.Duration       { return &t.Emit }
+
+func (c *Compiler) omit(names ...string) {
+	c.passes = slices.DeleteFunc(c.passes, func(p pass) bool { return slices.Contains(names, p.name) })
+}
+
+// compilation is one compile in progress: its result so far, and the values that passes hand to later ones.
+type compilation struct {
+	*Result
+	extension Extension
+	generated Lowered
+	// changes are those of the admitted objects, edits those of their fragments, and stale the Services with changed endpoints.
+	changes []snapshot.Change
+	edits   []linker.Change
+	stale   map[service]bool
+	// linked holds the program until the endpoints pass. Later passes change Result.Program, and some compare the two.
+	linked linker.Linked
+	output envoy.Output
+	// denials come from the Admitter, and violations from the Guardrails. found has the arguments of report.
+	denials, violations, found []snapshot.Diagnostic
+}
+
+func (x *compilation) report(found []snapshot.Diagnostic) { x.found = append(x.found, found...) }
+
+func (x *compilation) update(p *ir.Program, found []snapshot.Diagnostic) {
+	x.Program = p
+	x.report(found)
+}
+
+func (c *Compiler) link(x *compilation) {
+	x.linked = c.linker.Link(x.edits)
+	x.Counts.Linked = x.linked.Groups
+}
+
+func (c *Compiler) addEndpoints(x *compilation) {
+	x.Program, x.endpointRequests = x.linked.Program, x.linked.Requests
+	x.Program.EndpointSets = c.endpoints.update(x.Admitted, x.linked.Requests, x.stale)
+	x.Counts.EndpointSets = c.endpoints.made
+}
+
+func (c *Compiler) emit(x *compilation) {
+	x.output = c.emitter.Emit(x.Program)
+	x.Intermediate.Degraded = c.emitter.Degraded(x.Program)
+}
+
+func (c *Compiler) finish(x *compilation) {
+	x.Written = x.extension.End()
+	x.Resources, x.Changed, x.Counts.Emitted = x.output.Resources, x.output.Changed, x.output.Emitted
+	fromSources := x.Snapshot.Findings()
+	if x.generated.Answered != nil {
+		fromSources = slices.DeleteFunc(slices.Clone(fromSources), x.generated.Answered)
+	}
+	c.statuses.refuse(x.linked.Refused)
+	c.statuses.keepAway(x.linked.RefusedRoutes)
+	x.Statuses, x.Intermediate.Expiry = c.statuses.list(), c.expiry()
+	x.Diagnostics = c.findings.list(x.Snapshot, x.changes, fromSources, x.denials, x.found, x.linked.Diagnostics, x.output.Diagnostics)
+	c.last = x.Admitted
+	if c.extended.snapshot != x.Snapshot {
+		c.extended.snapshot.Forget()
+	}
+}
