@@ -26,7 +26,7 @@ type httpPlan struct {
 var misdirected = &ir.Route{Name: "misdirected", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 421}}
 
 // closed answers for a host that must not be served.
-var closed = &ir.Route{Name: "closed", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 503}}
+var closed = (&ir.Route{Name: "closed", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}).Closed(503, true)
 
 // tlsIdentity is equal for hosts that may share connections: equal certificate and settings.
 func tlsIdentity(t *ir.DownstreamTLS) string {

@@ -29,22 +29,34 @@ func (s *Stage) RejectAmbiguous(p *ir.Program) (*ir.Program, []snapshot.Diagnost
 		limit = cmp.Or(p.Bootstrap.RegexMaxSize, limit)
 	}
 	if limit != s.regexSize {
-		s.regexSize, s.ambiguous = limit, nil
+		s.regexSize, s.ambiguous = limit, ir.Rewriter[rejections]{}
 	}
-	shared := map[listKey]routeTable{}
-	return s.ambiguous.apply(p, func(h *ir.VirtualHost, last map[*ir.Route]*ir.Route) routeTable {
-		first := slices.IndexFunc(h.Routes, isProtected)
-		if first < 0 {
-			return routeTable{routes: h.Routes}
+	var diagnostics []snapshot.Diagnostic
+	shared := map[listKey]rejections{}
+	p = s.ambiguous.Routes(p, func(t *ir.RouteTable[rejections]) {
+		if t.Changed && slices.ContainsFunc(t.Routes, isProtected) {
+			key := listKey{first: &t.Routes[0], length: len(t.Routes)}
+			if _, ok := shared[key]; !ok {
+				shared[key] = rejectAmbiguous(t.Routes, t.State.derived, limit)
+			}
+			t.State, t.Routes = shared[key], shared[key].routes
+		} else if t.Changed {
+			t.State = rejections{}
 		}
-		key := listKey{first: &h.Routes[0], length: len(h.Routes)}
-		if _, ok := shared[key]; !ok {
-			shared[key] = rejectAmbiguous(h.Routes, first, last, limit)
-		}
-		return shared[key]
+		diagnostics = append(diagnostics, t.State.diagnostics...)
 	})
+	return p, snapshot.SortDiagnostics(diagnostics)
 }
 
+// rejections is the result of RejectAmbiguous for one list of routes.
+type rejections struct {
+	routes []*ir.Route
+	// derived maps protected routes to the routes that reject their other spellings.
+	derived     map[*ir.Route]*ir.Route
+	diagnostics []snapshot.Diagnostic
+}
+
+// isClosed is narrower than Rejects: other client errors, such as the linker's 404 and 421, protect nothing.
 func isClosed(r *ir.Route) bool {
 	return r.Direct != nil && (r.Direct.Status == http.StatusForbidden || r.Direct.Status >= http.StatusInternalServerError)
 }
@@ -58,10 +70,10 @@ func isProtected(r *ir.Route) bool {
 		(!matchesAllPaths(m) || slices.ContainsFunc(m.Headers, isHostName))
 }
 
-// rejectAmbiguous inserts each rejection before the first route that would forward its requests. first is the first protected route.
-func rejectAmbiguous(routes []*ir.Route, first int, last map[*ir.Route]*ir.Route, limit uint32) routeTable {
-	t := routeTable{routes: routes, derived: map[*ir.Route]*ir.Route{}}
-	index, before := indexRoutes(routes, first+1), map[int][]*ir.Route{}
+// rejectAmbiguous inserts each rejection before the first route that would forward its requests.
+func rejectAmbiguous(routes []*ir.Route, last map[*ir.Route]*ir.Route, limit uint32) rejections {
+	t := rejections{routes: routes, derived: map[*ir.Route]*ir.Route{}}
+	index, before := indexRoutes(routes, slices.IndexFunc(routes, isProtected)+1), map[int][]*ir.Route{}
 	for i, r := range routes {
 		if !isProtected(r) {
 			continue

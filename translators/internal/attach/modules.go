@@ -15,11 +15,17 @@ func (s *Stage) GuardModuleRoutes(objects *snapshot.Snapshot, program *ir.Progra
 		return program
 	}
 	p := &pass{Stage: s, snapshot: objects}
-	program, _ = s.modules.apply(program, func(h *ir.VirtualHost, _ map[*ir.Route]*ir.Route) routeTable {
-		inherited := p.inheritedLayers(p.parentOf(h))
-		return routeTable{routes: replace(h.Routes, func(r *ir.Route) *ir.Route { return p.guardModuleRoute(h, r, inherited) })}
+	return s.modules.Routes(program, func(t *ir.RouteTable[int]) {
+		if !t.Changed && t.State == s.updates {
+			return
+		}
+		inherited := p.inheritedLayers(p.parentOf(t.Host))
+		routes := ir.Replace(t.Host.Routes, func(r *ir.Route) *ir.Route { return p.guardModuleRoute(t.Host, r, inherited) })
+		t.State = s.updates
+		if t.Changed || !reflect.DeepEqual(routes, t.Routes) { // a change of other hosts' policies leaves the pointers alone
+			t.Routes = routes
+		}
 	})
-	return program
 }
 
 func (p *pass) guardModuleRoute(h *ir.VirtualHost, r *ir.Route, inherited []layer) *ir.Route {

@@ -40,7 +40,7 @@ func (p *pass) attach(r *ir.Route, layers []layer) *attachedRoute {
 func withGuards(r *ir.Route, layers []layer) *attachedRoute {
 	a := &attachedRoute{layers: layers}
 	if slices.ContainsFunc(layers, func(l layer) bool { return l.Closed }) {
-		a.route = &ir.Route{Name: r.Name, Match: r.Match, Direct: &ir.DirectResponse{Status: http.StatusServiceUnavailable}, Origins: r.Origins}
+		a.route = r.Closed(http.StatusServiceUnavailable, false)
 		a.route.Policies = policiesOf(layers, true)
 		return a
 	}

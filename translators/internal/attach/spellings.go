@@ -1,7 +1,6 @@
 package attach
 
 import (
-	"cmp"
 	"fmt"
 	"net/http"
 	"regexp"
@@ -48,11 +47,11 @@ func ambiguousRoute(m ir.Match, limit uint32) *ir.Route {
 		m.Headers = append(m.Headers, ir.ValueMatch{Name: host.Name, Kind: ir.ValueRegex, Value: pattern})
 	}
 	m.Fraction = nil
-	return &ir.Route{Name: ir.AmbiguousRouteName, Own: true, Match: m, Direct: &ir.DirectResponse{Status: http.StatusForbidden}, Origins: []ir.Origin{}}
+	return (&ir.Route{Name: ir.AmbiguousRouteName, Match: m, Origins: []ir.Origin{}}).Closed(http.StatusForbidden, true)
 }
 
 func matchesAllPaths(m *ir.Match) bool {
-	return cmp.Or(m.Path, "/") == "/" && (m.PathKind == ir.PathPrefix || m.PathKind == ir.PathSegments)
+	return (&ir.Match{PathKind: m.PathKind, Path: m.Path}).Covers(&ir.Match{PathKind: ir.PathPrefix, Path: "/"})
 }
 
 // isHostName reports whether the condition names a host without a specific port.

@@ -24,17 +24,19 @@ type Stage struct {
 
 	routes map[routeKey]*attachedRoute
 	last   generation
+	tables ir.Rewriter[struct{}]
 
-	// modules and ambiguous cache GuardModuleRoutes and RejectAmbiguous. The latter depends on regexSize.
-	modules, ambiguous rewriter
-	regexSize          uint32
+	// modules caches GuardModuleRoutes. Its state is the value of updates, which counts the changes of byTarget.
+	modules ir.Rewriter[int]
+	updates int
+	// ambiguous caches RejectAmbiguous for one regexSize.
+	ambiguous ir.Rewriter[rejections]
+	regexSize uint32
 }
 
-// generation maps the nodes of one linked program to their results, so that unchanged nodes keep their pointers.
+// generation holds the results for one linked program, so that unchanged routes and clusters keep their pointers.
 type generation struct {
 	lists    map[listKey]*attachedList
-	hosts    map[*ir.VirtualHost]*ir.VirtualHost
-	configs  map[*ir.RouteConfig]*ir.RouteConfig
 	backends map[string]*backend
 }
 
@@ -101,10 +103,10 @@ type pass struct {
 // Apply returns the linked program with the policies applied. objects are the admitted objects, and requests are the linker's.
 func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests []*ir.EndpointRequest) Result {
 	if s.changed {
-		s.modules = nil
+		s.updates++
 	}
 	if len(s.byTarget) == 0 {
-		s.routes, s.last = nil, generation{}
+		s.routes, s.last, s.tables = nil, generation{}, ir.Rewriter[struct{}]{}
 		return Result{Program: linked, Requests: requests}
 	}
 	var revision any
@@ -114,12 +116,9 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 	if s.routes == nil || revision != s.revision {
 		s.routes, s.revision, s.changed = make(map[routeKey]*attachedRoute, len(s.byTarget)), revision, true
 	}
-	out := *linked
-	p := &pass{Stage: s, snapshot: objects, linked: linked, result: Result{Program: &out, Requests: requests}, next: generation{
-		make(map[listKey]*attachedList, len(s.last.lists)), make(map[*ir.VirtualHost]*ir.VirtualHost, len(s.last.hosts)),
-		make(map[*ir.RouteConfig]*ir.RouteConfig, len(s.last.configs)), make(map[string]*backend, len(s.last.backends)),
-	}}
-	out.RouteConfigs = replace(linked.RouteConfigs, p.config)
+	p := &pass{Stage: s, snapshot: objects, linked: linked, result: Result{Requests: requests},
+		next: generation{make(map[listKey]*attachedList, len(s.last.lists)), make(map[string]*backend, len(s.last.backends))}}
+	p.result.Program = s.tables.Routes(new(*linked), func(t *ir.RouteTable[struct{}]) { t.Routes = p.list(t.Host.Routes, p.parentOf(t.Host)) })
 	maps.DeleteFunc(s.routes, func(_ routeKey, a *attachedRoute) bool {
 		if !a.used {
 			return true
@@ -137,52 +136,6 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 	return p.result
 }
 
-// replace maps a list, and returns the list itself if no element changes.
-func replace[T any](list []*T, f func(*T) *T) []*T {
-	out := list
-	for i, node := range list {
-		if replacement := f(node); replacement != node {
-			if &out[0] == &list[0] {
-				out = slices.Clone(list)
-			}
-			out[i] = replacement
-		}
-	}
-	return out
-}
-
-func equal[T any](a, b []*T) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
-}
-
-func (p *pass) config(c *ir.RouteConfig) *ir.RouteConfig {
-	hosts := replace(c.VirtualHosts, p.host)
-	if equal(hosts, c.VirtualHosts) {
-		return c
-	}
-	out := p.last.configs[c]
-	if out == nil || !equal(hosts, out.VirtualHosts) {
-		out = new(*c)
-		out.VirtualHosts = hosts
-	}
-	p.next.configs[c] = out
-	return out
-}
-
-func (p *pass) host(h *ir.VirtualHost) *ir.VirtualHost {
-	routes := p.list(h.Routes, p.parentOf(h))
-	if equal(routes, h.Routes) {
-		return h
-	}
-	out := p.last.hosts[h]
-	if out == nil || !equal(routes, out.Routes) {
-		out = new(*h)
-		out.Routes = routes
-	}
-	p.next.hosts[h] = out
-	return out
-}
-
 func (p *pass) list(routes []*ir.Route, parent parent) []*ir.Route {
 	if !slices.ContainsFunc(routes, func(r *ir.Route) bool { return !r.Own }) {
 		return routes
@@ -195,7 +148,7 @@ func (p *pass) list(routes []*ir.Route, parent parent) []*ir.Route {
 	if l == nil || p.changed {
 		l = &attachedList{}
 		inherited := p.inheritedLayers(parent)
-		l.routes = replace(routes, func(r *ir.Route) *ir.Route {
+		l.routes = ir.Replace(routes, func(r *ir.Route) *ir.Route {
 			layers := p.layers(r, inherited)
 			if len(layers) == 0 {
 				return r
