@@ -3,6 +3,7 @@ package confine
 import (
 	"cmp"
 	"fmt"
+	"net/http"
 	"regexp"
 	"slices"
 	"strings"
@@ -185,7 +186,7 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 			return
 		}
 		closed := *f
-		closed.Route = unavailable(f.Route)
+		closed.Route = f.Route.Closed(http.StatusServiceUnavailable, false)
 		f = &closed
 	}
 	if unchanged(regions, host) {

@@ -51,24 +51,17 @@ func pathCondition(prefix string) ir.ValueMatch {
 
 // below reports whether every path that m matches is below the prefix.
 func below(m *ir.Match, prefix string) bool {
-	literal := m.PathKind != ir.PathRegex && !m.IgnoreCase
-	return literal && (strings.HasPrefix(m.Path, prefix+"/") || m.Path == prefix && m.PathKind != ir.PathPrefix) ||
-		slices.Contains(m.Headers, pathCondition(prefix))
+	return (&ir.Match{PathKind: ir.PathSegments, Path: prefix}).Covers(m) || slices.Contains(m.Headers, pathCondition(prefix))
 }
 
-// reaches reports whether m may match a path below the prefix.
+// reaches reports whether m may match a path below the prefix. It reads segments as a string prefix, so that a rule for "/sh"
+// under a grant of "/shop" is narrowed to nothing. Rejecting the rule would also stop the object's other rules.
 func reaches(m *ir.Match, prefix string) bool {
-	start := m.Path
-	if m.PathKind == ir.PathRegex {
-		re, err := regexp.Compile(m.Path)
-		if err != nil {
-			return true
-		}
-		start, _ = re.LiteralPrefix()
-	} else if m.IgnoreCase {
-		start, prefix = strings.ToLower(start), strings.ToLower(prefix)
+	wider := *m
+	if m.PathKind == ir.PathSegments {
+		wider.PathKind = ir.PathPrefix
 	}
-	return strings.HasPrefix(start+"/", prefix+"/") || m.PathKind != ir.PathExact && strings.HasPrefix(prefix, start)
+	return wider.MayOverlap(&ir.Match{PathKind: ir.PathSegments, Path: prefix})
 }
 
 // anyPortCondition matches a granted host with an optional port. It does not allow a trailing dot, because such a request selects

@@ -1,6 +1,7 @@
 package confine
 
 import (
+	"net/http"
 	"reflect"
 	"slices"
 
@@ -57,7 +58,7 @@ func (p *programPass) confineModuleRoute(h *confinedHost, r *ir.Route, owner ten
 		use := backendUse{origin, cluster}
 		v := p.checkBackend(use)
 		if h.backends[use] = v; v.code != nil {
-			h.diagnostics, r = append(h.diagnostics, p.moduleDiagnostic(origin, &v)), unavailable(r)
+			h.diagnostics, r = append(h.diagnostics, p.moduleDiagnostic(origin, &v)), r.Closed(http.StatusServiceUnavailable, false)
 		}
 	}
 	if matchChecked {

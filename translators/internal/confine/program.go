@@ -10,16 +10,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// hostName identifies a virtual host between compiles.
-type hostName struct{ config, host string }
-
 // hostInput is a virtual host and its version before Wasm modules ran, which is nil if they added it.
 type hostInput struct{ host, linked *ir.VirtualHost }
 
 // confinedHost is the cached result for one virtual host.
 type confinedHost struct {
 	hostInput
-	result      *ir.VirtualHost
+	routes      []*ir.Route
 	diagnostics []snapshot.Diagnostic
 	// backends are the decisions about clusters that the result depends on.
 	backends map[backendUse]violation
@@ -37,45 +34,24 @@ type programPass struct {
 // Program removes the routes of unassigned namespaces from the tenants' hosts, and confines the changes of Wasm modules to
 // tenants' routes and clusters. linked is the program before those changes. Unchanged nodes keep their pointers.
 func (s *Stage) Program(linked, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
-	out := *p
-	pass := &programPass{Stage: s, linked: linked, program: &out}
+	pass := &programPass{Stage: s, linked: linked, program: new(*p)}
 	if p != linked {
 		pass.confineClusters()
 	}
-	configs, hosts := make(map[*ir.RouteConfig]*ir.RouteConfig, len(s.configs)), make(map[hostName]*confinedHost, len(s.hosts))
-	out.RouteConfigs = slices.Clone(p.RouteConfigs)
-	for i, config := range p.RouteConfigs {
-		before := find(linked.RouteConfigs, config.Name, func(c *ir.RouteConfig) string { return c.Name })
-		confined := *config
-		confined.VirtualHosts = slices.Clone(config.VirtualHosts)
-		for j, host := range config.VirtualHosts {
-			input := hostInput{host: host}
-			if before == config {
-				input.linked = host
-			} else if before != nil {
-				input.linked = find(before.VirtualHosts, host.Name, func(h *ir.VirtualHost) string { return h.Name })
-			}
-			name := hostName{config.Name, host.Name}
-			h := pass.confineHost(input, s.hosts[name])
-			hosts[name], confined.VirtualHosts[j] = h, h.result
-			pass.diagnostics = append(pass.diagnostics, h.diagnostics...)
+	out := s.tables.Routes(pass.program, func(t *ir.RouteTable[*confinedHost]) {
+		input := hostInput{t.Host, t.Host}
+		if before := find(linked.RouteConfigs, t.Config.Name, func(c *ir.RouteConfig) string { return c.Name }); before == nil {
+			input.linked = nil
+		} else if before != t.Config {
+			input.linked = find(before.VirtualHosts, t.Host.Name, func(h *ir.VirtualHost) string { return h.Name })
 		}
-		if !slices.Equal(confined.VirtualHosts, config.VirtualHosts) {
-			out.RouteConfigs[i] = &confined
-			if last := s.configs[config]; last != nil && slices.Equal(last.VirtualHosts, confined.VirtualHosts) {
-				out.RouteConfigs[i] = last
-			}
-			configs[config] = out.RouteConfigs[i]
-		}
-	}
-	s.configs, s.hosts = configs, hosts
-	if len(configs) == 0 {
-		out.RouteConfigs = p.RouteConfigs
-	}
+		t.State = pass.confineHost(input, t.State)
+		t.Routes, pass.diagnostics = t.State.routes, append(pass.diagnostics, t.State.diagnostics...)
+	})
 	if !s.grants.Enforced() {
 		return p, pass.diagnostics
 	}
-	return &out, pass.diagnostics
+	return out, pass.diagnostics
 }
 
 // find returns the node with the name from a sorted list, or nil.
@@ -104,34 +80,33 @@ func (p *programPass) confineHost(input hostInput, last *confinedHost) *confined
 		return last
 	}
 	host := input.host
-	h := &confinedHost{hostInput: input, result: host, backends: map[backendUse]violation{}, excluded: map[*ir.Route]*ir.Route{}}
+	h := &confinedHost{hostInput: input, backends: map[backendUse]violation{}, excluded: map[*ir.Route]*ir.Route{}}
 	var reusable map[*ir.Route]*ir.Route
 	if last != nil && slices.Equal(last.host.Domains, host.Domains) {
 		reusable = last.excluded
 	}
 	originals := input.originals()
-	routes := make([]*ir.Route, 0, len(host.Routes))
+	h.routes = make([]*ir.Route, 0, len(host.Routes))
 	for _, r := range host.Routes {
 		switch owner := p.ownerOf(r.Origins); {
 		case owner.Platform:
-			routes = append(routes, r)
+			h.routes = append(h.routes, r)
 		case owner.Tenant == nil:
 			copied, ok := reusable[r]
 			if !ok {
 				copied = p.excludeTenants(host, r)
 			}
 			if h.excluded[r] = copied; copied != nil {
-				routes = append(routes, copied)
+				h.routes = append(h.routes, copied)
 			}
 		case host == input.linked && p.foreign[r.Origins[0]].in == nil:
-			routes = append(routes, r)
+			h.routes = append(h.routes, r)
 		default:
-			routes = append(routes, p.confineModuleRoute(h, r, owner, host == input.linked || sameMatch(originals[r.Name], r))...)
+			h.routes = append(h.routes, p.confineModuleRoute(h, r, owner, host == input.linked || sameMatch(originals[r.Name], r))...)
 		}
 	}
-	if !slices.Equal(routes, host.Routes) {
-		confined := *host
-		confined.Routes, h.result = routes, &confined
+	if slices.Equal(h.routes, host.Routes) {
+		h.routes = host.Routes // virtual hosts share these lists
 	}
 	return h
 }

@@ -62,8 +62,3 @@ func (r referrer) checkSecret(s *ir.Secret) *violation {
 	}
 	return nil
 }
-
-// unavailable returns a route that answers the requests of r with 503, so that they do not fall through to a wider route.
-func unavailable(r *ir.Route) *ir.Route {
-	return &ir.Route{Name: r.Name, Match: r.Match, Direct: &ir.DirectResponse{Status: 503}, Origins: r.Origins}
-}

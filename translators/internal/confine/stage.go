@@ -25,8 +25,7 @@ type Stage struct {
 	diagnostics []snapshot.Diagnostic
 
 	foreign map[snapshot.Ref]foreignFragments
-	configs map[*ir.RouteConfig]*ir.RouteConfig
-	hosts   map[hostName]*confinedHost
+	tables  ir.Rewriter[*confinedHost]
 
 	pins  pins
 	audit audit
