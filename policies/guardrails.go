@@ -42,6 +42,7 @@ type guardrails struct {
 	quarantined int
 	diagnostics []snapshot.Diagnostic
 	closed      map[effective.Node]bool
+	closer      ir.Rewriter[struct{}]
 }
 
 // routeDecision holds the evaluations of one source object's routes and hosts.
@@ -161,8 +162,12 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 	}
 	a.askTenantsAboutRoutes(pending)
 	a.reportRoutes(pending)
-	if len(g.closed) > 0 {
-		p = p.Close(func(_ *ir.VirtualHost, r *ir.Route) bool { return g.closed[effective.Node{Route: r}] },
+	if len(g.closed) == 0 {
+		g.closer = ir.Rewriter[struct{}]{}
+	} else {
+		p = g.closer.Close(p, func(_ *ir.RouteConfig, _ *ir.VirtualHost, r *ir.Route) bool {
+			return g.closed[effective.Node{Route: r}]
+		},
 			func(l *ir.Listener, c *ir.FilterChain) bool {
 				return g.closed[effective.Node{Service: l.Service, Port: l.Port, Chain: c.Name}]
 			})

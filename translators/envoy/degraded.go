@@ -60,7 +60,8 @@ func (d Degraded) Apply(p *ir.Program) *ir.Program {
 		replacements[r] = nil
 	}
 	for _, r := range d.Closed {
-		replacements[r] = &ir.Route{Name: r.Name, Match: r.Match, Origins: r.Origins, Policies: r.Policies, Direct: &ir.DirectResponse{Status: http.StatusServiceUnavailable}}
+		replacements[r] = r.Closed(http.StatusServiceUnavailable, false)
+		replacements[r].Policies = r.Policies
 	}
 	route := func(r *ir.Route) *ir.Route {
 		if replacement, ok := replacements[r]; ok {
@@ -68,36 +69,14 @@ func (d Degraded) Apply(p *ir.Program) *ir.Program {
 		}
 		return r
 	}
-	chain := func(c *ir.FilterChain) *ir.FilterChain {
-		if slices.Contains(d.OmittedChains, c) {
-			return nil
+	omitted := func(c *ir.FilterChain) bool { return slices.Contains(d.OmittedChains, c) }
+	var w ir.Rewriter[struct{}]
+	p = w.Routes(p, func(t *ir.RouteTable[struct{}]) { t.Routes = ir.Replace(t.Routes, route) })
+	return w.Listeners(p, func(l *ir.Listener) *ir.Listener {
+		if slices.ContainsFunc(l.Chains, omitted) {
+			l = new(*l)
+			l.Chains = slices.DeleteFunc(slices.Clone(l.Chains), omitted)
 		}
-		return c
-	}
-	host := replacing(func(v *ir.VirtualHost) *[]*ir.Route { return &v.Routes }, route)
-	config := replacing(func(c *ir.RouteConfig) *[]*ir.VirtualHost { return &c.VirtualHosts }, host)
-	listener := replacing(func(l *ir.Listener) *[]*ir.FilterChain { return &l.Chains }, chain)
-	p = replacing(func(p *ir.Program) *[]*ir.RouteConfig { return &p.RouteConfigs }, config)(p)
-	return replacing(func(p *ir.Program) *[]*ir.Listener { return &p.Listeners }, listener)(p)
-}
-
-// replacing returns a function that replaces a node's children and drops those that become nil. It copies only nodes that change.
-func replacing[Node, Child any](children func(*Node) *[]*Child, replace func(*Child) *Child) func(*Node) *Node {
-	return func(node *Node) *Node {
-		var list []*Child
-		for i, child := range *children(node) {
-			if replacement := replace(child); replacement != child {
-				if list == nil {
-					list = slices.Clone(*children(node))
-				}
-				list[i] = replacement
-			}
-		}
-		if list == nil {
-			return node
-		}
-		clone := *node
-		*children(&clone) = slices.DeleteFunc(list, func(c *Child) bool { return c == nil })
-		return &clone
-	}
+		return l
+	})
 }

@@ -71,9 +71,9 @@ type Closer struct {
 	chains   []closing
 	// coarse holds the closings whose exact match the back end or Envoy rejected.
 	coarse map[string]bool
-	// patched caches the result for each node, so that unchanged nodes keep their pointers.
-	patched, previous map[patchKey]any
-	added             map[*ir.Route]string
+	// added maps the routes that the last Apply added to the ids of their closings. The rewriter holds them by virtual host.
+	added    map[*ir.Route]string
+	rewriter ir.Rewriter[map[*ir.Route]string]
 }
 
 // Set replaces the widenings to close. Omitted are the routes that could not be emitted from the last result of Apply; one that
@@ -95,7 +95,7 @@ func (c *Closer) Set(widenings []Widening, omitted []*ir.Route) (changed bool) {
 	if maps.Equal(coarse, c.coarse) {
 		return false
 	}
-	*c = Closer{closings: closings, coarse: coarse, tables: map[tableName]map[string][]closing{}, added: map[*ir.Route]string{}}
+	*c = Closer{closings: closings, coarse: coarse, tables: map[tableName]map[string][]closing{}}
 	for _, id := range slices.Sorted(maps.Keys(closings)) {
 		x := closings[id]
 		if x.listener != "" {
@@ -118,40 +118,19 @@ func (c *Closer) Apply(p *ir.Program) *ir.Program {
 	if c.Empty() {
 		return p
 	}
-	c.previous, c.patched = c.patched, map[patchKey]any{}
-	out := *p
-	out.RouteConfigs = slices.Clone(p.RouteConfigs)
-	for i, config := range p.RouteConfigs {
-		var hosts []*ir.VirtualHost
-		for j, v := range config.VirtualHosts {
-			if closings := c.tables[tableName{config.Name, v.Name}]; closings != nil {
-				if hosts == nil {
-					hosts = slices.Clone(config.VirtualHosts)
-				}
-				hosts[j] = patch(c, config.Name, v, func(v *ir.VirtualHost) { v.Routes = c.closeRoutes(v.Routes, closings) })
-			}
+	c.added = map[*ir.Route]string{}
+	p = c.rewriter.Routes(p, func(t *ir.RouteTable[map[*ir.Route]string]) {
+		if closings := c.tables[tableName{t.Config.Name, t.Host.Name}]; t.Changed && closings != nil {
+			t.Routes, t.State = c.closeRoutes(t.Routes, closings)
 		}
-		if hosts != nil {
-			out.RouteConfigs[i] = patch(c, "", config, func(config *ir.RouteConfig) { config.VirtualHosts = hosts })
-		}
-	}
+		maps.Copy(c.added, t.State)
+	})
 	if len(c.chains) > 0 {
-		out.Listeners = slices.Clone(p.Listeners)
-		for i, l := range p.Listeners {
-			out.Listeners[i] = patch(c, "", l, c.closeChains)
-		}
-		out.Clusters = inserted(p.Clusters, closedCluster, func(x *ir.Cluster) string { return x.Name })
-		out.EndpointSets = inserted(p.EndpointSets, closedEndpoints, func(x *ir.EndpointSet) string { return x.Name })
+		p = c.rewriter.Listeners(new(*p), c.closeChains)
+		p.Clusters = inserted(p.Clusters, closedCluster, func(x *ir.Cluster) string { return x.Name })
+		p.EndpointSets = inserted(p.EndpointSets, closedEndpoints, func(x *ir.EndpointSet) string { return x.Name })
 	}
-	for node, result := range c.previous {
-		if v, ok := result.(*ir.VirtualHost); ok && c.patched[node] == nil {
-			for _, r := range v.Routes {
-				delete(c.added, r)
-			}
-		}
-	}
-	c.previous = nil
-	return &out
+	return p
 }
 
 var (
@@ -164,35 +143,18 @@ func ClosesConnections(c *ir.FilterChain) bool {
 	return c.TCP != nil && len(c.TCP.Clusters) == 1 && c.TCP.Clusters[0].Cluster == closedName
 }
 
-// patchKey includes the parent, because route configurations that share a virtual host can close different requests.
-type patchKey struct {
-	parent string
-	node   any
-}
-
-// patch returns an edited copy of the node, the same one for as long as the node is in use.
-func patch[T any](c *Closer, parent string, node *T, edit func(*T)) *T {
-	result, ok := c.previous[patchKey{parent, node}].(*T)
-	if !ok {
-		clone := *node
-		result = &clone
-		edit(result)
-	}
-	c.patched[patchKey{parent, node}] = result
-	return result
-}
-
 func inserted[T any](list []*T, node *T, name func(*T) string) []*T {
 	i, _ := slices.BinarySearchFunc(list, node, func(a, b *T) int { return strings.Compare(name(a), name(b)) })
 	return slices.Insert(slices.Clone(list), i, node)
 }
 
-func (c *Closer) closeChains(l *ir.Listener) {
+func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 	for _, x := range c.chains {
 		i := slices.IndexFunc(l.Chains, func(chain *ir.FilterChain) bool { return chain.Name == x.chain })
 		if x.listener != l.Name || i < 0 {
 			continue
 		}
+		l = new(*l)
 		open := l.Chains[i]
 		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: l.Origins,
 			TCP: &ir.TCPChain{StatPrefix: "fail_closed", Clusters: []ir.WeightedCluster{{Cluster: closedName, Weight: 1}}}}
@@ -207,22 +169,23 @@ func (c *Closer) closeChains(l *ir.Listener) {
 			l.Chains = inserted(l.Chains, closed, func(x *ir.FilterChain) string { return x.Name })
 		}
 	}
+	return l
 }
 
-func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]closing) []*ir.Route {
-	out := make([]*ir.Route, 0, len(routes)+len(closings))
+func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]closing) ([]*ir.Route, map[*ir.Route]string) {
+	out, added := make([]*ir.Route, 0, len(routes)+len(closings)), map[*ir.Route]string{}
 	for _, r := range routes {
 		if r.Forward != nil {
 			for _, x := range closings[routeID(r)] {
-				closed := &ir.Route{Name: closedName, Match: narrowed(r.Match, x.conditions, c.coarse[x.id()]), Own: true,
-					Direct: &ir.DirectResponse{Status: http.StatusServiceUnavailable}, Origins: []ir.Origin{}}
-				c.added[closed] = x.id()
+				requests := ir.Route{Name: closedName, Match: narrowed(r.Match, x.conditions, c.coarse[x.id()]), Origins: []ir.Origin{}}
+				closed := requests.Closed(http.StatusServiceUnavailable, true)
+				added[closed] = x.id()
 				out = append(out, closed)
 			}
 		}
 		out = append(out, r)
 	}
-	return out
+	return out, added
 }
 
 // narrowed returns a match for the requests of m that also meet the conditions. Where that cannot be expressed, or coarse

@@ -4,7 +4,6 @@ import (
 	"maps"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -33,6 +32,7 @@ func (x *rejection) withheld() *snapshot.Object {
 type cascade struct {
 	rounds int
 	closed map[snapshot.Ref]bool
+	closer ir.Rewriter[struct{}]
 }
 
 // update counts a round and reports whether the closed objects changed.
@@ -55,4 +55,4 @@ func (c *cascade) update(in *round, rejections map[snapshot.Ref]*rejection, firs
 	return !maps.Equal(before, c.closed)
 }
 
-func (c *cascade) apply(p *ir.Program) *ir.Program { return translators.CloseObjects(p, c.closed) }
+func (c *cascade) apply(p *ir.Program) *ir.Program { return c.closer.CloseObjects(p, c.closed) }

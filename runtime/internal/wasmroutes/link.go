@@ -7,55 +7,21 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// behindCA is a node with the trust anchors that all connections to it are verified with, or "".
-type behindCA[T any] struct {
-	node *T
-	ca   string
-}
-
-// linkCache keeps the pointers of unchanged results, which later stages compare.
-type linkCache struct {
-	configs map[behindCA[ir.RouteConfig]]*ir.RouteConfig
-	hosts   map[behindCA[ir.VirtualHost]]*ir.VirtualHost
-}
-
 // Link enforces the two rules that depend on other objects:
 //
 //   - A route that requires a client certificate answers 403 wherever the connection does not enforce it.
 //   - Routes that a module put before a route disappear with it, for example if it loses a conflict.
 func (s *Stage) Link(p *ir.Program) *ir.Program {
 	if !slices.ContainsFunc(s.records, func(r *record) bool { return len(r.clientCA)+len(r.precedes) > 0 }) {
-		s.linked = linkCache{}
+		s.linked = ir.Rewriter[string]{}
 		return p
 	}
-	enforced, last := enforcedCAs(p), s.linked
-	s.linked = linkCache{map[behindCA[ir.RouteConfig]]*ir.RouteConfig{}, map[behindCA[ir.VirtualHost]]*ir.VirtualHost{}}
-	configs := slices.Clone(p.RouteConfigs)
-	for i, c := range configs {
-		hosts := slices.Clone(c.VirtualHosts)
-		for j, v := range hosts {
-			key := behindCA[ir.VirtualHost]{v, enforced[c.Name]}
-			if hosts[j] = last.hosts[key]; hosts[j] == nil {
-				hosts[j] = s.linkHost(v, key.ca)
-			}
-			s.linked.hosts[key] = hosts[j]
+	enforced := enforcedCAs(p)
+	return s.linked.Routes(p, func(t *ir.RouteTable[string]) {
+		if ca := enforced[t.Config.Name]; t.Changed || t.State != ca {
+			t.Routes, t.State = s.linkRoutes(t.Host, ca), ca
 		}
-		if slices.Equal(hosts, c.VirtualHosts) {
-			continue
-		}
-		key := behindCA[ir.RouteConfig]{c, enforced[c.Name]}
-		if configs[i] = last.configs[key]; configs[i] == nil {
-			configs[i] = new(*c)
-			configs[i].VirtualHosts = hosts
-		}
-		s.linked.configs[key] = configs[i]
-	}
-	if slices.Equal(configs, p.RouteConfigs) {
-		return p
-	}
-	out := *p
-	out.RouteConfigs = configs
-	return &out
+	})
 }
 
 // enforcedCAs returns the trust anchors that every filter chain of a route configuration requires, by its name.
@@ -79,7 +45,8 @@ func enforcedCAs(p *ir.Program) map[string]string {
 	return enforced
 }
 
-func (s *Stage) linkHost(v *ir.VirtualHost, ca string) *ir.VirtualHost {
+// linkRoutes returns the routes of v behind the trust anchors ca, which is "" if the connection does not enforce any.
+func (s *Stage) linkRoutes(v *ir.VirtualHost, ca string) []*ir.Route {
 	type routeID struct {
 		record int
 		name   string
@@ -99,15 +66,9 @@ func (s *Stage) linkHost(v *ir.VirtualHost, ca string) *ir.VirtualHost {
 			continue
 		}
 		served[routeID{i, r.Name}] = true
-		rejects := r.Direct != nil && r.Direct.Status >= http.StatusBadRequest
-		if required := s.records[i].clientCA[r.Name]; required != "" && required != ca && r.Redirect == nil && !rejects {
-			routes[n] = closedRoute(r, http.StatusForbidden)
+		if required := s.records[i].clientCA[r.Name]; required != "" && required != ca && r.Redirect == nil && !r.Rejects() {
+			routes[n] = r.Closed(http.StatusForbidden, true)
 		}
 	}
-	if slices.Equal(routes, v.Routes) {
-		return v
-	}
-	out := *v
-	out.Routes = slices.DeleteFunc(routes, func(r *ir.Route) bool { return r == nil })
-	return &out
+	return slices.DeleteFunc(routes, func(r *ir.Route) bool { return r == nil })
 }

@@ -2,7 +2,6 @@ package wasmroutes
 
 import (
 	"maps"
-	"net/http"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -81,5 +80,5 @@ func bypassedGuards(p *ir.Program, open map[snapshot.Ref]*snapshot.Object) (warn
 }
 
 func restricts(r *ir.Route) bool {
-	return r.Direct != nil && r.Direct.Status >= http.StatusBadRequest || slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.Traits().Guard != "" })
+	return r.Rejects() || slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.Traits().Guard != "" })
 }

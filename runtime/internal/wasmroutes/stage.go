@@ -49,7 +49,7 @@ type Stage struct {
 	call     func(wasm.Handle, wasm.Unit) wasm.Outcome
 	snapshot *snapshot.Snapshot
 	targets  targetIndex
-	linked   linkCache
+	linked   ir.Rewriter[string] // with the trust anchors of each virtual host
 	hosts    *ingress.HostCache
 
 	mu sync.Mutex

@@ -238,10 +238,6 @@ func (t *translation) finishIngress() {
 
 func closed(f *ir.RouteFragment, status uint32) *ir.RouteFragment {
 	out := *f
-	out.Route = closedRoute(f.Route, status)
+	out.Route = f.Route.Closed(status, true)
 	return &out
-}
-
-func closedRoute(r *ir.Route, status uint32) *ir.Route {
-	return &ir.Route{Name: r.Name, Own: true, Match: r.Match, Direct: &ir.DirectResponse{Status: status}, Origins: r.Origins, Rule: r.Rule}
 }
