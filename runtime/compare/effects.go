@@ -322,7 +322,7 @@ func (e *effects) precedence(domain string, all []*ir.Route, i int) {
 	r := all[i]
 	where := key(r) + " on " + domain
 	for _, before := range all[:i] {
-		whole, part := covers(&before.Match, &r.Match), before.Match.Fraction != nil && key(before) == key(r)
+		whole, part := before.Match.Covers(&r.Match), before.Match.Fraction != nil && key(before) == key(r)
 		if !whole && !part || slices.Contains(before.Origins, e.about) {
 			continue
 		}
@@ -337,7 +337,7 @@ func (e *effects) precedence(domain string, all []*ir.Route, i int) {
 		}
 	}
 	for _, after := range all[i+1:] {
-		whole, part := covers(&r.Match, &after.Match), r.Match.Fraction != nil && key(after) == key(r)
+		whole, part := r.Match.Covers(&after.Match), r.Match.Fraction != nil && key(after) == key(r)
 		if !whole && !part || after.Own || slices.Contains(after.Origins, e.about) {
 			continue
 		}
@@ -390,36 +390,4 @@ func without(a, b []*ir.Route) map[string][]*ir.Route {
 		}
 	}
 	return out
-}
-
-// covers reports whether the first match certainly takes every request that the second takes.
-func covers(a, b *ir.Match) bool {
-	if a.Fraction != nil || b.IgnoreCase && !a.IgnoreCase {
-		return false
-	}
-	for _, h := range a.Headers {
-		if !slices.Contains(b.Headers, h) {
-			return false
-		}
-	}
-	for _, q := range a.Query {
-		if !slices.Contains(b.Query, q) {
-			return false
-		}
-	}
-	p, q := a.Path, b.Path
-	if a.IgnoreCase {
-		p, q = strings.ToLower(p), strings.ToLower(q)
-	}
-	if a.PathKind == ir.PathRegex || b.PathKind == ir.PathRegex {
-		return a.PathKind == b.PathKind && p == q || a.PathKind == ir.PathPrefix && p == "/"
-	}
-	switch a.PathKind {
-	case ir.PathPrefix:
-		return strings.HasPrefix(q, p)
-	case ir.PathSegments:
-		return strings.HasPrefix(q, strings.TrimSuffix(p, "/")+"/") || q == p && b.PathKind != ir.PathPrefix
-	default:
-		return b.PathKind == ir.PathExact && p == q
-	}
 }

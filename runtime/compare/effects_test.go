@@ -99,43 +99,20 @@ func TestEffectsOnManyAreOneSentence(t *testing.T) {
 	}
 }
 
-func TestCovers(t *testing.T) {
-	match := func(kind ir.PathKind, path string, edit ...func(*ir.Match)) *ir.Match {
-		m := &ir.Match{PathKind: kind, Path: path}
-		for _, f := range edit {
-			f(m)
-		}
-		return m
-	}
-	get := func(m *ir.Match) {
-		m.Headers = append(m.Headers, ir.ValueMatch{Name: ":method", Kind: ir.ValueExact, Value: "GET"})
-	}
-	anyCase := func(m *ir.Match) { m.IgnoreCase = true }
-	share := func(m *ir.Match) { m.Fraction = &ir.Fraction{Numerator: 1, Denominator: 100} }
+func TestShadowingNeedsEveryRequest(t *testing.T) {
+	host := map[string][]ir.Origin{"*": {ours}}
 	for _, c := range []struct {
-		a, b *ir.Match
-		want bool
+		first, second ir.Match
+		shadows       bool
 	}{
-		{match(ir.PathPrefix, "/a"), match(ir.PathPrefix, "/a/b"), true},
-		{match(ir.PathPrefix, "/a"), match(ir.PathExact, "/ab"), true},
-		{match(ir.PathPrefix, "/a/b"), match(ir.PathPrefix, "/a"), false},
-		{match(ir.PathSegments, "/a"), match(ir.PathExact, "/ab"), false},
-		{match(ir.PathSegments, "/a"), match(ir.PathSegments, "/a"), true},
-		{match(ir.PathSegments, "/a"), match(ir.PathPrefix, "/a"), false},
-		{match(ir.PathSegments, "/a"), match(ir.PathPrefix, "/a/"), true},
-		{match(ir.PathExact, "/a"), match(ir.PathPrefix, "/a"), false},
-		{match(ir.PathExact, "/a"), match(ir.PathExact, "/a"), true},
-		{match(ir.PathPrefix, "/"), match(ir.PathRegex, "/x.*"), true},
-		{match(ir.PathPrefix, "/x"), match(ir.PathRegex, "/x.*"), false},
-		{match(ir.PathRegex, "/x.*"), match(ir.PathRegex, "/x.*"), true},
-		{match(ir.PathPrefix, "/", get), match(ir.PathPrefix, "/a"), false},
-		{match(ir.PathPrefix, "/"), match(ir.PathPrefix, "/a", get), true},
-		{match(ir.PathPrefix, "/A", anyCase), match(ir.PathPrefix, "/a/b"), true},
-		{match(ir.PathPrefix, "/a"), match(ir.PathPrefix, "/a/b", anyCase), false},
-		{match(ir.PathPrefix, "/a", share), match(ir.PathPrefix, "/a"), false},
+		{ir.Match{PathKind: ir.PathSegments, Path: "/"}, ir.Match{PathKind: ir.PathRegex, Path: "/a.*"}, true},
+		{ir.Match{PathKind: ir.PathPrefix, Path: "/a/"}, ir.Match{PathKind: ir.PathSegments, Path: "/a/"}, false},
+		{ir.Match{PathKind: ir.PathRegex, Path: `/\w`, IgnoreCase: true}, ir.Match{PathKind: ir.PathRegex, Path: `/\W`}, false},
 	} {
-		if got := covers(c.a, c.b); got != c.want {
-			t.Errorf("%+v covers %+v: %t", c.a, c.b, got)
+		first, second := prefix("", "a", mine), prefix("", "b", theirs)
+		first.Match, second.Match = c.first, c.second
+		if got := Of(table(host, second), table(host, first, second), mine).Sentences; (len(got) > 0) != c.shadows {
+			t.Errorf("%+v before %+v: %q", c.first, c.second, got)
 		}
 	}
 }

@@ -50,7 +50,15 @@ func bypassing(linked, changed *ir.VirtualHost) map[*ir.Route]bool {
 	intended := exposedRoutes(linked.Routes) // such as ACME challenges
 	out := map[*ir.Route]bool{}
 	for _, r := range exposedRoutes(changed.Routes) {
-		if !slices.ContainsFunc(intended, func(was *ir.Route) bool { return was.Name == r.Name && coversInsecure(&was.Match, &r.Match) }) {
+		allows := func(was *ir.Route) bool {
+			if was.Name != r.Name {
+				return false
+			}
+			m := overClearText(was.Match)
+			m.Fraction = nil // a Wasm module may change the share of a canary
+			return m.Covers(&r.Match)
+		}
+		if !slices.ContainsFunc(intended, allows) {
 			out[r] = true
 		}
 	}
@@ -63,10 +71,10 @@ func exposedRoutes(routes []*ir.Route) (out []*ir.Route) {
 	last := 0 // redirects have the order of their routes, so each search starts at the previous result
 	for _, r := range routes {
 		if r.Forward == nil {
-			responders = append(responders, &r.Match)
+			responders = append(responders, overClearText(r.Match))
 			continue
 		}
-		covers := func(m *ir.Match) bool { return m.Fraction == nil && coversInsecure(m, &r.Match) }
+		covers := func(m *ir.Match) bool { return m.Covers(&r.Match) }
 		if i := slices.IndexFunc(responders[last:], covers); i >= 0 {
 			last += i
 		} else if !slices.ContainsFunc(responders[:last], covers) {
@@ -76,13 +84,8 @@ func exposedRoutes(routes []*ir.Route) (out []*ir.Route) {
 	return out
 }
 
-// coversInsecure reports whether wide certainly matches every clear-text request that narrow matches.
-func coversInsecure(wide, narrow *ir.Match) bool {
-	prefix := wide.PathKind == ir.PathPrefix
-	paths := wide.PathKind == narrow.PathKind && wide.Path == narrow.Path || prefix && narrow.PathKind != ir.PathRegex && strings.HasPrefix(narrow.Path, wide.Path)
-	if !(prefix && wide.Path == "/" || paths && (wide.IgnoreCase || !narrow.IgnoreCase)) {
-		return false
-	}
-	return !slices.ContainsFunc(wide.Headers, func(m ir.ValueMatch) bool { return !matchesInsecure(m) && !slices.Contains(narrow.Headers, m) }) &&
-		!slices.ContainsFunc(wide.Query, func(m ir.ValueMatch) bool { return !slices.Contains(narrow.Query, m) })
+// overClearText returns m without the condition that every clear-text request meets.
+func overClearText(m ir.Match) *ir.Match {
+	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), matchesInsecure)
+	return &m
 }

@@ -1,6 +1,7 @@
 package brake
 
 import (
+	"net/http"
 	"slices"
 	"strings"
 
@@ -181,10 +182,10 @@ func (x *routing) hostTable(v *ir.VirtualHost, emitted func(*ir.Route) bool) *ro
 	t := &routeTable{}
 	closed := map[string][]*ir.Match{} // the matches of earlier error responses, by path
 	for _, r := range v.Routes {
-		hides := func(m *ir.Match) bool { return takesAll(m, &r.Match, v.Domains) }
+		hides := func(m *ir.Match) bool { return m.Covers(&r.Match) }
 		switch {
-		case r.Direct != nil && isError(r.Direct.Status):
-			closed[r.Match.Path] = append(closed[r.Match.Path], &r.Match)
+		case r.Rejects():
+			closed[r.Match.Path] = append(closed[r.Match.Path], onDomains(r.Match, v.Domains))
 		case r.Own || !emitted(r) || slices.ContainsFunc(closed[r.Match.Path], hides) || slices.ContainsFunc(closed["/"], hides):
 		default:
 			if served := x.identify(r); served != nil {
@@ -195,19 +196,12 @@ func (x *routing) hostTable(v *ir.VirtualHost, emitted func(*ir.Route) bool) *ro
 	return t
 }
 
-func isError(status uint32) bool { return status >= 400 }
-
-// takesAll reports whether the first match takes every request that the second takes, for one of the domains.
-func takesAll(first, second *ir.Match, domains []string) bool {
-	samePath := first.PathKind == second.PathKind && first.Path == second.Path
-	everyPath := first.Path == "/" && (first.PathKind == ir.PathPrefix || first.PathKind == ir.PathSegments)
-	narrows := func(v ir.ValueMatch) bool {
-		namesDomain := v.Name == ":authority" && v.Kind == ir.ValueExact && !v.Invert && slices.Contains(domains, v.Value)
-		return !namesDomain && !slices.Contains(second.Headers, v)
-	}
-	narrowsQuery := func(v ir.ValueMatch) bool { return !slices.Contains(second.Query, v) }
-	sameShare := first.Fraction == nil || first.Fraction == second.Fraction
-	return (samePath || everyPath) && sameShare && !slices.ContainsFunc(first.Headers, narrows) && !slices.ContainsFunc(first.Query, narrowsQuery)
+// onDomains returns m without the conditions that name one of the domains.
+func onDomains(m ir.Match, domains []string) *ir.Match {
+	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(v ir.ValueMatch) bool {
+		return v.Name == ":authority" && v.Kind == ir.ValueExact && !v.Invert && slices.Contains(domains, v.Value)
+	})
+	return &m
 }
 
 // identify returns nil for a route that Chancery adds, such as a probe.
@@ -259,7 +253,7 @@ func (x *routing) emitted(name string) func(*ir.Route) bool {
 	open := map[string]bool{}
 	for _, host := range config.VirtualHosts {
 		for _, r := range host.Routes {
-			open[r.Name] = open[r.Name] || !isError(r.GetDirectResponse().GetStatus())
+			open[r.Name] = open[r.Name] || r.GetDirectResponse().GetStatus() < http.StatusBadRequest
 		}
 	}
 	return func(r *ir.Route) bool { return open[r.Name] }

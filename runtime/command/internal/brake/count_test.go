@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 const (
@@ -121,6 +122,25 @@ func TestLookupFollowsEnvoy(t *testing.T) {
 	} {
 		if x.lookup(entrance{}, host) != tables[want] {
 			t.Errorf("%s is not served by %s", host, want)
+		}
+	}
+}
+
+func TestClosedRouteHidesOnlyRoutesThatItCovers(t *testing.T) {
+	onHost := []ir.ValueMatch{{Name: ":authority", Kind: ir.ValueExact, Value: "a.test"}}
+	for _, c := range []struct {
+		closed, open ir.Match
+		served       int
+	}{
+		{ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: onHost}, ir.Match{PathKind: ir.PathRegex, Path: "/a.*"}, 0},
+		{ir.Match{PathKind: ir.PathPrefix, Path: "/a"}, ir.Match{PathKind: ir.PathExact, Path: "/a"}, 0},
+		{ir.Match{PathKind: ir.PathPrefix, Path: "/a"}, ir.Match{PathKind: ir.PathPrefix, Path: "/a", IgnoreCase: true}, 1},
+	} {
+		open := &ir.Route{Match: c.open, Forward: &ir.Forward{}}
+		host := &ir.VirtualHost{Domains: []string{"a.test"}, Routes: []*ir.Route{(&ir.Route{Match: c.closed}).Closed(503, true), open}}
+		x := &routing{routes: map[*ir.Route]*servedRoute{open: {}}}
+		if got := len(x.hostTable(host, x.emitted("")).routes); got != c.served {
+			t.Errorf("%+v before %+v: %d routes are served, want %d", c.closed, c.open, got, c.served)
 		}
 	}
 }
