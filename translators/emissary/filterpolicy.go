@@ -139,6 +139,12 @@ func (l *lowering) closeRule(rule filterRule, exemptions []filterRule) {
 			hosts = append(hosts, e.host)
 		}
 	}
+	// The wildcard of a closure is never empty, so "example.com*" needs a second closure for example.com.
+	for _, glob := range hosts {
+		if name := strings.Trim(glob, "*"); name == strings.Trim(glob, "*.") && name != "" && !slices.Contains(hosts, name) {
+			hosts = append(hosts, name)
+		}
+	}
 	for _, host := range hosts {
 		match := l.guardedPath(rule.path)
 		match.Headers = slices.Clone(conditions)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -42,7 +43,7 @@ func selects(c ir.Closure, request string) bool {
 	path, _, _ := strings.Cut(request[slash:], "?")
 	literal := regexp.QuoteMeta(c.Match.Path)
 	expr := map[ir.PathKind]string{ir.PathExact: literal, ir.PathPrefix: literal + ".*", ir.PathRegex: c.Match.Path}[c.Match.PathKind]
-	return globContains(c.Host, host) && matches(expr, path)
+	return hostname.Covers(c.Host, host) && matches(expr, path)
 }
 
 func TestFilterPolicy(t *testing.T) {
@@ -54,6 +55,9 @@ func TestFilterPolicy(t *testing.T) {
 		{"prefix", "", `rules: [{host: "*", path: "/books/*", ` + jwt + `}]`, "a/books/ a/books/1/2", "a/books a/"},
 		{"exact", "getambassador.io/v2", `ambassador_id: default, rules: [{host: "A.test:443", path: /x, ` + jwt + `}]`, "a.test/x a.test:80/x?q", "a.test/xy b.test/x"},
 		{"inner stars", "getambassador.io/v1beta2", `rules: [{host: "a.*.test", path: "/*/admin", ` + jwt + `}]`, "a.b.test/v1/admin", "c.b.test/v1/admin a.b.test/v1"},
+		{"empty wildcard at the end", "", `rules: [{host: "a.test*", ` + jwt + `}]`, "a.test/ a.test:80/ a.tests/", "b.test/ a.tes/"},
+		{"empty wildcard at the start", "", `rules: [{host: "*a.test", ` + jwt + `}]`, "a.test/ www.a.test/", "b.test/"},
+		{"empty wildcard in an exemption", "", `rules: [{host: "*a.test", path: /free, filters: []}, {` + jwt + `}]`, "a.test/x www.a.test/x b.test/free", "a.test/free www.a.test/free"},
 		{"newer group", "gateway.getambassador.io/v1alpha1", `rules: [{path: "/a/{b,c}", filterRefs: [{name: f}]}]`, "a/a/b", "a/b"},
 		{"exemption", "", `rules: [{path: "*.css", filters: null}, {` + jwt + `}, {path: /late}]`, "a/ a/x?.css a/late a/tie", "a/x.css a/x.css?v=1 a/sibling"},
 		{"exemption on one host", "", `rules: [{host: a, path: /free, filters: []}, {` + jwt + `}]`, "b/free a/x a:80/x", "a/free a:80/free"},
