@@ -33,6 +33,8 @@ type Options struct {
 	Namespaces []string
 	// Tenancy is the mode of Grants. Set it if the compiler enforces them; if it is empty, the oldest claim wins between tenants.
 	Tenancy tenancy.Mode
+	// ClusterDomain is the DNS domain of the cluster's Services, for Grants and for route policies; "" means "cluster.local".
+	ClusterDomain string
 	// AmbassadorID picks the objects that are for this installation; "" means "default".
 	AmbassadorID string
 	// Now is the clock, for the expiry of exceptions only; nil for the machine's.

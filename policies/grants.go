@@ -26,7 +26,10 @@ func (l *objectLoader) loadGrants(before *world) {
 	if l.options.Tenancy == "" {
 		return
 	}
-	if w.grants = w.tenancy.Grants(l.options.Tenancy, l.options.Namespaces); before != nil && reflect.DeepEqual(w.grants, before.grants) {
+	if w.grants = w.tenancy.Grants(l.options.Tenancy, l.options.Namespaces); w.grants != nil {
+		w.grants.ClusterDomain = l.options.ClusterDomain
+	}
+	if before != nil && reflect.DeepEqual(w.grants, before.grants) {
 		w.grants = before.grants
 	}
 	for _, namespace := range l.options.Namespaces {

@@ -97,6 +97,7 @@ func (l *objectLoader) loadTenants(tenants []*api.Tenant, s *snapshot.Snapshot) 
 	w.tenancy = api.NewTenancy(active, s)
 	w.tenants = w.tenancy.Digest(s)
 	l.report(w.tenancy.Findings...)
+	l.report(w.tenancy.CheckBackends(l.options.ClusterDomain)...)
 }
 
 func (l *objectLoader) loadExceptions(valid, invalid []*api.Exception) {

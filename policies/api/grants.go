@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	kinds "github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
@@ -70,12 +71,20 @@ func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...
 		}
 	}
 	t.checkLimits(one)
-	for i, name := range one.Spec.Backends {
-		if strings.HasSuffix(strings.TrimSuffix(name, ".cluster.local"), ".svc") {
-			t.Findings = append(t.Findings, one.Object.About(snapshot.Warning, codeValue, fmt.Sprintf("spec.backends[%d]", i),
-				fmt.Sprintf("%q is a DNS name, which does not grant a Service", name), "use namespace/name or namespace/*"))
+}
+
+// CheckBackends warns about each DNS name in spec.backends that refers to Services of this cluster, because it has no effect.
+func (t *Tenancy) CheckBackends(clusterDomain string) (found []snapshot.Diagnostic) {
+	for _, one := range t.All() {
+		for i, name := range one.Spec.Backends {
+			// The added label completes "*.svc" and "NAMESPACE.svc".
+			if destination.Parse("service."+name, clusterDomain).Form == destination.Qualified {
+				found = append(found, one.Object.About(snapshot.Warning, codeValue, fmt.Sprintf("spec.backends[%d]", i),
+					fmt.Sprintf("%q is a DNS name, which does not grant a Service", name), "use namespace/name or namespace/*"))
+			}
 		}
 	}
+	return found
 }
 
 func (s *TenantSpec) includes(p tenancy.Path) bool {

@@ -79,6 +79,7 @@ func quiet(t *testing.T) {
 		}
 	}
 	t.Setenv("CHANCERY_STATE_DIR", t.TempDir())
+	t.Setenv("CHANCERY_CLUSTER_DOMAIN", "cluster.local")
 	t.Setenv("KUBECONFIG", "/no/such")
 }
 

@@ -62,7 +62,7 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 	}
 	if s.UpdateStatus {
 		options := state.Options{Config: config, ID: s.AmbassadorID, Namespace: ownNamespace(s), Log: log,
-			PublishService: s.PublishService, PublishAddresses: list(s.PublishAddresses), Knative: s.Knative}
+			PublishService: s.PublishService, PublishAddresses: list(s.PublishAddresses), Knative: s.Knative, ClusterDomain: s.ClusterDomain}
 		if s.ProvisionsServices() {
 			if options.Namespace != s.Namespace {
 				return usage("--gateway-service-template requires --namespace=%s, the namespace of this pod", options.Namespace)

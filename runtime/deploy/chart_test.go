@@ -386,3 +386,13 @@ func TestChartDefinitionsStay(t *testing.T) {
 		t.Error(err)
 	}
 }
+
+func TestChartSetsClusterDomain(t *testing.T) {
+	const variable = `"name":"CHANCERY_CLUSTER_DOMAIN"`
+	if env := asJSON(t, container(t, rendered(t, "chancery", "edge", "{}"))["env"]); strings.Contains(env, variable) {
+		t.Errorf("the default replaces the pod's search domain: %s", env)
+	}
+	if env := asJSON(t, container(t, rendered(t, "chancery", "edge", "{clusterDomain: corp.local}"))["env"]); !strings.Contains(env, variable+`,"value":"corp.local"`) {
+		t.Errorf("the value is missing from %s", env)
+	}
+}

@@ -73,7 +73,7 @@ func TestKnativeIngress(t *testing.T) {
 	config.Impersonate.UserName = "system:serviceaccount:" + ns + ":edge-chancery"
 	client.Allows(config.Impersonate.UserName, "", "watch", "networking.internal.knative.dev", "ingresses")
 	client.Allows(config.Impersonate.UserName, ns, "update", "coordination.k8s.io", "leases")
-	g := entrypoint(t, config, port, "--namespace", ns, "--knative-support")
+	g := entrypoint(t, config, port, "--namespace", ns, "--knative-support", "--cluster-domain", "corp.local")
 	g.ready()
 	get := func(host string) (int, string) {
 		r, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/x", port), nil)
@@ -137,7 +137,7 @@ func TestKnativeIngress(t *testing.T) {
 		return a.Generation == 0 && a.Conditions["LoadBalancerReady"] == balancer && a.Conditions["NetworkConfigured"] == network && a.Conditions["Ready"] == ready
 	}
 	kubetest.Eventually(t, patience, "it is ready", func(context.Context) bool { return is(status("ours"), "True", "True", "True") })
-	if a := status("ours"); !strings.Contains(a.Text, `"privateLoadBalancer":{"ingress":[{"domainInternal":"edge-chancery.`+ns+`.svc.cluster.local"}]}`) {
+	if a := status("ours"); !strings.Contains(a.Text, `"privateLoadBalancer":{"ingress":[{"domainInternal":"edge-chancery.`+ns+`.svc.corp.local"}]}`) {
 		t.Errorf("status %s", a.Text)
 	}
 	kubetest.Eventually(t, patience, "the wrong one is not", func(context.Context) bool { return is(status("wrong"), "True", "False", "False") })

@@ -23,6 +23,8 @@ type Definition struct {
 
 	valueType string
 	read      func(s *Settings, text string) error
+	// detect, if set, returns a default that depends on the machine.
+	detect func() string
 }
 
 // Variable is an environment variable of another program that sets one of ours.

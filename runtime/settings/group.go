@@ -21,7 +21,7 @@ var subjects = []struct{ title, prefixes string }{
 	{"Envoy", "envoy admin- ready- drain- shutdown-"},
 	{"Client limits", "max- request- tls- envoy-max-"},
 	{"Validation and xDS", "validator require-validator reconfig- fast- ads- fleet- control-plane-"},
-	{"Kubernetes", "single- certs- label- field- update-status publish- webhook- apiext- config-dir"},
+	{"Kubernetes", "single- certs- cluster-domain label- field- update-status publish- webhook- apiext- config-dir"},
 	{"Emissary snapshots", "snapshot- accept-snapshots cluster-id"},
 	{"Health, metrics and logs", "health- log- statsd dogstatsd"},
 }

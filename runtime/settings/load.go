@@ -86,6 +86,9 @@ func Load(flags *pflag.FlagSet) (*Settings, error) {
 	s := &Settings{origins: map[string]Origin{}}
 	for _, d := range definitions {
 		o, err := find(v, d, flags, file, lines)
+		if o.Value == "" && d.detect != nil {
+			o.Value = d.detect()
+		}
 		if err == nil {
 			err = d.read(s, o.Value)
 		}

@@ -7,7 +7,7 @@ import "slices"
 var publishedNames = []string{
 	"namespace", "policy-namespaces", "tenancy", "single-namespace", "certs-single-namespace", "label-selector", "field-selector",
 	"gateway-service-template", "gateway-shared-ports", "gateway-addresses", "update-status", "default-listeners",
-	"adopt-ingress-classes", "emissary-ingress-behavior", "disable-strict-label-selectors", "knative-support",
+	"adopt-ingress-classes", "emissary-ingress-behavior", "disable-strict-label-selectors", "knative-support", "cluster-domain",
 }
 
 // IsSet reports whether a flag, an environment variable, the settings file or Inherit has set the named setting.
@@ -19,9 +19,10 @@ func (s *Settings) IsSet(name string) bool {
 // Published returns the values that another process passes to Inherit in order to compile objects in the same way.
 func (s *Settings) Published() map[string]string {
 	values := map[string]string{}
-	for _, name := range publishedNames {
-		if s.IsSet(name) {
-			values[name] = s.origins[name].Value
+	for _, d := range definitions {
+		// The other process would detect the default of its own machine.
+		if o, known := s.origins[d.Name]; known && slices.Contains(publishedNames, d.Name) && (s.IsSet(d.Name) || d.detect != nil) {
+			values[d.Name] = o.Value
 		}
 	}
 	return values

@@ -13,6 +13,8 @@ type Settings struct {
 	Namespace            string
 	SingleNamespace      bool
 	CertsSingleNamespace bool
+	// ClusterDomain is the DNS domain of the cluster's Services, in lower case and without a trailing dot.
+	ClusterDomain string
 	// BindAddress is the address of every Listener; empty for all.
 	BindAddress string
 	// LabelSelector and FieldSelector confine what is read of a cluster.

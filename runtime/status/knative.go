@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"strings"
 	"time"
 
@@ -8,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/knative"
 )
 
@@ -59,7 +61,7 @@ func (w *Writer) domain(s *snapshot.Snapshot) string {
 	if name == "" {
 		return ""
 	}
-	return name + "." + namespace + ".svc.cluster.local"
+	return name + "." + namespace + ".svc." + cmp.Or(w.options.ClusterDomain, destination.DefaultClusterDomain)
 }
 
 // composeKnative returns the merge patch of a Knative Ingress' status.

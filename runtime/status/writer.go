@@ -52,7 +52,9 @@ type Options struct {
 	ServiceTemplate, LabelSelector string
 	// Knative says that Knative's Ingresses are served.
 	Knative bool
-	Log     *slog.Logger
+	// ClusterDomain completes the Service name in their status; "" means "cluster.local".
+	ClusterDomain string
+	Log           *slog.Logger
 }
 
 // Writer writes statuses while it is the leader.

@@ -67,6 +67,8 @@ type Grants struct {
 	Tenants []*Tenant
 	// Reserved lists the hosts that tenants own or share, sorted.
 	Reserved []string
+	// ClusterDomain is the DNS domain of the cluster's Services; "" means "cluster.local". Set it before the first use.
+	ClusterDomain string
 
 	owners map[string]Owner
 	hosts  map[string]*Tenant // nil for a shared host

@@ -46,9 +46,6 @@ func (l *lowering) bypassDNS(c *ir.Cluster, u upstream) {
 	if c.Service == "" || !fromAPIServer(l.o.Root()) {
 		return
 	}
-	if _, domain, ok := strings.Cut(c.Host, ".svc."); ok && strings.TrimSuffix(domain, ".") != "cluster.local" {
-		return // The name may belong to another cluster.
-	}
 	o := l.v.Service(c.Namespace, c.Service)
 	if !fromAPIServer(o) {
 		return

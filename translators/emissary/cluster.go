@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -139,10 +140,12 @@ func (l *lowering) discover(c *ir.Cluster, u upstream, kind string, svc service)
 	if l.set.ownNamespaceServices || own == "" {
 		own = l.f.options.Namespace
 	}
-	if ns, name, ok := svc.kubernetes(own); ok {
-		c.Namespace, c.Service = ns, name
+	// As in Emissary, the endpoint resolver ignores the domain. It always routes to this cluster.
+	byEndpoints := kind == api.KindKubernetesEndpointResolver.Kind
+	if to := destination.Parse(svc.host, l.f.options.ClusterDomain); to.Service != "" && to.Pod == "" && (byEndpoints || to.Form != destination.OtherDomain) {
+		c.Namespace, c.Service = cmp.Or(to.Namespace, own), to.Service
 	}
-	if kind == api.KindKubernetesEndpointResolver.Kind && c.Service != "" {
+	if byEndpoints && c.Service != "" {
 		l.out.EndpointSets = append(l.out.EndpointSets, useEndpoints(c, svc.port))
 		l.followService(c, l.checkService(c.Namespace, c.Service, svc.port), svc.port)
 		return

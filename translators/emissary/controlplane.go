@@ -1,12 +1,12 @@
 package emissary
 
 import (
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -43,17 +43,11 @@ func (l *lowering) checkControlPort(path string, svc service) {
 	if !slices.Contains(l.f.options.ControlPorts, svc.port) || l.mayUseControlPlane() {
 		return
 	}
-	local := strings.HasSuffix("."+strings.TrimSuffix(svc.host, "."), ".localhost") || svc.hostPort() == l.f.options.DiagService
-	if ip, err := netip.ParseAddr(svc.host); err == nil {
-		ip = ip.WithZone("").Unmap()
-		local = local || ip.IsLoopback() || ip.IsUnspecified()
-	}
-	// Chancery's own Services lead to the same ports, over a connection that the runtime cannot recognize.
-	if own := l.f.options.Namespace; own != "default" {
-		_, domain, _ := strings.Cut(strings.TrimSuffix(svc.host, "."), ".")
-		local = local || domain == own || strings.HasPrefix(domain+".", own+".svc.")
-	}
-	if local {
+	to, own := destination.Parse(svc.host, l.f.options.ClusterDomain), l.f.options.Namespace
+	// Chancery's own Services lead to the same ports, over a connection that the runtime cannot recognize. The cluster's DNS may
+	// serve other domains too, so they count. A short name with three labels is more likely external.
+	ownService := own != "default" && to.Namespace == own && (to.Pod == "" || to.Form != destination.Short)
+	if to.Loopback || ownService || svc.hostPort() == l.f.options.DiagService {
 		l.fail(codeControlPort, path, "the backend is a control plane port, which only platform namespaces may route to", moveToPlatform)
 	}
 }

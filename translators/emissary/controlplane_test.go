@@ -30,6 +30,20 @@ func TestControlPortBackends(t *testing.T) {
 	}
 }
 
+func TestControlPortOfOwnServices(t *testing.T) {
+	front := New(Options{ControlPorts: []uint32{8877}, Namespace: "dev"})
+	for host, want := range map[string]bool{
+		"admin.dev": true, "admin.dev.svc": true, "admin.dev.svc.corp.local.": true, "pod.admin.dev.svc.cluster.local": true,
+		"admin": false, "admin.shop.svc": false, "example.dev.": false, "api.example.dev": false,
+	} {
+		o := &snapshot.Object{Ref: snapshot.Ref{Namespace: "team", Name: "x"}, Spec: &api.MappingSpec{Prefix: "/", Service: host + ":8877"}}
+		found := front.Lower(o, snapshot.NewView(snapshot.Empty())).Diagnostics
+		if slices.ContainsFunc(found, func(d snapshot.Diagnostic) bool { return d.Code == codeControlPort }) != want {
+			t.Errorf("%s: want rejected=%t, got %v", host, want, found)
+		}
+	}
+}
+
 func TestOnlyPlatformModuleRetargetsProbes(t *testing.T) {
 	front := New(Options{ControlPorts: []uint32{8001}})
 	spec := &api.ModuleSpec{Config: map[string]any{"liveness_probe": map[string]any{"enabled": true, "service": "alias.test:8001", "rewrite": "/"}}}

@@ -22,6 +22,8 @@ type Options struct {
 	Namespace string
 	// PlatformNamespaces are the namespaces of the platform team, in addition to Namespace.
 	PlatformNamespaces []string
+	// ClusterDomain is the DNS domain of the cluster's Services; "" means "cluster.local".
+	ClusterDomain string
 	// TenantVariables are the environment variables that objects of all other namespaces may expand.
 	TenantVariables []string
 	// SingleNamespace ignores objects of other namespaces [AMBASSADOR_SINGLE_NAMESPACE].

@@ -6,6 +6,8 @@ import (
 	"net/netip"
 	"strconv"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 )
 
 // service is a parsed "[scheme://]host[:port]" text, as Mapping.service and its kin have it.
@@ -166,10 +168,9 @@ func checkHostname(host string) error {
 // qualify adds the namespace to an unqualified host, as Emissary does: not to dotted names, addresses and localhost, and
 // not when the namespace is the gateway's own.
 func (s service) qualify(namespace, own string) service {
-	if s.ip || namespace == "" || namespace == own || s.host == "localhost" || strings.IndexByte(s.host, '.') >= 0 {
-		return s
+	if namespace != "" && namespace != own && destination.Parse(s.host, "").Form == destination.Bare {
+		s.host += "." + namespace
 	}
-	s.host += "." + namespace
 	return s
 }
 
@@ -190,21 +191,4 @@ func (s service) hostPort() string {
 		return "[" + s.host + "]:" + strconv.Itoa(int(s.port))
 	}
 	return s.host + ":" + strconv.Itoa(int(s.port))
-}
-
-// kubernetes returns the namespace and name of the Kubernetes Service that the host names: "svc", "svc.ns", "svc.ns.svc"
-// and "svc.ns.svc.<cluster domain>". Other names with more dots are foreign and give ok false.
-func (s service) kubernetes(fallback string) (namespace, name string, ok bool) {
-	if s.ip || s.host == "localhost" {
-		return "", "", false
-	}
-	name, rest, dotted := strings.Cut(s.host, ".")
-	if !dotted {
-		return fallback, name, true
-	}
-	namespace, rest, dotted = strings.Cut(rest, ".")
-	if dotted && rest != "svc" && !strings.HasPrefix(rest, "svc.") {
-		return "", "", false
-	}
-	return namespace, name, true
 }

@@ -81,21 +81,27 @@ func TestParseServiceRefuses(t *testing.T) {
 	}
 }
 
-func TestKubernetesName(t *testing.T) {
-	for host, want := range map[string]string{
-		"web": "own/web", "web.app": "app/web", "web.app.svc": "app/web", "web.app.svc.cluster.local": "app/web",
-		"api.example.com": "", "localhost": "", "10.0.0.1": "",
+func TestServiceOfCluster(t *testing.T) {
+	for _, c := range []struct{ spec, domain, want string }{
+		{"web", "", "app/web"},
+		{"web.shop", "", "shop/web"},
+		{"web.shop.svc", "corp.local", "shop/web"},
+		{"'https://WEB.shop.svc.cluster.local.:8443'", "", "shop/web"},
+		{"web.shop.svc.corp.local", "corp.local", "shop/web"},
+		{"web.shop.svc.corp.local", "", "/"},
+		{"web.shop.svc.cluster.local", "corp.local", "/"},
+		{"web.shop.svc.", "", "/"},
+		{"web.shop.svc.corp.local, resolver: endpoint", "", "shop/web"},
+		{"web., resolver: endpoint", "", "/"},
+		{"web-0.web.shop.svc", "", "/"},
+		{"api.example.com", "", "/"},
+		{"localhost", "", "/"},
+		{"10.0.0.1", "", "/"},
 	} {
-		s, err := parseService(host)
-		if err != nil {
-			t.Fatal(err)
-		}
-		got := ""
-		if ns, name, ok := s.kubernetes("own"); ok {
-			got = ns + "/" + name
-		}
-		if got != want {
-			t.Errorf("%s: got %q, want %q", host, got, want)
+		w := newWorld(t, `{kind: Mapping, metadata: {name: m}, spec: {hostname: "*", prefix: /, service: `+c.spec+`}}`,
+			func(o *Options) { o.ClusterDomain = c.domain })
+		if got := cluster(t, w.lower(t, "Mapping/m")); got.Namespace+"/"+got.Service != c.want {
+			t.Errorf("%s in domain %q: got %s/%s, want %s", c.spec, c.domain, got.Namespace, got.Service, c.want)
 		}
 	}
 }

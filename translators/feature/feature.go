@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -128,7 +129,7 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 		if err := emissary.CheckHostname(strings.TrimSuffix(c.Host, ".")); err != nil {
 			return nil, fmt.Errorf("invalid host in URL %q: %w", s.URL, err)
 		}
-		if !strings.Contains(c.Host, ".") && c.Host != "localhost" {
+		if destination.Parse(c.Host, "").Form == destination.Bare {
 			// Envoy would resolve a bare name in its own namespace.
 			c.Service, c.Host = c.Host, c.Host+"."+namespace
 		}

@@ -117,6 +117,10 @@ security:
 dnsPolicy: ClusterFirst
 hostNetwork: false
 
+# DNS domain of the cluster's Services. If it is empty, Chancery uses the pod's search domain, and otherwise cluster.local.
+# Set it if the domain is another one and the pod does not use the cluster's DNS.
+clusterDomain: ""
+
 service:
   type: LoadBalancer
   # An entry can also set protocol, nodePort, appProtocol and the container's hostPort.

@@ -58,7 +58,7 @@ var (
 func (c Config) NewAdmitter() *policies.Admitter {
 	s := c.Settings
 	o := policies.Options{Point: c.Point, Supply: c.Policies, AmbassadorID: s.AmbassadorID, Namespaces: s.PlatformNamespaces(), Decided: c.Decided,
-		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint}
+		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint, ClusterDomain: s.ClusterDomain}
 	if c.Shared != nil {
 		o.History, o.Previous = c.Shared.history, c.Shared.lastAdmitted
 	}
@@ -101,7 +101,7 @@ func locate(o *snapshot.Object, d *snapshot.Diagnostic) {
 func (c Config) FrontEnd() *emissary.FrontEnd {
 	s := c.Settings
 	return emissary.New(emissary.Options{
-		AmbassadorID: s.AmbassadorID, Namespace: s.Namespace, PlatformNamespaces: s.PlatformNamespaces(),
+		AmbassadorID: s.AmbassadorID, Namespace: s.Namespace, PlatformNamespaces: s.PlatformNamespaces(), ClusterDomain: s.ClusterDomain,
 		SingleNamespace: s.SingleNamespace, CertsSingleNamespace: s.CertsSingleNamespace, TenantVariables: s.TenantVariables(),
 		BindAddress: s.BindAddress, ReadyPort: uint32(s.ReadyPort), DiagService: s.DiagnosticsAddress(), LooseLabelSelectors: s.LooseLabelSelectors,
 		EmissaryIngress: s.EmissaryIngress, DefaultListeners: s.DefaultListeners, ReserveBindPorts: s.ProvisionsServices(),

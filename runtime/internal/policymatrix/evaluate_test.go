@@ -33,7 +33,7 @@ func newFixture(t *testing.T) fixture {
 	flags := pflag.NewFlagSet("", pflag.ContinueOnError)
 	settings.AddFlags(flags)
 	// Enforced tenancy would reject the inputs of host_owner and tenant_limits before the policies do.
-	must(t, flags.Parse([]string{"--namespace=platform", "--knative-support", "--tenancy=warn"}))
+	must(t, flags.Parse([]string{"--namespace=platform", "--knative-support", "--tenancy=warn", "--cluster-domain=cluster.local"}))
 	s, err := settings.Load(flags)
 	must(t, err)
 	dir := t.TempDir()

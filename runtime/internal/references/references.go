@@ -12,6 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
 
 var (
@@ -125,12 +127,9 @@ func serviceName(address, defaultNamespace string) (name, namespace string) {
 	if _, rest, found := strings.Cut(address, "://"); found {
 		address = rest
 	}
-	host, _, _ := strings.Cut(strings.ToLower(address), ":")
-	switch labels := strings.Split(host, "."); {
-	case len(labels) == 1:
-		return host, defaultNamespace
-	case len(labels) == 2 || labels[2] == "svc":
-		return labels[0], labels[1]
+	// The domain does not matter, because the endpoint resolver ignores it.
+	if to := destination.Parse(hostname.WithoutPort(address), ""); to.Pod == "" {
+		return to.Service, cmp.Or(to.Namespace, defaultNamespace)
 	}
 	return "", ""
 }

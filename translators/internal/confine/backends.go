@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // checkBackend returns the first destination behind the cluster that the object may not use, and the violation. The violation is
 // nil if there is none.
-func (r referrer) checkBackend(c *ir.Cluster) (destination, *violation) {
+func (r referrer) checkBackend(c *ir.Cluster) (backend, *violation) {
 	hosts := []string{hostOf(c)}
 	for _, more := range c.More {
 		hosts = append(hosts, more.Host)
@@ -35,23 +36,23 @@ func (r referrer) checkBackend(c *ir.Cluster) (destination, *violation) {
 			via = "; it is the externalName of " + d.service.String()
 		}
 	}
-	return destination{}, nil
+	return backend{}, nil
 }
 
-func (r referrer) checkDestination(d destination) *violation {
+func (r referrer) checkDestination(d backend) *violation {
 	const field = "spec.backends"
 	if d.service.Name != "" && !r.allows(d.service, r.tenant.Backends) {
 		v := r.forbid(d.service, field)
-		if d.short {
-			v.help += fmt.Sprintf("; if %q is an external name, end it with a dot", d.name)
+		if d.short() {
+			v.help += fmt.Sprintf("; if %q is an external name, end it with a dot", d.Name)
 		}
 		return v
 	}
 	if d.local() {
 		return nil
 	}
-	address := d.address
-	if d.name == "localhost" || strings.HasSuffix(d.name, ".localhost") {
+	address := d.IP
+	if d.Loopback && !address.IsValid() {
 		address = netip.AddrFrom4([4]byte{127, 0, 0, 1})
 	}
 	switch {
@@ -63,12 +64,16 @@ func (r referrer) checkDestination(d destination) *violation {
 		v := r.forbid(snapshot.Ref{Kind: "address", Name: singleAddress(address)}, field)
 		v.help = "route to a Service; or, if the address is not that of a Pod, " + v.help
 		return v
-	case slices.ContainsFunc(r.tenant.Backends, func(grant string) bool { return !strings.Contains(grant, "/") && hostname.Covers(grant, d.name) }):
+	case slices.ContainsFunc(r.tenant.Backends, func(grant string) bool { return !strings.Contains(grant, "/") && hostname.Covers(grant, d.Name) }):
 		return nil
-	case strings.HasSuffix(d.name, ".consul"):
-		return r.forbid(snapshot.Ref{Kind: "Consul service", Name: d.name}, field)
+	case strings.HasSuffix(d.Name, ".consul"):
+		return r.forbid(snapshot.Ref{Kind: "Consul service", Name: d.Name}, field)
 	}
-	return r.forbid(snapshot.Ref{Kind: "DNS name", Name: d.name}, field)
+	v := r.forbid(snapshot.Ref{Kind: "DNS name", Name: d.Name}, field)
+	if d.Form == destination.OtherDomain {
+		v.help += fmt.Sprintf("; for a Service of this cluster, write %q, or correct --cluster-domain", d.Service+"."+d.Namespace+".svc")
+	}
+	return v
 }
 
 // singleAddress returns the CIDR range that contains only the address.

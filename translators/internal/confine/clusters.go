@@ -100,21 +100,21 @@ func (s *Stage) pin(c *ir.Cluster, r resolver) pin {
 	out.ClusterIP = ""
 	switch {
 	case to.local() && s.grants.Owner(to.service.Namespace).Tenant != nil:
-		request := &ir.EndpointRequest{Namespace: to.service.Namespace, Service: to.service.Name, Port: c.Port, Pod: to.pod, Hostname: c.Host}
+		request := &ir.EndpointRequest{Namespace: to.service.Namespace, Service: to.service.Name, Port: c.Port, Pod: to.Pod, Hostname: c.Host}
 		request.Name = fmt.Sprintf("k8s/%s/%s/%d/as/%s", request.Namespace, request.Service, c.Port, c.Host)
 		spec := r.service(to)
-		request.PodPort = to.pod != "" || spec != nil && spec.ClusterIP == "None"
+		request.PodPort = to.Pod != "" || spec != nil && spec.ClusterIP == "None"
 		out.Discovery, out.EndpointSet, out.Namespace, out.Service = ir.DiscoveryEDS, request.Name, request.Namespace, request.Service
 		out.DNSFamily, out.RespectDNSTTL = "", false
 		return pin{cluster: &out, request: request, missing: spec == nil}
-	case len(chain) > 1 && to.address.IsValid():
-		out.ClusterIP = to.address.String()
-	case len(chain) == 1 && (!to.short || c.ClusterIP != ""):
+	case len(chain) > 1 && to.IP.IsValid():
+		out.ClusterIP = to.IP.String()
+	case len(chain) == 1 && (!to.short() || c.ClusterIP != ""):
 		return pin{}
-	case to.short:
-		out.DNSName = to.name + ".svc"
+	case to.short():
+		out.DNSName = to.Name + ".svc"
 	default:
-		out.DNSName = to.name + "." // as in a CNAME record, the search path does not apply
+		out.DNSName = to.Name + "." // as in a CNAME record, the search path does not apply
 	}
 	return pin{cluster: &out}
 }

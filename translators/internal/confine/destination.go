@@ -1,33 +1,26 @@
 package confine
 
 import (
-	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// destination is a backend's host as the cluster's DNS and kube-proxy interpret it.
-type destination struct {
-	// name is in lower case and has no trailing dot. address is valid if name is an IP address.
-	name    string
-	address netip.Addr
-	// service is the Service that the host refers to, or zero. pod is the label in front of the Service's name, if any.
+// backend is a backend's host as the cluster's DNS and kube-proxy interpret it.
+type backend struct {
+	destination.Destination
+	// service is the Service that the host spells or has the cluster IP of, or zero.
 	service snapshot.Ref
-	pod     string
-	// short is set for a Service's name without "svc". If the Service is missing, public DNS answers for such a name.
-	short bool
-	// otherDomain is set for a Service's name outside clusterDomain, for which another DNS server can answer.
-	otherDomain bool
 }
 
-const clusterDomain = "cluster.local"
+// local reports whether the backend is certain to be a Service of this cluster.
+func (b backend) local() bool { return b.service.Name != "" && b.Form != destination.OtherDomain }
 
-// local reports whether the destination is certain to be a Service of this cluster.
-func (d destination) local() bool { return d.service.Name != "" && !d.otherDomain }
+// short reports whether the host is a Service's name without "svc". If the Service is missing, public DNS answers for such a name.
+func (b backend) short() bool { return b.service.Name != "" && b.Form == destination.Short }
 
 // servicesByIP leaves out the Services of Wasm modules, because only the API server guarantees that a cluster IP is unique.
 var servicesByIP = snapshot.NewIndex("confine/clusterIP", func(o *snapshot.Object) []string {
@@ -60,29 +53,18 @@ func hostOf(c *ir.Cluster) string {
 	return c.Host
 }
 
-func (r resolver) resolve(host string) destination {
-	name, absolute := strings.CutSuffix(strings.ToLower(host), ".")
-	d := destination{name: name}
-	if ip, err := netip.ParseAddr(name); err == nil {
-		if d.address = ip.Unmap(); !d.address.IsLoopback() {
-			for o := range r.view.Lookup(servicesByIP, d.address.String()) {
-				d.service = o.Ref
-				break
-			}
+func (r resolver) resolve(host string) backend {
+	d := backend{Destination: destination.Parse(host, r.grants.ClusterDomain)}
+	switch {
+	case d.IP.IsValid() && !d.Loopback:
+		for o := range r.view.Lookup(servicesByIP, d.IP.String()) {
+			d.service = o.Ref
+			break
 		}
-		return d
+	case d.Form == destination.Qualified, d.Form == destination.OtherDomain, d.Form == destination.Short && r.isNamespace(d.Namespace, d.Service):
+		// A name in another domain needs the grant for the Service too, in case the cluster's DNS also serves that domain.
+		d.service = serviceRef(d.Namespace, d.Service)
 	}
-	// The forms are [pod.]service.namespace and [pod.|_port._protocol.]service.namespace.svc[.domain].
-	labels := strings.Split(name, ".")
-	n := len(labels)
-	if i := slices.Index(labels[min(n, 2):], "svc"); i >= 0 && i <= 2 {
-		n = i + 2
-		domain := strings.Join(labels[n+1:], ".")
-		d.otherDomain = domain != clusterDomain && (domain != "" || absolute)
-	} else if d.short = (n == 2 || n == 3) && !absolute && r.isNamespace(labels[n-1], labels[n-2]); !d.short {
-		return d
-	}
-	d.service, d.pod = serviceRef(labels[n-1], labels[n-2]), strings.Join(labels[:n-2], ".")
 	return d
 }
 
@@ -91,8 +73,8 @@ func (r resolver) isNamespace(namespace, service string) bool {
 	return r.grants.Mentions(namespace) || r.view.Get(snapshot.KindNamespace, "", namespace) != nil || r.view.Service(namespace, service) != nil
 }
 
-// service returns the destination's Service, or nil.
-func (r resolver) service(d destination) *snapshot.Service {
+// service returns the backend's Service, or nil.
+func (r resolver) service(d backend) *snapshot.Service {
 	if !d.local() {
 		return nil
 	}
@@ -108,8 +90,8 @@ func (r resolver) service(d destination) *snapshot.Service {
 const maxAliases = 16
 
 // follow resolves a host and then the target of each ExternalName Service of a tenant.
-func (r resolver) follow(host string) []destination {
-	chain := []destination{r.resolve(host)}
+func (r resolver) follow(host string) []backend {
+	chain := []backend{r.resolve(host)}
 	for len(chain) <= maxAliases {
 		last := chain[len(chain)-1]
 		if r.grants.Owner(last.service.Namespace).Tenant == nil {

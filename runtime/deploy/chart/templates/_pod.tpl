@@ -91,6 +91,9 @@ spec:
     {{- if $.Values.scope.singleNamespace }}
     {{- $_ := set $env "AMBASSADOR_SINGLE_NAMESPACE" "YES" }}
     {{- end }}
+    {{- with $.Values.clusterDomain }}
+    {{- $_ := set $env "CHANCERY_CLUSTER_DOMAIN" . }}
+    {{- end }}
     {{- if $webhook }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_ADDRESS" "0.0.0.0:9443" }}
     {{- end }}
