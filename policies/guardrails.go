@@ -83,7 +83,7 @@ func (a *Admitter) Merge(changes []ir.Change, all iter.Seq2[snapshot.Ref, *ir.Fr
 		a.guardrails = &guardrails{
 			tracker: effective.NewTracker(), decisions: map[snapshot.Ref]*routeDecision{}, reporting: map[snapshot.Ref]*routeDecision{}, denials: map[snapshot.Ref]*denial{},
 			sources: dependents[effective.Dependency]{}, readers: dependents[index.Key]{}, changed: map[snapshot.Ref]bool{}, stale: map[snapshot.Ref]bool{},
-			ledger: engine.NewLedger(true),
+			ledger: engine.NewLedger(true), services: effective.Services{ClusterDomain: a.options.ClusterDomain},
 		}
 		a.guardrails.services.Update(a.last, nil)
 		for ref, f := range all {

@@ -36,6 +36,8 @@ func TestEffectiveValues(t *testing.T) {
 		{shopMapping("x", "service: web.bank, resolver: endpoint"), where, bank},
 		{to("example.com"), where, outside},
 		{to("web.shop.svc.example.com"), where, `[["shop","web",true,false]]`},
+		{to("web.shop.svc.corp.local"), where, `[["shop","web",true,false]]`},
+		{to("web.shop.svc."), where, `[["shop","web",true,false]]`},
 		{to("localhost:9"), where, loopback},
 		{to("[::ffff:127.0.0.2]:9"), where, loopback},
 		{to("loop") + service("shop/loop", ", type: ExternalName, externalName: loop.shop.svc.cluster.local"), where, `[["shop","loop",true,false]]`},

@@ -3,13 +3,13 @@ package effective
 import (
 	"cmp"
 	"math"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -18,6 +18,9 @@ const maxAliases = 8
 
 // Services resolves backend addresses against a snapshot. Call Update before the first use.
 type Services struct {
+	// ClusterDomain is "" for the default.
+	ClusterDomain string
+
 	snapshot *snapshot.Snapshot
 	byIP     func() map[string]*snapshot.Object
 }
@@ -112,34 +115,24 @@ func (b *builder) destinations(c *ir.Cluster) (out []Backend) {
 
 // resolve classifies an address as cluster DNS would. local is the namespace in which a single label is looked up.
 func (b *builder) resolve(address, local string, aliases int) Backend {
-	name, absolute := strings.CutSuffix(strings.ToLower(address), ".")
-	to := Backend{Address: name, External: true}
-	if ip, err := netip.ParseAddr(name); err == nil {
-		ip = ip.Unmap()
-		to.Loopback = ip.IsLoopback() || ip.IsUnspecified()
-		b.reads = append(b.reads, Dependency{"ip", ip.String()})
-		if o := b.services.byIP()[ip.String()]; o != nil && !to.Loopback {
+	d := destination.Parse(address, b.services.ClusterDomain)
+	to := Backend{Address: d.Name, External: true, Loopback: d.Loopback}
+	switch labels := strings.Split(d.Name, "."); {
+	case d.Loopback:
+	case d.IP.IsValid():
+		b.reads = append(b.reads, Dependency{"ip", d.IP.String()})
+		if o := b.services.byIP()[d.IP.String()]; o != nil {
 			to.Namespace, to.Service, to.External = o.Namespace, o.Name, false
 		}
 		return to
-	}
-	labels := strings.Split(name, ".")
-	n, marker := len(labels), -1
-	if n > 2 {
-		marker = slices.Index(labels[2:], "svc")
-	}
-	switch {
-	case labels[n-1] == "localhost":
-		to.Loopback = true
-	case marker >= 0: // [pod.]service.namespace.svc[.cluster domain]
-		to.Service, to.Namespace, to.External = labels[marker], labels[marker+1], marker+3 < n && labels[n-1] != "local"
-	case n > 2 && labels[2] == "pod": // resolves to any address that the first label spells
-		to.Namespace, to.Loopback = labels[1], strings.HasPrefix(name, "127-")
-	case absolute:
-	case n == 1:
-		to.Service, to.Namespace, to.External = name, local, local == ""
-	case n <= 3 && b.service(labels[n-1], labels[n-2]) != nil, n == 2 && b.isNamespace(labels[1]):
-		to.Service, to.Namespace, to.External = labels[n-2], labels[n-1], false
+	case d.Form == destination.Qualified, d.Form == destination.OtherDomain:
+		to.Service, to.Namespace, to.External = d.Service, d.Namespace, d.Form == destination.OtherDomain
+	case len(labels) > 2 && labels[2] == "pod": // resolves to any address that the first label spells
+		to.Namespace, to.Loopback = labels[1], strings.HasPrefix(d.Name, "127-")
+	case d.Form == destination.Bare:
+		to.Service, to.Namespace, to.External = d.Service, local, local == ""
+	case d.Form == destination.Short && (b.service(d.Namespace, d.Service) != nil || d.Pod == "" && b.isNamespace(d.Namespace)):
+		to.Service, to.Namespace, to.External = d.Service, d.Namespace, false
 	}
 	if to.Service == "" {
 		return to
@@ -151,7 +144,9 @@ func (b *builder) resolve(address, local string, aliases int) Backend {
 		}
 		target := b.resolve(spec.ExternalName, "", aliases-1)
 		target.Namespace, target.Service = cmp.Or(target.Namespace, to.Namespace), cmp.Or(target.Service, to.Service)
-		target.External = target.External || to.External || !strings.Contains(target.Address, ".svc.")
+		// As in a CNAME record, the search path does not apply to the target.
+		inCluster := destination.Parse(target.Address+".", b.services.ClusterDomain).Form == destination.Qualified
+		target.External = target.External || to.External || !inCluster
 		return target
 	}
 	return to
