@@ -1,20 +1,15 @@
 package policies_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"sync"
-	"time"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
@@ -60,20 +55,10 @@ func gatewayRoute(kind, id, listener, fields string) string {
 
 // certificates holds one self-signed certificate as Secret "cert" in the namespaces platform and shop.
 var certificates = sync.OnceValue(func() (out string) {
-	must := func(data []byte, err error) []byte {
-		if err != nil {
-			panic(err)
-		}
-		return data
-	}
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(nil, err)
-	template := &x509.Certificate{DNSNames: []string{"shop.test"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0), IsCA: true, BasicConstraintsValid: true}
-	crt := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: must(x509.CreateCertificate(rand.Reader, template, template, key.Public(), key))})
-	private := pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: must(x509.MarshalPKCS8PrivateKey(key))})
+	cert, key := testenv.Certificate{Names: []string{"shop.test"}}.Issue()
 	for _, namespace := range []string{"platform", "shop"} {
 		out += fmt.Sprintf("---\n{apiVersion: v1, kind: Secret, type: kubernetes.io/tls, metadata: {name: cert, namespace: %s}, data: {tls.crt: %s, tls.key: %s}}\n",
-			namespace, base64.StdEncoding.EncodeToString(crt), base64.StdEncoding.EncodeToString(private))
+			namespace, base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key))
 	}
 	return out
 })

@@ -1,23 +1,16 @@
 package translators_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
-	"math/big"
 	"strconv"
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
@@ -28,27 +21,10 @@ import (
 // pair is a self-signed certificate with its key, base64 of PEM as a Secret holds it.
 type pair struct{ cert, key string }
 
-var pairs = sync.OnceValue(func() [2]pair {
-	var out [2]pair
-	for i := range out {
-		key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-		if err != nil {
-			panic(err)
-		}
-		t := &x509.Certificate{SerialNumber: big.NewInt(int64(i + 1)), Subject: pkix.Name{CommonName: "*.example.com"}, DNSNames: [][]string{{"*.example.com", "example.com"}, {"*.example.net", "example.net"}}[i],
-			NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(240 * time.Hour), IsCA: true, BasicConstraintsValid: true}
-		der, err := x509.CreateCertificate(rand.Reader, t, t, &key.PublicKey, key)
-		if err != nil {
-			panic(err)
-		}
-		private, err := x509.MarshalPKCS8PrivateKey(key)
-		if err != nil {
-			panic(err)
-		}
-		b64 := func(kind string, b []byte) string {
-			return base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}))
-		}
-		out[i] = pair{b64("CERTIFICATE", der), b64("PRIVATE KEY", private)}
+var pairs = sync.OnceValue(func() (out [2]pair) {
+	for i, domain := range []string{"example.com", "example.net"} {
+		cert, key := testenv.Certificate{Names: []string{"*." + domain, domain}}.Issue()
+		out[i] = pair{base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key)}
 	}
 	return out
 })

@@ -12,6 +12,7 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -88,7 +89,7 @@ func TestRealEnvoy(t *testing.T) {
 func TestRealEnvoySecrets(t *testing.T) {
 	both(t, func(t *testing.T, delta bool) {
 		b := newBed(t, delta)
-		cert, key := keyPair(t, "one")
+		cert, key := testenv.Certificate{Names: []string{"one"}}.Issue()
 		set := world(b.cluster("hello", 20*time.Second), b.endpoints("hello", b.hello), b.route("hello", "1"),
 			b.listener("web", b.port, ""), b.listener("tls", b.tlsPort, "site"), b.secret("site", cert, key))
 		settled(t, b.server, b.server.Publish(set))
@@ -102,7 +103,7 @@ func TestRealEnvoySecrets(t *testing.T) {
 		}
 		b.eventually("first certificate", func() bool { return name() == "one" })
 
-		_, foreign := keyPair(t, "other")
+		_, foreign := testenv.Certificate{Names: []string{"other"}}.Issue()
 		bad := with(set, b.secret("site", cert, foreign))
 		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
@@ -122,7 +123,7 @@ func TestRealEnvoySecrets(t *testing.T) {
 			t.Errorf("%s listener updates were refused", got)
 		}
 		// A good certificate ends it.
-		cert, key = keyPair(t, "two")
+		cert, key = testenv.Certificate{Names: []string{"two"}}.Issue()
 		settled(t, b.server, b.server.Publish(with(bad, b.secret("site", cert, key))))
 		b.eventually("new certificate", func() bool { return name() == "two" })
 	})

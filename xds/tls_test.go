@@ -13,13 +13,14 @@ import (
 	"google.golang.org/grpc/credentials"
 	"google.golang.org/grpc/test/bufconn"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // TestMutualTLS: over a network address only clients whose certificate is trusted are answered.
 func TestMutualTLS(t *testing.T) {
 	pair := func(name string) (tls.Certificate, *x509.CertPool) {
-		cert, key := keyPair(t, name)
+		cert, key := testenv.Certificate{Names: []string{name}}.Issue()
 		c, err := tls.X509KeyPair(cert, key)
 		if err != nil {
 			t.Fatal(err)

@@ -2,17 +2,13 @@ package main
 
 import (
 	"bytes"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
 	"encoding/base64"
-	"encoding/pem"
 	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
-	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // mappingOptions are used in turn.
@@ -42,9 +38,9 @@ func writeInput(path string, n int) string {
 	for i, protocol := range []string{"HTTP", "HTTPS"} {
 		object(emissary, "Listener", i, "spec: {port: %d, protocol: %s, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}", 8080+i, protocol)
 	}
-	cert, key := keyPair()
+	cert, key := testenv.Certificate{Names: []string{"*.example.com"}}.Issue()
 	for i := range n / 20 {
-		object("v1", "Secret", i, "type: kubernetes.io/tls\ndata:\n  tls.crt: %s\n  tls.key: %s", cert, key)
+		object("v1", "Secret", i, "type: kubernetes.io/tls\ndata:\n  tls.crt: %s\n  tls.key: %s", base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key))
 		object(emissary, "Host", i, "spec:\n  hostname: h%d.example.com\n  tlsSecret:\n    name: secret-%[1]d", i)
 	}
 	for i := range n / 5 {
@@ -60,17 +56,6 @@ func writeInput(path string, n int) string {
 	}
 	check(file.Close())
 	return path
-}
-
-// keyPair returns a self-signed certificate and its key as Secret values.
-func keyPair() (cert, key string) {
-	private := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
-	template := &x509.Certificate{DNSNames: []string{"*.example.com"}, NotAfter: time.Now().AddDate(1, 0, 0)}
-	encode := func(kind string, der []byte) string {
-		return base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
-	}
-	return encode("CERTIFICATE", must(x509.CreateCertificate(rand.Reader, template, template, private.Public(), private))),
-		encode("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(private)))
 }
 
 // writePolicies writes 20 policies: those of the library, some of them twice. It omits those that require rate limits and upstream TLS.

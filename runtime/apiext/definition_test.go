@@ -3,15 +3,9 @@ package apiext_test
 import (
 	"bytes"
 	"context"
-	"crypto/rand"
-	"crypto/rsa"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
 	"fmt"
 	"log/slog"
-	"math/big"
 	"slices"
 	"strings"
 	"sync"
@@ -29,6 +23,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // gadgets is a definition of the group that no other test knows.
@@ -81,29 +76,12 @@ func (b *bed) define(t *testing.T, conversion string) {
 // bundleOf returns certificates that nobody believes.
 func bundleOf(t *testing.T, name string) []byte {
 	t.Helper()
-	cert, _ := authority(t, name)
+	cert, _ := testenv.Certificate{Names: []string{name}}.Issue()
 	return cert
 }
 
-// authority returns one as Emissary makes it.
-func authority(t *testing.T, name string) (cert, key []byte) {
-	t.Helper()
-	k, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(7), Subject: pkix.Name{Organization: []string{name}}, NotBefore: time.Now().Add(-time.Hour),
-		NotAfter: time.Now().Add(365 * 24 * time.Hour), IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign}
-	raw, err := x509.CreateCertificate(rand.Reader, template, template, k.Public(), k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})
-}
+// emissaryCA has an RSA key, like the CA that Emissary creates.
+var emissaryCA = testenv.Certificate{RSA: true}
 
 func TestDefinitionsAreWrittenOnlyWhenTheyDiffer(t *testing.T) {
 	b := bedOf(t)
@@ -215,7 +193,7 @@ func TestDefinitionsThatAreLeftAlone(t *testing.T) {
 func TestEmissarysAuthorityIsTakenOver(t *testing.T) {
 	b := bedOf(t)
 	b.forgetSecret(t)
-	cert, key := authority(t, "Ambassador Labs")
+	cert, key := emissaryCA.Issue()
 	b.client.Apply(fmt.Sprintf(`{apiVersion: v1, kind: Secret, type: kubernetes.io/tls, metadata: {name: %s, namespace: %s}, data: {tls.crt: %s, tls.key: %s}}`,
 		apiext.Secret, apiext.Namespace, base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key)))
 	t.Cleanup(func() { b.forgetSecret(t) })
@@ -241,7 +219,7 @@ func TestWhatOthersKeepIsWaitedFor(t *testing.T) {
 	if s.Ready() == nil {
 		t.Error("it is ready")
 	}
-	_, key := authority(t, "a")
+	_, key := emissaryCA.Issue()
 	b.client.Apply(fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {name: %s, namespace: %s}, data: {tls.crt: "", tls.key: %s}}`, apiext.Secret, apiext.Namespace, base64.StdEncoding.EncodeToString(key)))
 	t.Cleanup(func() { b.forgetSecret(t) })
 	if err := s.Authority.Refresh(t.Context()); err == nil || !strings.Contains(err.Error(), "must hold a CA in tls.crt and tls.key") {

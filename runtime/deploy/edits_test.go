@@ -2,15 +2,8 @@ package deploy_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	cryptorand "crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"crypto/x509/pkix"
-	"encoding/pem"
 	"fmt"
-	"math/big"
 	"math/rand/v2"
 	"net"
 	"testing"
@@ -18,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestEditsDisturbNobodyElse(t *testing.T) {
@@ -109,7 +103,7 @@ func TestEditsDisturbNobodyElse(t *testing.T) {
 				secrets[h] = ""
 			} else {
 				name := fmt.Sprintf("%s-%d", h, edit)
-				crt, key := certificate(t, name)
+				crt, key := certificate(name)
 				client.Apply(fmt.Sprintf(secret, ns, h, crt, key))
 				secrets[h] = name
 			}
@@ -127,23 +121,10 @@ func TestEditsDisturbNobodyElse(t *testing.T) {
 	}
 }
 
-// certificate makes a certificate and its key, PEM.
-func certificate(t testing.TB, name string) (crt, key string) {
-	t.Helper()
-	own, err := ecdsa.GenerateKey(elliptic.P256(), cryptorand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
-	raw, err := x509.CreateCertificate(cryptorand.Reader, template, template, own.Public(), own)
-	if err != nil {
-		t.Fatal(err)
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(own)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: raw})), string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private}))
+// certificate returns a certificate and its key as PEM text.
+func certificate(name string) (string, string) {
+	cert, key := testenv.Certificate{Names: []string{name}}.Issue()
+	return string(cert), string(key)
 }
 
 // certificateOf returns the common name of the certificate that is shown for a server name, "" for none.

@@ -33,7 +33,7 @@ func TestIngress(t *testing.T) {
 		client.Delete(fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: %s}}", ns))
 	})
 	address, backendPort := backend(t, "one")
-	crt, key := certificate(t, "tls.example.com")
+	crt, key := certificate("tls.example.com")
 	client.Apply(fmt.Sprintf(`
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: secure, namespace: %[1]s}, spec: {port: %[2]d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: SELF}}}}
 ---

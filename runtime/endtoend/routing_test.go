@@ -1,16 +1,11 @@
 package endtoend
 
 import (
-	"crypto/rand"
-	"crypto/rsa"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
 	"errors"
 	"fmt"
 	"io"
 	"math"
-	"math/big"
 	"net"
 	"net/http"
 	"slices"
@@ -100,18 +95,9 @@ func TestBackendSelectionOnEnvoy(t *testing.T) {
 	})
 }
 
-func rsaSecret(t *testing.T, name string, hosts ...string) string {
-	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: hosts, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("apiVersion: v1\nkind: Secret\nmetadata: {name: %s, namespace: app}\ntype: kubernetes.io/tls\nstringData: {tls.crt: %q, tls.key: %q}\n", name,
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "RSA PRIVATE KEY", Bytes: x509.MarshalPKCS1PrivateKey(key)}))
+func rsaSecret(name string, hosts ...string) string {
+	cert, key := testenv.Certificate{Names: hosts, RSA: true}.Issue()
+	return fmt.Sprintf("apiVersion: v1\nkind: Secret\nmetadata: {name: %s, namespace: app}\ntype: kubernetes.io/tls\nstringData: {tls.crt: %q, tls.key: %q}\n", name, cert, key)
 }
 
 func TestOwnIngressClassOnEnvoy(t *testing.T) {
@@ -133,7 +119,7 @@ func TestOwnIngressClassOnEnvoy(t *testing.T) {
 		"apiVersion: getambassador.io/v3alpha1\nkind: Module\nmetadata: {name: ambassador, namespace: default}\nspec: {config: {resolver: endpoint, cluster_request_timeout_ms: 60000}}\n",
 		"apiVersion: networking.k8s.io/v1\nkind: IngressClass\nmetadata: {name: ambassador}\nspec: {controller: chancery.dev/ingress-controller}\n",
 		service("web", newBackend(t, "web", nil)), service("solver", newBackend(t, "solver", nil)),
-		newAuthority(t).secret("ecdsa", "one.test", "two.test"), rsaSecret(t, "rsa", "one.test", "two.test"),
+		newAuthority(t).secret("ecdsa", "one.test", "two.test"), rsaSecret("rsa", "one.test", "two.test"),
 		ingress("one", "tls: [{hosts: [one.test, two.test], secretName: ecdsa}, {hosts: [one.test], secretName: rsa}], "+rule("one.test", "/api", "web")),
 		ingress("two", "tls: [{hosts: [two.test], secretName: rsa}], "+rule("clear.test", "/", "web")),
 		ingress("solver", rule("pending.test", challenge, "solver")),

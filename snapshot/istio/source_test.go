@@ -2,13 +2,7 @@ package istio_test
 
 import (
 	"context"
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
-	"encoding/pem"
-	"math/big"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,26 +13,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/istio"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
-
-// issue returns a certificate with its key.
-func issue(t testing.TB, serial int64) (cert, key []byte) {
-	t.Helper()
-	k, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(serial), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &k.PublicKey, k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	secret, err := x509.MarshalPKCS8PrivateKey(k)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: secret})
-}
 
 type bed struct {
 	t   testing.TB
@@ -130,7 +106,7 @@ func TestNoHalfPairIsServed(t *testing.T) {
 	b.until("it says that there is none", finding("warning CH-ISTIO-001 cert-chain.pem: no such file"))
 	var last []byte
 	for i := range 12 {
-		cert, key := issue(t, int64(i+1))
+		cert, key := testenv.Certificate{Serial: int64(i + 1)}.Issue()
 		files := []struct {
 			name string
 			text []byte
@@ -179,7 +155,7 @@ func TestNoHalfPairIsServed(t *testing.T) {
 func TestVolumesAreFollowed(t *testing.T) {
 	dir := t.TempDir()
 	place := func(name string, serial int64) []byte {
-		cert, key := issue(t, serial)
+		cert, key := testenv.Certificate{Serial: serial}.Issue()
 		if err := os.Mkdir(filepath.Join(dir, name), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -215,8 +191,8 @@ func TestWhatIsBrokenOrGone(t *testing.T) {
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
-	cert, key := issue(t, 1)
-	_, other := issue(t, 2)
+	cert, key := testenv.Certificate{Serial: 1}.Issue()
+	_, other := testenv.Certificate{Serial: 2}.Issue()
 	b.place("cert-chain.pem", cert)
 	b.place("key.pem", key)
 	b.holds(cert)

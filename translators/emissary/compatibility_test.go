@@ -101,7 +101,7 @@ func TestIneffectiveFieldsAreReported(t *testing.T) {
 }
 
 func TestNegativeSerialNumber(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	block, _ := pem.Decode([]byte(cert))
 	// Go cannot create such a certificate. The serial number follows the version field.
 	version := []byte{0xa0, 3, 2, 1, 2}

@@ -192,7 +192,7 @@ func TestModuleGuardsFailClosed(t *testing.T) {
 }
 
 func TestHostGuardsFailClosed(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	for _, spec := range []string{"hostname: a", "tlsContext: {name: h-context}", "tls: {ca_secret: s, cert_required: true}"} {
 		w := newWorld(t, documents(
 			secretDoc("app/s", "Opaque", "tls.crt", cert, "tls.key", key, "cert_required", "always"),

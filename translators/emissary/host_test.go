@@ -57,7 +57,7 @@ func TestHostSelector(t *testing.T) {
 }
 
 func TestHostTLS(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	tls := secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
 	elsewhere := secretDoc("certs/h.example.com", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
 	ca := secretDoc("app/ca", "Opaque", "ca.crt", cert)
@@ -146,7 +146,7 @@ func hasSecret(f *ir.Fragments, name string) bool {
 
 // Equal names in two namespaces are two TLSContexts and two secrets (B030).
 func TestHostsOfTwoTeams(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	var docs []string
 	for namespace, version := range map[string]string{"red": "v1.2", "blue": "v1.3"} {
 		docs = append(docs,
@@ -171,7 +171,7 @@ func TestTLSNamesAreEnvoys(t *testing.T) {
 
 // A TLSContext is checked by itself, and reads the secrets that it names (B096).
 func TestTLSContext(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	tls := secretDoc("core/wildcard", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
 	for spec, expected := range map[string]string{
 		`hosts: [app.example.com], secret: wildcard.core, min_tls_version: v1.2`: "",
@@ -193,7 +193,7 @@ func TestTLSContext(t *testing.T) {
 
 // An upstream whose TLS cannot be set up is never called in clear text.
 func TestUpstreamTLS(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	docs := []string{
 		secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key), secretDoc("app/ca", "Opaque", "ca.crt", cert),
 		`{kind: TLSContext, metadata: {name: full}, spec: {secret: s, ca_secret: ca, sni: x.example.com, alpn_protocols: h2, min_tls_version: v1.2}}`,

@@ -101,7 +101,7 @@ func TestListenerChain(t *testing.T) {
 }
 
 func TestTCPMapping(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	docs := []string{
 		secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key),
 		`{kind: Host, metadata: {name: wild}, spec: {hostname: "*.hosted.example.com", tlsSecret: {name: s}}}`,

@@ -137,7 +137,7 @@ func TestModuleChoice(t *testing.T) {
 }
 
 func TestAmbient(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	const listening = `{kind: Listener, metadata: {name: l}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}`
 	fallback := secretDoc("gw/fallback-self-signed-cert", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
 	for _, c := range []struct{ name, docs, host, findings string }{

@@ -1,43 +1,20 @@
 package emissary
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/pem"
 	"fmt"
-	"math/big"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// newPair returns a self-signed certificate and its key in PEM.
-func newPair(t testing.TB, notAfter time.Time) (cert, key string) {
-	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{
-		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, NotBefore: time.Now().Add(-48 * time.Hour), NotAfter: notAfter,
-		IsCA: true, BasicConstraintsValid: true,
-	}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	pkcs8, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der})),
-		string(pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: pkcs8}))
+// newPair returns a self-signed certificate and its key as PEM text.
+func newPair(notAfter time.Time) (string, string) {
+	cert, key := testenv.Certificate{Serial: 1, NotAfter: notAfter}.Issue()
+	return string(cert), string(key)
 }
 
 // secretDoc writes a Secret; data are pairs of key and value.
@@ -67,9 +44,9 @@ func hostOf(t *testing.T, f *ir.Fragments) *ir.HostFragment {
 
 // What is wrong with a Secret is told apart, and the Host is closed, not opened (B099, B101).
 func TestSecretFaults(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
-	_, otherKey := newPair(t, time.Now().Add(time.Hour))
-	old, oldKey := newPair(t, time.Now().Add(-time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
+	_, otherKey := newPair(time.Now().Add(time.Hour))
+	old, oldKey := newPair(time.Now().Add(-time.Hour))
 	for _, c := range []struct {
 		name, secret, findings, message string
 		served                          bool
@@ -106,7 +83,7 @@ func TestSecretFaults(t *testing.T) {
 
 // No material reaches a diagnostic or the JSON form (B102).
 func TestSecretsDoNotLeak(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	body := strings.Split(key, "\n")[1]
 	for _, doc := range []string{
 		secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key),
@@ -141,7 +118,7 @@ func TestSplitSecret(t *testing.T) {
 }
 
 func TestCertsSingleNamespace(t *testing.T) {
-	cert, key := newPair(t, time.Now().Add(time.Hour))
+	cert, key := newPair(time.Now().Add(time.Hour))
 	w := newWorld(t, "{kind: Host, metadata: {name: h}, spec: {tlsSecret: {name: s}}}\n---\n"+secretDoc("app/s", "Opaque", "tls.crt", cert, "tls.key", key),
 		func(o *Options) { o.CertsSingleNamespace = true })
 	f := w.lower(t, "Host/h")

@@ -1,15 +1,8 @@
 package gatewayapi
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/base64"
-	"encoding/pem"
 	"fmt"
 	"math"
-	"math/big"
 	"net/netip"
 	"slices"
 	"strings"
@@ -18,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -199,16 +193,16 @@ func TestCertificatesOfManyListeners(t *testing.T) {
 	}
 	const sets, each = 12, 8
 	for i := range sets {
-		cert, key := pair(t, fmt.Sprintf("s%d.example.com", i))
-		objects = append(objects, object(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "c%d", "namespace": "a"}, "type": "kubernetes.io/tls", "data": {"tls.crt": %q, "tls.key": %q}}`, i, cert, key)))
+		cert, key := testenv.Certificate{Names: []string{fmt.Sprintf("s%d.example.com", i)}}.Issue()
+		objects = append(objects, object(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "c%d", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, i, cert, key)))
 		var listeners []string
 		for j := range each {
 			listeners = append(listeners, fmt.Sprintf(`{"name": "l%d", "port": %d, "protocol": "HTTPS", "hostname": "l%d-%d.example.org", "tls": {"certificateRefs": [{"name": "c%d"}]}}`, j, 443+j, i, j, i))
 		}
 		objects = append(objects, gatewayObject(t, "ListenerSet", "a", fmt.Sprintf("s%d", i), `"parentRef": {"name": "g"}, "listeners": [`+strings.Join(listeners, ", ")+`]`))
 	}
-	cert, key := pair(t, "S0.example.com") // for a name of another's, in capitals
-	objects = append(objects, object(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "same", "namespace": "a"}, "type": "kubernetes.io/tls", "data": {"tls.crt": %q, "tls.key": %q}}`, cert, key)),
+	cert, key := testenv.Certificate{Names: []string{"S0.example.com"}}.Issue() // for a name of another's, in capitals
+	objects = append(objects, object(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "same", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, cert, key)),
 		gatewayObject(t, "ListenerSet", "a", "same", `"parentRef": {"name": "g"}, "listeners": [{"name": "x", "port": 443, "protocol": "HTTPS", "hostname": "same.example.org", "tls": {"certificateRefs": [{"name": "same"}]}}]`))
 	s := snapshot.Empty().Derive(objects, nil, nil)
 	overlapping := map[string]bool{}
@@ -263,28 +257,6 @@ func TestNumbersAndTextsOfNoAPIServer(t *testing.T) {
 	if _, streams, _ := lower("TCPRoute", `{"backendRefs": [`+refs+`]}`); len(streams) != 1 || len(streams[0].Clusters) != 1 || streams[0].Clusters[0].Weight != math.MaxUint32 {
 		t.Errorf("%d streams", len(streams))
 	}
-}
-
-// pair makes a certificate for a name, and its key, in the form that a Secret has them.
-func pair(t testing.TB, name string) (cert, key string) {
-	t.Helper()
-	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	from := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().AddDate(1, 0, 0)}
-	signed, err := x509.CreateCertificate(rand.Reader, from, from, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	coded, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
-	text := func(kind string, b []byte) string {
-		return base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}))
-	}
-	return text("CERTIFICATE", signed), text("PRIVATE KEY", coded)
 }
 
 func TestOursByAnnotation(t *testing.T) {

@@ -1,23 +1,16 @@
 package ingress_test
 
 import (
-	"crypto/ecdsa"
-	"crypto/elliptic"
-	"crypto/rand"
-	"crypto/x509"
-	"encoding/base64"
 	"encoding/json"
-	"encoding/pem"
 	"fmt"
-	"math/big"
 	"strings"
 	"testing"
-	"time"
 
 	"go.yaml.in/yaml/v3"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -62,25 +55,9 @@ const (
 )
 
 // secret is a Secret "none" with a new certificate.
-func secret(t testing.TB) string {
-	t.Helper()
-	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
-	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{"a.example.com"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
-	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	private, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
-	block := func(kind string, b []byte) string {
-		return base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: b}))
-	}
-	return fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: none, namespace: app}, type: kubernetes.io/tls, data: {tls.crt: %s, tls.key: %s}}", block("CERTIFICATE", der), block("PRIVATE KEY", private))
+func secret() string {
+	cert, key := testenv.Certificate{Names: []string{"a.example.com"}}.Issue()
+	return fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: none, namespace: app}, type: kubernetes.io/tls, stringData: {tls.crt: %q, tls.key: %q}}", cert, key)
 }
 
 func TestRouteOfARule(t *testing.T) {
@@ -131,11 +108,11 @@ func TestHostOfTLS(t *testing.T) {
 		t.Errorf("without the Secret: %d hosts, %v", len(f.Hosts), f.Diagnostics)
 	}
 	context := `{apiVersion: getambassador.io/v3alpha1, kind: TLSContext, metadata: {name: shop-0-0-context, namespace: app}, spec: {min_tls_version: v1.3, ca_secret: nowhere, hosts: [a.example.com]}}`
-	f = lower(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, context, secret(t))
+	f = lower(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, context, secret())
 	if len(f.Hosts) != 1 || !f.Hosts[0].Fallback || !strings.Contains(fmt.Sprint(f.Diagnostics), "nowhere") {
 		t.Errorf("with a wrong TLSContext: %d hosts, %v", len(f.Hosts), f.Diagnostics)
 	}
-	f = lower(t, emissary.Options{Namespace: "gw", LooseLabelSelectors: true}, annotated(t, one), service, strings.Replace(context, "ca_secret: nowhere, ", "", 1), secret(t))
+	f = lower(t, emissary.Options{Namespace: "gw", LooseLabelSelectors: true}, annotated(t, one), service, strings.Replace(context, "ca_secret: nowhere, ", "", 1), secret())
 	if len(f.Hosts) != 1 {
 		t.Fatal(f.Diagnostics)
 	}

@@ -36,7 +36,7 @@ func TestAgainstEnvoy(t *testing.T) {
 		listeners, requests = 30, 1000
 	}
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 1)), backends: startBackends(t, 4)}
-	certificate, key := selfSigned(t)
+	certificate, key := testenv.Certificate{Names: []string{"a.test"}}.Issue()
 	p := g.program(listeners, certificate, key)
 	ports := startEnvoy(t, staticConfig(t, p))
 	for _, l := range p.Listeners {

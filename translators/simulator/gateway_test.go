@@ -210,7 +210,7 @@ func TestGatewaysAgainstEnvoy(t *testing.T) {
 		seed = n
 	}
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), backends: startBackends(t, 4)}
-	certificate, key := selfSigned(t)
+	certificate, key := testenv.Certificate{Names: []string{"a.test"}}.Issue()
 	p := compileObjects(t, g.gatewayWorld(40, certificate, key), len(g.backends))
 	if len(p.Listeners) < 40 {
 		t.Fatalf("%d listeners", len(p.Listeners))
