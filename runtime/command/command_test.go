@@ -374,3 +374,16 @@ func TestCheckNamesWhatEnvoyRefuses(t *testing.T) {
 		}
 	}
 }
+
+func TestEnvoyRejectsOnlyAnInvalidAccessLog(t *testing.T) {
+	testenv.Envoy(t)
+	quiet(t)
+	for config, valid := range map[string]bool{`envoy_log_format: "%REQ(a)%"`: true, `envoy_log_format: "%REQ(a?b?c)%"`: false, "envoy_log_path: /tmp/missing/directory/log": false} {
+		input := working + "\n---\n{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador}, spec: {config: {ip_deny: [{peer: 192.0.2.1}], " + config + "}}}\n"
+		code, out, errs := call(t, input, "compile", "-", "--emit", "ads")
+		served := strings.Contains(out, "192.0.2.1") && strings.Contains(out, "HttpConnectionManager")
+		if !served || (code == exitFine) != valid || strings.Contains(out, "FileAccessLog") != valid || strings.Contains(errs, "is omitted: Envoy reports") == valid {
+			t.Errorf("%s: exit code %d, served %t: %s", config, code, served, errs)
+		}
+	}
+}

@@ -20,7 +20,7 @@ type chainUnit struct {
 	// missing are the absent clusters that the unavailable one stands in for.
 	missing string
 	standIn bool
-	// omitted names the faulty filters that it is served without.
+	// omitted names the invalid filters and access logs that it is served without.
 	omitted string
 	// responses is set if the chain has routeResponseFilter.
 	responses bool

@@ -66,3 +66,36 @@ func TestFaultyFilters(t *testing.T) {
 		}
 	}
 }
+
+func TestInvalidAccessLogKeepsTheChain(t *testing.T) {
+	for format, byEnvoy := range map[string]bool{"%REQ(a": false, "%REQ(a?b?c)%": true} {
+		prog := small()
+		settings := &ir.HTTPSettings{MergeSlashes: true, Origins: from("Module", "ambassador"), AccessLogs: []ir.AccessLog{{Type: "file", Path: "/dev/null", Format: format}}}
+		for _, c := range prog.Listeners[0].Chains {
+			if c.HTTP != nil {
+				c.HTTP.Settings = settings
+			}
+		}
+		e := NewEmitter(Options{})
+		out := e.Emit(prog)
+		refused := map[*ir.Unit]string{}
+		for _, u := range out.Changed {
+			if strings.Contains(string(u.Value), format) {
+				refused[u] = "invalid format"
+			}
+		}
+		if len(refused) > 0 != byEnvoy {
+			t.Fatalf("%s: %d units have the format", format, len(refused))
+		}
+		e.Refuse(refused)
+		got := e.Emit(prog)
+		if ds := snapshot.SortDiagnostics(got.Diagnostics); len(ds) != 1 || ds[0].Object != settings.Origins[0] || !strings.HasPrefix(ds[0].Message, "access log ") {
+			t.Errorf("%s: diagnostics %v", format, ds)
+		}
+		settings.AccessLogs = nil
+		name := prog.Listeners[0].Name
+		if l := find(got.Resources[ir.TypeListener], name); l == nil || l.Version != find(NewEmitter(Options{}).Emit(prog).Resources[ir.TypeListener], name).Version {
+			t.Errorf("%s: the listener differs from one without the log", format)
+		}
+	}
+}

@@ -95,16 +95,16 @@ func (m *routeMemo) needStandIn(units []*unit[ir.RouteConfig]) bool {
 type chainMemo struct {
 	chains    map[*ir.FilterChain]*chainUnit
 	listeners map[string][]*chainUnit
-	filters   map[*ir.Filter]*filterUnit
+	parts     map[any]*partUnit
 	live      int
 }
 
 func newChainMemo() chainMemo {
-	return chainMemo{chains: map[*ir.FilterChain]*chainUnit{}, listeners: map[string][]*chainUnit{}, filters: map[*ir.Filter]*filterUnit{}}
+	return chainMemo{chains: map[*ir.FilterChain]*chainUnit{}, listeners: map[string][]*chainUnit{}, parts: map[any]*partUnit{}}
 }
 
 func (m *chainMemo) sweep(listeners []*ir.Listener) {
-	if len(m.chains) <= 2*m.live+slack && len(m.filters) <= 2*m.live+slack {
+	if len(m.chains) <= 2*m.live+slack && len(m.parts) <= 2*m.live+slack {
 		return
 	}
 	used := newChainMemo()
@@ -118,9 +118,12 @@ func (m *chainMemo) sweep(listeners []*ir.Listener) {
 				continue
 			}
 			for _, x := range c.HTTP.Filters {
-				if u := m.filters[x]; u != nil {
-					used.filters[x] = u
+				if u := m.parts[x]; u != nil {
+					used.parts[x] = u
 				}
+			}
+			if u := m.parts[c.HTTP.Settings]; u != nil {
+				used.parts[c.HTTP.Settings] = u
 			}
 		}
 	}

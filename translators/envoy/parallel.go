@@ -93,7 +93,7 @@ func (e *Emitter) chainsAhead(l *ir.Listener) {
 		return
 	}
 	for _, c := range l.Chains {
-		e.withoutFaulty(c) // fills the filter cache, which is then read-only because nothing is rejected
+		e.withoutFaulty(c) // fills the cache of parts, which is then read-only because nothing is rejected
 	}
 	uncached := slices.DeleteFunc(slices.Clone(l.Chains), func(c *ir.FilterChain) bool { return e.chains.chains[c] != nil })
 	inParallel(e, uncached, func(worker *Emitter, chunk []*ir.FilterChain) func() {
