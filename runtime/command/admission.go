@@ -6,6 +6,7 @@ import (
 	"os"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/admission"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 )
 
 // reviewAdmission answers an AdmissionReview as the webhook would, on standard output. The exit code is 0 when the object is allowed, 1 when not.
@@ -26,6 +27,7 @@ func (a *app) reviewAdmission(ctx context.Context, file string, paths []string) 
 		return err
 	}
 	defer end()
+	a.fallbacks = evaluate.Serving(cluster)
 	e, err := a.offline(ctx, a.config())
 	if err != nil {
 		return err

@@ -16,6 +16,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
@@ -68,6 +69,7 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			var verdicts [2]map[snapshot.Ref]*policies.Verdict
 			var found []snapshot.Diagnostic
 			var results [2]*translators.Result
+			a.fallbacks = evaluate.Serving(world)
 			for i, path := range args {
 				s, err := a.readPolicies(c.Context(), []string{path})
 				if i == 0 && errors.Is(err, supply.ErrEmpty) { // the first rollout has no old policies

@@ -57,4 +57,21 @@ func TestPolicyDiffNamesWhatAnswersRemovedRoutes(t *testing.T) {
 	if _, out, _ := call(t, "", args...); !strings.Contains(out, line) {
 		t.Errorf("the output lacks %q:\n%s", line, out)
 	}
+
+	for stage, name := range map[string]string{"route": "input.origin.name", "admission": "input.object.metadata.name"} {
+		policy := func(onDeny string) string {
+			rego := fmt.Sprintf("package chancery.%s.names\ndeny contains \"no\" if %s == \"old-taken\"", stage, name)
+			return write(onDeny+".yaml", fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: names}, spec: {onDeny: %s, rego: %q}}", onDeny, rego))
+		}
+		keep, remove := policy("keepLastGood"), policy("remove")
+		for _, c := range []struct {
+			old, now      string
+			code, removed int
+		}{{before, keep, exitErrors, 0}, {keep, remove, exitErrors, 1}, {remove, keep, 0, 0}, {keep, before, 0, 0}} {
+			code, out, errs := call(t, "", "policy", "diff", c.old, c.now, "--from", manifests, "--envoy", "none")
+			if code != c.code || strings.Count(out, line) != c.removed || c.removed == 0 && strings.Contains(out, "/taken/") {
+				t.Errorf("%s policy, from %s to %s: exit code %d\n%s%s", stage, filepath.Base(c.old), filepath.Base(c.now), code, out, errs)
+			}
+		}
+	}
 }

@@ -28,6 +28,8 @@ type Trial struct {
 	Mentioned func(context.Context, *snapshot.Object) []*snapshot.Object
 	// OpenValidator, which may be nil, starts a validator for a Trial that is given none through Prove.
 	OpenValidator func(context.Context, *ir.Bootstrap) (quarantine.Judge, error)
+	// Gateway, which may be nil, returns the gateway's previous versions. Without them, every stored object counts as served.
+	Gateway func() *evaluate.Shared
 	// Idle is the time after which the compiler is given up; default 10 minutes.
 	Idle time.Duration
 
@@ -221,6 +223,11 @@ func (t *Trial) prepare(ctx context.Context, live *snapshot.Snapshot, judge eval
 	if t.basis == live {
 		return nil
 	}
+	var gateway *evaluate.Shared
+	if t.Gateway != nil {
+		gateway = t.Gateway()
+	}
+	t.evaluator.Fallback.Follow(gateway, live)
 	base, err := t.evaluate(ctx, live)
 	if err != nil {
 		return err

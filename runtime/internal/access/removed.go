@@ -43,7 +43,7 @@ const workPerRoute = 10
 // first. If limit is positive, it examines at most that many routes with bounded work, and more reports whether it stopped early.
 func Removed(old, now *translators.Result, limit int) (removals []Removal, more bool) {
 	before := old.Effective()
-	c := Comparer{IgnoreServerName: true, removal: &removalSearch{limit: limit, examined: map[routeKey]bool{}, kept: keptObjects(now)}}
+	c := Comparer{IgnoreServerName: true, removal: &removalSearch{limit: limit, examined: map[routeKey]bool{}}}
 	c.solver.maxWork = limit * workPerRoute
 	seen := map[[3]string]bool{}
 	// With the programs swapped, a removed route is one that the baseline lacks.
@@ -96,24 +96,11 @@ func (r *Removal) describeAnswer(w *Widening) {
 	}
 }
 
-// keptObjects returns the denied objects whose previous version a gateway keeps serving. A dry run has no previous versions.
-func keptObjects(now *translators.Result) map[snapshot.Ref]bool {
-	kept := map[snapshot.Ref]bool{}
-	for i := range now.Diagnostics {
-		if d := &now.Diagnostics[i]; d.Severity == snapshot.Error && d.Code.Class == snapshot.Denied {
-			others, seen := kept[d.Object]
-			kept[d.Object] = d.KeepPrevious && (others || !seen)
-		}
-	}
-	return kept
-}
-
 // removalSearch makes a Comparer report the routes that only the next program serves, whatever their guards and backends.
 type removalSearch struct {
 	limit    int
 	examined map[routeKey]bool
 	more     bool
-	kept     map[snapshot.Ref]bool
 }
 
 type routeKey struct {
@@ -125,7 +112,7 @@ type routeKey struct {
 func (s *removalSearch) examines(origins []ir.Origin, name string) bool {
 	k := routeKey{owner(origins), name}
 	switch {
-	case len(origins) == 0 || builtIn(origins) || s.kept[k.object]:
+	case len(origins) == 0 || builtIn(origins):
 		return false
 	case s.limit > 0 && len(s.examined) == s.limit && !s.examined[k]:
 		s.more = true

@@ -123,14 +123,15 @@ func (f *Fallback) reject(in *round, ref snapshot.Ref) *rejection {
 	x := f.rejections[ref]
 	if x == nil {
 		o := get(in.given, ref)
-		x = &rejection{ref: ref, version: version{hash: hashOf(o)}, written: o, since: time.Now(), previous: get(f.accepted.Load(), ref), vetoed: map[snapshot.Hash]bool{}}
+		history := f.history(ref, hashOf(o))
+		x = &rejection{ref: ref, version: version{hash: hashOf(o)}, written: o, since: time.Now(), previous: get(history.accepted, ref), vetoed: map[snapshot.Hash]bool{}}
 		if o != nil {
 			if x.requireUID(o.UID); o.Spec == nil && in.compiler != nil {
 				x.generated = in.compiler.Generated(ref)
 			}
 		}
 		f.rejections[ref] = x
-		f.state.Load().restore(x)
+		history.restore(x)
 		f.adopt(in, x)
 	}
 	return x

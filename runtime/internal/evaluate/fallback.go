@@ -41,6 +41,10 @@ type Fallback struct {
 	state         atomic.Pointer[lastGood]          // accepted, with what was served of it
 	substitutions atomic.Pointer[[]substitution]
 
+	// gateway and live are set by Follow.
+	gateway *Shared
+	live    *snapshot.Snapshot
+
 	validation validation
 	shared     *importedRecords                  // fixed for one round
 	documents  map[snapshot.Diagnostic]*document // by the source error that carries each

@@ -17,7 +17,8 @@ import (
 	"github.com/chancery-gateway/chancery/xds/validator"
 )
 
-// Offline evaluates snapshots for a command, which has no running validator and no previous versions.
+// Offline evaluates snapshots for a command, which has no running validator. With Config.Shared, each evaluation starts from
+// the previous versions there and leaves its own; otherwise there are none.
 type Offline struct {
 	Config
 	// Validating is the time spent on validation and fallbacks.
@@ -59,7 +60,7 @@ func (o *Offline) Close() {
 // Evaluate returns the result that a new server would serve. With static, or if the Envoy cannot run as a validator, Envoy
 // loads the complete static configuration, and its rejection is reported as proof.Refused.
 func (o *Offline) Evaluate(ctx context.Context, s *snapshot.Snapshot, static bool) (*translators.Result, error) {
-	e := DryRun(o.NewCompiler(), o.OpenValidator)
+	e := &Evaluator{Compiler: o.NewCompiler(), Fallback: resume(o.Shared, FallbackOptions{OpenValidator: o.OpenValidator, Shared: o.Shared, DryRun: o.Shared == nil})}
 	r, err := e.Evaluate(ctx, s)
 	if o.Close(); err != nil {
 		return nil, err

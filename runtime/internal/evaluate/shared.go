@@ -45,6 +45,13 @@ func (s *Shared) current() *importedRecords {
 	return cmp.Or(s.imported.Load(), noRecords)
 }
 
+func (s *Shared) state() *lastGood {
+	if s == nil {
+		return nil
+	}
+	return s.local.Load()
+}
+
 func (s *Shared) history() *policies.History { return s.current().history }
 
 // lastAdmitted implements policies.Options.Previous. A shared record takes precedence, so that replicas agree.

@@ -45,7 +45,7 @@ func New(config func() evaluate.Config) *Reviewer {
 		c := config().ForDryRun()
 		c.Point, c.RoutePoint = policy.PointCompile, policy.PointWebhook
 		return c.NewCompiler()
-	}}}
+	}, Gateway: func() *evaluate.Shared { return config().Shared }}}
 }
 
 // Offline returns the combined answer of the mutating and the validating webhook in a cluster with these objects.

@@ -22,6 +22,7 @@ func TestWarningsNameWhatAnswersRemovedRoutes(t *testing.T) {
 		} {
 			t.Run(api.kind+"/"+name, func(t *testing.T) {
 				c := newCluster(t, append(x.objects, admin)...)
+				c.serves(api.port, "/admin/", "admin")
 				_, text := c.review(denyAdmin, "")
 				line, _, _ := strings.Cut(text, "\n")
 				if !strings.HasPrefix(line, "removes a route of "+api.kind+"/shop/admin: GET http://shop.test/admin") || !strings.HasSuffix(line, x.want) || strings.Count(text, "removes a route") != 1 {
@@ -35,6 +36,23 @@ func TestWarningsNameWhatAnswersRemovedRoutes(t *testing.T) {
 					t.Errorf("with another backend: %q", text)
 				}
 			})
+		}
+	}
+}
+
+func TestWarningsAboutRoutesThatAPolicyKeeps(t *testing.T) {
+	byAdmission := policyWith(fmt.Sprintf("rego: %q", "package chancery.admission.rule\ndeny contains \"no\" if startswith(input.object.metadata.name, \"admin\")"))
+	for _, api := range routeAPIs {
+		for _, remove := range []string{denyAdmin, byAdmission} {
+			keep := strings.Replace(remove, "rego:", "onDeny: keepLastGood, rego:", 1)
+			c := newCluster(t, api.route("name: admin, namespace: shop", "/admin/"))
+			c.serves(api.port, "/admin/", "admin")
+			c.store(keep, api.route("name: admin-late, namespace: shop", "/late/"))
+			c.serves(api.port, "/admin/", "admin")
+			c.serves(api.port, "/late/", "404")
+			if _, text := c.review(remove, keep); strings.Count(text, "removes a route") != 1 || !strings.Contains(text, "removes a route of "+api.kind+"/shop/admin:") {
+				t.Errorf("%s: got %q, want only the served route", api.kind, text)
+			}
 		}
 	}
 }
