@@ -1,7 +1,9 @@
 package policies
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
@@ -88,6 +90,12 @@ func (l *objectLoader) loadTenants(tenants []*api.Tenant, s *snapshot.Snapshot) 
 			continue
 		case t.Invalid == nil:
 			w.accepted.tenants[key] = t
+			if extended, retained := t.Retain(cmp.Or(previous, t)); len(retained) > 0 {
+				d := engine.Kept(t.Object.About(snapshot.Warning, nil, "", "", ""))
+				d.Message = "until the invalid entries are fixed, " + strings.Join(retained, ", ")
+				l.report(d)
+				w.accepted.tenants[key], t = previous, extended
+			}
 		case previous != nil:
 			l.report(engine.Kept(*t.Invalid))
 			w.accepted.tenants[key], t = previous, t.Fallback(previous)
@@ -177,7 +185,9 @@ func (s *Supply) Check() []snapshot.Diagnostic {
 			ok = true
 		}
 		advisory := func(m engine.Module) bool { return m.Advisory && m.File == d.Position.File }
-		return ok || slices.Contains(w.tenancy.Findings, d) || slices.ContainsFunc(s.Modules, advisory)
+		// Hosts, paths and ports are also reservations, which only the accepted revision preserves through a restart.
+		onlyGrants := d.EntryOnly && (strings.HasPrefix(d.Path, "spec.secrets") || strings.HasPrefix(d.Path, "spec.backends"))
+		return ok || onlyGrants || slices.Contains(w.tenancy.Findings, d) || slices.ContainsFunc(s.Modules, advisory)
 	}
 	found := slices.DeleteFunc(w.findings, func(d snapshot.Diagnostic) bool { return d.Severity != snapshot.Error || tolerated(d) })
 	if s.Incomplete != nil {

@@ -132,11 +132,6 @@ func (w *World) checkTenant(t *Tenant) {
 	if n := len(t.Spec.Hosts); n > maxHosts {
 		w.fail(t.Object, codeValue, "spec.hosts", fmt.Sprintf("%d host names", n), fmt.Sprintf("list at most %d; a wildcard covers all subdomains", maxHosts))
 	}
-	for i, h := range t.Spec.Hosts {
-		if h == "" || len(h) > maxHost || h != strings.ToLower(h) || strings.Contains(strings.TrimPrefix(h, "*."), "*") || strings.ContainsAny(h, " /:") {
-			w.fail(t.Object, codeValue, fmt.Sprintf("spec.hosts[%d]", i), fmt.Sprintf("%q is not a valid host name", h), "use a lower-case name such as shop.example.com or *.shop.example.com")
-		}
-	}
 	for _, k := range slices.Sorted(maps.Keys(t.Spec.Limits)) {
 		if t.Spec.Limits[k] < 0 {
 			w.fail(t.Object, codeValue, "spec.limits."+k, "the limit is negative", "use 0 or more")

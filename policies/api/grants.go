@@ -23,37 +23,91 @@ var (
 	objectGrant  = regexp.MustCompile(`^[a-z0-9-]+/([*]|[a-z0-9.-]+)$`)
 )
 
+func validHost(h string) bool {
+	return h != "" && len(h) <= maxHost && h == strings.ToLower(h) && !strings.ContainsAny(strings.TrimPrefix(h, "*."), "* /:")
+}
+
+func validPath(p tenancy.Path) bool {
+	return exactHost.MatchString(p.Host) && pathPrefix.MatchString(p.Prefix)
+}
+
+func validPort(port int) bool { return port >= 1 && port <= 65535 }
+
+func validBackend(name string) bool {
+	_, err := netip.ParsePrefix(name)
+	return err == nil || nameGrant.MatchString(name) || objectGrant.MatchString(name)
+}
+
+func filter[T any](list []T, keep func(T) bool) []T {
+	return slices.DeleteFunc(slices.Clone(list), func(entry T) bool { return !keep(entry) })
+}
+
+// checkGrants reports the invalid entries of the grants.
 func (w *World) checkGrants(t *Tenant) {
-	check := func(format *regexp.Regexp, value, path, expected string) {
-		if !format.MatchString(value) {
-			w.fail(t.Object, codeValue, path, fmt.Sprintf("%q is not valid", value), "use "+expected)
+	check := func(valid bool, path string, i int, value any, expected string) {
+		if !valid {
+			w.fail(t.Object, codeValue, fmt.Sprintf(path, i), fmt.Sprintf("%#v is not valid", value), "use "+expected)
+			w.Findings[len(w.Findings)-1].EntryOnly = true
 		}
+	}
+	for i, host := range t.Spec.Hosts {
+		check(validHost(host), "spec.hosts[%d]", i, host, "a lower-case name such as shop.example.com or *.shop.example.com")
 	}
 	for i, p := range t.Spec.Paths {
-		check(exactHost, p.Host, fmt.Sprintf("spec.paths[%d].host", i), "an exact lower-case name such as api.example.com")
-		check(pathPrefix, p.Prefix, fmt.Sprintf("spec.paths[%d].prefix", i), "one or more plain segments such as /shop; spec.hosts grants a whole host")
+		check(exactHost.MatchString(p.Host), "spec.paths[%d].host", i, p.Host, "an exact lower-case name such as api.example.com")
+		check(pathPrefix.MatchString(p.Prefix), "spec.paths[%d].prefix", i, p.Prefix, "one or more plain segments such as /shop; spec.hosts grants a whole host")
 	}
 	for i, name := range t.Spec.Secrets {
-		check(objectGrant, name, fmt.Sprintf("spec.secrets[%d]", i), "namespace/name or namespace/*")
+		check(objectGrant.MatchString(name), "spec.secrets[%d]", i, name, "namespace/name or namespace/*")
 	}
 	for i, name := range t.Spec.Backends {
-		if _, err := netip.ParsePrefix(name); err != nil && !nameGrant.MatchString(name) {
-			check(objectGrant, name, fmt.Sprintf("spec.backends[%d]", i), "namespace/name, namespace/*, a lower-case DNS name such as api.example.com or *.example.com, or a CIDR range such as 192.0.2.7/32")
-		}
+		check(validBackend(name), "spec.backends[%d]", i, name, "namespace/name, namespace/*, a lower-case DNS name such as api.example.com or *.example.com, or a CIDR range such as 192.0.2.7/32")
 	}
 	for i, port := range t.Spec.Ports {
-		if port < 1 || port > 65535 {
-			w.fail(t.Object, codeValue, fmt.Sprintf("spec.ports[%d]", i), fmt.Sprintf("%d is not a valid port", port), "use 1 to 65535")
-		}
+		check(validPort(port), "spec.ports[%d]", i, port, "a port from 1 to 65535")
 	}
 }
 
-// addGrants removes the paths and ports that an older tenant has, and the invalid paths.
+// Retain returns t with the hosts, paths and ports of previous that an invalid entry may have replaced, and lists them. They must
+// not become free for other namespaces. Those that an invalid entry misspells stay granted, and the others only stay reserved.
+func (t *Tenant) Retain(previous *Tenant) (_ *Tenant, retained []string) {
+	out, old := *t, &previous.Spec
+	out.Spec.Hosts, out.reserved.Hosts = retain(t.Spec.Hosts, old.Hosts, validHost, &retained)
+	out.Spec.Paths, out.reserved.Paths = retain(t.Spec.Paths, old.Paths, validPath, &retained)
+	out.Spec.Ports, out.reserved.Ports = retain(t.Spec.Ports, old.Ports, validPort, &retained)
+	return &out, retained
+}
+
+// decoration matches the scheme, port and punctuation of an entry.
+var decoration = regexp.MustCompile(`^[a-z]+://|:[0-9]+$|[^a-z0-9*]`)
+
+func retain[T comparable](list, previous []T, valid func(T) bool, retained *[]string) (granted, reserved []T) {
+	spelling := func(entry T) string { return decoration.ReplaceAllString(strings.ToLower(fmt.Sprint(entry)), "") }
+	invalid := map[string]bool{}
+	for _, entry := range list {
+		if !valid(entry) {
+			invalid[spelling(entry)] = true
+		}
+	}
+	granted = slices.Clip(list)
+	for _, entry := range previous {
+		switch {
+		case len(invalid) == 0 || !valid(entry) || slices.Contains(list, entry):
+		case invalid[spelling(entry)]:
+			granted, *retained = append(granted, entry), append(*retained, fmt.Sprint(entry, " stays granted"))
+		default:
+			reserved, *retained = append(reserved, entry), append(*retained, fmt.Sprint(entry, " stays reserved"))
+		}
+	}
+	return granted, reserved
+}
+
+// addGrants removes the paths and ports that an older tenant has, and the invalid ones.
 func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...any)) {
 	older, paths, ports := t.All(), one.Spec.Paths, one.Spec.Ports
 	one.Spec.Paths, one.Spec.Ports = nil, nil
 	for i, p := range paths {
-		if !exactHost.MatchString(p.Host) || !pathPrefix.MatchString(p.Prefix) {
+		if !validPath(p) {
 			continue
 		}
 		p.Prefix = strings.TrimSuffix(p.Prefix, "/")
@@ -66,7 +120,7 @@ func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...
 	for i, port := range ports {
 		if at := slices.IndexFunc(older, func(other *Tenant) bool { return slices.Contains(other.Spec.Ports, port) }); at >= 0 {
 			lost(fmt.Sprintf("spec.ports[%d]", i), "port %d already belongs to %s", port, older[at].Object.Ref)
-		} else if port > 0 {
+		} else if validPort(port) {
 			one.Spec.Ports = append(one.Spec.Ports, port)
 		}
 	}
@@ -114,17 +168,26 @@ func (t *Tenancy) checkLimits(one *Tenant) {
 
 // Grants returns the grants that the compiler enforces, or nil if there are no tenants.
 func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenancy.Grants {
-	var tenants []*tenancy.Tenant
+	var tenants, reservations []*tenancy.Tenant
 	for _, one := range t.All() {
 		s := one.Spec
 		hosts := slices.DeleteFunc(slices.Sorted(slices.Values(s.Hosts)), func(host string) bool {
 			return !exactHost.MatchString(strings.TrimPrefix(host, "*."))
 		})
 		tenants = append(tenants, &tenancy.Tenant{Name: one.Object.Name, Namespaces: t.Namespaces(one.Object.Name), Hosts: slices.Compact(hosts),
-			Paths: s.Paths, Ports: s.Ports, Secrets: s.Secrets, Backends: s.Backends, Limits: s.Limits})
+			Paths: s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits})
+		reserved := one.reserved
+		reserved.Name, reserved.Hosts = one.Object.Name, filter(reserved.Hosts, func(host string) bool {
+			owner, _ := t.holder(host)
+			return owner == nil
+		})
+		reservations = append(reservations, &reserved)
 	}
 	if len(tenants) == 0 {
 		return nil
 	}
-	return tenancy.New(mode, platformNamespaces, tenants)
+	// A reservation is a tenant without namespaces. It comes first, so that a grant replaces it.
+	g := tenancy.New(mode, platformNamespaces, append(reservations, tenants...))
+	g.Tenants = tenants
+	return g
 }

@@ -180,8 +180,11 @@ func (s *PolicySpec) TimeLimit() time.Duration {
 type Tenant struct {
 	Object *snapshot.Object
 	Spec   TenantSpec
-	// Invalid is the first error in the object, or nil. If it is set, Spec holds only the readable part.
+	// Invalid is the first error in the object, or nil. If it is set, Spec holds only the readable part. An invalid entry of a
+	// grant does not count, because NewTenancy ignores that entry.
 	Invalid *snapshot.Diagnostic
+	// reserved is kept from other namespaces without being granted. See Retain.
+	reserved tenancy.Tenant
 }
 
 // TenantSpec is the body of a Tenant. The object's name is the tenant's name.

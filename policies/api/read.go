@@ -107,12 +107,13 @@ func (w *World) read(o *snapshot.Object, invalid *snapshot.Diagnostic) {
 		w.InvalidPolicies, w.Broken = append(w.InvalidPolicies, p), append(w.Broken, o)
 	case KindTenant:
 		t := &Tenant{Object: o}
-		if t.Invalid = validate(&t.Spec, func() { w.checkTenant(t); w.checkGrants(t) }); t.Invalid != nil {
+		if t.Invalid = validate(&t.Spec, func() { w.checkTenant(t) }); t.Invalid != nil {
 			t.Spec = SalvageSpec[TenantSpec](o)
 			if invalid != nil {
 				t.Spec.Namespaces = appendNamespaces(t.Spec.Namespaces, invalid.Document)
 			}
 		}
+		w.checkGrants(t)
 		w.Tenants = append(w.Tenants, t)
 	case KindException:
 		e := &Exception{Object: o}

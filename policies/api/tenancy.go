@@ -30,7 +30,7 @@ func NewTenancy(tenants []*Tenant, s *snapshot.Snapshot) *Tenancy {
 		return 1
 	})
 	for _, one := range sorted {
-		t.add(&Tenant{Object: one.Object, Spec: one.Spec}, s)
+		t.add(&Tenant{Object: one.Object, Spec: one.Spec, reserved: one.reserved}, s)
 	}
 	return t
 }
@@ -60,7 +60,9 @@ func (t *Tenancy) add(one *Tenant, s *snapshot.Snapshot) {
 	hosts := one.Spec.Hosts
 	one.Spec.Hosts = nil
 	for i, h := range hosts {
-		h = strings.ToLower(strings.TrimSuffix(h, "."))
+		if h = strings.ToLower(strings.TrimSuffix(h, ".")); !validHost(h) {
+			continue
+		}
 		if owner, taken := t.holder(h); owner != nil {
 			lost(fmt.Sprintf("spec.hosts[%d]", i), "hostnames matching %q already belong to %s (%q)", h, owner.Object.Ref, taken)
 			continue
@@ -146,7 +148,7 @@ func (t *Tenancy) MaxPolicies(tenant string) int {
 func (t *Tenancy) Digest(s *snapshot.Snapshot) string {
 	var b strings.Builder
 	for _, one := range t.All() {
-		fmt.Fprintln(&b, one.Object.Name, one.Object.Hash, t.Namespaces(one.Object.Name))
+		fmt.Fprintln(&b, one.Object.Name, one.Object.Hash, t.Namespaces(one.Object.Name), one.Spec.Hosts, one.Spec.Paths)
 	}
 	for o := range s.List(snapshot.KindNamespace) {
 		fmt.Fprintln(&b, o.Name, o.Hash)
