@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -202,16 +203,20 @@ func (l *lowering) httpQuestion(out *ir.ExtAuthz, spec *api.AuthServiceSpec) {
 	}
 }
 
-// headerNames joins names with those that are always there, in lower case, sorted. One that no header can have is
-// reported and left out: less is told.
+// headerNames returns the names and the default ones, in lower case and sorted. It replaces an invalid name with those that it
+// could mean.
 func (l *lowering) headerNames(path string, list, always []string) []string {
 	out := slices.Clone(always)
 	for i, name := range list {
-		if err := checkMatchName(name); err != nil {
-			l.report(snapshot.Error, codeServiceValue, fmt.Sprintf("%s[%d]", path, i), err.Error(), "")
-			continue
+		at := fmt.Sprintf("%s[%d]", path, i)
+		if err := checkMatchName(name); err == nil {
+			out = append(out, strings.ToLower(name))
+		} else if intended := allowlist.IntendedHeaders(name); len(intended) > 0 {
+			l.omit(codeServiceValue, at, err.Error(), "correct it; until then it is read as "+strings.Join(intended, ", "))
+			out = append(out, intended...)
+		} else {
+			l.report(snapshot.Error, codeServiceValue, at, err.Error(), "")
 		}
-		out = append(out, strings.ToLower(name))
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -93,7 +93,7 @@ func TestAuthService(t *testing.T) {
 		{`auth_service: auth, proto: grpc, protocol_version: v3, include_body: {max_bytes: 7, allow_partial: false}`, `{"cluster":"C","grpc":true,"timeoutMillis":5000,"body":{"maxBytes":7}}`, ""},
 		{`auth_service: auth, proto: grpc, protocol_version: v3, path_prefix: /x, allowed_request_headers: [a]`, `{"cluster":"C","grpc":true,"timeoutMillis":5000}`, "warning CH-SERVICE-003 spec.path_prefix; warning CH-SERVICE-003 spec.allowed_request_headers"},
 		{`auth_service: auth, allow_request_body: true, include_body: {max_bytes: 7, allow_partial: true}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + answer + `,"body":{"maxBytes":7,"partial":true}}`, "warning CH-SERVICE-003 spec.allow_request_body"},
-		{`auth_service: auth, allowed_request_headers: ["x y"], status_on_error: {code: 299}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + answer + `}`, "error CH-SERVICE-002 spec.status_on_error.code; error CH-SERVICE-002 spec.allowed_request_headers[0]"},
+		{`auth_service: auth, allowed_request_headers: ["Cookie "], status_on_error: {code: 299}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + answer + `}`, "error CH-SERVICE-002 spec.status_on_error.code; error CH-SERVICE-002 spec.allowed_request_headers[0]"},
 		// What cannot be built closes.
 		{`auth_service: "auth}"`, "closed", "error CH-CLUSTER-001 spec.auth_service; error CH-AUTH-001"},
 		{`auth_service: auth, tls: nowhere`, "closed", "error CH-CLUSTER-003 spec.tls; error CH-AUTH-001"},

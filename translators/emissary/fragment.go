@@ -3,6 +3,7 @@ package emissary
 import (
 	"fmt"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -45,7 +46,7 @@ func Reorder(f *ir.RouteFragment) {
 	f.Order = orderKey(f.Hosts, f.Authority, &f.Route.Match, precedence, nil)
 }
 
-// ClientCA returns the trust anchors in the key ca.crt of a Secret in the object's namespace.
+// ClientCA returns the trust anchors in the key ca.crt of a Secret in the object's namespace, without invalid certificates.
 func (f *FrontEnd) ClientCA(o *snapshot.Object, name string, v *snapshot.View) (*ir.Secret, error) {
 	id := secretName{o.Namespace, name}
 	source, secret, problem := (&lowering{f: f, o: o, v: v}).secret(id)
@@ -53,6 +54,7 @@ func (f *FrontEnd) ClientCA(o *snapshot.Object, name string, v *snapshot.View) (
 		return nil, problem
 	}
 	ca, crl := secret.Data["ca.crt"], secret.Data["ca.crl"]
+	ca, _ = allowlist.Certificates(ca)
 	if _, err := parseCertificates(ca); err != nil {
 		return nil, fmt.Errorf("key ca.crt of Secret %s: %w", id, err)
 	}

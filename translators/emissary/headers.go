@@ -63,9 +63,20 @@ func (l *lowering) headerChanges(r *ir.Route, spec *api.MappingSpec) {
 
 // cors makes a cross-origin policy.
 func (l *lowering) cors(path string, c *api.CORS) *ir.CORS {
+	join := func(field string, list []string) string {
+		var valid []string
+		for i, entry := range list {
+			if err := checkHeaderText(entry); err != nil {
+				l.omit(codeMappingValue, fmt.Sprintf("%s.%s[%d]", path, field, i), err.Error(), "")
+			} else {
+				valid = append(valid, entry)
+			}
+		}
+		return strings.Join(valid, ", ")
+	}
 	out := &ir.CORS{
-		Methods: strings.Join(c.Methods, ", "), Headers: strings.Join(c.Headers, ", "),
-		ExposeHeaders: strings.Join(c.ExposedHeaders, ", "), MaxAge: c.MaxAge, Credentials: c.Credentials,
+		Methods: join("methods", c.Methods), Headers: join("headers", c.Headers),
+		ExposeHeaders: join("exposed_headers", c.ExposedHeaders), MaxAge: c.MaxAge, Credentials: c.Credentials,
 	}
 	for i, origin := range c.Origins {
 		if origin == "" || checkHeaderText(origin) != nil {
@@ -74,12 +85,8 @@ func (l *lowering) cors(path string, c *api.CORS) *ir.CORS {
 		}
 		out.Origins = append(out.Origins, origin)
 	}
-	for _, field := range []struct{ name, value string }{
-		{"methods", out.Methods}, {"headers", out.Headers}, {"exposed_headers", out.ExposeHeaders}, {"max_age", out.MaxAge},
-	} {
-		if err := checkHeaderText(field.value); err != nil {
-			l.fail(codeMappingValue, path+"."+field.name, err.Error(), "")
-		}
+	if err := checkHeaderText(out.MaxAge); err != nil {
+		l.fail(codeMappingValue, path+".max_age", err.Error(), "")
 	}
 	return out
 }

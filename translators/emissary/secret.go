@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -265,6 +266,10 @@ func (l *lowering) anchors(ca secretName, crl *secretName) (name string, require
 	}
 	if s.Type == "istio.io/key-and-cert" && len(s.Data["root-cert.pem"]) > 0 {
 		text = s.Data["root-cert.pem"]
+	}
+	text, problem := allowlist.Certificates(text)
+	if problem != "" {
+		l.warn(codeTLSMaterial, "", fmt.Sprintf("the CA bundle of Secret %s %s", ca, problem), "")
 	}
 	if _, err := parseCertificates(text); err != nil {
 		return "", nil, fault(codeTLSMaterial, "the CA certificate (ca.crt or tls.crt) of Secret %s %s", ca, err)

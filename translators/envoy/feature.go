@@ -16,6 +16,7 @@ import (
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -126,10 +127,7 @@ func (b *featureBuilder) skipEntries(ref ir.SecretRef, problems []string, valid 
 	if len(problems) == 0 {
 		return
 	}
-	message := problems[0]
-	if more := len(problems) - 1; more > 0 {
-		message += fmt.Sprintf(" (and %d more)", more)
-	}
+	message := allowlist.Summary(problems)
 	if valid == 0 {
 		b.invalidSecret(ref, "%s", message)
 		return

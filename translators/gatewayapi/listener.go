@@ -134,7 +134,7 @@ func (l *lowering) kinds(p *listenerPlan, resolved *verdict) []snapshot.GroupKin
 	if p.spec.AllowedRoutes == nil || len(p.spec.AllowedRoutes.Kinds) == 0 {
 		return can
 	}
-	out := []snapshot.GroupKind{}
+	out, first := []snapshot.GroupKind{}, len(l.out.Diagnostics)
 	for i, k := range p.spec.AllowedRoutes.Kinds {
 		kind := snapshot.GroupKind{Group: string(value(k.Group, gw.GroupName)), Kind: string(k.Kind)}
 		if !slices.Contains(can, kind) {
@@ -146,6 +146,9 @@ func (l *lowering) kinds(p *listenerPlan, resolved *verdict) []snapshot.GroupKin
 		if !slices.Contains(out, kind) {
 			out = append(out, kind)
 		}
+	}
+	for i := first; i < len(l.out.Diagnostics); i++ {
+		l.out.Diagnostics[i].EntryOnly = len(out) > 0
 	}
 	return out
 }

@@ -51,7 +51,7 @@ func (l *lowering) backendTLS(g *snapshot.Object, path string, service *snapshot
 	}
 	aside := &lowering{f: l.f, o: p, v: l.v, out: &ir.Fragments{}, refs: []ir.Origin{p.Ref}}
 	tls, secret, resolved, accepted := aside.policyTLS(p.Spec.(*gw.BackendTLSPolicySpec))
-	if !resolved.stands() || !accepted.stands() {
+	if !accepted.stands() { // one valid CA certificate is enough
 		message := fmt.Sprintf("BackendTLSPolicy %s/%s cannot be used, so its backend receives no requests: %s", p.Namespace, p.Name, cmp.Or(resolved.message, accepted.message))
 		l.resolved.object(reasonInvalidBackendTLS, message)
 		l.warn(codePolicy, path, message, "")
@@ -122,12 +122,13 @@ func (l *lowering) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS
 	origins := slices.Clone(l.refs)
 	for i, ref := range v.CACertificateRefs {
 		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: l.o.Namespace, Name: string(ref.Name)}
-		pem, reason, why := l.authority(l.o, to)
+		at := fmt.Sprintf(".caCertificateRefs[%d]", i)
+		pem, reason, why := l.authority(path+at, l.o, to)
 		if reason != "" {
 			if reason == string(gw.ListenerReasonInvalidCACertificateKind) {
 				reason = string(gw.BackendTLSPolicyReasonInvalidKind)
 			}
-			fail(&resolved, reason, fmt.Sprintf(".caCertificateRefs[%d]", i), why)
+			fail(&resolved, reason, at, why)
 			continue
 		}
 		text = append(append(text, pem...), '\n')

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -26,10 +27,15 @@ func (l *lowering) rejectValue(e *effect, code *snapshot.Code, path, message, he
 func (l *lowering) externalAuth(g *snapshot.Object, path string, from gw.HTTPExternalAuthFilter, e *effect) {
 	headers := func(field string, names []string) (out []string) {
 		for i, name := range names {
-			if err := emissary.CheckMatchName(name); err != nil {
-				l.rejectValue(e, codeUnsupported, fmt.Sprintf("%s.%s[%d]", path, field, i), err.Error(), "")
+			at := fmt.Sprintf("%s.%s[%d]", path, field, i)
+			if err := emissary.CheckMatchName(name); err == nil {
+				out = append(out, strings.ToLower(name))
+			} else if intended := allowlist.IntendedHeaders(name); len(intended) > 0 {
+				l.fail(codeValue, at, err.Error(), "correct it; until then it is read as "+strings.Join(intended, ", "))
+				l.out.Diagnostics[len(l.out.Diagnostics)-1].EntryOnly, out = true, append(out, intended...)
+			} else {
+				l.rejectValue(e, codeUnsupported, at, err.Error(), "")
 			}
-			out = append(out, strings.ToLower(name))
 		}
 		return out
 	}

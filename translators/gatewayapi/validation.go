@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -43,7 +44,7 @@ func (l *lowering) validate(g *gatewayPlan, x *section, f *ir.SectionFragment, t
 		ref := &want.CACertificateRefs[i]
 		at := fmt.Sprintf("%s.caCertificateRefs[%d]", path, i)
 		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: string(value(ref.Namespace, gw.Namespace(g.object.Namespace))), Name: string(ref.Name)}
-		pem, reason, why := l.authority(g.object, to)
+		pem, reason, why := l.authority(at, g.object, to)
 		if reason != "" {
 			resolved.object(reason, why)
 			help := "refer to a ConfigMap with PEM certificates in ca.crt"
@@ -78,7 +79,7 @@ func (l *lowering) validate(g *gatewayPlan, x *section, f *ir.SectionFragment, t
 }
 
 // authority reads the certificate authorities of a ConfigMap's or Secret's key ca.crt. reason is "" for usable ones.
-func (l *lowering) authority(from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
+func (l *lowering) authority(path string, from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
 	if to.Group != "" || to.Kind != "ConfigMap" && to.Kind != "Secret" {
 		return nil, string(gw.ListenerReasonInvalidCACertificateKind), fmt.Sprintf("CA certificates must be in a ConfigMap, not in a %s", to.GroupKind())
 	}
@@ -95,6 +96,10 @@ func (l *lowering) authority(from *snapshot.Object, to snapshot.Ref) (pem []byte
 		pem = []byte(spec.Data["ca.crt"])
 	case *snapshot.Secret:
 		pem = spec.Data["ca.crt"]
+	}
+	pem, problem := allowlist.Certificates(pem)
+	if problem != "" {
+		l.warn(codeCertificate, path, fmt.Sprintf("the key ca.crt of %s %s", to, problem), "")
 	}
 	if _, err := emissary.Anchors("", pem); err != nil {
 		return nil, invalid, fmt.Sprintf("the key ca.crt of %s %s", to, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -194,8 +195,8 @@ const maxAuthBody = 1 << 20
 func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.ExternalAuth {
 	t.ExactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
 	out := &ir.ExternalAuth{
-		RequestHeaders:  policyfield.Each(t.Checker, path+".requestHeaders", c.RequestHeaders, t.Header),
-		ResponseHeaders: policyfield.Each(t.Checker, path+".responseHeaders", c.ResponseHeaders, t.Header),
+		RequestHeaders:  t.authHeaders(path+".requestHeaders", c.RequestHeaders),
+		ResponseHeaders: t.authHeaders(path+".responseHeaders", c.ResponseHeaders),
 		FailOpen:        c.FailOpen,
 	}
 	if c.HTTP != nil {
@@ -207,6 +208,19 @@ func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.Ex
 		out.Body = &ir.ExtAuthzBody{MaxBytes: *n}
 	}
 	return out
+}
+
+// authHeaders replaces an invalid name with those that it could mean. If there are none, the guard is invalid.
+func (t *translation) authHeaders(path string, list []string) []string {
+	return slices.Concat(policyfield.Each(t.Checker, path, list, func(path, name string) []string {
+		intended := allowlist.IntendedHeaders(name)
+		if len(intended) == 0 || emissary.CheckHeaderName(name) == nil {
+			return []string{t.Header(path, name)}
+		}
+		t.dispensable(func() { t.Header(path, name) })
+		t.out.Diagnostics[len(t.out.Diagnostics)-1].EntryOnly = true
+		return intended
+	})...)
 }
 
 var units = map[string]time.Duration{"Second": time.Second, "Minute": time.Minute, "Hour": time.Hour}

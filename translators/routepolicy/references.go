@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -62,10 +63,8 @@ func parseAPIKeys(text string) (map[string][]byte, error) {
 		}
 	}
 	switch {
-	case len(problems) > 1:
-		return keys, fmt.Errorf("%s (and %d more)", problems[0], len(problems)-1)
-	case len(problems) == 1:
-		return keys, errors.New(problems[0])
+	case len(problems) > 0:
+		return keys, errors.New(allowlist.Summary(problems))
 	case len(keys) == 0:
 		return nil, errors.New("the list of API keys is empty")
 	}
@@ -110,10 +109,15 @@ func (t *translation) authority(path, name string) string {
 	}
 	name = t.object.Namespace + "/" + name
 	id := "routepolicy/" + name + "/ca"
+	const help = "store the PEM certificates of the CA under ca.crt"
+	pem, problem := allowlist.Certificates(pem)
+	if problem != "" {
+		t.report(snapshot.Warning, codeUnresolved, path, "ca.crt of the Secret "+name+" "+problem, help)
+	}
 	s, err := emissary.Anchors(id, pem, t.object.Ref)
 	if err != nil {
 		err = fmt.Errorf("ca.crt of the Secret %s %w", name, err)
 	}
-	t.addSecret(path, s, err, "store the PEM certificates of the CA under ca.crt")
+	t.addSecret(path, s, err, help)
 	return id
 }

@@ -3,6 +3,7 @@ package wasmroutes
 import (
 	"fmt"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -10,6 +11,16 @@ type clientCertificate struct {
 	Secret          string `json:"secret"`
 	Optional        bool   `json:"optional,omitempty"`
 	AcceptUntrusted bool   `json:"acceptUntrusted,omitempty"`
+}
+
+// readCA returns the CA certificates of a Secret, and warns if some are left out.
+func (t *translation) readCA(name string) (*ir.Secret, error) {
+	ca, err := t.stage.emissary.ClientCA(t.source, name, t.view)
+	if err == nil && len(ca.CA) < len(t.view.Get(snapshot.KindSecret, t.source.Namespace, name).Spec.(*snapshot.Secret).Data["ca.crt"]) {
+		t.diagnostics = append(t.diagnostics, t.source.About(snapshot.Warning, CodeUnresolved, "",
+			"key ca.crt of Secret "+name+" has an invalid certificate; only the valid certificates are trusted", ""))
+	}
+	return ca, err
 }
 
 // requireCertificates makes the TLS hosts of an Ingress ask for client certificates, and records the routes that depend on that.
@@ -21,7 +32,7 @@ func (t *translation) requireCertificates() {
 		if c == nil {
 			continue
 		}
-		ca, err := t.stage.emissary.ClientCA(t.source, c.Secret, t.view)
+		ca, err := t.readCA(c.Secret)
 		if err != nil {
 			t.fail([]binding{{object: t.source.Ref}}, CodeUnresolved, "", "cannot verify client certificates: "+err.Error(), "")
 			continue
@@ -48,7 +59,7 @@ func (t *translation) requireCertificates() {
 // resolveBackendTLS reads the Secrets that a module names for the connections to a backend.
 func (t *translation) resolveBackendTLS(c *cluster, needs *ir.Fragments) error {
 	if name := c.Backend.CASecret; name != "" {
-		ca, err := t.stage.emissary.ClientCA(t.source, name, t.view)
+		ca, err := t.readCA(name)
 		if err != nil {
 			return fmt.Errorf("cannot verify the backend: %w", err)
 		}

@@ -1,0 +1,54 @@
+// Package allowlist handles invalid entries in lists of allowed things, so that the other entries keep working.
+package allowlist
+
+import (
+	"bytes"
+	"crypto/x509"
+	"encoding/pem"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// Summary returns the first of at least one problem, and the number of the others.
+func Summary(problems []string) string {
+	if len(problems) == 1 {
+		return problems[0]
+	}
+	return fmt.Sprintf("%s (and %d more)", problems[0], len(problems)-1)
+}
+
+var headerToken = regexp.MustCompile("[a-z0-9!#$%&*+.^_|~-]+")
+
+// IntendedHeaders returns the names that an invalid header name could mean; there may be none. An authorization server's lists use
+// them in its place. Without the intended name, the server would not see that header, or the client's value would reach the backend.
+func IntendedHeaders(entry string) []string {
+	parts := headerToken.FindAllString(strings.ToLower(entry), -1)
+	names := append(parts, strings.Join(parts, "-"), strings.Join(parts, ""))
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" || name == "host" })
+}
+
+var certificateBlock = regexp.MustCompile(`-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----)?`)
+
+// Certificates returns a CA bundle without its invalid certificates, and a message about them that follows the name of the bundle.
+// It keeps other PEM blocks, because they can be revocation lists. A bundle without a valid certificate is returned unchanged.
+func Certificates(bundle []byte) (valid []byte, problem string) {
+	var problems []string
+	count := 0
+	valid = certificateBlock.ReplaceAllFunc(bundle, func(text []byte) []byte {
+		count++
+		if block, _ := pem.Decode(text); block != nil {
+			if _, err := x509.ParseCertificate(block.Bytes); err == nil {
+				return text
+			}
+		}
+		problems = append(problems, fmt.Sprintf("has an invalid certificate at position %d", count))
+		return nil
+	})
+	if len(problems) == 0 || len(problems) == count {
+		return bundle, ""
+	}
+	return bytes.TrimLeft(valid, "\r\n"), Summary(problems) + "; only the valid certificates are trusted"
+}
