@@ -33,3 +33,30 @@ func (a *app) withBrake(s gateway.Source, log *slog.Logger) gateway.Source {
 	}
 	return a.brake.Watch(s, a.modules, func() bool { return a.watcher != nil && a.watcher.Undecided() }, log)
 }
+
+// heldRevision is a revision that --max-withdrawn-percent holds. Source is "policies" or "modules", as in the metric.
+type heldRevision struct {
+	Source       string `json:"source"`
+	Module       string `json:"module,omitempty"`
+	Code         string `json:"code"`
+	Confirmation string `json:"confirmation"`
+	Message      string `json:"message"`
+}
+
+func heldRevisions(v *gateway.Overview) []heldRevision {
+	held := []heldRevision{}
+	add := func(source, module, code, message string) {
+		if id := brake.HeldID(code, message); id != "" {
+			held = append(held, heldRevision{source, module, code, id, message})
+		}
+	}
+	for _, d := range v.Diagnostics {
+		add("policies", "", d.Code, d.Message)
+	}
+	for _, m := range v.Modules {
+		if c := m.Candidate; c != nil {
+			add("modules", m.Name, c.Code, "the new version of Wasm module "+m.Name+" is held: "+strings.TrimPrefix(c.Reason, c.Code+": "))
+		}
+	}
+	return held
+}

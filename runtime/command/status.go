@@ -41,7 +41,8 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 				return err
 			}
 			if format == "json" {
-				status := map[string]any{"envoy": v.EnvoyStatus, "nodes": v.Nodes, "errors": v.Errors, "policies": v.Policies, "modules": v.Modules}
+				status := map[string]any{"envoy": v.EnvoyStatus, "nodes": v.Nodes, "errors": v.Errors, "policies": v.Policies, "modules": v.Modules,
+					"held_revisions": heldRevisions(v)}
 				if v.Cluster != nil {
 					status["api_server"] = v.Cluster
 				}
@@ -111,6 +112,9 @@ func writeStatus(out io.Writer, v *gateway.Overview) error {
 	e := v.EnvoyStatus
 	fmt.Fprintf(w, "chancery %s, %s\n", v.System.Version, report.Count(len(v.Errors), "error"))
 	writeClusterStatus(w, v.Cluster)
+	for _, held := range heldRevisions(v) {
+		fmt.Fprintf(w, "%s: %s\n", held.Code, held.Message)
+	}
 	fmt.Fprintf(w, "local Envoy: %s", e.Process.State)
 	if e.Process.PID != 0 {
 		fmt.Fprintf(w, ", pid %d, up %s, restarts %d, ready %t", e.Process.PID, e.Uptime, e.Process.Restarts, e.Ready)

@@ -89,6 +89,14 @@ func (s *brakeSite) awaitHeld(source string, stopped int) (id string) {
 	if n := s.served(); n != 30 {
 		s.t.Fatalf("%d routes are served while the revision is held", n)
 	}
+	t, port := s.t.(*testing.T), fmt.Sprint(s.health)
+	if text := expectCommand(t, 0, "\nCH-RUN-030: the new", "status", "--health-port", port); !strings.Contains(text, id) {
+		t.Errorf("the status lacks %s:\n%s", id, text)
+	}
+	expectCommand(t, 0, `"confirmation": "`+id, "status", "--health-port", port, "--format", "json")
+	if !strings.Contains(s.page("/ambassador/v0/diag/"), id) {
+		t.Errorf("the diagnostics page lacks %s", id)
+	}
 	return id
 }
 

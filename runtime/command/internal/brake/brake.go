@@ -5,6 +5,7 @@ package brake
 import (
 	"context"
 	"fmt"
+	"regexp"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -143,6 +144,16 @@ func (b *Brake) describe(m *measurement) string {
 // confirmation returns the instruction for confirming a change on the named object.
 func confirmation(id, object string) string {
 	return fmt.Sprintf("if this is deliberate, add the annotation %s=%s to %s", annotation, id, object)
+}
+
+var confirmationID = regexp.MustCompile(regexp.QuoteMeta(annotation) + `=(\S+)`)
+
+// HeldID returns the ID that confirms a held revision, or "" if the diagnostic with this code and message is not about one.
+func HeldID(code, message string) string {
+	if match := confirmationID.FindStringSubmatch(message); match != nil && code == codeHeld.ID {
+		return match[1]
+	}
+	return ""
 }
 
 func (b *Brake) platformObject() string {
