@@ -172,7 +172,7 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 	a.active, a.supply, a.last = true, supply, s
 	keys := a.world.index.Update(changes)
 	expired := !a.expiry.IsZero() && !now.Before(a.expiry)
-	a.guardrails.observe(s, changes, keys, expired)
+	a.guardrails.observe(s, changes, keys, expired, a.repeated)
 	a.routeClaims.observe(keys)
 	a.observeForTenants(changes, keys)
 	dirty, claims := a.concerned(changes, keys), a.staleClaims(keys)
@@ -180,7 +180,6 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 		dirty = everything(s, dirty)
 	}
 	put, remove := a.passThrough(changes)
-	a.world.set.BeginPass()
 	decided := a.askTenants(a.judge(s, dirty))
 	if expired || renewed {
 		a.expiry = a.world.nextExpiry(now)
@@ -281,13 +280,9 @@ func (a *Admitter) judge(s *snapshot.Snapshot, dirty map[snapshot.Ref]struct{}) 
 			todo = append(todo, e)
 		}
 	}
-	for {
-		quarantined := a.world.quarantined()
-		a.world.inBatches(len(todo), func(i int) { a.ask(todo[i]) })
-		if a.world.quarantined() == quarantined {
-			break
-		}
-		// A policy has just been quarantined: what it was asked, it was not asked.
+	quarantineChanged := a.objectQuarantine()
+	for quarantineChanged() || !inBatches(len(todo), func(i int) { a.ask(todo[i]) }, quarantineChanged) {
+		// The usable policies have changed for all objects.
 		asked := map[snapshot.Ref]bool{}
 		for _, e := range todo {
 			asked[e.object.Ref] = true
@@ -372,10 +367,6 @@ func (a *Admitter) findings(now time.Time) []snapshot.Diagnostic {
 		out = append(out, m.findings...)
 	}
 	out = append(out, a.ledger.Diagnostics()...)
-	for _, p := range a.world.set.Policies {
-		if quarantined(p) {
-			out = append(out, quarantineFinding(p, a.world.point))
-		}
-	}
+	out = append(out, a.world.quarantineFindings(false)...)
 	return snapshot.SortDiagnostics(out)
 }

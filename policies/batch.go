@@ -9,16 +9,19 @@ import (
 
 const firstBatch, maxBatch = 8, 64
 
-// inBatches calls evaluate for 0 to n-1 and checks the budgets between batches. The batches depend only on n, so a
-// quarantine does not depend on scheduling. They are shuffled, so that one namespace cannot fill the first batch.
-func (w *world) inBatches(n int, evaluate func(i int)) {
+// inBatches calls evaluate for 0 to n-1, and returns false as soon as interrupted returns true after a batch. The batches are
+// shuffled, so that the first ones are typical of the rest.
+func inBatches(n int, evaluate func(i int), interrupted func() bool) (complete bool) {
 	order := rand.New(rand.NewPCG(1, 1)).Perm(n)
 	for size := firstBatch; len(order) > 0; size = min(2*size, maxBatch) {
 		batch := order[:min(size, len(order))]
 		parallel(len(batch), func(i int) { evaluate(batch[i]) })
-		w.set.Checkpoint(w.point)
+		if interrupted() {
+			return false
+		}
 		order = order[len(batch):]
 	}
+	return true
 }
 
 // parallel calls do for 0 to n-1 on all cores.

@@ -19,9 +19,8 @@ import (
 
 // defaultsRevision holds the inputs of MergeDefaults other than its arguments.
 type defaultsRevision struct {
-	world       *world
-	defaults    *defaults
-	quarantined int
+	world    *world
+	defaults *defaults
 	// objects is set once a merge policy has read other objects.
 	objects *snapshot.Snapshot
 }
@@ -32,7 +31,7 @@ func (a *Admitter) DefaultsRevision() any {
 	if !a.active || len(a.world.mergers) == 0 {
 		return nil
 	}
-	r := defaultsRevision{world: a.world, defaults: a.defaults, quarantined: a.world.quarantined()}
+	r := defaultsRevision{world: a.world, defaults: a.defaults}
 	if a.defaults.readsIndex {
 		r.objects = a.last
 	}
@@ -56,7 +55,7 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 	}
 	claims := []*entry{a.numberClaim(parent, inherited), a.numberClaim(child, own)}
 	for _, p := range a.world.mergers {
-		if p.Broken != nil || p.Quarantined() || !p.Spec.Match.TakesKind(parent.GroupKind()) || !p.Spec.Match.TakesKind(kind) {
+		if p.Broken != nil || !p.Spec.Match.TakesKind(parent.GroupKind()) || !p.Spec.Match.TakesKind(kind) {
 			continue
 		}
 		m := &merged{key: defaultsOf(child.Ref)}

@@ -135,7 +135,7 @@ func (a *Admitter) settleDefaults(e *entry) *merged {
 	m := &merged{key: defaultsOf(e.object.Ref), members: map[snapshot.Ref]*entry{e.object.Ref: e}, forms: map[snapshot.Ref]*snapshot.Object{}}
 	b := binding{a: a, m: m, e: e, own: own, rival: rival}
 	for _, p := range a.world.mergers {
-		if p.Broken != nil || p.Quarantined() || !p.Spec.Match.TakesKind(v3alpha1.KindModule) || !p.Spec.Match.TakesKind(v3alpha1.KindMapping) {
+		if p.Broken != nil || !p.Spec.Match.TakesKind(v3alpha1.KindModule) || !p.Spec.Match.TakesKind(v3alpha1.KindMapping) {
 			continue
 		}
 		answer, rule, failure := a.world.askMerge(p, m, []*entry{platform, &mine})

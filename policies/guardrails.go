@@ -30,6 +30,7 @@ type guardrails struct {
 	ledger    *engine.Ledger
 	decisions map[snapshot.Ref]*routeDecision
 	denials   map[snapshot.Ref]*denial
+	replaced  map[snapshot.Ref]*replacedVersion
 	// reporting are the decisions that have diagnostics.
 	reporting map[snapshot.Ref]*routeDecision
 	// sources records the dependencies of inputs, and readers the index entries that policies read.
@@ -39,7 +40,6 @@ type guardrails struct {
 	changed, stale map[snapshot.Ref]bool
 	// expired is set when a PolicyException has expired.
 	expired     bool
-	quarantined int
 	diagnostics []snapshot.Diagnostic
 	closed      map[effective.Node]bool
 	closer      ir.Rewriter[struct{}]
@@ -83,7 +83,7 @@ func (a *Admitter) Merge(changes []ir.Change, all iter.Seq2[snapshot.Ref, *ir.Fr
 		a.guardrails = &guardrails{
 			tracker: effective.NewTracker(), decisions: map[snapshot.Ref]*routeDecision{}, reporting: map[snapshot.Ref]*routeDecision{}, denials: map[snapshot.Ref]*denial{},
 			sources: dependents[effective.Dependency]{}, readers: dependents[index.Key]{}, changed: map[snapshot.Ref]bool{}, stale: map[snapshot.Ref]bool{},
-			ledger: engine.NewLedger(true), services: effective.Services{ClusterDomain: a.options.ClusterDomain},
+			ledger: engine.NewLedger(true), replaced: map[snapshot.Ref]*replacedVersion{}, services: effective.Services{ClusterDomain: a.options.ClusterDomain},
 		}
 		a.guardrails.services.Update(a.last, nil)
 		for ref, f := range all {
@@ -97,7 +97,7 @@ func (a *Admitter) Merge(changes []ir.Change, all iter.Seq2[snapshot.Ref, *ir.Fr
 }
 
 // observe records the changes that Admit found, for the next Check.
-func (g *guardrails) observe(s *snapshot.Snapshot, changes []snapshot.Change, keys map[index.Key]struct{}, expired bool) {
+func (g *guardrails) observe(s *snapshot.Snapshot, changes []snapshot.Change, keys map[index.Key]struct{}, expired, repeated bool) {
 	if g == nil {
 		return
 	}
@@ -105,6 +105,7 @@ func (g *guardrails) observe(s *snapshot.Snapshot, changes []snapshot.Change, ke
 	g.sources.mark(slices.Values(g.services.Update(s, changes)), g.changed)
 	g.readers.mark(maps.Keys(keys), g.stale)
 	for _, c := range changes {
+		g.observeFallback(c, repeated)
 		if c.New == nil {
 			delete(g.denials, c.Ref())
 		}
@@ -137,7 +138,8 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 				d.reusable = false
 			}
 		}
-		if g.world, g.quarantined = w, -1; !a.options.Forgetful {
+		maps.Copy(pending, g.decisions)
+		if g.world = w; !a.options.Forgetful {
 			g.memory = engine.NewMemory()
 		}
 	}
@@ -153,12 +155,9 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 		}
 	}
 	g.stale, g.expired = map[snapshot.Ref]bool{}, false
-	for first := true; first || g.quarantined != w.quarantined(); first = false {
-		if n := w.quarantined(); n != g.quarantined { // the set of usable policies changed
-			g.quarantined = n
-			maps.Copy(pending, g.decisions)
-		}
-		a.evaluateRoutes(pending)
+	quarantineChanged := a.routeQuarantine()
+	for quarantineChanged() || !a.evaluateRoutes(pending, quarantineChanged) {
+		maps.Copy(pending, g.decisions)
 	}
 	a.askTenantsAboutRoutes(pending)
 	a.reportRoutes(pending)
@@ -172,7 +171,7 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 				return g.closed[effective.Node{Service: l.Service, Port: l.Port, Chain: c.Name}]
 			})
 	}
-	return p, slices.Concat(a.routeClaims.diagnostics(), g.diagnostics, g.ledger.Diagnostics())
+	return p, slices.Concat(a.routeClaims.diagnostics(), g.diagnostics, g.ledger.Diagnostics(), w.quarantineFindings(true))
 }
 
 // deriveInputs updates the inputs of changed objects and returns their decisions. Unchanged inputs keep their answers.
@@ -210,8 +209,16 @@ func (g *guardrails) deriveInputs(s *snapshot.Snapshot, p *ir.Program) map[snaps
 	return pending
 }
 
+// selectForRoutes sets the policies that match the object's routes and hosts.
+func (w *world) selectForRoutes(d *routeDecision) {
+	d.routes = w.selectPolicies(d.object, "route", func(in engine.Inputs) bool { return in.Routes })
+	if slices.ContainsFunc(d.evaluations, func(e evaluation) bool { return e.IsHost }) {
+		d.hosts = w.selectPolicies(d.object, "host", func(in engine.Inputs) bool { return in.Hosts })
+	}
+}
+
 // evaluateRoutes evaluates the inputs that have no answer from the policies that now match them.
-func (a *Admitter) evaluateRoutes(pending map[snapshot.Ref]*routeDecision) {
+func (a *Admitter) evaluateRoutes(pending map[snapshot.Ref]*routeDecision, interrupted func() bool) (complete bool) {
 	type job struct {
 		*routeDecision
 		*evaluation
@@ -219,27 +226,24 @@ func (a *Admitter) evaluateRoutes(pending map[snapshot.Ref]*routeDecision) {
 	w := a.world
 	var jobs []job
 	for _, d := range slices.SortedFunc(maps.Values(pending), func(x, y *routeDecision) int { return x.object.Ref.Compare(y.object.Ref) }) {
-		d.routes = w.selectPolicies(d.object, "route", func(in engine.Inputs) bool { return in.Routes })
-		if slices.ContainsFunc(d.evaluations, func(e evaluation) bool { return e.IsHost }) {
-			d.hosts = w.selectPolicies(d.object, "host", func(in engine.Inputs) bool { return in.Hosts })
-		}
+		w.selectForRoutes(d)
 		for i := range d.evaluations {
 			e := &d.evaluations[i]
 			if q := d.question(e); e.policies != q.key {
 				if e.policies, e.answer = q.key, (engine.Answer{}); len(q.platform)+len(q.tenant) > 0 {
-					jobs = append(jobs, job{d, e})
+					e.policies, jobs = "", append(jobs, job{d, e})
 				}
 			}
 		}
 	}
 	a.counts.Routes.Add(int64(len(jobs)))
-	w.inBatches(len(jobs), func(i int) {
+	return inBatches(len(jobs), func(i int) {
 		j := jobs[i]
 		q, document := j.question(j.evaluation), index.NewDocument(j.JSON)
 		q.prepare(w.set, a.guardrails.memory)
 		input := w.routeInput(j.object, document)
-		j.answer = q.judge.About(context.Background(), document, j.object.Namespace, input, w.store)
-	})
+		j.policies, j.answer = q.key, q.judge.About(context.Background(), document, j.object.Namespace, input, w.store)
+	}, interrupted)
 }
 
 func (w *world) routeInput(o *snapshot.Object, document *index.Document) engine.InputFunc {
@@ -284,11 +288,6 @@ func (a *Admitter) reportRoutes(pending map[snapshot.Ref]*routeDecision) {
 		g.diagnostics = append(g.diagnostics, d.verdict.findings...)
 		for _, node := range d.closed {
 			g.closed[node] = true
-		}
-	}
-	for _, p := range a.world.set.Policies {
-		if p.Inputs.Compiled() && quarantined(p) {
-			g.diagnostics = append(g.diagnostics, quarantineFinding(p, a.world.point))
 		}
 	}
 	g.diagnostics = snapshot.SortDiagnostics(g.diagnostics)

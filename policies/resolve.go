@@ -33,7 +33,7 @@ func (r *resolution) joins() bool { return len(r.Fields) > 0 || r.Default != "" 
 func (a *Admitter) askMergers(m *merged, entries, claims []*entry, kinds ...snapshot.GroupKind) bool {
 	for _, p := range a.world.mergers {
 		takes := !slices.ContainsFunc(kinds, func(k snapshot.GroupKind) bool { return !p.Spec.Match.TakesKind(k) })
-		if p.Broken == nil && !p.Quarantined() && takes && a.applyMerge(m, p, entries, claims) {
+		if p.Broken == nil && takes && a.applyMerge(m, p, entries, claims) {
 			return true
 		}
 	}

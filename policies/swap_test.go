@@ -31,9 +31,14 @@ func TestQuarantine(t *testing.T) {
 		t.Errorf("%v: every object is under the quarantine, and every verdict of the other policy stands", n)
 	}
 	for _, p := range a.Policies() {
-		if timeouts := p.Stats.Timeouts.Load(); p.ID == "hostile" && (timeouts < 4 || timeouts > 8+4*int64(runtime.GOMAXPROCS(0))) { // so many may be under way
+		if timeouts := p.Stats.Timeouts.Load(); p.ID == "hostile" && timeouts != 8+5 { // the first batch, and most of the sample
 			t.Errorf("cut %d times", timeouts)
 		}
+	}
+	before := a.Policies()[0].Stats.Timeouts.Load()
+	a.Admit(world(t, b.String()+mapping("other", "new", "")))
+	if p := a.Policies()[0]; !p.Quarantined() || p.Stats.Timeouts.Load() != before {
+		t.Errorf("an unrelated edit ends the quarantine of %s, or evaluates it again", p.ID)
 	}
 }
 

@@ -43,10 +43,7 @@ func (a *Admitter) askTenants(evaluated []*entry) []*entry {
 	for _, e := range evaluated {
 		var subjects []engine.Subject
 		if len(e.question.tenant) > 0 {
-			subjects = []engine.Subject{{Object: e.form, JSON: e.form.Raw, Scope: a.world.surround(e.form).scope, Policies: e.question.tenant}}
-			if r := a.review; r != nil && r.ref == e.object.Ref {
-				subjects[0].Request = r.String()
-			}
+			subjects = []engine.Subject{a.subject(e.form, e.question.tenant)}
 		}
 		a.ledger.Submit(e.object.Ref, subjects)
 	}
@@ -101,9 +98,13 @@ func withTenantAnswer(answer, tenant engine.Answer) engine.Answer {
 	return answer
 }
 
-// quarantined reports whether a platform policy is quarantined. A tenant's policy still matches objects while it is over
-// budget, so that its ledger can tell when the budget suffices again.
-func quarantined(p *engine.Policy) bool { return p.Tenant == "" && p.Quarantined() }
+func (a *Admitter) subject(o *snapshot.Object, policies []*engine.Policy) engine.Subject {
+	s := engine.Subject{Object: o, JSON: o.Raw, Scope: a.world.surround(o).scope, Policies: policies}
+	if r := a.review; r != nil && r.ref == o.Ref {
+		s.Request = r.String()
+	}
+	return s
+}
 
 // String identifies the request for the ledger.
 func (r *review) String() string {

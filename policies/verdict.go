@@ -100,7 +100,7 @@ func (w *world) selectPolicies(o *snapshot.Object, input string, accepts func(en
 			if !accepts(p.Inputs) || !selects(&p.Spec.Match, o, q.owner) && (atHome == nil || !selects(&p.Spec.Match, atHome, w.tenancy.Name(atHome.Namespace))) {
 				continue
 			}
-			if p.Broken == nil && !quarantined(p) {
+			if p.Broken == nil && !quarantined(p, input != "object") {
 				out = append(out, p)
 			} else if p.FailsFor(o, w.labels[o.Namespace]) {
 				q.broken = append(q.broken, p)
@@ -316,27 +316,6 @@ func (a *Admitter) decide(e *entry, now time.Time) {
 	} else {
 		delete(a.talking, e.object.Ref)
 	}
-}
-
-func quarantineFinding(p *engine.Policy, at api.Point) snapshot.Diagnostic {
-	message := fmt.Sprintf("policy %s repeatedly exceeded its deadline of %s, or exceeded its budget for one compilation, and is no longer evaluated", p.ID, p.Spec.TimeLimit())
-	var d snapshot.Diagnostic
-	if p.Object != nil {
-		d = p.Object.About(snapshot.Error, engine.CodeQuarantined, "", message, "")
-	} else {
-		d = snapshot.Diagnostic{Severity: snapshot.Error, Code: engine.CodeQuarantined, Message: message}
-	}
-	if p.Spec.At(at) != api.EnforceDeny {
-		d.Severity = snapshot.Warning
-	}
-	d.Policy = p.ID
-	if len(p.Rules) > 0 {
-		d.Rule = p.Rules[0].Position
-		if d.Position == (snapshot.Position{}) {
-			d.Position = d.Rule
-		}
-	}
-	return d
 }
 
 // tell reports the policies whose verdict on the object is another one now.

@@ -96,16 +96,6 @@ func (w *world) sameData(other *world) bool {
 	return w.index == other.index && (w.data == other.data || w.data != nil && other.data != nil && w.data.Compare(other.data) == 0)
 }
 
-// quarantined returns the number of policies in quarantine.
-func (w *world) quarantined() (n int) {
-	for _, p := range w.set.Policies {
-		if quarantined(p) {
-			n++
-		}
-	}
-	return n
-}
-
 // surroundings are the parts of the input that follow from the namespace.
 type surroundings struct {
 	namespace, tenant *ast.Term

@@ -177,11 +177,7 @@ func (t *tally) overBudget() bool { return t.excess() > 0 && t.pool.drawn > t.po
 
 // stop publishes whether the policy is over budget, and reports whether that is new.
 func (a *account) stop(t *tally, stopped bool) (flipped bool) {
-	published := &t.policy.Stats.objectsOverBudget
-	if a.compiled {
-		published = &t.policy.Stats.routesOverBudget
-	}
-	published.Store(stopped)
+	t.policy.Stats.overBudget(a.compiled).Store(stopped)
 	flipped, t.stopped = t.stopped != stopped, stopped
 	return flipped
 }

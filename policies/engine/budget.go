@@ -13,10 +13,10 @@ const (
 	stepTime = 250 * time.Nanosecond
 	// freeSteps of each evaluation are not charged to the compile budget: a cheap policy scales to any number of objects.
 	freeSteps = 1000
-	// advisorySteps is the budget for one compile of a platform policy that is not enforced. An enforced one has none,
-	// because exceeding it would deny correct objects.
+	// advisorySteps is the budget of a platform policy that is not enforced, for all objects or for all routes and hosts. An
+	// enforced one has none, because exceeding it would deny correct objects.
 	advisorySteps = 2_000_000
-	// toleratedOverruns is how many evaluations in one compile may exceed the deadline without causing a quarantine.
+	// toleratedOverruns is how many evaluations may exceed the deadline without causing a quarantine.
 	toleratedOverruns = 3
 	// backstopFactor times its deadline, and at least minBackstop, limits the cost of one evaluation of a platform policy.
 	backstopFactor, minBackstop = 50, 20_000_000
@@ -34,7 +34,6 @@ const (
 
 // usage is the work of one policy revision.
 type usage struct {
-	// steps and overruns cover the current compile.
 	steps, overruns atomic.Int64
 	// completed counts all decisions within the deadline.
 	completed atomic.Int64
@@ -62,6 +61,8 @@ func (p *Policy) costLimit() int64 {
 }
 
 // BeginPass resets the budgets for one compile.
+//
+// Deprecated: Use Ledger.Quarantine.
 func (s *Set) BeginPass() {
 	for _, p := range s.Policies {
 		p.Stats.usage.steps.Store(0)
@@ -71,6 +72,8 @@ func (s *Set) BeginPass() {
 
 // Checkpoint quarantines each platform policy that has used up its own budget. Call it between fixed batches of evaluations, with
 // none in flight, so that the outcome does not depend on their order.
+//
+// Deprecated: The result depends on earlier compiles. Use Ledger.Quarantine.
 func (s *Set) Checkpoint(at api.Point) {
 	for _, p := range s.Policies {
 		u := &p.Stats.usage

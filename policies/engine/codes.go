@@ -78,7 +78,7 @@ var (
 	CodeOrder = snapshot.Notice.Code("CH-POLICY-072", "Merge policy depends on claim order",
 		"The result of a resolve rule changes with the order of the claims.", "Decide by the content of the claims (age, tenant, fields), not by their position in the list.")
 	CodeQuarantined = snapshot.Notice.Code("CH-POLICY-049", "Policy quarantined",
-		"A platform policy that repeatedly exceeded its deadline or budget is not evaluated until it changes. A tenant's policy is not evaluated while the tenant's policies exceed their budget.",
+		"A platform policy is not evaluated while it exceeds its budget, or its deadline on most of the objects that it matches. A tenant's policy is not evaluated while the tenant's policies exceed their budget.",
 		"Make the rule cheaper, or narrow its match.")
 )
 

@@ -34,6 +34,8 @@ type Ledger struct {
 	changed   map[index.Key]struct{}
 	store     *index.Store
 	set       *Set
+	// measured belongs to Quarantine. It is valid for store.
+	measured map[*Policy]*measurements
 }
 
 // NewLedger returns an empty ledger for route and host policies if compiled is set, and otherwise for admission policies.
@@ -55,6 +57,9 @@ func (l *Ledger) Submit(ref snapshot.Ref, subjects []Subject) {
 func (l *Ledger) Invalidate(keys map[index.Key]struct{}) {
 	if len(l.accounts) > 0 {
 		maps.Copy(l.changed, keys)
+	}
+	for _, m := range l.measured {
+		m.invalidate(keys)
 	}
 }
 

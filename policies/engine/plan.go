@@ -74,7 +74,7 @@ func (s *Set) compile(ph Phase, one *Policy) *plan {
 // evaluate runs the plan, records its cost and returns the answer with the number of steps that it took.
 func (p *plan) evaluate(ctx context.Context, input InputFunc, store *index.Store) (Answer, int64) {
 	policy := p.policy
-	if policy.Quarantined() {
+	if policy.Stats.quarantined.Load() {
 		return Answer{Failures: []Failure{{policy, CodeTimeout, "the policy is quarantined"}}}, 0
 	}
 	m := newMeter(policy, policy.costLimit())

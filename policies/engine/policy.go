@@ -64,9 +64,9 @@ type Stats struct {
 	// Nanos is the time of all evaluations. LastHit is the time of the last result, in Unix seconds.
 	Nanos, LastHit atomic.Int64
 	usage          usage
-	// quarantined is set once the policy has run over its deadline too often, or over its budget for one compile.
+	// quarantined is set only by Set.Checkpoint.
 	quarantined atomic.Bool
-	// objectsOverBudget and routesOverBudget are set while a tenant's policy is over the budget of that stage.
+	// objectsOverBudget and routesOverBudget are set while the policy is over the budget of that stage.
 	objectsOverBudget, routesOverBudget atomic.Bool
 	// cost is the cost of all evaluations, in steps.
 	cost atomic.Int64

@@ -237,7 +237,7 @@ func (q *Query) About(ctx context.Context, document *index.Document, around stri
 	namespace := index.PrintOf([]byte(around))
 	for i, p := range q.policies {
 		var key index.Print
-		cacheable := r.of[i] != nil && !p.Quarantined()
+		cacheable := r.of[i] != nil && !p.Stats.quarantined.Load()
 		if cacheable {
 			key, cacheable = r.readers[i].key(prints, namespace, input)
 		}

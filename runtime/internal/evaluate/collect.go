@@ -277,6 +277,8 @@ func (x *rejection) rejectedBy(message, path string) {
 // stale returns a test for rejections that must be evaluated again although their object is unchanged. The compiler does not
 // see a replaced version, so it cannot report that the cause is gone.
 func (f *Fallback) stale(in *round, expired map[snapshot.Ref]*rejection, reopened bool) func(*rejection) bool {
+	quarantined := in.quarantinedPolicies()
+	reopened, f.quarantined = reopened || f.final && !slices.Equal(quarantined, f.quarantined), quarantined
 	if len(*f.substitutions.Load()) == 0 || !f.final && !reopened {
 		return func(*rejection) bool { return false }
 	}
@@ -317,6 +319,16 @@ func (f *Fallback) stale(in *round, expired map[snapshot.Ref]*rejection, reopene
 		// Objects that share a rejected unit get the same message, and a change of any of them may fix it.
 		return context && IsRoute(x.ref) && x.class == snapshot.Invalid || len(x.errors) > 0 && hasMessage(resolved, x.errors[0].Message)
 	}
+}
+
+// quarantinedPolicies returns the IDs of the quarantined platform policies. Any edit can start or end a quarantine.
+func (in *round) quarantinedPolicies() (ids []string) {
+	for i := range in.result.Diagnostics {
+		if d := &in.result.Diagnostics[i]; d.Code == engine.CodeQuarantined && in.tenant(d.Object.Namespace) == "" {
+			ids = append(ids, d.Policy)
+		}
+	}
+	return ids
 }
 
 // tenant returns the Tenant of a namespace, or "".

@@ -53,6 +53,8 @@ type Fallback struct {
 	cascade    cascade
 	last       *snapshot.Snapshot // the input of the last round
 	final      bool               // whether that round was the last of its evaluation
+	// quarantined are the platform policies that were quarantined in that round.
+	quarantined []string
 }
 
 // substitution replaces a rejected version of an object. A nil replacement drops the object.
