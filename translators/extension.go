@@ -247,11 +247,9 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 		return found
 	}
 	own := map[*ir.Resource]bool{}
-	former := map[string]*ir.Resource{}
 	for _, rs := range out.Resources {
 		for _, r := range rs {
 			own[r] = true
-			former[r.Type+"\x00"+r.Name] = r
 		}
 	}
 	if e.rewritten == nil {
@@ -281,7 +279,7 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 				if text == "" {
 					continue
 				}
-				fallback := former[r.Type+"\x00"+r.Name]
+				fallback := ir.Find(out.Resources[r.Type], r.Name)
 				if g, ok := x.(GuardingExtension); ok && !g.Optional(r) {
 					closed, parts := closeParts(r, func(part *ir.Resource) string { return c.rejection(part, envoy.Pieces(part), around) })
 					if closed == nil || w.fallback == nil || w.fallback.Version != closed.Version {
@@ -328,7 +326,7 @@ func (c *Compiler) keepNeeded(x Extension, before, now ir.ResourceSet) (found []
 	for _, url := range []string{ir.TypeEndpoint, ir.TypeCluster, ir.TypeRouteConfig} {
 		var gone []*ir.Resource
 		for _, r := range before[url] {
-			if _, there := slices.BinarySearchFunc(now[url], r.Name, func(n *ir.Resource, name string) int { return strings.Compare(n.Name, name) }); !there {
+			if ir.Find(now[url], r.Name) == nil {
 				gone = append(gone, r)
 			}
 		}

@@ -234,7 +234,7 @@ func TestEndpointsOfAPublicationReplaceTheFastPath(t *testing.T) {
 		c.boot(set)
 		s.PublishEndpoints([]*ir.Resource{res(ir.TypeEndpoint, "e1", "2"), res(ir.TypeEndpoint, "e9", "1")}, nil)
 		c.expect(ir.TypeEndpoint, []string{"e1"})
-		if served := s.Served(); find(served[ir.TypeEndpoint], "e1").Version != "2" || find(served[ir.TypeEndpoint], "e9") == nil {
+		if served := s.Served(); ir.Find(served[ir.TypeEndpoint], "e1").Version != "2" || ir.Find(served[ir.TypeEndpoint], "e9") == nil {
 			t.Error("Served does not hold the endpoint changes")
 		}
 		s.PublishEndpoints([]*ir.Resource{res(ir.TypeEndpoint, "e1", "2")}, nil)
@@ -243,7 +243,7 @@ func TestEndpointsOfAPublicationReplaceTheFastPath(t *testing.T) {
 		if got := c.expect(ir.TypeEndpoint, []string{"e1"}); got.got["e1"] != "1" {
 			t.Errorf("got endpoints %s", got.got["e1"])
 		}
-		if find(s.Served()[ir.TypeEndpoint], "e9") != nil {
+		if ir.Find(s.Served()[ir.TypeEndpoint], "e9") != nil {
 			t.Error("an endpoint set outside the publication is still served")
 		}
 	})
@@ -266,7 +266,7 @@ func TestEndpointsNewerThanTheSetStay(t *testing.T) {
 		s.PublishSince(set, mark)
 		c.expect(ir.TypeRouteConfig, []string{"r1"})
 		c.silent()
-		if got := find(s.Served()[ir.TypeEndpoint], "e2").Version; got != "2" {
+		if got := ir.Find(s.Served()[ir.TypeEndpoint], "e2").Version; got != "2" {
 			t.Errorf("served endpoints went back to %s", got)
 		}
 		// The next set was compiled with them, or with something newer.

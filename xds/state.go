@@ -17,15 +17,7 @@ type state struct {
 	at  time.Time
 }
 
-func (s *state) find(typeURL, name string) *ir.Resource { return find(s.set[typeURL], name) }
-
-func find(list []*ir.Resource, name string) *ir.Resource {
-	i, ok := slices.BinarySearchFunc(list, name, func(r *ir.Resource, name string) int { return strings.Compare(r.Name, name) })
-	if !ok {
-		return nil
-	}
-	return list[i]
-}
+func (s *state) find(typeURL, name string) *ir.Resource { return ir.Find(s.set[typeURL], name) }
 
 func byName(a, b *ir.Resource) int { return strings.Compare(a.Name, b.Name) }
 

@@ -232,12 +232,8 @@ func resources(set ir.ResourceSet) map[string]string {
 // changed, renamed or removed chain drains its connections; everything else of a listener drains all of it.
 func drains(a, b *ir.Program) []Drain {
 	out := []Drain{}
-	now := map[string]*ir.Listener{}
-	for _, l := range b.Listeners {
-		now[l.Name] = l
-	}
 	for _, was := range a.Listeners {
-		is := now[was.Name]
+		is := ir.Find(b.Listeners, was.Name)
 		if is == nil {
 			out = append(out, Drain{Listener: was.Name, Reason: "the listener is removed"})
 			continue

@@ -28,16 +28,13 @@ func Of(a, b *ir.Program, about snapshot.Ref) *Effects {
 	e := &effects{about: about, groups: map[string]*group{}, pairs: map[[2]*ir.VirtualHost]bool{}}
 	e.out.Drains = drains(a, b)
 	e.chains(a, b)
-	was := map[string]*ir.RouteConfig{}
-	for _, rc := range a.RouteConfigs {
-		was[rc.Name] = rc
-	}
 	for _, rc := range b.RouteConfigs {
-		e.tables(was[rc.Name], rc)
-		delete(was, rc.Name)
+		e.tables(ir.Find(a.RouteConfigs, rc.Name), rc)
 	}
-	for _, name := range slices.Sorted(maps.Keys(was)) {
-		e.tables(was[name], nil)
+	for _, rc := range a.RouteConfigs {
+		if ir.Find(b.RouteConfigs, rc.Name) == nil {
+			e.tables(rc, nil)
+		}
 	}
 	for _, d := range e.out.Drains {
 		if d.Chain == "" {
@@ -138,12 +135,8 @@ func (e *effects) names(origins []ir.Origin) []string {
 
 // chains tells whose TLS connections the object takes.
 func (e *effects) chains(a, b *ir.Program) {
-	was := map[string]*ir.Listener{}
-	for _, l := range a.Listeners {
-		was[l.Name] = l
-	}
 	for _, l := range b.Listeners {
-		before := was[l.Name]
+		before := ir.Find(a.Listeners, l.Name)
 		if before == nil || before == l {
 			continue
 		}

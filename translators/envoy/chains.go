@@ -66,7 +66,7 @@ func (e *Emitter) listener(l *ir.Listener, old *unit[ir.Listener]) *unit[ir.List
 		size += len(u.framed)
 	}
 	e.chains.listeners[l.Name] = chains
-	if old != nil && old.src == l && old.resource != nil && made == e.units.Chains && sameChains(was, chains) {
+	if old != nil && old.src == l && old.resource != nil && made == e.units.Chains && slices.Equal(was, chains) {
 		return &unit[ir.Listener]{resource: old.resource, diagnostics: diagnostics, id: id}
 	}
 	e.units.Listeners++
@@ -132,18 +132,6 @@ func listenerOrigins(l *ir.Listener) []ir.Origin {
 		}
 	}
 	return origins
-}
-
-func sameChains(a, b []*chainUnit) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for i := range a {
-		if a[i] != b[i] {
-			return false
-		}
-	}
-	return true
 }
 
 // clash checks a chain against its listener and the chains before it.

@@ -75,7 +75,7 @@ func (c *Credentials) inlineRoute(r *routev3.Route) {
 	chain := unpackChain(r)
 	for _, x := range chain {
 		secret, config := &tlsv3.Secret{}, &anypb.Any{}
-		if s := find(c.filters, x.Name); s != nil && proto.Unmarshal(s.Value, secret) == nil &&
+		if s := ir.Find(c.filters, x.Name); s != nil && proto.Unmarshal(s.Value, secret) == nil &&
 			proto.Unmarshal(secret.GetGenericSecret().GetSecret().GetInlineBytes(), config) == nil {
 			x.TypedConfig = config
 		}

@@ -94,7 +94,7 @@ func TestInvalidAccessLogKeepsTheChain(t *testing.T) {
 		}
 		settings.AccessLogs = nil
 		name := prog.Listeners[0].Name
-		if l := find(got.Resources[ir.TypeListener], name); l == nil || l.Version != find(NewEmitter(Options{}).Emit(prog).Resources[ir.TypeListener], name).Version {
+		if l := ir.Find(got.Resources[ir.TypeListener], name); l == nil || l.Version != ir.Find(NewEmitter(Options{}).Emit(prog).Resources[ir.TypeListener], name).Version {
 			t.Errorf("%s: the listener differs from one without the log", format)
 		}
 	}

@@ -101,10 +101,10 @@ func TestGoldenFilters(t *testing.T) {
 	prog := filtered()
 	prog.Listeners[0].Chains[0].HTTP.Filters[3].Origins = from("Module", "script")
 	out := clean(t, emit(t, prog))
-	if o := find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Origins; !slices.Equal(o, sortOrigins(from("Listener", "http"), from("Module", "script"))) {
+	if o := ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Origins; !slices.Equal(o, sortOrigins(from("Listener", "http"), from("Module", "script"))) {
 		t.Errorf("the script's object is not to blame for the listener: %v", o)
 	}
-	golden(t, "listener-filters", ir.TypeListener, find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Value)
+	golden(t, "listener-filters", ir.TypeListener, ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Value)
 	for _, r := range routesOf(t, out, prog.RouteConfigs[0].Name) {
 		if r.TypedPerFilterConfig != nil {
 			golden(t, "filtered-route-"+r.Name, typePrefix+"envoy.config.route.v3.Route", wire(t, r))
@@ -112,13 +112,13 @@ func TestGoldenFilters(t *testing.T) {
 	}
 	prog.Listeners[0].Chains[0].HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Closed: "why"}}, {Name: ir.FilterRBAC, Config: &ir.AddressRules{Closed: "why"}}}
 	out = clean(t, emit(t, prog))
-	golden(t, "listener-closed", ir.TypeListener, find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Value)
+	golden(t, "listener-closed", ir.TypeListener, ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Value)
 }
 
 func routesOf(t *testing.T, out Output, config string) []*routev3.Route {
 	t.Helper()
 	rc := &routev3.RouteConfiguration{}
-	if err := proto.Unmarshal(find(out.Resources[ir.TypeRouteConfig], config).Value, rc); err != nil {
+	if err := proto.Unmarshal(ir.Find(out.Resources[ir.TypeRouteConfig], config).Value, rc); err != nil {
 		t.Fatal(err)
 	}
 	return rc.VirtualHosts[0].Routes
@@ -128,7 +128,7 @@ func routesOf(t *testing.T, out Output, config string) []*routev3.Route {
 func managerOf(t *testing.T, out Output, listener string) *hcmv3.HttpConnectionManager {
 	t.Helper()
 	l, m := &listenerv3.Listener{}, &hcmv3.HttpConnectionManager{}
-	if err := proto.Unmarshal(find(out.Resources[ir.TypeListener], listener).Value, l); err != nil {
+	if err := proto.Unmarshal(ir.Find(out.Resources[ir.TypeListener], listener).Value, l); err != nil {
 		t.Fatal(err)
 	}
 	if err := l.FilterChains[0].Filters[0].GetTypedConfig().UnmarshalTo(m); err != nil {
@@ -165,7 +165,7 @@ func TestLostServices(t *testing.T) {
 	if len(m.AccessLog) != len(h.Settings.AccessLogs) || m.Tracing != nil || m.LocalReplyConfig == nil {
 		t.Errorf("%d logs, tracing %v, replies %v", len(m.AccessLog), m.Tracing, m.LocalReplyConfig)
 	}
-	if find(out.Resources[ir.TypeCluster], unavailable) == nil {
+	if ir.Find(out.Resources[ir.TypeCluster], unavailable) == nil {
 		t.Error("nobody stands in for the lost services")
 	}
 	var text bytes.Buffer
@@ -215,7 +215,7 @@ func TestFilterFaults(t *testing.T) {
 		prog := filtered()
 		prog.Listeners[0].Chains[0].HTTP.Filters = []*ir.Filter{x}
 		out := emit(t, prog)
-		if l := find(out.Resources[ir.TypeListener], prog.Listeners[0].Name); l != nil && (!dispensable(x) || strings.Contains(string(l.Value), x.Name)) {
+		if l := ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name); l != nil && (!dispensable(x) || strings.Contains(string(l.Value), x.Name)) {
 			t.Errorf("%s %+v is served", x.Name, x.Config)
 		}
 		if !slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Object.Name == "guilty" }) {

@@ -37,7 +37,7 @@ func TestGolden(t *testing.T) {
 		}
 	}
 	rc := &routev3.RouteConfiguration{}
-	if err := proto.Unmarshal(find(out.Resources[ir.TypeRouteConfig], "clear").Value, rc); err != nil {
+	if err := proto.Unmarshal(ir.Find(out.Resources[ir.TypeRouteConfig], "clear").Value, rc); err != nil {
 		t.Fatal(err)
 	}
 	for _, r := range rc.VirtualHosts[0].Routes {

@@ -164,7 +164,7 @@ func socketOf(s *corev3.SocketAddress) string {
 // Missing returns what the resource names that the set does not hold, as in `cluster "x"`; "" for nothing.
 func (n *Needs) Missing(set ir.ResourceSet) string {
 	for _, r := range n.references {
-		if find(set[r.url], r.name) == nil {
+		if ir.Find(set[r.url], r.name) == nil {
 			return unitName(r.kind, r.name)
 		}
 	}
@@ -235,7 +235,7 @@ func packageOf(message string) string { return message[:max(0, strings.LastIndex
 
 // reaches reports whether the members of an aggregate, and theirs, hold the wanted cluster.
 func (s *Surroundings) reaches(from, wanted string, seen map[string]bool) bool {
-	r := find(s.set[ir.TypeCluster], from)
+	r := ir.Find(s.set[ir.TypeCluster], from)
 	if r == nil || seen[from] {
 		return false
 	}

@@ -149,7 +149,7 @@ func unchangedBut(t *testing.T, got, want Output, except, name string) {
 			continue
 		}
 		for _, w := range list {
-			if g := find(got.Resources[url], w.Name); w.Name != name && (g == nil || string(g.Value) != string(w.Value)) {
+			if g := ir.Find(got.Resources[url], w.Name); w.Name != name && (g == nil || string(g.Value) != string(w.Value)) {
 				t.Errorf("%s %q has changed", url, w.Name)
 			}
 		}
@@ -174,7 +174,7 @@ func TestMemberOfASplitIsMissing(t *testing.T) {
 	if len(split) != 2 || split[0].GetName() != "a" || split[1].GetName() != unavailable || split[1].GetWeight().GetValue() != 1 {
 		t.Errorf("the split became %v", split)
 	}
-	stand := find(out.Resources[ir.TypeCluster], unavailable)
+	stand := ir.Find(out.Resources[ir.TypeCluster], unavailable)
 	c := &clusterv3.Cluster{}
 	if stand == nil || proto.Unmarshal(stand.Value, c) != nil || len(c.GetLoadAssignment().GetEndpoints()) != 0 {
 		t.Errorf("the unavailable cluster is %v", c)
@@ -244,7 +244,7 @@ func TestGuiltyNodes(t *testing.T) {
 				if slices.Contains(chainNames(t, out, "http"), c.lost) {
 					t.Errorf("filter chain %q is there", c.lost)
 				}
-			} else if c.url != "" && find(out.Resources[c.url], c.lost) != nil {
+			} else if c.url != "" && ir.Find(out.Resources[c.url], c.lost) != nil {
 				t.Errorf("%s %q is there", c.url, c.lost)
 			}
 			for _, l := range out.Resources[ir.TypeListener] {
@@ -263,7 +263,7 @@ func TestGuiltyNodes(t *testing.T) {
 
 func chainNames(t *testing.T, out Output, listener string) []string {
 	t.Helper()
-	r := find(out.Resources[ir.TypeListener], listener)
+	r := ir.Find(out.Resources[ir.TypeListener], listener)
 	if r == nil {
 		return nil
 	}
@@ -286,7 +286,7 @@ func TestFaultsSpread(t *testing.T) {
 	if got := chainNames(t, out, "http"); !slices.Equal(got, []string{"clear"}) {
 		t.Errorf("chains without their certificate: %v", got)
 	}
-	if find(out.Resources[ir.TypeListener], "quic") != nil {
+	if ir.Find(out.Resources[ir.TypeListener], "quic") != nil {
 		t.Error("a listener without a chain is there")
 	}
 
@@ -307,7 +307,7 @@ func TestDomainTwiceKeepsTheRest(t *testing.T) {
 	prog.RouteConfigs[0].VirtualHosts[1].Domains = []string{"*", "One.Example.com"}
 	out := emit(t, prog)
 	rc := &routev3.RouteConfiguration{}
-	if err := proto.Unmarshal(find(out.Resources[ir.TypeRouteConfig], "clear").Value, rc); err != nil {
+	if err := proto.Unmarshal(ir.Find(out.Resources[ir.TypeRouteConfig], "clear").Value, rc); err != nil {
 		t.Fatal(err)
 	}
 	if got := rc.VirtualHosts[1].Domains; !slices.Equal(got, []string{"*"}) {

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"io"
 	"slices"
-	"strings"
 
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -86,15 +85,6 @@ func WriteStatic(w io.Writer, b *ir.Bootstrap, set ir.ResourceSet) error {
 // frame is the size that a field's tag and length may have.
 const frame = 8
 
-// find returns the named resource of a sorted list, or nil.
-func find(list []*ir.Resource, name string) *ir.Resource {
-	i, found := slices.BinarySearchFunc(list, name, func(r *ir.Resource, n string) int { return strings.Compare(r.Name, n) })
-	if !found {
-		return nil
-	}
-	return list[i]
-}
-
 // inlineRoutes puts the route configuration in place of its name in a connection manager.
 func inlineRoutes(wire []byte, set ir.ResourceSet) ([]byte, error) {
 	rds := &hcmv3.Rds{}
@@ -120,7 +110,7 @@ func inlineRoutes(wire []byte, set ir.ResourceSet) ([]byte, error) {
 	if !found {
 		return wire, nil
 	}
-	routes := find(set[ir.TypeRouteConfig], rds.RouteConfigName)
+	routes := ir.Find(set[ir.TypeRouteConfig], rds.RouteConfigName)
 	if routes == nil {
 		return nil, fmt.Errorf("there is no route configuration %q", rds.RouteConfigName)
 	}
@@ -133,7 +123,7 @@ func staticCluster(r *ir.Resource, set ir.ResourceSet) ([]byte, error) {
 	if r.EndpointSet == "" {
 		return r.Value, nil
 	}
-	endpoints := find(set[ir.TypeEndpoint], r.EndpointSet)
+	endpoints := ir.Find(set[ir.TypeEndpoint], r.EndpointSet)
 	if endpoints == nil {
 		return nil, fmt.Errorf("there is no endpoint set %q", r.EndpointSet)
 	}

@@ -1,10 +1,6 @@
 package ir
 
-import (
-	"io"
-	"slices"
-	"strings"
-)
+import "io"
 
 // WriteClusterMap writes clustermap.json: for each cluster of the program that the set holds, by name, where its endpoints come
 // from, which they are at present, and the source objects.
@@ -17,8 +13,7 @@ func WriteClusterMap(w io.Writer, p *Program, set ResourceSet) error {
 	b.lit("{")
 	separator := "\n  "
 	for _, c := range p.Clusters {
-		byName := func(r *Resource, name string) int { return strings.Compare(r.Name, name) }
-		if _, served := slices.BinarySearchFunc(set[TypeCluster], c.Name, byName); !served {
+		if Find(set[TypeCluster], c.Name) == nil {
 			continue
 		}
 		b.lit(separator)

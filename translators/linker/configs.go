@@ -17,7 +17,7 @@ func (l *Linker) linkRouteConfigs() []*ir.RouteConfig {
 	out := make([]*ir.RouteConfig, 0, len(l.topology.plans))
 	for _, p := range l.topology.plans {
 		if p.built == nil || slices.ContainsFunc(p.hosts, func(h *hostPlan) bool { return h.set != nil && h.set.changed }) {
-			p.built = l.fill(p, findConfig(l.topology.configs, p.name))
+			p.built = l.fill(p, ir.Find(l.topology.configs, p.name))
 		}
 		out = append(out, p.built)
 	}
@@ -26,14 +26,6 @@ func (l *Linker) linkRouteConfigs() []*ir.RouteConfig {
 	}
 	l.topology.configs = out
 	return out
-}
-
-// findConfig returns the named route configuration of a sorted list, or nil.
-func findConfig(configs []*ir.RouteConfig, name string) *ir.RouteConfig {
-	if i, found := slices.BinarySearchFunc(configs, name, func(c *ir.RouteConfig, name string) int { return strings.Compare(c.Name, name) }); found {
-		return configs[i]
-	}
-	return nil
 }
 
 // fill makes the route configuration of a plan, reusing what it can of the last one.

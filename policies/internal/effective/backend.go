@@ -62,7 +62,7 @@ func serviceSpec(o *snapshot.Object) *snapshot.Service {
 // addBackends adds the destinations of a cluster. A cluster that leads nowhere has none.
 func (b *builder) addBackends(r builtRoute, name string, share float64, mirror bool) {
 	b.reads = append(b.reads, Dependency{"cluster", name})
-	c := b.cluster(name)
+	c := ir.Find(b.program.Clusters, name)
 	if c == nil {
 		i := slices.IndexFunc(b.own.Clusters, func(c *ir.Cluster) bool { return c.Name == name })
 		if i < 0 {

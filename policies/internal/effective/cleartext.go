@@ -1,6 +1,7 @@
 package effective
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -15,13 +16,8 @@ func (t *Tracker) linkedHost(config *ir.RouteConfig, v *ir.VirtualHost) *ir.Virt
 	if t.linked == nil {
 		return v
 	}
-	i, found := slices.BinarySearchFunc(t.linked.RouteConfigs, config.Name, func(c *ir.RouteConfig, name string) int { return strings.Compare(c.Name, name) })
-	if !found || t.linked.RouteConfigs[i] == config {
-		return v
-	}
-	hosts := t.linked.RouteConfigs[i].VirtualHosts
-	if j, found := slices.BinarySearchFunc(hosts, v.Name, func(h *ir.VirtualHost, name string) int { return strings.Compare(h.Name, name) }); found {
-		return hosts[j]
+	if linked := ir.Find(t.linked.RouteConfigs, config.Name); linked != nil && linked != config {
+		return cmp.Or(ir.Find(linked.VirtualHosts, v.Name), v)
 	}
 	return v
 }

@@ -4,7 +4,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -344,12 +343,4 @@ func changedClusters(before, after []*ir.Cluster) (changed []Dependency) {
 		}
 	}
 	return changed
-}
-
-func (t *Tracker) cluster(name string) *ir.Cluster {
-	i, found := slices.BinarySearchFunc(t.program.Clusters, name, func(c *ir.Cluster, name string) int { return strings.Compare(c.Name, name) })
-	if !found {
-		return nil
-	}
-	return t.program.Clusters[i]
 }

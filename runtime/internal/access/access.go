@@ -158,7 +158,7 @@ func (s side) with(chain *ir.FilterChain) side {
 		chain = nil
 	}
 	if s.chain = chain; chain != nil && chain.HTTP != nil {
-		s.config = named(s.program.RouteConfigs, chain.HTTP.RouteConfig, func(c *ir.RouteConfig) string { return c.Name })
+		s.config = cmp.Or(ir.Find(s.program.RouteConfigs, chain.HTTP.RouteConfig), &ir.RouteConfig{})
 	} else {
 		s.config = &ir.RouteConfig{}
 	}

@@ -171,7 +171,7 @@ func newCredentials(base, next *ir.Program) (names []string) {
 		if s.Data == nil {
 			continue
 		}
-		old := named(base.Secrets, s.Name, func(x *ir.Secret) string { return x.Name })
+		old := cmp.Or(ir.Find(base.Secrets, s.Name), &ir.Secret{})
 		if !maps.EqualFunc(old.Data, s.Data, bytes.Equal) && !subset(lines(s), lines(old)) {
 			names = append(names, s.Name)
 		}

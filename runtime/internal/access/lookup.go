@@ -25,16 +25,8 @@ type side struct {
 	config   *ir.RouteConfig
 }
 
-// named returns the node with this name from a sorted list, or an empty node.
-func named[T any](list []*T, name string, nameOf func(*T) string) *T {
-	if i, ok := slices.BinarySearchFunc(list, name, func(x *T, name string) int { return strings.Compare(nameOf(x), name) }); ok {
-		return list[i]
-	}
-	return new(T)
-}
-
 func (s side) cluster(name string) *ir.Cluster {
-	return named(s.program.Clusters, name, func(c *ir.Cluster) string { return c.Name })
+	return cmp.Or(ir.Find(s.program.Clusters, name), &ir.Cluster{})
 }
 
 // target identifies the backend of a cluster, whatever its other settings are.
@@ -56,7 +48,7 @@ func (s side) backends(clusters []ir.WeightedCluster) []Backend {
 
 // trust identifies the content of a validation context.
 func (s side) trust(secret string) [3]string {
-	x := named(s.program.Secrets, secret, func(x *ir.Secret) string { return x.Name })
+	x := cmp.Or(ir.Find(s.program.Secrets, secret), &ir.Secret{})
 	return [3]string{string(x.CA), string(x.CRL), x.CAFile}
 }
 

@@ -24,19 +24,12 @@ type backend struct {
 	request     *ir.EndpointRequest
 }
 
-func (p *pass) cluster(name string) *ir.Cluster {
-	if i, ok := slices.BinarySearchFunc(p.linked.Clusters, name, func(c *ir.Cluster, name string) int { return strings.Compare(c.Name, name) }); ok {
-		return p.linked.Clusters[i]
-	}
-	return nil
-}
-
 // separateBackends points the route at copies of its clusters that have the settings.
 func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.TrafficSettings) {
 	f := a.route.Forward
 	f.Clusters = slices.Clone(f.Clusters)
 	for i, target := range f.Clusters {
-		shared := p.cluster(target.Cluster)
+		shared := ir.Find(p.linked.Clusters, target.Cluster)
 		if shared == nil {
 			continue // the back end reports it
 		}

@@ -148,7 +148,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 		subject.Mapping = *spec
 	}
 	if len(r.Forward.Clusters) > 0 {
-		subject.Cluster = p.cluster(r.Forward.Clusters[0].Cluster)
+		subject.Cluster = ir.Find(p.linked.Clusters, r.Forward.Clusters[0].Cluster)
 	}
 	s = subject.WithOwnFields(s)
 	for _, l := range slices.Backward(parents) {

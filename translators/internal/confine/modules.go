@@ -96,17 +96,15 @@ type backendUse struct {
 	cluster string
 }
 
-func clusterName(c *ir.Cluster) string { return c.Name }
-
 // checkBackend returns the zero value if the reference is allowed.
 func (p *programPass) checkBackend(use backendUse) violation {
-	c := find(p.program.Clusters, use.cluster, clusterName)
+	c := ir.Find(p.program.Clusters, use.cluster)
 	if c == nil {
 		return violation{}
 	}
 	// Fragments and confineClusters have checked the tenant's own clusters.
 	owner := p.grants.Owner(use.origin.Namespace)
-	if linked := find(p.linked.Clusters, c.Name, clusterName); linked != nil &&
+	if linked := ir.Find(p.linked.Clusters, c.Name); linked != nil &&
 		slices.ContainsFunc(linked.Origins, func(o ir.Origin) bool { return p.grants.Owner(o.Namespace) == owner }) {
 		return violation{}
 	}
@@ -142,7 +140,7 @@ func (p *programPass) sameDecisions(backends map[backendUse]violation) bool {
 // confineClusters undoes the changes that point a tenant's cluster at another tenant's Service.
 func (p *programPass) confineClusters() {
 	for i, c := range p.program.Clusters {
-		linked := find(p.linked.Clusters, c.Name, clusterName)
+		linked := ir.Find(p.linked.Clusters, c.Name)
 		if linked == nil || linked == c || p.ownerOf(linked.Origins).Tenant == nil {
 			continue
 		}

@@ -40,10 +40,12 @@ func (s *Stage) Program(linked, p *ir.Program) (*ir.Program, []snapshot.Diagnost
 	}
 	out := s.tables.Routes(pass.program, func(t *ir.RouteTable[*confinedHost]) {
 		input := hostInput{t.Host, t.Host}
-		if before := find(linked.RouteConfigs, t.Config.Name, func(c *ir.RouteConfig) string { return c.Name }); before == nil {
-			input.linked = nil
-		} else if before != t.Config {
-			input.linked = find(before.VirtualHosts, t.Host.Name, func(h *ir.VirtualHost) string { return h.Name })
+		if p != linked {
+			if before := ir.Find(linked.RouteConfigs, t.Config.Name); before == nil {
+				input.linked = nil
+			} else if before != t.Config {
+				input.linked = ir.Find(before.VirtualHosts, t.Host.Name)
+			}
 		}
 		t.State = pass.confineHost(input, t.State)
 		t.Routes, pass.diagnostics = t.State.routes, append(pass.diagnostics, t.State.diagnostics...)
@@ -52,14 +54,6 @@ func (s *Stage) Program(linked, p *ir.Program) (*ir.Program, []snapshot.Diagnost
 		return p, pass.diagnostics
 	}
 	return out, pass.diagnostics
-}
-
-// find returns the node with the name from a sorted list, or nil.
-func find[T any](nodes []*T, name string, nameOf func(*T) string) *T {
-	if i, ok := slices.BinarySearchFunc(nodes, name, func(n *T, name string) int { return strings.Compare(nameOf(n), name) }); ok {
-		return nodes[i]
-	}
-	return nil
 }
 
 // ownerOf returns the common owner of a node's origins. A node without one counts as the platform's.

@@ -3,7 +3,6 @@ package brake
 import (
 	"net/http"
 	"slices"
-	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
@@ -117,7 +116,7 @@ func newRouting(r *translators.Result) *routing {
 	p := r.Effective()
 	entrances := map[string][]entrance{} // by route configuration
 	for _, l := range p.Listeners {
-		if x.rewritten && x.resource(ir.TypeListener, l.Name) == nil {
+		if x.rewritten && ir.Find(x.result.Resources[ir.TypeListener], l.Name) == nil {
 			continue
 		}
 		for _, c := range l.Chains {
@@ -233,21 +232,13 @@ func (x *routing) source(ref snapshot.Ref) (source snapshot.Ref, ok bool) {
 	return source, false
 }
 
-func (x *routing) resource(typeURL, name string) *ir.Resource {
-	all := x.result.Resources[typeURL]
-	if i, found := slices.BinarySearchFunc(all, name, func(r *ir.Resource, name string) int { return strings.Compare(r.Name, name) }); found {
-		return all[i]
-	}
-	return nil
-}
-
 // emitted returns a function that reports whether Envoy's route configuration still has a route, without an error status.
 func (x *routing) emitted(name string) func(*ir.Route) bool {
 	if !x.rewritten {
 		return func(*ir.Route) bool { return true }
 	}
 	config := &routev3.RouteConfiguration{}
-	if r := x.resource(ir.TypeRouteConfig, name); r != nil {
+	if r := ir.Find(x.result.Resources[ir.TypeRouteConfig], name); r != nil {
 		_ = proto.Unmarshal(r.Value, config) // The back end has validated it.
 	}
 	open := map[string]bool{}
