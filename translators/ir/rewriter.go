@@ -11,6 +11,8 @@ import (
 // State is the caller's cache for one virtual host. The zero value is ready to use. It is not safe for concurrent use.
 type Rewriter[State any] struct {
 	tables map[tableName]*RouteTable[State]
+	// order lists the tables as the last call visited them, which saves most lookups.
+	order []*RouteTable[State]
 	// configs and listeners map the nodes that the last call changed to their replacements.
 	configs   map[*RouteConfig]*RouteConfig
 	listeners map[*Listener]*Listener
@@ -40,11 +42,11 @@ func (w *Rewriter[State]) Routes(p *Program, rewrite func(*RouteTable[State])) *
 		w.tables = map[tableName]*RouteTable[State]{}
 	}
 	w.calls++
-	last, seen := w.configs, 0
+	last, expected := w.configs, w.order
+	w.order = w.order[:0]
 	w.configs = make(map[*RouteConfig]*RouteConfig, len(last))
 	configs := Replace(p.RouteConfigs, func(c *RouteConfig) *RouteConfig {
-		seen += len(c.VirtualHosts)
-		hosts := Replace(c.VirtualHosts, func(v *VirtualHost) *VirtualHost { return w.host(c, v, rewrite) })
+		hosts := Replace(c.VirtualHosts, func(v *VirtualHost) *VirtualHost { return w.host(c, v, expected, rewrite) })
 		if sameNodes(hosts, c.VirtualHosts) {
 			return c
 		}
@@ -56,7 +58,8 @@ func (w *Rewriter[State]) Routes(p *Program, rewrite func(*RouteTable[State])) *
 		w.configs[c] = out
 		return out
 	})
-	if len(w.tables) != seen {
+	clear(expected[min(len(w.order), len(expected)):])
+	if len(w.tables) != len(w.order) {
 		maps.DeleteFunc(w.tables, func(_ tableName, t *RouteTable[State]) bool { return t.call != w.calls })
 	}
 	if !sameNodes(configs, p.RouteConfigs) {
@@ -66,12 +69,15 @@ func (w *Rewriter[State]) Routes(p *Program, rewrite func(*RouteTable[State])) *
 	return p
 }
 
-func (w *Rewriter[State]) host(c *RouteConfig, v *VirtualHost, rewrite func(*RouteTable[State])) *VirtualHost {
-	t := w.tables[tableName{c.Name, v.Name}]
-	if t == nil {
+func (w *Rewriter[State]) host(c *RouteConfig, v *VirtualHost, expected []*RouteTable[State], rewrite func(*RouteTable[State])) *VirtualHost {
+	var t *RouteTable[State]
+	if i := len(w.order); i < len(expected) && expected[i].Host == v && (expected[i].Config == c || expected[i].Config.Name == c.Name) {
+		t = expected[i]
+	} else if t = w.tables[tableName{c.Name, v.Name}]; t == nil {
 		t = &RouteTable[State]{}
 		w.tables[tableName{c.Name, v.Name}] = t
 	}
+	w.order = append(w.order, t)
 	t.Config, t.Changed, t.call = c, t.Host != v, w.calls
 	if t.Changed {
 		t.Host, t.Routes, t.result = v, v.Routes, v
