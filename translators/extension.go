@@ -281,7 +281,7 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 				}
 				fallback := ir.Find(out.Resources[r.Type], r.Name)
 				if g, ok := x.(GuardingExtension); ok && !g.Optional(r) {
-					closed, parts := closeParts(r, func(part *ir.Resource) string { return c.rejection(part, envoy.Pieces(part), around) })
+					closed, parts := envoy.CloseParts(r, func(part *ir.Resource) string { return c.rejection(part, envoy.Pieces(part), around) })
 					if closed == nil || w.fallback == nil || w.fallback.Version != closed.Version {
 						w.fallback = closed
 					}

@@ -3,7 +3,6 @@ package envoy
 import (
 	"bytes"
 	"maps"
-	"net/http"
 	"slices"
 	"strings"
 
@@ -94,8 +93,6 @@ func WithoutCredentials(config *ir.Resource) *ir.Resource {
 		}
 	})
 }
-
-var unavailableAction = &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: http.StatusServiceUnavailable}}
 
 func hasFeatureFilter(r *routev3.Route, namePrefix string) bool {
 	return slices.ContainsFunc(unpackChain(r), func(x *corev3.TypedExtensionConfig) bool { return strings.HasPrefix(x.Name, namePrefix) })

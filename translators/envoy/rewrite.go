@@ -72,28 +72,6 @@ func Parse(url string, text []byte, origins []ir.Origin) (*ir.Resource, error) {
 	return r, nil
 }
 
-// Closed returns a resource that stands in for one that must not be served: a cluster without endpoints, routes that answer 503.
-// It returns nil for other types, which are left out.
-func Closed(r *ir.Resource) *ir.Resource {
-	var m proto.Message
-	switch r.Type {
-	case ir.TypeCluster:
-		m = &clusterv3.Cluster{Name: r.Name, ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC}}
-	case ir.TypeEndpoint:
-		m = &endpointv3.ClusterLoadAssignment{ClusterName: r.Name}
-	case ir.TypeRouteConfig:
-		m = &routev3.RouteConfiguration{Name: r.Name, VirtualHosts: []*routev3.VirtualHost{{Name: "chancery/closed", Domains: []string{"*"}, Routes: []*routev3.Route{{
-			Match:  &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}},
-			Action: &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: 503}},
-		}}}}}
-	default:
-		return nil
-	}
-	var f faults
-	value := f.marshal("", m)
-	return &ir.Resource{Type: r.Type, Name: r.Name, Version: version(contentHash(value)), Value: value, Origins: r.Origins}
-}
-
 // Pieces returns the parts of a resource that Envoy can judge alone; none for what does not decode.
 func Pieces(r *ir.Resource) []*ir.Unit {
 	unit := func(kind ir.UnitKind, name string, m proto.Message, frame []byte) *ir.Unit {

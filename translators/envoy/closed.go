@@ -1,28 +1,53 @@
-package translators
+package envoy
 
 import (
-	"crypto/sha256"
-	"encoding/hex"
+	"net/http"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+var unavailableAction = &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: http.StatusServiceUnavailable}}
+
+func closedHost(name string, domains ...string) *routev3.VirtualHost {
+	everything := &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}}
+	return &routev3.VirtualHost{Name: name, Domains: domains, Routes: []*routev3.Route{{Match: everything, Action: unavailableAction}}}
+}
+
+// Closed returns the replacement for a resource that must not be served: a cluster without endpoints, or routes that respond with 503.
+// It returns nil for other types, which are left out.
+func Closed(r *ir.Resource) *ir.Resource {
+	var m proto.Message
+	switch r.Type {
+	case ir.TypeCluster:
+		m = &clusterv3.Cluster{Name: r.Name, ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC}}
+	case ir.TypeEndpoint:
+		m = &endpointv3.ClusterLoadAssignment{ClusterName: r.Name}
+	case ir.TypeRouteConfig:
+		m = &routev3.RouteConfiguration{Name: r.Name, VirtualHosts: []*routev3.VirtualHost{closedHost("chancery/closed", "*")}}
+	default:
+		return nil
+	}
+	var f faults
+	value := f.marshal("", m)
+	return &ir.Resource{Type: r.Type, Name: r.Name, Version: version(contentHash(value)), Value: value, Origins: r.Origins}
+}
 
 // partCloser closes the rejected routes or filter chains of one resource that an extension wrote.
 type partCloser struct {
 	resource *ir.Resource
-	// check returns the reason why a resource is rejected, or "".
-	check  func(*ir.Resource) string
-	closed map[string]string // reasons by name
+	check    func(*ir.Resource) string
+	closed   map[string]string // reasons by name
 }
 
-// closeParts returns r with its rejected parts closed, and the reasons by the parts' names. If the rejection cannot be confined
-// to parts, it returns envoy.Closed(r) and no reasons.
-func closeParts(r *ir.Resource, check func(*ir.Resource) string) (*ir.Resource, map[string]string) {
+// CloseParts returns r with its rejected parts closed, and the reasons by the parts' names. If the rejection cannot be confined
+// to parts, it returns Closed(r) and no reasons. check returns the reason why a resource is rejected, or "".
+func CloseParts(r *ir.Resource, check func(*ir.Resource) string) (*ir.Resource, map[string]string) {
 	c := partCloser{r, check, map[string]string{}}
 	var rest *ir.Resource
 	switch r.Type {
@@ -32,7 +57,7 @@ func closeParts(r *ir.Resource, check func(*ir.Resource) string) (*ir.Resource, 
 		rest = c.chains()
 	}
 	if rest == nil || len(c.closed) == 0 || check(rest) != "" {
-		return envoy.Closed(r), nil
+		return Closed(r), nil
 	}
 	return rest, c.closed
 }
@@ -40,8 +65,7 @@ func closeParts(r *ir.Resource, check func(*ir.Resource) string) (*ir.Resource, 
 func (c *partCloser) with(m proto.Message) *ir.Resource {
 	r := *c.resource
 	r.Value, _ = proto.MarshalOptions{Deterministic: true}.Marshal(m) // m was decoded from valid bytes
-	sum := sha256.Sum256(r.Value)
-	r.Version = hex.EncodeToString(sum[:8])
+	r.Version = version(contentHash(r.Value))
 	return &r
 }
 
@@ -60,19 +84,17 @@ func (c *partCloser) routes() *ir.Resource {
 	if proto.Unmarshal(c.resource.Value, config) != nil {
 		return nil
 	}
-	unavailable := &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: 503}}
 	hosts := config.VirtualHosts
 	for h, host := range hosts {
 		config.VirtualHosts = hosts[h : h+1]
 		routes := host.Routes
 		for i, route := range routes {
 			if host.Routes = routes[i : i+1]; c.rejects(route.Name, config) {
-				routes[i] = &routev3.Route{Name: route.Name, Match: route.Match, Action: unavailable}
+				routes[i] = &routev3.Route{Name: route.Name, Match: route.Match, Action: unavailableAction}
 			}
 		}
 		if host.Routes = routes; c.rejects(host.Name, config) {
-			everything := &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}}
-			hosts[h] = &routev3.VirtualHost{Name: host.Name, Domains: host.Domains, Routes: []*routev3.Route{{Match: everything, Action: unavailable}}}
+			hosts[h] = closedHost(host.Name, host.Domains...)
 		}
 	}
 	config.VirtualHosts = hosts
