@@ -19,15 +19,5 @@ type Attacher interface {
 	Lower(o *snapshot.Object, v *snapshot.View) (*ir.Fragments, bool)
 }
 
-// lowerObject runs the Attacher or the object's front end.
-func (c *Compiler) lowerObject(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
-	if a := c.extended.attacher; a != nil {
-		if f, ok := a.Lower(o, v); ok {
-			return f
-		}
-	}
-	return c.byKind[o.GroupKind()].Lower(o, v)
-}
-
 // FrontEnds returns the front ends of the compiler.
 func (c *Compiler) FrontEnds() []FrontEnd { return c.options.FrontEnds }

@@ -52,9 +52,7 @@ func (c *Compiler) Endpoints(s *snapshot.Snapshot) (changed []*ir.Resource, ok b
 		}
 	}
 	for _, set := range c.endpoints.refresh(s, stale) {
-		if r, _ := envoy.EndpointResource(set); r != nil {
-			changed = append(changed, r)
-		}
+		changed = appendEndpoints(changed, set)
 	}
 	c.last = s
 	return changed, true

@@ -1,6 +1,7 @@
 package translators
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -16,7 +17,7 @@ type findings struct {
 	redactors []redactor
 	// lowered is what the lowering of each object said; dirty are the objects that changed since sorted was made of it.
 	lowered map[snapshot.Ref][]snapshot.Diagnostic
-	dirty   map[snapshot.Ref]struct{}
+	dirty   map[snapshot.Ref]bool
 	sorted  []said
 	// made are the objects that an extension made; what is found about one is told about the object that it comes from.
 	made   map[snapshot.Ref]*snapshot.Object
@@ -32,7 +33,7 @@ type said struct {
 }
 
 func newFindings(locate func(o *snapshot.Object, d *snapshot.Diagnostic)) findings {
-	return findings{locate: locate, lowered: map[snapshot.Ref][]snapshot.Diagnostic{}, dirty: map[snapshot.Ref]struct{}{}}
+	return findings{locate: locate, lowered: map[snapshot.Ref][]snapshot.Diagnostic{}, dirty: map[snapshot.Ref]bool{}}
 }
 
 // put replaces what the lowering of ref said.
@@ -41,7 +42,7 @@ func (f *findings) put(s *snapshot.Snapshot, ref snapshot.Ref, ds []snapshot.Dia
 	if slices.Equal(now, f.lowered[ref]) {
 		return
 	}
-	f.dirty[ref] = struct{}{}
+	f.dirty[ref] = true
 	if len(now) == 0 {
 		delete(f.lowered, ref)
 		return
@@ -78,26 +79,23 @@ func (f *findings) resort() {
 	if len(f.dirty) == 0 {
 		return
 	}
-	count := 0
-	for ref := range f.dirty {
-		count += len(f.lowered[ref])
-	}
-	fresh := make([]said, 0, count)
+	var fresh []said
 	for ref := range f.dirty {
 		for _, d := range f.lowered[ref] {
 			fresh = append(fresh, said{ref, d})
 		}
 	}
-	compare := func(a, b said) int {
-		if c := a.Diagnostic.Compare(b.Diagnostic); c != 0 {
-			return c
-		}
-		return a.by.Compare(b.by)
-	}
+	outdated := func(old said) bool { return f.dirty[old.by] }
+	f.sorted = replaceSorted(f.sorted, outdated, fresh, func(a, b said) int { return cmp.Or(a.Diagnostic.Compare(b.Diagnostic), a.by.Compare(b.by)) })
+	clear(f.dirty)
+}
+
+// replaceSorted returns a copy of a sorted list without the outdated elements and with the fresh ones, which it sorts first.
+func replaceSorted[T any](list []T, outdated func(T) bool, fresh []T, compare func(a, b T) int) []T {
 	slices.SortFunc(fresh, compare)
-	merged := make([]said, 0, len(f.sorted)+len(fresh))
-	for _, old := range f.sorted {
-		if _, gone := f.dirty[old.by]; gone {
+	merged := make([]T, 0, len(list)+len(fresh))
+	for _, old := range list {
+		if outdated(old) {
 			continue
 		}
 		for len(fresh) > 0 && compare(fresh[0], old) < 0 {
@@ -105,8 +103,7 @@ func (f *findings) resort() {
 		}
 		merged = append(merged, old)
 	}
-	f.sorted = append(merged, fresh...)
-	clear(f.dirty)
+	return append(merged, fresh...)
 }
 
 // concerns reports whether an object changed that some diagnostic is about.

@@ -45,14 +45,9 @@ func (c *Compiler) lower(s *snapshot.Snapshot, changes []snapshot.Change) []link
 	if len(c.entries) == 0 {
 		c.entries = make(map[snapshot.Ref]*entry, cap(targets))
 	}
-	var dirty map[snapshot.Ref]struct{} // those that did not change themselves, but read something that did
-	mark := func(ref snapshot.Ref) {
-		if dirty == nil {
-			dirty = map[snapshot.Ref]struct{}{}
-		}
-		dirty[ref] = struct{}{}
-	}
-	var kinds map[snapshot.GroupKind]bool
+	dirty := map[snapshot.Ref]bool{} // those that did not change themselves, but read something that did
+	mark := func(ref snapshot.Ref) { dirty[ref] = true }
+	kinds := map[snapshot.GroupKind]bool{}
 	var last snapshot.GroupKind
 	var front FrontEnd
 	for _, ch := range changes {
@@ -74,19 +69,13 @@ func (c *Compiler) lower(s *snapshot.Snapshot, changes []snapshot.Change) []link
 			}
 		}
 		if k := ref.GroupKind(); c.listed[k] > 0 {
-			if kinds == nil {
-				kinds = map[snapshot.GroupKind]bool{}
-			}
 			kinds[k] = true
 		}
 	}
 	if c.listed[snapshot.KindFinding] > 0 && !slices.Equal(s.Findings(), c.last.Findings()) {
-		if kinds == nil {
-			kinds = map[snapshot.GroupKind]bool{}
-		}
 		kinds[snapshot.KindFinding] = true
 	}
-	if kinds != nil {
+	if len(kinds) > 0 {
 		for _, e := range c.entries {
 			if slices.ContainsFunc(e.kinds, func(k snapshot.GroupKind) bool { return kinds[k] }) {
 				mark(e.ref)
@@ -144,41 +133,34 @@ func (c *Compiler) relower(s *snapshot.Snapshot, t target) linker.Change {
 			c.forget(old)
 		}
 	}
-	e := &entry{ref: ref}
-	if o != nil && t.view == nil {
-		c.translate(s, &t)
-	}
-	v := t.view
-	if ref.Group == ambientGroup {
-		v = snapshot.NewView(s)
+	switch {
+	case ref.Group == ambientGroup:
 		i := slices.IndexFunc(c.options.FrontEnds, func(f FrontEnd) bool { return f.Name() == ref.Name })
-		e.fragments = c.confined(nil, v, func() *ir.Fragments { return c.options.FrontEnds[i].Ambient(v) })
-	} else {
-		if o == nil {
-			c.findings.put(s, ref, nil)
-			c.statuses.put(ref, nil)
-			return edit
+		t.view = c.newView(s, nil)
+		edit.New = c.confined(nil, c.options.FrontEnds[i].Ambient(t.view), t.view)
+	case o != nil:
+		if t.view == nil {
+			c.translate(s, &t)
 		}
-		e.fragments = c.confined(o, v, func() *ir.Fragments { return c.adjust(o, t.fragments) })
+		edit.New = c.confined(o, c.adjust(o, t.fragments), t.view)
 	}
-	e.refs, e.kinds = v.Reads()
-	c.remember(e)
-	if expiry := v.Expiry(); !expiry.IsZero() {
-		c.expiries[ref] = expiry
+	if t.view != nil {
+		c.remember(&entry{ref: ref, fragments: edit.New}, t.view)
 	}
-	edit.New = e.fragments
-	var said []snapshot.Diagnostic
-	var status *ir.Status
-	if e.fragments != nil {
-		said, status = e.fragments.Diagnostics, e.fragments.Status
-	}
-	c.findings.put(s, ref, said)
-	c.statuses.put(ref, status)
+	f := cmp.Or(edit.New, &noFragments)
+	c.findings.put(s, ref, f.Diagnostics)
+	c.statuses.put(ref, f.Status)
 	return edit
 }
 
-func (c *Compiler) remember(e *entry) {
+var noFragments ir.Fragments
+
+func (c *Compiler) remember(e *entry, v *snapshot.View) {
 	c.entries[e.ref] = e
+	e.refs, e.kinds = v.Reads()
+	if expiry := v.Expiry(); !expiry.IsZero() {
+		c.expiries[e.ref] = expiry
+	}
 	if e.fragments != nil && len(e.fragments.Closures) > 0 {
 		c.closures[e.ref] = e.fragments.Closures
 	}
@@ -209,9 +191,6 @@ func (c *Compiler) forget(e *entry) {
 }
 
 func (c *Compiler) listClosures() (out []ir.Closure) {
-	if len(c.closures) == 0 {
-		return nil
-	}
 	for _, ref := range slices.SortedFunc(maps.Keys(c.closures), snapshot.Ref.Compare) {
 		out = append(out, c.closures[ref]...)
 	}

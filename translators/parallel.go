@@ -33,11 +33,14 @@ func (c *Compiler) lowerAll(s *snapshot.Snapshot, targets []target) []linker.Cha
 	return edits
 }
 
-// translate runs the front end for a target.
+// translate runs the Attacher or the front end for a target.
 func (c *Compiler) translate(s *snapshot.Snapshot, t *target) {
-	t.view = snapshot.NewView(s)
-	if c.tenancy != nil {
-		c.tenancy.Restrict(t.view, t.o)
+	var attached bool
+	t.view = c.newView(s, t.o)
+	if a := c.extended.attacher; a != nil {
+		t.fragments, attached = a.Lower(t.o, t.view)
 	}
-	t.fragments = c.lowerObject(t.o, t.view)
+	if !attached {
+		t.fragments = c.byKind[t.o.GroupKind()].Lower(t.o, t.view)
+	}
 }

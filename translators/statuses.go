@@ -202,19 +202,8 @@ func (t *statuses) list() []*ir.Status {
 	if len(gone) == 0 {
 		return t.all
 	}
-	compare := func(a, b *ir.Status) int { return a.Object.Compare(b.Object) }
-	slices.SortFunc(fresh, compare)
-	merged := make([]*ir.Status, 0, len(t.all)+len(fresh))
-	for _, s := range t.all {
-		if gone[s.Object] {
-			continue
-		}
-		for len(fresh) > 0 && compare(fresh[0], s) < 0 {
-			merged, fresh = append(merged, fresh[0]), fresh[1:]
-		}
-		merged = append(merged, s)
-	}
-	t.all = append(merged, fresh...)
+	outdated := func(s *ir.Status) bool { return gone[s.Object] }
+	t.all = replaceSorted(t.all, outdated, fresh, func(a, b *ir.Status) int { return a.Object.Compare(b.Object) })
 	return t.all
 }
 

@@ -70,13 +70,21 @@ func (c *Compiler) serves(s *snapshot.Snapshot, o *snapshot.Object) bool {
 	}
 }
 
-// confined runs a front end for the object, which is nil for global configuration, within the grant of the object's owner.
-func (c *Compiler) confined(o *snapshot.Object, v *snapshot.View, translate func() *ir.Fragments) *ir.Fragments {
-	if c.tenancy == nil {
-		return translate()
+// newView returns the view for translating o, which is nil for global configuration.
+func (c *Compiler) newView(s *snapshot.Snapshot, o *snapshot.Object) *snapshot.View {
+	v := snapshot.NewView(s)
+	if c.tenancy != nil {
+		c.tenancy.Restrict(v, o)
 	}
-	c.tenancy.Restrict(v, o)
-	return c.tenancy.Fragments(o, translate(), v)
+	return v
+}
+
+// confined limits the fragments of o to the grant of its owner.
+func (c *Compiler) confined(o *snapshot.Object, f *ir.Fragments, v *snapshot.View) *ir.Fragments {
+	if c.tenancy == nil {
+		return f
+	}
+	return c.tenancy.Fragments(o, f, v)
 }
 
 // Impersonates reports whether tenancy rejects an object that is embedded in namespace parent and names this namespace.
