@@ -2,6 +2,7 @@ package translators
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -357,15 +358,7 @@ func (c *Compiler) keepNeeded(x Extension, before, now ir.ResourceSet) (found []
 
 // sameSet reports whether two sets are of the very same lists.
 func sameSet(a, b ir.ResourceSet) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	for url, l := range a {
-		if o := b[url]; len(l) != len(o) || len(l) > 0 && &l[0] != &o[0] {
-			return false
-		}
-	}
-	return true
+	return maps.EqualFunc(a, b, func(x, y []*ir.Resource) bool { return len(x) == len(y) && (len(x) == 0 || &x[0] == &y[0]) })
 }
 
 var codeTaken = snapshot.Notice.Code("CH-EXTEND-001", "A Wasm module generates an object that already exists",

@@ -62,13 +62,7 @@ func (l *lowering) probe(p probe) {
 		c.TLS = &ir.UpstreamTLS{}
 	}
 	c.Name = clusterName(c, "", l.scratch[:0])
-	known := false
-	for _, other := range l.out.Clusters {
-		known = known || other.Name == c.Name
-	}
-	if !known {
-		l.out.Clusters = append(l.out.Clusters, c)
-	}
+	l.out.Join(&ir.Fragments{Clusters: []*ir.Cluster{c}})
 	r := &ir.Route{
 		Name: p.name, Match: ir.Match{PathKind: ir.PathPrefix, Path: p.prefix}, Origins: l.origins(),
 		Forward: &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: c.Name}}, PrefixRewrite: &p.rewrite, TimeoutMillis: 10000},

@@ -100,12 +100,7 @@ func (l *lowering) certificate(path string, n secretName) (name string, withCA b
 
 // addSecret adds an IR Secret once.
 func (l *lowering) addSecret(s *ir.Secret) {
-	for _, other := range l.out.Secrets {
-		if other.Name == s.Name {
-			return
-		}
-	}
-	l.out.Secrets = append(l.out.Secrets, s)
+	l.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
 // checkedPair is what is known about a certificate and key; it holds none of their content but the names.

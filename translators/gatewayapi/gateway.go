@@ -98,12 +98,7 @@ func (l *lowering) sections(all []*section) {
 }
 
 func (l *lowering) addSecret(s *ir.Secret) {
-	for _, other := range l.out.Secrets {
-		if other.Name == s.Name {
-			return
-		}
-	}
-	l.out.Secrets = append(l.out.Secrets, s)
+	l.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
 // listenerSet makes the sections of a ListenerSet's listeners.

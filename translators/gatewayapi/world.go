@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -139,13 +140,7 @@ func (f *FrontEnd) plan(v *snapshot.View) *world {
 
 // age orders objects, the oldest first.
 func age(a, b *snapshot.Object) int {
-	switch {
-	case b.NewerThan(a):
-		return -1
-	case a.NewerThan(b):
-		return 1
-	}
-	return 0
+	return cmp.Or(a.Created.Compare(b.Created), a.Ref.Compare(b.Ref))
 }
 
 // attach adds a ListenerSet to the Gateway that it names.

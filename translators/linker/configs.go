@@ -77,8 +77,5 @@ func (l *Linker) virtualHost(h *hostPlan, allPorts bool, had map[string]*ir.Virt
 
 // sameRoutes compares by pointer, and at once where both are one slice.
 func sameRoutes(a, b []*ir.Route) bool {
-	if len(a) != len(b) {
-		return false
-	}
-	return len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b)
+	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
 }

@@ -102,7 +102,7 @@ func (p *programPass) checkBackend(use backendUse) violation {
 	if c == nil {
 		return violation{}
 	}
-	// Fragments and confineClusters have checked the tenant's own clusters.
+	// Fragments and confineCluster have checked the tenant's own clusters.
 	owner := p.grants.Owner(use.origin.Namespace)
 	if linked := ir.Find(p.linked.Clusters, c.Name); linked != nil &&
 		slices.ContainsFunc(linked.Origins, func(o ir.Origin) bool { return p.grants.Owner(o.Namespace) == owner }) {
@@ -137,17 +137,15 @@ func (p *programPass) sameDecisions(backends map[backendUse]violation) bool {
 	return true
 }
 
-// confineClusters undoes the changes that point a tenant's cluster at another tenant's Service.
-func (p *programPass) confineClusters() {
-	for i, c := range p.program.Clusters {
-		linked := ir.Find(p.linked.Clusters, c.Name)
-		if linked == nil || linked == c || p.ownerOf(linked.Origins).Tenant == nil {
-			continue
-		}
-		if v := p.checkCluster(linked.Origins[0], c); v.code != nil {
-			p.diagnostics = append(p.diagnostics, p.moduleDiagnostic(linked.Origins[0], &v))
-			p.program.Clusters = slices.Clone(p.program.Clusters)
-			p.program.Clusters[i] = linked
-		}
+// confineCluster undoes a change that points a tenant's cluster at another tenant's Service.
+func (p *programPass) confineCluster(c *ir.Cluster) *ir.Cluster {
+	linked := ir.Find(p.linked.Clusters, c.Name)
+	if linked == nil || linked == c || p.ownerOf(linked.Origins).Tenant == nil {
+		return c
 	}
+	if v := p.checkCluster(linked.Origins[0], c); v.code != nil {
+		p.diagnostics = append(p.diagnostics, p.moduleDiagnostic(linked.Origins[0], &v))
+		return linked
+	}
+	return c
 }

@@ -36,7 +36,7 @@ type programPass struct {
 func (s *Stage) Program(linked, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	pass := &programPass{Stage: s, linked: linked, program: new(*p)}
 	if p != linked {
-		pass.confineClusters()
+		pass.program.Clusters = ir.Replace(p.Clusters, pass.confineCluster)
 	}
 	out := s.tables.Routes(pass.program, func(t *ir.RouteTable[*confinedHost]) {
 		input := hostInput{t.Host, t.Host}
