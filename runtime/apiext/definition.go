@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/metadata"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -188,9 +189,6 @@ func (d *Definitions) Watch(ctx context.Context, changed func()) {
 			}
 			w.Stop()
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second): // the regular looks go on meanwhile
-		}
+		wakeup.Sleep(ctx, time.Second) // the regular looks go on meanwhile
 	}
 }

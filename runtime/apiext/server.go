@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 )
@@ -181,10 +182,7 @@ func (s *Server) look(ctx context.Context) {
 	var watching sync.WaitGroup
 	watching.Go(func() {
 		s.Definitions.Watch(ctx, func() {
-			select {
-			case changed <- struct{}{}:
-			default:
-			}
+			wakeup.Signal(changed)
 		})
 	})
 	defer watching.Wait()

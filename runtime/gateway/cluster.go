@@ -3,6 +3,8 @@ package gateway
 import (
 	"context"
 	"time"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 )
 
 // ClusterStatus describes the connection to the Kubernetes API server.
@@ -28,15 +30,9 @@ func (g *Gateway) clusterStatus() *ClusterStatus {
 
 // reportClusterErrors adds errors from the API server to the diagnostics until ctx ends. They bypass the compiler.
 func (g *Gateway) reportClusterErrors(ctx context.Context) error {
-	tick := time.NewTicker(time.Second)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-			_, found := g.options.ClusterStale()
-			g.pipeline.Add("API server", found)
-		}
+	for wakeup.Sleep(ctx, time.Second) {
+		_, found := g.options.ClusterStale()
+		g.pipeline.Add("API server", found)
 	}
+	return nil
 }

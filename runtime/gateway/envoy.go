@@ -13,6 +13,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/proof"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
@@ -102,10 +103,7 @@ func (g *Gateway) heard(took time.Duration) {
 	if took > 0 {
 		g.metrics.Stage("acknowledge", took)
 	}
-	select {
-	case g.answered <- struct{}{}:
-	default:
-	}
+	wakeup.Signal(g.answered)
 }
 
 // followAnswers turns refusals that stand into findings about their objects, and what older Envoys do without.
@@ -223,17 +221,13 @@ func isAlive(context.Context) (bool, string) {
 
 // tellReady calls Ready as soon as requests are answered.
 func (g *Gateway) tellReady(ctx context.Context) {
-	tick := time.NewTicker(50 * time.Millisecond)
-	defer tick.Stop()
 	for {
 		if ok, _ := g.isReady(ctx); ok {
 			g.options.Ready(g.at)
 			return
 		}
-		select {
-		case <-ctx.Done():
+		if !wakeup.Sleep(ctx, 50*time.Millisecond) {
 			return
-		case <-tick.C:
 		}
 	}
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
@@ -367,10 +368,7 @@ func (g *Gateway) keepLastGood(ctx context.Context) error {
 		case <-g.save:
 			g.saveLastGood(ctx)
 		}
-		select {
-		case <-ctx.Done():
-		case <-time.After(time.Second):
-		}
+		wakeup.Sleep(ctx, time.Second)
 	}
 	return nil
 }

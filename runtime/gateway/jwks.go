@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -36,10 +37,8 @@ func (g *Gateway) watchJWKS(ctx context.Context) error {
 		reported []snapshot.Diagnostic
 	)
 	for {
-		select {
-		case <-ctx.Done():
+		if !wakeup.Sleep(ctx, jwksInterval) {
 			return nil
-		case <-time.After(jwksInterval):
 		}
 		result := g.pipeline.Result()
 		if result == nil || g.options.Envoy == "" {

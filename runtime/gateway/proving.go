@@ -88,30 +88,25 @@ func (p *proving) status() validator.Status {
 	return p.validator.Status()
 }
 
-// save writes verdicts and last good forms to the disk.
+// save writes the last known good versions and the validation results to the disk.
 func (p *proving) save() {
 	if err := p.fallback.Save(); err != nil {
 		p.gateway.log.Warn("cannot store the last known good versions of objects", "error", err)
 	}
-	p.mu.Lock()
-	v := p.validator
-	p.mu.Unlock()
-	if v == nil {
-		return
-	}
-	if err := v.Save(); err != nil {
-		p.gateway.log.Warn("cannot store validation results", "error", err)
-	}
+	p.storeResults((*validator.Validator).Save)
 }
 
-func (p *proving) close() {
+func (p *proving) close() { p.storeResults((*validator.Validator).Close) }
+
+// storeResults calls store for the validator, if there is one.
+func (p *proving) storeResults(store func(*validator.Validator) error) {
 	p.mu.Lock()
 	v := p.validator
 	p.mu.Unlock()
 	if v == nil {
 		return
 	}
-	if err := v.Close(); err != nil {
+	if err := store(v); err != nil {
 		p.gateway.log.Warn("cannot store validation results", "error", err)
 	}
 }

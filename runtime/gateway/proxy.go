@@ -20,6 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/translators/envoy"
@@ -93,10 +94,8 @@ func (p *proxy) supervise(ctx context.Context, socket string) error {
 	shared, err := p.client.Bootstrap(ctx)
 	for pause := 250 * time.Millisecond; err != nil; pause = min(2*pause, 5*time.Second) {
 		p.Log.Warn("waiting for the control plane", "address", p.ControlPlane, "error", err)
-		select {
-		case <-ctx.Done():
+		if !wakeup.Sleep(ctx, pause) {
 			return nil
-		case <-time.After(pause):
 		}
 		shared, err = p.client.Bootstrap(ctx)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/health"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds"
@@ -63,16 +64,9 @@ func (g *Gateway) blocksReadiness(n xds.NACK) bool {
 
 // logReadiness logs why the process is not ready: when the reason changes, and then once a minute.
 func logReadiness(ctx context.Context, log *slog.Logger, isReady health.Probe) {
-	tick := time.NewTicker(5 * time.Second)
-	defer tick.Stop()
 	var logged string
 	var at time.Time
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wakeup.Sleep(ctx, 5*time.Second) {
 		switch ready, reason := isReady(ctx); {
 		case ctx.Err() != nil:
 			return

@@ -9,6 +9,7 @@ import (
 	"os/signal"
 	"syscall"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/proof"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -39,10 +40,7 @@ func (g *Gateway) bootstrapOf(r *translators.Result) ([]byte, error) {
 
 // reboot asks for a look at whether the bootstrap has changed.
 func (g *Gateway) reboot() {
-	select {
-	case g.rebooted <- struct{}{}:
-	default:
-	}
+	wakeup.Signal(g.rebooted)
 }
 
 // followBootstrap restarts Envoy hot when its bootstrap changes, or says that it runs with an older one; and restarts it when SIGHUP

@@ -15,6 +15,7 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -33,15 +34,8 @@ func (g *Gateway) followSockets(ctx context.Context) error {
 	if g.options.Envoy == "" {
 		return nil
 	}
-	tick := time.NewTicker(betweenLooks)
-	defer tick.Stop()
 	var last, told []snapshot.Diagnostic
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for wakeup.Sleep(ctx, betweenLooks) {
 		var now []snapshot.Diagnostic
 		if status, _, ok := g.child(); ok && status.State == supervisor.Running && status.PID > 0 {
 			if r := g.pipeline.Result(); r != nil {
@@ -54,6 +48,7 @@ func (g *Gateway) followSockets(ctx context.Context) error {
 		}
 		last = now
 	}
+	return nil
 }
 
 // socket is one that listens.

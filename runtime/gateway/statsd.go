@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -103,10 +104,8 @@ func (g *Gateway) followReceiver(ctx context.Context) error {
 			g.log.Info("resolved the StatsD host", "host", g.receiver.host, "address", g.receiver.address())
 			g.reboot()
 		}
-		select {
-		case <-ctx.Done():
+		if !wakeup.Sleep(ctx, lookUpEvery) {
 			return nil
-		case <-time.After(lookUpEvery):
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"sync"
 	"time"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 )
 
 const (
@@ -46,10 +48,7 @@ func (p *pacer) acknowledged(b batch) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.answered, p.latency = b.publication, min(max(time.Since(b.published), p.latency/2), p.maxDelay)
-	select {
-	case p.wake <- struct{}{}:
-	default:
-	}
+	wakeup.Signal(p.wake)
 }
 
 // delay returns the time until the next compile may start.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/references"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -202,18 +203,12 @@ func (p *Pipeline) newest() delivery {
 
 // Reevaluate is like Renew, but keeps the compiler and its caches.
 func (p *Pipeline) Reevaluate() {
-	select {
-	case p.reevaluate <- struct{}{}:
-	default:
-	}
+	wakeup.Signal(p.reevaluate)
 }
 
 // Renew has the last snapshot compiled and proven from nothing: whoever proves judges by other rules from now on. It returns at once.
 func (p *Pipeline) Renew() {
-	select {
-	case p.renew <- struct{}{}:
-	default: // it is about to
-	}
+	wakeup.Signal(p.renew)
 }
 
 func (p *Pipeline) step(ctx context.Context, d delivery) {

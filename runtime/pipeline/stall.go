@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -12,15 +13,8 @@ const defaultStallAfter = 30 * time.Second
 
 // watchStalls exports the duration of the current step and logs once per interval while it exceeds the interval.
 func (p *Pipeline) watchStalls(ctx context.Context, interval time.Duration) {
-	tick := time.NewTicker(min(interval, time.Second))
-	defer tick.Stop()
 	var logged time.Duration // the step's duration at the last log record
-	for {
-		select {
-		case <-ctx.Done():
-			return
-		case <-tick.C:
-		}
+	for wakeup.Sleep(ctx, min(interval, time.Second)) {
 		busy := max(p.Busy(), snapshot.Parsing.Busy())
 		p.options.Metrics.PipelineBusy(busy)
 		switch {

@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -87,7 +88,7 @@ func (w *Writer) follow(ctx context.Context) {
 		if err := w.followOnce(ctx, client, list, of); err != nil && ctx.Err() == nil {
 			w.options.Log.Debug("cannot watch the Service that provides Ingress addresses", "namespace", namespace, "error", err)
 		}
-		sleep(ctx, again)
+		wakeup.Sleep(ctx, again)
 	}
 }
 

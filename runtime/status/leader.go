@@ -14,6 +14,8 @@ import (
 	"k8s.io/client-go/tools/leaderelection"
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 	"k8s.io/klog/v2"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 )
 
 // LeaseName is the name of the lease of an installation: names of objects are lower-case letters, digits, '-' and '.'.
@@ -61,7 +63,7 @@ func (w *Writer) Run(ctx context.Context) error {
 			return fmt.Errorf("leader election: %w", err)
 		}
 		elector.Run(ctx)
-		sleep(ctx, time.Second)
+		wakeup.Sleep(ctx, time.Second)
 	}
 	return nil
 }

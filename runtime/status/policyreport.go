@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -82,7 +83,7 @@ func objectReference(o *snapshot.Object) map[string]string {
 func (w *Writer) writePolicyReports(ctx context.Context) {
 	var last map[string]policyReport
 	var synced time.Time
-	for sleep(ctx, reportInterval) {
+	for wakeup.Sleep(ctx, reportInterval) {
 		wanted := policyReports(*w.latest.Load())
 		if reflect.DeepEqual(wanted, last) && time.Since(synced) < reportResync {
 			continue

@@ -17,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/provision"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -67,7 +68,7 @@ func (w *Writer) provisionServices(ctx context.Context, servicesChanged <-chan s
 			}
 		}
 		logged = fmt.Sprint(err)
-		sleep(ctx, pause)
+		wakeup.Sleep(ctx, pause)
 	}
 }
 
@@ -127,7 +128,7 @@ func (w *Writer) recordServices(wanted map[types.NamespacedName]ir.GatewayServic
 
 // watchServices signals each change to a Service in Chancery's namespace until ctx ends.
 func (w *Writer) watchServices(ctx context.Context, changed chan<- struct{}) {
-	w.watchMetadata(ctx, services, w.options.Namespace, func(map[string]*metav1.PartialObjectMetadata) { signal(changed) })
+	w.watchMetadata(ctx, services, w.options.Namespace, func(map[string]*metav1.PartialObjectMetadata) { wakeup.Signal(changed) })
 }
 
 // addClusterState completes the outcomes of GatewayClasses and Gateways with the state of CRDs and Services. The lock is held.

@@ -6,6 +6,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/watch"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 )
 
 // watchMetadata calls changed with all objects of a resource, by name, at first and after each change, until ctx ends.
@@ -42,14 +44,6 @@ func (w *Writer) watchMetadata(ctx context.Context, resource schema.GroupVersion
 		if err := listAndWatch(); err != nil && ctx.Err() == nil {
 			w.options.Log.Debug("watch failed; retrying", "resource", resource.Resource, "error", err)
 		}
-		sleep(ctx, again)
-	}
-}
-
-// signal wakes the receiver of a channel with capacity 1, without blocking.
-func signal(c chan<- struct{}) {
-	select {
-	case c <- struct{}{}:
-	default:
+		wakeup.Sleep(ctx, again)
 	}
 }

@@ -23,6 +23,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -147,10 +148,10 @@ func (w *Writer) Writes() int64 { return w.writes.Load() }
 func (w *Writer) Observe(o Observation) {
 	w.latest.Store(&o)
 	w.wake()
-	signal(w.gatewaysChanged)
+	wakeup.Signal(w.gatewaysChanged)
 }
 
-func (w *Writer) wake() { signal(w.changed) }
+func (w *Writer) wake() { wakeup.Signal(w.changed) }
 
 const (
 	// pause lets what changes together be told together.
@@ -200,7 +201,7 @@ func (w *Writer) lead(ctx context.Context) {
 		case <-w.changed:
 		case <-retry.C:
 		}
-		if !sleep(ctx, pause) {
+		if !wakeup.Sleep(ctx, pause) {
 			return
 		}
 		if next := w.round(ctx); next > 0 {
@@ -213,15 +214,6 @@ func (w *Writer) lead(ctx context.Context) {
 func (w *Writer) begun() bool {
 	o := w.latest.Load()
 	return o != nil && o.Snapshot != nil
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
-	}
 }
 
 // look works out what there is to say. The lock is held.

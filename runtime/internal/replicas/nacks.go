@@ -3,6 +3,7 @@ package replicas
 import (
 	"context"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -15,7 +16,7 @@ type NACK struct {
 
 // FollowNACKs reports the NACKs of the other replicas' proxies at every heartbeat, until ctx ends.
 func (r *Replica) FollowNACKs(ctx context.Context, report func([]NACK)) {
-	for running := true; running; running = sleep(ctx, heartbeat) {
+	for running := true; running; running = wakeup.Sleep(ctx, heartbeat) {
 		members, err := Members(ctx, r.leases)
 		if err != nil {
 			continue // The last report stays.

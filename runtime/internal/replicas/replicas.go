@@ -22,6 +22,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/secretdata"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -113,7 +114,7 @@ func (r *Replica) Run(ctx context.Context, status func() Status, report func([]s
 	watching.Go(func() { r.watch(ctx) })
 	loaded := false
 	var reported []snapshot.Diagnostic
-	for running := true; running; running = sleep(ctx, time.Second) {
+	for running := true; running; running = wakeup.Sleep(ctx, time.Second) {
 		awaited := r.awaited.Load()
 		if awaited && !loaded {
 			for _, s := range r.sections() {
@@ -164,7 +165,7 @@ func (r *Replica) sync(ctx context.Context, status func() Status) (found []snaps
 
 // watch marks sections as outdated when their Secrets change. If watching fails, that amounts to polling.
 func (r *Replica) watch(ctx context.Context) {
-	for running := true; running; running = sleep(ctx, heartbeat) {
+	for running := true; running; running = wakeup.Sleep(ctx, heartbeat) {
 		w, err := r.secrets.Watch(ctx, metav1.ListOptions{FieldSelector: "type=" + secretdata.Type})
 		for _, s := range r.sections() {
 			s.outdated.Store(true)
@@ -180,14 +181,5 @@ func (r *Replica) watch(ctx context.Context) {
 				}
 			}
 		}
-	}
-}
-
-func sleep(ctx context.Context, d time.Duration) bool {
-	select {
-	case <-ctx.Done():
-		return false
-	case <-time.After(d):
-		return true
 	}
 }

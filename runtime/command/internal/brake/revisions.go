@@ -13,6 +13,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
@@ -176,14 +177,9 @@ func (w *watched) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) err
 
 // followModules retries held Wasm modules and stores Unloaded, until ctx ends.
 func (w *watched) followModules(ctx context.Context) {
-	tick := time.NewTicker(pollInterval)
-	defer tick.Stop()
 	var stored []string
 	for ctx.Err() == nil {
-		select {
-		case <-ctx.Done():
-		case <-tick.C:
-		}
+		wakeup.Sleep(ctx, pollInterval)
 		s := w.modules.Snapshot()
 		if s == nil {
 			continue

@@ -16,6 +16,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
 	"github.com/chancery-gateway/chancery/runtime/internal/secretdata"
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 )
 
@@ -59,10 +60,8 @@ func (i *Issuer) Run(ctx context.Context) {
 			i.authority.Log.Warn("cannot update the fleet's certificates; retrying", "error", err)
 			pause = 2 * time.Second
 		}
-		select {
-		case <-ctx.Done():
+		if !wakeup.Sleep(ctx, pause) {
 			return
-		case <-time.After(pause):
 		}
 	}
 }
