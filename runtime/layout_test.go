@@ -71,7 +71,7 @@ var layers = []struct {
 	reason   string
 }{
 	{"foundation", []string{
-		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fence", "internal/fleet",
+		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fallback", "internal/fence", "internal/fleet",
 		"internal/gatewayschema", "internal/matchtext", "internal/provision", "internal/references", "internal/secretdata", "internal/wakeup",
 	}, "any package may use these, so they depend on nothing else in runtime"},
 	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/replicas", "internal/wasmroutes"},

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,8 +13,8 @@ import (
 	"google.golang.org/protobuf/encoding/protojson"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -25,60 +26,21 @@ const typePrefix = "type.googleapis.com/"
 // resourceTypes are the types whose resources modules may see, in the order in which their units are made.
 var resourceTypes = []string{ir.TypeCluster, ir.TypeEndpoint, ir.TypeListener, ir.TypeRouteConfig}
 
-// resourceUnit is one unit of Envoy's resources: a set of clusters, or one of the others.
-type resourceUnit struct {
-	unit wasm.Unit
-	memo *resourceMemo
-}
-
-type resourceMemo struct {
-	members []*ir.Resource
-	hash    snapshot.Hash
-	tenant  string
-	made    snapshot.Hash
-	changed bool
-	passed  bool // some compile did not block the unit
-	result  []*ir.Resource
-	writes  []translators.Written
-	found   []snapshot.Diagnostic
-	seen    bool
-	// program is the IR that the last successful result was made from.
-	program *ir.Program
-}
-
 // resources remembers the units of Envoy's resources from one compile to the next.
 type resources struct {
-	memos map[string]*resourceMemo
+	memos memos[*ir.Resource]
 	lists map[string]*[]*ir.Resource
 }
 
-func (n *resources) units(p *ir.Program, set ir.ResourceSet, read reads) []resourceUnit {
-	var out []resourceUnit
+func (n *resources) units(p *ir.Program, set ir.ResourceSet, read reads) []memoUnit[*ir.Resource] {
+	var out []memoUnit[*ir.Resource]
 	add := func(key string, members []*ir.Resource) {
-		m := n.memos[key]
-		if m == nil || !slices.Equal(m.members, members) {
-			fresh := &resourceMemo{members: members}
-			if m != nil {
-				fresh.passed = m.passed
-				fresh.made, fresh.changed, fresh.result, fresh.writes, fresh.found = m.made, m.changed, m.result, m.writes, m.found
-				fresh.program = m.program
-			}
-			m = fresh
-			var h hasher
-			var origins []snapshot.Ref
-			for _, r := range members {
-				h.add(hashText([]byte(r.Name)))
-				h.add(hashText(r.Value))
-				origins = append(origins, r.Origins...)
-			}
-			m.hash, m.tenant = h.hash(), tenant(origins)
-			if n.memos == nil {
-				n.memos = map[string]*resourceMemo{}
-			}
-			n.memos[key] = m
-		}
-		m.seen = true
-		out = append(out, resourceUnit{memo: m, unit: wasm.Unit{Key: key, Tenant: m.tenant, Hash: m.hash, Divide: resourceDivider(p, members), Items: func() []abi.Item {
+		m := n.memos.get(key, members, func(r *ir.Resource, h *hasher) []snapshot.Ref {
+			h.add(hashText([]byte(r.Name)))
+			h.add(hashText(r.Value))
+			return r.Origins
+		})
+		out = append(out, memoUnit[*ir.Resource]{memo: m, unit: wasm.Unit{Key: key, Tenant: m.tenant, Hash: m.hash, Divide: resourceDivider(p, members), Items: func() []abi.Item {
 			var items []abi.Item
 			for _, r := range members {
 				if text, err := envoy.Text(r); err == nil {
@@ -98,26 +60,9 @@ func (n *resources) units(p *ir.Program, set ir.ResourceSet, read reads) []resou
 			}
 			continue
 		}
-		sets := map[string][]*ir.Resource{}
-		var order []string
-		for _, r := range set[url] {
-			key := bucket(tenant(r.Origins), r.Name)
-			if sets[key] == nil {
-				order = append(order, key)
-			}
-			sets[key] = append(sets[key], r)
-		}
-		slices.Sort(order)
-		for _, key := range order {
-			add(key, sets[key])
-		}
+		addBuckets(set[url], func(r *ir.Resource) (string, []ir.Origin) { return r.Name, r.Origins }, add)
 	}
-	for key, m := range n.memos {
-		if !m.seen {
-			delete(n.memos, key)
-		}
-		m.seen = false
-	}
+	n.memos.sweep()
 	return out
 }
 
@@ -133,37 +78,17 @@ func (r *run) Emit(s *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 		return set, nil
 	}
 	units := n.units(r.present.program, set, read)
-	plain := make([]wasm.Unit, len(units))
-	for i := range units {
-		plain[i] = units[i].unit
-	}
-	var found []snapshot.Diagnostic
-	touched := map[string]bool{}
-	for i, o := range r.runUnits(abi.XDS, plain) {
-		u, m := &units[i], units[i].memo
-		m.passed = m.passed || !o.Blocked
-		found = append(found, r.findings(&o, u.unit.Key, blockedEffect(abi.XDS, m.passed), func() []snapshot.Ref { return originsOf(m.members) })...)
-		r.noteClosed(m.members, &o)
-		switch {
-		case o.Blocked:
-			if m.result == nil {
-				m.result, m.changed = closedResources(m.members...), true
-			}
-		case m.result != nil && m.made == o.Hash && o.Changed == m.changed && (o.Changed || slices.Equal(m.result, m.members)):
-		case !o.Changed:
-			m.made, m.changed, m.result, m.writes, m.found = o.Hash, false, m.members, nil, nil
-		default:
-			m.made, m.changed = o.Hash, true
-			m.take(u, &o)
-		}
+	found := phase[*ir.Resource]{name: abi.XDS, take: takeResources, closed: closedResources, finish: func(m *memo[*ir.Resource], o *wasm.Outcome) {
+		r.noteClosed(m.members, o)
 		if len(o.Failures) == 0 {
 			m.program = r.present.program
 		} else if m.program != nil {
-			m.closeDeleted(s, r.present.program)
+			closeDeletedResources(m, s, r.present.program)
 		}
-		found = append(found, m.found...)
-		r.wrote(m.writes)
-		if !slices.Equal(m.result, m.members) {
+	}}.run(r, units)
+	touched := map[string]bool{}
+	for _, u := range units {
+		if m := u.memo; !slices.Equal(m.result, m.members) {
 			for _, x := range slices.Concat(m.result, m.members) {
 				touched[x.Type] = true
 			}
@@ -175,8 +100,8 @@ func (r *run) Emit(s *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 	return n.join(set, units, touched, &found), found
 }
 
-// closeDeleted closes the routes of deleted objects in a result that is kept after a failure.
-func (m *resourceMemo) closeDeleted(s *snapshot.Snapshot, current *ir.Program) {
+// closeDeletedResources closes the routes of deleted objects in a result that is kept after a failure.
+func closeDeletedResources(m *memo[*ir.Resource], s *snapshot.Snapshot, current *ir.Program) {
 	m.result, m.made = slices.Clone(m.result), snapshot.Hash{}
 	for i, x := range m.result {
 		config := &routev3.RouteConfiguration{}
@@ -199,8 +124,8 @@ func (m *resourceMemo) closeDeleted(s *snapshot.Snapshot, current *ir.Program) {
 	}
 }
 
-// take reads the resources of an outcome. What did not change keeps its pointer.
-func (m *resourceMemo) take(u *resourceUnit, o *wasm.Outcome) {
+// takeResources reads the resources of an outcome. What did not change keeps its pointer.
+func takeResources(m *memo[*ir.Resource], key string, o *wasm.Outcome) {
 	former := map[string]*ir.Resource{}
 	for _, r := range m.members {
 		former[resourceKind(r.Type)+"\x00"+r.Name] = r
@@ -215,7 +140,7 @@ func (m *resourceMemo) take(u *resourceUnit, o *wasm.Outcome) {
 				continue
 			}
 		}
-		origins := originsOf(m.members)
+		origins := m.origins
 		if was != nil {
 			origins = was.Origins
 		}
@@ -238,11 +163,11 @@ func (m *resourceMemo) take(u *resourceUnit, o *wasm.Outcome) {
 		m.result = append(m.result, now)
 	}
 	for _, w := range o.Writes {
-		objects := originsOf(m.members)
+		objects := m.origins
 		if was := former[w.Kind+"\x00"+w.Name]; was != nil {
 			objects = was.Origins
 		}
-		m.writes = append(m.writes, written(w, abi.XDS, u.unit.Key, objects))
+		m.writes = append(m.writes, wasmroutes.Written(w, abi.XDS, key, objects))
 	}
 }
 
@@ -264,11 +189,8 @@ func about(i abi.Item, err error, was *ir.Resource) []snapshot.Diagnostic {
 }
 
 // join puts the results into a copy of the set.
-func (n *resources) join(set ir.ResourceSet, units []resourceUnit, touched map[string]bool, found *[]snapshot.Diagnostic) ir.ResourceSet {
-	out := ir.ResourceSet{}
-	for url, rs := range set {
-		out[url] = rs
-	}
+func (n *resources) join(set ir.ResourceSet, units []memoUnit[*ir.Resource], touched map[string]bool, found *[]snapshot.Diagnostic) ir.ResourceSet {
+	out := maps.Clone(set)
 	// The back end's own resources take precedence over added ones of the same name.
 	var own, added []*ir.Resource
 	given := map[string]bool{} // by type
@@ -310,15 +232,6 @@ func (n *resources) join(set ir.ResourceSet, units []resourceUnit, touched map[s
 		out[url] = same(list, n.lists[url])
 	}
 	return out
-}
-
-func originsOf(all []*ir.Resource) []snapshot.Ref {
-	var out []snapshot.Ref
-	for _, r := range all {
-		out = append(out, r.Origins...)
-	}
-	slices.SortFunc(out, snapshot.Ref.Compare)
-	return slices.Compact(out)
 }
 
 // closedResources returns the replacements for resources that must fail closed. A listener has none.

@@ -115,3 +115,18 @@ func TestFailureIsReportedOnce(t *testing.T) {
 	everywhere := strings.Replace(mapping("blue", "bad", "/boom"), "shop.example.com", `"*"`, 1)
 	expectErrorsOn(t, newCompiler(start(t, s)).Compile(world(t, base+other+everywhere)), "bad")
 }
+
+// A unit that never passed is closed with its present members. A stale domain list would let requests reach a wider host.
+func TestClosedUnitFollowsItsMembers(t *testing.T) {
+	x := start(t, handWritten(t, wasmtest.Guest{Translate: wasmtest.Trap}, abi.IR, kindVirtualHost))
+	for _, domains := range [][]string{{"a.test"}, {"a.test", "a.test:8080"}} {
+		route := &ir.Route{Name: "r", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 200}}
+		host := &ir.VirtualHost{Name: "a", Domains: domains, Routes: []*ir.Route{route}}
+		run := x.Begin()
+		p, _ := run.Link(snapshot.Empty(), &ir.Program{RouteConfigs: []*ir.RouteConfig{{Name: "c", VirtualHosts: []*ir.VirtualHost{host}}}})
+		run.End()
+		if got := p.RouteConfigs[0].VirtualHosts[0]; !slices.Equal(got.Domains, domains) || got.Routes[0].Direct.Status != 503 {
+			t.Errorf("domains %v respond with %d, want %v with 503", got.Domains, got.Routes[0].Direct.Status, domains)
+		}
+	}
+}

@@ -3,6 +3,7 @@ package modules
 import (
 	"fmt"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -28,10 +29,19 @@ func (r *run) firstReport(k failureKey) bool {
 	return first
 }
 
+// failsClosed reports whether the fallback for a module's failure is to close the part that the module was given.
+func failsClosed(f wasm.Failure) bool {
+	class := codeFailed.Class
+	if f.Action == wasm.OnFailureSkip {
+		class = snapshot.Notice
+	}
+	return fallback.Choose(class, false) == fallback.Close
+}
+
 // blockedEffect describes what is served for a blocked unit.
-func blockedEffect(p abi.Phase, hasPrevious bool) string {
+func blockedEffect(p abi.Phase, action fallback.Action) string {
 	switch {
-	case hasPrevious:
+	case action == fallback.UsePrevious:
 		return "the previous configuration is kept"
 	case p == abi.Lower:
 		return "nothing is generated from these objects"
@@ -43,10 +53,9 @@ func blockedEffect(p abi.Phase, hasPrevious bool) string {
 func (r *run) findings(o *wasm.Outcome, unit, blocked string, about func() []snapshot.Ref) []snapshot.Diagnostic {
 	var out []snapshot.Diagnostic
 	for _, f := range o.Findings {
-		d := snapshot.Diagnostic{Severity: severity(f.Severity), Code: codeFinding, Path: f.Path, Message: "module " + f.Module + ": " + f.Message, Help: f.Help}
-		if i := f.Item; i != nil {
-			k := wasmroutes.Kind(i.Kind)
-			d.Object = snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: i.Namespace, Name: i.Name}
+		d := snapshot.Diagnostic{Severity: wasmroutes.Severities[f.Severity], Code: codeFinding, Path: f.Path, Message: "module " + f.Module + ": " + f.Message, Help: f.Help}
+		if f.Item != nil {
+			d.Object = refOf(*f.Item)
 		}
 		if d.Object.Kind == "" || len(d.Object.Kind) > 3 && d.Object.Kind[:3] == kindPrefixIR || len(d.Object.Kind) > 4 && d.Object.Kind[:4] == kindPrefixXDS {
 			d.Object, d.Message = snapshot.Ref{}, d.Message+" ("+unit+")"
@@ -97,27 +106,9 @@ func (r *run) findings(o *wasm.Outcome, unit, blocked string, about func() []sna
 	return out
 }
 
-func severity(s string) snapshot.Severity {
-	switch s {
-	case "error":
-		return snapshot.Error
-	case "warning":
-		return snapshot.Warning
-	}
-	return snapshot.Info
-}
-
 // wrote notes the fields that modules wrote in one unit.
 func (r *run) wrote(list []translators.Written) {
 	if len(list) > 0 {
 		r.writes = append(r.writes, list)
-	}
-}
-
-// written turns a write into the compiler's form.
-func written(w wasm.Write, p abi.Phase, unit string, objects []snapshot.Ref) translators.Written {
-	return translators.Written{
-		Module: w.Module, Digest: w.Digest.String(), Phase: string(p), Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Unit: unit, Path: w.Path,
-		Op: string(w.Op), Reason: w.Reason, Objects: objects,
 	}
 }

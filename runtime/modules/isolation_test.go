@@ -285,3 +285,25 @@ func TestHeaderExampleKeepsHeaderRemovals(t *testing.T) {
 	r := newCompiler(start(t, spec(t, "header", `{"label":"team","header":"x-team"}`))).Compile(world(t, input))
 	contains(t, "the program", everything(t, r)["program"], "x-internal", "x-team")
 }
+
+func TestPlaceholderStaysOnlyBeforeAnOverlappingRoute(t *testing.T) {
+	for later, stays := range map[*ir.Match]bool{
+		{PathKind: ir.PathPrefix, Path: "/"}:                        true,
+		{PathKind: ir.PathPrefix, Path: "/ADMIN", IgnoreCase: true}: true,
+		{PathKind: ir.PathRegex, Path: "/a.*"}:                      true,
+		{PathKind: ir.PathPrefix, Path: "/ADMIN"}:                   false,
+		{PathKind: ir.PathExact, Path: "/"}:                         false,
+		{PathKind: ir.PathRegex, Path: "/shop/.*"}:                  false,
+	} {
+		routes := []*ir.Route{{Name: placeholderName, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/admin"}}, {Match: *later, Forward: &ir.Forward{}}}
+		given := &ir.Program{RouteConfigs: []*ir.RouteConfig{{VirtualHosts: []*ir.VirtualHost{{Routes: routes}}}}}
+		r := &run{modules: &Modules{}, fragments: map[snapshot.Ref]*ir.Fragments{{}: nil}}
+		host := r.prunePlaceholders(given).RouteConfigs[0].VirtualHosts[0]
+		if got := len(host.Routes) == 2; got != stays {
+			t.Errorf("before %+v, the placeholder stays: %t, want %t", *later, got, stays)
+		}
+		if host != r.prunePlaceholders(given).RouteConfigs[0].VirtualHosts[0] {
+			t.Errorf("before %+v, the unchanged virtual host gets another pointer", *later)
+		}
+	}
+}

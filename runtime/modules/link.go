@@ -20,7 +20,7 @@ func (r *run) Link(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot
 	p, targets := r.finishAttach(p)
 	r.present.snapshot, r.present.program = s, p
 	changed, found := r.link(s, r.prunePlaceholders(p))
-	changed, closed := r.closeUnguarded(changed)
+	changed, closed := r.rejectUnguarded(changed)
 	return changed, slices.Concat(targets, found, closed, r.unattached(s, p))
 }
 
@@ -32,46 +32,24 @@ func (r *run) link(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot
 		return p, nil
 	}
 	units := n.units(s, p, read)
-	plain := make([]wasm.Unit, len(units))
-	for i := range units {
-		plain[i] = units[i].unit
-	}
-	var found []snapshot.Diagnostic
-	changed := map[string]*nodeMemo{} // by key
-	for i, o := range r.runUnits(abi.IR, plain) {
-		u, m := &units[i], units[i].memo
-		m.passed = m.passed || !o.Blocked
-		found = append(found, r.findings(&o, u.unit.Key, blockedEffect(abi.IR, m.passed), func() []snapshot.Ref { return m.origins })...)
-		switch {
-		case o.Blocked:
-			if m.result == nil {
-				m.result, m.changed = closedNodes(m.nodes), true
-			}
-		case m.result != nil && m.made == o.Hash && o.Changed == m.changed && (o.Changed || slices.Equal(m.result, m.nodes)):
-		case !o.Changed:
-			m.made, m.changed, m.result, m.writes, m.found = o.Hash, false, m.nodes, nil, nil
-		default:
-			m.made, m.changed = o.Hash, true
-			m.take(u, &o)
-		}
+	found := phase[node]{name: abi.IR, take: takeNodes, closed: closedNodes, finish: func(m *memo[node], o *wasm.Outcome) {
 		if len(o.Failures) > 0 {
-			m.closeDeleted(s)
+			closeDeletedNodes(m, s)
 		}
-		found = append(found, m.found...)
-		r.wrote(m.writes)
-		if m.changed || !slices.Equal(m.result, m.nodes) {
-			changed[u.unit.Key] = m
-		}
-	}
-	if len(changed) == 0 {
+	}}.run(r, units)
+	if !slices.ContainsFunc(units, isModified) {
 		n.configs = nil
 		return p, found
 	}
-	return n.join(p, units, changed, &found), found
+	return n.join(p, units, &found), found
 }
 
-// closedNodes stand in for nodes that must not go on and have no good form: hosts answer 503, the rest is left out.
-func closedNodes(all []node) []node {
+func isModified(u memoUnit[node]) bool {
+	return u.memo.changed || !slices.Equal(u.memo.result, u.memo.members)
+}
+
+// closedNodes returns the replacements for nodes that fail closed: hosts respond with 503, and the rest is left out.
+func closedNodes(all ...node) []node {
 	out := []node{}
 	for _, n := range all {
 		if n.host != nil {
@@ -83,25 +61,32 @@ func closedNodes(all []node) []node {
 	return out
 }
 
-// closeDeleted closes the routes of deleted objects in a result that is kept after a failure.
-func (m *nodeMemo) closeDeleted(s *snapshot.Snapshot) {
-	deleted := func(r *ir.Route) bool {
+// closeDeletedNodes closes the routes of deleted objects in a result that is kept after a failure.
+func closeDeletedNodes(m *memo[node], s *snapshot.Snapshot) {
+	closeDeleted := func(r *ir.Route) *ir.Route {
 		o := firstOrigin(r.Origins)
 		_, current := slices.BinarySearchFunc(m.origins, o, snapshot.Ref.Compare)
-		return !r.Own && !current && o.Name != "" && s.Get(o.GroupKind(), o.Namespace, o.Name) == nil
+		if r.Own || current || o.Name == "" || s.Get(o.GroupKind(), o.Namespace, o.Name) != nil {
+			return r
+		}
+		return r.Closed(503, true)
 	}
 	m.result, m.made = slices.Clone(m.result), snapshot.Hash{}
 	for i, n := range m.result {
-		if n.host != nil {
-			m.result[i].host = closeRoutes(n.host, deleted)
+		if n.host == nil {
+			continue
+		}
+		if routes := ir.Replace(n.host.Routes, closeDeleted); !slices.Equal(routes, n.host.Routes) {
+			m.result[i].host = new(*n.host)
+			m.result[i].host.Routes = routes
 		}
 	}
 }
 
-// take reads the nodes of an outcome. What did not change keeps its pointers.
-func (m *nodeMemo) take(u *nodeUnit, o *wasm.Outcome) {
+// takeNodes reads the nodes of an outcome. What did not change keeps its pointers.
+func takeNodes(m *memo[node], key string, o *wasm.Outcome) {
 	before := map[string]node{}
-	for _, n := range m.nodes {
+	for _, n := range m.members {
 		before[n.kind()+"\x00"+n.name()] = n
 	}
 	origins := map[string][]ir.Origin{}
@@ -109,8 +94,8 @@ func (m *nodeMemo) take(u *nodeUnit, o *wasm.Outcome) {
 		if w.Origin != nil {
 			if n, ok := before[w.Origin.Kind+"\x00"+w.Origin.Name]; ok {
 				origins[w.Kind+"\x00"+w.Name] = n.origins()
-			} else if k := wasmroutes.Kind(w.Origin.Kind); w.Origin.Namespace != "" {
-				origins[w.Kind+"\x00"+w.Name] = []ir.Origin{{Group: k.Group, Kind: k.Kind, Namespace: w.Origin.Namespace, Name: w.Origin.Name}}
+			} else if w.Origin.Namespace != "" {
+				origins[w.Kind+"\x00"+w.Name] = []ir.Origin{refOf(*w.Origin)}
 			}
 		}
 	}
@@ -128,7 +113,7 @@ func (m *nodeMemo) take(u *nodeUnit, o *wasm.Outcome) {
 		n, err := decodeNode(i, was, origins[id], slices.ContainsFunc(o.Failures, func(f wasm.Failure) bool { return f.Action == wasm.OnFailureKeep }))
 		if err != nil { // the host asks validate first, so this is a result that was kept from another version
 			m.found = append(m.found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeInvalid, Message: err.Error()})
-			m.result = append(m.result, closedNodes([]node{was})...)
+			m.result = append(m.result, closedNodes(was)...)
 			continue
 		}
 		m.result = append(m.result, n)
@@ -138,7 +123,7 @@ func (m *nodeMemo) take(u *nodeUnit, o *wasm.Outcome) {
 		if n, ok := before[w.Kind+"\x00"+w.Name]; ok {
 			objects = n.at(w.Path)
 		}
-		m.writes = append(m.writes, written(w, abi.IR, u.unit.Key, objects))
+		m.writes = append(m.writes, wasmroutes.Written(w, abi.IR, key, objects))
 	}
 }
 
@@ -237,7 +222,7 @@ func decodeNode(i abi.Item, was node, origins []ir.Origin, kept bool) (node, err
 }
 
 // join puts the changed units into a copy of the program. What is as in the last copy keeps its pointers.
-func (n *nodes) join(p *ir.Program, units []nodeUnit, changed map[string]*nodeMemo, found *[]snapshot.Diagnostic) *ir.Program {
+func (n *nodes) join(p *ir.Program, units []memoUnit[node], found *[]snapshot.Diagnostic) *ir.Program {
 	out := *p
 	taken := map[string]node{}
 	unique := func(x node, within string) bool {
@@ -253,14 +238,14 @@ func (n *nodes) join(p *ir.Program, units []nodeUnit, changed map[string]*nodeMe
 		taken[id] = x
 		return true
 	}
-	hosts := map[string][]nodeUnit{}
+	hosts := map[string][]memoUnit[node]{}
 	touched := map[string]bool{}
 	// The program's own listeners and clusters take precedence over added ones of the same name.
 	var own, added []node
 	given := map[string]bool{} // by kind
 	hasClusters, hasListeners := false, false
 	for _, u := range units {
-		kind, modified := u.memo.nodes[0].kind(), changed[u.unit.Key] != nil
+		kind, modified := u.memo.members[0].kind(), isModified(u)
 		given[kind] = true
 		if u.config != "" {
 			hosts[u.config] = append(hosts[u.config], u)
@@ -268,7 +253,7 @@ func (n *nodes) join(p *ir.Program, units []nodeUnit, changed map[string]*nodeMe
 		}
 		hasListeners, hasClusters = hasListeners || modified && kind == kindListener, hasClusters || modified && kind == kindCluster
 		for _, x := range u.memo.result {
-			if !modified || x.kind() == kind && slices.ContainsFunc(u.memo.nodes, func(n node) bool { return n.name() == x.name() }) {
+			if !modified || x.kind() == kind && slices.ContainsFunc(u.memo.members, func(n node) bool { return n.name() == x.name() }) {
 				own = append(own, x)
 			} else {
 				added = append(added, x)

@@ -12,6 +12,7 @@ import (
 
 	jsonv2 "github.com/go-json-experiment/json"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -107,16 +108,17 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 	r.fragments = out.Fragments
 	for i, o := range r.runUnits(abi.Lower, units) {
 		key := units[i].Key
+		last := was[key]
+		action := fallback.Choose(codeFailed.Class, last != nil)
 		about := func() []snapshot.Ref { return first(s, key) }
 		// An object of another custom kind is only context here. Its own unit decides what becomes of it.
 		foreign := func(ref snapshot.Ref) bool { kind := ref.GroupKind().String(); return kind != key && taken[kind] }
 		r.reported = nil // diagnostics about foreign objects are dropped
-		found := slices.DeleteFunc(r.findings(&o, key, blockedEffect(abi.Lower, was[key] != nil), about), func(d snapshot.Diagnostic) bool { return foreign(d.Object) })
+		found := slices.DeleteFunc(r.findings(&o, key, blockedEffect(abi.Lower, action), about), func(d snapshot.Diagnostic) bool { return foreign(d.Object) })
 		out.Diagnostics = append(out.Diagnostics, found...)
-		last := was[key]
-		r.reportLostGuards(&out, &o, last != nil)
+		r.reportLostGuards(&out, &o, action)
 		switch {
-		case o.Blocked && last == nil:
+		case o.Blocked && action != fallback.UsePrevious:
 			continue
 		case o.Blocked:
 			last = lowerKind(s, last.outcome, key, foreign, last) // drops what deleted objects made
@@ -125,9 +127,7 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 		}
 		now[key] = last
 		out.Objects = append(out.Objects, last.objects...)
-		for ref, f := range last.fragments {
-			out.Fragments[ref] = f
-		}
+		maps.Copy(out.Fragments, last.fragments)
 		out.Diagnostics = append(out.Diagnostics, last.found...)
 		r.wrote(last.writes)
 	}
@@ -156,8 +156,7 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 		if w.Origin == nil {
 			continue
 		}
-		k := wasmroutes.Kind(w.Origin.Kind)
-		source := s.Get(k, w.Origin.Namespace, w.Origin.Name)
+		source := s.Get(wasmroutes.Kind(w.Origin.Kind), w.Origin.Namespace, w.Origin.Name)
 		if source == nil {
 			continue // an item that another module added: its own origin is told there
 		}
@@ -172,7 +171,7 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 			continue
 		}
 		if !rejected[source.Ref] {
-			out.writes = append(out.writes, written(w, abi.Lower, key, []snapshot.Ref{source.Ref}))
+			out.writes = append(out.writes, wasmroutes.Written(w, abi.Lower, key, []snapshot.Ref{source.Ref}))
 		}
 	}
 	for _, i := range o.Items {
@@ -195,13 +194,14 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 			continue
 		}
 		made, found := decodeObject(i, source)
+		name := i.Kind + " " + i.Namespace + "/" + i.Name
+		if made != nil {
+			name, out.objects = made.Ref.String(), append(out.objects, made)
+		}
 		for _, d := range found {
-			d.Object, d.APIVersion, d.Position, d.Message = source.Ref, source.APIVersion, source.Source.Position, "the "+made.name()+" that a Wasm module generates from it: "+strings.TrimPrefix(d.Path+": ", ": ")+d.Message
+			d.Object, d.APIVersion, d.Position, d.Message = source.Ref, source.APIVersion, source.Source.Position, "the "+name+" that a Wasm module generates from it: "+strings.TrimPrefix(d.Path+": ", ": ")+d.Message
 			d.Path = ""
 			out.found = append(out.found, d)
-		}
-		if made.object != nil {
-			out.objects = append(out.objects, made.object)
 		}
 	}
 	for _, e := range o.Excluded {
@@ -225,12 +225,12 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 func rejectedObjects(o *wasm.Outcome) map[snapshot.Ref]bool {
 	rejected := map[snapshot.Ref]bool{}
 	for _, f := range o.Findings {
-		if f.Item != nil && severity(f.Severity) == snapshot.Error {
+		if f.Item != nil && wasmroutes.Severities[f.Severity] == snapshot.Error {
 			rejected[refOf(*f.Item)] = true
 		}
 	}
 	for _, e := range o.Excluded {
-		if e.Action != wasm.OnFailureSkip {
+		if failsClosed(e.Failure) {
 			rejected[e.Object] = true
 		}
 	}
@@ -265,30 +265,20 @@ func sameFragments(a, b *ir.Fragments) bool {
 	})
 }
 
-type made struct {
-	object *snapshot.Object
-	ref    string
-}
-
-func (m made) name() string { return m.ref }
-
-// decodeObject reads an object that modules made. It is as if it had stood beside its source.
-func decodeObject(i abi.Item, source *snapshot.Object) (made, []snapshot.Diagnostic) {
-	m := made{ref: i.Kind + " " + i.Namespace + "/" + i.Name}
-	if !api.Known(wasmroutes.Kind(i.Kind)) || wasmroutes.Kind(i.Kind).Group == groupChancery || wasmroutes.Kind(i.Kind) == snapshot.KindSecret {
-		return m, []snapshot.Diagnostic{source.About(snapshot.Error, codeInvalid, "", "Wasm modules cannot create objects of kind "+i.Kind, "create an object of a built-in routing kind, such as Mapping.getambassador.io")}
+// decodeObject reads an object that modules generated from source. It returns nil if the object is unusable.
+func decodeObject(i abi.Item, source *snapshot.Object) (*snapshot.Object, []snapshot.Diagnostic) {
+	if k := wasmroutes.Kind(i.Kind); !api.Known(k) || k.Group == groupChancery || k == snapshot.KindSecret {
+		return nil, []snapshot.Diagnostic{source.About(snapshot.Error, codeInvalid, "", "Wasm modules cannot create objects of kind "+i.Kind, "create an object of a built-in routing kind, such as Mapping.getambassador.io")}
 	}
 	o, found := api.Decode(i.Value, snapshot.Source{}, nil)
 	if o == nil {
-		return m, found
+		return nil, found
 	}
-	m.ref = o.Ref.String()
 	var h hasher
 	h.add(o.Hash)
 	h.add(source.Hash)
 	o.Parent, o.Created, o.Hash = source, source.Created, h.hash()
-	m.object = o
-	return m, found
+	return o, found
 }
 
 // fragment is the written form of a route.

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -58,6 +59,8 @@ type Modules struct {
 	asked   map[askedUnit]asked
 	aside   bool
 	preview bool
+	// placeholders and unguarded cache the results of prunePlaceholders and rejectUnguarded.
+	placeholders, unguarded ir.Rewriter[struct{}]
 
 	baseline *atomic.Pointer[baseline] // shared with forks
 	taken    atomic.Pointer[snapshot.Snapshot]
@@ -116,10 +119,7 @@ func (m *Modules) Close() {
 func (m *Modules) Changed() <-chan struct{} { return m.poke }
 
 func (m *Modules) wake() {
-	select {
-	case m.poke <- struct{}{}:
-	default:
-	}
+	wakeup.Signal(m.poke)
 }
 
 var (
@@ -251,24 +251,15 @@ func (last present) unitsFor(h wasm.Handle, p abi.Phase, limit int) []wasm.Unit 
 
 // units returns all units of a phase.
 func (last present) units(p abi.Phase, read reads) []wasm.Unit {
-	var units []wasm.Unit
-	switch p {
-	case abi.Lower:
-		units = kindUnits(last.snapshot, last.known, read)
-	case abi.IR:
-		if last.program != nil {
-			var n nodes
-			for _, u := range n.units(last.snapshot, last.program, read) {
-				units = append(units, u.unit)
-			}
-		}
-	case abi.XDS:
-		var rs resources
-		for _, u := range rs.units(last.program, last.set, read) {
-			units = append(units, u.unit)
-		}
+	switch {
+	case p == abi.Lower:
+		return kindUnits(last.snapshot, last.known, read)
+	case p == abi.IR && last.program != nil:
+		return plainUnits(new(nodes).units(last.snapshot, last.program, read))
+	case p == abi.XDS:
+		return plainUnits(new(resources).units(last.program, last.set, read))
 	}
-	return units
+	return nil
 }
 
 // Units returns the units of a phase that modules would be given of a result.

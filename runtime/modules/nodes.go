@@ -1,20 +1,13 @@
 package modules
 
 import (
-	"fmt"
-	"hash/fnv"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
-
-// buckets is the number of sets into which the clusters of one tenant are split by name, so that a unit stays small and a
-// change of one cluster is the business of few.
-const buckets = 64
 
 // node is a virtual host, a listener or a cluster. Exactly one is set.
 type node struct {
@@ -80,33 +73,9 @@ func (n node) origins() []snapshot.Ref {
 	return all
 }
 
-// nodeUnit is one unit of the linked program.
-type nodeUnit struct {
-	unit wasm.Unit
-	// config is the route configuration of a virtual host, "" for others.
-	config string
-	memo   *nodeMemo
-}
-
-// nodeMemo is what is remembered of a unit.
-type nodeMemo struct {
-	nodes   []node
-	content snapshot.Hash
-	tenant  string
-	origins []snapshot.Ref
-	// result is what modules made of the content with hash made; before are the nodes that it was made of.
-	made    snapshot.Hash
-	changed bool
-	passed  bool // some compile did not block the unit
-	result  []node
-	writes  []translators.Written
-	found   []snapshot.Diagnostic
-	seen    bool
-}
-
 // nodes remembers the units of the program from one compile to the next.
 type nodes struct {
-	memos   map[string]*nodeMemo
+	memos   memos[node]
 	configs map[string]*ir.RouteConfig
 	lists   struct {
 		configs   []*ir.RouteConfig
@@ -116,34 +85,16 @@ type nodes struct {
 }
 
 // units makes the units of what is read.
-func (n *nodes) units(s *snapshot.Snapshot, p *ir.Program, read reads) []nodeUnit {
-	var out []nodeUnit
+func (n *nodes) units(s *snapshot.Snapshot, p *ir.Program, read reads) []memoUnit[node] {
+	var out []memoUnit[node]
 	add := func(key, config string, members []node) {
-		m := n.memos[key]
-		if m == nil || !slices.Equal(m.nodes, members) {
-			fresh := &nodeMemo{nodes: members}
-			if m != nil {
-				fresh.passed = m.passed
-				fresh.result, fresh.made, fresh.changed, fresh.writes, fresh.found = m.result, m.made, m.changed, m.writes, m.found
-			}
-			m = fresh
-			var h hasher
-			for _, x := range members {
-				h.add(hashText(x.text()))
-				m.origins = append(m.origins, x.origins()...)
-			}
-			slices.SortFunc(m.origins, snapshot.Ref.Compare)
-			m.origins = slices.Compact(m.origins)
-			m.content, m.tenant = h.hash(), tenant(m.origins)
-			if n.memos == nil {
-				n.memos = map[string]*nodeMemo{}
-			}
-			n.memos[key] = m
-		}
-		m.seen = true
+		m := n.memos.get(key, members, func(x node, h *hasher) []snapshot.Ref {
+			h.add(hashText(x.text()))
+			return x.origins()
+		})
 		var beside []*snapshot.Object
 		var h hasher
-		h.add(m.content)
+		h.add(m.hash)
 		if read.all || len(read.objects) > 0 {
 			for _, ref := range m.origins {
 				if !read.has(ref.GroupKind().String()) {
@@ -155,7 +106,7 @@ func (n *nodes) units(s *snapshot.Snapshot, p *ir.Program, read reads) []nodeUni
 				}
 			}
 		}
-		out = append(out, nodeUnit{config: config, memo: m, unit: wasm.Unit{Key: key, Tenant: m.tenant, Hash: h.hash(), Divide: divider(members), Items: func() []abi.Item {
+		out = append(out, memoUnit[node]{config: config, memo: m, unit: wasm.Unit{Key: key, Tenant: m.tenant, Hash: h.hash(), Divide: divider(members), Items: func() []abi.Item {
 			items := make([]abi.Item, 0, len(members)+len(beside))
 			for _, x := range members {
 				items = append(items, abi.Item{Kind: x.kind(), Name: x.name(), Value: x.text()})
@@ -179,31 +130,12 @@ func (n *nodes) units(s *snapshot.Snapshot, p *ir.Program, read reads) []nodeUni
 		}
 	}
 	if read.has(kindCluster) {
-		sets := map[string][]node{}
-		var order []string
-		for _, c := range p.Clusters {
-			key := bucket(tenant(c.Origins), c.Name)
-			if sets[key] == nil {
-				order = append(order, key)
-			}
-			sets[key] = append(sets[key], node{cluster: c})
+		clusters := make([]node, len(p.Clusters))
+		for i, c := range p.Clusters {
+			clusters[i].cluster = c
 		}
-		slices.Sort(order)
-		for _, key := range order {
-			add(key, "", sets[key])
-		}
+		addBuckets(clusters, func(x node) (string, []ir.Origin) { return x.name(), x.cluster.Origins }, func(key string, set []node) { add(key, "", set) })
 	}
-	for key, m := range n.memos {
-		if !m.seen {
-			delete(n.memos, key)
-		}
-		m.seen = false
-	}
+	n.memos.sweep()
 	return out
-}
-
-func bucket(tenant, name string) string {
-	h := fnv.New32a()
-	h.Write([]byte(name))
-	return fmt.Sprintf("clusters %s %02d", tenant, h.Sum32()%buckets)
 }

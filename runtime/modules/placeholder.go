@@ -3,7 +3,6 @@ package modules
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
@@ -38,7 +37,7 @@ func (k *loweredKind) addPlaceholder(i abi.Item, source *snapshot.Object) {
 			match.PathKind = ir.PathExact
 		}
 	}
-	route := closedRoute(&ir.Route{Name: placeholderName, Match: match, Origins: []ir.Origin{source.Ref}})
+	route := (&ir.Route{Name: placeholderName, Match: match, Origins: []ir.Origin{source.Ref}}).Closed(503, true)
 	if f, err := emissary.Fragment(source, hostname, route); err == nil && match.Path != "" && validateRoute(route) == nil {
 		f.Sole = true // takes no share of another object's route
 		k.addFragment(f)
@@ -53,41 +52,24 @@ func (k *loweredKind) addFragment(f *ir.RouteFragment) {
 	k.fragments[ref].Routes = append(k.fragments[ref].Routes, f)
 }
 
-func isPlaceholder(r *ir.Route) bool { return r.Name == placeholderName }
-
 // prunePlaceholders removes the placeholders whose requests no later route would forward.
 func (r *run) prunePlaceholders(p *ir.Program) *ir.Program {
 	if len(r.fragments) == 0 {
+		r.modules.placeholders = ir.Rewriter[struct{}]{}
 		return p
 	}
-	out := *p
-	out.RouteConfigs = slices.Clone(p.RouteConfigs)
-	for c, config := range p.RouteConfigs {
-		for h, v := range config.VirtualHosts {
-			if !slices.ContainsFunc(v.Routes, isPlaceholder) {
-				continue
-			}
-			host := *v
-			host.Routes = nil
-			for i, route := range v.Routes {
-				if !isPlaceholder(route) || slices.ContainsFunc(v.Routes[i+1:], func(later *ir.Route) bool { return later.Forward != nil && mayOverlap(route.Match, later.Match) }) {
-					host.Routes = append(host.Routes, route)
-				}
-			}
-			if out.RouteConfigs[c] == config {
-				out.RouteConfigs[c] = new(*config)
-				out.RouteConfigs[c].VirtualHosts = slices.Clone(config.VirtualHosts)
-			}
-			out.RouteConfigs[c].VirtualHosts[h] = &host
+	return r.modules.placeholders.Routes(p, func(t *ir.RouteTable[struct{}]) {
+		if !t.Changed {
+			return
 		}
-	}
-	if slices.Equal(out.RouteConfigs, p.RouteConfigs) {
-		return p
-	}
-	return &out
-}
-
-func mayOverlap(a, b ir.Match) bool {
-	x, y := strings.ToLower(a.Path), strings.ToLower(b.Path)
-	return a.PathKind == ir.PathRegex || b.PathKind == ir.PathRegex || strings.HasPrefix(x, y) || strings.HasPrefix(y, x)
+		later := t.Routes
+		t.Routes = ir.Replace(t.Routes, func(route *ir.Route) *ir.Route {
+			later = later[1:]
+			forwards := func(other *ir.Route) bool { return other.Forward != nil && route.Match.MayOverlap(&other.Match) }
+			if route.Name == placeholderName && !slices.ContainsFunc(later, forwards) {
+				return nil
+			}
+			return route
+		})
+	})
 }

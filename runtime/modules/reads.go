@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -47,8 +48,7 @@ func readsOf(kinds []string) reads {
 		}
 		r.kinds[k] = true
 		if !strings.HasPrefix(k, kindPrefixIR) && !strings.HasPrefix(k, kindPrefixXDS) {
-			kind, group, _ := strings.Cut(k, ".")
-			r.objects = append(r.objects, snapshot.GroupKind{Group: group, Kind: kind})
+			r.objects = append(r.objects, wasmroutes.Kind(k))
 		}
 	}
 	return r
@@ -72,11 +72,7 @@ type hasher struct{ sum []byte }
 
 func (h *hasher) add(x snapshot.Hash) { h.sum = append(h.sum, x[:]...) }
 
-func (h *hasher) hash() (out snapshot.Hash) {
-	sum := sha256.Sum256(h.sum)
-	copy(out[:], sum[:])
-	return out
-}
+func (h *hasher) hash() snapshot.Hash { return hashText(h.sum) }
 
 func hashText(text []byte) (out snapshot.Hash) {
 	sum := sha256.Sum256(text)
@@ -85,13 +81,11 @@ func hashText(text []byte) (out snapshot.Hash) {
 }
 
 // tenant is the namespace that origins belong to; "" for none. Several are joined with "+", as wasm.Unit.Tenant expects.
-func tenant(origins ...[]snapshot.Ref) string {
+func tenant(origins []snapshot.Ref) string {
 	var all []string
-	for _, list := range origins {
-		for _, o := range list {
-			if o.Namespace != "" && !slices.Contains(all, o.Namespace) {
-				all = append(all, o.Namespace)
-			}
+	for _, o := range origins {
+		if o.Namespace != "" && !slices.Contains(all, o.Namespace) {
+			all = append(all, o.Namespace)
 		}
 	}
 	slices.Sort(all)

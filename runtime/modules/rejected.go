@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -33,10 +34,12 @@ func (r *run) writers(x *ir.Resource) (names []string) {
 
 // Optional implements translators.GuardingExtension.
 func (r *run) Optional(x *ir.Resource) bool {
-	writers := r.writers(x)
-	return len(writers) > 0 &&
-		!slices.ContainsFunc(r.closed, func(c *ir.Resource) bool { return c.Type == x.Type && c.Name == x.Name }) &&
-		!slices.ContainsFunc(writers, func(name string) bool { return slices.Contains(r.required, name) })
+	class, writers := snapshot.Notice, r.writers(x)
+	failed := slices.ContainsFunc(r.closed, func(c *ir.Resource) bool { return c.Type == x.Type && c.Name == x.Name })
+	if failed || len(writers) == 0 || slices.ContainsFunc(writers, func(name string) bool { return slices.Contains(r.required, name) }) {
+		class = snapshot.Closed
+	}
+	return fallback.Choose(class, false) == fallback.Drop
 }
 
 // Refused implements translators.Extension.
@@ -89,8 +92,7 @@ func (r *run) rejection(x *ir.Resource, objects []snapshot.Ref, reason, effect s
 
 // noteClosed records the resources of a unit that a required module failed on. They never fall back to the unchanged resource.
 func (r *run) noteClosed(members []*ir.Resource, o *wasm.Outcome) {
-	required := func(f wasm.Failure) bool { return f.Action != wasm.OnFailureSkip }
-	if slices.ContainsFunc(o.Failures, required) || slices.ContainsFunc(o.Excluded, func(e wasm.Exclusion) bool { return required(e.Failure) }) {
+	if slices.ContainsFunc(o.Failures, failsClosed) || slices.ContainsFunc(o.Excluded, func(e wasm.Exclusion) bool { return failsClosed(e.Failure) }) {
 		r.closed = append(r.closed, members...)
 	}
 }

@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -33,25 +31,9 @@ func (b *rowBatch) confinedToRoutes(members []int, result []abi.Item) error {
 		if err := json.Unmarshal(text, &route); err != nil {
 			return err
 		}
-		if !slices.ContainsFunc(given, func(r ir.Route) bool { return within(route.Match, r.Match) }) {
+		if !slices.ContainsFunc(given, func(r ir.Route) bool { return r.Match.Covers(&route.Match) }) {
 			return fmt.Errorf("the module's route %q matches more requests than the routes that it was given", route.Name)
 		}
 	}
 	return nil
-}
-
-// within reports whether outer evidently matches every request that inner matches.
-func within(inner, outer ir.Match) bool {
-	samePath := inner.PathKind == outer.PathKind && inner.Path == outer.Path
-	prefix := outer.Path
-	if outer.PathKind == ir.PathSegments {
-		prefix = strings.TrimSuffix(prefix, "/") + "/"
-	}
-	below := (outer.PathKind == ir.PathPrefix || outer.PathKind == ir.PathSegments) && inner.PathKind != ir.PathRegex && strings.HasPrefix(inner.Path, prefix)
-	return (samePath || below) && (outer.IgnoreCase || !inner.IgnoreCase) && containsAll(inner.Headers, outer.Headers) && containsAll(inner.Query, outer.Query) &&
-		(outer.Fraction == nil || reflect.DeepEqual(inner.Fraction, outer.Fraction))
-}
-
-func containsAll(list, wanted []ir.ValueMatch) bool {
-	return !slices.ContainsFunc(wanted, func(v ir.ValueMatch) bool { return !slices.Contains(list, v) })
 }

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
@@ -54,5 +55,29 @@ func TestScopedModuleLeavesOtherNamespacesAlone(t *testing.T) {
 				expectErrorsOn(t, r, "own")
 			}
 		})
+	}
+}
+
+func TestScopedModuleCannotWidenItsRoutes(t *testing.T) {
+	host := func(m ir.Match) []abi.Item {
+		return []abi.Item{{Kind: kindVirtualHost, Name: "h", Value: encode(ir.VirtualHost{Name: "h", Routes: []*ir.Route{{Name: "r", Match: m}}})}}
+	}
+	prefix := func(path string) ir.Match { return ir.Match{PathKind: ir.PathPrefix, Path: path} }
+	for _, c := range []struct {
+		given, result ir.Match
+		allowed       bool
+	}{
+		{prefix("/a/"), prefix("/a/b"), true},
+		{prefix("/a/"), prefix("/"), false},
+		{prefix("/"), ir.Match{PathKind: ir.PathRegex, Path: "/a/[0-9]+"}, true},
+		{prefix("/a/"), ir.Match{PathKind: ir.PathRegex, Path: "/a/x|/b"}, false},
+		{prefix("/a/"), ir.Match{PathKind: ir.PathSegments, Path: "/a/"}, false}, // also matches /a
+		{prefix("/a/"), ir.Match{PathKind: ir.PathPrefix, Path: "/a/", IgnoreCase: true}, false},
+		{prefix("/"), ir.Match{PathKind: ir.PathPrefix, Path: "/a/", IgnoreCase: true}, true},
+	} {
+		err := divideRows(host(c.given), abi.Origin{Kind: kindVirtualHost, Name: "h"}, nil).Confined([]int{0}, host(c.result))
+		if (err == nil) != c.allowed {
+			t.Errorf("given %+v, the result %+v returns %v; want allowed = %t", c.given, c.result, err, c.allowed)
+		}
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -239,14 +240,7 @@ func (m *Modules) Run(ctx context.Context, changed func([]snapshot.Diagnostic)) 
 		})
 	}
 	var last []snapshot.Diagnostic
-	tick := time.NewTicker(250 * time.Millisecond)
-	defer tick.Stop()
-	for {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-tick.C:
-		}
+	for wakeup.Sleep(ctx, 250*time.Millisecond) {
 		if now := m.Findings(); !slices.Equal(now, last) {
 			last = now
 			changed(now)
@@ -255,6 +249,7 @@ func (m *Modules) Run(ctx context.Context, changed func([]snapshot.Diagnostic)) 
 			}
 		}
 	}
+	return nil
 }
 
 // fileOf returns the file that a fault of a module of the folder is in: what configures it, where that is wrong and there, else

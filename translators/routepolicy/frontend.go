@@ -28,7 +28,7 @@ var (
 	codeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting conflicts with an older policy",
 		"Two policies have the same traffic setting for one target. The older one takes precedence. The guards of both apply.",
 		"Remove the setting from one of the policies.")
-	codeClosed = snapshot.Notice.Code("CH-ATTACH-005", "Targets of a rejected RoutePolicy are closed",
+	codeClosed = snapshot.Closed.Code("CH-ATTACH-005", "Targets of a rejected RoutePolicy are closed",
 		"A RoutePolicy has a guard that cannot be applied, because the policy is invalid, unreadable, denied or over its tenant's limit. "+
 			"The targeted routes respond with 503.",
 		"Fix the error that is reported for the policy, or delete the policy if its protection is not wanted.")

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -177,7 +178,7 @@ func (f *Fallback) Decide(ctx context.Context, given *snapshot.Snapshot, r *tran
 	return d
 }
 
-// choose is the fallback decision for one object, whatever its kind and the cause of its rejection.
+// choose returns the input of the next round for one object, whatever its kind and the cause of its rejection.
 func (f *Fallback) choose(in *round, x *rejection) action {
 	switch x.action {
 	case drop:
@@ -195,13 +196,28 @@ func (f *Fallback) choose(in *round, x *rejection) action {
 		}
 		return usePrevious
 	}
-	retained := in.retained(x)
+	if f.cascade.closed[x.ref] {
+		return asWritten
+	}
+	class, retained := x.class, in.retained(x)
+	forbidden := retained != nil && x.vetoed[retained.Hash] || in.guardrailsDeny(x) // the version that this round compiled
 	switch {
-	case f.cascade.closed[x.ref]:
-	case x.mayKeep && x.usable(x.previous) && (retained == nil || x.class == snapshot.Unreadable):
+	case forbidden:
+		class = snapshot.Denied
+	case x.optional && x.tooOpen == "":
+		class = snapshot.Notice
+	}
+	switch fallback.Choose(class, x.mayKeep && x.usable(x.previous) && (retained == nil || x.class == snapshot.Unreadable)) {
+	case fallback.UsePrevious:
 		return usePrevious
-	case retained != nil && x.vetoed[retained.Hash], in.guardrailsDeny(x), x.optional && x.tooOpen == "", retained == nil && x.hidesTargets():
-		return drop
+	case fallback.Drop:
+		if forbidden || class != snapshot.Denied { // Otherwise admission has dropped or replaced the object already.
+			return drop
+		}
+	case fallback.Close:
+		if retained == nil && x.hidesTargets() { // Its replacement shows the front end which targets to close.
+			return drop
+		}
 	}
 	return asWritten
 }

@@ -197,3 +197,14 @@ func Kind(text string) snapshot.GroupKind {
 func itemName(ref snapshot.Ref) abi.Origin {
 	return abi.Origin{Kind: ref.GroupKind().String(), Namespace: ref.Namespace, Name: ref.Name}
 }
+
+// Severities maps the severities of the ABI to those of diagnostics.
+var Severities = map[string]snapshot.Severity{"error": snapshot.Error, "warning": snapshot.Warning, "info": snapshot.Info}
+
+// Written converts a write to the compiler's form.
+func Written(w wasm.Write, p abi.Phase, unit string, objects []snapshot.Ref) translators.Written {
+	return translators.Written{
+		Module: w.Module, Digest: w.Digest.String(), Phase: string(p), Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Unit: unit, Path: w.Path,
+		Op: string(w.Op), Reason: w.Reason, Objects: objects,
+	}
+}

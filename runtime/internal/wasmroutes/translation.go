@@ -7,9 +7,9 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -65,7 +65,11 @@ func (s *Stage) translate(o *snapshot.Object, v *snapshot.View, outline *ingress
 			continue
 		}
 		message := fmt.Sprintf("Wasm module %s failed: %s", x.Name, fault.Text(err))
+		class := snapshot.Notice
 		if x.Required() {
+			class = CodeFailed.Class
+		}
+		if fallback.Choose(class, false) == fallback.Close {
 			t.fail(x.bindings, CodeFailed, "", message, "")
 			continue
 		}
@@ -152,8 +156,7 @@ func (t *translation) run(x *selection) error {
 	}
 	objects := append([]snapshot.Ref{t.source.Ref}, t.attached(in.bindings)...)
 	for _, w := range out.Writes {
-		t.writes = append(t.writes, translators.Written{Module: w.Module, Digest: w.Digest.String(), Phase: string(abi.Attach), Op: string(w.Op),
-			Reason: w.Reason, Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Unit: unit.Key, Path: w.Path, Objects: objects})
+		t.writes = append(t.writes, Written(w, abi.Attach, unit.Key, objects))
 	}
 	return nil
 }
@@ -174,7 +177,7 @@ func (t *translation) report(in *input, f wasm.Finding) {
 	if i := slices.IndexFunc(in.objects, func(o *snapshot.Object) bool { return f.Item != nil && itemName(o.Ref) == *f.Item }); i >= 0 {
 		about = in.objects[i]
 	}
-	severity := map[string]snapshot.Severity{"error": snapshot.Error, "warning": snapshot.Warning, "info": snapshot.Info}[f.Severity]
+	severity := Severities[f.Severity]
 	if severity == snapshot.Error && about.Ref == t.source.Ref {
 		t.fail(in.bindings, CodeReported, f.Path, message, f.Help)
 		return
