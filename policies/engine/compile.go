@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/agnivade/levenshtein"
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/types"
 
@@ -290,31 +291,11 @@ func nearest(e *ast.RefErrInvalidDetail) string {
 	names = slices.Compact(names)
 	distances := map[string]int{}
 	for _, name := range names {
-		distances[name] = distance(have, name)
+		distances[name] = levenshtein.ComputeDistance(have, name)
 	}
 	slices.SortStableFunc(names, func(a, b string) int { return distances[a] - distances[b] })
 	if len(names) > 5 {
 		return strings.Join(names[:5], ", ") + ", ..."
 	}
 	return strings.Join(names, ", ")
-}
-
-// distance is Levenshtein's.
-func distance(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		last := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			cost := 1
-			if a[i] == b[j] {
-				cost = 0
-			}
-			last, row[j+1] = row[j+1], min(row[j+1]+1, row[j]+1, last+cost)
-		}
-	}
-	return row[len(b)]
 }

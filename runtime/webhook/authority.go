@@ -17,7 +17,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"math/big"
 	"net"
 	"slices"
 	"sync"
@@ -250,13 +249,9 @@ func (a *Authority) issue(name string, usage x509.ExtKeyUsage, hosts []string) (
 }
 
 func (a *Authority) template(name string, life time.Duration) *x509.Certificate {
-	serial, err := rand.Int(rand.Reader, new(big.Int).Lsh(big.NewInt(1), 120))
-	if err != nil {
-		serial = big.NewInt(time.Now().UnixNano()) // crypto/rand never fails on the systems that we run on
-	}
 	now := a.now()
 	return &x509.Certificate{
-		SerialNumber: serial, Subject: pkix.Name{CommonName: name, Organization: []string{"chancery"}},
+		Subject:   pkix.Name{CommonName: name, Organization: []string{"chancery"}},
 		NotBefore: now.Add(-time.Minute), NotAfter: now.Add(life), KeyUsage: x509.KeyUsageDigitalSignature,
 	}
 }

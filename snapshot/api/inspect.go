@@ -12,6 +12,8 @@ import (
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
 
+	"github.com/agnivade/levenshtein"
+
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/fieldpath"
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
@@ -251,9 +253,12 @@ func didYouMean(name string, fields map[string]reflect.Type) string {
 // DidYouMean returns the question with the known name nearest to a wrong one, or "" where none is near: the same but for
 // case, dashes and underscores, or else at most a third of its letters wrong. Of two that are as near the first counts.
 func DidYouMean(name string, known []string) string {
+	if len(name) > 100 { // no field name is nearly that long
+		return ""
+	}
 	best, distance := "", len(name)/3+1
 	for _, candidate := range known {
-		d := editDistance(plain(name), plain(candidate))
+		d := levenshtein.ComputeDistance(plain(name), plain(candidate))
 		if d < distance {
 			best, distance = candidate, d
 		}
@@ -266,31 +271,6 @@ func DidYouMean(name string, known []string) string {
 
 func plain(name string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(strings.ToLower(name), "_", ""), "-", "")
-}
-
-// editDistance is the number of single letters to insert, delete or replace that turns a into b.
-func editDistance(a, b string) int {
-	const longest = 100 // no field name is near that long
-	if len(a) > longest {
-		return longest
-	}
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := range len(a) {
-		diagonal := row[0]
-		row[0] = i + 1
-		for j := range len(b) {
-			change := diagonal
-			if a[i] != b[j] {
-				change++
-			}
-			diagonal = row[j+1]
-			row[j+1] = min(change, row[j]+1, diagonal+1)
-		}
-	}
-	return row[len(b)]
 }
 
 // pointerPath turns a JSON pointer into a field path.
