@@ -97,7 +97,7 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 			case a.Section == "":
 			case r.Rule == 0: // a Wasm module made the route, so it could belong to any rule
 				layers = append(layers, layer{a.Policy, levelSplit})
-			case a.Section == ruleName(p.get(origin), r):
+			case a.Section == ruleOf(p.rules(origin), r).Name:
 				layers = append(layers, layer{a.Policy, levelRule})
 			}
 		}
@@ -126,18 +126,9 @@ func ruleOf[Rule any](rules []Rule, r *ir.Route) (rule Rule) {
 	return rule
 }
 
-func ruleName(o *snapshot.Object, r *ir.Route) string {
-	var name *gw.SectionName
-	if o != nil {
-		switch spec := o.Spec.(type) {
-		case *gw.HTTPRouteSpec:
-			name = ruleOf(spec.Rules, r).Name
-		case *gw.GRPCRouteSpec:
-			name = ruleOf(spec.Rules, r).Name
-		}
+func (p *pass) rules(route snapshot.Ref) []gatewayapi.Rule {
+	if o := p.get(route); o != nil {
+		return gatewayapi.Rules(o)
 	}
-	if name == nil {
-		return ""
-	}
-	return string(*name)
+	return nil
 }
