@@ -74,7 +74,7 @@ func targetKey(namespace string, ref v1alpha1.TargetRef) string {
 
 // settingsByTarget finds the policies that have traffic settings for a target.
 var settingsByTarget = snapshot.NewIndex("routepolicy/settings", func(o *snapshot.Object) (keys []string) {
-	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok && len(traffic.Paths(spec)) > 0 {
+	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok && !o.Withheld && len(traffic.Paths(spec)) > 0 {
 		for _, ref := range spec.TargetRefs {
 			keys = append(keys, targetKey(o.Namespace, ref))
 		}

@@ -41,7 +41,7 @@ type setting[From, To any] struct {
 
 // declaration is a setting of any type.
 type declaration interface {
-	appendPaths([]string, *spec) []string
+	appendPaths([]string, *spec, *values) []string
 	read(policyfield.Checker, *spec, *values)
 	inherit(s, defaults *values)
 	useOwn(*values, *Route)
@@ -71,23 +71,23 @@ func (f NumberFunc) count(path string, n *uint32) *uint32 {
 	return new(uint32(f(path, int64(*n))))
 }
 
-// Paths lists the settings of a spec, in the units in which one policy overrides another.
+// Paths lists the valid settings of a spec, in the units in which one policy overrides another.
 func Paths(policy *spec) (paths []string) {
+	s := Translate(policyfield.Checker{Invalid: func(_, _, _ string) {}}, policy)
 	for _, d := range settings {
-		paths = d.appendPaths(paths, policy)
+		paths = d.appendPaths(paths, policy, &s)
 	}
 	return paths
 }
 
-func (d *setting[From, To]) appendPaths(paths []string, policy *spec) []string {
-	from := d.from(policy)
-	if from == nil {
+func (d *setting[From, To]) appendPaths(paths []string, policy *spec, s *values) []string {
+	if *d.to(s) == nil {
 		return paths
 	}
 	if d.fields == nil {
 		return append(paths, d.path)
 	}
-	isSet := d.fields(from)
+	isSet := d.fields(d.from(policy))
 	for _, name := range slices.Sorted(maps.Keys(isSet)) {
 		if isSet[name] {
 			paths = append(paths, d.path+"."+name)
