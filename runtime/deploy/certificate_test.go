@@ -1,29 +1,24 @@
 package deploy_test
 
 import (
-	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"net/http/httptest"
+	"slices"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestPreviousCertificateShowsOnItsUsers(t *testing.T) {
 	p, ports := startReplicas(t, kubetest.GatewayAPI(t, "gatewayclasses", "gateways")), porttest.Free(t, 2)
-	issuer := httptest.NewTLSServer(nil)
-	issuer.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	setCertificate := func(der []byte) {
+	cert, key := testenv.Certificate{Names: []string{"example.com"}}.Issue()
+	setCertificate := func(text []byte) {
 		p.client.Apply(fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: site, namespace: %s}, type: kubernetes.io/tls, stringData: {tls.crt: %q, tls.key: %q}}",
-			p.ns, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})))
+			p.ns, text, key))
 	}
-	setCertificate(issuer.Certificate().Raw)
+	setCertificate(cert)
 	p.client.Apply(fmt.Sprintf(`
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: tls, namespace: %[1]s}, spec: {port: %[2]d, protocol: HTTPS, securityModel: SECURE, hostBinding: {namespace: {from: SELF}}}}
 ---
@@ -40,10 +35,11 @@ func TestPreviousCertificateShowsOnItsUsers(t *testing.T) {
 	p.awaitText("gateway.networking.k8s.io/v1", "Gateway", "", "all references are resolved", true)
 
 	notice := "Secret/" + p.ns + "/site: the previous version is served"
-	for _, der := range [][]byte{nil, issuer.Certificate().Raw} {
-		setCertificate(der)
-		p.awaitText("getambassador.io/v3alpha1", "Host", "", notice, der == nil)
-		p.awaitText("gateway.networking.k8s.io/v1", "Gateway", "", notice, der == nil)
+	empty := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE"})
+	for _, text := range [][]byte{empty, cert} {
+		setCertificate(text)
+		p.awaitText("getambassador.io/v3alpha1", "Host", "", notice, slices.Equal(text, empty))
+		p.awaitText("gateway.networking.k8s.io/v1", "Gateway", "", notice, slices.Equal(text, empty))
 		p.awaitText("v1", "Event", "involvedObject.kind=Ingress", notice, true)
 	}
 }

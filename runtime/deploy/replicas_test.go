@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"compress/gzip"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
 	"errors"
@@ -193,18 +192,11 @@ func TestReplicasSharePreviousVersions(t *testing.T) {
 	policies := filepath.Join(t.TempDir(), "policy.yaml")
 	replaceFile(t, policies, []byte(keepLastGood))
 	p, ports := startReplicas(t, kubetest.GatewayAPI(t, "gatewayclasses", "gateways", "httproutes"), "--policies", policies), porttest.Free(t, 2)
-	issuer := httptest.NewTLSServer(nil)
-	issuer.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	quoted := func(kind string, der []byte) string {
-		return fmt.Sprintf("%q", pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
-	}
+	cert, key := testenv.Certificate{Names: []string{"example.com"}}.Issue()
+	block, _ := pem.Decode(cert)
 	apply := func(broken bool) {
 		values := map[string]any{"ns": p.ns, "tls": ports[0], "gateway": ports[1], "web": p.web.Listener.Addr().(*net.TCPAddr).Port,
-			"cert": quoted("CERTIFICATE", issuer.Certificate().Raw), "key": quoted("PRIVATE KEY", key), "typo": "", "denied": broken}
+			"cert": fmt.Sprintf("%q", cert), "key": fmt.Sprintf("%q", key), "typo": "", "denied": broken}
 		if broken {
 			values["cert"], values["typo"] = "invalid", "("
 		}
@@ -217,7 +209,7 @@ func TestReplicasSharePreviousVersions(t *testing.T) {
 			(&gateway{t: t, host: g.host, port: ports[1]}).answers("/route/", 200, "")
 			testenv.Eventually(t, "the certificate is served", func() bool {
 				c, err := tls.Dial("tcp", fmt.Sprint(g.host, ":", ports[0]), &tls.Config{ServerName: "example.com", InsecureSkipVerify: true})
-				return err == nil && c.Close() == nil && c.ConnectionState().PeerCertificates[0].Equal(issuer.Certificate())
+				return err == nil && c.Close() == nil && bytes.Equal(c.ConnectionState().PeerCertificates[0].Raw, block.Bytes)
 			})
 		}
 	}

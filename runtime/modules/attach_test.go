@@ -2,11 +2,8 @@ package modules
 
 import (
 	"bytes"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"math/rand/v2"
-	"net/http/httptest"
 	"net/url"
 	"slices"
 	"strings"
@@ -14,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
@@ -91,22 +89,16 @@ func errorCodes(r *translators.Result) (codes []string) {
 	return codes
 }
 
-func certificateSecret(t *testing.T) string {
-	s := httptest.NewTLSServer(nil)
-	s.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(s.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return fmt.Sprintf("---\n{apiVersion: v1, kind: Secret, metadata: {name: cert, namespace: shop}, stringData: {tls.crt: %q, ca.crt: %[1]q, tls.key: %q}}\n",
-		pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+func certificateSecret() string {
+	cert, key := testenv.Certificate{Names: []string{"example.com"}}.Issue()
+	return fmt.Sprintf("---\n{apiVersion: v1, kind: Secret, metadata: {name: cert, namespace: shop}, stringData: {tls.crt: %q, ca.crt: %[1]q, tls.key: %q}}\n", cert, key)
 }
 
 func TestAttachToIngress(t *testing.T) {
 	const tls = "tls: [{hosts: [a.test], secretName: cert}],"
 	var (
 		plain, guarded = ingressOf("i", "x: x", "/i", ""), ingressOf("i", "auth-url: x", "/i", "")
-		secure         = ingressOf("i", "x: x", "/i", tls) + certificateSecret(t)
+		secure         = ingressOf("i", "x: x", "/i", tls) + certificateSecret()
 		applied        = step("/applied", `[{"object":"i","key":"`+nginx+`auth-url"}]`)
 		regex          = step("/routes/0/route/match", `{"pathKind":"regex","path":"(?i)/ab?c.*"}`)
 		mutual         = step("/hosts/0/clientCertificate", `{"secret":"cert"}`)

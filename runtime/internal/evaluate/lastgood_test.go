@@ -1,14 +1,14 @@
 package evaluate
 
 import (
-	"crypto/x509"
 	"encoding/pem"
 	"fmt"
-	"net/http/httptest"
 	"os"
 	"reflect"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // policyLine returns a Policy for Mappings and Hosts. Its package is in chancery.STAGE.
@@ -54,19 +54,14 @@ func TestHistorySurvivesTheProcess(t *testing.T) {
 	failingMutator := policyLine("q", "admission", writes, strings.Replace(connect, "77", "to_number(input.object.spec.prefix)", 1))
 	host := emissaryLine("Host", "shop", "hostname: shop.test, requestPolicy: {insecure: {action: Route}}")
 	tenantRoute := strings.Replace(emissaryLine("Mapping", "t", "hostname: shop.test, prefix: /t/, service: t"), "default", "shop", 1)
-	issuer := httptest.NewTLSServer(nil)
-	issuer.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testenv.Certificate{Names: []string{"example.com"}}.Issue()
 	secure := func(certificate []byte) string {
 		return emissaryLine("Listener", "tls", "port: 8443, protocol: HTTPS, securityModel: SECURE, hostBinding: {namespace: {from: ALL}}") +
 			emissaryLine("Host", "secure", "hostname: example.com, tlsSecret: {name: s}") +
 			fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: s, namespace: default, uid: first}, type: kubernetes.io/tls, stringData: {tls.crt: %q, tls.key: %q}}\n",
-				pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key}))
+				certificate, key)
 	}
-	renewed, broken := secure(issuer.Certificate().Raw), secure([]byte("invalid"))
+	renewed, broken := secure(cert), secure(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("invalid")}))
 	foreign := embedded("service: a, namespace: third")
 
 	for name, c := range map[string]struct {

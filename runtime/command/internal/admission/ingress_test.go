@@ -1,23 +1,16 @@
 package admission
 
 import (
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func TestTLSIngressDoesNotAffectAnotherHost(t *testing.T) {
-	issuer := httptest.NewTLSServer(nil)
-	issuer.Close()
-	key, err := x509.MarshalPKCS8PrivateKey(issuer.TLS.Certificates[0].PrivateKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	cert, key := testenv.Certificate{Names: []string{"example.com"}}.Issue()
 	object := func(format string, args ...any) *snapshot.Object {
 		o, found := decodeRequest(fmt.Appendf(nil, format, args...))
 		if o == nil {
@@ -31,7 +24,7 @@ func TestTLSIngressDoesNotAffectAnotherHost(t *testing.T) {
 	trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{
 		object(`{"apiVersion": "networking.k8s.io/v1", "kind": "IngressClass", "metadata": {"name": "c"}, "spec": {"controller": "chancery.dev/ingress-controller"}}`),
 		object(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "s"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`,
-			pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: issuer.Certificate().Raw}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: key})),
+			cert, key),
 		object(ingress, "shop.test", ""),
 	}, nil, nil))
 	out, err := trial.Review(t.Context(), object(ingress, "example.com", `{"hosts": ["example.com"], "secretName": "s"}`))
