@@ -1,11 +1,13 @@
-// Package destination interprets the host of a backend as the cluster's DNS would, without queries. Callers look up the Services
-// and namespaces themselves, because each records its dependencies in its own way.
+// Package destination interprets the host of a backend as the cluster's DNS would, without queries. Callers decide whether a short
+// name refers to a Service and follow ExternalName Services, because their rules differ.
 package destination
 
 import (
 	"cmp"
 	"net/netip"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // DefaultClusterDomain is the cluster domain that Kubernetes uses unless it is configured otherwise.
@@ -69,6 +71,24 @@ func Parse(host, clusterDomain string) Destination {
 	labels, d.Namespace = cutLastLabel(labels)
 	d.Pod, d.Service = cutLastLabel(labels)
 	return d
+}
+
+// servicesByIP leaves out the Services of Wasm modules, because only the API server guarantees that a cluster IP is unique.
+var servicesByIP = snapshot.NewIndex("destination/clusterIP", func(o *snapshot.Object) []string {
+	if spec, ok := o.Spec.(*snapshot.Service); ok && o.Parent == nil && spec.ClusterIP != "" && spec.ClusterIP != "None" {
+		return []string{spec.ClusterIP}
+	}
+	return nil
+}, snapshot.KindService)
+
+// ServiceWithIP returns the Service whose cluster IP the destination is, or the zero value.
+func (d Destination) ServiceWithIP(v *snapshot.View) snapshot.Ref {
+	if d.IP.IsValid() && !d.Loopback {
+		for o := range v.Lookup(servicesByIP, d.IP.String()) {
+			return o.Ref
+		}
+	}
+	return snapshot.Ref{}
 }
 
 // parseIP avoids the allocation of an error for most DNS names.

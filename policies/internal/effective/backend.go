@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
@@ -22,7 +21,6 @@ type Services struct {
 	ClusterDomain string
 
 	snapshot *snapshot.Snapshot
-	byIP     func() map[string]*snapshot.Object
 }
 
 // Update moves to the snapshot and returns the dependencies that the changes affect.
@@ -31,21 +29,11 @@ func (s *Services) Update(now *snapshot.Snapshot, changes []snapshot.Change) (ch
 	for _, c := range changes {
 		switch ref := c.Ref(); ref.GroupKind() {
 		case snapshot.KindService:
-			s.byIP = nil
 			changed = append(changed, Dependency{"service", ref.Namespace + "/" + ref.Name},
 				Dependency{"ip", serviceSpec(c.Old).ClusterIP}, Dependency{"ip", serviceSpec(c.New).ClusterIP})
 		case snapshot.KindNamespace:
 			changed = append(changed, Dependency{"namespace", ref.Name})
 		}
-	}
-	if s.byIP == nil {
-		s.byIP = sync.OnceValue(func() map[string]*snapshot.Object {
-			byIP := map[string]*snapshot.Object{}
-			for o := range s.snapshot.List(snapshot.KindService) {
-				byIP[serviceSpec(o).ClusterIP] = o
-			}
-			return byIP
-		})
 	}
 	return changed
 }
@@ -121,9 +109,8 @@ func (b *builder) resolve(address, local string, aliases int) Backend {
 	case d.Loopback:
 	case d.IP.IsValid():
 		b.reads = append(b.reads, Dependency{"ip", d.IP.String()})
-		if o := b.services.byIP()[d.IP.String()]; o != nil {
-			to.Namespace, to.Service, to.External = o.Namespace, o.Name, false
-		}
+		ref := d.ServiceWithIP(snapshot.NewView(b.services.snapshot))
+		to.Namespace, to.Service, to.External = ref.Namespace, ref.Name, ref.Name == ""
 		return to
 	case d.Form == destination.Qualified, d.Form == destination.OtherDomain:
 		to.Service, to.Namespace, to.External = d.Service, d.Namespace, d.Form == destination.OtherDomain

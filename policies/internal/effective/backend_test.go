@@ -14,7 +14,9 @@ func alias(id, target string) *snapshot.Object {
 }
 
 func backendBuilder() *builder {
-	return &builder{object: mapping, services: servicesOf(
+	generated := object(snapshot.KindService, "shop/generated", &snapshot.Service{ClusterIP: "192.0.2.9"})
+	generated.Parent = mapping
+	return &builder{object: mapping, services: servicesOf(generated,
 		object(snapshot.KindService, "bank/web", &snapshot.Service{ClusterIP: "10.96.0.1"}), object(snapshot.KindNamespace, "/dev", nil),
 		object(snapshot.KindService, "shop/fake", &snapshot.Service{ClusterIP: "127.0.0.1"}),
 		alias("shop/inside", "web.bank.svc.cluster.local."), alias("shop/corp", "web.bank.svc.corp.local"), alias("shop/twice", "inside.shop.svc.cluster.local"),
@@ -55,6 +57,7 @@ func TestResolve(t *testing.T) {
 		{"example.com", "", "/ external"},
 		{"api.example.dev", "", "/ external"}, // with three labels, the namespace alone is not enough
 		{"10.96.0.2", "", "/ external"},
+		{"192.0.2.9", "", "/ external"}, // only the API server assigns cluster IPs
 		{"10-96-0-2.bank.pod.cluster.local", "", "bank/ external"},
 
 		{"localhost", "", "/ external loopback"},

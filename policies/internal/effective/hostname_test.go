@@ -66,6 +66,7 @@ func TestNarrowerVirtualHostTakesRequests(t *testing.T) {
 		{"*.shop.test", "*.test", exact, true},
 		{"*shop.test", "*.test", exact, true},
 		{"www.*", "*", exact, true},
+		{"www.shop.test:80", "*", exact, true}, // "*" is never the narrower host
 		{"*", "www.shop.test", authority(ir.ValueSuffix, ".shop.test"), true},
 		{"*", "www.shop.test", authority(ir.ValueExact, "www.shop.test:80"), true}, // the other host has no port
 	} {

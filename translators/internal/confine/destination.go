@@ -22,14 +22,6 @@ func (b backend) local() bool { return b.service.Name != "" && b.Form != destina
 // short reports whether the host is a Service's name without "svc". If the Service is missing, public DNS answers for such a name.
 func (b backend) short() bool { return b.service.Name != "" && b.Form == destination.Short }
 
-// servicesByIP leaves out the Services of Wasm modules, because only the API server guarantees that a cluster IP is unique.
-var servicesByIP = snapshot.NewIndex("confine/clusterIP", func(o *snapshot.Object) []string {
-	if spec, ok := o.Spec.(*snapshot.Service); ok && o.Parent == nil && spec.ClusterIP != "" && spec.ClusterIP != "None" {
-		return []string{spec.ClusterIP}
-	}
-	return nil
-}, snapshot.KindService)
-
 func serviceRef(namespace, name string) snapshot.Ref {
 	return snapshot.Ref{Kind: snapshot.KindService.Kind, Namespace: namespace, Name: name}
 }
@@ -56,11 +48,8 @@ func hostOf(c *ir.Cluster) string {
 func (r resolver) resolve(host string) backend {
 	d := backend{Destination: destination.Parse(host, r.grants.ClusterDomain)}
 	switch {
-	case d.IP.IsValid() && !d.Loopback:
-		for o := range r.view.Lookup(servicesByIP, d.IP.String()) {
-			d.service = o.Ref
-			break
-		}
+	case d.IP.IsValid():
+		d.service = d.ServiceWithIP(r.view)
 	case d.Form == destination.Qualified, d.Form == destination.OtherDomain, d.Form == destination.Short && r.isNamespace(d.Namespace, d.Service):
 		// A name in another domain needs the grant for the Service too, in case the cluster's DNS also serves that domain.
 		d.service = serviceRef(d.Namespace, d.Service)
