@@ -2,6 +2,7 @@ package emissary
 
 import (
 	"fmt"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -12,23 +13,11 @@ import (
 func Fragment(origin *snapshot.Object, hostname string, r *ir.Route) (*ir.RouteFragment, error) {
 	f := &ir.RouteFragment{Origin: origin, Labels: origin.Labels, Route: r, Hosts: ir.HostPattern{Kind: ir.HostNone}}
 	if hostname != "" {
-		name, port, err := splitDomain(hostname)
-		if err == nil {
-			err = checkGlob(name)
-		}
+		name, port, err := parseDomain(hostname)
 		if err != nil {
 			return nil, err
 		}
-		f.Hosts = ir.HostPattern{Kind: ir.HostGlob, Value: name, Port: port}
-		f.Authority = &ir.ValueMatch{Name: ":authority", Kind: ir.ValueExact, Value: name + port, IgnoreCase: true}
-		switch {
-		case name == "*" && port == "":
-			f.Authority = nil
-		case name[0] == '*':
-			f.Authority.Kind, f.Authority.Value = ir.ValueSuffix, name[1:]+port
-		case name[len(name)-1] == '*':
-			f.Authority.Kind, f.Authority.Value = ir.ValuePrefix, name[:len(name)-1]
-		}
+		f.Hosts, f.Authority = globMatch(name, port)
 	}
 	sortMatches(r.Match.Headers)
 	sortMatches(r.Match.Query)

@@ -1,6 +1,7 @@
 package emissary
 
 import (
+	"cmp"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -10,14 +11,7 @@ import (
 
 // host makes the claim to one host name. A Host that cannot be served as it says keeps its name and is closed.
 func (l *lowering) host(spec *api.HostSpec) {
-	domain := spec.Hostname
-	if domain == "" {
-		domain = "*"
-	}
-	name, port, err := splitDomain(domain)
-	if err == nil {
-		err = checkGlob(name)
-	}
+	name, port, err := parseDomain(cmp.Or(spec.Hostname, "*"))
 	if err != nil {
 		l.fail(codeHostName, "spec.hostname", err.Error(), "use an exact name, \"*.example.com\", \"example.*\" or \"*\"")
 		return

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -146,10 +147,7 @@ func (l *lowering) hosts(spec *api.MappingSpec) (ir.HostPattern, *ir.ValueMatch)
 		l.fail(codeMappingHost, path, fmt.Sprintf("%q is matched exactly, so \"*\" is not a wildcard", host), "write globs in hostname")
 		return ir.HostPattern{}, nil
 	}
-	name, port, err := splitDomain(host)
-	if err == nil {
-		err = checkGlob(name)
-	}
+	name, port, err := parseDomain(host)
 	if err == nil && port != "" && name != "*" && strings.HasSuffix(name, "*") {
 		err = fmt.Errorf("%q: a glob that ends in \"*\" cannot have a port", host)
 	}
@@ -157,6 +155,11 @@ func (l *lowering) hosts(spec *api.MappingSpec) (ir.HostPattern, *ir.ValueMatch)
 		l.fail(codeMappingHost, path, err.Error(), "use an exact name, \"*\", \"*.example.com\" or \"example.*\"")
 		return ir.HostPattern{}, nil
 	}
+	return globMatch(name, port)
+}
+
+// globMatch returns the pattern and the :authority condition, if one is needed, for the results of parseDomain.
+func globMatch(name, port string) (ir.HostPattern, *ir.ValueMatch) {
 	p := ir.HostPattern{Kind: ir.HostGlob, Value: name, Port: port}
 	switch {
 	case name == "*" && port == "":
@@ -169,28 +172,19 @@ func (l *lowering) hosts(spec *api.MappingSpec) (ir.HostPattern, *ir.ValueMatch)
 	return p, &ir.ValueMatch{Name: ":authority", Kind: ir.ValueExact, Value: name + port, IgnoreCase: true}
 }
 
-// splitDomain cuts ":port" off a host and makes it lower case.
-func splitDomain(host string) (name, port string, err error) {
+// parseDomain validates a host glob with an optional port. It returns the glob in lower case, and ":port" or "".
+func parseDomain(host string) (name, port string, err error) {
 	host = strings.ToLower(host)
-	if strings.HasPrefix(host, "[") {
-		end := strings.IndexByte(host, ']')
-		if end < 0 {
-			return "", "", fmt.Errorf("%q: '[' without ']'", host)
-		}
-		name, port = host[:end+1], host[end+1:]
-	} else if i := strings.IndexByte(host, ':'); i >= 0 {
-		name, port = host[:i], host[i:]
-	} else {
-		return host, "", nil
+	if strings.HasPrefix(host, "[") && !strings.Contains(host, "]") {
+		return "", "", fmt.Errorf("%q: '[' without ']'", host)
 	}
-	if port == "" {
-		return name, "", nil
-	}
+	name = hostname.WithoutPort(host)
+	port = host[len(name):]
 	digits := strings.TrimPrefix(port, ":")
-	if digits == "" || len(digits) > 5 || strings.Trim(digits, "0123456789") != "" || digits > "65535" && len(digits) == 5 {
+	if port != "" && (digits == "" || len(digits) > 5 || strings.Trim(digits, "0123456789") != "" || digits > "65535" && len(digits) == 5) {
 		return "", "", fmt.Errorf("%q has an invalid port", host)
 	}
-	return name, port, nil
+	return name, port, checkGlob(name)
 }
 
 // checkGlob refuses what is neither a DNS name nor one with a "*" at one end.

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -65,10 +66,10 @@ func parseService(text string) (service, error) {
 		}
 		s.port = uint32(n)
 	}
-	if s.host, err = unescapeHost(host); err != nil {
-		return s, err
+	if s.host, err = url.PathUnescape(host); err != nil {
+		return s, fmt.Errorf("invalid host: malformed percent escape in %q", host)
 	}
-	if mayBeAddress(s.host) {
+	if destination.Parse(s.host, "").IP.IsValid() {
 		if addr, err := netip.ParseAddr(s.host); err == nil {
 			s.ip, s.host = true, addr.String()
 			return s, nil
@@ -76,11 +77,6 @@ func parseService(text string) (service, error) {
 	}
 	s.host = strings.ToLower(s.host)
 	return s, checkHostname(s.host)
-}
-
-// mayBeAddress spares most names the attempt to read them as an IP address.
-func mayBeAddress(host string) bool {
-	return host != "" && host[len(host)-1] >= '0' && host[len(host)-1] <= '9' || strings.IndexByte(host, ':') >= 0
 }
 
 // splitPort takes "host", "host:port", "[v6]" and "[v6]:port" apart.
@@ -110,30 +106,6 @@ func splitPort(text string) (host, port string, err error) {
 		return "", "", errors.New("invalid host: an IPv6 address must be in brackets")
 	}
 	return host, port, nil
-}
-
-// unescapeHost resolves percent escapes, strictly.
-func unescapeHost(host string) (string, error) {
-	if strings.IndexByte(host, '%') < 0 {
-		return host, nil
-	}
-	var b strings.Builder
-	for i := 0; i < len(host); i++ {
-		if host[i] != '%' {
-			b.WriteByte(host[i])
-			continue
-		}
-		if i+2 >= len(host) {
-			return "", fmt.Errorf("invalid host: malformed percent escape %q", host[i:])
-		}
-		n, err := strconv.ParseUint(host[i+1:i+3], 16, 8)
-		if err != nil {
-			return "", fmt.Errorf("invalid host: malformed percent escape %q", host[i:i+3])
-		}
-		b.WriteByte(byte(n))
-		i += 2
-	}
-	return b.String(), nil
 }
 
 // checkHostname refuses what cannot be a DNS name. Underscores are let through: resolvers do not mind them.

@@ -101,7 +101,7 @@ func wantsTLS(h *api.HostSpec) bool {
 
 // coversServerName reports whether a Host's hostname covers the server name. "prefix*" does not, because SNI cannot match it.
 func coversServerName(domain, sni string) bool {
-	name, _, err := splitDomain(cmp.Or(domain, "*"))
+	name, _, err := parseDomain(cmp.Or(domain, "*"))
 	return err == nil && (name == "*" || !strings.HasSuffix(name, "*")) && hostname.Covers(name, sni)
 }
 
