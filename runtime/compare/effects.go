@@ -142,7 +142,7 @@ func (e *effects) chains(a, b *ir.Program) {
 		}
 		old, now := byServerName(before), byServerName(l)
 		for _, name := range slices.Sorted(maps.Keys(now)) {
-			if is, had := now[name], serving(old, name); had != nil && is != had {
+			if is, had := now[name], hostname.Lookup(old, name); had != nil && is != had {
 				e.host(name, had.Origins, is.Origins)
 			}
 		}
@@ -163,16 +163,6 @@ func byServerName(l *ir.Listener) map[string]*ir.FilterChain {
 		}
 	}
 	return all
-}
-
-// serving returns the value of the most specific pattern that covers the name, or nil.
-func serving[T any](all map[string]*T, name string) *T {
-	for pattern := range hostname.Covering(name) {
-		if v := all[pattern]; v != nil {
-			return v
-		}
-	}
-	return nil
 }
 
 // host tells that a host name changes hands.
@@ -202,7 +192,7 @@ func (e *effects) tables(a, b *ir.RouteConfig) {
 	all := maps.Clone(old)
 	maps.Copy(all, now)
 	for _, domain := range slices.Sorted(maps.Keys(all)) {
-		was, is := serving(old, domain), serving(now, domain)
+		was, is := hostname.Lookup(old, domain), hostname.Lookup(now, domain)
 		if was == is {
 			continue
 		}

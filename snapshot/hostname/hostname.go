@@ -47,6 +47,16 @@ func Covering(pattern string) iter.Seq[string] {
 	}
 }
 
+// Lookup returns the value of the first pattern of Covering that has one, or nil.
+func Lookup[T any](byPattern map[string]*T, pattern string) *T {
+	for wider := range Covering(pattern) {
+		if v := byPattern[wider]; v != nil {
+			return v
+		}
+	}
+	return nil
+}
+
 // CoveringByLabel is like Covering, but its wildcards replace whole labels at the start: "a.b.c", "*.b.c", "*.c", "*". TLS server
 // names, Gateway API and Tenants have no other wildcards.
 func CoveringByLabel(pattern string) iter.Seq[string] {

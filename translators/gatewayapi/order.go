@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"encoding/binary"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -58,17 +59,10 @@ func (l *lowering) fragment(a *attachment, name string, r *ir.Route, rk *rank, p
 // matchingHostname returns the most specific of the route's own hostnames that covers the name, or the name itself if the
 // route has none. It decides precedence even where a listener narrows several hostnames to one (HTTPRouteSpec.hostnames).
 func (a *attachment) matchingHostname(name string) string {
-	best := ""
-	for _, h := range a.hostnames {
-		if h == name {
-			return name
-		}
-		if len(h) > len(best) && hostname.Covers(h, name) {
-			best = h
+	for pattern := range hostname.CoveringByLabel(name) {
+		if i := slices.Index(a.hostnames, pattern); i >= 0 {
+			return a.hostnames[i]
 		}
 	}
-	if best == "" {
-		return name
-	}
-	return best
+	return name
 }

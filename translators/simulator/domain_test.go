@@ -48,19 +48,13 @@ func TestHostnameAgreesWithSimulator(t *testing.T) {
 			t.Errorf("CoveringByLabel(%q) = %q, want %q", b, got, byLabel)
 		}
 
-		v, name := &ir.VirtualHost{}, names[r.IntN(120)]
+		v, name, byPattern := &ir.VirtualHost{}, names[r.IntN(120)], map[string]*string{}
 		for range 12 {
-			v.Domains = append(v.Domains, pattern())
+			p := pattern()
+			v.Domains, byPattern[p] = append(v.Domains, p), &p
 		}
-		want, _, _ := bestDomain(v, name)
-		got := ""
-		for p := range hostname.Covering(name) {
-			if got == "" && slices.Contains(v.Domains, p) {
-				got = p
-			}
-		}
-		if got != want {
-			t.Errorf("%q among %q: Covering prefers %q, want %q", name, v.Domains, got, want)
+		if want, _, _ := bestDomain(v, name); hostname.Lookup(byPattern, name) != byPattern[want] {
+			t.Errorf("%q among %q: Lookup does not choose %q", name, v.Domains, want)
 		}
 
 		authority := []string{name, "[::1]", "192.0.2.1"}[r.IntN(3)] + []string{"", ":", ":80"}[r.IntN(3)]

@@ -33,7 +33,7 @@ func count(before, after *translators.Result) (w withdrawal) {
 	pairs := map[[2]*routeTable]int{}
 	for at, tables := range was.tables {
 		for host, table := range tables {
-			pairs[[2]*routeTable{table, now.lookup(at, host)}]++
+			pairs[[2]*routeTable{table, hostname.Lookup(now.tables[at], host)}]++
 		}
 	}
 	places, lost := map[routeID]int{}, map[routeID]int{}
@@ -150,17 +150,6 @@ func (x *routing) add(at entrance, hosts []string, t *routeTable) {
 	for _, host := range hosts {
 		x.tables[at][host] = t
 	}
-}
-
-// lookup returns the table of the most specific name that covers the host, or nil.
-func (x *routing) lookup(at entrance, host string) *routeTable {
-	tables := x.tables[at]
-	for pattern := range hostname.Covering(host) {
-		if t := tables[pattern]; t != nil {
-			return t
-		}
-	}
-	return nil
 }
 
 func (x *routing) chainTable(c *ir.FilterChain) *routeTable {

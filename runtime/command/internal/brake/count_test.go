@@ -114,18 +114,6 @@ func TestCount(t *testing.T) {
 	}
 }
 
-func TestLookupFollowsEnvoy(t *testing.T) {
-	tables := map[string]*routeTable{"a.test": {}, "*.test": {}, "*shop.example": {}, "www.*": {}, "*": {}}
-	x := &routing{tables: map[entrance]map[string]*routeTable{{}: tables}}
-	for host, want := range map[string]string{
-		"a.test": "a.test", "www.test": "*.test", "www.example": "www.*", "myshop.example": "*shop.example", "shop.example": "*", "*.b.test": "*.test",
-	} {
-		if x.lookup(entrance{}, host) != tables[want] {
-			t.Errorf("%s is not served by %s", host, want)
-		}
-	}
-}
-
 func TestClosedRouteHidesOnlyRoutesThatItCovers(t *testing.T) {
 	onHost := []ir.ValueMatch{{Name: ":authority", Kind: ir.ValueExact, Value: "a.test"}}
 	for _, c := range []struct {
