@@ -54,7 +54,8 @@ func closedNodes(all ...node) []node {
 	for _, n := range all {
 		if n.host != nil {
 			v := *n.host
-			v.Routes = []*ir.Route{{Name: "closed", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Direct: &ir.DirectResponse{Status: 503}, Origins: v.Origins}}
+			everything := ir.Route{Name: "closed", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Origins: v.Origins}
+			v.Routes = []*ir.Route{everything.Closed(503, true)}
 			out = append(out, node{host: &v})
 		}
 	}

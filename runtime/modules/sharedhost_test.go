@@ -2,6 +2,7 @@ package modules
 
 import (
 	"maps"
+	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -41,6 +42,7 @@ func TestScopedModuleLeavesOtherNamespacesAlone(t *testing.T) {
 	}{
 		"narrower route": {answer: deny("/red/admin"), prefix: "/red/", status: 403},
 		"wider route":    {answer: deny("/"), prefix: "/red/", status: 503},
+		"wider segments": {answer: strings.Replace(deny("/red/"), `"prefix"`, `"segments"`, 1), prefix: "/red/", status: 503}, // they match /red
 		"host field":     {answer: add("/domains/-", `"other.test"`), prefix: "/red/", status: 503},
 		"trap":           {prefix: "/boom/red/", status: 503},
 		"skip":           {answer: deny("/"), prefix: "/red/", policy: wasm.OnFailureSkip, status: 200},
