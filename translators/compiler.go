@@ -94,6 +94,7 @@ func New(o Options) *Compiler {
 		listed:     map[snapshot.GroupKind]int{},
 		expiries:   map[snapshot.Ref]time.Time{},
 		closures:   map[snapshot.Ref][]ir.Closure{},
+		extended:   extended{snapshot: snapshot.Empty(), rewritten: map[*ir.Resource]*rewrittenResource{}, needs: map[*ir.Resource]*needed{}},
 		findings:   newFindings(o.Locate),
 		statuses:   newStatuses(),
 		linker:     linker.New(),

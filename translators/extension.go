@@ -111,9 +111,6 @@ func (e *extended) needsOf(r *ir.Resource) *envoy.Needs {
 	n := e.needs[r]
 	if n == nil {
 		n = &needed{Needs: envoy.NeedsOf(r)}
-		if e.needs == nil {
-			e.needs = map[*ir.Resource]*needed{}
-		}
 		e.needs[r] = n
 	}
 	n.used = true
@@ -208,11 +205,7 @@ func (c *Compiler) extend(x Extension, s *snapshot.Snapshot) (*snapshot.Snapshot
 		}
 	}
 	slices.SortFunc(gone, snapshot.Ref.Compare)
-	before := e.snapshot
-	if before == nil {
-		before = c.given
-	}
-	e.snapshot = before.Derive(put, slices.Compact(gone), s.Findings())
+	e.snapshot = e.snapshot.Derive(put, slices.Compact(gone), s.Findings())
 	for ref := range now {
 		now[ref] = e.snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
 	}
@@ -252,9 +245,6 @@ func (c *Compiler) rewrite(x Extension, s *snapshot.Snapshot, out *envoy.Output)
 		for _, r := range rs {
 			own[r] = true
 		}
-	}
-	if e.rewritten == nil {
-		e.rewritten = map[*ir.Resource]*rewrittenResource{}
 	}
 	final := ir.ResourceSet{}
 	for url, rs := range set {
