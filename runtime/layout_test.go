@@ -44,7 +44,7 @@ var rules = []struct {
 		"a front end lowers source objects to IR; this one by way of the Mappings and Hosts that they stand for"},
 	{"translators/gatewayapi", []string{"snapshot", "translators/ir", "translators/emissary", "translators/gatewayapi", "translators/feature", "translators/internal/serviceport", "translators/internal/weights", "translators/internal/allowlist"}, []string{"github.com/envoyproxy/go-control-plane"},
 		"a front end lowers source objects to IR; this one takes from Emissary's what an installation says for every port"},
-	{"translators/routepolicy", []string{"snapshot", "translators/ir", "translators/emissary", "translators/ingress", "translators/gatewayapi", "translators/feature", "translators/internal/policyfield", "translators/internal/traffic", "translators/internal/allowlist"}, []string{"github.com/envoyproxy/go-control-plane"},
+	{"translators/routepolicy", []string{"snapshot", "translators/ir", "translators/emissary", "translators/ingress", "translators/gatewayapi", "translators/feature", "translators/internal/policyfield", "translators/internal/targets", "translators/internal/traffic", "translators/internal/allowlist"}, []string{"github.com/envoyproxy/go-control-plane"},
 		"a front end translates source objects to IR; this one asks the others which targets belong to the installation"},
 	{"translators/linker", []string{"snapshot", "translators/ir", "translators/linker", "translators/internal/parallel", "translators/internal/weights"}, []string{"github.com/envoyproxy/go-control-plane"},
 		"the linker joins fragments of every front end, so it must know none of them, and nothing of Envoy's encoding"},

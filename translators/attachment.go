@@ -10,7 +10,8 @@ import (
 
 func (c *Compiler) attachPolicies(x *compilation) {
 	r := c.attachments.Apply(x.Admitted, x.linked.Program, x.linked.Requests)
-	x.linked.Program, x.linked.Requests, x.Counts.Attached = r.Program, r.Requests, r.Attached
+	x.linked.Program, x.linked.Requests = c.targets.CloseStreams(r.Program, r.Requests)
+	x.Counts.Attached = r.Attached
 	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
 }
 

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/internal/attach"
 	"github.com/chancery-gateway/chancery/translators/internal/confine"
+	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/linker"
 )
@@ -66,6 +67,7 @@ type Compiler struct {
 	// repeated is set between Refuse and the next compile.
 	repeated bool
 
+	targets     *targets.Resolver
 	attachments attach.Stage
 	// withheld are the RoutePolicies that were not admitted.
 	withheld map[snapshot.Ref]*snapshot.Object
@@ -97,6 +99,7 @@ func New(o Options) *Compiler {
 		extended:   extended{snapshot: snapshot.Empty(), rewritten: map[*ir.Resource]*rewrittenResource{}, needs: map[*ir.Resource]*needed{}},
 		findings:   newFindings(o.Locate),
 		statuses:   newStatuses(),
+		targets:    targets.NewResolver(),
 		linker:     linker.New(),
 		endpoints:  newEndpointTable(),
 		emitter:    envoy.NewEmitter(envoy.Options{Version: o.EnvoyVersion, ClientTimeouts: o.ClientTimeouts}),

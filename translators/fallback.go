@@ -92,7 +92,7 @@ func (c *Compiler) Contributes(ref snapshot.Ref) bool {
 		return false
 	}
 	f := e.fragments
-	attaches := len(f.Attachments) > 0 && !f.Attachments[0].Policy.Closed
+	attaches := f.Policy != nil && !f.Policy.Closed
 	return attaches || f.Bootstrap != nil || len(f.Listeners)+len(f.Sections)+len(f.Hosts)+len(f.Routes)+len(f.TCPRoutes) > 0
 }
 

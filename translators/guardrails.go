@@ -47,7 +47,7 @@ func (c *Compiler) checkGuardrails(x *compilation) {
 	x.Intermediate.Guardrails = c.findings.place(x.Snapshot, slices.Clone(x.violations))
 }
 
-func (c *Compiler) allFragments(yield func(snapshot.Ref, *ir.Fragments) bool) {
+func (c *Compiler) objectFragments(yield func(snapshot.Ref, *ir.Fragments) bool) {
 	for ref, e := range c.entries {
 		if !yield(ref, e.fragments) {
 			return

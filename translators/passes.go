@@ -17,6 +17,7 @@ func pipeline() []pass {
 		{"admit", (*Compiler).admit, admitTime},
 		{"confine-objects", (*Compiler).confineObjects, admitTime},
 		{"translate", (*Compiler).translateObjects, lowerTime},
+		{"resolve-targets", (*Compiler).resolveTargets, lowerTime},
 		{"merge", (*Compiler).merge, linkTime},
 		{"link", (*Compiler).link, linkTime},
 		{"attach-policies", (*Compiler).attachPolicies, linkTime},

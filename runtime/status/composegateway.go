@@ -1,6 +1,7 @@
 package status
 
 import (
+	"cmp"
 	"encoding/json"
 	"slices"
 	"strings"
@@ -82,6 +83,9 @@ func (c composer) others(controllerName string, ref any) bool {
 		return absent
 	}
 	k := snapshot.GroupKind{Group: field("group", gatewayGroup), Kind: field("kind", "Gateway")}
+	if isRoutePolicy(k) { // A policy without targets is its own ancestor, once for each installation.
+		return field("sectionName", "default") != cmp.Or(c.id, "default")
+	}
 	parent := c.snapshot.Get(k, field("namespace", c.namespace), field("name", ""))
 	_, another := controller(c.snapshot, parent, c.id)
 	return another || servedElsewhere(c.snapshot, parent, c.id)

@@ -30,6 +30,7 @@ func ingresses(o Observation, id, addresses string) map[snapshot.Ref]Outcome {
 		return nil
 	}
 	served, faults := routed(o.Program, ingress.Kind), fallbackFaults(o.Findings)
+	addPolicyFaults(faults, o.Findings)
 	out := map[snapshot.Ref]Outcome{}
 	for o := range s.List(ingress.Kind) {
 		if !ingress.Ours(o, id, snapshot.NewView(s)) {

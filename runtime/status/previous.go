@@ -32,6 +32,16 @@ func fallbackFaults(findings []snapshot.Diagnostic) map[snapshot.Ref]string {
 	return faults
 }
 
+// addPolicyFaults adds the errors of the routes that are closed for a RoutePolicy.
+func addPolicyFaults(faults map[snapshot.Ref]string, findings []snapshot.Diagnostic) {
+	served := previousServed(findings) // fallbackFaults has all their errors
+	for i := range findings {
+		if d := &findings[i]; d.Severity == snapshot.Error && strings.HasPrefix(d.Code.ID, "CH-ATTACH-") && !served[d.Object] {
+			faults[d.Object] = join(faults[d.Object], sentence(d))
+		}
+	}
+}
+
 // addPreviousSecrets warns the objects that serve the previous version of a certificate, because a Secret has no status.
 func addPreviousSecrets(outcomes map[snapshot.Ref]Outcome, o Observation) {
 	faults := fallbackFaults(o.Findings)

@@ -8,7 +8,21 @@ type Attachment struct {
 	// Section names one rule or listener of the target; "" selects all.
 	Section string
 	Policy  *RoutePolicy
+	Binding Binding
 }
+
+// Binding is how a RoutePolicy is bound to its target.
+type Binding uint8
+
+// The bindings, from the narrowest to the widest.
+const (
+	// ByName means that the policy names the target, or that the target names the policy.
+	ByName Binding = iota
+	// BySelector means that the policy selects routes of its own namespace by their labels.
+	BySelector
+	// ByNamespace means that a policy of the platform selects routes by their namespace or tenant.
+	ByNamespace
+)
 
 // RoutePolicy is a translated policy. Its attachments share it.
 type RoutePolicy struct {
@@ -21,6 +35,8 @@ type RoutePolicy struct {
 	Settings TrafficSettings
 	// Namespaces, if not nil, limits Settings to the routes of these namespaces.
 	Namespaces []string
+	// Platform means that the policy may select routes of other namespaces.
+	Platform bool
 }
 
 // Restricts reports whether the policy can reject requests.

@@ -3,6 +3,7 @@ package ir
 import (
 	"net/http"
 	"slices"
+	"strings"
 )
 
 // Closed returns a route that responds to the requests of r with the status, so that they do not fall through to a wider route.
@@ -65,4 +66,23 @@ func (w *Rewriter[State]) CloseObjects(p *Program, objects map[Origin]bool) *Pro
 	return w.Close(p, func(_ *RouteConfig, v *VirtualHost, r *Route) bool {
 		return closed(r.Origins) || closed(v.Origins) || r.Forward != nil && slices.ContainsFunc(r.Forward.Mirrors, func(m Mirror) bool { return closed(m.Origins) })
 	}, func(_ *Listener, chain *FilterChain) bool { return chain.TCP != nil && closed(chain.Origins) })
+}
+
+// ClosedCluster names the cluster without endpoints to which a closed filter chain sends its connections.
+const ClosedCluster = "chancery/fail-closed"
+
+var closedCluster = &Cluster{Name: ClosedCluster, Discovery: DiscoveryEDS, EndpointSet: ClosedCluster, ConnectTimeoutMillis: 1000, LoadBalancer: "round_robin"}
+
+// ClosedProxy returns the proxy of a filter chain that closes its connections.
+func ClosedProxy() *TCPChain {
+	return &TCPChain{StatPrefix: "fail_closed", Clusters: []WeightedCluster{{Cluster: ClosedCluster, Weight: 1}}}
+}
+
+// WithClosedCluster returns the sorted clusters with ClosedCluster. The program also needs an empty EndpointSet of that name.
+func WithClosedCluster(clusters []*Cluster) []*Cluster {
+	i, present := slices.BinarySearchFunc(clusters, ClosedCluster, func(c *Cluster, name string) int { return strings.Compare(c.Name, name) })
+	if present {
+		return clusters
+	}
+	return slices.Insert(slices.Clone(clusters), i, closedCluster)
 }

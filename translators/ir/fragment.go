@@ -15,7 +15,9 @@ type Fragments struct {
 	Routes    []*RouteFragment
 	TCPRoutes []*TCPRouteFragment
 	Closures  []Closure
-	// Attachments are those of one RoutePolicy.
+	// Policy is set for a RoutePolicy, and Attachments are those of its targetRefs. The compiler adds fragments with the attachments
+	// that follow from annotations and selectors.
+	Policy      *RoutePolicy `json:"-"`
 	Attachments []Attachment `json:"-"`
 	// Clusters, Secrets and EndpointSets are what this object's nodes name. Nodes of equal name from several objects must
 	// be equal but for their Origins; the linker joins those.

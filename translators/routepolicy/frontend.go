@@ -1,5 +1,6 @@
 // Package routepolicy is the front end for RoutePolicy. It validates a policy, resolves its references and emits one
-// ir.Attachment for each target. The compiler applies the attachments to the linked routes of every API.
+// ir.Attachment for each entry of targetRefs. The compiler adds the routes that name the policy or that it selects, and applies the
+// attachments to the linked routes of every API.
 package routepolicy
 
 import (
@@ -25,9 +26,6 @@ var (
 	codeTarget = snapshot.Notice.Code("CH-ATTACH-003", "RoutePolicy target not found",
 		"The policy's namespace has no valid object, rule or listener with this name, so the policy has no effect there.",
 		"Correct the reference, or create the target in the policy's namespace.")
-	codeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting conflicts with an older policy",
-		"Two policies have the same traffic setting for one target. The older one takes precedence. The guards of both apply.",
-		"Remove the setting from one of the policies.")
 	codeClosed = snapshot.Closed.Code("CH-ATTACH-005", "Targets of a rejected RoutePolicy are closed",
 		"A RoutePolicy has a guard that cannot be applied, because the policy is invalid, unreadable, denied or over its tenant's limit. "+
 			"The targeted routes respond with 503.",
@@ -89,11 +87,9 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}
-		if len(spec.TargetRefs) > 0 {
-			t.report(snapshot.Warning, codeClosed, "", closedMessage, codeClosed.Cure)
-		}
+		t.report(snapshot.Warning, codeClosed, "", closedMessage, codeClosed.Cure)
 	}
-	t.attach(spec.TargetRefs)
+	t.attach(spec)
 	t.status(spec)
 	return t.out
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -22,6 +23,9 @@ func (t *translation) status(spec *v1alpha1.RoutePolicySpec) {
 	o := t.object
 	status := &ir.Status{Object: o.Ref, APIVersion: o.APIVersion, Generation: o.Generation}
 	t.out.Status = status
+	if len(spec.TargetRefs) == 0 {
+		status.Parents = []ir.ParentStatus{t.ownAncestor()}
+	}
 	settings := traffic.Paths(spec)
 	for i, ref := range spec.TargetRefs {
 		kind := snapshot.GroupKind{Group: ref.Group, Kind: ref.Kind}
@@ -40,6 +44,20 @@ func (t *translation) status(spec *v1alpha1.RoutePolicySpec) {
 			}
 		}
 	}
+}
+
+// ownAncestor holds the condition of a policy without targets. The compiler replaces it if a route names the policy or is selected.
+func (t *translation) ownAncestor() ir.ParentStatus {
+	o := t.object
+	self := ir.ParentRef{Group: o.Group, Kind: o.Kind, Namespace: o.Namespace, Name: o.Name}
+	if id := t.options.AmbassadorID; id != "default" {
+		self.SectionName = id // each installation has its own entry
+	}
+	c := ir.Condition{Type: string(gw.PolicyConditionAccepted), Reason: string(gw.PolicyReasonTargetNotFound), Message: targets.UnusedMessage}
+	if t.policy.Closed || o.Withheld {
+		c.Reason, c.Message = string(gw.PolicyReasonInvalid), "the policy is rejected"
+	}
+	return ir.ParentStatus{Parent: self, Controller: gatewayapi.Controllers[0], Conditions: []ir.Condition{c}}
 }
 
 func (t *translation) accepted(i int, ref v1alpha1.TargetRef, target *snapshot.Object, settings []string) ir.Condition {

@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -47,13 +48,17 @@ func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
 
 // attach emits the attachments whether or not the targets exist, because the evaluator also compiles drafts of rejected targets.
 // Every object that an invalid target could mean gets the guards, and nothing else.
-func (t *translation) attach(targets []v1alpha1.TargetRef) {
-	guardsOnly := new(*t.policy)
-	guardsOnly.Skip, guardsOnly.Settings = nil, ir.TrafficSettings{}
+func (t *translation) attach(spec *v1alpha1.RoutePolicySpec) {
+	t.policy.Platform = t.object.Namespace == t.options.Namespace || slices.Contains(t.options.PlatformNamespaces, t.object.Namespace)
+	t.out.Policy = t.policy
+	guardsOnly := targets.GuardsOnly(t.policy)
 	if !t.object.Withheld {
-		t.Require("spec.targetRefs", len(targets) > 0)
+		if spec.TargetRefs != nil && len(spec.TargetRefs) == 0 {
+			t.invalid("spec.targetRefs", "the list is empty", "add an entry or remove the field")
+		}
+		targets.CheckSelectors(spec.TargetSelectors, t.policy.Platform, t.invalid)
 	}
-	for i, ref := range targets {
+	for i, ref := range spec.TargetRefs {
 		policy := t.policy
 		if !t.object.Withheld && !t.valid(func() { t.checkTarget(index("spec.targetRefs", i), ref) }) {
 			policy = guardsOnly
@@ -93,7 +98,7 @@ func (t *translation) conflicts(target v1alpha1.TargetRef, paths []string) (lost
 		}
 		if winner != t.object {
 			message := fmt.Sprintf("%s is older and takes precedence on %s %s", winner.Ref, target.Kind, target.Name)
-			t.report(snapshot.Warning, codeConflict, path, message, codeConflict.Cure)
+			t.report(snapshot.Warning, targets.CodeConflict, path, message, targets.CodeConflict.Cure)
 			lost = append(lost, path+": "+message)
 		}
 	}

@@ -16,8 +16,8 @@ func (b *builder) setTimeouts(r builtRoute, node *ir.Route, declared *ir.Forward
 	r.Timeout, r.IdleTimeout = &f.TimeoutMillis, f.IdleTimeoutMillis
 	policySetsTimeout, setsIdle := false, equals(b.mapping().IdleTimeout, 0)
 	for _, ref := range node.Policies {
-		if own := b.fragments[ref]; own != nil && len(own.Attachments) > 0 {
-			if p := own.Attachments[0].Policy; p.Namespaces == nil || slices.Contains(p.Namespaces, b.object.Namespace) {
+		if own := b.fragments[ref]; own != nil && own.Policy != nil {
+			if p := own.Policy; p.Namespaces == nil || slices.Contains(p.Namespaces, b.object.Namespace) {
 				policySetsTimeout = policySetsTimeout || equals(p.Settings.TimeoutMillis, f.TimeoutMillis)
 				setsIdle = setsIdle || equals(p.Settings.IdleTimeoutMillis, 0)
 			}

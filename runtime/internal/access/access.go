@@ -155,7 +155,7 @@ func sameGuards(a, b *ir.FilterChain) bool {
 
 func (s side) with(chain *ir.FilterChain) side {
 	if chain != nil && ClosesConnections(chain) {
-		chain = nil
+		chain, s.closedRoutes = nil, chain.Origins[min(len(s.listener.Origins), len(chain.Origins)):]
 	}
 	if s.chain = chain; chain != nil && chain.HTTP != nil {
 		s.config = cmp.Or(ir.Find(s.program.RouteConfigs, chain.HTTP.RouteConfig), &ir.RouteConfig{})
@@ -195,6 +195,8 @@ func (c *connection) complete(w *Widening) {
 	w.Listeners = slices.Concat(c.next.listener.Origins, c.next.chain.Origins)
 	if c.base.chain != nil {
 		w.Listeners = append(w.Listeners, c.base.chain.Origins...)
+	} else if len(c.base.closedRoutes) > 0 {
+		w.BaselineOrigins = c.base.closedRoutes
 	}
 	for _, x := range w.Weakenings {
 		if x.client != "" {

@@ -10,7 +10,7 @@ import (
 )
 
 // closedName names the routes that answer closed requests, and the cluster without endpoints that takes closed connections.
-const closedName = "chancery/fail-closed"
+const closedName = ir.ClosedCluster
 
 // closing locates the requests of a widening. It names either a route or, for whole connections, a chain.
 type closing struct {
@@ -127,24 +127,24 @@ func (c *Closer) Apply(p *ir.Program) *ir.Program {
 	})
 	if len(c.chains) > 0 {
 		p = c.rewriter.Listeners(new(*p), c.closeChains)
-		p.Clusters = inserted(p.Clusters, closedCluster, func(x *ir.Cluster) string { return x.Name })
+		p.Clusters = ir.WithClosedCluster(p.Clusters)
 		p.EndpointSets = inserted(p.EndpointSets, closedEndpoints, func(x *ir.EndpointSet) string { return x.Name })
 	}
 	return p
 }
 
-var (
-	closedEndpoints = &ir.EndpointSet{Name: closedName}
-	closedCluster   = &ir.Cluster{Name: closedName, Discovery: ir.DiscoveryEDS, EndpointSet: closedName, ConnectTimeoutMillis: 1000, LoadBalancer: "round_robin"}
-)
+var closedEndpoints = &ir.EndpointSet{Name: closedName}
 
-// ClosesConnections reports whether a Closer put the filter chain in place of an open one.
+// ClosesConnections reports whether a Closer or a RoutePolicy put the filter chain in place of an open one.
 func ClosesConnections(c *ir.FilterChain) bool {
 	return c.TCP != nil && len(c.TCP.Clusters) == 1 && c.TCP.Clusters[0].Cluster == closedName
 }
 
 func inserted[T any](list []*T, node *T, name func(*T) string) []*T {
-	i, _ := slices.BinarySearchFunc(list, node, func(a, b *T) int { return strings.Compare(name(a), name(b)) })
+	i, present := slices.BinarySearchFunc(list, node, func(a, b *T) int { return strings.Compare(name(a), name(b)) })
+	if present {
+		return list
+	}
 	return slices.Insert(slices.Clone(list), i, node)
 }
 
@@ -156,8 +156,7 @@ func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 		}
 		l = new(*l)
 		open := l.Chains[i]
-		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: l.Origins,
-			TCP: &ir.TCPChain{StatPrefix: "fail_closed", Clusters: []ir.WeightedCluster{{Cluster: closedName, Weight: 1}}}}
+		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: l.Origins, TCP: ir.ClosedProxy()}
 		if x.serverName != "" && !slices.Contains(open.Match.ServerNames, x.serverName) && !l.UDP {
 			closed.Name, closed.Match = closedName+"/"+x.serverName, ir.ChainMatch{ServerNames: []string{x.serverName}, Transport: "tls"}
 			l.TLSInspector = true

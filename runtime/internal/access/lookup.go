@@ -23,6 +23,8 @@ type side struct {
 	listener *ir.Listener
 	chain    *ir.FilterChain
 	config   *ir.RouteConfig
+	// closedRoutes are the routes that close the connection, if chain is nil for that reason.
+	closedRoutes []ir.Origin
 }
 
 func (s side) cluster(name string) *ir.Cluster {

@@ -158,7 +158,7 @@ func Serving(result *translators.Result, object snapshot.Ref) (n int) {
 	}
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
-			if c.TCP != nil && slices.ContainsFunc(c.Origins, selected) {
+			if c.TCP != nil && !ClosesConnections(c) && slices.ContainsFunc(c.Origins, selected) {
 				n++
 			}
 		}

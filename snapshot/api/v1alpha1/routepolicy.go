@@ -2,10 +2,17 @@
 // The reference is docs/route-policy.md.
 package v1alpha1
 
-import "github.com/chancery-gateway/chancery/snapshot"
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
 
 // KindRoutePolicy is the kind whose Spec is a *RoutePolicySpec.
 var KindRoutePolicy = snapshot.GroupKind{Group: "chancery.dev", Kind: "RoutePolicy"}
+
+// AnnotationRoutePolicies is the annotation in which a route names RoutePolicies of its namespace, separated by commas.
+const AnnotationRoutePolicies = "chancery.dev/route-policies"
 
 // The keys that a RoutePolicy reads from Secrets. They are fixed, so that a policy cannot send other entries to a server.
 const (
@@ -17,7 +24,9 @@ const (
 
 // RoutePolicySpec attaches guards and traffic settings to routes, Hosts and Gateways.
 type RoutePolicySpec struct {
-	TargetRefs []TargetRef `json:"targetRefs"`
+	// The policy applies to these targets, and to the routes that name it in AnnotationRoutePolicies.
+	TargetRefs      []TargetRef      `json:"targetRefs,omitzero"`
+	TargetSelectors []TargetSelector `json:"targetSelectors,omitzero"`
 
 	// Guards. A request must pass the guards of every attached policy.
 	IPAllow         []string         `json:"ipAllow,omitempty"`
@@ -50,6 +59,17 @@ type TargetRef struct {
 	Kind        string `json:"kind"`
 	Name        string `json:"name"`
 	SectionName string `json:"sectionName,omitempty"`
+}
+
+// TargetSelector selects the routes that satisfy all of its fields.
+type TargetSelector struct {
+	MatchLabels      map[string]string                 `json:"matchLabels,omitzero"`
+	MatchExpressions []metav1.LabelSelectorRequirement `json:"matchExpressions,omitzero"`
+	// Kinds are names such as "HTTPRoute" or "Ingress.networking.k8s.io". Without the field, routes of every API are selected.
+	Kinds []string `json:"kinds,omitzero"`
+	// NamespaceSelector and Tenants replace the policy's own namespace. Only a policy in a platform namespace may set them.
+	NamespaceSelector *metav1.LabelSelector `json:"namespaceSelector,omitzero"`
+	Tenants           []string              `json:"tenants,omitzero"`
 }
 
 // SecretRef names a Secret in the policy's namespace.

@@ -15,10 +15,12 @@ import (
 type level uint8
 
 const (
-	levelGateway level = iota // of a ListenerSet
-	levelHost                 // a Host, Gateway or ListenerSet
+	levelNamespace level = iota // the platform selects the route's namespace or tenant
+	levelGateway                // of a ListenerSet
+	levelHost                   // a Host, Gateway or ListenerSet
 	levelListener
-	levelSplit // another member of the route's canary group; only its guards apply
+	levelSelector // a selector in the route's namespace
+	levelSplit    // another member of the route's canary group; only its guards apply
 	levelRoute
 	levelRule
 )
@@ -68,7 +70,7 @@ func (p *pass) inheritedLayers(from parent) (layers []layer) {
 
 func appendLayers(layers []layer, attachments []ir.Attachment, section string, at level) []layer {
 	for _, a := range attachments {
-		if a.Section == section {
+		if a.Section == section && a.Binding == ir.ByName {
 			layers = append(layers, layer{a.Policy, at})
 		}
 	}
@@ -80,8 +82,8 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 	if r.Own {
 		return nil
 	}
-	if len(inherited) > 0 && !isChallenge(r) && !isProbe(r) {
-		layers = inherited
+	if layers = p.withSelected(inherited, r); len(layers) > 0 && (isChallenge(r) || isProbe(r)) {
+		layers = nil
 	}
 	// A client can repeat a request until it reaches any member of a canary group.
 	for _, member := range r.Split {
@@ -103,6 +105,33 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 		}
 	}
 	return layers
+}
+
+// withSelected adds the policies that select the route by its labels or namespace to those of its parent.
+func (p *pass) withSelected(inherited []layer, r *ir.Route) []layer {
+	var wide, narrow, split []layer
+	for _, origin := range r.Origins {
+		for _, a := range p.byTarget[origin] {
+			switch a.Binding {
+			case ir.ByNamespace:
+				wide = append(wide, layer{a.Policy, levelNamespace})
+			case ir.BySelector:
+				narrow = append(narrow, layer{a.Policy, levelSelector})
+			}
+		}
+	}
+	for _, member := range r.Split {
+		for _, a := range p.byTarget[member] {
+			selectsRoute := func(l layer) bool { return l.RoutePolicy == a.Policy }
+			if a.Binding != ir.ByName && !slices.ContainsFunc(wide, selectsRoute) && !slices.ContainsFunc(narrow, selectsRoute) {
+				split = append(split, layer{a.Policy, levelSplit})
+			}
+		}
+	}
+	if len(wide)+len(narrow)+len(split) == 0 {
+		return inherited
+	}
+	return slices.Concat(wide, inherited, narrow, split)
 }
 
 // isChallenge reports whether the route serves only ACME challenges. A rewrite could expose other paths of the backend.

@@ -6,19 +6,22 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// confineAttachments closes the targets of a RoutePolicy that calls a server outside its tenant's grant. Targets and Secrets are
-// always in the policy's namespace. A tenant's host can also serve the platform's routes, which get only its guards.
+// confineAttachments closes the targets of a RoutePolicy that calls a server outside its tenant's grant. A tenant's targets and
+// Secrets are always in the policy's namespace. A tenant's host can also serve the platform's routes, which get only its guards.
 func (c *confinement) confineAttachments() {
-	if len(c.result.Attachments) == 0 || c.owner.Tenant == nil {
+	if c.result.Policy == nil && len(c.result.Attachments) == 0 || c.owner.Tenant == nil {
 		return
 	}
 	confined := map[*ir.RoutePolicy]*ir.RoutePolicy{}
-	c.result.Attachments = slices.Clone(c.result.Attachments)
-	for i, a := range c.result.Attachments {
-		if confined[a.Policy] == nil {
-			confined[a.Policy] = c.confinePolicy(*a.Policy)
+	confine := func(p *ir.RoutePolicy) *ir.RoutePolicy {
+		if p != nil && confined[p] == nil {
+			confined[p] = c.confinePolicy(*p)
 		}
-		c.result.Attachments[i].Policy = confined[a.Policy]
+		return confined[p]
+	}
+	c.result.Policy, c.result.Attachments = confine(c.result.Policy), slices.Clone(c.result.Attachments)
+	for i, a := range c.result.Attachments {
+		c.result.Attachments[i].Policy = confine(a.Policy)
 	}
 }
 

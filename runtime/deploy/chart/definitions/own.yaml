@@ -873,7 +873,7 @@ spec:
                     type: string
                   type: array
                 targetRefs:
-                  description: Objects in the policy's namespace. sectionName selects one rule or listener.
+                  description: Objects in the policy's namespace. sectionName selects one rule or listener. A route can also name the policy in the annotation chancery.dev/route-policies.
                   items:
                     properties:
                       group:
@@ -892,6 +892,67 @@ spec:
                     x-kubernetes-preserve-unknown-fields: true
                   minItems: 1
                   type: array
+                targetSelectors:
+                  description: Label selectors for routes in the policy's namespace. The policy applies to a route that matches any entry.
+                  items:
+                    properties:
+                      kinds:
+                        description: Kinds of routes, such as HTTPRoute. Without the field, routes of every API are selected.
+                        items:
+                          type: string
+                        minItems: 1
+                        type: array
+                      matchExpressions:
+                        items:
+                          properties:
+                            key:
+                              type: string
+                            operator:
+                              type: string
+                            values:
+                              items:
+                                type: string
+                              type: array
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        type: array
+                      matchLabels:
+                        additionalProperties:
+                          type: string
+                        type: object
+                      namespaceSelector:
+                        description: Selects in the namespaces with these labels. Only for a policy in a platform namespace.
+                        properties:
+                          matchExpressions:
+                            items:
+                              properties:
+                                key:
+                                  type: string
+                                operator:
+                                  type: string
+                                values:
+                                  items:
+                                    type: string
+                                  type: array
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            type: array
+                          matchLabels:
+                            additionalProperties:
+                              type: string
+                            type: object
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      tenants:
+                        description: Selects in the namespaces of these Tenants. Only for a policy in a platform namespace.
+                        items:
+                          type: string
+                        minItems: 1
+                        type: array
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  minItems: 1
+                  type: array
                 timeouts:
                   description: Request and idle timeouts. 0s disables a timeout.
                   properties:
@@ -901,8 +962,6 @@ spec:
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
-              required:
-                - targetRefs
               type: object
               x-kubernetes-preserve-unknown-fields: true
             status:

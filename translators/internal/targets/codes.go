@@ -1,0 +1,26 @@
+package targets
+
+import "github.com/chancery-gateway/chancery/snapshot"
+
+// CodeConflict reports a traffic setting that an older policy overrides.
+var CodeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting conflicts with an older policy",
+	"Two policies have the same traffic setting for one target. The older one takes precedence. The guards of both apply.",
+	"Remove the setting from one of the policies.")
+
+var (
+	codeUnavailable = snapshot.Unresolved.Code("CH-ATTACH-011", "A route waits for a RoutePolicy",
+		"The annotation chancery.dev/route-policies names a RoutePolicy that is missing or rejected, or the labels of the route's "+
+			"Namespace are not known yet. The route responds with 503, or closes its connections.",
+		"Create or fix the policy in the route's namespace, or correct the annotation.")
+	codeStream = snapshot.Unresolved.Code("CH-ATTACH-012", "A guard cannot be applied to a TCP, TLS or UDP route",
+		"A route that forwards whole connections names a RoutePolicy, or is selected by one. Guards need HTTP, so the route closes its "+
+			"connections. Rate limits and traffic settings are only ignored.",
+		"Remove the policy from the route's annotation, or limit the policy's selector with kinds or labels.")
+	codeUnused = snapshot.Notice.Code("CH-ATTACH-013", "RoutePolicy applies to no route",
+		"The policy has no targetRefs, no route names it, and its selectors match no route. Or a selector names an unknown Tenant.",
+		"Add the annotation chancery.dev/route-policies to a route, or correct the selector.")
+	codeAnnotation = snapshot.Notice.Code("CH-ATTACH-014", "The route-policies annotation is misspelled or misplaced",
+		"A misspelled key, or a label in place of the annotation, still attaches the policies. On an object that is not a route, a shadow "+
+			"Mapping or a canary Ingress, the annotation has no effect.",
+		"Use the annotation chancery.dev/route-policies on the route. Use spec.targetRefs for a Host or Gateway.")
+)
