@@ -39,6 +39,7 @@ func newDocument(text []byte, skipped string) *document {
 	if doc.ref.Name == "" || doc.ref.Kind == "" {
 		return nil
 	}
+	doc.keepPolicyNames(skipped)
 	doc.uid, _ = lookup(decodeJSON(doc.json), []any{"metadata", "uid"}).(string)
 	return doc
 }

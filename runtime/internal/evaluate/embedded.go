@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 
@@ -17,6 +18,9 @@ func (doc *document) readEmbedded() {
 	for name, value := range labels {
 		parent.Labels[name] = fmt.Sprint(value)
 	}
+	annotations, _ := lookup(metadata, []any{"annotations"}).(map[string]any)
+	delete(annotations, manifest.Annotation)
+	inherited, _ := json.Marshal(annotations) // decoded from JSON
 	doc.allEmbedded = doc.skipped == "" && (doc.ref.Kind == "Service" || doc.ref.Kind == "Ingress")
 	for _, d := range manifest.Annotations(parent) {
 		var child *document
@@ -28,6 +32,7 @@ func (doc *document) readEmbedded() {
 		if child == nil {
 			doc.allEmbedded = false
 		} else {
+			child.keepPolicyNames(string(inherited))
 			child.isEmbedded, doc.embedded = true, append(doc.embedded, child)
 		}
 	}

@@ -44,7 +44,8 @@ func likelyKind(body map[string]any) (snapshot.GroupKind, bool) {
 	names := []any{body["kind"]}
 	if body["kind"] == nil {
 		names = slices.Collect(maps.Values(body))
-		if lookup(body, []any{"spec", "targetRefs"}) != nil && apiVersion != "" {
+		hasTargets := lookup(body, []any{"spec", "targetRefs"}) != nil || lookup(body, []any{"spec", "targetSelectors"}) != nil
+		if hasTargets && apiVersion != "" {
 			names = append(names, v1alpha1.KindRoutePolicy.Kind)
 		}
 	}

@@ -43,6 +43,7 @@ func (t *intent) compile(in *round, rejections []*rejection) *translators.Result
 			}
 			x.drafts = []*draft{newDraft(x.written, x.document, previous)}
 			if isRoutePolicy(x.ref) {
+				x.draftSelectors(x.drafts[0], previous)
 				parts := x.policyParts()
 				if x.drafts[0].object == nil || x.class != snapshot.Denied && parts.asksForNewGuard(previous) {
 					x.drafts[0] = &draft{object: x.recoveredPolicy(parts), attempts: map[string][]any{}}

@@ -33,7 +33,7 @@ func hasGuard(o *snapshot.Object) bool {
 }
 
 func isTargetError(d snapshot.Diagnostic) bool {
-	return isRoutePolicy(d.Object) && strings.HasPrefix(d.Path, "spec.targetRefs")
+	return isRoutePolicy(d.Object) && strings.HasPrefix(d.Path, "spec.targetRefs") || isSelectorError(d)
 }
 
 // hidesTargets reports whether a rejected RoutePolicy may have targets that its front end does not see.
@@ -42,7 +42,7 @@ func (x *rejection) hidesTargets() bool {
 		return isRoutePolicy(x.ref)
 	}
 	lacksName := func(d snapshot.Diagnostic) bool {
-		return isTargetError(d) && (d.Path == "spec.targetRefs" || strings.HasSuffix(d.Path, ".name"))
+		return isSelectorError(d) || isTargetError(d) && (d.Path == "spec.targetRefs" || strings.HasSuffix(d.Path, ".name"))
 	}
 	return x.class == snapshot.Invalid && hasGuard(x.previous) && slices.ContainsFunc(x.errors, lacksName)
 }
@@ -65,7 +65,7 @@ func (x *rejection) policyParts() (p policyParts) {
 			p.body = decodeJSON(x.written.Raw)
 		}
 		for _, e := range x.errors {
-			p.broken = append(p.broken, fieldText(p.body, resolve(p.body, e.Path)))
+			p.broken = append(p.broken, brokenText(p.body, resolve(p.body, e.Path)))
 		}
 		return p
 	}
@@ -84,8 +84,8 @@ func (x *rejection) policyParts() (p policyParts) {
 	}
 	for _, e := range errors {
 		steps := resolve(p.body, e.Path)
-		p.broken = append(p.broken, fieldText(p.body, steps))
-		p.unknown = p.unknown || len(steps) == 2 && steps[0] == "spec" && !isTargetField(fmt.Sprint(steps[1]))
+		p.broken = append(p.broken, brokenText(p.body, steps))
+		p.unknown = p.unknown || len(steps) == 2 && steps[0] == "spec" && !isTargetField(fmt.Sprint(steps[1])) && !isSelectorField(fmt.Sprint(steps[1]))
 	}
 	return p
 }
@@ -138,7 +138,10 @@ func draftPolicy(body map[string]any, doc *document) {
 		spec = map[string]any{}
 	}
 	maps.DeleteFunc(spec, func(_ string, value any) bool { return value == nil })
-	spec["targetRefs"], body["spec"] = apparentTargets(body, doc), spec
+	targets := apparentTargets(body, doc)
+	if spec["targetRefs"], body["spec"] = targets, spec; len(targets) == 0 {
+		delete(spec, "targetRefs")
+	}
 }
 
 // asksForNewGuard reports whether a broken part names a restriction that the previous version lacks. previous may be nil.
@@ -180,7 +183,7 @@ func (x *rejection) recoveredPolicy(p policyParts) *snapshot.Object {
 	}
 	delete(p.body, "metadata")
 	delete(p.body, "status")
-	spec := &v1alpha1.RoutePolicySpec{TargetRefs: apparentTargets(p.body, x.document)}
+	spec := &v1alpha1.RoutePolicySpec{TargetRefs: apparentTargets(p.body, x.document), TargetSelectors: x.apparentSelectors(p.body, x.previous)}
 	broken := fieldNames(strings.Join(p.broken, "\n"))
 	if hasGuard(x.previous) && (len(spec.TargetRefs) == 0 || slices.ContainsFunc(broken, mayBeTarget)) {
 		spec.TargetRefs = appendTargets(spec.TargetRefs, decodeJSON(x.previous.Raw)["spec"], false)
@@ -247,7 +250,7 @@ func appendTargets(targets []v1alpha1.TargetRef, value any, inTargets bool) []v1
 			return append(targets, v1alpha1.TargetRef{Group: text("group"), Kind: text("kind"), Name: strings.Trim(text("name"), "[]"), SectionName: section})
 		}
 		for _, field := range slices.Sorted(maps.Keys(v)) {
-			if field != "group" && field != "kind" && field != "status" && field != "metadata" {
+			if field != "group" && field != "kind" && field != "status" && field != "metadata" && !isSelectorField(field) {
 				targets = appendTargets(targets, v[field], inTargets || isTargetField(field))
 			}
 		}
