@@ -35,13 +35,18 @@ func (markerValidator) Judge(_ context.Context, units []*ir.Unit) (validator.Ver
 }
 
 func newControlPlane(t testing.TB, state string, extender translators.Extender) *controlPlane {
+	return newControlPlaneWith(t, state, extender, &settings.Settings{})
+}
+
+func newControlPlaneWith(t testing.TB, state string, extender translators.Extender, s *settings.Settings) *controlPlane {
+	s.Namespace, s.HealthPort, s.Tenancy = "app", 8877, "enforce"
 	shared := &evaluate.Shared{}
 	f, err := evaluate.NewFallback(evaluate.FallbackOptions{Dir: state, Shared: shared,
 		OpenValidator: func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { return markerValidator{}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
-	config := evaluate.Config{Settings: &settings.Settings{Namespace: "app", HealthPort: 8877, Tenancy: "enforce"}, Point: policy.PointCompile, Extender: extender, Shared: shared}
+	config := evaluate.Config{Settings: s, Point: policy.PointCompile, Extender: extender, Shared: shared}
 	return &controlPlane{Evaluator: evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: f}, t: t}
 }
 
