@@ -140,7 +140,7 @@ func (a *Admitter) Expiry() time.Time { return a.expiry }
 // Admit returns the snapshot to compile, and what the policies found. Without any policy it returns s itself.
 func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.Diagnostic) {
 	supply := a.options.Supply()
-	if supply.Empty() && !api.Any(s) {
+	if supply.Empty() && !api.Any(s) && a.options.Tenancy != tenancy.Strict {
 		if a.active {
 			a.inForce.Store(nil)
 			a.reset()

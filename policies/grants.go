@@ -12,8 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
-// Grants returns the tenants' grants as of the last Admit. It returns nil without Tenants or without Options.Tenancy. The pointer
-// changes only when the grants do.
+// Grants returns the tenants' grants as of the last Admit. It returns nil without Options.Tenancy, and without Tenants
+// unless the mode is strict. The pointer changes only when the grants do.
 func (a *Admitter) Grants() *tenancy.Grants {
 	if a.world == nil {
 		return nil
@@ -62,7 +62,7 @@ func (w *world) claimScope(o *snapshot.Object) string {
 	switch {
 	case entitled:
 		return ""
-	case owner.Tenant != nil:
+	case owner.Tenant != nil && owner.Tenant.Name != "":
 		return owner.Tenant.Name
 	}
 	return o.Ref.String()

@@ -12,6 +12,9 @@ func (c *Compiler) confineObjects(x *compilation) {
 	if grants := c.options.Grants(); grants != c.tenancy.Grants() {
 		c.tenancy, c.grantsChanged = confine.New(grants, c.serves), true
 		c.linker.SetGrants(grants)
+		if grants != nil {
+			c.tenancy.OwnsService = c.ownsService
+		}
 	}
 	if c.tenancy == nil {
 		return
@@ -91,4 +94,14 @@ func (c *Compiler) confined(o *snapshot.Object, f *ir.Fragments, v *snapshot.Vie
 func (c *Compiler) Impersonates(parent, namespace string) bool {
 	g := c.tenancy.Grants()
 	return g.Enforced() && g.Impersonates(parent, namespace)
+}
+
+// ownsService reports whether a Gateway gets its own Service.
+func (c *Compiler) ownsService(s *snapshot.Snapshot, o *snapshot.Object) bool {
+	front := c.byKind[o.GroupKind()]
+	if front == nil {
+		return false
+	}
+	f := front.Lower(o, snapshot.NewView(s))
+	return f != nil && f.Status != nil && f.Status.Service != nil && !f.Status.Service.Shared
 }

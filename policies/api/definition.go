@@ -92,6 +92,7 @@ var definitions = []definition{
 			"limits{}": {"minimum": 0}, "ports[]": {"minimum": 1, "maximum": 65535},
 			"paths[]": {"required": []any{"host", "prefix"}}, "paths[].host": {"pattern": exactHost.String()}, "paths[].prefix": {"pattern": pathPrefix.String()},
 			"secrets[]": {"pattern": objectGrant.String()}, "backends[]": {"pattern": backendGrant.String()},
+			"infrastructure.labels[]": {"pattern": metadataGrant.String()}, "infrastructure.annotations[]": {"pattern": metadataGrant.String()},
 		},
 		whole:   []any{rule(`!self.metadata.name.contains('.')`, "the name of a Tenant must not contain a dot, because it is part of a Rego package name")},
 		columns: outcome(column("Owner", ".spec.owner"), column("Namespaces", ".spec.namespaces"))},

@@ -16,11 +16,12 @@ import (
 
 // The formats of a Tenant's fields. The CRD uses the same expressions.
 var (
-	exactHost    = regexp.MustCompile(`^[a-z0-9_-]+([.][a-z0-9_-]+)*$`)
-	pathPrefix   = regexp.MustCompile(`^(/[.]?[A-Za-z0-9_~-][A-Za-z0-9_.~-]*)+/?$`)
-	backendGrant = regexp.MustCompile(objectGrant.String() + `|^[0-9a-f.:]+/[0-9]{1,3}$|` + nameGrant.String())
-	nameGrant    = regexp.MustCompile(`^([*]|[a-z0-9_-]+)([.][a-z0-9_-]+)*[.][a-z0-9_-]*[a-z][a-z0-9_-]*$`)
-	objectGrant  = regexp.MustCompile(`^[a-z0-9-]+/([*]|[a-z0-9.-]+)$`)
+	exactHost     = regexp.MustCompile(`^[a-z0-9_-]+([.][a-z0-9_-]+)*$`)
+	pathPrefix    = regexp.MustCompile(`^(/[.]?[A-Za-z0-9_~-][A-Za-z0-9_.~-]*)+/?$`)
+	backendGrant  = regexp.MustCompile(objectGrant.String() + `|^[0-9a-f.:]+/[0-9]{1,3}$|` + nameGrant.String())
+	nameGrant     = regexp.MustCompile(`^([*]|[a-z0-9_-]+)([.][a-z0-9_-]+)*[.][a-z0-9_-]*[a-z][a-z0-9_-]*$`)
+	metadataGrant = regexp.MustCompile(`^([*]|[A-Za-z0-9][A-Za-z0-9._/-]*([*]|=.*)?)$`)
+	objectGrant   = regexp.MustCompile(`^[a-z0-9-]+/([*]|[a-z0-9.-]+)$`)
 )
 
 func validHost(h string) bool {
@@ -62,6 +63,13 @@ func (w *World) checkGrants(t *Tenant) {
 	}
 	for i, name := range t.Spec.Backends {
 		check(validBackend(name), "spec.backends[%d]", i, name, "namespace/name, namespace/*, a lower-case DNS name such as api.example.com or *.example.com, or a CIDR range such as 192.0.2.7/32")
+	}
+	const metadata = "a key, key=value, or a prefix followed by *"
+	for i, entry := range t.Spec.Infrastructure.Labels {
+		check(metadataGrant.MatchString(entry), "spec.infrastructure.labels[%d]", i, entry, metadata)
+	}
+	for i, entry := range t.Spec.Infrastructure.Annotations {
+		check(metadataGrant.MatchString(entry), "spec.infrastructure.annotations[%d]", i, entry, metadata)
 	}
 	for i, port := range t.Spec.Ports {
 		check(validPort(port), "spec.ports[%d]", i, port, "a port from 1 to 65535")
@@ -166,7 +174,7 @@ func (t *Tenancy) checkLimits(one *Tenant) {
 	}
 }
 
-// Grants returns the grants that the compiler enforces, or nil if there are no tenants.
+// Grants returns the grants that the compiler enforces, or nil if there are no tenants and the mode is not strict.
 func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenancy.Grants {
 	var tenants, reservations []*tenancy.Tenant
 	for _, one := range t.All() {
@@ -175,7 +183,8 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 			return !exactHost.MatchString(strings.TrimPrefix(host, "*."))
 		})
 		tenants = append(tenants, &tenancy.Tenant{Name: one.Object.Name, Namespaces: t.Namespaces(one.Object.Name), Hosts: slices.Compact(hosts),
-			Paths: s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits})
+			Paths: s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits,
+			Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
 		reserved := one.reserved
 		reserved.Name, reserved.Hosts = one.Object.Name, filter(reserved.Hosts, func(host string) bool {
 			owner, _ := t.holder(host)
@@ -183,7 +192,7 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 		})
 		reservations = append(reservations, &reserved)
 	}
-	if len(tenants) == 0 {
+	if len(tenants) == 0 && mode != tenancy.Strict {
 		return nil
 	}
 	// A reservation is a tenant without namespaces. It comes first, so that a grant replaces it.

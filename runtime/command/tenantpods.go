@@ -13,8 +13,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
-// hasTenants reports whether the snapshot or --policies has a Tenant, readable or not.
+// hasTenants reports whether the snapshot or --policies has a Tenant, readable or not. The strict mode isolates namespaces even without one.
 func (a *app) hasTenants(s *snapshot.Snapshot) bool {
+	if tenancy.Mode(a.settings.Tenancy) == tenancy.Strict {
+		return true
+	}
 	if a.rules != nil {
 		if supply := a.rules(); supply != nil && slices.ContainsFunc(supply.Objects, func(o *snapshot.Object) bool { return o.GroupKind() == policy.KindTenant }) {
 			return true
@@ -32,7 +35,7 @@ func (a *app) withPods(s gateway.Source, cluster *kube.Source, log *slog.Logger)
 	if cluster == nil || a.settings.SingleNamespace {
 		return s
 	}
-	return &podHold{Source: s, cluster: cluster, hasTenants: a.hasTenants, enforced: tenancy.Mode(a.settings.Tenancy) == tenancy.Enforce, log: log}
+	return &podHold{Source: s, cluster: cluster, hasTenants: a.hasTenants, enforced: tenancy.Mode(a.settings.Tenancy) != tenancy.Warn, log: log}
 }
 
 // podHold starts the watch of Pods when it sees a Tenant. It keeps a new process unready until they are listed, because tenants'

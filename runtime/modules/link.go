@@ -159,7 +159,7 @@ func decodeNode(i abi.Item, was node, origins []ir.Origin, kept bool) (node, err
 		}
 		former := map[string]*ir.Route{}
 		if was.host != nil {
-			origins, v.Listener = was.host.Origins, was.host.Listener
+			origins, v.Listener, v.PortOwner = was.host.Origins, was.host.Listener, was.host.PortOwner
 			for _, r := range was.host.Routes {
 				if former[r.Name] == nil {
 					former[r.Name] = r

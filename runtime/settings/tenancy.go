@@ -1,6 +1,6 @@
 package settings
 
 func init() {
-	register(choice("tenancy", "enforce", "Tenant isolation mode. With warn, objects that exceed their grant are reported and still served.",
-		[]string{"enforce", "warn"}, func(s *Settings) *string { return &s.Tenancy }))
+	register(choice("tenancy", "enforce", "Tenant isolation mode. With warn, objects that exceed their grant are reported and still served. With strict, a namespace without a Tenant has no grants, and a load balancer needs a grant.",
+		[]string{"enforce", "warn", "strict"}, func(s *Settings) *string { return &s.Tenancy }))
 }

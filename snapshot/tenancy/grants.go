@@ -21,6 +21,8 @@ const (
 	Enforce Mode = "enforce"
 	// Warn reports the object and compiles it unchanged.
 	Warn Mode = "warn"
+	// Strict is like Enforce. In addition, a namespace without a Tenant has no grants, and a load balancer needs a grant.
+	Strict Mode = "strict"
 )
 
 // Path delegates a part of a shared host to a tenant.
@@ -31,8 +33,29 @@ type Path struct {
 	Prefix string `json:"prefix"`
 }
 
+// Infrastructure is the grant for the Services of a tenant's Gateways.
+type Infrastructure struct {
+	// LoadBalancer allows a Gateway to have its own Service in the Strict mode.
+	LoadBalancer bool `json:"loadBalancer,omitzero"`
+	// Labels and Annotations are patterns for Lists.
+	Labels      []string `json:"labels,omitzero"`
+	Annotations []string `json:"annotations,omitzero"`
+}
+
+// Lists reports whether a label or annotation matches one of the patterns, which have the forms "key", "key=value" and "prefix*".
+func Lists(patterns []string, key, value string) bool {
+	return slices.ContainsFunc(patterns, func(pattern string) bool {
+		if k, v, ok := strings.Cut(pattern, "="); ok {
+			return k == key && v == value
+		}
+		prefix, wildcard := strings.CutSuffix(pattern, "*")
+		return pattern == key || wildcard && strings.HasPrefix(key, prefix)
+	})
+}
+
 // Tenant is the grant of one tenant. Its namespaces, hosts, paths and ports do not overlap with another tenant's.
 type Tenant struct {
+	// Name is "" for the empty grant that namespaces without a Tenant have in the Strict mode.
 	Name       string
 	Namespaces []string
 	// Hosts are exact names or "*.suffix".
@@ -44,7 +67,16 @@ type Tenant struct {
 	// and DNS names that are exact or "*.suffix".
 	Secrets, Backends []string
 	// Limits are the maximum numbers of objects by kind.
-	Limits map[string]int
+	Limits         map[string]int
+	Infrastructure Infrastructure
+}
+
+// String names the tenant in a message.
+func (t *Tenant) String() string {
+	if t.Name == "" {
+		return "a namespace without a Tenant"
+	}
+	return "tenant " + t.Name
 }
 
 // AllowsAddress reports whether a CIDR range in Backends contains the address.
@@ -55,7 +87,7 @@ func (t *Tenant) AllowsAddress(address netip.Addr) bool {
 	})
 }
 
-// Owner is the authority of a namespace. The zero value is that of an unassigned namespace.
+// Owner is the authority of a namespace. The zero value is that of an unassigned namespace, except in the Strict mode.
 type Owner struct {
 	Platform bool
 	Tenant   *Tenant
@@ -75,6 +107,8 @@ type Grants struct {
 	ports  map[int]*Tenant
 	// granted holds the namespaces of the Services in Backends.
 	granted map[string]bool
+	// unassigned is the owner of the namespaces that owners lacks.
+	unassigned Owner
 }
 
 // New returns the grants of the tenants. A platform namespace keeps its authority even if a tenant lists it.
@@ -102,15 +136,23 @@ func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
 	for _, namespace := range append([]string{""}, platformNamespaces...) {
 		g.owners[namespace] = Owner{Platform: true}
 	}
+	if mode == Strict {
+		g.unassigned.Tenant = &Tenant{}
+	}
 	g.Reserved = slices.Sorted(maps.Keys(g.hosts))
 	return g
 }
 
 // Enforced reports whether there are tenants and they are isolated. g may be nil.
-func (g *Grants) Enforced() bool { return g != nil && g.Mode == Enforce }
+func (g *Grants) Enforced() bool { return g != nil && (g.Mode == Enforce || g.Mode == Strict) }
 
 // Owner returns the authority of a namespace.
-func (g *Grants) Owner(namespace string) Owner { return g.owners[namespace] }
+func (g *Grants) Owner(namespace string) Owner {
+	if owner, ok := g.owners[namespace]; ok {
+		return owner
+	}
+	return g.unassigned
+}
 
 // Mentions reports whether the namespace belongs to the platform or to a tenant, or has a Service that is granted to a tenant.
 func (g *Grants) Mentions(namespace string) bool {

@@ -70,7 +70,10 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 	}
 	f := &ir.SectionFragment{Origin: l.o, Name: sectionName(p.of, spec.Name), Listener: string(spec.Name), At: p.path, Addresses: g.addresses, Port: uint32(max(spec.Port, 0)), Apart: l.f.addresses.IsValid(), Hostname: p.hostname}
 	f.Service, f.BindPort = g.service, l.mapping(g, spec).BindPort
-	f.UDP = spec.Protocol == gw.UDPProtocolType
+	f.Gateway, f.UDP = g.object.Ref, spec.Protocol == gw.UDPProtocolType
+	if validation, _ := g.frontend(spec.Port); validation != nil {
+		f.Demanding = spec.Protocol == gw.HTTPSProtocolType && validation.Mode != gw.AllowInsecureFallback
+	}
 	frame := l.f.emissary.Frame(l.o, l.v)
 	f.BufferLimit, f.TCPAccessLogs = frame.BufferLimit, frame.TCPAccessLogs
 	f.TCPStatPrefix = fmt.Sprintf("ingress_%s_%d", strings.ToLower(string(spec.Protocol)), spec.Port)
@@ -111,6 +114,11 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 	}
 	if x.accepted.stands() || x.accepted.reason == string(gw.ListenerReasonNoValidCACertificate) {
 		x.fragment = f
+	}
+	if x.fragment == nil || !g.accepted.stands() {
+		rejected := *f
+		rejected.TLS = nil // its Secrets are not in the program
+		l.out.RejectedSections = append(l.out.RejectedSections, &rejected)
 	}
 	conflict := no(string(gw.ListenerConditionConflicted), string(gw.ListenerReasonNoConflicts), "the listener has no conflicts")
 	if !p.clash.stands() {

@@ -72,3 +72,10 @@ type LoadBalancer struct {
 	Policy string
 	Hash   []HashPolicy
 }
+
+// PortOwner is the Host, Gateway or ListenerSet whose guards apply to a tenant's host on the same port.
+type PortOwner struct {
+	Object Origin
+	// Listener is "" if only the guards of the whole object apply.
+	Listener string
+}

@@ -15,6 +15,8 @@ type Fragments struct {
 	Routes    []*RouteFragment
 	TCPRoutes []*TCPRouteFragment
 	Closures  []Closure
+	// RejectedSections are the listeners that are not served. Their guards still apply to tenants' listeners on the port.
+	RejectedSections []*SectionFragment `json:"-"`
 	// Policy is set for a RoutePolicy, and Attachments are those of its targetRefs. The compiler adds fragments with the attachments
 	// that follow from annotations and selectors.
 	Policy      *RoutePolicy `json:"-"`
@@ -129,6 +131,10 @@ type SectionFragment struct {
 	Name string
 	// Listener is its name in the status of the object, At the field of the object that findings are about.
 	Listener, At string
+	// Gateway is Origin, or the parent of a ListenerSet.
+	Gateway Origin `json:"-"`
+	// Demanding is set if clients must present a valid certificate, even while the section is closed.
+	Demanding bool `json:"-"`
 	// Addresses are the ones that it is served on; it may be on several.
 	Addresses []string
 	Port      uint32

@@ -234,6 +234,8 @@ type VirtualHost struct {
 	HTTP3Port uint32 `json:"http3Port,omitempty"`
 	// Listener names the listener of the Gateway or ListenerSet in Origins.
 	Listener string `json:"-"`
+	// PortOwner is set for a tenant's host that inherits the guards of the port.
+	PortOwner PortOwner `json:"-"`
 	// Origins are the Host objects.
 	Origins []Origin `json:"origins,omitempty"`
 }

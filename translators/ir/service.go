@@ -20,6 +20,8 @@ type GatewayService struct {
 	// Addresses are the IP addresses that the Gateway requests.
 	Addresses           []string
 	Labels, Annotations map[string]string
+	// Ungranted holds the annotations that the Gateway requests and its Tenant does not grant.
+	Ungranted map[string]string `json:",omitempty"`
 }
 
 // PortMapping maps a public port to the port that Envoy binds.

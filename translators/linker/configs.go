@@ -52,7 +52,7 @@ func (l *Linker) fill(p *configPlan, last *ir.RouteConfig) *ir.RouteConfig {
 func (l *Linker) virtualHost(h *hostPlan, allPorts bool, had map[string]*ir.VirtualHost) *ir.VirtualHost {
 	slices.Sort(h.domains)
 	slices.SortFunc(h.origins, ir.Origin.Compare)
-	v := ir.VirtualHost{Name: h.domains[0], Domains: h.domains, HTTP3Port: h.http3, Listener: h.listener, Origins: h.origins}
+	v := ir.VirtualHost{Name: h.domains[0], Domains: h.domains, HTTP3Port: h.http3, Listener: h.listener, PortOwner: h.portOwner, Origins: h.origins}
 	switch {
 	case h.fixed == nil:
 		v.Routes = h.set.under(h.prelude, &l.routes.variants)
@@ -68,7 +68,7 @@ func (l *Linker) virtualHost(h *hostPlan, allPorts bool, had map[string]*ir.Virt
 	if len(h.refuses) > 0 {
 		v.Routes = slices.Concat(h.refuses, v.Routes)
 	}
-	if was := had[v.Name]; was != nil && was.HTTP3Port == v.HTTP3Port && was.Listener == v.Listener &&
+	if was := had[v.Name]; was != nil && was.HTTP3Port == v.HTTP3Port && was.Listener == v.Listener && was.PortOwner == v.PortOwner &&
 		slices.Equal(was.Domains, v.Domains) && slices.Equal(was.Origins, v.Origins) && sameRoutes(was.Routes, v.Routes) {
 		return was
 	}

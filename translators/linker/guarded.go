@@ -12,10 +12,14 @@ import (
 
 func targetsHost(a ir.Attachment) bool { return a.Target.Kind == "Host" }
 
+func targetsParent(a ir.Attachment) bool {
+	return targetsHost(a) || a.Target.Kind == "Gateway" || a.Target.Kind == "ListenerSet"
+}
+
 func (l *Linker) trackHostPolicy(ref snapshot.Ref, old, now []ir.Attachment) {
-	if slices.ContainsFunc(now, targetsHost) {
+	if slices.ContainsFunc(now, targetsParent) {
 		l.hostPolicies[ref], l.topologyDirty = now, true
-	} else if slices.ContainsFunc(old, targetsHost) {
+	} else if slices.ContainsFunc(old, targetsParent) {
 		delete(l.hostPolicies, ref)
 		l.topologyDirty = true
 	}

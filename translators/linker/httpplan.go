@@ -232,7 +232,7 @@ func (p *httpPlan) addHost(plan *configPlan, h *ir.HostFragment, tls bool) {
 	} else if h.Closed != "" {
 		set, pre, fixed = nil, preludeNone, closed
 	}
-	key := shared{set, pre, fixed, 0, p.topology.targeted.separate(h)}
+	key := shared{set, pre, fixed, 0, p.topology.targeted.separate(h), p.portOwner(h)}
 	if tls && fixed == nil {
 		key.http3 = p.advertised(h)
 	}
@@ -241,7 +241,7 @@ func (p *httpPlan) addHost(plan *configPlan, h *ir.HostFragment, tls bool) {
 		have.addOrigin(h)
 		return
 	}
-	n := &hostPlan{domains: []string{h.Domain}, set: set, prelude: pre, fixed: fixed, http3: key.http3}
+	n := &hostPlan{domains: []string{h.Domain}, set: set, prelude: pre, fixed: fixed, http3: key.http3, portOwner: key.portOwner}
 	n.addOrigin(h)
 	plan.hosts = append(plan.hosts, n)
 	if plan.shared == nil {

@@ -37,7 +37,7 @@ type Linker struct {
 	bootstrap     *ir.Bootstrap
 	linked        int
 	grants        *tenancy.Grants
-	// hostPolicies holds the attachments of the RoutePolicies that target a Host.
+	// hostPolicies holds the attachments of the RoutePolicies that target a Host, Gateway or ListenerSet.
 	hostPolicies map[snapshot.Ref][]ir.Attachment
 }
 
@@ -171,7 +171,7 @@ func (l *Linker) apply(c Change) {
 }
 
 func isStructural(f *ir.Fragments) bool {
-	return len(f.Listeners)+len(f.Hosts)+len(f.TCPRoutes)+len(f.Sections) > 0
+	return len(f.Listeners)+len(f.Hosts)+len(f.TCPRoutes)+len(f.Sections)+len(f.RejectedSections) > 0
 }
 
 // join applies the changes to clusters, secrets and endpoint requests. Routes and listeners do not depend on them.

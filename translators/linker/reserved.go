@@ -76,10 +76,10 @@ func ownerAndRivals(trusted, wildcards []*ir.HostFragment, name string) (owner *
 	})
 }
 
-func filter(hosts []*ir.HostFragment, keep func(*ir.HostFragment) bool) (out []*ir.HostFragment) {
-	for _, h := range hosts {
-		if keep(h) {
-			out = append(out, h)
+func filter[T any](list []T, keep func(T) bool) (out []T) {
+	for _, item := range list {
+		if keep(item) {
+			out = append(out, item)
 		}
 	}
 	return out

@@ -18,6 +18,8 @@ type sectionPlan struct {
 	topology *topology
 	out      *ir.Listener
 	sections []*ir.SectionFragment
+	// portOwners has the names of tenants' sections that inherit guards.
+	portOwners map[string]ir.PortOwner
 }
 
 // planSections makes the listeners of all sections. used notes the route sets that stand.
@@ -59,6 +61,9 @@ func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[
 	}
 	for _, p := range plans {
 		p.settleSettings()
+	}
+	l.guardTenantSections(plans)
+	for _, p := range plans {
 		p.planTLS(used)
 		p.planClear(used)
 		for _, s := range p.sections {
@@ -191,7 +196,7 @@ func (p *sectionPlan) addDomains(plan *configPlan, s *ir.SectionFragment, used m
 			used[set] = true
 			p.topology.sets = append(p.topology.sets, set)
 		}
-		h := &hostPlan{domains: []string{d}, set: set, listener: s.Listener}
+		h := &hostPlan{domains: []string{d}, set: set, listener: s.Listener, portOwner: p.portOwners[s.Name]}
 		if s.Origin != nil {
 			h.origins = []ir.Origin{s.Origin.Ref}
 		}

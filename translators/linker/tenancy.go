@@ -11,6 +11,8 @@ import (
 //   - A real host does not remove the default hosts of other tenants.
 //   - A wildcard host or section of a namespace without a Tenant does not receive a tenant's host.
 //   - HTTPRoutes and GRPCRoutes compete for a host only within one tenant.
+//
+// A tenant's host or section also inherits the guards of the port that it shares with the platform.
 func (l *Linker) SetGrants(g *tenancy.Grants) {
 	l.grants, l.topologyDirty = g, true
 }

@@ -34,6 +34,9 @@ type topology struct {
 
 	refusedRoutes []RouteRefusal
 	targeted      targetedHosts
+	// parentGuards is nil without tenants. portHosts is nil for a listener on which no Host of the platform has guards.
+	parentGuards parentGuards
+	portHosts    map[*ir.ListenerFragment]platformHosts
 }
 
 // configPlan is one route configuration before its routes are filled in.
@@ -56,7 +59,8 @@ type shared struct {
 	fixed   *ir.Route
 	http3   uint32
 	// separate is set for a Host with a RoutePolicy.
-	separate *snapshot.Object
+	separate  *snapshot.Object
+	portOwner ir.PortOwner
 }
 
 // hostPlan is one virtual host: the hosts that share a route set and a prelude.
@@ -73,13 +77,14 @@ type hostPlan struct {
 	// http3 is the port on which clients are told to find HTTP/3; 0 for none.
 	http3 uint32
 	// listener is the name of a Gateway's listener.
-	listener string
+	listener  string
+	portOwner ir.PortOwner
 }
 
 func (l *Linker) rebuildTopology() {
 	old := l.topology
 	t := topology{setOf: map[string]*routeSet{}, proxied: map[*ir.TCPRouteFragment]bool{}, idle: map[snapshot.Ref]bool{}}
-	t.targeted = l.targetedHosts()
+	t.targeted, t.parentGuards, t.portHosts = l.targetedHosts(), l.parentGuards(), map[*ir.ListenerFragment]platformHosts{}
 	hosts, fallbacks := l.activeHosts()
 	listeners := l.activeListeners(&t)
 	t.claims = listeners
@@ -97,6 +102,8 @@ func (l *Linker) rebuildTopology() {
 		for _, h := range settled[i] {
 			standing[h] = true
 		}
+		t.portHosts[lf] = l.platformHosts(&t, lf, hosts)
+		settled[i], tlsOnly[i] = l.guardTenantHosts(&t, lf, settled[i]), l.guardTenantHosts(&t, lf, tlsOnly[i])
 	}
 	t.planQUIC(listeners, settled)
 	l.assignSets(&t, slices.DeleteFunc(slices.Concat(hosts, fallbacks, shields), func(h *ir.HostFragment) bool { return (bound[h] || h.Fallback) && !standing[h] }), old.setOf, tcp)
@@ -249,7 +256,7 @@ func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached, 
 	var takesAll bool
 	var takenNames map[string]bool
 	if !lf.UDP {
-		takesAll, takenNames = l.attachTCP(t, lf, out, attached, tcp)
+		takesAll, takenNames = l.attachTCP(t, lf, out, attached, l.withoutGuardBypasses(t, lf, tcp))
 	}
 	if lf.HTTP {
 		p := &httpPlan{linker: l, topology: t, listener: lf, out: out, hosts: attached, tcpNames: takenNames}

@@ -15,14 +15,23 @@ import (
 type level uint8
 
 const (
-	levelNamespace level = iota // the platform selects the route's namespace or tenant
-	levelGateway                // of a ListenerSet
-	levelHost                   // a Host, Gateway or ListenerSet
+	levelPortGateway level = iota // the first three are those of the owner of a tenant's port
+	levelPortHost
+	levelPortListener
+	levelNamespace // the platform selects the route's namespace or tenant
+	levelGateway   // of a ListenerSet
+	levelHost      // a Host, Gateway or ListenerSet
 	levelListener
 	levelSelector // a selector in the route's namespace
 	levelSplit    // another member of the route's canary group; only its guards apply
 	levelRoute
 	levelRule
+)
+
+// The levels of a server's Gateway, host and listener.
+var (
+	portLevels = [3]level{levelPortGateway, levelPortHost, levelPortListener}
+	ownLevels  = [3]level{levelGateway, levelHost, levelListener}
 )
 
 // layer is a policy that applies to a route. In a list of layers, later settings override earlier ones.
@@ -31,41 +40,62 @@ type layer struct {
 	level level
 }
 
-// parent names the objects that serve a virtual host. It is the zero value if they have no policies.
+// guardsOnly reports whether the policy's traffic settings do not apply.
+func (l layer) guardsOnly() bool { return l.level <= levelPortListener || l.level == levelSplit }
+
+// parent names the objects whose policies apply to a whole virtual host. It is the zero value if they have no policies.
 type parent struct {
+	own, portOwner server
+}
+
+// server is a Host, or a listener of a Gateway or ListenerSet.
+type server struct {
 	gateway, host *snapshot.Object
 	listener      string
 }
 
-func (p *pass) parentOf(h *ir.VirtualHost) parent {
+func (p *pass) parentOf(h *ir.VirtualHost) (out parent) {
+	if h.PortOwner != (ir.PortOwner{}) {
+		out.portOwner = p.server(h.PortOwner.Object, h.PortOwner.Listener)
+	}
 	// The linker gives a targeted Host its own virtual host. An Ingress also defines hosts, but is not a parent.
-	if len(h.Origins) == 0 || h.Listener == "" && (h.Origins[0].GroupKind() != v3alpha1.KindHost || p.byTarget[h.Origins[0]] == nil) {
-		return parent{}
-	}
-	out := parent{host: p.get(h.Origins[0]), listener: h.Listener}
-	if out.host == nil {
-		return parent{}
-	}
-	if spec, ok := out.host.Spec.(*gw.ListenerSetSpec); ok {
-		out.gateway = p.get(gatewayapi.ParentGateway(out.host, spec))
-	}
-	if len(p.inheritedLayers(out)) == 0 {
-		return parent{}
+	if len(h.Origins) > 0 && (h.Listener != "" || h.Origins[0].GroupKind() == v3alpha1.KindHost && p.byTarget[h.Origins[0]] != nil) {
+		out.own = p.server(h.Origins[0], h.Listener)
 	}
 	return out
 }
 
-func (p *pass) inheritedLayers(from parent) (layers []layer) {
+// server returns the zero value for an object without policies.
+func (p *pass) server(ref snapshot.Ref, listener string) server {
+	out := server{host: p.get(ref), listener: listener}
+	if out.host == nil {
+		return server{}
+	}
+	if spec, ok := out.host.Spec.(*gw.ListenerSetSpec); ok {
+		out.gateway = p.get(gatewayapi.ParentGateway(out.host, spec))
+	}
+	if len(p.serverLayers(nil, out, ownLevels)) == 0 {
+		return server{}
+	}
+	return out
+}
+
+func (p *pass) inheritedLayers(from parent) []layer {
+	return slices.Clip(p.serverLayers(p.serverLayers(nil, from.portOwner, portLevels), from.own, ownLevels))
+}
+
+// serverLayers appends the policies of the Gateway, the host and the listener.
+func (p *pass) serverLayers(layers []layer, from server, levels [3]level) []layer {
 	if from.gateway != nil {
-		layers = appendLayers(layers, p.byTarget[from.gateway.Ref], "", levelGateway)
+		layers = appendLayers(layers, p.byTarget[from.gateway.Ref], "", levels[0])
 	}
 	if from.host != nil {
-		layers = appendLayers(layers, p.byTarget[from.host.Ref], "", levelHost)
+		layers = appendLayers(layers, p.byTarget[from.host.Ref], "", levels[1])
 	}
 	if from.listener != "" {
-		layers = appendLayers(layers, p.byTarget[from.host.Ref], from.listener, levelListener)
+		layers = appendLayers(layers, p.byTarget[from.host.Ref], from.listener, levels[2])
 	}
-	return slices.Clip(layers)
+	return layers
 }
 
 func appendLayers(layers []layer, attachments []ir.Attachment, section string, at level) []layer {

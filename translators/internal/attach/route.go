@@ -53,7 +53,7 @@ func withGuards(r *ir.Route, layers []layer) *attachedRoute {
 // policiesOf returns either the closed policies of the layers or the others.
 func policiesOf(layers []layer, closed bool) (refs []ir.Origin) {
 	for _, l := range layers {
-		if l.Closed == closed && (l.level != levelSplit || l.Restricts()) && !slices.Contains(refs, l.Origin.Ref) {
+		if l.Closed == closed && (!l.guardsOnly() || l.Restricts()) && !slices.Contains(refs, l.Origin.Ref) {
 			refs = append(refs, l.Origin.Ref)
 		}
 	}
@@ -125,7 +125,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 	var s ir.TrafficSettings
 	var parents []layer
 	for _, l := range a.layers {
-		if l.Settings == (ir.TrafficSettings{}) || l.level == levelSplit || l.Namespaces != nil && !slices.Contains(l.Namespaces, r.Origins[0].Namespace) {
+		if l.Settings == (ir.TrafficSettings{}) || l.guardsOnly() || l.Namespaces != nil && !slices.Contains(l.Namespaces, r.Origins[0].Namespace) {
 			continue
 		}
 		if s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings)); l.level < levelSplit {

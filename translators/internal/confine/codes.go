@@ -10,7 +10,7 @@ var (
 		"A route's match or a wildcard Host includes hosts or paths of other owners. It serves only the rest.",
 		"Name the intended host and path to remove this diagnostic.")
 	codePort = snapshot.Forbidden.Code("CH-TENANT-003", "Port outside the grant",
-		"The object needs a port, address or listener that belongs to the platform or to another tenant, or that is not granted.",
+		"The object needs a port, address, load balancer or listener that belongs to the platform or to another tenant, or that is not granted.",
 		"Attach to a listener of the platform, or add a free port to spec.ports of the Tenant.")
 	codeGatewayWide = snapshot.Forbidden.Code("CH-TENANT-004", "Gateway-wide object in a tenant's namespace",
 		"A Module, AuthService, RateLimitService, LogService or TracingService affects all hosts, so a tenant cannot set it.",
@@ -33,4 +33,7 @@ var (
 	codeUnchecked = snapshot.Notice.Code("CH-TENANT-011", "Cannot check a tenant's endpoints",
 		"Chancery cannot list Pods, or a tenant's route names a Service that does not exist or that --label-selector hides.",
 		"Allow Chancery to list and watch Pods, or create or label the Service.")
+	codeInfrastructure = snapshot.Notice.Code("CH-TENANT-013", "Service label or annotation outside the grant",
+		"A tenant's Gateway has a label or annotation in spec.infrastructure that its Tenant does not grant. It is not copied to the Gateway's Service.",
+		"Remove the entry, or add its key to spec.infrastructure of the Tenant.")
 )

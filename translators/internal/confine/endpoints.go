@@ -180,7 +180,7 @@ func (f EndpointFilter) violation(slice *snapshot.Object, address netip.Addr) vi
 		source = "the tenant's ConsulResolver"
 	}
 	return violation{code: codeEndpoint,
-		message: fmt.Sprintf("endpoint %s from %s receives no traffic: it is not granted to tenant %s, and is not known to be one of its Pods", address, source, f.tenant.Name),
+		message: fmt.Sprintf("endpoint %s from %s receives no traffic: it is not granted to %s, and is not known to be one of its Pods", address, source, f.tenant),
 		help: fmt.Sprintf("remove the endpoint, or extend spec.backends of the Tenant: with NAMESPACE/* for another namespace's Pod, "+
 			"or with %q for a hostNetwork Pod or a server outside the cluster", singleAddress(address))}
 }

@@ -49,6 +49,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 	out.Hosts, out.Routes, out.TCPRoutes, out.Diagnostics = nil, nil, nil, slices.Clip(f.Diagnostics)
 	c.checkReferences(f)
 	c.confineAttachments()
+	c.confineService()
 	for _, h := range f.Hosts {
 		c.addHost(h)
 	}
@@ -71,6 +72,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 	out.Closures = s.closures(f.Closures)
 	if c.owner.Tenant != nil {
 		out.Listeners = c.listeners(f.Listeners)
+		c.separateClusters()
 	}
 	if c.first != nil || c.inherited != nil {
 		c.prune()

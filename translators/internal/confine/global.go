@@ -1,6 +1,7 @@
 package confine
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -68,6 +69,8 @@ func (s *Stage) tenantsWithHosts(v *snapshot.View) map[*tenancy.Tenant]bool {
 	for _, d := range v.Refusals(v3alpha1.KindHost) {
 		out[s.grants.Owner(d.Object.Namespace).Tenant] = true
 	}
+	// In the strict mode, the Hosts of a namespace without a Tenant are rejected.
+	maps.DeleteFunc(out, func(t *tenancy.Tenant, _ bool) bool { return t != nil && t.Name == "" })
 	return out
 }
 

@@ -25,7 +25,7 @@ func (s *Stage) IgnoredGuards(given *snapshot.Snapshot, p *ir.Program) (closures
 			origin.Namespace = parentNamespace
 		}
 		t := s.grants.Owner(origin.Namespace).Tenant
-		if t == nil || o.Spec != nil && !s.serves(given, o) {
+		if t == nil || len(t.Namespaces) == 0 || o.Spec != nil && !s.serves(given, o) {
 			return
 		}
 		for _, guard := range emissary.RequestedGuards(o) {

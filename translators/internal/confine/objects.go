@@ -159,14 +159,14 @@ func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared
 		return &violation{tenancy.CodeParentDenied, "", fmt.Sprintf("a policy denied %s, which defines this object", root.Ref), "fix " + root.Ref.String()}
 	case owner.Tenant != nil && tenancy.GatewayWide(o.GroupKind()) && s.serves(s.in, o):
 		return &violation{codeGatewayWide, "metadata.namespace",
-			fmt.Sprintf("tenant %s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant.Name, o.Kind), "move it to a platform namespace"}
+			fmt.Sprintf("%s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant, o.Kind), "move it to a platform namespace"}
 	}
 	for _, wanted := range socketsOf(o) {
 		if v := s.checkSocket(owner, wanted, shared); v != nil && s.serves(s.in, o) {
 			return v
 		}
 	}
-	return nil
+	return s.checkLoadBalancer(owner, o)
 }
 
 // violation is a claim outside a grant.
@@ -184,12 +184,18 @@ func limitViolation(t *tenancy.Tenant, kind string) *violation {
 		"delete an older object, or raise spec.limits of the Tenant"}
 }
 
-const assignHelp = "add the namespace to the Tenant or to --policy-namespaces"
+const (
+	assignHelp = "add the namespace to the Tenant or to --policy-namespaces"
+	noTenant   = "this namespace has no Tenant, so it has no grants with --tenancy=strict"
+	createHelp = "create a Tenant for the namespace, or add it to --policy-namespaces"
+)
 
 func (s *Stage) hostViolation(owner tenancy.Owner, path, host string) *violation {
 	switch tenant, reserved := s.grants.Host(host); {
 	case owner.Tenant == nil:
 		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), assignHelp}
+	case owner.Tenant.Name == "":
+		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: %s", host, noTenant), createHelp}
 	case len(owner.Tenant.Hosts)+len(owner.Tenant.Paths) == 0:
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: tenant %s has no hosts or paths, so it serves no HTTP routes", host, owner.Tenant.Name),
 			"list the tenant's host names in spec.hosts of the Tenant, or its prefixes in spec.paths; --tenancy=warn serves the routes until then"}

@@ -44,7 +44,7 @@ func (r referrer) allows(to snapshot.Ref, list []string) bool {
 
 func (r referrer) forbid(to snapshot.Ref, field string) *violation {
 	grant := strings.TrimPrefix(to.Namespace+"/"+to.Name, "/")
-	return &violation{code: codeReference, message: fmt.Sprintf("%s %s is not granted to tenant %s", to.Kind, grant, r.tenant.Name),
+	return &violation{code: codeReference, message: fmt.Sprintf("%s %s is not granted to %s", to.Kind, grant, r.tenant),
 		help: fmt.Sprintf("add %q to %s of the Tenant", grant, field)}
 }
 

@@ -92,7 +92,7 @@ func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared []socket)
 		return s.hostViolation(owner, wanted.hostPath, wanted.host)
 	}
 	if owner.Tenant != nil && wanted.addressed && isGatewayAPI(wanted.object) {
-		return &violation{codePort, "spec.addresses", fmt.Sprintf("tenant %s cannot choose the addresses of a Gateway", owner.Tenant.Name), "remove spec.addresses"}
+		return &violation{codePort, "spec.addresses", fmt.Sprintf("%s cannot choose the addresses of a Gateway", owner.Tenant), "remove spec.addresses"}
 	}
 	granted, joined := s.grants.Port(wanted.port) == owner.Tenant, false
 	for _, other := range shared {
@@ -133,6 +133,9 @@ func readsTLS(spec *v3alpha1.ListenerSpec) bool {
 func portViolation(owner tenancy.Owner, path string, port int) *violation {
 	if owner.Tenant == nil {
 		return &violation{codePort, path, fmt.Sprintf("port %d belongs to a tenant, and this namespace has no Tenant", port), assignHelp}
+	}
+	if owner.Tenant.Name == "" {
+		return &violation{codePort, path, fmt.Sprintf("port %d is not granted: %s", port, noTenant), createHelp}
 	}
 	return &violation{codePort, path, fmt.Sprintf("port %d is not granted to tenant %s", port, owner.Tenant.Name), "add it to spec.ports of the Tenant"}
 }

@@ -16,6 +16,9 @@ import (
 
 // Stage enforces one set of grants and caches its results. It is not safe for concurrent use.
 type Stage struct {
+	// OwnsService reports whether a Gateway gets its own Service. Set it for the strict mode.
+	OwnsService func(*snapshot.Snapshot, *snapshot.Object) bool
+
 	grants *tenancy.Grants
 	// serves reports whether the object is meant for this installation.
 	serves func(*snapshot.Snapshot, *snapshot.Object) bool

@@ -383,6 +383,26 @@ spec:
                         rule: self != '' && self.matches('^([*][.])?[^* /:A-Z]*$')
                   maxItems: 5000
                   type: array
+                infrastructure:
+                  description: Grants for the Services of the tenant's Gateways.
+                  properties:
+                    annotations:
+                      description: Annotations that a Gateway may set in spec.infrastructure, in the same forms.
+                      items:
+                        pattern: ^([*]|[A-Za-z0-9][A-Za-z0-9._/-]*([*]|=.*)?)$
+                        type: string
+                      type: array
+                    labels:
+                      description: 'Labels that a Gateway may set in spec.infrastructure: a key, key=value, or a prefix followed by *.'
+                      items:
+                        pattern: ^([*]|[A-Za-z0-9][A-Za-z0-9._/-]*([*]|=.*)?)$
+                        type: string
+                      type: array
+                    loadBalancer:
+                      description: Whether a Gateway may have its own Service. It is checked only with --tenancy=strict.
+                      type: boolean
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 limits:
                   additionalProperties:
                     minimum: 0

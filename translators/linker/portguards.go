@@ -1,0 +1,268 @@
+package linker
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file keeps tenants from bypassing the platform's guards on a port with a host, section or TCP route of their own.
+
+var codePortGuard = snapshot.Notice.Code("CH-TENANT-012", "Guards of a shared port apply",
+	"A tenant's listener or host shares a port with the platform, and inherits its guards and client certificate check. It is not served if they cannot be applied.",
+	"To serve the name without these guards, use a port from spec.ports of the Tenant, or give the name a platform Host or listener without them.")
+
+// reportPortGuard reports the effect of a port's guards on a tenant's object, and returns whether to enforce it.
+func (l *Linker) reportPortGuard(t *topology, o *snapshot.Object, severity snapshot.Severity, path, message string) bool {
+	if !l.grants.Enforced() {
+		severity, message = snapshot.Warning, "with --tenancy=enforce: "+message
+	}
+	t.findings = append(t.findings, o.About(severity, codePortGuard, path, message, codePortGuard.Cure))
+	return l.grants.Enforced()
+}
+
+func (l *Linker) ofTenant(o *snapshot.Object) bool {
+	return o != nil && l.grants.Owner(o.Namespace).Tenant != nil
+}
+
+// parentGuards holds the RoutePolicies that restrict each Host, Gateway, ListenerSet and listener.
+type parentGuards map[ir.PortOwner][]*ir.RoutePolicy
+
+func (l *Linker) parentGuards() parentGuards {
+	if l.grants == nil {
+		return nil
+	}
+	guards := parentGuards{}
+	for _, attachments := range l.hostPolicies {
+		for _, a := range attachments {
+			if at := (ir.PortOwner{Object: a.Target, Listener: a.Section}); a.Policy.Restricts() {
+				guards[at] = append(guards[at], a.Policy)
+			}
+		}
+	}
+	return guards
+}
+
+// needsHTTP reports whether a policy has a guard that a tenant cannot skip. Rate limits do not count.
+func needsHTTP(p *ir.RoutePolicy) bool {
+	return p.Closed || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool {
+		return !g.Optional && g.Feature != nil && g.Feature.Traits().Guard != ir.GuardRateLimit
+	})
+}
+
+// withClientCheck returns a tenant's TLS settings with the owner's client certificate check. It returns nil if the owner's
+// settings are unusable, or if the tenant trusts another CA, because Envoy has one list of CAs for a filter chain.
+func withClientCheck(own, owner *ir.DownstreamTLS) *ir.DownstreamTLS {
+	if own == nil || owner == nil || own.Validation != "" && own.Validation != owner.Validation {
+		return nil
+	}
+	out := *own
+	out.Validation, out.RequireClientCertificate, out.AcceptUntrusted = owner.Validation, true, false
+	return &out
+}
+
+// platformHosts holds the platform's Hosts of one listener by name, including those that lost their name to an older claim.
+// All wildcards have the key "*".
+type platformHosts map[string][]*ir.HostFragment
+
+// covering returns the Host that would serve the name without the tenant's claim, or nil.
+func (hosts platformHosts) covering(name string) *ir.HostFragment {
+	owner, _ := ownerAndRivals(slices.Concat(hosts[name], hosts["*"]), nil, name)
+	return owner
+}
+
+// platformHosts returns nil if none of the Hosts has a guard.
+func (l *Linker) platformHosts(t *topology, lf *ir.ListenerFragment, all []*ir.HostFragment) platformHosts {
+	if l.grants == nil {
+		return nil
+	}
+	platform, guarded := platformHosts{}, false
+	for _, h := range all {
+		if h.Origin == nil || h.Origin.Kind != "Host" || h.Synthesized || !l.grants.Owner(h.Origin.Namespace).Platform || !bindingTakes(lf.Hosts, h) {
+			continue
+		}
+		key := h.SNI
+		if strings.Contains(key, "*") {
+			key = "*"
+		}
+		platform[key], guarded = append(platform[key], h), guarded || h.Demanding || t.targeted.guarded(h)
+	}
+	if !guarded {
+		return nil
+	}
+	return platform
+}
+
+// guardTenantHosts returns the listener's hosts with the client certificate checks of the platform.
+func (l *Linker) guardTenantHosts(t *topology, lf *ir.ListenerFragment, hosts []*ir.HostFragment) []*ir.HostFragment {
+	platform := t.portHosts[lf]
+	if platform == nil {
+		return hosts
+	}
+	return ir.Replace(hosts, func(h *ir.HostFragment) *ir.HostFragment {
+		owner := platform.covering(h.SNI)
+		if !l.ofTenant(h.Origin) || owner == nil || h.Closed != "" || !owner.Demanding && !t.targeted.guarded(owner) {
+			return h
+		}
+		out, severity := h, snapshot.Info
+		message := fmt.Sprintf("the guards of %s apply to %q on port %d", owner.Origin.Ref, h.SNI, lf.Port)
+		if owner.Demanding {
+			out = new(*h)
+			out.TLS, out.Demanding = withClientCheck(h.TLS, owner.TLS), true
+			if h.Insecure == ir.InsecureRoute {
+				out.Insecure = owner.Insecure
+			}
+			if owner.Closed != "" || h.TLS != nil && out.TLS == nil {
+				message = fmt.Sprintf("%q is closed on port %d, because the client certificate check of %s cannot be applied to it", h.SNI, lf.Port, owner.Origin.Ref)
+				out.Closed, out.TLS, severity = message, nil, snapshot.Warning
+			}
+		}
+		if l.reportPortGuard(t, h.Origin, severity, h.At, message) {
+			return out
+		}
+		return h
+	})
+}
+
+// portOwner returns the platform's Host whose RoutePolicies apply to a tenant's host, or the zero value.
+func (p *httpPlan) portOwner(h *ir.HostFragment) ir.PortOwner {
+	if p.linker.tenantOf(h.Origin) != nil {
+		if owner := p.topology.portHosts[p.listener].covering(h.SNI); owner != nil && p.topology.targeted.guarded(owner) {
+			return ir.PortOwner{Object: owner.Origin.Ref}
+		}
+	}
+	return ir.PortOwner{}
+}
+
+// withoutGuardBypasses removes tenants' TCP routes that would take a server name from a guarded Host of the platform.
+func (l *Linker) withoutGuardBypasses(t *topology, lf *ir.ListenerFragment, tcp []*ir.TCPRouteFragment) []*ir.TCPRouteFragment {
+	platform := t.portHosts[lf]
+	if platform == nil {
+		return tcp
+	}
+	return ir.Replace(tcp, func(f *ir.TCPRouteFragment) *ir.TCPRouteFragment {
+		onListener := f.Section == "" && (f.Port == lf.Port || f.Passthrough && lf.TLS && lf.HTTP)
+		if !onListener || f.SNI == "" || !l.ofTenant(f.Origin) {
+			return f
+		}
+		owner := platform.covering(f.SNI)
+		if owner == nil {
+			return f
+		}
+		bypasses := owner.Demanding && owner.Closed != "" || slices.ContainsFunc(t.parentGuards[ir.PortOwner{Object: owner.Origin.Ref}], needsHTTP)
+		if bypasses && l.reportPortGuard(t, f.Origin, snapshot.Warning, "",
+			fmt.Sprintf("%q is not served on port %d, because the guards of %s cannot be applied to a TCP route", f.SNI, lf.Port, owner.Origin.Ref)) {
+			return nil
+		}
+		return f
+	})
+}
+
+// guardTenantSections gives tenants' sections the guards of their ports.
+func (l *Linker) guardTenantSections(plans []*sectionPlan) {
+	if l.grants == nil {
+		return
+	}
+	isOwner := func(s *ir.SectionFragment) bool {
+		return s.Origin != nil && !s.UDP && !l.ofTenant(s.Origin) && l.grants.Owner(s.Gateway.Namespace).Tenant == nil
+	}
+	rejected := filter(sortedFragments(l, func(f *ir.Fragments) []*ir.SectionFragment { return f.RejectedSections }), isOwner)
+	byPlan, byPort := map[*sectionPlan][]*ir.SectionFragment{}, map[uint32][]*ir.SectionFragment{}
+	for _, p := range plans {
+		for _, s := range p.sections {
+			if isOwner(s) {
+				byPlan[p], byPort[s.Port] = append(byPlan[p], s), append(byPort[s.Port], s)
+			}
+		}
+	}
+	for _, p := range plans {
+		p.portOwners = map[string]ir.PortOwner{}
+		p.sections = ir.Replace(p.sections, func(s *ir.SectionFragment) *ir.SectionFragment {
+			if !l.ofTenant(s.Origin) {
+				return s
+			}
+			others, granted := byPlan[p], l.grants.Port(int(s.Port)) == l.grants.Owner(s.Origin.Namespace).Tenant
+			anyAddress := len(others) == 0 && !granted // the Gateway may use the port only because others do
+			if anyAddress {
+				others = byPort[s.Port]
+			}
+			others = slices.Concat(others, filter(rejected, func(r *ir.SectionFragment) bool {
+				replaced := slices.ContainsFunc(others, func(o *ir.SectionFragment) bool { return o.Hostname == r.Hostname && o.ReadTLS == r.ReadTLS })
+				return r.Port == s.Port && !replaced && (anyAddress || r.Service == s.Service && !r.Apart)
+			}))
+			if owners, covered := l.owningSections(s, others); len(owners) > 0 {
+				return p.guardSection(s, owners, covered)
+			}
+			return s
+		})
+	}
+}
+
+// preferring returns the sections that meet the condition, or all of them if none does.
+func preferring(sections []*ir.SectionFragment, condition func(*ir.SectionFragment) bool) []*ir.SectionFragment {
+	if some := filter(sections, condition); len(some) > 0 {
+		return some
+	}
+	return sections
+}
+
+// owningSections returns the sections that would serve the hostname of a tenant's section without it. There can be one for each
+// address. If no hostname covers the tenant's, covered is false, and all sections of the port count.
+func (l *Linker) owningSections(s *ir.SectionFragment, others []*ir.SectionFragment) (owners []*ir.SectionFragment, covered bool) {
+	others = preferring(others, func(o *ir.SectionFragment) bool { return l.grants.Owner(o.Origin.Namespace).Platform })
+	covering := filter(others, func(o *ir.SectionFragment) bool { return hostname.Covers(o.Hostname, s.Hostname) })
+	if len(covering) == 0 {
+		return preferring(others, func(o *ir.SectionFragment) bool { return o.Gateway == s.Gateway }), false
+	}
+	covering = preferring(covering, func(o *ir.SectionFragment) bool { return o.ReadTLS == s.ReadTLS })
+	narrowest := slices.MaxFunc(covering, func(a, b *ir.SectionFragment) int {
+		return len(strings.TrimPrefix(a.Hostname, "*")) - len(strings.TrimPrefix(b.Hostname, "*"))
+	})
+	return filter(covering, func(o *ir.SectionFragment) bool { return o.Hostname == narrowest.Hostname }), true
+}
+
+// guardSection returns a tenant's section with the guards of the oldest owner, or nil if they cannot be applied. A kind of guard
+// counts only if every owner has one, because the port is otherwise open.
+func (p *sectionPlan) guardSection(s *ir.SectionFragment, owners []*ir.SectionFragment, covered bool) *ir.SectionFragment {
+	l, t := p.linker, p.topology
+	target := func(o *ir.SectionFragment) ir.PortOwner {
+		if covered {
+			return ir.PortOwner{Object: o.Origin.Ref, Listener: o.Listener}
+		}
+		return ir.PortOwner{Object: o.Gateway}
+	}
+	guarded, httpOnly, demanding := true, true, true
+	for _, o := range owners {
+		at := target(o)
+		policies := slices.Concat(t.parentGuards[ir.PortOwner{Object: o.Gateway}], t.parentGuards[ir.PortOwner{Object: at.Object}], t.parentGuards[at])
+		guarded, demanding = guarded && len(policies) > 0, demanding && o.Demanding
+		httpOnly = httpOnly && o.HTTP != nil && slices.ContainsFunc(policies, needsHTTP)
+	}
+	owner, out := owners[oldest(owners, func(o *ir.SectionFragment) *snapshot.Object { return o.Origin })], s
+	if demanding && s.Closed == "" {
+		out = new(*s)
+		out.TLS = withClientCheck(s.TLS, owner.TLS)
+	}
+	guards := fmt.Sprintf("the guards of %s on port %d", target(owner).Object, s.Port)
+	switch bypasses := httpOnly && s.HTTP == nil || out != s && out.TLS == nil; {
+	case bypasses:
+		why := fmt.Sprintf("listener %s is not served, because %s cannot be applied to it", s.Listener, guards)
+		if l.reportPortGuard(t, s.Origin, snapshot.Warning, s.At, why) {
+			t.refused = append(t.refused, SectionRefusal{Section: s, Why: why})
+			return nil
+		}
+	case demanding || guarded && s.HTTP != nil:
+		if !l.reportPortGuard(t, s.Origin, snapshot.Info, s.At, fmt.Sprintf("%s apply to listener %s", guards, s.Listener)) {
+			return s
+		}
+		if guarded {
+			p.portOwners[s.Name] = target(owner)
+		}
+		return out
+	}
+	return s
+}
