@@ -68,6 +68,7 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 				return usage("--gateway-service-template requires --namespace=%s, the namespace of this pod", options.Namespace)
 			}
 			options.ServiceTemplate, options.LabelSelector = s.GatewayServiceTemplate, s.LabelSelector
+			options.ServiceAnnotations = list(s.GatewayServiceAnnotations)
 		}
 		writer, err := state.New(options)
 		if err != nil {

@@ -238,6 +238,14 @@ func TestServicePerGateway(t *testing.T) {
 	p.awaitStatus("GatewayClass", "chancery", "conditions", "reason:UnsupportedVersion status:False")
 }
 
+func TestChartListsInheritedAnnotations(t *testing.T) {
+	all := rendered(t, "chancery", "chancery", `gatewayServiceAnnotations: [example.com/zone, "example.net/*"]`)
+	const want = `{"name":"CHANCERY_GATEWAY_SERVICE_ANNOTATIONS","value":"example.com/zone,example.net/*"}`
+	if got := asJSON(t, container(t, all)); !strings.Contains(got, want) {
+		t.Errorf("the container lacks %s: %s", want, got)
+	}
+}
+
 func TestChartProvisionsServicesOnlyWhereTheyWork(t *testing.T) {
 	const env = `{"name":"CHANCERY_GATEWAY_SERVICE_TEMPLATE","value":"chancery"},{"name":"CHANCERY_GATEWAY_SHARED_PORTS","value":"8080,8443"}`
 	for values, want := range map[string]bool{"": true, "gatewayServices: false": false, "hostNetwork: true": false, "namespace: {name: other}": false} {

@@ -9,6 +9,8 @@ import (
 func init() {
 	register(text("gateway-service-template", "", "Name of the main Service in Chancery's namespace. If set, each Gateway gets a Service modeled on it. Ignored with gateway-addresses or without update-status.",
 		func(s *Settings) *string { return &s.GatewayServiceTemplate }))
+	register(text("gateway-service-annotations", "", "Comma-separated `list` of further annotations that the Service of a Gateway inherits from the main Service. A key may end in *.",
+		func(s *Settings) *string { return &s.GatewayServiceAnnotations }))
 	register(&Definition{Name: "gateway-shared-ports", Default: "8080,8443", Want: "comma-separated ports such as 8080,8443",
 		Usage: "Target ports of the main Service, comma-separated. Gateways on these ports use its address.",
 		read: func(s *Settings, v string) error {

@@ -31,6 +31,8 @@ type Settings struct {
 	// GatewayServiceTemplate names the main Service, and GatewaySharedPorts are its target ports. See ProvisionsServices.
 	GatewayServiceTemplate string
 	GatewaySharedPorts     []int32
+	// GatewayServiceAnnotations lists, separated by commas, further annotations that Gateways inherit from the main Service.
+	GatewayServiceAnnotations string
 	// DefaultListeners serves Ingresses on 8080 and 8443 if no Listener has either port.
 	DefaultListeners bool
 	// WebhookAddress is where admission reviews are answered; "" for nowhere.
@@ -121,7 +123,7 @@ type Settings struct {
 	PolicyKeyID      string
 	PolicyKeyScope   string
 	PolicyNamespaces string
-	// Tenancy is "enforce" or "warn".
+	// Tenancy is "enforce", "warn" or "strict".
 	Tenancy string
 	// PolicyLog is the file of the decision log, "" for none; PolicyLogMask the fields that it hides.
 	PolicyLog     string

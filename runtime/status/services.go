@@ -36,7 +36,7 @@ type serviceState struct {
 
 // provisionServices reconciles the Services of Gateways until ctx ends.
 func (w *Writer) provisionServices(ctx context.Context, servicesChanged <-chan struct{}) {
-	p := provision.New(w.core.Services(w.options.Namespace), w.client.Resource(byKind[api.KindGateway].resource()), w.options.ServiceTemplate)
+	p := provision.New(w.core.Services(w.options.Namespace), w.client.Resource(byKind[api.KindGateway].resource()), w.options.ServiceTemplate, w.options.ServiceAnnotations)
 	var wanted map[types.NamespacedName]ir.GatewayService
 	var logged string
 	retry := time.NewTimer(0)

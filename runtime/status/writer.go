@@ -51,6 +51,8 @@ type Options struct {
 	// ServiceTemplate names the Service in Namespace on which the Services of Gateways are modeled; "" provisions none.
 	// LabelSelector is the selector that those Services must match to be read.
 	ServiceTemplate, LabelSelector string
+	// ServiceAnnotations are further annotations that those Services inherit. A key may end in "*".
+	ServiceAnnotations []string
 	// Knative says that Knative's Ingresses are served.
 	Knative bool
 	// ClusterDomain completes the Service name in their status; "" means "cluster.local".

@@ -82,6 +82,8 @@ ingressClassResource:
 
 # Give each Gateway its own Service, modeled on the main Service. Ignored with hostNetwork.
 gatewayServices: true
+# Keys of service.annotations that those Services inherit in addition to the private-network settings. A key may end in *.
+gatewayServiceAnnotations: []
 
 autoscaling:
   enabled: false

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -33,10 +32,6 @@ var inheritedFields = []string{
 	"internalTrafficPolicy", "sessionAffinity", "sessionAffinityConfig", "ipFamilies", "ipFamilyPolicy",
 }
 
-// inheritedAnnotations matches the annotations that decide which networks can reach a load balancer, so that a private
-// installation gets no public Gateways. Others can name a DNS record or an address that belongs to the main Service alone.
-var inheritedAnnotations = regexp.MustCompile(`[-/](internal|internal-load-balancer|private|scheme|type|subnets?|security-groups|ranges|address-pool)$`)
-
 // manifest returns the Gateway's Service for server-side apply. The main Service owns it, so uninstalling deletes it.
 func manifest(template *corev1.Service, gateway types.NamespacedName, want ir.GatewayService) *unstructured.Unstructured {
 	spec, _ := runtime.DefaultUnstructuredConverter.ToUnstructured(&template.Spec) // cannot fail for an API type
@@ -51,11 +46,6 @@ func manifest(template *corev1.Service, gateway types.NamespacedName, want ir.Ga
 	labels[templateLabel], labels[namespaceLabel] = template.Name, gateway.Namespace
 	if len(gateway.Name) <= validation.LabelValueMaxLength {
 		labels[gw.GatewayNameLabelKey] = gateway.Name
-	}
-	for key, value := range template.Annotations {
-		if inheritedAnnotations.MatchString(key) {
-			annotations[key] = value
-		}
 	}
 	maps.Copy(annotations, want.Annotations)
 	annotations[gatewayAnnotation], annotations[classAnnotation] = gateway.String(), want.Class

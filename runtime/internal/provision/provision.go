@@ -28,7 +28,9 @@ type Provisioner struct {
 	services coreclient.ServiceInterface
 	gateways dynamic.NamespaceableResourceInterface
 	template string
-	applied  map[string]application
+	// inherited lists the annotations to copy from the template in addition to those that select a network.
+	inherited []string
+	applied   map[string]application
 	// reserved holds allocated ports until they are in their Service, so that a failing write does not use up the range.
 	reserved map[reservation]uint32
 }
@@ -45,8 +47,8 @@ type Result struct {
 }
 
 // New returns a provisioner that models Services on the one named template.
-func New(services coreclient.ServiceInterface, gateways dynamic.NamespaceableResourceInterface, template string) *Provisioner {
-	return &Provisioner{services: services, gateways: gateways, template: template, applied: map[string]application{}, reserved: map[reservation]uint32{}}
+func New(services coreclient.ServiceInterface, gateways dynamic.NamespaceableResourceInterface, template string, inherited []string) *Provisioner {
+	return &Provisioner{services: services, gateways: gateways, template: template, inherited: inherited, applied: map[string]application{}, reserved: map[reservation]uint32{}}
 }
 
 // Reconcile creates, updates and deletes Services. A failure for one Gateway does not affect the others. The results are nil if
@@ -90,9 +92,12 @@ func (p *Provisioner) ensure(ctx context.Context, live map[string]*corev1.Servic
 	case current != nil && current.DeletionTimestamp != nil:
 		return fmt.Errorf("the previous Service %s is still being deleted", want.Name)
 	}
+	var err error
+	if want.Annotations, err = p.annotations(live[p.template], live[want.Name], want); err != nil {
+		return err
+	}
 	want.Ports = slices.Clone(want.Ports)
 	for i, port := range want.Ports {
-		var err error
 		if want.Ports[i].BindPort, err = p.bindPort(ctx, live, want.Name, reservation{gateway, port.Port, port.Protocol}); err != nil {
 			return fmt.Errorf("allocating a port for Service %s: %w", want.Name, err)
 		}

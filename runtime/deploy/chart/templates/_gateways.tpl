@@ -13,5 +13,8 @@ CHANCERY_DEFAULT_LISTENERS: "true"
 {{- range .Values.service.ports }}{{ $ports = append $ports (int .targetPort) }}{{ end }}
 CHANCERY_GATEWAY_SERVICE_TEMPLATE: {{ default (include "chancery.fullname" .) .Values.service.nameOverride | quote }}
 CHANCERY_GATEWAY_SHARED_PORTS: {{ join "," $ports | quote }}
+{{- with .Values.gatewayServiceAnnotations }}
+CHANCERY_GATEWAY_SERVICE_ANNOTATIONS: {{ join "," . | quote }}
+{{- end }}
 {{- end }}
 {{- end -}}
