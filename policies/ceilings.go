@@ -10,12 +10,14 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/policies/internal/effective"
 	"github.com/chancery-gateway/chancery/policies/merge"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file applies merge policies for the kind "Defaults" to the traffic settings of RoutePolicies.
+// This file applies merge policies for the kind "Defaults" to RoutePolicies and to routes other than Mappings.
 
 // defaultsRevision holds the inputs of MergeDefaults other than its arguments.
 type defaultsRevision struct {
@@ -46,7 +48,7 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 		if parent = a.defaults.module; parent == nil || a.Tenant(child.Namespace) == "" {
 			return nil, nil
 		}
-		// A rule that bounds Mappings must also bound a RoutePolicy, which could otherwise lift the bound.
+		// A rule that bounds Mappings must also bound a RoutePolicy or another kind of route, which could otherwise lift the bound.
 		inherited, kind = flattenNumbers(a.defaults.fields), v3alpha1.KindMapping
 	}
 	inherited, own = sharedKeys(inherited, own), sharedKeys(own, inherited)
@@ -55,7 +57,8 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 	}
 	claims := []*entry{a.numberClaim(parent, inherited), a.numberClaim(child, own)}
 	for _, p := range a.world.mergers {
-		if p.Broken != nil || !p.Spec.Match.TakesKind(parent.GroupKind()) || !p.Spec.Match.TakesKind(kind) {
+		takesChild := p.Spec.Match.TakesKind(kind) || child.IsRoute() && p.Spec.Match.TakesKind(child.GroupKind())
+		if p.Broken != nil || !p.Spec.Match.TakesKind(parent.GroupKind()) || !takesChild {
 			continue
 		}
 		m := &merged{key: defaultsOf(child.Ref)}
@@ -82,6 +85,71 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 		return numbers, found
 	}
 	return nil, nil
+}
+
+// hasCeilings reports whether the platform's Module resource can bound the object's fragments. Mappings are bounded during admission.
+func (a *Admitter) hasCeilings(ref snapshot.Ref) bool {
+	return a.DefaultsRevision() != nil && a.defaults.module != nil && ref.GroupKind() != v3alpha1.KindMapping && a.Tenant(ref.Namespace) != ""
+}
+
+// applyCeilings returns an object's fragments with the timeouts and retries that merge policies allow.
+func (a *Admitter) applyCeilings(c *routeClaims, ref snapshot.Ref, f *ir.Fragments) *ir.Fragments {
+	delete(c.bounded, ref)
+	if f == nil || !a.hasCeilings(ref) {
+		return f
+	}
+	const timeout, retries = "timeout_ms", "retry_policy.num_retries"
+	// A rule has one fragment for each match, host and listener, so equal numbers are merged once.
+	type decision struct {
+		numbers  map[string]int64
+		warnings []snapshot.Diagnostic
+	}
+	decisions, out := map[[2]int64]decision{}, *f
+	out.Routes = slices.Clone(f.Routes)
+	for i, fragment := range f.Routes {
+		if fragment.Route.Forward == nil || fragment.Route.Own || fragment.Origin == nil || fragment.Origin.Raw == nil {
+			continue
+		}
+		forward := *fragment.Route.Forward
+		own, key := map[string]int64{timeout: forward.TimeoutMillis}, [2]int64{forward.TimeoutMillis, -1}
+		if forward.Retry != nil {
+			key[1] = int64(*cmp.Or(forward.Retry.NumRetries, new(uint32(1)))) // Envoy's default
+			own[retries] = key[1]
+		}
+		d, known := decisions[key]
+		if !known {
+			d.numbers, d.warnings = a.MergeDefaults(nil, fragment.Origin, nil, own)
+			decisions[key] = d
+		}
+		if len(d.warnings) == 0 {
+			continue
+		}
+		for _, w := range d.warnings {
+			field := "retries.attempts"
+			if strings.HasPrefix(w.Message, timeout) {
+				field = timeout
+			}
+			w.Path, w.Compiled = effective.SourceField(fragment, field), true
+			if !slices.Contains(c.bounded[ref], w) {
+				c.bounded[ref] = append(c.bounded[ref], w)
+			}
+		}
+		if n, ok := d.numbers[timeout]; ok {
+			forward.TimeoutMillis = n
+		}
+		if n, ok := d.numbers[retries]; ok && forward.Retry != nil {
+			forward.Retry = new(*forward.Retry)
+			forward.Retry.NumRetries = new(uint32(n))
+		}
+		out.Routes[i] = new(*fragment)
+		out.Routes[i].Route = new(*fragment.Route)
+		out.Routes[i].Route.Forward = &forward
+	}
+	if c.bounded[ref] == nil {
+		return f
+	}
+	c.rewritten[ref] = &out
+	return &out
 }
 
 // mergeNumbers applies the decision of a merge policy. If that rejects the child or fails, the parent's numbers apply.

@@ -28,6 +28,9 @@ type routeClaims struct {
 	claimants dependents[string]
 	settled   map[string]*merged
 	dirty     map[string]bool
+	// bounded holds the warnings about values that ceilings replaced, and defaults the DefaultsRevision of those ceilings.
+	bounded  map[snapshot.Ref][]snapshot.Diagnostic
+	defaults any
 }
 
 // httpClaim describes the requests that a route claims; "" if it does not compete. A string prefix and a segment prefix
@@ -94,7 +97,7 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 			return changes
 		}
 		c = &routeClaims{fragments: map[snapshot.Ref]*ir.Fragments{}, rewritten: map[snapshot.Ref]*ir.Fragments{},
-			claimants: dependents[string]{}, settled: map[string]*merged{}, dirty: map[string]bool{}}
+			claimants: dependents[string]{}, settled: map[string]*merged{}, dirty: map[string]bool{}, bounded: map[snapshot.Ref][]snapshot.Diagnostic{}}
 		for ref, f := range all {
 			c.set(ref, f)
 		}
@@ -108,6 +111,14 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 		c.world = a.world
 		for claim := range c.claimants {
 			c.dirty[claim] = true
+		}
+	}
+	if revision := a.DefaultsRevision(); revision != c.defaults {
+		c.defaults = revision
+		for ref, f := range c.fragments {
+			if _, known := before[ref]; !known && (c.bounded[ref] != nil || a.hasCeilings(ref)) {
+				before[ref] = c.linked(ref, f)
+			}
 		}
 	}
 	for claim := range c.dirty {
@@ -125,7 +136,7 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 	c.dirty = map[string]bool{}
 	var out []ir.Change
 	for _, ref := range slices.SortedFunc(maps.Keys(before), snapshot.Ref.Compare) {
-		if now := c.rewrite(ref); now != before[ref] {
+		if now := a.applyCeilings(c, ref, c.rewrite(ref)); now != before[ref] {
 			out = append(out, ir.Change{Ref: ref, Old: before[ref], New: now})
 		}
 	}
@@ -201,7 +212,7 @@ func (a *Admitter) settleRoutes(c *routeClaims, claim string) {
 	for i := range m.findings {
 		m.findings[i].Compiled = true
 		if own := m.routes.fragments[m.findings[i].Object]; len(own) > 0 {
-			m.findings[i].Path = effective.MatchField(own[0])
+			m.findings[i].Path = effective.SourceField(own[0], "match")
 		}
 	}
 	c.settled[claim] = m
@@ -267,6 +278,11 @@ func (c *routeClaims) of(ref snapshot.Ref) (out []*merged) {
 func (c *routeClaims) diagnostics() (out []snapshot.Diagnostic) {
 	for _, m := range c.all() {
 		out = append(out, m.findings...)
+	}
+	if c != nil {
+		for _, found := range c.bounded {
+			out = append(out, found...)
+		}
 	}
 	return snapshot.SortDiagnostics(out)
 }

@@ -159,14 +159,17 @@ func (w *world) surround(o *snapshot.Object) surroundings {
 		s.tenant, s.scope = value(map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": nonNil(hosts), "paths": paths, "limits": limits})
 		w.owners[name] = s
 	}
-	labels := w.labels[o.Namespace]
-	if labels == nil {
-		labels = map[string]string{}
-	}
-	namespace, scope := value(map[string]any{"name": o.Namespace, "labels": labels})
+	namespace, scope := value(map[string]any{"name": o.Namespace, "labels": nonNilMap(w.labels[o.Namespace]), "annotations": nonNilMap(w.annotations[o.Namespace])})
 	s.namespace, s.scope = namespace, s.scope+scope
 	w.around[o.Namespace] = s
 	return s
+}
+
+func nonNilMap(m map[string]string) map[string]string {
+	if m == nil {
+		return map[string]string{}
+	}
+	return m
 }
 
 func nonNil(s []string) []string {

@@ -15,29 +15,30 @@ import (
 
 // world is what the verdicts depend on beside the objects: the set, tenancy, exceptions.
 type world struct {
-	set        *engine.Set
-	memory     *engine.Memory
-	tenancy    *api.Tenancy
-	tenants    string // what tenancy was made from
-	grants     *tenancy.Grants
-	accepted   acceptedObjects
-	written    []*snapshot.Object // the snapshot's Policies, Tenants and PolicyExceptions, valid or not
-	undecoded  []snapshot.Diagnostic
-	index      *index.Index
-	store      *index.Store
-	data       ast.Object // from bundles; may be nil
-	exceptions []*api.Exception
-	findings   []snapshot.Diagnostic
-	point      api.Point
-	routePoint api.Point
-	platform   []*engine.Policy
-	mergers    []*engine.Policy
-	byTenant   map[string][]*engine.Policy
-	around     map[string]surroundings // by namespace
-	owners     map[string]surroundings // by tenant, without the namespace
-	labels     map[string]map[string]string
-	questions  map[string]*question
-	mu         sync.Mutex
+	set         *engine.Set
+	memory      *engine.Memory
+	tenancy     *api.Tenancy
+	tenants     string // what tenancy was made from
+	grants      *tenancy.Grants
+	accepted    acceptedObjects
+	written     []*snapshot.Object // the snapshot's Policies, Tenants and PolicyExceptions, valid or not
+	undecoded   []snapshot.Diagnostic
+	index       *index.Index
+	store       *index.Store
+	data        ast.Object // from bundles; may be nil
+	exceptions  []*api.Exception
+	findings    []snapshot.Diagnostic
+	point       api.Point
+	routePoint  api.Point
+	platform    []*engine.Policy
+	mergers     []*engine.Policy
+	byTenant    map[string][]*engine.Policy
+	around      map[string]surroundings // by namespace
+	owners      map[string]surroundings // by tenant, without the namespace
+	labels      map[string]map[string]string
+	annotations map[string]map[string]string // by namespace
+	questions   map[string]*question
+	mu          sync.Mutex
 }
 
 func (a *Admitter) newWorld(s *snapshot.Snapshot, supply *Supply, before *world) *world {
@@ -46,9 +47,10 @@ func (a *Admitter) newWorld(s *snapshot.Snapshot, supply *Supply, before *world)
 	}
 	w := &world{point: a.options.Point, byTenant: map[string][]*engine.Policy{}, around: map[string]surroundings{}}
 	w.labels, w.questions, w.owners = map[string]map[string]string{}, map[string]*question{}, map[string]surroundings{}
+	w.annotations = map[string]map[string]string{}
 	for o := range s.List(snapshot.KindNamespace) {
 		if o.Parent == nil { // an annotation cannot label a namespace
-			w.labels[o.Name] = o.Labels
+			w.labels[o.Name], w.annotations[o.Name] = o.Labels, o.Annotations
 		}
 	}
 	a.loadObjects(w, s, supply, before)

@@ -25,13 +25,13 @@ const (
 	Counts = "counts"
 	// Ranks: "Kind/namespace/name" → the object's place by age among its tenant's objects of the kind, from 1.
 	Ranks = "ranks"
-	// Namespaces: name → labels and tenant. Tenants: name → owner, namespaces, hosts, limits.
+	// Namespaces: name → labels, annotations and tenant. Tenants: name → owner, namespaces, hosts, limits.
 	Namespaces = "namespaces"
 	Tenants    = "tenants"
 )
 
 // Tables lists the tables, sorted.
-var Tables = []string{Counts, Grants, Hosts, Namespaces, Ranks, Services, Tenants}
+var Tables = []string{Counts, Grants, hostClaims, Hosts, Namespaces, Ranks, Services, Tenants}
 
 // Key is one entry of a table; Name is "" for the table as a whole.
 type Key struct{ Table, Name string }
@@ -46,6 +46,7 @@ type Index struct {
 	ranks   map[group][]*snapshot.Object
 	changed map[Key]struct{}
 
+	claimants map[string]map[snapshot.Ref]*snapshot.Object // by host name
 	inventory inventory
 }
 
@@ -57,6 +58,7 @@ func New(t *api.Tenancy) *Index {
 		tenancy: t, tables: map[string]map[string]ast.Value{}, whole: map[string]ast.Value{},
 		hosts: map[string][]*snapshot.Object{}, grants: map[string][]*snapshot.Object{}, ranks: map[group][]*snapshot.Object{},
 	}
+	x.claimants = map[string]map[snapshot.Ref]*snapshot.Object{}
 	x.inventory.namespaces = map[string]*inventoryPart{}
 	for _, name := range Tables {
 		x.tables[name] = map[string]ast.Value{}
@@ -77,6 +79,7 @@ func (x *Index) Update(changes []snapshot.Change) map[Key]struct{} {
 	for _, c := range changes {
 		c.Old, c.New = x.authentic(c.Old), x.authentic(c.New)
 		x.updateInventory(c)
+		x.updateHostClaims(c)
 		if c.Old != nil && c.New != nil && x.replace(c.Old, c.New) {
 			continue
 		}
@@ -191,7 +194,7 @@ func (x *Index) add(o *snapshot.Object, hosts, grants map[string]bool, moved map
 		x.set(Services, o.Namespace+"/"+o.Name, object("namespace", o.Namespace, "name", o.Name, "tenant", x.tenancy.Name(o.Namespace),
 			"labels", o.Labels, "ports", ast.Value(ast.NewArray(ports...))))
 	case snapshot.KindNamespace:
-		x.set(Namespaces, o.Name, object("labels", o.Labels, "tenant", x.tenancy.Name(o.Name)))
+		x.set(Namespaces, o.Name, object("labels", o.Labels, "annotations", o.Annotations, "tenant", x.tenancy.Name(o.Name)))
 	case kindGrant:
 		x.grants[o.Namespace] = insert(x.grants[o.Namespace], o)
 		grants[o.Namespace] = true

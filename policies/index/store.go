@@ -31,7 +31,7 @@ type Store struct {
 	index *Index
 	// base is the data of bundles; nil for none. Tenants do not see it.
 	base ast.Object
-	mu   sync.Mutex // guards index.whole and index.inventory
+	mu   sync.Mutex // guards index.whole, index.inventory and the building of host claims
 }
 
 // NewStore returns a store over the index and over base, the data of bundles, which may be nil.
@@ -127,6 +127,11 @@ func (s *Store) read(r *Reading, path storage.Path) (ast.Value, error) {
 
 // Visible returns an entry or a whole table as a tenant, or the platform (""), sees it. It returns nil if there is none.
 func (s *Store) Visible(key Key, tenant string) ast.Value {
+	if key.Table == hostClaims {
+		s.mu.Lock()
+		s.index.buildHostClaims()
+		s.mu.Unlock()
+	}
 	table := s.index.tables[key.Table]
 	if key.Name == "" {
 		return s.table(key.Table, table, tenant)
@@ -197,7 +202,7 @@ func (x *Index) visible(table, name string, v ast.Value, tenant string) ast.Valu
 		if field(ast.NewTerm(v), "tenant") == tenant {
 			return v
 		}
-	case Hosts:
+	case Hosts, hostClaims:
 		return filter(func(t *ast.Term) bool { return field(t, "tenant") == tenant })
 	case Grants:
 		if x.tenancy.Name(name) == tenant {

@@ -198,11 +198,13 @@ func Input(kinds []string, parameters any) Schema {
 		"old":        described("The last admitted version of the object; absent for a new object", o),
 		"operation":  described("CREATE, UPDATE or DELETE", text),
 		"point":      described("Enforcement point: cli, webhook or compile", Point()),
-		"namespace":  described("Namespace of the object", object(Schema{"name": text, "labels": strMap})),
+		"namespace":  described("Namespace of the object", namespace),
 		"tenant":     described("Tenant of the namespace; the fields are empty if it has none", tenant),
 		"parameters": parameters,
 	})
 }
+
+var namespace = object(Schema{"name": text, "labels": strMap, "annotations": strMap})
 
 var tenant = object(Schema{"name": text, "owner": text, "namespaces": array(text), "hosts": array(text),
 	"paths": array(object(Schema{"host": text, "prefix": text})), "limits": Schema{"type": "object", "additionalProperties": number}})
@@ -215,13 +217,14 @@ func table(entry Schema) Schema { return Schema{"type": "object", "additionalPro
 // Index returns the schema of data.chancery.index.
 var Index = sync.OnceValue(func() Schema {
 	return object(Schema{
-		"hosts":      described("host name → claims by Host objects, the oldest first", table(array(claim))),
-		"services":   described(`"namespace/name" → Service`, table(object(Schema{"namespace": text, "name": text, "tenant": text, "labels": strMap, "ports": array(object(Schema{"name": text, "port": number, "protocol": text}))}))),
-		"grants":     described("namespace → specs of the ReferenceGrants in it", table(array(object(Schema{"from": array(object(Schema{"group": text, "kind": text, "namespace": text})), "to": array(object(Schema{"group": text, "kind": text, "name": text}))})))),
-		"counts":     described(`tenant ("" for none) → kind → number of objects`, table(table(number))),
-		"ranks":      described(`"Kind/namespace/name" → rank by age among the tenant's objects of the kind, from 1`, table(number)),
-		"namespaces": described("name → labels and tenant", table(object(Schema{"labels": strMap, "tenant": text}))),
-		"tenants":    described("name → the Tenant", table(object(Schema{"owner": text, "namespaces": array(text), "hosts": array(text), "limits": table(number)}))),
+		"hosts":       described("host name → claims by Host objects, the oldest first", table(array(claim))),
+		"host_claims": described("host name or wildcard → claims by hosts, listeners and routes of every API, the oldest first", table(array(claim))),
+		"services":    described(`"namespace/name" → Service`, table(object(Schema{"namespace": text, "name": text, "tenant": text, "labels": strMap, "ports": array(object(Schema{"name": text, "port": number, "protocol": text}))}))),
+		"grants":      described("namespace → specs of the ReferenceGrants in it", table(array(object(Schema{"from": array(object(Schema{"group": text, "kind": text, "namespace": text})), "to": array(object(Schema{"group": text, "kind": text, "name": text}))})))),
+		"counts":      described(`tenant ("" for none) → kind → number of objects`, table(table(number))),
+		"ranks":       described(`"Kind/namespace/name" → rank by age among the tenant's objects of the kind, from 1`, table(number)),
+		"namespaces":  described("name → labels, annotations and tenant", table(object(Schema{"labels": strMap, "annotations": strMap, "tenant": text}))),
+		"tenants":     described("name → the Tenant", table(object(Schema{"owner": text, "namespaces": array(text), "hosts": array(text), "limits": table(number)}))),
 	})
 })
 

@@ -47,14 +47,14 @@ func serviceSpec(o *snapshot.Object) *snapshot.Service {
 	return &snapshot.Service{}
 }
 
-// addBackends adds the destinations of a cluster. A cluster that leads nowhere has none.
-func (b *builder) addBackends(r builtRoute, name string, share float64, mirror bool) {
+// addBackends adds the destinations of a cluster. A cluster that leads nowhere has none. It returns the cluster, or nil.
+func (b *builder) addBackends(r builtRoute, name string, share float64, mirror bool) *ir.Cluster {
 	b.reads = append(b.reads, Dependency{"cluster", name})
 	c := ir.Find(b.program.Clusters, name)
 	if c == nil {
 		i := slices.IndexFunc(b.own.Clusters, func(c *ir.Cluster) bool { return c.Name == name })
 		if i < 0 {
-			return
+			return nil
 		}
 		c = b.own.Clusters[i]
 	}
@@ -66,6 +66,7 @@ func (b *builder) addBackends(r builtRoute, name string, share float64, mirror b
 		to.Field, to.Primary = b.backendField(r.source, to)
 		r.Backends = append(r.Backends, to)
 	}
+	return c
 }
 
 // destinations reads the fields that Envoy connects to. Cluster.Service is only a label, which a Wasm module need not update.

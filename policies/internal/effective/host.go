@@ -42,6 +42,7 @@ func (b *builder) hosts() (inputs []Input) {
 		case h.TLS == nil:
 			h.TLS = &HostTLS{} // fails closed
 		}
+		h.Parents = []Parent{b.gatewayParent(b.object.Ref, f.Listener, f.Port)}
 		inputs = append(inputs, b.host(h, Source{api: listenerAPI, at: f.At}, f.Port)...)
 	}
 	for _, f := range b.own.TCPRoutes {
@@ -63,6 +64,7 @@ func (b *builder) host(h Host, source Source, port uint32) (inputs []Input) {
 			continue
 		}
 		h.Served, h.Ports = true, append(h.Ports, e.port)
+		h.Parents = append(h.Parents, listenerParent(e.listener, e.port)...)
 		tls := hostTLS(e.tls)
 		if (tls != nil || e.match.Transport == "tls") && !slices.ContainsFunc(settings, func(have *HostTLS) bool { return reflect.DeepEqual(have, tls) }) {
 			settings = append(settings, tls)
@@ -71,7 +73,9 @@ func (b *builder) host(h Host, source Source, port uint32) (inputs []Input) {
 	if h.Ports = sortedSet(h.Ports); settings == nil {
 		settings = []*HostTLS{h.TLS}
 	}
-	for _, h.TLS = range settings {
+	h.Parents = sortedParents(h.Parents)
+	for _, tls := range settings {
+		h.TLS = b.withCertificates(tls)
 		inputs = append(inputs, Input{JSON: b.encode(nil, &h), IsHost: true, Source: source})
 	}
 	return inputs
@@ -83,7 +87,7 @@ func hostTLS(t *ir.DownstreamTLS) *HostTLS {
 		return nil
 	}
 	p := &t.Params
-	return &HostTLS{cmp.Or(p.MinVersion, "1.2"), cmp.Or(p.MaxVersion, "1.3"), p.CipherSuites, p.ALPN, t.Certificates, verifiesClients(t)}
+	return &HostTLS{cmp.Or(p.MinVersion, "1.2"), cmp.Or(p.MaxVersion, "1.3"), p.CipherSuites, p.ALPN, t.Certificates, verifiesClients(t), nil}
 }
 
 // declaredTLS returns the settings of a Host that fails closed, for example because its Secret is not among the manifests.

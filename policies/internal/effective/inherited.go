@@ -9,7 +9,7 @@ import (
 )
 
 // fieldSet selects elements of inheritable.
-type fieldSet uint8
+type fieldSet uint16
 
 const (
 	authFields fieldSet = 1 << iota
@@ -20,6 +20,8 @@ const (
 	retryFields
 	cleartextFields
 	backendTLSFields
+	breakerFields
+	balancerFields
 )
 
 // inheritable lists the fields of input.route that a RoutePolicy, AuthService, Host or BackendTLSPolicy can supply.
@@ -36,6 +38,8 @@ var inheritable = []struct {
 	{retryFields, snapshot.MissingSetting, []string{"retries"}},
 	{cleartextFields, snapshot.MissingSetting, []string{"cleartext"}},
 	{backendTLSFields, snapshot.MissingSetting, []string{"backends.tls", "backends.tls_verified"}},
+	{breakerFields, snapshot.MissingSetting, []string{"circuit_breaker"}},
+	{balancerFields, snapshot.MissingSetting, []string{"load_balancer"}},
 }
 
 // inheritedFields returns the fields that the object leaves to others. A field that it sets takes precedence over theirs.
@@ -56,6 +60,8 @@ func (b *builder) inheritedFields(r builtRoute) fieldSet {
 	add(timeoutFields, forwards && !ownTimeout && r.source.timeout == "")
 	add(idleFields, forwards && m.IdleTimeout == nil)
 	add(retryFields, forwards && m.RetryPolicy == nil && rule.Retry == nil && r.source.attempts == "")
+	add(breakerFields, forwards && m.CircuitBreakers == nil)
+	add(balancerFields, forwards && m.LoadBalancer == nil)
 	add(cleartextFields, !isGatewayAPI) // a Gateway API route chooses its listeners
 	add(backendTLSFields, isGatewayAPI)
 	return set

@@ -27,6 +27,8 @@ type Route struct {
 	Cleartext        bool     `json:"cleartext" doc:"True if a client can use the route without TLS"`
 	BypassesRedirect bool     `json:"bypasses_redirect,omitzero" doc:"True if a Wasm module makes the route cleartext although its host redirects or rejects clear text"`
 
+	Parents []Parent `json:"parents" doc:"Listeners that serve the route"`
+
 	Match    *Match    `json:"match,omitzero" doc:"Absent for tcp, tls and udp"`
 	Rewrite  *Rewrite  `json:"rewrite,omitzero"`
 	Redirect *Redirect `json:"redirect,omitzero"`
@@ -42,11 +44,60 @@ type Route struct {
 	IdleImplied    bool     `json:"idle_timeout_implied,omitzero" doc:"True if idle_timeout_ms is 0 only because a request timeout of 0 turned it off"`
 	Retries        *Retries `json:"retries,omitzero"`
 
+	CORS           *CORS           `json:"cors,omitzero" doc:"Absent without a CORS policy"`
+	Upgrades       []string        `json:"upgrades" doc:"Allowed protocol upgrades in lower case, such as websocket"`
+	CircuitBreaker *CircuitBreaker `json:"circuit_breaker,omitzero" doc:"Highest limits of the backends, without mirrors. Absent unless the route forwards"`
+	LoadBalancer   *LoadBalancer   `json:"load_balancer,omitzero" doc:"Load balancer of the first backend. Absent unless the route forwards"`
+
 	HeaderChanges []HeaderChange `json:"header_changes" doc:"Changes of the route and of its backends"`
 	Auth          Auth           `json:"auth"`
 	IPRules       IPRules        `json:"ip_rules"`
 	RateLimit     RateLimit      `json:"rate_limit"`
 	Guards        []Guard        `json:"guards" doc:"Guards from RoutePolicies, Gateway API filters and Wasm modules; a request must pass all of them"`
+}
+
+// Parent is a listener that serves a route or host.
+type Parent struct {
+	Kind      string `json:"kind" oneof:"Gateway ListenerSet Listener" doc:"Kind of the object that declares the listener"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+	Listener  string `json:"listener" doc:"Name of the listener; equal to name for a Listener resource"`
+	Port      uint32 `json:"port"`
+	Gateway   string `json:"gateway" doc:"The Gateway as namespace/name, also for a ListenerSet; empty for a Listener resource"`
+}
+
+// CORS is the cross-origin policy.
+type CORS struct {
+	Origins       []string `json:"origins" doc:"Exact origins, or *"`
+	OriginRegexes []string `json:"origin_regexes" doc:"Regular expressions, including those generated from wildcard origins"`
+	AnyOrigin     bool     `json:"any_origin" doc:"True if origins contains *, or a regular expression matches it"`
+	Credentials   bool     `json:"credentials"`
+	Methods       []string `json:"methods"`
+	Headers       []string `json:"headers" doc:"In lower case"`
+	ExposeHeaders []string `json:"expose_headers" doc:"In lower case"`
+	MaxAge        *int64   `json:"max_age_seconds,omitzero"`
+}
+
+// CircuitBreaker holds the limits for the route's priority, with Envoy's defaults.
+type CircuitBreaker struct {
+	Configured         bool   `json:"configured" doc:"False if a backend has only Envoy's defaults"`
+	MaxConnections     uint32 `json:"max_connections"`
+	MaxPendingRequests uint32 `json:"max_pending_requests"`
+	MaxRequests        uint32 `json:"max_requests"`
+	MaxRetries         uint32 `json:"max_retries"`
+}
+
+// LoadBalancer describes how an endpoint is selected.
+type LoadBalancer struct {
+	Policy             string        `json:"policy" oneof:"round_robin least_request ring_hash maglev"`
+	Hash               []AffinityKey `json:"hash" doc:"Keys of ring_hash and maglev"`
+	SessionPersistence *AffinityKey  `json:"session_persistence,omitzero"`
+}
+
+// AffinityKey is the part of a request that selects its endpoint.
+type AffinityKey struct {
+	Type string `json:"type" oneof:"cookie header client_address"`
+	Name string `json:"name" doc:"Name of the cookie, or of the header in lower case"`
 }
 
 // Guard is one guard of a single route.
@@ -186,6 +237,7 @@ type Host struct {
 	Protocol  string   `json:"protocol" oneof:"http tls"`
 	Served    bool     `json:"served" doc:"False if no listener serves the host"`
 	Ports     []uint32 `json:"ports"`
+	Parents   []Parent `json:"parents" doc:"The Gateway or ListenerSet listener that is the host, or the Listener resources that serve it"`
 	TLS       *HostTLS `json:"tls,omitzero" doc:"Absent unless the gateway terminates TLS"`
 	Cleartext string   `json:"cleartext" oneof:"route redirect reject" doc:"Action for requests that the listener considers insecure"`
 }
@@ -198,4 +250,19 @@ type HostTLS struct {
 	ALPN              []string `json:"alpn"`
 	Certificates      []string `json:"certificates" doc:"Secrets as namespace/name"`
 	ClientCertificate bool     `json:"client_certificate" doc:"True if a verified client certificate is required"`
+
+	Details []Certificate `json:"certificate_details" doc:"The leaf certificate of each Secret. Certificates that Envoy reads from files are not listed"`
+}
+
+// Certificate holds public fields of a server certificate.
+type Certificate struct {
+	Secret       string   `json:"secret" doc:"As namespace/name"`
+	Subject      string   `json:"subject" doc:"Distinguished name, such as CN=shop.example.com"`
+	Issuer       string   `json:"issuer" doc:"Distinguished name, such as CN=Example CA,O=Example"`
+	Names        []string `json:"names" doc:"DNS names in lower case, and IP addresses"`
+	KeyType      string   `json:"key_type" oneof:"RSA ECDSA Ed25519"`
+	KeyBits      int      `json:"key_bits,omitzero" doc:"Size of an RSA or ECDSA key"`
+	NotBefore    string   `json:"not_before" doc:"RFC 3339, in UTC"`
+	NotAfter     string   `json:"not_after" doc:"RFC 3339, in UTC"`
+	ValidityDays int64    `json:"validity_days" doc:"From not_before to not_after, rounded up"`
 }

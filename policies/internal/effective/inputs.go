@@ -32,7 +32,7 @@ type Node struct {
 	Chain   string
 }
 
-// Dependency is a cluster, domain, Service, Namespace or cluster IP that an input was derived from.
+// Dependency is a cluster, domain, Secret, Gateway, Service, Namespace or cluster IP that an input was derived from.
 type Dependency struct{ Table, Name string }
 
 // builder derives the inputs of one object.
@@ -61,6 +61,7 @@ func (t *Tracker) Inputs(o *snapshot.Object, services *Services) ([]Input, []Dep
 	inputs := b.hosts()
 	for _, r := range combine(b.routes) {
 		r.Hosts, r.RequestedHosts, r.Ports = sortedSet(r.Hosts), sortedSet(r.RequestedHosts), sortedSet(r.Ports)
+		r.Parents = sortedParents(r.Parents)
 		inputs = append(inputs, Input{JSON: b.encode(r.Route, nil), Source: r.source, Added: r.added, inherited: r.inherited})
 	}
 	slices.SortFunc(inputs, func(x, y Input) int {
@@ -78,7 +79,7 @@ func combine(routes []builtRoute) []builtRoute {
 	places := map[string]int{}
 	for _, r := range routes {
 		rest := *r.Route
-		rest.Hosts, rest.RequestedHosts, rest.Ports, rest.Cleartext, rest.BypassesRedirect = nil, nil, nil, false, false
+		rest.Hosts, rest.RequestedHosts, rest.Ports, rest.Parents, rest.Cleartext, rest.BypassesRedirect = nil, nil, nil, nil, false, false
 		key := r.source.at + string(marshal(&rest))
 		i, found := places[key]
 		if !found {
@@ -88,7 +89,7 @@ func combine(routes []builtRoute) []builtRoute {
 		to := &out[i]
 		to.Hosts, to.RequestedHosts = append(to.Hosts, r.Hosts...), append(to.RequestedHosts, r.RequestedHosts...)
 		to.Ports, to.Cleartext, to.added = append(to.Ports, r.Ports...), to.Cleartext || r.Cleartext, append(to.added, r.added...)
-		to.BypassesRedirect = to.BypassesRedirect || r.BypassesRedirect
+		to.Parents, to.BypassesRedirect = append(to.Parents, r.Parents...), to.BypassesRedirect || r.BypassesRedirect
 	}
 	return out
 }

@@ -48,6 +48,11 @@ func (b *builder) httpRoutes() {
 				built[key], served[node.Name] = r, true
 			}
 			r.Served, r.Hosts, r.Ports = true, append(r.Hosts, hosts...), append(r.Ports, at.port)
+			for _, parent := range b.httpParents(p.host.node, at) {
+				if !slices.Contains(r.Parents, parent) {
+					r.Parents = append(r.Parents, parent)
+				}
+			}
 			if len(named[node.Name]) == 0 {
 				r.RequestedHosts = append(r.RequestedHosts, hosts...)
 			}
@@ -104,7 +109,7 @@ func (b *builder) isShadow(ref ir.Origin) bool {
 
 // httpRoute adds a route without its hosts and ports. fragments are those of the same name, if any.
 func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share float64, chain *ir.FilterChain) *Route {
-	r := builtRoute{Route: &Route{Protocol: "http", Action: "respond"}}
+	r := builtRoute{Route: &Route{Protocol: "http", Action: "respond", CORS: corsOf(node.CORS)}}
 	if b.object.Kind == "GRPCRoute" || b.mapping().GRPC {
 		r.Protocol = "grpc"
 	}
@@ -136,6 +141,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 		b.forward(r, node.Forward, declared, share)
 		b.setTimeouts(r, node, declared.Route.Forward)
 		r.applyRouterHeaders(node.Features)
+		r.LoadBalancer.setAffinity(node)
 	case node.Redirect != nil:
 		to := node.Redirect
 		r.Action, r.Status, r.Redirect = "redirect", to.Code, &Redirect{to.Scheme, to.Host, to.Port, to.Path}
@@ -224,8 +230,11 @@ func (b *builder) forward(r builtRoute, f *ir.Forward, declared *ir.RouteFragmen
 			r.Retries.Attempts = *p.NumRetries
 		}
 	}
+	for _, name := range f.Upgrades {
+		r.Upgrades = append(r.Upgrades, strings.ToLower(name))
+	}
 	for i, c := range f.Clusters {
-		b.addBackends(r, c.Cluster, share*weightOf(c, f.Clusters), declared.Shadow)
+		r.addUpstream(b.addBackends(r, c.Cluster, share*weightOf(c, f.Clusters), declared.Shadow), f.Priority)
 		if i == 0 && len(f.Clusters) > 1 && r.source.api != gatewayAPI { // a Wasm module's list has no source rule
 			for k := range r.Backends {
 				r.Backends[k].Primary = true

@@ -46,14 +46,19 @@ var fields = map[sourceAPI]map[string]string{
 		"redirect.pattern": ".regex_redirect.pattern", "backends": ".service", "mirrors": ".service", "weight": ".weight", "timeout_ms": ".timeout_ms",
 		"connect_timeout_ms": ".connect_timeout_ms", "idle_timeout_ms": ".idle_timeout_ms", "retries": ".retry_policy",
 		"retries.attempts": ".retry_policy.num_retries", "auth.bypassed": ".bypass_auth", "auth.context": ".auth_context_extensions", "rate_limit": ".labels",
+		"cors": ".cors", "upgrades": ".allow_upgrade", "circuit_breaker": ".circuit_breakers", "load_balancer": ".load_balancer",
 	},
-	tcpMappingAPI: {"hosts": ".host", "name": ".host", "tls": ".host", "ports": ".port", "backends": ".service", "weight": ".weight", "idle_timeout_ms": ".idle_timeout_ms"},
-	ingressAPI:    {"match": ".path", "regexes": ".path", "backends": ".backend"},
-	knativeAPI:    {"match": "..path", "timeout_ms": "..timeout", "rewrite": "..rewriteHost", "header_changes": ".appendHeaders", "backends": ".serviceName", "weight": ".percent"},
+	tcpMappingAPI: {
+		"hosts": ".host", "name": ".host", "tls": ".host", "ports": ".port", "backends": ".service", "weight": ".weight", "idle_timeout_ms": ".idle_timeout_ms",
+		"circuit_breaker": ".circuit_breakers",
+	},
+	ingressAPI: {"match": ".path", "regexes": ".path", "backends": ".backend"},
+	knativeAPI: {"match": "..path", "timeout_ms": "..timeout", "rewrite": "..rewriteHost", "header_changes": ".appendHeaders", "backends": ".serviceName", "weight": ".percent"},
 	gatewayAPI: {
 		"hosts": "spec.hostnames", "ports": "spec.parentRefs", "cleartext": "spec.parentRefs", "match": ".matches", "regexes": ".matches", "rewrite": ".filters",
 		"redirect": ".filters", "header_changes": ".filters", "mirrors": ".filters", "backends": ".backendRefs", "weight": ".backendRefs",
 		"timeout_ms": ".timeouts.request", "retries": ".retry", "retries.attempts": ".retry.attempts", "retries.per_try_timeout_ms": ".timeouts.backendRequest",
+		"parents": "spec.parentRefs", "cors": ".filters", "load_balancer.session_persistence": ".sessionPersistence",
 	},
 	hostAPI: {
 		"name": ".hostname", "cleartext": ".requestPolicy.insecure.action", "tls": ".tlsSecret", "tls.min_version": ".tls.min_tls_version",
@@ -98,8 +103,10 @@ func parent(path, separators string) string {
 	return path[:max(strings.LastIndexAny(path, separators), 0)]
 }
 
-// MatchField returns the source field that holds a route's match.
-func MatchField(f *ir.RouteFragment) string { return routeSource(f.Origin, f).Field("match") }
+// SourceField returns the source field for a field of a route's input, such as "match".
+func SourceField(f *ir.RouteFragment, path string) string {
+	return routeSource(f.Origin, f).Field(path)
+}
 
 const gatewayGroup = "gateway.networking.k8s.io"
 

@@ -18,6 +18,7 @@ func (b *builder) streamRoutes() {
 		}
 		r := b.streamRoute(e.stream, 100)
 		r.Served, r.Ports, r.Cleartext = true, []uint32{e.port}, r.Protocol != "tls" && e.tls == nil
+		r.Parents = b.streamParents(e)
 		if !declares(b.object.Ref) {
 			r.added = []Node{{Service: e.service, Port: e.port, Chain: e.stream.Name}}
 		}
@@ -59,7 +60,7 @@ func (b *builder) streamRoute(chain *ir.FilterChain, share float64) builtRoute {
 			return f != nil && slices.ContainsFunc(f.TCPRoutes, func(t *ir.TCPRouteFragment) bool { return t.Cluster == c.Cluster })
 		}
 		if uses(b.object.Ref) || !slices.ContainsFunc(chain.Origins, uses) {
-			b.addBackends(r, c.Cluster, share*weightOf(c, chain.TCP.Clusters), false)
+			r.addUpstream(b.addBackends(r, c.Cluster, share*weightOf(c, chain.TCP.Clusters), false), "")
 		}
 	}
 	if r.Protocol == "tls" && chain.TLS == nil { // passthrough

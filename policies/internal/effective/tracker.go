@@ -25,7 +25,8 @@ type Tracker struct {
 	// linked is nil until SetLinked is called.
 	linked  *ir.Program
 	changed map[snapshot.Ref]bool
-	domains []Dependency // changed during the current Update
+	// outdated are the domains and Gateway listeners that changed since the last Update.
+	outdated []Dependency
 	// moved is set when a listener or the domains of a virtual host change.
 	moved bool
 }
@@ -37,6 +38,8 @@ type binding struct {
 	chain ir.FilterChain
 	// offloaded is set if the listener declares that a load balancer terminated TLS.
 	offloaded bool
+	// listener is the Listener resource, or the zero value.
+	listener ir.Origin
 }
 
 type routeConfig struct {
@@ -71,6 +74,8 @@ type exposure struct {
 	stream *ir.FilterChain
 	// service is the Service of a stream's listener.
 	service string
+	// listener is the Listener resource, or the zero value.
+	listener ir.Origin
 }
 
 // NewTracker returns a tracker for an empty program.
@@ -91,6 +96,9 @@ func (t *Tracker) SetFragments(ref snapshot.Ref, f *ir.Fragments) {
 	}
 	t.fragments[ref] = f
 	t.moved = t.moved || len(f.Listeners) > 0
+	if len(f.Sections) > 0 {
+		t.outdated = append(t.outdated, Dependency{"sections", ref.String()})
+	}
 	for _, r := range f.Routes {
 		if r.Hosts.Kind == ir.HostEvery {
 			t.probes[r.Route.Name] = r.Route
@@ -98,7 +106,7 @@ func (t *Tracker) SetFragments(ref snapshot.Ref, f *ir.Fragments) {
 	}
 }
 
-// Update moves to the program. It returns the objects whose inputs may differ, and the clusters and domains that changed.
+// Update moves to the program. It returns the objects whose inputs may differ, and the dependencies that changed.
 func (t *Tracker) Update(p *ir.Program) (objects map[snapshot.Ref]bool, dependencies []Dependency) {
 	relinked := t.moved || !slices.Equal(p.Listeners, t.program.Listeners)
 	if t.moved = relinked; relinked {
@@ -125,8 +133,8 @@ func (t *Tracker) Update(p *ir.Program) (objects map[snapshot.Ref]bool, dependen
 	if t.moved {
 		t.expose(p)
 	}
-	objects, dependencies = t.changed, append(t.domains, changedClusters(t.program.Clusters, p.Clusters)...)
-	t.program, t.changed, t.domains, t.moved = p, map[snapshot.Ref]bool{}, nil, false
+	objects, dependencies = t.changed, slices.Concat(t.outdated, changedClusters(t.program.Clusters, p.Clusters), changedSecrets(t.program.Secrets, p.Secrets))
+	t.program, t.changed, t.outdated, t.moved = p, map[snapshot.Ref]bool{}, nil, false
 	return objects, dependencies
 }
 
@@ -158,7 +166,7 @@ func (t *Tracker) bind(listeners []*ir.Listener) {
 			if c.HTTP == nil {
 				continue
 			}
-			b := binding{l.Port, ir.FilterChain{TLS: c.TLS, HTTP: &ir.HTTPChain{Filters: c.HTTP.Filters}}, offloaded}
+			b := binding{l.Port, ir.FilterChain{TLS: c.TLS, HTTP: &ir.HTTPChain{Filters: c.HTTP.Filters}}, offloaded, listenerResource(l)}
 			if have := t.bindings[c.HTTP.RouteConfig]; !slices.ContainsFunc(have, func(o binding) bool { return reflect.DeepEqual(o, b) }) {
 				t.bindings[c.HTTP.RouteConfig] = append(have, b)
 			}
@@ -183,7 +191,8 @@ func (t *Tracker) updateConfig(c *routeConfig, node *ir.RouteConfig) {
 		}
 		before, linked := h.node.Routes, t.linkedHost(node, v)
 		only, exposed := httpsOnly(linked.Routes), bypassing(linked, v)
-		if only != h.httpsOnly || !maps.Equal(exposed, h.bypassing) || !slices.Equal(v.Domains, h.node.Domains) || !slices.Equal(v.Origins, h.node.Origins) {
+		sameParent := v.Listener == h.node.Listener && slices.Equal(v.Origins, h.node.Origins)
+		if only != h.httpsOnly || !maps.Equal(exposed, h.bypassing) || !slices.Equal(v.Domains, h.node.Domains) || !sameParent {
 			t.replaceRoutes(h, before, nil)
 			t.setDomains(h, v.Domains)
 			before, h.httpsOnly, h.bypassing, t.moved = nil, only, exposed, true
@@ -202,12 +211,12 @@ func (t *Tracker) setDomains(h *virtualHost, domains []string) {
 	for _, name := range h.node.Domains {
 		if h.config.domains[name] == h {
 			delete(h.config.domains, name)
-			t.domains = append(t.domains, Dependency{"domain", name})
+			t.outdated = append(t.outdated, Dependency{"domain", name})
 		}
 	}
 	for _, name := range domains {
 		h.config.domains[name] = h
-		t.domains = append(t.domains, Dependency{"domain", name})
+		t.outdated = append(t.outdated, Dependency{"domain", name})
 	}
 }
 
@@ -292,14 +301,14 @@ func (t *Tracker) expose(p *ir.Program) {
 	now := map[snapshot.Ref][]exposure{}
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
-			e, owners := exposure{port: l.Port, match: c.Match, tls: c.TLS}, orUnknown(c.Origins)
+			e, owners := exposure{port: l.Port, match: c.Match, tls: c.TLS, listener: listenerResource(l)}, orUnknown(c.Origins)
 			if c.TCP != nil {
 				e.stream, e.service = c, l.Service
 			} else if c.HTTP != nil && c.TLS == nil && t.configs[c.HTTP.RouteConfig] != nil {
 				owners = nil // all hosts share the clear-text chain
 				for _, v := range t.configs[c.HTTP.RouteConfig].node.VirtualHosts {
 					for _, ref := range v.Origins {
-						now[ref] = append(now[ref], exposure{port: l.Port, match: ir.ChainMatch{ServerNames: v.Domains}})
+						now[ref] = append(now[ref], exposure{port: l.Port, match: ir.ChainMatch{ServerNames: v.Domains}, listener: e.listener})
 					}
 				}
 			}

@@ -1,0 +1,83 @@
+package effective
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func corsOf(c *ir.CORS) *CORS {
+	if c == nil {
+		return nil
+	}
+	out := &CORS{
+		Origins: c.Origins, OriginRegexes: c.OriginRegex, Credentials: equals(c.Credentials, true),
+		Methods: commaList(c.Methods), Headers: commaList(strings.ToLower(c.Headers)), ExposeHeaders: commaList(strings.ToLower(c.ExposeHeaders)),
+	}
+	// Envoy allows every origin if a matcher accepts the literal "*".
+	out.AnyOrigin = slices.Contains(c.Origins, "*") || slices.ContainsFunc(c.OriginRegex, func(pattern string) bool {
+		matches, _ := regexp.MatchString("^(?:"+pattern+")$", "*") // the back end reports an invalid pattern
+		return matches
+	})
+	if seconds, err := strconv.ParseInt(c.MaxAge, 10, 64); err == nil {
+		out.MaxAge = &seconds
+	}
+	return out
+}
+
+func commaList(text string) []string {
+	return strings.FieldsFunc(text, func(c rune) bool { return c == ',' || c == ' ' })
+}
+
+// addUpstream adds the circuit breaker and load balancer of a cluster that receives the route's requests. c may be nil.
+func (r *Route) addUpstream(c *ir.Cluster, priority string) {
+	if c == nil {
+		return
+	}
+	if r.LoadBalancer == nil {
+		r.LoadBalancer, r.CircuitBreaker = &LoadBalancer{Policy: cmp.Or(c.LoadBalancer, "round_robin")}, &CircuitBreaker{Configured: true}
+	}
+	var own ir.CircuitBreaker
+	i := slices.IndexFunc(c.CircuitBreakers, func(b ir.CircuitBreaker) bool { return cmp.Or(b.Priority, "default") == cmp.Or(priority, "default") })
+	if i >= 0 {
+		own = c.CircuitBreakers[i]
+	}
+	raise := func(limit, value *uint32, envoyDefault uint32) { *limit = max(*limit, *cmp.Or(value, &envoyDefault)) }
+	b := r.CircuitBreaker
+	b.Configured = b.Configured && i >= 0
+	raise(&b.MaxConnections, own.MaxConnections, 1024)
+	raise(&b.MaxPendingRequests, own.MaxPendingRequests, 1024)
+	raise(&b.MaxRequests, own.MaxRequests, 1024)
+	raise(&b.MaxRetries, own.MaxRetries, 3)
+}
+
+// setAffinity adds the parts of a request that select its endpoint. b may be nil.
+func (b *LoadBalancer) setAffinity(route *ir.Route) {
+	if b == nil {
+		return
+	}
+	for _, f := range route.Features {
+		if s := f.SessionPersistence; s != nil && s.Header != "" {
+			b.SessionPersistence = &AffinityKey{"header", strings.ToLower(s.Header)}
+		} else if s != nil {
+			b.SessionPersistence = &AffinityKey{"cookie", s.Cookie}
+		}
+	}
+	if b.Policy != "ring_hash" && b.Policy != "maglev" {
+		return
+	}
+	for _, h := range route.Forward.Hash {
+		switch {
+		case h.Cookie != nil:
+			b.Hash = append(b.Hash, AffinityKey{"cookie", h.Cookie.Name})
+		case h.SourceIP:
+			b.Hash = append(b.Hash, AffinityKey{Type: "client_address"})
+		default:
+			b.Hash = append(b.Hash, AffinityKey{"header", strings.ToLower(h.Header)})
+		}
+	}
+}
