@@ -24,12 +24,15 @@ var (
 		"Within a week the policy will apply to the object again.", "Correct the object, or renew the exception.")
 	codeIdle = snapshot.Notice.Code("CH-POLICY-068", "Exception for an unknown policy",
 		"No policy has the id that the exception names.", "Correct spec.policy, or remove the exception.")
+	codeIneffective = snapshot.Notice.Code("CH-POLICY-069", "Mutation has no effect",
+		"A policy mutates a field that objects of this kind do not have.",
+		"Correct the path, or limit the policy with match.kinds. If a key contains dots, write the path as a JSON pointer.")
 	codeLost = snapshot.Conflict.Code("CH-POLICY-070", "Claim lost to another object",
 		"Another object claims the same hostname, match or port and takes precedence. A merge policy decides; by default, the oldest claim wins between tenants.",
 		"Resolve the conflict with the owner of the other object, or use another hostname, match or port.")
 	codeJoined = snapshot.Notice.Code("CH-POLICY-071", "Object merged with another object",
 		"A merge policy merged the fields of this object into another object.", "No action is needed if the merge is intended. `chancery policy explain` shows the source of each field.")
 	codeBound = snapshot.Notice.Code("CH-POLICY-073", "Setting limited by a platform default",
-		"A tenant's Mapping overrides a default of the platform's Module resource. A merge policy, or the built-in rule for security fields, limits the value.",
+		"A tenant's route or RoutePolicy overrides a default of the platform's Module resource. A merge policy, or the built-in rule for security fields, limits the value.",
 		"Use a value that the platform allows. `chancery policy explain` shows the source of each field.")
 )

@@ -54,11 +54,6 @@ type operation struct {
 	value  any
 }
 
-var (
-	pointerEscapes = strings.NewReplacer("~1", "/", "~0", "~")
-	indexBrackets  = strings.NewReplacer("[", ".", "]", "")
-)
-
 // readOperation checks the form of a mutate result.
 func readOperation(r engine.Result) (operation, string) {
 	var body struct {
@@ -80,14 +75,7 @@ func readOperation(r engine.Result) (operation, string) {
 	default:
 		return o, fmt.Sprintf("op %q must be set, default or remove", body.Op)
 	}
-	if rest, ok := strings.CutPrefix(body.Path, "/"); ok {
-		for _, p := range strings.Split(rest, "/") {
-			o.path = append(o.path, pointerEscapes.Replace(p))
-		}
-	} else {
-		o.path = strings.Split(indexBrackets.Replace(body.Path), ".")
-	}
-	if slices.Contains(o.path, "") {
+	if o.path = splitPath(body.Path); slices.Contains(o.path, "") {
 		return o, fmt.Sprintf("path %q is not a valid field path; use the form spec.timeout_ms or /spec/timeout_ms", body.Path)
 	}
 	return o, ""
@@ -111,10 +99,12 @@ func (o operation) where() string { return strings.Join(o.path, ".") }
 
 // granted reports whether the policy may write the path.
 func granted(p *engine.Policy, path []string) bool {
-	return slices.ContainsFunc(p.Spec.Writes, func(w string) bool {
-		want := strings.Split(w, ".")
-		return len(path) >= len(want) && slices.Equal(path[:len(want)], want)
-	})
+	for n := range path {
+		if slices.Contains(p.Spec.Writes, strings.Join(path[:n+1], ".")) { // a key may contain dots
+			return true
+		}
+	}
+	return false
 }
 
 // mutate asks for mutations until none changes the object any more, applies them, and returns the document to judge.
@@ -232,6 +222,7 @@ func (a *Admitter) operations(e *entry, results []engine.Result) []operation {
 				e.mutation.notes = append(e.mutation.notes, note)
 			}
 		default:
+			e.warnIfIneffective(o)
 			ops = append(ops, o)
 		}
 	}
@@ -347,6 +338,9 @@ func (a *Admitter) adopt(e *entry, before, doc any, text []byte, done []operatio
 		for _, d := range found {
 			for i := len(done) - 1; i >= 0; i-- {
 				if strings.HasPrefix(d.Path+".", done[i].where()+".") || strings.HasPrefix(done[i].where()+".", d.Path+".") || i == 0 {
+					if _, belowValue := done[i].unknownField(e.object.GroupKind()); belowValue {
+						d.Help = dottedKeyHelp
+					}
 					e.blame(done[i].result, codeSpoiled, d.Path, fmt.Sprintf("after policy %s set %s: %s", done[i].result.Policy.ID, done[i].where(), d.Message), d.Help)
 					break
 				}
@@ -375,6 +369,9 @@ func (a *Admitter) adopt(e *entry, before, doc any, text []byte, done []operatio
 		}
 		seen[c.Path] = true
 		e.mutation.changes = append(e.mutation.changes, c)
+		if field, _ := op.unknownField(o.GroupKind()); field != "" && len(field) <= len(op.where()) {
+			continue // it has a warning instead
+		}
 		was := "was absent"
 		if c.Old != nil {
 			was = "was " + string(c.Old)

@@ -3,6 +3,7 @@ package translators
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/parallel"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/linker"
 )
 
@@ -40,7 +41,9 @@ func (c *Compiler) translate(s *snapshot.Snapshot, t *target) {
 	if a := c.extended.attacher; a != nil {
 		t.fragments, attached = a.Lower(t.o, t.view)
 	}
+	plain := func() *ir.Fragments { return c.byKind[t.o.GroupKind()].Lower(t.o, t.view) }
 	if !attached {
-		t.fragments = c.byKind[t.o.GroupKind()].Lower(t.o, t.view)
+		t.fragments, plain = plain(), nil
 	}
+	t.fragments = withDefaultTimeout(t.o, t.fragments, plain)
 }

@@ -106,8 +106,9 @@ func matrixRows() map[string]matrixRow {
 		},
 		"default_timeout": {
 			inputs: inputs{correct: traits{timeout: 1}, code: mutated},
-			fields: byForm[string]{"Mapping Mapping-v2 annotation module-object": "spec.timeout_ms"},
-			exempt: byForm[string]{gatewayAll + " TCPMapping Ingress Knative module-fragment": "the policy writes a field that only a Mapping has", "ir-change": noObject},
+			fields: byForm[string]{"Mapping Mapping-v2 annotation module-object": "spec.timeout_ms",
+				gatewayHTTP + " Ingress Knative": "metadata.annotations.chancery.dev/default-timeout-ms"},
+			exempt: byForm[string]{streams: notHTTP, "module-fragment": "the Wasm module defines the fields of its kind", "ir-change": noObject},
 		},
 		"header_safety": {
 			inputs: inputs{violating: traits{header: "X-Forwarded-For"}, correct: traits{header: "x-team"}},
@@ -289,6 +290,13 @@ func checkCell(t *testing.T, f fixture, name, form string, row matrixRow) {
 		return
 	}
 	r = f.route(t, policy, form, in.correct, *cmp.Or(in.source, &in.violating))
+	if in.code == mutated && strings.HasPrefix(field, "metadata.annotations") {
+		// The annotation is always set. An Ingress has its timeout from the Module resource, which the annotation overrides.
+		if all := forwards(r.Program, "x"); len(all) == 0 || (all[0].TimeoutMillis == 1) == (form == "Ingress") {
+			t.Errorf("the annotation has the wrong precedence\n%s", diagnostics(r))
+		}
+		return
+	}
 	if decisions(r) != "" || !served(r.Program) || in.object == ownHost && !reaches(t, r.Program, "https://shop.test:8443/a/") {
 		t.Errorf("the correct input is not served as written\n%s", diagnostics(r))
 	}

@@ -18,7 +18,7 @@ var settings = []declaration{
 		from:      func(s *spec) *string { return nonEmpty(policyfield.ValueOr(s.Timeouts, v1alpha1.Timeouts{}).Request) },
 		to:        func(s *values) **int64 { return &s.TimeoutMillis },
 		translate: timeout,
-		own:       func(r *Route, _ *int64) (*int64, bool) { return new(r.Forward.TimeoutMillis), hasOwnTimeout(r) },
+		own:       func(r *Route, _ *int64) (*int64, bool) { return new(r.Forward.TimeoutMillis), HasOwnTimeout(r) },
 		numbers:   func(millis *int64, f NumberFunc) { *millis = f("timeout_ms", *millis) },
 		route:     setTimeout,
 	},
@@ -120,8 +120,9 @@ func timeout(t policyfield.Checker, path string, value *string) *int64 {
 	return t.Millis(path, *value, 0)
 }
 
-// hasOwnTimeout counts backendRequest only without retries, because it then limits the whole request.
-func hasOwnTimeout(r *Route) bool {
+// HasOwnTimeout reports whether the source object sets the request timeout. backendRequest counts only without retries, because it
+// then limits the whole request.
+func HasOwnTimeout(r *Route) bool {
 	t := r.HTTPRule.Timeouts
 	return r.Mapping.Timeout != nil || t != nil && (t.Request != nil || t.BackendRequest != nil && r.HTTPRule.Retry == nil)
 }

@@ -1,0 +1,226 @@
+package policies_test
+
+import (
+	"encoding/base64"
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/knative"
+	"github.com/chancery-gateway/chancery/translators/routepolicy"
+)
+
+func policyCompiler(supply *policies.Supply) *translators.Compiler {
+	a, front := admitter(supply), emissary.New(emissary.Options{Namespace: "platform"})
+	return translators.New(translators.Options{Admitter: a, Guardrails: a, FrontEnds: []translators.FrontEnd{
+		front, ingress.New(front), gatewayapi.New(front, gatewayapi.Options{}), knative.New(front, "default"), routepolicy.New(front),
+	}})
+}
+
+// printing returns a policy that warns with the value of an expression. kind is route, host or admission.
+func printing(kind, expression string) string {
+	return fmt.Sprintf("package chancery.%s.p\n\nwarn contains sprintf(\"%%v\", [%s])\n", kind, expression)
+}
+
+// printed returns the distinct messages of policies about objects named x, without quotes.
+func printed(r *translators.Result) string {
+	var out []string
+	for _, d := range r.Diagnostics {
+		if strings.HasPrefix(d.Code.ID, "CH-POLICY") && d.Severity != snapshot.Info && (d.Object.Name == "x" || d.Severity == snapshot.Error) {
+			out = append(out, strings.ReplaceAll(d.Message, `"`, ""))
+		}
+	}
+	slices.Sort(out)
+	return strings.Join(slices.Compact(out), "; ")
+}
+
+func httpRoute(kind, fields string) string {
+	return gatewayRoute(kind, "shop/x", "http", "hostnames: [shop.test], rules: [{backendRefs: [{name: web, port: 80}]"+fields+"}]")
+}
+
+func knativeIngress(fields string) string {
+	return doc("networking.internal.knative.dev/v1alpha1", "Ingress", "shop/x", "rules: [{hosts: [shop.test], http: {paths: [{splits: [{serviceName: web}]"+fields+"}]}}]")
+}
+
+func platformModule(config string) string {
+	return doc(emissaryV3, "Module", "platform/ambassador", "config: {"+config+"}")
+}
+
+func TestTrafficFieldsOfEveryAPI(t *testing.T) {
+	const cors, breaker = "[input.route.cors[k] | some k in [`origins`, `any_origin`, `credentials`, `methods`]]", "[input.route.circuit_breaker[k] | some k in [`configured`, `max_connections`, `max_retries`]]"
+	const balancer, parents = "input.route.load_balancer", "[[p.kind, p.gateway, p.listener, p.port] | some p in input.route.parents]"
+	const hashed = "{hash: [{name: x-user, type: header}], policy: maglev}"
+	defaults := platformModule("cors: {origins: ['*']}, circuit_breakers: [{max_connections: 5}]")
+	anIngress, stream := ingressTo("shop/x", "shop.test", "web"), "rules: [{backendRefs: [{name: web, port: 80}]}]"
+	for expression, cases := range map[string][][2]string{
+		cors: {
+			{shopMapping("x", "service: web, cors: {origins: ['https://a.test'], methods: [GET, PUT], credentials: true}"), "[[https://a.test], false, true, [GET, PUT]]"},
+			{httpRoute("HTTPRoute", ", filters: [{type: CORS, cors: {allowOrigins: ['https://a.test'], allowMethods: [GET, PUT], allowCredentials: true}}]"), "[[https://a.test], false, true, [GET, PUT]]"},
+			{anIngress + defaults, "[[*], true, false, []]"},
+			{httpRoute("GRPCRoute", "") + defaults, "[[*], true, false, []]"},
+			{anIngress, "[]"},
+		},
+		"input.route.upgrades": {{shopMapping("x", "service: web, allow_upgrade: [WebSocket]"), "[websocket]"}, {shopMapping("x", "service: web"), "[]"}},
+		breaker: {
+			{anIngress, "[false, 1024, 3]"},
+			{gatewayRoute("TCPRoute", "shop/x", "tcp", stream) + defaults, "[true, 5, 3]"},
+			{httpRoute("HTTPRoute", "") + routePolicy("HTTPRoute", "circuitBreaker: {maxConnections: 7}"), "[true, 7, 3]"},
+			{shopMapping("x", "service: web, priority: high, circuit_breakers: [{max_connections: 1}, {priority: high, max_connections: 9}]"), "[true, 9, 3]"},
+		},
+		balancer: {
+			{shopMapping("x", "service: web, resolver: endpoint, load_balancer: {policy: maglev, header: X-User}"), hashed},
+			{httpRoute("GRPCRoute", "") + routePolicy("GRPCRoute", "loadBalancer: {type: Maglev, header: X-User}"), hashed},
+			{httpRoute("HTTPRoute", "") + routePolicy("HTTPRoute", "sessionPersistence: {cookie: s}"), "{hash: [], policy: round_robin, session_persistence: {name: s, type: cookie}}"},
+		},
+		parents: {
+			{anIngress, "[[Listener, , http, 8080], [Listener, , https, 8443]]"},
+			{httpRoute("HTTPRoute", ""), "[[Gateway, platform/gw, http, 9080]]"},
+			{gatewayRoute("TLSRoute", "shop/x", "tls", "hostnames: [shop.test], "+stream), "[[Gateway, platform/gw, tls, 9444]]"},
+			{gatewayRoute("UDPRoute", "shop/x", "udp", stream), "[[Gateway, platform/gw, udp, 9001]]"},
+			{doc(gatewayV1, "Gateway", "platform/open", "gatewayClassName: c, allowedListeners: {namespaces: {from: All}}, listeners: [{name: a, port: 7000, protocol: HTTP}]") +
+				doc(gatewayV1, "ListenerSet", "shop/set", "parentRef: {name: open, namespace: platform}, listeners: [{name: b, port: 7001, protocol: HTTP}]") +
+				doc(gatewayV1, "HTTPRoute", "shop/x", "parentRefs: [{kind: ListenerSet, name: set}], "+stream), "[[ListenerSet, platform/open, b, 7001]]"},
+		},
+	} {
+		c := policyCompiler(rules("p.rego", printing("route", expression)))
+		for _, one := range cases {
+			if got := printed(c.Compile(world(t, platform()+one[0]))); got != one[1] {
+				t.Errorf("%s%s is %s, want %s", one[0], expression, got, one[1])
+			}
+		}
+	}
+}
+
+// Each case edits only an object that the evaluated one depends on.
+func TestEditsOfOtherObjectsReachPolicies(t *testing.T) {
+	secret := func(c testenv.Certificate) string {
+		cert, key := c.Issue()
+		return fmt.Sprintf("---\n{apiVersion: v1, kind: Secret, type: kubernetes.io/tls, metadata: {name: own, namespace: shop}, data: {tls.crt: %s, tls.key: %s}}\n",
+			base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key))
+	}
+	namespace := func(tier string) string {
+		return "---\n{apiVersion: v1, kind: Namespace, metadata: {name: shop, annotations: {a.test/tier: " + tier + "}}}\n"
+	}
+	gateway := func(listener string) string {
+		return doc(gatewayV1, "Gateway", "shop/own", "gatewayClassName: c, listeners: [{name: "+listener+", port: 7000, protocol: HTTP}, {name: tcp-"+listener+", port: 7001, protocol: TCP}]")
+	}
+	const certificate = "[[c.secret, c.issuer, c.names, c.key_type, c.key_bits, c.validity_days > 365] | some c in input.host.tls.certificate_details]"
+	const tier, onOwn = "input.namespace.annotations[`a.test/tier`]", "parentRefs: [{name: own}], rules: [{backendRefs: [{name: web, port: 80}]}]"
+	certificates := [][2]string{
+		{secret(testenv.Certificate{Names: []string{"shop.test"}}), "[[shop/own, CN=shop.test, [shop.test], ECDSA, 256, true]]"},
+		{secret(testenv.Certificate{Names: []string{"ca.test", "shop.test"}, RSA: true}), "[[shop/own, CN=ca.test, [ca.test, shop.test], RSA, 2048, true]]"},
+	}
+	tiers, plain := [][2]string{{namespace("gold"), "gold"}, {namespace("iron"), "iron"}}, shopMapping("x", "service: web")
+	for _, c := range []struct {
+		kind, expression, object string
+		edits                    [][2]string
+	}{
+		{"host", certificate, doc(emissaryV3, "Host", "shop/x", "hostname: shop.test, tlsSecret: {name: own}"), certificates},
+		{"host", certificate, doc(gatewayV1, "Gateway", "shop/x", "gatewayClassName: c, listeners: [{name: a, port: 7443, protocol: HTTPS, tls: {certificateRefs: [{name: own}]}}]"), certificates},
+		{"route", tier, plain, tiers},
+		{"admission", tier, plain, tiers},
+		{"route", "input.route.parents[0].listener", doc(gatewayV1, "HTTPRoute", "shop/x", onOwn) + doc(gatewayV1, "TCPRoute", "shop/x", onOwn),
+			[][2]string{{gateway("a"), "a; tcp-a"}, {gateway("b"), "b; tcp-b"}}},
+		{"route", "[c.kind | some c in data.chancery.index.host_claims[`shop.test`]; c.name == `w`]", plain, [][2]string{
+			{ingressTo("bank/w", "SHOP.test", "web"), "[Ingress]"},
+			{gatewayRoute("GRPCRoute", "bank/w", "http", "hostnames: [shop.test]"), "[GRPCRoute]"},
+			{gatewayRoute("GRPCRoute", "bank/w", "http", "hostnames: [bank.test]"), "[]"},
+			{doc(emissaryV3, "TCPMapping", "bank/w", "port: 7000, host: shop.test, service: web"), "[TCPMapping]"},
+		}},
+	} {
+		compiler, base := policyCompiler(rules("p.rego", printing(c.kind, c.expression))), world(t, platform()+c.object)
+		for _, edit := range c.edits {
+			if got := printed(compiler.Compile(base.Derive(parse(t, "edit.yaml", edit[0]), nil, nil))); got != edit[1] {
+				t.Errorf("%s%s is %s, want %s", c.object, c.expression, got, edit[1])
+			}
+		}
+	}
+}
+
+const shopTenant = "---\n{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: shop}, spec: {owner: o, namespaces: [shop], hosts: [shop.test]}}\n"
+
+func TestTenantSeesOnlyItsHostClaims(t *testing.T) {
+	rego := "package chancery.tenants.shop.p\n\nwarn contains sprintf(\"%s %s\", [name, c.namespace]) if {\n\tsome name, claims in data.chancery.index.host_claims\n\tsome c in claims\n}\n"
+	manifest := platform() + shopTenant + doc("chancery.dev/v1alpha1", "Policy", "shop/p", fmt.Sprintf("rego: %q", rego)) +
+		shopMapping("x", "service: web") + ingressTo("bank/w", "shop.test", "web") + ingressTo("bank/z", "bank.test", "web")
+	if got := printed(policyCompiler(nil).Compile(world(t, manifest))); got != "shop.test shop" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestDefaultTimeoutHoldsForEveryAPI(t *testing.T) {
+	supply := rules("p.rego", printing("route", "input.route.timeout_ms"))
+	supply.Objects = parse(t, "policy.yaml", doc("chancery.dev/v1alpha1", "Policy", "/d", "library: default_timeout, parameters: {timeout_ms: 7000}"))
+	c := policyCompiler(supply)
+	for _, one := range [][2]string{
+		{shopMapping("x", "service: web"), "7000"},
+		{ingressTo("shop/x", "shop.test", "web"), "7000"},
+		{httpRoute("HTTPRoute", "}, {matches: [{path: {value: /b}}], backendRefs: [{name: web, port: 80}], timeouts: {request: 0s}"), "0; 7000"},
+		{httpRoute("GRPCRoute", "") + platformModule("cluster_request_timeout_ms: 100"), "7000"},
+		{httpRoute("GRPCRoute", "") + routePolicy("GRPCRoute", "timeouts: {request: 1m}"), "60000"},
+		{knativeIngress(""), "7000"},
+		{knativeIngress(", timeout: 15s"), "15000"},
+	} {
+		if got := printed(c.Compile(world(t, platform()+one[0]))); got != one[1] {
+			t.Errorf("%sgot %s, want %s", one[0], got, one[1])
+		}
+	}
+	invalid := gatewayRoute("GRPCRoute", "shop/x, annotations: {chancery.dev/default-timeout-ms: 5s}", "http", "rules: [{}]")
+	if found := policyCompiler(nil).Compile(world(t, platform()+invalid)).Diagnostics; !slices.Contains(codes(found), "CH-ATTACH-030") {
+		t.Errorf("no warning about an invalid annotation:\n%s", lines(found))
+	}
+}
+
+func TestCeilingsHoldForEveryAPI(t *testing.T) {
+	c := policyCompiler(rules("p.rego", printing("route", "[input.route.timeout_ms, object.get(input.route, [`retries`, `attempts`], 0)]"), "m.rego",
+		`package chancery.merge.m
+
+resolve := {"fields": {"spec.timeout_ms": "parent-ceiling", "spec.retry_policy.num_retries": "parent-ceiling"}} if input.kind == "Defaults"`))
+	const lowered = "timeout_ms is 7000 instead of %d, as Module/platform/ambassador sets"
+	ceiling, slow := platformModule("cluster_request_timeout_ms: 7000"), httpRoute("HTTPRoute", ", timeouts: {request: 2m}")
+	for _, one := range [][2]string{
+		{slow + shopTenant + ceiling, "[7000, 0]; " + fmt.Sprintf(lowered, 120000)},
+		{slow + shopTenant + platformModule("cluster_request_timeout_ms: 200000"), "[120000, 0]"},
+		{slow + ceiling, "[120000, 0]"},
+		{httpRoute("HTTPRoute", ", timeouts: {request: 0s}") + shopTenant + ceiling, "[7000, 0]; " + fmt.Sprintf(lowered, 0)},
+		{httpRoute("HTTPRoute", ", timeouts: {request: 1s}") + shopTenant + ceiling, "[1000, 0]"},
+		{knativeIngress(", timeout: 1m") + shopTenant + ceiling, "[7000, 0]; " + fmt.Sprintf(lowered, 60000)},
+		{httpRoute("HTTPRoute", ", retry: {attempts: 9}") + shopTenant + platformModule("retry_policy: {retry_on: 5xx, num_retries: 2}"),
+			"[0, 2]; retry_policy.num_retries is 2 instead of 9, as Module/platform/ambassador sets"},
+	} {
+		if got := printed(c.Compile(world(t, platform()+one[0]))); got != one[1] {
+			t.Errorf("%sgot %s, want %s", one[0], got, one[1])
+		}
+	}
+}
+
+func TestMutationWithoutEffectIsReported(t *testing.T) {
+	const warning = "CH-POLICY-069"
+	plain := shopMapping("x", "service: web")
+	for _, c := range []struct{ object, op, path, value, want string }{
+		{httpRoute("HTTPRoute", ""), "default", "spec.timeout_ms", "5", warning},
+		{ingressTo("shop/x", "shop.test", "web"), "set", "spec.rules[0].timeout", "5", warning},
+		{plain, "remove", "spec.bypas_auth", "0", warning},
+		{plain, "remove", "metadata.labels.app.kubernetes.io/name", "0", warning},
+		{plain, "set", "spec.retry_policy", `{"retry_on": "5xx", "retries": 1}`, "CH-POLICY-064 " + warning},
+		{plain, "remove", "spec.bypass_auth", "0", ""},
+		{plain, "set", "/metadata/labels/app.kubernetes.io~1name", `"a"`, "CH-POLICY-064"},
+		{plain, "set", "/metadata/labels/app.kubernetes.io~1part-of", `"a"`, "CH-POLICY-060"},
+		{httpRoute("HTTPRoute", ""), "default", "spec.rules[0].timeouts.request", `"5s"`, "CH-POLICY-064"},
+	} {
+		rego := fmt.Sprintf("# METADATA\n# custom:\n#   writes: [spec, metadata.labels.app, metadata.labels.app.kubernetes.io/name]\n"+
+			"package chancery.admission.m\n\nmutate contains {\"op\": %q, \"path\": %q, \"value\": %s}\n", c.op, c.path, c.value)
+		_, found := admitter(rules("m.rego", rego)).Admit(world(t, c.object))
+		if got := strings.Join(slices.Sorted(slices.Values(codes(found))), " "); got != c.want {
+			t.Errorf("%s %s: got %q, want %q\n%s", c.op, c.path, got, c.want, lines(found))
+		}
+	}
+}
