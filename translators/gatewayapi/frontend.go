@@ -67,15 +67,15 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, extensions Ex
 	case *gw.ListenerSetSpec:
 		ours = l.listenerSet(spec)
 	case *gw.HTTPRouteSpec:
-		ours = l.httpRoute(spec)
+		ours = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.httpRule)
 	case *gw.GRPCRouteSpec:
-		ours = l.grpcRoute(spec)
+		ours = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.grpcRule)
 	case *gw.TLSRouteSpec:
-		ours = l.tlsRoute(spec)
+		ours = l.streams(&spec.CommonRouteSpec, spec.Hostnames, streamRules(spec))
 	case *gw.TCPRouteSpec:
-		ours = l.tcpRoute(spec)
+		ours = l.streams(&spec.CommonRouteSpec, nil, streamRules(spec))
 	case *gw.UDPRouteSpec:
-		ours = l.udpRoute(spec)
+		ours = l.streams(&spec.CommonRouteSpec, nil, streamRules(spec))
 	case *gw.BackendTLSPolicySpec:
 		ours = l.backendTLSPolicy(spec)
 	}

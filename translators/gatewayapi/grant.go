@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"fmt"
+	"slices"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -14,12 +15,14 @@ func granted(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 	if from.Namespace == to.Namespace {
 		return true
 	}
+	isSource := func(f gw.ReferenceGrantFrom) bool {
+		return string(f.Group) == from.Group && string(f.Kind) == from.Kind && string(f.Namespace) == from.Namespace
+	}
+	isTarget := func(t gw.ReferenceGrantTo) bool {
+		return string(t.Group) == to.Group && string(t.Kind) == to.Kind && (value(t.Name, "") == "" || string(*t.Name) == to.Name)
+	}
 	for o := range v.Lookup(grantsByNamespace, to.Namespace) {
-		spec, ok := o.Spec.(*gw.ReferenceGrantSpec)
-		if !ok {
-			continue
-		}
-		if grantsFrom(spec.From, from) && grantsTo(spec.To, to) {
+		if spec, ok := o.Spec.(*gw.ReferenceGrantSpec); ok && slices.ContainsFunc(spec.From, isSource) && slices.ContainsFunc(spec.To, isTarget) {
 			return true
 		}
 	}
@@ -30,22 +33,4 @@ func granted(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 func wantedGrant(from *snapshot.Object, to snapshot.Ref) string {
 	return fmt.Sprintf("create a ReferenceGrant in namespace %s with from: [{group: %s, kind: %s, namespace: %s}] and to: [{group: %q, kind: %s, name: %s}]",
 		to.Namespace, from.Group, from.Kind, from.Namespace, to.Group, to.Kind, to.Name)
-}
-
-func grantsFrom(from []gw.ReferenceGrantFrom, o *snapshot.Object) bool {
-	for _, f := range from {
-		if string(f.Group) == o.Group && string(f.Kind) == o.Kind && string(f.Namespace) == o.Namespace {
-			return true
-		}
-	}
-	return false
-}
-
-func grantsTo(to []gw.ReferenceGrantTo, r snapshot.Ref) bool {
-	for _, t := range to {
-		if string(t.Group) == r.Group && string(t.Kind) == r.Kind && (t.Name == nil || *t.Name == "" || string(*t.Name) == r.Name) {
-			return true
-		}
-	}
-	return false
 }

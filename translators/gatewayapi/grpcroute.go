@@ -11,26 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// grpcRoute makes the routes of a GRPCRoute on every listener that it is attached to.
-func (l *lowering) grpcRoute(spec *gw.GRPCRouteSpec) bool {
-	at, ours := l.parents(&spec.CommonRouteSpec, spec.Hostnames)
-	if !ours {
-		return false
-	}
-	rules := spec.Rules
-	if len(rules) == 0 {
-		rules = []gw.GRPCRouteRule{{}}
-	}
-	l.lowerRules(at, len(rules), func(a *attachment, path string, i int) {
-		r := l.grpcRule(a.gateway, path, &rules[i])
-		for j, m := range l.grpcMatches(path, &rules[i]) {
-			l.place(a, r, &m, len(rules[i].BackendRefs), i, j)
-		}
-	})
-	return true
-}
-
-func (l *lowering) grpcRule(g *snapshot.Object, path string, from *gw.GRPCRouteRule) *rule {
+func (l *lowering) grpcRule(g *snapshot.Object, path string, from *gw.GRPCRouteRule) (*rule, []matched, int) {
 	// gRPC clients see status 503 as UNAVAILABLE (GRPCRouteRule.backendRefs).
 	r := &rule{path: path, noBackend: statusNobody, effect: l.filters(g, path, httpFilters(from.Filters), speaksGRPC)}
 	refs := make([]backendRef, len(from.BackendRefs))
@@ -39,7 +20,7 @@ func (l *lowering) grpcRule(g *snapshot.Object, path string, from *gw.GRPCRouteR
 	}
 	l.branches(g, r, refs, speaksGRPC)
 	l.sessionPersistence(r, from.SessionPersistence)
-	return r
+	return r, l.grpcMatches(path, from), len(refs)
 }
 
 // httpFilters are the filters of a GRPCRoute in the form of an HTTPRoute's.

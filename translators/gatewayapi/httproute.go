@@ -10,20 +10,21 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// httpRoute makes the routes of an HTTPRoute on every listener that it is attached to.
-func (l *lowering) httpRoute(spec *gw.HTTPRouteSpec) bool {
-	at, ours := l.parents(&spec.CommonRouteSpec, spec.Hostnames)
+// translateRules makes the routes of an HTTPRoute or GRPCRoute on every listener that it is attached to. read returns a rule, its
+// matches and the number of its backends.
+func translateRules[Rule any](l *lowering, parents *gw.CommonRouteSpec, hostnames []gw.Hostname, rules []Rule,
+	read func(gateway *snapshot.Object, path string, from *Rule) (*rule, []matched, int)) bool {
+	at, ours := l.parents(parents, hostnames)
 	if !ours {
 		return false
 	}
-	rules := spec.Rules
 	if len(rules) == 0 {
-		rules = []gw.HTTPRouteRule{{}}
+		rules = make([]Rule, 1)
 	}
 	l.lowerRules(at, len(rules), func(a *attachment, path string, i int) {
-		r := l.httpRule(a.gateway, path, &rules[i])
-		for j, m := range l.httpMatches(path, &rules[i]) {
-			l.place(a, r, &m, len(rules[i].BackendRefs), i, j)
+		r, matches, backends := read(a.gateway, path, &rules[i])
+		for j, m := range matches {
+			l.place(a, r, &m, backends, i, j)
 		}
 	})
 	return true
@@ -47,8 +48,7 @@ func (l *lowering) place(a *attachment, r *rule, m *matched, backends, i, j int)
 	}
 }
 
-// httpRule reads a rule but for its matches.
-func (l *lowering) httpRule(g *snapshot.Object, path string, from *gw.HTTPRouteRule) *rule {
+func (l *lowering) httpRule(g *snapshot.Object, path string, from *gw.HTTPRouteRule) (*rule, []matched, int) {
 	r := &rule{path: path, effect: l.filters(g, path, from.Filters, speaksHTTP), noBackend: statusBroken, upgrades: []string{"websocket"}}
 	refs := make([]backendRef, len(from.BackendRefs))
 	for i, b := range from.BackendRefs {
@@ -60,7 +60,7 @@ func (l *lowering) httpRule(g *snapshot.Object, path string, from *gw.HTTPRouteR
 		l.ignoredByRedirect(path, from)
 	}
 	l.sessionPersistence(r, from.SessionPersistence)
-	return r
+	return r, l.httpMatches(path, from), len(refs)
 }
 
 // times reads timeouts and retries. Without retries the backend has as long as the shorter of both timeouts.

@@ -276,55 +276,35 @@ func (l *lowering) gatewayOf(parent snapshot.Ref) ownGateway {
 	return ownGateway{}
 }
 
-// named are the backends that a route names, those that are given copies among them.
+// named returns the backends that a route names, including its mirrors.
 func named(route any) (backends []*gw.BackendObjectReference) {
-	mirrors := func(m *gw.HTTPRequestMirrorFilter) {
-		if m != nil {
-			backends = append(backends, &m.BackendRef)
-		}
-	}
-	plain := func(refs []gw.BackendRef) {
-		for i := range refs {
-			backends = append(backends, &refs[i].BackendObjectReference)
+	mirrors := func(filters []gw.HTTPRouteFilter) {
+		for _, f := range filters {
+			if f.RequestMirror != nil {
+				backends = append(backends, &f.RequestMirror.BackendRef)
+			}
 		}
 	}
 	switch spec := route.(type) {
 	case *gw.HTTPRouteSpec:
 		for _, r := range spec.Rules {
-			for _, f := range r.Filters {
-				mirrors(f.RequestMirror)
-			}
+			mirrors(r.Filters)
 			for i := range r.BackendRefs {
 				backends = append(backends, &r.BackendRefs[i].BackendObjectReference)
-				for _, f := range r.BackendRefs[i].Filters {
-					mirrors(f.RequestMirror)
-				}
+				mirrors(r.BackendRefs[i].Filters)
 			}
 		}
 	case *gw.GRPCRouteSpec:
 		for _, r := range spec.Rules {
-			for _, f := range r.Filters {
-				mirrors(f.RequestMirror)
-			}
+			mirrors(httpFilters(r.Filters))
 			for i := range r.BackendRefs {
 				backends = append(backends, &r.BackendRefs[i].BackendObjectReference)
-				for _, f := range r.BackendRefs[i].Filters {
-					mirrors(f.RequestMirror)
-				}
+				mirrors(httpFilters(r.BackendRefs[i].Filters))
 			}
 		}
-	case *gw.TLSRouteSpec:
-		for _, r := range spec.Rules {
-			plain(r.BackendRefs)
-		}
-	case *gw.UDPRouteSpec:
-		for _, r := range spec.Rules {
-			plain(r.BackendRefs)
-		}
-	case *gw.TCPRouteSpec:
-		for _, r := range spec.Rules {
-			plain(r.BackendRefs)
-		}
+	}
+	for _, ref := range slices.Concat(streamRules(route)...) {
+		backends = append(backends, &ref.BackendObjectReference)
 	}
 	return backends
 }

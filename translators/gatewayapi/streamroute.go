@@ -10,31 +10,23 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// tlsRoute makes the chains of a TLSRoute: one for each server name.
-func (l *lowering) tlsRoute(spec *gw.TLSRouteSpec) bool {
-	rules := make([][]gw.BackendRef, len(spec.Rules))
-	for i, r := range spec.Rules {
-		rules[i] = r.BackendRefs
+// streamRules returns the backends of each rule of a TLSRoute, TCPRoute or UDPRoute.
+func streamRules(route any) (rules [][]gw.BackendRef) {
+	switch spec := route.(type) {
+	case *gw.TLSRouteSpec:
+		for _, r := range spec.Rules {
+			rules = append(rules, r.BackendRefs)
+		}
+	case *gw.TCPRouteSpec:
+		for _, r := range spec.Rules {
+			rules = append(rules, r.BackendRefs)
+		}
+	case *gw.UDPRouteSpec:
+		for _, r := range spec.Rules {
+			rules = append(rules, r.BackendRefs)
+		}
 	}
-	return l.streams(&spec.CommonRouteSpec, spec.Hostnames, rules)
-}
-
-// tcpRoute makes the chain of a TCPRoute.
-func (l *lowering) tcpRoute(spec *gw.TCPRouteSpec) bool {
-	rules := make([][]gw.BackendRef, len(spec.Rules))
-	for i, r := range spec.Rules {
-		rules[i] = r.BackendRefs
-	}
-	return l.streams(&spec.CommonRouteSpec, nil, rules)
-}
-
-// udpRoute adds the proxy of a UDPRoute.
-func (l *lowering) udpRoute(spec *gw.UDPRouteSpec) bool {
-	rules := make([][]gw.BackendRef, len(spec.Rules))
-	for i, r := range spec.Rules {
-		rules[i] = r.BackendRefs
-	}
-	return l.streams(&spec.CommonRouteSpec, nil, rules)
+	return rules
 }
 
 // streams makes the routes of connections. All of a connection goes one way, so the first rule has them all.
