@@ -39,9 +39,6 @@ With --object, shows every listener, virtual host, route and cluster generated f
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if format != "text" && format != "json" {
-				return usage("--format %q must be \"text\" or \"json\"", format)
-			}
 			paths := args
 			var request simulator.Request
 			if dash := c.ArgsLenAtDash(); dash >= 0 {
@@ -84,7 +81,7 @@ With --object, shows every listener, virtual host, route and cluster generated f
 		},
 	}
 	c.Flags().StringVar(&object, "object", "", "The `object` to trace: KIND/NAMESPACE/NAME or KIND/NAME.")
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	return c
 }
 

@@ -29,9 +29,6 @@ func (a *app) moduleInspectCommand() *cobra.Command {
   chancery module inspect module.wasm --format json`,
 		Args: oneModule,
 		RunE: func(_ *cobra.Command, args []string) error {
-			if format != "text" && format != "json" {
-				return usage("--format %q must be \"text\" or \"json\"", format)
-			}
 			_, info, err := openModule(args[0])
 			if err != nil {
 				return err
@@ -47,7 +44,7 @@ func (a *app) moduleInspectCommand() *cobra.Command {
 			return writeInfo(a.out, info)
 		},
 	}
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	return c
 }
 

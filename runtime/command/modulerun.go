@@ -65,10 +65,7 @@ usage, and the differences as "chancery diff" does. It is granted everything tha
   chancery module run module.wasm --from shop.yaml --settings '{"label": "team", "header": "x-team"}' --format json`,
 		Args: oneModule,
 		RunE: func(c *cobra.Command, args []string) error {
-			switch {
-			case format != "text" && format != "json":
-				return usage("--format %q must be \"text\" or \"json\"", format)
-			case len(from) == 0:
+			if len(from) == 0 {
 				return usage("module run needs --from PATH: the manifests to run on; see %q", c.CommandPath()+" --help")
 			}
 			_, info, err := openModule(args[0])
@@ -113,7 +110,7 @@ usage, and the differences as "chancery diff" does. It is granted everything tha
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths`: files, directories or -.")
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	flags.add(c)
 	return c
 }
@@ -161,8 +158,6 @@ For the slowest unit, it compares the best times with Chancery's metering, with 
 		Args: oneModule,
 		RunE: func(c *cobra.Command, args []string) error {
 			switch {
-			case format != "text" && format != "json":
-				return usage("--format %q must be \"text\" or \"json\"", format)
 			case len(from) == 0:
 				return usage("module bench needs --from PATH: the manifests to run on; see %q", c.CommandPath()+" --help")
 			case rounds < 1:
@@ -185,7 +180,7 @@ For the slowest unit, it compares the best times with Chancery's metering, with 
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths`: files, directories or -.")
 	c.Flags().IntVar(&rounds, "rounds", 20, "Number of runs for each unit. The fastest is reported.")
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	flags.add(c)
 	return c
 }

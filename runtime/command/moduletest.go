@@ -3,7 +3,6 @@ package command
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -241,12 +240,7 @@ func outcomeOf(ctx context.Context, trial *wasm.Trial, request *abi.Request) fix
 
 func indented(f fixture) []byte {
 	var b bytes.Buffer
-	e := json.NewEncoder(&b)
-	e.SetEscapeHTML(false)
-	e.SetIndent("", "  ")
-	if e.Encode(f) != nil { // it holds JSON values that were read before
-		return nil
-	}
+	_ = writeJSON(&b, f) // It holds JSON values that were read before.
 	return b.Bytes()
 }
 

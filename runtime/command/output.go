@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"sync"
 
+	"github.com/spf13/cobra"
 	"go.yaml.in/yaml/v3"
 
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -121,4 +122,16 @@ func writeJSON(w io.Writer, v any) error {
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
 	return e.Encode(v)
+}
+
+// textOrJSON adds the flag --format to a command, and validates its value before RunE.
+func textOrJSON(c *cobra.Command, format *string) {
+	c.Flags().StringVar(format, "format", "text", "Output `format`: text or json.")
+	run := c.RunE
+	c.RunE = func(c *cobra.Command, args []string) error {
+		if *format != "text" && *format != "json" {
+			return usage(`--format %q must be "text" or "json"`, *format)
+		}
+		return run(c, args)
+	}
 }

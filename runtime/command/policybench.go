@@ -49,9 +49,6 @@ func (a *app) policyBenchCommand() *cobra.Command {
 			return needPaths(c, args)
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if format != "text" && format != "json" {
-				return usage("--format %q must be \"text\" or \"json\"", format)
-			}
 			var base policyBench
 			if against != "" {
 				text, err := os.ReadFile(against)
@@ -121,6 +118,6 @@ func (a *app) policyBenchCommand() *cobra.Command {
 	c.Flags().StringVar(&save, "save", "", "Baseline `file` to write.")
 	c.Flags().StringVar(&against, "compare", "", "Baseline `file` to compare with.")
 	c.Flags().Float64Var(&threshold, "threshold", 20, "Allowed slowdown of the fastest round, in `percent`.")
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	return c
 }

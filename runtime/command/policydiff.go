@@ -58,9 +58,6 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if format != "text" && format != "json" {
-				return usage("--format %q must be \"text\" or \"json\"", format)
-			}
 			world, err := a.readWorld(c.Context(), from)
 			if err != nil {
 				return err
@@ -112,7 +109,7 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	return c
 }
 

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"fmt"
 	"text/tabwriter"
 
@@ -26,14 +25,8 @@ chancery.yaml with its line, or the default. The first of these that sets it win
 				fmt.Fprintln(a.err, "note: "+line)
 			}
 			origins := a.settings.Origins()
-			switch format {
-			case "json":
-				e := json.NewEncoder(a.out)
-				e.SetIndent("", "  ")
-				return e.Encode(map[string]any{"settings": origins})
-			case "text":
-			default:
-				return usage("--format %q must be \"text\" or \"json\"", format)
+			if format == "json" {
+				return writeJSON(a.out, map[string]any{"settings": origins})
 			}
 			w := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
 			fmt.Fprintln(w, "SETTING\tVALUE\tFROM")
@@ -51,6 +44,6 @@ chancery.yaml with its line, or the default. The first of these that sets it win
 			return w.Flush()
 		},
 	}
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	return c
 }

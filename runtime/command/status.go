@@ -30,9 +30,6 @@ resource type that they accepted or rejected. With --cluster, lists every replic
   chancery status --health-port 18877 --format json`,
 		Args: takes(0, 0, ""),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if format != "text" && format != "json" {
-				return usage("--format %q must be \"text\" or \"json\"", format)
-			}
 			if cluster {
 				return a.clusterStatus(c.Context(), format)
 			}
@@ -51,7 +48,7 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 			return writeStatus(a.out, v)
 		},
 	}
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	c.Flags().BoolVar(&cluster, "cluster", false, "List every replica in the Kubernetes cluster with its configuration hash.")
 	return c
 }

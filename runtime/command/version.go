@@ -1,7 +1,6 @@
 package command
 
 import (
-	"encoding/json"
 	"fmt"
 	"runtime"
 	"runtime/debug"
@@ -44,18 +43,13 @@ func (a *app) versionCommand() *cobra.Command {
 					v.Envoy += " (" + path + ")"
 				}
 			}
-			switch format {
-			case "json":
-				e := json.NewEncoder(a.out)
-				e.SetIndent("", "  ")
-				return e.Encode(v)
-			case "text":
-				fmt.Fprintf(a.out, "chancery %s %s %s\nenvoy    %s\n", v.Chancery, v.Go, v.Platform, v.Envoy)
-				return nil
+			if format == "json" {
+				return writeJSON(a.out, v)
 			}
-			return usage("--format %q must be \"text\" or \"json\"", format)
+			fmt.Fprintf(a.out, "chancery %s %s %s\nenvoy    %s\n", v.Chancery, v.Go, v.Platform, v.Envoy)
+			return nil
 		},
 	}
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json.")
+	textOrJSON(c, &format)
 	return c
 }
