@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -57,12 +58,7 @@ func checkInterface(d *fuel.Interface) error {
 	if have[exportMemory] != "memory" {
 		return fault.New(fault.Export, "the module does not export a memory named \"memory\"")
 	}
-	names := make([]string, 0, len(entries))
-	for name := range entries {
-		names = append(names, name)
-	}
-	slices.Sort(names)
-	for _, name := range names {
+	for _, name := range slices.Sorted(maps.Keys(entries)) {
 		e := entries[name]
 		got, there := have[name]
 		switch {

@@ -240,13 +240,8 @@ func leaves(v any, at pointer) []pointer {
 		if len(x) == 0 {
 			return []pointer{slices.Clone(at)}
 		}
-		keys := make([]string, 0, len(x))
-		for k := range x {
-			keys = append(keys, k)
-		}
-		slices.Sort(keys)
 		var out []pointer
-		for _, k := range keys {
+		for _, k := range slices.Sorted(maps.Keys(x)) {
 			out = append(out, leaves(x[k], append(slices.Clip(at), k))...)
 		}
 		return out

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"slices"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -275,7 +276,7 @@ func TestHostileRequests(t *testing.T) {
 	}
 	connect(t, conn, true).boot(set)
 	for typ := range s.Counters().Types {
-		if typ != OtherTypes && !contains(before, typ) && !contains(after, typ) {
+		if typ != OtherTypes && !slices.Contains(before, typ) && !slices.Contains(after, typ) {
 			t.Errorf("a client's type %q is in the counters", typ)
 		}
 	}

@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"slices"
 	"time"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -81,7 +82,7 @@ func (st *stream) wakeAt(t time.Time) {
 // warm wait a third of the time: what holds up their answer is not theirs, and most are warm long since.
 func (st *stream) expire(now time.Time) {
 	for t, sub := range st.subs {
-		if t != ir.TypeCluster && contains(before, t) {
+		if t != ir.TypeCluster && slices.Contains(before, t) {
 			continue // nothing waits for these
 		}
 		limit := st.server.barrier
@@ -127,7 +128,7 @@ func (st *stream) settle(now time.Time) {
 	var refused []NACK
 	for _, t := range st.types() {
 		sub := st.subs[t]
-		if len(sub.unanswered) > 0 || !contains(before, t) && len(sub.dirty) > 0 {
+		if len(sub.unanswered) > 0 || !slices.Contains(before, t) && len(sub.dirty) > 0 {
 			return
 		}
 		refused = append(refused, sub.refusals()...)

@@ -61,7 +61,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 	if st.goal == nil || len(sub.dirty) == 0 && (sub.answered || !sub.wildcard) {
 		return nil
 	}
-	if !contains(before, sub.typeURL) && st.blind(now) {
+	if !slices.Contains(before, sub.typeURL) && st.blind(now) {
 		st.wakeAt(st.keepUntil)
 		return nil
 	}
@@ -86,7 +86,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 				}
 				changed = append(changed, form)
 				stays = form != want
-			} else if have.Value == nil && !contains(before, sub.typeURL) {
+			} else if have.Value == nil && !slices.Contains(before, sub.typeURL) {
 				sub.sent[name] = want // the content of the version that a reconnecting client reported
 			}
 			if !stays {
@@ -131,7 +131,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 		}
 		if sub.sent[r.Name] == nil {
 			sub.initial[r.Name] = struct{}{}
-		} else if _, initial := sub.initial[r.Name]; !initial && sub.acked[r.Name] == nil && !contains(before, sub.typeURL) {
+		} else if _, initial := sub.initial[r.Name]; !initial && sub.acked[r.Name] == nil && !slices.Contains(before, sub.typeURL) {
 			sub.acked[r.Name] = sub.sent[r.Name] // accepted on an earlier stream
 		}
 		replaced = sub.versions(replaced, r.Name)

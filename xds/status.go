@@ -203,7 +203,7 @@ func (b *books) count(typeURL string, add func(*TypeCounters)) {
 	if b.Types == nil {
 		b.Types = map[string]TypeCounters{}
 	}
-	if !contains(before, typeURL) && !contains(after, typeURL) {
+	if !slices.Contains(before, typeURL) && !slices.Contains(after, typeURL) {
 		typeURL = OtherTypes // clients choose these: they must not grow the table
 	}
 	c := b.Types[typeURL]

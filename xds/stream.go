@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strconv"
 	"sync"
 	"time"
@@ -205,7 +206,7 @@ func (st *stream) handle(q *request, now time.Time) error {
 		}
 		sub, first = newSubscription(q.typeURL), true
 		st.subs[q.typeURL] = sub
-		if !contains(before, q.typeURL) && !contains(after, q.typeURL) {
+		if !slices.Contains(before, q.typeURL) && !slices.Contains(after, q.typeURL) {
 			st.others = append(st.others, q.typeURL)
 		}
 		if st.resumed {
@@ -307,13 +308,4 @@ func (st *stream) node() string {
 func (st *stream) nextNonce() string {
 	st.nonces++
 	return strconv.FormatUint(st.id, 36) + "-" + strconv.FormatUint(st.nonces, 36)
-}
-
-func contains(list []string, s string) bool {
-	for _, x := range list {
-		if x == s {
-			return true
-		}
-	}
-	return false
 }

@@ -2,6 +2,7 @@ package xds
 
 import (
 	"maps"
+	"slices"
 	"time"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -118,7 +119,7 @@ type hold struct {
 // form returns the form in which the client can take a resource now: want itself, or a route configuration in which what needs
 // clusters that are not warm is as the client has it. nil means: not now; st.alarm says when to look again.
 func (st *stream) form(sub *subscription, want, have *ir.Resource, now time.Time) *ir.Resource {
-	if contains(before, sub.typeURL) {
+	if slices.Contains(before, sub.typeURL) {
 		return want
 	}
 	if _, flying := sub.flying[want.Name]; flying {

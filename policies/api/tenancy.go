@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
@@ -52,7 +54,7 @@ func (t *Tenancy) add(one *Tenant, s *snapshot.Snapshot) {
 	}
 	if len(one.Spec.NamespaceSelector) > 0 {
 		for o := range s.List(snapshot.KindNamespace) {
-			if o.Parent == nil && selects(one.Spec.NamespaceSelector, o.Labels) {
+			if o.Parent == nil && labels.ValidatedSetSelector(one.Spec.NamespaceSelector).Matches(labels.Set(o.Labels)) {
 				take("spec.namespaceSelector", o.Name)
 			}
 		}
@@ -88,15 +90,6 @@ func (t *Tenancy) holder(host string) (*Tenant, string) {
 		}
 	}
 	return nil, ""
-}
-
-func selects(want, have map[string]string) bool {
-	for k, v := range want {
-		if got, ok := have[k]; !ok || got != v {
-			return false
-		}
-	}
-	return true
 }
 
 // HostCovers reports whether the granted pattern (exact or "*.suffix") covers the host name or pattern. "*.a" covers "b.a" and "*.b.a", not "a".

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/agnivade/levenshtein"
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 	"go.yaml.in/yaml/v3"
@@ -248,7 +249,7 @@ func scalar(n *yaml.Node) any {
 func suggest(name string) string {
 	best, distance := "", len(name)/2+1
 	for _, d := range definitions {
-		if n := edits(strings.ToLower(strings.ReplaceAll(name, "_", "-")), d.Name); n < distance {
+		if n := levenshtein.ComputeDistance(strings.ToLower(strings.ReplaceAll(name, "_", "-")), d.Name); n < distance {
 			best, distance = d.Name, n
 		}
 	}
@@ -256,24 +257,4 @@ func suggest(name string) string {
 		return "did you mean a name that `chancery settings` lists?"
 	}
 	return fmt.Sprintf("did you mean %q?", best)
-}
-
-// edits is Levenshtein's distance.
-func edits(a, b string) int {
-	row := make([]int, len(b)+1)
-	for j := range row {
-		row[j] = j
-	}
-	for i := 1; i <= len(a); i++ {
-		before := row[0]
-		row[0] = i
-		for j := 1; j <= len(b); j++ {
-			cost := before
-			if a[i-1] != b[j-1] {
-				cost = 1 + min(before, row[j], row[j-1])
-			}
-			before, row[j] = row[j], cost
-		}
-	}
-	return row[len(b)]
 }

@@ -249,15 +249,19 @@ func appendMangled(b []byte, s string) []byte {
 
 // checkNumber converts to uint32, or reports what is out of range.
 func (l *lowering) checkNumber(path string, n *int64) *uint32 {
+	return inRange[uint32](l, codeClusterLimit, path, n, math.MaxUint32, "is out of range", "use an integer from 0 to 4294967295")
+}
+
+// inRange converts an optional number from 0 to most. For another value, it reports the problem and returns nil.
+func inRange[N uint32 | int | float64](l *lowering, code *snapshot.Code, path string, n *int64, most int64, problem, help string) *N {
 	if n == nil {
 		return nil
 	}
-	if *n < 0 || *n > math.MaxUint32 {
-		l.fail(codeClusterLimit, path, fmt.Sprintf("%d is out of range", *n), "use an integer from 0 to 4294967295")
+	if *n < 0 || *n > most {
+		l.fail(code, path, fmt.Sprintf("%d %s", *n, problem), help)
 		return nil
 	}
-	u := uint32(*n)
-	return &u
+	return new(N(*n))
 }
 
 func (l *lowering) circuitBreakers(path string, list []api.CircuitBreaker) []ir.CircuitBreaker {

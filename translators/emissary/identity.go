@@ -45,8 +45,8 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 	e.text(c.Service)
 	e.text(c.Namespace)
 	e.number(uint64(c.ConnectTimeoutMillis))
-	e.optional(c.IdleTimeoutMillis)
-	e.optional(c.MaxConnectionMillis)
+	optional(&e, c.IdleTimeoutMillis)
+	optional(&e, c.MaxConnectionMillis)
 	e.text(c.DNSFamily)
 	e.flag(c.RespectDNSTTL)
 	e.text(c.LoadBalancer)
@@ -55,16 +55,16 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 	for i := range c.CircuitBreakers {
 		b := &c.CircuitBreakers[i]
 		e.text(b.Priority)
-		e.optional32(b.MaxConnections)
-		e.optional32(b.MaxPendingRequests)
-		e.optional32(b.MaxRequests)
-		e.optional32(b.MaxRetries)
+		optional(&e, b.MaxConnections)
+		optional(&e, b.MaxPendingRequests)
+		optional(&e, b.MaxRequests)
+		optional(&e, b.MaxRetries)
 	}
 	e.flag(c.Keepalive != nil)
 	if k := c.Keepalive; k != nil {
-		e.optional32(k.Probes)
-		e.optional32(k.Time)
-		e.optional32(k.Interval)
+		optional(&e, k.Probes)
+		optional(&e, k.Time)
+		optional(&e, k.Interval)
 	}
 	e.number(uint64(len(c.HealthChecks)))
 	for i := range c.HealthChecks {
@@ -130,14 +130,7 @@ func (e *encoder) flag(b bool) {
 	}
 }
 
-func (e *encoder) optional(n *int64) {
-	e.flag(n != nil)
-	if n != nil {
-		e.number(uint64(*n))
-	}
-}
-
-func (e *encoder) optional32(n *uint32) {
+func optional[N int64 | uint32](e *encoder, n *N) {
 	e.flag(n != nil)
 	if n != nil {
 		e.number(uint64(*n))

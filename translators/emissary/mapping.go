@@ -66,15 +66,7 @@ func (l *lowering) mapping(spec *api.MappingSpec) {
 
 // weight checks a share in percent.
 func (l *lowering) weight(code *snapshot.Code, w *int64) *int {
-	if w == nil {
-		return nil
-	}
-	if *w < 0 || *w > 100 {
-		l.fail(code, "spec.weight", fmt.Sprintf("%d is not a valid weight", *w), "use an integer from 0 to 100")
-		return nil
-	}
-	n := int(*w)
-	return &n
+	return inRange[int](l, code, "spec.weight", w, 100, "is not a valid weight", "use an integer from 0 to 100")
 }
 
 // forward makes the action that sends the request on.

@@ -179,15 +179,7 @@ func identified(s *ir.HTTPSettings, t *ir.Tracing) *ir.HTTPSettings {
 
 // share checks a percentage.
 func (l *lowering) share(field string, n *int64) *float64 {
-	if n == nil {
-		return nil
-	}
-	if *n < 0 || *n > 100 {
-		l.fail(codeServiceValue, "spec.sampling."+field, fmt.Sprintf("%d is not a valid percentage", *n), "0 to 100")
-		return nil
-	}
-	p := float64(*n)
-	return &p
+	return inRange[float64](l, codeServiceValue, "spec.sampling."+field, n, 100, "is not a valid percentage", "0 to 100")
 }
 
 func (l *lowering) spanTags(out *ir.Tracing, spec *api.TracingServiceSpec) {

@@ -1,19 +1,14 @@
 package linker
 
 import (
+	"k8s.io/apimachinery/pkg/labels"
+
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // labelsTaken reports whether all wanted labels are there.
-func labelsTaken(want, have map[string]string) bool {
-	for k, v := range want {
-		if got, is := have[k]; !is || got != v {
-			return false
-		}
-	}
-	return true
-}
+func labelsTaken(want, have labels.Set) bool { return labels.ValidatedSetSelector(want).Matches(have) }
 
 // hostTakes decides whether the fragment's routes belong on the host (Emissary: hostname and mappingSelector are ANDed).
 func hostTakes(h *ir.HostFragment, f *ir.RouteFragment) bool {

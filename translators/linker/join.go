@@ -106,30 +106,27 @@ type nodeKind[T any] struct {
 	merge func(node *T, origins []ir.Origin) *T
 }
 
+// withOrigins returns the merge function for nodes with this field of origins.
+func withOrigins[T any](field func(*T) *[]ir.Origin) func(*T, []ir.Origin) *T {
+	return func(node *T, origins []ir.Origin) *T {
+		if !slices.Equal(*field(node), origins) {
+			node = new(*node)
+			*field(node) = origins
+		}
+		return node
+	}
+}
+
 var clusterNode = nodeKind[ir.Cluster]{
 	name:  func(c *ir.Cluster) string { return c.Name },
 	equal: func(a, b *ir.Cluster) bool { return a == b || a.Name == b.Name },
-	merge: func(c *ir.Cluster, origins []ir.Origin) *ir.Cluster {
-		if slices.Equal(c.Origins, origins) {
-			return c
-		}
-		n := *c
-		n.Origins = origins
-		return &n
-	},
+	merge: withOrigins(func(c *ir.Cluster) *[]ir.Origin { return &c.Origins }),
 }
 
 var secretNode = nodeKind[ir.Secret]{
 	name:  func(s *ir.Secret) string { return s.Name },
 	equal: func(a, b *ir.Secret) bool { return a == b || a.Fingerprint == b.Fingerprint && a.Fingerprint != "" },
-	merge: func(s *ir.Secret, origins []ir.Origin) *ir.Secret {
-		if slices.Equal(s.Origins, origins) {
-			return s
-		}
-		n := *s
-		n.Origins = origins
-		return &n
-	},
+	merge: withOrigins(func(s *ir.Secret) *[]ir.Origin { return &s.Origins }),
 }
 
 var requestNode = nodeKind[ir.EndpointRequest]{

@@ -103,8 +103,8 @@ func complete(crd map[string]any) {
 		delete(properties[name].(map[string]any), "description") // the same long text in each
 	}
 	useFieldNames(root)
-	keepUnknown(properties["spec"])
-	wholeNumbers(root)
+	walkSchema(properties["spec"], keepUnknown)
+	walkSchema(root, wholeNumbers)
 	versions := []any{}
 	for _, old := range []struct {
 		name   string
@@ -134,35 +134,28 @@ func complete(crd map[string]any) {
 
 // keepUnknown lets the API server keep names that the schema does not know: Chancery then tells their author what was
 // meant, where pruning would lose a typing mistake without a word, and objects of the older versions stay whole.
-func keepUnknown(schema any) {
-	s, ok := schema.(map[string]any)
-	if !ok {
-		return
-	}
-	if p, has := s["properties"].(map[string]any); has {
+func keepUnknown(s map[string]any) {
+	if _, has := s["properties"].(map[string]any); has {
 		s["x-kubernetes-preserve-unknown-fields"] = true
-		for _, property := range p {
-			keepUnknown(property)
-		}
 	}
-	keepUnknown(s["items"])
-	keepUnknown(s["additionalProperties"])
 }
 
 // wholeNumbers takes out the format of numbers that fit into 64 bits, which Emissary's definitions do not ask for.
-func wholeNumbers(schema any) {
-	s, ok := schema.(map[string]any)
-	if !ok {
-		return
-	}
+func wholeNumbers(s map[string]any) {
 	if s["format"] == "int64" {
 		delete(s, "format")
 	}
-	if p, has := s["properties"].(map[string]any); has {
-		for _, property := range p {
-			wholeNumbers(property)
+}
+
+// walkSchema visits a schema and all schemas below it.
+func walkSchema(schema any, visit func(map[string]any)) {
+	if s, ok := schema.(map[string]any); ok {
+		visit(s)
+		properties, _ := s["properties"].(map[string]any)
+		for _, property := range properties {
+			walkSchema(property, visit)
 		}
+		walkSchema(s["items"], visit)
+		walkSchema(s["additionalProperties"], visit)
 	}
-	wholeNumbers(s["items"])
-	wholeNumbers(s["additionalProperties"])
 }

@@ -1,8 +1,6 @@
 package evaluate
 
 import (
-	"bytes"
-	"encoding/json"
 	"regexp"
 	"strconv"
 	"strings"
@@ -31,14 +29,6 @@ func Locate(ds []snapshot.Diagnostic, s *snapshot.Snapshot) {
 // Field returns the path of the field that a sentence of Envoy's quotes, as in "spec.prefix"; "" when none can be told. Envoy
 // knows nothing of objects, but it mostly cites the value that it dislikes.
 func Field(o *snapshot.Object, sentence string) string {
-	var body struct {
-		Spec any `json:"spec"`
-	}
-	d := json.NewDecoder(bytes.NewReader(o.Raw))
-	d.UseNumber()
-	if len(o.Raw) == 0 || d.Decode(&body) != nil {
-		return ""
-	}
 	var cited []string
 	for _, m := range quoted.FindAllStringSubmatch(sentence, -1) {
 		cited = append(cited, m[1]+m[2])
@@ -47,7 +37,7 @@ func Field(o *snapshot.Object, sentence string) string {
 		cited = append(cited, strings.TrimSuffix(after, "."))
 	}
 	best, found, rivals := 0, "", 0
-	walk("spec", body.Spec, func(path, value string) {
+	walk("spec", decodeJSON(o.Raw)["spec"], func(path, value string) {
 		for _, c := range cited {
 			common := 0
 			switch {
