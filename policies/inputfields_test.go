@@ -158,7 +158,7 @@ func TestTenantSeesOnlyItsHostClaims(t *testing.T) {
 
 func TestDefaultTimeoutHoldsForEveryAPI(t *testing.T) {
 	supply := rules("p.rego", printing("route", "input.route.timeout_ms"))
-	supply.Objects = parse(t, "policy.yaml", doc("chancery.dev/v1alpha1", "Policy", "/d", "library: default_timeout, parameters: {timeout_ms: 7000}"))
+	supply.Objects = parse(t, "policy.yaml", doc("chancery.dev/v1alpha1", "Policy", "/d", "library: default_timeout, writes: [spec.timeout_ms], parameters: {timeout_ms: 7000}"))
 	c := policyCompiler(supply)
 	for _, one := range [][2]string{
 		{shopMapping("x", "service: web"), "7000"},

@@ -261,7 +261,7 @@ func merged(s, meta api.PolicySpec) api.PolicySpec {
 	if s.Points == nil {
 		s.Points = meta.Points
 	}
-	if s.Writes == nil {
+	if s.Writes == nil || s.Library != "" { // A library policy may write more fields after an upgrade.
 		s.Writes = meta.Writes
 	}
 	if s.Priority == 0 {
