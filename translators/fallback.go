@@ -96,6 +96,14 @@ func (c *Compiler) Contributes(ref snapshot.Ref) bool {
 	return attaches || f.Bootstrap != nil || len(f.Listeners)+len(f.Sections)+len(f.Hosts)+len(f.Routes)+len(f.TCPRoutes) > 0
 }
 
+// RoutePolicy returns the translation of a RoutePolicy in the last compile, or nil.
+func (c *Compiler) RoutePolicy(ref snapshot.Ref) *ir.RoutePolicy {
+	if f := c.fragmentsOf(ref); f != nil {
+		return f.Policy
+	}
+	return nil
+}
+
 // Generated returns the objects that Wasm modules made from this one in the last compile.
 func (c *Compiler) Generated(ref snapshot.Ref) (objects []*snapshot.Object) {
 	for _, o := range c.extended.objects {

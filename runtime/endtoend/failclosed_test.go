@@ -124,6 +124,8 @@ func (e edit) keepsPath() bool {
 type expectation struct {
 	edit
 	before, after *ir.Program
+	// outlived, if set, is after with the closures for the targets that the intended edit itself loses.
+	outlived *ir.Program
 	// covers reports whether the edited object could reject or route a request.
 	covers func(visit) bool
 	// keepsPrevious is set while the previous version is expected to be served.
@@ -159,7 +161,9 @@ func (e edit) coverage(t *testing.T, before, after *ir.Program) func(visit) bool
 }
 
 // mayStop reports whether the fault excuses the failure of a request that the previous and the intended configuration serve.
-func (e expectation) mayStop(v visit) bool { return !e.harmless && !e.keepsPrevious && e.covers(v) }
+func (e expectation) mayStop(v visit) bool {
+	return !e.harmless && !e.keepsPrevious && e.covers(v) || e.outlived != nil && v.reaches(e.outlived) == nil
+}
 
 // check compares what is served after the fault with the previous and the intended configuration, in both directions.
 func (e expectation) check(t *testing.T, s *site, mode string, served *ir.Program, diagnostics []snapshot.Diagnostic) {
@@ -187,15 +191,23 @@ func (e expectation) check(t *testing.T, s *site, mode string, served *ir.Progra
 
 // TestFaultsNeitherOpenNorStopRequests injects one fault into a random edit. No request that both the previous and the intended configuration
 // reject may reach a backend, and no request that both serve may fail unless the broken part could be meant to reject it. That
-// holds in the running process, after a restart, and in a new pod.
+// holds in the running process, after a restart, and in a new pod. It also holds for the loss of a RoutePolicy's target.
 func TestFaultsNeitherOpenNorStopRequests(t *testing.T) {
 	s := newSite(t)
+	for seed := range uint64(*seeds / 2 * len(losses)) {
+		t.Run(fmt.Sprint("lost target ", seed), func(t *testing.T) { s.checkLoss(t, seed) })
+	}
 	for seed := range uint64(*seeds * len(injections)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			e, state := s.edit(seed), t.TempDir()
 			running := newControlPlane(t, state, nil)
 			previous, intended := running.serve(e.previous.load(t)), newControlPlane(t, "", nil).serve(e.intended.load(t))
 			want := expectation{edit: e, before: previous, after: intended, covers: e.coverage(t, previous, intended)}
+			if want.outlived = intended; e.previous["RoutePolicy/p0"]+e.previous["RoutePolicy/p1"] != "" {
+				direct := newControlPlane(t, "", nil)
+				direct.serve(e.previous.load(t))
+				want.outlived = direct.serve(e.intended.load(t))
+			}
 			try := func(mode string, c *controlPlane) {
 				served := c.serve(e.broken.load(t))
 				switch mode {
@@ -207,26 +219,84 @@ func TestFaultsNeitherOpenNorStopRequests(t *testing.T) {
 				}
 				want.check(t, s, mode, served, c.result.Diagnostics)
 			}
-			save := func() {
-				if err := running.Fallback.Save(); err != nil {
-					t.Fatal(err)
-				}
-			}
 			if seed%2 == 0 { // the edit happens while the process is down
-				save()
+				running.save()
 			}
 			if try("running", running); seed%2 == 1 {
-				save()
+				running.save()
 			}
 			try("restart", newControlPlane(t, state, nil))
 			try("new pod", newControlPlane(t, "", nil))
 			fixed := running.serve(e.intended.load(t))
 			for range 100 {
-				if v := s.visit(); !slices.Equal(v.reaches(fixed), v.reaches(intended)) {
-					t.Fatalf("%s: after the fix, %s reaches %v, want %v", e.stage, v.Request, v.reaches(fixed), v.reaches(intended))
+				if v := s.visit(); !slices.Equal(v.reaches(fixed), v.reaches(want.outlived)) {
+					t.Fatalf("%s: after the fix, %s reaches %v, want %v", e.stage, v.Request, v.reaches(fixed), v.reaches(want.outlived))
 				}
 			}
 		})
+	}
+}
+
+func deleting(string) string { return "" }
+
+// losses are the edits of an object that take a target from a policy, while every object stays valid.
+var losses = []struct {
+	target, id string
+	apply      func(document string) string
+}{
+	{"Mapping/m0", "Mapping/m0", deleting},
+	{"Mapping/m0", "Mapping/m0", replacing("name: m0", "name: renamed")},
+	{"Ingress/i0", "Ingress/i0", replacing("name: i0", "name: renamed")},
+	{"Ingress/i0", "Ingress/i0", replacing("ingressClassName: ours", "ingressClassName: uors")},
+	{"HTTPRoute/r0", "HTTPRoute/r0", deleting},
+	{"HTTPRoute/r0", "HTTPRoute/r0", replacing("{name: edge}", "{name: egde}")},
+	{"HTTPRoute/r0", "HTTPRoute/r0", replacing("{name: edge}", "{name: edge, sectionName: htp}")},
+	{"Host/a", "Host/a", deleting},
+	{"Host/any", "Host/any", replacing("name: any\n", "name: renamed\n")},
+	{"Gateway/edge/http", "Gateway/edge", replacing("name: http", "name: renamed")},
+}
+
+// checkLoss takes the target from a policy in a random configuration. No request that the policy rejected may reach a backend, and
+// no other request may fail that the configurations before and after the loss both serve.
+func (s *site) checkLoss(t *testing.T, seed uint64) {
+	loss, state := losses[seed%uint64(len(losses))], t.TempDir()
+	compile := func(m manifests) *ir.Program { return newControlPlane(t, "", nil).serve(m.load(t)) }
+	unguarded := s.generate(seed).with(loss.id, s.object(loss.id))
+	previous := unguarded.with("RoutePolicy/p", policyOn("p", loss.target, "ipAllow: [127.0.0.2]"))
+	lost := previous.with(loss.id, loss.apply(previous[loss.id]))
+	running := newControlPlane(t, state, nil)
+	before, open, after := running.serve(previous.load(t)), compile(unguarded), compile(lost)
+	try := func(mode string, c *controlPlane) {
+		served := c.serve(lost.load(t))
+		for range 200 {
+			v := s.visit()
+			outsider, insider := v, v
+			outsider.Client, insider.Client = "127.0.0.1", "127.0.0.2"
+			guarded := func() bool { return outsider.reaches(before) == nil && v.reaches(open) != nil }
+			problem := ""
+			switch was, got := v.reaches(before) != nil, v.reaches(served) != nil; {
+			case got && !was && insider.reaches(before) != nil && guarded():
+				problem = "opened"
+			case was && !got && v.reaches(after) != nil && !guarded():
+				problem = "needless outage"
+			default:
+				continue
+			}
+			t.Fatalf("%s: %s: %s on port %d from %s, headers %v, through %v, before through %v\nprevious:\n%s\nnow:\n%s", mode, problem,
+				v.Request, v.Port, v.Client, v.Headers, v.reaches(after), v.reaches(open), previous[loss.id], lost[loss.id])
+		}
+	}
+	whileDown := seed/uint64(len(losses))%2 == 0
+	if whileDown {
+		running.save()
+	}
+	if try("running", running); !whileDown {
+		running.save()
+	}
+	try("restart", newControlPlane(t, state, nil))
+	try("new pod", running.newPod())
+	if running.serve(previous.load(t)); running.reports(lostTargetCode) {
+		t.Errorf("after the target returned: %v", running.result.Diagnostics)
 	}
 }
 

@@ -18,6 +18,7 @@ import (
 type controlPlane struct {
 	evaluate.Evaluator
 	t      testing.TB
+	shared *evaluate.Shared
 	result *translators.Result
 }
 
@@ -47,7 +48,7 @@ func newControlPlaneWith(t testing.TB, state string, extender translators.Extend
 		t.Fatal(err)
 	}
 	config := evaluate.Config{Settings: s, Point: policy.PointCompile, Extender: extender, Shared: shared}
-	return &controlPlane{Evaluator: evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: f}, t: t}
+	return &controlPlane{Evaluator: evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: f}, t: t, shared: shared}
 }
 
 // serve returns the program that Envoy would run.

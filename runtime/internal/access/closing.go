@@ -37,7 +37,7 @@ func (c closing) id() string {
 func Select(p *ir.Program, c ir.Closure) []Widening {
 	var s solver
 	wanted := newRule(&c.Match, "")
-	host := condition{field: hostField, kind: domain, value: c.Host, fold: true, port: anyPort}
+	host := hostCondition(c.Host, false)
 	if c.Host != "*" {
 		wanted.conditions = append(wanted.conditions, host)
 	}
@@ -187,6 +187,13 @@ func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]closing) 
 	return out, added
 }
 
+// liesWithin reports whether m matches every path of a condition that is known to overlap it.
+func liesWithin(path condition, m *ir.Match) bool {
+	wide := ir.Match{PathKind: m.PathKind, Path: m.Path, IgnoreCase: m.IgnoreCase}
+	isOnePath := path.kind == ir.ValueExact && !path.fold
+	return isOnePath || path.kind != ir.ValueRegex && wide.Covers(&ir.Match{PathKind: ir.PathKind(path.kind), Path: path.value, IgnoreCase: path.fold})
+}
+
 // narrowed returns a match for the requests of m that also meet the conditions. Where that cannot be expressed, or coarse
 // forbids new regular expressions, it matches more requests of m, never fewer.
 func narrowed(m ir.Match, further []condition, coarse bool) ir.Match {
@@ -206,6 +213,9 @@ func narrowed(m ir.Match, further []condition, coarse bool) ir.Match {
 			if v.Value == "/" {
 				continue
 			}
+		case i == 0 && liesWithin(c, &m):
+			m.PathKind, m.Path, m.IgnoreCase = ir.PathKind(c.kind), c.value, c.fold
+			continue
 		case c.field == pathField:
 			if v.Name = ":path"; c.kind != ir.ValuePrefix {
 				v.Kind, v.Value, v.IgnoreCase = ir.ValuePrefix, c.literalPrefix(), true

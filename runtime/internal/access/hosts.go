@@ -132,7 +132,7 @@ func (c *Comparer) scopes(conn *connection, p domainPair, x *candidate) (out [][
 	}
 	for _, name := range names {
 		if name != "" {
-			out = append(out, []condition{{field: hostField, kind: domain, value: name, fold: true, port: anyPort}})
+			out = append(out, []condition{hostCondition(name, false)})
 		}
 	}
 	return out
@@ -158,14 +158,19 @@ func (c *Comparer) confirm(conn *connection, m hostMap, p domainPair, t *tablePa
 		if d := m.base.pick(s, r[hostField]); rank(d) > rank(p.base) {
 			return []condition{m.base.condition(d)}
 		}
-		path, host := r[pathField], r[hostField]
-		for _, earlier := range [][]*rule{t.next[:x.next], t.base[:x.base]} {
-			for _, e := range earlier {
-				if e.total && mayOverlap(e.hostPrefix, host) && mayOverlap(e.prefix, path) && s.matches(onPath(e.conditions), r) {
-					return onPath(e.conditions)
-				}
+		return s.intercepted(r, t.next[:x.next], t.base[:x.base])
+	})
+}
+
+// intercepted returns the conditions of the first of the earlier rules that takes the request, or nil.
+func (s *solver) intercepted(r request, earlier ...[]*rule) []condition {
+	path, host := r[pathField], r[hostField]
+	for _, rules := range earlier {
+		for _, e := range rules {
+			if e.total && mayOverlap(e.hostPrefix, host) && mayOverlap(e.prefix, path) && s.matches(onPath(e.conditions), r) {
+				return onPath(e.conditions)
 			}
 		}
-		return nil
-	})
+	}
+	return nil
 }

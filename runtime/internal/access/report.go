@@ -103,6 +103,13 @@ func (c *Comparer) Diff(old, now *translators.Result, tenant func(namespace stri
 	return report
 }
 
+// DiffWithin is Diff with a bound on the searches for example requests. incomplete reports whether it stopped early.
+func (c *Comparer) DiffWithin(old, now *translators.Result, tenant func(string) string, maxWork int) (changes []Change, incomplete bool) {
+	c.solver.maxWork = maxWork
+	changes = c.Diff(old, now, tenant).Changes
+	return changes, c.solver.exhausted()
+}
+
 // builtIn reports whether the origins are those of Chancery's probe and diagnostics routes, which are reported last, as one route.
 func builtIn(origins []ir.Origin) bool {
 	return len(origins) == 1 && origins[0].Group == snapshot.EmissaryGroup && origins[0].Kind == "Module"

@@ -19,6 +19,7 @@ type accessCheck struct {
 	// unguarded is the comparer of unguardedRequests.
 	unguarded access.Comparer
 	closer    access.Closer
+	outliving outliving
 	// idle counts the rounds since the intended configuration was last needed.
 	idle int
 }
@@ -84,7 +85,7 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	if again {
 		return true
 	}
-	closing = append(closing, f.unguardedRequests(in, drafted, intended, served)...)
+	closing = slices.Concat(closing, f.unguardedRequests(in, drafted, intended, served), f.lostTargetRequests(in, served))
 	for _, c := range closures {
 		x := f.rejections[c.Origin]
 		if x == nil {

@@ -19,7 +19,7 @@ import (
 )
 
 // file holds the last known good objects as gzip of one JSON object per line. Fallback records follow in lines that start with
-// recordPrefix. Builds that do not know them skip those lines.
+// recordPrefix, and lost targets in lines with lostTargetPrefix. Builds that do not know them skip those lines.
 const (
 	file         = "last-good.objects"
 	recordPrefix = `{"object":`
@@ -100,6 +100,11 @@ func save(dir string, state *lastGood) (err error) {
 			}
 		}
 	}
+	for _, b := range sortedBindings(state.lost) {
+		if _, err := z.Write(append(state.lost[b].encode(), '\n')); err != nil {
+			return err
+		}
+	}
 	if err := z.Close(); err != nil {
 		return err
 	}
@@ -133,8 +138,11 @@ func decode(body []byte) (*lastGood, error) {
 	}
 	var objects []*snapshot.Object
 	var records []*fallbackRecord
+	lost := map[binding]*lostTarget{}
 	for line := range bytes.Lines(lines) {
-		if bytes.HasPrefix(line, []byte(recordPrefix)) {
+		if l := decodeLostTarget(line); l != nil {
+			lost[l.binding] = l
+		} else if bytes.HasPrefix(line, []byte(recordPrefix)) {
 			if r := decodeRecord(line); r != nil {
 				records = append(records, r)
 			}
@@ -142,5 +150,7 @@ func decode(body []byte) (*lastGood, error) {
 			objects = append(objects, o)
 		}
 	}
-	return restoreState(objects, records), nil
+	state := restoreState(objects, records)
+	state.lost = lost
+	return state, nil
 }

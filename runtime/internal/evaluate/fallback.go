@@ -169,6 +169,7 @@ func (f *Fallback) Decide(ctx context.Context, given *snapshot.Snapshot, r *tran
 		d.Findings = append(d.Findings, x.report(in)...)
 	}
 	if !d.Again {
+		d.Findings = append(d.Findings, f.access.outliving.report(in)...)
 		if !f.options.DryRun && !d.Hold {
 			f.export(in)
 			f.accept(in, err == nil && len(f.validation.pending) == 0)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // lastGood is the history that determines fallbacks. It is immutable, and outlives the process in the state directory.
@@ -16,6 +17,9 @@ type lastGood struct {
 	admitted *snapshot.Snapshot
 	// withdrawn are the objects whose previous version is too open.
 	withdrawn map[snapshot.Ref]bool
+	// program is compiled from admitted, and has no closures. It is not stored.
+	program *ir.Program
+	lost    map[binding]*lostTarget
 }
 
 // admission returns what the admission stage of the round passed on.
@@ -38,7 +42,8 @@ func served(admitted *snapshot.Snapshot, ref snapshot.Ref) *snapshot.Object {
 
 // newState returns the history after a final round.
 func (f *Fallback) newState(in *round, accepted *snapshot.Snapshot) *lastGood {
-	state := &lastGood{accepted: accepted, admitted: in.admission().Objects, withdrawn: map[snapshot.Ref]bool{}}
+	state := &lastGood{accepted: accepted, admitted: in.admission().Objects, withdrawn: map[snapshot.Ref]bool{},
+		program: in.result.Intermediate.Unrestricted, lost: f.access.outliving.lost}
 	for _, x := range f.rejections {
 		x.unserved = served(state.admitted, x.ref) == nil
 		if x.previous != nil && x.vetoed[x.previous.Hash] && x.previous.Hash == hashOf(get(accepted, x.ref)) {

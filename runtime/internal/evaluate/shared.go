@@ -25,6 +25,7 @@ type Shared struct {
 type importedRecords struct {
 	encoded map[string][]byte
 	records map[snapshot.Ref]*fallbackRecord
+	lost    map[binding]*lostTarget
 	history *policies.History
 	// revision increases with each import that needs a new evaluation.
 	revision int
@@ -73,12 +74,16 @@ func (s *Shared) Exchange(stored map[string][]byte) (own map[string][]byte, reev
 		own = out.encoded()
 	}
 	if !maps.EqualFunc(stored, in.encoded, bytes.Equal) {
-		in = &importedRecords{encoded: stored, records: map[snapshot.Ref]*fallbackRecord{}, history: in.history, revision: in.revision}
+		in = &importedRecords{encoded: stored, records: map[snapshot.Ref]*fallbackRecord{}, lost: map[binding]*lostTarget{}, history: in.history, revision: in.revision}
 		for name, data := range stored {
-			if r := decodeRecord(data); r != nil {
+			if l := decodeLostTarget(data); l != nil {
+				in.lost[l.binding] = l
+			} else if r := decodeRecord(data); r != nil {
 				in.records[r.Object] = r
-				reevaluate = reevaluate || !bytes.Equal(data, own[name])
+			} else {
+				continue
 			}
+			reevaluate = reevaluate || !bytes.Equal(data, own[name])
 		}
 		if history := policyHistory(in.records); !reflect.DeepEqual(history, in.history) {
 			in.history = history
@@ -184,12 +189,16 @@ func (f *Fallback) export(in *round) {
 		}
 		records[kept.Ref] = r
 	}
+	lost := f.access.outliving.lost
 	f.options.Shared.exported.Store(&exportedRecords{revision: f.shared.revision, encoded: sync.OnceValue(func() map[string][]byte {
 		encoded := map[string][]byte{}
 		for _, r := range records {
 			if data := r.encode(); data != nil {
 				encoded[recordName(r.Object)] = data
 			}
+		}
+		for _, l := range lost {
+			encoded[l.name()] = l.encode()
 		}
 		return encoded
 	})})

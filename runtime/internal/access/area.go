@@ -1,0 +1,312 @@
+package access
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
+)
+
+// Area is the set of requests that some routes of one virtual host handled. It is a baseline that stays meaningful without
+// its program, and its JSON form is stored.
+type Area struct {
+	// Sockets are the schemes and ports that served the routes. On OtherSockets, other virtual hosts served the same names. On any further
+	// socket, the area covers only the objects of its rules.
+	Sockets      []string `json:"sockets"`
+	OtherSockets []string `json:"otherSockets,omitempty"`
+	// Hosts are domains without a port. OtherHosts took precedence over the wildcards among them.
+	Hosts      []string `json:"hosts"`
+	OtherHosts []string `json:"otherHosts,omitempty"`
+	// StrippedPort was removed from a request's host before routing.
+	StrippedPort string `json:"strippedPort,omitempty"`
+	// Rules are in order of precedence.
+	Rules []AreaRule `json:"rules"`
+}
+
+// AreaRule is the match of one route.
+type AreaRule struct {
+	// Object defined the route. It is zero for a route that took these requests out of the area.
+	Object ir.Origin `json:"object,omitzero"`
+	Match  ir.Match  `json:"match"`
+}
+
+// Keep returns the area with only the rules of the objects that keep accepts, and whether any remain.
+func (a Area) Keep(keep func(ir.Origin) bool) (Area, bool) {
+	remains := false
+	a.Rules = slices.DeleteFunc(slices.Clone(a.Rules), func(r AreaRule) bool {
+		kept := r.Object != ir.Origin{} && keep(r.Object)
+		remains = remains || kept
+		return !kept && r.Object != ir.Origin{}
+	})
+	return a, remains
+}
+
+// Tables indexes the virtual hosts of a program. It is not safe for concurrent use.
+type Tables struct {
+	configs map[string]*indexedConfig
+	byName  map[string][]*table
+	names   []string // the sorted keys of byName
+	solver  solver
+}
+
+type indexedConfig struct {
+	side    // of the first chain that uses it
+	sockets []string
+	byName  map[string]*table
+}
+
+type table struct {
+	*indexedConfig
+	host  *ir.VirtualHost
+	names []string
+	rules []*rule // nil until needed
+}
+
+// NewTables indexes a program.
+func NewTables(p *ir.Program) *Tables {
+	x := &Tables{configs: map[string]*indexedConfig{}, byName: map[string][]*table{}}
+	for _, l := range p.Listeners {
+		for _, chain := range l.Chains {
+			if chain.HTTP == nil {
+				continue
+			}
+			c := x.configs[chain.HTTP.RouteConfig]
+			if c == nil {
+				c = x.add(side{program: p, listener: l}.with(chain))
+				x.configs[chain.HTTP.RouteConfig] = c
+			}
+			if socket := schemeOf(chain) + "://" + l.Service + ":" + strconv.Itoa(int(l.Port)); !slices.Contains(c.sockets, socket) {
+				c.sockets = append(c.sockets, socket)
+			}
+		}
+	}
+	x.names = slices.Sorted(maps.Keys(x.byName))
+	return x
+}
+
+func (x *Tables) add(s side) *indexedConfig {
+	c := &indexedConfig{side: s, byName: map[string]*table{}}
+	for _, v := range s.config.VirtualHosts {
+		t := &table{indexedConfig: c, host: v, names: namesOf(v)}
+		for _, name := range t.names {
+			c.byName[name], x.byName[name] = t, append(x.byName[name], t)
+		}
+	}
+	return c
+}
+
+func schemeOf(chain *ir.FilterChain) string {
+	if chain.TLS != nil {
+		return "https"
+	}
+	return "http"
+}
+
+func (c *indexedConfig) isOn(sockets []string) bool {
+	return slices.ContainsFunc(c.sockets, func(s string) bool { return slices.Contains(sockets, s) })
+}
+
+func namesOf(v *ir.VirtualHost) (names []string) {
+	for _, d := range v.Domains {
+		names = append(names, hostname.WithoutPort(d))
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
+func isWildcard(name string) bool { return strings.Contains(name, "*") }
+
+// serving calls visit for each table that takes requests for a host pattern, with the name by which it does.
+func (x *Tables) serving(pattern string, visit func(t *table, name string)) {
+	covered := map[*indexedConfig]string{}
+	for name := range hostname.Covering(pattern) {
+		for _, t := range x.byName[name] {
+			if first := covered[t.indexedConfig]; first == "" || first == name {
+				covered[t.indexedConfig] = name
+				visit(t, name)
+			}
+		}
+	}
+	if !isWildcard(pattern) {
+		return
+	}
+	for _, name := range x.names {
+		if hostname.Overlaps(name, pattern) && !hostname.Covers(name, pattern) {
+			for _, t := range x.byName[name] {
+				visit(t, name)
+			}
+		}
+	}
+}
+
+// Area returns the requests of some routes of a virtual host. objects has the object of each of these routes.
+func (x *Tables) Area(config *ir.RouteConfig, host *ir.VirtualHost, objects map[*ir.Route]ir.Origin) Area {
+	c := cmp.Or(x.configs[config.Name], &indexedConfig{})
+	a := Area{Sockets: c.sockets, Hosts: namesOf(host), StrippedPort: c.strippedPort()}
+	for _, pattern := range a.Hosts {
+		x.serving(pattern, func(t *table, name string) {
+			switch {
+			case t.host == host:
+			case t.isOn(c.sockets) && rank(name) > rank(pattern):
+				a.OtherHosts = append(a.OtherHosts, name)
+			case slices.ContainsFunc(t.host.Routes, func(r *ir.Route) bool { return r.Forward != nil }):
+				a.OtherSockets = append(a.OtherSockets, t.sockets...)
+			}
+		})
+	}
+	slices.Sort(a.OtherHosts)
+	slices.Sort(a.OtherSockets)
+	a.OtherHosts, a.OtherSockets = slices.Compact(a.OtherHosts), slices.Compact(a.OtherSockets)
+	var later []*ir.Route
+	for _, r := range slices.Backward(host.Routes) {
+		object, inside := objects[r]
+		// A redirect to HTTPS takes no request out of the area, because the client repeats it.
+		takesRequests := !r.Own && r.Match.Fraction == nil
+		if inside {
+			later = append(later, r)
+		} else if !takesRequests || !slices.ContainsFunc(later, func(other *ir.Route) bool { return r.Match.MayOverlap(&other.Match) }) {
+			continue
+		}
+		m := r.Match
+		m.Fraction = nil
+		a.Rules = append(a.Rules, AreaRule{object, m})
+	}
+	slices.Reverse(a.Rules)
+	return a
+}
+
+func hostCondition(name string, invert bool) condition {
+	return condition{field: hostField, kind: domain, value: name, fold: true, port: anyPort, invert: invert}
+}
+
+// hostScope selects some of the hosts of a table.
+type hostScope struct {
+	name       string
+	conditions []condition
+}
+
+// scopes returns the tables that serve hosts of the area, each with the conditions that single those hosts out.
+func (x *Tables) scopes(a *Area) (tables []*table, scopes map[*table][]hostScope) {
+	scopes = map[*table][]hostScope{}
+	whole := map[*table]int{} // counts the names that lie inside the area
+	for _, pattern := range a.Hosts {
+		precedes := func(name string) bool {
+			_, listed := slices.BinarySearch(a.OtherHosts, name)
+			return listed && rank(name) > rank(pattern)
+		}
+		x.serving(pattern, func(t *table, name string) {
+			inside := hostname.Covers(pattern, name)
+			if !inside {
+				name = pattern
+			}
+			if slices.ContainsFunc(slices.Collect(hostname.Covering(name)), precedes) || slices.ContainsFunc(scopes[t], func(s hostScope) bool { return s.name == name }) {
+				return
+			}
+			s := hostScope{name, []condition{hostCondition(name, false)}}
+			for _, other := range a.OtherHosts {
+				hasOwnTable := t.byName[other] != nil && t.byName[other] != t
+				if isWildcard(name) && !hasOwnTable && precedes(other) && hostname.Overlaps(other, name) {
+					s.conditions, inside = append(s.conditions, hostCondition(other, true)), false
+				}
+			}
+			if inside {
+				whole[t]++
+			}
+			if scopes[t] = append(scopes[t], s); len(scopes[t]) == 1 {
+				tables = append(tables, t)
+			}
+		})
+	}
+	for t, n := range whole {
+		if n == len(t.names) {
+			scopes[t] = []hostScope{{name: t.names[0]}}
+		}
+	}
+	return tables, scopes
+}
+
+// Unguarded returns the requests of the area that reach a backend with weaker guards than the policy has.
+func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
+	wanted, objects := make([]*rule, len(a.Rules)), map[ir.Origin]bool{}
+	for i := range a.Rules {
+		wanted[i], objects[a.Rules[i].Object] = newRule(&a.Rules[i].Match, a.StrippedPort), true
+		wanted[i].total = a.Rules[i].Object == ir.Origin{} // only those can take requests from later rules
+	}
+	tables, scopes := x.scopes(a)
+	for _, t := range tables {
+		sameSocket := t.isOn(a.Sockets)
+		if !sameSocket && subset(t.sockets, a.OtherSockets) {
+			continue
+		}
+		isOpen := func(r *ir.Route) bool {
+			return r.Forward != nil && (sameSocket || slices.ContainsFunc(r.Origins, func(o ir.Origin) bool { return objects[o] })) && t.lacksGuards(r, policy)
+		}
+		for _, scope := range scopes[t] {
+			out = x.search(out, t, scope, wanted, isOpen)
+		}
+	}
+	return out
+}
+
+// search appends the requests of the wanted rules that reach an open route of the table.
+func (x *Tables) search(out []Widening, t *table, scope hostScope, wanted []*rule, isOpen func(*ir.Route) bool) []Widening {
+	if t.rules == nil {
+		t.rules = rules(t.host, t.strippedPort())
+	}
+	served := t.rules
+	if scope.conditions != nil {
+		prefix := scope.conditions[0].literalPrefix()
+		served = slices.DeleteFunc(slices.Clone(served), func(r *rule) bool { return !mayOverlap(r.hostPrefix, prefix) })
+	}
+	for i, w := range wanted {
+		for n, r := range served {
+			if w.total || !w.mayOverlap(r) || !slices.ContainsFunc(r.routes, isOpen) {
+				continue
+			}
+			found, result := x.solver.solve(onPath(slices.Concat(r.conditions, w.conditions, scope.conditions)), func(q request) []condition {
+				return x.solver.intercepted(q, served[:n], wanted[:i])
+			})
+			if result == impossible {
+				continue
+			}
+			example := simulator.Request{Method: cmp.Or(found[methodField], "GET"), Scheme: schemeOf(t.chain), Path: cmp.Or(found[pathField], "/"), Port: t.listener.Port,
+				Host: cmp.Or(found[hostField], unlistedHost)}
+			if !isWildcard(scope.name) {
+				example.Host = scope.name
+			}
+			for _, route := range r.routes {
+				if isOpen(route) {
+					out = append(out, Widening{Kind: Weakened, Request: example, Route: route, Origins: route.Origins,
+						closing: closeRoute(t.config, t.host, route, slices.Concat(w.conditions, scope.conditions))})
+				}
+			}
+		}
+	}
+	return out
+}
+
+// lacksGuards reports whether the route may admit a request that the policy rejects.
+func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
+	now := ir.GuardsOf(t.chain, r)
+	if now.Closed() || slices.Contains(r.Policies, policy.Origin.Ref) {
+		return false
+	}
+	var was ir.Guards
+	for _, g := range policy.Guards {
+		if ControlsAccess(g.Feature) {
+			was.Features = append(was.Features, g.Feature)
+		}
+	}
+	c := connection{base: t.side, next: t.side}
+	return policy.Closed || len(c.featureWeakenings(was, now)) > 0
+}
+
+// ControlsAccess reports whether a feature is a guard other than a rate limit. f may be nil.
+func ControlsAccess(f *ir.Feature) bool {
+	return f != nil && f.Traits().Guard != "" && f.Traits().Guard != ir.GuardRateLimit
+}
