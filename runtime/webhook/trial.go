@@ -45,6 +45,7 @@ type Trial struct {
 	basis     *snapshot.Snapshot  // live at the last review
 	base      *translators.Result // of basis
 	known     map[finding]bool
+	comparer  access.Comparer
 	idle      *time.Timer
 }
 
@@ -89,7 +90,8 @@ type Outcome struct {
 	Own, Others []snapshot.Diagnostic
 	// Effects are what would change.
 	Effects *compare.Effects
-	// Access describes how access would widen, one line per change. It is set only by DryRun.
+	// Access describes how access would widen, one line per change, for the first few. Every new route exposes requests, so only
+	// DryRun reports that for a new object.
 	Access []string
 	// Removed describes what would answer the requests of removed routes, one line per answer, for the first few routes.
 	Removed []string
@@ -106,7 +108,7 @@ func (t *Trial) Review(ctx context.Context, o *snapshot.Object) (*Outcome, error
 	return t.with(ctx, o.Ref, t.withMentioned(ctx, o), nil, false)
 }
 
-// DryRun is Review, or Without for a deletion, and also compares access.
+// DryRun is Review, or Without for a deletion, and also reports the requests that a new object exposes.
 func (t *Trial) DryRun(ctx context.Context, o *snapshot.Object, deletion bool) (*Outcome, error) {
 	if deletion {
 		return t.with(ctx, o.Ref, nil, []snapshot.Ref{o.Ref}, true)
@@ -127,7 +129,7 @@ func (t *Trial) Without(ctx context.Context, r snapshot.Ref) (*Outcome, error) {
 	return t.with(ctx, r, nil, []snapshot.Ref{r}, false)
 }
 
-func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Object, gone []snapshot.Ref, compareAccess bool) (*Outcome, error) {
+func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Object, gone []snapshot.Ref, dryRun bool) (*Outcome, error) {
 	t.mu.Lock()
 	if t.turn == nil {
 		t.turn = make(chan struct{}, 1)
@@ -180,12 +182,11 @@ func (t *Trial) with(ctx context.Context, about snapshot.Ref, put []*snapshot.Ob
 	if len(put) > 0 {
 		out.Own = evictions(t.base, r, put[0])
 	}
-	if c := r.Intermediate.Compiler; compareAccess && c != nil {
-		tenant := func(namespace string) string { name, _ := c.Owner(namespace); return name }
-		for _, change := range new(access.Comparer).Diff(t.base, r, tenant).Changes {
-			out.Access = append(out.Access, change.String())
-		}
+	exists := live.Get(about.GroupKind(), about.Namespace, about.Name) != nil
+	if exists || dryRun {
+		out.Access = describeLostControl(t.base, r, about, len(put) == 0, out.Effects.Added)
 	}
+	out.Access = append(out.Access, t.describeAccess(r, exists || dryRun)...)
 	for _, d := range r.Diagnostics {
 		switch {
 		case own[d.Object]:
@@ -249,7 +250,7 @@ func (t *Trial) evaluate(ctx context.Context, s *snapshot.Snapshot) (*translator
 func (t *Trial) rest() {
 	t.turn <- struct{}{}
 	defer func() { <-t.turn }()
-	t.evaluator, t.basis, t.base, t.known = nil, nil, nil, nil
+	t.evaluator, t.basis, t.base, t.known, t.comparer = nil, nil, nil, nil, access.Comparer{}
 }
 
 // Sentence renders a finding for whoever applies an object: which object and field, what is wrong, and what would be right.

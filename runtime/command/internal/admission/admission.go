@@ -98,7 +98,7 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (answer
 	verdict = webhook.Allowed
 	switch {
 	case a.ignores(q),
-		q.Operation == "DELETE" && (mutate || !q.DryRun && evaluate.IsRoute(snapshot.Ref{Kind: q.Kind.Kind})),
+		q.Operation == "DELETE" && mutate,
 		mutate && classify(q) == metadataChange:
 		verdict, review.Response = webhook.Passed, &admissionResponse{UID: q.UID, Allowed: true}
 	case mutate:
@@ -233,6 +233,9 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	}
 	if q.Operation == "DELETE" {
 		out.Own = nil
+		if !q.DryRun && o.IsRoute() {
+			out.Removed = nil // that is the purpose of the request
+		}
 	}
 	for i := range out.Own {
 		if d := &out.Own[i]; d.Missing != 0 {
@@ -256,6 +259,9 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	for _, line := range out.Removed {
 		r.warn(line)
 	}
+	for _, line := range out.Access {
+		r.warn(o.String() + ": access " + line)
+	}
 	for i := range out.Others {
 		if d := out.Others[i]; d.Severity != snapshot.Info {
 			d.Severity = snapshot.Warning
@@ -271,9 +277,6 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 			drains = fmt.Sprintf("%d listeners or filter chains would drain", n)
 		}
 		r.warn(fmt.Sprintf("%s: would add %d, change %d and remove %d routes; %s", o.Ref, e.Added, e.Changed, e.Removed, drains))
-	}
-	for _, line := range out.Access {
-		r.warn(o.String() + ": access " + line)
 	}
 }
 

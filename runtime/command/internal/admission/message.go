@@ -23,13 +23,12 @@ type admissionReview struct {
 }
 
 type admissionRequest struct {
-	UID         string                `json:"uid"`
-	Kind        struct{ Kind string } `json:"kind"`
-	Operation   string                `json:"operation"`
-	SubResource string                `json:"subResource"`
-	DryRun      bool                  `json:"dryRun"`
-	Object      json.RawMessage       `json:"object"`
-	OldObject   json.RawMessage       `json:"oldObject"`
+	UID         string          `json:"uid"`
+	Operation   string          `json:"operation"`
+	SubResource string          `json:"subResource"`
+	DryRun      bool            `json:"dryRun"`
+	Object      json.RawMessage `json:"object"`
+	OldObject   json.RawMessage `json:"oldObject"`
 }
 
 type admissionResponse struct {

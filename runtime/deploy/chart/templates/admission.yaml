@@ -32,7 +32,12 @@ webhooks:
     operations: [CREATE, UPDATE]
     resources: ["*"]
     scope: "*"
-  # Deletions get warnings and are never rejected. Those of routes are evaluated only in a dry run.
+  # Deletions get warnings and are never rejected.
+  - apiGroups: [chancery.dev]
+    apiVersions: [v1alpha1]
+    operations: [DELETE]
+    resources: ["*"]
+    scope: "*"
   - apiGroups: [getambassador.io]
     apiVersions: [v1, v2, v3alpha1]
     operations: [DELETE]

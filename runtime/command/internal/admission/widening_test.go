@@ -1,0 +1,83 @@
+package admission
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// deletion returns the warnings for a deletion that is not a dry run.
+func (c *cluster) deletion(document string) string {
+	c.t.Helper()
+	request, _ := json.Marshal(admissionReview{Kind: "AdmissionReview", Request: &admissionRequest{UID: "u", Operation: "DELETE", OldObject: c.json(document)}})
+	answer, _, err := c.reviewer.Review(c.t.Context(), false, request)
+	var got admissionReview
+	if err != nil || json.Unmarshal(answer, &got) != nil || !got.Response.Allowed {
+		c.t.Fatal(err, string(answer))
+	}
+	return strings.Join(got.Response.Warnings, "\n")
+}
+
+func (c *cluster) expectDeletion(document, part string) {
+	c.t.Helper()
+	if got := c.deletion(document); !strings.Contains(got, part) || part == "" && got != "" {
+		c.t.Errorf("deleting %s: got %q, want %q", document, got, part)
+	}
+}
+
+func TestWarningsAboutLostGuards(t *testing.T) {
+	for _, api := range routeAPIs {
+		t.Run(api.kind, func(t *testing.T) {
+			site, admin, guard := api.route("name: site, namespace: shop", "/"), api.route("name: admin, namespace: shop", "/admin/"), api.guard("admin")
+			c := newCluster(t, site, admin, guard)
+			c.serves(api.port, "/admin/", "admin")
+			c.expectDeletion(guard, "access weakened: ")
+			c.expect(strings.Replace(guard, "name: admin}]", "name: amdin}]", 1), guard, true, "access weakened: ")
+			c.expect(strings.Replace(guard, "basicAuth: {secretRef: {name: users}}", "retry: {}", 1), guard, true, "access weakened: ")
+			c.expectDeletion(admin, "CH-PROOF-017")
+			c.expectDeletion(site, "")
+			if _, text := c.review(strings.Replace(guard, "basicAuth:", "ipAllow: [192.0.2.0/24], basicAuth:", 1), guard); strings.Contains(text, "access") {
+				t.Errorf("a stricter policy: %q", text)
+			}
+			if _, text := c.review(api.route("name: new, namespace: shop", "/new/"), ""); text != "" {
+				t.Errorf("a new route: %q", text)
+			}
+			o, _ := decodeRequest(c.json(admin))
+			c.objects = c.objects.Derive(nil, []snapshot.Ref{o.Ref}, nil)
+			c.store()
+			c.serves(api.port, "/admin/", "503")
+			c.expectDeletion(guard, "access exposed: ")
+		})
+	}
+}
+
+func TestWarningsAboutDeletions(t *testing.T) {
+	const (
+		auth       = `{apiVersion: getambassador.io/v3alpha1, kind: AuthService, metadata: {name: auth, namespace: edge}, spec: {auth_service: auth}}`
+		tenant     = `{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: shop}, spec: {owner: o, namespaces: [shop], hosts: [kept.test]}}`
+		translator = `{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: t, namespace: edge}, spec: {}}`
+	)
+	admin := mappings.route("name: admin, namespace: shop", "/admin/")
+	redirect := strings.Replace(httpRoutes.route("name: admin, namespace: shop", "/"), "backendRefs: [{name: web, port: 80}]",
+		"filters: [{type: RequestRedirect, requestRedirect: {hostname: inside.test}}]", 1)
+	bypass := strings.Replace(mappings.route("name: site, namespace: shop", "/"), "service: web", "service: web, bypass_auth: true", 1)
+	for i, x := range []struct {
+		deleted, want string
+		others        []string
+	}{
+		{auth, "authentication is no longer required", []string{admin}},
+		{admin, "authentication is bypassed", []string{auth, bypass}},
+		{denyAdmin, "access exposed: ", []string{admin}},
+		{denyAdmin, "", nil},
+		{tenant, "access exposed: ", []string{admin}},
+		{tenant, "routes that are rejected now would be served", []string{redirect}},
+		{tenant, "no longer limited to its hosts", nil},
+		{httpRoutes.guard("admin"), "no longer guards the redirects or direct responses of HTTPRoute/shop/admin", []string{redirect}},
+		{translator, "the guards that the Wasm module generates", nil},
+	} {
+		t.Run(fmt.Sprint(i), func(t *testing.T) { newCluster(t, append(x.others, x.deleted)...).expectDeletion(x.deleted, x.want) })
+	}
+}

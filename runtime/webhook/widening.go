@@ -1,0 +1,90 @@
+package webhook
+
+import (
+	"fmt"
+	"slices"
+
+	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// A review spends at most maxAccessWork on the comparison, and describes at most maxAccessLines changes.
+const (
+	maxAccessWork  = 1000
+	maxAccessLines = 10
+)
+
+// describeAccess returns the lines of Outcome.Access. Without exposure, it leaves out the requests that reached no backend before.
+func (t *Trial) describeAccess(after *translators.Result, exposure bool) (lines []string) {
+	c := after.Intermediate.Compiler
+	if c == nil {
+		return nil
+	}
+	tenant := func(namespace string) string { name, _ := c.Owner(namespace); return name }
+	changes, incomplete := t.comparer.DiffWithin(t.base, after, tenant, maxAccessWork)
+	changes = slices.DeleteFunc(changes, func(c access.Change) bool { return !exposure && c.Kind != access.Weakened })
+	for _, change := range changes[:min(len(changes), maxAccessLines)] {
+		lines = append(lines, change.String())
+	}
+	if incomplete || len(changes) > maxAccessLines {
+		lines = append(lines, "may widen for more requests than are listed here; see `chancery diff --access`")
+	}
+	return lines
+}
+
+// describeLostControl covers the effects of Chancery's own kinds that are not about requests to backends.
+func describeLostControl(before, after *translators.Result, about snapshot.Ref, deletion bool, addedRoutes int) (lines []string) {
+	grants := before.Intermediate.Grants
+	switch {
+	case about.GroupKind() == v1alpha1.KindRoutePolicy:
+		if route, found := unguardedResponse(before.Program, after.Program, about); found {
+			lines = append(lines, "weakened: the policy no longer guards the redirects or direct responses of "+route.String())
+		}
+	case about.Group != policy.Group:
+	case !deletion:
+	case about.GroupKind() == policy.KindTenant && grants != nil && grants.Mode == tenancy.Enforce:
+		lines = append(lines, "widens: the tenant's namespaces are no longer limited to its hosts, ports and backends; delete their objects first")
+	case about.Kind == "Translator": // A review runs the Wasm modules that the gateway has loaded.
+		lines = append(lines, "may widen: the guards that the Wasm module generates or adds are removed with it")
+	}
+	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && addedRoutes > 0 {
+		lines = append(lines, fmt.Sprintf("widens: %d routes that are rejected now would be served", addedRoutes))
+	}
+	return lines
+}
+
+// unguardedResponse returns an object that keeps responding without a backend, and loses the guards of the policy.
+func unguardedResponse(before, after *ir.Program, policy snapshot.Ref) (snapshot.Ref, bool) {
+	was, _ := responders(before, policy)
+	stillGuarded, open := responders(after, policy)
+	for _, object := range was {
+		if slices.Contains(open, object) && !slices.Contains(stillGuarded, object) {
+			return object, true
+		}
+	}
+	return snapshot.Ref{}, false
+}
+
+// responders returns the objects with redirects or direct responses, by whether the policy guards these.
+func responders(p *ir.Program, policy snapshot.Ref) (guarded, open []snapshot.Ref) {
+	guards := func(f *ir.Feature) bool { return access.ControlsAccess(f) && slices.Contains(f.Origins, policy) }
+	for _, config := range p.RouteConfigs {
+		for _, v := range config.VirtualHosts {
+			for _, r := range v.Routes {
+				switch {
+				case r.Forward != nil || r.Own || r.Rejects() || len(r.Origins) == 0:
+				case slices.ContainsFunc(r.Features, guards):
+					guarded = append(guarded, r.Origins[0])
+				default:
+					open = append(open, r.Origins[0])
+				}
+			}
+		}
+	}
+	return slices.Compact(guarded), slices.Compact(open)
+}
