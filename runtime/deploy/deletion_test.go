@@ -29,9 +29,14 @@ func installedRules(t *testing.T) []any {
 }
 
 // TestDeletionsAreToldOf: as installed, whoever deletes a Listener or a Host reads what goes with it, with a dry run before it
-// does; a Mapping goes without a question.
+// does. Deletions of RoutePolicies and Mappings are reviewed too.
 func TestDeletionsAreToldOf(t *testing.T) {
 	c, client, ns, port := bed(t)
+	definitions, err := deploy.OwnDefinitions()
+	if err != nil {
+		t.Fatal(err)
+	}
+	client.Apply(string(definitions))
 	g, author := guarded(t, c, client, ns, port)
 	rules := installedRules(t)
 	for _, o := range kubetest.Objects(t, []byte(author.hook)) {
@@ -78,11 +83,27 @@ func TestDeletionsAreToldOf(t *testing.T) {
 	if said := author.warned.take(); !strings.Contains(said, "loses host shop.example.com") || g.reviews("allowed") != reviews+1 {
 		t.Errorf("the deletion of a Host says %q", said)
 	}
+	policy := kubetest.Objects(t, fmt.Appendf(nil, `{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: office, namespace: %s},
+  spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: a}], ipAllow: [192.0.2.0/24]}}`, ns))[0]
+	if _, err := author.TryApply(policy); err != nil {
+		t.Fatal(err)
+	}
+	deletePolicy := func(dryRun ...string) bool {
+		author.warned.take()
+		if err := author.Of(policy).Delete(t.Context(), "office", metav1.DeleteOptions{DryRun: dryRun}); err != nil {
+			t.Fatal(err)
+		}
+		return strings.Contains(author.warned.take(), "RoutePolicy/"+ns+"/office: access weakened: ")
+	}
+	kubetest.Eventually(t, patience, "a dry run warns about the RoutePolicy", func(context.Context) bool { return deletePolicy("All") })
+	if !deletePolicy() {
+		t.Error("the deletion of a RoutePolicy has no warning")
+	}
 	reviews = g.reviews("allowed")
 	if err := author.Of(author.object("v3alpha1", "Mapping", "a", "")).Delete(t.Context(), "a", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if n := g.reviews("allowed") - reviews; n != 0 {
-		t.Errorf("%v reviews of the deletion of a Mapping", n)
+	if n := g.reviews("allowed") - reviews; n != 1 {
+		t.Errorf("the deletion of a Mapping took %d reviews, want 1", n)
 	}
 }

@@ -158,7 +158,7 @@ func TestAdmission(t *testing.T) {
 				return
 			}
 			said, summed, _ := strings.Cut(said, "Mapping/"+ns+"/"+o.GetName()+": would ")
-			summed, _, exposed := strings.Cut(summed, "\nMapping/"+ns+"/"+o.GetName()+": access exposed: GET ")
+			said, _, exposed := strings.Cut(said, "Mapping/"+ns+"/"+o.GetName()+": access exposed: GET ")
 			if !exposed || !strings.Contains(said, x.warned) || x.warned == "" && said != "" || summed != "add 1, change 0 and remove 0 routes; no connection would be drained" {
 				t.Errorf("the warnings are %q and %q, not %q", said, summed, x.warned)
 			}
