@@ -104,6 +104,6 @@ func TestDeletionsAreToldOf(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n := g.reviews("allowed") - reviews; n != 1 {
-		t.Errorf("the deletion of a Mapping took %d reviews, want 1", n)
+		t.Errorf("the deletion of a Mapping took %v reviews, want 1", n)
 	}
 }
