@@ -17,7 +17,14 @@ package chancery.route.require_auth
 
 allowed if {
 	input.route.match.type != "regex"
-	strings.any_prefix_match(input.route.match.path, input.parameters.allowed)
+	input.route.match.path in input.parameters.allowed
+}
+
+# A prefix covers whole path segments: /healthz does not cover /healthz-admin.
+allowed if {
+	input.route.match.type != "regex"
+	some prefix in input.parameters.allowed
+	startswith(input.route.match.path, concat("", [trim_suffix(prefix, "/"), "/"]))
 }
 
 allowed if {

@@ -21,6 +21,12 @@ test_allowed_path if denials({"route": {"match": {"type": "prefix", "path": "/pu
 
 test_allowed_segments if denials({"route": {"match": {"type": "segments", "path": "/public"}}}) == 0
 
+test_whole_segments if {
+	every path, n in {"/healthz": 0, "/healthz/live": 0, "/healthz-admin/": 1, "/healthzx": 1} {
+		denials({"route": {"match": {"path": path}}, "parameters": {"allowed": ["/healthz"]}}) == n
+	}
+}
+
 test_wider_prefix if denials({"route": {"match": {"type": "prefix", "path": "/public"}}}) == 1
 
 test_regex if denials({"route": {"match": {"type": "regex", "path": "/public/|.*"}}}) == 1
