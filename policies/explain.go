@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"context"
 	"encoding/json"
 	"slices"
 
@@ -57,6 +58,29 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 	a.guardrails.addTo(v)
 	v.Denied = v.Denied || slices.ContainsFunc(v.Findings, func(d snapshot.Diagnostic) bool { return d.KeepServing && d.Severity == snapshot.Error })
 	return v
+}
+
+// Replays repeats the evaluations of an object's routes and hosts, and then those of the object itself. It is meant for commands.
+func (a *Admitter) Replays(ctx context.Context, r snapshot.Ref) (out []engine.Replay) {
+	e, w := a.entries[r], a.world
+	if e == nil {
+		return nil
+	}
+	replay := func(q *question, ph engine.Phase, input engine.InputFunc) {
+		for _, p := range slices.Concat(q.platform, q.tenant) {
+			if p.Has(ph) {
+				out = append(out, w.set.Replay(ctx, ph, p, input, w.store))
+			}
+		}
+	}
+	if d := a.guardrails.decisionOn(e.object); d != nil {
+		for _, one := range d.evaluations {
+			replay(d.question(&one), engine.Judge, w.routeInput(d.object, index.NewDocument(one.JSON)))
+		}
+	}
+	replay(e.question, engine.Judge, a.input(e.form, index.NewDocument(e.form.Raw), false))
+	replay(e.question, engine.Mutate, a.input(e.object, index.NewDocument(e.object.Raw), false))
+	return out
 }
 
 // Verdicts returns the verdicts on every object that policies looked at, by reference.

@@ -340,16 +340,23 @@ func (e *evaluation) missing(d *snapshot.Diagnostic) snapshot.Missing {
 	return 0
 }
 
+// decisionOn returns the current decision on the object's routes and hosts, or nil.
+func (g *guardrails) decisionOn(o *snapshot.Object) *routeDecision {
+	if g == nil || g.changed[o.Ref] {
+		return nil
+	}
+	d := g.decisions[o.Ref]
+	if last := g.denials[o.Ref]; d == nil && last != nil && (o.Withheld || o.Parent != nil) {
+		return &last.routeDecision
+	}
+	return d
+}
+
 // addTo adds the decisions on the object's routes and hosts to its admission verdict.
 func (g *guardrails) addTo(v *Verdict) {
-	if v.Denied = v.Denied || v.Object.Withheld; g == nil {
-		return
-	}
-	d := g.decisions[v.Object.Ref]
-	if last := g.denials[v.Object.Ref]; d == nil && last != nil && (v.Object.Withheld || v.Object.Parent != nil) {
-		d = &last.routeDecision
-	}
-	if d == nil || g.changed[v.Object.Ref] {
+	v.Denied = v.Denied || v.Object.Withheld
+	d := g.decisionOn(v.Object)
+	if d == nil {
 		return
 	}
 	v.Denied, v.Findings = v.Denied || d.verdict.denied, slices.Concat(v.Findings, d.verdict.findings)

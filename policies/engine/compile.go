@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/agnivade/levenshtein"
@@ -22,6 +23,9 @@ type unit struct {
 	compiler *ast.Compiler
 	// attempted is the cost of compiling a tenant's unit so far.
 	attempted int64
+	// printer is the compiler that keeps print calls. It is created on first use.
+	printer  *ast.Compiler
+	printing sync.Once
 }
 
 // pkg is one package of a unit.

@@ -11,7 +11,9 @@ import (
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/metrics"
+	"github.com/open-policy-agent/opa/v1/storage"
 	"github.com/open-policy-agent/opa/v1/topdown"
+	"github.com/open-policy-agent/opa/v1/topdown/print"
 
 	"github.com/chancery-gateway/chancery/policies/index"
 )
@@ -24,6 +26,8 @@ type plan struct {
 	c        *ast.Compiler
 	err      error
 	outputs  []output
+	// prints is nil except in a replay.
+	prints print.Hook
 }
 
 // output is where one entry point's results come out.
@@ -40,7 +44,11 @@ const (
 )
 
 func (s *Set) compile(ph Phase, one *Policy) *plan {
-	p := &plan{policy: one, c: s.units[one.Tenant].compiler}
+	return compilePlan(s.units[one.Tenant].compiler, ph, one)
+}
+
+func compilePlan(c *ast.Compiler, ph Phase, one *Policy) *plan {
+	p := &plan{policy: one, c: c}
 	add := func(o output, value *ast.Term) {
 		expr := ast.Equality.Expr(ast.NewTerm(o.name), value)
 		expr.Index = len(p.body)
@@ -106,7 +114,7 @@ func (p *plan) evaluateWith(ctx context.Context, input InputFunc, store *index.S
 var indexed = true
 
 // run evaluates the plan until it ends or the meter stops it.
-func (p *plan) run(ctx context.Context, input ast.Value, store *index.Store, reading *index.Reading, m *meter) (a Answer, err error) {
+func (p *plan) run(ctx context.Context, input ast.Value, store storage.Store, reading *index.Reading, m *meter) (a Answer, err error) {
 	if p.err != nil {
 		return Answer{}, p.err
 	}
@@ -123,7 +131,7 @@ func (p *plan) run(ctx context.Context, input ast.Value, store *index.Store, rea
 	if p.policy.Tenant != "" {
 		query = query.WithQueryTracer(m)
 	}
-	err = query.WithQueryCompiler(p.compiler).WithCompiler(p.c).WithStore(store).WithTransaction(reading).
+	err = query.WithQueryCompiler(p.compiler).WithCompiler(p.c).WithPrintHook(p.prints).WithStore(store).WithTransaction(reading).
 		WithInput(ast.NewTerm(input)).WithIndexing(indexed).WithCancel(m).WithMetrics(metrics.NoOp()).WithStrictBuiltinErrors(true).WithTime(time.Unix(0, 0)).
 		Iter(ctx, func(r topdown.QueryResult) error {
 			if p.outputs[0].entry == "resolve" {

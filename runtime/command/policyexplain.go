@@ -1,6 +1,7 @@
 package command
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -10,6 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -54,6 +56,7 @@ func (a *app) policyExplainCommand() *cobra.Command {
 					v = &policies.Verdict{Object: o, Form: o}
 				}
 				e := explain(admitter, v)
+				e.addEvaluations(admitter.Replays(c.Context(), o.Ref))
 				if format == "json" {
 					err = writeJSON(a.out, e)
 				} else {
@@ -82,8 +85,32 @@ type explanation struct {
 	Changes  []policies.Change `json:"changes"`
 	// Merges are the claims that the object takes part in.
 	Merges []*policies.Merged `json:"merges,omitempty"`
-	// Inputs are the object's routes and hosts as policies receive them.
-	Inputs []json.RawMessage `json:"inputs,omitempty"`
+	// Inputs are the distinct inputs of Evaluations, followed by the routes and hosts that no policy evaluated.
+	Inputs      []json.RawMessage `json:"inputs,omitempty"`
+	Evaluations []engine.Replay   `json:"evaluations,omitempty"`
+}
+
+// addEvaluations replaces the routes and hosts in Inputs with the complete inputs of the policies.
+func (e *explanation) addEvaluations(evaluations []engine.Replay) {
+	partial := e.Inputs
+	e.Inputs, e.Evaluations = nil, evaluations
+	for _, one := range evaluations {
+		text, _ := json.Marshal(one.Input) // the input was decoded from JSON
+		if !slices.ContainsFunc(e.Inputs, func(other json.RawMessage) bool { return bytes.Equal(other, text) }) {
+			e.Inputs = append(e.Inputs, text)
+		}
+	}
+	for _, text := range partial {
+		var part struct{ Route, Host any }
+		_ = json.Unmarshal(text, &part)
+		evaluated := func(one engine.Replay) bool {
+			input, _ := one.Input.(map[string]any)
+			return part.Route != nil && input["route"] != nil || part.Host != nil && input["host"] != nil
+		}
+		if !slices.ContainsFunc(evaluations, evaluated) {
+			e.Inputs = append(e.Inputs, text)
+		}
+	}
 }
 
 type askedPolicy struct {
@@ -132,6 +159,13 @@ func (e *explanation) write(w io.Writer) error {
 			broken = " (broken)"
 		}
 		fmt.Fprintf(&b, "  evaluated %s%s, revision %s\n", p.ID, broken, p.Revision)
+		for _, one := range e.Evaluations {
+			if one.Policy == p.ID {
+				for _, line := range one.Prints {
+					fmt.Fprintf(&b, "    print %s\n", line)
+				}
+			}
+		}
 		for _, f := range e.Findings {
 			if f.Policy != nil && f.Policy.ID == p.ID {
 				fmt.Fprintf(&b, "    %s %s: %s\n", f.Severity, f.Policy.Rule, f.Message)

@@ -1,0 +1,104 @@
+package engine
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strconv"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+	"github.com/open-policy-agent/opa/v1/storage"
+	"github.com/open-policy-agent/opa/v1/topdown/print"
+
+	"github.com/chancery-gateway/chancery/policies/index"
+)
+
+// Replay is one evaluation of a policy, with everything that a test needs to repeat it.
+type Replay struct {
+	Policy string `json:"policy"`
+	// Rules are the evaluated entry points.
+	Rules []string `json:"rules"`
+	Input any      `json:"input"`
+	// Data has the parts of the data document that the policy read.
+	Data map[string]any `json:"data,omitempty"`
+	// Prints are the results of print calls, each after its position.
+	Prints []string `json:"prints,omitempty"`
+}
+
+// Replay evaluates a policy again with its print calls enabled. It can compile the policy's Rego modules again, so it is slow.
+// Errors are left out, because the first evaluation reports them.
+func (s *Set) Replay(ctx context.Context, ph Phase, policy *Policy, input InputFunc, store *index.Store) Replay {
+	r := &recorder{Store: store, replay: Replay{Policy: policy.ID, Data: map[string]any{}}}
+	r.replay.Rules = slices.DeleteFunc(ph.entries(), func(e string) bool { return !policy.has[e] })
+	document, err := input(policy.parameters)
+	if err != nil {
+		return r.replay
+	}
+	r.replay.Input, _ = ast.JSON(document)
+	p := compilePlan(s.units[policy.Tenant].withPrints(), ph, policy)
+	p.prints = r
+	_, _ = p.run(ctx, document, r, &index.Reading{Tenant: policy.Tenant}, newMeter(policy, policy.costLimit()))
+	return r.replay
+}
+
+// withPrints returns a compiler that keeps print calls. It returns the ordinary one if they do not compile.
+func (u *unit) withPrints() *ast.Compiler {
+	u.printing.Do(func() {
+		modules := map[string]*ast.Module{}
+		for _, p := range u.packages {
+			for _, m := range p.mods {
+				if p.broken == nil {
+					modules[m.File] = cmp.Or(p.twins[m], m.parsed)
+				}
+			}
+		}
+		u.printer = ast.NewCompiler().WithCapabilities(TestCapabilities()).WithEnablePrintStatements(true).WithDefaultRegoVersion(ast.RegoV1)
+		if u.printer.Compile(modules); u.printer.Failed() {
+			u.printer = u.compiler
+		}
+	})
+	return u.printer
+}
+
+// recorder collects the reads and the print calls of an evaluation.
+type recorder struct {
+	*index.Store
+	replay Replay
+}
+
+// Print implements print.Hook.
+func (r *recorder) Print(c print.Context, text string) error {
+	r.replay.Prints = append(r.replay.Prints, c.Location.File+":"+strconv.Itoa(c.Location.Row)+": "+text)
+	return nil
+}
+
+// Read implements storage.Store.
+func (r *recorder) Read(ctx context.Context, t storage.Transaction, path storage.Path) (any, error) {
+	// A number may be an index, and the array is then recorded whole.
+	recorded := path
+	if i := slices.IndexFunc(path, func(key string) bool { _, err := strconv.Atoi(key); return err == nil }); i >= 0 {
+		recorded = path[:i]
+	}
+	if v, err := r.Store.Read(ctx, t, recorded); err == nil {
+		plain, _ := ast.JSON(v.(ast.Value))
+		r.record(recorded, plain)
+	}
+	return r.Store.Read(ctx, t, path)
+}
+
+func (r *recorder) record(path storage.Path, value any) {
+	at := r.replay.Data
+	if len(path) == 0 {
+		r.replay.Data, _ = value.(map[string]any)
+		return
+	}
+	for _, key := range path[:len(path)-1] {
+		next, ok := at[key].(map[string]any)
+		if !ok {
+			next = map[string]any{}
+			at[key] = next
+		}
+		at = next
+	}
+	at[path[len(path)-1]] = value
+}
