@@ -5,12 +5,13 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
 func (c *Compiler) attachPolicies(x *compilation) {
 	r := c.attachments.Apply(x.Admitted, x.linked.Program, x.linked.Requests)
-	x.linked.Program, x.linked.Requests = c.targets.CloseStreams(r.Program, r.Requests)
+	x.linked.Program, x.linked.Requests = c.targets.CloseStreams(r.Program, r.Requests, r.ClosedChains)
 	x.Counts.Attached = r.Attached
 	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
 }
@@ -25,18 +26,21 @@ func (c *Compiler) rejectAmbiguous(x *compilation) {
 	x.update(c.attachments.RejectAmbiguous(x.Program))
 }
 
-// withholdPolicies records the RoutePolicies that admission or tenancy removed, and calls changed for each that differs from the
-// last compile. Their front end still receives them, marked as Withheld, and closes their targets.
+// withholdPolicies records the RoutePolicies and other gateways' policies that admission or tenancy removed, and calls changed for
+// each that differs from the last compile. Their front end still receives them, marked as Withheld, and closes their targets.
 func (c *Compiler) withholdPolicies(admitted *snapshot.Snapshot, changed func(snapshot.Ref)) {
-	given, kind, last := c.extended.snapshot, v1alpha1.KindRoutePolicy, c.withheld
-	if c.withheld = nil; c.byKind[kind] != nil && given.Len(kind) != admitted.Len(kind) {
-		c.withheld = map[snapshot.Ref]*snapshot.Object{}
+	given, last := c.extended.snapshot, c.withheld
+	c.withheld = map[snapshot.Ref]*snapshot.Object{}
+	for _, kind := range []snapshot.GroupKind{v1alpha1.KindRoutePolicy, api.KindSecurityPolicy, api.KindTrafficPolicy, api.KindAuthorizationPolicy} {
+		if c.byKind[kind] == nil || given.Len(kind) == admitted.Len(kind) {
+			continue
+		}
 		for o := range given.List(kind) {
 			if admitted.Get(kind, o.Namespace, o.Name) != nil {
 				continue
 			}
 			copied := last[o.Ref]
-			if copied == nil || copied.Spec != o.Spec || copied.Source.Position != o.Source.Position {
+			if copied == nil || copied.Spec != o.Spec || copied.Hash[0] != o.Hash[0] || copied.Source.Position != o.Source.Position {
 				copied = new(*o)
 				copied.Withheld, copied.Hash[1] = true, ^o.Hash[1]
 				changed(o.Ref)

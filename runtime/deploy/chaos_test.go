@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
@@ -150,7 +151,7 @@ func (p *chaosPod) startDespite(fault kubetest.Fault, meanwhile func()) {
 func watchedResources(gatewayAPI []string) []string {
 	all := []string{"customresourcedefinitions.apiextensions.k8s.io"}
 	for _, r := range kube.Resources() {
-		if r.Name != "*" && r.Name != "filterpolicies" && (r.Group != "gateway.networking.k8s.io" || slices.Contains(gatewayAPI, r.Name)) {
+		if r.Name != "*" && r.Name != "filterpolicies" && !api.IsForeignPolicy(r.GroupKind()) && (r.Group != "gateway.networking.k8s.io" || slices.Contains(gatewayAPI, r.Name)) {
 			all = append(all, schema.GroupResource{Group: r.Group, Resource: r.Name}.String())
 		}
 	}

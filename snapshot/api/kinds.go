@@ -50,6 +50,9 @@ var forms = map[snapshot.GroupKind]form{
 
 	snapshot.KindFilterPolicy:        {},
 	snapshot.KindGatewayFilterPolicy: {},
+	KindSecurityPolicy:               {},
+	KindTrafficPolicy:                {},
+	KindAuthorizationPolicy:          {},
 
 	{Group: groupIngress, Kind: "Ingress"}:      {},
 	{Group: groupIngress, Kind: "IngressClass"}: {cluster: true},

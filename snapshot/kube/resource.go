@@ -7,6 +7,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
 // Resource is a kind that the source watches.
@@ -97,9 +98,17 @@ var resources = []*Resource{
 	emissary("TLSContext", "tlscontexts"),
 	emissary("TracingService", "tracingservices"),
 
-	// Edge Stack's guards are watched so that their routes can be closed.
+	// The guards of Edge Stack and other gateways are watched so that their routes can be closed.
 	{Group: snapshot.EmissaryGroup, Kind: "FilterPolicy", Name: "filterpolicies", versions: []string{"v3alpha1", "v2", "v1beta2", "v1beta1"}},
 	{Group: snapshot.EdgeStackGroup, Kind: "FilterPolicy", Name: "filterpolicies", versions: []string{"v1alpha1"}},
+	foreignPolicy(api.KindSecurityPolicy, "securitypolicies", "v1alpha1"),
+	foreignPolicy(api.KindTrafficPolicy, "trafficpolicies", "v1alpha1"),
+	foreignPolicy(api.KindAuthorizationPolicy, "authorizationpolicies", "v1", "v1beta1"),
+}
+
+// foreignPolicy describes a guard of another gateway. Its authors do not label it for Chancery.
+func foreignPolicy(k snapshot.GroupKind, name string, versions ...string) *Resource {
+	return &Resource{Group: k.Group, Kind: k.Kind, Name: name, versions: versions, unlabelled: true}
 }
 
 func gatewayAPI(kind, name string, versions ...string) *Resource {
@@ -130,7 +139,8 @@ func Resources() []Resource {
 }
 
 // customGroups are the groups whose kinds come and go with their CustomResourceDefinitions.
-var customGroups = []string{snapshot.EmissaryGroup, snapshot.EdgeStackGroup, groupGateway, groupChancery, groupKnative}
+var customGroups = []string{snapshot.EmissaryGroup, snapshot.EdgeStackGroup, groupGateway, groupChancery, groupKnative,
+	api.KindSecurityPolicy.Group, api.KindTrafficPolicy.Group, api.KindAuthorizationPolicy.Group}
 
 // version returns the resource in one of its versions.
 func (r *Resource) version(v string) schema.GroupVersionResource {

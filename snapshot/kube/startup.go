@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
@@ -20,6 +21,8 @@ const (
 	unlimited time.Duration = -1
 	// confirmedWait applies if RBAC denies the kind or the API server does not have it.
 	confirmedWait = 3 * time.Second
+	// foreignWait replaces confirmedWait for the policies of other gateways, which the roles of earlier releases omit.
+	foreignWait = time.Millisecond
 	// unconfirmedWait applies to a 403 if the access review fails too, as it does while an API server starts.
 	unconfirmedWait = 30 * time.Second
 	// extensionWait applies to the kinds of Wasm modules, whose conversion webhooks may depend on the gateway.
@@ -129,7 +132,11 @@ func (q *query) waitAfter(ctx context.Context, err error) time.Duration {
 	case q.definesPolicy() || q.what == pods:
 		return unlimited
 	case apierrors.IsForbidden(err):
-		return s.waitAfterDenial(ctx, "list", q.resource, s.namespaceOf(q.what), "")
+		wait := s.waitAfterDenial(ctx, "list", q.resource, s.namespaceOf(q.what), "")
+		if wait == confirmedWait && api.IsForeignPolicy(q.what.GroupKind()) {
+			return foreignWait
+		}
+		return wait
 	case apierrors.IsNotFound(err) && s.lacks(ctx, q.resource):
 		return s.unlessListedBefore(q.resource, confirmedWait)
 	case q.what.also:

@@ -7,6 +7,7 @@ import (
 	"strconv"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
@@ -47,8 +48,10 @@ func New(f *emissary.FrontEnd) *FrontEnd { return &FrontEnd{f, f.Options()} }
 // Name returns "routepolicy".
 func (*FrontEnd) Name() string { return "routepolicy" }
 
-// Kinds returns RoutePolicy.
-func (*FrontEnd) Kinds() []snapshot.GroupKind { return []snapshot.GroupKind{v1alpha1.KindRoutePolicy} }
+// Kinds returns RoutePolicy and the policies of other gateways.
+func (*FrontEnd) Kinds() []snapshot.GroupKind {
+	return []snapshot.GroupKind{v1alpha1.KindRoutePolicy, api.KindSecurityPolicy, api.KindTrafficPolicy, api.KindAuthorizationPolicy}
+}
 
 // Ambient returns nothing.
 func (*FrontEnd) Ambient(*snapshot.View) *ir.Fragments { return nil }
@@ -67,8 +70,14 @@ type translation struct {
 // Lower translates the valid parts of a policy. It closes the targets if a guard has an error, or if the policy has a guard and is
 // marked as Withheld.
 func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
+	if f.options.SingleNamespace && o.Namespace != f.options.Namespace {
+		return nil
+	}
+	if api.IsForeignPolicy(o.GroupKind()) {
+		return f.foreignPolicy(o, v)
+	}
 	spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec)
-	if !ok || f.options.SingleNamespace && o.Namespace != f.options.Namespace {
+	if !ok {
 		return nil
 	}
 	t := &translation{FrontEnd: f, object: o, view: v, policy: &ir.RoutePolicy{Origin: o}, out: &ir.Fragments{}}

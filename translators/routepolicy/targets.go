@@ -49,7 +49,7 @@ func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
 // attach emits the attachments whether or not the targets exist, because the evaluator also compiles drafts of rejected targets.
 // Every object that an invalid target could mean gets the guards, and nothing else.
 func (t *translation) attach(spec *v1alpha1.RoutePolicySpec) {
-	t.policy.Platform = t.object.Namespace == t.options.Namespace || slices.Contains(t.options.PlatformNamespaces, t.object.Namespace)
+	t.policy.Platform = t.isPlatform(t.object.Namespace)
 	t.out.Policy = t.policy
 	guardsOnly := targets.GuardsOnly(t.policy)
 	if !t.object.Withheld {
@@ -71,6 +71,10 @@ func (t *translation) attach(spec *v1alpha1.RoutePolicySpec) {
 			t.out.Attachments = append(t.out.Attachments, a)
 		}
 	}
+}
+
+func (f *FrontEnd) isPlatform(namespace string) bool {
+	return namespace == f.options.Namespace || slices.Contains(f.options.PlatformNamespaces, namespace)
 }
 
 func targetKey(namespace string, ref v1alpha1.TargetRef) string {

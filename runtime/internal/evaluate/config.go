@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/decision"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
@@ -110,12 +111,12 @@ func (c Config) FrontEnd() *emissary.FrontEnd {
 	})
 }
 
-// FrontEndKinds reports whether a front end reads the kind.
+// FrontEndKinds reports whether a front end reads the kind. It omits the policies of other gateways, which Wasm modules may translate.
 func FrontEndKinds() func(snapshot.GroupKind) bool {
 	known := map[snapshot.GroupKind]bool{}
 	front := emissary.New(emissary.Options{})
 	for _, k := range slices.Concat(front.Kinds(), ingress.New(front).Kinds(), gatewayapi.New(front, gatewayapi.Options{}).Kinds(), routepolicy.New(front).Kinds()) {
-		known[k] = true
+		known[k] = !api.IsForeignPolicy(k)
 	}
 	return func(k snapshot.GroupKind) bool { return known[k] }
 }

@@ -134,7 +134,7 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 			}
 		}
 	}
-	return layers
+	return withoutReplaced(layers)
 }
 
 // withSelected adds the policies that select the route by its labels or namespace to those of its parent.

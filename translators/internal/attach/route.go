@@ -30,6 +30,7 @@ type attachedRoute struct {
 
 func (p *pass) attach(r *ir.Route, layers []layer) *attachedRoute {
 	a := withGuards(r, layers)
+	p.reportForeignLayers(a)
 	p.checkCredentials(a)
 	if a.route.Forward != nil && len(r.Origins) > 0 {
 		p.applySettings(a)

@@ -63,6 +63,8 @@ type Result struct {
 	// Requests are the endpoint sets that the program needs, sorted by name.
 	Requests    []*ir.EndpointRequest
 	Diagnostics []snapshot.Diagnostic
+	// ClosedChains are the TCP filter chains that the caller must close.
+	ClosedChains []*ir.FilterChain
 	// Attached counts the routes whose result was not cached.
 	Attached int
 }
@@ -131,6 +133,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 		return false
 	})
 	p.addBackends()
+	p.findClosedChains()
 	s.last, s.changed = p.next, false
 	p.result.Diagnostics = snapshot.SortDiagnostics(p.result.Diagnostics)
 	return p.result

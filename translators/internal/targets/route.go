@@ -221,8 +221,11 @@ func (r *resolution) attach(p *policy, applied *ir.RoutePolicy, binding ir.Bindi
 
 // limitsAccess reports whether the policy has a guard other than a rate limit, or is closed.
 func limitsAccess(p *ir.RoutePolicy) bool {
-	return p.Closed || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature != nil && g.Feature.LocalRateLimit == nil })
+	return p.Closed || slices.ContainsFunc(p.Guards, LimitsAccess)
 }
+
+// LimitsAccess reports whether a RoutePolicy's guard is more than a rate limit.
+func LimitsAccess(g ir.PolicyGuard) bool { return g.Feature != nil && g.Feature.LocalRateLimit == nil }
 
 // findAncestors returns the parents of a Gateway API route, and any other route itself.
 func (r *resolution) findAncestors() (out []ir.ParentStatus) {

@@ -10,23 +10,24 @@ import (
 var closedRequest = &ir.EndpointRequest{Name: ir.ClosedCluster}
 
 // CloseStreams sends the connections of closed routes to a cluster without endpoints. Their filter chains stay, so that a chain
-// for a wider server name does not get the connections. requests are the endpoint sets that the program needs.
-func (r *Resolver) CloseStreams(p *ir.Program, requests []*ir.EndpointRequest) (*ir.Program, []*ir.EndpointRequest) {
-	if len(r.closedStreams) == 0 {
+// for a wider server name does not get the connections. requests are the endpoint sets that the program needs, and also lists
+// further chains to close.
+func (r *Resolver) CloseStreams(p *ir.Program, requests []*ir.EndpointRequest, also []*ir.FilterChain) (*ir.Program, []*ir.EndpointRequest) {
+	if len(r.closedStreams)+len(also) == 0 {
 		r.rewriter = ir.Rewriter[struct{}]{}
 		return p, requests
 	}
-	out := *r.rewriter.Listeners(p, r.closeChains)
+	out := *r.rewriter.Listeners(p, func(l *ir.Listener) *ir.Listener { return r.closeChains(l, also) })
 	out.Clusters = ir.WithClosedCluster(p.Clusters)
 	i, _ := slices.BinarySearchFunc(requests, closedRequest, func(a, b *ir.EndpointRequest) int { return strings.Compare(a.Name, b.Name) })
 	return &out, slices.Insert(slices.Clone(requests), i, closedRequest)
 }
 
-func (r *Resolver) closeChains(l *ir.Listener) *ir.Listener {
+func (r *Resolver) closeChains(l *ir.Listener, also []*ir.FilterChain) *ir.Listener {
 	chains := ir.Replace(l.Chains, func(c *ir.FilterChain) *ir.FilterChain {
 		// The origins start with those of the listener, which may be a TCPMapping for another server name.
 		routes := c.Origins[min(len(l.Origins), len(c.Origins)):]
-		if c.TCP != nil && slices.ContainsFunc(routes, func(ref ir.Origin) bool { return r.closedStreams[ref] }) {
+		if slices.Contains(also, c) || c.TCP != nil && slices.ContainsFunc(routes, func(ref ir.Origin) bool { return r.closedStreams[ref] }) {
 			c = new(*c)
 			c.TCP = ir.ClosedProxy()
 		}

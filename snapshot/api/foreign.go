@@ -1,0 +1,15 @@
+package api
+
+import "github.com/chancery-gateway/chancery/snapshot"
+
+// The policies of other gateways that can guard a route. Objects of these kinds have no decoded Spec.
+var (
+	KindSecurityPolicy      = snapshot.GroupKind{Group: "gateway.envoyproxy.io", Kind: "SecurityPolicy"}
+	KindTrafficPolicy       = snapshot.GroupKind{Group: "gateway.kgateway.dev", Kind: "TrafficPolicy"}
+	KindAuthorizationPolicy = snapshot.GroupKind{Group: "security.istio.io", Kind: "AuthorizationPolicy"}
+)
+
+// IsForeignPolicy reports whether the kind is a policy of Envoy Gateway, kgateway or Istio that can guard a route.
+func IsForeignPolicy(k snapshot.GroupKind) bool {
+	return k == KindSecurityPolicy || k == KindTrafficPolicy || k == KindAuthorizationPolicy
+}

@@ -1,0 +1,141 @@
+package attach
+
+import (
+	"fmt"
+	"slices"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/internal/targets"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var codeForeign = snapshot.Closed.Code("CH-ATTACH-020", "Another gateway's guard cannot be applied",
+	"The route is the target of an Envoy Gateway SecurityPolicy, a kgateway TrafficPolicy or an Istio AuthorizationPolicy that limits "+
+		"access. Chancery does not apply those, so the route responds with 503 until a RoutePolicy guards it. A TCP or TLS route closes its connections.",
+	"Add a RoutePolicy with an equivalent guard to the route, or delete the other gateway's policy.")
+
+func isForeign(p *ir.RoutePolicy) bool { return api.IsForeignPolicy(p.Origin.GroupKind()) }
+
+// withoutReplaced removes the policies of other gateways that a RoutePolicy's guard replaces.
+func withoutReplaced(layers []layer) []layer {
+	if !slices.ContainsFunc(layers, func(l layer) bool { return isForeign(l.RoutePolicy) }) {
+		return layers
+	}
+	return slices.DeleteFunc(slices.Clone(layers), func(l layer) bool { return isForeign(l.RoutePolicy) && isReplaced(l, layers) })
+}
+
+// isReplaced reports whether a layer has a guard that limits access. A guard that the route skips still replaces a policy of the
+// route's parent, because the exemption is deliberate. It does not replace a policy for the route itself.
+func isReplaced(foreign layer, layers []layer) bool {
+	route := attachedRoute{layers: layers}
+	for _, l := range layers {
+		for _, g := range l.Guards {
+			if targets.LimitsAccess(g) && (foreign.level <= levelListener || !route.skips(l, g)) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
+// reportForeign returns an error for the policy and a warning for the route that it closes.
+func (p *pass) reportForeign(policy *ir.RoutePolicy, route snapshot.Ref, effect, help string) []snapshot.Diagnostic {
+	path := "spec." + policy.Guards[0].Name
+	found := []snapshot.Diagnostic{policy.Origin.About(snapshot.Error, codeForeign, path, "Chancery cannot apply this guard, so its routes "+effect, help)}
+	if o := p.get(route); o != nil {
+		message := fmt.Sprintf("Chancery cannot apply %s of %s, so the targeted routes %s", path, policy.Origin.Ref, effect)
+		found = append(found, o.About(snapshot.Warning, codeForeign, "", message, help))
+	}
+	return found
+}
+
+func (p *pass) reportForeignLayers(a *attachedRoute) {
+	for _, l := range a.layers {
+		if isForeign(l.RoutePolicy) && len(a.route.Origins) > 0 {
+			a.diagnostics = append(a.diagnostics, p.reportForeign(l.RoutePolicy, a.route.Origins[0], "respond with 503 until a RoutePolicy guards them", codeForeign.Cure)...)
+		}
+	}
+}
+
+// findClosedChains records the TCP filter chains that another gateway's policy guards. No RoutePolicy can guard those.
+func (p *pass) findClosedChains() {
+	for _, l := range p.linked.Listeners {
+		for _, c := range l.Chains {
+			if c.TCP == nil {
+				continue
+			}
+			for _, route := range c.Origins {
+				for _, policy := range p.foreignStreamPolicies(route, c) {
+					p.result.ClosedChains = append(p.result.ClosedChains, c)
+					p.result.Diagnostics = append(p.result.Diagnostics, p.reportForeign(policy, route, "close their connections",
+						"limit access in the backend or the load balancer, then remove the route from the policy's targets")...)
+				}
+			}
+		}
+	}
+}
+
+// foreignStreamPolicies returns the policies of other gateways for a TCPRoute or TLSRoute and for the parents that serve the chain.
+func (p *pass) foreignStreamPolicies(route snapshot.Ref, c *ir.FilterChain) (policies []*ir.RoutePolicy) {
+	o := p.get(route)
+	if o == nil || route.GroupKind() != api.KindTCPRoute && route.GroupKind() != api.KindTLSRoute {
+		return nil
+	}
+	for _, a := range p.byTarget[route] {
+		policies = append(policies, a.Policy)
+	}
+	for _, ref := range gatewayapi.ParentRefs(o.Spec) {
+		parent := gatewayapi.Parent(o, &ref)
+		if !slices.Contains(c.Origins, parent.Ref()) {
+			continue
+		}
+		var listeners []string
+		if host := p.get(parent.Ref()); host != nil {
+			listeners = streamListeners(host, parent.SectionName)
+			if set, ok := host.Spec.(*gw.ListenerSetSpec); ok {
+				for _, l := range appendLayers(nil, p.byTarget[gatewayapi.ParentGateway(host, set)], "", levelGateway) {
+					policies = append(policies, l.RoutePolicy)
+				}
+			}
+		}
+		for _, a := range p.byTarget[parent.Ref()] {
+			if a.Section == "" || slices.Contains(listeners, a.Section) {
+				policies = append(policies, a.Policy)
+			}
+		}
+	}
+	return slices.DeleteFunc(policies, func(policy *ir.RoutePolicy) bool {
+		return !isForeign(policy) || !slices.ContainsFunc(policy.Guards, guardsConnections)
+	})
+}
+
+// streamListeners returns the section, or without one the names of the parent's TCP and TLS listeners.
+func streamListeners(parent *snapshot.Object, section string) (names []string) {
+	if section != "" {
+		return []string{section}
+	}
+	add := func(name gw.SectionName, protocol gw.ProtocolType) {
+		if protocol == gw.TCPProtocolType || protocol == gw.TLSProtocolType {
+			names = append(names, string(name))
+		}
+	}
+	switch spec := parent.Spec.(type) {
+	case *gw.GatewaySpec:
+		for _, l := range spec.Listeners {
+			add(l.Name, l.Protocol)
+		}
+	case *gw.ListenerSetSpec:
+		for _, l := range spec.Listeners {
+			add(l.Name, l.Protocol)
+		}
+	}
+	return names
+}
+
+// guardsConnections reports whether the other gateway also applies the guard without HTTP. That holds for Envoy Gateway's
+// authorization and Istio's rules.
+func guardsConnections(g ir.PolicyGuard) bool { return g.Name == "authorization" || g.Name == "rules" }

@@ -1,0 +1,170 @@
+package routepolicy
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var (
+	foreignTargetKinds = []snapshot.GroupKind{api.KindGateway, api.KindListenerSet, api.KindHTTPRoute, api.KindGRPCRoute, api.KindTCPRoute, api.KindTLSRoute}
+	// securityPolicySettings are the fields of a SecurityPolicy that reject no request. Every other field is a guard.
+	securityPolicySettings = []string{"targetRef", "targetRefs", "targetSelectors", "mergeType", "cors"}
+	// trafficPolicyGuards are the fields of a TrafficPolicy that limit access, including the names in earlier releases.
+	trafficPolicyGuards = []string{"acl", "apiKeyAuth", "apiKeyAuthentication", "basicAuth", "extAuth", "jwt", "jwtAuth", "oauth2", "rbac"}
+	// gatewayPodLabels name the Gateway of a pod, so an Istio selector with one of them targets that Gateway.
+	gatewayPodLabels = []string{"gateway.networking.k8s.io/gateway-name", "istio.io/gateway-name"}
+)
+
+// foreignSpec has the fields with which the policies of other gateways choose their targets.
+type foreignSpec struct {
+	TargetRef       *foreignTarget
+	TargetRefs      []foreignTarget
+	TargetSelectors []foreignTarget
+	Selector        metav1.LabelSelector
+}
+
+// foreignTarget is a reference or a selector.
+type foreignTarget struct {
+	Group, Kind, Namespace, Name, SectionName string
+	metav1.LabelSelector
+	Namespaces struct {
+		From     string
+		Selector *metav1.LabelSelector
+	}
+}
+
+// kinds returns the kind of the target, or nothing if it is not a route or a parent of routes.
+func (t *foreignTarget) kinds() []snapshot.GroupKind {
+	kind := snapshot.GroupKind{Group: cmp.Or(t.Group, api.KindGateway.Group), Kind: t.Kind}
+	return slices.DeleteFunc(slices.Clone(foreignTargetKinds), func(k snapshot.GroupKind) bool { return k != kind })
+}
+
+// foreignPolicy attaches a closed policy to the targets of another gateway's guards. The compiler removes it from each route that
+// a RoutePolicy guards, and reports the routes that stay closed.
+func (f *FrontEnd) foreignPolicy(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
+	policy := &ir.RoutePolicy{Origin: o, Closed: true}
+	for _, name := range foreignGuards(o) {
+		policy.Guards = append(policy.Guards, ir.PolicyGuard{Name: name})
+	}
+	if policy.Guards == nil || o.Root().Namespace != o.Namespace {
+		return nil
+	}
+	var doc struct{ Spec foreignSpec }
+	out := &ir.Fragments{}
+	if err := json.Unmarshal(o.Raw, &doc); err != nil { // the other fields are still decoded
+		out.Diagnostics = append(out.Diagnostics, o.About(snapshot.Warning, codeTarget, "spec", "a target cannot be read: "+err.Error(), "correct the type of the field"))
+	}
+	attach := func(target snapshot.Ref, section string) {
+		out.Attachments = append(out.Attachments, ir.Attachment{Target: target, Section: section, Policy: policy})
+	}
+	for _, t := range doc.Spec.references() {
+		for _, k := range t.kinds() {
+			if t.Namespace == "" || t.Namespace == o.Namespace {
+				attach(snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: o.Namespace, Name: t.Name}, t.SectionName)
+			}
+		}
+	}
+	for _, t := range doc.Spec.TargetSelectors {
+		for _, target := range f.selected(o, &t, v) {
+			attach(target, t.SectionName)
+		}
+	}
+	return out
+}
+
+func (s *foreignSpec) references() []foreignTarget {
+	refs := s.TargetRefs
+	if s.TargetRef != nil {
+		refs = append(refs, *s.TargetRef)
+	}
+	for _, label := range gatewayPodLabels {
+		if name := s.Selector.MatchLabels[label]; name != "" {
+			refs = append(refs, foreignTarget{Kind: api.KindGateway.Kind, Name: name})
+		}
+	}
+	return refs
+}
+
+// selected returns the objects that a selector matches, in a stable order.
+func (f *FrontEnd) selected(policy *snapshot.Object, t *foreignTarget, v *snapshot.View) (refs []snapshot.Ref) {
+	selector := parseForeignSelector(&t.LabelSelector)
+	for _, k := range t.kinds() {
+		for o := range v.List(k) {
+			if selector.Matches(labels.Set(o.Labels)) && f.reaches(policy, t, o.Ref, v) {
+				refs = append(refs, o.Ref)
+			}
+		}
+	}
+	slices.SortFunc(refs, snapshot.Ref.Compare)
+	return refs
+}
+
+// parseForeignSelector ignores invalid expressions, so that an error does not remove the guard from a route.
+func parseForeignSelector(s *metav1.LabelSelector) labels.Selector {
+	if selector, err := metav1.LabelSelectorAsSelector(s); err == nil {
+		return selector
+	}
+	return labels.SelectorFromValidatedSet(s.MatchLabels)
+}
+
+// reaches reports whether a selector covers the target's namespace. Outside its own namespace, the policy must belong to the
+// platform or have a ReferenceGrant.
+func (f *FrontEnd) reaches(policy *snapshot.Object, t *foreignTarget, target snapshot.Ref, v *snapshot.View) bool {
+	own := target.Namespace == policy.Namespace
+	switch t.Namespaces.From {
+	case "All":
+	case "Selector":
+		namespace := v.Get(snapshot.KindNamespace, "", target.Namespace)
+		if namespace != nil && !parseForeignSelector(t.Namespaces.Selector).Matches(labels.Set(namespace.Labels)) {
+			return false
+		}
+	default:
+		return own
+	}
+	return own || f.isPlatform(policy.Namespace) || gatewayapi.MayRefer(v, policy, target)
+}
+
+// foreignGuards returns the sorted names of the policy's fields that limit access.
+func foreignGuards(o *snapshot.Object) []string {
+	var doc struct{ Spec map[string]any }
+	_ = json.Unmarshal(o.Raw, &doc) // a spec that is not an object has no targets
+	spec := doc.Spec
+	if o.GroupKind() == api.KindAuthorizationPolicy {
+		if o.Annotations["istio.io/dry-run"] == "true" || !istioRejects(spec) {
+			return nil
+		}
+		return []string{"rules"}
+	}
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(spec)), func(name string) bool {
+		if o.GroupKind() == api.KindSecurityPolicy {
+			return spec[name] == nil || slices.Contains(securityPolicySettings, name)
+		}
+		fields, _ := spec[name].(map[string]any)
+		return spec[name] == nil || !slices.Contains(trafficPolicyGuards, name) || fields["disable"] != nil || fields["enablement"] == "DisableAll"
+	})
+}
+
+// istioRejects reports whether an AuthorizationPolicy can reject a request. An empty rule matches every request.
+func istioRejects(spec map[string]any) bool {
+	rules, isList := spec["rules"].([]any)
+	switch spec["action"] {
+	case "AUDIT":
+		return false
+	case nil, "ALLOW":
+		return !slices.ContainsFunc(rules, func(rule any) bool {
+			fields, ok := rule.(map[string]any)
+			return ok && len(fields) == 0
+		})
+	}
+	return len(rules) > 0 || !isList && spec["rules"] != nil
+}
