@@ -195,7 +195,7 @@ func (a *Admitter) settleRoutes(c *routeClaims, claim string) {
 		m.routes.fragments[ref] = slices.DeleteFunc(slices.Clone(c.fragments[ref].Routes), func(f *ir.RouteFragment) bool { return httpClaim(f) != claim })
 	}
 	slices.SortFunc(entries, func(x, y *entry) int {
-		return cmp.Or(x.object.Created.Compare(y.object.Created), x.object.Ref.Compare(y.object.Ref))
+		return snapshot.OldestFirst(x.object, y.object)
 	})
 	for _, e := range entries {
 		if !slices.ContainsFunc(claims, func(first *entry) bool { return m.sameSplit(first, e) }) {

@@ -1,6 +1,7 @@
 package snapshot
 
 import (
+	"cmp"
 	"encoding/hex"
 	"time"
 )
@@ -71,11 +72,9 @@ type Source struct {
 	Text []byte
 }
 
-// NewerThan reports whether the object's claim is younger than o's: by creation time where both have one (an object
-// without one counts as the oldest), then by namespace and name. It is Gateway API's rule for conflicts ("oldest wins").
-func (o *Object) NewerThan(other *Object) bool {
-	if !o.Created.Equal(other.Created) {
-		return o.Created.After(other.Created)
-	}
-	return o.Ref.Compare(other.Ref) > 0
-}
+// OldestFirst orders objects by creation time, and then by namespace and name. An object without a creation time counts as the
+// oldest. This is Gateway API's rule for conflicts.
+func OldestFirst(a, b *Object) int { return cmp.Or(a.Created.Compare(b.Created), a.Ref.Compare(b.Ref)) }
+
+// NewerThan reports whether o follows other in the order of OldestFirst.
+func (o *Object) NewerThan(other *Object) bool { return OldestFirst(o, other) > 0 }

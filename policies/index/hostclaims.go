@@ -56,7 +56,7 @@ func (x *Index) buildHostClaims() {
 			continue
 		}
 		var claims []*ast.Term
-		for _, o := range slices.SortedFunc(maps.Values(objects), byAge) {
+		for _, o := range slices.SortedFunc(maps.Values(objects), snapshot.OldestFirst) {
 			claims = append(claims, ast.NewTerm(x.claim(o)))
 		}
 		table[name] = listOrNil(claims)

@@ -159,23 +159,13 @@ func counted(k snapshot.GroupKind) bool {
 	return false
 }
 
-func byAge(a, b *snapshot.Object) int {
-	if a == b || a.Ref == b.Ref {
-		return 0
-	}
-	if a.NewerThan(b) {
-		return 1
-	}
-	return -1
-}
-
 // replace takes up an edit that the tables do not show, which leaves the object where it was. It reports whether it is one.
 func (x *Index) replace(old, now *snapshot.Object) bool {
 	if !counted(old.GroupKind()) || old.GroupKind() == kindGrant || !old.Created.Equal(now.Created) || hostOf(old) != "" || hostOf(now) != "" {
 		return false
 	}
 	list := x.ranks[group{x.tenancy.Name(old.Namespace), old.Kind}]
-	at, found := slices.BinarySearchFunc(list, old, byAge)
+	at, found := slices.BinarySearchFunc(list, old, snapshot.OldestFirst)
 	if found {
 		list[at] = now
 	}
@@ -205,7 +195,7 @@ func (x *Index) add(o *snapshot.Object, hosts, grants map[string]bool, moved map
 	}
 	if counted(o.GroupKind()) {
 		g := group{x.tenancy.Name(o.Namespace), o.Kind}
-		at, _ := slices.BinarySearchFunc(x.ranks[g], o, byAge)
+		at, _ := slices.BinarySearchFunc(x.ranks[g], o, snapshot.OldestFirst)
 		x.ranks[g] = slices.Insert(x.ranks[g], at, o)
 		move(moved, g, at)
 	}
@@ -229,7 +219,7 @@ func (x *Index) remove(o *snapshot.Object, hosts, grants map[string]bool, moved 
 	}
 	if counted(o.GroupKind()) {
 		g := group{x.tenancy.Name(o.Namespace), o.Kind}
-		if at, found := slices.BinarySearchFunc(x.ranks[g], o, byAge); found {
+		if at, found := slices.BinarySearchFunc(x.ranks[g], o, snapshot.OldestFirst); found {
 			x.ranks[g] = slices.Delete(slices.Clone(x.ranks[g]), at, at+1)
 			move(moved, g, at)
 			x.set(Ranks, o.Ref.String(), nil)
@@ -244,7 +234,7 @@ func move(moved map[group]int, g group, at int) {
 }
 
 func insert(list []*snapshot.Object, o *snapshot.Object) []*snapshot.Object {
-	at, _ := slices.BinarySearchFunc(list, o, byAge)
+	at, _ := slices.BinarySearchFunc(list, o, snapshot.OldestFirst)
 	return slices.Insert(slices.Clone(list), at, o)
 }
 

@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
@@ -28,7 +27,7 @@ func withGaps(r access.Report, old, now *translators.Result) access.Report {
 			continue
 		}
 		ref := cmp.Or(c.New, c.Old).Ref
-		changed[ref], routeChanged = true, routeChanged || evaluate.IsRoute(ref)
+		changed[ref], routeChanged = true, routeChanged || ref.IsRoute()
 		if !hasAuth && bypassesAuth(c.New) && !bypassesAuth(c.Old) {
 			r.Unchecked = append(r.Unchecked, ref.String()+" sets bypass_auth, but the input has no AuthService")
 		}
@@ -37,7 +36,7 @@ func withGaps(r access.Report, old, now *translators.Result) access.Report {
 		r.Unchecked = append(r.Unchecked, "routes changed, but the input serves no port; add its Listeners or Gateways, or use --cluster")
 	}
 	for _, d := range now.Diagnostics {
-		unresolved := d.Code.Class == snapshot.Unresolved && (changed[d.Object] || routeChanged && !evaluate.IsRoute(d.Object))
+		unresolved := d.Code.Class == snapshot.Unresolved && (changed[d.Object] || routeChanged && !d.Object.IsRoute())
 		if d.Position.File != "" && (unresolved && d.Severity != snapshot.Info || d.Code.Class == snapshot.Unreadable && d.Severity == snapshot.Error) {
 			r.Unchecked = append(r.Unchecked, d.Position.String()+": "+d.Message+" ["+d.Code.ID+"]")
 		}

@@ -1,7 +1,6 @@
 package gatewayapi
 
 import (
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
@@ -127,20 +126,15 @@ func (f *FrontEnd) plan(v *snapshot.View) *world {
 	for _, g := range w.gateways {
 		byAge = append(byAge, g)
 	}
-	slices.SortFunc(byAge, func(a, b *gatewayPlan) int { return age(a.object, b.object) })
+	slices.SortFunc(byAge, func(a, b *gatewayPlan) int { return snapshot.OldestFirst(a.object, b.object) })
 	f.address(byAge)
-	slices.SortFunc(sets, age)
+	slices.SortFunc(sets, snapshot.OldestFirst)
 	for _, o := range sets {
 		w.attach(o, v)
 	}
 	w.settle(byAge, !f.addresses.IsValid())
 	f.world.Store(w)
 	return w
-}
-
-// age orders objects, the oldest first.
-func age(a, b *snapshot.Object) int {
-	return cmp.Or(a.Created.Compare(b.Created), a.Ref.Compare(b.Ref))
 }
 
 // attach adds a ListenerSet to the Gateway that it names.

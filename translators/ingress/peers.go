@@ -33,10 +33,6 @@ type sharedHost struct {
 	guards []*snapshot.Object
 }
 
-func oldestFirst(a, b *snapshot.Object) int {
-	return cmp.Or(a.Created.Compare(b.Created), a.Ref.Compare(b.Ref))
-}
-
 // lookupHost records the reads behind a cached result, which every view that uses the result must do.
 func lookupHost(v *snapshot.View, key string) iter.Seq[*snapshot.Object] {
 	v.List(KindClass) // for isOurs
@@ -48,7 +44,7 @@ func (c *HostCache) host(f *FrontEnd, namespace, name string, v *snapshot.View) 
 	annotated := lookupHost(v, "annotated/"+key)
 	return cached(&c.hosts, key, func() *sharedHost {
 		h, seen := &sharedHost{name: name}, map[string]bool{"": true}
-		for _, o := range slices.SortedFunc(annotated, oldestFirst) {
+		for _, o := range slices.SortedFunc(annotated, snapshot.OldestFirst) {
 			if !f.isOurs(o, v) {
 				continue
 			}
@@ -163,6 +159,6 @@ func (x *Outline) Peers(module string, scopes map[string]string) (all, samePath 
 		}
 	}
 	all = slices.DeleteFunc(append(all, samePath...), func(o *snapshot.Object) bool { return o.Ref == x.object.Ref })
-	slices.SortFunc(all, oldestFirst)
+	slices.SortFunc(all, snapshot.OldestFirst)
 	return slices.Compact(all), samePath
 }

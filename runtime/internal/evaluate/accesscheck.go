@@ -103,7 +103,7 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 
 // firstToBlame prefers the previous versions of objects that guard routes. If the route is too open as well, the next round shows it.
 func firstToBlame(causes []*rejection) []*rejection {
-	guards := slices.DeleteFunc(slices.Clone(causes), func(x *rejection) bool { return IsRoute(x.ref) || x.action != usePrevious })
+	guards := slices.DeleteFunc(slices.Clone(causes), func(x *rejection) bool { return x.ref.IsRoute() || x.action != usePrevious })
 	if len(guards) > 0 {
 		return guards
 	}
@@ -161,7 +161,7 @@ func (f *Fallback) causes(in *round, w *access.Widening, drafted []*rejection) (
 	if len(out) == 0 && !w.NewRoute || len(out) == 0 && !slices.ContainsFunc(w.Origins, func(ref ir.Origin) bool { return f.rejections[ref] != nil }) {
 		if add(w.Listeners); len(out) == 0 {
 			// Objects that others refer to, such as a TLSContext, are the origin of no IR node.
-			out = slices.DeleteFunc(slices.Clone(drafted), func(x *rejection) bool { return isMapping(x.ref) || IsRoute(x.ref) && x.ref.Kind != "Ingress" })
+			out = slices.DeleteFunc(slices.Clone(drafted), func(x *rejection) bool { return isMapping(x.ref) || x.ref.IsRoute() && x.ref.Kind != "Ingress" })
 			if absent := slices.DeleteFunc(slices.Clone(out), func(x *rejection) bool { return in.contributes(x.ref) || !in.mayClose(x, w) }); len(absent) > 0 {
 				out = absent
 			}
@@ -184,16 +184,16 @@ func (f *Fallback) rejectionOf(ref snapshot.Ref) *rejection {
 
 // mayClose reports whether a rejected object has the authority to close the requests of a widening.
 func (in *round) mayClose(x *rejection, w *access.Widening) bool {
-	if slices.Contains(w.Origins, x.ref) && IsRoute(x.ref) {
+	if slices.Contains(w.Origins, x.ref) && x.ref.IsRoute() {
 		return x.action == usePrevious || in.retained(x) != nil // its valid parts are served exactly as written
 	}
 	tenant, platform := in.compiler.Owner(x.ref.Namespace)
 	foreign := false
 	for _, origin := range w.Origins {
-		if w.Route == nil && !IsRoute(origin) {
+		if w.Route == nil && !origin.IsRoute() {
 			continue // the listener of a TCP route
 		}
-		if IsRoute(x.ref) && (origin.Kind == "Module" || in.admitted(origin) == nil) {
+		if x.ref.IsRoute() && (origin.Kind == "Module" || in.admitted(origin) == nil) {
 			return false // the probe routes
 		}
 		owner, _ := in.compiler.Owner(origin.Namespace)
@@ -207,13 +207,13 @@ func (in *round) mayClose(x *rejection, w *access.Widening) bool {
 		return true
 	case x.ref.Kind == "TCPMapping" && w.Route != nil && !w.Request.TLS:
 		return false // it would take the port from HTTP routes, which is not a guard
-	case IsRoute(x.ref) && slices.ContainsFunc(x.drafts, func(d *draft) bool { return d.guessedMatch }):
+	case x.ref.IsRoute() && slices.ContainsFunc(x.drafts, func(d *draft) bool { return d.guessedMatch }):
 		return false
 	case platform:
 		return true
 	case x.class != snapshot.Denied:
-		return tenant == "" || IsRoute(x.ref)
-	case tenant != "" || IsRoute(x.ref) || x.written.Spec == nil:
+		return tenant == "" || x.ref.IsRoute()
+	case tenant != "" || x.ref.IsRoute() || x.written.Spec == nil:
 		return false
 	}
 	// A denial must not hand an object the power to close what it tried to take over from an admitted one.
@@ -236,7 +236,7 @@ func (in *round) blame(x *rejection, w *access.Widening) {
 		x.vetoed[retained.Hash], x.tooOpen = true, x.closed
 	case x.optional:
 		x.tooOpen = x.closed
-	case x.class == snapshot.Denied && !IsRoute(x.ref):
+	case x.class == snapshot.Denied && !x.ref.IsRoute():
 		x.mayKeep = true // a previous version that passes today's policies is better than closing what it guards
 	}
 }
@@ -245,19 +245,19 @@ func (in *round) blame(x *rejection, w *access.Widening) {
 // other than a Mapping could serve them with its valid rules.
 func (x *rejection) cannotServe(w *access.Widening) bool {
 	hasValidRules := x.class == snapshot.Invalid && !isMapping(x.ref)
-	return IsRoute(x.ref) && !hasValidRules && w.Route != nil && !slices.Contains(w.Origins, x.ref)
+	return x.ref.IsRoute() && !hasValidRules && w.Route != nil && !slices.Contains(w.Origins, x.ref)
 }
 
 func (x *rejection) noteClosed(w *access.Widening) {
 	var owner snapshot.Ref
 	if len(w.Origins) > 0 {
-		owner = w.Origins[max(0, slices.IndexFunc(w.Origins, IsRoute))]
+		owner = w.Origins[max(0, slices.IndexFunc(w.Origins, snapshot.Ref.IsRoute))]
 	}
 	if x.closed == "" {
 		x.closedRoutes = map[snapshot.Ref]bool{}
 	}
 	// Users' routes make a better example than the probes.
-	if x.closed == "" || IsRoute(owner) && len(x.closedRoutes) == 0 {
+	if x.closed == "" || owner.IsRoute() && len(x.closedRoutes) == 0 {
 		if x.closed = "requests"; w.Request.Method != "" {
 			x.closed = w.Request.String()
 		}
@@ -265,7 +265,7 @@ func (x *rejection) noteClosed(w *access.Widening) {
 			x.closed += " while " + w.Weakenings[0].Detail
 		}
 	}
-	if IsRoute(owner) {
+	if owner.IsRoute() {
 		x.closedRoutes[owner] = true
 	}
 }

@@ -96,7 +96,7 @@ func (in *round) previousFails(x *rejection) bool {
 	if x.class != snapshot.Invalid || !hasClass(errors, snapshot.Invalid) {
 		return false
 	}
-	return IsRoute(x.ref) || !slices.ContainsFunc(x.errors, func(d snapshot.Diagnostic) bool { return !hasMessage(errors, d.Message) })
+	return x.ref.IsRoute() || !slices.ContainsFunc(x.errors, func(d snapshot.Diagnostic) bool { return !hasMessage(errors, d.Message) })
 }
 
 func hasMessage(errors []snapshot.Diagnostic, message string) bool {
@@ -198,7 +198,7 @@ func configuresEvaluation(ref snapshot.Ref) bool {
 
 // breaksChains reports whether the back end rejected something that the object adds to every filter chain.
 func (in *round) breaksChains(x *rejection) bool {
-	if IsRoute(x.ref) || !slices.ContainsFunc(x.errors, func(d snapshot.Diagnostic) bool { return d.Path == "" }) {
+	if x.ref.IsRoute() || !slices.ContainsFunc(x.errors, func(d snapshot.Diagnostic) bool { return d.Path == "" }) {
 		return false
 	}
 	for _, l := range in.result.Program.Listeners {
@@ -287,7 +287,7 @@ func (f *Fallback) stale(in *round, expired map[snapshot.Ref]*rejection, reopene
 	for _, c := range in.given.Changes(f.last) {
 		switch ref := c.Ref(); {
 		case ref.GroupKind() == snapshot.KindEndpointSlice || ref.GroupKind() == snapshot.KindEndpoints:
-		case IsRoute(ref):
+		case ref.IsRoute():
 			routes[ref.Namespace] = true
 		case ref.Kind == "Module" || configuresEvaluation(ref):
 			everything = true
@@ -314,10 +314,10 @@ func (f *Fallback) stale(in *round, expired map[snapshot.Ref]*rejection, reopene
 		case x.class == snapshot.Denied && slices.ContainsFunc(x.errors, failedPolicy) && in.tenant(x.ref.Namespace) != "" && tenants[in.tenant(x.ref.Namespace)]:
 			return true
 		case x.class == snapshot.Denied:
-			return context || IsRoute(x.ref) && (routes[x.ref.Namespace] || len(routes) > 0 && x.action == usePrevious)
+			return context || x.ref.IsRoute() && (routes[x.ref.Namespace] || len(routes) > 0 && x.action == usePrevious)
 		}
 		// Objects that share a rejected unit get the same message, and a change of any of them may fix it.
-		return context && IsRoute(x.ref) && x.class == snapshot.Invalid || len(x.errors) > 0 && hasMessage(resolved, x.errors[0].Message)
+		return context && x.ref.IsRoute() && x.class == snapshot.Invalid || len(x.errors) > 0 && hasMessage(resolved, x.errors[0].Message)
 	}
 }
 

@@ -142,7 +142,7 @@ func (f *Fallback) Decide(ctx context.Context, given *snapshot.Snapshot, r *tran
 	// the route with that version.
 	restored := false
 	for _, x := range f.routesLast() {
-		if restored && IsRoute(x.ref) && in.guardrailsDeny(x) {
+		if restored && x.ref.IsRoute() && in.guardrailsDeny(x) {
 			continue
 		}
 		before := x.action
@@ -152,7 +152,7 @@ func (f *Fallback) Decide(ctx context.Context, given *snapshot.Snapshot, r *tran
 			x.action = f.choose(in, x)
 		}
 		d.Again = d.Again || x.action != before
-		restored = restored || x.action != before && x.action == usePrevious && !IsRoute(x.ref)
+		restored = restored || x.action != before && x.action == usePrevious && !x.ref.IsRoute()
 	}
 	if !d.Again {
 		maps.DeleteFunc(f.rejections, func(_ snapshot.Ref, x *rejection) bool { return x.class == 0 })
@@ -234,7 +234,7 @@ func (f *Fallback) sorted() []*rejection {
 func (f *Fallback) routesLast() []*rejection {
 	var routes, others []*rejection
 	for _, x := range f.rejections {
-		if IsRoute(x.ref) {
+		if x.ref.IsRoute() {
 			routes = append(routes, x)
 		} else {
 			others = append(others, x)

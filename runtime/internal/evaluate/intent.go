@@ -27,7 +27,7 @@ func (in *round) needsDraft(x *rejection) bool {
 		return x.action == usePrevious || in.retained(x) != nil
 	}
 	// A front end that serves the valid parts of a host, listener or global setting fails closed by itself.
-	return x.class != snapshot.Invalid || x.action != asWritten || IsRoute(x.ref) || x.written.Spec == nil || len(x.vetoed) > 0
+	return x.class != snapshot.Invalid || x.action != asWritten || x.ref.IsRoute() || x.written.Spec == nil || len(x.vetoed) > 0
 }
 
 // compile returns the intended result, repairing the drafts until the front ends accept them.
@@ -115,7 +115,7 @@ func (t *intent) snapshot(in *round, rejections []*rejection) *snapshot.Snapshot
 					remove, t.generators[generated.Ref] = append(remove, generated.Ref), x
 				}
 			}
-			if x.class == snapshot.Unreadable && d.lossy && !IsRoute(o.Ref) && in.admitted(o.Ref) == nil {
+			if x.class == snapshot.Unreadable && d.lossy && !o.Ref.IsRoute() && in.admitted(o.Ref) == nil {
 				t.sealed[o.Ref] = true
 				sealed := *o // another pointer, so that the compiler translates it again
 				o = &sealed

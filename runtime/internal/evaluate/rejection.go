@@ -113,9 +113,6 @@ func (x *rejection) report(in *round) (out []snapshot.Diagnostic) {
 	return out
 }
 
-// IsRoute is ref.IsRoute.
-func IsRoute(ref snapshot.Ref) bool { return ref.IsRoute() }
-
 func isMapping(ref snapshot.Ref) bool { return strings.HasSuffix(ref.Kind, "Mapping") }
 
 func get(s *snapshot.Snapshot, ref snapshot.Ref) *snapshot.Object {

@@ -248,7 +248,7 @@ func (doc *document) keepPolicyNames(text string) {
 	}
 	body := decodeJSON(doc.json)
 	metadata, ok := body["metadata"].(map[string]any)
-	if names == nil || !ok || !IsRoute(doc.ref) {
+	if names == nil || !ok || !doc.ref.IsRoute() {
 		return
 	}
 	annotations, ok := metadata["annotations"].(map[string]any)

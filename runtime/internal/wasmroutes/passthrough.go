@@ -72,7 +72,7 @@ func bypassedGuards(p *ir.Program, open map[snapshot.Ref]*snapshot.Object) (warn
 	if !slices.ContainsFunc(p.Listeners, func(l *ir.Listener) bool { return slices.ContainsFunc(l.Chains, guarded) }) {
 		return nil
 	}
-	for _, o := range slices.SortedFunc(maps.Values(open), oldestFirst) {
+	for _, o := range slices.SortedFunc(maps.Values(open), snapshot.OldestFirst) {
 		warnings = append(warnings, o.About(snapshot.Warning, codeUnguardedPassthrough, "spec.rules",
 			"TLS connections are passed through, so the gateway's AuthService, ip_allow and ip_deny do not apply to them", codeUnguardedPassthrough.Cure))
 	}

@@ -72,10 +72,6 @@ func hasAnnotation(o *snapshot.Object, prefixes []string) bool {
 	return false
 }
 
-func oldestFirst(a, b *snapshot.Object) int {
-	return cmp.Or(a.Created.Compare(b.Created), a.Ref.Compare(b.Ref))
-}
-
 // targetIndex finds objects by their targetRefs. A snapshot.Index cannot, because the kinds depend on the live modules.
 type targetIndex struct {
 	parsed      map[*snapshot.Object][]targetRef
@@ -99,7 +95,7 @@ func (x *targetIndex) update(given, s *snapshot.Snapshot, modules []wasm.Handle)
 			}
 		}
 	}
-	slices.SortFunc(objects, oldestFirst)
+	slices.SortFunc(objects, snapshot.OldestFirst)
 	before := *x
 	*x = targetIndex{parsed: map[*snapshot.Object][]targetRef{}, bindings: map[snapshot.Ref][]binding{}}
 	for _, o := range slices.Compact(objects) {

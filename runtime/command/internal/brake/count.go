@@ -8,7 +8,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
-	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -158,7 +157,7 @@ func (x *routing) chainTable(c *ir.FilterChain) *routeTable {
 		return t
 	}
 	for _, ref := range c.Origins {
-		if source, ok := x.source(ref); ok && evaluate.IsRoute(ref) {
+		if source, ok := x.source(ref); ok && ref.IsRoute() {
 			key := routeKey{source, ref.String()}
 			t.routes = append(t.routes, &servedRoute{routeID{object: ref}, key, key})
 		}
@@ -198,7 +197,7 @@ func (x *routing) identify(r *ir.Route) *servedRoute {
 	if known || len(r.Origins) == 0 {
 		return served
 	}
-	ref := r.Origins[max(0, slices.IndexFunc(r.Origins, evaluate.IsRoute))]
+	ref := r.Origins[max(0, slices.IndexFunc(r.Origins, snapshot.Ref.IsRoute))]
 	if source, ok := x.source(ref); ok && ref.Kind != "Module" {
 		match := r.Match
 		match.Fraction = nil
