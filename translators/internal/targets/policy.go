@@ -45,6 +45,9 @@ func (p *policy) usable() bool {
 
 // match returns the strongest match of the policy's selectors, and the narrowest binding among those with that match.
 func (p *policy) match(c *candidate) (best match, binding ir.Binding) {
+	if c.author != nil {
+		best, binding = p.match(c.author)
+	}
 	for i := range p.selectors {
 		s := &p.selectors[i]
 		if m := s.match(p.ref.Namespace, c); m > best || m == best && s.binding < binding {

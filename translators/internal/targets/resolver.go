@@ -118,9 +118,21 @@ func (r *Resolver) Update(in Input) (results []Result) {
 
 // touch marks a changed object, unless it has no policy and no selector can reach it.
 func (u *update) touch(ref snapshot.Ref) {
-	if u.routes[ref] != nil || len(u.selecting[""])+len(u.selecting[ref.Namespace]) > 0 && isRoute(ref) {
+	if u.routes[ref] != nil || len(u.selecting) > 0 && isRoute(ref) && len(u.selectingPolicies(u.get(ref))) > 0 {
 		u.staleRoutes[ref] = true
 	}
+}
+
+// selectingPolicies returns the policies whose selectors can reach a route. o may be nil.
+func (u *update) selectingPolicies(o *snapshot.Object) []*policy {
+	if o == nil {
+		return nil
+	}
+	policies := slices.Concat(u.selecting[""], u.selecting[o.Namespace])
+	if author := o.Root().Namespace; author != o.Namespace && author != "" {
+		policies = append(policies, u.selecting[author]...)
+	}
+	return policies
 }
 
 // findStaleRoutes marks the changed routes, and those that a change of a selector, a Namespace or an embedding object affects.
@@ -151,7 +163,7 @@ func (u *update) findStaleRoutes(changedSelectors []*policy) {
 		}
 		c := u.candidate(o)
 		selects := func(p *policy) bool { m, _ := p.match(c); return m != matchNone }
-		if namespaces[ref.Namespace] || o.Parent != nil && parents[o.Parent.Ref] || slices.ContainsFunc(changedSelectors, selects) {
+		if namespaces[ref.Namespace] || namespaces[o.Root().Namespace] || o.Parent != nil && parents[o.Parent.Ref] || slices.ContainsFunc(changedSelectors, selects) {
 			u.staleRoutes[ref] = true
 		}
 	}

@@ -176,7 +176,7 @@ func (r *resolution) reportConflicts() {
 }
 
 func (r *resolution) attachSelecting() {
-	selecting := slices.Concat(r.selecting[""], r.selecting[r.object.Namespace])
+	selecting := r.selectingPolicies(r.object)
 	if len(selecting) == 0 {
 		return
 	}

@@ -184,24 +184,36 @@ type candidate struct {
 	sourceKind string
 	// namespaceUnknown means that the route comes from a cluster whose Namespace object has not arrived yet.
 	namespaceUnknown bool
+	// author is the same route in the namespace of the object that embeds it, if that differs. Selectors match either, so that an
+	// embedded route cannot avoid a guard by naming another namespace.
+	author *candidate
 }
 
 func (u *update) candidate(o *snapshot.Object) *candidate {
+	c := u.candidateIn(o.Namespace, o)
+	if author := o.Root().Namespace; author != o.Namespace && author != "" {
+		c.author = u.candidateIn(author, o)
+	}
+	return c
+}
+
+func (u *update) candidateIn(name string, o *snapshot.Object) *candidate {
 	c := &candidate{Ref: o.Ref, labels: o.Labels}
+	c.Namespace = name
 	if o.Parent != nil && !api.Known(o.Parent.GroupKind()) {
 		c.labels = labels.Merge(o.Parent.Labels, o.Labels) // a Wasm module need not copy the labels
 		c.sourceKind = o.Parent.GroupKind().String()
 	}
-	namespace := u.get(snapshot.Ref{Kind: snapshot.KindNamespace.Kind, Name: o.Namespace})
+	namespace := u.get(snapshot.Ref{Kind: snapshot.KindNamespace.Kind, Name: name})
 	if namespace != nil {
 		c.namespaceLabels = namespace.Labels
 	}
-	if c.namespaceLabels[corev1.LabelMetadataName] != o.Namespace { // The API server sets this label. Files often lack it.
-		c.namespaceLabels = labels.Merge(c.namespaceLabels, labels.Set{corev1.LabelMetadataName: o.Namespace})
+	if c.namespaceLabels[corev1.LabelMetadataName] != name { // The API server sets this label. Files often lack it.
+		c.namespaceLabels = labels.Merge(c.namespaceLabels, labels.Set{corev1.LabelMetadataName: name})
 	}
 	c.namespaceUnknown = namespace == nil && o.Root().UID != "" && o.Root().Source.Position.File == ""
-	if u.Grants != nil && u.Grants.Owner(o.Namespace).Tenant != nil {
-		c.tenant = u.Grants.Owner(o.Namespace).Tenant.Name
+	if u.Grants != nil && u.Grants.Owner(name).Tenant != nil {
+		c.tenant = u.Grants.Owner(name).Tenant.Name
 	}
 	return c
 }
