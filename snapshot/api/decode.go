@@ -177,6 +177,7 @@ func (r *reader) open(doc []byte) bool {
 	}
 	r.body = o
 	if metaText != nil && r.decode(metaText, "metadata", meta) {
+		r.recoverPolicyNames(metaText, meta)
 		r.identify(meta)
 	} else { // decoding may have stopped before these
 		meta.Name, _ = jsonobject.Text(member(metaText, "name"))

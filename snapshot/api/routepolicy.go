@@ -1,6 +1,9 @@
 package api
 
 import (
+	"bytes"
+	"fmt"
+	"regexp"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
@@ -37,4 +40,29 @@ func MeansRoutePolicies(key string) bool {
 		return false
 	}
 	return strings.Contains(domain+name, "routepolic") || name == "policy" || name == "policies" || levenshtein.ComputeDistance(name, want) <= len(want)/3
+}
+
+var policyNamesMember = regexp.MustCompile(`"((?:getambassador.io/|chancery.dev/)?route-policies)"\s*:\s*"([^"\\]*)"`)
+
+// recoverPolicyNames warns about v1alpha1.AnnotationRoutePolicies in a route's metadata if it has another domain or is outside the
+// annotations. In the latter case, it still takes effect.
+func (r *reader) recoverPolicyNames(text []byte, meta *metadata) {
+	const key = v1alpha1.AnnotationRoutePolicies
+	if !bytes.Contains(text, []byte(`route-policies"`)) || !r.object.IsRoute() {
+		return
+	}
+	m := policyNamesMember.FindSubmatch(text)
+	_, annotated := meta.Annotations[key]
+	_, labelled := meta.Labels[key]
+	switch {
+	case m == nil || annotated || labelled:
+	case string(m[1]) != key:
+		r.warn(codeUnknownField, "metadata", fmt.Sprintf("%q has no effect", m[1]), "use the annotation "+key)
+	default:
+		r.warn(codeUnknownField, "metadata", key+" is outside metadata.annotations, but is read as an annotation", "move it below metadata.annotations")
+		if meta.Annotations == nil {
+			meta.Annotations = map[string]string{}
+		}
+		meta.Annotations[key] = string(m[2])
+	}
 }

@@ -3,6 +3,7 @@ package api_test
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
@@ -16,6 +17,30 @@ func TestMeansRoutePolicies(t *testing.T) {
 			if got := api.MeansRoutePolicies(key); got != want {
 				t.Errorf("MeansRoutePolicies(%q) = %t", key, got)
 			}
+		}
+	}
+}
+
+func TestMisplacedPolicyNames(t *testing.T) {
+	for metadata, want := range map[string]struct {
+		names    string
+		warnings int
+	}{
+		`"annotations":{"chancery.dev/route-policies":"a"}`:     {"a", 0},
+		`"annotation":{"chancery.dev/route-policies":"a"}`:      {"a", 1},
+		`"chancery.dev/route-policies": "a,b"`:                  {"a,b", 1},
+		`"annotations":{"getambassador.io/route-policies":"a"}`: {"", 1},
+		`"annotations":{"route-policies":"a"}`:                  {"", 1},
+		`"annotations":{"example.dev/route-policies":"a"}`:      {"", 0},
+		`"labels":{"app":"route-policies"}`:                     {"", 0},
+	} {
+		o, found := api.Decode([]byte(`{"apiVersion":"networking.k8s.io/v1","kind":"Ingress","metadata":{"name":"x",`+metadata+`},"spec":{}}`), snapshot.Source{}, nil)
+		if o == nil {
+			t.Fatal(metadata, found)
+		}
+		stored, _ := api.Decode(o.Raw, snapshot.Source{}, nil)
+		if got := stored.Annotations["chancery.dev/route-policies"]; got != want.names || len(found) != want.warnings {
+			t.Errorf("%s: names %q, diagnostics %v", metadata, got, found)
 		}
 	}
 }
