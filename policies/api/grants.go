@@ -8,6 +8,8 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/validation"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	kinds "github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
@@ -49,6 +51,12 @@ func (w *World) checkGrants(t *Tenant) {
 		if !valid {
 			w.fail(t.Object, codeValue, fmt.Sprintf(path, i), fmt.Sprintf("%#v is not valid", value), "use "+expected)
 			w.Findings[len(w.Findings)-1].EntryOnly = true
+		}
+	}
+	for i, name := range t.Spec.Namespaces {
+		if validation.IsDNS1123Label(name) != nil {
+			w.Findings = append(w.Findings, t.Object.About(snapshot.Warning, codeValue, fmt.Sprintf("spec.namespaces[%d]", i),
+				fmt.Sprintf("%q is not a valid namespace name, so it matches no namespace", name), "use lower-case letters, digits and hyphens"))
 		}
 	}
 	for i, host := range t.Spec.Hosts {
