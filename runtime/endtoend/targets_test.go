@@ -265,6 +265,9 @@ var selections = []struct {
 		[]string{tenantU, "p.ipAllow 7000ms", tenantT, "p.ipAllow 5000ms"}},
 	{"ACME challenge", "", join(routePolicy("app/p", internalZone, officeOnly),
 		inNamespace("t", object("Mapping", "acme", `hostname: t.test, prefix: /.well-known/acme-challenge/, rewrite: "", service: web`))), "", []string{"t.test:8080/.well-known/acme-challenge/x", ""}},
+	{"unreadable policy lists namespaces", "", routePolicy("app/p", "targetSelectors: [{namespaces: [t]}]", officeOnly), "", []string{tenantT, "503", tenantU + " " + markedURLs, ""}},
+	{"invalid namespace of a Tenant", "", "{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: v}, spec: {owner: v, namespaces: [v, V]}}\n",
+		"CH-POLICY-002 spec.namespaces[1]", []string{tenantT + " " + tenantU, ""}},
 	{"tenant selects namespaces", adminLabel, routePolicy("u/p", "targetSelectors: [{namespaceSelector: {}}]", officeOnly), "CH-ATTACH-001 spec.targetSelectors[0].namespaceSelector",
 		[]string{tenantU, "p.ipAllow", tenantT + " " + markedURLs, ""}},
 	{"unreadable policy selects tenants", adminLabel, routePolicy("u/p", "targetSelectors: [{tenants: [t]}]", "ipAllow: 1"), "", []string{tenantT + " " + tenantU + " " + markedURLs, ""}},
@@ -291,6 +294,24 @@ func TestLabelEditsTakeEffect(t *testing.T) {
 	} {
 		m := markedRoutes(t, c.metadata).with("teams", strings.Replace(teams, "internal", c.zone, 1)).with("policies", policies)
 		plane.expectTreatment(plane.serve(m.load(t)), markedURLs, c.marked, tenantT, c.tenant, unmarkedURLs, "")
+	}
+}
+
+func TestEmbeddedRouteIsSelectedInItsAuthorsNamespace(t *testing.T) {
+	const url = "a.test:8080/embedded"
+	plane := newKnativePlane(t, "")
+	m := markedRoutes(t, "").with("Service", strings.Replace(carrier("", ", namespace: elsewhere"), "namespace: app", "namespace: own", 1))
+	for _, c := range []struct{ zone, policy, want string }{
+		{"public", routePolicy("app/p", internalZone, officeOnly), ""},
+		{"internal", routePolicy("app/p", internalZone, officeOnly), "p.ipAllow"},
+		{"public", routePolicy("app/p", internalZone, officeOnly), ""},
+		{"public", routePolicy("own/p", "targetSelectors: [{}]", officeOnly), "p.ipAllow"},
+	} {
+		namespace := "{apiVersion: v1, kind: Namespace, metadata: {name: own, labels: {zone: " + c.zone + "}}}\n"
+		s := m.with("own", namespace).with("p", c.policy).load(t)
+		plane.expectTreatment(plane.serve(s), url, c.want, unmarkedURLs, "")
+		cold := newKnativePlane(t, "")
+		cold.expectTreatment(cold.serve(s), url, c.want)
 	}
 }
 

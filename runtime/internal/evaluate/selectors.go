@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
@@ -153,6 +154,9 @@ func guessSelector(entry any) (s v1alpha1.TargetSelector, complete bool) {
 		switch fields, isObject := value.(map[string]any); {
 		case value == nil:
 			complete = false
+		case name == "namespaces", name == "namespace":
+			byName := metav1.LabelSelectorRequirement{Key: corev1.LabelMetadataName, Operator: metav1.LabelSelectorOpIn, Values: texts(value)}
+			s.NamespaceSelector = &metav1.LabelSelector{MatchExpressions: []metav1.LabelSelectorRequirement{byName}}
 		case is("namespaceSelector"):
 			inner, ok := guessSelector(value)
 			s.NamespaceSelector, complete = &metav1.LabelSelector{MatchLabels: inner.MatchLabels, MatchExpressions: inner.MatchExpressions}, complete && ok
