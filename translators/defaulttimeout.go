@@ -18,7 +18,7 @@ import (
 const defaultTimeoutAnnotation = "chancery.dev/default-timeout-ms"
 
 var codeDefaultTimeout = snapshot.Notice.Code("CH-ATTACH-030", "Invalid default timeout",
-	"The annotation "+defaultTimeoutAnnotation+" is not a positive number of milliseconds, so it is ignored.", `Use a value such as "10000".`)
+	"The annotation "+defaultTimeoutAnnotation+" is on a Mapping or is not a positive number of milliseconds, so it is ignored.", `Use a value such as "10000". On a Mapping, set spec.timeout_ms.`)
 
 // withDefaultTimeout applies the annotation to the routes that have no request timeout of their own. If a Wasm module translated
 // the object, plain returns the front end's fragments, so that the module's timeouts count as the object's. Otherwise it is nil.
@@ -28,11 +28,18 @@ func withDefaultTimeout(o *snapshot.Object, f *ir.Fragments, plain func() *ir.Fr
 		return f
 	}
 	out := *f
+	ignore := func(reason string) *ir.Fragments {
+		out.Diagnostics = append(slices.Clip(f.Diagnostics), o.About(snapshot.Warning, codeDefaultTimeout, "metadata.annotations."+defaultTimeoutAnnotation,
+			reason+", so it is ignored", codeDefaultTimeout.Cure))
+		return &out
+	}
+	// Ceilings bound a Mapping's spec during admission, so the annotation would bypass them.
+	if o.GroupKind() == v3alpha1.KindMapping {
+		return ignore("the annotation does not apply to a Mapping")
+	}
 	millis, err := strconv.ParseInt(text, 10, 32)
 	if err != nil || millis < 1 {
-		out.Diagnostics = append(slices.Clip(f.Diagnostics), o.About(snapshot.Warning, codeDefaultTimeout, "metadata.annotations."+defaultTimeoutAnnotation,
-			fmt.Sprintf("%q is not a positive number of milliseconds, so it is ignored", text), codeDefaultTimeout.Cure))
-		return &out
+		return ignore(fmt.Sprintf("%q is not a positive number of milliseconds", text))
 	}
 	var original *ir.Fragments
 	if plain != nil {
@@ -60,10 +67,7 @@ func changedTimeout(original *ir.Fragments, r *ir.Route) bool {
 
 // setsTimeout reports whether the object itself sets how long the route's requests may take.
 func setsTimeout(o *snapshot.Object, f *ir.RouteFragment) bool {
-	switch spec := o.Spec.(type) {
-	case *v3alpha1.MappingSpec:
-		return spec.Timeout != nil
-	case *gw.HTTPRouteSpec:
+	if spec, ok := o.Spec.(*gw.HTTPRouteSpec); ok {
 		n := int(f.Route.Rule)
 		return n > 0 && n <= len(spec.Rules) && traffic.HasOwnTimeout(&traffic.Route{HTTPRule: spec.Rules[n-1]})
 	}
