@@ -123,7 +123,7 @@ func (a *Admitter) settleDefaults(e *entry) *merged {
 			rival[name] = v
 		}
 	}
-	if len(rival) == 0 {
+	if len(rival) == 0 && !escapesBreakers(a.defaults.fields, own) {
 		return nil
 	}
 	platform, err := a.defaults.claim(rival)
@@ -141,6 +141,9 @@ func (a *Admitter) settleDefaults(e *entry) *merged {
 		answer, rule, failure := a.world.askMerge(p, m, []*entry{platform, &mine})
 		if answer == nil && failure == nil {
 			continue
+		}
+		if len(rival) == 0 && !boundsBreakers(answer) {
+			return nil // the Mapping contests no default, so other decisions do not concern it
 		}
 		b.by = &settlement{policy: p, rule: p.Rules[0].Position}
 		m.outcome = &Merged{Kind: kindDefaults, Claim: m.key.what, Winner: e.object.Ref, Policy: p.ID, Revision: p.Revision, Rule: b.by.rule.String()}
@@ -218,14 +221,29 @@ func (b *binding) apply(answer *resolution, platform *entry) *engine.Failure {
 
 // join merges the platform's defaults with the Mapping's own settings of the same fields.
 func (b *binding) join(fields map[string]merge.Strategy, fallback merge.Strategy) *engine.Failure {
-	own := map[string]any{}
-	for name := range b.rival {
+	rival, own := maps.Clone(b.rival), map[string]any{}
+	byLimit := namesBreakerLimit(fields) && (rival[breakersField] != nil || escapesBreakers(b.a.defaults.fields, b.own))
+	if byLimit {
+		delete(rival, breakersField)
+	}
+	for name := range rival {
 		own[name] = b.own[name]
 	}
+	var provenance []merge.Field
+	var rejected []merge.Rejection
+	var failed error
 	module, mine := b.a.defaults.module.Ref.String(), b.e.object.Ref.String()
-	spec, provenance, rejected, err := merge.Merge([]merge.Claim{{ID: module, Parent: true, Spec: b.rival}, {ID: mine, Spec: own}}, fields, fallback)
-	if err != nil {
-		failure := &engine.Failure{Code: engine.CodeShape, Message: err.Error()}
+	combine := func(rival, own map[string]any) map[string]any {
+		spec, from, lost, err := merge.Merge([]merge.Claim{{ID: module, Parent: true, Spec: rival}, {ID: mine, Spec: own}}, fields, fallback)
+		provenance, rejected, failed = append(provenance, from...), append(rejected, lost...), cmp.Or(failed, err)
+		return spec
+	}
+	spec := combine(rival, own)
+	if byLimit && failed == nil {
+		spec[breakersField] = mergeBreakers(b.a.defaults.fields, b.own, combine)
+	}
+	if failed != nil {
+		failure := &engine.Failure{Code: engine.CodeShape, Message: failed.Error()}
 		if b.by != nil {
 			failure.Policy = b.by.policy
 		}

@@ -60,6 +60,9 @@ func TestTrafficFieldsOfEveryAPI(t *testing.T) {
 	const hashed = "{hash: [{name: x-user, type: header}], policy: maglev}"
 	defaults := platformModule("cors: {origins: ['*']}, circuit_breakers: [{max_connections: 5}]")
 	anIngress, stream := ingressTo("shop/x", "shop.test", "web"), "rules: [{backendRefs: [{name: web, port: 80}]}]"
+	allowing := func(origin string) string {
+		return httpRoute("HTTPRoute", ", filters: [{type: CORS, cors: {allowOrigins: ['"+origin+"']}}]")
+	}
 	for expression, cases := range map[string][][2]string{
 		cors: {
 			{shopMapping("x", "service: web, cors: {origins: ['https://a.test'], methods: [GET, PUT], credentials: true}"), "[[https://a.test], false, true, [GET, PUT]]"},
@@ -68,12 +71,17 @@ func TestTrafficFieldsOfEveryAPI(t *testing.T) {
 			{httpRoute("GRPCRoute", "") + defaults, "[[*], true, false, []]"},
 			{anIngress, "[]"},
 		},
+		"input.route.cors.any_origin": {
+			{allowing("https://*"), "true"}, {allowing("http://*"), "true"}, {allowing("https://*:8443"), "true"},
+			{allowing("https://*.a.test"), "false"}, {allowing("https://*.example"), "false"},
+		},
 		"input.route.upgrades": {{shopMapping("x", "service: web, allow_upgrade: [WebSocket]"), "[websocket]"}, {shopMapping("x", "service: web"), "[]"}},
 		breaker: {
 			{anIngress, "[false, 1024, 3]"},
 			{gatewayRoute("TCPRoute", "shop/x", "tcp", stream) + defaults, "[true, 5, 3]"},
 			{httpRoute("HTTPRoute", "") + routePolicy("HTTPRoute", "circuitBreaker: {maxConnections: 7}"), "[true, 7, 3]"},
 			{shopMapping("x", "service: web, priority: high, circuit_breakers: [{max_connections: 1}, {priority: high, max_connections: 9}]"), "[true, 9, 3]"},
+			{shopMapping("x", "service: web, circuit_breakers: [{priority: high, max_connections: 9}]"), "[false, 1024, 3]"},
 		},
 		balancer: {
 			{shopMapping("x", "service: web, resolver: endpoint, load_balancer: {policy: maglev, header: X-User}"), hashed},
@@ -162,6 +170,8 @@ func TestDefaultTimeoutHoldsForEveryAPI(t *testing.T) {
 	c := policyCompiler(supply)
 	for _, one := range [][2]string{
 		{shopMapping("x", "service: web"), "7000"},
+		{shopMapping("x", "service: web") + routePolicy("Mapping", "timeouts: {request: 1m}"), "7000"},
+		{shopMapping("x", "service: web, timeout_ms: 0"), "0"},
 		{ingressTo("shop/x", "shop.test", "web"), "7000"},
 		{httpRoute("HTTPRoute", "}, {matches: [{path: {value: /b}}], backendRefs: [{name: web, port: 80}], timeouts: {request: 0s}"), "0; 7000"},
 		{httpRoute("GRPCRoute", "") + platformModule("cluster_request_timeout_ms: 100"), "7000"},
@@ -199,6 +209,52 @@ resolve := {"fields": {"spec.timeout_ms": "parent-ceiling", "spec.retry_policy.n
 		if got := printed(c.Compile(world(t, platform()+one[0]))); got != one[1] {
 			t.Errorf("%sgot %s, want %s", one[0], got, one[1])
 		}
+	}
+}
+
+func TestTimeoutAnnotationDoesNotApplyToMapping(t *testing.T) {
+	mapping := doc(emissaryV3, "Mapping", "shop/x, annotations: {chancery.dev/default-timeout-ms: '999999'}", "hostname: shop.test, prefix: /, service: web")
+	c := policyCompiler(rules("p.rego", printing("route", "input.route.timeout_ms")))
+	r := c.Compile(world(t, platform()+mapping+shopTenant+platformModule("cluster_request_timeout_ms: 4000")))
+	if got := printed(r); got != "4000" || !slices.Contains(codes(r.Diagnostics), "CH-ATTACH-030") {
+		t.Errorf("got %s, want 4000 and a warning:\n%s", got, lines(r.Diagnostics))
+	}
+}
+
+func TestCircuitBreakerCeilingBoundsMapping(t *testing.T) {
+	c := policyCompiler(rules("p.rego", printing("route", "[input.route.circuit_breaker.max_connections, input.route.circuit_breaker.max_requests]"), "m.rego",
+		`package chancery.merge.m
+
+resolve := {"fields": {"spec.circuit_breakers.max_connections": "parent-ceiling"}} if input.kind == "Defaults"`))
+	const ceiling, high = "{max_connections: 77}", "priority: high, circuit_breakers: [{priority: high, max_connections: 99999}]"
+	for _, one := range []struct {
+		module, mapping, want string
+		warns                 bool
+	}{
+		{ceiling, "circuit_breakers: [{max_connections: 99999}]", "[77, 1024]", true},
+		{ceiling, "circuit_breakers: [{max_connections: 7, max_requests: 5000}]", "[7, 5000]", false},
+		{ceiling, "circuit_breakers: [{max_requests: 5}]", "[77, 5]", true},
+		{ceiling, "circuit_breakers: []", "[77, 1024]", true},
+		{ceiling, "circuit_breakers: [{priority: high, max_connections: 7}]", "[77, 1024]", true},
+		{ceiling, "priority: high, circuit_breakers: [{max_connections: 7}]", "[77, 1024]", true},
+		{ceiling, "priority: high", "[77, 1024]", true},
+		{ceiling, "priority: default", "[77, 1024]", false},
+		{ceiling, high, "[77, 1024]", true},
+		{ceiling + ", {priority: high, max_connections: 200}", high, "[200, 1024]", true},
+	} {
+		r := c.Compile(world(t, platform()+shopTenant+platformModule("circuit_breakers: ["+one.module+"]")+shopMapping("x", "service: web, "+one.mapping)))
+		got, _, _ := strings.Cut(printed(r), "; ")
+		if got != one.want || slices.Contains(codes(r.Diagnostics), "CH-POLICY-073") != one.warns {
+			t.Errorf("%+v: got %s\n%s", one, got, lines(r.Diagnostics))
+		}
+	}
+	// A rule that rejects overrides does not concern a Mapping that only has a high priority.
+	c = policyCompiler(rules("p.rego", printing("route", "input.route.circuit_breaker.max_connections"), "m.rego", `package chancery.merge.m
+
+resolve := {"reject": [{"id": c.id, "msg": "override"} | some c in input.claims; c.tenant == "shop"]} if input.kind == "Defaults"`))
+	manifest := platform() + shopTenant + platformModule("circuit_breakers: ["+ceiling+"]") + shopMapping("x", "service: web, priority: high")
+	if got := printed(c.Compile(world(t, manifest))); got != "1024" {
+		t.Errorf("got %s, want 1024", got)
 	}
 }
 

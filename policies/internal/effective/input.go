@@ -70,7 +70,7 @@ type Parent struct {
 type CORS struct {
 	Origins       []string `json:"origins" doc:"Exact origins, or *"`
 	OriginRegexes []string `json:"origin_regexes" doc:"Regular expressions, including those generated from wildcard origins"`
-	AnyOrigin     bool     `json:"any_origin" doc:"True if origins contains *, or a regular expression matches it"`
+	AnyOrigin     bool     `json:"any_origin" doc:"True if every host is allowed, as with * or https://*"`
 	Credentials   bool     `json:"credentials"`
 	Methods       []string `json:"methods"`
 	Headers       []string `json:"headers" doc:"In lower case"`

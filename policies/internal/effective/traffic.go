@@ -18,15 +18,28 @@ func corsOf(c *ir.CORS) *CORS {
 		Origins: c.Origins, OriginRegexes: c.OriginRegex, Credentials: equals(c.Credentials, true),
 		Methods: commaList(c.Methods), Headers: commaList(strings.ToLower(c.Headers)), ExposeHeaders: commaList(strings.ToLower(c.ExposeHeaders)),
 	}
-	// Envoy allows every origin if a matcher accepts the literal "*".
-	out.AnyOrigin = slices.Contains(c.Origins, "*") || slices.ContainsFunc(c.OriginRegex, func(pattern string) bool {
-		matches, _ := regexp.MatchString("^(?:"+pattern+")$", "*") // the back end reports an invalid pattern
-		return matches
-	})
+	out.AnyOrigin = slices.Contains(c.Origins, "*") || slices.ContainsFunc(c.OriginRegex, allowsEveryHost)
 	if seconds, err := strconv.ParseInt(c.MaxAge, 10, 64); err == nil {
 		out.MaxAge = &seconds
 	}
 	return out
+}
+
+var originPort = regexp.MustCompile(`:\d+$`)
+
+// allowsEveryHost reports whether a regular expression for origins accepts any host, with at least one scheme and port.
+func allowsEveryHost(pattern string) bool {
+	re, err := regexp.Compile("^(?:" + pattern + ")$")
+	if err != nil {
+		return false // the back end reports an invalid pattern
+	}
+	// Two unrelated hosts in reserved domains stand for all hosts.
+	port := originPort.FindString(pattern)
+	accepts := func(scheme string) bool {
+		return re.MatchString(scheme+"://any-host.invalid"+port) && re.MatchString(scheme+"://other.example"+port)
+	}
+	// Envoy allows every origin if a matcher accepts the literal "*".
+	return re.MatchString("*") || accepts("https") || accepts("http")
 }
 
 func commaList(text string) []string {

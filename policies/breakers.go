@@ -1,0 +1,81 @@
+package policies
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/policies/merge"
+)
+
+// breakersField is a list with one entry for each routing priority. Merge policies name its limits as if it were one object.
+const breakersField = "circuit_breakers"
+
+func namesBreakerLimit(fields map[string]merge.Strategy) bool {
+	for path := range fields {
+		if strings.HasPrefix(path, "spec."+breakersField+".") {
+			return true
+		}
+	}
+	return false
+}
+
+// boundsBreakers reports whether a decision, which may be nil, merges circuit breaker limits and rejects no claim.
+func boundsBreakers(answer *resolution) bool {
+	return answer != nil && len(answer.Reject) == 0 && namesBreakerLimit(answer.Fields)
+}
+
+// escapesBreakers reports whether a Mapping inherits the platform's circuit breakers, but has a priority that they do not cover.
+func escapesBreakers(platform, mapping map[string]any) bool {
+	inherited, _ := platform[breakersField].([]any)
+	return mapping[breakersField] == nil && breakerFor(inherited, "default") != nil && breakerFor(inherited, priorityOf(mapping)) == nil
+}
+
+// mergeBreakers returns a Mapping's circuit breakers, each combined with the platform's limits for its priority, or else with those
+// for the default priority. It adds a missing entry for the Mapping's own priority, because Envoy's defaults could exceed the limits.
+func mergeBreakers(platform, mapping map[string]any, combine func(platform, mapping map[string]any) map[string]any) []any {
+	inherited, _ := platform[breakersField].([]any)
+	own, _ := mapping[breakersField].([]any)
+	out, used := slices.Clone(own), priorityOf(mapping)
+	if breakerFor(own, used) == nil {
+		out = append(out, map[string]any{"priority": used})
+	}
+	for i, item := range out {
+		breaker, _ := item.(map[string]any)
+		parent := breakerFor(inherited, priorityOf(breaker))
+		if parent == nil {
+			parent = breakerFor(inherited, "default")
+		}
+		if limits, ok := combine(limitsOf(parent), limitsOf(breaker))[breakersField].(map[string]any); ok {
+			if priority, named := breaker["priority"]; named {
+				limits["priority"] = priority
+			}
+			out[i] = limits
+		}
+	}
+	return out
+}
+
+// priorityOf returns the routing priority of a Mapping's spec or of a circuit breaker.
+func priorityOf(fields map[string]any) string {
+	priority, _ := fields["priority"].(string)
+	return cmp.Or(priority, "default")
+}
+
+// breakerFor returns the entry for a priority, or nil.
+func breakerFor(list []any, priority string) map[string]any {
+	for _, item := range list {
+		if breaker, ok := item.(map[string]any); ok && priorityOf(breaker) == priority {
+			return breaker
+		}
+	}
+	return nil
+}
+
+// limitsOf returns a spec that holds only the circuit breaker's limits.
+func limitsOf(breaker map[string]any) map[string]any {
+	limits := maps.Clone(breaker)
+	delete(limits, "priority")
+	return map[string]any{breakersField: limits}
+}
