@@ -46,6 +46,9 @@ func TestForeignGuardsCloseTheirTargets(t *testing.T) {
 		{join(securityPolicy("other/f", "targetSelectors: [{kind: HTTPRoute, namespaces: {from: All}}]", otherGuard),
 			v1Object("ReferenceGrant", "g", "from: [{group: gateway.envoyproxy.io, kind: SecurityPolicy, namespace: other}], to: [{group: gateway.networking.k8s.io, kind: HTTPRoute}]")), 2},
 		{kgatewayPolicy(onAdmin, "extAuth: {extensionRef: {name: auth}}"), 1},
+		{securityPolicy("app/f", "targetRefs: "+adminRoute, otherGuard), 1},
+		{securityPolicy("app/f", "targetRefs: [{kind: HttpRoute, name: admin, sectionName: 7}]", otherGuard), 1},
+		{kgatewayPolicy(onAdmin, "extauth: {extensionRef: {name: auth}}"), 1},
 		{kgatewayPolicy(onAdmin, "extAuth: {disable: {}}", "timeouts: {request: 1s}"), 0},
 		{istioPolicy(onEdge), 3},
 		{istioPolicy(onEdge, "rules: [{}]"), 0},
@@ -82,6 +85,22 @@ func TestForeignGuardsCloseTheirTargets(t *testing.T) {
 		}
 		if slices.Sort(reported); slices.Equal(reported, []string{"HTTPRoute/app/admin", "SecurityPolicy/app/f"}) != (c[1] == "503") {
 			t.Errorf("with %q, the diagnostics are about %v", c[0], reported)
+		}
+	}
+}
+
+func TestForeignGuardWithoutATargetIsReported(t *testing.T) {
+	plane, m := newKnativePlane(t, ""), markedRoutes(t, "")
+	for policy, want := range map[string]bool{
+		securityPolicy("app/f", "targetRefs: [{kind: HTTPRoute, name: admn}]", otherGuard): true,
+		securityPolicy("app/f", "targetRefz: ["+adminRoute+"]", otherGuard):                true,
+		securityPolicy("app/f", "targetRefs: ["+adminRoute+"]", otherGuard):                false,
+		istioPolicy("action: ALLOW"):                       true,
+		inNamespace("mesh", istioPolicy("action: ALLOW")):  false,
+		istioPolicy("selector: {matchLabels: {app: web}}"): false,
+	} {
+		if plane.serve(m.with("f", policy).load(t)); plane.reports("CH-ATTACH-003") != want {
+			t.Errorf("want a warning: %t\n%s%v", want, policy, plane.result.Diagnostics)
 		}
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
@@ -27,10 +28,20 @@ var (
 
 // foreignSpec has the fields with which the policies of other gateways choose their targets.
 type foreignSpec struct {
-	TargetRef       *foreignTarget
-	TargetRefs      []foreignTarget
-	TargetSelectors []foreignTarget
-	Selector        metav1.LabelSelector
+	TargetRef, TargetRefs, TargetSelectors foreignTargets
+	Selector                               *metav1.LabelSelector
+}
+
+// foreignTargets is a list of targets. A single target is read as a list, so that this mistake does not open its routes.
+type foreignTargets []foreignTarget
+
+// UnmarshalJSON keeps the fields that it can read, and never fails.
+func (list *foreignTargets) UnmarshalJSON(text []byte) error {
+	if text[0] == '{' {
+		text = slices.Concat([]byte("["), text, []byte("]"))
+	}
+	_ = json.Unmarshal(text, (*[]foreignTarget)(list)) // An unreadable target is reported as one that matches nothing.
+	return nil
 }
 
 // foreignTarget is a reference or a selector.
@@ -43,10 +54,13 @@ type foreignTarget struct {
 	}
 }
 
-// kinds returns the kind of the target, or nothing if it is not a route or a parent of routes.
+// kinds returns the kind of the target, or nothing if it is not a route or a parent of routes. It ignores letter case, and accepts
+// the experimental name XListenerSet.
 func (t *foreignTarget) kinds() []snapshot.GroupKind {
-	kind := snapshot.GroupKind{Group: cmp.Or(t.Group, api.KindGateway.Group), Kind: t.Kind}
-	return slices.DeleteFunc(slices.Clone(foreignTargetKinds), func(k snapshot.GroupKind) bool { return k != kind })
+	group := strings.Replace(cmp.Or(t.Group, api.KindGateway.Group), ".x-k8s.", ".k8s.", 1)
+	return slices.DeleteFunc(slices.Clone(foreignTargetKinds), func(k snapshot.GroupKind) bool {
+		return k.Group != group || !strings.EqualFold(k.Kind, strings.TrimPrefix(t.Kind, "X"))
+	})
 }
 
 // foreignPolicy attaches a closed policy to the targets of another gateway's guards. The compiler removes it from each route that
@@ -61,16 +75,28 @@ func (f *FrontEnd) foreignPolicy(o *snapshot.Object, v *snapshot.View) *ir.Fragm
 	}
 	var doc struct{ Spec foreignSpec }
 	out := &ir.Fragments{}
-	if err := json.Unmarshal(o.Raw, &doc); err != nil { // the other fields are still decoded
-		out.Diagnostics = append(out.Diagnostics, o.About(snapshot.Warning, codeTarget, "spec", "a target cannot be read: "+err.Error(), "correct the type of the field"))
+	_ = json.Unmarshal(o.Raw, &doc) // The other fields are still decoded.
+	warn := func(problem string) {
+		out.Diagnostics = append(out.Diagnostics, o.About(snapshot.Warning, codeTarget, "spec", problem+", so Chancery closes no route for it",
+			"correct the target, or guard the routes with a RoutePolicy"))
+	}
+	// An Istio policy without a target covers the pods of its namespace, which includes those of its Gateways.
+	untargeted := len(doc.Spec.references())+len(doc.Spec.TargetSelectors) == 0
+	if untargeted && (o.GroupKind() != api.KindAuthorizationPolicy || doc.Spec.Selector == nil && hasGateway(o.Namespace, v)) {
+		warn("the policy has a guard but names no target")
 	}
 	attach := func(target snapshot.Ref, section string) {
 		out.Attachments = append(out.Attachments, ir.Attachment{Target: target, Section: section, Policy: policy})
 	}
 	for _, t := range doc.Spec.references() {
 		for _, k := range t.kinds() {
-			if t.Namespace == "" || t.Namespace == o.Namespace {
-				attach(snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: o.Namespace, Name: t.Name}, t.SectionName)
+			if t.Namespace != "" && t.Namespace != o.Namespace {
+				continue
+			}
+			target := snapshot.Ref{Group: k.Group, Kind: k.Kind, Namespace: o.Namespace, Name: t.Name}
+			attach(target, t.SectionName)
+			if v.Get(k, o.Namespace, t.Name) == nil {
+				warn("the target " + target.String() + " does not exist")
 			}
 		}
 	}
@@ -82,14 +108,20 @@ func (f *FrontEnd) foreignPolicy(o *snapshot.Object, v *snapshot.View) *ir.Fragm
 	return out
 }
 
-func (s *foreignSpec) references() []foreignTarget {
-	refs := s.TargetRefs
-	if s.TargetRef != nil {
-		refs = append(refs, *s.TargetRef)
+func hasGateway(namespace string, v *snapshot.View) bool {
+	for o := range v.List(api.KindGateway) {
+		if o.Namespace == namespace {
+			return true
+		}
 	}
+	return false
+}
+
+func (s *foreignSpec) references() []foreignTarget {
+	refs := slices.Concat(s.TargetRefs, s.TargetRef)
 	for _, label := range gatewayPodLabels {
-		if name := s.Selector.MatchLabels[label]; name != "" {
-			refs = append(refs, foreignTarget{Kind: api.KindGateway.Kind, Name: name})
+		if s.Selector != nil && s.Selector.MatchLabels[label] != "" {
+			refs = append(refs, foreignTarget{Kind: api.KindGateway.Kind, Name: s.Selector.MatchLabels[label]})
 		}
 	}
 	return refs
@@ -150,7 +182,8 @@ func foreignGuards(o *snapshot.Object) []string {
 			return spec[name] == nil || slices.Contains(securityPolicySettings, name)
 		}
 		fields, _ := spec[name].(map[string]any)
-		return spec[name] == nil || !slices.Contains(trafficPolicyGuards, name) || fields["disable"] != nil || fields["enablement"] == "DisableAll"
+		isGuard := slices.ContainsFunc(trafficPolicyGuards, func(guard string) bool { return strings.EqualFold(guard, name) })
+		return spec[name] == nil || !isGuard || fields["disable"] != nil || fields["enablement"] == "DisableAll"
 	})
 }
 
