@@ -3,6 +3,8 @@
 # description: >-
 #   A route that forwards traffic requires the AuthService, authentication by a RoutePolicy, or a verified client
 #   certificate, except on the allowed paths.
+#   An allowed prefix covers whole segments of the route's own path; give an exempt Mapping prefix_exact and an empty rewrite, or it
+#   forwards more paths.
 #   TCP and TLS routes need a client certificate. A route that no listener serves is denied only if
 #   it bypasses authorization.
 # custom:

@@ -285,7 +285,7 @@ func (o *outliving) report(in *round) (out []snapshot.Diagnostic) {
 		case byReference:
 			help += ", or update spec.targetRefs"
 		case byAnnotation:
-			help += "; to open the requests, apply the route without the annotation " + v1alpha1.AnnotationRoutePolicies + ", or delete the policy"
+			help += "; to open the requests, delete the policy, or apply " + b.Target.Object.String() + " without the annotation " + v1alpha1.AnnotationRoutePolicies
 		default:
 			help += ", or delete the route"
 		}
