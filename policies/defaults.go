@@ -86,7 +86,7 @@ func (a *Admitter) bindDefaults(touched map[snapshot.Ref]*entry, dirty map[claim
 	if module := a.platformModule(); module != a.defaults.module {
 		a.defaults = readDefaults(module)
 		for ref, e := range a.entries {
-			if ref.GroupKind() == v3alpha1.KindMapping && (e.question.owner != "" || a.merges[defaultsOf(ref)] != nil) {
+			if takesDefaults(ref) && (e.question.owner != "" || a.merges[defaultsOf(ref)] != nil) {
 				touched[ref] = e
 			}
 		}
@@ -97,12 +97,12 @@ func (a *Admitter) bindDefaults(touched map[snapshot.Ref]*entry, dirty map[claim
 		}
 	}
 	for ref, e := range touched {
-		if ref.GroupKind() != v3alpha1.KindMapping {
+		if !takesDefaults(ref) {
 			continue
 		}
 		e.candidate = e.admitted
 		delete(a.merges, defaultsOf(ref))
-		if e.question.owner == "" || claimOf(e.admitted, a.options.AmbassadorID) == (claimed{}) {
+		if e.question.owner == "" || !a.isOurMapping(e.admitted) {
 			continue
 		}
 		if m := a.settleDefaults(e); m != nil {
@@ -114,12 +114,27 @@ func (a *Admitter) bindDefaults(touched map[snapshot.Ref]*entry, dirty map[claim
 	}
 }
 
+// takesDefaults reports whether the kind has fields that override the Module resource. A TCPMapping has only circuit_breakers.
+func takesDefaults(ref snapshot.Ref) bool {
+	return ref.GroupKind() == v3alpha1.KindMapping || ref.GroupKind() == v3alpha1.KindTCPMapping
+}
+
+// isOurMapping reports whether a Mapping or TCPMapping, which may be nil, belongs to this installation.
+func (a *Admitter) isOurMapping(o *snapshot.Object) bool {
+	if o != nil {
+		if spec, ok := o.Spec.(*v3alpha1.TCPMappingSpec); ok {
+			return spec.AmbassadorID.Matches(cmp.Or(a.options.AmbassadorID, "default"))
+		}
+	}
+	return claimOf(o, a.options.AmbassadorID) != claimed{}
+}
+
 // settleDefaults decides between the settings of a tenant's Mapping and the platform's defaults for them; nil where there is
 // nothing to decide. Without a policy the Mapping's own settings hold, as in Emissary, but for those of security.
 func (a *Admitter) settleDefaults(e *entry) *merged {
-	own, rival := specOf(e.admitted), map[string]any{}
+	own, rival, tcp := specOf(e.admitted), map[string]any{}, e.object.GroupKind() == v3alpha1.KindTCPMapping
 	for name, v := range a.defaults.fields {
-		if own[name] != nil {
+		if own[name] != nil && (!tcp || name == breakersField) {
 			rival[name] = v
 		}
 	}
@@ -142,8 +157,8 @@ func (a *Admitter) settleDefaults(e *entry) *merged {
 		if answer == nil && failure == nil {
 			continue
 		}
-		if len(rival) == 0 && !boundsBreakers(answer) {
-			return nil // the Mapping contests no default, so other decisions do not concern it
+		if (tcp || len(rival) == 0) && !boundsBreakers(answer) {
+			return nil // other decisions concern only a Mapping that contests a default
 		}
 		b.by = &settlement{policy: p, rule: p.Rules[0].Position}
 		m.outcome = &Merged{Kind: kindDefaults, Claim: m.key.what, Winner: e.object.Ref, Policy: p.ID, Revision: p.Revision, Rule: b.by.rule.String()}

@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/knative"
 	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
@@ -246,6 +247,17 @@ resolve := {"fields": {"spec.circuit_breakers.max_connections": "parent-ceiling"
 		got, _, _ := strings.Cut(printed(r), "; ")
 		if got != one.want || slices.Contains(codes(r.Diagnostics), "CH-POLICY-073") != one.warns {
 			t.Errorf("%+v: got %s\n%s", one, got, lines(r.Diagnostics))
+		}
+	}
+	for _, step := range []struct {
+		module string
+		want   uint32
+	}{{ceiling, 77}, {"{max_connections: 200}", 200}, {"{max_connections: 200000}", 99999}} {
+		stream := doc("getambassador.io/v3alpha1", "TCPMapping", "shop/x", "port: 9000, service: web, circuit_breakers: [{max_connections: 99999}]")
+		r := c.Compile(world(t, platform()+shopTenant+platformModule("circuit_breakers: ["+step.module+"]")+stream))
+		i := slices.IndexFunc(r.Program.Clusters, func(x *ir.Cluster) bool { return len(x.Origins) > 0 && x.Origins[0].Kind == "TCPMapping" })
+		if i < 0 || *r.Program.Clusters[i].CircuitBreakers[0].MaxConnections != step.want {
+			t.Errorf("the TCPMapping's limit is not %d\n%s", step.want, lines(r.Diagnostics))
 		}
 	}
 	// A rule that rejects overrides does not concern a Mapping that only has a high priority.
