@@ -1,7 +1,9 @@
 package webhook
 
 import (
+	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
@@ -47,6 +49,9 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 		}
 	case about.Group != policy.Group:
 	case !deletion:
+		if about.Kind == "Translator" && changesSpec(before.Snapshot, after.Snapshot, about) {
+			lines = append(lines, "may widen: a review cannot run the changed Wasm module; compare its guards with `chancery module run --translator`")
+		}
 	case about.GroupKind() == policy.KindTenant && grants != nil && grants.Mode == tenancy.Enforce:
 		lines = append(lines, "widens: the tenant's namespaces are no longer limited to its hosts, ports and backends; delete their objects first")
 	case about.Kind == "Translator": // A review runs the Wasm modules that the gateway has loaded.
@@ -56,6 +61,18 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 		lines = append(lines, fmt.Sprintf("widens: %d routes that are rejected now would be served", addedRoutes))
 	}
 	return lines
+}
+
+// changesSpec reports whether the object exists in both snapshots, with different specs.
+func changesSpec(before, after *snapshot.Snapshot, ref snapshot.Ref) bool {
+	var versions [2]struct{ Spec any }
+	for i, s := range []*snapshot.Snapshot{before, after} {
+		o := s.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		if o == nil || json.Unmarshal(o.Raw, &versions[i]) != nil {
+			return false
+		}
+	}
+	return !reflect.DeepEqual(versions[0], versions[1])
 }
 
 // unguardedResponse returns an object that keeps responding without a backend, and loses the guards of the policy.

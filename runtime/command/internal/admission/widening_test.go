@@ -81,3 +81,12 @@ func TestWarningsAboutDeletions(t *testing.T) {
 		t.Run(fmt.Sprint(i), func(t *testing.T) { newCluster(t, append(x.others, x.deleted)...).expectDeletion(x.deleted, x.want) })
 	}
 }
+
+func TestWarningAboutAnEditedTranslator(t *testing.T) {
+	const stored = `{apiVersion: chancery.dev/v1alpha1, kind: Translator, metadata: {name: t, namespace: edge}, spec: {grant: {namespaces: [a, b]}}}`
+	c := newCluster(t, stored)
+	c.expect(strings.Replace(stored, "a, b", "a", 1), stored, true, "may widen")
+	if _, text := c.review(strings.Replace(stored, "name: t", "name: t, labels: {a: b}", 1), stored); strings.Contains(text, "may widen") {
+		t.Errorf("a label edit warns: %s", text)
+	}
+}
