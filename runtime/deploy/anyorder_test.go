@@ -42,17 +42,27 @@ type guardedApp struct {
 	present   map[string]bool
 	// needsParent means that the route is not served without its Gateway. A Mapping moves to the wildcard Host.
 	needsParent bool
+	// status is the expected response to an anonymous request. 200 comes from the public site.
+	status int
 }
 
-// wantStatus is the response to an anonymous request. 200 comes from the public site.
-func (a *guardedApp) wantStatus() int {
+// set records that a part was applied or deleted.
+func (a *guardedApp) set(part string, present bool) {
+	a.present[part] = present
+	attached := a.present["route"] && (a.present["parent"] || !a.needsParent)
+	wasGuarded := a.status == http.StatusUnauthorized || a.status == http.StatusServiceUnavailable
 	switch {
-	case !a.present["route"], a.needsParent && !a.present["parent"]:
-		return http.StatusOK
-	case a.present["policy"] && a.present["secret"]:
-		return http.StatusUnauthorized
+	case attached && a.present["policy"] && a.present["secret"]:
+		a.status = http.StatusUnauthorized
+	case attached:
+		a.status = http.StatusServiceUnavailable
+	case a.needsParent && a.present["parent"]: // its listener has no route
+		a.status = http.StatusNotFound
+	case wasGuarded && a.present["policy"]: // the guard outlives its route
+		a.status = http.StatusServiceUnavailable
+	default:
+		a.status = http.StatusOK
 	}
-	return http.StatusServiceUnavailable
 }
 
 func (a *guardedApp) get(ctx context.Context, user string) (status int, body string) {
@@ -150,13 +160,10 @@ func TestGuardedApplicationInEveryOrder(t *testing.T) {
 				if warnings := author.warned.take(); apply && o.GetKind() == "Mapping" && !a.present["policy"] && !strings.Contains(warnings, "CH-ATTACH-011") {
 					t.Errorf("%s is stored before its policy with the warnings %q", a.name, warnings)
 				}
-				a.present[part] = apply
+				a.set(part, apply)
 			}
 			for _, a := range apps {
-				want := a.wantStatus()
-				if want == http.StatusOK && a.needsParent && a.present["parent"] {
-					want = http.StatusNotFound // its listener has no route
-				}
+				want := a.status
 				testenv.Eventually(t, fmt.Sprintf("%s responds with %d while it has %v", a.name, want, a.present), func() bool { return anonymous(ctx, a) == want })
 				if want == http.StatusUnauthorized {
 					testenv.Eventually(t, a.name+" serves a user", func() bool { _, body := a.get(ctx, "user"); return strings.HasPrefix(body, "private") })
