@@ -84,10 +84,11 @@ func (st *stream) fallback(sub *subscription, rejected *ir.Resource) *ir.Resourc
 	return good
 }
 
-// retrySeparately schedules the route configurations of a NACKed response to be sent again, one per response, if the client has
-// no version of one of them. Envoy stops at the first invalid one, and does not name it.
+// retrySeparately schedules the resources of a NACKed response to be sent again, one per response, because Envoy stops at the first
+// invalid one and does not name it. It applies to extension configurations, and to route configurations if the client lacks one.
 func (s *subscription) retrySeparately(r response) bool {
-	if s.typeURL != ir.TypeRouteConfig || s.wildcard || len(r.resources) < 2 || len(s.initial) == 0 {
+	applies := s.typeURL == ir.TypeExtension || s.typeURL == ir.TypeRouteConfig && len(s.initial) > 0
+	if !applies || s.wildcard || len(r.resources) < 2 {
 		return false
 	}
 	s.separately = true

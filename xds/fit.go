@@ -40,8 +40,8 @@ func (st *stream) fitting(typeURL, name string, r *ir.Resource) *ir.Resource {
 
 // adapts reports whether the client may receive resources of the type in another form than the published one.
 func (st *stream) adapts(typeURL string) bool {
-	return typeURL == ir.TypeCluster && (st.fit != nil || st.restrictions.cluster != nil) || typeURL == ir.TypeListener && st.fit != nil ||
-		typeURL == ir.TypeRouteConfig && (st.fit != nil || st.restrictions.routes != nil)
+	fits := st.fit != nil && typeURL != ir.TypeEndpoint && typeURL != ir.TypeSecret
+	return fits || st.restrictions.of(typeURL) != nil
 }
 
 // adapt applies the client's Envoy version and restrictions to a resource.
@@ -50,11 +50,8 @@ func (st *stream) adapt(typeURL string, r *ir.Resource) fitted {
 	if st.fit != nil {
 		f.to, f.lacks = st.fit(r)
 	}
-	if typeURL == ir.TypeCluster && st.restrictions.cluster != nil && f.to != nil {
-		f.to = st.restrictions.cluster(f.to)
-	}
-	if typeURL == ir.TypeRouteConfig && st.restrictions.routes != nil && f.to != nil {
-		f.to = st.restrictions.routes(f.to)
+	if restrict := st.restrictions.of(typeURL); restrict != nil && f.to != nil {
+		f.to = restrict(f.to)
 	}
 	return f
 }

@@ -23,8 +23,8 @@ type LocalOptions struct {
 	// Cluster, if set, returns the resource to send in place of a cluster. It must be a pure function that keeps the name and
 	// changes the version whenever it changes the content.
 	Cluster func(*ir.Resource) *ir.Resource
-	// WithoutCredentials, if set, returns the route configuration to send to a client that receives no secrets. The rules for
-	// Cluster apply to it.
+	// WithoutCredentials, if set, returns the route or extension configuration to send to a client that receives no secrets.
+	// The rules for Cluster apply to it.
 	WithoutCredentials func(*ir.Resource) *ir.Resource
 }
 
@@ -39,9 +39,20 @@ func (s *Server) ServeLocal(ctx context.Context, l net.Listener, o LocalOptions)
 
 // restrictions limit what one stream receives. The zero value limits nothing.
 type restrictions struct {
-	noSecrets bool
-	cluster   func(*ir.Resource) *ir.Resource
-	routes    func(*ir.Resource) *ir.Resource
+	noSecrets   bool
+	cluster     func(*ir.Resource) *ir.Resource
+	credentials func(*ir.Resource) *ir.Resource
+}
+
+// of returns the function that restricts resources of the type, or nil.
+func (r *restrictions) of(typeURL string) func(*ir.Resource) *ir.Resource {
+	switch typeURL {
+	case ir.TypeCluster:
+		return r.cluster
+	case ir.TypeRouteConfig, ir.TypeExtension:
+		return r.credentials
+	}
+	return nil
 }
 
 type localService struct {
@@ -69,7 +80,7 @@ func (l *localService) restrict(ctx context.Context) restrictions {
 		}
 	}
 	if r.noSecrets {
-		r.routes = l.options.WithoutCredentials
+		r.credentials = l.options.WithoutCredentials
 	}
 	return r
 }

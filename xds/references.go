@@ -49,6 +49,9 @@ func (st *stream) collectOutdated(held outdated, sub *subscription) {
 	for name := range sub.refused {
 		list = sub.versions(list, name)
 	}
+	for name := range sub.merged {
+		list = sub.versions(list, name)
+	}
 	for name := range sub.departing {
 		list = sub.versions(list, name)
 	}

@@ -32,6 +32,9 @@ func (st *stream) advance(now time.Time) (time.Time, error) {
 	if err := st.depart(now); err != nil {
 		return time.Time{}, err
 	}
+	if err := st.pruneExtensions(now); err != nil {
+		return time.Time{}, err
+	}
 	st.expire(now) // what was sent just now has its time too
 	st.ask(now)
 	st.settle(now)
@@ -128,7 +131,11 @@ func (st *stream) settle(now time.Time) {
 	var refused []NACK
 	for _, t := range st.types() {
 		sub := st.subs[t]
-		if len(sub.unanswered) > 0 || !slices.Contains(before, t) && len(sub.dirty) > 0 {
+		unsent := !slices.Contains(before, t) && len(sub.dirty) > 0
+		if t == ir.TypeRouteConfig && st.rejectsExtension() {
+			unsent = false // the routes wait until the extension configuration changes
+		}
+		if len(sub.unanswered) > 0 || unsent {
 			return
 		}
 		refused = append(refused, sub.refusals()...)

@@ -11,7 +11,7 @@ import (
 
 // target returns the resource that the client should hold under a name: the published one, the fallback for it, or nil.
 func (st *stream) target(sub *subscription, name string) *ir.Resource {
-	now := st.served(sub.typeURL, name)
+	now := st.desired(sub, name)
 	if f := sub.refused[name]; f.fallback != nil && now != nil && f.version == now.Version {
 		return f.fallback
 	}
@@ -61,13 +61,16 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 	if st.goal == nil || len(sub.dirty) == 0 && (sub.answered || !sub.wildcard) {
 		return nil
 	}
-	if !slices.Contains(before, sub.typeURL) && st.blind(now) {
+	if !slices.Contains(before, sub.typeURL) && st.blind(sub, now) {
 		st.wakeAt(st.keepUntil)
 		return nil
 	}
 	if until := sub.congested(); now.Before(until) {
 		st.wakeAt(until)
 		return nil
+	}
+	if sub.typeURL == ir.TypeRouteConfig {
+		st.updatePendingExtensions()
 	}
 	var changed, replaced []*ir.Resource
 	var removed, looked []string
@@ -90,7 +93,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 				sub.sent[name] = want // the content of the version that a reconnecting client reported
 			}
 			if !stays {
-				sub.clear(st.served(sub.typeURL, name))
+				sub.clear(st.desired(sub, name))
 			}
 		case st.late(sub, name):
 			if have == nil {

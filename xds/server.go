@@ -48,10 +48,13 @@ type Options struct {
 	OnStatus func()
 	// Warm, which may be nil, asks an Envoy which clusters are warm while one of those that it was sent holds back its answer.
 	Warm Warm
-	// Fit returns what clusters, routes and listeners become for an Envoy of that version, and what it does without, "" for nothing: a pure
+	// Fit returns what clusters, routes, listeners and filters become for an Envoy of that version, and what it does without, "" for nothing: a pure
 	// function of the resource, which keeps its name and has a version of its own where it is another. It is nil for an Envoy that takes
 	// them as they are. Fit may be nil, which is that for all.
 	Fit func(version string) func(*ir.Resource) (fit *ir.Resource, lacks string)
+	// MergeExtension, if set, returns an extension configuration that serves the routes written for either version. It must be a
+	// pure function that keeps the name, and returns one of its arguments if that has the same content.
+	MergeExtension func(old, new *ir.Resource) *ir.Resource
 }
 
 // move is one endpoint set as PublishEndpoints left it, nil for removed, and its number.
@@ -73,6 +76,7 @@ type Server struct {
 	onStatus func()
 	warm     Warm
 	fit      func(string) func(*ir.Resource) (*ir.Resource, string)
+	merge    func(old, new *ir.Resource) *ir.Resource
 	books    books
 
 	mu    sync.RWMutex
@@ -95,6 +99,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{
 		log: o.Logger, barrier: o.BarrierTimeout, grace: o.RemovalGrace, onACK: o.OnACK, onNACK: o.OnNACK, onSent: o.OnSent, onStatus: o.OnStatus, warm: o.Warm, fit: o.Fit,
+		merge:   o.MergeExtension,
 		awaited: map[string]int{}, accepted: map[string]map[string]*ir.Resource{}, streams: map[*stream]struct{}{},
 	}
 	if s.log == nil {

@@ -1,8 +1,10 @@
 package xds
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"encoding/hex"
+	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
 
@@ -19,10 +21,20 @@ const (
 	fieldRoute   protowire.Number = 14 // Route.name
 )
 
-// splice returns the wanted route configuration with each route that leads to where nothing may lead yet as the client has it:
-// the route of equal match, else that of equal name, else none; and without the virtual hosts that are new and have such a
-// route. Where that would not be what stood there before, the client keeps the whole of what it has.
-func splice(have, want *ir.Resource, cold func([]byte) bool) *ir.Resource {
+// Routes inherit guards from typed_per_filter_config and metadata of their virtual host and route configuration.
+var (
+	inheritedFromHost   = []protowire.Number{15, 24}
+	inheritedFromConfig = []protowire.Number{16, 17}
+)
+
+// splice returns the wanted route configuration without the changes that need a cold cluster or a pending filter. A route with such
+// a reference keeps its old version, and a new virtual host with one is omitted. If that could route a request as neither version
+// does, the whole virtual host or route configuration keeps its old version.
+func splice(have, want *ir.Resource, cold, pending func([]byte) bool) *ir.Resource {
+	if !sameFields(have.Value, want.Value, inheritedFromConfig...) {
+		return have
+	}
+	waits := func(name []byte) bool { return cold(name) || pending(name) }
 	old := map[string][]byte{}
 	for field := range fields(have.Value) {
 		if field.number == fieldHosts {
@@ -32,7 +44,7 @@ func splice(have, want *ir.Resource, cold func([]byte) bool) *ir.Resource {
 	value := make([]byte, 0, len(want.Value))
 	domains := map[string]bool{} // of virtual hosts that are left out
 	for field := range fields(want.Value) {
-		if field.number != fieldHosts || !refers(field.value, cold) {
+		if field.number != fieldHosts || !refers(field.value, waits) {
 			value = append(value, field.raw...)
 			continue
 		}
@@ -45,9 +57,12 @@ func splice(have, want *ir.Resource, cold func([]byte) bool) *ir.Resource {
 			}
 			continue
 		}
-		host, ok := spliceHost(was, field.value, cold)
+		host, ok := spliceHost(was, field.value, waits, pending)
 		if !ok {
-			return have
+			if !sameFields(was, field.value, fieldDomains) {
+				return have
+			}
+			host = was
 		}
 		value = protowire.AppendTag(value, fieldHosts, protowire.BytesType)
 		value = protowire.AppendBytes(value, host)
@@ -65,8 +80,12 @@ func splice(have, want *ir.Resource, cold func([]byte) bool) *ir.Resource {
 	return &part
 }
 
-// spliceHost does the routes of one virtual host; ok is false where something else of it leads to where nothing may lead yet.
-func spliceHost(was, now []byte, cold func([]byte) bool) (host []byte, ok bool) {
+// spliceHost replaces each waiting route with the old route of equal match, else of equal name, else with none. ok is false if the
+// routes cannot change separately.
+func spliceHost(was, now []byte, waits, pending func([]byte) bool) (host []byte, ok bool) {
+	if !sameFields(was, now, inheritedFromHost...) {
+		return nil, false
+	}
 	byMatch, byName, stays := map[string][]byte{}, map[string][]byte{}, map[string]bool{}
 	for f := range fields(now) {
 		if f.number == fieldRoutes {
@@ -88,12 +107,15 @@ func spliceHost(was, now []byte, cold func([]byte) bool) (host []byte, ok bool) 
 	host = make([]byte, 0, len(now))
 	for f := range fields(now) {
 		switch {
-		case !refers(f.raw, cold):
+		case slices.Contains(inheritedFromHost, f.number), !refers(f.raw, waits):
 			host = append(host, f.raw...)
 		case f.number != fieldRoutes:
 			return nil, false
 		default:
 			stands := byMatch[string(first(f.value, fieldMatch))]
+			if stands == nil && refers(f.raw, pending) {
+				return nil, false // a wider route without the guard could receive the requests
+			}
 			if stands == nil {
 				name := string(first(f.value, fieldRoute))
 				stands = byName[name]
@@ -103,6 +125,19 @@ func spliceHost(was, now []byte, cold func([]byte) bool) (host []byte, ok bool) 
 		}
 	}
 	return host, true
+}
+
+// sameFields reports whether two encoded messages have the same values in the given fields.
+func sameFields(a, b []byte, numbers ...protowire.Number) bool {
+	selected := func(message []byte) (out []byte) {
+		for f := range fields(message) {
+			if slices.Contains(numbers, f.number) {
+				out = append(out, f.raw...)
+			}
+		}
+		return out
+	}
+	return bytes.Equal(selected(a), selected(b))
 }
 
 // field is one field of a marshalled message: raw is all of it, value what a field of bytes holds.

@@ -45,10 +45,11 @@ type stream struct {
 	resumed   bool
 	// nextRemoval is the time before which no departure needs attention.
 	nextRemoval time.Time
-	// coldNames are the clusters that nothing may lead to yet; warmth counts its changes, unsure says that there may be one.
-	coldNames map[string]struct{}
-	warmth    uint64
-	unsure    bool
+	// coldNames are the clusters and pendingExtensions the ECDS filters that routes must wait for. warmth counts the changes of
+	// both, and unsure means that coldNames may be outdated.
+	coldNames, pendingExtensions map[string]struct{}
+	warmth                       uint64
+	unsure                       bool
 	// rewarmed are endpoint sets of clusters that were sent before the client asked for any endpoints on this stream.
 	rewarmed map[string]struct{}
 	settled  uint64
@@ -262,9 +263,15 @@ func (st *stream) greet(sub *subscription, q *request, now time.Time) {
 	}
 }
 
-// blind reports that a client which was connected before has not yet told of its clusters.
-func (st *stream) blind(now time.Time) bool {
-	return st.resumed && st.subs[ir.TypeCluster] == nil && now.Before(st.keepUntil)
+// blind reports whether a reconnecting client has yet to subscribe to a type that must be ordered with the subscription's.
+func (st *stream) blind(sub *subscription, now time.Time) bool {
+	if !st.resumed || !now.Before(st.keepUntil) {
+		return false
+	}
+	if st.subs[ir.TypeCluster] == nil {
+		return true
+	}
+	return sub.typeURL == ir.TypeRouteConfig && st.subs[ir.TypeExtension] == nil && len(st.goal.set[ir.TypeExtension]) > 0
 }
 
 func (st *stream) types() []string {

@@ -117,7 +117,7 @@ type hold struct {
 }
 
 // form returns the form in which the client can take a resource now: want itself, or a route configuration in which what needs
-// clusters that are not warm is as the client has it. nil means: not now; st.alarm says when to look again.
+// cold clusters or pending extension configurations is as the client has it. nil means: not now; st.alarm says when to look again.
 func (st *stream) form(sub *subscription, want, have *ir.Resource, now time.Time) *ir.Resource {
 	if slices.Contains(before, sub.typeURL) {
 		return want
@@ -126,13 +126,17 @@ func (st *stream) form(sub *subscription, want, have *ir.Resource, now time.Time
 		return nil // one at a time: the newest goes when the last is answered
 	}
 	cold := st.cold()
+	var pending map[string]struct{}
+	if sub.typeURL == ir.TypeRouteConfig {
+		pending = st.pendingExtensions
+	}
 	h, held := sub.held[want.Name]
-	if len(cold) == 0 {
+	if len(cold)+len(pending) == 0 {
 		delete(sub.held, want.Name)
 		return want
 	}
 	if !held || h.want != want || h.warmth != st.warmth {
-		if !refersToAny(want.Value, cold) {
+		if !refersToAny(want.Value, cold) && !refersToAny(want.Value, pending) {
 			delete(sub.held, want.Name)
 			return want
 		}
@@ -159,7 +163,7 @@ func (st *stream) form(sub *subscription, want, have *ir.Resource, now time.Time
 		return nil
 	}
 	h.told = true
-	part := splice(have, want, among(cold))
+	part := splice(have, want, among(cold), among(pending))
 	if part.Version == have.Version {
 		sub.held[want.Name] = h
 		return nil

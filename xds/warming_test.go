@@ -135,7 +135,7 @@ func TestSplice(t *testing.T) {
 		{"a host's own setting", table(host("h", forward("/", "b"))), table(headed), table(host("h", forward("/", "b")))},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			got := splice(pack(t, "r1", tt.have), pack(t, "r1", tt.want), among(map[string]bool{"cold": true}))
+			got := splice(pack(t, "r1", tt.have), pack(t, "r1", tt.want), among(map[string]bool{"cold": true}), among(map[string]bool{"slot": true}))
 			var form routev3.RouteConfiguration
 			if err := proto.Unmarshal(got.Value, &form); err != nil {
 				t.Fatal(err)

@@ -87,6 +87,9 @@ func (c *Credentials) inlineRoute(r *routev3.Route) {
 // WithoutCredentials returns a route configuration in which routes with credentials respond with 503. It is for clients that may
 // not receive secrets.
 func WithoutCredentials(config *ir.Resource) *ir.Resource {
+	if config.Type != ir.TypeRouteConfig {
+		return config
+	}
 	return editRoutes(config, confidentialPrefix, func(r *routev3.Route) {
 		if hasFeatureFilter(r, confidentialPrefix) {
 			r.TypedPerFilterConfig, r.Action = nil, unavailableAction

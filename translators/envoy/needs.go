@@ -45,11 +45,15 @@ type reference struct{ url, kind, name string }
 // NeedsOf reads a resource.
 func NeedsOf(r *ir.Resource) *Needs {
 	n := &Needs{kind: r.Type, name: r.Name}
-	empty := rewritable[r.Type]
-	if empty == nil {
+	var m proto.Message
+	switch empty := rewritable[r.Type]; {
+	case empty != nil:
+		m = empty()
+	case r.Type == ir.TypeExtension:
+		m = &corev3.TypedExtensionConfig{}
+	default:
 		return n
 	}
-	m := empty()
 	if proto.Unmarshal(r.Value, m) != nil {
 		return n // what Parse makes decodes
 	}
@@ -137,9 +141,13 @@ func (n *Needs) message(m proto.Message) {
 	case *hcmv3.HttpConnectionManager:
 		n.refer(ir.TypeRouteConfig, "route configuration", m.GetRds().GetRouteConfigName())
 		for _, x := range m.HttpFilters {
-			n.filters = append(n.filters, setting{x.Name, configType(x.GetTypedConfig())})
-			if x.GetConfigDiscovery() != nil {
-				n.refer(ir.TypeExtension, "extension configuration", x.Name)
+			if x.GetConfigDiscovery() == nil {
+				n.filters = append(n.filters, setting{x.Name, configType(x.GetTypedConfig())})
+				continue
+			}
+			n.refer(ir.TypeExtension, "extension configuration", x.Name)
+			for _, url := range x.GetConfigDiscovery().TypeUrls {
+				n.filters = append(n.filters, setting{x.Name, strings.TrimPrefix(url, typePrefix)})
 			}
 		}
 	case *tlsv3.SdsSecretConfig:

@@ -47,9 +47,12 @@ const (
 
 // extensionTypes are the filters that a unit of kind extension may hold: Envoy wants them named beforehand.
 var extensionTypes = []string{
+	"envoy.extensions.filters.http.api_key_auth.v3.ApiKeyAuth",
+	"envoy.extensions.filters.http.basic_auth.v3.BasicAuth",
 	"envoy.extensions.filters.http.buffer.v3.Buffer",
 	"envoy.extensions.filters.http.compressor.v3.Compressor",
 	"envoy.extensions.filters.http.cors.v3.Cors",
+	"envoy.extensions.filters.http.csrf.v3.CsrfPolicy",
 	"envoy.extensions.filters.http.custom_response.v3.CustomResponse",
 	"envoy.extensions.filters.http.ext_authz.v3.ExtAuthz",
 	"envoy.extensions.filters.http.ext_proc.v3.ExternalProcessor",
@@ -64,6 +67,8 @@ var extensionTypes = []string{
 	"envoy.extensions.filters.http.oauth2.v3.OAuth2",
 	"envoy.extensions.filters.http.ratelimit.v3.RateLimit",
 	"envoy.extensions.filters.http.rbac.v3.RBAC",
+	"envoy.extensions.filters.http.set_metadata.v3.Config",
+	"envoy.extensions.filters.http.stateful_session.v3.StatefulSession",
 	"envoy.extensions.filters.http.wasm.v3.Wasm",
 }
 

@@ -1,0 +1,183 @@
+package xds
+
+import (
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// slot returns an extension configuration whose entries are the letters of its version.
+func slot(name, entries string, refers ...string) *ir.Resource {
+	return res(ir.TypeExtension, name, entries, refers...)
+}
+
+func mergeLetters(old, new *ir.Resource) *ir.Resource {
+	letters := slices.Compact(slices.Sorted(strings.SplitSeq(old.Version+new.Version, "")))
+	if entries := strings.Join(letters, ""); entries != new.Version {
+		return slot(new.Name, entries)
+	}
+	return new
+}
+
+// driveSlots returns a client with the filters "jwt" and "limit", which the route configurations r1 and r2 use.
+func driveSlots(t *testing.T, delta bool) (*Server, *driven, ir.ResourceSet) {
+	s := newServer(Options{MergeExtension: mergeLetters})
+	set := with(small(), slot("jwt", "a"), slot("limit", "a"), res(ir.TypeRouteConfig, "r1", "1", "jwt"), res(ir.TypeRouteConfig, "r2", "1", "limit"))
+	c := drive(t, s, set, delta)
+	c.ask(ir.TypeExtension, "jwt", "limit")
+	return s, c, set
+}
+
+// receives compares the responses since the last call, each as "name@version ...", and returns them.
+func (c *driven) receives(want ...string) []*reply {
+	c.t.Helper()
+	c.pass(0)
+	var got []string
+	for _, r := range c.sent {
+		var list []string
+		for _, x := range r.resources {
+			list = append(list, x.Name+"@"+x.Version)
+		}
+		got = append(got, strings.Join(list, " "))
+	}
+	if !slices.Equal(got, want) {
+		c.t.Fatalf("received %q, want %q", got, want)
+	}
+	sent := c.sent
+	c.sent = nil
+	return sent
+}
+
+func TestExtensionUpdateOrder(t *testing.T) {
+	routes := res(ir.TypeRouteConfig, "r1", "2", "jwt")
+	for name, tt := range map[string]struct {
+		changes []*ir.Resource
+		want    []string
+	}{
+		"added entry":             {[]*ir.Resource{slot("jwt", "ab"), routes}, []string{"jwt@ab", "r1@2"}},
+		"removed entry":           {[]*ir.Resource{slot("jwt", ""), routes}, []string{"r1@2", "jwt@"}},
+		"replaced entry":          {[]*ir.Resource{slot("jwt", "b"), routes}, []string{"jwt@ab", "r1@2", "jwt@b"}},
+		"only the filter":         {[]*ir.Resource{slot("jwt", "b")}, []string{"jwt@b"}},
+		"only the routes":         {[]*ir.Resource{routes}, []string{"r1@2"}},
+		"routes leave the filter": {[]*ir.Resource{slot("jwt", ""), res(ir.TypeRouteConfig, "r1", "2")}, []string{"r1@2", "jwt@"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			both(t, func(t *testing.T, delta bool) {
+				s, c, set := driveSlots(t, delta)
+				n := s.Publish(with(set, tt.changes...))
+				for _, step := range tt.want {
+					r := c.receives(step)[0]
+					if done, _, _ := s.acknowledged.at(n); done {
+						t.Errorf("the publication counts as acknowledged before %s", step)
+					}
+					c.ack(r)
+				}
+				c.receives()
+				settled(t, s, n)
+			})
+		})
+	}
+}
+
+func TestRejectedExtensionHoldsOnlyItsRoutes(t *testing.T) {
+	both(t, func(t *testing.T, delta bool) {
+		s, c, set := driveSlots(t, delta)
+		set = with(set, slot("jwt", "x"), slot("limit", "ab"), res(ir.TypeRouteConfig, "r1", "2", "jwt"), res(ir.TypeRouteConfig, "r2", "2", "limit"))
+		n := s.Publish(set)
+		c.answer(c.receives("jwt@ax limit@ab")[0], "invalid")
+		separate := c.receives("jwt@ax", "limit@ab")
+		c.answer(separate[0], "invalid")
+		c.ack(separate[1])
+		c.ack(c.receives("r2@2")[0])
+		c.receives()
+		refusal, ok := errors.AsType[*Refusal](s.Acknowledged(t.Context(), n))
+		if !ok || len(refusal.NACKs) != 1 || !slices.Equal(refusal.NACKs[0].Origins, slot("jwt", "x").Origins) {
+			t.Fatalf("result of the publication: %v", refusal)
+		}
+
+		// The rejected entry is not merged into the next version.
+		n = s.Publish(with(set, slot("jwt", "b")))
+		for _, step := range []string{"jwt@ab", "r1@2", "jwt@b"} {
+			c.ack(c.receives(step)[0])
+		}
+		settled(t, s, n)
+	})
+}
+
+func TestRejectedRoutesKeepTheirExtensionEntries(t *testing.T) {
+	both(t, func(t *testing.T, delta bool) {
+		s, c, set := driveSlots(t, delta)
+		set = with(set, slot("jwt", "b"), res(ir.TypeRouteConfig, "r1", "2", "jwt"))
+		s.Publish(set)
+		c.ack(c.receives("jwt@ab")[0])
+		c.answer(c.receives("r1@2")[0], "invalid")
+		c.receives()
+		s.Publish(with(set, res(ir.TypeRouteConfig, "r1", "3", "jwt")))
+		c.ack(c.receives("r1@3")[0])
+		c.receives("jwt@b")
+	})
+}
+
+func TestRoutesWaitForTheClusterOfTheirExtension(t *testing.T) {
+	both(t, func(t *testing.T, delta bool) {
+		s, c, set := driveSlots(t, delta)
+		set = with(set, slow(t, "keys"), slot("jwt", "ab", "keys"), res(ir.TypeRouteConfig, "r1", "2", "jwt"), res(ir.TypeRouteConfig, "r2", "2", "limit"))
+		s.Publish(set)
+		c.pass(0)
+		sent := c.sends(ir.TypeCluster, ir.TypeRouteConfig)
+		if names := namesOf(sent[1].resources); !slices.Equal(names, []string{"r2"}) {
+			t.Errorf("%v are sent before the cluster is warm", names)
+		}
+		c.ack(sent[1])
+		c.ack(sent[0])
+		c.ack(c.receives("jwt@ab")[0])
+		c.receives("r1@2")
+	})
+}
+
+func TestReconnectingClientGetsExtensionsBeforeRoutes(t *testing.T) {
+	s := newServer(Options{MergeExtension: mergeLetters})
+	s.Publish(world(slot("jwt", "ab"), slot("limit", "a"), res(ir.TypeRouteConfig, "r1", "2", "jwt")))
+	c := connect(t, serve(t, s), true)
+	c.resume(ir.TypeCluster, map[string]string{"old": "1"})
+	c.resume(ir.TypeRouteConfig, map[string]string{"r1": "1"}, "r1")
+	c.silent()
+	c.resume(ir.TypeExtension, map[string]string{"jwt": "a", "limit": "a"}, "jwt", "limit")
+	c.expect(ir.TypeExtension, []string{"jwt"})
+	c.expect(ir.TypeRouteConfig, []string{"r1"})
+}
+
+func TestSpliceKeepsGuards(t *testing.T) {
+	uses := func(filter string) map[string]*anypb.Any { return map[string]*anypb.Any{filter: {}} }
+	guarded := func(filter string, r *routev3.Route) *routev3.Route { r.TypedPerFilterConfig = uses(filter); return r }
+	guardedHost := func(filter string, h *routev3.VirtualHost) *routev3.VirtualHost {
+		h.TypedPerFilterConfig = uses(filter)
+		return h
+	}
+	other := func(to string) *routev3.VirtualHost { return host("other", forward("/", to)) }
+	for name, tt := range map[string]struct{ have, want, form *routev3.VirtualHost }{
+		"a route gets a pending guard": {host("h", forward("/m", "a"), forward("/", "a")), host("h", guarded("slot", forward("/m", "b")), forward("/", "b")),
+			host("h", forward("/m", "a"), forward("/", "b"))},
+		"a new guarded route inside a new wider one": {host("h"), host("h", guarded("slot", forward("/m", "a")), forward("/", "a")), host("h")},
+		"a guard moves from the host to a waiting route": {guardedHost("ready", host("h", forward("/", "a"))), host("h", guarded("ready", forward("/", "cold"))),
+			guardedHost("ready", host("h", forward("/", "a")))},
+		"a guard moves from a route to the host": {host("h", guarded("ready", forward("/", "a"))), guardedHost("slot", host("h", forward("/", "a"))),
+			host("h", guarded("ready", forward("/", "a")))},
+		"the host keeps its guard": {guardedHost("slot", host("h", forward("/", "a"))), guardedHost("slot", host("h", forward("/", "b"))),
+			guardedHost("slot", host("h", forward("/", "b")))},
+	} {
+		got := splice(pack(t, "r1", table(tt.have, other("a"))), pack(t, "r1", table(tt.want, other("b"))),
+			among(map[string]bool{"cold": true}), among(map[string]bool{"slot": true}))
+		form := &routev3.RouteConfiguration{}
+		if err := proto.Unmarshal(got.Value, form); err != nil || !proto.Equal(form, table(tt.form, other("b"))) {
+			t.Errorf("%s: got %v, %v", name, form, err)
+		}
+	}
+}
