@@ -22,6 +22,10 @@ func (c *Compiler) guardWasmRoutes(x *compilation) {
 	}
 }
 
+func (c *Compiler) redirectFirst(x *compilation) {
+	x.update(c.attachments.RedirectFirst(x.Program))
+}
+
 func (c *Compiler) rejectAmbiguous(x *compilation) {
 	x.update(c.attachments.RejectAmbiguous(x.Program))
 }

@@ -32,6 +32,8 @@ type Stage struct {
 	// ambiguous caches RejectAmbiguous for one regexSize.
 	ambiguous ir.Rewriter[rejections]
 	regexSize uint32
+	// redirects caches RedirectFirst.
+	redirects ir.Rewriter[redirects]
 }
 
 // generation holds the results for one linked program, so that unchanged routes and clusters keep their pointers.

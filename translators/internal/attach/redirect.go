@@ -1,0 +1,143 @@
+package attach
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var codeClearTextLogin = snapshot.Notice.Code("CH-ATTACH-040", "Redirect to HTTPS asks for credentials in clear text",
+	"A guarded route redirects clear-text requests to another path. Its guards still apply, because the target may be confidential.",
+	"Redirect to HTTPS without changing the path, and change the path on the HTTPS listener.")
+
+// redirects is the result of RedirectFirst for one virtual host.
+type redirects struct {
+	clearText, authService bool
+	routes                 []*ir.Route
+	// derived maps redirects to their copies without authentication.
+	derived     map[*ir.Route]*ir.Route
+	diagnostics []snapshot.Diagnostic
+}
+
+// RedirectFirst removes authentication from the routes that redirect clear text to HTTPS, so that no client is asked to send
+// credentials unencrypted. Such a route reaches no backend, and the redirected request passes the guards of its own route.
+func (s *Stage) RedirectFirst(p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
+	clearText, authService := inspectChains(p.Listeners)
+	type sharedKey struct {
+		routes    listKey
+		clearText bool
+	}
+	shared := map[sharedKey]redirects{}
+	var diagnostics []snapshot.Diagnostic
+	p = s.redirects.Routes(p, func(t *ir.RouteTable[redirects]) {
+		now := redirects{clearText: clearText[t.Config.Name], authService: authService, routes: t.Host.Routes}
+		if t.Changed || now.clearText != t.State.clearText || now.authService != t.State.authService {
+			if slices.ContainsFunc(now.routes, now.asksForCredentials) {
+				key := sharedKey{listKey{first: &now.routes[0], length: len(now.routes)}, now.clearText}
+				if _, ok := shared[key]; !ok {
+					shared[key] = now.exempt(t.State.derived)
+				}
+				now = shared[key]
+			}
+			t.State, t.Routes = now, now.routes
+		}
+		diagnostics = append(diagnostics, t.State.diagnostics...)
+	})
+	return p, snapshot.SortDiagnostics(diagnostics)
+}
+
+// inspectChains returns the route configurations that only clear-text chains use, and whether there is an AuthService.
+func inspectChains(listeners []*ir.Listener) (clearText map[string]bool, authService bool) {
+	clearText = map[string]bool{}
+	for _, secure := range []bool{false, true} {
+		for _, l := range listeners {
+			for _, c := range l.Chains {
+				if c.HTTP == nil || secure != (c.TLS != nil) {
+					continue
+				}
+				if secure {
+					delete(clearText, c.HTTP.RouteConfig)
+				} else {
+					clearText[c.HTTP.RouteConfig] = true
+				}
+				authService = authService || slices.ContainsFunc(c.HTTP.Filters, func(f *ir.Filter) bool { return f.Name == ir.FilterExtAuthz })
+			}
+		}
+	}
+	return clearText, authService
+}
+
+// asksForCredentials reports whether the route authenticates a clear-text request and then redirects it to HTTPS.
+func (x redirects) asksForCredentials(r *ir.Route) bool {
+	if r.Forward != nil || r.Own {
+		return false
+	}
+	toHTTPS, _ := redirectTarget(r)
+	return toHTTPS && (x.clearText || slices.ContainsFunc(r.Match.Headers, matchesClearText)) &&
+		(x.authService || slices.ContainsFunc(r.Features, isAuthentication))
+}
+
+func (x redirects) exempt(last map[*ir.Route]*ir.Route) redirects {
+	x.derived = map[*ir.Route]*ir.Route{}
+	x.routes = ir.Replace(x.routes, func(r *ir.Route) *ir.Route {
+		if !x.asksForCredentials(r) {
+			return r
+		}
+		if _, keepsPath := redirectTarget(r); keepsPath {
+			x.derived[r] = cmp.Or(last[r], withoutAuthentication(r))
+			return x.derived[r]
+		}
+		if i := slices.IndexFunc(r.Features, isAuthentication); i >= 0 && len(r.Origins) > 0 {
+			x.diagnostics = append(x.diagnostics, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeClearTextLogin, Object: r.Origins[0], Help: codeClearTextLogin.Cure,
+				Message: "the redirect to HTTPS changes the path, so clear-text requests must first pass " + r.Features[i].String()})
+		}
+		return r
+	})
+	return x
+}
+
+// redirectTarget describes a redirect action, or a fixed response with a Location header.
+func redirectTarget(r *ir.Route) (toHTTPS, keepsPath bool) {
+	if to := r.Redirect; to != nil {
+		return to.HTTPS || to.Scheme == "https", to.Path == "" && to.PrefixRewrite == nil && to.RegexRewrite == nil
+	}
+	if r.Direct == nil || r.Direct.Status/100 != 3 {
+		return false, false
+	}
+	for _, h := range r.ResponseHeaders.Add {
+		if rest, ok := strings.CutPrefix(h.Value, "https://"); ok && strings.EqualFold(h.Name, "location") {
+			host, ok := strings.CutSuffix(rest, "%REQ(:path)%")
+			return true, ok && !strings.ContainsAny(host, "/?") && r.Direct.Body == ""
+		}
+	}
+	return false, false
+}
+
+func matchesClearText(m ir.ValueMatch) bool {
+	return strings.EqualFold(m.Name, "x-forwarded-proto") && m.Kind == ir.ValueExact && (m.Invert && m.Value == "https" || !m.Invert && m.Value == "http")
+}
+
+func isAuthentication(f *ir.Feature) bool { return f.Traits().Guard == ir.GuardAuthentication }
+
+// withoutAuthentication keeps the features that run before authentication. The later ones expect an authenticated client: anonymous
+// requests must not use up a rate limit, for example.
+func withoutAuthentication(r *ir.Route) *ir.Route {
+	out := *r
+	out.Features = ir.Replace(r.Features, func(f *ir.Feature) *ir.Feature {
+		perAddress := f.LocalRateLimit != nil && f.LocalRateLimit.PerClientAddress && f.LocalRateLimit.PerHeader == ""
+		afterAuth := f.LocalRateLimit != nil && !perAddress || f.Custom != nil && f.Custom.Position != ir.BeforeAuth
+		if afterAuth || isAuthentication(f) {
+			return nil
+		}
+		return f
+	})
+	out.Filters = ir.RouteFilters{}
+	maps.Copy(out.Filters, r.Filters)
+	delete(out.Filters, ir.FilterRateLimit)
+	out.Filters[ir.FilterExtAuthz] = &ir.ExtAuthzRoute{Disabled: true}
+	return &out
+}
