@@ -33,8 +33,9 @@ func translateAPIKey(b *featureBuilder, c *ir.APIKey) {
 
 	data, owners := b.secretData(c.Keys), map[string]string{}
 	var problems []string
-	for _, client := range sortedKeys(data) {
-		key := strings.TrimSpace(string(data[client]))
+	for _, name := range sortedKeys(data) {
+		client, _, _ := strings.Cut(name, ":") // see credentials.APIKeys
+		key := strings.TrimSpace(string(data[name]))
 		if key == "" || !utf8.ValidString(key) {
 			problems = append(problems, fmt.Sprintf("the key of client %q must be text that is not empty", client))
 			continue

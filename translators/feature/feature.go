@@ -2,6 +2,7 @@
 package feature
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
 	"errors"
@@ -93,12 +94,14 @@ func ReadSecret(ref ir.SecretRef, v *snapshot.View) (*ir.Secret, error) {
 	if s.Type != "" && s.Type != "Opaque" {
 		return nil, fmt.Errorf("the Secret %s has type %s, but must be Opaque", name, s.Type)
 	}
-	data := s.Data
-	if ref.Key != "" {
-		if len(data[ref.Key]) == 0 {
-			return nil, fmt.Errorf("the Secret %s has no key %q", name, ref.Key)
+	if ref.Key != "" && len(s.Data[ref.Key]) == 0 {
+		return nil, fmt.Errorf("the Secret %s has no key %q", name, ref.Key)
+	}
+	data := map[string][]byte{}
+	for key, value := range s.Data {
+		if ref.Key == "" || key == ref.Key {
+			data[key] = bytes.TrimPrefix(value, []byte("\ufeff")) // Windows editors add a byte order mark
 		}
-		data = map[string][]byte{ref.Key: data[ref.Key]}
 	}
 	return &ir.Secret{Name: ref.ID(), Data: data, Origins: []ir.Origin{o.Ref}}, nil
 }

@@ -188,7 +188,7 @@ func TestParseAPIKeys(t *testing.T) {
 		{"# comment\r\n a : secret1 \r\n\nb:x:y", "map[a:secret1 b:x:y]", false},
 		{"a:secret1\nsecret2", "map[a:secret1]", true},
 		{"a:\n:secret1", "map[]", true},
-		{"a:secret1\na:secret2", "map[a:secret1]", true},
+		{"a:secret1\na:secret2", "map[a:secret1 a:2:secret2]", false},
 		{"a:secret1\nb:secret1", "map[a:secret1]", true},
 		{"a\x00b:secret1", "map[]", true},
 		{"# a:secret1", "map[]", true},

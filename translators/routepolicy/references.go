@@ -3,7 +3,6 @@ package routepolicy
 import (
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -11,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/credentials"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -26,7 +26,7 @@ func (t *translation) secret(path string, from v1alpha1.SecretRef, key string) i
 	if err == nil && key == v1alpha1.KeyAPIKeys {
 		s.Data, err = parseAPIKeys(string(s.Data[key]))
 		if err != nil && len(s.Data) > 0 {
-			t.report(snapshot.Warning, codeUnresolved, path, err.Error()+"; only the valid lines apply", help)
+			t.report(snapshot.Warning, codeUnresolved, path, err.Error(), help)
 			err = nil
 		}
 	}
@@ -42,29 +42,12 @@ func (t *translation) addSecret(path string, s *ir.Secret, err error, help strin
 	t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
-// parseAPIKeys returns the keys of the valid lines, which have the form "client:key". The error describes the other lines without
-// quoting them.
+// parseAPIKeys returns the keys of the valid lines. The error describes the other lines without quoting them.
 func parseAPIKeys(text string) (map[string][]byte, error) {
-	keys, used := map[string][]byte{}, map[string]bool{}
-	var problems []string
-	for i, line := range strings.Split(text, "\n") {
-		if line = strings.TrimSpace(line); line == "" || line[0] == '#' {
-			continue
-		}
-		client, key, _ := strings.Cut(line, ":")
-		client, key = strings.TrimSpace(client), strings.TrimSpace(key)
-		switch {
-		case client == "" || key == "" || emissary.CheckHeaderText(line) != nil:
-			problems = append(problems, fmt.Sprintf(`line %d of the API keys does not have the form "client:key"`, i+1))
-		case keys[client] != nil || used[key]:
-			problems = append(problems, fmt.Sprintf("line %d of the API keys repeats a client or a key", i+1))
-		default:
-			keys[client], used[key] = []byte(key), true
-		}
-	}
+	keys, problems := credentials.APIKeys([]byte(text))
 	switch {
 	case len(problems) > 0:
-		return keys, errors.New(allowlist.Summary(problems))
+		return keys, errors.New("API keys: " + allowlist.Summary(problems))
 	case len(keys) == 0:
 		return nil, errors.New("the list of API keys is empty")
 	}

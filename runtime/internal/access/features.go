@@ -161,6 +161,7 @@ func limitsAtLeast(now, was *ir.LocalRateLimit) bool {
 func newCredentials(base, next *ir.Program) (names []string) {
 	lines := func(s *ir.Secret) (all []string) {
 		for key, value := range s.Data {
+			key, _, _ = strings.Cut(key, ":") // further API keys of a client have a suffix
 			for _, line := range strings.Fields(string(value)) {
 				all = append(all, key+" "+line)
 			}
