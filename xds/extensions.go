@@ -14,11 +14,13 @@ import (
 //  2. The routes.
 //  3. The filter with only its new entries.
 
-// mergedExtension is an extension configuration that keeps its old entries for outdated routes.
-type mergedExtension struct {
-	// published is the version that was merged into resource.
-	published string
-	resource  *ir.Resource
+// extensionUpdate is an unfinished change of an extension configuration.
+type extensionUpdate struct {
+	// from is the version that the client uses, and to the published one.
+	from, to string
+	// merged and added are the results of Options.MergeExtension.
+	merged *ir.Resource
+	added  []string
 }
 
 // desired returns the resource that the client should hold unless it rejects it.
@@ -27,17 +29,22 @@ func (st *stream) desired(sub *subscription, name string) *ir.Resource {
 	if sub.typeURL != ir.TypeExtension || st.server.merge == nil {
 		return want
 	}
+	// Without any version, the listener is still warming and there is nothing to order.
 	have := sub.applied(name)
-	if want == nil || have == nil || have.Value == nil || have.Version == want.Version || !st.outdatedRoutesUse(name) {
-		delete(sub.merged, name)
+	if want == nil || have == nil || have.Version == want.Version {
+		delete(sub.updates, name)
 		return want
 	}
-	m, cached := sub.merged[name]
-	if !cached || m.published != want.Version {
-		m = mergedExtension{want.Version, st.server.merge(have, want)}
-		sub.merged[name] = m
+	u := sub.updates[name]
+	if u == nil || u.from != have.Version || u.to != want.Version {
+		u = &extensionUpdate{from: have.Version, to: want.Version}
+		u.merged, u.added = st.server.merge(have, want)
+		sub.updates[name] = u
 	}
-	return m.resource
+	if u.merged != want && st.outdatedRoutesUse(name) {
+		return u.merged
+	}
+	return want
 }
 
 // applied returns the version of a resource that the client is known to use, or nil.
@@ -48,51 +55,88 @@ func (s *subscription) applied(name string) *ir.Resource {
 	return s.sent[name] // accepted on an earlier stream
 }
 
-// outdatedRoutesUse reports whether the client may use an outdated route configuration that refers to the name.
-func (st *stream) outdatedRoutesUse(name string) bool {
-	routes := st.subs[ir.TypeRouteConfig]
-	if routes == nil {
-		return false
-	}
-	held, names := outdated{}, map[string]struct{}{name: {}}
-	st.collectOutdated(held, routes)
-	for r, state := range held {
-		if !state.expiring && (r.Value == nil || refersToAny(r.Value, names)) {
-			return true
-		}
-	}
-	return false
+// extensionUse records which extension configurations the client's outdated routes refer to.
+type extensionUse struct {
+	// byRoutes keeps the search result for each outdated route configuration.
+	byRoutes map[*ir.Resource]map[string]struct{}
+	// names is their union, or nil if it must be computed again. unknown is set if the content of one is not known.
+	names   map[string]struct{}
+	unknown bool
 }
 
-// pruneExtensions sends the published version of each merged extension configuration whose old entries are no longer used.
-func (st *stream) pruneExtensions(now time.Time) error {
+// outdatedRoutesUse reports whether the client may use an outdated route configuration that refers to the extension configuration.
+func (st *stream) outdatedRoutesUse(name string) bool {
+	if st.extensionUse.names == nil {
+		st.extensionUse = st.findExtensionUse()
+	}
+	_, used := st.extensionUse.names[name]
+	return used || st.extensionUse.unknown
+}
+
+func (st *stream) findExtensionUse() extensionUse {
+	use := extensionUse{byRoutes: map[*ir.Resource]map[string]struct{}{}, names: map[string]struct{}{}}
+	held, isExtension := outdated{}, among(st.subs[ir.TypeExtension].sent)
+	if routes := st.subs[ir.TypeRouteConfig]; routes != nil {
+		st.collectOutdated(held, routes)
+	}
+	for r, state := range held {
+		if state.expiring {
+			continue
+		}
+		names := st.extensionUse.byRoutes[r]
+		if names == nil {
+			names = map[string]struct{}{}
+			refers(r.Value, func(text []byte) bool {
+				if isExtension(text) {
+					names[string(text)] = struct{}{}
+				}
+				return false
+			})
+		}
+		use.byRoutes[r], use.unknown = names, use.unknown || r.Value == nil
+		maps.Copy(use.names, names)
+	}
+	return use
+}
+
+// continueExtensionUpdates sends the next step of each unfinished update, if it is due.
+func (st *stream) continueExtensionUpdates(now time.Time) error {
 	sub := st.subs[ir.TypeExtension]
-	if sub == nil || len(sub.merged) == 0 {
+	if sub == nil || len(sub.updates) == 0 {
+		st.extensionUse = extensionUse{}
 		return nil
 	}
-	for name := range sub.merged {
+	for name := range sub.updates {
 		sub.touch(name, false)
 	}
 	return st.send(sub, now)
 }
 
-// updatePendingExtensions lists the extension configurations that routes must wait for: unsent, unanswered or NACKed.
-func (st *stream) updatePendingExtensions() {
-	sub := st.subs[ir.TypeExtension]
-	if sub == nil {
-		return
+// updatePendingEntries lists the filter entries that routes must wait for, because the client has not ACKed them.
+func (st *stream) updatePendingEntries() {
+	pending := map[string]struct{}{}
+	if sub := st.subs[ir.TypeExtension]; sub != nil {
+		for name, u := range sub.updates {
+			if !sub.outstanding(name) {
+				continue // the wait for the ACK has timed out
+			}
+			for _, entry := range u.added {
+				pending[entry] = struct{}{}
+			}
+		}
 	}
-	pending := maps.Clone(sub.dirty)
-	for name := range sub.flying {
-		pending[name] = struct{}{}
-	}
-	for name := range sub.refused {
-		pending[name] = struct{}{}
-	}
-	if !maps.Equal(pending, st.pendingExtensions) {
-		st.pendingExtensions = pending
+	if !maps.Equal(pending, st.pendingEntries) {
+		st.pendingEntries = pending
 		st.warmth++
 	}
+}
+
+// outstanding reports whether a resource is unsent, awaits its ACK, or was NACKed.
+func (s *subscription) outstanding(name string) bool {
+	_, unsent := s.dirty[name]
+	_, unanswered := s.flying[name]
+	_, rejected := s.refused[name]
+	return unsent || unanswered || rejected
 }
 
 // rejectsExtension reports whether the client has NACKed the current version of an extension configuration.

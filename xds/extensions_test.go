@@ -18,12 +18,18 @@ func slot(name, entries string, refers ...string) *ir.Resource {
 	return res(ir.TypeExtension, name, entries, refers...)
 }
 
-func mergeLetters(old, new *ir.Resource) *ir.Resource {
+// mergeLetters names an entry "FILTER/LETTER".
+func mergeLetters(old, new *ir.Resource) (merged *ir.Resource, added []string) {
+	for letter := range strings.SplitSeq(new.Version, "") {
+		if !strings.Contains(old.Version, letter) {
+			added = append(added, new.Name+"/"+letter)
+		}
+	}
 	letters := slices.Compact(slices.Sorted(strings.SplitSeq(old.Version+new.Version, "")))
 	if entries := strings.Join(letters, ""); entries != new.Version {
-		return slot(new.Name, entries)
+		return slot(new.Name, entries), added
 	}
-	return new
+	return new, added
 }
 
 // driveSlots returns a client with the filters "jwt" and "limit", which the route configurations r1 and r2 use.
@@ -56,28 +62,31 @@ func (c *driven) receives(want ...string) []*reply {
 }
 
 func TestExtensionUpdateOrder(t *testing.T) {
-	routes := res(ir.TypeRouteConfig, "r1", "2", "jwt")
+	routes := res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/b")
 	for name, tt := range map[string]struct {
 		changes []*ir.Resource
 		want    []string
 	}{
-		"added entry":             {[]*ir.Resource{slot("jwt", "ab"), routes}, []string{"jwt@ab", "r1@2"}},
-		"removed entry":           {[]*ir.Resource{slot("jwt", ""), routes}, []string{"r1@2", "jwt@"}},
-		"replaced entry":          {[]*ir.Resource{slot("jwt", "b"), routes}, []string{"jwt@ab", "r1@2", "jwt@b"}},
-		"only the filter":         {[]*ir.Resource{slot("jwt", "b")}, []string{"jwt@b"}},
-		"only the routes":         {[]*ir.Resource{routes}, []string{"r1@2"}},
-		"routes leave the filter": {[]*ir.Resource{slot("jwt", ""), res(ir.TypeRouteConfig, "r1", "2")}, []string{"r1@2", "jwt@"}},
+		"added entry":                  {[]*ir.Resource{slot("jwt", "ab"), routes}, []string{"jwt@ab", "r1@2"}},
+		"removed entry":                {[]*ir.Resource{slot("jwt", ""), routes}, []string{"r1@2", "jwt@"}},
+		"replaced entry":               {[]*ir.Resource{slot("jwt", "b"), routes}, []string{"jwt@ab", "r1@2", "jwt@b"}},
+		"routes without the new entry": {[]*ir.Resource{slot("jwt", "ab"), res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/a")}, []string{"jwt@ab,r1@2"}},
+		"only the filter":              {[]*ir.Resource{slot("jwt", "b")}, []string{"jwt@b"}},
+		"only the routes":              {[]*ir.Resource{routes}, []string{"r1@2"}},
+		"routes leave the filter":      {[]*ir.Resource{slot("jwt", ""), res(ir.TypeRouteConfig, "r1", "2")}, []string{"r1@2", "jwt@"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			both(t, func(t *testing.T, delta bool) {
 				s, c, set := driveSlots(t, delta)
 				n := s.Publish(with(set, tt.changes...))
 				for _, step := range tt.want {
-					r := c.receives(step)[0]
+					responses := c.receives(strings.Split(step, ",")...)
 					if done, _, _ := s.acknowledged.at(n); done {
 						t.Errorf("the publication counts as acknowledged before %s", step)
 					}
-					c.ack(r)
+					for _, r := range responses {
+						c.ack(r)
+					}
 				}
 				c.receives()
 				settled(t, s, n)
@@ -89,7 +98,7 @@ func TestExtensionUpdateOrder(t *testing.T) {
 func TestRejectedExtensionHoldsOnlyItsRoutes(t *testing.T) {
 	both(t, func(t *testing.T, delta bool) {
 		s, c, set := driveSlots(t, delta)
-		set = with(set, slot("jwt", "x"), slot("limit", "ab"), res(ir.TypeRouteConfig, "r1", "2", "jwt"), res(ir.TypeRouteConfig, "r2", "2", "limit"))
+		set = with(set, slot("jwt", "x"), slot("limit", "ab"), res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/x"), res(ir.TypeRouteConfig, "r2", "2", "limit", "limit/b"))
 		n := s.Publish(set)
 		c.answer(c.receives("jwt@ax limit@ab")[0], "invalid")
 		separate := c.receives("jwt@ax", "limit@ab")
@@ -103,8 +112,8 @@ func TestRejectedExtensionHoldsOnlyItsRoutes(t *testing.T) {
 		}
 
 		// The rejected entry is not merged into the next version.
-		n = s.Publish(with(set, slot("jwt", "b")))
-		for _, step := range []string{"jwt@ab", "r1@2", "jwt@b"} {
+		n = s.Publish(with(set, slot("jwt", "b"), res(ir.TypeRouteConfig, "r1", "3", "jwt", "jwt/b")))
+		for _, step := range []string{"jwt@ab", "r1@3", "jwt@b"} {
 			c.ack(c.receives(step)[0])
 		}
 		settled(t, s, n)
@@ -114,7 +123,7 @@ func TestRejectedExtensionHoldsOnlyItsRoutes(t *testing.T) {
 func TestRejectedRoutesKeepTheirExtensionEntries(t *testing.T) {
 	both(t, func(t *testing.T, delta bool) {
 		s, c, set := driveSlots(t, delta)
-		set = with(set, slot("jwt", "b"), res(ir.TypeRouteConfig, "r1", "2", "jwt"))
+		set = with(set, slot("jwt", "b"), res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/b"))
 		s.Publish(set)
 		c.ack(c.receives("jwt@ab")[0])
 		c.answer(c.receives("r1@2")[0], "invalid")
@@ -128,7 +137,7 @@ func TestRejectedRoutesKeepTheirExtensionEntries(t *testing.T) {
 func TestRoutesWaitForTheClusterOfTheirExtension(t *testing.T) {
 	both(t, func(t *testing.T, delta bool) {
 		s, c, set := driveSlots(t, delta)
-		set = with(set, slow(t, "keys"), slot("jwt", "ab", "keys"), res(ir.TypeRouteConfig, "r1", "2", "jwt"), res(ir.TypeRouteConfig, "r2", "2", "limit"))
+		set = with(set, slow(t, "keys"), slot("jwt", "ab", "keys"), res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/b"), res(ir.TypeRouteConfig, "r2", "2", "limit"))
 		s.Publish(set)
 		c.pass(0)
 		sent := c.sends(ir.TypeCluster, ir.TypeRouteConfig)
@@ -144,7 +153,7 @@ func TestRoutesWaitForTheClusterOfTheirExtension(t *testing.T) {
 
 func TestReconnectingClientGetsExtensionsBeforeRoutes(t *testing.T) {
 	s := newServer(Options{MergeExtension: mergeLetters})
-	s.Publish(world(slot("jwt", "ab"), slot("limit", "a"), res(ir.TypeRouteConfig, "r1", "2", "jwt")))
+	s.Publish(world(slot("jwt", "ab"), slot("limit", "a"), res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/b")))
 	c := connect(t, serve(t, s), true)
 	c.resume(ir.TypeCluster, map[string]string{"old": "1"})
 	c.resume(ir.TypeRouteConfig, map[string]string{"r1": "1"}, "r1")

@@ -50,6 +50,9 @@ func (st *stream) recordAccepted(sub *subscription, resources []*ir.Resource) {
 		if sub.typeURL != ir.TypeCluster && sub.typeURL != ir.TypeEndpoint && sub.wants(r.Name) {
 			sub.acked[r.Name] = r
 		}
+		if sub.updates[r.Name] != nil {
+			sub.touch(r.Name, false) // the update has another step, or is finished
+		}
 		switch f, adapted := sub.fitted[r.Name]; {
 		case st.restrictions.noSecrets: // an unauthenticated client does not choose the fallback of others
 		case sub.refused[r.Name].fallback == r:

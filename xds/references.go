@@ -49,7 +49,7 @@ func (st *stream) collectOutdated(held outdated, sub *subscription) {
 	for name := range sub.refused {
 		list = sub.versions(list, name)
 	}
-	for name := range sub.merged {
+	for name := range sub.updates {
 		list = sub.versions(list, name)
 	}
 	for name := range sub.departing {

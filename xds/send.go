@@ -69,8 +69,11 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 		st.wakeAt(until)
 		return nil
 	}
-	if sub.typeURL == ir.TypeRouteConfig {
-		st.updatePendingExtensions()
+	switch sub.typeURL {
+	case ir.TypeRouteConfig:
+		st.updatePendingEntries()
+	case ir.TypeExtension:
+		st.extensionUse.names = nil
 	}
 	var changed, replaced []*ir.Resource
 	var removed, looked []string

@@ -52,9 +52,10 @@ type Options struct {
 	// function of the resource, which keeps its name and has a version of its own where it is another. It is nil for an Envoy that takes
 	// them as they are. Fit may be nil, which is that for all.
 	Fit func(version string) func(*ir.Resource) (fit *ir.Resource, lacks string)
-	// MergeExtension, if set, returns an extension configuration that serves the routes written for either version. It must be a
-	// pure function that keeps the name, and returns one of its arguments if that has the same content.
-	MergeExtension func(old, new *ir.Resource) *ir.Resource
+	// MergeExtension, if set, returns an extension configuration that serves the routes written for either version, and the names
+	// by which routes select the entries that old lacks. It must be a pure function, and return an argument that has the merged
+	// content. old has no Value if the client got it from another server.
+	MergeExtension func(old, new *ir.Resource) (merged *ir.Resource, added []string)
 }
 
 // move is one endpoint set as PublishEndpoints left it, nil for removed, and its number.
@@ -76,7 +77,7 @@ type Server struct {
 	onStatus func()
 	warm     Warm
 	fit      func(string) func(*ir.Resource) (*ir.Resource, string)
-	merge    func(old, new *ir.Resource) *ir.Resource
+	merge    func(old, new *ir.Resource) (*ir.Resource, []string)
 	books    books
 
 	mu    sync.RWMutex

@@ -27,8 +27,8 @@ var (
 	inheritedFromConfig = []protowire.Number{16, 17}
 )
 
-// splice returns the wanted route configuration without the changes that need a cold cluster or a pending filter. A route with such
-// a reference keeps its old version, and a new virtual host with one is omitted. If that could route a request as neither version
+// splice returns the wanted route configuration without the changes that need a cold cluster or a pending filter entry. A route with
+// such a reference keeps its old version, and a new virtual host with one is omitted. If that could route a request as neither version
 // does, the whole virtual host or route configuration keeps its old version.
 func splice(have, want *ir.Resource, cold, pending func([]byte) bool) *ir.Resource {
 	if !sameFields(have.Value, want.Value, inheritedFromConfig...) {

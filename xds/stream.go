@@ -45,11 +45,12 @@ type stream struct {
 	resumed   bool
 	// nextRemoval is the time before which no departure needs attention.
 	nextRemoval time.Time
-	// coldNames are the clusters and pendingExtensions the ECDS filters that routes must wait for. warmth counts the changes of
+	// coldNames are the clusters and pendingEntries the ECDS filter entries that routes must wait for. warmth counts the changes of
 	// both, and unsure means that coldNames may be outdated.
-	coldNames, pendingExtensions map[string]struct{}
-	warmth                       uint64
-	unsure                       bool
+	coldNames, pendingEntries map[string]struct{}
+	warmth                    uint64
+	unsure                    bool
+	extensionUse              extensionUse
 	// rewarmed are endpoint sets of clusters that were sent before the client asked for any endpoints on this stream.
 	rewarmed map[string]struct{}
 	settled  uint64

@@ -45,8 +45,8 @@ type subscription struct {
 	refused map[string]refusal
 	// initial holds the names that were sent but of which the client has accepted no version.
 	initial map[string]struct{}
-	// merged holds the extension configurations that keep old entries for outdated routes.
-	merged map[string]mergedExtension
+	// updates holds the unfinished changes of extension configurations.
+	updates map[string]*extensionUpdate
 	// separately limits responses to one resource.
 	separately bool
 	// fitted is what an older client is served, by name; lacking lists what it does without, nil for unknown.
@@ -85,7 +85,7 @@ func newSubscription(typeURL string) *subscription {
 		names:   map[string]struct{}{}, sent: map[string]*ir.Resource{}, dirty: map[string]struct{}{}, forced: map[string]struct{}{},
 		flying: map[string]uint64{}, held: map[string]hold{}, departing: map[string]*departure{}, order: map[string]uint64{},
 		acked: map[string]*ir.Resource{}, refused: map[string]refusal{}, initial: map[string]struct{}{},
-		merged: map[string]mergedExtension{},
+		updates: map[string]*extensionUpdate{},
 	}
 }
 
@@ -142,7 +142,7 @@ func (s *subscription) drop(name string) {
 	delete(s.acked, name)
 	delete(s.refused, name)
 	delete(s.initial, name)
-	delete(s.merged, name)
+	delete(s.updates, name)
 	s.unfit(name)
 	delete(s.held, name)
 	delete(s.order, name)

@@ -117,7 +117,7 @@ type hold struct {
 }
 
 // form returns the form in which the client can take a resource now: want itself, or a route configuration in which what needs
-// cold clusters or pending extension configurations is as the client has it. nil means: not now; st.alarm says when to look again.
+// cold clusters or pending filter entries is as the client has it. nil means: not now; st.alarm says when to look again.
 func (st *stream) form(sub *subscription, want, have *ir.Resource, now time.Time) *ir.Resource {
 	if slices.Contains(before, sub.typeURL) {
 		return want
@@ -128,7 +128,7 @@ func (st *stream) form(sub *subscription, want, have *ir.Resource, now time.Time
 	cold := st.cold()
 	var pending map[string]struct{}
 	if sub.typeURL == ir.TypeRouteConfig {
-		pending = st.pendingExtensions
+		pending = st.pendingEntries
 	}
 	h, held := sub.held[want.Name]
 	if len(cold)+len(pending) == 0 {

@@ -47,6 +47,7 @@ const (
 
 // extensionTypes are the filters that a unit of kind extension may hold: Envoy wants them named beforehand.
 var extensionTypes = []string{
+	"envoy.extensions.common.matching.v3.ExtensionWithMatcher",
 	"envoy.extensions.filters.http.api_key_auth.v3.ApiKeyAuth",
 	"envoy.extensions.filters.http.basic_auth.v3.BasicAuth",
 	"envoy.extensions.filters.http.buffer.v3.Buffer",
