@@ -1,7 +1,9 @@
 package gateway
 
 import (
+	"cmp"
 	"context"
+	"iter"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -34,42 +36,69 @@ func (g *Gateway) agree(ctx context.Context) {
 	}
 }
 
-// blame returns the objects whose edits Envoy does not take. A route configuration holds the routes of many, and Envoy names
-// none: those count that are not as they were when it last agreed.
+// blame returns the objects whose edits Envoy rejected. A route configuration or filter slot holds the settings of many objects, and
+// Envoy names none, so it selects those that changed since Envoy last accepted everything.
 func (g *Gateway) blame(n *xds.NACK) []ir.Origin {
-	if n.Type != ir.TypeRouteConfig {
-		return n.Origins
-	}
 	g.mu.Lock()
 	a := g.agreement
 	g.mu.Unlock()
 	if a.published == nil {
 		return n.Origins
 	}
-	taken := map[*ir.Route]bool{}
-	if a.agreed != nil {
-		for r := range routes(a.agreed, n.Names) {
-			taken[r] = true
-		}
+	var changed []ir.Origin
+	switch n.Type {
+	case ir.TypeRouteConfig:
+		changed = changedRoutes(cmp.Or(a.agreed, &ir.Program{}), a.published, n.Names)
+	case ir.TypeExtension:
+		guards := changedGuards(cmp.Or(a.agreed, &ir.Program{}), a.published)
+		changed = slices.DeleteFunc(slices.Clone(n.Origins), func(o ir.Origin) bool { return !guards[o] })
 	}
-	var out []ir.Origin
-	for r := range routes(a.published, n.Names) {
-		if !taken[r] {
-			out = append(out, r.Origins...)
-		}
-	}
-	if len(out) == 0 {
+	if len(changed) == 0 {
 		return n.Origins
 	}
-	slices.SortFunc(out, ir.Origin.Compare)
-	return slices.Compact(out)
+	slices.SortFunc(changed, ir.Origin.Compare)
+	return slices.Compact(changed)
 }
 
-// routes yields the routes of the named route configurations.
-func routes(p *ir.Program, names []string) func(yield func(*ir.Route) bool) {
+// changedRoutes returns the origins of the new and changed routes in the named route configurations.
+func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
+	named := func(c *ir.RouteConfig) bool { return slices.Contains(names, c.Name) }
+	accepted := map[*ir.Route]bool{}
+	for r := range routes(old, named) {
+		accepted[r] = true
+	}
+	for r := range routes(new, named) {
+		if !accepted[r] {
+			origins = append(origins, r.Origins...)
+		}
+	}
+	return origins
+}
+
+// changedGuards returns the origins of the new and changed route features.
+func changedGuards(old, new *ir.Program) map[ir.Origin]bool {
+	all := func(*ir.RouteConfig) bool { return true }
+	accepted, origins := map[*ir.Feature]bool{}, map[ir.Origin]bool{}
+	for r := range routes(old, all) {
+		for _, f := range r.Features {
+			accepted[f] = true
+		}
+	}
+	for r := range routes(new, all) {
+		for _, f := range r.Features {
+			for _, o := range f.Origins {
+				origins[o] = origins[o] || !accepted[f]
+			}
+		}
+	}
+	return origins
+}
+
+// routes yields the routes of the selected route configurations.
+func routes(p *ir.Program, selected func(*ir.RouteConfig) bool) iter.Seq[*ir.Route] {
 	return func(yield func(*ir.Route) bool) {
 		for _, rc := range p.RouteConfigs {
-			if !slices.Contains(names, rc.Name) {
+			if !selected(rc) {
 				continue
 			}
 			for _, v := range rc.VirtualHosts {

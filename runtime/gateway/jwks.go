@@ -16,7 +16,8 @@ import (
 )
 
 var codeJWKS = snapshot.Notice.Code("CH-RUN-020", "Envoy cannot fetch a JWKS",
-	"The remote key set of a JWT guard is unreachable or invalid, so requests to the guarded routes get 401. Envoy tries again on each request.",
+	"The remote key set of a JWT guard is unreachable or invalid. Envoy keeps trying, and uses the keys that it fetched earlier. "+
+		"Without any, as after a restart or an edit of the tenant's JWT guards, requests to the guarded routes get 401.",
 	"Check the URL, the server's certificate, and that Envoy can connect to the server.")
 
 // jwksInterval is the time between two reads of Envoy's counters.
@@ -54,7 +55,7 @@ func (g *Gateway) watchJWKS(ctx context.Context) error {
 		for f, prefix := range guards {
 			for _, ref := range f.Origins {
 				if o := result.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil && states[prefix].failing {
-					found = append(found, o.About(snapshot.Warning, codeJWKS, f.At, "Envoy cannot fetch the JWKS, so requests with a "+f.String()+" get 401", codeJWKS.Cure))
+					found = append(found, o.About(snapshot.Warning, codeJWKS, f.At, "Envoy cannot fetch the JWKS, so requests with a "+f.String()+" get 401 unless it has earlier keys", codeJWKS.Cure))
 				}
 			}
 		}

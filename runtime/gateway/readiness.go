@@ -50,12 +50,13 @@ func (g *Gateway) awaitingEnvoy(ctx context.Context) string {
 	return ""
 }
 
-// blocksReadiness reports whether a NACK leaves Envoy without more than some tenants' listeners or clusters.
+// blocksReadiness reports whether a NACK leaves Envoy without more than some tenants' listeners, clusters or guards.
 func (g *Gateway) blocksReadiness(n xds.NACK) bool {
 	if n.Fallback {
 		return false
 	}
-	if n.Type != ir.TypeListener && n.Type != ir.TypeCluster || len(n.Names) >= len(g.server.Served()[n.Type]) {
+	separable := n.Type == ir.TypeListener || n.Type == ir.TypeCluster || n.Type == ir.TypeExtension
+	if !separable || len(n.Names) >= len(g.server.Served()[n.Type]) {
 		return true
 	}
 	platform := append(g.settings.PlatformNamespaces(), "")

@@ -1,0 +1,24 @@
+package gateway
+
+import (
+	"slices"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/xds"
+)
+
+func TestRejectedSlotIsBlamedOnTheEditedPolicy(t *testing.T) {
+	policy := func(namespace string) []ir.Origin {
+		return []ir.Origin{{Kind: "RoutePolicy", Namespace: namespace, Name: "guard"}}
+	}
+	program := func(features ...*ir.Feature) *ir.Program {
+		return &ir.Program{RouteConfigs: []*ir.RouteConfig{{VirtualHosts: []*ir.VirtualHost{{Routes: []*ir.Route{{Features: features}}}}}}}
+	}
+	unchanged, g := &ir.Feature{Origins: policy("a")}, &Gateway{}
+	g.agreement.agreed = program(unchanged, &ir.Feature{Origins: policy("b")})
+	g.agreement.published = program(unchanged, &ir.Feature{Origins: policy("b")}, &ir.Feature{Origins: policy("in-another-slot")})
+	if got := g.blame(&xds.NACK{Type: ir.TypeExtension, Origins: slices.Concat(policy("a"), policy("b"))}); !slices.Equal(got, policy("b")) {
+		t.Errorf("blamed %v", got)
+	}
+}
