@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/internal/attach"
 	"github.com/chancery-gateway/chancery/translators/internal/confine"
+	"github.com/chancery-gateway/chancery/translators/internal/layout"
 	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/linker"
@@ -62,6 +63,7 @@ type Compiler struct {
 	statuses  statuses
 	linker    *linker.Linker
 	endpoints *endpointTable
+	layout    layout.Layout
 	emitter   *envoy.Emitter
 	extended  extended
 	// repeated is set between Refuse and the next compile.

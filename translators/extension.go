@@ -57,6 +57,12 @@ type GuardingExtension interface {
 	Closed(r *ir.Resource, parts map[string]string, text string) []snapshot.Diagnostic
 }
 
+// RouteConfigReader is an Extension whose Emit may read route configurations.
+type RouteConfigReader interface {
+	// ReadsRouteConfigs reports whether it does. The route configurations then have the virtual hosts of the IR.
+	ReadsRouteConfigs() bool
+}
+
 // Lowered is what became of the objects that no front end knows.
 type Lowered struct {
 	// Objects are core objects, sorted by Ref; Parent is the object that each comes from. They pass policies and front ends.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy"
+	"github.com/chancery-gateway/chancery/translators/internal/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/linker"
 )
@@ -91,8 +92,19 @@ func (c *Compiler) addEndpoints(x *compilation) {
 }
 
 func (c *Compiler) emit(x *compilation) {
-	x.output = c.emitter.Emit(x.Program)
-	x.Intermediate.Degraded = c.emitter.Degraded(x.Program)
+	// A Wasm module that guards a virtual host by its name would miss the hosts that the layout moves out of it.
+	if reader, ok := x.extension.(RouteConfigReader); ok && reader.ReadsRouteConfigs() {
+		c.layout = layout.Layout{}
+		x.output = c.emitter.Emit(x.Program)
+		x.Intermediate.Degraded = c.emitter.Degraded(x.Program)
+		return
+	}
+	arranged := c.layout.Apply(x.Program)
+	x.output = c.emitter.Emit(arranged)
+	d := c.emitter.Degraded(arranged)
+	d.Closed, d.Omitted = c.layout.SourceRoutes(x.Program, d.Closed), c.layout.SourceRoutes(x.Program, d.Omitted)
+	d.OmittedChains = c.layout.SourceChains(d.OmittedChains)
+	x.Intermediate.Degraded = d
 }
 
 func (c *Compiler) finish(x *compilation) {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -67,6 +68,11 @@ func (n *resources) units(p *ir.Program, set ir.ResourceSet, read reads) []memoU
 }
 
 func resourceKind(url string) string { return kindPrefixXDS + strings.TrimPrefix(url, typePrefix) }
+
+var _ translators.RouteConfigReader = (*run)(nil)
+
+// ReadsRouteConfigs implements translators.RouteConfigReader.
+func (r *run) ReadsRouteConfigs() bool { return r.reads[2].has(resourceKind(ir.TypeRouteConfig)) }
 
 // Emit implements translators.Extension.
 func (r *run) Emit(s *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []snapshot.Diagnostic) {

@@ -222,13 +222,12 @@ func (x *routing) source(ref snapshot.Ref) (source snapshot.Ref, ok bool) {
 
 // emitted returns a function that reports whether Envoy's route configuration still has a route, without an error status.
 func (x *routing) emitted(name string) func(*ir.Route) bool {
-	if !x.rewritten {
+	resource := ir.Find(x.result.Resources[ir.TypeRouteConfig], name)
+	if !x.rewritten || resource == nil { // An equal route configuration can be served in its place.
 		return func(*ir.Route) bool { return true }
 	}
 	config := &routev3.RouteConfiguration{}
-	if r := ir.Find(x.result.Resources[ir.TypeRouteConfig], name); r != nil {
-		_ = proto.Unmarshal(r.Value, config) // The back end has validated it.
-	}
+	_ = proto.Unmarshal(resource.Value, config) // The back end has validated it.
 	open := map[string]bool{}
 	for _, host := range config.VirtualHosts {
 		for _, r := range host.Routes {

@@ -1,0 +1,98 @@
+package layout
+
+import (
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// minSharing is the number of virtual hosts from which a route counts as shared. A route with a few host names does not.
+const minSharing = 16
+
+// sharingHosts are virtual hosts with exact names that have the same shared routes.
+type sharingHosts struct {
+	shared  []*ir.Route
+	hosts   []*ir.VirtualHost
+	members []*member
+	own     int
+}
+
+// join puts hosts with exact names into buckets if the linker has given them too many copies of the same routes, such as
+// HTTPRoutes without hostnames. It returns the buckets and the other virtual hosts.
+func (t *table) join(hosts []*ir.VirtualHost) (joined, others []*ir.VirtualHost) {
+	total := 0
+	for _, v := range hosts {
+		total += len(v.Routes)
+	}
+	if len(hosts) < minSharing || total <= maxWeight(0, 2*len(hosts)) {
+		return nil, hosts
+	}
+	uses := countUses(hosts)
+	var classes []*sharingHosts
+	byHash := map[uint64]*sharingHosts{}
+	for i, v := range hosts {
+		name := soleName(v.Domains)
+		if name == "" {
+			continue
+		}
+		m, hash := t.newMember(name, v.Domains), xxhash.New()
+		var shared []*ir.Route
+		own := 0
+		for j, r := range v.Routes {
+			if *uses[i][j] < minSharing {
+				m.own, own = append(m.own, placedRoute{position: len(shared), route: r}), own+weight(r)
+				continue
+			}
+			shared = append(shared, r)
+			_, _ = hash.WriteString(r.Name)
+			_, _ = hash.WriteString(r.Match.Path)
+		}
+		c := byHash[hash.Sum64()]
+		if c == nil {
+			c = &sharingHosts{shared: shared}
+			byHash[hash.Sum64()], classes = c, append(classes, c)
+		} else if c.hosts[0].HTTP3Port != v.HTTP3Port || !slices.EqualFunc(c.shared, shared, sameRoute) {
+			continue
+		}
+		c.hosts, c.members, c.own = append(c.hosts, v), append(c.members, m), c.own+own
+	}
+	replaced := map[*ir.VirtualHost]bool{}
+	for _, c := range classes {
+		shared := totalWeight(c.shared)
+		if c.own+shared*len(c.hosts) <= maxWeight(c.own+shared, len(c.hosts)) || slices.ContainsFunc(c.shared, hasRateLimit) {
+			continue
+		}
+		list, all := routeList{routes: c.shared}, &routeGroup{}
+		for i, r := range c.shared {
+			list.infos, all.positions = append(list.infos, t.inspect(r)), append(all.positions, i)
+		}
+		for i, m := range c.members {
+			m.shared, replaced[c.hosts[i]] = []*routeGroup{all}, true
+		}
+		joined = append(joined, t.buckets(c.hosts[0], list, c.members, c.own, shared)...)
+	}
+	return joined, slices.DeleteFunc(slices.Clone(hosts), func(v *ir.VirtualHost) bool { return replaced[v] })
+}
+
+// countUses returns, for each route of each virtual host, the number of routes with its key.
+func countUses(hosts []*ir.VirtualHost) [][]*int {
+	uses, byKey, byRoute := make([][]*int, len(hosts)), map[routeKey]*int{}, map[*ir.Route]*int{}
+	for i, v := range hosts {
+		uses[i] = make([]*int, len(v.Routes))
+		for j, r := range v.Routes {
+			count := byRoute[r]
+			if count == nil {
+				if count = byKey[keyOf(r)]; count == nil {
+					count = new(int)
+					byKey[keyOf(r)] = count
+				}
+				byRoute[r] = count
+			}
+			*count++
+			uses[i][j] = count
+		}
+	}
+	return uses
+}

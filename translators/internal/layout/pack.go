@@ -1,0 +1,158 @@
+package layout
+
+import (
+	"cmp"
+	"math/bits"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// routeList is the ordered routes that several hosts select from.
+type routeList struct {
+	routes []*ir.Route
+	infos  []*routeInfo
+}
+
+// member is one host name or wildcard that needs a virtual host, alone or together with others.
+type member struct {
+	name    string
+	domains []string
+	ports   portSet
+	// own routes are for this host only. Those of shared select their hosts themselves, so any host may have them.
+	own    []placedRoute
+	shared []*routeGroup
+}
+
+// placedRoute is a route that goes to a position of a routeList, before the shared route there.
+type placedRoute struct {
+	position int
+	route    *ir.Route
+	// stripped removes the route's condition on the host.
+	stripped bool
+}
+
+// weight is the size of a route, in ordinary routes. Exceptions for other hosts can make it long.
+func weight(r *ir.Route) int { return 1 + len(r.Match.Headers)/8 }
+
+func totalWeight(routes []*ir.Route) (sum int) {
+	for _, r := range routes {
+		sum += weight(r)
+	}
+	return sum
+}
+
+// maxWeight bounds the routes of all virtual hosts that are made from distinct routes of the given weight. It always allows for
+// the three probes and a default backend on each host.
+func maxWeight(distinct, hosts int) int { return 2*distinct + 4*hosts + 1024 }
+
+// pack returns a virtual host for each member if that stays within maxWeight, and otherwise as many as will. It returns false if
+// most routes are shared, because more virtual hosts would not make requests cheaper.
+func (l *Layout) pack(parent *ir.VirtualHost, list routeList, members []*member) ([]*ir.VirtualHost, bool) {
+	distinct := totalWeight(list.routes)
+	budget, hosts := maxWeight(distinct, len(members)), make([]*ir.VirtualHost, 0, len(members))
+	for i := 0; i < len(members) && budget >= 0; i++ {
+		hosts = append(hosts, l.virtualHost(parent, list, members[i:i+1]))
+		budget -= totalWeight(hosts[i].Routes)
+	}
+	if budget >= 0 {
+		return hosts, true
+	}
+	shared, uses := 0, map[*routeGroup]int{}
+	for _, m := range members {
+		for _, g := range m.shared {
+			if uses[g]++; uses[g] == 2 {
+				for _, at := range g.positions {
+					shared += weight(list.routes[at])
+				}
+			}
+		}
+	}
+	if 2*shared > distinct {
+		return nil, false
+	}
+	return l.buckets(parent, list, members, distinct-shared, shared), true
+}
+
+// buckets spreads the members over virtual hosts that each have about as many own routes as shared ones. That at most doubles both
+// the number of routes and the cost of trying the shared ones.
+func (l *Layout) buckets(parent *ir.VirtualHost, list routeList, members []*member, own, shared int) (hosts []*ir.VirtualHost) {
+	// With a hash and a power of two, few edits move other hosts.
+	count := uint64(1) << (bits.Len(uint(max(1, own/max(1, shared)))) - 1)
+	// A prefix of the authority selects a member's routes, so no name in a bucket may be a prefix of another. Names with the same
+	// number of other names as prefixes meet that condition.
+	type bucket struct {
+		hash     uint64
+		prefixes int
+	}
+	byBucket := map[bucket][]*member{}
+	var prefixes []string
+	slices.SortStableFunc(members, func(a, b *member) int { return strings.Compare(a.name, b.name) })
+	for _, m := range members {
+		for len(prefixes) > 0 && !strings.HasPrefix(m.name, prefixes[len(prefixes)-1]) {
+			prefixes = prefixes[:len(prefixes)-1]
+		}
+		b := bucket{xxhash.Sum64String(m.name) % count, len(prefixes)}
+		if isWildcard(m.name) {
+			b.prefixes = -1
+		}
+		byBucket[b], prefixes = append(byBucket[b], m), append(prefixes, m.name)
+	}
+	for _, members := range byBucket {
+		hosts = append(hosts, l.virtualHost(parent, list, members))
+	}
+	slices.SortFunc(hosts, func(a, b *ir.VirtualHost) int { return strings.Compare(a.Name, b.Name) })
+	return hosts
+}
+
+func (l *Layout) virtualHost(parent *ir.VirtualHost, list routeList, members []*member) *ir.VirtualHost {
+	v := new(*parent)
+	v.Domains, v.Routes = nil, l.routesOf(list, members)
+	for _, m := range members {
+		v.Domains = append(v.Domains, m.domains...)
+	}
+	slices.Sort(v.Domains)
+	v.Name = v.Domains[0]
+	return v
+}
+
+// routesOf returns the routes of a virtual host for the members, in the order of the list.
+func (l *Layout) routesOf(list routeList, members []*member) []*ir.Route {
+	var own []placedRoute
+	var shared []int
+	seen := map[*routeGroup]bool{}
+	for _, m := range members {
+		prefix := ""
+		if len(members) > 1 {
+			prefix = m.name
+		}
+		own = slices.Grow(own, len(m.own))
+		for _, p := range m.own {
+			own = append(own, placedRoute{position: p.position, route: l.variant(p.route, p.stripped, prefix)})
+		}
+		for _, g := range m.shared {
+			if !seen[g] {
+				seen[g], shared = true, append(shared, g.positions...)
+			}
+		}
+	}
+	slices.SortStableFunc(own, func(a, b placedRoute) int { return cmp.Compare(a.position, b.position) })
+	slices.Sort(shared)
+	routes := make([]*ir.Route, 0, len(own)+len(shared))
+	for _, at := range slices.Compact(shared) {
+		for ; len(own) > 0 && own[0].position <= at; own = own[1:] {
+			routes = append(routes, own[0].route)
+		}
+		needs := func(m *member) bool { return isWildcard(m.name) || list.infos[at].mayMatch(m.name, m.ports) }
+		if slices.ContainsFunc(members, needs) {
+			routes = append(routes, list.routes[at])
+		}
+	}
+	for _, p := range own {
+		routes = append(routes, p.route)
+	}
+	return routes
+}

@@ -1,0 +1,128 @@
+package layout
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// The linker redirects each route of a TLS host to HTTPS separately, because a path without a route gets 404 in clear text too.
+// All these redirects of a listener are in one route configuration.
+
+// isRedirectToHTTPS reports whether the route is such a redirect and does nothing else.
+func isRedirectToHTTPS(r *ir.Route) bool {
+	changes := func(h *ir.HeaderChanges) bool { return len(h.Add)+len(h.Remove) > 0 }
+	return r.Own && r.Redirect != nil && *r.Redirect == ir.Redirect{HTTPS: true, Code: 301} && r.Name == "insecure-redirect" &&
+		r.CORS == nil && len(r.Filters)+len(r.Features) == 0 && !changes(&r.RequestHeaders) && !changes(&r.ResponseHeaders)
+}
+
+// withoutCoveredRedirects removes the redirects that an adjacent one makes redundant. A new route below an existing prefix then
+// leaves the clear-text table as it is.
+func withoutCoveredRedirects(v *ir.VirtualHost) *ir.VirtualHost {
+	var covered []int
+	for start, end := 0, 0; start < len(v.Routes); start = end + 1 {
+		for end = start; end < len(v.Routes) && isRedirectToHTTPS(v.Routes[end]); {
+			end++
+		}
+		if end-start > 1 {
+			covered = appendCovered(covered, v.Routes, start, end)
+		}
+	}
+	if len(covered) == 0 {
+		return v
+	}
+	routes := slices.Clone(v.Routes)
+	for _, i := range covered {
+		routes[i] = nil
+	}
+	return withRoutes(v, slices.DeleteFunc(routes, func(r *ir.Route) bool { return r == nil }))
+}
+
+// appendCovered appends the positions in routes[start:end] whose match another one covers.
+func appendCovered(covered []int, routes []*ir.Route, start, end int) []int {
+	order := make([]int, 0, end-start)
+	for i := start; i < end; i++ {
+		order = append(order, i)
+	}
+	slices.SortFunc(order, func(i, j int) int {
+		a, b := &routes[i].Match, &routes[j].Match
+		if c := strings.Compare(a.Path, b.Path); c != 0 {
+			return c
+		}
+		return cmp.Compare(j, i) // of two routes with one path, the later is the wider
+	})
+	// wider holds the matches so far whose path is a prefix of the current one.
+	wider := make([]*ir.Match, 0, 8)
+	for _, i := range order {
+		m := &routes[i].Match
+		for len(wider) > 0 && !strings.HasPrefix(m.Path, wider[len(wider)-1].Path) {
+			wider = wider[:len(wider)-1]
+		}
+		if slices.ContainsFunc(wider, func(w *ir.Match) bool { return w.Covers(m) }) {
+			covered = append(covered, i)
+		} else if matchesByPath(m) {
+			wider = append(wider, m)
+		}
+	}
+	return covered
+}
+
+// matchesByPath reports whether a match has only a literal path that Envoy accepts, and at most the linker's condition on the scheme.
+func matchesByPath(m *ir.Match) bool {
+	return m.PathKind != ir.PathRegex && !strings.ContainsAny(m.Path, "?#") && m.Fraction == nil && len(m.Query) == 0 &&
+		(len(m.Headers) == 0 || len(m.Headers) == 1 && m.Headers[0].Name == "x-forwarded-proto" && m.Headers[0].Kind == ir.ValueExact)
+}
+
+// shareRedirects merges the virtual hosts that have the same redirects. Other routes, such as ACME challenges, must be equal too.
+func shareRedirects(hosts []*ir.VirtualHost) []*ir.VirtualHost {
+	out := make([]*ir.VirtualHost, 0, len(hosts))
+	first, domains := map[uint64]int{}, map[int][]string{}
+	for _, v := range hosts {
+		if !slices.ContainsFunc(v.Routes, isRedirectToHTTPS) || slices.ContainsFunc(v.Routes, hasRateLimit) {
+			out = append(out, v)
+			continue
+		}
+		hash := hashRoutes(v.Routes)
+		i, found := first[hash]
+		if found && out[i].HTTP3Port == v.HTTP3Port && slices.EqualFunc(out[i].Routes, v.Routes, sameResponses) {
+			domains[i] = append(domains[i], v.Domains...)
+			continue
+		}
+		if !found {
+			first[hash] = len(out)
+		}
+		out = append(out, v)
+	}
+	for i, more := range domains {
+		v := new(*out[i])
+		v.Domains = append(more, v.Domains...)
+		slices.Sort(v.Domains)
+		v.Name, out[i] = v.Domains[0], v
+	}
+	return out
+}
+
+func hashRoutes(routes []*ir.Route) uint64 {
+	hash := xxhash.New()
+	for _, r := range routes {
+		for _, text := range [...]string{r.Name, string(r.Match.PathKind), r.Match.Path} {
+			_, _ = hash.WriteString(text)
+		}
+		for i := range r.Match.Headers {
+			_, _ = hash.WriteString(r.Match.Headers[i].Value)
+		}
+	}
+	return hash.Sum64()
+}
+
+// sameResponses is like sameRoute, but ignores the origins of redirects that cannot cause a diagnostic.
+func sameResponses(a, b *ir.Route) bool {
+	if x, y := &a.Match, &b.Match; a != b && isRedirectToHTTPS(a) && isRedirectToHTTPS(b) && matchesByPath(x) && matchesByPath(y) {
+		return x.PathKind == y.PathKind && x.Path == y.Path && x.IgnoreCase == y.IgnoreCase && slices.Equal(x.Headers, y.Headers)
+	}
+	return sameRoute(a, b)
+}

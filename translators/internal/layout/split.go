@@ -1,0 +1,252 @@
+package layout
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// table is one route configuration while it is arranged.
+type table struct {
+	*Layout
+	config *ir.RouteConfig
+	// The other fields are set by indexDomains. prefixDomains means that a domain such as "www.*" exists.
+	owners                 map[string]*ir.VirtualHost
+	invalid, prefixDomains bool
+}
+
+// indexDomains returns false for duplicate or unusual domains. The back end may omit those, so the table must stay as it is.
+func (t *table) indexDomains() bool {
+	if t.owners != nil {
+		return !t.invalid
+	}
+	t.owners = make(map[string]*ir.VirtualHost, len(t.config.VirtualHosts))
+	for _, v := range t.config.VirtualHosts {
+		for _, d := range v.Domains {
+			fixed, suffixDomain := strings.CutPrefix(d, "*")
+			if !suffixDomain {
+				fixed = strings.TrimSuffix(d, "*")
+			}
+			t.invalid = t.invalid || d == "" || t.owners[d] != nil || !consistsOf(fixed, ":[]")
+			t.prefixDomains = t.prefixDomains || !suffixDomain && fixed != d && !strings.HasSuffix(d, anyPort)
+			t.owners[d] = v
+		}
+	}
+	return !t.invalid
+}
+
+// routeGroup is the routes of a virtual host that are for one host name or wildcard.
+type routeGroup struct {
+	name      string
+	positions []int
+	// ports are the values of hostMatch.port, and "" if a route matches the name without a port.
+	ports []string
+	// domains are those that the group takes from the virtual host. remains means that the virtual host still needs the routes.
+	domains []string
+	remains bool
+}
+
+// appendSplit appends a virtual host for each name that the routes of v are for, and v with the routes for its other requests.
+func (t *table) appendSplit(hosts []*ir.VirtualHost, v *ir.VirtualHost) []*ir.VirtualHost {
+	if !slices.ContainsFunc(v.Routes, hasHostCondition) {
+		return append(hosts, v)
+	}
+	list := routeList{routes: v.Routes, infos: make([]*routeInfo, len(v.Routes))}
+	all := make([]int, len(v.Routes))
+	for i, r := range v.Routes {
+		list.infos[i], all[i] = t.inspect(r), i
+	}
+	if name := soleName(v.Domains); name != "" {
+		m := t.newMember(name, v.Domains)
+		m.own = t.ownRoutes(list, all, m)
+		return append(hosts, withRoutes(v, t.routesOf(list, []*member{m})))
+	}
+	if !t.indexDomains() {
+		return append(hosts, v)
+	}
+	groups, byName := t.groupRoutes(list)
+	var members []*member
+	for _, g := range groups {
+		if t.assignDomains(g, v); len(g.domains) > 0 {
+			members = append(members, t.groupMember(list, g, byName))
+		}
+	}
+	if slices.ContainsFunc(groups, func(g *routeGroup) bool { return copiesRateLimit(list, g) }) {
+		return append(hosts, v)
+	}
+	packed, ok := t.pack(v, list, members)
+	if !ok {
+		return append(hosts, v)
+	}
+	rest := &member{name: anyHost, ports: allPorts, shared: slices.DeleteFunc(groups, func(g *routeGroup) bool { return !g.remains })}
+	return append(append(hosts, packed...), withRoutes(v, t.routesOf(list, []*member{rest})))
+}
+
+// copiesRateLimit reports whether a route with a local rate limit may end up in several virtual hosts, each with its own bucket.
+func copiesRateLimit(list routeList, g *routeGroup) bool {
+	copied := isWildcard(g.name) || g.remains && len(g.domains) > 0
+	return copied && slices.ContainsFunc(g.positions, func(i int) bool { return hasRateLimit(list.routes[i]) })
+}
+
+func hasRateLimit(r *ir.Route) bool {
+	return slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f != nil && f.LocalRateLimit != nil })
+}
+
+func withRoutes(v *ir.VirtualHost, routes []*ir.Route) *ir.VirtualHost {
+	if slices.Equal(v.Routes, routes) {
+		return v
+	}
+	out := new(*v)
+	out.Routes = routes
+	return out
+}
+
+// soleName returns the exact name that all the domains have, with or without a port, or "".
+func soleName(domains []string) string {
+	if len(domains) == 0 {
+		return ""
+	}
+	name := hostname.WithoutPort(domains[0])
+	if isWildcard(name) || !isPlainPattern(name) || slices.ContainsFunc(domains, func(d string) bool { return hostname.WithoutPort(d) != name }) {
+		return ""
+	}
+	return name
+}
+
+func (t *table) groupRoutes(list routeList) (groups []*routeGroup, byName map[string]*routeGroup) {
+	byName = map[string]*routeGroup{}
+	add := func(name string, position int, h *hostMatch) {
+		g := byName[name]
+		if g == nil {
+			g = &routeGroup{name: name}
+			byName[name], groups = g, append(groups, g)
+		}
+		g.positions = append(g.positions, position)
+		if t.config.IgnorePort || h.possible&withoutPort != 0 {
+			g.addPort("")
+		}
+		if !t.config.IgnorePort && h.port != "" {
+			g.addPort(h.port)
+		}
+	}
+	for i, info := range list.infos {
+		h := &info.host
+		if isWildcard(h.name) && h.port != "" && !t.config.IgnorePort { // no domain has a wildcard for both the name and the port
+			h = &unknownHost
+		}
+		if add(h.name, i, h); h.dot {
+			add(h.name+".", i, h)
+		}
+	}
+	return groups, byName
+}
+
+func (g *routeGroup) addPort(port string) {
+	if at, found := slices.BinarySearch(g.ports, port); !found {
+		g.ports = slices.Insert(g.ports, at, port)
+	}
+}
+
+// assignDomains sets the group's domains and remains. A new domain must take requests from v only.
+func (t *table) assignDomains(g *routeGroup, v *ir.VirtualHost) {
+	take := func(d string) {
+		if owner := t.owners[d]; owner != nil {
+			g.remains = g.remains || owner == v
+		} else if hostname.Lookup(t.owners, d) == v && !slices.Contains(g.domains, d) {
+			g.domains = append(g.domains, d)
+		}
+	}
+	hasDomain := func(test func(string) bool) bool { return slices.ContainsFunc(v.Domains, test) }
+	if suffix, ok := strings.CutPrefix(g.name, "*"); ok {
+		// Envoy prefers suffix domains, so a new one could take requests from a prefix domain.
+		if suffix == "" || t.prefixDomains {
+			g.remains = true
+			return
+		}
+		take(g.name)
+		take(suffix) // a domain's wildcard does not match the empty string, but the condition does
+		g.remains = g.remains || hasDomain(func(d string) bool { return hostname.Covers(g.name, d) })
+		return
+	}
+	for _, port := range g.ports {
+		if take(g.name + port); port != anyPort {
+			continue
+		}
+		// Envoy prefers all of these to "name:*".
+		for _, d := range v.Domains {
+			switch name := hostname.WithoutPort(d); {
+			case name == g.name:
+				g.remains = g.remains || name != d
+			case !strings.HasPrefix(d, "*"):
+			case name == d:
+				g.remains = g.remains || isNumber(d[len(d)-1:])
+			case hostname.Covers(name, g.name):
+				take(g.name + d[len(name):])
+			}
+		}
+	}
+}
+
+// groupMember returns the host that takes the group's domains. It also gets the routes of all wildcards that cover it.
+func (t *table) groupMember(list routeList, g *routeGroup, byName map[string]*routeGroup) *member {
+	m := t.newMember(g.name, g.domains)
+	for name := range hostname.CoveringByLabel(g.name) {
+		if wider := byName[name]; wider != nil && isWildcard(name) {
+			m.shared = append(m.shared, wider)
+		}
+	}
+	if !isWildcard(g.name) {
+		m.own = t.ownRoutes(list, g.positions, m)
+	}
+	return m
+}
+
+func (t *table) newMember(name string, domains []string) *member {
+	m := &member{name: name, domains: domains}
+	for _, d := range domains {
+		switch {
+		case t.config.IgnorePort:
+			m.ports = allPorts
+		case strings.Contains(d, ":"):
+			m.ports |= withPort
+		default:
+			m.ports |= withoutPort
+		}
+	}
+	return m
+}
+
+// ownRoutes selects the routes at the positions that can match a host with an exact name. It marks the conditions that the host's
+// domains imply, and merges a route for "name" with an equal one for "name:port".
+func (l *Layout) ownRoutes(list routeList, positions []int, m *member) []placedRoute {
+	own := make([]placedRoute, 0, len(positions))
+	// The routes in own[pending:] match only requests without a port, so a later twin may move up to any of them.
+	pending := 0
+	for n, at := range positions {
+		if n > 0 && positions[n-1] != at-1 {
+			pending = len(own)
+		}
+		r, info := list.routes[at], list.infos[at]
+		if !info.mayMatch(m.name, m.ports) {
+			continue
+		}
+		var certain portSet
+		if info.host.names(m.name) {
+			certain = info.host.certain
+		}
+		if certain == withPort {
+			if i := slices.IndexFunc(own[pending:], func(p placedRoute) bool { return l.areTwins(p.route, r) }); i >= 0 {
+				own[pending+i].stripped = true
+				pending += i + 1
+				continue
+			}
+		}
+		own = append(own, placedRoute{position: at, route: r, stripped: m.ports&^certain == 0})
+		if certain != withoutPort {
+			pending = len(own)
+		}
+	}
+	return own
+}
