@@ -222,8 +222,11 @@ func (x *routing) source(ref snapshot.Ref) (source snapshot.Ref, ok bool) {
 
 // emitted returns a function that reports whether Envoy's route configuration still has a route, without an error status.
 func (x *routing) emitted(name string) func(*ir.Route) bool {
-	resource := ir.Find(x.result.Resources[ir.TypeRouteConfig], name)
-	if !x.rewritten || resource == nil { // An equal route configuration can be served in its place.
+	var resource *ir.Resource
+	if x.rewritten {
+		resource = ir.Find(x.result.Resources[ir.TypeRouteConfig], name)
+	}
+	if resource == nil { // After a rewrite too, an equal route configuration can be served in its place.
 		return func(*ir.Route) bool { return true }
 	}
 	config := &routev3.RouteConfiguration{}
