@@ -18,6 +18,7 @@ type Snapshot struct {
 	indexed  *btree.Map[string, *Object] // the entries of every Index
 	findings []Diagnostic
 	origin   atomic.Pointer[derivation] // nil after Forget
+	shared   sync.Map                   // see Shared
 }
 
 // derivation records how a snapshot differs from the one that it was derived from.

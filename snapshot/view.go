@@ -12,6 +12,7 @@ type View struct {
 	snapshot *Snapshot
 	refs     []Ref
 	kinds    []GroupKind
+	shared   []*SharedReads
 	hidden   func(Ref) bool
 	expiry   time.Time
 }
@@ -27,15 +28,19 @@ func (v *View) Get(k GroupKind, namespace, name string) *Object {
 
 // List yields every object of the kind, sorted by namespace and name, and records a read of the whole kind.
 func (v *View) List(k GroupKind) iter.Seq[*Object] {
-	if !slices.Contains(v.kinds, k) {
-		v.kinds = append(v.kinds, k)
-	}
+	v.readKind(k)
 	return func(yield func(*Object) bool) {
 		for o := range v.snapshot.List(k) {
 			if v.visible(o.Ref) && !yield(o) {
 				return
 			}
 		}
+	}
+}
+
+func (v *View) readKind(k GroupKind) {
+	if !slices.Contains(v.kinds, k) {
+		v.kinds = append(v.kinds, k)
 	}
 }
 
@@ -73,9 +78,7 @@ func (v *View) Refusal(k GroupKind, namespace, name string) *Diagnostic {
 }
 
 func (v *View) refusal(about func(Ref) bool) *Diagnostic {
-	if !slices.Contains(v.kinds, KindFinding) {
-		v.kinds = append(v.kinds, KindFinding)
-	}
+	v.readKind(KindFinding)
 	all := v.snapshot.Findings()
 	i := slices.IndexFunc(all, func(d Diagnostic) bool {
 		return d.Severity == Error && about(d.Object) && v.visible(d.Object) && v.snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name) == nil

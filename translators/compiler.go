@@ -57,6 +57,7 @@ type Compiler struct {
 	last      *snapshot.Snapshot // what was admitted of it
 	entries   map[snapshot.Ref]*entry
 	readers   map[snapshot.Ref]*readers
+	shared    map[snapshot.Ref]*snapshot.SharedReads // by the reference under which readers lists their entries
 	listed    map[snapshot.GroupKind]int
 	expiries  map[snapshot.Ref]time.Time // of the entries that depend on the clock
 	findings  findings
@@ -95,6 +96,7 @@ func New(o Options) *Compiler {
 		last:       snapshot.Empty(),
 		entries:    map[snapshot.Ref]*entry{},
 		readers:    map[snapshot.Ref]*readers{},
+		shared:     map[snapshot.Ref]*snapshot.SharedReads{},
 		listed:     map[snapshot.GroupKind]int{},
 		expiries:   map[snapshot.Ref]time.Time{},
 		closures:   map[snapshot.Ref][]ir.Closure{},

@@ -72,6 +72,14 @@ func (c *Compiler) lower(s *snapshot.Snapshot, changes []snapshot.Change) []link
 			kinds[k] = true
 		}
 	}
+	for ref, reads := range c.shared {
+		if slices.ContainsFunc(changes, reads.AffectedBy) {
+			for e := range c.readers[ref].all() {
+				mark(e.ref)
+			}
+			delete(c.shared, ref)
+		}
+	}
 	if c.listed[snapshot.KindFinding] > 0 && !slices.Equal(s.Findings(), c.last.Findings()) {
 		kinds[snapshot.KindFinding] = true
 	}
@@ -158,6 +166,9 @@ var noFragments ir.Fragments
 func (c *Compiler) remember(e *entry, v *snapshot.View) {
 	c.entries[e.ref] = e
 	e.refs, e.kinds = v.Reads()
+	for _, reads := range v.SharedReads() {
+		c.shared[reads.Ref] = reads
+	}
 	if expiry := v.Expiry(); !expiry.IsZero() {
 		c.expiries[e.ref] = expiry
 	}

@@ -102,9 +102,10 @@ type Grants struct {
 	// ClusterDomain is the DNS domain of the cluster's Services; "" means "cluster.local". Set it before the first use.
 	ClusterDomain string
 
-	owners map[string]Owner
-	hosts  map[string]*Tenant // nil for a shared host
-	ports  map[int]*Tenant
+	owners   map[string]Owner
+	hosts    map[string]*Tenant // nil for a shared host
+	ports    map[int]*Tenant
+	reserved *hostname.Index[string]
 	// granted holds the namespaces of the Services in Backends.
 	granted map[string]bool
 	// unassigned is the owner of the namespaces that owners lacks.
@@ -140,6 +141,7 @@ func New(mode Mode, platformNamespaces []string, tenants []*Tenant) *Grants {
 		g.unassigned.Tenant = &Tenant{}
 	}
 	g.Reserved = slices.Sorted(maps.Keys(g.hosts))
+	g.reserved = hostname.NewIndex(g.Reserved, func(host string) string { return host })
 	return g
 }
 
@@ -174,6 +176,9 @@ func (g *Grants) Host(pattern string) (owner *Tenant, reserved bool) {
 	_, reserved = g.hosts[pattern]
 	return nil, reserved
 }
+
+// ReservedOverlapping returns the elements of Reserved that overlap a host pattern.
+func (g *Grants) ReservedOverlapping(pattern string) []string { return g.reserved.Overlapping(pattern) }
 
 // MayClaim reports whether the owner may configure a whole host, for example with a certificate.
 func (g *Grants) MayClaim(o Owner, host string) bool {

@@ -67,9 +67,11 @@ func (l *lowering) unusedClientCheck(spec *api.TLSContextSpec) {
 	if spec.CertRequired == nil || !*spec.CertRequired || len(spec.Hosts) == 0 {
 		return
 	}
-	for o := range l.v.List(api.KindTCPMapping) {
-		if s, ok := o.Spec.(*api.TCPMappingSpec); ok && slices.ContainsFunc(spec.Hosts, func(h string) bool { return strings.EqualFold(h, s.Host) }) {
-			return
+	for _, name := range spec.Hosts {
+		for _, o := range withServerName(l.v, api.KindTCPMapping, name) {
+			if s, ok := o.Spec.(*api.TCPMappingSpec); ok && strings.EqualFold(name, s.Host) {
+				return
+			}
 		}
 	}
 	const help = "refer to this TLSContext in the tlsContext of a Host"
@@ -82,12 +84,8 @@ func (l *lowering) unusedClientCheck(spec *api.TLSContextSpec) {
 		l.report(snapshot.Error, codeHostContext, "spec.cert_required", "client certificates cannot be verified without a Host, so the listed hosts get status 503", help)
 		return
 	}
-	for o := range l.v.List(api.KindHost) {
-		name := o.Name + "-context"
-		if s, ok := o.Spec.(*api.HostSpec); ok && s.TLSContext != nil {
-			name = s.TLSContext.Name
-		}
-		if name == l.o.Name || name == l.o.Name+"."+l.o.Namespace {
+	for _, name := range []string{l.o.Name, l.o.Name + "." + l.o.Namespace} {
+		for range l.v.Lookup(hostsByContext, name) {
 			return
 		}
 	}

@@ -69,12 +69,12 @@ func (l *lowering) idleTimeout(text string) *int64 {
 // serverTLS returns the TLS settings of the TLSContext that lists the server name, or nil where a Host with TLS covers
 // the name (the linker takes that Host's) or none does.
 func (l *lowering) serverTLS(sni string) *ir.DownstreamTLS {
-	for o := range l.v.List(api.KindHost) {
+	for _, o := range withServerName(l.v, api.KindHost, sni) {
 		if h, ok := l.f.expanded(o).Spec.(*api.HostSpec); ok && l.f.Owns(o) && wantsTLS(h) && coversServerName(h.Hostname, sni) {
 			return nil
 		}
 	}
-	for o := range l.v.List(api.KindTLSContext) {
+	for _, o := range withServerName(l.v, api.KindTLSContext, sni) {
 		s, ok := l.f.expanded(o).Spec.(*api.TLSContextSpec)
 		if !ok || !l.f.Owns(o) {
 			continue
@@ -109,9 +109,10 @@ func coversServerName(domain, sni string) bool {
 // soon as one of them has a server name.
 func (l *lowering) tcpListener(address string, port int64) *ir.ListenerFragment {
 	tls := false
-	for o := range l.v.List(api.KindTCPMapping) {
+	number := strconv.FormatInt(port, 10)
+	for o := range l.v.Lookup(tlsMappingsByPort, number) {
 		s, ok := l.f.expanded(o).Spec.(*api.TCPMappingSpec)
-		if ok && l.f.Owns(o) && s.Port == port && cmp.Or(s.Address, l.f.options.BindAddress) == address && s.Host != "" && s.Host != "*" {
+		if ok && l.f.Owns(o) && cmp.Or(s.Address, l.f.options.BindAddress) == address && s.Host != "" && s.Host != "*" {
 			tls = true
 			break
 		}
@@ -120,7 +121,6 @@ func (l *lowering) tcpListener(address string, port int64) *ir.ListenerFragment 
 	if tls {
 		prefix = "ingress_tls_"
 	}
-	number := strconv.FormatInt(port, 10)
 	return &ir.ListenerFragment{
 		Origin: l.o, Name: "listener-" + address + "-" + number, Address: address, Port: uint32(port), TLS: tls,
 		Security: ir.SecuritySecure, BufferLimit: l.set.bufferLimit, TCPStatPrefix: prefix + number, TCPAccessLogs: l.tcpAccessLogs(), Synthesized: true,

@@ -266,8 +266,8 @@ func (l *lowering) findContext(name string) (*snapshot.Object, *api.TLSContextSp
 		}
 	}
 	var found []*snapshot.Object
-	for o := range l.v.List(api.KindTLSContext) {
-		if o.Name == name && l.f.Owns(o) {
+	for o := range l.v.Lookup(contextsByName, name) {
+		if l.f.Owns(o) {
 			found = append(found, o)
 		}
 	}

@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"fmt"
 	"net/netip"
 	"slices"
@@ -44,7 +45,8 @@ func (f *FrontEnd) reserved(address string, port int32) bool {
 // Of a port on all addresses and the same on one of these, the system gives the latter its connections. Unless addresses are given
 // out of a range they are everybody's, and whoever names one takes nothing from the listeners of another namespace.
 func (w *world) settle(byAge []*gatewayPlan, everybodys bool) {
-	standing := map[socket][]*listenerPlan{}
+	// A listener conflicts with the one that has its name, or with all of a socket if either has no names.
+	first, byName := map[socket]*listenerPlan{}, map[serverName]*listenerPlan{}
 	wide, narrow := map[socket][]*listenerPlan{}, map[socket][]*listenerPlan{} // by port, on all addresses and on one
 	for _, group := range listenerGroups(byAge) {
 		addresses, overlapping := group.gateway.addresses, everybodys
@@ -54,7 +56,7 @@ func (w *world) settle(byAge []*gatewayPlan, everybodys bool) {
 		var left []*listenerPlan
 		for _, l := range group.listeners {
 			for _, address := range addresses {
-				l.meet(address, standing[l.socket(address)])
+				l.meet(address, []*listenerPlan{first[l.socket(address)], byName[l.serverName(address)]})
 				if overlapping && isWide(address) {
 					l.reach(narrow[l.socket("")])
 				} else if overlapping {
@@ -75,15 +77,23 @@ func (w *world) settle(byAge []*gatewayPlan, everybodys bool) {
 				continue
 			}
 			for _, address := range addresses {
-				standing[l.socket(address)] = append(standing[l.socket(address)], l)
+				first[l.socket(address)], byName[l.serverName(address)] = cmp.Or(first[l.socket(address)], l), l
 				if isWide(address) {
-					wide[l.socket("")] = append(wide[l.socket("")], l)
+					wide[l.socket("")] = withNamespace(wide[l.socket("")], l)
 				} else if overlapping {
-					narrow[l.socket("")] = append(narrow[l.socket("")], l)
+					narrow[l.socket("")] = withNamespace(narrow[l.socket("")], l)
 				}
 			}
 		}
 	}
+}
+
+// withNamespace keeps the first listeners of two namespaces, of which at least one is foreign to any other listener.
+func withNamespace(listeners []*listenerPlan, l *listenerPlan) []*listenerPlan {
+	if len(listeners) == 0 || len(listeners) == 1 && listeners[0].of.Namespace != l.of.Namespace {
+		return append(listeners, l)
+	}
+	return listeners
 }
 
 // listenerGroup holds the listeners of one Gateway or ListenerSet, and the time since which they can be served.
@@ -128,10 +138,21 @@ func (l *listenerPlan) socket(address string) socket {
 	return socket{address, l.spec.Port, l.spec.Protocol == gw.UDPProtocolType}
 }
 
+// serverName selects one listener of a socket.
+type serverName struct {
+	socket
+	clearText bool
+	hostname  string
+}
+
+func (l *listenerPlan) serverName(address string) serverName {
+	return serverName{l.socket(address), l.spec.Protocol == gw.HTTPProtocolType, l.hostname}
+}
+
 // meet holds against a listener which of the others are in its way on an address.
 func (l *listenerPlan) meet(address string, others []*listenerPlan) {
 	for _, other := range others {
-		if other == l || other.socket(address) != l.socket(address) {
+		if other == nil || other == l || other.socket(address) != l.socket(address) {
 			continue
 		}
 		if reason, why := l.distinct(other); reason != "" {

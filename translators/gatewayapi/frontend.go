@@ -6,7 +6,6 @@ package gatewayapi
 import (
 	"net/netip"
 	"slices"
-	"sync/atomic"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -30,7 +29,6 @@ type FrontEnd struct {
 	options   emissary.Options
 	addresses netip.Prefix
 	services  *Services
-	world     atomic.Pointer[world]
 }
 
 // New returns the front end of the installation whose Module and services the other front end reads.
@@ -99,8 +97,6 @@ type lowering struct {
 	resolved, invalid verdict
 	// clientCertificateErrors holds, by Gateway, why its client certificate for backends is unusable.
 	clientCertificateErrors map[*snapshot.Object]string
-	// names are those of listeners' certificates.
-	names map[*listenerPlan][]string
 }
 
 // report tells a thing once, however many parents it concerns.

@@ -221,8 +221,11 @@ func TestCertificatesOfManyListeners(t *testing.T) {
 	if len(overlapping) != 2 || !overlapping["s0/l0"] || !overlapping["same/x"] {
 		t.Errorf("certificates overlap at %v", overlapping)
 	}
-	if n := len(f.plan(snapshot.NewView(s)).names); n != sets+1 {
-		t.Errorf("%d certificates are known by their names, there are %d", n, sets+1)
+	v := snapshot.NewView(s)
+	f.Lower(objects[3], v)
+	reads, _ := v.Reads()
+	if i := slices.IndexFunc(reads, func(r snapshot.Ref) bool { return r.Kind == "Secret" && r.Name != "c0" }); i >= 0 {
+		t.Errorf("%s reads %s", objects[3].Ref, reads[i])
 	}
 }
 

@@ -21,7 +21,7 @@ func granted(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 	isTarget := func(t gw.ReferenceGrantTo) bool {
 		return string(t.Group) == to.Group && string(t.Kind) == to.Kind && (value(t.Name, "") == "" || string(*t.Name) == to.Name)
 	}
-	for o := range v.Lookup(grantsByNamespace, to.Namespace) {
+	for o := range v.Lookup(grantsByNamespaces, to.Namespace+"/"+from.Namespace) {
 		if spec, ok := o.Spec.(*gw.ReferenceGrantSpec); ok && slices.ContainsFunc(spec.From, isSource) && slices.ContainsFunc(spec.To, isTarget) {
 			return true
 		}

@@ -29,7 +29,17 @@ var routesByService = snapshot.NewIndex("gatewayapi/routes", func(o *snapshot.Ob
 	return keys
 }, api.KindHTTPRoute, api.KindGRPCRoute, api.KindTLSRoute, api.KindTCPRoute)
 
-// grantsByNamespace finds the ReferenceGrants of a namespace.
-var grantsByNamespace = snapshot.NewIndex("gatewayapi/grants", func(o *snapshot.Object) []string {
-	return []string{o.Namespace}
+// grantsByNamespaces finds ReferenceGrants by "namespace of the grant/namespace of the referrer".
+var grantsByNamespaces = snapshot.NewIndex("gatewayapi/grants", func(o *snapshot.Object) (keys []string) {
+	if spec, ok := o.Spec.(*gw.ReferenceGrantSpec); ok {
+		for _, from := range spec.From {
+			keys = append(keys, o.Namespace+"/"+string(from.Namespace))
+		}
+	}
+	return keys
 }, api.KindReferenceGrant)
+
+// parentsByName finds the Gateways and ListenerSets of all namespaces by "kind/name".
+var parentsByName = snapshot.NewIndex("gatewayapi/parents", func(o *snapshot.Object) []string {
+	return []string{o.Kind + "/" + o.Name}
+}, api.KindGateway, api.KindListenerSet)

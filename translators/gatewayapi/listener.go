@@ -130,8 +130,8 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 		resolved.condition(string(gw.ListenerConditionResolvedRefs), string(gw.ListenerReasonResolvedRefs), "all references are resolved"),
 		conflict,
 	}
-	if overlap := l.overlap(g, p); overlap != nil {
-		x.status.Conditions = append(x.status.Conditions, *overlap)
+	if p.overlap != nil {
+		x.status.Conditions = append(x.status.Conditions, *p.overlap)
 	}
 	return x
 }

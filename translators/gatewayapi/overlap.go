@@ -13,103 +13,82 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// overlap says whether clients may take a connection to the listener for one that serves another's names as well: because its
-// hostname takes in the other's (or is taken in), or because a certificate does. nil for no. (Gateway API: OverlappingTLSConfig;
-// RFC 9110, 4.3.3.) HTTP/2 stays on all the same: a request for another's name is answered 421, upon which clients open a new
-// connection.
-func (l *lowering) overlap(g *gatewayPlan, p *listenerPlan) *ir.Condition {
-	if !p.usesTLS() || !p.clash.stands() {
+// findOverlaps sets OverlappingTLSConfig on each listener whose connections a client may reuse for another listener of the Gateway,
+// because their hostnames or certificates overlap (RFC 9110, 4.3.3). HTTP/2 stays on: such a request gets status 421, and the
+// client opens a new connection.
+func (f *FrontEnd) findOverlaps(g *gatewayPlan, v *snapshot.View) {
+	byPort := map[int32][]*listenerPlan{}
+	for _, p := range g.allListeners() {
+		if usesTLS := p.spec.Protocol == gw.HTTPSProtocolType || p.spec.Protocol == gw.TLSProtocolType; usesTLS && p.clash.stands() {
+			byPort[p.spec.Port] = append(byPort[p.spec.Port], p)
+		}
+	}
+	const condition = string(gw.ListenerConditionOverlappingTLSConfig)
+	describe := func(p *listenerPlan) string { return p.of.Ref.String() + " listener " + string(p.spec.Name) }
+	for _, listeners := range byPort {
+		if len(listeners) < 2 {
+			continue
+		}
+		byCertificate := firstOverlaps(listeners, func(p *listenerPlan) []string { return f.certificateNames(p, v) })
+		byHostname := firstOverlaps(listeners, func(p *listenerPlan) []string { return []string{p.hostname} })
+		for i, p := range listeners {
+			if other := byCertificate[i]; other != nil {
+				p.overlap = new(yes(condition, string(gw.ListenerReasonOverlappingCertificates), "a certificate also covers names of "+describe(other)))
+			} else if other := byHostname[i]; other != nil {
+				p.overlap = new(yes(condition, string(gw.ListenerReasonOverlappingHostnames), fmt.Sprintf("hostnames %q and %q (%s) overlap", p.hostname, other.hostname, describe(other))))
+			}
+		}
+	}
+}
+
+// firstOverlaps returns for each listener the first other listener that has an overlapping name, or nil.
+func firstOverlaps(listeners []*listenerPlan, namesOf func(*listenerPlan) []string) []*listenerPlan {
+	// Two positions per name are enough, because at most one of them is that of the listener itself.
+	firstTwo := func(positions []int) []int {
+		slices.Sort(positions)
+		positions = slices.Compact(positions)
+		return positions[:min(2, len(positions))]
+	}
+	names, holders := make([][]string, len(listeners)), map[string][]int{}
+	for i, p := range listeners {
+		names[i] = namesOf(p)
+		for _, name := range names[i] {
+			holders[name] = firstTwo(append(holders[name], i))
+		}
+	}
+	index, overlapping := hostname.NewIndex(slices.Collect(maps.Keys(holders)), func(name string) string { return name }), map[string][]int{}
+	for name := range holders {
+		for _, other := range append(index.Covering(name), index.Covered(name)...) {
+			overlapping[name] = firstTwo(append(overlapping[name], holders[other]...))
+		}
+	}
+	out := make([]*listenerPlan, len(listeners))
+	for i := range listeners {
+		var others []int
+		for _, name := range names[i] {
+			others = append(others, overlapping[name]...)
+		}
+		if others = slices.DeleteFunc(others, func(j int) bool { return j == i }); len(others) > 0 {
+			out[i] = listeners[slices.Min(others)]
+		}
+	}
+	return out
+}
+
+// certificateNames returns the DNS names of a listener's usable certificates, in lower case.
+func (f *FrontEnd) certificateNames(p *listenerPlan, v *snapshot.View) (names []string) {
+	if p.spec.TLS == nil {
 		return nil
 	}
-	var found *ir.Condition
-	for _, other := range g.beside(p) {
-		with := other.of.Ref.String() + " listener " + string(other.spec.Name)
-		if l.sharesNames(p, other) {
-			c := yes(string(gw.ListenerConditionOverlappingTLSConfig), string(gw.ListenerReasonOverlappingCertificates), "a certificate also covers names of "+with)
-			return &c
-		}
-		if found == nil && meet(p.hostname, other.hostname) != "" {
-			c := yes(string(gw.ListenerConditionOverlappingTLSConfig), string(gw.ListenerReasonOverlappingHostnames), fmt.Sprintf("hostnames %q and %q (%s) overlap", p.hostname, other.hostname, with))
-			found = &c
-		}
-	}
-	return found
-}
-
-func (p *listenerPlan) usesTLS() bool {
-	return p.spec.Protocol == gw.HTTPSProtocolType || p.spec.Protocol == gw.TLSProtocolType
-}
-
-// beside are the other HTTPS and TLS listeners of the Gateway, its ListenerSets included, on the same port.
-func (g *gatewayPlan) beside(p *listenerPlan) []*listenerPlan {
-	var out []*listenerPlan
-	add := func(all []*listenerPlan) {
-		for _, other := range all {
-			if other != p && other.spec.Port == p.spec.Port && other.usesTLS() && other.clash.stands() {
-				out = append(out, other)
+	l := &lowering{f: f, o: p.of, v: v, out: &ir.Fragments{}} // the listener's own translation reports the errors
+	for i := range p.spec.TLS.CertificateRefs {
+		if c, reason, _ := l.certificate(p.of, "", &p.spec.TLS.CertificateRefs[i]); reason == "" {
+			for _, name := range c.Names {
+				names = append(names, strings.ToLower(name))
 			}
 		}
 	}
-	add(g.listeners)
-	for _, s := range g.sets {
-		add(s.listeners)
-	}
-	return out
-}
-
-// sharesNames reports whether certificates of both listeners are for one and the same name.
-func (l *lowering) sharesNames(a, b *listenerPlan) bool {
-	for _, x := range l.certificateNames(a) {
-		for _, y := range l.certificateNames(b) {
-			if meet(x, y) != "" {
-				return true
-			}
-		}
-	}
-	return false
-}
-
-// certificateNames are the DNS names of a listener's certificates.
-func (l *lowering) certificateNames(p *listenerPlan) []string {
-	if have, is := l.names[p]; is {
-		return have
-	}
-	var out []string
-	if p.spec.TLS != nil {
-		w := l.f.plan(l.v)
-		for i := range p.spec.TLS.CertificateRefs {
-			out = append(out, w.secretNames(l, p.of, &p.spec.TLS.CertificateRefs[i])...)
-		}
-	}
-	if l.names == nil {
-		l.names = map[*listenerPlan][]string{}
-	}
-	l.names[p] = out
-	return out
-}
-
-// secretNames are the DNS names, in lower case, of a certificate that the object names, nil where it cannot be used. It is read once
-// for all listeners: each looks at those of all others.
-func (w *world) secretNames(l *lowering, of *snapshot.Object, ref *gw.SecretObjectReference) []string {
-	to := secretRef(of, ref)
-	o := l.v.Get(to.GroupKind(), to.Namespace, to.Name)
-	if o == nil || value(ref.Group, "") != "" || value(ref.Kind, "Secret") != "Secret" || !granted(l.v, of, to) {
-		return nil
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	out, is := w.names[o]
-	if !is {
-		quiet := *l
-		quiet.out = &ir.Fragments{}
-		if c, reason, _ := quiet.certificate(of, "", ref); reason == "" {
-			for _, n := range c.Names {
-				out = append(out, strings.ToLower(n))
-			}
-		}
-		w.names[o] = out
-	}
-	return out
+	return names
 }
 
 // meet returns the narrower of two hostnames if one covers the other, or "".

@@ -149,10 +149,8 @@ func (l *lowering) setAllowed(spec *gw.GatewaySpec, gateway, set *snapshot.Objec
 
 // elsewhere returns a namespace that has an object of this kind and name, "" where none has.
 func (l *lowering) elsewhere(to snapshot.Ref) string {
-	for o := range l.v.List(to.GroupKind()) {
-		if o.Name == to.Name {
-			return o.Namespace
-		}
+	for o := range l.v.Lookup(parentsByName, to.Kind+"/"+to.Name) {
+		return o.Namespace
 	}
 	return ""
 }

@@ -7,24 +7,18 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// world is what follows from all Gateways together: the addresses of each, and which listeners are in the way of one another.
-// It is a function of the objects in seen.
+// world holds the results that depend on all Gateways and ListenerSets: addresses, listener conflicts and TLS overlaps.
 type world struct {
-	seen     []*snapshot.Object
 	gateways map[snapshot.Ref]*gatewayPlan
 	sets     map[snapshot.Ref]*setPlan
-
-	mu sync.Mutex
-	// names are those of certificates, by Secret.
-	names map[*snapshot.Object][]string
 }
 
 // gatewayPlan is one Gateway of ours.
@@ -63,6 +57,8 @@ type listenerPlan struct {
 	conflictsWithOther bool
 	// twin is set where an earlier listener of the object has the name.
 	twin bool
+	// overlap is the condition OverlappingTLSConfig, or nil.
+	overlap *ir.Condition
 }
 
 func hostnameOf(l *gw.Listener) string {
@@ -81,38 +77,19 @@ func listenerPlans(o *snapshot.Object, listeners []gw.Listener) []*listenerPlan 
 	return out
 }
 
-// plan returns the world as the view shows it, which is made anew only when something in it has changed.
+// plan returns the world of the view's snapshot.
 func (f *FrontEnd) plan(v *snapshot.View) *world {
-	w := &world{gateways: map[snapshot.Ref]*gatewayPlan{}, sets: map[snapshot.Ref]*setPlan{}, names: map[*snapshot.Object][]string{}}
-	var gateways, sets []*snapshot.Object
-	collect := func(k snapshot.GroupKind, take func(*snapshot.Object) bool) (out []*snapshot.Object) {
-		for o := range v.List(k) {
-			if take(o) {
-				out = append(out, o)
-			}
-		}
-		w.seen = append(append(w.seen, out...), nil)
-		return out
+	return snapshot.Shared(v, f, "gatewayapi/listeners", f.planListeners)
+}
+
+func (f *FrontEnd) planListeners(v *snapshot.View) *world {
+	w := &world{gateways: map[snapshot.Ref]*gatewayPlan{}, sets: map[snapshot.Ref]*setPlan{}}
+	list := func(k snapshot.GroupKind) []*snapshot.Object {
+		return slices.DeleteFunc(slices.Collect(v.List(k)), func(o *snapshot.Object) bool {
+			return f.options.SingleNamespace && o.Namespace != "" && o.Namespace != f.options.Namespace
+		})
 	}
-	here := func(o *snapshot.Object) bool {
-		return !f.options.SingleNamespace || o.Namespace == "" || o.Namespace == f.options.Namespace
-	}
-	collect(api.KindGatewayClass, here)
-	gateways, sets = collect(api.KindGateway, here), collect(api.KindListenerSet, here)
-	for _, o := range gateways {
-		_, parameters := parametersOf(o, v)
-		w.seen = append(w.seen, parameters)
-	}
-	for _, s := range sets {
-		if spec, ok := s.Spec.(*gw.ListenerSetSpec); ok {
-			for _, n := range []string{s.Namespace, string(value(spec.ParentRef.Namespace, ""))} {
-				w.seen = append(w.seen, v.Get(snapshot.KindNamespace, "", n))
-			}
-		}
-	}
-	if last := f.world.Load(); last != nil && slices.Equal(last.seen, w.seen) {
-		return last
-	}
+	gateways, sets := list(api.KindGateway), list(api.KindListenerSet)
 	for _, o := range gateways {
 		spec, ok := o.Spec.(*gw.GatewaySpec)
 		if !ok {
@@ -133,7 +110,9 @@ func (f *FrontEnd) plan(v *snapshot.View) *world {
 		w.attach(o, v)
 	}
 	w.settle(byAge, !f.addresses.IsValid())
-	f.world.Store(w)
+	for _, g := range byAge {
+		f.findOverlaps(g, v)
+	}
 	return w
 }
 

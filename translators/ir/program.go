@@ -99,6 +99,12 @@ type FilterChain struct {
 	Origins []Origin `json:"origins"`
 }
 
+// RouteOrigins returns the routes of a TCP chain of the listener. They follow the object that opens the port, which may be a
+// TCPMapping for another server name.
+func (c *FilterChain) RouteOrigins(l *Listener) []Origin {
+	return c.Origins[min(1, len(l.Origins), len(c.Origins)):]
+}
+
 // ChainMatch selects connections. The zero value takes every connection.
 type ChainMatch struct {
 	// ServerNames are SNI names, exact or "*.suffix"; sorted.

@@ -1,13 +1,11 @@
 package linker
 
 import (
-	"slices"
-
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// challengePair indexes ACME challenge routes among the label pairs. Every route set with a selector watches it.
+// challengePair indexes ACME challenge routes among the label pairs. Every route set that finds its routes by label watches it.
 const challengePair = "\x00challenge"
 
 func isChallenge(f *ir.RouteFragment) bool { return f.Always }
@@ -19,23 +17,20 @@ func bypassesSelector(h *ir.HostFragment, f *ir.RouteFragment) bool {
 }
 
 // hasChallenge reports whether a challenge route attaches to the host.
-func (t *routeTable) hasChallenge(h *ir.HostFragment) bool {
-	for f := range t.labels[challengePair] {
-		if hostTakes(h, f) {
-			return true
-		}
-	}
-	return false
-}
+func (t *topology) hasChallenge(h *ir.HostFragment) bool { return t.setOf[hostID(h)].challenges > 0 }
 
 // withFallbacks adds the fallback hosts whose names no host of the listener covers.
 func withFallbacks(settled, fallbacks []*ir.HostFragment, lf *ir.ListenerFragment) []*ir.HostFragment {
 	if lf.UDP || lf.TLS && lf.Security == ir.SecuritySecure {
 		return settled // no clear text
 	}
-	for _, f := range fallbacks {
-		if bindingTakes(lf.Hosts, f) && !slices.ContainsFunc(settled, func(h *ir.HostFragment) bool { return hostname.Covers(h.Domain, f.Domain) }) {
-			settled = append(settled, f)
+	if len(fallbacks) == 0 {
+		return settled
+	}
+	index, added := hostname.NewIndex(settled, func(h *ir.HostFragment) string { return h.Domain }), map[string]bool{}
+	for _, f := range fallbacks { // their names are exact
+		if bindingTakes(lf.Hosts, f) && !added[f.Domain] && len(index.Covering(f.Domain)) == 0 {
+			settled, added[f.Domain] = append(settled, f), true
 		}
 	}
 	return settled

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -54,13 +53,13 @@ func (t targetedHosts) guarded(h *ir.HostFragment) bool { return h.Origin != nil
 
 // protectGuarded keeps a request for a guarded host from reaching a wider host by naming a port.
 func (p *httpPlan) protectGuarded(plan *configPlan, hosts []*ir.HostFragment) {
-	var covered []*ir.HostFragment
-	for _, h := range hosts {
-		wider := func(other *ir.HostFragment) bool { return other != h && hostname.Covers(other.SNI, h.SNI) }
-		if p.topology.targeted.guarded(h) && slices.ContainsFunc(hosts, wider) {
-			covered, plan.apart = append(covered, h), true
-		}
+	covered := filter(hosts, p.topology.targeted.guarded)
+	if len(covered) == 0 {
+		return
 	}
+	index := indexHosts(hosts)
+	covered = filter(covered, func(h *ir.HostFragment) bool { return len(index.Covering(h.SNI)) > 1 }) // each covers itself
+	plan.apart = plan.apart || len(covered) > 0
 	plan.keepOut(covered, func(h *hostPlan) bool { return h.fixed == nil }, p.linker, p.topology)
 }
 

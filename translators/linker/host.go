@@ -7,6 +7,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// hostIndex finds hosts by their server name.
+type hostIndex = *hostname.Index[*ir.HostFragment]
+
+func indexHosts(hosts []*ir.HostFragment) hostIndex {
+	return hostname.NewIndex(hosts, func(h *ir.HostFragment) string { return h.SNI })
+}
+
 // labelsTaken reports whether all wanted labels are there.
 func labelsTaken(want, have labels.Set) bool { return labels.ValidatedSetSelector(want).Matches(have) }
 
@@ -32,7 +39,7 @@ func hostTakes(h *ir.HostFragment, f *ir.RouteFragment) bool {
 			return true
 		}
 		for k, v := range h.Select {
-			if f.Labels[k] == v {
+			if value, ok := f.Labels[k]; ok && value == v {
 				return true
 			}
 		}

@@ -8,7 +8,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -19,6 +18,7 @@ type httpPlan struct {
 	listener *ir.ListenerFragment
 	out      *ir.Listener
 	hosts    []*ir.HostFragment
+	index    hostIndex       // of hosts
 	tcpNames map[string]bool // server names that TCP routes have taken
 }
 
@@ -133,11 +133,13 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 	wide := slices.DeleteFunc(slices.Clone(hosts), func(m *ir.HostFragment) bool { return !strings.Contains(m.Domain, "*") })
 	if len(wide) > 0 { // An exact name covers no other.
 		unassigned := slices.ContainsFunc(wide, p.linker.unassignedHost)
-		for _, h := range p.hosts {
-			if mine[h.Domain] || p.topology.borrowsTLS(h) && !(unassigned && p.linker.reserved(h.SNI)) {
-				continue
-			}
-			if slices.ContainsFunc(wide, func(m *ir.HostFragment) bool { return hostname.Covers(m.SNI, h.SNI) }) {
+		seen := map[*ir.HostFragment]bool{}
+		for _, m := range wide {
+			for _, h := range p.index.Covered(m.SNI) {
+				if seen[h] || mine[h.Domain] || p.topology.borrowsTLS(h) && !(unassigned && p.linker.reserved(h.SNI)) {
+					continue
+				}
+				seen[h] = true
 				foreign, refusing = append(foreign, h.Domain), append(refusing, h)
 				if h.Domain != h.SNI {
 					plan.ported = true
@@ -175,7 +177,7 @@ func (p *httpPlan) planClear() {
 					fmt.Sprintf("listener %s terminates TLS and treats every request as secure, so a Host without TLS is not served there", p.listener.Name),
 					"give the Host a tlsSecret, or the Listener securityModel XFP")
 			}
-		case p.listener.Security == ir.SecurityInsecure && h.Insecure == ir.InsecureReject && h.Closed == "" && !p.linker.routes.hasChallenge(h):
+		case p.listener.Security == ir.SecurityInsecure && h.Insecure == ir.InsecureReject && h.Closed == "" && !p.topology.hasChallenge(h):
 			p.addHost(plan, h, false)
 		default:
 			served = append(served, h)
@@ -227,7 +229,7 @@ func (p *httpPlan) addHost(plan *configPlan, h *ir.HostFragment, tls bool) {
 	plan.ported = plan.ported || h.Domain != h.SNI
 	pre := preludeFor(p.listener.Security, h.Insecure, p.listener.Chain, tls)
 	fixed := (*ir.Route)(nil)
-	if h.Closed != "" && p.linker.routes.hasChallenge(h) {
+	if h.Closed != "" && p.topology.hasChallenge(h) {
 		pre = preludeClosed
 	} else if h.Closed != "" {
 		set, pre, fixed = nil, preludeNone, closed

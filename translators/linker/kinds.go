@@ -1,10 +1,11 @@
 package linker
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
@@ -31,6 +32,8 @@ type sectionTable struct {
 	kinds map[string]int
 	// refused are the objects whose routes are not served here.
 	refused map[snapshot.Ref]contest
+	// refusedKey is a hash of their references.
+	refusedKey string
 }
 
 // contest is what two objects have that want one name.
@@ -64,7 +67,7 @@ func (t *routeTable) refuses(f *ir.RouteFragment) bool {
 // settleKinds finds who stands in the sections that have routes of several kinds.
 func (t *routeTable) settleKinds(tenantOf func(*snapshot.Object) *tenancy.Tenant) {
 	for _, s := range t.sections {
-		s.refused = nil
+		s.refused, s.refusedKey = nil, ""
 		if s.mixed() {
 			s.settle(tenantOf)
 		}
@@ -91,52 +94,56 @@ func (s *sectionTable) settle(tenantOf func(*snapshot.Object) *tenancy.Tenant) {
 		return 1
 	})
 	s.refused = map[snapshot.Ref]contest{}
-	byTenant := map[*tenancy.Tenant]map[string]map[string]*snapshot.Object{}
+	byTenant := map[*tenancy.Tenant]map[string]takenNames{}
+	hash := sha256.New()
 	for _, o := range byAge {
-		standing := byTenant[tenantOf(o)] // by kind and name
-		if standing == nil {
-			standing = map[string]map[string]*snapshot.Object{}
-			byTenant[tenantOf(o)] = standing
+		byKind := byTenant[tenantOf(o)]
+		if byKind == nil {
+			byKind = map[string]takenNames{}
+			byTenant[tenantOf(o)] = byKind
 		}
-		for kind, taken := range standing {
+		for kind, taken := range byKind {
 			for _, name := range names[o] {
-				if by := taker(taken, name); kind != o.Kind && by != nil {
+				if by := taken.owner(name); kind != o.Kind && by != nil {
 					s.refused[o.Ref] = contest{o, by}
 					break
 				}
 			}
 		}
 		if _, lost := s.refused[o.Ref]; lost {
+			fmt.Fprintln(hash, o.Ref)
 			continue
 		}
-		if standing[o.Kind] == nil {
-			standing[o.Kind] = map[string]*snapshot.Object{}
+		if _, ok := byKind[o.Kind]; !ok {
+			byKind[o.Kind] = takenNames{map[string]*snapshot.Object{}, map[string]*snapshot.Object{}}
 		}
 		for _, name := range names[o] {
-			if standing[o.Kind][name] == nil {
-				standing[o.Kind][name] = o
-			}
+			byKind[o.Kind].add(name, o)
 		}
+	}
+	if len(s.refused) > 0 {
+		s.refusedKey = string(hash.Sum([]byte{0}))
 	}
 }
 
-// taker returns who has a name that meets this one: itself, a wildcard that covers it, or, for a wildcard, one that it covers.
-func taker(taken map[string]*snapshot.Object, name string) *snapshot.Object {
-	for n := range hostname.CoveringByLabel(name) {
-		if by := taken[n]; by != nil {
-			return by
+// takenNames holds the first object that has each name, and the first that has any name below each wildcard.
+type takenNames struct{ exact, below map[string]*snapshot.Object }
+
+func (t takenNames) add(name string, o *snapshot.Object) {
+	t.exact[name] = cmp.Or(t.exact[name], o)
+	for wider := range hostname.CoveringByLabel(name) {
+		t.below[wider] = cmp.Or(t.below[wider], o)
+	}
+}
+
+// owner returns an object with a name that overlaps this one, or nil.
+func (t takenNames) owner(name string) *snapshot.Object {
+	for wider := range hostname.CoveringByLabel(name) {
+		if o := t.exact[wider]; o != nil {
+			return o
 		}
 	}
-	if !strings.HasPrefix(name, "*") {
-		return nil
-	}
-	var first *snapshot.Object
-	for n, by := range taken {
-		if hostname.Covers(name, n) && (first == nil || first.NewerThan(by)) {
-			first = by
-		}
-	}
-	return first
+	return t.below[name]
 }
 
 // refuseRoutes notes what settleKinds has found, and tells the objects.

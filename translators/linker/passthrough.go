@@ -5,7 +5,6 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -14,16 +13,16 @@ var codePassthrough = snapshot.Notice.Code("CH-LINK-035", "TLS passthrough confl
 	"Remove one of the two claims.")
 
 // attachPassthrough adds a chain for each passthrough route that the listener selects, and records its server name in taken.
-func (l *Linker) attachPassthrough(t *topology, lf *ir.ListenerFragment, out *ir.Listener, hosts []*ir.HostFragment, tcp []*ir.TCPRouteFragment, taken map[string]bool) {
+func (l *Linker) attachPassthrough(t *topology, lf *ir.ListenerFragment, out *ir.Listener, hosts hostIndex, tcp []*ir.TCPRouteFragment, taken map[string]bool) {
 	routes := slices.DeleteFunc(slices.Clone(tcp), func(f *ir.TCPRouteFragment) bool {
 		return !f.Passthrough || !lf.TLS || !lf.HTTP || !bindingTakes(lf.Hosts, &ir.HostFragment{Origin: f.Origin})
 	})
 	slices.SortStableFunc(routes, func(a, b *ir.TCPRouteFragment) int { return a.Origin.Created.Compare(b.Origin.Created) })
 	for _, f := range routes {
 		conflicts := func(h *ir.HostFragment) bool {
-			return h.Demanding && hostname.Covers(h.SNI, f.SNI) || h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
+			return h.Demanding || h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
 		}
-		if taken[f.SNI] || slices.ContainsFunc(hosts, conflicts) {
+		if taken[f.SNI] || slices.ContainsFunc(hosts.Covering(f.SNI), conflicts) {
 			t.findings = append(t.findings, f.Origin.About(snapshot.Warning, codePassthrough, "spec.rules",
 				fmt.Sprintf("another object serves %q on listener %s, so TLS is not passed through", f.SNI, lf.Name), "remove one of the two claims"))
 			continue

@@ -65,36 +65,19 @@ func withClientCheck(own, owner *ir.DownstreamTLS) *ir.DownstreamTLS {
 	return &out
 }
 
-// platformHosts holds the platform's Hosts of one listener by name, including those that lost their name to an older claim.
-// All wildcards have the key "*".
-type platformHosts map[string][]*ir.HostFragment
-
-// covering returns the Host that would serve the name without the tenant's claim, or nil.
-func (hosts platformHosts) covering(name string) *ir.HostFragment {
-	owner, _ := ownerAndRivals(slices.Concat(hosts[name], hosts["*"]), nil, name)
-	return owner
-}
-
-// platformHosts returns nil if none of the Hosts has a guard.
-func (l *Linker) platformHosts(t *topology, lf *ir.ListenerFragment, all []*ir.HostFragment) platformHosts {
+// platformHosts returns the platform's Hosts of a listener, including those that lost their name to an older claim. It returns nil if
+// none of them has a guard.
+func (l *Linker) platformHosts(t *topology, lf *ir.ListenerFragment, all []*ir.HostFragment) hostIndex {
 	if l.grants == nil {
 		return nil
 	}
-	platform, guarded := platformHosts{}, false
-	for _, h := range all {
-		if h.Origin == nil || h.Origin.Kind != "Host" || h.Synthesized || !l.grants.Owner(h.Origin.Namespace).Platform || !bindingTakes(lf.Hosts, h) {
-			continue
-		}
-		key := h.SNI
-		if strings.Contains(key, "*") {
-			key = "*"
-		}
-		platform[key], guarded = append(platform[key], h), guarded || h.Demanding || t.targeted.guarded(h)
-	}
-	if !guarded {
+	platform := filter(all, func(h *ir.HostFragment) bool {
+		return h.Origin != nil && h.Origin.Kind == "Host" && !h.Synthesized && l.grants.Owner(h.Origin.Namespace).Platform && bindingTakes(lf.Hosts, h)
+	})
+	if !slices.ContainsFunc(platform, func(h *ir.HostFragment) bool { return h.Demanding || t.targeted.guarded(h) }) {
 		return nil
 	}
-	return platform
+	return indexHosts(platform)
 }
 
 // guardTenantHosts returns the listener's hosts with the client certificate checks of the platform.
@@ -104,7 +87,7 @@ func (l *Linker) guardTenantHosts(t *topology, lf *ir.ListenerFragment, hosts []
 		return hosts
 	}
 	return ir.Replace(hosts, func(h *ir.HostFragment) *ir.HostFragment {
-		owner := platform.covering(h.SNI)
+		owner := narrowest(platform, h.SNI)
 		if !l.ofTenant(h.Origin) || owner == nil || h.Closed != "" || !owner.Demanding && !t.targeted.guarded(owner) {
 			return h
 		}
@@ -130,8 +113,8 @@ func (l *Linker) guardTenantHosts(t *topology, lf *ir.ListenerFragment, hosts []
 
 // portOwner returns the platform's Host whose RoutePolicies apply to a tenant's host, or the zero value.
 func (p *httpPlan) portOwner(h *ir.HostFragment) ir.PortOwner {
-	if p.linker.tenantOf(h.Origin) != nil {
-		if owner := p.topology.portHosts[p.listener].covering(h.SNI); owner != nil && p.topology.targeted.guarded(owner) {
+	if platform := p.topology.portHosts[p.listener]; platform != nil && p.linker.tenantOf(h.Origin) != nil {
+		if owner := narrowest(platform, h.SNI); owner != nil && p.topology.targeted.guarded(owner) {
 			return ir.PortOwner{Object: owner.Origin.Ref}
 		}
 	}
@@ -149,7 +132,7 @@ func (l *Linker) withoutGuardBypasses(t *topology, lf *ir.ListenerFragment, tcp 
 		if !onListener || f.SNI == "" || !l.ofTenant(f.Origin) {
 			return f
 		}
-		owner := platform.covering(f.SNI)
+		owner := narrowest(platform, f.SNI)
 		if owner == nil {
 			return f
 		}
@@ -179,6 +162,12 @@ func (l *Linker) guardTenantSections(plans []*sectionPlan) {
 			}
 		}
 	}
+	type scope struct {
+		plan    *sectionPlan // nil for all addresses
+		port    uint32
+		service string
+	}
+	platform := map[scope]*platformSections{}
 	for _, p := range plans {
 		p.portOwners = map[string]ir.PortOwner{}
 		p.sections = ir.Replace(p.sections, func(s *ir.SectionFragment) *ir.SectionFragment {
@@ -186,20 +175,43 @@ func (l *Linker) guardTenantSections(plans []*sectionPlan) {
 				return s
 			}
 			others, granted := byPlan[p], l.grants.Port(int(s.Port)) == l.grants.Owner(s.Origin.Namespace).Tenant
-			anyAddress := len(others) == 0 && !granted // the Gateway may use the port only because others do
-			if anyAddress {
-				others = byPort[s.Port]
+			at := scope{p, s.Port, s.Service}
+			if len(others) == 0 && !granted { // the Gateway may use the port only because others do
+				others, at = byPort[s.Port], scope{port: s.Port}
 			}
-			others = slices.Concat(others, filter(rejected, func(r *ir.SectionFragment) bool {
-				replaced := slices.ContainsFunc(others, func(o *ir.SectionFragment) bool { return o.Hostname == r.Hostname && o.ReadTLS == r.ReadTLS })
-				return r.Port == s.Port && !replaced && (anyAddress || r.Service == s.Service && !r.Apart)
-			}))
-			if owners, covered := l.owningSections(s, others); len(owners) > 0 {
+			if platform[at] == nil {
+				platform[at] = l.platformSections(others, filter(rejected, func(r *ir.SectionFragment) bool {
+					return r.Port == s.Port && (at.plan == nil || r.Service == s.Service && !r.Apart)
+				}))
+			}
+			if owners, covered := platform[at].owning(s); len(owners) > 0 {
 				return p.guardSection(s, owners, covered)
 			}
 			return s
 		})
 	}
+}
+
+// platformSections are the sections of a port whose guards tenants inherit.
+type platformSections struct {
+	all       []*ir.SectionFragment
+	byName    *hostname.Index[*ir.SectionFragment]
+	byGateway map[snapshot.Ref][]*ir.SectionFragment
+}
+
+// platformSections includes a rejected section unless a served one has its name.
+func (l *Linker) platformSections(served, rejected []*ir.SectionFragment) *platformSections {
+	names := map[sectionName]bool{}
+	for _, s := range served {
+		names[sectionName{s.ReadTLS, s.Hostname}] = true
+	}
+	all := slices.Concat(served, filter(rejected, func(s *ir.SectionFragment) bool { return !names[sectionName{s.ReadTLS, s.Hostname}] }))
+	all = preferring(all, func(s *ir.SectionFragment) bool { return l.grants.Owner(s.Origin.Namespace).Platform })
+	p := &platformSections{all, hostname.NewIndex(all, func(s *ir.SectionFragment) string { return s.Hostname }), map[snapshot.Ref][]*ir.SectionFragment{}}
+	for _, s := range all {
+		p.byGateway[s.Gateway] = append(p.byGateway[s.Gateway], s)
+	}
+	return p
 }
 
 // preferring returns the sections that meet the condition, or all of them if none does.
@@ -210,13 +222,15 @@ func preferring(sections []*ir.SectionFragment, condition func(*ir.SectionFragme
 	return sections
 }
 
-// owningSections returns the sections that would serve the hostname of a tenant's section without it. There can be one for each
-// address. If no hostname covers the tenant's, covered is false, and all sections of the port count.
-func (l *Linker) owningSections(s *ir.SectionFragment, others []*ir.SectionFragment) (owners []*ir.SectionFragment, covered bool) {
-	others = preferring(others, func(o *ir.SectionFragment) bool { return l.grants.Owner(o.Origin.Namespace).Platform })
-	covering := filter(others, func(o *ir.SectionFragment) bool { return hostname.Covers(o.Hostname, s.Hostname) })
+// owning returns the sections that would serve the hostname of a tenant's section without it. There can be one for each
+// address. If no hostname covers the tenant's, covered is false, and all sections of the Gateway or else of the port count.
+func (p *platformSections) owning(s *ir.SectionFragment) (owners []*ir.SectionFragment, covered bool) {
+	covering := p.byName.Covering(s.Hostname)
 	if len(covering) == 0 {
-		return preferring(others, func(o *ir.SectionFragment) bool { return o.Gateway == s.Gateway }), false
+		if own := p.byGateway[s.Gateway]; own != nil {
+			return own, false
+		}
+		return p.all, false
 	}
 	covering = preferring(covering, func(o *ir.SectionFragment) bool { return o.ReadTLS == s.ReadTLS })
 	narrowest := slices.MaxFunc(covering, func(a, b *ir.SectionFragment) int {
@@ -241,6 +255,9 @@ func (p *sectionPlan) guardSection(s *ir.SectionFragment, owners []*ir.SectionFr
 		policies := slices.Concat(t.parentGuards[ir.PortOwner{Object: o.Gateway}], t.parentGuards[ir.PortOwner{Object: at.Object}], t.parentGuards[at])
 		guarded, demanding = guarded && len(policies) > 0, demanding && o.Demanding
 		httpOnly = httpOnly && o.HTTP != nil && slices.ContainsFunc(policies, needsHTTP)
+		if !guarded && !demanding {
+			return s
+		}
 	}
 	owner, out := owners[oldest(owners, func(o *ir.SectionFragment) *snapshot.Object { return o.Origin })], s
 	if demanding && s.Closed == "" {

@@ -28,16 +28,15 @@ func (p *configPlan) spread() {
 			}
 		}
 	}
+	index := hostname.NewIndex(globs, hostname.WithoutPort)
 	for _, h := range p.hosts {
 		for _, d := range h.domains {
 			if strings.Contains(d, "*") || hostname.WithoutPort(d) != d {
 				continue
 			}
 			names := []string{d + ":*"}
-			for _, g := range globs {
-				if name := hostname.WithoutPort(g); hostname.Covers(name, d) {
-					names = append(names, d+g[len(name):])
-				}
+			for _, g := range index.Covering(d) {
+				names = append(names, d+g[len(hostname.WithoutPort(g)):])
 			}
 			for _, n := range names {
 				if !taken[n] {
@@ -54,19 +53,27 @@ func (p *configPlan) keepOut(refusing []*ir.HostFragment, serves func(*hostPlan)
 	if !p.ported {
 		return
 	}
+	type wildcard struct {
+		domain string
+		host   *hostPlan
+	}
+	var wildcards []wildcard
+	for _, h := range filter(p.hosts, serves) {
+		for _, d := range h.domains {
+			if strings.Contains(d, "*") {
+				wildcards = append(wildcards, wildcard{d, h})
+			}
+		}
+	}
+	index := hostname.NewIndex(wildcards, func(w wildcard) string { return hostname.WithoutPort(w.domain) })
 	for _, r := range refusing {
 		if r.SNI == "*" || !strings.Contains(r.SNI, "*") {
 			continue
 		}
-		for _, h := range p.hosts {
-			if !serves(h) {
-				continue
-			}
-			for _, d := range h.domains {
-				if strings.Contains(d, "*") && d != r.SNI && hostname.Covers(hostname.WithoutPort(d), r.SNI) {
-					h.refuses = append(h.refuses, l.guard(r.SNI, t))
-					break
-				}
+		var last *hostPlan
+		for _, w := range index.Covering(r.SNI) {
+			if w.domain != r.SNI && w.host != last {
+				w.host.refuses, last = append(w.host.refuses, l.guard(r.SNI, t)), w.host
 			}
 		}
 	}

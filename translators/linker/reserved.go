@@ -40,14 +40,18 @@ func (l *Linker) shields(t *topology, lf *ir.ListenerFragment, hosts, settled []
 	if len(wildcards) == 0 {
 		return nil, nil
 	}
-	trusted := filter(hosts, func(h *ir.HostFragment) bool { return !l.unassignedHost(h) && bindingTakes(lf.Hosts, h) })
-	tlsTrusted := filter(trusted, func(h *ir.HostFragment) bool { return h.TLS != nil })
-	tlsWildcards := filter(wildcards, func(h *ir.HostFragment) bool {
-		return !t.borrowsTLS(h) || slices.ContainsFunc(tlsTrusted, func(evicted *ir.HostFragment) bool { return evicted.Domain == h.Domain })
-	})
+	candidates := filter(hosts, func(h *ir.HostFragment) bool { return !l.unassignedHost(h) && bindingTakes(lf.Hosts, h) })
+	trusted, tlsTrusted := indexHosts(candidates), indexHosts(filter(candidates, func(h *ir.HostFragment) bool { return h.TLS != nil }))
+	tlsWildcards := indexHosts(filter(wildcards, func(h *ir.HostFragment) bool {
+		return !t.borrowsTLS(h) || slices.ContainsFunc(tlsTrusted.Covering(h.SNI), func(evicted *ir.HostFragment) bool { return evicted.Domain == h.Domain })
+	}))
+	allWildcards, served := indexHosts(wildcards), map[string]bool{}
+	for _, h := range settled {
+		served[h.Domain] = true
+	}
 	for _, name := range l.grants.Reserved {
-		owner, rivals := ownerAndRivals(trusted, wildcards, name)
-		if len(rivals) > 0 && !slices.ContainsFunc(settled, func(h *ir.HostFragment) bool { return h.Domain == name }) {
+		owner, rivals := ownerAndRivals(trusted, allWildcards, name)
+		if len(rivals) > 0 && !served[name] {
 			fallback := &ir.HostFragment{Insecure: ir.InsecureRoute}
 			if slices.ContainsFunc(rivals, func(h *ir.HostFragment) bool { return h.Restricts() || t.targeted.guarded(h) }) {
 				// The name must not lose guards that its tenant may rely on.
@@ -64,16 +68,20 @@ func (l *Linker) shields(t *topology, lf *ir.ListenerFragment, hosts, settled []
 	return all, tlsOnly
 }
 
-// ownerAndRivals returns the narrowest trusted host that covers the name, or nil, and the wildcards that would take precedence over it.
-func ownerAndRivals(trusted, wildcards []*ir.HostFragment, name string) (owner *ir.HostFragment, rivals []*ir.HostFragment) {
-	for _, h := range trusted {
-		if hostname.Covers(h.SNI, name) && (owner == nil || h.SNI == owner.SNI && older(h.Origin, owner.Origin) || h.SNI != owner.SNI && hostname.Covers(owner.SNI, h.SNI)) {
+// narrowest returns the host that takes precedence among those that cover the name, or nil.
+func narrowest(hosts hostIndex, name string) (owner *ir.HostFragment) {
+	for _, h := range hosts.Covering(name) {
+		if owner == nil || h.SNI == owner.SNI && older(h.Origin, owner.Origin) || h.SNI != owner.SNI && hostname.Covers(owner.SNI, h.SNI) {
 			owner = h
 		}
 	}
-	return owner, filter(wildcards, func(h *ir.HostFragment) bool {
-		return hostname.Overlaps(h.SNI, name) && (owner == nil || displaces(h.SNI, owner.SNI))
-	})
+	return owner
+}
+
+// ownerAndRivals returns the narrowest trusted host that covers the name, or nil, and the wildcards that would take precedence over it.
+func ownerAndRivals(trusted, wildcards hostIndex, name string) (owner *ir.HostFragment, rivals []*ir.HostFragment) {
+	owner = narrowest(trusted, name)
+	return owner, filter(wildcards.Overlapping(name), func(h *ir.HostFragment) bool { return owner == nil || displaces(h.SNI, owner.SNI) })
 }
 
 func filter[T any](list []T, keep func(T) bool) (out []T) {
@@ -99,18 +107,21 @@ func displaces(wildcard, pattern string) bool {
 // refuseUnassigned removes the sections of unassigned namespaces that would receive a reserved name in place of another section.
 func (p *sectionPlan) refuseUnassigned(sections []*ir.SectionFragment) []*ir.SectionFragment {
 	l := p.linker
+	if !slices.ContainsFunc(sections, func(s *ir.SectionFragment) bool { return l.unassigned(s.Origin) }) {
+		return sections
+	}
+	trusted := &sectionPlan{named: map[sectionName]*ir.SectionFragment{}}
+	for _, s := range sections {
+		if !l.unassigned(s.Origin) {
+			trusted.named[sectionName{s.ReadTLS, s.Hostname}] = s
+		}
+	}
 	return slices.DeleteFunc(slices.Clone(sections), func(s *ir.SectionFragment) bool {
 		if !l.unassigned(s.Origin) {
 			return false
 		}
-		for _, name := range l.grants.Reserved {
-			var owner *ir.SectionFragment
-			for _, other := range sections {
-				if !l.unassigned(other.Origin) && other.ReadTLS == s.ReadTLS && hostname.Covers(other.Hostname, name) && (owner == nil || hostname.Covers(owner.Hostname, other.Hostname)) {
-					owner = other
-				}
-			}
-			if owner != nil && owner.Hostname != name && hostname.Overlaps(s.Hostname, name) && displaces(s.Hostname, owner.Hostname) {
+		for _, name := range l.grants.ReservedOverlapping(s.Hostname) {
+			if owner := trusted.owner(name, s.ReadTLS); owner != nil && owner.Hostname != name && displaces(s.Hostname, owner.Hostname) {
 				p.topology.refuse(s, fmt.Sprintf("%s serves the tenant host %q on port %d, and this namespace has no Tenant", nameOf(owner.Origin), name, s.Port))
 				return true
 			}

@@ -14,6 +14,7 @@ type routeSet struct {
 	key     string
 	host    *ir.HostFragment // one of the hosts; only SNI and the selector are read
 	buckets []*bucket
+	labels  []string // the label pairs that it watches in addition to the buckets
 	groups  map[string]*group
 	ordered []*group
 	fresh   []*group
@@ -21,6 +22,8 @@ type routeSet struct {
 	dirty   bool
 	changed bool // by the last relink
 	ported  bool // a fragment asks for a host with a port
+
+	challenges int // the number of ACME challenge routes
 
 	routes    []*ir.Route
 	always    []*ir.Route

@@ -1,6 +1,7 @@
 package linker
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
@@ -17,9 +18,11 @@ type routeTable struct {
 	expressions map[pattern]*bucket
 	// labels lists fragments by "key\x00value", for hosts that select by label.
 	labels map[string]map[*ir.RouteFragment]struct{}
-	// sets holds every route set by key; bySelector those of hosts with a selector, by one label pair of it ("" for any).
+	// sets holds every route set by key; bySelector those that find their routes by a label pair.
 	sets       map[string]*routeSet
-	bySelector map[string][]*routeSet
+	bySelector map[string]map[*routeSet]struct{}
+	// globs indexes the buckets of host globs. It is nil after one was added or removed.
+	globs *hostname.Index[*bucket]
 	// attached counts the sets that hold a fragment; unattached are the fragments of none.
 	attached   map[*ir.RouteFragment]int
 	unattached map[*ir.RouteFragment]struct{}
@@ -39,7 +42,7 @@ type pattern struct {
 
 func (p pattern) String() string { return string('0'+rune(p.kind)) + p.value }
 
-// bucket holds the fragments of one host pattern, and the sets of hosts without selector that take all of them.
+// bucket holds the fragments of one host pattern, and the sets that watch them. A set without a selector takes all of them.
 type bucket struct {
 	pattern   pattern
 	fragments map[*ir.RouteFragment]struct{}
@@ -54,7 +57,7 @@ func newRouteTable() routeTable {
 		expressions: map[pattern]*bucket{},
 		labels:      map[string]map[*ir.RouteFragment]struct{}{},
 		sets:        map[string]*routeSet{},
-		bySelector:  map[string][]*routeSet{},
+		bySelector:  map[string]map[*routeSet]struct{}{},
 		attached:    map[*ir.RouteFragment]int{},
 		unattached:  map[*ir.RouteFragment]struct{}{},
 		variants:    newVariants(),
@@ -77,7 +80,7 @@ func (t *routeTable) bucket(p pattern) *bucket {
 	b := t.buckets[p]
 	if b == nil {
 		b = &bucket{pattern: p, fragments: map[*ir.RouteFragment]struct{}{}}
-		t.buckets[p] = b
+		t.buckets[p], t.globs = b, nil
 		if p.kind == ir.HostRegex {
 			t.expressions[p] = b
 		}
@@ -85,15 +88,21 @@ func (t *routeTable) bucket(p pattern) *bucket {
 	return b
 }
 
-// prune forgets the buckets that became empty, once no set lists them any more.
+// prune removes the dropped sets from the buckets, and forgets the empty buckets.
 func (t *routeTable) prune() {
 	for p, b := range t.buckets {
+		t.unwatchDropped(b)
 		if len(b.fragments) == 0 && p != everyHost {
 			delete(t.buckets, p)
 			delete(t.expressions, p)
+			t.globs = nil
 		}
 	}
 	t.pruneSections()
+}
+
+func (t *routeTable) unwatchDropped(b *bucket) {
+	b.sets = slices.DeleteFunc(b.sets, func(s *routeSet) bool { return t.sets[s.key] != s })
 }
 
 func patternOf(f *ir.RouteFragment) pattern {
@@ -126,7 +135,7 @@ func (t *routeTable) add(f *ir.RouteFragment) {
 		}
 	}
 	for _, s := range b.sets {
-		t.attach(s, f)
+		t.offer(s, f)
 	}
 	if f.Section != "" {
 		return
@@ -138,16 +147,16 @@ func (t *routeTable) add(f *ir.RouteFragment) {
 			t.labels[pair] = posting
 		}
 		posting[f] = struct{}{}
-		for _, s := range t.bySelector[pair] {
-			if hostTakes(s.host, f) {
-				t.attach(s, f)
-			}
+		for s := range t.bySelector[pair] {
+			t.offer(s, f)
 		}
 	}
-	for _, s := range t.bySelector[""] {
-		if hostTakes(s.host, f) {
-			t.attach(s, f)
-		}
+}
+
+// offer attaches a fragment that the set watches, unless its selector rejects it.
+func (t *routeTable) offer(s *routeSet, f *ir.RouteFragment) {
+	if s.host.Select == nil || hostTakes(s.host, f) {
+		t.attach(s, f)
 	}
 }
 
@@ -174,12 +183,9 @@ func (t *routeTable) remove(f *ir.RouteFragment) {
 		if len(t.labels[pair]) == 0 {
 			delete(t.labels, pair)
 		}
-		for _, s := range t.bySelector[pair] {
+		for s := range t.bySelector[pair] {
 			t.detach(s, f)
 		}
-	}
-	for _, s := range t.bySelector[""] {
-		t.detach(s, f)
 	}
 	delete(t.attached, f)
 	delete(t.unattached, f)
@@ -207,12 +213,14 @@ func (t *routeTable) patternsChanged() bool {
 func (t *routeTable) attach(s *routeSet, f *ir.RouteFragment) {
 	if s.add(f) {
 		t.attached[f]++
+		s.challenges += btoi(isChallenge(f))
 		delete(t.unattached, f)
 	}
 }
 
 func (t *routeTable) detach(s *routeSet, f *ir.RouteFragment) {
 	if s.remove(f) {
+		s.challenges -= btoi(isChallenge(f))
 		t.release(f)
 	}
 }
@@ -225,8 +233,7 @@ func (t *routeTable) release(f *ir.RouteFragment) {
 	}
 }
 
-// bucketsOf returns the buckets that a host without selector takes, sorted. Exact names cost one look-up for each of
-// their suffixes and prefixes; only wildcard hosts look at every pattern.
+// bucketsOf returns the buckets that a host without selector takes, sorted.
 func (t *routeTable) bucketsOf(sni string) []*bucket {
 	var out []*bucket
 	take := func(p pattern) {
@@ -239,10 +246,12 @@ func (t *routeTable) bucketsOf(sni string) []*bucket {
 		take(p)
 	}
 	if strings.Contains(sni, "*") {
-		for p := range t.buckets {
-			if p.kind == ir.HostGlob && hostname.Overlaps(sni, p.value) {
-				take(p)
-			}
+		if t.globs == nil {
+			globs := filter(slices.Collect(maps.Values(t.buckets)), func(b *bucket) bool { return b.pattern.kind == ir.HostGlob })
+			t.globs = hostname.NewIndex(globs, func(b *bucket) string { return b.pattern.value })
+		}
+		for _, b := range t.globs.Overlapping(sni) {
+			take(b.pattern)
 		}
 	} else {
 		for glob := range hostname.Covering(sni) {
@@ -256,11 +265,14 @@ func (t *routeTable) bucketsOf(sni string) []*bucket {
 // setFor returns the route set of the host, making or evolving one. last is the set that the host had before, or nil;
 // claimed says which keys are wanted by some host, so that a set still in use is never evolved into another.
 func (t *routeTable) setFor(h *ir.HostFragment, key string, buckets []*bucket, last *routeSet, claimed map[string]bool) *routeSet {
+	if h.Select != nil {
+		return t.selectorSet(h, key)
+	}
 	if s := t.sets[key]; s != nil {
 		return s
 	}
 	s := last
-	if s == nil || h.Select != nil || s.host.Select != nil || s.host.SNI != h.SNI || claimed[s.key] || t.sets[s.key] != s {
+	if s == nil || s.host.Select != nil || s.host.SNI != h.SNI || claimed[s.key] || t.sets[s.key] != s {
 		expected := 0
 		for _, b := range buckets {
 			expected += len(b.fragments)
@@ -271,9 +283,14 @@ func (t *routeTable) setFor(h *ir.HostFragment, key string, buckets []*bucket, l
 	}
 	s.key = key
 	t.sets[key] = s
-	if h.Select != nil {
-		t.fillBySelector(s)
-		return s
+	t.watch(s, buckets)
+	return s
+}
+
+// watch replaces the buckets of a set.
+func (t *routeTable) watch(s *routeSet, buckets []*bucket) {
+	if slices.Equal(s.buckets, buckets) {
+		return
 	}
 	had, wanted := setOf(s.buckets), setOf(buckets)
 	for _, b := range s.buckets {
@@ -288,12 +305,11 @@ func (t *routeTable) setFor(h *ir.HostFragment, key string, buckets []*bucket, l
 		if !had[b] {
 			b.sets = append(b.sets, s)
 			for f := range b.fragments {
-				t.attach(s, f)
+				t.offer(s, f)
 			}
 		}
 	}
 	s.buckets = buckets
-	return s
 }
 
 func setOf(buckets []*bucket) map[*bucket]bool {
@@ -304,62 +320,60 @@ func setOf(buckets []*bucket) map[*bucket]bool {
 	return out
 }
 
-func (t *routeTable) fillBySelector(s *routeSet) {
-	if s.host.SelectAny || len(s.host.Select) == 0 {
-		t.bySelector[""] = append(t.bySelector[""], s)
-		for _, b := range t.buckets {
-			for f := range b.fragments {
-				if hostTakes(s.host, f) {
-					t.attach(s, f)
-				}
+// selectorSet returns the set of a host with a selector. If a route must match both the name and the selector, the set watches
+// whichever has fewer routes: all Ingresses have the same label, and Mappings that are selected by label often have no name.
+func (t *routeTable) selectorSet(h *ir.HostFragment, key string) *routeSet {
+	buckets := t.bucketsOf(h.SNI)
+	if b := t.buckets[pattern{kind: ir.HostNone}]; b != nil && len(b.fragments) > 0 && !h.SelectAny {
+		buckets = append(buckets, b)
+	}
+	s := t.sets[key]
+	if s == nil {
+		s = newRouteSet(h, 0)
+		s.key, t.sets[key] = key, s
+		for k, v := range h.Select {
+			s.labels = append(s.labels, k+"\x00"+v)
+		}
+		if !h.SelectAny {
+			s.labels = t.cheaperThan(buckets, s.labels)
+		}
+		for _, pair := range s.labels {
+			if t.bySelector[pair] == nil {
+				t.bySelector[pair] = map[*routeSet]struct{}{}
+			}
+			t.bySelector[pair][s] = struct{}{}
+			for f := range t.labels[pair] {
+				t.offer(s, f)
 			}
 		}
-		return
 	}
-	for _, pair := range []string{selectorPair(s.host), challengePair} {
-		t.bySelector[pair] = append(t.bySelector[pair], s)
-		for f := range t.labels[pair] {
-			if hostTakes(s.host, f) {
-				t.attach(s, f)
-			}
-		}
+	if s.labels != nil && !h.SelectAny {
+		buckets = []*bucket{t.buckets[everyHost]} // probes go to every host, whatever its selector
 	}
-	// Probes go to every host, whatever its selector.
-	every := t.buckets[everyHost]
-	every.sets = append(every.sets, s)
-	s.buckets = []*bucket{every}
-	for f := range every.fragments {
-		t.attach(s, f)
-	}
+	t.watch(s, buckets)
+	return s
 }
 
-// selectorPair is the first label pair of the selector, under which its set is indexed.
-func selectorPair(h *ir.HostFragment) string {
-	first := ""
-	for k, v := range h.Select {
-		if p := k + "\x00" + v; first == "" || p < first {
-			first = p
+// cheaperThan returns the label pairs to watch instead of the buckets, or nil if the buckets have no more routes.
+func (t *routeTable) cheaperThan(buckets []*bucket, required []string) (watched []string) {
+	cost := 0
+	for _, b := range buckets {
+		cost += len(b.fragments)
+	}
+	for _, pair := range required {
+		if n := len(t.labels[pair]) + len(t.labels[challengePair]) + len(t.buckets[everyHost].fragments); n < cost {
+			watched, cost = []string{pair, challengePair}, n
 		}
 	}
-	return first
+	return watched
 }
 
-// drop forgets a set that no host uses any more.
+// drop forgets a set that no host uses any more. prune must follow.
 func (t *routeTable) drop(s *routeSet) {
 	delete(t.sets, s.key)
-	for _, b := range s.buckets {
-		b.sets = slices.DeleteFunc(b.sets, func(o *routeSet) bool { return o == s })
-	}
-	if s.host.Select != nil {
-		pair := ""
-		if !s.host.SelectAny {
-			pair = selectorPair(s.host)
-		}
-		for _, pair := range []string{pair, challengePair} {
-			t.bySelector[pair] = slices.DeleteFunc(t.bySelector[pair], func(o *routeSet) bool { return o == s })
-			if len(t.bySelector[pair]) == 0 {
-				delete(t.bySelector, pair)
-			}
+	for _, pair := range s.labels {
+		if delete(t.bySelector[pair], s); len(t.bySelector[pair]) == 0 {
+			delete(t.bySelector, pair)
 		}
 	}
 	for _, g := range s.groups {

@@ -3,7 +3,6 @@ package linker
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,8 +17,16 @@ type sectionPlan struct {
 	topology *topology
 	out      *ir.Listener
 	sections []*ir.SectionFragment
+	// named holds the sections by their TLS mode and hostname, once sections is final.
+	named map[sectionName]*ir.SectionFragment
 	// portOwners has the names of tenants' sections that inherit guards.
 	portOwners map[string]ir.PortOwner
+}
+
+// sectionName identifies a section on its port.
+type sectionName struct {
+	tls      bool
+	hostname string
 }
 
 // planSections makes the listeners of all sections. used notes the route sets that stand.
@@ -48,9 +55,14 @@ func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[
 			candidates[p] = append(candidates[p], s)
 		}
 	}
+	reported := map[*ir.SectionFragment]bool{} // a section can be on several addresses
 	for _, p := range plans {
-		for _, s := range p.refuseUnassigned(candidates[p]) {
-			p.add(s)
+		p.setSections(p.refuseUnassigned(candidates[p]))
+		for _, s := range p.sections {
+			if !reported[s] {
+				reported[s] = true
+				t.refuseRoutes(s, l.routes.sections[s.Name])
+			}
 		}
 	}
 	byName := map[string][]*ir.TCPRouteFragment{}
@@ -64,6 +76,10 @@ func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[
 	}
 	l.guardTenantSections(plans)
 	for _, p := range plans {
+		p.named = make(map[sectionName]*ir.SectionFragment, len(p.sections))
+		for _, s := range p.sections {
+			p.named[sectionName{s.ReadTLS, s.Hostname}] = s
+		}
 		p.planTLS(used)
 		p.planClear(used)
 		for _, s := range p.sections {
@@ -91,37 +107,42 @@ func (t *topology) refuse(s *ir.SectionFragment, why string) {
 	}
 }
 
-// add takes in a section, but not one whose hostname another has: who made it has told why.
-func (p *sectionPlan) add(s *ir.SectionFragment) {
-	if slices.ContainsFunc(p.sections, func(o *ir.SectionFragment) bool { return o.ReadTLS == s.ReadTLS && o.Hostname == s.Hostname }) {
-		return
-	}
-	if !slices.ContainsFunc(p.topology.refusedRoutes, func(r RouteRefusal) bool { return r.Section == s }) { // it may be on several addresses
-		p.topology.refuseRoutes(s, p.linker.routes.sections[s.Name])
-	}
-	p.sections = append(p.sections, s)
-	p.out.TLSInspector = p.out.TLSInspector || s.ReadTLS
-	if s.Origin != nil && !slices.Contains(p.out.Origins, s.Origin.Ref) {
-		p.out.Origins = append(p.out.Origins, s.Origin.Ref)
-	}
-}
-
-// owner returns the section that connections or requests for the name belong to: the one with the narrowest hostname that
-// covers it. nil when there is none.
-func (p *sectionPlan) owner(name string, tls bool) *ir.SectionFragment {
-	var best *ir.SectionFragment
-	for _, s := range p.sections {
-		if s.ReadTLS == tls && hostname.Covers(s.Hostname, name) && (best == nil || hostname.Covers(best.Hostname, s.Hostname)) {
-			best = s
+// setSections keeps the first section for each name. The front end has reported the others.
+func (p *sectionPlan) setSections(candidates []*ir.SectionFragment) {
+	names, origins := map[sectionName]bool{}, map[*snapshot.Object]bool{nil: true}
+	for _, s := range candidates {
+		name := sectionName{s.ReadTLS, s.Hostname}
+		if names[name] {
+			continue
+		}
+		p.sections, names[name] = append(p.sections, s), true
+		p.out.TLSInspector = p.out.TLSInspector || s.ReadTLS
+		if !origins[s.Origin] {
+			p.out.Origins, origins[s.Origin] = append(p.out.Origins, s.Origin.Ref), true
 		}
 	}
-	return best
 }
 
-// planTLS makes a chain and a route configuration for each section that ends TLS and serves HTTP. A request for a name of
-// another section does not belong on the connection and is answered 421 (Gateway API, "HTTPS listeners: connection
-// coalescing"); one for nobody's name, 404.
+func originsOf(s *ir.SectionFragment) []ir.Origin {
+	if s.Origin == nil {
+		return nil
+	}
+	return []ir.Origin{s.Origin.Ref}
+}
+
+// owner returns the section with the narrowest hostname that covers the name, or nil.
+func (p *sectionPlan) owner(name string, tls bool) *ir.SectionFragment {
+	for wider := range hostname.CoveringByLabel(name) {
+		if s := p.named[sectionName{tls, wider}]; s != nil {
+			return s
+		}
+	}
+	return nil
+}
+
+// planTLS adds a filter chain and a route configuration for each section that terminates TLS and serves HTTP.
 func (p *sectionPlan) planTLS(used map[*routeSet]bool) {
+	others := newMisdirectedNames(filter(p.sections, func(s *ir.SectionFragment) bool { return s.ReadTLS }))
 	for _, s := range p.sections {
 		if !s.ReadTLS || s.HTTP == nil || s.Closed != "" {
 			continue
@@ -129,15 +150,8 @@ func (p *sectionPlan) planTLS(used map[*routeSet]bool) {
 		name := "tls/" + s.Hostname
 		plan := &configPlan{name: p.out.Name + "/" + name, apart: true}
 		p.addDomains(plan, s, used)
-		var foreign []string
-		for _, other := range p.sections {
-			if other != s && other.ReadTLS {
-				foreign = append(foreign, other.Hostname)
-			}
-		}
-		if len(foreign) > 0 {
-			slices.Sort(foreign)
-			plan.hosts = append(plan.hosts, &hostPlan{domains: foreign, fixed: misdirected})
+		if domains := others.domains(s.Hostname); len(domains) > 0 {
+			plan.hosts = append(plan.hosts, &hostPlan{domains: domains, fixed: misdirected})
 		}
 		p.addChain(s, name, ir.ChainMatch{ServerNames: serverNames(s.Hostname), Transport: "tls"}, plan)
 	}
@@ -169,7 +183,10 @@ func (p *sectionPlan) planClear(used map[*routeSet]bool) {
 func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMatch, plan *configPlan) {
 	http := *s.HTTP
 	http.RouteConfig, http.TrustedHops, http.StripTrailingHostDot = plan.name, s.Settings.TrustedHops, s.Settings.StripTrailingHostDot
-	c := &ir.FilterChain{Name: name, Match: m, TLS: s.TLS, HTTP: &http, Origins: slices.Clone(p.out.Origins)}
+	c := &ir.FilterChain{Name: name, Match: m, TLS: s.TLS, HTTP: &http, Origins: originsOf(s)}
+	if !s.ReadTLS { // all clear-text sections share the chain
+		c.Origins = slices.Clone(p.out.Origins)
+	}
 	p.out.Chains = append(p.out.Chains, c)
 	p.topology.plans = append(p.topology.plans, plan)
 }
@@ -196,10 +213,7 @@ func (p *sectionPlan) addDomains(plan *configPlan, s *ir.SectionFragment, used m
 			used[set] = true
 			p.topology.sets = append(p.topology.sets, set)
 		}
-		h := &hostPlan{domains: []string{d}, set: set, listener: s.Listener, portOwner: p.portOwners[s.Name]}
-		if s.Origin != nil {
-			h.origins = []ir.Origin{s.Origin.Ref}
-		}
+		h := &hostPlan{domains: []string{d}, set: set, listener: s.Listener, portOwner: p.portOwners[s.Name], origins: originsOf(s)}
 		bySet[set] = h
 		plan.hosts = append(plan.hosts, h)
 	}
@@ -215,7 +229,7 @@ func (p *sectionPlan) planTCP(s *ir.SectionFragment, routes []*ir.TCPRouteFragme
 	}
 	p.reportShadowed(s, routes, groups)
 	for sni, f := range groups {
-		c := &ir.FilterChain{Name: "tcp", TLS: s.TLS, Origins: slices.Clone(p.out.Origins),
+		c := &ir.FilterChain{Name: "tcp", TLS: s.TLS, Origins: originsOf(s),
 			TCP: &ir.TCPChain{StatPrefix: s.TCPStatPrefix, Clusters: f.Clusters, IdleTimeoutMillis: f.IdleTimeoutMillis, AccessLogs: s.TCPAccessLogs}}
 		if s.UDP {
 			c.Name, c.TCP.AccessLogs = "udp", nil
@@ -304,9 +318,7 @@ func (t *routeTable) sectionSet(section, domain string) *routeSet {
 		key += "\x00" + b.pattern.value
 		expected += len(b.fragments)
 	}
-	for _, r := range slices.SortedFunc(maps.Keys(table.refused), snapshot.Ref.Compare) {
-		key += "\x00-" + r.String() // whoever is not served makes another set
-	}
+	key += table.refusedKey // other rejected routes make another set
 	if s := t.sets[key]; s != nil {
 		return s
 	}
@@ -328,6 +340,7 @@ func (t *routeTable) sectionSet(section, domain string) *routeSet {
 func (t *routeTable) pruneSections() {
 	for name, s := range t.sections {
 		for n, b := range s.names {
+			t.unwatchDropped(b)
 			if len(b.fragments) == 0 {
 				delete(s.names, n)
 			}

@@ -7,13 +7,12 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // attachTCP makes the chains of the TCP routes of the listener's address and port. It reports whether one of them takes
 // every connection, and which server names they have taken.
-func (l *Linker) attachTCP(t *topology, lf *ir.ListenerFragment, out *ir.Listener, hosts []*ir.HostFragment, tcp []*ir.TCPRouteFragment) (takesAll bool, names map[string]bool) {
+func (l *Linker) attachTCP(t *topology, lf *ir.ListenerFragment, out *ir.Listener, hosts hostIndex, tcp []*ir.TCPRouteFragment) (takesAll bool, names map[string]bool) {
 	names = map[string]bool{}
 	groups := map[string][]*ir.TCPRouteFragment{}
 	for _, f := range tcp {
@@ -78,10 +77,10 @@ func compareOrigins(a, b *snapshot.Object) int {
 }
 
 // tlsHost finds the attached host with TLS whose name covers the server name, the most specific one.
-func tlsHost(hosts []*ir.HostFragment, sni string) *ir.HostFragment {
+func tlsHost(hosts hostIndex, sni string) *ir.HostFragment {
 	var best *ir.HostFragment
-	for _, h := range hosts {
-		if h.TLS == nil || h.Closed != "" || !hostname.Covers(h.SNI, sni) {
+	for _, h := range hosts.Covering(sni) {
+		if h.TLS == nil || h.Closed != "" {
 			continue
 		}
 		if best == nil || len(strings.TrimSuffix(h.SNI, "*")) > len(strings.TrimSuffix(best.SNI, "*")) {

@@ -36,7 +36,7 @@ type topology struct {
 	targeted      targetedHosts
 	// parentGuards is nil without tenants. portHosts is nil for a listener on which no Host of the platform has guards.
 	parentGuards parentGuards
-	portHosts    map[*ir.ListenerFragment]platformHosts
+	portHosts    map[*ir.ListenerFragment]hostIndex
 }
 
 // configPlan is one route configuration before its routes are filled in.
@@ -84,7 +84,7 @@ type hostPlan struct {
 func (l *Linker) rebuildTopology() {
 	old := l.topology
 	t := topology{setOf: map[string]*routeSet{}, proxied: map[*ir.TCPRouteFragment]bool{}, idle: map[snapshot.Ref]bool{}}
-	t.targeted, t.parentGuards, t.portHosts = l.targetedHosts(), l.parentGuards(), map[*ir.ListenerFragment]platformHosts{}
+	t.targeted, t.parentGuards, t.portHosts = l.targetedHosts(), l.parentGuards(), map[*ir.ListenerFragment]hostIndex{}
 	hosts, fallbacks := l.activeHosts()
 	listeners := l.activeListeners(&t)
 	t.claims = listeners
@@ -253,13 +253,14 @@ func (l *Linker) attachListener(t *topology, lf *ir.ListenerFragment, attached, 
 	if lf.Origin != nil {
 		out.Origins = []ir.Origin{lf.Origin.Ref}
 	}
+	index := indexHosts(attached)
 	var takesAll bool
 	var takenNames map[string]bool
 	if !lf.UDP {
-		takesAll, takenNames = l.attachTCP(t, lf, out, attached, l.withoutGuardBypasses(t, lf, tcp))
+		takesAll, takenNames = l.attachTCP(t, lf, out, index, l.withoutGuardBypasses(t, lf, tcp))
 	}
 	if lf.HTTP {
-		p := &httpPlan{linker: l, topology: t, listener: lf, out: out, hosts: attached, tcpNames: takenNames}
+		p := &httpPlan{linker: l, topology: t, listener: lf, out: out, hosts: attached, index: index, tcpNames: takenNames}
 		p.planTLS(tlsOnly)
 		switch {
 		case lf.UDP: // QUIC is never clear text

@@ -51,8 +51,8 @@ type Widening struct {
 	// Origins and Backends belong to the route or TCP chain on each side.
 	Origins, BaselineOrigins   []ir.Origin
 	Backends, BaselineBackends []Backend
-	// Hosts are the origins of the virtual host on each side, and Listeners those of both filter chains.
-	Hosts, BaselineHosts, Listeners []ir.Origin
+	// Hosts are the origins of the virtual host on each side, Listeners those of both filter chains, and Port those of the listener.
+	Hosts, BaselineHosts, Listeners, Port []ir.Origin
 
 	// NewRoute means that the baseline has no route of the same object with this match.
 	NewRoute bool
@@ -94,6 +94,7 @@ type connection struct {
 	// newCredentials names the Secrets that accept more than in the baseline.
 	newCredentials []string
 	removal        *removalSearch
+	chainOrigins   []ir.Origin // see origins
 }
 
 // Compare returns the widenings from base to next in a stable order.
@@ -155,7 +156,7 @@ func sameGuards(a, b *ir.FilterChain) bool {
 
 func (s side) with(chain *ir.FilterChain) side {
 	if chain != nil && ClosesConnections(chain) {
-		chain, s.closedRoutes = nil, chain.Origins[min(len(s.listener.Origins), len(chain.Origins)):]
+		chain, s.closedRoutes = nil, chain.RouteOrigins(s.listener)
 	}
 	if s.chain = chain; chain != nil && chain.HTTP != nil {
 		s.config = cmp.Or(ir.Find(s.program.RouteConfigs, chain.HTTP.RouteConfig), &ir.RouteConfig{})
@@ -190,12 +191,18 @@ func (c *connection) compareTCP() (Widening, bool) {
 	return w, w.Kind == Weakened || !subset(w.Backends, w.BaselineBackends)
 }
 
+// origins returns the origins of both filter chains. The widenings of the connection share the slice.
+func (c *connection) origins() []ir.Origin {
+	if c.chainOrigins == nil {
+		c.chainOrigins = slices.Concat(c.next.chain.Origins, cmp.Or(c.base.chain, &ir.FilterChain{}).Origins)
+	}
+	return c.chainOrigins
+}
+
 // complete adds what all widenings of the connection have in common.
 func (c *connection) complete(w *Widening) {
-	w.Listeners = slices.Concat(c.next.listener.Origins, c.next.chain.Origins)
-	if c.base.chain != nil {
-		w.Listeners = append(w.Listeners, c.base.chain.Origins...)
-	} else if len(c.base.closedRoutes) > 0 {
+	w.Listeners, w.Port = c.origins(), c.next.listener.Origins
+	if c.base.chain == nil && len(c.base.closedRoutes) > 0 {
 		w.BaselineOrigins = c.base.closedRoutes
 	}
 	for _, x := range w.Weakenings {

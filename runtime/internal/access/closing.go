@@ -156,7 +156,7 @@ func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 		}
 		l = new(*l)
 		open := l.Chains[i]
-		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: l.Origins, TCP: ir.ClosedProxy()}
+		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: open.Origins[:len(open.Origins)-len(open.RouteOrigins(l))], TCP: ir.ClosedProxy()}
 		if x.serverName != "" && !slices.Contains(open.Match.ServerNames, x.serverName) && !l.UDP {
 			closed.Name, closed.Match = closedName+"/"+x.serverName, ir.ChainMatch{ServerNames: []string{x.serverName}, Transport: "tls"}
 			l.TLSInspector = true

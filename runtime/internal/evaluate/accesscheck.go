@@ -160,6 +160,9 @@ func (f *Fallback) causes(in *round, w *access.Widening, drafted []*rejection) (
 	}
 	if len(out) == 0 && !w.NewRoute || len(out) == 0 && !slices.ContainsFunc(w.Origins, func(ref ir.Origin) bool { return f.rejections[ref] != nil }) {
 		if add(w.Listeners); len(out) == 0 {
+			add(w.Port)
+		}
+		if len(out) == 0 {
 			// Objects that others refer to, such as a TLSContext, are the origin of no IR node.
 			out = slices.DeleteFunc(slices.Clone(drafted), func(x *rejection) bool { return isMapping(x.ref) || x.ref.IsRoute() && x.ref.Kind != "Ingress" })
 			if absent := slices.DeleteFunc(slices.Clone(out), func(x *rejection) bool { return in.contributes(x.ref) || !in.mayClose(x, w) }); len(absent) > 0 {

@@ -3,10 +3,12 @@ package confine
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -62,13 +64,19 @@ func (c *confinement) overLimit() *violation {
 	if !limited || c.object.GroupKind() != v3alpha1.KindHost {
 		return nil
 	}
-	for other := range c.view.List(v3alpha1.KindHost) {
-		if c.grants.Owner(other.Namespace) == c.owner && c.object.NewerThan(other) {
-			limit--
-		}
-	}
-	if limit > 0 {
+	hosts := snapshot.Shared(c.view, c.grants, "confine/hosts", c.hostsByAge)[c.owner]
+	if older, _ := slices.BinarySearchFunc(hosts, c.object, snapshot.OldestFirst); older < limit {
 		return nil
 	}
 	return limitViolation(c.owner.Tenant, c.object.Kind)
+}
+
+// hostsByAge returns the Hosts of each owner, the oldest first.
+func (s *Stage) hostsByAge(v *snapshot.View) map[tenancy.Owner][]*snapshot.Object {
+	byOwner := map[tenancy.Owner][]*snapshot.Object{}
+	for _, o := range slices.SortedFunc(v.List(v3alpha1.KindHost), snapshot.OldestFirst) {
+		owner := s.grants.Owner(o.Namespace)
+		byOwner[owner] = append(byOwner[owner], o)
+	}
+	return byOwner
 }

@@ -78,11 +78,7 @@ func (s *Stage) reservedWithin(patterns ...string) (out []string) {
 		if _, reserved := s.grants.Host(p); reserved {
 			out = append(out, strings.TrimSuffix(p, "."))
 		} else if strings.Contains(p, "*") {
-			for _, host := range s.grants.Reserved {
-				if hostname.Overlaps(strings.TrimSuffix(p, "."), host) {
-					out = append(out, host)
-				}
-			}
+			out = append(out, s.grants.ReservedOverlapping(strings.TrimSuffix(p, "."))...)
 		}
 	}
 	slices.Sort(out)

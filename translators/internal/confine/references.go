@@ -5,11 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	gw "sigs.k8s.io/gateway-api/apis/v1"
-
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -30,16 +28,7 @@ func (r referrer) allows(to snapshot.Ref, list []string) bool {
 	if r.grants.Owner(to.Namespace).Tenant == r.tenant || listed(list, to.Namespace, to.Name) {
 		return true
 	}
-	from := gw.ReferenceGrantFrom{Group: gw.Group(r.from.Group), Kind: gw.Kind(r.from.Kind), Namespace: gw.Namespace(r.from.Namespace)}
-	names := func(t gw.ReferenceGrantTo) bool {
-		return t.Group == "" && string(t.Kind) == to.Kind && (t.Name == nil || *t.Name == "" || string(*t.Name) == to.Name)
-	}
-	for o := range r.view.List(api.KindReferenceGrant) {
-		if spec, ok := o.Spec.(*gw.ReferenceGrantSpec); ok && o.Namespace == to.Namespace && slices.Contains(spec.From, from) && slices.ContainsFunc(spec.To, names) {
-			return true
-		}
-	}
-	return false
+	return gatewayapi.MayRefer(r.view, &snapshot.Object{Ref: r.from}, to)
 }
 
 func (r referrer) forbid(to snapshot.Ref, field string) *violation {

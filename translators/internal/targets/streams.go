@@ -25,9 +25,7 @@ func (r *Resolver) CloseStreams(p *ir.Program, requests []*ir.EndpointRequest, a
 
 func (r *Resolver) closeChains(l *ir.Listener, also []*ir.FilterChain) *ir.Listener {
 	chains := ir.Replace(l.Chains, func(c *ir.FilterChain) *ir.FilterChain {
-		// The origins start with those of the listener, which may be a TCPMapping for another server name.
-		routes := c.Origins[min(len(l.Origins), len(c.Origins)):]
-		if slices.Contains(also, c) || c.TCP != nil && slices.ContainsFunc(routes, func(ref ir.Origin) bool { return r.closedStreams[ref] }) {
+		if slices.Contains(also, c) || c.TCP != nil && slices.ContainsFunc(c.RouteOrigins(l), func(ref ir.Origin) bool { return r.closedStreams[ref] }) {
 			c = new(*c)
 			c.TCP = ir.ClosedProxy()
 		}
