@@ -71,6 +71,14 @@ func TestTrafficFieldsOfEveryAPI(t *testing.T) {
 			{anIngress + defaults, "[[*], true, false, []]"},
 			{httpRoute("GRPCRoute", "") + defaults, "[[*], true, false, []]"},
 			{anIngress, "[]"},
+			{httpRoute("HTTPRoute", "") + defaults + routePolicy("HTTPRoute", "cors: {allowOrigins: ['https://a.test'], allowMethods: [put]}"), "[[https://a.test], false, false, [PUT]]"},
+		},
+		`[input.route.compression, object.get(input.route, "body_limit_bytes", 0)]`: {
+			{anIngress, "[[], 0]"},
+			{anIngress + platformModule("gzip: {}, buffer: {max_request_bytes: 9}"), "[[gzip], 9]"},
+			{httpRoute("HTTPRoute", "") + routePolicy("HTTPRoute", "compression: {}, bodyLimit: {maxBytes: 7}"), "[[br, gzip], 7]"},
+			{httpRoute("HTTPRoute", "") + routePolicy("HTTPRoute", "compression: {disabled: true}, bodyLimit: {maxBytes: 70}") +
+				platformModule("gzip: {}, buffer: {max_request_bytes: 9}"), "[[], 9]"},
 		},
 		"input.route.cors.any_origin": {
 			{allowing("https://*"), "true"}, {allowing("http://*"), "true"}, {allowing("https://*:8443"), "true"},

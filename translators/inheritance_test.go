@@ -41,6 +41,9 @@ var policySamples = map[string]policySample{
 	"sessionPersistence": {a: "{cookie: a}", b: "{header: b}", rule: "sessionPersistence: {sessionName: own}"},
 	"healthCheck":        {a: "{http: {path: /a}, interval: 7s}", b: "{http: {path: /b}}", mapping: "resolver: endpoint, health_checks: [{health_check: {http: {path: /own}}}]"},
 	"outlierDetection":   {a: "{consecutive5xx: 7}", b: "{interval: 8s}", mapping: "outlier_detection: own"},
+	"cors":               {a: "{allowOrigins: ['https://a.test']}", b: "{allowOrigins: ['https://*.b.test']}", mapping: "cors: {origins: ['https://own.test']}", rule: "filters: [{type: CORS, cors: {allowOrigins: ['https://own.test']}}]"},
+	"compression":        {a: "{algorithms: [Gzip]}", b: "{disabled: true}"},
+	"bodyLimit":          {a: "{maxBytes: 7}", b: "{maxBytes: 8}"},
 
 	"circuitBreaker.maxConnections":     breakerSample("max_connections"),
 	"circuitBreaker.maxPendingRequests": breakerSample("max_pending_requests"),
@@ -148,7 +151,7 @@ func (api routeAPI) effect(t *testing.T, own string, policies ...string) string 
 				forward := *r.Forward
 				cluster := *p.Clusters[slices.IndexFunc(p.Clusters, func(c *ir.Cluster) bool { return c.Name == forward.Clusters[0].Cluster })]
 				forward.Clusters, cluster.Name = nil, ""
-				text, err := json.Marshal([]any{forward, r.Features, r.Filters, cluster})
+				text, err := json.Marshal([]any{forward, r.CORS, r.Features, r.Filters, cluster})
 				if err != nil {
 					t.Fatal(err)
 				}

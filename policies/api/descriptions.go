@@ -79,5 +79,8 @@ var descriptions = map[string]map[string]string{
 		"circuitBreaker":                      "Limits the load that each Envoy puts on a backend.",
 		"healthCheck":                         "Probes each endpoint. Set exactly one of http and grpc.",
 		"outlierDetection":                    "Ejects endpoints that keep failing.",
+		"cors":                                "Answers preflight requests before authentication, and adds CORS headers to responses.",
+		"compression":                         "Compresses responses with Brotli or Gzip.",
+		"bodyLimit":                           "Rejects larger request bodies with 413.",
 	},
 }

@@ -25,7 +25,8 @@ func gatewayWithSettings(name string, port int, protocol, settings string) strin
 
 func TestClientSettingsErrors(t *testing.T) {
 	base := shop(t).with("auth", "")
-	for _, broken := range []string{"trustedHop: 1", "trustedHops: -1", "minTLSVersion: v1.3", "maxTLSVersion: 1.1", "["} {
+	for _, broken := range []string{"trustedHop: 1", "trustedHops: -1", "minTLSVersion: v1.3", "maxTLSVersion: 1.1",
+		"clientAddressHeader: x-real-ip", "trustedProxies: [0.0.0.0/0]", "trustedProxies: [10.0.0.1], trustedHops: 1", "["} {
 		running, fresh := newControlPlane(t, "", nil), newControlPlane(t, "", nil)
 		running.serve(base.with("a", gatewayWithSettings("a", 8081, "HTTP", "stripTrailingHostDot: true")).load(t))
 		s := base.with("a", gatewayWithSettings("a", 8081, "HTTP", broken)).load(t)

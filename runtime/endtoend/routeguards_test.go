@@ -233,13 +233,9 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 	}
 
 	web, failing := newBackend(t, "web", nil), &backend{port: broken.Listener.Addr().(*net.TCPAddr).Port}
-	besidesWeb := func(name string, b *backend) string {
-		_, slice, _ := strings.Cut(service(name, b), "---\n")
-		return join(service(name, web), strings.Replace(slice, name+"-1", name+"-2", 1))
-	}
 	s := guardedSite{t, porttest.Free(t, 2)}
 	documents := []string{s.listeners(), patientModule, guardSecret(guardKey),
-		service("web", web), service("broken", failing), besidesWeb("mixed", failing), besidesWeb("pair", newBackend(t, "other", nil)),
+		service("web", web), service("broken", failing), serviceOf("mixed", web, failing), serviceOf("pair", web, newBackend(t, "other", nil)),
 		`{apiVersion: v1, kind: Secret, metadata: {name: bad, namespace: app}, stringData: {jwks: '{"keys": [{"kty": "RSA", "n": "` + guardKey + `"}]}'}}` + "\n",
 		fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: ca, namespace: app}, stringData: {ca.crt: %q}}\n",
 			pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: private.Certificate().Raw})),

@@ -110,7 +110,7 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 			Keepalive:       &ir.Keepalive{Probes: &s, Time: &s, Interval: &s}, More: []ir.Target{{}},
 			HealthChecks: []ir.HealthCheck{{
 				HTTP: &ir.HTTPHealthCheck{RequestHeaders: ir.HeaderChanges{Add: []ir.HeaderValue{{}}, Remove: []string{"a"}}, ExpectedStatuses: []ir.StatusRange{{}}},
-				GRPC: &ir.GRPCHealthCheck{},
+				GRPC: &ir.GRPCHealthCheck{}, PanicThreshold: new(uint32(1)),
 			}},
 			TLS:        &ir.UpstreamTLS{VerifySAN: []string{"a"}, Params: ir.TLSParams{CipherSuites: []string{"a"}, Curves: []string{"a"}, ALPN: []string{"a"}}},
 			HeaderCase: []string{"a"}, OutlierDetection: &ir.OutlierDetection{},

@@ -53,7 +53,7 @@ func TestModuleSpellings(t *testing.T) {
 		default_labels: {d: {defaults: [{remote_address: null}]}}, runtime_flags: {share: {numerator: 5}},
 		envoy_log_type: json, envoy_log_format: {a: "%PROTOCOL%", http: {status: "%RESPONSE_CODE%"}, v: 1}`)
 	want(t, f, "warning CH-MODULE-003 spec.config.cors.other; warning CH-MODULE-002 spec.config.default_labels.d")
-	equal(t, "cors", s.cors, `{"origins":["http://a","http://b"],"methods":"GET, PATCH","headers":"X-Cart","maxAge":"60","credentials":true}`)
+	equal(t, "cors", s.cors, `{"origins":["http://a","http://b"],"methods":"GET, PATCH","headers":"X-Cart","maxAge":"60","credentials":true,"global":true}`)
 	equal(t, "others", []any{s.breakers, s.retry, s.labels, s.http.AccessLogs[0].NestedJSON},
 		`[[{"priority":"high","maxRequests":9}],{"on":"5xx","numRetries":2},{"d":[{"kind":"remote_address"}]},{"http":{"status":"%RESPONSE_CODE%"},"v":1}]`)
 }

@@ -22,7 +22,7 @@ func (f *FrontEnd) Frame(o *snapshot.Object, v *snapshot.View) *Frame {
 	l.begin(f, o, v)
 	l.set = f.module(v)
 	out := &Frame{TCPAccessLogs: l.tcpAccessLogs(), BufferLimit: l.set.bufferLimit, RegexMaxSize: l.set.regexMaxSize}
-	out.Chain = ir.HTTPChain{Filters: l.filters(), AccessLogs: l.accessLogs(), Tracing: l.tracer()}
+	out.Chain = ir.HTTPChain{TrustedProxies: l.set.proxies, Filters: l.filters(), AccessLogs: l.accessLogs(), Tracing: l.tracer()}
 	out.Chain.Settings = identified(l.set.http, out.Chain.Tracing)
 	out.Diagnostics = l.out.Diagnostics
 	return out

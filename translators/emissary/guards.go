@@ -36,6 +36,9 @@ func (r *reader) failClosed() {
 			r.denyAll(key, "the value is invalid", "correct or remove the key")
 		}
 	}
+	if r.s.proxiesInvalid && (r.values["ip_allow"] != nil || r.values["ip_deny"] != nil) {
+		r.denyAll("trusted_proxies", "the client address is not known", "correct or remove the key")
+	}
 	if value, present := r.values["ip_allow"]; present && value == nil {
 		r.denyAll("ip_allow", "the list is empty", "add an address range, or remove the key")
 	}

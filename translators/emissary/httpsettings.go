@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/translators/internal/proxies"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -36,6 +37,18 @@ func (r *reader) connections() {
 	h.HeadersWithUnderscoresAction = r.oneOf("headers_with_underscores_action", "ALLOW", "REJECT_REQUEST", "DROP_HEADER")
 	h.ForwardClientCertDetails = r.oneOf("forward_client_cert_details", "SANITIZE", "FORWARD_ONLY", "APPEND_FORWARD", "SANITIZE_SET", "ALWAYS_FORWARD_ONLY")
 	r.certDetails()
+	r.trustedProxies()
+}
+
+func (r *reader) trustedProxies() {
+	var header string
+	r.text("client_address_header", &header)
+	ranges, _ := r.texts("trusted_proxies")
+	var err error
+	if r.s.proxies, err = proxies.Parse(ranges, header); err != nil {
+		r.invalid("trusted_proxies", err.Error(), "")
+	}
+	r.s.proxiesInvalid = r.rejected("trusted_proxies") || r.rejected("client_address_header")
 }
 
 func (r *reader) headerCase(names []string) {

@@ -164,4 +164,11 @@ func (e *encoder) healthCheck(h *ir.HealthCheck) {
 		e.text(g.Service)
 		e.text(g.Authority)
 	}
+	if h.PanicThreshold != nil {
+		e.text("panic threshold")
+		e.number(uint64(*h.PanicThreshold))
+	}
+	if h.HTTP != nil && h.HTTP.CountStatuses {
+		e.text("count statuses")
+	}
 }

@@ -89,6 +89,11 @@ func (l *lowering) listener(spec *api.ListenerSpec) {
 			StatPrefix: f.TCPStatPrefix, TrustedHops: uint32(spec.L7Depth),
 			Filters: l.filters(), AccessLogs: l.accessLogs(), Tracing: l.tracer(),
 		}
+		if spec.L7Depth == 0 {
+			f.Chain.TrustedProxies = l.set.proxies
+		} else if l.set.proxies.Ranges != "" {
+			l.warn(codeListenerNoEffect, "spec.l7Depth", "trusted_proxies of the Module resource does not apply to a Listener with l7Depth", "remove l7Depth")
+		}
 		f.Chain.Settings = identified(l.set.http, f.Chain.Tracing)
 		if n := spec.HTTP2MaxConcurrentStreams; n != nil {
 			f.Chain.MaxConcurrentStreams = *n

@@ -75,9 +75,10 @@ func (r *reader) cors() *ir.CORS {
 		r.l.ineffectiveCORSFields(codeModuleNoEffect, o.path, &spec)
 	}
 	var out *ir.CORS
-	if !r.trial("cors", func(l *lowering, path string) { out = l.cors(path, &spec) }) {
+	if !r.trial("cors", func(l *lowering, path string) { out = l.cors(path, &spec) }) || out == nil {
 		return nil
 	}
+	out.Global = true
 	return out
 }
 

@@ -44,7 +44,10 @@ type settings struct {
 	outliers                     *ir.OutlierDetection
 	headerCase                   []string
 	cors                         *ir.CORS
-	retry                        *ir.RetryPolicy
+	// proxiesInvalid means that a proxy may be taken for a client.
+	proxiesInvalid bool
+	proxies        ir.TrustedProxies
+	retry          *ir.RetryPolicy
 
 	// filters are those that the Module turns on; they stand before CORS.
 	filters []*ir.Filter

@@ -65,7 +65,7 @@ func TestModuleKeys(t *testing.T) {
 		`"idleTimeoutMillis":8,"dnsFamily":"v6","loadBalancer":"least_request","circuitBreakers":[{"priority":"default","maxRequests":3}],"keepalive":{"time":4},"headerCase":["X-FOO"]}`)
 	r := route(t, m).Route
 	equal(t, "forward", r.Forward, `{"clusters":[{"cluster":"`+cluster(t, m).Name+`"}],"timeoutMillis":7,"retry":{"on":"5xx"}}`)
-	equal(t, "cors", r.CORS, `{"origins":["*"]}`)
+	equal(t, "cors", r.CORS, `{"origins":["*"],"global":true}`)
 }
 
 // An invalid key costs that key; every other holds.

@@ -17,3 +17,6 @@ func UseEndpoints(c *ir.Cluster) ir.EndpointRequest {
 	c.ClusterIP, c.DNSFamily = "", ""
 	return useEndpoints(c, c.Port)
 }
+
+// HasInvalidProxies reports whether the trusted proxies of the Module resource have an error, so that a proxy may be taken for a client.
+func (f *FrontEnd) HasInvalidProxies(v *snapshot.View) bool { return f.module(v).proxiesInvalid }

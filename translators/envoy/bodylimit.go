@@ -15,17 +15,14 @@ func translateBodyLimit(b *featureBuilder, c *ir.BodyLimit) {
 	b.add(orderBodyLimit, &bodyv3.BodySizeLimit{MaxRequestBytes: wrapperspb.UInt64(uint64(max(c.MaxBytes, 0)))})
 }
 
-// exemptUpgrades puts a copy of the route without its body limits in front of it, for upgrade requests only. The filter would
-// count the data of a WebSocket as a body. Envoy removes the Upgrade header from requests that are not upgrades.
-func (e *Emitter) exemptUpgrades(r *ir.Route, p *part, missing []string) *part {
+// exemptUpgrades puts a variant without body limits in front of the route, for upgrade requests only. The filter would count the data
+// of a WebSocket as a body. Envoy removes the Upgrade header from requests that are not upgrades.
+func exemptUpgrades(r *ir.Route) []*ir.Route {
 	isLimit := func(x *ir.Feature) bool { return x.BodyLimit != nil }
-	if r.Forward == nil || len(r.Forward.Upgrades) == 0 || !slices.ContainsFunc(r.Features, isLimit) {
-		return p
+	if len(r.Forward.Upgrades) == 0 || !slices.ContainsFunc(r.Features, isLimit) {
+		return nil
 	}
-	upgrades := *r
+	upgrades := variant(r, ir.ValueMatch{Name: "upgrade", Kind: ir.ValuePresent})
 	upgrades.Features = slices.DeleteFunc(slices.Clone(r.Features), isLimit)
-	upgrades.Match.Headers = append(slices.Clip(r.Match.Headers), ir.ValueMatch{Name: "upgrade", Kind: ir.ValuePresent})
-	p.framed = slices.Concat(e.buildPart(&upgrades, missing, e.routeFeatures(&upgrades)).framed, p.framed)
-	p.hash = contentHash(p.framed)
-	return p
+	return []*ir.Route{upgrades, r}
 }

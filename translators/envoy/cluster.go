@@ -29,7 +29,7 @@ func clusterMessage(c *ir.Cluster, f *faults) *clusterv3.Cluster {
 	if !known {
 		f.add(codeValue, "lb_policy", "%q must be one of round_robin, least_request, ring_hash, maglev", c.LoadBalancer)
 	}
-	out := &clusterv3.Cluster{Name: c.Name, AltStatName: c.StatName, LbPolicy: policy}
+	out := &clusterv3.Cluster{Name: c.Name, AltStatName: c.StatName, LbPolicy: policy, CommonLbConfig: panicThreshold(c)}
 	if c.Discovery == ir.DiscoveryEDS {
 		out.EdsClusterConfig = &clusterv3.Cluster_EdsClusterConfig{EdsConfig: ads, ServiceName: c.EndpointSet}
 		// By default, Envoy keeps a removed endpoint for as long as it passes its health checks.
@@ -41,7 +41,7 @@ func clusterMessage(c *ir.Cluster, f *faults) *clusterv3.Cluster {
 		out.ConnectTimeout = millis(c.ConnectTimeoutMillis)
 	}
 	for i := range c.HealthChecks {
-		h := healthCheck(&c.HealthChecks[i], f)
+		h := healthCheck(c, &c.HealthChecks[i], f)
 		if len(c.HealthChecks) > 1 {
 			h.Name = strconv.Itoa(i) // Envoy rejects several without names.
 		}

@@ -1,10 +1,15 @@
 package envoy
 
 import (
+	"sync"
+
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	brotliv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/compression/brotli/compressor/v3"
 	gzipv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/compression/gzip/compressor/v3"
 	compressorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/compressor/v3"
 	statsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/grpc_stats/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -31,6 +36,37 @@ func compressor(c *ir.Compressor, f *faults) *compressorv3.Compressor {
 			DisableOnEtagHeader:        c.DisableOnETag,
 			RemoveAcceptEncodingHeader: c.RemoveAcceptEncoding,
 		},
+	}
+}
+
+// routeCompressorPrefix and a content encoding name a filter of routeCompressors.
+const routeCompressorPrefix = "chancery.compress."
+
+// routeCompressors are in every HTTP filter chain, and disabled until a route enables them.
+var routeCompressors = sync.OnceValue(func() []*hcmv3.HttpFilter {
+	f := new(faults)
+	filter := func(encoding, name string, library validated) *hcmv3.HttpFilter {
+		out := httpFilter(routeCompressorPrefix+encoding, &compressorv3.Compressor{
+			CompressorLibrary:       &corev3.TypedExtensionConfig{Name: name, TypedConfig: f.pack("compressor_library", library)},
+			ResponseDirectionConfig: &compressorv3.Compressor_ResponseDirectionConfig{},
+			ChooseFirst:             encoding == "br", // browsers list gzip first, with the same weight
+		}, f)
+		out.Disabled = true
+		return out
+	}
+	return []*hcmv3.HttpFilter{filter("br", "brotli", &brotliv3.Brotli{}), filter("gzip", "gzip", &gzipv3.Gzip{})}
+})
+
+// compressorRoute enables the route's compressors in place of the chain's.
+func compressorRoute(c *ir.CompressorRoute, put func(filter string, config validated), f *faults) {
+	put(ir.FilterCompressor, &routev3.FilterConfig{Disabled: true})
+	for _, encoding := range c.Encodings {
+		if encoding != "br" && encoding != "gzip" {
+			f.add(codeValue, "typed_per_filter_config", "the encoding %q must be one of br, gzip", encoding)
+		}
+		put(routeCompressorPrefix+encoding, &compressorv3.CompressorPerRoute{Override: &compressorv3.CompressorPerRoute_Overrides{
+			Overrides: &compressorv3.CompressorOverrides{ResponseDirectionConfig: &compressorv3.ResponseDirectionOverrides{}},
+		}})
 	}
 }
 

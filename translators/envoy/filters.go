@@ -24,6 +24,7 @@ import (
 // changes no listener; the router comes last. present tells which clusters exist.
 func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, present func(string) bool, f *faults) []*hcmv3.HttpFilter {
 	out := append(make([]*hcmv3.HttpFilter, 0, len(list)+8), traversalFilter())
+	out = append(out, routeCompressors()...)
 	features := listenerFeatureFilters()
 	out = append(out, features.first...)
 	if !slices.ContainsFunc(list, func(x *ir.Filter) bool { return x.Name == ir.FilterCORS }) {
@@ -129,6 +130,11 @@ func routeFilters(r *ir.Route, asked services, features map[string]*anypb.Any, f
 				if len(c.Rules) > 0 {
 					put(routeResponseFilter, customResponse(c, f))
 				}
+				continue
+			}
+		case *ir.CompressorRoute:
+			if name == ir.FilterCompressor {
+				compressorRoute(c, put, f)
 				continue
 			}
 		case *ir.RateLimitRoute:

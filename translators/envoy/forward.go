@@ -9,8 +9,11 @@ import (
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	previousv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/host/previous_hosts/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/durationpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
@@ -145,9 +148,19 @@ func rewrite(to *ir.Forward, m *ir.Match, f *faults) (prefix string, expression 
 	return "", nil
 }
 
+// otherHosts makes a retry prefer an endpoint that the request has not tried.
+var otherHosts = []*routev3.RetryPolicy_RetryHostPredicate{{
+	Name:       "envoy.retry_host_predicates.previous_hosts",
+	ConfigType: &routev3.RetryPolicy_RetryHostPredicate_TypedConfig{TypedConfig: &anypb.Any{TypeUrl: typePrefix + string(proto.MessageName(&previousv3.PreviousHostsPredicate{}))}},
+}}
+
+// hostSelections is how often the load balancer selects again before it accepts an endpoint that was tried. With a hash and two
+// endpoints, each selection has an even chance.
+const hostSelections = 10
+
 func retryPolicy(r *ir.RetryPolicy, f *faults) *routev3.RetryPolicy {
 	retryOn("route.retry_policy.retry_on", r.On, f)
-	out := &routev3.RetryPolicy{RetryOn: r.On}
+	out := &routev3.RetryPolicy{RetryOn: r.On, RetryHostPredicate: otherHosts, HostSelectionRetryMaxAttempts: hostSelections}
 	if r.NumRetries != nil {
 		out.NumRetries = wrapperspb.UInt32(*r.NumRetries)
 	}

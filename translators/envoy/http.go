@@ -50,6 +50,9 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, present fu
 		m.CodecType = hcmv3.HttpConnectionManager_HTTP3
 		m.Http3ProtocolOptions = &corev3.Http3ProtocolOptions{}
 	}
+	if c.TrustedProxies.Ranges != "" {
+		trustProxies(m, c.TrustedProxies, f)
+	}
 	clientCertificates(m, s, f)
 	m.AccessLog = append(accessLogs(c.AccessLogs, present, f), accessLogs(s.AccessLogs, present, f)...)
 	m.LocalReplyConfig = closedReply(c.Filters, present)

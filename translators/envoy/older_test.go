@@ -62,7 +62,7 @@ func TestOlderEnvoys(t *testing.T) {
 				}
 				for _, h := range manager.HttpFilters {
 					var z compressorv3.Compressor
-					if h.GetTypedConfig().UnmarshalTo(&z) != nil {
+					if h.Name != ir.FilterCompressor || h.GetTypedConfig().UnmarshalTo(&z) != nil {
 						continue
 					}
 					found++

@@ -40,7 +40,7 @@ type routeUnit struct {
 func (e *Emitter) routePart(u *routeUnit) *part {
 	missing, features := e.missingClusters(u.src), e.routeFeatures(u.src)
 	if u.part == nil || !slices.Equal(missing, u.missing) || !slices.Equal(features, u.features) || e.refused.has(u.part.id) {
-		u.part, u.missing, u.features = e.buildPart(u.src, missing, features), missing, features
+		u.part, u.missing, u.features = e.withVariants(u.src, e.buildPart(u.src, missing, features)), missing, features
 	}
 	return u.part
 }
@@ -119,7 +119,7 @@ func (e *Emitter) buildPart(r *ir.Route, missing []string, features []*cachedFea
 		p.standIn = false
 		return e.closePart(r, p, f)
 	}
-	return e.exemptUpgrades(r, p, missing)
+	return p
 }
 
 // checkRoute applies the route's protobuf rules but for its own headers: headersToAdd has been stricter already, and their regular

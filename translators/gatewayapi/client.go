@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/internal/proxies"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -21,7 +22,7 @@ var (
 		"Create or correct the ConfigMap in the Gateway's namespace, or remove parametersRef.")
 	codeClientSettings = snapshot.Invalid.Code("CH-GATEWAY-021", "Invalid client settings",
 		"The ConfigMap that a Gateway names lacks the key client.yaml, or that has an unknown field or an invalid value.",
-		"Use the fields proxyProtocol, trustedHops, stripTrailingHostDot, minTLSVersion and maxTLSVersion.")
+		"Use the fields proxyProtocol, trustedHops, trustedProxies, clientAddressHeader, stripTrailingHostDot, minTLSVersion and maxTLSVersion.")
 )
 
 var errParametersKind = errors.New(`the parameters must have group "" and kind ConfigMap`)
@@ -66,7 +67,7 @@ func readClientSettings(gateway *snapshot.Object, v *snapshot.View) (c clientSet
 	return c
 }
 
-func (c *clientSettings) parse(from *snapshot.ConfigMap) error {
+func (c *clientSettings) parse(from *snapshot.ConfigMap) (err error) {
 	text, ok := from.Data[api.KeyClientSettings]
 	if !ok {
 		return fmt.Errorf("the ConfigMap has no key %q", api.KeyClientSettings)
@@ -76,12 +77,15 @@ func (c *clientSettings) parse(from *snapshot.ConfigMap) error {
 		return errors.New("the client settings must be a YAML mapping without duplicate fields")
 	}
 	const boolean, versions = "true or false", "1.0, 1.1, 1.2 or 1.3"
+	var ranges []string
+	var header string
 	known := map[string]struct {
 		into any
 		want string
 	}{
 		"proxyProtocol": {&c.ProxyProtocol, boolean}, "stripTrailingHostDot": {&c.StripTrailingHostDot, boolean},
 		"trustedHops": {&c.TrustedHops, "a whole number, 0 or more"}, "minTLSVersion": {&c.minTLS, versions}, "maxTLSVersion": {&c.maxTLS, versions},
+		"trustedProxies": {&ranges, "a list of CIDR ranges"}, "clientAddressHeader": {&header, "a header name"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		field, node := known[name], fields[name]
@@ -95,7 +99,11 @@ func (c *clientSettings) parse(from *snapshot.ConfigMap) error {
 	if least := cmp.Or(c.minTLS, "1.2"); least > cmp.Or(c.maxTLS, "1.3") {
 		return fmt.Errorf("maxTLSVersion %s is below minTLSVersion %s", c.maxTLS, least)
 	}
-	return nil
+	if c.TrustedHops > 0 && len(ranges) > 0 {
+		return errors.New("only one of trustedHops and trustedProxies may be set")
+	}
+	c.TrustedProxies, err = proxies.Parse(ranges, header)
+	return err
 }
 
 // reportClientSettings also reports invalid content on the ConfigMap, so that the evaluator can keep its previous version.

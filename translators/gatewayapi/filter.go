@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/cors"
 	"github.com/chancery-gateway/chancery/translators/internal/weights"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -196,16 +197,8 @@ func (l *lowering) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
 	if f.MaxAge > 0 {
 		out.MaxAge = fmt.Sprint(f.MaxAge)
 	}
-	for _, written := range f.AllowOrigins {
-		// Browsers send an origin in lower case and without the default port.
-		origin := strings.ToLower(string(written))
-		scheme, _, _ := strings.Cut(origin, ":")
-		origin = strings.TrimSuffix(origin, fmt.Sprintf(":%d", schemePorts[scheme]))
-		if origin == "*" || !strings.Contains(origin, "*") {
-			out.Origins = append(out.Origins, origin)
-		} else {
-			out.OriginRegex = append(out.OriginRegex, wildcardRegex(origin))
-		}
+	for _, origin := range f.AllowOrigins {
+		cors.AddOrigin(out, string(origin))
 	}
 	expose := f.ExposeHeaders
 	if i := slices.Index(expose, "*"); i >= 0 && value(f.AllowCredentials, false) {

@@ -103,8 +103,3 @@ func told(r *ir.Route, name string, l *gw.Listener) []*ir.Route {
 	sortMatches(ported.Match.Headers)
 	return []*ir.Route{&ported, &short}
 }
-
-// wildcardRegex is the expression for an origin in which "*" stands for some characters.
-func wildcardRegex(s string) string {
-	return strings.ReplaceAll(regexp.QuoteMeta(s), `\*`, "[^:/]+")
-}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -79,7 +80,7 @@ func (l *lowering) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 	}
 	switch kind := value(from.Type, gw.CookieBasedSessionPersistence); kind {
 	case gw.CookieBasedSessionPersistence:
-		session.Cookie = name
+		session.Cookie, session.HTTPSAttributes = name, []string{"Secure", "SameSite=Lax"}
 	case gw.HeaderBasedSessionPersistence:
 		session.Header = strings.ToLower(name)
 	default:
@@ -93,8 +94,9 @@ func (l *lowering) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 	} else if from.AbsoluteTimeout != nil {
 		l.ignored(path+".absoluteTimeout", "Envoy limits only the lifetime of a permanent cookie", "set cookieConfig.lifetimeType: Permanent")
 	}
-	if len(r.branches) > 1 {
-		l.warn(codeUnsupported, path, "the weights select a backend for each request, so a session can move between backends", "use one backend")
+	if len(r.branches) > 1 && (session.Header != "" || slices.ContainsFunc(r.branches, r.needsOwnRoute)) {
+		l.warn(codeUnsupported, path, "the weights select a backend for each request, so a session can move between backends",
+			"use a cookie, and valid backends without filters of their own")
 	}
 	e.features = append(e.features, &ir.Feature{SessionPersistence: session, Origins: l.refs, At: path})
 }

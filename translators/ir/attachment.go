@@ -55,6 +55,9 @@ type PolicyGuard struct {
 type TrafficSettings struct {
 	TimeoutMillis, IdleTimeoutMillis *int64
 	Retry                            *RetryPolicy
+	CORS                             *CORS
+	Compression                      *CompressorRoute
+	BodyLimit                        *Feature
 	BackendSettings
 }
 

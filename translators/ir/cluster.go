@@ -96,6 +96,8 @@ type HealthCheck struct {
 	UnhealthyThreshold uint32           `json:"unhealthyThreshold"`
 	HTTP               *HTTPHealthCheck `json:"http,omitempty"`
 	GRPC               *GRPCHealthCheck `json:"grpc,omitempty"`
+	// PanicThreshold is the percentage of healthy endpoints below which Envoy uses all endpoints; nil is Envoy's default of 50.
+	PanicThreshold *uint32 `json:"panicThreshold,omitempty"`
 }
 
 // HTTPHealthCheck asks Path; ExpectedStatuses are half-open ranges [From, To).
@@ -104,6 +106,8 @@ type HTTPHealthCheck struct {
 	Host             string        `json:"host,omitempty"`
 	RequestHeaders   HeaderChanges `json:"requestHeaders,omitzero"`
 	ExpectedStatuses []StatusRange `json:"expectedStatuses,omitempty"`
+	// CountStatuses makes an unexpected status count towards UnhealthyThreshold. Otherwise the first one marks the endpoint unhealthy.
+	CountStatuses bool `json:"countStatuses,omitempty"`
 }
 
 // StatusRange is the half-open range [From, To).

@@ -69,6 +69,8 @@ type SessionPersistence struct {
 	TTLSeconds int64 `json:"ttlSeconds,omitempty"`
 	// Attributes are further cookie attributes, such as "Secure" or "SameSite=Lax".
 	Attributes []string `json:"attributes,omitempty"`
+	// HTTPSAttributes, if set, replace Attributes for HTTPS requests.
+	HTTPSAttributes []string `json:"httpsAttributes,omitempty"`
 }
 
 // String implements FeatureConfig.

@@ -161,6 +161,12 @@ type Compressor struct {
 	Strategy string `json:"strategy,omitempty"`
 }
 
+// CompressorRoute is FilterCompressor's configuration of one route. It replaces the chain's Compressor.
+type CompressorRoute struct {
+	// Encodings are "br" and "gzip". Without any, responses are not compressed.
+	Encodings []string `json:"encodings,omitempty"`
+}
+
 // Lua is FilterLua's configuration: a script that Envoy runs at load and for every request.
 type Lua struct {
 	Script string `json:"script"`

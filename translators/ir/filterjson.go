@@ -21,8 +21,9 @@ var filterConfigs = map[string]func() any{
 
 // routeConfigs make an empty per-route configuration of each filter that has one.
 var routeConfigs = map[string]func() any{
-	FilterExtAuthz:  func() any { return new(ExtAuthzRoute) },
-	FilterRateLimit: func() any { return new(RateLimitRoute) },
+	FilterExtAuthz:   func() any { return new(ExtAuthzRoute) },
+	FilterRateLimit:  func() any { return new(RateLimitRoute) },
+	FilterCompressor: func() any { return new(CompressorRoute) },
 
 	FilterCustomResponse: func() any { return new(ErrorResponses) },
 }

@@ -166,6 +166,7 @@ type PortSettings struct {
 	ProxyProtocol        bool
 	TrustedHops          uint32
 	StripTrailingHostDot bool
+	TrustedProxies       TrustedProxies `json:",omitzero"`
 }
 
 // HostBinding selects Hosts for a listener: all conditions must hold.

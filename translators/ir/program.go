@@ -146,6 +146,8 @@ type HTTPChain struct {
 	StatPrefix string `json:"statPrefix"`
 	// TrustedHops is xff_num_trusted_hops (Listener l7Depth).
 	TrustedHops uint32 `json:"trustedHops,omitempty"`
+	// TrustedProxies, if it has ranges, replaces TrustedHops and HTTPSettings.UseRemoteAddress.
+	TrustedProxies TrustedProxies `json:"trustedProxies,omitzero"`
 	// StripTrailingHostDot routes "example.com." as "example.com".
 	StripTrailingHostDot bool `json:"stripTrailingHostDot,omitempty"`
 	// MaxConcurrentStreams of HTTP/2; 0 means Envoy's default.
@@ -158,6 +160,19 @@ type HTTPChain struct {
 	AccessLogs []AccessLog `json:"accessLogs,omitempty"`
 	// Tracing is nil for none.
 	Tracing *Tracing `json:"tracing,omitempty"`
+}
+
+// OverwritesForwardedProto reports whether Envoy sets x-forwarded-proto from the connection for every request. c may be nil.
+func (c *HTTPChain) OverwritesForwardedProto() bool {
+	return c != nil && c.TrustedHops == 0 && c.TrustedProxies.Ranges == "" && c.Settings != nil && c.Settings.UseRemoteAddress
+}
+
+// TrustedProxies are the peers that may report a client's address. For any other peer, the client address is the peer's own.
+type TrustedProxies struct {
+	// Ranges are sorted CIDR ranges, separated by commas.
+	Ranges string `json:"ranges,omitempty"`
+	// Header holds the client address; "" means x-forwarded-for.
+	Header string `json:"header,omitempty"`
 }
 
 // HTTPSettings are the HTTP connection manager's settings that one source object (Emissary's Module) sets for all chains.

@@ -194,4 +194,6 @@ type CORS struct {
 	Credentials   *bool    `json:"credentials,omitempty"`
 	// KeepPreflights answers the preflights of other origins too, without a word of CORS; else they are forwarded.
 	KeepPreflights bool `json:"keepPreflights,omitempty"`
+	// Global marks the default from the Module resource, which a RoutePolicy replaces.
+	Global bool `json:"global,omitempty"`
 }

@@ -238,7 +238,7 @@ var (
 // XFP, Envoy sets x-forwarded-proto from the connection itself unless hops before it are trusted (Envoy docs:
 // use_remote_address, x-forwarded-proto), so that a chain's requests are then all secure or all insecure.
 func preludeFor(m ir.SecurityModel, a ir.InsecureAction, chain *ir.HTTPChain, tls bool) prelude {
-	certain := chain != nil && chain.TrustedHops == 0 && chain.Settings != nil && chain.Settings.UseRemoteAddress
+	certain := chain.OverwritesForwardedProto()
 	switch {
 	case m == ir.SecuritySecure || a == ir.InsecureRoute || m == ir.SecurityXFP && certain && tls:
 		return preludeNone

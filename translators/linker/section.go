@@ -183,6 +183,9 @@ func (p *sectionPlan) planClear(used map[*routeSet]bool) {
 func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMatch, plan *configPlan) {
 	http := *s.HTTP
 	http.RouteConfig, http.TrustedHops, http.StripTrailingHostDot = plan.name, s.Settings.TrustedHops, s.Settings.StripTrailingHostDot
+	if s.Settings.TrustedHops > 0 || s.Settings.TrustedProxies.Ranges != "" {
+		http.TrustedProxies = s.Settings.TrustedProxies // replaces that of the Module resource
+	}
 	c := &ir.FilterChain{Name: name, Match: m, TLS: s.TLS, HTTP: &http, Origins: originsOf(s)}
 	if !s.ReadTLS { // all clear-text sections share the chain
 		c.Origins = slices.Clone(p.out.Origins)

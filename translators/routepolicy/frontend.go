@@ -81,7 +81,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		return nil
 	}
 	t := &translation{FrontEnd: f, object: o, view: v, policy: &ir.RoutePolicy{Origin: o}, out: &ir.Fragments{}}
-	t.Checker = policyfield.Checker{Policy: o.Ref, Invalid: t.invalid}
+	t.Checker = policyfield.Checker{Policy: o.Ref, Invalid: t.invalid, Omitted: t.omitted}
 	if root := o.Root(); root.Namespace != o.Namespace {
 		t.report(snapshot.Error, codeEmbedded, "metadata.namespace", root.Ref.String()+" cannot define a RoutePolicy in another namespace", codeEmbedded.Cure)
 		return t.out
@@ -93,6 +93,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	} else {
 		t.exemptions(spec)
 		t.policy.Settings = traffic.Translate(t.Checker, spec)
+		t.checkBodyLimit()
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}
@@ -103,6 +104,20 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	return t.out
 }
 
+// checkBodyLimit warns if the global buffer rejects bodies that the policy allows.
+func (t *translation) checkBodyLimit() {
+	limit := t.policy.Settings.BodyLimit
+	if limit == nil {
+		return
+	}
+	for _, f := range t.emissary.Frame(t.object, t.view).Chain.Filters {
+		if global, ok := f.Config.(*ir.Buffer); ok && int64(global.MaxRequestBytes) < limit.BodyLimit.MaxBytes {
+			t.report(snapshot.Warning, traffic.CodeIneffective, limit.At+".maxBytes",
+				"the Module resource limits every request body to "+strconv.Itoa(int(global.MaxRequestBytes))+" bytes", "raise or remove its buffer.max_request_bytes")
+		}
+	}
+}
+
 const closedMessage = "the policy is rejected, so its targets respond with 503"
 
 func (t *translation) report(s snapshot.Severity, code *snapshot.Code, path, message, help string) {
@@ -111,6 +126,12 @@ func (t *translation) report(s snapshot.Severity, code *snapshot.Code, path, mes
 
 func (t *translation) invalid(path, message, help string) {
 	t.report(snapshot.Error, codeInvalid, path, message, help)
+}
+
+func (t *translation) omitted(path, message, help string) {
+	d := t.object.About(snapshot.Error, codeInvalid, path, message, help)
+	d.EntryOnly = true
+	t.add(d)
 }
 
 func index(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }

@@ -61,6 +61,10 @@ func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
 			g.translate("spec." + g.name)
 		}
 	}
+	if (spec.IPAllow != nil || spec.IPDeny != nil) && t.emissary.HasInvalidProxies(t.view) {
+		t.report(snapshot.Error, codeUnresolved, "spec", "the IP lists need the client address, but the trusted proxies of the Module resource are invalid",
+			"correct its trusted_proxies and client_address_header")
+	}
 }
 
 func guardName(path string) string { return strings.TrimPrefix(path, "spec.") }

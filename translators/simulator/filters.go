@@ -1,7 +1,10 @@
 package simulator
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -19,6 +22,7 @@ type FilterStep struct {
 // where one of them answers every such request itself, for reason.
 func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterStep, status uint32, reason string) {
 	steps, rest := featureSteps(r)
+	steps = append(steps, settingSteps(r)...)
 	for _, f := range h.Filters {
 		if f.Name == ir.FilterRateLimit {
 			steps, rest = append(steps, rest...), nil
@@ -55,6 +59,9 @@ func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterSte
 		case *ir.Lua:
 			does = "runs a script"
 		case *ir.Compressor:
+			if compressionOf(r) != nil {
+				continue
+			}
 			does = "compresses responses"
 		default:
 			continue
@@ -86,6 +93,26 @@ func featureSteps(r *ir.Route) (addresses, rest []FilterStep) {
 		rest = append(rest, step)
 	}
 	return addresses, rest
+}
+
+// settingSteps describes the route's compression and CORS policy.
+func settingSteps(r *ir.Route) (steps []FilterStep) {
+	if c := compressionOf(r); c != nil && len(c.Encodings) > 0 {
+		steps = append(steps, FilterStep{Name: ir.FilterCompressor, Does: "compresses responses with " + strings.Join(c.Encodings, " or ")})
+	}
+	if r != nil && r.CORS != nil && r.Forward != nil {
+		origins := strings.Join(slices.Concat(r.CORS.Origins, r.CORS.OriginRegex), ", ")
+		steps = append(steps, FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")})
+	}
+	return steps
+}
+
+func compressionOf(r *ir.Route) *ir.CompressorRoute {
+	if r == nil {
+		return nil
+	}
+	c, _ := r.Filters[ir.FilterCompressor].(*ir.CompressorRoute)
+	return c
 }
 
 // exempt reports whether the filter that asks a service lets the route's requests pass unasked.

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -68,7 +69,10 @@ func forwarded(x *exchange, chain *ir.HTTPChain, settings *ir.HTTPSettings, r Re
 	if r.TLS {
 		proto = "https"
 	}
-	if settings.UseRemoteAddress {
+	if settings.UseRemoteAddress || chain.TrustedProxies.Ranges != "" {
+		if name := chain.TrustedProxies.Header; name != "" {
+			x.headers["x-forwarded-for"] = slices.Clone(x.header(name))
+		}
 		client := r.Client
 		if client == "" {
 			client = "127.0.0.1"
@@ -76,7 +80,7 @@ func forwarded(x *exchange, chain *ir.HTTPChain, settings *ir.HTTPSettings, r Re
 		x.headers["x-forwarded-for"] = []string{strings.Join(append(x.header("x-forwarded-for"), client), ",")}
 	}
 	sent := x.first("x-forwarded-proto")
-	if _, there := x.headers["x-forwarded-proto"]; !there || settings.UseRemoteAddress && chain.TrustedHops == 0 {
+	if _, there := x.headers["x-forwarded-proto"]; !there || chain.OverwritesForwardedProto() {
 		sent = proto
 		x.headers["x-forwarded-proto"] = []string{proto}
 	}

@@ -326,6 +326,7 @@ func TestText(t *testing.T) {
   seen as       a.example:8080/x (as Envoy normalizes it)
 100 % forwarded
   route         split (prefix "/")  from Mapping/a/1, Mapping/a/2, Mapping/a/3 and 1 more
+  filter        cors allows the origins http://.*
   cluster       33.3333 % dns (https://up.example:443)
     host up.example
     request       add x-c: 1

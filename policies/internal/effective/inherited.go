@@ -22,6 +22,8 @@ const (
 	backendTLSFields
 	breakerFields
 	balancerFields
+	corsFields
+	bodyFields
 )
 
 // inheritable lists the fields of input.route that a RoutePolicy, AuthService, Host or BackendTLSPolicy can supply.
@@ -40,6 +42,8 @@ var inheritable = []struct {
 	{backendTLSFields, snapshot.MissingSetting, []string{"backends.tls", "backends.tls_verified"}},
 	{breakerFields, snapshot.MissingSetting, []string{"circuit_breaker"}},
 	{balancerFields, snapshot.MissingSetting, []string{"load_balancer"}},
+	{corsFields, snapshot.MissingSetting, []string{"cors"}},
+	{bodyFields, snapshot.MissingSetting, []string{"compression", "body_limit_bytes"}},
 }
 
 // inheritedFields returns the fields that the object leaves to others. A field that it sets takes precedence over theirs.
@@ -62,6 +66,8 @@ func (b *builder) inheritedFields(r builtRoute) fieldSet {
 	add(retryFields, forwards && m.RetryPolicy == nil && rule.Retry == nil && r.source.attempts == "")
 	add(breakerFields, forwards && m.CircuitBreakers == nil)
 	add(balancerFields, forwards && m.LoadBalancer == nil)
+	add(corsFields, forwards && r.CORS == nil)
+	add(bodyFields, forwards)
 	add(cleartextFields, !isGatewayAPI) // a Gateway API route chooses its listeners
 	add(backendTLSFields, isGatewayAPI)
 	return set

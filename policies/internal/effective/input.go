@@ -45,6 +45,8 @@ type Route struct {
 	Retries        *Retries `json:"retries,omitzero"`
 
 	CORS           *CORS           `json:"cors,omitzero" doc:"Absent without a CORS policy"`
+	Compression    []string        `json:"compression" oneof:"br gzip" doc:"Encodings with which responses are compressed"`
+	BodyLimit      int64           `json:"body_limit_bytes,omitzero" doc:"Largest request body; absent without a limit"`
 	Upgrades       []string        `json:"upgrades" doc:"Allowed protocol upgrades in lower case, such as websocket"`
 	CircuitBreaker *CircuitBreaker `json:"circuit_breaker,omitzero" doc:"Highest limits of the backends, without mirrors. Absent unless the route forwards"`
 	LoadBalancer   *LoadBalancer   `json:"load_balancer,omitzero" doc:"Load balancer of the first backend. Absent unless the route forwards"`

@@ -152,6 +152,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 	case node.Direct != nil:
 		r.Status = node.Direct.Status
 	}
+	r.setBodySettings(chain.HTTP, node)
 	b.guards(r.Route, chain, node)
 	r.inherited = b.inheritedFields(r)
 	b.routes = append(b.routes, r)

@@ -25,6 +25,27 @@ func corsOf(c *ir.CORS) *CORS {
 	return out
 }
 
+// setBodySettings sets the compression and the lowest body limit, from the route and from the filters of its chain.
+func (r *Route) setBodySettings(chain *ir.HTTPChain, route *ir.Route) {
+	limit := func(bytes int64) { r.BodyLimit = min(cmp.Or(r.BodyLimit, bytes), bytes) }
+	for _, f := range chain.Filters {
+		switch c := f.Config.(type) {
+		case *ir.Buffer:
+			limit(int64(c.MaxRequestBytes))
+		case *ir.Compressor:
+			r.Compression = []string{"gzip"}
+		}
+	}
+	if c, ok := route.Filters[ir.FilterCompressor].(*ir.CompressorRoute); ok {
+		r.Compression = c.Encodings
+	}
+	for _, f := range route.Features {
+		if f.BodyLimit != nil {
+			limit(f.BodyLimit.MaxBytes)
+		}
+	}
+}
+
 var originPort = regexp.MustCompile(`:\d+$`)
 
 // allowsEveryHost reports whether a regular expression for origins accepts any host, with at least one scheme and port.

@@ -85,7 +85,7 @@ const differentHop = "the client address is taken from a different proxy hop"
 func (c *connection) clientAddressDiffers() bool {
 	was, now := c.base.chain, c.next.chain
 	return c.bothHTTP() && (was.HTTP.TrustedHops != now.HTTP.TrustedHops || settings(was).UseRemoteAddress != settings(now).UseRemoteAddress ||
-		c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol)
+		was.HTTP.TrustedProxies != now.HTTP.TrustedProxies || c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol)
 }
 
 func answers(l *ir.Lua) bool { return l != nil && strings.Contains(l.Script, "respond") }

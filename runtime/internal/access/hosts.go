@@ -148,7 +148,7 @@ func (c *Comparer) confirm(conn *connection, m hostMap, p domainPair, t *tablePa
 		}
 	}
 	proto := condition{field: protoField, kind: ir.ValuePresent}
-	if chain := conn.next.chain; settings(chain).UseRemoteAddress && chain.HTTP.TrustedHops == 0 {
+	if conn.next.chain.HTTP.OverwritesForwardedProto() {
 		proto.kind, proto.value = ir.ValueExact, conn.scheme() // Envoy overwrites the header
 	}
 	return s.solve(onPath(append(required, proto)), func(r request) []condition {

@@ -33,8 +33,11 @@ func resemblesAny(name string, known []string) bool {
 // guardWord matches names that this or another gateway uses for a restriction.
 var guardWord = regexp.MustCompile(`(?i)auth|allow|deny|white|black|limit|jw[tk]|oidc|claim|audience|issuer|token|cert|secur|login`)
 
+// settingLikeGuard matches the names of traffic settings that contain a guardWord.
+var settingLikeGuard = regexp.MustCompile(`(?i)^(body_?(size_?)?limit|allow(ed)?_?(origin|method|header|credential))s?$`)
+
 func mayBeGuard(name string) bool {
-	return guardWord.MatchString(name) || resemblesAny(name, routepolicy.GuardNames())
+	return guardWord.MatchString(name) && !settingLikeGuard.MatchString(name) || resemblesAny(name, routepolicy.GuardNames())
 }
 
 // specFields returns the names of the traffic settings and of all fields inside them, and the same for the rest of the spec.
@@ -63,7 +66,7 @@ var specFields = sync.OnceValues(func() (settings, guards []string) {
 	return settings, guards
 })
 
-var settingWord = regexp.MustCompile(`(?i)timeout|retr[iy]|balanc|session|sticky|breaker|health|outlier`)
+var settingWord = regexp.MustCompile(`(?i)timeout|retr[iy]|balanc|session|sticky|breaker|health|outlier|^cors$|compress`)
 
 // isSettingField reports whether a name, which may be misspelled, belongs only to traffic settings.
 func isSettingField(name string) bool {

@@ -51,6 +51,9 @@ type RoutePolicySpec struct {
 	CircuitBreaker     *CircuitBreaker     `json:"circuitBreaker,omitempty"`
 	HealthCheck        *HealthCheck        `json:"healthCheck,omitempty"`
 	OutlierDetection   *OutlierDetection   `json:"outlierDetection,omitempty"`
+	CORS               *CORS               `json:"cors,omitempty"`
+	Compression        *Compression        `json:"compression,omitempty"`
+	BodyLimit          *BodyLimit          `json:"bodyLimit,omitempty"`
 }
 
 // TargetRef names an object in the policy's namespace. SectionName selects one rule or listener.
@@ -216,6 +219,8 @@ type SessionPersistence struct {
 	Header string `json:"header,omitempty"`
 	Path   string `json:"path,omitempty"`
 	TTL    string `json:"ttl,omitempty"`
+	// SameSite is Lax, Strict or None. The default is Lax on HTTPS.
+	SameSite string `json:"sameSite,omitempty"`
 }
 
 // CircuitBreaker limits the load that each Envoy puts on a backend.
@@ -234,6 +239,8 @@ type HealthCheck struct {
 	Timeout            string           `json:"timeout,omitempty"`
 	HealthyThreshold   *int64           `json:"healthyThreshold,omitempty"`
 	UnhealthyThreshold *int64           `json:"unhealthyThreshold,omitempty"`
+	// PanicThreshold is the percentage of healthy endpoints below which Envoy uses all endpoints. The default is 1.
+	PanicThreshold *int64 `json:"panicThreshold,omitempty"`
 }
 
 // HTTPHealthCheck sends a GET request.
@@ -254,4 +261,25 @@ type OutlierDetection struct {
 	Interval           string `json:"interval,omitempty"`
 	BaseEjectionTime   string `json:"baseEjectionTime,omitempty"`
 	MaxEjectionPercent *int64 `json:"maxEjectionPercent,omitempty"`
+}
+
+// CORS answers preflight requests before authentication, and adds CORS headers to responses.
+type CORS struct {
+	AllowOrigins     []string `json:"allowOrigins"`
+	AllowMethods     []string `json:"allowMethods,omitempty"`
+	AllowHeaders     []string `json:"allowHeaders,omitempty"`
+	ExposeHeaders    []string `json:"exposeHeaders,omitempty"`
+	AllowCredentials bool     `json:"allowCredentials,omitempty"`
+	MaxAge           string   `json:"maxAge,omitempty"`
+}
+
+// Compression compresses responses. Algorithms are Brotli and Gzip; the default is both. Disabled turns off inherited compression.
+type Compression struct {
+	Algorithms []string `json:"algorithms,omitempty"`
+	Disabled   bool     `json:"disabled,omitempty"`
+}
+
+// BodyLimit rejects larger request bodies with 413.
+type BodyLimit struct {
+	MaxBytes int64 `json:"maxBytes"`
 }

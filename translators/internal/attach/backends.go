@@ -35,24 +35,32 @@ func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.Traffic
 		}
 		c := new(*shared)
 		r.Apply(s, c)
-		b := newBackend(c, r.Source, s.BackendSettings != ir.BackendSettings{CircuitBreaker: s.CircuitBreaker})
+		b := newBackend(c, r.Source, s.BackendSettings != ir.BackendSettings{CircuitBreaker: s.CircuitBreaker}, f.AutoHostRewrite)
 		b = cmp.Or(p.last.backends[c.Name], p.next.backends[c.Name], b)
 		p.next.backends[c.Name], f.Clusters[i].Cluster, a.backends = b, c.Name, append(a.backends, b)
 	}
 }
 
 // newBackend names the cluster. Backends with equal names are equal.
-func newBackend(c *ir.Cluster, source *snapshot.Object, needsEndpoints bool) *backend {
+func newBackend(c *ir.Cluster, source *snapshot.Object, needsEndpoints, needsHostname bool) *backend {
 	// The runtime decides by the origins whether a cluster may reach the control plane, so they include an annotation's carrier.
 	c.Origins = slices.Compact([]ir.Origin{source.Ref, source.Root().Ref})
 	slices.SortFunc(c.Origins, ir.Origin.Compare)
 	needsEndpoints = needsEndpoints && c.Discovery != ir.DiscoveryEDS && c.Service != ""
-	owner := xxhash.Sum64String(source.Ref.String() + " " + source.Root().Ref.String() + " " + strconv.FormatBool(needsEndpoints))
+	var hostname string
+	if needsEndpoints && needsHostname {
+		hostname = c.Host
+	}
+	owner := xxhash.Sum64String(source.Ref.String() + " " + source.Root().Ref.String() + " " + strconv.FormatBool(needsEndpoints) + hostname)
 	c.Name = emissary.ClusterName(c) + "-" + strconv.FormatUint(owner, 16)
 	b := &backend{cluster: c}
 	if needsEndpoints {
 		b.byEndpoints = new(*c)
 		b.request = new(emissary.UseEndpoints(b.byEndpoints))
+	}
+	if hostname != "" { // an automatic host rewrite takes the name of the endpoint
+		b.byEndpoints.EndpointSet += "/named/" + hostname
+		b.request.Name, b.request.Hostname = b.byEndpoints.EndpointSet, hostname
 	}
 	return b
 }

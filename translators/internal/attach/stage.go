@@ -134,6 +134,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 		}
 		return false
 	})
+	p.reportRedirectsOnly()
 	p.addBackends()
 	p.findClosedChains()
 	s.last, s.changed = p.next, false

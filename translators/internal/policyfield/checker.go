@@ -18,6 +18,8 @@ import (
 type Checker struct {
 	Policy  snapshot.Ref
 	Invalid func(path, message, help string)
+	// Omitted reports an invalid entry of an allow list, which the setting works without.
+	Omitted func(path, message, help string)
 }
 
 // Each converts the elements of an optional list. An empty list is an error, because it could mean "none" or "no restriction".

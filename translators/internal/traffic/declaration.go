@@ -73,7 +73,8 @@ func (f NumberFunc) count(path string, n *uint32) *uint32 {
 
 // Paths lists the valid settings of a spec, in the units in which one policy overrides another.
 func Paths(policy *spec) (paths []string) {
-	s := Translate(policyfield.Checker{Invalid: func(_, _, _ string) {}}, policy)
+	ignore := func(_, _, _ string) {}
+	s := Translate(policyfield.Checker{Invalid: ignore, Omitted: ignore}, policy)
 	for _, d := range settings {
 		paths = d.appendPaths(paths, policy, &s)
 	}

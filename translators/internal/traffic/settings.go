@@ -2,6 +2,7 @@ package traffic
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -38,13 +39,11 @@ var settings = []declaration{
 		from:      func(s *spec) *v1alpha1.Retry { return s.Retry },
 		to:        func(s *values) **ir.RetryPolicy { return &s.Retry },
 		translate: retry,
-		own: func(r *Route, _ *ir.RetryPolicy) (*ir.RetryPolicy, bool) {
-			return r.Forward.Retry, r.Mapping.RetryPolicy != nil || r.HTTPRule.Retry != nil
-		},
+		own:       func(r *Route, _ *ir.RetryPolicy) (*ir.RetryPolicy, bool) { return r.Forward.Retry, hasOwnRetry(r) },
 		numbers: func(p *ir.RetryPolicy, f NumberFunc) {
 			p.NumRetries = f.count("retry_policy.num_retries", cmp.Or(p.NumRetries, new(uint32(1)))) // Envoy's default
 		},
-		route: func(r *Route, p *ir.RetryPolicy) { r.Forward.Retry = p },
+		route: setRetry,
 	},
 	&setting[v1alpha1.LoadBalancer, ir.LoadBalancer]{
 		path:      "spec.loadBalancer",
@@ -53,7 +52,7 @@ var settings = []declaration{
 		translate: loadBalancer,
 		own:       func(r *Route, _ *ir.LoadBalancer) (*ir.LoadBalancer, bool) { return nil, r.Mapping.LoadBalancer != nil },
 		route:     func(r *Route, b *ir.LoadBalancer) { r.Forward.Hash = b.Hash },
-		cluster:   func(_ *Route, c *ir.Cluster, b *ir.LoadBalancer) { c.LoadBalancer = b.Policy },
+		cluster:   setLoadBalancer,
 	},
 	&setting[v1alpha1.SessionPersistence, ir.Feature]{
 		path:      "spec.sessionPersistence",
@@ -63,7 +62,8 @@ var settings = []declaration{
 		own: func(r *Route, _ *ir.Feature) (*ir.Feature, bool) {
 			return nil, slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.SessionPersistence != nil })
 		},
-		route: func(r *Route, f *ir.Feature) { r.Features = append(r.Features, f) },
+		route:   addSession,
+		cluster: func(r *Route, c *ir.Cluster, _ *ir.Feature) { r.needsEndpoints(c, "sessionPersistence") },
 	},
 	&setting[v1alpha1.CircuitBreaker, ir.CircuitBreaker]{
 		path:      "spec.circuitBreaker",
@@ -106,6 +106,37 @@ var settings = []declaration{
 			return nil, r.Mapping.OutlierDetection != ""
 		},
 		cluster: func(_ *Route, c *ir.Cluster, d *ir.OutlierDetection) { c.OutlierDetection = d },
+	},
+	&setting[v1alpha1.CORS, ir.CORS]{
+		path:      "spec.cors",
+		from:      func(s *spec) *v1alpha1.CORS { return s.CORS },
+		to:        func(s *values) **ir.CORS { return &s.CORS },
+		translate: corsPolicy,
+		own:       func(r *Route, _ *ir.CORS) (*ir.CORS, bool) { return nil, r.CORS != nil && !r.CORS.Global },
+		route:     func(r *Route, c *ir.CORS) { r.CORS = c },
+	},
+	&setting[v1alpha1.Compression, ir.CompressorRoute]{
+		path:      "spec.compression",
+		from:      func(s *spec) *v1alpha1.Compression { return s.Compression },
+		to:        func(s *values) **ir.CompressorRoute { return &s.Compression },
+		translate: compression,
+		own: func(r *Route, _ *ir.CompressorRoute) (*ir.CompressorRoute, bool) {
+			return nil, r.Filters[ir.FilterCompressor] != nil
+		},
+		route: setCompression,
+	},
+	&setting[v1alpha1.BodyLimit, ir.Feature]{
+		path:      "spec.bodyLimit",
+		from:      func(s *spec) *v1alpha1.BodyLimit { return s.BodyLimit },
+		to:        func(s *values) **ir.Feature { return &s.BodyLimit },
+		translate: bodyLimit,
+		own: func(r *Route, _ *ir.Feature) (*ir.Feature, bool) {
+			return nil, slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.BodyLimit != nil })
+		},
+		numbers: func(x *ir.Feature, f NumberFunc) {
+			x.BodyLimit = &ir.BodyLimit{MaxBytes: f("max_body_bytes", x.BodyLimit.MaxBytes)}
+		},
+		route: func(r *Route, f *ir.Feature) { r.Features = append(r.Features, f) },
 	},
 }
 
@@ -154,6 +185,24 @@ func retry(t policyfield.Checker, path string, c *v1alpha1.Retry) *ir.RetryPolic
 	}
 }
 
+func hasOwnRetry(r *Route) bool { return r.Mapping.RetryPolicy != nil || r.HTTPRule.Retry != nil }
+
+// setRetry runs after setTimeout.
+func setRetry(r *Route, p *ir.RetryPolicy) {
+	r.Forward.Retry = p
+	limit := r.Forward.TimeoutMillis
+	if limit == 0 || hasOwnRetry(r) {
+		return
+	}
+	const help = "use a shorter duration, or raise timeouts.request"
+	if policyfield.ValueOr(p.PerTryTimeoutMillis, 0) >= limit {
+		r.ineffective("retry.perTryTimeout", fmt.Sprintf("the request timeout of %d ms ends the first try", limit), help)
+	}
+	if policyfield.ValueOr(p.BackoffMillis, 0) >= limit {
+		r.ineffective("retry.backoff", fmt.Sprintf("the request timeout of %d ms can expire before the first retry", limit), help)
+	}
+}
+
 var balancers = map[string]string{"RoundRobin": "round_robin", "LeastRequest": "least_request", "RingHash": "ring_hash", "Maglev": "maglev"}
 
 func loadBalancer(t policyfield.Checker, path string, c *v1alpha1.LoadBalancer) *ir.LoadBalancer {
@@ -171,17 +220,9 @@ func loadBalancer(t policyfield.Checker, path string, c *v1alpha1.LoadBalancer) 
 	return out
 }
 
-func sessionPersistence(t policyfield.Checker, path string, c *v1alpha1.SessionPersistence) *ir.Feature {
-	t.ExactlyOne(path, "cookie and header", c.Cookie != "", c.Header != "")
-	if c.Header != "" && c.Path+c.TTL != "" {
-		t.Invalid(path+".header", "path and ttl apply only to a cookie", "remove them, or use a cookie")
-	}
-	return &ir.Feature{Origins: []ir.Origin{t.Policy}, At: path, SessionPersistence: &ir.SessionPersistence{
-		Cookie:     policyfield.Optional(t.Token, path+".cookie", c.Cookie),
-		Header:     policyfield.Optional(t.Header, path+".header", c.Header),
-		Path:       policyfield.Optional(t.URLPath, path+".path", c.Path),
-		TTLSeconds: policyfield.ValueOr(t.Millis(path+".ttl", c.TTL, time.Second), 0) / 1000,
-	}}
+func setLoadBalancer(r *Route, c *ir.Cluster, b *ir.LoadBalancer) {
+	c.LoadBalancer = b.Policy
+	r.needsEndpoints(c, "loadBalancer")
 }
 
 func circuitBreaker(t policyfield.Checker, path string, c *v1alpha1.CircuitBreaker) *ir.CircuitBreaker {
@@ -227,12 +268,14 @@ func healthCheck(t policyfield.Checker, path string, c *v1alpha1.HealthCheck) *i
 		TimeoutMillis:      policyfield.ValueOr(t.Millis(path+".timeout", c.Timeout, time.Millisecond), 3000),
 		HealthyThreshold:   policyfield.ValueOr(t.Number(path+".healthyThreshold", c.HealthyThreshold, 1, policyfield.MaxCount), 1),
 		UnhealthyThreshold: policyfield.ValueOr(t.Number(path+".unhealthyThreshold", c.UnhealthyThreshold, 1, policyfield.MaxCount), 2),
+		// By default, failing endpoints get requests only if all fail, which usually means that the probe is wrong.
+		PanicThreshold: cmp.Or(t.Number(path+".panicThreshold", c.PanicThreshold, 0, 100), new(uint32(1))),
 	}
 	if c.GRPC != nil {
 		out.GRPC = &ir.GRPCHealthCheck{Service: c.GRPC.Service}
 	}
 	if h := c.HTTP; h != nil {
-		out.HTTP = &ir.HTTPHealthCheck{Path: t.URLPath(path+".http.path", h.Path), Host: policyfield.Optional(t.Text, path+".http.host", h.Host)}
+		out.HTTP = &ir.HTTPHealthCheck{Path: t.URLPath(path+".http.path", h.Path), Host: policyfield.Optional(t.Text, path+".http.host", h.Host), CountStatuses: true}
 		out.HTTP.ExpectedStatuses = policyfield.Each(t, path+".http.expectedStatuses", h.ExpectedStatuses, func(path string, code int64) ir.StatusRange {
 			t.Number(path, &code, 200, 599)
 			return ir.StatusRange{From: code, To: code + 1}
@@ -251,7 +294,18 @@ func addHealthCheck(r *Route, c *ir.Cluster, h *ir.HealthCheck) {
 			"the gRPC health check of a RoutePolicy is ignored, because the backend uses HTTP/1.1", codeHealthCheck.Cure))
 		return
 	}
-	c.HealthChecks = []ir.HealthCheck{*h}
+	check := *h
+	// A backend that needs another Host for requests needs it for probes too.
+	switch host := r.Forward.HostRewrite; {
+	case h.GRPC != nil:
+		check.GRPC = &ir.GRPCHealthCheck{Service: h.GRPC.Service, Authority: host}
+	case h.HTTP.Host == "":
+		check.HTTP = new(*h.HTTP)
+		check.HTTP.Host = host
+	case strings.ContainsAny(h.HTTP.Host, "/ "):
+		r.ineffective("healthCheck.http.host", fmt.Sprintf("%q is not a valid host", h.HTTP.Host), "use a name such as shop.example.com")
+	}
+	c.HealthChecks = []ir.HealthCheck{check}
 }
 
 func outlierDetection(t policyfield.Checker, path string, c *v1alpha1.OutlierDetection) *ir.OutlierDetection {

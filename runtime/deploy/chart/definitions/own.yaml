@@ -567,6 +567,13 @@ spec:
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                bodyLimit:
+                  description: Rejects larger request bodies with 413.
+                  properties:
+                    maxBytes:
+                      type: integer
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 circuitBreaker:
                   description: Limits the load that each Envoy puts on a backend.
                   properties:
@@ -578,6 +585,42 @@ spec:
                       type: integer
                     maxRetries:
                       type: integer
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                compression:
+                  description: Compresses responses with Brotli or Gzip.
+                  properties:
+                    algorithms:
+                      items:
+                        type: string
+                      type: array
+                    disabled:
+                      type: boolean
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                cors:
+                  description: Answers preflight requests before authentication, and adds CORS headers to responses.
+                  properties:
+                    allowCredentials:
+                      type: boolean
+                    allowHeaders:
+                      items:
+                        type: string
+                      type: array
+                    allowMethods:
+                      items:
+                        type: string
+                      type: array
+                    allowOrigins:
+                      items:
+                        type: string
+                      type: array
+                    exposeHeaders:
+                      items:
+                        type: string
+                      type: array
+                    maxAge:
+                      type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 externalAuth:
@@ -675,6 +718,8 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                     interval:
                       type: string
+                    panicThreshold:
+                      type: integer
                     timeout:
                       type: string
                     unhealthyThreshold:
@@ -882,6 +927,8 @@ spec:
                     header:
                       type: string
                     path:
+                      type: string
+                    sameSite:
                       type: string
                     ttl:
                       type: string

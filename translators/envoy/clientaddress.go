@@ -1,0 +1,75 @@
+package envoy
+
+import (
+	"net/netip"
+	"slices"
+	"strings"
+
+	rulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	earlyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
+	xffv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/original_ip_detection/xff/v3"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// edgeHeaders are the request headers that Envoy removes or overwrites only with use_remote_address.
+var edgeHeaders = []string{"x-envoy-decorator-operation", "x-envoy-downstream-service-cluster", "x-envoy-downstream-service-node",
+	"x-envoy-external-address", "x-envoy-original-host", "x-envoy-original-path"}
+
+// trustProxies takes the client address from a header if the peer is a trusted proxy. Envoy's extension for that excludes
+// use_remote_address, so the protections of that setting are configured separately.
+func trustProxies(m *hcmv3.HttpConnectionManager, proxies ir.TrustedProxies, f *faults) {
+	const path = "original_ip_detection_extensions"
+	trusted := &xffv3.XffTrustedCidrs{}
+	for text := range strings.SplitSeq(proxies.Ranges, ",") {
+		prefix, err := netip.ParsePrefix(text)
+		if err != nil {
+			f.add(codeValue, path, "%q is not a valid CIDR range", text)
+			return
+		}
+		trusted.Cidrs = append(trusted.Cidrs, &corev3.CidrRange{AddressPrefix: prefix.Addr().String(), PrefixLen: wrapperspb.UInt32(uint32(prefix.Bits()))})
+	}
+	m.UseRemoteAddress, m.XffNumTrustedHops = wrapperspb.Bool(false), 0
+	m.OriginalIpDetectionExtensions = []*corev3.TypedExtensionConfig{{Name: "envoy.http.original_ip_detection.xff",
+		TypedConfig: f.pack(path, &xffv3.XffConfig{XffTrustedCidrs: trusted, SkipXffAppend: wrapperspb.Bool(false)})}}
+
+	early := &earlyv3.HeaderMutation{}
+	remove := func(names ...string) {
+		for _, name := range names {
+			early.Mutations = append(early.Mutations, &rulesv3.HeaderMutation{Action: &rulesv3.HeaderMutation_Remove{Remove: name}})
+		}
+	}
+	// Envoy's extension for a named header trusts every peer, so the header takes the place of x-forwarded-for instead.
+	if proxies.Header != "" {
+		remove("x-forwarded-for")
+		header := &corev3.HeaderValue{Key: "x-forwarded-for", Value: "%REQ(" + proxies.Header + ")%"}
+		early.Mutations = append(early.Mutations, &rulesv3.HeaderMutation{Action: &rulesv3.HeaderMutation_Append{Append: &corev3.HeaderValueOption{Header: header}}})
+	}
+	remove(edgeHeaders...)
+	if !m.PreserveExternalRequestId {
+		remove("x-request-id")
+	}
+	m.EarlyHeaderMutationExtensions = []*corev3.TypedExtensionConfig{{Name: "envoy.http.early_header_mutation.header_mutation",
+		TypedConfig: f.pack("early_header_mutation_extensions", early)}}
+	m.HttpFilters = slices.Insert(m.HttpFilters, 0, forwardedProtoFilter(trusted.Cidrs, f))
+}
+
+// forwardedProtoFilter denies clear-text requests that claim HTTPS unless they come from a trusted proxy. They would otherwise skip
+// the redirect to HTTPS, and with it the check of a client certificate.
+func forwardedProtoFilter(trusted []*corev3.CidrRange, f *faults) *hcmv3.HttpFilter {
+	clearText := &routev3.HeaderMatcher{Name: "x-forwarded-proto", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: exactly("http")}}
+	allowed := []*configv3.Principal{
+		{Identifier: &configv3.Principal_Header{Header: clearText}},
+		{Identifier: &configv3.Principal_Authenticated_{Authenticated: &configv3.Principal_Authenticated{}}}, // any TLS connection
+	}
+	for _, cidr := range trusted {
+		allowed = append(allowed, &configv3.Principal{Identifier: &configv3.Principal_DirectRemoteIp{DirectRemoteIp: cidr}})
+	}
+	return httpFilter("chancery.forwarded_proto", &rbacv3.RBAC{RulesStatPrefix: "forwarded_proto", Rules: &configv3.RBAC{Policies: policy("forwarded-proto", allowed)}}, f)
+}

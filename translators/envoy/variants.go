@@ -1,0 +1,45 @@
+package envoy
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// splits replace a forwarding route whose configuration depends on the request with variants, in order of precedence. The last
+// variant has the route's own match. A split returns nil for a route that it does not concern.
+var splits = []func(*ir.Route) []*ir.Route{exemptUpgrades, secureSessionCookie, pinSessionBackend}
+
+// variant returns a copy of the route for the requests with a header.
+func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
+	out := *r
+	out.Match.Headers = append(slices.Clip(r.Match.Headers), header)
+	return &out
+}
+
+// withVariants replaces the encoding of a valid route with that of its variants.
+func (e *Emitter) withVariants(r *ir.Route, p *part) *part {
+	if r.Forward == nil || len(r.Features) == 0 || p.closed || p.framed == nil {
+		return p
+	}
+	list := []*ir.Route{r}
+	for _, split := range splits {
+		for i, route := range slices.Backward(list) {
+			if variants := split(route); variants != nil {
+				list = slices.Replace(list, i, i+1, variants...)
+			}
+		}
+	}
+	if len(list) == 1 {
+		return p
+	}
+	p.framed = nil
+	for i, route := range list {
+		// The requests of a variant whose only cluster is missing go to the next one.
+		if v := e.buildPart(route, e.missingClusters(route), e.routeFeatures(route)); !v.closed || i == len(list)-1 {
+			p.framed = append(p.framed, v.framed...)
+		}
+	}
+	p.hash = contentHash(p.framed)
+	return p
+}

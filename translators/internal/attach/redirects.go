@@ -1,0 +1,45 @@
+package attach
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// reportRedirectsOnly warns about each policy that needs a backend, although all of its routes redirect or respond directly.
+func (p *pass) reportRedirectsOnly() {
+	unused := map[*ir.RoutePolicy]bool{}
+	for _, a := range p.routes {
+		if respondsItself(a.route) {
+			for _, l := range a.layers {
+				if l.level > levelSplit && needsBackend(l.RoutePolicy) {
+					unused[l.RoutePolicy] = true
+				}
+			}
+		}
+	}
+	for _, a := range p.routes {
+		if len(unused) == 0 {
+			return
+		}
+		if !respondsItself(a.route) {
+			for _, l := range a.layers {
+				delete(unused, l.RoutePolicy)
+			}
+		}
+	}
+	for policy := range unused {
+		p.result.Diagnostics = append(p.result.Diagnostics, policy.Origin.About(snapshot.Warning, traffic.CodeIneffective, "",
+			"traffic settings and globalRateLimit have no effect, because the policy's routes redirect or respond directly",
+			"remove them, or attach the policy to a route with a backend"))
+	}
+}
+
+// respondsItself is false for a closed route, which may have a backend once it is fixed.
+func respondsItself(r *ir.Route) bool { return r.Forward == nil && !r.Rejects() }
+
+func needsBackend(p *ir.RoutePolicy) bool {
+	return p.Settings != ir.TrafficSettings{} || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Descriptors != nil })
+}

@@ -1,0 +1,79 @@
+package traffic
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/cors"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// validOrigin matches "*", or a scheme and a host with an optional wildcard and port.
+var validOrigin = regexp.MustCompile(`(?i)^(\*|[a-z][a-z0-9+.-]*://(\*|(\*\.)?[a-z0-9_-]+(\.[a-z0-9_-]+)*|\[[0-9a-f:]+\])(:[0-9]{1,5})?)$`)
+
+// maxWildcardOrigin keeps the regular expression for an origin within Envoy's default program size.
+const maxWildcardOrigin = 150
+
+func corsPolicy(t policyfield.Checker, path string, c *v1alpha1.CORS) *ir.CORS {
+	// Envoy also answers the preflights of other origins, so that they do not reach the guards or the backend.
+	out := &ir.CORS{KeepPreflights: true}
+	t.Require(path+".allowOrigins", c.AllowOrigins != nil)
+	policyfield.Each(t, path+".allowOrigins", c.AllowOrigins, func(path, origin string) string {
+		if validOrigin.MatchString(origin) && (len(origin) <= maxWildcardOrigin || !strings.Contains(origin, "*")) {
+			cors.AddOrigin(out, origin)
+		} else {
+			t.Omitted(path, fmt.Sprintf("%q is not a valid origin", origin), `use a value such as https://shop.example.com, https://*.example.com or "*", without a path`)
+		}
+		return origin
+	})
+	tokens := func(field string, list []string) string {
+		if slices.Contains(list, "*") && field != "exposeHeaders" {
+			return "*" // Envoy then repeats what the preflight asks for, which also works with credentials
+		}
+		return strings.Join(policyfield.Each(t, path+"."+field, list, t.Token), ", ")
+	}
+	out.Methods = strings.ToUpper(tokens("allowMethods", c.AllowMethods))
+	out.Headers, out.ExposeHeaders = tokens("allowHeaders", c.AllowHeaders), tokens("exposeHeaders", c.ExposeHeaders)
+	if c.AllowCredentials {
+		out.Credentials = new(true)
+		if slices.Contains(c.ExposeHeaders, "*") {
+			t.Invalid(path+".exposeHeaders", `browsers ignore "*" with allowCredentials`, "list the headers")
+		}
+	}
+	if age := t.Millis(path+".maxAge", c.MaxAge, 0); age != nil {
+		out.MaxAge = strconv.FormatInt(*age/1000, 10)
+	}
+	return out
+}
+
+var encodings = map[string]string{"Brotli": "br", "Gzip": "gzip"}
+
+func compression(t policyfield.Checker, path string, c *v1alpha1.Compression) *ir.CompressorRoute {
+	list := policyfield.Each(t, path+".algorithms", c.Algorithms, func(path, name string) string { return encodings[t.OneOf(path, name, "Brotli", "Gzip")] })
+	switch {
+	case c.Disabled && list != nil:
+		t.Invalid(path, "only one of algorithms and disabled may be set", "")
+	case !c.Disabled && list == nil:
+		list = slices.Collect(maps.Values(encodings))
+	}
+	slices.Sort(list)
+	return &ir.CompressorRoute{Encodings: slices.Compact(list)}
+}
+
+func setCompression(r *Route, c *ir.CompressorRoute) {
+	filters := ir.RouteFilters{ir.FilterCompressor: c}
+	maps.Copy(filters, r.Filters)
+	r.Filters = filters
+}
+
+func bodyLimit(t policyfield.Checker, path string, c *v1alpha1.BodyLimit) *ir.Feature {
+	t.Number(path+".maxBytes", &c.MaxBytes, 1, math.MaxUint32)
+	return &ir.Feature{Origins: []ir.Origin{t.Policy}, At: path, BodyLimit: &ir.BodyLimit{MaxBytes: c.MaxBytes}}
+}

@@ -1,0 +1,77 @@
+package translators_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+)
+
+func TestSettingsThatCannotWorkAreReported(t *testing.T) {
+	mapping := func(name, fields string) string {
+		return "{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: " + name + "}, spec: {hostname: a.test, prefix: /shop, " + fields + "}}"
+	}
+	httpRoute := func(rules string) string {
+		return "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: x}, spec: {parentRefs: [{name: x}], rules: [" + rules + "]}}"
+	}
+	const (
+		redirect = "{matches: [{path: {value: /old}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: b.test}}]}"
+		weighted = "{backendRefs: [{name: web, port: 80}, {name: web, port: 80, weight: 2}]}"
+		buffer   = "{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador}, spec: {config: {buffer: {max_request_bytes: 100}}}}"
+	)
+	plain := mapping("x", "service: web")
+	for _, c := range []struct{ target, route, other, field, value, want string }{
+		{"Mapping", plain, "", "retry", "{perTryTimeout: 3s}", "retry.perTryTimeout"},
+		{"Mapping", plain, "", "retry", "{backoff: 5s}", "retry.backoff"},
+		{"Mapping", plain, "", "retry", "{perTryTimeout: 5s}, timeouts: {request: 11s}", ""},
+		{"Mapping", plain, "", "retry", "{perTryTimeout: 5s}, timeouts: {request: 0s}", ""},
+		{"Mapping", plain, "", "sessionPersistence", "{cookie: s, path: /cart}", "sessionPersistence.path"},
+		{"Mapping", plain, "", "sessionPersistence", "{cookie: s, path: /shop/cart}", ""},
+		{"Mapping", plain, mapping("canary", "service: other, weight: 10"), "sessionPersistence", "{cookie: s}", "between backends"},
+		{"Mapping", plain, "", "healthCheck", "{http: {path: /, host: 'http://web'}}", "healthCheck.http.host"},
+		{"Mapping", plain, buffer, "bodyLimit", "{maxBytes: 101}", "100 bytes"},
+		{"Mapping", plain, buffer, "bodyLimit", "{maxBytes: 100}", ""},
+		{"Mapping", mapping("x", "service: api.example.com, dns_type: logical_dns"), "", "loadBalancer", "{type: Maglev, header: a}", "logical_dns"},
+		{"Mapping", mapping("x", "service: api.example.com"), "", "loadBalancer", "{type: Maglev, header: a}", ""},
+		{"HTTPRoute", httpRoute(weighted), "", "sessionPersistence", "{header: s}", "use a cookie"},
+		{"HTTPRoute", httpRoute(weighted), "", "sessionPersistence", "{cookie: s}", ""},
+		{"HTTPRoute", httpRoute(redirect), "", "timeouts", "{request: 1s}", "redirect"},
+		{"HTTPRoute", httpRoute(redirect), "", "globalRateLimit", policySamples["globalRateLimit"].a, "redirect"},
+		{"HTTPRoute", httpRoute(redirect), "", "localRateLimit", policySamples["localRateLimit"].a, ""},
+		{"HTTPRoute", httpRoute(redirect + ", " + weighted), "", "timeouts", "{request: 1s}", ""},
+		{"Gateway", httpRoute(redirect), "", "timeouts", "{request: 1s}", ""},
+	} {
+		var got []string
+		for _, d := range (routeAPI{object: c.route}).compile(t, "", policyWith("p", c.target, c.field, c.value), c.other).Diagnostics {
+			if d.Code.ID == "CH-ATTACH-050" {
+				got = append(got, d.Message+"; "+d.Help)
+			}
+		}
+		if c.want == "" && got != nil || c.want != "" && (len(got) != 1 || !strings.Contains(got[0], c.want)) {
+			t.Errorf("%s: %s on %s: got %q, want %q", c.field, c.value, c.route, got, c.want)
+		}
+	}
+}
+
+func TestPolicyReplacesGlobalCORS(t *testing.T) {
+	const module = "{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador}, spec: {config: {cors: {origins: ['https://global.test']}}}}"
+	for _, api := range routeAPIs {
+		policy := policyWith("p", api.targets[0], "cors", "{allowOrigins: ['HTTPS://A.test:443']}")
+		if got := api.effect(t, "", module); !strings.Contains(got, "global.test") {
+			t.Errorf("%s without a policy: %s", api.kind, got)
+		}
+		if got := api.effect(t, "", module, policy); !strings.Contains(got, `"origins":["https://a.test"]`) {
+			t.Errorf("%s with a policy: %s", api.kind, got)
+		}
+	}
+}
+
+func TestEndpointSettingsKeepAutoHostRewrite(t *testing.T) {
+	p := routeAPIs[0].compile(t, "auto_host_rewrite: true", policyWith("p", "Mapping", "loadBalancer", "{type: LeastRequest}")).Program
+	var names []string
+	for _, set := range p.EndpointSets {
+		names = append(names, set.Hostname)
+	}
+	if !slices.Contains(names, "web.app") {
+		t.Errorf("the endpoints have the names %q", names)
+	}
+}
