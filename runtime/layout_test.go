@@ -74,7 +74,7 @@ var layers = []struct {
 }{
 	{"foundation", []string{
 		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fallback", "internal/fence", "internal/fleet",
-		"internal/gatewayschema", "internal/matchtext", "internal/provision", "internal/references", "internal/secretdata", "internal/wakeup",
+		"internal/gatewayschema", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata", "internal/wakeup",
 	}, "any package may use these, so they depend on nothing else in runtime"},
 	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/replicas", "internal/wasmroutes"},
 		"these work on one snapshot, program or state file, whichever entry point supplies it"},

@@ -63,6 +63,8 @@ type NodeStatus struct {
 	Address string    `json:"address"`
 	Delta   bool      `json:"delta"`
 	Since   time.Time `json:"since"`
+	// Features are the node's client_features.
+	Features []string `json:"-"`
 	// Publication is the last publication that this Envoy has answered in full; 0 for none yet.
 	Publication uint64       `json:"publication"`
 	Types       []TypeStatus `json:"types"`

@@ -298,7 +298,7 @@ func (st *stream) introduce(n *core.Node) {
 	v := n.GetUserAgentBuildVersion().GetVersion()
 	st.mu.Lock()
 	defer st.mu.Unlock()
-	st.shown.ID, st.shown.Cluster = n.GetId(), n.GetCluster()
+	st.shown.ID, st.shown.Cluster, st.shown.Features = n.GetId(), n.GetCluster(), n.GetClientFeatures()
 	if v != nil {
 		st.shown.Version = fmt.Sprintf("%d.%d.%d", v.GetMajorNumber(), v.GetMinorNumber(), v.GetPatch())
 		if st.server.fit != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/proof"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -50,6 +51,9 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			r, t, err := a.evaluatePaths(c.Context(), paths, dir != "" || emit == "static")
 			if err != nil {
 				return err
+			}
+			if dir != "" || emit == "static" {
+				r.Diagnostics = snapshot.SortDiagnostics(slices.Concat(r.Diagnostics, passwords.Unverified(r, "the static configuration")))
 			}
 			// Release the source objects and the compiler, so that writing reuses their memory.
 			r = &translators.Result{Program: r.Program, Resources: r.Resources, Diagnostics: r.Diagnostics}

@@ -217,7 +217,7 @@ func TestIngressNginx(t *testing.T) {
 		policyOn("office", "Ingress/passthrough-policy.0", officeOnly), policyOn("canary-policy.policy", "Ingress/canary-policy.1", officeOnly),
 		service("verifiable", verifiable),
 		ca.secret("cert", "*.test"), secret("ca", "ca.crt", string(ca.pem())),
-		secret("users", "auth", "anna:{SHA}"+base64.StdEncoding.EncodeToString(hash[:])), secret("apr1", "auth", "anna:$apr1$salt$hash"),
+		secret("users", "auth", "anna:{SHA}"+base64.StdEncoding.EncodeToString(hash[:])), secret("apr1", "auth", "anna:$apr1$LU3ZLs8U$HUMIeCfcgSU56EnNzycKK."),
 	}
 	for name, one := range cases {
 		docs = append(docs, one.manifests(name)...)

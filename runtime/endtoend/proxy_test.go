@@ -32,10 +32,10 @@ func TestProxy(t *testing.T) {
 			t.Errorf("the proxy exits with %d:\n%s", got, log)
 		}
 	})
-	await := func(port int, path string, want int) {
+	await := func(port int, path string, want int, headers ...string) {
 		t.Helper()
 		testenv.Eventually(t, fmt.Sprint(path, " returns ", want), func() bool {
-			got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "a.test", nil)
+			got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "a.test", nil, headers...)
 			return err == nil && got.status == want
 		})
 	}
@@ -54,6 +54,17 @@ func TestProxy(t *testing.T) {
 		await(traffic, path, 200)
 		g.write("service.yaml", service("web", &backend{port: port}))
 		await(traffic, path, 503)
+	}
+
+	t.Log("The proxy verifies passwords, and follows their changes.")
+	g.write("service.yaml", join(service("web", b), policyOn("login", "Mapping/m", "basicAuth: {secretRef: {name: users}}")))
+	for _, c := range [][3]string{{apr1First, "first", "second"}, {bcryptSecond, "second", "first"}} {
+		g.write("users.yaml", htpasswdSecret("users", "ann:"+c[0]))
+		await(traffic, "/m/", 401, basicLogin("ann", c[2])...)
+		await(traffic, "/m/", 200, basicLogin("ann", c[1])...)
+	}
+	if strings.Contains(g.log.String(), "CH-RUN-040") {
+		t.Error("the proxy is reported to have no verifier")
 	}
 
 	g.write("module.yaml", inPlatformNamespace(object("Module", "ambassador", "config: {regex_max_size: 5000}")))

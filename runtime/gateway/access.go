@@ -81,7 +81,7 @@ func newIdentity(seed string) (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key, Leaf: leaf}, err
 }
 
-// secureBootstrap adds the xDS credential and the fence to a bootstrap just before Envoy starts. Stored bootstraps have neither.
+// secureBootstrap adds the xDS credential, the fence and the password verifier just before Envoy starts. Stored bootstraps lack them.
 func (g *Gateway) secureBootstrap(plain []byte) ([]byte, error) {
 	var b bootstrapv3.Bootstrap
 	if err := protojson.Unmarshal(plain, &b); err != nil {
@@ -100,6 +100,11 @@ func (g *Gateway) secureBootstrap(plain []byte) ([]byte, error) {
 	}
 	if g.fence != nil {
 		g.fence.Protect(&b)
+	}
+	if g.passwordSocket != nil {
+		if err := envoy.AddPasswordVerifier(&b, g.passwordSocket.Addr().String()); err != nil {
+			return nil, err
+		}
 	}
 	var out bytes.Buffer
 	err = envoy.WriteBootstrap(&out, &b)

@@ -131,6 +131,7 @@ func (g *Gateway) followAnswers(ctx context.Context) error {
 		if len(found) == 0 {
 			g.agree(ctx)
 		}
+		found = append(found, withoutVerifier(nodes, g.pipeline.Result())...)
 		g.pipeline.Add("xDS acknowledgements", snapshot.SortDiagnostics(append(found, older(nodes, s)...)))
 		g.settle(ctx)
 	}

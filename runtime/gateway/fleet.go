@@ -89,14 +89,14 @@ func (g *Gateway) serveFleet(ctx context.Context, l net.Listener) error {
 	g.log.Info("serving xDS to remote Envoy proxies", "address", l.Addr())
 	o := xds.RemoteOptions{
 		TLS: &tls.Config{MinVersion: tls.VersionTLS12, GetConfigForClient: g.fleetTLS},
-		Other: fleet.BootstrapHandler(func(ctx context.Context) (*ir.Bootstrap, error) {
+		Other: fleet.PasswordsHandler(g.passwords.Current, fleet.BootstrapHandler(func(ctx context.Context) (*ir.Bootstrap, error) {
 			select {
 			case <-ctx.Done():
 				return nil, ctx.Err()
 			case <-g.first:
 				return g.pipeline.Result().Program.Bootstrap, nil
 			}
-		}),
+		})),
 	}
 	if g.settings.ControlPlaneOnly && g.fence != nil {
 		o.Cluster = g.fence.Mark // RunProxy protects the same ports in its own pod.

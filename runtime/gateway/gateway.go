@@ -24,6 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
+	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
@@ -115,6 +116,9 @@ type Gateway struct {
 	identity tls.Certificate // authenticates the supervised Envoy
 	fence    *fence.Fence    // nil without a supervised Envoy
 
+	passwords      *passwords.Verifier
+	passwordSocket net.Listener // nil without a supervised Envoy
+
 	first    chan struct{} // closed after the first publication
 	once     sync.Once
 	stopping atomic.Bool
@@ -167,7 +171,7 @@ func Run(ctx context.Context, o Options) error {
 		o.Envoy = ""
 	}
 	g := &Gateway{
-		binary: binary, options: o, settings: s, log: o.Log, booted: time.Now(), metrics: metrics.New(o.Version),
+		binary: binary, options: o, settings: s, log: o.Log, booted: time.Now(), metrics: metrics.New(o.Version), passwords: passwords.New(),
 		first: make(chan struct{}), answered: make(chan struct{}, 1), save: make(chan uint64, 1), awaited: make(chan uint64, 1), rebooted: make(chan struct{}, 1),
 	}
 	g.receiver = newReceiver(s.StatsdHost, s.Statsd && o.Envoy != "")
@@ -210,6 +214,7 @@ func Run(ctx context.Context, o Options) error {
 	if err := g.restrictAccess(); err != nil {
 		return err
 	}
+	defer g.listenPasswords()()
 	g.server = xds.New(xds.Options{Logger: o.Log, RemovalGrace: s.DrainTime, Fit: envoy.Fit, MergeExtension: envoy.MergeSlot, OnStatus: func() { g.heard(0) }, Warm: g.warm, OnSent: g.sent, OnACK: func(a xds.ACK) { g.heard(a.Took) }, OnNACK: func(n xds.NACK) {
 		g.metrics.Refused()
 		g.log.Error("Envoy rejected a resource", "node", n.Node, "type", n.Type, "names", n.Names, "text", n.Text)
@@ -250,6 +255,9 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 	part("xDS server", func(ctx context.Context) error { return g.serveADS(ctx, ads) })
 	if g.fleet != nil {
 		part("fleet xDS server", g.fleet)
+	}
+	if g.passwordSocket != nil {
+		part("password verifier", func(ctx context.Context) error { return g.passwords.Serve(ctx, g.passwordSocket) })
 	}
 	part("health server", func(ctx context.Context) error { return health.Serve(ctx, probes, g.handler()) })
 	part("pipeline", func(ctx context.Context) error { g.pipeline.Run(ctx); return nil })
@@ -354,6 +362,7 @@ func (g *Gateway) loadLastGood() {
 	case err != nil:
 		g.log.Warn("cannot load the last known good configuration", "error", err)
 	default:
+		g.passwords.Update(envoy.PasswordFiles(set))
 		g.server.Restore(set)
 		g.stale.Store(true)
 		g.log.Info("serving the last known good configuration until the first compile", "dir", g.options.StateDir)
@@ -413,6 +422,7 @@ func (g *Gateway) observe(r *translators.Result) {
 // published is told of each publication by the pipeline.
 func (g *Gateway) published(r *translators.Result, publication uint64) {
 	if publication > 0 {
+		g.passwords.Update(envoy.PasswordFiles(r.Resources))
 		g.publish(r.Program, publication)
 		g.await(r, publication)
 		g.observe(r)

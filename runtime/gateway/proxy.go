@@ -20,6 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
+	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
@@ -42,6 +43,7 @@ type ProxyOptions struct {
 type proxy struct {
 	ProxyOptions
 	client     *fleet.Client
+	passwords  *passwords.Verifier
 	stopping   func() bool
 	child      atomic.Pointer[supervisor.Supervisor] // nil until the control plane has responded
 	configured atomic.Int64                          // the ID of the last Envoy process that received a configuration
@@ -71,7 +73,12 @@ func RunProxy(ctx context.Context, o ProxyOptions) error {
 	if err != nil {
 		return err
 	}
-	p := &proxy{ProxyOptions: o, client: client, stopping: func() bool { return ctx.Err() != nil }}
+	checks, err := replaceSocket(dir)
+	if err != nil {
+		ads.Close()
+		return err
+	}
+	p := &proxy{ProxyOptions: o, client: client, passwords: passwords.New(), stopping: func() bool { return ctx.Err() != nil }}
 
 	// A draining Envoy still needs endpoint updates, so the servers outlive ctx.
 	serving, stopServers := context.WithCancel(context.WithoutCancel(ctx))
@@ -79,9 +86,11 @@ func RunProxy(ctx context.Context, o ProxyOptions) error {
 	var servers sync.WaitGroup
 	defer servers.Wait()
 	defer stopServers()
-	failed := make(chan error, 2)
+	failed := make(chan error, 3)
 	servers.Go(func() { failed <- client.Forward(serving, ads); stopEnvoy() })
 	servers.Go(func() { failed <- health.Serve(serving, probes, p.handler()); stopEnvoy() })
+	servers.Go(func() { failed <- p.passwords.Serve(serving, checks); stopEnvoy() })
+	servers.Go(func() { p.followPasswords(serving) })
 	servers.Go(func() { logReadiness(running, o.Log, p.isReady) })
 	if err := p.supervise(running, ads.Addr().String()); err != nil || ctx.Err() != nil {
 		return err
@@ -122,6 +131,9 @@ func (p *proxy) bootstrap(ctx context.Context, shared *ir.Bootstrap, socket stri
 	}
 	b, err := envoy.Bootstrap(local, envoy.BootstrapOptions{ADSAddress: socket})
 	if err != nil {
+		return nil, err
+	}
+	if err := envoy.AddPasswordVerifier(b, filepath.Join(filepath.Dir(socket), passwordSocketName)); err != nil {
 		return nil, err
 	}
 	// By default, Envoy reports ready after 15 seconds without a configuration, and waits up to 30 seconds to reconnect.

@@ -48,6 +48,9 @@ func (p *proxy) isReady(ctx context.Context) (bool, string) {
 	case status.State != supervisor.Running:
 		return false, "Envoy is not running"
 	}
+	if files, _ := p.passwords.Current(); files == nil {
+		return false, "waiting for the password files of the control plane"
+	}
 	unready := probeEnvoy(ctx, p.Settings)
 	if pid := int64(status.PID); p.configured.Load() != pid {
 		if unready != "" || !p.hasConfiguration(ctx) {

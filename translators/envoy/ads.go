@@ -22,7 +22,7 @@ const chunk = 256 << 10
 // resource as protobuf JSON with its "@type", indented by two blanks; a short message stands on one line. It fails as w fails, and on resources of types that are not
 // linked into the program.
 func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
-	set = new(Credentials).Inline(set)
+	set = new(Credentials).Inline(withoutPasswordFiles(set))
 	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true, Depth: 3, Inline: inline}}
 	out := bufio.NewWriterSize(w, chunk)
 	out.WriteString("{\n  \"version\": " + strconv.Quote(version) + ",\n  \"resources\": {")

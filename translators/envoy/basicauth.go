@@ -11,8 +11,10 @@ func init() { registerFeature(translateBasicAuth) }
 func translateBasicAuth(b *featureBuilder, c *ir.BasicAuth) {
 	b.hideHeaders("authorization")
 	users := b.readUsers(c.Users)
-	if len(users.SHA) == 0 {
-		return
+	if len(users.Salted) > 0 {
+		users.Salted, users.SHA = append(users.Salted, users.SHA...), nil
+		b.addPasswordCheck(c, users)
+	} else if len(users.SHA) > 0 {
+		b.add(orderCredentials, &basicv3.BasicAuth{Users: source(users.SHA, ""), Realm: c.Realm, ForwardUsernameHeader: c.UserHeader})
 	}
-	b.add(orderCredentials, &basicv3.BasicAuth{Users: source(users.SHA, ""), Realm: c.Realm, ForwardUsernameHeader: c.UserHeader})
 }

@@ -51,7 +51,7 @@ func Bootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap, err
 	if err != nil {
 		return nil, err
 	}
-	server, err := controlPlane(o.ADSAddress)
+	server, err := grpcCluster(adsCluster, o.ADSAddress)
 	if err != nil {
 		return nil, err
 	}
@@ -149,8 +149,8 @@ func or(a, b string) string {
 	return b
 }
 
-// controlPlane builds the cluster of the ADS server: HTTP/2 with keepalive, so that a dead peer is noticed.
-func controlPlane(at string) (*clusterv3.Cluster, error) {
+// grpcCluster builds the cluster of one of Chancery's servers: HTTP/2 with keepalive, so that a dead peer is noticed.
+func grpcCluster(name, at string) (*clusterv3.Cluster, error) {
 	target, err := adsAddress(at)
 	if err != nil {
 		return nil, err
@@ -165,11 +165,11 @@ func controlPlane(at string) (*clusterv3.Cluster, error) {
 		return nil, err
 	}
 	return &clusterv3.Cluster{
-		Name:                          adsCluster,
+		Name:                          name,
 		ConnectTimeout:                durationpb.New(time.Second),
 		ClusterDiscoveryType:          &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC},
 		TypedExtensionProtocolOptions: map[string]*anypb.Any{"envoy.extensions.upstreams.http.v3.HttpProtocolOptions": options},
-		LoadAssignment: &endpointv3.ClusterLoadAssignment{ClusterName: adsCluster, Endpoints: []*endpointv3.LocalityLbEndpoints{{
+		LoadAssignment: &endpointv3.ClusterLoadAssignment{ClusterName: name, Endpoints: []*endpointv3.LocalityLbEndpoints{{
 			LbEndpoints: []*endpointv3.LbEndpoint{{HostIdentifier: &endpointv3.LbEndpoint_Endpoint{Endpoint: &endpointv3.Endpoint{Address: target}}}},
 		}}},
 	}, nil

@@ -72,7 +72,7 @@ var (
 		"Use a regular file, for example on a mounted volume.")
 	codeCredentials = snapshot.Unresolved.Code("CH-ENVOY-023", "Invalid credentials in a Secret",
 		"A guard refers to a Secret whose content has the wrong format. An invalid user or API key is ignored. Without a valid one, the guarded routes fail closed.",
-		"Correct the Secret. Basic auth requires {SHA} hashes, and each API key must be unique.")
+		"Correct the Secret. Create password hashes with htpasswd. Each API key must be unique.")
 	// TooOld is a feature that an Envoy lacks.
 	TooOld = snapshot.Invalid.Code("CH-ENVOY-022", "Feature requires a newer Envoy",
 		"The Envoy version in use would silently ignore the feature or reject the resource that contains it.",

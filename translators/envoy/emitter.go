@@ -75,7 +75,7 @@ type Emitter struct {
 }
 
 // reservedClusters are those of Bootstrap, and the one without endpoints.
-var reservedClusters = []string{adsCluster, unavailable}
+var reservedClusters = []string{adsCluster, verifierCluster, unavailable}
 
 func reserved(cluster string) bool { return slices.Contains(reservedClusters, cluster) }
 

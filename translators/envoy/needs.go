@@ -128,7 +128,9 @@ func (n *Needs) message(m proto.Message) {
 	case *udpv3.Route:
 		n.cluster(m.Cluster)
 	case *corev3.GrpcService_EnvoyGrpc:
-		n.cluster(m.ClusterName)
+		if m.ClusterName != verifierCluster {
+			n.cluster(m.ClusterName)
+		}
 	case *corev3.HttpUri:
 		n.cluster(m.GetCluster())
 	case *tracev3.ZipkinConfig:

@@ -2,11 +2,50 @@ package envoy
 
 import (
 	"bytes"
+	"encoding/base64"
+	"encoding/json"
 	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	authzv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/internal/credentials"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+// Envoy checks only {SHA} hashes. For the others, it calls the password verifier of the Chancery process next to it. Their files are
+// secrets of the resource set that no Envoy subscribes to, so they are published and stored together with the routes.
+const (
+	// PasswordVerifierFeature is in the client_features of an Envoy that has a verifier.
+	PasswordVerifierFeature = "dev.chancery.password_verifier"
+	// PasswordCheckKey is the gRPC metadata key of a PasswordCheck, which is encoded as JSON and then as base64.
+	PasswordCheckKey = "x-chancery-check"
+
+	verifierCluster       = "chancery.password_verifier"
+	verifierTimeoutMillis = 15_000
+	passwordFilePrefix    = "chancery.passwords/"
+)
+
+// PasswordCheck describes a guard to the verifier.
+type PasswordCheck struct {
+	// File is a key of PasswordFiles.
+	File       string `json:"file"`
+	Realm      string `json:"realm,omitempty"`
+	UserHeader string `json:"userHeader,omitempty"`
+	// Mark is set if Envoy has further users. The verifier then leaves rejections to Envoy, and sets this key of the dynamic metadata
+	// for the requests that it accepts.
+	Mark string `json:"mark,omitempty"`
+}
 
 // readUsers reads an htpasswd file, or a Secret with one hash for each user, and reports its invalid lines.
 func (b *featureBuilder) readUsers(ref ir.SecretRef) credentials.Users {
@@ -18,12 +57,70 @@ func (b *featureBuilder) readUsers(ref ir.SecretRef) credentials.Users {
 		}
 	}
 	users, problems := credentials.Htpasswd(file)
-	if len(users.Salted) > 0 {
-		problems = append(problems, "only {SHA} hashes are supported; create them with htpasswd -s")
-	}
 	if users.Count+len(problems) == 0 {
 		problems = []string{"at least one user is required"}
 	}
-	b.skipEntries(ref, problems, len(users.SHA))
+	b.skipEntries(ref, problems, users.Count)
 	return users
+}
+
+// addPasswordCheck adds the filter that calls the verifier. If the file also has {SHA} users, the filter fails open, so that they do
+// not depend on the verifier. The caller must then add a basic_auth filter that is skipped only for the mark b.id.
+func (b *featureBuilder) addPasswordCheck(c *ir.BasicAuth, users credentials.Users) {
+	check := PasswordCheck{File: c.Users.ID(), Realm: c.Realm, UserHeader: c.UserHeader}
+	if len(users.SHA) > 0 {
+		check.Mark = b.id
+	}
+	printable("realm", &ir.HeaderValue{Name: "www-authenticate", Value: c.Realm}, &b.faults)
+	b.addSecret(passwordFilePrefix+check.File, users.Salted)
+	encoded, _ := json.Marshal(check) // cannot fail for strings
+	service := grpcService(verifierCluster, verifierTimeoutMillis)
+	service.InitialMetadata = []*corev3.HeaderValue{{Key: PasswordCheckKey, Value: base64.StdEncoding.EncodeToString(encoded)}}
+	b.add(orderCredentials, &authzv3.ExtAuthz{
+		TransportApiVersion: corev3.ApiVersion_V3,
+		Services:            &authzv3.ExtAuthz_GrpcService{GrpcService: service},
+		StatPrefix:          "passwords",
+		AllowedHeaders:      names([]string{"authorization"}),
+		FailureModeAllow:    check.Mark != "",
+		StatusOnError:       &typev3.HttpStatus{Code: typev3.StatusCode_ServiceUnavailable},
+	})
+}
+
+func isPasswordFile(r *ir.Resource) bool { return strings.HasPrefix(r.Name, passwordFilePrefix) }
+
+// PasswordFiles returns the "user:hash" lines that the verifier needs for a set, by the ID of their SecretRef. It is never nil.
+func PasswordFiles(set ir.ResourceSet) map[string]string {
+	files := map[string]string{}
+	for _, r := range set[ir.TypeSecret] {
+		if !isPasswordFile(r) {
+			continue
+		}
+		if secret := new(tlsv3.Secret); proto.Unmarshal(r.Value, secret) == nil {
+			files[strings.TrimPrefix(r.Name, passwordFilePrefix)] = string(secret.GetGenericSecret().GetSecret().GetInlineBytes())
+		}
+	}
+	return files
+}
+
+// withoutPasswordFiles returns the part of a set that Envoy can receive.
+func withoutPasswordFiles(set ir.ResourceSet) ir.ResourceSet {
+	if slices.ContainsFunc(set[ir.TypeSecret], isPasswordFile) {
+		set = maps.Clone(set)
+		set[ir.TypeSecret] = slices.DeleteFunc(slices.Clone(set[ir.TypeSecret]), isPasswordFile)
+	}
+	return set
+}
+
+// AddPasswordVerifier tells the Envoy of a bootstrap the path of the verifier's socket.
+func AddPasswordVerifier(b *bootstrapv3.Bootstrap, socket string) error {
+	c, err := grpcCluster(verifierCluster, socket)
+	if err != nil {
+		return err
+	}
+	// The verifier limits each tenant's waiting requests. A shared limit here would let one tenant use up the others' capacity.
+	unlimited := wrapperspb.UInt32(math.MaxInt32)
+	c.CircuitBreakers = &clusterv3.CircuitBreakers{Thresholds: []*clusterv3.CircuitBreakers_Thresholds{{MaxRequests: unlimited, MaxPendingRequests: unlimited}}}
+	b.StaticResources.Clusters = append(b.StaticResources.Clusters, c)
+	b.Node.ClientFeatures = append(b.Node.ClientFeatures, PasswordVerifierFeature)
+	return nil
 }

@@ -35,7 +35,7 @@ const (
 // secrets, where listeners and clusters name them. It is protobuf JSON, indented by two blanks. It fails when the set refers to
 // something that it does not hold, and as w fails.
 func WriteStatic(w io.Writer, b *ir.Bootstrap, set ir.ResourceSet) error {
-	set = new(Credentials).Inline(set)
+	set = new(Credentials).Inline(withoutPasswordFiles(set))
 	base, err := baseBootstrap(b, BootstrapOptions{})
 	if err != nil {
 		return err

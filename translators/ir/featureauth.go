@@ -132,7 +132,7 @@ func (c *APIKey) traits() Traits {
 
 // BasicAuth requires a user name and password. Other requests get 401. The backend does not receive the Authorization header.
 type BasicAuth struct {
-	// Users with a Key is an htpasswd file. Without a Key, it maps user names to hashes. Envoy supports only {SHA} hashes.
+	// Users with a Key is an htpasswd file. Without a Key, it maps user names to hashes.
 	Users SecretRef `json:"users"`
 	Realm string    `json:"realm,omitempty"`
 	// UserHeader receives the user name.

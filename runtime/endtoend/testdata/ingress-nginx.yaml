@@ -218,11 +218,13 @@ basic-auth:
   - [/in, 401, '< www-authenticate: Basic realm="Staff"']
   - ["/in | authorization: Basic YW5uYTpzZWNyZXQ=", 200, "not > authorization"]
   - ["/in | authorization: Basic YW5uYTp3cm9uZw==", 401]
-  - [/apr1, 503]
+  - [/apr1, 401]
+  - ["/apr1 | authorization: Basic YW5uYTpzZWNyZXQ=", 200, "not > authorization"]
+  - ["/apr1 | authorization: Basic YW5uYTp3cm9uZw==", 401]
   - [/missing, 503]
   - [/foreign, 503]
   - [/digest, 503]
-  report: [2 error auth-secret, 3 error auth-secret, 4 error auth-secret, 5 error auth-type]
+  report: [3 error auth-secret, 4 error auth-secret, 5 error auth-type]
 external-auth:
   ingresses:
   - {auth-url: AUTH_URL, auth-response-headers: "X-User, X-Group"}

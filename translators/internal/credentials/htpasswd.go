@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 )
 
 // maxBcryptCost bounds the time for which one password occupies the verifier, to about a second.
@@ -52,7 +53,11 @@ func checkUser(l line, hash string) (problem string) {
 	switch {
 	case !l.valid():
 		return `does not have the form "user:hash"`
-	case shaHash.MatchString(hash) || md5Hash.MatchString(hash) || sha2Hash.MatchString(hash):
+	case shaHash.MatchString(hash):
+		return ""
+	case !utf8.ValidString(l.name + hash):
+		return "is not valid UTF-8"
+	case md5Hash.MatchString(hash) || sha2Hash.MatchString(hash):
 		return ""
 	case strings.HasPrefix(hash, "$$"):
 		return `has "$$" in its hash; write "$" once`
