@@ -89,7 +89,7 @@ func unguardedResponse(before, after *ir.Program, policy snapshot.Ref) (snapshot
 
 // responders returns the objects with redirects or direct responses, by whether the policy guards these.
 func responders(p *ir.Program, policy snapshot.Ref) (guarded, open []snapshot.Ref) {
-	guards := func(f *ir.Feature) bool { return access.ControlsAccess(f) && slices.Contains(f.Origins, policy) }
+	guards := func(f *ir.Feature) bool { return f.ControlsAccess() && slices.Contains(f.Origins, policy) }
 	for _, config := range p.RouteConfigs {
 		for _, v := range config.VirtualHosts {
 			for _, r := range v.Routes {

@@ -100,6 +100,11 @@ func (f *Feature) String() string {
 	return "invalid feature"
 }
 
+// ControlsAccess reports whether the feature is a guard other than a rate limit. f may be nil.
+func (f *Feature) ControlsAccess() bool {
+	return f != nil && f.Traits().Guard != "" && f.Traits().Guard != GuardRateLimit
+}
+
 // WithFeatures returns a copy of the route with further features.
 func (r *Route) WithFeatures(features ...*Feature) *Route {
 	out := *r

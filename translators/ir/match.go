@@ -25,6 +25,9 @@ func (m *Match) MayOverlap(other *Match) bool {
 	return a.contains(b.shortest) || b.contains(a.shortest)
 }
 
+// CommonPrefix returns, in lower case, a prefix of all paths that m matches.
+func (m *Match) CommonPrefix() string { return lowerASCII(m.paths().shortest) }
+
 func (m *Match) coversPath(other *Match) bool {
 	if m.PathKind == PathRegex {
 		return other.PathKind == PathRegex && other.Path == m.Path

@@ -298,15 +298,10 @@ func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 	}
 	var was ir.Guards
 	for _, g := range policy.Guards {
-		if ControlsAccess(g.Feature) {
+		if g.Feature.ControlsAccess() {
 			was.Features = append(was.Features, g.Feature)
 		}
 	}
 	c := connection{base: t.side, next: t.side}
 	return policy.Closed || len(c.featureWeakenings(was, now)) > 0
-}
-
-// ControlsAccess reports whether a feature is a guard other than a rate limit. f may be nil.
-func ControlsAccess(f *ir.Feature) bool {
-	return f != nil && f.Traits().Guard != "" && f.Traits().Guard != ir.GuardRateLimit
 }

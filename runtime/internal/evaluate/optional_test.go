@@ -71,7 +71,7 @@ func TestNewcomer(t *testing.T) {
 					t.Errorf("access is restricted: %v", got)
 				}
 				if ask.fallback.Held() != 0 {
-					t.Errorf("%d objects are said to be in their last good form", ask.fallback.Held())
+					t.Errorf("%d objects are served in their previous version, want 0", ask.fallback.Held())
 				}
 				if c.served == "" {
 					break

@@ -91,7 +91,7 @@ func (o *outliving) add(l *lostTarget, areas []lostArea) {
 // guardingPolicy returns the RoutePolicy if it exists and controls access, or nil.
 func (in *round) guardingPolicy(ref snapshot.Ref) *ir.RoutePolicy {
 	p := in.compiler.RoutePolicy(ref)
-	if p == nil || !p.Closed && !slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return access.ControlsAccess(g.Feature) }) {
+	if p == nil || !p.Closed && !slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() }) {
 		return nil
 	}
 	return p
@@ -194,7 +194,7 @@ func changedRoutes(was, now *ir.VirtualHost) (routes []*ir.Route) {
 func (in *round) bindingsOf(objects *snapshot.Snapshot, v *ir.VirtualHost, r *ir.Route) (out []*lostTarget) {
 	for _, ref := range r.Policies {
 		policy := in.guardingPolicy(ref)
-		guards := func(f *ir.Feature) bool { return access.ControlsAccess(f) && slices.Contains(f.Origins, ref) }
+		guards := func(f *ir.Feature) bool { return f.ControlsAccess() && slices.Contains(f.Origins, ref) }
 		if policy == nil || r.Forward != nil && !slices.ContainsFunc(r.Features, guards) {
 			continue
 		}

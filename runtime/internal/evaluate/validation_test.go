@@ -153,7 +153,7 @@ func TestNobodyJudges(t *testing.T) {
 			t.Errorf("require %v: %+v", require, p)
 		}
 		c.absent = nil
-		r.Changed = nil // the next compile makes nothing anew
+		r.Changed = nil // the next compile changes nothing
 		if p = fallback.Decide(t.Context(), s, r); !p.Again || len(p.Refused) != 1 || p.Hold || p.Retry != 0 {
 			t.Errorf("require %v, later: %+v", require, p)
 		}

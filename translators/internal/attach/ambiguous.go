@@ -112,7 +112,7 @@ func sameMatch(a, b *ir.Route) bool {
 // routeIndex finds the forwarding routes that can match other spellings of a path.
 type routeIndex struct {
 	routes []*ir.Route
-	// byPrefix lists the positions of the routes that match more than one path, by literalPrefix.
+	// byPrefix lists the positions of the routes that match more than one path, by CommonPrefix.
 	byPrefix map[string][]int
 	// prefixes are the sorted keys of byPrefix, once needed.
 	prefixes []string
@@ -131,7 +131,7 @@ func indexRoutes(routes []*ir.Route, from int) routeIndex {
 			x.common = slices.Clone(r.Features)
 		}
 		x.common = slices.DeleteFunc(x.common, func(f *ir.Feature) bool { return !containsEqual(r.Features, f) })
-		prefix := literalPrefix(&r.Match)
+		prefix := r.Match.CommonPrefix()
 		x.byPrefix[prefix] = append(x.byPrefix[prefix], i)
 	}
 	return x
@@ -157,7 +157,7 @@ func (x *routeIndex) firstWeaker(i int) int {
 			}
 		}
 	}
-	path := literalPrefix(&r.Match)
+	path := r.Match.CommonPrefix()
 	for n := range len(path) + 1 {
 		search(x.byPrefix[path[:n]])
 	}
@@ -170,23 +170,6 @@ func (x *routeIndex) firstWeaker(i int) int {
 		}
 	}
 	return first
-}
-
-// literalPrefix returns a lower-case prefix of all paths that m matches.
-func literalPrefix(m *ir.Match) string {
-	path := m.Path
-	if m.PathKind == ir.PathRegex {
-		if strings.Contains(path, "|") {
-			return ""
-		}
-		if i := strings.IndexAny(path, `\.+*?([{^$`); i >= 0 {
-			if i > 0 && strings.ContainsAny(path[i:i+1], "*?{") { // the last character is optional
-				i--
-			}
-			path = path[:i]
-		}
-	}
-	return strings.ToLower(path)
 }
 
 // exactHost returns the only host that the route matches, or "".

@@ -9,7 +9,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/internal/targets"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -34,7 +33,7 @@ func isReplaced(foreign layer, layers []layer) bool {
 	route := attachedRoute{layers: layers}
 	for _, l := range layers {
 		for _, g := range l.Guards {
-			if targets.LimitsAccess(g) && (foreign.level <= levelListener || !route.skips(l, g)) {
+			if g.Feature.ControlsAccess() && (foreign.level <= levelListener || !route.skips(l, g)) {
 				return true
 			}
 		}

@@ -221,11 +221,8 @@ func (r *resolution) attach(p *policy, applied *ir.RoutePolicy, binding ir.Bindi
 
 // limitsAccess reports whether the policy has a guard other than a rate limit, or is closed.
 func limitsAccess(p *ir.RoutePolicy) bool {
-	return p.Closed || slices.ContainsFunc(p.Guards, LimitsAccess)
+	return p.Closed || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() })
 }
-
-// LimitsAccess reports whether a RoutePolicy's guard is more than a rate limit.
-func LimitsAccess(g ir.PolicyGuard) bool { return g.Feature != nil && g.Feature.LocalRateLimit == nil }
 
 // findAncestors returns the parents of a Gateway API route, and any other route itself.
 func (r *resolution) findAncestors() (out []ir.ParentStatus) {
