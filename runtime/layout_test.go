@@ -73,11 +73,13 @@ var layers = []struct {
 	reason   string
 }{
 	{"foundation", []string{
-		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fallback", "internal/fence", "internal/fleet",
+		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fence", "internal/fleet",
 		"internal/gatewayschema", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata", "internal/wakeup",
 	}, "any package may use these, so they depend on nothing else in runtime"},
 	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/replicas", "internal/wasmroutes"},
 		"these work on one snapshot, program or state file, whichever entry point supplies it"},
+	{"fallback", []string{"internal/fallback"},
+		"Wasm stages follow the evaluator's rules, also in a compiler without an evaluator"},
 	{"evaluation", []string{"compare", "modules", "internal/evaluate"},
 		"every entry point must get the same result, so evaluation cannot depend on its caller"},
 	{"consumers", []string{"page", "pipeline", "status", "command/internal/brake"},

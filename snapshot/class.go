@@ -42,6 +42,28 @@ func (c Class) Code(id, title, cause, fix string) *Code {
 // DependsOnOthers reports whether a change to another object can fix an error of this class.
 func (c Class) DependsOnOthers() bool { return c == Unresolved || c == Conflict }
 
+// Fallback is what is served in place of a rejected object, or of the output of a failed Wasm module.
+type Fallback uint8
+
+// The fallbacks.
+const (
+	FailClosed  Fallback = iota // reject the requests that the failed part may have guarded
+	UsePrevious                 // serve the last known good version
+	DropPart                    // serve everything else without the failed part
+)
+
+// Fallback is the evaluator's choice for every kind of rejection. hasPrevious means that an earlier version exists and is still allowed.
+// Class Notice reports a part that guards nothing, such as a traffic setting or a Wasm module with failure policy skip.
+func (c Class) Fallback(hasPrevious bool) Fallback {
+	switch {
+	case hasPrevious:
+		return UsePrevious
+	case c == Notice, c == Denied, c == Forbidden:
+		return DropPart
+	}
+	return FailClosed
+}
+
 // Missing is what another object must supply before a route is served. The zero value means nothing.
 type Missing uint8
 

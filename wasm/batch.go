@@ -103,9 +103,5 @@ func (m *module) excludeOrigins(a *answer, invalid InvalidItems) bool {
 }
 
 func (m *module) exclusion(object snapshot.Ref, err error) Exclusion {
-	f := Failure{Module: m.spec.Name, Digest: m.code.info.Digest, Err: err, Action: OnFailureBlock}
-	if m.spec.Failure == OnFailureSkip {
-		f.Action = OnFailureSkip
-	}
-	return Exclusion{Failure: f, Object: object}
+	return Exclusion{Failure: m.failure(err, false), Object: object}
 }

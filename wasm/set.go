@@ -223,29 +223,28 @@ func (s *Set) answer(ctx context.Context, m *module, p abi.Phase, u *Unit, soFar
 	return a, nil
 }
 
-// failed applies the module's failure policy to a unit, and returns the answer that stands in.
+// failed records a failure on a whole unit. It returns the module's last output if that is the fallback.
 func (m *module) failed(p abi.Phase, u *Unit, err error, out *Outcome, aside bool) *answer {
-	f := Failure{Module: m.spec.Name, Digest: m.code.info.Digest, Err: err, Action: cmp.Or(m.spec.Failure, OnFailureKeep)}
-	var kept *answer
-	if f.Action == OnFailureKeep {
-		if kept = m.memo.get(unitKey{phase: p, key: u.Key}); kept == nil {
-			f.Action = OnFailureBlock
-		}
-	}
+	kept := m.memo.get(unitKey{phase: p, key: u.Key})
+	f := m.failure(err, kept != nil)
 	if !aside {
 		m.countFailure(f.Action)
 	}
 	out.Failures = append(out.Failures, f)
 	out.Blocked = f.Action == OnFailureBlock
-	if kept == nil {
+	if f.Action != OnFailureKeep {
 		return nil
 	}
-	// The unit as a whole goes back to its last good form, so that nothing new passes by the module unseen.
+	// The whole unit returns to its last output, so that no change bypasses the module.
 	stand := *kept
 	if stand.after == nil {
 		stand.after = kept.before
 	}
 	return &stand
+}
+
+func (m *module) failure(err error, hasOutput bool) Failure {
+	return Failure{Module: m.spec.Name, Digest: m.code.info.Digest, Err: err, Action: m.spec.Failure.action(hasOutput)}
 }
 
 func (m *module) countFailure(action FailurePolicy) {

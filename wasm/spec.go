@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"
 	"github.com/chancery-gateway/chancery/wasm/source"
@@ -23,6 +24,16 @@ const (
 	// OnFailureBlock: the unit does not go on at all; what is served stays.
 	OnFailureBlock FailurePolicy = "block"
 )
+
+// action returns what the evaluator's fallback is called in a Failure. hasOutput means that the module once succeeded on the unit.
+func (p FailurePolicy) action(hasOutput bool) FailurePolicy {
+	class := snapshot.Invalid
+	if p == OnFailureSkip {
+		class = snapshot.Notice
+	}
+	names := [...]FailurePolicy{snapshot.FailClosed: OnFailureBlock, snapshot.UsePrevious: OnFailureKeep, snapshot.DropPart: OnFailureSkip}
+	return names[class.Fallback(hasOutput && cmp.Or(p, OnFailureKeep) == OnFailureKeep)]
+}
 
 // Grant is what the operator allows a module. What a module may do is what its manifest and its grant both say.
 type Grant struct {

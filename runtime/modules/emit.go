@@ -2,16 +2,11 @@ package modules
 
 import (
 	"bytes"
-	"cmp"
 	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
-
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/encoding/protojson"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -30,7 +25,8 @@ var resourceTypes = []string{ir.TypeCluster, ir.TypeEndpoint, ir.TypeListener, i
 // resources remembers the units of Envoy's resources from one compile to the next.
 type resources struct {
 	memos memos[*ir.Resource]
-	lists map[string]*[]*ir.Resource
+	// joined is the last result of join.
+	joined ir.ResourceSet
 }
 
 func (n *resources) units(p *ir.Program, set ir.ResourceSet, read reads) []memoUnit[*ir.Resource] {
@@ -72,26 +68,20 @@ func resourceKind(url string) string { return kindPrefixXDS + strings.TrimPrefix
 var _ translators.RouteConfigReader = (*run)(nil)
 
 // ReadsRouteConfigs implements translators.RouteConfigReader.
-func (r *run) ReadsRouteConfigs() bool { return r.reads[2].has(resourceKind(ir.TypeRouteConfig)) }
+func (r *run) ReadsRouteConfigs() bool { return newReads(r.set, abi.XDS).has(resourceKind(ir.TypeRouteConfig)) }
 
 // Emit implements translators.Extension.
-func (r *run) Emit(s *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []snapshot.Diagnostic) {
+func (r *run) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []snapshot.Diagnostic) {
 	r.present.set = set
 	n := &r.modules.results
-	read := r.reads[2]
+	read := newReads(r.set, abi.XDS)
 	if read.none() {
 		*n = resources{}
 		return set, nil
 	}
 	units := n.units(r.present.program, set, read)
-	found := phase[*ir.Resource]{name: abi.XDS, take: takeResources, closed: closedResources, finish: func(m *memo[*ir.Resource], o *wasm.Outcome) {
-		r.noteClosed(m.members, o)
-		if len(o.Failures) == 0 {
-			m.program = r.present.program
-		} else if m.program != nil {
-			closeDeletedResources(m, s, r.present.program)
-		}
-	}}.run(r, units)
+	found := phase[*ir.Resource]{name: abi.XDS, take: takeResources, closed: closedResources}.run(r, r.present.program, units)
+	r.emitted = units
 	touched := map[string]bool{}
 	for _, u := range units {
 		if m := u.memo; !slices.Equal(m.result, m.members) {
@@ -103,31 +93,7 @@ func (r *run) Emit(s *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []
 	if len(touched) == 0 {
 		return set, found
 	}
-	return n.join(set, units, touched, &found), found
-}
-
-// closeDeletedResources closes the routes of deleted objects in a result that is kept after a failure.
-func closeDeletedResources(m *memo[*ir.Resource], s *snapshot.Snapshot, current *ir.Program) {
-	m.result, m.made = slices.Clone(m.result), snapshot.Hash{}
-	for i, x := range m.result {
-		config := &routev3.RouteConfiguration{}
-		if x.Type != ir.TypeRouteConfig || proto.Unmarshal(x.Value, config) != nil {
-			continue
-		}
-		before, now, closed := partSources(m.program, x), partSources(current, x), false
-		for _, host := range config.VirtualHosts {
-			for _, route := range host.Routes {
-				if o, known := before[route.Name]; known && now[route.Name] != o && s.Get(o.GroupKind(), o.Namespace, o.Name) == nil {
-					route.Action, closed = &routev3.Route_DirectResponse{DirectResponse: &routev3.DirectResponseAction{Status: 503}}, true
-				}
-			}
-		}
-		if closed {
-			text, _ := protojson.Marshal(config) // after a failure, Parse fails too
-			rest, _ := envoy.Parse(x.Type, text, x.Origins)
-			m.result[i] = cmp.Or(rest, envoy.Closed(x))
-		}
-	}
+	return restrictResources(n.join(set, units, touched, &found), r.present.program, units), found
 }
 
 // takeResources reads the resources of an outcome. What did not change keeps its pointer.
@@ -226,17 +192,12 @@ func (n *resources) join(set ir.ResourceSet, units []memoUnit[*ir.Resource], tou
 				Message: fmt.Sprintf("a Wasm module generates %s %s, but an existing one with that name takes precedence", resourceKind(x.Type), x.Name)})
 		}
 	}
-	if n.lists == nil {
-		n.lists = map[string]*[]*ir.Resource{}
-	}
 	for url := range touched {
-		list := lists[url]
+		list, last := lists[url], n.joined[url]
 		slices.SortStableFunc(list, func(a, b *ir.Resource) int { return strings.Compare(a.Name, b.Name) })
-		if n.lists[url] == nil {
-			n.lists[url] = &[]*ir.Resource{}
-		}
-		out[url] = same(list, n.lists[url])
+		out[url] = same(list, &last)
 	}
+	n.joined = out
 	return out
 }
 

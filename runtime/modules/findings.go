@@ -2,8 +2,8 @@ package modules
 
 import (
 	"fmt"
+	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -29,19 +29,13 @@ func (r *run) firstReport(k failureKey) bool {
 	return first
 }
 
-// failsClosed reports whether the fallback for a module's failure is to close the part that the module was given.
-func failsClosed(f wasm.Failure) bool {
-	class := codeFailed.Class
-	if f.Action == wasm.OnFailureSkip {
-		class = snapshot.Notice
-	}
-	return fallback.Choose(class, false) == fallback.Close
-}
+// failsClosed reports whether a module's failure leaves the part that it was given without the module's guards.
+func failsClosed(f wasm.Failure) bool { return f.Action != wasm.OnFailureSkip }
 
 // blockedEffect describes what is served for a blocked unit.
-func blockedEffect(p abi.Phase, action fallback.Action) string {
+func blockedEffect(p abi.Phase, action snapshot.Fallback) string {
 	switch {
-	case action == fallback.UsePrevious:
+	case action == snapshot.UsePrevious:
 		return "the previous configuration is kept"
 	case p == abi.Lower:
 		return "nothing is generated from these objects"
@@ -57,7 +51,7 @@ func (r *run) findings(o *wasm.Outcome, unit, blocked string, about func() []sna
 		if f.Item != nil {
 			d.Object = refOf(*f.Item)
 		}
-		if d.Object.Kind == "" || len(d.Object.Kind) > 3 && d.Object.Kind[:3] == kindPrefixIR || len(d.Object.Kind) > 4 && d.Object.Kind[:4] == kindPrefixXDS {
+		if d.Object.Kind == "" || strings.HasPrefix(d.Object.Kind, kindPrefixIR) || strings.HasPrefix(d.Object.Kind, kindPrefixXDS) {
 			d.Object, d.Message = snapshot.Ref{}, d.Message+" ("+unit+")"
 			if refs := about(); len(refs) > 0 {
 				d.Object = refs[0]

@@ -280,6 +280,38 @@ func TestKeptOutputDoesNotServeDeletedRoutes(t *testing.T) {
 	}
 }
 
+func TestKeptOutputIsNoMoreOpenThanItsInput(t *testing.T) {
+	const auth = "\n---\n{apiVersion: getambassador.io/v3alpha1, kind: AuthService, metadata: {name: auth}, spec: {auth_service: auth}}"
+	public := func(name, prefix string) string {
+		return strings.Replace(mapping("red", name, prefix), "service:", "bypass_auth: true, service:", 1)
+	}
+	const listeners = kindPrefixXDS + "envoy.config.listener.v3.Listener"
+	for _, c := range []struct {
+		name, before, after string
+		kinds               map[abi.Phase]string
+		want                map[string]uint32
+	}{
+		{"a route gains a guard", auth + public("a", "/a"), auth + mapping("red", "a", "/a"),
+			map[abi.Phase]string{abi.IR: kindVirtualHost, abi.XDS: kindRoutes}, map[string]uint32{"/a": 503, "/m/": 200}},
+		{"a route loses a guard", auth + mapping("red", "a", "/a"), auth + public("a", "/a"),
+			map[abi.Phase]string{abi.IR: kindVirtualHost, abi.XDS: kindRoutes}, map[string]uint32{"/a": 200, "/m/": 200}},
+		{"a guarded route appears below an open one", auth + public("a", "/a"), auth + public("a", "/a") + mapping("blue", "admin", "/a/admin"),
+			map[abi.Phase]string{abi.IR: kindVirtualHost, abi.XDS: kindRoutes}, map[string]uint32{"/a/admin": 503, "/a/page": 200}},
+		{"the listener gains a guard", public("a", "/a"), auth + public("a", "/a"),
+			map[abi.Phase]string{abi.IR: kindListener, abi.XDS: listeners}, map[string]uint32{"/m/": 503}},
+	} {
+		for phase, kind := range c.kinds {
+			t.Run(c.name+" in phase "+string(phase), func(t *testing.T) {
+				compiler := newCompiler(start(t, handWritten(t, wasmtest.Guest{Translate: wasmtest.TrapEvery(2)}, phase, kind)))
+				compiler.Compile(world(t, base+c.before))
+				r := compiler.Compile(world(t, base+c.after))
+				contains(t, "the diagnostics", fmt.Sprint(r.Diagnostics), "its last good output is kept")
+				expectStatus(t, r, c.want)
+			})
+		}
+	}
+}
+
 func TestHeaderExampleKeepsHeaderRemovals(t *testing.T) {
 	input := strings.Replace(base, "prefix: /m/", "prefix: /m/, remove_response_headers: [x-internal]", 1)
 	r := newCompiler(start(t, spec(t, "header", `{"label":"team","header":"x-team"}`))).Compile(world(t, input))

@@ -26,22 +26,18 @@ func (r *run) Link(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot
 
 func (r *run) link(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	n := &r.modules.nodes
-	read := r.reads[1]
+	read := newReads(r.set, abi.IR)
 	if read.none() {
 		*n = nodes{}
 		return p, nil
 	}
 	units := n.units(s, p, read)
-	found := phase[node]{name: abi.IR, take: takeNodes, closed: closedNodes, finish: func(m *memo[node], o *wasm.Outcome) {
-		if len(o.Failures) > 0 {
-			closeDeletedNodes(m, s)
-		}
-	}}.run(r, units)
+	found := phase[node]{name: abi.IR, take: takeNodes, closed: closedNodes}.run(r, p, units)
 	if !slices.ContainsFunc(units, isModified) {
 		n.configs = nil
 		return p, found
 	}
-	return n.join(p, units, &found), found
+	return restrictNodes(n.join(p, units, &found), p, units), found
 }
 
 func isModified(u memoUnit[node]) bool {
@@ -60,28 +56,6 @@ func closedNodes(all ...node) []node {
 		}
 	}
 	return out
-}
-
-// closeDeletedNodes closes the routes of deleted objects in a result that is kept after a failure.
-func closeDeletedNodes(m *memo[node], s *snapshot.Snapshot) {
-	closeDeleted := func(r *ir.Route) *ir.Route {
-		o := firstOrigin(r.Origins)
-		_, current := slices.BinarySearchFunc(m.origins, o, snapshot.Ref.Compare)
-		if r.Own || current || o.Name == "" || s.Get(o.GroupKind(), o.Namespace, o.Name) != nil {
-			return r
-		}
-		return r.Closed(503, true)
-	}
-	m.result, m.made = slices.Clone(m.result), snapshot.Hash{}
-	for i, n := range m.result {
-		if n.host == nil {
-			continue
-		}
-		if routes := ir.Replace(n.host.Routes, closeDeleted); !slices.Equal(routes, n.host.Routes) {
-			m.result[i].host = new(*n.host)
-			m.result[i].host.Routes = routes
-		}
-	}
 }
 
 // takeNodes reads the nodes of an outcome. What did not change keeps its pointers.
@@ -148,9 +122,7 @@ func decodeNode(i abi.Item, was node, origins []ir.Origin, kept bool) (node, err
 	fail := func(err error) (node, error) {
 		return node{}, fmt.Errorf("%s %s: %w", i.Kind, i.Name, err)
 	}
-	if origins == nil {
-		origins = []ir.Origin{}
-	}
+	origins = append([]ir.Origin{}, origins...) // never null in JSON
 	switch i.Kind {
 	case kindVirtualHost:
 		v := &ir.VirtualHost{}

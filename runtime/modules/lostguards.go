@@ -3,7 +3,6 @@ package modules
 import (
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -15,13 +14,13 @@ var globalGuards = []string{"AuthService.getambassador.io", "Module.getambassado
 
 // reportLostGuards gives the evaluator what it needs to fail closed when lowering failed. Discarded output shows which guards
 // an object asks for. Without any output, a module that makes global guards may have guarded every request.
-func (r *run) reportLostGuards(out *translators.Lowered, o *wasm.Outcome, ifBlocked fallback.Action) {
+func (r *run) reportLostGuards(out *translators.Lowered, o *wasm.Outcome, ifBlocked snapshot.Fallback) {
 	closeAll := func(f wasm.Failure, origin snapshot.Ref) {
 		if failsClosed(f) && r.set.Declares(f.Module, globalGuards...) {
 			out.Closures = append(out.Closures, ir.CloseHost(origin, "*"))
 		}
 	}
-	if o.Blocked && ifBlocked == fallback.Close {
+	if o.Blocked && ifBlocked == snapshot.FailClosed {
 		for _, f := range o.Failures {
 			closeAll(f, snapshot.Ref{})
 		}

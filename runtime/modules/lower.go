@@ -12,7 +12,6 @@ import (
 
 	jsonv2 "github.com/go-json-experiment/json"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -89,7 +88,7 @@ func kindUnits(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, read r
 // Lower implements translators.Extension.
 func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) translators.Lowered {
 	r.present.snapshot, r.present.known = s, known
-	read := r.reads[0]
+	read := newReads(r.set, abi.Lower)
 	attached, taken := newReads(r.set, abi.Attach), map[string]bool{}
 	answered := func(d snapshot.Diagnostic) bool {
 		kind := d.Object.GroupKind().String()
@@ -109,7 +108,7 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 	for i, o := range r.runUnits(abi.Lower, units) {
 		key := units[i].Key
 		last := was[key]
-		action := fallback.Choose(codeFailed.Class, last != nil)
+		action := codeFailed.Class.Fallback(last != nil)
 		about := func() []snapshot.Ref { return first(s, key) }
 		// An object of another custom kind is only context here. Its own unit decides what becomes of it.
 		foreign := func(ref snapshot.Ref) bool { kind := ref.GroupKind().String(); return kind != key && taken[kind] }
@@ -118,7 +117,7 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 		out.Diagnostics = append(out.Diagnostics, found...)
 		r.reportLostGuards(&out, &o, action)
 		switch {
-		case o.Blocked && action != fallback.UsePrevious:
+		case o.Blocked && action != snapshot.UsePrevious:
 			continue
 		case o.Blocked:
 			last = lowerKind(s, last.outcome, key, foreign, last) // drops what deleted objects made

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -21,6 +20,8 @@ type memo[T comparable] struct {
 	tenant  string
 	origins []snapshot.Ref
 	seen    bool
+	// failedClosed is set if a required module failed on a member. Such members never fall back to the unchanged resource.
+	failedClosed bool
 	output[T]
 }
 
@@ -32,8 +33,9 @@ type output[T comparable] struct {
 	result  []T
 	writes  []translators.Written
 	found   []snapshot.Diagnostic
-	// program is the IR of the last output without a failure. Only phase xds sets it.
-	program *ir.Program
+	// program is the IR from which the result was made. outdated is set if a failure keeps the result of an earlier one.
+	program  *ir.Program
+	outdated bool
 }
 
 // memos holds the memos of one phase by unit key.
@@ -108,20 +110,24 @@ type phase[T comparable] struct {
 	take func(m *memo[T], key string, o *wasm.Outcome)
 	// closed returns the replacements for members that fail closed.
 	closed func(...T) []T
-	// finish is called for every unit once its memo is up to date.
-	finish func(*memo[T], *wasm.Outcome)
 }
 
 // run updates the output of each unit, and applies the fallback for a blocked unit.
-func (p phase[T]) run(r *run, units []memoUnit[T]) (found []snapshot.Diagnostic) {
+func (p phase[T]) run(r *run, program *ir.Program, units []memoUnit[T]) (found []snapshot.Diagnostic) {
 	for i, o := range r.runUnits(p.name, plainUnits(units)) {
 		key, m := units[i].unit.Key, units[i].memo
+		kept := slices.ContainsFunc(o.Failures, func(f wasm.Failure) bool { return f.Action == wasm.OnFailureKeep })
+		o.Blocked = o.Blocked || kept && !m.passed && !r.modules.aside // The input of that output is not known.
+		m.outdated = (kept || o.Blocked) && m.passed
+		if !m.outdated {
+			m.program = program
+		}
 		m.passed = m.passed || !o.Blocked
-		action := fallback.Choose(codeFailed.Class, m.passed)
+		action := codeFailed.Class.Fallback(m.passed)
 		found = append(found, r.findings(&o, key, blockedEffect(p.name, action), func() []snapshot.Ref { return m.origins })...)
 		switch {
 		case o.Blocked:
-			if action == fallback.Close && m.result == nil {
+			if action == snapshot.FailClosed && m.result == nil {
 				m.result, m.changed = p.closed(m.members...), true
 			}
 		case m.result != nil && m.made == o.Hash && o.Changed == m.changed && (o.Changed || slices.Equal(m.result, m.members)):
@@ -131,7 +137,7 @@ func (p phase[T]) run(r *run, units []memoUnit[T]) (found []snapshot.Diagnostic)
 			m.made, m.changed = o.Hash, true
 			p.take(m, key, &o)
 		}
-		p.finish(m, &o)
+		m.failedClosed = slices.ContainsFunc(o.Failures, failsClosed) || slices.ContainsFunc(o.Excluded, func(e wasm.Exclusion) bool { return failsClosed(e.Failure) })
 		found = append(found, m.found...)
 		r.wrote(m.writes)
 	}

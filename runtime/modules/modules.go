@@ -144,10 +144,7 @@ func (m *Modules) Begin() translators.Extension {
 	} else if m.aside {
 		r.on = set.Aside()
 	}
-	for _, p := range []abi.Phase{abi.Lower, abi.IR, abi.XDS} {
-		r.reads[index(p)] = newReads(set, p)
-	}
-	m.looks.Store(r.reads[index(abi.XDS)].has(kindPrefixXDS + endpointMessage))
+	m.looks.Store(newReads(set, abi.XDS).has(kindPrefixXDS + endpointMessage))
 	return r
 }
 
@@ -171,30 +168,19 @@ func (m *Modules) fork() *Modules {
 	return &Modules{options: m.options, host: m.host, poke: make(chan struct{}, 1), aside: true, baseline: m.baseline, fixed: m.fixed}
 }
 
-func index(p abi.Phase) int {
-	switch p {
-	case abi.Lower:
-		return 0
-	case abi.IR:
-		return 1
-	}
-	return 2
-}
-
 // run is one compile.
 type run struct {
 	modules  *Modules
 	set      *wasm.Set // held until End
 	on       *wasm.Set // what units are run on
-	reads    [3]reads
 	present  present
 	writes   [][]translators.Written // one list per unit
 	failed   bool
 	reported map[failureKey]bool
 	// required names the live modules whose failure policy is not skip.
 	required []string
-	// closed are the resources that a required module failed on.
-	closed []*ir.Resource
+	// emitted are the units of phase xds.
+	emitted []memoUnit[*ir.Resource]
 	// attached is nil until a module of phase attach has been live.
 	attached *wasmroutes.Stage
 	// fragments are the routes made in phase lower.

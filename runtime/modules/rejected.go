@@ -5,11 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/wasm"
 )
 
 var _ translators.GuardingExtension = (*run)(nil)
@@ -34,12 +32,12 @@ func (r *run) writers(x *ir.Resource) (names []string) {
 
 // Optional implements translators.GuardingExtension.
 func (r *run) Optional(x *ir.Resource) bool {
-	class, writers := snapshot.Notice, r.writers(x)
-	failed := slices.ContainsFunc(r.closed, func(c *ir.Resource) bool { return c.Type == x.Type && c.Name == x.Name })
-	if failed || len(writers) == 0 || slices.ContainsFunc(writers, func(name string) bool { return slices.Contains(r.required, name) }) {
-		class = snapshot.Closed
-	}
-	return fallback.Choose(class, false) == fallback.Drop
+	writers := r.writers(x)
+	isX := func(m *ir.Resource) bool { return m.Type == x.Type && m.Name == x.Name }
+	failed := slices.ContainsFunc(r.emitted, func(u memoUnit[*ir.Resource]) bool {
+		return u.memo.failedClosed && slices.ContainsFunc(u.memo.members, isX)
+	})
+	return !failed && len(writers) > 0 && !slices.ContainsFunc(writers, func(name string) bool { return slices.Contains(r.required, name) })
 }
 
 // Refused implements translators.Extension.
@@ -88,11 +86,4 @@ func (r *run) rejection(x *ir.Resource, objects []snapshot.Ref, reason, effect s
 		found = append(found, snapshot.Diagnostic{Severity: snapshot.Error, Code: codeRefused, Object: ref, Message: message})
 	}
 	return found
-}
-
-// noteClosed records the resources of a unit that a required module failed on. They never fall back to the unchanged resource.
-func (r *run) noteClosed(members []*ir.Resource, o *wasm.Outcome) {
-	if slices.ContainsFunc(o.Failures, failsClosed) || slices.ContainsFunc(o.Excluded, func(e wasm.Exclusion) bool { return failsClosed(e.Failure) }) {
-		r.closed = append(r.closed, members...)
-	}
 }

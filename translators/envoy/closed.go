@@ -1,7 +1,9 @@
 package envoy
 
 import (
+	"bytes"
 	"net/http"
+	"slices"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -36,6 +38,46 @@ func Closed(r *ir.Resource) *ir.Resource {
 	var f faults
 	value := f.marshal("", m)
 	return &ir.Resource{Type: r.Type, Name: r.Name, Version: version(contentHash(value)), Value: value, Origins: r.Origins}
+}
+
+// CloseLike returns r with the routes and filter chains that model closes through ir.ClosedCluster. An extension wrote r, and model is
+// what the back end makes of the same input with those closures. model may be nil.
+func CloseLike(r, model *ir.Resource) *ir.Resource {
+	closes := func(value []byte) bool { return bytes.Contains(value, []byte(ir.ClosedCluster)) }
+	if model == nil || !closes(model.Value) {
+		return r
+	}
+	own, other := rewritable[r.Type](), rewritable[r.Type]()
+	_, _ = proto.Unmarshal(r.Value, own), proto.Unmarshal(model.Value, other) // both were marshalled from this type
+	switch own := own.(type) {
+	case *routev3.RouteConfiguration:
+		marked, all := map[string][]*routev3.Route{}, []*routev3.Route{}
+		for _, host := range other.(*routev3.RouteConfiguration).VirtualHosts {
+			marked[host.Name], all = host.Routes, append(all, host.Routes...)
+		}
+		for _, host := range own.VirtualHosts {
+			routes, known := marked[host.Name]
+			if !known { // It was split from another virtual host.
+				routes = all
+			}
+			next := ""
+			for _, route := range slices.Backward(routes) {
+				if route.Name != ir.ClosedCluster {
+					next = route.Name
+				} else if at := slices.IndexFunc(host.Routes, func(x *routev3.Route) bool { return x.Name == next }); at >= 0 || known {
+					host.Routes = slices.Insert(host.Routes, max(at, 0), route)
+				}
+			}
+		}
+	case *listenerv3.Listener:
+		for _, chain := range other.(*listenerv3.Listener).FilterChains {
+			if len(chain.Filters) == 1 && closes(chain.Filters[0].GetTypedConfig().GetValue()) {
+				own.FilterChains = slices.DeleteFunc(own.FilterChains, func(x *listenerv3.FilterChain) bool { return x.Name == chain.Name })
+				own.FilterChains = append(own.FilterChains, &listenerv3.FilterChain{Name: chain.Name, FilterChainMatch: chain.FilterChainMatch})
+			}
+		}
+	}
+	return (&partCloser{resource: r}).with(own)
 }
 
 // partCloser closes the rejected routes or filter chains of one resource that an extension wrote.

@@ -33,6 +33,21 @@ func (c closing) id() string {
 	return strings.Join([]string{c.table.config, c.table.host, c.route, key(c.conditions), c.listener, c.chain, c.serverName}, "\x01")
 }
 
+// Opens separates widenings from the differences that any fallback has. It removes the weakenings that do not count.
+func (w *Widening) Opens() bool {
+	// An invalid script or cipher list says nothing about how strict its author wanted to be.
+	w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), func(x Weakening) bool {
+		return x.Replaced && (x.Guard == Script || x.Guard == TLS)
+	})
+	switch {
+	case len(w.Weakenings) > 0:
+		return true
+	case w.Kind != Exposed:
+		return w.NewRoute && !w.PathMoved // otherwise requests fall through to a route that is guarded as well
+	}
+	return !w.PathMoved
+}
+
 // Select returns the forwarding routes of p that serve requests of the closure, as widenings.
 func Select(p *ir.Program, c ir.Closure) []Widening {
 	var s solver
@@ -173,9 +188,17 @@ func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 
 func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]closing) ([]*ir.Route, map[*ir.Route]string) {
 	out, added := make([]*ir.Route, 0, len(routes)+len(closings)), map[*ir.Route]string{}
+	unmatched, byName := maps.Clone(closings), map[string][]closing{} // A Wasm module may have changed a route's match.
+	for _, r := range routes {
+		delete(unmatched, routeID(r))
+	}
+	for _, id := range slices.Sorted(maps.Keys(unmatched)) {
+		name, _, _ := strings.Cut(id, "\x00")
+		byName[name] = append(byName[name], unmatched[id]...)
+	}
 	for _, r := range routes {
 		if r.Forward != nil {
-			for _, x := range closings[routeID(r)] {
+			for _, x := range slices.Concat(closings[routeID(r)], byName[r.Name]) {
 				requests := ir.Route{Name: closedName, Match: narrowed(r.Match, x.conditions, c.coarse[x.id()]), Origins: []ir.Origin{}}
 				closed := requests.Closed(http.StatusServiceUnavailable, true)
 				added[closed] = x.id()

@@ -64,7 +64,7 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	if intended != served {
 		a.comparer.IgnoreServerName = true
 		for _, w := range a.comparer.Compare(intended, served) {
-			if !opensAccess(&w) {
+			if !w.Opens() {
 				continue
 			}
 			causes := slices.DeleteFunc(f.causes(in, &w, drafted), func(x *rejection) bool { return !in.mayClose(x, &w) })
@@ -108,21 +108,6 @@ func firstToBlame(causes []*rejection) []*rejection {
 		return guards
 	}
 	return causes
-}
-
-// opensAccess separates widenings from the differences that any fallback has.
-func opensAccess(w *access.Widening) bool {
-	// An invalid script or cipher list says nothing about how strict its author wanted to be.
-	w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), func(x access.Weakening) bool {
-		return x.Replaced && (x.Guard == access.Script || x.Guard == access.TLS)
-	})
-	switch {
-	case len(w.Weakenings) > 0:
-		return true
-	case w.Kind != access.Exposed:
-		return w.NewRoute && !w.PathMoved // otherwise requests fall through to a route that is guarded as well
-	}
-	return !w.PathMoved
 }
 
 // causes returns the rejected objects that explain a widening, looking first at those closest to it.

@@ -9,7 +9,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -208,14 +207,14 @@ func (f *Fallback) choose(in *round, x *rejection) action {
 	case x.optional && x.tooOpen == "":
 		class = snapshot.Notice
 	}
-	switch fallback.Choose(class, x.mayKeep && x.usable(x.previous) && (retained == nil || x.class == snapshot.Unreadable)) {
-	case fallback.UsePrevious:
+	switch class.Fallback(x.mayKeep && x.usable(x.previous) && (retained == nil || x.class == snapshot.Unreadable)) {
+	case snapshot.UsePrevious:
 		return usePrevious
-	case fallback.Drop:
+	case snapshot.DropPart:
 		if forbidden || class != snapshot.Denied { // Otherwise admission has dropped or replaced the object already.
 			return drop
 		}
-	case fallback.Close:
+	case snapshot.FailClosed:
 		if retained == nil && x.hidesTargets() { // Its replacement shows the front end which targets to close.
 			return drop
 		}

@@ -11,7 +11,6 @@ import (
 
 	"sigs.k8s.io/yaml"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -189,11 +188,7 @@ func (x *rejection) recoveredPolicy(p policyParts) *snapshot.Object {
 		spec.TargetRefs = appendTargets(spec.TargetRefs, decodeJSON(x.previous.Raw)["spec"], false)
 	}
 	readable, _ := json.Marshal(p.body) // decoded from JSON
-	class := snapshot.Notice
 	if p.unknown || hasGuard(x.previous) || slices.ContainsFunc(append(broken, fieldNames(string(readable))...), mayBeGuard) {
-		class = snapshot.Closed
-	}
-	if fallback.Choose(class, false) == fallback.Close {
 		spec.IPDeny = []string{"0.0.0.0/0", "::/0"}
 	}
 	version := x.ref.Group + "/v1alpha1"

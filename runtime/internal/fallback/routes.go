@@ -1,3 +1,5 @@
+// Package fallback applies the evaluator's rules to failures that have no source object to replace, such as that of a Wasm module on a
+// whole unit. It is separate from package evaluate because a compiler without an evaluator must follow them too.
 package fallback
 
 import (
@@ -30,7 +32,7 @@ func (r Rejection) Apply(w *ir.Rewriter[struct{}], p *ir.Program) (_ *ir.Program
 		})
 	}
 	p = closeWhere(w, p, func(e exposure) bool {
-		closes := r.Affects(e.origins) && Choose(r.Class, served[e.id]) == Close
+		closes := r.Affects(e.origins) && r.Class.Fallback(served[e.id]) == snapshot.FailClosed
 		if closes {
 			closed = append(closed, e.origins)
 		}

@@ -7,7 +7,6 @@ import (
 	"net/http"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/fallback"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
@@ -65,11 +64,7 @@ func (s *Stage) translate(o *snapshot.Object, v *snapshot.View, outline *ingress
 			continue
 		}
 		message := fmt.Sprintf("Wasm module %s failed: %s", x.Name, fault.Text(err))
-		class := snapshot.Notice
 		if x.Required() {
-			class = CodeFailed.Class
-		}
-		if fallback.Choose(class, false) == fallback.Close {
 			t.fail(x.bindings, CodeFailed, "", message, "")
 			continue
 		}

@@ -9,26 +9,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func TestChoose(t *testing.T) {
-	for class, want := range map[snapshot.Class]Action{
-		0:                   Close,
-		snapshot.Unreadable: Close,
-		snapshot.Invalid:    Close,
-		snapshot.Unresolved: Close,
-		snapshot.Closed:     Close,
-		snapshot.Notice:     Drop,
-		snapshot.Denied:     Drop,
-		snapshot.Forbidden:  Drop,
-	} {
-		if got := Choose(class, false); got != want {
-			t.Errorf("class %s without a previous version: got action %d, want %d", class, got, want)
-		}
-		if got := Choose(class, true); got != UsePrevious {
-			t.Errorf("class %s with a previous version: got action %d, want UsePrevious", class, got)
-		}
-	}
-}
-
 // program has an HTTP listener and a TCP listener. Each route and the TCP chain belong to the namespace of the same name.
 func program() *ir.Program {
 	from := func(namespace string) []ir.Origin { return []ir.Origin{{Namespace: namespace, Name: "x"}} }
