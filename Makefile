@@ -111,10 +111,11 @@ out/chancery:
 
 envoy: $(ENVOY) $(OLDEST_ENVOY) ## fetch the Envoy that the tests and `make run` use, and the oldest that is supported
 
-servers: ## build the kube-apiserver, etcd, Helm and Consul that tests use (once, outside the tree)
+servers: ## build the kube-apiserver, etcd, Helm, Consul and oauth2-proxy that tests use (once, outside the tree)
 	@GO="$(GO)" .ci/servers
 	@GO="$(GO)" .ci/helm
 	@GO="$(GO)" .ci/consul
+	@GO="$(GO)" .ci/oauth2-proxy
 
 clean: ## remove the build output, but keep downloads
 	rm -rf bin out

@@ -15,7 +15,7 @@ import (
 	"strings"
 )
 
-var fixtures = []string{"testenv.Integration", "kubetest.Shared", "kubetest.Dedicated", "kubetest.Program", "consultest.Start"}
+var fixtures = []string{"testenv.Integration", "kubetest.Shared", "kubetest.Dedicated", "kubetest.Program", "consultest.Start", "browser.Start"}
 
 func main() {
 	var tests, dirs []string

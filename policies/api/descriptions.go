@@ -64,7 +64,7 @@ var descriptions = map[string]map[string]string{
 		"ipAllow":                             "Client address ranges to allow.",
 		"ipDeny":                              "Client address ranges to reject.",
 		"jwt":                                 "Requires a JSON Web Token from one of the providers.",
-		"oidc":                                "Requires a login at an OpenID Connect provider.",
+		"oidc":                                "Requires a login at an OpenID Connect provider. A bearer token that jwt accepts replaces the login.",
 		"apiKey":                              "Requires one of the API keys in a Secret.",
 		"basicAuth":                           "Requires a user name and password from an htpasswd file in a Secret.",
 		"externalAuth":                        "Calls a server to authorize each request. Set exactly one of http and grpc.",

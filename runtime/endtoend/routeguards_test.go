@@ -97,12 +97,17 @@ func (tokenChecker) Check(_ context.Context, r *authv3.CheckRequest) (*authv3.Ch
 	return &authv3.CheckResponse{}, nil
 }
 
-func newOIDCProvider(t *testing.T) *mockoidc.MockOIDC {
+func newOIDCProvider(t *testing.T, middleware ...func(http.Handler) http.Handler) *mockoidc.MockOIDC {
 	provider, err := mockoidc.NewServer(nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	provider.ClientID, provider.ClientSecret = "shop", "oidc-s3cret"
+	for _, m := range middleware {
+		if err := provider.AddMiddleware(m); err != nil {
+			t.Fatal(err)
+		}
+	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err == nil {
 		err = provider.Start(l, nil)

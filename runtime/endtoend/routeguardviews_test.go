@@ -2,6 +2,8 @@ package endtoend
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"testing"
 
@@ -128,6 +130,60 @@ func TestAccessDiffOfRedundantGuards(t *testing.T) {
 		code, out, errs := runCommand(t, "diff", "--access", "--envoy", "none", after.with("removed", c.removed).file(t), after.file(t))
 		if code > 1 || strings.Contains(out, "through HTTPRoute/app/admin") != (c.want != "") || !strings.Contains(out, c.want) {
 			t.Errorf("%s: want %q in:\n%s%s", c.kept, c.want, out, errs)
+		}
+	}
+}
+
+func TestGuardsThatCannotWorkAreReported(t *testing.T) {
+	oidc := func(fields string) string {
+		return "oidc: {authorizationUrl: 'https://id.test/a', token: {url: 'https://id.test/t'}, clientId: c, clientSecretRef: {name: credentials}, " + fields + "}"
+	}
+	const basic = "basicAuth: {secretRef: {name: credentials}}"
+	base := threeAPIs(t).with("secret", guardSecret(guardKey))
+	for _, c := range []struct{ parent, policy, want string }{
+		{officeOnly, oidc("logoutPath: /admin/i/out"), ""},
+		{officeOnly, oidc("redirectPath: /callback"), "062 spec.oidc.redirectPath"},
+		{officeOnly, oidc("logoutPath: /logout"), "062 spec.oidc.logoutPath"},
+		{officeOnly, oidc("cookieDomain: example.com"), "062 spec.oidc.cookieDomain"},
+		{oidc(""), oidc(""), ""},
+		{oidc(""), oidc("scopes: [email]"), "062 spec.oidc"},
+		{oidc("") + "\n  optionalGuards: [oidc]", oidc("scopes: [email]") + "\n  skipGuards: [oidc]", ""},
+		{basic, oidc(""), ""},
+		{basic, oidc("forwardAccessToken: true"), "009 spec.oidc"},
+		{basic, "apiKey: {secretRef: {name: credentials}, from: [{header: authorization}]}", "009 spec.apiKey"},
+		{officeOnly, "apiKey: {secretRef: {name: credentials}, clientHeader: x-api-key}", "009 spec.apiKey"},
+	} {
+		plane := newControlPlane(t, "", nil)
+		plane.serve(base.with("policies", join(policyOn("parent", "Host/a Gateway/edge", c.parent), policyOn("p", allAdmins, c.policy))).load(t))
+		found := map[string]bool{}
+		for _, d := range plane.result.Diagnostics {
+			if d.Object.Kind == "RoutePolicy" && d.Object.Name == "p" {
+				found[strings.TrimPrefix(d.Code.ID, "CH-ATTACH-")+" "+d.Path] = true
+			}
+		}
+		if got := strings.Join(slices.Sorted(maps.Keys(found)), ", "); got != c.want {
+			t.Errorf("%s below %s: got %q, want %q", c.policy, c.parent, got, c.want)
+		}
+	}
+}
+
+func TestAccessDiffOfLogins(t *testing.T) {
+	base := manifests{"all": join(guardedSite{ports: []int{8080, 8081}}.listeners(), guardSecret(guardKey), service("web", &backend{port: 1}), routeOfEachKind("admin", "web"))}
+	const (
+		keys   = "issuer: a, remoteJwks: {url: 'https://id.test/k'}"
+		login  = "oidc: {authorizationUrl: 'https://id.test/a', token: {url: 'https://id.test/t'}, clientId: c, clientSecretRef: {name: credentials}"
+		anyone = login + "}"
+		admins = login + ", idToken: {" + keys + ", requiredClaims: [{name: groups, values: [admins]}]}}"
+		tokens = "\n  jwt: {providers: [{" + keys + "}]}"
+	)
+	for _, c := range []struct {
+		before, after string
+		wider         bool
+	}{{anyone, admins, false}, {admins, anyone, true}, {admins, admins + tokens, true}, {admins + tokens, admins, false}, {admins + tokens, anyone + tokens, true}} {
+		file := func(fields string) string { return base.with("p", policyOnEachKind("admin", fields)).file(t) }
+		code, out, errs := runCommand(t, "diff", "--access", "--envoy", "none", file(c.before), file(c.after))
+		if code > 1 || strings.Contains(out, "through HTTPRoute/app/admin") != c.wider {
+			t.Errorf("%s to %s: want wider=%t in:\n%s%s", c.before, c.after, c.wider, out, errs)
 		}
 	}
 }

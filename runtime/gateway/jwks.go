@@ -55,7 +55,7 @@ func (g *Gateway) watchJWKS(ctx context.Context) error {
 		for f, prefix := range guards {
 			for _, ref := range f.Origins {
 				if o := result.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil && states[prefix].failing {
-					found = append(found, o.About(snapshot.Warning, codeJWKS, f.At, "Envoy cannot fetch the JWKS, so requests with a "+f.String()+" get 401 unless it has earlier keys", codeJWKS.Cure))
+					found = append(found, o.About(snapshot.Warning, codeJWKS, f.At, "Envoy cannot fetch the JWKS, so requests with a "+tokensOf(f).String()+" get 401 unless it has earlier keys", codeJWKS.Cure))
 				}
 			}
 		}
@@ -73,14 +73,24 @@ func remoteJWTGuards(p *ir.Program) map[*ir.Feature]string {
 		for _, host := range config.VirtualHosts {
 			for _, r := range host.Routes {
 				for _, f := range r.Features {
-					if guards[f] == "" && len(f.Traits().Services) > 0 && f.JWT != nil {
-						guards[f] = envoy.JWTStatPrefix(f.JWT)
+					if guards[f] == "" && (f.JWT != nil || f.OIDC != nil) {
+						if c := tokensOf(f); slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return p.RemoteJWKS != nil }) {
+							guards[f] = envoy.JWTStatPrefix(c)
+						}
 					}
 				}
 			}
 		}
 	}
 	return guards
+}
+
+// tokensOf returns the JWT providers of a JWT or OIDC guard.
+func tokensOf(f *ir.Feature) *ir.JWT {
+	if f.OIDC != nil {
+		return f.OIDC.Tokens()
+	}
+	return f.JWT
 }
 
 var jwksCounter = sync.OnceValue(func() *regexp.Regexp {

@@ -102,6 +102,9 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 		e.text("DNS name")
 		e.text(c.DNSName)
 	}
+	if c.ForwardAuth {
+		e.text("forward auth")
+	}
 	return sha256.Sum256(e)
 }
 

@@ -26,7 +26,7 @@ import (
 func init() { registerFeature(translateExternalAuth) }
 
 func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
-	u, err := url.Parse(c.Service.URL)
+	u, err := url.Parse(normalURL(c.Service.URL))
 	switch {
 	case err != nil:
 		b.invalid("service.url", "%v", err)
@@ -34,6 +34,10 @@ func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
 		b.invalid("statusOnError", "must be between 400 and 599")
 	case c.Subrequest && (u.Host == "" || c.Service.GRPC || c.Body != nil || c.AllResponseHeaders):
 		b.invalid("subrequest", "requires a URL, and cannot be combined with grpc, body or allResponseHeaders")
+	case c.ForwardAuth && (u.Host == "" || c.Service.GRPC || c.Subrequest):
+		b.invalid("forwardAuth", "requires a URL, and cannot be combined with grpc or subrequest")
+	case c.ExactURL && !c.ForwardAuth:
+		b.invalid("exactUrl", "requires forwardAuth")
 	case c.Subrequest:
 		addSubrequest(b, c, u)
 	case c.SignInURL != "":
@@ -51,7 +55,7 @@ func routeExtAuthz(c *ir.ExternalAuth, u *url.URL) *authzv3.ExtAuthz {
 		ValidateMutations: true,
 		DecoderHeaderMutationRules: &rulesv3.HeaderMutationRules{
 			DisallowSystem:     wrapperspb.Bool(true),
-			DisallowExpression: &matcherv3.RegexMatcher{Regex: "content-(length|type|encoding)|transfer-encoding|connection|upgrade"},
+			DisallowExpression: &matcherv3.RegexMatcher{Regex: strings.Join(ir.FramingHeaders(), "|")},
 		},
 	}
 	if len(c.RequestHeaders) > 0 || !c.Service.GRPC {
@@ -74,11 +78,16 @@ func routeExtAuthz(c *ir.ExternalAuth, u *url.URL) *authzv3.ExtAuthz {
 		regular := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: "[^:].*"}}}
 		copied = &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{regular}}
 	}
-	m.Services = &authzv3.ExtAuthz_HttpService{HttpService: &authzv3.HttpService{
+	service := &authzv3.HttpService{
 		ServerUri:             serviceURI(&c.Service),
 		PathPrefix:            strings.TrimSuffix(u.EscapedPath(), "/"),
 		AuthorizationResponse: &authzv3.AuthorizationResponse{AllowedUpstreamHeaders: copied},
-	}}
+	}
+	if c.ForwardAuth {
+		service.AuthorizationRequest = &authzv3.AuthorizationRequest{HeadersToAdd: forwardAuthHeaders(c, u)}
+		service.AuthorizationResponse.AllowedClientHeadersOnSuccess = names([]string{"set-cookie"})
+	}
+	m.Services = &authzv3.ExtAuthz_HttpService{HttpService: service}
 	return m
 }
 

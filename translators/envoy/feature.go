@@ -160,7 +160,7 @@ func serviceTimeout(s *ir.Service) int64 { return cmp.Or(max(s.TimeoutMillis, 0)
 
 func serviceURI(s *ir.Service) *corev3.HttpUri {
 	return &corev3.HttpUri{
-		Uri: cmp.Or(s.URL, "http://"+s.Cluster), HttpUpstreamType: &corev3.HttpUri_Cluster{Cluster: s.Cluster}, Timeout: millis(serviceTimeout(s)),
+		Uri: normalURL(cmp.Or(s.URL, "http://"+s.Cluster)), HttpUpstreamType: &corev3.HttpUri_Cluster{Cluster: s.Cluster}, Timeout: millis(serviceTimeout(s)),
 	}
 }
 

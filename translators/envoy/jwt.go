@@ -27,9 +27,16 @@ func translateJWT(b *featureBuilder, c *ir.JWT) {
 		b.invalid("providers", "at least one provider is required")
 		return
 	}
-	m := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}, StatPrefix: JWTStatPrefix(c)}
+	claims := requireJWT(b, c, JWTStatPrefix(c))
+	if slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return len(p.RequiredClaims) > 0 }) {
+		b.add(orderCredentials, allowOnly(claims...))
+	}
+}
+
+// requireJWT requires a token of any provider. For each provider, it returns the condition that its token has the required claims.
+func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*configv3.Principal) {
+	m := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}, StatPrefix: statPrefix}
 	var requirements []*jwtv3.JwtRequirement
-	var claims []*configv3.Principal
 	for i := range c.Providers {
 		p, name := &c.Providers[i], b.id+"-"+strconv.Itoa(i)
 		m.Providers[name] = jwtProvider(b, p, name)
@@ -49,9 +56,7 @@ func translateJWT(b *featureBuilder, c *ir.JWT) {
 		RequirementType: &jwtv3.RequirementRule_Requires{Requires: requirement},
 	}}
 	b.add(orderCredentials, m)
-	if slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return len(p.RequiredClaims) > 0 }) {
-		b.add(orderCredentials, allowOnly(claims...))
-	}
+	return claims
 }
 
 func jwtProvider(b *featureBuilder, p *ir.JWTProvider, name string) *jwtv3.JwtProvider {

@@ -11,7 +11,7 @@ import (
 
 // protocolOptions builds the typed HTTP options of a cluster; nil when all are Envoy's defaults.
 func protocolOptions(c *ir.Cluster, f *faults) *anypb.Any {
-	if !c.HTTP2 && c.IdleTimeoutMillis == nil && c.MaxConnectionMillis == nil && len(c.HeaderCase) == 0 {
+	if !c.HTTP2 && !c.ForwardAuth && c.IdleTimeoutMillis == nil && c.MaxConnectionMillis == nil && len(c.HeaderCase) == 0 {
 		return nil
 	}
 	out := &upstreamv3.HttpProtocolOptions{}
@@ -25,6 +25,9 @@ func protocolOptions(c *ir.Cluster, f *faults) *anypb.Any {
 			common.MaxConnectionDuration = timeout("typed_extension_protocol_options.common_http_protocol_options.max_connection_duration", *c.MaxConnectionMillis, f)
 		}
 		out.CommonHttpProtocolOptions = common
+	}
+	if c.ForwardAuth {
+		out.HttpFilters = forwardAuthFilters(f)
 	}
 	explicit := &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig{}
 	if c.HTTP2 {

@@ -27,6 +27,11 @@ func Resolve(f *ir.Feature, namespace string, v *snapshot.View, into *ir.Fragmen
 	if err := CheckPublicKeys(f.JWT); err != nil {
 		return err
 	}
+	if f.OIDC != nil {
+		if err := CheckPublicKeys(f.OIDC.Tokens()); err != nil {
+			return err
+		}
+	}
 	var needs ir.Fragments
 	traits := f.Traits()
 	for _, ref := range traits.Secrets {
@@ -117,7 +122,7 @@ func SystemCA(origins []ir.Origin) *ir.Secret {
 	return &ir.Secret{Name: systemCAName, CAFile: systemCAFile, Origins: origins}
 }
 
-// ClusterFor returns the cluster for a service's URL. Namespaces do not share it, so they cannot trip each other's circuit breakers.
+// ClusterFor returns the cluster for a service's URL, without the global settings that emissary.FrontEnd.Server adds.
 func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 	u, err := url.Parse(s.URL)
 	if err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil {
@@ -128,9 +133,11 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 		ConnectTimeoutMillis: emissary.DefaultConnectTimeout, LoadBalancer: "round_robin",
 	}
 	sni := ""
-	if _, err := netip.ParseAddr(c.Host); err != nil {
+	if ip, err := netip.ParseAddr(c.Host); err == nil {
+		c.Host = ip.String() // Envoy compares the addresses of a certificate as text
+	} else {
 		if err := emissary.CheckHostname(strings.TrimSuffix(c.Host, ".")); err != nil {
-			return nil, fmt.Errorf("invalid host in URL %q: %w", s.URL, err)
+			return nil, fmt.Errorf("the URL has an %w", err)
 		}
 		if destination.Parse(c.Host, "").Form == destination.Bare {
 			// Envoy would resolve a bare name in its own namespace.
@@ -144,7 +151,7 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 	if u.Port() != "" {
 		port, err := strconv.ParseUint(u.Port(), 10, 16)
 		if err != nil || port == 0 {
-			return nil, fmt.Errorf("the port of URL %q must be between 1 and 65535", s.URL)
+			return nil, errors.New("the port of the URL must be between 1 and 65535")
 		}
 		c.Port = uint32(port)
 	}

@@ -49,6 +49,9 @@ type PolicyGuard struct {
 	Optional    bool
 	Feature     *Feature
 	Descriptors []RateLimitDescriptor
+	// Combined replaces this guard and the policy's guard with the name CombinesWith, on the routes that have both.
+	Combined     *Feature
+	CombinesWith string
 }
 
 // TrafficSettings are the defaults that a RoutePolicy gives a route and its backends. A nil field is not set.

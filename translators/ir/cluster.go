@@ -53,6 +53,8 @@ type Cluster struct {
 	ClusterIP string `json:"clusterIp,omitempty"`
 	// DNSName is the name that Envoy resolves in place of Host, unless ClusterIP is set.
 	DNSName string `json:"dnsName,omitempty"`
+	// ForwardAuth is set for the server of an ExternalAuth with ForwardAuth. Any 2xx response of it allows the request.
+	ForwardAuth bool `json:"forwardAuth,omitempty"`
 	// HeaderCase keeps custom header spellings towards HTTP/1 upstreams (Module header_case_overrides).
 	HeaderCase []string `json:"headerCase,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`

@@ -2,6 +2,7 @@ package ir
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 )
 
@@ -96,15 +97,48 @@ type OIDC struct {
 	LogoutPath   string `json:"logoutPath,omitempty"`
 	// ForwardAccessToken sends the access token to the backend as a bearer token.
 	ForwardAccessToken bool `json:"forwardAccessToken,omitempty"`
+	// CookieDomain is the Domain attribute of the cookies; "" limits them to the request's host.
+	CookieDomain string `json:"cookieDomain,omitempty"`
+	// IDToken requires that one of these providers accepts the ID token of the session. Their From is not used.
+	IDToken []JWTProvider `json:"idToken,omitempty"`
+	// Bearer replaces the login for a request with a bearer token: one of these providers must accept the token. Without IDToken,
+	// one of them must also accept the forwarded access token of a session.
+	Bearer []JWTProvider `json:"bearer,omitempty"`
+}
+
+// Tokens returns the providers of IDToken and then those of Bearer.
+func (c *OIDC) Tokens() *JWT { return &JWT{slices.Concat(c.IDToken, c.Bearer)} }
+
+// AllScopes returns "openid" and then the other scopes, sorted and without duplicates.
+func (c *OIDC) AllScopes() []string {
+	scopes := slices.Compact(slices.Sorted(slices.Values(c.Scopes)))
+	return append([]string{"openid"}, slices.DeleteFunc(scopes, func(s string) bool { return s == "openid" })...)
+}
+
+// Paths returns the callback and logout paths for a route with the match.
+func (c *OIDC) Paths(m *Match) (redirect, logout string) {
+	prefix := ""
+	if m.PathKind == PathPrefix || m.PathKind == PathSegments {
+		prefix = strings.TrimSuffix(m.Path, "/")
+	}
+	return cmp.Or(c.RedirectPath, prefix+"/oauth2/callback"), cmp.Or(c.LogoutPath, prefix+"/oauth2/logout")
 }
 
 // String implements FeatureConfig.
 func (c *OIDC) String() string {
-	return "OIDC login at " + c.AuthorizationURL + " as client " + c.ClientID
+	text := "OIDC login at " + c.AuthorizationURL + " as client " + c.ClientID
+	if len(c.IDToken) > 0 {
+		text += " with a " + (&JWT{c.IDToken}).String()
+	}
+	if len(c.Bearer) > 0 {
+		text += ", or a bearer " + (&JWT{c.Bearer}).String()
+	}
+	return text
 }
 
 func (c *OIDC) traits() Traits {
-	t := Traits{Guard: GuardAuthentication, Services: []*Service{&c.Token}, Secrets: []*SecretRef{&c.ClientSecret}}
+	t := c.Tokens().traits()
+	t.Services, t.Secrets = slices.Insert(t.Services, 0, &c.Token), append(t.Secrets, &c.ClientSecret)
 	if c.CookieSecret != nil {
 		t.Secrets = append(t.Secrets, c.CookieSecret)
 	}
@@ -152,6 +186,11 @@ func (c *BasicAuth) traits() Traits {
 type ExternalAuth struct {
 	// Service is called with the request's method and Host. The path of its URL is prepended to the request's path (HTTP only).
 	Service Service `json:"service"`
+	// ForwardAuth adds X-Forwarded headers and the query of Service.URL to the call, and sends Set-Cookie to the client on success.
+	// The service's cluster must have ForwardAuth too.
+	ForwardAuth bool `json:"forwardAuth,omitempty"`
+	// ExactURL calls Service.URL with its own host and path, and with GET unless Body is set (ForwardAuth only).
+	ExactURL bool `json:"exactUrl,omitempty"`
 	// Subrequest selects the protocol of nginx's auth_request instead: a GET of exactly Service.URL, with X-Original-URL and
 	// X-Original-Method. Any 2xx status allows the request, 401 and 403 reject it, and other statuses are errors.
 	Subrequest bool `json:"subrequest,omitempty"`
@@ -177,6 +216,11 @@ func (c *ExternalAuth) String() string {
 
 func (c *ExternalAuth) traits() Traits {
 	return Traits{Guard: GuardAuthentication, FailOpen: c.FailOpen, Services: []*Service{&c.Service}, IdentityHeaders: c.ResponseHeaders}
+}
+
+// FramingHeaders returns the request headers that describe the body or the connection. An ExternalAuth cannot change them.
+func FramingHeaders() []string {
+	return []string{"content-length", "content-type", "content-encoding", "transfer-encoding", "connection", "upgrade"}
 }
 
 // ReservedHeaders removes the client's values of identity headers on a route that is exempt from the guard that sets them.

@@ -34,6 +34,12 @@ var (
 	codeEmbedded = snapshot.Forbidden.Code("CH-ATTACH-006", "RoutePolicy is embedded in another namespace",
 		"An annotation defines a RoutePolicy outside the namespace of the annotated object. The policy is ignored.",
 		"Create the RoutePolicy as an object in the namespace of its targets.")
+	codeNoEffect = snapshot.Notice.Code("CH-ATTACH-060", "Part of a guard has no effect",
+		"A field of a guard, or a part of a URL, cannot be used in this combination. The guard works without it.",
+		"Remove the part that the message names.")
+	codeAnyToken = snapshot.Notice.Code("CH-ATTACH-061", "JWT provider checks neither issuer nor audience",
+		"Identity providers sign the tokens of many applications, and often of many customers, with the same keys. All of those tokens pass.",
+		"Set issuer and audiences.")
 )
 
 // FrontEnd implements translators.FrontEnd.
@@ -134,6 +140,10 @@ func (t *translation) omitted(path, message, help string) {
 	t.add(d)
 }
 
+func (t *translation) noEffect(path, reason, help string) {
+	t.report(snapshot.Warning, codeNoEffect, path, "ignored: "+reason, help)
+}
+
 func index(path string, i int) string { return path + "[" + strconv.Itoa(i) + "]" }
 
 func (t *translation) add(diagnostics ...snapshot.Diagnostic) {
@@ -154,10 +164,10 @@ func (t *translation) valid(translate func()) bool {
 
 // dispensable is valid for a part that the policy works without. Its errors do not count against the enclosing part.
 func (t *translation) dispensable(translate func()) bool {
-	errors, clusters, secrets := t.errors, t.out.Clusters, t.out.Secrets
+	errors, clusters, endpoints, secrets := t.errors, t.out.Clusters, t.out.EndpointSets, t.out.Secrets
 	if t.valid(translate) {
 		return true
 	}
-	t.errors, t.out.Clusters, t.out.Secrets = errors, clusters, secrets
+	t.errors, t.out.Clusters, t.out.EndpointSets, t.out.Secrets = errors, clusters, endpoints, secrets
 	return false
 }

@@ -11,7 +11,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
-	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -32,7 +31,7 @@ func (t *translation) guardsOf(s *v1alpha1.RoutePolicySpec) []guard {
 			t.addGuard(path, ir.Feature{Addresses: &ir.AddressRules{Deny: policyfield.Each(t.Checker, path, s.IPDeny, t.addressRange)}})
 		}},
 		{"jwt", s.JWT != nil, func(path string) { t.jwt(path, s.JWT) }},
-		{"oidc", s.OIDC != nil, func(path string) { t.addGuard(path, ir.Feature{OIDC: t.oidc(path, s.OIDC)}) }},
+		{"oidc", s.OIDC != nil, func(path string) { t.oidc(path, s.OIDC) }},
 		{"apiKey", s.APIKey != nil, func(path string) { t.addGuard(path, ir.Feature{APIKey: t.apiKey(path, s.APIKey)}) }},
 		{"basicAuth", s.BasicAuth != nil, func(path string) { t.addGuard(path, ir.Feature{BasicAuth: t.basicAuth(path, s.BasicAuth)}) }},
 		{"externalAuth", s.ExternalAuth != nil, func(path string) {
@@ -83,6 +82,11 @@ func (t *translation) exemptions(spec *v1alpha1.RoutePolicySpec) {
 	for i := range p.Guards {
 		p.Guards[i].Optional = slices.Contains(names, p.Guards[i].Name)
 	}
+	for _, g := range t.guardsOf(spec) {
+		if i := slices.Index(spec.OptionalGuards, g.name); i >= 0 && !g.isSet {
+			t.noEffect(index("spec.optionalGuards", i), "this policy does not set "+g.name, "list the guard in the policy that sets it")
+		}
+	}
 }
 
 func (t *translation) addressRange(path, value string) ir.AddressRange {
@@ -103,6 +107,12 @@ func (t *translation) jwt(path string, c *v1alpha1.JWT) {
 	}
 	jwt := &ir.JWT{Providers: alternatives(t, path+".providers", c.Providers, t.jwtProvider)}
 	t.addGuard(path, ir.Feature{JWT: jwt})
+	for i, p := range c.Providers {
+		if p.Issuer == "" && p.Audiences == nil {
+			t.report(snapshot.Warning, codeAnyToken, index(path+".providers", i),
+				"the provider has no issuer and no audiences, so it accepts every token that its keys have signed", codeAnyToken.Cure)
+		}
+	}
 	if names := claimHeaders(c); len(jwt.Providers) < len(c.Providers) && len(names) > 0 {
 		// The backend trusts the headers of a provider that was left out, so clients must not be able to set them.
 		t.addGuard(path, ir.Feature{ReservedHeaders: &ir.ReservedHeaders{Names: names}})
@@ -142,7 +152,9 @@ func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTPro
 		out.JWKSSecret = new(t.secret(path+".jwksSecretRef", *c.JWKSSecretRef, v1alpha1.KeyJWKS))
 	}
 	if c.RemoteJWKS != nil {
-		out.RemoteJWKS = new(t.server(path+".remoteJwks", c.RemoteJWKS, false))
+		out.RemoteJWKS = new(t.server(path+".remoteJwks", c.RemoteJWKS, plainHTTP))
+	} else if c.CacheDuration != "" {
+		t.noEffect(path+".cacheDuration", "only remoteJwks is cached", "remove the field")
 	}
 	return out
 }
@@ -155,20 +167,6 @@ func (t *translation) credentialSource(path string, c v1alpha1.CredentialSource)
 	return ir.CredentialSource{
 		Header: policyfield.Optional(t.Header, path+".header", c.Header), Prefix: policyfield.Optional(t.Text, path+".prefix", c.Prefix),
 		Query: policyfield.Optional(t.Text, path+".query", c.Query), Cookie: policyfield.Optional(t.Token, path+".cookie", c.Cookie),
-	}
-}
-
-func (t *translation) oidc(path string, c *v1alpha1.OIDC) *ir.OIDC {
-	return &ir.OIDC{
-		AuthorizationURL:   t.AbsoluteURL(path+".authorizationUrl", c.AuthorizationURL),
-		Token:              t.server(path+".token", &c.Token, false),
-		EndSessionURL:      policyfield.Optional(t.AbsoluteURL, path+".endSessionUrl", c.EndSessionURL),
-		ClientID:           t.Text(path+".clientId", c.ClientID),
-		ClientSecret:       t.secret(path+".clientSecretRef", c.ClientSecretRef, v1alpha1.KeyClientSecret),
-		Scopes:             policyfield.Each(t.Checker, path+".scopes", c.Scopes, t.Text),
-		RedirectPath:       policyfield.Optional(t.URLPath, path+".redirectPath", c.RedirectPath),
-		LogoutPath:         policyfield.Optional(t.URLPath, path+".logoutPath", c.LogoutPath),
-		ForwardAccessToken: c.ForwardAccessToken,
 	}
 }
 
@@ -191,40 +189,6 @@ func (t *translation) basicAuth(path string, c *v1alpha1.BasicAuth) *ir.BasicAut
 		Realm:      policyfield.Optional(t.Text, path+".realm", c.Realm),
 		UserHeader: policyfield.Optional(t.Header, path+".userHeader", c.UserHeader),
 	}
-}
-
-// maxAuthBody bounds the memory that one request can take in the shared Envoy.
-const maxAuthBody = 1 << 20
-
-func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.ExternalAuth {
-	t.ExactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
-	out := &ir.ExternalAuth{
-		RequestHeaders:  t.authHeaders(path+".requestHeaders", c.RequestHeaders),
-		ResponseHeaders: t.authHeaders(path+".responseHeaders", c.ResponseHeaders),
-		FailOpen:        c.FailOpen,
-	}
-	if c.HTTP != nil {
-		out.Service = t.server(path+".http", c.HTTP, false)
-	} else if c.GRPC != nil {
-		out.Service = t.server(path+".grpc", c.GRPC, true)
-	}
-	if n := t.Number(path+".maxBodyBytes", c.MaxBodyBytes, 1, maxAuthBody); n != nil {
-		out.Body = &ir.ExtAuthzBody{MaxBytes: *n}
-	}
-	return out
-}
-
-// authHeaders replaces an invalid name with those that it could mean. If there are none, the guard is invalid.
-func (t *translation) authHeaders(path string, list []string) []string {
-	return slices.Concat(policyfield.Each(t.Checker, path, list, func(path, name string) []string {
-		intended := allowlist.IntendedHeaders(name)
-		if len(intended) == 0 || emissary.CheckHeaderName(name) == nil {
-			return []string{t.Header(path, name)}
-		}
-		t.dispensable(func() { t.Header(path, name) })
-		t.out.Diagnostics[len(t.out.Diagnostics)-1].EntryOnly = true
-		return intended
-	})...)
 }
 
 var units = map[string]time.Duration{"Second": time.Second, "Minute": time.Minute, "Hour": time.Hour}

@@ -3,15 +3,12 @@ package routepolicy
 import (
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/credentials"
-	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -52,55 +49,4 @@ func parseAPIKeys(text string) (map[string][]byte, error) {
 		return nil, errors.New("the list of API keys is empty")
 	}
 	return keys, nil
-}
-
-// server adds the cluster of a server to the fragments.
-func (t *translation) server(path string, from *v1alpha1.Server, grpc bool) ir.Service {
-	s := ir.Service{URL: from.URL, GRPC: grpc, TimeoutMillis: policyfield.ValueOr(t.Millis(path+".timeout", from.Timeout, time.Millisecond), 0)}
-	if !t.Require(path+".url", from.URL != "") {
-		return s
-	}
-	c, err := feature.ClusterFor(&s, t.object.Namespace)
-	if err != nil {
-		t.invalid(path+".url", err.Error(), "")
-		return s
-	}
-	c.Origins = []ir.Origin{t.object.Ref}
-	needs := &ir.Fragments{Clusters: []*ir.Cluster{c}}
-	t.add(t.emissary.CheckControlPort(t.object, path+".url", c)...)
-	switch {
-	case c.TLS == nil && from.CASecretRef != nil:
-		t.invalid(path+".caSecretRef", "a CA needs an https URL", "change the URL or remove the field")
-	case from.CASecretRef != nil:
-		c.TLS.Validation = t.authority(path+".caSecretRef", from.CASecretRef.Name)
-		c.Name = emissary.ClusterName(c)
-	case c.TLS != nil:
-		needs.Secrets = []*ir.Secret{feature.SystemCA(c.Origins)}
-	}
-	t.out.Join(needs)
-	s.Cluster = c.Name
-	return s
-}
-
-// authority adds the CA certificates of a Secret to the fragments, and returns their name.
-func (t *translation) authority(path, name string) string {
-	var pem []byte
-	if o := t.view.Get(snapshot.KindSecret, t.object.Namespace, name); o != nil {
-		if s, ok := o.Spec.(*snapshot.Secret); ok {
-			pem = s.Data["ca.crt"]
-		}
-	}
-	name = t.object.Namespace + "/" + name
-	id := "routepolicy/" + name + "/ca"
-	const help = "store the PEM certificates of the CA under ca.crt"
-	pem, problem := allowlist.Certificates(pem)
-	if problem != "" {
-		t.report(snapshot.Warning, codeUnresolved, path, "ca.crt of the Secret "+name+" "+problem, help)
-	}
-	s, err := emissary.Anchors(id, pem, t.object.Ref)
-	if err != nil {
-		err = fmt.Errorf("ca.crt of the Secret %s %w", name, err)
-	}
-	t.addSecret(path, s, err, help)
-	return id
 }

@@ -10,6 +10,13 @@ import (
 // addFeatures adds the route's own guards.
 func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 	for _, f := range features {
+		if f.OIDC != nil && len(f.OIDC.Bearer) > 0 {
+			// Rules about the issuers of a jwt guard must also see those that replace a login.
+			login := *f.OIDC
+			login.Bearer = nil
+			b.addFeatures(r, []*ir.Feature{{JWT: &ir.JWT{Providers: f.OIDC.Bearer}, Origins: f.Origins}, {OIDC: &login, Origins: f.Origins}})
+			continue
+		}
 		kind, _ := f.Config()
 		traits := f.Traits()
 		guard := Guard{Type: kind, Description: f.String(), FailOpen: traits.FailOpen}
@@ -31,13 +38,9 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 		}
 		switch {
 		case f.JWT != nil:
-			for _, p := range f.JWT.Providers {
-				provider := JWTProvider{Issuer: p.Issuer, Audiences: p.Audiences, Claims: map[string][]string{}}
-				for _, claim := range p.RequiredClaims {
-					provider.Claims[claim.Name] = claim.Values
-				}
-				guard.Providers = append(guard.Providers, provider)
-			}
+			guard.Providers = jwtProviders(f.JWT.Providers)
+		case f.OIDC != nil:
+			guard.Providers = jwtProviders(f.OIDC.IDToken)
 		case f.Addresses != nil:
 			r.IPRules.restrict(f.Addresses)
 		case f.LocalRateLimit != nil:
@@ -46,6 +49,17 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 		}
 		r.Guards = append(r.Guards, guard)
 	}
+}
+
+func jwtProviders(list []ir.JWTProvider) (out []JWTProvider) {
+	for _, p := range list {
+		provider := JWTProvider{Issuer: p.Issuer, Audiences: p.Audiences, Claims: map[string][]string{}}
+		for _, claim := range p.RequiredClaims {
+			provider.Claims[claim.Name] = claim.Values
+		}
+		out = append(out, provider)
+	}
+	return out
 }
 
 // restrict narrows the rules to the clients that the other rules allow too.

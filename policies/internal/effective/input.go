@@ -109,7 +109,7 @@ type Guard struct {
 	FailOpen    bool          `json:"fail_open"`
 	Sources     []GuardSource `json:"sources" doc:"Objects that configure the guard"`
 	Services    []Backend     `json:"services" doc:"JWKS, token and authorization servers that Envoy calls"`
-	Providers   []JWTProvider `json:"providers" doc:"Accepted issuers of a jwt guard"`
+	Providers   []JWTProvider `json:"providers" doc:"Accepted issuers of a jwt guard, or of the ID token of an oidc guard"`
 }
 
 // GuardSource identifies the object that configures a guard.

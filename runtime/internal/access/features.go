@@ -89,7 +89,8 @@ func (c *connection) compareGuard(w *Weakening, f *ir.Feature, rivals []*ir.Feat
 		}
 	}
 	for _, ref := range traits.Secrets {
-		if f.OIDC == nil && slices.Contains(c.newCredentials, ref.ID()) {
+		isLoginSecret := f.OIDC != nil && (ref == &f.OIDC.ClientSecret || ref == f.OIDC.CookieSecret)
+		if !isLoginSecret && slices.Contains(c.newCredentials, ref.ID()) {
 			w.Detail, w.Replaced = "Secret "+ref.Namespace+"/"+ref.Name+" has new credentials", true
 			w.Origins = append(w.Origins, ir.Origin{Kind: "Secret", Namespace: ref.Namespace, Name: ref.Name})
 		}
@@ -106,12 +107,33 @@ func (c *connection) implies(now, was *ir.Feature) bool {
 		return false
 	}
 	was, now = c.base.decisive(was), c.next.decisive(now)
-	if was.JWT == nil || now.JWT == nil {
-		return reflect.DeepEqual(was, now)
+	switch {
+	case was.JWT != nil && now.JWT != nil:
+		return fewerProviders(now.JWT.Providers, was.JWT.Providers)
+	case was.OIDC != nil && now.OIDC != nil:
+		return acceptsFewerUsers(*now.OIDC, *was.OIDC)
 	}
-	return !slices.ContainsFunc(now.JWT.Providers, func(p ir.JWTProvider) bool {
-		return !slices.ContainsFunc(was.JWT.Providers, func(old ir.JWTProvider) bool { return acceptsFewerTokens(p, old) })
+	return reflect.DeepEqual(was, now)
+}
+
+// fewerProviders reports whether was accepts every token that now accepts.
+func fewerProviders(now, was []ir.JWTProvider) bool {
+	return !slices.ContainsFunc(now, func(p ir.JWTProvider) bool {
+		return !slices.ContainsFunc(was, func(old ir.JWTProvider) bool { return acceptsFewerTokens(p, old) })
 	})
+}
+
+// acceptsFewerUsers reports whether now has the login of was, and accepts no further session or bearer token.
+func acceptsFewerUsers(now, was ir.OIDC) bool {
+	sessions := true
+	if len(was.IDToken) > 0 {
+		sessions = len(now.IDToken) > 0 && fewerProviders(now.IDToken, was.IDToken)
+	} else if len(was.Bearer) > 0 { // these providers also check the access token of a session
+		sessions = len(now.IDToken) == 0 && len(now.Bearer) > 0
+	}
+	tokens := fewerProviders(now.Bearer, was.Bearer)
+	now.IDToken, now.Bearer = was.IDToken, was.Bearer
+	return sessions && tokens && reflect.DeepEqual(now, was)
 }
 
 // decisive returns a copy of a feature with only the settings that decide which requests pass.

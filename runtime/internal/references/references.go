@@ -65,6 +65,8 @@ var (
 			{path: "jwt.providers.jwksSecretRef", kind: snapshot.KindSecret},
 			{path: "jwt.providers.remoteJwks.caSecretRef", kind: snapshot.KindSecret},
 			{path: "oidc.clientSecretRef", kind: snapshot.KindSecret},
+			{path: "oidc.idToken.jwksSecretRef", kind: snapshot.KindSecret},
+			{path: "oidc.idToken.remoteJwks.caSecretRef", kind: snapshot.KindSecret},
 			{path: "oidc.token.caSecretRef", kind: snapshot.KindSecret},
 			{path: "apiKey.secretRef", kind: snapshot.KindSecret},
 			{path: "basicAuth.secretRef", kind: snapshot.KindSecret},

@@ -154,11 +154,22 @@ func (t *translation) complete(r, original *ir.Route, bindings []binding, cluste
 			}
 			t.fail(bindings, CodeUnresolved, path, err.Error(), "")
 		}
-		for _, c := range needs.Clusters {
-			needs.ModuleClusters = append(needs.ModuleClusters, c.Name)
-			for _, d := range t.stage.emissary.CheckControlPort(t.source, "", c) {
+		targets := needs.Clusters
+		needs.Clusters = nil
+		for _, target := range targets {
+			for _, d := range t.stage.emissary.CheckControlPort(t.source, "", target) {
 				t.fail(bindings, CodeUnresolved, "", d.Message, d.Help)
 			}
+			target.ForwardAuth = f.ExternalAuth != nil && f.ExternalAuth.ForwardAuth
+			server := t.stage.emissary.Server(t.source, target, t.view)
+			name := server.Clusters[0].Name
+			for _, s := range f.Traits().Services {
+				if s.Cluster == target.Name {
+					s.Cluster = name
+				}
+			}
+			needs.Join(server)
+			needs.ModuleClusters = append(needs.ModuleClusters, name)
 		}
 		t.addDependencies(&needs)
 	}

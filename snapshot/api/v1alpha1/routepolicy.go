@@ -126,7 +126,7 @@ type ClaimHeader struct {
 	Header string `json:"header"`
 }
 
-// OIDC requires a login at an OpenID Connect provider.
+// OIDC requires a login at an OpenID Connect provider. A bearer token that the policy's JWT guard accepts replaces the login.
 type OIDC struct {
 	AuthorizationURL   string    `json:"authorizationUrl"`
 	Token              Server    `json:"token"`
@@ -137,6 +137,20 @@ type OIDC struct {
 	RedirectPath       string    `json:"redirectPath,omitempty"`
 	LogoutPath         string    `json:"logoutPath,omitempty"`
 	ForwardAccessToken bool      `json:"forwardAccessToken,omitempty"`
+	// CookieDomain shares the session with all hosts of the domain.
+	CookieDomain string   `json:"cookieDomain,omitempty"`
+	IDToken      *IDToken `json:"idToken,omitempty"`
+}
+
+// IDToken verifies the ID token of a session, whose audience must be the client. The fields are those of JWTProvider.
+type IDToken struct {
+	Issuer          string          `json:"issuer,omitempty"`
+	JWKS            string          `json:"jwks,omitempty"`
+	JWKSSecretRef   *SecretRef      `json:"jwksSecretRef,omitempty"`
+	RemoteJWKS      *Server         `json:"remoteJwks,omitempty"`
+	CacheDuration   string          `json:"cacheDuration,omitempty"`
+	RequiredClaims  []RequiredClaim `json:"requiredClaims,omitempty"`
+	ClaimsToHeaders []ClaimHeader   `json:"claimsToHeaders,omitempty"`
 }
 
 // APIKey requires one of the keys in a Secret.
@@ -161,6 +175,8 @@ type ExternalAuth struct {
 	ResponseHeaders []string `json:"responseHeaders,omitempty"`
 	MaxBodyBytes    *int64   `json:"maxBodyBytes,omitempty"`
 	FailOpen        bool     `json:"failOpen,omitempty"`
+	// ExactURL requests the URL of HTTP as it is, instead of appending the request's path.
+	ExactURL bool `json:"exactUrl,omitempty"`
 }
 
 // LocalRateLimit limits requests for each route in each Envoy. Unit is Second, Minute or Hour.

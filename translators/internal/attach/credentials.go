@@ -9,30 +9,69 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-var codeIncompatible = snapshot.Notice.Code("CH-ATTACH-009", "Two guards need the Authorization header",
-	"A route requires both basic auth and a bearer token. A request must pass every guard, so all requests get 401.",
-	`Read the JWT from another location with "from", or remove or skip one of the guards.`)
+var codeIncompatible = snapshot.Notice.Code("CH-ATTACH-009", "Two guards need the same header",
+	"Two guards of a route need different values in one header, such as basic auth and a bearer token in Authorization, or a guard "+
+		"sets the header from which a guard reads its credentials. A request must pass every guard, so all requests get 401.",
+	`Read the token or key from another location with "from", or remove or skip one of the guards.`)
 
-// checkCredentials warns if no Authorization header can satisfy the guards of a route.
+// checkCredentials warns if no request headers can satisfy the guards of a route.
 func (p *pass) checkCredentials(a *attachedRoute) {
 	features := a.route.Features
-	basic := slices.IndexFunc(features, func(f *ir.Feature) bool { return f.BasicAuth != nil })
-	bearer := slices.IndexFunc(features, needsBearerToken)
-	if basic < 0 || bearer < 0 {
-		return
-	}
-	wider, narrower := features[min(basic, bearer)], features[max(basic, bearer)]
-	for _, ref := range narrower.Origins {
-		if o := p.get(ref); o != nil {
-			a.diagnostics = append(a.diagnostics, o.About(snapshot.Warning, codeIncompatible, narrower.At,
-				fmt.Sprintf("%s and %s both need the Authorization header, so routes with both respond with 401", wider, narrower), codeIncompatible.Cure))
+	for i, narrower := range features {
+		for _, wider := range features[:i] {
+			if x, y := authorizationScheme(wider), authorizationScheme(narrower); x != "" && y != "" && x != y {
+				a.diagnostics = append(a.diagnostics, p.warn(narrower, codeIncompatible, "",
+					fmt.Sprintf("%s and %s both need the Authorization header, so routes with both respond with 401", wider, narrower), codeIncompatible.Cure)...)
+			}
+		}
+		name := credentialHeader(narrower)
+		if name == "" || name == "authorization" || name == "cookie" {
+			continue
+		}
+		for _, other := range features {
+			if slices.Contains(other.Traits().IdentityHeaders, name) {
+				a.diagnostics = append(a.diagnostics, p.warn(narrower, codeIncompatible, "",
+					fmt.Sprintf("the client's %s header is removed, because it is an identity header of %s, so requests get 401", name, other),
+					"use different headers for the credentials and the identity")...)
+			}
 		}
 	}
 }
 
-// needsBearerToken reports whether the feature accepts a JWT only in the Authorization header.
-func needsBearerToken(f *ir.Feature) bool {
-	return f.JWT != nil && !slices.ContainsFunc(f.JWT.Providers, func(p ir.JWTProvider) bool {
-		return slices.ContainsFunc(p.From, func(s ir.CredentialSource) bool { return !strings.EqualFold(s.Header, "authorization") })
-	})
+// authorizationScheme returns the kind of value that a guard requires in the Authorization header or puts there, or "".
+func authorizationScheme(f *ir.Feature) string {
+	switch {
+	case f.BasicAuth != nil:
+		return "basic"
+	case f.OIDC != nil && f.OIDC.ForwardAccessToken, f.JWT != nil && credentialHeader(f) == "authorization":
+		return "bearer"
+	case f.APIKey != nil && credentialHeader(f) == "authorization":
+		return "key"
+	}
+	return ""
+}
+
+// credentialHeader returns the header that is the only location of a guard's token or key, or "".
+func credentialHeader(f *ir.Feature) string {
+	var names []string
+	add := func(from []ir.CredentialSource, standard string) {
+		if len(from) == 0 {
+			names = append(names, standard)
+		}
+		for _, s := range from {
+			names = append(names, strings.ToLower(s.Header))
+		}
+	}
+	switch {
+	case f.APIKey != nil:
+		add(f.APIKey.From, "x-api-key")
+	case f.JWT != nil:
+		for _, p := range f.JWT.Providers {
+			add(p.From, "authorization")
+		}
+	}
+	if names = slices.Compact(names); len(names) != 1 {
+		return ""
+	}
+	return names[0]
 }

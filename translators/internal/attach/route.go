@@ -32,6 +32,7 @@ func (p *pass) attach(r *ir.Route, layers []layer) *attachedRoute {
 	a := withGuards(r, layers)
 	p.reportForeignLayers(a)
 	p.checkCredentials(a)
+	p.checkLogins(a)
 	if a.route.Forward != nil && len(r.Origins) > 0 {
 		p.applySettings(a)
 	}
@@ -70,6 +71,7 @@ func (a *attachedRoute) addGuards() {
 		if slices.ContainsFunc(a.layers[i+1:], func(other layer) bool { return other.RoutePolicy == l.RoutePolicy }) {
 			continue // the policy also has a narrower target
 		}
+		var applied []ir.PolicyGuard
 		for _, g := range l.Guards {
 			if a.skips(l, g) {
 				// The backend may also serve guarded routes, and trust these headers.
@@ -78,6 +80,9 @@ func (a *attachedRoute) addGuards() {
 				}
 				continue
 			}
+			applied = append(applied, g)
+		}
+		for _, g := range combine(applied) {
 			if descriptors = append(descriptors, g.Descriptors...); g.Feature != nil {
 				features = append(features, g.Feature)
 			}
@@ -103,6 +108,16 @@ func (a *attachedRoute) addGuards() {
 	filters := ir.RouteFilters{}
 	maps.Copy(filters, r.Filters)
 	filters[ir.FilterRateLimit], r.Filters = &ir.RateLimitRoute{Descriptors: descriptors}, filters
+}
+
+// combine replaces each pair of one policy's guards that are alternatives with their combination.
+func combine(guards []ir.PolicyGuard) []ir.PolicyGuard {
+	for i, g := range guards {
+		if other := slices.IndexFunc(guards, func(x ir.PolicyGuard) bool { return x.Name == g.CombinesWith }); g.Combined != nil && other >= 0 {
+			guards[i].Feature, guards[other].Feature = g.Combined, nil
+		}
+	}
+	return guards
 }
 
 // skips reports whether a narrower policy removes the guard.

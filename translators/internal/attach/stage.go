@@ -52,6 +52,9 @@ type listKey struct {
 type attachedList struct {
 	routes   []*ir.Route
 	attached []*attachedRoute
+	// diagnostics depend on several routes of the list.
+	diagnostics      []snapshot.Diagnostic
+	withCookieDomain []*ir.Feature
 }
 
 type routeKey struct {
@@ -122,7 +125,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 	}
 	p := &pass{Stage: s, snapshot: objects, linked: linked, result: Result{Requests: requests},
 		next: generation{make(map[listKey]*attachedList, len(s.last.lists)), make(map[string]*backend, len(s.last.backends))}}
-	p.result.Program = s.tables.Routes(new(*linked), func(t *ir.RouteTable[struct{}]) { t.Routes = p.list(t.Host.Routes, p.parentOf(t.Host)) })
+	p.result.Program = s.tables.Routes(new(*linked), func(t *ir.RouteTable[struct{}]) { t.Routes = p.list(t.Host) })
 	maps.DeleteFunc(s.routes, func(_ routeKey, a *attachedRoute) bool {
 		if !a.used {
 			return true
@@ -142,13 +145,22 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 	return p.result
 }
 
-func (p *pass) list(routes []*ir.Route, parent parent) []*ir.Route {
+func (p *pass) list(host *ir.VirtualHost) []*ir.Route {
+	routes := host.Routes
 	if !slices.ContainsFunc(routes, func(r *ir.Route) bool { return !r.Own }) {
 		return routes
 	}
+	l := p.attachList(routes, p.parentOf(host))
+	for _, f := range l.withCookieDomain {
+		p.result.Diagnostics = append(p.result.Diagnostics, p.checkCookieDomain(f, host)...)
+	}
+	return l.routes
+}
+
+func (p *pass) attachList(routes []*ir.Route, parent parent) *attachedList {
 	key := listKey{&routes[0], len(routes), parent}
 	if l := p.next.lists[key]; l != nil {
-		return l.routes
+		return l
 	}
 	l := p.last.lists[key]
 	if l == nil || p.changed {
@@ -168,12 +180,14 @@ func (p *pass) list(routes []*ir.Route, parent parent) []*ir.Route {
 			l.attached = append(l.attached, a)
 			return a.route
 		})
+		p.checkLoginPaths(l)
 	}
 	for _, a := range l.attached {
 		a.used = true
 	}
 	p.next.lists[key] = l
-	return l.routes
+	p.result.Diagnostics = append(p.result.Diagnostics, l.diagnostics...)
+	return l
 }
 
 func (p *pass) get(ref snapshot.Ref) *snapshot.Object {

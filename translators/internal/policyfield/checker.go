@@ -90,6 +90,10 @@ func (c Checker) AbsoluteURL(path, value string) string {
 	u, err := url.Parse(value)
 	if c.Require(path, value != "") && (err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || u.User != nil) {
 		c.Invalid(path, "the value is not a valid URL", "use an absolute http or https URL without a user name")
+	} else if value != "" && u.Port() != "" {
+		if port, err := strconv.ParseUint(u.Port(), 10, 16); err != nil || port == 0 {
+			c.Invalid(path, "the port of the URL is out of range", "use a port from 1 to 65535")
+		}
 	}
 	return value
 }

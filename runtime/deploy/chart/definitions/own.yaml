@@ -626,6 +626,8 @@ spec:
                 externalAuth:
                   description: Calls a server to authorize each request. Set exactly one of http and grpc.
                   properties:
+                    exactUrl:
+                      type: boolean
                     failOpen:
                       type: boolean
                     grpc:
@@ -842,7 +844,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 oidc:
-                  description: Requires a login at an OpenID Connect provider.
+                  description: Requires a login at an OpenID Connect provider. A bearer token that jwt accepts replaces the login.
                   properties:
                     authorizationUrl:
                       type: string
@@ -854,10 +856,64 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
+                    cookieDomain:
+                      type: string
                     endSessionUrl:
                       type: string
                     forwardAccessToken:
                       type: boolean
+                    idToken:
+                      properties:
+                        cacheDuration:
+                          type: string
+                        claimsToHeaders:
+                          items:
+                            properties:
+                              claim:
+                                type: string
+                              header:
+                                type: string
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                        issuer:
+                          type: string
+                        jwks:
+                          type: string
+                        jwksSecretRef:
+                          properties:
+                            name:
+                              type: string
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        remoteJwks:
+                          properties:
+                            caSecretRef:
+                              properties:
+                                name:
+                                  type: string
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            timeout:
+                              type: string
+                            url:
+                              type: string
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        requiredClaims:
+                          items:
+                            properties:
+                              name:
+                                type: string
+                              values:
+                                items:
+                                  type: string
+                                type: array
+                            type: object
+                            x-kubernetes-preserve-unknown-fields: true
+                          type: array
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     logoutPath:
                       type: string
                     redirectPath:

@@ -1,0 +1,63 @@
+-- take removes a cookie from the request, and returns its value.
+local function take(headers, name)
+  local kept, found = {}, nil
+  for cookie in (headers:get("cookie") or ""):gmatch("[^;%s][^;]*") do
+    if cookie:sub(1, #name + 1) == name .. "=" then
+      found = cookie:sub(#name + 2)
+    else
+      table.insert(kept, cookie)
+    end
+  end
+  if found and #kept > 0 then
+    headers:replace("cookie", table.concat(kept, "; "))
+  elseif found then
+    headers:remove("cookie")
+  end
+  return found
+end
+
+local function has(headers, name)
+  return (";" .. (headers:get("cookie") or ""):gsub("%s", "")):find(";" .. name .. "=", 1, true) ~= nil
+end
+
+function envoy_on_request(handle)
+  local config, headers = handle:filterContext(), handle:headers()
+  local suffix, metadata = config:get("suffix"), handle:streamInfo():dynamicMetadata()
+  local access_token = config:get("access_token")
+
+  if config:get("bearer") and (headers:get("authorization") or ""):find("^Bearer ") then
+    -- The oauth2 filter has not checked the cookies of this request.
+    take(headers, "AccessToken" .. suffix)
+    take(headers, "IdToken" .. suffix)
+    return metadata:set("chancery.oidc", config:get("id"), "bearer")
+  end
+
+  if config:get("id_token") and not has(headers, "IdToken" .. suffix) then
+    -- A provider may leave out the ID token when it refreshes a session. End the session, so that a new login starts.
+    local ended = suffix .. "=; path=/; max-age=0; secure" .. config:get("cookie_attributes")
+    return handle:respond({
+      [":status"] = "307",
+      location = headers:get("x-forwarded-proto") .. "://" .. headers:get(":authority") .. headers:get(":path"),
+      ["set-cookie"] = { "OauthHMAC" .. ended, "RefreshToken" .. ended },
+    }, "")
+  end
+
+  if access_token ~= "keep" then
+    local token = take(headers, "AccessToken" .. suffix)
+    if access_token == "forward" then
+      headers:remove("authorization")
+      if token then
+        headers:add("authorization", "Bearer " .. token)
+      end
+    end
+  end
+  metadata:set("chancery.oidc", config:get("id"), "session")
+end
+
+-- The oauth2 filter appends "?" to the logout URL even if that has a query.
+function envoy_on_response(handle)
+  local url, location = handle:filterContext():get("end_session"), handle:headers():get("location")
+  if location and url:find("?", 1, true) and location:sub(1, #url + 1) == url .. "?" then
+    handle:headers():replace("location", url .. "&" .. location:sub(#url + 2))
+  end
+end

@@ -1,0 +1,57 @@
+package routepolicy
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// maxAuthBody bounds the memory that one request can take in the shared Envoy.
+const maxAuthBody = 1 << 20
+
+func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.ExternalAuth {
+	t.ExactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
+	out := &ir.ExternalAuth{
+		RequestHeaders:  t.authHeaders(path+".requestHeaders", c.RequestHeaders),
+		ResponseHeaders: t.authHeaders(path+".responseHeaders", c.ResponseHeaders),
+		FailOpen:        c.FailOpen,
+	}
+	if c.HTTP != nil {
+		out.Service, out.ForwardAuth, out.ExactURL = t.server(path+".http", c.HTTP, forwardAuth), true, c.ExactURL
+		if c.RequestHeaders == nil {
+			out.RequestHeaders = []string{"cookie"}
+		}
+	} else if c.GRPC != nil {
+		out.Service = t.server(path+".grpc", c.GRPC, grpc)
+		if c.ExactURL {
+			t.noEffect(path+".exactUrl", "the field applies only to http", "remove the field")
+		}
+	}
+	for i, name := range c.ResponseHeaders {
+		if name = strings.ToLower(name); slices.Contains(ir.FramingHeaders(), name) || strings.HasPrefix(name, "x-envoy-") {
+			t.noEffect(index(path+".responseHeaders", i), "an auth server cannot set "+name, "remove the entry")
+		}
+	}
+	if n := t.Number(path+".maxBodyBytes", c.MaxBodyBytes, 1, maxAuthBody); n != nil {
+		out.Body = &ir.ExtAuthzBody{MaxBytes: *n}
+	}
+	return out
+}
+
+// authHeaders replaces an invalid name with those that it could mean. If there are none, the guard is invalid.
+func (t *translation) authHeaders(path string, list []string) []string {
+	return slices.Concat(policyfield.Each(t.Checker, path, list, func(path, name string) []string {
+		intended := allowlist.IntendedHeaders(name)
+		if len(intended) == 0 || emissary.CheckHeaderName(name) == nil {
+			return []string{t.Header(path, name)}
+		}
+		t.dispensable(func() { t.Header(path, name) })
+		t.out.Diagnostics[len(t.out.Diagnostics)-1].EntryOnly = true
+		return intended
+	})...)
+}

@@ -1,0 +1,85 @@
+package routepolicy
+
+import (
+	"fmt"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// protocol is how a guard calls a server.
+type protocol int
+
+const (
+	plainHTTP protocol = iota
+	forwardAuth
+	grpc
+)
+
+// server adds the cluster of a server to the fragments.
+func (t *translation) server(path string, from *v1alpha1.Server, p protocol) ir.Service {
+	s := ir.Service{URL: from.URL, GRPC: p == grpc, TimeoutMillis: policyfield.ValueOr(t.Millis(path+".timeout", from.Timeout, time.Millisecond), 0)}
+	if !t.Require(path+".url", from.URL != "") {
+		return s
+	}
+	target, err := feature.ClusterFor(&s, t.object.Namespace)
+	if err != nil {
+		t.invalid(path+".url", err.Error(), "")
+		return s
+	}
+	t.checkFragment(path+".url", s.URL)
+	if u, _ := url.Parse(s.URL); p == grpc && u.RequestURI() != "/" {
+		t.noEffect(path+".url", "a gRPC call cannot have the path or query of the URL", "end the URL after the port")
+	}
+	target.Origins, target.ForwardAuth = []ir.Origin{t.object.Ref}, p == forwardAuth
+	t.add(t.emissary.CheckControlPort(t.object, path+".url", target)...)
+	switch {
+	case target.TLS == nil && from.CASecretRef != nil:
+		t.invalid(path+".caSecretRef", "a CA needs an https URL", "change the URL or remove the field")
+	case from.CASecretRef != nil:
+		target.TLS.Validation = t.authority(path+".caSecretRef", from.CASecretRef.Name)
+	case target.TLS != nil:
+		t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{feature.SystemCA(target.Origins)}})
+	}
+	needs := t.emissary.Server(t.object, target, t.view)
+	t.out.Join(needs)
+	s.Cluster = needs.Clusters[0].Name
+	return s
+}
+
+func (t *translation) checkFragment(path, address string) {
+	if strings.Contains(address, "#") {
+		t.noEffect(path, "a server does not receive the fragment of a URL", `remove the fragment, or write "#" as "%23"`)
+	}
+}
+
+// authority adds the CA certificates of a Secret to the fragments, and returns their name.
+func (t *translation) authority(path, name string) string {
+	var pem []byte
+	if o := t.view.Get(snapshot.KindSecret, t.object.Namespace, name); o != nil {
+		if s, ok := o.Spec.(*snapshot.Secret); ok {
+			pem = s.Data["ca.crt"]
+		}
+	}
+	name = t.object.Namespace + "/" + name
+	id := "routepolicy/" + name + "/ca"
+	const help = "store the PEM certificates of the CA under ca.crt"
+	pem, problem := allowlist.Certificates(pem)
+	if problem != "" {
+		t.report(snapshot.Warning, codeUnresolved, path, "ca.crt of the Secret "+name+" "+problem, help)
+	}
+	s, err := emissary.Anchors(id, pem, t.object.Ref)
+	if err != nil {
+		err = fmt.Errorf("ca.crt of the Secret %s %w", name, err)
+	}
+	t.addSecret(path, s, err, help)
+	return id
+}
