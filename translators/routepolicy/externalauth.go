@@ -32,8 +32,11 @@ func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.Ex
 			t.noEffect(path+".exactUrl", "the field applies only to http", "remove the field")
 		}
 	}
+	// The client's value of a response header is removed, which would break the request in the case of these.
+	isFraming := func(name string) bool { return slices.Contains(ir.FramingHeaders(), name) }
+	out.ResponseHeaders = slices.DeleteFunc(out.ResponseHeaders, isFraming)
 	for i, name := range c.ResponseHeaders {
-		if name = strings.ToLower(name); slices.Contains(ir.FramingHeaders(), name) || strings.HasPrefix(name, "x-envoy-") {
+		if name = strings.ToLower(name); isFraming(name) || strings.HasPrefix(name, "x-envoy-") {
 			t.noEffect(index(path+".responseHeaders", i), "an auth server cannot set "+name, "remove the entry")
 		}
 	}

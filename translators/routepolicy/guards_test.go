@@ -116,3 +116,10 @@ func TestNamespacesDoNotShareAServer(t *testing.T) {
 		t.Errorf("both namespaces use the cluster %s", name("a"))
 	}
 }
+
+func TestFramingHeadersOfTheClientAreKept(t *testing.T) {
+	f := lower(t, policyObject(t, onMapping+"externalAuth: {http: {url: 'http://auth'}, responseHeaders: [Content-Type, x-user]}"))
+	if got := f.Attachments[0].Policy.Guards[0].Feature.Traits().IdentityHeaders; fmt.Sprint(got) != "[x-user]" {
+		t.Errorf("removed headers = %q, want only x-user", got)
+	}
+}
