@@ -125,3 +125,16 @@ func TestGuardCanSetRouterHeader(t *testing.T) {
 		}
 	}
 }
+
+func TestBearerTokensOfALoginAreAJWTGuard(t *testing.T) {
+	r := forward("/")
+	r.Features = []*ir.Feature{{OIDC: &ir.OIDC{IDToken: []ir.JWTProvider{{Issuer: "users"}}, Bearer: []ir.JWTProvider{{Issuer: "robots"}}}}}
+	route := onlyRoute(t, NewTracker(), program(virtualHostOf("*", r)))
+	got := slices.Clone(route.Auth.Methods)
+	for _, g := range route.Guards {
+		got = append(got, g.Type+":"+g.Providers[0].Issuer)
+	}
+	if want := []string{"jwt", "oidc", "jwt:robots", "oidc:users"}; !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
