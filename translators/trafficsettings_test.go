@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 func TestSettingsThatCannotWorkAreReported(t *testing.T) {
@@ -73,5 +75,15 @@ func TestEndpointSettingsKeepAutoHostRewrite(t *testing.T) {
 	}
 	if !slices.Contains(names, "web.app") {
 		t.Errorf("the endpoints have the names %q", names)
+	}
+}
+
+func TestSettingsOnTCPRoutesAreReported(t *testing.T) {
+	api := routeAPI{object: "{apiVersion: getambassador.io/v3alpha1, kind: TCPMapping, metadata: {name: x}, spec: {port: 9000, service: web}}"}
+	for selector, want := range map[string]bool{"{kinds: [TCPMapping]}": true, "{kinds: [TCPMapping.getambassador.io]}": true, "{matchExpressions: [{key: a, operator: DoesNotExist}]}": false} {
+		r := api.compile(t, "", "{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p}, spec: {targetSelectors: ["+selector+"], retry: {}}}")
+		if got := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-ATTACH-012" }); got != want {
+			t.Errorf("%s: got %v", selector, r.Diagnostics)
+		}
 	}
 }

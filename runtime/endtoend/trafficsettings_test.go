@@ -14,6 +14,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
 // onBothEnvoys runs a test with the arguments that select each supported Envoy version.
@@ -307,5 +308,26 @@ func TestBrokenHTTPSettingsCloseNothing(t *testing.T) {
 		if plane.result.Errors() == 0 {
 			t.Errorf("%s is not reported", field)
 		}
+	}
+}
+
+func TestBodyLimitCeiling(t *testing.T) {
+	m := threeAPIs(t).with("limits", join(policyOn("wide", "Host/a", "bodyLimit: {maxBytes: 10}"), policyOn("upload", "Mapping/admin", "bodyLimit: {maxBytes: 99}")))
+	request, _ := simulator.ParseRequest("GET", "http://a.test:8080/admin", []string{"host: a.test"})
+	for want, rule := range map[string]string{"99 bytes": "", "10 bytes": strings.Replace(ceilings, "spec.timeout_ms", "spec.max_body_bytes", 1)} {
+		trace := simulator.Simulate(newControlPlane(t, "", nil).serve(m.with("rule", rule).load(t)), request)
+		if got := trace.Text(); !strings.Contains(got, "body limit of "+want) {
+			t.Errorf("want a limit of %s:\n%s", want, got)
+		}
+	}
+}
+
+func TestAccessDiffSeesTrustedProxies(t *testing.T) {
+	with := func(ranges string) string {
+		return threeAPIs(t).with("policy", policyOn("office", allAdmins, officeOnly)).
+			with("module", inPlatformNamespace(object("Module", "ambassador", "config: {trusted_proxies: ["+ranges+"]}"))).file(t)
+	}
+	if code, out, _ := runCommand(t, "diff", "--access", "--envoy", "none", with("10.0.0.0/24"), with("10.0.0.0/8")); code != 1 || !strings.Contains(out, "client address") {
+		t.Errorf("exit code %d:\n%s", code, out)
 	}
 }

@@ -214,9 +214,16 @@ func (r *resolution) attach(p *policy, applied *ir.RoutePolicy, binding ir.Bindi
 	case limitsAccess(applied):
 		r.closesStream = true
 		r.diagnose(snapshot.Error, codeStream, path, p.ref.String()+" has a guard that needs HTTP, so the route closes its connections", codeStream.Cure)
-	case binding == ir.ByName:
+	case binding == ir.ByName || listsKind(p.spec(), r.object.Kind):
 		r.diagnose(snapshot.Warning, codeStream, path, p.ref.String()+" has no effect on connections that are forwarded whole", codeStream.Cure)
 	}
+}
+
+// listsKind reports whether a selector of the policy names the kind.
+func listsKind(spec *v1alpha1.RoutePolicySpec, kind string) bool {
+	return slices.ContainsFunc(spec.TargetSelectors, func(s v1alpha1.TargetSelector) bool {
+		return slices.ContainsFunc(s.Kinds, func(name string) bool { return name == kind || strings.HasPrefix(name, kind+".") })
+	})
 }
 
 // limitsAccess reports whether the policy has a guard other than a rate limit, or is closed.
