@@ -1,6 +1,9 @@
 package fuel
 
-import "bytes"
+import (
+	"bytes"
+	"cmp"
+)
 
 // frame is one open block. pending is the greatest weight that may have passed uncharged on any way to the block's end.
 type frame struct {
@@ -12,6 +15,10 @@ type frame struct {
 	depth int
 	// params are a loop's.
 	params []byte
+	// offset is the position of the opening instruction.
+	offset int
+	// dispatch is set for a loop that starts with one.
+	dispatch *dispatch
 }
 
 // body rewrites one function.
@@ -35,6 +42,8 @@ type body struct {
 	inHead int // open blocks at that loop; 0 outside of it
 	any    bool
 	depth  int // open blocks in the output
+	// shortcut, if not 0, is the index of the frame that replaces the target of the next br.
+	shortcut int
 }
 
 // branch counts one more place where control may part or meet.
@@ -161,7 +170,8 @@ func (b *body) label() *frame {
 	if b.err != nil {
 		return &b.frames[0]
 	}
-	f := &b.frames[len(b.frames)-1-int(l)]
+	f := &b.frames[cmp.Or(b.shortcut, len(b.frames)-1-int(l))]
+	b.shortcut = 0
 	f.pending = max(f.pending, b.pending)
 	return f
 }
@@ -223,9 +233,11 @@ func (b *body) rewrite() {
 			if b.branch(); len(b.frames) > maxDepth {
 				b.p.exceeds(b.reader, "a function has blocks more than %d deep", maxDepth)
 			}
-			f := frame{op: op, entry: b.pending}
+			f := frame{op: op, entry: b.pending, offset: b.at - 1}
 			if op == opLoop {
-				f.params = b.loop()
+				if f.params = b.loop(); len(f.params) == 0 {
+					f.dispatch = readDispatch(*b.reader)
+				}
 			} else {
 				b.out = append(b.out, op)
 				b.blockType()
@@ -325,7 +337,8 @@ func (b *body) rewrite() {
 			b.out = append(b.out, op)
 			b.zero()
 		case opI32Const:
-			b.out = appendSigned(append(b.out, op), b.signed(32))
+			value := b.signed(32)
+			b.out, b.shortcut = appendSigned(append(b.out, op), value), b.forwardTarget(uint32(value))
 		case opI64Const:
 			b.out = appendSigned(append(b.out, op), b.signed(64))
 		case opF32Const:

@@ -15,7 +15,7 @@ package fuel
 import "fmt"
 
 // PassVersion names the output of the pass: caches of compiled code carry it in their key.
-const PassVersion = "2"
+const PassVersion = "3"
 
 // Reserved names: what the pass adds to a module. A module that uses one of them is refused.
 const (
