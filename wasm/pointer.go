@@ -25,19 +25,23 @@ func parsePointer(s string) (pointer, error) {
 		return nil, fmt.Errorf("%q is not a valid JSON pointer: it does not start with a slash", escape(s, 200))
 	}
 	parts := strings.Split(s[1:], "/")
-	for i, p := range parts {
-		parts[i] = strings.ReplaceAll(strings.ReplaceAll(p, "~1", "/"), "~0", "~")
+	if strings.Contains(s, "~") {
+		for i, p := range parts {
+			parts[i] = strings.ReplaceAll(strings.ReplaceAll(p, "~1", "/"), "~0", "~")
+		}
 	}
 	return parts, nil
 }
 
 func (p pointer) String() string {
-	var b strings.Builder
+	b := make([]byte, 0, 128)
 	for _, s := range p {
-		b.WriteByte('/')
-		b.WriteString(strings.ReplaceAll(strings.ReplaceAll(s, "~", "~0"), "/", "~1"))
+		if strings.ContainsAny(s, "~/") {
+			s = strings.ReplaceAll(strings.ReplaceAll(s, "~", "~0"), "/", "~1")
+		}
+		b = append(append(b, '/'), s...)
 	}
-	return b.String()
+	return string(b)
 }
 
 // covers reports whether the mask p, in which "*" stands for any one segment, is the field o or above it.

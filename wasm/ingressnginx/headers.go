@@ -5,19 +5,25 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
+// proxyHeaders replace the client's headers of the same name.
+var proxyHeaders = []sdk.HeaderValue{
+	{Name: "x-real-ip", Value: clientAddress}, {Name: "x-forwarded-for", Value: clientAddress}, {Name: "x-forwarded-host", Value: "%REQ(:authority)%"},
+	{Name: "x-forwarded-scheme", Value: "%REQ(x-forwarded-proto)%"}, {Name: "x-scheme", Value: "%REQ(x-forwarded-proto)%"},
+}
+
 func (l *location) setRequestHeaders() {
 	h := &l.route.RequestHeaders
 	h.Delete("proxy", "x-forwarded-port")
-	setHeader(h, "x-real-ip", clientAddress)
-	setHeader(h, "x-forwarded-for", clientAddress)
-	setHeader(h, "x-forwarded-host", "%REQ(:authority)%")
-	setHeader(h, "x-forwarded-scheme", "%REQ(x-forwarded-proto)%")
-	setHeader(h, "x-scheme", "%REQ(x-forwarded-proto)%")
+	h.Add = slices.DeleteFunc(h.Add, func(v sdk.HeaderValue) bool {
+		return slices.ContainsFunc(proxyHeaders, func(own sdk.HeaderValue) bool { return own.Name == v.Name })
+	})
+	h.Add = append(h.Add, proxyHeaders...)
 	if prefix, err := headerValue(l.text("x-forwarded-prefix")); err != nil {
 		l.warn("x-forwarded-prefix", err.Error()+", so it is ignored", "write a literal prefix")
 	} else if prefix != "" {
@@ -30,7 +36,7 @@ func (l *location) setRequestHeaders() {
 func (l *location) setResponseHeaders() {
 	h := &l.route.ResponseHeaders
 	if l.server.secure && l.flag("hsts", true) {
-		value := fmt.Sprint("max-age=", l.number("hsts-max-age", 365*24*3600))
+		value := "max-age=" + strconv.Itoa(int(l.number("hsts-max-age", 365*24*3600)))
 		if l.flag("hsts-include-subdomains", true) {
 			value += "; includeSubDomains"
 		}

@@ -17,44 +17,63 @@ type ingress struct {
 	*reporter
 	item        sdk.Item
 	annotations map[string]string
-	class       string
-	tlsHosts    []string
-	paths       []ingressPath
+	// values are the annotations with annotationPrefix, by the rest of their key.
+	values   map[string]string
+	class    string
+	tlsHosts []string
+	paths    []ingressPath
 }
 
 // ingressPath is a path of a rule, or the default backend.
 type ingressPath struct {
-	field, host    string
-	Path, PathType string
-	Backend        backend
+	field, host string
+	Path        string  `json:"path"`
+	PathType    string  `json:"pathType"`
+	Backend     backend `json:"backend"`
 }
 
 type backend struct {
 	Service struct {
-		Name string
+		Name string `json:"name"`
 		Port struct {
-			Name   string
-			Number uint32
+			Name   string `json:"name"`
+			Number uint32 `json:"number"`
+		} `json:"port"`
+	} `json:"service"`
+}
+
+func newIngress(item sdk.Item, annotations map[string]string, r *reporter) *ingress {
+	in := &ingress{reporter: r, item: item, annotations: annotations, values: map[string]string{}}
+	for key, value := range annotations {
+		if name, ok := strings.CutPrefix(key, annotationPrefix); ok {
+			in.values[name] = strings.TrimSpace(value)
 		}
 	}
+	return in
 }
 
 // readIngress returns the readable part of the Ingress even if there is an error.
 func readIngress(item sdk.Item, r *reporter) (*ingress, error) {
 	var object struct {
-		Metadata struct{ Annotations map[string]string }
-		Spec     struct {
-			IngressClassName string
-			DefaultBackend   *backend
-			TLS              []struct{ Hosts []string }
-			Rules            []struct {
-				Host string
-				HTTP struct{ Paths []ingressPath }
-			}
-		}
+		Metadata struct {
+			Annotations map[string]string `json:"annotations"`
+		} `json:"metadata"`
+		Spec struct {
+			IngressClassName string   `json:"ingressClassName"`
+			DefaultBackend   *backend `json:"defaultBackend"`
+			TLS              []struct {
+				Hosts []string `json:"hosts"`
+			} `json:"tls"`
+			Rules []struct {
+				Host string `json:"host"`
+				HTTP struct {
+					Paths []ingressPath `json:"paths"`
+				} `json:"http"`
+			} `json:"rules"`
+		} `json:"spec"`
 	}
-	err := item.Decode(&object)
-	in := &ingress{reporter: r, item: item, annotations: object.Metadata.Annotations}
+	err := sdk.Scan(item, &object)
+	in := newIngress(item, object.Metadata.Annotations, r)
 	in.class = cmp.Or(object.Spec.IngressClassName, in.annotations["kubernetes.io/ingress.class"])
 	for _, entry := range object.Spec.TLS {
 		in.tlsHosts = append(in.tlsHosts, entry.Hosts...)
@@ -64,7 +83,7 @@ func readIngress(item sdk.Item, r *reporter) (*ingress, error) {
 			rule.HTTP.Paths = make([]ingressPath, 1)
 		}
 		for j, p := range rule.HTTP.Paths {
-			p.field = fmt.Sprintf("spec.rules[%d].http.paths[%d]", i, j)
+			p.field = "spec.rules[" + strconv.Itoa(i) + "].http.paths[" + strconv.Itoa(j) + "]"
 			p.host, p.Path = cmp.Or(strings.ToLower(rule.Host), "*"), cmp.Or(p.Path, "/")
 			in.paths = append(in.paths, p)
 		}
@@ -84,12 +103,7 @@ func (in *ingress) pathAt(field string) ingressPath {
 
 // selected reports whether the Ingress was written for ingress-nginx.
 func (in *ingress) selected() bool {
-	for key := range in.annotations {
-		if strings.HasPrefix(key, annotationPrefix) {
-			return true
-		}
-	}
-	return len(settings.Classes) == 0 || slices.Contains(settings.Classes, in.class)
+	return len(in.values) > 0 || len(settings.Classes) == 0 || slices.Contains(settings.Classes, in.class)
 }
 
 // mayClose reports whether the Ingress has an error, or an annotation for which Chancery may close it.
@@ -107,15 +121,22 @@ func (in *ingress) mayClose() bool {
 // text returns an annotation, or its default from the settings. Reading an annotation marks it as applied. Chancery reports the
 // others, and closes the Ingress if one of them is a guard.
 func (in *ingress) text(name string) string {
-	value, present := in.annotations[annotationPrefix+name]
+	value, present := in.values[name]
 	if present && in.first(in.item.Name+"/"+name) {
 		in.target.MarkApplied(in.item, annotationPrefix+name)
 	}
-	return cmp.Or(strings.TrimSpace(value), strings.TrimSpace(settings.Config[name]))
+	if value == "" && len(settings.Config) > 0 {
+		return strings.TrimSpace(settings.Config[name])
+	}
+	return value
 }
 
 func (in *ingress) flag(name string, fallback bool) bool {
-	on, err := strconv.ParseBool(cmp.Or(in.text(name), strconv.FormatBool(fallback)))
+	text := in.text(name)
+	if text == "" {
+		return fallback
+	}
+	on, err := strconv.ParseBool(text)
 	if err != nil {
 		in.warn(name, fmt.Sprintf("is not a valid boolean, so %t is used", fallback), `write "true" or "false"`)
 		return fallback
@@ -128,11 +149,12 @@ func (in *ingress) enabled(name string) bool { return in.text(name) != "" && in.
 
 func (in *ingress) number(name string, fallback uint32) uint32 {
 	text := in.text(name)
+	if text == "" {
+		return fallback
+	}
 	n, err := strconv.ParseUint(text, 10, 31)
 	if err != nil {
-		if text != "" {
-			in.warn(name, fmt.Sprintf("is not a valid number, so %d is used", fallback), "write a whole number without a unit")
-		}
+		in.warn(name, fmt.Sprintf("is not a valid number, so %d is used", fallback), "write a whole number without a unit")
 		return fallback
 	}
 	return uint32(n)

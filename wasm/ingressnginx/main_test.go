@@ -11,7 +11,7 @@ import (
 // runtime/endtoend tests each annotation on Envoy.
 
 func annotated(name, value string) *ingress {
-	return &ingress{reporter: &reporter{target: &sdk.Target{}, out: &sdk.Output{}, seen: map[string]bool{}}, annotations: map[string]string{annotationPrefix + name: value}}
+	return newIngress(sdk.Item{}, map[string]string{annotationPrefix + name: value}, &reporter{target: &sdk.Target{}, out: &sdk.Output{}, seen: map[string]bool{}})
 }
 
 func TestServiceUpstream(t *testing.T) {

@@ -39,6 +39,9 @@ func expand(text string, variables map[string]string) (string, error) {
 
 // expandFunc replaces $name, ${name} and $1 to $9.
 func expandFunc(text string, lookup func(string) (string, bool)) (string, error) {
+	if !strings.Contains(text, "$") {
+		return text, nil
+	}
 	parts := strings.Split(text, "$")
 	for i, part := range parts[1:] {
 		rest := strings.TrimLeftFunc(part, isNameCharacter)

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"reflect"
 	"strconv"
-	"strings"
-	"sync"
 	"unsafe"
 
 	"github.com/chancery-gateway/chancery/wasm/internal/rawjson"
@@ -15,166 +13,142 @@ import (
 // Unknown holds the JSON members of an IR node that its Go type lacks, so that a module keeps the fields of a later Chancery.
 type Unknown string
 
-// layout describes a struct of this package or of package abi.
-type layout struct {
-	fields []field
-	// unknown is the index of the Unknown field, or -1.
-	unknown int
+// decode reads valid JSON into a struct with JSON tags, keeping unknown members if it has an Unknown field.
+func decode[T any](text []byte, into *T) error {
+	return shapeFor[T]().decode(&rawjson.Reader{Text: string(text)}, unsafe.Pointer(into))
 }
 
-type field struct {
-	name         string // in JSON; "" for a field that is not encoded
-	offset, size uintptr
-	// nested describes the struct that the field is, points to or lists.
-	nested *layout
-}
-
-// untouched reports whether the field of the struct at base has only zero bytes. Most fields do, and this check is several
-// times cheaper in WebAssembly than reflect.Value.IsZero.
-func (f *field) untouched(base unsafe.Pointer) bool {
-	for _, b := range unsafe.Slice((*byte)(unsafe.Add(base, f.offset)), f.size) {
-		if b != 0 {
-			return false
-		}
-	}
-	return true
-}
-
-var layouts sync.Map // by reflect.Type
-
-// layoutOf returns the layout of the struct that t is, points to or lists. It returns nil for other types.
-func layoutOf(t reflect.Type) *layout {
-	if k := t.Kind(); k == reflect.Pointer || k == reflect.Slice {
-		return layoutOf(t.Elem())
-	} else if k != reflect.Struct {
-		return nil
-	}
-	if l, ok := layouts.Load(t); ok {
-		return l.(*layout)
-	}
-	l := &layout{unknown: -1}
-	for i := range t.NumField() {
-		f := t.Field(i)
-		if f.Type == reflect.TypeFor[Unknown]() {
-			l.unknown = i
-		}
-		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
-		l.fields = append(l.fields, field{strings.TrimPrefix(name, "-"), f.Offset, f.Type.Size(), layoutOf(f.Type)})
-	}
-	layouts.Store(t, l)
-	return l
-}
-
-var rawMessage = reflect.TypeFor[json.RawMessage]()
-
-// decode reads valid JSON into a pointer to one of this package's types, keeping unknown members.
-func decode(text []byte, into any) error {
-	return decodeValue(&rawjson.Reader{Text: string(text)}, reflect.ValueOf(into).Elem(), layoutOf(reflect.TypeOf(into)))
-}
-
-func decodeValue(r *rawjson.Reader, v reflect.Value, l *layout) (err error) {
-	switch kind, first := v.Kind(), r.Peek(); {
-	case kind == reflect.String && first == '"':
-		v.SetString(rawjson.Unquote(r.Value()))
-	case kind == reflect.Struct && r.Enter('{'):
-		return decodeMembers(r, v, l)
-	case kind == reflect.Slice && v.Type() == rawMessage:
-		v.SetBytes([]byte(r.Value()))
+func (s *shape) decode(r *rawjson.Reader, p unsafe.Pointer) error {
+	switch first := r.Peek(); {
+	case s.kind == stringShape && first == '"':
+		*(*string)(p) = r.String()
+	case s.kind == structShape && r.Enter('{'):
+		return s.decodeMembers(r, p)
+	case s.kind == rawShape:
+		*(*[]byte)(p) = []byte(r.Value())
 	case first == 'n':
 		r.Value()
-		v.SetZero()
-	case kind == reflect.Pointer:
-		v.Set(reflect.New(v.Type().Elem()))
-		return decodeValue(r, v.Elem(), l)
-	case kind == reflect.Slice && r.Enter('['):
-		v.SetZero()
-		for i := 0; err == nil && r.More(); i++ {
-			v.Grow(1)
-			v.SetLen(i + 1)
-			err = decodeValue(r, v.Index(i), l)
-		}
-	case kind == reflect.Bool && (first == 't' || first == 'f'):
-		v.SetBool(r.Value() == "true")
-	case kind == reflect.Struct:
+		s.value(p).SetZero()
+	case s.kind == pointerShape:
+		*(*unsafe.Pointer)(p) = s.elem.allocate()
+		return s.elem.decode(r, *(*unsafe.Pointer)(p))
+	case s.kind == sliceShape && r.Enter('['):
+		return s.decodeElements(r, p)
+	case s.kind == stringMapShape && r.Enter('{'):
+		return decodeStrings(r, (*map[string]string)(p))
+	case s.kind == boolShape && (first == 't' || first == 'f'):
+		*(*bool)(p) = r.Value() == "true"
+	case s.kind == structShape:
 		return fmt.Errorf("expected an object, found %.40s", r.Value())
 	default:
-		return json.Unmarshal([]byte(r.Value()), v.Addr().Interface())
+		return s.decodeOther(r.Value(), p)
 	}
-	return err
+	return nil
 }
 
-func decodeMembers(r *rawjson.Reader, v reflect.Value, l *layout) error {
-	unknown := ""
+func (s *shape) decodeOther(text string, p unsafe.Pointer) error {
+	if s.kind == intShape || s.kind == uintShape {
+		if n, err := strconv.ParseUint(text, 10, 31); err == nil { // fits every integer type
+			s.setInteger(p, int64(n))
+			return nil
+		}
+	}
+	return json.Unmarshal([]byte(text), reflect.NewAt(s.typ, p).Interface())
+}
+
+func (s *shape) decodeElements(r *rawjson.Reader, p unsafe.Pointer) error {
+	list := (*sliceHeader)(p)
+	*list = sliceHeader{}
+	for r.More() {
+		if list.len == list.cap {
+			s.value(p).Grow(1 + 3*list.len)
+		}
+		list.len++
+		if err := s.elem.decode(r, s.element(list, list.len-1)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func decodeStrings(r *rawjson.Reader, into *map[string]string) error {
+	*into = map[string]string{}
+	for r.More() {
+		key := r.String()
+		if r.Peek() != '"' {
+			return fmt.Errorf("%s: expected a string, found %.40s", key, r.Value())
+		}
+		(*into)[key] = r.String()
+	}
+	return nil
+}
+
+func (s *shape) decodeMembers(r *rawjson.Reader, p unsafe.Pointer) error {
+	var unknown []byte
 members:
 	for r.More() {
-		key := r.Value()
-		name := rawjson.Unquote(key)
-		for i := range l.fields {
-			if f := &l.fields[i]; f.name == name && name != "" {
-				if err := decodeValue(r, v.Field(i), f.nested); err != nil {
+		name := r.String()
+		for i := range s.fields {
+			if f := &s.fields[i]; f.name == name && name != "" {
+				if err := f.decode(r, unsafe.Add(p, f.offset)); err != nil {
 					return fmt.Errorf("%s: %w", name, err)
 				}
 				continue members
 			}
 		}
-		unknown += "," + key + ":" + r.Value()
+		if value := r.Value(); s.unknown != nil {
+			unknown = append(append(rawjson.AppendString(append(unknown, ','), name), ':'), value...)
+		}
 	}
-	if l.unknown >= 0 && unknown != "" {
-		v.Field(l.unknown).SetString(unknown[1:])
+	if unknown != nil {
+		*(*string)(unsafe.Add(p, s.unknown.offset)) = string(unknown[1:])
 	}
 	return nil
 }
 
-// appendValue encodes an addressable value of one of this package's types. It omits zero fields.
-func appendValue(b []byte, v reflect.Value, l *layout) []byte {
-	switch v.Kind() {
-	case reflect.String:
-		return rawjson.AppendString(b, v.String())
-	case reflect.Bool:
-		return strconv.AppendBool(b, v.Bool())
-	case reflect.Pointer:
-		if v.IsNil() {
-			return append(b, "null"...)
+// encode appends a value as JSON. It omits zero fields.
+func (s *shape) encode(b []byte, p unsafe.Pointer) []byte {
+	switch s.kind {
+	case stringShape:
+		return rawjson.AppendString(b, *(*string)(p))
+	case boolShape:
+		return strconv.AppendBool(b, *(*bool)(p))
+	case intShape, uintShape:
+		return strconv.AppendInt(b, s.integer(p), 10)
+	case rawShape:
+		return append(b, *(*[]byte)(p)...)
+	case pointerShape:
+		if target := *(*unsafe.Pointer)(p); target != nil {
+			return s.elem.encode(b, target)
 		}
-		return appendValue(b, v.Elem(), l)
-	case reflect.Slice:
-		if v.Type() == rawMessage {
-			return append(b, v.Bytes()...)
-		}
+		return append(b, "null"...)
+	case sliceShape:
+		list := (*sliceHeader)(p)
 		b = append(b, '[')
-		for i := range v.Len() {
-			b = appendValue(rawjson.Separate(b), v.Index(i), l)
+		for i := range list.len {
+			b = s.elem.encode(rawjson.Separate(b), s.element(list, i))
 		}
 		return append(b, ']')
-	case reflect.Struct:
-		base := unsafe.Pointer(v.UnsafeAddr())
+	case structShape:
 		b = append(b, '{')
-		for i := range l.fields {
-			switch f := &l.fields[i]; {
-			case f.untouched(base):
-			case i == l.unknown && v.Field(i).Len() > 0:
-				b = append(rawjson.Separate(b), v.Field(i).String()...)
-			case f.name != "":
-				b = appendValue(append(rawjson.AppendString(rawjson.Separate(b), f.name), ':'), v.Field(i), f.nested)
+		for i := range s.fields {
+			f := &s.fields[i]
+			switch at := unsafe.Add(p, f.offset); {
+			case f.isZero(at):
+			case f.kind != unknownShape:
+				b = f.encode(append(rawjson.Separate(b), f.key...), at)
+			case *(*string)(at) != "":
+				b = append(rawjson.Separate(b), *(*string)(at)...)
 			}
 		}
 		return append(b, '}')
 	}
-	text, _ := json.Marshal(v.Interface()) // an integer
+	text, _ := json.Marshal(s.value(p).Interface()) // the SDK's types hold only encodable values
 	return append(b, text...)
 }
 
 func marshal[T any](v *T) []byte {
-	return appendValue(make([]byte, 0, 128), reflect.ValueOf(v), layoutOf(reflect.TypeOf(v)))
-}
-
-// clone returns a deep copy.
-func clone[T any](v *T) *T {
-	out := new(T)
-	if err := decode(marshal(v), out); err != nil {
-		panic(err) // only a json.RawMessage that is not JSON gets here
-	}
-	return out
+	return shapeFor[T]().encode(make([]byte, 0, 128), unsafe.Pointer(v))
 }
 
 // MarshalJSON includes the unknown members.

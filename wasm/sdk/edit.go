@@ -3,7 +3,6 @@ package sdk
 import (
 	"bytes"
 	"encoding/json"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -15,94 +14,119 @@ import (
 
 // Edit decodes an item, calls change, and patches the fields that it changed.
 func Edit[T VirtualHost | Cluster | Target](out *Output, item Item, reason string, change func(*T) error) error {
-	var before, after T
-	for _, into := range []*T{&before, &after} {
-		if err := decode(item.Value, into); err != nil {
-			return item.wrap(err)
-		}
+	var before T
+	if err := decode(item.Value, &before); err != nil {
+		return item.wrap(err)
 	}
-	if err := change(&after); err != nil {
+	after := clone(&before)
+	if err := change(after); err != nil {
 		return err
 	}
-	var steps patch
-	steps.compare(make([]byte, 0, 128), reflect.ValueOf(&before).Elem(), reflect.ValueOf(&after).Elem(), layoutOf(reflect.TypeFor[T]()))
-	if len(steps) > 0 {
+	var p patch
+	p.compare(make([]byte, 0, 128), shapeFor[T](), unsafe.Pointer(&before), unsafe.Pointer(after))
+	if len(p.steps) > 0 {
 		out.response.Operations = append(out.response.Operations,
-			abi.Operation{Op: abi.Patch, Kind: item.Kind, Namespace: item.Namespace, Name: item.Name, Patch: steps, Reason: reason})
+			abi.Operation{Op: abi.Patch, Kind: item.Kind, Namespace: item.Namespace, Name: item.Name, Patch: p.steps, Reason: reason})
 	}
 	return nil
 }
 
-type patch []abi.Step
+type patch struct {
+	steps []abi.Step
+	// free is unused buffer space for the values of steps.
+	free []byte
+}
 
-func (p *patch) write(op abi.Op, path []byte, v reflect.Value, l *layout) {
-	*p = append(*p, abi.Step{Op: op, Path: string(path), Value: appendValue(make([]byte, 0, 64), v, l)})
+func (p *patch) write(op abi.Op, path []byte, s *shape, value unsafe.Pointer) {
+	if cap(p.free) < 512 {
+		p.free = make([]byte, 0, 2048)
+	}
+	text := s.encode(p.free, value)
+	p.steps, p.free = append(p.steps, abi.Step{Op: op, Path: string(path), Value: slices.Clip(text)}), text[len(text):]
 }
 
 // compare adds the steps that turn a, which is present in the document, into b.
-func (p *patch) compare(path []byte, a, b reflect.Value, l *layout) {
-	done := false
-	switch kind := a.Kind(); {
-	case kind == reflect.Pointer && !a.IsNil() && !b.IsNil():
-		p.compare(path, a.Elem(), b.Elem(), l)
-		return
-	case kind == reflect.Struct:
-		done = p.compareFields(path, a, b, l)
-	case kind != reflect.Slice:
-		done = a.Equal(b)
-	case a.Type() == rawMessage:
-		done = bytes.Equal(a.Bytes(), b.Bytes())
-	case a.Len() <= b.Len():
-		done = p.compareElements(path, a, b, l)
+func (p *patch) compare(path []byte, s *shape, a, b unsafe.Pointer) {
+	var done bool
+	switch s.kind {
+	case stringShape:
+		done = *(*string)(a) == *(*string)(b)
+	case intShape, uintShape:
+		done = s.integer(a) == s.integer(b)
+	case boolShape:
+		done = *(*bool)(a) == *(*bool)(b)
+	case rawShape:
+		done = bytes.Equal(*(*[]byte)(a), *(*[]byte)(b))
+	case pointerShape:
+		x, y := *(*unsafe.Pointer)(a), *(*unsafe.Pointer)(b)
+		if x != nil && y != nil {
+			p.compare(path, s.elem, x, y)
+			return
+		}
+		done = x == y
+	case structShape:
+		done = p.compareFields(path, s, a, b)
+	case sliceShape:
+		done = p.compareElements(path, s, (*sliceHeader)(a), (*sliceHeader)(b))
 	}
 	if !done {
-		p.write(abi.Replace, path, b, l)
+		p.write(abi.Replace, path, s, b)
 	}
 }
 
 // compareFields returns false if b is a different node, which must replace a as a whole.
-func (p *patch) compareFields(path []byte, a, b reflect.Value, l *layout) bool {
-	start, baseA, baseB := len(*p), unsafe.Pointer(a.UnsafeAddr()), unsafe.Pointer(b.UnsafeAddr())
-	for i := range l.fields {
-		f := &l.fields[i]
-		absent, removed := f.untouched(baseA), f.untouched(baseB)
+func (p *patch) compareFields(path []byte, s *shape, a, b unsafe.Pointer) bool {
+	start := len(p.steps)
+	for i := range s.fields {
+		f := &s.fields[i]
+		x, y := unsafe.Add(a, f.offset), unsafe.Add(b, f.offset)
+		absent, removed := f.isZero(x), f.isZero(y)
 		if absent && removed {
 			continue
 		}
-		x, y, name := a.Field(i), b.Field(i), f.name
-		if i == l.unknown && x.String() != y.String() || name == "origins" && !slices.Equal(x.Interface().([]Origin), y.Interface().([]Origin)) {
-			*p = (*p)[:start]
+		if identifies, same := f.compareIdentity(x, y); !same {
+			p.steps = p.steps[:start]
 			return false
-		}
-		if name == "" || name == "origins" {
+		} else if identifies {
 			continue
 		}
-		switch at := append(append(path, '/'), name...); {
+		switch at := append(append(path, '/'), f.name...); {
 		case absent:
-			p.write(abi.Add, at, y, f.nested)
+			p.write(abi.Add, at, f.shape, y)
 		case removed:
-			*p = append(*p, abi.Step{Op: abi.Remove, Path: string(at)})
+			p.steps = append(p.steps, abi.Step{Op: abi.Remove, Path: string(at)})
 		default:
-			p.compare(at, x, y, f.nested)
+			p.compare(at, f.shape, x, y)
 		}
 	}
 	return true
 }
 
-// compareElements returns false if the list grew other than at its end.
-func (p *patch) compareElements(path []byte, a, b reflect.Value, l *layout) bool {
-	start := len(*p)
-	for i := range a.Len() {
-		p.compare(strconv.AppendInt(append(path, '/'), int64(i), 10), a.Index(i), b.Index(i), l)
+// compareIdentity compares the fields that a module cannot write, and that therefore identify a node.
+func (f *field) compareIdentity(a, b unsafe.Pointer) (identifies, same bool) {
+	switch {
+	case f.kind == unknownShape:
+		return true, *(*string)(a) == *(*string)(b)
+	case f.name == "origins":
+		return true, slices.Equal(*(*[]Origin)(a), *(*[]Origin)(b))
 	}
-	if a.Len() < b.Len() && len(*p) > start {
-		*p = (*p)[:start]
-		return false
+	return false, true
+}
+
+// compareElements returns false if the list shrank, or grew other than at its end.
+func (p *patch) compareElements(path []byte, s *shape, a, b *sliceHeader) bool {
+	start := len(p.steps)
+	for i := 0; i < a.len && a.len <= b.len; i++ {
+		p.compare(strconv.AppendInt(append(path, '/'), int64(i), 10), s.elem, s.element(a, i), s.element(b, i))
+		if a.len < b.len && len(p.steps) > start {
+			p.steps = p.steps[:start]
+			return false
+		}
 	}
-	for i := a.Len(); i < b.Len(); i++ {
-		p.write(abi.Add, append(path, "/-"...), b.Index(i), l)
+	for i := a.len; i < b.len; i++ {
+		p.write(abi.Add, append(path, "/-"...), s.elem, s.element(b, i))
 	}
-	return true
+	return a.len <= b.len
 }
 
 // Set writes a header with a literal value, in addition to the route's other header changes.
@@ -155,12 +179,22 @@ func (i Item) Text(path ...string) (string, bool) {
 			if !r.More() {
 				return "", false
 			}
-			if rawjson.Unquote(r.Value()) == name {
+			if r.String() == name {
 				break
 			}
 			r.Value()
 		}
 	}
 	found := r.Peek() == '"'
-	return rawjson.Unquote(r.Value()), found
+	return r.String(), found
+}
+
+// Scan is a faster Decode for a struct whose fields all have JSON tags. It matches names case-sensitively, ignores tag options,
+// and does not call UnmarshalJSON. If a value has the wrong type, the result and the error are those of Decode.
+func Scan[T any](item Item, into *T) error {
+	if decode(item.Value, into) == nil {
+		return nil
+	}
+	*into = *new(T)
+	return item.Decode(into)
 }

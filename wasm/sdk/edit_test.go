@@ -2,6 +2,7 @@ package sdk_test
 
 import (
 	"encoding/json"
+	"fmt"
 	"reflect"
 	"regexp"
 	"testing"
@@ -68,5 +69,31 @@ func TestDecodeErrorOmitsGoTypes(t *testing.T) {
 	}
 	if err, want := item.Decode(&page), "Page p: path has the wrong type: found number"; err == nil || err.Error() != want {
 		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestScanAgreesWithDecode(t *testing.T) {
+	type node struct {
+		Name   string            `json:"name"`
+		Port   uint32            `json:"port,omitempty"`
+		Offset int64             `json:"offset"`
+		Share  float64           `json:"share"`
+		Labels map[string]string `json:"labels"`
+		Data   []byte            `json:"data"`
+		On     *bool             `json:"on"`
+		Next   []*node           `json:"next"`
+	}
+	for _, text := range []string{
+		`{"name":"a\n\u00e9","port":4294967295,"offset":-9000000000,"share":0.5,"labels":{"a":"b\""},"data":"AQI=","on":false,"other":[{"name":1}]}`,
+		`{"next":[{"port":1},null,{"next":[{"name":"deep"}]},{},{},{"port":6}],"labels":null,"name":null}`,
+		`{"port":-1,"name":"after an error"}`, `{"port":4294967296}`, `{"labels":{"a":1,"b":"c"}}`, `{"next":{}}`, `[]`,
+	} {
+		var item sdk.Item
+		item.Value = []byte(text)
+		var got, want node
+		gotErr, wantErr := sdk.Scan(item, &got), item.Decode(&want)
+		if !reflect.DeepEqual(got, want) || fmt.Sprint(gotErr) != fmt.Sprint(wantErr) {
+			t.Errorf("%s: got %+v and %v, want %+v and %v", text, got, gotErr, want, wantErr)
+		}
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"runtime"
 	"strings"
+	"unsafe"
 
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
@@ -16,7 +17,14 @@ func reply(r *abi.Response) []byte {
 	if len(r.Operations) == 0 && len(r.Diagnostics) == 0 && r.Error == nil {
 		return nil
 	}
-	return marshal(r)
+	size := 256
+	for _, o := range r.Operations {
+		size += 128 + len(o.Value)
+		for i := range o.Patch {
+			size += 40 + len(o.Patch[i].Path) + len(o.Patch[i].Value)
+		}
+	}
+	return shapeFor[abi.Response]().encode(make([]byte, 0, size), unsafe.Pointer(r))
 }
 
 func failure(err error) []byte {

@@ -5,8 +5,11 @@
 package rawjson
 
 import (
+	"encoding/binary"
 	"encoding/json"
+	"math/bits"
 	"strings"
+	"unsafe"
 )
 
 // Reader is a position in a JSON text. On invalid JSON its methods terminate, with unspecified results.
@@ -53,7 +56,7 @@ func (r *Reader) Value() string {
 		for depth := 0; i < len(text) && (depth > 0 || i == start); i++ {
 			switch text[i] {
 			case '"':
-				for i++; i < len(text) && text[i] != '"'; i++ {
+				for i += 1 + plainPrefix(text[i+1:]); i < len(text) && text[i] != '"'; i++ {
 					if text[i] == '\\' {
 						i++
 					}
@@ -73,6 +76,35 @@ func (r *Reader) Value() string {
 	return text[start:r.at]
 }
 
+// String returns the content of the next string or member name, or "" for another value.
+func (r *Reader) String() string {
+	if r.Peek() == '"' {
+		rest := r.Text[r.at+1:]
+		if n := plainPrefix(rest); n < len(rest) && rest[n] == '"' {
+			r.at += n + 2
+			return rest[:n]
+		}
+	}
+	return Unquote(r.Value())
+}
+
+// plainPrefix returns the number of leading bytes that are printable ASCII and need no escaping. It tests eight bytes at a time,
+// because each iteration of a loop is expensive in WebAssembly.
+func plainPrefix(s string) (n int) {
+	const ones, highs = 0x0101010101010101, 0x8080808080808080
+	for ; len(s)-n >= 8; n += 8 {
+		w := binary.LittleEndian.Uint64(unsafe.Slice(unsafe.StringData(s[n:]), 8))
+		// The lowest byte with its high bit set is the first that is above '~', below ' ', a quote or a backslash.
+		if special := (w | (w + ones) | (w - ones*' ') | ((w ^ ones*'"') - ones) | ((w ^ ones*'\\') - ones)) & highs; special != 0 {
+			return n + bits.TrailingZeros64(special)/8
+		}
+	}
+	for n < len(s) && s[n] >= ' ' && s[n] <= '~' && s[n] != '"' && s[n] != '\\' {
+		n++
+	}
+	return n
+}
+
 // Unquote returns the content of a JSON string, or "" for another value.
 func Unquote(value string) string {
 	if len(value) >= 2 && value[0] == '"' && strings.IndexByte(value, '\\') < 0 {
@@ -87,14 +119,12 @@ func Unquote(value string) string {
 
 // AppendString appends s as a JSON string.
 func AppendString(b []byte, s string) []byte {
-	for i := range len(s) {
-		if c := s[i]; c < ' ' || c > '~' || c == '"' || c == '\\' {
-			var text strings.Builder
-			e := json.NewEncoder(&text)
-			e.SetEscapeHTML(false)
-			_ = e.Encode(s) // a string always encodes
-			return append(b, strings.TrimSuffix(text.String(), "\n")...)
-		}
+	if plainPrefix(s) < len(s) {
+		var text strings.Builder
+		e := json.NewEncoder(&text)
+		e.SetEscapeHTML(false)
+		_ = e.Encode(s) // a string always encodes
+		return append(b, strings.TrimSuffix(text.String(), "\n")...)
 	}
 	return append(append(append(b, '"'), s...), '"')
 }
