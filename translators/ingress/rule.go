@@ -206,14 +206,15 @@ func (l *lowering) match(p *networking.HTTPIngressPath, d *emissary.Derived) *ap
 		l.fail(codePath, d.At+".pathType", fmt.Sprintf("%q is not a valid pathType", kind), "write Exact, Prefix or ImplementationSpecific")
 		return nil
 	}
-	if l.claims.Path != nil && l.claims.Path(d.At) && strings.HasPrefix(spec.Prefix, "/") {
+	why, pattern := badPath(spec.Prefix, kind), strings.ContainsAny(spec.Prefix, regexCharacters)
+	if (why != "" || pattern) && strings.HasPrefix(spec.Prefix, "/") && l.claims.Path != nil && l.claims.Path(d.At) {
 		return spec
 	}
-	if why := badPath(spec.Prefix, kind); why != "" {
+	if why != "" {
 		l.fail(codePath, d.At+".path", fmt.Sprintf("%q %s", spec.Prefix, why), "write an absolute path without query")
 		return nil
 	}
-	if strings.ContainsAny(spec.Prefix, regexCharacters) {
+	if pattern {
 		l.warn(codePath, d.At+".path", fmt.Sprintf("%q looks like a regular expression, but is matched literally", spec.Prefix), "write a plain prefix, or a Mapping with prefix_regex")
 	}
 	return spec

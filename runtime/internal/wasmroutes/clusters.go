@@ -22,10 +22,14 @@ type cluster struct {
 }
 
 type backend struct {
-	Service, Namespace, Host, PortName string
-	Port                               uint32
-	Endpoints                          bool
-	CASecret, CertificateSecret        string
+	Service           string `json:"service,omitempty"`
+	Namespace         string `json:"namespace,omitempty"`
+	Host              string `json:"host,omitempty"`
+	Port              uint32 `json:"port,omitempty"`
+	PortName          string `json:"portName,omitempty"`
+	Endpoints         bool   `json:"endpoints,omitempty"`
+	CASecret          string `json:"caSecret,omitempty"`
+	CertificateSecret string `json:"certificateSecret,omitempty"`
 }
 
 // resolvedCluster is a cluster of a module's output under its final name.

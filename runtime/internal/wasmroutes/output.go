@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 
+	jsonv2 "github.com/go-json-experiment/json"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 	"github.com/chancery-gateway/chancery/translators/emissary"
@@ -19,10 +21,8 @@ import (
 
 // apply replaces the routes that a module was given with its result. It changes nothing if that is invalid.
 func (t *translation) apply(in *input, text []byte) error {
-	var out document
-	decoder := json.NewDecoder(bytes.NewReader(text))
-	decoder.DisallowUnknownFields()
-	if err := decoder.Decode(&out); err != nil {
+	out, err := decodeDocument(text)
+	if err != nil {
 		return jsonerror.Explain(err)
 	}
 	clusters, err := t.readClusters(in, out.Clusters)
@@ -77,6 +77,16 @@ func (t *translation) apply(in *input, text []byte) error {
 		}
 	}
 	return nil
+}
+
+// decodeDocument reads a module's result. encoding/json is slower, but defines what is accepted and how errors are worded.
+func decodeDocument(text []byte) (*document, error) {
+	if out := new(document); jsonv2.Unmarshal(text, out, jsonv2.RejectUnknownMembers(true)) == nil {
+		return out, nil
+	}
+	out, decoder := new(document), json.NewDecoder(bytes.NewReader(text))
+	decoder.DisallowUnknownFields()
+	return out, decoder.Decode(out)
 }
 
 // checkRoute rejects what later stages could not close, because the match itself is unusable, and references to foreign clusters.

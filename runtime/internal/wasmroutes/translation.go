@@ -17,14 +17,15 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/fault"
 )
 
-// translation is the work on one route object. The front end runs twice: first as if the modules handled all that they claim,
-// which yields their input, and then with what they did handle, which yields its diagnostics, the status and the paths to close.
+// translation is the work on one route object. The front end first runs as if the modules handled all that they claim, which
+// yields their input. If they handle less, it runs again, which yields its diagnostics, the status and the paths to close.
 type translation struct {
 	*record
 	stage   *Stage
 	view    *snapshot.View
 	outline *ingress.Outline // nil for other kinds
 
+	assumed     assumptions
 	fragments   *ir.Fragments
 	diagnostics []snapshot.Diagnostic
 	// failed are the bindings whose routes fail closed.
@@ -51,13 +52,11 @@ func (s *Stage) translate(o *snapshot.Object, v *snapshot.View, outline *ingress
 			}
 		}
 	}
-	t.fragments = t.frontEnd(ingress.Claims{
-		Annotation: func(_ *snapshot.Object, key string) bool { return hasPrefix(key, prefixes) },
-		Path:       func(string) bool { return true },
-	})
+	t.fragments = t.frontEnd(t.assumeClaims(prefixes))
 	if t.fragments == nil || len(t.fragments.Routes) == 0 && outline == nil {
 		return t
 	}
+	t.assumed.routes, t.assumed.diagnostics = slices.Clone(t.fragments.Routes), slices.Clip(t.fragments.Diagnostics)
 	for i, x := range selections {
 		err := t.run(x)
 		if err == nil {
@@ -76,6 +75,46 @@ func (s *Stage) translate(o *snapshot.Object, v *snapshot.View, outline *ingress
 	}
 	t.finish()
 	return t
+}
+
+// assumptions are the claims that the first run of the front end relied on, and its result.
+type assumptions struct {
+	// annotations are "key=value", and paths are the fields of paths that are not usable as written.
+	annotations, paths []string
+	routes             []*ir.RouteFragment
+	diagnostics        []snapshot.Diagnostic
+}
+
+// assumeClaims returns claims for every path and every annotation with one of the prefixes, and records their use.
+func (t *translation) assumeClaims(prefixes []string) ingress.Claims {
+	return ingress.Claims{
+		Annotation: func(o *snapshot.Object, key string) bool {
+			claimed := hasPrefix(key, prefixes)
+			if claimed {
+				t.assumed.annotations = append(t.assumed.annotations, key+"="+o.Annotations[key])
+			}
+			return claimed
+		},
+		Path: func(field string) bool {
+			t.assumed.paths = append(t.assumed.paths, field)
+			return true
+		},
+	}
+}
+
+// checkClaims returns the front end's result for what the modules did handle.
+func (t *translation) checkClaims() ([]*ir.RouteFragment, []snapshot.Diagnostic) {
+	unapplied := func(annotation string) bool { return !slices.Contains(t.applied, annotation) }
+	unmatched := func(field string) bool { return !t.rematched[field] }
+	if len(t.failed) == 0 && !slices.ContainsFunc(t.assumed.annotations, unapplied) && !slices.ContainsFunc(t.assumed.paths, unmatched) {
+		return t.assumed.routes, t.assumed.diagnostics
+	}
+	checked := t.frontEnd(ingress.Claims{
+		Annotation: func(o *snapshot.Object, key string) bool { return !unapplied(key + "=" + o.Annotations[key]) },
+		Path:       func(field string) bool { return t.rematched[field] },
+		Failed:     len(t.failed) > 0,
+	})
+	return checked.Routes, checked.Diagnostics
 }
 
 func (t *translation) frontEnd(claims ingress.Claims) *ir.Fragments {
@@ -203,17 +242,11 @@ func (t *translation) finish() {
 
 // finishIngress drops or closes the paths that the front end rejects, given what the modules handled.
 func (t *translation) finishIngress() {
-	checked := t.frontEnd(ingress.Claims{
-		Annotation: func(o *snapshot.Object, key string) bool {
-			return slices.Contains(t.applied, key+"="+o.Annotations[key])
-		},
-		Path:   func(field string) bool { return t.rematched[field] },
-		Failed: len(t.failed) > 0,
-	})
-	t.closePassthrough(checked.Routes)
+	checked, diagnostics := t.checkClaims()
+	t.closePassthrough(checked)
 	var routes []*ir.RouteFragment
 	open := map[string]bool{}
-	for _, r := range checked.Routes {
+	for _, r := range checked {
 		if open[r.At] = r.Route.Direct == nil; !open[r.At] && !t.rematched[r.At] {
 			routes = append(routes, r)
 		}
@@ -225,7 +258,7 @@ func (t *translation) finishIngress() {
 			routes = append(routes, closed(r, http.StatusServiceUnavailable))
 		}
 	}
-	t.fragments.Routes, t.fragments.Diagnostics = routes, checked.Diagnostics
+	t.fragments.Routes, t.fragments.Diagnostics = routes, diagnostics
 	t.canary, t.hostGuards = ingress.IsCanary(t.source) && len(t.applied) > 0, t.outline.HostGuards
 	for _, r := range routes {
 		if !t.isSolver(r) && !slices.Contains(t.hosts, r.Hosts.Value) {
