@@ -61,15 +61,38 @@ func (r *Reader) Load(paths []string, stdin io.Reader) (*snapshot.Snapshot, erro
 	for _, name := range slices.Sorted(maps.Keys(l.failed)) {
 		all = append(all, &content{name: name, failed: unreadable(name, l.failed[name])})
 	}
-	w.fill(all)
+	for _, c := range all {
+		w.files[c.name] = c
+	}
 	for _, root := range roots {
 		if c := w.files[filepath.Clean(root)]; c != nil && c.failed != nil {
 			return nil, fmt.Errorf("%s: %s", root, c.failed.Message)
 		}
 	}
+	if s, ok := w.withoutDuplicates(all); ok {
+		return s, nil
+	}
+	clear(w.files)
+	w.fill(all)
 	s, _ := w.snapshot()
 	s.Forget()
 	return s, nil
+}
+
+// withoutDuplicates returns the snapshot of the files if each object is defined once. That case needs no index of claims.
+func (w *world) withoutDuplicates(all []*content) (*snapshot.Snapshot, bool) {
+	var objects []*snapshot.Object
+	for _, c := range all {
+		objects = slices.Grow(objects, len(c.units))
+		for p := range c.all() {
+			objects = append(objects, p.object)
+		}
+	}
+	s, distinct := snapshot.Empty().Derive(objects, nil, w.findings()), 0
+	for kind := range s.AllKinds() {
+		distinct += s.Len(kind)
+	}
+	return s, distinct == len(objects) && len(w.files) == len(all)
 }
 
 // generated returns the content of the standard input or of a rendered path, and nil for an ordinary path.

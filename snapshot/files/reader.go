@@ -56,7 +56,10 @@ func (r *Reader) read(name string, named bool, in io.Reader, before *content) *c
 	case err != nil:
 	case whole:
 		if c.sum = sum(head); !unchanged() {
-			c.units = r.decode(manifest.Documents(name, head), before.unitsByText())
+			var batches [][]unit
+			known := before.unitsByText()
+			manifest.Batches(name, head, func(docs []manifest.Document) { batches = append(batches, r.decode(docs, known)) })
+			c.units = slices.Concat(batches...)
 			c.classify(head, before)
 		}
 	default:

@@ -4,6 +4,7 @@ import (
 	"bytes"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )
 
 // dialect selects the rules for YAML that different programs read differently.
@@ -23,7 +24,7 @@ func wholeNumbers(value []byte) []byte {
 	for at := 0; at < len(value); {
 		end := at + 1
 		if c := value[at]; c == '"' || c == '-' || c >= '0' && c <= '9' {
-			end = skip(value, at)
+			end = jsonscan.ValueEnd(value, at)
 		}
 		token := value[at:end]
 		if len(token) > 1 && token[0] != '"' && bytes.ContainsAny(token, ".eE") {

@@ -49,7 +49,23 @@ type Document struct {
 // has Err set and costs only itself.
 func Documents(file string, data []byte) []Document { return documents(file, data, manifestDialect) }
 
+// Batches is like Documents, but passes the documents to each in batches. It reuses the memory of a batch and of its JSON after
+// each has returned.
+func Batches(file string, data []byte, each func([]Document)) {
+	each(scan(file, data, manifestDialect, func(s *stream) {
+		if len(s.docs) >= 1024 {
+			each(s.docs)
+			s.docs, s.out = s.docs[:0], s.out[:0]
+		}
+	}))
+}
+
 func documents(file string, data []byte, d dialect) []Document {
+	return scan(file, data, d, func(*stream) {})
+}
+
+// scan reads a file, calls afterDocument after each YAML document, and returns the documents that it leaves in the stream.
+func scan(file string, data []byte, d dialect, afterDocument func(*stream)) []Document {
 	if len(data) > MaxFile {
 		return []Document{failed(file, 0, data[:0], problem{code: TooBig,
 			message: fmt.Sprintf("the file has %d bytes; the limit is %d", len(data), MaxFile), help: "split the file"})}
@@ -59,7 +75,10 @@ func documents(file string, data []byte, d dialect) []Document {
 	}
 	data = bytes.TrimPrefix(data, byteOrderMark)
 	s := stream{file: file, dialect: d, valid: utf8.Valid(data), left: len(data), size: len(data)}
-	split(data, s.document)
+	split(data, func(line int, text []byte) {
+		s.document(line, text)
+		afterDocument(&s)
+	})
 	return s.docs
 }
 

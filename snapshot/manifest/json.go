@@ -106,7 +106,7 @@ func (c *checker) problem(at int, message, help string) *problem {
 
 // check validates the value and records its top-level fields.
 func (c *checker) check() *problem {
-	d := jsonscan.Open(c.data[c.start:], true)
+	d := jsonscan.Open(c.data[c.start:])
 	defer d.Close()
 	var name span // of the current top-level field
 	for c.pos = c.start; ; {
@@ -152,14 +152,6 @@ func (c *checker) explain(err error) *problem {
 func unescape(raw []byte) string {
 	text, _ := jsontext.AppendUnquote(nil, raw) // invalid UTF-8 becomes U+FFFD
 	return string(text)
-}
-
-// skip returns the offset behind the value at the offset. The JSON has been checked.
-func skip(data []byte, at int) int {
-	d := jsonscan.Open(data[at:], false)
-	defer d.Close()
-	_, _ = d.ReadValue() // fails only at a closing bracket
-	return at + int(d.InputOffset())
 }
 
 // fields yields the keys of a checked object, as raw JSON strings, and the positions of their values.

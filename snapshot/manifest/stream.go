@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )
 
 // batchSize is the amount of text, in bytes, after which Stream delivers its documents.
@@ -289,7 +291,7 @@ func (s *splitter) convertItem(text []byte, isYAML bool) (conversion, *problem) 
 		}
 		return c, p
 	}
-	if end := len(c.out) - 1; skip(c.out, 1) == end {
+	if end := len(c.out) - 1; jsonscan.ValueEnd(c.out, 1) == end {
 		c.out = c.out[1:end]
 		return c, nil
 	}

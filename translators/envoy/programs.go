@@ -3,6 +3,9 @@ package envoy
 import (
 	"regexp/syntax"
 	"strings"
+	"sync/atomic"
+
+	"github.com/cespare/xxhash/v2"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -46,13 +49,37 @@ func programSize(path, pattern string, limit uint32, f *faults) {
 	if uint32(len(pattern)) <= limit && !strings.Contains(pattern, "{") {
 		return // No part of a pattern makes more instructions than it has bytes but a counted repetition.
 	}
-	re, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		return // That has been said.
-	}
-	if size := 1 + leastProgram(re); size > int(limit) {
+	if size := analyzeRegex(pattern).leastSize; size > int(limit) {
 		f.add(codeProgram, path, "it needs at least %d instructions, and the limit is %d", size, limit)
 	}
+}
+
+// regexFacts describe a regular expression. After an error, the numbers are 0.
+type regexFacts struct {
+	groups, leastSize int
+	err               error
+}
+
+// recentRegexes caches the last analyses, because several checks and several routes need the same one in a row.
+var recentRegexes [64]atomic.Pointer[analyzedRegex]
+
+type analyzedRegex struct {
+	pattern string
+	regexFacts
+}
+
+func analyzeRegex(pattern string) regexFacts {
+	slot := &recentRegexes[xxhash.Sum64String(pattern)%uint64(len(recentRegexes))]
+	if known := slot.Load(); known != nil && known.pattern == pattern {
+		return known.regexFacts
+	}
+	re, err := syntax.Parse(pattern, syntax.Perl)
+	facts := regexFacts{err: err}
+	if err == nil {
+		facts.groups, facts.leastSize = re.MaxCap(), 1+leastProgram(re)
+	}
+	slot.Store(&analyzedRegex{pattern, facts})
+	return facts
 }
 
 // leastProgram counts the runes, classes and ends of groups of an expression, those of repetitions as often as they are copied.

@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"regexp/syntax"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -55,12 +54,12 @@ func printable(path string, h *ir.HeaderValue, f *faults) {
 
 // parseRegex returns the number of groups; -1 with a fault when RE2 cannot parse the pattern.
 func parseRegex(path, pattern string, f *faults) int {
-	re, err := syntax.Parse(pattern, syntax.Perl)
-	if err != nil {
-		f.add(codeRegex, path, "%s", strings.TrimPrefix(err.Error(), "error parsing regexp: "))
+	re := analyzeRegex(pattern)
+	if re.err != nil {
+		f.add(codeRegex, path, "%s", strings.TrimPrefix(re.err.Error(), "error parsing regexp: "))
 		return -1
 	}
-	return re.MaxCap()
+	return re.groups
 }
 
 // substitution checks that each \N of the text names a group of the pattern.

@@ -164,7 +164,7 @@ func (e *encoder) fields(t *table, wire []byte, empty *bool) error {
 	if err != nil {
 		return err
 	}
-	for i := range t.fields {
+	for i := f.next(0); i < f.fields; i = f.next(i + 1) {
 		at := e.head(f, i)
 		if at < 0 {
 			continue

@@ -1,6 +1,7 @@
 package wirejson
 
 import (
+	"math/bits"
 	"slices"
 
 	"google.golang.org/protobuf/encoding/protowire"
@@ -16,7 +17,22 @@ type entry struct {
 
 // frame is what parse found of one message: heads[i] is the place of the first entry of field i, counted from 1, 0 for none; tails
 // follow behind.
-type frame struct{ entries, heads, fields int }
+type frame struct {
+	entries, heads, fields int
+	// seen has bit i set if field i has had an entry. Bit 63 stands for all further fields.
+	seen uint64
+}
+
+// next returns the first field from i on that may have an entry. Most messages use a few of many fields.
+func (f *frame) next(i int) int {
+	if i >= 63 {
+		return i
+	}
+	if rest := f.seen >> i; rest != 0 {
+		return i + bits.TrailingZeros64(rest)
+	}
+	return f.fields
+}
 
 // head returns the index of the first entry of field i, -1 for none.
 func (e *encoder) head(f frame, i int) int32 { return e.heads[f.heads+i] - 1 }
@@ -29,12 +45,12 @@ func (e *encoder) pop(f frame) {
 // parse sorts a message's fields by table position. The last of several values of a singular field counts, the last member of a
 // oneof too; several encodings of one singular message merge.
 func (e *encoder) parse(t *table, wire []byte) (frame, error) {
-	f := frame{len(e.entries), len(e.heads), len(t.fields)}
+	f := frame{entries: len(e.entries), heads: len(e.heads), fields: len(t.fields)}
 	if e.levels++; e.levels > maxLevels {
 		return f, errDepth
 	}
 	e.heads = slices.Grow(e.heads, 2*f.fields)[:f.heads+2*f.fields]
-	clear(e.heads[f.heads:])
+	clear(e.heads[f.heads : f.heads+f.fields]) // a tail is read only after its head is set
 	for len(wire) > 0 {
 		number, typ, n := consumeTag(wire)
 		if n < 0 {
@@ -95,12 +111,16 @@ func (e *encoder) parse(t *table, wire []byte) (frame, error) {
 			e.entries[*tail].next = at
 		}
 		*tail = at
+		f.seen |= 1 << min(i, 63)
 	}
 	return f, nil
 }
 
 // consumeTag is protowire.ConsumeTag, which lets field numbers pass that are too large.
 func consumeTag(wire []byte) (protowire.Number, protowire.Type, int) {
+	if len(wire) > 0 && wire[0] >= 1<<3 && wire[0] < 0x80 {
+		return protowire.Number(wire[0] >> 3), protowire.Type(wire[0] & 7), 1
+	}
 	number, typ, n := protowire.ConsumeTag(wire)
 	if n >= 0 && number > protowire.MaxValidNumber {
 		return 0, 0, badNumber

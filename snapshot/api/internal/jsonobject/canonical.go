@@ -14,6 +14,9 @@ var sorted = jsontext.ReorderRawObjects(true)
 // string written in one way; numbers stay as they are. It reports false, and what it appended is then of no use, for
 // anything but one well-formed JSON value without duplicate names that is nested at most 1,000 deep.
 func AppendCanonical(b []byte, v jsontext.Value) ([]byte, bool) {
+	if out, ok := appendSimple(b, v); ok {
+		return out, true
+	}
 	if tooDeep(v) {
 		return b, false
 	}

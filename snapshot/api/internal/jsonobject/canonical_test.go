@@ -12,6 +12,7 @@ var texts = []string{
 	` { "b" : 1 , "a" : [ 1 , 2 , { "d" : null , "c" : "x" } ] } `,
 	`{"b":{"z":1,"y":2},"a":{"x":{"b":1,"a":2},"c":3}}`,
 	`{"é":1,"z":2,"\u00e8":3,"\n":4,"/":"\/","q":"\ud83d\ude00"}`,
+	`{"a b":1,"a":{"c":[-1,0,true,null],"b":"\u0041\/é\n"},"A":[],"a!":{}}`, `{"b":1,"a":1,"b":2}`, `[-]`, `[00]`, `[--1]`, `{"a":1]`, `{"":1,}`,
 	`{"ab":1,"a":2,"a\"":3,"a!":4}`,
 	`[[],{},[{}],[""],"],}"]`,
 	`{"a":1,"a":2}`, `{"a":1,"b":2,"a":3}`, `{"a":1,"\u0061":2}`,
@@ -38,9 +39,8 @@ func judge(t *testing.T, text string) {
 		t.Fatalf("%q: overwrote what was there: %s", text, got)
 	}
 	got = got[6:]
-	again, _ := AppendCanonical(nil, want)
-	if string(again) != string(got) {
-		t.Fatalf("%q:\ngot  %s\nwant %s", text, got, again)
+	if string(want) != string(got) {
+		t.Fatalf("%q:\ngot  %s\nwant %s", text, got, want)
 	}
 	if twice, ok := AppendCanonical(nil, got); !ok || string(twice) != string(got) {
 		t.Fatalf("%q: a second pass changes %s to %s", text, got, twice)
