@@ -63,7 +63,7 @@ fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 	  for file in $$files; do { grep -oE '^func Fuzz[A-Za-z]+' "$$dir/$$file" || true; } | sed 's/^func //' | { grep -E '$(FUZZ)' || true; } | while read -r name; do \
 	    echo "== $$dir $$name"; (cd "$$dir" && $(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) .); done; done; done
 
-soak: $(ENVOY) servers ## ten minutes each: random edits, bad objects and kills; churn among 5,000 Mappings of a cluster; a flood of pods; all under traffic
+soak: $(ENVOY) servers ## ten minutes each: random edits, bad objects and kills; an edit and an endpoint change a second among 5,000 routes and Services of a cluster; a flood of pods; all under traffic
 	CHANCERY_SOAK=10m $(GO) test -count=1 -timeout 20m -v -run '^TestChaos$$' ./runtime/endtoend
 	CHANCERY_SOAK=10m DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 60m -v -run '^(TestAtScale|TestPodsFlood)$$' ./runtime/deploy
 

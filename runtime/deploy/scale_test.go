@@ -1,7 +1,6 @@
 package deploy_test
 
 import (
-	"bytes"
 	"context"
 	"fmt"
 	"os"
@@ -190,32 +189,14 @@ func TestAtScale(t *testing.T) {
 	}
 	parallelApplies(t, g, guard(t, c, client, ns, door), made)
 	churn(t, g, client, ns, address, one)
-}
-
-// cpu returns the time that the program has run on the processor, its own and the kernel's for it, to a hundredth of a second.
-func (g *gateway) cpu() time.Duration {
-	g.t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", g.process.Process.Pid))
-	if err != nil {
-		g.t.Skip(err)
-	}
-	all := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])) // from the state on
-	ticks := 0
-	for _, field := range all[11:13] {
-		n, err := strconv.Atoi(field)
-		if err != nil {
-			g.t.Fatal(err)
-		}
-		ticks += n
-	}
-	return time.Duration(ticks) * 10 * time.Millisecond
+	steadyChanges(t, g, client, ns, address, one)
 }
 
 // parallelApplies applies 50 Mappings at once through the webhook.
 func parallelApplies(t *testing.T, g *gateway, author *author, there int) {
 	t.Helper()
 	const name = "chancery_admission_review_seconds_"
-	seconds, count, compiles, cpu := g.metric(name+"sum"), g.metric(name+"count"), g.metric("chancery_admission_compiles_total"), g.cpu()
+	seconds, count, compiles, cpu := g.metric(name+"sum"), g.metric(name+"count"), g.metric("chancery_admission_compiles_total"), g.usage().chancery.cpu
 	took := make([]time.Duration, 50)
 	var working sync.WaitGroup
 	for i := range took {
@@ -234,7 +215,7 @@ func parallelApplies(t *testing.T, g *gateway, author *author, there int) {
 	working.Wait()
 	n := g.metric(name+"count") - count
 	t.Logf("50 parallel applies at %d Mappings: %s; %v reviews of %.2f ms on average, waiting included, with %v compiles; the program used %s of CPU", there, median(took), n,
-		1000*(g.metric(name+"sum")-seconds)/n, g.metric("chancery_admission_compiles_total")-compiles, g.cpu()-cpu)
+		1000*(g.metric(name+"sum")-seconds)/n, g.metric("chancery_admission_compiles_total")-compiles, g.usage().chancery.cpu-cpu)
 	if n != 100 { // each at both doors
 		t.Errorf("%v reviews were answered", n)
 	}
@@ -249,7 +230,7 @@ func churn(t *testing.T, g *gateway, client *kubetest.Client, ns, address string
 	var halves [2]int
 	wrong := g.traffic("/always/")
 	begun, edits := time.Now(), 0
-	for long := soak(t, 20*time.Second); time.Since(begun) < long; edits++ {
+	for long := 15 * time.Second; time.Since(begun) < long; edits++ {
 		client.Apply(strings.Replace(fmt.Sprintf(oneMapping, ns, fmt.Sprintf("churn%d", edits%20)), "rewrite", fmt.Sprintf("timeout_ms: %d, rewrite", 1000+edits), 1))
 		client.Apply(fmt.Sprintf(slice, ns, fmt.Sprintf("churn%d", edits%5), address, at))
 		if edits%5 == 4 {
