@@ -70,6 +70,8 @@ type app struct {
 	out, err     io.Writer
 	settings     *settings.Settings
 	input        inputFlags
+	// progress is nil unless standard error is a terminal.
+	progress *progressLine
 	// rules returns the operator's policies in force; nil for none. point is where policies are asked.
 	rules func() *policies.Supply
 	point policy.Point
@@ -129,7 +131,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errs)
-	err := root.ExecuteContext(ctx)
+	err := a.execute(ctx, root, rest)
 	if err == nil {
 		return exitFine
 	}
@@ -141,6 +143,18 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 		fmt.Fprintln(errs, "chancery: "+snapshot.RedactURLs(s.err.Error()))
 	}
 	return s.code
+}
+
+// execute runs the command. On a terminal, it shows progress for every command that ends by itself.
+func (a *app) execute(ctx context.Context, root *cobra.Command, args []string) error {
+	if interactive(a.err) {
+		if c, _, err := root.Find(args); err == nil && !slices.Contains(servers, c.Name()) {
+			defer a.showProgress()()
+			root.SetOut(a.out)
+			root.SetErr(a.err)
+		}
+	}
+	return root.ExecuteContext(ctx)
 }
 
 const long = `Chancery is a control plane for Envoy.
@@ -245,14 +259,4 @@ func verdict(ds []snapshot.Diagnostic, failOnWarning bool) error {
 		return nil
 	}
 	return &status{code: code}
-}
-
-// terminal reports whether w is a terminal that wants colours and progress.
-func terminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	if !ok || os.Getenv("NO_COLOR") != "" || os.Getenv("TERM") == "dumb" {
-		return false
-	}
-	info, err := f.Stat()
-	return err == nil && info.Mode()&os.ModeCharDevice != 0 && info.Name() != "null"
 }

@@ -60,7 +60,7 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			begun := time.Now()
 			gc.reclaim()
 			o := output{result: r, settings: a.settings}
-			p := a.progress("writing")
+			written := a.progress.begin("writing")
 			switch {
 			case slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == proof.Refused }) && emit == "static":
 				fmt.Fprintln(a.err, "note: nothing is written, because Envoy rejects the configuration")
@@ -69,7 +69,7 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			default:
 				err = o.write(a.out, emit, format)
 			}
-			p.done()
+			written()
 			if err != nil {
 				return failure("writing the result: %w", err)
 			}

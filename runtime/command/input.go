@@ -82,7 +82,7 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 	} else if a.input.kubeconfig != "" || a.input.context != "" {
 		return nil, usage("--kubeconfig and --context require --cluster")
 	}
-	defer a.progress("reading " + what).done()
+	defer a.progress.begin("reading " + what)()
 	all, err = input.Load(ctx, o, revisions...)
 	if ctx.Err() != nil {
 		return nil, failure("interrupted")

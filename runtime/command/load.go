@@ -53,7 +53,7 @@ func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snaps
 	if err != nil {
 		return nil, 0, err
 	}
-	defer a.progress("compiling").done()
+	defer a.progress.begin("compiling")()
 	if r, err = e.Evaluate(ctx, s, static); err != nil {
 		return nil, 0, failure("%w", err)
 	}
@@ -145,40 +145,4 @@ func describe(paths []string) string {
 		return filepath.Clean(paths[0])
 	}
 	return fmt.Sprintf("%d paths", len(paths))
-}
-
-// progress is a line on a terminal that says what takes long.
-type progress struct {
-	stop, stopped chan struct{}
-}
-
-// progress shows what is being done once that has taken a while; done takes the line away. Elsewhere than on a terminal it shows nothing.
-func (a *app) progress(what string) *progress {
-	if !terminal(a.err) {
-		return &progress{}
-	}
-	p := &progress{stop: make(chan struct{}), stopped: make(chan struct{})}
-	go func() {
-		defer close(p.stopped)
-		begun := time.Now()
-		tick := time.NewTicker(300 * time.Millisecond)
-		defer tick.Stop()
-		for {
-			select {
-			case <-p.stop:
-				fmt.Fprint(a.err, "\r\x1b[K")
-				return
-			case <-tick.C:
-				fmt.Fprintf(a.err, "\r\x1b[K%s ... %.1f s", what, time.Since(begun).Seconds())
-			}
-		}
-	}()
-	return p
-}
-
-func (p *progress) done() {
-	if p.stop != nil {
-		close(p.stop)
-		<-p.stopped
-	}
 }

@@ -94,14 +94,17 @@ func (a *app) takeModules(ctx context.Context, s *snapshot.Snapshot) (end func()
 	a.modules = m
 	end = func() { a.modules = nil; m.Close() }
 	m.Take(s)
-	bounded, cancel := context.WithTimeout(ctx, settleTime)
-	defer cancel()
-	p := a.progress("loading Wasm modules")
-	err = m.Settle(bounded)
-	p.done()
-	if err != nil {
+	if err := a.awaitModules(ctx, m); err != nil {
 		end()
 		return nil, failure("cannot load Wasm modules: %w", err)
 	}
 	return end, nil
+}
+
+// awaitModules waits until each Wasm module is live or rejected.
+func (a *app) awaitModules(ctx context.Context, m *modules.Modules) error {
+	ctx, cancel := context.WithTimeout(ctx, settleTime)
+	defer cancel()
+	defer a.progress.begin("loading Wasm modules (new ones are compiled into --state-dir)")()
+	return m.Settle(ctx)
 }

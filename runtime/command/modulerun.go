@@ -32,9 +32,7 @@ func (a *app) withModule(ctx context.Context, paths []string, spec wasm.Spec) (p
 	}
 	defer m.Close()
 	m.Take(snapshot.Empty())
-	bounded, cancel := context.WithTimeout(ctx, settleTime)
-	defer cancel()
-	if err := m.Settle(bounded); err != nil {
+	if err := a.awaitModules(ctx, m); err != nil {
 		return nil, nil, state, failure("cannot load the Wasm module: %w", err)
 	}
 	if s, err := m.Host().Find(spec.Name); err != nil {

@@ -60,6 +60,7 @@ func (a *app) readPolicies(ctx context.Context, paths []string) (*policies.Suppl
 	if err != nil {
 		return nil, err
 	}
+	defer a.progress.begin("reading policies")()
 	s, err := remote.Read(ctx, paths, key)
 	if err != nil {
 		return nil, usage("--policies: %w", err)

@@ -13,6 +13,7 @@ import (
 	"runtime"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -71,7 +72,18 @@ func (a *app) serve(ctx context.Context, paths []string, ready func(gateway.Addr
 		return failure("state directory: %w", err)
 	}
 	a.fallbacks = &evaluate.Shared{}
-	return a.gateway(ctx, gateway.Options{Source: source, StateDir: dir, Log: log, Ready: ready, Fallbacks: a.fallbacks})
+	o := gateway.Options{Source: source, StateDir: dir, Log: log, Ready: ready, Fallbacks: a.fallbacks}
+	if interactive(a.err) {
+		starting := time.AfterFunc(slowStep, func() {
+			fmt.Fprintln(a.err, "starting: compiling the manifests and any Wasm modules, and waiting for Envoy ...")
+		})
+		defer starting.Stop()
+		o.Ready = func(at gateway.Addresses) {
+			starting.Stop()
+			ready(at)
+		}
+	}
+	return a.gateway(ctx, o)
 }
 
 // gateway runs the gateway over a source, whose options lack what the settings say, until ctx ends.
