@@ -72,10 +72,11 @@ var layers = []struct {
 	packages []string
 	reason   string
 }{
+	{"system", []string{"internal/ballast", "internal/memory"}, "these concern only the process and its machine"},
 	{"foundation", []string{
 		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fence", "internal/fleet",
 		"internal/gatewayschema", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata", "internal/wakeup",
-	}, "any package may use these, so they depend on nothing else in runtime"},
+	}, "any package may use these, so they depend only on the system"},
 	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/replicas", "internal/wasmroutes"},
 		"these work on one snapshot, program or state file, whichever entry point supplies it"},
 	{"fallback", []string{"internal/fallback"},
@@ -184,7 +185,7 @@ func TestLayoutRuntimeLayers(t *testing.T) {
 			case !ok:
 			case layerOf[other] >= own:
 				t.Errorf("%s (%s) imports %s (%s): %s", name, layers[own].name, other, layers[layerOf[other]].name, layers[own].reason)
-			case below(name, "internal") && !below(other, "internal") && layerOf[other] > 0:
+			case below(name, "internal") && !below(other, "internal") && layers[layerOf[other]].name != "foundation":
 				t.Errorf("%s imports %s: public packages build on runtime/internal, which may use only those of the foundation", name, other)
 			}
 		}

@@ -7,12 +7,15 @@ import (
 	"runtime/metrics"
 	"sync"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/ballast"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 const (
-	// gcHeadroom is how far the heap of a one-shot command grows between collections. Most inputs need none.
+	// gcHeadroom is how far the heap of a one-shot command grows between collections.
 	gcHeadroom = 176 << 20
+	// minHeapGoal lets most inputs compile without a collection.
+	minHeapGoal = 288 << 20
 	// heapPerObject is about what a compile keeps for each object. Collections below that size would free little.
 	heapPerObject = 6 << 10
 	// minGCPercent keeps the total cost of collections linear in the size of the input.
@@ -31,6 +34,8 @@ type gcTuner struct {
 }
 
 var gc gcTuner
+
+func init() { ballast.Release() } // this package is initialized after the libraries
 
 // collectRarely tunes the garbage collector for a command that compiles once, unless GOGC is set. The returned function
 // restores the setting.
@@ -88,6 +93,6 @@ func (t *gcTuner) update(change func()) {
 	samples := []metrics.Sample{{Name: "/gc/heap/live:bytes"}, {Name: "/gc/scan/globals:bytes"}}
 	metrics.Read(samples)
 	live := max(samples[0].Value.Uint64()+samples[1].Value.Uint64(), minHeap)
-	goal := max(live+gcHeadroom, t.expected)
+	goal := max(live+gcHeadroom, t.expected, minHeapGoal)
 	debug.SetGCPercent(max(minGCPercent, int(100*(goal-live)/live)))
 }

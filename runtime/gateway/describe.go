@@ -3,6 +3,7 @@ package gateway
 import (
 	"github.com/prometheus/client_golang/prometheus"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/memory"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 )
 
@@ -11,5 +12,6 @@ func DescribeMetrics(to chan<- *prometheus.Desc) {
 	m := metrics.New("")
 	m.WatchValidator(func() metrics.Validator { return metrics.Validator{} })
 	m.Register(stateCollector{})
+	m.Register(new(memory.Monitor))
 	m.Describe(to)
 }

@@ -24,6 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
+	"github.com/chancery-gateway/chancery/runtime/internal/memory"
 	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
@@ -252,6 +253,9 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 			}
 		})
 	}
+	container := memory.NewMonitor(g.log)
+	g.metrics.Register(container)
+	parts.Go(func() { container.Run(rest) })
 	part("xDS server", func(ctx context.Context) error { return g.serveADS(ctx, ads) })
 	if g.fleet != nil {
 		part("fleet xDS server", g.fleet)

@@ -20,6 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/fleet"
+	"github.com/chancery-gateway/chancery/runtime/internal/memory"
 	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/settings"
@@ -43,6 +44,7 @@ type ProxyOptions struct {
 type proxy struct {
 	ProxyOptions
 	client     *fleet.Client
+	memory     *memory.Monitor
 	passwords  *passwords.Verifier
 	stopping   func() bool
 	child      atomic.Pointer[supervisor.Supervisor] // nil until the control plane has responded
@@ -78,7 +80,7 @@ func RunProxy(ctx context.Context, o ProxyOptions) error {
 		ads.Close()
 		return err
 	}
-	p := &proxy{ProxyOptions: o, client: client, passwords: passwords.New(), stopping: func() bool { return ctx.Err() != nil }}
+	p := &proxy{ProxyOptions: o, client: client, passwords: passwords.New(), memory: memory.NewMonitor(o.Log), stopping: func() bool { return ctx.Err() != nil }}
 
 	// A draining Envoy still needs endpoint updates, so the servers outlive ctx.
 	serving, stopServers := context.WithCancel(context.WithoutCancel(ctx))
@@ -89,6 +91,7 @@ func RunProxy(ctx context.Context, o ProxyOptions) error {
 	failed := make(chan error, 3)
 	servers.Go(func() { failed <- client.Forward(serving, ads); stopEnvoy() })
 	servers.Go(func() { failed <- health.Serve(serving, probes, p.handler()); stopEnvoy() })
+	servers.Go(func() { p.memory.Run(serving) })
 	servers.Go(func() { failed <- p.passwords.Serve(serving, checks); stopEnvoy() })
 	servers.Go(func() { p.followPasswords(serving) })
 	servers.Go(func() { logReadiness(running, o.Log, p.isReady) })

@@ -91,14 +91,18 @@ func (p *proxy) hasConfiguration(ctx context.Context) bool {
 
 func (p *proxy) writeOwnMetrics(w io.Writer) error {
 	ready, _ := p.isReady(context.Background())
-	status, number := p.status(), map[bool]int{true: 1}
+	status, number, usage := p.status(), map[bool]int{true: 1}, p.memory.Usage()
 	_, err := fmt.Fprintf(w, `# TYPE chancery_ready gauge
 chancery_ready %d
 # TYPE chancery_envoy_up gauge
 chancery_envoy_up %d
 # TYPE chancery_envoy_restarts gauge
 chancery_envoy_restarts %d
-`, number[ready], number[status.State == supervisor.Running], status.Restarts)
+# TYPE chancery_container_memory_used_bytes gauge
+chancery_container_memory_used_bytes %d
+# TYPE chancery_container_memory_limit_bytes gauge
+chancery_container_memory_limit_bytes %d
+`, number[ready], number[status.State == supervisor.Running], status.Restarts, usage.Used, usage.Limit)
 	return err
 }
 

@@ -14,6 +14,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/modules"
@@ -60,13 +61,15 @@ var markup string
 //go:embed page.css
 var style string
 
-var shape = template.Must(template.New("page").Funcs(template.FuncMap{
-	"style": func() template.CSS { return template.CSS(style) }, // our own text, in whole
-	"type":  shortType,
-	"list":  func(all []string) string { return strings.Join(all, ", ") },
-	"short": func(digest string) string { d := strings.TrimPrefix(digest, "sha256:"); return d[:min(12, len(d))] },
-	"age":   func(t time.Time) string { return time.Since(t).Round(time.Second).String() },
-}).Parse(markup))
+var shape = sync.OnceValue(func() *template.Template {
+	return template.Must(template.New("page").Funcs(template.FuncMap{
+		"style": func() template.CSS { return template.CSS(style) }, // our own text, in whole
+		"type":  shortType,
+		"list":  func(all []string) string { return strings.Join(all, ", ") },
+		"short": func(digest string) string { d := strings.TrimPrefix(digest, "sha256:"); return d[:min(12, len(d))] },
+		"age":   func(t time.Time) string { return time.Since(t).Round(time.Second).String() },
+	}).Parse(markup))
+})
 
 // policy lets the browser use the style sheet within the page, send the page's own forms, and nothing else.
 var policy = func() string {
@@ -78,7 +81,7 @@ var policy = func() string {
 func Handler(state func(ctx context.Context) State) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		var b bytes.Buffer
-		if err := shape.Execute(&b, compose(state(r.Context()), r.URL.Query())); err != nil {
+		if err := shape().Execute(&b, compose(state(r.Context()), r.URL.Query())); err != nil {
 			http.Error(w, "cannot render the page: "+err.Error()+"; ?json=true has the same content", http.StatusInternalServerError)
 			return
 		}

@@ -1,17 +1,14 @@
 package settings
 
 import (
-	"fmt"
-	"io/fs"
+	"cmp"
 	"math"
 	"os"
-	pathpkg "path"
-	"strconv"
-	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/memory"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -36,7 +33,8 @@ var typicalCapacity = capacity{files: 1 << 20}
 
 // localCapacity is read once, because a change of the bootstrap restarts Envoy.
 var localCapacity = sync.OnceValue(func() capacity {
-	c := capacity{files: typicalCapacity.files, memory: memoryLimit(os.DirFS("/"))}
+	usage := memory.Read(os.DirFS("/"))
+	c := capacity{files: typicalCapacity.files, memory: cmp.Or(usage.Limit, usage.Physical)}
 	var limit syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) == nil {
 		c.files = min(uint64(limit.Max), math.MaxInt32) // Envoy raises its soft limit to the hard limit.
@@ -61,31 +59,4 @@ func (s *Settings) setLimits(b *ir.Bootstrap, c capacity) {
 	if s.EnvoyMaxHeapMiB == 0 {
 		b.MaxHeapBytes = c.memory / 4 * 3 // Chancery and the validator share the container.
 	}
-}
-
-// memoryLimit returns the smallest of the physical memory and the limits of this process's cgroups, or 0 if none is known.
-func memoryLimit(root fs.FS) uint64 {
-	read := func(name string) string {
-		data, _ := fs.ReadFile(root, name) // A missing file sets no limit.
-		return string(data)
-	}
-	var limit uint64
-	if _, err := fmt.Sscanf(read("proc/meminfo"), "MemTotal: %d kB", &limit); err != nil {
-		return 0
-	}
-	limit <<= 10
-	files := []string{"memory.max", "memory/memory.limit_in_bytes"}
-	for line := range strings.Lines(read("proc/self/cgroup")) {
-		if group, ok := strings.CutPrefix(strings.TrimSpace(line), "0::/"); ok {
-			for group = pathpkg.Clean("/" + group); group != "/"; group = pathpkg.Dir(group) {
-				files = append(files, group+"/memory.max")
-			}
-		}
-	}
-	for _, name := range files {
-		if n, err := strconv.ParseUint(strings.TrimSpace(read(pathpkg.Join("sys/fs/cgroup", name))), 10, 64); err == nil {
-			limit = min(limit, n)
-		}
-	}
-	return limit
 }

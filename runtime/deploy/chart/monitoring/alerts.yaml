@@ -25,6 +25,12 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $labels.instance }} applies no changes. Envoy keeps serving the last configuration.'
+  - alert: ChanceryMemoryHigh
+    expr: chancery_container_memory_used_bytes / (chancery_container_memory_limit_bytes > 0) >= 0.8
+    for: 2m
+    labels: {severity: warning}
+    annotations:
+      summary: '{{ $labels.instance }} uses {{ $value | humanizePercentage }} of its memory limit, at which it is killed. Raise resources.limits.memory.'
   - alert: ChanceryProxyDisconnected
     expr: envoy_control_plane_connected_state == 0 and on (namespace, job, instance) chancery_ready
     for: 5m
