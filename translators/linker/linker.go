@@ -7,6 +7,7 @@ package linker
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"sync"
 
@@ -25,7 +26,7 @@ type Change struct {
 // Linker holds the fragments of one compiler and what was linked from them. It is not safe for concurrent use.
 type Linker struct {
 	fragments map[snapshot.Ref]*ir.Fragments
-	// structural is the part of fragments that has listeners, hosts, TCP routes or sections.
+	// structural is the part of fragments that has listeners, hosts, TCP routes or sections. Their routes may be outdated.
 	structural map[snapshot.Ref]*ir.Fragments
 	routes     routeTable
 	clusters   joined[ir.Cluster]
@@ -148,12 +149,11 @@ func (l *Linker) apply(c Change) {
 	} else {
 		l.fragments[c.Ref] = now
 	}
-	if isStructural(old) {
-		delete(l.structural, c.Ref)
+	if !sameStructure(old, now) {
 		l.topologyDirty = true
-	}
-	if isStructural(now) {
-		l.structural[c.Ref], l.topologyDirty = now, true
+		if delete(l.structural, c.Ref); isStructural(now) {
+			l.structural[c.Ref] = now
+		}
 	}
 	if slices.ContainsFunc(old.Routes, isChallenge) || slices.ContainsFunc(now.Routes, isChallenge) {
 		l.topologyDirty = true // a closed host has its own virtual host while it has challenge routes
@@ -170,8 +170,28 @@ func (l *Linker) apply(c Change) {
 	}
 }
 
-func isStructural(f *ir.Fragments) bool {
-	return len(f.Listeners)+len(f.Hosts)+len(f.TCPRoutes)+len(f.Sections)+len(f.RejectedSections) > 0
+func isStructural(f *ir.Fragments) bool { return len(f.Hosts) > 0 || usesPorts(f) }
+
+func usesPorts(f *ir.Fragments) bool {
+	return len(f.Listeners)+len(f.TCPRoutes)+len(f.Sections)+len(f.RejectedSections) > 0
+}
+
+// sameStructure reports whether an edit leaves the topology as it is, such as a new path in an Ingress with TLS hosts.
+func sameStructure(old, now *ir.Fragments) bool {
+	return !usesPorts(old) && !usesPorts(now) && slices.EqualFunc(old.Hosts, now.Hosts, func(a, b *ir.HostFragment) bool {
+		x, y := *a, *b
+		x.Origin, y.Origin = metadataOf(a.Origin), metadataOf(b.Origin)
+		return reflect.DeepEqual(&x, &y)
+	})
+}
+
+// metadataOf returns the object without the content that only front ends read.
+func metadataOf(o *snapshot.Object) *snapshot.Object {
+	if o == nil {
+		return nil
+	}
+	return &snapshot.Object{Ref: o.Ref, APIVersion: o.APIVersion, UID: o.UID, Created: o.Created, Labels: o.Labels,
+		Source: snapshot.Source{Position: o.Source.Position}, Parent: metadataOf(o.Parent)}
 }
 
 // join applies the changes to clusters, secrets and endpoint requests. Routes and listeners do not depend on them.

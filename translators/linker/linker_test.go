@@ -303,3 +303,30 @@ func TestWildcardRoutesAreShared(t *testing.T) {
 		t.Errorf("%d virtual hosts", len(vhs))
 	}
 }
+
+func TestNewRouteOfAnObjectWithHostsKeepsTheTopology(t *testing.T) {
+	fragments := func(routes int, labels map[string]string) *ir.Fragments {
+		o := object("Ingress", "app", "shop", labels)
+		o.Generation = int64(routes)
+		f := &ir.Fragments{Hosts: []*ir.HostFragment{{Origin: o, Domain: "shop.test", SNI: "shop.test", Insecure: ir.InsecureRoute}}}
+		for i := range routes {
+			f.Routes = append(f.Routes, routeOn("shop.test", i).Routes...)
+		}
+		return f
+	}
+	l, listener := New(), object("Listener", "app", "http", nil)
+	ref, last := object("Ingress", "app", "shop", nil).Ref, fragments(1, nil)
+	l.Link([]Change{{Ref: ref, New: last}, {Ref: listener.Ref, New: &ir.Fragments{Listeners: []*ir.ListenerFragment{
+		{Origin: listener, Name: "http", Address: "0.0.0.0", Port: 8080, HTTP: true, Chain: &ir.HTTPChain{Settings: &ir.HTTPSettings{}}}}}}})
+	for _, c := range []struct {
+		next    *ir.Fragments
+		rebuilt bool
+	}{{fragments(2, nil), false}, {fragments(3, map[string]string{"team": "red"}), true}} {
+		plan := l.topology.plans[0]
+		p := l.Link([]Change{{Ref: ref, Old: last, New: c.next}}).Program
+		if routes, rebuilt := len(p.RouteConfigs[0].VirtualHosts[0].Routes), l.topology.plans[0] != plan; routes != len(c.next.Routes) || rebuilt != c.rebuilt {
+			t.Errorf("got %d routes and rebuilt = %t, want %d and %t", routes, rebuilt, len(c.next.Routes), c.rebuilt)
+		}
+		last = c.next
+	}
+}

@@ -8,8 +8,12 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// minSharing is the number of virtual hosts from which a route counts as shared. A route with a few host names does not.
-const minSharing = 16
+const (
+	// minSharing is the number of virtual hosts from which a route counts as shared. A route with a few host names does not.
+	minSharing = 16
+	// minRoutes is the number of routes below which a virtual host is never joined.
+	minRoutes = 10
+)
 
 // sharingHosts are virtual hosts with exact names that have the same shared routes.
 type sharingHosts struct {
@@ -22,26 +26,39 @@ type sharingHosts struct {
 // join puts hosts with exact names into buckets if the linker has given them too many copies of the same routes, such as
 // HTTPRoutes without hostnames. It returns the buckets and the other virtual hosts.
 func (t *table) join(hosts []*ir.VirtualHost) (joined, others []*ir.VirtualHost) {
+	var candidates []*ir.VirtualHost
 	total := 0
 	for _, v := range hosts {
-		total += len(v.Routes)
+		if len(v.Routes) >= minRoutes && soleName(v.Domains) != "" {
+			candidates, total = append(candidates, v), total+len(v.Routes)
+		}
 	}
-	if len(hosts) < minSharing || total <= maxWeight(0, 2*len(hosts)) {
+	if len(candidates) < minSharing || total <= maxWeight(0, len(candidates)) {
 		return nil, hosts
 	}
-	uses := countUses(hosts)
+	uses := map[uint64]int{}
+	for _, v := range candidates {
+		for _, r := range v.Routes {
+			uses[shortHash(r)]++
+		}
+	}
+	copies := 0
+	for _, n := range uses {
+		if n >= minSharing {
+			copies += n
+		}
+	}
+	if copies <= total-copies {
+		return nil, hosts
+	}
 	var classes []*sharingHosts
 	byHash := map[uint64]*sharingHosts{}
-	for i, v := range hosts {
-		name := soleName(v.Domains)
-		if name == "" {
-			continue
-		}
-		m, hash := t.newMember(name, v.Domains), xxhash.New()
+	for _, v := range candidates {
+		m, hash := t.newMember(soleName(v.Domains), v.Domains), xxhash.New()
 		var shared []*ir.Route
 		own := 0
-		for j, r := range v.Routes {
-			if *uses[i][j] < minSharing {
+		for _, r := range v.Routes {
+			if uses[shortHash(r)] < minSharing {
 				m.own, own = append(m.own, placedRoute{position: len(shared), route: r}), own+weight(r)
 				continue
 			}
@@ -76,23 +93,8 @@ func (t *table) join(hosts []*ir.VirtualHost) (joined, others []*ir.VirtualHost)
 	return joined, slices.DeleteFunc(slices.Clone(hosts), func(v *ir.VirtualHost) bool { return replaced[v] })
 }
 
-// countUses returns, for each route of each virtual host, the number of routes with its key.
-func countUses(hosts []*ir.VirtualHost) [][]*int {
-	uses, byKey, byRoute := make([][]*int, len(hosts)), map[routeKey]*int{}, map[*ir.Route]*int{}
-	for i, v := range hosts {
-		uses[i] = make([]*int, len(v.Routes))
-		for j, r := range v.Routes {
-			count := byRoute[r]
-			if count == nil {
-				if count = byKey[keyOf(r)]; count == nil {
-					count = new(int)
-					byKey[keyOf(r)] = count
-				}
-				byRoute[r] = count
-			}
-			*count++
-			uses[i][j] = count
-		}
-	}
-	return uses
+// shortHash is equal for equal routes. A collision only makes a route look shared.
+func shortHash(r *ir.Route) uint64 {
+	key := keyOf(r)
+	return (xxhash.Sum64String(key.name)*31+xxhash.Sum64String(key.path))*31 + xxhash.Sum64String(key.origin.Name)
 }
