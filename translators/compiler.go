@@ -38,6 +38,19 @@ type Options struct {
 	Now func() time.Time
 }
 
+// KeepGuardState is for a compiler whose results are served. It keeps each tenant's rate limits and JWT guards in their filter
+// slots, so the Envoy resources then also depend on earlier snapshots. A namespace outside all tenants counts as a tenant.
+func (c *Compiler) KeepGuardState() {
+	c.emitter.KeepState(func(namespace string) string {
+		if grants := c.options.Grants(); grants != nil {
+			if t := grants.Owner(namespace).Tenant; t != nil && t.Name != "" {
+				return "Tenant " + t.Name
+			}
+		}
+		return namespace
+	})
+}
+
 // Compiler turns snapshots into results and keeps whatever the next snapshot leaves unchanged. Its answers depend on the
 // snapshot alone, never on what it compiled before. It is not safe for concurrent use.
 type Compiler struct {

@@ -68,7 +68,7 @@ var descriptions = map[string]map[string]string{
 		"apiKey":                              "Requires one of the API keys in a Secret.",
 		"basicAuth":                           "Requires a user name and password from an htpasswd file in a Secret.",
 		"externalAuth":                        "Calls a server to authorize each request. Set exactly one of http and grpc.",
-		"localRateLimit":                      "Limits requests for each route in each Envoy.",
+		"localRateLimit":                      "Limits requests in each Envoy, for each route or with perTarget for each target.",
 		"globalRateLimit":                     "Sends descriptors to the RateLimitService.",
 		"optionalGuards":                      "Guards of this policy that a policy on a narrower target may skip.",
 		"skipGuards":                          "Inherited optional guards to skip.",

@@ -128,22 +128,18 @@ func TestRoutePolicyOnOldestEnvoy(t *testing.T) {
 				documents = append(documents, routeOfEachKind(name, "web"), policyOnEachKind(name, field))
 			}
 			files, ads := map[string]string{"all.yaml": join(documents...)}, fmt.Sprint("127.0.0.1:", ports[0])
-			var g *gateway
 			if supervised {
-				g = start(t, files, "--envoy", oldest, "--envoy-concurrency", "1")
+				start(t, files, "--envoy", oldest, "--envoy-concurrency", "1")
 			} else {
-				g = start(t, files, "--envoy", "none", "--ads-address", ads)
+				g := start(t, files, "--envoy", "none", "--ads-address", ads)
 				runEnvoy(t, oldest, g.dir, "--emit", "bootstrap", "--ads-address", ads)
 			}
 			s.await("/sticky", 200)
-			s.await("/key", 503, "x-api-key", guardKey)
+			s.await("/key", 200, "x-api-key", guardKey)
+			s.await("/key", 401)
 			s.await("/office", 403)
 			s.await("/limit", 429, "x-id", "a")
 			s.await("/limit", 200, "x-id", "b")
-			testenv.Eventually(t, "the diagnostic", func() bool {
-				_, page := getLocal(t, g.health, "/ambassador/v0/diag/?json=true")
-				return g.finding("CH-ENVOY-022", "RoutePolicy/key") != "" || !supervised && strings.Contains(page, "CH-ENVOY-022")
-			})
 		})
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 	"time"
 
@@ -94,7 +95,7 @@ func tokensOf(f *ir.Feature) *ir.JWT {
 }
 
 var jwksCounter = sync.OnceValue(func() *regexp.Regexp {
-	return regexp.MustCompile(`(jwt_[0-9a-f]{8,})\S*jwks_fetch_(failed|success): (\d+)`)
+	return regexp.MustCompile(`jwt_(\w{8,})\S*jwks_fetch_(failed|success): (\d+)`)
 })
 
 // readJWKSStates returns the states by statistics prefix, or the previous ones if Envoy does not respond.
@@ -112,14 +113,17 @@ func (g *Gateway) readJWKSStates(ctx context.Context, previous map[string]jwksSt
 	}
 	states := map[string]jwksState{}
 	for _, m := range jwksCounter().FindAllStringSubmatch(string(text), -1) {
-		s, old := states[m[1]], previous[m[1]]
-		if n, _ := strconv.Atoi(m[3]); m[2] == "failed" {
-			s.failed += n
-		} else {
-			s.succeeded += n
+		// One filter verifies all JWT guards that a route has from one tenant.
+		for id := range strings.SplitSeq(m[1], "_jwt_") {
+			s, old := states["jwt_"+id], previous["jwt_"+id]
+			if n, _ := strconv.Atoi(m[3]); m[2] == "failed" {
+				s.failed += n
+			} else {
+				s.succeeded += n
+			}
+			s.failing = s.succeeded == old.succeeded && (old.failing || s.failed > old.failed)
+			states["jwt_"+id] = s
 		}
-		s.failing = s.succeeded == old.succeeded && (old.failing || s.failed > old.failed)
-		states[m[1]] = s
 	}
 	return states
 }

@@ -75,10 +75,10 @@ func translateAddresses(b *featureBuilder, c *ir.AddressRules) {
 		conditions = append(conditions, anyOf(principals(c.Allow, &b.faults)))
 	}
 	if len(c.Deny) > 0 {
-		conditions = append(conditions, &configv3.Principal{Identifier: &configv3.Principal_NotId{NotId: anyOf(principals(c.Deny, &b.faults))}})
+		conditions = append(conditions, not(anyOf(principals(c.Deny, &b.faults))))
 	}
 	if len(conditions) == 0 || c.Closed != "" {
 		b.invalid("", "%s", cmp.Or(c.Closed, "at least one address range is required"))
 	}
-	b.clients = allOf(conditions)
+	b.clients, b.ranges = allOf(conditions), len(c.Allow)+len(c.Deny)
 }

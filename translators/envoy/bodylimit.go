@@ -1,9 +1,15 @@
 package envoy
 
 import (
+	"math"
 	"slices"
 
+	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
+	matchingv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
 	bodyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/body_size_limit/v3"
+	bufferv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/buffer/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -13,6 +19,32 @@ func init() { registerFeature(translateBodyLimit) }
 
 func translateBodyLimit(b *featureBuilder, c *ir.BodyLimit) {
 	b.add(orderBodyLimit, &bodyv3.BodySizeLimit{MaxRequestBytes: wrapperspb.UInt64(uint64(max(c.MaxBytes, 0)))})
+}
+
+func bodyLimitOf(x *featureFilter) uint64 {
+	return x.message.(*bodyv3.BodySizeLimit).MaxRequestBytes.Value
+}
+
+// bodyLimitSetting configures bodyFilter for a route. An older Envoy can limit a body only while it buffers it, so
+// the last piece that it reads can exceed the limit.
+func bodyLimitSetting(limit uint64, older bool) *anypb.Any {
+	if older {
+		buffer := &bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(uint32(min(limit, math.MaxUint32)))}
+		return packValid(&bufferv3.BufferPerRoute{Override: &bufferv3.BufferPerRoute_Buffer{Buffer: buffer}})
+	}
+	filter := execute(bodyFilter, packValid(&bodyv3.BodySizeLimit{MaxRequestBytes: wrapperspb.UInt64(limit)}))
+	return packValid(&matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: &xdsmatcherv3.Matcher{OnNoMatch: filter}})
+}
+
+// streamingBodyLimit returns the limit in a setting for Envoy 1.40, or 0.
+func streamingBodyLimit(setting *anypb.Any) (limit uint64) {
+	w := walker{do: func(m proto.Message, _ bool) {
+		if m, ok := m.(*bodyv3.BodySizeLimit); ok {
+			limit = m.MaxRequestBytes.GetValue()
+		}
+	}}
+	w.walk(setting.ProtoReflect(), false)
+	return limit
 }
 
 // exemptUpgrades puts a variant without body limits in front of the route, for upgrade requests only. The filter would count the data

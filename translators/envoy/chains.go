@@ -24,6 +24,9 @@ type chainUnit struct {
 	omitted string
 	// responses is set if the chain has routeResponseFilter.
 	responses bool
+	// scope and login are the slots that the chain was built with.
+	scope *scope
+	login *slot
 	// shown is the hash of the listener's head with which Envoy was shown the chain.
 	shown uint64
 }
@@ -162,7 +165,7 @@ func describe(key string) string {
 
 // chain returns the memo of one filter chain, brought to the names that exist now.
 func (e *Emitter) chain(c *ir.FilterChain, quic bool) *chainUnit {
-	refs := stamp{secrets: e.secrets.world.generation, clusters: e.clusters.world.generation, routes: e.routes.world.generation, refused: e.refused.generation}
+	refs := stamp{secrets: e.secrets.world.generation, clusters: e.clusters.world.generation, routes: e.routes.world.generation, scopes: e.slots.generation, refused: e.refused.generation}
 	u := e.chains.chains[c]
 	if u != nil && u.refs == refs && u.quic == quic {
 		return u
@@ -196,14 +199,15 @@ func (e *Emitter) chain(c *ir.FilterChain, quic bool) *chainUnit {
 		missing += lost[i].message + "\n"
 	}
 	standIn = standIn || len(lost) > 0
-	if u != nil && u.framed != nil && len(f) == 0 && u.missing == missing && u.omitted == omitted && u.responses == responses && u.quic == quic {
+	slots := e.slots.of(c)
+	if u != nil && u.framed != nil && len(f) == 0 && u.scope == slots && u.login == slots.login() && u.missing == missing && u.omitted == omitted && u.responses == responses && u.quic == quic {
 		u.refs = refs
 		return u
 	}
 	e.units.Chains++
-	u = &chainUnit{refs: refs, quic: quic, missing: missing, standIn: standIn, omitted: omitted, responses: responses}
+	u = &chainUnit{refs: refs, quic: quic, missing: missing, standIn: standIn, omitted: omitted, responses: responses, scope: slots, login: slots.login()}
 	e.chains.chains[node] = u
-	m := filterChain(c, quic, e.timeouts, e.clusters.world.has, &f)
+	m := filterChain(c, quic, e.timeouts, slots, e.clusters.world.has, &f)
 	e.fitChain(m, &f)
 	f.check("", m)
 	value, hash := f.framed("", fieldChains, m)
@@ -223,7 +227,7 @@ func chainOrigins(c *ir.FilterChain, quic bool, present func(string) bool) []ir.
 		return c.Origins
 	}
 	var f faults
-	httpManager(c.HTTP, quic, ClientTimeouts{}, present, &f)
+	httpManager(c.HTTP, quic, ClientTimeouts{}, &scope{}, present, &f)
 	if len(f) == 0 {
 		return c.Origins
 	}

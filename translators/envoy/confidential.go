@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
+	chainv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/filter_chain/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -18,21 +18,22 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Envoy cannot fetch API keys or password hashes over SDS; they must be inside the route. To keep them from Wasm modules and
-// reports, an emitted route holds a placeholder that denies every request. The real filter is in the secret of the same name
-// until Credentials.Inline puts it into the route.
+// Envoy cannot fetch API keys or password hashes over SDS; they must be inside the filter. To keep them from Wasm modules and
+// reports, an emitted slot or route holds a placeholder that responds with 503. The real filter is in the secret of the same name
+// until Credentials.Inline puts it in place.
 
-// withholdConfidential moves the feature's confidential filters into secrets.
-func (b *featureBuilder) withholdConfidential() {
-	for _, x := range b.filters {
-		if strings.HasPrefix(x.name, confidentialPrefix) {
-			b.addSecret(x.name, b.faults.marshal("", x.config))
-			x.config = b.faults.pack("", &rbacv3.RBAC{Rules: &configv3.RBAC{}})
-		}
+// withhold moves the configuration of a confidential filter into a secret.
+func (x *featureFilter) withhold() {
+	if strings.HasPrefix(x.name, confidentialPrefix) {
+		x.secret, x.config = genericSecret(x.name, new(faults).marshal("", x.config)), closedFilter()
 	}
-	if len(b.faults) > 0 {
-		b.secrets = nil
+}
+
+func (x *featureFilter) secretVersion() string {
+	if x.secret == nil {
+		return ""
 	}
+	return x.secret.Version
 }
 
 // Credentials prepares resource sets for delivery to Envoy. The zero value is ready for use. It is not safe for concurrent use.
@@ -41,7 +42,7 @@ type Credentials struct {
 	inlined map[*ir.Resource]*ir.Resource
 }
 
-// Inline returns the set with the credentials of route features inside its route configurations, which are then as confidential as
+// Inline returns the set with the credentials of route features inside its slots and route configurations, which are then as confidential as
 // its secrets. Without this step, routes with credentials deny every request.
 func (c *Credentials) Inline(set ir.ResourceSet) ir.ResourceSet {
 	isFilter := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, confidentialPrefix) }
@@ -59,46 +60,87 @@ func (c *Credentials) Inline(set ir.ResourceSet) ir.ResourceSet {
 	}
 	out, inlined := maps.Clone(set), map[*ir.Resource]*ir.Resource{}
 	out[ir.TypeSecret] = slices.DeleteFunc(slices.Clone(set[ir.TypeSecret]), isFilter)
-	out[ir.TypeRouteConfig] = nil
-	for _, r := range set[ir.TypeRouteConfig] {
-		if inlined[r] = c.inlined[r]; inlined[r] == nil {
-			inlined[r] = editRoutes(r, confidentialPrefix, c.inlineRoute)
+	for _, url := range []string{ir.TypeExtension, ir.TypeRouteConfig} {
+		out[url] = slices.Clone(set[url])
+		for i, r := range set[url] {
+			if inlined[r] = c.inlined[r]; inlined[r] == nil {
+				inlined[r] = c.inlineResource(r)
+			}
+			out[url][i] = inlined[r]
 		}
-		out[ir.TypeRouteConfig] = append(out[ir.TypeRouteConfig], inlined[r])
 	}
 	c.inlined = inlined
 	return out
 }
 
-func (c *Credentials) inlineRoute(r *routev3.Route) {
-	chain := unpackChain(r)
-	for _, x := range chain {
-		secret, config := &tlsv3.Secret{}, &anypb.Any{}
-		if s := ir.Find(c.filters, x.Name); s != nil && proto.Unmarshal(s.Value, secret) == nil &&
-			proto.Unmarshal(secret.GetGenericSecret().GetSecret().GetInlineBytes(), config) == nil {
-			x.TypedConfig = config
-		}
+func (c *Credentials) inlineResource(r *ir.Resource) *ir.Resource {
+	if r.Type == ir.TypeExtension {
+		return editSlot(r, confidentialPrefix, c.inlineFilter)
 	}
-	if len(chain) > 0 {
-		r.TypedPerFilterConfig[chainFilter] = packChain(chain, new(faults))
-	}
-}
-
-// WithoutCredentials returns a route configuration in which routes with credentials respond with 503. It is for clients that may
-// not receive secrets.
-func WithoutCredentials(config *ir.Resource) *ir.Resource {
-	if config.Type != ir.TypeRouteConfig {
-		return config
-	}
-	return editRoutes(config, confidentialPrefix, func(r *routev3.Route) {
-		if hasFeatureFilter(r, confidentialPrefix) {
-			r.TypedPerFilterConfig, r.Action = nil, unavailableAction
+	return editRoutes(r, confidentialPrefix, func(route *routev3.Route) {
+		for _, name := range []string{beforeFilter, chainFilter} {
+			chain := unpackChain(route.TypedPerFilterConfig[name])
+			for _, x := range chain {
+				c.inlineFilter(x)
+			}
+			if len(chain) > 0 {
+				route.TypedPerFilterConfig[name] = packChain(chain, new(faults))
+			}
 		}
 	})
 }
 
-func hasFeatureFilter(r *routev3.Route, namePrefix string) bool {
-	return slices.ContainsFunc(unpackChain(r), func(x *corev3.TypedExtensionConfig) bool { return strings.HasPrefix(x.Name, namePrefix) })
+func (c *Credentials) inlineFilter(x *corev3.TypedExtensionConfig) {
+	secret, config := &tlsv3.Secret{}, &anypb.Any{}
+	if s := ir.Find(c.filters, x.Name); s != nil && proto.Unmarshal(s.Value, secret) == nil &&
+		proto.Unmarshal(secret.GetGenericSecret().GetSecret().GetInlineBytes(), config) == nil {
+		x.TypedConfig = config
+	}
+}
+
+// WithoutCredentials returns a slot or route configuration with which routes with credentials respond with 503. It is for clients
+// that may not receive secrets.
+func WithoutCredentials(r *ir.Resource) *ir.Resource {
+	if r.Type == ir.TypeExtension {
+		return editSlot(r, confidentialPrefix, func(x *corev3.TypedExtensionConfig) { x.TypedConfig = closedFilter() })
+	}
+	r = editRoutes(r, confidentialPrefix, func(route *routev3.Route) {
+		chains := append(unpackChain(route.TypedPerFilterConfig[beforeFilter]), unpackChain(route.TypedPerFilterConfig[chainFilter])...)
+		if slices.ContainsFunc(chains, func(x *corev3.TypedExtensionConfig) bool { return strings.HasPrefix(x.Name, confidentialPrefix) }) {
+			closeRoute(route)
+		}
+	})
+	return editRoutes(r, loginFilter, func(route *routev3.Route) {
+		if route.TypedPerFilterConfig[loginFilter] != nil {
+			closeRoute(route)
+		}
+	})
+}
+
+// unpackChain returns the filters of the setting for one of a route's own chains.
+func unpackChain(setting *anypb.Any) []*corev3.TypedExtensionConfig {
+	var wrapper routev3.FilterConfig
+	var config chainv3.FilterChainConfigPerRoute
+	if setting.UnmarshalTo(&wrapper) != nil || wrapper.Config.UnmarshalTo(&config) != nil {
+		return nil
+	}
+	return config.GetFilterChain().GetFilters()
+}
+
+// editSlot edits the filters of a slot whose names have the prefix.
+func editSlot(r *ir.Resource, prefix string, edit func(*corev3.TypedExtensionConfig)) *ir.Resource {
+	if !bytes.Contains(r.Value, []byte(prefix)) {
+		return r
+	}
+	s := decodeSlot(r)
+	for _, entry := range s.entries {
+		action := &compositev3.ExecuteFilterAction{}
+		if entry.GetAction().GetTypedConfig().UnmarshalTo(action) == nil && strings.HasPrefix(action.TypedConfig.GetName(), prefix) {
+			edit(action.TypedConfig)
+			entry.GetAction().TypedConfig = packValid(action)
+		}
+	}
+	return s.encode()
 }
 
 // editRoutes edits the routes whose encoding contains the marker. It does not decode other routes.

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/types/known/anypb"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -45,7 +43,7 @@ func (u Units) total() int {
 }
 
 // Emitter emits programs one after the other and remembers the units of the last ones by node pointer. It is not safe for
-// concurrent use. What it returns depends on the program alone, never on what it remembers.
+// concurrent use. What it returns depends on the program alone, unless KeepState has been called.
 type Emitter struct {
 	reserved map[string]bool
 	timeouts ClientTimeouts
@@ -66,6 +64,7 @@ type Emitter struct {
 	memo      routeMemo
 	chains    chainMemo
 	features  featureCache
+	slots     slotState
 	// standIn is the unavailable cluster, once something has needed it.
 	standIn *ir.Resource
 	units   Units
@@ -99,10 +98,10 @@ func (e *Emitter) forget(limit uint32) {
 	e.endpoints = store[ir.EndpointSet]{kind: "endpoint set", name: func(s *ir.EndpointSet) string { return s.Name }, origins: func(s *ir.EndpointSet) []ir.Origin { return s.Origins }}
 	e.clusters = store[ir.Cluster]{kind: "cluster", name: func(c *ir.Cluster) string { return c.Name }, origins: func(c *ir.Cluster) []ir.Origin { return c.Origins }}
 	e.routes = store[ir.RouteConfig]{kind: "route configuration", name: func(r *ir.RouteConfig) string { return r.Name }, origins: func(r *ir.RouteConfig) []ir.Origin { return r.Origins },
-		forget: func(name string) { e.memo.replace(name, nil) }}
+		forget: func(name string) { e.memo.replace(name, nil); e.fillSlots(e.slots.configs[name], nil) }}
 	e.listeners = store[ir.Listener]{kind: "listener", name: func(l *ir.Listener) string { return l.Name }, origins: func(l *ir.Listener) []ir.Origin { return l.Origins }}
 	e.memo, e.chains = newRouteMemo(), newChainMemo()
-	e.features = featureCache{features: map[featureKey]*cachedFeature{}, settings: map[string]map[string]*anypb.Any{}}
+	e.features = featureCache{features: map[featureKey]*cachedFeature{}, sets: map[string]*guardSet{}}
 }
 
 // Emit emits the program. A nil program has no resources.
@@ -120,11 +119,13 @@ func (e *Emitter) Emit(p *ir.Program) Output {
 	refs := stamp{secrets: e.secrets.world.generation, endpoints: e.endpoints.world.generation, refused: e.refused.generation}
 	e.clusters.update(p.Clusters, refs, e.clustersAhead(p.Clusters))
 	e.features.setCredentials(p.Secrets)
-	refs = stamp{secrets: e.features.generation, clusters: e.clusters.world.generation, refused: e.refused.generation}
+	e.slots.update(p.Listeners)
+	refs = stamp{secrets: e.features.generation, clusters: e.clusters.world.generation, scopes: e.slots.generation, refused: e.refused.generation}
 	e.routesAhead(p.RouteConfigs)
 	e.routes.update(p.RouteConfigs, refs, e.routeConfig)
 	e.findErrorResponses(p.RouteConfigs)
 	refs = stamp{secrets: e.secrets.world.generation, clusters: e.clusters.world.generation, routes: e.routes.world.generation, refused: e.refused.generation}
+	refs.scopes = e.slots.generation
 	e.listeners.update(p.Listeners, refs, e.listener)
 
 	out := Output{Emitted: e.units.total(), Units: e.units, Changed: e.refused.shown}
@@ -132,12 +133,13 @@ func (e *Emitter) Emit(p *ir.Program) Output {
 	listeners, clashes := withoutClashes(p.Listeners, e.listeners.resources)
 	out.Diagnostics = snapshot.SortDiagnostics(append(out.Diagnostics, clashes...))
 	out.Resources = ir.ResourceSet{}
+	slots, slotSecrets := e.slots.resources()
 	for _, t := range []struct {
 		url  string
 		list []*ir.Resource
 	}{
-		{ir.TypeSecret, e.withFeatureSecrets()}, {ir.TypeEndpoint, e.endpoints.resources}, {ir.TypeCluster, e.withStandIn()},
-		{ir.TypeRouteConfig, e.routes.resources}, {ir.TypeListener, listeners},
+		{ir.TypeSecret, e.withFeatureSecrets(slotSecrets)}, {ir.TypeEndpoint, e.endpoints.resources}, {ir.TypeCluster, e.withStandIn()},
+		{ir.TypeExtension, slots}, {ir.TypeRouteConfig, e.routes.resources}, {ir.TypeListener, listeners},
 	} {
 		if len(t.list) > 0 {
 			out.Resources[t.url] = t.list

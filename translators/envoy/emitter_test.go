@@ -113,7 +113,7 @@ func messages(prog *ir.Program) ([]*routev3.RouteConfiguration, []*clusterv3.Clu
 		for _, v := range rc.VirtualHosts {
 			h := &routev3.VirtualHost{Name: v.Name, Domains: v.Domains}
 			for _, r := range v.Routes {
-				h.Routes = append(h.Routes, decoded(&routev3.Route{}, func(w *encoding) { w.route(r, all, services{}, nil, &f) }))
+				h.Routes = append(h.Routes, decoded(&routev3.Route{}, func(w *encoding) { w.route(r, all, services{}, nil, nil, &f) }))
 			}
 			m.VirtualHosts = append(m.VirtualHosts, h)
 		}

@@ -167,7 +167,7 @@ func TestEncodingsAreCanonical(t *testing.T) {
 		var f faults
 		r := d.route()
 		w.reset()
-		w.route(r, all, services{auth: true, limits: true}, nil, &f)
+		w.route(r, all, services{auth: true, limits: true}, nil, nil, &f)
 		if w.checkRoute(0, &f); len(f) == 0 {
 			fine["route"]++
 			canonical(t, r, w.b, &routev3.Route{})

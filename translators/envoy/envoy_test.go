@@ -53,7 +53,7 @@ func TestEnvoyTakesStatsd(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if (to.EntityID != "") != (b.StatsConfig != nil) || (to.FlushMillis > 0) != (b.StatsFlushInterval != nil) || len(b.StatsSinks) != 1 {
+		if (to.EntityID != "") != (b.StatsConfig.GetStatsTags() != nil) || (to.FlushMillis > 0) != (b.StatsFlushInterval != nil) || len(b.StatsSinks) != 1 {
 			t.Errorf("%+v becomes %v", to, b)
 		}
 		var text bytes.Buffer

@@ -128,5 +128,5 @@ func addSubrequest(b *featureBuilder, c *ir.ExternalAuth, u *url.URL) {
 		DefaultSourceCode: source(subrequestScript, ""), SharedVmId: subrequestMetadata, FilterContext: settings, ClearRouteCache: wrapperspb.Bool(false),
 	})
 	// Envoy continues with the next filter after an error in a script.
-	b.add(orderExternalAuth, allowOnly(hasMetadata(subrequestMetadata, []string{b.id}, anyValue)))
+	b.evidence = append(b.evidence, hasMetadata(subrequestMetadata, []string{b.id}, anyValue))
 }

@@ -12,7 +12,6 @@ import (
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
-	mutationv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/header_mutation/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -28,9 +27,9 @@ const (
 	orderBodyLimit
 	orderBeforeAuth
 	orderLogin
+	orderJWT
 	orderCredentials
 	orderExternalAuth
-	orderHideCredentials
 	orderAfterAuth
 	orderSession
 	orderRateLimit
@@ -44,7 +43,7 @@ func registerFeature[C ir.FeatureConfig](translate func(*featureBuilder, C)) {
 	featureTranslators[reflect.TypeFor[C]()] = func(b *featureBuilder, c ir.FeatureConfig) { translate(b, c.(C)) }
 }
 
-// Name prefixes of the filters in a route's own chain. The names differ from those on the listener, so that a setting such as
+// Name prefixes of the filters of features. The names differ from those on the listener, so that a setting such as
 // bypass_auth cannot disable a feature.
 const (
 	featurePrefix      = "chancery.feature/"
@@ -53,11 +52,30 @@ const (
 
 // featureFilter is one HTTP filter of a feature.
 type featureFilter struct {
-	order               filterOrder
-	name                string
+	order filterOrder
+	name  string
+	// entry is the mark that selects the filter in a slot.
+	entry string
+	// message is the configuration, or nil for a custom filter. config is its encoding, or a placeholder if secret holds that.
+	message             validated
 	config, routeConfig *anypb.Any
-	// optional means that the route may serve requests without the filter.
-	optional bool
+	secret              *ir.Resource
+	// clusters and origins are those of the feature.
+	clusters []string
+	origins  []ir.Origin
+}
+
+// mustPass reports whether a request gets 403 if it changes to the filter's route without having passed the filter.
+func (x *featureFilter) mustPass() bool {
+	return x.order != orderClientLimit && x.order != orderRateLimit && x.order != orderSession
+}
+
+// identify names the filter. Filters with the same id must have the same configuration.
+func (x *featureFilter) identify(id string, confidential bool) {
+	x.name, x.entry = featurePrefix+id, entryPrefix+id
+	if confidential {
+		x.name = confidentialPrefix + id
+	}
 }
 
 // translatedFeature is the Envoy configuration of one feature.
@@ -65,10 +83,14 @@ type translatedFeature struct {
 	// id is a hash of the configuration. It does not depend on secret values.
 	id      string
 	filters []*featureFilter
-	// clients is a condition on the client's address, or nil.
-	clients         *configv3.Principal
-	identityHeaders []string
-	secrets         []*ir.Resource
+	// clients is a condition on the client's address, or nil. ranges is the number of its address ranges.
+	clients *configv3.Principal
+	ranges  int
+	// claims are conditions that are checked after orderJWT, and evidence those that are checked after all filters.
+	claims, evidence []*configv3.Principal
+	// identityHeaders are removed before authentication, and hiddenHeaders after it.
+	identityHeaders, hiddenHeaders []string
+	secrets                        []*ir.Resource
 	// faults close the feature's routes. skipped describes the entries of a Secret that the feature works without.
 	faults, skipped faults
 }
@@ -81,21 +103,30 @@ type featureBuilder struct {
 	credentials map[string]*ir.Secret
 	// confidential is set once the translator has read a Secret.
 	confidential bool
+	// older is set for an Envoy before 1.40.
+	older bool
 }
 
 // add appends a filter.
 func (b *featureBuilder) add(order filterOrder, config validated) *featureFilter {
-	return b.addPacked(order, b.faults.pack("", config))
+	if b.older {
+		fitFilter(config)
+	}
+	x := b.addPacked(order, b.faults.pack("", config))
+	x.message = config
+	return x
 }
 
 func (b *featureBuilder) addPacked(order filterOrder, config *anypb.Any) *featureFilter {
-	prefix := featurePrefix
-	if b.confidential {
-		prefix = confidentialPrefix
-	}
-	x := &featureFilter{order: order, name: prefix + b.id + "/" + strconv.Itoa(len(b.filters)), config: config}
+	x := &featureFilter{order: order, config: config}
+	x.identify(b.id+"/"+strconv.Itoa(len(b.filters)), b.confidential)
 	b.filters = append(b.filters, x)
 	return x
+}
+
+// requireClaims denies requests with 403 unless they meet one of the conditions after their tokens have been verified.
+func (b *featureBuilder) requireClaims(conditions ...*configv3.Principal) {
+	b.claims = append(b.claims, anyOf(conditions))
 }
 
 // invalid reports an invalid field. The message must not contain secret values.
@@ -137,16 +168,18 @@ func (b *featureBuilder) skipEntries(ref ir.SecretRef, problems []string, valid 
 
 // addSecret adds a generic secret to the resource set.
 func (b *featureBuilder) addSecret(name string, value []byte) *tlsv3.SdsSecretConfig {
-	wire := b.faults.marshal("", &tlsv3.Secret{Name: name, Type: &tlsv3.Secret_GenericSecret{GenericSecret: &tlsv3.GenericSecret{Secret: source(value, "")}}})
-	b.secrets = append(b.secrets, &ir.Resource{Type: ir.TypeSecret, Name: name, Version: version(contentHash(wire)), Value: wire})
+	b.secrets = append(b.secrets, genericSecret(name, value))
 	return sdsSecret(name)
+}
+
+func genericSecret(name string, value []byte) *ir.Resource {
+	wire := new(faults).marshal("", &tlsv3.Secret{Name: name, Type: &tlsv3.Secret_GenericSecret{GenericSecret: &tlsv3.GenericSecret{Secret: source(value, "")}}})
+	return &ir.Resource{Type: ir.TypeSecret, Name: name, Version: version(contentHash(wire)), Value: wire}
 }
 
 // hideHeaders removes request headers after every authentication filter of the route has seen them.
 func (b *featureBuilder) hideHeaders(names ...string) {
-	if len(names) > 0 {
-		b.add(orderHideCredentials, &mutationv3.HeaderMutation{Mutations: removals(names)})
-	}
+	b.hiddenHeaders = append(b.hiddenHeaders, names...)
 }
 
 // checkSource validates the location of a token or key.

@@ -128,13 +128,19 @@ func TestCredentialsAreInlinedOnlyForDelivery(t *testing.T) {
 		if Version(set) != Version(NewEmitter(Options{}).Emit(&next).Resources) {
 			t.Errorf("%q: the warm result differs from the cold one", key)
 		}
-		delivered := credentials.Inline(set)[ir.TypeRouteConfig][0]
-		has := func(r *ir.Resource) bool { return bytes.Contains(r.Value, []byte(key)) }
-		if key != "" && (!has(delivered) || has(set[ir.TypeRouteConfig][0]) || has(WithoutCredentials(delivered))) {
-			t.Errorf("%q must be in the delivered route configuration, and only there", key)
+		has := func(list []*ir.Resource) bool {
+			return slices.ContainsFunc(list, func(r *ir.Resource) bool { return bytes.Contains(r.Value, []byte(key)) })
 		}
-		if got := closedRoutes(t, WithoutCredentials(delivered)); got != "key" {
-			t.Errorf("closed without credentials: %q", got)
+		delivered := credentials.Inline(set)
+		var restricted []*ir.Resource
+		for _, r := range delivered[ir.TypeExtension] {
+			restricted = append(restricted, WithoutCredentials(r))
+		}
+		if key != "" && (!has(delivered[ir.TypeExtension]) || has(set[ir.TypeExtension]) || has(delivered[ir.TypeRouteConfig]) || has(delivered[ir.TypeSecret])) {
+			t.Errorf("%q must be in the delivered slot, and only there", key)
+		}
+		if Version(ir.ResourceSet{"": restricted}) != Version(ir.ResourceSet{"": set[ir.TypeExtension]}) {
+			t.Errorf("%q: without credentials, the slots must have their placeholders", key)
 		}
 	}
 }
@@ -157,16 +163,23 @@ func TestRejectedFeatureIsReportedOnItsOrigin(t *testing.T) {
 }
 
 func TestFeaturesForOlderEnvoy(t *testing.T) {
-	prog := featureProgram(featureRoute(t, "key", `{"apiKey": {"keys": {"name": "keys"}}}`), featureRoute(t, "native",
-		`{"addresses": {"deny": [{"prefix": "::", "bits": 0}]}}, {"localRateLimit": {"requests": 1, "intervalMillis": 1000}}, {"sessionPersistence": {"cookie": "s"}}`))
-	out := NewEmitter(Options{Version: "1.36.4"}).Emit(prog)
-	fit, lacks := Fit("1.36.4")(NewEmitter(Options{}).Emit(prog).Resources[ir.TypeRouteConfig][0])
+	const custom = `{"custom": {"config": {"@type": "type.googleapis.com/envoy.extensions.filters.http.cors.v3.Cors"}}}`
+	prog := featureProgram(featureRoute(t, "custom", custom), featureRoute(t, "native", `{"apiKey": {"keys": {"name": "keys"}}}, {"bodyLimit": {"maxBytes": 5}},
+		{"jwt": {"providers": [{"jwks": "{}", "claimsToHeaders": [{"claim": "a.b", "header": "x-a"}]}]}},
+		{"localRateLimit": {"requests": 1, "intervalMillis": 1000}}, {"sessionPersistence": {"cookie": "s"}}`))
+	out, newest := NewEmitter(Options{Version: "1.36.4"}).Emit(prog), NewEmitter(Options{}).Emit(prog).Resources
+	fit, lacks := Fit("1.36.4")(newest[ir.TypeRouteConfig][0])
 	for _, config := range []*ir.Resource{fit, out.Resources[ir.TypeRouteConfig][0]} {
-		if got := closedRoutes(t, config); got != "key" || bytes.Contains(config.Value, []byte(chainFilter)) {
-			t.Errorf("closed routes %q, or a route has a filter chain", got)
+		if got := closedRoutes(t, config); got != "custom" || bytes.Contains(config.Value, []byte("FilterChainConfig")) || !bytes.Contains(config.Value, []byte("BufferPerRoute")) {
+			t.Errorf("closed routes %q, or a route has a filter that the version lacks", got)
 		}
 	}
-	if d := out.Diagnostics; len(d) != 2 || d[0].Code != TooOld || d[1].Code != TooOld || d[0].Severity == d[1].Severity || !strings.Contains(lacks, `"key"`) {
+	if d := out.Diagnostics; len(d) != 1 || d[0].Code != TooOld || !strings.Contains(lacks, `"custom"`) {
 		t.Errorf("diagnostics: %v; fleet: %s", d, lacks)
+	}
+	for i, r := range newest[ir.TypeExtension] {
+		if fit, _ := Fit("1.36.4")(r); !bytes.Equal(fit.Value, out.Resources[ir.TypeExtension][i].Value) {
+			t.Errorf("%s differs from the slot that is emitted for the version", r.Name)
+		}
 	}
 }

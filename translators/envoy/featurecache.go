@@ -6,10 +6,12 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -35,8 +37,8 @@ type cachedFeature struct {
 	// credentials and clusters have an element for each Secret and service of the traits.
 	credentials []*ir.Secret
 	clusters    []bool
-	// probe identifies the route that the validator received.
-	probe uint64
+	// probes identify the units that the validator received.
+	probes []uint64
 }
 
 // featureCache holds translated features between emissions.
@@ -44,8 +46,8 @@ type featureCache struct {
 	features map[featureKey]*cachedFeature
 	// live is the number of features after the last sweep.
 	live int
-	// settings holds the result of featureSettings by the ids of the features.
-	settings    map[string]map[string]*anypb.Any
+	// sets holds the guard sets of the current emission by their keys.
+	sets        map[string]*guardSet
 	credentials map[string]*ir.Secret
 	// generation changes with credentials.
 	generation uint64
@@ -84,7 +86,7 @@ func (e *Emitter) routeFeatures(r *ir.Route) (list []*cachedFeature) {
 }
 
 func (e *Emitter) isCurrent(c *cachedFeature) bool {
-	return (len(c.faults) > 0 || !e.refused.has(c.probe)) &&
+	return (len(c.faults) > 0 || !slices.ContainsFunc(c.probes, e.refused.has)) &&
 		slices.EqualFunc(c.traits.Secrets, c.credentials, func(ref *ir.SecretRef, s *ir.Secret) bool { return e.features.credentials[ref.ID()] == s }) &&
 		slices.EqualFunc(c.traits.Services, c.clusters, func(s *ir.Service, exists bool) bool { return e.clusters.world.has(s.Cluster) == exists })
 }
@@ -111,7 +113,7 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 		return c
 	}
 
-	b := &featureBuilder{pathPrefix: key.pathPrefix, credentials: e.features.credentials}
+	b := &featureBuilder{pathPrefix: key.pathPrefix, credentials: e.features.credentials, older: e.older(featureChainMinor)}
 	b.id = shortHash(kind, config, key.pathPrefix)
 	for _, name := range c.traits.IdentityHeaders {
 		changeable("", name, &b.faults)
@@ -121,30 +123,48 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 		}
 	}
 	featureTranslators[reflect.TypeOf(config)](b, config)
-	if chain, _ := splitFilters(b.filters); len(chain) > 0 && len(b.faults) == 0 && !e.older(featureChainMinor) {
-		c.probe = e.validateFeature(b, kind, orElse(key.feature.Origins, routeOrigins))
+	for _, x := range b.filters {
+		x.origins = key.feature.Origins
+		for _, s := range c.traits.Services {
+			x.clusters = append(x.clusters, s.Cluster)
+		}
+		if len(b.faults) == 0 {
+			c.probes = append(c.probes, e.validateFilter(b, x, kind, orElse(x.origins, routeOrigins)))
+		}
+		x.withhold()
 	}
-	b.withholdConfidential()
+	if len(b.faults) > 0 {
+		b.secrets = nil
+	}
 	c.translatedFeature = b.translatedFeature
 	return c
 }
 
-// validateFeature gives the validator a route with only this feature, so that a rejection is reported on the feature's origin.
-func (e *Emitter) validateFeature(b *featureBuilder, kind string, origins []ir.Origin) uint64 {
-	value := b.faults.marshal("", &routev3.Route{
-		Match:                &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}},
-		Action:               unavailableAction,
-		TypedPerFilterConfig: featureSettings([]*translatedFeature{&b.translatedFeature}, true, &b.faults),
-	})
-	id := e.refused.show(ir.UnitRoute, kind, value, contentHash(value), origins, &b.faults)
+// validateFilter gives the validator one filter alone, so that a rejection is reported on its feature and never fails a slot.
+func (e *Emitter) validateFilter(b *featureBuilder, x *featureFilter, name string, origins []ir.Origin) (id uint64) {
+	var kind ir.UnitKind
+	var unit proto.Message
+	switch {
+	case x.order == orderBodyLimit, x.message == nil && b.older:
+		return 0
+	case x.message == nil: // The validator's extension accepts only known types.
+		set := newGuardSet("", []ownedFeature{{translatedFeature: &translatedFeature{id: b.id, filters: []*featureFilter{x}}}}, false, &b.faults)
+		kind, unit = ir.UnitRoute, &routev3.Route{
+			Match: &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}}, Action: unavailableAction, TypedPerFilterConfig: set.own,
+		}
+	default:
+		kind, unit = ir.UnitExtension, &corev3.TypedExtensionConfig{Name: name, TypedConfig: x.config}
+	}
+	value := b.faults.marshal("", unit)
+	id = e.refused.show(kind, name, value, contentHash(value), origins, &b.faults)
 	if !e.refused.has(id) {
 		e.refused.shown[len(e.refused.shown)-1].Confidential = b.confidential
 	}
 	return id
 }
 
-// featureConfig returns a route's per-filter settings for its features. If ok is false, the route must fail closed.
-func (e *Emitter) featureConfig(r *ir.Route, list []*cachedFeature) (settings map[string]*anypb.Any, diagnostics []snapshot.Diagnostic, ok bool) {
+// routeGuards returns the configuration of a route's features, or nil if it has none. If ok is false, the route must fail closed.
+func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet, diagnostics []snapshot.Diagnostic, ok bool) {
 	if len(list) == 0 {
 		return nil, nil, true
 	}
@@ -157,7 +177,7 @@ func (e *Emitter) featureConfig(r *ir.Route, list []*cachedFeature) (settings ma
 		}
 	}
 	const failClosed = "fail closed (503)"
-	var distinct []*translatedFeature
+	var distinct []ownedFeature
 	key := ""
 	for i, c := range list {
 		if len(c.skipped) > 0 {
@@ -166,39 +186,57 @@ func (e *Emitter) featureConfig(r *ir.Route, list []*cachedFeature) (settings ma
 		if len(c.faults) > 0 {
 			report(r.Features[i], c.faults, snapshot.Error, failClosed)
 		} else if !strings.Contains(key, c.id) {
-			distinct, key = append(distinct, &c.translatedFeature), key+c.id+" "
-		}
-	}
-	if e.older(featureChainMinor) {
-		var f faults
-		f.add(TooOld, "", "the filter requires Envoy 1.%d, but the version in use is 1.%d", featureChainMinor, e.minor)
-		chain, _ := splitFilters(orderedFilters(distinct))
-		for _, x := range chain {
-			owner := r.Features[slices.IndexFunc(list, func(c *cachedFeature) bool { return slices.Contains(c.filters, x) })]
-			if x.optional {
-				report(owner, f, snapshot.Warning, "are served without it")
-			} else {
-				report(owner, f, snapshot.Error, failClosed)
+			owned := ownedFeature{translatedFeature: &c.translatedFeature}
+			origins := orElse(r.Features[i].Origins, r.Origins)
+			if len(origins) > 0 {
+				owned.namespace = origins[0].Namespace
+			}
+			distinct, key = append(distinct, owned), key+c.id+strconv.Quote(owned.namespace)
+			for _, o := range r.Features[i].Origins {
+				key += o.Kind + "/" + o.Name + " "
 			}
 		}
 	}
-	if settings = e.features.settings[key]; ok && settings == nil {
+	if !ok {
+		return nil, diagnostics, false
+	}
+	if set = e.features.sets[key]; set == nil {
 		var f faults
-		if settings = featureSettings(distinct, !e.older(featureChainMinor), &f); len(f) > 0 {
+		if set = newGuardSet(key, distinct, e.older(featureChainMinor), &f); len(f) > 0 {
 			return nil, f.diagnostics(unitName("route", r.Name), closed, r.Origins), false
 		}
-		e.features.settings[key] = settings
+		e.features.sets[key] = set
 	}
-	return settings, diagnostics, ok
+	if e.older(featureChainMinor) {
+		var f faults
+		f.add(TooOld, "", "a custom filter, a second login or more than %d other authentication filters on a route require Envoy 1.%d, but the version in use is 1.%d",
+			steps, featureChainMinor, e.minor)
+		for i, c := range list {
+			if slices.ContainsFunc(set.chained, func(x *featureFilter) bool { return strings.Contains(x.name, c.id) }) {
+				report(r.Features[i], f, snapshot.Error, failClosed)
+			}
+		}
+	}
+	return set, diagnostics, ok
 }
 
 // withFeatureSecrets returns the secrets of the program and those that the features of served routes add.
-func (e *Emitter) withFeatureSecrets() []*ir.Resource {
-	if len(e.features.credentials) == 0 {
+func (e *Emitter) withFeatureSecrets(ofSlots []*ir.Resource) []*ir.Resource {
+	if len(e.features.credentials)+len(ofSlots) == 0 {
 		return e.secrets.resources
 	}
 	added := map[string]*ir.Resource{}
+	for _, s := range ofSlots {
+		added[s.Name] = s
+	}
 	for _, l := range e.memo.lists {
+		for _, set := range l.guards().sets {
+			for _, x := range set.chained {
+				if x.secret != nil {
+					added[x.name] = x.secret
+				}
+			}
+		}
 		for _, u := range l.units {
 			for _, c := range u.features {
 				for _, s := range c.secrets {
@@ -214,7 +252,7 @@ func (e *Emitter) withFeatureSecrets() []*ir.Resource {
 
 // sweep evicts unused features once they are the majority.
 func (c *featureCache) sweep(m *routeMemo) {
-	clear(c.settings)
+	clear(c.sets)
 	if len(c.features) <= 2*c.live+slack {
 		return
 	}

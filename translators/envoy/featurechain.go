@@ -1,20 +1,26 @@
 package envoy
 
 import (
-	"cmp"
+	"net/http"
 	"slices"
 	"sync"
 
+	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	xdstypev3 "github.com/cncf/xds/go/xds/type/v3"
 	rulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	skipv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/matcher/action/v3"
+	statevaluev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/set_filter_state/v3"
+	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	chainv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/filter_chain/v3"
 	mutationv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/header_mutation/v3"
-	limitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
+	oauthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/oauth2/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	statev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/set_filter_state/v3"
 	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/set_metadata/v3"
+	sessionv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/stateful_session/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
@@ -22,118 +28,133 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 )
 
-// These filters are in every HTTP filter chain and do nothing until a route configures them. A route and its guards therefore
-// change together, in one RDS update, and never change a listener.
+// In addition to its slots, every HTTP filter chain has these filters, in this order. They do nothing until a route configures them.
 const (
-	// addressFilter and identityFilter run before the installation's filters, such as the AuthService.
+	// markFilter writes into the filter state which guards the first matching route has. A later change of route does not alter that.
+	markFilter = "chancery.mark"
+	// gateFilter responds with 421 if the chain's scope does not have the route's guards.
+	gateFilter = "chancery.gate"
+	// addressFilter, rangesFilter and identityFilter run before the installation's filters, such as the AuthService.
 	addressFilter  = "chancery.addresses"
+	rangesFilter   = "chancery.ranges"
 	identityFilter = "chancery.identity"
-	// chainFilter runs the route's own filters. Envoy creates them for the route that a request matches first.
-	chainFilter = "chancery.features"
-	// limitFilter applies the route's last local rate limit, so that the common case also works without chainFilter.
-	limitFilter = "chancery.local_rate_limit"
-	// checkFilter denies a request that has not passed the filters of its final route. That happens if a filter has cleared the
-	// route cache, or if Envoy lacks chainFilter.
+	bodyFilter     = "chancery.body_limit"
+	// beforeFilter and chainFilter run the route's own chains, before and after authentication. They require Envoy 1.40.
+	beforeFilter  = "chancery.before_auth"
+	loginFilter   = "chancery.login"
+	claimsFilter  = "chancery.claims"
+	chainFilter   = "chancery.features"
+	sessionFilter = "chancery.session"
+	hideFilter    = "chancery.credentials"
+	// checkFilter denies a request that has not passed the guards of its final route. That happens if a filter has cleared the
+	// route cache, or if a listener lacks one of these filters. It is never disabled.
 	checkFilter = "chancery.check"
 )
 
-// featureChainMinor is the first Envoy version, 1.N, that can run every feature in chainFilter.
+// Filter state keys of markFilter, in addition to those of the slots.
+const (
+	passedKey = "chancery.guards"
+	scopesKey = "chancery.scopes"
+)
+
+// featureChainMinor is the first Envoy version, 1.N, in which a route can have its own chains, login and streaming body limit.
 const featureChainMinor = 40
 
-// listenerFeatureFilters returns the filters that go first, before the global rate limit, and last.
-var listenerFeatureFilters = sync.OnceValue(func() (list struct{ first, middle, last []*hcmv3.HttpFilter }) {
-	f := new(faults)
-	list.first = []*hcmv3.HttpFilter{httpFilter(addressFilter, &rbacv3.RBAC{}, f), httpFilter(identityFilter, &mutationv3.HeaderMutation{}, f)}
-	for _, x := range list.first {
-		x.Disabled = true
-	}
+// guardFilters holds the filters that are the same in all chains, by name.
+var guardFilters = sync.OnceValue(func() map[string]*hcmv3.HttpFilter {
 	// An older Envoy skips an optional filter, but can parse it from JSON only as a TypedStruct.
-	chain := httpFilter(chainFilter, &xdstypev3.TypedStruct{TypeUrl: typePrefix + string(proto.MessageName(&chainv3.FilterChainConfig{}))}, f)
-	chain.IsOptional = true
-	list.middle = []*hcmv3.HttpFilter{chain, httpFilter(limitFilter, &limitv3.LocalRateLimit{StatPrefix: limitStatPrefix}, f)}
-	list.last = []*hcmv3.HttpFilter{httpFilter(checkFilter, &rbacv3.RBAC{}, f)}
-	return list
+	chain := packValid(&xdstypev3.TypedStruct{TypeUrl: typePrefix + string(proto.MessageName(&chainv3.FilterChainConfig{}))})
+	rules, mutation := packValid(&rbacv3.RBAC{}), packValid(&mutationv3.HeaderMutation{})
+	out := map[string]*hcmv3.HttpFilter{}
+	for name, config := range map[string]*anypb.Any{
+		markFilter: packValid(&statev3.Config{}), addressFilter: rules, rangesFilter: rules, identityFilter: mutation,
+		bodyFilter: withMatcher(&compositev3.Composite{}, nil), beforeFilter: chain, loginFilter: packValid(&oauthv3.OAuth2{}), claimsFilter: rules,
+		chainFilter: chain, sessionFilter: packValid(&sessionv3.StatefulSession{}), hideFilter: mutation, checkFilter: rules,
+	} {
+		out[name] = disabledFilter(name, config)
+		out[name].Disabled, out[name].IsOptional = name != checkFilter, config == chain
+	}
+	return out
 })
 
-// orderedFilters returns the filters of the features in the order in which they run.
-func orderedFilters(features []*translatedFeature) (list []*featureFilter) {
-	for _, x := range features {
-		list = append(list, x.filters...)
-	}
-	slices.SortStableFunc(list, func(a, b *featureFilter) int { return cmp.Compare(a.order, b.order) })
-	return list
+func disabledFilter(name string, config *anypb.Any) *hcmv3.HttpFilter {
+	return &hcmv3.HttpFilter{Name: name, Disabled: true, ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: config}}
 }
 
-// splitFilters divides ordered filters between chainFilter and limitFilter.
-func splitFilters(list []*featureFilter) (chain []*featureFilter, limit *featureFilter) {
-	if n := len(list) - 1; n >= 0 && (list[n].order == orderRateLimit || list[n].order == orderClientLimit) {
-		return list[:n], list[n]
+// listenerFilters returns the filters that go first, before the global rate limit, and last.
+func (s *scope) listenerFilters() (first, middle, last []*hcmv3.HttpFilter) {
+	fixed := guardFilters()
+	login := fixed[loginFilter]
+	if x := s.login(); x != nil {
+		login = disabledFilter(loginFilter, x.config)
 	}
-	return list, nil
+	middle = append(s.appendSlots(nil, poolClientLimit), fixed[bodyFilter], fixed[beforeFilter], login)
+	middle = append(s.appendSlots(s.appendSlots(middle, poolAfterLogin), poolJWT), fixed[claimsFilter])
+	middle = append(s.appendSlots(middle, poolStep), fixed[chainFilter], fixed[sessionFilter])
+	first = []*hcmv3.HttpFilter{fixed[markFilter], s.gate(), fixed[addressFilter], fixed[rangesFilter], fixed[identityFilter]}
+	return first, s.appendSlots(middle, poolLimit), []*hcmv3.HttpFilter{fixed[hideFilter], fixed[checkFilter]}
 }
 
-// featureSettings returns the typed_per_filter_config of a route with the features.
-func featureSettings(features []*translatedFeature, withChain bool, f *faults) map[string]*anypb.Any {
-	out := map[string]*anypb.Any{}
-	var conditions []*configv3.Principal
-	var headers []string
-	for _, x := range features {
-		if headers = append(headers, x.identityHeaders...); x.clients != nil {
-			conditions = append(conditions, x.clients)
-		}
+// gate returns gateFilter. A browser can send a request on the connection of another host with the same certificate, and repeats
+// it on a new connection after a 421.
+func (s *scope) gate() *hcmv3.HttpFilter {
+	type list = xdsmatcherv3.Matcher_MatcherList
+	inScope := &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
+		Input: filterStateInput(scopesKey),
+		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_ValueMatch{
+			ValueMatch: &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: s.id}},
+		},
 	}
-	if len(conditions) > 0 {
-		out[addressFilter] = f.pack(addressFilter, &rbacv3.RBACPerRoute{Rbac: allowOnly(allOf(conditions))})
-		out[checkFilter] = out[addressFilter]
+	skip := &xdsmatcherv3.Matcher_MatcherList_FieldMatcher{
+		Predicate: &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{SinglePredicate: inScope}},
+		OnMatch:   matchAction(&skipv3.SkipFilter{}),
 	}
-	if len(headers) > 0 {
-		out[identityFilter] = f.pack(identityFilter, &mutationv3.HeaderMutationPerRoute{Mutations: removals(headers)})
-	}
-	filters, limit := splitFilters(orderedFilters(features))
-	if limit != nil {
-		out[limitFilter] = limit.config
-	}
-	if len(filters) == 0 || !withChain {
-		return out
-	}
-
-	var chain []*corev3.TypedExtensionConfig
-	passed := map[string]*structpb.Value{}
-	for _, x := range filters {
-		chain = append(chain, &corev3.TypedExtensionConfig{Name: x.name, TypedConfig: x.config})
-		if x.routeConfig != nil {
-			out[x.name] = x.routeConfig
-		}
-		if !x.optional {
-			passed[x.name] = structpb.NewBoolValue(true)
-			conditions = append(conditions, hasMetadata(chainFilter, []string{x.name}, anyValue))
-		}
-	}
-	if len(passed) > 0 {
-		mark := &metadatav3.Config{Metadata: []*metadatav3.Metadata{{MetadataNamespace: chainFilter, Value: &structpb.Struct{Fields: passed}}}}
-		chain = append(chain, &corev3.TypedExtensionConfig{Name: passedFilter, TypedConfig: f.pack(chainFilter, mark)})
-		out[checkFilter] = f.pack(checkFilter, &rbacv3.RBACPerRoute{Rbac: allowOnly(allOf(conditions))})
-	}
-	out[chainFilter] = packChain(chain, f)
-	return out
+	m := &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherList_{MatcherList: &list{Matchers: []*xdsmatcherv3.Matcher_MatcherList_FieldMatcher{skip}}}}
+	return disabledFilter(gateFilter, withMatcher(rejectAll("misdirected", http.StatusMisdirectedRequest), m))
 }
 
-// passedFilter ends a route's chain unless all of its filters are optional. It records their names for checkFilter.
-const passedFilter = featurePrefix + "passed"
+// enabled is the setting that enables a filter without configuring it.
+var enabled = sync.OnceValue(func() *anypb.Any { return packValid(&routev3.FilterConfig{Config: &anypb.Any{}}) })
+
+// switchedOff returns the setting that cancels an inherited one.
+func switchedOff(filter string) *anypb.Any {
+	if filter == checkFilter {
+		return packValid(&rbacv3.RBACPerRoute{})
+	}
+	return packValid(&routev3.FilterConfig{Disabled: true})
+}
+
+func markSetting(marks map[string]string) *anypb.Any {
+	m := &statev3.Config{}
+	for _, key := range sortedKeys(marks) {
+		text := &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: marks[key]}}
+		m.OnRequestHeaders = append(m.OnRequestHeaders, &statevaluev3.FilterStateValue{
+			Key: &statevaluev3.FilterStateValue_ObjectKey{ObjectKey: key}, FactoryKey: "envoy.string",
+			Value: &statevaluev3.FilterStateValue_FormatString{FormatString: &corev3.SubstitutionFormatString{
+				Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: text},
+			}},
+		})
+	}
+	return packValid(m)
+}
+
+// hasPassed is the condition that the first matching route has the feature.
+func hasPassed(id string) *configv3.Principal {
+	listed := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Contains{Contains: id}}
+	m := &matcherv3.FilterStateMatcher{Key: passedKey, Matcher: &matcherv3.FilterStateMatcher_StringMatch{StringMatch: listed}}
+	return &configv3.Principal{Identifier: &configv3.Principal_FilterState{FilterState: m}}
+}
+
+// passedFilter records that a request has passed one of the route's own chains.
+func passedFilter(chain string) *corev3.TypedExtensionConfig {
+	value := &structpb.Struct{Fields: map[string]*structpb.Value{chain: structpb.NewBoolValue(true)}}
+	config := &metadatav3.Config{Metadata: []*metadatav3.Metadata{{MetadataNamespace: chainFilter, AllowOverwrite: true, Value: value}}}
+	return &corev3.TypedExtensionConfig{Name: featurePrefix + "passed", TypedConfig: packValid(config)}
+}
 
 func packChain(filters []*corev3.TypedExtensionConfig, f *faults) *anypb.Any {
 	config := f.pack(chainFilter, &chainv3.FilterChainConfigPerRoute{FilterChain: &chainv3.FilterChain{Filters: filters}})
 	return f.pack(chainFilter, &routev3.FilterConfig{Config: config, IsOptional: true})
-}
-
-// unpackChain returns the filters of a route's own chain.
-func unpackChain(r *routev3.Route) []*corev3.TypedExtensionConfig {
-	var wrapper routev3.FilterConfig
-	var config chainv3.FilterChainConfigPerRoute
-	if r.TypedPerFilterConfig[chainFilter].UnmarshalTo(&wrapper) != nil || wrapper.Config.UnmarshalTo(&config) != nil {
-		return nil
-	}
-	return config.GetFilterChain().GetFilters()
 }
 
 func removals(headers []string) *mutationv3.Mutations {
@@ -154,6 +175,10 @@ func allOf(conditions []*configv3.Principal) *configv3.Principal {
 		return conditions[0]
 	}
 	return &configv3.Principal{Identifier: &configv3.Principal_AndIds{AndIds: &configv3.Principal_Set{Ids: conditions}}}
+}
+
+func not(condition *configv3.Principal) *configv3.Principal {
+	return &configv3.Principal{Identifier: &configv3.Principal_NotId{NotId: condition}}
 }
 
 var anyValue = &matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_PresentMatch{PresentMatch: true}}

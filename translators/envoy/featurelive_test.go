@@ -17,6 +17,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -55,7 +56,31 @@ func featureBackend(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func TestFeaturesOnEnvoy(t *testing.T) {
+// onBothEnvoys runs a test with the path and the version of each Envoy.
+func onBothEnvoys(t *testing.T, test func(t *testing.T, binary, version string)) {
+	t.Run("newest", func(t *testing.T) { test(t, testenv.Envoy(t), "") })
+	t.Run("oldest", func(t *testing.T) { test(t, testenv.OldestEnvoy(t), "1.36.4") })
+}
+
+// serveFeatures makes the program use featureBackend, runs the resources that emit returns for it, and returns the listener's port.
+func serveFeatures(t *testing.T, binary string, prog *ir.Program, emit func() ir.ResourceSet) uint32 {
+	t.Helper()
+	backend, free := httptest.NewServer(http.HandlerFunc(featureBackend)), ports(t, 3)
+	t.Cleanup(backend.Close)
+	prog.Bootstrap, prog.Listeners[0].Port = &ir.Bootstrap{AdminPort: free[0], ReadyPort: free[1]}, free[2]
+	cluster := prog.Clusters[0]
+	cluster.Discovery, cluster.Host, cluster.Port = ir.DiscoveryStatic, "127.0.0.1", uint32(backend.Listener.Addr().(*net.TCPAddr).Port)
+	var text bytes.Buffer
+	if err := WriteStatic(&text, prog.Bootstrap, emit()); err != nil {
+		t.Fatal(err)
+	}
+	runBinary(t, binary, text.Bytes(), free[1])
+	return free[2]
+}
+
+func TestFeaturesOnEnvoy(t *testing.T) { onBothEnvoys(t, testFeatures) }
+
+func testFeatures(t *testing.T, binary, version string) {
 	const (
 		jwt     = `{"jwt": {"providers": [{"jwksSecret": {"name": "jwks", "key": "k"}, "issuer": "a"%s}]}}`
 		apiKey  = `{"apiKey": {"keys": {"name": "keys"}, "clientHeader": "x-user"}}`
@@ -69,10 +94,41 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 	// An exchange is a POST with the headers, and the expected status and response headers. Lines are separated by "|".
 	type exchange struct{ send, want string }
 	basic := "authorization: Basic " + base64.StdEncoding.EncodeToString([]byte("ann:password"))
-	tests := []struct {
+	// byVersion returns what the newest Envoy does, or else what the oldest does.
+	byVersion := func(newest, oldest string) string {
+		if version == "" {
+			return newest
+		}
+		return oldest
+	}
+	long := func(verb, last string) string {
+		return `{"addresses": {"` + verb + `": [` + strings.Repeat(`{"prefix": "192.0.2.0", "bits": 24}, `, maxInlineRanges) + `{"prefix": "` + last + `", "bits": 8}]}}`
+	}
+	const sameIssuer = `, "requiredClaims": [{"name": "a"}], "claimsToHeaders": [{"claim": "sub", "header": "x-user"}]},
+		{"jwksSecret": {"name": "jwks", "key": "k"}, "issuer": "a", "requiredClaims": [{"name": "b"}], "claimsToHeaders": [{"claim": "sub", "header": "x-user"}]`
+	type featureCase struct {
 		name, features string
 		exchanges      []exchange
-	}{
+	}
+	tests := []featureCase{
+		{"long-allow", long("allow", "127.0.0.0") + "," + long("deny", "10.0.0.0"), []exchange{{"", "200"}}},
+		{"long-deny", long("allow", "127.0.0.0") + "," + long("deny", "127.0.0.0"), []exchange{{"", "403"}}},
+		{"same-issuer", fmt.Sprintf(jwt, sameIssuer), []exchange{
+			{bearer(`{"iss":"a","a":1,"sub":"x"}`), "200|got-x-user: x"}, {bearer(`{"iss":"a","b":1,"sub":"x"}`), "200|got-x-user: x"}, {bearer(`{"iss":"a"}`), "403"},
+		}},
+		{"same-issuer-other-audience", fmt.Sprintf(jwt, sameIssuer+`, "audiences": ["shop"]`), []exchange{
+			{bearer(`{"iss":"a","a":1,"sub":"x"}`), "200|got-x-user: x"}, {bearer(`{"iss":"a","aud":"shop","b":1,"sub":"x"}`), "200|got-x-user: x"},
+			{bearer(`{"iss":"a","b":1}`), "403"}, {"", "401"},
+		}},
+		{"limit-headers", fmt.Sprintf(hourly, `, "burst": 2`), []exchange{
+			{"", "200|x-ratelimit-limit: 2|x-ratelimit-remaining: 1|retry-after: "}, {"", "200"}, {"", "429|x-ratelimit-remaining: 0|waits: " + byVersion("true", "false")},
+		}},
+		{"limit-on-redirect", fmt.Sprintf(hourly, ""), []exchange{{"", "301"}, {"", "429"}}},
+		{"limit-per-key", apiKey + "," + fmt.Sprintf(hourly, `, "perHeader": "x-api-key"`), []exchange{{key, "200|got-x-api-key: "}, {key, "429"}}},
+		{"target-1", fmt.Sprintf(hourly, `, "perTarget": true, "target": "one"`), []exchange{{"", "200"}}},
+		{"target-2", fmt.Sprintf(hourly, `, "perTarget": true, "target": "one"`) + "," + fmt.Sprintf(hourly, `, "burst": 9`), []exchange{{"", "429"}}},
+		{"other-target", fmt.Sprintf(hourly, `, "perTarget": true, "target": "two"`), []exchange{{"", "200"}, {"", "429"}, {"x-want: open", "200"}}},
+		{"session", `{"sessionPersistence": {"header": "x-session"}}`, []exchange{{"", "200|sticky: true"}}},
 		{"addresses", local, []exchange{{"", "200"}}},
 		{"all-address-rules", local + "," + foreign, []exchange{{"x-forwarded-for: 192.0.2.1", "403"}}},
 		{"key", apiKey, []exchange{
@@ -85,11 +141,11 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 			{"origin: https://a.test", "401|access-control-allow-origin: https://a.test"},
 		}},
 		{"basic-and-key", apiKey + `, {"basicAuth": {"users": {"name": "users", "key": "k"}, "realm": "shop"}}`, []exchange{
-			{basic + "|" + key, "200|got-authorization: "}, {basic, "401"}, {key, `401|www-authenticate: Basic realm="shop"`},
+			{basic + "|" + key, "200|got-authorization: "}, {basic, "401"}, {key, byVersion(`401|www-authenticate: Basic realm="shop"`, "401")},
 		}},
 		{"two-jwt", fmt.Sprintf(jwt, `, "requiredClaims": [{"name": "scope", "values": ["write"]}, {"name": "org.admin", "values": ["true"]}]`) + "," +
 			fmt.Sprintf(jwt, `, "audiences": ["shop"], "claimsToHeaders": [{"claim": "https://a.test/id", "header": "x-id"}, {"claim": "sub", "header": "x-user"}]`), []exchange{
-			{bearer(`{"iss":"a","aud":"shop","scope":"read write","org":{"admin":true},"https://a.test/id":"7"}`) + "|x-user: root", "200|got-x-id: 7|got-x-user: "},
+			{bearer(`{"iss":"a","aud":"shop","scope":"read write","org":{"admin":true},"https://a.test/id":"7"}`) + "|x-user: root", "200|got-x-user: |got-x-id: " + byVersion("7", "")},
 			{bearer(`{"iss":"a","aud":"shop","scope":"read","org":{"admin":true}}`), "403"},
 			{bearer(`{"iss":"a","aud":"other","scope":"write","org":{"admin":true}}`), "403"},
 			{bearer(`{"iss":"b"}`), "401"}, {"", "401"},
@@ -113,23 +169,34 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 		{"two-limits", fmt.Sprintf(hourly, `, "perHeader": "x-id"`) + "," + fmt.Sprintf(hourly, `, "burst": 3`), []exchange{
 			{"x-id: a", "200"}, {"x-id: a", "429"}, {"", "200"}, {"", "429"}, {"x-id: b", "200"}, {"x-id: c", "429"},
 		}},
-		{"body", `{"bodyLimit": {"maxBytes": 3}}`, []exchange{{"body: abc", "200"}, {"body: abcd", "413"}, {"body: abcd|chunked: yes", "413"}}},
+		{"body", `{"bodyLimit": {"maxBytes": 3}}`, []exchange{{"body: abc", "200"}, {"body: abcd", byVersion("413", "200")}, {"body: abcd|unfinished: yes", "413"}}},
 		{"upgrade", apiKey + `, {"bodyLimit": {"maxBytes": 3}}`, []exchange{
-			{"body: abcd|upgrade: websocket|" + key, "413"},
+			{"body: abcd|unfinished: yes|upgrade: websocket|" + key, "413"},
 			{"method: GET|connection: upgrade|upgrade: websocket", "401"}, {"method: GET|connection: upgrade|upgrade: websocket|" + key, "101|echo: above the limit\n"},
 		}},
-		{"not-linked-in", `{"custom": {"name": "loop", "config": {"@type": "` + types + `cdn_loop.v3.CdnLoopConfig", "cdn_id": "edge"}}}`, []exchange{
-			{"", "200|got-cdn-loop: edge"}, {"cdn-loop: edge", "502"},
-		}},
-		{"route-config", apiKey + `, {"custom": {"name": "fault", "position": "beforeAuth", "config": {"@type": "` + types + `fault.v3.HTTPFault"},
-			"routeConfig": {"@type": "` + types + `fault.v3.HTTPFault", "abort": {"httpStatus": 418, "percentage": {"numerator": 100}}}}}`, []exchange{{"", "418"}}},
 		// The global authorization service makes Envoy select the route that x-want names.
 		{"open", "", []exchange{{"", "200"}, {"x-want: key", "403"}, {"x-want: all-address-rules", "403"}, {"x-want: addresses", "200"}}},
 		{"same-guard", apiKey, []exchange{{"x-want: key|" + key, "200"}, {"x-want: basic-and-key|" + key, "403"}}},
 	}
+	if version == "" {
+		manyChecks := apiKey
+		for i := range steps + 1 {
+			manyChecks += "," + fmt.Sprintf(check, "/"+strconv.Itoa(i), `"requestHeaders": ["x-status"], "responseHeaders": ["x-asked"]`)
+		}
+		tests = append(tests, []featureCase{
+			{"not-linked-in", `{"custom": {"name": "loop", "config": {"@type": "` + types + `cdn_loop.v3.CdnLoopConfig", "cdn_id": "edge"}}}`, []exchange{
+				{"", "200|got-cdn-loop: edge"}, {"cdn-loop: edge", "502"},
+			}},
+			{"route-config", apiKey + `, {"custom": {"name": "fault", "position": "beforeAuth", "config": {"@type": "` + types + `fault.v3.HTTPFault"},
+			"routeConfig": {"@type": "` + types + `fault.v3.HTTPFault", "abort": {"httpStatus": 418, "percentage": {"numerator": 100}}}}}`, []exchange{{"", "418"}}},
+			{"custom-after-key", apiKey + `, {"custom": {"name": "lua", "config": {"@type": "` + types + `lua.v3.Lua", "defaultSourceCode": {"inlineString":
+				"function envoy_on_request(h) h:headers():add('x-api-key', 'for ' .. h:headers():get('x-user')) end"}}}}`, []exchange{{key, "200|got-x-api-key: for ci"}}},
+			{"more-than-the-steps", manyChecks, []exchange{
+				{"x-status: 200|" + key, "200|got-x-asked: POST /check/3/more-than-the-steps"}, {key, "401"},
+			}},
+		}...)
+	}
 
-	backend := httptest.NewServer(http.HandlerFunc(featureBackend))
-	defer backend.Close()
 	var routes []*ir.Route
 	for _, c := range tests {
 		r := featureRoute(t, c.name, c.features)
@@ -138,6 +205,8 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 			r.CORS = &ir.CORS{Origins: []string{"https://a.test"}}
 		case "upgrade":
 			r.Forward.Upgrades = []string{"websocket"}
+		case "limit-on-redirect":
+			r.Forward, r.Redirect = nil, &ir.Redirect{Host: "b.test"}
 		case "bypass":
 			r.Filters = ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: true}}
 		}
@@ -145,18 +214,12 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 		byHeader.Match = ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: "x-route", Kind: ir.ValueExact, Value: c.name}}}
 		routes = append(slices.Insert(routes, 0, &byHeader), r)
 	}
-	prog, free := featureProgram(routes...), ports(t, 3)
-	prog.Bootstrap, prog.Listeners[0].Port = &ir.Bootstrap{AdminPort: free[0], ReadyPort: free[1]}, free[2]
-	cluster, chain := prog.Clusters[0], prog.Listeners[0].Chains[0].HTTP
-	cluster.Discovery, cluster.Host, cluster.Port = ir.DiscoveryStatic, "127.0.0.1", uint32(backend.Listener.Addr().(*net.TCPAddr).Port)
+	prog := featureProgram(routes...)
+	chain := prog.Listeners[0].Chains[0].HTTP
 	chain.Settings = &ir.HTTPSettings{UseRemoteAddress: true}
 	chain.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Cluster: "a", URI: "http://a", PathPrefix: "/global", TimeoutMillis: 60_000,
 		RequestHeaders: []string{"x-user", "x-want"}, AnswerHeaders: []string{"x-route", "x-seen-user"}}}}
-	var text bytes.Buffer
-	if err := WriteStatic(&text, prog.Bootstrap, clean(t, emit(t, prog)).Resources); err != nil {
-		t.Fatal(err)
-	}
-	run(t, text.Bytes(), free[1])
+	port := serveFeatures(t, binary, prog, func() ir.ResourceSet { return clean(t, NewEmitter(Options{Version: version}).Emit(prog)).Resources })
 
 	transport := &http.Transport{DisableKeepAlives: true}
 	for _, c := range tests {
@@ -167,9 +230,11 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 					header.Add(name, value)
 				}
 			}
-			q, _ := http.NewRequest(cmp.Or(header.Get("method"), "POST"), fmt.Sprintf("http://127.0.0.1:%d/%s", free[2], c.name), strings.NewReader(header.Get("body")))
-			if q.Header, q.Host = header, "a.test"; header.Get("chunked") != "" {
-				q.ContentLength = -1
+			q, _ := http.NewRequest(cmp.Or(header.Get("method"), "POST"), fmt.Sprintf("http://127.0.0.1:%d/%s", port, c.name), strings.NewReader(header.Get("body")))
+			if q.Header, q.Host = header, "a.test"; header.Get("unfinished") != "" {
+				rest, w := io.Pipe()
+				defer w.Close()
+				q.Body, q.ContentLength = io.NopCloser(io.MultiReader(q.Body, rest)), -1
 			}
 			response, err := transport.RoundTrip(q)
 			if err != nil {
@@ -181,6 +246,9 @@ func TestFeaturesOnEnvoy(t *testing.T) {
 				response.Header.Set("echo", echo)
 			}
 			response.Body.Close()
+			seconds, _ := strconv.Atoi(response.Header.Get("retry-after"))
+			response.Header.Set("waits", strconv.FormatBool(seconds > 0 && seconds <= 3600))
+			response.Header.Set("sticky", strconv.FormatBool(response.Header.Get("x-session") != ""))
 			got := strconv.Itoa(response.StatusCode)
 			for _, line := range strings.Split(x.want, "|")[1:] {
 				name, _, _ := strings.Cut(line, ": ")

@@ -22,23 +22,23 @@ import (
 
 // httpFilters builds the filters of a chain. The CORS filter is always there, so that the first route with a policy
 // changes no listener; the router comes last. present tells which clusters exist.
-func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, present func(string) bool, f *faults) []*hcmv3.HttpFilter {
-	out := append(make([]*hcmv3.HttpFilter, 0, len(list)+8), traversalFilter())
+func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present func(string) bool, f *faults) []*hcmv3.HttpFilter {
+	first, middle, last := slots.listenerFilters()
+	out := append(make([]*hcmv3.HttpFilter, 0, len(list)+len(middle)+16), traversalFilter())
 	out = append(out, routeCompressors()...)
-	features := listenerFeatureFilters()
-	out = append(out, features.first...)
+	out = append(out, first...)
 	if !slices.ContainsFunc(list, func(x *ir.Filter) bool { return x.Name == ir.FilterCORS }) {
 		out = append(out, httpFilter(ir.FilterCORS, &corsv3.Cors{}, f))
 	}
 	for _, x := range list {
 		if x.Name == ir.FilterRateLimit { // Its descriptors may use headers that a route's authentication sets.
-			out, features.middle = append(out, features.middle...), nil
+			out, middle = append(out, middle...), nil
 		}
 		if m := filterMessage(x, present, f); m != nil {
 			out = append(out, httpFilter(x.Name, m, f))
 		}
 	}
-	out = append(append(out, features.middle...), features.last...)
+	out = append(append(out, middle...), last...)
 	return append(out, httpFilter("envoy.filters.http.router", &routerv3.Router{SuppressEnvoyHeaders: s.SuppressEnvoyHeaders}, f))
 }
 

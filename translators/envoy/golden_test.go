@@ -6,6 +6,7 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -68,8 +69,11 @@ func golden(t *testing.T, name, url string, value []byte) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	compareGolden(t, name, append(got, '\n'))
+	compareGolden(t, name, append(laterSlots.ReplaceAll(got, nil), '\n'))
 }
+
+// laterSlots matches a listener's slots other than the first of each pool.
+var laterSlots = regexp.MustCompile(`(?s) *\{\s*"name": "chancery\.slot/\w+/[a-z]+(0[1-9]|[1-9]\d)",.*?"disabled": true\s*\},\n`)
 
 func compareGolden(t *testing.T, name string, got []byte) {
 	t.Helper()

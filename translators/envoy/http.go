@@ -12,7 +12,7 @@ import (
 const httpManagerName = "envoy.filters.network.http_connection_manager"
 
 // httpManager builds the network filter that serves HTTP by a route configuration over RDS. present tells which clusters exist.
-func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, present func(string) bool, f *faults) *listenerv3.Filter {
+func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *scope, present func(string) bool, f *faults) *listenerv3.Filter {
 	s := c.Settings
 	if s == nil {
 		s = &ir.HTTPSettings{}
@@ -22,7 +22,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, present fu
 		RouteSpecifier: &hcmv3.HttpConnectionManager_Rds{Rds: &hcmv3.Rds{
 			ConfigSource: ads, RouteConfigName: c.RouteConfig,
 		}},
-		HttpFilters:               httpFilters(c.Filters, s, present, f),
+		HttpFilters:               httpFilters(c.Filters, s, slots, present, f),
 		UseRemoteAddress:          wrapperspb.Bool(s.UseRemoteAddress),
 		XffNumTrustedHops:         c.TrustedHops,
 		StripTrailingHostDot:      c.StripTrailingHostDot,

@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"encoding/json"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -20,43 +22,131 @@ func init() { registerFeature(translateJWT) }
 const jwtMetadata = "envoy.filters.http.jwt_authn"
 
 // JWTStatPrefix returns the part of the names of Envoy's statistics that identifies a JWT guard.
-func JWTStatPrefix(c *ir.JWT) string { return "jwt_" + shortHash(c) }
+func JWTStatPrefix(c *ir.JWT) string {
+	var ids []string
+	for _, p := range c.Providers {
+		ids = append(ids, providerID(p))
+	}
+	return "jwt_" + shortHash(ids)
+}
+
+// providerID is equal for providers that verify the same tokens in the same way. Claims are checked afterwards.
+func providerID(p ir.JWTProvider) string {
+	p.RequiredClaims = nil
+	return shortHash(p)
+}
 
 func translateJWT(b *featureBuilder, c *ir.JWT) {
 	if len(c.Providers) == 0 {
 		b.invalid("providers", "at least one provider is required")
 		return
 	}
-	claims := requireJWT(b, c, JWTStatPrefix(c))
-	if slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return len(p.RequiredClaims) > 0 }) {
-		b.add(orderCredentials, allowOnly(claims...))
+	if claims := requireJWT(b, c, JWTStatPrefix(c)); slices.ContainsFunc(c.Providers, hasRequiredClaims) {
+		b.requireClaims(claims...)
 	}
 }
+
+func hasRequiredClaims(p ir.JWTProvider) bool { return len(p.RequiredClaims) > 0 }
 
 // requireJWT requires a token of any provider. For each provider, it returns the condition that its token has the required claims.
 func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*configv3.Principal) {
 	m := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}, StatPrefix: statPrefix}
-	var requirements []*jwtv3.JwtRequirement
-	for i := range c.Providers {
-		p, name := &c.Providers[i], b.id+"-"+strconv.Itoa(i)
-		m.Providers[name] = jwtProvider(b, p, name)
-		requirements = append(requirements, &jwtv3.JwtRequirement{RequiresType: &jwtv3.JwtRequirement_ProviderName{ProviderName: name}})
+	var names []string
+	for _, p := range c.Providers {
+		name := providerID(p)
+		if m.Providers[name] == nil {
+			m.Providers[name], names = jwtProvider(b, &p, name), append(names, name)
+		}
 		conditions := []*configv3.Principal{hasMetadata(jwtMetadata, []string{name}, anyValue)}
 		for _, claim := range p.RequiredClaims {
 			conditions = append(conditions, hasMetadata(jwtMetadata, append([]string{name}, claimPath(claim.Name)...), claimMatcher(claim.Values)))
 		}
 		claims = append(claims, allOf(conditions))
 	}
-	requirement := requirements[0]
-	if len(requirements) > 1 {
-		requirement = &jwtv3.JwtRequirement{RequiresType: &jwtv3.JwtRequirement_RequiresAny{RequiresAny: &jwtv3.JwtRequirementOrList{Requirements: requirements}}}
+	// Envoy stops at the first provider that verifies a token. If the token lacks that one's claims, a later one may accept it.
+	var choices []*jwtv3.JwtRequirement
+	for i, name := range names {
+		choice := []*jwtv3.JwtRequirement{requiresProvider(name)}
+		if slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return hasRequiredClaims(p) && providerID(p) == name }) {
+			choice = append(choice, optionalProviders(m, name, names[i+1:])...)
+		}
+		choices = append(choices, requiresAll(choice))
 	}
-	m.Rules = []*jwtv3.RequirementRule{{
+	m.Rules = jwtRules(requiresAny(choices...))
+	b.add(orderJWT, m).identify(shortHash(m.StatPrefix, m.Rules, b.confidential), b.confidential)
+	return claims
+}
+
+// optionalProviders returns requirements that try the later providers whose tokens the first can verify too, and never fail.
+func optionalProviders(m *jwtv3.JwtAuthentication, first string, later []string) (list []*jwtv3.JwtRequirement) {
+	issuer, taken := m.Providers[first].Issuer, m.Providers[first].ClaimToHeaders
+	for _, name := range later {
+		p := m.Providers[name]
+		if p.Issuer != issuer && p.Issuer != "" && issuer != "" {
+			continue
+		}
+		// A copy of the provider leaves out the headers that an earlier one sets, since Envoy would add a second value.
+		isTaken := func(h *jwtv3.JwtClaimToHeader) bool {
+			return slices.ContainsFunc(taken, func(t *jwtv3.JwtClaimToHeader) bool { return strings.EqualFold(t.HeaderName, h.HeaderName) })
+		}
+		if slices.ContainsFunc(p.ClaimToHeaders, isTaken) {
+			p, name = proto.CloneOf(p), name+"-after-"+first
+			p.ClaimToHeaders, m.Providers[name] = slices.DeleteFunc(p.ClaimToHeaders, isTaken), p
+		}
+		taken = slices.Concat(taken, p.ClaimToHeaders)
+		list = append(list, requiresAny(requiresProvider(name), &jwtv3.JwtRequirement{}))
+	}
+	return list
+}
+
+func requiresProvider(name string) *jwtv3.JwtRequirement {
+	return &jwtv3.JwtRequirement{RequiresType: &jwtv3.JwtRequirement_ProviderName{ProviderName: name}}
+}
+
+func requiresAny(list ...*jwtv3.JwtRequirement) *jwtv3.JwtRequirement {
+	if len(list) == 1 {
+		return list[0]
+	}
+	return &jwtv3.JwtRequirement{RequiresType: &jwtv3.JwtRequirement_RequiresAny{RequiresAny: &jwtv3.JwtRequirementOrList{Requirements: list}}}
+}
+
+func requiresAll(list []*jwtv3.JwtRequirement) *jwtv3.JwtRequirement {
+	if len(list) == 1 {
+		return list[0]
+	}
+	return &jwtv3.JwtRequirement{RequiresType: &jwtv3.JwtRequirement_RequiresAll{RequiresAll: &jwtv3.JwtRequirementAndList{Requirements: list}}}
+}
+
+func jwtRules(requirement *jwtv3.JwtRequirement) []*jwtv3.RequirementRule {
+	return []*jwtv3.RequirementRule{{
 		Match:           &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{}},
 		RequirementType: &jwtv3.RequirementRule_Requires{Requires: requirement},
 	}}
-	b.add(orderCredentials, m)
-	return claims
+}
+
+// mergeJWT returns one filter for the JWT guards that a route has in one slot.
+func mergeJWT(filters []*featureFilter) *featureFilter {
+	m, out := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}}, &featureFilter{order: orderJWT}
+	var names, prefixes []string
+	var requirements []*jwtv3.JwtRequirement
+	confidential := false
+	for _, x := range filters {
+		if slices.Contains(names, x.name) {
+			continue
+		}
+		one := x.message.(*jwtv3.JwtAuthentication)
+		maps.Copy(m.Providers, one.Providers)
+		names, prefixes, requirements = append(names, x.name), append(prefixes, one.StatPrefix), append(requirements, one.Rules[0].GetRequires())
+		out.clusters, out.origins, confidential = append(out.clusters, x.clusters...), sortOrigins(out.origins, x.origins), confidential || x.secret != nil
+	}
+	if len(names) == 1 {
+		return filters[0]
+	}
+	m.StatPrefix, m.Rules = strings.Join(prefixes, "_"), jwtRules(requiresAll(requirements))
+	out.config = packValid(m)
+	out.identify(shortHash(names), confidential)
+	out.withhold()
+	return out
 }
 
 func jwtProvider(b *featureBuilder, p *ir.JWTProvider, name string) *jwtv3.JwtProvider {
@@ -75,8 +165,8 @@ func jwtProvider(b *featureBuilder, p *ir.JWTProvider, name string) *jwtv3.JwtPr
 		}
 		m.JwksSourceSpecifier = &jwtv3.JwtProvider_LocalJwks{LocalJwks: source(keys, "")}
 	case remote && !inline && !secret:
-		// Keys are fetched on demand, so that an unreachable server cannot delay the route configuration.
-		keys := &jwtv3.RemoteJwks{HttpUri: serviceURI(p.RemoteJWKS)}
+		// Envoy refreshes the keys in the background and keeps the last ones while that fails. No listener waits for them.
+		keys := &jwtv3.RemoteJwks{HttpUri: serviceURI(p.RemoteJWKS), AsyncFetch: &jwtv3.JwksAsyncFetch{FastListener: true}}
 		if p.CacheMillis != 0 {
 			keys.CacheDuration = millis(p.CacheMillis)
 		}

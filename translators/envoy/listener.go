@@ -48,7 +48,7 @@ func listenerFilter(name string, config validated, f *faults) *listenerv3.Listen
 }
 
 // filterChain builds one filter chain. present tells which clusters exist.
-func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, present func(string) bool, f *faults) *listenerv3.FilterChain {
+func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, slots *scope, present func(string) bool, f *faults) *listenerv3.FilterChain {
 	out := &listenerv3.FilterChain{Name: c.Name}
 	if c.Match.Transport != "" || len(c.Match.ServerNames) > 0 {
 		out.FilterChainMatch = &listenerv3.FilterChainMatch{ServerNames: c.Match.ServerNames, TransportProtocol: c.Match.Transport}
@@ -66,7 +66,7 @@ func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, present 
 	}
 	switch {
 	case c.HTTP != nil && c.TCP == nil:
-		out.Filters = []*listenerv3.Filter{httpManager(c.HTTP, quic, timeouts, present, f)}
+		out.Filters = []*listenerv3.Filter{httpManager(c.HTTP, quic, timeouts, slots, present, f)}
 	case c.TCP != nil && c.HTTP == nil:
 		out.Filters = []*listenerv3.Filter{tcpProxy(c.TCP, present, f)}
 	default:

@@ -35,7 +35,12 @@ func ports(t *testing.T, n int) []uint32 {
 // run starts Envoy with the configuration and waits until its ready listener answers.
 func run(t *testing.T, config []byte, ready uint32) {
 	t.Helper()
-	path, dir := testenv.Envoy(t), t.TempDir()
+	runBinary(t, testenv.Envoy(t), config, ready)
+}
+
+func runBinary(t *testing.T, path string, config []byte, ready uint32) {
+	t.Helper()
+	dir := t.TempDir()
 	file := filepath.Join(dir, "static.json")
 	if err := os.WriteFile(file, config, 0o600); err != nil {
 		t.Fatal(err)
@@ -46,11 +51,17 @@ func run(t *testing.T, config []byte, ready uint32) {
 	if err := c.Start(); err != nil {
 		t.Fatal(err)
 	}
+	exited := make(chan struct{})
+	go func() {
+		c.Wait()
+		close(exited)
+	}()
 	t.Cleanup(func() {
 		c.Process.Kill()
-		c.Wait()
+		<-exited
 		for _, line := range strings.Split(log.String(), "\n") {
-			if strings.Contains(line, "api_key_auth.proto' marked as work-in-progress") || strings.Contains(line, "body_size_limit_filter.cc") {
+			if strings.Contains(line, "api_key_auth.proto' marked as work-in-progress") || strings.Contains(line, "body_size_limit_filter.cc") ||
+				path != testenv.Envoy(t) && strings.Contains(line, "optional http filter") {
 				continue
 			}
 			if complaints.MatchString(line) && !strings.Contains(line, "active downstream connections") { // Whether to limit them is the operator's choice.
@@ -59,6 +70,11 @@ func run(t *testing.T, config []byte, ready uint32) {
 		}
 	})
 	for deadline := time.Now().Add(2 * time.Minute); time.Now().Before(deadline); time.Sleep(20 * time.Millisecond) {
+		select {
+		case <-exited:
+			t.Fatalf("Envoy has exited: %s", &log)
+		default:
+		}
 		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ready", ready))
 		if err != nil {
 			continue

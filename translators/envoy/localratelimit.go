@@ -2,12 +2,21 @@ package envoy
 
 import (
 	"cmp"
+	"math"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	descriptorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
 	limitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
+	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/type/metadata/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -16,29 +25,45 @@ import (
 func init() { registerFeature(translateLocalRateLimit) }
 
 const (
-	limitStatPrefix = "route"
-	// maxBuckets is the number of clients that one limit tracks. Envoy evicts the least recently used bucket.
-	maxBuckets = 10_000
+	// maxBuckets is the number of buckets of one limit, for all its routes and clients. Envoy evicts the least recently used.
+	maxBuckets = 100_000
 	// Envoy rejects shorter intervals, and durations that overflow.
 	minIntervalMillis, maxIntervalMillis = 50, 366 * 24 * 3600 * 1000
 )
+
+// Namespaces of a route's metadata.
+const (
+	// bucketMetadata names the route's bucket in each of its limits.
+	bucketMetadata = "chancery.buckets"
+	// limitedMetadata has the mark key of each slot that holds one of the route's limits.
+	limitedMetadata = "chancery.limited"
+)
+
+// limitID is equal for limits that differ only in their buckets. They share descriptors, so that a slot changes less often.
+func limitID(c *ir.LocalRateLimit) string {
+	return shortHash(c.Requests, c.IntervalMillis, c.Burst, c.PerClientAddress, c.PerHeader, c.Status)
+}
 
 func translateLocalRateLimit(b *featureBuilder, c *ir.LocalRateLimit) {
 	if c.IntervalMillis < minIntervalMillis || c.IntervalMillis > maxIntervalMillis {
 		b.invalid("intervalMillis", "must be between %d ms and one year", minIntervalMillis)
 	}
-	always := &corev3.RuntimeFractionalPercent{DefaultValue: &typev3.FractionalPercent{Numerator: 100}}
-	bucket := &typev3.TokenBucket{MaxTokens: cmp.Or(c.Burst, c.Requests), TokensPerFill: wrapperspb.UInt32(c.Requests), FillInterval: millis(c.IntervalMillis)}
-	m := &limitv3.LocalRateLimit{StatPrefix: limitStatPrefix, TokenBucket: bucket, FilterEnabled: always, FilterEnforced: always}
-	if c.Status != 0 {
-		m.Status = &typev3.HttpStatus{Code: typev3.StatusCode(c.Status)}
-	}
+	id, status := limitID(c), cmp.Or(c.Status, http.StatusTooManyRequests)
+	// A request that matches no descriptor is rejected: its route names a limit that the slot lacks.
+	m := limitFilter("route", status, 0)
+	m.AlwaysConsumeDefaultTokenBucket, m.MaxDynamicDescriptors = wrapperspb.Bool(false), wrapperspb.UInt32(maxBuckets)
+	m.EnableXRatelimitHeaders, m.EnableRetryAfterHeader = descriptorv3.XRateLimitHeadersRFCVersion_DRAFT_VERSION_03, true
 
 	// A descriptor entry without a value gives each distinct value its own bucket.
-	limit, descriptor := &routev3.RateLimit{}, &descriptorv3.LocalRateLimitDescriptor{TokenBucket: bucket}
+	bucket := &typev3.TokenBucket{MaxTokens: cmp.Or(c.Burst, c.Requests), TokensPerFill: wrapperspb.UInt32(c.Requests), FillInterval: millis(c.IntervalMillis)}
+	limit := &routev3.RateLimit{Actions: []*routev3.RateLimit_Action{routeMetadataAction(bucketMetadata, id, "")}}
+	entries := []*descriptorv3.RateLimitDescriptor_Entry{{Key: id}}
 	per := func(a *ir.RateLimitAction) {
 		limit.Actions = append(limit.Actions, rateLimitAction(a, &b.faults))
-		descriptor.Entries = append(descriptor.Entries, &descriptorv3.RateLimitDescriptor_Entry{Key: a.Key})
+		entries = append(slices.Clip(entries), &descriptorv3.RateLimitDescriptor_Entry{Key: a.Key})
+	}
+	addDescriptor := func() {
+		m.Descriptors = append(m.Descriptors, &descriptorv3.LocalRateLimitDescriptor{Entries: entries, TokenBucket: bucket})
 	}
 	// A limit per address also slows down password guessing. Other limits follow authentication, so that rejected clients cannot
 	// use them up.
@@ -47,13 +72,113 @@ func translateLocalRateLimit(b *featureBuilder, c *ir.LocalRateLimit) {
 		per(&ir.RateLimitAction{Kind: ir.RateLimitRemoteAddress, Key: "remote_address"})
 		order = orderClientLimit
 	}
+	addDescriptor()
 	if c.PerHeader != "" {
-		per(&ir.RateLimitAction{Kind: ir.RateLimitHeader, Key: "header", Header: c.PerHeader})
+		// Requests without the header match the first descriptor.
+		per(&ir.RateLimitAction{Kind: ir.RateLimitHeader, Key: "header", Header: c.PerHeader, Optional: true})
+		addDescriptor()
 		order = orderRateLimit
 	}
-	if len(limit.Actions) > 0 {
-		m.RateLimits, m.Descriptors = []*routev3.RateLimit{limit}, []*descriptorv3.LocalRateLimitDescriptor{descriptor}
-		m.AlwaysConsumeDefaultTokenBucket, m.MaxDynamicDescriptors = wrapperspb.Bool(false), wrapperspb.UInt32(maxBuckets)
-	}
-	b.add(order, m)
+	m.RateLimits = []*routev3.RateLimit{limit}
+	x := b.add(order, m)
+	x.identify(id, false)
+	x.entry = entryPrefix + "limit" + strconv.Itoa(int(status))
 }
+
+// routeMetadataAction adds a descriptor entry from the route's metadata. Without that and a default, there is no descriptor.
+func routeMetadataAction(namespace, key, otherwise string) *routev3.RateLimit_Action {
+	path := []*metadatav3.MetadataKey_PathSegment{{Segment: &metadatav3.MetadataKey_PathSegment_Key{Key: key}}}
+	return &routev3.RateLimit_Action{ActionSpecifier: &routev3.RateLimit_Action_Metadata{Metadata: &routev3.RateLimit_Action_MetaData{
+		DescriptorKey: key, DefaultValue: otherwise, MetadataKey: &metadatav3.MetadataKey{Key: namespace, Path: path}, Source: routev3.RateLimit_Action_MetaData_ROUTE_ENTRY,
+	}}}
+}
+
+// mergeLimits returns one filter with all limits of a slot for each of their statuses. A route's first limit selects the filter.
+func mergeLimits(limits map[string]*featureFilter, markKey string) map[string]*featureFilter {
+	// No limit applies if a filter has changed the request's route to one without limits in this slot.
+	actions := []*routev3.RateLimit{{Actions: []*routev3.RateLimit_Action{routeMetadataAction(limitedMetadata, markKey, "no")}}}
+	descriptors := []*descriptorv3.LocalRateLimitDescriptor{{
+		Entries:     []*descriptorv3.RateLimitDescriptor_Entry{{Key: markKey, Value: "no"}},
+		TokenBucket: &typev3.TokenBucket{MaxTokens: math.MaxInt32, TokensPerFill: wrapperspb.UInt32(math.MaxInt32), FillInterval: millis(minIntervalMillis)},
+	}}
+	byEntry := map[string]*limitv3.LocalRateLimit{}
+	for _, name := range sortedKeys(limits) {
+		m := limits[name].message.(*limitv3.LocalRateLimit)
+		actions, descriptors, byEntry[limits[name].entry] = append(actions, m.RateLimits...), append(descriptors, m.Descriptors...), m
+	}
+	// Envoy takes tokens in the order of the limits' rates. At equal rates, a client over its own limit must not use up a common one.
+	slices.SortStableFunc(actions, func(a, b *routev3.RateLimit) int { return len(b.Actions) - len(a.Actions) })
+	out := map[string]*featureFilter{}
+	for entry, m := range byEntry {
+		m = proto.CloneOf(m)
+		m.RateLimits, m.Descriptors = actions, descriptors
+		out[entry] = &featureFilter{name: featurePrefix + entry, entry: entry, config: packValid(m)}
+	}
+	return out
+}
+
+// bucketsOf returns the metadata that names a route's buckets, or nil if it has no limit.
+func bucketsOf(r *ir.Route) *corev3.Metadata {
+	if len(r.Features) == 0 {
+		return nil
+	}
+	buckets := map[string]string{}
+	for _, x := range r.Features {
+		if x == nil || x.LocalRateLimit == nil {
+			continue
+		}
+		var subject any = x.LocalRateLimit.Target
+		if !x.LocalRateLimit.PerTarget {
+			subject = routeIdentity(r)
+		}
+		// Of two equal limits, the one that more routes share runs out first. Inherited features come first.
+		if id := limitID(x.LocalRateLimit); buckets[id] == "" || x.LocalRateLimit.PerTarget {
+			buckets[id] = shortHash(x.Origins, subject)
+		}
+	}
+	return routeMetadata(bucketMetadata, buckets)
+}
+
+// routeIdentity returns the properties of a route that its copies in other virtual hosts have too, and that edits of other routes
+// do not change. The name of a rule's route contains its position.
+func routeIdentity(r *ir.Route) any {
+	match, name := r.Match, r.Name
+	match.Fraction = nil
+	match.Headers = slices.Concat(slices.DeleteFunc(slices.Clone(match.Headers), func(h ir.ValueMatch) bool { return h.Name == ":authority" }))
+	if r.Rule != 0 {
+		name = ""
+	}
+	return []any{r.Origins[:min(len(r.Origins), 1)], name, match}
+}
+
+func routeMetadata(namespace string, values map[string]string) *corev3.Metadata {
+	if len(values) == 0 {
+		return nil
+	}
+	fields := map[string]*structpb.Value{}
+	for key, value := range values {
+		fields[key] = structpb.NewStringValue(value)
+	}
+	return &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{namespace: {Fields: fields}}}
+}
+
+// limitFilter returns a filter whose default bucket has the tokens, and is practically never refilled.
+func limitFilter(statPrefix string, status, tokens uint32) *limitv3.LocalRateLimit {
+	always := &corev3.RuntimeFractionalPercent{DefaultValue: &typev3.FractionalPercent{Numerator: 100}}
+	return &limitv3.LocalRateLimit{
+		StatPrefix: statPrefix, Status: &typev3.HttpStatus{Code: typev3.StatusCode(status)}, FilterEnabled: always, FilterEnforced: always,
+		TokenBucket: &typev3.TokenBucket{MaxTokens: tokens, FillInterval: millis(maxIntervalMillis)},
+	}
+}
+
+// rejectAll returns a filter that responds to every request with the status. Envoy 1.36 has no empty buckets, so a request costs
+// more tokens than there are.
+func rejectAll(statPrefix string, status uint32) *limitv3.LocalRateLimit {
+	m, action := limitFilter(statPrefix, status, 1), rateLimitAction(&ir.RateLimitAction{Kind: ir.RateLimitGeneric, Key: "k", Value: "v"}, nil)
+	m.RateLimits = []*routev3.RateLimit{{Actions: []*routev3.RateLimit_Action{action}, HitsAddend: &routev3.RateLimit_HitsAddend{Number: wrapperspb.UInt64(2)}}}
+	m.Descriptors = []*descriptorv3.LocalRateLimitDescriptor{{Entries: []*descriptorv3.RateLimitDescriptor_Entry{{Key: "k", Value: "v"}}, TokenBucket: m.TokenBucket}}
+	return m
+}
+
+// closedFilter replaces a filter that is not available.
+var closedFilter = sync.OnceValue(func() *anypb.Any { return packValid(rejectAll("closed", http.StatusServiceUnavailable)) })

@@ -82,6 +82,9 @@ func (w *walker) at() string {
 func (w *walker) walk(m protoreflect.Message, packed bool) {
 	x := m.Interface()
 	if a, ok := x.(*anypb.Any); ok {
+		if a.GetTypeUrl() == "" && len(a.GetValue()) == 0 && w.in("config") {
+			return // A FilterConfig with an empty configuration only enables its filter.
+		}
 		inner, err := a.UnmarshalNew()
 		if err == nil {
 			w.walk(inner.ProtoReflect(), true)
@@ -111,6 +114,11 @@ func (w *walker) walk(m protoreflect.Message, packed bool) {
 		}
 		return true
 	})
+}
+
+// in reports whether the walker is at a field of that name.
+func (w *walker) in(name protoreflect.Name) bool {
+	return len(w.path) > 0 && w.path[len(w.path)-1].name == name
 }
 
 func (w *walker) enter(s step, m protoreflect.Message) {

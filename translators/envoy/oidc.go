@@ -155,5 +155,5 @@ func verifyOIDCTokens(b *featureBuilder, c *ir.OIDC, suffix string) {
 	}
 	allow("session", session)
 	allow("bearer", bearer)
-	b.add(orderCredentials, allowOnly(allowed...))
+	b.requireClaims(allowed...)
 }

@@ -8,7 +8,6 @@ import (
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	compressorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/compressor/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -20,7 +19,7 @@ import (
 
 // An Envoy ignores fields that it does not know without a word, so what an older one lacks of what is emitted has to be known here. That
 // is little: of the API's additions between 1.36 and 1.40, the back end sets two, core.v3.HealthCheck.name and the compressor's
-// content_type_matcher, both of 1.40, and it uses the filter chains of routes.
+// content_type_matcher, both of 1.40, and guards use what olderguards.go lists.
 // What is emitted is for the Envoy beside Chancery; Fit makes of it what older ones of a fleet get.
 // Commands of formats and the like are refused by the validating Envoy, which is of the same version.
 
@@ -59,19 +58,22 @@ func (e *Emitter) fitCluster(c *ir.Cluster) (*ir.Cluster, []snapshot.Diagnostic)
 // fitChain says in an older Envoy's words what it knows by another field.
 func (e *Emitter) fitChain(m *listenerv3.FilterChain, f *faults) {
 	if e.older(40) {
-		fitCompressors(m, f)
+		fitHTTPFilters(m, f)
 	}
 }
 
-// fitCompressors names content types as Envoys before 1.40 know them. It reports whether that changes anything.
-func fitCompressors(m *listenerv3.FilterChain, f *faults) (changed bool) {
+// fitHTTPFilters converts content types and the filters of guards for an Envoy before 1.40. It reports whether that changes anything.
+func fitHTTPFilters(m *listenerv3.FilterChain, f *faults) (changed bool) {
 	for _, filter := range m.GetFilters() {
 		var manager hcmv3.HttpConnectionManager
 		if filter.GetTypedConfig().UnmarshalTo(&manager) != nil {
 			continue // TCP
 		}
 		fit := false
-		for _, h := range manager.HttpFilters {
+		for i, h := range manager.HttpFilters {
+			if x := fitGuardFilter(h); x != nil {
+				manager.HttpFilters[i], fit = x, true
+			}
 			var c compressorv3.Compressor
 			if h.Name != ir.FilterCompressor || h.GetTypedConfig().UnmarshalTo(&c) != nil {
 				continue
@@ -116,7 +118,9 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 			return fitted(r, &m), fmt.Sprintf("%s uses only the first of its %d health_checks: Envoy 1.%d supports one per cluster; multiple checks require 1.40",
 				unitName("cluster", r.Name), checks, n)
 		case r.Type == ir.TypeRouteConfig:
-			return fitFeatures(r, n)
+			return fitRoutes(r, n)
+		case r.Type == ir.TypeExtension:
+			return fitSlot(r), ""
 		case r.Type == ir.TypeListener:
 			var m listenerv3.Listener
 			if proto.Unmarshal(r.Value, &m) != nil {
@@ -125,7 +129,7 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 			changed := false
 			var f faults
 			for _, chain := range append(slices.Clone(m.FilterChains), m.DefaultFilterChain) {
-				changed = fitCompressors(chain, &f) || changed
+				changed = fitHTTPFilters(chain, &f) || changed
 			}
 			if changed && len(f) == 0 {
 				return fitted(r, &m), ""
@@ -133,28 +137,6 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 		}
 		return r, ""
 	}
-}
-
-// fitFeatures closes the routes that need their own filter chain, and removes chains that are optional.
-func fitFeatures(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) {
-	effects := map[string]bool{}
-	fit = editRoutes(config, featurePrefix, func(r *routev3.Route) {
-		if hasFeatureFilter(r, passedFilter) {
-			r.TypedPerFilterConfig, r.Action = nil, unavailableAction
-			effects[unitName("route", r.Name)+" fails closed (503)"] = true
-		} else if hasFeatureFilter(r, featurePrefix) {
-			delete(r.TypedPerFilterConfig, chainFilter)
-			effects[unitName("route", r.Name)+" is served without its optional filters"] = true
-		}
-	})
-	list := sortedKeys(effects)
-	if len(list) == 0 {
-		return config, ""
-	}
-	if shown := 5; len(list) > shown {
-		list = append(list[:shown], fmt.Sprintf("%d more routes are affected", len(list)-shown))
-	}
-	return fit, fmt.Sprintf("%s: route filters require Envoy 1.%d, but the version in use is 1.%d", strings.Join(list, ", "), featureChainMinor, minor)
 }
 
 // fitted returns the resource with another content.

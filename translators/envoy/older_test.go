@@ -87,6 +87,9 @@ func TestOlderEnvoys(t *testing.T) {
 			continue
 		}
 		for kind, list := range newest {
+			if kind == ir.TypeExtension {
+				continue // see TestFeaturesForOlderEnvoy
+			}
 			for i, r := range list {
 				got, text := fit(r)
 				want := out.Resources[kind][i]

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -11,8 +12,11 @@ import (
 )
 
 // route appends the fields of one config.route.v3.Route. present tells which clusters exist; asked and features go to routeFilters.
-func (w *encoding) route(r *ir.Route, present func(string) bool, asked services, features map[string]*anypb.Any, f *faults) {
+func (w *encoding) route(r *ir.Route, present func(string) bool, asked services, features map[string]*anypb.Any, metadata *corev3.Metadata, f *faults) {
 	w.routeMatch(fieldRouteMatch, &r.Match, f)
+	if metadata != nil {
+		w.trusted(fieldRouteMetadata, metadata)
+	}
 	for _, h := range headersToAdd("request", r.RequestHeaders.Add, f) {
 		w.trusted(fieldRouteRequestHeadersToAdd, h)
 	}

@@ -6,6 +6,7 @@ const (
 	fieldRouteMatch                   = 1
 	fieldRouteForward                 = 2
 	fieldRouteRedirect                = 3
+	fieldRouteMetadata                = 4
 	fieldRouteDirectResponse          = 7
 	fieldRouteRequestHeadersToAdd     = 9
 	fieldRouteResponseHeadersToAdd    = 10

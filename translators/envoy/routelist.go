@@ -26,6 +26,8 @@ type routeList struct {
 	flawed      int
 	diagnostics []snapshot.Diagnostic
 	standIn     bool
+	// guarded caches the result of guards.
+	guarded *listGuards
 	// revision differs whenever a part has changed, also where the bytes have not.
 	revision uint64
 	// joined holds the parts' bytes in one piece, within a route configuration that was made of them; nil before that.

@@ -2,12 +2,14 @@ package envoy
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -17,8 +19,10 @@ import (
 // part is one route as it stands in a route table. It never changes.
 type part struct {
 	// framed is the field of a virtual host, tag and length included; nil when the route is left out.
-	framed      []byte
-	hash        uint64
+	framed []byte
+	hash   uint64
+	// guards has the guards of each route in framed, or is nil if there are none. framed lacks their shared settings.
+	guards      []*guardSet
 	diagnostics []snapshot.Diagnostic
 	// standIn: it names the unavailable cluster.
 	standIn bool
@@ -40,7 +44,7 @@ type routeUnit struct {
 func (e *Emitter) routePart(u *routeUnit) *part {
 	missing, features := e.missingClusters(u.src), e.routeFeatures(u.src)
 	if u.part == nil || !slices.Equal(missing, u.missing) || !slices.Equal(features, u.features) || e.refused.has(u.part.id) {
-		u.part, u.missing, u.features = e.withVariants(u.src, e.buildPart(u.src, missing, features)), missing, features
+		u.part, u.missing, u.features = e.withVariants(u.src, e.buildPart(u.src, u.src, missing, features)), missing, features
 	}
 	return u.part
 }
@@ -64,13 +68,18 @@ func (e *Emitter) missingClusters(r *ir.Route) []string {
 	return missing
 }
 
-func (e *Emitter) buildPart(r *ir.Route, missing []string, features []*cachedFeature) *part {
+// buildPart encodes r, which is src or one of its variants.
+func (e *Emitter) buildPart(src, r *ir.Route, missing []string, features []*cachedFeature) *part {
 	e.units.Routes++
 	e.sawErrorResponses = e.sawErrorResponses || hasErrorResponses(r)
-	settings, diagnostics, ok := e.featureConfig(r, features)
+	guards, diagnostics, ok := e.routeGuards(r, features)
 	p := &part{diagnostics: diagnostics}
 	if !ok {
 		return e.closePart(r, p, nil)
+	}
+	var own map[string]*anypb.Any
+	if guards != nil {
+		own = guards.own
 	}
 	var f faults
 	targets, mirrors := 0, 0
@@ -103,7 +112,7 @@ func (e *Emitter) buildPart(r *ir.Route, missing []string, features []*cachedFea
 	w := &e.encoding
 	w.reset()
 	start := w.begin(fieldRoutes)
-	w.route(r, func(name string) bool { return !slices.Contains(missing, name) }, e.asked, settings, &f)
+	w.route(r, func(name string) bool { return !slices.Contains(missing, name) }, e.asked, own, bucketsOf(src), &f)
 	programSizes(r, e.maxProgram, &f)
 	w.checkRoute(start, &f)
 	if len(r.RequestHeaders.Add) > maxHeaders || len(r.ResponseHeaders.Add) > maxHeaders {
@@ -118,6 +127,9 @@ func (e *Emitter) buildPart(r *ir.Route, missing []string, features []*cachedFea
 	if len(f) > 0 {
 		p.standIn = false
 		return e.closePart(r, p, f)
+	}
+	if guards != nil {
+		p.guards = []*guardSet{guards}
 	}
 	return p
 }
@@ -222,6 +234,8 @@ type configState struct {
 	// taken are the domains that a host loses to an earlier one, by index of the host; nil for none.
 	taken       map[int][]string
 	diagnostics []snapshot.Diagnostic
+	// scopes are those for which the guards were placed.
+	scopes configScopes
 }
 
 // routeConfig emits one route configuration.
@@ -233,7 +247,7 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 	now := &configState{hosts: make([]*hostUnit, len(rc.VirtualHosts)), revisions: make([]uint64, len(rc.VirtualHosts))}
 	now.claim(rc, was)
 	changed := old == nil || old.src != rc || old.resource == nil
-	size := 0
+	size, guarded := 0, false
 	before := was.hosts
 	for i, v := range rc.VirtualHosts {
 		for len(before) > 0 && before[0].src.Name < v.Name {
@@ -247,8 +261,10 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 		now.hosts[i], now.revisions[i] = u, u.list.revision
 		changed = changed || i >= len(was.hosts) || was.hosts[i] != u || was.revisions[i] != u.list.revision
 		e.refreshHost(u)
-		size += u.size() + 16
+		size, guarded = size+u.size()+16, guarded || len(u.list.guards().sets) > 0
 	}
+	now.scopes = e.slots.configs[rc.Name]
+	changed = changed || guarded && !maps.Equal(now.scopes, was.scopes)
 	e.memo.replace(rc.Name, now)
 	if !changed {
 		return old
@@ -270,7 +286,7 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 	diagnostics := now.diagnostics
 	for _, h := range now.hosts {
 		diagnostics = append(append(diagnostics, h.diagnostics...), h.list.diagnostics...)
-		if h.head == nil {
+		if h.head == nil || guarded {
 			continue
 		}
 		hash.add(h.hash)
@@ -278,6 +294,12 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 		value = protowire.AppendVarint(value, uint64(h.size()))
 		value = append(value, h.head...)
 		value = h.list.appendTo(value)
+	}
+	if guarded {
+		value = e.appendGuardedHosts(value, now.scopes, now.hosts)
+		hash.add(contentHash(value))
+	} else {
+		e.fillSlots(now.scopes, nil)
 	}
 	value = append(value, tail...)
 	if len(f) > 0 {

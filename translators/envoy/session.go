@@ -30,5 +30,5 @@ func translateSessionPersistence(b *featureBuilder, c *ir.SessionPersistence) {
 		extension, state = "envoy.http.stateful_session.cookie", &cookiev3.CookieBasedSessionState{Cookie: cookie}
 	}
 	config := &sessionv3.StatefulSession{SessionState: &corev3.TypedExtensionConfig{Name: extension, TypedConfig: b.faults.pack("", state)}}
-	b.add(orderSession, config).optional = true
+	b.add(orderSession, config)
 }

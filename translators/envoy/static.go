@@ -1,12 +1,14 @@
 package envoy
 
 import (
+	"bytes"
 	"fmt"
 	"io"
 	"slices"
 
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -25,13 +27,14 @@ const (
 	fieldRDS             protowire.Number = 3  // HttpConnectionManager.rds
 	fieldSDSConfig       protowire.Number = 2  // SdsSecretConfig.sds_config
 	fieldRouteConfig     protowire.Number = 4  // HttpConnectionManager.route_config
+	fieldHTTPFilters     protowire.Number = 5  // HttpConnectionManager.http_filters
 	fieldClusterType     protowire.Number = 2  // Cluster.type
 	fieldEDSConfig       protowire.Number = 3  // Cluster.eds_cluster_config
 	fieldLoadAssignment  protowire.Number = 33 // Cluster.load_assignment
 )
 
 // WriteStatic writes static.json: one complete Bootstrap with everything of the set inlined, so that Envoy runs it without a
-// control plane: route configurations in their listeners, endpoints in their clusters, certificates among the static
+// control plane: route configurations and slots in their listeners, endpoints in their clusters, certificates among the static
 // secrets, where listeners and clusters name them. It is protobuf JSON, indented by two blanks. It fails when the set refers to
 // something that it does not hold, and as w fails.
 func WriteStatic(w io.Writer, b *ir.Bootstrap, set ir.ResourceSet) error {
@@ -78,15 +81,15 @@ func WriteStatic(w io.Writer, b *ir.Bootstrap, set ir.ResourceSet) error {
 		}
 	}
 	return writeMessage(w, (&bootstrapv3.Bootstrap{}).ProtoReflect().Descriptor(), wire,
-		wirejson.Rewrite{Of: (&hcmv3.HttpConnectionManager{}).ProtoReflect().Descriptor(), To: func(wire []byte) ([]byte, error) { return inlineRoutes(wire, set) }},
+		wirejson.Rewrite{Of: (&hcmv3.HttpConnectionManager{}).ProtoReflect().Descriptor(), To: func(wire []byte) ([]byte, error) { return inlineManager(wire, set) }},
 		wirejson.Rewrite{Of: (&tlsv3.SdsSecretConfig{}).ProtoReflect().Descriptor(), To: func(wire []byte) ([]byte, error) { return without(wire, 0, fieldSDSConfig) }})
 }
 
 // frame is the size that a field's tag and length may have.
 const frame = 8
 
-// inlineRoutes puts the route configuration in place of its name in a connection manager.
-func inlineRoutes(wire []byte, set ir.ResourceSet) ([]byte, error) {
+// inlineManager puts the route configuration and the slots in place of their names in a connection manager.
+func inlineManager(wire []byte, set ir.ResourceSet) ([]byte, error) {
 	rds := &hcmv3.Rds{}
 	found := false
 	for rest := wire; len(rest) > 0; {
@@ -114,8 +117,48 @@ func inlineRoutes(wire []byte, set ir.ResourceSet) ([]byte, error) {
 	if routes == nil {
 		return nil, fmt.Errorf("there is no route configuration %q", rds.RouteConfigName)
 	}
-	wire, err := without(wire, len(routes.Value)+frame, fieldRDS)
-	return appendFramed(wire, fieldRouteConfig, routes.Value), err
+	out, err := without(wire, len(routes.Value)+frame, fieldRDS, fieldHTTPFilters)
+	if err != nil {
+		return nil, err
+	}
+	for rest := wire; len(rest) > 0; {
+		number, _, n := protowire.ConsumeField(rest)
+		if number == fieldHTTPFilters {
+			if out, err = appendStaticFilter(out, rest[:n], set, routes); err != nil {
+				return nil, err
+			}
+		}
+		rest = rest[n:]
+	}
+	return appendFramed(out, fieldRouteConfig, routes.Value), nil
+}
+
+// appendStaticFilter appends an HTTP filter with its configuration. It omits empty slots, and the login filter if no route uses it,
+// since an older Envoy rejects that.
+func appendStaticFilter(out, field []byte, set ir.ResourceSet, routes *ir.Resource) ([]byte, error) {
+	m, config := &hcmv3.HttpFilter{}, &corev3.TypedExtensionConfig{}
+	if err := proto.Unmarshal(content(field), m); err != nil {
+		return nil, err
+	}
+	if m.Name == loginFilter && !bytes.Contains(routes.Value, []byte(loginFilter)) {
+		return out, nil
+	}
+	if m.GetConfigDiscovery() == nil {
+		return append(out, field...), nil
+	}
+	slot := ir.Find(set[ir.TypeExtension], m.Name)
+	if slot == nil {
+		return nil, fmt.Errorf("there is no extension configuration %q", m.Name)
+	}
+	if bytes.HasSuffix(slot.Value, emptySlot().Value) {
+		return out, nil
+	}
+	if err := proto.Unmarshal(slot.Value, config); err != nil {
+		return nil, err
+	}
+	m.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: config.TypedConfig}
+	value, err := deterministic.Marshal(m)
+	return appendFramed(out, fieldHTTPFilters, value), err
 }
 
 // staticCluster puts a cluster's endpoints into it.

@@ -21,7 +21,7 @@ type unit[S any] struct {
 }
 
 // stamp identifies the sets of names that references were resolved in, and what Envoy has refused. Equal stamps mean equal sets.
-type stamp struct{ secrets, endpoints, clusters, routes, refused uint64 }
+type stamp struct{ secrets, endpoints, clusters, routes, scopes, refused uint64 }
 
 // world is the set of names of one type that others may refer to. Its generation changes with the set.
 type world struct {

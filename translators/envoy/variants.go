@@ -33,11 +33,15 @@ func (e *Emitter) withVariants(r *ir.Route, p *part) *part {
 	if len(list) == 1 {
 		return p
 	}
-	p.framed = nil
+	p.framed, p.guards = nil, nil
 	for i, route := range list {
 		// The requests of a variant whose only cluster is missing go to the next one.
-		if v := e.buildPart(route, e.missingClusters(route), e.routeFeatures(route)); !v.closed || i == len(list)-1 {
-			p.framed = append(p.framed, v.framed...)
+		if v := e.buildPart(r, route, e.missingClusters(route), e.routeFeatures(route)); !v.closed || i == len(list)-1 {
+			if p.framed = append(p.framed, v.framed...); v.guards != nil {
+				p.guards = append(p.guards, v.guards...)
+			} else if v.framed != nil {
+				p.guards = append(p.guards, nil)
+			}
 		}
 	}
 	p.hash = contentHash(p.framed)

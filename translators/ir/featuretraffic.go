@@ -1,6 +1,7 @@
 package ir
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -30,6 +31,9 @@ type LocalRateLimit struct {
 	// PerClientAddress and PerHeader give each address or header value its own bucket. Requests without the header share a bucket.
 	PerClientAddress bool   `json:"perClientAddress,omitempty"`
 	PerHeader        string `json:"perHeader,omitempty"`
+	// PerTarget makes the routes with the same origins of the feature and the same Target share their buckets.
+	PerTarget bool   `json:"perTarget,omitempty"`
+	Target    string `json:"target,omitempty"`
 	// Status is the response above the limit; 0 means 429.
 	Status uint32 `json:"status,omitempty"`
 }
@@ -42,6 +46,9 @@ func (c *LocalRateLimit) String() string {
 	}
 	if c.PerHeader != "" {
 		text += " per " + c.PerHeader
+	}
+	if c.PerTarget {
+		text += " for all routes of " + cmp.Or(c.Target, "its policy")
 	}
 	return text
 }

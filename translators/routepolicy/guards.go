@@ -199,6 +199,7 @@ func (t *translation) localRateLimit(path string, c *v1alpha1.LocalRateLimit) *i
 		IntervalMillis:   units[t.OneOf(path+".unit", c.Unit, "Second", "Minute", "Hour")].Milliseconds(),
 		Burst:            policyfield.ValueOr(t.Number(path+".burst", c.Burst, 1, policyfield.MaxCount), 0),
 		PerClientAddress: c.PerClientAddress,
+		PerTarget:        c.PerTarget,
 		PerHeader:        policyfield.Optional(t.Header, path+".perHeader", c.PerHeader),
 	}
 }

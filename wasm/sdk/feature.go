@@ -58,6 +58,8 @@ type LocalRateLimit struct {
 	Burst            uint32 `json:"burst,omitzero"`
 	PerClientAddress bool   `json:"perClientAddress,omitzero"`
 	PerHeader        string `json:"perHeader,omitzero"`
+	PerTarget        bool   `json:"perTarget,omitzero"`
+	Target           string `json:"target,omitzero"`
 	Status           uint32 `json:"status,omitzero"`
 	Unknown          `json:"-"`
 }

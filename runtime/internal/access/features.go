@@ -176,6 +176,7 @@ func acceptsFewerTokens(now, was ir.JWTProvider) bool {
 func limitsAtLeast(now, was *ir.LocalRateLimit) bool {
 	return float64(now.Requests)*float64(was.IntervalMillis) <= float64(was.Requests)*float64(now.IntervalMillis) &&
 		cmp.Or(now.Burst, now.Requests) <= cmp.Or(was.Burst, was.Requests) &&
+		(now.PerTarget || !was.PerTarget) &&
 		(!now.PerClientAddress || was.PerClientAddress) && (now.PerHeader == "" || strings.EqualFold(now.PerHeader, was.PerHeader))
 }
 

@@ -186,6 +186,7 @@ type LocalRateLimit struct {
 	Burst            *int64 `json:"burst,omitempty"`
 	PerClientAddress bool   `json:"perClientAddress,omitempty"`
 	PerHeader        string `json:"perHeader,omitempty"`
+	PerTarget        bool   `json:"perTarget,omitempty"`
 }
 
 // GlobalRateLimit sends descriptors to the RateLimitService.

@@ -96,7 +96,7 @@ func (p *pass) foreignStreamPolicies(route snapshot.Ref, c *ir.FilterChain) (pol
 		if host := p.get(parent.Ref()); host != nil {
 			listeners = streamListeners(host, parent.SectionName)
 			if set, ok := host.Spec.(*gw.ListenerSetSpec); ok {
-				for _, l := range appendLayers(nil, p.byTarget[gatewayapi.ParentGateway(host, set)], "", levelGateway) {
+				for _, l := range p.appendLayers(nil, gatewayapi.ParentGateway(host, set), "", levelGateway) {
 					policies = append(policies, l.RoutePolicy)
 				}
 			}

@@ -38,6 +38,9 @@ var (
 type layer struct {
 	*ir.RoutePolicy
 	level level
+	// target is the object that the policy names or selects, and section its listener or rule.
+	target  ir.Origin
+	section string
 }
 
 // guardsOnly reports whether the policy's traffic settings do not apply.
@@ -87,21 +90,21 @@ func (p *pass) inheritedLayers(from parent) []layer {
 // serverLayers appends the policies of the Gateway, the host and the listener.
 func (p *pass) serverLayers(layers []layer, from server, levels [3]level) []layer {
 	if from.gateway != nil {
-		layers = appendLayers(layers, p.byTarget[from.gateway.Ref], "", levels[0])
+		layers = p.appendLayers(layers, from.gateway.Ref, "", levels[0])
 	}
 	if from.host != nil {
-		layers = appendLayers(layers, p.byTarget[from.host.Ref], "", levels[1])
+		layers = p.appendLayers(layers, from.host.Ref, "", levels[1])
 	}
 	if from.listener != "" {
-		layers = appendLayers(layers, p.byTarget[from.host.Ref], from.listener, levels[2])
+		layers = p.appendLayers(layers, from.host.Ref, from.listener, levels[2])
 	}
 	return layers
 }
 
-func appendLayers(layers []layer, attachments []ir.Attachment, section string, at level) []layer {
-	for _, a := range attachments {
+func (p *pass) appendLayers(layers []layer, target ir.Origin, section string, at level) []layer {
+	for _, a := range p.byTarget[target] {
 		if a.Section == section && a.Binding == ir.ByName {
-			layers = append(layers, layer{a.Policy, at})
+			layers = append(layers, layer{a.Policy, at, target, section})
 		}
 	}
 	return layers
@@ -118,19 +121,18 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 	// A client can repeat a request until it reaches any member of a canary group.
 	for _, member := range r.Split {
 		if !slices.Contains(r.Origins, member) {
-			layers = appendLayers(layers, p.byTarget[member], "", levelSplit)
+			layers = p.appendLayers(layers, member, "", levelSplit)
 		}
 	}
 	for _, origin := range r.Origins {
-		attachments := p.byTarget[origin]
-		layers = appendLayers(layers, attachments, "", levelRoute)
-		for _, a := range attachments {
+		layers = p.appendLayers(layers, origin, "", levelRoute)
+		for _, a := range p.byTarget[origin] {
 			switch {
 			case a.Section == "":
 			case r.Rule == 0: // a Wasm module made the route, so it could belong to any rule
-				layers = append(layers, layer{a.Policy, levelSplit})
+				layers = append(layers, layer{a.Policy, levelSplit, origin, a.Section})
 			case a.Section == ruleOf(p.rules(origin), r).Name:
-				layers = append(layers, layer{a.Policy, levelRule})
+				layers = append(layers, layer{a.Policy, levelRule, origin, a.Section})
 			}
 		}
 	}
@@ -144,9 +146,9 @@ func (p *pass) withSelected(inherited []layer, r *ir.Route) []layer {
 		for _, a := range p.byTarget[origin] {
 			switch a.Binding {
 			case ir.ByNamespace:
-				wide = append(wide, layer{a.Policy, levelNamespace})
+				wide = append(wide, layer{a.Policy, levelNamespace, origin, a.Section})
 			case ir.BySelector:
-				narrow = append(narrow, layer{a.Policy, levelSelector})
+				narrow = append(narrow, layer{a.Policy, levelSelector, origin, a.Section})
 			}
 		}
 	}
@@ -154,7 +156,7 @@ func (p *pass) withSelected(inherited []layer, r *ir.Route) []layer {
 		for _, a := range p.byTarget[member] {
 			selectsRoute := func(l layer) bool { return l.RoutePolicy == a.Policy }
 			if a.Binding != ir.ByName && !slices.ContainsFunc(wide, selectsRoute) && !slices.ContainsFunc(narrow, selectsRoute) {
-				split = append(split, layer{a.Policy, levelSplit})
+				split = append(split, layer{a.Policy, levelSplit, member, ""})
 			}
 		}
 	}

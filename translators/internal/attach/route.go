@@ -5,6 +5,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -84,7 +85,7 @@ func (a *attachedRoute) addGuards() {
 		}
 		for _, g := range combine(applied) {
 			if descriptors = append(descriptors, g.Descriptors...); g.Feature != nil {
-				features = append(features, g.Feature)
+				features = append(features, l.forTarget(g.Feature))
 			}
 		}
 	}
@@ -118,6 +119,17 @@ func combine(guards []ir.PolicyGuard) []ir.PolicyGuard {
 		}
 	}
 	return guards
+}
+
+// forTarget returns the feature with the layer's target if that selects its rate limit bucket.
+func (l layer) forTarget(f *ir.Feature) *ir.Feature {
+	if f.LocalRateLimit == nil || !f.LocalRateLimit.PerTarget {
+		return f
+	}
+	out := *f
+	out.LocalRateLimit = new(*f.LocalRateLimit)
+	out.LocalRateLimit.Target = strings.TrimSpace(l.target.String() + " " + l.section)
+	return &out
 }
 
 // skips reports whether a narrower policy removes the guard.

@@ -39,20 +39,20 @@ func TestGuardsOfLayers(t *testing.T) {
 		want     string
 		warnings int
 	}{
-		"wider guards run first":             {[]layer{{required, levelHost}, {policy("q", "a"), levelRoute}}, "p.a q.a own.x", 0},
-		"one policy on two targets":          {[]layer{{required, levelHost}, {required, levelRoute}}, "p.a own.x", 0},
-		"a closed parent":                    {[]layer{{closed, levelHost}, {required, levelRoute}}, "503", 0},
-		"a closed canary":                    {[]layer{{closed, levelSplit}}, "503", 0},
-		"a closed parent cannot be skipped":  {[]layer{{closed, levelHost}, {skipping("a"), levelRoute}}, "503", 0},
-		"a skipped guard keeps its headers":  {[]layer{{optional, levelHost}, {skipping("a"), levelRoute}}, "-x-a p.b own.x", 0},
-		"a rule skips its route's guard":     {[]layer{{optional, levelRoute}, {skipping("a"), levelRule}}, "-x-a p.b own.x", 0},
-		"a required guard is not skipped":    {[]layer{{optional, levelHost}, {skipping("b"), levelRoute}}, "p.a p.b own.x", 1},
-		"only the optional one of two":       {[]layer{{optional, levelGateway}, {policy("q", "a"), levelHost}, {skipping("a"), levelRoute}}, "-x-a p.b q.a own.x", 1},
-		"no skip on the same level":          {[]layer{{optional, levelRoute}, {skipping("a"), levelRoute}}, "p.a p.b own.x", 0},
-		"no skip from a wider level":         {[]layer{{skipping("a"), levelHost}, {optional, levelRoute}}, "p.a p.b own.x", 0},
-		"no skip from a canary":              {[]layer{{optional, levelHost}, {skipping("a"), levelSplit}}, "p.a p.b own.x", 0},
-		"no skip if it also names the route": {[]layer{{optional, levelHost}, {optional, levelRoute}, {skipping("a"), levelRoute}}, "p.a p.b own.x", 0},
-		"the route's own guard stays":        {[]layer{{skipping("x"), levelRoute}}, "own.x", 0},
+		"wider guards run first":             {[]layer{{RoutePolicy: required, level: levelHost}, {RoutePolicy: policy("q", "a"), level: levelRoute}}, "p.a q.a own.x", 0},
+		"one policy on two targets":          {[]layer{{RoutePolicy: required, level: levelHost}, {RoutePolicy: required, level: levelRoute}}, "p.a own.x", 0},
+		"a closed parent":                    {[]layer{{RoutePolicy: closed, level: levelHost}, {RoutePolicy: required, level: levelRoute}}, "503", 0},
+		"a closed canary":                    {[]layer{{RoutePolicy: closed, level: levelSplit}}, "503", 0},
+		"a closed parent cannot be skipped":  {[]layer{{RoutePolicy: closed, level: levelHost}, {RoutePolicy: skipping("a"), level: levelRoute}}, "503", 0},
+		"a skipped guard keeps its headers":  {[]layer{{RoutePolicy: optional, level: levelHost}, {RoutePolicy: skipping("a"), level: levelRoute}}, "-x-a p.b own.x", 0},
+		"a rule skips its route's guard":     {[]layer{{RoutePolicy: optional, level: levelRoute}, {RoutePolicy: skipping("a"), level: levelRule}}, "-x-a p.b own.x", 0},
+		"a required guard is not skipped":    {[]layer{{RoutePolicy: optional, level: levelHost}, {RoutePolicy: skipping("b"), level: levelRoute}}, "p.a p.b own.x", 1},
+		"only the optional one of two":       {[]layer{{RoutePolicy: optional, level: levelGateway}, {RoutePolicy: policy("q", "a"), level: levelHost}, {RoutePolicy: skipping("a"), level: levelRoute}}, "-x-a p.b q.a own.x", 1},
+		"no skip on the same level":          {[]layer{{RoutePolicy: optional, level: levelRoute}, {RoutePolicy: skipping("a"), level: levelRoute}}, "p.a p.b own.x", 0},
+		"no skip from a wider level":         {[]layer{{RoutePolicy: skipping("a"), level: levelHost}, {RoutePolicy: optional, level: levelRoute}}, "p.a p.b own.x", 0},
+		"no skip from a canary":              {[]layer{{RoutePolicy: optional, level: levelHost}, {RoutePolicy: skipping("a"), level: levelSplit}}, "p.a p.b own.x", 0},
+		"no skip if it also names the route": {[]layer{{RoutePolicy: optional, level: levelHost}, {RoutePolicy: optional, level: levelRoute}, {RoutePolicy: skipping("a"), level: levelRoute}}, "p.a p.b own.x", 0},
+		"the route's own guard stays":        {[]layer{{RoutePolicy: skipping("x"), level: levelRoute}}, "own.x", 0},
 	} {
 		r := forwarding(ir.PathPrefix, "/", mappingRef)
 		r.Features = []*ir.Feature{policy("own", "x?").Guards[0].Feature}
@@ -75,7 +75,7 @@ func TestRateLimitDescriptorsAddUp(t *testing.T) {
 	own := &ir.RateLimitRoute{Descriptors: []ir.RateLimitDescriptor{descriptor("own"), descriptor("parent")}}
 	r.Filters = ir.RouteFilters{ir.FilterRateLimit: own}
 	want := &ir.RateLimitRoute{Descriptors: []ir.RateLimitDescriptor{descriptor("parent"), descriptor("own")}}
-	if got := withGuards(r, []layer{{p, levelHost}}).route.Filters[ir.FilterRateLimit]; !reflect.DeepEqual(got, want) {
+	if got := withGuards(r, []layer{{RoutePolicy: p, level: levelHost}}).route.Filters[ir.FilterRateLimit]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if r.Filters[ir.FilterRateLimit] != own {
@@ -109,15 +109,15 @@ func TestWhoseSettingsApply(t *testing.T) {
 		ceilings bool
 		want     int64
 	}{
-		"a tenant's own route":        {[]layer{{timeout(5, "app"), levelHost}}, false, 5},
-		"another tenant's route":      {[]layer{{timeout(5, "other"), levelHost}}, false, 3000},
-		"a canary's settings":         {[]layer{{timeout(5), levelSplit}}, false, 3000},
-		"above a default":             {[]layer{{timeout(5), levelHost}, {timeout(9), levelRoute}}, false, 9},
-		"above a ceiling":             {[]layer{{timeout(5), levelHost}, {timeout(9), levelRoute}}, true, 5},
-		"below a ceiling":             {[]layer{{timeout(5), levelHost}, {timeout(2), levelRoute}}, true, 2},
-		"a listener above its parent": {[]layer{{timeout(5), levelHost}, {timeout(7), levelListener}, {timeout(9), levelRoute}}, true, 5},
-		"a route is not a ceiling":    {[]layer{{timeout(5), levelRoute}, {timeout(9), levelRule}}, true, 9},
-		"another tenant's ceiling":    {[]layer{{timeout(5, "other"), levelHost}, {timeout(9), levelRoute}}, true, 9},
+		"a tenant's own route":        {[]layer{{RoutePolicy: timeout(5, "app"), level: levelHost}}, false, 5},
+		"another tenant's route":      {[]layer{{RoutePolicy: timeout(5, "other"), level: levelHost}}, false, 3000},
+		"a canary's settings":         {[]layer{{RoutePolicy: timeout(5), level: levelSplit}}, false, 3000},
+		"above a default":             {[]layer{{RoutePolicy: timeout(5), level: levelHost}, {RoutePolicy: timeout(9), level: levelRoute}}, false, 9},
+		"above a ceiling":             {[]layer{{RoutePolicy: timeout(5), level: levelHost}, {RoutePolicy: timeout(9), level: levelRoute}}, true, 5},
+		"below a ceiling":             {[]layer{{RoutePolicy: timeout(5), level: levelHost}, {RoutePolicy: timeout(2), level: levelRoute}}, true, 2},
+		"a listener above its parent": {[]layer{{RoutePolicy: timeout(5), level: levelHost}, {RoutePolicy: timeout(7), level: levelListener}, {RoutePolicy: timeout(9), level: levelRoute}}, true, 5},
+		"a route is not a ceiling":    {[]layer{{RoutePolicy: timeout(5), level: levelRoute}, {RoutePolicy: timeout(9), level: levelRule}}, true, 9},
+		"another tenant's ceiling":    {[]layer{{RoutePolicy: timeout(5, "other"), level: levelHost}, {RoutePolicy: timeout(9), level: levelRoute}}, true, 9},
 	} {
 		p, r := newPass(), forwarding(ir.PathPrefix, "/", mappingRef)
 		if c.ceilings {
@@ -155,7 +155,7 @@ func TestBackendSettingsDoNotReachOtherRoutes(t *testing.T) {
 	for _, origin := range []ir.Origin{mappingRef, httpRef} {
 		r := forwarding(ir.PathPrefix, "/", origin)
 		r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "web"}}
-		a := p.attach(r, []layer{{limit, levelHost}})
+		a := p.attach(r, []layer{{RoutePolicy: limit, level: levelHost}})
 		names[a.route.Forward.Clusters[0].Cluster] = true
 		if len(a.backends) != 1 || len(a.backends[0].cluster.CircuitBreakers) != 1 {
 			t.Errorf("%s has no cluster with the circuit breaker", origin)

@@ -829,7 +829,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 localRateLimit:
-                  description: Limits requests for each route in each Envoy.
+                  description: Limits requests in each Envoy, for each route or with perTarget for each target.
                   properties:
                     burst:
                       type: integer
@@ -837,6 +837,8 @@ spec:
                       type: boolean
                     perHeader:
                       type: string
+                    perTarget:
+                      type: boolean
                     requests:
                       type: integer
                     unit:

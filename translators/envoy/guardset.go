@@ -1,0 +1,197 @@
+package envoy
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	mutationv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/header_mutation/v3"
+	oauthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/oauth2/v3"
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	sessionv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/stateful_session/v3"
+	"google.golang.org/protobuf/types/known/anypb"
+)
+
+// guardSet is the configuration of all routes that have the same features.
+type guardSet struct {
+	key string
+	// own settings are in each route. Envoy would apply inherited header mutations in addition to a route's.
+	own map[string]*anypb.Any
+	// shared settings can be inherited from the virtual host or the route configuration.
+	shared map[string]*anypb.Any
+	// passed lists the features that a request passes if it matches the route first.
+	passed string
+	uses   []slotUse
+	// ranges are the features with a long address list, which is in the route configuration's rangesFilter.
+	ranges []*translatedFeature
+	// chained are the filters in the route's own chains.
+	chained []*featureFilter
+}
+
+// slotUse is a filter that runs in a slot.
+type slotUse struct {
+	pool pool
+	// namespace selects the slot in a stateful pool, and index in any other.
+	namespace string
+	index     int
+	filter    *featureFilter
+}
+
+// ownedFeature is a feature of a route, and the namespace that configures it.
+type ownedFeature struct {
+	*translatedFeature
+	namespace string
+}
+
+// maxInlineRanges is the longest address list that is repeated in routes. Each longer one costs every request of the route
+// configuration a comparison.
+const maxInlineRanges = 32
+
+// setBuilder distributes the filters of a route's features among the listener's filters.
+type setBuilder struct {
+	*guardSet
+	faults *faults
+	// older is set for an Envoy before 1.40.
+	older bool
+	// before and after are the filters of the route's own chains.
+	before, after []*featureFilter
+	// checks are the conditions of checkFilter.
+	checks    []*configv3.Principal
+	lastLogin *translatedFeature
+	steps     int
+	bodyLimit uint64
+}
+
+func newGuardSet(key string, features []ownedFeature, older bool, f *faults) *guardSet {
+	b := setBuilder{guardSet: &guardSet{key: key, own: map[string]*anypb.Any{}, shared: map[string]*anypb.Any{}}, faults: f, older: older}
+	type ownedFilter struct {
+		*featureFilter
+		feature ownedFeature
+	}
+	var filters []ownedFilter
+	var hidden []string
+	for _, feature := range features {
+		hidden = append(hidden, feature.hiddenHeaders...)
+		for _, x := range feature.filters {
+			if filters = append(filters, ownedFilter{x, feature}); x.order == orderLogin {
+				b.lastLogin = feature.translatedFeature
+			}
+		}
+	}
+	b.addConditions(features)
+	slices.SortStableFunc(filters, func(a, b ownedFilter) int { return cmp.Compare(a.order, b.order) })
+	for _, x := range filters {
+		b.place(x.featureFilter, x.feature)
+	}
+	b.hide(hidden)
+	b.addChain(beforeFilter, b.before)
+	b.addChain(chainFilter, b.after)
+	if b.bodyLimit > 0 {
+		b.own[bodyFilter] = bodyLimitSetting(b.bodyLimit, older)
+	}
+	if len(b.uses) > 0 {
+		b.shared[gateFilter] = enabled()
+	}
+	b.require(b.shared, checkFilter, b.checks)
+	return b.guardSet
+}
+
+// addConditions adds everything that is not a filter.
+func (b *setBuilder) addConditions(features []ownedFeature) {
+	var addresses, claims []*configv3.Principal
+	var identity, passed []string
+	for _, x := range features {
+		identity, claims = append(identity, x.identityHeaders...), append(claims, x.claims...)
+		b.checks = append(b.checks, x.evidence...)
+		if x.ranges > maxInlineRanges {
+			b.ranges = append(b.ranges, x.translatedFeature)
+		} else if x.clients != nil {
+			addresses = append(addresses, x.clients)
+		}
+		if x.ranges > maxInlineRanges || slices.ContainsFunc(x.filters, (*featureFilter).mustPass) {
+			passed, b.checks = append(passed, x.id), append(b.checks, hasPassed(x.id))
+		}
+	}
+	b.passed = strings.Join(passed, " ")
+	b.require(b.shared, addressFilter, addresses)
+	b.require(b.shared, claimsFilter, claims)
+	// The final route can differ from the one that enabled those filters.
+	b.checks = slices.Concat(b.checks, addresses, claims)
+	if len(identity) > 0 {
+		b.own[identityFilter] = b.faults.pack(identityFilter, &mutationv3.HeaderMutationPerRoute{Mutations: removals(identity)})
+	}
+}
+
+func (b *setBuilder) require(settings map[string]*anypb.Any, filter string, conditions []*configv3.Principal) {
+	if len(conditions) > 0 {
+		settings[filter] = b.faults.pack(filter, &rbacv3.RBACPerRoute{Rbac: allowOnly(allOf(conditions))})
+	}
+}
+
+// place decides where a filter runs. It is called in the order of the filters. Those for which the listener has no more room go to
+// the route's own chain at the same position.
+func (b *setBuilder) place(x *featureFilter, feature ownedFeature) {
+	use := func(p pool, index int) { b.uses = append(b.uses, slotUse{p, feature.namespace, index, x}) }
+	login, isLogin := x.message.(*oauthv3.OAuth2)
+	switch {
+	case x.order == orderClientLimit:
+		use(poolClientLimit, 0)
+	case x.order == orderRateLimit:
+		use(poolLimit, 0)
+	case x.order == orderBodyLimit:
+		b.bodyLimit = min(cmp.Or(b.bodyLimit, bodyLimitOf(x)), bodyLimitOf(x))
+	case x.order == orderBeforeAuth, x.order == orderLogin && feature.translatedFeature != b.lastLogin:
+		b.before = append(b.before, x)
+	case isLogin && b.older:
+		// The filter only names its secrets, and credentials are never inlined into a listener.
+		x = &featureFilter{name: featurePrefix + x.entry, entry: x.entry, config: packValid(login)}
+		use(poolLogin, 0)
+	case isLogin:
+		b.own[loginFilter] = b.faults.pack(loginFilter, &oauthv3.OAuth2PerRoute{Config: login.Config})
+	case x.order == orderLogin:
+		use(poolAfterLogin, 0)
+	case x.order == orderJWT:
+		use(poolJWT, 0)
+	case x.order == orderSession:
+		session := &sessionv3.StatefulSessionPerRoute_StatefulSession{StatefulSession: x.message.(*sessionv3.StatefulSession)}
+		b.own[sessionFilter] = b.faults.pack(sessionFilter, &sessionv3.StatefulSessionPerRoute{Override: session})
+	case x.order == orderAfterAuth, b.steps == steps:
+		b.after = append(b.after, x)
+	default:
+		use(poolStep, b.steps)
+		b.steps++
+	}
+}
+
+// hide removes the headers with credentials. Rate limits still see them, unless a custom filter follows authentication: that
+// must not see them, and may set its own.
+func (b *setBuilder) hide(headers []string) {
+	if len(headers) == 0 {
+		return
+	}
+	if i := slices.IndexFunc(b.after, func(x *featureFilter) bool { return x.order == orderAfterAuth }); i >= 0 {
+		config := b.faults.pack(hideFilter, &mutationv3.HeaderMutation{Mutations: removals(headers)})
+		b.after = slices.Insert(b.after, i, &featureFilter{name: featurePrefix + "hide", config: config})
+		return
+	}
+	b.own[hideFilter] = b.faults.pack(hideFilter, &mutationv3.HeaderMutationPerRoute{Mutations: removals(headers)})
+}
+
+// addChain adds one of the route's own chains. Its last filter proves to checkFilter that Envoy has run the chain.
+func (b *setBuilder) addChain(name string, filters []*featureFilter) {
+	if len(filters) == 0 {
+		return
+	}
+	b.chained = append(b.chained, filters...)
+	var chain []*corev3.TypedExtensionConfig
+	for _, x := range filters {
+		chain = append(chain, &corev3.TypedExtensionConfig{Name: x.name, TypedConfig: x.config})
+		if x.routeConfig != nil {
+			b.own[x.name] = x.routeConfig
+		}
+	}
+	b.own[name] = packChain(append(chain, passedFilter(name)), b.faults)
+	b.checks = append(b.checks, hasMetadata(chainFilter, []string{name}, anyValue))
+}

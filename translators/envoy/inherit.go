@@ -1,0 +1,343 @@
+package envoy
+
+import (
+	"bytes"
+	"maps"
+	"slices"
+	"strings"
+
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/anypb"
+)
+
+// Routes are encoded without the shared settings of their guards. This file adds them, each at the highest level where they are
+// the most common: a virtual host has those of most of its routes, and a route configuration those of most of its virtual hosts.
+// A lower level has only what differs.
+
+const (
+	fieldHostFilterConfig   protowire.Number = 15 // VirtualHost.typed_per_filter_config
+	fieldConfigFilterConfig protowire.Number = 16 // RouteConfiguration.typed_per_filter_config
+)
+
+// listGuards summarizes the guards of a list of routes.
+type listGuards struct {
+	sets []*guardSet
+	// common is the set of the most routes, or nil for none.
+	common *guardSet
+	// uniform means that the routes inherit everything, and used that some set uses a slot.
+	uniform, used bool
+}
+
+func (l *routeList) guards() *listGuards {
+	if l.guarded != nil {
+		return l.guarded
+	}
+	g, counts, unguarded := &listGuards{}, map[string]int{}, 0
+	for _, p := range l.parts {
+		if p.guards == nil {
+			unguarded++
+		}
+		for _, set := range p.guards {
+			if set == nil {
+				unguarded++
+			} else if counts[set.key]++; counts[set.key] == 1 {
+				g.sets, g.used = append(g.sets, set), g.used || len(set.uses) > 0
+			}
+		}
+	}
+	most, isLimit := unguarded, func(u slotUse) bool { return u.pool.limits() }
+	for _, set := range g.sets {
+		if counts[set.key] > most {
+			g.common, most = set, counts[set.key]
+		}
+	}
+	g.uniform = len(g.sets) == 0 || len(g.sets) == 1 && unguarded == 0 && !slices.ContainsFunc(g.common.uses, isLimit)
+	l.guarded = g
+	return g
+}
+
+// level is the effective configuration of a route, a virtual host or a route configuration.
+type level struct {
+	marks   map[string]string
+	filters map[string]*anypb.Any
+	// limited is the limitedMetadata of a route. Metadata is not inherited.
+	limited map[string]string
+}
+
+// unmarked replaces an inherited mark. Envoy applies the marks of all levels.
+const unmarked = "-"
+
+// encodeOver returns the fields that turn the parent's configuration into this one.
+func (l *level) encodeOver(parent *level, field protowire.Number) []byte {
+	settings := map[string]*anypb.Any{}
+	for name, config := range l.filters {
+		if inherited := parent.filters[name]; inherited == nil || !bytes.Equal(inherited.Value, config.Value) {
+			settings[name] = config
+		}
+	}
+	for name := range parent.filters {
+		if l.filters[name] == nil {
+			settings[name] = switchedOff(name)
+		}
+	}
+	if !maps.Equal(l.marks, parent.marks) {
+		marks := map[string]string{}
+		for key := range parent.marks {
+			marks[key] = unmarked
+		}
+		maps.Copy(marks, l.marks)
+		settings[markFilter] = markSetting(marks)
+	}
+	var w encoding
+	for _, name := range sortedKeys(settings) {
+		w.packed(field, name, settings[name])
+	}
+	if m := routeMetadata(limitedMetadata, l.limited); m != nil {
+		w.trusted(fieldRouteMetadata, m)
+	}
+	return w.b
+}
+
+// hostLevel is the configuration of the virtual hosts with the same scopes and guard sets.
+type hostLevel struct {
+	level
+	// routes are the levels of the routes by the keys of their sets, and common is the one that they inherit.
+	routes map[string]*level
+	common *level
+	hosts  int
+	// suffixes holds what is appended to each route by the key of its set, and head what is appended to the virtual host.
+	suffixes map[string][]byte
+	head     []byte
+}
+
+// guardedConfig places the guards of one route configuration.
+type guardedConfig struct {
+	e       *Emitter
+	content map[*scope]map[slotID]map[string]*featureFilter
+	ranges  map[string]*configv3.Principal
+}
+
+// appendGuardedHosts appends the virtual hosts and the settings of a route configuration with guards, and fills its slots.
+func (e *Emitter) appendGuardedHosts(value []byte, scopes configScopes, hosts []*hostUnit) []byte {
+	g := guardedConfig{e: e, content: map[*scope]map[slotID]map[string]*featureFilter{}, ranges: map[string]*configv3.Principal{}}
+	ofHosts := scopes.ofHosts(hosts)
+	g.assignSlots(scopes, hosts, ofHosts)
+
+	levels, byKey, top := make([]*hostLevel, len(hosts)), map[string]*hostLevel{}, &hostLevel{}
+	for i, h := range hosts {
+		guards := h.list.guards()
+		key := hostKey(guards, ofHosts[i])
+		if byKey[key] == nil {
+			byKey[key] = g.hostLevel(guards, ofHosts[i])
+		}
+		levels[i] = byKey[key]
+		if levels[i].hosts++; levels[i].hosts > top.hosts {
+			top = levels[i]
+		}
+	}
+	for _, l := range byKey {
+		l.head = l.encodeOver(&top.level, fieldHostFilterConfig)
+	}
+	var routes []byte
+	for i, h := range hosts {
+		if h.head == nil {
+			continue
+		}
+		uniform, size := h.list.guards().uniform, h.size()
+		if !uniform {
+			routes = levels[i].appendRoutes(routes[:0], h.list)
+			size = len(h.head) + len(routes)
+		}
+		value = protowire.AppendVarint(protowire.AppendTag(value, fieldVirtualHosts, protowire.BytesType), uint64(size+len(levels[i].head)))
+		if value = append(value, h.head...); uniform {
+			value = h.list.appendTo(value)
+		} else {
+			value = append(value, routes...)
+		}
+		value = append(value, levels[i].head...)
+	}
+	e.fillSlots(scopes, g.content)
+	return append(append(value, top.encodeOver(&level{}, fieldConfigFilterConfig)...), g.rangeTable()...)
+}
+
+// hostKey is equal for virtual hosts with the same hostLevel.
+func hostKey(guards *listGuards, scopes []*scope) string {
+	var key strings.Builder
+	for _, set := range guards.sets {
+		if key.WriteString(set.key + "|"); set == guards.common {
+			key.WriteByte('*')
+		}
+	}
+	if guards.used {
+		for _, s := range scopes {
+			key.WriteString(s.id)
+		}
+	}
+	return key.String()
+}
+
+// owner returns the name under which a namespace's guards get their slots.
+func (g *guardedConfig) owner(namespace string) string {
+	if tenantOf := g.e.slots.tenantOf; tenantOf != nil {
+		return tenantOf(namespace)
+	}
+	return namespace
+}
+
+func (g *guardedConfig) assignSlots(scopes configScopes, hosts []*hostUnit, ofHosts [][]*scope) {
+	owners := map[*scope]*[poolCount]map[string]bool{}
+	for i, h := range hosts {
+		for _, s := range ofHosts[i] {
+			for _, set := range h.list.guards().sets {
+				for _, use := range set.uses {
+					if owners[s] == nil {
+						owners[s] = &[poolCount]map[string]bool{poolClientLimit: {}, poolJWT: {}, poolLimit: {}}
+					}
+					if use.pool.stateful() {
+						owners[s][use.pool][g.owner(use.namespace)] = true
+					}
+				}
+			}
+		}
+	}
+	for s, pools := range owners {
+		if g.e.slots.tenantOf == nil {
+			clear(s.owners[:])
+		}
+		for p, listed := range pools {
+			if len(listed) > 0 {
+				s.assign(pool(p), listed)
+			}
+		}
+	}
+}
+
+// hostLevel puts the filters of a virtual host into the slots of its scopes. The virtual host enables those slots for all its
+// routes, so that a route does not have to name the slots of each scope.
+func (g *guardedConfig) hostLevel(guards *listGuards, scopes []*scope) *hostLevel {
+	l := &hostLevel{routes: map[string]*level{"": {}}, suffixes: map[string][]byte{}}
+	l.marks, l.filters, l.common = map[string]string{}, map[string]*anypb.Any{}, l.routes[""]
+	for _, set := range guards.sets {
+		route := &level{marks: map[string]string{}, filters: set.shared, limited: map[string]string{}}
+		if set.passed != "" {
+			route.marks[passedKey] = set.passed
+		}
+		for _, x := range set.ranges {
+			g.ranges[x.id] = x.clients
+		}
+		for _, s := range scopes {
+			// The scopes of server names have the same mark keys, so they follow the assignment of the first.
+			lanes := scopes[0]
+			if s.shared {
+				lanes = s
+			}
+			for id, filters := range g.bySlot(set, lanes) {
+				route.marks[s.markKey(id)], l.filters[s.filterName(id)] = g.add(s, id, filters), enabled()
+				if id.pool.limits() {
+					route.limited[s.markKey(id)] = "yes"
+				}
+			}
+		}
+		if l.routes[set.key] = route; set == guards.common {
+			l.common = route
+		}
+	}
+	maps.Copy(l.marks, l.common.marks)
+	maps.Copy(l.filters, l.common.filters)
+	if guards.used {
+		for _, s := range scopes {
+			l.marks[scopesKey] += s.id + " "
+		}
+	}
+	return l
+}
+
+func (g *guardedConfig) bySlot(set *guardSet, lanes *scope) map[slotID][]*featureFilter {
+	out := map[slotID][]*featureFilter{}
+	for _, use := range set.uses {
+		id := slotID{use.pool, use.index}
+		if use.pool.stateful() {
+			id.index = lanes.owners[use.pool][g.owner(use.namespace)]
+		}
+		out[id] = append(out[id], use.filter)
+	}
+	return out
+}
+
+// add puts the filters of one route into a slot, and returns the mark that selects them.
+func (g *guardedConfig) add(s *scope, id slotID, filters []*featureFilter) (mark string) {
+	if id.pool == poolJWT {
+		filters = []*featureFilter{mergeJWT(filters)}
+	}
+	if g.content[s] == nil {
+		g.content[s] = map[slotID]map[string]*featureFilter{}
+	}
+	if g.content[s][id] == nil {
+		g.content[s][id] = map[string]*featureFilter{}
+	}
+	for _, x := range filters {
+		if old := g.content[s][id][x.name]; old != nil && !slices.Equal(old.origins, x.origins) {
+			x = new(*x)
+			x.origins = sortOrigins(old.origins, x.origins)
+		}
+		g.content[s][id][x.name] = x
+	}
+	return filters[0].entry
+}
+
+// appendRoutes appends the routes of a list, each with what it does not inherit.
+func (l *hostLevel) appendRoutes(b []byte, list *routeList) []byte {
+	for _, p := range list.parts {
+		for i, rest := 0, p.framed; len(rest) > 0; i++ {
+			key := ""
+			if p.guards != nil && p.guards[i] != nil {
+				key = p.guards[i].key
+			}
+			suffix, cached := l.suffixes[key]
+			if !cached {
+				suffix = l.routes[key].encodeOver(l.common, fieldRouteFilterConfig)
+				l.suffixes[key] = suffix
+			}
+			_, _, n := protowire.ConsumeField(rest)
+			route := content(rest[:n])
+			b = protowire.AppendVarint(protowire.AppendTag(b, fieldRoutes, protowire.BytesType), uint64(len(route)+len(suffix)))
+			b, rest = append(append(b, route...), suffix...), rest[n:]
+		}
+	}
+	return b
+}
+
+// rangeTable encodes the long address lists of a route configuration. Each applies to the routes that list it in their mark.
+func (g *guardedConfig) rangeTable() []byte {
+	if len(g.ranges) == 0 {
+		return nil
+	}
+	var denied []*configv3.Principal
+	for _, id := range sortedKeys(g.ranges) {
+		denied = append(denied, allOf([]*configv3.Principal{hasPassed(id), not(g.ranges[id])}))
+	}
+	var w encoding
+	w.packed(fieldConfigFilterConfig, rangesFilter, packValid(&rbacv3.RBACPerRoute{Rbac: allowOnly(not(anyOf(denied)))}))
+	return w.b
+}
+
+// fillSlots sets the content of all slots of a route configuration.
+func (e *Emitter) fillSlots(scopes configScopes, content map[*scope]map[slotID]map[string]*featureFilter) {
+	var keep func(*featureFilter) bool
+	if e.slots.tenantOf != nil {
+		keep = func(x *featureFilter) bool {
+			return !slices.ContainsFunc(x.clusters, func(name string) bool { return !e.clusters.world.has(name) })
+		}
+	}
+	for _, s := range scopes {
+		login := s.login()
+		if s.setSlots(content[s], keep) {
+			e.slots.stale = true
+		}
+		if login != s.login() {
+			e.routes.world.generation++ // Chains are checked again.
+		}
+	}
+}

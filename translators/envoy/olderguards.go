@@ -1,0 +1,133 @@
+package envoy
+
+import (
+	"bytes"
+	"fmt"
+	"math"
+	"strconv"
+	"strings"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	basicv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/basic_auth/v3"
+	bufferv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/buffer/v3"
+	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
+	limitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
+	oauthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/oauth2/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// fitFilter changes the filter of a feature so that it has no field that Envoy 1.36 lacks.
+func fitFilter(m proto.Message) {
+	switch m := m.(type) {
+	case *limitv3.LocalRateLimit:
+		m.EnableRetryAfterHeader, m.TokenBucket.MaxTokens = false, max(m.TokenBucket.MaxTokens, 1)
+	case *basicv3.BasicAuth:
+		m.Realm = ""
+	case *oauthv3.OAuth2:
+		m.Config.TokenCookieChunking = nil
+	case *jwtv3.JwtAuthentication:
+		for _, p := range m.Providers {
+			for _, h := range p.ClaimToHeaders {
+				for _, segment := range h.ClaimPath {
+					h.ClaimName = strings.TrimPrefix(h.ClaimName+"."+segment.Key, ".")
+				}
+				h.ClaimPath = nil
+			}
+		}
+	case *luav3.Lua:
+		if m.FilterContext != nil {
+			script := bytes.ReplaceAll(m.DefaultSourceCode.GetInlineBytes(), []byte("handle:filterContext()"), []byte("filter_context"))
+			context := "local filter_context = { values = " + luaValue(m.FilterContext.AsMap()) + ", get = function(self, key) return self.values[key] end }\n"
+			m.DefaultSourceCode = source(append([]byte(context), script...), "")
+		}
+		m.FilterContext, m.SharedVmId = nil, ""
+	}
+}
+
+// luaValue returns a JSON value without lists as a Lua expression.
+func luaValue(value any) string {
+	var b strings.Builder
+	switch value := value.(type) {
+	case map[string]any:
+		for _, key := range sortedKeys(value) {
+			b.WriteString("[" + luaValue(key) + "] = " + luaValue(value[key]) + ", ")
+		}
+		return "{ " + b.String() + "}"
+	case string:
+		for _, c := range []byte(value) {
+			if c < ' ' || c > '~' || c == '"' || c == '\\' {
+				fmt.Fprintf(&b, `\%03d`, c)
+			} else {
+				b.WriteByte(c)
+			}
+		}
+		return `"` + b.String() + `"`
+	case bool:
+		return strconv.FormatBool(value)
+	case float64:
+		return strconv.FormatFloat(value, 'f', -1, 64)
+	}
+	return "nil"
+}
+
+// fitGuardFilter returns what an Envoy before 1.40 has in place of a listener's filter, or nil if that is the filter itself.
+func fitGuardFilter(x *hcmv3.HttpFilter) *hcmv3.HttpFilter {
+	switch {
+	case x.Name == bodyFilter && !x.GetTypedConfig().MessageIs(&bufferv3.Buffer{}):
+		return disabledFilter(x.Name, packValid(&bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(math.MaxUint32)}))
+	case x.Name == loginFilter && x.GetTypedConfig().MessageIs(&oauthv3.OAuth2{}):
+		return disabledFilter(x.Name, emptySlot())
+	}
+	return nil
+}
+
+// fitSlot applies fitFilter to the filters of a slot.
+func fitSlot(r *ir.Resource) *ir.Resource {
+	return editSlot(r, featurePrefix, func(x *corev3.TypedExtensionConfig) {
+		if m, err := x.TypedConfig.UnmarshalNew(); err == nil {
+			fitFilter(m)
+			x.TypedConfig.Value = new(faults).marshal("", m)
+		}
+	})
+}
+
+// fitRoutes converts body limits, and closes the routes that have their own chains or login.
+func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) {
+	fit = editRoutes(config, bodyFilter, func(r *routev3.Route) {
+		if limit := streamingBodyLimit(r.TypedPerFilterConfig[bodyFilter]); limit > 0 {
+			r.TypedPerFilterConfig[bodyFilter] = bodyLimitSetting(limit, true)
+		}
+	})
+	effects := map[string]bool{}
+	for _, filter := range []string{beforeFilter, loginFilter, chainFilter} {
+		fit = editRoutes(fit, filter, func(r *routev3.Route) {
+			if r.TypedPerFilterConfig[filter] != nil {
+				closeRoute(r)
+				effects[unitName("route", r.Name)+" fails closed (503)"] = true
+			}
+		})
+	}
+	list := sortedKeys(effects)
+	if len(list) == 0 {
+		return fit, ""
+	}
+	if shown := 5; len(list) > shown {
+		list = append(list[:shown], fmt.Sprintf("%d more routes are affected", len(list)-shown))
+	}
+	return fit, fmt.Sprintf("%s: OIDC and custom filters require Envoy 1.%d, but the version in use is 1.%d", strings.Join(list, ", "), featureChainMinor, minor)
+}
+
+// closeRoute makes a route respond with 503, without any guards that it could inherit.
+func closeRoute(r *routev3.Route) {
+	r.Action, r.TypedPerFilterConfig = unavailableAction, map[string]*anypb.Any{}
+	for _, name := range []string{markFilter, gateFilter, addressFilter, claimsFilter, checkFilter} {
+		r.TypedPerFilterConfig[name] = switchedOff(name)
+	}
+}

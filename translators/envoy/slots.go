@@ -1,0 +1,239 @@
+package envoy
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"sync"
+
+	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
+	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	matchingv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
+	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// A slot is a composite filter that every HTTP filter chain has, disabled and configured through ECDS. It holds the filters of many
+// routes, and runs the one that a route's mark selects. A route edit leaves the slot alone, so those filters keep their state.
+
+// pool is a group of slots at one position among the listener's filters.
+type pool int
+
+const (
+	poolClientLimit pool = iota
+	// poolLogin has a slot only before Envoy 1.40, and that slot is part of the listener. Through ECDS, the oauth2 filter never
+	// receives its secrets, and it crashes Envoy after a listener update.
+	poolLogin
+	poolAfterLogin
+	poolJWT
+	poolStep
+	poolLimit
+	poolCount
+)
+
+var poolNames = [poolCount]string{"client", "login", "session", "jwt", "step", "limit"}
+
+// stateful pools give each owner a slot, because an update resets all filters in a slot.
+func (p pool) stateful() bool { return p == poolJWT || p.limits() }
+
+func (p pool) limits() bool { return p == poolClientLimit || p == poolLimit }
+
+const (
+	slotPrefix = "chancery.slot/"
+	// steps is the size of poolStep. A route uses one step for each authentication filter without state.
+	steps = 3
+	// entryPrefix starts the name of each filter in a slot. A mark with any other value selects nothing.
+	entryPrefix = "g"
+)
+
+// slotID identifies a slot within its scope.
+type slotID struct {
+	pool  pool
+	index int
+}
+
+func (id slotID) String() string { return fmt.Sprintf("%s%02d", poolNames[id.pool], id.index) }
+
+// slot is the content of a slot that is in use.
+type slot struct {
+	filters map[string]*featureFilter
+	config  *anypb.Any
+	origins []ir.Origin
+}
+
+// size returns the number of ECDS slots in a pool.
+func (s *scope) size(p pool) int {
+	switch p {
+	case poolLogin:
+		return 0
+	case poolAfterLogin:
+		return 1
+	case poolStep:
+		return steps
+	}
+	return s.lanes
+}
+
+// filterName returns the name of a slot in the listener, which is also that of its ECDS resource.
+func (s *scope) filterName(id slotID) string {
+	if id.pool == poolLogin {
+		return loginFilter
+	}
+	return slotPrefix + s.id + "/" + id.String()
+}
+
+// markKey returns the filter state key that selects the filter of a slot. A virtual host can be served by a shared scope and by
+// those of its server names, which assign their slots separately.
+func (s *scope) markKey(id slotID) string {
+	if s.shared && id.pool.stateful() {
+		return "chancery.shared." + id.String()
+	}
+	return "chancery." + id.String()
+}
+
+var slotSource = sync.OnceValue(func() *hcmv3.HttpFilter_ConfigDiscovery {
+	types := []string{typePrefix + string(proto.MessageName(&matchingv3.ExtensionWithMatcher{}))}
+	return &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: &corev3.ExtensionConfigSource{ConfigSource: ads, TypeUrls: types}}
+})
+
+// appendSlots appends the listener's filters for a pool.
+func (s *scope) appendSlots(list []*hcmv3.HttpFilter, p pool) []*hcmv3.HttpFilter {
+	for i := range s.size(p) {
+		list = append(list, &hcmv3.HttpFilter{Name: s.filterName(slotID{p, i}), Disabled: true, ConfigType: slotSource()})
+	}
+	return list
+}
+
+// emptySlot denies every request. No route enables it.
+var emptySlot = sync.OnceValue(func() *anypb.Any {
+	return withMatcher(&rbacv3.RBAC{Rules: &configv3.RBAC{}}, &xdsmatcherv3.Matcher{})
+})
+
+// login returns the slot that is part of the listener, or nil if it is empty. s may be nil.
+func (s *scope) login() *slot {
+	if s == nil {
+		return nil
+	}
+	return s.slots[slotID{pool: poolLogin}]
+}
+
+func (s *scope) slotConfig(id slotID) *anypb.Any {
+	if x := s.slots[id]; x != nil {
+		return x.config
+	}
+	return emptySlot()
+}
+
+// setSlots replaces the content of the scope's slots, and reports whether any has changed. If keep is set and accepts them, a slot
+// with state keeps the filters that it loses until it must change for another reason.
+func (s *scope) setSlots(content map[slotID]map[string]*featureFilter, keep func(*featureFilter) bool) (changed bool) {
+	slots := make(map[slotID]*slot, len(content))
+	for id, filters := range content {
+		var origins []ir.Origin
+		for _, x := range filters {
+			origins = append(origins, x.origins...)
+		}
+		origins = sortOrigins(origins, nil)
+		switch old := s.slots[id]; {
+		case old == nil || !old.serves(filters, keep, id.pool):
+			slots[id] = &slot{filters, s.buildSlot(id, filters), origins}
+		case slices.Equal(old.origins, origins):
+			slots[id] = old
+		default:
+			slots[id] = &slot{old.filters, old.config, origins}
+		}
+	}
+	if maps.Equal(slots, s.slots) {
+		return false
+	}
+	s.slots, s.resources = slots, nil
+	return true
+}
+
+// serves reports whether the slot can stay as it is for the wanted filters.
+func (x *slot) serves(wanted map[string]*featureFilter, keep func(*featureFilter) bool, p pool) bool {
+	for name, filter := range wanted {
+		if old := x.filters[name]; old == nil || old.secretVersion() != filter.secretVersion() {
+			return false
+		}
+	}
+	for name, old := range x.filters {
+		if wanted[name] == nil && (keep == nil || !p.stateful() || !keep(old)) {
+			return false
+		}
+	}
+	return true
+}
+
+func (s *scope) buildSlot(id slotID, filters map[string]*featureFilter) *anypb.Any {
+	if id.pool.limits() {
+		filters = mergeLimits(filters, s.markKey(id))
+	}
+	entries := map[string]*xdsmatcherv3.Matcher_OnMatch{}
+	for _, x := range filters {
+		entries[x.entry] = execute(x.name, x.config)
+	}
+	byMark := func(tree *xdsmatcherv3.Matcher_MatcherTree) *xdsmatcherv3.Matcher {
+		tree.Input = filterStateInput(s.markKey(id))
+		return &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: tree}}
+	}
+	type matchMap = xdsmatcherv3.Matcher_MatcherTree_MatchMap
+	known := byMark(&xdsmatcherv3.Matcher_MatcherTree{TreeType: &xdsmatcherv3.Matcher_MatcherTree_ExactMatchMap{ExactMatchMap: &matchMap{Map: entries}}})
+	unknown := byMark(&xdsmatcherv3.Matcher_MatcherTree{TreeType: &xdsmatcherv3.Matcher_MatcherTree_PrefixMatchMap{
+		PrefixMatchMap: &matchMap{Map: map[string]*xdsmatcherv3.Matcher_OnMatch{entryPrefix: execute("unknown", closedFilter())}},
+	}})
+	known.OnNoMatch = &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: unknown}}
+	return withMatcher(&compositev3.Composite{}, known)
+}
+
+// extensions returns the ECDS resources of all slots, sorted by name.
+func (s *scope) extensions() []*ir.Resource {
+	if s.resources != nil {
+		return s.resources
+	}
+	for p := range poolCount {
+		for i := range s.size(p) {
+			id := slotID{p, i}
+			r := &ir.Resource{Type: ir.TypeExtension, Name: s.filterName(id)}
+			r.Value = new(faults).marshal("", &corev3.TypedExtensionConfig{Name: r.Name, TypedConfig: s.slotConfig(id)})
+			r.Version = version(contentHash(r.Value))
+			if x := s.slots[id]; x != nil {
+				r.Origins = x.origins
+			}
+			s.resources = append(s.resources, r)
+		}
+	}
+	slices.SortFunc(s.resources, func(a, b *ir.Resource) int { return strings.Compare(a.Name, b.Name) })
+	return s.resources
+}
+
+// packValid packs a message that cannot be invalid.
+func packValid(m validated) *anypb.Any { return new(faults).pack("", m) }
+
+// withMatcher returns a filter that runs as the matcher decides.
+func withMatcher(filter validated, m *xdsmatcherv3.Matcher) *anypb.Any {
+	return packValid(&matchingv3.ExtensionWithMatcher{ExtensionConfig: &corev3.TypedExtensionConfig{Name: "filter", TypedConfig: packValid(filter)}, XdsMatcher: m})
+}
+
+func matchAction(action validated) *xdsmatcherv3.Matcher_OnMatch {
+	config := &xdscorev3.TypedExtensionConfig{Name: "action", TypedConfig: packValid(action)}
+	return &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{Action: config}}
+}
+
+// execute makes a composite filter run a filter.
+func execute(name string, config *anypb.Any) *xdsmatcherv3.Matcher_OnMatch {
+	return matchAction(&compositev3.ExecuteFilterAction{TypedConfig: &corev3.TypedExtensionConfig{Name: name, TypedConfig: config}})
+}
+
+func filterStateInput(key string) *xdscorev3.TypedExtensionConfig {
+	return &xdscorev3.TypedExtensionConfig{Name: "state", TypedConfig: packValid(&inputsv3.FilterStateInput{Key: key})}
+}

@@ -1,0 +1,282 @@
+package envoy
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+const (
+	keyGuard = `{"apiKey": {"keys": {"name": "keys"}}}`
+	jwtGuard = `{"jwt": {"providers": [{"jwksSecret": {"name": "jwks", "key": "k"}, "issuer": "a"}]}}`
+)
+
+func limitGuard(requests int) string {
+	return fmt.Sprintf(`{"localRateLimit": {"requests": %d, "intervalMillis": 3600000}}`, requests)
+}
+
+// tenantRoute returns a route for /NAME whose features come from a policy in the namespace.
+func tenantRoute(t *testing.T, namespace, name, features string) *ir.Route {
+	r := featureRoute(t, name, features)
+	for _, x := range r.Features {
+		x.Origins = []ir.Origin{{Kind: "RoutePolicy", Namespace: namespace, Name: name}}
+	}
+	return r
+}
+
+// slotsOf returns the name and version of each slot with guards of the namespace.
+func slotsOf(out Output, namespace string) (list []string) {
+	for _, r := range out.Resources[ir.TypeExtension] {
+		if slices.ContainsFunc(r.Origins, func(o ir.Origin) bool { return o.Namespace == namespace }) {
+			list = append(list, r.Name+" "+r.Version)
+		}
+	}
+	return list
+}
+
+func servingEmitter() *Emitter {
+	e := NewEmitter(Options{})
+	e.KeepState(func(namespace string) string { return namespace })
+	return e
+}
+
+func TestTenantsKeepTheirSlots(t *testing.T) {
+	e, random := servingEmitter(), rand.New(rand.NewPCG(1, 2))
+	listener := emit(t, small()).Resources[ir.TypeListener][0].Version
+	routes, held := map[string]*ir.Route{}, map[string][]string{}
+	for step := range 200 {
+		// The first steps add a tenant each. Later ones edit a tenant, or replace it with a new one.
+		tenant := "tenant-" + strconv.Itoa(step)
+		if step >= sharedLanes {
+			old := sortedKeys(routes)[random.IntN(len(routes))]
+			if delete(routes, old); step%2 == 0 {
+				tenant = old
+			}
+		}
+		routes[tenant] = tenantRoute(t, tenant, tenant, limitGuard(step+1)+","+strings.Replace(jwtGuard, `"a"`, strconv.Quote(strconv.Itoa(step)), 1))
+		var list []*ir.Route
+		for _, name := range sortedKeys(routes) {
+			list = append(list, routes[name])
+		}
+		out := clean(t, e.Emit(featureProgram(list...)))
+		held[tenant] = slotsOf(out, tenant)
+		for other := range routes {
+			if now := slotsOf(out, other); len(now) != 2 || !slices.Equal(now, held[other]) {
+				t.Fatalf("step %d: %s changed the slots of %s from %v to %v", step, tenant, other, held[other], now)
+			}
+		}
+		if out.Resources[ir.TypeListener][0].Version != listener {
+			t.Fatalf("step %d changed the listener", step)
+		}
+	}
+}
+
+func TestRouteEditsLeaveSlotsAlone(t *testing.T) {
+	a, b := tenantRoute(t, "shop", "a", limitGuard(1)+","+jwtGuard), tenantRoute(t, "shop", "b", limitGuard(2))
+	copied := *a
+	copied.Name, copied.Match.Path = "c", "/c"
+	e := servingEmitter()
+	want := slotsOf(e.Emit(featureProgram(a, b)), "shop")
+	for name, routes := range map[string][]*ir.Route{
+		"a new route":                {a, b, featureRoute(t, "open", "")},
+		"a new route with the guard": {&copied, a, b},
+		"a limit loses its route":    {a},
+	} {
+		if got := slotsOf(e.Emit(featureProgram(routes...)), "shop"); len(got) != 2 || !slices.Equal(got, want) {
+			t.Errorf("%s changed the slots from %v to %v", name, want, got)
+		}
+	}
+}
+
+// hostProgram has a virtual host hN.test for each list of routes.
+func hostProgram(lists ...[]*ir.Route) *ir.Program {
+	prog := featureProgram()
+	prog.RouteConfigs[0].VirtualHosts = nil
+	for i, routes := range lists {
+		name := fmt.Sprintf("h%d.test", i)
+		prog.RouteConfigs[0].VirtualHosts = append(prog.RouteConfigs[0].VirtualHosts, &ir.VirtualHost{Name: name, Domains: []string{name}, Routes: routes})
+	}
+	return prog
+}
+
+func TestInheritedGuardsAreConfiguredOnce(t *testing.T) {
+	ranges := `{"addresses": {"deny": [` + strings.Repeat(`{"prefix": "192.0.2.0", "bits": 24}, `, 100) + `{"prefix": "198.51.100.0", "bits": 24}]}}`
+	guards := featureRoute(t, "guards", ranges+","+keyGuard+","+jwtGuard).Features
+	var lists [][]*ir.Route
+	for host := range 30 {
+		var routes []*ir.Route
+		for i := range 10 {
+			// One host and one route of each host have a further guard.
+			own := ""
+			if host == 3 || i == 3 {
+				own = `{"addresses": {"allow": [{"prefix": "10.0.0.0", "bits": 8}]}}`
+			}
+			routes = append(routes, featureRoute(t, strconv.Itoa(i), own).WithFeatures(guards...))
+		}
+		lists = append(lists, routes)
+	}
+	var all string
+	for _, list := range new(Credentials).Inline(clean(t, emit(t, hostProgram(lists...))).Resources) {
+		for _, r := range list {
+			all += string(r.Value)
+		}
+	}
+	for text, want := range map[string]int{"198.51.100.0": 1, secretKey: 1, `"kty"`: 1, "set_filter_state.v3.Config": 2} {
+		if got := strings.Count(all, text); got != want {
+			t.Errorf("%q is configured %d times, want %d", text, got, want)
+		}
+	}
+}
+
+// status sends a GET with the header to the port. With a server name, it uses TLS.
+func status(t *testing.T, port uint32, serverName, url, header string) int {
+	t.Helper()
+	transport := &http.Transport{DisableKeepAlives: true, TLSClientConfig: &tls.Config{ServerName: serverName, InsecureSkipVerify: true}}
+	transport.DialContext = func(context.Context, string, string) (net.Conn, error) {
+		return net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+	}
+	q, _ := http.NewRequest("GET", url, nil)
+	for line := range strings.SplitSeq(header, "|") {
+		if name, value, ok := strings.Cut(line, ": "); ok {
+			q.Header.Set(name, value)
+		}
+	}
+	response, err := transport.RoundTrip(q)
+	if err != nil {
+		t.Fatal(err)
+	}
+	response.Body.Close()
+	return response.StatusCode
+}
+
+// TestRoutesInheritOnlyTheirOwnGuards gives random routes random guards, so that they are set and canceled at every level.
+func TestRoutesInheritOnlyTheirOwnGuards(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, binary, version string) {
+		const key = "x-api-key: " + secretKey
+		token := bearer(`{"iss":"a"}`)
+		// want has the statuses for no credentials, the key, the token, and both.
+		kinds := []struct{ features, want string }{
+			{keyGuard + "," + jwtGuard, "401 401 401 200"}, {"", "200 200 200 200"}, {keyGuard, "401 200 401 200"}, {jwtGuard, "401 401 200 200"},
+			{strings.Replace(jwtGuard, `"a"`, `"a", "requiredClaims": [{"name": "sub"}]`, 1), "401 401 403 403"},
+			{`{"addresses": {"deny": [{"prefix": "127.0.0.0", "bits": 8}]}}`, "403 403 403 403"}, {limitGuard(1000), "200 200 200 200"}, {`{"jwt": {}}`, "503 503 503 503"},
+		}
+		random, want := rand.New(rand.NewPCG(3, 4)), map[string]string{}
+		var lists [][]*ir.Route
+		for host := range len(kinds) + 2 {
+			var routes []*ir.Route
+			for i := range 5 {
+				kind := kinds[max(host-2, 0)]
+				if i >= 3 && host > 0 {
+					kind = kinds[random.IntN(len(kinds))]
+				}
+				routes = append(routes, featureRoute(t, strconv.Itoa(i), kind.features))
+				want[fmt.Sprintf("http://h%d.test/%d", host, i)] = kind.want
+			}
+			lists = append(lists, routes)
+		}
+		want["http://h0.test/none"], want["http://none.test/"] = "404 404 404 404", "404 404 404 404"
+		prog := hostProgram(append(lists, lists[0], lists[0])...)
+		port := serveFeatures(t, binary, prog, func() ir.ResourceSet { return NewEmitter(Options{Version: version}).Emit(prog).Resources })
+		for url, want := range want {
+			got := fmt.Sprint(status(t, port, "", url, ""), status(t, port, "", url, key), status(t, port, "", url, token), status(t, port, "", url, key+"|"+token))
+			if got != want {
+				t.Errorf("%s: %s, want %s", url, got, want)
+			}
+		}
+	})
+}
+
+func TestRouteFailsClosedIfItsSlotLacksTheGuard(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, binary, version string) {
+		routes := func(limit int, jwt, other string) *ir.Program {
+			return featureProgram(featureRoute(t, "limit", limitGuard(limit)), featureRoute(t, "jwt", jwt), featureRoute(t, "other", other), featureRoute(t, "open", ""))
+		}
+		prog := routes(5, jwtGuard, keyGuard)
+		old := routes(6, strings.Replace(jwtGuard, `"a"`, `"b"`, 1), `{"basicAuth": {"users": {"name": "users", "key": "k"}}}`)
+		port := serveFeatures(t, binary, prog, func() ir.ResourceSet {
+			set, before := NewEmitter(Options{Version: version}).Emit(prog).Resources, NewEmitter(Options{Version: version}).Emit(old).Resources
+			set[ir.TypeExtension], set[ir.TypeSecret] = before[ir.TypeExtension], before[ir.TypeSecret]
+			return set
+		})
+		status(t, port, "", "http://a.test/limit", "") // Envoy 1.36 admits the first request.
+		for path, want := range map[string]int{"limit": 429, "jwt": 503, "other": 503, "open": 200} {
+			if got := status(t, port, "", "http://a.test/"+path, "x-api-key: "+secretKey+"|"+bearer(`{"iss":"a"}`)); got != want {
+				t.Errorf("%s: %d, want %d", path, got, want)
+			}
+		}
+	})
+}
+
+// withServerNames serves the program over TLS, with a filter chain for each name. "" is any server name.
+func withServerNames(prog *ir.Program, names ...string) *ir.Program {
+	cert, key := testenv.Certificate{}.Issue()
+	prog.Secrets = append(prog.Secrets, &ir.Secret{Name: "cert", Certificate: cert, Key: key})
+	l := prog.Listeners[0]
+	manager := l.Chains[0].HTTP
+	l.TLSInspector, l.Chains = true, nil
+	for _, name := range names {
+		l.Chains = append(l.Chains, &ir.FilterChain{
+			Name: "tls/" + name, Match: ir.ChainMatch{ServerNames: strings.Fields(name)}, TLS: &ir.DownstreamTLS{Certificates: []string{"cert"}}, HTTP: manager,
+		})
+	}
+	return prog
+}
+
+func TestHostsOfOneCertificateHaveTheirOwnSlots(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, binary, version string) {
+		host := func(namespace, guard string) []*ir.Route {
+			return []*ir.Route{tenantRoute(t, namespace, "guarded", guard), featureRoute(t, "open", "")}
+		}
+		prog := withServerNames(hostProgram(host("zero", jwtGuard), host("one", limitGuard(1))), "", "h0.test", "h1.test", "h2.test")
+		prog.RouteConfigs[0].VirtualHosts[1].Domains = []string{"h1.test", "h2.test:8443", "h2.test"}
+		var out Output
+		port := serveFeatures(t, binary, prog, func() ir.ResourceSet {
+			out = clean(t, NewEmitter(Options{Version: version}).Emit(prog))
+			return out.Resources
+		})
+		if zero, one := slotsOf(out, "zero"), slotsOf(out, "one"); len(zero) != 2 || len(one) != 3 {
+			t.Errorf("a guard must be in its hosts' scopes and the shared one: %v, %v", zero, one)
+		}
+		for _, c := range []struct {
+			serverName, url string
+			want            int
+		}{
+			{"h0.test", "h0.test/guarded", 401}, {"other.test", "h0.test/guarded", 401}, {"h1.test", "h0.test/guarded", 421}, {"h1.test", "h0.test/open", 200},
+			{"h1.test", "h1.test/guarded", 200}, {"h1.test", "h1.test/guarded", 429}, {"h0.test", "h1.test/guarded", 421},
+			{"h2.test", "h2.test/guarded", 200}, {"h2.test", "h1.test/guarded", 429},
+		} {
+			if got := status(t, port, c.serverName, "https://"+c.url, ""); got != c.want {
+				t.Errorf("%s on a connection for %s: %d, want %d", c.url, c.serverName, got, c.want)
+			}
+		}
+	})
+}
+
+func TestSlotsOfManyChains(t *testing.T) {
+	const want = 3*hostLanes + steps + 1
+	for _, format := range []string{"h%d.test", "*.h%d.test"} {
+		prog := featureProgram()
+		l, config := prog.Listeners[0], prog.RouteConfigs[0]
+		manager := l.Chains[0].HTTP
+		l.TLSInspector, l.Chains, prog.RouteConfigs = true, nil, nil
+		for i := range maxSharedChains + 1 {
+			name, h := fmt.Sprintf(format, i), *manager
+			h.RouteConfig = name
+			l.Chains = append(l.Chains, &ir.FilterChain{Name: name, Match: ir.ChainMatch{ServerNames: []string{name}}, HTTP: &h})
+			prog.RouteConfigs = append(prog.RouteConfigs, &ir.RouteConfig{Name: name, VirtualHosts: config.VirtualHosts})
+		}
+		if got := len(clean(t, emit(t, prog)).Resources[ir.TypeExtension]); got != want*len(l.Chains) {
+			t.Errorf("%d chains for %s have %d slots, want %d each", len(l.Chains), format, got, want)
+		}
+	}
+}
