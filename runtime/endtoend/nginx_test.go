@@ -215,6 +215,7 @@ func TestIngressNginx(t *testing.T) {
 		fmt.Sprintf("apiVersion: v1\nkind: Service\nmetadata: {name: external, namespace: app}\nspec: {type: ExternalName, externalName: 127.0.0.1, ports: [{name: web, port: %d}]}\n", b.port),
 		fmt.Sprintf("apiVersion: v1\nkind: Service\nmetadata: {name: a, namespace: localhost}\nspec: {ports: [{name: web, port: %d}]}\n", b.port),
 		policyOn("office", "Ingress/passthrough-policy.0", officeOnly), policyOn("canary-policy.policy", "Ingress/canary-policy.1", officeOnly),
+		policyOn("https-policy.policy", "Ingress/https-policy.0", "basicAuth: {secretRef: {name: login}}"), htpasswdSecret("login", "ann:"+apr1First),
 		service("verifiable", verifiable),
 		ca.secret("cert", "*.test"), secret("ca", "ca.crt", string(ca.pem())),
 		secret("users", "auth", "anna:{SHA}"+base64.StdEncoding.EncodeToString(hash[:])), secret("apr1", "auth", "anna:$apr1$LU3ZLs8U$HUMIeCfcgSU56EnNzycKK."),

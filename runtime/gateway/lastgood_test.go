@@ -2,10 +2,17 @@ package gateway
 
 import (
 	"context"
+	"log/slog"
 	"testing"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds"
 )
 
@@ -24,5 +31,22 @@ func TestShutdownStoresOnlyAcceptedConfiguration(t *testing.T) {
 		if _, err := xds.Load(g.options.StateDir); (err == nil) != want {
 			t.Errorf("with %d unacknowledged publications, Load returns %v; want stored = %t", unacknowledged, err, want)
 		}
+	}
+}
+
+func TestVerifierStartsWithTheLastGoodPasswords(t *testing.T) {
+	const name, users = "shop/users/data:htpasswd", "ann:$apr1$examples$9SzhCmJLMmQprp/Ix72Lc0\n"
+	secret := &tlsv3.Secret{Name: "chancery.passwords/" + name, Type: &tlsv3.Secret_GenericSecret{GenericSecret: &tlsv3.GenericSecret{
+		Secret: &corev3.DataSource{Specifier: &corev3.DataSource_InlineBytes{InlineBytes: []byte(users)}}}}}
+	value, _ := proto.Marshal(secret)
+	earlier := xds.New(xds.Options{})
+	earlier.Publish(ir.ResourceSet{ir.TypeSecret: {{Type: ir.TypeSecret, Name: secret.Name, Version: "1", Value: value}}})
+	g := &Gateway{options: Options{StateDir: t.TempDir()}, server: xds.New(xds.Options{}), passwords: passwords.New(), log: slog.New(slog.DiscardHandler)}
+	if err := xds.Save(g.options.StateDir, earlier.Served()); err != nil {
+		t.Fatal(err)
+	}
+	g.loadLastGood()
+	if files, _ := g.passwords.Current(); files[name] != users {
+		t.Errorf("the verifier has %q", files)
 	}
 }

@@ -27,6 +27,9 @@ https:
   - [/neighbor, 308]
   - [/clear, 200]
   - [/.well-known/acme-challenge/token, 200]
+https-policy:
+  ingresses: [{TLS: cert}, {PATH: /own, auth-type: basic, auth-secret: apr1}]
+  requests: [[/, 308], ["/ | TLS", 401], [/own, 308], ["/own | TLS", 401]]
 https-without-certificate:
   ingresses: [{force-ssl-redirect: true}, {PATH: /pending, TLS: missing}]
   requests: [[/, 308], [/pending, 308]]
