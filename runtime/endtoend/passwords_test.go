@@ -69,7 +69,7 @@ func TestSaltedPasswords(t *testing.T) {
 	}
 	_, dump := getLocal(t, g.admin, "/config_dump")
 	_, overview := getLocal(t, g.health, "/ambassador/v0/diag/?json=true")
-	if all := dump + overview + g.log.String(); hasSaltedHash(all) || strings.Contains(all, "CH-RUN-040") {
+	if all := dump + overview + g.log.String(); hasSaltedHash(all) || strings.Contains(all, guardHash) || strings.Contains(all, "CH-RUN-040") {
 		t.Error("a hash is visible, or the verifier is reported as missing")
 	}
 
@@ -84,9 +84,51 @@ func TestSaltedPasswords(t *testing.T) {
 	s.await("/salted", 503, basicLogin("ann", "second")...)
 }
 
+func TestTwoMixedFilesOnOneRoute(t *testing.T) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		s := guardedSite{t, porttest.Free(t, 2)}
+		files := passwordFiles(t, s)
+		files["more.yaml"] = join(htpasswdSecret("more", "ann:"+apr1First, "sam:{SHA}"+guardHash, "eve:"+apr1First),
+			policyOn("more", "Mapping/mixed Ingress/mixed HTTPRoute/mixed", "basicAuth: {secretRef: {name: more}}"))
+		start(t, files, args...)
+		s.await("/mixed", 200, basicLogin("ann", "first")...)
+		s.await("/mixed", 200, basicLogin("sam", "password")...)
+		s.await("/salted", 200, basicLogin("bob", "second")...)
+		for user, password := range map[string]string{"bob": "second", "eve": "first", "sam": "first", "ann": "second"} {
+			s.await("/mixed", 401, basicLogin(user, password)...)
+		}
+	})
+}
+
+// Each edit changes the filters of the guard.
+func TestChangingTheKindOfHashKeepsTheRouteGuarded(t *testing.T) {
+	testenv.Integration(t)
+	s := guardedSite{t, porttest.Free(t, 2)}
+	g := start(t, passwordFiles(t, s))
+	s.await("/mixed", 200, basicLogin("ann", "first")...)
+	const sha = "{SHA}" + guardHash
+	for i, c := range []struct{ password, hash, other string }{
+		{"password", sha, sha}, {"password", sha, apr1First}, {"first", apr1First, apr1First}, {"first", apr1First, sha}, {"first", apr1First, apr1First}, {"password", sha, sha},
+	} {
+		user := fmt.Sprint("user", i)
+		g.write("mixed.yaml", htpasswdSecret("mixed", user+":"+c.hash, "other:"+c.other))
+		testenv.Eventually(t, user+" can log in", func() bool {
+			for range 20 {
+				if got := s.get("HTTPRoute", "/mixed", basicLogin("other", "wrong")...); got.status != 401 {
+					t.Fatalf("edit %d: a wrong password gets %d", i, got.status)
+				}
+			}
+			return s.get("HTTPRoute", "/mixed", basicLogin(user, c.password)...).status == 200
+		})
+	}
+}
+
 // awaitWithoutVerifier checks that only {SHA} users pass.
 func (s guardedSite) awaitWithoutVerifier() {
 	s.t.Helper()
+	s.await("/mixed", 200, basicLogin("sam", "password")...)
+	s.await("/mixed", 401, basicLogin("ann", "first")...)
+	s.await("/mixed", 401)
 	s.await("/salted", 503, basicLogin("ann", "first")...)
 }
 

@@ -13,6 +13,7 @@ import (
 )
 
 func TestRedirectToHTTPSComesBeforeCredentials(t *testing.T) {
+	testenv.Integration(t)
 	p := porttest.Free(t, 4)
 	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) }))
 	defer auth.Close()

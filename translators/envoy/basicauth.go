@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"slices"
+
 	basicv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/basic_auth/v3"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -11,10 +13,25 @@ func init() { registerFeature(translateBasicAuth) }
 func translateBasicAuth(b *featureBuilder, c *ir.BasicAuth) {
 	b.hideHeaders("authorization")
 	users := b.readUsers(c.Users)
+	shaUsers := &basicv3.BasicAuth{Users: source(users.SHA, ""), Realm: c.Realm, ForwardUsernameHeader: c.UserHeader}
+	check := PasswordCheck{File: c.Users.ID(), Realm: c.Realm, UserHeader: c.UserHeader}
 	if len(users.Salted) > 0 {
-		users.Salted, users.SHA = append(users.Salted, users.SHA...), nil
-		b.addPasswordCheck(c, users)
-	} else if len(users.SHA) > 0 {
-		b.add(orderCredentials, &basicv3.BasicAuth{Users: source(users.SHA, ""), Realm: c.Realm, ForwardUsernameHeader: c.UserHeader})
+		b.addSecret(passwordFilePrefix+check.File, slices.Concat(users.Salted, users.SHA))
+	}
+	switch {
+	case users.Count == 0:
+	case len(users.Salted) == 0:
+		b.add(orderCredentials, shaUsers)
+	case len(users.SHA) == 0:
+		b.add(orderCredentials, b.verifierFilter(check))
+	default:
+		// The {SHA} users must not depend on a verifier, so its filter fails open and basic_auth rejects all that it has not marked.
+		// The pair has its own id: during an update, its first filter must not replace one that a route uses without the second.
+		alone := &featureFilter{order: orderCredentials, config: b.faults.pack("", b.verifierFilter(check))}
+		b.id = shortHash(b.id, "mixed")
+		alone.identify(b.id+"/alone", false)
+		check.Mark = b.id
+		first, second := b.add(orderCredentials, b.verifierFilter(check)), b.add(orderCredentials, shaUsers)
+		first.second, first.alone, second.skipMark = second, alone, check.Mark
 	}
 }

@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"bytes"
+	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -134,6 +135,7 @@ func editSlot(r *ir.Resource, prefix string, edit func(*corev3.TypedExtensionCon
 	}
 	s := decodeSlot(r)
 	for _, entry := range s.entries {
+		entry = cmp.Or(entry.GetMatcher().GetOnNoMatch(), entry) // see unlessMarked
 		action := &compositev3.ExecuteFilterAction{}
 		if entry.GetAction().GetTypedConfig().UnmarshalTo(action) == nil && strings.HasPrefix(action.TypedConfig.GetName(), prefix) {
 			edit(action.TypedConfig)

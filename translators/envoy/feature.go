@@ -60,6 +60,10 @@ type featureFilter struct {
 	message             validated
 	config, routeConfig *anypb.Any
 	secret              *ir.Resource
+	// second is set on the first filter of a pair. It is skipped for requests with its skipMark. Only a slot can skip a filter, so
+	// alone replaces the pair on a route that lacks two free slots.
+	second, alone *featureFilter
+	skipMark      string
 	// clusters and origins are those of the feature.
 	clusters []string
 	origins  []ir.Origin

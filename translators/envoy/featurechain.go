@@ -98,19 +98,23 @@ func (s *scope) listenerFilters() (first, middle, last []*hcmv3.HttpFilter) {
 // gate returns gateFilter. A browser can send a request on the connection of another host with the same certificate, and repeats
 // it on a new connection after a 421.
 func (s *scope) gate() *hcmv3.HttpFilter {
-	type list = xdsmatcherv3.Matcher_MatcherList
 	inScope := &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
 		Input: filterStateInput(scopesKey),
 		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_ValueMatch{
 			ValueMatch: &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: s.id}},
 		},
 	}
+	return disabledFilter(gateFilter, withMatcher(rejectAll("misdirected", http.StatusMisdirectedRequest), skipIf(inScope)))
+}
+
+// skipIf returns a matcher that skips its filter if the condition holds.
+func skipIf(condition *xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate) *xdsmatcherv3.Matcher {
 	skip := &xdsmatcherv3.Matcher_MatcherList_FieldMatcher{
-		Predicate: &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{SinglePredicate: inScope}},
+		Predicate: &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_{SinglePredicate: condition}},
 		OnMatch:   matchAction(&skipv3.SkipFilter{}),
 	}
-	m := &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherList_{MatcherList: &list{Matchers: []*xdsmatcherv3.Matcher_MatcherList_FieldMatcher{skip}}}}
-	return disabledFilter(gateFilter, withMatcher(rejectAll("misdirected", http.StatusMisdirectedRequest), m))
+	list := &xdsmatcherv3.Matcher_MatcherList{Matchers: []*xdsmatcherv3.Matcher_MatcherList_FieldMatcher{skip}}
+	return &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherList_{MatcherList: list}}
 }
 
 // enabled is the setting that enables a filter without configuring it.

@@ -136,6 +136,13 @@ func (b *setBuilder) place(x *featureFilter, feature ownedFeature) {
 	use := func(p pool, index int) { b.uses = append(b.uses, slotUse{p, feature.namespace, index, x}) }
 	login, isLogin := x.message.(*oauthv3.OAuth2)
 	switch {
+	case x.second != nil && b.steps+2 <= steps:
+		use(poolStep, b.steps)
+		b.uses = append(b.uses, slotUse{poolStep, feature.namespace, b.steps + 1, x.second})
+		b.steps += 2
+	case x.second != nil:
+		b.place(x.alone, feature)
+	case x.skipMark != "": // placed with the first filter of its pair
 	case x.order == orderClientLimit:
 		use(poolClientLimit, 0)
 	case x.order == orderRateLimit:

@@ -10,10 +10,14 @@ import (
 	"slices"
 	"strings"
 
+	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
+	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	authzv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
+	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
+	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/input_matchers/metadata/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
@@ -42,8 +46,8 @@ type PasswordCheck struct {
 	File       string `json:"file"`
 	Realm      string `json:"realm,omitempty"`
 	UserHeader string `json:"userHeader,omitempty"`
-	// Mark is set if Envoy has further users. The verifier then leaves rejections to Envoy, and sets this key of the dynamic metadata
-	// for the requests that it accepts.
+	// Mark is set if Envoy checks the file's {SHA} users. The verifier then leaves those and all rejections to Envoy, and sets this
+	// key of the dynamic metadata for the requests that it accepts.
 	Mark string `json:"mark,omitempty"`
 }
 
@@ -64,26 +68,34 @@ func (b *featureBuilder) readUsers(ref ir.SecretRef) credentials.Users {
 	return users
 }
 
-// addPasswordCheck adds the filter that calls the verifier. If the file also has {SHA} users, the filter fails open, so that they do
-// not depend on the verifier. The caller must then add a basic_auth filter that is skipped only for the mark b.id.
-func (b *featureBuilder) addPasswordCheck(c *ir.BasicAuth, users credentials.Users) {
-	check := PasswordCheck{File: c.Users.ID(), Realm: c.Realm, UserHeader: c.UserHeader}
-	if len(users.SHA) > 0 {
-		check.Mark = b.id
-	}
-	printable("realm", &ir.HeaderValue{Name: "www-authenticate", Value: c.Realm}, &b.faults)
-	b.addSecret(passwordFilePrefix+check.File, users.Salted)
+// verifierFilter returns the filter that calls the verifier.
+func (b *featureBuilder) verifierFilter(check PasswordCheck) *authzv3.ExtAuthz {
+	printable("realm", &ir.HeaderValue{Name: "www-authenticate", Value: check.Realm}, &b.faults)
 	encoded, _ := json.Marshal(check) // cannot fail for strings
 	service := grpcService(verifierCluster, verifierTimeoutMillis)
 	service.InitialMetadata = []*corev3.HeaderValue{{Key: PasswordCheckKey, Value: base64.StdEncoding.EncodeToString(encoded)}}
-	b.add(orderCredentials, &authzv3.ExtAuthz{
+	return &authzv3.ExtAuthz{
 		TransportApiVersion: corev3.ApiVersion_V3,
 		Services:            &authzv3.ExtAuthz_GrpcService{GrpcService: service},
 		StatPrefix:          "passwords",
 		AllowedHeaders:      names([]string{"authorization"}),
 		FailureModeAllow:    check.Mark != "",
 		StatusOnError:       &typev3.HttpStatus{Code: typev3.StatusCode_ServiceUnavailable},
+	}
+}
+
+// unlessMarked returns an entry of a slot that is skipped for the requests that the verifier has marked.
+func unlessMarked(mark string, entry *xdsmatcherv3.Matcher_OnMatch) *xdsmatcherv3.Matcher_OnMatch {
+	key := &inputsv3.DynamicMetadataInput_PathSegment{Segment: &inputsv3.DynamicMetadataInput_PathSegment_Key{Key: mark}}
+	input := &inputsv3.DynamicMetadataInput{Filter: ir.FilterExtAuthz, Path: []*inputsv3.DynamicMetadataInput_PathSegment{key}}
+	m := skipIf(&xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate{
+		Input: &xdscorev3.TypedExtensionConfig{Name: "metadata", TypedConfig: packValid(input)},
+		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
+			CustomMatch: &xdscorev3.TypedExtensionConfig{Name: "present", TypedConfig: packValid(&metadatav3.Metadata{Value: anyValue})},
+		},
 	})
+	m.OnNoMatch = entry
+	return &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Matcher{Matcher: m}}
 }
 
 func isPasswordFile(r *ir.Resource) bool { return strings.HasPrefix(r.Name, passwordFilePrefix) }

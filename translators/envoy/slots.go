@@ -181,6 +181,9 @@ func (s *scope) buildSlot(id slotID, filters map[string]*featureFilter) *anypb.A
 	entries := map[string]*xdsmatcherv3.Matcher_OnMatch{}
 	for _, x := range filters {
 		entries[x.entry] = execute(x.name, x.config)
+		if x.skipMark != "" {
+			entries[x.entry] = unlessMarked(x.skipMark, entries[x.entry])
+		}
 	}
 	byMark := func(tree *xdsmatcherv3.Matcher_MatcherTree) *xdsmatcherv3.Matcher {
 		tree.Input = filterStateInput(s.markKey(id))

@@ -49,7 +49,7 @@ func (s service) Check(ctx context.Context, r *authv3.CheckRequest) (*authv3.Che
 	user, password, ok := (&http.Request{Header: http.Header{"Authorization": {request.GetHeaders()["authorization"]}}}).BasicAuth()
 	if ok {
 		client := r.GetAttributes().GetSource().GetAddress().GetSocketAddress().GetAddress()
-		outcome = s.verifier.check(ctx, attempt{file: guard.File, user: user, password: password, client: client})
+		outcome = s.verifier.check(ctx, attempt{file: guard.File, user: user, password: password, client: client, saltedOnly: guard.Mark != ""})
 	}
 	switch {
 	case outcome == accepted:

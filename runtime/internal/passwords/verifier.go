@@ -66,7 +66,11 @@ type user struct {
 type digest [sha256.Size]byte
 
 // attempt is one request's credentials for one file.
-type attempt struct{ file, user, password, client string }
+type attempt struct {
+	file, user, password, client string
+	// saltedOnly leaves {SHA} users to Envoy.
+	saltedOnly bool
+}
 
 // New returns a Verifier without files.
 func New() *Verifier {
@@ -135,7 +139,7 @@ func (v *Verifier) check(ctx context.Context, a attempt) result {
 		if !ok {
 			return unavailable
 		}
-		if u == nil || len(a.password) > maxPassword {
+		if u == nil || len(a.password) > maxPassword || a.saltedOnly && strings.HasPrefix(u.hash, "{SHA}") {
 			return rejected
 		}
 		r, j := v.start(u, a, sum)
