@@ -25,8 +25,8 @@ func bodyLimitOf(x *featureFilter) uint64 {
 	return x.message.(*bodyv3.BodySizeLimit).MaxRequestBytes.Value
 }
 
-// bodyLimitSetting configures bodyFilter for a route. An older Envoy can limit a body only while it buffers it, so
-// the last piece that it reads can exceed the limit.
+// bodyLimitSetting configures bodyFilter for a route. An older Envoy can limit a body only by buffering it, and
+// misses a body that arrives while an earlier filter holds the request.
 func bodyLimitSetting(limit uint64, older bool) *anypb.Any {
 	if older {
 		buffer := &bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(uint32(min(limit, math.MaxUint32)))}

@@ -80,6 +80,12 @@ const (
 	fieldDurationSeconds = 1
 	fieldDurationNanos   = 2
 
+	// TypedExtensionConfig and its Any
+	fieldExtensionName   = 1
+	fieldExtensionConfig = 2
+	fieldAnyType         = 1
+	fieldAnyValue        = 2
+
 	// A map entry
 	fieldEntryKey   = 1
 	fieldEntryValue = 2

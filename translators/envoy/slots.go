@@ -1,9 +1,9 @@
 package envoy
 
 import (
-	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 
@@ -61,7 +61,9 @@ type slotID struct {
 	index int
 }
 
-func (id slotID) String() string { return fmt.Sprintf("%s%02d", poolNames[id.pool], id.index) }
+func (id slotID) String() string {
+	return poolNames[id.pool] + strconv.Itoa(id.index/10) + strconv.Itoa(id.index%10)
+}
 
 // slot is the content of a slot that is in use.
 type slot struct {
@@ -207,7 +209,13 @@ func (s *scope) extensions() []*ir.Resource {
 		for i := range s.size(p) {
 			id := slotID{p, i}
 			r := &ir.Resource{Type: ir.TypeExtension, Name: s.filterName(id)}
-			r.Value = new(faults).marshal("", &corev3.TypedExtensionConfig{Name: r.Name, TypedConfig: s.slotConfig(id)})
+			config := s.slotConfig(id)
+			w := encoding{b: make([]byte, 0, len(r.Name)+len(config.TypeUrl)+len(config.Value)+2*frame)}
+			w.text(fieldExtensionName, r.Name)
+			at := w.begin(fieldExtensionConfig)
+			w.b = appendFramed(appendFramed(w.b, fieldAnyType, []byte(config.TypeUrl)), fieldAnyValue, config.Value)
+			w.end(at)
+			r.Value = w.b
 			r.Version = version(contentHash(r.Value))
 			if x := s.slots[id]; x != nil {
 				r.Origins = x.origins
