@@ -78,7 +78,7 @@ func (t *table) join(hosts []*ir.VirtualHost) (joined, others []*ir.VirtualHost)
 	replaced := map[*ir.VirtualHost]bool{}
 	for _, c := range classes {
 		shared := totalWeight(c.shared)
-		if c.own+shared*len(c.hosts) <= maxWeight(c.own+shared, len(c.hosts)) || slices.ContainsFunc(c.shared, hasRateLimit) {
+		if c.own+shared*len(c.hosts) <= maxWeight(c.own+shared, len(c.hosts)) {
 			continue
 		}
 		list, all := routeList{routes: c.shared}, &routeGroup{}

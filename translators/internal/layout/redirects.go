@@ -82,7 +82,7 @@ func shareRedirects(hosts []*ir.VirtualHost) []*ir.VirtualHost {
 	out := make([]*ir.VirtualHost, 0, len(hosts))
 	first, domains := map[uint64]int{}, map[int][]string{}
 	for _, v := range hosts {
-		if !slices.ContainsFunc(v.Routes, isRedirectToHTTPS) || slices.ContainsFunc(v.Routes, hasRateLimit) {
+		if !slices.ContainsFunc(v.Routes, isRedirectToHTTPS) {
 			out = append(out, v)
 			continue
 		}

@@ -73,25 +73,12 @@ func (t *table) appendSplit(hosts []*ir.VirtualHost, v *ir.VirtualHost) []*ir.Vi
 			members = append(members, t.groupMember(list, g, byName))
 		}
 	}
-	if slices.ContainsFunc(groups, func(g *routeGroup) bool { return copiesRateLimit(list, g) }) {
-		return append(hosts, v)
-	}
 	packed, ok := t.pack(v, list, members)
 	if !ok {
 		return append(hosts, v)
 	}
 	rest := &member{name: anyHost, ports: allPorts, shared: slices.DeleteFunc(groups, func(g *routeGroup) bool { return !g.remains })}
 	return append(append(hosts, packed...), withRoutes(v, t.routesOf(list, []*member{rest})))
-}
-
-// copiesRateLimit reports whether a route with a local rate limit may end up in several virtual hosts, each with its own bucket.
-func copiesRateLimit(list routeList, g *routeGroup) bool {
-	copied := isWildcard(g.name) || g.remains && len(g.domains) > 0
-	return copied && slices.ContainsFunc(g.positions, func(i int) bool { return hasRateLimit(list.routes[i]) })
-}
-
-func hasRateLimit(r *ir.Route) bool {
-	return slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f != nil && f.LocalRateLimit != nil })
 }
 
 func withRoutes(v *ir.VirtualHost, routes []*ir.Route) *ir.VirtualHost {
