@@ -1,16 +1,13 @@
 package endtoend
 
 import (
-	"context"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"strconv"
 	"strings"
-	"sync"
 	"testing"
-	"time"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
@@ -31,36 +28,15 @@ func TestRoutePolicyEditsUnderTraffic(t *testing.T) {
 		service("web", newBackend(t, "web", nil)), routeOfEachKind("open", "web"), routeOfEachKind("admin", "web"))},
 		"--ads-address", ads, "--envoy-concurrency", "1") // Several workers would each apply an edit at their own time.
 	s.await("/admin", 200)
-	listenerChanges := func() int {
-		return g.stat("listener_manager.listener_modified") + g.stat("listener_manager.listener_added") + g.stat("listener_manager.listener_in_place_updated")
-	}
-	before := listenerChanges()
-
-	// traffic sends requests until the returned function is called.
-	traffic := func(path string, allowed bool) (stop func()) {
-		ctx, cancel := context.WithCancel(t.Context())
-		var running sync.WaitGroup
-		running.Go(func() {
-			pace := time.Tick(time.Millisecond)
-			for i := 0; i < 5000 && ctx.Err() == nil; i++ {
-				<-pace
-				kind := routeKinds[i%len(routeKinds)]
-				if a := s.get(kind, path); (a.status == 200) != allowed {
-					t.Errorf("%s %s got %d during an edit", kind, path, a.status)
-					return
-				}
-			}
-		})
-		return func() { cancel(); running.Wait() }
-	}
-	defer traffic("/open", true)()
+	before := g.listenerChanges()
+	defer s.traffic("/open", func(status int) bool { return status == 200 })()
 
 	g.write("policy.yaml", policyOnEachKind("admin", withKey))
 	s.await("/admin", 401)
 	g.write("secret.yaml", guardSecret("rotated-key"))
 	s.await("/admin", 401, "x-api-key", guardKey)
 	s.await("/admin", 200, "x-api-key", "rotated-key")
-	stop := traffic("/admin", false)
+	stop := s.traffic("/admin", func(status int) bool { return status != 200 })
 	defer stop()
 	if routes := anonymousRoutes(t, ads); !strings.Contains(routes, "/admin") || strings.Contains(routes, "rotated-key") {
 		t.Error("an unauthenticated xDS client must receive the routes without the API key")
@@ -83,7 +59,7 @@ func TestRoutePolicyEditsUnderTraffic(t *testing.T) {
 	stop()
 	g.remove("policy.yaml")
 	s.await("/admin", 200)
-	if after := listenerChanges(); after != before {
+	if after := g.listenerChanges(); after != before {
 		t.Errorf("%d listener changes", after-before)
 	}
 }

@@ -97,7 +97,7 @@ func (tokenChecker) Check(_ context.Context, r *authv3.CheckRequest) (*authv3.Ch
 	return &authv3.CheckResponse{}, nil
 }
 
-func newOIDCProvider(t *testing.T, middleware ...func(http.Handler) http.Handler) *mockoidc.MockOIDC {
+func newOIDCProvider(t testing.TB, middleware ...func(http.Handler) http.Handler) *mockoidc.MockOIDC {
 	provider, err := mockoidc.NewServer(nil)
 	if err != nil {
 		t.Fatal(err)
@@ -134,8 +134,8 @@ func cookiesOf(a answer) string {
 	return strings.Join(list, "; ")
 }
 
-// login follows the authorization code flow and checks the session.
-func (s guardedSite) login(kind, path string, provider *mockoidc.MockOIDC) {
+// login follows the authorization code flow and checks the session. It returns the session's cookies.
+func (s guardedSite) login(kind, path string, provider *mockoidc.MockOIDC) string {
 	s.t.Helper()
 	first := s.get(kind, path)
 	if first.status != 302 || !strings.HasPrefix(first.header.Get("Location"), provider.AuthorizationEndpoint()) {
@@ -157,6 +157,7 @@ func (s guardedSite) login(kind, path string, provider *mockoidc.MockOIDC) {
 	if a := s.get(kind, path, "Cookie", strings.ReplaceAll(session, "=", "=1")); a.status != 302 {
 		s.t.Errorf("%s: an altered session gets %d", kind, a.status)
 	}
+	return session
 }
 
 func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {

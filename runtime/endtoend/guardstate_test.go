@@ -1,0 +1,218 @@
+package endtoend
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	jwt "github.com/golang-jwt/jwt/v5"
+	"github.com/oauth2-proxy/mockoidc"
+
+	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+)
+
+// keyServer serves a provider's JWKS at every path.
+type keyServer struct {
+	url     string
+	bearer  string
+	down    atomic.Bool
+	fetches atomic.Int64
+}
+
+func newKeyServer(t testing.TB, provider *mockoidc.MockOIDC) *keyServer {
+	keys, err := provider.Keypair.JWKS()
+	if err != nil {
+		t.Fatal(err)
+	}
+	token, err := provider.Keypair.SignJWT(jwt.MapClaims{"iss": "a", "aud": "shop", "sub": "ann"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	k := &keyServer{bearer: "Bearer " + token}
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		if k.fetches.Add(1); k.down.Load() {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
+		w.Write(keys)
+	}))
+	t.Cleanup(server.Close)
+	k.url = server.URL
+	return k
+}
+
+// field returns a JWT guard with more settings for its provider.
+func (k *keyServer) field(settings string) string {
+	return fmt.Sprintf("jwt: {providers: [{issuer: a, remoteJwks: {url: '%s/keys', timeout: 1m}, %s}]}", k.url, settings)
+}
+
+// tenantWithPaths returns a Tenant with one namespace, which owns /NAME on each host of a guardedSite.
+func tenantWithPaths(namespace string, names ...string) string {
+	var paths []string
+	for _, kind := range routeKinds {
+		for _, name := range names {
+			paths = append(paths, fmt.Sprintf("{host: %s.test, prefix: /%s}", strings.ToLower(kind), name))
+		}
+	}
+	return fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: %[1]s}, "+
+		"spec: {owner: %[1]s, namespaces: [%[1]s], backends: [127.0.0.1/32], paths: [%s]}}\n", namespace, strings.Join(paths, ", "))
+}
+
+// TestTenantEditsKeepGuardState shares listeners, virtual hosts and route configurations between two tenants.
+func TestTenantEditsKeepGuardState(t *testing.T) {
+	testenv.Integration(t)
+	s, provider, web := guardedSite{t, porttest.Free(t, 2)}, newOIDCProvider(t), newBackend(t, "web", nil)
+	keysOfA, keysOfB := newKeyServer(t, provider), newKeyServer(t, provider)
+	in := func(namespace string, documents ...string) string {
+		return strings.NewReplacer("namespace: app", "namespace: "+namespace, "[{name: edge}]", "[{name: edge, namespace: default}]",
+			"resolver: endpoint", "resolver: endpoint, allow_upgrade: [websocket]").Replace(join(documents...))
+	}
+	const oncePerHour = "localRateLimit: {requests: 1, unit: Hour}"
+	ofA := []string{service("web", web), guardSecret(guardKey)}
+	for name, field := range map[string]string{"limit": oncePerHour, "each": "localRateLimit: {requests: 1, unit: Hour, perHeader: x-id}",
+		"token": keysOfA.field(""), "oidc": oidcField(provider), "socket": "ipDeny: [192.0.2.0/24]"} {
+		ofA = append(ofA, routeOfEachKind(name, "web"), policyOnEachKind(name, field))
+	}
+	g := start(t, map[string]string{"a.yaml": in("a", ofA...), "b.yaml": in("b", service("web", web), guardSecret(guardKey)),
+		"platform.yaml": join(patientModule, tenantWithPaths("a", "limit", "each", "token", "oidc", "socket", "more"), tenantWithPaths("b", "other"),
+			strings.Replace(inPlatformNamespace(s.listeners()), "protocol: HTTP}]", "protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]", 1))})
+
+	s.await("/limit", 429)
+	s.await("/each", 429, "x-id", "ann")
+	s.await("/token", 200, "Authorization", keysOfA.bearer)
+	s.await("/oidc", 302)
+	keysOfA.down.Store(true)
+	fetches, sessions := keysOfA.fetches.Load(), map[string]string{}
+	for _, kind := range routeKinds {
+		sessions[kind] = s.login(kind, "/oidc", provider)
+	}
+	var sockets sync.WaitGroup
+	ctx, closeSockets := context.WithCancel(t.Context())
+	defer sockets.Wait()
+	defer closeSockets()
+	for kind, port := range map[string]int{"mapping": s.ports[0], "httproute": s.ports[1]} {
+		echo := socket(ctx, t, fmt.Sprint("127.0.0.1:", port), kind+".test", "/socket")
+		sockets.Go(func() {
+			if err := echo(); err != nil {
+				t.Errorf("the WebSocket on %s: %v", kind, err)
+			}
+		})
+	}
+	listeners := g.listenerChanges()
+	expectState := func(edit string) {
+		t.Helper()
+		for _, kind := range routeKinds {
+			got := []int{s.get(kind, "/limit").status, s.get(kind, "/each", "x-id", "ann").status,
+				s.get(kind, "/token", "Authorization", keysOfA.bearer).status, s.get(kind, "/oidc", "Cookie", sessions[kind]).status}
+			if fmt.Sprint(got) != "[429 429 200 200]" {
+				t.Fatalf("after %s, the limits, token and session of tenant a's %s get %v", edit, kind, got)
+			}
+		}
+	}
+
+	g.write("b-routes.yaml", in("b", routeOfEachKind("other", "web")))
+	s.await("/other", 200)
+	expectState("a new route")
+	for _, step := range []struct {
+		field  string
+		status int
+	}{
+		{oncePerHour, 429},
+		{keysOfB.field(""), 401},
+		{"localRateLimit: {requests: 2, unit: Hour, perHeader: x-id}", 429},
+		{"jwt: {providers: [{issuer: a, jwks: '{\"keys\": [{\"kty\": \"RSA\"}]}'}]}", 503}, // Envoy rejects the key
+		{oidcField(provider), 302},
+		{withKey, 401},
+		{officeOnly, 403},
+	} {
+		g.write("b-policy.yaml", in("b", policyOnEachKind("other", step.field)))
+		s.await("/other", step.status)
+		expectState(step.field)
+	}
+	g.remove("b-policy.yaml")
+	g.remove("b-routes.yaml")
+	s.await("/other", 404)
+	expectState("a deletion")
+	g.write("a-routes.yaml", in("a", routeOfEachKind("more", "web")))
+	s.await("/more", 200)
+	expectState("a new route of the same tenant")
+	if n, m := keysOfA.fetches.Load()-fetches, g.listenerChanges()-listeners; n != 0 || m != 0 {
+		t.Errorf("the edits caused %d fetches of tenant a's keys and %d listener changes", n, m)
+	}
+}
+
+// TestGuardEditsKeepEveryOutcome edits a policy so that one request is valid under every version, and another under none.
+func TestGuardEditsKeepEveryOutcome(t *testing.T) {
+	testenv.Integration(t)
+	s, provider := guardedSite{t, porttest.Free(t, 2)}, newOIDCProvider(t)
+	keys := newKeyServer(t, provider)
+	jwks, err := provider.Keypair.JWKS()
+	if err != nil {
+		t.Fatal(err)
+	}
+	// Each version passes the user in a header of its own, which shows that Envoy has it.
+	token := func(header string) string {
+		return fmt.Sprintf("jwt: {providers: [{issuer: a, jwks: '%s', claimsToHeaders: [{claim: sub, header: %s}]}]}", jwks, header)
+	}
+	remote := func(header string) string { return keys.field("claimsToHeaders: [{claim: sub, header: " + header + "}]") }
+	key := func(header string) string { return strings.Replace(withKey, "x-user", header, 1) }
+	g := start(t, map[string]string{"policy.yaml": policyOnEachKind("admin", token("x-first")), "base.yaml": join(s.listeners(), patientModule,
+		guardSecret(guardKey), service("web", newBackend(t, "web", nil)), routeOfEachKind("admin", "web"))})
+	valid := []string{"Authorization", keys.bearer, "x-api-key", guardKey}
+	s.await("/admin", 200, valid...)
+	listeners := g.listenerChanges()
+	defer s.traffic("/admin", func(status int) bool { return status == 200 }, valid...)()
+	defer s.traffic("/admin", func(status int) bool { return status == 401 })()
+	for i, guard := range []func(string) string{token, remote, remote, key, key, token, key, remote, token} {
+		header := fmt.Sprint("X-Version-", i)
+		g.write("policy.yaml", strings.Replace(policyOnEachKind("admin", guard(header)), "name: admin", fmt.Sprint("name: policy-", i/2), 1))
+		for _, kind := range routeKinds {
+			testenv.Eventually(t, kind+" sets "+header, func() bool { return s.get(kind, "/admin", valid...).echo.Header.Get(header) != "" })
+		}
+	}
+	if n := g.listenerChanges() - listeners; n != 0 {
+		t.Errorf("%d listener changes", n)
+	}
+}
+
+// traffic sends requests to each kind of route until the returned function is called, and fails the test on an unexpected status.
+func (s guardedSite) traffic(path string, expected func(status int) bool, headers ...string) (stop func()) {
+	ctx, cancel := context.WithCancel(s.t.Context())
+	var running sync.WaitGroup
+	running.Go(func() {
+		pace := time.Tick(time.Millisecond)
+		for i := 0; i < 5000 && ctx.Err() == nil; i++ {
+			<-pace
+			kind := routeKinds[i%len(routeKinds)]
+			if a := s.get(kind, path, headers...); !expected(a.status) {
+				s.t.Errorf("%s %s got %d during an edit", kind, path, a.status)
+				return
+			}
+		}
+	})
+	return func() { cancel(); running.Wait() }
+}
+
+func (g *gateway) listenerChanges() int {
+	return g.stat("listener_manager.listener_modified") + g.stat("listener_manager.listener_added") + g.stat("listener_manager.listener_in_place_updated")
+}
+
+// TestGuardsOnOldestEnvoy repeats the guard tests on the oldest supported Envoy.
+func TestGuardsOnOldestEnvoy(t *testing.T) {
+	testenv.Integration(t)
+	t.Setenv("CHANCERY_ENVOY", testenv.OldestEnvoy(t))
+	t.Run("features", TestRoutePolicyFeaturesOnEnvoy)
+	t.Run("skipped guard", TestSkippedGuardStillRemovesIdentityHeaders)
+	t.Run("ExternalAuth filter", TestGRPCExternalAuthFilterOnEnvoy)
+	t.Run("static configuration", TestOIDCInStaticConfiguration)
+	t.Run("edits", TestRoutePolicyEditsUnderTraffic)
+	t.Run("outcomes", TestGuardEditsKeepEveryOutcome)
+	t.Run("state", TestTenantEditsKeepGuardState)
+}
