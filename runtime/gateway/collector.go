@@ -14,6 +14,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -100,7 +101,7 @@ func configHash(set ir.ResourceSet) string {
 	for _, typeURL := range slices.Sorted(maps.Keys(set)) {
 		if typeURL != ir.TypeEndpoint {
 			for _, r := range set[typeURL] {
-				fmt.Fprintln(h, r.Name, r.Version)
+				fmt.Fprintln(h, r.Name, envoy.ReplicaVersion(r))
 			}
 		}
 	}

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"bytes"
 	"net/netip"
 	"slices"
 	"strings"
@@ -116,7 +117,11 @@ func (e *Emitter) showChain(c *ir.FilterChain, u *chainUnit, head []byte, headHa
 		return f
 	}
 	u.shown = headHash
-	e.refused.shown = append(e.refused.shown, &ir.Unit{Kind: ir.UnitChain, Name: c.Name, Value: content(u.framed), Frame: head, Origins: allOrigins(c), ID: id})
+	value := content(u.framed)
+	if u.scope != nil { // Chains that differ only in their scope share a validation result.
+		value = bytes.ReplaceAll(value, []byte(u.scope.id), bytes.Repeat([]byte("0"), len(u.scope.id)))
+	}
+	e.refused.shown = append(e.refused.shown, &ir.Unit{Kind: ir.UnitChain, Name: c.Name, Value: value, Frame: head, Origins: allOrigins(c), ID: id})
 	return nil
 }
 

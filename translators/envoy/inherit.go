@@ -28,13 +28,14 @@ type listGuards struct {
 	common *guardSet
 	// uniform means that the routes inherit everything, and used that some set uses a slot.
 	uniform, used bool
+	digest        uint64
 }
 
 func (l *routeList) guards() *listGuards {
 	if l.guarded != nil {
 		return l.guarded
 	}
-	g, counts, unguarded := &listGuards{}, map[string]int{}, 0
+	g, counts, unguarded := &listGuards{digest: guardDigest(l.parts)}, map[string]int{}, 0
 	for _, p := range l.parts {
 		if p.guards == nil {
 			unguarded++

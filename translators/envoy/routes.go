@@ -286,18 +286,22 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 	diagnostics := now.diagnostics
 	for _, h := range now.hosts {
 		diagnostics = append(append(diagnostics, h.diagnostics...), h.list.diagnostics...)
-		if h.head == nil || guarded {
+		if h.head == nil {
 			continue
 		}
-		hash.add(h.hash)
+		if hash.add(h.hash); guarded {
+			hash.add(h.list.guards().digest)
+			continue
+		}
 		value = protowire.AppendTag(value, fieldVirtualHosts, protowire.BytesType)
 		value = protowire.AppendVarint(value, uint64(h.size()))
 		value = append(value, h.head...)
 		value = h.list.appendTo(value)
 	}
+	fullVersion := version(hash.sum())
 	if guarded {
 		value = e.appendGuardedHosts(value, now.scopes, now.hosts)
-		hash.add(contentHash(value))
+		fullVersion += version(contentHash(value)) // see ReplicaVersion
 	} else {
 		e.fillSlots(now.scopes, nil)
 	}
@@ -306,7 +310,7 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 		return &unit[ir.RouteConfig]{diagnostics: append(diagnostics, f.diagnostics(unitName("route configuration", rc.Name), leftOut, rc.Origins)...)}
 	}
 	return &unit[ir.RouteConfig]{
-		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: version(hash.sum()), Value: value, Origins: rc.Origins},
+		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: fullVersion, Value: value, Origins: rc.Origins},
 		diagnostics: diagnostics,
 	}
 }

@@ -36,7 +36,6 @@ import (
 const (
 	probeRoutes      = "probe-routes"
 	probeChainRoutes = "probe-chain-routes"
-	probeChainFilter = "probe-chain-filter-"
 	probeCertificate = "probe-certificate"
 	probeAnchors     = "probe-anchors"
 	probeExtension   = "probe-extension"

@@ -5,7 +5,6 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -164,8 +163,6 @@ func (x *inspection) walk(path string, m protoreflect.Message, at protoreflect.N
 		if r := m.Interface().(*hcmv3.Rds); r.GetConfigSource().GetAds() != nil && plainName([]byte(r.RouteConfigName)) {
 			r.RouteConfigName, x.renamed = probeChainRoutes, true // which never come: no listener waits for them
 		}
-	case "envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager":
-		x.renameDiscovered(m.Interface().(*hcmv3.HttpConnectionManager).HttpFilters)
 	case "xds.type.v3.TypedStruct":
 		// Its content is opaque here, so it may run code or name files.
 		x.careful = x.careful || m.Has(m.Descriptor().Fields().ByName("value"))
@@ -246,15 +243,6 @@ func (x *inspection) rename(m *tlsv3.SdsSecretConfig, at protoreflect.Name) {
 		return // session tickets, generic secrets
 	}
 	m.SdsConfig, x.renamed = overADS, true
-}
-
-// renameDiscovered names ECDS filters by their position, so that chains that differ only in those names share a result.
-func (x *inspection) renameDiscovered(filters []*hcmv3.HttpFilter) {
-	for i, f := range filters {
-		if f.GetConfigDiscovery().GetConfigSource().GetAds() != nil && plainName([]byte(f.Name)) {
-			f.Name, x.renamed = probeChainFilter+strconv.Itoa(i), true
-		}
-	}
 }
 
 // runsCode tells of extensions that run code while they are loaded.

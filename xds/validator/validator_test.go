@@ -140,7 +140,7 @@ func head(name, address string, port uint32) []byte {
 func chainUnit(name string, frame []byte, change func(*listenerv3.FilterChain)) *ir.Unit {
 	m := &hcmv3.HttpConnectionManager{StatPrefix: "x", RouteSpecifier: &hcmv3.HttpConnectionManager_Rds{Rds: &hcmv3.Rds{ConfigSource: overADS, RouteConfigName: "real"}},
 		HttpFilters: []*hcmv3.HttpFilter{
-			{Name: "slot/" + name, ConfigType: &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: &corev3.ExtensionConfigSource{ConfigSource: overADS, TypeUrls: []string{packed(&corsv3.Cors{}).TypeUrl}}}},
+			{Name: "slot", ConfigType: &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: &corev3.ExtensionConfigSource{ConfigSource: overADS, TypeUrls: []string{packed(&corsv3.Cors{}).TypeUrl}}}},
 			{Name: "envoy.filters.http.router", ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: &anypb.Any{TypeUrl: "type.googleapis.com/envoy.extensions.filters.http.router.v3.Router"}}}}}
 	c := &listenerv3.FilterChain{Name: name, FilterChainMatch: &listenerv3.FilterChainMatch{ServerNames: []string{name + ".example.com"}},
 		Filters: []*listenerv3.Filter{{Name: "envoy.filters.network.http_connection_manager", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: packed(m)}}}}

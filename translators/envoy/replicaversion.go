@@ -1,0 +1,45 @@
+package envoy
+
+import (
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// With KeepState, the slots that a tenant has and the unused filters in them depend on earlier programs. The version of a route
+// configuration with guards therefore has two hashes: one of its routes and their guards, and one of its bytes.
+
+// ReplicaVersion returns the part of a resource's version that is equal on all replicas with the same input.
+func ReplicaVersion(r *ir.Resource) string {
+	if r.Type == ir.TypeRouteConfig {
+		return r.Version[:min(len(r.Version), len(version(0)))]
+	}
+	if r.Type == ir.TypeExtension {
+		for p, name := range poolNames {
+			if pool(p).stateful() && strings.Contains(r.Name, "/"+name) {
+				return ""
+			}
+		}
+	}
+	return r.Version
+}
+
+// guardDigest returns a hash of each route's guards that does not depend on their slots.
+func guardDigest(parts []*part) uint64 {
+	hash := newCombiner()
+	for i, p := range parts {
+		for _, set := range p.guards {
+			if set == nil {
+				continue
+			}
+			hash.add(uint64(i))
+			hash.add(contentHash([]byte(set.key)))
+			for _, use := range set.uses {
+				if use.pool.stateful() && use.filter.secret != nil {
+					hash.add(contentHash([]byte(use.filter.secret.Version)))
+				}
+			}
+		}
+	}
+	return hash.sum()
+}
