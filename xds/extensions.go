@@ -116,6 +116,9 @@ func (st *stream) continueExtensionUpdates(now time.Time) error {
 func (st *stream) updatePendingEntries() {
 	pending := map[string]struct{}{}
 	if sub := st.subs[ir.TypeExtension]; sub != nil {
+		for name := range sub.dirty {
+			st.desired(sub, name) // records the update if the subscription is congested
+		}
 		for name, u := range sub.updates {
 			if !sub.outstanding(name) {
 				continue // the wait for the ACK has timed out

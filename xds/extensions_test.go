@@ -2,6 +2,7 @@ package xds
 
 import (
 	"errors"
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -149,6 +150,30 @@ func TestRoutesWaitForTheClusterOfTheirExtension(t *testing.T) {
 		c.ack(c.receives("jwt@ab")[0])
 		c.receives("r1@2")
 	})
+}
+
+func TestExtensionSubscriptionsAreCoalesced(t *testing.T) {
+	s, c, set := driveSlots(t, true)
+	for i := range 2 * maxUnanswered {
+		set[ir.TypeExtension] = append(set[ir.TypeExtension], slot(fmt.Sprint("more", i), "a"))
+	}
+	s.Publish(set)
+	c.pass(0)
+	for i := range 2 * maxUnanswered {
+		c.handle(&request{typeURL: ir.TypeExtension, subscribe: []string{fmt.Sprint("more", i)}})
+	}
+	first := c.receives("more0@a", "more1@a", "more2@a", "more3@a")
+
+	// Routes also wait for an entry that is held up in this way.
+	s.Publish(with(set, slot("jwt", "ab"), res(ir.TypeRouteConfig, "r1", "2", "jwt", "jwt/b")))
+	c.receives()
+	c.ack(first[0])
+	rest := c.sends(ir.TypeExtension)[0]
+	if len(rest.resources) != 2*maxUnanswered-len(first)+1 {
+		t.Errorf("the response has %d resources", len(rest.resources))
+	}
+	c.ack(rest)
+	c.receives("r1@2")
 }
 
 func TestReconnectingClientGetsExtensionsBeforeRoutes(t *testing.T) {

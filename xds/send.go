@@ -182,8 +182,10 @@ const (
 )
 
 // congested returns the time until which endpoint changes wait for an ACK. Endpoints that a cluster needs to warm never wait.
+// Extension configurations wait too, because Envoy subscribes to each in a request of its own.
 func (s *subscription) congested() time.Time {
-	if s.typeURL != ir.TypeEndpoint || len(s.unanswered) < endpointWindow || len(s.forced) > 0 {
+	coalesced := s.typeURL == ir.TypeExtension || s.typeURL == ir.TypeEndpoint && len(s.forced) == 0
+	if !coalesced || len(s.unanswered) < endpointWindow {
 		return time.Time{}
 	}
 	return s.unanswered[len(s.unanswered)-endpointWindow].at.Add(endpointPatience)
