@@ -211,6 +211,8 @@ func TestGuardsOnOldestEnvoy(t *testing.T) {
 	t.Run("features", TestRoutePolicyFeaturesOnEnvoy)
 	t.Run("skipped guard", TestSkippedGuardStillRemovesIdentityHeaders)
 	t.Run("ExternalAuth filter", TestGRPCExternalAuthFilterOnEnvoy)
+	t.Run("external auth", TestExternalAuthCall)
+	t.Run("passwords", TestSaltedPasswords)
 	t.Run("static configuration", TestOIDCInStaticConfiguration)
 	t.Run("edits", TestRoutePolicyEditsUnderTraffic)
 	t.Run("outcomes", TestGuardEditsKeepEveryOutcome)
