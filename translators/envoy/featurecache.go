@@ -129,7 +129,8 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 			x.clusters = append(x.clusters, s.Cluster)
 		}
 		if len(b.faults) == 0 {
-			c.probes = append(c.probes, e.validateFilter(b, x, kind, orElse(x.origins, routeOrigins)))
+			x.probes = []uint64{e.validateFilter(b, x, kind, orElse(x.origins, routeOrigins))}
+			c.probes = append(c.probes, x.probes...)
 		}
 		x.withhold()
 	}

@@ -329,7 +329,8 @@ func (e *Emitter) fillSlots(scopes configScopes, content map[*scope]map[slotID]m
 	var keep func(*featureFilter) bool
 	if e.slots.tenantOf != nil {
 		keep = func(x *featureFilter) bool {
-			return !slices.ContainsFunc(x.clusters, func(name string) bool { return !e.clusters.world.has(name) })
+			lostCluster := slices.ContainsFunc(x.clusters, func(name string) bool { return !e.clusters.world.has(name) })
+			return !lostCluster && !slices.ContainsFunc(x.probes, e.refused.has)
 		}
 	}
 	for _, s := range scopes {

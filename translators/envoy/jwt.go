@@ -137,6 +137,7 @@ func mergeJWT(filters []*featureFilter) *featureFilter {
 		one := x.message.(*jwtv3.JwtAuthentication)
 		maps.Copy(m.Providers, one.Providers)
 		names, prefixes, requirements = append(names, x.name), append(prefixes, one.StatPrefix), append(requirements, one.Rules[0].GetRequires())
+		out.probes = append(out.probes, x.probes...)
 		out.clusters, out.origins, confidential = append(out.clusters, x.clusters...), sortOrigins(out.origins, x.origins), confidential || x.secret != nil
 	}
 	if len(names) == 1 {

@@ -264,7 +264,9 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *unit[ir.RouteConfig]) *un
 		size, guarded = size+u.size()+16, guarded || len(u.list.guards().sets) > 0
 	}
 	now.scopes = e.slots.configs[rc.Name]
-	changed = changed || guarded && !maps.Equal(now.scopes, was.scopes)
+	if guarded && !changed { // A slot may have kept a filter that the validator has rejected since.
+		changed = !maps.Equal(now.scopes, was.scopes) || old.refs.refused != e.refused.generation
+	}
 	e.memo.replace(rc.Name, now)
 	if !changed {
 		return old

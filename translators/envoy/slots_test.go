@@ -98,6 +98,26 @@ func TestRouteEditsLeaveSlotsAlone(t *testing.T) {
 	}
 }
 
+func TestSlotsDoNotKeepRejectedFilters(t *testing.T) {
+	good := tenantRoute(t, "shop", "a", jwtGuard)
+	bad := tenantRoute(t, "shop", "b", strings.Replace(jwtGuard, `"issuer": "a"`, `"issuer": "b"`, 1))
+	want := slotsOf(servingEmitter().Emit(featureProgram(good)), "shop")
+	for _, routes := range [][]*ir.Route{{good, bad}, {good}} {
+		e, rejected := servingEmitter(), map[*ir.Unit]string{}
+		for _, u := range e.Emit(featureProgram(good, bad)).Changed {
+			if u.Kind == ir.UnitExtension && u.Origins[0].Name == "b" {
+				rejected[u] = "invalid"
+			}
+		}
+		program := featureProgram(routes...)
+		e.Emit(program)
+		e.Refuse(rejected)
+		if got := slotsOf(e.Emit(program), "shop"); len(rejected) != 1 || !slices.Equal(got, want) {
+			t.Errorf("with %d routes and %d rejected filters, the slots are %v, want %v", len(routes), len(rejected), got, want)
+		}
+	}
+}
+
 // hostProgram has a virtual host hN.test for each list of routes.
 func hostProgram(lists ...[]*ir.Route) *ir.Program {
 	prog := featureProgram()
