@@ -16,11 +16,13 @@ var suite = [][3]string{
 	{"./runtime/gateway", "^BenchmarkFleet$", "3x"},
 }
 
-// targets are measurements, divided by the same measurement of a baseline if there is one, with their upper limits.
-var targets = []struct {
+// target is a measurement, divided by the same measurement of a baseline if there is one, with its upper limit.
+type target struct {
 	title, name, baseline, unit string
 	limit                       float64
-}{
+}
+
+var targets = []target{
 	{"check with 20 policies / none: CPU", "Command/check-policies", "Command/check", "cpu-ms", 4},
 	{"check with 20 policies / none: memory", "Command/check-policies", "Command/check", "peak-MiB", 2},
 	{"compile / last release: CPU", "Command/compile", "Command/compile-release", "cpu-ms", 0.7},
