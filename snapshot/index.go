@@ -39,7 +39,7 @@ func (v *View) Lookup(index *Index, key string) iter.Seq[*Object] {
 	v.refs = append(v.refs, index.ref(key))
 	return func(yield func(*Object) bool) {
 		for o := range v.snapshot.lookup(index, key) {
-			if v.visible(o.Ref) && !yield(o) {
+			if v.Visible(o.Ref) && !yield(o) {
 				return
 			}
 		}

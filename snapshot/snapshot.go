@@ -17,6 +17,7 @@ type Snapshot struct {
 	kinds    map[GroupKind]*btree.Map[string, *Object]
 	indexed  *btree.Map[string, *Object] // the entries of every Index
 	findings []Diagnostic
+	refused  refusalIndex
 	origin   atomic.Pointer[derivation] // nil after Forget
 	shared   sync.Map                   // see Shared
 }

@@ -31,7 +31,7 @@ func (v *View) List(k GroupKind) iter.Seq[*Object] {
 	v.readKind(k)
 	return func(yield func(*Object) bool) {
 		for o := range v.snapshot.List(k) {
-			if v.visible(o.Ref) && !yield(o) {
+			if v.Visible(o.Ref) && !yield(o) {
 				return
 			}
 		}
@@ -48,7 +48,8 @@ func (v *View) readKind(k GroupKind) {
 // shows all objects.
 func (v *View) Hide(hidden func(Ref) bool) { v.hidden = hidden }
 
-func (v *View) visible(r Ref) bool { return v.hidden == nil || !v.hidden(r) }
+// Visible reports whether Hide leaves the object in the results.
+func (v *View) Visible(r Ref) bool { return v.hidden == nil || !v.hidden(r) }
 
 // Reads returns what was read: objects by reference, and whole kinds.
 func (v *View) Reads() ([]Ref, []GroupKind) { return v.refs, v.kinds }
@@ -67,26 +68,18 @@ func (v *View) Expiry() time.Time { return v.expiry }
 // so that the snapshot lacks it. A stage that opens up where there is no object at all asks first. It is recorded as a read
 // of KindFinding.
 func (v *View) Refused(k GroupKind) bool {
-	return v.refusal(func(r Ref) bool { return r.GroupKind() == k }) != nil
+	v.readKind(KindFinding)
+	return slices.ContainsFunc(v.snapshot.refusals().byKind[k], func(d *Diagnostic) bool { return v.Visible(d.Object) })
 }
 
 // Refusal returns the source's reason for refusing this very object, nil when it did not. It is recorded as a read of
 // KindFinding.
 func (v *View) Refusal(k GroupKind, namespace, name string) *Diagnostic {
-	want := Ref{Group: k.Group, Kind: k.Kind, Namespace: namespace, Name: name}
-	return v.refusal(func(r Ref) bool { return r == want })
-}
-
-func (v *View) refusal(about func(Ref) bool) *Diagnostic {
 	v.readKind(KindFinding)
-	all := v.snapshot.Findings()
-	i := slices.IndexFunc(all, func(d Diagnostic) bool {
-		return d.Severity == Error && about(d.Object) && v.visible(d.Object) && v.snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name) == nil
-	})
-	if i < 0 {
-		return nil
+	if ref := (Ref{Group: k.Group, Kind: k.Kind, Namespace: namespace, Name: name}); v.Visible(ref) {
+		return v.snapshot.refusals().byObject[ref]
 	}
-	return &all[i]
+	return nil
 }
 
 // KindFinding stands for the source's own findings among the kinds that a view has read.

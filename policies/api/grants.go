@@ -120,13 +120,14 @@ func retain[T comparable](list, previous []T, valid func(T) bool, retained *[]st
 
 // addGrants removes the paths and ports that an older tenant has, and the invalid ones.
 func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...any)) {
-	older, paths, ports := t.All(), one.Spec.Paths, one.Spec.Ports
+	paths, ports := one.Spec.Paths, one.Spec.Ports
 	one.Spec.Paths, one.Spec.Ports = nil, nil
 	for i, p := range paths {
 		if !validPath(p) {
 			continue
 		}
 		p.Prefix = strings.TrimSuffix(p.Prefix, "/")
+		older := t.grants.candidates(pathScopes(p))
 		if at := slices.IndexFunc(older, func(other *Tenant) bool { return other.Spec.overlaps(p) }); at >= 0 {
 			lost(fmt.Sprintf("spec.paths[%d]", i), "%s%s overlaps with the grant of %s", p.Host, p.Prefix, older[at].Object.Ref)
 		} else if !one.Spec.includes(p) {
@@ -134,8 +135,8 @@ func (t *Tenancy) addGrants(one *Tenant, lost func(path, format string, args ...
 		}
 	}
 	for i, port := range ports {
-		if at := slices.IndexFunc(older, func(other *Tenant) bool { return slices.Contains(other.Spec.Ports, port) }); at >= 0 {
-			lost(fmt.Sprintf("spec.ports[%d]", i), "port %d already belongs to %s", port, older[at].Object.Ref)
+		if other := t.ports[port]; other != nil {
+			lost(fmt.Sprintf("spec.ports[%d]", i), "port %d already belongs to %s", port, other.Object.Ref)
 		} else if validPort(port) {
 			one.Spec.Ports = append(one.Spec.Ports, port)
 		}

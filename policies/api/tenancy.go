@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
 	"k8s.io/apimachinery/pkg/labels"
 
@@ -16,6 +17,10 @@ import (
 type Tenancy struct {
 	byName      map[string]*Tenant
 	byNamespace map[string]*Tenant
+	all         []*Tenant           // sorted by name
+	namespaces  map[string][]string // by tenant, sorted
+	grants      grantIndex
+	ports       map[int]*Tenant
 	// Findings are the overlaps.
 	Findings []snapshot.Diagnostic
 }
@@ -23,7 +28,8 @@ type Tenancy struct {
 // NewTenancy assigns namespaces to tenants. Of two tenants that claim the same namespace or host names the older one has it; the other
 // stands without, with a finding: what is its alone must not be set free.
 func NewTenancy(tenants []*Tenant, s *snapshot.Snapshot) *Tenancy {
-	t := &Tenancy{byName: map[string]*Tenant{}, byNamespace: map[string]*Tenant{}}
+	t := &Tenancy{byName: map[string]*Tenant{}, byNamespace: map[string]*Tenant{}, namespaces: map[string][]string{},
+		grants: grantIndex{map[string]*Tenant{}, map[string]*Tenant{}}, ports: map[int]*Tenant{}}
 	sorted := slices.Clone(tenants)
 	slices.SortFunc(sorted, func(a, b *Tenant) int {
 		if b.Object.NewerThan(a.Object) {
@@ -31,14 +37,32 @@ func NewTenancy(tenants []*Tenant, s *snapshot.Snapshot) *Tenancy {
 		}
 		return 1
 	})
+	byLabel := sync.OnceValue(func() map[label][]*snapshot.Object { return namespacesByLabel(s) })
 	for _, one := range sorted {
-		t.add(&Tenant{Object: one.Object, Spec: one.Spec, reserved: one.reserved}, s)
+		t.add(&Tenant{Object: one.Object, Spec: one.Spec, reserved: one.reserved}, byLabel)
+	}
+	t.all = slices.SortedFunc(maps.Values(t.byName), compareNames)
+	for _, namespace := range slices.Sorted(maps.Keys(t.byNamespace)) {
+		name := t.Name(namespace)
+		t.namespaces[name] = append(t.namespaces[name], namespace)
 	}
 	return t
 }
 
+type label struct{ key, value string }
+
+func namespacesByLabel(s *snapshot.Snapshot) map[label][]*snapshot.Object {
+	byLabel := map[label][]*snapshot.Object{}
+	for o := range s.List(snapshot.KindNamespace) {
+		for key, value := range o.Labels {
+			byLabel[label{key, value}] = append(byLabel[label{key, value}], o)
+		}
+	}
+	return byLabel
+}
+
 // add gives the tenant what no older one has.
-func (t *Tenancy) add(one *Tenant, s *snapshot.Snapshot) {
+func (t *Tenancy) add(one *Tenant, byLabel func() map[label][]*snapshot.Object) {
 	lost := func(path, format string, args ...any) {
 		t.Findings = append(t.Findings, one.Object.About(snapshot.Error, codeOverlap, path, fmt.Sprintf(format, args...), "assign it to only one Tenant"))
 	}
@@ -53,7 +77,11 @@ func (t *Tenancy) add(one *Tenant, s *snapshot.Snapshot) {
 		take(fmt.Sprintf("spec.namespaces[%d]", i), ns)
 	}
 	if len(one.Spec.NamespaceSelector) > 0 {
-		for o := range s.List(snapshot.KindNamespace) {
+		var candidates [][]*snapshot.Object
+		for key, value := range one.Spec.NamespaceSelector {
+			candidates = append(candidates, byLabel()[label{key, value}])
+		}
+		for _, o := range slices.MinFunc(candidates, func(a, b []*snapshot.Object) int { return len(a) - len(b) }) {
 			if o.Parent == nil && labels.ValidatedSetSelector(one.Spec.NamespaceSelector).Matches(labels.Set(o.Labels)) {
 				take("spec.namespaceSelector", o.Name)
 			}
@@ -73,11 +101,15 @@ func (t *Tenancy) add(one *Tenant, s *snapshot.Snapshot) {
 	}
 	t.addGrants(one, lost)
 	t.byName[one.Object.Name] = one
+	t.grants.add(one)
+	for _, port := range one.Spec.Ports {
+		t.ports[port] = one
+	}
 }
 
 // holder returns the tenant that has host names of the pattern, and the pattern of its own that says so; nil for none.
 func (t *Tenancy) holder(host string) (*Tenant, string) {
-	for _, one := range t.All() {
+	for _, one := range t.grants.candidates(hostScopes(host)) {
 		for _, p := range one.Spec.Paths {
 			if HostCovers(host, p.Host) {
 				return one, p.Host + p.Prefix
@@ -109,25 +141,10 @@ func (t *Tenancy) Name(namespace string) string {
 }
 
 // All returns the tenants that stand, by name.
-func (t *Tenancy) All() []*Tenant {
-	var out []*Tenant
-	for _, name := range slices.Sorted(maps.Keys(t.byName)) {
-		out = append(out, t.byName[name])
-	}
-	return out
-}
+func (t *Tenancy) All() []*Tenant { return slices.Clone(t.all) }
 
 // Namespaces returns the namespaces of a tenant, sorted.
-func (t *Tenancy) Namespaces(tenant string) []string {
-	var out []string
-	for ns, one := range t.byNamespace {
-		if one.Object.Name == tenant {
-			out = append(out, ns)
-		}
-	}
-	slices.Sort(out)
-	return out
-}
+func (t *Tenancy) Namespaces(tenant string) []string { return slices.Clone(t.namespaces[tenant]) }
 
 // MaxPolicies returns how many policies of its own the tenant may have.
 func (t *Tenancy) MaxPolicies(tenant string) int {

@@ -3,6 +3,7 @@ package webhook
 import (
 	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"slices"
 
@@ -79,8 +80,8 @@ func changesSpec(before, after *snapshot.Snapshot, ref snapshot.Ref) bool {
 func unguardedResponse(before, after *ir.Program, policy snapshot.Ref) (snapshot.Ref, bool) {
 	was, _ := responders(before, policy)
 	stillGuarded, open := responders(after, policy)
-	for _, object := range was {
-		if slices.Contains(open, object) && !slices.Contains(stillGuarded, object) {
+	for _, object := range slices.SortedFunc(maps.Keys(was), snapshot.Ref.Compare) {
+		if open[object] && !stillGuarded[object] {
 			return object, true
 		}
 	}
@@ -88,7 +89,8 @@ func unguardedResponse(before, after *ir.Program, policy snapshot.Ref) (snapshot
 }
 
 // responders returns the objects with redirects or direct responses, by whether the policy guards these.
-func responders(p *ir.Program, policy snapshot.Ref) (guarded, open []snapshot.Ref) {
+func responders(p *ir.Program, policy snapshot.Ref) (guarded, open map[snapshot.Ref]bool) {
+	guarded, open = map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
 	guards := func(f *ir.Feature) bool { return f.ControlsAccess() && slices.Contains(f.Origins, policy) }
 	for _, config := range p.RouteConfigs {
 		for _, v := range config.VirtualHosts {
@@ -96,12 +98,12 @@ func responders(p *ir.Program, policy snapshot.Ref) (guarded, open []snapshot.Re
 				switch {
 				case r.Forward != nil || r.Own || r.Rejects() || len(r.Origins) == 0:
 				case slices.ContainsFunc(r.Features, guards):
-					guarded = append(guarded, r.Origins[0])
+					guarded[r.Origins[0]] = true
 				default:
-					open = append(open, r.Origins[0])
+					open[r.Origins[0]] = true
 				}
 			}
 		}
 	}
-	return slices.Compact(guarded), slices.Compact(open)
+	return guarded, open
 }

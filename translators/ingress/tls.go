@@ -132,10 +132,26 @@ func (l *lowering) hostname(name, at string) (string, bool) {
 // except returns the names below a wildcard for which some Ingress of ours has rules of their own: they go before the wildcard's,
 // whatever the paths.
 func (l *lowering) except(wildcard string) []string {
-	suffix := strings.TrimPrefix(wildcard, "*")
 	var out []string
-	for o := range l.v.List(Kind) {
-		if !l.f.isOurs(o, l.v) || hasEffect(o, marksCanary) {
+	for _, c := range snapshot.Shared(l.v, l.f, "ingress/hosts-by-wildcard", l.f.hostsByWildcard)[wildcard] {
+		if l.v.Visible(c.ingress) {
+			out = append(out, c.host)
+		}
+	}
+	slices.Sort(out)
+	return slices.Compact(out)
+}
+
+type hostClaim struct {
+	host    string
+	ingress snapshot.Ref
+}
+
+// hostsByWildcard returns the exact hosts of all rules by the wildcard that matches them.
+func (f *FrontEnd) hostsByWildcard(v *snapshot.View) map[string][]hostClaim {
+	claims := map[string][]hostClaim{}
+	for o := range v.List(Kind) {
+		if !f.isOurs(o, v) || hasEffect(o, marksCanary) {
 			continue
 		}
 		spec, _, err := decode(o)
@@ -143,15 +159,13 @@ func (l *lowering) except(wildcard string) []string {
 			continue
 		}
 		for i := range spec.Rules {
-			r := &spec.Rules[i]
-			host := strings.ToLower(r.Host)
-			if label, below := strings.CutSuffix(host, suffix); below && label != "" && !strings.ContainsAny(label, ".*") && claimsHost(r) {
-				out = append(out, host)
+			host := strings.ToLower(spec.Rules[i].Host)
+			if label, parent, _ := strings.Cut(host, "."); label != "" && !strings.Contains(label, "*") && claimsHost(&spec.Rules[i]) {
+				claims["*."+parent] = append(claims["*."+parent], hostClaim{host, o.Ref})
 			}
 		}
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	return claims
 }
 
 // claimsHost reports whether a rule takes its host away from wildcard rules. A temporary challenge path does not.

@@ -1,7 +1,6 @@
 package validator
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -79,7 +78,7 @@ func (j *judgement) run(units []*ir.Unit) error {
 	chains := len(all) - len(byKind[ir.UnitChain])
 	err := j.judge(all[:chains])
 	if err == nil {
-		err = j.judge(slices.DeleteFunc(all[chains:], j.headless))
+		err = j.judge(slices.DeleteFunc(all[chains:], j.headless()))
 	}
 	if err == nil {
 		return nil
@@ -92,17 +91,18 @@ func (j *judgement) run(units []*ir.Unit) error {
 	return err
 }
 
-// headless reports whether the head of a chain's listener has been refused.
-func (j *judgement) headless(c *candidate) bool {
-	if text, _ := j.v.cache.get(j.v.cache.keyOf(ir.UnitListener, nil, c.unit.Frame)); text != "" {
-		return true
-	}
+// headless returns a test for the chains whose listener was rejected.
+func (j *judgement) headless() func(*candidate) bool {
+	rejected := map[string]bool{}
 	for u := range j.out.Refused {
-		if u.Kind == ir.UnitListener && bytes.Equal(u.Value, c.unit.Frame) {
-			return true
+		if u.Kind == ir.UnitListener {
+			rejected[string(u.Value)] = true
 		}
 	}
-	return false
+	return func(c *candidate) bool {
+		text, _ := j.v.cache.get(j.v.cache.keyOf(ir.UnitListener, nil, c.unit.Frame))
+		return text != "" || rejected[string(c.unit.Frame)]
+	}
 }
 
 // settle records a verdict; text is "" for accepted.

@@ -114,6 +114,8 @@ type routeIndex struct {
 	routes []*ir.Route
 	// byPrefix lists the positions of the routes that match more than one path, by CommonPrefix.
 	byPrefix map[string][]int
+	// byHost lists the same positions by CommonPrefix and exactHost.
+	byHost map[[2]string][]int
 	// prefixes are the sorted keys of byPrefix, once needed.
 	prefixes []string
 	// common are the features that all of those routes have.
@@ -121,7 +123,7 @@ type routeIndex struct {
 }
 
 func indexRoutes(routes []*ir.Route, from int) routeIndex {
-	x := routeIndex{routes: routes, byPrefix: make(map[string][]int, len(routes)-from)}
+	x := routeIndex{routes: routes, byPrefix: make(map[string][]int, len(routes)-from), byHost: map[[2]string][]int{}}
 	for i := from; i < len(routes); i++ {
 		r := routes[i]
 		if r.Forward == nil || r.Match.PathKind == ir.PathExact || isProbe(r) || isClosed(routes[i-1]) && sameMatch(routes[i-1], r) {
@@ -132,7 +134,8 @@ func indexRoutes(routes []*ir.Route, from int) routeIndex {
 		}
 		x.common = slices.DeleteFunc(x.common, func(f *ir.Feature) bool { return !containsEqual(r.Features, f) })
 		prefix := r.Match.CommonPrefix()
-		x.byPrefix[prefix] = append(x.byPrefix[prefix], i)
+		key := [2]string{prefix, exactHost(r)}
+		x.byPrefix[prefix], x.byHost[key] = append(x.byPrefix[prefix], i), append(x.byHost[key], i)
 	}
 	return x
 }
@@ -147,26 +150,34 @@ func (x *routeIndex) firstWeaker(i int) int {
 		return first
 	}
 	host := exactHost(r)
-	name := hostname.WithoutPort(host)
-	search := func(positions []int) {
+	scan := func(positions []int) {
 		start, _ := slices.BinarySearch(positions, i+1)
 		for _, j := range positions[start:] {
-			if other := exactHost(x.routes[j]); (host == "" || other == "" || other == host || other == name) && weaker(x.routes[j].Features) {
+			if weaker(x.routes[j].Features) {
 				first = min(first, j)
 				return
 			}
 		}
 	}
+	search := func(prefix string) {
+		if all := x.byPrefix[prefix]; host == "" || all == nil {
+			scan(all)
+			return
+		}
+		for _, other := range [...]string{"", host, hostname.WithoutPort(host)} {
+			scan(x.byHost[[2]string{prefix, other}])
+		}
+	}
 	path := r.Match.CommonPrefix()
 	for n := range len(path) + 1 {
-		search(x.byPrefix[path[:n]])
+		search(path[:n])
 	}
 	if r.Match.PathKind == ir.PathRegex { // it can also lie within a longer prefix
 		if x.prefixes == nil {
 			x.prefixes = slices.Sorted(maps.Keys(x.byPrefix))
 		}
 		for n, _ := slices.BinarySearch(x.prefixes, path); n < len(x.prefixes) && strings.HasPrefix(x.prefixes[n], path); n++ {
-			search(x.byPrefix[x.prefixes[n]])
+			search(x.prefixes[n])
 		}
 	}
 	return first
