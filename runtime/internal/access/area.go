@@ -50,7 +50,7 @@ func (a Area) Keep(keep func(ir.Origin) bool) (Area, bool) {
 type Tables struct {
 	configs map[string]*indexedConfig
 	byName  map[string][]*table
-	names   []string // the sorted keys of byName
+	names   *hostname.Index[string] // the keys of byName
 	solver  solver
 }
 
@@ -64,7 +64,7 @@ type table struct {
 	*indexedConfig
 	host  *ir.VirtualHost
 	names []string
-	rules []*rule // nil until needed
+	rules *ruleTable // nil until needed
 }
 
 // NewTables indexes a program.
@@ -85,7 +85,7 @@ func NewTables(p *ir.Program) *Tables {
 			}
 		}
 	}
-	x.names = slices.Sorted(maps.Keys(x.byName))
+	x.names = hostname.NewIndex(slices.Sorted(maps.Keys(x.byName)), func(name string) string { return name })
 	return x
 }
 
@@ -135,8 +135,8 @@ func (x *Tables) serving(pattern string, visit func(t *table, name string)) {
 	if !isWildcard(pattern) {
 		return
 	}
-	for _, name := range x.names {
-		if hostname.Overlaps(name, pattern) && !hostname.Covers(name, pattern) {
+	for _, name := range x.names.Overlapping(pattern) {
+		if !hostname.Covers(name, pattern) {
 			for _, t := range x.byName[name] {
 				visit(t, name)
 			}
@@ -238,6 +238,7 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 		wanted[i].total = a.Rules[i].Object == ir.Origin{} // only those can take requests from later rules
 	}
 	tables, scopes := x.scopes(a)
+	area := newRuleTable(wanted)
 	for _, t := range tables {
 		sameSocket := t.isOn(a.Sockets)
 		if !sameSocket && subset(t.sockets, a.OtherSockets) {
@@ -247,29 +248,35 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 			return r.Forward != nil && (sameSocket || slices.ContainsFunc(r.Origins, func(o ir.Origin) bool { return objects[o] })) && t.lacksGuards(r, policy)
 		}
 		for _, scope := range scopes[t] {
-			out = x.search(out, t, scope, wanted, isOpen)
+			out = x.search(out, t, scope, area, isOpen)
 		}
 	}
 	return out
 }
 
 // search appends the requests of the wanted rules that reach an open route of the table.
-func (x *Tables) search(out []Widening, t *table, scope hostScope, wanted []*rule, isOpen func(*ir.Route) bool) []Widening {
+func (x *Tables) search(out []Widening, t *table, scope hostScope, wanted *ruleTable, isOpen func(*ir.Route) bool) []Widening {
 	if t.rules == nil {
-		t.rules = rules(t.host, t.strippedPort())
+		t.rules = newRuleTable(rules(t.host, t.strippedPort()))
 	}
-	served := t.rules
+	host, prefix := "", ""
 	if scope.conditions != nil {
-		prefix := scope.conditions[0].literalPrefix()
-		served = slices.DeleteFunc(slices.Clone(served), func(r *rule) bool { return !mayOverlap(r.hostPrefix, prefix) })
+		if prefix = scope.conditions[0].literalPrefix(); !isWildcard(scope.name) {
+			host = hostKey(scope.name)
+		}
 	}
-	for i, w := range wanted {
-		for n, r := range served {
-			if w.total || !w.mayOverlap(r) || !slices.ContainsFunc(r.routes, isOpen) {
+	for _, i := range wanted.forHost(host) {
+		w := wanted.rules[i]
+		for _, n := range t.rules.forHost(cmp.Or(host, w.host)) {
+			r := t.rules.rules[n]
+			if w.total || !mayOverlap(r.hostPrefix, prefix) || !w.mayOverlap(r) || !slices.ContainsFunc(r.routes, isOpen) {
 				continue
 			}
 			found, result := x.solver.solve(onPath(slices.Concat(r.conditions, w.conditions, scope.conditions)), func(q request) []condition {
-				return x.solver.intercepted(q, served[:n], wanted[:i])
+				if earlier := t.rules.intercepted(&x.solver, q, n); earlier != nil {
+					return earlier
+				}
+				return wanted.intercepted(&x.solver, q, i)
 			})
 			if result == impossible {
 				continue

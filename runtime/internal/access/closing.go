@@ -164,26 +164,31 @@ func inserted[T any](list []*T, node *T, name func(*T) string) []*T {
 }
 
 func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
+	matchKey := func(m ir.ChainMatch) string { return m.Transport + " " + strings.Join(m.ServerNames, " ") }
+	byName, byMatch := map[string]*ir.FilterChain{}, map[string]*ir.FilterChain{}
+	for _, chain := range l.Chains {
+		byName[chain.Name], byMatch[matchKey(chain.Match)] = chain, chain
+	}
+	out, changed := *l, false
 	for _, x := range c.chains {
-		i := slices.IndexFunc(l.Chains, func(chain *ir.FilterChain) bool { return chain.Name == x.chain })
-		if x.listener != l.Name || i < 0 {
+		open := byName[x.chain]
+		if x.listener != l.Name || open == nil {
 			continue
 		}
-		l = new(*l)
-		open := l.Chains[i]
 		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: open.Origins[:len(open.Origins)-len(open.RouteOrigins(l))], TCP: ir.ClosedProxy()}
 		if x.serverName != "" && !slices.Contains(open.Match.ServerNames, x.serverName) && !l.UDP {
 			closed.Name, closed.Match = closedName+"/"+x.serverName, ir.ChainMatch{ServerNames: []string{x.serverName}, Transport: "tls"}
-			l.TLSInspector = true
+			out.TLSInspector = true
 		}
-		l.Chains = slices.DeleteFunc(slices.Clone(l.Chains), func(chain *ir.FilterChain) bool {
-			return chain.Match.Transport == closed.Match.Transport && slices.Equal(chain.Match.ServerNames, closed.Match.ServerNames)
-		})
-		if !l.UDP {
-			l.Chains = inserted(l.Chains, closed, func(x *ir.FilterChain) string { return x.Name })
+		if byMatch[matchKey(closed.Match)], changed = closed, true; l.UDP {
+			delete(byMatch, matchKey(closed.Match))
 		}
 	}
-	return l
+	if !changed {
+		return l
+	}
+	out.Chains = slices.SortedFunc(maps.Values(byMatch), func(a, b *ir.FilterChain) int { return strings.Compare(a.Name, b.Name) })
+	return &out
 }
 
 func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]closing) ([]*ir.Route, map[*ir.Route]string) {
@@ -220,11 +225,11 @@ func liesWithin(path condition, m *ir.Match) bool {
 // narrowed returns a match for the requests of m that also meet the conditions. Where that cannot be expressed, or coarse
 // forbids new regular expressions, it matches more requests of m, never fewer.
 func narrowed(m ir.Match, further []condition, coarse bool) ir.Match {
-	own := conditions(&m, "")
+	isOwn := membership(conditions(&m, ""))
 	m.Headers, m.Query = slices.Clip(m.Headers), slices.Clip(m.Query)
 	for i, c := range further {
 		bare := c
-		if bare.port = ""; slices.Contains(own, bare) || c.field == pathField && c.kind == ir.ValuePrefix && c.value == "/" {
+		if bare.port = ""; isOwn(bare) || c.field == pathField && c.kind == ir.ValuePrefix && c.value == "/" {
 			continue
 		}
 		v := ir.ValueMatch{Name: c.field, Kind: c.kind, Value: c.value, IgnoreCase: c.fold, Invert: c.invert}

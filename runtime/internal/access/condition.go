@@ -147,6 +147,12 @@ func (c condition) literalPrefix() string {
 	return c.value
 }
 
+// namesHost reports whether all values that the condition accepts, ignoring invert, have the hostKey of its own value.
+func (c condition) namesHost() bool {
+	return c.field == hostField && (c.kind == ir.ValueExact || c.kind == ir.ValuePrefix && strings.Contains(c.value, ":") ||
+		c.kind == domain && !strings.Contains(c.value, "*"))
+}
+
 // mayOverlap reports whether two literal prefixes can start the same value.
 func mayOverlap(a, b string) bool {
 	n := min(len(a), len(b))

@@ -201,7 +201,20 @@ func moreOrigins(was, now *ir.CORS) bool {
 }
 
 func subset[T comparable](part, all []T) bool {
-	return !slices.ContainsFunc(part, func(x T) bool { return !slices.Contains(all, x) })
+	contains := membership(all)
+	return !slices.ContainsFunc(part, func(x T) bool { return !contains(x) })
+}
+
+// membership returns a test for the elements of a list, for repeated use.
+func membership[T comparable](list []T) func(T) bool {
+	if len(list) <= 16 {
+		return func(x T) bool { return slices.Contains(list, x) }
+	}
+	set := make(map[T]bool, len(list))
+	for _, x := range list {
+		set[x] = true
+	}
+	return func(x T) bool { return set[x] }
 }
 
 // newlyAllowed returns a client address that now allows and was rejects, or "". The answer changes only at the boundaries of

@@ -21,14 +21,14 @@ type hostMap struct {
 }
 
 // mapHosts tries one host from each class that the domains of both sides distinguish.
-func mapHosts(s *solver, c *connection) hostMap {
+func mapHosts(c *connection) hostMap {
 	m := hostMap{base: indexHosts(c.base), next: indexHosts(c.next), pairs: map[*ir.VirtualHost][]domainPair{}}
 	seen := map[domainPair]bool{}
 	ports := []string{"", ":" + strconv.Itoa(int(c.next.listener.Port)), ":1"}
 	try := func(name string) {
 		for _, port := range ports {
 			host := name + port
-			if p := (domainPair{m.base.pick(s, host), m.next.pick(s, host)}); p.next != "" && !seen[p] {
+			if p := (domainPair{m.base.pick(host), m.next.pick(host)}); p.next != "" && !seen[p] {
 				seen[p] = true
 				m.pairs[m.next.hosts[p.next]] = append(m.pairs[m.next.hosts[p.next]], p)
 			}
@@ -62,6 +62,9 @@ func (m hostMap) selector(s *solver, p domainPair) []condition {
 	if own.value != "*" {
 		out = append(out, own)
 	}
+	if !strings.Contains(own.value, "*") {
+		return out // no domain takes precedence over an exact one
+	}
 	for _, other := range m.pairs[m.next.hosts[p.next]] {
 		exclude := m.base.condition(other.base)
 		exclude.invert = true
@@ -75,7 +78,7 @@ func (m hostMap) selector(s *solver, p domainPair) []condition {
 
 // compareHosts appends the widenings of an HTTP connection.
 func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
-	m := mapHosts(&c.solver, conn)
+	m := mapHosts(conn)
 	for _, now := range conn.next.config.VirtualHosts {
 		pairs := m.pairs[now]
 		uniform := !slices.ContainsFunc(pairs, func(p domainPair) bool { return m.base.hosts[p.base] != m.base.hosts[pairs[0].base] })
@@ -106,7 +109,7 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 					if w.Hosts, w.SameDomain = now.Origins, p.base == p.next; was != nil {
 						w.BaselineHosts = was.Origins
 					}
-					w.closing = closeRoute(conn.next.config, now, w.Route, slices.Concat(tables.base[x.base].conditions, selector, scope))
+					w.closing = closeRoute(conn.next.config, now, w.Route, slices.Concat(tables.base.rules[x.base].conditions, selector, scope))
 					out = append(out, w)
 				}
 			}
@@ -141,7 +144,7 @@ func (c *Comparer) scopes(conn *connection, p domainPair, x *candidate) (out [][
 // confirm looks for a request that both sides really send to the candidate's routes.
 func (c *Comparer) confirm(conn *connection, m hostMap, p domainPair, t *tablePair, x *candidate, scope []condition) (request, outcome) {
 	s := &c.solver
-	required := slices.Concat([]condition{m.base.condition(p.base), m.next.condition(p.next)}, t.next[x.next].conditions, t.base[x.base].conditions, scope)
+	required := slices.Concat([]condition{m.base.condition(p.base), m.next.condition(p.next)}, t.next.rules[x.next].conditions, t.base.rules[x.base].conditions, scope)
 	for _, host := range required[2:] {
 		if host.field == hostField && !host.invert && !(mayOverlap(host.literalPrefix(), required[0].literalPrefix()) && mayOverlap(host.literalPrefix(), required[1].literalPrefix())) {
 			return nil, impossible
@@ -152,25 +155,15 @@ func (c *Comparer) confirm(conn *connection, m hostMap, p domainPair, t *tablePa
 		proto.kind, proto.value = ir.ValueExact, conn.scheme() // Envoy overwrites the header
 	}
 	return s.solve(onPath(append(required, proto)), func(r request) []condition {
-		if d := m.next.pick(s, r[hostField]); rank(d) > rank(p.next) {
+		if d := m.next.pick(r[hostField]); rank(d) > rank(p.next) {
 			return []condition{m.next.condition(d)}
 		}
-		if d := m.base.pick(s, r[hostField]); rank(d) > rank(p.base) {
+		if d := m.base.pick(r[hostField]); rank(d) > rank(p.base) {
 			return []condition{m.base.condition(d)}
 		}
-		return s.intercepted(r, t.next[:x.next], t.base[:x.base])
-	})
-}
-
-// intercepted returns the conditions of the first of the earlier rules that takes the request, or nil.
-func (s *solver) intercepted(r request, earlier ...[]*rule) []condition {
-	path, host := r[pathField], r[hostField]
-	for _, rules := range earlier {
-		for _, e := range rules {
-			if e.total && mayOverlap(e.hostPrefix, host) && mayOverlap(e.prefix, path) && s.matches(onPath(e.conditions), r) {
-				return onPath(e.conditions)
-			}
+		if earlier := t.next.intercepted(s, r, x.next); earlier != nil {
+			return earlier
 		}
-	}
-	return nil
+		return t.base.intercepted(s, r, x.base)
+	})
 }

@@ -180,13 +180,10 @@ func (index hostIndex) condition(name string) condition {
 }
 
 // pick returns the domain that Envoy chooses for a host, or "".
-func (index hostIndex) pick(s *solver, host string) string {
-	if name := strings.ToLower(withoutPort(host, index.port)); index.hosts[name] != nil {
-		return name
-	}
-	for _, d := range index.wildcards {
-		if s.holds(index.condition(d), host, true) {
-			return d
+func (index hostIndex) pick(host string) string {
+	for domain := range hostname.Covering(strings.ToLower(withoutPort(host, index.port))) {
+		if index.hosts[domain] != nil {
+			return domain
 		}
 	}
 	return ""

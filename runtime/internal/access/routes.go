@@ -14,6 +14,11 @@ type rule struct {
 	key        string
 	prefix     string // of the path
 	hostPrefix string
+	// host is the hostKey of all its requests, or "". named is the condition that requires it.
+	host  string
+	named condition
+	// excluded are the inverted conditions on the host, such as the exceptions of a wildcard Ingress, in the form of named.
+	excluded map[condition]bool
 	// total means that no matching request passes on to later rules.
 	total bool
 	// normalization is set on a rule that stands for a setting of the connection manager.
@@ -24,8 +29,23 @@ func newRule(m *ir.Match, strippedPort string) *rule {
 	r := &rule{conditions: conditions(m, strippedPort)}
 	r.key, r.prefix = key(r.conditions), r.conditions[0].literalPrefix()
 	for _, c := range r.conditions {
-		if c.field == hostField && !c.invert {
+		if c.field != hostField {
+			continue
+		}
+		if !c.invert {
 			r.hostPrefix = c.literalPrefix()
+		}
+		if !c.namesHost() {
+			continue
+		}
+		named := condition{kind: c.kind, value: strings.ToLower(c.value), port: c.port}
+		switch {
+		case !c.invert:
+			r.host, r.named = hostKey(c.value), named
+		case c.fold && r.excluded == nil:
+			r.excluded = map[condition]bool{named: true}
+		case c.fold:
+			r.excluded[named] = true
 		}
 	}
 	return r
@@ -33,7 +53,7 @@ func newRule(m *ir.Match, strippedPort string) *rule {
 
 // mayOverlap reports whether the literal parts of two rules allow a common request.
 func (r *rule) mayOverlap(other *rule) bool {
-	return mayOverlap(r.hostPrefix, other.hostPrefix) && mayOverlap(r.prefix, other.prefix)
+	return mayOverlap(r.hostPrefix, other.hostPrefix) && mayOverlap(r.prefix, other.prefix) && !r.excluded[other.named] && !other.excluded[r.named]
 }
 
 func rules(v *ir.VirtualHost, strippedPort string) []*rule {
@@ -74,7 +94,7 @@ type candidate struct {
 
 // tablePair is the comparison of two route tables, before hosts are considered.
 type tablePair struct {
-	base, next []*rule
+	base, next *ruleTable
 	candidates []*candidate
 }
 
@@ -106,57 +126,44 @@ func (c *connection) compareTables(s *solver, was, now *ir.VirtualHost) *tablePa
 		return &tablePair{}
 	}
 	noRoute := &rule{total: true, conditions: conditions(&ir.Match{PathKind: ir.PathPrefix, Path: "/"}, "")}
-	t := &tablePair{next: rules(now, c.next.strippedPort())}
-	t.base = slices.Concat(c.lostNormalization(), rules(was, c.base.strippedPort()), []*rule{noRoute})
-	twins := make(map[string]int, len(t.base))
-	for i, r := range slices.Backward(t.base) {
+	base, next := slices.Concat(c.lostNormalization(), rules(was, c.base.strippedPort()), []*rule{noRoute}), rules(now, c.next.strippedPort())
+	t := &tablePair{base: newRuleTable(base), next: newRuleTable(next)}
+	twins := make(map[string]int, len(base))
+	for i, r := range slices.Backward(base) {
 		twins[r.key] = i
 	}
-	passed := make(map[string]bool, len(t.next))
-	var open []int // baseline rules before reached, without those that are passed
-	reached := 0
-	for n, r := range t.next {
-		if passed[r.key] {
+	open := newOpenRules(base)
+	for n, r := range next {
+		if open.passed[r.key] {
 			continue
 		}
 		last, twinned := twins[r.key]
-		if twinned {
-			for ; reached <= last; reached++ {
-				open = append(open, reached)
-			}
+		if !twinned {
+			last = len(base) - 1
 		}
-		open = slices.DeleteFunc(open, func(b int) bool { return passed[t.base[b].key] })
 		for _, route := range r.routes {
 			if !c.compares(route) || ir.GuardsOf(c.next.chain, route).Closed() {
 				continue
 			}
-			fresh := !twinned || !slices.ContainsFunc(t.base[last].routes, func(x *ir.Route) bool { return slices.Equal(x.Origins, route.Origins) })
+			fresh := !twinned || !slices.ContainsFunc(base[last].routes, func(x *ir.Route) bool { return slices.Equal(x.Origins, route.Origins) })
 			compare := c.compareRoute
 			if c.removal != nil {
-				if twinned && t.base[last].keeps(route) || !c.removal.examines(route.Origins, route.Name+route.Match.Path) {
+				if twinned && base[last].keeps(route) || !c.removal.examines(route.Origins, route.Name+route.Match.Path) {
 					continue
 				}
 				compare = c.replacement
 			}
 			moved := fresh && c.removal == nil && c.pathMoved(s, t, r, route)
-			consider := func(b int) {
-				if other := t.base[b]; other.mayOverlap(r) && !passed[other.key] && (other.total || other.normalization != nil || other.key == r.key) {
+			for _, b := range open.overlapping(r, last) {
+				if other := base[b]; other.total || other.normalization != nil || other.key == r.key {
 					if w, ok := compare(other, route); ok {
 						w.NewRoute, w.PathMoved = fresh, moved
 						t.candidates = append(t.candidates, &candidate{w, b, n})
 					}
 				}
 			}
-			for _, b := range open {
-				if !twinned || b <= last {
-					consider(b)
-				}
-			}
-			for b := reached; !twinned && b < len(t.base); b++ {
-				consider(b)
-			}
 		}
-		passed[r.key] = r.total
+		open.passed[r.key] = r.total
 	}
 	if len(t.candidates) == 0 {
 		return &tablePair{}
@@ -212,13 +219,13 @@ func (c *connection) compareRoute(was *rule, now *ir.Route) (Widening, bool) {
 // of the object's paths in the next table.
 func (c *connection) pathMoved(s *solver, t *tablePair, r *rule, route *ir.Route) bool {
 	own := func(x *ir.Route) bool { return x.Forward != nil && slices.Equal(x.Origins, route.Origins) }
-	for _, other := range t.base {
+	for _, other := range t.base.of(route) {
 		i := slices.IndexFunc(other.routes, own)
 		if i < 0 || !subset(other.conditions[1:], r.conditions[1:]) || len(c.routeWeakenings(other.routes[i], route)) > 0 {
 			continue
 		}
 		outside := []constraint{{other.conditions[0], true}}
-		for _, x := range t.next {
+		for _, x := range t.next.of(route) {
 			if slices.ContainsFunc(x.routes, own) {
 				outside = append(outside, constraint{x.conditions[0], false})
 			}

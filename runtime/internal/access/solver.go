@@ -22,6 +22,13 @@ const (
 // maxBranches bounds the search for one request.
 const maxBranches = 2000
 
+// A value is first constructed without the constraints that exclude values, if there are more than eagerExclusions. Those that it
+// violates are added, up to maxAttempts times.
+const (
+	eagerExclusions = 8
+	maxAttempts     = 100
+)
+
 // request maps fields to values. Absent headers and query parameters have no key.
 type request map[string]string
 
@@ -102,13 +109,16 @@ func (s *solver) refine(r request, constraints []constraint, intercept func(requ
 	if s.branches++; s.branches > maxBranches {
 		return r, undecided
 	}
-	best := impossible
+	best, required := impossible, membership(constraints)
 	for _, c := range blocker {
-		if slices.Contains(constraints, constraint{c, true}) {
+		if required(constraint{c, true}) {
 			continue
 		}
 		next, branch := maps.Clone(r), append(slices.Clip(constraints), constraint{c, false})
 		result := s.assign(next, c.field, branch)
+		if result == impossible {
+			continue // the constraints imply c
+		}
 		if result == found {
 			next, result = s.refine(next, branch, intercept)
 		}
@@ -137,18 +147,22 @@ func (s *solver) assign(r request, field string, all []constraint) outcome {
 			constraints = append(constraints, c)
 		}
 	}
-	fits := func(value string, present bool) bool {
-		return !slices.ContainsFunc(constraints, func(c constraint) bool { return s.holds(c.condition, value, present) != c.want })
-	}
+	fits := s.fits(constraints)
 	candidates := slices.Clip(usualValues[field])
 	if candidates == nil && fits("", false) {
 		delete(r, field)
 		return found
 	}
-	pinned := false
+	pinned, host := false, ""
 	for _, c := range constraints {
 		if c.want == c.invert || c.kind == ir.ValueRegex {
 			continue
+		}
+		if c.namesHost() {
+			if host != "" && host != hostKey(c.value) {
+				return impossible
+			}
+			host = hostKey(c.value)
 		}
 		pinned = pinned || c.kind == ir.ValueExact && c.want && !c.fold && c.port == ""
 		switch {
@@ -168,22 +182,46 @@ func (s *solver) assign(r request, field string, all []constraint) outcome {
 	if pinned {
 		return impossible
 	}
+	active := slices.DeleteFunc(slices.Clone(constraints), func(c constraint) bool { return c.want == c.invert })
+	if len(constraints)-len(active) <= eagerExclusions {
+		active = constraints
+	}
+	for range maxAttempts {
+		c := s.constructOnce(field, active)
+		if c.result != found {
+			return c.result
+		}
+		violated := slices.IndexFunc(constraints, func(x constraint) bool { return s.holds(x.condition, c.value, true) != x.want })
+		if violated < 0 {
+			r[field] = c.value
+			return found
+		}
+		active = append(active, constraints[violated])
+	}
+	return undecided
+}
+
+func (s *solver) fits(constraints []constraint) func(value string, present bool) bool {
+	return func(value string, present bool) bool {
+		return !slices.ContainsFunc(constraints, func(c constraint) bool { return s.holds(c.condition, value, present) != c.want })
+	}
+}
+
+// constructOnce is construct with a cache and a limit on the total work.
+func (s *solver) constructOnce(field string, constraints []constraint) constructed {
 	if s.work += len(constraints); s.exhausted() {
-		return undecided
+		return constructed{result: undecided}
 	}
 	id := fmt.Sprintf("%s%#v", field, constraints)
 	c, cached := s.values[id]
 	if !cached {
 		if c, cached = s.earlier[id]; !cached {
-			c.value, c.result = s.construct(field, constraints, fits)
+			c.value, c.result = s.construct(field, constraints, s.fits(constraints))
 		}
 		if s.values == nil {
 			s.values = map[string]constructed{}
 		}
 		s.values[id] = c
 	}
-	if c.result == found {
-		r[field] = c.value
-	}
-	return c.result
+	return c
 }
