@@ -93,7 +93,7 @@ var layers = []struct {
 		"only a command connects one server to another"},
 	{"programs", []string{"command", "deploy"},
 		"these assemble servers into commands and manifests, and the binary must not embed the manifests"},
-	{"tools", []string{"deploy/generate", "deploy/generate/apiext", "deploy/generate/chart", "endtoend", "internal/gatewayschema/generate", "internal/policymatrix"},
+	{"tools", []string{"deploy/generate", "deploy/generate/apiext", "deploy/generate/chart", "endtoend", "internal/gatewayschema/generate", "internal/policymatrix", "internal/scale"},
 		"generators and test suites are not part of the binary"},
 }
 
