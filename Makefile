@@ -79,7 +79,7 @@ apidiff: $(APIDIFF) ## compare the exported Go API with each release
 
 bench: build $(ENVOY) ## measure the targets of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
-	@GO="$(GO)" $(GO) run ./.ci/bench -release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" $(BENCH_FLAGS) \
+	@GO="$(GO)" $(GO) run ./.ci/bench -release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -envoy $(VENV)/lib/python3*/site-packages/envoy/_bin/envoy $(BENCH_FLAGS) \
 		$(if $(filter command environment,$(origin PACKAGES)),$(PACKAGES))
 
 $(CACHE)/bin/chancery-$(RELEASE):

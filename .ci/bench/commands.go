@@ -34,6 +34,10 @@ func (r *results) measureCommands() {
 }
 
 func (r *results) measure(name, program string, args ...string) {
+	r.add("Command/"+name, runCommand(program, args...))
+}
+
+func runCommand(program string, args ...string) map[string]float64 {
 	var stderr bytes.Buffer
 	cmd := exec.Command(program, append(args, "--envoy", "none", "--timings")...)
 	cmd.Stderr = &stderr
@@ -52,8 +56,8 @@ func (r *results) measure(name, program string, args ...string) {
 	if runtime.GOOS == "darwin" { // reports bytes
 		peak /= 1024
 	}
-	r.add("Command/"+name, map[string]float64{
+	return map[string]float64{
 		"cpu-ms": (state.UserTime() + state.SystemTime()).Seconds() * 1e3, "peak-MiB": peak, "objects": timings.Objects,
 		"lower-link-emit-ms": (timings.LowerNanos + timings.LinkNanos + timings.EmitNanos) / 1e6,
-	})
+	}
 }

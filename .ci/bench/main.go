@@ -23,6 +23,8 @@ var (
 	release    = flag.String("release", "", "binary of the last release")
 	input      = flag.String("input", "", "manifest with 10,000 Mappings (default: generated)")
 	largeInput = flag.String("large-input", "", "manifest with 100,000 Mappings (default: generated)")
+	envoy      = flag.String("envoy", "envoy", "Envoy binary that serves the shapes")
+	onlyShapes = flag.Bool("shapes", false, "measure only the shapes")
 	runs       = flag.Int("runs", 5, "runs of each command")
 )
 
@@ -41,9 +43,12 @@ func main() {
 		r.goTest(append([]string{"-bench", ".", "-benchmem"}, flag.Args()...)...)
 		print(&text, r.order, r.numbers)
 	} else {
-		r.measureCommands()
-		for _, b := range suite {
-			r.goTest(b[0], "-bench", b[1], "-benchtime", b[2])
+		r.measureShapes()
+		if !*onlyShapes {
+			r.measureCommands()
+			for _, b := range suite {
+				r.goTest(b[0], "-bench", b[1], "-benchtime", b[2])
+			}
 		}
 		print(&text, r.order, r.numbers)
 		r.printTargets(&text)

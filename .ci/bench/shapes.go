@@ -1,0 +1,69 @@
+package main
+
+import (
+	"fmt"
+	"log"
+	"math"
+	"os"
+	"path/filepath"
+	"runtime"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
+)
+
+// manyListenerSets is the largest test of gateway-api-bench at 2,500 hosts.
+var manyListenerSets = shapes.Shape{API: "httproute", TLS: "own", Split: true, Routes: 16}
+
+// measureShapes measures a compile, an edit and a request for every shape.
+func (r *results) measureShapes() {
+	if runtime.GOOS != "linux" {
+		log.Print("the shapes are measured only on Linux")
+		return
+	}
+	dir := must(os.MkdirTemp("", "chancery-bench"))
+	defer os.RemoveAll(dir)
+	var checks, edits []float64
+	rows := map[string]map[string]float64{}
+	for _, s := range shapes.All() {
+		row := measureShape(dir, s, 2000)
+		rows[s.String()], checks, edits = row, append(checks, row["check-ms"]), append(edits, row["edit-ms"]+row["envoy-edit-ms"])
+		r.add("Shape/"+s.String(), row)
+	}
+	r.add("Shape/2500-listenersets", measureShape(dir, manyListenerSets, 2500))
+	slices.Sort(checks)
+	reference := rows["httproute-clear"]
+	worst := map[string]float64{
+		"check-spread": slices.Max(checks) / checks[len(checks)/2],
+		"edit-spread":  slices.Max(edits) / (reference["edit-ms"] + reference["envoy-edit-ms"]),
+	}
+	for _, row := range rows {
+		for _, unit := range []string{"check-growth", "request-growth"} {
+			worst[unit] = max(worst[unit], row[unit])
+		}
+	}
+	r.add("WorstShape", worst)
+}
+
+// measureShape compares the compile with one of a tenth of the hosts, and the request with one among ten hosts.
+func measureShape(dir string, s shapes.Shape, hosts int) map[string]float64 {
+	small, _ := checkCost(dir, s, hosts/10)
+	large, peak := checkCost(dir, s, hosts)
+	row := map[string]float64{"check-ms": large, "check-MiB": peak, "check-growth": large / small}
+	few, many := serveCost(s, 10), serveCost(s, hosts)
+	row["edit-ms"], row["envoy-edit-ms"] = many.edit, many.envoyEdit
+	row["request-us"], row["request-growth"] = many.request*1e3, many.request/few.request
+	return row
+}
+
+// checkCost returns the lowest CPU time in ms and peak memory in MiB.
+func checkCost(dir string, s shapes.Shape, hosts int) (cpu, peak float64) {
+	input := filepath.Join(dir, fmt.Sprintf("%s-%d.yaml", s, hosts))
+	check(os.WriteFile(input, []byte(s.Manifests(hosts)), 0o644))
+	cpu, peak = math.Inf(1), math.Inf(1)
+	for range *runs {
+		cost := runCommand(*binary, "check", input)
+		cpu, peak = min(cpu, cost["cpu-ms"]), min(peak, cost["peak-MiB"])
+	}
+	return cpu, peak
+}
