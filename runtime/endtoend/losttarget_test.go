@@ -150,6 +150,17 @@ func TestLostTargetAppliesToLaterRoutes(t *testing.T) {
 	c.expectTreatment(c.serve(renamed.with("q", policyOn("q", "Mapping/v2", "ipAllow: [192.0.2.0/25]")).load(t)), "a.test:8080/admin", "q.ipAllow")
 }
 
+func TestLostTargetSparesAnEqualLogin(t *testing.T) {
+	const login = "oidc: {authorizationUrl: 'https://id.test/a', token: {url: 'https://id.test/t'}, clientId: c, clientSecretRef: {name: credentials}}"
+	const tokens = "jwt: {providers: [{issuer: a, remoteJwks: {url: 'https://id.test/k'}}]}"
+	guarded := fallThrough(t).with("site", "").with("secret", guardSecret(guardKey)).with("p", policyOn("p", "Mapping/admin", login, tokens))
+	c := newControlPlane(t, "", nil)
+	c.serve(guarded.load(t))
+	renamed := guarded.edited(t, "Mapping", "name: admin", "name: v2")
+	c.expectTreatment(c.serve(renamed.with("q", policyOn("q", "Mapping/v2", login)).load(t)), "a.test:8080/admin", "503")
+	c.expectTreatment(c.serve(renamed.with("q", policyOn("q", "Mapping/v2", login, tokens)).load(t)), "a.test:8080/admin", "q.oidc")
+}
+
 func TestLostTargetSparesOtherTenants(t *testing.T) {
 	tenant := func(name, hosts string) string {
 		return fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: %s}, spec: {owner: o, namespaces: [%[1]s], hosts: [%s]}}\n", name, hosts)

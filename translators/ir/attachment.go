@@ -1,6 +1,10 @@
 package ir
 
-import "github.com/chancery-gateway/chancery/snapshot"
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
 
 // Attachment applies a RoutePolicy to the routes of one object, or to the routes that a Host or Gateway serves.
 type Attachment struct {
@@ -52,6 +56,21 @@ type PolicyGuard struct {
 	// Combined replaces this guard and the policy's guard with the name CombinesWith, on the routes that have both.
 	Combined     *Feature
 	CombinesWith string
+}
+
+// CombineGuards returns the guards of one policy as a route has them: a pair that has a Combined feature becomes that feature.
+func CombineGuards(guards []PolicyGuard) []PolicyGuard {
+	for i, g := range guards {
+		if g.Combined == nil {
+			continue
+		}
+		if other := slices.IndexFunc(guards, func(x PolicyGuard) bool { return x.Name == g.CombinesWith }); other >= 0 {
+			guards = slices.Clone(guards)
+			guards[i].Feature = g.Combined
+			return slices.Delete(guards, other, other+1)
+		}
+	}
+	return guards
 }
 
 // TrafficSettings are the defaults that a RoutePolicy gives a route and its backends. A nil field is not set.

@@ -29,7 +29,7 @@ func (t *Tracker) updatePolicies(old, now *ir.Fragments) {
 func (b *builder) policyGuards() (features []*ir.Feature) {
 	byName := func(x, y *ir.RoutePolicy) int { return x.Origin.Ref.Compare(y.Origin.Ref) }
 	for _, p := range slices.SortedFunc(slices.Values(b.policies[b.object.Ref]), byName) {
-		for _, g := range p.Guards {
+		for _, g := range ir.CombineGuards(p.Guards) {
 			if g.Feature != nil {
 				features = append(features, g.Feature)
 			}

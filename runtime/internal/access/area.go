@@ -304,7 +304,7 @@ func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 		return false
 	}
 	var was ir.Guards
-	for _, g := range policy.Guards {
+	for _, g := range ir.CombineGuards(policy.Guards) {
 		if g.Feature.ControlsAccess() {
 			was.Features = append(was.Features, g.Feature)
 		}

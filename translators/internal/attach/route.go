@@ -83,7 +83,7 @@ func (a *attachedRoute) addGuards() {
 			}
 			applied = append(applied, g)
 		}
-		for _, g := range combine(applied) {
+		for _, g := range ir.CombineGuards(applied) {
 			if descriptors = append(descriptors, g.Descriptors...); g.Feature != nil {
 				features = append(features, l.forTarget(g.Feature))
 			}
@@ -109,16 +109,6 @@ func (a *attachedRoute) addGuards() {
 	filters := ir.RouteFilters{}
 	maps.Copy(filters, r.Filters)
 	filters[ir.FilterRateLimit], r.Filters = &ir.RateLimitRoute{Descriptors: descriptors}, filters
-}
-
-// combine replaces each pair of one policy's guards that are alternatives with their combination.
-func combine(guards []ir.PolicyGuard) []ir.PolicyGuard {
-	for i, g := range guards {
-		if other := slices.IndexFunc(guards, func(x ir.PolicyGuard) bool { return x.Name == g.CombinesWith }); g.Combined != nil && other >= 0 {
-			guards[i].Feature, guards[other].Feature = g.Combined, nil
-		}
-	}
-	return guards
 }
 
 // forTarget returns the feature with the layer's target if that selects its rate limit bucket.
