@@ -62,7 +62,9 @@ func TestExternalAuthWithOAuth2Proxy(t *testing.T) {
 	}
 }
 
-func TestExternalAuthCall(t *testing.T) {
+func TestExternalAuthCall(t *testing.T) { onBothEnvoys(t, testExternalAuthCall) }
+
+func testExternalAuthCall(t *testing.T, args ...string) {
 	var last atomic.Pointer[http.Request]
 	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		last.Store(r)
@@ -83,7 +85,7 @@ func TestExternalAuthCall(t *testing.T) {
 	for _, c := range tests {
 		documents = append(documents, routeOfEachKind(c.name, "web"), policyOnEachKind(c.name, fmt.Sprintf("externalAuth: {http: {url: %q, timeout: 1m}%s}", "http://auth"+c.url, c.fields)))
 	}
-	runEnvoy(t, testenv.Envoy(t), manifests{"all": join(documents...)}.file(t))
+	start(t, map[string]string{"all.yaml": join(documents...)}, args...)
 	s.await("/prefix", 200)
 
 	for _, kind := range routeKinds {

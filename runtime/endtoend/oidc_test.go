@@ -201,8 +201,9 @@ func (s guardedSite) session(kind, path string) string {
 	return cookiesOf(s.get(kind, callback, "Cookie", cookiesOf(first)))
 }
 
-func TestOIDCWithAPIClients(t *testing.T) {
-	testenv.Integration(t)
+func TestOIDCWithAPIClients(t *testing.T) { onBothEnvoys(t, testOIDCWithAPIClients) }
+
+func testOIDCWithAPIClients(t *testing.T, args ...string) {
 	s, p := guardedSite{t, porttest.Free(t, 2)}, newIdentityProvider(t)
 	const forward = "forwardAccessToken: true, "
 	idToken := "idToken: {" + p.admins() + "}"
@@ -231,8 +232,11 @@ func TestOIDCWithAPIClients(t *testing.T) {
 	for _, c := range tests {
 		documents = append(documents, labelled(routeOfEachKind(c.name, "web")), policyOnEachKind(c.name, c.fields...))
 	}
-	start(t, map[string]string{"all.yaml": join(documents...)})
+	g := start(t, map[string]string{"all.yaml": join(documents...)}, args...)
 	s.await("/login", 302)
+	if warning := g.finding("CH-ENVOY-022", "RoutePolicy/login"); (warning != "") != (len(args) > 0) {
+		t.Errorf("only the oldest Envoy lacks cookie chunking, but the warning is %q", warning)
+	}
 
 	for _, kind := range routeKinds {
 		p.signIn("bob", "guests")

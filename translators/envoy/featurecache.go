@@ -215,6 +215,10 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 		for i, c := range list {
 			if slices.ContainsFunc(set.chained, func(x *featureFilter) bool { return strings.Contains(x.name, c.id) }) {
 				report(r.Features[i], f, snapshot.Error, failClosed)
+			} else if r.Features[i].OIDC != nil {
+				var chunking faults
+				chunking.add(TooOld, "", "splitting a cookie requires Envoy 1.40, but the version in use is 1.%d", e.minor)
+				report(r.Features[i], chunking, snapshot.Warning, "cannot sign in a user whose token exceeds about 3 kB")
 			}
 		}
 	}
