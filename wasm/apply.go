@@ -116,6 +116,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 	}
 	documents := map[itemKey]any{} // of patched items
 	var writes []Write
+	added := map[itemKey]int{} // about the number of bytes that each item grows by
 	for n := range operations {
 		o := &operations[n]
 		k := itemKey{o.Kind, o.Namespace, o.Name}
@@ -191,6 +192,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 					return nil, nil, fail("patch[%d] %s: %s", i, escape(step.Path, maxText), err)
 				}
 				fields = append(fields, written)
+				added[k] += len(step.Value) + 24
 			}
 			if err := identity(k, doc); err != "" {
 				return nil, nil, fail("patch: %s", err)
@@ -211,6 +213,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 		if len(writes)+len(fields) > maxWrites {
 			return nil, nil, fail("more than %d fields are written", maxWrites)
 		}
+		writes = slices.Grow(writes, len(fields))
 		for _, f := range fields {
 			w := Write{Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, Path: f.String(), Op: o.Op, Reason: o.Reason, Origin: o.Origin, path: f}
 			writes = append(writes, w)
@@ -219,7 +222,7 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 	out := make([]abi.Item, 0, len(now))
 	for k, i := range now {
 		if doc, changed := documents[k]; changed {
-			i.Value = appendDocument(make([]byte, 0, len(i.Value)*5/4), doc)
+			i.Value = appendDocument(make([]byte, 0, len(i.Value)+added[k]), doc)
 		}
 		out = append(out, i)
 	}

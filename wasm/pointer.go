@@ -71,7 +71,7 @@ func readValue(r *rawjson.Reader) any {
 	if r.Enter('{') {
 		members := map[string]any{}
 		for r.More() {
-			name := rawjson.Unquote(r.Value())
+			name := r.String()
 			members[name] = readValue(r)
 		}
 		return members
@@ -83,9 +83,10 @@ func readValue(r *rawjson.Reader) any {
 		}
 		return elements
 	}
+	if r.Peek() == '"' {
+		return r.String()
+	}
 	switch text := r.Value(); text[0] {
-	case '"':
-		return rawjson.Unquote(text)
 	case 't', 'f':
 		return text == "true"
 	case 'n':

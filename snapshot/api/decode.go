@@ -176,7 +176,7 @@ func (r *reader) open(doc []byte) bool {
 		r.edited = true
 	}
 	r.body = o
-	if metaText != nil && r.decode(metaText, "metadata", meta) {
+	if metaText != nil && (meta.readNamesAndLabels(metaText) || r.decode(metaText, "metadata", meta)) {
 		r.recoverPolicyNames(metaText, meta)
 		r.identify(meta)
 	} else { // decoding may have stopped before these
@@ -243,6 +243,42 @@ type metadata struct {
 	ResourceVersion jsontext.Value `json:"resourceVersion"`
 	ManagedFields   jsontext.Value `json:"managedFields"`
 	lastApplied     *string
+}
+
+// readNamesAndLabels is a faster decoder for the metadata of most manifests. It changes nothing and reports false if the text has
+// any other member, or a value of another type.
+func (m *metadata) readNamesAndLabels(text jsontext.Value) bool {
+	var read metadata
+	ok := text.Kind() == '{'
+	for name, value := range jsonobject.Members(text) {
+		switch string(name) {
+		case "name":
+			read.Name, ok = jsonobject.Text(value)
+		case "namespace":
+			read.Namespace, ok = jsonobject.Text(value)
+		case "labels":
+			read.Labels, ok = readStrings(value)
+		default:
+			ok = false
+		}
+		if !ok {
+			return false
+		}
+	}
+	*m = read
+	return ok
+}
+
+func readStrings(object jsontext.Value) (map[string]string, bool) {
+	values := map[string]string{}
+	for key, value := range jsonobject.Members(object) {
+		text, ok := jsonobject.Text(value)
+		if !ok {
+			return nil, false
+		}
+		values[string(key)] = text
+	}
+	return values, object.Kind() == '{'
 }
 
 // timestamp is a time in UTC that can be written in RFC 3339.

@@ -65,6 +65,9 @@ func controllerOf(o *snapshot.Object, id string, v *snapshot.View) string {
 
 // className returns spec.ingressClassName.
 func className(o *snapshot.Object) string {
+	if d := lastDecoded.Load(); d != nil && d.object == o && d.err == nil && d.spec.IngressClassName != nil {
+		return *d.spec.IngressClassName
+	}
 	var doc struct {
 		Spec struct {
 			IngressClassName string `json:"ingressClassName"`

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	networking "k8s.io/api/networking/v1"
 	"k8s.io/api/networking/v1beta1"
@@ -161,8 +162,29 @@ func (l *lowering) read() (*networking.IngressSpec, bool) {
 // beta is the version before v1, of networking.k8s.io and of the group extensions before that.
 const beta = "v1beta1"
 
-// decode reads the spec of an Ingress. odd are the fields that no Ingress has.
+// decoded is the result of decode for an object.
+type decoded struct {
+	object *snapshot.Object
+	spec   *networking.IngressSpec
+	odd    []error
+	err    error
+}
+
+// lastDecoded is a cache, because the steps of one translation each need the spec.
+var lastDecoded atomic.Pointer[decoded]
+
+// decode reads the spec of an Ingress, which callers must not change. odd are the fields that no Ingress has.
 func decode(o *snapshot.Object) (spec *networking.IngressSpec, odd []error, err error) {
+	d := lastDecoded.Load()
+	if d == nil || d.object != o {
+		d = &decoded{object: o}
+		d.spec, d.odd, d.err = decodeVersion(o)
+		lastDecoded.Store(d)
+	}
+	return d.spec, d.odd, d.err
+}
+
+func decodeVersion(o *snapshot.Object) (spec *networking.IngressSpec, odd []error, err error) {
 	if strings.HasSuffix(o.APIVersion, "/"+beta) {
 		old := &v1beta1.IngressSpec{}
 		odd, err = strictly(o, old)

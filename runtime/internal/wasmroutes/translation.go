@@ -189,6 +189,7 @@ func (t *translation) run(x *selection) error {
 		return fmt.Errorf("invalid output: %w", err)
 	}
 	objects := append([]snapshot.Ref{t.source.Ref}, t.attached(in.bindings)...)
+	t.writes = slices.Grow(t.writes, len(out.Writes))
 	for _, w := range out.Writes {
 		t.writes = append(t.writes, Written(w, abi.Attach, unit.Key, objects))
 	}
