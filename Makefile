@@ -34,7 +34,7 @@ CRANE := $(CACHE)/bin/crane-$(CRANE_VERSION)
 IMAGE_INPUTS := $(CRANE) out/chancery $(VENV)/lib/python3*/site-packages/envoy/_bin/envoy
 APIDIFF := $(CACHE)/bin/apidiff-$(APIDIFF_VERSION)
 
-.PHONY: help run test test-integration dist race fuzz soak lint apidiff bench generate build modules image image-test out/chancery envoy servers clean
+.PHONY: help run test test-integration dist race fuzz soak lint apidiff bench sizing generate build modules image image-test out/chancery envoy servers clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
@@ -81,6 +81,9 @@ bench: build $(ENVOY) ## measure the targets of docs/performance.md (all Go benc
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
 	@GO="$(GO)" $(GO) run ./.ci/bench -release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -envoy $(VENV)/lib/python3*/site-packages/envoy/_bin/envoy $(BENCH_FLAGS) \
 		$(if $(filter command environment,$(origin PACKAGES)),$(PACKAGES))
+
+sizing: build $(ENVOY) ## measure the memory of a pod for the table in docs/sizing.md (needs Linux)
+	@CHANCERY_ENVOY=$$(echo $(VENV)/lib/python3*/site-packages/envoy/_bin/envoy) $(GO) run ./.ci/sizing $(SIZING_FLAGS)
 
 $(CACHE)/bin/chancery-$(RELEASE):
 	source=$$(mktemp -d) && trap 'rm -rf "$$source"' EXIT && \

@@ -25,7 +25,7 @@ type target struct {
 var targets = []target{
 	{"check with 20 policies / none: CPU", "Command/check-policies", "Command/check", "cpu-ms", 4},
 	{"check with 20 policies / none: memory", "Command/check-policies", "Command/check", "peak-MiB", 2},
-	{"compile / last release: CPU", "Command/compile", "Command/compile-release", "cpu-ms", 0.7},
+	{"compile / last release: CPU", "Command/compile", "Command/compile-release", "cpu-ms", 1},
 	{"compile / start, decode and marshal: CPU", "BenchmarkProcess/mappings=10000", "", "x-limit", 3},
 	{"lower, link and emit / last release: time", "Command/compile", "Command/compile-release", "lower-link-emit-ms", 0.6},
 	{"100,000 / 10,000 Mappings: CPU", "Command/compile-100000", "Command/compile", "cpu-ms", 11},

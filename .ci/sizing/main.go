@@ -26,7 +26,7 @@ import (
 
 var (
 	binary = flag.String("chancery", "bin/chancery", "binary to measure")
-	sizes  = flag.String("hosts", "500,2000", "numbers of hosts")
+	sizes  = flag.String("hosts", "2000", "numbers of hosts")
 	only   = flag.String("shapes", ".", "regular expression that selects shapes")
 )
 

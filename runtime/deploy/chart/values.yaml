@@ -24,7 +24,7 @@ controlPlane:
       cpu: 200m
       memory: 300Mi
     limits:
-      memory: 600Mi
+      memory: 1Gi
   nodeSelector: {}
   tolerations: []
   affinity: {}
@@ -206,12 +206,13 @@ podAnnotations:
 deploymentLabels: {}
 deploymentAnnotations: {}
 
+# The limit covers Chancery and both Envoy processes for 2,000 hosts without guards. docs/sizing.md has the figures.
 resources:
   requests:
     cpu: 200m
     memory: 300Mi
   limits:
-    memory: 600Mi
+    memory: 1536Mi
 
 priorityClassName: ""
 nodeSelector: {}
