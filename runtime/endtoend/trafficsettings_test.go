@@ -24,11 +24,6 @@ func onBothEnvoys(t *testing.T, test func(t *testing.T, args ...string)) {
 	t.Run("oldest", func(t *testing.T) { test(t, "--envoy", testenv.OldestEnvoy(t)) })
 }
 
-func onNewestEnvoy(t *testing.T, test func(t *testing.T, args ...string)) {
-	testenv.Integration(t)
-	test(t)
-}
-
 // serviceOf returns a Service with an endpoint for each backend.
 func serviceOf(name string, backends ...*backend) string {
 	documents := []string{service(name, backends[0])}
@@ -63,19 +58,20 @@ func (s guardedSite) send(method, kind, path string, body io.Reader, headers ...
 }
 
 func TestCORSCompressionAndBodyLimitOnEnvoy(t *testing.T) {
-	onNewestEnvoy(t, func(t *testing.T, args ...string) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
 		s := guardedSite{t, porttest.Free(t, 2)}
 		page := backendOf(t, func(w http.ResponseWriter, r *http.Request) {
 			io.Copy(io.Discard, r.Body)
 			fmt.Fprint(w, strings.Repeat("text ", 100))
 		})
-		documents := []string{s.listeners(), guardSecret(guardKey), service("web", page), strings.Replace(patientModule, "config: {", "config: {gzip: {}, ", 1), routeOfEachKind("plain", "web")}
+		documents := []string{s.listeners(), strings.Replace(guardSecret(guardKey), "'ci:"+guardKey+"'", `"a:one\nb:two"`, 1), service("web", page), strings.Replace(patientModule, "config: {", "config: {gzip: {}, ", 1), routeOfEachKind("plain", "web")}
 		for name, field := range map[string]string{
-			"cors":   withKey + "\n  cors: {allowOrigins: ['https://*.app.test'], allowMethods: [PUT], allowHeaders: [x-api-key], allowCredentials: true, maxAge: 10m}",
-			"both":   "compression: {}",
-			"brotli": "compression: {algorithms: [Brotli]}",
-			"off":    "compression: {disabled: true}",
-			"small":  "bodyLimit: {maxBytes: 3}",
+			"cors":    withKey + "\n  cors: {allowOrigins: ['https://*.app.test'], allowMethods: [PUT], allowHeaders: [x-api-key], allowCredentials: true, maxAge: 10m}",
+			"per-key": withKey + "\n  localRateLimit: {requests: 1, unit: Hour, perHeader: x-api-key}",
+			"both":    "compression: {}",
+			"brotli":  "compression: {algorithms: [Brotli]}",
+			"off":     "compression: {disabled: true}",
+			"small":   "bodyLimit: {maxBytes: 3}",
 		} {
 			documents = append(documents, routeOfEachKind(name, "web"), policyOnEachKind(name, field))
 		}
@@ -103,6 +99,11 @@ func TestCORSCompressionAndBodyLimitOnEnvoy(t *testing.T) {
 				{"/brotli", "gzip, br", "br"}, {"/brotli", "gzip", ""}, {"/off", "gzip, br", ""}} {
 				if got := s.send("GET", kind, c[0], nil, "Accept-Encoding", c[1]).Header.Values("Content-Encoding"); strings.Join(got, ",") != c[2] {
 					t.Errorf("%s: %q: got the encoding %q", kind, c, got)
+				}
+			}
+			for i, key := range []string{"one", "two", "one"} {
+				if got := s.send("GET", kind, "/per-key", nil, "X-Api-Key", key).StatusCode; got != []int{200, 200, 429}[i] {
+					t.Errorf("%s: request %d with a limit for each API key gets %d", kind, i, got)
 				}
 			}
 			for body, want := range map[string]int{"abc": 200, "abcd": 413} {
@@ -182,7 +183,7 @@ func TestFailingEndpointsAreAvoidedOnEnvoy(t *testing.T) {
 }
 
 func TestSessionCookieOnEnvoy(t *testing.T) {
-	onNewestEnvoy(t, func(t *testing.T, args ...string) {
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
 		s, secure := guardedSite{t, porttest.Free(t, 2)}, porttest.Free(t, 1)[0]
 		backends := func(name string) string {
 			return serviceOf(name, newBackend(t, name+"1", nil), newBackend(t, name+"2", nil))

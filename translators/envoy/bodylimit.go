@@ -2,12 +2,16 @@ package envoy
 
 import (
 	"math"
+	"net/http"
 	"slices"
 
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	matchingv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
 	bodyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/body_size_limit/v3"
 	bufferv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/buffer/v3"
+	faultv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/fault/v3"
+	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
@@ -25,15 +29,26 @@ func bodyLimitOf(x *featureFilter) uint64 {
 	return x.message.(*bodyv3.BodySizeLimit).MaxRequestBytes.Value
 }
 
-// bodyLimitSetting configures bodyFilter for a route. An older Envoy can limit a body only by buffering it, and
-// misses a body that arrives while an earlier filter holds the request.
-func bodyLimitSetting(limit uint64, older bool) *anypb.Any {
-	if older {
-		buffer := &bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(uint32(min(limit, math.MaxUint32)))}
-		return packValid(&bufferv3.BufferPerRoute{Override: &bufferv3.BufferPerRoute_Buffer{Buffer: buffer}})
+// setBodyLimit adds the limit to a route's filter settings. An older Envoy can limit a body only while it buffers it. The buffer
+// misses a body that arrives while an earlier filter holds the request, so lengthFilter then checks the Content-Length, which the
+// buffer also sets for a chunked body.
+func setBodyLimit(settings map[string]*anypb.Any, limit uint64, older bool) {
+	if !older {
+		filter := execute(bodyFilter, packValid(&bodyv3.BodySizeLimit{MaxRequestBytes: wrapperspb.UInt64(limit)}))
+		settings[bodyFilter] = packValid(&matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: &xdsmatcherv3.Matcher{OnNoMatch: filter}})
+		return
 	}
-	filter := execute(bodyFilter, packValid(&bodyv3.BodySizeLimit{MaxRequestBytes: wrapperspb.UInt64(limit)}))
-	return packValid(&matchingv3.ExtensionWithMatcherPerRoute{XdsMatcher: &xdsmatcherv3.Matcher{OnNoMatch: filter}})
+	limit = min(limit, math.MaxUint32)
+	buffer := &bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(uint32(limit))}
+	settings[bodyFilter] = packValid(&bufferv3.BufferPerRoute{Override: &bufferv3.BufferPerRoute_Buffer{Buffer: buffer}})
+	tooLong := &routev3.HeaderMatcher_RangeMatch{RangeMatch: &typev3.Int64Range{Start: int64(limit) + 1, End: math.MaxInt64}}
+	settings[lengthFilter] = packValid(&faultv3.HTTPFault{
+		Headers: []*routev3.HeaderMatcher{{Name: "content-length", HeaderMatchSpecifier: tooLong}},
+		Abort: &faultv3.FaultAbort{
+			ErrorType:  &faultv3.FaultAbort_HttpStatus{HttpStatus: http.StatusRequestEntityTooLarge},
+			Percentage: &typev3.FractionalPercent{Numerator: 100},
+		},
+	})
 }
 
 // streamingBodyLimit returns the limit in a setting for Envoy 1.40, or 0.

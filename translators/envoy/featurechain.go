@@ -41,6 +41,7 @@ const (
 	rangesFilter   = "chancery.ranges"
 	identityFilter = "chancery.identity"
 	bodyFilter     = "chancery.body_limit"
+	lengthFilter   = "chancery.body_length"
 	// beforeFilter and chainFilter run the route's own chains, before and after authentication. They require Envoy 1.40.
 	beforeFilter  = "chancery.before_auth"
 	loginFilter   = "chancery.login"
@@ -72,6 +73,7 @@ var guardFilters = sync.OnceValue(func() map[string]*hcmv3.HttpFilter {
 		markFilter: packValid(&statev3.Config{}), addressFilter: rules, rangesFilter: rules, identityFilter: mutation,
 		bodyFilter: withMatcher(&compositev3.Composite{}, nil), beforeFilter: chain, loginFilter: packValid(&oauthv3.OAuth2{}), claimsFilter: rules,
 		chainFilter: chain, sessionFilter: packValid(&sessionv3.StatefulSession{}), hideFilter: mutation, checkFilter: rules,
+		lengthFilter: packValid(&faultv3.HTTPFault{}),
 	} {
 		out[name] = disabledFilter(name, config)
 		out[name].Disabled, out[name].IsOptional = name != checkFilter, config == chain
@@ -90,7 +92,7 @@ func (s *scope) listenerFilters() (first, middle, last []*hcmv3.HttpFilter) {
 	if x := s.login(); x != nil {
 		login = disabledFilter(loginFilter, x.config)
 	}
-	middle = append(s.appendSlots(nil, poolClientLimit), fixed[bodyFilter], fixed[beforeFilter], login)
+	middle = append(s.appendSlots(nil, poolClientLimit), fixed[bodyFilter], fixed[lengthFilter], fixed[beforeFilter], login)
 	middle = append(s.appendSlots(s.appendSlots(middle, poolAfterLogin), poolJWT), fixed[claimsFilter])
 	middle = append(s.appendSlots(middle, poolStep), fixed[chainFilter], fixed[sessionFilter])
 	first = []*hcmv3.HttpFilter{fixed[markFilter], s.gate(), fixed[addressFilter], fixed[rangesFilter], fixed[identityFilter]}

@@ -210,10 +210,6 @@ func testFeatures(t *testing.T, binary, version string) {
 		case "bypass":
 			r.Filters = ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: true}}
 		}
-		if version != "" && strings.Contains(c.features, "bodyLimit") {
-			// The buffer filter does not count what arrives while the global authorization service is called.
-			r.Filters = ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: true}}
-		}
 		byHeader := *r
 		byHeader.Match = ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: "x-route", Kind: ir.ValueExact, Value: c.name}}}
 		routes = append(slices.Insert(routes, 0, &byHeader), r)

@@ -89,7 +89,7 @@ func newGuardSet(key string, features []ownedFeature, older bool, f *faults) *gu
 	b.addChain(beforeFilter, b.before)
 	b.addChain(chainFilter, b.after)
 	if b.bodyLimit > 0 {
-		b.own[bodyFilter] = bodyLimitSetting(b.bodyLimit, older)
+		setBodyLimit(b.own, b.bodyLimit, older)
 	}
 	if len(b.uses) > 0 {
 		b.shared[gateFilter] = enabled()

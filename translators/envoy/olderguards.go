@@ -102,7 +102,7 @@ func fitSlot(r *ir.Resource) *ir.Resource {
 func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) {
 	fit = editRoutes(config, bodyFilter, func(r *routev3.Route) {
 		if limit := streamingBodyLimit(r.TypedPerFilterConfig[bodyFilter]); limit > 0 {
-			r.TypedPerFilterConfig[bodyFilter] = bodyLimitSetting(limit, true)
+			setBodyLimit(r.TypedPerFilterConfig, limit, true)
 		}
 	})
 	effects := map[string]bool{}
