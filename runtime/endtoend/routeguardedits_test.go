@@ -38,8 +38,8 @@ func TestRoutePolicyEditsUnderTraffic(t *testing.T) {
 	s.await("/admin", 200, "x-api-key", "rotated-key")
 	stop := s.traffic("/admin", func(status int) bool { return status != 200 })
 	defer stop()
-	if routes := anonymousRoutes(t, ads); !strings.Contains(routes, "/admin") || strings.Contains(routes, "rotated-key") {
-		t.Error("an unauthenticated xDS client must receive the routes without the API key")
+	if routes := anonymousRoutes(t, ads); !strings.Contains(routes, "/admin") || !strings.Contains(routes, "ExecuteFilterAction") || strings.Contains(routes, "rotated-key") {
+		t.Error("an unauthenticated xDS client must receive the routes and slots without the API key")
 	}
 	for _, step := range []struct {
 		field  string
@@ -64,7 +64,7 @@ func TestRoutePolicyEditsUnderTraffic(t *testing.T) {
 	}
 }
 
-// anonymousRoutes returns the first route configuration that an xDS client without credentials receives.
+// anonymousRoutes returns the first route configuration and filter slots that an xDS client without credentials receives.
 func anonymousRoutes(t *testing.T, address string) string {
 	conn, err := grpc.NewClient(address, grpc.WithTransportCredentials(insecure.NewCredentials()))
 	if err != nil {
@@ -75,7 +75,7 @@ func anonymousRoutes(t *testing.T, address string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	fetch := func(typeURL string, names ...string) *anypb.Any {
+	fetch := func(typeURL string, names ...string) []*anypb.Any {
 		if err := stream.Send(&discovery.DiscoveryRequest{TypeUrl: typeURL, ResourceNames: names}); err != nil {
 			t.Fatal(err)
 		}
@@ -83,13 +83,23 @@ func anonymousRoutes(t *testing.T, address string) string {
 		if err != nil || response.TypeUrl != typeURL || len(response.Resources) == 0 {
 			t.Fatal(response, err)
 		}
-		return response.Resources[0]
+		return response.Resources
 	}
 	listener, manager := &listenerv3.Listener{}, &hcmv3.HttpConnectionManager{}
-	if fetch(ir.TypeListener).UnmarshalTo(listener) != nil || listener.FilterChains[0].Filters[0].GetTypedConfig().UnmarshalTo(manager) != nil {
+	if fetch(ir.TypeListener)[0].UnmarshalTo(listener) != nil || listener.FilterChains[0].Filters[0].GetTypedConfig().UnmarshalTo(manager) != nil {
 		t.Fatal("the first listener does not serve HTTP")
 	}
-	return string(fetch(ir.TypeRouteConfig, manager.GetRds().GetRouteConfigName()).Value)
+	var slots []string
+	for _, f := range manager.HttpFilters {
+		if f.GetConfigDiscovery() != nil {
+			slots = append(slots, f.Name)
+		}
+	}
+	var all []byte
+	for _, r := range append(fetch(ir.TypeExtension, slots...), fetch(ir.TypeRouteConfig, manager.GetRds().GetRouteConfigName())...) {
+		all = append(all, r.Value...)
+	}
+	return string(all)
 }
 
 // TestRoutePolicyOnOldestEnvoy also runs that Envoy on a configuration that was compiled without knowing its version, as in a fleet.

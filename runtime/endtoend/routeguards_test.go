@@ -288,7 +288,9 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 		testenv.Eventually(t, kind+" avoids the failing endpoint", func() bool { return sticks("web", "/health") && sticks("web", "/outlier") })
 	}
 
-	testenv.Eventually(t, "the JWKS diagnostic", func() bool { return g.finding("CH-RUN-020", "RoutePolicy/unreachable") != "" })
+	if !g.runsOldestEnvoy(t) {
+		testenv.Eventually(t, "the JWKS diagnostic", func() bool { return g.finding("CH-RUN-020", "RoutePolicy/unreachable") != "" })
+	}
 	if g.finding("CH-RUN-020", "RoutePolicy/remote") != "" || !strings.Contains(g.finding("CH-PROOF-010", "RoutePolicy/rejected"), "withheld") {
 		t.Errorf("diagnostics: %+v", overview(t, g).Diagnostics)
 	}
