@@ -164,7 +164,9 @@ func TestGuardEditsKeepEveryOutcome(t *testing.T) {
 	token := func(header string) string {
 		return fmt.Sprintf("jwt: {providers: [{issuer: a, jwks: '%s', claimsToHeaders: [{claim: sub, header: %s}]}]}", jwks, header)
 	}
-	remote := func(header string) string { return keys.field("claimsToHeaders: [{claim: sub, header: " + header + "}]") }
+	remote := func(header string) string {
+		return keys.field("claimsToHeaders: [{claim: sub, header: " + header + "}]")
+	}
 	key := func(header string) string { return strings.Replace(withKey, "x-user", header, 1) }
 	g := start(t, map[string]string{"policy.yaml": policyOnEachKind("admin", token("x-first")), "base.yaml": join(s.listeners(), patientModule,
 		guardSecret(guardKey), service("web", newBackend(t, "web", nil)), routeOfEachKind("admin", "web"))})
