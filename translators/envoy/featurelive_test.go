@@ -169,7 +169,8 @@ func testFeatures(t *testing.T, binary, version string) {
 		{"two-limits", fmt.Sprintf(hourly, `, "perHeader": "x-id"`) + "," + fmt.Sprintf(hourly, `, "burst": 3`), []exchange{
 			{"x-id: a", "200"}, {"x-id: a", "429"}, {"", "200"}, {"", "429"}, {"x-id: b", "200"}, {"x-id: c", "429"},
 		}},
-		{"body", `{"bodyLimit": {"maxBytes": 3}}`, []exchange{{"body: abc", "200"}, {"body: abcd", "413"}, {"body: abcd|chunked: yes", "413"}}},
+		{"body", `{"bodyLimit": {"maxBytes": 3}}`, []exchange{{"body: abc", "200"}, {"body: abcd", "413"}}},
+		{"chunked-body", `{"bodyLimit": {"maxBytes": 3}}`, []exchange{{"body: abc|chunked: yes", "200"}, {"body: abcd|chunked: yes", "413"}}},
 		{"upgrade", apiKey + `, {"bodyLimit": {"maxBytes": 3}}`, []exchange{
 			{"body: abcd|upgrade: websocket|" + key, "413"},
 			{"method: GET|connection: upgrade|upgrade: websocket", "401"}, {"method: GET|connection: upgrade|upgrade: websocket|" + key, "101|echo: above the limit\n"},
@@ -208,6 +209,10 @@ func testFeatures(t *testing.T, binary, version string) {
 		case "limit-on-redirect":
 			r.Forward, r.Redirect = nil, &ir.Redirect{Host: "b.test"}
 		case "bypass":
+			r.Filters = ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: true}}
+		}
+		if version != "" && c.name == "chunked-body" {
+			// An older Envoy stops reading if the chunks exceed the limit while the global authorization service is called.
 			r.Filters = ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: true}}
 		}
 		byHeader := *r

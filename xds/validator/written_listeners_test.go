@@ -202,7 +202,7 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 				return strings.ReplaceAll(s, "envoy.extensions.filters.http.buffer.v3.Buffer", "no.such.Message")
 			}
 		}},
-		{"filter: against a protobuf rule", rule, `CH-ENVOY-001 .*http_filters\[\d\].typed_config.max_request_bytes`, `is required`, filterOf("envoy.filters.http.buffer", func() proto.Message { return &bufferv3.Buffer{} })},
+		{"filter: against a protobuf rule", rule, `CH-ENVOY-001 .*http_filters\[\d+\].typed_config.max_request_bytes`, `is required`, filterOf("envoy.filters.http.buffer", func() proto.Message { return &bufferv3.Buffer{} })},
 		{"filter: router not last", rule, `CH-ENVOY-014 .*http_filters`, `(?i)terminal|router`, func(h *hand) {
 			h.manager.HttpFilters = append(h.manager.HttpFilters, &hcmv3.HttpFilter{Name: "envoy.filters.http.buffer", ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: packed(buffer)}})
 		}},
@@ -280,8 +280,8 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 		{"manager: share of traces above the whole", rule, `CH-ENVOY-001 .*tracing`, `(?i)goo.gle|Percent`, func(h *hand) {
 			h.manager.Tracing = &hcmv3.HttpConnectionManager_Tracing{RandomSampling: &typev3.Percent{Value: 101}}
 		}},
-		{"manager: no routes at all", rule, `CH-ENVOY-001 .*route_specifier`, `is required`, func(h *hand) { h.manager.RouteSpecifier = nil }},
-		{"manager: stat prefix of nothing", rule, `CH-ENVOY-001 .*stat_prefix`, `StatPrefix`, func(h *hand) { h.manager.StatPrefix = "" }},
+		{"manager: no routes at all", rule, `CH-ENVOY-001 .*route_specifier`, `is required`, func(h *hand) { h.onlyRouter(); h.manager.RouteSpecifier = nil }},
+		{"manager: stat prefix of nothing", rule, `CH-ENVOY-001 .*stat_prefix`, `StatPrefix`, func(h *hand) { h.onlyRouter(); h.manager.StatPrefix = "" }},
 		// Listeners.
 		{"chain: TCP to an unknown cluster", rule, `there is no cluster "nope"`, "", tcp(&tcpv3.TcpProxy{ClusterSpecifier: &tcpv3.TcpProxy_Cluster{Cluster: "nope"}})},
 		{"chain: TCP to an unknown share", rule, `there is no cluster "nope"`, "", tcp(&tcpv3.TcpProxy{ClusterSpecifier: &tcpv3.TcpProxy_WeightedClusters{WeightedClusters: &tcpv3.TcpProxy_WeightedCluster{
@@ -338,4 +338,9 @@ func oauth(cluster, token, hmac string) *oauthv3.OAuth2 {
 	return &oauthv3.OAuth2{Config: &oauthv3.OAuth2Config{TokenEndpoint: httpTo(cluster), AuthorizationEndpoint: "https://x.example.com/", RedirectUri: "https://y.example.com/x",
 		RedirectPathMatcher: everything, SignoutPath: everything, Credentials: &oauthv3.OAuth2Credentials{ClientId: "x", TokenSecret: overSDS(token),
 			TokenFormation: &oauthv3.OAuth2Credentials_HmacSecret{HmacSecret: overSDS(hmac)}}}}
+}
+
+// onlyRouter shortens the connection manager, because Envoy truncates an error that quotes it before the reason.
+func (h *hand) onlyRouter() {
+	h.manager.HttpFilters = h.manager.HttpFilters[len(h.manager.HttpFilters)-1:]
 }
