@@ -68,7 +68,9 @@ func resourceKind(url string) string { return kindPrefixXDS + strings.TrimPrefix
 var _ translators.RouteConfigReader = (*run)(nil)
 
 // ReadsRouteConfigs implements translators.RouteConfigReader.
-func (r *run) ReadsRouteConfigs() bool { return newReads(r.set, abi.XDS).has(resourceKind(ir.TypeRouteConfig)) }
+func (r *run) ReadsRouteConfigs() bool {
+	return newReads(r.set, abi.XDS).has(resourceKind(ir.TypeRouteConfig))
+}
 
 // Emit implements translators.Extension.
 func (r *run) Emit(_ *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []snapshot.Diagnostic) {
