@@ -109,7 +109,7 @@ func (c *cache) codeDir(k codeKey) string {
 	if c.dir == "" || k.guard == GuardInterpreter {
 		return ""
 	}
-	dir := filepath.Join(c.dir, "code", fmt.Sprintf("pass%s-wazero%s", fuel.PassVersion, wazeroVersion()),
+	dir := filepath.Join(c.dir, "code", fmt.Sprintf("pass%s.%s-wazero%s", fuel.PassVersion, fuel.PassRevision, wazeroVersion()),
 		fmt.Sprintf("%s-%d-%s", hex.EncodeToString(k.digest[:]), k.pages, k.guard))
 	c.used(dir)
 	return dir

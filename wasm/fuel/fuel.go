@@ -14,8 +14,12 @@ package fuel
 
 import "fmt"
 
-// PassVersion names the output of the pass: caches of compiled code carry it in their key.
-const PassVersion = "3"
+// PassVersion changes if code from an earlier version of the pass is no longer valid. PassRevision changes with any other change
+// of the output. Caches of compiled code carry both in their key.
+const (
+	PassVersion  = "2"
+	PassRevision = "1"
+)
 
 // Reserved names: what the pass adds to a module. A module that uses one of them is refused.
 const (
