@@ -2,6 +2,8 @@
 // for that, which would cause three collections. The package has no imports, so that it is initialized first.
 package ballast
 
+//lint:file-ignore U1000 The allocation is the purpose, so nothing reads it.
+
 // ballast raises the first heap goal. It is never written, so it uses no physical memory.
 var ballast = make([]byte, size)
 
