@@ -206,7 +206,7 @@ podAnnotations:
 deploymentLabels: {}
 deploymentAnnotations: {}
 
-# The limit covers Chancery and both Envoy processes for 2,000 hosts without guards. docs/sizing.md has the figures.
+# The limit covers Chancery and both Envoy processes for 2,000 hosts. docs/sizing.md has the figures.
 resources:
   requests:
     cpu: 200m
