@@ -18,6 +18,8 @@ func TestProgressLine(t *testing.T) {
 			t.Helper()
 			time.Sleep(after)
 			synctest.Wait()
+			a.progress.mu.Lock()
+			defer a.progress.mu.Unlock()
 			var shown string
 			for part := range strings.SplitSeq(screen.String(), clearLine) {
 				shown = shown[:strings.LastIndex(shown, "\n")+1] + part
