@@ -4,8 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"maps"
 	"slices"
@@ -76,7 +74,7 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	}
 	if result != nil {
 		for _, secret := range result.Program.Secrets {
-			if leaf := firstCertificate(secret.Certificate); leaf != nil {
+			if leaf := ir.FirstCertificate(secret.Certificate); leaf != nil {
 				gauge(descExpiry, leaf.NotAfter.Unix(), secret.Name)
 			}
 		}
@@ -110,14 +108,4 @@ func configHash(set ir.ResourceSet) string {
 		}
 	}
 	return fmt.Sprintf("%.8x", h.Sum(nil))
-}
-
-func firstCertificate(chain []byte) *x509.Certificate {
-	for block, rest := pem.Decode(chain); block != nil; block, rest = pem.Decode(rest) {
-		if block.Type == "CERTIFICATE" {
-			c, _ := x509.ParseCertificate(block.Bytes) // the front end reports invalid certificates
-			return c
-		}
-	}
-	return nil
 }

@@ -1,8 +1,6 @@
 package envoy
 
 import (
-	"crypto/x509"
-	"encoding/pem"
 	"slices"
 	"strings"
 
@@ -46,10 +44,6 @@ func (s *slotState) addCertificateSigns(p *ir.Program, chains map[string][]*ir.F
 
 // coversManyHosts reports whether the first certificate of a PEM chain has a wildcard name or many names.
 func coversManyHosts(chain []byte) bool {
-	for block, rest := pem.Decode(chain); block != nil; block, rest = pem.Decode(rest) {
-		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
-			return len(leaf.DNSNames) >= manyNames || slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, "*.") })
-		}
-	}
-	return false
+	leaf := ir.FirstCertificate(chain)
+	return leaf != nil && (len(leaf.DNSNames) >= manyNames || slices.ContainsFunc(leaf.DNSNames, func(name string) bool { return strings.HasPrefix(name, "*.") }))
 }

@@ -2,8 +2,6 @@ package ingress
 
 import (
 	"cmp"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
 	"slices"
 	"strings"
@@ -161,18 +159,8 @@ func certifies(v *snapshot.View, namespace, name, host string) bool {
 	if !ok {
 		return false
 	}
-	leaf := leafOf(secret.Data["tls.crt"])
+	leaf := ir.FirstCertificate(secret.Data["tls.crt"])
 	return leaf != nil && leaf.VerifyHostname(host) == nil
-}
-
-// leafOf returns the first certificate of a PEM chain, or nil.
-func leafOf(chain []byte) *x509.Certificate {
-	for block, rest := pem.Decode(chain); block != nil; block, rest = pem.Decode(rest) {
-		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
-			return leaf
-		}
-	}
-	return nil
 }
 
 func (f *FrontEnd) hasDefaultCertificate(v *snapshot.View) bool {
@@ -185,7 +173,7 @@ type certificateClaim struct{ host, key string }
 // keyType returns the public key algorithm of the server certificate among the secrets, or "" if there is none.
 func keyType(secrets []*ir.Secret) string {
 	for _, s := range secrets {
-		if leaf := leafOf(s.Certificate); leaf != nil {
+		if leaf := ir.FirstCertificate(s.Certificate); leaf != nil {
 			return leaf.PublicKeyAlgorithm.String()
 		}
 	}

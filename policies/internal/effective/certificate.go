@@ -4,7 +4,6 @@ import (
 	"crypto/ecdsa"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/pem"
 	"slices"
 	"strings"
 	"time"
@@ -27,20 +26,11 @@ func (b *builder) withCertificates(t *HostTLS) *HostTLS {
 		if s == nil {
 			continue
 		}
-		if leaf := firstCertificate(s.Certificate); leaf != nil {
+		if leaf := ir.FirstCertificate(s.Certificate); leaf != nil {
 			t.Details = append(t.Details, describe(name, leaf))
 		}
 	}
 	return t
-}
-
-func firstCertificate(chain []byte) *x509.Certificate {
-	for block, rest := pem.Decode(chain); block != nil; block, rest = pem.Decode(rest) {
-		if leaf, err := x509.ParseCertificate(block.Bytes); err == nil {
-			return leaf
-		}
-	}
-	return nil
 }
 
 func describe(secret string, leaf *x509.Certificate) Certificate {
