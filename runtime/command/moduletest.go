@@ -224,7 +224,7 @@ func (a *app) runManifests(ctx context.Context, binary []byte, spec wasm.Spec, p
 	if err != nil {
 		return f, err
 	}
-	before, after := allRoutes(plain.Program), allRoutes(extended.Program)
+	before, after := slices.Collect(ir.AllRoutes(plain.Program.RouteConfigs)), slices.Collect(ir.AllRoutes(extended.Program.RouteConfigs))
 	f.Routes, f.Clusters = missingFrom(before, after), missingFrom(plain.Program.Clusters, extended.Program.Clusters)
 	for _, r := range missingFrom(after, before) {
 		if !slices.ContainsFunc(f.Routes, func(changed *ir.Route) bool { return changed.Name == r.Name }) {
@@ -241,15 +241,6 @@ func (a *app) runManifests(ctx context.Context, binary []byte, spec wasm.Spec, p
 		}
 	}
 	return f, nil
-}
-
-func allRoutes(p *ir.Program) (routes []*ir.Route) {
-	for _, c := range p.RouteConfigs {
-		for _, v := range c.VirtualHosts {
-			routes = append(routes, v.Routes...)
-		}
-	}
-	return routes
 }
 
 // missingFrom returns the distinct nodes whose JSON form no node of list has.

@@ -3,7 +3,6 @@ package gateway
 import (
 	"cmp"
 	"context"
-	"iter"
 	"slices"
 	"strings"
 
@@ -63,17 +62,17 @@ func (g *Gateway) blame(n *xds.NACK) []ir.Origin {
 
 // changedRoutes returns the origins of the new and changed routes in the named route configurations.
 func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
-	named := func(c *ir.RouteConfig) bool {
-		return slices.ContainsFunc(names, func(name string) bool {
+	unnamed := func(c *ir.RouteConfig) bool {
+		return !slices.ContainsFunc(names, func(name string) bool {
 			prefix, _, shared := strings.Cut(name, ir.SharedConfigMark)
 			return name == c.Name || shared && strings.HasPrefix(c.Name, prefix)
 		})
 	}
 	accepted := map[*ir.Route]bool{}
-	for r := range routes(old, named) {
+	for r := range ir.AllRoutes(slices.DeleteFunc(slices.Clone(old.RouteConfigs), unnamed)) {
 		accepted[r] = true
 	}
-	for r := range routes(new, named) {
+	for r := range ir.AllRoutes(slices.DeleteFunc(slices.Clone(new.RouteConfigs), unnamed)) {
 		if !accepted[r] {
 			origins = append(origins, r.Origins...)
 		}
@@ -83,14 +82,13 @@ func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
 
 // changedGuards returns the origins of the new and changed route features.
 func changedGuards(old, new *ir.Program) map[ir.Origin]bool {
-	all := func(*ir.RouteConfig) bool { return true }
 	accepted, origins := map[*ir.Feature]bool{}, map[ir.Origin]bool{}
-	for r := range routes(old, all) {
+	for r := range ir.AllRoutes(old.RouteConfigs) {
 		for _, f := range r.Features {
 			accepted[f] = true
 		}
 	}
-	for r := range routes(new, all) {
+	for r := range ir.AllRoutes(new.RouteConfigs) {
 		for _, f := range r.Features {
 			for _, o := range f.Origins {
 				origins[o] = origins[o] || !accepted[f]
@@ -98,22 +96,4 @@ func changedGuards(old, new *ir.Program) map[ir.Origin]bool {
 		}
 	}
 	return origins
-}
-
-// routes yields the routes of the selected route configurations.
-func routes(p *ir.Program, selected func(*ir.RouteConfig) bool) iter.Seq[*ir.Route] {
-	return func(yield func(*ir.Route) bool) {
-		for _, rc := range p.RouteConfigs {
-			if !selected(rc) {
-				continue
-			}
-			for _, v := range rc.VirtualHosts {
-				for _, r := range v.Routes {
-					if !yield(r) {
-						return
-					}
-				}
-			}
-		}
-	}
 }

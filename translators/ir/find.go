@@ -1,6 +1,7 @@
 package ir
 
 import (
+	"iter"
 	"slices"
 	"strings"
 )
@@ -19,6 +20,21 @@ func Insert[Node named](list []Node, node Node) []Node {
 		return slices.Insert(slices.Clone(list), i, node)
 	}
 	return list
+}
+
+// AllRoutes yields the routes of all virtual hosts.
+func AllRoutes(configs []*RouteConfig) iter.Seq[*Route] {
+	return func(yield func(*Route) bool) {
+		for _, c := range configs {
+			for _, v := range c.VirtualHosts {
+				for _, r := range v.Routes {
+					if !yield(r) {
+						return
+					}
+				}
+			}
+		}
+	}
 }
 
 func search[Node named](list []Node, name string) (int, bool) {
