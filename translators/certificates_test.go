@@ -112,13 +112,72 @@ func TestEditsKeepSharedRouteConfigs(t *testing.T) {
 	}
 }
 
-func TestRemainingCopiesAreReported(t *testing.T) {
-	const hosts, wide = 100, 410
+func TestServedCertificatesShareOnlyAboveALimit(t *testing.T) {
+	const hosts = 100
 	c := newCompiler()
 	c.KeepGuardState()
-	before, after := compileText(t, c, customerDomains("mapping", hosts, 0)), compileText(t, c, customerDomains("mapping", hosts, wide))
-	if before.Resources[ir.TypeListener][1].Version != after.Resources[ir.TypeListener][1].Version || reportsCopies(before) || !reportsCopies(after) {
-		t.Errorf("new routes must not change the listener, and must be reported: %v", after.Diagnostics)
+	first := compileText(t, c, customerDomains("mapping", hosts, 0))
+	moved := func(a, b *translators.Result) bool {
+		return a.Resources[ir.TypeListener][1].Version != b.Resources[ir.TypeListener][1].Version
+	}
+	if r := compileText(t, c, customerDomains("mapping", hosts, 410)); moved(first, r) || reportsCopies(first) || !reportsCopies(r) {
+		t.Errorf("41,000 copies must not change the listener, and must be reported: %v", r.Diagnostics)
+	}
+	shared := compileText(t, c, customerDomains("mapping", hosts, 810))
+	if total := tlsRoutes(t, shared); total > 2000 || reportsCopies(shared) || shared.Intermediate.HistoricLayout {
+		t.Errorf("81,000 copies must be removed, but there are %d routes and %v", total, shared.Diagnostics)
+	}
+	if r := compileText(t, c, customerDomains("mapping", hosts, 0)); moved(shared, r) {
+		t.Error("the removal of the routes changes the listener again")
+	}
+}
+
+func TestHostsOfEveryFormShareRoutes(t *testing.T) {
+	const hosts, wide = 70, 300
+	const policy = "---\n" + `{"apiVersion":"chancery.dev/v1alpha1","kind":"RoutePolicy","metadata":{"name":"p-%[1]d","namespace":"default"},` +
+		`"spec":{"targetRefs":[{"group":"getambassador.io","kind":"Host","name":"app-%[1]d"}],"ipDeny":["192.0.2.%[1]d/32"]}}` + "\n"
+	text := customerDomains("mapping", hosts, wide)
+	replace := func(pattern, with string) string { return regexp.MustCompile(pattern).ReplaceAllString(text, with) }
+	const name, secret = `"hostname":"(app-\d+.example.com)"`, `"tlsSecret":{"name":"(app-\d+)"}`
+	for form, text := range map[string]string{
+		"a wildcard":    replace(name, `"hostname":"*.$1"`),
+		"a port":        replace(name, `"hostname":"$1:8443"`),
+		"both":          replace(name, `"hostname":"*.$1:8443"`),
+		"one client CA": replace(secret, `$0,"tls":{"ca_secret":"app-0","cert_required":true}`),
+	} {
+		r := compileText(t, newCompiler(), text)
+		if total, _ := routeCounts(t, r.Resources[ir.TypeRouteConfig]); total > 10*hosts+4*wide {
+			t.Errorf("hosts with %s have %d routes", form, total)
+		}
+	}
+	// These hosts must not share, and the copies are reported.
+	text = customerDomains("mapping", hosts, 2*wide)
+	withPolicies := text
+	for i := range hosts {
+		withPolicies += fmt.Sprintf(policy, i)
+	}
+	for form, text := range map[string]string{"client CAs": replace(secret, `$0,"tls":{"ca_secret":"$1"}`), "policies": withPolicies} {
+		r := compileText(t, newCompiler(), text)
+		if total := tlsRoutes(t, r); total < hosts*2*wide || !reportsCopies(r) {
+			t.Errorf("hosts with their own %s have %d routes, and %v", form, total, r.Diagnostics)
+		}
+	}
+}
+
+func TestHostsWithAndWithoutAClientCADoNotShare(t *testing.T) {
+	text := regexp.MustCompile(`"tlsSecret":{"name":"app-\d*[02468]"}`).ReplaceAllString(customerDomains("mapping", 70, 300), `$0,"tls":{"ca_secret":"app-0"}`)
+	configs := map[string]string{}
+	for _, c := range new(layout.Layout).Apply(compileText(t, newCompiler(), text).Program).Listeners[1].Chains {
+		if c.TLS == nil {
+			continue
+		}
+		if ca, seen := configs[c.HTTP.RouteConfig]; seen && ca != c.TLS.Validation {
+			t.Fatalf("%s serves the client CAs %q and %q", c.HTTP.RouteConfig, ca, c.TLS.Validation)
+		}
+		configs[c.HTTP.RouteConfig] = c.TLS.Validation
+	}
+	if len(configs) != 2 {
+		t.Errorf("want a route configuration for each half of the hosts: %v", configs)
 	}
 }
 

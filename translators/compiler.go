@@ -84,6 +84,7 @@ type Compiler struct {
 	linker         *linker.Linker
 	endpoints      *endpointTable
 	layout         layout.Layout
+	copies         layout.Copies
 	emitter        *envoy.Emitter
 	extensionState extensionState
 	// repeated is set between Refuse and the next compile.

@@ -101,13 +101,14 @@ func (c *Compiler) emit(x *compilation) {
 	// A Wasm module that guards a virtual host by its name would miss the hosts that the layout moves out of it.
 	if x.reads(ir.TypeRouteConfig) {
 		c.layout.Reset()
+		x.report(c.copies.Check(x.Program))
 		x.output = c.emitter.Emit(x.Program)
 		x.Intermediate.Degraded = c.emitter.Degraded(x.Program)
 		return
 	}
 	c.layout.SeparateCertificates(x.reads(ir.TypeListener)) // The Wasm module could remove the header that separates them.
 	arranged := c.layout.Apply(x.Program)
-	x.report(c.layout.Diagnostics())
+	x.report(c.copies.Check(arranged))
 	x.Intermediate.HistoricLayout = c.layout.Historic()
 	x.output = c.emitter.Emit(arranged)
 	d := c.emitter.Degraded(arranged)

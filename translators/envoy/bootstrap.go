@@ -84,14 +84,6 @@ func Bootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap, err
 	return out, out.ValidateAll()
 }
 
-// maxProgram is the limit of RE2's program size; Emissary's default is 200.
-func maxProgram(b *ir.Bootstrap) uint32 {
-	if b == nil || b.RegexMaxSize == 0 {
-		return 200
-	}
-	return b.RegexMaxSize
-}
-
 // NodeID returns the xDS node ID of the bootstrap. b may be nil.
 func NodeID(b *ir.Bootstrap) string {
 	if b == nil {
@@ -106,7 +98,7 @@ func Runtime(b *ir.Bootstrap) map[string]any {
 	if b != nil {
 		maps.Copy(entries, b.Runtime)
 	}
-	entries["re2.max_program_size.error_level"] = float64(max(maxProgram(b), minProgramLimit))
+	entries["re2.max_program_size.error_level"] = float64(max(b.RegexLimit(), ir.MinRegexLimit))
 	return entries
 }
 

@@ -100,7 +100,7 @@ func NewEmitter(o Options) *Emitter {
 	for _, n := range o.ReservedClusters {
 		e.reserved[n] = true
 	}
-	e.resetCaches(maxProgram(nil))
+	e.resetCaches(new(ir.Bootstrap).RegexLimit())
 	return e
 }
 
@@ -126,7 +126,7 @@ func (e *Emitter) Emit(p *ir.Program) Output {
 	if !slices.Equal(p.Listeners, e.slots.listeners) {
 		global = globalFiltersOf(p.Listeners)
 	}
-	if limit := maxProgram(p.Bootstrap); limit != e.maxProgram || global != e.globalFilters {
+	if limit := p.Bootstrap.RegexLimit(); limit != e.maxProgram || global != e.globalFilters {
 		e.resetCaches(limit)
 		e.globalFilters = global
 	}

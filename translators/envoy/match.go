@@ -17,6 +17,9 @@ func (w *encoding) routeMatch(n protowire.Number, m *ir.Match, f *fieldErrors) {
 	if m.IgnoreCase && m.PathKind != ir.PathRegex {
 		w.boolValue(fieldMatchCaseSensitive, false)
 	}
+	if suffix, ok := strings.CutPrefix(m.Domain, "*"); ok && m.Headers[0].Kind == ir.ValueRegex {
+		w.authorityContains(suffix) // Requests for other hosts then skip the regular expression.
+	}
 	for i := range m.Headers {
 		w.headerMatcher(fieldMatchHeaders, &m.Headers[i], f)
 	}
@@ -60,6 +63,17 @@ func (w *encoding) headerMatcher(n protowire.Number, m *ir.ValueMatch, f *fieldE
 		w.stringMatcher(fieldHeaderString, "match.headers", m, f)
 	}
 	w.end(at)
+}
+
+// authorityContains appends a header condition of a route.
+func (w *encoding) authorityContains(text string) {
+	header := w.begin(fieldMatchHeaders)
+	w.required(fieldHeaderName, ":authority")
+	matcher := w.begin(fieldHeaderString)
+	w.flag(fieldStringIgnoreCase, true)
+	w.explicitText(fieldStringContains, text)
+	w.end(matcher)
+	w.end(header)
 }
 
 // queryMatcher appends a config.route.v3.QueryParameterMatcher.

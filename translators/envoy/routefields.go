@@ -72,6 +72,7 @@ const (
 	fieldStringSuffix     = 3
 	fieldStringRegex      = 5
 	fieldStringIgnoreCase = 6
+	fieldStringContains   = 7
 
 	// BoolValue
 	fieldWrapperValue = 1

@@ -66,7 +66,13 @@ func (s *slotState) updateSizes(p *ir.Program, chains map[string][]*ir.FilterCha
 	}
 	added := map[string]bool{}
 	for config, list := range chains {
-		if _, known := s.sizes[config]; !known {
+		if _, known := s.sizes[config]; known {
+			continue
+		}
+		if source := sourceOf(p, list[0].HTTP); source != nil && s.sizes[source.Name].lanes > 0 && chains[source.Name] == nil {
+			s.sizes[config] = s.sizes[source.Name] // The chains have moved to a shared route configuration.
+			delete(s.sizes, source.Name)
+		} else {
 			s.sizes[config], added[config] = scopeSize{fewLanes, s.signsOf(p, list)}, true
 		}
 	}
@@ -120,11 +126,7 @@ func (s *slotState) signsOf(p *ir.Program, chains []*ir.FilterChain) (signs [sig
 		}
 	}
 	signs[signTwoHostOwners], signs[signManyHostOwners] = len(owners) > 1, len(owners) > fewLanes
-	routes := ir.Find(p.RouteConfigs, chains[0].HTTP.RouteConfig)
-	if routes != nil && routes.Sources != nil {
-		routes = routes.Sources[chains[0].HTTP.Label]
-	}
-	if routes != nil && s.tenantOf != nil {
+	if routes := sourceOf(p, chains[0].HTTP); routes != nil && s.tenantOf != nil {
 		for _, v := range routes.VirtualHosts {
 			for i := 0; i < len(v.Routes) && len(owners) <= fewLanes; i++ {
 				addOwner(v.Routes[i].Origins, 0)
@@ -133,4 +135,13 @@ func (s *slotState) signsOf(p *ir.Program, chains []*ir.FilterChain) (signs [sig
 	}
 	signs[signTwoRouteOwners], signs[signManyRouteOwners], signs[signNone] = len(owners) > 1, len(owners) > fewLanes, true
 	return signs
+}
+
+// sourceOf returns the route configuration that the linker made for a chain, or nil.
+func sourceOf(p *ir.Program, c *ir.HTTPChain) *ir.RouteConfig {
+	routes := ir.Find(p.RouteConfigs, c.RouteConfig)
+	if routes != nil && routes.Sources != nil {
+		return routes.Sources[c.Label]
+	}
+	return routes
 }

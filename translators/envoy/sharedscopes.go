@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -17,21 +16,24 @@ type reach map[string]map[*scope]bool
 
 // reachOf returns the reach of each virtual host of a shared route configuration.
 func (s *slotState) reachOf(config *ir.RouteConfig, hosts []*cachedHost) []reach {
-	byDomain := map[string]*scope{}
-	for label, source := range config.Sources {
-		for _, v := range source.VirtualHosts {
-			for _, d := range v.Domains {
-				byDomain[d] = s.scopes[label]
-			}
-		}
+	byDomain := make(map[string]*scope, len(config.Labels))
+	for domain, label := range config.Labels {
+		byDomain[domain] = s.scopes[label]
 	}
 	out := make([]reach, len(hosts))
 	for i, h := range hosts {
 		out[i] = reach{}
+		everywhere := map[string]bool{}
 		for j, p := range h.list.encoded {
 			for _, set := range p.guards {
-				if set != nil && len(set.uses) > 0 {
-					out[i].add(set, namePrefix(h.list.src[j]), h.src.Domains, byDomain)
+				if set == nil || len(set.uses) == 0 || everywhere[set.key] {
+					continue
+				}
+				if domain := h.list.src[j].Match.Domain; domain != "" {
+					out[i].add(set, byDomain, domain)
+				} else {
+					out[i].add(set, byDomain, h.src.Domains...)
+					everywhere[set.key] = true
 				}
 			}
 		}
@@ -39,23 +41,15 @@ func (s *slotState) reachOf(config *ir.RouteConfig, hosts []*cachedHost) []reach
 	return out
 }
 
-func (r reach) add(set *guardSet, prefix string, domains []string, byDomain map[string]*scope) {
+func (r reach) add(set *guardSet, byDomain map[string]*scope, domains ...string) {
 	if r[set.key] == nil {
 		r[set.key] = map[*scope]bool{}
 	}
 	for _, d := range domains {
-		if strings.HasPrefix(d, prefix) && byDomain[d] != nil {
-			r[set.key][byDomain[d]] = true
+		if s := hostname.Lookup(byDomain, d); s != nil {
+			r[set.key][s] = true
 		}
 	}
-}
-
-// namePrefix returns a text that starts each host name that the route matches. It may be empty.
-func namePrefix(r *ir.Route) string {
-	if h := r.Match.Headers; len(h) > 0 && h[0].Name == ":authority" && h[0].Kind == ir.ValuePrefix && !h[0].Invert {
-		return hostname.WithoutPort(strings.ToLower(h[0].Value))
-	}
-	return ""
 }
 
 // assignTogether gives each owner one slot index in all the scopes that have its guards, because a route has the same marks for

@@ -116,7 +116,15 @@ func TestSharedRouteConfigOnEnvoy(t *testing.T) {
 			shared := []*ir.Route{tenantRoute(t, "platform", "jwt", jwtGuard), tenantRoute(t, "platform", "limit", limitGuard(1)), featureRoute(t, "open", "")}
 			prog := manyCertificates(t, 20, shared, map[int][]*ir.Route{
 				1: {tenantRoute(t, "one", "own", strings.Replace(jwtGuard, `"a"`, `"b"`, 1))}, 2: {tenantRoute(t, "two", "own", keyGuard)}, 3: {featureRoute(t, "own", "")},
+				4: {tenantRoute(t, "four", "own", keyGuard)}, 5: {featureRoute(t, "own", "")},
 			})
+			// Host 6 is below the wildcard of host 4. Only the route configurations with even numbers ignore the port.
+			for i, domain := range map[int]string{4: "*.h4.test", 5: "*.h5.test", 6: "x.h4.test", 7: "h7.test:81", 8: "*.h8.test"} {
+				prog.RouteConfigs[i].VirtualHosts[0].Domains = []string{domain}
+				prog.Listeners[0].Chains[i].Match.ServerNames = []string{strings.TrimSuffix(domain, ":81")}
+			}
+			others := new(*prog.RouteConfigs[4].VirtualHosts[1])
+			others.Domains, prog.RouteConfigs[4].VirtualHosts[1] = []string{"*", "x.h4.test"}, others
 			var arranged *ir.Program
 			var set ir.ResourceSet
 			config := staticFeatures(t, prog, func() ir.ResourceSet {
@@ -124,7 +132,7 @@ func TestSharedRouteConfigOnEnvoy(t *testing.T) {
 				set = clean(t, NewEmitter(Options{Version: version}).Emit(arranged)).Resources
 				return set
 			})
-			if len(set[ir.TypeRouteConfig]) != 1 || len(arranged.RouteConfigs[0].VirtualHosts) != 2 || bytes.Count(config, []byte(`"/own"`)) != 3 {
+			if len(set[ir.TypeRouteConfig]) != 1 || len(arranged.RouteConfigs[0].VirtualHosts) != 3 || bytes.Count(config, []byte(`"/own"`)) != 5 {
 				t.Fatal("the hosts do not share a virtual host, or the static configuration repeats their own routes")
 			}
 			if overRDS {
@@ -144,6 +152,11 @@ func TestSharedRouteConfigOnEnvoy(t *testing.T) {
 				{"h1.test", "h1.test/own", a, 401}, {"h1.test", "h1.test/own", b, 200},
 				{"h2.test", "h2.test/own", "", 401}, {"h2.test", "h2.test/own", "x-api-key: " + secretKey, 200},
 				{"h0.test", "h0.test/limit", "", 200}, {"h0.test", "h0.test/limit", "", 429}, {"h1.test", "h1.test/limit", "", 200}, {"h1.test", "h1.test/limit", "", 429},
+				{"a.h4.test", "b.H4.test:81/own", "", 401}, {"a.h4.test", "a.h4.test/own", "x-api-key: " + secretKey, 200}, {"a.h4.test", "a.h4.test/jwt", a, 200},
+				{"a.h4.test", "x.h4.test/open", "", 421}, {"x.h4.test", "x.h4.test/open", "", 200}, {"x.h4.test", "a.h4.test/open", "", 421},
+				{"a.h5.test", "a.h5.test/own", "", 200}, {"a.h5.test", "a.h5.test:81/own", "", 421}, {"a.h8.test", "a.h5.test/own", "", 421},
+				{"a.h8.test", "a.h5.test.h8.test/own", "", 404}, {"a.h8.test", "a.h8.test/jwt", "", 401},
+				{"h7.test", "h7.test:81/open", "", 200}, {"h7.test", "h7.test/open", "", 421}, {"h7.test", "h7.test:82/open", "", 421},
 			} {
 				if got := status(t, port, c.serverName, "https://"+c.url, c.header); got != c.want {
 					t.Errorf("RDS %t, %+v: got %d", overRDS, c, got)

@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -31,27 +32,40 @@ func decodeSharedConfigs(set ir.ResourceSet) (sharedConfigs, error) {
 
 // partOf returns a shared route configuration with only the hosts of one label.
 func (configs sharedConfigs) partOf(r *ir.Resource, label string) (*ir.Resource, error) {
+	var hosts []*routev3.VirtualHost
+	var misdirected *routev3.VirtualHost
+	own := map[string]*routev3.VirtualHost{}
+	for _, v := range configs[r.Name].VirtualHosts {
+		if !slices.ContainsFunc(v.Routes, func(r *routev3.Route) bool { return requiredLabel(r) != "" }) {
+			misdirected = proto.CloneOf(v)
+			hosts = append(hosts, misdirected)
+		} else if part := hostPart(v, label); part != nil {
+			hosts = append(hosts, part)
+			for _, d := range part.Domains {
+				own[d] = part
+			}
+		}
+	}
+	// The hosts of other labels must not fall through to a wildcard of this one.
+	if misdirected != nil && slices.ContainsFunc(sortedKeys(own), func(d string) bool { return strings.HasPrefix(d, "*") }) {
+		for _, v := range configs[r.Name].VirtualHosts {
+			for _, d := range v.Domains {
+				if v.Name != misdirected.Name && own[d] == nil && hostname.Lookup(own, d) != nil {
+					misdirected.Domains = append(misdirected.Domains, d)
+				}
+			}
+		}
+	}
 	value, err := withoutFields(r.Value, 0, fieldVirtualHosts)
 	if err != nil {
 		return nil, err
 	}
-	for _, v := range configs[r.Name].VirtualHosts {
-		if part := hostPart(v, label); part != nil {
-			encoded, err := deterministic.Marshal(part)
-			if err != nil {
-				return nil, err
-			}
-			value = appendFramed(value, fieldVirtualHosts, encoded)
-		}
-	}
-	return &ir.Resource{Name: r.Name, Value: value}, nil
+	value, err = deterministic.MarshalAppend(value, &routev3.RouteConfiguration{VirtualHosts: hosts})
+	return &ir.Resource{Name: r.Name, Value: value}, err
 }
 
 // hostPart returns v without the domains, routes and slots of other labels, or nil if no domain remains.
 func hostPart(v *routev3.VirtualHost, label string) *routev3.VirtualHost {
-	if !slices.ContainsFunc(v.Routes, func(r *routev3.Route) bool { return requiredLabel(r) != "" }) {
-		return v
-	}
 	part := &routev3.VirtualHost{Name: v.Name, Metadata: v.Metadata, ResponseHeadersToAdd: v.ResponseHeadersToAdd}
 	for _, r := range v.Routes {
 		if requiredLabel(r) != label {
@@ -90,8 +104,12 @@ func requiredLabel(r *routev3.Route) string {
 // selectedDomain returns the domain of v to which the layout has limited r, or "".
 func selectedDomain(v *routev3.VirtualHost, r *routev3.Route) string {
 	if h := r.Match.Headers; len(h) > 0 && h[0].Name == ":authority" && !h[0].InvertMatch {
-		if i, found := slices.BinarySearch(v.Domains, h[0].GetStringMatch().GetPrefix()); found {
-			return v.Domains[i]
+		domain := h[0].GetStringMatch().GetPrefix()
+		if suffix := h[0].GetStringMatch().GetContains(); suffix != "" {
+			domain = "*" + suffix
+		}
+		if _, found := slices.BinarySearch(v.Domains, domain); found {
+			return domain
 		}
 	}
 	return ""

@@ -19,9 +19,6 @@ const hiddenDotSegment = `(?i).*(?:/|%2f|%5c)(?:\.|%2e){1,2}(?:(?:[/;]|%2f|%5c).
 // for it, where the routes of shop.test lack the guards and TLS requirements of their own Host.
 const invalidPort = `[^\[:]*:(?:.*[^0-9].*)?`
 
-// minProgramLimit is the lowest RE2 program size limit that Envoy is given, so that hiddenDotSegment always fits.
-const minProgramLimit = 100
-
 // traversalFilter returns the filter that denies hidden dot segments and invalid ports with 403. It is in every chain, because
 // adding a guarded route must not change a listener.
 var traversalFilter = sync.OnceValue(func() *hcmv3.HttpFilter {

@@ -51,6 +51,17 @@ type Bootstrap struct {
 	Origins []Origin `json:"origins,omitempty"`
 }
 
+// MinRegexLimit is the lowest RE2 program size limit that Envoy is given, so that Chancery's own regular expressions fit.
+const MinRegexLimit = 100
+
+// RegexLimit returns RegexMaxSize or its default. b may be nil.
+func (b *Bootstrap) RegexLimit() uint32 {
+	if b == nil || b.RegexMaxSize == 0 {
+		return 200
+	}
+	return b.RegexMaxSize
+}
+
 // Statsd is a receiver of statistics over UDP.
 type Statsd struct {
 	// Address is an IP address: Envoy looks up no names here.
@@ -248,6 +259,8 @@ type RouteConfig struct {
 	Origins    []Origin `json:"origins,omitempty"`
 	// Sources are the route configurations that were merged into this one, by label. Only the back end's input has them.
 	Sources map[string]*RouteConfig `json:"-"`
+	// Labels has the label of each host name and "*.suffix" that one of the Sources serves.
+	Labels map[string]string `json:"-"`
 }
 
 const (

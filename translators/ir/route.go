@@ -49,6 +49,9 @@ type Match struct {
 	Query      []ValueMatch `json:"query,omitempty"`
 	// Fraction lets only a share of the requests that reach this route match; nil for all. The linker sets it for canaries.
 	Fraction *Fraction `json:"fraction,omitempty"`
+	// Domain is the host name or "*.suffix" to which the layout has limited the route, with the first condition in Headers.
+	// Only the back end's input has it.
+	Domain string `json:"-"`
 }
 
 // Fraction is a share of requests. Denominator is 100 or 1,000,000.

@@ -20,6 +20,7 @@ func (g *generator) certificateProgram() (p *ir.Program, names [][]string) {
 	fallback, l := pick(g, []string{"*"}, []string{"*"}, []string{"*.test", "other"}), layoutListener(0, "l")
 	manager := *l.Chains[0].HTTP
 	p, l.Chains, l.TLSInspector = &ir.Program{Listeners: []*ir.Listener{l}}, nil, true
+	other := &ir.Route{Name: "port", Match: misdirected[0].Match, Direct: &ir.DirectResponse{Status: 204}}
 	var shared []*ir.Route
 	for i := range 160 {
 		r := g.hostRoutes([][]ir.ValueMatch{nil}, 0)[0]
@@ -28,27 +29,47 @@ func (g *generator) certificateProgram() (p *ir.Program, names [][]string) {
 		}
 	}
 	for i := range 140 {
-		c := &ir.RouteConfig{Name: fmt.Sprintf("l/tls/%03d", i), IgnorePort: g.chance(80)}
-		own := []string{fmt.Sprintf("h%d.test", i)}
-		if g.chance(30) {
-			own = append(own, pick(g, own[0]+".test", "www."+own[0], own[0]+".test", own[0]+".org", "*."+own[0], own[0]+":81", "twice.test"))
+		c := &ir.RouteConfig{Name: fmt.Sprintf("l/tls/%03d", i), IgnorePort: g.chance(75)}
+		own, previous := []string{fmt.Sprintf("h%d.test", i)}, fmt.Sprintf("h%d.test", i-1)
+		for _, more := range [][]string{{own[0] + ".test", "www." + own[0], own[0] + ".org", "twice.test"}, {"*." + own[0]}, {"x." + previous, "*.y." + previous}} {
+			if g.chance(30) {
+				own = append(own, pick(g, more...))
+			}
 		}
+		// The requests of a certificate include names below its wildcard, which the next certificate may serve.
+		names = append(names, append(strings.Fields(strings.ReplaceAll(strings.Join(own, " "), "*", "a")), "x."+own[0], "a.y."+own[0], "z."+own[0]))
 		for rest := own; len(rest) > 0; {
 			n, routes := 1+g.IntN(len(rest)), slices.Clone(shared)
 			for range g.IntN(4) {
-				routes = slices.Insert(routes, g.IntN(len(routes)), g.hostRoutes(g.hostConditions(pick(g, own...)), 0)...)
+				routes = slices.Insert(routes, g.IntN(len(routes)), g.hostRoutes(g.hostConditions(pick(g, names[i]...)), 0)...)
 			}
-			c.VirtualHosts, rest = append(c.VirtualHosts, &ir.VirtualHost{Name: rest[0], Domains: rest[:n], Routes: routes}), rest[n:]
+			v := &ir.VirtualHost{Name: rest[0], Routes: routes}
+			for _, name := range rest[:n] {
+				ports := []string{""}
+				if !c.IgnorePort || g.chance(2) {
+					ports = pick(g, ports, ports, []string{":81"}, []string{"", ":81"}, []string{"", ":*"}, []string{":*"})
+				}
+				for _, port := range ports {
+					v.Domains = append(v.Domains, name+port)
+				}
+			}
+			c.VirtualHosts, rest = append(c.VirtualHosts, v), rest[n:]
+		}
+		if !c.IgnorePort && g.chance(20) {
+			c.VirtualHosts = append(c.VirtualHosts, &ir.VirtualHost{Name: "port", Domains: []string{own[0] + ":82"}, Routes: []*ir.Route{other}})
 		}
 		others := &ir.VirtualHost{Name: "misdirected", Domains: fallback, Routes: misdirected}
 		if i > 20 && g.chance(3) {
-			others.Domains = []string{"*t"}
+			others.Domains = []string{pick(g, "*t", "*.test")}
+		}
+		if g.chance(70) {
+			others.Domains = append(slices.Clip(others.Domains), "x."+own[0], "*.y."+own[0])
 		}
 		c.VirtualHosts = append(c.VirtualHosts, others)
 		slices.SortFunc(c.VirtualHosts, func(a, b *ir.VirtualHost) int { return strings.Compare(a.Name, b.Name) })
 		chain := &ir.FilterChain{Name: c.Name, Match: ir.ChainMatch{ServerNames: own[:1]}, TLS: &ir.DownstreamTLS{Certificates: []string{"test/cert"}}, HTTP: new(manager)}
 		chain.HTTP.RouteConfig = c.Name
-		p.RouteConfigs, l.Chains, names = append(p.RouteConfigs, c), append(l.Chains, chain), append(names, own)
+		p.RouteConfigs, l.Chains = append(p.RouteConfigs, c), append(l.Chains, chain)
 	}
 	return p, names
 }
@@ -60,11 +81,12 @@ func TestSharedRouteConfigsKeepResponses(t *testing.T) {
 		g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 28))}
 		p, names := g.certificateProgram()
 		arranged := incremental.Apply(p)
-		if n := len(arranged.RouteConfigs); n > len(names)/2 {
+		if n := len(arranged.RouteConfigs); n > 2*len(names)/3 {
 			t.Fatalf("seed %d: %d route configurations remain", seed, n)
 		}
 		for range 2000 {
-			own, other := g.IntN(len(names)), g.IntN(len(names))
+			own := 1 + g.IntN(len(names)-2)
+			other := pick(g, own-1, own+1, g.IntN(len(names)))
 			r := g.layoutRequest(p.Listeners[0], names[pick(g, own, own, other)])
 			r.TLS, r.Scheme, r.SNI = true, "https", names[own][0]
 			if g.chance(50) { // A client cannot choose the label.

@@ -103,8 +103,14 @@ func (g *generator) layoutConfig(name string, large bool) (*ir.RouteConfig, []st
 		c.VirtualHosts = append(c.VirtualHosts, &ir.VirtualHost{Name: domains[0], Domains: domains, Routes: all})
 	}
 	if large && g.chance(50) {
-		for _, name := range names[len(layoutNames):] {
-			add([]string{name, name + ":*"}[:1+g.IntN(2)], g.hostRoutes([][]ir.ValueMatch{nil}, redirects))
+		for _, name := range slices.Clone(names[len(layoutNames):]) {
+			wildcard := "*." + name + ".net"
+			names = append(names, "a."+name+".net", "a.b."+name+".net", "a."+name+".net.n7.net")
+			add(pick(g, []string{name}, []string{name, name + ":*"}, []string{name, "a." + name + ".net"}, []string{wildcard}, []string{wildcard, name},
+				[]string{wildcard, wildcard + ":81"}, []string{wildcard + ":81"}), g.hostRoutes([][]ir.ValueMatch{nil}, redirects))
+			if g.chance(20) {
+				add([]string{"*.b." + name + ".net"}, g.hostRoutes(g.hostConditions("a.b."+name+".net"), redirects))
+			}
 		}
 	}
 	for len(domains) > 0 {
@@ -150,6 +156,7 @@ func responses(trace Trace) (out []string) {
 
 func TestLayoutKeepsResponses(t *testing.T) {
 	changed, buckets, matched := 0, 0, 0
+	selectors := map[ir.ValueKind]bool{}
 	var incremental layout.Layout
 	for seed := range 300 {
 		g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 27))}
@@ -172,7 +179,12 @@ func TestLayoutKeepsResponses(t *testing.T) {
 				buckets++
 			}
 		}
-		for range 80 {
+		for r := range ir.AllRoutes(arranged.RouteConfigs) {
+			if r.Match.Domain != "" {
+				selectors[r.Match.Headers[0].Kind] = true
+			}
+		}
+		for range 50 + 2*len(names) {
 			r := g.layoutRequest(p.Listeners[0], names)
 			before, after := Simulate(p, r), Simulate(arranged, r)
 			if !slices.Equal(responses(before), responses(after)) {
@@ -203,8 +215,8 @@ func TestLayoutKeepsResponses(t *testing.T) {
 			}
 		}
 	}
-	if changed < 200 || buckets < 5 || matched < 3000 {
-		t.Errorf("the inputs are too simple: %d tables changed, %d buckets, %d requests with a route", changed, buckets, matched)
+	if changed < 200 || buckets < 5 || matched < 3000 || len(selectors) != 3 {
+		t.Errorf("the inputs are too simple: %d tables changed, %d buckets with %v, %d requests with a route", changed, buckets, selectors, matched)
 	}
 }
 
@@ -224,7 +236,7 @@ func TestLayoutAgainstEnvoy(t *testing.T) {
 	defer c.close()
 	for _, l := range p.Listeners {
 		l.Port = ports[l.Name]
-		for range 50 {
+		for range 40 + len(names[l]) {
 			r := g.layoutRequest(l, names[l])
 			trace := Simulate(p, r)
 			have, err := c.send(net.JoinHostPort(l.Address, strconv.Itoa(int(l.Port))), r)

@@ -10,7 +10,6 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
-	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -18,8 +17,12 @@ import (
 // copies, its certificates share a few route configurations, in which join removes the copies.
 
 const (
-	// maxCopies is the number of copies on one listener above which certificates share. Twice as many remaining ones are reported.
+	// maxCopies is the number of copies on one listener above which new certificates share.
 	maxCopies = 20_000
+	// reportedCopies is the number of remaining copies above which they are reported.
+	reportedCopies = 2 * maxCopies
+	// maxKeptCopies is the number of copies above which certificates that are served start to share, although their chains drain.
+	maxKeptCopies = 4 * maxCopies
 	// Certificates with the same routes are spread over up to maxShards shared route configurations, with about minShardSize or
 	// more in each.
 	maxShards, minShardSize = 16, 64
@@ -30,11 +33,6 @@ const (
 	// unshared is the shard of a certificate that keeps its route configuration.
 	unshared = 0
 )
-
-var codeCopies = snapshot.Notice.Code("CH-ENVOY-025", "Routes for all hosts are copied for each certificate",
-	"Many certificates have their own copy of many routes, which costs Envoy memory. A certificate cannot share routes with others if "+
-		"its hosts have wildcards, ports or client certificates, if it was served before these routes existed, or while a Wasm module reads listeners.",
-	"Restart Chancery if the routes are new. Otherwise, give the routes hostnames, or serve the hosts with one certificate.")
 
 // certificates selects the route configurations that are merged.
 type certificates struct {
@@ -47,8 +45,7 @@ type certificates struct {
 	ports     map[string]*tlsPort
 	byConfig  map[string]*certificate
 
-	shards      map[string]*shard
-	diagnostics []snapshot.Diagnostic
+	shards map[string]*shard
 	// historic is set if a new process would select other shards.
 	historic bool
 }
@@ -58,12 +55,14 @@ type tlsPort struct {
 	listener     *ir.Listener
 	certificates []*certificate
 	uses         routeUses
+	// routes estimates the routes of all certificates without shards.
+	routes int
 	// idle is set if no certificate is new or has a shard.
 	idle bool
 }
 
 func (p *tlsPort) hasTooManyCopies() bool {
-	return p.uses.copies > maxCopies && 2*p.uses.copies > p.uses.total
+	return p.uses.mostlyCopies() && p.routes*p.uses.copies > maxCopies*p.uses.total
 }
 
 // certificate is the route configuration of some HTTPS filter chains.
@@ -75,25 +74,28 @@ type certificate struct {
 	key string
 	// bestKey is the key that a new Layout would try first.
 	bestKey string
-	// verifiesClients is set if a chain validates client certificates. A header must not be all that protects its hosts.
-	verifiesClients bool
+	// clients identifies the validation of client certificates. Only certificates with the same value share, because a header must
+	// not be all that keeps other clients from a host. mixed is set if the chains differ in it.
+	clients string
+	mixed   bool
 	// source is nil if the route configuration is missing. at is its index in the program.
 	source *ir.RouteConfig
 	at     int
 	// sample has the routes of one virtual host, which include those for all hosts.
 	sample []*ir.Route
-	// sketch caches the smallest hashes of those routes.
-	sketch []uint64
-	// fallback is the result of fallbackOf, and hosts that of labelledHosts.
-	fallback *ir.VirtualHost
-	hosts    []*ir.VirtualHost
-	// shard is final if fixed is set.
+	// size is the number of routes in source.
+	size int
+	// sketch caches the smallest hashes of the sample, and part the result of newPart.
+	sketch  []uint64
+	part    *part
+	hasPart bool
+	// shard has been read from kept if fixed is set.
 	shard int
 	fixed bool
 }
 
 // KeepState is for a layout whose results are served. A filter chain drains if it refers to another route configuration, so each
-// certificate then keeps its first choice, and the result also depends on earlier programs.
+// certificate then keeps its first choice up to maxKeptCopies, and the result also depends on earlier programs.
 func (l *Layout) KeepState() { l.certificates.kept = map[string]int{} }
 
 // SeparateCertificates keeps a route configuration for each certificate.
@@ -102,9 +104,6 @@ func (l *Layout) SeparateCertificates(separate bool) {
 		s.separate, s.configs = separate, nil
 	}
 }
-
-// Diagnostics returns the warnings about the last result.
-func (l *Layout) Diagnostics() []snapshot.Diagnostic { return l.certificates.diagnostics }
 
 // Historic reports whether the last result has other route configurations than a new Layout would return.
 func (l *Layout) Historic() bool { return l.certificates.historic }
@@ -117,7 +116,7 @@ func (s *certificates) update(p *ir.Program) {
 	}
 	last := s.shards
 	s.listeners, s.configs = p.Listeners, p.RouteConfigs
-	s.shards, s.diagnostics, s.historic = map[string]*shard{}, nil, false
+	s.shards, s.historic = map[string]*shard{}, false
 	for _, port := range s.ports {
 		for _, c := range port.certificates {
 			c.update(p.RouteConfigs)
@@ -125,9 +124,9 @@ func (s *certificates) update(p *ir.Program) {
 		if port.idle && !port.hasTooManyCopies() {
 			continue
 		}
-		for i, members := range s.choose(port) {
-			name := fmt.Sprint(port.listener.Name, "/tls/", ir.SharedConfigMark, i)
-			s.shards[name] = newShard(name, members, last[name])
+		for id, parts := range s.choose(port) {
+			name := fmt.Sprint(port.listener.Name, "/tls/", ir.SharedConfigMark, id.number, id.clients)
+			s.shards[name] = newShard(name, parts, last[name])
 		}
 	}
 }
@@ -142,17 +141,17 @@ func (s *certificates) findPorts(listeners []*ir.Listener) {
 			if chain.TLS == nil || chain.HTTP == nil {
 				continue
 			}
-			name := chain.HTTP.RouteConfig
+			name, clients := chain.HTTP.RouteConfig, clientsOf(chain.TLS)
 			c := s.byConfig[name]
 			if c == nil {
 				key := l.Name + " " + chain.Name
-				if c = last[name]; c == nil || c.port != port || s.kept == nil && c.key != key {
-					c = &certificate{name: name, port: port}
+				if c = last[name]; c == nil || c.port != port || c.clients != clients || s.kept == nil && c.key != key {
+					c = &certificate{name: name, port: port, clients: clients}
 				}
 				s.byConfig[name], port.certificates = c, append(port.certificates, c)
-				c.bestKey, c.verifiesClients = key, false
+				c.bestKey, c.mixed = key, false
 			}
-			c.verifiesClients = c.verifiesClients || chain.TLS.Validation != ""
+			c.mixed = c.mixed || c.clients != clients
 		}
 	}
 	keys := make(map[string]bool, len(s.byConfig))
@@ -160,7 +159,7 @@ func (s *certificates) findPorts(listeners []*ir.Listener) {
 		if s.byConfig[name] == c {
 			keys[c.key] = true
 		} else {
-			c.port.uses.count(c.sample, -1)
+			c.count(-1)
 		}
 	}
 	for _, l := range listeners {
@@ -179,6 +178,13 @@ func (s *certificates) findPorts(listeners []*ir.Listener) {
 	}
 }
 
+func clientsOf(t *ir.DownstreamTLS) string {
+	if t.Validation == "" {
+		return ""
+	}
+	return fmt.Sprintf("/%s/%t/%t", t.Validation, t.RequireClientCertificate, t.AcceptUntrusted)
+}
+
 func (c *certificate) update(configs []*ir.RouteConfig) {
 	if c.at < len(configs) && configs[c.at] == c.source {
 		return
@@ -188,58 +194,89 @@ func (c *certificate) update(configs []*ir.RouteConfig) {
 	if source == c.source {
 		return
 	}
-	c.port.uses.count(c.sample, -1)
-	if c.source, c.sample, c.sketch, c.fallback, c.hosts = source, nil, nil, nil, nil; source == nil {
+	c.count(-1)
+	if c.source, c.sample, c.size, c.sketch, c.part, c.hasPart = source, nil, 0, nil, nil, false; source == nil {
 		return
 	}
-	if i := slices.IndexFunc(source.VirtualHosts, func(v *ir.VirtualHost) bool { return len(v.Routes) >= minRoutes }); i >= 0 {
-		routes := source.VirtualHosts[i].Routes
-		c.sample = routes[max(0, len(routes)-maxSample):]
+	for _, v := range source.VirtualHosts {
+		if c.size += len(v.Routes); c.sample == nil && len(v.Routes) >= minRoutes {
+			c.sample = v.Routes[max(0, len(v.Routes)-maxSample):]
+		}
 	}
-	c.port.uses.count(c.sample, 1)
-	c.fallback = fallbackOf(source)
+	c.count(1)
 }
 
-// choose returns the members of a port's shards by number, and reports the copies that remain.
-func (s *certificates) choose(port *tlsPort) map[int][]*certificate {
-	members := map[int][]*certificate{}
-	tooMany, withCopies, remaining := port.hasTooManyCopies(), 0, 0
+func (c *certificate) count(delta int) {
+	c.port.uses.count(c.sample, delta, minSharing, c.hash)
+	c.port.routes += delta * c.routes()
+}
+
+// routes estimates the routes of the certificate's own route configuration, in which join bounds the copies.
+func (c *certificate) routes() int { return min(c.size, minSharing*len(c.sample)) }
+
+// hash is equal for the routes that two certificates can share.
+func (c *certificate) hash(r *ir.Route) uint64 {
+	if c.clients == "" {
+		return shortHash(r)
+	}
+	return shortHash(r) ^ xxhash.Sum64String(c.clients)
+}
+
+// canShare reports whether the certificate has a part.
+func (s *certificates) canShare(c *certificate) bool {
+	if s.separate || c.mixed || c.source == nil {
+		return false
+	}
+	if !c.hasPart {
+		c.part, c.hasPart = newPart(c.source, c.key), true
+	}
+	return c.part != nil
+}
+
+// shardID identifies a shard on its listener.
+type shardID struct {
+	number  int
+	clients string
+}
+
+// choose returns the parts of a port's shards.
+func (s *certificates) choose(port *tlsPort) map[shardID][]*part {
+	best, keptCopies := make([]int, len(port.certificates)), 0
+	for i, c := range port.certificates {
+		if port.hasTooManyCopies() {
+			if number := c.bestShard(); number != unshared && s.canShare(c) {
+				best[i] = number
+			}
+		}
+		if s.setShard(c, best[i]); c.shard == unshared && best[i] != unshared {
+			keptCopies += c.routes()
+		}
+	}
+	parts := map[shardID][]*part{}
 	port.idle = true
-	for _, c := range port.certificates {
-		eligible, best := c.fallback != nil && !c.verifiesClients && !s.separate, unshared
-		if tooMany {
-			best = c.bestShard()
-		}
-		if best != unshared {
-			withCopies++
-		}
-		if eligible {
-			s.setShard(c, best)
-		} else {
-			s.setShard(c, unshared)
+	for i, c := range port.certificates {
+		if c.shard == unshared && keptCopies > maxKeptCopies {
+			c.shard, s.kept[c.key] = best[i], best[i]
 		}
 		port.idle = port.idle && c.shard == unshared
-		s.historic = s.historic || eligible && (c.shard != best || best != unshared && c.key != c.bestKey)
-		if eligible && c.shard != unshared {
-			members[c.shard] = append(members[c.shard], c)
-		} else if best != unshared {
-			remaining++
+		number := unshared
+		if c.shard != unshared && s.canShare(c) {
+			number = c.shard
+			parts[shardID{number, c.clients}] = append(parts[shardID{number, c.clients}], c.part)
 		}
+		s.historic = s.historic || number != best[i] || number != unshared && c.key != c.bestKey
 	}
-	if each := port.uses.copies / max(withCopies, 1); each*remaining > 2*maxCopies {
-		s.diagnostics = append(s.diagnostics, snapshot.Diagnostic{
-			Severity: snapshot.Warning, Code: codeCopies, Object: cmp.Or(port.listener.Origins...), Help: codeCopies.Cure,
-			Message: fmt.Sprintf("%d certificates on port %d each have a copy of about %d routes for all hosts", remaining, port.listener.Port, each),
-		})
-	}
-	return members
+	return parts
 }
 
 // bestShard returns the shard for c among those of the narrowest group with which it has a route in common, or unshared.
 func (c *certificate) bestShard() int {
+	if uses := &c.port.uses; c.size*uses.lists > minShardSize*uses.total {
+		return unshared // It is as large as a shard, and each edit of another member would reload it.
+	}
 	if c.sketch == nil {
 		for _, r := range c.sample {
-			c.sketch = append(c.sketch, shortHash(r))
+			c.sketch = append(c.sketch, c.hash(r))
 		}
 		slices.Sort(c.sketch)
 		c.sketch = slices.Clone(c.sketch[:min(len(c.sketch), sketchSize)])

@@ -188,21 +188,40 @@ func (info *routeInfo) mayMatch(name string, ports portSet) bool {
 	return ports&h.possible&^info.excluded[name] != 0 && (isWildcard(h.name) || h.names(name))
 }
 
+// selector is the condition that limits a route to one of the members of a virtual host. The zero value is no condition.
+type selector struct {
+	// domain is an exact name, or a wildcard with or without a port.
+	domain string
+	// anyPort is set if the wildcard also receives requests with a port.
+	anyPort bool
+}
+
+func (s selector) condition() ir.ValueMatch {
+	switch suffix, wildcard := strings.CutPrefix(s.domain, "*"); {
+	case !wildcard:
+		return ir.ValueMatch{Name: authority, Kind: ir.ValuePrefix, Value: s.domain, IgnoreCase: true}
+	case s.anyPort: // The last group is the text that Envoy removes as a port.
+		return ir.ValueMatch{Name: authority, Kind: ir.ValueRegex, Value: `(?i).*` + regexp.QuoteMeta(suffix) + `(?::[^:\]]*)?`}
+	default:
+		return ir.ValueMatch{Name: authority, Kind: ir.ValueSuffix, Value: suffix, IgnoreCase: true}
+	}
+}
+
 // variant is a copy of a route with other conditions on :authority.
 type variant struct {
-	// stripped variants lack the condition routeInfo.host. prefix, if set, is required of the authority.
+	// stripped variants lack the condition routeInfo.host.
 	stripped bool
-	prefix   string
+	selector selector
 	route    *ir.Route
 }
 
-func (l *Layout) variant(r *ir.Route, stripped bool, prefix string) *ir.Route {
-	if !stripped && prefix == "" {
+func (l *Layout) variant(r *ir.Route, stripped bool, s selector) *ir.Route {
+	if !stripped && s.domain == "" {
 		return r
 	}
 	info := l.info(r)
 	for _, v := range info.variants {
-		if v.stripped == stripped && v.prefix == prefix {
+		if v.stripped == stripped && v.selector == s {
 			return v.route
 		}
 	}
@@ -212,10 +231,10 @@ func (l *Layout) variant(r *ir.Route, stripped bool, prefix string) *ir.Route {
 	} else {
 		out = new(*r)
 	}
-	if prefix != "" {
-		out.Match.Headers = append([]ir.ValueMatch{{Name: authority, Kind: ir.ValuePrefix, Value: prefix, IgnoreCase: true}}, out.Match.Headers...)
+	if s.domain != "" {
+		out.Match.Domain, out.Match.Headers = s.domain, append([]ir.ValueMatch{s.condition()}, out.Match.Headers...)
 	}
-	info.variants = append(info.variants, variant{stripped, prefix, out})
+	info.variants = append(info.variants, variant{stripped, s, out})
 	return out
 }
 
@@ -231,7 +250,7 @@ func (l *Layout) areTwins(r, other *ir.Route) bool {
 	if info.twin == other {
 		return true
 	}
-	if r.Match.Path != other.Match.Path || !sameRoute(l.variant(r, true, ""), l.info(other).strip(other)) {
+	if r.Match.Path != other.Match.Path || !sameRoute(l.variant(r, true, selector{}), l.info(other).strip(other)) {
 		return false
 	}
 	info.twin = other

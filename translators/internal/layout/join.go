@@ -5,6 +5,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -15,7 +16,7 @@ const (
 	minRoutes = 10
 )
 
-// sharingHosts are virtual hosts with exact names that have the same shared routes.
+// sharingHosts are virtual hosts that have the same shared routes.
 type sharingHosts struct {
 	shared  []*ir.Route
 	hosts   []*ir.VirtualHost
@@ -23,97 +24,71 @@ type sharingHosts struct {
 	own     int
 }
 
-// routeUses counts the copies of each route in the virtual hosts that may be joined.
-type routeUses struct {
-	hosts  []*ir.VirtualHost
-	byHash map[uint64]int
-	// candidates is the number of these virtual hosts, total that of their routes, and copies that of their shared routes.
-	candidates, total, copies int
+// hostUses counts the routes of the virtual hosts that may be joined.
+type hostUses struct {
+	routeUses
+	hosts []*ir.VirtualHost
 }
 
-func mayJoin(v *ir.VirtualHost) bool { return len(v.Routes) >= minRoutes && soleName(v.Domains) != "" }
+func mayJoin(v *ir.VirtualHost) bool {
+	return len(v.Routes) >= minRoutes && len(v.Domains) > 0 && len(v.Domains) < len(v.Routes) &&
+		!slices.ContainsFunc(v.Domains, func(d string) bool { return !isPlainPattern(hostname.WithoutPort(d)) })
+}
 
 // update reads only the virtual hosts that changed since the last call.
-func (u *routeUses) update(hosts []*ir.VirtualHost) {
-	count := func(v *ir.VirtualHost, delta int) {
+func (u *hostUses) update(hosts []*ir.VirtualHost) {
+	for v, delta := range changedHosts(u.hosts, hosts) {
 		if mayJoin(v) {
-			u.count(v.Routes, delta)
+			u.count(v.Routes, delta, minSharing, shortHash)
 		}
 	}
-	before := u.hosts
-	for u.hosts = hosts; len(before)+len(hosts) > 0; {
-		switch {
-		case len(hosts) == 0 || len(before) > 0 && before[0] != hosts[0] && before[0].Name <= hosts[0].Name:
-			count(before[0], -1)
-			before = before[1:]
-		case len(before) == 0 || before[0] != hosts[0]:
-			count(hosts[0], 1)
-			hosts = hosts[1:]
-		default:
-			before, hosts = before[1:], hosts[1:]
-		}
-	}
+	u.hosts = hosts
 }
 
-func (u *routeUses) count(routes []*ir.Route, delta int) {
-	if len(routes) == 0 {
-		return
-	}
-	if u.byHash == nil {
-		u.byHash = map[uint64]int{}
-	}
-	u.candidates, u.total = u.candidates+delta, u.total+delta*len(routes)
-	for _, r := range routes {
-		hash := shortHash(r)
-		n := u.byHash[hash]
-		if n >= minSharing {
-			u.copies -= n
-		}
-		if n += delta; n >= minSharing {
-			u.copies += n
-		}
-		if u.byHash[hash] = n; n == 0 {
-			delete(u.byHash, hash)
-		}
-	}
-}
-
-// join puts hosts with exact names into buckets if the linker has given them too many copies of the same routes, such as
-// HTTPRoutes without hostnames. It returns the buckets and the other virtual hosts.
-func (t *table) join(hosts []*ir.VirtualHost, uses *routeUses) (joined, others []*ir.VirtualHost) {
+// join puts hosts into buckets if the linker has given them too many copies of the same routes, such as HTTPRoutes without
+// hostnames. It returns the buckets and the other virtual hosts.
+func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []*ir.VirtualHost) {
 	if len(hosts) < minSharing {
-		*uses = routeUses{}
+		*uses = hostUses{}
 		return nil, hosts
 	}
 	uses.update(hosts)
-	if uses.candidates < minSharing || uses.total <= maxWeight(0, uses.candidates) || 2*uses.copies <= uses.total {
+	if uses.total <= maxWeight(0, uses.lists)+freeWeight || !uses.mostlyCopies() {
 		return nil, hosts
 	}
 	var classes []*sharingHosts
 	byHash := map[uint64]*sharingHosts{}
+	var shared []*ir.Route
 	for _, v := range hosts {
 		if !mayJoin(v) {
 			continue
 		}
-		m, hash := t.newMember(soleName(v.Domains), v.Domains), uint64(v.HTTP3Port)
-		var shared []*ir.Route
-		own := 0
+		var own []placedRoute
+		hash, ownWeight := uint64(v.HTTP3Port), 0
+		shared = shared[:0]
 		for _, r := range v.Routes {
-			routeHash := shortHash(r)
-			if uses.byHash[routeHash] < minSharing {
-				m.own, own = append(m.own, placedRoute{position: len(shared), route: r}), own+weight(r)
-				continue
+			if routeHash := shortHash(r); uses.byHash[routeHash] >= minSharing {
+				shared, hash = append(shared, r), hash*31+routeHash
+			} else {
+				own, ownWeight = append(own, placedRoute{position: len(shared), route: r}), ownWeight+weight(r)
 			}
-			shared, hash = append(shared, r), hash*31+routeHash
+		}
+		// Each member needs the own routes. If those outweigh the shared ones, a bucket saves nothing.
+		if (ownWeight+1)*len(v.Domains) > totalWeight(shared) {
+			continue
+		}
+		members := t.membersOf(v, own)
+		if len(members) == 0 {
+			continue
 		}
 		c := byHash[hash]
 		if c == nil {
-			c = &sharingHosts{shared: shared}
+			c = &sharingHosts{shared: slices.Clone(shared)}
 			byHash[hash], classes = c, append(classes, c)
 		} else if c.hosts[0].HTTP3Port != v.HTTP3Port || !slices.EqualFunc(c.shared, shared, sameRoute) {
 			continue
 		}
-		c.hosts, c.members, c.own = append(c.hosts, v), append(c.members, m), c.own+own
+		c.hosts, c.members, c.own = append(c.hosts, v), append(c.members, members...), c.own+ownWeight*len(members)
 	}
 	replaced := map[*ir.VirtualHost]bool{}
 	for _, c := range classes {
@@ -122,20 +97,46 @@ func (t *table) join(hosts []*ir.VirtualHost, uses *routeUses) (joined, others [
 			continue
 		}
 		list, all := t.newRouteList(c.shared)
-		group := &routeGroup{positions: all}
-		for i, m := range c.members {
-			m.shared, replaced[c.hosts[i]] = []*routeGroup{group}, true
+		groups := []*routeGroup{{positions: all}}
+		for _, m := range c.members {
+			m.shared = groups
+		}
+		for _, v := range c.hosts {
+			replaced[v] = true
 		}
 		joined = append(joined, t.buckets(c.hosts[0], list, c.members, c.own, shared)...)
 	}
 	return joined, slices.DeleteFunc(slices.Clone(hosts), func(v *ir.VirtualHost) bool { return replaced[v] })
 }
 
+// membersOf returns a member for each exact name and each wildcard domain of v, or nil if one of them has no selector.
+func (t *table) membersOf(v *ir.VirtualHost, own []placedRoute) (members []*member) {
+	for _, d := range v.Domains {
+		name := hostname.WithoutPort(d)
+		hasName := func(other string) bool { return hostname.WithoutPort(other) == name }
+		var m *member
+		if isWildcard(name) {
+			m = t.newMember(name, []string{d})
+			m.selector = selector{d, t.config.IgnorePort}
+			// The program of the regular expression has fewer instructions than its text has bytes.
+			tooLong := m.selector.anyPort && len(m.selector.condition().Value) > int(min(t.regexLimit, ir.MinRegexLimit))
+			if tooLong || d != name && (t.config.IgnorePort || !isNumber(d[len(name)+1:])) {
+				return nil
+			}
+		} else if v.Domains[slices.IndexFunc(v.Domains, hasName)] == d {
+			m = t.newMember(name, slices.DeleteFunc(slices.Clone(v.Domains), func(other string) bool { return !hasName(other) }))
+		} else {
+			continue
+		}
+		m.own, members = own, append(members, m)
+	}
+	return members
+}
+
 // shortHash is equal for equal routes. It covers the usual differences between two hosts' copies of a route, because a collision
 // keeps hosts from being joined.
 func shortHash(r *ir.Route) uint64 {
-	key := keyOf(r)
-	hash := (xxhash.Sum64String(key.name)*31+xxhash.Sum64String(key.path))*31 + xxhash.Sum64String(key.origin.Name)
+	hash := keyHash(r)
 	if len(r.Match.Headers) > 0 {
 		hash = hash*31 + xxhash.Sum64String(r.Match.Headers[0].Value)
 	}

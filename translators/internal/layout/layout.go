@@ -10,6 +10,7 @@
 //   - redirects.go removes redundant redirects to HTTPS.
 //   - alias.go removes duplicate clear-text route configurations.
 //   - certificates.go and shard.go merge the route configurations of certificates that have many routes in common.
+//   - copies.go reports the copies that remain.
 //
 // The result depends on the content of the program only, not on which nodes share a pointer. KeepState is the exception.
 package layout
@@ -38,6 +39,7 @@ type Layout struct {
 	aliases        aliases
 	certificates   certificates
 	tenants        *tenancy.Grants
+	regexLimit     uint32
 }
 
 // SeparateTenants keeps the redirects of different tenants' hosts in different virtual hosts. grants may be nil.
@@ -54,7 +56,7 @@ func (l *Layout) Reset() { *l = Layout{certificates: l.certificates} }
 // arrangedConfig caches the steps for one route configuration, so that an edit reads only the routes of its own virtual host.
 type arrangedConfig struct {
 	source, result *ir.RouteConfig
-	uses           routeUses
+	uses           hostUses
 	domains        domainIndex
 	hosts          map[string]*arrangedHost
 }
@@ -71,7 +73,8 @@ type arrangedHost struct {
 
 // Apply returns the arranged program.
 func (l *Layout) Apply(p *ir.Program) *ir.Program {
-	if l.configs == nil {
+	if limit := p.Bootstrap.RegexLimit(); limit != l.regexLimit {
+		l.regexLimit, l.source = limit, nil
 		l.configs, l.routes = map[string]*arrangedConfig{}, map[*ir.Route]*routeInfo{}
 	}
 	l.certificates.update(p)
@@ -186,26 +189,12 @@ func (l *Layout) sweep() {
 		return
 	}
 	kept := make(map[*ir.Route]*routeInfo, l.live)
-	for r := range allRoutes(l.source) {
+	for r := range ir.AllRoutes(l.source) {
 		if info := l.routes[r]; info != nil {
 			kept[r] = info
 		}
 	}
 	l.routes, l.live = kept, len(kept)
-}
-
-func allRoutes(configs []*ir.RouteConfig) func(func(*ir.Route) bool) {
-	return func(yield func(*ir.Route) bool) {
-		for _, c := range configs {
-			for _, v := range c.VirtualHosts {
-				for _, r := range v.Routes {
-					if !yield(r) {
-						return
-					}
-				}
-			}
-		}
-	}
 }
 
 // SourceRoutes returns the routes of p that the given routes of Apply(p) represent.
@@ -232,7 +221,7 @@ func (l *Layout) SourceRoutes(p *ir.Program, arranged []*ir.Route) (sources []*i
 		}
 	}
 	seen := map[*ir.Route]bool{}
-	for r := range allRoutes(p.RouteConfigs) {
+	for r := range ir.AllRoutes(p.RouteConfigs) {
 		if !seen[r] && slices.ContainsFunc(represented[keyOf(r)], func(other *ir.Route) bool { return sameRoute(r, other) }) {
 			seen[r], sources = true, append(sources, r)
 		}

@@ -31,6 +31,8 @@ type member struct {
 	name    string
 	domains []string
 	ports   portSet
+	// selector limits the own routes to this host if it shares a virtual host.
+	selector selector
 	// own routes are for this host only. Those of shared select their hosts themselves, so any host may have them.
 	own    []placedRoute
 	shared []*routeGroup
@@ -59,11 +61,14 @@ func totalWeight(routes []*ir.Route) (sum int) {
 
 // maxWeight bounds the routes of all virtual hosts that are made from distinct routes of the given weight. It always allows for
 // the three probes and a default backend on each host.
-func maxWeight(distinct, hosts int) int { return 2*distinct + 4*hosts + 1024 }
+func maxWeight(distinct, hosts int) int { return 2*distinct + 4*hosts }
+
+// freeWeight is the weight that a route table may have in addition to maxWeight, so that small ones need no buckets.
+const freeWeight = 1024
 
 // separate returns a virtual host for each member, or false if that exceeds maxWeight.
 func (l *Layout) separate(parent *ir.VirtualHost, list routeList, members []*member) ([]*ir.VirtualHost, bool) {
-	budget, hosts := maxWeight(totalWeight(list.routes), len(members)), make([]*ir.VirtualHost, 0, len(members))
+	budget, hosts := maxWeight(totalWeight(list.routes), len(members))+freeWeight, make([]*ir.VirtualHost, 0, len(members))
 	for i := 0; i < len(members) && budget >= 0; i++ {
 		m := members[i]
 		if m.host == nil {
@@ -99,11 +104,11 @@ func (l *Layout) packBuckets(parent *ir.VirtualHost, list routeList, members []*
 func (l *Layout) buckets(parent *ir.VirtualHost, list routeList, members []*member, own, shared int) (hosts []*ir.VirtualHost) {
 	// With a hash and a power of two, few edits move other hosts.
 	count := uint64(1) << (bits.Len(uint(max(1, own/max(1, shared)))) - 1)
-	// A prefix of the authority selects a member's routes, so no name in a bucket may be a prefix of another. Names with the same
-	// number of other names as prefixes meet that condition.
+	// No request may meet the selectors of two members of a bucket. That holds for exact names with the same number of other names
+	// as prefixes, and for wildcards with the same number of labels.
 	type bucket struct {
-		hash     uint64
-		prefixes int
+		hash             uint64
+		prefixes, labels int
 	}
 	byBucket := map[bucket][]*member{}
 	var prefixes []string
@@ -112,9 +117,9 @@ func (l *Layout) buckets(parent *ir.VirtualHost, list routeList, members []*memb
 		for len(prefixes) > 0 && !strings.HasPrefix(m.name, prefixes[len(prefixes)-1]) {
 			prefixes = prefixes[:len(prefixes)-1]
 		}
-		b := bucket{xxhash.Sum64String(m.name) % count, len(prefixes)}
+		b := bucket{hash: xxhash.Sum64String(m.name) % count, prefixes: len(prefixes)}
 		if isWildcard(m.name) {
-			b.prefixes = -1
+			b.prefixes, b.labels = 0, strings.Count(m.name, ".")+1
 		}
 		byBucket[b], prefixes = append(byBucket[b], m), append(prefixes, m.name)
 	}
@@ -142,13 +147,13 @@ func (l *Layout) routesOf(list routeList, members []*member) []*ir.Route {
 	var shared []int
 	seen := map[*routeGroup]bool{}
 	for _, m := range members {
-		prefix := ""
+		var s selector
 		if len(members) > 1 {
-			prefix = m.name
+			s = m.selector
 		}
 		own = slices.Grow(own, len(m.own))
 		for _, p := range m.own {
-			own = append(own, placedRoute{position: p.position, route: l.variant(p.route, p.stripped, prefix)})
+			own = append(own, placedRoute{position: p.position, route: l.variant(p.route, p.stripped, s)})
 		}
 		for _, g := range m.shared {
 			if !seen[g] {

@@ -227,7 +227,7 @@ func (t *table) groupMember(list routeList, g *routeGroup, byName map[string]*ro
 }
 
 func (t *table) newMember(name string, domains []string) *member {
-	m := &member{name: name, domains: domains}
+	m := &member{name: name, domains: domains, selector: selector{domain: name}}
 	for _, d := range domains {
 		switch {
 		case t.config.IgnorePort:

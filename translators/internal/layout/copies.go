@@ -1,0 +1,72 @@
+package layout
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// manyCopies is the number of virtual hosts from which a route counts toward the warning. Shards alone stay below it.
+const manyCopies = 4 * maxShards
+
+var codeCopies = snapshot.Notice.Code("CH-ENVOY-025", "Routes for all hosts have many copies",
+	"Many hosts have their own copy of many routes, which costs Envoy memory. Hosts cannot share a route if they have different "+
+		"RoutePolicies or client CAs, or while a Wasm module reads listeners or route configurations. Certificates that were served before "+
+		"the routes existed start to share at the next restart, or above 80,000 copies.",
+	"Restart Chancery if the routes are new. Otherwise, give the routes hostnames, or give the hosts the same RoutePolicies and client CA.")
+
+// Copies reports programs that consist mostly of copies of a few routes. The zero value is ready to use.
+type Copies struct {
+	// uses counts the long virtual hosts of counted, which is nil while the programs are small.
+	uses    routeUses
+	counted []*ir.RouteConfig
+
+	checked     []*ir.RouteConfig
+	diagnostics []snapshot.Diagnostic
+}
+
+// Check returns the warning for the program that the back end receives, or nil.
+func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
+	if slices.Equal(p.RouteConfigs, c.checked) {
+		return c.diagnostics
+	}
+	total, long := 0, 0
+	for _, config := range p.RouteConfigs {
+		for _, v := range config.VirtualHosts {
+			if total += len(v.Routes); len(v.Routes) >= minRoutes {
+				long++
+			}
+		}
+	}
+	if total <= reportedCopies || long < manyCopies {
+		*c = Copies{checked: p.RouteConfigs}
+		return nil
+	}
+	none := &ir.RouteConfig{}
+	for old, now := range changes(c.counted, p.RouteConfigs, func(x *ir.RouteConfig) string { return x.Name }) {
+		for v, delta := range changedHosts(cmp.Or(old, none).VirtualHosts, cmp.Or(now, none).VirtualHosts) {
+			if len(v.Routes) >= minRoutes {
+				c.uses.count(v.Routes, delta, manyCopies, keyHash)
+			}
+		}
+	}
+	c.counted, c.checked, c.diagnostics = p.RouteConfigs, p.RouteConfigs, nil
+	if c.uses.copies > reportedCopies && 2*c.uses.copies > total {
+		c.diagnostics = []snapshot.Diagnostic{{Severity: snapshot.Warning, Code: codeCopies, Object: c.example(), Help: codeCopies.Cure,
+			Message: fmt.Sprintf("this and other routes for many hosts have more than %d copies in Envoy", c.uses.copies/maxCopies*maxCopies)}}
+	}
+	return c.diagnostics
+}
+
+// example returns the object of the first route with many copies, other than the probes of the Module resource.
+func (c *Copies) example() ir.Origin {
+	for r := range ir.AllRoutes(c.counted) {
+		if len(r.Origins) > 0 && r.Origins[0].Kind != "Module" && c.uses.byHash[keyHash(r)] >= manyCopies {
+			return r.Origins[0]
+		}
+	}
+	return ir.Origin{}
+}

@@ -1,0 +1,136 @@
+package layout
+
+import (
+	"crypto/sha256"
+	"encoding/hex"
+	"maps"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// maxPorts bounds the ports that the domains of a part can distinguish.
+const maxPorts = 8
+
+// part is the route configuration of one certificate in the form that a shard needs: its domains have no ports.
+type part struct {
+	source *ir.RouteConfig
+	label  string
+	// hosts has a virtual host for each name that the certificate serves.
+	hosts []*ir.VirtualHost
+	// misdirected is the source's virtual host for the hosts of other certificates.
+	misdirected *ir.VirtualHost
+	// byName has one of those for each name in the source.
+	byName map[string]*ir.VirtualHost
+	// roots are the names that no other covers, sorted. All are misdirected, so parts with equal roots have the same 404 responses.
+	roots []string
+}
+
+// newPart returns nil if the route configuration cannot be in a shard.
+func newPart(c *ir.RouteConfig, key string) *part {
+	owners, ports := domainsOf(c)
+	i := slices.IndexFunc(c.VirtualHosts, isMisdirected)
+	if owners == nil || i < 0 || !c.IgnorePort && owners[anyHost] != c.VirtualHosts[i] {
+		return nil
+	}
+	sum := sha256.Sum256([]byte(key))
+	p := &part{source: c, label: hex.EncodeToString(sum[:8]), misdirected: c.VirtualHosts[i], byName: map[string]*ir.VirtualHost{}}
+	for d := range owners {
+		p.byName[hostname.WithoutPort(d)] = p.misdirected
+	}
+	for _, name := range slices.Sorted(maps.Keys(p.byName)) {
+		var served *ir.VirtualHost
+		var servedPorts []string
+		for _, port := range ports {
+			v := hostname.Lookup(owners, name+port)
+			if v == p.misdirected {
+				continue
+			}
+			if served != nil && served != v {
+				return nil
+			}
+			served, servedPorts = v, append(servedPorts, port)
+		}
+		switch isRoot, allPorts := !p.hasWider(name), len(servedPorts) == len(ports); {
+		case served == nil && isRoot:
+			p.roots = append(p.roots, name)
+		case served == nil:
+		case isRoot, !allPorts && slices.Contains(servedPorts, anyPort):
+			return nil
+		case allPorts:
+			p.addHost(name, served, nil)
+		default:
+			p.addHost(name, served, servedPorts)
+		}
+	}
+	return p
+}
+
+// domainsOf returns the virtual host of each domain, and a representative of each class of ports that c treats alike. It returns nil
+// if a domain is repeated, or is not a plain pattern with an optional port.
+func domainsOf(c *ir.RouteConfig) (owners map[string]*ir.VirtualHost, ports []string) {
+	owners, ports = map[string]*ir.VirtualHost{}, []string{""}
+	if !c.IgnorePort { // A route edit can change this setting, so both values must be able to share.
+		ports = append(ports, anyPort)
+	}
+	for _, v := range c.VirtualHosts {
+		for _, d := range v.Domains {
+			name := hostname.WithoutPort(d)
+			port := d[len(name):]
+			validPort := port == "" || !c.IgnorePort && (isNumber(port[1:]) || port == anyPort && !isWildcard(name))
+			if owners[d] != nil || !validPort || d != anyHost && !isPlainPattern(name) {
+				return nil, nil
+			}
+			if owners[d] = v; !slices.Contains(ports, port) {
+				ports = append(ports, port)
+			}
+			if len(ports) > maxPorts {
+				return nil, nil
+			}
+		}
+	}
+	return owners, ports
+}
+
+func (p *part) hasWider(name string) bool {
+	for wider := range hostname.CoveringByLabel(name) {
+		if wider != name && p.byName[wider] != nil {
+			return true
+		}
+	}
+	return false
+}
+
+// addHost adds a virtual host with the routes of v. It rejects other labels and, unless ports is nil, other ports.
+func (p *part) addHost(name string, v *ir.VirtualHost, ports []string) {
+	reject := func(conditions ...ir.ValueMatch) *ir.Route {
+		r := new(*p.misdirected.Routes[0])
+		r.Match.Headers = conditions
+		return r
+	}
+	first := []*ir.Route{reject(ir.ValueMatch{Name: ir.LabelHeader, Kind: ir.ValueExact, Value: p.label, Invert: true})}
+	var otherPorts []ir.ValueMatch
+	for _, port := range ports {
+		otherPorts = append(otherPorts, ir.ValueMatch{Name: authority, Kind: ir.ValueSuffix, Value: strings.TrimPrefix(name, "*") + port, IgnoreCase: true, Invert: true})
+	}
+	if ports != nil {
+		first = append(first, reject(otherPorts...))
+	}
+	host := new(*v)
+	host.Name, host.Domains, host.Routes = name, []string{name}, slices.Concat(first, v.Routes)
+	p.hosts, p.byName[name] = append(p.hosts, host), host
+}
+
+// isMisdirected reports whether v responds to every request with 421.
+func isMisdirected(v *ir.VirtualHost) bool {
+	if len(v.Routes) != 1 || v.HTTP3Port != 0 {
+		return false
+	}
+	r := v.Routes[0]
+	return r.Direct != nil && r.Direct.Status == http.StatusMisdirectedRequest && len(r.Features) == 0 &&
+		reflect.DeepEqual(r.Match, ir.Match{PathKind: ir.PathPrefix, Path: "/"})
+}

@@ -1,0 +1,81 @@
+package layout
+
+import (
+	"iter"
+
+	"github.com/cespare/xxhash/v2"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// routeUses counts the routes of several lists by a hash.
+type routeUses struct {
+	byHash map[uint64]int
+	// total is the number of routes in the lists, and copies that of the routes whose hash is frequent.
+	lists, total, copies int
+}
+
+// count adds or removes a list. All calls must have the same hash function, and the same count from which a hash is frequent.
+func (u *routeUses) count(routes []*ir.Route, delta, frequent int, hashOf func(*ir.Route) uint64) {
+	if len(routes) == 0 {
+		return
+	}
+	if u.byHash == nil {
+		u.byHash = map[uint64]int{}
+	}
+	u.lists, u.total = u.lists+delta, u.total+delta*len(routes)
+	for _, r := range routes {
+		hash := hashOf(r)
+		n := u.byHash[hash]
+		if n >= frequent {
+			u.copies -= n
+		}
+		if n += delta; n >= frequent {
+			u.copies += n
+		}
+		if u.byHash[hash] = n; n == 0 {
+			delete(u.byHash, hash)
+		}
+	}
+}
+
+func (u *routeUses) mostlyCopies() bool { return 2*u.copies > u.total }
+
+// keyHash is equal for all routes that were made from one rule.
+func keyHash(r *ir.Route) (hash uint64) {
+	key := keyOf(r)
+	for _, text := range [...]string{key.name, key.path, key.origin.Namespace, key.origin.Name} {
+		hash = hash*31 + xxhash.Sum64String(text)
+	}
+	return hash
+}
+
+func changedHosts(before, after []*ir.VirtualHost) iter.Seq2[*ir.VirtualHost, int] {
+	return func(yield func(*ir.VirtualHost, int) bool) {
+		for old, now := range changes(before, after, func(v *ir.VirtualHost) string { return v.Name }) {
+			if old != nil && !yield(old, -1) || now != nil && !yield(now, 1) {
+				return
+			}
+		}
+	}
+}
+
+// changes yields the old and the new node for each name in which two sorted lists differ. One of them may be nil.
+func changes[Node any](before, after []*Node, name func(*Node) string) iter.Seq2[*Node, *Node] {
+	return func(yield func(old, now *Node) bool) {
+		for len(before)+len(after) > 0 {
+			var old, now *Node
+			switch {
+			case len(before) > 0 && len(after) > 0 && (before[0] == after[0] || name(before[0]) == name(after[0])):
+				old, now, before, after = before[0], after[0], before[1:], after[1:]
+			case len(after) == 0 || len(before) > 0 && name(before[0]) < name(after[0]):
+				old, before = before[0], before[1:]
+			default:
+				now, after = after[0], after[1:]
+			}
+			if old != now && !yield(old, now) {
+				return
+			}
+		}
+	}
+}
