@@ -2,6 +2,7 @@ package translators_test
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -108,9 +109,12 @@ func TestRoutesForAllHostsAreNotMultiplied(t *testing.T) {
 			text += fmt.Sprintf("---\n"+`{"apiVersion":"gateway.networking.k8s.io/v1","kind":"HTTPRoute","metadata":{"name":"all-%d","namespace":"team-0"},`+
 				`"spec":{"parentRefs":[{"name":"edge","namespace":"default"}],"rules":[{"matches":[{"path":{"value":"/all/%d"}}],"backendRefs":[{"name":"app-0","port":80}]}]}}`+"\n", i, i)
 		}
-		total, longest := routeCounts(t, compileText(t, newCompiler(), text).Resources[ir.TypeRouteConfig])
-		if total > 3*(4*hosts+wide) || longest > 4*wide {
-			t.Errorf("%s: %d routes, and %d in one virtual host", api, total, longest)
+		for _, name := range []string{`"app-$1.example.com"`, `"*.app-$1.example.com"`} {
+			text := regexp.MustCompile(`"app-(\d+).example.com"`).ReplaceAllString(text, name)
+			total, longest := routeCounts(t, compileText(t, newCompiler(), text).Resources[ir.TypeRouteConfig])
+			if exact := name[1] != '*'; total > 3*(4*hosts+wide) || longest > 4*wide && (exact || api == "httproute") {
+				t.Errorf("%s, %s: %d routes, and %d in one virtual host", api, name, total, longest)
+			}
 		}
 	}
 }
@@ -167,5 +171,28 @@ func TestLayoutKeepsResponsesOfRandomObjects(t *testing.T) {
 	}
 	if routed < 500 {
 		t.Errorf("only %d requests have a route", routed)
+	}
+}
+
+// Each copy of a route in the IR costs memory and an encoding.
+func TestHostsWithTheSamePoliciesShareTheirRoutes(t *testing.T) {
+	const wide = 20
+	const policy = "---\n" + `{"apiVersion":"chancery.dev/v1alpha1","kind":"RoutePolicy","metadata":{"name":%q,"namespace":"default"},"spec":{"targetRefs":[%s],%s}}` + "\n"
+	target := func(kind, name string) string {
+		return fmt.Sprintf(`{"group":"getambassador.io","kind":%q,"name":%q}`, kind, name)
+	}
+	for guard, shares := range map[string]bool{`"ipDeny":["192.0.2.0/24"]`: true, `"localRateLimit":{"requests":1,"unit":"Hour","perTarget":true}`: false} {
+		text := customerDomains("mapping", 2, wide) + layoutMapping("root", "*", "/", "") +
+			fmt.Sprintf(policy, "hosts", target("Host", "app-0")+","+target("Host", "app-1"), guard) +
+			fmt.Sprintf(policy, "route", target("Mapping", "all-0"), `"ipDeny":["198.51.100.0/24"]`)
+		distinct := map[*ir.Route]bool{}
+		for r := range ir.AllRoutes(compileText(t, newCompiler(), text).Program.RouteConfigs) {
+			if !r.Own && r.Match.Path == "/all/0/" || r.Name == ir.AmbiguousRouteName {
+				distinct[r] = true
+			}
+		}
+		if want := map[bool]int{true: 2, false: 4}[shares]; len(distinct) != want {
+			t.Errorf("%s: two hosts have %d versions of a route and its rejection, want %d", guard, len(distinct), want)
+		}
 	}
 }

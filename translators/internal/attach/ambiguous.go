@@ -18,26 +18,20 @@ var codeSpellings = snapshot.Notice.Code("CH-ATTACH-010", "Other spellings of a 
 	"A request such as //admin reaches a wider route that lacks the guards of /admin. The regular expression that would reject it is too large.",
 	"Raise regex_max_size in the Module resource, shorten the match, or give the wider route the same guards.")
 
-// defaultRegexSize is the default of Bootstrap.RegexMaxSize.
-const defaultRegexSize = 200
-
 // RejectAmbiguous adds routes that respond with 403 to requests such as "//admin". Envoy does not match these with a guarded or
 // closed route for "/admin", but the backend of a wider route can serve them as that path.
 func (s *Stage) RejectAmbiguous(p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
-	limit := uint32(defaultRegexSize)
-	if p.Bootstrap != nil {
-		limit = cmp.Or(p.Bootstrap.RegexMaxSize, limit)
+	if limit := p.Bootstrap.RegexLimit(); limit != s.spellings.limit {
+		s.spellings, s.ambiguous = spellingCache{limit: limit, routes: map[*ir.Route]*ir.Route{}}, ir.Rewriter[rejections]{}
 	}
-	if limit != s.regexSize {
-		s.regexSize, s.ambiguous = limit, ir.Rewriter[rejections]{}
-	}
+	s.spellings.sweep(p)
 	var diagnostics []snapshot.Diagnostic
 	shared := map[listKey]rejections{}
 	p = s.ambiguous.Routes(p, func(t *ir.RouteTable[rejections]) {
 		if t.Changed && slices.ContainsFunc(t.Routes, isProtected) {
 			key := listKey{first: &t.Routes[0], length: len(t.Routes)}
 			if _, ok := shared[key]; !ok {
-				shared[key] = rejectAmbiguous(t.Routes, t.State.derived, limit)
+				shared[key] = rejectAmbiguous(t.Routes, &s.spellings)
 			}
 			t.State, t.Routes = shared[key], shared[key].routes
 		} else if t.Changed {
@@ -45,14 +39,13 @@ func (s *Stage) RejectAmbiguous(p *ir.Program) (*ir.Program, []snapshot.Diagnost
 		}
 		diagnostics = append(diagnostics, t.State.diagnostics...)
 	})
+	s.spellings.live = cmp.Or(s.spellings.live, len(s.spellings.routes))
 	return p, snapshot.SortDiagnostics(diagnostics)
 }
 
 // rejections is the result of RejectAmbiguous for one list of routes.
 type rejections struct {
-	routes []*ir.Route
-	// derived maps protected routes to the routes that reject their other spellings.
-	derived     map[*ir.Route]*ir.Route
+	routes      []*ir.Route
 	diagnostics []snapshot.Diagnostic
 }
 
@@ -71,8 +64,8 @@ func isProtected(r *ir.Route) bool {
 }
 
 // rejectAmbiguous inserts each rejection before the first route that would forward its requests.
-func rejectAmbiguous(routes []*ir.Route, last map[*ir.Route]*ir.Route, limit uint32) rejections {
-	t := rejections{routes: routes, derived: map[*ir.Route]*ir.Route{}}
+func rejectAmbiguous(routes []*ir.Route, spellings *spellingCache) rejections {
+	t, added := rejections{routes: routes}, 0
 	index, before := indexRoutes(routes, slices.IndexFunc(routes, isProtected)+1), map[int][]*ir.Route{}
 	for i, r := range routes {
 		if !isProtected(r) {
@@ -82,22 +75,17 @@ func rejectAmbiguous(routes []*ir.Route, last map[*ir.Route]*ir.Route, limit uin
 		if at == len(routes) {
 			continue
 		}
-		rejection, ok := last[r]
-		if !ok {
-			rejection = ambiguousRoute(r.Match, limit)
-		}
-		t.derived[r] = rejection
-		switch list := before[at]; {
+		switch list, rejection := before[at], spellings.rejection(r); {
 		case rejection == nil && !isClosed(r) && len(r.Origins) > 0:
 			t.diagnostics = append(t.diagnostics, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeSpellings, Object: r.Origins[0], Help: codeSpellings.Cure,
 				Message: fmt.Sprintf("with repeated or escaped slashes, %q reaches a wider route without this route's guards", r.Match.Path)})
 		case rejection == nil:
 		case len(list) == 0 || !sameMatch(list[len(list)-1], rejection): // an Ingress has a second route for hosts with a port
-			before[at] = append(list, rejection)
+			before[at], added = append(list, rejection), added+1
 		}
 	}
 	if len(before) > 0 {
-		t.routes = make([]*ir.Route, 0, len(routes)+len(t.derived))
+		t.routes = make([]*ir.Route, 0, len(routes)+added)
 		for i, r := range routes {
 			t.routes = append(append(t.routes, before[i]...), r)
 		}

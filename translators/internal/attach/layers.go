@@ -38,7 +38,8 @@ var (
 type layer struct {
 	*ir.RoutePolicy
 	level level
-	// target is the object that the policy names or selects, and section its listener or rule.
+	// target is the object that the policy names or selects, and section its listener or rule. Only a rate limit per target needs
+	// them. Without them, hosts with the same policies have equal layers, and share their routes.
 	target  ir.Origin
 	section string
 }
@@ -46,66 +47,62 @@ type layer struct {
 // guardsOnly reports whether the policy's traffic settings do not apply.
 func (l layer) guardsOnly() bool { return l.level <= levelPortListener || l.level == levelSplit }
 
-// parent names the objects whose policies apply to a whole virtual host. It is the zero value if they have no policies.
-type parent struct {
-	own, portOwner server
-}
-
-// server is a Host, or a listener of a Gateway or ListenerSet.
-type server struct {
-	gateway, host *snapshot.Object
-	listener      string
-}
-
-func (p *pass) parentOf(h *ir.VirtualHost) (out parent) {
+// inheritedLayers returns the policies that apply to a whole virtual host.
+func (p *pass) inheritedLayers(h *ir.VirtualHost) (layers []layer) {
 	if h.PortOwner != (ir.PortOwner{}) {
-		out.portOwner = p.server(h.PortOwner.Object, h.PortOwner.Listener)
+		layers = p.serverLayers(layers, h.PortOwner.Object, h.PortOwner.Listener, portLevels)
 	}
 	// The linker gives a targeted Host its own virtual host. An Ingress also defines hosts, but is not a parent.
 	if len(h.Origins) > 0 && (h.Listener != "" || h.Origins[0].GroupKind() == v3alpha1.KindHost && p.byTarget[h.Origins[0]] != nil) {
-		out.own = p.server(h.Origins[0], h.Listener)
+		layers = p.serverLayers(layers, h.Origins[0], h.Listener, ownLevels)
 	}
-	return out
+	return slices.Clip(layers)
 }
 
-// server returns the zero value for an object without policies.
-func (p *pass) server(ref snapshot.Ref, listener string) server {
-	out := server{host: p.get(ref), listener: listener}
-	if out.host == nil {
-		return server{}
-	}
-	if spec, ok := out.host.Spec.(*gw.ListenerSetSpec); ok {
-		out.gateway = p.get(gatewayapi.ParentGateway(out.host, spec))
-	}
-	if len(p.serverLayers(nil, out, ownLevels)) == 0 {
-		return server{}
-	}
-	return out
+// layersKey is equal for equal lists of layers.
+type layersKey struct {
+	last layer
+	// rest is the layersKey of the earlier layers, or nil.
+	rest any
 }
 
-func (p *pass) inheritedLayers(from parent) []layer {
-	return slices.Clip(p.serverLayers(p.serverLayers(nil, from.portOwner, portLevels), from.own, ownLevels))
+func keyOf(layers []layer) (key layersKey) {
+	for i, l := range layers {
+		if i > 0 {
+			key.rest = key
+		}
+		key.last = l
+	}
+	return key
 }
 
-// serverLayers appends the policies of the Gateway, the host and the listener.
-func (p *pass) serverLayers(layers []layer, from server, levels [3]level) []layer {
-	if from.gateway != nil {
-		layers = p.appendLayers(layers, from.gateway.Ref, "", levels[0])
+// serverLayers appends the policies of a Host, or those of a Gateway, its ListenerSet and their listener.
+func (p *pass) serverLayers(layers []layer, server snapshot.Ref, listener string, levels [3]level) []layer {
+	o := p.get(server)
+	if o == nil {
+		return layers
 	}
-	if from.host != nil {
-		layers = p.appendLayers(layers, from.host.Ref, "", levels[1])
+	if spec, ok := o.Spec.(*gw.ListenerSetSpec); ok {
+		if gateway := p.get(gatewayapi.ParentGateway(o, spec)); gateway != nil {
+			layers = p.appendLayers(layers, gateway.Ref, "", levels[0])
+		}
 	}
-	if from.listener != "" {
-		layers = p.appendLayers(layers, from.host.Ref, from.listener, levels[2])
+	if layers = p.appendLayers(layers, o.Ref, "", levels[1]); listener != "" {
+		layers = p.appendLayers(layers, o.Ref, listener, levels[2])
 	}
 	return layers
 }
 
 func (p *pass) appendLayers(layers []layer, target ir.Origin, section string, at level) []layer {
 	for _, a := range p.byTarget[target] {
-		if a.Section == section && a.Binding == ir.ByName {
-			layers = append(layers, layer{a.Policy, at, target, section})
+		if a.Section != section || a.Binding != ir.ByName {
+			continue
 		}
+		l := layer{RoutePolicy: a.Policy, level: at}
+		if slices.ContainsFunc(a.Policy.Guards, func(g ir.PolicyGuard) bool { return limitsPerTarget(g.Feature) }) {
+			l.target, l.section = target, section
+		}
+		layers = append(layers, l)
 	}
 	return layers
 }

@@ -116,7 +116,7 @@ func TestPoliciesThatCoverARoute(t *testing.T) {
 		"bypass_auth on a Mapping":         {host, with(mapping, bypassAuth), "host mapping"},
 	} {
 		var got []string
-		for _, l := range p.layers(c.route, p.inheritedLayers(p.parentOf(c.host))) {
+		for _, l := range p.layers(c.route, p.inheritedLayers(c.host)) {
 			got = append(got, l.Origin.Name)
 		}
 		if !slices.Equal(got, strings.Fields(c.want)) {

@@ -19,7 +19,7 @@ func (s *Stage) GuardModuleRoutes(objects *snapshot.Snapshot, program *ir.Progra
 		if !t.Changed && t.State == s.updates {
 			return
 		}
-		inherited := p.inheritedLayers(p.parentOf(t.Host))
+		inherited := p.inheritedLayers(t.Host)
 		routes := ir.Replace(t.Host.Routes, func(r *ir.Route) *ir.Route { return p.guardModuleRoute(t.Host, r, inherited) })
 		t.State = s.updates
 		if t.Changed || !reflect.DeepEqual(routes, t.Routes) { // a change of other hosts' policies leaves the pointers alone

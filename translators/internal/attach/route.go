@@ -20,7 +20,7 @@ var codeRequired = snapshot.Notice.Code("CH-ATTACH-007", "Inherited guard cannot
 	"A RoutePolicy lists a guard in skipGuards, but the policy that sets the guard does not allow that. The guard still applies.",
 	"Add the guard to optionalGuards of the policy that sets it, or remove it from skipGuards.")
 
-// attachedRoute is the result for one route under one parent.
+// attachedRoute is the result for one route with the same inherited layers.
 type attachedRoute struct {
 	layers      []layer
 	route       *ir.Route
@@ -112,9 +112,13 @@ func (a *attachedRoute) addGuards() {
 	filters[ir.FilterRateLimit], r.Filters = &ir.RateLimitRoute{Descriptors: descriptors}, filters
 }
 
+func limitsPerTarget(f *ir.Feature) bool {
+	return f != nil && f.LocalRateLimit != nil && f.LocalRateLimit.PerTarget
+}
+
 // forTarget returns the feature with the layer's target if that selects its rate limit bucket.
 func (l layer) forTarget(f *ir.Feature) *ir.Feature {
-	if f.LocalRateLimit == nil || !f.LocalRateLimit.PerTarget {
+	if !limitsPerTarget(f) {
 		return f
 	}
 	out := *f

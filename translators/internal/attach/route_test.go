@@ -210,7 +210,7 @@ func TestWasmModulesCannotRemoveGuards(t *testing.T) {
 		"the gateway's redirect":        {&ir.Route{Own: true, Redirect: &ir.Redirect{HTTPS: true}}, "", true},
 		"a closed route":                {&ir.Route{Direct: &ir.DirectResponse{Status: 503}}, "503", true},
 	} {
-		got := p.guardModuleRoute(host, c.route, p.inheritedLayers(p.parentOf(host)))
+		got := p.guardModuleRoute(host, c.route, p.inheritedLayers(host))
 		if protection(got) != c.want || (got == c.route) != c.same {
 			t.Errorf("%s: got %q, want %q; same pointer: %t", name, protection(got), c.want, got == c.route)
 		}

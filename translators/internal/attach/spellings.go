@@ -25,6 +25,37 @@ const (
 // regexToken matches a slash, and the parts of a regular expression in which a slash cannot be replaced.
 var regexToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]|\\.|/`)
 
+// spellingCache holds the results of ambiguousRoute for one size limit, so that all hosts with a route share its rejection.
+type spellingCache struct {
+	limit  uint32
+	routes map[*ir.Route]*ir.Route
+	// live is the size of routes after the last sweep.
+	live int
+}
+
+func (c *spellingCache) rejection(r *ir.Route) *ir.Route {
+	rejection, ok := c.routes[r]
+	if !ok {
+		rejection = ambiguousRoute(r.Match, c.limit)
+		c.routes[r] = rejection
+	}
+	return rejection
+}
+
+// sweep evicts the routes that p lacks, once the cache has doubled.
+func (c *spellingCache) sweep(p *ir.Program) {
+	if len(c.routes) <= 2*c.live+64 {
+		return
+	}
+	kept := make(map[*ir.Route]*ir.Route, c.live)
+	for r := range ir.AllRoutes(p.RouteConfigs) {
+		if rejection, ok := c.routes[r]; ok {
+			kept[r] = rejection
+		}
+	}
+	c.routes, c.live = kept, len(kept)
+}
+
 // ambiguousRoute returns a route that rejects every spelling of the path and host that m matches.
 // It returns nil if that needs a regular expression above the size limit.
 func ambiguousRoute(m ir.Match, limit uint32) *ir.Route {

@@ -29,9 +29,9 @@ type Stage struct {
 	// modules caches GuardModuleRoutes. Its state is the value of updates, which counts the changes of byTarget.
 	modules ir.Rewriter[int]
 	updates int
-	// ambiguous caches RejectAmbiguous for one regexSize.
+	// ambiguous and spellings cache RejectAmbiguous.
 	ambiguous ir.Rewriter[rejections]
-	regexSize uint32
+	spellings spellingCache
 	// redirects and chains cache RedirectFirst.
 	redirects ir.Rewriter[redirects]
 	chains    chainFacts
@@ -43,11 +43,11 @@ type generation struct {
 	backends map[string]*backend
 }
 
-// listKey identifies a slice of routes, which virtual hosts share, under one parent.
+// listKey identifies a slice of routes, which virtual hosts share, with their inherited layers.
 type listKey struct {
-	first  **ir.Route
-	length int
-	parent parent
+	first     **ir.Route
+	length    int
+	inherited layersKey
 }
 
 type attachedList struct {
@@ -59,8 +59,8 @@ type attachedList struct {
 }
 
 type routeKey struct {
-	route  *ir.Route
-	parent parent
+	route     *ir.Route
+	inherited layersKey
 }
 
 // Result is the outcome of Apply.
@@ -151,31 +151,30 @@ func (p *pass) list(host *ir.VirtualHost) []*ir.Route {
 	if !slices.ContainsFunc(routes, func(r *ir.Route) bool { return !r.Own }) {
 		return routes
 	}
-	l := p.attachList(routes, p.parentOf(host))
+	l := p.attachList(routes, p.inheritedLayers(host))
 	for _, f := range l.withCookieDomain {
 		p.result.Diagnostics = append(p.result.Diagnostics, p.checkCookieDomain(f, host)...)
 	}
 	return l.routes
 }
 
-func (p *pass) attachList(routes []*ir.Route, parent parent) *attachedList {
-	key := listKey{&routes[0], len(routes), parent}
+func (p *pass) attachList(routes []*ir.Route, inherited []layer) *attachedList {
+	key := listKey{&routes[0], len(routes), keyOf(inherited)}
 	if l := p.next.lists[key]; l != nil {
 		return l
 	}
 	l := p.last.lists[key]
 	if l == nil || p.changed {
 		l = &attachedList{}
-		inherited := p.inheritedLayers(parent)
 		l.routes = ir.Replace(routes, func(r *ir.Route) *ir.Route {
 			layers := p.layers(r, inherited)
 			if len(layers) == 0 {
 				return r
 			}
-			a := p.routes[routeKey{r, parent}]
+			a := p.routes[routeKey{r, key.inherited}]
 			if a == nil || !slices.Equal(a.layers, layers) {
 				a = p.attach(r, layers)
-				p.routes[routeKey{r, parent}] = a
+				p.routes[routeKey{r, key.inherited}] = a
 				p.result.Attached++
 			}
 			l.attached = append(l.attached, a)
