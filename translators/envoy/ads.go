@@ -15,7 +15,7 @@ import (
 // maxInlineSize is the largest encoded message that is written on one line. It fits a typical route or cluster.
 const maxInlineSize = 512
 
-const writeBufferSize = 256 << 10
+const writeBufferSize = 64 << 10
 
 // WriteADS writes ads.json: {"version": ..., "resources": {type URL: [resource, ...]}}, sorted by type URL and name. Each resource is
 // protobuf JSON with an "@type", indented by two spaces, with short messages on one line. It returns an error if w does, or if a

@@ -2,9 +2,11 @@ package envoy
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
@@ -28,6 +30,9 @@ const (
 	fieldSDSConfig       protowire.Number = 2  // SdsSecretConfig.sds_config
 	fieldRouteConfig     protowire.Number = 4  // HttpConnectionManager.route_config
 	fieldHTTPFilters     protowire.Number = 5  // HttpConnectionManager.http_filters
+	fieldRouteConfigName protowire.Number = 2  // Rds.route_config_name
+	fieldFilterName      protowire.Number = 1  // HttpFilter.name
+	fieldFilterDiscovery protowire.Number = 5  // HttpFilter.config_discovery
 	fieldClusterType     protowire.Number = 2  // Cluster.type
 	fieldEDSConfig       protowire.Number = 3  // Cluster.eds_cluster_config
 	fieldLoadAssignment  protowire.Number = 33 // Cluster.load_assignment
@@ -93,32 +98,14 @@ const fieldOverhead = 8
 
 // inlineManager puts the route configuration and the slots in place of their names in a connection manager.
 func inlineManager(wire []byte, set ir.ResourceSet, shared sharedConfigs) ([]byte, error) {
-	rds := &hcmv3.Rds{}
-	found := false
-	for rest := wire; len(rest) > 0; {
-		number, typ, n := protowire.ConsumeTag(rest)
-		if n < 0 {
-			return nil, protowire.ParseError(n)
-		}
-		size := protowire.ConsumeFieldValue(number, typ, rest[n:])
-		if size < 0 {
-			return nil, protowire.ParseError(size)
-		}
-		if number == fieldRDS && typ == protowire.BytesType {
-			value, _ := protowire.ConsumeBytes(rest[n:])
-			if err := (proto.UnmarshalOptions{Merge: true}).Unmarshal(value, rds); err != nil {
-				return nil, err
-			}
-			found = true
-		}
-		rest = rest[n+size:]
-	}
-	if !found {
+	rds := findField(wire, fieldRDS)
+	if rds == nil {
 		return wire, nil
 	}
-	routes := ir.Find(set[ir.TypeRouteConfig], rds.RouteConfigName)
+	name := string(findField(rds, fieldRouteConfigName))
+	routes := ir.Find(set[ir.TypeRouteConfig], name)
 	if routes == nil {
-		return nil, fmt.Errorf("there is no route configuration %q", rds.RouteConfigName)
+		return nil, fmt.Errorf("there is no route configuration %q", name)
 	}
 	if shared[routes.Name] != nil {
 		_, slot, _ := bytes.Cut(wire, []byte(slotPrefix))
@@ -132,10 +119,15 @@ func inlineManager(wire []byte, set ir.ResourceSet, shared sharedConfigs) ([]byt
 	if err != nil {
 		return nil, err
 	}
+	contains := func(text string) bool { return bytes.Contains(routes.Value, []byte(text)) }
+	anyRouteSlot := contains(routeSlotPrefix)
+	used := func(filter string) bool {
+		return (anyRouteSlot || !strings.HasPrefix(filter, routeSlotPrefix)) && contains(filter)
+	}
 	for rest := wire; len(rest) > 0; {
 		number, _, n := protowire.ConsumeField(rest)
 		if number == fieldHTTPFilters {
-			if out, err = appendStaticFilter(out, rest[:n], set, routes); err != nil {
+			if out, err = appendStaticFilter(out, fieldValue(rest[:n]), set, used); err != nil {
 				return nil, err
 			}
 		}
@@ -147,32 +139,24 @@ func inlineManager(wire []byte, set ir.ResourceSet, shared sharedConfigs) ([]byt
 // appendStaticFilter appends an HTTP filter with its configuration. It omits empty slots, and these filters if no route uses them:
 // route slots, the login filter, which an older Envoy rejects, and routeResponseFilter, about which Envoy warns. It also omits
 // reconnectFilter, because no server name can move.
-func appendStaticFilter(out, field []byte, set ir.ResourceSet, routes *ir.Resource) ([]byte, error) {
-	contains := func(value []byte, text string) bool { return bytes.Contains(value, []byte(text)) }
-	if !slices.ContainsFunc([]string{slotPrefix, routeSlotPrefix, loginFilter, routeResponseFilter, reconnectFilter}, func(name string) bool { return contains(field, name) }) {
-		return append(out, field...), nil
+func appendStaticFilter(out, filter []byte, set ir.ResourceSet, used func(filter string) bool) ([]byte, error) {
+	name := string(findField(filter, fieldFilterName))
+	if name == reconnectFilter || (name == loginFilter || slices.Contains(routeSlots, name)) && !used(name) {
+		return out, nil
+	}
+	isSlot := name == routeResponseFilter || strings.HasPrefix(name, slotPrefix)
+	if !isSlot || findField(filter, fieldFilterDiscovery) == nil {
+		return appendFramed(out, fieldHTTPFilters, filter), nil
+	}
+	slot := ir.Find(set[ir.TypeExtension], name)
+	if slot == nil {
+		return nil, fmt.Errorf("there is no extension configuration %q", name)
+	}
+	if bytes.HasSuffix(slot.Value, emptySlot().Value) || name == routeResponseFilter && !used(name) {
+		return out, nil
 	}
 	m, config := &hcmv3.HttpFilter{}, &corev3.TypedExtensionConfig{}
-	if err := proto.Unmarshal(fieldValue(field), m); err != nil {
-		return nil, err
-	}
-	if m.Name == reconnectFilter {
-		return out, nil
-	}
-	if (m.Name == loginFilter || slices.Contains(routeSlots, m.Name)) && !contains(routes.Value, m.Name) {
-		return out, nil
-	}
-	if m.GetConfigDiscovery() == nil {
-		return append(out, field...), nil
-	}
-	slot := ir.Find(set[ir.TypeExtension], m.Name)
-	if slot == nil {
-		return nil, fmt.Errorf("there is no extension configuration %q", m.Name)
-	}
-	if bytes.HasSuffix(slot.Value, emptySlot().Value) || m.Name == routeResponseFilter && !contains(routes.Value, m.Name) {
-		return out, nil
-	}
-	if err := proto.Unmarshal(slot.Value, config); err != nil {
+	if err := errors.Join(proto.Unmarshal(filter, m), proto.Unmarshal(slot.Value, config)); err != nil {
 		return nil, err
 	}
 	m.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: config.TypedConfig}
@@ -195,6 +179,20 @@ func staticCluster(r *ir.Resource, set ir.ResourceSet) ([]byte, error) {
 	}
 	value = protowire.AppendVarint(protowire.AppendTag(value, fieldClusterType, protowire.VarintType), uint64(clusterv3.Cluster_STATIC))
 	return appendFramed(value, fieldLoadAssignment, endpoints.Value), nil
+}
+
+// findField returns the value of a length-delimited field of an encoded message, or nil if it is absent.
+func findField(wire []byte, want protowire.Number) []byte {
+	for {
+		number, _, n := protowire.ConsumeField(wire)
+		if n < 0 {
+			return nil
+		}
+		if number == want {
+			return fieldValue(wire)
+		}
+		wire = wire[n:]
+	}
 }
 
 // withoutFields returns a copy of an encoded message without the numbered fields. more is the extra capacity to reserve.

@@ -73,7 +73,7 @@ func (c *Encoder) write(w io.Writer, write func(*encoder) error) error {
 }
 
 // chunkSize is the number of bytes that are buffered before a write.
-const chunkSize = 256 << 10
+const chunkSize = 64 << 10
 
 func (c *Encoder) run(dst []byte, write func(*encoder) error) ([]byte, error) {
 	e := &c.e
