@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"bytes"
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
@@ -56,18 +57,17 @@ func isInvalidServerName(name string) bool {
 	return name == "*." || strings.Contains(strings.TrimPrefix(name, "*."), "*")
 }
 
-// appendChain appends a filter chain to an encoded listener.
-func appendChain(listener []byte, name string, match ir.ChainMatch, content []byte) []byte {
+// chainPrefix returns the bytes that precede the content of a filter chain in an encoded listener.
+func chainPrefix(name string, match ir.ChainMatch, content []byte) []byte {
 	header := new(fieldErrors).marshal("", chainHeader(name, match))
-	listener = protowire.AppendVarint(protowire.AppendTag(listener, fieldChains, protowire.BytesType), uint64(len(header)+len(content)))
-	return append(append(listener, header...), content...)
+	return append(protowire.AppendVarint(protowire.AppendTag(nil, fieldChains, protowire.BytesType), uint64(len(header)+len(content))), header...)
 }
 
 // withChains returns the encoding of a listener. No two chains may match the same connections. To save memory, the content of their
 // bodies then points into the result.
 func withChains(head []byte, chains []chainParts, quic, merge bool) []byte {
 	merge = merge && slices.ContainsFunc(chains, func(c chainParts) bool { return c.body.mergedName != "" })
-	listener, ends := slices.Clip(head), make([]int, len(chains))
+	pieces, size, ends := [][]byte{head}, len(head), make([]int, len(chains))
 	selected, written := map[string]string{}, map[string]int{}
 	for i, c := range chains {
 		name, match := c.name, c.match // A matcher overrides this match, but a chain must not change when its listener gains one.
@@ -77,19 +77,19 @@ func withChains(head []byte, chains []chainParts, quic, merge bool) []byte {
 			name, match = contentName(name, c.body.content), ir.ChainMatch{}
 		}
 		if !merge || written[name] == 0 {
-			listener = appendChain(listener, name, match, c.body.content)
-			written[name] = len(listener)
+			prefix := chainPrefix(name, match, c.body.content)
+			pieces, size = append(pieces, prefix, c.body.content), size+len(prefix)+len(c.body.content)
+			written[name] = size
 		}
 		ends[i] = written[name]
 		for _, key := range matchKeys(&c.match) {
 			selected[key] = name
 		}
 	}
-	var matcher []byte
 	if merge {
-		matcher = new(fieldErrors).marshal("", &listenerv3.Listener{FilterChainMatcher: chainMatcher(selected, quic)})
+		pieces = append(pieces, new(fieldErrors).marshal("", &listenerv3.Listener{FilterChainMatcher: chainMatcher(selected, quic)}))
 	}
-	listener = slices.Concat(listener, matcher)
+	listener := bytes.Join(pieces, nil)
 	for i, c := range chains {
 		c.body.content = slices.Clip(listener[ends[i]-len(c.body.content) : ends[i]])
 	}

@@ -221,6 +221,18 @@ func TestWildcardsAreNotComparedInTurn(t *testing.T) {
 	}
 }
 
+func TestChainsAreValidatedWithoutTheirScope(t *testing.T) {
+	e := NewEmitter(Options{})
+	prog := oneCertificate([]*ir.Route{featureRoute(t, "open", "")})
+	out := clean(t, e.Emit(prog))
+	unit := out.Changed[slices.IndexFunc(out.Changed, func(u *ir.Unit) bool { return u.Kind == ir.UnitChain })]
+	id := e.slots.ofChain(prog.Listeners[0].Chains[0]).id
+	served := strings.Count(string(out.Resources[ir.TypeListener][0].Value), id)
+	if masked := strings.Count(string(unit.Value), strings.Repeat("0", len(id))); served == 0 || masked != served || strings.Contains(string(unit.Value), id) {
+		t.Errorf("the listener names its scope %d times, and the unit masks it %d times", served, masked)
+	}
+}
+
 func TestHostsOfOneCertificateShareTheirGuards(t *testing.T) {
 	onBothEnvoys(t, func(t *testing.T, binary, version string) {
 		guarded := []*ir.Route{tenantRoute(t, "one", "jwt", jwtGuard), tenantRoute(t, "one", "key", keyGuard), tenantRoute(t, "one", "limit", limitGuard(2)), featureRoute(t, "open", "")}

@@ -138,9 +138,14 @@ func (e *Emitter) submitChain(c *ir.FilterChain, u *chainBody, head []byte, head
 		return f
 	}
 	u.submittedHead = headHash
-	value := fieldValue(appendChain(nil, c.Name, c.Match, u.content))
+	value := append(f.marshal("", chainHeader(c.Name, c.Match)), u.content...)
 	if u.scope != nil { // Chains that differ only in their scope share a validation result.
-		value = bytes.ReplaceAll(value, []byte(u.scope.id), bytes.Repeat([]byte("0"), len(u.scope.id)))
+		id, zeros := []byte(u.scope.id), strings.Repeat("0", len(u.scope.id))
+		for rest := value; len(rest) > 0; {
+			before, after, _ := bytes.Cut(rest, id)
+			copy(rest[len(before):], zeros)
+			rest = after
+		}
 	}
 	e.validation.pending = append(e.validation.pending, &ir.Unit{Kind: ir.UnitChain, Name: c.Name, Value: value, Frame: head, Origins: allOrigins(c), ID: id})
 	return nil
