@@ -37,10 +37,16 @@ type cachedRoute struct {
 	encoded  *encodedRoute
 	missing  []string
 	features []*cachedFeature
+	// generation is the routeGeneration at which those were last checked.
+	generation uint64
 }
 
 // encodeRoute returns the cached encoding. It rebuilds the encoding if its inputs have changed or Envoy has rejected it.
 func (e *Emitter) encodeRoute(u *cachedRoute) *encodedRoute {
+	if u.encoded != nil && u.generation == e.routeGeneration() {
+		return u.encoded
+	}
+	u.generation = e.routeGeneration()
 	missing, features := e.missingClusters(u.src), e.routeFeatures(u.src)
 	if u.encoded == nil || !slices.Equal(missing, u.missing) || !slices.Equal(features, u.features) || e.validation.isRejected(u.encoded.id) {
 		u.encoded, u.missing, u.features = e.withVariants(u.src, e.buildRoute(u.src, u.src, missing, features)), missing, features

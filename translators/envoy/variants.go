@@ -33,17 +33,23 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 	if len(list) == 1 {
 		return p
 	}
-	p.framed, p.guards = nil, nil
+	var framed [][]byte
+	var guards []*guardSet
 	for i, route := range list {
+		v := p
+		if route != r {
+			v = e.buildRoute(r, route, e.missingClusters(route), e.routeFeatures(route))
+		}
 		// The requests of a variant whose only cluster is missing go to the next one.
-		if v := e.buildRoute(r, route, e.missingClusters(route), e.routeFeatures(route)); !v.closed || i == len(list)-1 {
-			if p.framed = append(p.framed, v.framed...); v.guards != nil {
-				p.guards = append(p.guards, v.guards...)
+		if !v.closed || i == len(list)-1 {
+			if framed = append(framed, v.framed); v.guards != nil {
+				guards = append(guards, v.guards...)
 			} else if v.framed != nil {
-				p.guards = append(p.guards, nil)
+				guards = append(guards, nil)
 			}
 		}
 	}
+	p.framed, p.guards = slices.Concat(framed...), guards
 	p.hash = contentHash(p.framed)
 	return p
 }
