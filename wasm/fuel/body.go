@@ -242,6 +242,7 @@ func (b *body) rewrite() {
 				b.out = append(b.out, op)
 				b.blockType()
 				b.depth++
+				b.enterDirectly(&f)
 			}
 			f.depth = b.depth
 			b.frames = append(b.frames, f)

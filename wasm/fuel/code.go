@@ -31,6 +31,7 @@ const (
 	opF32Const     = 0x43
 	opF64Const     = 0x44
 	opPlainLast    = 0xc4
+	opI32Eqz       = 0x45
 	opI64LtS       = 0x53
 	opI64GeS       = 0x59
 	opI64Add       = 0x7c

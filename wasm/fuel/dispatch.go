@@ -43,6 +43,19 @@ func readDispatch(r reader) *dispatch {
 	return new(d)
 }
 
+// enterDirectly is called at the start of the block f. Every Go function begins with a br_table, whose selector is 0 unless a
+// goroutine resumes. A conditional branch for that case saves an indirect jump in each call, and a tenth of a Go guest's time.
+func (b *body) enterDirectly(f *frame) {
+	atEntry := b.branches == len(b.frames) // The function has only opened blocks so far.
+	if !atEntry || f.op != opBlock || b.rest() == 0 || b.data[b.at] != opLocalGet {
+		return
+	}
+	if d := readDispatch(*b.reader); d != nil && d.labels[0] == 0 {
+		b.out = append(appendU32(append(b.out, opLocalGet), d.local), opI32Eqz, opBrIf, 0)
+		f.pending = b.pending + 2*weightPlain // The branch may skip a charge before the br_table.
+	}
+}
+
 // forwardTarget is called after "i32.const value". If the next two instructions jump through a dispatch to a block that is still
 // open, it returns the index of that block's frame, and otherwise 0.
 func (b *body) forwardTarget(value uint32) int {

@@ -18,7 +18,7 @@ import "fmt"
 // of the output. Caches of compiled code carry both in their key.
 const (
 	PassVersion  = "2"
-	PassRevision = "1"
+	PassRevision = "2"
 )
 
 // Reserved names: what the pass adds to a module. A module that uses one of them is refused.

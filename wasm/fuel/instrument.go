@@ -30,6 +30,8 @@ type pass struct {
 	// globalSection holds the module's own globals, ownGlobals of them.
 	globalSection []byte
 	ownGlobals    int
+	// last is the previous function, whose buffers the next one reuses.
+	last *body
 }
 
 // Instrument returns the module with metering put in. The input is not changed. The error is a *Refusal.
@@ -38,7 +40,7 @@ func Instrument(data []byte) ([]byte, Report, error) {
 	if err != nil {
 		return nil, Report{}, err
 	}
-	p := &pass{module: m}
+	p := &pass{module: m, last: &body{}}
 	for _, read := range []struct {
 		id byte
 		by func(*reader) ([]byte, int)
@@ -330,7 +332,8 @@ func (p *pass) rewriteCode(r *reader) ([]byte, int) {
 // Functions that call nothing leave out the stack: they add one frame at most. Those whose first loop looks at the
 // counters for them have a block in place of loop and if.
 func (p *pass) rewriteFunction(r *reader, t functionType, out []byte) []byte {
-	b := &body{reader: r, p: p, locals: len(t.params)}
+	b := &body{reader: r, p: p, locals: len(t.params), out: p.last.out[:0], frames: p.last.frames[:0]}
+	p.last = b
 	groups := r.count("groups of locals")
 	start := r.at
 	for i := 0; i < groups && r.err == nil; i++ {
