@@ -187,14 +187,13 @@ func apply(ctx context.Context, items []abi.Item, operations []abi.Operation, s 
 				if err == nil && step.Value != nil {
 					value, err = jsonpatch.Decode(step.Value)
 				}
-				var written jsonpatch.Pointer
 				if err == nil {
-					doc, written, err = jsonpatch.Apply(doc, string(step.Op), at, value)
+					doc, err = jsonpatch.Apply(doc, string(step.Op), at, value)
 				}
 				if err != nil {
 					return nil, nil, fail("patch[%d] %s: %s", i, safetext.Escape(step.Path, maxText), err)
 				}
-				fields = append(fields, written)
+				fields = append(fields, at)
 				added[k] += len(step.Value) + 24
 			}
 			if err := checkIdentity(k, doc); err != "" {
@@ -246,7 +245,7 @@ func sortItems(items []abi.Item) {
 // checkIdentity returns a message if the name inside a document differs from its item's key, and "" otherwise. An operation must not
 // be authorized under one name and take effect under another.
 func checkIdentity(k itemKey, doc any) string {
-	m, ok := doc.(map[string]any)
+	m, ok := doc.(jsonpatch.Object)
 	if !ok {
 		return "it is not a JSON object"
 	}
@@ -261,21 +260,25 @@ func checkIdentity(k itemKey, doc any) string {
 		if k.kind == "xds/envoy.config.endpoint.v3.ClusterLoadAssignment" {
 			field = "clusterName"
 		}
-		name, present := m[field]
+		name, present := m.Get(field)
 		return differs(field, k.name, name, present)
 	}
 	kind, group, _ := strings.Cut(k.kind, ".")
-	if problem := differs("kind", kind, m["kind"], true); problem != "" {
+	get := func(o jsonpatch.Object, name string) any {
+		value, _ := o.Get(name)
+		return value
+	}
+	if problem := differs("kind", kind, get(m, "kind"), true); problem != "" {
 		return problem
 	}
-	if version, _ := m["apiVersion"].(string); groupOf(version) != group {
+	if version, _ := get(m, "apiVersion").(string); groupOf(version) != group {
 		return "apiVersion is not of group " + safetext.Escape(group, maxText)
 	}
-	meta, _ := m["metadata"].(map[string]any)
-	if problem := differs("metadata.name", k.name, meta["name"], true); problem != "" {
+	meta, _ := get(m, "metadata").(jsonpatch.Object)
+	if problem := differs("metadata.name", k.name, get(meta, "name"), true); problem != "" {
 		return problem
 	}
-	namespace, present := meta["namespace"]
+	namespace, present := meta.Get("namespace")
 	return differs("metadata.namespace", k.namespace, namespace, present || k.namespace != "")
 }
 

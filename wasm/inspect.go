@@ -28,7 +28,9 @@ type Digest [sha256.Size]byte
 func DigestOf(module []byte) Digest { return sha256.Sum256(module) }
 
 // String returns the digest as "sha256:" and hexadecimal digits.
-func (d Digest) String() string { return "sha256:" + hex.EncodeToString(d[:]) }
+func (d Digest) String() string {
+	return string(hex.AppendEncode(append(make([]byte, 0, 80), "sha256:"...), d[:]))
+}
 
 // Short returns the first 12 hexadecimal digits, for display.
 func (d Digest) Short() string { return hex.EncodeToString(d[:6]) }

@@ -4,7 +4,6 @@ package jsonpatch
 import (
 	"encoding/json"
 	"fmt"
-	"maps"
 	"reflect"
 	"slices"
 	"strconv"
@@ -60,9 +59,29 @@ func (p Pointer) Covers(o Pointer) bool {
 	return true
 }
 
-// Decode decodes JSON, preserving the text of numbers.
+// Object is a decoded JSON object, sorted by name. A map would take four times the memory for the few members that are typical.
+type Object []member
+
+type member struct {
+	name  string
+	value any
+}
+
+func (o Object) find(name string) (int, bool) {
+	return slices.BinarySearchFunc(o, name, func(m member, name string) int { return strings.Compare(m.name, name) })
+}
+
+// Get returns the value of a member, and whether the object has it.
+func (o Object) Get(name string) (any, bool) {
+	if i, found := o.find(name); found {
+		return o[i].value, true
+	}
+	return nil, false
+}
+
+// Decode decodes JSON, preserving the text of numbers. Objects have the type Object.
 func Decode(text []byte) (any, error) {
-	if !jsontext.Value(text).IsValid() {
+	if !jsontext.Value(text).IsValid(jsontext.AllowDuplicateNames(true)) {
 		if err := json.Unmarshal(text, new(json.RawMessage)); err != nil {
 			return nil, err
 		}
@@ -72,12 +91,13 @@ func Decode(text []byte) (any, error) {
 
 func readValue(r *rawjson.Reader) any {
 	if r.Enter('{') {
-		members := map[string]any{}
+		members := make(Object, 0, 16)
 		for r.More() {
-			name := r.String()
-			members[name] = readValue(r)
+			members = append(members, member{r.String(), readValue(r)})
 		}
-		return members
+		slices.Reverse(members) // The last member with a name takes precedence.
+		slices.SortStableFunc(members, func(a, b member) int { return strings.Compare(a.name, b.name) })
+		return append(Object{}, slices.CompactFunc(members, func(a, b member) bool { return a.name == b.name })...)
 	}
 	if r.Enter('[') {
 		elements := []any{}
@@ -102,12 +122,10 @@ func readValue(r *rawjson.Reader) any {
 // Append encodes a result of Decode with sorted members.
 func Append(b []byte, v any) []byte {
 	switch v := v.(type) {
-	case map[string]any:
-		names := slices.AppendSeq(make([]string, 0, 16), maps.Keys(v))
-		slices.Sort(names)
+	case Object:
 		b = append(b, '{')
-		for _, name := range names {
-			b = Append(append(rawjson.AppendString(rawjson.Separate(b), name), ':'), v[name])
+		for _, m := range v {
+			b = Append(append(rawjson.AppendString(rawjson.Separate(b), m.name), ':'), m.value)
 		}
 		return append(b, '}')
 	case []any:
@@ -126,61 +144,45 @@ func Append(b []byte, v any) []byte {
 	return append(b, "null"...)
 }
 
-// Apply applies one step of a JSON Patch (RFC 6902, section 4). It returns the new document and the written field, with "-"
-// resolved to an index. It modifies the containers along the path in place.
-func Apply(doc any, op string, at Pointer, value any) (any, Pointer, error) {
+// Apply applies one step of a JSON Patch (RFC 6902, section 4) and returns the new document. It modifies the containers along the
+// path in place, and replaces a final "-" in at with the index that it wrote.
+func Apply(doc any, op string, at Pointer, value any) (_ any, err error) {
 	if len(at) == 0 {
 		if op == "remove" {
-			return nil, nil, fmt.Errorf("the whole document cannot be removed")
+			return nil, fmt.Errorf("the whole document cannot be removed")
 		}
-		return value, nil, nil
+		return value, nil
 	}
 	key, rest := at[0], at[1:]
+	adding, removing := op == "add" && len(rest) == 0, op == "remove" && len(rest) == 0
 	switch c := doc.(type) {
-	case map[string]any:
-		old, exists := c[key]
-		if !exists && (op != "add" || len(rest) > 0) {
-			return nil, nil, fmt.Errorf("there is no member %q", safetext.Escape(key, 100))
-		}
-		if len(rest) > 0 {
-			changed, written, err := Apply(old, op, rest, value)
-			if err != nil {
-				return nil, nil, err
-			}
-			c[key] = changed
-			return c, append(Pointer{key}, written...), nil
-		}
-		if op == "remove" {
-			delete(c, key)
-		} else {
-			c[key] = value
-		}
-		return c, Pointer{key}, nil
-	case []any:
-		i, err := arrayIndex(key, len(c), op == "add" && len(rest) == 0)
-		if err != nil {
-			return nil, nil, err
-		}
-		written := Pointer{strconv.Itoa(i)}
-		switch {
-		case len(rest) > 0:
-			changed, below, err := Apply(c[i], op, rest, value)
-			if err != nil {
-				return nil, nil, err
-			}
-			c[i] = changed
-			return c, append(written, below...), nil
-		case op == "add":
-			c = slices.Insert(c, i, value)
-		case op == "remove":
-			c = slices.Delete(c, i, i+1)
+	case Object:
+		switch i, exists := c.find(key); {
+		case !exists && adding:
+			return slices.Insert(c, i, member{key, value}), nil
+		case !exists:
+			return nil, fmt.Errorf("there is no member %q", safetext.Escape(key, 100))
+		case removing:
+			return slices.Delete(c, i, i+1), nil
 		default:
-			c[i] = value
+			c[i].value, err = Apply(c[i].value, op, rest, value)
+			return doc, err
 		}
-		return c, written, nil
-	default:
-		return nil, nil, fmt.Errorf("cannot descend into a value that is not an object or array, at %q", safetext.Escape(key, 100))
+	case []any:
+		switch i, err := arrayIndex(key, len(c), adding); {
+		case err != nil:
+			return nil, err
+		case adding:
+			at[0] = strconv.Itoa(i)
+			return slices.Insert(c, i, value), nil
+		case removing:
+			return slices.Delete(c, i, i+1), nil
+		default:
+			c[i], err = Apply(c[i], op, rest, value)
+			return doc, err
+		}
 	}
+	return nil, fmt.Errorf("cannot descend into a value that is not an object or array, at %q", safetext.Escape(key, 100))
 }
 
 // arrayIndex parses an index into an array of n elements. n and "-" are valid only when adding.
@@ -201,22 +203,17 @@ func arrayIndex(key string, n int, adding bool) (int, error) {
 // Differences returns the deepest fields in which two documents differ, in order.
 func Differences(a, b any, at Pointer) []Pointer {
 	switch x := a.(type) {
-	case map[string]any:
-		if y, ok := b.(map[string]any); ok {
+	case Object:
+		if y, ok := b.(Object); ok {
 			keys := make([]string, 0, len(x)+len(y))
-			for k := range x {
-				keys = append(keys, k)
-			}
-			for k := range y {
-				if _, both := x[k]; !both {
-					keys = append(keys, k)
-				}
+			for _, m := range slices.Concat(x, y) {
+				keys = append(keys, m.name)
 			}
 			slices.Sort(keys)
 			var out []Pointer
-			for _, k := range keys {
-				l, inA := x[k]
-				r, inB := y[k]
+			for _, k := range slices.Compact(keys) {
+				l, inA := x.Get(k)
+				r, inB := y.Get(k)
 				below := append(slices.Clip(at), k)
 				if inA && inB {
 					out = append(out, Differences(l, r, below)...)
@@ -242,18 +239,13 @@ func Differences(a, b any, at Pointer) []Pointer {
 }
 
 // Leaves returns the fields of a document that have no members. Arrays and empty objects are leaves.
-func Leaves(v any, at Pointer) []Pointer {
-	switch x := v.(type) {
-	case map[string]any:
-		if len(x) == 0 {
-			return []Pointer{slices.Clone(at)}
-		}
-		var out []Pointer
-		for _, k := range slices.Sorted(maps.Keys(x)) {
-			out = append(out, Leaves(x[k], append(slices.Clip(at), k))...)
-		}
-		return out
-	default:
+func Leaves(v any, at Pointer) (out []Pointer) {
+	members, _ := v.(Object)
+	if len(members) == 0 {
 		return []Pointer{slices.Clone(at)}
 	}
+	for _, m := range members {
+		out = append(out, Leaves(m.value, append(slices.Clip(at), m.name))...)
+	}
+	return out
 }

@@ -18,6 +18,7 @@ func TestPatch(t *testing.T) {
 		{`{"m~n":2}`, "remove", "/m~0n", ``, `{}`},
 		{`{"":{"a":1}}`, "replace", "//a", `2`, `{"":{"a":2}}`},
 		{`{"n":10000000000000000000000001}`, "add", "/x", `0.1`, `{"n":10000000000000000000000001,"x":0.1}`},
+		{`{"b":1,"a":2,"b":3}`, "add", "/a", `{"z":1,"y":2,"z":3}`, `{"a":{"y":2,"z":3},"b":3}`},
 		{`{"foo":"bar"}`, "add", "/baz/bat", `1`, ""},
 		{`{"foo":"bar"}`, "remove", "/baz", ``, ""},
 		{`{"foo":"bar"}`, "replace", "/baz", `1`, ""},
@@ -41,7 +42,7 @@ func TestPatch(t *testing.T) {
 		}
 		at, err := ParsePointer(c.path)
 		if err == nil {
-			doc, _, err = Apply(doc, c.op, at, value)
+			doc, err = Apply(doc, c.op, at, value)
 		}
 		got := ""
 		if err == nil {
