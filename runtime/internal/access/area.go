@@ -51,7 +51,10 @@ type Tables struct {
 	configs map[string]*indexedConfig
 	byName  map[string][]*table
 	names   *hostname.Index[string] // the keys of byName
-	solver  solver
+	// irregular are those that can match a request without covering its hostKey, such as a wildcard that matches a port.
+	irregular []string
+	sources   map[tableName]*areaSource
+	solver    solver
 	// cache has the results that these tables have used, and inherited those of the previous tables.
 	cache, inherited searchCache
 }
@@ -78,7 +81,7 @@ type guardedRoute struct {
 
 // NewTables indexes a program.
 func NewTables(p *ir.Program) *Tables {
-	x := &Tables{configs: map[string]*indexedConfig{}, byName: map[string][]*table{}, cache: newSearchCache(0)}
+	x := &Tables{configs: map[string]*indexedConfig{}, byName: map[string][]*table{}, sources: map[tableName]*areaSource{}, cache: newSearchCache(0)}
 	for _, l := range p.Listeners {
 		for _, chain := range l.Chains {
 			if chain.HTTP == nil {
@@ -94,7 +97,13 @@ func NewTables(p *ir.Program) *Tables {
 			}
 		}
 	}
-	x.names = hostname.NewIndex(slices.Sorted(maps.Keys(x.byName)), func(name string) string { return name })
+	names := slices.Sorted(maps.Keys(x.byName))
+	x.names = hostname.NewIndex(names, func(name string) string { return name })
+	for _, name := range names {
+		if isWildcard(name) && strings.TrimRight(name, "*0123456789") != name || strings.ToLower(name) != name {
+			x.irregular = append(x.irregular, name)
+		}
+	}
 	return x
 }
 
@@ -130,8 +139,9 @@ func namesOf(v *ir.VirtualHost) (names []string) {
 
 func isWildcard(name string) bool { return strings.Contains(name, "*") }
 
-// serving calls visit for each table that takes requests for a host pattern, with the name by which it does.
-func (x *Tables) serving(pattern string, visit func(t *table, name string)) {
+// serving calls visit for each table that takes requests for a host pattern, with the name by which it does. Below a wildcard,
+// it tries only the given names, unless they are nil.
+func (x *Tables) serving(pattern string, names []string, visit func(t *table, name string)) {
 	covered := map[*indexedConfig]string{}
 	for name := range hostname.Covering(pattern) {
 		for _, t := range x.byName[name] {
@@ -144,8 +154,11 @@ func (x *Tables) serving(pattern string, visit func(t *table, name string)) {
 	if !isWildcard(pattern) {
 		return
 	}
-	for _, name := range x.names.Overlapping(pattern) {
-		if !hostname.Covers(name, pattern) {
+	if names == nil {
+		names = x.names.Overlapping(pattern)
+	}
+	for _, name := range names {
+		if hostname.Overlaps(name, pattern) && !hostname.Covers(name, pattern) {
 			for _, t := range x.byName[name] {
 				visit(t, name)
 			}
@@ -153,12 +166,22 @@ func (x *Tables) serving(pattern string, visit func(t *table, name string)) {
 	}
 }
 
-// Area returns the requests of some routes of a virtual host. objects has the object of each of these routes.
-func (x *Tables) Area(config *ir.RouteConfig, host *ir.VirtualHost, objects map[*ir.Route]ir.Origin) Area {
+// areaSource is what the areas of one virtual host have in common.
+type areaSource struct {
+	Area      // without rules
+	rules     *ruleTable
+	positions map[*ir.Route][]int
+}
+
+func (x *Tables) areaSource(config *ir.RouteConfig, host *ir.VirtualHost) *areaSource {
+	key := tableName{config.Name, host.Name}
+	if s := x.sources[key]; s != nil {
+		return s
+	}
 	c := cmp.Or(x.configs[config.Name], &indexedConfig{})
 	a := Area{Sockets: c.sockets, Hosts: namesOf(host), StrippedPort: c.strippedPort()}
 	for _, pattern := range a.Hosts {
-		x.serving(pattern, func(t *table, name string) {
+		x.serving(pattern, nil, func(t *table, name string) {
 			switch {
 			case t.host == host:
 			case t.isOn(c.sockets) && rank(name) > rank(pattern):
@@ -171,28 +194,64 @@ func (x *Tables) Area(config *ir.RouteConfig, host *ir.VirtualHost, objects map[
 	slices.Sort(a.OtherHosts)
 	slices.Sort(a.OtherSockets)
 	a.OtherHosts, a.OtherSockets = slices.Compact(a.OtherHosts), slices.Compact(a.OtherSockets)
-	var positions []int
+	s := &areaSource{a, routeRules(host, a.StrippedPort), make(map[*ir.Route][]int, len(host.Routes))}
 	for i, r := range host.Routes {
-		if _, inside := objects[r]; inside {
-			positions = append(positions, i)
+		s.positions[r] = append(s.positions[r], i)
+	}
+	x.sources[key] = s
+	return s
+}
+
+// Area returns the requests of some routes of a virtual host. objects has the object of each of these routes.
+func (x *Tables) Area(config *ir.RouteConfig, host *ir.VirtualHost, objects map[*ir.Route]ir.Origin) Area {
+	source, included := x.areaSource(config, host), map[int]bool{}
+	var inside []*rule
+	for route := range objects {
+		for _, n := range source.positions[route] {
+			own := source.rules.rules[n]
+			inside, included[n] = append(inside, own), true
+			for _, i := range source.rules.forPath(own.host, own.prefix) {
+				// A redirect to HTTPS takes no request out of the area, because the client repeats it.
+				earlier := host.Routes[i]
+				takesRequests := i < n && !earlier.Own && earlier.Match.Fraction == nil
+				if takesRequests && earlier.Match.MayOverlap(&route.Match) && own.mayOverlap(source.rules.rules[i]) {
+					included[i] = true
+				}
+			}
 		}
 	}
-	index := newPathIndex(positions, func(i int) string { return host.Routes[i].Match.CommonPrefix() })
-	for i, r := range host.Routes {
-		overlapsLater := func(part []int) bool {
-			return slices.ContainsFunc(part, func(n int) bool { return n > i && r.Match.MayOverlap(&host.Routes[n].Match) })
-		}
-		object, inside := objects[r]
-		// A redirect to HTTPS takes no request out of the area, because the client repeats it.
-		takesRequests := !r.Own && r.Match.Fraction == nil
-		if !inside && (!takesRequests || !slices.ContainsFunc(index.related(r.Match.CommonPrefix()), overlapsLater)) {
-			continue
-		}
-		m := r.Match
+	a := source.Area
+	for _, i := range slices.Sorted(maps.Keys(included)) {
+		m := host.Routes[i].Match
 		m.Fraction = nil
-		a.Rules = append(a.Rules, AreaRule{object, m})
+		a.Rules = append(a.Rules, AreaRule{objects[host.Routes[i]], m})
+	}
+	if names := x.namesFor(inside); names != nil {
+		a.OtherHosts = nil
+		for _, name := range names {
+			if _, listed := slices.BinarySearch(source.OtherHosts, name); listed {
+				a.OtherHosts = append(a.OtherHosts, name)
+			}
+		}
 	}
 	return a
+}
+
+// namesFor returns the sorted names of the tables that can receive requests of the rules, or nil if a rule names no host.
+// It skips total rules.
+func (x *Tables) namesFor(rules []*rule) []string {
+	names := append([]string{}, x.irregular...)
+	for _, r := range rules {
+		if r.total {
+			continue
+		}
+		if r.host == "" || strings.HasPrefix(r.host, "[") { // hostKey shortens an IPv6 address
+			return nil
+		}
+		names = append(names, x.names.Covering(r.host)...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func hostCondition(name string, invert bool) condition {
@@ -206,7 +265,7 @@ type hostScope struct {
 }
 
 // scopes returns the tables that serve hosts of the area, each with the conditions that single those hosts out.
-func (x *Tables) scopes(a *Area) (tables []*table, scopes map[*table][]hostScope) {
+func (x *Tables) scopes(a *Area, names []string) (tables []*table, scopes map[*table][]hostScope) {
 	scopes = map[*table][]hostScope{}
 	whole := map[*table]int{} // counts the names that lie inside the area
 	for _, pattern := range a.Hosts {
@@ -214,7 +273,7 @@ func (x *Tables) scopes(a *Area) (tables []*table, scopes map[*table][]hostScope
 			_, listed := slices.BinarySearch(a.OtherHosts, name)
 			return listed && rank(name) > rank(pattern)
 		}
-		x.serving(pattern, func(t *table, name string) {
+		x.serving(pattern, names, func(t *table, name string) {
 			inside := hostname.Covers(pattern, name)
 			if !inside {
 				name = pattern
@@ -252,7 +311,7 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 		wanted[i], objects[a.Rules[i].Object] = newRule(&a.Rules[i].Match, a.StrippedPort), true
 		wanted[i].total = a.Rules[i].Object == ir.Origin{} // only those can take requests from later rules
 	}
-	tables, scopes := x.scopes(a)
+	tables, scopes := x.scopes(a, x.namesFor(wanted))
 	area := x.areaTable(wanted)
 	for _, t := range tables {
 		sameSocket := t.isOn(a.Sockets)

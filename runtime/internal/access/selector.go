@@ -84,11 +84,7 @@ func (s *Selector) candidates(c *ir.Closure, prefix string) (routes []selectorRo
 	}
 	for _, h := range hosts {
 		if h.rules == nil {
-			var rules []*rule
-			for _, route := range h.host.Routes {
-				rules = append(rules, newRule(&route.Match, ""))
-			}
-			h.rules = newRuleTable(rules)
+			h.rules = routeRules(h.host, "")
 		}
 		for _, i := range h.rules.forPath(exact, prefix) {
 			routes = append(routes, selectorRoute{h, h.host.Routes[i]})

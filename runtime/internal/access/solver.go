@@ -154,6 +154,7 @@ func (s *solver) assign(r request, field string, all []constraint) outcome {
 		return found
 	}
 	pinned, host := false, ""
+	ignoresCase := !slices.ContainsFunc(constraints, func(c constraint) bool { return !c.fold })
 	for _, c := range constraints {
 		if c.want == c.invert || c.kind == ir.ValueRegex {
 			continue
@@ -164,12 +165,14 @@ func (s *solver) assign(r request, field string, all []constraint) outcome {
 			}
 			host = hostKey(c.value)
 		}
-		pinned = pinned || c.kind == ir.ValueExact && c.want && !c.fold && c.port == ""
+		pinned = pinned || c.kind == ir.ValueExact && c.want && (!c.fold || ignoresCase) && c.port == ""
 		switch {
 		case c.kind == domain:
 			candidates = append(candidates, strings.Replace(c.value, "*", wildcardLabel, 1))
 		case c.kind == ir.ValueSuffix:
 			candidates = append(candidates, wildcardLabel+c.value)
+		case c.kind == ir.ValuePrefix && field == hostField && strings.HasSuffix(c.value, ":"):
+			candidates = append(candidates, c.value+"1")
 		case c.kind == ir.ValuePrefix && field == hostField: // a prefix alone is rarely a valid host
 		case field != pathField || strings.HasPrefix(c.value, "/"):
 			candidates = append(candidates, c.value, c.value+"x")

@@ -24,6 +24,15 @@ func newRuleTable(rules []*rule) *ruleTable {
 	return &ruleTable{rules: rules, positions: positionsOf(rules), matchesHosts: slices.ContainsFunc(rules, matchesHost)}
 }
 
+// routeRules returns a table with one rule for each route of the virtual host. None is total.
+func routeRules(v *ir.VirtualHost, strippedPort string) *ruleTable {
+	rules := make([]*rule, len(v.Routes))
+	for i, r := range v.Routes {
+		rules[i] = newRule(&r.Match, strippedPort)
+	}
+	return newRuleTable(rules)
+}
+
 // positions lists all rules of a table, and those of each rule.host.
 type positions struct {
 	all    []int

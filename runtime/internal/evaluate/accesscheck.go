@@ -53,8 +53,12 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	if len(drafted) > 0 {
 		r := a.intent.compile(in, drafted)
 		intended, a.idle = r.Program, 0
+		known := map[ir.Origin][]ir.Closure{}
+		for _, c := range stages.Closures {
+			known[c.Origin] = append(known[c.Origin], c)
+		}
 		for _, c := range r.Intermediate.Closures {
-			if !slices.ContainsFunc(stages.Closures, func(other ir.Closure) bool { return reflect.DeepEqual(c, other) }) {
+			if !slices.ContainsFunc(known[c.Origin], func(other ir.Closure) bool { return reflect.DeepEqual(c, other) }) {
 				closures = append(closures, c)
 			}
 		}

@@ -151,3 +151,50 @@ func TestCachedClosingsEqualFreshOnes(t *testing.T) {
 		t.Errorf("lost targets close requests in only %d steps", closed)
 	}
 }
+
+func TestLostTargetsOfManyHostsCostLinearWork(t *testing.T) {
+	for name, ownHost := range map[string]bool{"under a wildcard Host": false, "with a Host for every other name": true} {
+		t.Run(name, func(t *testing.T) {
+			cost := func(hosts int) (perHost [2]float64) {
+				base := officePolicy + numbered(hosts, func(i string) string {
+					lines := mappingLine("h"+i, "h"+i+".test", "/", "")
+					if ownHost {
+						lines += emissaryLine("Host", "h"+i, "hostname: other"+i+".test, requestPolicy: {insecure: {action: Route}}") + mappingLine("o"+i, "other"+i+".test", "/", "")
+					}
+					return lines
+				})
+				r := newTestReplica(t, nil)
+				r.evaluate(base + numbered(hosts, func(i string) string { return withOfficePolicy(mappingLine("w"+i, "h"+i+".test", "/w", "")) }))
+				p := r.evaluate(base).Program
+				simtest.Expect(t, p, "GET http://h2.test/w", simtest.Status(503))
+				simtest.Expect(t, p, "GET http://h2.test/x", simtest.To("web", 100))
+				stored := 0
+				for _, l := range r.evaluator.Fallback.access.outliving.lost {
+					stored += len(l.encode())
+				}
+				allocations := testing.AllocsPerRun(1, func() {
+					if _, err := r.evaluator.Evaluate(t.Context(), r.evaluator.Fallback.last); err != nil {
+						t.Fatal(err)
+					}
+				})
+				return [2]float64{allocations / float64(hosts), float64(stored) / float64(hosts)}
+			}
+			few, many := cost(10), cost(80)
+			for i, unit := range []string{"allocations", "stored bytes"} {
+				if many[i] > 1.25*few[i] {
+					t.Errorf("10 lost targets take %.0f %s each, and 80 take %.0f", few[i], unit, many[i])
+				}
+			}
+		})
+	}
+}
+
+func TestLostTargetFollowsItsHostToAnotherVirtualHost(t *testing.T) {
+	base, r := officePolicy+mappingLine("site", "*", "/", ""), newTestReplica(t, nil)
+	r.evaluate(base + withOfficePolicy(mappingLine("w", "a.test", "/w", "")))
+	for _, name := range []string{"b.test", "a.test", "*.test", "a.*"} {
+		p := r.evaluate(base + emissaryLine("Host", "new", fmt.Sprintf("hostname: %q, requestPolicy: {insecure: {action: Route}}", name)) + mappingLine("n", name, "/n", "")).Program
+		simtest.Expect(t, p, "GET http://a.test/w", simtest.Status(503))
+		simtest.Expect(t, p, "GET http://b.test/w", simtest.To("web", 100))
+	}
+}
