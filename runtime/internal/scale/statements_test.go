@@ -52,16 +52,23 @@ func scenarios() (all []scenario) {
 	ingress, mapping := shapes.Shape{API: "ingress", TLS: "clear"}, shapes.Shape{API: "mapping", TLS: "wildcard"}
 	listenerSets := shapes.Shape{API: "httproute", TLS: "own", Tenants: true}
 	const oddHosts = `^app-\d*[13579](-|$)`
+	filterPolicies := variant(" with a FilterPolicy each", mapping, 1, `(?m)^.*"kind":"Mapping","metadata":(\{.*?\}).*"hostname":("[^"]*").*"prefix":"/p0.*$`,
+		"$0\n---\n"+`{"apiVersion":"getambassador.io/v3alpha1","kind":"FilterPolicy","metadata":$1,"spec":{"rules":[{"host":$2,"path":"/p0*","filters":[{"name":"f"}]}]}}`)
 	return append(all,
 		variant("", listenerSets, 0, "^", ""),
 		variant(" with invalid routes", listenerSets, 1, `"/p1"`, "1"),
+		variant(" with one Tenant", listenerSets, 0, `(?m)^.*"kind":"Tenant".*"name":"team-[1-9].*$`, ""),
+		variant(" with an AuthService each", listenerSets, 1, `(?m)^.*"kind":"ListenerSet","metadata":(\{.*?\}).*$`,
+			"$0\n---\n"+`{"apiVersion":"getambassador.io/v3alpha1","kind":"AuthService","metadata":$1,"spec":{"auth_service":"auth"}}`),
 		variant(" with wildcard hosts", shapes.Shape{API: "ingress", TLS: "own"}, 0, `"(app-\d+\.example)`, `"*.$1`),
 		variant(" with wildcard hosts", shapes.Shape{API: "mapping", TLS: "own", Tenants: true}, 0, `"(app-\d+\.example)`, `"*.$1`),
 		variant(" with a RoutePolicy each", ingress, 0, `(?m)^.*"kind":"Ingress","metadata":(\{.*?"name":("[^"]*")\}).*$`,
 			"$0\n---\n"+`{"apiVersion":"chancery.dev/v1alpha1","kind":"RoutePolicy","metadata":$1,`+
 				`"spec":{"targetRefs":[{"group":"networking.k8s.io","kind":"Ingress","name":$2}],"ipDeny":["192.0.2.0/24"]}}`),
-		variant(" with a FilterPolicy each", mapping, 1, `(?m)^.*"kind":"Mapping","metadata":(\{.*?\}).*"hostname":("[^"]*").*"prefix":"/p0.*$`,
-			"$0\n---\n"+`{"apiVersion":"getambassador.io/v3alpha1","kind":"FilterPolicy","metadata":$1,"spec":{"rules":[{"host":$2,"path":"/p0*","filters":[{"name":"f"}]}]}}`),
+		filterPolicies,
+		scenario{"denial among FilterPolicies", func(t *testing.T, hosts int) []string {
+			return append(filterPolicies.args(t, hosts), "--policies", denying(t, "^app-3-p1$"))
+		}, 1},
 		variant(" with a SecurityPolicy each", shapes.Shape{API: "httproute", TLS: "clear"}, 1, `(?m)^.*"kind":"HTTPRoute","metadata":(\{.*?\}).*$`,
 			"$0\n---\n"+`{"apiVersion":"gateway.envoyproxy.io/v1alpha1","kind":"SecurityPolicy","metadata":$1,`+
 				`"spec":{"targetSelectors":[{"kind":"HTTPRoute"}],"basicAuth":{}}}`),

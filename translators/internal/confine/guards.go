@@ -18,7 +18,7 @@ func (s *Stage) IgnoredGuards(given *snapshot.Snapshot, p *ir.Program) (closures
 		tenant string
 		guard  emissary.Guard
 	}
-	closed := map[request]bool{}
+	closed, applied, reported := map[request]bool{}, map[emissary.Guard]bool{}, map[snapshot.Diagnostic]bool{}
 	check := func(o *snapshot.Object, parentNamespace string) {
 		origin := o.Ref
 		if s.grants.Impersonates(parentNamespace, o.Namespace) {
@@ -29,13 +29,16 @@ func (s *Stage) IgnoredGuards(given *snapshot.Snapshot, p *ir.Program) (closures
 			return
 		}
 		for _, guard := range emissary.RequestedGuards(o) {
-			if s.applies(guard, p) {
+			if _, known := applied[guard]; !known {
+				applied[guard] = s.applies(guard, p)
+			}
+			if applied[guard] {
 				continue
 			}
 			d := s.inMode(o.About(snapshot.Warning, codeIgnoredGuard, "",
 				fmt.Sprintf("the %s of this object cannot be applied, so the routes of tenant %s that it would guard return 503", guard, t.Name), codeIgnoredGuard.Cure))
-			if !slices.Contains(found, d) {
-				found = append(found, d)
+			if !reported[d] {
+				found, reported[d] = append(found, d), true
 			}
 			if key := (request{t.Name, guard}); s.grants.Enforced() && !closed[key] {
 				c := ir.CloseHost(origin, "*")

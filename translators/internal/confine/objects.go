@@ -20,7 +20,7 @@ func (s *Stage) Objects(given, admitted *snapshot.Snapshot) (*snapshot.Snapshot,
 		touched[i] = c.Ref()
 	}
 	if stale := s.staleKinds(changes); len(stale) > 0 {
-		var shared []socket
+		var shared sharedSockets
 		if stale[v3alpha1.KindListener] {
 			shared = s.sharedSockets()
 		}
@@ -118,7 +118,7 @@ func (s *Stage) limit(r snapshot.Ref) (limit int, ok bool) {
 }
 
 // scan returns the rejected objects of one kind.
-func (s *Stage) scan(given *snapshot.Snapshot, k snapshot.GroupKind, shared []socket) map[snapshot.Ref]snapshot.Diagnostic {
+func (s *Stage) scan(given *snapshot.Snapshot, k snapshot.GroupKind, shared sharedSockets) map[snapshot.Ref]snapshot.Diagnostic {
 	rejected := map[snapshot.Ref]snapshot.Diagnostic{}
 	counted := map[*tenancy.Tenant][]*snapshot.Object{}
 	for o := range s.in.List(k) {
@@ -147,7 +147,7 @@ func (s *Stage) scan(given *snapshot.Snapshot, k snapshot.GroupKind, shared []so
 	return rejected
 }
 
-func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared []socket) *violation {
+func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared sharedSockets) *violation {
 	owner, root := s.grants.Owner(o.Namespace), o.Root()
 	switch {
 	case root != o && s.grants.Impersonates(root.Namespace, o.Namespace):

@@ -67,16 +67,39 @@ func socketsOf(o *snapshot.Object) (out []socket) {
 	return out
 }
 
-// sharedSockets returns the valid claims of the namespaces without a Tenant.
-func (s *Stage) sharedSockets() (out []socket) {
+// sharedSockets indexes the valid claims of the namespaces without a Tenant. The zero value has none.
+type sharedSockets struct {
+	all []socket
+	// Claims of one class differ only in their host. samples has the position of the first of each class by port, and named the
+	// positions of all claims by host.
+	samples map[int][]int
+	named   map[string][]int
+}
+
+func (s *Stage) sharedSockets() sharedSockets {
+	out := sharedSockets{samples: map[int][]int{}, named: map[string][]int{}}
 	for _, k := range socketKinds {
 		for o := range s.in.List(k) {
-			if s.grants.Owner(o.Namespace).Tenant == nil && s.checkObject(s.in, o, nil) == nil && s.serves(s.in, o) {
-				out = append(out, socketsOf(o)...)
+			if s.grants.Owner(o.Namespace).Tenant == nil && s.checkObject(s.in, o, sharedSockets{}) == nil && s.serves(s.in, o) {
+				out.all = append(out.all, socketsOf(o)...)
 			}
 		}
 	}
+	for i, c := range out.all {
+		if !slices.ContainsFunc(out.samples[c.port], func(j int) bool { return c.sameClass(out.all[j]) }) {
+			out.samples[c.port] = append(out.samples[c.port], i)
+		}
+		if c.host != "*" {
+			out.named[c.host] = append(out.named[c.host], i)
+		}
+	}
 	return out
+}
+
+// sameClass reports whether checkSocket treats two claims to a port alike, apart from their hosts.
+func (c socket) sameClass(other socket) bool {
+	return c.object.Kind == other.object.Kind && c.object.GroupKind() != v3alpha1.KindListener &&
+		c.exclusive == other.exclusive && c.addressed == other.addressed && c.tls == other.tls
 }
 
 // joins reports whether the claim can add its own host to the port of other without changing the rest of that port.
@@ -87,7 +110,7 @@ func (c socket) joins(other socket) bool {
 	return !other.addressed || c.object.GroupKind() == api.KindListenerSet
 }
 
-func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared []socket) *violation {
+func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared sharedSockets) *violation {
 	if wanted.host != "*" && !s.grants.MayClaim(owner, wanted.host) {
 		return s.hostViolation(owner, wanted.hostPath, wanted.host)
 	}
@@ -95,7 +118,8 @@ func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared []socket)
 		return &violation{codePort, "spec.addresses", fmt.Sprintf("%s cannot choose the addresses of a Gateway", owner.Tenant), "remove spec.addresses"}
 	}
 	granted, joined := s.grants.Port(wanted.port) == owner.Tenant, false
-	for _, other := range shared {
+	for _, i := range slices.Sorted(slices.Values(slices.Concat(shared.samples[wanted.port], shared.named[wanted.host]))) {
+		other := shared.all[i]
 		if other.port != wanted.port {
 			continue
 		}
