@@ -106,9 +106,14 @@ func (f *FrontEnd) ApplyRouteDefaults(o *snapshot.Object, out *ir.Fragments, v *
 		return
 	}
 	l := &lowering{f: f, o: o, v: v, set: s, out: &ir.Fragments{}}
+	copies := map[*ir.Route]*ir.Route{} // Fragments may share a route.
 	for _, fragment := range out.Routes {
-		r := *fragment.Route // Fragments may share a route.
-		fragment.Route = &r
+		if done := copies[fragment.Route]; done != nil {
+			fragment.Route = done
+			continue
+		}
+		r := *fragment.Route
+		copies[fragment.Route], fragment.Route = &r, &r
 		r.CORS = cmp.Or(r.CORS, s.cors)
 		r.RequestHeaders = withDefaultHeaders(r.RequestHeaders, s.add.request, s.remove.request)
 		r.ResponseHeaders = withDefaultHeaders(r.ResponseHeaders, s.add.response, s.remove.response)

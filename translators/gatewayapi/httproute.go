@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
@@ -21,19 +22,35 @@ func translateRules[Rule any](l *lowering, parents *gw.CommonRouteSpec, hostname
 	if len(rules) == 0 {
 		rules = make([]Rule, 1)
 	}
+	// Listeners of one Gateway share a rule's routes, except for redirects, which depend on the protocol and port.
+	type ruleKey struct {
+		gateway *snapshot.Object
+		index   int
+	}
+	var key ruleKey
+	var matches []matched
+	var routes [][]*ir.Route
 	l.lowerRules(at, len(rules), func(a *attachment, path string, i int) {
-		r, matches, backends := read(a.gateway, path, &rules[i])
-		for j, m := range matches {
-			l.place(a, r, &m, backends, i, j)
+		if key != (ruleKey{a.gateway, i}) || slices.ContainsFunc(routes, hasRedirect) {
+			r, found, backends := read(a.gateway, path, &rules[i])
+			key, matches, routes = ruleKey{a.gateway, i}, found, routes[:0]
+			for j := range matches {
+				routes = append(routes, l.routes(r, &matches[j], a, fmt.Sprintf("%s/%s-%d-%d", l.o.Namespace, l.o.Name, i, j), backends))
+			}
+		}
+		for j := range matches {
+			l.place(a, routes[j], &matches[j], i, j)
 		}
 	})
 	return true
 }
 
+func hasRedirect(routes []*ir.Route) bool {
+	return slices.ContainsFunc(routes, func(r *ir.Route) bool { return r.Redirect != nil })
+}
+
 // place adds the routes of one match at every name of the listener.
-func (l *lowering) place(a *attachment, r *rule, m *matched, backends, i, j int) {
-	name := fmt.Sprintf("%s/%s-%d-%d", l.o.Namespace, l.o.Name, i, j)
-	routes := l.routes(r, m, a, name, backends)
+func (l *lowering) place(a *attachment, routes []*ir.Route, m *matched, i, j int) {
 	for _, route := range routes {
 		route.Rule = uint32(i + 1)
 	}
