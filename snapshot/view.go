@@ -13,6 +13,7 @@ type View struct {
 	refs     []Ref
 	kinds    []GroupKind
 	shared   []*SharedReads
+	parts    SharedParts
 	hidden   func(Ref) bool
 	expiry   time.Time
 }

@@ -13,7 +13,7 @@ func ingressJSON(name, host, path, service string) string {
 		name, host, path, service)
 }
 
-// An edit translates only the Ingress and its readers. Those are the Ingresses with a wildcard, which yields to all other hosts.
+// An edit translates only the Ingress. One with a wildcard, which yields to all other hosts, follows only if those hosts change.
 func TestWorkOfAnIngress(t *testing.T) {
 	docs := frame + `{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web", "namespace": "app"}, "spec": {"ports": [{"port": 80}]}}` + "\n" +
 		ingressJSON("wild", "*.example.com", "/", "web")
@@ -25,7 +25,7 @@ func TestWorkOfAnIngress(t *testing.T) {
 		t.Fatal(st.last.Diagnostics)
 	}
 	_, after := st.edit(ingressJSON("i-007", "h7.example.com", "/moved", "web"))
-	if after.Counts.Lowered != 2 || after.Counts.Linked > 2 {
+	if after.Counts.Lowered != 1 || after.Counts.Linked > 1 {
 		t.Errorf("the work of one edit: %+v", after.Counts)
 	}
 	simtest.Expect(t, after.Program, "GET http://x:8080/moved -H 'Host: h7.example.com'", simtest.To("web_app", 100))

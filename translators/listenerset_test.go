@@ -2,11 +2,17 @@ package translators_test
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )
 
@@ -97,4 +103,125 @@ func TestOverlapFollowsAnotherListenersCertificate(t *testing.T) {
 	expect(true)
 	st.edit("", snapshot.Ref{Kind: "Secret", Namespace: "app", Name: "later"})
 	expect(false)
+}
+
+func TestEditOfOneHostLeavesTheOthers(t *testing.T) {
+	for _, api := range []string{"httproute", "mapping", "ingress"} {
+		t.Run(api, func(t *testing.T) {
+			shape := shapes.Shape{API: api, TLS: "own"}
+			work := func(hosts int) (counts []translators.Counts) {
+				st := newScenario(t, shape.Manifests(hosts))
+				// The shape issues new certificates for each call.
+				objects, _ := parse(t, "in.json", shape.Manifests(hosts+1))
+				var added, renewed []*snapshot.Object
+				var refs []snapshot.Ref
+				for _, o := range objects {
+					if st.s.Get(o.GroupKind(), o.Namespace, o.Name) == nil {
+						added, refs = append(added, o), append(refs, o.Ref)
+					} else if o.Kind == "Secret" && o.Name == "app-0" {
+						renewed = append(renewed, o)
+					}
+				}
+				edit := func(put []*snapshot.Object, remove []snapshot.Ref) {
+					st.s = st.s.Derive(put, remove, nil)
+					_, r := st.edit("")
+					if r.Counts.Objects = 0; r.Counts.Emitted == 0 {
+						t.Errorf("edit %d changes nothing", len(counts))
+					}
+					counts = append(counts, r.Counts)
+				}
+				edit(renewed, nil)
+				edit(added, nil)
+				edit(nil, refs)
+				return counts
+			}
+			if few, many := work(20), work(40); !slices.Equal(few, many) {
+				t.Errorf("renewing, adding and removing take %+v among 20 hosts, and %+v among 40", few, many)
+			}
+		})
+	}
+}
+
+// TestListenerSetEditsEqualAFreshCompile edits ListenerSets that compete for few ports and names, and the objects that they depend on.
+func TestListenerSetEditsEqualAFreshCompile(t *testing.T) {
+	testenv.Integration(t)
+	reasons := map[string]bool{}
+	for seed := range uint64(6) {
+		g := newGenerator(seed)
+		st := newScenario(t, gatewayBase)
+		for range 100 {
+			version, namespace, name := gatewayVersion, one(g, "app", "red"), fmt.Sprint("n", g.rand.IntN(3))
+			var spec fields
+			kind := one(g, "ListenerSet", "ListenerSet", "ListenerSet", "ListenerSet", "HTTPRoute", "HTTPRoute", "Secret", "Secret", "Gateway", "Gateway", "Namespace", "ConfigMap", "ReferenceGrant")
+			switch kind {
+			case "Gateway":
+				_, _, spec = g.gatewaySpec(kind)
+				namespace, name, spec["gatewayClassName"] = "app", one(g, "g0", "g0", "g1"), "chancery"
+				spec["allowedListeners"] = fields{"namespaces": one(g, fields{"from": "All"}, fields{"from": "All"}, g.selector())}
+				g.maybe(spec, "infrastructure", 4, fields{"parametersRef": fields{"group": "", "kind": "ConfigMap", "name": "client"}})
+			case "ListenerSet":
+				spec = fields{"parentRef": fields{"namespace": "app", "name": one(g, "g0", "g0", "g1")}, "listeners": g.gatewayListeners(2)}
+			case "HTTPRoute":
+				spec = fields{"parentRefs": []fields{{"kind": "ListenerSet", "name": name}, {"kind": "ListenerSet", "name": "n0"}}, "rules": []fields{g.httpRule()}}
+			case "Secret":
+				pair := one(g, [2]string{"$CERT", "$KEY"}, [2]string{"$CERT", "$KEY"}, [2]string{"$CERT2", "$KEY2"}, [2]string{"$CERT", "$KEY2"})
+				version, name, spec = "v1", one(g, "one", "two"), fields{"type": "kubernetes.io/tls", "data": fields{"tls.crt": pair[0], "tls.key": pair[1]}}
+			case "Namespace":
+				version, namespace, name = "v1", "", namespace
+			case "ConfigMap":
+				version, namespace, name = "v1", "app", "client"
+				spec = fields{"data": fields{"client.yaml": one(g, "minTLSVersion: 1.3", "trustedHops: 1", "unknown: 1")}}
+			case "ReferenceGrant":
+				namespace, name = "red", "grant"
+				spec = fields{"from": []fields{{"group": "gateway.networking.k8s.io", "kind": "ListenerSet", "namespace": "app"}}, "to": []fields{{"group": "", "kind": "Secret"}}}
+			}
+			o := g.build(t, version, kind, namespace, name, fields{"team": one(g, "red", "blue")}, spec)
+			if o.Created = time.Unix(int64(1+g.rand.IntN(5)), 0); g.rand.IntN(6) == 0 {
+				st.s = st.s.Derive(nil, []snapshot.Ref{o.Ref}, nil)
+			} else {
+				st.s = st.s.Derive([]*snapshot.Object{o}, nil, nil)
+			}
+			_, r := st.edit("")
+			for _, s := range r.Statuses {
+				all := slices.Clone(s.Conditions)
+				for _, l := range s.Listeners {
+					all = append(all, l.Conditions...)
+				}
+				for _, p := range s.Parents {
+					all = append(all, p.Conditions...)
+				}
+				for _, c := range all {
+					reasons[s.Object.Kind+" "+c.Reason] = true
+				}
+			}
+		}
+	}
+	for _, want := range []string{"ListenerSet HostnameConflict", "ListenerSet ProtocolConflict", "ListenerSet OverlappingCertificates",
+		"ListenerSet NotAllowed", "ListenerSet ParentNotAccepted", "HTTPRoute NoReadyListeners"} {
+		if !reasons[want] {
+			t.Errorf("no step has the reason %s", want)
+		}
+	}
+}
+
+func TestParentsShareTheRoutesOfARule(t *testing.T) {
+	const parents = "{kind: ListenerSet, name: s0}, {kind: ListenerSet, name: s1}, {name: public}"
+	const redirect = "matches: [{path: {value: /old}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: new.test}}]"
+	p := newScenario(t, httpsSites("a.example.com", "b.example.com")+
+		manifestOf("HTTPRoute", "all", "parentRefs: ["+parents+"], rules: [{matches: [{path: {value: /x}}], "+toWeb+"}, {"+redirect+"}]")).last.Program
+	forwards, ports := map[*ir.Route]int{}, map[uint32]bool{}
+	for _, c := range p.RouteConfigs {
+		for _, v := range c.VirtualHosts {
+			for _, r := range v.Routes {
+				if r.Match.Path == "/x" {
+					forwards[r]++
+				} else if r.Match.Path == "/old" {
+					ports[r.Redirect.Port] = true
+				}
+			}
+		}
+	}
+	if uses := slices.Collect(maps.Values(forwards)); !slices.Equal(uses, []int{3}) || len(ports) != 2 {
+		t.Errorf("the forwarding routes have %v uses, want one with 3; the redirects have the ports %v, want two", uses, ports)
+	}
 }

@@ -2,6 +2,7 @@ package translators
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -98,12 +99,14 @@ func (t *statusTracker) markDependents() {
 	if len(t.changedParents) == 0 {
 		return
 	}
-	for ref, s := range t.translated {
-		if t.changedParents[ref] && s.Gateway != (snapshot.Ref{}) {
+	for ref := range t.changedParents {
+		if s := t.translated[ref]; s != nil && s.Gateway != (snapshot.Ref{}) {
 			t.dirty[s.Gateway] = struct{}{}
 		}
-		if slices.ContainsFunc(s.Parents, func(p ir.ParentStatus) bool { return t.changedParents[p.Parent.Ref()] }) {
-			t.dirty[ref] = struct{}{}
+	}
+	for l, routes := range t.attached {
+		if t.changedParents[l.parent] {
+			maps.Copy(t.dirty, routes)
 		}
 	}
 	clear(t.changedParents)

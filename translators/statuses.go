@@ -16,7 +16,8 @@ import (
 type statusTracker struct {
 	// translated holds the statuses from the front ends, and final those that list last returned.
 	translated, final map[snapshot.Ref]*ir.Status
-	attached          map[listenerRef]int32
+	// attached holds the routes of each listener.
+	attached map[listenerRef]map[snapshot.Ref]struct{}
 	// rejectedListeners and rejectedRoutes hold the linker's reasons for not serving a listener, or a route on a listener, that the
 	// front end accepted.
 	rejectedListeners map[listenerRef]string
@@ -45,8 +46,8 @@ type attachmentRef struct {
 }
 
 func newStatusTracker() statusTracker {
-	return statusTracker{translated: map[snapshot.Ref]*ir.Status{}, final: map[snapshot.Ref]*ir.Status{}, attached: map[listenerRef]int32{}, dirty: map[snapshot.Ref]struct{}{},
-		listenerSets: map[snapshot.Ref]map[snapshot.Ref]bool{}, changedParents: map[snapshot.Ref]bool{}}
+	return statusTracker{translated: map[snapshot.Ref]*ir.Status{}, final: map[snapshot.Ref]*ir.Status{}, attached: map[listenerRef]map[snapshot.Ref]struct{}{},
+		dirty: map[snapshot.Ref]struct{}{}, listenerSets: map[snapshot.Ref]map[snapshot.Ref]bool{}, changedParents: map[snapshot.Ref]bool{}}
 }
 
 // put replaces the front end's status for ref. now may be nil.
@@ -55,13 +56,16 @@ func (t *statusTracker) put(ref snapshot.Ref, now *ir.Status) {
 	if old == nil && now == nil {
 		return
 	}
+	t.dirty[ref] = struct{}{}
+	if reflect.DeepEqual(old, now) {
+		return
+	}
 	t.trackListenerSet(old, now)
-	if len(cmp.Or(now, old).Conditions) > 0 && !reflect.DeepEqual(old, now) {
+	if len(cmp.Or(now, old).Conditions) > 0 {
 		t.changedParents[ref] = true
 	}
-	t.count(t.withoutRejected(old), -1)
-	t.count(t.withoutRejected(now), 1)
-	t.dirty[ref] = struct{}{}
+	t.setAttached(t.withoutRejected(old), false)
+	t.setAttached(t.withoutRejected(now), true)
 	if now == nil {
 		delete(t.translated, ref)
 	} else {
@@ -69,22 +73,22 @@ func (t *statusTracker) put(ref snapshot.Ref, now *ir.Status) {
 	}
 }
 
-// count adjusts the route count of each listener that the route is attached to. A listener that it names twice counts once.
-func (t *statusTracker) count(route *ir.Status, by int32) {
+// setAttached adds the route to each listener that its status names, or removes it.
+func (t *statusTracker) setAttached(route *ir.Status, attached bool) {
 	if route == nil {
 		return
 	}
-	var seen []listenerRef
 	for i := range route.Parents {
 		p := &route.Parents[i]
 		for _, name := range p.Attached {
 			l := listenerRef{p.Parent.Ref(), name}
-			if slices.Contains(seen, l) {
-				continue
-			}
-			seen = append(seen, l)
 			t.dirty[l.parent] = struct{}{}
-			if t.attached[l] += by; t.attached[l] == 0 {
+			if t.attached[l] == nil {
+				t.attached[l] = map[snapshot.Ref]struct{}{}
+			}
+			if attached {
+				t.attached[l][route.Object] = struct{}{}
+			} else if delete(t.attached[l], route.Object); len(t.attached[l]) == 0 {
 				delete(t.attached, l)
 			}
 		}
@@ -139,11 +143,11 @@ func (t *statusTracker) setRejectedRoutes(all []linker.RouteRefusal) {
 		}
 	}
 	for ref := range changed {
-		t.count(t.withoutRejected(t.translated[ref]), -1)
+		t.setAttached(t.withoutRejected(t.translated[ref]), false)
 	}
 	t.rejectedRoutes = now
 	for ref := range changed {
-		t.count(t.withoutRejected(t.translated[ref]), 1)
+		t.setAttached(t.withoutRejected(t.translated[ref]), true)
 		t.dirty[ref] = struct{}{}
 	}
 }
@@ -184,13 +188,13 @@ func (t *statusTracker) withoutRejected(s *ir.Status) *ir.Status {
 func (t *statusTracker) list() []*ir.Status {
 	t.markDependents()
 	var fresh []*ir.Status
-	removed := map[snapshot.Ref]bool{} // entries of t.all to drop or replace
+	removed := map[*ir.Status]bool{} // entries of t.all to drop or replace
 	for ref := range t.dirty {
 		now, prev := t.withListenerState(t.withProgrammed(t.withoutRejected(t.translated[ref]))), t.final[ref]
 		if now == prev || now != nil && prev != nil && reflect.DeepEqual(now, prev) {
 			continue
 		}
-		removed[ref] = true
+		removed[prev] = true
 		if now == nil {
 			delete(t.final, ref)
 			continue
@@ -198,11 +202,11 @@ func (t *statusTracker) list() []*ir.Status {
 		t.final[ref] = now
 		fresh = append(fresh, now)
 	}
-	clear(t.dirty)
+	t.dirty = map[snapshot.Ref]struct{}{} // a cleared map would keep its size, which each later range would pay for
 	if len(removed) == 0 {
 		return t.all
 	}
-	outdated := func(s *ir.Status) bool { return removed[s.Object] }
+	outdated := func(s *ir.Status) bool { return removed[s] }
 	t.all = replaceSorted(t.all, outdated, fresh, func(a, b *ir.Status) int { return a.Object.Compare(b.Object) })
 	return t.all
 }
@@ -216,7 +220,7 @@ func (t *statusTracker) withListenerState(s *ir.Status) *ir.Status {
 	n.Listeners = slices.Clone(s.Listeners)
 	for i := range n.Listeners {
 		l := listenerRef{s.Object, n.Listeners[i].Name}
-		n.Listeners[i].AttachedRoutes = t.attached[l]
+		n.Listeners[i].AttachedRoutes = int32(len(t.attached[l]))
 		if message := t.rejectedListeners[l]; message != "" {
 			n.Listeners[i].Conditions = portUnavailable(n.Listeners[i].Conditions, message)
 		}

@@ -3,6 +3,7 @@ package translators
 import (
 	"cmp"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -16,6 +17,7 @@ type translation struct {
 	fragments *ir.Fragments
 	refs      []snapshot.Ref
 	kinds     []snapshot.GroupKind
+	parts     snapshot.SharedParts
 }
 
 // globalGroup is the API group of the synthetic references under which the results of FrontEnd.Ambient are cached.
@@ -73,16 +75,22 @@ func (c *Compiler) translateChanged(s *snapshot.Snapshot, changes []snapshot.Cha
 			kinds[k] = true
 		}
 	}
-	for ref, reads := range c.sharedReads {
-		if slices.ContainsFunc(changes, reads.AffectedBy) {
-			for e := range c.readers[ref].all() {
-				mark(e.ref)
-			}
-			delete(c.sharedReads, ref)
-		}
-	}
-	if c.kindReaders[snapshot.KindFinding] > 0 && !slices.Equal(s.Findings(), c.lastAdmitted.Findings()) {
+	findingsChanged := !slices.Equal(s.Findings(), c.lastAdmitted.Findings())
+	if findingsChanged && c.kindReaders[snapshot.KindFinding] > 0 {
 		kinds[snapshot.KindFinding] = true
+	}
+	for ref, reads := range c.sharedReads {
+		if c.readers[ref] == nil {
+			delete(c.sharedReads, ref)
+		} else if findingsChanged && reads.Lists(snapshot.KindFinding) || slices.ContainsFunc(changes, reads.AffectedBy) {
+			reads = reads.In(s)
+			c.sharedReads[ref] = reads
+			for e := range c.readers[ref].all() {
+				if e.parts.DifferFrom(reads) {
+					mark(e.ref)
+				}
+			}
+		}
 	}
 	if len(kinds) > 0 {
 		for _, e := range c.translations {
@@ -147,6 +155,11 @@ func (c *Compiler) retranslate(s *snapshot.Snapshot, t translationTask) linker.C
 		i := slices.IndexFunc(c.options.FrontEnds, func(f FrontEnd) bool { return f.Name() == ref.Name })
 		t.view = c.newView(s, nil)
 		edit.New = c.confined(nil, c.options.FrontEnds[i].Ambient(t.view), t.view)
+		// Every host has the probe routes, so new pointers would link and emit all hosts again.
+		if edit.Old != nil && edit.New != nil && reflect.DeepEqual(edit.Old.Routes, edit.New.Routes) {
+			edit.New = new(*edit.New)
+			edit.New.Routes = edit.Old.Routes
+		}
 	case o != nil:
 		if t.view == nil {
 			c.translate(s, &t)
@@ -167,7 +180,9 @@ var noFragments ir.Fragments
 func (c *Compiler) addTranslation(e *translation, v *snapshot.View) {
 	c.translations[e.ref] = e
 	e.refs, e.kinds = v.Reads()
-	for _, reads := range v.SharedReads() {
+	var shared []*snapshot.SharedReads
+	shared, e.parts = v.SharedReads()
+	for _, reads := range shared {
 		c.sharedReads[reads.Ref] = reads
 	}
 	if expiry := v.Expiry(); !expiry.IsZero() {

@@ -128,7 +128,7 @@ func TestAddressesOfTheRange(t *testing.T) {
 	addresses := func() map[string]string {
 		out := map[string]string{}
 		s := snapshot.Empty().Derive(objects, nil, nil)
-		for ref, g := range f.plan(snapshot.NewView(s)).gateways {
+		for ref, g := range f.planListeners(snapshot.NewView(s)).gateways {
 			if len(g.addresses) != 1 {
 				t.Fatalf("%v has the addresses %v", ref, g.addresses)
 			}
@@ -161,7 +161,7 @@ func TestAddressesOfTheRange(t *testing.T) {
 	}
 	for _, text := range []string{got["g0"], "::ffff:" + got["g0"]} {
 		o := gateway(1000, `"addresses": [{"value": "`+text+`"}], `)
-		w := f.plan(snapshot.NewView(snapshot.Empty().Derive(append(slices.Clone(objects), o), nil, nil)))
+		w := f.planListeners(snapshot.NewView(snapshot.Empty().Derive(append(slices.Clone(objects), o), nil, nil)))
 		if g := w.gateways[o.Ref]; len(g.addresses) != 0 || g.usable.reason != "AddressNotUsable" {
 			t.Errorf("g1000 asks for %s, which g0 has: %v %q", text, g.addresses, g.usable.message)
 		}
@@ -174,7 +174,7 @@ func TestAddressesOfTheRange(t *testing.T) {
 	// Outside of the range nothing can be bound, and a full range gives none.
 	small := New(emissary.New(emissary.Options{}), Options{Addresses: netip.MustParsePrefix("10.246.0.0/30")})
 	objects = []*snapshot.Object{class, gateway(1, ""), gateway(2, ""), gateway(3, ""), gateway(4, `"addresses": [{"value": "192.0.2.1"}], `)}
-	w := small.plan(snapshot.NewView(snapshot.Empty().Derive(objects, nil, nil)))
+	w := small.planListeners(snapshot.NewView(snapshot.Empty().Derive(objects, nil, nil)))
 	for name, reason := range map[string]string{"g1": "", "g2": "", "g3": "AddressNotAssigned", "g4": "AddressNotUsable"} {
 		g := w.gateways[snapshot.Ref{Group: "gateway.networking.k8s.io", Kind: "Gateway", Namespace: "a", Name: name}]
 		if g.usable.reason != reason || (len(g.addresses) == 1) != (reason == "") {

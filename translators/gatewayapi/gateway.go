@@ -13,7 +13,8 @@ import (
 
 // gateway makes the sections of a Gateway's own listeners.
 func (l *lowering) gateway(spec *gw.GatewaySpec) bool {
-	g := l.f.plan(l.v).gateways[l.o.Ref]
+	ref := l.o.Ref
+	g := planned(l.f, l.v, func(w *listenerPlanSet) *gatewayPlan { return w.gateways[ref] })
 	if g == nil {
 		if _, there := l.f.controller(spec.GatewayClassName, l.v); !there {
 			l.warn(codeClass, "spec.gatewayClassName", fmt.Sprintf("GatewayClass %q does not exist, so the Gateway is not served", spec.GatewayClassName),
@@ -106,7 +107,8 @@ func (l *lowering) addSecret(s *ir.Secret) {
 
 // listenerSet makes the sections of a ListenerSet's listeners.
 func (l *lowering) listenerSet(spec *gw.ListenerSetSpec) bool {
-	set := l.f.plan(l.v).sets[l.o.Ref]
+	ref := l.o.Ref
+	set := planned(l.f, l.v, func(w *listenerPlanSet) *setPlan { return w.sets[ref] })
 	if set == nil {
 		if parent := ParentGateway(l.o, spec); parent.GroupKind() != api.KindGateway || l.v.Get(api.KindGateway, parent.Namespace, parent.Name) == nil {
 			l.warn(codeListenerSet, "spec.parentRef", fmt.Sprintf("%s does not exist or was rejected, so the ListenerSet is not served", parent), "create the Gateway, or correct the name")

@@ -46,7 +46,8 @@ func (l *lowering) parents(spec *gw.CommonRouteSpec, hostnames []gw.Hostname) (a
 			}
 		}
 	}
-	if spec.UseDefaultGateways == gw.GatewayDefaultScopeAll && (len(parents) > 0 || len(refs) == 0 && len(l.f.plan(l.v).gateways) > 0) {
+	hasGateways := func(w *listenerPlanSet) bool { return len(w.gateways) > 0 }
+	if spec.UseDefaultGateways == gw.GatewayDefaultScopeAll && (len(parents) > 0 || len(refs) == 0 && planned(l.f, l.v, hasGateways)) {
 		l.ignored("spec.useDefaultGateways", "default Gateways are not supported", "name the Gateway in parentRefs")
 	}
 	if len(parents) == 0 {

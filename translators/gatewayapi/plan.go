@@ -45,7 +45,8 @@ type gatewayPlan struct {
 
 // setPlan is one ListenerSet whose parent is a served Gateway. It is attached unless accepted has failed.
 type setPlan struct {
-	object    *snapshot.Object
+	object *snapshot.Object
+	// gateway has no listeners and sets, so that this plan does not change with them.
 	gateway   *gatewayPlan
 	accepted  conditionState
 	listeners []*listenerPlan
@@ -83,9 +84,9 @@ func listenerPlans(o *snapshot.Object, listeners []gw.Listener) []*listenerPlan 
 	return out
 }
 
-// plan returns the listener plans of the view's snapshot. They are computed once and shared.
-func (f *FrontEnd) plan(v *snapshot.View) *listenerPlanSet {
-	return snapshot.Shared(v, f, "gatewayapi/listeners", f.planListeners)
+// planned returns one part of the listener plans of the view's snapshot. They are computed once and shared.
+func planned[P any](f *FrontEnd, v *snapshot.View, part func(*listenerPlanSet) P) P {
+	return snapshot.Shared(v, f, "gatewayapi/listeners", f.planListeners, part)
 }
 
 func (f *FrontEnd) planListeners(v *snapshot.View) *listenerPlanSet {
@@ -141,7 +142,8 @@ func (w *listenerPlanSet) attach(o *snapshot.Object, v *snapshot.View) {
 	for i, e := range spec.Listeners {
 		listeners[i] = gw.Listener(e)
 	}
-	s := &setPlan{object: o, gateway: g, listeners: listenerPlans(o, listeners)}
+	s := &setPlan{object: o, gateway: new(*g), listeners: listenerPlans(o, listeners)}
+	s.gateway.listeners, s.gateway.sets = nil, nil
 	w.sets[o.Ref] = s
 	from, selector := gw.NamespacesFromNone, (*labelSelector)(nil)
 	if a := g.spec.AllowedListeners; a != nil && a.Namespaces != nil {

@@ -211,7 +211,8 @@ func (l *lowering) hostname(name, at string) (string, bool) {
 // whatever the paths.
 func (l *lowering) except(wildcard string) []string {
 	var out []string
-	for _, c := range snapshot.Shared(l.v, l.f, "ingress/hosts-by-wildcard", l.f.hostsByWildcard)[wildcard] {
+	below := func(claims map[string][]hostClaim) []hostClaim { return claims[wildcard] }
+	for _, c := range snapshot.Shared(l.v, l.f, "ingress/hosts-by-wildcard", l.f.hostsByWildcard, below) {
 		if l.v.Visible(c.ingress) {
 			out = append(out, c.host)
 		}

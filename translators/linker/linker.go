@@ -162,6 +162,9 @@ func (l *Linker) apply(c Change) {
 	if old.Bootstrap != now.Bootstrap {
 		l.bootstrap = l.findBootstrap()
 	}
+	if slices.Equal(old.Routes, now.Routes) {
+		return
+	}
 	for _, f := range old.Routes {
 		l.routes.remove(f)
 	}
@@ -170,19 +173,21 @@ func (l *Linker) apply(c Change) {
 	}
 }
 
-func isStructural(f *ir.Fragments) bool { return len(f.Hosts) > 0 || usesPorts(f) }
-
-func usesPorts(f *ir.Fragments) bool {
-	return len(f.Listeners)+len(f.TCPRoutes)+len(f.Sections)+len(f.RejectedSections) > 0
+func isStructural(f *ir.Fragments) bool {
+	return len(f.Hosts)+len(f.Listeners)+len(f.TCPRoutes)+len(f.Sections)+len(f.RejectedSections) > 0
 }
 
-// sameStructure reports whether an edit leaves the topology as it is, such as a new path in an Ingress with TLS hosts.
+// sameStructure reports whether an edit leaves the topology as it is, such as a new path in an Ingress with TLS hosts, or a renewed
+// certificate.
 func sameStructure(old, now *ir.Fragments) bool {
-	return !usesPorts(old) && !usesPorts(now) && slices.EqualFunc(old.Hosts, now.Hosts, func(a, b *ir.HostFragment) bool {
+	sameHost := func(a, b *ir.HostFragment) bool {
 		x, y := *a, *b
 		x.Origin, y.Origin = metadataOf(a.Origin), metadataOf(b.Origin)
 		return reflect.DeepEqual(&x, &y)
-	})
+	}
+	sameSection := func(a, b *ir.SectionFragment) bool { return a.Origin == b.Origin && reflect.DeepEqual(a, b) }
+	return len(old.Listeners)+len(old.TCPRoutes)+len(now.Listeners)+len(now.TCPRoutes) == 0 && slices.EqualFunc(old.Hosts, now.Hosts, sameHost) &&
+		slices.EqualFunc(old.Sections, now.Sections, sameSection) && slices.EqualFunc(old.RejectedSections, now.RejectedSections, sameSection)
 }
 
 // metadataOf returns the object without the content that only front ends read.

@@ -64,8 +64,12 @@ func (c *confinement) overLimit() *violation {
 	if !limited || c.object.GroupKind() != v3alpha1.KindHost {
 		return nil
 	}
-	hosts := snapshot.Shared(c.view, c.grants, "confine/hosts", c.hostsByAge)[c.owner]
-	if older, _ := slices.BinarySearchFunc(hosts, c.object, snapshot.OldestFirst); older < limit {
+	owner, host := c.owner, c.object
+	isAllowed := func(hosts map[tenancy.Owner][]*snapshot.Object) bool {
+		older, _ := slices.BinarySearchFunc(hosts[owner], host, snapshot.OldestFirst)
+		return older < limit
+	}
+	if snapshot.Shared(c.view, c.grants, "confine/hosts", c.hostsByAge, isAllowed) {
 		return nil
 	}
 	return limitViolation(c.owner.Tenant, c.object.Kind)
