@@ -27,7 +27,7 @@ type routeSet struct {
 
 	// users counts the fragments that name a host. It is nil until the set has a fragment that yields.
 	users        map[hostUser]int
-	usersChanged bool // since the last relink
+	changedUsers map[hostUser]bool // added or removed since the last relink
 
 	routes      []*ir.Route
 	always      []*ir.Route
@@ -110,7 +110,7 @@ func (s *routeSet) relink(v *variants) int {
 	s.routes = make([]*ir.Route, 0, len(s.ordered))
 	s.always, s.diagnostics, s.byPrelude, s.needsAllPorts = nil, nil, nil, false
 	for _, g := range s.ordered {
-		if g.dirty || g.yields && s.usersChanged {
+		if g.dirty || g.yields && len(s.changedUsers) > 0 {
 			g.routes, g.diagnostics = linkGroup(g.fragments, s.host, v)
 			if g.anyPort = ignoresPort(g.fragments); g.anyPort && hasExactAuthority(s.host, g.fragments[0]) {
 				twin := v.anyPort(g.fragments[0])
@@ -133,7 +133,8 @@ func (s *routeSet) relink(v *variants) int {
 			s.always = append(s.always, g.routes...)
 		}
 	}
-	s.dirty, s.usersChanged = false, false
+	s.dirty = false
+	clear(s.changedUsers)
 	return linked
 }
 

@@ -22,7 +22,7 @@ func (s *routeSet) countUser(f *ir.RouteFragment, delta int) {
 		if f.Yields == 0 {
 			return
 		}
-		s.users = map[hostUser]int{}
+		s.users, s.changedUsers = map[hostUser]int{}, map[hostUser]bool{}
 		for _, g := range s.groups {
 			for _, other := range g.fragments {
 				s.countUser(other, 1)
@@ -38,7 +38,13 @@ func (s *routeSet) countUser(f *ir.RouteFragment, delta int) {
 	if s.users[user] = before + delta; before+delta == 0 {
 		delete(s.users, user)
 	}
-	s.usersChanged = s.usersChanged || before == 0 || before+delta == 0
+	switch {
+	case before != 0 && before+delta != 0:
+	case s.changedUsers[user]: // an edit removes the old fragments and adds the new ones
+		delete(s.changedUsers, user)
+	default:
+		s.changedUsers[user] = true
+	}
 }
 
 // yielding returns the fragment that wins a group if it yields, or nil.
