@@ -87,8 +87,9 @@ type Comparer struct {
 
 	solver          solver
 	cache, previous map[tableKey]*tablePair
-	removal         *removalSearch // set by Removed
-	detailed        bool           // set by Diff
+	removal         *removalSearch           // set by Removed
+	detailed        bool                     // set by Diff
+	rules           map[hostRules]*ruleTable // during one comparison
 }
 
 // connection is a class of connections that both programs handle uniformly.
@@ -110,6 +111,7 @@ type connection struct {
 // Compare returns the widenings from base to next in a stable order.
 func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	c.previous, c.cache, c.solver = c.cache, make(map[tableKey]*tablePair, len(c.cache)), solver{earlier: c.solver.values, maxWork: c.solver.maxWork}
+	c.rules = map[hostRules]*ruleTable{}
 	var out []Widening
 	credentials := newCredentials(base, next)
 	for _, l := range next.Listeners {
@@ -126,7 +128,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 			}
 		}
 	}
-	c.previous = nil
+	c.previous, c.rules = nil, nil
 	return out
 }
 

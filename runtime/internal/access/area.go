@@ -351,7 +351,7 @@ func (x *Tables) search(out []Widening, t *table, scope hostScope, wanted *ruleT
 					continue
 				}
 				found := x.cached(searchKey{w, scopeKey, route, t.rules.version(cmp.Or(r.host, host, w.host))}, func() searchResult {
-					q, result := x.solver.solve(onPath(slices.Concat(r.conditions, w.conditions, scope.conditions)), func(q request) []condition {
+					q, result := x.solver.solve(onPath(slices.Concat(r.on(cmp.Or(host, w.host)), w.on(cmp.Or(host, r.host)), scope.conditions)), func(q request) []condition {
 						if earlier := t.rules.intercepted(&x.solver, q, n); earlier != nil {
 							return earlier
 						}
@@ -360,7 +360,7 @@ func (x *Tables) search(out []Widening, t *table, scope hostScope, wanted *ruleT
 					if result == impossible {
 						return searchResult{}
 					}
-					return searchResult{closeRoute(t.config, t.host, route, slices.Concat(w.conditions, scope.conditions)),
+					return searchResult{closeRoute(t.config, t.host, r.idOf(route), slices.Concat(w.on(r.host), scope.conditions)),
 						cmp.Or(q[methodField], "GET"), cmp.Or(q[hostField], unlistedHost), cmp.Or(q[pathField], "/")}
 				})
 				if found.closing == nil {

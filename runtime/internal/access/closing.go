@@ -1,10 +1,13 @@
 package access
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -27,10 +30,27 @@ type closing struct {
 
 type tableName struct{ config, host string }
 
-func routeID(r *ir.Route) string { return r.Name + "\x00" + key(conditions(&r.Match, "")) }
+// matchID is equal for equal matches. It is short even if they have many conditions.
+func matchID(m *ir.Match) string {
+	id := key(conditions(m, ""))
+	if len(id) > 256 {
+		return fmt.Sprintf("%x", sha256.Sum256([]byte(id)))
+	}
+	return id
+}
 
-func closeRoute(config *ir.RouteConfig, host *ir.VirtualHost, r *ir.Route, further []condition) *closing {
-	parts := []string{config.Name, host.Name, routeID(r), key(further), ""}
+func routeID(r *ir.Route) string { return r.Name + "\x00" + matchID(&r.Match) }
+
+// idOf returns the routeID of one of the rule's routes.
+func (r *rule) idOf(route *ir.Route) string {
+	if r.matchID == "" {
+		r.matchID = matchID(&route.Match)
+	}
+	return route.Name + "\x00" + r.matchID
+}
+
+func closeRoute(config *ir.RouteConfig, host *ir.VirtualHost, routeID string, further []condition) *closing {
+	parts := []string{config.Name, host.Name, routeID, key(further), ""}
 	return &closing{id: strings.Join(parts, "\x01"), table: tableName{config.Name, host.Name}, route: parts[2], conditions: further, key: parts[3]}
 }
 
@@ -233,10 +253,12 @@ func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]activeClo
 		byName[name] = append(byName[name], unmatched[id]...)
 	}
 	for i, r := range routes {
-		if r.Forward != nil || !r.Own && !r.Rejects() {
+		own := slices.Concat(closings[ids[i]], byName[r.Name])
+		if len(own) > 0 && (r.Forward != nil || !r.Own && !r.Rejects()) {
 			first := len(out)
-			for _, x := range slices.Concat(closings[ids[i]], byName[r.Name]) {
-				a := c.closingRoute(r, x)
+			exclusions := sync.OnceValue(func() *exclusionIndex { return indexExclusions(conditions(&r.Match, "")) })
+			for _, x := range own {
+				a := c.closingRoute(r, exclusions, x)
 				if added = append(added, a); len(out) == first || !supersedes(out[len(out)-1], a.route) {
 					out = append(out, a.route)
 				}
@@ -248,12 +270,21 @@ func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]activeClo
 }
 
 // closingRoute returns the route that closes the requests of x that reach the open route.
-func (c *Closer) closingRoute(open *ir.Route, x activeClosing) addedRoute {
+func (c *Closer) closingRoute(open *ir.Route, exclusions func() *exclusionIndex, x activeClosing) addedRoute {
 	a := addedRoute{activeClosing: x, open: open}
 	if a.route = c.byKey[a.cacheKey()]; a.route != nil {
 		return a
 	}
-	requests := ir.Route{Name: closedName, Match: narrowed(open.Match, x.conditions, x.coarse), Origins: []ir.Origin{}}
+	match := open.Match
+	if host := requiredHost(x.conditions...); host != "" && !x.coarse { // a coarse match may include other hosts
+		match.Headers = nil
+		for _, i := range exclusions().positionsOn(host) {
+			if i > 0 && i <= len(open.Match.Headers) { // conditions lists the path, the headers and the query parameters
+				match.Headers = append(match.Headers, open.Match.Headers[i-1])
+			}
+		}
+	}
+	requests := ir.Route{Name: closedName, Match: narrowed(match, x.conditions, x.coarse), Origins: []ir.Origin{}}
 	a.route = requests.Closed(http.StatusServiceUnavailable, true).Because(ir.ReasonFailClosed)
 	a.route.Direct.Replaces = open
 	if x.cause != (ir.Origin{}) {

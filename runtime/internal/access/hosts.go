@@ -1,6 +1,7 @@
 package access
 
 import (
+	"cmp"
 	"net/http"
 	"slices"
 	"strconv"
@@ -86,9 +87,9 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 		for _, p := range pairs {
 			was := m.base.hosts[p.base]
 			tables := c.tables(conn, was, now)
-			var selector []condition
+			selector := &exclusionIndex{}
 			if !uniform && len(tables.candidates) > 0 {
-				selector = m.selector(&c.solver, p)
+				selector = indexExclusions(m.selector(&c.solver, p))
 			}
 			for _, x := range tables.candidates {
 				if uniform && reported[x] {
@@ -112,7 +113,9 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 					if w.Hosts, w.SameDomain = now.Origins, p.base == p.next; was != nil {
 						w.BaselineHosts = was.Origins
 					}
-					w.closing = closeRoute(conn.next.config, now, w.Route, slices.Concat(tables.base.rules[x.base].conditions, selector, scope))
+					base := tables.base.rules[x.base]
+					host := cmp.Or(base.host, at.rule().host)
+					w.closing = closeRoute(conn.next.config, now, at.rule().idOf(w.Route), slices.Concat(base.on(host), selector.on(host), scope))
 					out = append(out, w)
 				}
 			}
@@ -165,7 +168,9 @@ func (at *site) dependsOnHost() bool {
 // conditions of further requests that do not count.
 func (at *site) confirm(s *solver, scope []condition, exclude func(request) []condition) (request, outcome) {
 	conn, m, p, t, x := at.conn, at.hosts, at.domains, at.tables, at.candidate
-	required := slices.Concat([]condition{m.base.condition(p.base), m.next.condition(p.next)}, t.next.rules[x.next].conditions, t.base.rules[x.base].conditions, scope)
+	domains, base, next := []condition{m.base.condition(p.base), m.next.condition(p.next)}, t.base.rules[x.base], t.next.rules[x.next]
+	name := cmp.Or(base.host, next.host, requiredHost(domains...))
+	required := slices.Concat(domains, next.on(name), base.on(name), scope)
 	for _, host := range required[2:] {
 		if host.field == hostField && !host.invert && !(mayOverlap(host.literalPrefix(), required[0].literalPrefix()) && mayOverlap(host.literalPrefix(), required[1].literalPrefix())) {
 			return nil, impossible

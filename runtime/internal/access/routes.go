@@ -19,6 +19,10 @@ type rule struct {
 	named condition
 	// excluded are the inverted conditions on the host, such as the exceptions of a wildcard Ingress, in the form of named.
 	excluded map[condition]bool
+	// exclusions is nil unless there are such conditions.
+	exclusions *exclusionIndex
+	// matchID caches the matchID of its routes.
+	matchID string
 	// total means that no matching request passes on to later rules.
 	total bool
 	// normalization is set on a rule that stands for a setting of the connection manager.
@@ -47,6 +51,9 @@ func newRule(m *ir.Match, strippedPort string) *rule {
 		case c.fold:
 			r.excluded[named] = true
 		}
+	}
+	if r.excluded != nil {
+		r.exclusions = indexExclusions(r.conditions)
 	}
 	return r
 }
@@ -113,28 +120,60 @@ func (c *Comparer) tables(conn *connection, was, now *ir.VirtualHost) *tablePair
 	if t == nil {
 		if t = c.previous[k]; t == nil {
 			c.Tables++
-			t = conn.compareTables(&c.solver, was, now)
+			t = c.compareTables(conn, was, now)
 		}
 		c.cache[k] = t
 	}
 	return t
 }
 
-// compareTables pairs each rule of now with the rules of was that its requests could reach. A baseline rule is out of the
-// running once now has had a rule with the same match, so tables that mostly agree take linear time.
-func (c *connection) compareTables(s *solver, was, now *ir.VirtualHost) *tablePair {
-	if c.removal != nil && was == now || !slices.ContainsFunc(now.Routes, c.compares) {
+// hostRules identifies the rules of a virtual host.
+type hostRules struct {
+	host         *ir.VirtualHost
+	strippedPort string
+}
+
+// rulesOf returns the rules of a virtual host, which may be nil. A wildcard virtual host takes part in many pairs.
+func (c *Comparer) rulesOf(v *ir.VirtualHost, on side) *ruleTable {
+	k := hostRules{v, on.strippedPort()}
+	if c.rules[k] == nil {
+		c.rules[k] = newRuleTable(rules(v, k.strippedPort))
+	}
+	return c.rules[k]
+}
+
+// compareTables compares the rules of each virtual host that may match the domains of the other.
+func (c *Comparer) compareTables(conn *connection, was, now *ir.VirtualHost) *tablePair {
+	if c.removal != nil && was == now || !slices.ContainsFunc(now.Routes, conn.compares) {
 		return &tablePair{}
 	}
+	base, next := c.rulesOf(was, conn.base), c.rulesOf(now, conn.next)
+	if c.removal != nil {
+		return conn.compareRules(&c.solver, base.rules, next, next.all)
+	}
+	reachable := base.rules
+	if !c.detailed { // Diff also looks at the baseline's other routes
+		reachable = nil
+		for _, i := range base.forDomains(now) {
+			reachable = append(reachable, base.rules[i])
+		}
+	}
+	return conn.compareRules(&c.solver, reachable, next, next.forDomains(was))
+}
+
+// compareRules pairs each rule of now at the positions with the rules of was that its requests could reach. A baseline rule is out
+// of the running once now has had a rule with the same match, so tables that mostly agree take linear time.
+func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positions []int) *tablePair {
 	noRoute := &rule{total: true, conditions: conditions(&ir.Match{PathKind: ir.PathPrefix, Path: "/"}, "")}
-	base, next := slices.Concat(c.lostNormalization(), rules(was, c.base.strippedPort()), []*rule{noRoute}), rules(now, c.next.strippedPort())
-	t := &tablePair{base: newRuleTable(base), next: newRuleTable(next)}
+	base := slices.Concat(c.lostNormalization(), was, []*rule{noRoute})
+	t := &tablePair{base: newRuleTable(base), next: now}
 	twins := make(map[string]int, len(base))
 	for i, r := range slices.Backward(base) {
 		twins[r.key] = i
 	}
 	open := newOpenRules(t.base)
-	for n, r := range next {
+	for _, n := range positions {
+		r := now.rules[n]
 		if open.passed[r.key] {
 			continue
 		}

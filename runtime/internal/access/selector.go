@@ -11,6 +11,8 @@ import (
 // Selector finds the routes that closures apply to. It indexes the program at first use. It is not safe for concurrent use.
 type Selector struct {
 	Program *ir.Program
+	// Only, if set, limits the routes to select.
+	Only func(*ir.Route) bool
 
 	solver      solver
 	hosts       *hostname.Index[selectorDomain]
@@ -34,6 +36,7 @@ type selectorHost struct {
 type selectorRoute struct {
 	*selectorHost
 	route *ir.Route
+	rule  *rule // nil until needed
 }
 
 func (s *Selector) index() {
@@ -51,7 +54,7 @@ func (s *Selector) index() {
 			}
 			for _, r := range v.Routes {
 				for _, o := range r.Origins {
-					s.byNamespace[o.Namespace] = append(s.byNamespace[o.Namespace], selectorRoute{h, r})
+					s.byNamespace[o.Namespace] = append(s.byNamespace[o.Namespace], selectorRoute{h, r, nil})
 				}
 			}
 		}
@@ -87,7 +90,7 @@ func (s *Selector) candidates(c *ir.Closure, prefix string) (routes []selectorRo
 			h.rules = routeRules(h.host, "")
 		}
 		for _, i := range h.rules.forPath(exact, prefix) {
-			routes = append(routes, selectorRoute{h, h.host.Routes[i]})
+			routes = append(routes, selectorRoute{h, h.host.Routes[i], h.rules.rules[i]})
 		}
 	}
 	return routes
@@ -106,13 +109,18 @@ func (s *Selector) Select(c ir.Closure) (out []Widening) {
 		if seen[x] || x.route.Forward == nil || !c.Covers(x.route) || !slices.ContainsFunc(x.host.Domains, mayServe) {
 			continue
 		}
-		seen[x] = true
-		r := newRule(&x.route.Match, "")
+		if seen[x] = true; s.Only != nil && !s.Only(x.route) {
+			continue
+		}
+		r := x.rule
+		if r == nil {
+			r = newRule(&x.route.Match, "")
+		}
 		if !mayOverlap(r.prefix, wanted.prefix) {
 			continue
 		}
-		if _, result := s.solver.solve(slices.Concat(r.conditions, wanted.conditions), func(request) []condition { return nil }); result != impossible {
-			out = append(out, Widening{Kind: Exposed, Route: x.route, Origins: x.route.Origins, closing: closeRoute(x.config, x.host, x.route, wanted.conditions)})
+		if _, result := s.solver.solve(slices.Concat(r.on(requiredHost(host)), wanted.conditions), func(request) []condition { return nil }); result != impossible {
+			out = append(out, Widening{Kind: Exposed, Route: x.route, Origins: x.route.Origins, closing: closeRoute(x.config, x.host, r.idOf(x.route), wanted.conditions)})
 		}
 	}
 	return out

@@ -55,6 +55,22 @@ func (t *ruleTable) forHost(host string) []int {
 	return slices.Sorted(slices.Values(slices.Concat(t.byHost[host], t.byHost[""])))
 }
 
+// forDomains is like forHost for all domains of a virtual host, which may be nil.
+func (t *ruleTable) forDomains(v *ir.VirtualHost) []int {
+	if v == nil {
+		return t.all
+	}
+	found := slices.Clone(t.byHost[""])
+	for _, name := range namesOf(v) {
+		if isWildcard(name) {
+			return t.all
+		}
+		found = append(found, t.byHost[hostKey(name)]...)
+	}
+	slices.Sort(found)
+	return slices.Compact(found)
+}
+
 // forPath is like forHost, but omits the rules that match no path with the prefix.
 func (t *ruleTable) forPath(host, prefix string) []int {
 	found := slices.Concat(t.related(host, prefix)...)
@@ -105,7 +121,7 @@ func (t *ruleTable) intercepted(s *solver, r request, before int) []condition {
 		if i >= before {
 			break
 		}
-		if e := t.rules[i]; e.total && (e.host == "" || e.host == hostKey(host)) && mayOverlap(e.hostPrefix, host) && s.matches(onPath(e.conditions), r) {
+		if e := t.rules[i]; e.total && (e.host == "" || e.host == hostKey(host)) && mayOverlap(e.hostPrefix, host) && s.matches(onPath(e.on(hostKey(host))), r) {
 			return onPath(e.conditions)
 		}
 	}

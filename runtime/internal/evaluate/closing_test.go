@@ -172,12 +172,7 @@ func TestLostTargetsOfManyHostsCostLinearWork(t *testing.T) {
 				for _, l := range r.evaluator.Fallback.access.outliving.lost {
 					stored += len(l.encode())
 				}
-				allocations := testing.AllocsPerRun(1, func() {
-					if _, err := r.evaluator.Evaluate(t.Context(), r.evaluator.Fallback.last); err != nil {
-						t.Fatal(err)
-					}
-				})
-				return [2]float64{allocations / float64(hosts), float64(stored) / float64(hosts)}
+				return [2]float64{r.allocations() / float64(hosts), float64(stored) / float64(hosts)}
 			}
 			few, many := cost(10), cost(80)
 			for i, unit := range []string{"allocations", "stored bytes"} {
@@ -197,4 +192,51 @@ func TestLostTargetFollowsItsHostToAnotherVirtualHost(t *testing.T) {
 		simtest.Expect(t, p, "GET http://a.test/w", simtest.Status(503))
 		simtest.Expect(t, p, "GET http://b.test/w", simtest.To("web", 100))
 	}
+}
+
+func TestDeniedIngressesNextToADefaultBackendCostLinearWork(t *testing.T) {
+	const backend = "{service: {name: web, port: {number: 80}}}"
+	line := func(namespace, name, spec string) string {
+		return fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %s, namespace: %s, annotations: {kubernetes.io/ingress.class: ambassador}}, spec: {%s}}\n",
+			name, namespace, spec)
+	}
+	site := func(name, path string) string {
+		return line("team", name, "rules: [{host: "+name+".test, http: {paths: [{path: "+path+", pathType: Prefix, backend: "+backend+"}]}}]")
+	}
+	cost := func(hosts int) (perHost [2]float64, emitted int) {
+		base := serviceLine("team", "", "") + serviceLine("other", "", "") + line("other", "fallback", "defaultBackend: "+backend) +
+			policyLine("p", "admission", "match: {kinds: [Ingress]}", `deny contains "no" if startswith(input.object.metadata.name, "denied")`) +
+			numbered(hosts, func(i string) string { return site("h"+i, "/") + site("denied"+i, "/") })
+		r := newTestReplica(t, nil)
+		r.evaluate(base + site("edited", "/a"))
+		result := r.evaluate(base + site("edited", "/b"))
+		simtest.Expect(t, result.Program, "GET http://denied1.test/", simtest.Status(503))
+		simtest.Expect(t, result.Program, "GET http://h1.test/", simtest.To("web_team", 100))
+		simtest.Expect(t, result.Program, "GET http://unknown.test/", simtest.To("web_other", 100))
+		simtest.Expect(t, result.Program, "GET http://edited.test/x", simtest.NotFound())
+		size := 0
+		for _, resource := range result.Resources[ir.TypeRouteConfig] {
+			size += len(resource.Value)
+		}
+		return [2]float64{r.allocations() / float64(hosts), float64(size) / float64(hosts)}, result.Counts.Emitted
+	}
+	few, emittedAmongFew := cost(5)
+	many, emittedAmongMany := cost(30)
+	for i, unit := range []string{"allocations", "bytes of route configuration"} {
+		if many[i] > 1.25*few[i] {
+			t.Errorf("5 denied Ingresses take %.0f %s each, and 30 take %.0f", few[i], unit, many[i])
+		}
+	}
+	if emittedAmongFew != emittedAmongMany {
+		t.Errorf("an edit emits %d items with 5 denied Ingresses, and %d with 30", emittedAmongFew, emittedAmongMany)
+	}
+}
+
+// allocations counts those of evaluating the last snapshot again.
+func (r *testReplica) allocations() float64 {
+	return testing.AllocsPerRun(1, func() {
+		if _, err := r.evaluator.Evaluate(r.t.Context(), r.evaluator.Fallback.last); err != nil {
+			r.t.Fatal(err)
+		}
+	})
 }

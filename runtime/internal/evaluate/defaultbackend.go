@@ -28,28 +28,35 @@ func (f *Fallback) defaultedRequests(in *round, drafted []*rejection, defaulted 
 			closing = append(closing, w)
 		}
 	}
+	named := map[*rejection][]string{nil: nil}
+	namedHosts := func(x *rejection) []string {
+		if _, known := named[x]; !known {
+			named[x] = x.namedHosts()
+		}
+		return named[x]
+	}
 	for _, w := range defaulted {
 		for _, origin := range w.BaselineOrigins {
 			x := f.rejectionOf(origin)
 			covers := func(host string) bool {
 				return hostname.Covers(host, hostname.WithoutPort(strings.ToLower(w.Request.Host)))
 			}
-			if x != nil && slices.ContainsFunc(x.namedHosts(), covers) {
+			if slices.ContainsFunc(namedHosts(x), covers) {
 				add(x, w)
 			}
 		}
 	}
 	// A default backend leaves out the hosts of other namespaces. It must not gain a host because all its routes are rejected.
-	before, after := access.Selector{Program: intended}, access.Selector{Program: served}
+	before, after := access.Selector{Program: intended, Only: ingress.IsDefaultBackend}, access.Selector{Program: served, Only: ingress.IsDefaultBackend}
 	for _, x := range drafted {
-		for _, host := range x.namedHosts() {
+		for _, host := range namedHosts(x) {
 			requests := ir.CloseHost(x.ref, host)
 			wanted := map[string]bool{}
 			for _, w := range before.Select(requests) {
 				wanted[w.Route.Name] = true
 			}
 			for _, w := range after.Select(requests) {
-				if ingress.IsDefaultBackend(w.Route) && !wanted[w.Route.Name] {
+				if !wanted[w.Route.Name] {
 					add(x, w)
 				}
 			}

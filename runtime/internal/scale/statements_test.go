@@ -33,6 +33,11 @@ const wildcardIngress = `---
   rules: [{host: "*.example.com", http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: app-0, port: {number: 80}}}}]}}]}}
 `
 
+const defaultBackend = `---
+{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: fallback, namespace: team-0},
+  spec: {ingressClassName: chancery, defaultBackend: {service: {name: app-0, port: {number: 80}}}}}
+`
+
 // denying returns a directory with a policy that denies the routes whose names match.
 func denying(t *testing.T, names string) string {
 	return filepath.Dir(write(t, "names.rego", fmt.Sprintf(`# METADATA
@@ -80,6 +85,12 @@ func scenarios() (all []scenario) {
 		}, 1},
 		scenario{"denial of half the Mappings", func(t *testing.T, hosts int) []string {
 			return []string{"check", write(t, "input.yaml", mapping.Manifests(hosts)), "--policies", denying(t, oddHosts)}
+		}, 1},
+		scenario{"denial of half the Ingresses with certificates", func(t *testing.T, hosts int) []string {
+			return []string{"check", write(t, "input.yaml", shapes.Shape{API: "ingress", TLS: "own"}.Manifests(hosts)), "--policies", denying(t, oddHosts)}
+		}, 1},
+		scenario{"denial of half the Ingresses next to a default backend", func(t *testing.T, hosts int) []string {
+			return []string{"check", write(t, "input.yaml", ingress.Manifests(hosts)+defaultBackend), "--policies", denying(t, oddHosts)}
 		}, 1},
 		scenario{"access diff of moved paths", func(t *testing.T, hosts int) []string {
 			before := mapping.Manifests(hosts)
