@@ -27,6 +27,10 @@ const (
 	// resumeGrace is how long a reconnecting client is given to subscribe to its next type. Unpublished clusters are not
 	// removed during that time, because routes that it has not reported yet may use them.
 	resumeGrace = 250 * time.Millisecond
+	// Envoy subscribes to each extension configuration in a request of its own, and advance can read all resources. After minBurst
+	// requests with pauses below burstGap, the stream therefore handles growing batches of up to maxBatch before it advances.
+	burstGap           = 2 * time.Millisecond
+	minBurst, maxBatch = 32, 1024
 )
 
 // stream is the state of one ADS stream. It belongs to the goroutine that runs serveStream, except for wake and the fields
@@ -140,6 +144,7 @@ func (st *stream) run(ctx context.Context) error {
 	timer := time.NewTimer(time.Hour)
 	defer timer.Stop()
 	var early *request // arrived before the first publication; later requests stay unread
+	burst := 0
 	for {
 		until, err := st.advance(time.Now())
 		if err != nil {
@@ -162,6 +167,7 @@ func (st *stream) run(ctx context.Context) error {
 			timer.Reset(time.Until(until))
 			timeout = timer.C
 		}
+		idleSince := time.Now()
 		select {
 		case q := <-incoming:
 			if st.goal == nil {
@@ -169,7 +175,10 @@ func (st *stream) run(ctx context.Context) error {
 				early = q
 				continue
 			}
-			if err := st.handle(q, time.Now()); err != nil {
+			if time.Since(idleSince) > burstGap {
+				burst = 0
+			}
+			if burst, err = st.handleBatch(q, requests, burst); err != nil {
 				return err
 			}
 		case <-st.wake:
@@ -178,6 +187,24 @@ func (st *stream) run(ctx context.Context) error {
 			return err
 		case <-ctx.Done():
 			return nil
+		}
+	}
+}
+
+// handleBatch handles q and, during a burst, the requests that follow it. burst is the number of earlier requests in the burst, and
+// the result its new value.
+func (st *stream) handleBatch(q *request, requests <-chan *request, burst int) (int, error) {
+	for end := burst + min(burst, maxBatch); ; {
+		if err := st.handle(q, time.Now()); err != nil {
+			return 0, err
+		}
+		if burst++; burst < minBurst || burst >= end {
+			return burst, nil
+		}
+		select {
+		case q = <-requests:
+		case <-time.After(burstGap):
+			return 0, nil
 		}
 	}
 }
