@@ -139,6 +139,25 @@ func TestHostsOfEveryFormShareRoutes(t *testing.T) {
 	text := customerDomains("mapping", hosts, wide)
 	replace := func(pattern, with string) string { return regexp.MustCompile(pattern).ReplaceAllString(text, with) }
 	const name, secret = `"hostname":"(app-\d+.example.com)"`, `"tlsSecret":{"name":"(app-\d+)"}`
+	inGroups := text
+	for i := range hosts {
+		if i%10 == 0 {
+			var targets []string
+			for j := i; j < i+10; j++ {
+				targets = append(targets, fmt.Sprintf(`{"group":"getambassador.io","kind":"Host","name":"app-%d"}`, j))
+			}
+			inGroups += regexp.MustCompile(`"targetRefs":\[.*?\]`).ReplaceAllString(fmt.Sprintf(policy, i), `"targetRefs":[`+strings.Join(targets, ",")+`]`)
+		}
+	}
+	// Each group needs a copy.
+	for form, text := range map[string]string{
+		"a policy for every ten":    inGroups,
+		"a client CA for every ten": replace(`"tlsSecret":{"name":"app-\d*(\d)"}`, `$0,"tls":{"ca_secret":"app-$1"}`),
+	} {
+		if total := tlsRoutes(t, compileText(t, newCompiler(), text)); total > 10*hosts+10*wide {
+			t.Errorf("hosts with %s have %d routes", form, total)
+		}
+	}
 	for form, text := range map[string]string{
 		"a wildcard":    replace(name, `"hostname":"*.$1"`),
 		"a port":        replace(name, `"hostname":"$1:8443"`),
@@ -161,6 +180,36 @@ func TestHostsOfEveryFormShareRoutes(t *testing.T) {
 		if total := tlsRoutes(t, r); total < hosts*2*wide || !reportsCopies(r) {
 			t.Errorf("hosts with their own %s have %d routes, and %v", form, total, r.Diagnostics)
 		}
+	}
+}
+
+func TestNamesBelowWildcardsCountAsCopies(t *testing.T) {
+	const hosts, wide = 70, 100
+	text := strings.ReplaceAll(customerDomains("mapping", hosts, wide), `"hostname":"app-`, `"hostname":"*.app-`)
+	for i := range 3 * hosts {
+		text += layoutMapping(fmt.Sprint("below-", i), fmt.Sprintf("n%d.%s", i%3, shapes.Hostname(i/3)), "/below/", "")
+	}
+	if total := tlsRoutes(t, compileText(t, newCompiler(), text)); total > 10*hosts+4*wide {
+		t.Errorf("%d routes", total)
+	}
+}
+
+// A route that closes a host's own route looks like that of the other hosts, but must not keep them from sharing the rest.
+func TestSimilarRoutesDoNotPreventSharing(t *testing.T) {
+	const hosts, wide = 70, 300
+	p := new(ir.Rewriter[struct{}]).Routes(compileText(t, newCompiler(), customerDomains("mapping", hosts, wide)).Program, func(table *ir.RouteTable[struct{}]) {
+		if len(table.Routes) > wide {
+			closing := (&ir.Route{Name: "closed", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/lost"}}).Closed(503, true)
+			closing.Direct.Replaces = &ir.Route{Name: table.Host.Name}
+			table.Routes = slices.Concat([]*ir.Route{closing}, table.Routes)
+			for i := range uint32(30) { // These differ only in a field that no hash covers.
+				share := ir.Match{PathKind: ir.PathPrefix, Path: "/split", Fraction: &ir.Fraction{Numerator: i + 1, Denominator: 100}}
+				table.Routes = append(table.Routes, &ir.Route{Name: "split", Match: share, Direct: &ir.DirectResponse{Status: 204}})
+			}
+		}
+	})
+	if total := len(slices.Collect(ir.AllRoutes(new(layout.Layout).Apply(p).RouteConfigs))); total > 10*hosts+7*wide {
+		t.Errorf("%d routes", total)
 	}
 }
 

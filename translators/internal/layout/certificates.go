@@ -50,19 +50,21 @@ type certificates struct {
 	historic bool
 }
 
-// tlsPort is the certificates of one listener. uses counts their samples.
+// tlsPort is the certificates of one listener.
 type tlsPort struct {
 	listener     *ir.Listener
 	certificates []*certificate
-	uses         routeUses
 	// routes estimates the routes of all certificates without shards.
 	routes int
+	// If counted is set, linked counts the samples by linkedHash, and equal by certificate.hash.
+	counted       bool
+	linked, equal routeUses
 	// idle is set if no certificate is new or has a shard.
 	idle bool
 }
 
 func (p *tlsPort) hasTooManyCopies() bool {
-	return p.uses.mostlyCopies() && p.routes*p.uses.copies > maxCopies*p.uses.total
+	return p.linked.mostlyCopies() && p.routes*p.linked.copies > maxCopies*p.linked.total
 }
 
 // certificate is the route configuration of some HTTPS filter chains.
@@ -83,10 +85,10 @@ type certificate struct {
 	at     int
 	// sample has the routes of one virtual host, which include those for all hosts.
 	sample []*ir.Route
-	// size is the number of routes in source.
+	// size estimates the routes of source after the split.
 	size int
-	// sketch caches the smallest hashes of the sample, and part the result of newPart.
-	sketch  []uint64
+	// sketch caches the routes of the sample with the smallest linkedHash, and part the result of newPart.
+	sketch  []sketchRoute
 	part    *part
 	hasPart bool
 	// shard has been read from kept if fixed is set.
@@ -120,6 +122,12 @@ func (s *certificates) update(p *ir.Program) {
 	for _, port := range s.ports {
 		for _, c := range port.certificates {
 			c.update(p.RouteConfigs)
+		}
+		if !port.counted && port.routes > maxCopies {
+			port.counted = true
+			for _, c := range port.certificates {
+				c.countSample(1)
+			}
 		}
 		if port.idle && !port.hasTooManyCopies() {
 			continue
@@ -199,7 +207,7 @@ func (c *certificate) update(configs []*ir.RouteConfig) {
 		return
 	}
 	for _, v := range source.VirtualHosts {
-		if c.size += len(v.Routes); c.sample == nil && len(v.Routes) >= minRoutes {
+		if c.size += splitSize(v); c.sample == nil && len(v.Routes) >= minRoutes {
 			c.sample = v.Routes[max(0, len(v.Routes)-maxSample):]
 		}
 	}
@@ -207,8 +215,14 @@ func (c *certificate) update(configs []*ir.RouteConfig) {
 }
 
 func (c *certificate) count(delta int) {
-	c.port.uses.count(c.sample, delta, minSharing, c.hash)
-	c.port.routes += delta * c.routes()
+	if c.port.routes += delta * c.routes(); c.port.counted {
+		c.countSample(delta)
+	}
+}
+
+func (c *certificate) countSample(delta int) {
+	c.port.linked.count(c.sample, delta, minSharing, linkedHash)
+	c.port.equal.count(c.sample, delta, 2, c.hash)
 }
 
 // routes estimates the routes of the certificate's own route configuration, in which join bounds the copies.
@@ -216,10 +230,7 @@ func (c *certificate) routes() int { return min(c.size, minSharing*len(c.sample)
 
 // hash is equal for the routes that two certificates can share.
 func (c *certificate) hash(r *ir.Route) uint64 {
-	if c.clients == "" {
-		return shortHash(r)
-	}
-	return shortHash(r) ^ xxhash.Sum64String(c.clients)
+	return withPolicies(linkedHash(r), r) ^ xxhash.Sum64String(c.clients)
 }
 
 // canShare reports whether the certificate has a part.
@@ -269,26 +280,36 @@ func (s *certificates) choose(port *tlsPort) map[shardID][]*part {
 	return parts
 }
 
-// bestShard returns the shard for c among those of the narrowest group with which it has a route in common, or unshared.
+// sketchRoute has the keys of a route in tlsPort.linked and tlsPort.equal.
+type sketchRoute struct{ linked, equal uint64 }
+
+// bestShard returns the shard for c among those of the narrowest group with which it has a route for all hosts in common. It returns
+// unshared if no other certificate can share most of those routes.
 func (c *certificate) bestShard() int {
-	if uses := &c.port.uses; c.size*uses.lists > minShardSize*uses.total {
+	if uses := &c.port.linked; c.size*uses.lists > minShardSize*uses.total {
 		return unshared // It is as large as a shard, and each edit of another member would reload it.
 	}
 	if c.sketch == nil {
 		for _, r := range c.sample {
-			c.sketch = append(c.sketch, c.hash(r))
+			c.sketch = append(c.sketch, sketchRoute{linkedHash(r), c.hash(r)})
 		}
-		slices.Sort(c.sketch)
+		slices.SortStableFunc(c.sketch, func(a, b sketchRoute) int { return cmp.Compare(a.linked, b.linked) })
 		c.sketch = slices.Clone(c.sketch[:min(len(c.sketch), sketchSize)])
 	}
 	var group uint64
-	size := 0 // rounded down to a power of two, so that few edits change the result
-	for _, hash := range c.sketch {
-		if n := c.port.uses.byHash[hash]; n >= minSharing && (size == 0 || n < size) {
-			group, size = hash, 1<<(bits.Len(uint(n))-1)
+	shared, alone, size := 0, 0, 0 // size is rounded down to a power of two, so that few edits change the result
+	for _, r := range c.sketch {
+		switch n := c.port.equal.byHash[r.equal]; {
+		case c.port.linked.byHash[r.linked] < minSharing:
+		case n == 1:
+			alone++
+		default:
+			if shared++; size == 0 || n < size {
+				group, size = r.equal, 1<<(bits.Len(uint(n))-1)
+			}
 		}
 	}
-	if size == 0 {
+	if shared <= alone {
 		return unshared
 	}
 	count := uint64(min(max(size/minShardSize, 1), maxShards))

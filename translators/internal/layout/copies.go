@@ -14,9 +14,10 @@ const manyCopies = 4 * maxShards
 
 var codeCopies = snapshot.Notice.Code("CH-ENVOY-025", "Routes for all hosts have many copies",
 	"Many hosts have their own copy of many routes, which costs Envoy memory. Hosts cannot share a route if they have different "+
-		"RoutePolicies or client CAs, or while a Wasm module reads listeners or route configurations. Certificates that were served before "+
-		"the routes existed start to share at the next restart, or above 80,000 copies.",
-	"Restart Chancery if the routes are new. Otherwise, give the routes hostnames, or give the hosts the same RoutePolicies and client CA.")
+		"RoutePolicies or client CA Secrets, or while a Wasm module reads listeners or route configurations. A rejected or lost guard for all "+
+		"hosts also adds a route to each.",
+	"If the routes are new, restart Chancery at a quiet time: above 80,000 copies, certificates drain their connections once to share them. "+
+		"Otherwise, give the routes hostnames, or give the hosts the same RoutePolicies and client CA.")
 
 // Copies reports programs that consist mostly of copies of a few routes. The zero value is ready to use.
 type Copies struct {
@@ -56,7 +57,7 @@ func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
 	c.counted, c.checked, c.diagnostics = p.RouteConfigs, p.RouteConfigs, nil
 	if c.uses.copies > reportedCopies && 2*c.uses.copies > total {
 		c.diagnostics = []snapshot.Diagnostic{{Severity: snapshot.Warning, Code: codeCopies, Object: c.example(), Help: codeCopies.Cure,
-			Message: fmt.Sprintf("this and other routes for many hosts have more than %d copies in Envoy", c.uses.copies/maxCopies*maxCopies)}}
+			Message: fmt.Sprintf("%d routes for many hosts, such as this object's, each have about %d copies", c.uses.frequent, c.uses.copies/c.uses.frequent)}}
 	}
 	return c.diagnostics
 }

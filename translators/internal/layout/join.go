@@ -3,8 +3,6 @@ package layout
 import (
 	"slices"
 
-	"github.com/cespare/xxhash/v2"
-
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -28,6 +26,8 @@ type sharingHosts struct {
 type hostUses struct {
 	routeUses
 	hosts []*ir.VirtualHost
+	// sharing is the number of virtual hosts from which a route counts as shared.
+	sharing int
 }
 
 func mayJoin(v *ir.VirtualHost) bool {
@@ -36,10 +36,13 @@ func mayJoin(v *ir.VirtualHost) bool {
 }
 
 // update reads only the virtual hosts that changed since the last call.
-func (u *hostUses) update(hosts []*ir.VirtualHost) {
+func (u *hostUses) update(hosts []*ir.VirtualHost, sharing int) {
+	if sharing != u.sharing {
+		*u = hostUses{sharing: sharing}
+	}
 	for v, delta := range changedHosts(u.hosts, hosts) {
 		if mayJoin(v) {
-			u.count(v.Routes, delta, minSharing, shortHash)
+			u.count(v.Routes, delta, sharing, linkedHash)
 		}
 	}
 	u.hosts = hosts
@@ -48,14 +51,19 @@ func (u *hostUses) update(hosts []*ir.VirtualHost) {
 // join puts hosts into buckets if the linker has given them too many copies of the same routes, such as HTTPRoutes without
 // hostnames. It returns the buckets and the other virtual hosts.
 func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []*ir.VirtualHost) {
-	if len(hosts) < minSharing {
+	sharing, free := minSharing, freeWeight
+	if t.config.Sources != nil { // A shard may be one of many small ones, and its routes for all hosts are in most of its hosts.
+		sharing, free = min(sharing, max(2, len(hosts)/2)), 0
+	}
+	if len(hosts) < sharing {
 		*uses = hostUses{}
 		return nil, hosts
 	}
-	uses.update(hosts)
-	if uses.total <= maxWeight(0, uses.lists)+freeWeight || !uses.mostlyCopies() {
+	uses.update(hosts, sharing)
+	if uses.total <= maxWeight(0, uses.lists)+free || !uses.mostlyCopies() {
 		return nil, hosts
 	}
+	first := representatives{}
 	var classes []*sharingHosts
 	byHash := map[uint64]*sharingHosts{}
 	var shared []*ir.Route
@@ -67,11 +75,14 @@ func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []
 		hash, ownWeight := uint64(v.HTTP3Port), 0
 		shared = shared[:0]
 		for _, r := range v.Routes {
-			if routeHash := shortHash(r); uses.byHash[routeHash] >= minSharing {
-				shared, hash = append(shared, r), hash*31+routeHash
-			} else {
-				own, ownWeight = append(own, placedRoute{position: len(shared), route: r}), ownWeight+weight(r)
+			if routeHash := linkedHash(r); uses.byHash[routeHash] >= sharing {
+				routeHash = withPolicies(routeHash, r)
+				if equal := first.find(routeHash, v, r); equal != nil {
+					shared, hash = append(shared, equal), hash*31+routeHash
+					continue
+				}
 			}
+			own, ownWeight = append(own, placedRoute{position: len(shared), route: r}), ownWeight+weight(r)
 		}
 		// Each member needs the own routes. If those outweigh the shared ones, a bucket saves nothing.
 		if (ownWeight+1)*len(v.Domains) > totalWeight(shared) {
@@ -109,6 +120,30 @@ func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []
 	return joined, slices.DeleteFunc(slices.Clone(hosts), func(v *ir.VirtualHost) bool { return replaced[v] })
 }
 
+// representatives holds, for each hash, the routes of the first virtual host that has it.
+type representatives map[uint64]hostRoutes
+
+type hostRoutes struct {
+	host   *ir.VirtualHost
+	routes []*ir.Route
+}
+
+// find returns the representative that equals a route of v, or nil if the route only resembles those of an earlier host.
+func (all representatives) find(hash uint64, v *ir.VirtualHost, r *ir.Route) *ir.Route {
+	x := all[hash]
+	if x.host == nil || x.host == v {
+		all[hash] = hostRoutes{v, append(x.routes, r)}
+		return r
+	}
+	if slices.Contains(x.routes, r) {
+		return r
+	}
+	if i := slices.IndexFunc(x.routes, func(other *ir.Route) bool { return sameRoute(other, r) }); i >= 0 {
+		return x.routes[i]
+	}
+	return nil
+}
+
 // membersOf returns a member for each exact name and each wildcard domain of v, or nil if one of them has no selector.
 func (t *table) membersOf(v *ir.VirtualHost, own []placedRoute) (members []*member) {
 	for _, d := range v.Domains {
@@ -131,20 +166,4 @@ func (t *table) membersOf(v *ir.VirtualHost, own []placedRoute) (members []*memb
 		m.own, members = own, append(members, m)
 	}
 	return members
-}
-
-// shortHash is equal for equal routes. It covers the usual differences between two hosts' copies of a route, because a collision
-// keeps hosts from being joined.
-func shortHash(r *ir.Route) uint64 {
-	hash := keyHash(r)
-	if len(r.Match.Headers) > 0 {
-		hash = hash*31 + xxhash.Sum64String(r.Match.Headers[0].Value)
-	}
-	for _, policy := range r.Policies {
-		hash = (hash*31+xxhash.Sum64String(policy.Namespace))*31 + xxhash.Sum64String(policy.Name)
-	}
-	if r.Direct != nil {
-		hash += uint64(r.Direct.Status)
-	}
-	return hash
 }

@@ -112,6 +112,26 @@ func (t *table) split(v *ir.VirtualHost) []*ir.VirtualHost {
 	return append(packed, withRoutes(v, t.routesOf(list, []*member{rest})))
 }
 
+// splitSize estimates the number of routes in the result of split.
+func splitSize(v *ir.VirtualHost) int {
+	size, limit := len(v.Routes), maxWeight(len(v.Routes), 0)+freeWeight
+	if size < minRoutes || soleName(v.Domains) != "" {
+		return size
+	}
+	names := map[string]bool{}
+	for _, r := range v.Routes {
+		for _, c := range r.Match.Headers {
+			if c.Name == authority && !c.Invert {
+				names[hostname.WithoutPort(c.Value)] = true
+			}
+		}
+		if size*(1+len(names)) > limit {
+			return limit
+		}
+	}
+	return size * (1 + len(names))
+}
+
 func withRoutes(v *ir.VirtualHost, routes []*ir.Route) *ir.VirtualHost {
 	if slices.Equal(v.Routes, routes) {
 		return v

@@ -11,8 +11,8 @@ import (
 // routeUses counts the routes of several lists by a hash.
 type routeUses struct {
 	byHash map[uint64]int
-	// total is the number of routes in the lists, and copies that of the routes whose hash is frequent.
-	lists, total, copies int
+	// total is the number of routes in the lists, frequent that of the frequent hashes, and copies that of their routes.
+	lists, total, frequent, copies int
 }
 
 // count adds or removes a list. All calls must have the same hash function, and the same count from which a hash is frequent.
@@ -28,10 +28,10 @@ func (u *routeUses) count(routes []*ir.Route, delta, frequent int, hashOf func(*
 		hash := hashOf(r)
 		n := u.byHash[hash]
 		if n >= frequent {
-			u.copies -= n
+			u.copies, u.frequent = u.copies-n, u.frequent-1
 		}
 		if n += delta; n >= frequent {
-			u.copies += n
+			u.copies, u.frequent = u.copies+n, u.frequent+1
 		}
 		if u.byHash[hash] = n; n == 0 {
 			delete(u.byHash, hash)
@@ -46,6 +46,27 @@ func keyHash(r *ir.Route) (hash uint64) {
 	key := keyOf(r)
 	for _, text := range [...]string{key.name, key.path, key.origin.Namespace, key.origin.Name} {
 		hash = hash*31 + xxhash.Sum64String(text)
+	}
+	return hash
+}
+
+// linkedHash is equal for routes that differ at most in their policies. It covers the other usual differences between two hosts'
+// copies of a route.
+func linkedHash(r *ir.Route) uint64 {
+	hash := keyHash(r)
+	if len(r.Match.Headers) > 0 {
+		hash = hash*31 + xxhash.Sum64String(r.Match.Headers[0].Value)
+	}
+	if r.Direct != nil {
+		hash += uint64(r.Direct.Status)
+	}
+	return hash
+}
+
+// withPolicies extends the linkedHash of a route. The result is equal for equal routes.
+func withPolicies(hash uint64, r *ir.Route) uint64 {
+	for _, policy := range r.Policies {
+		hash = (hash*31+xxhash.Sum64String(policy.Namespace))*31 + xxhash.Sum64String(policy.Name)
 	}
 	return hash
 }
