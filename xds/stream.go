@@ -27,10 +27,12 @@ const (
 	// resumeGrace is how long a reconnecting client is given to subscribe to its next type. Unpublished clusters are not
 	// removed during that time, because routes that it has not reported yet may use them.
 	resumeGrace = 250 * time.Millisecond
-	// Envoy subscribes to each extension configuration in a request of its own, and advance can read all resources. After minBurst
-	// requests with pauses below burstGap, the stream therefore handles growing batches of up to maxBatch before it advances.
-	burstGap           = 2 * time.Millisecond
-	minBurst, maxBatch = 32, 1024
+	// Envoy subscribes to each extension configuration in a request of its own, and advance can read all resources. A burst is
+	// minBurst or more requests with pauses below burstGap. During one, the stream handles requests for batchFactor times as long as
+	// the last advance took, before it advances again. minBatchTime and maxBatchTime bound that time.
+	minBurst, batchFactor      = 32, 4
+	burstGap                   = 100 * time.Millisecond
+	minBatchTime, maxBatchTime = time.Millisecond, 100 * time.Millisecond
 )
 
 // stream is the state of one ADS stream. It belongs to the goroutine that runs serveStream, except for wake and the fields
@@ -146,7 +148,8 @@ func (st *stream) run(ctx context.Context) error {
 	var early *request // arrived before the first publication; later requests stay unread
 	burst := 0
 	for {
-		until, err := st.advance(time.Now())
+		started := time.Now()
+		until, err := st.advance(started)
 		if err != nil {
 			return err
 		}
@@ -175,11 +178,16 @@ func (st *stream) run(ctx context.Context) error {
 				early = q
 				continue
 			}
-			if time.Since(idleSince) > burstGap {
+			if err := st.handle(q, time.Now()); err != nil {
+				return err
+			}
+			if burst++; time.Since(idleSince) > burstGap {
 				burst = 0
 			}
-			if burst, err = st.handleBatch(q, requests, burst); err != nil {
-				return err
+			if batchTime := batchFactor * idleSince.Sub(started); burst >= minBurst && batchTime >= minBatchTime {
+				if err := st.handleFor(min(batchTime, maxBatchTime), requests); err != nil {
+					return err
+				}
 			}
 		case <-st.wake:
 		case <-timeout:
@@ -191,20 +199,16 @@ func (st *stream) run(ctx context.Context) error {
 	}
 }
 
-// handleBatch handles q and, during a burst, the requests that follow it. burst is the number of earlier requests in the burst, and
-// the result its new value.
-func (st *stream) handleBatch(q *request, requests <-chan *request, burst int) (int, error) {
-	for end := burst + min(burst, maxBatch); ; {
-		if err := st.handle(q, time.Now()); err != nil {
-			return 0, err
-		}
-		if burst++; burst < minBurst || burst >= end {
-			return burst, nil
-		}
+// handleFor handles the requests that arrive within a duration.
+func (st *stream) handleFor(d time.Duration, requests <-chan *request) error {
+	for end := time.After(d); ; {
 		select {
-		case q = <-requests:
-		case <-time.After(burstGap):
-			return 0, nil
+		case q := <-requests:
+			if err := st.handle(q, time.Now()); err != nil {
+				return err
+			}
+		case <-end:
+			return nil
 		}
 	}
 }

@@ -6,17 +6,19 @@ import (
 	"io"
 	"testing"
 	"testing/synctest"
+	"time"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// queuedWire is a delta client whose requests are all waiting.
+// queuedWire is a delta client whose requests are all waiting. A response takes longer than a request.
 type queuedWire struct {
 	requests             chan *request
 	responses, resources int
 }
 
 func (w *queuedWire) recv() (*request, error) {
+	time.Sleep(3 * time.Millisecond)
 	if q, open := <-w.requests; open {
 		return q, nil
 	}
@@ -24,6 +26,7 @@ func (w *queuedWire) recv() (*request, error) {
 }
 
 func (w *queuedWire) send(r *reply) error {
+	time.Sleep(20 * time.Millisecond)
 	w.responses, w.resources = w.responses+1, w.resources+len(r.resources)
 	return nil
 }
@@ -45,7 +48,7 @@ func TestBurstOfRequestsIsHandledInBatches(t *testing.T) {
 		if err := s.serveStream(context.Background(), w, restrictions{}); err != nil {
 			t.Fatal(err)
 		}
-		if w.resources != count || w.responses > 2*minBurst {
+		if w.resources != count || w.responses > count/20 {
 			t.Errorf("%d requests got %d resources in %d responses", count, w.resources, w.responses)
 		}
 	})
