@@ -83,7 +83,7 @@ func (e *Emitter) findErrorResponses(configs []*ir.RouteConfig) {
 // routeResponseSource returns routeResponseFilter for a listener.
 var routeResponseSource = sync.OnceValue(func() *hcmv3.HttpFilter {
 	types := []string{packValid(&customv3.CustomResponse{}).TypeUrl, idleFilter().TypeUrl}
-	source := &corev3.ExtensionConfigSource{ConfigSource: ads, TypeUrls: types}
+	source := &corev3.ExtensionConfigSource{ConfigSource: warmingADS, TypeUrls: types}
 	return &hcmv3.HttpFilter{Name: routeResponseFilter, Disabled: true, ConfigType: &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: source}}
 })
 

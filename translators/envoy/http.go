@@ -22,7 +22,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 	m := &hcmv3.HttpConnectionManager{
 		StatPrefix: c.StatPrefix,
 		RouteSpecifier: &hcmv3.HttpConnectionManager_Rds{Rds: &hcmv3.Rds{
-			ConfigSource: ads, RouteConfigName: c.RouteConfig,
+			ConfigSource: warmingADS, RouteConfigName: c.RouteConfig,
 		}},
 		HttpFilters:               httpFilters(c.Filters, s, slots, present, f),
 		UseRemoteAddress:          wrapperspb.Bool(s.UseRemoteAddress),

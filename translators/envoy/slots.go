@@ -96,7 +96,7 @@ func (s *scope) markKey(id slotID) string { return "chancery." + id.String() }
 
 var slotSource = sync.OnceValue(func() *hcmv3.HttpFilter_ConfigDiscovery {
 	types := []string{typePrefix + string(proto.MessageName(&matchingv3.ExtensionWithMatcher{}))}
-	return &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: &corev3.ExtensionConfigSource{ConfigSource: ads, TypeUrls: types}}
+	return &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: &corev3.ExtensionConfigSource{ConfigSource: warmingADS, TypeUrls: types}}
 })
 
 // slotFilters returns the listener's filters for a pool.

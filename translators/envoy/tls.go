@@ -26,6 +26,14 @@ func overADS() *corev3.ConfigSource {
 // ads is a shared overADS, for messages that are only marshalled and never returned to callers.
 var ads = overADS()
 
+// warmingADS is like ads, for the routes and slots of a listener. After the timeout, Envoy replaces the serving listener with one
+// that lacks them. The default of 15 s is too short for thousands of new filter chains, because each slot takes a request.
+var warmingADS = func() *corev3.ConfigSource {
+	source := overADS()
+	source.InitialFetchTimeout = millis(5 * 60_000)
+	return source
+}()
+
 func sdsSecret(name string) *tlsv3.SdsSecretConfig {
 	return &tlsv3.SdsSecretConfig{Name: name, SdsConfig: ads}
 }
