@@ -23,7 +23,12 @@ type targetIndex struct {
 	exists map[snapshot.Ref]bool
 	// suggestions caches the result of suggest.
 	suggestions map[snapshot.Ref]string
+	// shortened has, for the kinds with many dangling references, the positions in names by their shortenings.
+	shortened map[snapshot.GroupKind]map[string][]int
 }
+
+// maxScans is the number of dangling references that are compared with all names, because that is cheaper than an index.
+const maxScans = 256
 
 // targetKey reduces a reference to the parts that identify its target. Name includes the namespace where that counts.
 func targetKey(r snapshot.Ref) snapshot.Ref {
@@ -39,7 +44,8 @@ func targetKey(r snapshot.Ref) snapshot.Ref {
 }
 
 func newTargetIndex(s *snapshot.Snapshot) *targetIndex {
-	x := &targetIndex{names: map[snapshot.GroupKind][]string{}, exists: map[snapshot.Ref]bool{}, suggestions: map[snapshot.Ref]string{}}
+	x := &targetIndex{names: map[snapshot.GroupKind][]string{}, exists: map[snapshot.Ref]bool{}, suggestions: map[snapshot.Ref]string{},
+		shortened: map[snapshot.GroupKind]map[string][]int{}}
 	add := func(r snapshot.Ref) {
 		r = targetKey(r)
 		x.exists[r], x.names[r.GroupKind()] = true, append(x.names[r.GroupKind()], r.Name)
@@ -66,13 +72,48 @@ func newTargetIndex(s *snapshot.Snapshot) *targetIndex {
 func (x *targetIndex) suggest(key snapshot.Ref) string {
 	name, cached := x.suggestions[key]
 	if !cached {
-		names := x.names[key.GroupKind()]
+		names := x.candidates(key)
 		if i := slices.IndexFunc(names, func(name string) bool { return isTypo(key.Name, name) }); i >= 0 {
 			name = names[i]
 		}
 		x.suggestions[key] = name
 	}
 	return name
+}
+
+// candidates returns, in their order, names of the key's kind that include all for which isTypo holds.
+func (x *targetIndex) candidates(key snapshot.Ref) (names []string) {
+	kind := key.GroupKind()
+	if len(x.suggestions) < maxScans {
+		return x.names[kind]
+	}
+	if x.shortened[kind] == nil {
+		x.shortened[kind] = map[string][]int{}
+		for i, name := range x.names[kind] {
+			for _, short := range shortenings(name) {
+				x.shortened[kind][short] = append(x.shortened[kind][short], i)
+			}
+		}
+	}
+	var positions []int
+	for _, short := range shortenings(key.Name) {
+		positions = append(positions, x.shortened[kind][short]...)
+	}
+	slices.Sort(positions)
+	for _, i := range slices.Compact(positions) {
+		names = append(names, x.names[kind][i])
+	}
+	return names
+}
+
+// shortenings returns the name in lower case, whole and without each character. Names that differ by a typo have one in common.
+func shortenings(name string) []string {
+	name = strings.ToLower(name)
+	out := []string{name}
+	for i := range len(name) {
+		out = append(out, name[:i]+name[i+1:])
+	}
+	return out
 }
 
 // isTypo reports whether two different names differ only in case, or by one missing, extra, wrong or swapped character.

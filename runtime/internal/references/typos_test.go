@@ -1,6 +1,11 @@
 package references
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
 
 func TestIsTypo(t *testing.T) {
 	for names, want := range map[[2]string]bool{
@@ -12,5 +17,25 @@ func TestIsTypo(t *testing.T) {
 		if isTypo(names[0], names[1]) != want || isTypo(names[1], names[0]) != want {
 			t.Errorf("%q: want %v", names, want)
 		}
+	}
+}
+
+func TestManyDanglingReferencesAreNotComparedWithAllNames(t *testing.T) {
+	x, kind := newTargetIndex(snapshot.Empty()), snapshot.KindService
+	key := func(format string, i int) snapshot.Ref {
+		return snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Name: fmt.Sprintf(format, i)}
+	}
+	for i := range 1000 {
+		x.names[kind] = append(x.names[kind], key("team-%d/gateway", i).Name)
+	}
+	for i := range 1000 {
+		for _, typo := range []string{"gatway", "gatewway", "gatewya", "gatevay", "GATEway"} {
+			if got := x.suggest(key("team-%d/"+typo, i)); got != x.names[kind][i] {
+				t.Fatalf("%s in namespace %d: got %q", typo, i, got)
+			}
+		}
+	}
+	if n := len(x.candidates(key("team-%d/gatway", 500))); n > 2 { // team-50 is the other
+		t.Errorf("%d candidates, want at most 2", n)
 	}
 }
