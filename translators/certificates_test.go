@@ -133,6 +133,7 @@ func TestServedCertificatesShareOnlyAboveALimit(t *testing.T) {
 }
 
 func TestHostsOfEveryFormShareRoutes(t *testing.T) {
+	testenv.Integration(t)
 	const hosts, wide = 70, 300
 	const policy = "---\n" + `{"apiVersion":"chancery.dev/v1alpha1","kind":"RoutePolicy","metadata":{"name":"p-%[1]d","namespace":"default"},` +
 		`"spec":{"targetRefs":[{"group":"getambassador.io","kind":"Host","name":"app-%[1]d"}],"ipDeny":["192.0.2.%[1]d/32"]}}` + "\n"
