@@ -323,7 +323,8 @@ func TestGatewayAPIAfterTakingOver(t *testing.T) {
 	b.expectGateway("True Accepted 1", "False AddressNotAssigned 1 the Gateway's address is unknown", "True Programmed 1", "0", "False Invalid 1", "False InvalidCertificateRef 1")
 	b.until("the denied route", func() []string {
 		s := b.read("HTTPRoute", "r")
-		return []string{condition(entry(s, "parents", "parentRef", "name:g"), "Accepted"), fmt.Sprint(len(s["parents"].([]any)))}
+		parents, _ := s["parents"].([]any) // missing until the status is written
+		return []string{condition(entry(s, "parents", "parentRef", "name:g"), "Accepted"), fmt.Sprint(len(parents))}
 	}, "False Invalid 1 spec.rules: no route without a timeout", "1")
 	b.until("the stale route", func() []string { return []string{fmt.Sprint(b.read("HTTPRoute", "stale"))} }, "map[parents:[]]")
 	if s := b.read("HTTPRoute", "elsewhere"); condition(entry(s, "parents", "controllerName", "getambassador.io"), "Accepted") == "" {
