@@ -81,7 +81,7 @@ func TestSharedRouteConfigsKeepResponses(t *testing.T) {
 		g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 28))}
 		p, names := g.certificateProgram()
 		arranged := incremental.Apply(p)
-		if n := len(arranged.RouteConfigs); n > 2*len(names)/3 {
+		if n := len(arranged.RouteConfigs); n > len(names)/2 {
 			t.Fatalf("seed %d: %d route configurations remain", seed, n)
 		}
 		for range 2000 {
