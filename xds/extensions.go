@@ -12,15 +12,37 @@ import (
 //
 //  1. The filter with both its old and its new entries.
 //  2. The routes.
-//  3. The filter with only its new entries.
+//  3. The filter with only its new entries, once the old ones have expired (retention.go).
 
 // extensionUpdate is an unfinished change of an extension configuration.
 type extensionUpdate struct {
 	// from is the version that the client uses, and to the published one.
-	from, to string
-	// merged and added are the results of Options.MergeExtension.
-	merged *ir.Resource
-	added  []string
+	from, to *ir.Resource
+	// next is the version to send, and added are its entries that from lacks.
+	next  *ir.Resource
+	added []string
+	// retired has the time at which each entry that only from has expires. It is zero while routes select the entry.
+	retired map[string]time.Time
+	// dropped is the number of retired entries that next lacks.
+	dropped int
+}
+
+// newExtensionUpdate returns the update between two versions. previous may be nil.
+func (s *Server) newExtensionUpdate(have, want *ir.Resource, previous *extensionUpdate) *extensionUpdate {
+	u := &extensionUpdate{from: have, to: want, retired: map[string]time.Time{}}
+	u.next, u.added = s.mergeExtension(have, want)
+	if u.next == want {
+		return u
+	}
+	var ends map[string]time.Time
+	if previous != nil {
+		ends = previous.retired // A further edit does not prolong them.
+	}
+	_, retired := s.merge(want, u.next)
+	for _, entry := range retired {
+		u.retired[entry] = ends[entry]
+	}
+	return u
 }
 
 // desired returns the resource that the client should hold unless it rejects it.
@@ -36,15 +58,11 @@ func (st *stream) desired(sub *subscription, name string) *ir.Resource {
 		return want
 	}
 	u := sub.updates[name]
-	if u == nil || u.from != have.Version || u.to != want.Version {
-		u = &extensionUpdate{from: have.Version, to: want.Version}
-		u.merged, u.added = st.server.merge(have, want)
+	if u == nil || u.from.Version != have.Version || u.to.Version != want.Version {
+		u = st.server.newExtensionUpdate(have, want, u)
 		sub.updates[name] = u
 	}
-	if u.merged != want && st.outdatedRoutesUse(name) {
-		return u.merged
-	}
-	return want
+	return u.next
 }
 
 // applied returns the version of a resource that the client is known to use, or nil.
@@ -55,55 +73,10 @@ func (s *subscription) applied(name string) *ir.Resource {
 	return s.sent[name] // accepted on an earlier stream
 }
 
-// extensionUse records which extension configurations the client's outdated routes refer to.
-type extensionUse struct {
-	// byRoutes keeps the search result for each outdated route configuration.
-	byRoutes map[*ir.Resource]map[string]struct{}
-	// names is their union, or nil if it must be computed again. unknown is set if the content of one is not known.
-	names   map[string]struct{}
-	unknown bool
-}
-
-// outdatedRoutesUse reports whether the client may use an outdated route configuration that refers to the extension configuration.
-func (st *stream) outdatedRoutesUse(name string) bool {
-	if st.extensionUse.names == nil {
-		st.extensionUse = st.findExtensionUse()
-	}
-	_, used := st.extensionUse.names[name]
-	return used || st.extensionUse.unknown
-}
-
-func (st *stream) findExtensionUse() extensionUse {
-	use := extensionUse{byRoutes: map[*ir.Resource]map[string]struct{}{}, names: map[string]struct{}{}}
-	held, isExtension := outdated{}, inSet(st.subs[ir.TypeExtension].sent)
-	if routes := st.subs[ir.TypeRouteConfig]; routes != nil {
-		st.collectOutdated(held, routes)
-	}
-	for r, state := range held {
-		if state.expiring {
-			continue
-		}
-		names := st.extensionUse.byRoutes[r]
-		if names == nil {
-			names = map[string]struct{}{}
-			refers(r.Value, func(text []byte) bool {
-				if isExtension(text) {
-					names[string(text)] = struct{}{}
-				}
-				return false
-			})
-		}
-		use.byRoutes[r], use.unknown = names, use.unknown || r.Value == nil
-		maps.Copy(use.names, names)
-	}
-	return use
-}
-
 // continueExtensionUpdates sends the next step of each unfinished update, if it is due.
 func (st *stream) continueExtensionUpdates(now time.Time) error {
 	sub := st.subs[ir.TypeExtension]
 	if sub == nil || len(sub.updates) == 0 {
-		st.extensionUse = extensionUse{}
 		return nil
 	}
 	for name := range sub.updates {

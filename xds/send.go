@@ -76,7 +76,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 	case ir.TypeRouteConfig:
 		st.updatePendingEntries()
 	case ir.TypeExtension:
-		st.extensionUse.names = nil
+		st.expireEntries(sub, now)
 	}
 	var changed, replaced []*ir.Resource
 	var removed, compared []string

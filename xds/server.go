@@ -60,6 +60,9 @@ type Options struct {
 	// by which routes select the entries that old lacks. It must be a pure function, and return an argument that has the merged
 	// content. old has no Value if the client got it from another server.
 	MergeExtension func(old, new *ir.Resource) (merged *ir.Resource, added []string)
+	// PruneExtension, if set, returns an extension configuration without some entries, which it gets under the names that MergeExtension
+	// uses. A client then keeps each replaced entry for a minute after its routes have changed, for the requests in flight.
+	PruneExtension func(r *ir.Resource, entries []string) *ir.Resource
 	// CurrentFeature, if set, is in the client_features of every bootstrap of this release. An Envoy without it gets its route
 	// configurations under other names, so that the draining listeners of an earlier release keep their routes.
 	CurrentFeature string
@@ -85,6 +88,7 @@ type Server struct {
 	warm       Warm
 	fit        func(string) func(*ir.Resource) (*ir.Resource, string)
 	merge      func(old, new *ir.Resource) (*ir.Resource, []string)
+	prune      func(*ir.Resource, []string) *ir.Resource
 	counters   lockedCounters
 
 	currentFeature string
@@ -110,7 +114,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{
 		log: o.Logger, ackTimeout: o.BarrierTimeout, grace: o.RemovalGrace, onACK: o.OnACK, onNACK: o.OnNACK, onSent: o.OnSent, onStatus: o.OnStatus, warm: o.Warm, fit: o.Fit,
-		merge: o.MergeExtension, currentFeature: o.CurrentFeature,
+		merge: o.MergeExtension, prune: o.PruneExtension, currentFeature: o.CurrentFeature,
 		endpointSetRefs: map[string]int{}, accepted: map[string]map[string]*ir.Resource{}, streams: map[*stream]struct{}{},
 	}
 	if s.log == nil {

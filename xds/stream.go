@@ -59,7 +59,6 @@ type stream struct {
 	coldNames, pendingEntries map[string]struct{}
 	waitGeneration            uint64
 	coldStale                 bool
-	extensionUse              extensionUse
 	// endpointsToResend are the endpoint sets of the clusters that were sent before the client's first EDS request.
 	endpointsToResend map[string]struct{}
 	// answeredSeq is the last publication that the client has completely ACKed or NACKed.

@@ -218,11 +218,19 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer g.listenPasswords()()
-	g.server = xds.New(xds.Options{Logger: o.Log, RemovalGrace: s.DrainTime, Fit: envoy.Fit, MergeExtension: envoy.MergeSlot, CurrentFeature: envoy.SlotsFeature, OnStatus: func() { g.onACKChange(0) }, Warm: g.warmClusters, OnSent: g.onSent, OnACK: func(a xds.ACK) { g.onACKChange(a.Took) }, OnNACK: func(n xds.NACK) {
-		g.metrics.Refused()
-		g.log.Error("Envoy rejected a resource", "node", n.Node, "type", n.Type, "names", n.Names, "text", n.Text)
-		g.onACKChange(0)
-	}})
+	g.server = xds.New(xds.Options{
+		Logger: o.Log, RemovalGrace: s.DrainTime, Warm: g.warmClusters,
+		Fit: envoy.Fit, MergeExtension: envoy.MergeSlot, PruneExtension: envoy.PruneSlot,
+		CurrentFeature: envoy.SlotsFeature,
+		OnStatus:       func() { g.onACKChange(0) },
+		OnSent:         g.onSent,
+		OnACK:          func(a xds.ACK) { g.onACKChange(a.Took) },
+		OnNACK: func(n xds.NACK) {
+			g.metrics.Refused()
+			g.log.Error("Envoy rejected a resource", "node", n.Node, "type", n.Type, "names", n.Names, "text", n.Text)
+			g.onACKChange(0)
+		},
+	})
 	if !s.ControlPlaneOnly { // A remote proxy may already have a newer configuration from another replica.
 		g.loadLastGood()
 	}

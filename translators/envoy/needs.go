@@ -13,6 +13,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	tracev3 "github.com/envoyproxy/go-control-plane/envoy/config/trace/v3"
 	aggregatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/clusters/aggregate/v3"
+	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tcpproxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 	udpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/udp/udp_proxy/v3"
@@ -164,6 +165,8 @@ func (n *Needs) message(m proto.Message) {
 				n.filters = append(n.filters, setting{x.Name, strings.TrimPrefix(url, typePrefix)})
 			}
 		}
+	case *compositev3.DynamicConfig:
+		n.refer(ir.TypeExtension, "extension configuration", m.Name)
 	case *tlsv3.SdsSecretConfig:
 		n.refer(ir.TypeSecret, "secret", m.Name)
 	case *listenerv3.Listener:

@@ -34,9 +34,8 @@ func MergeSlot(old, new *ir.Resource) (merged *ir.Resource, added []string) {
 		_, oldLimits := decodeLimits(prev.entries[id])
 		added = append(added, addedDescriptorNames(oldLimits, limits)...)
 		if keepOldLimits(oldLimits, limits) {
-			var f fieldErrors
-			action.TypedConfig.TypedConfig = f.pack("", limits)
-			entry.GetAction().TypedConfig, keepsOld = f.pack("", action), true
+			encodeLimits(entry, action, limits)
+			keepsOld = true
 		}
 	}
 	for id, entry := range prev.entries {
@@ -48,6 +47,29 @@ func MergeSlot(old, new *ir.Resource) (merged *ir.Resource, added []string) {
 		return new, added
 	}
 	return now.encode(), added
+}
+
+// PruneSlot returns a filter slot without the entries and rate limits that have the names, which are those of MergeSlot.
+func PruneSlot(r *ir.Resource, names []string) *ir.Resource {
+	s, pruned := decodeSlot(r), map[string]bool{}
+	for _, name := range names {
+		pruned[name] = true
+		delete(s.entries, name)
+	}
+	for _, entry := range s.entries {
+		action, limits := decodeLimits(entry)
+		if limits == nil {
+			continue
+		}
+		limits.Descriptors = slices.DeleteFunc(limits.Descriptors, func(d *descriptorv3.LocalRateLimitDescriptor) bool {
+			return pruned[d.Entries[0].Key]
+		})
+		limits.RateLimits = slices.DeleteFunc(limits.RateLimits, func(l *routev3.RateLimit) bool {
+			return pruned[l.Actions[0].GetMetadata().GetDescriptorKey()]
+		})
+		encodeLimits(entry, action, limits)
+	}
+	return s.encode()
 }
 
 // decodedSlot is a slot's resource with its entries by id. Changes to them affect encode.
@@ -77,6 +99,12 @@ func decodeLimits(entry *xdsmatcherv3.Matcher_OnMatch) (*compositev3.ExecuteFilt
 		return nil, nil
 	}
 	return action, limits
+}
+
+// encodeLimits puts the results of decodeLimits back into their entry.
+func encodeLimits(entry *xdsmatcherv3.Matcher_OnMatch, action *compositev3.ExecuteFilterAction, limits *limitv3.LocalRateLimit) {
+	action.TypedConfig.TypedConfig = packValid(limits)
+	entry.GetAction().TypedConfig = packValid(action)
 }
 
 // addedDescriptorNames returns the descriptor keys and values that only new has.

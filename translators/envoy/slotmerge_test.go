@@ -54,3 +54,25 @@ func TestMergeSlot(t *testing.T) {
 		}
 	}
 }
+
+func TestPruneSlotUndoesMergeSlot(t *testing.T) {
+	slots := func(features string) []*ir.Resource {
+		return clean(t, emit(t, featureProgram(featureRoute(t, "a", features)))).Resources[ir.TypeExtension]
+	}
+	before, after := slots(limitGuard(1)+","+jwtGuard), slots(limitGuard(2)+","+strings.Replace(jwtGuard, `"a"`, `"b"`, 1))
+	pruned := 0
+	for i, want := range after {
+		merged, _ := MergeSlot(before[i], want)
+		_, retired := MergeSlot(want, merged)
+		if len(retired) == 0 {
+			continue
+		}
+		pruned++
+		if got := PruneSlot(merged, retired); got.Version != want.Version {
+			t.Errorf("%s without %v is %q, want %q", want.Name, retired, got.Value, want.Value)
+		}
+	}
+	if pruned < 2 {
+		t.Errorf("%d slots had retired entries, want those of the limit and the JWT guard", pruned)
+	}
+}
