@@ -76,7 +76,7 @@ var layers = []struct {
 	{"foundation", []string{
 		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/fence", "internal/fleet",
 		"internal/gatewayschema", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata",
-		"internal/tenantreport", "internal/wakeup",
+		"internal/tenantreport", "internal/wakeup", "internal/counter",
 	}, "any package may use these, so they depend only on the system"},
 	{"ownership", []string{"internal/installation"},
 		"sources, the webhook and the status writer must agree on the objects of an installation"},

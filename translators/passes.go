@@ -97,6 +97,7 @@ func (c *Compiler) emit(x *compilation) {
 		c.emitter.Attribute(c.tenancy.Grants(), c.RoutePolicy)
 		c.layout.SeparateTenants(c.tenancy.Grants())
 	}
+	c.emitter.SetTenants(c.tenancy.Grants())
 	c.emitter.SeparateChains(x.reads(ir.TypeListener))
 	// A Wasm module that guards a virtual host by its name would miss the hosts that the layout moves out of it.
 	if x.reads(ir.TypeRouteConfig) {

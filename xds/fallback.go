@@ -7,6 +7,9 @@ import "github.com/chancery-gateway/chancery/translators/ir"
 
 // Restore publishes a set that an Envoy accepted in an earlier run, and makes it the fallback for later versions.
 func (s *Server) Restore(set ir.ResourceSet) uint64 {
+	if s.isFromEarlierRelease(set) {
+		set = renameSet(set, restoredSuffix)
+	}
 	publication := s.Publish(set)
 	for typeURL, list := range set {
 		s.keepAccepted(typeURL, list)

@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"bytes"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -17,7 +18,36 @@ import (
 // new routes need. An Envoy that an earlier release started therefore gets route configurations under other names, and its draining
 // chains keep their last routes.
 
-const renamedSuffix = "@2"
+const (
+	// renamedSuffix must change together with Options.CurrentFeature. Version 0.3.0 uses "@2".
+	renamedSuffix = "@3"
+	// restoredSuffix is for the last known good configuration of an earlier release.
+	restoredSuffix = "@restored"
+)
+
+func (s *Server) isFromEarlierRelease(set ir.ResourceSet) bool {
+	isCurrent := func(listener *ir.Resource) bool { return bytes.Contains(listener.Value, []byte(s.currentFilter)) }
+	return s.currentFilter != "" && !slices.ContainsFunc(set[ir.TypeListener], isCurrent)
+}
+
+// renameSet renames the route configurations of a set. Versions stay the same, so an Envoy that already has the listeners keeps them.
+func renameSet(set ir.ResourceSet, suffix string) ir.ResourceSet {
+	out := ir.ResourceSet{}
+	for typeURL, list := range set {
+		out[typeURL] = renameResources(typeURL, list, suffix)
+	}
+	return out
+}
+
+func renameResources(typeURL string, list []*ir.Resource, suffix string) []*ir.Resource {
+	switch typeURL {
+	case ir.TypeListener:
+		return ir.Replace(list, func(r *ir.Resource) *ir.Resource { return withRenamedRoutes(r, suffix) })
+	case ir.TypeRouteConfig:
+		return ir.Replace(list, func(r *ir.Resource) *ir.Resource { return renamedRoutes(r, suffix) })
+	}
+	return list
+}
 
 // renamingWire renames the route configurations of an Envoy that lacks a client feature.
 type renamingWire struct {
@@ -80,11 +110,9 @@ func (w *renamingWire) send(r *reply) error {
 		return w.wire.send(r)
 	}
 	out := *r
-	switch r.typeURL {
-	case ir.TypeListener:
-		out.resources = ir.Replace(r.resources, withRenamedRoutes)
-	case ir.TypeRouteConfig:
-		out.resources, out.removed = ir.Replace(r.resources, renamedRoutes), nil
+	out.resources = renameResources(r.typeURL, r.resources, renamedSuffix)
+	if r.typeURL == ir.TypeRouteConfig {
+		out.removed = nil
 		for _, name := range r.removed {
 			out.removed = append(out.removed, name+renamedSuffix)
 		}
@@ -92,22 +120,22 @@ func (w *renamingWire) send(r *reply) error {
 	return w.wire.send(&out)
 }
 
-func renamedRoutes(r *ir.Resource) *ir.Resource {
+func renamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
 	out := *r
-	out.Name += renamedSuffix
+	out.Name += suffix
 	// The last value of a field counts.
 	out.Value = protowire.AppendString(protowire.AppendTag(slices.Clip(r.Value), fieldName, protowire.BytesType), out.Name)
 	return &out
 }
 
-func withRenamedRoutes(r *ir.Resource) *ir.Resource {
+func withRenamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
 	// These messages were validated before they were published.
 	listener, deterministic := &listenerv3.Listener{}, proto.MarshalOptions{Deterministic: true}
 	_ = proto.Unmarshal(r.Value, listener)
 	for _, chain := range append(slices.Clip(listener.FilterChains), listener.DefaultFilterChain) {
 		for _, filter := range chain.GetFilters() {
 			if manager := new(hcmv3.HttpConnectionManager); filter.GetTypedConfig().UnmarshalTo(manager) == nil && manager.GetRds() != nil {
-				manager.GetRds().RouteConfigName += renamedSuffix
+				manager.GetRds().RouteConfigName += suffix
 				filter.GetTypedConfig().Value, _ = deterministic.Marshal(manager)
 			}
 		}

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 func TestUpgradeLeavesDrainingConnectionsTheirRoutes(t *testing.T) {
@@ -56,4 +58,14 @@ func TestUpgradeLeavesDrainingConnectionsTheirRoutes(t *testing.T) {
 			t.Errorf("the listener was modified %s times, want once", got)
 		}
 	})
+}
+
+func TestRestoreRenamesTheRoutesOfAnEarlierRelease(t *testing.T) {
+	for filter, want := range map[string]string{"current": "r1", "earlier": "r1" + restoredSuffix} {
+		s := newServer(Options{CurrentFilter: "current"})
+		s.Restore(setOf(res(ir.TypeListener, "l", "1", filter), res(ir.TypeRouteConfig, "r1", "1")))
+		if got := s.Served()[ir.TypeRouteConfig][0].Name; got != want {
+			t.Errorf("with the %s filter, the routes are named %q, want %q", filter, got, want)
+		}
+	}
 }

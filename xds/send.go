@@ -59,7 +59,8 @@ func (st *stream) endpointsPending(sub *subscription, name string) bool {
 // these are removed at once:
 //   - Unknown names that the client has just subscribed to.
 //   - Listeners, because one that takes over an address must arrive together with the removal of the old one.
-//   - Resources subscribed by name that are known only from a reconnecting client's report.
+//   - Resources subscribed by name that are known only from a reconnecting client's report. Extension configurations are not, because
+//     Envoy would fail the requests of the listeners that still use them.
 func (st *stream) send(sub *subscription, now time.Time) error {
 	if st.goal == nil || len(sub.dirty) == 0 && (sub.responded || !sub.wildcard) {
 		return nil
@@ -110,7 +111,7 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 			unknown = true
 			removed = append(removed, name)
 		case have == nil:
-		case sub.typeURL == ir.TypeListener, sub.onlyReported(have):
+		case sub.typeURL == ir.TypeListener, sub.onlyReported(have) && sub.typeURL != ir.TypeExtension:
 			removed = append(removed, name)
 		case sub.removals[name] == nil:
 			sub.removals[name], st.nextRemoval = &pendingRemoval{}, time.Time{}

@@ -66,6 +66,9 @@ type Options struct {
 	// CurrentFeature, if set, is in the client_features of every bootstrap of this release. An Envoy without it gets its route
 	// configurations under other names, so that the draining listeners of an earlier release keep their routes.
 	CurrentFeature string
+	// CurrentFilter, if set, names an HTTP filter that only the listeners of this release have. For the same reason, Restore renames the
+	// route configurations of a set without it.
+	CurrentFilter string
 }
 
 // endpointOverride is an endpoint set from PublishEndpoints. resource is nil if the set was removed.
@@ -91,7 +94,7 @@ type Server struct {
 	prune      func(*ir.Resource, []string) *ir.Resource
 	counters   lockedCounters
 
-	currentFeature string
+	currentFeature, currentFilter string
 
 	// mu guards the fields up to serial. Lock it before stream.mu, and never hold it while sending to a client.
 	mu      sync.RWMutex
@@ -114,7 +117,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{
 		log: o.Logger, ackTimeout: o.BarrierTimeout, grace: o.RemovalGrace, onACK: o.OnACK, onNACK: o.OnNACK, onSent: o.OnSent, onStatus: o.OnStatus, warm: o.Warm, fit: o.Fit,
-		merge: o.MergeExtension, prune: o.PruneExtension, currentFeature: o.CurrentFeature,
+		merge: o.MergeExtension, prune: o.PruneExtension, currentFeature: o.CurrentFeature, currentFilter: o.CurrentFilter,
 		endpointSetRefs: map[string]int{}, accepted: map[string]map[string]*ir.Resource{}, streams: map[*stream]struct{}{},
 	}
 	if s.log == nil {

@@ -328,6 +328,7 @@ func TestGuardsOnOldestEnvoy(t *testing.T) {
 	t.Run("external auth", TestExternalAuthCall)
 	t.Run("passwords", TestSaltedPasswords)
 	t.Run("outcomes", TestGuardEditsKeepEveryOutcome)
+	t.Run("counter", TestLongLimitsAreCountedOutsideEnvoy)
 	t.Run("state", TestTenantEditsKeepGuardState)
 	t.Run("state on one Secret", TestTenantsOfOneSecretKeepGuardState)
 	t.Run("moved hosts", TestConnectionsFollowTheirHost)

@@ -67,6 +67,13 @@ func TestProxy(t *testing.T) {
 		t.Error("the proxy is reported to have no verifier")
 	}
 
+	t.Log("The proxy counts rate limits.")
+	g.write("service.yaml", join(service("web", b), policyOn("limit", "Mapping/m", "localRateLimit: {requests: 1, unit: Hour}")))
+	await(traffic, "/m/", 429)
+	if _, stats := getLocal(t, admin, "/stats?usedonly&filter=ratelimit.counter"); !strings.Contains(stats, "counter.ok: 1") {
+		t.Errorf("the counter's statistics are %q", stats)
+	}
+
 	g.write("module.yaml", inPlatformNamespace(object("Module", "ambassador", "config: {regex_max_size: 5000}")))
 	testenv.Eventually(t, "the need for a restart is reported", func() bool { return strings.Contains(g.log.String(), "CH-RUN-001") })
 }

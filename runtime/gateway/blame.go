@@ -50,7 +50,7 @@ func (g *Gateway) blame(n *xds.NACK) []ir.Origin {
 	case ir.TypeRouteConfig:
 		changed = changedRoutes(cmp.Or(a.accepted, &ir.Program{}), a.published, n.Names)
 	case ir.TypeExtension:
-		guards := changedGuards(cmp.Or(a.accepted, &ir.Program{}), a.published)
+		guards := changedGuards(cmp.Or(a.accepted, &ir.Program{}).RouteConfigs, a.published.RouteConfigs)
 		changed = slices.DeleteFunc(slices.Clone(n.Origins), func(o ir.Origin) bool { return !guards[o] })
 	}
 	if len(changed) == 0 {
@@ -60,7 +60,7 @@ func (g *Gateway) blame(n *xds.NACK) []ir.Origin {
 	return slices.Compact(changed)
 }
 
-// changedRoutes returns the origins of the new and changed routes in the named route configurations.
+// changedRoutes returns the origins of the new and changed routes and guards in the named route configurations.
 func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
 	unnamed := func(c *ir.RouteConfig) bool {
 		return !slices.ContainsFunc(names, func(name string) bool {
@@ -68,11 +68,17 @@ func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
 			return name == c.Name || shared && strings.HasPrefix(c.Name, prefix)
 		})
 	}
+	before, after := slices.DeleteFunc(slices.Clone(old.RouteConfigs), unnamed), slices.DeleteFunc(slices.Clone(new.RouteConfigs), unnamed)
+	for o, changed := range changedGuards(before, after) {
+		if changed {
+			origins = append(origins, o)
+		}
+	}
 	accepted := map[*ir.Route]bool{}
-	for r := range ir.AllRoutes(slices.DeleteFunc(slices.Clone(old.RouteConfigs), unnamed)) {
+	for r := range ir.AllRoutes(before) {
 		accepted[r] = true
 	}
-	for r := range ir.AllRoutes(slices.DeleteFunc(slices.Clone(new.RouteConfigs), unnamed)) {
+	for r := range ir.AllRoutes(after) {
 		if !accepted[r] {
 			origins = append(origins, r.Origins...)
 		}
@@ -81,14 +87,14 @@ func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
 }
 
 // changedGuards returns the origins of the new and changed route features.
-func changedGuards(old, new *ir.Program) map[ir.Origin]bool {
+func changedGuards(old, new []*ir.RouteConfig) map[ir.Origin]bool {
 	accepted, origins := map[*ir.Feature]bool{}, map[ir.Origin]bool{}
-	for r := range ir.AllRoutes(old.RouteConfigs) {
+	for r := range ir.AllRoutes(old) {
 		for _, f := range r.Features {
 			accepted[f] = true
 		}
 	}
-	for r := range ir.AllRoutes(new.RouteConfigs) {
+	for r := range ir.AllRoutes(new) {
 		for _, f := range r.Features {
 			for _, o := range f.Origins {
 				origins[o] = origins[o] || !accepted[f]

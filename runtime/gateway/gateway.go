@@ -221,10 +221,10 @@ func Run(ctx context.Context, o Options) error {
 	g.server = xds.New(xds.Options{
 		Logger: o.Log, RemovalGrace: s.DrainTime, Warm: g.warmClusters,
 		Fit: envoy.Fit, MergeExtension: envoy.MergeSlot, PruneExtension: envoy.PruneSlot,
-		CurrentFeature: envoy.SlotsFeature,
-		OnStatus:       func() { g.onACKChange(0) },
-		OnSent:         g.onSent,
-		OnACK:          func(a xds.ACK) { g.onACKChange(a.Took) },
+		CurrentFeature: envoy.CurrentFeature, CurrentFilter: envoy.CurrentFilter,
+		OnStatus: func() { g.onACKChange(0) },
+		OnSent:   g.onSent,
+		OnACK:    func(a xds.ACK) { g.onACKChange(a.Took) },
 		OnNACK: func(n xds.NACK) {
 			g.metrics.Refused()
 			g.log.Error("Envoy rejected a resource", "node", n.Node, "type", n.Type, "names", n.Names, "text", n.Text)
@@ -271,7 +271,7 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 		start("fleet xDS server", g.fleet)
 	}
 	if g.passwordSocket != nil {
-		start("password verifier", func(ctx context.Context) error { return g.passwords.Serve(ctx, g.passwordSocket) })
+		start("password verifier and rate limit counter", func(ctx context.Context) error { return serveGuards(ctx, g.passwordSocket, g.passwords) })
 	}
 	start("health server", func(ctx context.Context) error { return health.Serve(ctx, probes, g.handler()) })
 	start("pipeline", func(ctx context.Context) error { g.pipeline.Run(ctx); return nil })

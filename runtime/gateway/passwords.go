@@ -7,6 +7,9 @@ import (
 	"path/filepath"
 	"slices"
 
+	"google.golang.org/grpc"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/counter"
 	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -15,6 +18,18 @@ import (
 )
 
 const passwordSocketName = "passwords"
+
+// serveGuards verifies passwords and counts rate limits for one Envoy until ctx ends.
+func serveGuards(ctx context.Context, l net.Listener, verifier *passwords.Verifier) error {
+	server := grpc.NewServer()
+	verifier.Register(server)
+	counter.Register(ctx, server)
+	defer context.AfterFunc(ctx, server.Stop)()
+	if err := server.Serve(l); ctx.Err() == nil {
+		return err
+	}
+	return nil
+}
 
 // listenPasswords opens the socket on which the supervised Envoy reaches the password verifier. Unlike a port, a socket file cannot
 // be the backend of a route. Without the socket, only the guards that need it fail.
@@ -34,7 +49,7 @@ func (g *Gateway) listenPasswords() (stop func()) {
 		g.passwordSocket, err = replaceSocket(dir)
 	}
 	if err != nil {
-		g.log.Error("cannot start the password verifier; set TMPDIR to a writable directory with a short path", "error", err)
+		g.log.Error("cannot start the password verifier and the rate limit counter; set TMPDIR to a writable directory with a short path", "error", err)
 	}
 	return func() {
 		if g.passwordSocket != nil {

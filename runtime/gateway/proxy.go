@@ -92,7 +92,7 @@ func RunProxy(ctx context.Context, o ProxyOptions) error {
 	servers.Go(func() { failed <- client.Forward(serving, ads); stopEnvoy() })
 	servers.Go(func() { failed <- health.Serve(serving, probes, p.handler()); stopEnvoy() })
 	servers.Go(func() { p.memory.Run(serving) })
-	servers.Go(func() { failed <- p.passwords.Serve(serving, checks); stopEnvoy() })
+	servers.Go(func() { failed <- serveGuards(serving, checks, p.passwords); stopEnvoy() })
 	servers.Go(func() { p.followPasswords(serving) })
 	servers.Go(func() { logReadiness(running, o.Log, p.isReady) })
 	if err := p.supervise(running, ads.Addr().String()); err != nil || ctx.Err() != nil {

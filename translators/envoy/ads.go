@@ -3,7 +3,10 @@ package envoy
 import (
 	"bufio"
 	"io"
+	"maps"
+	"slices"
 	"strconv"
+	"strings"
 
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -21,7 +24,7 @@ const writeBufferSize = 64 << 10
 // protobuf JSON with an "@type", indented by two spaces, with short messages on one line. It returns an error if w does, or if a
 // resource's type is not linked into the binary.
 func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
-	set = new(Credentials).Inline(withoutPasswordFiles(set))
+	set = withoutUnusedSlots(new(Credentials).Inline(withoutPasswordFiles(set)))
 	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true, Depth: 3, Inline: maxInlineSize}}
 	out := bufio.NewWriterSize(w, writeBufferSize)
 	out.WriteString("{\n  \"version\": " + strconv.Quote(version) + ",\n  \"resources\": {")
@@ -49,6 +52,20 @@ func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
 	}
 	out.WriteString("}\n}\n")
 	return out.Flush()
+}
+
+// withoutUnusedSlots returns a set that has each slot only where its listeners read it: in ECDS or in the route configuration.
+func withoutUnusedSlots(set ir.ResourceSet) ir.ResourceSet {
+	isSlot := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, slotPrefix) }
+	if !slices.ContainsFunc(set[ir.TypeExtension], isSlot) {
+		return set
+	}
+	if slices.ContainsFunc(set[ir.TypeListener], hasSlotLoader) {
+		return withSlotsInECDS(set)
+	}
+	set = maps.Clone(set)
+	set[ir.TypeExtension] = slices.DeleteFunc(slices.Clone(set[ir.TypeExtension]), isSlot)
+	return set
 }
 
 // Version is the version of a whole set: a hash of the types, names and versions of its resources.

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -23,8 +22,8 @@ import (
 const (
 	// ownerMetadata names the tenant, the object and the rule. A virtual host has only the tenant.
 	ownerMetadata = "chancery.route"
-	// rejectionMetadata has a guard and a policy for each way in which the route rejects requests. The key is the name of a pool
-	// or step, one of the constants below, or Envoy's response code details.
+	// rejectionMetadata has a guard and a policy for each way in which the route rejects requests. The key is the name of a slot,
+	// one of the constants below, or Envoy's response code details.
 	rejectionMetadata = "chancery.rejections"
 
 	loginRejection  = "login"
@@ -46,12 +45,18 @@ func (e *Emitter) Attribute(grants *tenancy.Grants, routePolicy func(ir.Origin) 
 // ownerFields returns the attribution of an object's traffic.
 func (e *Emitter) ownerFields(o ir.Origin) map[string]string {
 	fields := map[string]string{"namespace": o.Namespace, "kind": o.Kind, "name": o.Name}
-	if e.tenants != nil {
-		if t := e.tenants.Owner(o.Namespace).Tenant; t != nil && t.Name != "" {
-			fields["tenant"] = t.Name
-		}
+	if tenant := tenantName(e.tenants, o.Namespace); tenant != "" {
+		fields["tenant"] = tenant
 	}
 	return fields
+}
+
+// tenantName returns the name of a namespace's Tenant, or "". grants may be nil.
+func tenantName(grants *tenancy.Grants, namespace string) string {
+	if grants == nil || grants.Owner(namespace).Tenant == nil {
+		return ""
+	}
+	return grants.Owner(namespace).Tenant.Name
 }
 
 // hostAttribution returns the metadata of a virtual host, for requests that belong to no route object. It may be nil.
@@ -231,18 +236,10 @@ func rejectionKeys(c *translatedFeature, set *guardSet) (keys []string) {
 		case x.order == orderLogin:
 			keys = append(keys, loginRejection)
 		case use >= 0:
-			keys = append(keys, slotRejection(slotID{set.uses[use].pool, set.uses[use].index}))
+			keys = append(keys, set.uses[use].slot.String())
 		}
 	}
 	return keys
-}
-
-// slotRejection returns the key for a slot. It is the same for all tenants' slots of a pool.
-func slotRejection(id slotID) string {
-	if id.pool == poolStep {
-		return poolNames[poolStep] + strconv.Itoa(id.index)
-	}
-	return poolNames[id.pool]
 }
 
 func addressPolicy(feature string) string { return "address-" + feature }
@@ -252,10 +249,10 @@ func rbacDetails(policy string) string { return "rbac_access_denied_matched_poli
 
 // namePolicies replaces the address and claim filters of a set with equivalent ones that have a DENY policy for each guard.
 // Envoy reports the name of such a policy, but not which condition of an ALLOW policy has failed.
-func (s *guardSet) namePolicies(features []ownedFeature) {
+func (s *guardSet) namePolicies(features []*translatedFeature) {
 	addresses, claims := map[string]*configv3.Principal{}, map[string]*configv3.Principal{}
 	for _, x := range features {
-		if x.clients != nil && !slices.Contains(s.ranges, x.translatedFeature) {
+		if x.clients != nil && !slices.Contains(s.ranges, x) {
 			addresses[addressPolicy(x.id)] = not(x.clients)
 		}
 		if len(x.claims) > 0 {

@@ -68,11 +68,11 @@ var requestFields = map[string]string{
 }
 
 // attributeChain adds the access log, span attributes and statistics to the encoding of a filter chain.
-func (e *Emitter) attributeChain(m *listenerv3.FilterChain, c *ir.FilterChain, slots *scope, f *fieldErrors) {
+func (e *Emitter) attributeChain(m *listenerv3.FilterChain, c *ir.FilterChain, f *fieldErrors) {
 	for _, filter := range m.Filters {
 		switch config, _ := filter.GetTypedConfig().UnmarshalNew(); config := config.(type) {
 		case *hcmv3.HttpConnectionManager:
-			attributeRequests(config, rejectionExpression(c.HTTP.Filters, slots), f)
+			attributeRequests(config, rejectionExpression(c.HTTP.Filters), f)
 			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("http_connection_manager", config)}
 		case *tcpv3.TcpProxy:
 			config.AccessLog = append(config.AccessLog, e.connectionLog(c, "TCP", f))
@@ -120,7 +120,7 @@ func isAttribute(t *tagv3.CustomTag, attributes map[string]string) bool {
 }
 
 // rejectionExpression returns a CEL expression for the guard and the policy that have rejected a request.
-func rejectionExpression(filters []*ir.Filter, slots *scope) string {
+func rejectionExpression(filters []*ir.Filter) string {
 	var b strings.Builder
 	is := func(filter string) string { return celReplyOwner + " == b" + celString(filter) }
 	gatewayGuard := func(filter, guard string, origins []ir.Origin) {
@@ -132,7 +132,7 @@ func rejectionExpression(filters []*ir.Filter, slots *scope) string {
 		fmt.Fprintf(&b, "%s ? {%s} : ", is(filter), strings.Join(entries, ", "))
 	}
 	fmt.Fprintf(&b, "%[1]s == %[2]s ? %[3]s[%[2]s] : ", celDetails, celString(loginRedirect), celRejections)
-	gatewayGuard(traversalFilter().Name, "pathTraversal", nil)
+	gatewayGuard(traversalFilterName, "pathTraversal", nil)
 	gatewayGuard(checkFilter, "finalRouteCheck", nil)
 	guards := map[string]string{
 		ir.FilterExtAuthz: "authService", ir.FilterRBAC: "addresses", ir.FilterBuffer: "bodyLimit", ir.FilterLua: "script",
@@ -145,18 +145,18 @@ func rejectionExpression(filters []*ir.Filter, slots *scope) string {
 
 	b.WriteString(celRejections + "[")
 	choose := func(condition, key string) { fmt.Fprintf(&b, "%s ? %s : ", condition, celString(key)) }
-	// CEL can compare bytes but has no prefix test for them. The slots of a pool are adjacent in the order of names.
-	precedes := func(p pool) string { return celReplyOwner + " < b" + celString(slots.filterName(slotID{pool: p})) }
-	fmt.Fprintf(&b, "%s ? (", precedes(poolClientLimit))
+	// CEL can compare bytes but has no prefix test for them. In the order of names, a counter's slot follows that of its limits.
+	precedes := func(id slotID) string { return celReplyOwner + " < b" + celString(id.filterName()) }
+	fmt.Fprintf(&b, "%s ? (", precedes(slotClientLimit))
 	choose(is(loginFilter), loginRejection)
 	// A filter in a route's own chain responds under its own name. That starts with featurePrefix, like the name of a route slot.
 	choose(fmt.Sprintf("%[1]s > b%[2]s && %[1]s < b%[3]s", celReplyOwner, celString(featurePrefix), celString(featurePrefix+"~")), chainRejection)
 	b.WriteString(celDetails + ") : ")
-	choose(precedes(poolJWT), slotRejection(slotID{pool: poolClientLimit}))
-	choose(precedes(poolLimit), slotRejection(slotID{pool: poolJWT}))
-	choose(precedes(poolAfterLogin), slotRejection(slotID{pool: poolLimit}))
-	for i := range steps {
-		choose(is(slots.filterName(slotID{poolStep, i})), slotRejection(slotID{poolStep, i}))
+	choose(precedes(slotJWT), slotClientLimit.String())
+	choose(precedes(slotLimit), slotJWT.String())
+	choose(precedes(slotAfterLogin), slotLimit.String())
+	for id := slotStep0; id <= slotStep2; id++ {
+		choose(is(id.filterName()), id.String())
 	}
 	return b.String() + celDetails + "]"
 }

@@ -42,9 +42,17 @@ type BootstrapOptions struct {
 	Loopback string
 }
 
-// SlotsFeature is in the client_features of every bootstrap that Bootstrap builds. An Envoy without it may still have listeners
-// without slots, which cannot run the current routes.
-const SlotsFeature = "dev.chancery.filter_slots"
+// These identify the arrangement of guards. Its listeners cannot run the routes of another arrangement, nor the reverse.
+const (
+	// CurrentFeature is in the client_features of every bootstrap that Bootstrap builds.
+	CurrentFeature = "dev.chancery.table_slots"
+	// CurrentFilter is in every HTTP filter chain.
+	CurrentFilter = markFilter
+	// SlotsFeature is the CurrentFeature of version 0.3.0. Bootstraps must lack it, so that such a control plane renames its routes.
+	//
+	// Deprecated: Use CurrentFeature.
+	SlotsFeature = "dev.chancery.filter_slots"
+)
 
 // Bootstrap builds Envoy's bootstrap configuration. Zero fields of b default to admin port 8001, node "chancery", and an RE2 program
 // size limit of 200. It returns an error if the ADS address is invalid, or if a runtime entry cannot be represented as JSON.
@@ -62,7 +70,7 @@ func Bootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap, err
 	out.StatsConfig.StatsMatcher = &metricsv3.StatsMatcher{StatsMatcher: &metricsv3.StatsMatcher_ExclusionList{
 		ExclusionList: &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{slotStats}},
 	}}
-	out.Node.ClientFeatures = append(out.Node.ClientFeatures, SlotsFeature)
+	out.Node.ClientFeatures = append(out.Node.ClientFeatures, CurrentFeature)
 	server, err := grpcCluster(adsCluster, o.ADSAddress)
 	if err != nil {
 		return nil, err
@@ -206,7 +214,7 @@ func readyListener(loopback string, port uint32, f *fieldErrors) *listenerv3.Lis
 		RouteSpecifier: &hcmv3.HttpConnectionManager_RouteConfig{RouteConfig: &routev3.RouteConfiguration{Name: "ready"}},
 		HttpFilters: []*hcmv3.HttpFilter{
 			httpFilter("envoy.filters.http.health_check", health, f),
-			httpFilter("envoy.filters.http.router", &routerv3.Router{}, f),
+			httpFilter(routerFilter, &routerv3.Router{}, f),
 		},
 		NormalizePath: wrapperspb.Bool(true),
 	}

@@ -18,11 +18,11 @@ import (
 )
 
 // The IR has a filter chain for each server name. HTTPS chains that differ only in their name and match become one Envoy chain, which
-// the listener's filter_chain_matcher selects. Envoy then builds their slots once, and a change of the server names drains nothing.
+// the listener's filter_chain_matcher selects. Envoy then builds their filters once, and a change of the server names drains nothing.
 // A chain with a single server name is encoded in the same way, because a second name must not change it.
 
-// SeparateChains makes later emissions keep a filter chain for each server name, for an extension that reads listeners. To limit the
-// extension's input, each chain has only the slots of a small scope. The caller must pass the extension's output to MergeChains.
+// SeparateChains makes later emissions keep a filter chain for each server name, for an extension that reads listeners. The caller
+// must pass the extension's output to MergeChains.
 func (e *Emitter) SeparateChains(separate bool) {
 	if separate != e.separateChains {
 		e.separateChains = separate
@@ -96,32 +96,30 @@ func withChains(head []byte, chains []chainParts, quic, merge bool) []byte {
 	return listener
 }
 
-// mergedListeners caches the results of MergeChains for one generation of the scopes.
-type mergedListeners struct {
-	generation uint64
-	results    map[*ir.Resource]*ir.Resource
-}
-
-// MergeChains returns the set to serve for an extension's valid output from the last emission. See SeparateChains.
+// MergeChains returns the set to serve for an extension's valid output from the last emission. See SeparateChains and Parse.
 func (e *Emitter) MergeChains(set ir.ResourceSet) ir.ResourceSet {
-	last, results := e.merged, map[*ir.Resource]*ir.Resource{}
-	e.merged = mergedListeners{e.slots.generation, results}
+	set = maps.Clone(set)
+	if configs := set[ir.TypeRouteConfig]; !slices.Equal(configs, e.routes.resources) {
+		set[ir.TypeRouteConfig] = ir.Replace(configs, e.restoreTableSlots)
+	}
+	last := e.merged
+	e.merged = map[*ir.Resource]*ir.Resource{}
 	if !e.separateChains || len(set[ir.TypeListener]) == 0 {
 		return set
 	}
-	set = maps.Clone(set)
 	set[ir.TypeListener] = ir.Replace(set[ir.TypeListener], func(r *ir.Resource) *ir.Resource {
-		if results[r] = last.results[r]; results[r] == nil || last.generation != e.slots.generation {
-			results[r] = e.mergeListener(r)
+		e.merged[r] = last[r]
+		if e.merged[r] == nil {
+			e.merged[r] = mergeListener(r)
 		}
-		return results[r]
+		return e.merged[r]
 	})
 	return set
 }
 
-// mergeListener completes the slots of a listener's chains. It merges the equal HTTPS chains, unless the listener selects chains by
+// mergeListener completes the chains of a listener. It merges the equal HTTPS chains, unless the listener selects chains by
 // more than the server name and the transport protocol.
-func (e *Emitter) mergeListener(r *ir.Resource) *ir.Resource {
+func mergeListener(r *ir.Resource) *ir.Resource {
 	var f fieldErrors
 	l := &listenerv3.Listener{}
 	_ = proto.Unmarshal(r.Value, l) // It was marshalled from this type.
@@ -138,7 +136,7 @@ func (e *Emitter) mergeListener(r *ir.Resource) *ir.Resource {
 		}
 		key := string(f.marshal("", c))
 		if bodies[key] == nil {
-			config := e.slots.complete(c)
+			config := completeChain(c)
 			bodies[key] = &chainBody{content: f.marshal("", c)}
 			if config != "" && c.TransportSocket != nil {
 				bodies[key].mergedName = contentName(config, bodies[key].content)
@@ -146,44 +144,25 @@ func (e *Emitter) mergeListener(r *ir.Resource) *ir.Resource {
 		}
 		chains[i].body = bodies[key]
 	}
-	e.slots.complete(l.DefaultFilterChain)
+	completeChain(l.DefaultFilterChain)
 	l.FilterChains = nil
 	out := *r
 	out.Value = withChains(f.marshal("", l), chains, l.UdpListenerConfig != nil, merge)
-	out.Version += version(contentHash(out.Value)) // see ReplicaVersion
+	out.Version = version(contentHash(out.Value))
 	return &out
 }
 
-// complete gives a chain that was built for a small scope all slots of its scope. It returns the name of the chain's route
+// completeChain adapts a chain to the filters that an extension has added. It returns the name of the chain's route
 // configuration, or "" if there is none. c may be nil.
-func (s *slotState) complete(c *listenerv3.FilterChain) (config string) {
+func completeChain(c *listenerv3.FilterChain) (config string) {
 	for _, filter := range c.GetFilters() {
 		manager := &hcmv3.HttpConnectionManager{}
 		if filter.GetTypedConfig().UnmarshalTo(manager) != nil {
 			continue
 		}
 		config = manager.GetRds().GetRouteConfigName()
-		if x := s.scopes[config]; x != nil && x.lanes != fewLanes {
-			manager.HttpFilters = x.withAllSlots(manager.HttpFilters)
-			filter.GetTypedConfig().Value = new(fieldErrors).marshal("", manager)
-		}
+		followReroutes(manager.HttpFilters)
+		filter.GetTypedConfig().Value = new(fieldErrors).marshal("", manager)
 	}
 	return config
-}
-
-// withAllSlots turns the filters for s.small() into those for s.
-func (s *scope) withAllSlots(filters []*hcmv3.HttpFilter) (out []*hcmv3.HttpFilter) {
-	smallGate := s.small().gate()
-	for _, x := range filters {
-		if proto.Equal(x, smallGate) {
-			x = s.gate()
-		}
-		out = append(out, x)
-		for p := range poolCount {
-			if p.stateful() && x.Name == s.filterName(slotID{p, fewLanes - 1}) {
-				out = append(out, s.slotFilters(p)[fewLanes:]...)
-			}
-		}
-	}
-	return out
 }

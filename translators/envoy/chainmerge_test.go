@@ -90,7 +90,7 @@ func TestMergeChainsAfterAnExtension(t *testing.T) {
 	merge := func(r *ir.Resource) *listenerv3.Listener {
 		return decodeListener(t, e.MergeChains(ir.ResourceSet{ir.TypeListener: {r}})[ir.TypeListener][0])
 	}
-	if got, want := bytes.Count(separate.Value, []byte(slotPrefix)), 3*(3*fewLanes+steps+1); got != want {
+	if got, want := bytes.Count(separate.Value, []byte(slotPrefix)), 3*len(dynamicSlots); got != want {
 		t.Errorf("the extension receives %d slots, want %d", got, want)
 	}
 	if !proto.Equal(merge(separate), decodeListener(t, emit(t, prog).Resources[ir.TypeListener][0])) {
@@ -113,7 +113,7 @@ func TestMergeChainsAfterAnExtension(t *testing.T) {
 		if l = merge(withMessage(separate, l)); len(l.FilterChains) != c.chains || (l.FilterChainMatcher != nil) != c.merged {
 			t.Errorf("%s: %d chains and the matcher %v", name, len(l.FilterChains), l.FilterChainMatcher)
 		}
-		if !c.merged && len(l.FilterChains[1].FilterChainMatch.SourcePorts) != 1 || !strings.Contains(l.FilterChains[0].String(), "/jwt35") {
+		if !c.merged && len(l.FilterChains[1].FilterChainMatch.SourcePorts) != 1 || !strings.Contains(l.FilterChains[0].String(), slotJWT.filterName()) {
 			t.Errorf("%s: a match or a slot is missing", name)
 		}
 	}
@@ -222,7 +222,7 @@ func TestWildcardsAreNotComparedInTurn(t *testing.T) {
 }
 
 func TestChainsAreValidatedWithoutTheirScope(t *testing.T) {
-	e := NewEmitter(Options{})
+	e := NewEmitter(Options{Version: "1.36.4"})
 	prog := oneCertificate([]*ir.Route{featureRoute(t, "open", "")})
 	out := clean(t, e.Emit(prog))
 	unit := out.Changed[slices.IndexFunc(out.Changed, func(u *ir.Unit) bool { return u.Kind == ir.UnitChain })]

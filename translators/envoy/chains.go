@@ -43,8 +43,8 @@ type chainBody struct {
 	// mergedName is the name for all chains with this content, or "" if they do not serve HTTPS.
 	mergedName string
 	errs       fieldErrors
-	// hash is that of content. replicaHash does not depend on the size of the scope.
-	hash, replicaHash uint64
+	// hash is that of content.
+	hash uint64
 	// submittedHead is the hash of the listener head with which the body was last submitted for validation.
 	submittedHead uint64
 }
@@ -93,21 +93,20 @@ func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *ca
 		f.add(codeNoChain, "filter_chains", "none is defined")
 		return &cachedResource[ir.Listener]{id: id, diagnostics: append(diagnostics, f.diagnostics(unitName("listener", l.Name), effectOmitted, l.Origins)...)}
 	}
-	parts, hash, replicaHash := make([]chainParts, len(chains)), newHashCombiner(), newHashCombiner()
-	replicaHash.add(headHash)
+	parts, hash := make([]chainParts, len(chains)), newHashCombiner()
+	hash.add(headHash)
 	for i, c := range chains {
 		parts[i] = c.chainParts
-		replicaHash.add(c.hash)
-		replicaHash.add(c.body.replicaHash)
+		hash.add(c.hash)
 		hash.add(c.body.hash)
 	}
 	if e.separateChains {
 		hash.add(0)
 	}
-	value, fullVersion := withChains(head, parts, l.UDP, !e.separateChains), version(replicaHash.sum())+version(hash.sum()) // see ReplicaVersion
+	value := withChains(head, parts, l.UDP, !e.separateChains)
 	return &cachedResource[ir.Listener]{
 		id:          id,
-		resource:    &ir.Resource{Type: ir.TypeListener, Name: l.Name, Version: fullVersion, Value: value, Origins: listenerOrigins(l)},
+		resource:    &ir.Resource{Type: ir.TypeListener, Name: l.Name, Version: version(hash.sum()), Value: value, Origins: listenerOrigins(l)},
 		diagnostics: diagnostics,
 	}
 }
@@ -259,21 +258,14 @@ func (e *Emitter) chainBody(c *ir.FilterChain, inputs chainInputs) *chainBody {
 	if b := e.chains.bodies[key]; b != nil && b.chainInputs == inputs && reflect.DeepEqual(b.src.TLS, c.TLS) && reflect.DeepEqual(b.src.HTTP, c.HTTP) {
 		return b
 	}
-	encode := func(slots *scope, f *fieldErrors) []byte {
-		m := filterChain(c, inputs.quic, e.timeouts, slots, e.clusters.usable.has, f)
-		if e.attribution && len(*f) == 0 {
-			e.attributeChain(m, c, slots, f)
-		}
-		e.fitChain(m, f)
-		f.check("", m)
-		return f.marshal("", m)
-	}
 	b := &chainBody{chainInputs: inputs, src: c}
-	b.content = encode(inputs.scope.small(), &b.errs)
-	b.replicaHash = contentHash(b.content)
-	if inputs.scope != nil && inputs.scope.lanes != fewLanes && !e.separateChains {
-		b.content = encode(inputs.scope, new(fieldErrors))
+	m := filterChain(c, inputs.quic, e.timeouts, inputs.scope, e.clusters.usable.has, &b.errs)
+	if e.attribution && len(b.errs) == 0 {
+		e.attributeChain(m, c, &b.errs)
 	}
+	e.fitChain(m, &b.errs)
+	b.errs.check("", m)
+	b.content = b.errs.marshal("", m)
 	b.hash = contentHash(b.content)
 	if key != "" {
 		b.mergedName, e.chains.bodies[key] = contentName(c.HTTP.RouteConfig, b.content), b

@@ -73,10 +73,9 @@ var (
 	codeCredentials = snapshot.Unresolved.Code("CH-ENVOY-023", "Invalid credentials in a Secret",
 		"A guard refers to a Secret whose content has the wrong format. An invalid user or API key is ignored. Without a valid one, the guarded routes fail closed.",
 		"Correct the Secret. Create password hashes with htpasswd. Each API key must be unique.")
-	codeSharedSlots = snapshot.Notice.Code("CH-ENVOY-024", "Tenants share guard state",
-		"More tenants have local rate limits or JWT guards on a filter chain than it has slots for. The guards work, but one tenant's "+
-			"policy edit can reset another's buckets or fetched keys.",
-		"If the limit is 2, restart Chancery, which then sizes the filter chain for its routes. Otherwise, spread the tenants over more Secrets or listeners.")
+	_ = snapshot.Notice.Code("CH-ENVOY-024", "Tenants share guard state",
+		"Only version 0.3.0 reports this. There, one tenant's policy edit can reset another's rate limits or fetched keys.",
+		"Upgrade Chancery.")
 	// TooOld reports a feature that the Envoy version does not support.
 	TooOld = snapshot.Invalid.Code("CH-ENVOY-022", "Feature requires a newer Envoy",
 		"The Envoy version in use would silently ignore the feature or reject the resource that contains it.",

@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	chainv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/filter_chain/v3"
@@ -77,6 +76,7 @@ func (c *Credentials) inlineResource(r *ir.Resource) *ir.Resource {
 	if r.Type == ir.TypeExtension {
 		return editSlot(r, confidentialPrefix, c.inlineFilter)
 	}
+	r = editTableFilters(r, confidentialPrefix, c.inlineFilter)
 	return editRoutes(r, confidentialPrefix, func(route *routev3.Route) { editOwnFilters(route, c.inlineFilter) })
 }
 
@@ -105,9 +105,11 @@ func (c *Credentials) inlineFilter(x *corev3.TypedExtensionConfig) {
 // WithoutCredentials returns a slot or route configuration with which routes with credentials respond with 503. It is for clients
 // that may not receive secrets.
 func WithoutCredentials(r *ir.Resource) *ir.Resource {
+	closeFilter := func(x *corev3.TypedExtensionConfig) { x.TypedConfig = closedFilter() }
 	if r.Type == ir.TypeExtension {
-		return editSlot(r, confidentialPrefix, func(x *corev3.TypedExtensionConfig) { x.TypedConfig = closedFilter() })
+		return editSlot(r, confidentialPrefix, closeFilter)
 	}
+	r = editTableFilters(r, confidentialPrefix, closeFilter)
 	r = editRoutes(r, confidentialPrefix, func(route *routev3.Route) {
 		confidential := false
 		editOwnFilters(route, func(x *corev3.TypedExtensionConfig) {
@@ -118,7 +120,7 @@ func WithoutCredentials(r *ir.Resource) *ir.Resource {
 		}
 	})
 	return editRoutes(r, loginFilter, func(route *routev3.Route) {
-		if route.TypedPerFilterConfig[loginFilter] != nil {
+		if hasOwnFilter(route, loginFilter) {
 			closeRoute(route)
 		}
 	})
@@ -140,13 +142,7 @@ func editSlot(r *ir.Resource, prefix string, edit func(*corev3.TypedExtensionCon
 		return r
 	}
 	s := decodeSlot(r)
-	eachAction(s.filter.XdsMatcher, func(config *xdscorev3.TypedExtensionConfig) {
-		editExecuted(config, func(x *corev3.TypedExtensionConfig) {
-			if strings.HasPrefix(x.Name, prefix) {
-				edit(x)
-			}
-		})
-	})
+	editFilters(s.filter.XdsMatcher, prefix, edit)
 	return s.encode()
 }
 

@@ -50,7 +50,7 @@ func (u Units) total() int {
 }
 
 // Emitter emits successive programs and caches their encodings by node pointer. It is not safe for concurrent use. Its output depends
-// only on the program and on the rejections passed to Refuse, unless KeepState has been called.
+// only on the program and on the rejections passed to Refuse.
 type Emitter struct {
 	reserved map[string]bool
 	timeouts ClientTimeouts
@@ -58,11 +58,14 @@ type Emitter struct {
 	attribution bool
 	tenants     *tenancy.Grants
 	routePolicy func(ir.Origin) *ir.RoutePolicy
+	// bucketOwners is set by SetTenants.
+	bucketOwners *tenancy.Grants
 	// sawErrorResponses is set once a route had error responses. Routes are not searched for them before.
 	sawErrorResponses bool
 	// separateChains is set by SeparateChains.
 	separateChains bool
-	merged         mergedListeners
+	// merged caches the listeners of MergeChains.
+	merged map[*ir.Resource]*ir.Resource
 	// minor is Envoy's minor version, or 0 for the newest.
 	minor int
 	// maxProgram is the RE2 program size limit. A change resets the caches.
@@ -111,7 +114,7 @@ func (e *Emitter) resetCaches(limit uint32) {
 	e.endpoints = resourceCache[ir.EndpointSet]{kind: "endpoint set", name: func(s *ir.EndpointSet) string { return s.Name }, origins: func(s *ir.EndpointSet) []ir.Origin { return s.Origins }}
 	e.clusters = resourceCache[ir.Cluster]{kind: "cluster", name: func(c *ir.Cluster) string { return c.Name }, origins: func(c *ir.Cluster) []ir.Origin { return c.Origins }}
 	e.routes = resourceCache[ir.RouteConfig]{kind: "route configuration", name: func(r *ir.RouteConfig) string { return r.Name }, origins: func(r *ir.RouteConfig) []ir.Origin { return r.Origins },
-		onRemove: func(name string) { e.routeCache.replace(name, nil); e.fillSlots(e.slots.ofHosts(name), nil) }}
+		onRemove: func(name string) { e.routeCache.replace(name, nil); e.fillScopes(slotSet{}, e.slots.ofHosts(name)...) }}
 	e.listeners = resourceCache[ir.Listener]{kind: "listener", name: func(l *ir.Listener) string { return l.Name }, origins: func(l *ir.Listener) []ir.Origin { return l.Origins }}
 	e.routeCache, e.chains = newRouteCache(), newChainCache()
 	e.features = featureCache{features: map[featureKey]*cachedFeature{}, sets: map[string]*guardSet{}}

@@ -12,6 +12,7 @@ import (
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -64,6 +65,8 @@ type featureFilter struct {
 	// alone replaces the pair on a route that lacks two free slots.
 	second, alone *featureFilter
 	skipMark      string
+	// counted describes a long rate limit to the counter.
+	counted *routev3.RateLimit
 	// probes identify the units in which the validator received the filter.
 	probes []uint64
 	// clusters and origins are those of the feature.

@@ -132,15 +132,17 @@ func TestCredentialsAreInlinedOnlyForDelivery(t *testing.T) {
 			return slices.ContainsFunc(list, func(r *ir.Resource) bool { return bytes.Contains(r.Value, []byte(key)) })
 		}
 		delivered := credentials.Inline(set)
-		var restricted []*ir.Resource
-		for _, r := range delivered[ir.TypeExtension] {
-			restricted = append(restricted, WithoutCredentials(r))
+		for _, url := range []string{ir.TypeExtension, ir.TypeRouteConfig} {
+			if key != "" && (!has(delivered[url]) || has(set[url]) || has(delivered[ir.TypeSecret])) {
+				t.Errorf("%q must be in the delivered slots, and only there", key)
+			}
 		}
-		if key != "" && (!has(delivered[ir.TypeExtension]) || has(set[ir.TypeExtension]) || has(delivered[ir.TypeRouteConfig]) || has(delivered[ir.TypeSecret])) {
-			t.Errorf("%q must be in the delivered slot, and only there", key)
-		}
-		if Version(ir.ResourceSet{"": restricted}) != Version(ir.ResourceSet{"": set[ir.TypeExtension]}) {
+		if Version(ir.ResourceSet{"": ir.Replace(delivered[ir.TypeExtension], WithoutCredentials)}) != Version(ir.ResourceSet{"": set[ir.TypeExtension]}) {
 			t.Errorf("%q: without credentials, the slots must have their placeholders", key)
+		}
+		restricted, name := ir.ResourceSet{ir.TypeRouteConfig: ir.Replace(delivered[ir.TypeRouteConfig], WithoutCredentials)}, prog.RouteConfigs[0].Name
+		if !proto.Equal(tableOf(t, restricted, name), tableOf(t, set, name)) {
+			t.Errorf("%q: without credentials, the route configuration must have its placeholders", key)
 		}
 	}
 }

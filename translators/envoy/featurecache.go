@@ -6,7 +6,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -149,7 +148,7 @@ func (e *Emitter) validateFilter(b *featureBuilder, x *featureFilter, name strin
 	case x.order == orderBodyLimit, x.message == nil && b.older:
 		return 0
 	case x.message == nil: // The validator's extension accepts only known types.
-		set := newGuardSet("", []ownedFeature{{translatedFeature: &translatedFeature{id: b.id, filters: []*featureFilter{x}}}}, false, &b.errs)
+		set := newGuardSet("", []*translatedFeature{{id: b.id, filters: []*featureFilter{x}}}, false, &b.errs)
 		kind, unit = ir.UnitRoute, &routev3.Route{
 			Match: &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}}, Action: unavailableAction, TypedPerFilterConfig: set.own,
 		}
@@ -178,7 +177,7 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 		}
 	}
 	const failClosed = "fail closed (503)"
-	var distinct []ownedFeature
+	var distinct []*translatedFeature
 	key := ""
 	for i, c := range list {
 		if len(c.skipped) > 0 {
@@ -187,14 +186,9 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 		if len(c.errs) > 0 {
 			report(r.Features[i], c.errs, snapshot.Error, failClosed)
 		} else if !strings.Contains(key, c.id) {
-			owned := ownedFeature{translatedFeature: &c.translatedFeature}
-			origins := orElse(r.Features[i].Origins, r.Origins)
-			if len(origins) > 0 {
-				owned.namespace = origins[0].Namespace
-			}
-			distinct, key = append(distinct, owned), key+c.id+strconv.Quote(owned.namespace)
+			distinct, key = append(distinct, &c.translatedFeature), key+c.id
 			for _, o := range r.Features[i].Origins {
-				key += o.Kind + "/" + o.Name + " "
+				key += o.String() + " "
 			}
 		}
 	}

@@ -1,9 +1,7 @@
 package envoy
 
 import (
-	"net/http"
 	"slices"
-	"strconv"
 	"sync"
 
 	xdstypev3 "github.com/cncf/xds/go/xds/type/v3"
@@ -23,7 +21,6 @@ import (
 	sessionv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/stateful_session/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
-	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/structpb"
@@ -32,9 +29,8 @@ import (
 // In addition to its slots and route slots, every HTTP filter chain has these filters, in this order. They do nothing until a route configures them.
 const (
 	// markFilter writes into the filter state which guards the first matching route has. A later change of route does not alter that.
-	markFilter = "chancery.mark"
-	// gateFilter responds with 421 if the chain lacks the route's slots, as a draining chain can.
-	gateFilter = "chancery.gate"
+	// Releases with other slots use another name, so that checkFilter denies a request whose listener and route are from different ones.
+	markFilter = "chancery.marks"
 	// addressFilter, rangesFilter and identityFilter run before the installation's filters, such as the AuthService.
 	addressFilter  = "chancery.addresses"
 	rangesFilter   = "chancery.ranges"
@@ -49,15 +45,12 @@ const (
 	sessionFilter = "chancery.session"
 	hideFilter    = "chancery.credentials"
 	// checkFilter denies a request that has not passed the guards of its final route. That happens if a filter has cleared the
-	// route cache, or if a listener lacks one of these filters. It is never disabled.
+	// route cache, or if a listener lacks one of these filters. No route disables it; see followReroutes.
 	checkFilter = "chancery.check"
 )
 
-// Filter state keys of markFilter, in addition to those of the slots.
-const (
-	passedKey = "chancery.guards"
-	scopesKey = "chancery.scopes"
-)
+// passedKey is the mark that lists the features of the first matching route.
+const passedKey = "chancery.guards"
 
 // featureChainMinor is the first Envoy version, 1.N, in which a route can have its own chains, login and streaming body limit.
 const featureChainMinor = 40
@@ -72,14 +65,17 @@ var guardFilters = sync.OnceValue(func() map[string]*hcmv3.HttpFilter {
 		markFilter: packValid(&statev3.Config{}), addressFilter: rules, rangesFilter: rules, identityFilter: mutation,
 		bodyFilter: withMatcher(&compositev3.Composite{}, nil), beforeFilter: chain, loginFilter: packValid(&oauthv3.OAuth2{}), claimsFilter: rules,
 		chainFilter: chain, sessionFilter: packValid(&sessionv3.StatefulSession{}), hideFilter: mutation, checkFilter: rules,
-		lengthFilter: packValid(&faultv3.HTTPFault{}), reconnectFilter: reconnectConfig(),
+		lengthFilter: packValid(&faultv3.HTTPFault{}), reconnectFilter: reconnectConfig(), counterHeadersFilter: counterHeadersConfig(),
 	}
 	for _, name := range routeSlots {
 		configs[name] = configs[bodyFilter]
 	}
+	for name := range dynamicSlots {
+		configs[name] = packValid(&compositev3.Composite{})
+	}
 	for name, config := range configs {
 		out[name] = disabledFilter(name, config)
-		out[name].Disabled, out[name].IsOptional = name != checkFilter, config == chain
+		out[name].IsOptional = config == chain
 	}
 	return out
 })
@@ -101,31 +97,22 @@ func (s *scope) listenerFilters() (first, middle, last []*hcmv3.HttpFilter) {
 		}
 		return list
 	}
-	middle = slices.Concat(
-		s.slotFilters(poolClientLimit), named(bodyFilter, lengthFilter, beforeFilter),
-		named(loginRouteSlots...), []*hcmv3.HttpFilter{login}, s.slotFilters(poolAfterLogin),
-		s.slotFilters(poolJWT), named(claimsFilter), s.slotFilters(poolStep), named(stepRouteSlots...),
-		named(chainFilter, sessionFilter), s.slotFilters(poolLimit))
-	first = []*hcmv3.HttpFilter{fixed[reconnectFilter], fixed[markFilter], s.gate(), fixed[addressFilter], fixed[rangesFilter], fixed[identityFilter]}
-	return first, middle, named(hideFilter, checkFilter)
-}
-
-// mark returns the text in scopesKey with which a route names the scope.
-func (s *scope) mark() string { return s.id + "/" + strconv.Itoa(s.lanes) + " " }
-
-// gate returns gateFilter. A browser repeats a request on a new connection after a 421.
-func (s *scope) gate() *hcmv3.HttpFilter {
-	served := s.mark()
-	if s.lanes == manyLanes {
-		served = s.id // The chain also has all slots of the smaller size.
+	slots := func(ids ...slotID) (list []*hcmv3.HttpFilter) {
+		for _, id := range ids {
+			list = append(list, fixed[id.filterName()])
+		}
+		return list
 	}
-	return disabledFilter(gateFilter, withMatcher(misdirected(), firstMatch(nil, when(stateContains(scopesKey, served), skip())).GetMatcher()))
-}
-
-// misdirected returns a filter that responds with 421. In Envoy 1.36, the status enumeration of other filters lacks that.
-func misdirected() *faultv3.HTTPFault {
-	status := &faultv3.FaultAbort_HttpStatus{HttpStatus: http.StatusMisdirectedRequest}
-	return &faultv3.HTTPFault{Abort: &faultv3.FaultAbort{ErrorType: status, Percentage: &typev3.FractionalPercent{Numerator: 100}}}
+	first = named(reconnectFilter, markFilter, addressFilter, rangesFilter, identityFilter)
+	middle = slices.Concat(
+		named(counterHeadersFilter), slots(slotClientLimit, slotClientCounter),
+		named(bodyFilter, lengthFilter, beforeFilter),
+		named(loginRouteSlots...), []*hcmv3.HttpFilter{login}, slots(slotAfterLogin),
+		slots(slotJWT), named(claimsFilter),
+		slots(slotStep0, slotStep1, slotStep2), named(stepRouteSlots...),
+		named(chainFilter, sessionFilter),
+		slots(slotLimit, slotCounter))
+	return first, middle, named(hideFilter, checkFilter)
 }
 
 // enabled is the setting that enables a filter without configuring it.

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -65,7 +66,11 @@ func onBothEnvoys(t *testing.T, test func(t *testing.T, binary, version string))
 // serveFeatures makes the program use featureBackend, runs the resources that emit returns for it, and returns the listener's port.
 func serveFeatures(t *testing.T, binary string, prog *ir.Program, emit func() ir.ResourceSet) uint32 {
 	t.Helper()
+	emit = sync.OnceValue(emit)
 	config := staticFeatures(t, prog, emit)
+	if binary == testenv.Envoy(t) {
+		config = withSlotsInTables(t, config, emit())
+	}
 	runBinary(t, binary, config, prog.Bootstrap.ReadyPort)
 	return prog.Listeners[0].Port
 }

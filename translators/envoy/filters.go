@@ -20,6 +20,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+const routerFilter = "envoy.filters.http.router"
+
 // httpFilters builds the HTTP filters of a chain, ending with the router. The CORS filter is always included, so that adding the first
 // CORS policy does not change a listener. present reports whether a cluster exists.
 func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present func(string) bool, f *fieldErrors) []*hcmv3.HttpFilter {
@@ -28,7 +30,7 @@ func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present fu
 	out = append(out, routeCompressors()...)
 	out = append(out, first...)
 	if !slices.ContainsFunc(list, func(x *ir.Filter) bool { return x.Name == ir.FilterCORS }) {
-		out = append(out, httpFilter(ir.FilterCORS, &corsv3.Cors{}, f))
+		out = append(out, disabledFilter(ir.FilterCORS, packValid(&corsv3.Cors{})))
 	}
 	out = append(out, routeResponseSource())
 	for _, x := range list {
@@ -36,11 +38,14 @@ func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present fu
 			out, middle = append(out, middle...), nil
 		}
 		if m := filterMessage(x, present, f); m != nil {
-			out = append(out, httpFilter(x.Name, m, f))
+			filter := httpFilter(x.Name, m, f)
+			filter.Disabled = x.Name == ir.FilterCORS
+			out = append(out, filter)
 		}
 	}
 	out = append(append(out, middle...), last...)
-	return append(out, httpFilter("envoy.filters.http.router", &routerv3.Router{SuppressEnvoyHeaders: s.SuppressEnvoyHeaders}, f))
+	followReroutes(out)
+	return append(out, httpFilter(routerFilter, &routerv3.Router{SuppressEnvoyHeaders: s.SuppressEnvoyHeaders}, f))
 }
 
 func httpFilter(name string, config validated, f *fieldErrors) *hcmv3.HttpFilter {

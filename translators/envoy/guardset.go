@@ -21,9 +21,10 @@ type guardSet struct {
 	own map[string]*anypb.Any
 	// shared settings can be inherited from the virtual host or the route configuration.
 	shared map[string]*anypb.Any
-	// passed lists the features that a request passes if it matches the route first.
-	passed string
-	uses   []slotUse
+	// marks are the filter state of a request that matches the route first, and limited is the route's limitedMetadata.
+	marks, limited map[string]string
+	// uses are the filters that run in slots. entries is what the slots hold for them: the JWT filters are merged.
+	uses, entries []slotUse
 	// ranges are the features with a long address list, which is in the route configuration's rangesFilter.
 	ranges []*translatedFeature
 	// inRoute are the filters in route slots and in the route's own chains. unsupported are those that the Envoy cannot build there.
@@ -32,21 +33,12 @@ type guardSet struct {
 
 // slotUse is a filter that runs in a slot.
 type slotUse struct {
-	pool pool
-	// namespace selects the slot in a stateful pool, and index in any other.
-	namespace string
-	index     int
-	filter    *featureFilter
+	slot   slotID
+	filter *featureFilter
 }
 
-// ownedFeature is a feature of a route, and the namespace that configures it.
-type ownedFeature struct {
-	*translatedFeature
-	namespace string
-}
-
-// maxInlineRanges is the longest address list that is repeated in routes. Each longer one costs every request of the route
-// configuration a comparison.
+// maxInlineRanges is the longest address list that is repeated in routes. Each longer one costs a comparison for every request
+// of the route configuration that has such a list.
 const maxInlineRanges = 32
 
 // setBuilder distributes the filters of a route's features among the listener's filters.
@@ -61,7 +53,7 @@ type setBuilder struct {
 	checks []*configv3.Principal
 	// logins are the features with a login, in order.
 	logins []*translatedFeature
-	// loginSteps and steps count the used loginRouteSlots, and the used slots of poolStep and stepRouteSlots.
+	// loginSteps and steps count the used loginRouteSlots, and the used steps and stepRouteSlots.
 	loginSteps int
 	// positions names the route slots of each feature by its id.
 	positions map[string]string
@@ -69,20 +61,20 @@ type setBuilder struct {
 	bodyLimit uint64
 }
 
-func newGuardSet(key string, features []ownedFeature, older bool, f *fieldErrors) *guardSet {
+func newGuardSet(key string, features []*translatedFeature, older bool, f *fieldErrors) *guardSet {
 	b := setBuilder{guardSet: &guardSet{key: key, own: map[string]*anypb.Any{}, shared: map[string]*anypb.Any{}}, errs: f, older: older}
-	b.positions = map[string]string{}
+	b.positions, b.marks, b.limited = map[string]string{}, map[string]string{}, map[string]string{}
 	type ownedFilter struct {
 		*featureFilter
-		feature ownedFeature
+		feature *translatedFeature
 	}
 	var filters []ownedFilter
 	var hidden []string
 	for _, feature := range features {
 		hidden = append(hidden, feature.hiddenHeaders...)
 		for _, x := range feature.filters {
-			if filters = append(filters, ownedFilter{x, feature}); x.order == orderLogin && !slices.Contains(b.logins, feature.translatedFeature) {
-				b.logins = append(b.logins, feature.translatedFeature)
+			if filters = append(filters, ownedFilter{x, feature}); x.order == orderLogin && !slices.Contains(b.logins, feature) {
+				b.logins = append(b.logins, feature)
 			}
 		}
 	}
@@ -97,22 +89,52 @@ func newGuardSet(key string, features []ownedFeature, older bool, f *fieldErrors
 	if b.bodyLimit > 0 {
 		setBodyLimit(b.own, b.bodyLimit, older)
 	}
-	if len(b.uses) > 0 {
-		b.shared[gateFilter] = enabled()
-	}
+	b.addCounters()
+	b.selectSlots()
 	b.require(b.shared, checkFilter, b.checks)
 	return b.guardSet
 }
 
+func (b *setBuilder) filtersIn(id slotID) (filters []*featureFilter) {
+	for _, use := range b.uses {
+		if use.slot == id {
+			filters = append(filters, use.filter)
+		}
+	}
+	return filters
+}
+
+// selectSlots enables the slots that the route uses, and marks its entry in each.
+func (b *setBuilder) selectSlots() {
+	for id := range numSlots {
+		filters := b.filtersIn(id)
+		if len(filters) == 0 {
+			continue
+		}
+		if id == slotJWT {
+			filters = []*featureFilter{mergeJWT(filters)}
+		}
+		for _, x := range filters {
+			b.entries = append(b.entries, slotUse{id, x})
+		}
+		b.shared[id.filterName()] = enabled()
+		b.marks[id.markKey()] = filters[0].entry
+		if id.limits() {
+			b.limited[id.markKey()] = "yes"
+		}
+	}
+}
+
 // addConditions adds everything that is not a filter.
-func (b *setBuilder) addConditions(features []ownedFeature) {
+func (b *setBuilder) addConditions(features []*translatedFeature) {
 	var addresses, claims []*configv3.Principal
 	var identity, passed []string
 	for _, x := range features {
 		identity, claims = append(identity, x.identityHeaders...), append(claims, x.claims...)
 		b.checks = append(b.checks, x.evidence...)
 		if x.ranges > maxInlineRanges {
-			b.ranges = append(b.ranges, x.translatedFeature)
+			b.ranges = append(b.ranges, x)
+			b.shared[rangesFilter] = enabled()
 		} else if x.clients != nil {
 			addresses = append(addresses, x.clients)
 		}
@@ -125,7 +147,9 @@ func (b *setBuilder) addConditions(features []ownedFeature) {
 			passed, b.checks = append(passed, id), append(b.checks, hasPassed(id))
 		}
 	}
-	b.passed = strings.Join(passed, " ")
+	if len(passed) > 0 {
+		b.marks[passedKey] = strings.Join(passed, " ")
+	}
 	b.require(b.shared, addressFilter, addresses)
 	b.require(b.shared, claimsFilter, claims)
 	// The final route can differ from the one that enabled those filters.
@@ -143,25 +167,26 @@ func (b *setBuilder) require(settings map[string]*anypb.Any, filter string, cond
 
 // place decides where a filter runs. It is called in the order of the filters. A filter for which the listener has no free slot or
 // route slot goes to the route's own chain at the same position.
-func (b *setBuilder) place(x *featureFilter, feature ownedFeature) {
-	use := func(p pool, index int) { b.uses = append(b.uses, slotUse{p, feature.namespace, index, x}) }
+func (b *setBuilder) place(x *featureFilter, feature *translatedFeature) {
+	use := func(id slotID) { b.uses = append(b.uses, slotUse{id, x}) }
+	nextStep := slotStep0 + slotID(b.steps)
 	login, isLogin := x.message.(*oauthv3.OAuth2)
 	laterLogins := 0
 	if x.order == orderLogin {
-		laterLogins = len(b.logins) - 1 - slices.Index(b.logins, feature.translatedFeature)
+		laterLogins = len(b.logins) - 1 - slices.Index(b.logins, feature)
 	}
 	switch {
 	case x.second != nil && b.steps+2 <= steps:
-		use(poolStep, b.steps)
-		b.uses = append(b.uses, slotUse{poolStep, feature.namespace, b.steps + 1, x.second})
+		use(nextStep)
+		b.uses = append(b.uses, slotUse{nextStep + 1, x.second})
 		b.steps += 2
 	case x.second != nil:
 		b.place(x.alone, feature)
 	case x.skipMark != "": // placed with the first filter of its pair
 	case x.order == orderClientLimit:
-		use(poolClientLimit, 0)
+		use(slotClientLimit)
 	case x.order == orderRateLimit:
-		use(poolLimit, 0)
+		use(slotLimit)
 	case x.order == orderBodyLimit:
 		b.bodyLimit = min(cmp.Or(b.bodyLimit, bodyLimitOf(x)), bodyLimitOf(x))
 	case laterLogins == 1:
@@ -172,13 +197,13 @@ func (b *setBuilder) place(x *featureFilter, feature ownedFeature) {
 	case isLogin && b.older:
 		// The filter only names its secrets, and credentials are never inlined into a listener.
 		x = &featureFilter{name: featurePrefix + x.entry, entry: x.entry, config: packValid(login)}
-		use(poolLogin, 0)
+		use(slotLogin)
 	case isLogin:
 		b.own[loginFilter] = b.errs.pack(loginFilter, &oauthv3.OAuth2PerRoute{Config: login.Config})
 	case x.order == orderLogin:
-		use(poolAfterLogin, 0)
+		use(slotAfterLogin)
 	case x.order == orderJWT:
-		use(poolJWT, 0)
+		use(slotJWT)
 	case x.order == orderSession:
 		session := &sessionv3.StatefulSessionPerRoute_StatefulSession{StatefulSession: x.message.(*sessionv3.StatefulSession)}
 		b.own[sessionFilter] = b.errs.pack(sessionFilter, &sessionv3.StatefulSessionPerRoute{Override: session})
@@ -188,12 +213,12 @@ func (b *setBuilder) place(x *featureFilter, feature ownedFeature) {
 		b.useRouteSlot(stepRouteSlots[b.steps-steps], x, feature)
 		b.steps++
 	default:
-		use(poolStep, b.steps)
+		use(nextStep)
 		b.steps++
 	}
 }
 
-func (b *setBuilder) useRouteSlot(name string, x *featureFilter, feature ownedFeature) {
+func (b *setBuilder) useRouteSlot(name string, x *featureFilter, feature *translatedFeature) {
 	b.own[name], b.inRoute = routeSlotSetting(x.name, x.config), append(b.inRoute, x)
 	b.positions[feature.id] += name
 	if b.older && !fitsOlderRouteSlot(x.config) {

@@ -41,7 +41,8 @@ const (
 	limitedMetadata = "chancery.limited"
 )
 
-// limitID is equal for limits that differ only in their buckets. They share descriptors, so that a slot changes less often.
+// limitID is equal for limits that differ only in their buckets. They share descriptors, because a limited request reads all those
+// of its slot.
 func limitID(c *ir.LocalRateLimit) string {
 	return shortHash(c.Requests, c.IntervalMillis, c.Burst, c.PerClientAddress, c.PerHeader, c.Status)
 }
@@ -84,6 +85,7 @@ func translateLocalRateLimit(b *featureBuilder, c *ir.LocalRateLimit) {
 	m.RateLimits = []*routev3.RateLimit{limit}
 	x := b.add(order, m)
 	x.identify(id, false)
+	x.counted = counterDescriptor(c, limit)
 	x.entry = entryPrefix + "limit" + strconv.Itoa(int(status))
 }
 
@@ -120,7 +122,7 @@ func mergeLimits(limits map[string]*featureFilter, markKey string) map[string]*f
 }
 
 // bucketsOf returns the metadata that names a route's buckets, or nil if it has no limit.
-func bucketsOf(r *ir.Route) *corev3.Metadata {
+func (e *Emitter) bucketsOf(r *ir.Route) *corev3.Metadata {
 	if len(r.Features) == 0 {
 		return nil
 	}
@@ -130,12 +132,13 @@ func bucketsOf(r *ir.Route) *corev3.Metadata {
 			continue
 		}
 		var subject any = x.LocalRateLimit.Target
+		owner := x.Origins
 		if !x.LocalRateLimit.PerTarget {
-			subject = routeIdentity(r)
+			subject, owner = routeIdentity(r), r.Origins
 		}
 		// Of two equal limits, the one that more routes share runs out first. Inherited features come first.
 		if id := limitID(x.LocalRateLimit); buckets[id] == "" || x.LocalRateLimit.PerTarget {
-			buckets[id] = shortHash(x.Origins, subject)
+			buckets[id] = e.bucketOwner(owner) + "/" + shortHash(x.Origins, subject)
 		}
 		refillMillis = max(refillMillis, x.LocalRateLimit.IntervalMillis/int64(max(x.LocalRateLimit.Requests, 1)), 1)
 		buckets[refillKey] = strconv.FormatInt((refillMillis+999)/1000, 10)
@@ -180,5 +183,7 @@ func rejectAll(statPrefix string, status uint32) *limitv3.LocalRateLimit {
 	return m
 }
 
+const closedStatPrefix = "closed"
+
 // closedFilter replaces a filter that is not available.
-var closedFilter = sync.OnceValue(func() *anypb.Any { return packValid(rejectAll("closed", http.StatusServiceUnavailable)) })
+var closedFilter = sync.OnceValue(func() *anypb.Any { return packValid(rejectAll(closedStatPrefix, http.StatusServiceUnavailable)) })

@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"strings"
+
 	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -8,6 +10,7 @@ import (
 	skipv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/matcher/action/v3"
 	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
@@ -41,13 +44,34 @@ func editExecuted(config *xdscorev3.TypedExtensionConfig, edit func(*corev3.Type
 	}
 }
 
+// editFilters edits the filters of a matcher whose names have the prefix.
+func editFilters(m *xdsmatcherv3.Matcher, prefix string, edit func(*corev3.TypedExtensionConfig)) {
+	eachAction(m, func(action *xdscorev3.TypedExtensionConfig) {
+		editExecuted(action, func(x *corev3.TypedExtensionConfig) {
+			if strings.HasPrefix(x.Name, prefix) {
+				edit(x)
+			}
+		})
+	})
+}
+
 func filterStateInput(key string) *xdscorev3.TypedExtensionConfig {
 	return &xdscorev3.TypedExtensionConfig{Name: "state", TypedConfig: packValid(&inputsv3.FilterStateInput{Key: key})}
 }
 
-// stateContains is a condition on a value in the filter state.
-func stateContains(key, text string) *predicate {
-	return valueMatches(filterStateInput(key), &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: text}})
+func headerContains(name, text string) *predicate {
+	input := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: packValid(&matcherv3.HttpRequestHeaderMatchInput{HeaderName: name})}
+	return valueMatches(input, &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: text}})
+}
+
+// noneOf needs at least two conditions.
+func noneOf(conditions ...*predicate) *xdsmatcherv3.Matcher_MatcherList_Predicate {
+	list := &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{}
+	for _, c := range conditions {
+		list.Predicate = append(list.Predicate, when(c, nil).Predicate)
+	}
+	either := &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_OrMatcher{OrMatcher: list}}
+	return &xdsmatcherv3.Matcher_MatcherList_Predicate{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_NotMatcher{NotMatcher: either}}
 }
 
 func valueMatches(input *xdscorev3.TypedExtensionConfig, value *xdsmatcherv3.StringMatcher) *predicate {

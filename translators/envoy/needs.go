@@ -107,7 +107,7 @@ func (n *Needs) cluster(names ...string) {
 func (n *Needs) set(settings map[string]*anypb.Any) {
 	for name, a := range settings {
 		if strings.HasPrefix(name, featurePrefix) || strings.HasPrefix(name, slotPrefix) {
-			continue // The filter is in the route's own chain, or MergeChains may add it.
+			continue // The filter is in the route's own chain, or is a slot, which every listener has.
 		}
 		kind := configType(a)
 		if wrapped := (&routev3.FilterConfig{}); a.MessageIs(wrapped) && a.UnmarshalTo(wrapped) == nil {

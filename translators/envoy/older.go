@@ -70,9 +70,9 @@ func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
 		if filter.GetTypedConfig().UnmarshalTo(&manager) != nil {
 			continue // TCP
 		}
-		fit := fitAttribution(&manager)
+		fit, scope := fitAttribution(&manager), scopeIDOf(&manager)
 		for i, h := range manager.HttpFilters {
-			if x := fitGuardFilter(h); x != nil {
+			if x := fitGuardFilter(h, scope); x != nil {
 				manager.HttpFilters[i], fit = x, true
 			}
 			var c compressorv3.Compressor

@@ -11,6 +11,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	basicv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/basic_auth/v3"
 	bufferv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/buffer/v3"
+	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	limitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
 	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
@@ -82,8 +83,12 @@ func luaValue(value any) string {
 }
 
 // fitGuardFilter returns what an Envoy before 1.40 has in place of a listener's filter, or nil if that is the filter itself.
-func fitGuardFilter(x *hcmv3.HttpFilter) *hcmv3.HttpFilter {
+// scope is the ID of the chain's scope.
+func fitGuardFilter(x *hcmv3.HttpFilter, scope string) *hcmv3.HttpFilter {
+	id, isSlot := dynamicSlots[x.Name]
 	switch {
+	case isSlot && x.GetTypedConfig().MessageIs(&compositev3.Composite{}):
+		return disabledFilter(x.Name, slotLoader(id.resourceName(scope)))
 	case x.Name == bodyFilter && !x.GetTypedConfig().MessageIs(&bufferv3.Buffer{}):
 		return disabledFilter(x.Name, packValid(&bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(math.MaxUint32)}))
 	case x.Name == loginFilter && x.GetTypedConfig().MessageIs(&oauthv3.OAuth2{}):
@@ -104,9 +109,9 @@ func fitSlot(r *ir.Resource) *ir.Resource {
 	})
 }
 
-// fitRoutes converts body limits, and closes the routes with filters that the Envoy cannot build from a route.
+// fitRoutes converts slots and body limits, and closes the routes with filters that the Envoy cannot build from a route.
 func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) {
-	fit = editRoutes(config, bodyFilter, func(r *routev3.Route) {
+	fit = editRoutes(withoutTableSlots(config), bodyFilter, func(r *routev3.Route) {
 		if limit := streamingBodyLimit(r.TypedPerFilterConfig[bodyFilter]); limit > 0 {
 			setBodyLimit(r.TypedPerFilterConfig, limit, true)
 		}
@@ -114,7 +119,7 @@ func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) 
 	effects := map[string]bool{}
 	for _, filter := range []string{beforeFilter, loginFilter, chainFilter, routeSlotPrefix} {
 		fit = editRoutes(fit, filter, func(r *routev3.Route) {
-			supported := r.TypedPerFilterConfig[filter] == nil
+			supported := !hasOwnFilter(r, filter)
 			editRouteSlots(r, func(x *corev3.TypedExtensionConfig) { supported = supported && fitsOlderRouteSlot(x.TypedConfig) })
 			if !supported {
 				closeRoute(r)
@@ -132,10 +137,16 @@ func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) 
 	return fit, fmt.Sprintf("%s: their OIDC guards, custom filters or many authentication filters require Envoy 1.%d, but the version in use is 1.%d", strings.Join(list, ", "), featureChainMinor, minor)
 }
 
+// hasOwnFilter reports whether a route configures a filter. A setting that only enables or disables it, as for slotLogin, does not count.
+func hasOwnFilter(r *routev3.Route, filter string) bool {
+	setting := r.TypedPerFilterConfig[filter]
+	return setting != nil && !proto.Equal(setting, enabled()) && !proto.Equal(setting, switchedOff(filter))
+}
+
 // closeRoute makes a route respond with 503, without any guards that it could inherit.
 func closeRoute(r *routev3.Route) {
 	r.Action, r.TypedPerFilterConfig = unavailableAction, map[string]*anypb.Any{}
-	for _, name := range []string{markFilter, gateFilter, addressFilter, claimsFilter, checkFilter} {
+	for _, name := range []string{markFilter, addressFilter, claimsFilter, checkFilter} {
 		r.TypedPerFilterConfig[name] = switchedOff(name)
 	}
 }

@@ -121,7 +121,7 @@ func withoutPasswordFiles(set ir.ResourceSet) ir.ResourceSet {
 	return set
 }
 
-// AddPasswordVerifier tells the Envoy of a bootstrap the path of the verifier's socket.
+// AddPasswordVerifier tells the Envoy of a bootstrap the path of the socket of the verifier and the rate limit counter.
 func AddPasswordVerifier(b *bootstrapv3.Bootstrap, socket string) error {
 	c, err := grpcCluster(verifierCluster, socket)
 	if err != nil {

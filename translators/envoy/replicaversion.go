@@ -1,8 +1,6 @@
 package envoy
 
 import (
-	"strings"
-
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -14,13 +12,6 @@ import (
 func ReplicaVersion(r *ir.Resource) string {
 	if r.Type == ir.TypeRouteConfig || r.Type == ir.TypeListener {
 		return r.Version[:min(len(r.Version), len(version(0)))]
-	}
-	if r.Type == ir.TypeExtension {
-		for p, name := range poolNames {
-			if pool(p).stateful() && strings.Contains(r.Name, "/"+name) {
-				return ""
-			}
-		}
 	}
 	return r.Version
 }
@@ -36,7 +27,7 @@ func guardDigest(parts []*encodedRoute) uint64 {
 			hash.add(uint64(i))
 			hash.add(contentHash([]byte(set.key)))
 			for _, use := range set.uses {
-				if use.pool.stateful() && use.filter.secret != nil {
+				if use.filter.secret != nil {
 					hash.add(contentHash([]byte(use.filter.secret.Version)))
 				}
 			}

@@ -26,17 +26,19 @@ var rewritable = map[string]func() validated{
 }
 
 // Text returns a resource as deterministic, compact protobuf JSON. It returns an error for a type that extensions cannot rewrite.
+// It leaves out the content of slots.
 func Text(r *ir.Resource) ([]byte, error) {
 	empty := rewritable[r.Type]
 	if empty == nil {
 		return nil, fmt.Errorf("resources of type %s are not shown", r.Type)
 	}
 	var e wirejson.Encoder
-	return e.AppendMessage(make([]byte, 0, 4*len(r.Value)), empty().ProtoReflect().Descriptor(), r.Value)
+	return e.AppendMessage(make([]byte, 0, 4*len(r.Value)), empty().ProtoReflect().Descriptor(), withoutTableSlots(r).Value)
 }
 
 // Parse builds a resource from protobuf JSON, and takes its name from the message. It returns an error for unknown fields, and a
-// *Violation if the message, or one that is packed in it, fails a check that needs no other resource.
+// *Violation if the message, or one that is packed in it, fails a check that needs no other resource. Guards in slots fail closed
+// until Emitter.MergeChains restores them.
 func Parse(url string, text []byte, origins []ir.Origin) (*ir.Resource, error) {
 	empty := rewritable[url]
 	if empty == nil {
@@ -69,7 +71,7 @@ func Parse(url string, text []byte, origins []ir.Origin) (*ir.Resource, error) {
 	case *endpointv3.ClusterLoadAssignment:
 		r.Name = m.ClusterName
 	}
-	return r, nil
+	return withClosedTableSlots(r), nil
 }
 
 // Pieces splits a resource into units that Envoy can validate separately. It returns nil if the resource cannot be decoded.

@@ -117,7 +117,7 @@ func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cac
 	w := &e.encoding
 	w.reset()
 	start := w.begin(fieldRoutes)
-	w.route(r, func(name string) bool { return !slices.Contains(missing, name) }, e.globalFilters, own, bucketsOf(src), &f)
+	w.route(r, func(name string) bool { return !slices.Contains(missing, name) }, e.globalFilters, own, e.bucketsOf(src), &f)
 	if e.attribution {
 		e.attribute(w, r, e.rejectionsOf(r, features, guards))
 	}
@@ -247,6 +247,9 @@ type configState struct {
 	diagnostics []snapshot.Diagnostic
 	// scopes are those for which the guards were placed.
 	scopes []*scope
+	slots  slotSet
+	// rewritten is the last output of an extension, and restored is that with the slots.
+	rewritten, restored *ir.Resource
 }
 
 // routeConfig emits one route configuration.
@@ -279,8 +282,9 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		}
 	}
 	now.scopes = e.slots.ofHosts(rc.Name)
-	if guarded && !changed { // A slot may have kept a filter that the validator has rejected since.
-		changed = !slices.Equal(now.scopes, prev.scopes) || old.refs.rejections != e.validation.generation
+	if guarded {
+		now.slots = prev.slots
+		changed = changed || !slices.Equal(now.scopes, prev.scopes)
 	}
 	e.routeCache.replace(rc.Name, now)
 	if !changed {
@@ -321,12 +325,13 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 	}
 	fullVersion := version(hash.sum())
 	if guarded {
-		var found []snapshot.Diagnostic
-		value, found = e.appendGuardedHosts(value, rc, now.scopes, now.hosts)
-		diagnostics = append(diagnostics, found...)
+		value = e.appendGuardedHosts(value, now)
 		fullVersion += version(contentHash(value)) // see ReplicaVersion
+	}
+	if guarded && rc.Sources != nil {
+		e.fillSharedScopes(rc, now)
 	} else {
-		e.fillSlots(now.scopes, nil)
+		e.fillScopes(now.slots, now.scopes...)
 	}
 	value = append(value, tail...)
 	if len(f) > 0 {

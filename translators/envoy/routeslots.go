@@ -4,7 +4,6 @@ import (
 	"slices"
 	"strconv"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
@@ -13,13 +12,13 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 )
 
-// A route slot is a composite filter of the listener that runs one filter from the route's settings. It costs a filter chain much less
-// than a slot from ECDS, but each route has a copy of the filter. Route slots therefore take only the filters that do not fit elsewhere.
+// A route slot is a composite filter of the listener that runs one filter from the route's settings. Each route has a copy of the
+// filter, so route slots take only the filters that do not fit elsewhere.
 
 const routeSlotPrefix = featurePrefix + "route/"
 
 var (
-	// loginRouteSlots hold the two filters of the login before a route's last, and stepRouteSlots follow poolStep.
+	// loginRouteSlots hold the two filters of the login before a route's last, and stepRouteSlots follow the steps.
 	loginRouteSlots = routeSlotNames("login", 2)
 	stepRouteSlots  = routeSlotNames("step", 5)
 	routeSlots      = slices.Concat(loginRouteSlots, stepRouteSlots)
@@ -44,7 +43,7 @@ func fitsOlderRouteSlot(config *anypb.Any) bool { return config.MessageIs(&authz
 func editRouteSlots(r *routev3.Route, edit func(*corev3.TypedExtensionConfig)) {
 	for _, name := range routeSlots {
 		if setting := new(matchingv3.ExtensionWithMatcherPerRoute); r.TypedPerFilterConfig[name].UnmarshalTo(setting) == nil {
-			eachAction(setting.XdsMatcher, func(action *xdscorev3.TypedExtensionConfig) { editExecuted(action, edit) })
+			editFilters(setting.XdsMatcher, "", edit)
 			r.TypedPerFilterConfig[name] = packValid(setting)
 		}
 	}

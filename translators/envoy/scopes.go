@@ -1,40 +1,44 @@
 package envoy
 
 import (
+	"bytes"
 	"cmp"
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 
-	"github.com/chancery-gateway/chancery/snapshot"
+	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
+	earlyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
+	"google.golang.org/protobuf/types/known/anypb"
+
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// scope is a set of slots. All filter chains with the same route configuration and label have one scope, which holds the guards of
-// their routes.
+// Before 1.40, Envoy cannot read a slot from a route configuration, so each slot is also an ECDS resource. Any client can be such an Envoy,
+// and a newer one does not subscribe to them. static.json gets its slots from these resources too.
+
+// scope has the ECDS resources of all filter chains with the same route configuration and label.
 type scope struct {
-	id string
-	// origins is the object that opens the port.
-	origins []ir.Origin
-	// lanes is the size of each stateful pool, and owners the index of each owner's slot in it.
-	lanes     int
-	owners    [poolCount]map[string]int
-	slots     map[slotID]*slot
+	id        string
+	slots     slotSet
 	resources []*ir.Resource
 }
 
 // slotState holds the scopes of all route configurations.
 type slotState struct {
-	// The keys of scopes and sizes come from scopeName.
+	// The keys of scopes come from scopeName.
 	scopes map[string]*scope
-	sizes  map[string]scopeSize
 	// byConfig lists the scopes of each route configuration.
 	byConfig map[string][]*scope
 	// listeners are those of the last update. generation changes with scopes.
 	listeners  []*ir.Listener
 	generation uint64
-	// tenantOf is set if slots are kept between emissions. See KeepState.
-	tenantOf func(namespace string) string
 	// extensions and secrets are the resources of all scopes. They are valid unless stale is set.
 	extensions, secrets []*ir.Resource
 	stale               bool
@@ -42,18 +46,10 @@ type slotState struct {
 	errorResponses bool
 }
 
-// KeepState is for an Emitter whose output is served. Each filter chain then keeps its number of slots, each owner of guards keeps its
-// slots, and a slot stays unchanged when one of its guards loses its last route, so the output also depends on earlier programs.
-// tenantOf returns the name of the owner of a namespace's guards.
-func (e *Emitter) KeepState(tenantOf func(namespace string) string) { e.slots.tenantOf = tenantOf }
-
-// owner returns the name under which a namespace's guards get their slots.
-func (s *slotState) owner(namespace string) string {
-	if s.tenantOf != nil {
-		return s.tenantOf(namespace)
-	}
-	return namespace
-}
+// KeepState does nothing.
+//
+// Deprecated: The output of an Emitter never depends on earlier programs.
+func (e *Emitter) KeepState(tenantOf func(namespace string) string) {}
 
 // ofChain returns the scope of a chain of the last update, or nil if it does not serve HTTP.
 func (s *slotState) ofChain(c *ir.FilterChain) *scope {
@@ -65,34 +61,47 @@ func (s *slotState) ofChain(c *ir.FilterChain) *scope {
 
 func scopeName(c *ir.HTTPChain) string { return cmp.Or(c.Label, c.RouteConfig) }
 
+func scopeID(label, routeConfig string) string { return cmp.Or(label, shortHash(routeConfig)[:16]) }
+
+// scopeIDOf returns the ID of the scope of an encoded connection manager.
+func scopeIDOf(m *hcmv3.HttpConnectionManager) string {
+	label := ""
+	for _, x := range m.EarlyHeaderMutationExtensions {
+		config := &earlyv3.HeaderMutation{}
+		_ = x.TypedConfig.UnmarshalTo(config) // Another type has no mutations.
+		for _, mutation := range config.Mutations {
+			if header := mutation.GetAppend().GetHeader(); header.GetKey() == ir.LabelHeader {
+				label = header.Value
+			}
+		}
+	}
+	return scopeID(label, m.GetRds().GetRouteConfigName())
+}
+
 // ofHosts returns the scopes that serve the virtual hosts of a route configuration. Without labels, a request can reach each
 // virtual host through each chain, whatever the server name of its connection.
 func (s *slotState) ofHosts(config string) []*scope { return s.byConfig[config] }
 
-// update gives each HTTP chain a scope. A scope keeps its pointer while it has a chain and the same size.
+// update gives each HTTP chain a scope. A scope keeps its pointer while it has a chain.
 func (s *slotState) update(p *ir.Program) {
 	if slices.Equal(p.Listeners, s.listeners) {
 		return
 	}
 	s.listeners = p.Listeners
-	chains := map[string][]*ir.FilterChain{}
+	scopes := make(map[string]*scope, len(s.scopes))
+	s.byConfig = make(map[string][]*scope, len(s.byConfig))
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
-			if c.HTTP != nil {
-				chains[scopeName(c.HTTP)] = append(chains[scopeName(c.HTTP)], c)
+			if c.HTTP == nil || scopes[scopeName(c.HTTP)] != nil {
+				continue
 			}
+			x := s.ofChain(c)
+			if x == nil {
+				x = &scope{id: scopeID(c.HTTP.Label, c.HTTP.RouteConfig)}
+			}
+			scopes[scopeName(c.HTTP)] = x
+			s.byConfig[c.HTTP.RouteConfig] = append(s.byConfig[c.HTTP.RouteConfig], x)
 		}
-	}
-	s.updateSizes(p, chains)
-	scopes := make(map[string]*scope, len(chains))
-	s.byConfig = make(map[string][]*scope, len(s.byConfig))
-	for name, list := range chains {
-		x, lanes, http := s.scopes[name], s.sizes[name].lanes, list[0].HTTP
-		if x == nil || x.lanes != lanes {
-			x = &scope{id: cmp.Or(http.Label, shortHash(name)[:16]), lanes: lanes}
-		}
-		scopes[name], x.origins = x, list[0].Origins[:min(len(list[0].Origins), 1)]
-		s.byConfig[http.RouteConfig] = append(s.byConfig[http.RouteConfig], x)
 	}
 	for _, list := range s.byConfig {
 		slices.SortFunc(list, compareScopes)
@@ -105,47 +114,26 @@ func (s *slotState) update(p *ir.Program) {
 
 func compareScopes(a, b *scope) int { return strings.Compare(a.id, b.id) }
 
-// assign gives each owner a slot in a pool. The search starts at a hash of the owner's name, so that replicas mostly agree. Owners
-// share a slot only if there are more of them than slots. An owner that is not listed loses its slot when another needs it.
-// assign reports whether listed owners share a slot.
-func (s *scope) assign(p pool, listed map[string]map[*scope]bool) (shared bool) {
-	if s.owners[p] == nil {
-		s.owners[p] = map[string]int{}
-	}
-	owners := s.owners[p]
-	const free, idle, used = 0, 1, 2
-	state := make([]int, s.lanes)
-	for owner, lane := range owners {
-		if state[lane] = max(state[lane], idle); listed[owner] != nil {
-			shared, state[lane] = shared || state[lane] == used, used
-		}
-	}
-	for _, owner := range sortedKeys(listed) {
-		if _, assigned := owners[owner]; assigned {
+// fillScopes replaces the slots of the scopes.
+func (e *Emitter) fillScopes(slots slotSet, scopes ...*scope) {
+	for _, s := range scopes {
+		if s.slots == slots {
 			continue
 		}
-		start := int(contentHash([]byte(owner)) % uint64(s.lanes))
-		best := start
-		for i := range s.lanes {
-			if lane := (start + i) % s.lanes; state[lane] < state[best] {
-				best = lane
-			}
+		if s.login() != slots[slotLogin] {
+			e.routes.usable.generation++ // Chains are checked again.
 		}
-		maps.DeleteFunc(owners, func(other string, lane int) bool { return lane == best && listed[other] == nil })
-		shared = shared || state[best] == used
-		owners[owner], state[best] = best, used
+		s.slots, s.resources = slots, nil
+		e.slots.stale = true
 	}
-	return shared
 }
 
-// sharedSlots returns the warning for a scope in which owners share a slot.
-func (s *scope) sharedSlots(config string) []snapshot.Diagnostic {
-	var f fieldErrors
-	f.add(codeSharedSlots, "", "its filter chain separates the state of %d tenants", s.lanes)
-	f[0].help = codeSharedSlots.Cure
-	found := f.diagnostics(unitName("route configuration", config), "has tenants whose policy edits reset each other's rate limits or JWT keys", s.origins)
-	found[0].Severity = snapshot.Warning
-	return found
+// login returns the slot that is part of the listener, or nil if it is empty. s may be nil.
+func (s *scope) login() *slot {
+	if s == nil {
+		return nil
+	}
+	return s.slots[slotLogin]
 }
 
 // resources returns the ECDS resources of all scopes, sorted by name, and the secrets of their confidential filters.
@@ -158,6 +146,9 @@ func (s *slotState) resources() (extensions, secrets []*ir.Resource) {
 	for _, x := range scopes {
 		s.extensions = append(s.extensions, x.extensions()...)
 		for _, content := range x.slots {
+			if content == nil {
+				continue
+			}
 			for _, filter := range content.filters {
 				if filter.secret != nil {
 					s.secrets = append(s.secrets, filter.secret)
@@ -170,3 +161,52 @@ func (s *slotState) resources() (extensions, secrets []*ir.Resource) {
 	}
 	return s.extensions, s.secrets
 }
+
+// resourceName returns the name of the slot's ECDS resource in the scope with that ID.
+func (id slotID) resourceName(scope string) string { return slotPrefix + scope + "/" + id.String() }
+
+// extensions returns the ECDS resources of all slots, sorted by name.
+func (s *scope) extensions() []*ir.Resource {
+	if s.resources != nil {
+		return s.resources
+	}
+	for _, name := range sortedKeys(dynamicSlots) {
+		id := dynamicSlots[name]
+		x := cmp.Or(s.slots[id], &slot{config: emptySlot()})
+		r := extension(id.resourceName(s.id), x.config)
+		r.Origins = x.origins
+		s.resources = append(s.resources, r)
+	}
+	return s.resources
+}
+
+// extension returns an ECDS resource.
+func extension(name string, config *anypb.Any) *ir.Resource {
+	w := encoding{b: make([]byte, 0, len(name)+len(config.TypeUrl)+len(config.Value)+2*fieldOverhead)}
+	w.text(fieldExtensionName, name)
+	at := w.begin(fieldExtensionConfig)
+	w.b = appendFramed(appendFramed(w.b, fieldAnyType, []byte(config.TypeUrl)), fieldAnyValue, config.Value)
+	w.end(at)
+	return &ir.Resource{Type: ir.TypeExtension, Name: name, Version: version(contentHash(w.b)), Value: w.b}
+}
+
+// emptySlot denies every request. No route enables it.
+var emptySlot = sync.OnceValue(func() *anypb.Any {
+	return withMatcher(&rbacv3.RBAC{Rules: &configv3.RBAC{}}, &xdsmatcherv3.Matcher{})
+})
+
+// slotLoader returns a filter that looks an ECDS resource up when a request reaches it. Envoy creates a plain ECDS filter when the
+// request starts, and crashes if a composite filter is replaced before the request gets there.
+func slotLoader(resource string) *anypb.Any {
+	source := &corev3.ExtensionConfigSource{ConfigSource: warmingADS, TypeUrls: []string{emptySlot().TypeUrl}}
+	load := &compositev3.ExecuteFilterAction{DynamicConfig: &compositev3.DynamicConfig{Name: resource, ConfigDiscovery: source}}
+	return withMatcher(&compositev3.Composite{}, &xdsmatcherv3.Matcher{OnNoMatch: matchAction(load)})
+}
+
+// hasSlotLoader reports whether a listener reads its slots from ECDS.
+func hasSlotLoader(listener *ir.Resource) bool {
+	return bytes.Contains(listener.Value, []byte(slotPrefix)) && !bytes.Contains(listener.Value, tableSlotFilter())
+}
+
+// tableSlotFilter is the encoding of a listener's slot for Envoy 1.40.
+var tableSlotFilter = sync.OnceValue(func() []byte { return new(fieldErrors).marshal("", guardFilters()[slotJWT.filterName()]) })

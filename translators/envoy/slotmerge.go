@@ -98,6 +98,9 @@ func decodeLimits(entry *xdsmatcherv3.Matcher_OnMatch) (*compositev3.ExecuteFilt
 	if entry.GetAction().GetTypedConfig().UnmarshalTo(action) != nil || action.GetTypedConfig().GetTypedConfig().UnmarshalTo(limits) != nil {
 		return nil, nil
 	}
+	if limits.StatPrefix == closedStatPrefix { // closedFilter must stay whole.
+		return nil, nil
+	}
 	return action, limits
 }
 

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"bytes"
 	"context"
 	"crypto/tls"
 	"encoding/json"
@@ -11,10 +12,14 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 	"testing"
+
+	"google.golang.org/protobuf/encoding/protojson"
+	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -48,39 +53,26 @@ func slotsOf(out Output, namespace string) (list []string) {
 	return list
 }
 
-func servingEmitter() *Emitter {
-	e := NewEmitter(Options{})
-	e.KeepState(func(namespace string) string { return namespace })
-	return e
-}
-
-func TestTenantsKeepTheirSlots(t *testing.T) {
-	e, random := servingEmitter(), rand.New(rand.NewPCG(1, 2))
-	listener := emit(t, small()).Resources[ir.TypeListener][0].Version
-	routes, held := map[string]*ir.Route{}, map[string][]string{}
-	for step := range 200 {
-		// The first steps add a tenant each. Later ones edit a tenant, or replace it with a new one.
-		tenant := "tenant-" + strconv.Itoa(step)
-		if step >= manyLanes {
-			old := sortedKeys(routes)[random.IntN(len(routes))]
-			if delete(routes, old); step%2 == 0 {
-				tenant = old
+func TestGuardsDoNotDependOnEarlierEdits(t *testing.T) {
+	for _, version := range []string{"", "1.36.4"} {
+		e, random := NewEmitter(Options{Version: version}), rand.New(rand.NewPCG(1, 2))
+		listener := e.Emit(small()).Resources[ir.TypeListener][0].Version
+		routes := map[string]*ir.Route{}
+		for step := range 100 {
+			tenant := fmt.Sprint("tenant-", random.IntN(50))
+			routes[tenant] = tenantRoute(t, tenant, tenant, limitGuard(step%7+1)+","+strings.Replace(jwtGuard, `"a"`, fmt.Sprintf(`"%d"`, step%9), 1))
+			delete(routes, fmt.Sprint("tenant-", random.IntN(150)))
+			var list []*ir.Route
+			for _, name := range sortedKeys(routes) {
+				list = append(list, routes[name])
 			}
-		}
-		routes[tenant] = tenantRoute(t, tenant, tenant, limitGuard(step+1)+","+strings.Replace(jwtGuard, `"a"`, strconv.Quote(strconv.Itoa(step)), 1))
-		var list []*ir.Route
-		for _, name := range sortedKeys(routes) {
-			list = append(list, routes[name])
-		}
-		out := clean(t, e.Emit(featureProgram(list...)))
-		held[tenant] = slotsOf(out, tenant)
-		for other := range routes {
-			if now := slotsOf(out, other); len(now) != 2 || !slices.Equal(now, held[other]) {
-				t.Fatalf("step %d: %s changed the slots of %s from %v to %v", step, tenant, other, held[other], now)
+			warm := clean(t, e.Emit(featureProgram(list...))).Resources
+			if cold := NewEmitter(Options{Version: version}).Emit(featureProgram(list...)).Resources; !reflect.DeepEqual(warm, cold) {
+				t.Fatalf("step %d: a new emitter has other resources", step)
 			}
-		}
-		if out.Resources[ir.TypeListener][0].Version != listener {
-			t.Fatalf("step %d changed the listener", step)
+			if warm[ir.TypeListener][0].Version != listener {
+				t.Fatalf("step %d changed the listener", step)
+			}
 		}
 	}
 }
@@ -89,12 +81,11 @@ func TestRouteEditsLeaveSlotsAlone(t *testing.T) {
 	a, b := tenantRoute(t, "shop", "a", limitGuard(1)+","+jwtGuard), tenantRoute(t, "shop", "b", limitGuard(2))
 	copied := *a
 	copied.Name, copied.Match.Path = "c", "/c"
-	e := servingEmitter()
+	e := NewEmitter(Options{})
 	want := slotsOf(e.Emit(featureProgram(a, b)), "shop")
 	for name, routes := range map[string][]*ir.Route{
 		"a new route":                {a, b, featureRoute(t, "open", "")},
 		"a new route with the guard": {&copied, a, b},
-		"a limit loses its route":    {a},
 	} {
 		if got := slotsOf(e.Emit(featureProgram(routes...)), "shop"); len(got) != 2 || !slices.Equal(got, want) {
 			t.Errorf("%s changed the slots from %v to %v", name, want, got)
@@ -105,9 +96,9 @@ func TestRouteEditsLeaveSlotsAlone(t *testing.T) {
 func TestSlotsDoNotKeepRejectedFilters(t *testing.T) {
 	good := tenantRoute(t, "shop", "a", jwtGuard)
 	bad := tenantRoute(t, "shop", "b", strings.Replace(jwtGuard, `"issuer": "a"`, `"issuer": "b"`, 1))
-	want := slotsOf(servingEmitter().Emit(featureProgram(good)), "shop")
+	want := slotsOf(NewEmitter(Options{}).Emit(featureProgram(good)), "shop")
 	for _, routes := range [][]*ir.Route{{good, bad}, {good}} {
-		e, rejected := servingEmitter(), map[*ir.Unit]string{}
+		e, rejected := NewEmitter(Options{}), map[*ir.Unit]string{}
 		for _, u := range e.Emit(featureProgram(good, bad)).Changed {
 			if u.Kind == ir.UnitExtension && u.Origins[0].Name == "b" {
 				rejected[u] = "invalid"
@@ -150,7 +141,7 @@ func TestInheritedGuardsAreConfiguredOnce(t *testing.T) {
 		lists = append(lists, routes)
 	}
 	var all string
-	for _, list := range new(Credentials).Inline(clean(t, emit(t, hostProgram(lists...))).Resources) {
+	for _, list := range withoutUnusedSlots(new(Credentials).Inline(clean(t, emit(t, hostProgram(lists...))).Resources)) {
 		for _, r := range list {
 			all += string(r.Value)
 		}
@@ -230,6 +221,11 @@ func TestRouteFailsClosedIfItsSlotLacksTheGuard(t *testing.T) {
 		port := serveFeatures(t, binary, prog, func() ir.ResourceSet {
 			set, before := NewEmitter(Options{Version: version}).Emit(prog).Resources, NewEmitter(Options{Version: version}).Emit(old).Resources
 			set[ir.TypeExtension], set[ir.TypeSecret] = before[ir.TypeExtension], before[ir.TypeSecret]
+			set[ir.TypeRouteConfig] = ir.Replace(set[ir.TypeRouteConfig], func(r *ir.Resource) *ir.Resource {
+				return editTableSlots(r, func(id slotID, _ *anypb.Any) *anypb.Any {
+					return tableOf(t, before, r.Name).TypedPerFilterConfig[id.filterName()]
+				})
+			})
 			return set
 		})
 		status(t, port, "", "http://a.test/limit", "") // Envoy 1.36 admits the first request.
@@ -262,7 +258,10 @@ func TestRouteFailsClosedIfItsSlotHasNoConfiguration(t *testing.T) {
 				source := map[string]any{"path_config_source": map[string]any{"path": empty}}
 				clear(object)
 				object["name"], object["disabled"] = name, true
-				object["config_discovery"] = map[string]any{"config_source": source, "type_urls": slotSource().ConfigDiscovery.TypeUrls}
+				loader, _ := protojson.Marshal(slotLoader(name))
+				ads, _ := protojson.Marshal(warmingADS)
+				file, _ := json.Marshal(source)
+				object["typed_config"] = json.RawMessage(bytes.Replace(loader, ads, file, 1))
 				return
 			}
 			for _, child := range slices.AppendSeq(slices.Clip(list), maps.Values(object)) {
@@ -283,7 +282,7 @@ func TestRouteFailsClosedIfItsSlotHasNoConfiguration(t *testing.T) {
 func TestErrorResponsesChangeNoListener(t *testing.T) {
 	r := featureRoute(t, "errors", "")
 	r.Filters = ir.RouteFilters{ir.FilterCustomResponse: &ir.ErrorResponses{Rules: []ir.ErrorResponse{{Status: 404, Text: "gone"}}}}
-	e := servingEmitter()
+	e := NewEmitter(Options{})
 	listener := e.Emit(featureProgram()).Resources[ir.TypeListener][0].Version
 	for _, routes := range [][]*ir.Route{{r}, nil} {
 		set := clean(t, e.Emit(featureProgram(routes...))).Resources

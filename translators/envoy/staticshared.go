@@ -1,14 +1,12 @@
 package envoy
 
 import (
-	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
-	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -64,7 +62,7 @@ func (configs sharedConfigs) partOf(r *ir.Resource, label string) (*ir.Resource,
 	return &ir.Resource{Name: r.Name, Value: value}, err
 }
 
-// hostPart returns v without the domains, routes and slots of other labels, or nil if no domain remains.
+// hostPart returns v without the domains and routes of other labels, or nil if no domain remains.
 func hostPart(v *routev3.VirtualHost, label string) *routev3.VirtualHost {
 	part := &routev3.VirtualHost{Name: v.Name, Metadata: v.Metadata, ResponseHeadersToAdd: v.ResponseHeadersToAdd}
 	for _, r := range v.Routes {
@@ -86,10 +84,7 @@ func hostPart(v *routev3.VirtualHost, label string) *routev3.VirtualHost {
 			part.Routes = append(part.Routes, r)
 		}
 	}
-	part.TypedPerFilterConfig = maps.Clone(v.TypedPerFilterConfig)
-	maps.DeleteFunc(part.TypedPerFilterConfig, func(name string, _ *anypb.Any) bool {
-		return strings.HasPrefix(name, slotPrefix) && !strings.HasPrefix(name, slotPrefix+label)
-	})
+	part.TypedPerFilterConfig = v.TypedPerFilterConfig
 	return part
 }
 

@@ -3,6 +3,7 @@ package envoy
 import (
 	"sync"
 
+	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
@@ -19,6 +20,8 @@ const hiddenDotSegment = `(?i).*(?:/|%2f|%5c)(?:\.|%2e){1,2}(?:(?:[/;]|%2f|%5c).
 // for it, where the routes of shop.test lack the guards and TLS requirements of their own Host.
 const invalidPort = `[^\[:]*:(?:.*[^0-9].*)?`
 
+const traversalFilterName = "chancery.path_traversal"
+
 // traversalFilter returns the filter that denies hidden dot segments and invalid ports with 403. It is in every chain, because
 // adding a guarded route must not change a listener.
 var traversalFilter = sync.OnceValue(func() *hcmv3.HttpFilter {
@@ -28,11 +31,19 @@ var traversalFilter = sync.OnceValue(func() *hcmv3.HttpFilter {
 	host := &routev3.HeaderMatcher{Name: ":authority", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: &matcherv3.StringMatcher{
 		MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: invalidPort}},
 	}}}
-	return httpFilter("chancery.path_traversal", &rbacv3.RBAC{
+	rules := &rbacv3.RBAC{
 		RulesStatPrefix: "path_traversal",
 		Rules: &configv3.RBAC{Action: configv3.RBAC_DENY, Policies: map[string]*configv3.Policy{"path-traversal": {
 			Permissions: []*configv3.Permission{{Rule: &configv3.Permission_UrlPath{UrlPath: path}}, {Rule: &configv3.Permission_Header{Header: host}}},
 			Principals:  []*configv3.Principal{{Identifier: &configv3.Principal_Any{Any: true}}},
 		}}},
-	}, new(fieldErrors))
+	}
+	config := withMatcher(rules, skipPlainRequests())
+	return &hcmv3.HttpFilter{Name: traversalFilterName, ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: config}}
 })
+
+// skipPlainRequests saves the cost of the regular expressions for the requests that neither can match.
+func skipPlainRequests() *xdsmatcherv3.Matcher {
+	isPlain := noneOf(headerContains(":path", "%"), headerContains(":path", "/."), headerContains(":authority", ":"))
+	return firstMatch(nil, &fieldMatcher{Predicate: isPlain, OnMatch: skip()}).GetMatcher()
+}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
-	"net"
 	"net/http"
 	"strings"
 
@@ -22,15 +21,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/envoy"
 )
 
-// Serve handles Envoy's ext_authz calls until ctx ends.
-func (v *Verifier) Serve(ctx context.Context, l net.Listener) error {
-	server := grpc.NewServer()
+// Register makes a server handle Envoy's ext_authz calls.
+func (v *Verifier) Register(server *grpc.Server) {
 	authv3.RegisterAuthorizationServer(server, service{verifier: v})
-	defer context.AfterFunc(ctx, server.Stop)()
-	if err := server.Serve(l); ctx.Err() == nil {
-		return err
-	}
-	return nil
 }
 
 type service struct {

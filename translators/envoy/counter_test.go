@@ -1,0 +1,32 @@
+package envoy
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func TestBucketsBelongToTheTenantOfTheirRoute(t *testing.T) {
+	own := tenantRoute(t, "platform", "own", limitGuard(1))
+	common := tenantRoute(t, "platform", "common", `{"localRateLimit": {"requests": 1, "intervalMillis": 60000, "perTarget": true}}`)
+	own.Origins, common.Origins = []ir.Origin{{Namespace: "shop-eu"}}, []ir.Origin{{Namespace: "shop-eu"}}
+	prog, e := featureProgram(own, common), NewEmitter(Options{})
+	owners := func() (list []string) {
+		for i, r := range tableOf(t, e.Emit(prog).Resources, prog.RouteConfigs[0].Name).VirtualHosts[0].Routes {
+			id := limitID([]*ir.Route{own, common}[i].Features[0].LocalRateLimit)
+			owner, _, _ := strings.Cut(r.Metadata.FilterMetadata[bucketMetadata].Fields[id].GetStringValue(), "/")
+			list = append(list, owner)
+		}
+		return list
+	}
+	if got := owners(); !slices.Equal(got, []string{"shop-eu", "platform"}) {
+		t.Errorf("without tenants, the owners are %v", got)
+	}
+	e.SetTenants(tenancy.New(tenancy.Strict, []string{"platform"}, []*tenancy.Tenant{{Name: "shop", Namespaces: []string{"shop-eu"}}}))
+	if got := owners(); !slices.Equal(got, []string{"tenant:shop", "platform"}) {
+		t.Errorf("with a tenant, the owners are %v", got)
+	}
+}
