@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/internal/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
 // customerDomains returns hosts with a certificate each, and routes for all of them, in one namespace.
@@ -65,6 +67,26 @@ func reportsCopies(r *translators.Result) bool {
 	return slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-ENVOY-025" })
 }
 
+// recommendedSetting returns the value of --shared-route-configs in the diagnostics, or "".
+func recommendedSetting(r *translators.Result) string {
+	for _, d := range r.Diagnostics {
+		if m := regexp.MustCompile(`--shared-route-configs=(\d+)`).FindStringSubmatch(d.Help); m != nil {
+			return m[1]
+		}
+	}
+	return ""
+}
+
+func sharingCompiler(configs int) *translators.Compiler {
+	return translators.New(translators.Options{FrontEnds: frontEnds(), Locate: locate, SharedRouteConfigs: configs})
+}
+
+func arrange(p *ir.Program, sharedConfigs int) *ir.Program {
+	var l layout.Layout
+	l.ShareRouteConfigs(sharedConfigs)
+	return l.Apply(p)
+}
+
 func TestRoutesForAllHostsAreNotCopiedForEachCertificate(t *testing.T) {
 	testenv.Integration(t)
 	const wide = 350
@@ -74,7 +96,7 @@ func TestRoutesForAllHostsAreNotCopiedForEachCertificate(t *testing.T) {
 			if api == "httproute" { // An HTTPRoute has at most 32 parents, so the input repeats the routes.
 				limit += hosts / 32 * wide
 			}
-			r := compileText(t, newCompiler(), customerDomains(api, hosts, wide))
+			r := compileAsRecommended(t, customerDomains(api, hosts, wide))
 			if total := tlsRoutes(t, r); total < wide || total > limit || reportsCopies(r) {
 				t.Errorf("%s, %d hosts: %d routes, want at most %d and no warning: %v", api, hosts, total, limit, r.Diagnostics)
 			}
@@ -86,18 +108,16 @@ func TestEditsKeepSharedRouteConfigs(t *testing.T) {
 	const hosts, wide = 70, 300
 	const policy = "---\n" + `{"apiVersion":"chancery.dev/v1alpha1","kind":"RoutePolicy","metadata":{"name":%q,"namespace":"default"},` +
 		`"spec":{"targetRefs":[{"group":"getambassador.io","kind":%q,"name":%[1]q}],"ipDeny":["192.0.2.0/24"]}}` + "\n"
-	c, text := newCompiler(), customerDomains("mapping", hosts, wide)
-	c.KeepGuardState()
+	c, text := sharingCompiler(1), customerDomains("mapping", hosts, wide)
 	first := compileText(t, c, text)
 	for _, edit := range []struct {
 		name, text string
 		more       int
-		historic   bool
 	}{
-		{"a policy on the first Host", text + fmt.Sprintf(policy, "app-0", "Host"), wide + 10, true},
-		{"a policy on a route for all hosts", text + fmt.Sprintf(policy, "all-0", "Mapping"), 10, false},
-		{"a route with a port", text + layoutMapping("port", shapes.Hostname(1)+":8443", "/port/", ""), 10, false},
-		{"no routes for all hosts", customerDomains("mapping", hosts, 0), hosts * 3, true},
+		{"a policy on the first Host", text + fmt.Sprintf(policy, "app-0", "Host"), wide + 10},
+		{"a policy on a route for all hosts", text + fmt.Sprintf(policy, "all-0", "Mapping"), 10},
+		{"a route with a port", text + layoutMapping("port", shapes.Hostname(1)+":8443", "/port/", ""), 10},
+		{"no routes for all hosts", customerDomains("mapping", hosts, 0), hosts * 3},
 	} {
 		r := compileText(t, c, edit.text)
 		if r.Resources[ir.TypeListener][1].Version != first.Resources[ir.TypeListener][1].Version {
@@ -106,30 +126,38 @@ func TestEditsKeepSharedRouteConfigs(t *testing.T) {
 		if before, after := tlsRoutes(t, first), tlsRoutes(t, r); after > before+edit.more {
 			t.Errorf("%s: %d routes instead of %d", edit.name, after, before)
 		}
-		if r.Intermediate.HistoricLayout != edit.historic {
-			t.Errorf("%s: HistoricLayout is %t", edit.name, r.Intermediate.HistoricLayout)
+		if d := differences(bytesOf(t, sharingCompiler(1).Compile(r.Snapshot)), bytesOf(t, r)); d != "" {
+			t.Errorf("%s: warm differs from cold:\n%s", edit.name, d)
 		}
 	}
 }
 
-func TestServedCertificatesShareOnlyAboveALimit(t *testing.T) {
-	const hosts = 100
+func TestCopiesAreReportedWithoutTheSetting(t *testing.T) {
+	const hosts = 130
 	c := newCompiler()
-	c.KeepGuardState()
 	first := compileText(t, c, customerDomains("mapping", hosts, 0))
-	moved := func(a, b *translators.Result) bool {
-		return a.Resources[ir.TypeListener][1].Version != b.Resources[ir.TypeListener][1].Version
+	for _, step := range []struct {
+		wide int
+		want string
+	}{{140, ""}, {160, "2"}, {630, "2"}, {140, ""}} {
+		r := compileText(t, c, customerDomains("mapping", hosts, step.wide))
+		if got := recommendedSetting(r); got != step.want || reportsCopies(r) != (got != "") {
+			t.Errorf("%d routes: want the recommendation %q, got %v", step.wide, step.want, r.Diagnostics)
+		}
+		if r.Resources[ir.TypeListener][1].Version != first.Resources[ir.TypeListener][1].Version {
+			t.Errorf("%d routes change the listener", step.wide)
+		}
+		if d := differences(bytesOf(t, newCompiler().Compile(r.Snapshot)), bytesOf(t, r)); d != "" {
+			t.Errorf("%d routes: warm differs from cold:\n%s", step.wide, d)
+		}
 	}
-	if r := compileText(t, c, customerDomains("mapping", hosts, 410)); moved(first, r) || reportsCopies(first) || !reportsCopies(r) {
-		t.Errorf("41,000 copies must not change the listener, and must be reported: %v", r.Diagnostics)
-	}
-	shared := compileText(t, c, customerDomains("mapping", hosts, 810))
-	if total := tlsRoutes(t, shared); total > 2000 || reportsCopies(shared) || shared.Intermediate.HistoricLayout {
-		t.Errorf("81,000 copies must be removed, but there are %d routes and %v", total, shared.Diagnostics)
-	}
-	if r := compileText(t, c, customerDomains("mapping", hosts, 0)); moved(shared, r) {
-		t.Error("the removal of the routes changes the listener again")
-	}
+}
+
+// compileAsRecommended compiles with the value of --shared-route-configs that a compile without it recommends, if any.
+func compileAsRecommended(t *testing.T, text string) *translators.Result {
+	t.Helper()
+	configs, _ := strconv.Atoi(recommendedSetting(compileText(t, newCompiler(), text)))
+	return compileText(t, sharingCompiler(configs), text)
 }
 
 func TestHostsOfEveryFormShareRoutes(t *testing.T) {
@@ -155,7 +183,7 @@ func TestHostsOfEveryFormShareRoutes(t *testing.T) {
 		"a policy for every ten":    inGroups,
 		"a client CA for every ten": replace(`"tlsSecret":{"name":"app-\d*(\d)"}`, `$0,"tls":{"ca_secret":"app-$1"}`),
 	} {
-		if total := tlsRoutes(t, compileText(t, newCompiler(), text)); total > 10*hosts+10*wide {
+		if total := tlsRoutes(t, compileAsRecommended(t, text)); total > 10*hosts+10*wide {
 			t.Errorf("hosts with %s have %d routes", form, total)
 		}
 	}
@@ -165,7 +193,7 @@ func TestHostsOfEveryFormShareRoutes(t *testing.T) {
 		"both":          replace(name, `"hostname":"*.$1:8443"`),
 		"one client CA": replace(secret, `$0,"tls":{"ca_secret":"app-0","cert_required":true}`),
 	} {
-		r := compileText(t, newCompiler(), text)
+		r := compileAsRecommended(t, text)
 		if total, _ := routeCounts(t, r.Resources[ir.TypeRouteConfig]); total > 10*hosts+4*wide {
 			t.Errorf("hosts with %s have %d routes", form, total)
 		}
@@ -177,9 +205,11 @@ func TestHostsOfEveryFormShareRoutes(t *testing.T) {
 		withPolicies += fmt.Sprintf(policy, i)
 	}
 	for form, text := range map[string]string{"client CAs": replace(secret, `$0,"tls":{"ca_secret":"$1"}`), "policies": withPolicies} {
-		r := compileText(t, newCompiler(), text)
-		if total := tlsRoutes(t, r); total < hosts*2*wide || !reportsCopies(r) {
-			t.Errorf("hosts with their own %s have %d routes, and %v", form, total, r.Diagnostics)
+		for configs := range 2 {
+			r := compileText(t, sharingCompiler(configs), text)
+			if total := tlsRoutes(t, r); total < hosts*2*wide || !reportsCopies(r) || recommendedSetting(r) != "" {
+				t.Errorf("setting %d: hosts with their own %s have %d routes, and %v", configs, form, total, r.Diagnostics)
+			}
 		}
 	}
 }
@@ -190,7 +220,7 @@ func TestNamesBelowWildcardsCountAsCopies(t *testing.T) {
 	for i := range 3 * hosts {
 		text += layoutMapping(fmt.Sprint("below-", i), fmt.Sprintf("n%d.%s", i%3, shapes.Hostname(i/3)), "/below/", "")
 	}
-	if total := tlsRoutes(t, compileText(t, newCompiler(), text)); total > 10*hosts+4*wide {
+	if total := tlsRoutes(t, compileAsRecommended(t, text)); total > 10*hosts+4*wide {
 		t.Errorf("%d routes", total)
 	}
 }
@@ -209,7 +239,7 @@ func TestSimilarRoutesDoNotPreventSharing(t *testing.T) {
 			}
 		}
 	})
-	if total := len(slices.Collect(ir.AllRoutes(new(layout.Layout).Apply(p).RouteConfigs))); total > 10*hosts+7*wide {
+	if total := len(slices.Collect(ir.AllRoutes(arrange(p, 1).RouteConfigs))); total > 10*hosts+7*wide {
 		t.Errorf("%d routes", total)
 	}
 }
@@ -217,7 +247,7 @@ func TestSimilarRoutesDoNotPreventSharing(t *testing.T) {
 func TestHostsWithAndWithoutAClientCADoNotShare(t *testing.T) {
 	text := regexp.MustCompile(`"tlsSecret":{"name":"app-\d*[02468]"}`).ReplaceAllString(customerDomains("mapping", 70, 300), `$0,"tls":{"ca_secret":"app-0"}`)
 	configs := map[string]string{}
-	for _, c := range new(layout.Layout).Apply(compileText(t, newCompiler(), text).Program).Listeners[1].Chains {
+	for _, c := range arrange(compileText(t, newCompiler(), text).Program, 1).Listeners[1].Chains {
 		if c.TLS == nil {
 			continue
 		}
@@ -231,32 +261,117 @@ func TestHostsWithAndWithoutAClientCADoNotShare(t *testing.T) {
 	}
 }
 
-// A draining connection is served for as long as its route configuration has its host under its label.
-func TestAnotherSecretKeepsTheSharedRouteConfig(t *testing.T) {
-	const secret = `"tlsSecret":{"name":"app-%d"}`
-	const spare = "---\n" + `{"apiVersion":"v1","kind":"Secret","metadata":{"name":"spare","namespace":"default"},"type":"kubernetes.io/tls","data":{"tls.crt":"$CERT","tls.key":"$KEY"}}`
-	text, arranger := customerDomains("mapping", 70, 300)+spare, new(layout.Layout)
-	arranger.KeepState()
-	// chains returns the route configuration and the label of two hosts if the first has the Secret.
-	chains := func(secretOfFirst string) (first, second [2]string) {
-		p := arranger.Apply(compileText(t, newCompiler(), strings.Replace(text, fmt.Sprintf(secret, 0), secretOfFirst, 1)).Program)
-		of := func(host int) [2]string {
-			all := p.Listeners[1].Chains
-			c := all[slices.IndexFunc(all, func(c *ir.FilterChain) bool { return c.Name == "tls/"+shapes.Hostname(host) })].HTTP
-			return [2]string{c.RouteConfig, c.Label}
+// placement is the part of a filter chain that the layout sets. The chain drains if it changes.
+type placement struct{ config, label string }
+
+// placements returns the placement of each HTTPS chain by its name.
+func placements(p *ir.Program) map[string]placement {
+	out := map[string]placement{}
+	for _, l := range p.Listeners {
+		for _, c := range l.Chains {
+			if c.TLS != nil {
+				out[c.Name] = placement{c.HTTP.RouteConfig, c.HTTP.Label}
+			}
 		}
-		return of(0), of(1)
 	}
-	// The first host starts on the certificate of the second, and names their label.
-	first, second := chains(fmt.Sprintf(secret, 1))
-	own, kept := chains(fmt.Sprintf(secret, 0))
-	if first != second || kept != second || own[1] == "" || own[1] == kept[1] {
-		t.Errorf("two hosts had %q and %q, and have %q and %q with separate certificates", first, second, own, kept)
+	return out
+}
+
+func httpsOutcome(p *ir.Program, serverName, host string) simulator.Outcome {
+	return simulator.Simulate(p, simulator.Request{Method: "GET", Scheme: "https", TLS: true, SNI: serverName, Host: host, Port: 8443, Path: "/p0"}).Outcomes[0]
+}
+
+// The linker writes a Gateway's 421 responses differently for one listener, for up to 16, and for more.
+func TestNewCertificatesMoveNoChain(t *testing.T) {
+	for _, api := range []string{"mapping", "ingress", "httproute"} {
+		var before map[string]placement
+		for _, hosts := range []int{1, 2, 16, 17, 40} {
+			r := compileText(t, sharingCompiler(4), shapes.Shape{API: api, TLS: "own"}.Manifests(hosts))
+			arranged := arrange(r.Program, 4)
+			after := placements(arranged)
+			for name, old := range before {
+				if after[name] != old || old.label == "" {
+					t.Errorf("%s, %d hosts: %s moves from %v to %v", api, hosts, name, old, after[name])
+				}
+			}
+			before = after
+			for i := range hosts + 1 {
+				own, host := shapes.Hostname(0), shapes.Hostname(i)
+				want, got := httpsOutcome(r.Program, own, host), httpsOutcome(arranged, own, host)
+				if got.Status != want.Status || got.Route != want.Route {
+					t.Errorf("%s, %d hosts: %s gets %+v, want %+v", api, hosts, host, got, want)
+				}
+			}
+		}
 	}
-	arranger = new(layout.Layout)
-	arranger.KeepState()
-	before, _ := chains(fmt.Sprintf(secret, 0))
-	if after, _ := chains(`"tlsSecret":{"name":"spare"}`); after != before || after[1] == "" {
-		t.Errorf("another Secret changes %q to %q", before, after)
+}
+
+// withSecrets returns an arranged program in which host i has the Secret of host secrets[i].
+func withSecrets(t *testing.T, sharedConfigs int, secrets ...int) *ir.Program {
+	const secret = `"tlsSecret":{"name":"app-%d"}`
+	var replacements []string
+	for i, other := range secrets {
+		replacements = append(replacements, fmt.Sprintf(secret, i), fmt.Sprintf(secret, other))
+	}
+	text := strings.NewReplacer(replacements...).Replace(customerDomains("mapping", len(secrets), 20))
+	return arrange(compileText(t, newCompiler(), text).Program, sharedConfigs)
+}
+
+func TestHostsOfASecretDoNotMoveEachOther(t *testing.T) {
+	first, second := "tls/"+shapes.Hostname(0), "tls/"+shapes.Hostname(1)
+	together, apart := placements(withSecrets(t, 4, 1, 1)), placements(withSecrets(t, 4, 0, 1))
+	if together[first] != together[second] || apart[second] != together[second] || apart[first].label == apart[second].label {
+		t.Errorf("two hosts have %v with one Secret, and %v with two", together, apart)
+	}
+}
+
+func TestDrainingChainGetsNoRoutesOfOtherCertificates(t *testing.T) {
+	// The first host moves to the Secret of the second. Its old chain meets the new route configuration.
+	draining := withSecrets(t, 1, 1, 1, 2)
+	draining.Listeners = withSecrets(t, 1, 0, 1, 2).Listeners
+	for i := range 3 {
+		if got := httpsOutcome(draining, shapes.Hostname(0), shapes.Hostname(i)); got.Status != 421 {
+			t.Errorf("host %d: got %+v, want 421", i, got)
+		}
+	}
+}
+
+// A draining chain keeps its last routes if no new route configuration has the same name.
+func TestAnotherSettingReusesNoRouteConfig(t *testing.T) {
+	after := withSecrets(t, 2, 0, 1, 2, 3, 4, 5)
+	for _, old := range placements(withSecrets(t, 1, 0, 1, 2, 3, 4, 5)) {
+		if ir.Find(after.RouteConfigs, old.config) != nil {
+			t.Errorf("both settings have %s", old.config)
+		}
+	}
+}
+
+// A certificate that stopped sharing would drain its connections.
+func TestRandomObjectsKeepCertificatesShared(t *testing.T) {
+	shared := 0
+	for seed := range uint64(40) {
+		generator := newGenerator(seed)
+		generator.addCertificates(t)
+		for range 150 {
+			generator.next(t)
+		}
+		p := arrange(newCompiler().Compile(snapshot.Empty().Derive(generator.all(), nil, nil)).Program, 1)
+		for _, l := range p.Listeners {
+			for _, c := range l.Chains {
+				isFallback := func(other *ir.FilterChain) bool {
+					return other.Name == "tls/*" && other.HTTP.RouteConfig == c.HTTP.RouteConfig
+				}
+				switch {
+				case c.TLS == nil || c.HTTP == nil:
+				case c.HTTP.Label != "":
+					shared++
+				case !slices.ContainsFunc(l.Chains, isFallback):
+					t.Errorf("seed %d: %s keeps %s", seed, c.Name, c.HTTP.RouteConfig)
+				}
+			}
+		}
+	}
+	if shared == 0 {
+		t.Error("no certificate shares")
 	}
 }

@@ -36,28 +36,19 @@ type Options struct {
 	ClientTimeouts envoy.ClientTimeouts
 	// Attribution names the tenant, route and rejecting guard of each request in the access log, spans and statistics.
 	Attribution bool
+	// SharedRouteConfigs is the number of route configurations that the certificates of a listener share. 0 gives each its own.
+	SharedRouteConfigs int
 	// Now must be the clock of the front ends; nil means time.Now.
 	Now func() time.Time
 }
 
-// KeepGuardState is for a compiler whose results are served. It keeps each tenant's rate limits and JWT guards in their filter
-// slots, and each filter chain on its route configuration, so the Envoy resources then also depend on earlier snapshots. A namespace
-// outside all tenants counts as a tenant.
-func (c *Compiler) KeepGuardState() {
-	c.layout.KeepState()
-	c.emitter.KeepState(func(namespace string) string {
-		if grants := c.options.Grants(); grants != nil {
-			if t := grants.Owner(namespace).Tenant; t != nil && t.Name != "" {
-				return "Tenant " + t.Name
-			}
-		}
-		return namespace
-	})
-}
+// KeepGuardState does nothing.
+//
+// Deprecated: A compiler whose results are served needs no preparation.
+func (c *Compiler) KeepGuardState() {}
 
 // Compiler compiles snapshots incrementally, reusing the results that a new snapshot does not affect. Its output does not depend on
-// earlier snapshots, unless KeepGuardState has been called. It is not safe for concurrent use, except as described at
-// Intermediate.Compiler.
+// earlier snapshots. It is not safe for concurrent use, except as described at Intermediate.Compiler.
 type Compiler struct {
 	options Options
 	passes  []pass

@@ -17,7 +17,9 @@ type Intermediate struct {
 	Unrestricted *ir.Program
 	Closures     []ir.Closure
 	Degraded     envoy.Degraded
-	// HistoricLayout means that a new compiler would give some filter chains other route configurations. See KeepGuardState.
+	// HistoricLayout is always false.
+	//
+	// Deprecated: The layout does not depend on earlier snapshots.
 	HistoricLayout bool
 	// Guardrails are the diagnostics of that stage.
 	Guardrails []snapshot.Diagnostic

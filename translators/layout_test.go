@@ -13,7 +13,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/internal/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -143,13 +142,16 @@ func TestRejectedCopiesAreReportedAsTheirSources(t *testing.T) {
 // The simulator's package has a similar test on random IR, and one on a real Envoy.
 func TestLayoutKeepsResponsesOfRandomObjects(t *testing.T) {
 	routed := 0
-	for seed := range uint64(12) {
-		w := newGenerator(seed)
+	for seed := range uint64(24) {
+		w, sharedConfigs := newGenerator(seed), int(seed/12)
+		if sharedConfigs > 0 {
+			w.addCertificates(t)
+		}
 		for range 150 {
 			w.next(t)
 		}
 		p := newCompiler().Compile(snapshot.Empty().Derive(w.all(), nil, nil)).Program
-		arranged := new(layout.Layout).Apply(p)
+		arranged := arrange(p, sharedConfigs)
 		for i := 0; i < 400 && len(p.Listeners) > 0; i++ {
 			l, name := one(w, p.Listeners...), one(w, "a.example.com", "A.example.com", "b.example.com", "x.example.com", "y.x.example.com", "c.example.org", "other")
 			r := simulator.Request{Listener: l.Name, Port: l.Port, Method: "GET", Scheme: "http", Host: name + one(w, "", "", ".", ":8080", ":8443"),
@@ -169,7 +171,7 @@ func TestLayoutKeepsResponsesOfRandomObjects(t *testing.T) {
 			}
 		}
 	}
-	if routed < 500 {
+	if routed < 1000 {
 		t.Errorf("only %d requests have a route", routed)
 	}
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy"
+	"github.com/chancery-gateway/chancery/translators/internal/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/linker"
 )
@@ -107,15 +108,31 @@ func (c *Compiler) emit(x *compilation) {
 		x.Intermediate.Degraded = c.emitter.Degraded(x.Program)
 		return
 	}
-	c.layout.SeparateCertificates(x.reads(ir.TypeListener)) // The Wasm module could remove the header that separates them.
-	arranged := c.layout.Apply(x.Program)
-	x.report(c.copies.Check(arranged))
-	x.Intermediate.HistoricLayout = c.layout.Historic()
+	arranged := c.arrange(x)
 	x.output = c.emitter.Emit(arranged)
 	d := c.emitter.Degraded(arranged)
 	d.Closed, d.Omitted = c.layout.SourceRoutes(x.Program, d.Closed), c.layout.SourceRoutes(x.Program, d.Omitted)
 	d.OmittedChains = c.layout.SourceChains(d.OmittedChains)
 	x.Intermediate.Degraded = d
+}
+
+// arrange applies the layout, and reports the copies of routes that remain.
+func (c *Compiler) arrange(x *compilation) *ir.Program {
+	// A Wasm module that reads listeners could remove the header that separates the certificates.
+	canShare := !x.reads(ir.TypeListener)
+	if canShare {
+		c.layout.ShareRouteConfigs(c.options.SharedRouteConfigs)
+	} else {
+		c.layout.ShareRouteConfigs(0)
+	}
+	arranged := c.layout.Apply(x.Program)
+	if recommendation := c.layout.RecommendSharing(); canShare && recommendation != nil {
+		c.copies = layout.Copies{} // releases the last program that was checked
+		x.report(recommendation)
+	} else {
+		x.report(c.copies.Check(arranged))
+	}
+	return arranged
 }
 
 func (c *Compiler) finish(x *compilation) {

@@ -224,6 +224,20 @@ func (t *generator) next(tb testing.TB) (*snapshot.Object, *snapshot.Ref) {
 	return o, nil
 }
 
+// addCertificates adds an HTTPS Listener and Hosts with valid Secrets, which random changes alone rarely combine.
+func (t *generator) addCertificates(tb testing.TB) {
+	add := func(apiVersion, kind, namespace, name string, spec fields) {
+		t.objects[kind+"/"+namespace+"/"+name] = t.build(tb, apiVersion, kind, namespace, name, fields{}, spec)
+	}
+	const emissary = "getambassador.io/v3alpha1"
+	add(emissary, "Listener", "default", "https",
+		fields{"port": 9443, "protocol": "HTTPS", "securityModel": "XFP", "hostBinding": fields{"namespace": fields{"from": "ALL"}}})
+	for namespace, hostname := range map[string]string{"red": "a.example.com", "blue": "*.example.com", "default": "c.example.org"} {
+		add("v1", "Secret", namespace, "one", fields{"type": "kubernetes.io/tls", "data": fields{"tls.crt": "$CERT", "tls.key": "$KEY"}})
+		add(emissary, "Host", namespace, "host-0", fields{"hostname": hostname, "tlsSecret": fields{"name": "one"}})
+	}
+}
+
 func (t *generator) all() []*snapshot.Object {
 	os := slices.Collect(maps.Values(t.objects))
 	t.rand.Shuffle(len(os), func(i, j int) { os[i], os[j] = os[j], os[i] })
@@ -285,10 +299,14 @@ func TestProperties(t *testing.T) {
 	}
 	for seed := range uint64(inputs) {
 		generator := newGenerator(seed)
-		compiler := func() *translators.Compiler {
-			return translators.New(translators.Options{FrontEnds: frontEnds(), Locate: locate, Attribution: seed%4 == 1})
+		sharedConfigs := int(seed % 3)
+		if sharedConfigs > 0 {
+			generator.addCertificates(t)
 		}
-		warm, s := compiler(), snapshot.Empty()
+		compiler := func() *translators.Compiler {
+			return translators.New(translators.Options{FrontEnds: frontEnds(), Locate: locate, Attribution: seed%4 == 1, SharedRouteConfigs: sharedConfigs})
+		}
+		warm, s := compiler(), snapshot.Empty().Derive(generator.all(), nil, nil)
 		for step := range steps {
 			var put []*snapshot.Object
 			var remove []snapshot.Ref

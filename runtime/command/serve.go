@@ -152,11 +152,7 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	// Consul comes last, because Tenants from --policies affect its watches.
 	withConsul := consul.New(a.withPods(governed(a.withBrake(held, log), rules), cluster, log), a.config().ConsulOptions(log))
 	o.Settings, o.Version, o.Source, o.Envoy, o.EnvoyOutput = s, Version, withConsul, envoy, a.out
-	o.NewCompiler = func() pipeline.Compiler {
-		c := a.config().NewCompiler()
-		c.KeepGuardState()
-		return c
-	}
+	o.NewCompiler = func() pipeline.Compiler { return a.config().NewCompiler() }
 	o.Changed = func(appeared, vanished []snapshot.Diagnostic) { a.tell(log, appeared, vanished) }
 	return gatewayStatus(gateway.Run(ctx, o))
 }

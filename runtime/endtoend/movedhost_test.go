@@ -13,6 +13,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/shapes"
 )
 
 // pooledClient keeps its connection for one server name until Envoy closes it. It does not reconnect after a 421.
@@ -53,6 +54,16 @@ func (c *pooledClient) status(host string) int {
 // TestConnectionsFollowTheirHost moves one host off a shared Secret, and the only host off another Secret.
 func TestConnectionsFollowTheirHost(t *testing.T) {
 	testenv.Integration(t)
+	t.Run("own route configurations", func(t *testing.T) { testConnectionsFollowTheirHost(t, "0") })
+	t.Run("shared route configuration", func(t *testing.T) { testConnectionsFollowTheirHost(t, "1") })
+}
+
+func TestSharedRouteConfigsSettingReachesTheCompiler(t *testing.T) {
+	input := tempFile(t, "input.yaml", shapes.Shape{API: "httproute", TLS: "own"}.Manifests(2))
+	expectCommand(t, 0, "/tls/#1-of-1", "compile", input, "--shared-route-configs=1")
+}
+
+func testConnectionsFollowTheirHost(t *testing.T, sharedConfigs string) {
 	port, ca, finish := porttest.Free(t, 1)[0], newAuthority(t), make(chan struct{})
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/stream" {
@@ -70,7 +81,8 @@ func TestConnectionsFollowTheirHost(t *testing.T) {
 	}
 	g := start(t, map[string]string{"hosts.yaml": join(host("moves", "shared"), host("sole", "own")), "base.yaml": join(patientModule, host("stays", "shared"),
 		ca.secret("shared", "*.test"), ca.secret("own", "*.test"), ca.secret("new", "*.test"),
-		object("Listener", "https", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)))}, "--drain-time", "1h")
+		object("Listener", "https", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)))},
+		"--drain-time", "1h", "--shared-route-configs", sharedConfigs)
 	connect := func(serverName string) (list []*pooledClient) {
 		for _, http2 := range []bool{false, true} {
 			c := newPooledClient(t, int(port), serverName, http2)

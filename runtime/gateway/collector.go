@@ -20,7 +20,7 @@ var (
 	descReady    = prometheus.NewDesc("chancery_ready", "1 while the readiness check passes.", nil, nil)
 	descStale    = prometheus.NewDesc("chancery_config_stale", "1 while the configuration comes from the state directory because nothing has been compiled.", nil, nil)
 	descCluster  = prometheus.NewDesc("chancery_api_server_stale_seconds", "Time for which the Kubernetes API server has been unreachable or has returned errors for a watched kind; 0 while Chancery follows the cluster, and with files.", nil, nil)
-	descConfig   = prometheus.NewDesc("chancery_config_info", "Always 1. The hash covers the published configuration except endpoints. Absent while a restart would rearrange route configurations.", []string{"hash"}, nil)
+	descConfig   = prometheus.NewDesc("chancery_config_info", "Always 1. The hash covers the published configuration except endpoints.", []string{"hash"}, nil)
 	descClients  = prometheus.NewDesc("chancery_xds_clients", "Connected xDS clients.", nil, nil)
 	descRejected = prometheus.NewDesc("chancery_xds_rejected_resources", "Published resources that a connected client has NACKed, summed over clients.", nil, nil)
 	descExpiry   = prometheus.NewDesc("chancery_certificate_expiry_timestamp_seconds", "Expiry of each leaf certificate in use.", []string{"secret"}, nil)
@@ -55,8 +55,7 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	gauge(descLogLevel, number[s.LogLevel == "debug"], "debug")
 	gauge(descInfo, 1, g.options.Version, s.AmbassadorID, g.clusterID(cmp.Or(g.newest.Load(), snapshot.Empty())), python[s.SingleNamespace])
 	result := g.pipeline.Result()
-	// A replica that keeps an earlier layout serves the same responses as the others, but with other resources.
-	if set := g.server.Served(); set != nil && (result == nil || !result.Intermediate.HistoricLayout) {
+	if set := g.server.Served(); set != nil {
 		gauge(descConfig, 1, configHash(set))
 	}
 	nodes, rejected := g.server.Status(), 0

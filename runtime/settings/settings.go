@@ -148,6 +148,8 @@ type Settings struct {
 
 	// TrafficAttribution enables the structured access log, span attributes and metrics by tenant.
 	TrafficAttribution bool
+	// SharedRouteConfigs is the number of route configurations that the certificates of a listener share; 0 for one each.
+	SharedRouteConfigs int
 
 	LogLevel  string
 	LogFormat string

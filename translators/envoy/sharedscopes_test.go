@@ -44,7 +44,7 @@ func manyCertificates(t *testing.T, hosts int, shared []*ir.Route, own map[int][
 func TestSharedRouteConfigKeepsTenantsApart(t *testing.T) {
 	const hosts = 140
 	e, arranger := NewEmitter(Options{}), new(layout.Layout)
-	arranger.KeepState()
+	arranger.ShareRouteConfigs(2)
 	guards := func(n int) string {
 		return limitGuard(n) + "," + strings.Replace(jwtGuard, `"a"`, fmt.Sprintf(`"%d"`, n), 1)
 	}
@@ -111,7 +111,9 @@ func TestSharedRouteConfigOnEnvoy(t *testing.T) {
 			var arranged *ir.Program
 			var set ir.ResourceSet
 			config := staticFeatures(t, prog, func() ir.ResourceSet {
-				arranged = new(layout.Layout).Apply(prog)
+				var arranger layout.Layout
+				arranger.ShareRouteConfigs(1)
+				arranged = arranger.Apply(prog)
 				set = clean(t, NewEmitter(Options{Version: version}).Emit(arranged)).Resources
 				return set
 			})

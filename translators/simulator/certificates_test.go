@@ -80,6 +80,9 @@ func TestSharedRouteConfigsKeepResponses(t *testing.T) {
 	for seed := range 4 {
 		g := &generator{Rand: rand.New(rand.NewPCG(uint64(seed), 28))}
 		p, names := g.certificateProgram()
+		var cold layout.Layout
+		cold.ShareRouteConfigs(1 + seed/2)
+		incremental.ShareRouteConfigs(1 + seed/2)
 		arranged := incremental.Apply(p)
 		if n := len(arranged.RouteConfigs); n > len(names)/2 {
 			t.Fatalf("seed %d: %d route configurations remain", seed, n)
@@ -111,7 +114,7 @@ func TestSharedRouteConfigsKeepResponses(t *testing.T) {
 			return c
 		})
 		cached, _ := json.Marshal(incremental.Apply(p))
-		if fresh, err := json.Marshal(new(layout.Layout).Apply(p)); err != nil || !bytes.Equal(cached, fresh) {
+		if fresh, err := json.Marshal(cold.Apply(p)); err != nil || !bytes.Equal(cached, fresh) {
 			t.Fatalf("seed %d: the result depends on earlier programs", seed)
 		}
 	}

@@ -9,14 +9,18 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// manyCopies is the number of virtual hosts from which a route counts toward the warning. Shards alone stay below it.
-const manyCopies = 4 * maxShards
+const (
+	// manyCopies is the number of virtual hosts from which a route counts toward the warning. The recommended shards stay below it.
+	manyCopies = 4 * maxShards
+	// reportedCopies is the number of copies above which they are reported, whatever their cause.
+	reportedCopies = 2 * maxCopies
+)
 
 var codeCopies = snapshot.Notice.Code("CH-ENVOY-025", "Routes for all hosts have many copies",
-	"Many hosts have their own copy of many routes, which costs Envoy memory. Hosts cannot share a route if they have different "+
-		"RoutePolicies or client CA Secrets, or while a Wasm module reads listeners or route configurations. A rejected or lost guard for all "+
-		"hosts also adds a route to each.",
-	"If the routes are new, restart Chancery at a quiet time: above 80,000 copies, certificates drain their connections once to share them. "+
+	"Many hosts have their own copy of many routes, which costs Envoy memory. Certificates share routes only with --shared-route-configs. "+
+		"Hosts cannot share a route if they have different RoutePolicies or client CA Secrets, or while a Wasm module reads listeners or "+
+		"route configurations. A rejected or lost guard for all hosts also adds a route to each.",
+	"Set --shared-route-configs if the diagnostic recommends a value, or lower it if it is above 1. "+
 		"Otherwise, give the routes hostnames, or give the hosts the same RoutePolicies and client CA.")
 
 // Copies reports programs that consist mostly of copies of a few routes. The zero value is ready to use.
@@ -62,10 +66,13 @@ func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
 	return c.diagnostics
 }
 
-// example returns the object of the first route with many copies, other than the probes of the Module resource.
+// isUserRoute reports whether the route comes from an object other than the Module resource, which adds the probes.
+func isUserRoute(r *ir.Route) bool { return len(r.Origins) > 0 && r.Origins[0].Kind != "Module" }
+
+// example returns the object of the first route with many copies.
 func (c *Copies) example() ir.Origin {
 	for r := range ir.AllRoutes(c.counted) {
-		if len(r.Origins) > 0 && r.Origins[0].Kind != "Module" && c.uses.byHash[keyHash(r)] >= manyCopies {
+		if isUserRoute(r) && c.uses.byHash[keyHash(r)] >= manyCopies {
 			return r.Origins[0]
 		}
 	}

@@ -9,10 +9,10 @@
 //   - pack.go and join.go bound the copies of routes that apply to many hosts.
 //   - redirects.go removes redundant redirects to HTTPS.
 //   - alias.go removes duplicate clear-text route configurations.
-//   - certificates.go and shard.go merge the route configurations of certificates that have many routes in common.
-//   - copies.go reports the copies that remain.
+//   - certificates.go and shard.go merge the route configurations of certificates, if ShareRouteConfigs is set.
+//   - recommend.go recommends that setting, and copies.go reports the copies that remain.
 //
-// The result depends on the content of the program only, not on which nodes share a pointer. KeepState is the exception.
+// The result depends on the content of the program only, not on earlier programs or on which nodes share a pointer.
 package layout
 
 import (
@@ -50,7 +50,7 @@ func (l *Layout) SeparateTenants(grants *tenancy.Grants) {
 	}
 }
 
-// Reset empties the caches, but keeps the shard of each certificate.
+// Reset empties the caches of virtual hosts and routes.
 func (l *Layout) Reset() { *l = Layout{certificates: l.certificates} }
 
 // arrangedConfig caches the steps for one route configuration, so that an edit reads only the routes of its own virtual host.

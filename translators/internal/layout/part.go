@@ -26,19 +26,29 @@ type part struct {
 	misdirected *ir.VirtualHost
 	// byName has one of those for each name in the source.
 	byName map[string]*ir.VirtualHost
-	// roots are the names that no other covers, sorted. All are misdirected, so parts with equal roots have the same 404 responses.
+	// roots are the names that no other covers, sorted. Parts with equal roots have the same 404 responses.
 	roots []string
 }
 
+// noOtherHosts replaces the virtual host for other certificates' hosts, which the only listener on a Gateway's port lacks.
+var noOtherHosts = &ir.VirtualHost{Name: "misdirected", Routes: []*ir.Route{{
+	Name: "misdirected", Own: true, Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"},
+	Direct: &ir.DirectResponse{Status: http.StatusMisdirectedRequest, Reason: ir.ReasonMisdirected},
+}}}
+
 // newPart returns nil if the route configuration cannot be in a shard.
-func newPart(c *ir.RouteConfig, key string) *part {
+func newPart(c *ir.RouteConfig) *part {
+	sum := sha256.Sum256([]byte(c.Name))
+	p := &part{source: c, label: hex.EncodeToString(sum[:8]), misdirected: noOtherHosts, byName: map[string]*ir.VirtualHost{}}
+	if i := slices.IndexFunc(c.VirtualHosts, isMisdirected); i >= 0 {
+		p.misdirected = c.VirtualHosts[i]
+	}
 	owners, ports := domainsOf(c)
-	i := slices.IndexFunc(c.VirtualHosts, isMisdirected)
-	if owners == nil || i < 0 || !c.IgnorePort && owners[anyHost] != c.VirtualHosts[i] {
+	// A shard can respond to an unknown port only with 421.
+	keepsUnknownPorts := !c.IgnorePort && owners[anyHost] != p.misdirected
+	if owners == nil || keepsUnknownPorts {
 		return nil
 	}
-	sum := sha256.Sum256([]byte(key))
-	p := &part{source: c, label: hex.EncodeToString(sum[:8]), misdirected: c.VirtualHosts[i], byName: map[string]*ir.VirtualHost{}}
 	for d := range owners {
 		p.byName[hostname.WithoutPort(d)] = p.misdirected
 	}
@@ -55,11 +65,12 @@ func newPart(c *ir.RouteConfig, key string) *part {
 			}
 			served, servedPorts = v, append(servedPorts, port)
 		}
-		switch isRoot, allPorts := !p.hasWider(name), len(servedPorts) == len(ports); {
-		case served == nil && isRoot:
+		if !p.hasWider(name) {
 			p.roots = append(p.roots, name)
+		}
+		switch allPorts := len(servedPorts) == len(ports); {
 		case served == nil:
-		case isRoot, !allPorts && slices.Contains(servedPorts, anyPort):
+		case name == anyHost, !allPorts && slices.Contains(servedPorts, anyPort):
 			return nil
 		case allPorts:
 			p.addHost(name, served, nil)
@@ -131,6 +142,6 @@ func isMisdirected(v *ir.VirtualHost) bool {
 		return false
 	}
 	r := v.Routes[0]
-	return r.Direct != nil && r.Direct.Status == http.StatusMisdirectedRequest && len(r.Features) == 0 &&
+	return r.Own && r.Direct != nil && r.Direct.Status == http.StatusMisdirectedRequest && len(r.Features) == 0 &&
 		reflect.DeepEqual(r.Match, ir.Match{PathKind: ir.PathPrefix, Path: "/"})
 }

@@ -48,8 +48,13 @@ func newShard(name string, parts []*part, last *shard) *shard {
 		}
 	}
 	maps.DeleteFunc(foreign, func(name string, _ bool) bool { return config.Labels[name] != "" })
+	if len(foreign) == 0 {
+		// A virtual host needs a domain, and static output needs this virtual host for the hosts of other labels.
+		foreign["misdirected.invalid"] = true
+	}
 	misdirected := new(*first.misdirected)
 	misdirected.Domains = slices.Sorted(maps.Keys(foreign))
+	misdirected.Name = misdirected.Domains[0] // The linker's name can be a domain that another part serves.
 	config.VirtualHosts = append(config.VirtualHosts, misdirected)
 	slices.SortStableFunc(config.VirtualHosts, func(a, b *ir.VirtualHost) int { return strings.Compare(a.Name, b.Name) })
 	return &shard{parts, config}
