@@ -11,7 +11,7 @@ PACKAGES ?= ./...
 # A time limit can make a fuzzer fail spuriously (Go issue 75804). Use a count, such as 20000x, in CI.
 FUZZTIME ?= 20s
 FUZZ ?= .
-VERSION := 0.3.0-dev
+VERSION := 0.4.0-dev
 # Each version needs the hashes of its wheels in .ci/envoy.
 ENVOY_VERSION := 1.40.0
 OLDEST_ENVOY_VERSION := 1.36.4
