@@ -28,7 +28,7 @@ GATEWAY_CLASS ?= chancery
 USABLE_ADDRESS ?=
 UNUSABLE_ADDRESS ?= 192.0.2.1
 # The released commits, whose exported Go API must keep working.
-RELEASES := c4752e7 bda368b
+RELEASES := c4752e7 bda368b e7dacba3
 # The release that `make bench` compares with.
 RELEASE := c4752e7
 
