@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -44,15 +45,8 @@ func (configs sharedConfigs) partOf(r *ir.Resource, label string) (*ir.Resource,
 			}
 		}
 	}
-	// The hosts of other labels must not fall through to a wildcard of this one.
-	if misdirected != nil && slices.ContainsFunc(sortedKeys(own), func(d string) bool { return strings.HasPrefix(d, "*") }) {
-		for _, v := range configs[r.Name].VirtualHosts {
-			for _, d := range v.Domains {
-				if v.Name != misdirected.Name && own[d] == nil && hostname.Lookup(own, d) != nil {
-					misdirected.Domains = append(misdirected.Domains, d)
-				}
-			}
-		}
+	if misdirected != nil {
+		addOtherLabels(misdirected, own, configs[r.Name].VirtualHosts)
 	}
 	value, err := withoutFields(r.Value, 0, fieldVirtualHosts)
 	if err != nil {
@@ -60,6 +54,21 @@ func (configs sharedConfigs) partOf(r *ir.Resource, label string) (*ir.Resource,
 	}
 	value, err = deterministic.MarshalAppend(value, &routev3.RouteConfiguration{VirtualHosts: hosts})
 	return &ir.Resource{Name: r.Name, Value: value}, err
+}
+
+// addOtherLabels gives misdirected the domains of other labels that would otherwise get 404, or reach a wildcard among the own domains.
+func addOtherLabels(misdirected *routev3.VirtualHost, own map[string]*routev3.VirtualHost, all []*routev3.VirtualHost) {
+	known := maps.Clone(own)
+	for _, d := range misdirected.Domains {
+		known[d] = misdirected
+	}
+	for _, v := range all {
+		for _, d := range v.Domains {
+			if known[d] == nil && hostname.Lookup(known, d) != misdirected {
+				misdirected.Domains = append(misdirected.Domains, d)
+			}
+		}
+	}
 }
 
 // hostPart returns v without the domains and routes of other labels, or nil if no domain remains.
