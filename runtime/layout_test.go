@@ -80,7 +80,7 @@ var layers = []struct {
 	}, "any package may use these, so they depend only on the system"},
 	{"ownership", []string{"internal/installation"},
 		"sources, the webhook and the status writer must agree on the objects of an installation"},
-	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/replicas", "internal/serving", "internal/wasmroutes"},
+	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/jwks", "internal/replicas", "internal/serving", "internal/wasmroutes"},
 		"these work on one snapshot, program or state file, whichever entry point supplies it"},
 	{"fallback", []string{"internal/fallback"},
 		"Wasm stages follow the evaluator's rules, also in a compiler without an evaluator"},

@@ -60,6 +60,8 @@ type Compiler struct {
 	adjust func(*snapshot.Object, *ir.Fragments) *ir.Fragments
 	// restrict closes the routes that must not be served. See Restrict.
 	restrict func(*compilation) *ir.Program
+	// keys is nil without UseKeys.
+	keys func(*ir.Program, envoy.KeySource) []byte
 
 	byKind       map[snapshot.GroupKind]FrontEnd
 	lastInput    *snapshot.Snapshot // the last snapshot as it was passed in

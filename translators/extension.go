@@ -185,8 +185,10 @@ func (c *Compiler) wasmLower(x *compilation) {
 func (c *Compiler) wasmIR(x *compilation) { x.update(x.extension.Link(x.Admitted, x.Program)) }
 
 func (c *Compiler) wasmXDS(x *compilation) {
+	emitted := x.output.Resources
 	x.report(c.rewrite(x.extension, x.Admitted, &x.output))
 	x.output.Resources = c.emitter.MergeChains(x.output.Resources)
+	c.addKeys(x, emitted) // last, so that no Wasm module receives them
 }
 
 // addGenerated returns the snapshot with the objects that the extension generates from unknown kinds.

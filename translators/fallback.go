@@ -29,6 +29,8 @@ type Intermediate struct {
 	Grants *tenancy.Grants
 	// Expiry is the earliest time at which the same input may give another result, or zero.
 	Expiry time.Time
+	// KeySources are the remote keys of the served guards. It is nil without UseKeys.
+	KeySources []envoy.KeySource
 }
 
 // Effective returns the program as Envoy runs it, with the routes and chains that the back end rejected closed or removed.

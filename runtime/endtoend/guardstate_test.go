@@ -89,6 +89,7 @@ func TestTenantEditsKeepGuardState(t *testing.T) {
 	s.await("/each", 429, "x-id", "ann")
 	s.await("/token", 200, "Authorization", keysOfA.bearer)
 	s.await("/oidc", 302)
+	g.awaitInlinedKeys()
 	keysOfA.down.Store(true)
 	fetches, sessions := keysOfA.fetches.Load(), map[string]string{}
 	for _, kind := range routeKinds {
@@ -204,8 +205,9 @@ func TestTenantsOfOneSecretKeepGuardState(t *testing.T) {
 		testenv.Eventually(t, fmt.Sprint(host, path, " gets ", status), func() bool { return overTCP(host, host, path) == status && overUDP(host, host, path) == status })
 	}
 	await("a", "/limit", 429)
-	testenv.Eventually(t, "each chain has the keys", func() bool {
-		return keysOfA.fetches.Load() >= 2 && overTCP("a", "a", "/token", "Authorization", keysOfA.bearer) == 200
+	g.awaitInlinedKeys()
+	testenv.Eventually(t, "the token is accepted", func() bool {
+		return overTCP("a", "a", "/token", "Authorization", keysOfA.bearer) == 200
 	})
 	keysOfA.down.Store(true)
 	conn, err := tls.Dial("tcp", fmt.Sprint("127.0.0.1:", port), &tls.Config{ServerName: "a.shop.test", InsecureSkipVerify: true})

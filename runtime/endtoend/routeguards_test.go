@@ -297,10 +297,8 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 		testenv.Eventually(t, kind+" avoids the failing endpoint", func() bool { return sticks("web", "/health") && sticks("web", "/outlier") })
 	}
 
-	if !g.runsOldestEnvoy(t) {
-		for _, policy := range []string{"RoutePolicy/unreachable", "RoutePolicy/oidc-keys"} {
-			testenv.Eventually(t, "the JWKS diagnostic on "+policy, func() bool { return g.finding("CH-RUN-020", policy) != "" })
-		}
+	for _, policy := range []string{"RoutePolicy/unreachable", "RoutePolicy/oidc-keys"} {
+		testenv.Eventually(t, "the JWKS diagnostic on "+policy, func() bool { return g.finding("CH-RUN-020", policy) != "" })
 	}
 	if g.finding("CH-RUN-020", "RoutePolicy/remote") != "" || !strings.Contains(g.finding("CH-PROOF-010", "RoutePolicy/rejected"), "withheld") {
 		t.Errorf("diagnostics: %+v", overview(t, g).Diagnostics)

@@ -20,7 +20,7 @@ var (
 	descReady    = prometheus.NewDesc("chancery_ready", "1 while the readiness check passes.", nil, nil)
 	descStale    = prometheus.NewDesc("chancery_config_stale", "1 while the configuration comes from the state directory because nothing has been compiled.", nil, nil)
 	descCluster  = prometheus.NewDesc("chancery_api_server_stale_seconds", "Time for which the Kubernetes API server has been unreachable or has returned errors for a watched kind; 0 while Chancery follows the cluster, and with files.", nil, nil)
-	descConfig   = prometheus.NewDesc("chancery_config_info", "Always 1. The hash covers the published configuration except endpoints.", []string{"hash"}, nil)
+	descConfig   = prometheus.NewDesc("chancery_config_info", "Always 1. The hash covers the published configuration except endpoints and fetched JWT keys.", []string{"hash"}, nil)
 	descClients  = prometheus.NewDesc("chancery_xds_clients", "Connected xDS clients.", nil, nil)
 	descRejected = prometheus.NewDesc("chancery_xds_rejected_resources", "Published resources that a connected client has NACKed, summed over clients.", nil, nil)
 	descExpiry   = prometheus.NewDesc("chancery_certificate_expiry_timestamp_seconds", "Expiry of each leaf certificate in use.", []string{"secret"}, nil)
@@ -100,9 +100,7 @@ func configHash(set ir.ResourceSet) string {
 	for _, typeURL := range slices.Sorted(maps.Keys(set)) {
 		if typeURL != ir.TypeEndpoint {
 			for _, r := range set[typeURL] {
-				if version := envoy.ReplicaVersion(r); version != "" {
-					fmt.Fprintln(h, r.Name, version)
-				}
+				fmt.Fprintln(h, r.Name, envoy.ReplicaVersion(r))
 			}
 		}
 	}

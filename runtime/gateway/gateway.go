@@ -24,6 +24,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/health"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/fence"
+	"github.com/chancery-gateway/chancery/runtime/internal/jwks"
 	"github.com/chancery-gateway/chancery/runtime/internal/memory"
 	"github.com/chancery-gateway/chancery/runtime/internal/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
@@ -114,6 +115,7 @@ type Gateway struct {
 	metrics   *metrics.Metrics
 	server    *xds.Server
 	pipeline  *pipeline.Pipeline
+	keys      *jwks.Cache
 	addresses Addresses
 	identity  tls.Certificate // authenticates the supervised Envoy
 	fence     *fence.Fence    // nil without a supervised Envoy
@@ -236,8 +238,9 @@ func Run(ctx context.Context, o Options) error {
 	}
 	g.validation = g.newValidation()
 	defer g.validation.close()
+	g.keys = g.newKeyCache()
 	g.pipeline = pipeline.New(pipeline.Options{
-		NewCompiler: o.NewCompiler, Cold: !s.FastReconfigure, Publisher: g.server, Fallback: g.validation.fallback, Metrics: g.metrics, Log: o.Log,
+		NewCompiler: g.newCompiler, Cold: !s.FastReconfigure, Publisher: g.server, Fallback: g.validation.fallback, Metrics: g.metrics, Log: o.Log,
 		Resolve: o.Source.Resolve, Changed: g.onDiagnosticsChanged, Published: g.onPublished,
 		Acknowledged: g.server.Acknowledged, MaxDelay: s.ReconfigMaxDelay,
 	})
@@ -298,7 +301,7 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 	start("bootstrap watcher", g.followBootstrap)
 	start("Envoy version check", g.checkEnvoyVersion)
 	start("port check", g.watchPortConflicts)
-	start("JWKS monitor", g.watchJWKS)
+	start("JWT keys", g.keys.Run)
 	if g.statsd != nil {
 		start("StatsD lookup", g.followStatsdSink)
 	}
@@ -449,6 +452,7 @@ func (g *Gateway) onPublished(r *translators.Result, publication uint64) {
 	if publication > 0 {
 		g.passwords.Update(envoy.PasswordFiles(r.Resources))
 		g.recordPublished(r.Program, publication)
+		g.keys.Follow(r)
 		g.queueStatuses(r, publication)
 		g.observe(r)
 		g.checkBootstrapSoon()

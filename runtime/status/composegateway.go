@@ -278,6 +278,7 @@ var maxEntries = map[string]int{"ancestors": 16, "parents": 32, "addresses": 16}
 
 // withServingState returns the conditions of a route or policy with Envoy's rejection, or with the problem of the route.
 func (c composer) withServingState(want []ir.Condition) []ir.Condition {
+	want = withStaleKeys(want, c.want.staleKeys)
 	if !c.want.Refused {
 		return withProblem(want, c.want.problem)
 	}

@@ -45,7 +45,7 @@ var supportedFeatures = func() string {
 // API, package apis/v1.
 var gatewayConditions = map[string]bool{
 	accepted: true, programmed: true, "ResolvedRefs": true, "Conflicted": true, "PartiallyInvalid": true, "SupportedVersion": true,
-	"OverlappingTLSConfig": true, "InsecureFrontendValidationMode": true, "Ready": true, "Scheduled": true,
+	"OverlappingTLSConfig": true, "InsecureFrontendValidationMode": true, "Ready": true, "Scheduled": true, keysFetched: true,
 }
 
 // ackWait is how long an object's status waits for Envoy to ACK or NACK its configuration.
@@ -107,6 +107,7 @@ func gatewayOutcomes(o Observation, id, addresses string) (out map[snapshot.Ref]
 				Parents: parents, Fault: join(outcome.Fault, serving.Sentence(d))}
 		}
 	}
+	addStaleKeys(out, o.Findings)
 	return out, waiting
 }
 

@@ -49,6 +49,8 @@ type Outcome struct {
 	Parents string
 	// unmet is a false condition that follows from the state of the cluster and not from the translation; zero for none.
 	unmet ir.Condition
+	// staleKeys describes the JWT keys that cannot be fetched; "" for none.
+	staleKeys string
 	// problem describes the requests that a route does not serve.
 	problem serving.Problem
 }

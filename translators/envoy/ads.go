@@ -25,6 +25,7 @@ const writeBufferSize = 64 << 10
 // resource's type is not linked into the binary.
 func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
 	set = withoutUnusedSlots(new(Credentials).Inline(withoutPasswordFiles(set)))
+	set = withAsyncFetch(set)
 	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true, Depth: 3, Inline: maxInlineSize}}
 	out := bufio.NewWriterSize(w, writeBufferSize)
 	out.WriteString("{\n  \"version\": " + strconv.Quote(version) + ",\n  \"resources\": {")

@@ -39,11 +39,16 @@ func (x *featureFilter) secretVersion() string {
 type Credentials struct {
 	filters []*ir.Resource
 	inlined map[*ir.Resource]*ir.Resource
+	keys    keyInliner
 }
 
 // Inline returns the set with the credentials of route features inside its slots and route configurations, which are then as confidential as
 // its secrets. Without this step, routes with credentials deny every request.
 func (c *Credentials) Inline(set ir.ResourceSet) ir.ResourceSet {
+	return c.keys.inline(c.inlineFilters(set))
+}
+
+func (c *Credentials) inlineFilters(set ir.ResourceSet) ir.ResourceSet {
 	isFilter := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, confidentialPrefix) }
 	var filters []*ir.Resource
 	for _, r := range set[ir.TypeSecret] {
@@ -105,6 +110,7 @@ func (c *Credentials) inlineFilter(x *corev3.TypedExtensionConfig) {
 // WithoutCredentials returns a slot or route configuration with which routes with credentials respond with 503. It is for clients
 // that may not receive secrets.
 func WithoutCredentials(r *ir.Resource) *ir.Resource {
+	r = withoutKeys(r)
 	closeFilter := func(x *corev3.TypedExtensionConfig) { x.TypedConfig = closedFilter() }
 	if r.Type == ir.TypeExtension {
 		return editSlot(r, confidentialPrefix, closeFilter)

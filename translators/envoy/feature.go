@@ -13,6 +13,7 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -100,6 +101,8 @@ type translatedFeature struct {
 	// identityHeaders are removed before authentication, and hiddenHeaders after it.
 	identityHeaders, hiddenHeaders []string
 	secrets                        []*ir.Resource
+	// remoteProviders are the JWT providers with remote keys.
+	remoteProviders []*jwtv3.JwtProvider
 	// errs close the feature's routes. skipped describes the entries of a Secret that the feature works without.
 	errs, skipped fieldErrors
 }
@@ -110,6 +113,8 @@ type featureBuilder struct {
 	// pathPrefix is that of the route, without a trailing slash. See featureKeyOf.
 	pathPrefix  string
 	credentials map[string]*ir.Secret
+	// keyOwner is set for a feature with remote keys. See KeySource.Owner.
+	keyOwner string
 	// confidential is set once the translator has read a Secret.
 	confidential bool
 	// older is set for an Envoy before 1.40.

@@ -50,6 +50,8 @@ type featureCache struct {
 	credentials map[string]*ir.Secret
 	// generation changes with credentials.
 	generation uint64
+	// sawRemoteKeys is set once a feature had remote keys. Routes are not searched for them before.
+	sawRemoteKeys bool
 }
 
 // setCredentials records the program's Secrets that features refer to.
@@ -114,6 +116,12 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 
 	b := &featureBuilder{pathPrefix: key.pathPrefix, credentials: e.features.credentials, older: e.older(featureChainMinor)}
 	b.id = shortHash(kind, config, key.pathPrefix)
+	if hasRemoteKeys(key.feature) {
+		// Equal guards of two owners can have different keys.
+		b.keyOwner = keyOwner(key.feature)
+		b.id = shortHash(b.id, b.keyOwner)
+		e.features.sawRemoteKeys = true
+	}
 	for _, name := range c.traits.IdentityHeaders {
 		checkHeaderName("", name, &b.errs)
 		// Authorization and Cookie carry the credentials that the guards check. Many backends read "_" as "-".

@@ -21,19 +21,29 @@ func init() { registerFeature(translateJWT) }
 // jwtMetadata is the namespace in which Envoy stores verified claims.
 const jwtMetadata = "envoy.filters.http.jwt_authn"
 
+const jwtStatPrefix = "jwt_"
+
 // JWTStatPrefix returns the part of the names of Envoy's statistics that identifies a JWT guard.
 func JWTStatPrefix(c *ir.JWT) string {
 	var ids []string
 	for _, p := range c.Providers {
 		ids = append(ids, providerID(p))
 	}
-	return "jwt_" + shortHash(ids)
+	return jwtStatPrefix + shortHash(ids)
 }
 
 // providerID is equal for providers that verify the same tokens in the same way. Claims are checked afterwards.
 func providerID(p ir.JWTProvider) string {
 	p.RequiredClaims = nil
 	return shortHash(p)
+}
+
+// providerName also separates the owners of remote keys, because mergeJWT joins providers by name.
+func (b *featureBuilder) providerName(p ir.JWTProvider) string {
+	if p.RemoteJWKS != nil {
+		return shortHash(providerID(p), b.keyOwner)
+	}
+	return providerID(p)
 }
 
 func translateJWT(b *featureBuilder, c *ir.JWT) {
@@ -53,7 +63,7 @@ func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*conf
 	m := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}, StatPrefix: statPrefix}
 	var names []string
 	for _, p := range c.Providers {
-		name := providerID(p)
+		name := b.providerName(p)
 		if m.Providers[name] == nil {
 			m.Providers[name], names = jwtProvider(b, &p, name), append(names, name)
 		}
@@ -67,7 +77,7 @@ func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*conf
 	var choices []*jwtv3.JwtRequirement
 	for i, name := range names {
 		choice := []*jwtv3.JwtRequirement{requiresProvider(name)}
-		if slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return hasRequiredClaims(p) && providerID(p) == name }) {
+		if slices.ContainsFunc(c.Providers, func(p ir.JWTProvider) bool { return hasRequiredClaims(p) && b.providerName(p) == name }) {
 			choice = append(choice, optionalProviders(m, name, names[i+1:])...)
 		}
 		choices = append(choices, requiresAll(choice))
@@ -166,12 +176,13 @@ func jwtProvider(b *featureBuilder, p *ir.JWTProvider, name string) *jwtv3.JwtPr
 		}
 		m.JwksSourceSpecifier = &jwtv3.JwtProvider_LocalJwks{LocalJwks: source(keys, "")}
 	case remote && !inline && !secret:
-		// Envoy refreshes the keys in the background and keeps the last ones while that fails. No listener waits for them.
-		keys := &jwtv3.RemoteJwks{HttpUri: serviceURI(p.RemoteJWKS), AsyncFetch: &jwtv3.JwksAsyncFetch{FastListener: true}}
+		// Envoy fetches the keys on demand until keyInliner replaces this source.
+		keys := &jwtv3.RemoteJwks{HttpUri: serviceURI(p.RemoteJWKS)}
 		if p.CacheMillis != 0 {
 			keys.CacheDuration = millis(p.CacheMillis)
 		}
 		m.JwksSourceSpecifier = &jwtv3.JwtProvider_RemoteJwks{RemoteJwks: keys}
+		b.remoteProviders = append(b.remoteProviders, m)
 	default:
 		b.invalid("providers", "exactly one source of keys is required")
 	}

@@ -4,13 +4,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// With KeepState, the number of slots, the slots that a tenant has and the unused filters in them depend on earlier programs. The
-// version of a listener, or of a route configuration with guards, therefore has two hashes: one without those, and one with them.
-
-// ReplicaVersion returns the part of a resource's version that is equal on all replicas with the same input. It returns "" for a
-// resource that another replica may lack.
+// ReplicaVersion returns the part of a resource's version that is equal on all replicas with the same objects. A version can consist
+// of several hashes. The first identifies the configuration, and later ones its exact bytes, which include fetched JWT keys.
 func ReplicaVersion(r *ir.Resource) string {
-	if r.Type == ir.TypeRouteConfig || r.Type == ir.TypeListener {
+	if r.Type == ir.TypeRouteConfig || r.Type == ir.TypeListener || r.Type == ir.TypeExtension {
 		return r.Version[:min(len(r.Version), len(version(0)))]
 	}
 	return r.Version

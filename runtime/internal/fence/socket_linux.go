@@ -1,8 +1,10 @@
 package fence
 
 import (
+	"errors"
 	"fmt"
 	"net"
+	"syscall"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"golang.org/x/sys/unix"
@@ -54,4 +56,15 @@ func marked(c *net.TCPConn) bool {
 		_ = raw.Control(func(fd uintptr) { size, _ = unix.GetsockoptInt(int(fd), unix.IPPROTO_TCP, unix.TCP_MAXSEG) })
 	}
 	return markedSegmentSize-maxTCPOptions <= size && size <= markedSegmentSize
+}
+
+// MarkSocket is a net.Dialer's Control function. It marks a TCP connection that Chancery opens to a tenant's address.
+func MarkSocket(_, _ string, c syscall.RawConn) error {
+	marks, _, err := socketOptions()
+	controlErr := c.Control(func(fd uintptr) {
+		for _, o := range marks {
+			err = errors.Join(err, unix.SetsockoptInt(int(fd), int(o.Level), int(o.Name), int(o.GetIntValue())))
+		}
+	})
+	return errors.Join(err, controlErr)
 }

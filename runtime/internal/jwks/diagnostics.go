@@ -1,0 +1,57 @@
+package jwks
+
+import (
+	"fmt"
+	"strings"
+	"time"
+
+	"k8s.io/apimachinery/pkg/util/duration"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+)
+
+// CodeNotFetched is a warning for a failed fetch, and information for a source that is left to Envoy.
+var CodeNotFetched = snapshot.Notice.Code("CH-RUN-020", "Chancery cannot fetch a JWKS",
+	"The remote key set of a JWT or OIDC guard is unreachable or invalid. Chancery keeps trying, and serves the keys that it fetched "+
+		"last. Without any, Envoy fetches them, and requests to the guarded routes get 401 if that fails too.",
+	"Check the URL, the server's certificate, and that Chancery can connect to the server.")
+
+// diagnostics reports the sources of the result that have no current keys.
+func (c *Cache) diagnostics(r *translators.Result) (found []snapshot.Diagnostic) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, s := range r.Intermediate.KeySources {
+		report := func(severity snapshot.Severity, message, help string) {
+			for _, ref := range s.Origins {
+				if o := r.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil {
+					found = append(found, o.About(severity, CodeNotFetched, s.At, message, help))
+				}
+			}
+		}
+		address, _, _ := strings.Cut(s.URL, "?") // The query can hold a credential.
+		if _, err := newRequest(r.Program, s); err != nil {
+			report(snapshot.Info, fmt.Sprintf("Envoy fetches the JWKS at %s itself, because %v", address, err), "")
+		} else if set := c.sets[setID(s)]; set.failure != nil {
+			report(snapshot.Warning, fmt.Sprintf("cannot fetch the JWKS at %s: %v; %s", address, set.failure, set.effectOfFailure()), CodeNotFetched.Cure)
+		}
+	}
+	return snapshot.SortDiagnostics(found)
+}
+
+func (s *keySet) effectOfFailure() string {
+	if s.Keys == nil {
+		return "there are no earlier keys, so tokens get 401 unless Envoy can fetch it"
+	}
+	return fmt.Sprintf("the keys in use are %s old (fetched at %s)", roughAge(time.Since(s.Fetched)), s.Fetched.UTC().Format(time.RFC3339))
+}
+
+// roughAge changes seldom, because each new message is logged and written to a status.
+func roughAge(age time.Duration) string {
+	for _, step := range []time.Duration{24 * time.Hour, time.Hour, 10 * time.Minute} {
+		if age >= step {
+			return "over " + duration.ShortHumanDuration(age.Truncate(step))
+		}
+	}
+	return "under 10m"
+}

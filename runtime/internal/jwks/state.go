@@ -1,0 +1,59 @@
+package jwks
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot/statefile"
+)
+
+const stateFile = "jwt-keys.json"
+
+var stateFormat = statefile.Format{Name: "JWT keys", Version: 1, Layout: statefile.JSONMember}
+
+type storedState struct {
+	Sets map[string]storedKeys `json:"sets"`
+}
+
+type storedKeys struct {
+	Keys    []byte    `json:"keys"`
+	Fetched time.Time `json:"fetched"`
+}
+
+func (c *Cache) load() {
+	if c.options.Dir == "" {
+		return
+	}
+	state, err := statefile.ReadJSON[storedState](stateFormat, filepath.Join(c.options.Dir, stateFile))
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		c.options.Log.Warn("cannot load the stored JWT keys", "error", err)
+	}
+	for id, stored := range state.Sets {
+		// An operator may have edited the file.
+		if keys, err := usableKeys(stored.Keys); err == nil {
+			c.sets[id] = &keySet{storedKeys: storedKeys{Keys: keys, Fetched: stored.Fetched}}
+		}
+	}
+}
+
+// save writes the state file if it is outdated.
+func (c *Cache) save() {
+	outdated := c.unsaved.Swap(false)
+	if !outdated || c.options.Dir == "" {
+		return
+	}
+	state := storedState{Sets: map[string]storedKeys{}}
+	c.mu.Lock()
+	for id, set := range c.sets {
+		if set.Keys != nil {
+			state.Sets[id] = set.storedKeys
+		}
+	}
+	c.mu.Unlock()
+	if err := stateFormat.WriteJSON(filepath.Join(c.options.Dir, stateFile), state); err != nil {
+		c.unsaved.Store(true)
+		c.options.Log.Warn("cannot store the JWT keys", "error", err)
+	}
+}

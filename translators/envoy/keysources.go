@@ -1,0 +1,96 @@
+package envoy
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// defaultKeyLifetime is Envoy's default cache_duration.
+const defaultKeyLifetime = 10 * time.Minute
+
+// KeySource is the remote JSON Web Key Set of one provider of a JWT or OIDC guard.
+type KeySource struct {
+	// Owner is the guard's namespace. Sources with different owners must not share keys.
+	Owner string
+	URL   string
+	// Cluster leads to the server. Rewritten means that a Wasm module has changed its Envoy resource.
+	Cluster   *ir.Cluster
+	Rewritten bool
+	// Timeout limits one fetch, and Lifetime is the time until the next.
+	Timeout, Lifetime time.Duration
+	// Origins and At locate the guard, as in ir.Feature.
+	Origins []ir.Origin
+	At      string
+
+	secretName string
+}
+
+// Secret returns the resource that passes the source's keys to Credentials.Inline. The keys must be valid, because Envoy
+// otherwise rejects the guards of other routes too.
+func (s KeySource) Secret(keys []byte) *ir.Resource { return genericSecret(s.secretName, keys) }
+
+// KeySources returns the sources of the guards that the last Emit served, sorted. p must have the clusters of that Emit.
+func (e *Emitter) KeySources(p *ir.Program) (sources []KeySource) {
+	if !e.features.sawRemoteKeys {
+		return nil
+	}
+	seen := map[*cachedFeature]bool{}
+	for _, l := range e.routeCache.lists {
+		if l.uses == 0 {
+			continue
+		}
+		for _, route := range l.routes {
+			for i, c := range route.features {
+				if len(c.remoteProviders) == 0 || len(c.errs) > 0 || seen[c] {
+					continue
+				}
+				seen[c] = true
+				for _, provider := range c.remoteProviders {
+					sources = append(sources, newKeySource(p, route.src, route.src.Features[i], provider))
+				}
+			}
+		}
+	}
+	slices.SortFunc(sources, func(a, b KeySource) int { return strings.Compare(a.secretName, b.secretName) })
+	return slices.DeleteFunc(sources, func(s KeySource) bool { return s.Cluster == nil })
+}
+
+func newKeySource(p *ir.Program, r *ir.Route, f *ir.Feature, provider *jwtv3.JwtProvider) KeySource {
+	remote := provider.GetRemoteJwks()
+	return KeySource{
+		Owner:      keyOwner(f),
+		URL:        remote.HttpUri.Uri,
+		Cluster:    ir.Find(p.Clusters, remote.HttpUri.GetCluster()),
+		Timeout:    remote.HttpUri.Timeout.AsDuration(),
+		Lifetime:   cmp.Or(remote.CacheDuration.AsDuration(), defaultKeyLifetime),
+		Origins:    orElse(f.Origins, r.Origins),
+		At:         f.At,
+		secretName: keySecretName(provider),
+	}
+}
+
+func hasRemoteKeys(f *ir.Feature) bool {
+	tokens := f.JWT
+	if f.OIDC != nil {
+		tokens = f.OIDC.Tokens()
+	}
+	return tokens != nil && slices.ContainsFunc(tokens.Providers, func(p ir.JWTProvider) bool { return p.RemoteJWKS != nil })
+}
+
+// keyOwner returns the namespace of a feature. A Wasm module's feature can have several, or none.
+func keyOwner(f *ir.Feature) string {
+	var namespaces []string
+	for _, o := range f.Origins {
+		if o.Namespace != "" {
+			namespaces = append(namespaces, o.Namespace)
+		}
+	}
+	slices.Sort(namespaces)
+	return strings.Join(slices.Compact(namespaces), ",")
+}
