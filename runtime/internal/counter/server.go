@@ -13,8 +13,8 @@ import (
 	servicev3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/types/known/structpb"
+	"k8s.io/apimachinery/pkg/util/wait"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 )
 
@@ -30,11 +30,7 @@ const (
 func Register(ctx context.Context, server *grpc.Server) {
 	c := newCounter()
 	servicev3.RegisterRateLimitServiceServer(server, service{counter: c})
-	go func() {
-		for wakeup.Sleep(ctx, sweepInterval) {
-			c.sweep()
-		}
-	}()
+	go wait.Until(c.sweep, sweepInterval, ctx.Done())
 }
 
 type service struct {
