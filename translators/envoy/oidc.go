@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	_ "embed"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -108,6 +109,11 @@ func headerPrefix(name, prefix string) *routev3.HeaderMatcher {
 //go:embed oidc.lua
 var oidcScript []byte
 
+// logoutScript corrects the redirect to a logout URL that has a query.
+//
+//go:embed oidclogout.lua
+var logoutScript []byte
+
 const oidcMetadata = "chancery.oidc"
 
 func addOIDCScript(b *featureBuilder, c *ir.OIDC, suffix string) {
@@ -127,9 +133,21 @@ func addOIDCScript(b *featureBuilder, c *ir.OIDC, suffix string) {
 	if err != nil {
 		b.invalid("", "%v", err)
 	}
-	b.add(orderLogin, &luav3.Lua{
-		DefaultSourceCode: source(oidcScript, ""), SharedVmId: oidcMetadata, FilterContext: settings, ClearRouteCache: wrapperspb.Bool(false),
-	})
+	add := func(order filterOrder, script []byte) {
+		b.add(order, &luav3.Lua{
+			DefaultSourceCode: source(script, ""), SharedVmId: oidcMetadata, FilterContext: settings, ClearRouteCache: wrapperspb.Bool(false),
+		})
+	}
+	switch {
+	case !strings.Contains(c.EndSessionURL, "?"):
+		add(orderLogin, oidcScript)
+	case b.older:
+		add(orderLogin, slices.Concat(oidcScript, logoutScript))
+	default:
+		// In Envoy 1.40, a slot does not see the response of an earlier filter.
+		add(orderLogin, oidcScript)
+		add(orderBeforeAuth, logoutScript)
+	}
 }
 
 // verifyOIDCTokens checks the ID token of a session, and the token of a request that has skipped the login.
