@@ -1,7 +1,6 @@
 package translators
 
 import (
-	"bytes"
 	"maps"
 	"slices"
 	"strings"
@@ -25,7 +24,7 @@ func (c *Compiler) addKeys(x *compilation, emitted ir.ResourceSet) {
 		s := &sources[i]
 		before := ir.Find(emitted[ir.TypeCluster], s.Cluster.Name)
 		after := ir.Find(x.output.Resources[ir.TypeCluster], s.Cluster.Name)
-		s.Rewritten = before == nil || after == nil || !bytes.Equal(before.Value, after.Value)
+		s.CompareCluster(before, after)
 		if keys := c.keys(x.Program, *s); keys != nil {
 			secrets = append(secrets, s.Secret(keys))
 		}

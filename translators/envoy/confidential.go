@@ -2,7 +2,6 @@ package envoy
 
 import (
 	"bytes"
-	"maps"
 	"slices"
 	"strings"
 
@@ -37,44 +36,57 @@ func (x *featureFilter) secretVersion() string {
 
 // Credentials prepares resource sets for delivery to Envoy. The zero value is ready for use. It is not safe for concurrent use.
 type Credentials struct {
-	filters []*ir.Resource
-	inlined map[*ir.Resource]*ir.Resource
-	keys    keyInliner
+	filters, keys inliner
 }
 
 // Inline returns the set with the credentials of route features inside its slots and route configurations, which are then as confidential as
 // its secrets. Without this step, routes with credentials deny every request.
 func (c *Credentials) Inline(set ir.ResourceSet) ir.ResourceSet {
-	return c.keys.inline(c.inlineFilters(set))
+	set = c.filters.apply(set, confidentialPrefix, c.inlineResource)
+	return c.keys.apply(set, keySecretPrefix, func(r *ir.Resource) *ir.Resource { return editJWTFilters(r, c.inlineKeys) })
 }
 
-func (c *Credentials) inlineFilters(set ir.ResourceSet) ir.ResourceSet {
-	isFilter := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, confidentialPrefix) }
-	var filters []*ir.Resource
+// inliner moves secrets into slots and route configurations. It caches the edited resources while the secrets are unchanged.
+type inliner struct {
+	secrets []*ir.Resource
+	inlined map[*ir.Resource]*ir.Resource
+}
+
+// apply takes the secrets whose names have the prefix out of a set. edit can then read them with value.
+func (in *inliner) apply(set ir.ResourceSet, prefix string, edit func(*ir.Resource) *ir.Resource) ir.ResourceSet {
+	hasPrefix := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, prefix) }
+	var secrets []*ir.Resource
 	for _, r := range set[ir.TypeSecret] {
-		if isFilter(r) {
-			filters = append(filters, r)
+		if hasPrefix(r) {
+			secrets = append(secrets, r)
 		}
 	}
-	if !slices.EqualFunc(filters, c.filters, func(a, b *ir.Resource) bool { return a.Version == b.Version }) {
-		c.filters, c.inlined = filters, nil
+	if !slices.EqualFunc(secrets, in.secrets, func(a, b *ir.Resource) bool { return a.Version == b.Version }) {
+		in.secrets, in.inlined = secrets, nil
 	}
-	if len(filters) == 0 {
+	if len(secrets) == 0 {
 		return set
 	}
-	out, inlined := maps.Clone(set), map[*ir.Resource]*ir.Resource{}
-	out[ir.TypeSecret] = slices.DeleteFunc(slices.Clone(set[ir.TypeSecret]), isFilter)
-	for _, url := range []string{ir.TypeExtension, ir.TypeRouteConfig} {
-		out[url] = slices.Clone(set[url])
-		for i, r := range set[url] {
-			if inlined[r] = c.inlined[r]; inlined[r] == nil {
-				inlined[r] = c.inlineResource(r)
-			}
-			out[url][i] = inlined[r]
+	previous := in.inlined
+	in.inlined = map[*ir.Resource]*ir.Resource{}
+	out := replaceGuardResources(set, func(r *ir.Resource) *ir.Resource {
+		in.inlined[r] = previous[r]
+		if in.inlined[r] == nil {
+			in.inlined[r] = edit(r)
 		}
-	}
-	c.inlined = inlined
+		return in.inlined[r]
+	})
+	out[ir.TypeSecret] = slices.DeleteFunc(slices.Clone(set[ir.TypeSecret]), hasPrefix)
 	return out
+}
+
+// value returns the content of a secret, or nil.
+func (in *inliner) value(name string) []byte {
+	r, secret := ir.Find(in.secrets, name), &tlsv3.Secret{}
+	if r == nil || proto.Unmarshal(r.Value, secret) != nil {
+		return nil
+	}
+	return secret.GetGenericSecret().GetSecret().GetInlineBytes()
 }
 
 func (c *Credentials) inlineResource(r *ir.Resource) *ir.Resource {
@@ -100,9 +112,8 @@ func editOwnFilters(route *routev3.Route, edit func(*corev3.TypedExtensionConfig
 }
 
 func (c *Credentials) inlineFilter(x *corev3.TypedExtensionConfig) {
-	secret, config := &tlsv3.Secret{}, &anypb.Any{}
-	if s := ir.Find(c.filters, x.Name); s != nil && proto.Unmarshal(s.Value, secret) == nil &&
-		proto.Unmarshal(secret.GetGenericSecret().GetSecret().GetInlineBytes(), config) == nil {
+	value, config := c.filters.value(x.Name), &anypb.Any{}
+	if value != nil && proto.Unmarshal(value, config) == nil {
 		x.TypedConfig = config
 	}
 }

@@ -68,11 +68,8 @@ type featureFilter struct {
 	skipMark      string
 	// counted describes a long rate limit to the counter.
 	counted *routev3.RateLimit
-	// probes identify the units in which the validator received the filter.
-	probes []uint64
-	// clusters and origins are those of the feature.
-	clusters []string
-	origins  []ir.Origin
+	// origins are those of the feature.
+	origins []ir.Origin
 }
 
 // mustPass reports whether a request gets 403 if it changes to the filter's route without having passed the filter.

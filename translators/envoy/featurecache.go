@@ -132,12 +132,8 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 	featureTranslators[reflect.TypeOf(config)](b, config)
 	for _, x := range b.filters {
 		x.origins = key.feature.Origins
-		for _, s := range c.traits.Services {
-			x.clusters = append(x.clusters, s.Cluster)
-		}
 		if len(b.errs) == 0 {
-			x.probes = []uint64{e.validateFilter(b, x, kind, orElse(x.origins, routeOrigins))}
-			c.probes = append(c.probes, x.probes...)
+			c.probes = append(c.probes, e.validateFilter(b, x, kind, orElse(x.origins, routeOrigins)))
 		}
 		x.withhold()
 	}

@@ -27,14 +27,13 @@ type listGuards struct {
 	common *guardSet
 	// uniform means that the routes inherit everything.
 	uniform bool
-	digest  uint64
 }
 
 func (l *routeList) guards() *listGuards {
 	if l.guarded != nil {
 		return l.guarded
 	}
-	g, counts, unguarded := &listGuards{digest: guardDigest(l.encoded)}, map[string]int{}, 0
+	g, counts, unguarded := &listGuards{}, map[string]int{}, 0
 	for _, p := range l.encoded {
 		if p.guards == nil {
 			unguarded++

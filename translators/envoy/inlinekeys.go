@@ -3,14 +3,9 @@ package envoy
 import (
 	"bytes"
 	"maps"
-	"slices"
-	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
-	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -32,52 +27,19 @@ func keySecretName(p *jwtv3.JwtProvider) string {
 	return keySecretPrefix + shortHash(p.PayloadInMetadata, server.GetUri(), server.GetCluster())
 }
 
-// keyInliner moves fetched keys from secrets into JWT filters. It caches the edited resources while the keys are unchanged.
-type keyInliner struct {
-	secrets []*ir.Resource
-	inlined map[*ir.Resource]*ir.Resource
-}
-
-func (k *keyInliner) inline(set ir.ResourceSet) ir.ResourceSet {
-	holdsKeys := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, keySecretPrefix) }
-	var secrets []*ir.Resource
-	for _, r := range set[ir.TypeSecret] {
-		if holdsKeys(r) {
-			secrets = append(secrets, r)
-		}
-	}
-	if !slices.EqualFunc(secrets, k.secrets, func(a, b *ir.Resource) bool { return a.Version == b.Version }) {
-		k.secrets, k.inlined = secrets, nil
-	}
-	if len(secrets) == 0 {
-		return set
-	}
-	previous := k.inlined
-	k.inlined = map[*ir.Resource]*ir.Resource{}
-	out := replaceGuardResources(set, func(r *ir.Resource) *ir.Resource {
-		k.inlined[r] = previous[r]
-		if k.inlined[r] == nil {
-			k.inlined[r] = editJWTFilters(r, k.inlineFilter)
-		}
-		return k.inlined[r]
-	})
-	out[ir.TypeSecret] = slices.DeleteFunc(slices.Clone(set[ir.TypeSecret]), holdsKeys)
-	return out
-}
-
-func (k *keyInliner) inlineFilter(m *jwtv3.JwtAuthentication) {
+// inlineKeys gives the providers of a filter their fetched keys.
+func (c *Credentials) inlineKeys(m *jwtv3.JwtAuthentication) {
 	for name, p := range maps.Clone(m.Providers) {
-		r := ir.Find(k.secrets, keySecretName(p))
-		var secret tlsv3.Secret
-		if r == nil || proto.Unmarshal(r.Value, &secret) != nil || secret.GetGenericSecret() == nil {
+		keys := c.keys.value(keySecretName(p))
+		if keys == nil {
 			continue
 		}
 		m.Providers[name+remoteSuffix] = &jwtv3.JwtProvider{JwksSourceSpecifier: p.JwksSourceSpecifier}
-		p.JwksSourceSpecifier = &jwtv3.JwtProvider_LocalJwks{LocalJwks: secret.GetGenericSecret().Secret}
+		p.JwksSourceSpecifier = &jwtv3.JwtProvider_LocalJwks{LocalJwks: source(keys, "")}
 	}
 }
 
-// withoutKeys reverses keyInliner, so that a client that may not receive secrets fetches the keys itself.
+// withoutKeys reverses inlineKeys, so that a client that may not receive secrets fetches the keys itself.
 func withoutKeys(r *ir.Resource) *ir.Resource {
 	return editJWTFilters(r, func(m *jwtv3.JwtAuthentication) {
 		for name, p := range m.Providers {
@@ -121,8 +83,7 @@ func editJWTFilters(r *ir.Resource, edit func(*jwtv3.JwtAuthentication)) *ir.Res
 	}
 	editFilter := func(x *corev3.TypedExtensionConfig) {
 		m := &jwtv3.JwtAuthentication{}
-		// A custom filter can have the same type.
-		if x.TypedConfig.UnmarshalTo(m) == nil && strings.HasPrefix(m.StatPrefix, jwtStatPrefix) {
+		if x.TypedConfig.UnmarshalTo(m) == nil {
 			edit(m)
 			x.TypedConfig.Value = new(fieldErrors).marshal("", m)
 		}
@@ -131,8 +92,7 @@ func editJWTFilters(r *ir.Resource, edit func(*jwtv3.JwtAuthentication)) *ir.Res
 	if r.Type == ir.TypeExtension {
 		out.Value = editSlot(r, featurePrefix, editFilter).Value
 	} else {
-		config := editTableFilters(r, featurePrefix, editFilter)
-		out.Value = editRoutes(config, jwtFilterType, func(route *routev3.Route) { editOwnFilters(route, editFilter) }).Value
+		out.Value = editTableFilters(r, featurePrefix, editFilter).Value
 	}
 	if bytes.Equal(out.Value, r.Value) {
 		return r

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -84,5 +86,19 @@ func TestOnlyFilesHaveAsyncFetch(t *testing.T) {
 	var static strings.Builder
 	if err := WriteStatic(&static, prog.Bootstrap, set); err != nil || !strings.Contains(static.String(), "asyncFetch") {
 		t.Errorf("the static configuration lacks async_fetch; error: %v", err)
+	}
+}
+
+func TestTunedClusterKeepsItsFetchedKeys(t *testing.T) {
+	emitted := withMessage(&ir.Resource{}, &clusterv3.Cluster{Name: "issuer"})
+	for want, served := range map[bool]*clusterv3.Cluster{
+		false: {Name: "issuer", CircuitBreakers: &clusterv3.CircuitBreakers{}},
+		true:  {Name: "issuer", TransportSocket: &corev3.TransportSocket{Name: "other"}},
+	} {
+		var s KeySource
+		s.CompareCluster(emitted, withMessage(emitted, served))
+		if s.Rewritten != want {
+			t.Errorf("%v: Rewritten is %t", served, s.Rewritten)
+		}
 	}
 }

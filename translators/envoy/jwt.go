@@ -21,15 +21,13 @@ func init() { registerFeature(translateJWT) }
 // jwtMetadata is the namespace in which Envoy stores verified claims.
 const jwtMetadata = "envoy.filters.http.jwt_authn"
 
-const jwtStatPrefix = "jwt_"
-
 // JWTStatPrefix returns the part of the names of Envoy's statistics that identifies a JWT guard.
 func JWTStatPrefix(c *ir.JWT) string {
 	var ids []string
 	for _, p := range c.Providers {
 		ids = append(ids, providerID(p))
 	}
-	return jwtStatPrefix + shortHash(ids)
+	return "jwt_" + shortHash(ids)
 }
 
 // providerID is equal for providers that verify the same tokens in the same way. Claims are checked afterwards.
@@ -134,7 +132,7 @@ func jwtRules(requirement *jwtv3.JwtRequirement) []*jwtv3.RequirementRule {
 	}}
 }
 
-// mergeJWT returns one filter for the JWT guards that a route has in one slot.
+// mergeJWT returns one filter for the JWT guards of a route.
 func mergeJWT(filters []*featureFilter) *featureFilter {
 	m, out := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}}, &featureFilter{order: orderJWT}
 	var names, prefixes []string
@@ -147,8 +145,8 @@ func mergeJWT(filters []*featureFilter) *featureFilter {
 		one := x.message.(*jwtv3.JwtAuthentication)
 		maps.Copy(m.Providers, one.Providers)
 		names, prefixes, requirements = append(names, x.name), append(prefixes, one.StatPrefix), append(requirements, one.Rules[0].GetRequires())
-		out.probes = append(out.probes, x.probes...)
-		out.clusters, out.origins, confidential = append(out.clusters, x.clusters...), sortOrigins(out.origins, x.origins), confidential || x.secret != nil
+		out.origins = sortOrigins(out.origins, x.origins)
+		confidential = confidential || x.secret != nil
 	}
 	if len(names) == 1 {
 		return filters[0]
@@ -176,7 +174,7 @@ func jwtProvider(b *featureBuilder, p *ir.JWTProvider, name string) *jwtv3.JwtPr
 		}
 		m.JwksSourceSpecifier = &jwtv3.JwtProvider_LocalJwks{LocalJwks: source(keys, "")}
 	case remote && !inline && !secret:
-		// Envoy fetches the keys on demand until keyInliner replaces this source.
+		// Envoy fetches the keys on demand until inlineKeys replaces this source.
 		keys := &jwtv3.RemoteJwks{HttpUri: serviceURI(p.RemoteJWKS)}
 		if p.CacheMillis != 0 {
 			keys.CacheDuration = millis(p.CacheMillis)

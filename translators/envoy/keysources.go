@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -19,7 +21,7 @@ type KeySource struct {
 	// Owner is the guard's namespace. Sources with different owners must not share keys.
 	Owner string
 	URL   string
-	// Cluster leads to the server. Rewritten means that a Wasm module has changed its Envoy resource.
+	// Cluster leads to the server. Rewritten means that a Wasm module has changed how Envoy connects to it.
 	Cluster   *ir.Cluster
 	Rewritten bool
 	// Timeout limits one fetch, and Lifetime is the time until the next.
@@ -34,6 +36,26 @@ type KeySource struct {
 // Secret returns the resource that passes the source's keys to Credentials.Inline. The keys must be valid, because Envoy
 // otherwise rejects the guards of other routes too.
 func (s KeySource) Secret(keys []byte) *ir.Resource { return genericSecret(s.secretName, keys) }
+
+// CompareCluster sets Rewritten from the cluster's resources before and after the Wasm xds phase. Either may be nil.
+func (s *KeySource) CompareCluster(emitted, served *ir.Resource) {
+	if emitted == nil || served == nil {
+		s.Rewritten = true
+		return
+	}
+	s.Rewritten = emitted != served && !proto.Equal(withoutTuning(emitted), withoutTuning(served))
+}
+
+// withoutTuning decodes a cluster without the settings that Wasm modules often give all clusters, and that do not affect a fetch.
+func withoutTuning(cluster *ir.Resource) *clusterv3.Cluster {
+	c := &clusterv3.Cluster{}
+	_ = proto.Unmarshal(cluster.Value, c) // It was marshalled from this type.
+	c.ConnectTimeout, c.PerConnectionBufferLimitBytes, c.UpstreamConnectionOptions = nil, nil, nil
+	c.CircuitBreakers, c.OutlierDetection, c.HealthChecks = nil, nil, nil
+	c.LbPolicy, c.LbConfig, c.CommonLbConfig = 0, nil, nil
+	c.AltStatName, c.TrackClusterStats = "", nil
+	return c
+}
 
 // KeySources returns the sources of the guards that the last Emit served, sorted. p must have the clusters of that Emit.
 func (e *Emitter) KeySources(p *ir.Program) (sources []KeySource) {

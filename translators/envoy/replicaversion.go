@@ -12,23 +12,3 @@ func ReplicaVersion(r *ir.Resource) string {
 	}
 	return r.Version
 }
-
-// guardDigest returns a hash of each route's guards that does not depend on their slots.
-func guardDigest(parts []*encodedRoute) uint64 {
-	hash := newHashCombiner()
-	for i, p := range parts {
-		for _, set := range p.guards {
-			if set == nil {
-				continue
-			}
-			hash.add(uint64(i))
-			hash.add(contentHash([]byte(set.key)))
-			for _, use := range set.uses {
-				if use.filter.secret != nil {
-					hash.add(contentHash([]byte(use.filter.secret.Version)))
-				}
-			}
-		}
-	}
-	return hash.sum()
-}

@@ -314,8 +314,8 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		if h.head == nil {
 			continue
 		}
-		if hash.add(h.hash); guarded {
-			hash.add(h.list.guards().digest)
+		hash.add(h.hash)
+		if guarded {
 			continue
 		}
 		value = protowire.AppendTag(value, fieldVirtualHosts, protowire.BytesType)
@@ -323,10 +323,9 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		value = append(value, h.head...)
 		value = h.list.appendTo(value)
 	}
-	fullVersion := version(hash.sum())
 	if guarded {
 		value = e.appendGuardedHosts(value, now)
-		fullVersion += version(contentHash(value)) // see ReplicaVersion
+		hash.add(contentHash(value))
 	}
 	if guarded && rc.Sources != nil {
 		e.fillSharedScopes(rc, now)
@@ -338,7 +337,7 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		return &cachedResource[ir.RouteConfig]{diagnostics: append(diagnostics, f.diagnostics(unitName("route configuration", rc.Name), effectOmitted, rc.Origins)...)}
 	}
 	return &cachedResource[ir.RouteConfig]{
-		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: fullVersion, Value: value, Origins: rc.Origins},
+		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: version(hash.sum()), Value: value, Origins: rc.Origins},
 		diagnostics: diagnostics,
 	}
 }

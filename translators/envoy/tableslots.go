@@ -73,11 +73,7 @@ func withoutTableSlots(config *ir.Resource) *ir.Resource {
 
 // withSlotsInECDS applies withoutTableSlots to a set.
 func withSlotsInECDS(set ir.ResourceSet) ir.ResourceSet {
-	if configs := set[ir.TypeRouteConfig]; len(configs) > 0 {
-		set = maps.Clone(set)
-		set[ir.TypeRouteConfig] = ir.Replace(configs, withoutTableSlots)
-	}
-	return set
+	return replaceGuardResources(set, withoutTableSlots)
 }
 
 // withClosedTableSlots returns a route configuration whose slots respond to their routes with 503.
@@ -102,16 +98,12 @@ func (e *Emitter) restoreTableSlots(config *ir.Resource) *ir.Resource {
 }
 
 func (e *Emitter) withTableSlots(config *ir.Resource, slotOf func(slotID) *slot) *ir.Resource {
-	out := editTableSlots(config, func(id slotID, closed *anypb.Any) *anypb.Any {
+	return editTableSlots(config, func(id slotID, closed *anypb.Any) *anypb.Any {
 		if x := slotOf(id); x != nil {
 			return x.tableSetting(e.older(featureChainMinor))
 		}
 		return closed
 	})
-	if out != config {
-		out.Version = config.Version + out.Version // see ReplicaVersion
-	}
-	return out
 }
 
 // slotForCopy returns a slot for a route configuration into which an extension has copied the routes of others.
