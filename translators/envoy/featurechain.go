@@ -36,7 +36,10 @@ const (
 	rangesFilter   = "chancery.ranges"
 	identityFilter = "chancery.identity"
 	bodyFilter     = "chancery.body_limit"
+	// lengthFilter and hasLoginFilter exist only before Envoy 1.40. The second records for checkFilter that the listener has slotLogin,
+	// because a newer listener would skip the login of such a route.
 	lengthFilter   = "chancery.body_length"
+	hasLoginFilter = "chancery.has_login"
 	// beforeFilter and chainFilter run the route's own chains, before and after authentication. They require Envoy 1.40.
 	beforeFilter  = "chancery.before_auth"
 	loginFilter   = "chancery.login"
@@ -65,7 +68,8 @@ var guardFilters = sync.OnceValue(func() map[string]*hcmv3.HttpFilter {
 		markFilter: packValid(&statev3.Config{}), addressFilter: rules, rangesFilter: rules, identityFilter: mutation,
 		bodyFilter: withMatcher(&compositev3.Composite{}, nil), beforeFilter: chain, loginFilter: packValid(&oauthv3.OAuth2{}), claimsFilter: rules,
 		chainFilter: chain, sessionFilter: packValid(&sessionv3.StatefulSession{}), hideFilter: mutation, checkFilter: rules,
-		lengthFilter: packValid(&faultv3.HTTPFault{}), reconnectFilter: reconnectConfig(), counterHeadersFilter: counterHeadersConfig(),
+		hasLoginFilter: passedFilter(loginFilter).TypedConfig,
+		lengthFilter:   packValid(&faultv3.HTTPFault{}), reconnectFilter: reconnectConfig(), counterHeadersFilter: counterHeadersConfig(),
 	}
 	for _, name := range routeSlots {
 		configs[name] = configs[bodyFilter]
@@ -106,7 +110,7 @@ func (s *scope) listenerFilters() (first, middle, last []*hcmv3.HttpFilter) {
 	first = named(reconnectFilter, markFilter, addressFilter, rangesFilter, identityFilter)
 	middle = slices.Concat(
 		named(counterHeadersFilter), slots(slotClientLimit, slotClientCounter),
-		named(bodyFilter, lengthFilter, beforeFilter),
+		named(bodyFilter, beforeFilter),
 		named(loginRouteSlots...), []*hcmv3.HttpFilter{login}, slots(slotAfterLogin),
 		slots(slotJWT), named(claimsFilter),
 		slots(slotStep0, slotStep1, slotStep2), named(stepRouteSlots...),

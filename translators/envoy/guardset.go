@@ -198,6 +198,8 @@ func (b *setBuilder) place(x *featureFilter, feature *translatedFeature) {
 		// The filter only names its secrets, and credentials are never inlined into a listener.
 		x = &featureFilter{name: featurePrefix + x.entry, entry: x.entry, config: packValid(login)}
 		use(slotLogin)
+		b.shared[hasLoginFilter] = enabled()
+		b.checks = append(b.checks, hasMetadata(chainFilter, []string{loginFilter}, anyValue))
 	case isLogin:
 		b.own[loginFilter] = b.errs.pack(loginFilter, &oauthv3.OAuth2PerRoute{Config: login.Config})
 	case x.order == orderLogin:

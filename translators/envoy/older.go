@@ -71,6 +71,7 @@ func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
 			continue // TCP
 		}
 		fit, scope := fitAttribution(&manager), scopeIDOf(&manager)
+		fit = addOlderFilters(&manager) || fit
 		for i, h := range manager.HttpFilters {
 			if x := fitGuardFilter(h, scope); x != nil {
 				manager.HttpFilters[i], fit = x, true

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -97,6 +98,18 @@ func fitGuardFilter(x *hcmv3.HttpFilter, scope string) *hcmv3.HttpFilter {
 		return disabledFilter(x.Name, idleFilter())
 	}
 	return nil
+}
+
+// addOlderFilters adds the filters that only an Envoy before 1.40 needs, and reports whether they were missing.
+func addOlderFilters(m *hcmv3.HttpConnectionManager) bool {
+	indexOf := func(name string) int {
+		return slices.IndexFunc(m.HttpFilters, func(x *hcmv3.HttpFilter) bool { return x.Name == name })
+	}
+	if indexOf(bodyFilter) < 0 || indexOf(lengthFilter) >= 0 {
+		return false
+	}
+	m.HttpFilters = slices.Insert(m.HttpFilters, indexOf(bodyFilter)+1, guardFilters()[lengthFilter], guardFilters()[hasLoginFilter])
+	return true
 }
 
 // fitSlot applies fitFilter to the filters of a slot.

@@ -133,3 +133,21 @@ func TestRouteFailsClosedOnListenerOfAnotherRelease(t *testing.T) {
 		t.Errorf("got %s", got)
 	}
 }
+
+func TestLoginFailsClosedOnListenerForAnotherEnvoy(t *testing.T) {
+	const login = `{"oidc": {"authorizationUrl": "https://id.test/a", "token": {"cluster": "a"}, "clientId": "c", "clientSecret": {"name": "jwks", "key": "k"}}}`
+	for _, tt := range []struct {
+		listener, routes string
+		want             int
+	}{{"1.36.4", "1.36.4", 302}, {"1.40.0", "1.36.4", 403}, {"1.36.4", "1.40.0", 503}} {
+		prog := featureProgram(featureRoute(t, "login", login))
+		port := serveFeatures(t, testenv.Envoy(t), prog, func() ir.ResourceSet {
+			set := NewEmitter(Options{Version: tt.routes}).Emit(prog).Resources
+			set[ir.TypeListener] = NewEmitter(Options{Version: tt.listener}).Emit(prog).Resources[ir.TypeListener]
+			return set
+		})
+		if got := status(t, port, "", "http://a.test/login", ""); got != tt.want {
+			t.Errorf("%+v: got %d", tt, got)
+		}
+	}
+}
