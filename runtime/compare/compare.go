@@ -284,7 +284,7 @@ func sameContent(a, b *ir.FilterChain) bool {
 	return comparableJSON([]any{a.TLS, a.HTTP}) == comparableJSON([]any{b.TLS, b.HTTP})
 }
 
-// isSlot reports whether a resource is one of the many ECDS filters that hold route guards.
+// isSlot reports whether a resource is an ECDS filter, which repeats the guards of a route configuration.
 func isSlot(c Change) bool { return strings.HasPrefix(c.Name, "TypedExtensionConfig chancery.slot/") }
 
 // Write writes the report as human-readable text, without the slots of route guards.

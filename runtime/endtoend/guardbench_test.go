@@ -2,6 +2,7 @@ package endtoend
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -65,4 +66,26 @@ func editAmongManyRoutes(b *testing.B, guarded bool) {
 	}
 	b.ReportMetric((computed(b, pid)-used).Seconds()*1e3/float64(b.N), "envoy-cpu-ms/op")
 	b.ReportMetric(resident(b, pid), "envoy-MiB")
+}
+
+// BenchmarkLimitedRequest compares a limit that only Envoy enforces with one that Chancery also counts. The time of this process
+// includes the client and the backend.
+func BenchmarkLimitedRequest(b *testing.B) {
+	for _, unit := range []string{"Second", "Minute"} {
+		b.Run(unit, func(b *testing.B) {
+			port := porttest.Free(b, 1)[0]
+			g := start(b, map[string]string{"all.yaml": join(clearTextListener(port), service("web", newBackend(b, "web", nil)),
+				object("Mapping", "m", `hostname: "*", prefix: /, service: web, resolver: endpoint`),
+				policyOn("limit", "Mapping/m", "localRateLimit: {requests: 1000000, unit: "+unit+"}"))})
+			pid, url := g.envoyPID(), fmt.Sprintf("http://127.0.0.1:%d/", port)
+			inEnvoy, inChancery := computed(b, pid), computed(b, os.Getpid())
+			for b.Loop() {
+				if a, err := ask(b, "GET", url, "a.test", nil); a.status != 200 {
+					b.Fatal(a.status, err)
+				}
+			}
+			b.ReportMetric((computed(b, pid)-inEnvoy).Seconds()*1e6/float64(b.N), "envoy-cpu-µs/op")
+			b.ReportMetric((computed(b, os.Getpid())-inChancery).Seconds()*1e6/float64(b.N), "process-cpu-µs/op")
+		})
+	}
 }
