@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -32,12 +33,16 @@ import (
 const (
 	firstRelease  = "../../testdata/state"
 	secondRelease = "../../testdata/state-bda368b"
+	thirdRelease  = "../../testdata/state-e7dacba3"
 )
 
 // releasedRoutes are the paths of each fixture with their status. /legacy is mutated, and kept by onDeny: keepLastGood.
+// /site/admin is a lost target. The third release also holds a Wasm module that would close every route.
 var releasedRoutes = map[string]map[string]int{
 	firstRelease:  {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently},
 	secondRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect},
+	thirdRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect,
+		"/site": http.StatusUnauthorized, "/site/admin": http.StatusServiceUnavailable, "/guarded": http.StatusUnauthorized, "/guarded?key=" + guardKey: http.StatusMovedPermanently},
 }
 
 // releasedState is a copy of a fixture. It is the test's working directory.
@@ -64,7 +69,7 @@ func copyReleasedState(t *testing.T, fixture string) *releasedState {
 	sum := sha256.Sum256([]byte(filepath.Join(dir, "input.yaml")))
 	s.source = "state/files-" + hex.EncodeToString(sum[:6])
 	s.check(errors.Join(os.Rename("state/source", s.source), os.Chmod(s.source+"/modules", 0o700)))
-	binaries, _ := filepath.Glob(original + "/state/source/modules/modules/*.wasm")
+	binaries, _ := filepath.Glob(original + "/state/source/modules/modules/2f70*.wasm")
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if s.sourceDown.Load() {
 			w.WriteHeader(http.StatusServiceUnavailable)
@@ -84,7 +89,7 @@ func (s *releasedState) breakSources() {
 	s.sourceDown.Store(true)
 	s.check(os.RemoveAll("policies"))
 	s.input = strings.Replace(s.input, `"host_redirect": true`, `"host_redirect": true, "timeout_ms": "soon"`, 1)
-	if s.fixture == secondRelease {
+	if s.fixture != firstRelease {
 		s.input = strings.NewReplacer("embedded.example.com", "a:b", `"tls.crt": "LS0t`, `"tls.crt": "AAAA`,
 			`"deadline": "1s"`, `"deadline": "soon"`, `"sha256": "2f70`, `"sha256": "0000`).Replace(s.input)
 	}
@@ -93,10 +98,20 @@ func (s *releasedState) breakSources() {
 // serve runs a command until it serves the fixture's routes from a compiled configuration. It returns the log and the files set aside.
 func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	t, ports, log := s.t, porttest.Free(s.t, 4), &buffer{}
-	put(t, "input.yaml", []byte(regexp.MustCompile(`"port": \d+`).ReplaceAllString(s.input, fmt.Sprintf(`"port": %d`, ports[0]))))
-	args := strings.Fields(fmt.Sprintf("chancery %s --state-dir state --policies policies --module-keys keys --bind-address 127.0.0.1 "+
+	portField := regexp.MustCompile(`"port": (\d+)`)
+	host, port := "127.0.0.1", fmt.Sprint(ports[0])
+	if s.fixture == thirdRelease {
+		// A lost target is stored with its port, so this run gets its own loopback address instead.
+		host, port = fmt.Sprintf("127.1.%d.%d", ports[0]/256, ports[0]%256), portField.FindStringSubmatch(s.input)[1]
+	}
+	address := net.JoinHostPort(host, port)
+	put(t, "input.yaml", []byte(portField.ReplaceAllString(s.input, `"port": `+port)))
+	args := strings.Fields(fmt.Sprintf("chancery %s --state-dir state --policies policies --module-keys keys --bind-address %s "+
 		"--health-address 127.0.0.1 --ads-address 127.0.0.1:0 --envoy-concurrency 1 --shutdown-grace 1s --health-port %d --admin-port %d --ready-port %d",
-		subcommand, ports[1], ports[2], ports[3]))
+		subcommand, host, ports[1], ports[2], ports[3]))
+	if s.fixture == thirdRelease {
+		args = append(args, "--modules", "modules", "--max-withdrawn-percent", "20")
+	}
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()
@@ -109,17 +124,21 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 		}
 	})
 	testenv.Eventually(t, "the first compile", func() bool { return ctx.Err() != nil || strings.Contains(log.String(), "configuration published") })
+	if s.fixture == thirdRelease {
+		testenv.Eventually(t, "the Wasm module is held", func() bool { return ctx.Err() != nil || confirmationHint.MatchString(log.String()) })
+	}
 	for path, want := range releasedRoutes[s.fixture] {
 		testenv.Eventually(t, path, func() bool {
 			if ctx.Err() != nil {
 				t.Fatalf("Chancery exited:\n%s", log)
 			}
-			return plainStatus(ports[0], path) == want
+			a, _ := ask(t, http.MethodGet, "http://"+address+path, address, nil)
+			return a.status == want
 		})
 	}
-	if s.fixture == secondRelease {
+	if s.fixture != firstRelease {
 		testenv.Eventually(t, "the certificate is served", func() bool {
-			c, err := tls.Dial("tcp", fmt.Sprint("127.0.0.1:", ports[0]), &tls.Config{ServerName: "secure.test", InsecureSkipVerify: true})
+			c, err := tls.Dial("tcp", address, &tls.Config{ServerName: "secure.test", InsecureSkipVerify: true})
 			return err == nil && c.Close() == nil && c.ConnectionState().PeerCertificates[0].Subject.CommonName == "secure.test"
 		})
 	}
@@ -160,15 +179,37 @@ func TestReleasedStateOpensWhole(t *testing.T) {
 
 // A new pod has only the Secrets that the released build wrote while the sources were broken.
 func TestReleasedSecretsOpenWhole(t *testing.T) {
+	for _, fixture := range []string{secondRelease, thirdRelease} {
+		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, fixture) })
+	}
+}
+
+const releasedEntrypoint = "entrypoint --namespace default --update-status=false --config-dir input.yaml"
+
+func testReleasedSecrets(t *testing.T, fixture string) {
 	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
-	s := copyReleasedState(t, secondRelease)
+	s := copyReleasedState(t, fixture)
 	secrets, err := os.ReadFile("secrets.yaml")
 	s.check(errors.Join(err, os.RemoveAll("state")))
 	kubetest.NewClient(t, config).Apply(string(secrets))
 	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, config))
 	s.breakSources()
-	if log, _ := s.serve(envoy, "entrypoint --namespace default --update-status=false --config-dir input.yaml"); strings.Contains(log, "CH-RUN-010") {
+	if log, _ := s.serve(envoy, releasedEntrypoint); strings.Contains(log, "CH-RUN-010") {
 		t.Errorf("the Secrets are unusable:\n%s", log)
+	}
+}
+
+// Only entrypoint reads listed-kinds.json.
+func TestReleasedClusterStateOpensWhole(t *testing.T) {
+	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
+	s := copyReleasedState(t, thirdRelease)
+	sum := sha256.Sum256([]byte(config.Host + "\x00default\x00"))
+	s.check(os.Rename(s.source, "state/cluster-"+hex.EncodeToString(sum[:6])))
+	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, config))
+	s.breakSources()
+	log, damaged := s.serve(envoy, releasedEntrypoint)
+	if len(damaged) > 0 || !strings.Contains(log, "serving the last known good configuration") {
+		t.Errorf("set aside: %v\n%s", damaged, log)
 	}
 }
 
