@@ -52,6 +52,8 @@ type editedSite struct {
 	// modules is the directory of the Wasm module.
 	modules     string
 	newestEnvoy bool
+	// mayLoseGuards lets a held request fail closed.
+	mayLoseGuards bool
 }
 
 func newEditedSite(t *testing.T, ports []int) *editedSite {

@@ -54,6 +54,8 @@ func TestHeldRequestsSurviveRestart(t *testing.T) {
 			editGuards()
 			s.restart()
 		})
+		// The new process does not know the replaced guards that an older Envoy keeps, so its first edit removes them.
+		s.mayLoseGuards = !s.newestEnvoy
 		s.holdDuring("a restart between edits", requests(), func() {
 			editGuards()
 			s.restart()
@@ -169,7 +171,11 @@ func (s *editedSite) holdDuring(name string, requests []heldRequest, change func
 		expected[r.point]++
 		clients.Go(func() {
 			status, err := s.send(r.origin.transport(false), r.origin, r.siteRequest, r.point)
-			if err != nil || status != r.status {
+			allowed := []int{r.status}
+			if s.mayLoseGuards {
+				allowed = append(allowed, 503, 429)
+			}
+			if err != nil || !slices.Contains(allowed, status) {
 				wrong.add(r.origin, r.siteRequest, fmt.Sprintf("held in %s got %d, error %v", r.point, status, err))
 			}
 			if s.servers.isHolding() && r.point != inVerifier { // See verifierHoldLimit.
