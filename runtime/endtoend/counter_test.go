@@ -39,7 +39,7 @@ func TestLongLimitsAreCountedOutsideEnvoy(t *testing.T) {
 		t.Helper()
 		for name := range hourly {
 			for _, kind := range routeKinds {
-				a := s.get(kind, "/"+name, "x-id", "ann")
+				a := s.get(kind, "/"+name, "x-id", "ren\xe9") // not UTF-8
 				got := fmt.Sprint(a.status, a.header["X-Ratelimit-Limit"], a.header["X-Ratelimit-Remaining"], len(a.header["Retry-After"]))
 				if got != want {
 					t.Fatalf("%s %s: the status, limit, remaining and number of Retry-After headers are %s, want %s", kind, name, got, want)

@@ -29,7 +29,7 @@ const (
 // Register makes a server handle Envoy's rate limit calls with a new counter, which frees unused memory until ctx ends.
 func Register(ctx context.Context, server *grpc.Server) {
 	c := newCounter()
-	servicev3.RegisterRateLimitServiceServer(server, service{counter: c})
+	server.RegisterService(lenientService(), service{counter: c})
 	go wait.Until(c.sweep, sweepInterval, ctx.Done())
 }
 

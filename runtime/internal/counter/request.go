@@ -1,0 +1,70 @@
+package counter
+
+import (
+	"context"
+
+	descriptorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/ratelimit/v3"
+	servicev3 "github.com/envoyproxy/go-control-plane/envoy/service/ratelimit/v3"
+	"google.golang.org/grpc"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/emptypb"
+)
+
+// A header can have bytes that are not UTF-8, and Envoy sends them in a string field. The generated decoder rejects such a call, which
+// would let a client skip the counter.
+
+const (
+	fieldDomain      protowire.Number = 1 // RateLimitRequest.domain
+	fieldDescriptors protowire.Number = 2 // RateLimitRequest.descriptors
+	fieldEntries     protowire.Number = 1 // RateLimitDescriptor.entries
+	fieldKey         protowire.Number = 1 // RateLimitDescriptor.Entry.key
+	fieldValue       protowire.Number = 2 // RateLimitDescriptor.Entry.value
+)
+
+// lenientService returns the rate limit service with decodeRequest as its decoder.
+func lenientService() *grpc.ServiceDesc {
+	handle := func(server any, ctx context.Context, receive func(any) error, _ grpc.UnaryServerInterceptor) (any, error) {
+		raw := &emptypb.Empty{} // keeps all fields as unknown ones
+		if err := receive(raw); err != nil {
+			return nil, err
+		}
+		return server.(service).ShouldRateLimit(ctx, decodeRequest(raw.ProtoReflect().GetUnknown()))
+	}
+	description := servicev3.RateLimitService_ServiceDesc
+	description.Methods = []grpc.MethodDesc{{MethodName: "ShouldRateLimit", Handler: handle}}
+	return &description
+}
+
+func decodeRequest(message []byte) *servicev3.RateLimitRequest {
+	r := &servicev3.RateLimitRequest{Domain: text(message, fieldDomain)}
+	for _, descriptor := range values(message, fieldDescriptors) {
+		d := &descriptorv3.RateLimitDescriptor{}
+		for _, entry := range values(descriptor, fieldEntries) {
+			d.Entries = append(d.Entries, &descriptorv3.RateLimitDescriptor_Entry{Key: text(entry, fieldKey), Value: text(entry, fieldValue)})
+		}
+		r.Descriptors = append(r.Descriptors, d)
+	}
+	return r
+}
+
+// values returns the values of a length-delimited field.
+func values(message []byte, field protowire.Number) (list [][]byte) {
+	for {
+		number, kind, size := protowire.ConsumeField(message)
+		if size < 0 {
+			return list
+		}
+		if number == field && kind == protowire.BytesType {
+			value, _ := protowire.ConsumeBytes(message[protowire.SizeTag(number):])
+			list = append(list, value)
+		}
+		message = message[size:]
+	}
+}
+
+func text(message []byte, field protowire.Number) string {
+	if list := values(message, field); len(list) > 0 {
+		return string(list[0])
+	}
+	return ""
+}
