@@ -30,3 +30,15 @@ func TestBucketsBelongToTheTenantOfTheirRoute(t *testing.T) {
 		t.Errorf("with a tenant, the owners are %v", got)
 	}
 }
+
+func TestIngressPathKeepsItsBucketWithinItsRule(t *testing.T) {
+	bucket := func(position string) string {
+		return shortHash(routeIdentity(&ir.Route{Name: "shop/web-" + position, Origins: []ir.Origin{{Kind: "Ingress", Namespace: "shop", Name: "web"}}}))
+	}
+	if bucket("0-0") != bucket("0-1") {
+		t.Error("an earlier path changes the bucket")
+	}
+	if bucket("0-0") == bucket("1-0") {
+		t.Error("the rules of two hosts share a bucket")
+	}
+}

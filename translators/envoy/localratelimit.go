@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"strings"
 	"sync"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -154,6 +155,11 @@ func routeIdentity(r *ir.Route) any {
 	match.Headers = slices.Concat(slices.DeleteFunc(slices.Clone(match.Headers), func(h ir.ValueMatch) bool { return h.Name == ":authority" }))
 	if r.Rule != 0 {
 		name = ""
+	} else if len(r.Origins) > 0 {
+		// An Ingress can have one path in the rules of several hosts, so only the position of the path is left out.
+		if rule, _, isPath := strings.Cut(rulePath(r), ".http.paths"); isPath {
+			name = rule
+		}
 	}
 	return []any{r.Origins[:min(len(r.Origins), 1)], name, match}
 }
