@@ -50,10 +50,12 @@ func TestHeldRequestsSurviveRestart(t *testing.T) {
 			s.restart()
 			s.editRepeatedly(partGuards, partSecrets, partRoutes, partOtherTenant)
 		})
+		s.servers.keysOnlyForEnvoy.Store(true) // The arrival of the keys would be another edit, as in the next step.
 		s.holdDuring("a restart after an edit", requests(), func() {
 			editGuards()
 			s.restart()
 		})
+		s.servers.keysOnlyForEnvoy.Store(false)
 		// The new process does not know the replaced guards that an older Envoy keeps, so its first edit removes them.
 		s.mayLoseGuards = !s.newestEnvoy
 		s.holdDuring("a restart between edits", requests(), func() {

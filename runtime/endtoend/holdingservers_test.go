@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -45,6 +46,8 @@ const heldUser = "held"
 type holdingServers struct {
 	httpPort, grpcPort int
 	backends           []*backend
+	// keysOnlyForEnvoy fails Chancery's own JWKS fetches.
+	keysOnlyForEnvoy atomic.Bool
 
 	mu sync.Mutex
 	// holding ends when the requests may continue.
@@ -76,7 +79,12 @@ func newHoldingServers(t *testing.T, jwks []byte) *holdingServers {
 			w.WriteHeader(http.StatusForbidden)
 		}
 	})
-	mux.HandleFunc("/keys/", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("/keys/", func(w http.ResponseWriter, r *http.Request) {
+		fromEnvoy := r.Header.Get("x-envoy-expected-rq-timeout-ms") != ""
+		if h.keysOnlyForEnvoy.Load() && !fromEnvoy {
+			w.WriteHeader(http.StatusServiceUnavailable)
+			return
+		}
 		<-h.released()
 		w.Write(jwks)
 	})
