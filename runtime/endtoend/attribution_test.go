@@ -175,6 +175,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 		"all.yaml": join(documents...), "tenant.yaml": tenantWith("shop", grants),
 		"udp.yaml": v1Object("UDPRoute", "udp", "parentRefs: [{name: streams, sectionName: udp}], rules: [{backendRefs: [{name: dns, port: 80}]}]"),
 	}, append(args, "--traffic-attribution", "--tenancy=warn")...)
+	g.awaitInlinedKeys() // Their arrival refills Envoy's buckets, and the counter rejects with another reason.
 
 	const secret = "t0p-s3cret"
 	type exchange struct {
