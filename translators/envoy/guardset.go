@@ -73,7 +73,8 @@ func newGuardSet(key string, features []*translatedFeature, older bool, f *field
 	for _, feature := range features {
 		hidden = append(hidden, feature.hiddenHeaders...)
 		for _, x := range feature.filters {
-			if filters = append(filters, ownedFilter{x, feature}); x.order == orderLogin && !slices.Contains(b.logins, feature) {
+			filters = append(filters, ownedFilter{x, feature})
+			if x.order == orderLogin && !slices.Contains(b.logins, feature) {
 				b.logins = append(b.logins, feature)
 			}
 		}
