@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync/atomic"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -43,6 +44,36 @@ func TestNACKIsRememberedWithOrigins(t *testing.T) {
 		waitAcknowledged(t, s, n)
 		c.silent()
 		testenv.Eventually(t, "the refusal ends with its resource", func() bool { return len(s.Status()[0].Types[0].Refused) == 0 })
+	})
+}
+
+// Nothing else may happen after a NACK, so a caller that reads Status only when it is notified must find the NACK there.
+func TestOnStatusSeesNACKAndItsEnd(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, delta bool) {
+		var s *Server
+		var open atomic.Int64
+		s = newServer(Options{OnStatus: func() {
+			for _, node := range s.Status() {
+				open.Store(int64(len(nacksOf(node.Types))))
+			}
+		}})
+		set := small()
+		s.Publish(set)
+		c := connect(t, serve(t, s), delta)
+		c.boot(set)
+
+		n := s.Publish(with(set, cluster("c1", "2", "")))
+		c.reply(c.next(ir.TypeCluster), "Error adding/updating cluster(s) c1: no such thing")
+		if err := s.Acknowledged(t.Context(), n); err == nil || open.Load() != 1 {
+			t.Fatalf("Acknowledged returned %v, and OnStatus saw %d NACKs, want 1", err, open.Load())
+		}
+
+		n = s.Publish(with(set, cluster("c1", "3", "")))
+		c.ack(c.next(ir.TypeCluster))
+		waitAcknowledged(t, s, n)
+		if open.Load() != 0 {
+			t.Error("OnStatus did not see the end of the NACK")
+		}
 	})
 }
 

@@ -143,5 +143,6 @@ func (st *stream) checkAnswered(now time.Time) {
 		nacks = append(nacks, sub.activeNACKs()...)
 	}
 	st.answeredSeq = st.goal.seq
+	st.updateStatus() // A caller of Acknowledged may read Status next.
 	st.server.acknowledged.record(st.answeredSeq, nacks)
 }

@@ -330,14 +330,14 @@ func (s *subscription) activeNACKs() []NACK {
 	var all []NACK
 	for _, name := range slices.Sorted(maps.Keys(s.rejected)) {
 		n := s.rejected[name].nack
-		if !slices.ContainsFunc(all, func(m NACK) bool { return m.At.Equal(n.At) && m.Version == n.Version && m.Text == n.Text }) {
+		if !slices.ContainsFunc(all, func(m NACK) bool { return sameNACK(m, n) }) {
 			all = append(all, n)
 		}
 	}
 	return all
 }
 
-// updateStatus copies the stream's state to nodeStatus, and calls OnStatus if the omitted features may have changed.
+// updateStatus copies the stream's state to nodeStatus, and calls OnStatus if the NACKs or omitted features may have changed.
 func (st *stream) updateStatus() {
 	types := make([]TypeStatus, 0, len(st.subs))
 	lacksChanged := false
@@ -350,11 +350,24 @@ func (st *stream) updateStatus() {
 		})
 	}
 	st.mu.Lock()
+	nacksChanged := !slices.EqualFunc(nacksOf(st.nodeStatus.Types), nacksOf(types), sameNACK)
 	st.nodeStatus.Types, st.nodeStatus.Publication = types, st.answeredSeq
 	st.mu.Unlock()
-	if lacksChanged && st.server.onStatus != nil {
+	changed := lacksChanged || nacksChanged
+	if changed && st.server.onStatus != nil {
 		st.server.onStatus()
 	}
+}
+
+func nacksOf(types []TypeStatus) (all []NACK) {
+	for _, t := range types {
+		all = append(all, t.Refused...)
+	}
+	return all
+}
+
+func sameNACK(a, b NACK) bool {
+	return a.At.Equal(b.At) && a.Version == b.Version && a.Text == b.Text
 }
 
 func (st *stream) status() NodeStatus {

@@ -47,7 +47,8 @@ type Options struct {
 	OnNACK func(NACK)
 	// OnSent, if set, is called after a change was sent to a client.
 	OnSent func(Sent)
-	// OnStatus, if set, is called when an Envoy disconnects or its TypeStatus.Lacks may have changed.
+	// OnStatus, if set, is called when an Envoy disconnects, or its TypeStatus.Refused or Lacks may have changed. Status
+	// has the change by then, which is not so for OnACK and OnNACK.
 	OnStatus func()
 	// Warm, if set, asks an Envoy which clusters are warm while a warming cluster delays its CDS ACK.
 	Warm Warm

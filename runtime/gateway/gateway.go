@@ -230,7 +230,6 @@ func Run(ctx context.Context, o Options) error {
 		OnNACK: func(n xds.NACK) {
 			g.metrics.Refused()
 			g.log.Error("Envoy rejected a resource", "node", n.Node, "type", n.Type, "names", n.Names, "text", n.Text)
-			g.onACKChange(0)
 		},
 	})
 	if !s.ControlPlaneOnly { // A remote proxy may already have a newer configuration from another replica.
