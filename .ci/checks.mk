@@ -1,0 +1,67 @@
+# The static checks and the release. The Makefile includes this file after its variables.
+STATICCHECK_VERSION := v0.8.2
+APIDIFF_VERSION := v0.0.0-20261211212107-2c960c75c82f
+GOVULNCHECK_VERSION := v1.8.0
+GOLANGCI_LINT_VERSION := 2.12.2
+ACTIONLINT_VERSION := 1.7.12
+# The released commits, whose exported Go API must keep working.
+RELEASES := c4752e7 bda368b e7dacba3
+# golangci-lint reports only the lines that changed since this commit.
+LINT_BASE := e7dacba3
+VULN_DB ?= https://vuln.go.dev
+
+STATICCHECK := $(CACHE)/bin/staticcheck-$(STATICCHECK_VERSION)
+APIDIFF := $(CACHE)/bin/apidiff-$(APIDIFF_VERSION)
+GOVULNCHECK := $(CACHE)/bin/govulncheck-$(GOVULNCHECK_VERSION)
+GOLANGCI_LINT := $(CACHE)/bin/golangci-lint-$(GOLANGCI_LINT_VERSION)
+ACTIONLINT := $(CACHE)/bin/actionlint-$(ACTIONLINT_VERSION)
+
+# ./... omits .ci. Its directory conformance is another Go module.
+TOOLS := $(addprefix ./,$(dir $(wildcard .ci/*/main.go)))
+LINT_PACKAGES := $(PACKAGES) $(if $(filter ./...,$(PACKAGES)),$(TOOLS))
+
+.PHONY: lint apidiff api-list govulncheck publish
+
+# The compiler and the linters spend much of their time on garbage collection by default.
+lint apidiff api-list: export GOGC ?= 300
+
+lint: $(STATICCHECK) $(GOLANGCI_LINT) $(ACTIONLINT) ## gofmt, actionlint, go vet, staticcheck, golangci-lint on new code, and the rules of runtime/layout_test.go
+	@git cat-file -e $(LINT_BASE) || { echo "commit $(LINT_BASE) is not in this clone; run git fetch --unshallow" >&2; exit 1; }
+	@unformatted=$$(gofmt -l main.go runtime snapshot translators xds policies wasm .ci); \
+	  if [ -n "$$unformatted" ]; then echo "not formatted by gofmt: $$unformatted"; exit 1; fi
+	$(ACTIONLINT) .github/workflows/*.yml
+	$(GO) vet $(LINT_PACKAGES)
+	$(STATICCHECK) $(LINT_PACKAGES)
+	$(GOLANGCI_LINT) run --config .github/golangci.yml --new-from-rev $(LINT_BASE) $(LINT_PACKAGES)
+	$(GO) test -count=1 -run 'TestLayout' ./runtime
+
+apidiff: $(APIDIFF) ## compare the exported Go API with each release, and its names with .ci/api.txt
+	@.ci/apidiff $(APIDIFF) $(RELEASES)
+
+api-list: ## update .ci/api.txt after a deliberate change of the exported Go API
+	names=$$($(GO) run ./.ci/apinames) && echo "$$names" >.ci/api.txt
+
+govulncheck: $(GOVULNCHECK) ## report the known vulnerabilities that PACKAGES can reach (reads VULN_DB)
+	$(GOVULNCHECK) -db $(VULN_DB) $(PACKAGES)
+
+publish: ## build out/dist for the release TAG, and push the image and the chart to REGISTRY
+	$(if $(REGISTRY),,$(error set REGISTRY, for example to registry.example.com/team))
+	$(if $(filter v$(VERSION),$(TAG)),,$(error TAG must be v$(VERSION), to match VERSION in the Makefile))
+	$(MAKE) dist IMAGE_REPOSITORY=$(REGISTRY)/chancery
+	$(MAKE) image PUSH=1 IMAGE=$(REGISTRY)/chancery:$(VERSION) ENVOY_IMAGE=$(or $(ENVOY_IMAGE),envoyproxy/envoy:distroless-v$(ENVOY_VERSION))
+	.ci/chart push out/dist/chancery-$(VERSION).tgz $(REGISTRY)/charts
+
+$(STATICCHECK):
+	@GO="$(GO)" .ci/install-tool $@ honnef.co/go/tools/cmd/staticcheck@$(STATICCHECK_VERSION)
+
+$(APIDIFF):
+	@GO="$(GO)" .ci/install-tool $@ golang.org/x/exp/cmd/apidiff@$(APIDIFF_VERSION)
+
+$(GOVULNCHECK):
+	@GO="$(GO)" .ci/install-tool $@ golang.org/x/vuln/cmd/govulncheck@$(GOVULNCHECK_VERSION)
+
+$(GOLANGCI_LINT):
+	@GO="$(GO)" .ci/install-tool $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(GOLANGCI_LINT_VERSION) golangci-lint==$(GOLANGCI_LINT_VERSION)
+
+$(ACTIONLINT):
+	@GO="$(GO)" .ci/install-tool $@ github.com/rhysd/actionlint/cmd/actionlint@v$(ACTIONLINT_VERSION) actionlint==$(ACTIONLINT_VERSION)

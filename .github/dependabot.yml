@@ -1,0 +1,21 @@
+version: 2
+updates:
+  - package-ecosystem: gomod
+    directories: [/, /.ci/conformance]
+    schedule:
+      interval: weekly
+    groups:
+      # These Go modules compile only with matching versions of each other.
+      kubernetes:
+        patterns: ["k8s.io/*", "sigs.k8s.io/*"]
+      others:
+        patterns: ["*"]
+        exclude-patterns: ["k8s.io/*", "sigs.k8s.io/*"]
+
+  - package-ecosystem: github-actions
+    directory: /
+    schedule:
+      interval: monthly
+    groups:
+      actions:
+        patterns: ["*"]

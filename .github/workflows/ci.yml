@@ -1,0 +1,57 @@
+name: CI
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  # Vulnerabilities are also published between commits.
+  schedule:
+    - cron: "17 5 * * 1"
+  workflow_call:
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    # This image has Python, a C compiler, rustup, Chromium, nginx, ip and curl.
+    runs-on: ubuntu-24.04
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          # lint and apidiff compare with released commits.
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          # go-version-file would select the release in go.mod, without its security fixes.
+          go-version: 1.26.x
+          check-latest: true
+      - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
+        with:
+          init-shell: none
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: ~/.cache/chancery/servers
+          key: servers-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus') }}
+      - name: Allow the user namespaces that the validator, the cluster tests and Chromium need
+        run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
+      - run: .ci/run
+      - name: Test the image, which .ci/run does only as root
+        run: sudo env "PATH=$PATH" "HOME=$HOME" make image-test
+
+  govulncheck:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        with:
+          go-version: 1.26.x
+          check-latest: true
+          # This job ends first, and would save an almost empty build cache under the test job's key.
+          cache: false
+      - run: make govulncheck
