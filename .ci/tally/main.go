@@ -4,10 +4,13 @@ package main
 
 import (
 	"bufio"
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
+	"path"
+	"slices"
 	"strings"
 )
 
@@ -16,16 +19,31 @@ type event struct {
 	Elapsed                                   float64
 }
 
+func (e event) isPassedPackage() bool { return e.Test == "" && e.Action == "pass" }
+
+func (e event) isTopLevelResult() bool {
+	finished := e.Action == "pass" || e.Action == "fail"
+	return finished && e.Test != "" && !strings.Contains(e.Test, "/")
+}
+
+func printSlowest(results []event, n int) {
+	slices.SortStableFunc(results, func(a, b event) int { return cmp.Compare(b.Elapsed, a.Elapsed) })
+	for _, e := range results[:min(n, len(results))] {
+		fmt.Printf("%6.1fs  %s.%s\n", e.Elapsed, path.Base(e.Package), e.Test)
+	}
+}
+
 type test struct{ pkg, name string }
 
 func main() {
-	partial := flag.Bool("partial", false, "ignore the tests that are left to make test-integration")
+	slowest := flag.Int("slowest", 0, "list this many of the slowest tests instead of the packages")
 	flag.Parse()
 	output := map[test][]string{}
 	verdict := map[test]string{}
 	parents := map[test]bool{}
 	failedIn := map[string]bool{}
 	passed, failed, skipped := 0, 0, 0
+	var results []event
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
 	for {
 		line, err := in.ReadBytes('\n')
@@ -33,7 +51,10 @@ func main() {
 			var e event
 			if json.Unmarshal(line, &e) != nil {
 				os.Stdout.Write(line)
-			} else {
+			} else if *slowest == 0 || !e.isPassedPackage() {
+				if e.isTopLevelResult() {
+					results = append(results, e)
+				}
 				take(e, output, verdict, parents, failedIn, &failed)
 			}
 		}
@@ -51,13 +72,11 @@ func main() {
 		case "fail":
 			failed++
 		case "skip":
-			if *partial && strings.Contains(strings.Join(output[t], ""), "run by make test-integration") {
-				continue
-			}
 			skipped++
 			fmt.Printf("skipped: %s %s\n%s", t.pkg, t.name, strings.Join(output[t], ""))
 		}
 	}
+	printSlowest(results, *slowest)
 	strict := os.Getenv("CI") != ""
 	if strict && skipped > 0 {
 		fmt.Println("a test that skips itself proves nothing: skipped tests fail here")

@@ -1,0 +1,90 @@
+// Command suite runs `go test` for one suite of tests: quick, integration or race.
+//
+//	suite [-skip-raced] -packages PATTERNS NAME [go test flags]
+//
+// `go test -run` has one pattern for all packages, and test names repeat. So this command also wraps each test binary, through
+// `go test -exec`, and gives it the pattern for its own package.
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"log"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"syscall"
+)
+
+// slowest are the packages that start first, so that the others run while they wait.
+var slowest = []string{"runtime/deploy", "runtime/endtoend", "runtime/command", "snapshot/kube", "xds/validator", "xds"}
+
+func main() {
+	log.SetFlags(0)
+	patterns := flag.String("packages", "./...", "the packages to test")
+	skipRaced := flag.Bool("skip-raced", false, "leave out the tests of the race suite")
+	root := flag.String("wrap", "", "run a test binary of the module in this `directory`")
+	flag.Parse()
+	s := suite{name: flag.Arg(0), skipRaced: *skipRaced}
+	if !slices.Contains([]string{quick, integration, race}, s.name) {
+		log.Fatalf("suite %q must be quick, integration or race", s.name)
+	}
+
+	var command []string
+	if *root == "" {
+		command = s.goTest(strings.Fields(*patterns), flag.Args()[1:])
+	} else {
+		command = s.testBinary(*root, flag.Args()[1:])
+	}
+	log.Fatal(syscall.Exec(must(exec.LookPath(command[0])), command, os.Environ()))
+}
+
+// goTest returns the command that tests the packages with tests in the suite. The other packages are not even linked.
+func (s suite) goTest(patterns, flags []string) []string {
+	goCommand := cmp.Or(os.Getenv("GO"), "go")
+	root := must(os.Getwd())
+	list := exec.Command(goCommand, append([]string{"list", "-f", "{{.Dir}}"}, patterns...)...)
+	list.Stderr = os.Stderr
+	var dirs []string
+	for line := range strings.Lines(string(must(list.Output()))) {
+		dir := must(filepath.Rel(root, strings.TrimSpace(line)))
+		if len(must(s.tests(root, dir))) > 0 {
+			dirs = append(dirs, dir)
+		}
+	}
+	if len(dirs) == 0 {
+		log.Fatalf("%s has no tests in the %s suite", strings.Join(patterns, " "), s.name)
+	}
+	slices.SortStableFunc(dirs, func(a, b string) int { return cmp.Compare(startOrder(a), startOrder(b)) })
+
+	wrapper := fmt.Sprintf(`"%s" -wrap "%s" -skip-raced=%t %s`, must(os.Executable()), root, s.skipRaced, s.name)
+	command := append([]string{goCommand, "test", "-exec", wrapper}, flags...)
+	for _, dir := range dirs {
+		command = append(command, "./"+dir)
+	}
+	return command
+}
+
+// testBinary limits the command of the working directory's test binary to the suite. A -test.run of the user's overrides that.
+func (s suite) testBinary(root string, command []string) []string {
+	dir := must(filepath.Rel(root, must(os.Getwd())))
+	pattern := "^(" + strings.Join(must(s.tests(root, dir)), "|") + ")$"
+	return slices.Insert(command, 1, "-test.run="+pattern)
+}
+
+func startOrder(dir string) int {
+	if i := slices.Index(slowest, dir); i >= 0 {
+		return i
+	}
+	return len(slowest)
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}

@@ -1,0 +1,81 @@
+package main
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+)
+
+// The suites. Every test is either quick or an integration test. The race suite has tests of both.
+const (
+	quick       = "quick"
+	integration = "integration"
+	race        = "race"
+)
+
+// raced selects the race suite: the tests of concurrent code. Its patterns match within test names.
+var raced = map[string]struct{ only, except string }{
+	"runtime/apiext": {},
+	// The exceptions are slow under the race detector. They run one-shot commands, which other tests cover there.
+	"runtime/command":           {except: "TenantNonInterference|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials"},
+	"runtime/deploy":            {only: "TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoysRefusal"},
+	"runtime/health":            {},
+	"runtime/internal/counter":  {},
+	"runtime/internal/evaluate": {},
+	"runtime/internal/jwks":     {},
+	"runtime/pipeline":          {},
+	"runtime/status":            {},
+	"runtime/supervisor":        {},
+	"runtime/webhook":           {},
+	"snapshot":                  {},
+	"snapshot/consul":           {},
+	"snapshot/files":            {},
+	"snapshot/istio":            {},
+	"snapshot/join":             {},
+	"snapshot/kube":             {},
+	"snapshot/porttest":         {},
+	"translators":               {only: "TestOutputDoesNotDependOnCores"},
+	"wasm":                      {only: "HotSwaps|HostileSoak|Breaker|FailurePolicies|NeverEnter|Rollback|GivesUp"},
+	"xds":                       {},
+	"xds/validator":             {},
+}
+
+func isRaced(dir, test string) bool {
+	rule, listed := raced[dir]
+	excepted := rule.except != "" && regexp.MustCompile(rule.except).MatchString(test)
+	return listed && !excepted && regexp.MustCompile(rule.only).MatchString(test)
+}
+
+type suite struct {
+	name      string
+	skipRaced bool
+}
+
+// tests returns the names of the suite's tests in dir, which is relative to the module's root.
+func (s suite) tests(root, dir string) ([]string, error) {
+	files, err := readTestFiles(filepath.Join(root, dir))
+	if err != nil {
+		return nil, err
+	}
+	integrationTests := files.reaching(fixtures)
+	var names []string
+	for _, name := range files.tests {
+		if s.includes(isRaced(dir, name), slices.Contains(integrationTests, name)) {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
+
+func (s suite) includes(isRaced, reachesFixture bool) bool {
+	switch {
+	case s.name == race:
+		return isRaced
+	case s.skipRaced && isRaced:
+		return false
+	case s.name == integration:
+		return reachesFixture
+	default:
+		return !reachesFixture
+	}
+}

@@ -1,0 +1,54 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestEachTestIsInOneSuite(t *testing.T) {
+	root := t.TempDir()
+	if err := os.Mkdir(filepath.Join(root, "wasm"), 0o700); err != nil {
+		t.Fatal(err)
+	}
+	const source = `package wasm
+func TestMain(m *testing.M)        {}
+func TestUnit(t *testing.T)        {}
+func FuzzReader(f *testing.F)      {}
+func ExampleNew()                  {}
+func TestCluster(t *testing.T)     { fixture{}.start(t) }
+func TestHotSwaps(t *testing.T)    {}
+func TestHostileSoak(t *testing.T) { testenv.Integration(t) }
+func (fixture) start(t *testing.T) { kubetest.Oldest(t) }
+`
+	if err := os.WriteFile(filepath.Join(root, "wasm", "a_test.go"), []byte(source), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	for s, want := range map[suite]string{
+		{quick, false}:       "TestUnit FuzzReader ExampleNew TestHotSwaps",
+		{integration, false}: "TestCluster TestHostileSoak",
+		{quick, true}:        "TestUnit FuzzReader ExampleNew",
+		{integration, true}:  "TestCluster",
+		{race, true}:         "TestHotSwaps TestHostileSoak",
+	} {
+		if got, err := s.tests(root, "wasm"); err != nil || strings.Join(got, " ") != want {
+			t.Errorf("%+v has %v (%v), want %s", s, got, err, want)
+		}
+	}
+}
+
+// A renamed package or test must not leave the race suite unnoticed.
+func TestRacePatternsMatch(t *testing.T) {
+	for dir, rule := range raced {
+		tests, err := suite{name: race}.tests("../..", dir)
+		if err != nil || len(tests) == 0 {
+			t.Errorf("%s has no tests (%v)", dir, err)
+		}
+		for part := range strings.SplitSeq(rule.only, "|") {
+			if !strings.Contains(strings.Join(tests, " "), part) {
+				t.Errorf("no test of %s matches %s", dir, part)
+			}
+		}
+	}
+}
