@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/decision"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -178,7 +179,7 @@ func TestGuardrailsWarmEqualsCold(t *testing.T) {
 		return lines(r.Diagnostics) + string(program)
 	}
 	warm, s := build(false), snapshotOf(t, platform())
-	for step := range 240 {
+	for step := range testenv.Effort(60, 240, 240) {
 		supply = supplies[step/15%len(supplies)]
 		id, host, backend := pick("shop/a", "shop/b", "bank/a"), pick("shop.test", "shop.test", "*.test"), pick("web", "alias")
 		mapping := doc(emissaryV3, "Mapping", id, "prefix: /a/, hostname: '"+host+"', service: "+backend+pick("", ", weight: 20", ", shadow: true", ", timeout_ms: 40000"))

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 const twoTenants = `---
@@ -129,7 +130,7 @@ resolve := {"fields": {"spec.timeout_ms": "parent-ceiling"}} if {
 func TestWarmEqualsCold(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	supply := rules("owner.rego", owner, "join.rego", joining, "bound.rego", bounding)
-	for round := range 6 {
+	for round := range testenv.Effort(1, 6, 6) {
 		current := supply
 		options := func() *policies.Supply { return current }
 		warm := policies.New(policies.Options{Point: "cli", Supply: options, Namespaces: []string{"platform"}})

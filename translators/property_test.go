@@ -292,11 +292,7 @@ func differences(want, got map[string]string) string {
 // TestProperties applies random sequences of changes. After each step, the incremental result must equal, byte for byte, that of a new
 // compiler that receives the same objects at once and in another order.
 func TestProperties(t *testing.T) {
-	testenv.Integration(t)
-	inputs, steps := 100, 100 // 10,000 steps
-	if testing.Short() {
-		inputs = 5
-	}
+	inputs, steps := testenv.Effort(4, 24, 100), 100
 	for seed := range uint64(inputs) {
 		generator := newGenerator(seed)
 		sharedConfigs := int(seed % 3)
@@ -354,7 +350,7 @@ var badObjects = []string{
 
 // An invalid object gets a diagnostic, and changes no byte of the output for other objects.
 func TestOneBadObject(t *testing.T) {
-	for seed := range uint64(200) {
+	for seed := range uint64(testenv.Effort(20, 200, 200)) {
 		generator := newGenerator(1000 + seed)
 		for range 60 {
 			generator.next(t)

@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/fault"
 	"github.com/chancery-gateway/chancery/wasm/internal/safetext"
 	"github.com/chancery-gateway/chancery/wasm/internal/sandbox"
+	"github.com/chancery-gateway/chancery/wasm/internal/sharedcode"
 )
 
 // Guard is the mechanism that stops a module that does not return.
@@ -81,6 +82,7 @@ func compile(ctx context.Context, info *Info, original []byte, guard Guard, page
 			c.close()
 		}
 	}()
+	cacheDir = sharedcode.Dir(cacheDir, original)
 	if cacheDir != "" {
 		if c.cache, err = wazero.NewCompilationCacheWithDir(cacheDir); err != nil {
 			return nil, fault.New(fault.Cache, "%w", err)

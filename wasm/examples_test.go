@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
@@ -141,6 +142,7 @@ func TestExamples(t *testing.T) {
 
 // TestExamplesEquivalence runs every example metered, plain and in the interpreter: the bytes are the same.
 func TestExamplesEquivalence(t *testing.T) {
+	testenv.Integration(t)
 	for _, e := range examples() {
 		t.Run(e.name, func(t *testing.T) {
 			module := build(t, e.name)

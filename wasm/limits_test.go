@@ -47,7 +47,8 @@ func TestCompileTime(t *testing.T) {
 	spec := Spec{Name: "m", Source: src, Grant: grantAll()}
 	live := applyOne(t, h, spec).Live
 	h.config.CompileTime = 10 * time.Millisecond // the Go example takes a second of CPU time
-	src.put(wasmtest.Example(t, "cluster", "1.0.0"), nil, nil)
+	// No other test has this source, so its compiled code is in no cache.
+	src.put(wasmtest.Example(t, "cluster", "1.0.0", "func main() {}", "func main() {}\nfunc init() { println() }"), nil, nil)
 	h.Look()
 	settle(t, h)
 	s := find(t, h, "m")

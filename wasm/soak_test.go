@@ -41,7 +41,7 @@ func expectNoLeaks(t *testing.T, before uint64, goroutines int) {
 // TestHotSwaps replaces a module a thousand times while compiles run: none fails, none sees two versions, and memory and
 // goroutines do not grow.
 func TestHotSwaps(t *testing.T) {
-	const swaps = 1000
+	swaps := testenv.Effort(100, 200, 1000)
 	h := newTestHost(t, func(c *Config) { c.Watch.Time = -1 })
 	versions := make([][]byte, 8)
 	for i := range versions {
@@ -123,10 +123,7 @@ func TestHotSwaps(t *testing.T) {
 // to replace the good one. Its output must not change, and memory and goroutines must not grow.
 func TestHostileSoak(t *testing.T) {
 	testenv.Integration(t)
-	rounds := 1000
-	if testing.Short() {
-		rounds = 50
-	}
+	rounds := testenv.Effort(50, 50, 1000)
 	h := newTestHost(t, func(c *Config) { c.Watch.Time = -1 })
 	good := &memorySource{module: guest{Answer: setHeader("good")}.Bytes()}
 	specs := []Spec{{Name: "good", Source: good, Grant: grantAll(), Priority: 100}}

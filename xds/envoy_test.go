@@ -131,6 +131,7 @@ func TestRealEnvoySecrets(t *testing.T) {
 
 // One publication adds 500 services and their routes, with endpoints that are up to a second late. No request to them fails.
 func TestRealEnvoyManyNewServices(t *testing.T) {
+	testenv.Integration(t)
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		const services = 500
 		b := newEnvoyFixture(t, delta)
@@ -208,6 +209,7 @@ func TestRealEnvoySilentDNS(t *testing.T) {
 
 // One publication adds 500 services and their routes, with DNS answers that take up to a second. No request to them fails.
 func TestRealEnvoyManySlowNames(t *testing.T) {
+	testenv.Integration(t)
 	const services = 500
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		b := newEnvoyFixtureWithDNS(t, delta, newResolver(t, func(name string) time.Duration {

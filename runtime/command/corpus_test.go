@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // corpusFrame is what the sound object of each broken input hangs on.
@@ -29,6 +31,7 @@ spec: {hostname: "*", prefix: /sound/, service: web}
 // TestCorpus compiles each broken input beside sound ones: one clear finding, the right exit code, no panic, and
 // everything else in the output.
 func TestCorpus(t *testing.T) {
+	testenv.Integration(t)
 	quiet(t)
 	type input struct{ name, content, code string }
 	var inputs []input

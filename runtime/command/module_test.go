@@ -57,9 +57,7 @@ spec: {path: /hello, text: Good morning.}
 
 // TestModuleCommands goes the way of an author: new, build, inspect, verify, test, run, bench, sign, and every wrong turn on it.
 func TestModuleCommands(t *testing.T) {
-	if testing.Short() {
-		t.Skip("compiles a module several times")
-	}
+	testenv.Integration(t)
 	dir := newModule(t, "greeter")
 	module := filepath.Join(dir, "module.wasm")
 	t.Setenv("CHANCERY_STATE_DIR", t.TempDir())
@@ -142,6 +140,7 @@ func TestModuleCommands(t *testing.T) {
 
 // TestScaffolds: what "module new" writes is complete for every phase.
 func TestScaffolds(t *testing.T) {
+	testenv.Integration(t)
 	for phase := range scaffolds {
 		dir := filepath.Join(t.TempDir(), "a-"+phase)
 		if code, out := runText(t, "module", "new", dir, "--phase", phase); code != 0 {

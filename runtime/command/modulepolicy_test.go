@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
@@ -39,6 +40,7 @@ spec: {redirects: [{from: /fine/, to: "https://www.example.com/fine"}]}
 // TestPoliciesOnModules: policies hold for what modules read and for what they make. A denied object of a kind that only a module knows takes
 // what was made of it along; a core object that a module makes is denied as one of the manifests would be, and its source is told.
 func TestPoliciesOnModules(t *testing.T) {
+	testenv.Integration(t)
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		t.Helper()

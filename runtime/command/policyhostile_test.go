@@ -5,11 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // TestHostilePolicies: whatever a hostile policy does, the output for what it is not about is the same, byte for byte: that
 // of an input without its objects where they are refused, of the whole input where they stand.
 func TestHostilePolicies(t *testing.T) {
+	testenv.Integration(t)
 	quiet(t)
 	t.Setenv("CHANCERY_TENANCY", "warn") // the tenants of the corpus have no hosts
 	about := object("Mapping", "target", "one", "2024", "hostname: a.example.com, prefix: /one/, service: one, labels: {a: [{b: [{generic_key: {value: c}}]}]}") +

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 const mergeTenants = `---
@@ -45,6 +46,7 @@ func mergeRule(kinds, body string) string {
 // TestMergeKinds settles claims of every kind through a compile, by the default and by a policy; `policy explain` says who
 // won by which rule, and where each field came from.
 func TestMergeKinds(t *testing.T) {
+	testenv.Integration(t)
 	quiet(t)
 	t.Setenv("CHANCERY_TENANCY", "warn") // isolated tenants never compete
 	const route = "hostname: a.example.com, prefix: /same/, service: "

@@ -203,6 +203,7 @@ func TestHostPolicyDoesNotUncoverDefaultHost(t *testing.T) {
 
 // The steps of "Roll out a policy" in docs/policies.md, with a route that violates the policy throughout.
 func TestPolicyRollout(t *testing.T) {
+	testenv.Integration(t)
 	rules := func(fields string) string {
 		return "# METADATA\n# custom: {match: {kinds: [Mapping]}, " + fields + "}\npackage chancery.admission.owner\n\ndeny contains \"no owner\" if not input.object.metadata.labels.owner\n"
 	}

@@ -14,6 +14,7 @@ import (
 )
 
 func TestUnreadyUntilPoliciesLoad(t *testing.T) {
+	testenv.Integration(t)
 	port := backend(t, "one")
 	s := start(t, map[string]string{"listeners.yaml": listeners,
 		"open.yaml": mapping("open", "shop.localhost", "/open/", port), "closed.yaml": mapping("closed", "shop.localhost", "/closed/", port)})

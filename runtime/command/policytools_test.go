@@ -21,6 +21,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // TestPolicyFormats reads what the formats write as the programs do for which they are meant: each has as many findings, and
@@ -257,6 +258,7 @@ func keyFiles(t *testing.T) (private, public string) {
 
 // TestPolicyTools: what each command answers, and with which exit code.
 func TestPolicyTools(t *testing.T) {
+	testenv.Integration(t)
 	quiet(t)
 	manifests, guardrails := copyTeams(t, 8080, 9000)
 	private, public := keyFiles(t)

@@ -383,6 +383,7 @@ func TestServe(t *testing.T) {
 
 // TestServeRestarts starts again over the state of the last run, and survives a killed Envoy.
 func TestServeRestarts(t *testing.T) {
+	testenv.Integration(t)
 	one := backend(t, "one")
 	s := start(t, map[string]string{"listeners.yaml": listeners, "shop.yaml": mapping("shop", "shop.localhost", "/a/", one)})
 	testenv.Eventually(t, "the first answer", s.answers("shop.localhost", "/a/x", "one /x"))

@@ -200,10 +200,10 @@ LogService default/log service: web, driver: http, driver_config: {}, grpc: true
 			}
 			return r
 		}
-		if found := findInterference(t, withFallback(t), neighbor{neighborTemplates, handlingOf}, manifests, uint64(100+seed), 300); found != "" {
+		if found := findInterference(t, withFallback(t), neighbor{neighborTemplates, handlingOf}, manifests, uint64(100+seed), testenv.Effort(40, 150, 300)); found != "" {
 			t.Errorf("with fallbacks, seed %d, %s", seed, found)
 		}
-		if found := findInterference(t, compile, neighbor{neighborTemplates, handlingOf}, manifests, uint64(seed), 2500); found != "" {
+		if found := findInterference(t, compile, neighbor{neighborTemplates, handlingOf}, manifests, uint64(seed), testenv.Effort(200, 1000, 2500)); found != "" {
 			t.Errorf("seed %d, %s", seed, found)
 		}
 		if findInterference(t, newTenantCompiler(tenancy.Warn, nil).Compile, neighbor{neighborTemplates, handlingOf}, manifests, uint64(seed), 100) == "" {

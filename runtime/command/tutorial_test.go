@@ -31,6 +31,7 @@ func TestMain(m *testing.M) {
 // TestTutorials follows each page in an empty directory. A code block that starts with "# NAME" is a file.
 // A console block has commands with their output, in which "..." matches any text.
 func TestTutorials(t *testing.T) {
+	testenv.Integration(t)
 	blocks, fileName := regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```"), regexp.MustCompile(`^# (\S+\.(rego|yaml))\n`)
 	for name, minCommands := range map[string]int{"getting-started": 10, "policies": 7, "tenants": 1, "wasm-modules": 11} {
 		t.Run(name, func(t *testing.T) {

@@ -26,6 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // reviews returns how many admission reviews were answered with the verdict.
@@ -349,17 +350,16 @@ func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
 		})
 	}
 	before := issuer()
-	time.Sleep(time.Second)
+	testenv.AwaitMore(t, 50, "applies before the renewal", applied.Load)
 	// Deleting the Secret is how one asks for a new authority.
 	secrets := client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(ns)
 	if err := secrets.Delete(t.Context(), webhook.Secret, metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
 	took := kubetest.Eventually(t, patience, "a certificate of another authority is shown", func(context.Context) bool {
-		time.Sleep(200 * time.Millisecond)
 		return issuer() != before
 	})
-	time.Sleep(2 * time.Second)
+	testenv.AwaitMore(t, 100, "applies after the renewal", applied.Load)
 	end()
 	working.Wait()
 	t.Logf("renewed after %s; %d applies, %d failed", took.Round(time.Millisecond), applied.Load(), failed.Load())

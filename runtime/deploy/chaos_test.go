@@ -108,7 +108,6 @@ func (p *chaosPod) await(what string, resources []string, n int, count func() ma
 		}
 	}()
 	kubetest.Eventually(p.t, patience, what, func(context.Context) bool {
-		time.Sleep(20 * time.Millisecond)
 		counts := count()
 		missing = slices.DeleteFunc(slices.Clone(resources), func(r string) bool { return counts[r] >= n })
 		return len(missing) == 0
@@ -132,7 +131,6 @@ func (p *chaosPod) startDespite(fault kubetest.Fault, meanwhile func()) {
 	p.proxy.Inject(fault)
 	p.start()
 	kubetest.Eventually(p.t, patience, "the new process reports the errors", func(context.Context) bool {
-		time.Sleep(50 * time.Millisecond)
 		_, text := (&gateway{host: "127.0.0.1", port: p.health}).get("/metrics?envoy=false")
 		return regexp.MustCompile(`(?m)^chancery_api_server_stale_seconds [1-9]`).MatchString(text)
 	})

@@ -365,6 +365,7 @@ func TestChartRulesAreFresh(t *testing.T) {
 // TestChartDefinitionsStay: a release brings the definitions of our own kinds, an upgrade keeps them, and neither its end nor
 // another release takes them away with their objects.
 func TestChartDefinitionsStay(t *testing.T) {
+	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())
 	client.Apply(string(deploy.CRDs))

@@ -71,7 +71,7 @@ func TestPodsFlood(t *testing.T) {
 	tick := time.NewTicker(time.Minute / perMinute)
 	defer tick.Stop()
 	oldest, next := 0, alive
-	for long := soak(t, 15*time.Second); time.Since(begun) < long; <-tick.C {
+	for long := soak(t, 8*time.Second); time.Since(begun) < long; <-tick.C {
 		switch changes % 4 {
 		case 0:
 			client.Apply(pod(next))

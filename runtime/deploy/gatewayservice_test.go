@@ -158,6 +158,7 @@ func (p *provisioning) assignAddress(gateway, service, ip string) {
 }
 
 func TestServicePerGateway(t *testing.T) {
+	t.Parallel()
 	p := startProvisioning(t)
 	deleted := func(s corev1.Service) bool { return s.Name == "" }
 	p.patchService("chancery", `{"metadata": {"annotations": {"lb.test/internal": "true", "dns.test/hostname": "main.test"}}, "spec": {"loadBalancerSourceRanges": ["10.0.0.0/8"]}}`)

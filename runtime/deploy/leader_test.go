@@ -16,6 +16,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/status"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 var (
@@ -125,7 +126,9 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	if pid := leader(t, client, ns); pid != other.process.Process.Pid {
 		t.Errorf("process %d leads, not %d", pid, other.process.Process.Pid)
 	}
-	time.Sleep(2 * time.Second)
+	for _, g := range replicas {
+		testenv.AwaitMore(t, 100, "requests under the new leader", g.requests.Load)
+	}
 	for _, w := range wrong {
 		if w() > 0 {
 			t.Error("requests failed")
@@ -134,7 +137,10 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	one.start()
 	one.ready()
 	one.answers("/orphan/", 200, "one")
-	time.Sleep(2 * time.Second)
+	// A watch delivers in order, so the writes that the restart caused arrive before this status.
+	client.Apply(mapping("last"))
+	one.answers("/last/", 200, "one")
+	testenv.Eventually(t, "the last Mapping has a status", func() bool { return told.of("last") == 1 })
 	for i := range many {
 		if n := told.of(fmt.Sprintf("m%d", i)); n != 1 {
 			t.Errorf("the status of m%d changed %d times", i, n)

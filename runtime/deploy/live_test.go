@@ -16,6 +16,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -93,6 +94,7 @@ type gateway struct {
 	log          *buffer
 	stdout       io.Writer // nil discards Envoy's access log
 	process      *exec.Cmd
+	requests     atomic.Int64 // sent by traffic
 }
 
 // entrypoint runs the program over the cluster, as the user of the configuration, until the test ends. Its Envoy listens
@@ -119,7 +121,8 @@ func newGateway(t testing.TB, config *rest.Config, port int, args ...string) *ga
 			g.host = args[i+1]
 		}
 	}
-	g.env = []string{asProgram + "=1", "KUBECONFIG=" + kubetest.Kubeconfig(t, config)}
+	// The memory bounds are for the program's own tuning of the garbage collector, which GOGC turns off.
+	g.env = []string{asProgram + "=1", "GOGC=", "KUBECONFIG=" + kubetest.Kubeconfig(t, config)}
 	t.Cleanup(func() {
 		g.stop()
 		if t.Failed() {

@@ -24,6 +24,7 @@ func selectsPods(service, workload *unstructured.Unstructured) bool {
 
 // TestMigrationFromEmissary follows the steps of docs/emissary-migration.md.
 func TestMigrationFromEmissary(t *testing.T) {
+	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())
 	client.Apply(string(deploy.CRDs))
@@ -119,6 +120,7 @@ metrics: {prometheusRule: {enabled: true}, dashboard: {enabled: true}}
 }
 
 func TestUninstallKeepsNamespaceAndCRDs(t *testing.T) {
+	t.Parallel()
 	holdsPolicies := func(o *unstructured.Unstructured) bool {
 		return o.GetKind() == "Namespace" || o.GetKind() == "CustomResourceDefinition"
 	}

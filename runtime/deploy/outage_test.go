@@ -20,6 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // traffic asks for a path all the time and counts the answers that are not right.
@@ -40,7 +41,8 @@ func (g *gateway) traffic(path string) (wrong func() int64) {
 				}
 			}
 			all.Add(1)
-			time.Sleep(2 * time.Millisecond)
+			g.requests.Add(1)
+			testenv.PaceTraffic()
 		}
 	}()
 	return func() int64 {
@@ -246,7 +248,7 @@ func TestRestartsWithoutAPIServer(t *testing.T) {
 			})
 			wrong := g.traffic("/m/")
 			c.KillAPIServer()
-			time.Sleep(time.Second)
+			testenv.AwaitMore(t, 100, "requests without the API server", g.requests.Load)
 			if !outlives && wrong() > 0 {
 				t.Error("requests failed while the API server was away")
 			}

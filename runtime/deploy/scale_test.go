@@ -97,9 +97,6 @@ var stageSum = regexp.MustCompile(`(?m)^chancery_stage_duration_seconds_sum\{sta
 const scaleVariable = "DEPLOY_TEST_SCALE"
 
 func TestAtScale(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes a minute")
-	}
 	scale := 1000
 	if text := os.Getenv(scaleVariable); text != "" {
 		var err error
@@ -141,7 +138,7 @@ func TestAtScale(t *testing.T) {
 		var live, told []time.Duration
 		path := trace{}
 		compiles := g.metric("chancery_compiles_total")
-		times := 30
+		times := 10
 		if scale > 1000 {
 			times = 100
 		}

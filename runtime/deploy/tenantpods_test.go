@@ -21,6 +21,7 @@ import (
 
 // TestTenantEndpointsMustBeOwnPods moves one address between the Pods of two namespaces, while a tenant's EndpointSlice lists it.
 func TestTenantEndpointsMustBeOwnPods(t *testing.T) {
+	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())
 	own, err := deploy.OwnDefinitions()

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func runCommand(t testing.TB, args ...string) (code int, stdout, stderr string) {
@@ -20,7 +21,8 @@ func runCommand(t testing.TB, args ...string) (code int, stdout, stderr string) 
 // TestAccessDiffAgreesWithTheSimulator confirms every example request, and looks for widenings that the report missed.
 func TestAccessDiffAgreesWithTheSimulator(t *testing.T) {
 	s, confirmed, probed := newSite(t), 0, 0
-	for seed := range uint64(300) {
+	rounds := testenv.Effort(60, 300, 300)
+	for seed := range uint64(rounds) {
 		before := s.generate(seed)
 		after := before
 		for range s.IntN(4) {
@@ -62,7 +64,7 @@ func TestAccessDiffAgreesWithTheSimulator(t *testing.T) {
 			}
 		}
 	}
-	if confirmed < 300 || probed < 300 {
+	if confirmed < rounds || probed < rounds {
 		t.Errorf("only %d examples and %d widened requests were checked", confirmed, probed)
 	}
 }

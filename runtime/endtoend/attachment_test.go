@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -230,7 +231,7 @@ func TestRoutePolicyWarmEqualsCold(t *testing.T) {
 		pool = append(pool, objectsOf(manifests{"": c.documents})...)
 	}
 	rng, compiler := rand.New(rand.NewPCG(16, 0)), newControlPlane(t, "", nil).Compiler
-	for step := range 300 {
+	for step := range testenv.Effort(80, 300, 300) {
 		o := pool[rng.IntN(len(pool))]
 		if rng.IntN(4) == 0 {
 			s = s.Derive(nil, []snapshot.Ref{o.Ref}, nil)

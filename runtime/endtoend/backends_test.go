@@ -22,6 +22,8 @@ import (
 
 // TestEdgeDefaults checks error responses, outlier detection, upstream TLS and client limits on both supported Envoy versions.
 func TestEdgeDefaults(t *testing.T) {
+	t.Parallel()
+	testenv.Integration(t)
 	t.Run("newest", func(t *testing.T) { testEdgeDefaults(t) })
 	t.Run("oldest", func(t *testing.T) { testEdgeDefaults(t, "--envoy", testenv.OldestEnvoy(t)) })
 }

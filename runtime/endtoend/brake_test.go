@@ -118,6 +118,7 @@ func timeoutRule(limit int, more string) []byte {
 }
 
 func TestBrakeHoldsAPolicyRevision(t *testing.T) {
+	t.Parallel()
 	s, rules := newBrakeSite(t), tempFile(t, "rules.yaml", string(timeoutRule(90000, "")))
 	s.start(t, s.routes(0, 9), "--policies", rules)
 
@@ -173,6 +174,7 @@ func pagesModule(t *testing.T, version string, n, backend int) []byte {
 }
 
 func TestBrakeHoldsAModuleRevision(t *testing.T) {
+	testenv.Integration(t)
 	s := newBrakeSite(t)
 	module := tempFile(t, "pages.wasm", string(pagesModule(t, "1.0.0", 10, s.backend)))
 	s.start(t, join(s.routes(10, 0), pageObject), "--modules", filepath.Dir(module))
@@ -186,6 +188,7 @@ func TestBrakeHoldsAModuleRevision(t *testing.T) {
 
 // The first version of an optional module of phase xds replaces every route with an error.
 func TestBrakeHoldsAModuleThatIsAddedLater(t *testing.T) {
+	testenv.Integration(t)
 	s, dir := newBrakeSite(t), t.TempDir()
 	s.start(t, s.routes(0, 0), "--modules", dir)
 	const kind = "xds/envoy.config.route.v3.RouteConfiguration"

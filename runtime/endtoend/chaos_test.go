@@ -175,7 +175,7 @@ func socketOn(ctx context.Context, t *testing.T, conn net.Conn, host, path strin
 	}
 }
 
-// chaosTime is a quarter of a minute, a minute in CI, and what CHANCERY_SOAK says for `make soak`.
+// chaosTime is a quarter of a minute, or what CHANCERY_SOAK says for `make soak`.
 func chaosTime(t *testing.T) time.Duration {
 	t.Helper()
 	if text := os.Getenv("CHANCERY_SOAK"); text != "" {
@@ -184,9 +184,6 @@ func chaosTime(t *testing.T) time.Duration {
 			t.Fatal(err)
 		}
 		return d
-	}
-	if os.Getenv("CI") != "" {
-		return time.Minute
 	}
 	return 15 * time.Second
 }

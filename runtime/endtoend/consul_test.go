@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"regexp"
 	"strconv"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -116,7 +117,8 @@ func TestConsul(t *testing.T) {
 	}
 	testenv.Eventually(t, "a fast update for each move", func() bool { return g.metric("chancery_endpoint_updates_total")-fast >= 10 })
 	agent.Kill()
-	time.Sleep(500 * time.Millisecond)
+	testenv.Eventually(t, "the agent's absence is reported", func() bool { return strings.Contains(g.log.String(), "Consul is unavailable") })
+	testenv.AwaitMore(t, 100, "requests without the agent", p.asked.Load)
 	if !by("/web/x", "a") {
 		t.Error("without the agent its last answer does not count")
 	}

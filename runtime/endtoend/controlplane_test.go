@@ -47,6 +47,7 @@ func clearTextListener(port int) string {
 }
 
 func TestOnlyPlatformRoutesReachControlPorts(t *testing.T) {
+	t.Parallel()
 	p := porttest.Free(t, 2)
 	clear, gatewayPort := p[0], p[1]
 	b := newBackend(t, "b", nil)

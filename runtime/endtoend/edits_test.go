@@ -71,6 +71,7 @@ func (p *probe) once() string {
 // TestEdits makes 200 random edits of the folder under constant traffic: what is not edited is never answered wrong, each
 // edit takes effect, and edits of routes, endpoints and certificates never touch a listener.
 func TestEdits(t *testing.T) {
+	testenv.Integration(t)
 	ports := porttest.Free(t, 2)
 	clear, secure := ports[0], ports[1]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)

@@ -1,6 +1,7 @@
 package endtoend
 
 import (
+	"cmp"
 	"crypto/tls"
 	"flag"
 	"fmt"
@@ -25,7 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-var seeds = flag.Int("fault-seeds", 16, "random edits per kind of fault in TestFaultsNeitherOpenNorStopRequests")
+var seeds = flag.Int("fault-seeds", 0, "override the random edits per kind of fault in TestFaultsNeitherOpenNorStopRequests")
 
 // injection breaks one object at one stage. It returns the document unchanged if it does not apply.
 type injection struct {
@@ -194,10 +195,11 @@ func (e expectation) check(t *testing.T, s *site, mode string, served *ir.Progra
 // holds in the running process, after a restart, and in a new pod. It also holds for the loss of a RoutePolicy's target.
 func TestFaultsNeitherOpenNorStopRequests(t *testing.T) {
 	s := newSite(t)
-	for seed := range uint64(*seeds / 2 * len(losses)) {
+	edits := cmp.Or(*seeds, testenv.Effort(2, 8, 16))
+	for seed := range uint64(edits / 2 * len(losses)) {
 		t.Run(fmt.Sprint("lost target ", seed), func(t *testing.T) { s.checkLoss(t, seed) })
 	}
-	for seed := range uint64(*seeds * len(injections)) {
+	for seed := range uint64(edits * len(injections)) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			e, state := s.edit(seed), t.TempDir()
 			running := newControlPlane(t, state, nil)
@@ -360,6 +362,7 @@ func TestNoModuleFaultWidensAccess(t *testing.T) {
 // TestNoFaultWidensAccessOnEnvoy sends one edit for each injection through `serve`, and requests through its Envoy. Each is applied
 // once on top of the previous configuration and once with no previous versions.
 func TestNoFaultWidensAccessOnEnvoy(t *testing.T) {
+	testenv.Integration(t)
 	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") == "" {
 			w.WriteHeader(http.StatusUnauthorized)

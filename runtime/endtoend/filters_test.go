@@ -336,6 +336,7 @@ func TestServicesOverGRPC(t *testing.T) {
 
 // TestModuleFilters turns the Module's filters on and off.
 func TestModuleFilters(t *testing.T) {
+	testenv.Integration(t)
 	clear := porttest.Free(t, 1)[0]
 	app := newBackend(t, "app", nil)
 	module := func(config string) string { return object("Module", "ambassador", "config: {"+config+"}") }

@@ -46,6 +46,8 @@ func (g *gateway) envoyPID() int {
 // TestAliveAndReady: ready means that an Envoy has acknowledged the first proven configuration and serves now; alive means that Chancery
 // itself works, whatever becomes of Envoy.
 func TestAliveAndReady(t *testing.T) {
+	t.Parallel()
+	testenv.Integration(t)
 	real := testenv.Envoy(t)
 	// The traffic's Envoy starts when the file is there.
 	dir := t.TempDir()

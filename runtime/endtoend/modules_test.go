@@ -54,6 +54,7 @@ func put(t testing.TB, path string, content []byte) {
 // TestModules: a module is put into the watched folder of a running Chancery, a request sees its effect; it is replaced while requests run, none
 // of which fails; a worse one is refused with its reason while the live one goes on; one command rolls back.
 func TestModules(t *testing.T) {
+	testenv.Integration(t)
 	const header = `{"settings": {"label": "team", "header": "x-team"}, "shadow": {}, "grant": {"phases": ["ir"], "reads": ["*"], "writes": [{"kind": "ir/VirtualHost"}], "namespaces": ["*"], "limits": {"milliseconds": 60000}}}`
 	first := wasmtest.Example(t, "header", "1.0.0")
 	second := wasmtest.Example(t, "header", "1.1.0", "(settings.Header, value)", `(settings.Header, "second " + value)`)

@@ -180,6 +180,7 @@ func lineAfter(text, prefix string) string {
 }
 
 func TestIngressNginx(t *testing.T) {
+	testenv.Integration(t)
 	testenv.Envoy(t)
 	ports, ca, modules := porttest.Free(t, 3), newAuthority(t), t.TempDir()
 	put(t, filepath.Join(modules, "ingress-nginx.wasm"), wasmtest.Example(t, "../../ingressnginx", "1.0.0"))

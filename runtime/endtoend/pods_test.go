@@ -7,7 +7,6 @@ import (
 	"math/rand/v2"
 	"net"
 	"net/http"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -50,10 +49,7 @@ func newPod(t *testing.T, number, port int, service string) *pod {
 func TestPodsComeAndGo(t *testing.T) {
 	testenv.Integration(t)
 	const services, each, every = 20, 4, 29 * time.Millisecond
-	length := 8 * time.Second
-	if os.Getenv("CI") != "" {
-		length = 30 * time.Second
-	}
+	length := testenv.Effort[time.Duration](8, 8, 30) * time.Second
 	ports := porttest.Free(t, 2)
 	name := func(i int) string { return fmt.Sprintf("s%02d", i) }
 	slice := func(i int, pods []*pod) string {

@@ -101,6 +101,7 @@ func (p prometheus) query(expression string) (n int, problem string) {
 
 // TestAlertsAndDashboardInPrometheus loads the rule file as it is. An alert is pending as soon as its expression holds.
 func TestAlertsAndDashboardInPrometheus(t *testing.T) {
+	t.Parallel()
 	binary, cases := kubetest.Program(t, "prometheus", "prometheus"), alertCases()
 	var scrapes atomic.Int64
 	targets := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

@@ -197,6 +197,7 @@ func TestLastGoodOutlivesTheProgram(t *testing.T) {
 // TestValidatorAbsent: while no validating Envoy starts, changes are served with a warning, or wait for one where it is required;
 // nothing that is served already is lost, and the verdict is made up for.
 func TestValidatorAbsent(t *testing.T) {
+	testenv.Integration(t)
 	real := testenv.Envoy(t)
 	for _, require := range []bool{false, true} {
 		t.Run(fmt.Sprint("required ", require), func(t *testing.T) {

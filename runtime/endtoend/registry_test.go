@@ -142,6 +142,7 @@ func fromImage(reference string) string {
 }
 
 func TestRegistryUpgradeAndRevertUnderTraffic(t *testing.T) {
+	testenv.Integration(t)
 	r, images, digests := startRegistry(t), map[string]string{}, map[string]string{}
 	for version, keys := range map[string]string{"1.0.0": jwtKey, "1.1.0": jwtKey, "1.2.0": ""} {
 		module := jwtModule(version, keys)

@@ -10,7 +10,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -19,6 +18,7 @@ import (
 // TestHotRestart: a setting that Envoy reads at its start, and then SIGHUP, have it restarted hot under traffic; not one request fails.
 // Without a base id the same change is told of.
 func TestHotRestart(t *testing.T) {
+	testenv.Integration(t)
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "b", nil)
 	module := func(size int) string {
@@ -75,7 +75,9 @@ func TestHotRestart(t *testing.T) {
 			t.Fatal(err)
 		}
 		testenv.Eventually(t, "the third Envoy serves", epoch("2"))
-		time.Sleep(time.Second)
+		for _, p := range probes { // The first request may have been in flight. A long response takes a second.
+			testenv.AwaitMore(t, 2, "requests to the third Envoy", p.asked.Load)
+		}
 		cancel()
 		running.Wait()
 		for _, p := range probes {

@@ -17,6 +17,7 @@ import (
 // TestAPortThatIsShared: whoever else listens on a port of Envoy's is told of with his process, until he leaves; Envoy's own
 // workers and the processes on other ports are not.
 func TestAPortThatIsShared(t *testing.T) {
+	testenv.Integration(t)
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "a", nil)
 	g := start(t, map[string]string{"a.yaml": join(

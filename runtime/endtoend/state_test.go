@@ -214,6 +214,7 @@ func TestReleasedClusterStateOpensWhole(t *testing.T) {
 }
 
 func TestDamagedStateFileNeverStopsTheStart(t *testing.T) {
+	testenv.Integration(t)
 	envoy := testenv.Envoy(t)
 	for _, pattern := range []string{
 		"../operator.token", "last-good.xds", "last-good.objects", "last-bootstrap.json", "validator/verdicts",

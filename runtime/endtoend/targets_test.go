@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -405,7 +406,7 @@ func TestResolvedTargetsWarmEqualsCold(t *testing.T) {
 		pool = append(pool, objectsOf(manifests{"": c.documents})...)
 	}
 	rng, compiler := rand.New(rand.NewPCG(25, 0)), newKnativePlane(t, "").Compiler
-	for step := range 300 {
+	for step := range testenv.Effort(80, 300, 300) {
 		o := pool[rng.IntN(len(pool))]
 		if rng.IntN(5) == 0 && (o.IsRoute() || o.Group == "chancery.dev" || o.Kind == "Namespace") {
 			s = s.Derive(nil, []snapshot.Ref{o.Ref}, nil)

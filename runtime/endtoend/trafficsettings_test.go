@@ -117,6 +117,7 @@ func TestCORSCompressionAndBodyLimitOnEnvoy(t *testing.T) {
 }
 
 func TestFailingEndpointsAreAvoidedOnEnvoy(t *testing.T) {
+	t.Parallel()
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
 		s, ca := guardedSite{t, porttest.Free(t, 2)}, newAuthority(t)
 		var failing atomic.Bool

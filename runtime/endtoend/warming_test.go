@@ -14,6 +14,7 @@ import (
 // TestASlowServiceHoldsUpNobody: while the cluster of a new Mapping waits for a health check that is never answered, other edits are
 // live, and what the Mapping replaces still serves.
 func TestASlowServiceHoldsUpNobody(t *testing.T) {
+	testenv.Integration(t)
 	port := porttest.Free(t, 1)[0]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)
 	deaf, err := net.Listen("tcp", "127.0.0.1:0") // connections wait for ever

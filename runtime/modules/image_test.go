@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
@@ -84,6 +85,7 @@ func (i image) packed(module []byte) []byte {
 // TestImage follows a Translator that refers to a tag in an OCI image layout. The module is loaded, replaced when the tag moves to
 // an image of another format, and kept when the tag moves to a broken layer or is deleted.
 func TestImage(t *testing.T) {
+	testenv.Integration(t)
 	i := image{t, t.TempDir()}
 	translator := fmt.Sprintf(`
 apiVersion: chancery.dev/v1alpha1

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -167,6 +168,7 @@ func TestBreakerIsPerTenant(t *testing.T) {
 }
 
 func TestTenThousandRoutesOnOneHost(t *testing.T) {
+	testenv.Integration(t)
 	var input strings.Builder
 	for i := range 10_000 {
 		input.WriteString(mapping("red", fmt.Sprint("m", i), fmt.Sprintf("/%d/", i)))

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"strings"
 	"testing"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -137,10 +136,11 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 		t.Fatal(err)
 	}
 	// All namespaces are watched, because IngressClasses are cluster-scoped.
-	r := startFor(t, c, "edge", "", ns, "one")
+	proxy, config := proxied(t, c)
+	r := startAs(t, c, config, "edge", "", ns, "one")
 	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return r.Leading() })
-	time.Sleep(time.Second)
-	if n := r.Writes(); n != 0 {
+	markers := r.awaitRound(t, client, proxy, ns, "edge")
+	if n := r.Writes() - markers; n != 0 {
 		t.Errorf("%d writes while the Service has no address", n)
 	}
 	for i, addresses := range []string{`{ip: 192.0.2.1}, {hostname: edge.example.com}`, `{ip: 192.0.2.2}`} {
@@ -150,7 +150,7 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 			took := kubetest.Eventually(t, patience, o.GetName()+" has the addresses", func(context.Context) bool { return entries(o) == want })
 			t.Logf("%s has the addresses after %s", o.GetName(), took)
 		}
-		if n := r.Writes(); n != int64(2*(i+1)) {
+		if n := r.Writes() - markers; n != int64(2*(i+1)) {
 			t.Errorf("%d writes for two Ingresses and %d changes", n, i+1)
 		}
 	}
@@ -160,7 +160,7 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 		t.Fatal(err)
 	}
 	kubetest.Eventually(t, patience, "an Ingress without routes has no addresses", func(context.Context) bool { return entries(classed) == "null" || entries(classed) == "[]" })
-	if n := r.Writes(); n != 5 {
+	if n := r.Writes() - markers; n != 5 {
 		t.Errorf("%d writes for two Ingresses, two changes and one that is served no more", n)
 	}
 	if is := entries(foreign); is != `[{"ip":"192.0.2.7"}]` {

@@ -3,14 +3,17 @@ package status_test
 import (
 	"context"
 	"fmt"
+	"slices"
 	"testing"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/runtime/status"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
 // A Service without a load balancer that publish-service names is published with its cluster IPs, unless it has external ones. A
@@ -44,7 +47,8 @@ func TestIngressesOfServicesWithoutLoadBalancer(t *testing.T) {
 			if _, err := client.TryApply(o); err != nil {
 				t.Fatal(err)
 			}
-			r := startWith(t, c, ns, status.Options{Config: c.Config(), ID: "p-" + name, Namespace: ns, Identity: name, PublishService: x.publish})
+			proxy, config := proxied(t, c)
+			r := startWith(t, c, ns, status.Options{Config: config, ID: "p-" + name, Namespace: ns, Identity: name, PublishService: x.publish})
 			kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return r.Leading() })
 			is := func() string {
 				got, err := client.Of(o).Get(t.Context(), o.GetName(), metav1.GetOptions{})
@@ -55,8 +59,8 @@ func TestIngressesOfServicesWithoutLoadBalancer(t *testing.T) {
 				return fmt.Sprint(entries)
 			}
 			if x.want == "[]" {
-				time.Sleep(time.Second)
-				if got := is(); got != "[]" || r.Writes() != 0 {
+				markers := r.awaitRound(t, client, proxy, ns, "p-"+name)
+				if got := is(); got != "[]" || r.Writes() != markers {
 					t.Errorf("the Ingress has %s after %d writes", got, r.Writes())
 				}
 				return
@@ -67,4 +71,29 @@ func TestIngressesOfServicesWithoutLoadBalancer(t *testing.T) {
 			}
 		})
 	}
+}
+
+func proxied(t *testing.T, c *kubetest.Cluster) (*kubetest.Proxy, *rest.Config) {
+	proxy, config := kubetest.NewProxy(t, c), c.Config()
+	config.Host = proxy.URL
+	return proxy, config
+}
+
+// awaitRound waits until the writer has read its Service, and has then finished a round of writes. It creates Mappings as markers,
+// and returns the number of writes that they take.
+func (r *replica) awaitRound(t *testing.T, client *kubetest.Client, proxy *kubetest.Proxy, ns, id string) int64 {
+	t.Helper()
+	testenv.Eventually(t, "the writer watches Services", func() bool { return slices.Contains(proxy.Watches(), "services") })
+	const markers = 2 // The second is written only after the round of the first has ended.
+	for i := range int64(markers) {
+		name := fmt.Sprintf("%s/marker-%s-%d", ns, id, i)
+		text := objecttest.Manifest("Mapping", name, "ambassador_id: ["+id+"], hostname: marker.test, prefix: /, service: web")
+		client.Apply(text)
+		o := kubetest.Objects(t, []byte(text))[0]
+		testenv.Eventually(t, name+" has a status", func() bool {
+			got, err := client.Of(o).Get(t.Context(), o.GetName(), metav1.GetOptions{})
+			return err == nil && got.Object["status"] != nil && r.Writes() > i
+		})
+	}
+	return markers
 }

@@ -94,6 +94,7 @@ func zombie(pid int) bool {
 // TestBusyEnvoyIsAlive: one that takes up configuration, and does not answer for so long, is there nevertheless; a port at which nobody
 // listens has none.
 func TestBusyEnvoyIsAlive(t *testing.T) {
+	t.Parallel()
 	var asked atomic.Int64
 	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if asked.Add(1) == 1 {
@@ -114,6 +115,8 @@ func TestBusyEnvoyIsAlive(t *testing.T) {
 // TestAdoptedEnvoyThatHungIsKept: an Envoy of an earlier run that does not answer for a while is taken over again when it does, and
 // nobody fights it for its ports.
 func TestAdoptedEnvoyThatHungIsKept(t *testing.T) {
+	t.Parallel()
+	testenv.Integration(t)
 	var out log
 	left, gone, o := earlier(t, &out)
 	o.PauseMin, o.PauseMax = 10*time.Millisecond, 100*time.Millisecond

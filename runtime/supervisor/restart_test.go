@@ -34,6 +34,7 @@ func forwarding(admin, front, backend int, mark string) []byte {
 // TestRealEnvoyIsRestartedHot: another Envoy takes over the listening socket, under traffic over kept and new connections and with a
 // request in flight. None fails, that one comes to its own end, and the next crash starts the new bootstrap from nothing.
 func TestRealEnvoyIsRestartedHot(t *testing.T) {
+	testenv.Integration(t)
 	path := testenv.Envoy(t)
 	release, arrived := make(chan struct{}), make(chan struct{}, 1)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -21,11 +21,7 @@ import (
 
 func object(t testing.TB, format string, args ...any) *snapshot.Object {
 	t.Helper()
-	o, found := api.Decode(fmt.Appendf(nil, format, args...), snapshot.Source{}, nil)
-	if o == nil {
-		t.Fatal(found)
-	}
-	return o
+	return objecttest.Decode(t, fmt.Sprintf(format, args...))
 }
 
 const (

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // TestBroken reads the corpus of broken manifests: each gives its one diagnostic, and the rest of the file loads.
@@ -56,6 +57,7 @@ func TestBroken(t *testing.T) {
 
 // TestBig reads texts that are too big or too deep to keep as files.
 func TestBig(t *testing.T) {
+	testenv.Integration(t)
 	good := mapping("good", "/") + "---\n"
 	for _, c := range []struct {
 		name, text, want string

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/join"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
 // hand is a source that delivers what it is handed.
@@ -49,15 +49,6 @@ func (h *hand) say(put []*snapshot.Object, remove []snapshot.Ref) {
 	<-h.done
 }
 
-func object(t testing.TB, name, service string) *snapshot.Object {
-	t.Helper()
-	o, ds := api.Decode(fmt.Appendf(nil, `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":%q},"spec":{"hostname":"*","prefix":"/","service":%q}}`, name, service), snapshot.Source{}, nil)
-	if o == nil {
-		t.Fatal(ds)
-	}
-	return o
-}
-
 // Whatever the parts say in whatever order, the join is their union in which the first counts, and its recorded changes
 // are the difference.
 func TestJoinIsTheUnion(t *testing.T) {
@@ -71,7 +62,7 @@ func TestJoinIsTheUnion(t *testing.T) {
 	if len(got) > 0 {
 		t.Fatal("delivered before every part had said something")
 	}
-	a.say([]*snapshot.Object{object(t, "x", "first")}, nil)
+	a.say([]*snapshot.Object{objecttest.Mapping(t, "default/x", "/", "first")}, nil)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
 		part, name := a, fmt.Sprint("m", r.IntN(6))
@@ -79,9 +70,9 @@ func TestJoinIsTheUnion(t *testing.T) {
 			part = b
 		}
 		if r.IntN(3) == 0 {
-			part.say(nil, []snapshot.Ref{object(t, name, "x").Ref})
+			part.say(nil, []snapshot.Ref{objecttest.Mapping(t, "default/"+name, "/", "x").Ref})
 		} else {
-			part.say([]*snapshot.Object{object(t, name, fmt.Sprint("s", r.IntN(4)))}, nil)
+			part.say([]*snapshot.Object{objecttest.Mapping(t, "default/"+name, "/", fmt.Sprint("s", r.IntN(4)))}, nil)
 		}
 		s := got[len(got)-1]
 		want, twice := map[snapshot.Ref]*snapshot.Object{}, 0

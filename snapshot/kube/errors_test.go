@@ -140,6 +140,7 @@ func TestWatchListFallbackIsSilent(t *testing.T) {
 }
 
 func TestStaleReportsLastingErrors(t *testing.T) {
+	t.Parallel()
 	f := newFaultyCluster(t)
 	f.options.Rescan = time.Hour
 	w := start(t, f.options)

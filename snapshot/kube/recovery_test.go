@@ -3,7 +3,9 @@ package kube_test
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -15,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 func codes(s *snapshot.Snapshot) string {
@@ -83,19 +86,63 @@ spec:
 	w.until("its deletion after all that", func(s *snapshot.Snapshot) bool { return mapping(s, "default", "m") == nil })
 }
 
+// attempts counts a client's requests by path.
+type attempts struct {
+	mu     sync.Mutex
+	byPath map[string]int
+}
+
+type countingTransport struct {
+	*attempts
+	next http.RoundTripper
+}
+
+func (c countingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	c.mu.Lock()
+	c.byPath[r.URL.Path]++
+	c.mu.Unlock()
+	return c.next.RoundTrip(r)
+}
+
+func countAttempts(config *rest.Config) *attempts {
+	a := &attempts{byPath: map[string]int{}}
+	config.Wrap(func(next http.RoundTripper) http.RoundTripper { return countingTransport{a, next} })
+	return a
+}
+
+// awaitRetries waits until the client has requested one path n more times.
+func (a *attempts) awaitRetries(t *testing.T, n int) {
+	t.Helper()
+	a.mu.Lock()
+	clear(a.byPath)
+	a.mu.Unlock()
+	testenv.Eventually(t, "a request is retried", func() bool {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		for _, count := range a.byPath {
+			if count >= n {
+				return true
+			}
+		}
+		return false
+	})
+}
+
 func TestOutagesTakeNothingAway(t *testing.T) {
 	c, client := dedicatedCluster(t)
 	client.Apply(definitions(t))
 	for i := range 50 {
 		client.Apply(fmt.Sprintf(oneMapping, fmt.Sprintf("m%d", i), "default", fmt.Sprintf("/%d/", i)))
 	}
-	w := start(t, kube.Options{Config: c.Config()})
+	config := c.Config()
+	attempts := countAttempts(config)
+	w := start(t, kube.Options{Config: config})
 	w.until("all", func(s *snapshot.Snapshot) bool { return s.Len(v3alpha1.KindMapping) == 50 })
 	n := w.delivered()
 	for range 2 {
 		c.KillAPIServer()
 		kubetest.Eventually(t, patience, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
-		time.Sleep(2 * time.Second)
+		attempts.awaitRetries(t, 3)
 		if err := c.StartAPIServer(); err != nil {
 			t.Fatal(err)
 		}
@@ -143,9 +190,10 @@ func TestTokenThatIsNotTaken(t *testing.T) {
 	c := kubetest.Shared(t)
 	config := c.Config()
 	config.BearerToken = "expired"
+	attempts := countAttempts(config)
 	w := start(t, kube.Options{Config: config})
 	kubetest.Eventually(t, patience, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
-	time.Sleep(4 * time.Second)
+	attempts.awaitRetries(t, 6)
 	if w.now() != nil {
 		t.Error("a snapshot of nothing was delivered")
 	}

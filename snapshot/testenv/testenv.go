@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot/internal/poll"
 )
 
 // Timeout bounds a wait for something that must happen. It is long, so that a busy machine does not fail a test.
@@ -16,10 +18,37 @@ const Timeout = 2 * time.Minute
 // Eventually polls until ok returns true, and fails the test after Timeout.
 func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(Timeout); !ok(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
+	for begun := time.Now(); !ok(); poll.Pause(begun) {
+		if time.Since(begun) > Timeout {
 			t.Fatalf("timed out waiting until: %s", what)
 		}
+	}
+}
+
+// AwaitMore waits until a counter has grown by n. Use it in place of a sleep, in which a busy machine may do nothing.
+func AwaitMore(t testing.TB, n int64, what string, count func() int64) {
+	t.Helper()
+	want := count() + n
+	Eventually(t, "there are more "+what, func() bool { return count() >= want })
+}
+
+// PaceTraffic pauses between two background requests of one client. Tests have several such clients, which would otherwise take
+// most of the CPU time.
+func PaceTraffic() { time.Sleep(Effort[time.Duration](8, 8, 2) * time.Millisecond) }
+
+// soaking is read at startup, because tests clear Chancery's environment variables.
+var soaking = os.Getenv("CHANCERY_SOAK") != ""
+
+// Effort selects how many seeds or steps a test runs, or for how long: short with -short, as in `make test`, soak in `make soak`,
+// and usual otherwise, as in CI.
+func Effort[T any](short, usual, soak T) T {
+	switch {
+	case soaking:
+		return soak
+	case testing.Short():
+		return short
+	default:
+		return usual
 	}
 }
 

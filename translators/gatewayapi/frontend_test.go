@@ -12,22 +12,14 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func object(t testing.TB, text string) *snapshot.Object {
-	t.Helper()
-	o, found := api.Decode([]byte(text), snapshot.Source{}, nil)
-	if o == nil {
-		t.Fatalf("%s: %v", text, found)
-	}
-	return o
-}
-
 func gatewayObject(t testing.TB, kind, namespace, name, spec string) *snapshot.Object {
 	t.Helper()
-	return object(t, fmt.Sprintf(`{"apiVersion": "gateway.networking.k8s.io/v1", "kind": %q, "metadata": {"name": %q, "namespace": %q}, "spec": {%s}}`, kind, name, namespace, spec))
+	return objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "gateway.networking.k8s.io/v1", "kind": %q, "metadata": {"name": %q, "namespace": %q}, "spec": {%s}}`, kind, name, namespace, spec))
 }
 
 func TestMeet(t *testing.T) {
@@ -118,7 +110,7 @@ func TestGrantsAreForTheirVeryKind(t *testing.T) {
 // TestAddressesOfTheRange: each Gateway has its own, which none other's coming or going changes but where two want one.
 func TestAddressesOfTheRange(t *testing.T) {
 	f := New(emissary.New(emissary.Options{}), Options{Addresses: netip.MustParsePrefix("10.246.0.0/24")})
-	class := object(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`)
+	class := objecttest.Decode(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`)
 	gateway := func(i int, more string) *snapshot.Object {
 		o := gatewayObject(t, "Gateway", "a", fmt.Sprintf("g%d", i), `"gatewayClassName": "gc", `+more+`"listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}]`)
 		o.Created = time.Unix(int64(i+1), 0)
@@ -188,13 +180,13 @@ func TestAddressesOfTheRange(t *testing.T) {
 func TestCertificatesOfManyListeners(t *testing.T) {
 	f := New(emissary.New(emissary.Options{}), Options{})
 	objects := []*snapshot.Object{
-		object(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
+		objecttest.Decode(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
 		gatewayObject(t, "Gateway", "a", "g", `"gatewayClassName": "gc", "allowedListeners": {"namespaces": {"from": "Same"}}, "listeners": [{"name": "odd", "port": 443, "protocol": "HTTPS", "hostname": "odd.example.com", "tls": {"certificateRefs": [{"kind": "ConfigMap", "name": "c0"}]}}]`),
 	}
 	const sets, each = 12, 8
 	for i := range sets {
 		cert, key := testenv.Certificate{Names: []string{fmt.Sprintf("s%d.example.com", i)}}.Issue()
-		objects = append(objects, object(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "c%d", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, i, cert, key)))
+		objects = append(objects, objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "c%d", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, i, cert, key)))
 		var listeners []string
 		for j := range each {
 			listeners = append(listeners, fmt.Sprintf(`{"name": "l%d", "port": %d, "protocol": "HTTPS", "hostname": "l%d-%d.example.org", "tls": {"certificateRefs": [{"name": "c%d"}]}}`, j, 443+j, i, j, i))
@@ -202,7 +194,7 @@ func TestCertificatesOfManyListeners(t *testing.T) {
 		objects = append(objects, gatewayObject(t, "ListenerSet", "a", fmt.Sprintf("s%d", i), `"parentRef": {"name": "g"}, "listeners": [`+strings.Join(listeners, ", ")+`]`))
 	}
 	cert, key := testenv.Certificate{Names: []string{"S0.example.com"}}.Issue() // for a name of another's, in capitals
-	objects = append(objects, object(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "same", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, cert, key)),
+	objects = append(objects, objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "same", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, cert, key)),
 		gatewayObject(t, "ListenerSet", "a", "same", `"parentRef": {"name": "g"}, "listeners": [{"name": "x", "port": 443, "protocol": "HTTPS", "hostname": "same.example.org", "tls": {"certificateRefs": [{"name": "same"}]}}]`))
 	s := snapshot.Empty().Derive(objects, nil, nil)
 	overlapping := map[string]bool{}
@@ -235,7 +227,7 @@ func TestNumbersAndTextsOfNoAPIServer(t *testing.T) {
 	lower := func(kind, rule string) (routes []*ir.RouteFragment, streams []*ir.TCPRouteFragment, found []snapshot.Diagnostic) {
 		o := gatewayObject(t, kind, "a", "r", `"parentRefs": [{"name": "g"}], "rules": [`+rule+`]`)
 		s := snapshot.Empty().Derive([]*snapshot.Object{o,
-			object(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
+			objecttest.Decode(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
 			gatewayObject(t, "Gateway", "a", "g", `"gatewayClassName": "gc", "listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}, {"name": "tcp", "port": 81, "protocol": "TCP"}]`)}, nil, nil)
 		out := f.Lower(o, snapshot.NewView(s))
 		return out.Routes, out.TCPRoutes, out.Diagnostics
@@ -264,7 +256,7 @@ func TestNumbersAndTextsOfNoAPIServer(t *testing.T) {
 
 func TestOursByAnnotation(t *testing.T) {
 	class := func(controller, annotations string) *snapshot.Object {
-		return object(t, fmt.Sprintf(`{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc", "annotations": {%s}}, "spec": {"controllerName": %q}}`, annotations, controller))
+		return objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc", "annotations": {%s}}, "spec": {"controllerName": %q}}`, annotations, controller))
 	}
 	const mark = `"getambassador.io/ambassador-id": "blue"`
 	for _, c := range []struct {
@@ -292,9 +284,9 @@ func FuzzLower(f *testing.F) {
 	}
 	front := New(emissary.New(emissary.Options{}), Options{})
 	base := []*snapshot.Object{
-		object(f, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
+		objecttest.Decode(f, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
 		gatewayObject(f, "Gateway", "a", "g", `"gatewayClassName": "gc", "listeners": [{"name": "http", "port": 80, "protocol": "HTTP"}, {"name": "tls", "port": 443, "protocol": "TLS", "tls": {"mode": "Passthrough"}}, {"name": "tcp", "port": 5000, "protocol": "TCP"}]`),
-		object(f, `{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s", "namespace": "a"}, "spec": {"ports": [{"port": 80}]}}`),
+		objecttest.Decode(f, `{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "s", "namespace": "a"}, "spec": {"ports": [{"port": 80}]}}`),
 	}
 	f.Fuzz(func(t *testing.T, spec string) {
 		for _, kind := range []string{"HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "UDPRoute", "Gateway", "ListenerSet", "BackendTLSPolicy", "GatewayClass", "ReferenceGrant"} {

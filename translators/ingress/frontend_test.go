@@ -1,50 +1,31 @@
 package ingress_test
 
 import (
-	"encoding/json"
 	"fmt"
 	"strings"
 	"testing"
 
-	"go.yaml.in/yaml/v3"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func object(t testing.TB, text string) *snapshot.Object {
-	t.Helper()
-	var doc map[string]any
-	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
-		t.Fatalf("%s: %v", text, err)
-	}
-	raw, err := json.Marshal(doc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o, ds := api.Decode(raw, snapshot.Source{}, nil)
-	if o == nil {
-		t.Fatal(ds)
-	}
-	return o
-}
-
 // annotated is an Ingress of the namespace app with this spec.
 func annotated(t testing.TB, spec string) *snapshot.Object {
 	t.Helper()
-	return object(t, fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: app, labels: {team: red}, annotations: {kubernetes.io/ingress.class: ambassador}}, spec: %s}", spec))
+	return objecttest.Decode(t, fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: app, labels: {team: red}, annotations: {kubernetes.io/ingress.class: ambassador}}, spec: %s}", spec))
 }
 
 // lower lowers an Ingress beside other objects and a Listener.
 func lower(t testing.TB, o emissary.Options, in *snapshot.Object, beside ...string) *ir.Fragments {
 	t.Helper()
-	objects := []*snapshot.Object{in, object(t, "{apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: l, namespace: gw}, spec: {port: 80, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}")}
+	objects := []*snapshot.Object{in, objecttest.Decode(t, "{apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: l, namespace: gw}, spec: {port: 80, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}")}
 	for _, text := range beside {
-		objects = append(objects, object(t, text))
+		objects = append(objects, objecttest.Decode(t, text))
 	}
 	return ingress.New(emissary.New(o)).Lower(in, snapshot.NewView(snapshot.Empty().Derive(objects, nil, nil)))
 }
@@ -92,7 +73,7 @@ func TestWhoseNamespace(t *testing.T) {
 		}
 	}
 	// Classes lie in no namespace, so that none is read where one namespace is.
-	unknown := object(t, "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: app}, spec: {ingressClassName: nobody, rules: []}}")
+	unknown := objecttest.Decode(t, "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: app}, spec: {ingressClassName: nobody, rules: []}}")
 	if f := lower(t, emissary.Options{Namespace: "app", SingleNamespace: true}, unknown); f != nil {
 		t.Errorf("a class that cannot be read: %v", f.Diagnostics)
 	}
@@ -107,7 +88,7 @@ func TestClassOfAnotherInstallation(t *testing.T) {
 		warns                 bool
 	}{{"chancery.dev/ingress-controller", "", true}, {"chancery.dev/ingress-controller", "blue", false}, {"k8s.io/ingress-nginx", "", false}} {
 		const format = "{apiVersion: networking.k8s.io/v1, kind: %s, metadata: {name: c, annotations: {getambassador.io/ambassador-id: %q}}, spec: {%s}}"
-		f := lower(t, emissary.Options{}, object(t, fmt.Sprintf(format, "Ingress", c.ingressID, "ingressClassName: c")),
+		f := lower(t, emissary.Options{}, objecttest.Decode(t, fmt.Sprintf(format, "Ingress", c.ingressID, "ingressClassName: c")),
 			fmt.Sprintf(format, "IngressClass", "blue", "controller: "+c.controller))
 		if (f != nil) != c.warns || c.warns && !strings.Contains(f.Diagnostics[0].Help, "getambassador.io/ambassador-id: blue") {
 			t.Errorf("%+v: got %+v", c, f)

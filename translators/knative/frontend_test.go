@@ -7,35 +7,17 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/knative"
-	"go.yaml.in/yaml/v3"
 )
-
-func object(t testing.TB, text string) *snapshot.Object {
-	t.Helper()
-	var doc map[string]any
-	if err := yaml.Unmarshal([]byte(text), &doc); err != nil {
-		t.Fatal(err)
-	}
-	raw, err := json.Marshal(doc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	o, ds := api.Decode(raw, snapshot.Source{}, nil)
-	if o == nil {
-		t.Fatal(ds)
-	}
-	return o
-}
 
 // lower lowers an Ingress with this metadata and spec, beside a Service with a named port.
 func lower(t testing.TB, metadata, spec string) *ir.Fragments {
 	t.Helper()
-	o := object(t, fmt.Sprintf("{apiVersion: networking.internal.knative.dev/v1alpha1, kind: Ingress, metadata: {name: hello, namespace: app%s}, spec: %s}", metadata, spec))
-	service := object(t, "{apiVersion: v1, kind: Service, metadata: {name: named, namespace: app}, spec: {ports: [{name: http2, port: 8012}]}}")
+	o := objecttest.Decode(t, fmt.Sprintf("{apiVersion: networking.internal.knative.dev/v1alpha1, kind: Ingress, metadata: {name: hello, namespace: app%s}, spec: %s}", metadata, spec))
+	service := objecttest.Decode(t, "{apiVersion: v1, kind: Service, metadata: {name: named, namespace: app}, spec: {ports: [{name: http2, port: 8012}]}}")
 	s := snapshot.Empty().Derive([]*snapshot.Object{o, service}, nil, nil)
 	return knative.New(emissary.New(emissary.Options{Namespace: "gw"}), "default").Lower(o, snapshot.NewView(s))
 }

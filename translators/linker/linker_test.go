@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -213,7 +214,7 @@ func render(t *testing.T, l Linked) string {
 // TestWarmEqualsCold checks that after any sequence of changes, the program and diagnostics equal those of a new linker that receives
 // the same fragments at once and in another order.
 func TestWarmEqualsCold(t *testing.T) {
-	const runs, steps = 40, 100
+	runs, steps := testenv.Effort(5, 40, 40), 100
 	for seed := range uint64(runs) {
 		w := &randomInput{rand: rand.New(rand.NewPCG(seed, 1)), current: map[snapshot.Ref]*ir.Fragments{}}
 		warm := New()

@@ -132,6 +132,7 @@ func differs(o *Outcome, trace *Trace, a answer, backends []uint32) string {
 
 // TestSharesAgainstEnvoy counts where requests go when fractions and weights meet.
 func TestSharesAgainstEnvoy(t *testing.T) {
+	testenv.Integration(t)
 	testenv.Envoy(t)
 	g := &generator{Rand: rand.New(rand.NewPCG(7, 7)), backends: startBackends(t, 4)}
 	fraction := func(n, d uint32) *ir.Fraction { return &ir.Fraction{Numerator: n, Denominator: d} }

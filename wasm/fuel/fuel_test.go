@@ -12,6 +12,7 @@ import (
 	"github.com/tetratelabs/wazero"
 	"github.com/tetratelabs/wazero/api"
 
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/fuel"
 	. "github.com/chancery-gateway/chancery/wasm/internal/assemble"
 	"github.com/chancery-gateway/chancery/wasm/internal/generate"
@@ -99,7 +100,7 @@ func instrument(t testing.TB, module []byte) []byte {
 func TestEquivalence(t *testing.T) {
 	plain, metered := newMachine(t, wazero.NewRuntimeConfig()), newMachine(t, wazero.NewRuntimeConfig())
 	trapped := 0
-	const seeds = 600
+	seeds := testenv.Effort(60, 300, 600)
 	for seed := range uint64(seeds) {
 		module := generate.New(seed)
 		want, _ := plain.run(t, module, 0)

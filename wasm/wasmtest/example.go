@@ -49,7 +49,8 @@ func Example(t testing.TB, name, version string, replacements ...string) []byte 
 		changed = strings.Replace(changed, replacements[i], replacements[i+1], 1)
 	}
 	// The source tree must stay unchanged, because the tests of other packages read it meanwhile.
-	dir := t.TempDir()
+	dir, unlock := lockBuildDir(t, fmt.Sprint(name, replacements))
+	defer unlock()
 	main, overlay, out := filepath.Join(dir, "main.go"), filepath.Join(dir, "overlay.json"), filepath.Join(dir, "module.wasm")
 	replace := fmt.Appendf(nil, `{"Replace": {"main.go": %q}}`, main)
 	if err := errors.Join(os.WriteFile(main, []byte(changed), 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {

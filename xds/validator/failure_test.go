@@ -27,6 +27,7 @@ func uninspected(name, code string) *candidate {
 // TestKillersAndHangers checks that exactly the units that crash or hang Envoy are rejected, whether or not they are marked
 // as risky.
 func TestKillersAndHangers(t *testing.T) {
+	testenv.Integration(t)
 	v := open(t, nil)
 	var units []*ir.Unit
 	for i := range 200 {
@@ -206,6 +207,7 @@ func TestNoEnvoy(t *testing.T) {
 }
 
 func TestMetrics(t *testing.T) {
+	testenv.Integration(t)
 	v := open(t, nil)
 	is := func(when string, want Metrics) {
 		t.Helper()

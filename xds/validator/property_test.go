@@ -207,11 +207,7 @@ func wholeEndpoints(t *testing.T, v *Validator, c *child, r *ir.Resource) string
 //   - Envoy rejects complete resources if and only if it rejects a unit.
 //   - Envoy accepts the resources that are emitted without the rejected units.
 func TestWholeIsItsParts(t *testing.T) {
-	testenv.Integration(t)
-	programs := 1200
-	if testing.Short() {
-		programs = 100
-	}
+	programs := testenv.Effort(100, 200, 1200)
 	v := open(t, nil)
 	w := &generator{}
 	w.cert, w.key = keyPair(t)

@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -221,6 +222,7 @@ const (
 // TestWrittenFaults injects faults that only a Wasm module of the xds phase can produce. Each must be harmless, or be
 // detected by a rule or the validator. The test also checks how Envoy reacts to the unchecked resources.
 func TestWrittenFaults(t *testing.T) {
+	testenv.Integration(t)
 	cert, key := keyPair(t)
 	_, otherKey := keyPair(t)
 	v := open(t, nil)

@@ -6,19 +6,20 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 func alias(id, target string) *snapshot.Object {
-	return object(snapshot.KindService, id, &snapshot.Service{Type: "ExternalName", ExternalName: target})
+	return objecttest.WithSpec(snapshot.KindService, id, &snapshot.Service{Type: "ExternalName", ExternalName: target})
 }
 
 func backendBuilder() *builder {
-	generated := object(snapshot.KindService, "shop/generated", &snapshot.Service{ClusterIP: "192.0.2.9"})
+	generated := objecttest.WithSpec(snapshot.KindService, "shop/generated", &snapshot.Service{ClusterIP: "192.0.2.9"})
 	generated.Parent = mapping
 	return &builder{object: mapping, services: servicesOf(generated,
-		object(snapshot.KindService, "bank/web", &snapshot.Service{ClusterIP: "10.96.0.1"}), object(snapshot.KindNamespace, "/dev", nil),
-		object(snapshot.KindService, "shop/fake", &snapshot.Service{ClusterIP: "127.0.0.1"}),
+		objecttest.WithSpec(snapshot.KindService, "bank/web", &snapshot.Service{ClusterIP: "10.96.0.1"}), objecttest.WithSpec(snapshot.KindNamespace, "/dev", nil),
+		objecttest.WithSpec(snapshot.KindService, "shop/fake", &snapshot.Service{ClusterIP: "127.0.0.1"}),
 		alias("shop/inside", "web.bank.svc.cluster.local."), alias("shop/corp", "web.bank.svc.corp.local"), alias("shop/twice", "inside.shop.svc.cluster.local"),
 		alias("shop/relative", "web.bank.svc"), alias("shop/outside", "example.com"), alias("shop/local", "localhost"), alias("shop/loop", "loop.shop.svc.cluster.local"),
 	)}
@@ -110,9 +111,9 @@ func TestDestinationsAreThoseThatEnvoyUses(t *testing.T) {
 
 func TestResolveRecordsDependencies(t *testing.T) {
 	for address, added := range map[string]*snapshot.Object{
-		"web.new":      object(snapshot.KindNamespace, "/new", nil),
-		"pod.web.new":  object(snapshot.KindService, "new/web", &snapshot.Service{}),
-		"10.96.0.7":    object(snapshot.KindService, "new/web", &snapshot.Service{ClusterIP: "10.96.0.7"}),
+		"web.new":      objecttest.WithSpec(snapshot.KindNamespace, "/new", nil),
+		"pod.web.new":  objecttest.WithSpec(snapshot.KindService, "new/web", &snapshot.Service{}),
+		"10.96.0.7":    objecttest.WithSpec(snapshot.KindService, "new/web", &snapshot.Service{ClusterIP: "10.96.0.7"}),
 		"web.shop.svc": alias("shop/web", "example.com"),
 	} {
 		b := backendBuilder()

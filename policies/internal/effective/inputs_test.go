@@ -9,16 +9,11 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// object returns an object named "namespace/name".
-func object(kind snapshot.GroupKind, id string, spec any) *snapshot.Object {
-	namespace, name, _ := strings.Cut(id, "/")
-	return &snapshot.Object{Ref: snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: namespace, Name: name}, Spec: spec}
-}
-
-var mapping = object(v3alpha1.KindMapping, "shop/m", &v3alpha1.MappingSpec{})
+var mapping = objecttest.WithSpec(v3alpha1.KindMapping, "shop/m", &v3alpha1.MappingSpec{})
 
 // forward returns a route of mapping.
 func forward(path string, conditions ...ir.ValueMatch) *ir.Route {
@@ -81,7 +76,7 @@ func TestRouteWithoutListenerIsEvaluated(t *testing.T) {
 	tracker := NewTracker()
 	tracker.SetFragments(mapping.Ref, &ir.Fragments{Routes: []*ir.RouteFragment{{Route: forward("/"), Hosts: ir.HostPattern{Value: "shop.test"}}},
 		Clusters: []*ir.Cluster{{Name: "web", Host: "example.com"}}})
-	policy := object(snapshot.GroupKind{Kind: "RoutePolicy"}, "shop/p", nil)
+	policy := objecttest.WithSpec(snapshot.GroupKind{Kind: "RoutePolicy"}, "shop/p", nil)
 	for target, required := range map[ir.Attachment]bool{{Target: mapping.Ref}: true, {Target: mapping.Ref, Section: "rule"}: false, {Target: policy.Ref}: false} {
 		target.Policy = &ir.RoutePolicy{Origin: policy, Guards: []ir.PolicyGuard{{Feature: &ir.Feature{JWT: &ir.JWT{}}}}}
 		tracker.SetFragments(policy.Ref, &ir.Fragments{Attachments: []ir.Attachment{target}})
@@ -117,7 +112,7 @@ func TestOnlyProbesAreExempt(t *testing.T) {
 }
 
 func TestMirrorBelongsToItsObject(t *testing.T) {
-	shadow := object(v3alpha1.KindMapping, "shop/shadow", &v3alpha1.MappingSpec{})
+	shadow := objecttest.WithSpec(v3alpha1.KindMapping, "shop/shadow", &v3alpha1.MappingSpec{})
 	for _, c := range []struct {
 		name         string
 		origin       ir.Origin
@@ -205,7 +200,7 @@ func TestOneInputForEachSetOfGuards(t *testing.T) {
 }
 
 func TestStreamRoutes(t *testing.T) {
-	o := object(v3alpha1.KindTCPMapping, "shop/x", nil)
+	o := objecttest.WithSpec(v3alpha1.KindTCPMapping, "shop/x", nil)
 	sni := ir.ChainMatch{ServerNames: []string{"db.test"}, Transport: "tls"}
 	for want, chain := range map[string]*ir.FilterChain{
 		"tcp [] cleartext=true upstream=false":         {},
@@ -237,7 +232,7 @@ func TestHostTLS(t *testing.T) {
 		{name: "two listeners", fragment: ir.HostFragment{TLS: declared}, served: []*ir.DownstreamTLS{declared, old, declared}, want: "1.0 1.2"},
 		{name: "missing Secret", spec: v3alpha1.HostSpec{TLS: &v3alpha1.TLSConfig{MinTLSVersion: "v1.1"}}, fragment: ir.HostFragment{Closed: "no Secret"}, want: "1.1"},
 	} {
-		o, tracker, p := object(v3alpha1.KindHost, "shop/h", &c.spec), NewTracker(), &ir.Program{}
+		o, tracker, p := objecttest.WithSpec(v3alpha1.KindHost, "shop/h", &c.spec), NewTracker(), &ir.Program{}
 		c.fragment.SNI = "shop.test"
 		tracker.SetFragments(o.Ref, &ir.Fragments{Hosts: []*ir.HostFragment{&c.fragment}})
 		for _, tls := range c.served {

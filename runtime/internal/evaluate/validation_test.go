@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/xds/validator"
@@ -27,7 +28,7 @@ func decoded(t *testing.T, text string) *snapshot.Object {
 
 func mapping(t *testing.T, name, prefix string) *snapshot.Object {
 	t.Helper()
-	return decoded(t, `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"`+name+`","namespace":"app"},"spec":{"hostname":"*","prefix":"`+prefix+`","service":"x"}}`)
+	return objecttest.Mapping(t, name, prefix, "x")
 }
 
 // court refuses units whose value holds the word "bad".

@@ -111,7 +111,8 @@ func TestNoStatementRunsForAllPairs(t *testing.T) {
 	testenv.Integration(t)
 	const small, large = 40, 240
 	binary := filepath.Join(t.TempDir(), "chancery")
-	goCommand(t, "build", "-cover", "-covermode=count", "-ldflags=-w", "-o", binary, "../../..")
+	const unoptimized = "-gcflags=github.com/chancery-gateway/chancery/...=-N -l -dwarf=false" // builds faster, with the same counts
+	goCommand(t, "build", "-cover", "-covermode=count", unoptimized, "-ldflags=-w", "-o", binary, "../../..")
 	for _, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {
 			few, many := s.counts(t, binary, small), s.counts(t, binary, large)

@@ -16,41 +16,22 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
-// object returns a manifest. id is "name" for the namespace app, "namespace/name", or "/name" for no namespace.
-func object(kind, id, spec string) string {
-	version := "getambassador.io/v3alpha1"
-	switch {
-	case strings.HasSuffix(kind, "Route") || strings.HasPrefix(kind, "Gateway"):
-		version = "gateway.networking.k8s.io/v1"
-	case strings.HasPrefix(kind, "Ingress"):
-		version = "networking.k8s.io/v1"
-	case kind == "RoutePolicy" || kind == "Tenant" || kind == "Policy":
-		version = "chancery.dev/v1alpha1"
-	case kind == "Service":
-		version = "v1"
-	}
-	namespace, name, qualified := strings.Cut(id, "/")
-	if !qualified {
-		namespace, name = "app", id
-	}
-	return fmt.Sprintf("---\n{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: %q}, spec: {%s}}\n", version, kind, name, namespace, spec)
-}
-
 func host(id, name, more string) string {
-	return object("Host", id, fmt.Sprintf("hostname: %q, requestPolicy: {insecure: {action: Route}}, %s", name, more))
+	return objecttest.Manifest("Host", id, fmt.Sprintf("hostname: %q, requestPolicy: {insecure: {action: Route}}, %s", name, more))
 }
 
 func mapping(id, name, prefix, more string) string {
 	if !strings.Contains(more, "service:") {
 		more += ", service: web"
 	}
-	return object("Mapping", id, fmt.Sprintf("hostname: %q, prefix: %s, %s", name, prefix, strings.TrimPrefix(more, ", ")))
+	return objecttest.Manifest("Mapping", id, fmt.Sprintf("hostname: %q, prefix: %s, %s", name, prefix, strings.TrimPrefix(more, ", ")))
 }
 
 func ingressFor(id, service string, hosts ...string) string {
@@ -58,7 +39,7 @@ func ingressFor(id, service string, hosts ...string) string {
 	for _, h := range hosts {
 		rules = append(rules, fmt.Sprintf("{host: %s, http: {paths: [{path: /i, pathType: Prefix, backend: {service: {name: %s, port: {number: 80}}}}]}}", h, service))
 	}
-	return object("Ingress", id, "ingressClassName: c, rules: ["+strings.Join(rules, ", ")+"]")
+	return objecttest.Manifest("Ingress", id, "ingressClassName: c, rules: ["+strings.Join(rules, ", ")+"]")
 }
 
 func httpRoute(id, hosts string, paths ...string) string {
@@ -66,19 +47,19 @@ func httpRoute(id, hosts string, paths ...string) string {
 	for _, p := range paths {
 		rules = append(rules, "{matches: [{path: {value: "+p+"}}], backendRefs: [{name: web, port: 80}]}")
 	}
-	return object("HTTPRoute", id, "parentRefs: [{name: g, namespace: default}], hostnames: ["+hosts+"], rules: ["+strings.Join(rules, ", ")+"]")
+	return objecttest.Manifest("HTTPRoute", id, "parentRefs: [{name: g, namespace: default}], hostnames: ["+hosts+"], rules: ["+strings.Join(rules, ", ")+"]")
 }
 
 func brokenPolicy(id, group, kind, name string) string {
-	return object("RoutePolicy", id, fmt.Sprintf("targetRefs: [{group: %s, kind: %s, name: %s}], basicAuth: {secretRef: {name: absent}}", group, kind, name))
+	return objecttest.Manifest("RoutePolicy", id, fmt.Sprintf("targetRefs: [{group: %s, kind: %s, name: %s}], basicAuth: {secretRef: {name: absent}}", group, kind, name))
 }
 
 const emissaryGroup, gatewayGroup = "getambassador.io", "gateway.networking.k8s.io"
 
-var base = object("Listener", "default/l", "port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}") +
-	host("a", "a.test", "") + host("b", "b.test", "") + object("Service", "web", "ports: [{port: 80}]") +
-	object("IngressClass", "/c", "controller: chancery.dev/ingress-controller") + object("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller") +
-	object("Gateway", "default/g", "gatewayClassName: c, listeners: [{name: http, port: 8081, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]")
+var base = objecttest.Manifest("Listener", "default/l", "port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}") +
+	host("a", "a.test", "") + host("b", "b.test", "") + objecttest.Manifest("Service", "web", "ports: [{port: 80}]") +
+	objecttest.Manifest("IngressClass", "/c", "controller: chancery.dev/ingress-controller") + objecttest.Manifest("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller") +
+	objecttest.Manifest("Gateway", "default/g", "gatewayClassName: c, listeners: [{name: http, port: 8081, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]")
 
 func load(t testing.TB, manifests string) *snapshot.Snapshot {
 	t.Helper()
@@ -119,23 +100,23 @@ func routeObjects(s *snapshot.Snapshot) (objects []*snapshot.Object) {
 }
 
 func TestProblems(t *testing.T) {
-	tcpListener := object("Listener", "default/tcp", "port: 9000, protocol: TCP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}")
-	tenants := object("Tenant", "/one", "owner: o, namespaces: [one], paths: [{host: api.test, prefix: /one}]") + host("default/api", "api.test", "") +
-		object("Service", "one/web", "selector: {a: b}, ports: [{port: 80}]")
+	tcpListener := objecttest.Manifest("Listener", "default/tcp", "port: 9000, protocol: TCP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}")
+	tenants := objecttest.Manifest("Tenant", "/one", "owner: o, namespaces: [one], paths: [{host: api.test, prefix: /one}]") + host("default/api", "api.test", "") +
+		objecttest.Manifest("Service", "one/web", "selector: {a: b}, ports: [{port: 80}]")
 	for name, c := range map[string]struct {
 		manifests string
 		// want maps the name of each route with a problem to "REASON all|some|active TEXT".
 		want map[string]string
 	}{
 		"served": {mapping("m", "a.test", "/m/", "") + ingressFor("i", "web", "a.test") + httpRoute("h", "a.test", "/") + tcpListener +
-			object("TCPMapping", "t", "port: 9000, service: 'web:80'") + object("Ingress", "empty", "ingressClassName: c, rules: [{host: a.test}]"), nil},
+			objecttest.Manifest("TCPMapping", "t", "port: 9000, service: 'web:80'") + objecttest.Manifest("Ingress", "empty", "ingressClassName: c, rules: [{host: a.test}]"), nil},
 		"canary without weight, and shadow": {mapping("m", "a.test", "/", "") + mapping("c", "a.test", "/", "weight: 0") + mapping("s", "a.test", "/", "shadow: true"), nil},
 		"wildcard route yields on one host": {mapping("m", "*", "/x/", "") + mapping("n", "a.test", "/x/", "precedence: 1"), nil},
 		"external names":                    {mapping("m", "a.test", "/m/", "service: example.com") + mapping("n", "a.test", "/n/", "service: 192.0.2.1"), nil},
 		"no Host": {mapping("m", "x.test", "/", "") + ingressFor("i", "web", "x.test") + ingressFor("j", "web", "a.test", "y.test"),
 			map[string]string{"m": "NotAttached all CH-LINK-001", "i": "NotAttached all CH-LINK-001", "j": "NotAttached some y.test"}},
-		"TCP route without a share": {object("TCPMapping", "t", "port: 9000, weight: 0, service: 'web:80'"), map[string]string{"t": "NotAttached all CH-LINK-009"}},
-		"Host only redirects":       {object("Host", "r", "hostname: r.test") + mapping("m", "r.test", "/m/", ""), map[string]string{"m": "NotAttached all redirect"}},
+		"TCP route without a share": {objecttest.Manifest("TCPMapping", "t", "port: 9000, weight: 0, service: 'web:80'"), map[string]string{"t": "NotAttached all CH-LINK-009"}},
+		"Host only redirects":       {objecttest.Manifest("Host", "r", "hostname: r.test") + mapping("m", "r.test", "/m/", ""), map[string]string{"m": "NotAttached all redirect"}},
 		"closed Host": {host("x", "x.test", "tlsSecret: {name: absent}") + mapping("m", "x.test", "/", "") + ingressFor("i", "web", "a.test", "x.test"),
 			map[string]string{"m": "Closed all Host/app/x", "i": "Closed some Host/app/x"}},
 		"ACME challenge on a closed Host": {host("x", "x.test", "tlsSecret: {name: absent}") + mapping("m", "x.test", "/.well-known/acme-challenge/", "rewrite: ''"), nil},
@@ -146,16 +127,16 @@ func TestProblems(t *testing.T) {
 		"broken RoutePolicy": {mapping("m", "a.test", "/m/", "") + brokenPolicy("pm", emissaryGroup, "Mapping", "m") +
 			httpRoute("h", "a.test", "/") + brokenPolicy("ph", gatewayGroup, "HTTPRoute", "h") +
 			ingressFor("i", "web", "a.test") + brokenPolicy("pi", "networking.k8s.io", "Ingress", "i") +
-			object("GRPCRoute", "g", "parentRefs: [{name: g, namespace: default}], hostnames: [g.test], rules: [{backendRefs: [{name: web, port: 80}]}]") + brokenPolicy("pg", gatewayGroup, "GRPCRoute", "g"),
+			objecttest.Manifest("GRPCRoute", "g", "parentRefs: [{name: g, namespace: default}], hostnames: [g.test], rules: [{backendRefs: [{name: web, port: 80}]}]") + brokenPolicy("pg", gatewayGroup, "GRPCRoute", "g"),
 			map[string]string{"m": "Closed all RoutePolicy/app/pm", "h": "Closed all RoutePolicy/app/ph", "i": "Closed all absent", "g": "Closed all RoutePolicy/app/pg"}},
 		"broken RoutePolicy of one Host": {mapping("m", "*", "/", "") + brokenPolicy("p", emissaryGroup, "Host", "a"), map[string]string{"m": "Closed some RoutePolicy/app/p"}},
-		"broken AuthService": {object("AuthService", "default/auth", "auth_service: 'a:99999', proto: http") + mapping("m", "a.test", "/m/", "") + mapping("open", "a.test", "/o/", "bypass_auth: true"),
+		"broken AuthService": {objecttest.Manifest("AuthService", "default/auth", "auth_service: 'a:99999', proto: http") + mapping("m", "a.test", "/m/", "") + mapping("open", "a.test", "/o/", "bypass_auth: true"),
 			map[string]string{"m": "Closed all AuthService/default/auth"}},
 		"closed for a rejected route": {mapping("wide", "a.test", "/", "bypass_auth: true") + mapping("admin", "a.test", "/admin/", "service: 'web:99999'") +
-			object("AuthService", "default/auth", "auth_service: 'web.app:80', proto: http"),
+			objecttest.Manifest("AuthService", "default/auth", "auth_service: 'web.app:80', proto: http"),
 			map[string]string{"wide": "Closed some Mapping/app/admin", "admin": "Invalid all spec.service"}},
 		"missing backend": {mapping("m", "a.test", "/m/", "service: absent") + mapping("p", "a.test", "/p/", "service: 'web:81'") + ingressFor("i", "absent", "a.test") +
-			tcpListener + object("TCPMapping", "t", "port: 9000, service: 'absent:80'"),
+			tcpListener + objecttest.Manifest("TCPMapping", "t", "port: 9000, service: 'absent:80'"),
 			map[string]string{"m": "BackendNotFound active app/absent", "p": "BackendNotFound active no port 81", "i": "BackendNotFound active app/absent", "t": "BackendNotFound active app/absent"}},
 		"missing backend in Gateway API": {strings.ReplaceAll(httpRoute("h", "a.test", "/h")+httpRoute("locked", "a.test", "/l"), "name: web", "name: absent") +
 			brokenPolicy("p", gatewayGroup, "HTTPRoute", "locked") + strings.Replace(httpRoute("port", "a.test", "/x", "/y"), "port: 80", "port: 81", 1) +
@@ -188,7 +169,7 @@ func TestProblems(t *testing.T) {
 }
 
 func TestMessagesHideOtherTenants(t *testing.T) {
-	r := compile(t, object("Tenant", "/one", "owner: o, namespaces: [one, one-test]")+object("Tenant", "/two", "owner: o, namespaces: [two]"))
+	r := compile(t, objecttest.Manifest("Tenant", "/one", "owner: o, namespaces: [one, one-test]")+objecttest.Manifest("Tenant", "/two", "owner: o, namespaces: [two]"))
 	reader, code := snapshot.Ref{Kind: "Mapping", Namespace: "one", Name: "m"}, &snapshot.Code{ID: "CH-TEST-001", Title: "Title"}
 	for namespace, named := range map[string]bool{"one": true, "one-test": true, "default": true, "two": false, "app": false} {
 		other := snapshot.Ref{Kind: "Mapping", Namespace: namespace, Name: "secret-name"}
@@ -245,7 +226,7 @@ func TestExplainRequest(t *testing.T) {
 	r := compile(t, mapping("locked", "a.test", "/locked/", "")+brokenPolicy("p", emissaryGroup, "Mapping", "locked")+
 		mapping("absent", "a.test", "/absent/", "service: absent")+mapping("empty", "a.test", "/empty/", "")+
 		mapping("eds", "a.test", "/eds/", "resolver: endpoint")+mapping("ready", "a.test", "/ready/", "service: up")+mapping("lost", "lost.test", "/", "")+
-		object("Service", "up", "ports: [{port: 80}]")+host("x", "x.test", "tlsSecret: {name: none}")+`---
+		objecttest.Manifest("Service", "up", "ports: [{port: 80}]")+host("x", "x.test", "tlsSecret: {name: none}")+`---
 {apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: up, namespace: app, labels: {kubernetes.io/service-name: up}},
  addressType: IPv4, ports: [{port: 80}], endpoints: [{addresses: [192.0.2.1]}]}
 `)
@@ -294,7 +275,7 @@ func TestNotFoundListsOnlyRoutesForThePath(t *testing.T) {
 
 func TestNotFoundNamesTheListenerThatServes(t *testing.T) {
 	r := compile(t, mapping("m", "a.test", "/m/", "service: example.com")+
-		object("Gateway", "default/edge", "gatewayClassName: c, listeners: [{name: http, port: 80, protocol: HTTP}]"))
+		objecttest.Manifest("Gateway", "default/edge", "gatewayClassName: c, listeners: [{name: http, port: 80, protocol: HTTP}]"))
 	got := explain(t, r, "http://a.test/m/")
 	if !strings.Contains(got, "to Mapping/app/m; to trace that, use http://a.test:8080/m/ -H 'host: a.test'") {
 		t.Errorf("got %q", got)
@@ -312,7 +293,7 @@ func TestRouteNamesAPolicyOfAnotherInstallation(t *testing.T) {
 		return strings.Replace(text, "metadata: {", "metadata: {annotations: {"+annotation+"}, ", 1)
 	}
 	route := base + annotated(mapping("m", "a.test", "/", ""), "chancery.dev/route-policies: p")
-	policy := annotated(object("RoutePolicy", "p", "ipAllow: [192.0.2.0/24]"), installation.Annotation+": blue")
+	policy := annotated(objecttest.Manifest("RoutePolicy", "p", "ipAllow: [192.0.2.0/24]"), installation.Annotation+": blue")
 	without, compiler := load(t, route), config(t).NewCompiler()
 	ignored := without.Derive(nil, nil, installation.Scope{IgnoreOthers: true}.Select(load(t, policy)).Findings())
 	for i, s := range []*snapshot.Snapshot{without, ignored, without} {

@@ -6,8 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
@@ -33,12 +32,7 @@ func object(t *testing.T, apiVersion, kind, name, fields string) *snapshot.Objec
 	t.Helper()
 	namespace, name, _ := strings.Cut(name, "/")
 	text := fmt.Sprintf("{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: %s}, %s}", apiVersion, kind, name, namespace, fields)
-	d := manifest.Documents("input.yaml", []byte(text))[0]
-	o, diagnostics := api.Decode(d.JSON, snapshot.Source{}, nil)
-	if o == nil {
-		t.Fatalf("%s: %v %v", text, d.Err, diagnostics)
-	}
-	return o
+	return objecttest.Decode(t, text)
 }
 
 func mapping(t *testing.T, name string) *snapshot.Object {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"reflect"
 	"slices"
 	"sync"
 	"testing"
@@ -22,6 +23,7 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/discovery/cached/memory"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/restmapper"
 
@@ -33,6 +35,7 @@ type Client struct {
 	dynamic.Interface
 	t         testing.TB
 	discovery discovery.DiscoveryInterface
+	metadata  metadata.Interface
 	mapper    *restmapper.DeferredDiscoveryRESTMapper
 
 	mu      sync.Mutex
@@ -51,6 +54,7 @@ func NewClient(t testing.TB, c *rest.Config) *Client {
 		t.Fatal(err)
 	}
 	client := &Client{Interface: d, t: t, discovery: discover, mapper: restmapper.NewDeferredDiscoveryRESTMapper(memory.NewMemCacheClient(discover))}
+	client.metadata = metadata.NewForConfigOrDie(c) // The other clients have accepted c.
 	if shared != nil && c.Host == shared.Config().Host {
 		t.Cleanup(client.clean)
 	}
@@ -151,13 +155,46 @@ func (c *Client) TryApply(o *unstructured.Unstructured) (*unstructured.Unstructu
 func (c *Client) Apply(stream string) {
 	c.t.Helper()
 	for _, o := range Objects(c.t, []byte(stream)) {
-		if _, err := c.TryApply(o); err != nil {
-			c.t.Fatalf("%s/%s: %v", o.GetKind(), o.GetName(), err)
-		}
 		if o.GetKind() == "CustomResourceDefinition" {
-			c.served(o)
+			c.applyCRD(o)
+		} else {
+			c.mustApply(o)
 		}
 	}
+}
+
+func (c *Client) mustApply(o *unstructured.Unstructured) {
+	c.t.Helper()
+	if _, err := c.TryApply(o); err != nil {
+		c.t.Fatalf("%s/%s: %v", o.GetKind(), o.GetName(), err)
+	}
+}
+
+// appliedCRDs maps the result of storedVersion to the manifest that produced that version.
+var appliedCRDs sync.Map
+
+// applyCRD skips a CRD that is unchanged since the same manifest was applied. Most tests of a shared cluster start with the same
+// CRDs, which take the API server seconds.
+func (c *Client) applyCRD(o *unstructured.Unstructured) {
+	c.t.Helper()
+	if manifest, found := appliedCRDs.Load(c.storedVersion(o)); found && reflect.DeepEqual(manifest, o) {
+		return
+	}
+	c.mustApply(o)
+	c.served(o)
+	if version := c.storedVersion(o); version != "" {
+		appliedCRDs.Store(version, o)
+	}
+}
+
+// storedVersion returns the UID and resourceVersion of a CRD, or "" if it cannot be read.
+func (c *Client) storedVersion(crd *unstructured.Unstructured) string {
+	crds := c.metadata.Resource(crd.GroupVersionKind().GroupVersion().WithResource("customresourcedefinitions"))
+	stored, err := crds.Get(context.Background(), crd.GetName(), metav1.GetOptions{})
+	if err != nil {
+		return ""
+	}
+	return string(stored.UID) + "/" + stored.ResourceVersion
 }
 
 func (c *Client) served(o *unstructured.Unstructured) {

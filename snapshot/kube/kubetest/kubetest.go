@@ -26,6 +26,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
+	"github.com/chancery-gateway/chancery/snapshot/internal/poll"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -202,7 +203,7 @@ func (c *Cluster) StartAPIServer() (err error) {
 	if slices.ContainsFunc(c.flags, func(f string) bool { return strings.HasPrefix(f, "--runtime-config=") }) {
 		ready += "?exclude=informer-sync" // it waits for kinds that it is told not to serve
 	}
-	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(20 * time.Millisecond) {
+	for deadline := time.Now().Add(5 * time.Minute); ; time.Sleep(100 * time.Millisecond) {
 		if r, err := client.Get(ready); err == nil {
 			r.Body.Close()
 			if r.StatusCode == http.StatusOK {
@@ -376,7 +377,7 @@ func eventually(ctx context.Context, t testing.TB, within time.Duration, what st
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, within)
 	defer cancel()
-	for begun := time.Now(); ; time.Sleep(2 * time.Millisecond) {
+	for begun := time.Now(); ; poll.Pause(begun) {
 		if ok(ctx) {
 			return time.Since(begun)
 		}

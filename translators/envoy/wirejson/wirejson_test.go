@@ -32,6 +32,8 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/timestamppb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // samples are roots from which a walk reaches every kind of field that Envoy's API has.
@@ -220,7 +222,7 @@ func (r *filler) scalar(fd protoreflect.FieldDescriptor) protoreflect.Value {
 
 // TestAgreesWithProtojson uses random messages: whole, as two merged halves, and truncated.
 func TestAgreesWithProtojson(t *testing.T) {
-	for seed := range uint64(50) {
+	for seed := range uint64(testenv.Effort(5, 50, 50)) {
 		for i, s := range samples {
 			r := &filler{rand.New(rand.NewPCG(seed, uint64(i))), 3000}
 			m, n := s.ProtoReflect().New(), s.ProtoReflect().New()

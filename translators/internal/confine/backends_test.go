@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -20,7 +21,7 @@ func backendObjects() []*snapshot.Object {
 	embedded.Parent = mappingIn("a")
 	return []*snapshot.Object{
 		service("a/web", snapshot.Service{ClusterIP: "10.96.0.1"}), service("b/web", snapshot.Service{ClusterIP: "10.96.0.2"}), embedded,
-		object(snapshot.KindNamespace, "/com", nil),
+		objecttest.WithSpec(snapshot.KindNamespace, "/com", nil),
 		alias("a/to-own", "web.a.svc.cluster.local"), alias("a/to-b", "web.b.svc.cluster.local"), alias("a/twice", "to-b.a.svc"),
 		alias("a/to-granted", "www.example.com"), alias("a/to-other", "www.example.org"), alias("a/to-ip", "192.0.2.1"), alias("a/loop", "loop.a.svc"),
 		alias("b/alias", "www.example.com"), alias("common/alias", "www.example.org"),
@@ -150,7 +151,7 @@ func TestReferenceGrant(t *testing.T) {
 		{"from another kind", "b", gw.ReferenceGrantFrom{Group: snapshot.EmissaryGroup, Kind: "TCPMapping", Namespace: "a"}, services, false},
 		{"from another namespace of the tenant", "b", gw.ReferenceGrantFrom{Group: snapshot.EmissaryGroup, Kind: "Mapping", Namespace: "a2"}, services, false},
 	} {
-		r := referrerOfA(object(api.KindReferenceGrant, c.namespace+"/g", &gw.ReferenceGrantSpec{From: []gw.ReferenceGrantFrom{c.from}, To: []gw.ReferenceGrantTo{c.to}}))
+		r := referrerOfA(objecttest.WithSpec(api.KindReferenceGrant, c.namespace+"/g", &gw.ReferenceGrantSpec{From: []gw.ReferenceGrantFrom{c.from}, To: []gw.ReferenceGrantTo{c.to}}))
 		if got := r.allows(serviceRef("b", "web"), nil); got != c.allows {
 			t.Errorf("%s: got %t", c.name, got)
 		}
@@ -160,7 +161,7 @@ func TestReferenceGrant(t *testing.T) {
 func secretFrom(ids ...string) *ir.Secret {
 	s := &ir.Secret{Name: strings.Join(ids, "+")}
 	for _, id := range ids {
-		s.Origins = append(s.Origins, object(snapshot.KindSecret, id, nil).Ref)
+		s.Origins = append(s.Origins, objecttest.WithSpec(snapshot.KindSecret, id, nil).Ref)
 	}
 	return s
 }
@@ -256,7 +257,7 @@ func TestBackendWarnings(t *testing.T) {
 		{"web.a", snapshot.Endpoint{Addresses: []string{"10.0.0.4"}, Serving: true, Terminating: true}, ""},
 		{"missing.a", snapshot.Endpoint{}, "011"},
 	} {
-		slice := object(snapshot.KindEndpointSlice, "a/web-1", &snapshot.EndpointSlice{Service: "web", Endpoints: []snapshot.Endpoint{c.endpoint}})
+		slice := objecttest.WithSpec(snapshot.KindEndpointSlice, "a/web-1", &snapshot.EndpointSlice{Service: "web", Endpoints: []snapshot.Endpoint{c.endpoint}})
 		s := newStage(tenancy.Enforce, snapshot.PodList(), service("a/web", snapshot.Service{}), slice)
 		s.Clusters(&ir.Program{Clusters: []*ir.Cluster{{Host: c.host, Origins: []ir.Origin{mappingIn("a").Ref}}}}, nil, nil)
 		s.Endpoints(nil, map[Service]bool{})

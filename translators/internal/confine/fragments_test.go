@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -43,7 +44,7 @@ func describe[T any](list []T, name func(T) string) string {
 
 func TestRouteHosts(t *testing.T) {
 	route := func(hostnames ...gw.Hostname) *snapshot.Object {
-		return object(api.KindHTTPRoute, "a/x", &gw.HTTPRouteSpec{Hostnames: hostnames})
+		return objecttest.WithSpec(api.KindHTTPRoute, "a/x", &gw.HTTPRouteSpec{Hostnames: hostnames})
 	}
 	for _, c := range []struct {
 		object             *snapshot.Object
@@ -108,7 +109,7 @@ func TestConfinedRouteLeavesItsGroup(t *testing.T) {
 }
 
 func TestForbiddenBackendClosesItsRoute(t *testing.T) {
-	httpRoute := object(api.KindHTTPRoute, "a/x", &gw.HTTPRouteSpec{})
+	httpRoute := objecttest.WithSpec(api.KindHTTPRoute, "a/x", &gw.HTTPRouteSpec{})
 	for _, c := range []struct {
 		name           string
 		object         *snapshot.Object
@@ -146,7 +147,7 @@ func action(r *ir.Route) string {
 }
 
 func TestHosts(t *testing.T) {
-	older := createdIn(2000, object(v3alpha1.KindHost, "a2/older", nil))
+	older := createdIn(2000, objecttest.WithSpec(v3alpha1.KindHost, "a2/older", nil))
 	for _, c := range []struct {
 		namespace, domain, secret string
 		others                    []*snapshot.Object
@@ -164,7 +165,7 @@ func TestHosts(t *testing.T) {
 		{"free", "*", "free/cert", nil, "*", "002"},
 		{"free", "x.a.test", "free/cert", nil, "", "001"},
 	} {
-		o := createdIn(2020, object(v3alpha1.KindHost, c.namespace+"/x", &v3alpha1.HostSpec{}))
+		o := createdIn(2020, objecttest.WithSpec(v3alpha1.KindHost, c.namespace+"/x", &v3alpha1.HostSpec{}))
 		h := &ir.HostFragment{Domain: c.domain, SNI: strings.TrimSuffix(c.domain, ":8443"), TLS: &ir.DownstreamTLS{Certificates: []string{c.secret}}}
 		out := confine(t, o, &ir.Fragments{Hosts: []*ir.HostFragment{h}, Secrets: []*ir.Secret{secretFrom(c.secret)}}, append(c.others, o)...)
 		got := describe(out.Hosts, func(h *ir.HostFragment) string {
@@ -180,7 +181,7 @@ func TestHosts(t *testing.T) {
 }
 
 func TestTCPRoutes(t *testing.T) {
-	gateway := object(api.KindGateway, "platform/g", &gw.GatewaySpec{Listeners: []gw.Listener{{Name: "a", Port: 7001}, {Name: "b", Port: 7002}, {Name: "none", Port: 7003}}})
+	gateway := objecttest.WithSpec(api.KindGateway, "platform/g", &gw.GatewaySpec{Listeners: []gw.Listener{{Name: "a", Port: 7001}, {Name: "b", Port: 7002}, {Name: "none", Port: 7003}}})
 	for _, c := range []struct{ namespace, sni, listener, backend, want, codes string }{
 		{"a", "a.test", "", "web.a", "[a.test]", ""},
 		{"a", "*.test", "", "web.a", "[*.a.test] [a.test]", "002"},
@@ -200,7 +201,7 @@ func TestTCPRoutes(t *testing.T) {
 			r.Section = "Gateway/platform/g/" + c.listener
 		}
 		f := &ir.Fragments{TCPRoutes: []*ir.TCPRouteFragment{r}, Clusters: []*ir.Cluster{{Name: "c", Host: c.backend}}}
-		out := confine(t, object(v3alpha1.KindTCPMapping, c.namespace+"/x", nil), f, gateway)
+		out := confine(t, objecttest.WithSpec(v3alpha1.KindTCPMapping, c.namespace+"/x", nil), f, gateway)
 		if got := describe(out.TCPRoutes, func(r *ir.TCPRouteFragment) string { return "[" + r.SNI + "]" }); got != c.want || codes(out.Diagnostics) != c.codes {
 			t.Errorf("%+v: got %q with %q", c, got, codes(out.Diagnostics))
 		}
@@ -208,7 +209,7 @@ func TestTCPRoutes(t *testing.T) {
 }
 
 func TestListenerOfTenantBindsOnlyItsHosts(t *testing.T) {
-	out := confine(t, object(v3alpha1.KindListener, "a/x", nil), &ir.Fragments{Listeners: []*ir.ListenerFragment{{Port: 7001}, {Port: 443}}})
+	out := confine(t, objecttest.WithSpec(v3alpha1.KindListener, "a/x", nil), &ir.Fragments{Listeners: []*ir.ListenerFragment{{Port: 7001}, {Port: 443}}})
 	if len(out.Listeners) != 1 || out.Listeners[0].Port != 7001 || !slices.Equal(out.Listeners[0].Hosts.Within, []string{"a", "a2"}) {
 		t.Errorf("got %+v", out.Listeners)
 	}
@@ -218,7 +219,7 @@ func TestRoutePolicyServers(t *testing.T) {
 	for host, closed := range map[string]bool{"auth.a": false, "auth.platform": false, "auth.b": true, "auth.example.org": true} {
 		guard := ir.PolicyGuard{Feature: &ir.Feature{ExternalAuth: &ir.ExternalAuth{Service: ir.Service{Cluster: "c"}}}}
 		f := &ir.Fragments{Clusters: []*ir.Cluster{{Name: "c", Host: host}}, Attachments: []ir.Attachment{{Policy: &ir.RoutePolicy{Guards: []ir.PolicyGuard{guard}}}}}
-		p := confine(t, object(v1alpha1.KindRoutePolicy, "a/x", nil), f).Attachments[0].Policy
+		p := confine(t, objecttest.WithSpec(v1alpha1.KindRoutePolicy, "a/x", nil), f).Attachments[0].Policy
 		if p.Closed != closed || (len(p.Guards) == 0) != closed || !closed && !slices.Equal(p.Namespaces, []string{"a", "a2"}) {
 			t.Errorf("%s: got %+v", host, p)
 		}
@@ -249,7 +250,7 @@ func TestDefaultHostOfEachTenant(t *testing.T) {
 		"b/own":     "*.a.test a.test api.test",
 		"free/own":  "*.a.test a.test api.test b.test",
 	} {
-		out := confine(t, nil, &ir.Fragments{Hosts: []*ir.HostFragment{fallback}}, object(v3alpha1.KindHost, id, &v3alpha1.HostSpec{}))
+		out := confine(t, nil, &ir.Fragments{Hosts: []*ir.HostFragment{fallback}}, objecttest.WithSpec(v3alpha1.KindHost, id, &v3alpha1.HostSpec{}))
 		if got := describe(out.Hosts, func(h *ir.HostFragment) string { return h.Domain }); got != want {
 			t.Errorf("with Host %s: got %q, want %q", id, got, want)
 		}
@@ -264,7 +265,7 @@ func TestUnrelatedHost(t *testing.T) {
 		{"free", "c.test", true}, {"free", "*.example:80", true},
 		{"free", "", false}, {"free", "*.test", false}, {"free", "A.test:80", false}, {"platform", "c.test", false}, {"a", "c.test", false},
 	} {
-		o := object(v3alpha1.KindHost, c.namespace+"/x", &v3alpha1.HostSpec{Hostname: c.hostname})
+		o := objecttest.WithSpec(v3alpha1.KindHost, c.namespace+"/x", &v3alpha1.HostSpec{Hostname: c.hostname})
 		if newStage(tenancy.Enforce, o).unrelatedHost(o.Ref) != c.want {
 			t.Errorf("%+v: got the opposite", c)
 		}

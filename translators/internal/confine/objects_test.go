@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -39,7 +40,7 @@ func createdIn(year int, o *snapshot.Object) *snapshot.Object {
 func TestGatewayWideObjects(t *testing.T) {
 	for _, kind := range []snapshot.GroupKind{v3alpha1.KindModule, v3alpha1.KindAuthService, v3alpha1.KindRateLimitService, v3alpha1.KindLogService, v3alpha1.KindTracingService} {
 		for id, want := range map[string]string{"a/x": "004", "a/foreign": "", "platform/x": "", "free/x": ""} {
-			expectObject(t, object(kind, id, nil), want)
+			expectObject(t, objecttest.WithSpec(kind, id, nil), want)
 		}
 	}
 }
@@ -64,7 +65,7 @@ func TestEmbeddedObjects(t *testing.T) {
 
 func TestLimitKeepsTheOldest(t *testing.T) {
 	mapping := func(year int, id string) *snapshot.Object {
-		return createdIn(year, object(v3alpha1.KindMapping, id, nil))
+		return createdIn(year, objecttest.WithSpec(v3alpha1.KindMapping, id, nil))
 	}
 	expectObject(t, mapping(2022, "a/1"), "007", mapping(2020, "a/2"), mapping(2021, "a2/3"))
 	expectObject(t, mapping(2022, "a/1"), "", mapping(2020, "a/2"), mapping(2020, "b/1"), mapping(2020, "b/2"), mapping(2020, "b/3"))
@@ -84,7 +85,7 @@ func TestUnreadableObjectsWithoutAuthority(t *testing.T) {
 		{v3alpha1.KindAuthService, "platform/x", "a", false},
 		{v3alpha1.KindHost, "b/x", "a", false},
 	} {
-		all := snapshot.Empty().Derive(nil, nil, []snapshot.Diagnostic{{Severity: snapshot.Error, Object: object(c.kind, c.id, nil).Ref, ParentNamespace: c.parent}})
+		all := snapshot.Empty().Derive(nil, nil, []snapshot.Diagnostic{{Severity: snapshot.Error, Object: objecttest.WithSpec(c.kind, c.id, nil).Ref, ParentNamespace: c.parent}})
 		if out, _ := newStage(tenancy.Enforce).Objects(all, all); (len(out.Findings()) == 1) != c.visible {
 			t.Errorf("%+v: got %d diagnostics", c, len(out.Findings()))
 		}
@@ -93,13 +94,13 @@ func TestUnreadableObjectsWithoutAuthority(t *testing.T) {
 
 func TestSockets(t *testing.T) {
 	listener := func(id string, spec v3alpha1.ListenerSpec) *snapshot.Object {
-		return object(v3alpha1.KindListener, id, &spec)
+		return objecttest.WithSpec(v3alpha1.KindListener, id, &spec)
 	}
 	tcp := func(id string, spec v3alpha1.TCPMappingSpec) *snapshot.Object {
-		return object(v3alpha1.KindTCPMapping, id, &spec)
+		return objecttest.WithSpec(v3alpha1.KindTCPMapping, id, &spec)
 	}
 	gateway := func(id string, port gw.PortNumber, protocol gw.ProtocolType, host gw.Hostname, addresses ...gw.GatewaySpecAddress) *snapshot.Object {
-		return object(api.KindGateway, id, &gw.GatewaySpec{Addresses: addresses, Listeners: []gw.Listener{{Name: "l", Port: port, Protocol: protocol, Hostname: &host}}})
+		return objecttest.WithSpec(api.KindGateway, id, &gw.GatewaySpec{Addresses: addresses, Listeners: []gw.Listener{{Name: "l", Port: port, Protocol: protocol, Hostname: &host}}})
 	}
 	shared := []*snapshot.Object{
 		listener("platform/clear", v3alpha1.ListenerSpec{Port: 80, Protocol: "HTTP"}), listener("platform/tls", v3alpha1.ListenerSpec{Port: 443, Protocol: "HTTPS"}),
@@ -150,10 +151,10 @@ func TestIgnoredGuards(t *testing.T) {
 		return &ir.Filter{Config: config, Origins: []ir.Origin{{Namespace: namespace}}}
 	}
 	auth := func(id string) *snapshot.Object {
-		return object(v3alpha1.KindAuthService, id, &v3alpha1.AuthServiceSpec{})
+		return objecttest.WithSpec(v3alpha1.KindAuthService, id, &v3alpha1.AuthServiceSpec{})
 	}
 	module := func(key string) *snapshot.Object {
-		return object(v3alpha1.KindModule, "a/ambassador", &v3alpha1.ModuleSpec{Config: map[string]any{key: []any{"192.0.2.1"}}})
+		return objecttest.WithSpec(v3alpha1.KindModule, "a/ambassador", &v3alpha1.ModuleSpec{Config: map[string]any{key: []any{"192.0.2.1"}}})
 	}
 	impersonating, ranges := auth("platform/x"), []ir.AddressRange{{Prefix: "192.0.2.0", Bits: 24}}
 	impersonating.Parent = service("a/holder", snapshot.Service{})

@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -33,18 +34,12 @@ func snapshotOf(objects ...*snapshot.Object) *snapshot.Snapshot {
 	return snapshot.Empty().Derive(objects, nil, nil)
 }
 
-// object returns an object named "namespace/name".
-func object(kind snapshot.GroupKind, id string, spec any) *snapshot.Object {
-	namespace, name, _ := strings.Cut(id, "/")
-	return &snapshot.Object{Ref: snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: namespace, Name: name}, Spec: spec}
-}
-
 func mappingIn(namespace string) *snapshot.Object {
-	return object(v3alpha1.KindMapping, namespace+"/x", &v3alpha1.MappingSpec{})
+	return objecttest.WithSpec(v3alpha1.KindMapping, namespace+"/x", &v3alpha1.MappingSpec{})
 }
 
 func service(id string, spec snapshot.Service) *snapshot.Object {
-	return object(snapshot.KindService, id, &spec)
+	return objecttest.WithSpec(snapshot.KindService, id, &spec)
 }
 
 func alias(id, target string) *snapshot.Object {
@@ -88,7 +83,7 @@ func TestRestrict(t *testing.T) {
 	} {
 		var objects []*snapshot.Object
 		for _, namespace := range []string{"a", "a2", "b", "free", "platform"} {
-			objects = append(objects, object(c.kind, namespace+"/o", nil))
+			objects = append(objects, objecttest.WithSpec(c.kind, namespace+"/o", nil))
 		}
 		var viewer *snapshot.Object
 		if c.viewer != "" {
