@@ -21,6 +21,8 @@ type Status struct {
 	// Live is the running version, or nil. Previous lists the versions available for rollback, newest first.
 	Live     *Version
 	Previous []Version
+	// Revision is the Promotion.Revision of the live version.
+	Revision string
 	// Outdated is set while the live version was loaded for an earlier spec.
 	Outdated bool
 	// Candidate is the version of the most recent attempt. It is the live version if its stage is promoted and it has no error.
@@ -84,6 +86,7 @@ func (h *Host) Status() []Status {
 		if m := mh.live; m != nil {
 			v := m.version(mh.since)
 			s.Live, s.Outdated = &v, m.fingerprint != mh.fingerprint && mh.candidate.stage != StagePromoted
+			s.Revision = revision(v.Digest.String(), m.fingerprint[:])
 			s.Breaker, s.ProbeAt = m.breakers.status()
 			s.Idle, s.Made = m.pool.size()
 			s.Counts, s.Logs = m.stats.read()

@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -80,6 +81,23 @@ func (a *app) validateModules(envoy string) {
 		}
 		return r.Diagnostics, nil
 	})
+}
+
+// compareModuleAccess implements modules.Options.CompareAccess. Both dry runs use the same snapshot, so that edits of objects are
+// not attributed to the Wasm module.
+func (a *app) compareModuleAccess(ctx context.Context, c modules.Change) []string {
+	var results []*translators.Result
+	for _, extender := range []translators.Extender{c.Without, c.With} {
+		config, fallback := a.config().ForDryRun().Fork(nil)
+		config.Extender = extender
+		evaluator := evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: fallback}
+		r, err := evaluator.Evaluate(ctx, c.Snapshot)
+		if err != nil {
+			return []string{"may widen: the versions cannot be compared: " + err.Error()}
+		}
+		results = append(results, r)
+	}
+	return new(access.Comparer).Warnings(results[0], results[1], true)
 }
 
 // takeModules brings the modules of a snapshot up before a compile from nothing, and returns what ends them.

@@ -106,7 +106,7 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 		log.Warn(line)
 	}
 	a.point = policy.PointCompile
-	moduleOptions := modules.Options{Log: log}
+	moduleOptions := modules.Options{Log: log, CompareAccess: a.compareModuleAccess}
 	if b := a.brakeFor(&o); b != nil {
 		if moduleOptions.Review = b.ReviewModule; s.Validator {
 			b.Envoy = envoy

@@ -26,6 +26,9 @@ var (
 	codeMissing = snapshot.Closed.Code("CH-EXTEND-008", "A required Wasm module has no usable version",
 		"The module is configured but is still loading or failed to load, so the routes that it may guard fail closed.",
 		"Fix the error that CH-EXTEND-006 or CH-EXTEND-007 reports, remove the module, or set its failurePolicy to skip.")
+	codeWidened = snapshot.Notice.Code("CH-EXTEND-031", "An upgrade of a Wasm module widens access",
+		"The live version or configuration of the Wasm module serves requests that the previous one rejected, or applies weaker guards to them.",
+		"If that is not intended, roll the Wasm module back. The warning ends with its next change, or with a restart.")
 	codeUnattached = snapshot.Notice.Code("CH-EXTEND-009", "A route made by a Wasm module is not served",
 		"An ir/RouteFragment attaches to Listener and Host resources like a Mapping. It does not attach to a Gateway.",
 		"Add a Listener and a Host that cover the hostname, or have the module make an HTTPRoute.")

@@ -43,6 +43,8 @@ type Options struct {
 	Poll time.Duration
 	// Review, if set, must accept each promotion that passes the dry run of ValidateWith.
 	Review func(context.Context, Change) error
+	// CompareAccess, if set, describes how an accepted replacement of a live version widens access. Findings reports each line.
+	CompareAccess func(context.Context, Change) []string
 }
 
 // Modules implements translators.Extender with a wasm.Host. Only one compiler may use it at a time.
@@ -77,6 +79,8 @@ type Modules struct {
 	last  compileInputs
 	specs specs
 	retry *time.Timer
+	// widenings holds the last result of Options.CompareAccess, by module name.
+	widenings map[string]widening
 }
 
 // compileInputs holds the inputs of a compile's phases, for the shadow runs of new modules.
@@ -93,7 +97,7 @@ func New(o Options) (*Modules, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	m := &Modules{options: o, changed: make(chan struct{}, 1), baseline: new(atomic.Pointer[baseline])}
+	m := &Modules{options: o, changed: make(chan struct{}, 1), baseline: new(atomic.Pointer[baseline]), widenings: map[string]widening{}}
 	host, err := wasm.NewHost(wasm.Config{
 		Logger: o.Log, Trust: o.Trust, CacheDir: o.CacheDir, Poll: o.Poll, Validate: validate, SampleFor: m.sample,
 		Durable: o.Durable, Review: m.review, ShareLive: o.Review != nil,

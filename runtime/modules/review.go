@@ -24,10 +24,32 @@ func (m *Modules) ValidateWith(dryRun func(ctx context.Context, candidate transl
 func (m *Modules) Snapshot() *snapshot.Snapshot { return m.lastSnapshot.Load() }
 
 func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
-	if err := m.rejectErrors(ctx, p); err != nil || m.options.Review == nil {
+	if err := m.rejectErrors(ctx, p); err != nil {
 		return err
 	}
-	return m.options.Review(ctx, m.change(p))
+	if m.options.Review != nil {
+		if err := m.options.Review(ctx, m.change(p)); err != nil {
+			return err
+		}
+	}
+	m.recordWidening(ctx, p)
+	return nil
+}
+
+// widening describes the requests that a revision of a Wasm module opened when it replaced another.
+type widening struct {
+	revision string
+	lines    []string
+}
+
+func (m *Modules) recordWidening(ctx context.Context, p wasm.Promotion) {
+	w := widening{revision: p.Revision}
+	if p.Replaces && m.options.CompareAccess != nil {
+		w.lines = m.options.CompareAccess(ctx, m.change(p))
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.widenings[p.Name] = w
 }
 
 // rejectErrors rejects a candidate that introduces errors.

@@ -308,6 +308,12 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 			add(s.Name, codeReported, "module "+s.Name+": "+w.Message, nil)
 			out[len(out)-1].Severity, out[len(out)-1].Help = snapshot.Warning, w.Help
 		}
+		if w := m.widenings[s.Name]; s.Live != nil && w.revision == s.Revision {
+			for _, line := range w.lines {
+				add(s.Name, codeWidened, fmt.Sprintf("module %s: version %s (%s): access %s", s.Name, s.Live.Version, s.Live.Digest.Short(), line), nil)
+				out[len(out)-1].Severity, out[len(out)-1].Help = snapshot.Warning, "if that is not intended, run `chancery module rollback "+s.Name+"`"
+			}
+		}
 		c := s.Candidate
 		if c.Err == nil {
 			continue

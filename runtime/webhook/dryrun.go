@@ -187,7 +187,7 @@ func (t *Trial) run(ctx context.Context, about snapshot.Ref, put []*snapshot.Obj
 	if exists || dryRun {
 		out.Access = describeLostControl(t.base, r, about, len(put) == 0, out.Effects.Added)
 	}
-	out.Access = append(out.Access, t.describeAccess(r, exists || dryRun)...)
+	out.Access = append(out.Access, t.comparer.Warnings(t.base, r, exists || dryRun)...)
 	for _, d := range r.Diagnostics {
 		switch {
 		case own[d.Object]:

@@ -8,37 +8,12 @@ import (
 	"slices"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
-	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-// A review spends at most maxAccessWork on the comparison, and describes at most maxAccessLines changes.
-const (
-	maxAccessWork  = 1000
-	maxAccessLines = 10
-)
-
-// describeAccess returns the lines of Outcome.Access. Without exposure, it leaves out the requests that reached no backend before.
-func (t *Trial) describeAccess(after *translators.Result, exposure bool) (lines []string) {
-	c := after.Intermediate.Compiler
-	if c == nil {
-		return nil
-	}
-	tenant := func(namespace string) string { name, _ := c.Owner(namespace); return name }
-	changes, incomplete := t.comparer.DiffWithin(t.base, after, tenant, maxAccessWork)
-	changes = slices.DeleteFunc(changes, func(c access.Change) bool { return !exposure && c.Kind != access.Weakened })
-	for _, change := range changes[:min(len(changes), maxAccessLines)] {
-		lines = append(lines, change.String())
-	}
-	if incomplete || len(changes) > maxAccessLines {
-		lines = append(lines, "may widen for more requests than are listed here; see `chancery diff --access`")
-	}
-	return lines
-}
 
 // describeLostControl covers the effects of Chancery's own kinds that are not about requests to backends.
 func describeLostControl(before, after *translators.Result, about snapshot.Ref, deletion bool, addedRoutes int) (lines []string) {
