@@ -303,6 +303,10 @@ admissionWebhook:
 ownDefinitions:
   create: true
 
+# Deny the deletion of Chancery's namespace and of its own CRDs while the release is installed. Either would delete guards while
+# their routes are served. This has no effect before Kubernetes 1.30.
+deletionProtection: true
+
 # Serve Emissary's conversion webhook from Chancery's pods instead of the emissary-apiext Deployment. Only one release in a
 # cluster can enable it. The CRDs must use webhook conversion: kubectl apply -f apiext.yaml -l app.kubernetes.io/component=crds.
 # Chancery then points them to its Service. A conversion request can fail at the moment a pod exits. emissary-apiext avoids
