@@ -95,6 +95,8 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 	if err := a.joinReplicas(ctx, config, &g); err != nil {
 		return err
 	}
+	g.Replica.Kinds = source.KindsInUse
+	source.RequireKinds(g.Replica.PeerServes)
 	if s.FleetService != "" {
 		stop, err := a.issueFleetCertificates(ctx, config, &g)
 		if err != nil {
@@ -122,7 +124,7 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 // kubeOptions returns the part of the cluster that the settings select.
 func (a *app) kubeOptions(config *rest.Config, log *slog.Logger) kube.Options {
 	s := a.settings
-	o := kube.Options{Config: config, Knative: s.Knative, LabelSelector: s.LabelSelector, FieldSelector: s.FieldSelector, Logger: log}
+	o := kube.Options{Config: config, OwnNamespace: ownNamespace(s), Knative: s.Knative, LabelSelector: s.LabelSelector, FieldSelector: s.FieldSelector, Logger: log}
 	// Policies, Wasm modules, settings and local manifests can also refer to Secrets.
 	o.AllSecrets = s.Policies != "" || s.Modules != "" || s.DefaultCertificate != "" || s.AcceptSnapshots || len(a.configDirs()) > 0
 	if s.SingleNamespace {

@@ -15,6 +15,8 @@ type decodedObject struct {
 	diagnostics []snapshot.Diagnostic
 	// unreadable is set if the object itself could not be decoded.
 	unreadable bool
+	// deleting is set if the object has a deletionTimestamp.
+	deleting bool
 	// content is set for Secrets and ConfigMaps, whose watches deliver only metadata.
 	content *secretContent
 }
@@ -31,7 +33,7 @@ func (r *Resource) decode(u *unstructured.Unstructured, unconverted bool) *decod
 // versions, so package api needs the object's history to interpret it.
 func decode(u *unstructured.Unstructured, unconverted bool) *decodedObject {
 	defer snapshot.Parsing.Begin()()
-	out := &decodedObject{version: u.GetResourceVersion()}
+	out := &decodedObject{version: u.GetResourceVersion(), deleting: u.GetDeletionTimestamp() != nil}
 	if !unconverted {
 		u.SetManagedFields(nil)
 		u.SetResourceVersion("")

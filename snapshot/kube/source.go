@@ -31,6 +31,9 @@ type Options struct {
 	// Namespace restricts all namespaced kinds to one namespace; "" means all. If it is set, Namespaces and IngressClasses are not
 	// read.
 	Namespace string
+	// OwnNamespace is the namespace that Chancery runs in. While it terminates, snapshots keep its deleted objects. They omit the
+	// objects of any other terminating namespace.
+	OwnNamespace string
 	// SecretNamespace restricts only Secrets.
 	SecretNamespace string
 	// LabelSelector and FieldSelector are added to queries, like Emissary's AMBASSADOR_LABEL_SELECTOR and
@@ -80,6 +83,8 @@ type Source struct {
 
 	// listedBefore has the kinds, as "plural.group", that the previous process had listed.
 	listedBefore []string
+	// servedElsewhere is the argument of RequireKinds, or nil.
+	servedElsewhere func(ctx context.Context, kind string) bool
 	// started is set once a snapshot has been delivered.
 	started atomic.Bool
 
@@ -109,6 +114,7 @@ func New(o Options) (*Source, error) {
 	if s.log == nil {
 		s.log = slog.Default()
 	}
+	s.state.ownNamespace = o.OwnNamespace
 	s.listedBefore = s.readListed()
 	client, err := rest.HTTPClientFor(config)
 	if err != nil {

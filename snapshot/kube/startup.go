@@ -23,10 +23,9 @@ const (
 	confirmedWait = 3 * time.Second
 	// foreignWait replaces confirmedWait for the policies of other gateways, which the roles of earlier releases omit.
 	foreignWait = time.Millisecond
-	// unconfirmedWait applies to a 403 if the access review fails too, as it does while an API server starts.
+	// unconfirmedWait applies to a 403 if the access review fails too, as it does while an API server starts. It also applies to
+	// other errors for the kinds of Wasm modules, whose conversion webhooks may depend on the gateway.
 	unconfirmedWait = 30 * time.Second
-	// extensionWait applies to the kinds of Wasm modules, whose conversion webhooks may depend on the gateway.
-	extensionWait = 2 * time.Minute
 	// revokedWait replaces the other limits for a kind that the previous process had listed.
 	revokedWait = 10 * time.Minute
 )
@@ -91,8 +90,13 @@ func (q *query) recordUnlisted(ctx context.Context, err error) {
 	if !counts {
 		return
 	}
+	kind, required := q.resource.GroupResource().String(), false
 	if !settled {
 		wait = q.waitAfter(ctx, err)
+		required = wait != unlimited && s.servedElsewhere != nil && s.servedElsewhere(ctx, kind)
+	}
+	if required {
+		wait = unlimited
 	}
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
@@ -114,8 +118,9 @@ func (q *query) recordUnlisted(ctx context.Context, err error) {
 	if !changed || q.kind == pods || s.started.Load() {
 		return
 	}
-	kind := q.resource.GroupResource().String()
 	switch {
+	case required:
+		s.log.Error("not ready: cannot list a kind that other replicas serve", "kind", kind, "error", d.Message, "help", d.Help)
 	case q.definesPolicy():
 		s.log.Error("not ready: cannot list a kind that configures guards", "kind", kind, "error", d.Message, "help", d.Help)
 	case wait == unlimited:
@@ -123,6 +128,29 @@ func (q *query) recordUnlisted(ctx context.Context, err error) {
 	default:
 		s.log.Warn("the first snapshot is waiting for a kind that cannot be listed", "kind", kind, "for", wait, "error", d.Message)
 	}
+}
+
+// RequireKinds makes the first snapshot wait for an unreadable kind, named "plural.group", for as long as servedElsewhere reports
+// true for it. Call it before Run.
+func (s *Source) RequireKinds(servedElsewhere func(ctx context.Context, kind string) bool) {
+	s.servedElsewhere = servedElsewhere
+}
+
+// KindsInUse returns the kinds of which the source holds objects, as sorted "plural.group".
+func (s *Source) KindsInUse() []string {
+	return s.kindsWhere(func(q *query) bool { return len(q.objects) > 0 })
+}
+
+func (s *Source) kindsWhere(selects func(*query) bool) (kinds []string) {
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	for q := range s.state.queries {
+		if selects(q) {
+			kinds = append(kinds, q.resource.GroupResource().String())
+		}
+	}
+	slices.Sort(kinds)
+	return slices.Compact(kinds)
 }
 
 // waitAfter returns how long snapshots wait for the kind after this error.
@@ -140,7 +168,7 @@ func (q *query) waitAfter(ctx context.Context, err error) time.Duration {
 	case apierrors.IsNotFound(err) && s.lacks(ctx, q.resource):
 		return s.unlessListedBefore(q.resource, confirmedWait)
 	case q.kind.extra:
-		return s.unlessListedBefore(q.resource, extensionWait)
+		return s.unlessListedBefore(q.resource, unconfirmedWait)
 	}
 	return unlimited
 }
@@ -229,16 +257,8 @@ func (s *Source) recordListed(recorded []string) []string {
 	if dir == "" {
 		return nil
 	}
-	var kinds []string
-	s.state.mu.Lock()
-	for q := range s.state.queries {
-		if q.synced && q.cancel != nil {
-			kinds = append(kinds, q.resource.GroupResource().String())
-		}
-	}
-	s.state.mu.Unlock()
-	slices.Sort(kinds)
-	if kinds = slices.Compact(kinds); slices.Equal(kinds, recorded) {
+	kinds := s.kindsWhere(func(q *query) bool { return q.synced && q.cancel != nil })
+	if slices.Equal(kinds, recorded) {
 		return recorded
 	}
 	if err := listedFormat.WriteJSON(filepath.Join(dir, listedFile), listedKinds{kinds}); err != nil {

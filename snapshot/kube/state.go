@@ -27,13 +27,16 @@ type clusterState struct {
 	// kindDiagnostics report the kinds that the API server does not serve, or that RBAC hides from List.
 	kindDiagnostics []snapshot.Diagnostic
 	last            *snapshot.Snapshot
+	// terminating has the namespaces that are being deleted, and ownNamespace is Options.OwnNamespace.
+	terminating  map[string]bool
+	ownNamespace string
 	mentions
 }
 
 func newClusterState() *clusterState {
 	return &clusterState{
 		candidates: map[snapshot.Ref][]*snapshot.Object{}, duplicates: map[snapshot.Ref]bool{}, diagnosed: map[*decodedObject]struct{}{},
-		queries: map[*query]struct{}{}, last: snapshot.Empty(), mentions: newMentions(),
+		queries: map[*query]struct{}{}, last: snapshot.Empty(), mentions: newMentions(), terminating: map[string]bool{},
 	}
 }
 
@@ -106,6 +109,9 @@ func (cs *clusterState) add(u *decodedObject) {
 	for _, o := range u.objects {
 		cs.candidates[o.Ref] = append(cs.candidates[o.Ref], o)
 		cs.reindex(o.Ref)
+		if o.Parent == nil && o.GroupKind() == snapshot.KindNamespace {
+			cs.trackNamespace(o.Name, u.deleting)
+		}
 	}
 }
 
@@ -141,17 +147,23 @@ func (cs *clusterState) snapshot() (s *snapshot.Snapshot, changed bool) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	put := make([]*snapshot.Object, 0, len(cs.dirty))
-	var remove []snapshot.Ref
+	var remove, postponed []snapshot.Ref
+	cs.pruneTerminating()
 	for _, r := range cs.dirty {
-		candidates := cs.candidates[r]
-		switch previous := cs.last.Get(r.GroupKind(), r.Namespace, r.Name); {
-		case len(candidates) == 0 && previous != nil:
+		previous, current := cs.last.Get(r.GroupKind(), r.Namespace, r.Name), cs.activeCandidate(r)
+		switch {
+		case current != nil:
+			if previous == nil || previous.Hash != current.Hash {
+				put = append(put, current)
+			}
+		case previous == nil:
+		case cs.leavesLate(previous):
+			postponed = append(postponed, r)
+		default:
 			remove = append(remove, r)
-		case len(candidates) > 0 && (previous == nil || previous.Hash != candidates[0].Hash):
-			put = append(put, candidates[0])
 		}
 	}
-	cs.dirty = nil
+	cs.dirty = postponed
 	next, changed := cs.last.Advance(put, remove, cs.diagnostics())
 	cs.last = next
 	return next, changed
@@ -182,7 +194,7 @@ func (cs *clusterState) diagnostics() []snapshot.Diagnostic {
 			out = append(out, c.About(snapshot.Error, codeDuplicate, "", "the annotation of "+c.Parent.Ref.String()+" also defines this object; "+describeOrigin(candidates[0])+" takes precedence", "remove or rename one of the two"))
 		}
 	}
-	return snapshot.SortDiagnostics(out)
+	return snapshot.SortDiagnostics(cs.reportTerminating(out))
 }
 
 func describeOrigin(o *snapshot.Object) string {

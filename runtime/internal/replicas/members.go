@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"reflect"
 	"slices"
 	"time"
 
@@ -36,6 +37,8 @@ type Member struct {
 	Unresponsive bool `json:"unresponsive"`
 	// Settings holds the values that commands with --cluster inherit.
 	Settings map[string]string `json:"settings,omitempty"`
+	// Kinds are those of which the replica holds objects, as "plural.group".
+	Kinds []string `json:"kinds,omitempty"`
 
 	lease string
 }
@@ -80,9 +83,35 @@ func Members(ctx context.Context, leases coordination.LeaseInterface) ([]Member,
 	return members, nil
 }
 
+// isPeer reports whether m is another running replica of this installation.
+func (r *Replica) isPeer(m Member) bool {
+	return m.lease != r.self.lease && m.AmbassadorID == r.self.AmbassadorID && !m.Unresponsive
+}
+
+// PeerServes reports whether another replica may serve objects of a kind, named "plural.group".
+func (r *Replica) PeerServes(ctx context.Context, kind string) bool {
+	ctx, cancel := context.WithTimeout(ctx, leaseDuration)
+	defer cancel()
+	members, err := Members(ctx, r.leases)
+	if err != nil {
+		return !apierrors.IsForbidden(err) // A Role without Leases must not prevent every start.
+	}
+	return slices.ContainsFunc(members, func(m Member) bool {
+		return r.isPeer(m) && m.ConfigHash != "" && slices.Contains(m.Kinds, kind)
+	})
+}
+
+// isRenewalDue reports whether the Lease is old, or lacks a change that a starting replica depends on.
+func (r *Replica) isRenewalDue(status func() Status) bool {
+	if time.Since(r.self.Renewed) >= heartbeat || !slices.Equal(r.Kinds(), r.self.Kinds) {
+		return true
+	}
+	return !r.self.Ready && !reflect.DeepEqual(status(), r.self.Status)
+}
+
 // renew creates or updates this replica's Lease.
 func (r *Replica) renew(ctx context.Context, status Status) error {
-	r.self.Status, r.self.Renewed = status, time.Now()
+	r.self.Status, r.self.Kinds, r.self.Renewed = status, r.Kinds(), time.Now()
 	member, err := json.Marshal(r.self)
 	if err != nil {
 		return err

@@ -23,7 +23,7 @@ func (r *Replica) FollowNACKs(ctx context.Context, report func([]NACK)) {
 		}
 		var nacks []NACK
 		for _, m := range members {
-			if m.lease != r.self.lease && m.AmbassadorID == r.self.AmbassadorID && !m.Unresponsive {
+			if r.isPeer(m) {
 				nacks = append(nacks, m.NACKs...)
 			}
 		}

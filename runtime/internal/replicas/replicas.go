@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -46,6 +45,8 @@ func SecretNames() []string { return slices.Concat(objectSecrets, policySecrets,
 // Replica is this process's part in an installation.
 type Replica struct {
 	Objects, Policies, Modules *Section
+	// Kinds returns the value for Member.Kinds. It must be set before Run.
+	Kinds func() []string
 
 	self     Member
 	leases   coordination.LeaseInterface
@@ -141,7 +142,7 @@ func (r *Replica) Run(ctx context.Context, status func() Status, report func([]s
 func (r *Replica) sync(ctx context.Context, status func() Status) (found []snapshot.Diagnostic) {
 	ctx, cancel := context.WithTimeout(ctx, leaseDuration-heartbeat)
 	defer cancel()
-	if time.Since(r.self.Renewed) >= heartbeat || !r.self.Ready && !reflect.DeepEqual(status(), r.self.Status) {
+	if r.isRenewalDue(status) {
 		r.leaseErr = r.renew(ctx, status())
 	}
 	if time.Since(r.pruned) >= leaseRetention {
