@@ -27,11 +27,11 @@ var (
 	codeNoEffect = snapshot.Notice.Code("CH-INGRESS-007", "An Ingress field has no effect",
 		"The reported field is accepted but ignored.",
 		"See the message.")
-	codeGuard = snapshot.Closed.Code("CH-INGRESS-010", "Unsupported ingress-nginx access restriction",
-		"An ingress-nginx annotation or snippet can restrict access, and Chancery cannot apply it. The guarded paths return 503.",
-		"Enforce the restriction with a RoutePolicy, an AuthService, a Host's client certificate settings or the Module resource's ip_allow, then remove the annotation.")
-	codeAnnotation = snapshot.Notice.Code("CH-INGRESS-011", "Ignored ingress-nginx annotation",
-		"No Wasm module applies this annotation; see docs/ingress-nginx.md. Without the ingress-nginx Wasm module, an Ingress that is marked as a canary is not served.",
+	codeGuard = snapshot.Closed.Code("CH-INGRESS-010", "Unsupported access restriction of another controller",
+		"An annotation of ingress-nginx, or of the controller of an adopted class, can restrict access, and Chancery cannot apply it. The guarded paths return 503.",
+		"Enforce the restriction with a RoutePolicy, an AuthService, a Host's client certificate settings or the Module resource's ip_allow, then remove the annotation or list its key in chancery.dev/ignore-annotations.")
+	codeAnnotation = snapshot.Notice.Code("CH-INGRESS-011", "Ignored annotation of another controller",
+		"No Wasm module applies this annotation; see docs/ingress.md. Without the ingress-nginx Wasm module, an Ingress that is marked as a canary is not served.",
 		"Remove the annotation, or configure the feature with an HTTPRoute or a Mapping.")
 	codeNginx = snapshot.Notice.Code("CH-INGRESS-020", "An Ingress is served differently than by ingress-nginx",
 		"The field has another effect than in ingress-nginx.",

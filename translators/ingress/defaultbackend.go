@@ -26,9 +26,10 @@ func (l *lowering) defaultBackend(spec *networking.IngressSpec) {
 		return
 	}
 	const at = "spec.defaultBackend"
+	backendClosed := l.backendClosed(spec.DefaultBackend, at)
 	add := func(name string, h ruleHost, yields ir.Yield) {
 		d := &emissary.Derived{Name: defaultBackendName + name, At: at, OneLabel: h.field != "", Except: h.except}
-		if h.closed {
+		if h.closed || backendClosed {
 			d.Status = http.StatusServiceUnavailable
 		}
 		first := len(l.out.Routes)

@@ -44,6 +44,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, claims Claims
 	}
 	l := &lowering{f: f, o: o, v: v, out: &ir.Fragments{}, standard: controller == chanceryController && !f.options.EmissaryIngress}
 	l.claims, l.closed, l.nginx = claims, claims.Failed, l.standard && f.followsNginx(o, v)
+	l.adoptedFrom = f.adoptedFrom(o, v)
 	l.checkAnnotations()
 	spec, read := l.read()
 	if !read || l.canary {
@@ -116,7 +117,9 @@ type lowering struct {
 	standard bool
 	// nginx selects the hosts and certificates that ingress-nginx would use.
 	nginx bool
-	// closed and canary follow from ingress-nginx annotations.
+	// adoptedFrom names the controller of an adopted class, and is "" for other classes.
+	adoptedFrom string
+	// closed and canary follow from the annotations of other controllers.
 	closed, canary bool
 	// secured are the names of the hosts that tls makes.
 	secured      []string

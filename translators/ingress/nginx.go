@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"net/netip"
 	"slices"
 	"strconv"
 	"strings"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/annotations"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -50,7 +50,7 @@ func classify(o *snapshot.Object, key string) annotationEffect {
 	case "canary":
 		return when(enabled(value), marksCanary)
 	case "whitelist-source-range", "allowlist-source-range":
-		if allowsEveryone(value) { // cert-manager sets this on each solver Ingress
+		if annotations.AllowsEveryone(value) { // cert-manager sets this on each solver Ingress
 			return harmless
 		}
 		return guardsPaths
@@ -79,19 +79,6 @@ func enabled(value string) bool {
 	return value != "" && (on || err != nil)
 }
 
-// allowsEveryone reports whether a valid list of ranges includes every IPv4 address.
-func allowsEveryone(ranges string) bool {
-	all := false
-	for text := range strings.SplitSeq(ranges, ",") {
-		prefix, err := netip.ParsePrefix(strings.TrimSpace(text))
-		if err != nil {
-			return false
-		}
-		all = all || prefix.Bits() == 0 && prefix.Addr().Is4()
-	}
-	return all
-}
-
 func hasEffect(o *snapshot.Object, effect annotationEffect) bool {
 	for key := range o.Annotations {
 		if classify(o, key) == effect {
@@ -104,12 +91,16 @@ func hasEffect(o *snapshot.Object, effect annotationEffect) bool {
 // IsCanary reports whether the object is an ingress-nginx canary, which has no routes of its own.
 func IsCanary(o *snapshot.Object) bool { return o.GroupKind() == Kind && hasEffect(o, marksCanary) }
 
-// checkAnnotations reports each ingress-nginx annotation. Values stay out of the messages: they can contain credentials.
+// checkAnnotations reports the annotations that are not applied. Values stay out of the messages: they can contain credentials.
 func (l *lowering) checkAnnotations() {
 	l.canary = hasEffect(l.o, marksCanary)
 	for _, key := range slices.Sorted(maps.Keys(l.o.Annotations)) {
 		effect := classify(l.o, key)
-		if effect == harmless || l.claims.annotation(l.o, key) {
+		if effect == harmless || l.foreignScope(l.o, key).Restricts() { // HAProxy shares nginxLegacyPrefix
+			l.checkForeignAnnotation(key)
+			continue
+		}
+		if l.claims.annotation(l.o, key) {
 			continue
 		}
 		path := "metadata.annotations." + key
@@ -117,6 +108,7 @@ func (l *lowering) checkAnnotations() {
 		case effect == marksCanary:
 			l.warn(codeAnnotation, path, "ingress-nginx canaries are not supported; this Ingress is not served, and the main Ingress receives every request",
 				"split the traffic with an HTTPRoute or with weighted Mappings")
+		case annotations.IsIgnored(l.o, key):
 		case effect == ignored || l.canary:
 			l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "remove it, or configure the feature with an HTTPRoute or a Mapping")
 		default:
@@ -153,14 +145,16 @@ func (l *lowering) hostClosed(host, path string) bool {
 		guards = slices.Values(x.shared[cmp.Or(host, "*")].guards)
 	}
 	for o := range guards {
-		unapplied := func(key string) bool { return classify(o, key) == guardsHost && !l.claims.annotation(o, key) }
+		unapplied := func(key string) bool {
+			return classify(o, key) == guardsHost && !l.claims.annotation(o, key) && !annotations.IsIgnored(o, key)
+		}
 		if l.f.isOurs(o, l.v) && slices.ContainsFunc(slices.Collect(maps.Keys(o.Annotations)), unapplied) {
 			l.fail(codeGuard, path, fmt.Sprintf("%s restricts access to the whole host with an unsupported ingress-nginx annotation; the paths of this rule return 503", o.Ref),
 				"fix the error on that Ingress")
 			return true
 		}
 	}
-	return false
+	return l.foreignHostClosed(host, path)
 }
 
 // regexCharacters are the metacharacters that are unlikely in a literal path.

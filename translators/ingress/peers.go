@@ -10,6 +10,7 @@ import (
 	"sync"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/annotations"
 )
 
 // HostCache summarizes the Ingresses that share a host, so that translating all of them takes linear time. It is valid for one
@@ -43,13 +44,15 @@ func (c *HostCache) host(f *FrontEnd, namespace, name string, v *snapshot.View) 
 	key := namespace + "/" + name
 	annotated := lookupHost(v, "annotated/"+key)
 	return cached(&c.hosts, key, func() *sharedHost {
-		h, seen := &sharedHost{name: name}, map[string]bool{"": true}
+		h, seen := &sharedHost{name: name}, map[string]bool{}
 		for _, o := range slices.SortedFunc(annotated, snapshot.OldestFirst) {
 			if !f.isOurs(o, v) {
 				continue
 			}
 			h.annotated = append(h.annotated, o)
-			if id := strings.Join(hostGuardValues(o), "\x00"); !seen[id] && rulePaths(o)[name] != nil {
+			guards := hostGuardValues(o)
+			id := strings.Join(guards, "\x00") + "\x00" + o.Annotations[annotations.IgnoreKey]
+			if len(guards) > 0 && !seen[id] && rulePaths(o)[name] != nil {
 				seen[id], h.guards = true, append(h.guards, o)
 			}
 		}

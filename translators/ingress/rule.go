@@ -88,8 +88,13 @@ func (l *lowering) ruleHostname(name, at string) (host string, ok bool) {
 
 // path adds the routes of one path of a rule.
 func (l *lowering) path(host string, p *networking.HTTPIngressPath, d *emissary.Derived, closed bool) {
+	closed = l.backendClosed(&p.Backend, d.At) || closed
 	if closed && !isSolver(p) {
 		d.Status = http.StatusServiceUnavailable
+		if strings.HasPrefix(p.Path, "/~/") && strings.Contains(l.adoptedFrom, "kong") { // Kong marks a regular expression with "/~".
+			p = new(*p)
+			p.Path = strings.TrimPrefix(p.Path, "/~")
+		}
 		if pattern := l.nginxPattern(p); pattern != nil {
 			// The route is ordered by the length of the path as written, as in ingress-nginx.
 			first := len(l.out.Routes)

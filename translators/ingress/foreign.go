@@ -1,0 +1,121 @@
+package ingress
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	networking "k8s.io/api/networking/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/annotations"
+)
+
+// This file closes the paths that the annotations of controllers other than ingress-nginx guard.
+
+const ignoreHelp = "replace it with a RoutePolicy if it restricts access, then list its key in the annotation " + annotations.IgnoreKey
+
+// adoptedFrom returns the controller of the Ingress' class, or "" if that is not adopted. Without an IngressClass, it returns the
+// name of the class.
+func (f *FrontEnd) adoptedFrom(o *snapshot.Object, v *snapshot.View) string {
+	if len(f.options.AdoptIngressClasses) == 0 {
+		return ""
+	}
+	name := ClassOf(o)
+	if !slices.Contains(f.options.AdoptIngressClasses, name) {
+		return ""
+	}
+	var class struct{ Spec struct{ Controller string } }
+	if c := v.Get(KindClass, "", name); c != nil {
+		_ = json.Unmarshal(c.Raw, &class) // An unreadable class counts as missing.
+	}
+	if class.Spec.Controller == chanceryController { // The class was handed over, so only its name shows the old controller.
+		return name
+	}
+	return cmp.Or(class.Spec.Controller, name)
+}
+
+// foreignScope returns the scope of an annotation that the adopted class' controller applies, and that no Wasm module does.
+func (l *lowering) foreignScope(o *snapshot.Object, key string) annotations.Scope {
+	if l.adoptedFrom == "" {
+		return annotations.Unrelated
+	}
+	scope := annotations.Classify(o, key, l.adoptedFrom)
+	if scope != annotations.Unrelated && o.GroupKind() == Kind && l.claims.annotation(o, key) {
+		return annotations.Unrelated
+	}
+	return scope
+}
+
+// checkForeignAnnotation reports an annotation of the Ingress, and closes the paths for a guard.
+func (l *lowering) checkForeignAnnotation(key string) {
+	path := "metadata.annotations." + key
+	switch scope := l.foreignScope(l.o, key); {
+	case scope.Restricts():
+		l.closed = true
+		l.fail(codeGuard, path, fmt.Sprintf("annotation %s can restrict access and is not supported; the paths of this Ingress return 503", key), ignoreHelp)
+	case scope == annotations.Setting:
+		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "remove it, or list its key in the annotation "+annotations.IgnoreKey)
+	case annotations.Classify(l.o, key, annotations.AnyController).Restricts() && !l.claims.annotation(l.o, key):
+		// Charts often have annotations for several controllers, so this one may never have had an effect.
+		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is for the controller of another class, so it does not restrict access to this Ingress", key), ignoreHelp)
+	}
+}
+
+// backendClosed reports whether an annotation of the backend's Service guards it.
+func (l *lowering) backendClosed(b *networking.IngressBackend, path string) (closed bool) {
+	if l.adoptedFrom == "" || b.Service == nil {
+		return false
+	}
+	service := l.v.Service(l.o.Namespace, b.Service.Name)
+	if service == nil {
+		return false
+	}
+	for _, key := range slices.Sorted(maps.Keys(service.Annotations)) {
+		switch l.foreignScope(service, key) {
+		case annotations.Unrelated:
+		case annotations.Backend:
+			closed = true
+			l.fail(codeGuard, path, fmt.Sprintf("annotation %s of %s can restrict access and is not supported; this path returns 503", key, service.Ref), ignoreHelp+" of the Service")
+		default:
+			l.warn(codeAnnotation, "spec", fmt.Sprintf("annotation %s of %s is not applied", key, service.Ref), "remove it, or list its key in the Service's annotation "+annotations.IgnoreKey)
+		}
+	}
+	return closed
+}
+
+// foreignHostGuards finds the Ingresses that may guard a whole host, by "class/namespace/host".
+var foreignHostGuards = snapshot.NewIndex("ingress/foreign-host-guards", func(o *snapshot.Object) (keys []string) {
+	for key := range o.Annotations {
+		if annotations.Classify(o, key, annotations.AnyController) == annotations.Host {
+			for _, rule := range Spec(o).Rules {
+				keys = append(keys, classHostKey(o, rule.Host))
+			}
+			break
+		}
+	}
+	return keys
+}, Kind)
+
+func classHostKey(o *snapshot.Object, host string) string {
+	return ClassOf(o) + "/" + o.Namespace + "/" + strings.ToLower(host)
+}
+
+// foreignHostClosed is hostClosed for the annotations of the adopted class' controller.
+func (l *lowering) foreignHostClosed(host, path string) bool {
+	if l.adoptedFrom == "" {
+		return false
+	}
+	for o := range l.v.Lookup(foreignHostGuards, classHostKey(l.o, host)) {
+		for _, key := range slices.Sorted(maps.Keys(o.Annotations)) {
+			if l.foreignScope(o, key) == annotations.Host {
+				l.fail(codeGuard, path, fmt.Sprintf("annotation %s of %s can restrict access to the whole host; the paths of this rule return 503", key, o.Ref), "fix the error on that Ingress")
+				return true
+			}
+		}
+	}
+	return false
+}
