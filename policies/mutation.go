@@ -105,6 +105,9 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 		}
 		var effective []operation
 		for _, o := range ops {
+			if wouldCloseGateway(e.object, o) {
+				continue
+			}
 			next, changed, err := patch.Apply(doc, o.Operation)
 			if err != nil {
 				e.rejectMutation(o.result, codeScope, o.DottedPath(), "cannot be applied: "+err.Error(), "")
@@ -135,6 +138,17 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 		return e.document
 	}
 	return a.acceptMutation(e, before, doc, text, applied, document)
+}
+
+// wouldCloseGateway reports whether the operation sets a field that a Gateway or ListenerSet does not have, for example because
+// the policy is written for routes. Such an operation has a warning, and must stay without effect.
+func wouldCloseGateway(object *snapshot.Object, o operation) bool {
+	kind := object.GroupKind()
+	if kind != api.KindGateway && kind != api.KindListenerSet {
+		return false
+	}
+	field, belowValue := o.UnknownField(kind)
+	return field != "" && !belowValue && len(field) <= len(o.DottedPath())
 }
 
 // onlyUnusedDefaults reports whether all operations are defaults for fields that are known to be present. It looks at the first

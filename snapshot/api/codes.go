@@ -16,7 +16,7 @@ var (
 		"The type of a value does not match the schema, for example a string in place of a number.",
 		"Use the expected type. In YAML, quote strings that look like numbers, and do not quote numbers.")
 	codeUnknownField = snapshot.Unreadable.Code("CH-API-005", "Unknown field",
-		"The kind has no field of this name. Kubernetes drops such a field; it has no effect.",
+		"The kind has no field of this name. Kubernetes drops such a field; it has no effect. In a Gateway or ListenerSet, it can close listeners (CH-GATEWAY-013).",
 		"Correct the name or remove the field.")
 	codeSchema = snapshot.Unreadable.Code("CH-API-006", "Schema validation failed",
 		"A required field is missing, or a value is outside what the kind's CRD allows.",

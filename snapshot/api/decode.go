@@ -27,7 +27,7 @@ import (
 //
 // Raw is the object in canonical form: members in a fixed order, no white space, metadata cut to name, namespace, uid,
 // generation, creationTimestamp, labels and annotations, without status and without the fields that the kind does not
-// have. Hash is a hash of it, so neither order nor white space counts. Decoding Raw gives the same object.
+// have, except those in Undecoded. Hash is a hash of it, so neither order nor white space counts. Decoding Raw gives the same object.
 func Decode(doc []byte, src snapshot.Source, parent *snapshot.Object) (*snapshot.Object, []snapshot.Diagnostic) {
 	objects, found := DecodeAll(doc, src, parent)
 	switch len(objects) {

@@ -52,7 +52,7 @@ func (r *reader) decodeAs(v jsontext.Value, path string, into any, warnUnknown b
 	}
 	r.edited = true
 	target.SetZero()
-	if err := json.Unmarshal(clean, into, lax); err != nil {
+	if err := json.Unmarshal(clean, into, lax, saturating); err != nil {
 		message := "cannot be read"
 		if !r.secret {
 			message += ": " + err.Error()
@@ -134,10 +134,19 @@ func (i *inspector) object(v jsontext.Value, t reflect.Type, path string) jsonte
 	kept := o[:0]
 	for _, m := range o {
 		at := fieldpath.Member(path, m.Name)
-		if f, ok := fields[m.Name]; ok {
+		switch f, isKnown := fields[m.Name]; {
+		case isLaterField(t, m):
+			i.keepUndecoded(at, m.Value)
+			kept = append(kept, m)
+		case isKnown:
 			m.Value = i.value(m.Value, f, at)
 			kept = append(kept, m)
-		} else if i.warnUnknown {
+		case !i.warnUnknown:
+		case i.mayGuardListeners(m):
+			i.keepUndecoded(at, m.Value)
+			kept = append(kept, m)
+			i.warn(codeUnknownField, at, fmt.Sprintf("unknown field %q", m.Name), didYouMean(m.Name, fields))
+		default:
 			i.unknownField(at, m.Name, fields)
 		}
 	}

@@ -40,6 +40,12 @@ var (
 	codeListenerSet = snapshot.Unresolved.Code("CH-GATEWAY-012", "ListenerSet is not attached",
 		"The parent Gateway does not exist or does not allow the ListenerSet.",
 		"Correct parentRef, or allow the namespace in the Gateway's allowedListeners.")
+	codeUnknownGuard = snapshot.Closed.Code("CH-GATEWAY-013", "An unknown field closes a listener",
+		"A Gateway or ListenerSet has a field that Chancery does not support and that could restrict access, such as a listener's filters or an address's routability.",
+		"Correct or remove the field. Guard a listener with a RoutePolicy, and make a Gateway private with the annotations of its load balancer.")
+	codeAllAuthHeaders = snapshot.Notice.Code("CH-GATEWAY-014", "An ExternalAuth filter lists no response headers",
+		"An empty allowedResponseHeaders copies every header except Host and those that frame the request. Gateway API 1.7.1 copies none. A client can send any header that the server omits.",
+		"List each header that the backend trusts in allowedResponseHeaders.")
 	codeAdopted = snapshot.Notice.Code("CH-GATEWAY-030", "A field for another controller is ignored",
 		"The class is in --adopt-gateway-classes. Its parameters, and the addresses and infrastructure of its Gateways, configure the other controller.",
 		"No action is needed. See docs/gateway-api-migration.md before you move the Gateway to Chancery's class.")

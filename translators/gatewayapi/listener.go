@@ -93,6 +93,10 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 	if spec.TLS != nil && spec.Protocol != gw.HTTPSProtocolType && spec.Protocol != gw.TLSProtocolType {
 		l.warn(codeListener, p.path+".tls", fmt.Sprintf("ignored: protocol %s has no TLS", spec.Protocol), "use HTTPS or TLS")
 	}
+	if x.accepted.ok() || x.accepted.reason == string(gw.ListenerReasonNoValidCACertificate) {
+		x.fragment = f
+	}
+	l.closeForUnknownGuard(g, x, f)
 	var programmed conditionState
 	switch {
 	case !x.accepted.ok():
@@ -111,9 +115,6 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 		programmed.fail(string(gw.ListenerReasonPending), fmt.Sprintf("waiting for port %d of Service %s/%s", spec.Port, l.f.options.Namespace, f.Service))
 	case len(g.addresses) == 0:
 		programmed.fail(string(gw.ListenerReasonPending), "the Gateway has no address")
-	}
-	if x.accepted.ok() || x.accepted.reason == string(gw.ListenerReasonNoValidCACertificate) {
-		x.fragment = f
 	}
 	if x.fragment == nil || !g.accepted.ok() {
 		rejected := *f

@@ -21,6 +21,8 @@ type attachment struct {
 	gateway *snapshot.Object
 	of      *snapshot.Object
 	spec    *gw.Listener
+	// index is the position of spec among the listeners of its object.
+	index int
 	// names are hostnames of the route as far as the listener's allows.
 	names []string
 	// hostnames are the route's own.
@@ -137,6 +139,7 @@ func (l *lowering) parent(path string, ref *gw.ParentReference, hostnames []stri
 	}
 	for _, a := range got {
 		p.Attached = append(p.Attached, string(a.spec.Name))
+		l.reportUnknownGuard(path, a, p.Adopted)
 	}
 	return p, got
 }
@@ -178,7 +181,7 @@ func (l *lowering) listeners(of, gateway *snapshot.Object, all []gw.Listener, re
 		allowed++
 		hosts = append(hosts, fmt.Sprintf("%q", hostnameOf(s)))
 		if names := intersect(hostnameOf(s), hostnames); len(names) > 0 {
-			got = append(got, &attachment{gateway: gateway, of: of, spec: s, names: names, hostnames: hostnames})
+			got = append(got, &attachment{gateway: gateway, of: of, spec: s, index: i, names: names, hostnames: hostnames})
 		}
 	}
 	switch {

@@ -162,6 +162,7 @@ func (w *listenerPlanSet) attach(o *snapshot.Object, v *snapshot.View) {
 func (f *FrontEnd) assignAddresses(byAge []*gatewayPlan) {
 	taken, assigned := map[netip.Addr]bool{}, map[netip.Addr]*gatewayPlan{} // Gateways that request the same address share it
 	for _, g := range byAge {
+		g.rejectUnknownNetwork()
 		needsAddress := len(g.spec.Addresses) == 0
 		var requested []netip.Addr
 		for i := range g.spec.Addresses {

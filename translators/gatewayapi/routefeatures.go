@@ -1,6 +1,8 @@
 package gatewayapi
 
 import (
+	"cmp"
+	"encoding/json"
 	"fmt"
 	"hash/crc32"
 	"net/url"
@@ -54,17 +56,50 @@ func (l *lowering) externalAuth(g *snapshot.Object, path string, from gw.HTTPExt
 		auth.Service.URL += strings.TrimSuffix("/"+strings.TrimPrefix(c.Path, "/"), "/")
 		auth.RequestHeaders = headers("http.allowedHeaders", c.AllowedRequestHeaders)
 		auth.ResponseHeaders = headers("http.allowedResponseHeaders", c.AllowedResponseHeaders)
+		// Gateway API 1.7.1 copies nothing for an empty list, which would let a client forge the identity headers of an existing
+		// route. Envoy never copies ir.FramingHeaders or Host.
 		auth.AllResponseHeaders = len(auth.ResponseHeaders) == 0
+		l.checkAuthResponseHeaders(path+".http.allowedResponseHeaders", auth.ResponseHeaders, e)
 	default:
 		l.rejectValue(e, codeUnsupported, path+".protocol", fmt.Sprintf("protocol %q is not supported", from.ExternalAuthProtocol), "use HTTP or GRPC")
 	}
 	if body := from.ForwardBody; body != nil && body.MaxSize > 0 {
 		auth.Body = &ir.ExtAuthzBody{MaxBytes: uint32(body.MaxSize)}
+		l.decodeLaterField(path+".forwardBody.maxSize", &auth.Body.MaxBytes, e)
 	}
 	if auth.Service.Cluster = l.backend(g, path+".backendRef", ref, speaks); auth.Service.Cluster == "" {
 		e.refused = true
 	}
 	e.features = append(e.features, &ir.Feature{ExternalAuth: auth, Origins: l.refs, At: path})
+}
+
+// controlHeaders must not be copied from an authorization response, because they allow request smuggling (Gateway API 1.7.1).
+var controlHeaders = []string{
+	"content-length", "transfer-encoding", "te", "connection", "keep-alive", "upgrade", "proxy-connection", "trailer", "http2-settings",
+	"expect", "host", "authority", ":authority", "proxy-authenticate", "proxy-authorization",
+}
+
+func (l *lowering) checkAuthResponseHeaders(path string, names []string, e *effect) {
+	if len(names) == 0 && !e.refused {
+		l.warn(codeAllAuthHeaders, path, "the list is empty, so all headers of the authorization response are copied, as in Gateway API 1.6; version 1.7.1 copies none",
+			"list each header that the backend trusts, such as X-User")
+	}
+	for _, name := range names {
+		if slices.Contains(controlHeaders, name) {
+			l.rejectValue(e, codeUnsupported, path, fmt.Sprintf("the control header %q must not be copied to the request", name), "remove it from the list")
+		}
+	}
+}
+
+// decodeLaterField decodes a field of Gateway API 1.7 that the Go types cannot hold. If it is absent, into stays unchanged.
+func (l *lowering) decodeLaterField(path string, into any, e *effect) {
+	text, isSet := l.o.Undecoded[path]
+	if !isSet {
+		return
+	}
+	if err := json.Unmarshal([]byte(text), into); err != nil {
+		l.rejectValue(e, codeValue, path, "a value has the wrong type", "see the reference of Gateway API 1.7")
+	}
 }
 
 // sessionPersistence translates a rule's sessionPersistence (GEP-1619), which may be nil.
@@ -73,20 +108,36 @@ func (l *lowering) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 		return
 	}
 	path, e, session := r.path+".sessionPersistence", r.effect, &ir.SessionPersistence{}
+	// Gateway API 1.7 replaces sessionName and cookieConfig with cookie and header.
+	var later struct {
+		Name, Path   string
+		LifetimeType *gw.CookieLifetimeType
+	}
+	kind := value(from.Type, gw.CookieBasedSessionPersistence)
+	laterPath, namePath := path+"."+strings.ToLower(string(kind)), path+".sessionName"
+	l.decodeLaterField(laterPath, &later, e)
+	lifetime := cmp.Or(later.LifetimeType, value(from.CookieConfig, gw.CookieConfig{}).LifetimeType)
+	if strings.ContainsFunc(later.Path, func(c rune) bool { return c <= ' ' || c > '~' || c == ';' }) {
+		l.rejectValue(e, codeValue, laterPath+".path", fmt.Sprintf("%q is not a valid cookie path", later.Path), "use a path such as /shop")
+	}
 	// Rules must not share a session unless they name it.
 	name := value(from.SessionName, fmt.Sprintf("session-%08x", crc32.ChecksumIEEE([]byte(l.o.Ref.String()+r.path))))
-	if emissary.CheckHeaderName(name) != nil {
-		l.rejectValue(e, codeValue, path+".sessionName", fmt.Sprintf("%q is not a valid cookie or header name", name), `use letters, digits and "-"`)
+	if later.Name != "" {
+		name, namePath = later.Name, laterPath+".name"
 	}
-	switch kind := value(from.Type, gw.CookieBasedSessionPersistence); kind {
+	if emissary.CheckHeaderName(name) != nil {
+		l.rejectValue(e, codeValue, namePath, fmt.Sprintf("%q is not a valid cookie or header name", name), `use letters, digits and "-"`)
+	}
+	switch kind {
 	case gw.CookieBasedSessionPersistence:
 		session.Cookie, session.HTTPSAttributes = name, []string{"Secure", "SameSite=Lax"}
+		session.Path = later.Path
 	case gw.HeaderBasedSessionPersistence:
 		session.Header = strings.ToLower(name)
 	default:
 		l.rejectValue(e, codeValue, path+".type", fmt.Sprintf("type %q is not supported", kind), "use Cookie or Header")
 	}
-	if session.Cookie != "" && from.CookieConfig != nil && value(from.CookieConfig.LifetimeType, "") == gw.PermanentCookieLifetimeType {
+	if session.Cookie != "" && value(lifetime, "") == gw.PermanentCookieLifetimeType {
 		ttl, err := time.ParseDuration(string(value(from.AbsoluteTimeout, "")))
 		if session.TTLSeconds = int64(ttl / time.Second); err != nil || ttl < time.Second {
 			l.rejectValue(e, codeValue, path+".absoluteTimeout", "a permanent cookie needs a duration of at least 1s", "use a value such as 1h")

@@ -105,6 +105,7 @@ func load(file string) (*validator, error) {
 	if err := json.Unmarshal(text, &external); err != nil {
 		return nil, err
 	}
+	allowZeroAttempts(&external)
 	var props apiextensions.JSONSchemaProps
 	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(&external, &props, nil); err != nil {
 		return nil, err
@@ -120,6 +121,17 @@ func load(file string) (*validator, error) {
 	}
 	v.openAPI, v.precheck = openAPI, schemaPrecheck(*converted)
 	return v, nil
+}
+
+// allowZeroAttempts accepts retry.attempts: 0, as Gateway API 1.7 does. The new fields of 1.7 pass because they are pruned.
+func allowZeroAttempts(root *apiextensionsv1.JSONSchemaProps) {
+	rules := root.Properties["spec"].Properties["rules"].Items
+	if rules == nil {
+		return
+	}
+	if minimum := rules.Schema.Properties["retry"].Properties["attempts"].Minimum; minimum != nil {
+		*minimum = 0
+	}
 }
 
 func validate(o *snapshot.Object, doc []byte) (field.ErrorList, error) {

@@ -1,0 +1,76 @@
+package gatewayapi
+
+import (
+	"fmt"
+	"strings"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// An unknown field of a Gateway or ListenerSet may be a misspelled guard, or one from a later Gateway API version, such as
+// listeners[].filters. So the listeners that it covers fail closed.
+
+const unknownFieldHelp = "correct or remove the field; a RoutePolicy can guard a listener"
+
+func selectsNetwork(field string) bool {
+	return strings.HasPrefix(field, "spec.addresses[") || strings.HasPrefix(field, "spec.infrastructure.")
+}
+
+// rejectUnknownNetwork keeps a Gateway that may ask for a private network from getting an address or a load balancer.
+func (g *gatewayPlan) rejectUnknownNetwork() {
+	for _, field := range sortedKeys(g.object.Undecoded) {
+		if selectsNetwork(field) && !g.adopted {
+			g.accepted.fail(string(gw.GatewayReasonInvalid), field+" is not supported and could restrict access")
+		}
+	}
+}
+
+// unknownGuard describes the first unknown field that covers a listener of owner, or returns "". The listener is at path.
+func unknownGuard(gateway, owner *snapshot.Object, path string, protocol gw.ProtocolType, adopted bool) string {
+	for _, o := range []*snapshot.Object{owner, gateway} {
+		for _, field := range sortedKeys(o.Undecoded) {
+			covers := true
+			switch {
+			case strings.HasPrefix(field, "spec.listeners["):
+				covers = o == owner && strings.HasPrefix(field, path)
+			case strings.HasPrefix(field, "spec.tls."):
+				covers = protocol == gw.HTTPSProtocolType || protocol == gw.TLSProtocolType
+			case selectsNetwork(field):
+				covers = !adopted // see adoptedPlan
+			}
+			if covers {
+				return fmt.Sprintf("%s of %s is not supported and could restrict access", field, o.Ref)
+			}
+		}
+	}
+	return ""
+}
+
+// closeForUnknownGuard closes a listener that an unknown field covers. The listener keeps its hostname from wider listeners.
+func (l *lowering) closeForUnknownGuard(g *gatewayPlan, x *section, f *ir.SectionFragment) {
+	reason := unknownGuard(g.object, l.o, x.plan.path, x.plan.spec.Protocol, g.adopted)
+	if reason == "" {
+		return
+	}
+	x.accepted.fail(string(gw.ListenerReasonUnsupportedValue), reason)
+	l.fail(codeUnknownGuard, x.plan.path, reason+"; listener "+f.Listener+" fails closed", unknownFieldHelp)
+	if f.HTTP == nil {
+		f.Closed = reason
+	}
+	// As a policy, the closure also reaches the tenants' listeners that inherit the guards of this one.
+	l.out.Attachments = append(l.out.Attachments, ir.Attachment{Target: l.o.Ref, Section: f.Listener, Policy: &ir.RoutePolicy{Origin: l.o, Closed: true}})
+}
+
+// reportUnknownGuard warns if the route is attached to a listener that closeForUnknownGuard closes.
+func (l *lowering) reportUnknownGuard(path string, a *attachment, adopted bool) {
+	if a.gateway.Undecoded == nil && a.of.Undecoded == nil {
+		return
+	}
+	reason := unknownGuard(a.gateway, a.of, fmt.Sprintf("spec.listeners[%d]", a.index), a.spec.Protocol, adopted)
+	if reason != "" {
+		l.warn(codeUnknownGuard, path, fmt.Sprintf("%s, so this route fails closed on listener %s", reason, a.spec.Name), unknownFieldHelp)
+	}
+}
