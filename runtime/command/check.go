@@ -50,7 +50,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 				fmt.Fprintln(a.err, "note: Envoy validation is skipped: "+err.Error())
 			}
 			defer collectRarely()()
-			a.asking = true
+			a.asking, a.input.checking = true, true
 			r, t, err := a.compilePaths(c.Context(), paths)
 			if err != nil {
 				return err

@@ -30,6 +30,8 @@ type inputFlags struct {
 	// separateAdopted is set if the user adopts GatewayClasses for a preview. Each of their Gateways then has its own address, as
 	// with the chart. It is not set for classes that the installation of --cluster adopts, whose real settings apply.
 	separateAdopted bool
+	// checking is set for the check command.
+	checking bool
 	// paths are those that were read.
 	paths []string
 }
@@ -114,8 +116,9 @@ func (a *app) liveCluster() (*input.Cluster, error) {
 	}
 	config.Timeout, config.WarningHandler = clusterTimeout, rest.NoWarnings{}
 	namespace, _, err := loader.Namespace()
+	adopts := a.settings.AdoptGatewayClasses != "" || a.settings.AdoptIngressClasses != ""
 	return &input.Cluster{Options: kube.Options{Config: config}, DefaultNamespace: namespace, Configure: a.configureCluster,
-		ExtraKinds: a.moduleKinds, HasTenants: a.hasTenants}, err
+		ExtraKinds: a.moduleKinds, HasTenants: a.hasTenants, UnknownPolicies: a.input.checking && adopts}, err
 }
 
 // moduleKinds returns the kinds that the Wasm modules of a snapshot read.

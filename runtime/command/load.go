@@ -65,7 +65,8 @@ func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snaps
 		if a.modules != nil {
 			moduleKinds = a.modules.Kinds()
 		}
-		r.Diagnostics = slices.Concat(r.Diagnostics, routepolicy.New(c.FrontEnd()).LostClientValidation(s))
+		front := routepolicy.New(c.FrontEnd())
+		r.Diagnostics = slices.Concat(front.WithOpenRoutes(r.Diagnostics, s, r.Program, moduleKinds), front.LostClientValidation(s))
 		r.Diagnostics = input.Review(s, files.DemoteUnread(s, r.Diagnostics, a.input.paths, moduleKinds))
 	} else {
 		references.Typos(s, r.Diagnostics)

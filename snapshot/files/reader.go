@@ -154,7 +154,9 @@ func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 		delete(whole, "binaryData")
 		small.Raw, _ = json.Marshal(whole, json.Deterministic(true)) // decoded above
 	default:
-		if builtIn(o.Group) && !r.KeepUnused {
+		// A policy of an experimental API, such as gateway.networking.x-k8s.io, can target a served route.
+		mayTargetRoutes := strings.HasSuffix(o.Group, ".x-k8s.io") && strings.HasSuffix(o.Kind, "Policy")
+		if builtIn(o.Group) && !r.KeepUnused && !mayTargetRoutes {
 			return nil
 		}
 	}

@@ -105,6 +105,9 @@ func (f *FrontEnd) foreignPolicy(o *snapshot.Object, v *snapshot.View) *ir.Fragm
 			attach(target, t.SectionName)
 		}
 	}
+	if len(out.Diagnostics) == 0 {
+		out.Diagnostics = f.warnUnresolved(o, out.Attachments, v)
+	}
 	return out
 }
 

@@ -23,6 +23,8 @@ type Cluster struct {
 	DefaultNamespace string
 	// ExtraKinds returns the kinds that the Wasm modules of a snapshot read.
 	ExtraKinds func(context.Context, *snapshot.Snapshot) ([]snapshot.GroupKind, error)
+	// UnknownPolicies also reads the kinds that may be policies of other controllers.
+	UnknownPolicies bool
 	// HasTenants reports whether a snapshot is evaluated with Tenants, which need the addresses of Pods.
 	HasTenants func(*snapshot.Snapshot) bool
 	// Configure, if set, is called before the cluster is read, to set Options and the following fields. namespaces are those of the
@@ -50,6 +52,13 @@ func (c *Cluster) under(ctx context.Context, revisions []*snapshot.Snapshot) ([]
 	var extra []snapshot.GroupKind
 	for _, s := range out {
 		kinds, err := c.ExtraKinds(ctx, s)
+		if err != nil {
+			return nil, err
+		}
+		extra = append(extra, kinds...)
+	}
+	if err == nil && c.UnknownPolicies {
+		kinds, err := c.unknownPolicyKinds(ctx)
 		if err != nil {
 			return nil, err
 		}

@@ -1,0 +1,77 @@
+package translators_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/routepolicy"
+)
+
+func TestUnappliedPoliciesNameTheOpenRoutes(t *testing.T) {
+	t.Parallel()
+	policy := func(version, kind, namespace, spec string) string {
+		return fmt.Sprintf("---\n{apiVersion: %s, kind: %s, metadata: {name: p, namespace: %s, labels: {global: 'true'}, "+
+			"annotations: {kubernetes.io/ingress.class: old}}, spec: {%s}}\n", version, kind, namespace, spec)
+	}
+	unknown := func(target string) string {
+		return policy("example.com/v1", "AuthPolicy", "app", "targetRef: {"+target+"}")
+	}
+	istio := func(namespace, spec string) string {
+		return policy("security.istio.io/v1", "AuthorizationPolicy", namespace, spec)
+	}
+	const a, both, shop = "HTTPRoute/app/a", "HTTPRoute/app/a, TCPRoute/app/db", "Ingress/app/shop"
+	base := gatewayBase + clearListener + gatewayWith("{name: http, port: 8081, protocol: HTTP}, {name: tcp, port: 9000, protocol: TCP}", "") +
+		routeOf("HTTPRoute", "a", "hostnames: [a.test], rules: [{name: first, "+forwardToWeb+"}]") + routeOf("TCPRoute", "db", "rules: [{backendRefs: [{name: next, port: 80}]}]") +
+		manifestOf("Ingress", "shop, annotations: {"+albPrefix+"group.name: g}", ingressRule("old", "i.test", "/", "web"))
+	sibling := func(annotations string) string {
+		return manifestOf("Ingress", "other/b, annotations: {"+annotations+"}", ingressRule("old", "i.test", "/b", "web"))
+	}
+	for _, c := range []struct {
+		input, want string
+		serverWarns bool
+	}{
+		{unknown("kind: HTTPRoute, name: a, sectionName: first"), a, false},
+		{unknown("kind: Gateway, name: public, sectionName: http"), a, false},
+		{unknown("kind: Gateway, name: public, sectionName: tcp"), "TCPRoute/app/db", false},
+		{unknown("kind: GatewayClass, name: chancery"), both, false},
+		{unknown("kind: Service, name: web"), a, false},
+		{unknown("kind: Gateway, name: another"), "", false},
+		{unknown("kind: Deployment, name: a"), "", false},
+		{unknown("kind: HTTPRoute, name: a") + policy("chancery.dev/v1alpha1", "RoutePolicy", "app",
+			"targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], ipAllow: [192.0.2.0/24]"), "", false},
+		{istio("istio-system", ""), both, true},
+		{istio("istio-system", "targetRefs: [{kind: GatewayClass, name: chancery}]"), both, true},
+		{istio("app", "selector: {matchLabels: {istio: ingressgateway}}"), both, true},
+		{istio("app", "selector: {matchLabels: {app: web}}"), "", false},
+		{istio("app", "targetRefs: [{kind: Gateway, name: public}]"), "", false}, // closed
+		{istio("istio-system", "action: AUDIT"), "", false},
+		{policy("gateway.envoyproxy.io/v1alpha1", "SecurityPolicy", "other", "targetSelectors: [{kind: HTTPRoute, namespaces: {from: All}}], jwt: {}"), a, true},
+		{routeOf("HTTPRoute", "k, annotations: {konghq.com/plugins: keys}", "rules: [{"+forwardToWeb+"}]"), "HTTPRoute/app/k", false},
+		{policy("configuration.konghq.com/v1", "KongClusterPlugin", "app", ""), shop, false},
+		{manifestOf("IngressClass", "old", "parameters: {kind: IngressClassParams, name: p}"), shop, false},
+		{sibling(traefikPrefix + "router.tls.options: mtls"), shop, false},
+		{sibling(albPrefix + "group.name: g, " + albPrefix + "scheme: internal"), shop, false},
+		{sibling(albPrefix + "scheme: internal"), "", false},
+	} {
+		f := emissary.New(emissary.Options{AdoptIngressClasses: []string{"old"}})
+		front := routepolicy.New(f)
+		compiler := translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, ingress.New(f), gatewayapi.New(f, gatewayapi.Options{}), front}})
+		r := compiler.Compile(load(t, "in.yaml", base+c.input))
+		got := ""
+		for _, d := range front.WithOpenRoutes(r.Diagnostics, r.Snapshot, r.Program, nil) {
+			_, routes, _ := strings.Cut(d.Message, "these routes stay open: ")
+			got += routes
+		}
+		serverWarns := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-ATTACH-022" })
+		if got != c.want || serverWarns != c.serverWarns {
+			t.Errorf("got %q and %t, want %q and %t\n%s%v", got, serverWarns, c.want, c.serverWarns, c.input, r.Diagnostics)
+		}
+	}
+}

@@ -1,0 +1,134 @@
+package routepolicy
+
+import (
+	"cmp"
+	"encoding/json"
+	"slices"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// policyTarget is an object, or one of its listeners or rules. It has no API group, because policies often omit that.
+type policyTarget struct{ kind, namespace, name, section string }
+
+func targetOf(ref snapshot.Ref, section string) policyTarget {
+	return policyTarget{ref.Kind, ref.Namespace, ref.Name, section}
+}
+
+// hostTargets returns synthetic targets for the hosts that an Ingress shares with others of its class.
+func hostTargets(o *snapshot.Object) (targets []policyTarget) {
+	for _, rule := range ingress.Spec(o).Rules {
+		targets = append(targets, policyTarget{kind: "host", name: ingress.ClassOf(o), section: rule.Host})
+	}
+	return targets
+}
+
+// groupTarget stands for the Ingresses that share an AWS load balancer with this one.
+func groupTarget(o *snapshot.Object) policyTarget {
+	return policyTarget{kind: "group", name: cmp.Or(o.Annotations["alb.ingress.kubernetes.io/group.name"], o.Ref.String())}
+}
+
+// openRoutes lists the routes that forward traffic without a guard, under each target that covers them.
+func openRoutes(v *snapshot.View, p *ir.Program) map[policyTarget][]snapshot.Ref {
+	open := map[policyTarget][]snapshot.Ref{}
+	for place := range unguardedPlaces(v, p) {
+		for _, target := range place.targets(v) {
+			open[target] = append(open[target], place.route)
+		}
+	}
+	return open
+}
+
+// routePlace is a rule of a route on a listener of its parent. rule counts from 1, and is 0 if it is not known.
+type routePlace struct {
+	route, parent snapshot.Ref
+	listener      string
+	rule          int
+}
+
+func unguardedPlaces(v *snapshot.View, p *ir.Program) map[routePlace]bool {
+	places := map[routePlace]bool{}
+	for _, config := range p.RouteConfigs {
+		for _, host := range config.VirtualHosts {
+			var parent snapshot.Ref
+			if host.Listener != "" {
+				parent = cmp.Or(host.Origins...)
+			}
+			for _, r := range host.Routes {
+				if r.Forward != nil && !slices.ContainsFunc(r.Features, (*ir.Feature).ControlsAccess) && !ir.IsChallengePath(r.Match.Path) {
+					places[routePlace{cmp.Or(r.Origins...), parent, host.Listener, int(r.Rule)}] = true
+				}
+			}
+		}
+	}
+	forwards := func(c ir.WeightedCluster) bool { return c.Cluster != ir.ClosedCluster }
+	for _, l := range p.Listeners {
+		for _, c := range l.Chains {
+			if c.TCP != nil && slices.ContainsFunc(c.TCP.Clusters, forwards) {
+				parent := cmp.Or(c.Origins...)
+				places[routePlace{cmp.Or(c.RouteOrigins(l)...), parent, listenerOnPort(v, parent, l.Port), 0}] = true
+			}
+		}
+	}
+	return places
+}
+
+// listenerOnPort returns the name of the first listener without HTTP on a port of a Gateway or ListenerSet, or "".
+func listenerOnPort(v *snapshot.View, parent snapshot.Ref, port uint32) string {
+	var doc struct{ Spec gw.ListenerSetSpec }
+	if o := v.Get(parent.GroupKind(), parent.Namespace, parent.Name); o != nil {
+		_ = json.Unmarshal(o.Raw, &doc) // Other kinds have no listeners.
+	}
+	for _, l := range doc.Spec.Listeners {
+		if uint32(l.Port) == port && l.Protocol != gw.HTTPProtocolType && l.Protocol != gw.HTTPSProtocolType {
+			return string(l.Name)
+		}
+	}
+	return ""
+}
+
+// targets returns everything that a policy can name to cover the place.
+func (p routePlace) targets(v *snapshot.View) []policyTarget {
+	route := v.Get(p.route.GroupKind(), p.route.Namespace, p.route.Name)
+	if route == nil {
+		return nil
+	}
+	targets := []policyTarget{targetOf(p.route, "")}
+	if route.GroupKind() == ingress.Kind {
+		targets = append(targets, groupTarget(route), policyTarget{kind: ingress.KindClass.Kind, name: ingress.ClassOf(route)})
+		return append(targets, hostTargets(route)...)
+	}
+	var doc struct {
+		Spec struct {
+			Rules []struct {
+				Name        string
+				BackendRefs foreignTargets
+			}
+		}
+	}
+	_ = json.Unmarshal(route.Raw, &doc) // Only Gateway API routes have these fields.
+	for i, rule := range doc.Spec.Rules {
+		if p.rule != 0 && p.rule != i+1 {
+			continue
+		}
+		targets = append(targets, targetOf(p.route, rule.Name))
+		for _, b := range rule.BackendRefs {
+			targets = append(targets, policyTarget{kind: cmp.Or(b.Kind, "Service"), namespace: cmp.Or(b.Namespace, route.Namespace), name: b.Name})
+		}
+	}
+	parent := v.Get(p.parent.GroupKind(), p.parent.Namespace, p.parent.Name)
+	if parent == nil {
+		return targets
+	}
+	if set, ok := parent.Spec.(*gw.ListenerSetSpec); ok {
+		targets = append(targets, targetOf(gatewayapi.ParentGateway(parent, set), ""))
+	}
+	class := policyTarget{kind: api.KindGatewayClass.Kind, name: cmp.Or(gatewayapi.Classes(parent, v)...)}
+	return append(targets, class, targetOf(p.parent, ""), targetOf(p.parent, p.listener))
+}
