@@ -204,8 +204,8 @@ func TestStreamRoutesAndPolicies(t *testing.T) {
 		{"", "", "", false},
 		{namesP, "", "CH-ATTACH-011 metadata.annotations.chancery.dev/route-policies", true},
 		{namesP, routePolicy("app/p", "retry: {}"), "CH-ATTACH-012 metadata.annotations.chancery.dev/route-policies", false},
-		{namesP, routePolicy("app/p", officeOnly), "CH-ATTACH-012 metadata.annotations.chancery.dev/route-policies", true},
-		{adminLabel, routePolicy("app/p", byLabel, officeOnly), "CH-ATTACH-012", true},
+		{namesP, routePolicy("app/p", "externalAuth: {http: {url: 'http://web'}}"), "CH-ATTACH-012 metadata.annotations.chancery.dev/route-policies", true},
+		{adminLabel, routePolicy("app/p", byLabel, "externalAuth: {http: {url: 'http://web'}}"), "CH-ATTACH-012", true},
 		{adminLabel, routePolicy("app/p", byLabel, "retry: {}", "localRateLimit: {requests: 100, unit: Second}"), "", false},
 		{adminLabel, routePolicy("app/p", "targetSelectors: [{kinds: [HTTPRoute, Mapping]}]", officeOnly), "", false},
 	} {

@@ -187,8 +187,9 @@ func (l *lowering) shareLoad(c *ir.Cluster, all []*snapshot.Object) {
 
 // httpQuestion fills in what only a service that speaks plain HTTP is told.
 func (l *lowering) httpQuestion(out *ir.ExtAuthz, spec *api.AuthServiceSpec) {
-	out.RequestHeaders = l.headerNames("spec.allowed_request_headers", spec.AllowedRequestHeaders, authRequestHeaders)
-	out.AnswerHeaders = l.headerNames("spec.allowed_authorization_headers", spec.AllowedAuthorizationHeaders, authAnswerHeaders)
+	out.RequestHeaders = l.headerNames("spec.allowed_request_headers", spec.AllowedRequestHeaders, authRequestHeaders, l.omit)
+	// Without the headers that a pattern stands for, the client's values would reach the backend.
+	out.AnswerHeaders = l.headerNames("spec.allowed_authorization_headers", spec.AllowedAuthorizationHeaders, authAnswerHeaders, l.fail)
 	if p := spec.PathPrefix; p != "" && (!strings.HasPrefix(p, "/") || checkHeaderText(p) != nil) {
 		l.fail(codeServiceValue, "spec.path_prefix", fmt.Sprintf("%q is not a valid path", p), "start the path with \"/\"")
 	}
@@ -204,12 +205,14 @@ func (l *lowering) httpQuestion(out *ir.ExtAuthz, spec *api.AuthServiceSpec) {
 }
 
 // headerNames returns the names and the default ones, in lower case and sorted. It replaces an invalid name with those that it
-// could mean.
-func (l *lowering) headerNames(path string, list, always []string) []string {
+// could mean, and passes a pattern to reportPattern.
+func (l *lowering) headerNames(path string, list, always []string, reportPattern func(code *snapshot.Code, path, message, help string)) []string {
 	out := slices.Clone(always)
 	for i, name := range list {
 		at := fmt.Sprintf("%s[%d]", path, i)
-		if err := checkMatchName(name); err == nil {
+		if err := allowlist.CheckLiteralHeader(name); err != nil {
+			reportPattern(codeServiceValue, at, err.Error(), "name each header")
+		} else if err := checkMatchName(name); err == nil {
 			out = append(out, strings.ToLower(name))
 		} else if intended := allowlist.IntendedHeaders(name); len(intended) > 0 {
 			l.omit(codeServiceValue, at, err.Error(), "correct it; until then it is read as "+strings.Join(intended, ", "))

@@ -67,6 +67,7 @@ func chainPrefix(name string, match ir.ChainMatch, content []byte) []byte {
 // bodies then points into the result.
 func withChains(head []byte, chains []chainParts, quic, merge bool) []byte {
 	merge = merge && slices.ContainsFunc(chains, func(c chainParts) bool { return c.body.mergedName != "" })
+	merge = merge && !slices.ContainsFunc(chains, needsSourceMatch)
 	pieces, size, ends := [][]byte{head}, len(head), make([]int, len(chains))
 	selected, written := map[string]string{}, map[string]int{}
 	for i, c := range chains {

@@ -13,6 +13,7 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	earlyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
 	xffv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/original_ip_detection/xff/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -55,7 +56,7 @@ func trustProxies(m *hcmv3.HttpConnectionManager, proxies ir.TrustedProxies, f *
 		remove("x-request-id")
 	}
 	mutateEarly(m, append(early, plainAddresses(maxForwardedEntries)...), f)
-	m.HttpFilters = slices.Insert(m.HttpFilters, 0, forwardedProtoFilter(trusted.Cidrs, f))
+	m.HttpFilters = slices.Insert(m.HttpFilters, 0, forwardedHeadersFilter(trusted.Cidrs, f))
 }
 
 // mutateEarly changes request headers before Envoy determines the client address.
@@ -86,20 +87,20 @@ func forwardedEntries(c *ir.HTTPChain) int {
 
 // plainAddresses removes the port and the "::ffff:" prefix from the last entries of x-forwarded-for that have them. Envoy would use
 // the peer's address in place of the first form, and matches no IPv4 range with the second. Each mutation converts one entry. Envoy
-// compiles the expression for each request, so cheaper conditions come first.
+// compiles the expression for each request, so cheaper conditions come first. Unlike a dot, \C also matches invalid UTF-8.
 func plainAddresses(entries int) []*rulesv3.HeaderMutation {
 	const (
 		header = `request.headers['x-forwarded-for']`
 		needed = header + `.contains(':') && (` + header + `.contains(']') || ` + header + `.contains('.') && ` + header + `.matches(r'(?i)ffff:|\.[0-9]+:'))`
 		entry  = `\[?::ffff:([0-9.]+)\]?(?::[0-9]+)?|([0-9.]+):[0-9]+|\[([0-9a-f:.]+)\](?::[0-9]+)?`
-		plain  = `re.extract(` + header + `, r'(?i)^(.*[, \t])?(?:` + entry + `)([, \t].*)?$', r'\1\2\3\4\5')`
+		plain  = `re.extract(` + header + `, r'(?i)^(\C*[, \t])?(?:` + entry + `)([, \t].*)?$', r'\1\2\3\4\5')`
 	)
 	return slices.Repeat([]*rulesv3.HeaderMutation{setHeader("x-forwarded-for", `%CEL(`+needed+` ? `+plain+` : '')%`)}, entries)
 }
 
-// forwardedProtoFilter denies clear-text requests that claim HTTPS unless they come from a trusted proxy. They would otherwise skip
-// the redirect to HTTPS, and with it the check of a client certificate.
-func forwardedProtoFilter(trusted []*corev3.CidrRange, f *fieldErrors) *hcmv3.HttpFilter {
+// forwardedHeadersFilter denies clear-text requests that claim HTTPS unless they come from a trusted proxy. They would otherwise skip
+// the redirect to HTTPS, and with it the check of a client certificate. It also denies the requests that hidesClient matches.
+func forwardedHeadersFilter(trusted []*corev3.CidrRange, f *fieldErrors) *hcmv3.HttpFilter {
 	clearText := &routev3.HeaderMatcher{Name: "x-forwarded-proto", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: exactly("http")}}
 	allowed := []*configv3.Principal{
 		{Identifier: &configv3.Principal_Header{Header: clearText}},
@@ -108,5 +109,28 @@ func forwardedProtoFilter(trusted []*corev3.CidrRange, f *fieldErrors) *hcmv3.Ht
 	for _, cidr := range trusted {
 		allowed = append(allowed, &configv3.Principal{Identifier: &configv3.Principal_DirectRemoteIp{DirectRemoteIp: cidr}})
 	}
+	allowed = []*configv3.Principal{allOf([]*configv3.Principal{anyOf(allowed), not(hidesClient(trusted))})}
 	return httpFilter("chancery.forwarded_proto", &rbacv3.RBAC{RulesStatPrefix: "forwarded_proto", Rules: &configv3.RBAC{Policies: policy("forwarded-proto", allowed)}}, f)
+}
+
+// hidesClient matches a request that has the address of a proxy because its x-forwarded-for has more than 20 entries. Envoy ignores
+// such a header. To shorten the header instead, Envoy would have to compile a regular expression for ordinary requests too.
+func hidesClient(trusted []*corev3.CidrRange) *configv3.Principal {
+	var proxies []*configv3.Principal
+	for _, cidr := range trusted {
+		proxies = append(proxies, &configv3.Principal{Identifier: &configv3.Principal_RemoteIp{RemoteIp: cidr}})
+	}
+	// Envoy has appended the peer's address, so 21 entries have 21 commas. No character class matches invalid UTF-8, so the entries
+	// of such a header cannot be counted.
+	tooLong := forwardedForMatches(`(?:[\t-~]*,){21}[\t-~]*`)
+	notASCII := not(forwardedForMatches(`[\t-~]*`))
+	return allOf([]*configv3.Principal{anyOf(proxies), anyOf([]*configv3.Principal{tooLong, notASCII})})
+}
+
+func forwardedForMatches(pattern string) *configv3.Principal {
+	value := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: &matcherv3.RegexMatcher{Regex: pattern}}}
+	header := &routev3.HeaderMatcher{
+		Name: "x-forwarded-for", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}, TreatMissingHeaderAsEmpty: true,
+	}
+	return &configv3.Principal{Identifier: &configv3.Principal_Header{Header: header}}
 }

@@ -13,6 +13,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -124,9 +125,12 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 	}
 	for _, name := range c.traits.IdentityHeaders {
 		checkHeaderName("", name, &b.errs)
-		// Authorization and Cookie carry the credentials that the guards check. Many backends read "_" as "-".
+		if err := allowlist.CheckLiteralHeader(name); err != nil {
+			b.errs.add(codeHeaderName, "", "%v", err)
+		}
+		// Authorization and Cookie carry the credentials that the guards check.
 		if name = strings.ToLower(name); name != "authorization" && name != "cookie" {
-			b.identityHeaders = append(b.identityHeaders, name, strings.ReplaceAll(name, "-", "_"))
+			b.identityHeaders = append(b.identityHeaders, headerSpellings(name)...)
 		}
 	}
 	featureTranslators[reflect.TypeOf(config)](b, config)

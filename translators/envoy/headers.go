@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"strings"
+
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -37,4 +39,24 @@ func headersToRemove(side string, names []string, f *fieldErrors) []string {
 		checkHeaderName(side+"_headers_to_remove", n, f)
 	}
 	return names
+}
+
+// maxMixedWords limits a header to 16 spellings, because Envoy removes each of them from every request.
+const maxMixedWords = 5
+
+// headerSpellings returns a header name with each mix of "-" and "_", which many backends read alike.
+func headerSpellings(name string) []string {
+	words := strings.Split(strings.ReplaceAll(name, "_", "-"), "-")
+	if len(words) > maxMixedWords {
+		return []string{name, strings.Join(words, "-"), strings.Join(words, "_")}
+	}
+	spellings := words[:1]
+	for _, word := range words[1:] {
+		var longer []string
+		for _, start := range spellings {
+			longer = append(longer, start+"-"+word, start+"_"+word)
+		}
+		spellings = longer
+	}
+	return spellings
 }

@@ -70,7 +70,8 @@ func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, slots *s
 	case c.HTTP != nil && c.TCP == nil:
 		out.Filters = []*listenerv3.Filter{httpManager(c.HTTP, quic, timeouts, slots, present, f)}
 	case c.TCP != nil && c.HTTP == nil:
-		out.Filters = []*listenerv3.Filter{tcpProxy(c.TCP, present, f)}
+		guardStream(out, c.TCP.Features, f)
+		out.Filters = append(out.Filters, tcpProxy(c.TCP, present, f))
 	default:
 		f.add(codeValue, "filters", "a filter chain must serve either HTTP or TCP")
 	}

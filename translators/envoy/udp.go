@@ -27,6 +27,9 @@ func proxiesDatagrams(l *ir.Listener) bool {
 func (e *Emitter) datagramListener(l *ir.Listener, old *cachedResource[ir.Listener]) *cachedResource[ir.Listener] {
 	var f fieldErrors
 	chain := l.Chains[0]
+	if len(chain.TCP.Features) > 0 {
+		f.add(codeValue, "udp_proxy", "a UDP listener cannot have features")
+	}
 	socket := &corev3.UdpSocketConfig{MaxRxDatagramSize: wrapperspb.UInt64(maxDatagramBytes)}
 	proxy := &udpv3.UdpProxyConfig{
 		StatPrefix:           chain.TCP.StatPrefix,

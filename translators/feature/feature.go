@@ -38,7 +38,7 @@ func Resolve(f *ir.Feature, namespace string, v *snapshot.View, into *ir.Fragmen
 		if ref.Namespace = cmp.Or(ref.Namespace, namespace); ref.Namespace != namespace {
 			return fmt.Errorf("the Secret %s/%s must be in namespace %s", ref.Namespace, ref.Name, namespace)
 		}
-		secret, err := ReadSecret(*ref, v)
+		secret, err := readCredentials(f, ref, v, &needs)
 		if err != nil {
 			return err
 		}

@@ -147,7 +147,7 @@ func (c *OIDC) traits() Traits {
 
 // APIKey requires one of the keys in a Secret. Other requests get 401.
 type APIKey struct {
-	// Keys maps client names to their keys.
+	// Keys names an entry with "client:key" lines; the default is "api-keys". The Program's Secret maps client names to their keys.
 	Keys SecretRef `json:"keys"`
 	// From lists the locations of the key. The default is the x-api-key header.
 	From []CredentialSource `json:"from,omitempty"`
@@ -166,7 +166,7 @@ func (c *APIKey) traits() Traits {
 
 // BasicAuth requires a user name and password. Other requests get 401. The backend does not receive the Authorization header.
 type BasicAuth struct {
-	// Users with a Key is an htpasswd file. Without a Key, it maps user names to hashes.
+	// Users with a Key is an htpasswd file. The default is "htpasswd". A Secret without that entry maps user names to hashes.
 	Users SecretRef `json:"users"`
 	Realm string    `json:"realm,omitempty"`
 	// UserHeader receives the user name.

@@ -23,6 +23,9 @@ type Guards struct {
 // GuardsOf returns the guards of a route on a filter chain. The route is nil for a TCP chain.
 func GuardsOf(chain *FilterChain, route *Route) Guards {
 	g := Guards{TLS: chain.TLS}
+	if chain.TCP != nil {
+		g.Features = chain.TCP.Features
+	}
 	if chain.HTTP == nil || route == nil {
 		return g
 	}

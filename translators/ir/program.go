@@ -247,6 +247,10 @@ type TCPChain struct {
 	// IdleTimeoutMillis: nil is Envoy's default (1 h), 0 none.
 	IdleTimeoutMillis *int64      `json:"idleTimeoutMillis,omitempty"`
 	AccessLogs        []AccessLog `json:"accessLogs,omitempty"`
+	// Features are address rules that a connection must all pass. A UDP listener cannot have any.
+	Features []*Feature `json:"features,omitempty"`
+	// Listener names the listener of the Gateway or ListenerSet that is the first origin of the chain.
+	Listener string `json:"-"`
 }
 
 // RouteConfig is one RDS resource.

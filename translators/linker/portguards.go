@@ -252,7 +252,11 @@ func (p *sectionPlan) guardSection(s *ir.SectionFragment, owners []*ir.SectionFr
 		at := target(o)
 		policies := slices.Concat(t.parentGuards[ir.PortOwner{Object: o.Gateway}], t.parentGuards[ir.PortOwner{Object: at.Object}], t.parentGuards[at])
 		guarded, demanding = guarded && len(policies) > 0, demanding && o.Demanding
-		httpOnly = httpOnly && o.HTTP != nil && slices.ContainsFunc(policies, needsHTTP)
+		if o.HTTP == nil { // Only a policy that names a TCP or TLS listener guards it.
+			policies = t.parentGuards[ir.PortOwner{Object: o.Origin.Ref, Listener: o.Listener}]
+			httpOnly = httpOnly && covered
+		}
+		httpOnly = httpOnly && slices.ContainsFunc(policies, needsHTTP)
 		if !guarded && !demanding {
 			return s
 		}

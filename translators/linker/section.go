@@ -235,6 +235,9 @@ func (p *sectionPlan) planTCP(s *ir.SectionFragment, routes []*ir.TCPRouteFragme
 	for sni, f := range groups {
 		c := &ir.FilterChain{Name: "tcp", TLS: s.TLS, Origins: originsOf(s),
 			TCP: &ir.TCPChain{StatPrefix: s.TCPStatPrefix, Clusters: f.Clusters, IdleTimeoutMillis: f.IdleTimeoutMillis, AccessLogs: s.TCPAccessLogs}}
+		if s.Origin != nil {
+			c.TCP.Listener = s.Listener
+		}
 		if s.UDP {
 			c.Name, c.TCP.AccessLogs = "udp", nil
 		}

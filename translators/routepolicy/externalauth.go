@@ -17,8 +17,8 @@ const maxAuthBody = 1 << 20
 func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.ExternalAuth {
 	t.ExactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
 	out := &ir.ExternalAuth{
-		RequestHeaders:  t.authHeaders(path+".requestHeaders", c.RequestHeaders),
-		ResponseHeaders: t.authHeaders(path+".responseHeaders", c.ResponseHeaders),
+		RequestHeaders:  slices.Concat(policyfield.Each(t.Checker, path+".requestHeaders", c.RequestHeaders, t.requestHeader)...),
+		ResponseHeaders: slices.Concat(policyfield.Each(t.Checker, path+".responseHeaders", c.ResponseHeaders, t.authHeader)...),
 		FailOpen:        c.FailOpen,
 	}
 	if c.HTTP != nil {
@@ -46,15 +46,22 @@ func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.Ex
 	return out
 }
 
-// authHeaders replaces an invalid name with those that it could mean. If there are none, the guard is invalid.
-func (t *translation) authHeaders(path string, list []string) []string {
-	return slices.Concat(policyfield.Each(t.Checker, path, list, func(path, name string) []string {
-		intended := allowlist.IntendedHeaders(name)
-		if len(intended) == 0 || emissary.CheckHeaderName(name) == nil {
-			return []string{t.Header(path, name)}
-		}
-		t.dispensable(func() { t.Header(path, name) })
-		t.out.Diagnostics[len(t.out.Diagnostics)-1].EntryOnly = true
-		return intended
-	})...)
+// requestHeader reports a pattern without closing the route: the server still decides, with fewer headers.
+func (t *translation) requestHeader(path, name string) []string {
+	if err := allowlist.CheckLiteralHeader(name); err != nil {
+		t.dispensable(func() { t.omitted(path, err.Error(), "name each header") })
+		return []string{"authorization"} // It is always sent. With an empty list, a gRPC server would get every header.
+	}
+	return t.authHeader(path, name)
+}
+
+// authHeader replaces an invalid name with those that it could mean. If there are none, the guard is invalid.
+func (t *translation) authHeader(path, name string) []string {
+	intended := allowlist.IntendedHeaders(name)
+	if len(intended) == 0 || emissary.CheckHeaderName(name) == nil {
+		return []string{t.Header(path, name)}
+	}
+	t.dispensable(func() { t.Header(path, name) })
+	t.out.Diagnostics[len(t.out.Diagnostics)-1].EntryOnly = true
+	return intended
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/credentials"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -193,7 +194,7 @@ func TestParseAPIKeys(t *testing.T) {
 		{"a\x00b:secret1", "map[]", true},
 		{"# a:secret1", "map[]", true},
 	} {
-		keys, err := parseAPIKeys(c.text)
+		keys, err := credentials.ParseAPIKeys([]byte(c.text))
 		if got := fmt.Sprintf("%s", keys); got != c.want || (err != nil) != c.invalid || strings.Contains(fmt.Sprint(err), "secret") {
 			t.Errorf("%q: got %s, %v; want %s", c.text, got, err, c.want)
 		}
@@ -233,7 +234,7 @@ func TestInvalidTargetGetsOnlyTheGuards(t *testing.T) {
 		{"group: getambassador.io, kind: Mapping, sectionName: a", "Mapping", guards},
 		{"group: ambassador.io, kind: Mapping", "Mapping", guards},
 		{"group: getambassador.io, kind: Maping", "Mapping", guards},
-		{"group: '', kind: Service", "Mapping Ingress HTTPRoute GRPCRoute Host Gateway ListenerSet", guards},
+		{"group: '', kind: Service", "Mapping Ingress HTTPRoute GRPCRoute Host Gateway ListenerSet TCPMapping TCPRoute TLSRoute UDPRoute", guards},
 	} {
 		f := lower(t, policyObject(t, "targetRefs: [{name: m, "+c.target+"}], skipGuards: [jwt], retry: {}, "+office))
 		var kinds []string

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -116,14 +117,19 @@ func (t *translation) jwt(path string, c *v1alpha1.JWT) {
 	if names := claimHeaders(c); len(jwt.Providers) < len(c.Providers) && len(names) > 0 {
 		// The backend trusts the headers of a provider that was left out, so clients must not be able to set them.
 		t.addGuard(path, ir.Feature{ReservedHeaders: &ir.ReservedHeaders{Names: names}})
+		if slices.ContainsFunc(names, isHeaderPattern) {
+			t.errors++ // Those headers cannot be removed, so the provider's error counts against the guard.
+		}
 	}
 }
 
-// claimHeaders returns the valid header names in claimsToHeaders of all providers.
+func isHeaderPattern(name string) bool { return allowlist.CheckLiteralHeader(name) != nil }
+
+// claimHeaders returns the valid header names and the patterns in claimsToHeaders of all providers.
 func claimHeaders(c *v1alpha1.JWT) (names []string) {
 	for _, p := range c.Providers {
 		for _, h := range p.ClaimsToHeaders {
-			if name := strings.ToLower(strings.TrimSpace(h.Header)); emissary.CheckHeaderName(name) == nil {
+			if name := strings.ToLower(strings.TrimSpace(h.Header)); emissary.CheckHeaderName(name) == nil || isHeaderPattern(name) {
 				names = append(names, name)
 			}
 		}
@@ -134,15 +140,15 @@ func claimHeaders(c *v1alpha1.JWT) (names []string) {
 func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTProvider {
 	t.ExactlyOne(path, "jwks, jwksSecretRef and remoteJwks", c.JWKS != "", c.JWKSSecretRef != nil, c.RemoteJWKS != nil)
 	out := ir.JWTProvider{
-		Issuer: c.Issuer, JWKS: c.JWKS,
-		Audiences:   allowList(t, path+".audiences", c.Audiences, t.Text),
+		Issuer: t.unescape(path+".issuer", c.Issuer), JWKS: c.JWKS,
+		Audiences:   allowList(t, path+".audiences", c.Audiences, t.literal),
 		CacheMillis: policyfield.ValueOr(t.Millis(path+".cacheDuration", c.CacheDuration, time.Second), 0),
 		From:        policyfield.Each(t.Checker, path+".from", c.From, t.credentialSource),
 		RequiredClaims: policyfield.Each(t.Checker, path+".requiredClaims", c.RequiredClaims, func(path string, c v1alpha1.RequiredClaim) ir.RequiredClaim {
-			return ir.RequiredClaim{Name: t.Text(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.Text)}
+			return ir.RequiredClaim{Name: t.literal(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.literal)}
 		}),
 		ClaimsToHeaders: policyfield.Each(t.Checker, path+".claimsToHeaders", c.ClaimsToHeaders, func(path string, c v1alpha1.ClaimHeader) ir.ClaimHeader {
-			return ir.ClaimHeader{Claim: t.Text(path+".claim", c.Claim), Header: t.Header(path+".header", c.Header)}
+			return ir.ClaimHeader{Claim: t.literal(path+".claim", c.Claim), Header: t.Header(path+".header", c.Header)}
 		}),
 	}
 	if err := feature.CheckPublicKeys(&ir.JWT{Providers: []ir.JWTProvider{out}}); err != nil {
@@ -159,6 +165,21 @@ func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTPro
 	return out
 }
 
+// literal checks a required value that Envoy compares exactly.
+func (t *translation) literal(path, value string) string {
+	return t.unescape(path, t.Text(path, value))
+}
+
+// unescape reports a value that reads as a pattern, unless a backslash marks it as literal. The guard still compares the value
+// exactly, which allows less than the pattern would, and keeps a real scope such as "read:*" working.
+func (t *translation) unescape(path, value string) string {
+	if strings.Count(value, "*") > strings.Count(value, `\*`) || strings.HasPrefix(value, "^") {
+		message := fmt.Sprintf("%q reads as a pattern, but is compared exactly", value)
+		t.dispensable(func() { t.omitted(path, message, `list the exact values, and write \* or \^ for the character itself`) })
+	}
+	return strings.NewReplacer(`\*`, "*", `\^`, "^").Replace(value)
+}
+
 func (t *translation) credentialSource(path string, c v1alpha1.CredentialSource) ir.CredentialSource {
 	t.ExactlyOne(path, "header, query and cookie", c.Header != "", c.Query != "", c.Cookie != "")
 	if c.Prefix != "" && c.Header == "" {
@@ -166,7 +187,7 @@ func (t *translation) credentialSource(path string, c v1alpha1.CredentialSource)
 	}
 	return ir.CredentialSource{
 		Header: policyfield.Optional(t.Header, path+".header", c.Header), Prefix: policyfield.Optional(t.Text, path+".prefix", c.Prefix),
-		Query: policyfield.Optional(t.Text, path+".query", c.Query), Cookie: policyfield.Optional(t.Token, path+".cookie", c.Cookie),
+		Query: policyfield.Optional(t.literal, path+".query", c.Query), Cookie: policyfield.Optional(t.Token, path+".cookie", t.unescape(path+".cookie", c.Cookie)),
 	}
 }
 

@@ -1,13 +1,11 @@
 package routepolicy
 
 import (
-	"errors"
 	"fmt"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/feature"
-	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/credentials"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -21,7 +19,7 @@ func (t *translation) secret(path string, from v1alpha1.SecretRef, key string) i
 	help := fmt.Sprintf("set the key %q in the Opaque Secret %s/%s", key, ref.Namespace, ref.Name)
 	s, err := feature.ReadSecret(ref, t.view)
 	if err == nil && key == v1alpha1.KeyAPIKeys {
-		s.Data, err = parseAPIKeys(string(s.Data[key]))
+		s.Data, err = credentials.ParseAPIKeys(s.Data[key])
 		if err != nil && len(s.Data) > 0 {
 			t.report(snapshot.Warning, codeUnresolved, path, err.Error(), help)
 			err = nil
@@ -37,16 +35,4 @@ func (t *translation) addSecret(path string, s *ir.Secret, err error, help strin
 		return
 	}
 	t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
-}
-
-// parseAPIKeys returns the keys of the valid lines. The error describes the other lines without quoting them.
-func parseAPIKeys(text string) (map[string][]byte, error) {
-	keys, problems := credentials.APIKeys([]byte(text))
-	switch {
-	case len(problems) > 0:
-		return keys, errors.New("API keys: " + allowlist.Summary(problems))
-	case len(keys) == 0:
-		return nil, errors.New("the list of API keys is empty")
-	}
-	return keys, nil
 }

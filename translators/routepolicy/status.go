@@ -77,8 +77,8 @@ func (t *translation) accepted(i int, ref v1alpha1.TargetRef, target *snapshot.O
 		return notFound(".name", fmt.Sprintf("%s %s/%s does not exist or was rejected", ref.Kind, t.object.Namespace, ref.Name))
 	case ingress.IsCanary(target):
 		return notFound(".name", fmt.Sprintf("%s is a canary, so only the policies of its main Ingress apply", target.Ref))
-	case ref.SectionName != "" && !hasHTTPSection(target, gw.SectionName(ref.SectionName)):
-		return notFound(".sectionName", fmt.Sprintf("%s has no rule or HTTP listener named %q", target.Ref, ref.SectionName))
+	case ref.SectionName != "" && !hasSection(target, gw.SectionName(ref.SectionName)):
+		return notFound(".sectionName", fmt.Sprintf("%s has no rule or listener named %q", target.Ref, ref.SectionName))
 	}
 	switch lost := t.conflicts(ref, settings); {
 	case len(lost) == 0:
@@ -90,17 +90,22 @@ func (t *translation) accepted(i int, ref v1alpha1.TargetRef, target *snapshot.O
 	}
 }
 
-func hasHTTPSection(target *snapshot.Object, name gw.SectionName) bool {
-	http := func(p gw.ProtocolType) bool { return p == gw.HTTPProtocolType || p == gw.HTTPSProtocolType }
+func hasSection(target *snapshot.Object, name gw.SectionName) bool {
 	switch spec := target.Spec.(type) {
 	case *gw.HTTPRouteSpec:
 		return slices.ContainsFunc(spec.Rules, func(r gw.HTTPRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
 	case *gw.GRPCRouteSpec:
 		return slices.ContainsFunc(spec.Rules, func(r gw.GRPCRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
+	case *gw.TCPRouteSpec:
+		return slices.ContainsFunc(spec.Rules, func(r gw.TCPRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
+	case *gw.TLSRouteSpec:
+		return slices.ContainsFunc(spec.Rules, func(r gw.TLSRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
+	case *gw.UDPRouteSpec:
+		return slices.ContainsFunc(spec.Rules, func(r gw.UDPRouteRule) bool { return policyfield.ValueOr(r.Name, "") == name })
 	case *gw.GatewaySpec:
-		return slices.ContainsFunc(spec.Listeners, func(l gw.Listener) bool { return l.Name == name && http(l.Protocol) })
+		return slices.ContainsFunc(spec.Listeners, func(l gw.Listener) bool { return l.Name == name })
 	case *gw.ListenerSetSpec:
-		return slices.ContainsFunc(spec.Listeners, func(l gw.ListenerEntry) bool { return l.Name == name && http(l.Protocol) })
+		return slices.ContainsFunc(spec.Listeners, func(l gw.ListenerEntry) bool { return l.Name == name })
 	}
 	return false
 }

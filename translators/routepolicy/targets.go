@@ -16,6 +16,7 @@ import (
 
 var targetKinds = []snapshot.GroupKind{
 	v3alpha1.KindMapping, ingress.Kind, api.KindHTTPRoute, api.KindGRPCRoute, v3alpha1.KindHost, api.KindGateway, api.KindListenerSet,
+	v3alpha1.KindTCPMapping, api.KindTCPRoute, api.KindTLSRoute, api.KindUDPRoute,
 }
 
 // possibleKinds returns the kind of a target, or every kind that a misspelled one could mean.
@@ -36,7 +37,7 @@ func hasSections(k snapshot.GroupKind) bool { return k.Group == api.KindGateway.
 func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
 	switch kind := possibleKinds(ref.Kind)[0]; {
 	case ref.Kind != kind.Kind:
-		t.invalid(path+".kind", fmt.Sprintf("%q is not a supported target", ref.Kind), "use Mapping, Ingress, HTTPRoute, GRPCRoute, Host, Gateway or ListenerSet")
+		t.invalid(path+".kind", fmt.Sprintf("%q is not a supported target", ref.Kind), "use Mapping, TCPMapping, Ingress, a Gateway API route, Host, Gateway or ListenerSet")
 	case ref.Group != kind.Group:
 		t.invalid(path+".group", fmt.Sprintf("%q is not the group of %s", ref.Group, ref.Kind), "use "+kind.Group)
 	case ref.SectionName != "" && !hasSections(kind):

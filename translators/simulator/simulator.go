@@ -32,7 +32,8 @@ func Simulate(p *ir.Program, r Request) Trace {
 	switch {
 	case chain.TCP != nil:
 		all := everything()
-		t.Outcomes = []Outcome{{Share: 100, Kind: Proxied, Clusters: clusterShares(p, chain.TCP.Clusters, &all, ""), Origins: chain.Origins}}
+		lists, _ := featureSteps(&ir.Route{Features: chain.TCP.Features})
+		t.Outcomes = []Outcome{{Share: 100, Kind: Proxied, Filters: lists, Clusters: clusterShares(p, chain.TCP.Clusters, &all, ""), Origins: chain.Origins}}
 		return *t
 	case chain.HTTP == nil:
 		return t.end(Refused, 0, "the filter chain serves neither HTTP nor TCP")

@@ -128,7 +128,7 @@ type OIDC struct {
 	Unknown            `json:"-"`
 }
 
-// APIKey requires one of the keys in a Secret.
+// APIKey requires one of the keys in a Secret's entry of "client:key" lines. The default entry is "api-keys".
 type APIKey struct {
 	Keys         SecretRef          `json:"keys,omitzero"`
 	From         []CredentialSource `json:"from,omitzero"`

@@ -29,6 +29,7 @@ func (b *builder) streamRoutes() {
 	}
 	for _, f := range b.own.TCPRoutes {
 		chain := &ir.FilterChain{TLS: f.TLS, TCP: &ir.TCPChain{Clusters: f.Clusters, IdleTimeoutMillis: f.IdleTimeoutMillis}}
+		chain.TCP.Features = slices.DeleteFunc(b.policyGuards(), func(x *ir.Feature) bool { return x.Addresses == nil })
 		if f.Cluster != "" {
 			chain.TCP.Clusters = []ir.WeightedCluster{{Cluster: f.Cluster}}
 		}

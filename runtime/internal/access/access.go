@@ -197,7 +197,10 @@ func (c *connection) compareTCP() (Widening, bool) {
 	}
 	w.BaselineBackends = c.base.backends(was.TCP.Clusters)
 	w.NewRoute = slices.Equal(was.Match.ServerNames, now.Match.ServerNames) && !subset(now.Origins, was.Origins)
-	if w.Kind, w.Weakenings = Rerouted, c.weakenings; len(c.weakenings) > 0 {
+	routes := &ir.Route{Origins: c.origins()}
+	w.Kind = Rerouted
+	w.Weakenings = slices.Concat(c.weakenings, c.featureWeakenings(ir.GuardsOf(was, nil), ir.GuardsOf(now, nil), routes))
+	if len(w.Weakenings) > 0 {
 		w.Kind = Weakened
 	}
 	return w, w.Kind == Weakened || !subset(w.Backends, w.BaselineBackends)

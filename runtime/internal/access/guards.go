@@ -87,6 +87,9 @@ const (
 
 func (c *connection) clientAddressDiffers() bool {
 	was, now := c.base.chain, c.next.chain
+	if was != nil && was.TCP != nil {
+		return c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol
+	}
 	return c.bothHTTP() && (was.HTTP.TrustedHops != now.HTTP.TrustedHops || settings(was).UseRemoteAddress != settings(now).UseRemoteAddress ||
 		was.HTTP.TrustedProxies != now.HTTP.TrustedProxies || c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol)
 }

@@ -60,18 +60,18 @@ func (p *pass) reportForeignLayers(a *attachedRoute) {
 	}
 }
 
-// findClosedChains records the TCP filter chains that another gateway's policy guards. No RoutePolicy can guard those.
+// findClosedChains records the TCP filter chains that another gateway's policy guards, unless an IP list replaces that policy.
 func (p *pass) findClosedChains() {
-	for _, l := range p.linked.Listeners {
+	for _, l := range p.result.Program.Listeners {
 		for _, c := range l.Chains {
-			if c.TCP == nil {
+			if c.TCP == nil || len(c.TCP.Features) > 0 {
 				continue
 			}
 			for _, route := range c.Origins {
 				for _, policy := range p.foreignStreamPolicies(route, c) {
 					p.result.ClosedChains = append(p.result.ClosedChains, c)
 					p.result.Diagnostics = append(p.result.Diagnostics, p.reportForeign(policy, route, "close their connections",
-						"limit access in the backend or the load balancer, then remove the route from the policy's targets")...)
+						"target the route or its listener with a RoutePolicy that has ipAllow or ipDeny")...)
 				}
 			}
 		}

@@ -140,6 +140,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 	})
 	p.reportRedirectsOnly()
 	p.addBackends()
+	p.result.Program = s.tables.Listeners(p.result.Program, p.guardStreams)
 	p.findClosedChains()
 	s.last, s.changed = p.next, false
 	p.result.Diagnostics = snapshot.SortDiagnostics(p.result.Diagnostics)

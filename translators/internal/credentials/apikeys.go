@@ -1,10 +1,13 @@
 package credentials
 
 import (
+	"errors"
 	"regexp"
 	"strconv"
 	"strings"
 	"unicode/utf8"
+
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 )
 
 // plainKey matches a key that shows no sign of a copying error. It may have a scheme, as in "Bearer KEY".
@@ -36,4 +39,16 @@ func APIKeys(file []byte) (keys map[string][]byte, problems []string) {
 
 func isPlain(l line) bool {
 	return l.quoted || plainKey.MatchString(l.value) && !strings.Contains(l.value, " //") && !strings.Contains(l.value, " ;")
+}
+
+// ParseAPIKeys returns the keys of the valid lines. The error describes the other lines without quoting them.
+func ParseAPIKeys(file []byte) (map[string][]byte, error) {
+	keys, problems := APIKeys(file)
+	switch {
+	case len(problems) > 0:
+		return keys, errors.New("API keys: " + allowlist.Summary(problems))
+	case len(keys) == 0:
+		return nil, errors.New("the list of API keys is empty")
+	}
+	return keys, nil
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 )
 
 // Checker validates the fields of one policy. Each method takes the field's path, and reports an invalid value to Invalid.
@@ -76,7 +77,14 @@ func (c Checker) Token(path, name string) string {
 	return name
 }
 
-func (c Checker) Header(path, name string) string { return strings.ToLower(c.Token(path, name)) }
+// Header checks the name of one header, and returns it in lower case.
+func (c Checker) Header(path, name string) string {
+	if err := allowlist.CheckLiteralHeader(name); err != nil {
+		c.Invalid(path, err.Error(), "name each header")
+		return name
+	}
+	return strings.ToLower(c.Token(path, name))
+}
 
 func (c Checker) URLPath(path, value string) string {
 	if c.Text(path, value) != "" && (value[0] != '/' || strings.ContainsAny(value, " \t;#")) {

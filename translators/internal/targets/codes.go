@@ -7,15 +7,17 @@ var CodeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting 
 	"Two policies have the same traffic setting for one target. The older one takes precedence. The guards of both apply.",
 	"Remove the setting from one of the policies.")
 
+// CodeStream reports a policy that closes a stream route, or has no effect on it.
+var CodeStream = snapshot.Unresolved.Code("CH-ATTACH-012", "A guard cannot be applied to a TCP, TLS or UDP route",
+	"A RoutePolicy applies to a route that forwards whole connections, or names its listener. TCP and TLS routes support only ipAllow and "+
+		"ipDeny, and UDP routes no guard. With another guard, the route closes its connections. Rate limits and traffic settings are only ignored.",
+	"Use a valid policy with only IP lists for a TCP or TLS route, or change the annotation, targetRefs or selector that binds the policy.")
+
 var (
 	codeUnavailable = snapshot.Unresolved.Code("CH-ATTACH-011", "A route waits for a RoutePolicy",
 		"The annotation chancery.dev/route-policies names a RoutePolicy that is missing or rejected, or the labels of the route's "+
 			"Namespace are not known yet. The route responds with 503, or closes its connections.",
 		"Create or fix the policy in the route's namespace, or correct the annotation.")
-	codeStream = snapshot.Unresolved.Code("CH-ATTACH-012", "A guard cannot be applied to a TCP, TLS or UDP route",
-		"A route that forwards whole connections names a RoutePolicy, or is selected by one. Guards need HTTP, so the route closes its "+
-			"connections. Rate limits and traffic settings are only ignored.",
-		"Remove the policy from the route's annotation, or limit the policy's selector with kinds or labels.")
 	codeUnused = snapshot.Notice.Code("CH-ATTACH-013", "RoutePolicy applies to no route",
 		"The policy has no targetRefs, and no attached route names it or matches its selectors. Or a selector names an unknown Tenant.",
 		"Add the annotation chancery.dev/route-policies to a route, correct the selector, or attach the route that has them.")

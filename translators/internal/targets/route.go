@@ -210,14 +210,16 @@ func (r *resolution) attach(p *policy, applied *ir.RoutePolicy, binding ir.Bindi
 	if !r.isStream() {
 		return
 	}
+	udp := r.object.Kind == "UDPRoute"
 	switch {
 	case applied == p.closed:
 		r.closesStream = true
-	case limitsAccess(applied):
+	case applied.Closed || slices.ContainsFunc(applied.Guards, func(g ir.PolicyGuard) bool { return ClosesStream(g, udp) }):
 		r.closesStream = true
-		r.diagnose(snapshot.Error, codeStream, path, p.ref.String()+" has a guard that needs HTTP, so the route closes its connections", codeStream.Cure)
+		r.diagnose(snapshot.Error, CodeStream, path, p.ref.String()+" "+UnusableStreamGuard, CodeStream.Cure)
+	case LimitsAccess(applied) || len(applied.Skip) > 0: // The attach package applies IP lists and exemptions.
 	case binding == ir.ByName || listsKind(p.spec(), r.object.Kind):
-		r.diagnose(snapshot.Warning, codeStream, path, p.ref.String()+" has no effect on connections that are forwarded whole", codeStream.Cure)
+		r.diagnose(snapshot.Warning, CodeStream, path, p.ref.String()+" "+NoStreamEffect, CodeStream.Cure)
 	}
 }
 
@@ -228,8 +230,8 @@ func listsKind(spec *v1alpha1.RoutePolicySpec, kind string) bool {
 	})
 }
 
-// limitsAccess reports whether the policy has a guard other than a rate limit, or is closed.
-func limitsAccess(p *ir.RoutePolicy) bool {
+// LimitsAccess reports whether the policy has a guard other than a rate limit, or is closed.
+func LimitsAccess(p *ir.RoutePolicy) bool {
 	return p.Closed || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() })
 }
 

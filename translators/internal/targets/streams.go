@@ -6,6 +6,20 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// Messages of CodeStream, which follow the name of a policy.
+const (
+	UnusableStreamGuard = "has a guard that cannot be applied to this route, so the route closes its connections"
+	NoStreamEffect      = "has no effect on connections that are forwarded whole"
+)
+
+// ClosesStream reports whether a guard limits access in a way that a TCP, TLS or UDP route cannot apply.
+func ClosesStream(g ir.PolicyGuard, udp bool) bool {
+	if !g.Feature.ControlsAccess() {
+		return false
+	}
+	return udp || g.Feature.Addresses == nil
+}
+
 var closedRequest = &ir.EndpointRequest{Name: ir.ClosedCluster}
 
 // CloseStreams sends the connections of closed routes to a cluster without endpoints. Their filter chains stay, so that a chain

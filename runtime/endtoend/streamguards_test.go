@@ -1,0 +1,123 @@
+package endtoend
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// guardedStreams lists the TCP and UDP chains that are closed or have IP lists.
+func guardedStreams(p *ir.Program) string {
+	var found []string
+	for _, l := range p.Listeners {
+		for _, c := range l.Chains {
+			if access.ClosesConnections(c) {
+				found = append(found, c.Name+"=closed")
+			} else if lists := ir.GuardsOf(c, nil).Features; len(lists) > 0 {
+				found = append(found, fmt.Sprint(c.Name, "=", len(lists)))
+			}
+		}
+	}
+	slices.Sort(found)
+	return strings.Join(found, " ")
+}
+
+func TestAddressListsOnStreams(t *testing.T) {
+	t.Parallel()
+	const login, allMarked = "externalAuth: {http: {url: 'http://web'}}", "tcp/a.test=1 tcp/db.test=1 tcp=1 udp=closed"
+	base := markedRoutes(t, "")
+	for name, c := range map[string]struct {
+		metadata, policies, want, diagnostic string
+		leftOpen                             int
+	}{
+		"annotation": {metadata: namesP, policies: routePolicy("app/p", officeOnly), want: allMarked},
+		"selector":   {metadata: adminLabel, policies: routePolicy("app/p", byLabel, officeOnly), want: allMarked},
+		"routes":     {policies: policyOn("p", "TCPRoute/db TLSRoute/db", officeOnly, "ipDeny: [192.0.2.7]"), want: "tcp/db.test=2 tcp=2"},
+		"TCPMapping": {policies: routePolicy("app/p", "targetRefs: [{group: getambassador.io, kind: TCPMapping, name: db}]", officeOnly), want: "tcp/a.test=1"},
+		"listener":   {policies: policyOn("p", "Gateway/edge/tls", officeOnly), want: "tcp/*.test=1 tcp/db.test=1"},
+		"exemption": {want: "tcp/db.test=1", policies: join(
+			policyOn("p", "Gateway/edge/tls", officeOnly, "optionalGuards: [ipAllow]"), policyOn("q", "TLSRoute/other", "skipGuards: [ipAllow]"))},
+		"UDP listener":         {policies: policyOn("p", "Gateway/edge/udp", officeOnly), want: "udp=closed", diagnostic: "CH-ATTACH-012"},
+		"HTTP guard":           {policies: policyOn("p", "Gateway/edge/tcp TLSRoute/db", login), want: "tcp/db.test=closed tcp=closed", diagnostic: "CH-ATTACH-012"},
+		"invalid list":         {policies: policyOn("p", "TCPRoute/db", "ipDeny: [office]"), want: "tcp=closed", diagnostic: "CH-ATTACH-012"},
+		"unreadable":           {policies: policyOn("p", "TCPRoute/db", "ipAlow: [192.0.2.1]"), want: "tcp=closed"},
+		"rate limit":           {policies: policyOn("p", "Gateway/edge TCPRoute/db Gateway/edge/udp", "localRateLimit: {requests: 1, unit: Second}")},
+		"HTTP listener":        {policies: policyOn("p", "Gateway/edge/http", login)},
+		"Gateway":              {policies: policyOn("p", "Gateway/edge", officeOnly), leftOpen: 4},
+		"Gateway and listener": {policies: policyOn("p", "Gateway/edge Gateway/edge/tcp", officeOnly), want: "tcp=1", leftOpen: 3},
+		"replaced foreign guard": {want: "tcp=1", policies: join(
+			policyOn("p", "TCPRoute/db", officeOnly), securityPolicy("app/f", "targetRefs: [{kind: TCPRoute, name: db}]", "authorization: {defaultAction: Deny}"))},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plane := newKnativePlane(t, "")
+			got := guardedStreams(plane.serve(base.with("streams", markedStreams(c.metadata)).with("p", c.policies).load(t)))
+			codes := map[string]int{}
+			for _, d := range plane.result.Diagnostics {
+				codes[d.Code.ID]++
+			}
+			if got != c.want || codes["CH-ATTACH-015"] != c.leftOpen || codes["CH-ATTACH-003"] > 0 {
+				t.Errorf("got %q, want %q and %d routes left open\n%v", got, c.want, c.leftOpen, plane.result.Diagnostics)
+			}
+			plane.expectDiagnostic(c.diagnostic)
+		})
+	}
+}
+
+func TestFallbackKeepsTheAddressListsOfStreams(t *testing.T) {
+	t.Parallel()
+	plane, open := newKnativePlane(t, ""), markedStreams("")
+	broken := strings.Replace(open, "hostnames: [db.test]\n  rules: [{"+toWeb, "hostnames: [db.test]\n  rules: [{backendRefs: web", 1)
+	for i, step := range []struct{ streams, policy, want string }{
+		{broken, policyOn("p", "TLSRoute/db", officeOnly), "chancery/fail-closed/db.test=closed"}, // The wildcard route must not get its connections.
+		{open, policyOn("p", "TCPRoute/db", officeOnly), "tcp=1"},
+		{open, policyOn("p", "TCPRoute/db", officeOnly, "timeouts: soon"), "tcp=1"},
+		{open, policyOn("p", "TCPRoute/db", officeOnly, "ipDeny: [192.0.2.7, office]"), "tcp=closed"},
+		{open, "", ""},
+	} {
+		if got := guardedStreams(plane.serve(markedRoutes(t, "").with("streams", step.streams).with("p", step.policy).load(t))); got != step.want {
+			t.Errorf("step %d: got %q, want %q\n%v", i, got, step.want, plane.result.Diagnostics)
+		}
+	}
+}
+
+func TestWiderAddressListOfAStreamIsAWidening(t *testing.T) {
+	t.Parallel()
+	plane, base := newKnativePlane(t, ""), markedRoutes(t, "").with("streams", markedStreams(""))
+	narrow := plane.serve(base.with("p", policyOn("p", "TCPRoute/db", officeOnly)).load(t))
+	wide := plane.serve(base.with("p", policyOn("p", "TCPRoute/db", "ipAllow: [192.0.0.0/16]")).load(t))
+	if got := new(access.Comparer).Compare(narrow, wide); len(got) == 0 || got[0].Kind != access.Weakened {
+		t.Errorf("a wider list: %+v", got)
+	}
+	if got := new(access.Comparer).Compare(wide, narrow); len(got) > 0 {
+		t.Errorf("a narrower list: %+v", got)
+	}
+}
+
+func TestHeaderPatternsOfAnAuthService(t *testing.T) {
+	t.Parallel()
+	for field, closed := range map[string]bool{"allowed_request_headers": false, "allowed_authorization_headers": true} {
+		plane := newKnativePlane(t, "")
+		p := plane.serve(shop(t).with("auth", object("AuthService", "auth", "auth_service: web, "+field+": ['x-user-*']")).load(t))
+		got := ir.GuardsOf(p.Listeners[0].Chains[0], &ir.Route{}).Closed()
+		if got != closed || !strings.Contains(fmt.Sprint(plane.result.Diagnostics), "is a pattern") {
+			t.Errorf("%s: closed = %v\n%v", field, got, plane.result.Diagnostics)
+		}
+	}
+}
+
+func TestTenantCannotEscapeTheListOfATLSListener(t *testing.T) {
+	t.Parallel()
+	base := markedRoutes(t, "").with("tenant", join(tenantRoute,
+		inNamespace("t", v1Object("Gateway", "own", "gatewayClassName: ours, listeners: [{name: tls, port: 8086, hostname: t.test, protocol: TLS, tls: {mode: Passthrough}}]"))))
+	for target, rejected := range map[string]bool{"Gateway/edge/tls": true, "Gateway/edge/tcp": false, "Gateway/edge": false} {
+		plane := newKnativePlane(t, "")
+		plane.serve(base.with("p", policyOn("p", target, officeOnly)).load(t))
+		if report := fmt.Sprint(plane.result.Diagnostics); strings.Contains(report, "listener tls is not served") != rejected {
+			t.Errorf("%s: %s", target, report)
+		}
+	}
+}

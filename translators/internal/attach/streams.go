@@ -1,0 +1,114 @@
+package attach
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/targets"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var codeOpenStream = snapshot.Notice.Code("CH-ATTACH-015", "A Gateway's guards do not cover a TCP, TLS or UDP route",
+	"A RoutePolicy on a whole Gateway or ListenerSet applies only to its HTTP and HTTPS listeners. The named route accepts clients without its guards.",
+	"Target the TCP or TLS route, or its listener, with ipAllow or ipDeny. If the route is public, name the HTTP listeners in sectionName.")
+
+// guardStreams adds the policies' IP lists to the TCP chains of a listener, and records the chains whose guards cannot be applied.
+func (p *pass) guardStreams(l *ir.Listener) *ir.Listener {
+	chains := ir.Replace(l.Chains, func(c *ir.FilterChain) *ir.FilterChain {
+		if c.TCP == nil {
+			return c
+		}
+		return p.guardStream(l, c)
+	})
+	if !slices.Equal(chains, l.Chains) {
+		l = new(*l)
+		l.Chains = chains
+	}
+	return l
+}
+
+func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
+	var ofListener []layer
+	if c.TCP.Listener != "" {
+		ofListener = slices.Clip(p.appendLayers(nil, c.Origins[0], c.TCP.Listener, levelListener))
+	}
+	var lists []*ir.Feature
+	// Weighted TCPMappings share a chain, and a client can reconnect until it reaches any of them.
+	for _, route := range c.RouteOrigins(l) {
+		if route.Kind == "Ingress" {
+			continue // A later stage ends the TLS passthrough of a guarded Ingress.
+		}
+		own, ok := p.addressLists(route, ofListener, l.UDP)
+		if !ok {
+			p.result.ClosedChains = append(p.result.ClosedChains, c)
+			return c
+		}
+		p.reportOpenStream(c, route, own)
+		lists = append(lists, own...)
+	}
+	if len(lists) == 0 {
+		return c
+	}
+	c = new(*c)
+	c.TCP = new(*c.TCP)
+	c.TCP.Features = lists
+	return c
+}
+
+// addressLists returns the IP lists of a stream route. It returns false if the route has a guard that cannot be applied.
+func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (lists []*ir.Feature, ok bool) {
+	a := attachedRoute{layers: p.layers(&ir.Route{Origins: []ir.Origin{route}}, inherited)}
+	for _, l := range a.layers {
+		if isForeign(l.RoutePolicy) {
+			continue
+		}
+		if l.Closed {
+			p.reportStream(route, l, snapshot.Error, "is rejected, so the route closes its connections")
+			return nil, false
+		}
+		if !targets.LimitsAccess(l.RoutePolicy) && len(l.Skip) == 0 {
+			p.reportStream(route, l, snapshot.Warning, targets.NoStreamEffect)
+		}
+		for _, g := range l.Guards {
+			switch {
+			case a.skips(l, g):
+			case targets.ClosesStream(g, udp):
+				p.reportStream(route, l, snapshot.Error, targets.UnusableStreamGuard)
+				return nil, false
+			case g.Feature.ControlsAccess() && !slices.Contains(lists, g.Feature):
+				lists = append(lists, g.Feature)
+			}
+		}
+	}
+	p.result.Diagnostics = append(p.result.Diagnostics, a.diagnostics...)
+	return lists, true
+}
+
+// reportStream reports the effect of a policy that refers to a route or its listener. The targets package reports the other bindings.
+func (p *pass) reportStream(route snapshot.Ref, l layer, severity snapshot.Severity, effect string) {
+	l.target = route
+	exists := l.Origin.Spec != nil
+	refers := l.level == levelListener || l.inTargetRefs()
+	if o := p.get(route); o != nil && exists && refers {
+		p.result.Diagnostics = append(p.result.Diagnostics, o.About(severity, targets.CodeStream, "", l.Origin.Ref.String()+" "+effect, targets.CodeStream.Cure))
+	}
+}
+
+// reportOpenStream warns about each guarding policy of the whole Gateway or ListenerSet, unless the route has an allow list or
+// a list of that policy.
+func (p *pass) reportOpenStream(c *ir.FilterChain, route snapshot.Ref, lists []*ir.Feature) {
+	if c.TCP.Listener == "" {
+		return
+	}
+	for _, l := range p.serverLayers(nil, c.Origins[0], "", ownLevels) {
+		covers := func(f *ir.Feature) bool {
+			return len(f.Addresses.Allow) > 0 || slices.Contains(f.Origins, l.Origin.Ref)
+		}
+		if isForeign(l.RoutePolicy) || !targets.LimitsAccess(l.RoutePolicy) || slices.ContainsFunc(lists, covers) {
+			continue
+		}
+		message := fmt.Sprintf("the guards cover only HTTP and HTTPS listeners, so %s stays open on listener %q of %s", route, c.TCP.Listener, c.Origins[0])
+		p.result.Diagnostics = append(p.result.Diagnostics, l.Origin.About(snapshot.Warning, codeOpenStream, "spec.targetRefs", message, codeOpenStream.Cure))
+	}
+}
