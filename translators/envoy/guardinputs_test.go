@@ -8,6 +8,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/httptest"
 	"os"
 	"slices"
 	"strings"
@@ -222,6 +223,30 @@ func TestRejectedConnectionsNeverReachTheBackend(t *testing.T) {
 		}
 		if got := connections.Load(); got != 4 {
 			t.Errorf("the backend got %d connections, want 4", got)
+		}
+	})
+}
+
+func TestAddressListOfPassthroughOnAnHTTPSPort(t *testing.T) {
+	t.Parallel()
+	onBothEnvoys(t, func(t *testing.T, binary, version string) {
+		backend := httptest.NewTLSServer(http.NotFoundHandler())
+		t.Cleanup(backend.Close)
+		prog := withServerNames(featureProgram(), "db.test", "*.test")
+		port := uint32(backend.Listener.Addr().(*net.TCPAddr).Port)
+		prog.Clusters = append(prog.Clusters, &ir.Cluster{Name: "db", Discovery: ir.DiscoveryStatic, Host: "127.0.0.1", Port: port, ConnectTimeoutMillis: 60_000})
+		l := prog.Listeners[0]
+		l.ProxyProtocol = true
+		l.Chains[0] = &ir.FilterChain{Name: "tcp/db.test", Match: ir.ChainMatch{ServerNames: []string{"db.test"}, Transport: "tls"},
+			TCP: &ir.TCPChain{StatPrefix: "tcp", Clusters: []ir.WeightedCluster{{Cluster: "db", Weight: 1}}, Features: featureRoute(t, "", denyOneClient).Features}}
+		config := staticFeatures(t, prog, func() ir.ResourceSet { return clean(t, NewEmitter(Options{Version: version}).Emit(prog)).Resources })
+		runBinary(t, binary, config, prog.Bootstrap.ReadyPort)
+		for client, allowed := range map[string]bool{"192.0.2.7": false, "192.0.2.8": true} {
+			conn := tls.Client(dialAndSend(t, l.Port, "PROXY TCP4 "+client+" 127.0.0.1 1 2\r\n"), &tls.Config{ServerName: "db.test", InsecureSkipVerify: true})
+			if err := conn.Handshake(); (err == nil) != allowed {
+				t.Errorf("%s: handshake error = %v", client, err)
+			}
+			conn.Close()
 		}
 	})
 }
