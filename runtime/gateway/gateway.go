@@ -67,7 +67,7 @@ type Options struct {
 	// check first passes.
 	Changed func(appeared, vanished []snapshot.Diagnostic)
 	Ready   func(at Addresses)
-	// Observe, which may be nil, receives the current state after each change.
+	// Observe, which may be nil, receives the current state after each change. Calls do not overlap.
 	Observe func(Observation)
 	// Validating, which may be nil, receives the validator each time that one starts.
 	Validating func(quarantine.Judge)
@@ -141,6 +141,9 @@ type Gateway struct {
 	// Only checkRemoteBootstrap uses these.
 	startupRuntime  map[string]any
 	runtimeOutdated bool
+
+	// observeMu serializes observe. Lock it before mu.
+	observeMu sync.Mutex
 
 	// mu guards the remaining fields. Server.Acknowledged is polled while it is held.
 	mu               sync.Mutex
@@ -433,10 +436,15 @@ func (g *Gateway) onDiagnosticsChanged(appeared, vanished []snapshot.Diagnostic)
 	if g.options.Changed != nil {
 		g.options.Changed(appeared, vanished)
 	}
-	g.observe(g.pipeline.Result())
+	g.observe()
 }
 
-func (g *Gateway) observe(r *translators.Result) {
+// observe passes the current state to Options.Observe. The observer keeps only the last observation, so one that was read
+// earlier must not arrive later: a Gateway would then stay without its Programmed condition until the next edit.
+func (g *Gateway) observe() {
+	g.observeMu.Lock()
+	defer g.observeMu.Unlock()
+	r := g.pipeline.Result()
 	if g.options.Observe == nil || r == nil {
 		return
 	}
@@ -453,7 +461,7 @@ func (g *Gateway) onPublished(r *translators.Result, publication uint64) {
 		g.recordPublished(r.Program, publication)
 		g.keys.Follow(r)
 		g.queueStatuses(r, publication)
-		g.observe(r)
+		g.observe()
 		g.checkBootstrapSoon()
 		if g.settings.ControlPlaneOnly {
 			g.checkRemoteBootstrap(r)

@@ -81,7 +81,7 @@ func (g *Gateway) advanceStatuses(ctx context.Context) {
 	changed := !sameSlice(before, g.statuses.answered)
 	g.mu.Unlock()
 	if changed {
-		g.observe(g.pipeline.Result())
+		g.observe()
 	}
 }
 
