@@ -151,7 +151,6 @@ func TestOneAnswerStandsForTheOlderOnes(t *testing.T) {
 
 func TestReconnectDelta(t *testing.T) {
 	t.Parallel()
-	t.Parallel()
 	s := newServer(Options{})
 	s.timing.resume = 5 * time.Second // enough for the client to report all its resources, even on a slow machine
 	set := small()
@@ -220,7 +219,6 @@ func TestReconnectWithNothingNewIsSilent(t *testing.T) {
 
 // A client that connects before the first publication keeps its configuration, and later receives the updates in order.
 func TestReconnectBeforeThePublication(t *testing.T) {
-	t.Parallel()
 	t.Parallel()
 	s := newServer(Options{})
 	s.timing.resume = 5 * time.Second // enough for the client to report all its resources, even on a slow machine

@@ -17,7 +17,7 @@ const (
 var raced = map[string]struct{ only, except string }{
 	"runtime/apiext": {},
 	// The exceptions are slow under the race detector. They run one-shot commands, which other tests cover there.
-	"runtime/command":           {except: "TenantNonInterference|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials"},
+	"runtime/command":           {except: "TenantNonInterference$|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials|GoldenCaseOfManifests"},
 	"runtime/deploy":            {only: "TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoysRefusal"},
 	"runtime/health":            {},
 	"runtime/internal/counter":  {},
@@ -29,7 +29,7 @@ var raced = map[string]struct{ only, except string }{
 	"runtime/webhook":           {},
 	"snapshot":                  {},
 	"snapshot/consul":           {},
-	"snapshot/files":            {},
+	"snapshot/files":            {except: "TestBig|LargeListIsStreamed"},
 	"snapshot/istio":            {},
 	"snapshot/join":             {},
 	"snapshot/kube":             {},

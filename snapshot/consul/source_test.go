@@ -6,11 +6,13 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
+	"net/http/httptrace"
 	"os"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -19,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/consul"
 	"github.com/chancery-gateway/chancery/snapshot/consul/consultest"
 	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // bed is a source over a folder of manifests.
@@ -26,6 +29,8 @@ type bed struct {
 	t   testing.TB
 	dir string
 	log *buffer
+	// queries counts the attempts to reach an agent.
+	queries atomic.Int64
 
 	mu  sync.Mutex
 	all []*snapshot.Snapshot
@@ -71,7 +76,8 @@ func start(t testing.TB, o consul.Options, manifests string) *bed {
 	}
 	o.Want, o.Logger = byName, slog.New(slog.NewTextHandler(b.log, nil))
 	source := consul.New(inner, o)
-	ctx, cancel := context.WithCancel(context.Background())
+	trace := &httptrace.ClientTrace{GetConn: func(string) { b.queries.Add(1) }}
+	ctx, cancel := context.WithCancel(httptrace.WithClientTrace(context.Background(), trace))
 	ended := make(chan error, 1)
 	go func() {
 		ended <- source.Run(ctx, func(s *snapshot.Snapshot) {
@@ -227,7 +233,7 @@ func TestLastAnswerStaysWithoutTheAgent(t *testing.T) {
 		return all[len(all)-1].Get(snapshot.KindService, "default", "other") != nil
 	})
 	n := len(b.snapshots())
-	time.Sleep(1500 * time.Millisecond)
+	testenv.AwaitMore(t, 3, "queries", b.queries.Load)
 	if more := len(b.snapshots()) - n; more > 0 {
 		t.Errorf("%d snapshots say nothing new while the agent is away", more)
 	}
