@@ -83,6 +83,8 @@ func TestRouteFieldsOfGatewayAPI17(t *testing.T) {
 		{auth("X-User", "4294967296"), "", "CH-API-004"},
 		{auth("Content-Length", "0"), `"status":500`, "CH-GATEWAY-010"},
 		{auth("':authority'", "0"), `"status":500`, "CH-GATEWAY-010"},
+		{auth("X-User-*", "0"), `"status":500`, "CH-GATEWAY-010"},
+		{auth("X-User], allowedHeaders: [X-Token-*", "0"), `"requestHeaders":["authorization"]`, "CH-GATEWAY-009"},
 		{auth("", "0"), `"allResponseHeaders":true`, "CH-GATEWAY-014"},
 		{"sessionPersistence: {absoluteTimeout: 1m, cookie: {name: cart, path: /shop, lifetimeType: Permanent}}", `"cookie":"cart","path":"/shop","ttlSeconds":60`, ""},
 		{"sessionPersistence: {type: Header, header: {name: X-Cart}}", `"header":"x-cart"`, ""},

@@ -40,9 +40,9 @@ func TestForeignAnnotationsCloseUnlessHarmlessOrIgnored(t *testing.T) {
 		{kongController, "konghq.com/headers.x-key", "a", ""},
 		{"example.com/renamed", "konghq.com/plugins", "keys", ""},
 		{f5Controller, "appprotect.f5.com/app-protect-enable", "True", "False"},
-		{"ingress.k8s.aws/alb", albPrefix + "auth-type", "oidc", "none"},
-		{"ingress.k8s.aws/alb", albPrefix + "scheme", "internal", "internet-facing"},
-		{"ingress.k8s.aws/alb", albPrefix + "mutual-authentication", `[{"mode": "off"}, {"mode": "verify"}]`, `[{"port": 443, "mode": "off"}]`},
+		{"example.com/alb-fork", albPrefix + "auth-type", "oidc", "none"},
+		{"example.com/alb-fork", albPrefix + "scheme", "internal", "internet-facing"},
+		{"example.com/alb-fork", albPrefix + "mutual-authentication", `[{"mode": "off"}, {"mode": "verify"}]`, `[{"port": 443, "mode": "off"}]`},
 		{"k8s.io/ingress-nginx", nginx + "configuration-snippet", "deny all;", ""},
 	} {
 		t.Run(c.key, func(t *testing.T) {
@@ -90,4 +90,14 @@ func TestForeignAnnotationsCloseOnlyTheirScope(t *testing.T) {
 			expectRoutes(t, compileAdoptedClass(t, c.controller, c.input), "a.test/admin => "+c.admin, "a.test/ => "+c.rest)
 		})
 	}
+}
+
+func TestAWSIngressWithoutSchemeGetsAWarning(t *testing.T) {
+	t.Parallel()
+	r := compileAdoptedClass(t, "ingress.k8s.aws/alb", annotatedIngress(ignoring+albPrefix+"scheme", "/admin", "web"))
+	expectRoutes(t, r, "a.test/admin => web.app:80", "a.test/ => next.app:80")
+	expectDiagnostics(t, r, "warning CH-INGRESS-011 wide metadata.annotations")
+
+	r = compileAdoptedClass(t, "ingress.k8s.aws/alb", annotatedIngress(albPrefix+"scheme: internal", "/admin", "web"))
+	expectRoutes(t, r, "a.test/admin => 503")
 }

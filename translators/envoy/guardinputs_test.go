@@ -89,7 +89,7 @@ func TestForwardedForCannotHideTheClient(t *testing.T) {
 					}
 				}
 			}
-			for _, harmless := range []string{"", from("192.0.2.8:1"), earlier(19) + from("192.0.2.8"), strings.Repeat(from("127.0.0.2"), 20)} {
+			for _, harmless := range []string{"", from("192.0.2.8:1"), "x-forwarded-for: é\n" + from("192.0.2.8"), earlier(19) + from("192.0.2.8"), strings.Repeat(from("127.0.0.2"), 20)} {
 				if got := rawGet(t, port, "/deny", harmless).StatusCode; got != 200 {
 					t.Errorf("chain %d, %q: %d, want 200", i, harmless, got)
 				}

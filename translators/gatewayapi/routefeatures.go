@@ -31,7 +31,14 @@ func (l *lowering) externalAuth(g *snapshot.Object, path string, from gw.HTTPExt
 	headers := func(field string, names []string) (out []string) {
 		for i, name := range names {
 			at := fmt.Sprintf("%s.%s[%d]", path, field, i)
-			if err := emissary.CheckMatchName(name); err == nil {
+			pattern := allowlist.CheckLiteralHeader(name)
+			if pattern != nil && field == "http.allowedResponseHeaders" { // The client's own headers would reach the backend.
+				l.rejectValue(e, codeUnsupported, at, pattern.Error(), "name each header")
+			} else if pattern != nil {
+				l.fail(codeValue, at, pattern.Error(), "name each header")
+				l.out.Diagnostics[len(l.out.Diagnostics)-1].EntryOnly = true
+				out = append(out, "authorization") // It is always sent. With an empty list, a gRPC server would get every header.
+			} else if err := emissary.CheckMatchName(name); err == nil {
 				out = append(out, strings.ToLower(name))
 			} else if intended := allowlist.IntendedHeaders(name); len(intended) > 0 {
 				l.fail(codeValue, at, err.Error(), "correct it; until then it is read as "+strings.Join(intended, ", "))

@@ -119,3 +119,15 @@ func (l *lowering) foreignHostClosed(host, path string) bool {
 	}
 	return false
 }
+
+// checkDefaultScheme warns about a restriction that needs no annotation: an AWS load balancer is internal by default. It closes
+// nothing, because the class' parameters or the controller's flags can change that default.
+func (l *lowering) checkDefaultScheme() {
+	const key = "alb.ingress.kubernetes.io/scheme"
+	isAWS := l.adoptedFrom == "alb" || strings.HasSuffix(l.adoptedFrom, "/alb")
+	if !isAWS || l.closed || l.o.Annotations[key] != "" || annotations.IsIgnored(l.o, key) {
+		return
+	}
+	l.warn(codeAnnotation, "metadata.annotations", "without annotation "+key+", an AWS load balancer is internal by default, but this Ingress stays open to all clients of Chancery",
+		"set it to internet-facing, or guard the Ingress with a RoutePolicy and list the key in the annotation "+annotations.IgnoreKey)
+}

@@ -46,6 +46,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, claims Claims
 	l.claims, l.closed, l.nginx = claims, claims.Failed, l.standard && f.followsNginx(o, v)
 	l.adoptedFrom = f.adoptedFrom(o, v)
 	l.checkAnnotations()
+	l.checkDefaultScheme()
 	spec, read := l.read()
 	if !read || l.canary {
 		return l.out

@@ -37,7 +37,7 @@ func groupTarget(o *snapshot.Object) policyTarget {
 // openRoutes lists the routes that forward traffic without a guard, under each target that covers them.
 func openRoutes(v *snapshot.View, p *ir.Program) map[policyTarget][]snapshot.Ref {
 	open := map[policyTarget][]snapshot.Ref{}
-	for place := range unguardedPlaces(v, p) {
+	for place := range unguardedPlaces(p) {
 		for _, target := range place.targets(v) {
 			open[target] = append(open[target], place.route)
 		}
@@ -52,7 +52,7 @@ type routePlace struct {
 	rule          int
 }
 
-func unguardedPlaces(v *snapshot.View, p *ir.Program) map[routePlace]bool {
+func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 	places := map[routePlace]bool{}
 	for _, config := range p.RouteConfigs {
 		for _, host := range config.VirtualHosts {
@@ -70,27 +70,13 @@ func unguardedPlaces(v *snapshot.View, p *ir.Program) map[routePlace]bool {
 	forwards := func(c ir.WeightedCluster) bool { return c.Cluster != ir.ClosedCluster }
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
-			if c.TCP != nil && slices.ContainsFunc(c.TCP.Clusters, forwards) {
+			if c.TCP != nil && len(c.TCP.Features) == 0 && slices.ContainsFunc(c.TCP.Clusters, forwards) {
 				parent := cmp.Or(c.Origins...)
-				places[routePlace{cmp.Or(c.RouteOrigins(l)...), parent, listenerOnPort(v, parent, l.Port), 0}] = true
+				places[routePlace{cmp.Or(c.RouteOrigins(l)...), parent, c.TCP.Listener, 0}] = true
 			}
 		}
 	}
 	return places
-}
-
-// listenerOnPort returns the name of the first listener without HTTP on a port of a Gateway or ListenerSet, or "".
-func listenerOnPort(v *snapshot.View, parent snapshot.Ref, port uint32) string {
-	var doc struct{ Spec gw.ListenerSetSpec }
-	if o := v.Get(parent.GroupKind(), parent.Namespace, parent.Name); o != nil {
-		_ = json.Unmarshal(o.Raw, &doc) // Other kinds have no listeners.
-	}
-	for _, l := range doc.Spec.Listeners {
-		if uint32(l.Port) == port && l.Protocol != gw.HTTPProtocolType && l.Protocol != gw.HTTPSProtocolType {
-			return string(l.Name)
-		}
-	}
-	return ""
 }
 
 // targets returns everything that a policy can name to cover the place.
