@@ -8,7 +8,8 @@ import (
 )
 
 func TestCheckFindsUnknownPoliciesInTheCluster(t *testing.T) {
-	config := kubetest.Shared(t).Config()
+	t.Parallel()
+	config := kubetest.Dedicated(t).Config() // In the shared cluster, check would inherit the settings of another test.
 	kubetest.NewClient(t, config).Apply(`
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

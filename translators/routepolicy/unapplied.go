@@ -138,9 +138,12 @@ func (f *FrontEnd) policyTargets(o *snapshot.Object, v *snapshot.View) (targets 
 		everywhere := cmp.Or(t.Namespaces.From, "Same") != "Same" || namespace == "kgateway-system"
 		selector := parseForeignSelector(&t.LabelSelector)
 		for _, kind := range t.kinds() {
-			for candidate := range v.List(kind) {
-				isInScope := everywhere || candidate.Namespace == namespace
-				if isInScope && selector.Matches(labels.Set(candidate.Labels)) {
+			candidates := v.ListIn(kind, namespace)
+			if everywhere {
+				candidates = v.List(kind)
+			}
+			for candidate := range candidates {
+				if selector.Matches(labels.Set(candidate.Labels)) {
 					targets = append(targets, targetOf(candidate.Ref, t.SectionName))
 				}
 			}
@@ -159,10 +162,11 @@ func istioGateways(namespace string, s *metav1.LabelSelector, v *snapshot.View) 
 	if maySelectAny {
 		targets = append(targets, policyTarget{kind: ingress.KindClass.Kind, name: "istio"})
 	}
-	for gateway := range v.List(api.KindGateway) {
-		if namespace != gateway.Namespace && namespace != istioRootNamespace {
-			continue
-		}
+	gateways := v.ListIn(api.KindGateway, namespace)
+	if namespace == istioRootNamespace {
+		gateways = v.List(api.KindGateway)
+	}
+	for gateway := range gateways {
 		if maySelectAny || selector.Matches(istioPodLabels(gateway)) {
 			targets = append(targets, targetOf(gateway.Ref, ""))
 		}

@@ -45,7 +45,7 @@ func SecretNames() []string { return slices.Concat(objectSecrets, policySecrets,
 // Replica is this process's part in an installation.
 type Replica struct {
 	Objects, Policies, Modules *Section
-	// Kinds returns the value for Member.Kinds. It must be set before Run.
+	// Kinds returns the value for Member.Kinds. Replace it before Run.
 	Kinds func() []string
 
 	self     Member
@@ -80,7 +80,8 @@ func New(config *rest.Config, self Member, instance string) (*Replica, error) {
 	self.Started, self.lease = time.Now(), "chancery-replica-"+shortHash(self.Name+"\x00"+instance)
 	return &Replica{
 		Objects: section(objectSecrets), Policies: section(policySecrets), Modules: section(moduleSecrets),
-		self: self, leases: leases.Leases(self.Namespace), loaded: make(chan struct{}),
+		Kinds: func() []string { return nil },
+		self:  self, leases: leases.Leases(self.Namespace), loaded: make(chan struct{}),
 		secrets: names.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(self.Namespace),
 	}, nil
 }
