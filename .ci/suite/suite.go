@@ -13,15 +13,18 @@ const (
 	race        = "race"
 )
 
+// slowOneShotCommands take ten times as long under the race detector. Quicker tests run the same commands there.
+const slowOneShotCommands = "TenantNonInterference$|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials|GoldenCaseOfManifests|" +
+	"PoliciesOnModules|UnassignedNamespacesLeave|PolicyTools|MergeKinds"
+
 // raced selects the race suite: the tests of concurrent code. Its patterns match within test names.
 var raced = map[string]struct{ only, except string }{
-	"runtime/apiext": {},
-	// The exceptions are slow under the race detector. They run one-shot commands, which other tests cover there.
-	"runtime/command":           {except: "TenantNonInterference$|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials|GoldenCaseOfManifests"},
+	"runtime/apiext":            {},
+	"runtime/command":           {except: slowOneShotCommands},
 	"runtime/deploy":            {only: "TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoysRefusal"},
 	"runtime/health":            {},
 	"runtime/internal/counter":  {},
-	"runtime/internal/evaluate": {},
+	"runtime/internal/evaluate": {except: "DependsOnlyOnTheInput"},
 	"runtime/internal/jwks":     {},
 	"runtime/pipeline":          {},
 	"runtime/status":            {},
@@ -37,7 +40,7 @@ var raced = map[string]struct{ only, except string }{
 	"translators":               {only: "TestOutputDoesNotDependOnCores"},
 	"wasm":                      {only: "HotSwaps|HostileSoak|Breaker|FailurePolicies|NeverEnter|Rollback|GivesUp"},
 	"xds":                       {},
-	"xds/validator":             {},
+	"xds/validator":             {except: "TestWrittenFaults"},
 }
 
 func isRaced(dir, test string) bool {

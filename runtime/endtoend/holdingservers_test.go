@@ -86,7 +86,7 @@ func newHoldingServers(t *testing.T, jwks []byte) *holdingServers {
 			return
 		}
 		<-h.released()
-		w.Write(jwks)
+		_, _ = w.Write(jwks)
 	})
 	mux.HandleFunc("/token/", func(w http.ResponseWriter, r *http.Request) {
 		h.count(inTokenExchange)
@@ -218,7 +218,7 @@ func (h *holdingServers) relayVerifier(t *testing.T, state string) {
 		}
 		return stream.SendMsg(&response)
 	}))
-	go relay.Serve(l)
+	go func() { _ = relay.Serve(l) }()
 	t.Cleanup(relay.Stop)
 }
 

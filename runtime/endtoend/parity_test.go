@@ -7,7 +7,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"flag"
 	"fmt"
 	"io"
 	"net"
@@ -38,7 +37,14 @@ var parityObjects = join(homePage,
 	object("Mapping", "denied", `hostname: "*", prefix: /denied/, service: web`),
 	object("Mapping", "rejected", `hostname: "*", prefix: /rejected/, service: web, add_request_headers: {x: {value: "`+refusedByEnvoy+`"}}`))
 
-var fullParity = flag.Bool("full-parity", false, "run each golden case on both Envoy versions instead of alternating")
+// runsParityCase selects the golden cases for one Envoy version. Each takes seconds, so only `make soak` runs them all.
+func runsParityCase(index int, version string) bool {
+	stride := testenv.Effort(16, 16, 1)
+	if version == "oldest" {
+		index += stride / 2
+	}
+	return index%stride == 0
+}
 
 type diagnostic struct {
 	Severity, Code, Path, Message string
@@ -120,7 +126,7 @@ func TestEntryPointsAgree(t *testing.T) {
 		t.Run(version, func(t *testing.T) {
 			t.Parallel()
 			for i, name := range names {
-				if !*fullParity && name != "corpus" && (i%2 == 0) == (version == "oldest") {
+				if name != "corpus" && !runsParityCase(i, version) {
 					continue
 				}
 				t.Run(name, func(t *testing.T) {

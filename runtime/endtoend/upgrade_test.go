@@ -168,7 +168,7 @@ func (u *upgrade) startReleasedEnvoy() {
 		"--drain-strategy", "immediate", "--disable-hot-restart", "--concurrency", "2", "-l", "error")
 	envoy.Stderr = u.chancery.output
 	u.check(envoy.Start())
-	u.t.Cleanup(func() { envoy.Process.Kill(); envoy.Wait() })
+	u.t.Cleanup(func() { _ = envoy.Process.Kill(); _ = envoy.Wait() })
 	testenv.Eventually(u.t, "Envoy runs", func() bool { return u.chancery.envoy("/ready") != "" })
 }
 
@@ -183,8 +183,8 @@ func (u *upgrade) serveStoredResources() {
 }
 
 func (u *upgrade) stop() {
-	u.chancery.process.Process.Signal(syscall.SIGTERM)
-	u.chancery.process.Wait()
+	_ = u.chancery.process.Process.Signal(syscall.SIGTERM)
+	_ = u.chancery.process.Wait()
 	if u.t.Failed() {
 		log := u.chancery.said()
 		u.t.Logf("log:\n%s", log[max(0, len(log)-8000):])

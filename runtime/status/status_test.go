@@ -254,7 +254,7 @@ func TestManyAtOnceAndTheNextLeader(t *testing.T) {
 	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return one.Leading() })
 	two := start(t, c, ns, "two")
 	begun := time.Now()
-	const many = 1000
+	const many = 600 // more than one page of a list
 	for i := range many {
 		client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m%d, namespace: %s}, spec: {hostname: "*", prefix: /%d/, service: a}}`, i, ns, i))
 	}
@@ -273,8 +273,7 @@ func TestManyAtOnceAndTheNextLeader(t *testing.T) {
 		return n
 	}
 	kubetest.Eventually(t, patience, "all are told", func(ctx context.Context) bool {
-		time.Sleep(100 * time.Millisecond)
-		return told(ctx) == many
+		return one.Writes() >= many && told(ctx) == many
 	})
 	t.Logf("made in %s, all told after %s, %d writes", made, time.Since(begun), one.Writes())
 	if n := one.Writes(); n < many || n > many*11/10 {
@@ -289,7 +288,7 @@ func TestManyAtOnceAndTheNextLeader(t *testing.T) {
 	kubetest.Eventually(t, patience, "the other replica leads", func(context.Context) bool { return two.Leading() })
 	t.Logf("taken over after %s", time.Since(begun))
 	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: late, namespace: %s}, spec: {hostname: "*", prefix: /late/, service: a}}`, ns))
-	kubetest.Eventually(t, patience, "the new one is told", func(ctx context.Context) bool { return told(ctx) == many+1 })
+	kubetest.Eventually(t, patience, "the new one is told", func(ctx context.Context) bool { return two.Writes() > 0 && told(ctx) == many+1 })
 	if two.Writes() != 1 || one.Writes() != n {
 		t.Errorf("%d and %d writes after the change of leader", two.Writes(), one.Writes()-n)
 	}

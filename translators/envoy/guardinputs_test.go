@@ -28,8 +28,8 @@ func dialAndSend(t *testing.T, port uint32, text string) net.Conn {
 	if err != nil {
 		t.Fatal(err)
 	}
-	conn.SetDeadline(time.Now().Add(time.Minute))
-	io.WriteString(conn, text) // Envoy may reject the start of the text.
+	_ = conn.SetDeadline(time.Now().Add(time.Minute))
+	_, _ = io.WriteString(conn, text) // Envoy may reject the start of the text.
 	return conn
 }
 
@@ -183,7 +183,7 @@ func greetingServer(t *testing.T) (port uint32, connections *atomic.Int32) {
 				return
 			}
 			connections.Add(1)
-			io.WriteString(conn, "hello")
+			_, _ = io.WriteString(conn, "hello")
 			conn.Close()
 		}
 	}()

@@ -43,7 +43,7 @@ func TestOwnersFetchOnceAndIndependently(t *testing.T) {
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	var running sync.WaitGroup
-	running.Go(func() { c.Run(ctx) })
+	running.Go(func() { _ = c.Run(ctx) })
 	var sources []envoy.KeySource
 	for i := range 3 * parallelFetches {
 		sources = append(sources, sourceAt(server, "slow", fmt.Sprint("/", i)))

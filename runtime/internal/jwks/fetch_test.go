@@ -24,7 +24,7 @@ func sourceAt(server *httptest.Server, owner, path string) envoy.KeySource {
 	return envoy.KeySource{Owner: owner, URL: "http://localhost:0" + path, Cluster: cluster, Timeout: time.Hour, Lifetime: time.Hour}
 }
 
-func serveKeys(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, setOf(symmetricKey)) }
+func serveKeys(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, setOf(symmetricKey)) }
 
 // fetchOutcome returns the keys or the error message.
 func fetchOutcome(t *testing.T, p *ir.Program, s envoy.KeySource, endpoints ...*ir.Resource) string {
@@ -51,7 +51,7 @@ func TestFetchRejectsResponsesWithoutQuotingThem(t *testing.T) {
 		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			conn, _, _ := http.NewResponseController(w).Hijack()
 			defer conn.Close()
-			io.WriteString(conn, response)
+			_, _ = io.WriteString(conn, response)
 		}))
 		defer server.Close()
 		if got := fetchOutcome(t, &ir.Program{}, sourceAt(server, "a", "/")); got != want {

@@ -111,11 +111,13 @@ func TestNoStatementRunsForAllPairs(t *testing.T) {
 	testenv.Integration(t)
 	const small, large = 40, 240
 	binary := filepath.Join(t.TempDir(), "chancery")
+	covdata := filepath.Join(t.TempDir(), "covdata")
 	const unoptimized = "-gcflags=github.com/chancery-gateway/chancery/...=-N -l -dwarf=false" // builds faster, with the same counts
-	goCommand(t, "build", "-cover", "-covermode=count", unoptimized, "-ldflags=-w", "-o", binary, "../../..")
+	run(t, "go", "build", "-cover", "-covermode=count", unoptimized, "-ldflags=-w", "-o", binary, "../../..")
+	run(t, "go", "build", "-o", covdata, "cmd/covdata") // `go tool` would check its sources again for each call
 	for _, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {
-			few, many := s.counts(t, binary, small), s.counts(t, binary, large)
+			few, many := s.counts(t, binary, covdata, small), s.counts(t, binary, covdata, large)
 			for block, n := range many {
 				// Sorting is cheaper for the small input, whose names are almost in order.
 				sorts := strings.Contains(block, "/snapshot/ref.go:")
@@ -128,7 +130,7 @@ func TestNoStatementRunsForAllPairs(t *testing.T) {
 }
 
 // counts returns how often each block of statements runs.
-func (s scenario) counts(t *testing.T, binary string, hosts int) map[string]int {
+func (s scenario) counts(t *testing.T, binary, covdata string, hosts int) map[string]int {
 	dir := t.TempDir()
 	cmd := exec.Command(binary, append(s.args(t, hosts), "--envoy", "none", "--state-dir", t.TempDir())...)
 	cmd.Env = append(os.Environ(), "GOCOVERDIR="+dir, "GOMAXPROCS=1") // the counters are not atomic
@@ -136,7 +138,7 @@ func (s scenario) counts(t *testing.T, binary string, hosts int) map[string]int 
 		t.Fatalf("%v, want exit code %d:\n%.2000s", err, s.exit, out)
 	}
 	profile := filepath.Join(dir, "profile")
-	goCommand(t, "tool", "covdata", "textfmt", "-i", dir, "-o", profile)
+	run(t, covdata, "textfmt", "-i", dir, "-o", profile)
 	text, err := os.ReadFile(profile)
 	if err != nil {
 		t.Fatal(err)
@@ -153,9 +155,9 @@ func (s scenario) counts(t *testing.T, binary string, hosts int) map[string]int 
 	return counts
 }
 
-func goCommand(t *testing.T, args ...string) {
+func run(t *testing.T, program string, args ...string) {
 	t.Helper()
-	if out, err := exec.Command("go", args...).CombinedOutput(); err != nil {
-		t.Fatalf("go %s: %v\n%s", args[0], err, out)
+	if out, err := exec.Command(program, args...).CombinedOutput(); err != nil {
+		t.Fatalf("%s %s: %v\n%s", program, args[0], err, out)
 	}
 }
