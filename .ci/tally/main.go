@@ -12,11 +12,13 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 )
 
 type event struct {
 	Action, Package, Test, Output, ImportPath string
 	Elapsed                                   float64
+	Time                                      time.Time
 }
 
 func (e event) isPassedPackage() bool { return e.Test == "" && e.Action == "pass" }
@@ -44,6 +46,7 @@ func main() {
 	failedIn := map[string]bool{}
 	passed, failed, skipped := 0, 0, 0
 	var results []event
+	started := map[test]time.Time{}
 	in := bufio.NewReaderSize(os.Stdin, 1<<20)
 	for {
 		line, err := in.ReadBytes('\n')
@@ -52,7 +55,11 @@ func main() {
 			if json.Unmarshal(line, &e) != nil {
 				os.Stdout.Write(line)
 			} else if *slowest == 0 || !e.isPassedPackage() {
+				if e.Action == "run" || e.Action == "cont" {
+					started[test{e.Package, e.Test}] = e.Time
+				}
 				if e.isTopLevelResult() {
+					e.Elapsed = e.Time.Sub(started[test{e.Package, e.Test}]).Seconds() // Go's own figure omits parallel subtests.
 					results = append(results, e)
 				}
 				take(e, output, verdict, parents, failedIn, &failed)
