@@ -65,7 +65,7 @@ help: ## list the targets
 run: build $(ENVOY) ## build, then serve testdata/quickstart, two tenants, a guardrail and a Wasm module with a real Envoy
 	@bin/chancery demo --tour testdata/quickstart
 
-test: envoy ## run the quick tests, which need only Go and Envoy
+test: envoy ## run the quick tests, which need no server but Envoy
 	@export SKIP_INTEGRATION=1; $(call suite,quick,$(SHORT))
 
 test-integration: envoy servers ## run the other tests: API server, Helm, Consul, Chromium and long runs
@@ -84,7 +84,7 @@ fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 	    echo "== $$dir $$name"; (cd "$$dir" && $(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) .); done; done; done
 
 soak: envoy servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
-	CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(PACKAGES)
+	CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
 bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)

@@ -33,6 +33,7 @@ func TestForeignAnnotationsCloseUnlessHarmlessOrIgnored(t *testing.T) {
 	t.Parallel()
 	for _, c := range []struct{ controller, key, guard, harmless string }{
 		{traefikController, traefikPrefix + "router.middlewares", "auth@file", " "},
+		{traefikController, traefikPrefix + "router.entryPoints", "vpn", "web"},
 		{traefikController, traefikPrefix + "router.entrypoints", "vpn", "vpn, websecure"},
 		{"haproxy.org/ingress-controller", "haproxy.com/allow-list", "192.0.2.0/24", "0.0.0.0/0"},
 		{"haproxy.org/ingress-controller", "ingress.kubernetes.io/deny-list", "0.0.0.0/0", ""},

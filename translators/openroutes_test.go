@@ -46,6 +46,9 @@ func TestUnappliedPoliciesNameTheOpenRoutes(t *testing.T) {
 		{unknown("kind: Deployment, name: a"), "", false},
 		{unknown("kind: HTTPRoute, name: a") + policy("chancery.dev/v1alpha1", "RoutePolicy", "app",
 			"targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], ipAllow: [192.0.2.0/24]"), "", false},
+		{policy("gateway.envoyproxy.io/v1alpha1", "SecurityPolicy", "app", "targetRefs: [{kind: HTTPRoute, name: a}], basicAuth: {}") +
+			policy("chancery.dev/v1alpha1", "RoutePolicy", "app", "targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}], ipDeny: [192.0.2.1]"), a, false},
+		{servicesNamed("api, annotations: {konghq.com/plugins: keys}") + manifestOf("Ingress", "moved, annotations: {kubernetes.io/ingress.class: ambassador}", ingressRule("ambassador", "m.test", "/", "api")), "Ingress/app/moved", false},
 		{istio("istio-system", ""), both, true},
 		{istio("istio-system", "targetRefs: [{kind: GatewayClass, name: chancery}]"), both, true},
 		{istio("app", "selector: {matchLabels: {istio: ingressgateway}}"), both, true},

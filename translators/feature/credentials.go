@@ -19,8 +19,11 @@ func readCredentials(f *ir.Feature, ref *ir.SecretRef, v *snapshot.View, into *i
 		ref.Key = defaultKey(f, ref, v)
 	}
 	secret, err := ReadSecret(*ref, v)
-	if err != nil || f.APIKey == nil {
+	if f.APIKey == nil {
 		return secret, err
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w; the guard reads client:key lines from the entry %q", err, ref.Key)
 	}
 	secret.Data, err = credentials.ParseAPIKeys(secret.Data[ref.Key])
 	if err == nil {

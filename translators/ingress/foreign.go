@@ -58,7 +58,7 @@ func (l *lowering) checkForeignAnnotation(key string) {
 		l.closed = true
 		l.fail(codeGuard, path, fmt.Sprintf("annotation %s can restrict access and is not supported; the paths of this Ingress return 503", key), ignoreHelp)
 	case scope == annotations.Setting:
-		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "remove it, or list its key in the annotation "+annotations.IgnoreKey)
+		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is not applied", key), "if the Ingress works without it, list its key in the annotation "+annotations.IgnoreKey)
 	case annotations.Classify(l.o, key, annotations.AnyController).Restricts() && !l.claims.annotation(l.o, key):
 		// Charts often have annotations for several controllers, so this one may never have had an effect.
 		l.warn(codeAnnotation, path, fmt.Sprintf("annotation %s is for the controller of another class, so it does not restrict access to this Ingress", key), ignoreHelp)

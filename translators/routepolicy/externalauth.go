@@ -49,7 +49,7 @@ func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.Ex
 // requestHeader reports a pattern without closing the route: the server still decides, with fewer headers.
 func (t *translation) requestHeader(path, name string) []string {
 	if err := allowlist.CheckLiteralHeader(name); err != nil {
-		t.dispensable(func() { t.omitted(path, err.Error(), "name each header") })
+		t.dispensable(func() { t.omitted(path, err.Error()+"; the entry is ignored", "name each header") })
 		return []string{"authorization"} // It is always sent. With an empty list, a gRPC server would get every header.
 	}
 	return t.authHeader(path, name)

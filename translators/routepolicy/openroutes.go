@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 
+	networking "k8s.io/api/networking/v1"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -29,16 +30,39 @@ func hostTargets(o *snapshot.Object) (targets []policyTarget) {
 	return targets
 }
 
+// serviceTargets returns the Services of an Ingress, unless its class is adopted: their guard annotations then close its paths.
+func (f *FrontEnd) serviceTargets(o *snapshot.Object) (targets []policyTarget) {
+	if slices.Contains(f.options.AdoptIngressClasses, ingress.ClassOf(o)) {
+		return nil
+	}
+	add := func(b *networking.IngressBackend) {
+		if b != nil && b.Service != nil {
+			targets = append(targets, policyTarget{kind: snapshot.KindService.Kind, namespace: o.Namespace, name: b.Service.Name})
+		}
+	}
+	spec := ingress.Spec(o)
+	add(spec.DefaultBackend)
+	for _, rule := range spec.Rules {
+		if rule.HTTP == nil {
+			continue
+		}
+		for _, path := range rule.HTTP.Paths {
+			add(&path.Backend)
+		}
+	}
+	return targets
+}
+
 // groupTarget stands for the Ingresses that share an AWS load balancer with this one.
 func groupTarget(o *snapshot.Object) policyTarget {
 	return policyTarget{kind: "group", name: cmp.Or(o.Annotations["alb.ingress.kubernetes.io/group.name"], o.Ref.String())}
 }
 
 // openRoutes lists the routes that forward traffic without a guard, under each target that covers them.
-func openRoutes(v *snapshot.View, p *ir.Program) map[policyTarget][]snapshot.Ref {
+func (f *FrontEnd) openRoutes(v *snapshot.View, p *ir.Program) map[policyTarget][]snapshot.Ref {
 	open := map[policyTarget][]snapshot.Ref{}
 	for place := range unguardedPlaces(p) {
-		for _, target := range place.targets(v) {
+		for _, target := range f.placeTargets(place, v) {
 			open[target] = append(open[target], place.route)
 		}
 	}
@@ -52,6 +76,12 @@ type routePlace struct {
 	rule          int
 }
 
+// rejectsStrangers is false for a deny list, so that one on a Gateway does not hide the lost logins of all its routes.
+func rejectsStrangers(f *ir.Feature) bool {
+	isDenyList := f.Addresses != nil && len(f.Addresses.Allow) == 0
+	return f.ControlsAccess() && !isDenyList
+}
+
 func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 	places := map[routePlace]bool{}
 	for _, config := range p.RouteConfigs {
@@ -61,7 +91,7 @@ func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 				parent = cmp.Or(host.Origins...)
 			}
 			for _, r := range host.Routes {
-				if r.Forward != nil && !slices.ContainsFunc(r.Features, (*ir.Feature).ControlsAccess) && !ir.IsChallengePath(r.Match.Path) {
+				if r.Forward != nil && !slices.ContainsFunc(r.Features, rejectsStrangers) && !ir.IsChallengePath(r.Match.Path) {
 					places[routePlace{cmp.Or(r.Origins...), parent, host.Listener, int(r.Rule)}] = true
 				}
 			}
@@ -70,7 +100,7 @@ func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 	forwards := func(c ir.WeightedCluster) bool { return c.Cluster != ir.ClosedCluster }
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
-			if c.TCP != nil && len(c.TCP.Features) == 0 && slices.ContainsFunc(c.TCP.Clusters, forwards) {
+			if c.TCP != nil && !slices.ContainsFunc(c.TCP.Features, rejectsStrangers) && slices.ContainsFunc(c.TCP.Clusters, forwards) {
 				parent := cmp.Or(c.Origins...)
 				places[routePlace{cmp.Or(c.RouteOrigins(l)...), parent, c.TCP.Listener, 0}] = true
 			}
@@ -79,8 +109,8 @@ func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 	return places
 }
 
-// targets returns everything that a policy can name to cover the place.
-func (p routePlace) targets(v *snapshot.View) []policyTarget {
+// placeTargets returns everything that a policy can name to cover the place.
+func (f *FrontEnd) placeTargets(p routePlace, v *snapshot.View) []policyTarget {
 	route := v.Get(p.route.GroupKind(), p.route.Namespace, p.route.Name)
 	if route == nil {
 		return nil
@@ -88,7 +118,7 @@ func (p routePlace) targets(v *snapshot.View) []policyTarget {
 	targets := []policyTarget{targetOf(p.route, "")}
 	if route.GroupKind() == ingress.Kind {
 		targets = append(targets, groupTarget(route), policyTarget{kind: ingress.KindClass.Kind, name: ingress.ClassOf(route)})
-		return append(targets, hostTargets(route)...)
+		return slices.Concat(targets, hostTargets(route), f.serviceTargets(route))
 	}
 	var doc struct {
 		Spec struct {

@@ -22,7 +22,7 @@ import (
 )
 
 var codeStaysOpen = snapshot.Notice.Code("CH-ATTACH-022", "Routes stay open without another controller's policy",
-	"A policy of an unknown kind, or a guard that attaches in a way that Chancery does not resolve, covers served routes that have no guard.",
+	"A policy of an unknown kind, or a guard that attaches in a way that Chancery does not resolve, covers served routes that have neither authentication nor an allow list.",
 	"If the policy restricts access, guard the routes with a RoutePolicy before you move traffic.")
 
 // istioRootNamespace is the default namespace of the policies that Istio applies in all namespaces.
@@ -51,7 +51,7 @@ func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Sn
 	// The warnings of warnUnresolved are replaced with ones that name the routes.
 	warnings := slices.DeleteFunc(slices.Clone(compiled), func(d snapshot.Diagnostic) bool { return d.Code == codeStaysOpen })
 	v := snapshot.NewView(s)
-	open := sync.OnceValue(func() map[policyTarget][]snapshot.Ref { return openRoutes(v, p) })
+	open := sync.OnceValue(func() map[policyTarget][]snapshot.Ref { return f.openRoutes(v, p) })
 	warn := func(o *snapshot.Object, path, subject string, targets []policyTarget) {
 		routes := map[string]bool{}
 		for _, target := range targets {

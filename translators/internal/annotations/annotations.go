@@ -78,9 +78,10 @@ func (c controller) mayBe(name string) bool {
 	return isNamed(c) || !slices.ContainsFunc(controllers, isNamed)
 }
 
+// hasName ignores letter case, which is the safe choice where a controller does so too.
 func (g guard) hasName(name string) bool {
 	return slices.ContainsFunc(strings.Fields(g.names), func(pattern string) bool {
-		matches, _ := path.Match(pattern, name) // The patterns are valid.
+		matches, _ := path.Match(pattern, strings.ToLower(name)) // The patterns are valid.
 		return matches
 	})
 }
