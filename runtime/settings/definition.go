@@ -49,7 +49,7 @@ var definitions = []*Definition{
 	optionalHostPort("webhook-address", "Listen address of the admission webhook, such as 0.0.0.0:9443. Disabled if unset.", func(s *Settings) *string { return &s.WebhookAddress }),
 	optionalHostPort("apiext-address", "Listen address of the conversion webhook, such as 0.0.0.0:9444. Disabled if unset. Requires the RBAC rules and Service in beside.yaml.", func(s *Settings) *string { return &s.ApiextAddress }),
 	text("apiext-service", "chancery-apiext", "Service in Chancery's namespace that routes to --apiext-address.", func(s *Settings) *string { return &s.ApiextService }),
-	address("bind-address", "0.0.0.0", "Address that every Listener binds to.", func(s *Settings) *string { return &s.BindAddress }, "AMBASSADOR_ENVOY_BIND_ADDRESS"),
+	address("bind-address", "0.0.0.0", "Address that every Listener binds to. :: accepts IPv6 and IPv4.", func(s *Settings) *string { return &s.BindAddress }, "AMBASSADOR_ENVOY_BIND_ADDRESS"),
 	flag("disable-strict-label-selectors", "Attach a Mapping to a Host if the hostname or any label matches.", func(s *Settings) *bool { return &s.LooseLabelSelectors }, Variable{Name: "DISABLE_STRICT_LABEL_SELECTORS"}),
 
 	text("envoy", "", "Envoy binary `path`, or \"none\". If unset, PATH and the repository's .cache/venv are searched.", func(s *Settings) *string { return &s.Envoy }),

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"net/http"
 	"sync"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -29,14 +30,20 @@ func compressor(c *ir.Compressor, f *fieldErrors) *compressorv3.Compressor {
 		MemoryLevel: nonZeroUInt32(c.MemoryLevel), WindowBits: nonZeroUInt32(c.WindowBits),
 		CompressionLevel: gzipv3.Gzip_CompressionLevel(level), CompressionStrategy: gzipv3.Gzip_CompressionStrategy(strategy),
 	}
+	responses := compressedResponses()
+	responses.CommonConfig = &compressorv3.Compressor_CommonDirectionConfig{MinContentLength: nonZeroUInt32(c.MinContentLength), ContentTypeMatcher: exactIgnoreCase(c.ContentTypes).GetPatterns()}
+	responses.RemoveAcceptEncodingHeader = c.RemoveAcceptEncoding
+	responses.DisableOnEtagHeader = c.DisableOnETag
+	responses.WeakenEtagOnCompress = !c.DisableOnETag // it would take precedence
 	return &compressorv3.Compressor{
-		CompressorLibrary: &corev3.TypedExtensionConfig{Name: "envoy.compression.gzip.compressor", TypedConfig: f.pack("compressor_library", library)},
-		ResponseDirectionConfig: &compressorv3.Compressor_ResponseDirectionConfig{
-			CommonConfig:               &compressorv3.Compressor_CommonDirectionConfig{MinContentLength: nonZeroUInt32(c.MinContentLength), ContentTypeMatcher: exactIgnoreCase(c.ContentTypes).GetPatterns()},
-			DisableOnEtagHeader:        c.DisableOnETag,
-			RemoveAcceptEncodingHeader: c.RemoveAcceptEncoding,
-		},
+		CompressorLibrary:       &corev3.TypedExtensionConfig{Name: "envoy.compression.gzip.compressor", TypedConfig: f.pack("compressor_library", library)},
+		ResponseDirectionConfig: responses,
 	}
+}
+
+// compressedResponses returns the defaults of every compressor. The Content-Range of a 206 counts uncompressed bytes.
+func compressedResponses() *compressorv3.Compressor_ResponseDirectionConfig {
+	return &compressorv3.Compressor_ResponseDirectionConfig{UncompressibleResponseCodes: []uint32{http.StatusPartialContent}, WeakenEtagOnCompress: true}
 }
 
 // routeCompressorPrefix and a content encoding name a filter of routeCompressors.
@@ -48,7 +55,7 @@ var routeCompressors = sync.OnceValue(func() []*hcmv3.HttpFilter {
 	filter := func(encoding, name string, library validated) *hcmv3.HttpFilter {
 		out := httpFilter(routeCompressorPrefix+encoding, &compressorv3.Compressor{
 			CompressorLibrary:       &corev3.TypedExtensionConfig{Name: name, TypedConfig: f.pack("compressor_library", library)},
-			ResponseDirectionConfig: &compressorv3.Compressor_ResponseDirectionConfig{},
+			ResponseDirectionConfig: compressedResponses(),
 			ChooseFirst:             encoding == "br", // browsers list gzip first, with the same weight
 		}, f)
 		out.Disabled = true

@@ -175,7 +175,7 @@ func retryPolicy(r *ir.RetryPolicy, f *fieldErrors) *routev3.RetryPolicy {
 }
 
 func mirrorPolicy(m *ir.Mirror, f *fieldErrors) *routev3.RouteAction_RequestMirrorPolicy {
-	out := &routev3.RouteAction_RequestMirrorPolicy{Cluster: m.Cluster}
+	out := &routev3.RouteAction_RequestMirrorPolicy{Cluster: m.Cluster, DisableShadowHostSuffixAppend: m.KeepHost}
 	if m.Fraction != nil {
 		out.RuntimeFraction = runtimeFraction("route.request_mirror_policies.runtime_fraction", m.Fraction, f)
 	}

@@ -88,14 +88,12 @@ func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptio
 	return out
 }
 
-// http1Options returns nil if all options have Envoy's defaults. Proper case takes precedence over overrides, as in Emissary.
+// http1Options builds the options of HTTP/1. Proper case takes precedence over overrides, as in Emissary.
 func http1Options(s *ir.HTTPSettings, f *fieldErrors) *corev3.Http1ProtocolOptions {
-	if !s.AcceptHTTP10 && !s.LenientHTTP1 && !s.AllowChunkedLength && !s.ProperCase && len(s.HeaderCaseOverrides) == 0 {
-		return nil
-	}
 	out := &corev3.Http1ProtocolOptions{AcceptHttp_10: s.AcceptHTTP10, AllowChunkedLength: s.AllowChunkedLength}
+	// Some clients send "Upgrade: TLS/1.2" (RFC 2817) with ordinary requests, and Envoy would respond with 403.
+	out.IgnoreHttp_11Upgrade = []*matcherv3.StringMatcher{{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "TLS/"}, IgnoreCase: true}}
 	if s.LenientHTTP1 {
-		out.IgnoreHttp_11Upgrade = []*matcherv3.StringMatcher{{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "TLS/"}, IgnoreCase: true}}
 		out.DefaultHostForHttp_10 = "_" // the name of nginx's default server
 	}
 	switch {

@@ -1,6 +1,7 @@
 package envoy
 
 import (
+	"net/netip"
 	"strings"
 	"time"
 
@@ -16,20 +17,38 @@ import (
 // listenerFiltersTimeout is Envoy's default time limit for the PROXY header and the TLS ClientHello.
 const listenerFiltersTimeout = 15 * time.Second
 
+// clientKeepalive detects a dead client after ten minutes. Its probes also keep load balancers from dropping an idle connection.
+// Do not use socket_options instead: Envoy replaces its sockets when they change, which resets the connections in the accept queue.
+var clientKeepalive = &corev3.TcpKeepalive{
+	KeepaliveTime: wrapperspb.UInt32(60), KeepaliveInterval: wrapperspb.UInt32(60), KeepaliveProbes: wrapperspb.UInt32(9),
+}
+
+// listenerAddress returns the socket of a listener. On "::", it also accepts IPv4 clients, which keep their IPv4 addresses.
+func listenerAddress(l *ir.Listener) *corev3.Address {
+	out := address(l.Socket())
+	socket := out.GetSocketAddress()
+	ip, _ := netip.ParseAddr(socket.Address)
+	socket.Ipv4Compat = ip == netip.IPv6Unspecified()
+	if l.UDP {
+		socket.Protocol = corev3.SocketAddress_UDP
+	}
+	return out
+}
+
 // listenerHead builds a listener without its filter chains, which are spliced in.
 func listenerHead(l *ir.Listener, timeouts ClientTimeouts, f *fieldErrors) *listenerv3.Listener {
-	out := &listenerv3.Listener{Name: l.Name, Address: address(l.Socket())}
+	out := &listenerv3.Listener{Name: l.Name, Address: listenerAddress(l)}
 	if l.BufferLimit != 0 {
 		out.PerConnectionBufferLimitBytes = wrapperspb.UInt32(l.BufferLimit)
 	}
 	if l.UDP {
-		out.Address.GetSocketAddress().Protocol = corev3.SocketAddress_UDP
 		out.UdpListenerConfig = &listenerv3.UdpListenerConfig{
 			QuicOptions:            &listenerv3.QuicProtocolOptions{},
 			DownstreamSocketConfig: &corev3.UdpSocketConfig{PreferGro: wrapperspb.Bool(true)},
 		}
 		return out
 	}
+	out.TcpKeepalive = clientKeepalive
 	if l.ProxyProtocol {
 		out.ListenerFilters = append(out.ListenerFilters, listenerFilter("envoy.filters.listener.proxy_protocol", &proxyv3.ProxyProtocol{}, f))
 	}

@@ -18,8 +18,8 @@ import (
 )
 
 // Envoy silently ignores unknown fields, so the back end must know which of its fields an older version lacks. Of the API additions
-// between 1.36 and 1.40, it sets core.v3.HealthCheck.name and the compressor's content_type_matcher (both from 1.40), and the guard
-// fields in olderguards.go.
+// between 1.36 and 1.40, it sets core.v3.HealthCheck.name, the listener's tcp_keepalive, the compressor's content_type_matcher and
+// weaken_etag_on_compress, and the guard fields in olderguards.go.
 //
 // The Emitter targets the local Envoy, and Fit converts its output for older remote proxies. Unsupported format commands and similar
 // values need no code here: the validator has the local Envoy's version and rejects them.
@@ -63,7 +63,7 @@ func (e *Emitter) fitChain(m *listenerv3.FilterChain, f *fieldErrors) {
 	}
 }
 
-// fitHTTPFilters converts content types, attribution and the filters of guards for an Envoy before 1.40. It reports whether that changes anything.
+// fitHTTPFilters converts compressors, attribution and the filters of guards for an Envoy before 1.40. It reports whether that changes anything.
 func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
 	for _, filter := range m.GetFilters() {
 		var manager hcmv3.HttpConnectionManager
@@ -76,21 +76,7 @@ func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
 			if x := fitGuardFilter(h, scope); x != nil {
 				manager.HttpFilters[i], fit = x, true
 			}
-			var c compressorv3.Compressor
-			if h.Name != ir.FilterCompressor || h.GetTypedConfig().UnmarshalTo(&c) != nil {
-				continue
-			}
-			common := c.GetResponseDirectionConfig().GetCommonConfig()
-			if len(common.GetContentTypeMatcher()) == 0 {
-				continue
-			}
-			for _, t := range common.ContentTypeMatcher {
-				//lint:ignore SA1019 this is what Envoys before 1.40 know
-				common.ContentType = append(common.ContentType, t.GetExact())
-			}
-			common.ContentTypeMatcher = nil
-			h.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: f.pack("http_filters."+h.Name, &c)}
-			fit = true
+			fit = fitCompressor(h, f) || fit
 		}
 		if fit {
 			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("filters", &manager)}
@@ -98,6 +84,29 @@ func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
 		}
 	}
 	return changed
+}
+
+// fitCompressor converts the filter if it is a compressor, and reports whether that changes it.
+func fitCompressor(h *hcmv3.HttpFilter, f *fieldErrors) (changed bool) {
+	var c compressorv3.Compressor
+	if !h.GetTypedConfig().MessageIs(&c) || h.GetTypedConfig().UnmarshalTo(&c) != nil {
+		return false
+	}
+	responses := c.GetResponseDirectionConfig()
+	common := responses.GetCommonConfig()
+	if len(common.GetContentTypeMatcher()) == 0 && !responses.GetWeakenEtagOnCompress() {
+		return false
+	}
+	responses.WeakenEtagOnCompress = false
+	if common != nil {
+		for _, t := range common.ContentTypeMatcher {
+			//lint:ignore SA1019 this is what Envoys before 1.40 know
+			common.ContentType = append(common.ContentType, t.GetExact())
+		}
+		common.ContentTypeMatcher = nil
+	}
+	h.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: f.pack("http_filters."+h.Name, &c)}
+	return true
 }
 
 // Fit returns a function that converts resources for a remote Envoy of an older version, or nil if the version needs no conversion.
@@ -133,7 +142,8 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 			if histories[r.Name] == nil {
 				histories[r.Name] = &chainHistory{}
 			}
-			changed := histories[r.Name].drainAfterMoves(&m)
+			changed := histories[r.Name].drainAfterMoves(&m) || m.TcpKeepalive != nil
+			m.TcpKeepalive = nil
 			var f fieldErrors
 			for _, chain := range append(slices.Clone(m.FilterChains), m.DefaultFilterChain) {
 				changed = fitHTTPFilters(chain, &f) || changed

@@ -43,11 +43,10 @@ func (e *Emitter) datagramListener(l *ir.Listener, old *cachedResource[ir.Listen
 		proxy.IdleTimeout = timeout("udp_proxy.idle_timeout", *ms, &f)
 	}
 	m := &listenerv3.Listener{
-		Name: l.Name, Address: address(l.Socket()),
+		Name: l.Name, Address: listenerAddress(l),
 		UdpListenerConfig: &listenerv3.UdpListenerConfig{DownstreamSocketConfig: socket},
 		ListenerFilters:   []*listenerv3.ListenerFilter{listenerFilter("envoy.filters.udp_listener.udp_proxy", proxy, &f)},
 	}
-	m.Address.GetSocketAddress().Protocol = corev3.SocketAddress_UDP
 	f.check("", m)
 	value := f.marshal("", m)
 	if len(f) == 0 && old != nil && old.src == l && old.resource != nil && bytes.Equal(old.resource.Value, value) && !e.validation.isRejected(old.id) {

@@ -175,7 +175,7 @@ func (l *lowering) headerChanges(path string, f *gw.HTTPHeaderFilter, refused *b
 
 // mirror adds a copy of the requests. One that cannot be sent is left out: answers do not depend on it.
 func (l *lowering) mirror(g *snapshot.Object, path string, f *gw.HTTPRequestMirrorFilter, e *effect, speaks protocol) {
-	m := ir.Mirror{Cluster: l.backend(g, path+".backendRef", &f.BackendRef, speaks), Origins: l.refs}
+	m := ir.Mirror{Cluster: l.backend(g, path+".backendRef", &f.BackendRef, speaks), Origins: l.refs, KeepHost: true}
 	if m.Cluster == "" {
 		return
 	}

@@ -210,7 +210,7 @@ type HTTPSettings struct {
 	SetCurrentClientCertDetails  []string    `json:"setCurrentClientCertDetails,omitempty"`
 	AccessLogs                   []AccessLog `json:"accessLogs,omitempty"`
 	Origins                      []Origin    `json:"origins,omitempty"`
-	// LenientHTTP1 ignores offers to upgrade to TLS (RFC 2817). With AcceptHTTP10, it also accepts a request without a Host header.
+	// LenientHTTP1 makes AcceptHTTP10 also accept a request without a Host header.
 	LenientHTTP1 bool `json:"lenientHttp1,omitempty"`
 }
 

@@ -138,6 +138,8 @@ type Mirror struct {
 	Cluster  string    `json:"cluster"`
 	Fraction *Fraction `json:"fraction,omitempty"`
 	Origins  []Origin  `json:"origins,omitempty"`
+	// KeepHost omits the suffix "-shadow" from the Host header of the copy.
+	KeepHost bool `json:"keepHost,omitempty"`
 }
 
 // HashPolicy picks what a ring-hash or maglev cluster hashes: exactly one of Cookie, Header and SourceIP.

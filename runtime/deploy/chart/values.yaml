@@ -144,6 +144,7 @@ service:
   sessionAffinity: ""
   sessionAffinityConfig: {}
   externalIPs: []
+  # With IPv6 or a dual-stack policy, Envoy listens on "::", which accepts both families.
   ipFamilies: []
   ipFamilyPolicy: ""
 

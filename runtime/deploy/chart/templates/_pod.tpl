@@ -88,6 +88,11 @@ spec:
     {{- end }}
     {{- $env := dict "HOME" "/tmp" "CHANCERY_PUBLISH_DIAGNOSTICS" "false" "CHANCERY_SHUTDOWN_DELAY" "10s" "CHANCERY_SHUTDOWN_GRACE" "30s" "CHANCERY_STATE_DIR" "/var/lib/chancery" }}
     {{- $env = merge $env (fromYaml (include "chancery.gatewayEnv" $)) }}
+    {{- $ipv6 := or (hasSuffix "DualStack" (default "" $.Values.service.ipFamilyPolicy)) (has "IPv6" (default list $.Values.service.ipFamilies)) }}
+    {{- $ownAddress := or (has "CHANCERY_BIND_ADDRESS" $defined) (has "AMBASSADOR_ENVOY_BIND_ADDRESS" $defined) }}
+    {{- if and $ipv6 (not $ownAddress) }}
+    {{- $_ := set $env "CHANCERY_BIND_ADDRESS" "::" }}
+    {{- end }}
     {{- if $.Values.scope.singleNamespace }}
     {{- $_ := set $env "AMBASSADOR_SINGLE_NAMESPACE" "YES" }}
     {{- end }}
