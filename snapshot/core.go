@@ -26,6 +26,8 @@ type Service struct {
 	Ports        []ServicePort `json:"ports,omitempty"`
 	// IPFamilies holds "IPv4", "IPv6" or both, with the primary family first.
 	IPFamilies []string `json:"ipFamilies,omitempty"`
+	// TrafficDistribution is a preference for nearby endpoints, such as "PreferSameZone".
+	TrafficDistribution string `json:"trafficDistribution,omitempty"`
 	// HasSelector is set if Kubernetes derives the Service's endpoints from the Pods of its namespace.
 	HasSelector bool `json:"-"`
 }

@@ -24,12 +24,14 @@ type endpointTable struct {
 	list      []*ir.EndpointSet
 	stale     bool // list is older than sets
 	rebuilt   int
+	// unchecked holds the Services that ignoredDistributions has to read.
+	unchecked map[service]bool
 }
 
 type service = confine.Service
 
 func newEndpointTable() *endpointTable {
-	return &endpointTable{sets: map[string]*ir.EndpointSet{}, byService: map[service][]*ir.EndpointRequest{}}
+	return &endpointTable{sets: map[string]*ir.EndpointSet{}, byService: map[service][]*ir.EndpointRequest{}, unchecked: map[service]bool{}}
 }
 
 // affectedServices returns the Services whose endpoints the changes may affect.
@@ -130,6 +132,7 @@ func (t *endpointTable) refresh(s *snapshot.Snapshot, stale map[service]bool) []
 
 func (t *endpointTable) build(s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.EndpointSet {
 	t.rebuilt++
+	t.unchecked[confine.ServiceOf(r)] = true
 	return endpointSet(s, s, t.grants, r)
 }
 

@@ -91,6 +91,7 @@ func (c *Compiler) addEndpoints(x *compilation) {
 	x.Program, x.endpointRequests = x.linked.Program, x.linked.Requests
 	x.Program.EndpointSets = c.endpoints.update(x.Admitted, x.linked.Requests, x.stale)
 	x.Counts.EndpointSets = c.endpoints.rebuilt
+	x.report(c.endpoints.ignoredDistributions(x.Admitted))
 }
 
 func (c *Compiler) emit(x *compilation) {

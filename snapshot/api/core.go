@@ -23,6 +23,8 @@ type serviceSpec struct {
 	Ports        []servicePort `json:"ports"`
 	IPFamilies   []string      `json:"ipFamilies"`
 	Selector     any           `json:"selector"`
+
+	TrafficDistribution string `json:"trafficDistribution"`
 }
 
 type servicePort struct {
@@ -66,6 +68,7 @@ func decodeService(r *reader) any {
 	r.readMember("spec", &spec)
 	selector, _ := spec.Selector.(map[string]any)
 	s := &snapshot.Service{Type: spec.Type, ClusterIP: spec.ClusterIP, ExternalName: spec.ExternalName, HasSelector: len(selector) > 0}
+	s.TrafficDistribution = spec.TrafficDistribution
 	if len(spec.IPFamilies) > 0 {
 		s.IPFamilies = spec.IPFamilies
 	}

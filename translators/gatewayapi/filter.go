@@ -158,6 +158,7 @@ func (l *lowering) headerChanges(path string, f *gw.HTTPHeaderFilter, refused *b
 				continue
 			}
 			repeated(at, string(h.Name))
+			l.noteVariable(at+".value", h.Value)
 			if check(at, emissary.CheckHeaderName(string(h.Name)), emissary.CheckHeaderText(h.Value)) {
 				out.Add = append(out.Add, ir.HeaderValue{Name: string(h.Name), Value: strings.ReplaceAll(h.Value, "%", "%%"), Append: list.add})
 			}

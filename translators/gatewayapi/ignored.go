@@ -2,10 +2,13 @@ package gatewayapi
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // ignored warns about a field that is accepted and has no effect.
@@ -90,5 +93,19 @@ func (l *lowering) ignoredByRedirect(path string, rule *gw.HTTPRouteRule) {
 	check(rule.Timeouts != nil, ".timeouts")
 	for i, f := range rule.Filters {
 		check(f.Type == gw.HTTPRouteFilterRequestMirror || f.Type == gw.HTTPRouteFilterRequestHeaderModifier, fmt.Sprintf(".filters[%d]", i))
+	}
+}
+
+var codeLiteralVariable = snapshot.Notice.Code("CH-GATEWAY-039", "A variable in a header filter is not expanded",
+	"The values of a Gateway API header filter are literal, so the header contains the name of the Envoy variable.",
+	"Set the header with requestHeaders or responseHeaders of a RoutePolicy.")
+
+// envoyVariable matches %HOSTNAME% and %REQ(x-id):8%. It needs three letters, unlike the percent-encoding in "%C3%A9".
+var envoyVariable = regexp.MustCompile(`%[A-Z]{3}[A-Z0-9_]*(\([^)]*\))?(:[0-9]+)?%`)
+
+// noteVariable reports a header value that was written for a controller that expands Envoy's variables.
+func (l *lowering) noteVariable(path, value string) {
+	if variable := envoyVariable.FindString(value); variable != "" {
+		l.report(snapshot.Info, codeLiteralVariable, path, variable+" is sent literally, because a header filter expands no variables", codeLiteralVariable.Cure)
 	}
 }
