@@ -22,6 +22,10 @@ func (c *Compiler) guardWasmRoutes(x *compilation) {
 	}
 }
 
+func (c *Compiler) separateSessions(x *compilation) {
+	x.Program = c.sessions.Separate(x.Program)
+}
+
 func (c *Compiler) redirectFirst(x *compilation) {
 	x.update(c.attachments.RedirectFirst(x.Program))
 }

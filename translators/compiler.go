@@ -85,6 +85,7 @@ type Compiler struct {
 
 	targets     *targets.Resolver
 	attachments attach.Stage
+	sessions    attach.Sessions
 	// withheld are the RoutePolicies that were not admitted.
 	withheld map[snapshot.Ref]*snapshot.Object
 

@@ -29,6 +29,7 @@ func pipeline() []pass {
 		{"confine-program", (*Compiler).confineProgram, emitTime},
 		{"guardrails", (*Compiler).checkGuardrails, guardrailsTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
+		{"separate-sessions", (*Compiler).separateSessions, emitTime},
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"fail-closed", (*Compiler).failClosed, emitTime},
 		{"reject-ambiguous", (*Compiler).rejectAmbiguous, emitTime},
