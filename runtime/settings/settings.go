@@ -53,6 +53,8 @@ type Settings struct {
 	AdoptIngressClasses string
 	// AdoptGatewayClasses lists other controllers' GatewayClasses to serve too, separated by commas.
 	AdoptGatewayClasses string
+	// ExternalNameBackends lets Gateway API routes refer to ExternalName Services.
+	ExternalNameBackends bool
 	// DefaultCertificate names the Secret of the default host, as "namespace/name".
 	DefaultCertificate string
 	// IngressSecretNamespaces lists, separated by commas, the namespaces whose Secrets the annotations of any Ingress may name.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -67,7 +68,7 @@ func (l *lowering) bypassDNS(c *ir.Cluster, u upstream) {
 	}
 }
 
-// Backend is a port of a Kubernetes Service that is reached through its endpoints.
+// Backend is a port of a Kubernetes Service.
 type Backend struct {
 	Namespace, Service string
 	Port               uint32
@@ -75,6 +76,8 @@ type Backend struct {
 	HTTP2              bool
 	// UDP selects the Service's UDP port.
 	UDP bool
+	// ExternalName, if set, is the DNS name or IP address to use instead of endpoints. The endpoint request is then empty.
+	ExternalName string
 }
 
 // Backend builds the cluster for a backend of an object of any API, with the global defaults applied.
@@ -82,14 +85,34 @@ func (f *FrontEnd) Backend(o *snapshot.Object, b Backend, v *snapshot.View) (*ir
 	l := &lowering{f: f, o: o, v: v, set: f.module(v)}
 	c := l.newCluster(b.TLS, b.HTTP2)
 	c.Namespace, c.Service = b.Namespace, b.Service
-	request := useEndpoints(c, b.Port)
-	if b.UDP {
+	var request ir.EndpointRequest
+	if b.ExternalName == "" {
+		request = useEndpoints(c, b.Port)
+	} else {
+		l.useExternalName(c, b)
+	}
+	if b.UDP && b.ExternalName == "" {
 		c.EndpointSet += "/udp"
 		request.Name, request.UDP = c.EndpointSet, true
 	}
 	c.StatName = statName("", service{host: b.Service + "." + b.Namespace, port: b.Port})
 	c.Name = clusterName(c, "", l.scratch[:0])
 	return c, request
+}
+
+// useExternalName makes the cluster connect to the target of its Service. Envoy does not ask the cluster's DNS for the target, so it
+// cannot follow an edit before tenancy and policies have checked it.
+func (l *lowering) useExternalName(c *ir.Cluster, b Backend) {
+	c.Discovery, c.DNSFamily = ir.DiscoveryStrictDNS, l.dnsFamily(upstream{})
+	c.Host, c.Port = b.Service+"."+b.Namespace+".svc", b.Port
+	switch to := destination.Parse(b.ExternalName, l.f.options.ClusterDomain); {
+	case to.IP.IsValid():
+		c.ClusterIP = to.IP.String()
+	case to.Loopback:
+		c.DNSName = to.Name // resolvers know "localhost" only without a final dot
+	default:
+		c.DNSName = to.Name + "." // as in a CNAME record, the search path does not apply
+	}
 }
 
 // RequestTimeout returns the request timeout that the Module resource sets, in milliseconds, or nil if it sets none.

@@ -33,6 +33,14 @@ func clusterName(c *ir.Cluster, tag string, buf []byte) string {
 	return string(hex.AppendEncode(append(name, '-'), sum[:8]))
 }
 
+// StreamClusterName names the cluster of a TCP or TLS route. Envoy ends the connections of a filter chain whose cluster is renamed,
+// so the name depends on the destination and the route, and not on limits or other settings. tag may be empty.
+func StreamClusterName(c *ir.Cluster, route ir.Origin, tag string) string {
+	return clusterName(&ir.Cluster{
+		StatName: route.String(), Host: c.Host, Port: c.Port, EndpointSet: c.EndpointSet, Service: c.Service, Namespace: c.Namespace, TLS: c.TLS,
+	}, tag, nil)
+}
+
 // identity hashes every field of the cluster but Name and Origins, and the tag.
 func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 	e := encoder(buf)

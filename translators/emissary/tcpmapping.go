@@ -49,6 +49,7 @@ func (l *lowering) tcpMapping(spec *api.TCPMappingSpec) {
 	if c.DNSFamily == "" {
 		l.warnIfSet(codeMappingNoEffect, "spec", spec, "enable_ipv4 enable_ipv6", withoutDNS)
 	}
+	c.Name = StreamClusterName(c, l.o.Ref, spec.ClusterTag)
 	f.Cluster = c.Name
 	l.out.TCPRoutes = append(l.out.TCPRoutes, f)
 	l.out.Listeners = append(l.out.Listeners, l.tcpListener(address, spec.Port))

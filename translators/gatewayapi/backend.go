@@ -1,14 +1,18 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"strings"
 
+	"k8s.io/apimachinery/pkg/util/validation"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -52,8 +56,9 @@ func (l *lowering) backend(g *snapshot.Object, path string, ref *gw.BackendObjec
 	if !ok {
 		return refuse(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s cannot be read", to.Namespace, to.Name), "correct the Service")
 	}
-	if s.Type == "ExternalName" {
-		return refuse(gw.RouteReasonInvalidKind, fmt.Sprintf("Service %s/%s has type ExternalName, which is not supported", to.Namespace, to.Name), "refer to a Service with endpoints")
+	external := s.Type == "ExternalName"
+	if external && !l.f.externalNames {
+		return refuse(gw.RouteReasonInvalidKind, fmt.Sprintf("Service %s/%s has type ExternalName, which is disabled", to.Namespace, to.Name), "refer to a Service with endpoints, or set --external-name-backends")
 	}
 	if ref.Port == nil {
 		return refuse(gw.RouteReasonBackendNotFound, "the port of the Service is missing", "it has "+portsOf(s))
@@ -63,6 +68,13 @@ func (l *lowering) backend(g *snapshot.Object, path string, ref *gw.BackendObjec
 		transport = serviceport.UDP
 	}
 	port := serviceport.Find(o, *ref.Port, transport)
+	if external {
+		if !l.checkExternalName(path, s.ExternalName, *ref.Port) {
+			return ""
+		}
+		// Such a Service is only an alias in DNS, so it need not list its ports.
+		port = cmp.Or(port, &snapshot.ServicePort{Port: *ref.Port, Protocol: transport})
+	}
 	if port == nil {
 		if slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Port == *ref.Port }) {
 			return refuse(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s does not support %s", *ref.Port, to.Namespace, to.Name, transport), "it has "+portsOf(s))
@@ -87,10 +99,28 @@ func (l *lowering) backend(g *snapshot.Object, path string, ref *gw.BackendObjec
 		}
 		l.warn(codeBackend, path, message+"; requests are sent in clear text", help)
 	}
-	if message, help := serviceport.IgnoredEndpoints(l.v, o); message != "" {
+	if message, help := serviceport.IgnoredEndpoints(l.v, o); message != "" && !external {
 		l.warn(codeBackend, path, message, help)
 	}
-	return l.cluster(to, port, tls, speaks == speaksGRPC || speaks == speaksHTTP && serviceport.HTTP2(port))
+	return l.cluster(o, port, tls, speaks)
+}
+
+// checkExternalName reports whether the route may connect to the target of an ExternalName Service. Tenancy checks its grants later.
+func (l *lowering) checkExternalName(path, target string, port int32) bool {
+	to := destination.Parse(target, l.f.options.ClusterDomain)
+	validHost := to.IP.IsValid() || len(validation.IsDNS1123Subdomain(to.Name)) == 0
+	if !validHost || port < 1 || port > math.MaxUint16 {
+		message := fmt.Sprintf("externalName %q with port %d is not a valid address", target, port)
+		l.resolved.fail(string(gw.RouteReasonBackendNotFound), message)
+		l.fail(codeBackend, path, message, "use a DNS name without a scheme, and a port from 1 to 65535")
+		return false
+	}
+	denials := l.f.emissary.CheckControlPort(l.o, path, &ir.Cluster{Host: target, Port: uint32(port)})
+	for _, d := range denials {
+		l.resolved.fail(string(gw.RouteReasonRefNotPermitted), d.Message)
+		l.fail(d.Code, path, d.Message, d.Help)
+	}
+	return len(denials) == 0
 }
 
 // portsOf lists the ports of a Service as a backendRef names them: a targetPort is none.
@@ -110,12 +140,20 @@ func portsOf(s *snapshot.Service) string {
 }
 
 // cluster adds the cluster of a Service's port and returns its name.
-func (l *lowering) cluster(to snapshot.Ref, port *snapshot.ServicePort, tls *ir.UpstreamTLS, http2 bool) string {
-	c, request := l.f.emissary.Backend(l.o, emissary.Backend{Namespace: to.Namespace, Service: to.Name, Port: uint32(port.Port), TLS: tls, HTTP2: http2, UDP: port.Protocol == serviceport.UDP}, l.v)
+func (l *lowering) cluster(service *snapshot.Object, port *snapshot.ServicePort, tls *ir.UpstreamTLS, speaks protocol) string {
+	declaresHTTP2 := speaks == speaksHTTP && serviceport.HTTP2(port)
+	b := emissary.Backend{
+		Namespace: service.Namespace, Service: service.Name, Port: uint32(port.Port), ExternalName: serviceport.ExternalName(service),
+		TLS: tls, HTTP2: speaks == speaksGRPC || declaresHTTP2, UDP: speaks == speaksUDP,
+	}
+	c, request := l.f.emissary.Backend(l.o, b, l.v)
+	if speaks == speaksTCP || speaks == speaksTLS {
+		c.Name = emissary.StreamClusterName(c, l.o.Ref, "")
+	}
 	if !slices.ContainsFunc(l.out.Clusters, func(o *ir.Cluster) bool { return o.Name == c.Name }) {
 		l.out.Clusters = append(l.out.Clusters, c)
 	}
-	if !slices.Contains(l.out.EndpointSets, request) {
+	if b.ExternalName == "" && !slices.Contains(l.out.EndpointSets, request) {
 		l.out.EndpointSets = append(l.out.EndpointSets, request)
 	}
 	return c.Name

@@ -24,6 +24,8 @@ type Options struct {
 	// SeparateAdopted assumes a Service for each Gateway of an adopted class, if neither Addresses nor Services is set. Envoy does
 	// not bind the ports of these Gateways, so it is only for results that carry no traffic.
 	SeparateAdopted bool
+	// ExternalNameBackends lets routes refer to ExternalName Services.
+	ExternalNameBackends bool
 }
 
 // FrontEnd implements translators.FrontEnd.
@@ -34,11 +36,13 @@ type FrontEnd struct {
 	services  *Services
 	// adoptedServices replaces services for the Gateways of adopted classes.
 	adoptedServices *Services
+	externalNames   bool
 }
 
 // New returns the front end of the installation whose Module and services the other front end reads.
 func New(f *emissary.FrontEnd, o Options) *FrontEnd {
 	front := &FrontEnd{emissary: f, options: f.Options(), addresses: o.Addresses, services: o.Services, adoptedServices: o.Services}
+	front.externalNames = o.ExternalNameBackends
 	if o.SeparateAdopted && o.Services == nil && !o.Addresses.IsValid() {
 		front.adoptedServices = &Services{}
 	}

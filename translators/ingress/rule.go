@@ -137,7 +137,11 @@ func (l *lowering) route(host string, d *emissary.Derived, spec *api.MappingSpec
 	}
 	if l.standard && d.Status == 0 {
 		number, _ := l.port(b.Service)
-		port := serviceport.Find(l.v.Service(l.o.Namespace, b.Service.Name), number, serviceport.TCP)
+		backend := l.v.Service(l.o.Namespace, b.Service.Name)
+		if l.nginx && serviceport.ExternalName(backend) != "" {
+			spec.Resolver = "kubernetes-service" // the default resolver may need endpoints
+		}
+		port := serviceport.Find(backend, number, serviceport.TCP)
 		spec.GRPC = serviceport.HTTP2(port)
 		if serviceport.TLS(port) {
 			service = "https://" + service
@@ -290,6 +294,7 @@ func (l *lowering) service(b *networking.IngressBackend) (string, *fault) {
 		wrong.field = ".service.port"
 		return "", wrong
 	}
+	port = l.f.BackendPort(l.o, l.v.Service(l.o.Namespace, b.Service.Name), port, l.v)
 	return fmt.Sprintf("%s.%s:%d", b.Service.Name, l.o.Namespace, port), nil
 }
 

@@ -91,10 +91,11 @@ func (c Config) NewCompiler() *translators.Compiler {
 
 func (c Config) gatewayOptions() gatewayapi.Options {
 	s := c.Settings
+	o := gatewayapi.Options{Addresses: s.GatewayAddresses, SeparateAdopted: c.SeparateAdopted, ExternalNameBackends: s.ExternalNameBackends}
 	if s.ProvisionsServices() {
-		return gatewayapi.Options{Services: &gatewayapi.Services{Template: s.GatewayServiceTemplate, SharedPorts: s.GatewaySharedPorts}}
+		o.Services = &gatewayapi.Services{Template: s.GatewayServiceTemplate, SharedPorts: s.GatewaySharedPorts}
 	}
-	return gatewayapi.Options{Addresses: s.GatewayAddresses, SeparateAdopted: c.SeparateAdopted}
+	return o
 }
 
 // locate moves a diagnostic from the object's first line to the line of its field.

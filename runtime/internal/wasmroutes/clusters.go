@@ -102,6 +102,9 @@ func (t *translation) resolveBackend(c *cluster, needs *ir.Fragments) error {
 		}
 		port = uint32(service.Ports[i].Port)
 	}
+	if b.Service != "" && t.outline != nil {
+		port = uint32(t.stage.ingress.BackendPort(t.source, t.view.Service(namespace, name), int32(port), t.view))
+	}
 	if service.ExternalName != "" && !byDNS { // It has no endpoints.
 		host, byDNS = service.ExternalName, true
 	}

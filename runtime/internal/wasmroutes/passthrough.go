@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -19,7 +20,24 @@ var codeUnguardedPassthrough = snapshot.Notice.Code("CH-EXTEND-018", "TLS passth
 // passThrough sends the TLS connections of a host to the cluster.
 func (t *translation) passThrough(host string, c *resolvedCluster) {
 	t.addDependencies(&c.needs)
-	t.fragments.TCPRoutes = append(t.fragments.TCPRoutes, &ir.TCPRouteFragment{Origin: t.source, SNI: host, Cluster: c.name, Passthrough: true})
+	name := t.streamCluster(c.name, host)
+	t.fragments.TCPRoutes = append(t.fragments.TCPRoutes, &ir.TCPRouteFragment{Origin: t.source, SNI: host, Cluster: name, Passthrough: true})
+}
+
+// streamCluster adds a copy of a cluster whose name survives edits of its settings, and returns that name.
+func (t *translation) streamCluster(name, host string) string {
+	i := slices.IndexFunc(t.fragments.Clusters, func(c *ir.Cluster) bool { return c.Name == name })
+	if i < 0 {
+		return name // the back end reports it
+	}
+	stream := *t.fragments.Clusters[i]
+	stream.Name = emissary.StreamClusterName(&stream, t.source.Ref, host)
+	needs := ir.Fragments{Clusters: []*ir.Cluster{&stream}}
+	if slices.Contains(t.fragments.ModuleClusters, name) {
+		needs.ModuleClusters = []string{stream.Name}
+	}
+	t.addDependencies(&needs)
+	return stream.Name
 }
 
 // closePassthrough ends passthrough for the hosts on which the front end closes a path.

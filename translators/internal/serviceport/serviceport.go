@@ -30,6 +30,17 @@ func Find(service *snapshot.Object, number int32, protocol string) *snapshot.Ser
 	return nil
 }
 
+// ExternalName returns the target of an ExternalName Service, or "" for any other. service may be nil.
+func ExternalName(service *snapshot.Object) string {
+	if service == nil {
+		return ""
+	}
+	if spec, ok := service.Spec.(*snapshot.Service); ok && spec.Type == "ExternalName" {
+		return spec.ExternalName
+	}
+	return ""
+}
+
 // HTTP2 reports whether the port's appProtocol requires HTTP/2. p may be nil.
 func HTTP2(p *snapshot.ServicePort) bool { return declares(p, "kubernetes.io/h2c", "h2c", "grpc") }
 
