@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/internal/ciphers"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -164,7 +165,7 @@ func TestTLSNamesAreEnvoys(t *testing.T) {
 	envoy := testenv.Envoy(t)
 	const config = `{"static_resources":{"clusters":[{"name":"c","type":"STATIC","transport_socket":{"name":"t","typed_config":{"@type":"type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext",
 "common_tls_context":{"tls_params":{"cipher_suites":%s,"ecdh_curves":%s}}}}}]}}`
-	if out, err := exec.Command(envoy, "--mode", "validate", "-l", "error", "--config-yaml", fmt.Sprintf(config, compact(t, tlsCiphers), compact(t, tlsCurves))).CombinedOutput(); err != nil {
+	if out, err := exec.Command(envoy, "--mode", "validate", "-l", "error", "--config-yaml", fmt.Sprintf(config, compact(t, ciphers.Suites), compact(t, tlsCurves))).CombinedOutput(); err != nil {
 		t.Errorf("%s", out)
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/ciphers"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -120,18 +121,6 @@ func (l *lowering) validation(t *tlsSettings, istio *secretName) (string, *tlsFa
 
 var tlsVersions = []string{"v1.0", "v1.1", "v1.2", "v1.3"}
 
-// tlsCiphers are the cipher suites that Envoy's BoringSSL knows (Envoy docs: TlsParameters.cipher_suites).
-var tlsCiphers = []string{
-	"ECDHE-ECDSA-AES128-GCM-SHA256", "ECDHE-ECDSA-AES256-GCM-SHA384", "ECDHE-ECDSA-CHACHA20-POLY1305",
-	"ECDHE-RSA-AES128-GCM-SHA256", "ECDHE-RSA-AES256-GCM-SHA384", "ECDHE-RSA-CHACHA20-POLY1305",
-	"ECDHE-ECDSA-AES128-SHA", "ECDHE-ECDSA-AES256-SHA", "ECDHE-RSA-AES128-SHA", "ECDHE-RSA-AES256-SHA",
-	"ECDHE-RSA-AES128-SHA256", "ECDHE-ECDSA-AES128-SHA256", "ECDHE-PSK-AES128-CBC-SHA", "ECDHE-PSK-AES256-CBC-SHA", "ECDHE-PSK-CHACHA20-POLY1305",
-	"AES128-GCM-SHA256", "AES256-GCM-SHA384", "AES128-SHA", "AES256-SHA", "PSK-AES128-CBC-SHA", "PSK-AES256-CBC-SHA", "DES-CBC3-SHA",
-}
-
-// tlsCipherGroups are names that stand for several suites.
-var tlsCipherGroups = []string{"ALL", "DEFAULT", "HIGH", "FIPS", "AES", "ECDHE"}
-
 // tlsCurves are the groups that Envoy's BoringSSL knows.
 var tlsCurves = []string{"P-256", "P-384", "P-521", "X25519", "X25519MLKEM768", "MLKEM1024"}
 
@@ -151,10 +140,8 @@ func (t *tlsSettings) params() (ir.TLSParams, *tlsFault) {
 		return ir.TLSParams{}, &tlsFault{"min_tls_version", fault(codeTLSSetting, "%s is above max_tls_version %s", t.minVersion, t.maxVersion)}
 	}
 	for i, suite := range t.ciphers {
-		for _, one := range strings.FieldsFunc(suite, func(r rune) bool { return strings.ContainsRune("[]|:", r) }) {
-			if one = strings.TrimLeft(one, "-!+"); !slices.Contains(tlsCiphers, one) && !slices.Contains(tlsCipherGroups, one) {
-				return ir.TLSParams{}, &tlsFault{fmt.Sprintf("cipher_suites[%d]", i), fault(codeTLSSetting, "unknown cipher suite %q", one)}
-			}
+		if err := ciphers.Check(suite); err != nil {
+			return ir.TLSParams{}, &tlsFault{fmt.Sprintf("cipher_suites[%d]", i), fault(codeTLSSetting, "%v", err)}
 		}
 	}
 	seen := make([]string, 0, len(t.curves))

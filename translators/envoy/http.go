@@ -71,7 +71,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 
 // commonOptions returns nil if all options have Envoy's defaults.
 func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptions {
-	out := &corev3.HttpProtocolOptions{}
+	out := &corev3.HttpProtocolOptions{MaxHeadersCount: nonZeroUInt32(s.MaxRequestHeaders)}
 	if s.IdleTimeoutMillis != nil {
 		out.IdleTimeout = timeout("common_http_protocol_options.idle_timeout", *s.IdleTimeoutMillis, f)
 	}
@@ -82,7 +82,7 @@ func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptio
 		}
 		out.HeadersWithUnderscoresAction = corev3.HttpProtocolOptions_HeadersWithUnderscoresAction(v)
 	}
-	if out.IdleTimeout == nil && out.HeadersWithUnderscoresAction == 0 {
+	if out.IdleTimeout == nil && out.MaxHeadersCount == nil && out.HeadersWithUnderscoresAction == 0 {
 		return nil
 	}
 	return out

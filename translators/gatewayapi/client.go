@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/internal/ciphers"
 	"github.com/chancery-gateway/chancery/translators/internal/proxies"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -22,7 +23,10 @@ var (
 		"Create or correct the ConfigMap in the Gateway's namespace, or remove parametersRef.")
 	codeClientSettings = snapshot.Invalid.Code("CH-GATEWAY-021", "Invalid client settings",
 		"The ConfigMap that a Gateway names lacks the key client.yaml, or that has an unknown field or an invalid value.",
-		"Use the fields proxyProtocol, trustedHops, trustedProxies, clientAddressHeader, stripTrailingHostDot, minTLSVersion and maxTLSVersion.")
+		"Correct the reported field. docs/gateway-clients.md lists the settings.")
+	codeClientSetup = snapshot.Notice.Code("CH-GATEWAY-040", "A client setting needs further setup",
+		"The setting is applied, but it relies on a Service port or on a check in the backend that Chancery does not manage.",
+		"Follow the help of the diagnostic, or see docs/gateway-clients.md.")
 )
 
 var errParametersKind = errors.New(`the parameters must have group "" and kind ConfigMap`)
@@ -30,7 +34,10 @@ var errParametersKind = errors.New(`the parameters must have group "" and kind C
 // clientSettings are a Gateway's settings for client connections.
 type clientSettings struct {
 	ir.PortSettings
-	minTLS, maxTLS string
+	limits                    clientLimits
+	minTLS, maxTLS            string
+	ciphers, alpn             []string
+	http3, forwardCertificate bool
 	// source is the ConfigMap, and err is the reason why the Gateway's parameters cannot be used. Both may be nil.
 	source *snapshot.Object
 	err    error
@@ -77,6 +84,7 @@ func (c *clientSettings) parse(from *snapshot.ConfigMap) (err error) {
 		return errors.New("the client settings must be a YAML mapping without duplicate fields")
 	}
 	const boolean, versions = "true or false", "1.0, 1.1, 1.2 or 1.3"
+	const count = "a whole number, 0 or more"
 	var ranges []string
 	var header string
 	known := map[string]struct {
@@ -84,8 +92,12 @@ func (c *clientSettings) parse(from *snapshot.ConfigMap) (err error) {
 		want string
 	}{
 		"proxyProtocol": {&c.ProxyProtocol, boolean}, "stripTrailingHostDot": {&c.StripTrailingHostDot, boolean},
-		"trustedHops": {&c.TrustedHops, "a whole number, 0 or more"}, "minTLSVersion": {&c.minTLS, versions}, "maxTLSVersion": {&c.maxTLS, versions},
+		"trustedHops": {&c.TrustedHops, count}, "minTLSVersion": {&c.minTLS, versions}, "maxTLSVersion": {&c.maxTLS, versions},
 		"trustedProxies": {&ranges, "a list of CIDR ranges"}, "clientAddressHeader": {&header, "a header name"},
+		"http3": {&c.http3, boolean}, "forwardClientCertificate": {&c.forwardCertificate, boolean},
+		"ciphers": {&c.ciphers, "a list of cipher suites"}, "alpnProtocols": {&c.alpn, "a list of protocols"},
+		"idleTimeout": {&c.limits.idleTimeout, "a duration such as 90s"}, "bufferLimitBytes": {&c.limits.bufferBytes, count},
+		"maxRequestHeaders": {&c.limits.headers, count}, "maxRequestHeadersKB": {&c.limits.headersKB, count},
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		field, node := known[name], fields[name]
@@ -102,8 +114,27 @@ func (c *clientSettings) parse(from *snapshot.ConfigMap) (err error) {
 	if c.TrustedHops > 0 && len(ranges) > 0 {
 		return errors.New("only one of trustedHops and trustedProxies may be set")
 	}
+	c.Limits = c.limits.key()
 	c.TrustedProxies, err = proxies.Parse(ranges, header)
-	return err
+	return cmp.Or(err, c.limits.check(), c.checkProtocols())
+}
+
+func (c *clientSettings) checkProtocols() error {
+	if c.http3 && c.ProxyProtocol {
+		// IP lists would see the load balancer's address instead of the client's.
+		return errors.New("http3 cannot be used with proxyProtocol, because Envoy reads no PROXY header over UDP")
+	}
+	for _, name := range c.alpn {
+		if name != "h2" && name != "http/1.1" {
+			return fmt.Errorf("%q in alpnProtocols must be h2 or http/1.1", name)
+		}
+	}
+	for _, entry := range c.ciphers {
+		if err := ciphers.Check(entry); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // reportClientSettings also reports invalid content on the ConfigMap, so that the evaluator can keep its previous version.
@@ -121,11 +152,53 @@ func (l *lowering) reportClientSettings(c *clientSettings) {
 	}
 }
 
-func (c *clientSettings) apply(f *ir.SectionFragment) {
-	if !f.UDP {
-		f.Settings = c.PortSettings
+// applyClientSettings completes a section whose TLS is known.
+func (l *lowering) applyClientSettings(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
+	if f.UDP {
+		return
 	}
-	if f.TLS != nil {
-		f.TLS.Params.MinVersion, f.TLS.Params.MaxVersion = c.minTLS, c.maxTLS
+	c := &g.client
+	f.Settings = c.PortSettings
+	c.limits.apply(f)
+	if f.TLS == nil {
+		return
 	}
+	params := &f.TLS.Params
+	params.MinVersion, params.MaxVersion, params.CipherSuites = c.minTLS, c.maxTLS, c.ciphers
+	if f.HTTP == nil {
+		return
+	}
+	if len(c.alpn) > 0 {
+		params.ALPN = c.alpn
+	}
+	if c.forwardCertificate {
+		l.forwardClientCertificate(f)
+	}
+	if c.http3 {
+		l.enableHTTP3(g, listener, f)
+	}
+}
+
+// forwardClientCertificate replaces a request's X-Forwarded-Client-Cert header with the certificate of its connection.
+func (l *lowering) forwardClientCertificate(f *ir.SectionFragment) {
+	settings := *f.HTTP.Settings
+	settings.ForwardClientCertDetails = "SANITIZE_SET"
+	settings.SetCurrentClientCertDetails = []string{"subject", "cert", "dns", "uri"}
+	f.HTTP.Settings = &settings
+	if f.TLS.AcceptUntrusted {
+		l.warn(codeClientSetup, f.At, "with AllowInsecureFallback, forwardClientCertificate also forwards certificates that are not trusted",
+			"verify the certificate in the backend, or use the mode AllowValidOnly")
+	}
+}
+
+func (l *lowering) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
+	f.HTTP3 = new(l.http3Mapping(g, listener))
+	if g.services == nil || g.service != "" {
+		return
+	}
+	if f.Port == 8443 { // the main Service's target for 443
+		f.HTTP3.Port = 443
+	}
+	l.report(snapshot.Info, codeClientSetup, f.At, fmt.Sprintf("HTTP/3 needs UDP port %d on the shared Service %s", f.HTTP3.Port, g.services.Template),
+		"add the port to the chart's service.ports")
 }

@@ -89,7 +89,7 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 		}
 	}
 	l.terminate(g, x, f, resolved, refuse)
-	g.client.apply(f)
+	l.applyClientSettings(g, spec, f)
 	if spec.TLS != nil && spec.Protocol != gw.HTTPSProtocolType && spec.Protocol != gw.TLSProtocolType {
 		l.warn(codeListener, p.path+".tls", fmt.Sprintf("ignored: protocol %s has no TLS", spec.Protocol), "use HTTPS or TLS")
 	}

@@ -82,6 +82,11 @@ func (l *lowering) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping
 	return m
 }
 
+// http3Mapping returns the mapping of the UDP port that has the number of an HTTPS listener.
+func (l *lowering) http3Mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
+	return l.mapping(g, &gw.Listener{Port: listener.Port, Protocol: gw.UDPProtocolType})
+}
+
 // exposes reports whether a Service routes to the port of a Gateway's listener.
 func (s *Services) exposes(g *gatewayPlan, port int32) bool {
 	return g.service != "" || slices.Contains(s.SharedPorts, port)
@@ -101,8 +106,14 @@ func (l *lowering) service(g *gatewayPlan) *ir.GatewayService {
 	}
 	for _, p := range g.allListeners() {
 		usable := g.accepted.ok() && p.conflict.ok() && carried[p.spec.Protocol] != nil && services.exposes(g, p.spec.Port)
-		if m := l.mapping(g, p.spec); usable && !slices.Contains(s.Ports, m) {
-			s.Ports = append(s.Ports, m)
+		mappings := []ir.PortMapping{l.mapping(g, p.spec)}
+		if g.client.http3 && p.spec.Protocol == gw.HTTPSProtocolType {
+			mappings = append(mappings, l.http3Mapping(g, p.spec))
+		}
+		for _, m := range mappings {
+			if usable && !slices.Contains(s.Ports, m) {
+				s.Ports = append(s.Ports, m)
+			}
 		}
 	}
 	if infra := g.spec.Infrastructure; infra != nil && !s.Shared {

@@ -171,6 +171,8 @@ type SectionFragment struct {
 	TCPAccessLogs []AccessLog
 	BufferLimit   uint32
 	Settings      PortSettings `json:",omitzero"`
+	// HTTP3 is the UDP port of an HTTPS section that also serves HTTP/3. Its Port is advertised to clients.
+	HTTP3 *PortMapping `json:",omitempty"`
 }
 
 // PortSettings are the client settings on which all sections of one address and port must agree.
@@ -179,6 +181,8 @@ type PortSettings struct {
 	TrustedHops          uint32
 	StripTrailingHostDot bool
 	TrustedProxies       TrustedProxies `json:",omitzero"`
+	// Limits identifies the connection limits that replace those of the Module resource. It is only compared.
+	Limits string `json:",omitempty"`
 }
 
 // HostBinding selects Hosts for a listener: all conditions must hold.

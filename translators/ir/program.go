@@ -204,6 +204,7 @@ type HTTPSettings struct {
 	HeaderCaseOverrides          []string    `json:"headerCaseOverrides,omitempty"`
 	HeadersWithUnderscoresAction string      `json:"headersWithUnderscoresAction,omitempty"`
 	MaxRequestHeadersKB          uint32      `json:"maxRequestHeadersKb,omitempty"`
+	MaxRequestHeaders            uint32      `json:"maxRequestHeaders,omitempty"`
 	IdleTimeoutMillis            *int64      `json:"idleTimeoutMillis,omitempty"`
 	SuppressEnvoyHeaders         bool        `json:"suppressEnvoyHeaders,omitempty"`
 	ForwardClientCertDetails     string      `json:"forwardClientCertDetails,omitempty"`

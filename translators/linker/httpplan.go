@@ -76,7 +76,7 @@ func (p *httpPlan) planTLS(tlsOnly []*ir.HostFragment) {
 				`use an exact hostname, "*.suffix" or "*"`)
 			continue
 		}
-		if reason := quicObstacle(h); reason != "" && p.listener.UDP {
+		if reason := quicObstacle(h.TLS); reason != "" && p.listener.UDP {
 			p.report(h, snapshot.Warning, codeNotOverQUIC, "spec.tls", fmt.Sprintf("not served over HTTP/3 on listener %s: %s", p.listener.Name, reason),
 				"bind the Host only to a TCP Listener, or remove the setting")
 			continue

@@ -18,7 +18,8 @@ func (p *sectionPlan) resolveSettings() {
 			owner = s
 		}
 	}
-	p.out.ProxyProtocol = owner.Settings.ProxyProtocol
+	p.settingsOwner = owner
+	p.out.ProxyProtocol, p.out.BufferLimit = owner.Settings.ProxyProtocol, owner.BufferLimit
 	p.sections = slices.DeleteFunc(p.sections, func(s *ir.SectionFragment) bool {
 		if s.Settings != owner.Settings {
 			p.topology.rejectSection(s, fmt.Sprintf("%s uses port %d with other client settings", nameOf(owner.Origin), s.Port))

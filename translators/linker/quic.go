@@ -4,14 +4,14 @@ import "github.com/chancery-gateway/chancery/translators/ir"
 
 // quicObstacle returns why a host cannot be served over HTTP/3, or "" if it can. A client must not be able to bypass the host's TLS
 // requirements by switching protocols.
-func quicObstacle(h *ir.HostFragment) string {
+func quicObstacle(t *ir.DownstreamTLS) string {
 	switch {
-	case h.TLS == nil:
+	case t == nil:
 		return "it has no TLS"
-	case h.TLS.RequireClientCertificate || h.TLS.Validation != "":
+	case t.RequireClientCertificate || t.Validation != "":
 		return "Envoy does not request client certificates over QUIC"
-	case h.TLS.Params.MaxVersion != "" && h.TLS.Params.MaxVersion != "1.3":
-		return "its max_tls_version is below 1.3"
+	case t.Params.MaxVersion != "" && t.Params.MaxVersion != "1.3":
+		return "its maximum TLS version is below 1.3"
 	}
 	return ""
 }
@@ -32,7 +32,7 @@ func (t *topology) planQUIC(listeners []*ir.ListenerFragment, resolved [][]*ir.H
 		}
 		served := map[*ir.HostFragment]bool{}
 		for _, h := range resolved[i] {
-			if h.Closed == "" && quicObstacle(h) == "" {
+			if h.Closed == "" && quicObstacle(h.TLS) == "" {
 				served[h] = true
 			}
 		}

@@ -21,6 +21,10 @@ type sectionPlan struct {
 	named map[sectionName]*ir.SectionFragment
 	// portOwners has the names of tenants' sections that inherit guards.
 	portOwners map[string]ir.PortOwner
+	// settingsOwner is the section whose client settings the port has.
+	settingsOwner *ir.SectionFragment
+	// http3 are the sections that ask for HTTP/3.
+	http3 []http3Section
 }
 
 // sectionName identifies a section on its port.
@@ -47,7 +51,7 @@ func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[
 			}
 			p := at[name]
 			if p == nil {
-				p = &sectionPlan{linker: l, topology: t, out: &ir.Listener{Name: name, Address: address, Port: s.Port, UDP: s.UDP, BufferLimit: s.BufferLimit}}
+				p = &sectionPlan{linker: l, topology: t, out: &ir.Listener{Name: name, Address: address, Port: s.Port, UDP: s.UDP}}
 				p.out.Service, p.out.BindPort = s.Service, s.BindPort
 				at[name] = p
 				plans = append(plans, p)
@@ -81,6 +85,7 @@ func (l *Linker) planSections(t *topology, tcp []*ir.TCPRouteFragment, used map[
 			p.named[sectionName{s.ReadTLS, s.Hostname}] = s
 		}
 		p.planTLS(used)
+		p.planHTTP3(plans)
 		p.planClear(used)
 		for _, s := range p.sections {
 			if s.HTTP == nil && s.Closed == "" {
@@ -153,7 +158,10 @@ func (p *sectionPlan) planTLS(used map[*routeSet]bool) {
 		if domains := others.domains(s.Hostname); len(domains) > 0 {
 			plan.hosts = append(plan.hosts, &hostPlan{domains: domains, fixed: misdirected})
 		}
-		p.addChain(s, name, ir.ChainMatch{ServerNames: serverNames(s.Hostname), Transport: "tls"}, plan)
+		chain := p.addChain(s, name, ir.ChainMatch{ServerNames: serverNames(s.Hostname), Transport: "tls"}, plan)
+		if s.HTTP3 != nil {
+			p.http3 = append(p.http3, http3Section{s, chain, plan})
+		}
 	}
 }
 
@@ -180,7 +188,7 @@ func (p *sectionPlan) planClear(used map[*routeSet]bool) {
 	p.addChain(first, "clear", match, plan)
 }
 
-func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMatch, plan *configPlan) {
+func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMatch, plan *configPlan) *ir.FilterChain {
 	http := *s.HTTP
 	http.RouteConfig, http.TrustedHops, http.StripTrailingHostDot = plan.name, s.Settings.TrustedHops, s.Settings.StripTrailingHostDot
 	if s.Settings.TrustedHops > 0 || s.Settings.TrustedProxies.Ranges != "" {
@@ -192,6 +200,7 @@ func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMat
 	}
 	p.out.Chains = append(p.out.Chains, c)
 	p.topology.plans = append(p.topology.plans, plan)
+	return c
 }
 
 // addDomains adds the virtual hosts of a section: its own hostname, and those of its routes that belong to no narrower section. Names
