@@ -41,14 +41,21 @@ func (st *stream) adaptCached(typeURL, name string, r *ir.Resource) *ir.Resource
 // adapts reports whether resources of the type may have to be adapted to the client.
 func (st *stream) adapts(typeURL string) bool {
 	fits := st.fit != nil && typeURL != ir.TypeEndpoint && typeURL != ir.TypeSecret
-	return fits || st.restrictions.of(typeURL) != nil
+	return fits || st.fitsSockets(typeURL) || st.restrictions.of(typeURL) != nil
+}
+
+func (st *stream) fitsSockets(typeURL string) bool {
+	return typeURL == ir.TypeListener && st.server.fitSockets != nil
 }
 
 // adapt applies the client's Envoy version and restrictions to a resource.
 func (st *stream) adapt(typeURL string, r *ir.Resource) adaptation {
 	f := adaptation{from: r, to: r}
+	if st.fitsSockets(typeURL) {
+		f.to = st.server.fitSockets(r, st.nodeStatus.Features)
+	}
 	if st.fit != nil {
-		f.to, f.lacks = st.fit(r)
+		f.to, f.lacks = st.fit(f.to)
 	}
 	if restrict := st.restrictions.of(typeURL); restrict != nil && f.to != nil {
 		f.to = restrict(f.to)

@@ -57,6 +57,8 @@ type Options struct {
 	// "" for none. It must keep the name, and change the version whenever it changes the content. Each stream has its own function,
 	// which may depend on the versions that it has received before.
 	Fit func(version string) func(*ir.Resource) (fit *ir.Resource, lacks string)
+	// FitSockets, if set, adapts a listener to the client_features of a node, before Fit and with the same rules.
+	FitSockets func(listener *ir.Resource, features []string) *ir.Resource
 	// MergeExtension, if set, returns an extension configuration that serves the routes written for either version, and the names
 	// by which routes select the entries that old lacks. It must be a pure function, and return an argument that has the merged
 	// content. old has no Value if the client got it from another server.
@@ -91,6 +93,7 @@ type Server struct {
 	onStatus   func()
 	warm       Warm
 	fit        func(string) func(*ir.Resource) (*ir.Resource, string)
+	fitSockets func(*ir.Resource, []string) *ir.Resource
 	merge      func(old, new *ir.Resource) (*ir.Resource, []string)
 	prune      func(*ir.Resource, []string) *ir.Resource
 	counters   lockedCounters
@@ -118,7 +121,7 @@ type Server struct {
 func New(o Options) *Server {
 	s := &Server{
 		log: o.Logger, ackTimeout: o.BarrierTimeout, grace: o.RemovalGrace, onACK: o.OnACK, onNACK: o.OnNACK, onSent: o.OnSent, onStatus: o.OnStatus, warm: o.Warm, fit: o.Fit,
-		merge: o.MergeExtension, prune: o.PruneExtension, currentFeature: o.CurrentFeature, currentFilter: o.CurrentFilter,
+		fitSockets: o.FitSockets, merge: o.MergeExtension, prune: o.PruneExtension, currentFeature: o.CurrentFeature, currentFilter: o.CurrentFilter,
 		endpointSetRefs: map[string]int{}, accepted: map[string]map[string]*ir.Resource{}, streams: map[*stream]struct{}{},
 	}
 	if s.log == nil {

@@ -73,9 +73,7 @@ func TestDefaultsSuitOrdinaryClients(t *testing.T) {
 			testenv.Eventually(t, path+" reaches the ExternalName", func() bool { return site.get("HTTPRoute", path).echo.Backend == "web-1" })
 		}
 		testenv.Eventually(t, "the mirror receives the original host", func() bool { return mirroredHost.Load() == "httproute.test" })
-		if newest {
-			awaitKeepaliveTimer(t, site.ports[0])
-		}
+		awaitKeepaliveTimer(t, site.ports[0])
 		expectStreamsSurvive(t, g, site.ports[2:], func() { g.write("streams.yaml", streams(100)) })
 	})
 }

@@ -225,7 +225,7 @@ func Run(ctx context.Context, o Options) error {
 	defer g.listenPasswords()()
 	g.server = xds.New(xds.Options{
 		Logger: o.Log, RemovalGrace: s.DrainTime, Warm: g.warmClusters,
-		Fit: envoy.Fit, MergeExtension: envoy.MergeSlot, PruneExtension: envoy.PruneSlot,
+		Fit: envoy.Fit, FitSockets: envoy.FitSockets, MergeExtension: envoy.MergeSlot, PruneExtension: envoy.PruneSlot,
 		CurrentFeature: envoy.CurrentFeature, CurrentFilter: envoy.CurrentFilter,
 		OnStatus: func() { g.onACKChange(0) },
 		OnSent:   g.onSent,

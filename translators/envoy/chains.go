@@ -114,9 +114,6 @@ func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *ca
 // listenerHead encodes a listener without its chains, and submits it for validation unless old has the same head. id is its unit ID.
 func (e *Emitter) listenerHead(l *ir.Listener, old *cachedResource[ir.Listener]) (head []byte, hash, id uint64, f fieldErrors) {
 	m := listenerHead(l, e.timeouts, &f)
-	if e.older(40) {
-		m.TcpKeepalive = nil
-	}
 	f.check("", m)
 	if _, err := netip.ParseAddr(l.Address); err != nil {
 		f.add(codeValue, "address.socket_address.address", "%q is not a valid IP address", l.Address)

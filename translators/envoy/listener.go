@@ -17,12 +17,6 @@ import (
 // listenerFiltersTimeout is Envoy's default time limit for the PROXY header and the TLS ClientHello.
 const listenerFiltersTimeout = 15 * time.Second
 
-// clientKeepalive detects a dead client after ten minutes. Its probes also keep load balancers from dropping an idle connection.
-// Do not use socket_options instead: Envoy replaces its sockets when they change, which resets the connections in the accept queue.
-var clientKeepalive = &corev3.TcpKeepalive{
-	KeepaliveTime: wrapperspb.UInt32(60), KeepaliveInterval: wrapperspb.UInt32(60), KeepaliveProbes: wrapperspb.UInt32(9),
-}
-
 // listenerAddress returns the socket of a listener. On "::", it also accepts IPv4 clients, which keep their IPv4 addresses.
 func listenerAddress(l *ir.Listener) *corev3.Address {
 	out := address(l.Socket())
@@ -48,7 +42,7 @@ func listenerHead(l *ir.Listener, timeouts ClientTimeouts, f *fieldErrors) *list
 		}
 		return out
 	}
-	out.TcpKeepalive = clientKeepalive
+	out.SocketOptions = clientKeepalive()
 	if l.ProxyProtocol {
 		out.ListenerFilters = append(out.ListenerFilters, listenerFilter("envoy.filters.listener.proxy_protocol", &proxyv3.ProxyProtocol{}, f))
 	}

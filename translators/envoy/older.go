@@ -18,7 +18,7 @@ import (
 )
 
 // Envoy silently ignores unknown fields, so the back end must know which of its fields an older version lacks. Of the API additions
-// between 1.36 and 1.40, it sets core.v3.HealthCheck.name, the listener's tcp_keepalive, the compressor's content_type_matcher and
+// between 1.36 and 1.40, it sets core.v3.HealthCheck.name, the compressor's content_type_matcher and
 // weaken_etag_on_compress, and the guard fields in olderguards.go.
 //
 // The Emitter targets the local Envoy, and Fit converts its output for older remote proxies. Unsupported format commands and similar
@@ -142,8 +142,7 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 			if histories[r.Name] == nil {
 				histories[r.Name] = &chainHistory{}
 			}
-			changed := histories[r.Name].drainAfterMoves(&m) || m.TcpKeepalive != nil
-			m.TcpKeepalive = nil
+			changed := histories[r.Name].drainAfterMoves(&m)
 			var f fieldErrors
 			for _, chain := range append(slices.Clone(m.FilterChains), m.DefaultFilterChain) {
 				changed = fitHTTPFilters(chain, &f) || changed
