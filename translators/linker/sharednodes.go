@@ -3,6 +3,7 @@ package linker
 import (
 	"iter"
 	"maps"
+	"reflect"
 	"slices"
 
 	"github.com/tidwall/btree"
@@ -121,7 +122,7 @@ func withOrigins[T any](field func(*T) *[]ir.Origin) func(*T, []ir.Origin) *T {
 
 var clusterNode = nodeKind[ir.Cluster]{
 	name:  func(c *ir.Cluster) string { return c.Name },
-	equal: func(a, b *ir.Cluster) bool { return a == b || a.Name == b.Name },
+	equal: func(a, b *ir.Cluster) bool { return reflect.DeepEqual(a, b) }, // the cluster of a TCP route keeps its name when it changes
 	merge: withOrigins(func(c *ir.Cluster) *[]ir.Origin { return &c.Origins }),
 }
 

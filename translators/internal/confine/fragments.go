@@ -127,8 +127,12 @@ func (c *confinement) checkReferences(f *ir.Fragments) {
 	if c.owner.Tenant == nil {
 		return
 	}
-	if isGatewayAPI(c.object) { // its front end requires a ReferenceGrant for every other namespace
-		f = &ir.Fragments{Clusters: without(f.Clusters, func(x *ir.Cluster) bool { return !slices.Contains(f.ModuleClusters, x.Name) })}
+	if isGatewayAPI(c.object) {
+		// Its front end requires a ReferenceGrant for every other namespace. That does not cover the target of an ExternalName Service.
+		checked := func(x *ir.Cluster) bool {
+			return x.Discovery == ir.DiscoveryEDS && !slices.Contains(f.ModuleClusters, x.Name)
+		}
+		f = &ir.Fragments{Clusters: without(f.Clusters, checked)}
 	}
 	r := referrer{c.grants, c.view, c.object.Ref, c.owner.Tenant}
 	c.secrets, c.clusters = map[string]*violation{}, map[string]*violation{}
