@@ -283,7 +283,11 @@ func (c *confinement) addUnassignedRoute(f *ir.RouteFragment, host, field string
 }
 
 func (c *confinement) addTCPRoute(f *ir.TCPRouteFragment) {
-	if v := cmp.Or(c.clusters[f.Cluster], firstOf(c.secrets, secretsOf(f.TLS))); v != nil {
+	targets := []string{f.Cluster}
+	for _, w := range f.Clusters {
+		targets = append(targets, w.Cluster)
+	}
+	if v := cmp.Or(firstOf(c.clusters, targets), firstOf(c.secrets, secretsOf(f.TLS))); v != nil {
 		c.reject(v, "")
 		return
 	}
