@@ -79,6 +79,13 @@ func TestGatewayClientSettingsOnEnvoy(t *testing.T) {
 		if _, err := io.ReadAll(dialLoopback(t, idle)); err != nil {
 			t.Errorf("the idle connection stays open: %v", err)
 		}
+
+		// Another buffer limit replaces the whole QUIC listener.
+		g.write("module.yaml", inPlatformNamespace(object("Module", "ambassador", "config: {buffer_limit_bytes: 65536, server_name: edited}")))
+		testenv.Eventually(t, "the new listener serves HTTP/3", func() bool {
+			_, headers, _, _ := overQUIC(t, secure, "a.test", "a.test", "/")
+			return headers.Get("Server") == "edited"
+		})
 		if n := g.stat("listener_manager.lds.update_rejected"); n != 0 {
 			t.Errorf("Envoy rejected %d listener updates", n)
 		}

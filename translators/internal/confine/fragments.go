@@ -130,7 +130,8 @@ func (c *confinement) checkReferences(f *ir.Fragments) {
 	if isGatewayAPI(c.object) {
 		// Its front end requires a ReferenceGrant for every other namespace. That does not cover the target of an ExternalName Service.
 		checked := func(x *ir.Cluster) bool {
-			return x.Discovery == ir.DiscoveryEDS && !slices.Contains(f.ModuleClusters, x.Name)
+			hasExternalName := x.DNSName != "" || x.ClusterIP != ""
+			return !hasExternalName && !slices.Contains(f.ModuleClusters, x.Name)
 		}
 		f = &ir.Fragments{Clusters: without(f.Clusters, checked)}
 	}
