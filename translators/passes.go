@@ -29,6 +29,7 @@ func pipeline() []pass {
 		{"confine-program", (*Compiler).confineProgram, emitTime},
 		{"guardrails", (*Compiler).checkGuardrails, guardrailsTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
+		{"separate-sessions", (*Compiler).separateSessions, emitTime},
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"fail-closed", (*Compiler).failClosed, emitTime},
 		{"reject-ambiguous", (*Compiler).rejectAmbiguous, emitTime},
@@ -91,6 +92,7 @@ func (c *Compiler) addEndpoints(x *compilation) {
 	x.Program, x.endpointRequests = x.linked.Program, x.linked.Requests
 	x.Program.EndpointSets = c.endpoints.update(x.Admitted, x.linked.Requests, x.stale)
 	x.Counts.EndpointSets = c.endpoints.rebuilt
+	x.report(c.endpoints.ignoredDistributions(x.Admitted))
 }
 
 func (c *Compiler) emit(x *compilation) {

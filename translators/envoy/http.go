@@ -71,7 +71,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 
 // commonOptions returns nil if all options have Envoy's defaults.
 func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptions {
-	out := &corev3.HttpProtocolOptions{}
+	out := &corev3.HttpProtocolOptions{MaxHeadersCount: nonZeroUInt32(s.MaxRequestHeaders)}
 	if s.IdleTimeoutMillis != nil {
 		out.IdleTimeout = timeout("common_http_protocol_options.idle_timeout", *s.IdleTimeoutMillis, f)
 	}
@@ -82,20 +82,18 @@ func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptio
 		}
 		out.HeadersWithUnderscoresAction = corev3.HttpProtocolOptions_HeadersWithUnderscoresAction(v)
 	}
-	if out.IdleTimeout == nil && out.HeadersWithUnderscoresAction == 0 {
+	if out.IdleTimeout == nil && out.MaxHeadersCount == nil && out.HeadersWithUnderscoresAction == 0 {
 		return nil
 	}
 	return out
 }
 
-// http1Options returns nil if all options have Envoy's defaults. Proper case takes precedence over overrides, as in Emissary.
+// http1Options builds the options of HTTP/1. Proper case takes precedence over overrides, as in Emissary.
 func http1Options(s *ir.HTTPSettings, f *fieldErrors) *corev3.Http1ProtocolOptions {
-	if !s.AcceptHTTP10 && !s.LenientHTTP1 && !s.AllowChunkedLength && !s.ProperCase && len(s.HeaderCaseOverrides) == 0 {
-		return nil
-	}
 	out := &corev3.Http1ProtocolOptions{AcceptHttp_10: s.AcceptHTTP10, AllowChunkedLength: s.AllowChunkedLength}
+	// Some clients send "Upgrade: TLS/1.2" (RFC 2817) with ordinary requests, and Envoy would respond with 403.
+	out.IgnoreHttp_11Upgrade = []*matcherv3.StringMatcher{{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "TLS/"}, IgnoreCase: true}}
 	if s.LenientHTTP1 {
-		out.IgnoreHttp_11Upgrade = []*matcherv3.StringMatcher{{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "TLS/"}, IgnoreCase: true}}
 		out.DefaultHostForHttp_10 = "_" // the name of nginx's default server
 	}
 	switch {

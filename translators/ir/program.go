@@ -204,13 +204,14 @@ type HTTPSettings struct {
 	HeaderCaseOverrides          []string    `json:"headerCaseOverrides,omitempty"`
 	HeadersWithUnderscoresAction string      `json:"headersWithUnderscoresAction,omitempty"`
 	MaxRequestHeadersKB          uint32      `json:"maxRequestHeadersKb,omitempty"`
+	MaxRequestHeaders            uint32      `json:"maxRequestHeaders,omitempty"`
 	IdleTimeoutMillis            *int64      `json:"idleTimeoutMillis,omitempty"`
 	SuppressEnvoyHeaders         bool        `json:"suppressEnvoyHeaders,omitempty"`
 	ForwardClientCertDetails     string      `json:"forwardClientCertDetails,omitempty"`
 	SetCurrentClientCertDetails  []string    `json:"setCurrentClientCertDetails,omitempty"`
 	AccessLogs                   []AccessLog `json:"accessLogs,omitempty"`
 	Origins                      []Origin    `json:"origins,omitempty"`
-	// LenientHTTP1 ignores offers to upgrade to TLS (RFC 2817). With AcceptHTTP10, it also accepts a request without a Host header.
+	// LenientHTTP1 makes AcceptHTTP10 also accept a request without a Host header.
 	LenientHTTP1 bool `json:"lenientHttp1,omitempty"`
 }
 

@@ -127,8 +127,13 @@ func (c *confinement) checkReferences(f *ir.Fragments) {
 	if c.owner.Tenant == nil {
 		return
 	}
-	if isGatewayAPI(c.object) { // its front end requires a ReferenceGrant for every other namespace
-		f = &ir.Fragments{Clusters: without(f.Clusters, func(x *ir.Cluster) bool { return !slices.Contains(f.ModuleClusters, x.Name) })}
+	if isGatewayAPI(c.object) {
+		// Its front end requires a ReferenceGrant for every other namespace. That does not cover the target of an ExternalName Service.
+		checked := func(x *ir.Cluster) bool {
+			hasExternalName := x.DNSName != "" || x.ClusterIP != ""
+			return !hasExternalName && !slices.Contains(f.ModuleClusters, x.Name)
+		}
+		f = &ir.Fragments{Clusters: without(f.Clusters, checked)}
 	}
 	r := referrer{c.grants, c.view, c.object.Ref, c.owner.Tenant}
 	c.secrets, c.clusters = map[string]*violation{}, map[string]*violation{}
@@ -279,7 +284,11 @@ func (c *confinement) addUnassignedRoute(f *ir.RouteFragment, host, field string
 }
 
 func (c *confinement) addTCPRoute(f *ir.TCPRouteFragment) {
-	if v := cmp.Or(c.clusters[f.Cluster], firstOf(c.secrets, secretsOf(f.TLS))); v != nil {
+	targets := []string{f.Cluster}
+	for _, w := range f.Clusters {
+		targets = append(targets, w.Cluster)
+	}
+	if v := cmp.Or(firstOf(c.clusters, targets), firstOf(c.secrets, secretsOf(f.TLS))); v != nil {
 		c.reject(v, "")
 		return
 	}
