@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/linker"
@@ -112,6 +113,9 @@ type extensionState struct {
 	attacher  Attacher
 	stale     []snapshot.Ref                // the objects that the attacher wants translated again
 	needs     map[*ir.Resource]*cachedNeeds // the dependencies of resources
+	// unguarded are the source objects whose generated RoutePolicy could not be added. closer closes their routes.
+	unguarded map[snapshot.Ref]bool
+	closer    ir.Rewriter[struct{}]
 }
 
 type cachedNeeds struct {
@@ -194,6 +198,7 @@ func (c *Compiler) wasmXDS(x *compilation) {
 // addGenerated returns the snapshot with the objects that the extension generates from unknown kinds.
 func (c *Compiler) addGenerated(x Extension, s *snapshot.Snapshot) (*snapshot.Snapshot, Lowered) {
 	e := &c.extensionState
+	e.unguarded = map[snapshot.Ref]bool{}
 	lowered := x.Lower(s, func(k snapshot.GroupKind) bool { return c.byKind[k] != nil })
 	if len(lowered.Objects) == 0 && len(e.objects) == 0 {
 		e.snapshot = s
@@ -202,9 +207,13 @@ func (c *Compiler) addGenerated(x Extension, s *snapshot.Snapshot) (*snapshot.Sn
 	now := make(map[snapshot.Ref]*snapshot.Object, len(lowered.Objects))
 	put := make([]*snapshot.Object, 0, len(lowered.Objects))
 	for _, o := range lowered.Objects {
-		if existing := s.Get(o.GroupKind(), o.Namespace, o.Name); existing != nil || now[o.Ref] != nil {
-			d := o.Parent.About(snapshot.Error, codeNameConflict, "", "a Wasm module generates "+o.Ref.String()+" from this object, but an existing object with that name takes precedence", "rename one of the two")
-			lowered.Diagnostics = append(lowered.Diagnostics, d)
+		taken := s.Get(o.GroupKind(), o.Namespace, o.Name) != nil || now[o.Ref] != nil
+		if d := checkGenerated(o, taken); d != nil {
+			if o.GroupKind() == v1alpha1.KindRoutePolicy {
+				e.unguarded[o.Parent.Ref] = true
+				d.Message += "; the routes of this object return 503"
+			}
+			lowered.Diagnostics = append(lowered.Diagnostics, *d)
 			continue
 		}
 		now[o.Ref] = o

@@ -28,6 +28,7 @@ func pipeline() []pass {
 		{"guard-wasm-routes", (*Compiler).guardWasmRoutes, emitTime},
 		{"confine-program", (*Compiler).confineProgram, emitTime},
 		{"guardrails", (*Compiler).checkGuardrails, guardrailsTime},
+		{"close-unguarded", (*Compiler).closeUnguarded, emitTime},
 		{"ignored-guards", (*Compiler).findIgnoredGuards, emitTime},
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"fail-closed", (*Compiler).failClosed, emitTime},

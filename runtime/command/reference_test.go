@@ -24,14 +24,17 @@ func TestReferencePages(t *testing.T) {
 	kinds, kindsErr := docgen.Kinds(own, emissary)
 	metrics, metricsErr := docgen.Metrics(gateway.DescribeMetrics, new(policyMetrics).Describe, webhook.NewMeasures(nil).Describe, wasm.Metrics{}.Describe,
 		new(brake.Brake).Describe)
+	schema, schemaErr := os.ReadFile("../../translators/ir/schema.json")
+	irPage, irErr := docgen.IR(schema)
 	code, library, stderr := call(t, "", "policy", "docs")
-	if err := errors.Join(ownErr, readErr, kindsErr, metricsErr); err != nil || code != exitFine {
+	if err := errors.Join(ownErr, readErr, kindsErr, metricsErr, schemaErr, irErr); err != nil || code != exitFine {
 		t.Fatal(err, stderr)
 	}
 	for name, want := range map[string]string{
 		"cli.md":              docgen.CLI(new(app).root()),
 		"settings.md":         docgen.Settings(),
 		"kinds.md":            kinds,
+		"ir.md":               irPage,
 		"metrics.md":          metrics,
 		"diagnostic-codes.md": codesPage(),
 		"policy-library.md":   library,

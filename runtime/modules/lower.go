@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
@@ -158,17 +159,24 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 			continue
 		}
 		source := s.Get(wasmroutes.Kind(w.Origin.Kind), w.Origin.Namespace, w.Origin.Name)
+		isPolicy := wasmroutes.Kind(w.Kind) == v1alpha1.KindRoutePolicy
+		if source == nil && isPolicy { // it may guard a route that an earlier Wasm module added
+			source = origin[itemID(w.Origin.Kind, w.Origin.Namespace, w.Origin.Name)]
+		}
 		if source == nil {
 			continue // the origin is an item that another module added, and is reported with that module's write
 		}
 		if foreign(source.Ref) {
 			continue
 		}
-		id := w.Kind + "\x00" + w.Namespace + "\x00" + w.Name
+		id := itemID(w.Kind, w.Namespace, w.Name)
 		if origin[id] == nil {
 			origin[id] = source
 		} else if origin[id] != source { // the parts of a divided unit made the same name
 			out.diagnostics = append(out.diagnostics, source.About(snapshot.Error, codeInvalid, "", fmt.Sprintf("module %s already makes %s %s from %s", w.Module, w.Kind, w.Name, origin[id].Ref), "rename one of the two objects"))
+			if isPolicy { // the source's routes must not be served without it
+				rejected[source.Ref] = true
+			}
 			continue
 		}
 		if !rejected[source.Ref] {
@@ -176,7 +184,7 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 		}
 	}
 	for _, i := range o.Items {
-		id := i.Kind + "\x00" + i.Namespace + "\x00" + i.Name
+		id := itemID(i.Kind, i.Namespace, i.Name)
 		source := origin[id]
 		if source == nil {
 			continue
@@ -222,6 +230,8 @@ func lowerKind(s *snapshot.Snapshot, o *wasm.Outcome, key string, foreign func(s
 	return out
 }
 
+func itemID(kind, namespace, name string) string { return kind + "\x00" + namespace + "\x00" + name }
+
 // rejectedObjects returns the objects that a module reported an error for, or that a required module failed on.
 func rejectedObjects(o *wasm.Outcome) map[snapshot.Ref]bool {
 	rejected := map[snapshot.Ref]bool{}
@@ -266,9 +276,17 @@ func sameFragments(a, b *ir.Fragments) bool {
 	})
 }
 
+// generatable reports whether a Wasm module may add objects of the kind. Chancery's other kinds grant rights or configure the compiler.
+func generatable(k snapshot.GroupKind) bool {
+	if k.Group == groupChancery {
+		return k == v1alpha1.KindRoutePolicy
+	}
+	return api.Known(k) && k != snapshot.KindSecret
+}
+
 // decodeObject reads an object that modules generated from source. It returns nil if the object is unusable.
 func decodeObject(i abi.Item, source *snapshot.Object) (*snapshot.Object, []snapshot.Diagnostic) {
-	if k := wasmroutes.Kind(i.Kind); !api.Known(k) || k.Group == groupChancery || k == snapshot.KindSecret {
+	if !generatable(wasmroutes.Kind(i.Kind)) {
 		return nil, []snapshot.Diagnostic{source.About(snapshot.Error, codeInvalid, "", "Wasm modules cannot create objects of kind "+i.Kind, "create an object of a built-in routing kind, such as Mapping.getambassador.io")}
 	}
 	o, found := api.Decode(i.Value, snapshot.Source{}, nil)

@@ -1,0 +1,41 @@
+package translators
+
+import (
+	"fmt"
+	"maps"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+)
+
+var codePolicyNamespace = snapshot.Closed.Code("CH-EXTEND-048", "A Wasm module generates a RoutePolicy in another namespace",
+	"A generated RoutePolicy has the authority of its source object, so it must be in that object's namespace. The object's routes return 503.",
+	"Change the Wasm module to add the RoutePolicy in the namespace of its source object.")
+
+// checkGenerated returns the error that keeps a generated object out of the snapshot, or nil. taken means that its name is in use.
+func checkGenerated(o *snapshot.Object, taken bool) *snapshot.Diagnostic {
+	reject := func(code *snapshot.Code, reason, help string) *snapshot.Diagnostic {
+		message := fmt.Sprintf("a Wasm module generates %s from this object, but %s", o.Ref, reason)
+		return new(o.Parent.About(snapshot.Error, code, "", message, help))
+	}
+	switch {
+	case o.GroupKind() == v1alpha1.KindRoutePolicy && o.Namespace != o.Root().Namespace:
+		return reject(codePolicyNamespace, "the policy is outside the object's namespace", codePolicyNamespace.Cure)
+	case taken:
+		return reject(codeNameConflict, "an existing object with that name takes precedence", "rename one of the two")
+	}
+	return nil
+}
+
+// closeUnguarded closes the routes that a Wasm module generated together with a RoutePolicy that could not be added. They would
+// otherwise be open, or have the guards of an unrelated policy with the same name.
+func (c *Compiler) closeUnguarded(x *compilation) {
+	e := &c.extensionState
+	closed := maps.Clone(e.unguarded)
+	for source := range e.unguarded {
+		for _, o := range c.Generated(source) {
+			closed[o.Ref] = true
+		}
+	}
+	x.Program = e.closer.CloseObjects(x.Program, closed)
+}
