@@ -26,6 +26,9 @@ type Options struct {
 	Extender Extender
 	// Grants, if set, returns the tenants to isolate, or nil. It is called after the Admitter.
 	Grants func() *tenancy.Grants
+	// WasServed, if set, reports whether the served configuration has an object. Of a tenant's objects from files, those come first
+	// in its limits.
+	WasServed func(snapshot.Ref) bool
 	// Guardrails is an optional stage.
 	Guardrails Guardrails
 	// Locate moves a diagnostic's position from the object's first line to the line of its field. It may be nil.
@@ -149,7 +152,7 @@ func New(o Options) *Compiler {
 // Preview returns a compiler with the same front ends, tenancy and Wasm modules that evaluates no policies and stops before
 // the back end. It passes the fragments of each object through adjust.
 func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Fragments) *Compiler {
-	o := Options{FrontEnds: c.options.FrontEnds, Grants: c.options.Grants}
+	o := Options{FrontEnds: c.options.FrontEnds, Grants: c.options.Grants, WasServed: c.options.WasServed}
 	switch x := c.extender.(type) {
 	case PreviewExtender:
 		o.Extender = x.Preview()

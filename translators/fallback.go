@@ -27,6 +27,8 @@ type Intermediate struct {
 	Reconfigured bool
 	// Grants are the tenants of this compile, or nil.
 	Grants *tenancy.Grants
+	// OverLimit are the objects that exceed their tenant's limit.
+	OverLimit []snapshot.Ref
 	// Expiry is the earliest time at which the same input may give another result, or zero.
 	Expiry time.Time
 	// KeySources are the remote keys of the served guards. It is nil without UseKeys.

@@ -14,6 +14,7 @@ func (c *Compiler) confineObjects(x *compilation) {
 		c.linker.SetGrants(grants)
 		if grants != nil {
 			c.tenancy.OwnsService = c.ownsService
+			c.tenancy.WasServed = c.options.WasServed
 		}
 	}
 	if c.tenancy == nil {
@@ -22,6 +23,7 @@ func (c *Compiler) confineObjects(x *compilation) {
 	admitted, rejected := c.tenancy.Objects(c.extensionState.snapshot, x.Admitted)
 	fragments, confined := c.tenancy.ModuleFragments(x.generated.Fragments)
 	x.Admitted, x.generated.Fragments, x.Intermediate.Grants = admitted, fragments, c.tenancy.Grants()
+	x.Intermediate.OverLimit = c.tenancy.OverLimit()
 	x.report(rejected)
 	x.report(confined)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
+	"go.yaml.in/yaml/v3"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/jsonerror"
@@ -54,7 +55,24 @@ func (w *World) decode(o *snapshot.Object, into any) bool {
 		return w.fail(o, codeShape, path, fmt.Sprintf("%s has no field %s", o.Kind, path), "remove it, or correct its name")
 	}
 	_, problem := jsonerror.Split(err)
+	if strings.HasPrefix(path, "spec.namespaceSelector.match") {
+		return w.fail(o, codeShape, path, "a Tenant's namespaceSelector is a map of labels, without matchLabels or matchExpressions", selectorHelp(o))
+	}
 	return w.fail(o, codeShape, path, problem, "")
+}
+
+// selectorHelp shows the matchLabels of a Tenant's namespaceSelector in the form that the field has.
+func selectorHelp(o *snapshot.Object) string {
+	// A Policy's match has a Kubernetes label selector of the same name.
+	selector := SalvageSpec[Match](o).NamespaceSelector
+	if selector == nil || len(selector.MatchExpressions) > 0 || len(selector.MatchLabels) == 0 {
+		return "write namespaceSelector: {team: shop}, or list the names in spec.namespaces"
+	}
+	var node yaml.Node
+	_ = node.Encode(selector.MatchLabels) // only strings
+	node.Style = yaml.FlowStyle
+	text, _ := yaml.Marshal(&node)
+	return "write namespaceSelector: " + strings.TrimSpace(string(text))
 }
 
 func fieldPath(p jsontext.Pointer) string {

@@ -69,6 +69,9 @@ func (w *World) checkGrants(t *Tenant) {
 	for i, name := range t.Spec.Secrets {
 		check(objectGrant.MatchString(name), "spec.secrets[%d]", i, name, "namespace/name or namespace/*")
 	}
+	for i, name := range t.Spec.Gateways {
+		check(objectGrant.MatchString(name), "spec.gateways[%d]", i, name, "namespace/name or namespace/*")
+	}
 	for i, name := range t.Spec.Backends {
 		check(validBackend(name), "spec.backends[%d]", i, name, "namespace/name, namespace/*, a lower-case DNS name such as api.example.com or *.example.com, or a CIDR range such as 192.0.2.7/32")
 	}
@@ -193,7 +196,7 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 		})
 		tenants = append(tenants, &tenancy.Tenant{Name: one.Object.Name, Namespaces: t.Namespaces(one.Object.Name), Hosts: slices.Compact(hosts),
 			Paths: s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits,
-			Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
+			Gateways: filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
 		reserved := one.reserved
 		reserved.Name, reserved.Hosts = one.Object.Name, filter(reserved.Hosts, func(host string) bool {
 			owner, _ := t.holder(host)

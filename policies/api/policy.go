@@ -204,6 +204,8 @@ type TenantSpec struct {
 	// Backends also grants DNS names and CIDR ranges.
 	Secrets  []string `json:"secrets,omitzero"`
 	Backends []string `json:"backends,omitzero"`
+	// Gateways, unless nil, limits the tenant to these Gateways, as "namespace/name" or "namespace/*".
+	Gateways []string `json:"gateways,omitzero"`
 	// Infrastructure grants a load balancer, labels and annotations for the Services of the tenant's Gateways.
 	Infrastructure tenancy.Infrastructure `json:"infrastructure,omitzero"`
 	// Limits are most numbers of objects by kind, for example {"Mapping": 100, "Host": 5}.

@@ -108,10 +108,7 @@ func (w *World) read(o *snapshot.Object, invalid *snapshot.Diagnostic) {
 	case KindTenant:
 		t := &Tenant{Object: o}
 		if t.Invalid = validate(&t.Spec, func() { w.checkTenant(t) }); t.Invalid != nil {
-			t.Spec = SalvageSpec[TenantSpec](o)
-			if invalid != nil {
-				t.Spec.Namespaces = appendNamespaces(t.Spec.Namespaces, invalid.Document)
-			}
+			t.Spec = salvageTenant(o, t.Invalid.Document)
 		}
 		w.checkGrants(t)
 		w.Tenants = append(w.Tenants, t)

@@ -144,6 +144,21 @@ func anagram(a, b string) bool {
 	return slices.Equal(slices.Sorted(slices.Values([]byte(a))), slices.Sorted(slices.Values([]byte(b))))
 }
 
+var gatewaysField = regexp.MustCompile(`[\s{,]["']?gateways["']?:`)
+
+// salvageTenant returns the readable part of an invalid Tenant. document is its text if the source could not decode it.
+func salvageTenant(o *snapshot.Object, document string) TenantSpec {
+	s := SalvageSpec[TenantSpec](o)
+	if document != "" {
+		s.Namespaces = appendNamespaces(s.Namespaces, document)
+	}
+	limitsGateways := gatewaysField.Match(o.Raw) || gatewaysField.MatchString(comment.ReplaceAllString(document, ""))
+	if limitsGateways && s.Gateways == nil {
+		s.Gateways = []string{} // an unreadable list must not allow every Gateway
+	}
+	return s
+}
+
 // salvagePolicy returns the readable part of an invalid Policy. Unknown values select the strictest setting.
 func salvagePolicy(o *snapshot.Object) PolicySpec {
 	s := SalvageSpec[PolicySpec](o)

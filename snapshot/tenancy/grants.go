@@ -66,6 +66,8 @@ type Tenant struct {
 	// Secrets and Backends name objects in other namespaces, as "namespace/name" or "namespace/*". Backends also holds CIDR ranges,
 	// and DNS names that are exact or "*.suffix".
 	Secrets, Backends []string
+	// Gateways are the only Gateways that the tenant may use, as "namespace/name" or "namespace/*". nil means no restriction.
+	Gateways []string
 	// Limits are the maximum numbers of objects by kind.
 	Limits         map[string]int
 	Infrastructure Infrastructure

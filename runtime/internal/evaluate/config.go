@@ -84,6 +84,7 @@ func (c Config) NewCompiler() *translators.Compiler {
 	admitter := c.NewAdmitter()
 	o := translators.Options{FrontEnds: fronts, Admitter: admitter, Guardrails: admitter, Grants: admitter.Grants, Extender: c.Extender, EnvoyVersion: c.EnvoyVersion, Locate: locate}
 	o.ClientTimeouts.RequestHeaders, o.ClientTimeouts.TLSHandshake = s.RequestHeadersTimeout, s.TLSHandshakeTimeout
+	o.WasServed = c.Shared.wasServed
 	o.Attribution = s.TrafficAttribution
 	o.SharedRouteConfigs = s.SharedRouteConfigs
 	return translators.New(o)

@@ -13,7 +13,7 @@ import (
 type lastGood struct {
 	// accepted holds the previous version of each object as it was written, even if it is not served now.
 	accepted *snapshot.Snapshot
-	// admitted is policies.Admitted.Objects of the last served configuration.
+	// admitted is policies.Admitted.Objects of the last served configuration, without the objects over a tenant's limit.
 	admitted *snapshot.Snapshot
 	// withdrawn are the objects whose previous version is too open.
 	withdrawn map[snapshot.Ref]bool
@@ -44,6 +44,10 @@ func served(admitted *snapshot.Snapshot, ref snapshot.Ref) *snapshot.Object {
 func (f *Fallback) newState(in *round, accepted *snapshot.Snapshot) *lastGood {
 	state := &lastGood{accepted: accepted, admitted: in.admission().Objects, withdrawn: map[snapshot.Ref]bool{},
 		program: in.result.Intermediate.Unrestricted, lost: f.access.outliving.lost}
+	if excess := in.result.Intermediate.OverLimit; len(excess) > 0 {
+		state.admitted = state.admitted.Derive(nil, excess, state.admitted.Findings())
+		state.admitted.Forget()
+	}
 	for _, x := range f.rejections {
 		x.unserved = served(state.admitted, x.ref) == nil
 		if x.previous != nil && x.vetoed[x.previous.Hash] && x.previous.Hash == hashOf(get(accepted, x.ref)) {

@@ -55,6 +55,12 @@ func (s *Shared) state() *lastGood {
 
 func (s *Shared) history() *policies.History { return s.current().history }
 
+// wasServed implements translators.Options.WasServed.
+func (s *Shared) wasServed(ref snapshot.Ref) bool {
+	state := s.state()
+	return state != nil && served(state.admitted, ref) != nil
+}
+
 // lastAdmitted implements policies.Options.Previous. A shared record takes precedence, so that replicas agree.
 func (s *Shared) lastAdmitted(o *snapshot.Object) *snapshot.Object {
 	if r := s.current().records[o.Ref]; r != nil && r.describes(o) && (r.Withdrawn || r.admitted != nil) {

@@ -61,7 +61,7 @@ func Build(s *snapshot.Snapshot, grants *tenancy.Grants, writer Installation) ma
 		}
 		r := Report{Installation: writer, Tenant: t.Name, Usage: usage[t], Grants: policy.TenantSpec{
 			Owner: written.Owner, MaxPolicies: written.MaxPolicies, Namespaces: t.Namespaces, Hosts: t.Hosts, Paths: t.Paths, Ports: t.Ports,
-			Secrets: t.Secrets, Backends: t.Backends, Infrastructure: t.Infrastructure, Limits: t.Limits,
+			Secrets: t.Secrets, Backends: t.Backends, Gateways: t.Gateways, Infrastructure: t.Infrastructure, Limits: t.Limits,
 		}}
 		for _, namespace := range t.Namespaces {
 			if grants.Owner(namespace).Tenant == t && s.Get(snapshot.KindNamespace, "", namespace) != nil {

@@ -53,7 +53,8 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 	for _, h := range f.Hosts {
 		c.addHost(h)
 	}
-	for _, r := range f.Routes {
+	routes, streams := c.routesOnGrantedGateways(f)
+	for _, r := range routes {
 		c.addRoute(r)
 	}
 	if c.inherited != nil && len(out.Routes) == 0 {
@@ -61,7 +62,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 	} else if c.inherited != nil {
 		c.narrowed(c.inherited.path)
 	}
-	for _, r := range f.TCPRoutes {
+	for _, r := range streams {
 		c.addTCPRoute(r)
 	}
 	if !s.grants.Enforced() {
@@ -338,11 +339,12 @@ func (c *confinement) prune() {
 	f.Secrets = without(f.Secrets, func(x *ir.Secret) bool { return !slices.Contains(secrets, x.Name) })
 	f.EndpointSets = without(f.EndpointSets, func(x ir.EndpointRequest) bool { return !slices.Contains(endpoints, x.Name) })
 	if len(f.Routes)+len(f.TCPRoutes) == 0 {
-		f.Listeners, f.Status = nil, notAccepted(f.Status, c.first.message)
+		f.Listeners, f.Status = nil, notAccepted(f.Status, c.first.message, func(ir.ParentStatus) bool { return true })
 	}
 }
 
-func notAccepted(status *ir.Status, message string) *ir.Status {
+// notAccepted returns the status of a route that the selected parents do not accept.
+func notAccepted(status *ir.Status, message string, selects func(ir.ParentStatus) bool) *ir.Status {
 	if status == nil {
 		return nil
 	}
@@ -350,6 +352,9 @@ func notAccepted(status *ir.Status, message string) *ir.Status {
 	out.Parents = slices.Clone(status.Parents)
 	for i := range out.Parents {
 		p := &out.Parents[i]
+		if !selects(*p) {
+			continue
+		}
 		p.Attached, p.Conditions = nil, slices.Clone(p.Conditions)
 		for j, c := range p.Conditions {
 			if c.Type == string(gw.RouteConditionAccepted) && c.True {

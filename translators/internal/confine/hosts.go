@@ -3,12 +3,10 @@ package confine
 import (
 	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
-	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -56,31 +54,4 @@ func (c *confinement) hasSettings(h *ir.HostFragment) bool {
 		}
 	}
 	return false
-}
-
-// overLimit checks the limit for Hosts. Such a Host is closed and not removed, or a wider host would serve its routes.
-func (c *confinement) overLimit() *violation {
-	limit, limited := c.limit(c.object.Ref)
-	if !limited || c.object.GroupKind() != v3alpha1.KindHost {
-		return nil
-	}
-	owner, host := c.owner, c.object
-	isAllowed := func(hosts map[tenancy.Owner][]*snapshot.Object) bool {
-		older, _ := slices.BinarySearchFunc(hosts[owner], host, snapshot.OldestFirst)
-		return older < limit
-	}
-	if snapshot.Shared(c.view, c.grants, "confine/hosts", c.hostsByAge, isAllowed) {
-		return nil
-	}
-	return limitViolation(c.owner.Tenant, c.object.Kind)
-}
-
-// hostsByAge returns the Hosts of each owner, the oldest first.
-func (s *Stage) hostsByAge(v *snapshot.View) map[tenancy.Owner][]*snapshot.Object {
-	byOwner := map[tenancy.Owner][]*snapshot.Object{}
-	for _, o := range slices.SortedFunc(v.List(v3alpha1.KindHost), snapshot.OldestFirst) {
-		owner := s.grants.Owner(o.Namespace)
-		byOwner[owner] = append(byOwner[owner], o)
-	}
-	return byOwner
 }

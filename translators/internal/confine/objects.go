@@ -108,41 +108,24 @@ func embeds(o *snapshot.Object) bool {
 	return o != nil && o.Annotations["getambassador.io/config"] != ""
 }
 
-// limit returns the maximum number of objects of this kind for the object's tenant.
-func (s *Stage) limit(r snapshot.Ref) (limit int, ok bool) {
-	k := r.GroupKind()
-	if t := s.grants.Owner(r.Namespace).Tenant; t != nil && k != snapshot.KindEndpoints && k != snapshot.KindEndpointSlice {
-		limit, ok = t.Limits[r.Kind]
-	}
-	return limit, ok
-}
-
 // scan returns the rejected objects of one kind.
 func (s *Stage) scan(given *snapshot.Snapshot, k snapshot.GroupKind, shared sharedSockets) map[snapshot.Ref]snapshot.Diagnostic {
 	rejected := map[snapshot.Ref]snapshot.Diagnostic{}
-	counted := map[*tenancy.Tenant][]*snapshot.Object{}
+	var counted []*snapshot.Object
 	for o := range s.in.List(k) {
 		if v := s.checkObject(given, o, shared); v != nil {
 			rejected[o.Ref] = s.inMode(v.about(o))
-		} else if _, limited := s.limit(o.Ref); limited && k != v3alpha1.KindHost { // see overLimit
-			t := s.grants.Owner(o.Namespace).Tenant
-			counted[t] = append(counted[t], o)
+		} else {
+			counted = append(counted, o)
 		}
 	}
-	for t, objects := range counted {
-		limit := max(t.Limits[k.Kind], 0)
-		if len(objects) <= limit {
-			continue
-		}
-		slices.SortFunc(objects, func(a, b *snapshot.Object) int {
-			if a.NewerThan(b) {
-				return 1
-			}
-			return -1
-		})
-		for _, o := range objects[limit:] {
-			rejected[o.Ref] = s.inMode(limitViolation(t, k.Kind).about(o))
-		}
+	s.excess[k] = s.findExcess(slices.Values(counted))
+	if k == v3alpha1.KindHost { // see overLimit
+		return rejected
+	}
+	for ref := range s.excess[k] {
+		v := limitViolation(s.grants.Owner(ref.Namespace).Tenant, k.Kind)
+		rejected[ref] = s.inMode(v.about(get(s.in, ref)))
 	}
 	return rejected
 }
@@ -161,6 +144,9 @@ func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared
 		return &violation{codeGatewayWide, "metadata.namespace",
 			fmt.Sprintf("%s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant, o.Kind), "move it to a platform namespace"}
 	}
+	if v := checkGateway(owner.Tenant, o); v != nil && s.serves(s.in, o) {
+		return v
+	}
 	for _, wanted := range socketsOf(o) {
 		if v := s.checkSocket(owner, wanted, shared); v != nil && s.serves(s.in, o) {
 			return v
@@ -177,11 +163,6 @@ type violation struct {
 
 func (v *violation) about(o *snapshot.Object) snapshot.Diagnostic {
 	return o.About(snapshot.Error, v.code, v.path, v.message, v.help)
-}
-
-func limitViolation(t *tenancy.Tenant, kind string) *violation {
-	return &violation{codeLimit, "metadata", fmt.Sprintf("tenant %s has reached its limit of %d for kind %s", t.Name, t.Limits[kind], kind),
-		"delete an older object, or raise spec.limits of the Tenant"}
 }
 
 const (

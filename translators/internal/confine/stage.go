@@ -18,6 +18,8 @@ import (
 type Stage struct {
 	// OwnsService reports whether a Gateway gets its own Service. Set it for the strict mode.
 	OwnsService func(*snapshot.Snapshot, *snapshot.Object) bool
+	// WasServed reports whether the served configuration has an object. It may be nil.
+	WasServed func(snapshot.Ref) bool
 
 	grants *tenancy.Grants
 	// serves reports whether the object is meant for this installation.
@@ -25,6 +27,7 @@ type Stage struct {
 
 	in, out     *snapshot.Snapshot
 	rejected    map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic
+	excess      map[snapshot.GroupKind]refSet // the objects over a limit
 	diagnostics []snapshot.Diagnostic
 
 	foreign map[snapshot.Ref]foreignFragments
@@ -40,7 +43,7 @@ func New(grants *tenancy.Grants, serves func(*snapshot.Snapshot, *snapshot.Objec
 		return nil
 	}
 	return &Stage{grants: grants, serves: serves, in: snapshot.Empty(), out: snapshot.Empty(),
-		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, audit: newAudit()}
+		rejected: map[snapshot.GroupKind]map[snapshot.Ref]snapshot.Diagnostic{}, excess: map[snapshot.GroupKind]refSet{}, audit: newAudit()}
 }
 
 // Grants returns the stage's grants. s may be nil.

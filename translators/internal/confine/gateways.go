@@ -1,0 +1,75 @@
+package confine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var codeGateway = snapshot.Forbidden.Code("CH-TENANT-030", "Gateway outside the grant",
+	"The Tenant has spec.gateways. The object uses another Gateway, or is a route that does not attach to Gateways, such as an Ingress.",
+	"Use a Gateway API route, and name a Gateway from spec.gateways of the Tenant in its parentRefs.")
+
+// limitsGateways reports whether the tenant, which may be nil, can use only listed Gateways.
+func limitsGateways(t *tenancy.Tenant) bool { return t != nil && t.Gateways != nil }
+
+// checkGateway returns a violation if o is a Gateway that the tenant may not use, or a ListenerSet of such a Gateway.
+func checkGateway(t *tenancy.Tenant, o *snapshot.Object) *violation {
+	if !limitsGateways(t) || o == nil {
+		return nil
+	}
+	gateway, path := o.Ref, "metadata.name"
+	switch spec := o.Spec.(type) {
+	case *gw.GatewaySpec:
+	case *gw.ListenerSetSpec:
+		gateway, path = gatewayapi.ParentGateway(o, spec), "spec.parentRef"
+	default:
+		return nil
+	}
+	if listed(t.Gateways, gateway.Namespace, gateway.Name) {
+		return nil
+	}
+	return &violation{codeGateway, path, fmt.Sprintf("%s is not granted to %s", gateway, t), "use " + grantedGateways(t)}
+}
+
+func grantedGateways(t *tenancy.Tenant) string {
+	return "a Gateway from spec.gateways of the Tenant: [" + strings.Join(t.Gateways, ", ") + "]"
+}
+
+// routesOnGrantedGateways returns the routes of f without those outside the tenant's Gateways, which it reports.
+func (c *confinement) routesOnGrantedGateways(f *ir.Fragments) ([]*ir.RouteFragment, []*ir.TCPRouteFragment) {
+	tenant, routes, streams := c.owner.Tenant, f.Routes, f.TCPRoutes
+	if !limitsGateways(tenant) || len(routes)+len(streams) == 0 {
+		return routes, streams
+	}
+	parents := gatewayapi.ParentRefs(c.object.Spec)
+	if len(parents) == 0 { // A Listener resource would serve the route, and it may be public.
+		message := fmt.Sprintf("%s is limited to listed Gateways, and kind %s does not attach to a Gateway", tenant, c.object.Kind)
+		c.reject(&violation{codeGateway, "kind", message, "use a Gateway API route on " + grantedGateways(tenant)}, "")
+		return nil, nil
+	}
+	for i := range parents {
+		parent := gatewayapi.Parent(c.object, &parents[i]).Ref()
+		isParent := func(p ir.ParentStatus) bool { return p.Parent.Ref() == parent }
+		if f.Status != nil && !slices.ContainsFunc(f.Status.Parents, isParent) {
+			continue // another controller serves it
+		}
+		v := checkGateway(tenant, c.view.Get(parent.GroupKind(), parent.Namespace, parent.Name))
+		if v == nil {
+			continue
+		}
+		c.reject(v, fmt.Sprintf("spec.parentRefs[%d]", i))
+		c.result.Status = notAccepted(c.result.Status, v.message, isParent)
+		sections := parent.String() + "/"
+		routes = without(routes, func(r *ir.RouteFragment) bool { return strings.HasPrefix(r.Section, sections) })
+		streams = without(streams, func(r *ir.TCPRouteFragment) bool { return strings.HasPrefix(r.Section, sections) })
+	}
+	return routes, streams
+}
