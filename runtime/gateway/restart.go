@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"os"
 	"os/signal"
+	"reflect"
 	"syscall"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
@@ -73,7 +76,7 @@ func (g *Gateway) followBootstrap(ctx context.Context) error {
 			continue
 		}
 		var found []snapshot.Diagnostic
-		if changed := !bytes.Equal(wanted, running); changed || force {
+		if changed := !sameBootstrap(wanted, running); changed || force {
 			err := child.HotRestart(ctx, func() (_ []byte, err error) {
 				wanted, err = g.bootstrapOf(g.pipeline.Result()) // the result may have changed while the restart waited
 				if err != nil {
@@ -99,6 +102,16 @@ func (g *Gateway) followBootstrap(ctx context.Context) error {
 		}
 		g.pipeline.Add("bootstrap", found)
 	}
+}
+
+// sameBootstrap compares by content, because storing a bootstrap changes its white space and escapes.
+func sameBootstrap(a, b []byte) bool {
+	if bytes.Equal(a, b) {
+		return true
+	}
+	var x, y any
+	err := errors.Join(json.Unmarshal(a, &x), json.Unmarshal(b, &y))
+	return err == nil && reflect.DeepEqual(x, y)
 }
 
 func outdatedBootstrap(r *translators.Result, reason, help string) []snapshot.Diagnostic {
