@@ -2,6 +2,7 @@ package oci
 
 import (
 	"errors"
+	"sync/atomic"
 
 	v1 "github.com/google/go-containerregistry/pkg/v1"
 )
@@ -15,6 +16,8 @@ type Cache struct {
 	image             v1.Hash
 	current, previous map[v1.Hash]download
 	size              int
+	// notBefore carries the state of obeyRetryAfter from one poll to the next.
+	notBefore atomic.Int64
 }
 
 // download is verified content, or the error for content of more than limit bytes.
@@ -27,7 +30,8 @@ type download struct {
 // use makes the image the current one, and evicts the content that only the one before the last used.
 func (c *Cache) use(image v1.Hash) {
 	if image != c.image {
-		*c = Cache{image: image, previous: c.current}
+		c.image, c.previous = image, c.current
+		c.current, c.size = nil, 0
 	}
 }
 

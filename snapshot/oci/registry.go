@@ -110,7 +110,7 @@ type repository struct {
 	cache   *Cache
 }
 
-func connect(ctx context.Context, reference string, a Access) (*repository, error) {
+func (c *Cache) connect(ctx context.Context, reference string, a Access) (*repository, error) {
 	ref, err := parseReference(reference)
 	if err != nil {
 		return nil, err
@@ -119,9 +119,10 @@ func connect(ctx context.Context, reference string, a Access) (*repository, erro
 	if err != nil {
 		return nil, err
 	}
+	next = obeyRetryAfter{next, &c.notBefore}
 	options := []remote.Option{remote.WithContext(ctx), remote.WithAuthFromKeychain(a), remote.WithTransport(requireTLS{next})}
 	puller, err := remote.NewPuller(options...)
-	return &repository{ref: ref, options: append(options, remote.Reuse(puller))}, err
+	return &repository{ref: ref, options: append(options, remote.Reuse(puller)), cache: c}, err
 }
 
 func (r *repository) image(ref name.Reference) (*Image, error) {
@@ -204,11 +205,10 @@ func Pull(ctx context.Context, reference string, a Access) (*Image, error) {
 
 // Pull is the function Pull for a reference that is polled. A tag costs one HEAD request while it does not move, and a digest none.
 func (c *Cache) Pull(ctx context.Context, reference string, a Access) (*Image, error) {
-	r, err := connect(ctx, reference, a)
+	r, err := c.connect(ctx, reference, a)
 	if err != nil {
 		return nil, err
 	}
-	r.cache = c
 	image, err := r.image(r.ref)
 	if err != nil {
 		return nil, err
@@ -226,7 +226,7 @@ type Layer struct {
 
 // Push uploads an artifact and returns its reference by digest. The same content always has the same digest.
 func Push(ctx context.Context, reference string, a Access, configType string, layers ...Layer) (string, error) {
-	r, err := connect(ctx, reference, a)
+	r, err := new(Cache).connect(ctx, reference, a)
 	if err != nil {
 		return "", err
 	}
