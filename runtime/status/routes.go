@@ -14,7 +14,7 @@ import (
 const (
 	// problemDelay is how long a new problem of a route is held back, because the Host or Service that is applied with it may follow.
 	problemDelay = time.Second
-	// eventRenewal is the interval at which the Warning Event of an Ingress is repeated. The API server deletes Events after an hour.
+	// eventRenewal is the interval at which a Warning Event without a condition is repeated. The API server deletes Events after an hour.
 	eventRenewal = 45 * time.Minute
 )
 
@@ -81,10 +81,13 @@ func withProblem(conditions []ir.Condition, p serving.Problem) []ir.Condition {
 
 // needsWarning reports whether the outcome has a failure that only an Event can show.
 func needsWarning(r snapshot.Ref, o Outcome) bool {
-	return r.GroupKind() == ingress.Kind && (o.Fault != "" || o.problem.Reason != "")
+	if r.GroupKind() == ingress.Kind {
+		return o.Fault != "" || o.problem.Reason != ""
+	}
+	return o.missingParents != ""
 }
 
-// renewWarnings makes the next round repeat the Warning Events of Ingresses.
+// renewWarnings makes the next round repeat the Events that needsWarning selects.
 func (w *Writer) renewWarnings() {
 	w.mu.Lock()
 	defer w.mu.Unlock()

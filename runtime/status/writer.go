@@ -263,6 +263,7 @@ func (w *Writer) refreshWanted() {
 	maps.Copy(w.wanted, all)
 	addPreviousSecrets(w.wanted, o)
 	w.addProblems(o)
+	w.addMissingParents(o)
 	w.assignOwnership(w.wanted, o)
 	for ref, digest := range o.LiveDigests {
 		if out, ok := w.wanted[ref]; ok {
@@ -322,7 +323,7 @@ func (w *Writer) round(ctx context.Context) (next time.Duration) {
 		switch {
 		case known && stored == want:
 			delete(w.held, r)
-		case !known && want.Foreign && !w.stray[r]:
+		case !known && want.Foreign && !w.stray[r] && !needsWarning(r, want):
 			w.stored[r] = want // it has no entries of ours
 		default:
 			if left := w.remainingDelay(r); left == 0 {
@@ -464,6 +465,9 @@ func (w *Writer) write(ctx context.Context, r snapshot.Ref) error {
 		}
 		if r.Kind == ingress.Kind.Kind && ingressNotice(want) != ingressNotice(stored) { // Knative's kind has the same name.
 			w.event(ctx, o, ingressNotice(want))
+		}
+		if want.missingParents != "" && want.missingParents != stored.missingParents {
+			w.event(ctx, o, notice{serving.NotAttached, want.missingParents})
 		}
 		w.mu.Lock()
 		w.stored[r] = want

@@ -18,6 +18,9 @@ data:
         health = {status = "Progressing", message = "Waiting for the status of this generation"}
       elseif failure ~= nil and failure.reason == "Pending" then
         health = {status = "Progressing", message = failure.message}
+      elseif failure ~= nil and failure.reason == "TargetNotFound" then
+        -- A RoutePolicy is applied before its routes, so it must not hold back their sync wave.
+        health.message = health.message or failure.message
       elseif failure ~= nil then
         return {status = "Degraded", message = failure.message}
       end
