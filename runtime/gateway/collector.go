@@ -12,6 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -25,6 +26,7 @@ var (
 	descRejected = prometheus.NewDesc("chancery_xds_rejected_resources", "Published resources that a connected client has NACKed, summed over clients.", nil, nil)
 	descExpiry   = prometheus.NewDesc("chancery_certificate_expiry_timestamp_seconds", "Expiry of each leaf certificate in use.", []string{"secret"}, nil)
 	descReported = prometheus.NewDesc("chancery_policy_reported_objects", "Objects that a policy denies and the gateway still uses: Namespaces, Services, and all under `onDeny: report`.", []string{"policy"}, nil)
+	descPlatform = prometheus.NewDesc("chancery_platform_errors", "Current errors in the platform's objects and sources. Errors in tenants' objects, and in routes outside the platform namespaces, do not count.", nil, nil)
 	descLogLevel = prometheus.NewDesc("ambassador_log_level", "1 if debug logging is enabled.", []string{"level"}, nil)
 	descInfo     = prometheus.NewDesc("ambassador_diagnostics_info", "Always 1.", []string{"version", "ambassador_id", "cluster_id", "single_namespace"}, nil)
 )
@@ -34,7 +36,7 @@ type stateCollector struct{ *Gateway }
 
 // Describe implements prometheus.Collector.
 func (stateCollector) Describe(to chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descReported, descLogLevel, descInfo} {
+	for _, d := range []*prometheus.Desc{descReady, descStale, descCluster, descConfig, descClients, descRejected, descExpiry, descReported, descPlatform, descLogLevel, descInfo} {
 		to <- d
 	}
 }
@@ -71,13 +73,37 @@ func (g stateCollector) Collect(to chan<- prometheus.Metric) {
 	for policy, objects := range reportedObjects(g.pipeline.Findings()) {
 		gauge(descReported, int64(len(objects)), policy)
 	}
+	var grants *tenancy.Grants
 	if result != nil {
+		grants = result.Intermediate.Grants
 		for _, secret := range result.Program.Secrets {
 			if leaf := ir.FirstCertificate(secret.Certificate); leaf != nil {
 				gauge(descExpiry, leaf.NotAfter.Unix(), secret.Name)
 			}
 		}
 	}
+	gauge(descPlatform, countPlatformErrors(g.pipeline.Findings(), s.PlatformNamespaces(), grants))
+}
+
+// countPlatformErrors counts the errors that the platform team must fix. grants may be nil.
+func countPlatformErrors(diagnostics []snapshot.Diagnostic, platform []string, grants *tenancy.Grants) (n int64) {
+	ofPlatform := func(d *snapshot.Diagnostic) bool {
+		namespace, kind := d.OwnerNamespace(), d.Object.GroupKind()
+		if namespace == "" || slices.Contains(platform, namespace) {
+			return true
+		}
+		if grants != nil && grants.Owner(namespace).Tenant != nil {
+			return false
+		}
+		// Shared infrastructure often has a namespace of its own.
+		return tenancy.GatewayWide(kind) || kind.Kind == "Gateway" || kind.Kind == "Listener"
+	}
+	for i := range diagnostics {
+		if d := &diagnostics[i]; d.Severity == snapshot.Error && ofPlatform(d) {
+			n++
+		}
+	}
+	return n
 }
 
 // reportedObjects returns the denied objects that are still served, by policy.

@@ -7,6 +7,25 @@ groups:
     labels: {severity: critical}
     annotations:
       summary: '{{ $labels.instance }} is not ready. Its log has the reason.'
+  - alert: ChanceryPodDown
+    expr: up == 0 and on (namespace, job) last_over_time(chancery_ready[6h])
+    for: 5m
+    labels: {severity: warning}
+    annotations:
+      summary: 'Prometheus cannot scrape {{ $labels.instance }}. Check whether the pod is running.'
+  - alert: ChanceryPodsMissing
+    expr: >-
+      (count by (namespace, job) (last_over_time(chancery_ready[6h])) unless count by (namespace, job) (chancery_ready))
+      or absent_over_time(chancery_ready[6h])
+    for: 5m
+    labels: {severity: critical}
+    annotations:
+      summary: 'No pod of {{ or $labels.job "Chancery" }} reports metrics. Check its Deployment and ServiceMonitor.'
+  - alert: ChanceryEnvoyRestarted
+    expr: increase(chancery_envoy_restarts[15m]) > 0
+    labels: {severity: warning}
+    annotations:
+      summary: 'Envoy on {{ $labels.instance }} exited unexpectedly and was restarted. The log of the pod has the reason.'
   - alert: ChanceryConfigStale
     expr: chancery_config_stale == 1
     for: 10m
@@ -38,7 +57,14 @@ groups:
     annotations:
       summary: 'Envoy on {{ $labels.instance }} has no connection to the control plane and receives no updates.'
   - alert: ChanceryConfigDiverged
-    expr: count by (namespace, job) (count by (namespace, job, hash) (chancery_config_info)) > 1
+    # Replicas are scraped at different times, so their hashes differ during ordinary edits. A hash that lasted for three scrapes of
+    # one replica must have appeared on every replica, though.
+    expr: >-
+      count by (namespace, job) (count by (namespace, job, hash) (chancery_config_info)) > 1
+      and on (namespace, job) (
+      (count by (namespace, job, hash) (last_over_time(chancery_config_info[5m]))
+      and on (namespace, job, hash) count_over_time(chancery_config_info[5m]) >= 3)
+      < on (namespace, job) group_left () count by (namespace, job) (chancery_config_info))
     for: 15m
     labels: {severity: warning}
     annotations:
@@ -50,13 +76,13 @@ groups:
     annotations:
       summary: 'Envoy has NACKed {{ $value }} resources from {{ $labels.instance }}. Run chancery status.'
   - alert: ChanceryConfigErrors
-    expr: chancery_diagnostics{severity="error"} > 0
+    expr: chancery_platform_errors > 0
     for: 30m
     labels: {severity: warning}
     annotations:
-      summary: '{{ $labels.instance }} reports {{ $value }} errors in objects or sources.'
+      summary: '{{ $labels.instance }} reports {{ $value }} errors in objects or sources of the platform. The diagnostics page lists them.'
   - alert: ChanceryPolicyFailed
-    expr: chancery_policy_out_of_order == 1 or increase(chancery_policy_results_total{result=~"error|timeout"}[15m]) > 0
+    expr: chancery_policy_out_of_order{tenant=""} == 1 or increase(chancery_policy_results_total{tenant="",result=~"error|timeout"}[15m]) > 0
     for: 5m
     labels: {severity: warning}
     annotations:
