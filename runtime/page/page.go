@@ -110,6 +110,10 @@ type view struct {
 	Object   *object
 	Stuck    []refusal
 
+	// Summary is nil before the first compile. FirstErrors follow it.
+	Summary     *summary
+	FirstErrors []finding
+
 	// Tenant is the selected tenant, or "" for all.
 	Tenant     string
 	Tenants    []*tenantRow
@@ -156,6 +160,8 @@ func compose(s State, q url.Values) *view {
 	}
 	selected := slices.DeleteFunc(slices.Clone(s.Findings), func(d snapshot.Diagnostic) bool { return !tenant.selects(d.Object) })
 	v.Listed, v.PolicyRows = list(selected, v.Query, q), policyRows(s.Policies, v.Tenant, selected)
+	errors := slices.DeleteFunc(slices.Clone(selected), func(d snapshot.Diagnostic) bool { return d.Severity != snapshot.Error })
+	v.FirstErrors = rows(errors[:min(len(errors), summaryErrors)])
 	for _, n := range s.Nodes {
 		for _, t := range n.Types {
 			for _, r := range t.Refused {
@@ -177,6 +183,9 @@ func compose(s State, q url.Values) *view {
 	}
 	v.Counts = []count{{"listener", len(p.Listeners)}, {"virtual host", hosts}, {"route", rows}, {"cluster", len(p.Clusters)}, {"endpoint set", len(p.EndpointSets)}, {"secret", len(p.Secrets)}}
 	v.Tenants, v.Isolated = tenant.rows(p, s.Findings), tenant.grants.Enforced()
+	if s.Result.Admitted != nil {
+		v.Summary = summarize(s.Result, s.Findings, tenant)
+	}
 	v.Routes = find(p, v.Query, v.Host, tenant, q)
 	v.Ask = answer(s.Result, s.Findings, q)
 	if name := strings.TrimSpace(q.Get("object")); name != "" {

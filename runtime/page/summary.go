@@ -1,0 +1,130 @@
+package page
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/serving"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+)
+
+// These bounds keep the summary on the first screen.
+const summaryTenants, summaryErrors = 10, 5
+
+// routeState is what the gateway does with the requests of a route object.
+type routeState int
+
+const (
+	served routeState = iota
+	degraded
+	denied
+	closed
+	inactive
+	numStates
+)
+
+// routeCounts has the number of route objects in each state.
+type routeCounts struct {
+	Tenant  string
+	ByState [numStates]int
+	// Failing counts the routes that are not fully served.
+	Total, Failing int
+}
+
+// Served counts the routes that serve any requests.
+func (c *routeCounts) Served() int { return c.ByState[served] + c.ByState[degraded] }
+
+func (c *routeCounts) add(state routeState) {
+	c.ByState[state]++
+	c.Total++
+	if state != served {
+		c.Failing++
+	}
+}
+
+// summary opens the page. Rows has the tenants that serve the smallest share of their routes, and More counts the others.
+type summary struct {
+	All  routeCounts
+	Rows []*routeCounts
+	More int
+}
+
+func summarize(r *translators.Result, diagnostics []snapshot.Diagnostic, filter tenantFilter) *summary {
+	s, byTenant := &summary{}, map[string]*routeCounts{}
+	for ref, state := range routeStates(r, diagnostics) {
+		s.All.add(state)
+		if !filter.selects(ref) {
+			continue
+		}
+		tenant := filter.owner(ref)
+		if byTenant[tenant] == nil {
+			byTenant[tenant] = &routeCounts{Tenant: tenant}
+		}
+		byTenant[tenant].add(state)
+	}
+	rows := slices.SortedFunc(maps.Values(byTenant), func(a, b *routeCounts) int {
+		byServedShare := cmp.Compare(a.Served()*b.Total, b.Served()*a.Total)
+		return cmp.Or(byServedShare, cmp.Compare(b.Failing, a.Failing), cmp.Compare(a.Tenant, b.Tenant))
+	})
+	s.Rows = rows[:min(len(rows), summaryTenants)]
+	s.More = len(rows) - len(s.Rows)
+	return s
+}
+
+// routeStates returns the state of each route object of this installation.
+func routeStates(r *translators.Result, diagnostics []snapshot.Diagnostic) map[snapshot.Ref]routeState {
+	states := map[snapshot.Ref]routeState{}
+	reported, isDenied := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
+	for _, d := range diagnostics {
+		if d.Severity == snapshot.Info || d.KeepServing {
+			continue
+		}
+		reported[d.Object] = true
+		if d.Severity != snapshot.Error {
+			continue
+		}
+		if d.Code.Class == snapshot.Denied || d.Code.Class == snapshot.Forbidden {
+			isDenied[d.Object] = true
+		}
+		if d.Object.IsRoute() { // an unreadable route is in no snapshot
+			states[d.Object] = inactive
+		}
+	}
+	var tracker serving.Tracker
+	tracker.Update(r, diagnostics)
+	for ref, o := range routeObjects(r) {
+		// The diagnostics of a generated route are on its source object.
+		problem, source := tracker.Problem(o), o.Root().Ref
+		switch {
+		case problem.Reason == "":
+			states[ref] = served
+		case !problem.Inactive:
+			states[ref] = degraded
+		case isDenied[ref] || isDenied[source]:
+			states[ref] = denied
+		case problem.Reason == serving.Closed:
+			states[ref] = closed
+		case tracker.Routed(ref) || reported[ref] || reported[source]: // otherwise it has another ambassador_id or class
+			states[ref] = inactive
+		}
+	}
+	return states
+}
+
+// routeObjects returns the routes of the input, and those that Wasm modules generated.
+func routeObjects(r *translators.Result) map[snapshot.Ref]*snapshot.Object {
+	routes := map[snapshot.Ref]*snapshot.Object{}
+	for _, s := range []*snapshot.Snapshot{r.Snapshot, r.Admitted} {
+		for kind := range s.AllKinds() {
+			if !(snapshot.Ref{Kind: kind.Kind}).IsRoute() {
+				continue
+			}
+			for o := range s.List(kind) {
+				routes[o.Ref] = o
+			}
+		}
+	}
+	return routes
+}
