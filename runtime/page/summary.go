@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -94,7 +95,8 @@ func routeStates(r *translators.Result, diagnostics []snapshot.Diagnostic) map[s
 	}
 	var tracker serving.Tracker
 	tracker.Update(r, diagnostics)
-	for ref, o := range routeObjects(r) {
+	servesOrIsDenied := func(ref snapshot.Ref) bool { return tracker.Routed(ref) || isDenied[ref] }
+	for ref, o := range routeObjects(r, servesOrIsDenied) {
 		// The diagnostics of a generated route are on its source object.
 		problem, source := tracker.Problem(o), o.Root().Ref
 		switch {
@@ -113,17 +115,26 @@ func routeStates(r *translators.Result, diagnostics []snapshot.Diagnostic) map[s
 	return states
 }
 
-// routeObjects returns the routes of the input, and those that Wasm modules generated.
-func routeObjects(r *translators.Result) map[snapshot.Ref]*snapshot.Object {
+// routeObjects returns the routes of the input, and those that Wasm modules generated. An object of a custom kind counts as one
+// route if custom selects it and it has no generated route objects.
+func routeObjects(r *translators.Result, custom func(snapshot.Ref) bool) map[snapshot.Ref]*snapshot.Object {
 	routes := map[snapshot.Ref]*snapshot.Object{}
 	for _, s := range []*snapshot.Snapshot{r.Snapshot, r.Admitted} {
 		for kind := range s.AllKinds() {
-			if !(snapshot.Ref{Kind: kind.Kind}).IsRoute() {
+			isRoute := snapshot.Ref{Kind: kind.Kind}.IsRoute()
+			if !isRoute && api.Known(kind) {
 				continue
 			}
 			for o := range s.List(kind) {
-				routes[o.Ref] = o
+				if isRoute || custom(o.Ref) {
+					routes[o.Ref] = o
+				}
 			}
+		}
+	}
+	for _, o := range routes {
+		if o.Parent != nil && !api.Known(o.Parent.GroupKind()) {
+			delete(routes, o.Parent.Ref)
 		}
 	}
 	return routes
