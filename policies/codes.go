@@ -17,7 +17,7 @@ var (
 	codeMutated = snapshot.Notice.Code("CH-POLICY-064", "Field set by a policy",
 		"A policy mutated the object during admission.", "No action is needed if the change is intended. Otherwise, make the object comply with the policy.")
 	codeException = snapshot.Forbidden.Code("CH-POLICY-065", "Exception outside the platform namespaces",
-		"A PolicyException takes effect only in a platform namespace.", "Move the object, or add the namespace to --policy-namespaces.")
+		"A PolicyException takes effect only in a platform namespace.", "Ask the platform team to create the exception in a platform namespace.")
 	codeExpired = snapshot.Notice.Code("CH-POLICY-066", "Exception has expired",
 		"The PolicyException has expired, so the policy applies again.", "Remove or renew the exception.")
 	codeExpires = snapshot.Notice.Code("CH-POLICY-067", "Exception expires soon",

@@ -273,8 +273,8 @@ func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision)
 		}
 		v.diags = append(v.diags, d)
 	}
-	fail := func(p *engine.Policy, c *snapshot.Code, message, help string) {
-		d, mutates := policyDiagnostic(e.object, snapshot.Error, c, p, nil, "", message, help), len(p.Spec.Writes) > 0
+	fail := func(p *engine.Policy, c *snapshot.Code, message string) {
+		d, mutates := policyDiagnostic(e.object, snapshot.Error, c, p, nil, "", message, failureHelp(p)), len(p.Spec.Writes) > 0
 		switch {
 		case ps.enforcement(p) != api.EnforceDeny || p.Spec.FailsOpen():
 			d.Severity = snapshot.Warning
@@ -287,14 +287,14 @@ func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision)
 		v.diags = append(v.diags, d)
 	}
 	for _, f := range e.failures {
-		fail(f.Policy, f.Code, fmt.Sprintf("policy %s: %s", f.Policy.ID, f.Message), "")
+		fail(f.Policy, f.Code, fmt.Sprintf("policy %s: %s", f.Policy.ID, f.Message))
 	}
 	for _, p := range e.selection.broken {
 		why := "it is quarantined"
 		if p.Broken != nil {
 			why = p.Broken.Message
 		}
-		fail(p, engine.CodeBroken, fmt.Sprintf("policy %s cannot evaluate the object: %s", p.ID, why), "correct the policy, or set onFailure: open")
+		fail(p, engine.CodeBroken, fmt.Sprintf("policy %s cannot evaluate the object: %s", p.ID, why))
 	}
 	for _, f := range e.mutation.errors {
 		v.deny(f.policy.Tenant == "", true)
@@ -308,6 +308,18 @@ func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision)
 	}
 	v.markErrors(e.object)
 	return v
+}
+
+// failureHelp is for the author of an object that a policy could not evaluate, who often cannot change the policy.
+func failureHelp(p *engine.Policy) string {
+	name := "policy " + p.ID
+	if p.Object != nil {
+		name = p.Object.Ref.String()
+	}
+	if p.Tenant != "" {
+		return "fix " + name + ", which belongs to this tenant"
+	}
+	return "ask the platform team to fix " + name
 }
 
 // decide records the admission decision on an object.

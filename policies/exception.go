@@ -48,7 +48,7 @@ func (ps *policyState) exceptionDiagnostics(now time.Time) (out []snapshot.Diagn
 		}
 		switch {
 		case !known:
-			out = append(out, x.Object.About(snapshot.Warning, codeUnknownPolicy, "spec.policy", fmt.Sprintf("there is no policy %q", x.Spec.Policy), ""))
+			out = append(out, x.Object.About(snapshot.Warning, codeUnknownPolicy, "spec.policy", fmt.Sprintf("there is no policy %q", x.Spec.Policy), "use the policy ID from the denial, or remove the exception"))
 		case !now.Before(x.Expiry):
 			out = append(out, x.Object.About(snapshot.Warning, codeExpired, "spec.expires", "the exception expired at "+x.Spec.Expires, "remove or renew the exception"))
 		case !now.Before(x.Expiry.Add(-expiryWarningPeriod)):

@@ -304,6 +304,9 @@ func (a *Admitter) decideRoutes(d *routeDecision) {
 		v := a.state.enforce(&objectState{object: d.object, selection: d.selectionFor(e), results: e.answer.Results, failures: e.answer.Failures}, now)
 		for _, f := range v.diags {
 			f.Missing = e.missing(&f)
+			if f.Help == "" && e.Added == nil {
+				f.Help = e.Help(&f)
+			}
 			if f.Path = e.Source.Field(f.Path); e.Added != nil {
 				f.Path, f.Message = "", "route added by a Wasm module: "+f.Message
 				if f.Severity == snapshot.Error && !f.KeepServing {

@@ -128,7 +128,7 @@ func (l *objectLoader) loadExceptions(valid, invalid []*api.Exception) {
 	for _, e := range valid {
 		if !l.ofPlatform(e.Object) {
 			l.report(e.Object.About(snapshot.Error, codeException, "metadata.namespace",
-				"namespace "+e.Object.Root().Namespace+" is not authorized to define exceptions", "move the object, or add the namespace to --policy-namespaces"))
+				"namespace "+e.Object.Root().Namespace+" is not authorized to define exceptions", "ask the platform team to create the exception in a platform namespace: "+strings.Join(l.options.Namespaces, ", ")))
 			continue
 		}
 		ps.exceptions, ps.accepted.exceptions[l.key(e.Object)] = append(ps.exceptions, e), e

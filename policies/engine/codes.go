@@ -37,12 +37,13 @@ var (
 	codeMissingPackage = snapshot.Notice.Code("CH-POLICY-028", "Policy refers to a missing package",
 		"The Rego package in spec.library or spec.package does not exist.", "Correct the name, or load the package with --policies.")
 	codeDuplicateID = snapshot.Notice.Code("CH-POLICY-029", "Duplicate policy ID",
-		"Policy IDs must be unique. The first policy takes precedence.", "Rename one of them.")
+		"Policy IDs must be unique. The ID is the name of a Policy object. Without such an object, it is custom.id or the last part of the Rego package name.",
+		"Remove or rename one of the two policies. To configure a loaded Rego package, name it in spec.package of the Policy.")
 	codeTooBig = snapshot.Notice.Code("CH-POLICY-030", "Policy size limit exceeded",
 		"A Rego module or a set of Rego modules exceeds a size limit.", "Split the Rego module, or remove unused code.")
 	codeNamespace = snapshot.Forbidden.Code("CH-POLICY-031", "Policy object in an unauthorized namespace",
 		"Policies and exceptions take effect only in platform namespaces. Tenant policies take effect only in the namespaces of their Tenant.",
-		"Move the object, or add the namespace to --policy-namespaces.")
+		"For a team's policy, add the namespace to spec.namespaces of its Tenant. For a platform policy, set metadata.namespace to Chancery's namespace, which commands take from --namespace.")
 	codeTenantMutation = snapshot.Notice.Code("CH-POLICY-032", "Tenant policy mutates or merges",
 		"Tenant policies may deny and warn. They may not mutate or merge.", "Ask the platform team to add a platform policy.")
 	codeMetadata = snapshot.Notice.Code("CH-POLICY-033", "Invalid METADATA",
@@ -74,7 +75,7 @@ var (
 	CodeShape = snapshot.Denied.Code("CH-POLICY-047", "Invalid policy result",
 		"deny and warn must return strings, or objects with msg, path and details. mutate must return operations with op, path and value.", "Correct the rule at the reported position.")
 	CodeBroken = snapshot.Denied.Code("CH-POLICY-048", "Object matches a failed policy",
-		"A policy that matches the object is invalid or quarantined. The object cannot be evaluated and is not admitted.", "See the diagnostic for the policy.")
+		"A policy that matches the object is invalid or quarantined. The object cannot be evaluated and is not admitted.", "The object needs no change. The owner of the policy must fix the error that is reported for the policy.")
 	CodeOrder = snapshot.Notice.Code("CH-POLICY-072", "Merge policy depends on claim order",
 		"The result of a resolve rule changes with the order of the claims.", "Decide by the content of the claims (age, tenant, fields), not by their position in the list.")
 	CodeQuarantined = snapshot.Notice.Code("CH-POLICY-049", "Policy quarantined",

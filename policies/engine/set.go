@@ -161,11 +161,11 @@ func (b *builder) collect() {
 		tenant, ok := b.in.Owner(p.Object)
 		if !ok {
 			b.report(p.Object.About(snapshot.Error, codeNamespace, "metadata.namespace",
-				fmt.Sprintf("namespace %q is not authorized to define policies", p.Object.Root().Namespace), "move the object, or add the namespace to --policy-namespaces"))
+				fmt.Sprintf("namespace %q is not authorized to define policies", p.Object.Root().Namespace), codeNamespace.Cure))
 			continue
 		}
 		if b.policyCount[tenant]++; tenant != "" && b.policyCount[tenant] > b.in.MaxPolicies(tenant) {
-			b.report(p.Object.About(snapshot.Error, codeTooBig, "", fmt.Sprintf("tenant %s has more than %d policies", tenant, b.in.MaxPolicies(tenant)), "remove one"))
+			b.report(p.Object.About(snapshot.Error, codeTooBig, "", fmt.Sprintf("tenant %s has more than %d policies", tenant, b.in.MaxPolicies(tenant)), "remove a Policy, or raise spec.maxPolicies of the Tenant"))
 			continue
 		}
 		b.tenants[p] = tenant
@@ -318,7 +318,7 @@ func (b *builder) buildPolicies() {
 		key := p.Tenant + " " + p.ID
 		displaces := advisoryRank(&p.Spec) > 0 && slices.ContainsFunc(all, func(o *Policy) bool { return o.ID == p.ID && advisoryRank(&o.Spec) == 0 })
 		if ids[key] || displaces {
-			b.report(p.About(codeDuplicateID, "", fmt.Sprintf("another policy already has the id %q", p.ID), "give it another name or custom.id"))
+			b.report(duplicateID(p, all))
 			continue
 		}
 		ids[key] = true
@@ -357,7 +357,7 @@ func (b *builder) buildPolicy(o *api.Policy, tenant string) *Policy {
 	}
 	pkg := u.packages[p.Package]
 	if !pkg.isPolicy() {
-		d := o.Object.About(snapshot.Error, codePackage, "spec.package", fmt.Sprintf("package %q holds no policy", p.Package), "name a package chancery.admission.<name>")
+		d := o.Object.About(snapshot.Error, codePackage, "spec.package", fmt.Sprintf("package %q holds no policy", p.Package), "name a package below chancery.route, chancery.host, chancery.admission or chancery.merge")
 		b.report(d)
 		p.Broken = &d
 		return p

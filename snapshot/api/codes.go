@@ -14,7 +14,7 @@ var (
 		"Use one of the versions that the message lists.")
 	codeType = snapshot.Unreadable.Code("CH-API-004", "Value has the wrong type",
 		"The type of a value does not match the schema, for example a string in place of a number.",
-		"Use the expected type. In YAML, quote strings that look like numbers, and do not quote numbers.")
+		"Write the value with the type that the message expects.")
 	codeUnknownField = snapshot.Unreadable.Code("CH-API-005", "Unknown field",
 		"The kind has no field of this name. Kubernetes drops such a field; it has no effect. In a Gateway or ListenerSet, it can close listeners (CH-GATEWAY-013).",
 		"Correct the name or remove the field.")

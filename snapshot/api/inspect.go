@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -166,6 +167,14 @@ func (r *reader) unknownField(path, name string, known map[string]reflect.Type) 
 	r.warn(codeUnknownField, path, fmt.Sprintf("unknown field %q; it has no effect", name), help)
 }
 
+var (
+	// durationField matches the durations of RoutePolicy and Gateway API. They are strings, but a quoted number is still invalid.
+	durationField = regexp.MustCompile(`\.timeouts\.\w+$|[a-z](Timeout|Duration|Time)$|` +
+		`\.(retry|healthCheck|outlierDetection|sessionPersistence|cors|externalAuth|remoteJwks|token)\.(\w+\.)?(timeout|interval|backoff|ttl|maxAge)$`)
+	// referenceField matches the references to other objects, which all have the field name.
+	referenceField = regexp.MustCompile(`(Ref|Refs\[\d+\]|\.tlsSecret|\.tlsContext)$`)
+)
+
 // mistake reports a value that is not what was expected.
 func (i *inspector) mistake(v jsontext.Value, path, expected string) jsontext.Value {
 	i.mistaken = true
@@ -178,6 +187,12 @@ func (i *inspector) mistake(v jsontext.Value, path, expected string) jsontext.Va
 	help := ""
 	switch {
 	case i.secret:
+	case expected == "a string" && v.Kind() == '0' && shown && durationField.MatchString(path):
+		help = fmt.Sprintf("add a unit, as in %ss or %[1]sms", text)
+	case expected == "an object" && v.Kind() == '"' && shown && referenceField.MatchString(path):
+		help = "write it as an object: {name: " + text + "}"
+	case expected == "a list" && v.Kind() == '{':
+		help = `write it as a list: start the entry with "- "`
 	case expected == "a list of strings" && v.Kind() == '"' && shown:
 		help = "write it as a list: [" + text + "]"
 	case expected == "a string" && (v.Kind() == '0' || v.Kind() == 't' || v.Kind() == 'f') && shown:

@@ -13,13 +13,11 @@ import (
 var (
 	codeControlPort = snapshot.Invalid.Code("CH-ACCESS-001", "Backend is a control plane port",
 		"An object outside the platform namespaces routes to Envoy's admin interface or to one of Chancery's own ports.",
-		"Move the object to Chancery's namespace or to one listed in --policy-namespaces.")
+		"Route to a Service of the application. Only the platform team can publish a control plane port.")
 	codeProbeOverride = snapshot.Notice.Code("CH-ACCESS-002", "Probe override is ignored",
 		"An object outside the platform namespaces claims a probe path, or changes the target of a probe route.",
-		"Use another path, or move the object to Chancery's namespace or to one listed in --policy-namespaces.")
+		"Use another path, or remove the field. Only the platform team can change a probe.")
 )
-
-const moveToPlatform = "move the object to Chancery's namespace or to one listed in --policy-namespaces"
 
 // mayUseControlPlane reports whether the object may route to control plane ports and override the probes.
 func (l *lowering) mayUseControlPlane() bool {
@@ -48,7 +46,7 @@ func (l *lowering) checkControlPort(path string, svc service) {
 	// serve other domains too, so they count. A short name with three labels is more likely external.
 	ownService := own != "default" && to.Namespace == own && (to.Pod == "" || to.Form != destination.Short)
 	if to.Loopback || ownService || svc.hostPort() == l.f.options.DiagService {
-		l.fail(codeControlPort, path, "the backend is a control plane port, which only platform namespaces may route to", moveToPlatform)
+		l.fail(codeControlPort, path, "the backend is a control plane port, which only platform namespaces may route to", "route to a Service of the application")
 	}
 }
 
@@ -60,7 +58,7 @@ func (r *reader) checkProbeTarget(key string, p *probe, rewrite string) {
 	reset := func(field string, value *string, standard string) {
 		if *value != standard {
 			*value = standard
-			r.l.warn(codeProbeOverride, r.path+"."+key+"."+field, "ignored: only platform namespaces may change the target of a probe", moveToPlatform)
+			r.l.warn(codeProbeOverride, r.path+"."+key+"."+field, "ignored: only platform namespaces may change the target of a probe", "remove the field")
 		}
 	}
 	reset("service", &p.service, r.l.f.options.DiagService)
@@ -81,7 +79,7 @@ func (l *lowering) yieldToProbes(m *ir.Match, precedence int64) {
 			ir.ValueMatch{Name: ":path", Kind: ir.ValueExact, Value: p.prefix, Invert: true},
 			ir.ValueMatch{Name: ":path", Kind: ir.ValuePrefix, Value: p.prefix + "?", Invert: true})
 		if strings.EqualFold(m.Path, p.prefix) {
-			l.warn(codeProbeOverride, "spec.prefix", p.prefix+" is a probe path, which only platform namespaces may override", moveToPlatform)
+			l.warn(codeProbeOverride, "spec.prefix", p.prefix+" is a probe path, which only platform namespaces may override", "use another prefix")
 		}
 	}
 }

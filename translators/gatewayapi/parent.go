@@ -192,7 +192,7 @@ func (l *lowering) listeners(of, gateway *snapshot.Object, all []gw.Listener, re
 			"check the listener's protocol and allowedRoutes.kinds"
 	case allowed == 0:
 		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of namespace %s", ref.Ref(), wanted(ref), l.o.Namespace),
-			fmt.Sprintf("set allowedRoutes.namespaces.from to All or Selector; by default, a listener allows only routes in its own namespace, %s", of.Namespace)
+			fmt.Sprintf("ask the Gateway's owner to select namespace %s in allowedRoutes.namespaces; by default, a listener allows only routes in its own namespace, %s", l.o.Namespace, of.Namespace)
 	case len(got) == 0:
 		return nil, string(gw.RouteReasonNoMatchingListenerHostname), fmt.Sprintf("no listener of %s%s matches a hostname of the route", ref.Ref(), wanted(ref)),
 			"spec.hostnames must intersect " + strings.Join(hosts, " or ")

@@ -22,6 +22,7 @@ type Input struct {
 	Added []Node
 
 	inherited fieldSet
+	policies  []*ir.RoutePolicy
 }
 
 // Node identifies an HTTP route, or a TCP filter chain by port and name.
@@ -50,6 +51,7 @@ type builtRoute struct {
 	*Route
 	source    Source
 	added     []Node
+	policies  []*ir.RoutePolicy
 	inherited fieldSet
 }
 
@@ -62,7 +64,7 @@ func (t *Tracker) Inputs(o *snapshot.Object, services *Services) ([]Input, []Dep
 	for _, r := range combine(b.routes) {
 		r.Hosts, r.RequestedHosts, r.Ports = sortedSet(r.Hosts), sortedSet(r.RequestedHosts), sortedSet(r.Ports)
 		r.Parents = sortedParents(r.Parents)
-		inputs = append(inputs, Input{JSON: b.encode(r.Route, nil), Source: r.source, Added: r.added, inherited: r.inherited})
+		inputs = append(inputs, Input{JSON: b.encode(r.Route, nil), Source: r.source, Added: r.added, inherited: r.inherited, policies: r.policies})
 	}
 	slices.SortFunc(inputs, func(x, y Input) int {
 		return cmp.Or(cmp.Compare(x.Source.at, y.Source.at), bytes.Compare(x.JSON, y.JSON))

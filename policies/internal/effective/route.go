@@ -135,6 +135,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 			r.addRegex(b.mapping().RegexHeaders[name], r.source.regexField("match.headers", name))
 		}
 	}
+	r.policies = b.settingPolicies(node)
 	r.setMatch(&node.Match)
 	r.addHeaders(node.RequestHeaders, node.ResponseHeaders)
 	switch {

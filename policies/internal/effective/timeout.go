@@ -2,7 +2,6 @@ package effective
 
 import (
 	"cmp"
-	"slices"
 	"time"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -15,13 +14,9 @@ func (b *builder) setTimeouts(r builtRoute, node *ir.Route, declared *ir.Forward
 	declared = cmp.Or(declared, f)
 	r.Timeout, r.IdleTimeout = &f.TimeoutMillis, f.IdleTimeoutMillis
 	setsIdle := equals(b.mapping().IdleTimeout, 0)
-	for _, ref := range node.Policies {
-		if own := b.fragments[ref]; own != nil && own.Policy != nil {
-			if p := own.Policy; p.Namespaces == nil || slices.Contains(p.Namespaces, b.object.Namespace) {
-				policySetsTimeout = policySetsTimeout || equals(p.Settings.TimeoutMillis, f.TimeoutMillis)
-				setsIdle = setsIdle || equals(p.Settings.IdleTimeoutMillis, 0)
-			}
-		}
+	for _, p := range r.policies {
+		policySetsTimeout = policySetsTimeout || equals(p.Settings.TimeoutMillis, f.TimeoutMillis)
+		setsIdle = setsIdle || equals(p.Settings.IdleTimeoutMillis, 0)
 	}
 	if declared.TimeoutMillis == f.TimeoutMillis && !policySetsTimeout {
 		r.TimeoutOmitted = r.source.api == mappingAPI && b.mapping().Timeout == nil ||

@@ -18,7 +18,7 @@ import (
 
 var codeRequired = snapshot.Notice.Code("CH-ATTACH-007", "Inherited guard cannot be skipped",
 	"A RoutePolicy lists a guard in skipGuards, but the policy that sets the guard does not allow that. The guard still applies.",
-	"Add the guard to optionalGuards of the policy that sets it, or remove it from skipGuards.")
+	"Remove the guard from spec.skipGuards. Only the owner of the policy that sets it can list it in optionalGuards, which lets every route skip it.")
 
 // attachedRoute is the result for one route with the same inherited layers.
 type attachedRoute struct {

@@ -14,7 +14,7 @@ var (
 		"Attach to a listener of the platform, or add a free port to spec.ports of the Tenant.")
 	codeGatewayWide = snapshot.Forbidden.Code("CH-TENANT-004", "Gateway-wide object in a tenant's namespace",
 		"A Module, AuthService, RateLimitService, LogService or TracingService affects all hosts, so a tenant cannot set it.",
-		"Move the object to a platform namespace.")
+		"Use a RoutePolicy for the tenant's routes. If the object is meant for all hosts, the platform team must create it in a platform namespace.")
 	codeIdentity = snapshot.Forbidden.Code("CH-TENANT-005", "Embedded object names another owner's namespace",
 		"An object from an annotation or a Wasm module belongs to the owner of the object that it came from.",
 		"Remove the namespace, or create the object in that namespace.")
@@ -26,7 +26,7 @@ var (
 		"Delete an object, or raise the limit.")
 	codeIgnoredGuard = snapshot.Closed.Code("CH-TENANT-009", "Routes closed for a tenant's gateway-wide guard",
 		"A tenant's AuthService or Module resource restricts access. Chancery ignores the object, and the gateway has no guard of that kind.",
-		"Move the guard to a platform namespace, or delete the object to serve the routes without it.")
+		"Guard the tenant's routes with a RoutePolicy, then delete this object.")
 	codeEndpoint = snapshot.Notice.Code("CH-TENANT-010", "Endpoint outside the grant",
 		"A tenant's Service or ConsulResolver lists an address that is neither a Pod of the tenant nor granted. The address receives no traffic.",
 		"Remove the endpoint, or add a CIDR range or the Pod's namespace to spec.backends of the Tenant.")

@@ -23,7 +23,7 @@ func (c *confinement) addHost(h *ir.HostFragment) {
 	if len(reserved) > 0 && c.owner.Tenant == nil && !h.Synthesized && c.hasSettings(h) { // the linker excludes them
 		c.report(c.object.About(snapshot.Warning, codeNarrowed, cmp.Or(h.At, c.field("spec.hostname", "")),
 			fmt.Sprintf("the certificate and settings for %q do not apply to the hosts of tenants, such as %q, because this namespace has no Tenant", h.SNI, reserved[0]),
-			"if tenants rely on them, add the namespace to --policy-namespaces"))
+			"if tenants rely on them, ask the platform team to define this host in a platform namespace"))
 	}
 	v, at := c.overLimit(), h.At
 	if v == nil {

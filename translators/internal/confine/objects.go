@@ -142,7 +142,7 @@ func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared
 		return &violation{tenancy.CodeParentDenied, "", fmt.Sprintf("a policy denied %s, which defines this object", root.Ref), "fix " + root.Ref.String()}
 	case owner.Tenant != nil && tenancy.GatewayWide(o.GroupKind()) && s.serves(s.in, o):
 		return &violation{codeGatewayWide, "metadata.namespace",
-			fmt.Sprintf("%s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant, o.Kind), "move it to a platform namespace"}
+			fmt.Sprintf("%s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant, o.Kind), "remove it, and use a RoutePolicy for the guards and traffic settings of the tenant's routes"}
 	}
 	if v := checkGateway(owner.Tenant, o); v != nil && s.serves(s.in, o) {
 		return v
@@ -166,20 +166,20 @@ func (v *violation) about(o *snapshot.Object) snapshot.Diagnostic {
 }
 
 const (
-	assignHelp = "add the namespace to the Tenant or to --policy-namespaces"
+	assignHelp = "if the namespace belongs to that tenant, add it to spec.namespaces of the Tenant"
 	noTenant   = "this namespace has no Tenant, so it has no grants with --tenancy=strict"
-	createHelp = "create a Tenant for the namespace, or add it to --policy-namespaces"
+	createHelp = "create a Tenant that lists the namespace in spec.namespaces"
 )
 
 func (s *Stage) hostViolation(owner tenancy.Owner, path, host string) *violation {
 	switch tenant, reserved := s.grants.Host(host); {
 	case owner.Tenant == nil:
-		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), assignHelp}
+		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), "use another host; " + assignHelp}
 	case owner.Tenant.Name == "":
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: %s", host, noTenant), createHelp}
 	case len(owner.Tenant.Hosts)+len(owner.Tenant.Paths) == 0:
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: tenant %s has no hosts or paths, so it serves no HTTP routes", host, owner.Tenant.Name),
-			"list the tenant's host names in spec.hosts of the Tenant, or its prefixes in spec.paths; --tenancy=warn serves the routes until then"}
+			"list the tenant's host names in spec.hosts of the Tenant, or its prefixes in spec.paths"}
 	case reserved && tenant == nil:
 		return &violation{codeHost, path, fmt.Sprintf("tenants share host %q, and tenant %s can only add routes below its spec.paths", host, owner.Tenant.Name),
 			"leave the host and its certificate to the platform, and use a delegated prefix"}

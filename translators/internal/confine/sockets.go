@@ -156,7 +156,7 @@ func readsTLS(spec *v3alpha1.ListenerSpec) bool {
 
 func portViolation(owner tenancy.Owner, path string, port int) *violation {
 	if owner.Tenant == nil {
-		return &violation{codePort, path, fmt.Sprintf("port %d belongs to a tenant, and this namespace has no Tenant", port), assignHelp}
+		return &violation{codePort, path, fmt.Sprintf("port %d belongs to a tenant, and this namespace has no Tenant", port), "use another port; " + assignHelp}
 	}
 	if owner.Tenant.Name == "" {
 		return &violation{codePort, path, fmt.Sprintf("port %d is not granted: %s", port, noTenant), createHelp}

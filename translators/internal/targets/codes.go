@@ -20,7 +20,7 @@ var (
 		"Create or fix the policy in the route's namespace, or correct the annotation.")
 	codeUnused = snapshot.Notice.Code("CH-ATTACH-013", "RoutePolicy applies to no route",
 		"The policy has no targetRefs, and no attached route names it or matches its selectors. Or a selector names an unknown Tenant.",
-		"Add the annotation chancery.dev/route-policies to a route, correct the selector, or attach the route that has them.")
+		"If a route names the policy or matches it, fix that route's diagnostics. Otherwise add the annotation chancery.dev/route-policies to a route, or correct the selector.")
 	codeAnnotation = snapshot.Notice.Code("CH-ATTACH-014", "The route-policies annotation is misspelled or misplaced",
 		"A misspelled key, or a label in place of the annotation, still attaches the policies. On an object that is not a route, a shadow "+
 			"Mapping or a canary Ingress, the annotation has no effect.",

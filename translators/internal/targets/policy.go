@@ -128,7 +128,7 @@ func (u *update) report(p *policy) Result {
 		return result
 	}
 	if len(spec.TargetRefs)+len(p.users) == 0 {
-		result.Diagnostics = append(result.Diagnostics, o.About(snapshot.Warning, codeUnused, "", UnusedMessage, codeUnused.Cure))
+		result.Diagnostics = append(result.Diagnostics, o.About(snapshot.Warning, codeUnused, "", UnusedMessage, p.unusedHelp()))
 	}
 	for i, s := range p.selectors {
 		for j, name := range s.tenants {
@@ -140,6 +140,19 @@ func (u *update) report(p *policy) Result {
 		}
 	}
 	return result
+}
+
+// unusedHelp covers only the way of binding that the policy uses. A rejected route is the usual cause, and needs no new binding.
+func (p *policy) unusedHelp() string {
+	if len(p.selectors) == 0 {
+		return fmt.Sprintf("if a route already names the policy, fix that route's diagnostics; otherwise annotate a route in namespace %s with %s: %s",
+			p.ref.Namespace, v1alpha1.AnnotationRoutePolicies, p.ref.Name)
+	}
+	help := "if a route already matches, fix that route's diagnostics; otherwise correct spec.targetSelectors"
+	if !slices.ContainsFunc(p.selectors, func(s selector) bool { return s.binding == ir.ByNamespace }) {
+		help += ", which select only routes in namespace " + p.ref.Namespace
+	}
+	return help
 }
 
 // UnusedMessage describes a policy without any target.

@@ -76,7 +76,7 @@ func (p *selectorParser) parse(path string, e v1alpha1.TargetSelector, platform 
 			s.binding = ir.ByNamespace
 		} else {
 			p.fail(path+field, "only a RoutePolicy in a platform namespace can select routes of other namespaces",
-				"remove the field, or move the policy to Chancery's namespace or one in --policy-namespaces")
+				"remove the field, and create the policy in each namespace that has routes for it")
 		}
 	}
 	if e.NamespaceSelector != nil {
