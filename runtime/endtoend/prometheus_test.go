@@ -52,8 +52,11 @@ func alertCases() []alertCase {
 		{"ConfigDiverged", `chancery_config_info{hash="c",pod="1"} 1` + "\n" + `chancery_config_info{hash="c",pod="2"} 1`, ""},
 		{"ConfigRejected", "chancery_xds_rejected_resources 3", "NACKed 3 resources"},
 		{"ConfigRejected", "chancery_xds_rejected_resources 0", ""},
-		{"ConfigErrors", `chancery_diagnostics{severity="error"} 2`, "reports 2 errors"},
-		{"ConfigErrors", `chancery_diagnostics{severity="error"} 0` + "\n" + `chancery_diagnostics{severity="warning"} 2`, ""},
+		{"ConfigErrors", "chancery_platform_errors 2", "reports 2 errors"},
+		{"ConfigErrors", "chancery_platform_errors 0\n" + `chancery_diagnostics{severity="error"} 2`, ""},
+		{"EnvoyRestarted", "chancery_envoy_restarts GROWING", "exited unexpectedly"},
+		{"EnvoyRestarted", "chancery_envoy_restarts 3", ""},
+		{"PolicyFailed", `chancery_policy_out_of_order{policy="t/p",tenant="t"} 1` + "\n" + `chancery_policy_results_total{tenant="t",result="error"} GROWING`, ""},
 		{"PolicyFailed", `chancery_policy_out_of_order{policy="p"} 1`, "Policy p cannot"},
 		{"PolicyFailed", `chancery_policy_results_total{policy="p",result="timeout"} GROWING`, "Policy p cannot"},
 		{"PolicyFailed", `chancery_policy_results_total{policy="p",result="error"} 7` + "\n" + `chancery_policy_results_total{policy="p",result="deny"} GROWING`, ""},
@@ -200,6 +203,9 @@ func TestAlertsAndDashboardInPrometheus(t *testing.T) {
 	}
 	text, _ = os.ReadFile(rules)
 	for _, name := range regexp.MustCompile(`alert: (\w+)`).FindAllStringSubmatch(string(text), -1) {
+		if strings.HasPrefix(name[1], "ChanceryPod") { // see TestAlertsUnderChurn
+			continue
+		}
 		if !slices.ContainsFunc(cases, func(c alertCase) bool { return "Chancery"+c.alert == name[1] && c.summary != "" }) {
 			t.Errorf("%s has no case", name[1])
 		}
