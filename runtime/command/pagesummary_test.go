@@ -1,0 +1,51 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv/browser"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
+)
+
+func TestPageOpensWithRoutesByTenant(t *testing.T) {
+	b := browser.Start(t)
+	mapping := func(tenant, name, more string) string {
+		return objecttest.Manifest("Mapping", tenant+"/"+name, fmt.Sprintf("hostname: %s.test, prefix: /%s/, service: other.test, host_redirect: true%s", tenant, name, more))
+	}
+	documents := []string{
+		objecttest.Manifest("Listener", "default/l", "port: PORT_CLEAR, protocol: HTTP, securityModel: INSECURE, hostBinding: {namespace: {from: ALL}}"),
+		objecttest.Manifest("Host", "default/h", "hostname: '*', requestPolicy: {insecure: {action: Route}}"),
+		objecttest.Manifest("Policy", "default/owners", "library: ownership_labels, match: {namespaces: [news]}"),
+		objecttest.Manifest("RoutePolicy", "pay/keys", "targetSelectors: [{kinds: [Mapping]}], apiKey: {secretRef: {name: absent}}"),
+		mapping("books", "a", ""), mapping("books", "b", ""), mapping("books", "foreign", ", ambassador_id: [other]"),
+		mapping("music", "a", ""), mapping("music", "unreadable", ", timeout_ms: soon"),
+		mapping("news", "a", ""), mapping("pay", "a", ""), mapping("pay", "b", ""),
+	}
+	for _, name := range []string{"books", "music", "news", "pay"} {
+		documents = append(documents, fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: Tenant, metadata: {name: %s}, spec: {owner: o, namespaces: [%[1]s], hosts: [%[1]s.test]}}", name))
+	}
+	s := start(t, map[string]string{"all.yaml": strings.Join(documents, "\n---\n")})
+	expect := func(selector, want string) {
+		t.Helper()
+		text := b.Eval(fmt.Sprintf("document.querySelector(%q).innerText", selector))
+		if got := strings.Join(strings.Fields(text), " "); got != want {
+			t.Errorf("%s: got %q, want %q", selector, got, want)
+		}
+	}
+	b.Call("Emulation.setDeviceMetricsOverride", `{"width": 1280, "height": 900, "deviceScaleFactor": 1, "mobile": false}`)
+	b.Call("Page.navigate", `{"url": "http://127.0.0.1:%d/ambassador/v0/diag/"}`, s.health)
+	b.WaitFor("/diag/")
+	b.Screenshot("summary")
+	expect(".cards > .bad:first-child strong", "3 of 7 served")
+	// The columns are served, degraded, denied, closed and inactive.
+	expect(".counts tbody", "pay serves nothing 0 0 0 2 0 news serves nothing 0 0 1 0 0 music 1 0 0 0 1 books 2 0 0 0 0")
+	if b.Eval(`document.querySelector("[aria-labelledby=errors]").getBoundingClientRect().bottom < innerHeight`) != "true" {
+		t.Error("the errors are not on the first screen")
+	}
+	b.Eval(`document.querySelector(".counts a").click()`)
+	b.WaitFor("tenant=pay")
+	expect(".counts tbody", "pay serves nothing 0 0 0 2 0")
+	expect("[aria-labelledby=errors] a", "RoutePolicy/pay/keys")
+}
