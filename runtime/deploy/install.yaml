@@ -712,6 +712,12 @@ spec:
                     pattern: ^[a-z0-9-]+/([*]|[a-z0-9.-]+)$|^[0-9a-f.:]+/[0-9]{1,3}$|^([*]|[a-z0-9_-]+)([.][a-z0-9_-]+)*[.][a-z0-9_-]*[a-z][a-z0-9_-]*$
                     type: string
                   type: array
+                gateways:
+                  description: If set, the tenant's routes are served only on these Gateways, as namespace/name or namespace/*. Its Mappings and Ingresses are rejected.
+                  items:
+                    pattern: ^[a-z0-9-]+/([*]|[a-z0-9.-]+)$
+                    type: string
+                  type: array
                 hosts:
                   description: Hostnames that the tenant may use. *.example.com covers all subdomains.
                   items:
@@ -754,7 +760,7 @@ spec:
                 namespaceSelector:
                   additionalProperties:
                     type: string
-                  description: Labels that select the tenant's namespaces.
+                  description: 'Labels that select the tenant''s namespaces, such as {team: shop}, without matchLabels.'
                   type: object
                 namespaces:
                   description: Names of the tenant's namespaces.
