@@ -48,7 +48,7 @@ func rows(ds []snapshot.Diagnostic) (all []finding) {
 	for _, d := range ds {
 		r := finding{Severity: d.Severity.String(), Code: codeOf(d), About: d.Object.String(), Position: d.Position.String(), Path: d.Path, Message: d.Message, Help: d.Help, Policy: d.Policy}
 		if d.Code != nil {
-			r.Title = d.Code.Title
+			r.Title, r.Help = d.Code.Title, cmp.Or(d.Help, d.Code.Cure)
 		}
 		if d.Object.Name != "" {
 			r.Link = objectLink(d.Object)

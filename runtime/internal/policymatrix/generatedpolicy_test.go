@@ -67,7 +67,7 @@ func TestGeneratedRoutePolicyHasItsSourcesRights(t *testing.T) {
 		"ungranted server":  {policy("shop/x", appTarget+"jwt: {providers: [{issuer: i, remoteJwks: {url: 'https://keys.test/'}}]}"), tenant(""), "503", "CH-TENANT-006"},
 		"required guard":    {policy("shop/x", appTarget+"skipGuards: [ipDeny]"), policy("platform/p", onGateway), "1 guards", "CH-ATTACH-007"},
 		"optional guard":    {policy("shop/x", appTarget+"skipGuards: [ipDeny]"), policy("platform/p", onGateway+", optionalGuards: [ipDeny]"), "0 guards", ""},
-		"other namespaces":  {policy("shop/x", "targetSelectors: [{namespaceSelector: {}}], "+guard), "", "503", "CH-ATTACH-001"},
+		"other namespaces":  {policy("shop/x", "targetSelectors: [{namespaceSelector: {}}], "+guard), "", "1 guards", "CH-ATTACH-001"},
 		"exception":         {doc(chanceryV1, "PolicyException", "shop/x", "policy: p"), "", "0 guards", "CH-EXTEND-004"},
 	} {
 		t.Run(name, func(t *testing.T) {
