@@ -2,12 +2,14 @@ package gateway
 
 import (
 	"bytes"
+	"net"
 	"testing"
 )
 
 func TestStoredBootstrapCountsAsUnchanged(t *testing.T) {
 	t.Parallel()
 	g := &Gateway{options: Options{StateDir: t.TempDir()}}
+	g.addresses.ADS = &net.TCPAddr{}
 	g.stale.Store(true)
 	written := []byte("{\n  \"regex\": \"(?P<name>a b)\"\n}\n")
 	g.saveBootstrap(written)

@@ -99,8 +99,8 @@ func (l *lowering) parent(path string, ref *gw.ParentReference, hostnames []stri
 	o := l.v.Get(to.GroupKind(), to.Namespace, to.Name)
 	if o == nil {
 		help := "create it, or correct the name"
-		if ref.Namespace == nil && l.elsewhere(to) != "" {
-			help = "to use the one in namespace " + l.elsewhere(to) + ", set namespace in the parentRef"
+		if namespace := l.elsewhere(to); namespace != "" {
+			help = "to use the one in namespace " + namespace + ", set namespace in the parentRef"
 		}
 		l.warn(codeParent, path, to.String()+" does not exist or was rejected", help)
 		return nil, nil

@@ -26,7 +26,7 @@ var (
 		"Delete an object, or raise the limit.")
 	codeIgnoredGuard = snapshot.Closed.Code("CH-TENANT-009", "Routes closed for a tenant's gateway-wide guard",
 		"A tenant's AuthService or Module resource restricts access. Chancery ignores the object, and the gateway has no guard of that kind.",
-		"Guard the tenant's routes with a RoutePolicy, then delete this object.")
+		"Guard the tenant's routes with a RoutePolicy, then delete this object. A guard for all hosts belongs in a platform namespace.")
 	codeEndpoint = snapshot.Notice.Code("CH-TENANT-010", "Endpoint outside the grant",
 		"A tenant's Service or ConsulResolver lists an address that is neither a Pod of the tenant nor granted. The address receives no traffic.",
 		"Remove the endpoint, or add a CIDR range or the Pod's namespace to spec.backends of the Tenant.")
