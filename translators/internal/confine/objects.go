@@ -108,41 +108,24 @@ func embeds(o *snapshot.Object) bool {
 	return o != nil && o.Annotations["getambassador.io/config"] != ""
 }
 
-// limit returns the maximum number of objects of this kind for the object's tenant.
-func (s *Stage) limit(r snapshot.Ref) (limit int, ok bool) {
-	k := r.GroupKind()
-	if t := s.grants.Owner(r.Namespace).Tenant; t != nil && k != snapshot.KindEndpoints && k != snapshot.KindEndpointSlice {
-		limit, ok = t.Limits[r.Kind]
-	}
-	return limit, ok
-}
-
 // scan returns the rejected objects of one kind.
 func (s *Stage) scan(given *snapshot.Snapshot, k snapshot.GroupKind, shared sharedSockets) map[snapshot.Ref]snapshot.Diagnostic {
 	rejected := map[snapshot.Ref]snapshot.Diagnostic{}
-	counted := map[*tenancy.Tenant][]*snapshot.Object{}
+	var counted []*snapshot.Object
 	for o := range s.in.List(k) {
 		if v := s.checkObject(given, o, shared); v != nil {
 			rejected[o.Ref] = s.inMode(v.about(o))
-		} else if _, limited := s.limit(o.Ref); limited && k != v3alpha1.KindHost { // see overLimit
-			t := s.grants.Owner(o.Namespace).Tenant
-			counted[t] = append(counted[t], o)
+		} else {
+			counted = append(counted, o)
 		}
 	}
-	for t, objects := range counted {
-		limit := max(t.Limits[k.Kind], 0)
-		if len(objects) <= limit {
-			continue
-		}
-		slices.SortFunc(objects, func(a, b *snapshot.Object) int {
-			if a.NewerThan(b) {
-				return 1
-			}
-			return -1
-		})
-		for _, o := range objects[limit:] {
-			rejected[o.Ref] = s.inMode(limitViolation(t, k.Kind).about(o))
-		}
+	s.excess[k] = s.findExcess(slices.Values(counted))
+	if k == v3alpha1.KindHost { // see overLimit
+		return rejected
+	}
+	for ref := range s.excess[k] {
+		v := limitViolation(s.grants.Owner(ref.Namespace).Tenant, k.Kind)
+		rejected[ref] = s.inMode(v.about(get(s.in, ref)))
 	}
 	return rejected
 }
@@ -159,7 +142,10 @@ func (s *Stage) checkObject(given *snapshot.Snapshot, o *snapshot.Object, shared
 		return &violation{tenancy.CodeParentDenied, "", fmt.Sprintf("a policy denied %s, which defines this object", root.Ref), "fix " + root.Ref.String()}
 	case owner.Tenant != nil && tenancy.GatewayWide(o.GroupKind()) && s.serves(s.in, o):
 		return &violation{codeGatewayWide, "metadata.namespace",
-			fmt.Sprintf("%s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant, o.Kind), "move it to a platform namespace"}
+			fmt.Sprintf("%s cannot set a gateway-wide %s, so the object is not applied", owner.Tenant, o.Kind), "remove it, and use a RoutePolicy for the guards and traffic settings of the tenant's routes"}
+	}
+	if v := checkGateway(owner.Tenant, o); v != nil && s.serves(s.in, o) {
+		return v
 	}
 	for _, wanted := range socketsOf(o) {
 		if v := s.checkSocket(owner, wanted, shared); v != nil && s.serves(s.in, o) {
@@ -179,26 +165,21 @@ func (v *violation) about(o *snapshot.Object) snapshot.Diagnostic {
 	return o.About(snapshot.Error, v.code, v.path, v.message, v.help)
 }
 
-func limitViolation(t *tenancy.Tenant, kind string) *violation {
-	return &violation{codeLimit, "metadata", fmt.Sprintf("tenant %s has reached its limit of %d for kind %s", t.Name, t.Limits[kind], kind),
-		"delete an older object, or raise spec.limits of the Tenant"}
-}
-
 const (
-	assignHelp = "add the namespace to the Tenant or to --policy-namespaces"
+	assignHelp = "if the namespace belongs to that tenant, add it to spec.namespaces of the Tenant"
 	noTenant   = "this namespace has no Tenant, so it has no grants with --tenancy=strict"
-	createHelp = "create a Tenant for the namespace, or add it to --policy-namespaces"
+	createHelp = "create a Tenant that lists the namespace in spec.namespaces"
 )
 
 func (s *Stage) hostViolation(owner tenancy.Owner, path, host string) *violation {
 	switch tenant, reserved := s.grants.Host(host); {
 	case owner.Tenant == nil:
-		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), assignHelp}
+		return &violation{codeHost, path, fmt.Sprintf("%q includes a tenant's host, and this namespace has no Tenant", host), "use another host; " + assignHelp}
 	case owner.Tenant.Name == "":
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: %s", host, noTenant), createHelp}
 	case len(owner.Tenant.Hosts)+len(owner.Tenant.Paths) == 0:
 		return &violation{codeHost, path, fmt.Sprintf("host %q is not granted: tenant %s has no hosts or paths, so it serves no HTTP routes", host, owner.Tenant.Name),
-			"list the tenant's host names in spec.hosts of the Tenant, or its prefixes in spec.paths; --tenancy=warn serves the routes until then"}
+			"list the tenant's host names in spec.hosts of the Tenant, or its prefixes in spec.paths"}
 	case reserved && tenant == nil:
 		return &violation{codeHost, path, fmt.Sprintf("tenants share host %q, and tenant %s can only add routes below its spec.paths", host, owner.Tenant.Name),
 			"leave the host and its certificate to the platform, and use a delegated prefix"}
