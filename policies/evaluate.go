@@ -265,7 +265,7 @@ func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision)
 			if x := ps.exceptionFor(p, e.object, now); x != nil {
 				d.Severity, d.Code = snapshot.Info, engine.CodeWaived
 				d.Help = fmt.Sprintf("waived until %s by %s for %s: %s", x.Spec.Expires, x.Object.Ref, x.Spec.Owner, x.Spec.Reason)
-			} else if p.Spec.OnDeny == onDenyReport {
+			} else if ps.onlyReports(p) {
 				ps.reportOnly(&d, p)
 			} else {
 				v.deny(p.Tenant == "", p.Spec.KeepsLastGood())
@@ -278,7 +278,7 @@ func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision)
 		switch {
 		case ps.enforcement(p) != api.EnforceDeny || p.Spec.FailsOpen():
 			d.Severity = snapshot.Warning
-		case p.Spec.OnDeny == onDenyReport && !mutates:
+		case ps.onlyReports(p) && !mutates:
 			ps.reportOnly(&d, p)
 		default:
 			v.deny(p.Tenant == "", true)

@@ -40,7 +40,7 @@ type objectLoader struct {
 // before, and fails closed if there is none.
 func (a *Admitter) loadObjects(ps *policyState, s *snapshot.Snapshot, supply *Supply, before *policyState) {
 	l := a.newObjectLoader(ps, supply.Objects, before)
-	supplied, inSnapshot := api.Read(snapshot.Empty().Derive(supply.Objects, nil, nil)), api.Read(s)
+	supplied, inSnapshot := api.Read(snapshot.Empty().Derive(supply.Objects, nil, nil)), api.Read(withoutSupplied(s, supply))
 	l.restoreAccepted(inSnapshot)
 	ps.undecoded = api.Undecoded(s)
 	ps.diags = slices.Concat(supply.Findings, supplied.Findings, inSnapshot.Findings)

@@ -1,6 +1,9 @@
 package policies
 
 import (
+	"cmp"
+	"path/filepath"
+
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
@@ -25,4 +28,24 @@ type Supply struct {
 // Empty reports whether the supply has no Rego modules, objects or diagnostics.
 func (s *Supply) Empty() bool {
 	return s == nil || len(s.Modules)+len(s.Objects)+len(s.Findings) == 0
+}
+
+// withoutSupplied removes the objects that the supply read from the same file, as in "serve --policies config/policies config".
+// The other objects of that file stay, because they can be guards.
+func withoutSupplied(s *snapshot.Snapshot, supply *Supply) *snapshot.Snapshot {
+	file := func(o *snapshot.Object) string {
+		absolute, _ := filepath.Abs(o.Source.Position.File) // fails only without a working directory
+		return cmp.Or(absolute, o.Source.Position.File)
+	}
+	var twice []snapshot.Ref
+	for _, supplied := range supply.Objects {
+		o := s.Get(supplied.GroupKind(), supplied.Namespace, supplied.Name)
+		if o != nil && o.Source.Position.File != "" && file(o) == file(supplied) {
+			twice = append(twice, o.Ref)
+		}
+	}
+	if len(twice) == 0 {
+		return s
+	}
+	return s.Derive(nil, twice, s.Findings())
 }

@@ -153,6 +153,8 @@ func (s *PolicySpec) At(p Point) Enforcement {
 	switch {
 	case len(s.Points) == 0 || slices.Contains(s.Points, p):
 		return s.Enforcement
+	case p == PointAudit: // an audit covers the policies of every point
+		return s.Enforcement
 	case p == PointCompile && slices.Contains(s.Points, PointAudit):
 		return EnforceAudit
 	}

@@ -84,6 +84,9 @@ func Run(ctx context.Context, modules []engine.Module, o Options) (*Report, erro
 		}
 		parsed[m.File] = p
 	}
+	if err := applyDefaults(parsed); err != nil {
+		return nil, err
+	}
 	coverage := cover.New()
 	if o.Data == nil {
 		o.Data = map[string]any{}

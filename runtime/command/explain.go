@@ -69,13 +69,22 @@ or has no ready endpoints.`,
 			}
 			t := simulator.Simulate(r.Effective(), request)
 			problems := serving.NewExplainer(r).Hiding(input.Hides(r.Snapshot)).Request(&t)
+			unchecked, outcomeUnknown := uncheckedOnPath(r, &t)
+			if outcomeUnknown {
+				t.Outcomes, problems = t.Outcomes[:0], nil
+			}
 			if format == "json" {
 				err = writeJSON(a.out, struct {
 					simulator.Trace
-					Problems []string `json:"problems,omitempty"`
-				}{t, problems})
+					Problems  []string `json:"problems,omitempty"`
+					Unchecked []string `json:"unchecked,omitempty"`
+				}{t, problems, unchecked})
 			} else {
-				text := t.Text()
+				var text string
+				for _, note := range unchecked {
+					text += "not checked: " + note + "\n"
+				}
+				text += t.Text()
 				for _, p := range problems {
 					text += "problem: " + p + "\n"
 				}

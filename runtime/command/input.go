@@ -32,6 +32,8 @@ type inputFlags struct {
 	separateAdopted bool
 	// checking is set for the check command.
 	checking bool
+	// mayLackModules is set if the installation of --cluster can have Wasm modules that the command has not loaded.
+	mayLackModules bool
 	// paths are those that were read.
 	paths []string
 }
@@ -101,7 +103,10 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 		return nil, &status{exitUsage, err}
 	}
 	for i, s := range all {
-		all[i] = installation.Of(a.settings).Select(s)
+		all[i], err = a.withoutUnseenModules(ctx, installation.Of(a.settings).Select(s))
+		if err != nil {
+			return nil, err
+		}
 	}
 	return all, nil
 }
@@ -149,7 +154,6 @@ func (a *app) compileRevisions(ctx context.Context, paths []string) (old, now *t
 	if err != nil {
 		return nil, nil, err
 	}
-	a.reportUnchecked(sides[1])
 	if old, _, err = a.evaluate(ctx, a.config(), sides[0], false); err == nil {
 		now, _, err = a.evaluate(ctx, a.config(), sides[1], false)
 	}

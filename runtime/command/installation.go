@@ -82,7 +82,7 @@ func (a *app) inheritFromReport(r *tenantreport.Report) error {
 		s.Namespace = r.Installation.Namespace
 	}
 	source := "the installation in namespace " + r.Installation.Namespace
-	fmt.Fprintf(a.err, "note: using the grants of tenant %s and the settings of %s\n", r.Tenant, source)
+	a.noteInstallation("the grants of tenant " + r.Tenant + " and the settings of " + source)
 	return s.Inherit(r.Installation.Settings, source)
 }
 
@@ -100,6 +100,6 @@ func (a *app) inheritFromReplicas(members []replicas.Member) error {
 		return fmt.Errorf("namespaces %s and %s both have an installation; select one with --namespace", other, newest.Namespace)
 	}
 	source := "the installation in namespace " + newest.Namespace
-	fmt.Fprintln(a.err, "note: using the settings of "+source)
+	a.noteInstallation("the settings of " + source)
 	return a.settings.Inherit(newest.Settings, source)
 }

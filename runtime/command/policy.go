@@ -7,13 +7,13 @@ import (
 func (a *app) policyCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "policy",
-		Short: "Test, explain and compare Rego policies",
+		Short: "Test, audit, explain and compare Rego policies",
 		RunE:  func(c *cobra.Command, _ []string) error { return c.Help() },
 		Args:  noCommand,
 	}
 	c.SuggestionsMinimumDistance = 2
-	c.AddCommand(a.policyPushCommand())
-	c.AddCommand(a.policyTestCommand(), a.policyCheckCommand(), a.policyBenchCommand(), a.withPreviewFlags(a.policyDiffCommand()), a.policyExplainCommand(),
+	c.AddCommand(a.policyPushCommand(), a.withPreviewFlags(a.policyAuditCommand()))
+	c.AddCommand(a.policyTestCommand(), a.withPreviewFlags(a.policyCheckCommand()), a.policyBenchCommand(), a.withPreviewFlags(a.policyDiffCommand()), a.policyExplainCommand(),
 		a.policySchemaCommand(), a.policyExportCommand(), a.policyDocsCommand(), a.policyCRDsCommand(), a.policySignCommand(), a.policyRollbackCommand())
 	return c
 }

@@ -2,7 +2,6 @@ package command
 
 import (
 	"cmp"
-	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -13,10 +12,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
-	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
@@ -38,6 +37,7 @@ type policyDiff struct {
 	// Removed says what would answer the requests of each removed route.
 	Removed []access.Removal `json:"removedRoutes"`
 	Config  any              `json:"config"`
+	Summary *report.Coverage `json:"summary"`
 }
 
 func (a *app) policyDiffCommand() *cobra.Command {
@@ -58,23 +58,24 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
+			oldPolicies, err := a.readOldPolicies(c.Context(), args[:1])
+			if err != nil {
+				return err
+			}
+			newPolicies, err := a.readPolicies(c.Context(), args[1:])
+			if err != nil {
+				return err
+			}
+			a.rules = func() *policies.Supply { return newPolicies } // its Tenants decide whether --cluster reads Pods
 			world, err := a.readWorld(c.Context(), from)
 			if err != nil {
 				return err
 			}
-			a.reportUnchecked(world)
 			var verdicts [2]map[snapshot.Ref]*policies.Verdict
 			var found []snapshot.Diagnostic
 			var results [2]*translators.Result
 			a.fallbacks = evaluate.Serving(world)
-			for i, path := range args {
-				s, err := a.readPolicies(c.Context(), []string{path})
-				if i == 0 && errors.Is(err, supply.ErrEmpty) { // the first rollout has no old policies
-					s, err = &policies.Supply{}, nil
-				}
-				if err != nil {
-					return err
-				}
+			for i, s := range []*policies.Supply{oldPolicies, newPolicies} {
 				a.rules = func() *policies.Supply { return s }
 				r, _, err := a.evaluate(c.Context(), a.config(), world, false)
 				if err != nil {
@@ -90,7 +91,7 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			removed, _ := access.Removed(results[0], results[1], 0)
 			d.Removed = append([]access.Removal{}, removed...)
 			config := compare.Results(results[0], results[1])
-			d.Config = config
+			d.Config, d.Summary = config, a.coverage(results[1])
 			if format == "json" {
 				err = writeJSON(a.out, d)
 			} else if err = d.write(a.out); err == nil {
@@ -99,6 +100,7 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			if err != nil {
 				return failure("writing the response: %w", err)
 			}
+			a.reportGaps(a.previewGaps(results[1]), d.Summary)
 			if slices.ContainsFunc(found, engine.Faulty) {
 				return &status{code: exitFailure}
 			}
@@ -187,7 +189,9 @@ func (d *policyDiff) write(w io.Writer) error {
 			fmt.Fprintf(&b, "    %s\n", y)
 		}
 	}
-	if len(d.Verdicts) == 0 {
+	if len(d.Verdicts) == 0 && d.Summary.RoutesSkipped > 0 {
+		fmt.Fprintf(&b, "no policy decision changes; %s not checked\n", report.Count(d.Summary.RoutesSkipped, "route"))
+	} else if len(d.Verdicts) == 0 {
 		b.WriteString("no policy decision changes\n")
 	}
 	for _, t := range slices.Sorted(maps.Keys(d.Tenants)) {

@@ -2,6 +2,7 @@ package command
 
 import (
 	"context"
+	"errors"
 	"log/slog"
 	"os"
 	"path/filepath"
@@ -60,12 +61,22 @@ func (a *app) readPolicies(ctx context.Context, paths []string) (*policies.Suppl
 	if err != nil {
 		return nil, err
 	}
+	a.input.PolicySources = append(a.input.PolicySources, paths...)
 	defer a.progress.begin("reading policies")()
 	s, err := remote.Read(ctx, paths, key)
 	if err != nil {
 		return nil, usage("--policies: %w", err)
 	}
 	return s, nil
+}
+
+// readOldPolicies reads the old side of a comparison, which is empty before the first rollout.
+func (a *app) readOldPolicies(ctx context.Context, paths []string) (*policies.Supply, error) {
+	s, err := a.readPolicies(ctx, paths)
+	if errors.Is(err, supply.ErrEmpty) {
+		return &policies.Supply{}, nil
+	}
+	return s, err
 }
 
 // watchPolicies reads --policies and goes on watching them; nil without any. What is kept of them lies in dir.

@@ -14,7 +14,7 @@ func init() {
 	register(text("gateway-service-annotations", "", "Comma-separated `list` of further annotations that the Service of a Gateway inherits from the main Service. A key may end in *.",
 		func(s *Settings) *string { return &s.GatewayServiceAnnotations }))
 	register(&Definition{Name: "gateway-shared-ports", Default: "8080,8443", Want: "comma-separated ports such as 8080,8443",
-		Usage: "Target ports of the main Service, comma-separated. Gateways on these ports use its address.",
+		Usage: "Comma-separated `list` of the main Service's target ports. Gateways on these ports use its address.",
 		read: func(s *Settings, v string) error {
 			s.GatewaySharedPorts = nil
 			for field := range strings.FieldsSeq(strings.ReplaceAll(v, ",", " ")) {

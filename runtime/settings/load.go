@@ -184,7 +184,8 @@ func readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[string]int, file 
 	for i := 0; i+1 < len(entries); i += 2 {
 		k := entries[i]
 		at := fmt.Sprintf("%s:%d", file, k.Line)
-		if !slices.ContainsFunc(definitions, func(d *Definition) bool { return d.Name == k.Value }) {
+		known := slices.IndexFunc(definitions, func(d *Definition) bool { return d.Name == k.Value })
+		if known < 0 {
 			problems = append(problems, &Problem{Source: at, Value: k.Value, Reason: "is not a known setting", Want: suggest(k.Value)})
 			continue
 		}
@@ -193,7 +194,7 @@ func readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[string]int, file 
 			continue
 		}
 		lines[k.Value] = k.Line
-		if err := v.MergeConfigMap(map[string]any{k.Value: scalar(entries[i+1])}); err != nil {
+		if err := v.MergeConfigMap(map[string]any{k.Value: definitions[known].fileValue(entries[i+1])}); err != nil {
 			return nil, file, nil, fmt.Errorf("settings file %s: %w", at, err)
 		}
 	}
@@ -232,6 +233,25 @@ func topLevelEntries(file string, data []byte) ([]*yaml.Node, error) {
 		}
 		entries = append(entries, root.Content...)
 	}
+}
+
+// fileValue returns the text of a value in the settings file. A YAML list is another spelling of a comma-separated setting.
+func (d *Definition) fileValue(n *yaml.Node) any {
+	if n.Kind == yaml.AliasNode {
+		n = n.Alias
+	}
+	if n.Kind != yaml.SequenceNode || d.Type() != "list" {
+		return scalar(n)
+	}
+	var items []string
+	for _, item := range n.Content {
+		text, isText := scalar(item).(string)
+		if !isText {
+			return scalar(n)
+		}
+		items = append(items, text)
+	}
+	return strings.Join(items, ",")
 }
 
 // scalar keeps the text as written, so that "010" or "1e3" is judged by the setting itself.

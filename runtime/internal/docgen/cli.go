@@ -64,7 +64,8 @@ func Settings() string {
 		"1. The flag, such as `--drain-time 30s`. Turn a boolean off with `--validator=false`.\n"+
 		"2. Its environment variable, such as `CHANCERY_DRAIN_TIME`. An empty variable is ignored.\n"+
 		"3. The other variables in the table, most of which are [Emissary's](emissary.md#environment-variables).\n"+
-		"4. The key, such as `drain-time: 30s`, in `./"+settings.File+"` or in the file that `--config` or `CHANCERY_CONFIG` names.\n\n"+
+		"4. The key, such as `drain-time: 30s`, in `./"+settings.File+"` or in the file that `--config` or `CHANCERY_CONFIG` names.\n"+
+		"   A setting of type `list` also accepts a YAML list there, such as `policies: [guardrails, labels]`.\n\n"+
 		"`chancery settings` prints each effective value and its source.")
 	for _, group := range settings.Groups() {
 		p.block("## %s", group.Title)

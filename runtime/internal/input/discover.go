@@ -96,8 +96,11 @@ func (d *discovery) expand(paths []string) (expanded []string, err error) {
 // add renders a kustomization and reports whether that succeeded. A preview continues after a failure, and reads the files as written.
 func (d *discovery) add(file, namespace string) (bool, error) {
 	d.found++
-	disk := &kustomizeFS{namespace: namespace, localOnly: d.preview}
+	disk := &kustomizeFS{namespace: namespace, localOnly: true}
 	docs, err := disk.build(file)
+	if !d.preview && len(disk.remote)+disk.charts > 0 { // the omitted part could hold a guard
+		return false, fmt.Errorf("%s has remote resources or Helm charts; to load remote resources, pass %s itself as a PATH", file, filepath.Dir(file))
+	}
 	if err != nil && !d.preview {
 		return false, err
 	}

@@ -21,6 +21,8 @@ type Options struct {
 	Stdin io.Reader
 	// Exclude lists glob patterns of files and directories to ignore.
 	Exclude []string
+	// PolicySources and Baseline are paths that a preview reads for another purpose. It skips them inside a directory of manifests.
+	PolicySources, Baseline []string
 	// Kustomize renders the paths that are kustomizations, and the top-level kustomizations below other directories.
 	Kustomize bool
 	// Preview is for snapshots that are only inspected, never served. Unrendered files are skipped with a diagnostic, and
@@ -52,7 +54,9 @@ func (o Options) Reader() (*files.Reader, error) {
 func Load(ctx context.Context, o Options, revisions ...[]string) ([]*snapshot.Snapshot, error) {
 	out, kustomizations := make([]*snapshot.Snapshot, len(revisions)), 0
 	for i, paths := range revisions {
-		s, found, err := o.load(paths)
+		revision := o
+		revision.PolicySources = o.policySourcesOf(revisions, i)
+		s, found, err := revision.load(paths)
 		if err != nil {
 			return nil, err
 		}
@@ -84,7 +88,12 @@ func (o Options) load(paths []string) (*snapshot.Snapshot, int, error) {
 	if err != nil {
 		return nil, 0, err
 	}
+	var notes []snapshot.Diagnostic
+	if o.Preview {
+		notes = o.excludeNested(r, paths)
+	}
 	d := newDiscovery(r, o.Preview)
+	d.notes = notes
 	if o.Kustomize {
 		if paths, err = d.expand(paths); err != nil {
 			return nil, 0, err

@@ -7,8 +7,6 @@ import (
 	"os"
 	"path"
 	"path/filepath"
-	"regexp"
-	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -52,7 +50,7 @@ func (fs *kustomizeFS) build(file string) (docs []manifest.Document, err error) 
 		}
 	}()
 	dir := filepath.Dir(file)
-	fs.FileSystem = filesys.MakeFsOnDisk()
+	fs.FileSystem, fs.linked = filesys.MakeFsOnDisk(), map[string]string{}
 	if fs.root, err = os.Stat(file); err != nil {
 		return nil, err
 	}
@@ -95,6 +93,8 @@ type kustomizeFS struct {
 
 	root     os.FileInfo
 	rejected error
+	// linked maps the real path of a kustomization file to the directory that it is used in.
+	linked map[string]string
 	// read lists the files that kustomize read, and remote the resources that were left out.
 	read, remote []string
 	// charts and plugins count the helmCharts that were left out, and the generators and transformers.
@@ -103,27 +103,6 @@ type kustomizeFS struct {
 
 // needsOtherTools reports whether a failure can be due to a part that is not rendered, such as the target of a patch.
 func (fs *kustomizeFS) needsOtherTools() bool { return len(fs.remote)+fs.charts+fs.plugins > 0 }
-
-// omitRemote removes the parts of a kustomization in dir that need the network. whole is the untyped form of k.
-func (fs *kustomizeFS) omitRemote(dir string, k *types.Kustomization, whole map[string]any) {
-	fs.charts += len(k.HelmCharts)
-	fs.plugins += len(k.Generators) + len(k.Transformers)
-	delete(whole, "helmCharts")
-	for _, field := range []string{"resources", "bases", "components"} {
-		list, _ := whole[field].([]any)
-		whole[field] = slices.DeleteFunc(list, func(entry any) bool {
-			path, _ := entry.(string)
-			remote := remoteResource.MatchString(path) && !fs.Exists(filepath.Join(dir, path))
-			if remote {
-				fs.remote = append(fs.remote, path)
-			}
-			return remote
-		})
-	}
-}
-
-// remoteResource matches the URLs and Git addresses that kustomize fetches.
-var remoteResource = regexp.MustCompile(`(?i)://|^git::|^[\w-]+@|^github\.com[/:]`)
 
 // ReadFile implements filesys.FileSystem.
 func (fs *kustomizeFS) ReadFile(name string) ([]byte, error) {
@@ -147,7 +126,8 @@ func (fs *kustomizeFS) ReadFile(name string) ([]byte, error) {
 	}
 	fs.read = append(fs.read, name)
 	var k types.Kustomization
-	if kustomizationAt(name) == "" || k.Unmarshal(data) != nil {
+	dir, isKustomization := fs.linked[name]
+	if !isKustomization || k.Unmarshal(data) != nil {
 		return data, nil
 	}
 	var whole map[string]any
@@ -162,7 +142,7 @@ func (fs *kustomizeFS) ReadFile(name string) ([]byte, error) {
 		return data, nil
 	}
 	if fs.localOnly {
-		fs.omitRemote(filepath.Dir(name), &k, whole)
+		fs.omitRemote(dir, &k, whole)
 	}
 	if isRoot {
 		whole["namespace"] = cmp.Or(fs.namespace, k.Namespace)

@@ -41,6 +41,6 @@ func releasesNote(s *snapshot.Snapshot, charts int) []snapshot.Diagnostic {
 	if len(counts) == 0 {
 		return nil
 	}
-	return []snapshot.Diagnostic{{Severity: snapshot.Info, Code: codeReleases, Help: "pass their rendered manifests too, or use --cluster",
+	return []snapshot.Diagnostic{{Severity: snapshot.Info, Code: Releases, Help: "pass their rendered manifests too, or use --cluster",
 		Message: "routes that these create from charts or other sources were not seen: " + strings.Join(counts, ", ")}}
 }

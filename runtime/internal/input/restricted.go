@@ -97,8 +97,13 @@ func isWithin(path, field string) bool { return path == field || strings.HasPref
 // Unchecked returns the diagnostics about the parts of the input that were left out or assumed.
 func Unchecked(s *snapshot.Snapshot) []snapshot.Diagnostic {
 	return MergeHidden(slices.DeleteFunc(slices.Clone(s.Findings()), func(d snapshot.Diagnostic) bool {
-		return !isAboutVisibility(d) && d.Code != files.Unrendered
+		return !isAboutVisibility(d) && d.Code != files.Unrendered && d.Code != UnseenModule
 	}))
+}
+
+// IsAssumed reports whether a snapshot from Load has the object only in place of one that RBAC may hide.
+func IsAssumed(s *snapshot.Snapshot, ref snapshot.Ref) bool {
+	return slices.ContainsFunc(s.Findings(), func(d snapshot.Diagnostic) bool { return d.Code == codeAssumed && d.Object == ref })
 }
 
 func isAboutVisibility(d snapshot.Diagnostic) bool {
@@ -134,7 +139,7 @@ func MergeHidden(ds []snapshot.Diagnostic) []snapshot.Diagnostic {
 		kube.PartlyVisible.Cure)
 	add(kube.Hidden, "reading these kinds is forbidden, so their objects, references to them and their effects could not be checked: ", kinds,
 		"grant get and list on them in all watched namespaces, or pass the objects as files")
-	add(codeAssumed, "these objects are assumed in place of the platform's: ", assumed, codeAssumed.Cure)
+	add(codeAssumed, "not checked: whether these objects of the platform exist and accept your routes; the result assumes so: ", assumed, codeAssumed.Cure)
 	return out
 }
 

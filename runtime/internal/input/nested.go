@@ -1,0 +1,93 @@
+package input
+
+import (
+	"encoding/json"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+)
+
+// below returns a path relative to a directory, and whether it is that directory or lies in it.
+func below(dir, path string) (string, bool) {
+	relative, err := filepath.Rel(realPath(dir), realPath(path))
+	return relative, err == nil && filepath.IsLocal(relative)
+}
+
+// nestedIn returns those of the paths that lie strictly below root, relative to it.
+func nestedIn(root string, paths []string) (nested []string) {
+	for _, path := range paths {
+		if relative, inside := below(root, path); inside && relative != "." {
+			nested = append(nested, relative)
+		}
+	}
+	return nested
+}
+
+// policySourcesOf returns the policy sources of one revision. If head/guardrails is a source, so is base/guardrails.
+func (o Options) policySourcesOf(revisions [][]string, revision int) []string {
+	sources := slices.Clone(o.PolicySources)
+	for _, other := range slices.Concat(slices.Concat(revisions[:revision], revisions[revision+1:])...) {
+		for _, relative := range nestedIn(other, o.PolicySources) {
+			for _, root := range revisions[revision] {
+				sources = append(sources, filepath.Join(root, relative))
+			}
+		}
+	}
+	return sources
+}
+
+// excludeNested makes a reader skip the policy sources and baselines that lie below the roots. It returns a note for each skipped file
+// of a policy source that could be meant as a manifest.
+func (o Options) excludeNested(r *files.Reader, roots []string) (notes []snapshot.Diagnostic) {
+	skipped, byPattern := map[string][]string{}, r.Exclude
+	if byPattern == nil {
+		byPattern = func(string, string) bool { return false }
+	}
+	for _, root := range roots {
+		root = filepath.Clean(root)
+		skipped[root] = nestedIn(root, o.Baseline)
+		for _, source := range nestedIn(root, o.PolicySources) {
+			inBaseline := hasAnyPrefix(source, skipped[root])
+			skipped[root] = append(skipped[root], source)
+			for _, file := range files.List([]string{filepath.Join(root, source)}) {
+				if !inBaseline && !byPattern(root, file) {
+					notes = append(notes, ignoredManifests(file)...)
+				}
+			}
+		}
+	}
+	r.Exclude = func(root, path string) bool {
+		relative, _ := filepath.Rel(root, path) // path is root or lies below it
+		return byPattern(root, path) || hasAnyPrefix(relative, skipped[root])
+	}
+	return notes
+}
+
+func hasAnyPrefix(path string, dirs []string) bool {
+	const separator = string(filepath.Separator)
+	return slices.ContainsFunc(dirs, func(dir string) bool { return strings.HasPrefix(path+separator, dir+separator) })
+}
+
+// ignoredManifests returns a note if a file of a policy source has objects that affect routing, such as test fixtures.
+func ignoredManifests(file string) []snapshot.Diagnostic {
+	var content []byte
+	for _, doc := range documentsOf(file, "kind") {
+		var o declaredObject
+		_ = json.Unmarshal(doc.JSON, &o) // the policy source reports an invalid document
+		kind := o.ref().GroupKind()
+		if _, isPolicy := policy.Intended(kind); api.Known(kind) && !isPolicy {
+			content = append(content, doc.JSON...)
+		}
+	}
+	if content == nil {
+		return nil
+	}
+	note := leftOut(file, snapshot.Info, "the file is part of a policy source, so its other objects are not checked", content)
+	note.Help = "if they are deployed, move them out of the policy source"
+	return []snapshot.Diagnostic{note}
+}

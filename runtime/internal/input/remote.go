@@ -1,0 +1,118 @@
+package input
+
+import (
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/kustomize/kyaml/kio"
+)
+
+var (
+	// remoteFile matches the URLs that kustomize downloads. A generator's file can start with a key.
+	remoteFile = regexp.MustCompile(`(?i)^([^=\n]*=)?https?:`)
+	// gitAddress matches the directories that kustomize clones.
+	gitAddress = regexp.MustCompile(`(?i)^(\w+://|git::|[\w-]+@|github\.com[/:])`)
+)
+
+// These fields of a kustomization or a built-in plugin name input. kustomize ignores their case.
+var (
+	pluginField    = regexp.MustCompile(`(?i)^(generators|transformers|validators)$`)
+	directoryField = regexp.MustCompile(`(?i)^(resources|bases|components)$`)
+	fileField      = regexp.MustCompile(`(?i)^(paths?|files|envs?|crds|configurations|patchesStrategicMerge|targetFilePath)$`)
+	// dataField holds the user's own keys, such as an annotation named "path".
+	dataField = regexp.MustCompile(`(?i)^(common)?annotations$`)
+)
+
+// CleanedAbs implements filesys.FileSystem. kustomize resolves symbolic links before it reads a file, so only this call shows that
+// the file is a kustomization.
+func (fs *kustomizeFS) CleanedAbs(path string) (filesys.ConfirmedDir, string, error) {
+	dir, name, err := fs.FileSystem.CleanedAbs(path)
+	if err == nil && name != "" && kustomizationAt(path) != "" {
+		fs.linked[dir.Join(name)] = filepath.Dir(path)
+	}
+	return dir, name, err
+}
+
+// omitRemote removes the parts of a kustomization in dir that need the network. whole is the untyped form of k.
+// kustomize has no option to disable its HTTP and Git clients.
+func (fs *kustomizeFS) omitRemote(dir string, k *types.Kustomization, whole map[string]any) {
+	fs.charts += len(k.HelmCharts)
+	fs.plugins += len(k.Generators) + len(k.Transformers)
+	delete(whole, "helmCharts")
+	for _, field := range slices.Sorted(maps.Keys(whole)) {
+		omit := func(value any) bool {
+			remote := fs.remoteInputs(dir, field, value)
+			fs.remote = append(fs.remote, remote...)
+			return len(remote) > 0
+		}
+		if list, isList := whole[field].([]any); isList {
+			whole[field] = slices.DeleteFunc(list, omit)
+		} else if omit(whole[field]) {
+			delete(whole, field)
+		}
+	}
+}
+
+// remoteInputs returns the addresses that kustomize would request for one entry of a kustomization's field.
+func (fs *kustomizeFS) remoteInputs(dir, field string, entry any) []string {
+	isPlugin := pluginField.MatchString(field)
+	if !isPlugin && !directoryField.MatchString(field) {
+		return remoteFiles(field, entry)
+	}
+	text, _ := entry.(string)
+	local := filepath.Join(dir, text)
+	// A file such as web@2.yaml looks like the start of a Git address, which also needs a path.
+	cloned := gitAddress.MatchString(text) && strings.ContainsAny(text, "/:")
+	switch {
+	case cloned || remoteFile.MatchString(text):
+		return []string{text}
+	case !isPlugin:
+		return nil
+	case fs.IsDir(local):
+		return []string{text + " (generated plugin configurations can name URLs)"}
+	}
+	config, err := fs.ReadFile(local)
+	if filepath.IsAbs(text) {
+		config, err = fs.ReadFile(text)
+	}
+	if err != nil {
+		config = []byte(text) // an inline configuration
+	}
+	var remote []string
+	documents, _ := kio.FromBytes(config) // kustomize reports invalid YAML
+	for _, document := range documents {
+		fields, err := document.Map()
+		if err != nil {
+			return []string{text}
+		}
+		remote = append(remote, remoteFiles("", fields)...)
+	}
+	return remote
+}
+
+// remoteFiles returns the URLs in the fields of a value that name files.
+func remoteFiles(field string, value any) (urls []string) {
+	switch value := value.(type) {
+	case string:
+		if fileField.MatchString(field) && remoteFile.MatchString(value) {
+			return []string{value}
+		}
+	case []any:
+		for _, item := range value {
+			urls = append(urls, remoteFiles(field, item)...)
+		}
+	case map[string]any:
+		if dataField.MatchString(field) {
+			return nil
+		}
+		for _, name := range slices.Sorted(maps.Keys(value)) {
+			urls = append(urls, remoteFiles(name, value[name])...)
+		}
+	}
+	return urls
+}
