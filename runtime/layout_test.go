@@ -86,7 +86,7 @@ var layers = []struct {
 		"Wasm stages follow the evaluator's rules, also in a compiler without an evaluator"},
 	{"evaluation", []string{"compare", "modules", "internal/evaluate"},
 		"every entry point must get the same result, so evaluation cannot depend on its caller"},
-	{"consumers", []string{"page", "pipeline", "status", "command/internal/brake"},
+	{"consumers", []string{"page", "pipeline", "status", "command/internal/audit", "command/internal/baseline", "command/internal/brake"},
 		"each runs the evaluator or presents its results, and works without the others"},
 	{"adapters", []string{"quarantine"},
 		"adapters wrap lower layers for outside callers; they are below the webhook only because its API names quarantine.Judge"},

@@ -35,15 +35,7 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 			if !slices.Contains(report.Formats(), format) {
 				return usage("--format %q must be one of %s", format, strings.Join(report.Formats(), ", "))
 			}
-			s, err := a.readPolicies(c.Context(), paths)
-			if err != nil {
-				return err
-			}
-			objects, err := a.readWorld(c.Context(), from)
-			if err != nil {
-				return err
-			}
-			admitter, r, err := a.evaluatePolicies(c.Context(), s, objects)
+			admitter, r, err := a.previewPolicies(c.Context(), paths, from)
 			if err != nil {
 				return err
 			}
@@ -66,6 +58,28 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: "+strings.Join(report.Formats(), ", ")+".")
 	c.Flags().BoolVar(&failOnWarning, "fail-on-warning", false, "Exit with 4 if there are warnings.")
 	return c
+}
+
+// previewPolicies evaluates the policy sources on the objects of from and --cluster.
+func (a *app) previewPolicies(ctx context.Context, sources, from []string) (*policies.Admitter, *translators.Result, error) {
+	s, err := a.readPolicies(ctx, sources)
+	if err != nil {
+		return nil, nil, err
+	}
+	a.rules = func() *policies.Supply { return s } // its Tenants decide whether --cluster reads Pods
+	objects, err := a.readWorld(ctx, from)
+	if err != nil {
+		return nil, nil, err
+	}
+	if a.input.cluster {
+		// Like any local file, a Policy of the sources replaces its applied version.
+		var replaced []snapshot.Ref
+		for _, o := range s.Objects {
+			replaced = append(replaced, o.Ref)
+		}
+		objects = objects.Derive(nil, replaced, objects.Findings())
+	}
+	return a.evaluatePolicies(ctx, s, objects)
 }
 
 // readWorld reads the objects for a policy command. Policies can match any kind, so all are kept.

@@ -1,0 +1,57 @@
+package command
+
+import (
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/audit"
+)
+
+func (a *app) policyAuditCommand() *cobra.Command {
+	var format string
+	var from []string
+	formats := strings.Join(audit.Formats, ", ")
+	c := &cobra.Command{
+		Use:   "audit [POLICIES...] --from PATH",
+		Short: "Report which objects comply with which policies",
+		Long: `Reports one result for each policy and each object that it matches: pass, fail, waived or skipped.
+The report has totals by policy and tenant, and marks the exceptions that are unused or expire within 30 days.
+POLICIES defaults to --policies. The Policy objects of the input apply too.
+
+Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a policy is invalid.`,
+		Example: `  chancery policy audit guardrails/ --from manifests/
+  chancery policy audit guardrails/ --cluster --format html > audit.html`,
+		RunE: func(c *cobra.Command, paths []string) error {
+			if len(from) == 0 && !a.input.cluster {
+				return usage("audit needs --from or --cluster; see %q", c.CommandPath()+" --help")
+			}
+			if !slices.Contains(audit.Formats, format) {
+				return usage("--format %q must be one of %s", format, formats)
+			}
+			if len(paths) == 0 {
+				paths = list(a.settings.Policies)
+			}
+			a.point = policy.PointAudit
+			admitter, r, err := a.previewPolicies(c.Context(), paths, from)
+			if err != nil {
+				return err
+			}
+			gaps, coverage := a.previewGaps(r), a.coverage(r)
+			options := a.reportOptions(format, slices.Concat(paths, from))
+			if err := audit.New(admitter, gaps, coverage, time.Now()).Write(a.out, format, options); err != nil {
+				return failure("writing the report: %w", err)
+			}
+			if format != "json" && format != "html" { // these contain the gaps
+				a.reportGaps(gaps, coverage)
+			}
+			return verdict(a.policyDiagnostics(r), false)
+		},
+	}
+	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")
+	c.Flags().StringVar(&format, "format", "text", "Output `format`: "+formats+".")
+	return c
+}
