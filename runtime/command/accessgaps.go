@@ -68,7 +68,7 @@ func withGaps(r access.Report, old, now *translators.Result, skipped []report.Sk
 	}
 	slices.Sort(r.Unchecked)
 	for _, d := range now.Diagnostics { // last, because the text formats abbreviate the list
-		if d.Code == files.Unrendered {
+		if input.IsLeftOut(d) {
 			r.Unchecked = append(r.Unchecked, describeGap(d))
 		}
 	}
@@ -85,7 +85,27 @@ func withGaps(r access.Report, old, now *translators.Result, skipped []report.Sk
 		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
 			Message: "RBAC hides kinds that affect routes or guards: " + strings.Join(hidden, ", ")})
 	}
+	if !maps.Equal(unseenModuleInputs(old), unseenModuleInputs(now)) {
+		r.Widens = true
+		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
+			Message: "the Translator or a route of a Wasm module that is not checked has changed"})
+	}
 	return r
+}
+
+// unseenModuleInputs returns the versions of the Translators that could not be loaded, and of the routes that need a Wasm module.
+func unseenModuleInputs(r *translators.Result) map[snapshot.Ref]string {
+	versions := map[snapshot.Ref]string{}
+	for _, d := range r.Diagnostics {
+		if d.Code != input.UnseenModule {
+			continue
+		}
+		versions[d.Object] = d.Document
+		if o := r.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name); o != nil {
+			versions[d.Object] = o.Hash.String()
+		}
+	}
+	return versions
 }
 
 // mayGuardElsewhere reports whether the kind is a policy with which another gateway can limit access.
@@ -95,7 +115,7 @@ func mayGuardElsewhere(k snapshot.GroupKind) bool {
 }
 
 func describeGap(d snapshot.Diagnostic) string {
-	return d.Position.String() + ": " + d.Message + " [" + d.Code.ID + "]"
+	return cmp.Or(d.Position.String(), d.Object.String()) + ": " + d.Message + " [" + d.Code.ID + "]"
 }
 
 // changedUnrendered returns the files with unrendered input that can affect routing and is not the same on both sides.

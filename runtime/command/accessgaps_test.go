@@ -1,12 +1,8 @@
 package command
 
 import (
-	"slices"
 	"strings"
 	"testing"
-
-	"github.com/chancery-gateway/chancery/runtime/report"
-	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 func TestAccessReport(t *testing.T) {
@@ -81,7 +77,7 @@ func TestAccessReport(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			enterRepository(t, "old.yaml", c.common+c.old, "new.yaml", c.common+c.now)
-			expectCommand(t, "", "diff --access --fail-on-warning old.yaml new.yaml", c.exit, c.want)
+			expectCommand(t, "", "diff --access --publish-diagnostics --fail-on-warning old.yaml new.yaml", c.exit, c.want)
 			if c.exit == exitWarning {
 				expectCommand(t, "", "diff --access --format markdown old.yaml new.yaml", 0, "Not compared: ")
 				expectCommand(t, "", "diff --access --format json old.yaml new.yaml", 0, `"unchecked"`)
@@ -131,12 +127,12 @@ func TestAccessRefusesOnlyUnrenderedChanges(t *testing.T) {
 		exit           int
 		want           string
 	}{
-		{"routes.yaml", "", "", 0, "not compared: new/app/kustomization.yaml"},
+		{"routes.yaml", "", "", 0, "unchanged parts of the input"},
 		{"routes.yaml", "", added + "---\n", 1, "/added/"},
 		{"app/replicas.yaml", "1}", "2}", 0, "could be compared"},
 		{"app/kustomization.yaml", "newTag: v1", "newTag: v2", 0, "could be compared"},
 		{"jobs/values.yaml", "1", "2", 0, "could be compared"},
-		{"variable.yaml", "", "# a comment\n", 0, "${TIMEOUT} is not substituted"},
+		{"variable.yaml", "", "# a comment\n", 0, "unchanged parts of the input"},
 		{"variable.yaml", "/v/", "/", 2, "new/variable.yaml"},
 		{"app/patch.yaml", "false", "true", 2, "new/app/kustomization.yaml"},
 		{"app/kustomization.yaml", "../guard", "", 2, "new/guard/kustomization.yaml"},
@@ -159,18 +155,6 @@ func TestAccessRefusesOnlyUnrenderedChanges(t *testing.T) {
 		enterRepository(t, "old/prod/kustomization.yaml", overlay, "old/prod/routes.yaml", working, "old/base/kustomization.yaml", "resources: [a.yaml]", "old/base/a.yaml", patch,
 			"new/prod/kustomization.yaml", overlay, "new/prod/routes.yaml", working, "new/base/kustomization.yaml", "resources: [a.yaml]", "new/base/a.yaml", change)
 		expectCommand(t, "", "diff --access old/prod new/prod", exit, "../base")
-	}
-}
-
-func TestDiffMatchesFileDiagnosticsAcrossDirectories(t *testing.T) {
-	about := func(file string) snapshot.Diagnostic {
-		return snapshot.Diagnostic{Message: "invalid", Position: snapshot.Position{File: file}}
-	}
-	old := []snapshot.Diagnostic{about("old/same.json"), about("old/fixed.json")}
-	now := []snapshot.Diagnostic{about("new/same.json"), about("new/broken.json")}
-	appeared, vanished := report.Transitions(atNewPaths(old, now, []string{"old/", "new"}), now)
-	if !slices.Equal(appeared, now[1:]) || !slices.Equal(vanished, old[1:]) {
-		t.Errorf("got new %v and resolved %v, want only broken.json and fixed.json", appeared, vanished)
 	}
 }
 

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -10,10 +11,12 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 func (a *app) checkCommand() *cobra.Command {
 	var format, admission string
+	var basePolicies []string
 	var timed, failOnWarning bool
 	c := &cobra.Command{
 		Use:   "check PATH...",
@@ -31,6 +34,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
   chancery check --format github manifests/           # annotations in a GitHub workflow
   chancery check --format sarif manifests/ > out.sarif
   chancery check --policies guardrails/ manifests/
+  chancery check --baseline base/manifests manifests/  # only the problems of a pull request
   chancery check --policies guardrails/ --admission-review review.json
   helm template shop ./chart | chancery check --fail-on-warning -`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -51,19 +55,20 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 			}
 			defer collectRarely()()
 			a.asking, a.input.checking = true, true
-			r, t, err := a.compilePaths(c.Context(), paths)
+			r, err := a.check(c.Context(), paths, basePolicies)
 			if err != nil {
 				return err
 			}
-			found, options := r.Diagnostics, a.reportOptions(format, paths)
-			options.Coverage = a.coverage(r)
+			found, options := r.diagnostics, a.reportOptions(format, paths)
+			options.Coverage = r.coverage
 			if err := report.Write(a.out, format, found, options); err != nil {
 				return failure("writing diagnostics: %w", err)
 			}
 			if format != "json" && format != "sarif" { // these contain the summary
 				fmt.Fprintf(a.err, "%s; %s\n", report.Summary(found), options.Coverage)
 			}
-			if err := t.finish(a, timed); err != nil {
+			fmt.Fprint(a.err, r.baselineSummary)
+			if err := r.timings.finish(a, timed); err != nil {
 				return failure("writing timings: %w", err)
 			}
 			return verdict(found, failOnWarning)
@@ -73,5 +78,31 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 	c.Flags().StringVar(&admission, "admission-review", "", "AdmissionReview `file` (or -) to evaluate as the webhook would. PATH supplies the other objects.")
 	c.Flags().BoolVar(&timed, "timings", false, "Print stage durations in nanoseconds and object counts to standard error, as one JSON line.")
 	c.Flags().BoolVar(&failOnWarning, "fail-on-warning", false, "Exit with 4 if there are warnings.")
+	c.Flags().StringSliceVar(&a.input.Baseline, "baseline", nil, "Manifest `paths` of the base revision. Its diagnostics are excused for objects that have not changed.")
+	c.Flags().StringSliceVar(&basePolicies, "baseline-policies", nil, "Policy `sources` of the base revision, so that a new rule does not excuse its own violations.")
+	c.MarkFlagsMutuallyExclusive("baseline", "admission-review")
 	return c
+}
+
+// checkResult is the output of check.
+type checkResult struct {
+	diagnostics []snapshot.Diagnostic
+	coverage    *report.Coverage
+	timings     *timings
+	// baselineSummary holds whole lines, and is empty without --baseline.
+	baselineSummary string
+}
+
+func (a *app) check(ctx context.Context, paths, basePolicies []string) (*checkResult, error) {
+	if len(a.input.Baseline) > 0 {
+		return a.compileBaseline(ctx, paths, basePolicies)
+	}
+	if len(basePolicies) > 0 {
+		return nil, usage("--baseline-policies requires --baseline")
+	}
+	r, t, err := a.compilePaths(ctx, paths)
+	if err != nil {
+		return nil, err
+	}
+	return &checkResult{diagnostics: r.Diagnostics, coverage: a.coverage(r), timings: t}, nil
 }

@@ -2,15 +2,14 @@ package command
 
 import (
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/baseline"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
-	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
 )
@@ -23,6 +22,7 @@ func (a *app) diffCommand() *cobra.Command {
 		Short: "Compare two inputs and show which connections would drain",
 		Long: `Compiles both inputs and prints the differences by object, route and Envoy resource.
 It also shows which listeners or filter chains Envoy would drain. Edits of routes, endpoints, clusters and certificates drain nothing.
+Like the chart, diff does not route to the diagnostics page, unless --publish-diagnostics or --cluster enables that.
 
 With --access, prints the requests that B lets through more easily than A, each with an example and the responsible edit.
 The exit code is then 1 if access widens or may widen, 2 if unrendered input that can affect routing differs, and 0 otherwise.`,
@@ -43,68 +43,54 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			if format != "text" && format != "json" && !(widening && format == "markdown") {
-				return usage(`--format %q must be "text" or "json", or "markdown" with --access`, format)
+			if !slices.Contains([]string{"text", "json", "markdown"}, format) {
+				return usage(`--format %q must be "text" or "json", or "markdown" for a pull request comment`, format)
 			}
 			if allowNewRoutes && !widening {
 				return usage("--allow-new-routes requires --access")
 			}
 			a.input.AssumeServices = widening
+			if !a.input.cluster && !a.settings.IsSet("publish-diagnostics") {
+				a.settings.PublishDiagnostics = false // as in the chart and the install manifest
+			}
 			defer collectRarely()()
 			old, now, err := a.compileRevisions(c.Context(), args)
 			if err != nil {
 				return err
 			}
-			appeared, vanished := report.Transitions(atNewPaths(old.Diagnostics, now.Diagnostics, args), now.Diagnostics)
-			for _, d := range vanished {
-				fmt.Fprint(a.err, "resolved: "+report.Line(d, terminal(a.err)))
-			}
-			for _, d := range appeared {
-				fmt.Fprint(a.err, "new: "+report.Line(d, terminal(a.err)))
-			}
+			last := len(args) - 1
+			added, resolved := baseline.Changes(baseline.Revision{Result: old, Paths: args[:last]}, baseline.Revision{Result: now, Paths: args[last:]})
 			if widening {
 				if changed := changedUnrendered(old, now, args); len(changed) > 0 {
 					return usage("--access cannot compare unrendered input that differs and can affect routing (%s): %s; render it with -k, helm template or envsubst, or pass --exclude",
 						files.Unrendered.ID, strings.Join(changed, ", "))
 				}
 				r := (&access.Comparer{AllowNewRoutes: allowNewRoutes}).Diff(old, now, a.admitter.Load().Tenant)
-				return a.writeAccess(withGaps(r, old, now, a.coverage(now).SkippedClasses), format, failOnWarning)
+				r = withGaps(r, old, now, a.coverage(now).SkippedClasses)
+				if format != "json" && !failOnWarning { // with the flag, each gap is a reason for the exit code
+					r.Unchecked = countUnchangedGaps(r, now.Diagnostics, added)
+				}
+				err = a.writeAccess(r, format, failOnWarning)
+				added = slices.DeleteFunc(added, func(d snapshot.Diagnostic) bool { return slices.Contains(r.Unchecked, describeGap(d)) })
+				fmt.Fprint(a.err, diagnosticChanges(added, resolved))
+				return err
 			}
-			r := compare.Results(old, now)
-			if format == "json" {
-				err = writeJSON(a.out, r)
-			} else {
-				err = r.Write(a.out)
+			notes := diagnosticChanges(added, resolved) + leftOutNote(now.Diagnostics, added)
+			if coverage := a.coverage(now); coverage.RoutesSkipped > 0 {
+				notes += coverage.String() + "\n"
 			}
+			err = a.writeDiff(compare.Results(old, now), now.Errors(), notes, format)
 			if err != nil {
 				return failure("writing the response: %w", err)
 			}
 			return verdict(now.Diagnostics, failOnWarning)
 		},
 	}
-	c.Flags().StringVar(&format, "format", "text", "Output `format`: text or json, or markdown with --access.")
+	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json, or markdown for a pull request comment.")
 	c.Flags().BoolVar(&widening, "access", false, "Report only changes that widen access.")
 	c.Flags().BoolVar(&allowNewRoutes, "allow-new-routes", false, "With --access, list a new route without failing, if it has all the guards of its host's other routes.")
 	c.Flags().BoolVar(&failOnWarning, "fail-on-warning", false, "Exit with 4 if B has warnings. With --access, exit with 4 if a part of the input could not be compared.")
 	return c
-}
-
-// atNewPaths returns the old diagnostics. One that the same file of the new input has too gets the path of that file,
-// so that it does not count as resolved and new. paths are the arguments of the command.
-func atNewPaths(old, now []snapshot.Diagnostic, paths []string) []snapshot.Diagnostic {
-	type fileMessage struct{ file, message string }
-	current := map[fileMessage]bool{}
-	for _, d := range now {
-		current[fileMessage{d.Position.File, d.Message}] = true
-	}
-	old = slices.Clone(old)
-	for i, d := range old {
-		relative, err := filepath.Rel(paths[0], d.Position.File)
-		if file := filepath.Join(paths[len(paths)-1], relative); err == nil && current[fileMessage{file, d.Message}] {
-			old[i].Position.File = file
-		}
-	}
-	return old
 }
 
 func (a *app) writeAccess(r access.Report, format string, failOnGaps bool) (err error) {

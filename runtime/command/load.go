@@ -134,6 +134,12 @@ func (a *app) evaluatePaths(ctx context.Context, paths []string, static bool) (*
 	if err != nil {
 		return nil, nil, err
 	}
+	t.record(r, validating)
+	return r, t, nil
+}
+
+// record copies the durations and counts of a compile.
+func (t *timings) record(r *translators.Result, validating time.Duration) {
 	t.Validate = validating
 	t.Admit, t.Lower, t.Link, t.Endpoints, t.Emit, t.Compile = r.Timings.Admit, r.Timings.Lower, r.Timings.Link, r.Timings.Endpoints, r.Timings.Emit, r.Timings.Total
 	t.Objects, t.Lowered, t.Linked, t.Emitted = r.Counts.Objects, r.Counts.Lowered, r.Counts.Linked, r.Counts.Emitted
@@ -144,7 +150,6 @@ func (a *app) evaluatePaths(ctx context.Context, paths []string, static bool) (*
 			t.Bytes += len(x.Value)
 		}
 	}
-	return r, t, nil
 }
 
 func describe(paths []string) string {

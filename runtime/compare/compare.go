@@ -46,13 +46,17 @@ type Report struct {
 	Routes    []Change `json:"routes"`
 	Resources []Change `json:"resources"`
 	Drains    []Drain  `json:"drains"`
+
+	// old and now let Write group the routes by their source objects.
+	old, now routeTable
 }
 
 // Results compares two results.
 func Results(a, b *translators.Result) *Report {
 	r := &Report{Objects: []Change{}, Routes: []Change{}, Resources: []Change{}, Drains: []Drain{}}
 	r.Objects = diff(objectHashes(a.Snapshot), objectHashes(b.Snapshot), nil)
-	r.Routes = diff(routesByMatch(a.Program), routesByMatch(b.Program), describeChange)
+	r.old, r.now = routesByMatch(a.Program), routesByMatch(b.Program)
+	r.Routes = diff(r.old.contents, r.now.contents, describeChange)
 	r.Resources = diff(resourceVersions(a.Resources), resourceVersions(b.Resources), nil)
 	r.Drains = drains(a.Program, b.Program)
 	return r
@@ -104,21 +108,39 @@ func objectHashes(s *snapshot.Snapshot) map[string]string {
 // routeContent is a route's behavior, both as a readable summary and in full as JSON.
 type routeContent struct{ summary, full string }
 
+// routeTable holds the routes of a program by Change.Name, and its virtual hosts by route configuration and domain.
+type routeTable struct {
+	contents map[string]routeContent
+	places   map[string]routePlace
+	hosts    map[string]map[string]*ir.VirtualHost
+}
+
+// routePlace is one occurrence of a route.
+type routePlace struct {
+	config string
+	host   *ir.VirtualHost
+	route  *ir.Route
+}
+
+func (p routePlace) name() string {
+	return p.config + ": " + strings.Join(p.host.Domains, ",") + " " + matchKey(p.route)
+}
+
 // routesByMatch returns the routes keyed by route configuration, domains and match. If a match occurs more than once in a
 // virtual host, the later keys are numbered.
-func routesByMatch(p *ir.Program) map[string]routeContent {
-	all := map[string]routeContent{}
+func routesByMatch(p *ir.Program) routeTable {
+	all := routeTable{map[string]routeContent{}, map[string]routePlace{}, map[string]map[string]*ir.VirtualHost{}}
 	for _, rc := range p.RouteConfigs {
+		all.hosts[rc.Name] = byDomain(rc)
 		for _, v := range rc.VirtualHosts {
 			for _, r := range v.Routes {
-				m := r.Match
-				m.Fraction = nil
-				base := rc.Name + ": " + strings.Join(v.Domains, ",") + " " + trace.Match(&m)
+				place := routePlace{rc.Name, v, r}
+				base := place.name()
 				name := base
-				for n := 2; all[name] != (routeContent{}); n++ {
+				for n := 2; all.contents[name] != (routeContent{}); n++ {
 					name = fmt.Sprintf("%s (%d)", base, n)
 				}
-				all[name] = contentOf(r)
+				all.contents[name], all.places[name] = contentOf(r), place
 			}
 		}
 	}
@@ -287,28 +309,12 @@ func sameContent(a, b *ir.FilterChain) bool {
 // isSlot reports whether a resource is an ECDS filter, which repeats the guards of a route configuration.
 func isSlot(c Change) bool { return strings.HasPrefix(c.Name, "TypedExtensionConfig chancery.slot/") }
 
-// Write writes the report as human-readable text, without the slots of route guards.
+// Write writes the report as abbreviated text, with one entry for the routes of each object, and without the slots of route guards.
 func (r *Report) Write(w io.Writer) error {
 	var b strings.Builder
-	sign := map[string]string{Added: "+", Removed: "-", Changed: "~"}
-	section := func(title string, changes []Change) {
-		if len(changes) == 0 {
-			return
-		}
-		fmt.Fprintf(&b, "%s\n", title)
-		for _, c := range changes {
-			fmt.Fprintf(&b, "  %s %s\n", sign[c.Change], c.Name)
-			if c.Before != "" {
-				fmt.Fprintf(&b, "      was %s\n", c.Before)
-			}
-			if c.After != "" {
-				fmt.Fprintf(&b, "      is  %s\n", c.After)
-			}
-		}
-	}
-	section("objects", r.Objects)
-	section("routes", r.Routes)
-	section("Envoy resources", slices.DeleteFunc(slices.Clone(r.Resources), isSlot))
+	writeNames(&b, "objects", r.Objects, 20)
+	r.writeRoutes(&b)
+	writeNames(&b, "Envoy resources", slices.DeleteFunc(slices.Clone(r.Resources), isSlot), 4)
 	if len(r.Drains) > 0 {
 		b.WriteString("connections that would be drained\n")
 		for _, d := range r.Drains {

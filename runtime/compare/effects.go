@@ -96,11 +96,7 @@ func (g *group) sentence(kind effectKind) string {
 		subject = fmt.Sprintf("%s (and %d more)", subject, n-1)
 	}
 	const maxNamed = 3
-	others := strings.Join(g.others.all[:min(maxNamed, len(g.others.all))], ", ")
-	if n := len(g.others.all); n > maxNamed {
-		others = fmt.Sprintf("%s and %d more", others, n-maxNamed)
-	}
-	return kind.verb + " " + subject + " " + kind.connective + " " + others
+	return kind.verb + " " + subject + " " + kind.connective + " " + g.others.abbreviate(maxNamed)
 }
 
 // effectCollector is the state of one call to Of.

@@ -3,8 +3,6 @@ package access
 import (
 	"cmp"
 	"fmt"
-	"iter"
-	"slices"
 	"strings"
 )
 
@@ -71,24 +69,9 @@ func (c Change) remainingGuards() string {
 	return cmp.Or(strings.Join(c.RemainingGuards, "; "), "none")
 }
 
-// labeled returns the changes and then the new routes, each with its label.
-func (r Report) labeled() iter.Seq2[string, Change] {
-	return func(yield func(string, Change) bool) {
-		for i, c := range slices.Concat(r.Changes, r.NewRoutes) {
-			label := c.label()
-			if i >= len(r.Changes) {
-				label = "new route"
-			}
-			if !yield(label, c) {
-				return
-			}
-		}
-	}
-}
-
 func (r Report) summary() string {
 	if len(r.NewRoutes) > 0 {
-		return fmt.Sprintf("%s New routes with the guards of their hosts: %d.", r.result(), len(r.NewRoutes))
+		return fmt.Sprintf("%s New routes with the guards of their hosts: %d.", r.result(), len(groupByRoute(r.NewRoutes)))
 	}
 	return r.result()
 }
@@ -106,9 +89,9 @@ func (r Report) result() string {
 	case !r.Widens:
 		return "Access does not widen."
 	case certain == 0:
-		return fmt.Sprintf("Access may widen (changes: %d).", len(r.Changes))
+		return fmt.Sprintf("Access may widen (changes: %d).", len(groupByRoute(r.Changes)))
 	}
-	return fmt.Sprintf("Access widens (changes: %d).", len(r.Changes))
+	return fmt.Sprintf("Access widens (changes: %d).", len(groupByRoute(r.Changes)))
 }
 
 // gaps abbreviates Unchecked.
@@ -128,8 +111,11 @@ func (r Report) Text() string {
 			fmt.Fprintf(&b, "    %s %s\n", heading, text)
 		}
 	}
-	for label, c := range r.labeled() {
-		fmt.Fprintf(&b, "%s: %s\n    %s\n", label, c.example(), c.Message)
+	for _, c := range r.groups() {
+		fmt.Fprintf(&b, "%s: %s\n    %s\n", c.heading, c.example(), c.Message)
+		for _, other := range c.otherExamples() {
+			line("also", other)
+		}
 		line("caused by", names(c.Responsible))
 		for _, e := range c.Edits {
 			line("edit:", e.String())
@@ -141,7 +127,7 @@ func (r Report) Text() string {
 	for _, gap := range r.gaps() {
 		fmt.Fprintf(&b, "not compared: %s\n", gap)
 	}
-	return b.String() + r.summary() + "\n"
+	return r.summary() + "\n" + b.String()
 }
 
 // maxMarkdown keeps the report below GitHub's limit of 65,536 characters for a comment.
@@ -159,20 +145,22 @@ func (r Report) Markdown() string {
 	for _, gap := range r.gaps() {
 		fmt.Fprintf(&b, "\nNot compared: %.1000s\n", escapeText.Replace(gap))
 	}
-	remaining := len(r.Changes) + len(r.NewRoutes)
+	groups := r.groups()
+	remaining := len(groups)
 	if remaining > 0 {
 		b.WriteString("\n| Change | Example request | Effect | Caused by | Served by | Remaining guards |\n|---|---|---|---|---|---|\n")
 	}
-	for label, c := range r.labeled() {
+	for _, c := range groups {
 		if b.Len() > maxMarkdown {
 			fmt.Fprintf(&b, "\n%d more are not shown. Use `--format text` for the full list.\n", remaining)
 			break
 		}
 		remaining--
+		c.Message = strings.Join(append([]string{c.Message}, c.otherExamples()...), "; also ")
 		if c.CountsBecause != "" {
 			c.Message += "; " + countsBecause + " " + c.CountsBecause
 		}
-		fmt.Fprintf(&b, "| %s | `%s` |", label, escapeCode.Replace(c.example()))
+		fmt.Fprintf(&b, "| %s | `%s` |", c.heading, escapeCode.Replace(c.example()))
 		for _, cell := range []string{c.Message, joined(c.Edits, Edit.String), abbreviate(c.Gateways), c.remainingGuards()} {
 			fmt.Fprintf(&b, " %.1000s |", escapeText.Replace(cell))
 		}

@@ -220,9 +220,12 @@ func fluxNamespaces(names []string) map[string]string {
 	return namespaces
 }
 
+// Documents parses a file again. It returns nothing for a pipe or an unreadable file.
+func Documents(name string) []manifest.Document { return documentsOf(name, "") }
+
 // documentsOf parses a file if it contains the text. Load reports unreadable files.
 func documentsOf(name, text string) []manifest.Document {
-	if info, err := os.Stat(name); err != nil || info.Size() > manifest.MaxFile {
+	if info, err := os.Stat(name); err != nil || !info.Mode().IsRegular() || info.Size() > manifest.MaxFile {
 		return nil
 	}
 	if data, _ := os.ReadFile(name); bytes.Contains(data, []byte(text)) {

@@ -97,8 +97,13 @@ func isWithin(path, field string) bool { return path == field || strings.HasPref
 // Unchecked returns the diagnostics about the parts of the input that were left out or assumed.
 func Unchecked(s *snapshot.Snapshot) []snapshot.Diagnostic {
 	return MergeHidden(slices.DeleteFunc(slices.Clone(s.Findings()), func(d snapshot.Diagnostic) bool {
-		return !isAboutVisibility(d) && d.Code != files.Unrendered && d.Code != UnseenModule
+		return !isAboutVisibility(d) && !IsLeftOut(d)
 	}))
+}
+
+// IsLeftOut reports whether a diagnostic stands for input that was not compiled. Its Document, if any, identifies that input.
+func IsLeftOut(d snapshot.Diagnostic) bool {
+	return d.Code == files.Unrendered || d.Code == UnseenModule
 }
 
 // IsAssumed reports whether a snapshot from Load has the object only in place of one that RBAC may hide.

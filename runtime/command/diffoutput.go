@@ -1,0 +1,104 @@
+package command
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/runtime/compare"
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// writeDiff prints the result of diff without --access. notes are lines about diagnostics.
+func (a *app) writeDiff(r *compare.Report, errorCount int, notes, format string) (err error) {
+	var details strings.Builder
+	if !r.Empty() {
+		_ = r.Write(&details) // a strings.Builder does not fail
+	}
+	switch format {
+	case "markdown":
+		_, err = fmt.Fprintf(a.out, "**%s**\n%s", diffVerdict(r, errorCount), codeBlock(notes+details.String()))
+		return err
+	case "json":
+		err = writeJSON(a.out, r)
+	default:
+		_, err = fmt.Fprintf(a.out, "%s\n%s", diffVerdict(r, errorCount), &details)
+	}
+	fmt.Fprint(a.err, notes)
+	return err
+}
+
+func diffVerdict(r *compare.Report, errorCount int) string {
+	text := "Routing changes."
+	switch {
+	case r.Empty():
+		text = "There is no difference."
+	case len(r.Drains) > 0:
+		text = "Routing changes, and connections would drain."
+	case len(r.Routes)+len(r.Resources) == 0:
+		text = "Objects change, but Envoy's routes and resources do not."
+	}
+	if errorCount > 0 {
+		text += " The new input has " + report.Count(errorCount, "error") + "."
+	}
+	return text
+}
+
+// codeBlock returns lines as an indented Markdown code block, which no text of a manifest can end.
+func codeBlock(lines string) string {
+	const limit = 60_000 // GitHub accepts 65,536 characters in a comment
+	var b strings.Builder
+	for line := range strings.FieldsFuncSeq(lines, func(r rune) bool { return r == '\n' || r == '\r' }) {
+		if b.Len()+len(line) > limit {
+			b.WriteString("\n\nThe rest is not shown. Use `--format text` for the full list.")
+			break
+		}
+		b.WriteString("\n    " + line)
+	}
+	return b.String() + "\n"
+}
+
+// diagnosticChanges returns one line for each new error, and for the first few other changes.
+func diagnosticChanges(added, resolved []snapshot.Diagnostic) string {
+	line := func(prefix string, d snapshot.Diagnostic) string {
+		d.Help = ""
+		return prefix + strings.Join(strings.Fields(report.Line(d, false)), " ") + "\n"
+	}
+	var failures, others []string
+	for _, d := range added {
+		if d.Severity == snapshot.Error {
+			failures = append(failures, line("new: ", d))
+		} else if d.Severity == snapshot.Warning || input.IsLeftOut(d) {
+			others = append(others, line("new: ", d))
+		}
+	}
+	for _, d := range resolved {
+		others = append(others, line("resolved: ", d))
+	}
+	const most = 3
+	if len(others) > most {
+		others = append(others[:most-1], fmt.Sprintf("%d more diagnostics differ; \"chancery check --baseline\" lists the new ones\n", len(others)-most+1))
+	}
+	return strings.Join(slices.Concat(failures, others), "")
+}
+
+// countUnchangedGaps returns the gaps of an access report, with one line in place of those that the old input has too.
+func countUnchangedGaps(r access.Report, all, added []snapshot.Diagnostic) []string {
+	unchanged := map[string]bool{}
+	for _, d := range all {
+		// An old problem, such as a listener without its Secret, can be the reason why an edited route opens nothing.
+		explainsVerdict := !r.Widens && d.Code.Class == snapshot.Unresolved
+		unchanged[describeGap(d)] = !explainsVerdict && d.Code != input.UnseenModule
+	}
+	for _, d := range added {
+		delete(unchanged, describeGap(d))
+	}
+	gaps := slices.DeleteFunc(slices.Clone(r.Unchecked), func(gap string) bool { return unchanged[gap] })
+	if n := len(r.Unchecked) - len(gaps); n > 0 {
+		gaps = append(gaps, report.Count(n, "unchanged part")+" of the input; --format json lists all")
+	}
+	return gaps
+}

@@ -1,0 +1,143 @@
+// Package baseline matches the diagnostics of two revisions of a repository, whose directories and line numbers differ.
+package baseline
+
+import (
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators"
+)
+
+// Revision is the result for one side of a comparison.
+type Revision struct {
+	*translators.Result
+	// Paths are the files and directories that were read.
+	Paths []string
+}
+
+// subject is a diagnostic's object, or its file if it names no object.
+type subject struct {
+	object snapshot.Ref
+	file   string
+}
+
+// identity is equal for the same diagnostic in two revisions.
+type identity struct {
+	subject
+	severity                        snapshot.Severity
+	code                            *snapshot.Code
+	field, policy, message, content string
+}
+
+// location matches the positions that messages quote, as in "is already defined at base/shop.yaml:12".
+var location = regexp.MustCompile(`\S+\.(ya?ml|json|rego):\d+|\blines? \d+`)
+
+// identities returns the identity of each diagnostic. content returns the input that must also be equal.
+func (r Revision) identities(content func(snapshot.Diagnostic) string) []identity {
+	var prefixes []string
+	for _, path := range r.Paths {
+		absolute, _ := filepath.Abs(path) // kustomize quotes absolute paths
+		prefixes = append(prefixes, absolute+string(filepath.Separator), "", " "+filepath.Clean(path)+string(filepath.Separator), " ")
+	}
+	withoutRoots := strings.NewReplacer(prefixes...)
+	ids := make([]identity, len(r.Diagnostics))
+	for i, d := range r.Diagnostics {
+		message := withoutRoots.Replace(location.ReplaceAllString(d.Message, ""))
+		ids[i] = identity{r.subjectOf(d), d.Severity, d.Code, d.Path, d.Policy, message, content(d)}
+	}
+	return ids
+}
+
+func (r Revision) subjectOf(d snapshot.Diagnostic) subject {
+	if d.Object.Name != "" || d.Position.File == "" {
+		return subject{object: d.Object}
+	}
+	for _, path := range r.Paths {
+		if relative, err := filepath.Rel(path, d.Position.File); err == nil && filepath.IsLocal(relative) {
+			return subject{file: relative}
+		}
+	}
+	return subject{file: filepath.Base(d.Position.File)} // a policy source, or a kustomize base outside the paths
+}
+
+// unmatched returns the diagnostics, whose identities are ids, that have no counterpart in others.
+func unmatched(ds []snapshot.Diagnostic, ids, others []identity) (out []snapshot.Diagnostic) {
+	available := map[identity]int{}
+	for _, id := range others {
+		available[id]++
+	}
+	for i, id := range ids {
+		available[id]--
+		if available[id] < 0 {
+			out = append(out, ds[i])
+		}
+	}
+	return out
+}
+
+// Unexcused returns the diagnostics of head, except those that base has for the same version of the same object.
+func Unexcused(base, head Revision) []snapshot.Diagnostic {
+	old := base.identities(base.contents())
+	for i, d := range base.Diagnostics {
+		if engine.Faulty(d) { // a broken policy has not checked the change
+			old[i] = identity{}
+		}
+	}
+	return unmatched(head.Diagnostics, head.identities(head.contents()), old)
+}
+
+// contents returns a function that identifies the version of a diagnostic's object.
+func (r Revision) contents() func(snapshot.Diagnostic) string {
+	parsed := map[string][]manifest.Document{}
+	return func(d snapshot.Diagnostic) string {
+		o := r.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
+		if o != nil && d.Code != files.Duplicate { // the snapshot has only the first of two definitions
+			return o.Hash.String()
+		}
+		if d.Document != "" {
+			return d.Document
+		}
+		file := d.Position.File
+		if _, cached := parsed[file]; !cached {
+			parsed[file] = input.Documents(file)
+		}
+		for _, doc := range slices.Backward(parsed[file]) {
+			if doc.Position.Line <= d.Position.Line {
+				return string(doc.JSON)
+			}
+		}
+		return ""
+	}
+}
+
+// Changes returns the diagnostics that only head has, and the errors and warnings that it fixes.
+func Changes(base, head Revision) (added, resolved []snapshot.Diagnostic) {
+	// An edit of unchecked input is news although its diagnostic reads the same.
+	uncheckedInput := func(d snapshot.Diagnostic) string {
+		if input.IsLeftOut(d) {
+			return d.Document
+		}
+		return ""
+	}
+	old, now := base.identities(uncheckedInput), head.identities(uncheckedInput)
+	added = unmatched(head.Diagnostics, now, old)
+	// A new problem can reword or mask an old one: an unreadable route has no missing backend.
+	masked := map[subject]bool{}
+	for _, d := range added {
+		if d.Severity != snapshot.Info {
+			masked[head.subjectOf(d)] = true
+		}
+	}
+	resolved = slices.DeleteFunc(unmatched(base.Diagnostics, old, now), func(d snapshot.Diagnostic) bool {
+		file := base.subjectOf(snapshot.Diagnostic{Position: d.Position})
+		return d.Severity == snapshot.Info || masked[base.subjectOf(d)] || masked[file]
+	})
+	return added, resolved
+}

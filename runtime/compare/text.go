@@ -1,0 +1,181 @@
+package compare
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+)
+
+var signs = map[string]string{Added: "+", Removed: "-", Changed: "~"}
+
+// writeNames writes a section with one line for each kind of change.
+func writeNames(b *strings.Builder, title string, changes []Change, most int) {
+	if len(changes) > 0 {
+		fmt.Fprintln(b, title)
+	}
+	for _, kind := range []string{Added, Removed, Changed} {
+		var names orderedSet
+		for _, c := range changes {
+			if c.Change == kind {
+				names.add(c.Name)
+			}
+		}
+		if len(names.all) > 0 {
+			fmt.Fprintf(b, "  %s %s\n", signs[kind], names.abbreviate(most))
+		}
+	}
+}
+
+func (l *orderedSet) abbreviate(most int) string {
+	if len(l.all) <= most {
+		return strings.Join(l.all, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(l.all[:most], ", "), len(l.all)-most)
+}
+
+// routeChange is a change with its new route, or with the old one if it is removed.
+type routeChange struct {
+	Change
+	routePlace
+	content routeContent
+}
+
+// writeRoutes writes one entry for each source object, whatever the number of its listeners, hosts and matches.
+func (r *Report) writeRoutes(b *strings.Builder) {
+	var entries strings.Builder
+	byObject := map[string][]routeChange{}
+	for _, c := range r.Routes {
+		side, other := r.now, r.old
+		if c.Change == Removed {
+			side, other = other, side
+		}
+		change := routeChange{c, side.places[c.Name], side.contents[c.Name]}
+		switch {
+		case change.route != nil && change.comesWithHost(other):
+		case change.route == nil || len(change.route.Origins) == 0:
+			writeUnownedRoute(&entries, c)
+		default:
+			var objects orderedSet
+			for _, origin := range change.route.Origins {
+				objects.add(origin.String())
+			}
+			name := objects.abbreviate(maxNames)
+			byObject[name] = append(byObject[name], change)
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(byObject)) {
+		writeObjectRoutes(&entries, name, byObject[name])
+	}
+	if entries.Len() > 0 {
+		b.WriteString("routes\n" + entries.String())
+	}
+}
+
+// comesWithHost reports whether the route only accompanies a virtual host that the other side lacks: it is a probe or
+// another response of Chancery's own, or a wildcard host has the same route there.
+func (c routeChange) comesWithHost(other routeTable) bool {
+	domain := cmp.Or(c.host.Domains...)
+	if other.hosts[c.config][domain] != nil {
+		return false
+	}
+	if (c.route.Own && len(c.route.Origins) == 0) || cmp.Or(c.route.Origins...).Kind == "Module" {
+		return true
+	}
+	wildcard := hostname.Lookup(other.hosts[c.config], domain)
+	return wildcard != nil && other.contents[routePlace{c.config, wildcard, c.route}.name()] == c.content
+}
+
+func writeUnownedRoute(b *strings.Builder, c Change) {
+	fmt.Fprintf(b, "  %s %s\n", signs[c.Change], c.Name)
+	if c.Before != "" {
+		fmt.Fprintf(b, "      was %s\n", c.Before)
+	}
+	if c.After != "" {
+		fmt.Fprintf(b, "      is  %s\n", c.After)
+	}
+}
+
+// maxNames bounds the objects, hosts or matches in one line, and maxAdded the lines for the new matches of one object.
+const maxNames, maxAdded = 5, 3
+
+func writeObjectRoutes(b *strings.Builder, object string, changes []routeChange) {
+	from, to := parentsOf(changes, Removed), parentsOf(changes, Added)
+	edits := withoutMoved(changes)
+	if len(edits) < len(changes) && from != to {
+		fmt.Fprintf(b, "  %s moves from %s to %s\n", object, from, to)
+		changes = edits
+	} else {
+		fmt.Fprintf(b, "  %s on %s\n", object, parentsOf(changes, Added, Removed, Changed))
+	}
+	for _, kind := range []string{Removed, Changed, Added} {
+		lines := describeMatches(changes, kind)
+		if kind == Added && len(lines) > maxAdded {
+			lines = append(lines[:maxAdded-1], fmt.Sprintf("%d more; --format json lists all", len(lines)-maxAdded+1))
+		}
+		for _, line := range lines {
+			fmt.Fprintf(b, "    %s %s\n", signs[kind], line)
+		}
+	}
+}
+
+// parentsOf names the Gateways, or else the route configurations, on which routes change in one of the given ways.
+func parentsOf(changes []routeChange, kinds ...string) string {
+	var parents orderedSet
+	for _, c := range changes {
+		if !slices.Contains(kinds, c.Change.Change) {
+			continue
+		}
+		name := c.config
+		for _, origin := range c.host.Origins {
+			if origin.Kind == "Gateway" || origin.Kind == "ListenerSet" {
+				name = origin.String()
+				parents.add(name)
+			}
+		}
+		parents.add(name)
+	}
+	return parents.abbreviate(maxNames)
+}
+
+// withoutMoved omits the routes that are removed in one place and added, with the same hosts and content, in another.
+func withoutMoved(changes []routeChange) []routeChange {
+	key := func(c routeChange, kind string) [3]string {
+		return [3]string{kind, strings.Join(c.host.Domains, ","), c.content.full}
+	}
+	seen := map[[3]string]bool{}
+	for _, c := range changes {
+		seen[key(c, c.Change.Change)] = true
+	}
+	return slices.DeleteFunc(slices.Clone(changes), func(c routeChange) bool {
+		return c.Change.Change != Changed && seen[key(c, Added)] && seen[key(c, Removed)]
+	})
+}
+
+// describeMatches returns one line for each action, with the hosts and matches that have it.
+func describeMatches(changes []routeChange, kind string) (lines []string) {
+	type requests struct{ hosts, matches orderedSet }
+	byAction := map[string]*requests{}
+	for _, c := range changes {
+		if c.Change.Change != kind {
+			continue
+		}
+		action := cmp.Or(c.After, c.Before)
+		if kind == Changed {
+			action += "; was " + c.Before
+		}
+		if byAction[action] == nil {
+			byAction[action] = &requests{}
+		}
+		byAction[action].hosts.add(strings.Join(c.host.Domains, ", "))
+		byAction[action].matches.add(matchKey(c.route))
+	}
+	for action, r := range byAction {
+		lines = append(lines, fmt.Sprintf("%s (%s): %s", r.hosts.abbreviate(maxNames), r.matches.abbreviate(maxNames), action))
+	}
+	slices.Sort(lines)
+	return lines
+}

@@ -1,0 +1,63 @@
+package access
+
+import (
+	"fmt"
+	"strings"
+)
+
+// routeChanges are the changes that one edit makes to the matches of one route object. The text formats print them as one.
+type routeChanges struct {
+	Change
+	heading string
+	others  []Change
+}
+
+// groups returns the changes and then the new routes.
+func (r Report) groups() []routeChanges {
+	allowed := groupByRoute(r.NewRoutes)
+	for i := range allowed {
+		allowed[i].heading = "new route"
+	}
+	return append(groupByRoute(r.Changes), allowed...)
+}
+
+// groupByRoute joins the changes that differ only in their requests and backends.
+func groupByRoute(changes []Change) (groups []routeChanges) {
+	positions, causes := map[string]int{}, map[string]bool{}
+	for _, c := range changes {
+		// Every new host answers the health probes. They are ordered last, and listed only if their edit opens nothing else.
+		if c.exposesProbe() && causes[names(c.Responsible)] {
+			continue
+		}
+		causes[names(c.Responsible)] = true
+		weakened := joined(c.Guards, func(w Weakening) string { return w.Detail })
+		key := fmt.Sprintln(c.label(), c.Route, c.Responsible, c.Gateways, c.RemainingGuards, weakened, c.CountsBecause)
+		if at, listed := positions[key]; listed && c.Request != nil {
+			groups[at].others = append(groups[at].others, c)
+			continue
+		}
+		positions[key] = len(groups)
+		groups = append(groups, routeChanges{Change: c, heading: c.label()})
+	}
+	return groups
+}
+
+func (c Change) exposesProbe() bool {
+	return c.Kind == Exposed && builtIn(c.Route) && strings.HasPrefix(c.Request.Path, "/ambassador/v0/check_")
+}
+
+// otherExamples describes the first few other requests, each with its effect if that differs.
+func (g routeChanges) otherExamples() (lines []string) {
+	const most = 3
+	for i, c := range g.others {
+		if i == most-1 && len(g.others) > most {
+			return append(lines, fmt.Sprintf("%d more matches; --format json lists all", len(g.others)-i))
+		}
+		line := c.example()
+		if c.Message != g.Message {
+			line += ", which " + c.Message
+		}
+		lines = append(lines, line)
+	}
+	return lines
+}
