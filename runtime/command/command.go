@@ -55,6 +55,8 @@ func (s *status) Error() string {
 	return s.err.Error()
 }
 
+func (s *status) Unwrap() error { return s.err }
+
 func usage(format string, args ...any) error {
 	return &status{exitUsage, fmt.Errorf(format, args...)}
 }

@@ -1,0 +1,83 @@
+package command
+
+import (
+	"encoding/json"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv/browser"
+)
+
+// enterAuditRepository has every outcome, every state of an exception, and messages that are markup and a formula.
+func enterAuditRepository(t *testing.T) {
+	const own = "chancery.dev/v1alpha1"
+	exception := func(kind, name string, days int) string {
+		return yamlObject(own, "PolicyException", "namespace: default, name: "+name, fmt.Sprintf(
+			"spec: {policy: slow, target: {kind: %s, namespace: default, name: %s}, owner: ben, reason: Exports take long., expires: %q}",
+			kind, name, time.Now().AddDate(0, 0, days).Format(time.RFC3339)))
+	}
+	enterRepository(t, "rules/slow.rego", slowRule, "rules/names.rego", `# METADATA
+# custom: {severity: high, points: [webhook], match: {kinds: [Mapping]}}
+package chancery.admission.names
+deny contains "=1+1 <img src=x>" if input.object.metadata.name == "cart"
+`, "in/routes.yaml", working+slowMapping("default", "export")+slowMapping("default", "report")+slowMapping("default", "late")+
+		strings.Replace(slowMapping("books", "cart"), "shop.example.com", "books.test", 1)+
+		strings.Replace(slowMapping("default", "typo"), "60000", "soon", 1)+redirectRoute("orphan", "name: elsewhere"),
+		"in/platform.yaml", yamlObject(own, "Tenant", "name: books", "spec: {owner: anna@example.com, namespaces: [books], hosts: [books.test]}")+
+			exception("Mapping", "export", 99)+exception("Mapping", "report", 20)+exception("Mapping", "late", -1)+
+			exception("Mapping", "shop", 99)+exception("HTTPRoute", "orphan", 99))
+}
+
+func TestAuditReportsEachPolicyAndObject(t *testing.T) {
+	enterAuditRepository(t)
+	const line = "policy audit rules --from in --format "
+	text := strings.Join(strings.Fields(expectCommand(t, "", line+"text", 1)), " ")
+	for _, want := range []string{
+		"2 policies: 3 fail, 3 skipped, 2 waived, 5 pass", "names 1 1 0 4 slow 2 2 2 1", "books 2 0 0 0",
+		"fail slow Mapping/books/cart books anna@example.com medium too slow", "skipped slow HTTPRoute/default/orphan", "skipped names Mapping/default/typo",
+		"export active", "report expiring", "late expired", "shop unused", "orphan not checked",
+	} {
+		if !strings.Contains(text, want) {
+			t.Errorf("%q is missing from %s", want, text)
+		}
+	}
+	var document struct{ Results []map[string]string }
+	if err := json.Unmarshal([]byte(expectCommand(t, "", line+"json", 1)), &document); err != nil || len(document.Results) != 13 {
+		t.Errorf("got %d results, want 13: %v", len(document.Results), err)
+	}
+	expectCommand(t, "", line+"csv", 1, "\nnames,Mapping/books/cart,fail,books,anna@example.com,high,deny,'=1+1 ", "\nslow,Mapping/default/shop,pass,")
+	expectCommand(t, "", line+"sarif", 1, `"ruleId": "slow"`, `"id": "names"`)
+	expectCommand(t, "", "policy check rules --from in --format sarif", 1, `"ruleId": "CH-POLICY-040"`)
+}
+
+func TestAuditPassesNothingWithBrokenPolicy(t *testing.T) {
+	enterRepository(t, "rules/slow.rego", slowRule+"deny contains", "a.yaml", working)
+	expectCommand(t, "", "policy audit rules --from a.yaml", 3, "0 waived, 0 pass", "CH-POLICY-020")
+	expectCommand(t, "", "policy audit --from a.yaml", 0, "0 policies")
+	expectCommand(t, "", "policy audit rules", 2, "--from or --cluster")
+}
+
+func TestAuditReportInBrowser(t *testing.T) {
+	b := browser.Start(t)
+	enterAuditRepository(t)
+	file := writeFile(t, "audit.html", expectCommand(t, "", "policy audit rules --from in --format html", 1))
+	for _, width := range []int{1280, 420} {
+		b.Call("Emulation.setDeviceMetricsOverride", `{"width": %d, "height": 900, "deviceScaleFactor": 1, "mobile": false}`, width)
+		b.Call("Page.navigate", `{"url": "file://%s?width=%d"}`, file, width)
+		b.WaitFor(fmt.Sprint("width=", width))
+		for script, want := range map[string]string{
+			`total.innerText.replace(/\s+/g, " ")`:                      "3 fail 3 skipped 2 waived 5 pass",
+			`results.innerText.includes("<img src=x>")`:                 "true",
+			`document.querySelectorAll("[src], [href], script").length`: "0",
+			`document.documentElement.scrollWidth > innerWidth`:         "false",
+			`Math.round(policies.querySelector(".pass").getBoundingClientRect().width / policies.querySelector(".fail").getBoundingClientRect().width)`: "4",
+		} {
+			if got := b.Eval(script); got != want {
+				t.Errorf("at %d pixels, %s is %s, want %s", width, script, got, want)
+			}
+		}
+		b.Screenshot(fmt.Sprint("audit-", width))
+	}
+}
