@@ -1,0 +1,59 @@
+package command
+
+import (
+	"io"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/simulator"
+)
+
+func TestWasmModuleInPodsIsNotChecked(t *testing.T) {
+	quiet(t)
+	a := &app{err: io.Discard}
+	if err := a.load(a.root(), nil); err != nil {
+		t.Fatal(err)
+	}
+	a.settings.Envoy, a.input.cluster, a.input.Preview = "none", true, true
+	compile := func(manifests string) *translators.Result {
+		s, err := files.Load([]string{"-"}, strings.NewReader(manifests))
+		if err == nil {
+			s, err = a.withoutUnseenModules(t.Context(), s)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		r, _, err := a.evaluate(t.Context(), a.config(), s, false)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return r
+	}
+	translator := func(file string) string {
+		return yamlObject("chancery.dev/v1alpha1", "Translator", "name: t, namespace: default", "spec: {source: {file: "+file+"}, grant: {phases: [ir], namespaces: ['*']}}")
+	}
+	routes := working + yamlObject("networking.k8s.io/v1", "Ingress",
+		"name: i, annotations: {kubernetes.io/ingress.class: ambassador, nginx.ingress.kubernetes.io/whitelist-source-range: 10.0.0.0/8}",
+		"spec: {rules: [{host: shop.example.com, http: {paths: [{path: /admin, pathType: Prefix, backend: {service: {name: web, port: {number: 80}}}}]}}]}")
+	r := compile(routes + translator("/only/in/pods.wasm"))
+	if r.Errors() > 0 {
+		t.Errorf("want no error, got %v", r.Diagnostics)
+	}
+	for path, needsModule := range map[string]bool{"/shop/": false, "/admin": true} {
+		request, _ := parseRequest([]string{"http://shop.example.com" + path})
+		trace := simulator.Simulate(r.Effective(), request)
+		notes, unknown := uncheckedOnPath(r, &trace)
+		if len(notes) == 0 || unknown != needsModule || strings.Contains(trace.Text(), "forwarded") == needsModule {
+			t.Errorf("%s: got %q and unknown=%t for\n%s", path, notes, unknown, trace.Text())
+		}
+	}
+	if withGaps(access.Report{}, r, r, nil).Widens || !withGaps(access.Report{}, r, compile(routes), nil).Widens {
+		t.Error("access may widen only if the Translator is removed")
+	}
+	if compile(working+translator(writeFile(t, "invalid.wasm", "text"))).Errors() == 0 {
+		t.Error("an invalid Wasm module that can be read must stay an error")
+	}
+}
