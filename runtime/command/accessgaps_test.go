@@ -154,7 +154,7 @@ func TestAccessRefusesOnlyUnrenderedChanges(t *testing.T) {
 	for change, exit := range map[string]int{patch: 0, added: 2} {
 		enterRepository(t, "old/prod/kustomization.yaml", overlay, "old/prod/routes.yaml", working, "old/base/kustomization.yaml", "resources: [a.yaml]", "old/base/a.yaml", patch,
 			"new/prod/kustomization.yaml", overlay, "new/prod/routes.yaml", working, "new/base/kustomization.yaml", "resources: [a.yaml]", "new/base/a.yaml", change)
-		expectCommand(t, "", "diff --access old/prod new/prod", exit, "../base")
+		expectCommand(t, "", "diff --access old/prod new/prod", exit, map[int]string{0: "1 unchanged part", 2: "../base"}[exit])
 	}
 }
 

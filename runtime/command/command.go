@@ -72,6 +72,8 @@ type app struct {
 	out, err     io.Writer
 	settings     *settings.Settings
 	input        inputFlags
+	// ownsStderr is set if err is the standard error of the process.
+	ownsStderr bool
 	// progress is nil unless standard error is a terminal.
 	progress *progressLine
 	// rules returns the operator's policies in force; nil for none. point is where policies are asked.
@@ -124,7 +126,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 			code = exitFailure
 		}
 	}()
-	a := &app{in: in, out: out, err: errs, point: policy.PointCLI}
+	a := &app{in: in, out: out, err: errs, point: policy.PointCLI, ownsStderr: errs == io.Writer(os.Stderr)}
 	root := a.root()
 	rest := args[1:]
 	if name := filepath.Base(args[0]); slices.Contains(busy, name) {

@@ -61,19 +61,17 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			last := len(args) - 1
 			added, resolved := baseline.Changes(baseline.Revision{Result: old, Paths: args[:last]}, baseline.Revision{Result: now, Paths: args[last:]})
 			if widening {
-				if changed := changedUnrendered(old, now, args); len(changed) > 0 {
-					return usage("--access cannot compare unrendered input that differs and can affect routing (%s): %s; render it with -k, helm template or envsubst, or pass --exclude",
-						files.Unrendered.ID, strings.Join(changed, ", "))
-				}
 				r := (&access.Comparer{AllowNewRoutes: allowNewRoutes}).Diff(old, now, a.admitter.Load().Tenant)
 				r = withGaps(r, old, now, a.coverage(now).SkippedClasses)
 				if format != "json" && !failOnWarning { // with the flag, each gap is a reason for the exit code
 					r.Unchecked = countUnchangedGaps(r, now.Diagnostics, added)
 				}
-				err = a.writeAccess(r, format, failOnWarning)
 				added = slices.DeleteFunc(added, func(d snapshot.Diagnostic) bool { return slices.Contains(r.Unchecked, describeGap(d)) })
-				fmt.Fprint(a.err, diagnosticChanges(added, resolved))
-				return err
+				defer fmt.Fprint(a.err, diagnosticChanges(added, resolved)) // after the result
+				if changed := changedUnrendered(old, now, args); len(changed) > 0 {
+					return a.rejectUnrendered(r, changed, format)
+				}
+				return a.writeAccess(r, format, failOnWarning)
 			}
 			notes := diagnosticChanges(added, resolved) + leftOutNote(now.Diagnostics, added)
 			if coverage := a.coverage(now); coverage.RoutesSkipped > 0 {
@@ -111,4 +109,15 @@ func (a *app) writeAccess(r access.Report, format string, failOnGaps bool) (err 
 		return &status{code: exitWarning}
 	}
 	return nil
+}
+
+// rejectUnrendered returns the error for unrendered files that differ. A reviewer still gets the changes that could be compared.
+func (a *app) rejectUnrendered(r access.Report, changed []string, format string) error {
+	if format != "json" {
+		r.Widens = true
+		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Message: "unrendered input differs: " + strings.Join(changed, ", ")})
+		_ = a.writeAccess(r, format, false) // the usage error takes precedence
+	}
+	return usage("--access cannot compare unrendered input that differs and can affect routing (%s): %s; render it with -k, helm template or envsubst, or pass --exclude",
+		files.Unrendered.ID, strings.Join(changed, ", "))
 }

@@ -64,7 +64,6 @@ func codeBlock(lines string) string {
 // diagnosticChanges returns one line for each new error, and for the first few other changes.
 func diagnosticChanges(added, resolved []snapshot.Diagnostic) string {
 	line := func(prefix string, d snapshot.Diagnostic) string {
-		d.Help = ""
 		return prefix + strings.Join(strings.Fields(report.Line(d, false)), " ") + "\n"
 	}
 	var failures, others []string

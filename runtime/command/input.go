@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"log/slog"
+	"os"
 	"slices"
 	"time"
 
@@ -96,6 +97,7 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 		return nil, usage("--kubeconfig and --context require --cluster")
 	}
 	defer a.progress.begin("reading " + what)()
+	defer a.muteKustomize()()
 	all, err = input.Load(ctx, o, revisions...)
 	if ctx.Err() != nil {
 		return nil, failure("interrupted")
@@ -109,6 +111,17 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 		}
 	}
 	return all, nil
+}
+
+// muteKustomize discards the deprecation warnings that kustomize writes to os.Stderr for each kustomization, without its name.
+// With --cluster they stay, because a kubeconfig's login plugin prompts there.
+func (a *app) muteKustomize() (restore func()) {
+	if !a.input.Kustomize || a.input.cluster || !a.ownsStderr {
+		return func() {}
+	}
+	original := os.Stderr
+	os.Stderr = nil // writing to a nil *os.File returns an error
+	return func() { os.Stderr = original }
 }
 
 func (a *app) liveCluster() (*input.Cluster, error) {

@@ -20,7 +20,7 @@ func TestPolicyPreviewsReportSkippedInput(t *testing.T) {
 }
 
 func TestPolicySourceIsNotReadAsManifests(t *testing.T) {
-	bounded := yamlObject("chancery.dev/v1alpha1", "Policy", "name: timeouts, namespace: default", "spec: {library: timeouts_bounded, parameters: {max: 30000}}")
+	bounded := yamlObject("chancery.dev/v1alpha1", "Policy", "name: timeouts, namespace: default", "spec: {library: timeouts_bounded, parameters: {max: 30000, required: false}}")
 	enterRepository(t, "base/a.yaml", working, "base/rules/p.yaml", bounded, "head/a.yaml", working, "head/rules/p.yaml", bounded,
 		"head/rules/testdata/slow.yaml", slowMapping("default", "fixture"), "chancery.yaml", "policies: [head/rules]\ngateway-shared-ports: [8080, 8443]\n")
 	expectCommand(t, "", "check head", 0, "1 route checked", "part of a policy source")

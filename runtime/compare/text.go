@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 var signs = map[string]string{Added: "+", Removed: "-", Changed: "~"}
@@ -56,7 +57,7 @@ func (r *Report) writeRoutes(b *strings.Builder) {
 		change := routeChange{c, side.places[c.Name], side.contents[c.Name]}
 		switch {
 		case change.route != nil && change.comesWithHost(other):
-		case change.route == nil || len(change.route.Origins) == 0:
+		case change.route == nil || !slices.ContainsFunc(change.route.Origins, definesRoutes):
 			writeUnownedRoute(&entries, c)
 		default:
 			var objects orderedSet
@@ -88,6 +89,9 @@ func (c routeChange) comesWithHost(other routeTable) bool {
 	wildcard := hostname.Lookup(other.hosts[c.config], domain)
 	return wildcard != nil && other.contents[routePlace{c.config, wildcard, c.route}.name()] == c.content
 }
+
+// definesRoutes reports whether users think of an origin as a route. It can be of any kind that a Wasm module reads.
+func definesRoutes(o ir.Origin) bool { return o.Kind != "Listener" && o.Kind != "Gateway" }
 
 func writeUnownedRoute(b *strings.Builder, c Change) {
 	fmt.Fprintf(b, "  %s %s\n", signs[c.Change], c.Name)

@@ -2,6 +2,7 @@ package access
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -23,16 +24,18 @@ func (r Report) groups() []routeChanges {
 
 // groupByRoute joins the changes that differ only in their requests and backends.
 func groupByRoute(changes []Change) (groups []routeChanges) {
-	positions, causes := map[string]int{}, map[string]bool{}
+	positions := map[string]int{}
 	for _, c := range changes {
-		// Every new host answers the health probes. They are ordered last, and listed only if their edit opens nothing else.
-		if c.exposesProbe() && causes[names(c.Responsible)] {
+		// Every new host answers the health probes. They are ordered last, and listed only if nothing else certainly opens.
+		if c.exposesProbe() && slices.ContainsFunc(groups, func(g routeChanges) bool { return g.Certain }) {
 			continue
 		}
-		causes[names(c.Responsible)] = true
 		weakened := joined(c.Guards, func(w Weakening) string { return w.Detail })
-		key := fmt.Sprintln(c.label(), c.Route, c.Responsible, c.Gateways, c.RemainingGuards, weakened, c.CountsBecause)
+		key := fmt.Sprintln(c.label(), c.Request == nil, c.Route, c.Responsible, c.Gateways, c.RemainingGuards, weakened, c.CountsBecause)
 		if at, listed := positions[key]; listed && c.Request != nil {
+			if len(c.Request.Path) < len(groups[at].Request.Path) { // the broadest match leads
+				c, groups[at].Change = groups[at].Change, c
+			}
 			groups[at].others = append(groups[at].others, c)
 			continue
 		}
