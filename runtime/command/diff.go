@@ -10,6 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/baseline"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
 )
@@ -58,6 +60,9 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			if err != nil {
 				return err
 			}
+			// The limits of the user's rights apply to this change, although both sides have them.
+			hidden := slices.DeleteFunc(input.Unchecked(now.Snapshot), input.IsLeftOut)
+			defer report.Write(a.err, "text", hidden, report.Options{Colour: terminal(a.err)})
 			last := len(args) - 1
 			added, resolved := baseline.Changes(baseline.Revision{Result: old, Paths: args[:last]}, baseline.Revision{Result: now, Paths: args[last:]})
 			if widening {
