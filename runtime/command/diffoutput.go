@@ -61,7 +61,7 @@ func codeBlock(lines string) string {
 	return b.String() + "\n"
 }
 
-// diagnosticChanges returns one line for each new error, and for the first few other changes.
+// diagnosticChanges returns each new error in full, and one line each for the first few other changes.
 func diagnosticChanges(added, resolved []snapshot.Diagnostic) string {
 	line := func(prefix string, d snapshot.Diagnostic) string {
 		return prefix + strings.Join(strings.Fields(report.Line(d, false)), " ") + "\n"
@@ -69,7 +69,7 @@ func diagnosticChanges(added, resolved []snapshot.Diagnostic) string {
 	var failures, others []string
 	for _, d := range added {
 		if d.Severity == snapshot.Error {
-			failures = append(failures, line("new: ", d))
+			failures = append(failures, "new: "+report.Line(d, false))
 		} else if d.Severity == snapshot.Warning || input.IsLeftOut(d) {
 			others = append(others, line("new: ", d))
 		}
