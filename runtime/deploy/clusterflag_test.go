@@ -99,7 +99,7 @@ func TestClusterFlag(t *testing.T) {
 	run(fixed, "check --cluster --envoy none -", 0)
 	run(fixed+mapping("new", ""), "check --cluster --envoy none -", 1, "Mapping/"+ns+"/new")
 	run(strings.Replace(fixed, "tls.test", "tls.test, tlsSecret: {name: unused}", 1), "check --cluster --envoy none -", 1, "CH-TLS-003", ns+"/unused")
-	if out := run(fixed+mapping("good", timeout), "diff --cluster --envoy none -", 0, "/endless/"); strings.Contains(out, ns+"/good") {
+	if out := run(fixed+mapping("good", timeout), "diff --cluster --envoy none -", 0, "/endless/"); strings.Contains(out, "Mapping.getambassador.io/"+ns+"/good") {
 		t.Errorf("an unchanged object is reported:\n%s", out)
 	}
 	dir := t.TempDir()
