@@ -3,6 +3,7 @@ package command
 import (
 	"context"
 	"log/slog"
+	"os"
 	"slices"
 	"time"
 
@@ -32,6 +33,8 @@ type inputFlags struct {
 	separateAdopted bool
 	// checking is set for the check command.
 	checking bool
+	// mayLackModules is set if the installation of --cluster can have Wasm modules that the command has not loaded.
+	mayLackModules bool
 	// paths are those that were read.
 	paths []string
 }
@@ -94,6 +97,7 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 		return nil, usage("--kubeconfig and --context require --cluster")
 	}
 	defer a.progress.begin("reading " + what)()
+	defer a.muteKustomize()()
 	all, err = input.Load(ctx, o, revisions...)
 	if ctx.Err() != nil {
 		return nil, failure("interrupted")
@@ -101,9 +105,23 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 		return nil, &status{exitUsage, err}
 	}
 	for i, s := range all {
-		all[i] = installation.Of(a.settings).Select(s)
+		all[i], err = a.withoutUnseenModules(ctx, installation.Of(a.settings).Select(s))
+		if err != nil {
+			return nil, err
+		}
 	}
 	return all, nil
+}
+
+// muteKustomize discards the deprecation warnings that kustomize writes to os.Stderr for each kustomization, without its name.
+// With --cluster they stay, because a kubeconfig's login plugin prompts there.
+func (a *app) muteKustomize() (restore func()) {
+	if !a.input.Kustomize || a.input.cluster || !a.ownsStderr {
+		return func() {}
+	}
+	original := os.Stderr
+	os.Stderr = nil // writing to a nil *os.File returns an error
+	return func() { os.Stderr = original }
 }
 
 func (a *app) liveCluster() (*input.Cluster, error) {
@@ -149,7 +167,6 @@ func (a *app) compileRevisions(ctx context.Context, paths []string) (old, now *t
 	if err != nil {
 		return nil, nil, err
 	}
-	a.reportUnchecked(sides[1])
 	if old, _, err = a.evaluate(ctx, a.config(), sides[0], false); err == nil {
 		now, _, err = a.evaluate(ctx, a.config(), sides[1], false)
 	}

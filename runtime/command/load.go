@@ -67,6 +67,7 @@ func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snaps
 		}
 		front := routepolicy.New(c.FrontEnd())
 		r.Diagnostics = slices.Concat(front.WithOpenRoutes(r.Diagnostics, s, r.Program, moduleKinds), front.LostClientValidation(s))
+		a.excuseUnseenModules(r.Diagnostics)
 		r.Diagnostics = input.Review(s, files.DemoteUnread(s, r.Diagnostics, a.input.paths, moduleKinds))
 	} else {
 		references.Typos(s, r.Diagnostics)
@@ -133,6 +134,12 @@ func (a *app) evaluatePaths(ctx context.Context, paths []string, static bool) (*
 	if err != nil {
 		return nil, nil, err
 	}
+	t.record(r, validating)
+	return r, t, nil
+}
+
+// record copies the durations and counts of a compile.
+func (t *timings) record(r *translators.Result, validating time.Duration) {
 	t.Validate = validating
 	t.Admit, t.Lower, t.Link, t.Endpoints, t.Emit, t.Compile = r.Timings.Admit, r.Timings.Lower, r.Timings.Link, r.Timings.Endpoints, r.Timings.Emit, r.Timings.Total
 	t.Objects, t.Lowered, t.Linked, t.Emitted = r.Counts.Objects, r.Counts.Lowered, r.Counts.Linked, r.Counts.Emitted
@@ -143,7 +150,6 @@ func (a *app) evaluatePaths(ctx context.Context, paths []string, static bool) (*
 			t.Bytes += len(x.Value)
 		}
 	}
-	return r, t, nil
 }
 
 func describe(paths []string) string {
