@@ -34,6 +34,10 @@ var policySamples = map[string]policySample{
 	"localRateLimit":  {a: "{requests: 1, unit: Second}", b: "{requests: 2, unit: Hour}"},
 	"globalRateLimit": {a: "{descriptors: [{entries: [{key: k, value: a}]}]}", b: "{descriptors: [{entries: [{key: k, value: b}]}]}"},
 
+	"rewrite":    {a: "{pattern: a, substitution: x}", b: "{pattern: b, substitution: x}", mapping: "rewrite: /", rule: "filters: [{type: URLRewrite, urlRewrite: {path: {type: ReplaceFullPath, replaceFullPath: /own}}}]"},
+	"errorPages": {a: "[{codes: [503], body: a}]", b: "[{codes: [503], body: a, from: Any}]", mapping: "bypass_error_response_overrides: true"},
+	"upgrades":   {a: "[spdy/3.1]", b: "[derp]", mapping: "allow_upgrade: [own]"},
+
 	"timeouts.request":   {a: "7s", b: "0s", mapping: "timeout_ms: 9000", rule: "timeouts: {request: 9s}"},
 	"timeouts.idle":      {a: "7s", b: "8s", mapping: "idle_timeout_ms: 9000"},
 	"retry":              {a: "{attempts: 7, codes: [503]}", b: "{attempts: 8}", mapping: "retry_policy: {retry_on: 5xx}", rule: "retry: {attempts: 9}"},
@@ -64,6 +68,9 @@ func policyFields(t *testing.T) (paths []string) {
 		name := jsonName(f)
 		if strings.HasPrefix(name, "target") || name == "optionalGuards" || name == "skipGuards" {
 			continue
+		}
+		if slices.Contains([]string{"response", "requestHeaders", "responseHeaders", "grpcWeb"}, name) {
+			continue // TestMessageSettingsAreInherited covers their rules.
 		}
 		if _, whole := policySamples[name]; whole || f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct {
 			paths = append(paths, name)

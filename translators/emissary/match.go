@@ -10,6 +10,7 @@ import (
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -113,7 +114,7 @@ func (l *lowering) regexMap(path string, m *api.RegexMap) *ir.RegexRewrite {
 	if l.failed {
 		return nil
 	}
-	if err := checkSubstitution(m.Substitution, groups); err != nil {
+	if err := substitution.Check(m.Substitution, groups); err != nil {
 		l.fail(codeMappingRegex, path+".substitution", err.Error(), "")
 	}
 	return &ir.RegexRewrite{Pattern: m.Pattern, Substitution: m.Substitution}

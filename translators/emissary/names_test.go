@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 )
 
 func TestCheckFormat(t *testing.T) {
@@ -55,8 +56,8 @@ func TestCheckHeaderName(t *testing.T) {
 
 func TestCheckSubstitution(t *testing.T) {
 	for text, good := range map[string]bool{`/a/\1`: true, `\0\2`: true, `\3`: false, `a\\b`: true, `a\`: false, `\x`: false, "$1": true} {
-		if (checkSubstitution(text, 2) == nil) != good {
-			t.Errorf("%q: %v", text, checkSubstitution(text, 2))
+		if (substitution.Check(text, 2) == nil) != good {
+			t.Errorf("%q: %v", text, substitution.Check(text, 2))
 		}
 	}
 }

@@ -146,24 +146,3 @@ func explainRegex(expr string, err error) string {
 	}
 	return text
 }
-
-// checkSubstitution checks that every \N of a substitution names a group of the pattern, and that no escape is unknown to
-// RE2 (\0 to \9 and \\).
-func checkSubstitution(text string, groups int) error {
-	for i := 0; i < len(text); i++ {
-		if text[i] != '\\' {
-			continue
-		}
-		if i++; i == len(text) {
-			return errors.New(`trailing backslash; write a literal backslash as \\`)
-		}
-		switch c := text[i]; {
-		case c == '\\':
-		case c < '0' || c > '9':
-			return fmt.Errorf(`\%c is not a valid reference; use \0 to \9 or \\`, c)
-		case int(c-'0') > groups:
-			return fmt.Errorf(`\%c names group %c, but the pattern has %d`, c, c, groups)
-		}
-	}
-	return nil
-}

@@ -229,6 +229,7 @@ func rejectionKeys(c *translatedFeature, set *guardSet) (keys []string) {
 		}
 		use := slices.IndexFunc(set.uses, func(u slotUse) bool { return isPlaced(u.filter) })
 		switch {
+		case x.order == orderGRPCWeb: // not a guard
 		case x.order == orderBodyLimit: // The second is lengthFilter.
 			keys = append(keys, "request_payload_too_large", "fault_filter_abort")
 		case slices.ContainsFunc(set.inRoute, isPlaced):

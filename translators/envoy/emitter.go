@@ -129,6 +129,7 @@ func (e *Emitter) Emit(p *ir.Program) Output {
 	if !slices.Equal(p.Listeners, e.slots.listeners) {
 		global = globalFiltersOf(p.Listeners)
 	}
+	global.older = e.older(40)
 	if limit := p.Bootstrap.RegexLimit(); limit != e.maxProgram || global != e.globalFilters {
 		e.resetCaches(limit)
 		e.globalFilters = global

@@ -32,6 +32,7 @@ const (
 	orderJWT
 	orderCredentials
 	orderExternalAuth
+	orderGRPCWeb
 	orderAfterAuth
 	orderSession
 	orderRateLimit
@@ -74,7 +75,7 @@ type featureFilter struct {
 
 // mustPass reports whether a request gets 403 if it changes to the filter's route without having passed the filter.
 func (x *featureFilter) mustPass() bool {
-	return x.order != orderClientLimit && x.order != orderRateLimit && x.order != orderSession
+	return x.order != orderClientLimit && x.order != orderRateLimit && x.order != orderSession && x.order != orderGRPCWeb
 }
 
 // identify names the filter. Filters with the same id must have the same configuration.

@@ -103,7 +103,11 @@ func filterMessage(x *ir.Filter, present func(string) bool, f *fieldErrors) vali
 }
 
 // globalFilters records whether any filter chain has the ext_authz filter and the rate limit filter.
-type globalFilters struct{ auth, limits bool }
+type globalFilters struct {
+	auth, limits bool
+	// older is set for an Envoy before 1.40.
+	older bool
+}
 
 // routeFilters builds a route's typed_per_filter_config. It omits the settings for global filters that no chain has. Routes that the
 // gateway adds for its own responses are exempt from authentication.
@@ -137,7 +141,7 @@ func routeFilters(r *ir.Route, global globalFilters, features map[string]*anypb.
 			if name == ir.FilterCustomResponse {
 				put(name, &routev3.FilterConfig{Disabled: true})
 				if len(c.Rules) > 0 {
-					put(routeResponseFilter, customResponse(c, f))
+					put(routeResponseFilter, routeResponses(c, global.older, f))
 				}
 				continue
 			}

@@ -81,6 +81,7 @@ func (l *lowering) routes(r *rule, m *matched, a *attachment, name string, backe
 			route.ResponseHeaders = e.response
 		case len(clusters) == 0:
 			route.Direct = &ir.DirectResponse{Status: withoutClusters, Reason: ir.ReasonNoBackend}
+			route.ResponseHeaders = e.response // for the response of a RoutePolicy
 		default:
 			fits = forward(route, r, e, m, clusters)
 		}

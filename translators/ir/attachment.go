@@ -75,6 +75,15 @@ func CombineGuards(guards []PolicyGuard) []PolicyGuard {
 
 // TrafficSettings are the defaults that a RoutePolicy gives a route and its backends. A nil field is not set.
 type TrafficSettings struct {
+	Rewrite *RegexRewrite
+	// Response has only Direct and the content type in ResponseHeaders.
+	Response                        *Route
+	RequestHeaders, ResponseHeaders *HeaderChanges
+	ErrorPages                      *ErrorResponses
+	Upgrades                        *[]string
+	// GRPCWeb has no configuration if the policy turns the translation off.
+	GRPCWeb *Feature
+
 	TimeoutMillis, IdleTimeoutMillis *int64
 	Retry                            *RetryPolicy
 	CORS                             *CORS

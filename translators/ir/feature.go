@@ -12,6 +12,7 @@ type Feature struct {
 	Addresses          *AddressRules       `json:"addresses,omitempty"`
 	LocalRateLimit     *LocalRateLimit     `json:"localRateLimit,omitempty"`
 	BodyLimit          *BodyLimit          `json:"bodyLimit,omitempty"`
+	GRPCWeb            *GRPCWeb            `json:"grpcWeb,omitempty"`
 	OIDC               *OIDC               `json:"oidc,omitempty"`
 	JWT                *JWT                `json:"jwt,omitempty"`
 	APIKey             *APIKey             `json:"apiKey,omitempty"`

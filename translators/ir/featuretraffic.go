@@ -65,6 +65,14 @@ func (c *BodyLimit) String() string { return fmt.Sprintf("request body limit of 
 
 func (c *BodyLimit) traits() Traits { return Traits{} }
 
+// GRPCWeb translates gRPC-Web requests to gRPC, after authentication.
+type GRPCWeb struct{}
+
+// String implements FeatureConfig.
+func (*GRPCWeb) String() string { return "translation of gRPC-Web to gRPC" }
+
+func (*GRPCWeb) traits() Traits { return Traits{} }
+
 // SessionPersistence sends the requests of a session to one endpoint. The route's clusters must list the endpoints (EDS).
 // Exactly one of Cookie and Header is set.
 type SessionPersistence struct {

@@ -141,6 +141,9 @@ type ErrorResponse struct {
 	// File is a path on Envoy's machine that replaces Text.
 	File        string `json:"file,omitempty"`
 	ContentType string `json:"contentType,omitempty"`
+	// From is the sender of the responses that a RoutePolicy's error page replaces: "Gateway", "Backend" or "Any". It is empty
+	// for error_response_overrides, which apply to every sender.
+	From string `json:"from,omitempty"`
 }
 
 // Buffer is FilterBuffer's configuration: requests are read wholly before they are sent on, 413 for larger ones.

@@ -177,6 +177,8 @@ type DirectResponse struct {
 	// response has a route of its own.
 	Reason   Reason `json:"-"`
 	Replaces *Route `json:"-"`
+	// FromPolicy marks the response of a RoutePolicy. Its route is not closed, whatever the status.
+	FromPolicy bool `json:"-"`
 }
 
 // HeaderChanges adds, sets and removes headers. Order of Add is kept.

@@ -18,7 +18,7 @@ import (
 var (
 	codeInvalid = snapshot.Invalid.Code("CH-ATTACH-001", "Invalid RoutePolicy",
 		"A field of a RoutePolicy is missing or has an invalid value. The previous version stays active unless it is more open. "+
-			"Otherwise an invalid guard closes the targeted routes with 503, and an invalid traffic setting is ignored.",
+			"Otherwise an invalid guard, rewrite, response or requestHeaders closes the targeted routes with 503, and any other invalid setting is ignored.",
 		"Correct the field that the message names.")
 	codeUnresolved = snapshot.Unresolved.Code("CH-ATTACH-002", "RoutePolicy reference cannot be resolved",
 		"A Secret or the RateLimitService that a RoutePolicy needs is missing or unusable. The targeted routes respond with 503. "+
@@ -74,7 +74,7 @@ type translation struct {
 }
 
 // Lower translates the valid parts of a policy. It closes the targets if a guard has an error, or if the policy has a guard and is
-// marked as Withheld.
+// marked as Withheld. Strict settings count as guards here.
 func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	if f.options.SingleNamespace && o.Namespace != f.options.Namespace {
 		return nil
@@ -94,12 +94,16 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	}
 	closed := !t.valid(func() { t.guards(spec) })
 	if o.Withheld {
-		closed = closed || len(t.policy.Guards) > 0
+		closed = closed || len(t.policy.Guards) > 0 || hasStrictSetting(spec)
 		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
 	} else {
 		t.exemptions(spec)
 		t.policy.Settings = traffic.Translate(t.Checker, spec)
 		t.checkBodyLimit()
+		t.checkRewriteSize()
+		t.checkIdentityHeaders()
+		t.checkServerHeader()
+		closed = closed || t.lostStrictSetting(spec)
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}

@@ -83,7 +83,7 @@ func (t *translation) accepted(i int, ref v1alpha1.TargetRef, target *snapshot.O
 	switch lost := t.conflicts(ref, settings); {
 	case len(lost) == 0:
 		return condition(gw.PolicyReasonAccepted, "the policy is attached")
-	case len(lost) == len(settings) && len(t.policy.Guards)+len(t.policy.Skip) == 0:
+	case len(lost) == len(settings) && len(t.policy.Guards)+len(t.policy.Skip) == 0 && !accumulates(t.policy.Settings):
 		return condition(gw.PolicyReasonConflicted, strings.Join(lost, "; "))
 	default:
 		return condition(gw.PolicyReasonAccepted, "the policy is attached, except for "+strings.Join(lost, "; "))

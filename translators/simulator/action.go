@@ -42,6 +42,11 @@ func act(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched string, taken 
 		o.Kind, o.Status, o.Body = Answered, route.Direct.Status, route.Direct.Body
 		if o.Status == 201 || o.Status >= 300 && o.Status < 400 {
 			o.Location = location(&ir.Redirect{}, matched, x)
+			for _, h := range route.ResponseHeaders.Add {
+				if route.Direct.FromPolicy && h.Name == "location" {
+					o.Location = h.Value
+				}
+			}
 		}
 	case route.Forward != nil:
 		forward(p, route.Forward, &route.Match, matched, taken, x, &o)
@@ -60,6 +65,7 @@ func forward(p *ir.Program, f *ir.Forward, m *ir.Match, matched string, taken *d
 	}
 	timeout := f.TimeoutMillis
 	o.TimeoutMillis, o.Priority = &timeout, f.Priority
+	o.Upgrades = f.Upgrades
 	auto := ""
 	if f.AutoHostRewrite {
 		auto = o.Host

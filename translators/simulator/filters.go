@@ -95,7 +95,7 @@ func featureSteps(r *ir.Route) (addresses, rest []FilterStep) {
 	return addresses, rest
 }
 
-// settingSteps describes the route's compression and CORS policy.
+// settingSteps describes the route's compression, CORS policy and error pages.
 func settingSteps(r *ir.Route) (steps []FilterStep) {
 	if c := compressionOf(r); c != nil && len(c.Encodings) > 0 {
 		steps = append(steps, FilterStep{Name: ir.FilterCompressor, Does: "compresses responses with " + strings.Join(c.Encodings, " or ")})
@@ -103,6 +103,16 @@ func settingSteps(r *ir.Route) (steps []FilterStep) {
 	if r != nil && r.CORS != nil && r.Forward != nil {
 		origins := strings.Join(slices.Concat(r.CORS.Origins, r.CORS.OriginRegex), ", ")
 		steps = append(steps, FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")})
+	}
+	if r == nil {
+		return steps
+	}
+	if pages, ok := r.Filters[ir.FilterCustomResponse].(*ir.ErrorResponses); ok && len(pages.Rules) > 0 {
+		var replaced []string
+		for _, page := range pages.Rules {
+			replaced = append(replaced, fmt.Sprintf("%d from %s", page.Status, cmp.Or(page.From, "Any")))
+		}
+		steps = append(steps, FilterStep{Name: ir.FilterCustomResponse, Does: "has error pages for " + strings.Join(replaced, ", ")})
 	}
 	return steps
 }

@@ -97,6 +97,9 @@ func (w *page) outcome(o *Outcome) {
 		} else {
 			w.line(1, "%-13s none", "timeout")
 		}
+		if len(o.Upgrades) > 0 && len(o.RoutePolicies) > 0 { // otherwise the route's own object shows them
+			w.line(1, "%-13s %s", "upgrades", strings.Join(o.Upgrades, ", "))
+		}
 		if o.Priority != "" && o.Priority != "default" {
 			w.line(1, "%-13s %s", "priority", o.Priority)
 		}

@@ -67,6 +67,8 @@ type Outcome struct {
 	// TimeoutMillis is the route's timeout; 0 means none. Set for Forwarded only.
 	TimeoutMillis *int64 `json:"timeoutMillis,omitempty"`
 	Priority      string `json:"priority,omitempty"`
+	// Upgrades are the protocol upgrades that the route allows.
+	Upgrades []string `json:"upgrades,omitempty"`
 	// Status, Location and Body are the answer, for all kinds that are answered by Envoy.
 	Status   uint32 `json:"status,omitempty"`
 	Location string `json:"location,omitempty"`

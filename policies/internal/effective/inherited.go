@@ -43,7 +43,7 @@ var inheritable = []struct {
 	{breakerFields, snapshot.MissingSetting, []string{"circuit_breaker"}},
 	{balancerFields, snapshot.MissingSetting, []string{"load_balancer"}},
 	{corsFields, snapshot.MissingSetting, []string{"cors"}},
-	{bodyFields, snapshot.MissingSetting, []string{"compression", "body_limit_bytes"}},
+	{bodyFields, snapshot.MissingSetting, []string{"compression", "body_limit_bytes", "error_pages", "grpc_web"}},
 }
 
 // inheritedFields returns the fields that the object leaves to others. A field that it sets takes precedence over theirs.

@@ -45,6 +45,10 @@ type Route struct {
 	Retries        *Retries `json:"retries,omitzero"`
 	Defaults       []string `json:"module_defaults,omitzero" oneof:"timeout_ms idle_timeout_ms connect_timeout_ms retries" doc:"Fields whose value is the default of a Wasm module, which the author did not ask for"`
 
+	Response   *Response   `json:"response,omitzero" doc:"Fixed response of a RoutePolicy"`
+	ErrorPages []ErrorPage `json:"error_pages" doc:"One entry for each replaced status, from errorPages or error_response_overrides"`
+	GRPCWeb    bool        `json:"grpc_web" doc:"True if gRPC-Web requests are translated to gRPC"`
+
 	CORS           *CORS           `json:"cors,omitzero" doc:"Absent without a CORS policy"`
 	Compression    []string        `json:"compression" oneof:"br gzip" doc:"Encodings with which responses are compressed"`
 	BodyLimit      int64           `json:"body_limit_bytes,omitzero" doc:"Largest request body; absent without a limit"`
@@ -67,6 +71,21 @@ type Parent struct {
 	Listener  string `json:"listener" doc:"Name of the listener; equal to name for a Listener resource"`
 	Port      uint32 `json:"port"`
 	Gateway   string `json:"gateway" doc:"The Gateway as namespace/name, also for a ListenerSet; empty for a Listener resource"`
+}
+
+// Response is a fixed response.
+type Response struct {
+	Status      uint32 `json:"status"`
+	Body        string `json:"body"`
+	ContentType string `json:"content_type" doc:"Empty for the default, text/plain"`
+}
+
+// ErrorPage replaces the error responses with one status.
+type ErrorPage struct {
+	Status      uint32 `json:"status"`
+	From        string `json:"from" oneof:"Gateway Backend Any"`
+	Body        string `json:"body" doc:"Empty for a JSON format or a file"`
+	ContentType string `json:"content_type" doc:"Empty for the default"`
 }
 
 // CORS is the cross-origin policy.

@@ -152,9 +152,10 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 		}
 		r.setRewrite(Rewrite{Prefix: to.PrefixRewrite}, to.RegexRewrite, "redirect.pattern")
 	case node.Direct != nil:
-		r.Status = node.Direct.Status
+		r.Status, r.Response = node.Direct.Status, policyResponse(node)
 	}
 	r.setBodySettings(chain.HTTP, node)
+	r.ErrorPages, r.GRPCWeb = errorPages(chain.HTTP, node), translatesGRPCWeb(chain.HTTP, node)
 	b.guards(r.Route, chain, node)
 	r.inherited = b.inheritedFields(r)
 	b.routes = append(b.routes, r)

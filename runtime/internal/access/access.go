@@ -80,6 +80,8 @@ type Comparer struct {
 	// IgnoreServerName leaves out requests that the baseline rejects only because their host belongs to another TLS server name.
 	// A client can repeat those on the right connection, which is compared too.
 	IgnoreServerName bool
+	// PolicyChanges also compares the rewrites and request headers of routes with RoutePolicies. Set it before the first comparison.
+	PolicyChanges bool
 	// AllowNewRoutes makes Diff list a new route without counting it, if it has the guards of its host's other routes.
 	AllowNewRoutes bool
 	// Tables counts the pairs of route tables that were compared and not found in the cache.
@@ -105,6 +107,7 @@ type connection struct {
 	newCredentials []string
 	removal        *removalSearch
 	detailed       bool
+	policyChanges  bool
 	chainOrigins   []ir.Origin // see origins
 }
 
@@ -118,6 +121,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 		for _, conn := range connections(side{program: base, listener: counterpart(base, l)}, side{program: next, listener: l}) {
 			first := len(out)
 			conn.newCredentials, conn.removal, conn.detailed = credentials, c.removal, c.detailed
+			conn.policyChanges = c.PolicyChanges
 			if conn.next.chain.HTTP != nil {
 				out = c.compareHosts(out, conn)
 			} else if w, widens := conn.compareTCP(); widens && c.removal == nil || c.removal != nil && c.removal.removedChain(&w) {

@@ -48,8 +48,14 @@ func (c causes) of(w *Widening) []snapshot.Ref {
 	for _, x := range w.Weakenings {
 		guards = append(guards, x.Origins...)
 	}
+	var policies []ir.Origin // They can change a route's rewrite or response.
+	for _, r := range []*ir.Route{w.Route, w.Baseline} {
+		if r != nil {
+			policies = append(policies, r.Policies...)
+		}
+	}
 	out := []snapshot.Ref{}
-	for _, origins := range [][]ir.Origin{guards, slices.Concat(w.Origins, w.BaselineOrigins), slices.Concat(w.Hosts, w.BaselineHosts), w.Listeners} {
+	for _, origins := range [][]ir.Origin{guards, slices.Concat(w.Origins, w.BaselineOrigins), slices.Concat(w.Hosts, w.BaselineHosts), w.Listeners, policies} {
 		for _, origin := range origins {
 			if ref, ok := c.changed[origin]; ok && !slices.Contains(out, ref) {
 				out = append(out, ref)

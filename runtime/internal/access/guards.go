@@ -162,8 +162,12 @@ func (c *connection) routeWeakenings(was, now *ir.Route) []Weakening {
 	if !slices.Equal(was.Origins, now.Origins) {
 		return out // the rest protects a backend, and this is another object's backend
 	}
+	if c.policyChanges {
+		out = append(out, policyChanges(was, now)...)
+	}
 	if !subset(now.Forward.Upgrades, was.Forward.Upgrades) {
-		ofRoutes(Upgrade, "more protocol upgrades are allowed", false)
+		origins := slices.Concat(now.Origins, was.Policies, now.Policies)
+		out = append(out, Weakening{Guard: Upgrade, Detail: "more protocol upgrades are allowed", Origins: origins})
 	}
 	if moreOrigins(was.CORS, now.CORS) {
 		ofRoutes(CORS, "more CORS origins are allowed", false)

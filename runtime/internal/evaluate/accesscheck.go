@@ -68,10 +68,12 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	var closing, defaulted []access.Widening
 	if intended != served {
 		a.comparer.IgnoreServerName = true
+		a.comparer.PolicyChanges = true
 		for _, w := range a.comparer.Compare(intended, served) {
 			if ingress.IsDefaultBackend(w.Route) {
 				defaulted = append(defaulted, w)
 			}
+			w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), f.isToleratedChange)
 			if !w.Opens() {
 				continue
 			}

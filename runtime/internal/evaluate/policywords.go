@@ -58,6 +58,10 @@ var specFields = sync.OnceValues(func() (settings, guards []string) {
 	}
 	for f := range reflect.TypeFor[v1alpha1.RoutePolicySpec]().Fields() {
 		names := collect(f)
+		if slices.Contains(strictSettings, names[0]) || names[0] == "responseHeaders" { // see isFreeFormSetting
+			guards = append(guards, names...)
+			continue
+		}
 		if slices.Contains(routepolicy.GuardNames(), names[0]) || isTargetField(names[0]) || strings.HasSuffix(names[0], "Guards") {
 			guards = append(guards, names...)
 		} else {
@@ -79,6 +83,12 @@ func isSettingField(name string) bool {
 // target could have been indented into.
 func isTrafficSetting(text string) bool {
 	names := fieldNames(text)
+	if slices.ContainsFunc(names, mayBeStrictSetting) {
+		return false
+	}
+	if isFreeFormSetting(text) {
+		return !slices.ContainsFunc(names, func(name string) bool { return resemblesAny(name, routepolicy.GuardNames()) || isTargetField(name) })
+	}
 	if len(names) == 0 || !isSettingField(names[0]) {
 		return false
 	}

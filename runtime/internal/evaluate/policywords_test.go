@@ -22,7 +22,7 @@ func TestEveryRoutePolicyFieldIsClassified(t *testing.T) {
 				text += "\n  " + strings.Split(inner.Tag.Get("json"), ",")[0] + ": x"
 			}
 		}
-		if got := isTrafficSetting(text); got != isSetting {
+		if got := isTrafficSetting(text); got != (isSetting && !slices.Contains(strictSettings, name)) {
 			t.Errorf("isTrafficSetting(%q) = %t", text, got)
 		}
 		if typo := name[:1] + name; isGuard && (!mayBeGuard(typo) || isTrafficSetting(typo+": x")) {

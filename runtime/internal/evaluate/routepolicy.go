@@ -22,13 +22,13 @@ import (
 
 func isRoutePolicy(ref snapshot.Ref) bool { return ref.GroupKind() == v1alpha1.KindRoutePolicy }
 
-// hasGuard reports whether o is a RoutePolicy with a guard. o may be nil.
+// hasGuard reports whether o is a RoutePolicy with a guard, or with a setting that fails like one. o may be nil.
 func hasGuard(o *snapshot.Object) bool {
 	if o == nil || !isRoutePolicy(o.Ref) {
 		return false
 	}
 	spec, _ := decodeJSON(o.Raw)["spec"].(map[string]any)
-	return slices.ContainsFunc(routepolicy.GuardNames(), func(name string) bool { return spec[name] != nil })
+	return slices.ContainsFunc(slices.Concat(routepolicy.GuardNames(), strictSettings), func(name string) bool { return spec[name] != nil })
 }
 
 func isTargetError(d snapshot.Diagnostic) bool {
@@ -148,9 +148,13 @@ func (p *policyParts) asksForNewGuard(previous *snapshot.Object) bool {
 	if previous == nil {
 		return false
 	}
+	if p.asksForNewStrictSetting(previous) {
+		return true
+	}
 	spec, _ := json.Marshal(decodeJSON(previous.Raw)["spec"]) // decoded from JSON
 	known := fieldNames(string(spec))
-	return slices.ContainsFunc(fieldNames(strings.Join(p.broken, "\n")), func(name string) bool {
+	broken := slices.DeleteFunc(slices.Clone(p.broken), func(text string) bool { return isTrafficSetting(strings.TrimPrefix(text, "spec: ")) })
+	return slices.ContainsFunc(fieldNames(strings.Join(broken, "\n")), func(name string) bool {
 		return mayBeGuard(name) && !resemblesAny(name, known)
 	})
 }
@@ -187,8 +191,10 @@ func (x *rejection) recoveredPolicy(p policyParts) *snapshot.Object {
 	if hasGuard(x.previous) && (len(spec.TargetRefs) == 0 || slices.ContainsFunc(broken, mayBeTarget)) {
 		spec.TargetRefs = appendTargets(spec.TargetRefs, decodeJSON(x.previous.Raw)["spec"], false)
 	}
+	removeFreeFormSettings(p.body)
 	readable, _ := json.Marshal(p.body) // decoded from JSON
-	if p.unknown || hasGuard(x.previous) || slices.ContainsFunc(append(broken, fieldNames(string(readable))...), mayBeGuard) {
+	names := append(broken, fieldNames(string(readable))...)
+	if p.unknown || hasGuard(x.previous) || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting) {
 		spec.IPDeny = []string{"0.0.0.0/0", "::/0"}
 	}
 	version := x.ref.Group + "/v1alpha1"

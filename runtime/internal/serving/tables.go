@@ -170,7 +170,7 @@ func isCloser(r *ir.Route) bool { return r.Name == ir.ClosedCluster }
 // isClosed distinguishes the responses of Chancery's stages from the fixed responses that users configure.
 func isClosed(r *ir.Route) bool {
 	d := r.Direct
-	return d != nil && d.Body == "" && (d.Status == 500 || d.Status == 503 || d.Status == 403 && r.Own)
+	return d != nil && !d.FromPolicy && d.Body == "" && (d.Status == 500 || d.Status == 503 || d.Status == 403 && r.Own)
 }
 
 func closedCause(r *ir.Route) cause {

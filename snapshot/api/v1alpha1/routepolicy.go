@@ -43,6 +43,15 @@ type RoutePolicySpec struct {
 	OptionalGuards []string `json:"optionalGuards,omitempty"`
 	SkipGuards     []string `json:"skipGuards,omitempty"`
 
+	// Traffic settings that change requests and responses. An invalid Rewrite, Response or RequestHeaders fails like a guard.
+	Rewrite         *Rewrite       `json:"rewrite,omitempty"`
+	Response        *Response      `json:"response,omitempty"`
+	RequestHeaders  *HeaderChanges `json:"requestHeaders,omitempty"`
+	ResponseHeaders *HeaderChanges `json:"responseHeaders,omitempty"`
+	ErrorPages      []ErrorPage    `json:"errorPages,omitempty"`
+	Upgrades        []string       `json:"upgrades,omitempty"`
+	GRPCWeb         *bool          `json:"grpcWeb,omitempty"`
+
 	// Traffic settings. The narrowest target takes precedence.
 	Timeouts           *Timeouts           `json:"timeouts,omitempty"`
 	Retry              *Retry              `json:"retry,omitempty"`
@@ -205,6 +214,34 @@ type DescriptorEntry struct {
 	Value         string `json:"value,omitempty"`
 	Header        string `json:"header,omitempty"`
 	ClientAddress bool   `json:"clientAddress,omitempty"`
+}
+
+// Rewrite replaces each match of an RE2 pattern in the path. The substitution can refer to groups as \1 to \9.
+type Rewrite struct {
+	Pattern      string `json:"pattern"`
+	Substitution string `json:"substitution"`
+}
+
+// Response replaces the backend with a fixed response.
+type Response struct {
+	Status      int64  `json:"status"`
+	Body        string `json:"body,omitempty"`
+	ContentType string `json:"contentType,omitempty"`
+}
+
+// HeaderChanges removes, sets and adds headers, in that order.
+type HeaderChanges struct {
+	Set    map[string]string `json:"set,omitempty"`
+	Add    map[string]string `json:"add,omitempty"`
+	Remove []string          `json:"remove,omitempty"`
+}
+
+// ErrorPage replaces the error responses with one of the codes. From is Gateway (the default), Backend or Any.
+type ErrorPage struct {
+	Codes       []int64 `json:"codes"`
+	Body        string  `json:"body"`
+	ContentType string  `json:"contentType,omitempty"`
+	From        string  `json:"from,omitempty"`
 }
 
 // Timeouts limit a request. "0s" disables a timeout.

@@ -51,6 +51,9 @@ type rejections struct {
 
 // isClosed is narrower than Rejects: other client errors, such as the linker's 404 and 421, protect nothing.
 func isClosed(r *ir.Route) bool {
+	if hasPolicyResponse(r) {
+		return r.Rejects() // A policy can hide a path with 404.
+	}
 	return r.Direct != nil && (r.Direct.Status == http.StatusForbidden || r.Direct.Status >= http.StatusInternalServerError)
 }
 

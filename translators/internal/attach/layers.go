@@ -47,6 +47,14 @@ type layer struct {
 // guardsOnly reports whether the policy's traffic settings do not apply.
 func (l layer) guardsOnly() bool { return l.level <= levelPortListener || l.level == levelSplit }
 
+// hasSettingsFor reports whether the policy has traffic settings that apply to the route.
+func (l layer) hasSettingsFor(r *ir.Route) bool {
+	if l.Settings == (ir.TrafficSettings{}) || l.guardsOnly() || len(r.Origins) == 0 {
+		return false
+	}
+	return l.Namespaces == nil || slices.Contains(l.Namespaces, r.Origins[0].Namespace)
+}
+
 // inheritedLayers returns the policies that apply to a whole virtual host.
 func (p *pass) inheritedLayers(h *ir.VirtualHost) (layers []layer) {
 	if h.PortOwner != (ir.PortOwner{}) {

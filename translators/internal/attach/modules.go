@@ -29,7 +29,7 @@ func (s *Stage) GuardModuleRoutes(objects *snapshot.Snapshot, program *ir.Progra
 }
 
 func (p *pass) guardModuleRoute(h *ir.VirtualHost, r *ir.Route, inherited []layer) *ir.Route {
-	if isClosed(r) {
+	if isClosed(r) && !hasPolicyResponse(r) {
 		return r
 	}
 	subject := *r
@@ -42,7 +42,7 @@ func (p *pass) guardModuleRoute(h *ir.VirtualHost, r *ir.Route, inherited []laye
 		return r
 	}
 	guarded := withGuards(r, layers).route
-	if !isClosed(guarded) && reflect.DeepEqual(guarded.Features, r.Features) && reflect.DeepEqual(guarded.Filters, r.Filters) {
+	if guarded.Direct == r.Direct && reflect.DeepEqual(guarded.Features, r.Features) && reflect.DeepEqual(guarded.Filters, r.Filters) {
 		return r
 	}
 	return guarded

@@ -41,5 +41,7 @@ func (p *pass) reportRedirectsOnly() {
 func respondsItself(r *ir.Route) bool { return r.Forward == nil && !r.Rejects() }
 
 func needsBackend(p *ir.RoutePolicy) bool {
-	return p.Settings != ir.TrafficSettings{} || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Descriptors != nil })
+	s := p.Settings
+	s.Response, s.ResponseHeaders, s.ErrorPages = nil, nil, nil
+	return s != ir.TrafficSettings{} || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Descriptors != nil })
 }

@@ -35,6 +35,8 @@ func (p *pass) attach(r *ir.Route, layers []layer) *attachedRoute {
 	p.reportForeignLayers(a)
 	p.checkCredentials(a)
 	p.checkLogins(a)
+	a.applyResponses()
+	a.applyHeaders()
 	if a.route.Forward != nil && len(r.Origins) > 0 {
 		p.applySettings(a)
 	}
@@ -159,7 +161,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 	var s ir.TrafficSettings
 	var parents []layer
 	for _, l := range a.layers {
-		if l.Settings == (ir.TrafficSettings{}) || l.guardsOnly() || l.Namespaces != nil && !slices.Contains(l.Namespaces, r.Origins[0].Namespace) {
+		if !l.hasSettingsFor(r) {
 			continue
 		}
 		if s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings)); l.level < levelSplit {
@@ -172,6 +174,9 @@ func (p *pass) applySettings(a *attachedRoute) {
 	source := p.get(r.Origins[0])
 	if source == nil {
 		return // the diagnostics route
+	}
+	if keepsDestination(r) {
+		s.Rewrite = nil
 	}
 	r.Forward = new(*r.Forward)
 	subject := &traffic.Route{Route: r, Source: source}

@@ -14,6 +14,7 @@ import (
 )
 
 var settings = []declaration{
+	rewriteSetting, responseSetting, requestHeadersSetting, responseHeadersSetting, errorPagesSetting, upgradesSetting, grpcWebSetting,
 	&setting[string, int64]{
 		path:      "spec.timeouts.request",
 		from:      func(s *spec) *string { return nonEmpty(policyfield.ValueOr(s.Timeouts, v1alpha1.Timeouts{}).Request) },

@@ -1,0 +1,38 @@
+package access
+
+import (
+	"reflect"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// The weakenings that only Comparer.PolicyChanges reports.
+const (
+	// MissingChange means that the route lacks the baseline's rewrite, or one of its changes of request headers.
+	MissingChange Guard = "missingChange"
+	// RemovedChange means that the route has a rewrite, or writes a request header, and the baseline does not.
+	RemovedChange Guard = "removedChange"
+)
+
+// policyChanges compares the requests that two versions of a route with RoutePolicies send to the backend. A rewrite can confine
+// clients to one directory, and a header change can overwrite a header that the backend trusts.
+func policyChanges(was, now *ir.Route) []Weakening {
+	if len(was.Policies)+len(now.Policies) == 0 {
+		return nil
+	}
+	found := func(guard Guard, detail string) []Weakening {
+		return []Weakening{{Guard: guard, Detail: detail, Origins: slices.Concat(was.Policies, now.Policies)}}
+	}
+	rewriteDiffers := !reflect.DeepEqual(was.Forward.RegexRewrite, now.Forward.RegexRewrite)
+	wanted, served := was.RequestHeaders, now.RequestHeaders
+	switch {
+	case rewriteDiffers && was.Forward.RegexRewrite != nil:
+		return found(MissingChange, "the new rewrite does not apply")
+	case !subset(wanted.Add, served.Add), !subset(wanted.Remove, served.Remove):
+		return found(MissingChange, "a new change of request headers does not apply")
+	case rewriteDiffers, !subset(served.Add, wanted.Add):
+		return found(RemovedChange, "a removed rewrite or request header still applies")
+	}
+	return nil
+}

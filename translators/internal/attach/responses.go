@@ -1,0 +1,55 @@
+package attach
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// applyResponses applies the fixed response and the error pages. Unlike most settings, they also concern routes without a backend.
+func (a *attachedRoute) applyResponses() {
+	r := a.route
+	var response *ir.Route
+	var pages *ir.ErrorResponses
+	for _, l := range a.layers {
+		if l.hasSettingsFor(r) {
+			response = cmp.Or(l.Settings.Response, response)
+			pages = cmp.Or(l.Settings.ErrorPages, pages)
+		}
+	}
+	if response != nil && acceptsResponse(r) {
+		r.Forward, r.Direct = nil, response.Direct
+		r.ResponseHeaders = followedBy(r.ResponseHeaders, response.ResponseHeaders)
+	}
+	hasOwnPages := r.Filters[ir.FilterCustomResponse] != nil
+	if pages == nil || hasOwnPages {
+		return
+	}
+	if r.Direct != nil && r.Direct.Body != "" { // A general page for 503 must not replace a maintenance notice.
+		hasSameStatus := func(page ir.ErrorResponse) bool { return page.Status == r.Direct.Status }
+		pages = &ir.ErrorResponses{Rules: slices.DeleteFunc(slices.Clone(pages.Rules), hasSameStatus)}
+	}
+	filters := ir.RouteFilters{ir.FilterCustomResponse: pages}
+	maps.Copy(filters, r.Filters)
+	r.Filters = filters
+}
+
+// acceptsResponse is false for a route with its own redirect or response, and for a closed route, which has lost its guards.
+func acceptsResponse(r *ir.Route) bool {
+	if keepsDestination(r) {
+		return false
+	}
+	lacksBackend := r.Direct != nil && r.Direct.Reason == ir.ReasonNoBackend
+	return r.Forward != nil || lacksBackend
+}
+
+// keepsDestination reports whether the route is exempt from a policy's rewrite and response. ACME challenges and probes inherit no
+// guards, so a rewrite would expose other paths of their backends. The diagnostics route has the control plane as its backend.
+func keepsDestination(r *ir.Route) bool {
+	return isChallenge(r) || r.Origins[0].GroupKind() == v3alpha1.KindModule
+}
+
+func hasPolicyResponse(r *ir.Route) bool { return r.Direct != nil && r.Direct.FromPolicy }

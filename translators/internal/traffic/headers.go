@@ -1,0 +1,136 @@
+package traffic
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// The header changes of all policies accumulate, so the attach stage applies them itself.
+
+var requestHeadersSetting = &setting[v1alpha1.HeaderChanges, ir.HeaderChanges]{
+	path: "spec.requestHeaders",
+	from: func(s *spec) *v1alpha1.HeaderChanges { return s.RequestHeaders },
+	to:   func(s *values) **ir.HeaderChanges { return &s.RequestHeaders },
+	translate: func(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges) *ir.HeaderChanges {
+		return headerChanges(t, path, c, controlsRequest)
+	},
+	fields: headersSet,
+}
+
+var responseHeadersSetting = &setting[v1alpha1.HeaderChanges, ir.HeaderChanges]{
+	path: "spec.responseHeaders",
+	from: func(s *spec) *v1alpha1.HeaderChanges { return s.ResponseHeaders },
+	to:   func(s *values) **ir.HeaderChanges { return &s.ResponseHeaders },
+	translate: func(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges) *ir.HeaderChanges {
+		return headerChanges(t, path, c, controlsConnection)
+	},
+	fields: headersSet,
+}
+
+// headersSet returns the fields in which two policies can conflict.
+func headersSet(c *v1alpha1.HeaderChanges) map[string]bool {
+	fields := map[string]bool{}
+	for name := range c.Set {
+		fields["set."+strings.ToLower(name)] = true
+	}
+	return fields
+}
+
+func controlsConnection(name string) bool {
+	return slices.Contains([]string{"connection", "content-length", "keep-alive", "proxy-connection", "te", "transfer-encoding", "upgrade"}, name)
+}
+
+// controlsRequest adds the headers with which Envoy or a Linkerd sidecar selects a destination, a timeout or retries.
+func controlsRequest(name string) bool {
+	return controlsConnection(name) || strings.HasPrefix(name, "x-envoy-") || name == ir.LabelHeader || name == "l5d-dst-override"
+}
+
+const (
+	maxHeaderChanges = 64
+	// maxHeaderBytes is Envoy's limit for a name or a value.
+	maxHeaderBytes = 16384
+)
+
+func headerChanges(t policyfield.Checker, path string, c *v1alpha1.HeaderChanges, isReserved func(string) bool) *ir.HeaderChanges {
+	if len(c.Set)+len(c.Add)+len(c.Remove) > maxHeaderChanges {
+		t.Invalid(path, fmt.Sprintf("there are more than %d changes", maxHeaderChanges), "")
+	}
+	checkName := func(path, name string) string {
+		name = t.Header(path, name)
+		if isReserved(name) {
+			t.Invalid(path, name+" controls routing or the connection, and cannot be changed", "remove the entry")
+		}
+		return name
+	}
+	out := &ir.HeaderChanges{}
+	if len(c.Remove) > 0 {
+		out.Remove = policyfield.Each(t, path+".remove", c.Remove, checkName)
+	}
+	write := func(field string, headers map[string]string) {
+		seen := map[string]bool{}
+		for _, key := range slices.Sorted(maps.Keys(headers)) {
+			at := path + "." + field + "." + key
+			h := ir.HeaderValue{Name: checkName(at, key), Value: headers[key], Append: field == "add"}
+			if seen[h.Name] {
+				t.Invalid(at, "the header is listed twice, because names ignore case", "remove one entry")
+			}
+			seen[h.Name] = true
+			checkHeaderValue(t, at, h)
+			out.Add = append(out.Add, h)
+			// Envoy skips a header whose value turns out empty, so a client without a certificate could supply its own.
+			if !h.Append && mayBeEmpty(h.Value) {
+				out.Remove = append(out.Remove, h.Name)
+			}
+		}
+	}
+	write("set", c.Set)
+	write("add", c.Add)
+	return out
+}
+
+// The variables that a value can use. Others could reveal Envoy's environment, the metadata of guards, or credentials.
+var (
+	requestVariables = strings.Fields(`%DOWNSTREAM_REMOTE_ADDRESS% %DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT% %DOWNSTREAM_REMOTE_PORT%
+		%DOWNSTREAM_DIRECT_REMOTE_ADDRESS_WITHOUT_PORT% %DOWNSTREAM_LOCAL_PORT% %PROTOCOL% %START_TIME%
+		%REQ(x-request-id)% %REQ(x-forwarded-proto)% %REQ(:authority)% %REQ(:method)% %REQ(:path)% %REQ(:scheme)%`)
+	tlsVariables = strings.Fields(`%REQUESTED_SERVER_NAME% %DOWNSTREAM_TLS_VERSION% %DOWNSTREAM_TLS_CIPHER%
+		%DOWNSTREAM_PEER_SUBJECT% %DOWNSTREAM_PEER_ISSUER% %DOWNSTREAM_PEER_SERIAL% %DOWNSTREAM_PEER_URI_SAN% %DOWNSTREAM_PEER_DNS_SAN%
+		%DOWNSTREAM_PEER_FINGERPRINT_256% %DOWNSTREAM_PEER_CERT% %DOWNSTREAM_PEER_CERT_V_START% %DOWNSTREAM_PEER_CERT_V_END%`)
+)
+
+// percentSequence matches "%%", a variable, or the rest of a value after a single "%".
+var percentSequence = regexp.MustCompile(`%[^%]*%?`)
+
+func checkHeaderValue(t policyfield.Checker, path string, h ir.HeaderValue) {
+	policyfield.Optional(t.Text, path, h.Value)
+	if len(h.Name)+len(h.Value) > maxHeaderBytes {
+		t.Invalid(path, fmt.Sprintf("the header is longer than %d bytes", maxHeaderBytes), "")
+	}
+	for _, variable := range percentSequence.FindAllString(h.Value, -1) {
+		if header, ok := strings.CutPrefix(variable, "%REQ("); ok {
+			variable = "%REQ(" + strings.ToLower(header)
+		}
+		if variable != "%%" && !slices.Contains(requestVariables, variable) && !slices.Contains(tlsVariables, variable) {
+			t.Invalid(path, fmt.Sprintf("%.60q is not a supported variable", variable),
+				"write %% for a percent sign, or use one of "+strings.Join(slices.Concat(requestVariables, tlsVariables), ", "))
+			return
+		}
+	}
+}
+
+func mayBeEmpty(value string) bool {
+	return slices.ContainsFunc(tlsVariables, func(variable string) bool { return strings.Contains(value, variable) })
+}
+
+// ContainsHeader reports whether the list has the name. Like many backends, it ignores case and reads "_" as "-".
+func ContainsHeader(list []string, name string) bool {
+	name = strings.ReplaceAll(name, "_", "-")
+	return slices.ContainsFunc(list, func(other string) bool { return strings.EqualFold(strings.ReplaceAll(other, "_", "-"), name) })
+}

@@ -1,0 +1,88 @@
+package traffic
+
+import (
+	"cmp"
+	"fmt"
+	"mime"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// These settings also concern routes without a backend, so the attach stage applies them itself.
+
+var responseSetting = &setting[v1alpha1.Response, ir.Route]{
+	path:      "spec.response",
+	from:      func(s *spec) *v1alpha1.Response { return s.Response },
+	to:        func(s *values) **ir.Route { return &s.Response },
+	translate: response,
+}
+
+var errorPagesSetting = &setting[[]v1alpha1.ErrorPage, ir.ErrorResponses]{
+	path:      "spec.errorPages",
+	from:      func(s *spec) *[]v1alpha1.ErrorPage { return nonNil(s.ErrorPages) },
+	to:        func(s *values) **ir.ErrorResponses { return &s.ErrorPages },
+	translate: errorPages,
+}
+
+const (
+	// maxBody is Envoy's limit for a direct response. It bounds error pages too, because each route has a copy of them.
+	maxBody        = 4096
+	maxErrorPages  = 16
+	maxContentType = 256
+)
+
+func response(t policyfield.Checker, path string, c *v1alpha1.Response) *ir.Route {
+	checkContent(t, path, c.Body, c.ContentType)
+	forbidsBody := c.Status == http.StatusNoContent || c.Status == http.StatusNotModified
+	if forbidsBody && c.Body != "" {
+		t.Invalid(path+".body", fmt.Sprintf("a response with status %d cannot have a body", c.Status), "remove the field")
+	}
+	out := &ir.Route{Direct: &ir.DirectResponse{Status: *t.Number(path+".status", &c.Status, 200, 599), Body: c.Body, FromPolicy: true}}
+	if c.ContentType != "" {
+		out.ResponseHeaders.Add = []ir.HeaderValue{{Name: "content-type", Value: literal(c.ContentType)}}
+	}
+	return out
+}
+
+func errorPages(t policyfield.Checker, path string, pages *[]v1alpha1.ErrorPage) *ir.ErrorResponses {
+	if len(*pages) > maxErrorPages {
+		t.Invalid(path, fmt.Sprintf("there are more than %d pages", maxErrorPages), "list several codes for one page")
+	}
+	rules := policyfield.Each(t, path, *pages, func(path string, c v1alpha1.ErrorPage) []ir.ErrorResponse {
+		t.Require(path+".codes", c.Codes != nil)
+		t.Require(path+".body", c.Body != "")
+		checkContent(t, path, c.Body, c.ContentType)
+		page := ir.ErrorResponse{Text: literal(c.Body), ContentType: c.ContentType}
+		page.From = t.OneOf(path+".from", cmp.Or(c.From, "Gateway"), "Gateway", "Backend", "Any")
+		codes := policyfield.Each(t, path+".codes", c.Codes, func(path string, code int64) uint32 { return *t.Number(path, &code, 400, 599) })
+		slices.Sort(codes)
+		var byStatus []ir.ErrorResponse
+		for _, code := range slices.Compact(codes) {
+			page.Status = code
+			byStatus = append(byStatus, page)
+		}
+		return byStatus
+	})
+	return &ir.ErrorResponses{Rules: slices.Concat(rules...)}
+}
+
+func checkContent(t policyfield.Checker, path, body, contentType string) {
+	if len(body) > maxBody {
+		t.Invalid(path+".body", fmt.Sprintf("the body has %d bytes, and the limit is %d", len(body), maxBody), "link to styles and images")
+	}
+	if contentType == "" {
+		return
+	}
+	mediaType, _, err := mime.ParseMediaType(t.Text(path+".contentType", contentType))
+	if err != nil || !strings.Contains(mediaType, "/") || len(contentType) > maxContentType {
+		t.Invalid(path+".contentType", fmt.Sprintf("%.40q is not a valid content type", contentType), "use a value such as text/html")
+	}
+}
+
+// literal escapes text for a field in which Envoy expands %VARIABLES%.
+func literal(text string) string { return strings.ReplaceAll(text, "%", "%%") }

@@ -1,0 +1,76 @@
+package routepolicy
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// hasStrictSetting reports whether the policy has a setting that fails like a guard. Without such a setting, the backend would
+// receive requests, paths or headers that the author meant to keep from it.
+func hasStrictSetting(spec *v1alpha1.RoutePolicySpec) bool {
+	return spec.Rewrite != nil || spec.Response != nil || spec.RequestHeaders != nil
+}
+
+// lostStrictSetting reports whether such a setting was left out because it is invalid.
+func (t *translation) lostStrictSetting(spec *v1alpha1.RoutePolicySpec) bool {
+	s := t.policy.Settings
+	lostRewrite := spec.Rewrite != nil && s.Rewrite == nil
+	lostResponse := spec.Response != nil && s.Response == nil
+	lostHeaders := spec.RequestHeaders != nil && s.RequestHeaders == nil
+	return lostRewrite || lostResponse || lostHeaders
+}
+
+// accumulates reports whether some settings apply in addition to those of an older policy.
+func accumulates(s ir.TrafficSettings) bool {
+	return s.RequestHeaders != nil || s.ResponseHeaders != nil
+}
+
+func (t *translation) checkRewriteSize() {
+	rewrite := t.policy.Settings.Rewrite
+	if rewrite == nil {
+		return
+	}
+	if _, err := emissary.CheckRegex(rewrite.Pattern, t.emissary.RegexMaxSize(t.view)); err != nil {
+		t.invalid("spec.rewrite.pattern", err.Error(), "shorten the pattern, or raise regex_max_size in the Module resource")
+		t.policy.Settings.Rewrite = nil
+	}
+}
+
+// checkIdentityHeaders rejects a value for the identity header of a gateway-wide guard. Ignoring it would not be safe, because the
+// AuthService does not remove the client's value. The attach stage handles the guards of routes.
+func (t *translation) checkIdentityHeaders() {
+	changes := t.policy.Settings.RequestHeaders
+	if changes == nil {
+		return
+	}
+	reserved := []string{"x-forwarded-client-cert"}
+	for _, f := range t.emissary.Frame(t.object, t.view).Chain.Filters {
+		if auth, ok := f.Config.(*ir.ExtAuthz); ok {
+			reserved = append(reserved, auth.AnswerHeaders...)
+		}
+	}
+	for _, h := range changes.Add {
+		// Every AuthService lists Authorization, which also carries the gateway's own credentials for a backend.
+		if h.Name != "authorization" && traffic.ContainsHeader(reserved, h.Name) {
+			t.invalid("spec.requestHeaders", h.Name+" holds the identity from the AuthService or the client certificate, and cannot be set", "use another header")
+			t.policy.Settings.RequestHeaders = nil
+		}
+	}
+}
+
+func (t *translation) checkServerHeader() {
+	changes := t.policy.Settings.ResponseHeaders
+	if changes == nil {
+		return
+	}
+	writes := slices.ContainsFunc(changes.Add, func(h ir.HeaderValue) bool { return h.Name == "server" })
+	if writes || slices.Contains(changes.Remove, "server") {
+		t.report(snapshot.Warning, traffic.CodeIneffective, "spec.responseHeaders",
+			"Envoy sets the Server header after the route's changes", "set server_name in the Module resource")
+	}
+}
