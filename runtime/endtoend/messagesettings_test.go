@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// messageBackend accepts any upgrade, echoes a gRPC message, and fails for paths that end in a status. Otherwise it describes the request.
+// messageBackend accepts any upgrade, echoes a gRPC message, and fails for paths that end in /401 or /reset. Otherwise it describes the request.
 // It calls hold for a request with the header X-Hold.
 func messageBackend(t *testing.T, hold func()) *backend {
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -33,6 +33,8 @@ func messageBackend(t *testing.T, hold func()) *backend {
 			io.Copy(w, r.Body)
 			w.(http.Flusher).Flush()
 			w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
+		case strings.HasSuffix(r.URL.Path, "/reset"):
+			panic(http.ErrAbortHandler)
 		case strings.HasSuffix(r.URL.Path, "/401"):
 			w.WriteHeader(401)
 			fmt.Fprint(w, "from the backend")
@@ -149,10 +151,10 @@ func TestMessageSettingsOnEnvoy(t *testing.T) {
 				{"/rewrite/a/b?q=1", "", "200 /b/a?q=1", ""},
 				{"/rewrite/a", "", "200 /rewrite/a", ""},
 				{"/fixed", key, `503 "5% done"`, "application/json"},
-				{"/fixed", "", sorry, "text/html"},
 				{"/headers", key + " x-client own x-subject own x-list 1 x-debug own x-user own", "200 /headers 127.0.0.1 1 2% ci", ""},
 				{"/gateway", "", sorry, "text/html"},
 				{"/gateway/401", key, "401 from the backend", ""},
+				{"/gateway/reset", key, "503 100% sorry", "text/html"},
 				{"/backend", "", "401 Client authentication failed.", ""},
 				{"/backend/401", key, sorry, "text/html"},
 				{"/any", "", sorry, ""},
@@ -164,6 +166,9 @@ func TestMessageSettingsOnEnvoy(t *testing.T) {
 				{"/plain", grpcWeb, "200 /plain", ""},
 			} {
 				check(kind, c)
+			}
+			if got, _ := s.postMessage(kind, "/fixed"); got != sorry {
+				t.Errorf("%s: a request without a key gets %q from a guarded response", kind, got)
 			}
 			if a := s.get(kind, "/basic"); !strings.HasPrefix(a.header.Get("WWW-Authenticate"), "Basic") {
 				t.Errorf("%s: an error page removes the challenge: %v", kind, a.header)
