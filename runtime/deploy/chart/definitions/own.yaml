@@ -623,6 +623,24 @@ spec:
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                errorPages:
+                  description: Replaces error responses. The first matching entry applies.
+                  items:
+                    properties:
+                      body:
+                        type: string
+                      codes:
+                        items:
+                          type: integer
+                        type: array
+                      contentType:
+                        type: string
+                      from:
+                        description: 'Sender of the error: Gateway (the default), Backend or Any.'
+                        type: string
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type: array
                 externalAuth:
                   description: Calls a server to authorize each request. Set exactly one of http and grpc.
                   properties:
@@ -695,6 +713,9 @@ spec:
                       type: array
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                grpcWeb:
+                  description: Translates gRPC-Web requests to gRPC.
+                  type: boolean
                 healthCheck:
                   description: Probes each endpoint. Set exactly one of http and grpc.
                   properties:
@@ -958,6 +979,51 @@ spec:
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                requestHeaders:
+                  description: Changes request headers after the guards. The changes of all policies apply, those of the widest last.
+                  properties:
+                    add:
+                      additionalProperties:
+                        type: string
+                      type: object
+                    remove:
+                      items:
+                        type: string
+                      type: array
+                    set:
+                      additionalProperties:
+                        type: string
+                      type: object
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                response:
+                  description: Responds without a backend, after the guards.
+                  properties:
+                    body:
+                      type: string
+                    contentType:
+                      type: string
+                    status:
+                      type: integer
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                responseHeaders:
+                  description: Changes response headers. The changes of all policies apply, those of the widest last.
+                  properties:
+                    add:
+                      additionalProperties:
+                        type: string
+                      type: object
+                    remove:
+                      items:
+                        type: string
+                      type: array
+                    set:
+                      additionalProperties:
+                        type: string
+                      type: object
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 retry:
                   description: Retries failed requests. The conditions are those of Envoy's retry_on.
                   properties:
@@ -974,6 +1040,15 @@ spec:
                         type: string
                       type: array
                     perTryTimeout:
+                      type: string
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
+                rewrite:
+                  description: Replaces each match of an RE2 pattern in the path. The substitution can refer to groups as \1 to \9.
+                  properties:
+                    pattern:
+                      type: string
+                    substitution:
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1087,6 +1162,11 @@ spec:
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                upgrades:
+                  description: Further protocol upgrades to allow, such as websocket or spdy/3.1.
+                  items:
+                    type: string
+                  type: array
               type: object
               x-kubernetes-preserve-unknown-fields: true
             status:
