@@ -20,6 +20,8 @@ type policySample struct {
 	a, b string
 	// mapping and rule are the fields with which a Mapping and an HTTPRoute's rule override the setting, if they can.
 	mapping, rule string
+	// ignoredBy is a kind of route on which the setting has no effect.
+	ignoredBy string
 }
 
 // policySamples has an entry for each field of RoutePolicySpec, or for each of its inner fields if policies merge it by field.
@@ -49,6 +51,14 @@ var policySamples = map[string]policySample{
 	"circuitBreaker.maxPendingRequests": breakerSample("max_pending_requests"),
 	"circuitBreaker.maxRequests":        breakerSample("max_requests"),
 	"circuitBreaker.maxRetries":         breakerSample("max_retries"),
+
+	"backend.connectTimeout": {a: "7s", b: "8s", mapping: "connect_timeout_ms: 9000"},
+	"backend.idleTimeout":    {a: "7s", b: "0s", mapping: "cluster_idle_timeout_ms: 9000"},
+	"backend.tcpKeepalive":   {a: "{}", b: "{idleTime: 1m, interval: 5s, probes: 3}", mapping: "keepalive: {probes: 9}"},
+	"backend.slowStart":      {a: "7s", b: "8s"},
+	"backend.proxyProtocol":  {a: "V1", b: "V2"},
+	"backend.httpVersion":    {a: "Client", b: "HTTP2", ignoredBy: "GRPCRoute"},
+	"backend.tls":            {a: "{insecureSkipVerify: true}", b: "{serverName: b.test}"},
 }
 
 const oidcFields = "authorizationUrl: 'https://id.test/a', token: {url: 'http://id/t'}, clientSecretRef: {name: s}"
@@ -62,7 +72,7 @@ func policyFields(t *testing.T) (paths []string) {
 	jsonName := func(f reflect.StructField) string { return strings.Split(f.Tag.Get("json"), ",")[0] }
 	for f := range reflect.TypeFor[v1alpha1.RoutePolicySpec]().Fields() {
 		name := jsonName(f)
-		if strings.HasPrefix(name, "target") || name == "optionalGuards" || name == "skipGuards" {
+		if strings.HasPrefix(name, "target") || name == "optionalGuards" || strings.HasPrefix(name, "skip") {
 			continue
 		}
 		if _, whole := policySamples[name]; whole || f.Type.Kind() != reflect.Pointer || f.Type.Elem().Kind() != reflect.Struct {
@@ -168,6 +178,9 @@ func TestEveryRoutePolicyFieldIsInherited(t *testing.T) {
 	for i, path := range paths {
 		sample, isGuard := policySamples[path], slices.Contains(routepolicy.GuardNames(), path)
 		for _, api := range routeAPIs {
+			if api.kind == sample.ignoredBy {
+				continue
+			}
 			t.Run(path+"/"+strings.Join(api.targets, ","), func(t *testing.T) {
 				check := func(rule, want, own string, policies ...string) {
 					t.Helper()
@@ -199,6 +212,9 @@ func TestEveryRoutePolicyFieldIsInherited(t *testing.T) {
 				}
 				// The neighbors include another field of a setting that merges by field.
 				for _, other := range []string{paths[i-1], paths[(i+1)%len(paths)]} {
+					if api.kind == policySamples[other].ignoredBy {
+						continue
+					}
 					unrelated := policyWith("c", narrowest, other, policySamples[other].a)
 					both := api.effect(t, "", a(widest), unrelated)
 					if both == onlyA || both == api.effect(t, "", unrelated) {

@@ -3,6 +3,7 @@
 # description: >-
 #   A route that forwards traffic requires the AuthService, authentication by a RoutePolicy, or a verified client
 #   certificate, except on the allowed paths.
+#   An optional JWT, or a login with skipAuthenticationFrom, counts only if a parameter accepts it.
 #   An allowed prefix covers whole segments of the route's own path. An exempt route gets a warning if it rewrites its prefix to the backend's
 #   root, which is the default of a Mapping; give it prefix_exact or an empty rewrite.
 #   TCP and TLS routes need a client certificate. A route that no listener serves is denied only if
@@ -15,7 +16,9 @@
 #     properties:
 #       allowed: {type: array, items: {type: string}, description: path prefixes that need no authentication}
 #       denyRootRewrite: {type: array, items: {type: string}, description: "path prefixes on which an exempt route that forwards to the backend's root is denied; on others, it gets a warning"}
-#   defaults: {allowed: [/healthz, /.well-known/], denyRootRewrite: []}
+#       allowOptionalJWT: {type: boolean, description: "accept an optional JWT, although requests without a token pass"}
+#       allowSkipFrom: {type: array, items: {type: string}, description: CIDR ranges whose clients may skip a login}
+#   defaults: {allowed: [/healthz, /.well-known/], denyRootRewrite: [], allowOptionalJWT: false, allowSkipFrom: []}
 package chancery.route.require_auth
 
 allowed if {
@@ -35,24 +38,53 @@ allowed if {
 	concat("", [input.route.match.path, "/"]) in input.parameters.allowed
 }
 
+accepted_optional contains guard if {
+	some guard in input.route.auth.optional
+	not admits_too_many(guard)
+}
+
+admits_too_many(guard) if {
+	guard.anonymous
+	not input.parameters.allowOptionalJWT
+}
+
+admits_too_many(guard) if {
+	some clients in guard.skip_from
+	not may_skip(clients)
+}
+
+may_skip(clients) if net.cidr_contains(input.parameters.allowSkipFrom[_], clients)
+
+unauthenticated if {
+	input.route.auth.required == false
+	count(accepted_optional) == 0
+}
+
 field := "auth.bypassed" if input.route.auth.bypassed
 
 else := "auth" if input.route.served
 
 deny contains {"msg": "the route does not require authentication", "path": field} if {
-	input.route.auth.required == false
+	unauthenticated
 	input.route.action == "forward"
 	not allowed
 }
 
-warn contains {"msg": "requests are not authenticated while the authorization service is unavailable", "path": "auth"} if {
+warn contains {"msg": "requests are not authenticated while the authorization service is unavailable", "path": "auth"} if fails_open
+
+fails_open if {
 	input.route.auth.fail_open
 	not input.route.auth.client_certificate
 }
 
+fails_open if {
+	input.route.auth.required == false
+	{guard.fail_open | some guard in accepted_optional} == {true}
+}
+
 exempt if {
 	field
-	input.route.auth.required == false
+	unauthenticated
 	input.route.action == "forward"
 	allowed
 }

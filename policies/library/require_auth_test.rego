@@ -65,3 +65,21 @@ test_other_root_rewrite_warns if {
 	denials(change) == 0
 	count(policy.warn) == 1 with input as object.union(base, change)
 }
+
+optional(guard, parameters) := {"route": {"auth": {"optional": [guard]}}, "parameters": parameters}
+
+test_optional_jwt if {
+	denials(optional({"anonymous": true}, {"allowSkipFrom": ["0.0.0.0/0"]})) == 1
+	denials(optional({"anonymous": true}, {"allowOptionalJWT": true})) == 0
+}
+
+test_skipped_login if {
+	denials(optional({"skip_from": ["10.1.0.0/16"]}, {"allowOptionalJWT": true})) == 1
+	every clients, n in {["10.1.0.0/16"]: 0, ["10.0.0.0/7"]: 1, ["10.1.0.0/16", "::/0"]: 1} {
+		denials(optional({"skip_from": clients}, {"allowSkipFrom": ["10.0.0.0/8"]})) == n
+	}
+}
+
+test_skipped_login_that_fails_open if {
+	warnings(optional({"skip_from": ["10.0.0.0/8"], "fail_open": true}, {"allowSkipFrom": ["10.0.0.0/8"]})) == 1
+}

@@ -109,6 +109,12 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 		e.text("response headers")
 		e.number(uint64(c.MaxResponseHeadersKB))
 	}
+	if c.HTTPVersion != "" || c.ProxyProtocol != 0 || c.SlowStartMillis != 0 {
+		e.text("connections")
+		e.text(string(c.HTTPVersion))
+		e.number(uint64(c.ProxyProtocol))
+		e.number(uint64(c.SlowStartMillis))
+	}
 	return sha256.Sum256(e)
 }
 
@@ -170,6 +176,9 @@ func (e *encoder) healthCheck(h *ir.HealthCheck) {
 	if g := h.GRPC; g != nil {
 		e.text(g.Service)
 		e.text(g.Authority)
+	}
+	if h.TCP {
+		e.text("tcp")
 	}
 	if h.PanicThreshold != nil {
 		e.text("panic threshold")

@@ -56,6 +56,12 @@ func clusterMessage(c *ir.Cluster, f *fieldErrors) *clusterv3.Cluster {
 	if c.TLS != nil {
 		out.TransportSocket = upstreamTLS(c.TLS, f)
 	}
+	if c.ProxyProtocol != 0 {
+		out.TransportSocket = withProxyHeader(out.TransportSocket, c.ProxyProtocol, f)
+	}
+	if c.SlowStartMillis != 0 {
+		setSlowStart(out, c.SlowStartMillis)
+	}
 	if k := c.Keepalive; k != nil {
 		out.UpstreamConnectionOptions = &clusterv3.UpstreamConnectionOptions{TcpKeepalive: &corev3.TcpKeepalive{
 			KeepaliveProbes: optional(k.Probes), KeepaliveTime: optional(k.Time), KeepaliveInterval: optional(k.Interval),
@@ -76,6 +82,17 @@ func clusterMessage(c *ir.Cluster, f *fieldErrors) *clusterv3.Cluster {
 	}
 	f.check("", out)
 	return out
+}
+
+// setSlowStart does nothing for the load balancers that use a hash.
+func setSlowStart(c *clusterv3.Cluster, windowMillis int64) {
+	config := &clusterv3.Cluster_SlowStartConfig{SlowStartWindow: millis(windowMillis)}
+	switch c.LbPolicy {
+	case clusterv3.Cluster_ROUND_ROBIN:
+		c.LbConfig = &clusterv3.Cluster_RoundRobinLbConfig_{RoundRobinLbConfig: &clusterv3.Cluster_RoundRobinLbConfig{SlowStartConfig: config}}
+	case clusterv3.Cluster_LEAST_REQUEST:
+		c.LbConfig = &clusterv3.Cluster_LeastRequestLbConfig_{LeastRequestLbConfig: &clusterv3.Cluster_LeastRequestLbConfig{SlowStartConfig: config}}
+	}
 }
 
 func optional(n *uint32) *wrapperspb.UInt32Value {

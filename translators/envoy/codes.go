@@ -76,6 +76,9 @@ var (
 	_ = snapshot.Notice.Code("CH-ENVOY-024", "Tenants share guard state",
 		"Only version 0.3.0 reports this. There, one tenant's policy edit can reset another's rate limits or fetched keys.",
 		"Upgrade Chancery.")
+	codeNotSkipped = snapshot.Notice.Code("CH-ENVOY-030", "Listed clients cannot skip authentication",
+		"A route has too many guards or lists for skipAuthenticationFrom to work. The listed clients must authenticate like all others.",
+		"Use the same list in the route's policies, or fewer authentication guards.")
 	// TooOld reports a feature that the Envoy version does not support.
 	TooOld = snapshot.Invalid.Code("CH-ENVOY-022", "Feature requires a newer Envoy",
 		"The Envoy version in use would silently ignore the feature or reject the resource that contains it.",

@@ -61,8 +61,14 @@ var routeCompressors = sync.OnceValue(func() []*hcmv3.HttpFilter {
 func compressorRoute(c *ir.CompressorRoute, put func(filter string, config validated), f *fieldErrors) {
 	put(ir.FilterCompressor, &routev3.FilterConfig{Disabled: true})
 	for _, encoding := range c.Encodings {
+		if encoding == zstd {
+			if len(c.Encodings) == 1 { // see preferZstd
+				put(routeCompressorPrefix+"br", zstdSetting())
+			}
+			continue
+		}
 		if encoding != "br" && encoding != "gzip" {
-			f.add(codeValue, "typed_per_filter_config", "the encoding %q must be one of br, gzip", encoding)
+			f.add(codeValue, "typed_per_filter_config", "the encoding %q must be one of br, gzip, zstd", encoding)
 		}
 		put(routeCompressorPrefix+encoding, &compressorv3.CompressorPerRoute{Override: &compressorv3.CompressorPerRoute_Overrides{
 			Overrides: &compressorv3.CompressorOverrides{ResponseDirectionConfig: &compressorv3.ResponseDirectionOverrides{}},

@@ -38,12 +38,19 @@ func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
 		b.invalid("forwardAuth", "requires a URL, and cannot be combined with grpc or subrequest")
 	case c.ExactURL && !c.ForwardAuth:
 		b.invalid("exactUrl", "requires forwardAuth")
+	case len(c.Context) > 0 && !c.Service.GRPC:
+		b.invalid("context", "requires grpc")
 	case c.Subrequest:
 		addSubrequest(b, c, u)
 	case c.SignInURL != "":
 		b.invalid("signInUrl", "requires subrequest")
 	default:
-		b.add(orderExternalAuth, routeExtAuthz(c, u))
+		config := routeExtAuthz(c, u)
+		config.FilterEnabledMetadata = b.skip.otherClients()
+		x := b.add(orderExternalAuth, config)
+		if len(c.Context) > 0 {
+			x.routeConfig = b.errs.pack("context", extAuthzRoute(&ir.ExtAuthzRoute{Context: c.Context}))
+		}
 	}
 }
 

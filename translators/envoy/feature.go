@@ -66,6 +66,8 @@ type featureFilter struct {
 	// alone replaces the pair on a route that lacks two free slots.
 	second, alone *featureFilter
 	skipMark      string
+	// exemptions apply if the filter runs in a slot.
+	exemptions []exemption
 	// counted describes a long rate limit to the counter.
 	counted *routev3.RateLimit
 	// origins are those of the feature.
@@ -93,6 +95,7 @@ type translatedFeature struct {
 	// clients is a condition on the client's address, or nil. ranges is the number of its address ranges.
 	clients *configv3.Principal
 	ranges  int
+	skip    skipList
 	// claims are conditions that are checked after orderJWT, and evidence those that are checked after all filters.
 	claims, evidence []*configv3.Principal
 	// identityHeaders are removed before authentication, and hiddenHeaders after it.

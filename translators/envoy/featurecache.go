@@ -133,7 +133,9 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 			b.identityHeaders = append(b.identityHeaders, headerSpellings(name)...)
 		}
 	}
+	b.setSkipList(key.feature)
 	featureTranslators[reflect.TypeOf(config)](b, config)
+	b.applySkipList()
 	for _, x := range b.filters {
 		x.origins = key.feature.Origins
 		if len(b.errs) == 0 {
@@ -211,10 +213,16 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 		if e.features.sets[key] = set; e.attribution {
 			set.namePolicies(distinct)
 		}
+		set.recordSkipLists(distinct)
+	}
+	for i, c := range list {
+		if f := set.checkSkipList(&c.translatedFeature); len(f) > 0 {
+			report(r.Features[i], f, snapshot.Warning, "authenticate every client")
+		}
 	}
 	if e.older(featureChainMinor) {
 		var f fieldErrors
-		f.add(TooOld, "", "a custom filter, a second login or this guard after %d other authentication filters on a route requires Envoy 1.%d, but the version in use is 1.%d",
+		f.add(TooOld, "", "a custom filter, contextExtensions, a second login or this guard after %d other authentication filters on a route requires Envoy 1.%d, but the version in use is 1.%d",
 			steps, featureChainMinor, e.minor)
 		for i, c := range list {
 			if slices.ContainsFunc(set.unsupported, func(x *featureFilter) bool { return strings.Contains(x.name, c.id) }) {

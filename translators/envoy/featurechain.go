@@ -146,8 +146,7 @@ func markSetting(marks map[string]string) *anypb.Any {
 
 // hasPassed is the condition that the first matching route has the feature.
 func hasPassed(id string) *configv3.Principal {
-	listed := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Contains{Contains: id}}
-	m := &matcherv3.FilterStateMatcher{Key: passedKey, Matcher: &matcherv3.FilterStateMatcher_StringMatch{StringMatch: listed}}
+	m := &matcherv3.FilterStateMatcher{Key: passedKey, Matcher: &matcherv3.FilterStateMatcher_StringMatch{StringMatch: containing(id)}}
 	return &configv3.Principal{Identifier: &configv3.Principal_FilterState{FilterState: m}}
 }
 

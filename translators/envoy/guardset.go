@@ -29,6 +29,8 @@ type guardSet struct {
 	ranges []*translatedFeature
 	// inRoute are the filters in route slots and in the route's own chains. unsupported are those that the Envoy cannot build there.
 	inRoute, unsupported []*featureFilter
+	// recordsSkipLists is set if addressFilter looks the client up in the skip lists of the features.
+	recordsSkipLists bool
 }
 
 // slotUse is a filter that runs in a slot.
@@ -113,7 +115,7 @@ func (b *setBuilder) selectSlots() {
 			continue
 		}
 		if id == slotJWT {
-			filters = []*featureFilter{mergeJWT(filters)}
+			filters = jwtEntries(filters)
 		}
 		for _, x := range filters {
 			b.entries = append(b.entries, slotUse{id, x})
@@ -156,7 +158,9 @@ func (b *setBuilder) addConditions(features []*translatedFeature) {
 	// The final route can differ from the one that enabled those filters.
 	b.checks = slices.Concat(b.checks, addresses, claims)
 	if len(identity) > 0 {
-		b.own[identityFilter] = b.errs.pack(identityFilter, &mutationv3.HeaderMutationPerRoute{Mutations: removals(identity)})
+		mutations := removals(identity)
+		mutations.RequestMutations = append(mutations.RequestMutations, skipListsMutations(features)...)
+		b.own[identityFilter] = b.errs.pack(identityFilter, &mutationv3.HeaderMutationPerRoute{Mutations: mutations})
 	}
 }
 
@@ -211,6 +215,9 @@ func (b *setBuilder) place(x *featureFilter, feature *translatedFeature) {
 		session := &sessionv3.StatefulSessionPerRoute_StatefulSession{StatefulSession: x.message.(*sessionv3.StatefulSession)}
 		b.own[sessionFilter] = b.errs.pack(sessionFilter, &sessionv3.StatefulSessionPerRoute{Override: session})
 	case x.order == orderAfterAuth, b.steps == steps+len(stepRouteSlots):
+		b.after = append(b.after, x)
+	case x.routeConfig != nil, x.order == orderExternalAuth && len(b.after) > 0:
+		// Only a filter of the route's own chain can have route settings. Later auth servers follow it there, to keep their order.
 		b.after = append(b.after, x)
 	case b.steps >= steps:
 		b.useRouteSlot(stepRouteSlots[b.steps-steps], x, feature)

@@ -31,8 +31,10 @@ func healthCheck(c *ir.Cluster, h *ir.HealthCheck, f *fieldErrors) *corev3.Healt
 		out.HealthChecker = &corev3.HealthCheck_GrpcHealthCheck_{GrpcHealthCheck: &corev3.HealthCheck_GrpcHealthCheck{
 			ServiceName: h.GRPC.Service, Authority: cmp.Or(h.GRPC.Authority, probeHost(c)),
 		}}
+	case h.TCP && h.HTTP == nil:
+		out.HealthChecker = &corev3.HealthCheck_TcpHealthCheck_{TcpHealthCheck: &corev3.HealthCheck_TcpHealthCheck{}}
 	default:
-		f.add(codeValue, "health_checks.health_checker", "a health check must be either HTTP or gRPC")
+		f.add(codeValue, "health_checks.health_checker", "a health check must be one of HTTP, gRPC and TCP")
 	}
 	return out
 }

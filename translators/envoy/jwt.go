@@ -12,6 +12,7 @@ import (
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -57,6 +58,7 @@ func translateJWT(b *featureBuilder, c *ir.JWT) {
 func hasRequiredClaims(p ir.JWTProvider) bool { return len(p.RequiredClaims) > 0 }
 
 // requireJWT requires a token of any provider. For each provider, it returns the condition that its token has the required claims.
+// For an optional token, a last condition matches the requests without one.
 func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*configv3.Principal) {
 	m := &jwtv3.JwtAuthentication{Providers: map[string]*jwtv3.JwtProvider{}, StatPrefix: statPrefix}
 	var names []string
@@ -80,9 +82,41 @@ func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*conf
 		}
 		choices = append(choices, requiresAll(choice))
 	}
-	m.Rules = jwtRules(requiresAny(choices...))
-	b.add(orderJWT, m).identify(shortHash(m.StatPrefix, m.Rules, b.confidential), b.confidential)
+	requirement := requiresAny(choices...)
+	if c.Optional {
+		requirement = orMissing(requirement)
+		claims = append(claims, withoutToken(names))
+	}
+	m.Rules = jwtRules(requirement)
+	b.add(orderJWT, m).identify(shortHash(m.StatPrefix+b.skip.id, m.Rules, b.confidential), b.confidential)
 	return claims
+}
+
+// orMissing also accepts a request that has no token in the locations of the requirement's providers.
+func orMissing(requirement *jwtv3.JwtRequirement) *jwtv3.JwtRequirement {
+	return requiresAny(requirement, &jwtv3.JwtRequirement{RequiresType: &jwtv3.JwtRequirement_AllowMissing{AllowMissing: &emptypb.Empty{}}})
+}
+
+// withoutToken is the condition that none of the providers has verified a token.
+func withoutToken(providers []string) *configv3.Principal {
+	var verified []*configv3.Principal
+	for _, name := range providers {
+		verified = append(verified, hasMetadata(jwtMetadata, []string{name}, anyValue))
+	}
+	return not(anyOf(verified))
+}
+
+// withoutImplied removes the requirements that repeat another, or are its optional form. Envoy would copy their claims to
+// headers a second time.
+func withoutImplied(all []*jwtv3.JwtRequirement) (kept []*jwtv3.JwtRequirement) {
+	for _, r := range all {
+		isRepeated := slices.ContainsFunc(kept, func(other *jwtv3.JwtRequirement) bool { return proto.Equal(r, other) })
+		isOptionalForm := slices.ContainsFunc(all, func(other *jwtv3.JwtRequirement) bool { return proto.Equal(r, orMissing(other)) })
+		if !isRepeated && !isOptionalForm {
+			kept = append(kept, r)
+		}
+	}
+	return kept
 }
 
 // optionalProviders returns requirements that try the later providers whose tokens the first can verify too, and never fail.
@@ -151,7 +185,7 @@ func mergeJWT(filters []*featureFilter) *featureFilter {
 	if len(names) == 1 {
 		return filters[0]
 	}
-	m.StatPrefix, m.Rules = strings.Join(prefixes, "_"), jwtRules(requiresAll(requirements))
+	m.StatPrefix, m.Rules = strings.Join(prefixes, "_"), jwtRules(requiresAll(withoutImplied(requirements)))
 	out.config = packValid(m)
 	out.identify(shortHash(names), confidential)
 	out.withhold()

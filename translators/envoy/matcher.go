@@ -10,6 +10,7 @@ import (
 	skipv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/common/matcher/action/v3"
 	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
+	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/input_matchers/metadata/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 )
@@ -62,6 +63,18 @@ func filterStateInput(key string) *xdscorev3.TypedExtensionConfig {
 func headerContains(name, text string) *predicate {
 	input := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: packValid(&matcherv3.HttpRequestHeaderMatchInput{HeaderName: name})}
 	return valueMatches(input, &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: text}})
+}
+
+// metadataMatches is a condition on one key of the request's dynamic metadata.
+func metadataMatches(namespace, key string, value *matcherv3.ValueMatcher) *predicate {
+	segment := &inputsv3.DynamicMetadataInput_PathSegment{Segment: &inputsv3.DynamicMetadataInput_PathSegment_Key{Key: key}}
+	input := &inputsv3.DynamicMetadataInput{Filter: namespace, Path: []*inputsv3.DynamicMetadataInput_PathSegment{segment}}
+	return &predicate{
+		Input: &xdscorev3.TypedExtensionConfig{Name: "metadata", TypedConfig: packValid(input)},
+		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
+			CustomMatch: &xdscorev3.TypedExtensionConfig{Name: "present", TypedConfig: packValid(&metadatav3.Metadata{Value: value})},
+		},
+	}
 }
 
 // noneOf needs at least two conditions.

@@ -51,12 +51,20 @@ func translateOIDC(b *featureBuilder, c *ir.OIDC) {
 	if len(c.Bearer) > 0 {
 		passThrough = append(passThrough, headerPrefix("authorization", bearerPrefix))
 	}
+	if b.skip.id != "" {
+		passThrough = append(passThrough, skipLogin(b))
+	}
+	authType := oauthv3.OAuth2Config_URL_ENCODED_BODY
+	if c.ClientSecretBasic {
+		authType = oauthv3.OAuth2Config_BASIC_AUTH
+	}
 	// With bearer tokens, oidcScript forwards the access token, because it must first see whether the client sent a token.
 	forward := c.ForwardAccessToken && len(c.Bearer) == 0
 	b.add(orderLogin, &oauthv3.OAuth2{Config: &oauthv3.OAuth2Config{
 		AuthorizationEndpoint:       normalURL(c.AuthorizationURL),
 		TokenEndpoint:               serviceURI(&c.Token),
 		EndSessionEndpoint:          normalURL(c.EndSessionURL),
+		AuthType:                    authType,
 		AuthScopes:                  c.AllScopes(),
 		RedirectUri:                 "%REQ(x-forwarded-proto)%://%REQ(:authority)%" + strings.ReplaceAll(redirect, "%", "%%"),
 		RedirectPathMatcher:         path("redirectPath", redirect),
@@ -84,6 +92,16 @@ func translateOIDC(b *featureBuilder, c *ir.OIDC) {
 	}})
 	addOIDCScript(b, c, suffix)
 	verifyOIDCTokens(b, c, suffix)
+}
+
+// skipLogin returns the matcher for the clients of the login's skip list.
+func skipLogin(b *featureBuilder) *routev3.HeaderMatcher {
+	b.skip.inHeader = true
+	b.identityHeaders = append(b.identityHeaders, skipListsHeader)
+	b.hideHeaders(skipListsHeader)
+	// oidcScript records nothing for a request that has skipped the login, so the header alone admits no client.
+	b.evidence = append(b.evidence, hasMetadata(oidcMetadata, []string{b.id}, anyValue))
+	return &routev3.HeaderMatcher{Name: skipListsHeader, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: containing(b.skip.id)}}
 }
 
 // scriptRequests matches the requests that cannot follow a redirect to a login page. Without a session, they get 401.
@@ -128,7 +146,7 @@ func addOIDCScript(b *featureBuilder, c *ir.OIDC, suffix string) {
 	}
 	settings, err := structpb.NewStruct(map[string]any{
 		"id": b.id, "suffix": suffix, "access_token": accessToken, "bearer": len(c.Bearer) > 0, "id_token": len(c.IDToken) > 0,
-		"cookie_attributes": attributes, "end_session": normalURL(c.EndSessionURL),
+		"cookie_attributes": attributes, "end_session": normalURL(c.EndSessionURL), "skip_list": b.skip.id,
 	})
 	if err != nil {
 		b.invalid("", "%v", err)

@@ -25,6 +25,14 @@ function envoy_on_request(handle)
   local suffix, metadata = config:get("suffix"), handle:streamInfo():dynamicMetadata()
   local access_token = config:get("access_token")
 
+  local skip_list = config:get("skip_list")
+  if skip_list ~= "" and (headers:get("x-chancery-skip") or ""):find(skip_list, 1, true) then
+    -- The client skips the login, so its cookies are not verified.
+    take(headers, "AccessToken" .. suffix)
+    take(headers, "IdToken" .. suffix)
+    return
+  end
+
   if config:get("bearer") and (headers:get("authorization") or ""):lower():find("^bearer ") then
     -- The oauth2 filter has not checked the cookies of this request.
     take(headers, "AccessToken" .. suffix)

@@ -147,7 +147,7 @@ func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) 
 	if shown := 5; len(list) > shown {
 		list = append(list[:shown], fmt.Sprintf("%d more routes are affected", len(list)-shown))
 	}
-	return fit, fmt.Sprintf("%s: their OIDC guards, custom filters or many authentication filters require Envoy 1.%d, but the version in use is 1.%d", strings.Join(list, ", "), featureChainMinor, minor)
+	return fit, fmt.Sprintf("%s: their OIDC guards, context extensions, custom filters or many authentication filters require Envoy 1.%d, but the version in use is 1.%d", strings.Join(list, ", "), featureChainMinor, minor)
 }
 
 // hasOwnFilter reports whether a route configures a filter. A setting that only enables or disables it, as for slotLogin, does not count.

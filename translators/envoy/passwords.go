@@ -10,14 +10,10 @@ import (
 	"slices"
 	"strings"
 
-	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
-	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	authzv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
-	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
-	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/input_matchers/metadata/v3"
 	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/proto"
@@ -82,18 +78,6 @@ func (b *featureBuilder) verifierFilter(check PasswordCheck) *authzv3.ExtAuthz {
 		FailureModeAllow:    check.Mark != "",
 		StatusOnError:       &typev3.HttpStatus{Code: typev3.StatusCode_ServiceUnavailable},
 	}
-}
-
-// unlessMarked returns an entry of a slot that is skipped for the requests that the verifier has marked.
-func unlessMarked(mark string, entry *xdsmatcherv3.Matcher_OnMatch) *xdsmatcherv3.Matcher_OnMatch {
-	key := &inputsv3.DynamicMetadataInput_PathSegment{Segment: &inputsv3.DynamicMetadataInput_PathSegment_Key{Key: mark}}
-	input := &inputsv3.DynamicMetadataInput{Filter: ir.FilterExtAuthz, Path: []*inputsv3.DynamicMetadataInput_PathSegment{key}}
-	return firstMatch(entry, when(&predicate{
-		Input: &xdscorev3.TypedExtensionConfig{Name: "metadata", TypedConfig: packValid(input)},
-		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{
-			CustomMatch: &xdscorev3.TypedExtensionConfig{Name: "present", TypedConfig: packValid(&metadatav3.Metadata{Value: anyValue})},
-		},
-	}, skip()))
 }
 
 func isPasswordFile(r *ir.Resource) bool { return strings.HasPrefix(r.Name, passwordFilePrefix) }

@@ -13,7 +13,7 @@ import (
 // protocolOptions builds the HTTP options of a cluster, or returns nil if all have Envoy's defaults.
 func protocolOptions(c *ir.Cluster, f *fieldErrors) *anypb.Any {
 	hasLimits := c.IdleTimeoutMillis != nil || c.MaxConnectionMillis != nil || c.MaxResponseHeadersKB != 0
-	if !c.HTTP2 && !c.ForwardAuth && !hasLimits && len(c.HeaderCase) == 0 {
+	if !c.HTTP2 && c.HTTPVersion == "" && !c.ForwardAuth && !hasLimits && len(c.HeaderCase) == 0 {
 		return nil
 	}
 	out := &upstreamv3.HttpProtocolOptions{}
@@ -34,18 +34,31 @@ func protocolOptions(c *ir.Cluster, f *fieldErrors) *anypb.Any {
 	if c.ForwardAuth {
 		out.HttpFilters = forwardAuthFilters(f)
 	}
-	explicit := &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig{}
-	if c.HTTP2 {
-		explicit.ProtocolConfig = &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig_Http2ProtocolOptions{Http2ProtocolOptions: &corev3.Http2ProtocolOptions{}}
-	} else {
-		http1 := &corev3.Http1ProtocolOptions{}
-		if len(c.HeaderCase) > 0 {
-			http1.HeaderKeyFormat = preserveCase(f)
-		}
-		explicit.ProtocolConfig = &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig_HttpProtocolOptions{HttpProtocolOptions: http1}
-	}
-	out.UpstreamProtocolOptions = &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig_{ExplicitHttpConfig: explicit}
+	setHTTPVersion(out, c, f)
 	return f.pack("typed_extension_protocol_options", out)
+}
+
+func setHTTPVersion(out *upstreamv3.HttpProtocolOptions, c *ir.Cluster, f *fieldErrors) {
+	http1, http2 := &corev3.Http1ProtocolOptions{}, &corev3.Http2ProtocolOptions{}
+	if len(c.HeaderCase) > 0 {
+		http1.HeaderKeyFormat = preserveCase(f)
+	}
+	explicit := &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig{}
+	out.UpstreamProtocolOptions = &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig_{ExplicitHttpConfig: explicit}
+	switch {
+	case c.HTTP2:
+		explicit.ProtocolConfig = &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig_Http2ProtocolOptions{Http2ProtocolOptions: http2}
+	case c.HTTPVersion == "":
+		explicit.ProtocolConfig = &upstreamv3.HttpProtocolOptions_ExplicitHttpConfig_HttpProtocolOptions{HttpProtocolOptions: http1}
+	case c.HTTPVersion == ir.HTTPVersionOfClient:
+		both := &upstreamv3.HttpProtocolOptions_UseDownstreamHttpConfig{HttpProtocolOptions: http1, Http2ProtocolOptions: http2}
+		out.UpstreamProtocolOptions = &upstreamv3.HttpProtocolOptions_UseDownstreamProtocolConfig{UseDownstreamProtocolConfig: both}
+	case c.HTTPVersion == ir.HTTPVersionNegotiated && c.TLS != nil:
+		both := &upstreamv3.HttpProtocolOptions_AutoHttpConfig{HttpProtocolOptions: http1, Http2ProtocolOptions: http2}
+		out.UpstreamProtocolOptions = &upstreamv3.HttpProtocolOptions_AutoConfig{AutoConfig: both}
+	default:
+		f.add(codeValue, "typed_extension_protocol_options", "the HTTP version %q must be client, or with TLS negotiated", c.HTTPVersion)
+	}
 }
 
 // preserveCase preserves the case of header names. Envoy cannot override the case of individual headers.

@@ -8,7 +8,7 @@ import (
 
 // splits replace a forwarding route whose configuration depends on the request with variants, in order of precedence. The last
 // variant has the route's own match. A split returns nil for a route that it does not concern.
-var splits = []func(*ir.Route) []*ir.Route{exemptUpgrades, secureSessionCookie, pinSessionBackend}
+var splits = []func(*ir.Route) []*ir.Route{exemptUpgrades, secureSessionCookie, pinSessionBackend, preferZstd}
 
 // variant returns a copy of the route for the requests with a header.
 func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
@@ -19,7 +19,8 @@ func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
 
 // withVariants replaces the encoding of a valid route with that of its variants.
 func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
-	if r.Forward == nil || len(r.Features) == 0 || p.closed || p.framed == nil {
+	maySplit := len(r.Features) > 0 || hasZstdAmongOthers(r)
+	if r.Forward == nil || !maySplit || p.closed || p.framed == nil {
 		return p
 	}
 	list := []*ir.Route{r}

@@ -90,6 +90,12 @@ type BackendSettings struct {
 	CircuitBreaker     *CircuitBreaker
 	HealthCheck        *HealthCheck
 	OutlierDetection   *OutlierDetection
+
+	// The fields of spec.backend. ProxyProtocol and HTTPVersion have the values of the API.
+	ConnectTimeoutMillis, ConnectionIdleMillis, SlowStartMillis *int64
+	Keepalive                                                   *Keepalive
+	ProxyProtocol, HTTPVersion                                  *string
+	TLS                                                         *UpstreamTLS
 }
 
 // LoadBalancer is a value of Cluster.LoadBalancer with the matching Forward.Hash.

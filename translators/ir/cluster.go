@@ -57,10 +57,25 @@ type Cluster struct {
 	ForwardAuth bool `json:"forwardAuth,omitempty"`
 	// MaxResponseHeadersKB limits the headers of a response; 0 means Envoy's default.
 	MaxResponseHeadersKB uint32 `json:"maxResponseHeadersKb,omitempty"`
+	// HTTPVersion selects between HTTP/1.1 and HTTP/2 at run time. It has no effect with HTTP2.
+	HTTPVersion HTTPVersion `json:"httpVersion,omitempty"`
+	// ProxyProtocol is the version of the PROXY header that starts each connection: 1, 2, or 0 for none.
+	ProxyProtocol uint32 `json:"proxyProtocol,omitempty"`
+	// SlowStartMillis is the time over which a new endpoint reaches its full weight ("round_robin" and "least_request" only).
+	SlowStartMillis int64 `json:"slowStartMillis,omitempty"`
 	// HeaderCase keeps custom header spellings towards HTTP/1 upstreams (Module header_case_overrides).
 	HeaderCase []string `json:"headerCase,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`
 }
+
+// HTTPVersion is a way to select the HTTP version of a cluster's connections. The empty value means a fixed version.
+type HTTPVersion string
+
+// HTTPVersionOfClient uses the version of each request, and HTTPVersionNegotiated the one that the backend selects by ALPN.
+const (
+	HTTPVersionOfClient   HTTPVersion = "client"
+	HTTPVersionNegotiated HTTPVersion = "negotiated"
+)
 
 // OutlierDetection configures passive health checking. Zero values select Envoy's defaults.
 type OutlierDetection struct {
@@ -92,7 +107,7 @@ type Keepalive struct {
 	Interval *uint32 `json:"interval,omitempty"`
 }
 
-// HealthCheck is an active health check: exactly one of HTTP and GRPC.
+// HealthCheck is an active health check: exactly one of HTTP, GRPC and TCP.
 type HealthCheck struct {
 	TimeoutMillis      int64            `json:"timeoutMillis"`
 	IntervalMillis     int64            `json:"intervalMillis"`
@@ -100,8 +115,20 @@ type HealthCheck struct {
 	UnhealthyThreshold uint32           `json:"unhealthyThreshold"`
 	HTTP               *HTTPHealthCheck `json:"http,omitempty"`
 	GRPC               *GRPCHealthCheck `json:"grpc,omitempty"`
+	TCP                bool             `json:"tcp,omitempty"`
 	// PanicThreshold is the percentage of healthy endpoints below which Envoy uses all endpoints; nil is Envoy's default of 50.
 	PanicThreshold *uint32 `json:"panicThreshold,omitempty"`
+}
+
+// Protocol returns "http", "grpc" or "tcp".
+func (h *HealthCheck) Protocol() string {
+	switch {
+	case h.HTTP != nil:
+		return "http"
+	case h.GRPC != nil:
+		return "grpc"
+	}
+	return "tcp"
 }
 
 // HTTPHealthCheck asks Path; ExpectedStatuses are half-open ranges [From, To).

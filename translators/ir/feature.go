@@ -25,6 +25,8 @@ type Feature struct {
 	Origins []Origin `json:"origins,omitempty"`
 	// At is the field of the origin that configures the feature, such as "spec.jwt".
 	At string `json:"at,omitempty"`
+	// SkipFrom lists the clients that skip this guard, which must authenticate. Their identity headers are still removed.
+	SkipFrom []AddressRange `json:"skipFrom,omitempty"`
 }
 
 // FeatureConfig is implemented by each configuration field of Feature.
@@ -50,8 +52,10 @@ type Traits struct {
 	Guard GuardClass
 	// FailOpen means that requests pass while a service of the guard is unavailable.
 	FailOpen bool
-	Services []*Service
-	Secrets  []*SecretRef
+	// Anonymous means that requests without credentials pass.
+	Anonymous bool
+	Services  []*Service
+	Secrets   []*SecretRef
 	// IdentityHeaders are request headers that only the feature may set. The client's values are removed first.
 	IdentityHeaders []string
 }
@@ -95,7 +99,7 @@ func (f *Feature) Traits() Traits {
 // String describes the feature in one line, without secret values.
 func (f *Feature) String() string {
 	if _, c := f.Config(); c != nil {
-		return c.String()
+		return c.String() + describeRanges(", except for clients in", f.SkipFrom)
 	}
 	return "invalid feature"
 }
@@ -103,6 +107,12 @@ func (f *Feature) String() string {
 // ControlsAccess reports whether the feature is a guard other than a rate limit. f may be nil.
 func (f *Feature) ControlsAccess() bool {
 	return f != nil && f.Traits().Guard != "" && f.Traits().Guard != GuardRateLimit
+}
+
+// AlwaysAuthenticates reports whether the feature requires credentials from every client.
+func (f *Feature) AlwaysAuthenticates() bool {
+	t := f.Traits()
+	return t.Guard == GuardAuthentication && !t.Anonymous && len(f.SkipFrom) == 0
 }
 
 // WithFeatures returns a copy of the route with further features.

@@ -2,6 +2,7 @@ package ir
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 )
@@ -9,6 +10,8 @@ import (
 // JWT requires a valid JSON Web Token from one of the providers. Other requests get 401, or 403 for a wrong audience or claim.
 type JWT struct {
 	Providers []JWTProvider `json:"providers"`
+	// Optional admits requests without a token.
+	Optional bool `json:"optional,omitempty"`
 }
 
 // JWTProvider is one issuer of tokens. Exactly one of JWKS, JWKSSecret and RemoteJWKS is set.
@@ -61,11 +64,15 @@ func (c *JWT) String() string {
 		}
 		providers = append(providers, text)
 	}
-	return "JWT " + strings.Join(providers, " or ")
+	text := "JWT " + strings.Join(providers, " or ")
+	if c.Optional {
+		text += ", or no token (optional)"
+	}
+	return text
 }
 
 func (c *JWT) traits() Traits {
-	t := Traits{Guard: GuardAuthentication}
+	t := Traits{Guard: GuardAuthentication, Anonymous: c.Optional}
 	for _, p := range c.Providers {
 		if p.RemoteJWKS != nil {
 			t.Services = append(t.Services, p.RemoteJWKS)
@@ -104,10 +111,12 @@ type OIDC struct {
 	// Bearer replaces the login for a request with a bearer token: one of these providers must accept the token. Without IDToken,
 	// one of them must also accept the forwarded access token of a session.
 	Bearer []JWTProvider `json:"bearer,omitempty"`
+	// ClientSecretBasic sends the client secret to the token endpoint with HTTP basic auth, instead of in the body.
+	ClientSecretBasic bool `json:"clientSecretBasic,omitempty"`
 }
 
 // Tokens returns the providers of IDToken and then those of Bearer.
-func (c *OIDC) Tokens() *JWT { return &JWT{slices.Concat(c.IDToken, c.Bearer)} }
+func (c *OIDC) Tokens() *JWT { return &JWT{Providers: slices.Concat(c.IDToken, c.Bearer)} }
 
 // AllScopes returns "openid" and then the other scopes, sorted and without duplicates.
 func (c *OIDC) AllScopes() []string {
@@ -127,11 +136,14 @@ func (c *OIDC) Paths(m *Match) (redirect, logout string) {
 // String implements FeatureConfig.
 func (c *OIDC) String() string {
 	text := "OIDC login at " + c.AuthorizationURL + " as client " + c.ClientID
+	if c.ClientSecretBasic {
+		text += " (client_secret_basic)"
+	}
 	if len(c.IDToken) > 0 {
-		text += " with a " + (&JWT{c.IDToken}).String()
+		text += " with a " + (&JWT{Providers: c.IDToken}).String()
 	}
 	if len(c.Bearer) > 0 {
-		text += ", or a bearer " + (&JWT{c.Bearer}).String()
+		text += ", or a bearer " + (&JWT{Providers: c.Bearer}).String()
 	}
 	return text
 }
@@ -207,11 +219,17 @@ type ExternalAuth struct {
 	// FailOpen allows requests while the service is unavailable. Otherwise they get StatusOnError; 0 means 403.
 	FailOpen      bool   `json:"failOpen,omitempty"`
 	StatusOnError uint32 `json:"statusOnError,omitempty"`
+	// Context is sent as the context extensions of each call (gRPC only).
+	Context map[string]string `json:"context,omitempty"`
 }
 
 // String implements FeatureConfig.
 func (c *ExternalAuth) String() string {
-	return "external auth by " + cmp.Or(c.Service.URL, c.Service.Cluster)
+	text := "external auth by " + cmp.Or(c.Service.URL, c.Service.Cluster)
+	for _, key := range slices.Sorted(maps.Keys(c.Context)) {
+		text += ", context " + key + "=" + c.Context[key]
+	}
+	return text
 }
 
 func (c *ExternalAuth) traits() Traits {

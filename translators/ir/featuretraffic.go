@@ -10,13 +10,19 @@ import (
 
 // String implements FeatureConfig.
 func (c *AddressRules) String() string {
-	list := func(verb string, ranges []AddressRange) (text string) {
-		for _, r := range ranges {
-			text, verb = fmt.Sprintf("%s%s %s/%d", text, verb, r.Prefix, r.Bits), ","
-		}
-		return text
+	return strings.TrimSpace("client addresses:" + describeRanges(" allow", c.Allow) + describeRanges(" deny", c.Deny) + " " + c.Closed)
+}
+
+// describeRanges returns the introduction and the ranges, or "" without ranges.
+func describeRanges(introduction string, ranges []AddressRange) string {
+	if len(ranges) == 0 {
+		return ""
 	}
-	return strings.TrimSpace("client addresses:" + list(" allow", c.Allow) + list(" deny", c.Deny) + " " + c.Closed)
+	var list []string
+	for _, r := range ranges {
+		list = append(list, fmt.Sprintf("%s/%d", r.Prefix, r.Bits))
+	}
+	return introduction + " " + strings.Join(list, ", ")
 }
 
 func (c *AddressRules) traits() Traits { return Traits{Guard: GuardAddress} }

@@ -163,7 +163,7 @@ type Compressor struct {
 
 // CompressorRoute is FilterCompressor's configuration of one route. It replaces the chain's Compressor.
 type CompressorRoute struct {
-	// Encodings are "br" and "gzip". Without any, responses are not compressed.
+	// Encodings are "br", "gzip" and "zstd". Without any, responses are not compressed.
 	Encodings []string `json:"encodings,omitempty"`
 }
 

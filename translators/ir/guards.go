@@ -56,9 +56,9 @@ func GuardsOf(chain *FilterChain, route *Route) Guards {
 	return g
 }
 
-// Authenticated reports whether the chain's authorization service or a feature of the route authenticates requests.
+// Authenticated reports whether the chain's authorization service or a feature of the route authenticates every request.
 func (g Guards) Authenticated() bool {
-	return g.Auth != nil || slices.ContainsFunc(g.Features, func(f *Feature) bool { return f.Traits().Guard == GuardAuthentication })
+	return g.Auth != nil || slices.ContainsFunc(g.Features, (*Feature).AlwaysAuthenticates)
 }
 
 // Closed reports whether a guard rejects every request.

@@ -26,8 +26,13 @@ func (t *translation) externalAuth(path string, c *v1alpha1.ExternalAuth) *ir.Ex
 		if c.RequestHeaders == nil {
 			out.RequestHeaders = []string{"cookie"}
 		}
+		if len(c.ContextExtensions) > 0 {
+			// The server could allow more without its context, so the field is not just ignored.
+			t.invalid(path+".contextExtensions", "only a gRPC server receives context extensions", "pass the values in the query of the URL")
+		}
 	} else if c.GRPC != nil {
 		out.Service = t.server(path+".grpc", c.GRPC, grpc)
+		out.Context = c.ContextExtensions
 		if c.ExactURL {
 			t.noEffect(path+".exactUrl", "the field applies only to http", "remove the field")
 		}

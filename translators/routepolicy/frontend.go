@@ -98,8 +98,10 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
 	} else {
 		t.exemptions(spec)
+		t.skipAuthentication(spec.SkipAuthenticationFrom)
 		t.policy.Settings = traffic.Translate(t.Checker, spec)
 		t.checkBodyLimit()
+		t.addBackendCA()
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}

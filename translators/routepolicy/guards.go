@@ -106,7 +106,7 @@ func (t *translation) jwt(path string, c *v1alpha1.JWT) {
 	if !t.Require(path+".providers", c.Providers != nil) {
 		return
 	}
-	jwt := &ir.JWT{Providers: alternatives(t, path+".providers", c.Providers, t.jwtProvider)}
+	jwt := &ir.JWT{Providers: alternatives(t, path+".providers", c.Providers, t.jwtProvider), Optional: c.Optional}
 	t.addGuard(path, ir.Feature{JWT: jwt})
 	for i, p := range c.Providers {
 		if p.Issuer == "" && p.Audiences == nil {

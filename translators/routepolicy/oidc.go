@@ -28,6 +28,9 @@ func (t *translation) oidc(path string, c *v1alpha1.OIDC) {
 		ForwardAccessToken: c.ForwardAccessToken,
 		CookieDomain:       policyfield.Optional(t.cookieDomain, path+".cookieDomain", c.CookieDomain),
 	}
+	if c.ClientAuthentication != "" {
+		login.ClientSecretBasic = t.OneOf(path+".clientAuthentication", c.ClientAuthentication, "Basic", "Post") == "Basic"
+	}
 	if c.EndSessionURL != "" {
 		login.EndSessionURL = t.browserURL(path+".endSessionUrl", c.EndSessionURL, endSessionParameters)
 	}

@@ -61,7 +61,7 @@ func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 				parent = cmp.Or(host.Origins...)
 			}
 			for _, r := range host.Routes {
-				if r.Forward != nil && !slices.ContainsFunc(r.Features, (*ir.Feature).ControlsAccess) && !ir.IsChallengePath(r.Match.Path) {
+				if r.Forward != nil && !slices.ContainsFunc(r.Features, excludesClients) && !ir.IsChallengePath(r.Match.Path) {
 					places[routePlace{cmp.Or(r.Origins...), parent, host.Listener, int(r.Rule)}] = true
 				}
 			}
@@ -118,3 +118,6 @@ func (p routePlace) targets(v *snapshot.View) []policyTarget {
 	class := policyTarget{kind: api.KindGatewayClass.Kind, name: cmp.Or(gatewayapi.Classes(parent, v)...)}
 	return append(targets, class, targetOf(p.parent, ""), targetOf(p.parent, p.listener))
 }
+
+// excludesClients reports whether the feature is a guard that a client cannot pass by omitting its credentials.
+func excludesClients(f *ir.Feature) bool { return f.ControlsAccess() && !f.Traits().Anonymous }

@@ -55,6 +55,13 @@ func (t *translation) server(path string, from *v1alpha1.Server, p protocol) ir.
 	return s
 }
 
+// addBackendCA adds the system CAs to the fragments if backend.tls verifies with them.
+func (t *translation) addBackendCA() {
+	if tls := t.policy.Settings.TLS; tls != nil && tls.Validation != "" {
+		t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{feature.SystemCA([]ir.Origin{t.object.Ref})}})
+	}
+}
+
 func (t *translation) checkFragment(path, address string) {
 	if strings.Contains(address, "#") {
 		t.noEffect(path, "a server does not receive the fragment of a URL", `remove the fragment, or write "#" as "%23"`)

@@ -88,6 +88,7 @@ func clusterShares(p *ir.Program, clusters []ir.WeightedCluster, taken *drawn, a
 		s := ClusterShare{Name: w.Cluster, Share: shares[i], RequestHeaders: w.RequestHeaders, ResponseHeaders: w.ResponseHeaders}
 		if c := findCluster(p, w.Cluster); c != nil {
 			s.Target, s.Origins = target(c), c.Origins
+			s.Settings = connectionSettings(c)
 			if autoHost != "" && c.Host != autoHost && (c.Discovery == ir.DiscoveryStrictDNS || c.Discovery == ir.DiscoveryLogicalDNS) {
 				s.Host = c.Host
 			}

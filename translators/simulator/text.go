@@ -84,6 +84,9 @@ func (w *page) outcome(o *Outcome) {
 	}
 	for _, c := range o.Clusters {
 		w.line(1, "%-13s %s %s%s%s", "cluster", percent(c.Share), c.Name, because(c.Target), from(c.Origins))
+		if len(c.Settings) > 0 {
+			w.line(2, "%s", strings.Join(c.Settings, ", "))
+		}
 		if c.Host != "" {
 			w.line(2, "host %s", c.Host)
 		}

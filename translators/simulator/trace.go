@@ -88,6 +88,8 @@ type ClusterShare struct {
 	Share float64 `json:"share"`
 	// Target says in words where the cluster's endpoints are, for example "http://shop.default:8080".
 	Target string `json:"target,omitempty"`
+	// Settings describes the connection settings that differ from the defaults.
+	Settings []string `json:"settings,omitempty"`
 	// Host is the authority that this cluster sees when it differs from the outcome's (auto host rewrite).
 	Host            string           `json:"host,omitempty"`
 	RequestHeaders  ir.HeaderChanges `json:"requestHeaders,omitzero"`

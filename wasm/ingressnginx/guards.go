@@ -10,23 +10,33 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
-func (l *location) restrictAddresses() {
+// restrictAccess adds the address lists and the authentication.
+func (l *location) restrictAccess() {
 	allowlist := "allowlist-source-range"
 	if older := "whitelist-source-range"; l.text(older) != "" && l.text(allowlist) == "" {
 		allowlist = older
 	}
-	if ranges := l.ranges(allowlist, true); ranges != nil {
-		l.addGuard(allowlist, sdk.Feature{Addresses: &sdk.AddressRules{Allow: ranges}})
+	allowed, denied := l.ranges(allowlist, true), l.ranges("denylist-source-range", false)
+	ofSnippets, logins := slices.Concat(l.server.snippet.guards, l.snippet.guards), l.logins()
+	if l.text("satisfy") == "any" && len(logins) > 0 {
+		for i := range logins {
+			logins[i].SkipFrom = allowed
+		}
+		allowed = nil
+		if len(logins) > 1 || len(denied) > 0 || len(ofSnippets) > 0 {
+			l.warn("satisfy", `"any" only lets the clients of the allow list skip authentication; deny lists, snippets and a second login still apply`,
+				"combine one kind of authentication with allowlist-source-range")
+		}
 	}
-	if ranges := l.ranges("denylist-source-range", false); ranges != nil {
-		l.addGuard("denylist-source-range", sdk.Feature{Addresses: &sdk.AddressRules{Deny: ranges}})
+	if allowed != nil {
+		l.addGuard(allowlist, sdk.Feature{Addresses: &sdk.AddressRules{Allow: allowed}})
 	}
-	for _, f := range slices.Concat(l.server.snippet.guards, l.snippet.guards) {
+	if denied != nil {
+		l.addGuard("denylist-source-range", sdk.Feature{Addresses: &sdk.AddressRules{Deny: denied}})
+	}
+	for _, f := range slices.Concat(ofSnippets, logins) {
 		l.guarded = true
 		l.route.AddFeature(f)
-	}
-	if l.text("satisfy") == "any" {
-		l.warn("satisfy", `"any" is not supported, so a request must pass every guard`, "use a separate host for each group of clients")
 	}
 }
 
@@ -61,17 +71,19 @@ func parseRange(text string) (sdk.AddressRange, bool) {
 	return sdk.AddressRange{Prefix: prefix.Masked().Addr().String(), Bits: uint32(prefix.Bits())}, err == nil
 }
 
-func (l *location) authenticate() {
+// logins returns the authentication guards.
+func (l *location) logins() (list []sdk.Feature) {
 	basic, external := l.basicAuth(), l.externalAuth()
 	if l.isChallenge() {
-		return
+		return nil
 	}
 	if basic != nil {
-		l.addGuard("auth-secret", sdk.Feature{BasicAuth: basic})
+		list = append(list, sdk.Feature{BasicAuth: basic, At: fieldOf("auth-secret")})
 	}
 	if external != nil {
-		l.addGuard("auth-url", sdk.Feature{ExternalAuth: external})
+		list = append(list, sdk.Feature{ExternalAuth: external, At: fieldOf("auth-url")})
 	}
+	return list
 }
 
 func (l *location) basicAuth() *sdk.BasicAuth {

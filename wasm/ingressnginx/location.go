@@ -34,8 +34,7 @@ func (l *location) translate() {
 	match := l.route.Match
 
 	l.allowCORS()
-	l.restrictAddresses()
-	l.authenticate()
+	l.restrictAccess()
 	l.matchSubject()
 	l.describeClientCertificate()
 	l.limit()

@@ -16,7 +16,9 @@ type Feature struct {
 	Custom             *CustomFilter       `json:"custom,omitzero"`
 	Origins            []Origin            `json:"origins,omitzero"`
 	At                 string              `json:"at,omitzero"`
-	Unknown            `json:"-"`
+	// SkipFrom lists the clients that skip this feature, which must authenticate.
+	SkipFrom []AddressRange `json:"skipFrom,omitzero"`
+	Unknown  `json:"-"`
 }
 
 // Service is a server that a feature calls: an absolute URL, or the name of a cluster.
@@ -73,6 +75,7 @@ type BodyLimit struct {
 // JWT requires a valid token from one of the providers.
 type JWT struct {
 	Providers []JWTProvider `json:"providers,omitzero"`
+	Optional  bool          `json:"optional,omitzero"`
 	Unknown   `json:"-"`
 }
 

@@ -64,9 +64,22 @@ func (b *builder) addBackends(r builtRoute, name string, share float64, mirror b
 		to.TLS, to.TLSVerified = c.TLS != nil, c.TLS != nil && c.TLS.Validation != ""
 		to.Share, to.Mirror = math.Round(share/float64(len(destinations))*1e4)/1e4, mirror
 		to.Field, to.Primary = b.backendField(r.source, to)
+		to.setConnection(c)
 		r.Backends = append(r.Backends, to)
 	}
 	return c
+}
+
+func (to *Backend) setConnection(c *ir.Cluster) {
+	to.HTTPVersion = string(c.HTTPVersion)
+	if c.HTTP2 {
+		to.HTTPVersion = "http2"
+	}
+	to.IdleTimeout, to.TCPKeepalive = c.IdleTimeoutMillis, c.Keepalive != nil
+	to.SlowStart, to.ProxyProtocol = c.SlowStartMillis, c.ProxyProtocol
+	if len(c.HealthChecks) > 0 {
+		to.HealthCheck = c.HealthChecks[0].Protocol()
+	}
 }
 
 // destinations reads the fields that Envoy connects to. Cluster.Service is only a label, which a Wasm module need not update.

@@ -14,12 +14,15 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			// Rules about the issuers of a jwt guard must also see those that replace a login.
 			login := *f.OIDC
 			login.Bearer = nil
-			b.addFeatures(r, []*ir.Feature{{JWT: &ir.JWT{Providers: f.OIDC.Bearer}, Origins: f.Origins}, {OIDC: &login, Origins: f.Origins}})
+			b.addFeatures(r, []*ir.Feature{
+				{JWT: &ir.JWT{Providers: f.OIDC.Bearer}, Origins: f.Origins, SkipFrom: f.SkipFrom},
+				{OIDC: &login, Origins: f.Origins, SkipFrom: f.SkipFrom},
+			})
 			continue
 		}
 		kind, _ := f.Config()
 		traits := f.Traits()
-		guard := Guard{Type: kind, Description: f.String(), FailOpen: traits.FailOpen}
+		guard := Guard{Type: kind, Description: f.String(), FailOpen: traits.FailOpen, Anonymous: traits.Anonymous, SkipFrom: cidrs(f.SkipFrom)}
 		for _, o := range f.Origins {
 			guard.Sources = append(guard.Sources, GuardSource{o.Kind, o.Namespace, o.Name})
 		}
@@ -31,7 +34,7 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			s.Field = "" // it is not a field of the route's object
 			guard.Services = append(guard.Services, s)
 		}
-		if traits.Guard == ir.GuardAuthentication {
+		if f.AlwaysAuthenticates() {
 			first := !r.Auth.External && len(r.Auth.Methods) == 0
 			r.Auth.FailOpen = traits.FailOpen && (first || r.Auth.FailOpen)
 			r.Auth.Required, r.Auth.Methods = true, sortedSet(append(r.Auth.Methods, kind))
@@ -41,13 +44,23 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			guard.Providers = jwtProviders(f.JWT.Providers)
 		case f.OIDC != nil:
 			guard.Providers = jwtProviders(f.OIDC.IDToken)
+			guard.ClientAuthentication = "Post"
+			if f.OIDC.ClientSecretBasic {
+				guard.ClientAuthentication = "Basic"
+			}
+		case f.ExternalAuth != nil:
+			guard.Context = f.ExternalAuth.Context
 		case f.Addresses != nil:
 			r.IPRules.restrict(f.Addresses)
 		case f.LocalRateLimit != nil:
 			l := f.LocalRateLimit
 			r.RateLimit.Local = append(r.RateLimit.Local, LocalRateLimit{l.Requests, l.IntervalMillis, cmp.Or(l.Burst, l.Requests), l.PerClientAddress, l.PerHeader})
 		}
-		r.Guards = append(r.Guards, guard)
+		if guard.Anonymous || len(guard.SkipFrom) > 0 {
+			r.Auth.Optional = append(r.Auth.Optional, guard)
+		} else {
+			r.Guards = append(r.Guards, guard)
+		}
 	}
 }
 

@@ -32,7 +32,7 @@ var inheritable = []struct {
 	missing snapshot.Missing
 	fields  []string
 }{
-	{authFields, snapshot.MissingGuard, []string{"auth.required", "auth.methods", "auth.external", "auth.client_certificate", "auth.fail_open"}},
+	{authFields, snapshot.MissingGuard, []string{"auth.required", "auth.methods", "auth.external", "auth.client_certificate", "auth.fail_open", "auth.optional"}},
 	{guardFields, snapshot.MissingGuard, []string{"guards", "ip_rules"}},
 	{limitFields, snapshot.MissingSetting, []string{"rate_limit"}},
 	{timeoutFields, snapshot.MissingSetting, []string{"timeout_ms", "timeout_omitted"}},

@@ -46,7 +46,7 @@ type Route struct {
 	Defaults       []string `json:"module_defaults,omitzero" oneof:"timeout_ms idle_timeout_ms connect_timeout_ms retries" doc:"Fields whose value is the default of a Wasm module, which the author did not ask for"`
 
 	CORS           *CORS           `json:"cors,omitzero" doc:"Absent without a CORS policy"`
-	Compression    []string        `json:"compression" oneof:"br gzip" doc:"Encodings with which responses are compressed"`
+	Compression    []string        `json:"compression" oneof:"br gzip zstd" doc:"Encodings with which responses are compressed"`
 	BodyLimit      int64           `json:"body_limit_bytes,omitzero" doc:"Largest request body; absent without a limit"`
 	Upgrades       []string        `json:"upgrades" doc:"Allowed protocol upgrades in lower case, such as websocket"`
 	CircuitBreaker *CircuitBreaker `json:"circuit_breaker,omitzero" doc:"Highest limits of the backends, without mirrors. Absent unless the route forwards"`
@@ -111,6 +111,11 @@ type Guard struct {
 	Sources     []GuardSource `json:"sources" doc:"Objects that configure the guard"`
 	Services    []Backend     `json:"services" doc:"JWKS, token and authorization servers that Envoy calls"`
 	Providers   []JWTProvider `json:"providers" doc:"Accepted issuers of a jwt guard, or of the ID token of an oidc guard"`
+
+	Anonymous            bool              `json:"anonymous,omitzero" doc:"True for an optional JWT, which admits requests without a token. Only in auth.optional"`
+	SkipFrom             []string          `json:"skip_from,omitzero" doc:"CIDR ranges of the clients that skip the guard. Only in auth.optional"`
+	Context              map[string]string `json:"context_extensions,omitzero" doc:"Context that an externalAuth guard sends"`
+	ClientAuthentication string            `json:"client_authentication,omitzero" oneof:"Basic Post" doc:"How an oidc guard sends its client secret"`
 }
 
 // GuardSource identifies the object that configures a guard.
@@ -181,6 +186,13 @@ type Backend struct {
 	Primary     bool    `json:"primary" doc:"True for the first backend of a rule that lists several"`
 	Mirror      bool    `json:"mirror"`
 	Field       string  `json:"field" doc:"Field of the source object, for the path of a result"`
+
+	HTTPVersion   string `json:"http_version,omitzero" oneof:"http2 client negotiated" doc:"Absent for HTTP/1.1"`
+	IdleTimeout   *int64 `json:"idle_timeout_ms,omitzero" doc:"Idle timeout of connections. Absent if Envoy's default applies; 0 means unlimited"`
+	TCPKeepalive  bool   `json:"tcp_keepalive,omitzero"`
+	SlowStart     int64  `json:"slow_start_ms,omitzero"`
+	ProxyProtocol uint32 `json:"proxy_protocol,omitzero" doc:"Version of the PROXY header; absent without one"`
+	HealthCheck   string `json:"health_check,omitzero" oneof:"http grpc tcp" doc:"Protocol of the first health check"`
 }
 
 // Retries is the retry policy, including the request headers with which the route changes it.
@@ -208,6 +220,7 @@ type Auth struct {
 	Bypassed          bool              `json:"bypassed" doc:"True if the route turns the AuthService off"`
 	ClientCertificate bool              `json:"client_certificate" doc:"True if a verified client certificate is required"`
 	Context           map[string]string `json:"context"`
+	Optional          []Guard           `json:"optional" doc:"Optional JWTs, and logins that some clients skip. They do not count for required, methods or guards"`
 }
 
 // IPRules are client address ranges in CIDR notation.

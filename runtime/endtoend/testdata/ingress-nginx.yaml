@@ -204,11 +204,28 @@ addresses:
   - [/denied, 403]
   - [/typo, 503]
   - [//typo, not backend]
-  - [/any, 401]
+  - [/any, 200]
   - [/entry, 200]
   - [/others, 403]
   - [/only, 503]
-  report: [4 error denylist-source-range, 5 warning satisfy, 7 warning whitelist-source-range, 8 warning whitelist-source-range, 9 error whitelist-source-range]
+  report: [4 error denylist-source-range, 7 warning whitelist-source-range, 8 warning whitelist-source-range, 9 error whitelist-source-range]
+satisfy-any:
+  ingresses:
+  - {PATH: /office, satisfy: any, whitelist-source-range: 127.0.0.1, auth-type: basic, auth-secret: apr1}
+  - {PATH: /home, satisfy: any, whitelist-source-range: 192.0.2.0/24, auth-type: basic, auth-secret: users}
+  - {PATH: /external, satisfy: any, whitelist-source-range: 192.0.2.0/24, auth-url: AUTH_URL}
+  - {PATH: /list, satisfy: any, whitelist-source-range: 192.0.2.0/24}
+  - {PATH: /denied, satisfy: any, whitelist-source-range: 127.0.0.0/8, denylist-source-range: 127.0.0.1, auth-url: AUTH_URL}
+  - {PATH: /all, whitelist-source-range: 127.0.0.1, auth-url: AUTH_URL}
+  requests:
+  - [/office, 200]
+  - ["/home | x-forwarded-for: 192.0.2.1", 401]
+  - ["/home | authorization: Basic YW5uYTpzZWNyZXQ=", 200]
+  - [/external, 401]
+  - [/list, 403]
+  - [/denied, 403]
+  - [/all, 401]
+  report: [4 warning satisfy]
 basic-auth:
   ingresses:
   - {}

@@ -48,7 +48,7 @@ func (r servedRoute) guardKey() string {
 	}
 	for _, f := range g.Features {
 		kind, config := f.Config()
-		parts = append(parts, kind, config)
+		parts = append(parts, kind, config, f.SkipFrom)
 	}
 	text, _ := json.Marshal(parts) // the IR is plain data
 	return string(text)
@@ -79,7 +79,7 @@ func requiresCertificate(g ir.Guards) bool { return g.TLS != nil && g.TLS.Requir
 
 // isOpen reports whether a client needs neither credentials nor a listed address to pass the guards.
 func isOpen(g ir.Guards) bool {
-	return !g.Authenticated() && !requiresCertificate(g) &&
+	return g.Auth == nil && !slices.ContainsFunc(g.Features, needsCredentialsOrAddress) && !requiresCertificate(g) &&
 		!slices.ContainsFunc(addressRules(g), func(r *ir.AddressRules) bool { return len(r.Allow) > 0 })
 }
 

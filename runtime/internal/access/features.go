@@ -72,14 +72,19 @@ func (c *connection) compareGuard(w *Weakening, f *ir.Feature, rivals []*ir.Feat
 	if w.Guard = Authentication; traits.Guard == ir.GuardCustom {
 		w.Guard = CustomFilter
 	}
-	if !slices.ContainsFunc(rivals, func(x *ir.Feature) bool { return c.implies(x, f) }) {
+	isKept := slices.ContainsFunc(rivals, func(x *ir.Feature) bool { return c.implies(x, f) })
+	if !isKept && !c.admitsOnlySkipping(f, now) {
 		isNew := func(x *ir.Feature) bool {
-			return !x.Traits().FailOpen && !slices.ContainsFunc(was.Features, func(old *ir.Feature) bool { return c.implies(x, old) })
+			if x.Traits().FailOpen || exemptsMore(f, x) {
+				return false
+			}
+			return !slices.ContainsFunc(was.Features, func(old *ir.Feature) bool { return c.implies(x, old) })
 		}
 		w.Detail = f.String() + " is no longer required"
 		if w.Replaced = slices.ContainsFunc(rivals, isNew) || was.Auth == nil && now.Auth != nil; w.Replaced {
 			w.Detail = f.String() + " is changed or replaced"
 		}
+		c.describeExemption(w, f, rivals)
 		return
 	}
 	for _, name := range traits.IdentityHeaders {
@@ -99,6 +104,14 @@ func (c *connection) compareGuard(w *Weakening, f *ir.Feature, rivals []*ir.Feat
 
 // implies reports whether now is known to be at least as strict as was.
 func (c *connection) implies(now, was *ir.Feature) bool {
+	if len(now.SkipFrom) > 0 && c.clientAddressDiffers() {
+		return false
+	}
+	return !exemptsMore(was, now) && c.acceptsFewerCredentials(now, was)
+}
+
+// acceptsFewerCredentials is implies for the requests that both guards check.
+func (c *connection) acceptsFewerCredentials(now, was *ir.Feature) bool {
 	_, x := was.Config()
 	if _, y := now.Config(); reflect.DeepEqual(x, y) {
 		return true
@@ -142,7 +155,7 @@ func (s side) decisive(f *ir.Feature) *ir.Feature {
 	if text, err := json.Marshal(f); err != nil || json.Unmarshal(text, out) != nil {
 		return f
 	}
-	out.Origins, out.At = nil, ""
+	out.Origins, out.At, out.SkipFrom = nil, "", nil
 	for _, service := range out.Traits().Services {
 		target := s.target(service.Cluster)
 		if tls := s.cluster(service.Cluster).TLS; tls != nil {
@@ -153,6 +166,8 @@ func (s side) decisive(f *ir.Feature) *ir.Feature {
 	switch {
 	case out.BasicAuth != nil:
 		out.BasicAuth.Realm, out.BasicAuth.UserHeader = "", ""
+	case out.OIDC != nil:
+		out.OIDC.ClientSecretBasic = false
 	case out.APIKey != nil:
 		out.APIKey.ClientHeader = ""
 	case out.ExternalAuth != nil:

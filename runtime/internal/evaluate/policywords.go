@@ -34,7 +34,7 @@ func resemblesAny(name string, known []string) bool {
 var guardWord = regexp.MustCompile(`(?i)auth|allow|deny|white|black|limit|jw[tk]|oidc|claim|audience|issuer|token|cert|secur|login`)
 
 // settingLikeGuard matches the names of traffic settings that contain a guardWord.
-var settingLikeGuard = regexp.MustCompile(`(?i)^(body_?(size_?)?limit|allow(ed)?_?(origin|method|header|credential))s?$`)
+var settingLikeGuard = regexp.MustCompile(`(?i)^(body_?(size_?)?limit|allow(ed)?_?(origin|method|header|credential)|insecure_?skip\w*)s?$`)
 
 func mayBeGuard(name string) bool {
 	return guardWord.MatchString(name) && !settingLikeGuard.MatchString(name) || resemblesAny(name, routepolicy.GuardNames())
@@ -58,14 +58,20 @@ var specFields = sync.OnceValues(func() (settings, guards []string) {
 	}
 	for f := range reflect.TypeFor[v1alpha1.RoutePolicySpec]().Fields() {
 		names := collect(f)
-		if slices.Contains(routepolicy.GuardNames(), names[0]) || isTargetField(names[0]) || strings.HasSuffix(names[0], "Guards") {
+		if slices.Contains(routepolicy.GuardNames(), names[0]) || isTargetField(names[0]) || isExemption(names[0]) {
 			guards = append(guards, names...)
 		} else {
 			settings = append(settings, names...)
 		}
 	}
-	return settings, guards
+	// Outside of backend, a field such as tls or mtls would ask for client certificates.
+	return slices.DeleteFunc(settings, func(name string) bool { return name == "tls" }), guards
 })
+
+// isExemption reports whether a field of the spec exempts routes or clients from guards.
+func isExemption(name string) bool {
+	return strings.HasSuffix(name, "Guards") || name == "skipAuthenticationFrom"
+}
 
 var settingWord = regexp.MustCompile(`(?i)timeout|retr[iy]|balanc|session|sticky|breaker|health|outlier|^cors$|compress`)
 

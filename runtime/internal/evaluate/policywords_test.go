@@ -15,7 +15,7 @@ func TestEveryRoutePolicyFieldIsClassified(t *testing.T) {
 	for f := range reflect.TypeFor[v1alpha1.RoutePolicySpec]().Fields() {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
 		isGuard := slices.Contains(routepolicy.GuardNames(), name)
-		isSetting := !isGuard && !isTargetField(name) && !strings.HasSuffix(name, "Guards")
+		isSetting := !isGuard && !isTargetField(name) && !isExemption(name)
 		text := name + ":"
 		if f.Type.Kind() == reflect.Pointer && f.Type.Elem().Kind() == reflect.Struct {
 			for inner := range f.Type.Elem().Fields() {

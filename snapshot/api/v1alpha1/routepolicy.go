@@ -42,6 +42,8 @@ type RoutePolicySpec struct {
 	// OptionalGuards names the guards of this policy that a policy on a narrower target may list in SkipGuards.
 	OptionalGuards []string `json:"optionalGuards,omitempty"`
 	SkipGuards     []string `json:"skipGuards,omitempty"`
+	// SkipAuthenticationFrom lists the client address ranges that skip the authentication of this policy, and of no other.
+	SkipAuthenticationFrom []string `json:"skipAuthenticationFrom,omitempty"`
 
 	// Traffic settings. The narrowest target takes precedence.
 	Timeouts           *Timeouts           `json:"timeouts,omitempty"`
@@ -54,6 +56,7 @@ type RoutePolicySpec struct {
 	CORS               *CORS               `json:"cors,omitempty"`
 	Compression        *Compression        `json:"compression,omitempty"`
 	BodyLimit          *BodyLimit          `json:"bodyLimit,omitempty"`
+	Backend            *Backend            `json:"backend,omitempty"`
 }
 
 // TargetRef names an object in the policy's namespace. SectionName selects one rule or listener.
@@ -91,6 +94,8 @@ type Server struct {
 // JWT requires a JSON Web Token from one of the providers.
 type JWT struct {
 	Providers []JWTProvider `json:"providers"`
+	// Optional admits requests without a token. An invalid token is still rejected.
+	Optional bool `json:"optional,omitempty"`
 }
 
 // JWTProvider is one issuer of tokens. Exactly one of JWKS, JWKSSecretRef and RemoteJWKS is set.
@@ -140,6 +145,8 @@ type OIDC struct {
 	// CookieDomain shares the session with all hosts of the domain.
 	CookieDomain string   `json:"cookieDomain,omitempty"`
 	IDToken      *IDToken `json:"idToken,omitempty"`
+	// ClientAuthentication is Basic (client_secret_basic) or Post (client_secret_post, the default).
+	ClientAuthentication string `json:"clientAuthentication,omitempty"`
 }
 
 // IDToken verifies the ID token of a session, whose audience must be the client. The fields are those of JWTProvider.
@@ -177,6 +184,8 @@ type ExternalAuth struct {
 	FailOpen        bool     `json:"failOpen,omitempty"`
 	// ExactURL requests the URL of HTTP as it is, instead of appending the request's path.
 	ExactURL bool `json:"exactUrl,omitempty"`
+	// ContextExtensions are sent to a GRPC server with each request.
+	ContextExtensions map[string]string `json:"contextExtensions,omitempty"`
 }
 
 // LocalRateLimit limits requests for each route in each Envoy. Unit is Second, Minute or Hour.
@@ -248,10 +257,11 @@ type CircuitBreaker struct {
 	MaxRetries         *int64 `json:"maxRetries,omitempty"`
 }
 
-// HealthCheck probes each endpoint. Exactly one of HTTP and GRPC is set.
+// HealthCheck probes each endpoint. Exactly one of HTTP, GRPC and TCP is set.
 type HealthCheck struct {
 	HTTP               *HTTPHealthCheck `json:"http,omitempty"`
 	GRPC               *GRPCHealthCheck `json:"grpc,omitempty"`
+	TCP                *TCPHealthCheck  `json:"tcp,omitempty"`
 	Interval           string           `json:"interval,omitempty"`
 	Timeout            string           `json:"timeout,omitempty"`
 	HealthyThreshold   *int64           `json:"healthyThreshold,omitempty"`
@@ -272,6 +282,9 @@ type GRPCHealthCheck struct {
 	Service string `json:"service,omitempty"`
 }
 
+// TCPHealthCheck only opens a connection.
+type TCPHealthCheck struct{}
+
 // OutlierDetection ejects endpoints that keep failing.
 type OutlierDetection struct {
 	Consecutive5xx     *int64 `json:"consecutive5xx,omitempty"`
@@ -290,7 +303,8 @@ type CORS struct {
 	MaxAge           string   `json:"maxAge,omitempty"`
 }
 
-// Compression compresses responses. Algorithms are Brotli and Gzip; the default is both. Disabled turns off inherited compression.
+// Compression compresses responses. Algorithms are Brotli, Gzip and Zstd; the default is the first two.
+// Disabled turns off inherited compression.
 type Compression struct {
 	Algorithms []string `json:"algorithms,omitempty"`
 	Disabled   bool     `json:"disabled,omitempty"`

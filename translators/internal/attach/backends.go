@@ -35,7 +35,7 @@ func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.Traffic
 		}
 		c := new(*shared)
 		r.Apply(s, c)
-		b := newBackend(c, r.Source, s.BackendSettings != ir.BackendSettings{CircuitBreaker: s.CircuitBreaker}, f.AutoHostRewrite)
+		b := newBackend(c, r.Source, traffic.ConcernsEndpoints(s), f.AutoHostRewrite)
 		b = cmp.Or(p.last.backends[c.Name], p.next.backends[c.Name], b)
 		p.next.backends[c.Name], f.Clusters[i].Cluster, a.backends = b, c.Name, append(a.backends, b)
 	}

@@ -41,6 +41,8 @@ func (p *pass) checkCredentials(a *attachedRoute) {
 // authorizationScheme returns the kind of value that a guard requires in the Authorization header or puts there, or "".
 func authorizationScheme(f *ir.Feature) string {
 	switch {
+	case f.Traits().Anonymous:
+		return ""
 	case f.BasicAuth != nil:
 		return "basic"
 	case f.OIDC != nil && f.OIDC.ForwardAccessToken, f.JWT != nil && credentialHeader(f) == "authorization":

@@ -33,6 +33,9 @@ func isReplaced(foreign layer, layers []layer) bool {
 	route := attachedRoute{layers: layers}
 	for _, l := range layers {
 		for _, g := range l.Guards {
+			if g.Feature.Traits().Anonymous {
+				continue // An optional JWT leaves the route open to every client.
+			}
 			if g.Feature.ControlsAccess() && (foreign.level <= levelListener || !route.skips(l, g)) {
 				return true
 			}

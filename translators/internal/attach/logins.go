@@ -33,7 +33,7 @@ func (p *pass) checkLogins(a *attachedRoute) {
 			continue
 		}
 		for _, wider := range r.Features[:i] {
-			if wider.OIDC == nil || reflect.DeepEqual(wider.OIDC, narrower.OIDC) { // equal guards run once
+			if wider.OIDC == nil || sameLogin(wider, narrower) { // equal guards run once
 				continue
 			}
 			first, _ := wider.OIDC.Paths(&r.Match)
@@ -44,6 +44,10 @@ func (p *pass) checkLogins(a *attachedRoute) {
 			}
 		}
 	}
+}
+
+func sameLogin(a, b *ir.Feature) bool {
+	return reflect.DeepEqual(a.OIDC, b.OIDC) && slices.Equal(a.SkipFrom, b.SkipFrom)
 }
 
 // sameSession reports whether two logins use the same cookies.

@@ -1,4 +1,4 @@
-// Package traffic declares the traffic settings of a RoutePolicy. The front end and the attach stage name no single setting.
+// Package traffic declares the traffic settings of a RoutePolicy.
 package traffic
 
 import (
@@ -20,7 +20,7 @@ type (
 	values = ir.TrafficSettings
 )
 
-// setting declares one traffic setting with the API type From and the IR type To. The first five fields are required.
+// setting declares one traffic setting with the API type From and the IR type To. The first four fields are required.
 type setting[From, To any] struct {
 	path      string
 	from      func(*spec) *From
@@ -140,6 +140,9 @@ func (r *Route) WithOwnFields(s values) values {
 }
 
 func (d *setting[From, To]) useOwn(s *values, r *Route) {
+	if d.own == nil {
+		return
+	}
 	if value, ok := d.own(r, *d.to(s)); ok {
 		*d.to(s) = value
 	}

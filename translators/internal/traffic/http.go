@@ -53,15 +53,15 @@ func corsPolicy(t policyfield.Checker, path string, c *v1alpha1.CORS) *ir.CORS {
 	return out
 }
 
-var encodings = map[string]string{"Brotli": "br", "Gzip": "gzip"}
+var encodings = map[string]string{"Brotli": "br", "Gzip": "gzip", "Zstd": "zstd"}
 
 func compression(t policyfield.Checker, path string, c *v1alpha1.Compression) *ir.CompressorRoute {
-	list := policyfield.Each(t, path+".algorithms", c.Algorithms, func(path, name string) string { return encodings[t.OneOf(path, name, "Brotli", "Gzip")] })
+	list := policyfield.Each(t, path+".algorithms", c.Algorithms, func(path, name string) string { return encodings[t.OneOf(path, name, "Brotli", "Gzip", "Zstd")] })
 	switch {
 	case c.Disabled && list != nil:
 		t.Invalid(path, "only one of algorithms and disabled may be set", "")
 	case !c.Disabled && list == nil:
-		list = slices.Collect(maps.Values(encodings))
+		list = []string{"br", "gzip"}
 	}
 	slices.Sort(list)
 	return &ir.CompressorRoute{Encodings: slices.Compact(list)}

@@ -89,6 +89,8 @@ var settings = []declaration{
 			c.CircuitBreakers[0].Priority = cmp.Or(r.Forward.Priority, "default")
 		},
 	},
+	// The order matters: slow start depends on the load balancer, the HTTP version on TLS, and a health check on the HTTP version.
+	backendConnectTimeout, backendIdleTimeout, backendKeepalive, backendSlowStart, backendProxyProtocol, backendTLS, backendHTTPVersion,
 	&setting[v1alpha1.HealthCheck, ir.HealthCheck]{
 		path:      "spec.healthCheck",
 		from:      func(s *spec) *v1alpha1.HealthCheck { return s.HealthCheck },
@@ -262,8 +264,9 @@ func breakerOf(c *ir.Cluster, f *ir.Forward) *ir.CircuitBreaker {
 const minInterval = 100 * time.Millisecond
 
 func healthCheck(t policyfield.Checker, path string, c *v1alpha1.HealthCheck) *ir.HealthCheck {
-	t.ExactlyOne(path, "http and grpc", c.HTTP != nil, c.GRPC != nil)
+	t.ExactlyOne(path, "http, grpc and tcp", c.HTTP != nil, c.GRPC != nil, c.TCP != nil)
 	out := &ir.HealthCheck{
+		TCP:                c.TCP != nil,
 		IntervalMillis:     policyfield.ValueOr(t.Millis(path+".interval", c.Interval, minInterval), 5000),
 		TimeoutMillis:      policyfield.ValueOr(t.Millis(path+".timeout", c.Timeout, time.Millisecond), 3000),
 		HealthyThreshold:   policyfield.ValueOr(t.Number(path+".healthyThreshold", c.HealthyThreshold, 1, policyfield.MaxCount), 1),
@@ -297,6 +300,7 @@ func addHealthCheck(r *Route, c *ir.Cluster, h *ir.HealthCheck) {
 	check := *h
 	// A backend that needs another Host for requests needs it for probes too.
 	switch host := r.Forward.HostRewrite; {
+	case h.TCP:
 	case h.GRPC != nil:
 		check.GRPC = &ir.GRPCHealthCheck{Service: h.GRPC.Service, Authority: host}
 	case h.HTTP.Host == "":

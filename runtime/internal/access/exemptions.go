@@ -1,0 +1,63 @@
+package access
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file compares the requests that pass an authentication guard without credentials.
+
+// skippingClients returns rules that allow only the clients that skip the guard.
+func skippingClients(f *ir.Feature) []*ir.AddressRules {
+	if len(f.SkipFrom) == 0 {
+		return []*ir.AddressRules{{Closed: "no client"}}
+	}
+	return []*ir.AddressRules{{Allow: f.SkipFrom}}
+}
+
+// newlySkipping returns the address of a client that skips now but not was, or "".
+func newlySkipping(was, now *ir.Feature) string {
+	if len(now.SkipFrom) == 0 {
+		return ""
+	}
+	return newlyAllowed(skippingClients(was), skippingClients(now))
+}
+
+func becomesOptional(was, now *ir.Feature) bool {
+	return now.Traits().Anonymous && !was.Traits().Anonymous
+}
+
+// exemptsMore reports whether a request needs credentials for was, but not for now.
+func exemptsMore(was, now *ir.Feature) bool {
+	return becomesOptional(was, now) || newlySkipping(was, now) != ""
+}
+
+// admitsOnlySkipping reports whether the IP lists of now reject every client that had to pass the guard.
+func (c *connection) admitsOnlySkipping(was *ir.Feature, now ir.Guards) bool {
+	return len(was.SkipFrom) > 0 && !c.clientAddressDiffers() && newlyAllowed(skippingClients(was), addressRules(now)) == ""
+}
+
+// describeExemption makes w more exact if a rival checks the same credentials as was, but for fewer requests.
+func (c *connection) describeExemption(w *Weakening, was *ir.Feature, rivals []*ir.Feature) {
+	i := slices.IndexFunc(rivals, func(x *ir.Feature) bool { return c.acceptsFewerCredentials(x, was) })
+	if i < 0 {
+		return
+	}
+	w.client = newlySkipping(was, rivals[i])
+	switch {
+	case becomesOptional(was, rivals[i]):
+		w.Detail = was.String() + " becomes optional"
+	case w.client != "":
+		w.Detail = "client address " + w.client + " no longer needs " + was.String()
+	default:
+		w.Detail = differentHop
+		w.Origins = slices.Concat(w.Origins, c.base.chain.Origins, c.next.chain.Origins)
+	}
+}
+
+// needsCredentialsOrAddress reports whether the feature authenticates all clients, apart from those with a listed address.
+func needsCredentialsOrAddress(f *ir.Feature) bool {
+	traits := f.Traits()
+	return traits.Guard == ir.GuardAuthentication && !traits.Anonymous
+}
