@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 
 	authv3 "github.com/envoyproxy/go-control-plane/envoy/service/auth/v3"
@@ -182,7 +183,7 @@ func TestBrokenRoutePolicyExemptsNoFormerClient(t *testing.T) {
 		{with(token, "skipAuthenticationFrom: [office]"), "CH-ATTACH-001 spec.skipAuthenticationFrom[0]", "p.jwt", "p.jwt"},
 		{with(token, "note: x"), "CH-API-005 spec.note", "503", "503"},
 		{with(token, skipOffice, "mtls: {}"), "CH-API-005 spec.mtls", previous, "503"},
-		{with(token, skipOffice, "backend: {tls: {insecureSkipVerfy: true}}"), "CH-API-005 spec.backend.tls.insecureSkipVerfy", previous, "p.jwt"},
+		{with(token, skipOffice, "backend: {tls: {insecureSkipVerfy: true}}"), "CH-API-005 spec.backend.tls.insecureSkipVerfy", "p.jwt", "p.jwt"},
 		{with(token, skipOffice, "backend: {tcpKeepalive: {probes: 128}}"), "CH-ATTACH-001 spec.backend.tcpKeepalive.probes", previous, "p.jwt"},
 	})
 	optional := strings.Replace(token, "{", "{optional: true, ", 1)
@@ -196,12 +197,9 @@ func TestRegoAndExplainSeeOptionalLoginsAndBackendSettings(t *testing.T) {
 	t.Parallel()
 	const rule = `{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: show, namespace: default}, spec: {rego: 'package chancery.route.show
 
-  r := input.route
-
-  b := r.backends[0]
-
-  warn contains sprintf("%s %v %v %v %v %v %v %v %v %v %v", [input.origin.kind, r.auth.required, count(r.auth.methods), count(r.guards),
-    r.auth.optional[0].skip_from[0], b.tls, b.tls_verified, b.http_version, b.proxy_protocol, b.health_check, r.compression[0]])'}}
+  warn contains sprintf("%s %v %v %v %v %v %v %v %v %v %v", [input.origin.kind, input.route.auth.required, count(input.route.auth.methods),
+    count(input.route.guards), input.route.auth.optional[0].skip_from[0], b.tls, b.tls_verified, b.http_version, b.proxy_protocol, b.health_check,
+    input.route.compression[0]]) if some b in input.route.backends'}}
 `
 	file := manifests{"all": join(guardedSite{ports: []int{8080, 8081}}.listeners(), rule, guardSecret(guardKey),
 		service("web", &backend{port: 1}), routeOfEachKind("admin", "web"),
@@ -246,12 +244,60 @@ func TestIneffectiveExemptionsAndBackendSettingsAreReported(t *testing.T) {
 	}
 }
 
-func TestTenantVerifiesItsBackendWithTheSystemCAs(t *testing.T) {
+func TestTenantsBackendTLSOutlastsOtherErrors(t *testing.T) {
 	t.Parallel()
-	plane := newControlPlane(t, "", nil)
-	plane.serve(threeAPIs(t).with("tenant", join(tenantRoute, tenantPolicy("p", "backend: {tls: {}}"))).load(t))
 	verifies := func(c *ir.Cluster) bool { return c.TLS != nil && slices.Equal(c.TLS.VerifySAN, []string{"web.t"}) }
-	if plane.result.Errors() > 0 || !slices.ContainsFunc(plane.result.Program.Clusters, verifies) {
-		t.Errorf("no cluster verifies web.t: %v", plane.result.Diagnostics)
+	for fields, errors := range map[string]int{
+		"tls: {}": 0, "tls: {}, connectTimeout: 5": 1, "tls: {insecureSkipVerfy: true}": 1, "tls: {serverName: 'a b'}": 1,
+	} {
+		plane := newControlPlane(t, "", nil)
+		p := plane.serve(threeAPIs(t).with("tenant", join(tenantRoute, tenantPolicy("p", "backend: {"+fields+"}"))).load(t))
+		if plane.result.Errors() != errors || !slices.ContainsFunc(p.Clusters, verifies) {
+			t.Errorf("%s: want %d errors and a cluster that verifies web.t: %v", fields, errors, plane.result.Diagnostics)
+		}
 	}
+}
+
+// waitingChecker allows every request. It holds those with an x-hold header until release is closed.
+type waitingChecker struct {
+	authv3.UnimplementedAuthorizationServer
+	held    atomic.Bool
+	release <-chan struct{}
+}
+
+func (c *waitingChecker) Check(_ context.Context, r *authv3.CheckRequest) (*authv3.CheckResponse, error) {
+	if r.GetAttributes().GetRequest().GetHttp().GetHeaders()["x-hold"] != "" {
+		c.held.Store(true)
+		<-c.release
+	}
+	return &authv3.CheckResponse{}, nil
+}
+
+func TestHeldRequestKeepsItsExemptionDuringAnEdit(t *testing.T) {
+	t.Parallel()
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		edited, release := context.WithCancel(t.Context())
+		defer release()
+		checker := &waitingChecker{release: edited.Done()}
+		port := grpcServer(t, func(s *grpc.Server) { authv3.RegisterAuthorizationServer(s, checker) })
+		extensions := "{list: CLIENTS}"
+		if isOldest := len(args) > 0; isOldest {
+			extensions = "{}"
+		}
+		s := guardedSite{t, porttest.Free(t, 2)}
+		site := join(s.listeners(), patientModule, service("web", newBackend(t, "web", nil)), routeOfEachKind("admin", "web"),
+			policyOn("first", "Gateway/edge", fmt.Sprintf("externalAuth: {grpc: {url: 'http://127.0.0.1:%d', timeout: 1m}, contextExtensions: %s}", port, extensions)),
+			policyOnEachKind("admin", fmt.Sprintf("externalAuth: {http: {url: 'http://127.0.0.1:%d', timeout: 1m}}", newGuard(t).port), "skipAuthenticationFrom: [CLIENTS]"))
+		g := start(t, map[string]string{"all.yaml": strings.ReplaceAll(site, "CLIENTS", "127.0.0.1")}, args...)
+		s.await("/admin", 200)
+		status := make(chan int, 1)
+		go func() { status <- s.get("HTTPRoute", "/admin", "x-hold", "yes").status }()
+		testenv.Eventually(t, "the request waits", checker.held.Load)
+		g.write("all.yaml", strings.ReplaceAll(site, "CLIENTS", "192.0.2.1"))
+		s.await("/admin", 401)
+		release()
+		if got := <-status; got != 200 {
+			t.Errorf("the held request gets %d", got)
+		}
+	})
 }

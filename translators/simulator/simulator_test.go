@@ -328,6 +328,7 @@ func TestText(t *testing.T) {
   route         split (prefix "/")  from Mapping/a/1, Mapping/a/2, Mapping/a/3 and 1 more
   filter        cors allows the origins http://.*
   cluster       33.3333 % dns (https://up.example:443)
+    TLS without verification
     host up.example
     request       add x-c: 1
   cluster       66.6667 % pods (http to the endpoints of k8s/default/pods/80)

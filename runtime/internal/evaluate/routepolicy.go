@@ -113,6 +113,10 @@ func (p *policyParts) remove(e snapshot.Diagnostic) bool {
 	if !isTrafficSetting(strings.TrimPrefix(fieldText(p.body, steps), "spec: ")) {
 		return false
 	}
+	if steps[len(steps)-1] == "backend" {
+		// Only the broken field goes, so that an error next to backend.tls, or inside it, does not turn TLS off.
+		steps = resolve(p.body, e.Path)
+	}
 	store(p.body, steps, nil)
 	return true
 }

@@ -141,10 +141,12 @@ var backendTLS = &setting[v1alpha1.BackendTLS, ir.UpstreamTLS]{
 }
 
 func upstreamTLS(t policyfield.Checker, path string, c *v1alpha1.BackendTLS) *ir.UpstreamTLS {
-	if c.ServerName != "" && emissary.CheckHostname(c.ServerName) != nil {
-		t.Invalid(path+".serverName", fmt.Sprintf("%q is not a valid DNS name", c.ServerName), "use a name such as shop.example.com")
-	}
 	out := &ir.UpstreamTLS{SNI: c.ServerName}
+	if c.ServerName != "" && emissary.CheckHostname(c.ServerName) != nil {
+		// Without the whole setting, requests would travel in clear text.
+		out.SNI = ""
+		t.Omitted(path+".serverName", fmt.Sprintf("%q is not a valid DNS name", c.ServerName), "use a name such as shop.example.com")
+	}
 	if !c.InsecureSkipVerify {
 		out.Validation = feature.SystemCA(nil).Name
 	}
