@@ -77,9 +77,10 @@ type routePlace struct {
 }
 
 // rejectsStrangers is false for a deny list, so that one on a Gateway does not hide the lost logins of all its routes.
+// It is also false for an optional login.
 func rejectsStrangers(f *ir.Feature) bool {
 	isDenyList := f.Addresses != nil && len(f.Addresses.Allow) == 0
-	return f.ControlsAccess() && !isDenyList
+	return f.ControlsAccess() && !isDenyList && !f.Traits().Anonymous
 }
 
 func unguardedPlaces(p *ir.Program) map[routePlace]bool {
