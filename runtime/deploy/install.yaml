@@ -895,6 +895,44 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                backend:
+                  description: Configures the connections to the backends. Policies override it field by field.
+                  properties:
+                    connectTimeout:
+                      type: string
+                    httpVersion:
+                      description: HTTP1, HTTP2, Client (the version of each request) or Negotiated (by ALPN, which needs TLS).
+                      type: string
+                    idleTimeout:
+                      description: Closes a connection without requests. 0s disables the timeout.
+                      type: string
+                    proxyProtocol:
+                      description: 'Version of the PROXY header to send: V1, V2 or None.'
+                      type: string
+                    slowStart:
+                      description: Time over which a new endpoint reaches its full share of requests, such as 30s.
+                      type: string
+                    tcpKeepalive:
+                      properties:
+                        idleTime:
+                          type: string
+                        interval:
+                          type: string
+                        probes:
+                          type: integer
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    tls:
+                      description: Uses TLS for a backend without TLS settings of its own. The system CAs verify it, unless insecureSkipVerify is set.
+                      properties:
+                        insecureSkipVerify:
+                          type: boolean
+                        serverName:
+                          type: string
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 basicAuth:
                   description: Requires a user name and password from an htpasswd file in a Secret.
                   properties:
@@ -931,7 +969,7 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 compression:
-                  description: Compresses responses with Brotli or Gzip.
+                  description: Compresses responses with Brotli, Gzip or Zstd. The default algorithms are Brotli and Gzip.
                   properties:
                     algorithms:
                       items:
@@ -987,6 +1025,11 @@ spec:
                 externalAuth:
                   description: Calls a server to authorize each request. Set exactly one of http and grpc.
                   properties:
+                    contextExtensions:
+                      additionalProperties:
+                        type: string
+                      description: Sent to a gRPC server with each request. Requires Envoy 1.40.
+                      type: object
                     exactUrl:
                       type: boolean
                     failOpen:
@@ -1060,7 +1103,7 @@ spec:
                   description: Translates gRPC-Web requests to gRPC.
                   type: boolean
                 healthCheck:
-                  description: Probes each endpoint. Set exactly one of http and grpc.
+                  description: Probes each endpoint. Set exactly one of http, grpc and tcp.
                   properties:
                     grpc:
                       properties:
@@ -1086,6 +1129,10 @@ spec:
                       type: string
                     panicThreshold:
                       type: integer
+                    tcp:
+                      properties: {}
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
                     timeout:
                       type: string
                     unhealthyThreshold:
@@ -1105,6 +1152,9 @@ spec:
                 jwt:
                   description: Requires a JSON Web Token from one of the providers.
                   properties:
+                    optional:
+                      description: Admits requests without a token. An invalid token is still rejected.
+                      type: boolean
                     providers:
                       items:
                         properties:
@@ -1213,6 +1263,9 @@ spec:
                   description: Requires a login at an OpenID Connect provider. A bearer token that jwt accepts replaces the login.
                   properties:
                     authorizationUrl:
+                      type: string
+                    clientAuthentication:
+                      description: Basic for client_secret_basic, or Post for client_secret_post (the default).
                       type: string
                     clientId:
                       type: string
@@ -1410,6 +1463,11 @@ spec:
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                skipAuthenticationFrom:
+                  description: Client address ranges that skip the authentication of this policy, and of no other. Identity headers are still removed.
+                  items:
+                    type: string
+                  type: array
                 skipGuards:
                   description: Inherited optional guards to skip.
                   items:
