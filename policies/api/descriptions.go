@@ -56,7 +56,7 @@ var descriptions = map[string]map[string]string{
 		"maxPolicies":                 "Maximum number of the tenant's own policies. The default is 20.",
 	},
 	"RoutePolicy": {
-		"":                                    "A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/route-policy.md for the nested fields.",
+		"":                                    "A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/reference/route-policy.md for the nested fields.",
 		"targetRefs":                          "Objects in the policy's namespace. sectionName selects one rule or listener. A route can also name the policy in the annotation chancery.dev/route-policies.",
 		"targetSelectors":                     "Label selectors for routes in the policy's namespace. The policy applies to a route that matches any entry.",
 		"targetSelectors[].kinds":             "Kinds of routes, such as HTTPRoute. Without the field, routes of every API are selected.",

@@ -14,10 +14,10 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// TestAppExampleRequiresKey serves the input of docs/wasm-app.md.
+// TestAppExampleRequiresKey serves the input of docs/guides/wasm-app.md.
 func TestAppExampleRequiresKey(t *testing.T) {
 	testenv.Integration(t)
-	page, err := os.ReadFile("../../docs/wasm-app.md")
+	page, err := os.ReadFile("../../docs/guides/wasm-app.md")
 	if err != nil {
 		t.Fatal(err)
 	}

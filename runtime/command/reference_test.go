@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
-var updatePages = flag.Bool("update", false, "rewrite the generated pages in docs/")
+var updatePages = flag.Bool("update", false, "rewrite the generated pages in docs/reference/")
 
 // TestReferencePages compares the generated pages with the program. `make generate` runs it with -update.
 func TestReferencePages(t *testing.T) {
@@ -39,14 +39,14 @@ func TestReferencePages(t *testing.T) {
 		"diagnostic-codes.md": codesPage(),
 		"policy-library.md":   library,
 	} {
-		path := "../../docs/" + name
+		path := "../../docs/reference/" + name
 		if *updatePages {
 			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {
 				t.Fatal(err)
 			}
 		}
 		if got, _ := os.ReadFile(path); string(got) != want {
-			t.Errorf("docs/%s is missing or out of date; run `make generate`", name)
+			t.Errorf("docs/reference/%s is missing or out of date; run `make generate`", name)
 		}
 	}
 }

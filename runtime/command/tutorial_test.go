@@ -33,7 +33,7 @@ func TestMain(m *testing.M) {
 func TestTutorials(t *testing.T) {
 	testenv.Integration(t)
 	blocks, fileName := regexp.MustCompile("(?ms)^```(\\w+)\n(.*?)^```"), regexp.MustCompile(`^# (\S+\.(rego|yaml))\n`)
-	for name, minCommands := range map[string]int{"getting-started": 10, "policies": 7, "policy-audit": 2, "tenants": 1, "wasm-modules": 11} {
+	for name, minCommands := range map[string]int{"guides/getting-started": 10, "reference/policies": 7, "guides/policy-audit": 2, "reference/tenants": 1, "reference/wasm-modules": 11} {
 		t.Run(name, func(t *testing.T) {
 			page, err := os.ReadFile("../../docs/" + name + ".md")
 			if err != nil {

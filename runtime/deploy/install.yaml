@@ -866,7 +866,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/route-policy.md for the nested fields.
+              description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/reference/route-policy.md for the nested fields.
               properties:
                 apiKey:
                   description: Requires one of the API keys in a Secret.
@@ -1738,7 +1738,7 @@ spec:
                   additionalProperties: {type: string}
 ---
 # Deleting the namespace or a CRD would delete users' Policies and Tenants, so these two objects deny that. Their finalizers keep them
-# active after "kubectl delete -f install.yaml". See "Uninstall" in docs/install.md.
+# active after "kubectl delete -f install.yaml". See "Uninstall" in docs/reference/install.md.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -1752,7 +1752,7 @@ spec:
   validations:
   - expression: oldObject.metadata.name != 'chancery' && !oldObject.metadata.name.endsWith('.chancery.dev')
     reason: Forbidden
-    message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/install.md
+    message: kept because it holds users' objects, such as Policies and Tenants; to delete them, see "Uninstall" in docs/reference/install.md
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -22,7 +22,7 @@ func selectsPods(service, workload *unstructured.Unstructured) bool {
 	return len(selector) > 0 && labels.SelectorFromSet(selector).Matches(labels.Set(pod))
 }
 
-// TestMigrationFromEmissary follows the steps of docs/emissary-migration.md.
+// TestMigrationFromEmissary follows the steps of docs/guides/emissary-migration.md.
 func TestMigrationFromEmissary(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)

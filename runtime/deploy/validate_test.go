@@ -154,9 +154,9 @@ spec:
 	}
 }
 
-// TestModuleKindsAreAsDocumented: what the chart makes of moduleKinds is what docs/wasm-modules.md has people write without the chart.
+// TestModuleKindsAreAsDocumented: what the chart makes of moduleKinds is what docs/reference/wasm-modules.md has people write without the chart.
 func TestModuleKindsAreAsDocumented(t *testing.T) {
-	text, err := os.ReadFile("../../docs/wasm-modules.md")
+	text, err := os.ReadFile("../../docs/reference/wasm-modules.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -81,13 +81,13 @@ func TestMonitoring(t *testing.T) {
 		put(t, filepath.Join(modules, "page.wasm"), []byte("not Wasm"))
 		testenv.Eventually(t, "the new version is rejected", func() bool { return strings.Contains(scrape("?envoy=false"), "\nchancery_module_candidate_refused") })
 		text := scrape("")
-		reference, _ := os.ReadFile("../../docs/metrics.md")
+		reference, _ := os.ReadFile("../../docs/reference/metrics.md")
 		for _, m := range regexp.MustCompile(`# TYPE (chancery_\w+)`).FindAllStringSubmatch(text, -1) {
 			if !strings.Contains(string(reference), "`"+m[1]+"`") {
-				t.Errorf("docs/metrics.md lacks %s; add its collector to TestReferencePages and run `make generate`", m[1])
+				t.Errorf("docs/reference/metrics.md lacks %s; add its collector to TestReferencePages and run `make generate`", m[1])
 			}
 		}
-		for _, file := range []string{"../deploy/chart/monitoring/alerts.yaml", "../deploy/chart/monitoring/dashboard.json", "../../docs/monitoring.md"} {
+		for _, file := range []string{"../deploy/chart/monitoring/alerts.yaml", "../deploy/chart/monitoring/dashboard.json", "../../docs/reference/monitoring.md"} {
 			content, err := os.ReadFile(file)
 			names := regexp.MustCompile(`\b(chancery|ambassador|envoy_http|envoy_server|envoy_control|envoy_response)_\w+`).FindAllString(string(content), -1)
 			if err != nil || len(names) == 0 {

@@ -22,7 +22,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestTroubleshootingTable produces each cause in the table of docs/operations.md, and looks for the row's quoted values where the
+// TestTroubleshootingTable produces each cause in the table of docs/reference/operations.md, and looks for the row's quoted values where the
 // row says that they are.
 func TestTroubleshootingTable(t *testing.T) {
 	cluster := kubetest.Dedicated(t)
@@ -138,7 +138,7 @@ func TestTroubleshootingTable(t *testing.T) {
 		return string(text)
 	}
 
-	page, err := os.ReadFile("../../docs/operations.md")
+	page, err := os.ReadFile("../../docs/reference/operations.md")
 	if err != nil {
 		t.Fatal(err)
 	}

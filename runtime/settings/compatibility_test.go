@@ -49,16 +49,16 @@ func inSource(t *testing.T) map[string]bool {
 	return read
 }
 
-// documented returns the variables of the table in docs/emissary.md with their verdicts.
+// documented returns the variables of the table in docs/reference/emissary.md with their verdicts.
 func documented(t *testing.T) map[string]string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "emissary.md"))
+	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "emissary.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	_, section, found := strings.Cut(string(text), "\n## Environment variables\n")
 	if !found {
-		t.Fatal("docs/emissary.md has no section on environment variables")
+		t.Fatal("docs/reference/emissary.md has no section on environment variables")
 	}
 	section, _, _ = strings.Cut(section, "\n## ")
 	all := map[string]string{}
@@ -101,12 +101,12 @@ func TestVariablesAreDocumented(t *testing.T) {
 			continue
 		}
 		if verdict := docs[name]; verdict != "same" && verdict != "better" {
-			t.Errorf("%s is read, and docs/emissary.md says %q of it", name, verdict)
+			t.Errorf("%s is read, and docs/reference/emissary.md says %q of it", name, verdict)
 		}
 	}
 	for name := range withoutEffect {
 		if docs[name] != "not" {
-			t.Errorf("%s has no effect, and docs/emissary.md says %q of it", name, docs[name])
+			t.Errorf("%s has no effect, and docs/reference/emissary.md says %q of it", name, docs[name])
 		}
 		if read[name] {
 			t.Errorf("%s is read, and told to have no effect", name)
@@ -116,11 +116,11 @@ func TestVariablesAreDocumented(t *testing.T) {
 		isRead := read[name] || slices.Contains(byLibraries, name)
 		switch {
 		case verdict == "not" && isRead:
-			t.Errorf("docs/emissary.md says that %s has no effect, and it is read", name)
+			t.Errorf("docs/reference/emissary.md says that %s has no effect, and it is read", name)
 		case verdict == "not" && strings.HasPrefix(name, "AMBASSADOR_") && withoutEffect[name] == "":
 			t.Errorf("whoever sets %s is not told why it has no effect", name)
 		case verdict != "not" && !isRead:
-			t.Errorf("docs/emissary.md says %q of %s, which nobody reads", verdict, name)
+			t.Errorf("docs/reference/emissary.md says %q of %s, which nobody reads", verdict, name)
 		}
 	}
 }

@@ -1,7 +1,7 @@
 // Package emissary is the front end for Emissary-ingress' custom resources: it lowers Listeners, Hosts, Mappings,
 // TCPMappings and TLSContexts to IR fragments, with the defaults of the Module "ambassador". Each fragment is a pure
 // function of its object and of what was read through the view. Where the meaning differs from Emissary's, the
-// difference is listed in docs/emissary.md or in README.md.
+// difference is listed in docs/reference/emissary.md or in README.md.
 package emissary
 
 import (

@@ -23,10 +23,10 @@ var (
 		"Create or correct the ConfigMap in the Gateway's namespace, or remove parametersRef.")
 	codeClientSettings = snapshot.Invalid.Code("CH-GATEWAY-021", "Invalid client settings",
 		"The ConfigMap that a Gateway names lacks the key client.yaml, or that has an unknown field or an invalid value.",
-		"Correct the reported field. docs/gateway-clients.md lists the settings.")
+		"Correct the reported field. docs/reference/gateway-clients.md lists the settings.")
 	codeClientSetup = snapshot.Notice.Code("CH-GATEWAY-040", "A client setting needs further setup",
 		"The setting is applied, but it relies on a Service port or on a check in the backend that Chancery does not manage.",
-		"Follow the help of the diagnostic, or see docs/gateway-clients.md.")
+		"Follow the help of the diagnostic, or see docs/reference/gateway-clients.md.")
 )
 
 var errParametersKind = errors.New(`the parameters must have group "" and kind ConfigMap`)

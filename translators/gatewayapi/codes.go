@@ -33,7 +33,7 @@ var (
 		"Correct the reported field.")
 	codeUnsupported = snapshot.Closed.Code("CH-GATEWAY-010", "Unsupported feature",
 		"Chancery recognizes the field but does not support the requested behavior.",
-		"See docs/gateway-api.md for the supported features.")
+		"See docs/reference/gateway-api.md for the supported features.")
 	codePolicy = snapshot.Unresolved.Code("CH-GATEWAY-011", "Invalid BackendTLSPolicy",
 		"The policy's CA certificates are invalid, or another policy has the same target. Its backends receive no requests.",
 		"Correct the reported field.")
@@ -48,5 +48,5 @@ var (
 		"List each header that the backend trusts in allowedResponseHeaders.")
 	codeAdopted = snapshot.Notice.Code("CH-GATEWAY-030", "A field for another controller is ignored",
 		"The class is in --adopt-gateway-classes. Its parameters, and the addresses and infrastructure of its Gateways, configure the other controller.",
-		"No action is needed. See docs/gateway-api-migration.md before you move the Gateway to Chancery's class.")
+		"No action is needed. See docs/reference/gateway-api-migration.md before you move the Gateway to Chancery's class.")
 )

@@ -1,6 +1,6 @@
 // Package gatewayapi is the front end for Gateway API: it lowers the listeners of Gateways and ListenerSets to sections, and
 // HTTPRoutes, GRPCRoutes, TLSRoutes, TCPRoutes and UDPRoutes to the routes of those, and says what became of each object in the terms of
-// its status. What is supported, and where an implementation may choose, is in docs/gateway-api.md.
+// its status. What is supported, and where an implementation may choose, is in docs/reference/gateway-api.md.
 package gatewayapi
 
 import (

@@ -31,14 +31,14 @@ var (
 		"An annotation of ingress-nginx, or of the controller of an adopted class, can restrict access, and Chancery cannot apply it. The guarded paths return 503.",
 		"Enforce the restriction with a RoutePolicy, an AuthService, a Host's client certificate settings or the Module resource's ip_allow, then remove the annotation or list its key in chancery.dev/ignore-annotations.")
 	codeAnnotation = snapshot.Notice.Code("CH-INGRESS-011", "Ignored annotation of another controller",
-		"No Wasm module applies this annotation; see docs/ingress.md. Without the ingress-nginx Wasm module, an Ingress that is marked as a canary is not served.",
+		"No Wasm module applies this annotation; see docs/reference/ingress.md. Without the ingress-nginx Wasm module, an Ingress that is marked as a canary is not served.",
 		"Remove the annotation, or configure the feature with an HTTPRoute or a Mapping.")
 	codeNginx = snapshot.Notice.Code("CH-INGRESS-020", "An Ingress is served differently than by ingress-nginx",
 		"The field has another effect than in ingress-nginx.",
 		"See the message.")
 	codeNginxDefault = snapshot.Notice.Code("CH-INGRESS-021", "Difference from ingress-nginx for every Ingress",
 		"Chancery handles some requests differently than nginx does, whatever their Ingress is.",
-		"Check whether your applications depend on it. See docs/ingress-nginx.md.")
+		"Check whether your applications depend on it. See docs/reference/ingress-nginx.md.")
 	codeNoListener = snapshot.Notice.Code("CH-INGRESS-008", "No Listener for an Ingress",
 		"There is no Listener, so no port is open on which the Ingress could be served.",
 		"Create a Listener for each port, or set --default-listeners as the chart does.")

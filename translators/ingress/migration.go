@@ -25,7 +25,7 @@ func (f *FrontEnd) isNginxClass(name string, v *snapshot.View) bool {
 	return strings.Contains(class.Spec.Controller, "nginx") || class.Spec.Controller == chanceryController
 }
 
-// nginxDifferences affect every Ingress, so the migration report has each of them once. docs/ingress-nginx.md lists them too.
+// nginxDifferences affect every Ingress, so the migration report has each of them once. docs/reference/ingress-nginx.md lists them too.
 var nginxDifferences = []struct{ message, help string }{
 	{"request headers with underscores reach the backend, which may read X_User as X-User; nginx drops them",
 		"set headers_with_underscores_action: DROP_HEADER in the Module resource"},

@@ -114,7 +114,7 @@ func (l *lowering) checkAnnotations() {
 		default:
 			l.closed = true
 			d := l.o.About(snapshot.Error, codeGuard, path, fmt.Sprintf("annotation %s can restrict access and is not supported; the paths of this Ingress return 503", key),
-				"see docs/ingress-nginx.md for the Wasm module that applies annotations, or replace this one with a RoutePolicy")
+				"see docs/reference/ingress-nginx.md for the Wasm module that applies annotations, or replace this one with a RoutePolicy")
 			if l.claims.Annotation == nil { // no live Wasm module reads annotations
 				d.Missing = snapshot.MissingModule
 			}

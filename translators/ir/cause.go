@@ -3,7 +3,7 @@ package ir
 // Reason names why the gateway rejects the requests of a route. Access logs and spans contain these values.
 type Reason string
 
-// The reasons. docs/monitoring.md describes them.
+// The reasons. docs/reference/monitoring.md describes them.
 const (
 	ReasonInvalidRoute  Reason = "invalid_route"
 	ReasonInvalidPolicy Reason = "invalid_policy"

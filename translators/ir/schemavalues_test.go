@@ -10,7 +10,7 @@ import (
 	"github.com/invopop/jsonschema"
 )
 
-// withConstants lists the constants of each string type in its schema, from which docs/ir.md takes them. They are examples and not
+// withConstants lists the constants of each string type in its schema, from which docs/reference/ir.md takes them. They are examples and not
 // an enum, because a later version may add values.
 func withConstants(t *testing.T) func(reflect.Type) *jsonschema.Schema {
 	constant := regexp.MustCompile(`(?m)^\t[A-Z]\w* +([A-Z]\w*) += "([^"]+)"`)

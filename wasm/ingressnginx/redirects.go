@@ -53,7 +53,7 @@ func (l *location) redirect() {
 		}
 		url, err := headerValue(l.text(name))
 		if err != nil {
-			l.fail(name, err.Error(), "see docs/ingress-nginx.md for the supported variables")
+			l.fail(name, err.Error(), "see docs/reference/ingress-nginx.md for the supported variables")
 		}
 		l.guarded = true
 		response{status: status, url: url}.applyTo(l.route)

@@ -171,7 +171,7 @@ networkPolicy:
 
 rbac:
   create: true
-  # Add the roles NAME-tenant-view and NAME-tenant-edit to Kubernetes' view, edit and admin. See docs/tenants.md.
+  # Add the roles NAME-tenant-view and NAME-tenant-edit to Kubernetes' view, edit and admin. See docs/reference/tenants.md.
   # null does so in a new release without AMBASSADOR_ID or singleNamespace, and changes nothing in `helm upgrade`.
   # `helm template`, which Argo CD uses, always counts as a new release.
   aggregateTenantRoles: null
@@ -221,7 +221,7 @@ podAnnotations:
 deploymentLabels: {}
 deploymentAnnotations: {}
 
-# The limit covers Chancery and both Envoy processes for 2,000 hosts. docs/sizing.md has the figures.
+# The limit covers Chancery and both Envoy processes for 2,000 hosts. docs/reference/sizing.md has the figures.
 resources:
   requests:
     cpu: 200m
@@ -238,7 +238,7 @@ topologySpreadConstraints: []
 # Manifests to read in addition to the cluster's objects (AMBASSADOR_CONFIG_DIR).
 ambassadorConfig: ""
 
-# Serves the Ingresses of ingress-nginx with their annotations. See docs/ingress-nginx.md.
+# Serves the Ingresses of ingress-nginx with their annotations. See docs/reference/ingress-nginx.md.
 ingressNginx:
   enabled: false
   classes: [nginx]
@@ -286,7 +286,7 @@ metrics:
     labels: {grafana_dashboard: "1"}
 
 # Name the tenant, route and rejecting guard of each request in a JSON access log and in spans, and count requests by tenant.
-# See docs/monitoring.md.
+# See docs/reference/monitoring.md.
 trafficAttribution: false
 
 # A pod for `helm test` that checks readiness.
@@ -316,11 +316,11 @@ apiext:
   inProcess: false
 
 # Hold a change of policies or Wasm modules that would stop more than this percentage of the served routes, until it is confirmed.
-# 0 allows no route to stop, and null turns the check off. See docs/rollouts.md.
+# 0 allows no route to stop, and null turns the check off. See docs/reference/rollouts.md.
 maxWithdrawnPercent: null
 
 # Custom kinds that Wasm modules read. The chart grants read access to them and sends them to the admission webhook, so that a
-# Wasm module can reject them. See docs/wasm-modules.md.
+# Wasm module can reject them. See docs/reference/wasm-modules.md.
 moduleKinds: []
 # - apiGroup: pages.example.com
 #   resources: [maintenancepages, redirectlists]

@@ -13,7 +13,7 @@ import (
 )
 
 const irIntroduction = "The intermediate representation (IR) is the configuration between the route APIs and Envoy. `chancery compile --emit ir` prints a\n" +
-	"[Program](#program), and [schema.json](../translators/ir/schema.json) is its JSON Schema.\n\n" +
+	"[Program](#program), and [schema.json](../../translators/ir/schema.json) is its JSON Schema.\n\n" +
 	"A [Wasm module](wasm-abi.md) of phase `ir` edits a [VirtualHost](#virtualhost), [Listener](#listener) or [Cluster](#cluster). Phases `lower` and `attach`\n" +
 	"use a [Route](#route), whose guards are [Features](#feature). Fields in bold are always present in Chancery's output."
 

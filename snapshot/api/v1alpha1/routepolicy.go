@@ -1,5 +1,5 @@
 // Package v1alpha1 defines the RoutePolicy kind of chancery.dev. Durations are strings such as "500ms" or "1m30s".
-// The reference is docs/route-policy.md.
+// The reference is docs/reference/route-policy.md.
 package v1alpha1
 
 import (

@@ -529,7 +529,7 @@ spec:
             metadata:
               type: object
             spec:
-              description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/route-policy.md for the nested fields.
+              description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/reference/route-policy.md for the nested fields.
               properties:
                 apiKey:
                   description: Requires one of the API keys in a Secret.

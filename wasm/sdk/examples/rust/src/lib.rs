@@ -23,7 +23,7 @@ fn respond(request: &Value) -> Option<Value> {
     })
 }
 
-// The rest implements docs/wasm-abi.md and is the same for every module.
+// The rest implements docs/reference/wasm-abi.md and is the same for every module.
 
 #[used]
 #[link_section = "chancery.manifest"]
