@@ -97,3 +97,13 @@ func TestDiffResolvesOnlyFixedDiagnostics(t *testing.T) {
 		t.Errorf("a masked error counts as resolved:\n%s", out)
 	}
 }
+
+func TestBaselineDoesNotExcuseStricterEnforcement(t *testing.T) {
+	routes := working + slowMapping("default", "old")
+	policy := func(onDeny string) string {
+		return yamlObject("chancery.dev/v1alpha1", "Policy", "name: slow", "spec: {package: chancery.route.slow"+onDeny+"}")
+	}
+	enterRepository(t, "rules/slow.rego", slowRule, "base/a.yaml", routes+policy(", onDeny: report"), "head/a.yaml", routes+policy(""))
+	expectCommand(t, "", "check --policies rules --baseline base base", 0)
+	expectCommand(t, "", "check --policies rules --baseline base head", 1, "too slow")
+}

@@ -34,6 +34,8 @@ type identity struct {
 	severity                        snapshot.Severity
 	code                            *snapshot.Code
 	field, policy, message, content string
+	// keepServing differs after the removal of onDeny: report, which stops routes with the same diagnostic.
+	keepServing bool
 }
 
 // location matches the positions that messages quote, as in "is already defined at base/shop.yaml:12".
@@ -50,7 +52,7 @@ func (r Revision) identities(content func(snapshot.Diagnostic) string) []identit
 	ids := make([]identity, len(r.Diagnostics))
 	for i, d := range r.Diagnostics {
 		message := withoutRoots.Replace(location.ReplaceAllString(d.Message, ""))
-		ids[i] = identity{r.subjectOf(d), d.Severity, d.Code, d.Path, d.Policy, message, content(d)}
+		ids[i] = identity{r.subjectOf(d), d.Severity, d.Code, d.Path, d.Policy, message, content(d), d.KeepServing}
 	}
 	return ids
 }
