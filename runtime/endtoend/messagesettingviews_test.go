@@ -2,6 +2,7 @@ package endtoend
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -52,6 +53,7 @@ func TestBrokenMessageSettings(t *testing.T) {
 		{"rewrite: {pattern: '^.*$', substitution: /$1}", previous, "503"},
 		{"rewrit: {pattern: '^.*$', substitution: /old}", previous, "503"},
 		{kept + "response: {status: 99}", "503", "503"},
+		{kept + "response: {}", "503", "503"},
 		{kept + "respons: {status: 403}", "503", "503"},
 		{kept + "retry: {response: {status: 403}}", "503", "503"},
 		{kept + "requestHeaders: {remove: x-a}", "503", "503"},
@@ -99,6 +101,8 @@ func TestScopeOfMessageSettings(t *testing.T) {
 		"a challenge keeps its backend":            {policyOn("p", "Mapping/acme Host/a", "response: {status: 503}"), "a.test:8080" + challenge, challenge, ""},
 		"a probe keeps its backend":                {policyOn("p", "Host/a", "response: {status: 503}"), "a.test:8080/ambassador/v0/check_alive", "/ambassador/v0/check_alive", ""},
 		"a hidden path has no other spelling":      {policyOn("p", allAdmins, "response: {status: 404}"), "a.test:8080//admin a.test:8081//admin", "403", ""},
+		"a rewrite to a dot segment is reported":   {policyOn("p", allAdmins, `rewrite: {pattern: '^/admin/?(.*)', substitution: '/public/\1'}`), "a.test:8080/admin/a", "/public/a", "CH-ATTACH-064"},
+		"a skip range has no host bits":            {join(guardSecret(guardKey), policyOn("p", allAdmins, withKey, "skipAuthenticationFrom: [192.0.2.7/3]")), "a.test:8081/admin", "/admin", "CH-ATTACH-001 spec.skipAuthenticationFrom[0]"},
 		"a denied response closes":                 {join(labelled(policyOn("p", allAdmins, "response: {status: 404}")), denyLabelled), adminURLs, "503", ""},
 		"a tenant cannot forge an identity":        {join(tenant, forTenant(withKey), tenantPolicy("p", setUser)), "t.test:8080/admin", "/", "CH-ATTACH-063 spec.requestHeaders"},
 		"a tenant's guard cannot replace a header": {join(tenant, forTenant(setUser), tenantPolicy("p", withKey)), "t.test:8080/admin", "503", "CH-ATTACH-063 spec.requestHeaders"},
@@ -174,5 +178,41 @@ func TestRegoAndExplainSeeMessageSettings(t *testing.T) {
 	expect(stdout, "response: 503")
 	if strings.Contains(stdout, "problem:") {
 		t.Errorf("a fixed response counts as a closed route:\n%s", stdout)
+	}
+}
+
+func TestBlockedPathStaysBlocked(t *testing.T) {
+	t.Parallel()
+	const urls = "mapping.test:8080/pub/admin ingress.test:8080/pub/admin a.test:8081/pub/admin"
+	admin := strings.ReplaceAll(routeOfEachKind("admin", "web"), "/admin", "/pub/admin")
+	base := manifests{"admin": admin, "all": join(guardedSite{ports: []int{8080, 8081}}.listeners(), service("web", &backend{port: 1}),
+		routeOfEachKind("pub", "web"), policyOnEachKind("admin", "response: {status: 403}"))}
+	plane := newControlPlane(t, "", nil)
+	expectForwarded(t, plane.serve(base.load(t)), urls, "403")
+	before := plane.result
+
+	plane.serve(base.with("new", object("Mapping", "new", "hostname: mapping.test, prefix: /new, rewrite: /pub/admin, service: web, resolver: endpoint")).load(t))
+	if report := (&access.Comparer{AllowNewRoutes: true}).Diff(before, plane.result, func(string) string { return "" }); !report.Widens {
+		t.Errorf("a new route rewrites to the blocked path:\n%s", report.Text())
+	}
+
+	canary := object("Mapping", "canary", `hostname: mapping.test, prefix: /pub/admin, rewrite: "", service: web, weight: 50`)
+	request := simulator.Request{Method: "GET", Host: "mapping.test", Port: 8080, Path: "/pub/admin"}
+	for _, o := range simulator.Simulate(plane.serve(base.with("canary", canary).load(t)), request).Outcomes {
+		if o.Status != 403 {
+			t.Errorf("with a canary, %v responds with %d", o.Origins, o.Status)
+		}
+	}
+
+	plane.serve(base.load(t))
+	expectForwarded(t, plane.serve(base.with("admin", strings.ReplaceAll(admin, "name: admin", "name: renamed")).load(t)), urls, "503")
+	expectForwarded(t, plane.serve(base.with("admin", "").load(t)), urls, "503")
+}
+
+func TestBackendTLSOfWrongTypeStaysOn(t *testing.T) {
+	t.Parallel()
+	p := newControlPlane(t, "", nil).serve(threeAPIs(t).with("p", policyOn("p", allAdmins, "backend: {tls: true}")).load(t))
+	if !slices.ContainsFunc(p.Clusters, func(c *ir.Cluster) bool { return c.TLS != nil }) {
+		t.Error("no cluster has TLS")
 	}
 }

@@ -46,6 +46,13 @@ type RoutePolicy struct {
 // Restricts reports whether the policy can reject requests.
 func (p *RoutePolicy) Restricts() bool { return p.Closed || len(p.Guards) > 0 }
 
+// Blocks reports whether the policy responds with a client error, such as 403 for /metrics. Like a guard, that keeps requests from
+// a backend. A maintenance page with 503 does not count.
+func (p *RoutePolicy) Blocks() bool {
+	r := p.Settings.Response
+	return r != nil && r.Direct.Status/100 == 4
+}
+
 // PolicyGuard is one guard of a RoutePolicy: a Feature, or Descriptors for the rate limit service.
 type PolicyGuard struct {
 	// Name is the guard's field in the spec.

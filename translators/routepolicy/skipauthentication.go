@@ -1,6 +1,9 @@
 package routepolicy
 
 import (
+	"fmt"
+	"net/netip"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -9,7 +12,7 @@ import (
 // the targets do not close.
 func (t *translation) skipAuthentication(list []string) {
 	const path = "spec.skipAuthenticationFrom"
-	ranges := allowList(t, path, list, t.addressRange)
+	ranges := allowList(t, path, list, t.skippingRange)
 	if len(ranges) == 0 {
 		return
 	}
@@ -31,4 +34,13 @@ func (t *translation) skipAuthentication(list []string) {
 	if !applied {
 		t.noEffect(path, "this policy has no authentication", "move the field to the policy that has the login")
 	}
+}
+
+// skippingRange rejects a range with host bits. "192.0.2.7/3" for "192.0.2.7/32" would exempt an eighth of all addresses.
+func (t *translation) skippingRange(path, value string) ir.AddressRange {
+	if prefix, err := netip.ParsePrefix(value); err == nil && prefix != prefix.Masked() {
+		t.invalid(path, fmt.Sprintf("%q has host bits set", value),
+			fmt.Sprintf("write %s for one client, or %s for the whole range", prefix.Addr(), prefix.Masked()))
+	}
+	return t.addressRange(path, value)
 }

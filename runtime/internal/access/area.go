@@ -403,5 +403,5 @@ func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 		}
 	}
 	c := connection{base: t.side, next: t.side}
-	return policy.Closed || len(c.featureWeakenings(was, now)) > 0
+	return policy.Closed || policy.Blocks() || len(c.featureWeakenings(was, now)) > 0
 }

@@ -79,6 +79,7 @@ func (d *differ) peersOf(s side, table *ruleTable, host string) []*ir.Route {
 		for _, r := range table.rules[i].routes {
 			id := closedName
 			switch {
+			case r.Rejects() && r.Direct.FromPolicy: // A new route could rewrite to the blocked path.
 			case builtIn(r.Origins) || r.Forward == nil && (!r.Rejects() || r.Direct.Status < http.StatusInternalServerError):
 				continue
 			case r.Forward != nil:

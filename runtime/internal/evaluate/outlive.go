@@ -99,7 +99,7 @@ func (o *outliving) add(l *lostTarget, areas []lostArea) {
 // guardingPolicy returns the RoutePolicy if it exists and controls access, or nil.
 func (in *round) guardingPolicy(ref snapshot.Ref) *ir.RoutePolicy {
 	p := in.compiler.RoutePolicy(ref)
-	if p == nil || !p.Closed && !slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() }) {
+	if p == nil || !p.Closed && !p.Blocks() && !slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() }) {
 		return nil
 	}
 	return p

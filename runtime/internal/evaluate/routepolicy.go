@@ -117,6 +117,10 @@ func (p *policyParts) remove(e snapshot.Diagnostic) bool {
 		// Only the broken field goes, so that an error next to backend.tls, or inside it, does not turn TLS off.
 		steps = resolve(p.body, e.Path)
 	}
+	if e.Path == "spec.backend.tls" && lookup(p.body, steps) != false { // "tls: true" asks for TLS too.
+		store(p.body, steps, map[string]any{})
+		return true
+	}
 	store(p.body, steps, nil)
 	return true
 }

@@ -32,7 +32,7 @@ func (p *pass) reportRedirectsOnly() {
 	}
 	for policy := range unused {
 		p.result.Diagnostics = append(p.result.Diagnostics, policy.Origin.About(snapshot.Warning, traffic.CodeIneffective, "",
-			"traffic settings and globalRateLimit have no effect, because the policy's routes redirect or respond directly",
+			"globalRateLimit and traffic settings other than response, responseHeaders and errorPages have no effect, because the policy's routes redirect or respond directly",
 			"remove them, or attach the policy to a route with a backend"))
 	}
 }

@@ -15,6 +15,9 @@ func (a *attachedRoute) applyResponses() {
 	var response *ir.Route
 	var pages *ir.ErrorResponses
 	for _, l := range a.layers {
+		if l.level == levelSplit && l.Blocks() { // A client can repeat a request until it reaches the canary.
+			response = l.Settings.Response
+		}
 		if l.hasSettingsFor(r) {
 			response = cmp.Or(l.Settings.Response, response)
 			pages = cmp.Or(l.Settings.ErrorPages, pages)

@@ -189,7 +189,7 @@ func (r *resolution) attachSelecting() {
 			r.attach(p, p.fragments.Policy, binding, "")
 		case m == matchGuessed:
 			r.attach(p, p.guardsOnly, binding, "")
-		case m == matchUnknown && p.fragments.Policy.Restricts():
+		case m == matchUnknown && (p.fragments.Policy.Restricts() || p.fragments.Policy.Blocks()):
 			r.diagnose(snapshot.Error, codeUnavailable, "", fmt.Sprintf("%s may select the route, but the labels of Namespace %s are not known, so %s",
 				p.ref, c.Namespace, r.effect()), "if this persists, allow Chancery to list and watch Namespaces")
 			r.attach(p, p.closed, binding, "")

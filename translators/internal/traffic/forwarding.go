@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
@@ -23,7 +24,32 @@ var rewriteSetting = &setting[v1alpha1.Rewrite, ir.RegexRewrite]{
 	to:        func(s *values) **ir.RegexRewrite { return &s.Rewrite },
 	translate: rewrite,
 	own:       func(r *Route, _ *ir.RegexRewrite) (*ir.RegexRewrite, bool) { return nil, hasOwnRewrite(r) },
-	route:     func(r *Route, to *ir.RegexRewrite) { r.Forward.PrefixRewrite, r.Forward.RegexRewrite = nil, to },
+	route:     setRewrite,
+}
+
+var codeUnsafeRewrite = snapshot.Notice.Code("CH-ATTACH-064", "A rewrite lets clients leave its directory",
+	"The rewrite of a RoutePolicy can turn a path such as /pub../admin into /public/../admin. Many backends serve that as /admin, without its guards.",
+	"Require a slash or the end of the path before the group, as in ^/pub(/|$)(.*).")
+
+// groupReference matches \1 in a substitution.
+var groupReference = regexp.MustCompile(`\\([0-9])`)
+
+func setRewrite(r *Route, to *ir.RegexRewrite) {
+	r.Forward.PrefixRewrite, r.Forward.RegexRewrite = nil, to
+	// Envoy removes dot segments before it routes, so only a prefix that ends within a segment lets ".." through.
+	if r.Match.PathKind != ir.PathPrefix || strings.HasSuffix(r.Match.Path, "/") {
+		return
+	}
+	pattern, err := regexp.Compile(to.Pattern)
+	if err != nil {
+		return // only RE2 knows this syntax
+	}
+	probe := r.Match.Path + "../x"
+	forwarded := pattern.ReplaceAllString(probe, groupReference.ReplaceAllString(to.Substitution, "$${$1}"))
+	if strings.Index(forwarded, "/../") > 0 {
+		message := fmt.Sprintf("the rewrite of a RoutePolicy forwards %s as %s", probe, forwarded)
+		r.Diagnostics = append(r.Diagnostics, r.Source.About(snapshot.Warning, codeUnsafeRewrite, "", message, codeUnsafeRewrite.Cure))
+	}
 }
 
 func rewrite(t policyfield.Checker, path string, c *v1alpha1.Rewrite) *ir.RegexRewrite {

@@ -37,6 +37,9 @@ const (
 )
 
 func response(t policyfield.Checker, path string, c *v1alpha1.Response) *ir.Route {
+	if !t.Require(path+".status", c.Status != 0) {
+		return nil
+	}
 	checkContent(t, path, c.Body, c.ContentType)
 	forbidsBody := c.Status == http.StatusNoContent || c.Status == http.StatusNotModified
 	if forbidsBody && c.Body != "" {
