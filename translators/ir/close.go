@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Closed returns a route that responds to the requests of r with the status, so that they do not fall through to a wider route.
-// It keeps only the match and the identity of r. With own set, the response precedes all guards. Without it, the AuthService
-// and the RoutePolicies still apply to the route.
+// Closed returns a route that responds to the requests of r with the status, so that they do not fall through to a wider
+// route. It keeps only the match and the identity of r. If own is set, the AuthService and RoutePolicies do not apply to
+// the route; see Route.Own.
 func (r *Route) Closed(status uint32, own bool) *Route {
 	return &Route{Name: r.Name, Match: r.Match, Direct: &DirectResponse{Status: status}, Own: own, Rule: r.Rule, Origins: r.Origins}
 }

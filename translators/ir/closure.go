@@ -2,8 +2,8 @@ package ir
 
 import "slices"
 
-// Closure selects requests that must not reach a backend, whichever object routes them. A front end emits one for a guard
-// that it cannot apply. The evaluator answers the selected requests with status 503.
+// Closure selects requests that must not reach a backend, whichever object routes them. A front end emits a Closure for a
+// guard that it cannot apply. The evaluator makes the selected requests fail closed with status 503.
 type Closure struct {
 	// Origin is the object that asks for the guard.
 	Origin Origin

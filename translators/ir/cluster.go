@@ -1,36 +1,38 @@
 package ir
 
-// Discovery says how Envoy finds the endpoints of a cluster.
+// Discovery selects how Envoy finds the endpoints of a cluster.
 type Discovery string
 
-// The ways of discovery.
+// The service discovery types.
 const (
-	// DiscoveryStrictDNS and DiscoveryLogicalDNS resolve Cluster.Endpoints' host names.
+	// DiscoveryStrictDNS and DiscoveryLogicalDNS resolve the host names in Cluster.Host and Cluster.More.
 	DiscoveryStrictDNS  Discovery = "strict_dns"
 	DiscoveryLogicalDNS Discovery = "logical_dns"
-	// DiscoveryStatic takes the addresses as they are.
+	// DiscoveryStatic uses Cluster.Host and Cluster.More as IP addresses.
 	DiscoveryStatic Discovery = "static"
-	// DiscoveryEDS takes the EndpointSet named by Cluster.EndpointSet.
+	// DiscoveryEDS uses the EndpointSet named by Cluster.EndpointSet.
 	DiscoveryEDS Discovery = "eds"
 )
 
-// Cluster is one upstream. Its identity covers every field but Origins: equal settings share one cluster.
+// Cluster is an upstream service with its connection settings. Routes share a cluster if all fields except Origins are
+// equal.
 type Cluster struct {
-	// Name is a readable text with a hash of the whole identity, independent of what other clusters there are.
+	// Name is a readable prefix followed by a hash of the cluster's settings. It does not depend on other clusters.
 	Name string `json:"name"`
-	// StatName is alt_stat_name: the full service name, or what the user set.
+	// StatName is Envoy's alt_stat_name. It is the full service name unless the user set another name.
 	StatName  string    `json:"statName,omitempty"`
 	Discovery Discovery `json:"discovery"`
 	// Host and Port are the target for DNS and static discovery. Host may be an IP literal (without brackets).
 	// With EDS, they are empty or hold the address that the endpoint set replaces.
 	Host string `json:"host,omitempty"`
 	Port uint32 `json:"port,omitempty"`
-	// More are further targets that share the load (DNS and static discovery); sorted.
+	// More lists additional targets for DNS and static discovery, sorted. Envoy balances the load across all targets.
 	More []Target `json:"more,omitempty"`
 	// EndpointSet names an EndpointSet of the Program for EDS.
 	EndpointSet string `json:"endpointSet,omitempty"`
 
-	// Service, Namespace are the Kubernetes Service behind the cluster where known; for clustermap.json and messages.
+	// Service and Namespace identify the cluster's Kubernetes Service, if it is known. They appear in clustermap.json and
+	// diagnostics.
 	Service   string `json:"service,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 
@@ -63,7 +65,8 @@ type Cluster struct {
 	ProxyProtocol uint32 `json:"proxyProtocol,omitempty"`
 	// SlowStartMillis is the time over which a new endpoint reaches its full weight ("round_robin" and "least_request" only).
 	SlowStartMillis int64 `json:"slowStartMillis,omitempty"`
-	// HeaderCase keeps custom header spellings towards HTTP/1 upstreams (Module header_case_overrides).
+	// HeaderCase lists header names with the capitalization that HTTP/1 upstreams receive (header_case_overrides in the
+	// Module resource).
 	HeaderCase []string `json:"headerCase,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`
 }
@@ -85,13 +88,14 @@ type OutlierDetection struct {
 	MaxEjectionPercent uint32 `json:"maxEjectionPercent,omitempty"`
 }
 
-// Target is one further host and port of a Cluster.
+// Target is an additional host and port of a Cluster.
 type Target struct {
 	Host string `json:"host"`
 	Port uint32 `json:"port"`
 }
 
-// CircuitBreaker: Priority is "default" or "high"; nil thresholds keep Envoy's defaults.
+// CircuitBreaker holds the thresholds for the priority "default" or "high", where an absent threshold keeps Envoy's
+// default.
 type CircuitBreaker struct {
 	Priority           string  `json:"priority"`
 	MaxConnections     *uint32 `json:"maxConnections,omitempty"`
@@ -100,7 +104,7 @@ type CircuitBreaker struct {
 	MaxRetries         *uint32 `json:"maxRetries,omitempty"`
 }
 
-// Keepalive is TCP keepalive; times in seconds.
+// Keepalive configures TCP keepalive, with times in seconds.
 type Keepalive struct {
 	Probes   *uint32 `json:"probes,omitempty"`
 	Time     *uint32 `json:"time,omitempty"`
@@ -131,7 +135,7 @@ func (h *HealthCheck) Protocol() string {
 	return "tcp"
 }
 
-// HTTPHealthCheck asks Path; ExpectedStatuses are half-open ranges [From, To).
+// HTTPHealthCheck checks an endpoint with an HTTP request for Path.
 type HTTPHealthCheck struct {
 	Path             string        `json:"path"`
 	Host             string        `json:"host,omitempty"`
@@ -147,7 +151,7 @@ type StatusRange struct {
 	To   int64 `json:"to"`
 }
 
-// GRPCHealthCheck asks grpc.health.v1.
+// GRPCHealthCheck checks an endpoint with the grpc.health.v1 protocol.
 type GRPCHealthCheck struct {
 	Service   string `json:"service,omitempty"`
 	Authority string `json:"authority,omitempty"`
@@ -156,11 +160,13 @@ type GRPCHealthCheck struct {
 // UpstreamTLS originates TLS.
 type UpstreamTLS struct {
 	SNI string `json:"sni,omitempty"`
-	// Certificate names a Secret of the Program: the client certificate; "" for none.
+	// Certificate names the Program's Secret that holds the client certificate; "" for none.
 	Certificate string `json:"certificate,omitempty"`
-	// Validation names a Secret of the Program with trust anchors; "" means that the server is not verified (Emissary's plain https://).
+	// Validation names the Program's Secret that holds the trusted CA certificates. If it is empty, the server's
+	// certificate is not verified, as for a Mapping with https:// and no TLSContext.
 	Validation string `json:"validation,omitempty"`
-	// VerifySAN are exact names of which the server's certificate must have one; only with Validation.
+	// VerifySAN lists exact subject alternative names. The server's certificate must contain at least one. It requires
+	// Validation.
 	VerifySAN []string  `json:"verifySan,omitempty"`
 	Params    TLSParams `json:"params,omitzero"`
 }
@@ -169,8 +175,8 @@ type UpstreamTLS struct {
 type EndpointSet struct {
 	// Name is "k8s/namespace/service/port" for Kubernetes Services.
 	Name string `json:"name"`
-	// Endpoints are sorted by address and port, without duplicates. Only ready ones (or, when none is ready, serving
-	// terminating ones) are in it.
+	// Endpoints are the ready endpoints, sorted by address and port and without duplicates. If no endpoint is ready, they
+	// are the terminating endpoints that still serve.
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
 	// Hostname is the name of every endpoint, for automatic host rewrites; "" for none.
 	Hostname string   `json:"hostname,omitempty"`
@@ -184,14 +190,16 @@ type Endpoint struct {
 	Zone    string `json:"zone,omitempty"`
 }
 
-// Secret is one SDS resource: a certificate with its key, or trust anchors. Its material never appears in JSON.
+// Secret is one SDS resource: a certificate with its private key, or trusted CA certificates. The JSON form omits its
+// content.
 type Secret struct {
-	// Name is "namespace/name" for a certificate and "namespace/name/ca" for trust anchors (with "+namespace/name" when a revocation list of another Secret is joined).
+	// Name is "namespace/name" for a certificate, and "namespace/name/ca" for CA certificates. If a revocation list is
+	// used, "+namespace/name" of its Kubernetes Secret is appended.
 	Name string `json:"name"`
-	// Certificate and Key are PEM; both set for a certificate.
+	// Certificate and Key are the PEM certificate chain and private key. They are set together.
 	Certificate []byte `json:"-"`
 	Key         []byte `json:"-"`
-	// CA and CRL are PEM; CA is set for trust anchors.
+	// CA holds trusted CA certificates, and CRL an optional revocation list. Both are PEM.
 	CA  []byte `json:"-"`
 	CRL []byte `json:"-"`
 	// Data holds the entries that a SecretRef selects, in place of the PEM fields. It has no Fingerprint, which would let readers
@@ -201,7 +209,7 @@ type Secret struct {
 	CertificateFile string `json:"certificateFile,omitempty"`
 	KeyFile         string `json:"keyFile,omitempty"`
 	CAFile          string `json:"caFile,omitempty"`
-	// Fingerprint is a hash of the material, so that a reader of the JSON form sees a change.
+	// Fingerprint is a hash of the PEM fields, so that a change to them is visible in the JSON form.
 	Fingerprint string   `json:"fingerprint,omitempty"`
 	Origins     []Origin `json:"origins,omitempty"`
 }

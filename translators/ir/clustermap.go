@@ -2,24 +2,24 @@ package ir
 
 import "io"
 
-// WriteClusterMap writes clustermap.json: for each cluster of the program that the set holds, by name, where its endpoints come
-// from, which they are at present, and the source objects.
+// WriteClusterMap writes clustermap.json. It maps the name of each cluster that is in both the program and the resource
+// set to the cluster's discovery settings, current endpoints and source objects.
 func WriteClusterMap(w io.Writer, p *Program, set ResourceSet) error {
 	endpoints := make(map[string][]Endpoint, len(p.EndpointSets))
 	for _, s := range p.EndpointSets {
 		endpoints[s.Name] = s.Endpoints
 	}
-	b := newLines(w)
-	b.lit("{")
+	b := newJSONWriter(w)
+	b.literal("{")
 	separator := "\n  "
 	for _, c := range p.Clusters {
 		if Find(set[TypeCluster], c.Name) == nil {
 			continue
 		}
-		b.lit(separator)
+		b.literal(separator)
 		separator = ",\n  "
 		b.value(c.Name)
-		b.lit(": ")
+		b.literal(": ")
 		m := mappedCluster{c.Discovery, c.Host, c.Port, c.More, c.EndpointSet, nil, c.Service, c.Namespace, c.Origins}
 		if c.Discovery == DiscoveryEDS {
 			m.Endpoints = endpoints[c.EndpointSet]
@@ -27,9 +27,9 @@ func WriteClusterMap(w io.Writer, p *Program, set ResourceSet) error {
 		b.value(&m)
 	}
 	if separator != "\n  " {
-		b.lit("\n")
+		b.literal("\n")
 	}
-	b.lit("}\n")
+	b.literal("}\n")
 	b.flush()
 	return b.err
 }

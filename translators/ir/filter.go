@@ -16,77 +16,82 @@ const (
 	FilterCustomResponse = "envoy.filters.http.custom_response"
 )
 
-// Filter is one HTTP filter of a chain. Name is Envoy's canonical filter name, for example "envoy.filters.http.cors".
-// Config's type belongs to the filter and is a pointer to one of this package's filter configurations; nil for a filter
-// without settings.
+// Filter is one HTTP filter of a filter chain.
 type Filter struct {
-	Name    string   `json:"name"`
+	// Name is Envoy's canonical filter name, such as "envoy.filters.http.cors".
+	Name string `json:"name"`
+	// Config points to the filter's configuration type, such as ExtAuthz. It is nil for a filter without settings.
 	Config  any      `json:"config,omitempty"`
 	Origins []Origin `json:"origins,omitempty"`
 }
 
-// ExtAuthz is FilterExtAuthz' configuration: a service is asked about every request that a route takes.
+// ExtAuthz configures FilterExtAuthz, which calls an external authorization service for every request that matches a
+// route.
 type ExtAuthz struct {
-	// Cluster names the service's Cluster. Where no usable one exists, requests are refused.
+	// Cluster names the service's Cluster. If that cluster is missing or invalid, requests are rejected.
 	Cluster string `json:"cluster,omitempty"`
-	// GRPC speaks envoy.service.auth.v3 to it, else plain HTTP.
+	// GRPC selects the envoy.service.auth.v3 protocol instead of plain HTTP.
 	GRPC bool `json:"grpc,omitempty"`
-	// URI names the service, with its scheme, and PathPrefix is what is put before the request's path (HTTP only).
+	// URI names the service and includes the scheme. PathPrefix is prepended to the request's path. Both apply to HTTP
+	// only.
 	URI        string `json:"uri,omitempty"`
 	PathPrefix string `json:"pathPrefix,omitempty"`
-	// TimeoutMillis bounds the answer; it is above 0.
+	// TimeoutMillis limits one call to the service. It must be greater than 0.
 	TimeoutMillis int64 `json:"timeoutMillis,omitempty"`
-	// RequestHeaders go to the service, AnswerHeaders of its answer go upstream or, when it refuses, to the client (HTTP
-	// only). Both are lower case and sorted.
+	// RequestHeaders are sent to the service. AnswerHeaders are copied from its response to the upstream request, or to
+	// the client if the service denies the request. Both are sorted, in lower case, and apply to HTTP only.
 	RequestHeaders []string `json:"requestHeaders,omitempty"`
 	AnswerHeaders  []string `json:"answerHeaders,omitempty"`
-	// AddHeaders are added to the question (HTTP only).
+	// AddHeaders are added to the authorization request (HTTP only).
 	AddHeaders []HeaderValue `json:"addHeaders,omitempty"`
-	// Body sends the beginning of the request's body along; nil for none.
+	// Body, if set, includes the start of the request body in the authorization request.
 	Body *ExtAuthzBody `json:"body,omitempty"`
-	// FailureModeAllow lets requests pass while the service does not answer; else they get StatusOnError, 0 for Envoy's 403.
+	// FailureModeAllow allows requests while the service is unavailable. Otherwise they get StatusOnError; 0 means 403.
 	FailureModeAllow bool   `json:"failureModeAllow,omitempty"`
 	StatusOnError    uint32 `json:"statusOnError,omitempty"`
-	// Closed says why nobody can be asked: every request is refused with status 500. "" for an open one.
+	// Closed, if not empty, is the reason why the service cannot be called. Requests that need authorization then get
+	// status 500.
 	Closed string `json:"closed,omitempty"`
 }
 
-// ExtAuthzBody says how much of a body is sent along: MaxBytes, or status 413 for more unless Partial.
+// ExtAuthzBody sends up to MaxBytes of the request body to the authorization service.
 type ExtAuthzBody struct {
 	MaxBytes uint32 `json:"maxBytes"`
-	Partial  bool   `json:"partial,omitempty"`
+	// Partial sends only the start of a larger body. Otherwise such a request gets status 413.
+	Partial bool `json:"partial,omitempty"`
 }
 
-// ExtAuthzRoute is FilterExtAuthz' configuration of one route. Disabled lets its requests pass unasked; Context is told
-// to the service (gRPC only).
+// ExtAuthzRoute configures FilterExtAuthz for one route. Disabled skips authorization. Context is sent to the service as
+// context extensions (gRPC only).
 type ExtAuthzRoute struct {
 	Disabled bool              `json:"disabled,omitempty"`
 	Context  map[string]string `json:"context,omitempty"`
 }
 
-// RateLimit is FilterRateLimit's configuration: a service is asked about requests whose route has descriptors.
+// RateLimit configures FilterRateLimit, which calls a rate limit service for requests whose route has descriptors.
 type RateLimit struct {
 	// Cluster names the service's Cluster (envoy.service.ratelimit.v3 over HTTP/2).
 	Cluster       string `json:"cluster,omitempty"`
 	Domain        string `json:"domain"`
 	TimeoutMillis int64  `json:"timeoutMillis"`
-	// FailureModeDeny refuses requests while the service does not answer.
+	// FailureModeDeny rejects requests while the service is unavailable.
 	FailureModeDeny bool `json:"failureModeDeny,omitempty"`
-	// ResourceExhausted answers gRPC calls above the limit with RESOURCE_EXHAUSTED in place of UNAVAILABLE.
+	// ResourceExhausted gives rate-limited gRPC calls the status RESOURCE_EXHAUSTED instead of UNAVAILABLE.
 	ResourceExhausted bool `json:"resourceExhausted,omitempty"`
 }
 
-// RateLimitRoute is FilterRateLimit's configuration of one route.
+// RateLimitRoute configures FilterRateLimit for one route.
 type RateLimitRoute struct {
 	Descriptors []RateLimitDescriptor `json:"descriptors"`
 }
 
-// RateLimitDescriptor is one question to the service; it is left out for a request that lacks one of its entries.
+// RateLimitDescriptor builds one descriptor for the rate limit service. The descriptor is omitted if the request has no
+// value for one of its entries.
 type RateLimitDescriptor struct {
 	Actions []RateLimitAction `json:"actions"`
 }
 
-// RateLimitKind says where the value of a descriptor's entry comes from.
+// RateLimitKind selects the source of a descriptor entry's value.
 type RateLimitKind string
 
 // The kinds of descriptor entries.
@@ -106,25 +111,27 @@ type RateLimitAction struct {
 	Key    string        `json:"key,omitempty"`
 	Value  string        `json:"value,omitempty"`
 	Header string        `json:"header,omitempty"`
-	// Optional leaves out the entry alone, not the whole descriptor, for a request without the header.
+	// Optional omits only this entry if the request lacks the header. Otherwise the whole descriptor is omitted.
 	Optional bool `json:"optional,omitempty"`
 }
 
-// AddressRules is FilterRBAC's configuration: which clients may send requests at all. A client must be in Allow, where
-// that is not empty, and must not be in Deny.
+// AddressRules restricts requests by client IP address. It configures FilterRBAC or a Feature.
 type AddressRules struct {
+	// Allow, if not empty, must contain the client's address.
 	Allow []AddressRange `json:"allow,omitempty"`
-	Deny  []AddressRange `json:"deny,omitempty"`
-	// Closed says why the rules cannot be applied: every request is refused. "" for an open one.
+	// Deny must not contain the client's address.
+	Deny []AddressRange `json:"deny,omitempty"`
+	// Closed, if not empty, is the reason why the rules cannot be applied. Every request then gets status 403.
 	Closed string `json:"closed,omitempty"`
 }
 
-// AddressRange is a range of addresses. Peer compares the connection's own address, else the one that trusted proxies
-// tell counts (x-forwarded-for, PROXY protocol).
+// AddressRange is a CIDR range of IP addresses.
 type AddressRange struct {
 	Prefix string `json:"prefix"`
 	Bits   uint32 `json:"bits"`
-	Peer   bool   `json:"peer,omitempty"`
+	// Peer compares the address of the direct peer. Otherwise the range is compared with the client address that trusted
+	// proxies report through x-forwarded-for or the PROXY protocol.
+	Peer bool `json:"peer,omitempty"`
 }
 
 // ErrorResponses configures FilterCustomResponse for a chain or a route. A route's rules replace those of its chain.
@@ -146,12 +153,13 @@ type ErrorResponse struct {
 	From string `json:"from,omitempty"`
 }
 
-// Buffer is FilterBuffer's configuration: requests are read wholly before they are sent on, 413 for larger ones.
+// Buffer configures FilterBuffer, which reads the whole request before Envoy forwards it. A request that exceeds
+// MaxRequestBytes gets status 413.
 type Buffer struct {
 	MaxRequestBytes uint32 `json:"maxRequestBytes"`
 }
 
-// Compressor is FilterCompressor's configuration: answers are compressed with gzip. Zero values are Envoy's defaults.
+// Compressor configures FilterCompressor, which compresses responses with gzip. Zero values select Envoy's defaults.
 type Compressor struct {
 	MemoryLevel          uint32   `json:"memoryLevel,omitempty"`
 	WindowBits           uint32   `json:"windowBits,omitempty"`
@@ -164,18 +172,18 @@ type Compressor struct {
 	Strategy string `json:"strategy,omitempty"`
 }
 
-// CompressorRoute is FilterCompressor's configuration of one route. It replaces the chain's Compressor.
+// CompressorRoute configures FilterCompressor for one route. It replaces the chain's Compressor.
 type CompressorRoute struct {
 	// Encodings are "br", "gzip" and "zstd". Without any, responses are not compressed.
 	Encodings []string `json:"encodings,omitempty"`
 }
 
-// Lua is FilterLua's configuration: a script that Envoy runs at load and for every request.
+// Lua configures FilterLua. Envoy runs the script when it loads the filter, and calls its handlers for every request.
 type Lua struct {
 	Script string `json:"script"`
 }
 
-// GRPCStats is FilterGRPCStats' configuration: counters of gRPC calls, for all methods or those of Services.
+// GRPCStats configures FilterGRPCStats, which counts the gRPC calls of all methods, or of the methods in Services.
 type GRPCStats struct {
 	AllMethods    bool          `json:"allMethods,omitempty"`
 	Services      []GRPCService `json:"services,omitempty"`
@@ -188,32 +196,36 @@ type GRPCService struct {
 	Methods []string `json:"methods"`
 }
 
-// Tracing says how a chain's requests are traced. Shares are in percent; nil means 100.
+// Tracing configures the tracing of a filter chain's requests.
 type Tracing struct {
 	// Driver is "zipkin", "datadog" or "opentelemetry".
 	Driver string `json:"driver"`
 	// Cluster names the collector's Cluster.
 	Cluster string `json:"cluster"`
-	// Endpoint, EndpointVersion ("HTTP_JSON" or "HTTP_PROTO") and Hostname are zipkin's.
+	// Endpoint, EndpointVersion ("HTTP_JSON" or "HTTP_PROTO") and Hostname configure the Zipkin collector. Datadog uses
+	// Hostname too.
 	Endpoint        string `json:"endpoint,omitempty"`
 	EndpointVersion string `json:"endpointVersion,omitempty"`
 	Hostname        string `json:"hostname,omitempty"`
 	TraceID128Bit   bool   `json:"traceId128bit,omitempty"`
 	SharedSpan      *bool  `json:"sharedSpanContext,omitempty"`
 	// ServiceName is the service in spans (datadog, opentelemetry).
-	ServiceName string       `json:"serviceName,omitempty"`
-	Client      *float64     `json:"client,omitempty"`
-	Random      *float64     `json:"random,omitempty"`
-	Overall     *float64     `json:"overall,omitempty"`
-	Tags        []TracingTag `json:"tags,omitempty"`
-	Origins     []Origin     `json:"origins,omitempty"`
+	ServiceName string `json:"serviceName,omitempty"`
+	// Client, Random and Overall are Envoy's sampling percentages; nil means 100.
+	Client  *float64     `json:"client,omitempty"`
+	Random  *float64     `json:"random,omitempty"`
+	Overall *float64     `json:"overall,omitempty"`
+	Tags    []TracingTag `json:"tags,omitempty"`
+	Origins []Origin     `json:"origins,omitempty"`
 }
 
-// TracingTag is one tag of every span. Kind is "literal", "environment" or "request_header"; Source names the variable or
-// header, Value is the literal or what stands in for an absent source.
+// TracingTag is a tag that Envoy adds to every span.
 type TracingTag struct {
-	Tag    string `json:"tag"`
-	Kind   string `json:"kind"`
+	Tag string `json:"tag"`
+	// Kind is "literal", "environment" or "request_header".
+	Kind string `json:"kind"`
+	// Source names the environment variable or request header.
 	Source string `json:"source,omitempty"`
-	Value  string `json:"value,omitempty"`
+	// Value is the literal, or the default if the source is absent.
+	Value string `json:"value,omitempty"`
 }

@@ -6,7 +6,7 @@ import (
 	"fmt"
 )
 
-// filterConfigs make an empty configuration of each filter that has one.
+// filterConfigs maps the name of each configurable filter to a constructor of its configuration.
 var filterConfigs = map[string]func() any{
 	FilterExtAuthz:   func() any { return new(ExtAuthz) },
 	FilterRateLimit:  func() any { return new(RateLimit) },
@@ -19,7 +19,7 @@ var filterConfigs = map[string]func() any{
 	FilterCustomResponse: func() any { return new(ErrorResponses) },
 }
 
-// routeConfigs make an empty per-route configuration of each filter that has one.
+// routeConfigs maps filter names to constructors of their per-route configurations.
 var routeConfigs = map[string]func() any{
 	FilterExtAuthz:   func() any { return new(ExtAuthzRoute) },
 	FilterRateLimit:  func() any { return new(RateLimitRoute) },
@@ -31,15 +31,15 @@ var routeConfigs = map[string]func() any{
 // RouteFilters are a route's settings by filter name; values are pointers to this package's per-route configurations.
 type RouteFilters map[string]any
 
-// UnmarshalJSON reads a filter; its name decides over the type of its configuration. It returns an error for a
-// configuration of a filter that has none, and for unknown fields.
+// UnmarshalJSON decodes a filter, whose name determines the type of Config. It rejects unknown fields, and a configuration
+// for a filter that takes none.
 func (f *Filter) UnmarshalJSON(text []byte) error {
 	var raw struct {
 		Name    string          `json:"name"`
 		Config  json.RawMessage `json:"config"`
 		Origins []Origin        `json:"origins"`
 	}
-	if err := strict(text, &raw); err != nil {
+	if err := decodeStrict(text, &raw); err != nil {
 		return err
 	}
 	config, err := decodeConfig(filterConfigs, raw.Name, raw.Config)
@@ -50,16 +50,16 @@ func (f *Filter) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// UnmarshalJSON reads settings; the filter's name decides over their type. It returns an error for settings of a filter
-// that has none, and for unknown fields.
+// UnmarshalJSON decodes per-route settings, whose types follow from the filter names. It rejects unknown fields, and
+// settings for a filter that takes none.
 func (f *RouteFilters) UnmarshalJSON(text []byte) error {
 	var raw map[string]json.RawMessage
 	if err := json.Unmarshal(text, &raw); err != nil {
 		return err
 	}
 	*f = nil
-	for name, one := range raw {
-		config, err := decodeConfig(routeConfigs, name, one)
+	for name, encoded := range raw {
+		config, err := decodeConfig(routeConfigs, name, encoded)
 		if err != nil {
 			return err
 		}
@@ -75,18 +75,18 @@ func decodeConfig(types map[string]func() any, name string, text json.RawMessage
 	if len(text) == 0 || string(text) == "null" {
 		return nil, nil
 	}
-	empty := types[name]
-	if empty == nil {
+	newConfig := types[name]
+	if newConfig == nil {
 		return nil, fmt.Errorf("filter %q does not accept configuration here", name)
 	}
-	config := empty()
-	if err := strict(text, config); err != nil {
+	config := newConfig()
+	if err := decodeStrict(text, config); err != nil {
 		return nil, fmt.Errorf("filter %q: %w", name, err)
 	}
 	return config, nil
 }
 
-func strict(text []byte, into any) error {
+func decodeStrict(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	return d.Decode(into)

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestFilterJSON writes and reads every configuration: what comes back has its type.
+// TestFilterJSON checks that each filter configuration keeps its type and value in a JSON round trip.
 func TestFilterJSON(t *testing.T) {
 	for _, f := range []Filter{
 		{Name: FilterCORS, Origins: []Origin{{Kind: "Listener", Name: "l"}}},

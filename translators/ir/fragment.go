@@ -6,8 +6,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// Fragments is what a front end made of one source object: everything it wants to be in the program, not yet joined with
-// what other objects want. It is a pure function of the object and of what the front end read for it.
+// Fragments is the translation of one source object, before the linker joins it with those of other objects. It depends
+// only on the object and on the other objects that the front end read while translating it.
 type Fragments struct {
 	Listeners []*ListenerFragment
 	Sections  []*SectionFragment
@@ -21,8 +21,8 @@ type Fragments struct {
 	// that follow from annotations and selectors.
 	Policy      *RoutePolicy `json:"-"`
 	Attachments []Attachment `json:"-"`
-	// Clusters, Secrets and EndpointSets are what this object's nodes name. Nodes of equal name from several objects must
-	// be equal but for their Origins; the linker joins those.
+	// Clusters, Secrets and EndpointSets are the resources that this object's nodes refer to. If several objects produce a
+	// resource with the same name, the copies must differ only in Origins, which the linker merges.
 	Clusters     []*Cluster
 	Secrets      []*Secret
 	EndpointSets []EndpointRequest
@@ -30,10 +30,10 @@ type Fragments struct {
 	ModuleClusters []string `json:",omitempty"`
 	// Defaults is set by a Wasm module.
 	Defaults *RouteDefaults `json:",omitempty"`
-	// Bootstrap is set by at most one object (the Module).
+	// Bootstrap is set by at most one object, the active Module resource.
 	Bootstrap   *Bootstrap
 	Diagnostics []snapshot.Diagnostic
-	// Status is what became of the object, for kinds whose status says it; nil for others.
+	// Status is the object's Gateway API status. It is nil for kinds without such a status.
 	Status *Status
 }
 
@@ -45,7 +45,8 @@ type RouteDefaults struct {
 	NumRetries           *uint32 `json:"numRetries,omitempty"`
 }
 
-// Join adds the nodes and findings of another part of the same object, each once.
+// Join adds the hosts, routes and closures of another part of the same object. It also adds the part's clusters, secrets,
+// endpoint requests and diagnostics, without duplicates.
 func (f *Fragments) Join(part *Fragments) {
 	f.Hosts, f.Routes = append(f.Hosts, part.Hosts...), append(f.Routes, part.Routes...)
 	f.Closures = append(f.Closures, part.Closures...)
@@ -71,13 +72,14 @@ func (f *Fragments) Join(part *Fragments) {
 	}
 }
 
-// EndpointRequest asks for the endpoint set of one Service port. The set itself is made from the snapshot, past the linker.
+// EndpointRequest requests the endpoint set of one Service port. The compiler builds the set from the snapshot, without
+// the linker.
 type EndpointRequest struct {
 	// Name is the EndpointSet's name.
 	Name      string
 	Namespace string
 	Service   string
-	// Port is the Service's port number; PortName a name instead where the user wrote one.
+	// Port is the Service's port number. PortName replaces it if the user referred to the port by name.
 	Port     uint32
 	PortName string
 	// UDP selects the Service's UDP port instead of its TCP port.
@@ -86,33 +88,33 @@ type EndpointRequest struct {
 	PodPort bool `json:",omitempty"`
 	// Pod, if set, selects the endpoints with this label in the Service's DNS domain.
 	Pod string `json:",omitempty"`
-	// Hostname becomes that of the EndpointSet.
+	// Hostname is copied to EndpointSet.Hostname.
 	Hostname string `json:",omitempty"`
-	// Resolver is the object that found endpoints which belong to no Service, such as Consul's: then Service is the name that
-	// their slices carry, and all ports of these count. It is zero for a Service's.
+	// Resolver is set for endpoints that belong to no Kubernetes Service. It is the object that discovered them, such as a
+	// ConsulResolver. Service is then the service name on their EndpointSlices, and all ports of those slices are used.
 	Resolver Origin
 }
 
-// SecurityModel says how a listener tells secure requests from insecure ones (Emissary's Listener.securityModel).
+// SecurityModel selects how a listener distinguishes secure from insecure requests (Emissary's Listener.securityModel).
 type SecurityModel string
 
 // The security models.
 const (
-	// SecurityXFP: a request is secure if x-forwarded-proto says https.
+	// SecurityXFP treats a request as secure if its x-forwarded-proto header is "https".
 	SecurityXFP SecurityModel = "xfp"
-	// SecuritySecure and SecurityInsecure: all requests are.
+	// SecuritySecure treats all requests as secure, and SecurityInsecure treats all requests as insecure.
 	SecuritySecure   SecurityModel = "secure"
 	SecurityInsecure SecurityModel = "insecure"
 )
 
-// ListenerFragment is one wanted listener.
+// ListenerFragment is a listener that an object requests.
 type ListenerFragment struct {
 	Origin  *snapshot.Object
 	Name    string
 	Address string
 	Port    uint32
 	UDP     bool
-	// HTTP, TLS, ProxyProtocol: what is in the stack.
+	// HTTP, TLS and ProxyProtocol are set for the layers that the listener's protocol stack includes.
 	HTTP          bool
 	TLS           bool
 	ProxyProtocol bool
@@ -124,22 +126,23 @@ type ListenerFragment struct {
 	TCPStatPrefix string
 	// TCPAccessLogs are the logs of its TCP chains.
 	TCPAccessLogs []AccessLog
-	// Hosts says which hosts attach.
+	// Hosts selects the hosts that attach to the listener.
 	Hosts HostBinding
-	// Synthesized listeners yield to real ones on the same address and port without a word.
+	// Synthesized marks an implicit listener. An explicit listener on the same address and port replaces it without a
+	// diagnostic.
 	Synthesized bool
 	// Default marks a listener whose Origin is not part of the input.
 	Default bool `json:",omitempty"`
 }
 
-// SectionFragment is one listener of a Gateway: a way in for one host name on one address and port. All sections of one
-// address and port share a listener of Envoy; each serves the routes that name it and no other's. No two of one port may
-// have the same hostname and both read TLS, or both not; who makes them sees to that.
+// SectionFragment is one listener of a Gateway or ListenerSet, which serves one hostname on one port. All sections with
+// the same address and port share an Envoy listener, but each section serves only the routes that name it. The front end
+// must ensure that the sections of a port differ in Hostname or in ReadTLS.
 type SectionFragment struct {
 	Origin *snapshot.Object
-	// Name is unique; routes name it.
+	// Name is unique. Route fragments refer to it in their Section field.
 	Name string
-	// Listener is its name in the status of the object, At the field of the object that findings are about.
+	// Listener is the listener's name in the object's status. At is its field path, for diagnostics.
 	Listener, At string
 	// Gateway is Origin, or the parent of a ListenerSet.
 	Gateway Origin `json:"-"`
@@ -147,7 +150,7 @@ type SectionFragment struct {
 	Adopted bool `json:"-"`
 	// Demanding is set if clients must present a valid certificate, even while the section is closed.
 	Demanding bool `json:"-"`
-	// Addresses are the ones that it is served on; it may be on several.
+	// Addresses are the IP addresses on which the section is served.
 	Addresses []string
 	Port      uint32
 	// Service and BindPort are as in Listener. Sections of different Services never share a listener.
@@ -155,18 +158,21 @@ type SectionFragment struct {
 	BindPort uint32 `json:",omitempty"`
 	// UDP sections forward datagrams. Their routes are TCPRouteFragments.
 	UDP bool
-	// Apart says that the addresses are for sections alone: who listens on all addresses gives up these.
+	// Apart means that Addresses are reserved for sections. A listener that binds the same port on the wildcard address
+	// does not conflict with the section, and gets no connections to these addresses.
 	Apart bool
 	// Hostname is an exact name, "*.suffix" or "*"; lower case.
 	Hostname string
-	// ReadTLS takes connections with TLS, by their server name. TLS terminates it; nil passes it through.
+	// ReadTLS means that the section matches TLS connections by SNI. It terminates them if TLS is set, and passes them
+	// through otherwise.
 	ReadTLS bool
 	TLS     *DownstreamTLS
-	// Closed says why a section that reads TLS must not be served; "" for an open one. It keeps its hostname from wider ones.
+	// Closed, if not empty, is the reason why connections to the section must not be served. The section
+	// still claims its hostname, so that the connection does not fall through to a wildcard section.
 	Closed string
 	// HTTP is the template of the chain that serves HTTP (RouteConfig empty); nil for TCP.
 	HTTP *HTTPChain
-	// TCPStatPrefix and TCPAccessLogs are those of its TCP chains.
+	// TCPStatPrefix and TCPAccessLogs configure the section's TCP filter chains.
 	TCPStatPrefix string
 	TCPAccessLogs []AccessLog
 	BufferLimit   uint32
@@ -187,17 +193,17 @@ type PortSettings struct {
 
 // HostBinding selects Hosts for a listener: all conditions must hold.
 type HostBinding struct {
-	// Namespace is "" for all namespaces, else the one that the Host must be in.
+	// Namespace is the namespace that a Host must be in; "" allows all namespaces.
 	Namespace string
 	// Within, if not nil, lists the only namespaces whose Hosts attach.
 	Within []string `json:",omitempty"`
 	// Labels must all be on the Host; nil for no condition.
 	Labels map[string]string
-	// None is set when nothing was selected at all: no Host attaches.
+	// None means that no Host attaches.
 	None bool
 }
 
-// InsecureAction is what becomes of insecure requests (Host.requestPolicy.insecure.action).
+// InsecureAction selects how a host handles insecure requests (Host.requestPolicy.insecure.action).
 type InsecureAction string
 
 // The insecure actions.
@@ -207,28 +213,31 @@ const (
 	InsecureRoute    InsecureAction = "route"
 )
 
-// HostFragment is one claim to a host name.
+// HostFragment is an object's claim to serve a host name.
 type HostFragment struct {
 	Origin *snapshot.Object
-	// Domain is the host name as Envoy's domain: exact, "*.suffix", "prefix.*", "*"; lower case; a ":port" may follow.
+	// Domain is a virtual host domain in lower case: an exact name, "*.suffix", "prefix.*" or "*", with an optional
+	// ":port".
 	Domain string
 	// SNI is Domain without port.
 	SNI string
-	// Select says which routes attach by label: all must be on the route's object. nil: by host name alone.
+	// Select lists the labels that a route's object must all have to attach. If it is nil, routes attach by host name
+	// alone.
 	Select map[string]string
-	// SelectAny is DISABLE_STRICT_LABEL_SELECTORS: host name OR any one label.
+	// SelectAny attaches a route if its host name or any one label matches (Emissary's DISABLE_STRICT_LABEL_SELECTORS).
 	SelectAny bool
 	// TLS terminates TLS for the host; nil for a clear-text host.
 	TLS      *DownstreamTLS
 	Insecure InsecureAction
-	// Demanding hosts ask clients for a certificate, or are closed for they cannot.
+	// Demanding is set if the host requires client certificates, or is closed because settings that may require them are
+	// unusable.
 	Demanding bool
-	// Closed says why the host must not be served (its certificate is unusable, say). A closed host keeps its name from
-	// wider hosts and answers 503: it fails closed.
+	// Closed, if not empty, is the reason why the host fails closed with status 503, such as an unusable certificate. The
+	// host still claims its name, so that its requests do not fall through to a wildcard host.
 	Closed string
-	// Synthesized hosts are there only when no other is, but for Shared ones.
+	// Synthesized marks a default host, which explicit hosts replace. A Shared host for another name does not replace it.
 	Synthesized bool
-	// Shared claims to one name that say the same stand side by side (Ingresses that name one host and one certificate).
+	// Shared lets equal claims to one name coexist, such as those of several Ingresses with the same host and certificate.
 	Shared bool
 	// KeyType is the key algorithm of a Shared claim's certificate. A host serves one certificate for each algorithm.
 	KeyType string
@@ -236,7 +245,7 @@ type HostFragment struct {
 	Fallback bool
 	// Implied marks a Shared claim to a name that the Ingress does not list. It yields to other claims without a diagnostic.
 	Implied bool `json:",omitempty"`
-	// At is the field of the origin that makes the claim; "" for those of a Host.
+	// At is the path of the field that makes the claim, for diagnostics. It is empty for a Host resource.
 	At string
 }
 
@@ -245,51 +254,58 @@ func (h *HostFragment) Restricts() bool {
 	return h.TLS != nil || h.Insecure != InsecureRoute || h.Closed != "" || h.Select != nil
 }
 
-// HostPatternKind says how a route names the hosts that it wants to be on.
+// HostPatternKind is the way in which a route selects its hosts.
 type HostPatternKind uint8
 
 // The kinds of host patterns.
 const (
-	// HostGlob: HostPattern.Value is exact, "*", "*suffix" or "prefix*"; the route goes to every host that can overlap it.
+	// HostGlob attaches the route to the hosts that overlap HostPattern.Value: an exact name, "*", "*suffix" or "prefix*".
 	HostGlob HostPatternKind = iota
-	// HostRegex: Value is an RE2 expression over :authority; the route goes to every host without label selector.
+	// HostRegex means that HostPattern.Value is an RE2 regular expression for :authority. The route attaches to every host
+	// whose label selector, if it has one, matches.
 	HostRegex
-	// HostNone: the route names no host; it goes to hosts whose label selector takes it, and nowhere else.
+	// HostNone means that the route names no host. It attaches only to hosts that select it by label.
 	HostNone
-	// HostEvery: the route goes to every host whatever its selector (probes).
+	// HostEvery attaches the route to every host, regardless of label selectors. The probe routes use it.
 	HostEvery
 )
 
-// HostPattern is a route's wish about hosts. Value is lower case for globs, and without port; Port is the ":port" that the user wrote, or "".
+// HostPattern selects the hosts of a route. For a glob, Value is in lower case and has no port. Port is the ":port" suffix
+// that the user wrote, or "".
 type HostPattern struct {
 	Kind  HostPatternKind
 	Value string
 	Port  string
 }
 
-// RouteFragment is one branch of a route: fragments of one virtual host with equal Group are branches of one split.
+// RouteFragment is a route before linking. Fragments with the same Group in one virtual host are the branches of a traffic
+// split.
 type RouteFragment struct {
 	Origin *snapshot.Object
-	// Section names the section that the route is on; "" for one that Hosts take. Hosts is a glob then, and no wider than the
-	// section's hostname; labels, weight and Authority say nothing: Group is the route's own.
+	// Section names the SectionFragment that serves the route. It is empty for a route that attaches to HostFragments. If
+	// it is set, Hosts must be a glob within the section's hostname, Group must be unique to the route, and Labels, Weight
+	// and Authority are ignored.
 	Section string
-	// Hosts says which virtual hosts it wants; Labels are what host selectors look at.
+	// Hosts selects the route's virtual hosts. Labels are compared with the label selectors of hosts.
 	Hosts  HostPattern
 	Labels map[string]string
-	// Group identifies the match: everything that decides which requests come here, delimited so that no two matches
-	// collide, the host pattern included. Branches of one group share its requests.
+	// Group is a key that encodes the match conditions and the host pattern, so that different matches have different
+	// keys. The fragments of a group divide its requests among themselves.
 	Group string
-	// Order sorts groups of a virtual host: the lexically greater comes first. Equal for all fragments of a group.
+	// Order is the sort key of the group within a virtual host. The lexically greater key comes first. All fragments of a
+	// group have the same key.
 	Order string
-	// Weight is the wanted share in percent; nil for "what is left".
+	// Weight is the percentage of the group's requests. Fragments without a weight share the remainder.
 	Weight *int
-	// Shadow fragments take a copy of the group's requests and no share; Weight is then the percentage copied.
+	// Shadow makes the fragment mirror the group's requests instead of serving a share. Weight is then the percentage to
+	// mirror.
 	Shadow bool
-	// Always fragments are served to insecure requests whatever the host's insecure action (ACME challenges).
+	// Always serves insecure requests too, regardless of the host's InsecureAction. ACME challenges need it.
 	Always bool
-	// Sole fragments are no branch of a split: of a Sole claim and others to one match, the oldest stands.
+	// Sole means that the fragment cannot be part of a traffic split. If other fragments have the same match, the oldest
+	// object takes precedence.
 	Sole bool
-	// At is the field of the origin that the fragment is from; "" for those of a Mapping.
+	// At is the path of the field that defines the route, for diagnostics. It is empty for a Mapping.
 	At string
 	// Route is the whole route without Fraction, and without the :authority condition that Hosts implies.
 	Route *Route
@@ -314,24 +330,26 @@ const (
 // TCPRouteFragment is one branch of a TCP route.
 type TCPRouteFragment struct {
 	Origin *snapshot.Object
-	// Section names the section that the route is on; "" for one of Address and Port. With a section the TLS is that one's, and
-	// of several routes with one SNI the one whose Order is the lexically greatest counts.
+	// Section names the SectionFragment that serves the route. If it is empty, Address and Port select the listener. A
+	// route on a section uses the section's TLS settings. Among such routes with the same SNI, the lexically greatest
+	// Order takes precedence.
 	Section string
 	Order   string
-	// Clusters are the targets of a route that divides its connections itself; Weight and Cluster say nothing then.
+	// Clusters, if set, are the route's weighted backends. Weight and Cluster are then ignored.
 	Clusters []WeightedCluster
 	Address  string
 	Port     uint32
-	// SNI is the server name to match; "" for every connection. TLS terminates it: the front end's own choice (a TLSContext),
-	// or nil to take the TLS of the attached Host whose domain covers SNI.
+	// SNI is the server name to match; "" matches every connection. TLS holds the termination settings, such as those of a
+	// TLSContext. If TLS is nil, the linker uses the settings of the attached Host whose domain covers SNI.
 	SNI string
 	TLS *DownstreamTLS
 	// Passthrough forwards the TLS connections for SNI on every HTTPS Listener that selects Origin. Port is 0.
 	Passthrough bool `json:",omitempty"`
-	// Weight is relative within the group (address, port, SNI); nil for "what is left".
+	// Weight is relative to the fragments with the same address, port and SNI. Fragments without a weight share the
+	// remainder.
 	Weight *int
 	// Cluster names the target.
 	Cluster string
-	// IdleTimeoutMillis as in TCPChain.
+	// IdleTimeoutMillis has the same meaning as in TCPChain.
 	IdleTimeoutMillis *int64
 }

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestWriteJSONSaysTheSame(t *testing.T) {
+func TestWriteJSONMatchesMarshal(t *testing.T) {
 	weight := uint32(3)
 	origin := []Origin{{Group: "g", Kind: "Mapping", Namespace: "n", Name: "<a>&"}}
 	for name, p := range map[string]*Program{
@@ -42,12 +42,12 @@ func TestWriteJSONSaysTheSame(t *testing.T) {
 	}
 }
 
-type full struct{}
+type failingWriter struct{}
 
-func (full) Write([]byte) (int, error) { return 0, bytes.ErrTooLarge }
+func (failingWriter) Write([]byte) (int, error) { return 0, bytes.ErrTooLarge }
 
 func TestWriteJSONFails(t *testing.T) {
-	if err := (&Program{Version: Version}).WriteJSON(full{}); err == nil {
+	if err := (&Program{Version: Version}).WriteJSON(failingWriter{}); err == nil {
 		t.Error("a writer's error is lost")
 	}
 }

@@ -1,8 +1,18 @@
-// Package ir is the intermediate representation between the front ends and the back end: Envoy-shaped, Envoy-free, plain
-// Go data with an origin on every node. Front ends write fragments, the linker joins them to one Program, the back end
-// reads the Program alone. Nodes are immutable once they are handed on; stages recognise unchanged nodes by pointer.
+// Package ir defines the intermediate representation (IR) between the route APIs and Envoy. The IR mirrors the structure
+// of Envoy's configuration in plain Go types, and imports none of Envoy's. Its nodes record the source objects that they
+// came from.
 //
-// The JSON form of Program is a published contract (policies, modules, `compile --emit ir`): see Version and schema.json.
+// A front end translates each source object, such as a Mapping or HTTPRoute, to [Fragments]. The linker joins all
+// fragments into one [Program], from which the back end generates the xDS resources.
+//
+// A request passes through a [Listener], a [FilterChain], that chain's [RouteConfig], a [VirtualHost] and a [Route], which
+// may forward it to a [Cluster]. A guard is a check that can reject the request, such as authentication. A node is closed
+// if it fails closed: it rejects its traffic instead of letting it fall through to a wider match.
+//
+// Never modify a node after passing it to another stage. Stages recognize unchanged nodes by pointer; see [Rewriter].
+//
+// The JSON form of Program is a stable format for policies, Wasm modules and `compile --emit ir`. See [Version] and
+// schema.json.
 package ir
 
 import "github.com/chancery-gateway/chancery/snapshot"
@@ -15,7 +25,7 @@ const Version = "chancery.dev/ir/v1"
 // Origin is one source object that a node came from.
 type Origin = snapshot.Ref
 
-// Program is the linked program: everything that one set of Envoys is to be told. Every list is sorted by name.
+// Program is the complete, linked configuration for a set of Envoy proxies. Every list is sorted by name.
 type Program struct {
 	Version      string         `json:"version"`
 	Listeners    []*Listener    `json:"listeners,omitempty"`
@@ -26,27 +36,28 @@ type Program struct {
 	Bootstrap    *Bootstrap     `json:"bootstrap,omitempty"`
 }
 
-// Bootstrap is what Envoy reads once, at its start.
+// Bootstrap holds the settings that Envoy reads only at startup.
 type Bootstrap struct {
 	// AdminPort is the port of Envoy's admin interface on the loopback address (Emissary: 8001).
 	AdminPort uint32 `json:"adminPort,omitempty"`
 	// ReadyPort is the port of the ready listener on the loopback address (Emissary: 8006); 0 for none.
 	ReadyPort uint32 `json:"readyPort,omitempty"`
-	// NodeID and NodeCluster name this Envoy to its control plane.
+	// NodeID and NodeCluster identify this Envoy to its control plane.
 	NodeID      string `json:"nodeId,omitempty"`
 	NodeCluster string `json:"nodeCluster,omitempty"`
-	// RegexMaxSize is RE2's program size limit (Module regex_max_size, default 200): error level of Envoy's runtime.
+	// RegexMaxSize is the RE2 program size above which Envoy rejects a regular expression (regex_max_size in the Module
+	// resource). The default is 200.
 	RegexMaxSize uint32 `json:"regexMaxSize,omitempty"`
-	// LocalDiagnostics keeps the diagnostics page to clients on this machine (Module diagnostics.enabled: false without
-	// allow_non_local).
+	// LocalDiagnostics restricts the diagnostics page to local clients. It is set if the Module resource disables
+	// diagnostics without allow_non_local.
 	LocalDiagnostics bool `json:"localDiagnostics,omitempty"`
 	// MaxConnections limits downstream connections across all listeners; 0 means no limit.
 	MaxConnections int64 `json:"maxConnections,omitempty"`
 	// MaxHeapBytes is the heap size near which Envoy sheds load; 0 means no limit.
 	MaxHeapBytes uint64 `json:"maxHeapBytes,omitempty"`
-	// Runtime are further entries of the static runtime layer.
+	// Runtime holds additional entries for Envoy's static runtime layer.
 	Runtime map[string]any `json:"runtime,omitempty"`
-	// Statsd is where Envoy sends its statistics; nil for nowhere.
+	// Statsd is the StatsD sink for Envoy's statistics; nil for none.
 	Statsd  *Statsd  `json:"statsd,omitempty"`
 	Origins []Origin `json:"origins,omitempty"`
 }
@@ -62,22 +73,22 @@ func (b *Bootstrap) RegexLimit() uint32 {
 	return b.RegexMaxSize
 }
 
-// Statsd is a receiver of statistics over UDP.
+// Statsd is a StatsD sink that receives statistics over UDP.
 type Statsd struct {
-	// Address is an IP address: Envoy looks up no names here.
+	// Address must be an IP address, because Envoy does not resolve a host name here.
 	Address string `json:"address"`
 	Port    uint32 `json:"port"`
-	// FlushMillis is the time between two transmissions; 0 means Envoy's default.
+	// FlushMillis is the flush interval; 0 means Envoy's default.
 	FlushMillis int64 `json:"flushMillis,omitempty"`
-	// Datadog sends DogStatsD's form, in which tags travel beside names.
+	// Datadog selects the DogStatsD format, which sends tags separately from metric names.
 	Datadog bool `json:"datadog,omitempty"`
-	// EntityID is the tag dd.internal.entity_id of Datadog's form; "" for none.
+	// EntityID is the value of the DogStatsD tag dd.internal.entity_id; "" omits the tag.
 	EntityID string `json:"entityId,omitempty"`
 }
 
 // Listener is one address that Envoy listens on.
 type Listener struct {
-	// Name is unique and a stable function of the source object.
+	// Name is unique. The same source object always gives the same name.
 	Name    string `json:"name"`
 	Address string `json:"address"`
 	Port    uint32 `json:"port"`
@@ -87,9 +98,10 @@ type Listener struct {
 	BindPort uint32 `json:"bindPort,omitempty"`
 	// UDP listeners carry HTTP/3, or forward datagrams to the clusters of their only chain if that is a TCPChain.
 	UDP bool `json:"udp,omitempty"`
-	// ProxyProtocol reads the PROXY header, before TLS is looked at.
+	// ProxyProtocol expects a PROXY protocol header before any TLS handshake.
 	ProxyProtocol bool `json:"proxyProtocol,omitempty"`
-	// TLSInspector reads SNI; set wherever TLS is in the stack, even with no TLS host yet (else the first drains the listener).
+	// TLSInspector enables the listener filter that reads SNI. It is set on every TLS listener, even without TLS hosts,
+	// because adding it with the first host would drain the listener.
 	TLSInspector bool `json:"tlsInspector,omitempty"`
 	// BufferLimit is per_connection_buffer_limit_bytes; 0 means Envoy's default.
 	BufferLimit uint32 `json:"bufferLimit,omitempty"`
@@ -98,15 +110,16 @@ type Listener struct {
 	Origins []Origin       `json:"origins"`
 }
 
-// FilterChain is what one kind of connections (clear text, one SNI) is served by. Exactly one of HTTP and TCP is set.
+// FilterChain serves a subset of a listener's connections, such as those in clear text or those for one server name.
+// Exactly one of HTTP and TCP is set.
 type FilterChain struct {
-	// Name is a stable function of the host; renaming a chain drains its connections.
+	// Name is derived from the host. It must be stable, because renaming a filter chain drains its connections.
 	Name  string         `json:"name"`
 	Match ChainMatch     `json:"match"`
 	TLS   *DownstreamTLS `json:"tls,omitempty"`
 	HTTP  *HTTPChain     `json:"http,omitempty"`
 	TCP   *TCPChain      `json:"tcp,omitempty"`
-	// Origins are the Hosts or TCPMappings that want the chain.
+	// Origins are the objects that need the filter chain, such as Hosts or TCPMappings.
 	Origins []Origin `json:"origins"`
 }
 
@@ -116,7 +129,7 @@ func (c *FilterChain) RouteOrigins(l *Listener) []Origin {
 	return c.Origins[min(1, len(l.Origins), len(c.Origins)):]
 }
 
-// ChainMatch selects connections. The zero value takes every connection.
+// ChainMatch selects connections. The zero value matches every connection.
 type ChainMatch struct {
 	// ServerNames are SNI names, exact or "*.suffix"; sorted.
 	ServerNames []string `json:"serverNames,omitempty"`
@@ -124,38 +137,39 @@ type ChainMatch struct {
 	Transport string `json:"transport,omitempty"`
 }
 
-// DownstreamTLS terminates TLS. Certificates and trust anchors are named, never held.
+// DownstreamTLS terminates TLS. It refers to certificates by the names of Secrets, and never contains them.
 type DownstreamTLS struct {
-	// Certificates name Secrets of the Program with a certificate.
+	// Certificates names the Program's Secrets that hold the server certificates.
 	Certificates []string `json:"certificates,omitempty"`
-	// Validation names a Secret of the Program with trust anchors (and revocation list) for client certificates; "" for none.
+	// Validation names the Program's Secret with the CA certificates and optional revocation list that verify client
+	// certificates; "" for none.
 	Validation string `json:"validation,omitempty"`
-	// RequireClientCertificate refuses clients without a certificate.
+	// RequireClientCertificate rejects clients without a certificate.
 	RequireClientCertificate bool `json:"requireClientCertificate,omitempty"`
-	// AcceptUntrusted lets clients pass whose certificate Validation does not bear out.
+	// AcceptUntrusted also accepts clients whose certificate fails verification against Validation.
 	AcceptUntrusted bool      `json:"acceptUntrusted,omitempty"`
 	Params          TLSParams `json:"params,omitzero"`
 }
 
-// TLSParams are the settings that both directions share.
+// TLSParams are the settings that apply to both downstream and upstream TLS.
 type TLSParams struct {
 	// MinVersion and MaxVersion are "1.0" to "1.3", "" for Envoy's default.
 	MinVersion string `json:"minVersion,omitempty"`
 	MaxVersion string `json:"maxVersion,omitempty"`
-	// CipherSuites and Curves are in the user's order, names as Envoy writes them.
+	// CipherSuites and Curves use Envoy's names, in the order that the user gave.
 	CipherSuites []string `json:"cipherSuites,omitempty"`
 	Curves       []string `json:"curves,omitempty"`
 	// ALPN protocols in order of preference.
 	ALPN []string `json:"alpn,omitempty"`
 }
 
-// HTTPChain serves HTTP by a route configuration.
+// HTTPChain configures the HTTP connection manager of a filter chain.
 type HTTPChain struct {
 	// RouteConfig names a RouteConfig of the Program.
 	RouteConfig string `json:"routeConfig"`
 	// Label is the chain's key in the Sources of its RouteConfig, or "". The chain sets LabelHeader to it before routing.
 	Label string `json:"-"`
-	// StatPrefix must not be volatile: a change drains the listener.
+	// StatPrefix is the prefix of the chain's statistics. It must be stable, because a change drains the listener.
 	StatPrefix string `json:"statPrefix"`
 	// TrustedHops is xff_num_trusted_hops (Listener l7Depth).
 	TrustedHops uint32 `json:"trustedHops,omitempty"`
@@ -165,13 +179,13 @@ type HTTPChain struct {
 	StripTrailingHostDot bool `json:"stripTrailingHostDot,omitempty"`
 	// MaxConcurrentStreams of HTTP/2; 0 means Envoy's default.
 	MaxConcurrentStreams uint32 `json:"maxConcurrentStreams,omitempty"`
-	// Settings are shared by all chains of one owner (Emissary's Module); never nil.
+	// Settings are shared by all chains that one object configures, such as the Module resource. They are never nil.
 	Settings *HTTPSettings `json:"settings"`
-	// Filters run in this order, the router (which is implied) last.
+	// Filters run in this order. The router filter is not listed, and always runs last.
 	Filters []*Filter `json:"filters,omitempty"`
-	// AccessLogs stand before those of Settings.
+	// AccessLogs are used in addition to those in Settings, and are listed before them.
 	AccessLogs []AccessLog `json:"accessLogs,omitempty"`
-	// Tracing is nil for none.
+	// Tracing is nil if requests are not traced.
 	Tracing *Tracing `json:"tracing,omitempty"`
 }
 
@@ -188,10 +202,10 @@ type TrustedProxies struct {
 	Header string `json:"header,omitempty"`
 }
 
-// HTTPSettings are the HTTP connection manager's settings that one source object (Emissary's Module) sets for all chains.
-// Field names follow envoy.extensions.filters.network.http_connection_manager.v3; zero values mean Envoy's defaults unless said.
+// HTTPSettings are the HTTP connection manager settings that the Module resource sets for all filter chains. Field names
+// follow envoy.extensions.filters.network.http_connection_manager.v3. Zero values select Envoy's defaults unless noted.
 type HTTPSettings struct {
-	// UseRemoteAddress has Emissary's default true; the front end sets it.
+	// UseRemoteAddress is Envoy's use_remote_address. The front end sets it by default, as Emissary does.
 	UseRemoteAddress             bool        `json:"useRemoteAddress,omitempty"`
 	ServerName                   string      `json:"serverName,omitempty"`
 	StripMatchingHostPort        bool        `json:"stripMatchingHostPort,omitempty"`
@@ -219,24 +233,26 @@ type HTTPSettings struct {
 type AccessLog struct {
 	Type string `json:"type"`
 	Path string `json:"path,omitempty"`
-	// Cluster names the service of the gRPC types, LogName what it knows this log by. FlushMillis and FlushBytes bound
-	// how long and how much is gathered before it is sent; 0 means Envoy's defaults.
+	// Cluster names the access log service for the gRPC types, and LogName identifies this log to that service.
+	// FlushMillis and FlushBytes limit how long and how much Envoy buffers before it sends entries; 0 selects Envoy's
+	// default.
 	Cluster     string `json:"cluster,omitempty"`
 	LogName     string `json:"logName,omitempty"`
 	FlushMillis int64  `json:"flushMillis,omitempty"`
 	FlushBytes  uint32 `json:"flushBytes,omitempty"`
-	// RequestHeaders, ResponseHeaders and Trailers are logged by grpc_http beside the usual ones.
+	// RequestHeaders, ResponseHeaders and Trailers are logged in addition to the standard fields (grpc_http only).
 	RequestHeaders  []string `json:"requestHeaders,omitempty"`
 	ResponseHeaders []string `json:"responseHeaders,omitempty"`
 	Trailers        []string `json:"trailers,omitempty"`
-	// Origins are set where a log has an object of its own.
+	// Origins are set if a separate object, such as a LogService, defines the log.
 	Origins []Origin `json:"origins,omitempty"`
-	// Format is a text format (with its newline); JSON a field map. Both empty means Envoy's default.
+	// Format is a text format that includes its final newline. JSON maps field names to formats. If both are empty, Envoy
+	// uses its default format.
 	Format string            `json:"format,omitempty"`
 	JSON   map[string]string `json:"json,omitempty"`
 	// NestedJSON holds further JSON fields whose values are not strings.
 	NestedJSON map[string]any `json:"nestedJson,omitempty"`
-	// TypedJSON keeps numbers and booleans as such in JSON.
+	// TypedJSON logs numbers and booleans with their JSON types instead of as strings.
 	TypedJSON bool `json:"typedJson,omitempty"`
 }
 
@@ -245,7 +261,8 @@ type TCPChain struct {
 	StatPrefix string `json:"statPrefix"`
 	// Clusters has at least one member; weights are relative.
 	Clusters []WeightedCluster `json:"clusters"`
-	// IdleTimeoutMillis: nil is Envoy's default (1 h), 0 none.
+	// IdleTimeoutMillis is the idle timeout of a connection. nil selects Envoy's default of one hour, and 0 disables the
+	// timeout.
 	IdleTimeoutMillis *int64      `json:"idleTimeoutMillis,omitempty"`
 	AccessLogs        []AccessLog `json:"accessLogs,omitempty"`
 	// Features are address rules that a connection must all pass. A UDP listener cannot have any.
@@ -257,9 +274,9 @@ type TCPChain struct {
 // RouteConfig is one RDS resource.
 type RouteConfig struct {
 	Name string `json:"name"`
-	// VirtualHosts are sorted by name and disjoint in their domains.
+	// VirtualHosts are sorted by name. No domain appears in more than one.
 	VirtualHosts []*VirtualHost `json:"virtualHosts"`
-	// IgnorePort leaves the port of a request's host out when its virtual host is looked for.
+	// IgnorePort ignores the port in the Host header when Envoy selects the virtual host.
 	IgnorePort bool     `json:"ignorePort,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`
 	// Sources are the route configurations that were merged into this one, by label. Only the back end's input has them.
@@ -278,11 +295,11 @@ const (
 // VirtualHost holds the routes of the hosts in Domains; several hosts with the same routes share one.
 type VirtualHost struct {
 	Name string `json:"name"`
-	// Domains are Envoy's: exact, "*.suffix", "prefix.*" or "*"; lower case, sorted.
+	// Domains are exact names, "*.suffix", "prefix.*" or "*", as in Envoy. They are sorted and in lower case.
 	Domains []string `json:"domains"`
-	// Routes in order of precedence: the first that matches serves.
+	// Routes are in order of precedence. The first matching route serves the request.
 	Routes []*Route `json:"routes,omitempty"`
-	// HTTP3Port is where clients are told that HTTP/3 is served, by a header of each response; 0 for nowhere.
+	// HTTP3Port is the HTTP/3 port that each response advertises in its Alt-Svc header; 0 for none.
 	HTTP3Port uint32 `json:"http3Port,omitempty"`
 	// Listener names the listener of the Gateway or ListenerSet in Origins.
 	Listener string `json:"-"`

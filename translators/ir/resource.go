@@ -18,11 +18,11 @@ type Resource struct {
 	Version string
 	// Value is the deterministic protobuf encoding of the message.
 	Value []byte
-	// Origins are the source objects, for NACKs.
+	// Origins are the source objects to which a NACK of the resource is attributed.
 	Origins []Origin
-	// EndpointSet is the EDS resource that a cluster takes its endpoints from; "" for others.
+	// EndpointSet names the EDS resource of an EDS cluster. It is empty for other resources.
 	EndpointSet string
 }
 
-// ResourceSet is everything that is served: for each type URL its resources sorted by name.
+// ResourceSet is a complete xDS configuration. It maps each type URL to its resources, sorted by name.
 type ResourceSet map[string][]*Resource

@@ -2,7 +2,7 @@ package ir
 
 // Route is one entry of a virtual host's route table. Exactly one of Forward, Redirect and Direct is set.
 type Route struct {
-	// Name says where the route came from, for statistics, traces and access logs; it need not be unique.
+	// Name identifies the route's source in statistics, traces and access logs. It need not be unique.
 	Name     string          `json:"name"`
 	Match    Match           `json:"match"`
 	Forward  *Forward        `json:"forward,omitempty"`
@@ -13,7 +13,8 @@ type Route struct {
 	ResponseHeaders HeaderChanges `json:"responseHeaders,omitzero"`
 	// CORS is the route's policy for the CORS filter; nil for none.
 	CORS *CORS `json:"cors,omitempty"`
-	// Own marks the gateway's own answers (the way to https, refusals): nobody is asked about their requests.
+	// Own marks a response that the gateway generates itself, such as a redirect to HTTPS or a rejection. The AuthService
+	// and RoutePolicies do not apply to such a route.
 	Own bool `json:"own,omitempty"`
 	// Rule is the number of the rule in an HTTPRoute or GRPCRoute, starting at 1. It is 0 for other routes.
 	Rule uint32 `json:"-"`
@@ -28,10 +29,11 @@ type Route struct {
 	Origins  []Origin   `json:"origins"`
 }
 
-// PathKind says how a path is compared.
+// PathKind selects how a path is compared.
 type PathKind string
 
-// The kinds of path matches. PathSegments is Gateway API's and Ingress' element-wise prefix ("/a" takes "/a" and "/a/b", not "/ab").
+// The kinds of path matches. PathSegments is the prefix match of Gateway API and Ingress, which compares whole segments:
+// "/a" matches "/a" and "/a/b", but not "/ab".
 const (
 	PathPrefix   PathKind = "prefix"
 	PathExact    PathKind = "exact"
@@ -60,7 +62,7 @@ type Fraction struct {
 	Denominator uint32 `json:"denominator"`
 }
 
-// ValueKind says how a header's or query parameter's value is compared.
+// ValueKind selects how the value of a header or query parameter is compared.
 type ValueKind string
 
 // The kinds of value matches. Regular expressions are RE2 and match the whole value.
@@ -82,7 +84,7 @@ type ValueMatch struct {
 	IgnoreCase bool `json:"ignoreCase,omitempty"`
 }
 
-// WeightedCluster is one target with its relative weight; a single target's weight says nothing.
+// WeightedCluster is a backend with a relative weight, which is ignored if it is the only backend.
 type WeightedCluster struct {
 	// Cluster names a Cluster of the Program.
 	Cluster string `json:"cluster"`
@@ -97,13 +99,15 @@ type Forward struct {
 	Clusters []WeightedCluster `json:"clusters"`
 	// PrefixRewrite replaces the matched prefix or exact path; nil leaves the path as it is.
 	PrefixRewrite *string `json:"prefixRewrite,omitempty"`
-	// RegexRewrite replaces what Pattern (RE2) matches in the path; excludes PrefixRewrite.
+	// RegexRewrite replaces the parts of the path that match its RE2 Pattern. It cannot be combined with PrefixRewrite.
 	RegexRewrite *RegexRewrite `json:"regexRewrite,omitempty"`
-	// HostRewrite sets :authority; AutoHostRewrite takes the upstream host's name instead.
+	// HostRewrite replaces :authority with a fixed value. AutoHostRewrite replaces it with the name of the upstream host.
 	HostRewrite     string `json:"hostRewrite,omitempty"`
 	AutoHostRewrite bool   `json:"autoHostRewrite,omitempty"`
-	// TimeoutMillis is the route timeout; 0 means none. IdleTimeoutMillis: nil is the connection manager's default, 0 none.
-	TimeoutMillis     int64        `json:"timeoutMillis"`
+	// TimeoutMillis is the route timeout; 0 disables it.
+	TimeoutMillis int64 `json:"timeoutMillis"`
+	// IdleTimeoutMillis is the stream idle timeout. nil selects the connection manager's default, and 0 disables the
+	// timeout.
 	IdleTimeoutMillis *int64       `json:"idleTimeoutMillis,omitempty"`
 	Retry             *RetryPolicy `json:"retry,omitempty"`
 	// Priority is "", "default" or "high".
@@ -120,20 +124,22 @@ type RegexRewrite struct {
 	Substitution string `json:"substitution"`
 }
 
-// RetryPolicy: On is Envoy's retry_on list (comma separated). NumRetries nil is Envoy's default of 1.
+// RetryPolicy configures the retries of a route.
 type RetryPolicy struct {
-	On                  string  `json:"on"`
+	// On is Envoy's comma-separated retry_on list.
+	On string `json:"on"`
+	// NumRetries is the maximum number of retries; nil selects Envoy's default of 1.
 	NumRetries          *uint32 `json:"numRetries,omitempty"`
 	PerTryTimeoutMillis *int64  `json:"perTryTimeoutMillis,omitempty"`
-	// StatusCodes are those that "retriable-status-codes" in On means.
+	// StatusCodes are the response statuses to retry if On contains "retriable-status-codes".
 	StatusCodes []uint32 `json:"statusCodes,omitempty"`
-	// BackoffMillis is the time before the first of several retries; nil is Envoy's default.
+	// BackoffMillis is the base interval of the backoff between retries; nil selects Envoy's default.
 	BackoffMillis *int64 `json:"backoffMillis,omitempty"`
 	// Idempotent also retries a request whose connection is reset, unless its method is POST, PATCH or LOCK.
 	Idempotent bool `json:"idempotent,omitempty"`
 }
 
-// Mirror sends a copy of a share of the requests to another cluster and drops the answer.
+// Mirror copies a share of the requests to another cluster and discards the responses.
 type Mirror struct {
 	Cluster  string    `json:"cluster"`
 	Fraction *Fraction `json:"fraction,omitempty"`
@@ -142,23 +148,25 @@ type Mirror struct {
 	KeepHost bool `json:"keepHost,omitempty"`
 }
 
-// HashPolicy picks what a ring-hash or maglev cluster hashes: exactly one of Cookie, Header and SourceIP.
+// HashPolicy selects the hash key for a ring hash or Maglev cluster: exactly one of Cookie, Header and SourceIP.
 type HashPolicy struct {
 	Cookie   *HashCookie `json:"cookie,omitempty"`
 	Header   string      `json:"header,omitempty"`
 	SourceIP bool        `json:"sourceIp,omitempty"`
 }
 
-// HashCookie: TTLSeconds nil means that Envoy reads the cookie but never makes one; 0 makes a session cookie.
+// HashCookie is a cookie whose value is the hash key.
 type HashCookie struct {
-	Name       string `json:"name"`
-	Path       string `json:"path,omitempty"`
+	Name string `json:"name"`
+	Path string `json:"path,omitempty"`
+	// TTLSeconds is the lifetime of the cookie that Envoy sets; 0 makes a session cookie. If it is nil, Envoy only reads
+	// the cookie.
 	TTLSeconds *int64 `json:"ttlSeconds,omitempty"`
 }
 
-// Redirect answers with a redirection. Empty parts keep the request's own.
+// Redirect responds with an HTTP redirect. An empty field keeps that part of the request's URL.
 type Redirect struct {
-	// HTTPS sets the scheme to https and keeps the port out of it as Envoy's https_redirect does.
+	// HTTPS is Envoy's https_redirect. It changes the scheme to https, and removes port 80 from the host.
 	HTTPS  bool   `json:"https,omitempty"`
 	Scheme string `json:"scheme,omitempty"`
 	Host   string `json:"host,omitempty"`
@@ -171,7 +179,7 @@ type Redirect struct {
 	Code uint32 `json:"code"`
 }
 
-// DirectResponse answers at once. Status is 200 to 599.
+// DirectResponse is a fixed response that Envoy sends without calling a backend. Status is 200 to 599.
 type DirectResponse struct {
 	Status uint32 `json:"status"`
 	Body   string `json:"body,omitempty"`
@@ -189,11 +197,13 @@ type HeaderChanges struct {
 	Remove []string      `json:"remove,omitempty"`
 }
 
-// HeaderValue is one header to write; Append adds to a present value, else it is replaced. Value may hold Envoy's %COMMANDS%.
+// HeaderValue is a header to add or set.
 type HeaderValue struct {
-	Name   string `json:"name"`
-	Value  string `json:"value"`
-	Append bool   `json:"append,omitempty"`
+	Name string `json:"name"`
+	// Value may contain Envoy's %COMMANDS%.
+	Value string `json:"value"`
+	// Append keeps existing values of the header. Otherwise they are replaced.
+	Append bool `json:"append,omitempty"`
 }
 
 // CORS is a cross-origin policy. Origins are exact, or regular expressions where OriginRegex lists them.
@@ -205,7 +215,8 @@ type CORS struct {
 	ExposeHeaders string   `json:"exposeHeaders,omitempty"`
 	MaxAge        string   `json:"maxAge,omitempty"`
 	Credentials   *bool    `json:"credentials,omitempty"`
-	// KeepPreflights answers the preflights of other origins too, without a word of CORS; else they are forwarded.
+	// KeepPreflights makes Envoy respond itself, without CORS headers, to preflight requests from origins that are not
+	// allowed. Otherwise Envoy forwards them.
 	KeepPreflights bool `json:"keepPreflights,omitempty"`
 	// Global marks the default from the Module resource, which a RoutePolicy replaces.
 	Global bool `json:"global,omitempty"`

@@ -11,8 +11,8 @@ import (
 
 var update = flag.Bool("update", false, "write schema.json anew")
 
-// TestSchema keeps schema.json, the published contract of Program's JSON form, equal to what the Go types say.
-// `make generate` writes it.
+// TestSchema checks that schema.json, the published JSON Schema of Program, matches the Go types. `make generate` writes
+// the file.
 func TestSchema(t *testing.T) {
 	r := jsonschema.Reflector{ExpandedStruct: true, BaseSchemaID: "https://chancery.dev/ir/v1"}
 	if err := r.AddGoComments("github.com/chancery-gateway/chancery/translators/ir", "./"); err != nil {

@@ -2,19 +2,18 @@ package ir
 
 import "github.com/chancery-gateway/chancery/snapshot"
 
-// Status is what a front end says became of one source object of Gateway API, in the terms of its status. It is data of
-// the translation: whoever writes it to a cluster adds times and what was heard of Envoy. Nothing in it changes after it
-// was made.
+// Status is the Gateway API status that a front end computed for one source object. It reflects only the translation. The
+// status writer adds the timestamps and Envoy's ACKs and NACKs. A Status is immutable.
 type Status struct {
 	Object     snapshot.Ref
 	APIVersion string
-	// Generation is the object's metadata.generation that everything in it is about (observedGeneration).
+	// Generation is the metadata.generation that the status describes (observedGeneration).
 	Generation int64
 	// Adopted marks a Gateway or ListenerSet of an adopted class. Its status is not written.
 	Adopted bool `json:",omitempty"`
 	// Conditions are those of a GatewayClass, Gateway or ListenerSet as a whole.
 	Conditions []Condition
-	// Addresses are a Gateway's (status.addresses).
+	// Addresses are the status.addresses of a Gateway.
 	Addresses []StatusAddress
 	// Service is the Service that a Gateway needs; nil if Services are not provisioned.
 	Service *GatewayService `json:",omitempty"`
@@ -24,11 +23,12 @@ type Status struct {
 	Gateway snapshot.Ref
 	// Listeners are those of a Gateway or ListenerSet, in the order of its spec.
 	Listeners []ListenerStatus
-	// Parents are a route's parentRefs and a policy's ancestors that belong to Gateways of ours, in the order of its spec.
+	// Parents has a route's parentRefs, or a policy's ancestors, that belong to this installation's Gateways, in the order
+	// of its spec.
 	Parents []ParentStatus
 }
 
-// Condition is one condition. True, reason and message are as Gateway API names them.
+// Condition is a status condition. Type and Reason use the names of Gateway API.
 type Condition struct {
 	Type    string
 	True    bool
@@ -36,7 +36,7 @@ type Condition struct {
 	Message string
 }
 
-// StatusAddress is one address. Type is "IPAddress", "Hostname" or a name of an implementation's own.
+// StatusAddress is an address of a Gateway. Type is "IPAddress", "Hostname" or an implementation-specific name.
 type StatusAddress struct{ Type, Value string }
 
 // ListenerStatus is the status of one listener of a Gateway or ListenerSet.
@@ -44,29 +44,29 @@ type ListenerStatus struct {
 	Name string
 	// SupportedKinds are the kinds of routes that may attach.
 	SupportedKinds []snapshot.GroupKind
-	// AttachedRoutes counts the routes that are attached. The front end leaves it 0; the compiler counts.
+	// AttachedRoutes is the number of attached routes. The front end leaves it 0, and the compiler fills it in.
 	AttachedRoutes int32
 	Conditions     []Condition
 }
 
-// ParentRef names what a route is attached to or a policy is in effect on, as the object itself wrote it. The group, kind
-// and namespace that it left out are filled in.
+// ParentRef is a route's parent or a policy's ancestor, as written in the object. An omitted group, kind or namespace is
+// replaced by its default.
 type ParentRef struct {
 	Group, Kind, Namespace, Name string
-	// SectionName is "" and Port 0 where the object says none.
+	// SectionName and Port are zero if the reference omits them.
 	SectionName string
 	Port        int32
 }
 
-// Ref is the object that is named.
+// Ref returns the referenced object.
 func (p ParentRef) Ref() snapshot.Ref {
 	return snapshot.Ref{Group: p.Group, Kind: p.Kind, Namespace: p.Namespace, Name: p.Name}
 }
 
-// ParentStatus is what became of a route at one parent, or of a policy at one ancestor.
+// ParentStatus is the status of a route for one parent, or of a policy for one ancestor.
 type ParentStatus struct {
 	Parent ParentRef
-	// Controller is the controllerName of the parent's GatewayClass: who speaks.
+	// Controller is the controllerName of the parent's GatewayClass. It identifies the author of the status entry.
 	Controller string
 	// Adopted marks a parent of an adopted class. Its entry is not written.
 	Adopted    bool `json:",omitempty"`
