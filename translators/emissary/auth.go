@@ -13,24 +13,24 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Headers that always go to the service and back (Emissary docs: "AuthService").
+// Headers that are always sent to the AuthService, and always copied from its response (Emissary docs: "AuthService").
 var (
 	authRequestHeaders = []string{
 		"authorization", "cookie", "from", "proxy-authorization", "user-agent", "x-forwarded-for", "x-forwarded-host", "x-forwarded-proto",
 	}
-	authAnswerHeaders = []string{"authorization", "location", "proxy-authenticate", "set-cookie", "www-authenticate"}
+	authResponseHeaders = []string{"authorization", "location", "proxy-authenticate", "set-cookie", "www-authenticate"}
 )
 
-// defaultAuthTimeout is timeout_ms' default.
+// defaultAuthTimeout is the default of timeout_ms.
 const defaultAuthTimeout = 5000
 
-// authService checks an AuthService. The one that counts brings the cluster; the filter itself is in the listeners.
-func (l *lowering) authService(spec *api.AuthServiceSpec) {
-	all := l.f.claims(l.v, api.KindAuthService)
-	if lead := all[0]; lead.Ref != l.o.Ref {
-		if !sharesLoad(lead, l.o) {
-			l.fail(codeServiceSecond, "", fmt.Sprintf("ignored: AuthService %s/%s takes precedence; AuthServices share the load only if they have the same namespace and settings",
-				lead.Namespace, lead.Name), "remove one of them, or make their settings equal")
+// authService validates an AuthService, and emits the cluster if it is the active one. The listeners contain the filter.
+func (l *translation) authService(spec *api.AuthServiceSpec) {
+	all := l.f.byPrecedence(l.v, api.KindAuthService)
+	if active := all[0]; active.Ref != l.o.Ref {
+		if !sharesLoad(active, l.o) {
+			l.fail(codeServiceDuplicate, "", fmt.Sprintf("ignored: AuthService %s/%s takes precedence; AuthServices share the load only if they have the same namespace and settings",
+				active.Namespace, active.Name), "remove one of them, or make their settings equal")
 			return
 		}
 		if svc, err := parseService(spec.AuthService); err != nil || svc.extra != "" {
@@ -41,26 +41,26 @@ func (l *lowering) authService(spec *api.AuthServiceSpec) {
 	l.extAuthz(spec, all)
 }
 
-// reportTarget reports what is wrong with the service of an AuthService that shares the load with another.
-func (l *lowering) reportTarget(spec *api.AuthServiceSpec) {
-	l.ownCluster(upstream{service: spec.AuthService, field: "auth_service"})
+// reportTarget reports errors in the address of an AuthService that shares the load with the active one.
+func (l *translation) reportTarget(spec *api.AuthServiceSpec) {
+	l.gatewayServiceCluster(upstream{service: spec.AuthService, field: "auth_service"})
 	l.out.Clusters, l.out.Secrets = nil, nil
 }
 
-// sharesLoad reports whether the second AuthService is one more target of the first: all but the service is equal, and
-// nobody else's namespace gets a share of the questions.
-func sharesLoad(lead, o *snapshot.Object) bool {
-	a, b := *lead.Spec.(*api.AuthServiceSpec), *o.Spec.(*api.AuthServiceSpec)
+// sharesLoad reports whether o is an additional target of the active AuthService. Their settings must be equal except for
+// the address. They must also share a namespace, so that no other namespace receives authorization requests.
+func sharesLoad(active, o *snapshot.Object) bool {
+	a, b := *active.Spec.(*api.AuthServiceSpec), *o.Spec.(*api.AuthServiceSpec)
 	a.AuthService, b.AuthService = "", ""
 	a.AmbassadorID, b.AmbassadorID = nil, nil
 	a.AddLinkerdHeaders, b.AddLinkerdHeaders = nil, nil
-	return lead.Namespace == o.Namespace && reflect.DeepEqual(a, b)
+	return active.Namespace == o.Namespace && reflect.DeepEqual(a, b)
 }
 
-// authFilter returns the filter that asks the AuthService; nil where there is none. An AuthService that cannot be used,
-// or one that its source refused where there is no other, closes what it would have guarded.
-func (l *lowering) authFilter() *ir.Filter {
-	all := l.f.claims(l.v, api.KindAuthService)
+// authFilter returns the filter that calls the AuthService, or nil if there is none. The filter fails closed with status
+// 500 if the active AuthService is unusable, or if every AuthService was rejected by its source.
+func (l *translation) authFilter() *ir.Filter {
+	all := l.f.byPrecedence(l.v, api.KindAuthService)
 	if len(all) == 0 {
 		if !l.v.Refused(api.KindAuthService) && unreadableModule(l.v, authModuleName) == nil {
 			return nil
@@ -68,8 +68,8 @@ func (l *lowering) authFilter() *ir.Filter {
 		l.warn(codeAuthClosed, "", "no valid AuthService exists: requests that require authorization get status 500", "correct the AuthService")
 		return &ir.Filter{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Closed: "the AuthService is invalid"}}
 	}
-	aside := l.aside(all[0])
-	x := &ir.Filter{Name: ir.FilterExtAuthz, Config: aside.extAuthz(all[0].Spec.(*api.AuthServiceSpec), all)}
+	dryRun := l.dryRun(all[0])
+	x := &ir.Filter{Name: ir.FilterExtAuthz, Config: dryRun.extAuthz(all[0].Spec.(*api.AuthServiceSpec), all)}
 	for _, o := range all {
 		if o == all[0] || sharesLoad(all[0], o) {
 			x.Origins = append(x.Origins, o.Ref)
@@ -79,12 +79,12 @@ func (l *lowering) authFilter() *ir.Filter {
 	return x
 }
 
-// extAuthz makes the filter's settings and the cluster from the AuthService that counts; all are those of the
-// installation. What is wrong with it closes the filter.
-func (l *lowering) extAuthz(spec *api.AuthServiceSpec, all []*snapshot.Object) *ir.ExtAuthz {
+// extAuthz builds the filter settings and the cluster of the active AuthService. all lists the installation's
+// AuthServices. If the active one is unusable, the filter fails closed.
+func (l *translation) extAuthz(spec *api.AuthServiceSpec, all []*snapshot.Object) *ir.ExtAuthz {
 	out := &ir.ExtAuthz{
 		PathPrefix:       spec.PathPrefix,
-		TimeoutMillis:    l.span("spec.timeout_ms", spec.Timeout, defaultAuthTimeout),
+		TimeoutMillis:    l.serviceTimeout("spec.timeout_ms", spec.Timeout, defaultAuthTimeout),
 		FailureModeAllow: spec.FailureModeAllow != nil && *spec.FailureModeAllow,
 		StatusOnError:    l.statusOnError(spec),
 		Body:             l.authBody(spec),
@@ -94,17 +94,17 @@ func (l *lowering) extAuthz(spec *api.AuthServiceSpec, all []*snapshot.Object) *
 	}
 	switch spec.Proto {
 	case "", "http":
-		l.httpQuestion(out, spec)
+		l.httpAuthSettings(out, spec)
 		l.warnIfSet(codeServiceNoEffect, "spec", spec, "protocol_version", "unless proto is grpc")
 	case "grpc":
 		out.GRPC, out.PathPrefix = true, ""
-		l.speaksV3(spec.ProtocolVersion)
+		l.requireV3(spec.ProtocolVersion)
 		l.warnIfSet(codeServiceNoEffect, "spec", spec,
 			"path_prefix allowed_request_headers allowed_authorization_headers add_auth_headers add_linkerd_headers", "with proto: grpc")
 	default:
 		l.fail(codeServiceValue, "spec.proto", fmt.Sprintf("unknown protocol %q", spec.Proto), "use http or grpc")
 	}
-	c, svc := l.ownCluster(upstream{
+	c, svc := l.gatewayServiceCluster(upstream{
 		service: spec.AuthService, field: "auth_service", tls: spec.TLS, grpc: out.GRPC, statsName: spec.StatsName, breakers: spec.CircuitBreakers,
 	})
 	if c == nil {
@@ -118,8 +118,8 @@ func (l *lowering) extAuthz(spec *api.AuthServiceSpec, all []*snapshot.Object) *
 		if c.TLS != nil {
 			scheme = "https://"
 		}
-		out.URI = scheme + l.o.Name + "." + l.o.Namespace // Envoy takes nothing but the scheme from it.
-		if l.wantsLinkerd(all) {
+		out.URI = scheme + l.o.Name + "." + l.o.Namespace // Envoy uses only the scheme.
+		if l.usesLinkerd(all) {
 			// Emissary takes the destination from the first segment of path_prefix.
 			if prefix, err := parseService(strings.TrimPrefix(spec.PathPrefix, "/")); err == nil {
 				svc = prefix
@@ -130,16 +130,16 @@ func (l *lowering) extAuthz(spec *api.AuthServiceSpec, all []*snapshot.Object) *
 	return out
 }
 
-// qualified returns the service as the cluster has it.
-func (l *lowering) qualified(svc service) service {
+// qualified returns the service with the host name that its cluster uses.
+func (l *translation) qualified(svc service) service {
 	if l.set.ownNamespaceServices {
 		return svc
 	}
 	return svc.qualify(l.o.Namespace, l.f.options.Namespace)
 }
 
-// wantsLinkerd reports whether one of the joined AuthServices, or the Module, asks for Linkerd's header.
-func (l *lowering) wantsLinkerd(all []*snapshot.Object) bool {
+// usesLinkerd reports whether a load-sharing AuthService, or the Module resource, enables the Linkerd header.
+func (l *translation) usesLinkerd(all []*snapshot.Object) bool {
 	for _, o := range all {
 		if o != all[0] && !sharesLoad(all[0], o) {
 			continue
@@ -155,12 +155,13 @@ func (l *lowering) wantsLinkerd(all []*snapshot.Object) bool {
 	return false
 }
 
-// shareLoad adds the targets of the AuthServices that share the load. Targets that are names make all of them resolved.
-func (l *lowering) shareLoad(c *ir.Cluster, all []*snapshot.Object) {
+// shareLoad adds the targets of the AuthServices that share the load. If any target is a DNS name, the whole cluster uses
+// DNS discovery.
+func (l *translation) shareLoad(c *ir.Cluster, all []*snapshot.Object) {
 	for _, o := range all[1:] {
 		svc, err := parseService(o.Spec.(*api.AuthServiceSpec).AuthService)
 		if err != nil || !sharesLoad(all[0], o) {
-			continue // Its own finding.
+			continue // That AuthService reports its own error.
 		}
 		svc = l.qualified(svc).withPort(c.TLS != nil)
 		t := ir.Target{Host: svc.host, Port: svc.port}
@@ -185,11 +186,11 @@ func (l *lowering) shareLoad(c *ir.Cluster, all []*snapshot.Object) {
 	}
 }
 
-// httpQuestion fills in what only a service that speaks plain HTTP is told.
-func (l *lowering) httpQuestion(out *ir.ExtAuthz, spec *api.AuthServiceSpec) {
+// httpAuthSettings fills in the settings that apply only to an AuthService with proto: http.
+func (l *translation) httpAuthSettings(out *ir.ExtAuthz, spec *api.AuthServiceSpec) {
 	out.RequestHeaders = l.headerNames("spec.allowed_request_headers", spec.AllowedRequestHeaders, authRequestHeaders, l.omit)
-	// Without the headers that a pattern stands for, the client's values would reach the backend.
-	out.AnswerHeaders = l.headerNames("spec.allowed_authorization_headers", spec.AllowedAuthorizationHeaders, authAnswerHeaders, l.fail)
+	// If a pattern were skipped, the client's values of the matching headers would reach the backend.
+	out.AnswerHeaders = l.headerNames("spec.allowed_authorization_headers", spec.AllowedAuthorizationHeaders, authResponseHeaders, l.fail)
 	if p := spec.PathPrefix; p != "" && (!strings.HasPrefix(p, "/") || checkHeaderText(p) != nil) {
 		l.fail(codeServiceValue, "spec.path_prefix", fmt.Sprintf("%q is not a valid path", p), "start the path with \"/\"")
 	}
@@ -206,7 +207,7 @@ func (l *lowering) httpQuestion(out *ir.ExtAuthz, spec *api.AuthServiceSpec) {
 
 // headerNames returns the names and the default ones, in lower case and sorted. It replaces an invalid name with those that it
 // could mean, and passes a pattern to reportPattern.
-func (l *lowering) headerNames(path string, list, always []string, reportPattern func(code *snapshot.Code, path, message, help string)) []string {
+func (l *translation) headerNames(path string, list, always []string, reportPattern func(code *snapshot.Code, path, message, help string)) []string {
 	out := slices.Clone(always)
 	for i, name := range list {
 		at := fmt.Sprintf("%s[%d]", path, i)
@@ -225,7 +226,7 @@ func (l *lowering) headerNames(path string, list, always []string, reportPattern
 	return slices.Compact(out)
 }
 
-func (l *lowering) authBody(spec *api.AuthServiceSpec) *ir.ExtAuthzBody {
+func (l *translation) authBody(spec *api.AuthServiceSpec) *ir.ExtAuthzBody {
 	allow := spec.AllowRequestBody != nil && *spec.AllowRequestBody
 	b := spec.IncludeBody
 	if b == nil {
@@ -244,13 +245,13 @@ func (l *lowering) authBody(spec *api.AuthServiceSpec) *ir.ExtAuthzBody {
 	return &ir.ExtAuthzBody{MaxBytes: uint32(*b.MaxBytes), Partial: b.AllowPartial != nil && *b.AllowPartial}
 }
 
-// httpStatuses are the codes that Envoy can answer with (Envoy docs: type.v3.StatusCode).
+// httpStatuses are the response codes that Envoy supports (Envoy docs: type.v3.StatusCode).
 var httpStatuses = []int64{
 	200, 201, 202, 203, 204, 205, 206, 207, 208, 226, 300, 301, 302, 303, 304, 305, 307, 308, 400, 401, 402, 403, 404, 405, 406, 407, 408, 409, 410,
 	411, 412, 413, 414, 415, 416, 417, 421, 422, 423, 424, 426, 428, 429, 431, 500, 501, 502, 503, 504, 505, 506, 507, 508, 510, 511,
 }
 
-func (l *lowering) statusOnError(spec *api.AuthServiceSpec) uint32 {
+func (l *translation) statusOnError(spec *api.AuthServiceSpec) uint32 {
 	if spec.StatusOnError == nil || spec.StatusOnError.Code == 0 {
 		return 0
 	}
@@ -262,8 +263,8 @@ func (l *lowering) statusOnError(spec *api.AuthServiceSpec) uint32 {
 	return uint32(code)
 }
 
-// routeAuth fills in what a Mapping says about authentication.
-func (l *lowering) routeAuth(r *ir.Route, spec *api.MappingSpec) {
+// routeAuth applies a Mapping's bypass_auth and auth_context_extensions.
+func (l *translation) routeAuth(r *ir.Route, spec *api.MappingSpec) {
 	switch {
 	case spec.BypassAuth:
 		setFilter(r, ir.FilterExtAuthz, &ir.ExtAuthzRoute{Disabled: true})

@@ -16,7 +16,7 @@ import (
 // This file applies the global defaults of the Module resource to the clusters and routes of every front end.
 
 // newCluster returns a cluster that has the global defaults and no target yet.
-func (l *lowering) newCluster(tls *ir.UpstreamTLS, http2 bool) *ir.Cluster {
+func (l *translation) newCluster(tls *ir.UpstreamTLS, http2 bool) *ir.Cluster {
 	s := l.set
 	c := &ir.Cluster{
 		TLS: tls, HTTP2: http2, ConnectTimeoutMillis: defaultConnectTimeout, LoadBalancer: "round_robin",
@@ -42,7 +42,7 @@ func useEndpoints(c *ir.Cluster, port uint32) ir.EndpointRequest {
 // bypassDNS lets a DNS cluster connect to its Service's cluster IP, or to the endpoints of a headless Service. Cluster DNS caches
 // negative answers, so the name of a new Service can stay unresolvable for a while. A Service from a file is ignored, because its
 // addresses may be stale.
-func (l *lowering) bypassDNS(c *ir.Cluster, u upstream) {
+func (l *translation) bypassDNS(c *ir.Cluster, u upstream) {
 	fromAPIServer := func(o *snapshot.Object) bool { return o != nil && o.UID != "" && o.Source.Position.File == "" }
 	if c.Service == "" || !fromAPIServer(l.o.Root()) {
 		return
@@ -82,7 +82,7 @@ type Backend struct {
 
 // Backend builds the cluster for a backend of an object of any API, with the global defaults applied.
 func (f *FrontEnd) Backend(o *snapshot.Object, b Backend, v *snapshot.View) (*ir.Cluster, ir.EndpointRequest) {
-	l := &lowering{f: f, o: o, v: v, set: f.module(v)}
+	l := &translation{f: f, o: o, v: v, set: f.module(v)}
 	c := l.newCluster(b.TLS, b.HTTP2)
 	c.Namespace, c.Service = b.Namespace, b.Service
 	var request ir.EndpointRequest
@@ -102,7 +102,7 @@ func (f *FrontEnd) Backend(o *snapshot.Object, b Backend, v *snapshot.View) (*ir
 
 // useExternalName makes the cluster connect to the target of its Service. Envoy does not ask the cluster's DNS for the target, so it
 // cannot follow an edit before tenancy and policies have checked it.
-func (l *lowering) useExternalName(c *ir.Cluster, b Backend) {
+func (l *translation) useExternalName(c *ir.Cluster, b Backend) {
 	c.Discovery, c.DNSFamily = ir.DiscoveryStrictDNS, l.dnsFamily(upstream{})
 	c.Host, c.Port = b.Service+"."+b.Namespace+".svc", b.Port
 	switch to := destination.Parse(b.ExternalName, l.f.options.ClusterDomain); {
@@ -125,10 +125,10 @@ func (f *FrontEnd) ApplyRouteDefaults(o *snapshot.Object, out *ir.Fragments, v *
 		return
 	}
 	s := f.module(v)
-	if s.of == nil {
+	if s.object == nil {
 		return
 	}
-	l := &lowering{f: f, o: o, v: v, set: s, out: &ir.Fragments{}}
+	l := &translation{f: f, o: o, v: v, set: s, out: &ir.Fragments{}}
 	copies := map[*ir.Route]*ir.Route{} // Fragments may share a route.
 	for _, fragment := range out.Routes {
 		if done := copies[fragment.Route]; done != nil {
@@ -168,7 +168,7 @@ func withDefaultHeaders(own ir.HeaderChanges, add []ir.HeaderValue, remove []str
 	return out
 }
 
-// linkerdHeader tells Linkerd's proxy the destination of a request.
+// linkerdHeader passes the destination of a request to Linkerd's proxy.
 const linkerdHeader = "l5d-dst-override"
 
 func withLinkerdHeaders(targets []ir.WeightedCluster, out *ir.Fragments) []ir.WeightedCluster {

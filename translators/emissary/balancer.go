@@ -17,9 +17,9 @@ type balancer struct {
 }
 
 // balance sets the cluster's policy and returns the route's hash policies.
-func (l *lowering) balance(c *ir.Cluster, u upstream, kind string, svc service) []ir.HashPolicy {
+func (l *translation) balance(c *ir.Cluster, u upstream, kind string, svc service) []ir.HashPolicy {
 	b := l.set.balancer
-	if u.own {
+	if u.gatewayWide {
 		b = nil
 	}
 	if u.balancer != nil {
@@ -94,7 +94,7 @@ const (
 	healthInterval = 5 * time.Second
 )
 
-func (l *lowering) healthChecks(c *ir.Cluster, list []api.HealthCheck) {
+func (l *translation) healthChecks(c *ir.Cluster, list []api.HealthCheck) {
 	if len(list) == 0 {
 		return
 	}
@@ -106,8 +106,8 @@ func (l *lowering) healthChecks(c *ir.Cluster, list []api.HealthCheck) {
 		at := "spec.health_checks[" + strconv.Itoa(i) + "]"
 		h := &list[i]
 		out := ir.HealthCheck{
-			TimeoutMillis:      l.healthSpan(at+".timeout", h.Timeout, healthTimeout),
-			IntervalMillis:     l.healthSpan(at+".interval", h.Interval, healthInterval),
+			TimeoutMillis:      l.healthCheckMillis(at+".timeout", h.Timeout, healthTimeout),
+			IntervalMillis:     l.healthCheckMillis(at+".interval", h.Interval, healthInterval),
 			HealthyThreshold:   l.threshold(at+".healthy_threshold", h.HealthyThreshold, 1),
 			UnhealthyThreshold: l.threshold(at+".unhealthy_threshold", h.UnhealthyThreshold, 2),
 		}
@@ -127,7 +127,7 @@ func (l *lowering) healthChecks(c *ir.Cluster, list []api.HealthCheck) {
 	}
 }
 
-func (l *lowering) httpHealthCheck(path string, h *api.HTTPHealthCheck) *ir.HTTPHealthCheck {
+func (l *translation) httpHealthCheck(path string, h *api.HTTPHealthCheck) *ir.HTTPHealthCheck {
 	out := &ir.HTTPHealthCheck{Path: h.Path, Host: h.Hostname}
 	if !strings.HasPrefix(h.Path, "/") {
 		l.fail(codeClusterLimit, path+".path", "\""+h.Path+"\" is not a valid path", "start the path with \"/\"")
@@ -147,7 +147,7 @@ func (l *lowering) httpHealthCheck(path string, h *api.HTTPHealthCheck) *ir.HTTP
 	return out
 }
 
-func (l *lowering) healthSpan(path string, d *api.Duration, fallback time.Duration) int64 {
+func (l *translation) healthCheckMillis(path string, d *api.Duration, fallback time.Duration) int64 {
 	if d == nil {
 		return fallback.Milliseconds()
 	}
@@ -158,7 +158,7 @@ func (l *lowering) healthSpan(path string, d *api.Duration, fallback time.Durati
 	return d.Duration().Milliseconds()
 }
 
-func (l *lowering) threshold(path string, n *int64, fallback uint32) uint32 {
+func (l *translation) threshold(path string, n *int64, fallback uint32) uint32 {
 	if n == nil {
 		return fallback
 	}

@@ -14,13 +14,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// upstream is what an object says about the cluster it wants; field paths are those of Mapping.
+// upstream holds an object's settings for its cluster. Diagnostics use the field paths of a Mapping.
 type upstream struct {
 	service string
-	// field is the name of the field that service is from; "" is "service".
+	// field names the spec field that holds service; "" means "service".
 	field string
-	// own marks a service of the gateway itself, for which the Module's load balancer is not meant.
-	own          bool
+	// gatewayWide marks a gateway-wide service, such as an AuthService. The load balancer of the Module resource does not apply to
+	// it.
+	gatewayWide  bool
 	resolver     string
 	tls          string
 	hostRewrite  string
@@ -42,7 +43,7 @@ type upstream struct {
 	autoHostRewrite bool
 }
 
-// at is the path of the field that the service is from.
+// at returns the path of the field that holds the service.
 func (u *upstream) at() string {
 	if u.field == "" {
 		return "spec.service"
@@ -50,12 +51,12 @@ func (u *upstream) at() string {
 	return "spec." + u.field
 }
 
-// defaultConnectTimeout is Emissary's, in milliseconds.
+// defaultConnectTimeout is Emissary's default, in milliseconds.
 const defaultConnectTimeout = 3000
 
-// cluster makes the cluster and what it names, adds them to the fragments and returns it, with the hash policies of its
-// load balancer and the parsed service. It returns nil when the object has failed.
-func (l *lowering) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service) {
+// cluster builds a cluster and adds it to the fragments, with the secrets and endpoint requests that it needs. It also
+// returns the load balancer's hash policies and the parsed service. The cluster is nil if the object is invalid.
+func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service) {
 	at := u.at()
 	svc, err := parseService(u.service)
 	if err != nil {
@@ -72,15 +73,15 @@ func (l *lowering) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service) {
 		l.fail(codeClusterResolver, path, "there is no resolver \""+name+"\"", "use the name of a resolver object, kubernetes-service or endpoint")
 	}
 	written := svc
-	ofConsul := kind == api.KindConsulResolver.Kind
-	if ofConsul && svc.port != 0 {
+	usesConsul := kind == api.KindConsulResolver.Kind
+	if usesConsul && svc.port != 0 {
 		l.warn(codeClusterService, at, "port "+strconv.Itoa(int(svc.port))+" is ignored: Consul provides the port of each instance", "remove the port")
 		svc.port = 0
 	}
-	if !l.set.ownNamespaceServices && !ofConsul {
+	if !l.set.ownNamespaceServices && !usesConsul {
 		svc = svc.qualify(l.o.Namespace, l.f.options.Namespace)
 	}
-	if !u.own { // Emissary qualifies the service, and applies the default name, for routes only.
+	if !u.gatewayWide { // Emissary qualifies the service, and applies the default name, for routes only.
 		written.host, u.statsName = svc.host, cmp.Or(u.statsName, l.set.statsName)
 	}
 	tls := l.upstreamTLS(u, svc.scheme)
@@ -101,9 +102,9 @@ func (l *lowering) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service) {
 	if u.keepalive != nil {
 		c.Keepalive = l.keepalive("spec.keepalive", u.keepalive)
 	}
-	switch { // What is wrong beside service and resolver is told at once with them.
+	switch { // Continue after an invalid service or resolver, so that all errors are reported together.
 	case err != nil || kind == "":
-	case ofConsul:
+	case usesConsul:
 		l.discoverByConsul(c, u, resolver, svc)
 	default:
 		l.discover(c, u, kind, svc)
@@ -123,7 +124,7 @@ func (l *lowering) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service) {
 }
 
 // discover decides how the endpoints are found.
-func (l *lowering) discover(c *ir.Cluster, u upstream, kind string, svc service) {
+func (l *translation) discover(c *ir.Cluster, u upstream, kind string, svc service) {
 	c.Discovery = ir.DiscoveryStrictDNS
 	switch u.dnsType {
 	case "", "strict_dns":
@@ -151,7 +152,7 @@ func (l *lowering) discover(c *ir.Cluster, u upstream, kind string, svc service)
 		return
 	}
 	c.DNSFamily = l.dnsFamily(u)
-	if u.dnsType == "" && !u.respectTTL && !u.own {
+	if u.dnsType == "" && !u.respectTTL && !u.gatewayWide {
 		l.bypassDNS(c, u)
 	}
 	if l.derived != nil && l.derived.Checked && c.Service != "" {
@@ -159,8 +160,8 @@ func (l *lowering) discover(c *ir.Cluster, u upstream, kind string, svc service)
 	}
 }
 
-// discoverByConsul takes the endpoints that the source found by way of the resolver.
-func (l *lowering) discoverByConsul(c *ir.Cluster, u upstream, resolver *snapshot.Object, svc service) {
+// discoverByConsul makes the cluster use the endpoints that the Consul source found for the resolver.
+func (l *translation) discoverByConsul(c *ir.Cluster, u upstream, resolver *snapshot.Object, svc service) {
 	if u.dnsType != "" {
 		l.warn(codeClusterLimit, "spec.dns_type", "has no effect: Consul provides the endpoints", "")
 	}
@@ -171,7 +172,7 @@ func (l *lowering) discoverByConsul(c *ir.Cluster, u upstream, resolver *snapsho
 	})
 }
 
-func (l *lowering) dnsFamily(u upstream) string {
+func (l *translation) dnsFamily(u upstream) string {
 	v4, v6 := l.set.ipv4, l.set.ipv6
 	if u.ipv4 != nil {
 		v4 = *u.ipv4
@@ -190,8 +191,8 @@ func (l *lowering) dnsFamily(u upstream) string {
 	return "v4"
 }
 
-// millis reads a timeout that has to be there.
-func (l *lowering) millis(path string, m *api.Milliseconds, fallback int64) int64 {
+// millis returns a timeout, or the fallback if it is absent or invalid.
+func (l *translation) millis(path string, m *api.Milliseconds, fallback int64) int64 {
 	if m == nil {
 		return fallback
 	}
@@ -202,7 +203,7 @@ func (l *lowering) millis(path string, m *api.Milliseconds, fallback int64) int6
 }
 
 // optionalMillis reads a timeout that may be absent.
-func (l *lowering) optionalMillis(path string, m *api.Milliseconds, fallback *int64) *int64 {
+func (l *translation) optionalMillis(path string, m *api.Milliseconds, fallback *int64) *int64 {
 	if m == nil || !l.checkMillis(path, m) {
 		return fallback
 	}
@@ -210,10 +211,10 @@ func (l *lowering) optionalMillis(path string, m *api.Milliseconds, fallback *in
 	return &n
 }
 
-// maxMillis is about 3,000 years, well inside of what a protobuf duration can hold.
+// maxMillis is about 3,000 years, well within the range of a protobuf duration.
 const maxMillis = 1e14
 
-func (l *lowering) checkMillis(path string, m *api.Milliseconds) bool {
+func (l *translation) checkMillis(path string, m *api.Milliseconds) bool {
 	if *m < 0 || *m > maxMillis {
 		l.fail(codeClusterLimit, path, fmt.Sprintf("%d is not a valid duration", *m), "use a number of milliseconds, 0 or more")
 		return false
@@ -247,24 +248,24 @@ func appendMangled(b []byte, s string) []byte {
 	return b
 }
 
-// checkNumber converts to uint32, or reports what is out of range.
-func (l *lowering) checkNumber(path string, n *int64) *uint32 {
+// checkNumber converts an optional number to uint32, and reports an error if it is out of range.
+func (l *translation) checkNumber(path string, n *int64) *uint32 {
 	return inRange[uint32](l, codeClusterLimit, path, n, math.MaxUint32, "is out of range", "use an integer from 0 to 4294967295")
 }
 
 // inRange converts an optional number from 0 to most. For another value, it reports the problem and returns nil.
-func inRange[N uint32 | int | float64](l *lowering, code *snapshot.Code, path string, n *int64, most int64, problem, help string) *N {
+func inRange[N uint32 | int | float64](l *translation, code *snapshot.Code, path string, n *int64, limit int64, problem, help string) *N {
 	if n == nil {
 		return nil
 	}
-	if *n < 0 || *n > most {
+	if *n < 0 || *n > limit {
 		l.fail(code, path, fmt.Sprintf("%d %s", *n, problem), help)
 		return nil
 	}
 	return new(N(*n))
 }
 
-func (l *lowering) circuitBreakers(path string, list []api.CircuitBreaker) []ir.CircuitBreaker {
+func (l *translation) circuitBreakers(path string, list []api.CircuitBreaker) []ir.CircuitBreaker {
 	out := make([]ir.CircuitBreaker, 0, len(list))
 	for i, b := range list {
 		at := path + "[" + strconv.Itoa(i) + "]"
@@ -289,7 +290,7 @@ func (l *lowering) circuitBreakers(path string, list []api.CircuitBreaker) []ir.
 	return out
 }
 
-func (l *lowering) keepalive(path string, k *api.KeepAlive) *ir.Keepalive {
+func (l *translation) keepalive(path string, k *api.KeepAlive) *ir.Keepalive {
 	return &ir.Keepalive{
 		Probes:   l.checkNumber(path+".probes", k.Probes),
 		Time:     l.checkNumber(path+".idle_time", k.IdleTime),

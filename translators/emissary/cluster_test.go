@@ -16,8 +16,8 @@ func cluster(t *testing.T, f *ir.Fragments) *ir.Cluster {
 	return f.Clusters[0]
 }
 
-// without leaves out the parts that other tests look at.
-func without(c *ir.Cluster) ir.Cluster {
+// withoutNameAndOrigins clears the fields that other tests check.
+func withoutNameAndOrigins(c *ir.Cluster) ir.Cluster {
 	d := *c
 	d.Name, d.Origins = "", nil
 	return d
@@ -25,7 +25,7 @@ func without(c *ir.Cluster) ir.Cluster {
 
 func TestCluster(t *testing.T) {
 	const services = `{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {clusterIP: 10.96.0.9, ports: [{port: 80}]}}`
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`service: web`, `"statName":"web_app","discovery":"strict_dns","host":"web.app","port":80,"service":"web","namespace":"app","connectTimeoutMillis":3000,"dnsFamily":"v4","loadBalancer":"round_robin"`, ""},
 		{`service: "web:8080", dns_type: logical_dns, enable_ipv6: true, respect_dns_ttl: true, connect_timeout_ms: 5`,
 			`"statName":"web_app_8080","discovery":"logical_dns","host":"web.app","port":8080,"service":"web","namespace":"app","connectTimeoutMillis":5,"dnsFamily":"auto","respectDnsTtl":true,"loadBalancer":"round_robin"`, ""},
@@ -46,9 +46,9 @@ func TestCluster(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			f := lowerMapping(t, "prefix: /, "+c.spec, services)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			got := cluster(t, f)
-			equal(t, "cluster", without(got), `{"name":"",`+c.want+`}`)
+			equal(t, "cluster", withoutNameAndOrigins(got), `{"name":"",`+c.want+`}`)
 			if (got.EndpointSet != "") != (len(f.EndpointSets) == 1) || got.EndpointSet != "" && f.EndpointSets[0].Name != got.EndpointSet {
 				t.Errorf("endpoint requests %+v", f.EndpointSets)
 			}
@@ -56,7 +56,7 @@ func TestCluster(t *testing.T) {
 	}
 }
 
-// Equal upstreams share one cluster however they are written (B105); differing ones never do (B103, B104).
+// Equal upstreams share one cluster however they are written, and different upstreams never do.
 func TestClusterNames(t *testing.T) {
 	name := func(spec string) string { return cluster(t, lowerMapping(t, "prefix: /, "+spec)).Name }
 	if a, b := name(`service: quote`), name(`service: "http://quote.app"`); a != b {
@@ -82,7 +82,7 @@ func TestClusterNames(t *testing.T) {
 	}
 }
 
-// The names in statistics are whole, unique and stable; the user's own wins (B106).
+// Statistics names are unique, stable and never truncated. stats_name takes precedence.
 func TestStatNames(t *testing.T) {
 	for spec, want := range map[string]string{
 		`service: svc45678901234567890123456789012-first`:  "svc45678901234567890123456789012_first_app",
@@ -139,7 +139,7 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 			if v.IsNil() {
 				t.Fatalf("%s is not filled in by the test", path)
 			}
-			// A value of its own: the pointers above share theirs.
+			// Copy the value, because several pointers in the fixture share it.
 			old := v.Elem().Interface()
 			fresh := reflect.New(v.Type().Elem())
 			fresh.Elem().Set(reflect.ValueOf(old))
@@ -193,7 +193,7 @@ func TestLoadBalancer(t *testing.T) {
 	}
 	equal(t, "hash", route(t, f).Route.Forward.Hash, `[{"cookie":{"name":"sticky","path":"/","ttlSeconds":600}}]`)
 
-	// The Module's load balancer goes with any resolver.
+	// The load balancer of the Module resource applies with any resolver.
 	f = lowerMapping(t, `prefix: /, service: web`, `{kind: Module, metadata: {name: ambassador}, spec: {config: {load_balancer: {policy: maglev, header: X-User}}}}`)
 	want(t, f, "")
 	if cluster(t, f).LoadBalancer != "maglev" {
@@ -202,8 +202,8 @@ func TestLoadBalancer(t *testing.T) {
 	equal(t, "hash", route(t, f).Route.Forward.Hash, `[{"header":"x-user"}]`)
 }
 
-// TestFaultsAreToldAtOnce: a service or resolver that cannot be used hides nothing else that is wrong.
-func TestFaultsAreToldAtOnce(t *testing.T) {
+// An unusable service or resolver does not hide the Mapping's other errors.
+func TestMappingReportsAllClusterErrors(t *testing.T) {
 	f := lowerMapping(t, `prefix: /, service: "a}:80", resolver: no-such-resolver, tls: no-such-context, connect_timeout_ms: 0, load_balancer: {policy: ring_hash}`)
 	want(t, f, "error CH-CLUSTER-001 spec.service; error CH-CLUSTER-002 spec.resolver; error CH-CLUSTER-003 spec.tls; error CH-CLUSTER-007 spec.connect_timeout_ms; error CH-CLUSTER-006 spec.load_balancer")
 	if len(f.Routes) > 0 || len(f.Clusters) > 0 {
@@ -213,15 +213,15 @@ func TestFaultsAreToldAtOnce(t *testing.T) {
 	want(t, f, "error CH-CLUSTER-002 spec.resolver; error CH-CLUSTER-006 spec.load_balancer")
 }
 
-// A resolver counts by its name, wherever it comes from (B053), and the Module's default too.
+// A resolver is found by name in any namespace, also as the default of the Module resource.
 func TestResolvers(t *testing.T) {
 	const service = `{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}`
 	const module = `{kind: Module, metadata: {name: ambassador, namespace: gw}, spec: {config: {resolver: my-eps, load_balancer: {policy: round_robin}}}}`
 	for _, c := range []struct {
-		spec      string
-		docs      []string
-		discovery ir.Discovery
-		findings  string
+		spec        string
+		docs        []string
+		discovery   ir.Discovery
+		diagnostics string
 	}{
 		{"", []string{service, module, `{kind: KubernetesEndpointResolver, metadata: {name: my-eps, namespace: gw}}`}, ir.DiscoveryEDS, ""},
 		{"resolver: kubernetes-service", []string{service, module}, ir.DiscoveryStrictDNS, ""},
@@ -232,7 +232,7 @@ func TestResolvers(t *testing.T) {
 		{"resolver: mine", []string{service, `{kind: KubernetesServiceResolver, metadata: {name: mine}}`, `{kind: KubernetesEndpointResolver, metadata: {name: mine, namespace: zz}}`}, ir.DiscoveryStrictDNS, ""},
 	} {
 		f := lowerMapping(t, "prefix: /, service: web, "+c.spec, c.docs...)
-		want(t, f, c.findings)
+		want(t, f, c.diagnostics)
 		if c.discovery == "" {
 			if len(f.Routes) > 0 {
 				t.Errorf("%s %v: a route without resolver", c.spec, c.docs)
@@ -249,7 +249,7 @@ func TestResolvers(t *testing.T) {
 	want(t, w.lower(t, "ConsulResolver/dc1"), "error CH-CLUSTER-002 spec.address")
 }
 
-// A service of Consul is asked for by its own name; namespaces and ports mean nothing there.
+// A Consul service is looked up by name alone, without a namespace or port.
 func TestConsulService(t *testing.T) {
 	resolver := `{kind: ConsulResolver, metadata: {name: dc1, namespace: zz}, spec: {address: "consul:8500"}}`
 	f := lowerMapping(t, `prefix: /, service: "https://web-1", resolver: dc1`, resolver)

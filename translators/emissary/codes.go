@@ -2,7 +2,7 @@ package emissary
 
 import "github.com/chancery-gateway/chancery/snapshot"
 
-// Codes of findings about Mappings.
+// Codes of diagnostics about Mappings.
 var (
 	codeMappingHost = snapshot.Invalid.Code("CH-MAPPING-001", "A Mapping's host condition is invalid",
 		"host, hostname or the :authority header is not a valid hostname, or has \"*\" in the middle.",
@@ -27,7 +27,7 @@ var (
 		"Paths of requests begin with \"/\".", "Start prefix with \"/\".")
 )
 
-// Codes of findings about upstreams.
+// Codes of diagnostics about upstreams.
 var (
 	codeClusterService = snapshot.Invalid.Code("CH-CLUSTER-001", "Invalid service address",
 		"The service is not of the form [http://|https://]host[:port].", "Correct the host or port.")
@@ -50,7 +50,7 @@ var (
 		"The Service or its port does not exist. The route returns 503 until it does.", "Create the Service, or correct the name or the port.")
 )
 
-// Codes of findings about Hosts.
+// Codes of diagnostics about Hosts.
 var (
 	codeHostName = snapshot.Invalid.Code("CH-HOST-001", "A Host's hostname is invalid",
 		"The name is not a valid DNS name, or has \"*\" in the middle.", "Use an exact name, \"*.example.com\", \"example.*\" or \"*\".")
@@ -64,7 +64,7 @@ var (
 		"If no Host exists, Chancery uses a default Host for \"*\", as Emissary does.", "Create a Host.")
 )
 
-// Codes of findings about TLS settings and Secrets.
+// Codes of diagnostics about TLS settings and Secrets.
 var (
 	codeTLSMissing = snapshot.Unresolved.Code("CH-TLS-001", "A Secret does not exist",
 		"The Secret does not exist in the namespace, or Chancery is not allowed to read it.", "Create the Secret, or correct name and namespace.")
@@ -82,7 +82,7 @@ var (
 		"The field is accepted but ignored.", "Remove the field, or do not rely on it.")
 )
 
-// Codes of findings about Listeners.
+// Codes of diagnostics about Listeners.
 var (
 	codeListenerStack = snapshot.Invalid.Code("CH-LISTENER-001", "A Listener's protocol is invalid",
 		"The stack is empty, unknown, or ends neither in TCP nor in UDP.", "Use protocol HTTP, HTTPS, HTTPPROXY, HTTPSPROXY, TCP or TLS, or protocolStack [TLS, HTTP, UDP] for HTTP/3.")
@@ -94,13 +94,13 @@ var (
 		"The field does not allow this value.", "Use a value listed in the diagnostic's help text.")
 )
 
-// Codes of findings about TCPMappings.
+// Codes of diagnostics about TCPMappings.
 var (
 	codeTCPValue = snapshot.Invalid.Code("CH-TCP-001", "Invalid value in a TCPMapping",
 		"The field does not allow this value.", "Use a value listed in the diagnostic's help text.")
 )
 
-// Codes of findings about Modules and other kinds.
+// Codes of diagnostics about Module resources and other kinds.
 var (
 	codeModuleValue = snapshot.Invalid.Code("CH-MODULE-001", "A Module key has an invalid value",
 		"The value has the wrong type or is out of range. A key that restricts access fails closed, and any other key is ignored.", "Use a value listed in the diagnostic's help text.")
@@ -114,9 +114,9 @@ var (
 		"The kind is accepted but ignored.", "Do not rely on it.")
 )
 
-// Codes of findings about the gateway's own services: AuthService, RateLimitService, LogService, TracingService.
+// Codes of diagnostics about gateway-wide services: AuthService, RateLimitService, LogService and TracingService.
 var (
-	codeServiceSecond = snapshot.Conflict.Code("CH-SERVICE-001", "Duplicate gateway-wide service",
+	codeServiceDuplicate = snapshot.Conflict.Code("CH-SERVICE-001", "Duplicate gateway-wide service",
 		"Only one RateLimitService, LogService, TracingService and AuthService is used. Multiple AuthServices are allowed if they share a namespace and differ only in auth_service.",
 		"Remove all but one.")
 	codeServiceValue = snapshot.Invalid.Code("CH-SERVICE-002", "Invalid value in a gateway-wide service",

@@ -18,7 +18,7 @@ func TestEnvironmentExpansion(t *testing.T) {
 	t.Setenv("PRIVATE", `a"b`)
 	t.Setenv("CONSUL_HTTP_TOKEN", "token")
 	tenants := func(o *Options) { o.TenantVariables = []string{"HOST_IP"} }
-	for _, c := range []struct{ namespace, written, value, finding string }{
+	for _, c := range []struct{ namespace, written, value, diagnostic string }{
 		{"gw", "/$PRIVATE/x", `/a"b/x`, "info CH-ENV-002 spec.rewrite"},
 		{"app", "/${HOST_IP}x", "/192.0.2.7x", "info CH-ENV-002 spec.rewrite"},
 		{"app", "/$PRIVATE", "/$PRIVATE", "warning CH-ENV-001 spec.rewrite"},
@@ -28,7 +28,7 @@ func TestEnvironmentExpansion(t *testing.T) {
 	} {
 		w := newFixture(t, fmt.Sprintf(`{kind: Mapping, metadata: {name: m, namespace: %s}, spec: {prefix: /, service: s, rewrite: %q}}`, c.namespace, c.written), tenants)
 		f := w.lower(t, "Mapping/"+c.namespace+"/m")
-		want(t, f, c.finding)
+		want(t, f, c.diagnostic)
 		equal(t, c.written, route(t, f).Route.Forward.PrefixRewrite, strconv.Quote(c.value))
 	}
 
@@ -95,7 +95,7 @@ func TestIneffectiveFieldsAreReported(t *testing.T) {
 	} {
 		f := newFixture(t, fmt.Sprintf(`{kind: %s, metadata: {name: ambassador}, spec: {%s}}`, c.kind, c.spec)).lower(t, c.kind+"/ambassador")
 		if d := f.Diagnostics; len(d) != 1 || d[0].Severity != snapshot.Warning || d[0].Path != "spec."+c.field {
-			t.Errorf("%s: got %q", c.spec, findings(f))
+			t.Errorf("%s: got %q", c.spec, formatDiagnostics(f))
 		}
 	}
 }

@@ -20,13 +20,13 @@ var (
 )
 
 // mayUseControlPlane reports whether the object may route to control plane ports and override the probes.
-func (l *lowering) mayUseControlPlane() bool {
+func (l *translation) mayUseControlPlane() bool {
 	return len(l.f.options.ControlPorts) == 0 || l.f.platform(l.o.Root().Namespace)
 }
 
 // clusterOrigins returns the origins of a cluster, from which the runtime decides whether it may reach the control plane.
 // An annotation can claim a platform namespace, so in that case they include the tenant's object that carries it.
-func (l *lowering) clusterOrigins() []ir.Origin {
+func (l *translation) clusterOrigins() []ir.Origin {
 	if l.o.Parent == nil || l.mayUseControlPlane() || !l.f.platform(l.o.Namespace) {
 		return l.origins()
 	}
@@ -37,13 +37,13 @@ func (l *lowering) clusterOrigins() []ir.Origin {
 
 // checkControlPort rejects a tenant backend that is recognizably a control plane port. Other names and endpoints can only be
 // checked when Envoy connects, which the runtime does.
-func (l *lowering) checkControlPort(path string, svc service) {
+func (l *translation) checkControlPort(path string, svc service) {
 	if !slices.Contains(l.f.options.ControlPorts, svc.port) || l.mayUseControlPlane() {
 		return
 	}
 	to, own := destination.Parse(svc.host, l.f.options.ClusterDomain), l.f.options.Namespace
-	// Chancery's own Services lead to the same ports, over a connection that the runtime cannot recognize. The cluster's DNS may
-	// serve other domains too, so they count. A short name with three labels is more likely external.
+	// Chancery's own Services route to the same ports, over a connection that the runtime cannot recognize. The cluster's
+	// DNS may serve other domains too, so those are included. A short name with three labels is more likely external.
 	ownService := own != "default" && to.Namespace == own && (to.Pod == "" || to.Form != destination.Short)
 	if to.Loopback || ownService || svc.hostPort() == l.f.options.DiagService {
 		l.fail(codeControlPort, path, "the backend is a control plane port, which only platform namespaces may route to", "route to a Service of the application")
@@ -67,12 +67,12 @@ func (r *reader) checkProbeTarget(key string, p *probe, rewrite string) {
 
 // yieldToProbes excludes the liveness and readiness paths from a tenant route that would otherwise take precedence over them.
 // It runs after the group and order keys are computed, so it does not change the order of routes.
-func (l *lowering) yieldToProbes(m *ir.Match, precedence int64) {
+func (l *translation) yieldToProbes(m *ir.Match, precedence int64) {
 	if precedence < 0 || l.mayUseControlPlane() {
 		return
 	}
 	for _, p := range l.set.probes {
-		if !p.open || precedence == 0 && len(m.Path) < len(p.prefix) || !mayMatchPath(m, p.prefix) {
+		if !p.bypassAuth || precedence == 0 && len(m.Path) < len(p.prefix) || !mayMatchPath(m, p.prefix) {
 			continue
 		}
 		m.Headers = append(slices.Clip(m.Headers),

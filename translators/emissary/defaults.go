@@ -22,9 +22,9 @@ func (r *reader) defaults() {
 	tree.mappingDefaults()
 	if mapping := tree.object("httpmapping"); mapping != nil {
 		mapping.mappingDefaults()
-		mapping.unknown()
+		mapping.warnUnknownKeys()
 	}
-	tree.unknown()
+	tree.warnUnknownKeys()
 }
 
 func (r *reader) mappingDefaults() {
@@ -35,7 +35,7 @@ func (r *reader) mappingDefaults() {
 	r.text("stats_name", &r.s.statsName)
 }
 
-// addedHeaders reads headers; a bare text is the short form of {value: text}.
+// addedHeaders reads headers to add. A plain string is short for {value: string}.
 func (r *reader) addedHeaders(key string, into *[]ir.HeaderValue) {
 	if object := r.object(key); object != nil {
 		headers := map[string]api.AddedHeader{}
@@ -50,7 +50,7 @@ func (r *reader) addedHeaders(key string, into *[]ir.HeaderValue) {
 			}
 		}
 		var out []ir.HeaderValue
-		if r.trial(key, func(l *lowering, path string) { out = l.addedHeaders(path, headers) }) {
+		if r.validate(key, func(l *translation, path string) { out = l.addedHeaders(path, headers) }) {
 			*into = out
 		}
 	}
@@ -59,32 +59,32 @@ func (r *reader) addedHeaders(key string, into *[]ir.HeaderValue) {
 func (r *reader) removedHeaders(key string, into *[]string) {
 	if names, ok := r.texts(key); ok {
 		// An invalid name must not let the other headers through.
-		r.trial(key, func(l *lowering, path string) { l.removedHeaders(path, names) })
+		r.validate(key, func(l *translation, path string) { l.removedHeaders(path, names) })
 		*into = slices.DeleteFunc(names, func(name string) bool { return checkHeaderName(name) != nil })
 	}
 }
 
-// texts reads a list of texts, or one text.
+// texts reads a list of strings, or a single string.
 func (r *reader) texts(key string) ([]string, bool) {
 	v, ok := r.get(key)
 	if !ok {
 		return nil, false
 	}
-	if one, is := v.(string); is {
-		return []string{one}, true
+	if single, valid := v.(string); valid {
+		return []string{single}, true
 	}
-	list, is := v.([]any)
+	list, valid := v.([]any)
 	out := make([]string, 0, len(list))
 	for _, item := range list {
 		text, isText := item.(string)
 		if !isText {
-			is = false
+			valid = false
 			break
 		}
 		out = append(out, text)
 	}
-	if !is {
-		r.invalid(key, show(v)+" is not a list of strings", "")
+	if !valid {
+		r.invalid(key, formatValue(v)+" is not a list of strings", "")
 		return nil, false
 	}
 	return out, true
@@ -102,16 +102,16 @@ func (r *reader) clusters() {
 	var breakers []api.CircuitBreaker
 	if r.decode("circuit_breakers", &breakers) {
 		var out []ir.CircuitBreaker
-		if r.trial("circuit_breakers", func(l *lowering, path string) { out = l.circuitBreakers(path, breakers) }) {
+		if r.validate("circuit_breakers", func(l *translation, path string) { out = l.circuitBreakers(path, breakers) }) {
 			r.s.breakers = out
 		}
 	}
 	if k := r.object("keepalive"); k != nil {
-		keepalive := &ir.Keepalive{Probes: k.small("probes"), Time: k.small("time"), Interval: k.small("interval")}
-		if idle := k.small("idle_time"); keepalive.Time == nil {
+		keepalive := &ir.Keepalive{Probes: k.optionalUint32("probes"), Time: k.optionalUint32("time"), Interval: k.optionalUint32("interval")}
+		if idle := k.optionalUint32("idle_time"); keepalive.Time == nil {
 			keepalive.Time = idle
 		}
-		k.unknown()
+		k.warnUnknownKeys()
 		r.s.keepalive = keepalive
 	}
 	var lb api.LoadBalancer
@@ -125,7 +125,7 @@ func (r *reader) clusters() {
 	}
 }
 
-func (r *reader) small(key string) *uint32 {
+func (r *reader) optionalUint32(key string) *uint32 {
 	n, ok := r.number(key, 0, math.MaxUint32)
 	if !ok {
 		return nil
@@ -145,7 +145,7 @@ func (r *reader) routes() {
 	var retry api.RetryPolicy
 	if r.decode("retry_policy", &retry) {
 		var out *ir.RetryPolicy
-		if r.trial("retry_policy", func(l *lowering, path string) { out = l.retry(path, &retry) }) {
+		if r.validate("retry_policy", func(l *translation, path string) { out = l.retry(path, &retry) }) {
 			r.s.retry = out
 		}
 	}
@@ -155,19 +155,19 @@ func (r *reader) routes() {
 func (r *reader) probes() {
 	for _, p := range []struct {
 		key, name, prefix string
-		open              bool
+		bypassAuth        bool
 	}{
 		{"liveness_probe", "internal_liveness_probe_mapping", "/ambassador/v0/check_alive", true},
 		{"readiness_probe", "internal_readiness_probe_mapping", "/ambassador/v0/check_ready", true},
 		{"diagnostics", "internal_diagnostics_probe_mapping", "/ambassador/v0/", false},
 	} {
-		enabled, everyone := p.open || !r.l.f.options.HideDiagnostics, true
-		out := probe{name: p.name, open: p.open}
+		enabled, allowNonLocal := p.bypassAuth || !r.l.f.options.HideDiagnostics, true
+		out := probe{name: p.name, bypassAuth: p.bypassAuth}
 		if value, present := r.values[p.key]; present && (value == nil || value == false) {
 			r.get(p.key)
-			enabled, everyone = false, false
+			enabled, allowNonLocal = false, false
 		} else if o := r.object(p.key); o != nil {
-			enabled, everyone = false, false
+			enabled, allowNonLocal = false, false
 			o.flag("enabled", &enabled)
 			if o.values["enabled"] == nil {
 				r.l.warnIfSet(codeModuleNoEffect, o.path, o.values, "prefix rewrite service", "without enabled: true; the route is disabled")
@@ -175,18 +175,18 @@ func (r *reader) probes() {
 			o.text("prefix", &out.prefix)
 			o.text("rewrite", &out.rewrite)
 			o.text("service", &out.service)
-			o.flag("allow_non_local", &everyone)
+			o.flag("allow_non_local", &allowNonLocal)
 			for _, key := range []string{"host", "method", "headers", "regex_headers", "query_parameters", "regex_query_parameters"} {
-				if !p.open && o.values[key] != nil {
+				if !p.bypassAuth && o.values[key] != nil {
 					o.get(key)
 					o.invalid(key, "the condition cannot be applied, so the diagnostics route is disabled", "route to the diagnostics page with a Mapping")
 					enabled = false
 				}
 			}
-			o.unknown()
+			o.warnUnknownKeys()
 		}
-		if !p.open && r.rejected(p.key) {
-			enabled, everyone = false, false
+		if !p.bypassAuth && r.rejected(p.key) {
+			enabled, allowNonLocal = false, false
 		}
 		if out.prefix == "" {
 			out.prefix = p.prefix
@@ -209,12 +209,12 @@ func (r *reader) probes() {
 		if enabled {
 			r.s.probes = append(r.s.probes, out)
 		} else if p.key == "diagnostics" {
-			r.s.bootstrap.LocalDiagnostics = !everyone
+			r.s.bootstrap.LocalDiagnostics = !allowNonLocal
 		}
 	}
 }
 
-// bootstrap reads what Envoy gets at its start.
+// bootstrap reads the settings of Envoy's bootstrap configuration.
 func (r *reader) bootstrap() {
 	if n, ok := r.number("admin_port", 1, math.MaxUint16); ok {
 		r.s.bootstrap.AdminPort = uint32(n)
@@ -227,7 +227,7 @@ func (r *reader) bootstrap() {
 	for _, key := range sortedKeys(flags.values) {
 		v := flags.values[key]
 		if !validRuntimeValue(v) {
-			flags.invalid(key, show(v)+" is not a valid runtime value", "use a boolean, a number, a string or a fractional percentage")
+			flags.invalid(key, formatValue(v)+" is not a valid runtime value", "use a boolean, a number, a string or a fractional percentage")
 			continue
 		}
 		if r.s.bootstrap.Runtime == nil {

@@ -9,38 +9,39 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Derived is a Mapping that an object of another kind stands for, with what a Mapping itself cannot say.
+// Derived is a Mapping that was generated from an object of another kind, with options that a Mapping cannot express.
 type Derived struct {
-	// Name tells the routes of one object apart.
+	// Name distinguishes the routes of one object.
 	Name string
 	Spec *api.MappingSpec
-	// At is the field of the object that findings are about; "" leaves the Mapping's own.
+	// At is the field path for diagnostics; "" keeps the paths of the Mapping's fields.
 	At string
-	// Labels are what Hosts select by; nil for the object's own.
+	// Labels are compared with the selectors of Hosts; nil uses the object's labels.
 	Labels map[string]string
-	// Sole: see ir.RouteFragment.
+	// Sole has the same meaning as in ir.RouteFragment.
 	Sole bool
-	// Segments compares the prefix element by element.
+	// Segments matches the prefix by whole path segments.
 	Segments bool
-	// OneLabel lets the "*" of a hostname such as "*.example.com" stand for one label; Except are names that it does not take.
+	// OneLabel makes the "*" of a hostname such as "*.example.com" match exactly one label. Except lists names that it
+	// must not match.
 	OneLabel bool
 	Except   []string
-	// Checked warns of a Service or port that is not there, however its endpoints are found.
+	// Checked warns about a missing Service or port, regardless of the resolver.
 	Checked bool
-	// Status is answered in place of what the service would; 0 asks the service.
+	// Status, if not 0, makes the route respond with this status instead of forwarding.
 	Status uint32
 }
 
-// Options are those of the installation, with the defaults filled in.
+// Options returns the installation's options, with the defaults filled in.
 func (f *FrontEnd) Options() Options { return f.options }
 
-// LowerMapping lowers a Mapping that an object of another kind stands for: fragments and findings are that object's.
+// LowerMapping translates a Mapping that was generated from o. The fragments and diagnostics are attributed to o.
 func (f *FrontEnd) LowerMapping(o *snapshot.Object, d *Derived, v *snapshot.View) *ir.Fragments {
-	l := lowerings.Get().(*lowering)
-	defer lowerings.Put(l)
-	as := *o
-	as.Spec = d.Spec
-	l.begin(f, &as, v)
+	l := translationPool.Get().(*translation)
+	defer translationPool.Put(l)
+	generated := *o
+	generated.Spec = d.Spec
+	l.reset(f, &generated, v)
 	l.set, l.derived = f.module(v), d
 	l.mapping(d.Spec)
 	l.derived = nil
@@ -55,14 +56,14 @@ func (f *FrontEnd) LowerMapping(o *snapshot.Object, d *Derived, v *snapshot.View
 	return l.out
 }
 
-// derive adds to a Mapping's route what only objects of other kinds say.
-func (l *lowering) derive(r *ir.RouteFragment) {
+// derive applies the options of Derived to a Mapping's route.
+func (l *translation) derive(r *ir.RouteFragment) {
 	d, m := l.derived, &r.Route.Match
 	r.At, r.Sole = d.At, d.Sole
 	if d.Labels != nil {
 		r.Labels = d.Labels
 	}
-	if path := strings.TrimRight(m.Path, "/"); d.Segments && path != "" { // "/" takes every path, as a plain prefix does
+	if path := strings.TrimRight(m.Path, "/"); d.Segments && path != "" { // "/" matches every path, so it stays a plain prefix
 		m.PathKind, m.Path = ir.PathSegments, path
 	}
 	if d.OneLabel && strings.HasPrefix(r.Hosts.Value, "*.") {
@@ -78,13 +79,14 @@ func (l *lowering) derive(r *ir.RouteFragment) {
 	}
 }
 
-// LowerHost lowers a Host of this name that an object of another kind stands for: fragments and findings are that object's.
+// LowerHost translates a Host with the given name that was generated from o. The fragments and diagnostics are attributed
+// to o.
 func (f *FrontEnd) LowerHost(o *snapshot.Object, name string, spec *api.HostSpec, v *snapshot.View) *ir.Fragments {
-	l := lowerings.Get().(*lowering)
-	defer lowerings.Put(l)
-	as := *o
-	as.Name, as.Spec = name, spec
-	l.begin(f, &as, v)
+	l := translationPool.Get().(*translation)
+	defer translationPool.Put(l)
+	generated := *o
+	generated.Name, generated.Spec = name, spec
+	l.reset(f, &generated, v)
 	l.set = f.module(v)
 	l.host(spec)
 	for _, h := range l.out.Hosts {

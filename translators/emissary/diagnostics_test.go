@@ -8,7 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 )
 
-// TestLocalDiagnostics: who may see the diagnostics page follows from the Module (Emissary: enabled or allow_non_local).
+// As in Emissary, remote clients can see the diagnostics page if the Module resource sets enabled or allow_non_local.
 func TestLocalDiagnostics(t *testing.T) {
 	for config, want := range map[string]bool{
 		`{}`:                                  false,

@@ -14,7 +14,7 @@ import (
 
 // errorResponses translates error_response_overrides. An invalid rule is skipped with a warning, so that it cannot take a
 // route down. The result is nil if no rule is valid.
-func (l *lowering) errorResponses(code *snapshot.Code, path string, overrides []api.ErrorResponseOverride) *ir.ErrorResponses {
+func (l *translation) errorResponses(code *snapshot.Code, path string, overrides []api.ErrorResponseOverride) *ir.ErrorResponses {
 	var rules []ir.ErrorResponse
 	for i, o := range overrides {
 		at := fmt.Sprintf("%s[%d]", path, i)
@@ -37,7 +37,7 @@ func (l *lowering) errorResponses(code *snapshot.Code, path string, overrides []
 	return &ir.ErrorResponses{Rules: rules}
 }
 
-func (l *lowering) errorResponse(o api.ErrorResponseOverride) (ir.ErrorResponse, error) {
+func (l *translation) errorResponse(o api.ErrorResponseOverride) (ir.ErrorResponse, error) {
 	body := cmp.Or(o.Body, &api.ErrorResponseOverrideBody{})
 	rule := ir.ErrorResponse{Status: uint32(o.OnStatusCode), JSON: body.JSONFormat, ContentType: body.ContentType}
 	forms := min(len(body.JSONFormat), 1)
@@ -65,7 +65,7 @@ func (l *lowering) errorResponse(o api.ErrorResponseOverride) (ir.ErrorResponse,
 }
 
 // routeErrorResponses applies a Mapping's overrides, which replace all of the global ones.
-func (l *lowering) routeErrorResponses(r *ir.Route, spec *api.MappingSpec) {
+func (l *translation) routeErrorResponses(r *ir.Route, spec *api.MappingSpec) {
 	const path = "spec.error_response_overrides"
 	if spec.BypassErrorResponseOverrides {
 		setFilter(r, ir.FilterCustomResponse, &ir.ErrorResponses{})

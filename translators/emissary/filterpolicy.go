@@ -84,7 +84,7 @@ func readFilterRule(item any) filterRule {
 		case "path":
 			rule.path, ok = value.(string)
 		case "precedence":
-			if rule.precedence, ok = whole(value); !ok {
+			if rule.precedence, ok = asInteger(value); !ok {
 				rule.precedence = math.MaxInt64
 			}
 		case "filters", "filterRefs":
@@ -115,7 +115,7 @@ var exemptingPolicies = snapshot.NewIndex("emissary/filter-exemptions", func(o *
 const maxExemptions = 64
 
 // filterPolicy closes the requests that a FilterPolicy sends through filters.
-func (l *lowering) filterPolicy() {
+func (l *translation) filterPolicy() {
 	rules := l.f.filterRules(l.o)
 	// Only the same namespace can exempt requests. Between objects, only precedence defines an order.
 	candidates := slices.Clip(rules)
@@ -143,7 +143,7 @@ func (l *lowering) filterPolicy() {
 }
 
 // closeRule emits one closure for the rule's host and one for each narrower host that has exemptions of its own.
-func (l *lowering) closeRule(rule filterRule, exemptions []filterRule) {
+func (l *translation) closeRule(rule filterRule, exemptions []filterRule) {
 	widest, conditions := l.guardedHost(rule.host)
 	hosts := []string{widest}
 	for _, e := range exemptions {
@@ -189,14 +189,14 @@ func globContains(outer, inner string) bool {
 }
 
 // globRegex translates a glob, replacing "*" with star and appending tail. ok is false if Envoy cannot evaluate the result.
-func (l *lowering) globRegex(glob, star, tail string) (expr string, ok bool) {
+func (l *translation) globRegex(glob, star, tail string) (expr string, ok bool) {
 	expr = strings.ReplaceAll(regexp.QuoteMeta(glob), `\*`, star) + tail
 	_, err := checkRegex(expr, l.set.regexMaxSize)
 	return expr, err == nil && !strings.ContainsAny(glob, unsupportedGlob)
 }
 
 // guardedHost returns a closure's host and further conditions that together select the glob's hosts on every port.
-func (l *lowering) guardedHost(glob string) (string, []ir.ValueMatch) {
+func (l *translation) guardedHost(glob string) (string, []ir.ValueMatch) {
 	name, port, _ := strings.Cut(glob, ":")
 	if strings.Trim(port, "0123456789*") != "" {
 		return "*", nil
@@ -215,7 +215,7 @@ func (l *lowering) guardedHost(glob string) (string, []ir.ValueMatch) {
 }
 
 // guardedPath returns a match for the glob's paths.
-func (l *lowering) guardedPath(glob string) ir.Match {
+func (l *translation) guardedPath(glob string) ir.Match {
 	i := strings.IndexAny(glob, "*"+unsupportedGlob)
 	if i < 0 {
 		return ir.Match{PathKind: ir.PathExact, Path: glob}
@@ -229,7 +229,7 @@ func (l *lowering) guardedPath(glob string) ir.Match {
 }
 
 // except returns a condition that fails if the header, up to the delimiter, matches the glob.
-func (l *lowering) except(header, glob, delimiter string) []ir.ValueMatch {
+func (l *translation) except(header, glob, delimiter string) []ir.ValueMatch {
 	delimiter = regexp.QuoteMeta(delimiter)
 	if expr, ok := l.globRegex(glob, "[^"+delimiter+"]*", "(?:"+delimiter+".*)?"); ok {
 		return []ir.ValueMatch{{Name: header, Kind: ir.ValueRegex, Value: expr, Invert: true}}
@@ -238,7 +238,7 @@ func (l *lowering) except(header, glob, delimiter string) []ir.ValueMatch {
 }
 
 // closeHost closes every path of a host on behalf of an object.
-func (l *lowering) closeHost(host string) {
+func (l *translation) closeHost(host string) {
 	l.out.Closures = append(l.out.Closures, ir.CloseHost(l.o.Ref, host))
 }
 
@@ -253,7 +253,7 @@ func (f *FrontEnd) unreadableFilterPolicies(v *snapshot.View, out *ir.Fragments)
 			if f.options.SingleNamespace && d.Object.Namespace != "" && d.Object.Namespace != f.options.Namespace {
 				continue
 			}
-			l := &lowering{o: &snapshot.Object{Ref: d.Object, APIVersion: d.APIVersion, Source: snapshot.Source{Position: d.Position}}, out: out}
+			l := &translation{o: &snapshot.Object{Ref: d.Object, APIVersion: d.APIVersion, Source: snapshot.Source{Position: d.Position}}, out: out}
 			l.closeHost("*")
 			l.report(snapshot.Error, codeFilterPolicy, "", "the FilterPolicy rules cannot be read, so every request that they could guard gets status 503",
 				"fix the error that the source reports, or delete the FilterPolicy")

@@ -11,9 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// filters returns the HTTP filters of a listener in Emissary's order: those that the Module turns on, CORS,
+// filters returns the HTTP filters of a listener in Emissary's order: the filters of the Module resource, CORS,
 // authentication, rate limits.
-func (l *lowering) filters() []*ir.Filter {
+func (l *translation) filters() []*ir.Filter {
 	out := append(slices.Clone(l.set.filters), &ir.Filter{Name: ir.FilterCORS, Origins: l.origins()})
 	if x := l.authFilter(); x != nil {
 		out = append(out, x)
@@ -24,7 +24,7 @@ func (l *lowering) filters() []*ir.Filter {
 	return out
 }
 
-// filters reads the keys that turn filters on, in the order in which these stand.
+// filters reads the keys that enable HTTP filters, in the order in which the filters run.
 func (r *reader) filters() {
 	put := func(name string, config any) {
 		r.s.filters = append(r.s.filters, &ir.Filter{Name: name, Config: config, Origins: r.s.http.Origins})
@@ -51,24 +51,24 @@ func (r *reader) filters() {
 	if buffer := r.object("buffer"); buffer != nil {
 		if n, ok := buffer.number("max_request_bytes", 1, math.MaxUint32); ok {
 			put(ir.FilterBuffer, &ir.Buffer{MaxRequestBytes: uint32(n)})
-		} else if _, there := buffer.values["max_request_bytes"]; !there {
+		} else if _, present := buffer.values["max_request_bytes"]; !present {
 			r.invalid("buffer.max_request_bytes", "a size in bytes is required", "")
 		}
-		buffer.unknown()
+		buffer.warnUnknownKeys()
 	}
 	if rules := r.addressRules(); rules != nil {
 		put(ir.FilterRBAC, rules)
 	}
 }
 
-// present reads a key whose mere presence turns something on, as in Emissary: a value of false is told about.
+// present reports whether a key exists. As in Emissary, any value enables the feature, so the value false gets a warning.
 func (r *reader) present(key string) bool {
 	v, _ := r.get(key)
-	_, there := r.values[key]
+	_, present := r.values[key]
 	if v == false {
 		r.l.warn(codeModuleValue, r.path+"."+key, "is enabled whenever the key is present, as in Emissary", "remove the key")
 	}
-	return there
+	return present
 }
 
 func (r *reader) grpcStats() *ir.GRPCStats {
@@ -90,7 +90,7 @@ func (r *reader) grpcStats() *ir.GRPCStats {
 		out.AllMethods = false
 		r.l.warnIfSet(codeModuleNoEffect, r.path, r.values, "all_methods", "with services")
 	}
-	r.unknown()
+	r.warnUnknownKeys()
 	return out
 }
 
@@ -101,20 +101,20 @@ var (
 		"COMPRESSION_LEVEL_5", "COMPRESSION_LEVEL_6", "COMPRESSION_LEVEL_7", "COMPRESSION_LEVEL_8", "COMPRESSION_LEVEL_9", "BEST_COMPRESSION",
 	}
 	gzipStrategies = []string{"DEFAULT", "FILTERED", "HUFFMAN", "RLE", "DEFAULT_STRATEGY", "FIXED", "HUFFMAN_ONLY"}
-	// gzipOld are the names that Emissary's documentation has from an older Envoy.
-	gzipOld = map[string]string{"BEST": "BEST_COMPRESSION", "SPEED": "BEST_SPEED", "HUFFMAN": "HUFFMAN_ONLY"}
+	// gzipLegacyNames maps the names in Emissary's documentation, which come from an older Envoy, to the current names.
+	gzipLegacyNames = map[string]string{"BEST": "BEST_COMPRESSION", "SPEED": "BEST_SPEED", "HUFFMAN": "HUFFMAN_ONLY"}
 )
 
 func (r *reader) gzip() *ir.Compressor {
 	out := &ir.Compressor{}
-	small := func(key string, low, high int64, into *uint32) {
+	readUint32 := func(key string, low, high int64, into *uint32) {
 		if n, ok := r.number(key, low, high); ok {
 			*into = uint32(n)
 		}
 	}
-	small("memory_level", 1, 9, &out.MemoryLevel)
-	small("window_bits", 9, 15, &out.WindowBits)
-	small("min_content_length", 0, math.MaxUint32, &out.MinContentLength)
+	readUint32("memory_level", 1, 9, &out.MemoryLevel)
+	readUint32("window_bits", 9, 15, &out.WindowBits)
+	readUint32("min_content_length", 0, math.MaxUint32, &out.MinContentLength)
 	if list, ok := r.texts("content_type"); ok {
 		out.ContentTypes = list
 	}
@@ -122,7 +122,7 @@ func (r *reader) gzip() *ir.Compressor {
 	r.flag("remove_accept_encoding_header", &out.RemoveAcceptEncoding)
 	name := func(key, standard string, known []string) string {
 		value := r.oneOf(key, known...)
-		if old := gzipOld[value]; old != "" {
+		if old := gzipLegacyNames[value]; old != "" {
 			return old
 		}
 		if value == "DEFAULT" {
@@ -132,7 +132,7 @@ func (r *reader) gzip() *ir.Compressor {
 	}
 	out.Level = name("compression_level", "DEFAULT_COMPRESSION", gzipLevels)
 	out.Strategy = name("compression_strategy", "DEFAULT_STRATEGY", gzipStrategies)
-	r.unknown()
+	r.warnUnknownKeys()
 	return out
 }
 
@@ -168,41 +168,41 @@ func (r *reader) addressRanges(key string, report func(c *snapshot.Code, path, m
 	}
 	items, ok := v.([]any)
 	if !ok {
-		r.invalid(key, show(v)+" is not a list", "[{remote: 192.0.2.0/24}]")
+		r.invalid(key, formatValue(v)+" is not a list", "[{remote: 192.0.2.0/24}]")
 		return nil, true, true
 	}
 	for i, item := range items {
-		one, err := addressRange(item)
+		parsed, err := addressRange(item)
 		if err != nil {
 			report(codeModuleValue, fmt.Sprintf("%s.%s[%d]", r.path, key, i), err.Error(), "use {peer: CIDR} or {remote: CIDR}")
 			invalid = true
 			continue
 		}
-		list = append(list, one)
+		list = append(list, parsed)
 	}
 	return list, invalid, true
 }
 
 func addressRange(item any) (ir.AddressRange, error) {
-	object, is := item.(map[string]any)
-	if !is || len(object) != 1 {
-		return ir.AddressRange{}, fmt.Errorf("%s must be an object with one key", show(item))
+	object, isObject := item.(map[string]any)
+	if !isObject || len(object) != 1 {
+		return ir.AddressRange{}, fmt.Errorf("%s must be an object with one key", formatValue(item))
 	}
-	for who, v := range object {
+	for key, v := range object {
 		text, _ := v.(string)
-		if who != "peer" && who != "remote" {
-			return ir.AddressRange{}, fmt.Errorf("unknown key %q", who)
+		if key != "peer" && key != "remote" {
+			return ir.AddressRange{}, fmt.Errorf("unknown key %q", key)
 		}
 		if !strings.Contains(text, "/") {
 			if a, err := netip.ParseAddr(text); err == nil {
-				return ir.AddressRange{Prefix: a.WithZone("").String(), Bits: uint32(a.BitLen()), Peer: who == "peer"}, nil
+				return ir.AddressRange{Prefix: a.WithZone("").String(), Bits: uint32(a.BitLen()), Peer: key == "peer"}, nil
 			}
 		}
 		p, err := netip.ParsePrefix(text)
 		if err != nil {
-			return ir.AddressRange{}, fmt.Errorf("%s is not a valid CIDR range", show(v))
+			return ir.AddressRange{}, fmt.Errorf("%s is not a valid CIDR range", formatValue(v))
 		}
-		return ir.AddressRange{Prefix: p.Masked().Addr().String(), Bits: uint32(p.Bits()), Peer: who == "peer"}, nil
+		return ir.AddressRange{Prefix: p.Masked().Addr().String(), Bits: uint32(p.Bits()), Peer: key == "peer"}, nil
 	}
 	return ir.AddressRange{}, nil
 }

@@ -11,7 +11,7 @@ import (
 
 const aListener = `{kind: Listener, metadata: {name: l}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}`
 
-// chainOf lowers a Listener beside the documents and returns its chain.
+// chainOf translates a Listener together with the documents and returns its HTTP chain.
 func chainOf(t *testing.T, docs ...string) *ir.HTTPChain {
 	t.Helper()
 	w := newFixture(t, strings.Join(append(docs, aListener), "\n---\n"))
@@ -47,7 +47,7 @@ func TestFilterOrder(t *testing.T) {
 }
 
 func TestModuleFilters(t *testing.T) {
-	for _, c := range []struct{ config, name, want, findings string }{
+	for _, c := range []struct{ config, name, want, diagnostics string }{
 		{`gzip: {}`, ir.FilterCompressor, `{}`, ""},
 		{`gzip: {memory_level: 2, window_bits: 10, min_content_length: 100, content_type: [text/css], disable_on_etag_header: true, remove_accept_encoding_header: true, compression_level: BEST, compression_strategy: RLE}`, ir.FilterCompressor,
 			`{"memoryLevel":2,"windowBits":10,"minContentLength":100,"contentTypes":["text/css"],"disableOnEtag":true,"removeAcceptEncoding":true,"level":"BEST_COMPRESSION","strategy":"RLE"}`, ""},
@@ -64,7 +64,7 @@ func TestModuleFilters(t *testing.T) {
 			`{"allow":[{"prefix":"10.0.0.0","bits":8,"peer":true},{"prefix":"2001:db8::","bits":32},{"prefix":"192.0.2.1","bits":32}]}`, ""},
 		{`ip_deny: [{peer: 10.0.0.0/8}]`, ir.FilterRBAC, `{"deny":[{"prefix":"10.0.0.0","bits":8,"peer":true}]}`, ""},
 		{`ip_deny: []`, ir.FilterRBAC, `null`, ""},
-		// What cannot be read never opens.
+		// An invalid list never widens access.
 		{`ip_allow: []`, ir.FilterRBAC, `{"closed":"ip_allow has no readable range"}`, ""},
 		{`ip_allow: [{peer: 10.0.0.0/8}, {peer: nonsense}]`, ir.FilterRBAC, `{"allow":[{"prefix":"10.0.0.0","bits":8,"peer":true}]}`, "error CH-MODULE-001 spec.config.ip_allow[1]"},
 		{`ip_allow: [{peer: 10.0.0.0/33}]`, ir.FilterRBAC, `{"closed":"ip_allow has no readable range"}`, "error CH-MODULE-001 spec.config.ip_allow[0]; error CH-MODULE-001 spec.config.ip_allow"},
@@ -75,26 +75,26 @@ func TestModuleFilters(t *testing.T) {
 	} {
 		t.Run(c.config, func(t *testing.T) {
 			f, s := lowerModule(t, c.config)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			equal(t, c.name, filter(&ir.HTTPChain{Filters: s.filters}, c.name), c.want)
 		})
 	}
 }
 
 func TestAuthService(t *testing.T) {
-	const answer = `"answerHeaders":["authorization","location","proxy-authenticate","set-cookie","www-authenticate"]`
+	const response = `"answerHeaders":["authorization","location","proxy-authenticate","set-cookie","www-authenticate"]`
 	const request = `"requestHeaders":["authorization","cookie","from","proxy-authorization","user-agent","x-forwarded-for","x-forwarded-host","x-forwarded-proto"]`
-	for _, c := range []struct{ spec, want, findings string }{
-		{`auth_service: auth`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + answer + `}`, ""},
+	for _, c := range []struct{ spec, want, diagnostics string }{
+		{`auth_service: auth`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + response + `}`, ""},
 		{`auth_service: "https://auth:8443", path_prefix: /check, timeout_ms: 100, failure_mode_allow: true, status_on_error: {code: 503}, allow_request_body: true, add_auth_headers: {x-b: "2", x-a: "1"}, add_linkerd_headers: true, allowed_request_headers: [X-Foo, Cookie]`,
-			`{"cluster":"C","uri":"https://a.app","pathPrefix":"/check","timeoutMillis":100,"requestHeaders":["authorization","cookie","from","proxy-authorization","user-agent","x-foo","x-forwarded-for","x-forwarded-host","x-forwarded-proto"],` + answer +
+			`{"cluster":"C","uri":"https://a.app","pathPrefix":"/check","timeoutMillis":100,"requestHeaders":["authorization","cookie","from","proxy-authorization","user-agent","x-foo","x-forwarded-for","x-forwarded-host","x-forwarded-proto"],` + response +
 				`,"addHeaders":[{"name":"x-a","value":"1"},{"name":"x-b","value":"2"},{"name":"l5d-dst-override","value":"check:443"}],"body":{"maxBytes":4096,"partial":true},"failureModeAllow":true,"statusOnError":503}`,
 			"warning CH-SERVICE-003 spec.status_on_error; info CH-CLUSTER-004 spec.auth_service"},
 		{`auth_service: auth, proto: grpc, protocol_version: v3, include_body: {max_bytes: 7, allow_partial: false}`, `{"cluster":"C","grpc":true,"timeoutMillis":5000,"body":{"maxBytes":7}}`, ""},
 		{`auth_service: auth, proto: grpc, protocol_version: v3, path_prefix: /x, allowed_request_headers: [a]`, `{"cluster":"C","grpc":true,"timeoutMillis":5000}`, "warning CH-SERVICE-003 spec.path_prefix; warning CH-SERVICE-003 spec.allowed_request_headers"},
-		{`auth_service: auth, allow_request_body: true, include_body: {max_bytes: 7, allow_partial: true}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + answer + `,"body":{"maxBytes":7,"partial":true}}`, "warning CH-SERVICE-003 spec.allow_request_body"},
-		{`auth_service: auth, allowed_request_headers: ["Cookie "], status_on_error: {code: 299}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + answer + `}`, "error CH-SERVICE-002 spec.status_on_error.code; error CH-SERVICE-002 spec.allowed_request_headers[0]"},
-		// What cannot be built closes.
+		{`auth_service: auth, allow_request_body: true, include_body: {max_bytes: 7, allow_partial: true}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + response + `,"body":{"maxBytes":7,"partial":true}}`, "warning CH-SERVICE-003 spec.allow_request_body"},
+		{`auth_service: auth, allowed_request_headers: ["Cookie "], status_on_error: {code: 299}`, `{"cluster":"C","uri":"http://a.app","timeoutMillis":5000,` + request + `,` + response + `}`, "error CH-SERVICE-002 spec.status_on_error.code; error CH-SERVICE-002 spec.allowed_request_headers[0]"},
+		// An unusable AuthService fails closed.
 		{`auth_service: "auth}"`, "closed", "error CH-CLUSTER-001 spec.auth_service; error CH-AUTH-001"},
 		{`auth_service: auth, tls: nowhere`, "closed", "error CH-CLUSTER-003 spec.tls; error CH-AUTH-001"},
 		{`auth_service: auth, proto: grpc`, "closed", "error CH-SERVICE-002 spec.protocol_version; error CH-AUTH-001"},
@@ -109,7 +109,7 @@ func TestAuthService(t *testing.T) {
 		t.Run(c.spec, func(t *testing.T) {
 			w := newFixture(t, aListener+"\n---\n{kind: AuthService, metadata: {name: a}, spec: {"+c.spec+"}}")
 			f := w.lower(t, "AuthService/a")
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			listener := w.lower(t, "Listener/l")
 			want(t, listener, "")
 			x := filter(listener.Listeners[0].Chain, ir.FilterExtAuthz).(*ir.ExtAuthz)
@@ -128,7 +128,8 @@ func TestAuthService(t *testing.T) {
 	}
 }
 
-// The AuthService that counts is the gateway's own, then the older; others of its namespace share its load where they ask alike.
+// Chancery's namespace takes precedence, then the oldest AuthService. Others with the same namespace and settings share
+// the load.
 func TestSeveralAuthServices(t *testing.T) {
 	w := newFixture(t, strings.Join([]string{aListener,
 		`{kind: AuthService, metadata: {name: a, namespace: aaa}, spec: {auth_service: hijack}}`,
@@ -142,9 +143,9 @@ func TestSeveralAuthServices(t *testing.T) {
 	want(t, w.lower(t, "AuthService/gw/d"), "error CH-SERVICE-001")
 	want(t, w.lower(t, "AuthService/gw/c"), "")
 	want(t, w.lower(t, "AuthService/gw/e"), "error CH-CLUSTER-001 spec.auth_service")
-	lead := w.lower(t, "AuthService/gw/b")
-	want(t, lead, "")
-	c := cluster(t, lead)
+	active := w.lower(t, "AuthService/gw/b")
+	want(t, active, "")
+	c := cluster(t, active)
 	if len(c.Origins) != 2 {
 		t.Errorf("cluster %s from %v", c.Name, c.Origins)
 	}
@@ -161,12 +162,12 @@ func TestSeveralAuthServices(t *testing.T) {
 	}
 }
 
-// An AuthService that its source refused closes, where there is no other.
-func TestRefusedAuthService(t *testing.T) {
-	refused := snapshot.Diagnostic{Severity: snapshot.Error, Object: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: "AuthService", Namespace: "app", Name: "x"}}
+// An AuthService that its source rejected fails closed, unless a valid one exists.
+func TestRejectedAuthServiceFailsClosed(t *testing.T) {
+	rejected := snapshot.Diagnostic{Severity: snapshot.Error, Object: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: "AuthService", Namespace: "app", Name: "x"}}
 	lower := func(docs string) *ir.Fragments {
 		w := newFixture(t, docs)
-		s := w.snapshot.Derive(nil, nil, []snapshot.Diagnostic{refused})
+		s := w.snapshot.Derive(nil, nil, []snapshot.Diagnostic{rejected})
 		return w.Lower(s.Get(api.KindListener, "app", "l"), snapshot.NewView(s))
 	}
 	f := lower(aListener)
@@ -197,7 +198,7 @@ func TestRouteAuth(t *testing.T) {
 }
 
 func TestRateLimitService(t *testing.T) {
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`service: rl, protocol_version: v3`, `{"cluster":"C","domain":"ambassador","timeoutMillis":20}`, ""},
 		{`service: "rl:5000", protocol_version: v3, domain: d, timeout_ms: 500, failure_mode_deny: true, grpc: {use_resource_exhausted_code: true}`, `{"cluster":"C","domain":"d","timeoutMillis":500,"failureModeDeny":true,"resourceExhausted":true}`, ""},
 		{`service: rl`, `null`, "error CH-SERVICE-002 spec.protocol_version; error CH-RATELIMIT-002"},
@@ -206,7 +207,7 @@ func TestRateLimitService(t *testing.T) {
 	} {
 		w := newFixture(t, aListener+"\n---\n{kind: RateLimitService, metadata: {name: r}, spec: {"+c.spec+"}}")
 		f := w.lower(t, "RateLimitService/r")
-		want(t, f, c.findings)
+		want(t, f, c.diagnostics)
 		x, _ := filter(w.lower(t, "Listener/l").Listeners[0].Chain, ir.FilterRateLimit).(*ir.RateLimit)
 		if x != nil && x.Cluster != "" {
 			if x.Cluster != cluster(t, f).Name || !cluster(t, f).HTTP2 {
@@ -229,10 +230,10 @@ func TestLabels(t *testing.T) {
 	const rls = `{kind: RateLimitService, metadata: {name: r}, spec: {service: rl, protocol_version: v3}}`
 	const defaults = `{kind: Module, metadata: {name: ambassador}, spec: {config: {default_labels: {ambassador: {defaults: [{remote_address: {key: remote_address}}]}, other: {defaults: [{generic_key: {value: o}}]}}}}}`
 	for _, c := range []struct {
-		labels   string
-		docs     []string
-		want     string
-		findings string
+		labels      string
+		docs        []string
+		want        string
+		diagnostics string
 	}{
 		{"", []string{rls}, `null`, ""},
 		{"", []string{rls, defaults}, `[{"actions":[{"kind":"remote_address"}]}]`, ""},
@@ -249,11 +250,11 @@ func TestLabels(t *testing.T) {
 		if c.labels != "" {
 			spec += ", " + c.labels
 		}
-		// Twice with one front end: the defaults must not pile up.
+		// Translate twice with one front end, to check that the default labels do not accumulate.
 		w := newFixture(t, strings.Join(append(c.docs, "{kind: Mapping, metadata: {name: m}, spec: {"+spec+"}}"), "\n---\n"))
 		for range 2 {
 			f := w.lower(t, "Mapping/m")
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			got, _ := route(t, f).Route.Filters[ir.FilterRateLimit].(*ir.RateLimitRoute)
 			if got == nil {
 				got = &ir.RateLimitRoute{}
@@ -266,7 +267,7 @@ func TestLabels(t *testing.T) {
 }
 
 func TestLogService(t *testing.T) {
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`service: log, driver: http, protocol_version: v3`, `{"type":"grpc_http","cluster":"C","logName":"x","flushMillis":1000,"flushBytes":16384,"origins":[{"group":"getambassador.io","kind":"LogService","namespace":"app","name":"x"}]}`, ""},
 		{`service: log, driver: http, protocol_version: v3, flush_interval_time: 2, flush_interval_byte_size: 9, driver_config: {additional_log_headers: [{header_name: X-A}, {header_name: x-b, during_request: false, during_trailer: false}, {header_name: "no name"}]}`,
 			`{"type":"grpc_http","cluster":"C","logName":"x","flushMillis":2000,"flushBytes":9,"requestHeaders":["x-a"],"responseHeaders":["x-a","x-b"],"trailers":["x-a"],"origins":[{"group":"getambassador.io","kind":"LogService","namespace":"app","name":"x"}]}`, "error CH-SERVICE-002 spec.driver_config.additional_log_headers[2].header_name"},
@@ -277,7 +278,7 @@ func TestLogService(t *testing.T) {
 	} {
 		w := newFixture(t, aListener+"\n---\n{kind: LogService, metadata: {name: x}, spec: {"+c.spec+"}}")
 		f := w.lower(t, "LogService/x")
-		want(t, f, c.findings)
+		want(t, f, c.diagnostics)
 		l := w.lower(t, "Listener/l").Listeners[0]
 		if c.want == "" {
 			if len(l.Chain.AccessLogs) > 0 || len(f.Clusters) > 0 {
@@ -298,7 +299,7 @@ func TestLogService(t *testing.T) {
 
 func TestTracingService(t *testing.T) {
 	const origins = `"origins":[{"group":"getambassador.io","kind":"TracingService","namespace":"app","name":"x"}]`
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`driver: zipkin, service: "z:9411"`, `{"driver":"zipkin","cluster":"C","endpoint":"/api/v2/spans","endpointVersion":"HTTP_JSON","traceId128bit":true,` + origins + `}`, ""},
 		{`driver: zipkin, service: z, config: {trace_id_128bit: false, shared_span_context: false, collector_endpoint: /x, collector_endpoint_version: HTTP_PROTO, collector_hostname: h}, sampling: {client: 1, random: 2, overall: 3}, custom_tags: [{tag: a, literal: {value: v}}, {tag: b, environment: {name: E}}, {tag: c, request_header: {name: x-h, default_value: d}}]`,
 			`{"driver":"zipkin","cluster":"C","endpoint":"/x","endpointVersion":"HTTP_PROTO","hostname":"h","sharedSpanContext":false,"client":1,"random":2,"overall":3,"tags":[{"tag":"a","kind":"literal","value":"v"},{"tag":"b","kind":"environment","source":"E"},{"tag":"c","kind":"request_header","source":"x-h","value":"d"}],` + origins + `}`, ""},
@@ -311,7 +312,7 @@ func TestTracingService(t *testing.T) {
 	} {
 		w := newFixture(t, aListener+"\n---\n{kind: TracingService, metadata: {name: x}, spec: {"+c.spec+"}}")
 		f := w.lower(t, "TracingService/x")
-		want(t, f, c.findings)
+		want(t, f, c.diagnostics)
 		x := w.lower(t, "Listener/l").Listeners[0].Chain.Tracing
 		if x != nil {
 			if x.Cluster != cluster(t, f).Name || cluster(t, f).HTTP2 != (x.Driver == "opentelemetry") {
@@ -323,7 +324,7 @@ func TestTracingService(t *testing.T) {
 	}
 }
 
-// Where Datadog traces, JSON logs have the trace's identifiers; the Module's own settings stay as they are.
+// With Datadog tracing, JSON logs include the trace IDs. The cached settings of the Module resource are not modified.
 func TestDatadogLogs(t *testing.T) {
 	const module = `{kind: Module, metadata: {name: ambassador}, spec: {config: {envoy_log_type: json, envoy_log_format: {a: "%PROTOCOL%"}}}}`
 	const plain = `[{"type":"file","path":"/dev/fd/1","json":{"a":"%PROTOCOL%"}}]`

@@ -20,7 +20,8 @@ type fixture struct {
 	snapshot *snapshot.Snapshot
 }
 
-// newFixture reads YAML documents. apiVersion defaults to v3alpha1 and the namespace to "app"; the gateway's own is "gw".
+// newFixture reads YAML documents. apiVersion defaults to v3alpha1 and the namespace to "app". Chancery's namespace is
+// "gw".
 func newFixture(t testing.TB, text string, edit ...func(*Options)) *fixture {
 	t.Helper()
 	o := Options{Namespace: "gw"}
@@ -59,7 +60,7 @@ func newFixture(t testing.TB, text string, edit ...func(*Options)) *fixture {
 	return &fixture{FrontEnd: New(o), snapshot: snapshot.Empty().Derive(objects, nil, nil)}
 }
 
-// lower lowers the object "Kind/namespace/name", or "Kind/name" in namespace app.
+// lower translates the object "Kind/namespace/name", or "Kind/name" in namespace app.
 func (w *fixture) lower(t testing.TB, ref string) *ir.Fragments {
 	t.Helper()
 	parts := strings.Split(ref, "/")
@@ -73,15 +74,15 @@ func (w *fixture) lower(t testing.TB, ref string) *ir.Fragments {
 	return w.Lower(o, snapshot.NewView(w.snapshot))
 }
 
-// mapping lowers Mapping app/m with the given spec (the inside of a flow mapping) and further documents.
+// lowerMapping translates Mapping app/m with the given spec (the inside of a YAML flow mapping) and additional documents.
 func lowerMapping(t testing.TB, spec string, more ...string) *ir.Fragments {
 	t.Helper()
 	docs := append([]string{fmt.Sprintf("{kind: Mapping, metadata: {name: m}, spec: {%s}}", spec)}, more...)
 	return newFixture(t, strings.Join(docs, "\n---\n")).lower(t, "Mapping/m")
 }
 
-// findings writes diagnostics as "severity code path".
-func findings(f *ir.Fragments) string {
+// formatDiagnostics formats each diagnostic as "severity code path".
+func formatDiagnostics(f *ir.Fragments) string {
 	var lines []string
 	for _, d := range f.Diagnostics {
 		line := d.Severity.String() + " " + d.Code.ID
@@ -93,10 +94,10 @@ func findings(f *ir.Fragments) string {
 	return strings.Join(lines, "; ")
 }
 
-// want compares the findings, which are written as findings writes them.
+// want compares the result of formatDiagnostics with expected.
 func want(t *testing.T, f *ir.Fragments, expected string) {
 	t.Helper()
-	if got := findings(f); got != expected {
+	if got := formatDiagnostics(f); got != expected {
 		t.Errorf("findings\n got %q\nwant %q\n%v", got, expected, f.Diagnostics)
 	}
 }

@@ -10,8 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Fragment places a route that did not come from a Mapping among those that did: as if a Mapping with this hostname and match
-// had asked for it. An error is returned for a hostname that is none.
+// Fragment returns the fragment for a route that did not come from a Mapping. It is grouped and ordered like a Mapping
+// with the same hostname and match. Fragment returns an error if the hostname is invalid.
 func Fragment(origin *snapshot.Object, hostname string, r *ir.Route) (*ir.RouteFragment, error) {
 	f := &ir.RouteFragment{Origin: origin, Labels: origin.Labels, Route: r, Hosts: ir.HostPattern{Kind: ir.HostNone}}
 	if hostname != "" {
@@ -28,7 +28,7 @@ func Fragment(origin *snapshot.Object, hostname string, r *ir.Route) (*ir.RouteF
 	return f, nil
 }
 
-// Reorder gives a fragment of a Mapping or an Ingress the place that an Ingress path with its match would have.
+// Reorder gives a fragment of a Mapping or an Ingress the precedence of an Ingress path with the same match.
 func Reorder(f *ir.RouteFragment) {
 	var precedence int64
 	if f.Route.Match.PathKind == ir.PathExact {
@@ -65,7 +65,7 @@ func (f *FrontEnd) ClientCA(o *snapshot.Object, name string, v *snapshot.View) (
 	if err != nil {
 		return nil, err
 	}
-	source, secret, problem := (&lowering{f: f, o: o, v: v}).secret(id)
+	source, secret, problem := (&translation{f: f, o: o, v: v}).secret(id)
 	if problem != nil {
 		return nil, problem
 	}
@@ -83,7 +83,7 @@ func (f *FrontEnd) ClientCertificate(o *snapshot.Object, name string, v *snapsho
 	if err != nil {
 		return nil, err
 	}
-	l := &lowering{f: f, o: o, v: v, out: &ir.Fragments{}}
+	l := &translation{f: f, o: o, v: v, out: &ir.Fragments{}}
 	if _, s, problem := l.secret(id); problem == nil && len(s.Data["tls.crt"])+len(s.Data["tls.key"]) == 0 {
 		return nil, nil
 	}

@@ -1,7 +1,7 @@
-// Package emissary is the front end for Emissary-ingress' custom resources: it lowers Listeners, Hosts, Mappings,
-// TCPMappings and TLSContexts to IR fragments, with the defaults of the Module "ambassador". Each fragment is a pure
-// function of its object and of what was read through the view. Where the meaning differs from Emissary's, the
-// difference is listed in docs/emissary.md or in README.md.
+// Package emissary is the front end for the custom resources of Emissary-ingress. It translates Listeners, Hosts,
+// Mappings, TCPMappings and TLSContexts to IR fragments, with the defaults of the Module resource "ambassador". Each
+// fragment depends only on its object and on the objects read through the snapshot.View. docs/emissary.md and README.md
+// list the differences from Emissary.
 package emissary
 
 import (
@@ -18,7 +18,7 @@ import (
 type Options struct {
 	// AmbassadorID picks the objects that are for this installation; "" means "default" [AMBASSADOR_ID].
 	AmbassadorID string
-	// Namespace is the installation's own; "" means "default" [AMBASSADOR_NAMESPACE].
+	// Namespace is the installation's namespace; "" means "default" [AMBASSADOR_NAMESPACE].
 	Namespace string
 	// PlatformNamespaces are the namespaces of the platform team, in addition to Namespace.
 	PlatformNamespaces []string
@@ -28,13 +28,13 @@ type Options struct {
 	TenantVariables []string
 	// SingleNamespace ignores objects of other namespaces [AMBASSADOR_SINGLE_NAMESPACE].
 	SingleNamespace bool
-	// CertsSingleNamespace reads Secrets of the own namespace only [AMBASSADOR_CERTS_SINGLE_NAMESPACE].
+	// CertsSingleNamespace reads Secrets only from Namespace [AMBASSADOR_CERTS_SINGLE_NAMESPACE].
 	CertsSingleNamespace bool
 	// BindAddress is where Listeners bind; "" means "0.0.0.0" [AMBASSADOR_ENVOY_BIND_ADDRESS].
 	BindAddress string
 	// ReadyPort is the port of Envoy's ready listener; 0 means 8006 [AMBASSADOR_READY_PORT].
 	ReadyPort uint32
-	// DiagService is where the gateway's own probes are answered; "" means "127.0.0.1:8877".
+	// DiagService is the backend of the probe and diagnostics routes; "" means "127.0.0.1:8877".
 	DiagService string
 	// ControlPorts are the local ports of Envoy's admin interface and of Chancery. If any are set, only platform namespaces may
 	// route to them or override the probes.
@@ -61,7 +61,7 @@ type Options struct {
 	// NodeID and NodeCluster name Envoy to its control plane and in traces; "" means "chancery" and, as in Emissary,
 	// "<AmbassadorID>-<Namespace>".
 	NodeID, NodeCluster string
-	// Now is the clock against which certificates are checked; nil means time.Now. It decides over warnings only.
+	// Now is the clock for certificate validity checks; nil means time.Now. It affects only warnings.
 	Now func() time.Time
 }
 
@@ -70,7 +70,7 @@ type FrontEnd struct {
 	options  Options
 	settings atomic.Pointer[settings]
 	reading  sync.Mutex // makes concurrent translations share one settings value
-	pairs    pairs
+	pairs    keyPairCache
 	self     *snapshot.Object
 }
 
@@ -126,16 +126,16 @@ func (*FrontEnd) Kinds() []snapshot.GroupKind {
 // Lower turns one object into fragments, or returns nil for an object of another installation.
 func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	if o.Kind == snapshot.KindFilterPolicy.Kind {
-		l := &lowering{f: f, o: o, v: v, set: f.module(v), out: &ir.Fragments{}}
+		l := &translation{f: f, o: o, v: v, set: f.module(v), out: &ir.Fragments{}}
 		l.filterPolicy()
 		return l.out
 	}
 	if !f.Owns(o) {
 		return nil
 	}
-	l := lowerings.Get().(*lowering)
-	defer lowerings.Put(l)
-	l.begin(f, o, v)
+	l := translationPool.Get().(*translation)
+	defer translationPool.Put(l)
+	l.reset(f, o, v)
 	if o.Kind != api.KindConsulResolver.Kind {
 		l.o, l.out.Diagnostics = f.expand(o)
 	}
@@ -174,7 +174,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	case *api.ConsulResolverSpec:
 		l.consulResolver(spec)
 	default:
-		l.other()
+		l.otherKind()
 	}
 	return l.out
 }
@@ -222,66 +222,66 @@ func ambassadorID(spec any) (api.AmbassadorID, bool) {
 	return nil, false
 }
 
-// lowering is the work on one object.
-type lowering struct {
+// translation holds the state of one object's translation.
+type translation struct {
 	f   *FrontEnd
 	o   *snapshot.Object
 	v   *snapshot.View
 	set *settings
 	out *ir.Fragments
-	// failed is set by fail: the object as a whole has no effect.
+	// failed is set by fail. It means that the whole object is rejected.
 	failed bool
 	// upstreamService is the service that cluster parsed.
 	upstreamService service
 	// refs is the origin list; nodes share it.
 	refs []ir.Origin
-	// derived is set while the object is of another kind, which stands for a Mapping.
+	// derived is set if the Mapping was generated from an object of another kind.
 	derived *Derived
-	// scratch is room for keys that are built byte by byte.
+	// scratch is a reusable buffer for building keys.
 	scratch [512]byte
 }
 
-// lowerings are the work spaces: nothing that comes out of a lowering refers to its own.
-var lowerings = sync.Pool{New: func() any { return new(lowering) }}
+// translationPool recycles translation values, so the resulting fragments must not point into them.
+var translationPool = sync.Pool{New: func() any { return new(translation) }}
 
-// begin sets up everything but scratch.
-func (l *lowering) begin(f *FrontEnd, o *snapshot.Object, v *snapshot.View) {
+// reset resets every field except scratch.
+func (l *translation) reset(f *FrontEnd, o *snapshot.Object, v *snapshot.View) {
 	l.f, l.o, l.v, l.set, l.out = f, o, v, nil, &ir.Fragments{}
 	l.failed, l.upstreamService, l.refs, l.derived = false, service{}, nil, nil
 }
 
-func (l *lowering) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
+func (l *translation) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
 	l.out.Diagnostics = append(l.out.Diagnostics, l.o.About(s, c, path, message, help))
 }
 
-// fail reports an error that costs the whole object.
-func (l *lowering) fail(c *snapshot.Code, path, message, help string) {
+// fail reports an error that rejects the whole object.
+func (l *translation) fail(c *snapshot.Code, path, message, help string) {
 	l.failed = true
 	l.report(snapshot.Error, c, path, message, help)
 }
 
 // omit reports an invalid entry in a list of allowed things. The object is served without the entry.
-func (l *lowering) omit(c *snapshot.Code, path, message, help string) {
+func (l *translation) omit(c *snapshot.Code, path, message, help string) {
 	d := l.o.About(snapshot.Error, c, path, message, help)
 	d.EntryOnly = true
 	l.out.Diagnostics = append(l.out.Diagnostics, d)
 }
 
-// warn reports what is odd but served.
-func (l *lowering) warn(c *snapshot.Code, path, message, help string) {
+// warn reports a warning. The object is still served.
+func (l *translation) warn(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Warning, c, path, message, help)
 }
 
 // origins returns the origin list of nodes that this object made.
-func (l *lowering) origins() []ir.Origin {
+func (l *translation) origins() []ir.Origin {
 	if l.refs == nil {
 		l.refs = []ir.Origin{l.o.Ref}
 	}
 	return l.refs
 }
 
-// other reports kinds whose effect is not built.
-func (l *lowering) other() {
+// otherKind checks the name of a Kubernetes resolver, and warns about kinds that are not implemented.
+func (l *translation) otherKind() {
 	switch l.o.Spec.(type) {
 	case *api.KubernetesServiceResolverSpec, *api.KubernetesEndpointResolverSpec:
 		if kind := builtinResolver(l.o.Name); kind != "" && kind != l.o.Kind {

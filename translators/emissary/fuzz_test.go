@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
-// Nothing that passes the schema makes the front end panic, and what it refuses leaves no fragments.
+// No object that passes the schema makes the front end panic, and a rejected Mapping leaves no fragments.
 func FuzzLower(f *testing.F) {
 	seed := func(kind, spec string) { f.Add(kind, spec) }
 	seed("Mapping", `{"prefix":"/a","service":"https://b:1","hostname":"*.x","host":"y*","regex_headers":{"A":"(x"},"add_request_headers":{"x":{"value":"%REQ(a)%"}},"rewrite":"","weight":3}`)

@@ -66,7 +66,7 @@ func (r *reader) denyAll(key, problem, help string) {
 
 // unusedClientCheck handles a TLSContext that requires client certificates for its hosts although nothing terminates TLS
 // with it. Without any Host, the default host would serve those names to every client, so they are closed.
-func (l *lowering) unusedClientCheck(spec *api.TLSContextSpec) {
+func (l *translation) unusedClientCheck(spec *api.TLSContextSpec) {
 	if spec.CertRequired == nil || !*spec.CertRequired || len(spec.Hosts) == 0 {
 		return
 	}
@@ -78,7 +78,7 @@ func (l *lowering) unusedClientCheck(spec *api.TLSContextSpec) {
 		}
 	}
 	const help = "refer to this TLSContext in the tlsContext of a Host"
-	if !l.hasOwn(api.KindHost) {
+	if !l.ownsAny(api.KindHost) {
 		for _, name := range spec.Hosts {
 			host, _ := l.guardedHost(strings.ToLower(name))
 			l.closeHost(host)

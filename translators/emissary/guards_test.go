@@ -80,7 +80,7 @@ func TestFilterPolicy(t *testing.T) {
 				}
 			}
 			if reported := len(f.Diagnostics) == 1 && f.Diagnostics[0].Code.Class == snapshot.Closed; reported != (c.closed != "") {
-				t.Errorf("diagnostics: %s", findings(f))
+				t.Errorf("diagnostics: %s", formatDiagnostics(f))
 			}
 		})
 	}
@@ -182,7 +182,7 @@ func TestModuleGuardsFailClosed(t *testing.T) {
 	} {
 		f, s := lowerModule(t, config)
 		if !hasErrors(f.Diagnostics) || len(s.filters) != 1 || s.filters[0].Config.(*ir.AddressRules).Closed == "" {
-			t.Errorf("%s: %s, filters %s", config, findings(f), compact(t, s.filters))
+			t.Errorf("%s: %s, filters %s", config, formatDiagnostics(f), compact(t, s.filters))
 		}
 	}
 	_, s := lowerModule(t, `reject_requests_with_escaped_slashes: ture, merge_slashes: [], headers_with_underscores_action: REJECT,
@@ -191,7 +191,7 @@ func TestModuleGuardsFailClosed(t *testing.T) {
 		`[true,true,"REJECT_REQUEST",true,["x-user"]]`)
 
 	w := newFixture(t, documents(moduleDoc("aaa", "ambassador", ""), moduleDoc("gw", "ambassador", "")))
-	equal(t, "active Module resource", w.module(snapshot.NewView(w.snapshot)).of.Namespace, `"gw"`)
+	equal(t, "active Module resource", w.module(snapshot.NewView(w.snapshot)).object.Namespace, `"gw"`)
 }
 
 func TestHostGuardsFailClosed(t *testing.T) {

@@ -12,7 +12,7 @@ import (
 )
 
 // addedHeaders checks headers to add, sorted by name. Append defaults to true, as in Emissary.
-func (l *lowering) addedHeaders(path string, headers map[string]api.AddedHeader) []ir.HeaderValue {
+func (l *translation) addedHeaders(path string, headers map[string]api.AddedHeader) []ir.HeaderValue {
 	if len(headers) == 0 {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (l *lowering) addedHeaders(path string, headers map[string]api.AddedHeader)
 	return out
 }
 
-func (l *lowering) removedHeaders(path string, names []string) []string {
+func (l *translation) removedHeaders(path string, names []string) []string {
 	for i, name := range names {
 		if err := checkHeaderName(name); err != nil {
 			l.fail(codeMappingHeader, path+"["+strconv.Itoa(i)+"]", err.Error(), "")
@@ -43,8 +43,8 @@ func (l *lowering) removedHeaders(path string, names []string) []string {
 	return names
 }
 
-// headerChanges fills in what the route does to headers, with the Module's defaults where the Mapping says nothing.
-func (l *lowering) headerChanges(r *ir.Route, spec *api.MappingSpec) {
+// headerChanges sets the route's header changes. Fields that the Mapping omits get the defaults of the Module resource.
+func (l *translation) headerChanges(r *ir.Route, spec *api.MappingSpec) {
 	r.RequestHeaders = ir.HeaderChanges{Add: l.set.add.request, Remove: l.set.remove.request}
 	r.ResponseHeaders = ir.HeaderChanges{Add: l.set.add.response, Remove: l.set.remove.response}
 	if spec.AddRequestHeaders != nil {
@@ -62,7 +62,7 @@ func (l *lowering) headerChanges(r *ir.Route, spec *api.MappingSpec) {
 }
 
 // cors makes a cross-origin policy.
-func (l *lowering) cors(path string, c *api.CORS) *ir.CORS {
+func (l *translation) cors(path string, c *api.CORS) *ir.CORS {
 	join := func(field string, list []string) string {
 		var valid []string
 		for i, entry := range list {
@@ -91,11 +91,11 @@ func (l *lowering) cors(path string, c *api.CORS) *ir.CORS {
 	return out
 }
 
-// retryConditions are what retry_on allows (Emissary docs: "Automatic retries").
+// retryConditions are the valid values of retry_on (Emissary docs: "Automatic retries").
 var retryConditions = []string{"5xx", "gateway-error", "connect-failure", "retriable-4xx", "refused-stream", "retriable-status-codes"}
 
 // retry makes a retry policy.
-func (l *lowering) retry(path string, p *api.RetryPolicy) *ir.RetryPolicy {
+func (l *translation) retry(path string, p *api.RetryPolicy) *ir.RetryPolicy {
 	if !slices.Contains(retryConditions, p.RetryOn) {
 		l.fail(codeMappingValue, path+".retry_on", fmt.Sprintf("unknown condition %q", p.RetryOn), strings.Join(retryConditions, ", "))
 	}
@@ -103,12 +103,12 @@ func (l *lowering) retry(path string, p *api.RetryPolicy) *ir.RetryPolicy {
 	if p.PerTryTimeout == "" {
 		return out
 	}
-	span, err := time.ParseDuration(p.PerTryTimeout)
-	if err != nil || span < 0 {
+	duration, err := time.ParseDuration(p.PerTryTimeout)
+	if err != nil || duration < 0 {
 		l.fail(codeMappingValue, path+".per_try_timeout", fmt.Sprintf("%q is not a valid duration", p.PerTryTimeout), "use a duration such as \"0.25s\"")
 		return out
 	}
-	ms := span.Milliseconds()
+	ms := duration.Milliseconds()
 	out.PerTryTimeoutMillis = &ms
 	return out
 }

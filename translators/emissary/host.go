@@ -9,8 +9,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// host makes the claim to one host name. A Host that cannot be served as it says keeps its name and is closed.
-func (l *lowering) host(spec *api.HostSpec) {
+// host translates a Host. A Host that cannot be served as specified still claims its hostname, and fails closed.
+func (l *translation) host(spec *api.HostSpec) {
 	name, port, err := parseDomain(cmp.Or(spec.Hostname, "*"))
 	if err != nil {
 		l.fail(codeHostName, "spec.hostname", err.Error(), "use an exact name, \"*.example.com\", \"example.*\" or \"*\"")
@@ -42,22 +42,22 @@ func partialGlob(name string) bool {
 	return strings.HasSuffix(name, "*") && name != "*" || strings.HasPrefix(name, "*") && !strings.HasPrefix(name, "*.") && name != "*"
 }
 
-// close marks the Host closed and says why; the first reason stays.
-func (l *lowering) close(h *ir.HostFragment, c *snapshot.Code, path, why string) {
+// close makes the Host fail closed and reports the reason. The fragment keeps the first reason.
+func (l *translation) close(h *ir.HostFragment, c *snapshot.Code, path, why string) {
 	if h.Closed == "" {
 		h.Closed = why
 	}
 	l.report(snapshot.Error, c, path, why+"; the host is closed", "")
 }
 
-func (l *lowering) selector(h *ir.HostFragment, spec *api.HostSpec) {
+func (l *translation) selector(h *ir.HostFragment, spec *api.HostSpec) {
 	path, s := "spec.mappingSelector", spec.MappingSelector
-	if empty(s) {
+	if isEmptySelector(s) {
 		path, s = "spec.selector", spec.DeprecatedSelector
 	} else if spec.DeprecatedSelector != nil {
 		l.warn(codeHostNoEffect, "spec.selector", "ignored: mappingSelector is set too", "remove selector")
 	}
-	if empty(s) {
+	if isEmptySelector(s) {
 		return
 	}
 	if len(s.MatchExpressions) > 0 {
@@ -67,12 +67,12 @@ func (l *lowering) selector(h *ir.HostFragment, spec *api.HostSpec) {
 	h.Select = s.MatchLabels
 }
 
-// empty reports whether a selector says nothing at all.
-func empty(s *api.LabelSelector) bool {
+// isEmptySelector reports whether a selector is absent or sets neither of its fields.
+func isEmptySelector(s *api.LabelSelector) bool {
 	return s == nil || s.MatchLabels == nil && len(s.MatchExpressions) == 0
 }
 
-func (l *lowering) insecure(h *ir.HostFragment, spec *api.HostSpec) {
+func (l *translation) insecure(h *ir.HostFragment, spec *api.HostSpec) {
 	if spec.RequestPolicy == nil {
 		return
 	}
@@ -90,9 +90,9 @@ func (l *lowering) insecure(h *ir.HostFragment, spec *api.HostSpec) {
 	}
 }
 
-// hostTLS finds the settings that end TLS for the Host: its secret, with those of tls, tlsContext, or a TLSContext that is
-// called "<host>-context".
-func (l *lowering) hostTLS(h *ir.HostFragment, spec *api.HostSpec) {
+// hostTLS finds the Host's TLS termination settings. It combines tlsSecret with tls, tlsContext, or the TLSContext named
+// "<host>-context".
+func (l *translation) hostTLS(h *ir.HostFragment, spec *api.HostSpec) {
 	var secret *secretName
 	if s := spec.TLSSecret; s != nil && s.Name != "" {
 		secret = &secretName{namespace: s.Namespace, name: s.Name}
@@ -114,13 +114,13 @@ func (l *lowering) hostTLS(h *ir.HostFragment, spec *api.HostSpec) {
 	case contextName != "":
 		o, context, err := l.findContext(contextName)
 		if err != nil {
-			h.Demanding = true // for all that is known
+			h.Demanding = true // the unavailable TLSContext may require client certificates
 			l.close(h, codeHostContext, "spec.tlsContext.name", err.Error())
 			return
 		}
 		t = l.contextSettings(o, context)
 		h.Demanding = t.required != nil && *t.required
-		if !l.fits(h, spec, secret, &t, o, context) {
+		if !l.checkContext(h, spec, secret, &t, o, context) {
 			return
 		}
 	case spec.TLS != nil:
@@ -145,17 +145,18 @@ func (l *lowering) hostTLS(h *ir.HostFragment, spec *api.HostSpec) {
 			context := o.Spec.(*api.TLSContextSpec)
 			t = l.contextSettings(o, context)
 			h.Demanding = t.required != nil && *t.required
-			if !l.fits(h, spec, secret, &t, o, context) {
+			if !l.checkContext(h, spec, secret, &t, o, context) {
 				return
 			}
 		}
 	}
 	h.Demanding = t.required != nil && *t.required
-	l.terminate(h, spec, secret, &t)
+	l.terminateTLS(h, spec, secret, &t)
 }
 
-// terminate makes the TLS settings of the chain from the Host's secret (or the settings' own) and the settings.
-func (l *lowering) terminate(h *ir.HostFragment, spec *api.HostSpec, secret *secretName, t *tlsSettings) {
+// terminateTLS sets h.TLS from the settings. The certificate comes from the Host's Secret, or from the settings if secret is
+// nil.
+func (l *translation) terminateTLS(h *ir.HostFragment, spec *api.HostSpec, secret *secretName, t *tlsSettings) {
 	path := "spec.tls"
 	if spec.TLSContext != nil {
 		path = "spec.tlsContext"
@@ -167,9 +168,9 @@ func (l *lowering) terminate(h *ir.HostFragment, spec *api.HostSpec, secret *sec
 			l.close(h, codeTLSSetting, path+".cert_chain_file", "exactly one of tlsSecret and cert_chain_file is allowed")
 			return
 		}
-		name, withCA, fault := l.certificate("spec.tlsSecret", *secret)
-		if fault != nil {
-			l.close(h, fault.code, "spec.tlsSecret", fault.text)
+		name, withCA, problem := l.certificate("spec.tlsSecret", *secret)
+		if problem != nil {
+			l.close(h, problem.code, "spec.tlsSecret", problem.text)
 			return
 		}
 		certificate = name
@@ -177,22 +178,22 @@ func (l *lowering) terminate(h *ir.HostFragment, spec *api.HostSpec, secret *sec
 			istio = secret
 		}
 	}
-	tls, fault := l.downstream(path, t, certificate, istio)
-	if fault != nil {
-		if fault.field != "" && spec.TLS != nil {
-			path += "." + fault.field
+	tls, problem := l.downstream(path, t, certificate, istio)
+	if problem != nil {
+		if problem.field != "" && spec.TLS != nil {
+			path += "." + problem.field
 		}
-		l.close(h, fault.code, path, fault.text)
+		l.close(h, problem.code, path, problem.text)
 		return
 	}
 	h.TLS = tls
 }
 
-// fits checks that a TLSContext suits the Host.
-func (l *lowering) fits(h *ir.HostFragment, spec *api.HostSpec, secret *secretName, t *tlsSettings, o *snapshot.Object, context *api.TLSContextSpec) bool {
+// checkContext reports whether the Host can use the TLSContext. It closes the Host if the two name different Secrets.
+func (l *translation) checkContext(h *ir.HostFragment, spec *api.HostSpec, secret *secretName, t *tlsSettings, o *snapshot.Object, context *api.TLSContextSpec) bool {
 	if secret != nil && t.secret != "" {
-		if theirs := splitSecret(t.secret, t.namespace, t.namespacing); theirs != *secret {
-			l.close(h, codeHostContext, "spec.tlsContext", "TLSContext "+o.Namespace+"/"+o.Name+" names Secret "+theirs.String()+", the Host names "+secret.String())
+		if contextSecret := splitSecret(t.secret, t.namespace, t.namespacing); contextSecret != *secret {
+			l.close(h, codeHostContext, "spec.tlsContext", "TLSContext "+o.Namespace+"/"+o.Name+" names Secret "+contextSecret.String()+", the Host names "+secret.String())
 			return false
 		}
 	}

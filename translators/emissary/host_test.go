@@ -13,7 +13,7 @@ import (
 )
 
 func TestHost(t *testing.T) {
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`hostname: Red.Example.com`, `red.example.com red.example.com redirect`, ""},
 		{``, `* * redirect`, ""},
 		{`hostname: "app.example.com:8443", requestPolicy: {insecure: {action: Route}}`, `app.example.com:8443 app.example.com route`, ""},
@@ -25,7 +25,7 @@ func TestHost(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			f := lowerHost(t, c.spec)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			h := hostOf(t, f)
 			if got := h.Domain + " " + h.SNI + " " + string(h.Insecure); got != c.want || h.Closed != "" || h.TLS != nil || h.Select != nil {
 				t.Errorf("got %s, want %s; closed %q", got, c.want, h.Closed)
@@ -39,7 +39,7 @@ func TestHost(t *testing.T) {
 }
 
 func TestHostSelector(t *testing.T) {
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`mappingSelector: {matchLabels: {a: b}}`, `{"a":"b"}`, ""},
 		{`selector: {matchLabels: {a: b}}`, `{"a":"b"}`, ""},
 		{`selector: {matchLabels: {a: b}}, mappingSelector: {matchLabels: {c: d}}`, `{"c":"d"}`, "warning CH-HOST-005 spec.selector"},
@@ -48,10 +48,10 @@ func TestHostSelector(t *testing.T) {
 		{`mappingSelector: {matchExpressions: [{key: a, operator: Exists}]}`, `null`, "error CH-HOST-002 spec.mappingSelector.matchExpressions"},
 	} {
 		f := lowerHost(t, `hostname: a.b, `+c.spec)
-		want(t, f, c.findings)
+		want(t, f, c.diagnostics)
 		h := hostOf(t, f)
 		equal(t, c.spec, h.Select, c.want)
-		if (h.Closed != "") != (c.findings != "" && strings.HasPrefix(c.findings, "error")) {
+		if (h.Closed != "") != (c.diagnostics != "" && strings.HasPrefix(c.diagnostics, "error")) {
 			t.Errorf("%s: closed %q", c.spec, h.Closed)
 		}
 	}
@@ -63,15 +63,15 @@ func TestHostTLS(t *testing.T) {
 	elsewhere := secretDoc("certs/h.example.com", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
 	ca := secretDoc("app/ca", "Opaque", "ca.crt", cert)
 	for _, c := range []struct {
-		name, spec     string
-		docs           []string
-		want, findings string
+		name, spec        string
+		docs              []string
+		want, diagnostics string
 	}{
 		{"plain", `tlsSecret: {name: s}`, []string{tls}, `{"certificates":["app/s"]}`, ""},
 		{"other namespace", `tlsSecret: {name: h.example.com, namespace: certs}`, []string{elsewhere}, `{"certificates":["certs/h.example.com"]}`, ""},
 		{"dotted name", `tlsSecret: {name: h.example.com}`, []string{secretDoc("app/h.example.com", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)},
 			`{"certificates":["app/h.example.com"]}`, ""},
-		// B095: the TLSContext's settings go with the Host's own secret.
+		// The TLSContext's settings are combined with the Host's Secret.
 		{"context beside secret elsewhere", `tlsSecret: {name: h.example.com, namespace: certs}, tlsContext: {name: opts}`,
 			[]string{elsewhere, `{kind: TLSContext, metadata: {name: opts}, spec: {min_tls_version: v1.2, alpn_protocols: "h2,http/1.1"}}`},
 			`{"certificates":["certs/h.example.com"],"params":{"minVersion":"1.2","alpn":["h2","http/1.1"]}}`, ""},
@@ -101,7 +101,7 @@ func TestHostTLS(t *testing.T) {
 		{"unknown curve", `tlsSecret: {name: s}, tls: {ecdh_curves: [P-1]}`, []string{tls}, "", "error CH-TLS-006 spec.tls.ecdh_curves[0]"},
 		{"curve twice", `tlsSecret: {name: s}, tls: {ecdh_curves: [P-256, prime256v1]}`, []string{tls}, "", "error CH-TLS-006 spec.tls.ecdh_curves[1]"},
 		{"bad alpn", `tlsSecret: {name: s}, tls: {alpn_protocols: "h2,,x"}`, []string{tls}, "", "error CH-TLS-006 spec.tls.alpn_protocols"},
-		// B098: no usable trust anchors, no service.
+		// Without usable CA certificates, the host is not served.
 		{"no anchors", `tlsSecret: {name: s}, tls: {ca_secret: ca, cert_required: true}`, []string{tls}, "", "error CH-TLS-001 spec.tls.ca_secret"},
 		{"bad anchors", `tlsSecret: {name: s}, tls: {ca_secret: ca}`, []string{tls, secretDoc("app/ca", "Opaque", "other", "x")}, "", "error CH-TLS-003 spec.tls.ca_secret"},
 		{"required without anchors", `tlsSecret: {name: s}, tls: {cert_required: true}`, []string{tls}, "", "error CH-TLS-006 spec.tls.cert_required"},
@@ -115,7 +115,7 @@ func TestHostTLS(t *testing.T) {
 				spec = "hostname: h.example.com, " + spec
 			}
 			f := lowerHost(t, spec, c.docs...)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			h := hostOf(t, f)
 			if c.want == "" {
 				if h.Closed == "" || h.TLS != nil || len(f.Secrets) > 0 {
@@ -145,8 +145,8 @@ func hasSecret(f *ir.Fragments, name string) bool {
 	return false
 }
 
-// Equal names in two namespaces are two TLSContexts and two secrets (B030).
-func TestHostsOfTwoTeams(t *testing.T) {
+// TLSContexts and Secrets with the same name in different namespaces stay separate.
+func TestHostTLSIsScopedToNamespace(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	var docs []string
 	for namespace, version := range map[string]string{"red": "v1.2", "blue": "v1.3"} {
@@ -160,8 +160,8 @@ func TestHostsOfTwoTeams(t *testing.T) {
 	equal(t, "blue", hostOf(t, w.lower(t, "Host/blue/site")).TLS, `{"certificates":["blue/site-cert"],"params":{"minVersion":"1.3"}}`)
 }
 
-// Envoy knows every name that we let through.
-func TestTLSNamesAreEnvoys(t *testing.T) {
+// Envoy supports every cipher suite and curve that the front end accepts.
+func TestEnvoyAcceptsCiphersAndCurves(t *testing.T) {
 	envoy := testenv.Envoy(t)
 	const config = `{"static_resources":{"clusters":[{"name":"c","type":"STATIC","transport_socket":{"name":"t","typed_config":{"@type":"type.googleapis.com/envoy.extensions.transport_sockets.tls.v3.UpstreamTlsContext",
 "common_tls_context":{"tls_params":{"cipher_suites":%s,"ecdh_curves":%s}}}}}]}}`
@@ -170,7 +170,7 @@ func TestTLSNamesAreEnvoys(t *testing.T) {
 	}
 }
 
-// A TLSContext is checked by itself, and reads the secrets that it names (B096).
+// A TLSContext is validated on its own, including the Secrets that it refers to.
 func TestTLSContext(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	tls := secretDoc("core/wildcard", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
@@ -205,7 +205,7 @@ func TestUpstreamTLS(t *testing.T) {
 		`{kind: TLSContext, metadata: {name: twice, namespace: two}}`,
 		`{kind: TLSContext, metadata: {name: foreign}, spec: {ambassador_id: [other]}}`,
 	}
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`service: web, tls: full`, `{"sni":"x.example.com","certificate":"app/s","validation":"app/ca/ca","params":{"minVersion":"1.2","alpn":["h2"]}}`, ""},
 		{`service: "https://web", tls: ca-only, host_rewrite: h.example.com`, `{"sni":"h.example.com","validation":"app/ca/ca"}`, ""},
 		{`service: "http://web", tls: ca-only`, `{"validation":"app/ca/ca"}`, "warning CH-CLUSTER-005 spec.service"},
@@ -219,7 +219,7 @@ func TestUpstreamTLS(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			f := lowerMapping(t, "prefix: /, "+c.spec, docs...)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			if c.want == "" {
 				if len(f.Clusters)+len(f.Routes) > 0 {
 					t.Error("the upstream is called all the same")

@@ -65,7 +65,7 @@ func (r *reader) headerCase(names []string) {
 	r.s.http.HeaderCaseOverrides, r.s.headerCase = names, names
 }
 
-// oneOf reads a text that is one of the allowed.
+// oneOf reads a string that must be one of the allowed values.
 func (r *reader) oneOf(key string, allowed ...string) string {
 	var value string
 	r.text(key, &value)
@@ -87,7 +87,7 @@ func (r *reader) certDetails() {
 			r.s.http.SetCurrentClientCertDetails = append(r.s.http.SetCurrentClientCertDetails, key)
 		}
 	}
-	details.unknown()
+	details.warnUnknownKeys()
 }
 
 // accessLogText is Emissary's default access log line.

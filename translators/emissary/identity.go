@@ -8,8 +8,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// clusterName returns a readable text with a hash of everything that makes the cluster what it is, Name and Origins apart.
-// It does not depend on what other clusters there are. buf is room to work in.
+// clusterName returns a readable prefix followed by a hash of all fields except Name and Origins. The name does not depend
+// on other clusters. buf is a scratch buffer.
 func clusterName(c *ir.Cluster, tag string, buf []byte) string {
 	const readable = 40
 	sum := identity(c, tag, buf)
@@ -41,7 +41,7 @@ func StreamClusterName(c *ir.Cluster, route ir.Origin, tag string) string {
 	}, tag, nil)
 }
 
-// identity hashes every field of the cluster but Name and Origins, and the tag.
+// identity hashes the tag and every field of the cluster except Name and Origins.
 func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 	e := encoder(buf)
 	e.text(tag)

@@ -51,7 +51,7 @@ func asAuthService(module *snapshot.Object) (*snapshot.Object, []snapshot.Diagno
 }
 
 // authModule translates the Module resource "authentication" as an AuthService.
-func (l *lowering) authModule() {
+func (l *translation) authModule() {
 	from := len(l.out.Diagnostics)
 	service, diagnostics := asAuthService(l.o)
 	for _, d := range diagnostics {
@@ -64,7 +64,7 @@ func (l *lowering) authModule() {
 	if !l.failed {
 		l.o = service
 		l.authService(service.Spec.(*api.AuthServiceSpec))
-	} else if l.f.first(l.v, api.KindAuthService).Ref == l.o.Ref {
+	} else if l.f.activeObject(l.v, api.KindAuthService).Ref == l.o.Ref {
 		l.fail(codeAuthClosed, "", "the authentication settings are invalid, so routes without bypass_auth return status 500", "")
 	}
 	for i, d := range l.out.Diagnostics {
@@ -89,7 +89,7 @@ type tlsModule struct {
 const serverBlock = "server"
 
 // tlsModule returns the active Module resource "tls", or nil.
-func (l *lowering) tlsModule() *tlsModule {
+func (l *translation) tlsModule() *tlsModule {
 	if o := l.f.namedModule(l.v, tlsModuleName); o != nil {
 		return readTLSModule(o, l.f.expanded(o).Spec.(*api.ModuleSpec).Config)
 	}
@@ -103,12 +103,12 @@ func readTLSModule(o *snapshot.Object, config map[string]any) *tlsModule {
 	m := &tlsModule{object: o, contexts: map[string]*api.TLSContextSpec{}}
 	// readBlock calls read for an enabled block and reports whether all of its values are valid.
 	readBlock := func(name string, read func(*reader)) bool {
-		r := &reader{l: &lowering{o: o, out: &ir.Fragments{}}, path: "spec.config", values: config}
+		r := &reader{l: &translation{o: o, out: &ir.Fragments{}}, path: "spec.config", values: config}
 		if block := r.object(name); block != nil {
 			enabled := true
 			if block.flag("enabled", &enabled); enabled {
 				read(block)
-				block.unknown()
+				block.warnUnknownKeys()
 			}
 		}
 		m.diagnostics = append(m.diagnostics, r.l.out.Diagnostics...)
@@ -175,7 +175,7 @@ func (m *tlsModule) defines(name string) bool {
 }
 
 // checkTLSModule reports the errors of the Module resource "tls". The objects that use it make the fragments.
-func (l *lowering) checkTLSModule() {
+func (l *translation) checkTLSModule() {
 	m := readTLSModule(l.o, l.o.Spec.(*api.ModuleSpec).Config)
 	l.out.Diagnostics = append(l.out.Diagnostics, m.diagnostics...)
 	if len(m.contexts) == 0 {
@@ -183,7 +183,7 @@ func (l *lowering) checkTLSModule() {
 	}
 	for _, name := range sortedKeys(m.contexts) {
 		if o, spec, err := m.context(name); err == nil {
-			block := l.aside(o)
+			block := l.dryRun(o)
 			block.tlsContext(spec)
 			for _, d := range block.out.Diagnostics {
 				l.report(d.Severity, d.Code, "spec.config."+name, d.Message, d.Help)
@@ -195,7 +195,7 @@ func (l *lowering) checkTLSModule() {
 // applyTLSModule applies the blocks "server" and "client" to a host. The default host takes the server certificate, and
 // every host must verify client certificates if they are required. A tenant's Module resource affects no other
 // namespace's Hosts.
-func (l *lowering) applyTLSModule(h *ir.HostFragment) {
+func (l *translation) applyTLSModule(h *ir.HostFragment) {
 	m := l.tlsModule()
 	if !m.defines(serverBlock) || !h.Synthesized && !l.f.platform(author(m.object)) && m.object.Namespace != l.o.Namespace {
 		return
@@ -225,15 +225,15 @@ func (l *lowering) applyTLSModule(h *ir.HostFragment) {
 	}
 }
 
-func (l *lowering) moduleServerTLS(m *tlsModule) (*ir.DownstreamTLS, error) {
+func (l *translation) moduleServerTLS(m *tlsModule) (*ir.DownstreamTLS, error) {
 	o, spec, err := m.context(serverBlock)
 	if err != nil {
 		return nil, err
 	}
 	t := l.contextSettings(o, spec)
-	tls, fault := l.downstream("", &t, "", nil)
-	if fault != nil {
-		return nil, fmt.Errorf("%s cannot be used: %s", m.object.Ref, fault.text)
+	tls, problem := l.downstream("", &t, "", nil)
+	if problem != nil {
+		return nil, fmt.Errorf("%s cannot be used: %s", m.object.Ref, problem.text)
 	}
 	return tls, nil
 }

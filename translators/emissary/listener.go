@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// stacks are what the short names of protocols stand for.
+// stacks maps each value of protocol to the equivalent protocolStack.
 var stacks = map[api.ProtocolType][]api.ProtocolStackElement{
 	api.ProtocolHTTP:       {api.StackHTTP, api.StackTCP},
 	api.ProtocolHTTPS:      {api.StackTLS, api.StackHTTP, api.StackTCP},
@@ -21,8 +21,8 @@ var stacks = map[api.ProtocolType][]api.ProtocolStackElement{
 	api.ProtocolTLS:        {api.StackTLS, api.StackTCP},
 }
 
-// listener makes the fragment of one port.
-func (l *lowering) listener(spec *api.ListenerSpec) {
+// listener translates a Listener.
+func (l *translation) listener(spec *api.ListenerSpec) {
 	stack := spec.ProtocolStack
 	switch {
 	case len(stack) > 0 && spec.Protocol != "":
@@ -94,7 +94,7 @@ func (l *lowering) listener(spec *api.ListenerSpec) {
 		} else if l.set.proxies.Ranges != "" {
 			l.warn(codeListenerNoEffect, "spec.l7Depth", "trusted_proxies of the Module resource does not apply to a Listener with l7Depth", "remove l7Depth")
 		}
-		f.Chain.Settings = identified(l.set.http, f.Chain.Tracing)
+		f.Chain.Settings = withTraceIDs(l.set.http, f.Chain.Tracing)
 		if n := spec.HTTP2MaxConcurrentStreams; n != nil {
 			f.Chain.MaxConcurrentStreams = *n
 		}
@@ -122,8 +122,8 @@ func statsPrefix(spec *api.ListenerSpec, http, tls bool) string {
 	return "ingress_tcp_" + strconv.Itoa(int(spec.Port))
 }
 
-// hostBinding says which Hosts attach: by default those of the Listener's own namespace.
-func (l *lowering) hostBinding(b *api.HostBindingType) ir.HostBinding {
+// hostBinding selects the Hosts that attach to a Listener. By default, they must be in the Listener's namespace.
+func (l *translation) hostBinding(b *api.HostBindingType) ir.HostBinding {
 	if b == nil || b.Namespace.From == "" && b.Selector == nil {
 		l.fail(codeListenerBinding, "spec.hostBinding", "one of namespace and selector is required", "use namespace: {from: ALL}")
 		return ir.HostBinding{None: true}

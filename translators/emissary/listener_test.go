@@ -11,7 +11,7 @@ import (
 
 func TestListener(t *testing.T) {
 	const all = `hostBinding: {namespace: {from: ALL}}`
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`port: 8080, protocol: HTTP, securityModel: XFP, ` + all, "0.0.0.0:8080 http xfp ingress_http", ""},
 		{`port: 8443, protocol: HTTPS, securityModel: SECURE, ` + all, "0.0.0.0:8443 http+tls secure ingress_https", ""},
 		{`port: 8080, protocol: HTTPPROXY, securityModel: XFP, ` + all, "0.0.0.0:8080 http+proxy xfp ingress_http", ""},
@@ -31,7 +31,7 @@ func TestListener(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			f := newFixture(t, `{kind: Listener, metadata: {name: l}, spec: {`+c.spec+`}}`).lower(t, "Listener/l")
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			if c.want == "" {
 				if len(f.Listeners) > 0 {
 					t.Error("there is a listener")
@@ -58,7 +58,7 @@ func TestListener(t *testing.T) {
 }
 
 func TestHostBinding(t *testing.T) {
-	for _, c := range []struct{ binding, want, findings string }{
+	for _, c := range []struct{ binding, want, diagnostics string }{
 		{`{namespace: {from: ALL}}`, `{"Namespace":"","Labels":null,"None":false}`, ""},
 		{`{namespace: {from: SELF}}`, `{"Namespace":"app","Labels":null,"None":false}`, ""},
 		{`{selector: {matchLabels: {a: b}}}`, `{"Namespace":"app","Labels":{"a":"b"},"None":false}`, ""},
@@ -68,7 +68,7 @@ func TestHostBinding(t *testing.T) {
 		{`{namespace: {from: ALL}, selector: {matchExpressions: [{key: a, operator: Exists}]}}`, "", "error CH-LISTENER-002 spec.hostBinding.selector.matchExpressions"},
 	} {
 		f := newFixture(t, `{kind: Listener, metadata: {name: l}, spec: {port: 80, protocol: HTTP, securityModel: XFP, hostBinding: `+c.binding+`}}`).lower(t, "Listener/l")
-		want(t, f, c.findings)
+		want(t, f, c.diagnostics)
 		if (c.want != "") != (len(f.Listeners) == 1) {
 			t.Errorf("%s: %d listeners", c.binding, len(f.Listeners))
 			continue
@@ -79,7 +79,7 @@ func TestHostBinding(t *testing.T) {
 	}
 }
 
-// l7Depth and the stream limit are each Listener's own (B036); the settings are the Module's, shared by pointer.
+// l7Depth and the stream limit are per Listener. The settings of the Module resource are shared by pointer.
 func TestListenerChain(t *testing.T) {
 	w := newFixture(t, `
 {kind: Listener, metadata: {name: edge}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, l7Depth: 2, http2MaxConcurrentStreams: 7, hostBinding: {namespace: {from: ALL}}}}
@@ -108,7 +108,7 @@ func TestTCPMapping(t *testing.T) {
 		`{kind: TLSContext, metadata: {name: c}, spec: {hosts: [mq.example.com], secret: s}}`,
 		`{kind: TLSContext, metadata: {name: d}, spec: {hosts: [broken.example.com], secret: no-such}}`,
 	}
-	for _, c := range []struct{ spec, sni, tls, findings string }{
+	for _, c := range []struct{ spec, sni, tls, diagnostics string }{
 		{`port: 6379, service: "redis:6379"`, "", "null", ""},
 		{`port: 6379, service: "redis:6379", host: "*"`, "", "null", ""},
 		{`port: 6379, service: "redis:6379", host: MQ.example.com, weight: 10, stats_name: mine, idle_timeout_ms: "500"`, "mq.example.com", `{"certificates":["app/s"]}`, ""},
@@ -125,7 +125,7 @@ func TestTCPMapping(t *testing.T) {
 		t.Run(c.spec, func(t *testing.T) {
 			w := newFixture(t, strings.Join(append(docs, `{kind: TCPMapping, metadata: {name: m}, spec: {`+c.spec+`}}`), "\n---\n"))
 			f := w.lower(t, "TCPMapping/m")
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			if c.tls == "" {
 				if len(f.TCPRoutes)+len(f.Clusters)+len(f.Listeners)+len(f.Secrets) > 0 {
 					t.Errorf("a refused TCPMapping leaves fragments: %+v", f)
@@ -144,7 +144,7 @@ func TestTCPMapping(t *testing.T) {
 	}
 }
 
-// The TCPMappings of one port ask for one and the same listener, which reads TLS as soon as one has a server name.
+// A Host covers a server name only if SNI can match its hostname.
 func TestCoversServerName(t *testing.T) {
 	for domain, want := range map[string]bool{
 		"": true, "*": true, "DB.example.com:443": true, "*.example.com": true, "example.com": false, "db.*": false, "db.example.com:x": false,

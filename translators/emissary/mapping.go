@@ -13,8 +13,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// mapping makes the one route fragment of a Mapping. Everything that the Mapping says stays with its branch.
-func (l *lowering) mapping(spec *api.MappingSpec) {
+// mapping translates a Mapping to one route fragment. In a traffic split, the Mapping's settings apply only to its own
+// branch.
+func (l *translation) mapping(spec *api.MappingSpec) {
 	pattern, authority := l.hosts(spec)
 	r := &ir.Route{Name: l.o.Namespace + "/" + l.o.Name, Match: l.match(spec), Origins: l.origins()}
 	frag := &ir.RouteFragment{
@@ -26,15 +27,15 @@ func (l *lowering) mapping(spec *api.MappingSpec) {
 		precedence = *spec.Precedence
 	}
 	redirect := spec.HostRedirect
-	answered := l.derived != nil && l.derived.Status != 0
+	hasDirectResponse := l.derived != nil && l.derived.Status != 0
 	if redirect && spec.Shadow {
 		l.warn(codeMappingRedirect, "spec.host_redirect", "ignored: the Mapping is a shadow", "remove one of shadow and host_redirect")
 		redirect = false
 	}
 	if redirect {
 		r.Redirect = l.redirect(spec)
-	} else if !answered {
-		l.strayRedirects(spec)
+	} else if !hasDirectResponse {
+		l.warnUnusedRedirectFields(spec)
 		r.Forward = l.forward(r, spec)
 	}
 	l.headerChanges(r, spec)
@@ -46,7 +47,7 @@ func (l *lowering) mapping(spec *api.MappingSpec) {
 	l.routeAuth(r, spec)
 	l.routeLabels(r, spec)
 	l.routeErrorResponses(r, spec)
-	l.idleFields(spec)
+	l.warnIgnoredFields(spec)
 	if l.failed {
 		l.out.Clusters, l.out.Secrets, l.out.EndpointSets = nil, nil, nil
 		return
@@ -64,13 +65,13 @@ func (l *lowering) mapping(spec *api.MappingSpec) {
 	l.out.Routes = append(l.out.Routes, frag)
 }
 
-// weight checks a share in percent.
-func (l *lowering) weight(code *snapshot.Code, w *int64) *int {
+// weight validates a percentage.
+func (l *translation) weight(code *snapshot.Code, w *int64) *int {
 	return inRange[int](l, code, "spec.weight", w, 100, "is not a valid weight", "use an integer from 0 to 100")
 }
 
-// forward makes the action that sends the request on.
-func (l *lowering) forward(r *ir.Route, spec *api.MappingSpec) *ir.Forward {
+// forward builds the action that forwards requests to the Mapping's service.
+func (l *translation) forward(r *ir.Route, spec *api.MappingSpec) *ir.Forward {
 	c, hash, svc := l.cluster(upstream{
 		service: spec.Service, resolver: spec.Resolver, tls: spec.TLS, hostRewrite: spec.HostRewrite, tag: spec.ClusterTag,
 		statsName: spec.StatsName, dnsType: spec.DNSType, respectTTL: spec.RespectDNSTTL, grpc: spec.GRPC,
@@ -119,10 +120,10 @@ func (l *lowering) forward(r *ir.Route, spec *api.MappingSpec) *ir.Forward {
 	return f
 }
 
-// defaultRewrite is the rewrite of a Mapping that says nothing.
+// defaultRewrite applies to a Mapping that omits rewrite.
 const defaultRewrite = "/"
 
-func (l *lowering) rewrite(f *ir.Forward, r *ir.Route, spec *api.MappingSpec) {
+func (l *translation) rewrite(f *ir.Forward, r *ir.Route, spec *api.MappingSpec) {
 	if spec.RegexRewrite != nil {
 		f.RegexRewrite = l.regexMap("spec.regex_rewrite", spec.RegexRewrite)
 		if spec.Rewrite != nil && *spec.Rewrite != "" && *spec.Rewrite != defaultRewrite {
@@ -148,7 +149,7 @@ func (l *lowering) rewrite(f *ir.Forward, r *ir.Route, spec *api.MappingSpec) {
 }
 
 // upgrades lists the protocols to upgrade to, each once. The mere presence of use_websocket adds websocket, as in Emissary.
-func (l *lowering) upgrades(spec *api.MappingSpec) []string {
+func (l *translation) upgrades(spec *api.MappingSpec) []string {
 	list := spec.AllowUpgrade
 	if spec.DeprecatedUseWebsocket != nil {
 		list = append(slices.Clip(list), "websocket")
@@ -169,8 +170,8 @@ func (l *lowering) upgrades(spec *api.MappingSpec) []string {
 	return out
 }
 
-// linkerd adds the header that tells Linkerd where the request goes.
-func (l *lowering) linkerd(r *ir.Route, spec *api.MappingSpec) {
+// linkerd adds the header that passes the request's destination to Linkerd.
+func (l *translation) linkerd(r *ir.Route, spec *api.MappingSpec) {
 	on := l.set.linkerd
 	if spec.AddLinkerdHeaders != nil {
 		on = *spec.AddLinkerdHeaders
@@ -181,8 +182,8 @@ func (l *lowering) linkerd(r *ir.Route, spec *api.MappingSpec) {
 	}
 }
 
-// redirect makes the action that answers with a redirection to the service's host.
-func (l *lowering) redirect(spec *api.MappingSpec) *ir.Redirect {
+// redirect builds the action that redirects to the host in the Mapping's service field.
+func (l *translation) redirect(spec *api.MappingSpec) *ir.Redirect {
 	svc, err := parseService(spec.Service)
 	if err == nil && svc.extra != "" {
 		err = errors.New("invalid host: unexpected \"" + svc.extra + "\" after the host; paths belong in path_redirect or prefix_redirect")
@@ -203,7 +204,7 @@ func (l *lowering) redirect(spec *api.MappingSpec) *ir.Redirect {
 			l.fail(codeMappingValue, "spec.redirect_response_code", fmt.Sprintf("%d is not a valid redirect status code", *code), "301, 302, 303, 307 or 308")
 		}
 	}
-	loser := func(field, winner string) {
+	reportIgnored := func(field, winner string) {
 		l.report(snapshot.Error, codeMappingRedirect, "spec."+field, "ignored: "+winner+" is set too", "remove one of the two")
 	}
 	prefix, path := spec.PrefixRedirect, spec.PathRedirect
@@ -211,15 +212,15 @@ func (l *lowering) redirect(spec *api.MappingSpec) *ir.Redirect {
 	case path != "":
 		out.Path = path
 		if prefix != "" {
-			loser("prefix_redirect", "path_redirect")
+			reportIgnored("prefix_redirect", "path_redirect")
 		}
 		if spec.RegexRedirect != nil {
-			loser("regex_redirect", "path_redirect")
+			reportIgnored("regex_redirect", "path_redirect")
 		}
 	case prefix != "":
 		out.PrefixRewrite = &prefix
 		if spec.RegexRedirect != nil {
-			loser("regex_redirect", "prefix_redirect")
+			reportIgnored("regex_redirect", "prefix_redirect")
 		}
 	case spec.RegexRedirect != nil:
 		out.RegexRewrite = l.regexMap("spec.regex_redirect", spec.RegexRedirect)
@@ -230,8 +231,8 @@ func (l *lowering) redirect(spec *api.MappingSpec) *ir.Redirect {
 	return out
 }
 
-// strayRedirects warns of redirect fields without host_redirect.
-func (l *lowering) strayRedirects(spec *api.MappingSpec) {
+// warnUnusedRedirectFields warns of redirect fields without host_redirect.
+func (l *translation) warnUnusedRedirectFields(spec *api.MappingSpec) {
 	if spec.PathRedirect == "" && spec.PrefixRedirect == "" && spec.RegexRedirect == nil && spec.RedirectResponseCode == nil {
 		return
 	}
@@ -248,18 +249,18 @@ func (l *lowering) strayRedirects(spec *api.MappingSpec) {
 	}
 }
 
-// idleFields warns of fields without effect.
-func (l *lowering) idleFields(spec *api.MappingSpec) {
-	idle := func(set bool, field, why string) {
+// warnIgnoredFields warns of fields without effect.
+func (l *translation) warnIgnoredFields(spec *api.MappingSpec) {
+	warnIf := func(set bool, field, why string) {
 		if set {
 			l.warn(codeMappingNoEffect, "spec."+field, "accepted, but has no effect"+why, "")
 		}
 	}
-	const never = ", as in Emissary 4"
-	idle(spec.Docs != nil, "docs", never)
-	idle(len(spec.EnvoyOverride) > 0, "envoy_override", never)
-	idle(len(spec.Modules) > 0, "modules", never)
-	idle(spec.MethodRegex && spec.Method == "", "method_regex", " without method")
-	idle(spec.DeprecatedHostRegex && spec.DeprecatedHost == "", "host_regex", " without host")
-	idle(spec.PrefixExact && spec.PrefixRegex, "prefix_exact", ": prefix_regex is set too")
+	const asInEmissary = ", as in Emissary 4"
+	warnIf(spec.Docs != nil, "docs", asInEmissary)
+	warnIf(len(spec.EnvoyOverride) > 0, "envoy_override", asInEmissary)
+	warnIf(len(spec.Modules) > 0, "modules", asInEmissary)
+	warnIf(spec.MethodRegex && spec.Method == "", "method_regex", " without method")
+	warnIf(spec.DeprecatedHostRegex && spec.DeprecatedHost == "", "host_regex", " without host")
+	warnIf(spec.PrefixExact && spec.PrefixRegex, "prefix_exact", ": prefix_regex is set too")
 }

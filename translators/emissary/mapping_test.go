@@ -35,7 +35,7 @@ func TestMappingDefaults(t *testing.T) {
 }
 
 func TestMappingHosts(t *testing.T) {
-	for _, c := range []struct{ spec, hosts, authority, findings string }{
+	for _, c := range []struct{ spec, hosts, authority, diagnostics string }{
 		{`hostname: "*"`, `{"Kind":0,"Value":"*","Port":""}`, `null`, ""},
 		{``, `{"Kind":2,"Value":"","Port":""}`, `null`, ""},
 		{`hostname: Foo.Example.com`, `{"Kind":0,"Value":"foo.example.com","Port":""}`, `{"name":":authority","kind":"exact","value":"foo.example.com","ignoreCase":true}`, ""},
@@ -53,7 +53,7 @@ func TestMappingHosts(t *testing.T) {
 				spec += ", " + c.spec
 			}
 			f := lowerMapping(t, spec)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			r := route(t, f)
 			equal(t, "hosts", r.Hosts, c.hosts)
 			equal(t, "authority", r.Authority, c.authority)
@@ -61,7 +61,7 @@ func TestMappingHosts(t *testing.T) {
 	}
 }
 
-func TestMappingRefuses(t *testing.T) {
+func TestInvalidMappingIsRejected(t *testing.T) {
 	for spec, expected := range map[string]string{
 		`host: "*.example.com"`:                                  "error CH-MAPPING-001 spec.host",
 		`headers: {":authority": "*"}`:                           "error CH-MAPPING-001 spec.headers[:authority]",
@@ -104,12 +104,12 @@ func TestMappingRefuses(t *testing.T) {
 	}
 }
 
-// Where a redirect goes is a host; a path has fields of its own.
+// The service of a redirect must be a host. Paths have separate fields.
 func TestRedirectHost(t *testing.T) {
 	want(t, lowerMapping(t, `prefix: /, service: x/path, host_redirect: true`), "error CH-CLUSTER-001 spec.service")
 }
 
-// A stray character costs the Mapping that has it (B079), with the field in the message.
+// A stray character rejects the Mapping, and the message names the field.
 func TestMappingServiceTypo(t *testing.T) {
 	f := lowerMapping(t, `hostname: other.example.com, prefix: /, grpc: true, service: "example.org}:443", host_rewrite: "example.org}"`)
 	want(t, f, "error CH-CLUSTER-001 spec.service")
@@ -118,7 +118,7 @@ func TestMappingServiceTypo(t *testing.T) {
 	}
 }
 
-// A glob where an expression stands is told what it should have been (B082).
+// A glob in place of a regular expression gets a hint with the correct syntax.
 func TestGlobAsRegexHint(t *testing.T) {
 	f := lowerMapping(t, `host: "*.apps.example.com", host_regex: true, prefix: /, service: a`)
 	message := f.Diagnostics[0].Message
@@ -127,7 +127,7 @@ func TestGlobAsRegexHint(t *testing.T) {
 	}
 }
 
-// An expression that Envoy would refuse for its size costs one Mapping; the Module's limit decides (B083).
+// A regular expression that is too large for Envoy rejects only its Mapping. The Module resource sets the limit.
 func TestRegexSize(t *testing.T) {
 	var networks []string
 	for i := range 12 {
@@ -227,9 +227,9 @@ func TestMappingCORS(t *testing.T) {
 	equal(t, "cors", route(t, f).Route.CORS, `{"origins":["*","https://a"],"methods":"GET, POST","headers":"x-a","exposeHeaders":"x-b","maxAge":"86400","credentials":true}`)
 }
 
-// Redirects have exactly one action and need no cluster (B003, B004, B005).
+// Redirects have exactly one action and need no cluster.
 func TestMappingRedirect(t *testing.T) {
-	for _, c := range []struct{ spec, want, findings string }{
+	for _, c := range []struct{ spec, want, diagnostics string }{
 		{`service: www.example.org, prefix_redirect: /company/about`, `{"host":"www.example.org","prefixRewrite":"/company/about","code":301}`, ""},
 		{`service: www.example.org`, `{"host":"www.example.org","code":301}`, ""},
 		{`service: "https://new.example.com"`, `{"scheme":"https","host":"new.example.com","code":301}`, ""},
@@ -240,7 +240,7 @@ func TestMappingRedirect(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			f := lowerMapping(t, `hostname: "*", prefix: /old/about, host_redirect: true, `+c.spec)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			r := route(t, f).Route
 			equal(t, "redirect", r.Redirect, c.want)
 			if r.Forward != nil || len(f.Clusters) > 0 {
@@ -255,7 +255,7 @@ func TestMappingRedirect(t *testing.T) {
 	}
 }
 
-// Settings stay with their branch, and branches of one match share a group (B019, B020, B021, B028).
+// Mappings with the same match share a group, and each keeps its own settings.
 func TestMappingBranches(t *testing.T) {
 	w := newFixture(t, `
 {kind: Mapping, metadata: {name: a}, spec: {hostname: "*", prefix: /q/, service: web, add_request_headers: {x-rev: {value: "1"}}}}
@@ -284,7 +284,7 @@ func TestMappingBranches(t *testing.T) {
 	}
 }
 
-// The order is total, and knows neither the objects' names nor the order of input (B013).
+// The order is total, and depends neither on object names nor on the order of the input.
 func TestOrder(t *testing.T) {
 	ordered := []string{
 		`hostname: "*", prefix: /, precedence: 2`,

@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// match makes the route's condition, without the host's.
-func (l *lowering) match(spec *api.MappingSpec) ir.Match {
+// match builds the route's match, without the host condition.
+func (l *translation) match(spec *api.MappingSpec) ir.Match {
 	m := ir.Match{PathKind: ir.PathPrefix, Path: spec.Prefix}
 	switch {
 	case spec.PrefixRegex:
@@ -57,10 +57,10 @@ func (l *lowering) match(spec *api.MappingSpec) ir.Match {
 	return m
 }
 
-func (l *lowering) headerMatches(out []ir.ValueMatch, spec *api.MappingSpec) []ir.ValueMatch {
+func (l *translation) headerMatches(out []ir.ValueMatch, spec *api.MappingSpec) []ir.ValueMatch {
 	for name, value := range spec.Headers {
 		if strings.EqualFold(name, ":authority") {
-			continue // the host's business
+			continue // handled by hosts
 		}
 		out = append(out, ir.ValueMatch{Name: strings.ToLower(name), Kind: ir.ValueExact, Value: value})
 	}
@@ -95,8 +95,8 @@ func sortMatches(ms []ir.ValueMatch) {
 	})
 }
 
-// regex checks an expression and returns the number of its groups.
-func (l *lowering) regex(path, expr string) int {
+// regex validates a regular expression and returns the number of capture groups.
+func (l *translation) regex(path, expr string) int {
 	groups, err := checkRegex(expr, l.set.regexMaxSize)
 	if err != nil {
 		l.fail(codeMappingRegex, path, fmt.Sprintf("%q is not a valid regular expression: %s", clip(expr), err), "use RE2 syntax; regex_max_size limits the size")
@@ -105,7 +105,7 @@ func (l *lowering) regex(path, expr string) int {
 }
 
 // regexMap checks a pattern with its substitution.
-func (l *lowering) regexMap(path string, m *api.RegexMap) *ir.RegexRewrite {
+func (l *translation) regexMap(path string, m *api.RegexMap) *ir.RegexRewrite {
 	if m.Pattern == "" {
 		l.fail(codeMappingRegex, path+".pattern", "the pattern is missing", "")
 		return nil
@@ -120,9 +120,9 @@ func (l *lowering) regexMap(path string, m *api.RegexMap) *ir.RegexRewrite {
 	return &ir.RegexRewrite{Pattern: m.Pattern, Substitution: m.Substitution}
 }
 
-// hosts returns which hosts the Mapping wants, and the :authority condition for wider ones. hostname wins over host, and
-// host over an exact :authority header.
-func (l *lowering) hosts(spec *api.MappingSpec) (ir.HostPattern, *ir.ValueMatch) {
+// hosts returns the Mapping's host pattern, and the :authority condition that it needs on wider virtual hosts. hostname
+// takes precedence over host, and host over an exact :authority header.
+func (l *translation) hosts(spec *api.MappingSpec) (ir.HostPattern, *ir.ValueMatch) {
 	path, host := "spec.hostname", spec.Hostname
 	glob := host != ""
 	if host == "" && spec.DeprecatedHost != "" {
@@ -188,7 +188,7 @@ func parseDomain(host string) (name, port string, err error) {
 	return name, port, checkGlob(name)
 }
 
-// checkGlob refuses what is neither a DNS name nor one with a "*" at one end.
+// checkGlob accepts only a DNS name with an optional "*" at one end, or an address in brackets.
 func checkGlob(name string) error {
 	if name == "*" {
 		return nil
@@ -215,8 +215,8 @@ func checkGlob(name string) error {
 	return nil
 }
 
-// groupKey identifies the match: everything that decides which requests come here, but case_sensitive, as in Emissary. buf
-// is room to work in.
+// groupKey encodes the conditions that select a route's requests. As in Emissary, it leaves out case_sensitive. buf is a
+// scratch buffer.
 func groupKey(p ir.HostPattern, m *ir.Match, precedence int64, buf []byte) string {
 	e := encoder(buf)
 	e.number(uint64(p.Kind))
@@ -237,9 +237,9 @@ func groupKey(p ir.HostPattern, m *ir.Match, precedence int64, buf []byte) strin
 	return string(e)
 }
 
-// orderKey puts routes in Emissary's order when sorted descending: precedence, length of the path, weight of the headers
-// and of the query parameters, kind of path, and then texts. It is total over groups and knows no names of objects.
-// buf is room to work in.
+// orderKey returns a key whose descending order is Emissary's route order. It compares precedence, path length,
+// specificity of headers and of query parameters, path kind, and finally the strings themselves. It orders all groups
+// without using object names. buf is a scratch buffer.
 func orderKey(p ir.HostPattern, authority *ir.ValueMatch, m *ir.Match, precedence int64, buf []byte) string {
 	headers, query, regexes := 0, 0, 0
 	for i := range m.Headers {
@@ -278,11 +278,11 @@ func orderKey(p ir.HostPattern, authority *ir.ValueMatch, m *ir.Match, precedenc
 	return string(k)
 }
 
-// specificity is the weight of one condition: an exact value counts more than a part, and a part more than an expression,
-// whose length is only added up to break ties.
+// specificity scores one condition. An exact value scores higher than a prefix or suffix, and those score higher than a
+// regular expression. The length of a regular expression is added to regexes, which only breaks ties.
 func specificity(m *ir.ValueMatch, regexes *int) int {
 	if m.Invert {
-		return 0 // an exception says nothing of what is wanted
+		return 0 // an exclusion does not make a route more specific
 	}
 	switch m.Kind {
 	case ir.ValueExact:

@@ -9,13 +9,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// moduleName is the name of the Module that holds an installation's defaults.
+// moduleName is the name of the Module resource that holds an installation's defaults.
 const moduleName = "ambassador"
 
-// settings are what the Module says, checked and with all defaults filled in. They do not change.
+// settings are the validated keys of the Module resource, with all defaults filled in. They are immutable.
 type settings struct {
-	// of is the Module; nil when there is none.
-	of          *snapshot.Object
+	// object is the Module resource, or nil if there is none.
+	object      *snapshot.Object
 	diagnostics []snapshot.Diagnostic
 
 	http      *ir.HTTPSettings
@@ -49,7 +49,7 @@ type settings struct {
 	proxies        ir.TrustedProxies
 	retry          *ir.RetryPolicy
 
-	// filters are those that the Module turns on; they stand before CORS.
+	// filters are the HTTP filters that the Module resource enables. They run before CORS.
 	filters []*ir.Filter
 	// labelDomain is default_label_domain; labels are default_labels by domain.
 	labelDomain string
@@ -60,29 +60,29 @@ type settings struct {
 // probe is one of the internal routes to the diagnostics service.
 type probe struct {
 	name, prefix, rewrite, service string
-	// open probes are answered unasked: whether the gateway lives is not the AuthService's business.
-	open bool
+	// bypassAuth makes the probe bypass the AuthService, so that liveness and readiness do not depend on it.
+	bypassAuth bool
 }
 
-// defaultTimeout is cluster_request_timeout_ms' default.
+// defaultTimeout is the default of cluster_request_timeout_ms.
 const defaultTimeout = 3000
 
 // module returns the settings of the active Module resource "ambassador". They are made once for each version of it.
 func (f *FrontEnd) module(v *snapshot.View) *settings {
-	of := f.namedModule(v, moduleName)
-	if s := f.settings.Load(); s != nil && s.of == of {
+	object := f.namedModule(v, moduleName)
+	if s := f.settings.Load(); s != nil && s.object == object {
 		return s
 	}
 	f.reading.Lock()
 	defer f.reading.Unlock()
-	if s := f.settings.Load(); s == nil || s.of != of {
-		f.settings.Store(f.newSettings(of))
+	if s := f.settings.Load(); s == nil || s.object != object {
+		f.settings.Store(f.newSettings(object))
 	}
 	return f.settings.Load()
 }
 
 // module translates a Module resource according to its name.
-func (l *lowering) module() {
+func (l *translation) module() {
 	switch active := l.f.namedModule(l.v, l.o.Name); {
 	case l.o.Name == authModuleName:
 		l.authModule()
@@ -99,10 +99,10 @@ func (l *lowering) module() {
 	}
 }
 
-// newSettings reads a Module; nil gives the defaults.
-func (f *FrontEnd) newSettings(of *snapshot.Object) *settings {
+// newSettings reads a Module resource. For nil, it returns the defaults.
+func (f *FrontEnd) newSettings(object *snapshot.Object) *settings {
 	s := &settings{
-		of: of, resolver: "kubernetes-service", secretNamespacing: true, regexMaxSize: defaultRegexMaxSize, ipv4: true,
+		object: object, resolver: "kubernetes-service", secretNamespacing: true, regexMaxSize: defaultRegexMaxSize, ipv4: true,
 		diagService: f.options.DiagService,
 		http:        &ir.HTTPSettings{UseRemoteAddress: true, ServerName: "envoy"},
 		bootstrap:   &ir.Bootstrap{AdminPort: 8001, ReadyPort: f.options.ReadyPort, NodeID: f.options.NodeID, NodeCluster: f.options.NodeCluster},
@@ -111,14 +111,14 @@ func (f *FrontEnd) newSettings(of *snapshot.Object) *settings {
 		s.http.AcceptHTTP10, s.http.LenientHTTP1 = true, true
 	}
 	r := &reader{s: s, path: "spec.config"}
-	about := f.self
-	if of != nil {
-		about = of
-		r.values = f.expanded(of).Spec.(*api.ModuleSpec).Config
-		s.http.Origins = []ir.Origin{of.Ref}
-		s.bootstrap.Origins = []ir.Origin{of.Ref}
+	origin := f.self
+	if object != nil {
+		origin = object
+		r.values = f.expanded(object).Spec.(*api.ModuleSpec).Config
+		s.http.Origins = []ir.Origin{object.Ref}
+		s.bootstrap.Origins = []ir.Origin{object.Ref}
 	}
-	r.l = &lowering{f: f, o: about, set: s, out: &ir.Fragments{}}
+	r.l = &translation{f: f, o: origin, set: s, out: &ir.Fragments{}}
 	r.defaults()
 	r.clusters()
 	r.routes()
@@ -130,12 +130,13 @@ func (f *FrontEnd) newSettings(of *snapshot.Object) *settings {
 	r.bootstrap()
 	r.failClosed()
 	r.ineffectiveKeys()
-	r.rest()
+	r.warnUnreadKeys()
 	s.diagnostics = r.l.out.Diagnostics
 	return s
 }
 
-// noEffect are keys that are known and do nothing; the text says why, "" that it is only not built yet.
+// noEffect maps the keys that are accepted but ignored to the reason. An empty reason means that the key is not
+// implemented.
 var noEffect = map[string]string{
 	"debug_mode": "", "envoy_validation_timeout": "",
 	"auth_enabled": "as in Emissary 4", "prune_unreachable_routes": "as in Emissary 4",
@@ -144,8 +145,8 @@ var noEffect = map[string]string{
 	"x_forwarded_proto_redirect": "as in Emissary 4; use the Host's requestPolicy", "xff_num_trusted_hops": "as in Emissary 4; use the Listener's l7Depth",
 }
 
-// rest reports every key that no one has read.
-func (r *reader) rest() {
+// warnUnreadKeys warns about every top-level key that has not been read.
+func (r *reader) warnUnreadKeys() {
 	for _, key := range slices.Sorted(maps.Keys(r.values)) {
 		if r.seen[key] {
 			continue

@@ -61,14 +61,14 @@ func TestModuleKeys(t *testing.T) {
 		cluster_request_timeout_ms: 7, cluster_idle_timeout_ms: 8, enable_ipv4: false, enable_ipv6: true, circuit_breakers: [{max_requests: 3}],
 		keepalive: {time: 4}, load_balancer: {policy: least_request}, retry_policy: {retry_on: 5xx}, cors: {origins: ["*"]}, header_case_overrides: [X-FOO]}}}`)
 	want(t, m, "")
-	equal(t, "cluster", without(cluster(t, m)), `{"name":"","statName":"web_app","discovery":"strict_dns","host":"web.app","port":80,"service":"web","namespace":"app","connectTimeoutMillis":3000,`+
+	equal(t, "cluster", withoutNameAndOrigins(cluster(t, m)), `{"name":"","statName":"web_app","discovery":"strict_dns","host":"web.app","port":80,"service":"web","namespace":"app","connectTimeoutMillis":3000,`+
 		`"idleTimeoutMillis":8,"dnsFamily":"v6","loadBalancer":"least_request","circuitBreakers":[{"priority":"default","maxRequests":3}],"keepalive":{"time":4},"headerCase":["X-FOO"]}`)
 	r := route(t, m).Route
 	equal(t, "forward", r.Forward, `{"clusters":[{"cluster":"`+cluster(t, m).Name+`"}],"timeoutMillis":7,"retry":{"on":"5xx"}}`)
 	equal(t, "cors", r.CORS, `{"origins":["*"],"global":true}`)
 }
 
-// An invalid key costs that key; every other holds.
+// An invalid key does not affect the other keys.
 func TestModuleInvalidKeys(t *testing.T) {
 	for config, expected := range map[string]string{
 		`use_remote_address: 7`:                                        "error CH-MODULE-001 spec.config.use_remote_address",
@@ -130,32 +130,32 @@ func TestModuleChoice(t *testing.T) {
 	want(t, w.lower(t, "Module/b/ambassador"), "")
 	for _, ignored := range []string{"Module/c/ambassador", "Module/a/tls"} {
 		f := w.lower(t, ignored)
-		if f.Bootstrap != nil || !strings.HasPrefix(findings(f), "warning CH-MODULE-004") {
-			t.Errorf("%s: %s", ignored, findings(f))
+		if f.Bootstrap != nil || !strings.HasPrefix(formatDiagnostics(f), "warning CH-MODULE-004") {
+			t.Errorf("%s: %s", ignored, formatDiagnostics(f))
 		}
 	}
 }
 
-func TestAmbient(t *testing.T) {
+func TestDefaultHost(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	const listening = `{kind: Listener, metadata: {name: l}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}`
 	fallback := secretDoc("gw/fallback-self-signed-cert", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key)
-	for _, c := range []struct{ name, docs, host, findings string }{
-		{"nothing", ``, "* route clear", ""}, // and nothing to say of it to who has Gateways alone
+	for _, c := range []struct{ name, docs, host, diagnostics string }{
+		{"nothing", ``, "* route clear", ""}, // users who have only Gateways get no diagnostic
 		{"a Mapping alone", `{kind: Mapping, metadata: {name: m}, spec: {hostname: a.b, prefix: /, service: s}}`, "* route clear", "info CH-HOST-006"},
 		{"a Listener alone", listening, "* route clear", "info CH-HOST-006"},
 		{"another installation's Listener", `{kind: Listener, metadata: {name: l}, spec: {ambassador_id: [x], port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}`, "* route clear", ""},
 		{"fallback certificate", fallback + "\n---\n" + listening, "* redirect tls", "info CH-HOST-006"},
 		{"broken fallback certificate", secretDoc("gw/fallback-self-signed-cert", "Opaque", "tls.crt", cert), "* redirect closed", "error CH-TLS-003"},
 		{"a Host", `{kind: Host, metadata: {name: h}, spec: {hostname: a.b}}`, "", ""},
-		// A Host that cannot be served is a Host all the same: nothing opens up.
+		// An unusable Host still suppresses the default Host.
 		{"an unusable Host", `{kind: Host, metadata: {name: h}, spec: {hostname: a.b, tlsSecret: {name: none}}}`, "", ""},
 		{"another installation's Host", `{kind: Host, metadata: {name: h}, spec: {ambassador_id: [x], hostname: a.b}}` + "\n---\n" + listening, "* route clear", "info CH-HOST-006"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			w := newFixture(t, c.docs)
 			f := w.Ambient(snapshot.NewView(w.snapshot))
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			got := ""
 			if len(f.Hosts) > 0 {
 				h := f.Hosts[0]
@@ -180,11 +180,11 @@ func TestAmbient(t *testing.T) {
 	}
 }
 
-// A Host that fails its schema is a Host all the same: nothing opens up because of a typo in the only one.
-func TestAmbientRefusedHost(t *testing.T) {
+// A Host that fails schema validation still suppresses the default Host, so a typo in the only Host does not widen access.
+func TestRejectedHostSuppressesDefaultHost(t *testing.T) {
 	w := newFixture(t, ``)
-	refused := snapshot.Diagnostic{Severity: snapshot.Error, Object: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: "Host", Namespace: "app", Name: "h"}}
-	s := w.snapshot.Derive(nil, nil, []snapshot.Diagnostic{refused})
+	rejected := snapshot.Diagnostic{Severity: snapshot.Error, Object: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: "Host", Namespace: "app", Name: "h"}}
+	s := w.snapshot.Derive(nil, nil, []snapshot.Diagnostic{rejected})
 	if f := w.Ambient(snapshot.NewView(s)); len(f.Hosts) > 0 || len(f.Routes) != 3 {
 		t.Errorf("%d hosts, %d routes", len(f.Hosts), len(f.Routes))
 	}
@@ -223,7 +223,7 @@ func TestProbes(t *testing.T) {
 	}
 }
 
-// No kind is passed over in silence.
+// No kind is ignored without a diagnostic.
 func TestOtherKinds(t *testing.T) {
 	w := newFixture(t, `
 {kind: AuthService, metadata: {name: x}, spec: {auth_service: "auth:80", proto: http}}

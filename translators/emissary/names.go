@@ -6,7 +6,8 @@ import (
 	"strings"
 )
 
-// checkHeaderName refuses what is no RFC 9110 token, and what Envoy does not let routes change ("host" and names with ':').
+// checkHeaderName rejects a name that is not an RFC 9110 token, and the headers that Envoy does not let routes modify:
+// Host and pseudo-headers.
 func checkHeaderName(name string) error {
 	if name == "" {
 		return errors.New("a header name is missing")
@@ -38,7 +39,7 @@ func tokenChar(c byte) bool {
 	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9' || strings.IndexByte("!#$%&'*+-.^_`|~", c) >= 0
 }
 
-// checkHeaderText refuses the characters that no header value may have.
+// checkHeaderText rejects control characters, which are invalid in a header value.
 func checkHeaderText(value string) error {
 	for i := 0; i < len(value); i++ {
 		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {

@@ -26,8 +26,8 @@ func TestCheckFormat(t *testing.T) {
 	}
 }
 
-// Envoy and our check say the same about formats.
-func TestCheckFormatIsEnvoys(t *testing.T) {
+// checkFormat accepts the same format strings as Envoy.
+func TestCheckFormatMatchesEnvoy(t *testing.T) {
 	envoy := testenv.Envoy(t)
 	const config = `{"static_resources":{"listeners":[{"name":"l","address":{"socket_address":{"address":"127.0.0.1","port_value":1}},"filter_chains":[{"filters":[{"name":"h",
 "typed_config":{"@type":"type.googleapis.com/envoy.extensions.filters.network.http_connection_manager.v3.HttpConnectionManager","stat_prefix":"s",

@@ -14,7 +14,7 @@ import (
 // This file warns about fields that are valid but have no effect in combination with others.
 
 // warnIfSet warns about each of the space-separated fields that is set in value, a part of a spec at path.
-func (l *lowering) warnIfSet(code *snapshot.Code, path string, value any, fields, condition string) {
+func (l *translation) warnIfSet(code *snapshot.Code, path string, value any, fields, condition string) {
 	var set map[string]any
 	if text, err := json.Marshal(value); l.derived != nil || err != nil || json.Unmarshal(text, &set) != nil {
 		return
@@ -39,7 +39,7 @@ const (
 	withoutIPv6 = "has no effect unless enable_ipv6 is true"
 )
 
-func (l *lowering) ineffectiveMappingFields(r *ir.Route, spec *api.MappingSpec) {
+func (l *translation) ineffectiveMappingFields(r *ir.Route, spec *api.MappingSpec) {
 	switch {
 	case r.Redirect != nil:
 		l.warnIfSet(codeMappingNoEffect, "spec", spec, forwardFields+" "+clusterFields, "with host_redirect")
@@ -58,13 +58,13 @@ func (l *lowering) ineffectiveMappingFields(r *ir.Route, spec *api.MappingSpec) 
 		l.warn(codeMappingNoEffect, "spec.headers[:authority]", "has no effect with hostname or host", "write the name in hostname")
 	}
 	if len(spec.AuthContextExtensions) > 0 && !spec.BypassAuth {
-		if o := l.f.first(l.v, api.KindAuthService); o == nil || o.Spec.(*api.AuthServiceSpec).Proto != "grpc" {
+		if o := l.f.activeObject(l.v, api.KindAuthService); o == nil || o.Spec.(*api.AuthServiceSpec).Proto != "grpc" {
 			l.warn(codeMappingNoEffect, "spec.auth_context_extensions", "has no effect without an AuthService that has proto: grpc", "")
 		}
 	}
 }
 
-func (l *lowering) ineffectiveForwardFields(f *ir.Forward, spec *api.MappingSpec) {
+func (l *translation) ineffectiveForwardFields(f *ir.Forward, spec *api.MappingSpec) {
 	if spec.RetryPolicy != nil {
 		l.ineffectiveRetry(codeMappingNoEffect, "spec.retry_policy", f.Retry)
 		if perTry := f.Retry.PerTryTimeoutMillis; perTry != nil && f.TimeoutMillis > 0 && *perTry >= f.TimeoutMillis {
@@ -81,33 +81,33 @@ func (l *lowering) ineffectiveForwardFields(f *ir.Forward, spec *api.MappingSpec
 	}
 }
 
-func (l *lowering) ineffectiveCORSFields(code *snapshot.Code, path string, cors *api.CORS) {
+func (l *translation) ineffectiveCORSFields(code *snapshot.Code, path string, cors *api.CORS) {
 	if cors != nil && len(cors.Origins) == 0 {
 		l.warnIfSet(code, path, cors, "methods headers exposed_headers credentials max_age", "without origins")
 	}
 }
 
-func (l *lowering) ineffectiveRetry(code *snapshot.Code, path string, retry *ir.RetryPolicy) {
+func (l *translation) ineffectiveRetry(code *snapshot.Code, path string, retry *ir.RetryPolicy) {
 	if retry != nil && retry.On == "retriable-status-codes" {
 		l.warn(code, path+".retry_on", "has no effect unless an internal client sends x-envoy-retriable-status-codes", "use 5xx or gateway-error")
 	}
 }
 
 // serverHeader warns about a change to the Server response header, which Envoy sets after it applies the route.
-func (l *lowering) serverHeader(code *snapshot.Code, path string, added []ir.HeaderValue, removed []string) {
+func (l *translation) serverHeader(code *snapshot.Code, path string, added []ir.HeaderValue, removed []string) {
 	isServer := func(name string) bool { return strings.EqualFold(name, "server") }
 	if slices.ContainsFunc(removed, isServer) || slices.ContainsFunc(added, func(h ir.HeaderValue) bool { return isServer(h.Name) }) {
 		l.warn(code, path, "has no effect on the Server header, which Envoy overwrites", "set server_name in the Module resource")
 	}
 }
 
-func (l *lowering) ineffectiveTracingFields(driver string, config *api.TraceConfig) {
+func (l *translation) ineffectiveTracingFields(driver string, config *api.TraceConfig) {
 	const zipkinOnly = " collector_endpoint collector_endpoint_version trace_id_128bit shared_span_context"
 	others := map[string]string{"zipkin": " service_name", "datadog": zipkinOnly, "opentelemetry": zipkinOnly + " collector_hostname"}
 	l.warnIfSet(codeServiceNoEffect, "spec.config", config, "access_token_file collector_cluster propagation_modes"+others[driver], "with driver "+driver)
 }
 
-func (l *lowering) ineffectiveTLSFields(path string, t *tlsSettings) {
+func (l *translation) ineffectiveTLSFields(path string, t *tlsSettings) {
 	if t.keyFile != "" && t.certFile == "" {
 		l.warn(codeTLSNoEffect, path+".private_key_file", "has no effect without cert_chain_file", "remove the field")
 	}
@@ -135,9 +135,9 @@ func (r *reader) ineffectiveKeys() {
 }
 
 // ineffectiveDefaultLabels is separate from ineffectiveKeys because it depends on another object, and the parsed keys are cached.
-func (l *lowering) ineffectiveDefaultLabels() {
+func (l *translation) ineffectiveDefaultLabels() {
 	for _, domain := range sortedKeys(l.set.labels) {
-		if o := l.f.first(l.v, api.KindRateLimitService); o == nil || l.rateLimitDomain(o.Spec.(*api.RateLimitServiceSpec)) != domain {
+		if o := l.f.activeObject(l.v, api.KindRateLimitService); o == nil || l.rateLimitDomain(o.Spec.(*api.RateLimitServiceSpec)) != domain {
 			l.warn(codeModuleNoEffect, "spec.config.default_labels."+domain, "has no effect without a RateLimitService for this domain", "")
 		}
 	}

@@ -24,13 +24,13 @@ func (r *reader) outlierDetection() *ir.OutlierDetection {
 	out := &ir.OutlierDetection{Consecutive5xx: uint32(errors5xx), MaxEjectionPercent: uint32(percent)}
 	out.IntervalMillis, _ = o.number("interval_ms", 100, math.MaxInt32)
 	out.BaseEjectionMillis, _ = o.number("base_ejection_time_ms", 1, math.MaxInt32)
-	o.unknown()
+	o.warnUnknownKeys()
 	return out
 }
 
 // outlierDetection applies a Mapping's field. The CRD defines it as a string, so it holds the settings as YAML text.
 // Emissary serves a Mapping whatever the text is, so invalid text is only a warning.
-func (l *lowering) outlierDetection(c *ir.Cluster, text string) {
+func (l *translation) outlierDetection(c *ir.Cluster, text string) {
 	const path = "spec.outlier_detection"
 	var value any = text
 	var flat map[string]string // A flat map cannot grow through YAML aliases.
@@ -41,7 +41,7 @@ func (l *lowering) outlierDetection(c *ir.Cluster, text string) {
 		}
 		value = settings
 	}
-	r := &reader{l: l.aside(l.o), path: "spec", values: map[string]any{"outlier_detection": value}}
+	r := &reader{l: l.dryRun(l.o), path: "spec", values: map[string]any{"outlier_detection": value}}
 	detection := r.outlierDetection()
 	if found := r.l.out.Diagnostics; len(found) > 0 {
 		l.warn(codeMappingNoEffect, path, "has no effect: "+found[0].Message, `write "true", or settings such as "{consecutive_5xx: 3}"`)

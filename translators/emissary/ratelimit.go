@@ -11,39 +11,39 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// defaultRateLimitTimeout is timeout_ms' default.
+// defaultRateLimitTimeout is the default of timeout_ms.
 const defaultRateLimitTimeout = 20
 
-// rateLimitService checks a RateLimitService and brings its cluster; the filter itself is in the listeners.
-func (l *lowering) rateLimitService(spec *api.RateLimitServiceSpec) {
-	if l.onlyOne(api.KindRateLimitService) {
+// rateLimitService validates a RateLimitService and emits its cluster. The listeners contain the filter.
+func (l *translation) rateLimitService(spec *api.RateLimitServiceSpec) {
+	if l.requireActive(api.KindRateLimitService) {
 		l.rateLimit(spec)
 	}
 }
 
-// rateLimitFilter returns the filter that asks the RateLimitService; nil where there is none that is usable, unless it
-// wants requests refused then.
-func (l *lowering) rateLimitFilter() *ir.Filter {
-	o := l.f.first(l.v, api.KindRateLimitService)
+// rateLimitFilter returns the filter that calls the RateLimitService. It returns nil if there is no such service, or if
+// the service is unusable and does not set failure_mode_deny.
+func (l *translation) rateLimitFilter() *ir.Filter {
+	o := l.f.activeObject(l.v, api.KindRateLimitService)
 	if o == nil {
 		return nil
 	}
-	c := l.aside(o).rateLimit(o.Spec.(*api.RateLimitServiceSpec))
+	c := l.dryRun(o).rateLimit(o.Spec.(*api.RateLimitServiceSpec))
 	if c == nil {
 		return nil
 	}
 	return &ir.Filter{Name: ir.FilterRateLimit, Config: c, Origins: []ir.Origin{o.Ref}}
 }
 
-func (l *lowering) rateLimit(spec *api.RateLimitServiceSpec) *ir.RateLimit {
+func (l *translation) rateLimit(spec *api.RateLimitServiceSpec) *ir.RateLimit {
 	out := &ir.RateLimit{
 		Domain:            l.rateLimitDomain(spec),
-		TimeoutMillis:     l.span("spec.timeout_ms", spec.Timeout, defaultRateLimitTimeout),
+		TimeoutMillis:     l.serviceTimeout("spec.timeout_ms", spec.Timeout, defaultRateLimitTimeout),
 		FailureModeDeny:   spec.FailureModeDeny,
 		ResourceExhausted: spec.GRPC != nil && spec.GRPC.UseResourceExhaustedCode,
 	}
-	l.speaksV3(spec.ProtocolVersion)
-	if c, _ := l.ownCluster(upstream{service: spec.Service, tls: spec.TLS, grpc: true, statsName: spec.StatsName}); c != nil {
+	l.requireV3(spec.ProtocolVersion)
+	if c, _ := l.gatewayServiceCluster(upstream{service: spec.Service, tls: spec.TLS, grpc: true, statsName: spec.StatsName}); c != nil {
 		out.Cluster = c.Name
 		return out
 	}
@@ -55,17 +55,18 @@ func (l *lowering) rateLimit(spec *api.RateLimitServiceSpec) *ir.RateLimit {
 	return nil
 }
 
-func (l *lowering) rateLimitDomain(spec *api.RateLimitServiceSpec) string {
+func (l *translation) rateLimitDomain(spec *api.RateLimitServiceSpec) string {
 	return cmp.Or(spec.Domain, l.set.labelDomain)
 }
 
-// routeLabels fills in the Mapping's rate limit descriptors: those of the RateLimitService's domain, each behind the
-// Module's default labels. Where the Mapping has none at all, the default labels of the default domain stand alone.
-func (l *lowering) routeLabels(r *ir.Route, spec *api.MappingSpec) {
+// routeLabels builds rate limit descriptors from the Mapping's labels for the RateLimitService's domain. Each descriptor
+// starts with the default labels of the Module resource. A Mapping without labels gets only the default labels of the
+// default domain.
+func (l *translation) routeLabels(r *ir.Route, spec *api.MappingSpec) {
 	if len(spec.Labels) == 0 && len(l.set.labels) == 0 {
 		return
 	}
-	o := l.f.first(l.v, api.KindRateLimitService)
+	o := l.f.activeObject(l.v, api.KindRateLimitService)
 	if o == nil {
 		if len(spec.Labels) > 0 {
 			l.report(snapshot.Info, codeMappingLabels, "spec.labels", "labels have no effect without a RateLimitService", "")
@@ -83,7 +84,7 @@ func (l *lowering) routeLabels(r *ir.Route, spec *api.MappingSpec) {
 			}
 		}
 		if allOptional(actions) {
-			// Envoy would ask about a descriptor without entries where all headers are absent.
+			// If all headers were absent, Envoy would send a descriptor without entries.
 			for i := range actions {
 				actions[i].Optional = false
 			}
@@ -119,7 +120,7 @@ func allOptional(actions []ir.RateLimitAction) bool {
 }
 
 // labelAction makes one entry of a descriptor.
-func (l *lowering) labelAction(path string, s *api.MappingLabelSpecifier) (ir.RateLimitAction, bool) {
+func (l *translation) labelAction(path string, s *api.MappingLabelSpecifier) (ir.RateLimitAction, bool) {
 	switch {
 	case s.SourceCluster != nil:
 		return ir.RateLimitAction{Kind: ir.RateLimitSourceCluster}, true
@@ -149,7 +150,7 @@ func (l *lowering) labelAction(path string, s *api.MappingLabelSpecifier) (ir.Ra
 	return ir.RateLimitAction{}, false
 }
 
-// labels reads default_label_domain and default_labels: for each domain the labels that stand before all others.
+// labels reads default_label_domain and default_labels. A domain's default labels precede the labels of a Mapping.
 func (r *reader) labels() {
 	r.s.labelDomain = "ambassador"
 	r.text("default_label_domain", &r.s.labelDomain)
@@ -165,7 +166,7 @@ func (r *reader) labels() {
 		var list []api.MappingLabelSpecifier
 		if d.decode("defaults", &list) {
 			var out []ir.RateLimitAction
-			if d.trial("defaults", func(l *lowering, path string) {
+			if d.validate("defaults", func(l *translation, path string) {
 				for i := range list {
 					if a, ok := l.labelAction(path+"["+strconv.Itoa(i)+"]", &list[i]); ok {
 						out = append(out, a)
@@ -178,6 +179,6 @@ func (r *reader) labels() {
 				r.s.labels[domain] = out
 			}
 		}
-		d.unknown()
+		d.warnUnknownKeys()
 	}
 }

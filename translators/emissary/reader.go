@@ -13,7 +13,7 @@ import (
 
 // reader takes values out of a schema-less JSON object. A value of the wrong type is reported and counts as absent.
 type reader struct {
-	l      *lowering
+	l      *translation
 	s      *settings
 	path   string
 	values map[string]any
@@ -35,7 +35,7 @@ func (r *reader) invalid(key, message, help string) {
 	r.l.report(snapshot.Error, codeModuleValue, r.path+"."+key, message, help)
 }
 
-// flag reads a boolean; texts such as "true" and "1" are understood, as in Emissary.
+// flag reads a boolean. As in Emissary, it also accepts strings such as "true" and "1".
 func (r *reader) flag(key string, into *bool) {
 	v, ok := r.get(key)
 	if !ok {
@@ -55,7 +55,7 @@ func (r *reader) flag(key string, into *bool) {
 			return
 		}
 	}
-	r.invalid(key, fmt.Sprintf("%s is not a boolean", show(v)), "true or false")
+	r.invalid(key, fmt.Sprintf("%s is not a boolean", formatValue(v)), "true or false")
 }
 
 func (r *reader) text(key string, into *string) {
@@ -63,28 +63,28 @@ func (r *reader) text(key string, into *string) {
 	if !ok {
 		return
 	}
-	if s, is := v.(string); is {
+	if s, isString := v.(string); isString {
 		*into = s
 		return
 	}
-	r.invalid(key, fmt.Sprintf("%s is not a string", show(v)), "")
+	r.invalid(key, fmt.Sprintf("%s is not a string", formatValue(v)), "")
 }
 
-// number reads a whole number of min to max.
+// number reads an integer from min to max.
 func (r *reader) number(key string, min, max int64) (int64, bool) {
 	v, ok := r.get(key)
 	if !ok {
 		return 0, false
 	}
-	n, is := whole(v)
-	if !is || n < min || n > max {
-		r.invalid(key, fmt.Sprintf("%s is not an integer from %d to %d", show(v), min, max), "")
+	n, isInteger := asInteger(v)
+	if !isInteger || n < min || n > max {
+		r.invalid(key, fmt.Sprintf("%s is not an integer from %d to %d", formatValue(v), min, max), "")
 		return 0, false
 	}
 	return n, true
 }
 
-func whole(v any) (int64, bool) {
+func asInteger(v any) (int64, bool) {
 	switch n := v.(type) {
 	case float64:
 		if n == math.Trunc(n) && math.Abs(n) < 1<<53 {
@@ -122,9 +122,9 @@ func (r *reader) object(key string) *reader {
 	if !ok {
 		return nil
 	}
-	m, is := v.(map[string]any)
-	if !is {
-		r.invalid(key, fmt.Sprintf("%s is not an object", show(v)), "")
+	m, isObject := v.(map[string]any)
+	if !isObject {
+		r.invalid(key, fmt.Sprintf("%s is not an object", formatValue(v)), "")
 		return nil
 	}
 	return &reader{l: r.l, s: r.s, path: r.path + "." + key, values: m}
@@ -149,10 +149,10 @@ func (r *reader) decode(key string, into any) bool {
 	return true
 }
 
-// trial runs check, which reports as for an object of its own, and turns its errors into findings about the key. It says
-// whether there were none.
-func (r *reader) trial(key string, check func(l *lowering, path string)) bool {
-	t := &lowering{f: r.l.f, o: r.l.o, set: r.s, out: r.l.out}
+// validate runs check with a separate failure state, and gives its diagnostics the code for an invalid key of the Module
+// resource. It reports whether the check passed.
+func (r *reader) validate(key string, check func(l *translation, path string)) bool {
+	t := &translation{f: r.l.f, o: r.l.o, set: r.s, out: r.l.out}
 	from := len(t.out.Diagnostics)
 	check(t, r.path+"."+key)
 	for i := from; i < len(t.out.Diagnostics); i++ {
@@ -161,8 +161,8 @@ func (r *reader) trial(key string, check func(l *lowering, path string)) bool {
 	return !t.failed
 }
 
-// unknown warns of every key of a nested object that no one has read.
-func (r *reader) unknown() {
+// warnUnknownKeys warns about every key of a nested object that has not been read.
+func (r *reader) warnUnknownKeys() {
 	for _, key := range sortedKeys(r.values) {
 		if !r.seen[key] {
 			r.l.warn(codeModuleUnknown, r.path+"."+key, "unknown key \""+key+"\"", "")
@@ -170,8 +170,8 @@ func (r *reader) unknown() {
 	}
 }
 
-// show writes a value for a message.
-func show(v any) string {
+// formatValue formats a value for a diagnostic.
+func formatValue(v any) string {
 	text, err := json.Marshal(v)
 	if err != nil {
 		return fmt.Sprintf("%v", v)

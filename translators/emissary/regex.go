@@ -13,11 +13,11 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 )
 
-// defaultRegexMaxSize is Module regex_max_size' default.
+// defaultRegexMaxSize is the default of regex_max_size in the Module resource.
 const defaultRegexMaxSize = 200
 
-// checkRegex checks an expression as Envoy will read it: RE2 syntax, and a program that is not larger than limit. It
-// returns the number of groups.
+// checkRegex validates a regular expression as Envoy does: it must have RE2 syntax and a program size of at most limit. It
+// returns the number of capture groups.
 func checkRegex(expr string, limit uint32) (groups int, err error) {
 	r := analyses.of(expr)
 	if r.err != nil {
@@ -32,7 +32,7 @@ func checkRegex(expr string, limit uint32) (groups int, err error) {
 	return r.groups, nil
 }
 
-// analysis is what is known about one expression. size is the program's, or, where it is not exact, not below it.
+// analysis describes one regular expression. size is the RE2 program size if exact is set, and an upper bound otherwise.
 type analysis struct {
 	groups int
 	size   uint32
@@ -41,7 +41,8 @@ type analysis struct {
 	err    error
 }
 
-// analyses remembers results by expression: equal expressions come from many objects, and from one over and over.
+// analyses caches results by regular expression, because many objects use the same one and each object is translated
+// repeatedly.
 var analyses cache
 
 type cache struct {
@@ -49,7 +50,7 @@ type cache struct {
 	known map[string]analysis
 }
 
-// maxAnalyses bounds the memory of a cache; past it the map starts afresh.
+// maxAnalyses bounds the size of the cache, which is cleared when it is full.
 const maxAnalyses = 10000
 
 func (c *cache) of(expr string) analysis {
@@ -61,12 +62,12 @@ func (c *cache) of(expr string) analysis {
 	}
 	re, err := parseRegex(expr)
 	if err != nil {
-		return c.keep(expr, analysis{err: err})
+		return c.store(expr, analysis{err: err})
 	}
-	return c.keep(expr, analysis{groups: re.MaxCap(), prefix: literalPrefix(re), size: re2size.Compile(re).Bound()})
+	return c.store(expr, analysis{groups: re.MaxCap(), prefix: literalPrefix(re), size: re2size.Compile(re).Bound()})
 }
 
-// literalPrefix returns the case-sensitive literal that an expression starts with, or "".
+// literalPrefix returns the case-sensitive literal that a regular expression starts with, or "".
 func literalPrefix(re *syntax.Regexp) string {
 	if re.Op == syntax.OpConcat {
 		re = re.Sub[0]
@@ -77,16 +78,16 @@ func literalPrefix(re *syntax.Regexp) string {
 	return string(re.Rune)
 }
 
-// measure counts the size of a valid expression exactly.
+// measure computes the exact program size of a valid regular expression.
 func (c *cache) measure(expr string) analysis {
 	re, err := parseRegex(expr)
 	if err != nil {
-		return c.keep(expr, analysis{err: err})
+		return c.store(expr, analysis{err: err})
 	}
-	return c.keep(expr, analysis{groups: re.MaxCap(), prefix: literalPrefix(re), size: re2size.Compile(re).Size(), exact: true})
+	return c.store(expr, analysis{groups: re.MaxCap(), prefix: literalPrefix(re), size: re2size.Compile(re).Size(), exact: true})
 }
 
-func (c *cache) keep(expr string, r analysis) analysis {
+func (c *cache) store(expr string, r analysis) analysis {
 	c.Lock()
 	defer c.Unlock()
 	if c.known == nil || len(c.known) >= maxAnalyses {
@@ -96,7 +97,7 @@ func (c *cache) keep(expr string, r analysis) analysis {
 	return r
 }
 
-// parseRegex parses an expression as Envoy does, who reads it as Latin-1: each byte is one character.
+// parseRegex parses a regular expression as Latin-1, as Envoy does: each byte is one character.
 func parseRegex(expr string) (*syntax.Regexp, error) {
 	latin := make([]rune, len(expr))
 	for i := range len(expr) {
@@ -131,7 +132,7 @@ func wideEscape(expr string) string {
 	return ""
 }
 
-// explainRegex says what RE2 says, and what the writer may have meant.
+// explainRegex returns the RE2 error message, with a hint if the regular expression looks like a glob.
 func explainRegex(expr string, err error) string {
 	text := err.Error()
 	var se *syntax.Error

@@ -5,7 +5,7 @@ import (
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
 
-// builtinResolver returns the kind of a resolver that is always there, or "".
+// builtinResolver returns the kind of the built-in resolver with this name, or "".
 func builtinResolver(name string) string {
 	switch name {
 	case "kubernetes-service":
@@ -18,9 +18,9 @@ func builtinResolver(name string) string {
 
 var resolverKinds = []snapshot.GroupKind{api.KindKubernetesServiceResolver, api.KindKubernetesEndpointResolver, api.KindConsulResolver}
 
-// resolver returns the kind of the resolver of this name: a built-in one, one in the object's own namespace, one of the
-// platform, else the first by namespace. "" means that there is none. The object is nil for a built-in one.
-func (l *lowering) resolver(name string) (kind string, of *snapshot.Object) {
+// resolver finds a resolver by name. It prefers a built-in resolver, then the object's namespace, then a platform
+// namespace, then the first other namespace. kind is empty if none is found. The object is nil for a built-in resolver.
+func (l *translation) resolver(name string) (kind string, found *snapshot.Object) {
 	if kind := builtinResolver(name); kind != "" {
 		return kind, nil
 	}
@@ -35,12 +35,12 @@ func (l *lowering) resolver(name string) (kind string, of *snapshot.Object) {
 			case o.Name != name || !l.f.Owns(o):
 			case l.f.platform(o.Root().Namespace):
 				return k.Kind, o
-			case of == nil || o.Namespace == l.o.Namespace:
-				kind, of = k.Kind, o
+			case found == nil || o.Namespace == l.o.Namespace:
+				kind, found = k.Kind, o
 			}
 		}
 	}
-	return kind, of
+	return kind, found
 }
 
 // Consul returns the ConsulResolver by which a Mapping or TCPMapping finds its service, and the service's name in Consul; nil
@@ -67,7 +67,7 @@ func (f *FrontEnd) ConsulInView(v *snapshot.View, o *snapshot.Object) (of *snaps
 	if name == "" {
 		name = f.module(v).resolver
 	}
-	if kind, of := (&lowering{f: f, o: o, v: v}).resolver(name); kind == api.KindConsulResolver.Kind && f.checkConsulAddress(of) == nil {
+	if kind, of := (&translation{f: f, o: o, v: v}).resolver(name); kind == api.KindConsulResolver.Kind && f.checkConsulAddress(of) == nil {
 		if svc, err := parseService(text); err == nil {
 			return of, svc.host
 		}
@@ -75,8 +75,8 @@ func (f *FrontEnd) ConsulInView(v *snapshot.View, o *snapshot.Object) (of *snaps
 	return nil, ""
 }
 
-// consulResolver checks the fields of a ConsulResolver. What its agent answers is the source's to report.
-func (l *lowering) consulResolver(spec *api.ConsulResolverSpec) {
+// consulResolver validates the fields of a ConsulResolver. The Consul source reports errors from the agent.
+func (l *translation) consulResolver(spec *api.ConsulResolverSpec) {
 	if kind := builtinResolver(l.o.Name); kind != "" {
 		l.fail(codeClusterResolver, "metadata.name", "\""+l.o.Name+"\" is the name of a built-in "+kind, "choose another name")
 	}

@@ -10,7 +10,7 @@ import (
 
 // CheckControlPort returns an error diagnostic if the cluster is a control plane port that the object may not call.
 func (f *FrontEnd) CheckControlPort(o *snapshot.Object, path string, c *ir.Cluster) []snapshot.Diagnostic {
-	l := &lowering{f: f, o: o, out: &ir.Fragments{}}
+	l := &translation{f: f, o: o, out: &ir.Fragments{}}
 	l.checkControlPort(path, service{host: c.Host, port: c.Port})
 	return l.out.Diagnostics
 }
@@ -18,7 +18,7 @@ func (f *FrontEnd) CheckControlPort(o *snapshot.Object, path string, c *ir.Clust
 // Server builds the cluster for a server that a guard of the object calls, as for the service of a Mapping. target has the server's
 // address and protocol. The result has one cluster, and the request for its endpoints if it needs one.
 func (f *FrontEnd) Server(o *snapshot.Object, target *ir.Cluster, v *snapshot.View) *ir.Fragments {
-	l := &lowering{f: f, o: o, v: v, set: f.module(v), out: &ir.Fragments{}}
+	l := &translation{f: f, o: o, v: v, set: f.module(v), out: &ir.Fragments{}}
 	svc := service{host: target.Host, port: target.Port, ip: target.Discovery == ir.DiscoveryStatic}
 	c := l.newCluster(target.TLS, target.HTTP2)
 	c.Host, c.Port, c.ForwardAuth, c.Origins = svc.host, svc.port, target.ForwardAuth, target.Origins
@@ -37,7 +37,7 @@ func (f *FrontEnd) Server(o *snapshot.Object, target *ir.Cluster, v *snapshot.Vi
 	return &ir.Fragments{Clusters: []*ir.Cluster{c}, EndpointSets: l.out.EndpointSets}
 }
 
-// hasEndpoints reports whether the Service, which may be nil, has a TCP port that leads to endpoints.
+// hasEndpoints reports whether the Service, which may be nil, has a TCP port that routes to endpoints.
 func hasEndpoints(o *snapshot.Object, port uint32) bool {
 	if o == nil {
 		return false

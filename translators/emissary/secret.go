@@ -22,19 +22,19 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// secretFault is why a Secret cannot be used. Its text never holds any of the Secret's content.
-type secretFault struct {
+// secretError is the reason why a Secret cannot be used. Its text never includes the Secret's content.
+type secretError struct {
 	code *snapshot.Code
 	text string
 }
 
-func (f *secretFault) Error() string { return f.text }
+func (f *secretError) Error() string { return f.text }
 
-func fault(c *snapshot.Code, format string, args ...any) *secretFault {
-	return &secretFault{code: c, text: fmt.Sprintf(format, args...)}
+func newSecretError(c *snapshot.Code, format string, args ...any) *secretError {
+	return &secretError{code: c, text: fmt.Sprintf(format, args...)}
 }
 
-// secretName is the place of a Secret.
+// secretName identifies a Secret.
 type secretName struct{ namespace, name string }
 
 func (s secretName) String() string { return s.namespace + "/" + s.name }
@@ -48,41 +48,41 @@ func splitSecret(text, namespace string, namespacing bool) secretName {
 }
 
 // suggestFullName extends the error about a missing Secret, if the text was split at a dot although a Secret has it as its name.
-func (l *lowering) suggestFullName(err *secretFault, text string, t *tlsSettings) *secretFault {
+func (l *translation) suggestFullName(err *secretError, text string, t *tlsSettings) *secretError {
 	split := splitSecret(text, t.namespace, t.namespacing)
 	if err.code != codeTLSMissing || split.name == text || l.v.Get(snapshot.KindSecret, t.namespace, text) == nil {
 		return err
 	}
-	return fault(err.code, "%s; the part after the last dot is a namespace, so write %q to use Secret %s",
+	return newSecretError(err.code, "%s; the part after the last dot is a namespace, so write %q to use Secret %s",
 		err.text, text+"."+t.namespace, secretName{t.namespace, text})
 }
 
 // secret reads a Secret of an accepted type.
-func (l *lowering) secret(n secretName) (*snapshot.Object, *snapshot.Secret, *secretFault) {
+func (l *translation) secret(n secretName) (*snapshot.Object, *snapshot.Secret, *secretError) {
 	if l.f.options.CertsSingleNamespace && n.namespace != l.f.options.Namespace {
-		return nil, nil, fault(codeTLSMissing, "Secret %s is not read: certificates are read from namespace %s only", n, l.f.options.Namespace)
+		return nil, nil, newSecretError(codeTLSMissing, "Secret %s is not read: certificates are read from namespace %s only", n, l.f.options.Namespace)
 	}
 	o := l.v.Get(snapshot.KindSecret, n.namespace, n.name)
 	if o == nil {
 		if why := l.v.Refusal(snapshot.KindSecret, n.namespace, n.name); why != nil {
-			return nil, nil, fault(codeTLSMissing, "Secret %s was rejected: %s", n, why.Message)
+			return nil, nil, newSecretError(codeTLSMissing, "Secret %s was rejected: %s", n, why.Message)
 		}
-		return nil, nil, fault(codeTLSMissing, "there is no Secret %s", n)
+		return nil, nil, newSecretError(codeTLSMissing, "there is no Secret %s", n)
 	}
 	s, ok := o.Spec.(*snapshot.Secret)
 	if !ok {
-		return nil, nil, fault(codeTLSMissing, "Secret %s cannot be read", n)
+		return nil, nil, newSecretError(codeTLSMissing, "Secret %s cannot be read", n)
 	}
 	switch s.Type {
 	case "", "Opaque", "kubernetes.io/tls", "istio.io/key-and-cert":
 		return o, s, nil
 	}
-	return nil, nil, fault(codeTLSType, "Secret %s has type %s", n, s.Type)
+	return nil, nil, newSecretError(codeTLSType, "Secret %s has type %s", n, s.Type)
 }
 
-// certificate reads a certificate with its key, adds it to the fragments and returns the name of the IR Secret. withCA
-// says that the Secret brings its own trust anchors (Istio's root-cert.pem).
-func (l *lowering) certificate(path string, n secretName) (name string, withCA bool, err *secretFault) {
+// certificate reads a certificate and its key, adds them to the fragments, and returns the name of the IR Secret. withCA
+// is true if the Secret also holds CA certificates (Istio's root-cert.pem).
+func (l *translation) certificate(path string, n secretName) (name string, withCA bool, err *secretError) {
 	o, s, err := l.secret(n)
 	if err != nil {
 		return "", false, err
@@ -93,7 +93,7 @@ func (l *lowering) certificate(path string, n secretName) (name string, withCA b
 	}
 	pair := l.f.pairs.check(cert, key)
 	if pair.code != nil {
-		return "", false, fault(pair.code, pair.text, n)
+		return "", false, newSecretError(pair.code, pair.text, n)
 	}
 	now := l.f.options.Now()
 	if now.After(pair.notAfter) {
@@ -109,13 +109,13 @@ func (l *lowering) certificate(path string, n secretName) (name string, withCA b
 }
 
 // addSecret adds an IR Secret once.
-func (l *lowering) addSecret(s *ir.Secret) {
+func (l *translation) addSecret(s *ir.Secret) {
 	l.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
-// checkedPair is what is known about a certificate and key; it holds none of their content but the names.
+// checkedPair is the result of validating a certificate and key. It holds only metadata, and no key material.
 type checkedPair struct {
-	// code and text say why the pair cannot be used; text has a place for the Secret's name.
+	// code and text are set if the pair is unusable. text is a format string with %s for the Secret's name.
 	code                *snapshot.Code
 	text                string
 	notBefore, notAfter time.Time
@@ -123,17 +123,17 @@ type checkedPair struct {
 	names               []string
 }
 
-// maxPairs bounds the memory of pairs; past it the map starts afresh.
+// maxPairs bounds the size of the cache, which is cleared when it is full.
 const maxPairs = 10000
 
-// pairs remembers checked pairs by fingerprint: reading a key costs as much as lowering a hundred Mappings.
-type pairs struct {
+// keyPairCache caches validation results by fingerprint, because parsing a key takes as long as translating a hundred Mappings.
+type keyPairCache struct {
 	sync.Mutex
 	known map[string]checkedPair
 }
 
-// check checks certificate and key, once for each content.
-func (p *pairs) check(cert, key []byte) checkedPair {
+// check validates a certificate and key, or returns the cached result.
+func (p *keyPairCache) check(cert, key []byte) checkedPair {
 	content := fingerprint(cert, key)
 	p.Lock()
 	pair, known := p.known[content]
@@ -227,7 +227,7 @@ func parseKey(text []byte) (crypto.Signer, error) {
 	}
 }
 
-// checkStrength refuses the keys that Envoy refuses (Envoy: ContextImpl, "Failed to load certificate chain").
+// checkStrength rejects the keys that Envoy rejects (Envoy: ContextImpl, "Failed to load certificate chain").
 func checkStrength(key any) (crypto.Signer, error) {
 	switch key := key.(type) {
 	case *rsa.PrivateKey:
@@ -246,7 +246,7 @@ func checkStrength(key any) (crypto.Signer, error) {
 	return nil, errors.New("has a key type that Envoy does not support")
 }
 
-// fingerprint hashes material so that a change shows.
+// fingerprint hashes the content of a Secret, to detect changes.
 func fingerprint(parts ...[]byte) string {
 	h := sha256.New()
 	for _, p := range parts {
@@ -256,9 +256,9 @@ func fingerprint(parts ...[]byte) string {
 	return hex.EncodeToString(h.Sum(nil)[:16])
 }
 
-// anchors reads trust anchors, and a revocation list where crl names a Secret, adds them to the fragments and returns the
-// name of the IR Secret. required is the Secret's own cert_required, nil when it has none.
-func (l *lowering) anchors(ca secretName, crl *secretName) (name string, required *bool, err *secretFault) {
+// caCertificates reads CA certificates, and a revocation list if crl is set. It adds them to the fragments and returns the name
+// of the IR Secret. required is the value of the Secret's cert_required key, or nil if that is absent.
+func (l *translation) caCertificates(ca secretName, crl *secretName) (name string, required *bool, err *secretError) {
 	o, s, err := l.secret(ca)
 	if err != nil {
 		return "", nil, err
@@ -277,12 +277,12 @@ func (l *lowering) anchors(ca secretName, crl *secretName) (name string, require
 		l.warn(codeTLSMaterial, "", fmt.Sprintf("the CA bundle of Secret %s %s", ca, problem), "")
 	}
 	if _, err := parseCertificates(text); err != nil {
-		return "", nil, fault(codeTLSMaterial, "the CA certificate (ca.crt or tls.crt) of Secret %s %s", ca, err)
+		return "", nil, newSecretError(codeTLSMaterial, "the CA certificate (ca.crt or tls.crt) of Secret %s %s", ca, err)
 	}
 	if flag, has := s.Data["cert_required"]; has {
 		yes, err := strconv.ParseBool(strings.ToLower(strings.TrimSpace(string(flag))))
 		if err != nil {
-			return "", nil, fault(codeTLSMaterial, "cert_required of Secret %s must be \"true\" or \"false\"", ca)
+			return "", nil, newSecretError(codeTLSMaterial, "cert_required of Secret %s must be \"true\" or \"false\"", ca)
 		}
 		required = &yes
 	}
@@ -294,7 +294,7 @@ func (l *lowering) anchors(ca secretName, crl *secretName) (name string, require
 		}
 		list := s.Data["crl.pem"]
 		if block, _ := pem.Decode(list); block == nil || block.Type != "X509 CRL" {
-			return "", nil, fault(codeTLSMaterial, "the revocation list (crl.pem) of Secret %s is missing or holds no PEM block of type X509 CRL", *crl)
+			return "", nil, newSecretError(codeTLSMaterial, "the revocation list (crl.pem) of Secret %s is missing or holds no PEM block of type X509 CRL", *crl)
 		}
 		out.CRL = list
 		out.Name += "+" + crl.String()

@@ -27,7 +27,7 @@ func secretDoc(name, kind string, data ...string) string {
 	return fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {name: %s, namespace: %s}, type: %s, data: {%s}}`, name, namespace, kind, strings.Join(fields, ", "))
 }
 
-// lowerHost lowers Host app/h with further documents.
+// lowerHost translates Host app/h with additional documents.
 func lowerHost(t testing.TB, spec string, more ...string) *ir.Fragments {
 	t.Helper()
 	docs := append([]string{fmt.Sprintf("{kind: Host, metadata: {name: h}, spec: {%s}}", spec)}, more...)
@@ -42,14 +42,14 @@ func hostOf(t *testing.T, f *ir.Fragments) *ir.HostFragment {
 	return f.Hosts[0]
 }
 
-// What is wrong with a Secret is told apart, and the Host is closed, not opened (B099, B101).
-func TestSecretFaults(t *testing.T) {
+// Each problem with a Secret has its own diagnostic, and an unusable Secret makes the Host fail closed.
+func TestSecretDiagnostics(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	_, otherKey := newPair(time.Now().Add(time.Hour))
 	old, oldKey := newPair(time.Now().Add(-time.Hour))
 	for _, c := range []struct {
-		name, secret, findings, message string
-		served                          bool
+		name, secret, diagnostics, message string
+		served                             bool
 	}{
 		{"good", secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key), "", "", true},
 		{"opaque", secretDoc("app/s", "Opaque", "tls.crt", cert, "tls.key", key), "", "", true},
@@ -66,7 +66,7 @@ func TestSecretFaults(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			f := lowerHost(t, `hostname: h.example.com, tlsSecret: {name: s}`, c.secret)
-			want(t, f, c.findings)
+			want(t, f, c.diagnostics)
 			h := hostOf(t, f)
 			if c.served != (h.Closed == "" && h.TLS != nil && len(f.Secrets) == 1) {
 				t.Errorf("closed %q, TLS %v, %d secrets", h.Closed, h.TLS, len(f.Secrets))
@@ -81,7 +81,7 @@ func TestSecretFaults(t *testing.T) {
 	}
 }
 
-// No material reaches a diagnostic or the JSON form (B102).
+// No key material appears in a diagnostic or in the JSON form.
 func TestSecretsDoNotLeak(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	body := strings.Split(key, "\n")[1]

@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 )
 
-// service is a parsed "[scheme://]host[:port]" text, as Mapping.service and its kin have it.
+// service is a parsed "[scheme://]host[:port]" address, as in the service field of a Mapping.
 type service struct {
 	// scheme is "", "http" or "https".
 	scheme string
@@ -19,16 +19,16 @@ type service struct {
 	host string
 	// port is 0 when the text has none.
 	port uint32
-	// ip says that host is an IP literal.
+	// ip is true if host is an IP literal.
 	ip bool
-	// extra is what stood behind host and port: a path or a query.
+	// extra is the path or query that followed the host and port.
 	extra string
 }
 
-// invalidPort begins with Emissary's words, which others look for on the diagnostics page.
+// invalidPort starts with Emissary's error message, because external tools search the diagnostics page for it.
 const invalidPort = "found invalid port for service: %q is not a number from 1 to 65535"
 
-// parseService reads a service text. The error says what is wrong with it in a half sentence.
+// parseService parses a service address. An error message is a phrase for use inside a diagnostic.
 func parseService(text string) (service, error) {
 	var s service
 	rest := text
@@ -79,7 +79,7 @@ func parseService(text string) (service, error) {
 	return s, checkHostname(s.host)
 }
 
-// splitPort takes "host", "host:port", "[v6]" and "[v6]:port" apart.
+// splitPort splits "host", "host:port", "[v6]" or "[v6]:port".
 func splitPort(text string) (host, port string, err error) {
 	if strings.HasPrefix(text, "[") {
 		end := strings.IndexByte(text, ']')
@@ -108,7 +108,7 @@ func splitPort(text string) (host, port string, err error) {
 	return host, port, nil
 }
 
-// checkHostname refuses what cannot be a DNS name. Underscores are let through: resolvers do not mind them.
+// checkHostname rejects an invalid DNS name. It allows underscores, because DNS resolvers accept them.
 func checkHostname(host string) error {
 	if host == "" {
 		return errors.New("invalid host: the host is empty")

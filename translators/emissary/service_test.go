@@ -51,7 +51,7 @@ func TestQualify(t *testing.T) {
 	}
 }
 
-func TestParseServiceRefuses(t *testing.T) {
+func TestParseServiceRejectsInvalidAddresses(t *testing.T) {
 	for text, part := range map[string]string{
 		"example.org}:443":      "character '}'",
 		"":                      "the host is empty",

@@ -12,7 +12,7 @@ import (
 )
 
 // checkService warns about a missing Service or TCP port. It returns the Service, or nil.
-func (l *lowering) checkService(namespace, name string, port uint32) *snapshot.Object {
+func (l *translation) checkService(namespace, name string, port uint32) *snapshot.Object {
 	o := l.v.Service(namespace, name)
 	if o == nil {
 		l.warn(codeClusterMissing, "spec.service", "Service "+namespace+"/"+name+" does not exist; requests get status 503", "")
@@ -37,7 +37,7 @@ func (l *lowering) checkService(namespace, name string, port uint32) *snapshot.O
 }
 
 // followService adapts a cluster to the Service whose endpoints it uses. service may be nil.
-func (l *lowering) followService(c *ir.Cluster, service *snapshot.Object, port uint32) {
+func (l *translation) followService(c *ir.Cluster, service *snapshot.Object, port uint32) {
 	if service == nil {
 		return
 	}

@@ -10,9 +10,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// claims returns this installation's objects of the kind. The first is the one that counts where there can be only one:
-// those of the gateway's own namespace come before others, older ones before younger ones.
-func (f *FrontEnd) claims(v *snapshot.View, k snapshot.GroupKind) []*snapshot.Object {
+// byPrecedence returns this installation's objects of the kind in order of precedence: Chancery's namespace first, then the
+// oldest. If only one object of the kind is allowed, the first is active.
+func (f *FrontEnd) byPrecedence(v *snapshot.View, k snapshot.GroupKind) []*snapshot.Object {
 	var out []*snapshot.Object
 	for o := range v.List(k) {
 		if f.Owns(o) {
@@ -47,38 +47,39 @@ func (f *FrontEnd) claims(v *snapshot.View, k snapshot.GroupKind) []*snapshot.Ob
 	return out
 }
 
-// first returns the object of the kind that counts, or nil.
-func (f *FrontEnd) first(v *snapshot.View, k snapshot.GroupKind) *snapshot.Object {
-	if all := f.claims(v, k); len(all) > 0 {
+// activeObject returns the active object of the kind, or nil.
+func (f *FrontEnd) activeObject(v *snapshot.View, k snapshot.GroupKind) *snapshot.Object {
+	if all := f.byPrecedence(v, k); len(all) > 0 {
 		return all[0]
 	}
 	return nil
 }
 
-// aside returns a lowering of another object, whose fragments and findings are thrown away: they are that object's own.
-func (l *lowering) aside(o *snapshot.Object) *lowering {
-	return &lowering{f: l.f, o: o, v: l.v, set: l.set, out: &ir.Fragments{}}
+// dryRun returns a translation of another object whose fragments and diagnostics are discarded. That object's own
+// translation emits them.
+func (l *translation) dryRun(o *snapshot.Object) *translation {
+	return &translation{f: l.f, o: o, v: l.v, set: l.set, out: &ir.Fragments{}}
 }
 
-// onlyOne reports whether the object is the one of its kind that counts; one that is not gets an error.
-func (l *lowering) onlyOne(k snapshot.GroupKind) bool {
-	lead := l.f.first(l.v, k)
-	if lead.Ref == l.o.Ref {
+// requireActive reports whether the object is the active one of its kind. If not, it rejects the object.
+func (l *translation) requireActive(k snapshot.GroupKind) bool {
+	active := l.f.activeObject(l.v, k)
+	if active.Ref == l.o.Ref {
 		return true
 	}
-	l.fail(codeServiceSecond, "", fmt.Sprintf("ignored: %s %s/%s takes precedence, and only one is allowed", k.Kind, lead.Namespace, lead.Name),
+	l.fail(codeServiceDuplicate, "", fmt.Sprintf("ignored: %s %s/%s takes precedence, and only one is allowed", k.Kind, active.Namespace, active.Name),
 		"remove one of them; Chancery's namespace takes precedence, then the older object")
 	return false
 }
 
-// serviceResolver is the resolver of the gateway's own services, whatever the Module's default is.
+// serviceResolver is the resolver of gateway-wide services, regardless of the default in the Module resource.
 const serviceResolver = "kubernetes-service"
 
-// ownCluster makes the cluster of one of the gateway's own services; nil when the object has failed. What it made then is
-// dropped. Like every cluster it is named by what it is: one that moves is another, and requests in flight keep the old
-// one. (Envoy ends the questions in flight of a cluster that changes in place.)
-func (l *lowering) ownCluster(u upstream) (*ir.Cluster, service) {
-	u.own, u.resolver = true, serviceResolver
+// gatewayServiceCluster builds the cluster of a gateway-wide service. If the object is invalid, it discards the partial results and
+// returns nil. As for every cluster, the name depends on the settings, so an edit creates a new cluster and calls in
+// flight keep the old one. Envoy would abort those calls if the cluster changed in place.
+func (l *translation) gatewayServiceCluster(u upstream) (*ir.Cluster, service) {
+	u.gatewayWide, u.resolver = true, serviceResolver
 	c, _, svc := l.cluster(u)
 	if l.failed {
 		l.out.Clusters, l.out.Secrets, l.out.EndpointSets = nil, nil, nil
@@ -87,8 +88,8 @@ func (l *lowering) ownCluster(u upstream) (*ir.Cluster, service) {
 	return c, svc
 }
 
-// speaksV3 checks the version of Envoy's protocol. Absent means v2, as in Emissary, which Envoy no longer speaks.
-func (l *lowering) speaksV3(version string) bool {
+// requireV3 requires protocol_version v3. As in Emissary, the default is v2, which Envoy no longer supports.
+func (l *translation) requireV3(version string) bool {
 	if version == "v3" {
 		return true
 	}
@@ -99,8 +100,8 @@ func (l *lowering) speaksV3(version string) bool {
 	return false
 }
 
-// span reads a timeout of a service that must leave time to answer.
-func (l *lowering) span(path string, m *api.Milliseconds, fallback int64) int64 {
+// serviceTimeout reads the timeout of a gateway-wide service, which must be greater than 0.
+func (l *translation) serviceTimeout(path string, m *api.Milliseconds, fallback int64) int64 {
 	ms := l.millis(path, m, fallback)
 	if ms == 0 {
 		l.fail(codeServiceValue, path, "the timeout must be greater than 0", "use a positive number of milliseconds")

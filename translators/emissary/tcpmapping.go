@@ -12,8 +12,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// tcpMapping makes one branch of a TCP route, and the listener that it needs where nobody else makes it.
-func (l *lowering) tcpMapping(spec *api.TCPMappingSpec) {
+// tcpMapping translates a TCPMapping to one branch of a TCP route. It also synthesizes a listener, in case no Listener has
+// the port.
+func (l *translation) tcpMapping(spec *api.TCPMappingSpec) {
 	if spec.Port < 1 || spec.Port > 65535 {
 		l.fail(codeTCPValue, "spec.port", fmt.Sprintf("%d is not a valid port", spec.Port), "1 to 65535")
 	}
@@ -55,7 +56,7 @@ func (l *lowering) tcpMapping(spec *api.TCPMappingSpec) {
 	l.out.Listeners = append(l.out.Listeners, l.tcpListener(address, spec.Port))
 }
 
-func (l *lowering) idleTimeout(text string) *int64 {
+func (l *translation) idleTimeout(text string) *int64 {
 	if text == "" {
 		return nil
 	}
@@ -67,11 +68,11 @@ func (l *lowering) idleTimeout(text string) *int64 {
 	return &n
 }
 
-// serverTLS returns the TLS settings of the TLSContext that lists the server name, or nil where a Host with TLS covers
-// the name (the linker takes that Host's) or none does.
-func (l *lowering) serverTLS(sni string) *ir.DownstreamTLS {
+// serverTLS returns the settings of the TLSContext that lists the server name, or nil if there is none. It also returns
+// nil if a Host with TLS covers the name, because the linker then uses that Host's settings.
+func (l *translation) serverTLS(sni string) *ir.DownstreamTLS {
 	for _, o := range withServerName(l.v, api.KindHost, sni) {
-		if h, ok := l.f.expanded(o).Spec.(*api.HostSpec); ok && l.f.Owns(o) && wantsTLS(h) && coversServerName(h.Hostname, sni) {
+		if h, ok := l.f.expanded(o).Spec.(*api.HostSpec); ok && l.f.Owns(o) && usesTLS(h) && coversServerName(h.Hostname, sni) {
 			return nil
 		}
 	}
@@ -96,7 +97,7 @@ func (l *lowering) serverTLS(sni string) *ir.DownstreamTLS {
 	return nil
 }
 
-func wantsTLS(h *api.HostSpec) bool {
+func usesTLS(h *api.HostSpec) bool {
 	return h.TLSSecret != nil && h.TLSSecret.Name != "" || h.TLSContext != nil && h.TLSContext.Name != "" || h.TLS != nil
 }
 
@@ -106,9 +107,9 @@ func coversServerName(domain, sni string) bool {
 	return err == nil && (name == "*" || !strings.HasSuffix(name, "*")) && hostname.Covers(name, sni)
 }
 
-// tcpListener is the listener that the TCPMappings of one address and port need; equal for all of them. It reads TLS as
-// soon as one of them has a server name.
-func (l *lowering) tcpListener(address string, port int64) *ir.ListenerFragment {
+// tcpListener synthesizes the listener for an address and port. All TCPMappings on that port produce the same listener,
+// which uses TLS if any of them has a server name.
+func (l *translation) tcpListener(address string, port int64) *ir.ListenerFragment {
 	tls := false
 	number := strconv.FormatInt(port, 10)
 	for o := range l.v.Lookup(tlsMappingsByPort, number) {

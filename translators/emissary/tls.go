@@ -11,12 +11,11 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// tlsSettings are TLS settings as a TLSContext or a Host's tls has them, with the namespace in which bare names of Secrets
-// are looked up.
+// tlsSettings are the settings of a TLSContext or of a Host's tls field, with the namespace for unqualified Secret names.
 type tlsSettings struct {
 	namespace   string
 	namespacing bool
-	// file names the material of files among IR Secrets: "namespace/name" of the object.
+	// file is the name of the IR Secret for certificates in files: "Kind/namespace/name" of the object.
 	file string
 
 	secret                      string
@@ -28,7 +27,7 @@ type tlsSettings struct {
 	ciphers, curves             []string
 }
 
-func (l *lowering) contextSettings(o *snapshot.Object, s *api.TLSContextSpec) tlsSettings {
+func (l *translation) contextSettings(o *snapshot.Object, s *api.TLSContextSpec) tlsSettings {
 	if expanded, ok := l.f.expanded(o).Spec.(*api.TLSContextSpec); ok {
 		s = expanded
 	}
@@ -44,7 +43,7 @@ func (l *lowering) contextSettings(o *snapshot.Object, s *api.TLSContextSpec) tl
 	}
 }
 
-func (l *lowering) inlineSettings(s *api.TLSConfig) tlsSettings {
+func (l *translation) inlineSettings(s *api.TLSConfig) tlsSettings {
 	return tlsSettings{
 		namespace: l.o.Namespace, namespacing: l.set.secretNamespacing, file: "Host/" + l.o.Namespace + "/" + l.o.Name,
 		certFile: s.CertChainFile, keyFile: s.PrivateKeyFile, caFile: s.CACertChainFile,
@@ -53,26 +52,27 @@ func (l *lowering) inlineSettings(s *api.TLSConfig) tlsSettings {
 	}
 }
 
-// tlsFault is a secretFault with the field that caused it.
-type tlsFault struct {
+// tlsError is a secretError with the field that caused it.
+type tlsError struct {
 	field string
-	*secretFault
+	*secretError
 }
 
-// keyPair adds the certificate that the settings name and returns its IR name; "" where they name none.
-func (l *lowering) keyPair(path string, t *tlsSettings) (string, bool, *tlsFault) {
+// keyPair adds the certificate of the settings to the fragments and returns its IR name, or "" if they have no
+// certificate.
+func (l *translation) keyPair(path string, t *tlsSettings) (string, bool, *tlsError) {
 	switch {
 	case t.secret != "" && t.certFile != "":
-		return "", false, &tlsFault{"cert_chain_file", fault(codeTLSSetting, "exactly one of secret and cert_chain_file is allowed")}
+		return "", false, &tlsError{"cert_chain_file", newSecretError(codeTLSSetting, "exactly one of secret and cert_chain_file is allowed")}
 	case t.secret != "":
 		name, withCA, err := l.certificate(path, splitSecret(t.secret, t.namespace, t.namespacing))
 		if err != nil {
-			return "", false, &tlsFault{"secret", l.suggestFullName(err, t.secret, t)}
+			return "", false, &tlsError{"secret", l.suggestFullName(err, t.secret, t)}
 		}
 		return name, withCA, nil
 	case t.certFile != "":
 		if t.keyFile == "" {
-			return "", false, &tlsFault{"private_key_file", fault(codeTLSSetting, "cert_chain_file needs private_key_file")}
+			return "", false, &tlsError{"private_key_file", newSecretError(codeTLSSetting, "cert_chain_file needs private_key_file")}
 		}
 		l.addSecret(&ir.Secret{Name: t.file, CertificateFile: t.certFile, KeyFile: t.keyFile, Origins: l.origins()})
 		return t.file, false, nil
@@ -80,9 +80,9 @@ func (l *lowering) keyPair(path string, t *tlsSettings) (string, bool, *tlsFault
 	return "", false, nil
 }
 
-// validation adds the trust anchors that the settings name and returns their IR name; "" where they name none. istio is
-// the Secret of the certificate where that brings anchors of its own.
-func (l *lowering) validation(t *tlsSettings, istio *secretName) (string, *tlsFault) {
+// validation adds the CA certificates of the settings to the fragments and returns their IR name, or "" if they have none.
+// istio is the certificate's Secret if that also holds CA certificates.
+func (l *translation) validation(t *tlsSettings, istio *secretName) (string, *tlsError) {
 	var crl *secretName
 	if t.crlSecret != "" {
 		n := splitSecret(t.crlSecret, t.namespace, t.namespacing)
@@ -95,13 +95,13 @@ func (l *lowering) validation(t *tlsSettings, istio *secretName) (string, *tlsFa
 	}
 	switch {
 	case ca != nil:
-		name, required, err := l.anchors(*ca, crl)
+		name, required, err := l.caCertificates(*ca, crl)
 		if err != nil {
 			field, text := "ca_secret", t.caSecret
 			if crl != nil && strings.Contains(err.text, crl.String()) {
 				field, text = "crl_secret", t.crlSecret
 			}
-			return "", &tlsFault{field, l.suggestFullName(err, text, t)}
+			return "", &tlsError{field, l.suggestFullName(err, text, t)}
 		}
 		if required != nil && t.caSecret != "" {
 			t.required = required
@@ -109,39 +109,39 @@ func (l *lowering) validation(t *tlsSettings, istio *secretName) (string, *tlsFa
 		return name, nil
 	case t.caFile != "":
 		if crl != nil {
-			return "", &tlsFault{"crl_secret", fault(codeTLSSetting, "a revocation list requires ca_secret and cannot be used with cacert_chain_file")}
+			return "", &tlsError{"crl_secret", newSecretError(codeTLSSetting, "a revocation list requires ca_secret and cannot be used with cacert_chain_file")}
 		}
 		l.addSecret(&ir.Secret{Name: t.file + "/ca", CAFile: t.caFile, Origins: l.origins()})
 		return t.file + "/ca", nil
 	case crl != nil:
-		return "", &tlsFault{"crl_secret", fault(codeTLSSetting, "a revocation list requires ca_secret")}
+		return "", &tlsError{"crl_secret", newSecretError(codeTLSSetting, "a revocation list requires ca_secret")}
 	}
 	return "", nil
 }
 
 var tlsVersions = []string{"v1.0", "v1.1", "v1.2", "v1.3"}
 
-// tlsCurves are the groups that Envoy's BoringSSL knows.
+// tlsCurves are the key exchange groups that Envoy's BoringSSL supports.
 var tlsCurves = []string{"P-256", "P-384", "P-521", "X25519", "X25519MLKEM768", "MLKEM1024"}
 
-// curveAliases are OpenSSL's names of some of them.
+// curveAliases maps OpenSSL's curve names to those in tlsCurves.
 var curveAliases = map[string]string{"prime256v1": "P-256", "secp384r1": "P-384", "secp521r1": "P-521"}
 
-// params checks the settings that both directions share.
-func (t *tlsSettings) params() (ir.TLSParams, *tlsFault) {
+// params validates the settings that apply to both downstream and upstream TLS.
+func (t *tlsSettings) params() (ir.TLSParams, *tlsError) {
 	low, high := slices.Index(tlsVersions, t.minVersion), slices.Index(tlsVersions, t.maxVersion)
 	if t.minVersion != "" && low < 0 {
-		return ir.TLSParams{}, &tlsFault{"min_tls_version", fault(codeTLSSetting, "unknown TLS version %q: must be v1.0 to v1.3", t.minVersion)}
+		return ir.TLSParams{}, &tlsError{"min_tls_version", newSecretError(codeTLSSetting, "unknown TLS version %q: must be v1.0 to v1.3", t.minVersion)}
 	}
 	if t.maxVersion != "" && high < 0 {
-		return ir.TLSParams{}, &tlsFault{"max_tls_version", fault(codeTLSSetting, "unknown TLS version %q: must be v1.0 to v1.3", t.maxVersion)}
+		return ir.TLSParams{}, &tlsError{"max_tls_version", newSecretError(codeTLSSetting, "unknown TLS version %q: must be v1.0 to v1.3", t.maxVersion)}
 	}
 	if low >= 0 && high >= 0 && low > high {
-		return ir.TLSParams{}, &tlsFault{"min_tls_version", fault(codeTLSSetting, "%s is above max_tls_version %s", t.minVersion, t.maxVersion)}
+		return ir.TLSParams{}, &tlsError{"min_tls_version", newSecretError(codeTLSSetting, "%s is above max_tls_version %s", t.minVersion, t.maxVersion)}
 	}
 	for i, suite := range t.ciphers {
 		if err := ciphers.Check(suite); err != nil {
-			return ir.TLSParams{}, &tlsFault{fmt.Sprintf("cipher_suites[%d]", i), fault(codeTLSSetting, "%v", err)}
+			return ir.TLSParams{}, &tlsError{fmt.Sprintf("cipher_suites[%d]", i), newSecretError(codeTLSSetting, "%v", err)}
 		}
 	}
 	seen := make([]string, 0, len(t.curves))
@@ -150,36 +150,36 @@ func (t *tlsSettings) params() (ir.TLSParams, *tlsFault) {
 			curve = other
 		}
 		if slices.Contains(seen, curve) {
-			return ir.TLSParams{}, &tlsFault{fmt.Sprintf("ecdh_curves[%d]", i), fault(codeTLSSetting, "curve %s appears twice", curve)}
+			return ir.TLSParams{}, &tlsError{fmt.Sprintf("ecdh_curves[%d]", i), newSecretError(codeTLSSetting, "curve %s appears twice", curve)}
 		}
 		seen = append(seen, curve)
 		if !slices.Contains(tlsCurves, curve) {
-			return ir.TLSParams{}, &tlsFault{fmt.Sprintf("ecdh_curves[%d]", i), fault(codeTLSSetting, "unknown curve %q: must be one of %s", curve, strings.Join(tlsCurves, ", "))}
+			return ir.TLSParams{}, &tlsError{fmt.Sprintf("ecdh_curves[%d]", i), newSecretError(codeTLSSetting, "unknown curve %q: must be one of %s", curve, strings.Join(tlsCurves, ", "))}
 		}
 	}
 	p := ir.TLSParams{MinVersion: strings.TrimPrefix(t.minVersion, "v"), MaxVersion: strings.TrimPrefix(t.maxVersion, "v"), CipherSuites: t.ciphers, Curves: t.curves}
 	if t.alpn == "" {
 		return p, nil
 	}
-	for one := range strings.SplitSeq(t.alpn, ",") {
-		if one = strings.TrimSpace(one); one == "" || len(one) > 255 {
-			return ir.TLSParams{}, &tlsFault{"alpn_protocols", fault(codeTLSSetting, "%q must be a list of protocols such as \"h2,http/1.1\"", t.alpn)}
+	for protocol := range strings.SplitSeq(t.alpn, ",") {
+		if protocol = strings.TrimSpace(protocol); protocol == "" || len(protocol) > 255 {
+			return ir.TLSParams{}, &tlsError{"alpn_protocols", newSecretError(codeTLSSetting, "%q must be a list of protocols such as \"h2,http/1.1\"", t.alpn)}
 		}
-		p.ALPN = append(p.ALPN, one)
+		p.ALPN = append(p.ALPN, protocol)
 	}
 	return p, nil
 }
 
-// downstream makes the settings that end TLS. certificate is the IR name of the certificate to use; "" where the settings'
-// own is wanted.
-func (l *lowering) downstream(path string, t *tlsSettings, certificate string, istio *secretName) (*ir.DownstreamTLS, *tlsFault) {
+// downstream builds the TLS termination settings. certificate is the IR name of the certificate; "" uses the certificate
+// in t.
+func (l *translation) downstream(path string, t *tlsSettings, certificate string, istio *secretName) (*ir.DownstreamTLS, *tlsError) {
 	if certificate == "" {
 		name, withCA, err := l.keyPair(path, t)
 		if err != nil {
 			return nil, err
 		}
 		if name == "" {
-			return nil, &tlsFault{"", fault(codeTLSSetting, "no certificate is specified")}
+			return nil, &tlsError{"", newSecretError(codeTLSSetting, "no certificate is specified")}
 		}
 		certificate = name
 		if withCA {
@@ -197,19 +197,19 @@ func (l *lowering) downstream(path string, t *tlsSettings, certificate string, i
 	}
 	required := t.required != nil && *t.required
 	if required && validation == "" {
-		return nil, &tlsFault{"cert_required", fault(codeTLSSetting, "client certificates are required, but ca_secret is not set")}
+		return nil, &tlsError{"cert_required", newSecretError(codeTLSSetting, "client certificates are required, but ca_secret is not set")}
 	}
 	return &ir.DownstreamTLS{Certificates: []string{certificate}, Validation: validation, RequireClientCertificate: required, Params: params}, nil
 }
 
-// tlsContext checks a TLSContext by itself. What uses it makes the fragments.
-func (l *lowering) tlsContext(spec *api.TLSContextSpec) {
+// tlsContext validates a TLSContext. The objects that refer to it emit the fragments.
+func (l *translation) tlsContext(spec *api.TLSContextSpec) {
 	t := l.contextSettings(l.o, spec)
 	l.ineffectiveTLSFields("spec", &t)
 	if spec.RedirectCleartextFrom != nil {
 		l.warn(codeTLSNoEffect, "spec.redirect_cleartext_from", "accepted, but has no effect, as in Emissary", "use the Host's requestPolicy")
 	}
-	report := func(err *tlsFault) {
+	report := func(err *tlsError) {
 		if err != nil {
 			path := "spec"
 			if err.field != "" {
@@ -232,9 +232,9 @@ func (l *lowering) tlsContext(spec *api.TLSContextSpec) {
 	l.out.Secrets = nil
 }
 
-// findContext returns the TLSContext of this name: in the object's namespace, in the gateway's own, the only one
-// elsewhere, or, for "name.namespace", the one there. The error says why there is none.
-func (l *lowering) findContext(name string) (*snapshot.Object, *api.TLSContextSpec, error) {
+// findContext finds a TLSContext by name. It looks in the object's namespace, then in Chancery's namespace, then for a
+// unique match in any namespace. Finally, it reads the name as "name.namespace".
+func (l *translation) findContext(name string) (*snapshot.Object, *api.TLSContextSpec, error) {
 	get := func(namespace, name string) (*snapshot.Object, *api.TLSContextSpec) {
 		if o := l.v.Get(api.KindTLSContext, namespace, name); o != nil && l.f.Owns(o) {
 			return o, o.Spec.(*api.TLSContextSpec)
@@ -275,8 +275,8 @@ func (l *lowering) findContext(name string) (*snapshot.Object, *api.TLSContextSp
 	return nil, nil, fmt.Errorf("TLSContext %q exists in several namespaces (%s, %s ...); write name.namespace", name, found[0].Namespace, found[1].Namespace)
 }
 
-// upstreamTLS decides over TLS to the upstream; nil is clear text.
-func (l *lowering) upstreamTLS(u upstream, scheme string) *ir.UpstreamTLS {
+// upstreamTLS returns the TLS settings for the upstream, or nil for clear text.
+func (l *translation) upstreamTLS(u upstream, scheme string) *ir.UpstreamTLS {
 	if u.tls == "" {
 		if scheme != "https" {
 			return nil
@@ -293,17 +293,17 @@ func (l *lowering) upstreamTLS(u upstream, scheme string) *ir.UpstreamTLS {
 		l.warn(codeClusterScheme, u.at(), "the service uses http://, but TLS is originated by TLSContext "+o.Namespace+"/"+o.Name, "write https://")
 	}
 	t := l.contextSettings(o, spec)
-	refuse := func(f *tlsFault) *ir.UpstreamTLS {
+	reject := func(f *tlsError) *ir.UpstreamTLS {
 		l.fail(codeClusterContext, "spec.tls", "TLSContext "+o.Namespace+"/"+o.Name+" cannot be used: "+f.text, "")
 		return nil
 	}
 	params, f := t.params()
 	if f != nil {
-		return refuse(f)
+		return reject(f)
 	}
 	certificate, withCA, f := l.keyPair("spec.tls", &t)
 	if f != nil {
-		return refuse(f)
+		return reject(f)
 	}
 	var istio *secretName
 	if withCA {
@@ -312,7 +312,7 @@ func (l *lowering) upstreamTLS(u upstream, scheme string) *ir.UpstreamTLS {
 	}
 	validation, f := l.validation(&t, istio)
 	if f != nil {
-		return refuse(f)
+		return reject(f)
 	}
 	sni := t.sni
 	if sni == "" {

@@ -29,7 +29,7 @@ func normalize(key string, value any) any {
 		return out
 	}
 	text, isText := value.(string)
-	n, isNumber := whole(value)
+	n, isNumber := asInteger(value)
 	switch key {
 	case "origins", "methods", "headers", "exposed_headers":
 		if isText {
@@ -70,12 +70,12 @@ func (r *reader) cors() *ir.CORS {
 	o.decode("exposed_headers", &spec.ExposedHeaders)
 	o.decode("credentials", &spec.Credentials)
 	o.decode("max_age", &spec.MaxAge)
-	o.unknown()
+	o.warnUnknownKeys()
 	if !o.rejected("origins") {
 		r.l.ineffectiveCORSFields(codeModuleNoEffect, o.path, &spec)
 	}
 	var out *ir.CORS
-	if !r.trial("cors", func(l *lowering, path string) { out = l.cors(path, &spec) }) || out == nil {
+	if !r.validate("cors", func(l *translation, path string) { out = l.cors(path, &spec) }) || out == nil {
 		return nil
 	}
 	out.Global = true

@@ -8,22 +8,22 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// fallbackSecret is the certificate of the made-up Host.
+// fallbackSecret names the Secret with the certificate of the default Host.
 const fallbackSecret = "fallback-self-signed-cert"
 
-// Ambient returns what follows from the input as a whole: the routes of the probes, the bootstrap where no Module sets it,
-// and a Host for "*" where there is no Host at all, not even a refused one.
+// Ambient returns the global configuration, which belongs to no single object. It has the probe routes, and the bootstrap
+// unless a Module resource sets it. If no Host exists, valid or rejected, it also has a default Host for "*".
 func (f *FrontEnd) Ambient(v *snapshot.View) *ir.Fragments {
 	set := f.module(v)
 	out := &ir.Fragments{}
 	origin := f.self
-	if set.of != nil {
-		origin = set.of
+	if set.object != nil {
+		origin = set.object
 	} else {
 		out.Bootstrap = set.bootstrap
 	}
 	for _, p := range set.probes {
-		l := &lowering{f: f, o: origin, v: v, set: set, out: out}
+		l := &translation{f: f, o: origin, v: v, set: set, out: out}
 		l.probe(p)
 	}
 	f.unreadableFilterPolicies(v, out)
@@ -37,22 +37,22 @@ func (f *FrontEnd) Ambient(v *snapshot.View) *ir.Fragments {
 		}
 	}
 	if v.Refused(api.KindHost) {
-		return out // a Host that cannot be read is no reason to open up
+		return out // an unreadable Host must not enable the default Host, which serves every name
 	}
 	host := &snapshot.Object{
 		Ref:        snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: api.KindHost.Kind, Namespace: f.options.Namespace, Name: "default-host"},
 		APIVersion: api.APIVersion,
 	}
-	l := &lowering{f: f, o: host, v: v, set: set, out: out}
+	l := &translation{f: f, o: host, v: v, set: set, out: out}
 	l.defaultHost()
 	return out
 }
 
-// probe makes the internal route of one probe; it is on every host and ordered like any other route.
-func (l *lowering) probe(p probe) {
+// probe builds the internal route of one probe. The route attaches to every host and is ordered like any other route.
+func (l *translation) probe(p probe) {
 	svc, err := parseService(p.service)
 	if err != nil {
-		return // the Module's finding
+		return // reported on the Module resource
 	}
 	tls := svc.scheme == "https"
 	stats := statName("", svc)
@@ -73,7 +73,7 @@ func (l *lowering) probe(p probe) {
 		Name: p.name, Match: ir.Match{PathKind: ir.PathPrefix, Path: p.prefix}, Origins: l.origins(),
 		Forward: &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: c.Name}}, PrefixRewrite: &p.rewrite, TimeoutMillis: 10000},
 	}
-	if p.open {
+	if p.bypassAuth {
 		setFilter(r, ir.FilterExtAuthz, &ir.ExtAuthzRoute{Disabled: true})
 	}
 	pattern := ir.HostPattern{Kind: ir.HostEvery}
@@ -82,8 +82,9 @@ func (l *lowering) probe(p probe) {
 	})
 }
 
-// defaultHost makes up a Host for "*": with TLS where the fallback certificate exists, else in clear text.
-func (l *lowering) defaultHost() {
+// defaultHost synthesizes a Host for "*". It uses TLS if a default or fallback certificate exists, and clear text
+// otherwise.
+func (l *translation) defaultHost() {
 	h := &ir.HostFragment{Origin: l.o, Domain: "*", SNI: "*", SelectAny: l.f.options.LooseLabelSelectors, Insecure: ir.InsecureRoute, Synthesized: true}
 	l.out.Hosts = append(l.out.Hosts, h)
 	if l.applyTLSModule(h); h.TLS != nil || h.Closed != "" {
@@ -94,7 +95,7 @@ func (l *lowering) defaultHost() {
 	}
 	n := secretName{namespace: l.f.options.Namespace, name: fallbackSecret}
 	if l.v.Get(snapshot.KindSecret, n.namespace, n.name) == nil {
-		l.noHost("every hostname is served in clear text", "create a Host, or the Secret "+n.String())
+		l.reportNoHost("every hostname is served in clear text", "create a Host, or the Secret "+n.String())
 		return
 	}
 	h.Insecure = ir.InsecureRedirect
@@ -103,12 +104,12 @@ func (l *lowering) defaultHost() {
 		l.close(h, err.code, "", err.text)
 		return
 	}
-	l.noHost("every hostname is served with the certificate of Secret "+n.String(), "create a Host")
+	l.reportNoHost("every hostname is served with the certificate of Secret "+n.String(), "create a Host")
 	h.TLS = &ir.DownstreamTLS{Certificates: []string{name}}
 }
 
 // useDefaultCertificate reports whether the setting names a usable certificate. Clear text is still served.
-func (l *lowering) useDefaultCertificate(h *ir.HostFragment) bool {
+func (l *translation) useDefaultCertificate(h *ir.HostFragment) bool {
 	namespace, secret, set := strings.Cut(l.f.options.DefaultCertificate, "/")
 	if !set {
 		return false
@@ -122,18 +123,18 @@ func (l *lowering) useDefaultCertificate(h *ir.HostFragment) bool {
 	return true
 }
 
-// noHost tells what being without Hosts means. Without Listeners it means something to Mappings alone: those of other APIs need
-// neither.
-func (l *lowering) noHost(means, help string) {
+// reportNoHost reports the effect of having no Host. If there is no Listener either, it reports only if Mappings exist, because
+// the routes of other APIs need neither kind.
+func (l *translation) reportNoHost(effect, help string) {
 	switch {
-	case l.v.Refused(api.KindListener) || l.hasOwn(api.KindListener):
-		l.report(snapshot.Info, codeHostDefault, "", "there is no Host: "+means, help)
-	case l.hasOwn(api.KindMapping):
+	case l.v.Refused(api.KindListener) || l.ownsAny(api.KindListener):
+		l.report(snapshot.Info, codeHostDefault, "", "there is no Host: "+effect, help)
+	case l.ownsAny(api.KindMapping):
 		l.report(snapshot.Info, codeHostDefault, "", "no Listener or Host exists, so Mappings are not served", "create both, or add their files to the input")
 	}
 }
 
-func (l *lowering) hasOwn(kind snapshot.GroupKind) bool {
+func (l *translation) ownsAny(kind snapshot.GroupKind) bool {
 	for o := range l.v.List(kind) {
 		if l.f.Owns(o) {
 			return true

@@ -13,20 +13,20 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// logService checks a LogService and brings its cluster; the logs themselves are in the listeners.
-func (l *lowering) logService(spec *api.LogServiceSpec) {
-	if l.onlyOne(api.KindLogService) {
+// logService validates a LogService and emits its cluster. The listeners contain the access logs.
+func (l *translation) logService(spec *api.LogServiceSpec) {
+	if l.requireActive(api.KindLogService) {
 		l.serviceLog(spec)
 	}
 }
 
-// accessLogs returns the log that goes to the LogService; none where there is no usable one.
-func (l *lowering) accessLogs() []ir.AccessLog {
-	o := l.f.first(l.v, api.KindLogService)
+// accessLogs returns the access log for the LogService, or nil if there is no usable LogService.
+func (l *translation) accessLogs() []ir.AccessLog {
+	o := l.f.activeObject(l.v, api.KindLogService)
 	if o == nil {
 		return nil
 	}
-	if log := l.aside(o).serviceLog(o.Spec.(*api.LogServiceSpec)); log != nil {
+	if log := l.dryRun(o).serviceLog(o.Spec.(*api.LogServiceSpec)); log != nil {
 		log.Origins = []ir.Origin{o.Ref}
 		return []ir.AccessLog{*log}
 	}
@@ -34,11 +34,11 @@ func (l *lowering) accessLogs() []ir.AccessLog {
 }
 
 // tcpAccessLogs returns the log of TCP connections that goes to the LogService.
-func (l *lowering) tcpAccessLogs() []ir.AccessLog {
+func (l *translation) tcpAccessLogs() []ir.AccessLog {
 	return slices.DeleteFunc(l.accessLogs(), func(a ir.AccessLog) bool { return a.Type != "grpc_tcp" })
 }
 
-func (l *lowering) serviceLog(spec *api.LogServiceSpec) *ir.AccessLog {
+func (l *translation) serviceLog(spec *api.LogServiceSpec) *ir.AccessLog {
 	out := &ir.AccessLog{LogName: l.o.Name, FlushMillis: 1000, FlushBytes: 16384}
 	switch spec.Driver {
 	case "http":
@@ -48,7 +48,7 @@ func (l *lowering) serviceLog(spec *api.LogServiceSpec) *ir.AccessLog {
 	default:
 		l.fail(codeServiceValue, "spec.driver", fmt.Sprintf("unknown driver %q", spec.Driver), "use http or tcp")
 	}
-	l.speaksV3(spec.ProtocolVersion)
+	l.requireV3(spec.ProtocolVersion)
 	if s := spec.FlushIntervalTime; s != nil {
 		if *s < 1 || *s > maxMillis/1000 {
 			l.fail(codeServiceValue, "spec.flush_interval_time", fmt.Sprintf("%d is not a valid duration", *s), "use a number of seconds, 1 or more")
@@ -64,7 +64,7 @@ func (l *lowering) serviceLog(spec *api.LogServiceSpec) *ir.AccessLog {
 	if spec.DriverConfig != nil {
 		l.loggedHeaders(out, spec.DriverConfig.AdditionalLogHeaders)
 	}
-	c, _ := l.ownCluster(upstream{service: spec.Service, grpc: true, statsName: spec.StatsName})
+	c, _ := l.gatewayServiceCluster(upstream{service: spec.Service, grpc: true, statsName: spec.StatsName})
 	if c == nil {
 		return nil
 	}
@@ -72,8 +72,8 @@ func (l *lowering) serviceLog(spec *api.LogServiceSpec) *ir.AccessLog {
 	return out
 }
 
-// loggedHeaders notes the headers to log; each is logged of requests, answers and trailers unless it says otherwise.
-func (l *lowering) loggedHeaders(out *ir.AccessLog, list []api.AdditionalLogHeaders) {
+// loggedHeaders adds the headers to log. By default, each is logged for requests, responses and trailers.
+func (l *translation) loggedHeaders(out *ir.AccessLog, list []api.AdditionalLogHeaders) {
 	if out.Type == "grpc_tcp" {
 		if len(list) > 0 {
 			l.warn(codeServiceNoEffect, "spec.driver_config.additional_log_headers", "accepted, but has no effect with driver: tcp", "")
@@ -99,23 +99,23 @@ func (l *lowering) loggedHeaders(out *ir.AccessLog, list []api.AdditionalLogHead
 	}
 }
 
-// tracingService checks a TracingService and brings its cluster; the tracing itself is in the listeners.
-func (l *lowering) tracingService(spec *api.TracingServiceSpec) {
-	if l.onlyOne(api.KindTracingService) {
+// tracingService validates a TracingService and emits its cluster. The listeners contain the tracing settings.
+func (l *translation) tracingService(spec *api.TracingServiceSpec) {
+	if l.requireActive(api.KindTracingService) {
 		l.tracing(spec)
 	}
 }
 
-// tracer returns how the listeners' requests are traced; nil where there is no usable TracingService.
-func (l *lowering) tracer() *ir.Tracing {
-	o := l.f.first(l.v, api.KindTracingService)
+// tracer returns the listeners' tracing settings, or nil if there is no usable TracingService.
+func (l *translation) tracer() *ir.Tracing {
+	o := l.f.activeObject(l.v, api.KindTracingService)
 	if o == nil {
 		return nil
 	}
-	return l.aside(o).tracing(o.Spec.(*api.TracingServiceSpec))
+	return l.dryRun(o).tracing(o.Spec.(*api.TracingServiceSpec))
 }
 
-func (l *lowering) tracing(spec *api.TracingServiceSpec) *ir.Tracing {
+func (l *translation) tracing(spec *api.TracingServiceSpec) *ir.Tracing {
 	config := spec.Config
 	if config == nil {
 		config = &api.TraceConfig{}
@@ -145,14 +145,14 @@ func (l *lowering) tracing(spec *api.TracingServiceSpec) *ir.Tracing {
 		l.fail(codeServiceValue, "spec.driver", fmt.Sprintf("unknown driver %q", spec.Driver), "use zipkin, datadog or opentelemetry")
 	}
 	if s := spec.Sampling; s != nil {
-		out.Client, out.Random, out.Overall = l.share("client", s.Client), l.share("random", s.Random), l.share("overall", s.Overall)
+		out.Client, out.Random, out.Overall = l.samplingPercent("client", s.Client), l.samplingPercent("random", s.Random), l.samplingPercent("overall", s.Overall)
 	}
 	l.spanTags(out, spec)
 	l.ineffectiveTracingFields(spec.Driver, config)
 	if len(spec.DeprecatedTagHeaders) > 0 {
 		l.warn(codeServiceNoEffect, "spec.tag_headers", "accepted, but has no effect, as in Emissary 4", "use custom_tags")
 	}
-	c, _ := l.ownCluster(upstream{service: spec.Service, grpc: grpc, statsName: spec.StatsName, tag: "tracing"})
+	c, _ := l.gatewayServiceCluster(upstream{service: spec.Service, grpc: grpc, statsName: spec.StatsName, tag: "tracing"})
 	if c == nil {
 		return nil
 	}
@@ -160,9 +160,9 @@ func (l *lowering) tracing(spec *api.TracingServiceSpec) *ir.Tracing {
 	return out
 }
 
-// identified returns the settings with the trace's identifiers in JSON access logs, where Datadog traces, as Emissary adds
-// them.
-func identified(s *ir.HTTPSettings, t *ir.Tracing) *ir.HTTPSettings {
+// withTraceIDs returns the settings with trace and span IDs in the JSON access logs if the tracing driver is Datadog, as in
+// Emissary.
+func withTraceIDs(s *ir.HTTPSettings, t *ir.Tracing) *ir.HTTPSettings {
 	if t == nil || t.Driver != "datadog" || !slices.ContainsFunc(s.AccessLogs, func(a ir.AccessLog) bool { return len(a.JSON) > 0 }) {
 		return s
 	}
@@ -177,12 +177,12 @@ func identified(s *ir.HTTPSettings, t *ir.Tracing) *ir.HTTPSettings {
 	return &out
 }
 
-// share checks a percentage.
-func (l *lowering) share(field string, n *int64) *float64 {
+// samplingPercent checks a percentage.
+func (l *translation) samplingPercent(field string, n *int64) *float64 {
 	return inRange[float64](l, codeServiceValue, "spec.sampling."+field, n, 100, "is not a valid percentage", "0 to 100")
 }
 
-func (l *lowering) spanTags(out *ir.Tracing, spec *api.TracingServiceSpec) {
+func (l *translation) spanTags(out *ir.Tracing, spec *api.TracingServiceSpec) {
 	for i, t := range spec.CustomTags {
 		at := fmt.Sprintf("spec.custom_tags[%d]", i)
 		if t.Tag == "" {
