@@ -87,7 +87,7 @@ func (f *FrontEnd) adoptedPlan(o *snapshot.Object, spec gw.GatewaySpec) *gateway
 }
 
 // reportAdopted notes the fields that adoptedPlan leaves out.
-func (l *lowering) reportAdopted(spec *gw.GatewaySpec) {
+func (l *translation) reportAdopted(spec *gw.GatewaySpec) {
 	if len(spec.Addresses) > 0 {
 		l.ignoredForAdoption("spec.addresses", "addresses")
 	}
@@ -100,7 +100,7 @@ func (l *lowering) reportAdopted(spec *gw.GatewaySpec) {
 	}
 }
 
-func (l *lowering) ignoredForAdoption(path, what string) {
+func (l *translation) ignoredForAdoption(path, what string) {
 	l.report(snapshot.Info, codeAdopted, path, "the class is adopted, so the "+what+" for its own controller are ignored", "")
 }
 

@@ -18,53 +18,53 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// protocol is what a route speaks to its backends.
+// protocol is the protocol between Envoy and a route's backends.
 type protocol uint8
 
 const (
-	speaksHTTP protocol = iota
-	speaksGRPC
-	speaksTCP
-	speaksTLS // the client itself, through to the backend
-	speaksUDP
+	protocolHTTP protocol = iota
+	protocolGRPC
+	protocolTCP
+	protocolTLS // the client's TLS connection is passed through to the backend
+	protocolUDP
 )
 
-// backend returns the cluster of a backend, "" for one that cannot be used: requests for it are answered 500.
-func (l *lowering) backend(g *snapshot.Object, path string, ref *gw.BackendObjectReference, speaks protocol) string {
-	refuse := func(reason gw.RouteConditionReason, message, help string) string {
+// backend returns the cluster name of a backend, or "" if the backend is unusable. Its share of the requests then fails.
+func (l *translation) backend(g *snapshot.Object, path string, ref *gw.BackendObjectReference, proto protocol) string {
+	reject := func(reason gw.RouteConditionReason, message, help string) string {
 		l.resolved.fail(string(reason), message)
 		severity := snapshot.Error
 		if reason == gw.RouteReasonBackendNotFound {
-			severity = snapshot.Warning // it may yet come
+			severity = snapshot.Warning // the Service may be created later
 		}
 		l.report(severity, codeBackend, path, message, help)
 		return ""
 	}
 	kind := snapshot.GroupKind{Group: string(value(ref.Group, "")), Kind: string(value(ref.Kind, "Service"))}
 	if kind != snapshot.KindService {
-		return refuse(gw.RouteReasonInvalidKind, fmt.Sprintf("backends of kind %s are not supported", kind), "refer to a Service")
+		return reject(gw.RouteReasonInvalidKind, fmt.Sprintf("backends of kind %s are not supported", kind), "refer to a Service")
 	}
 	to := snapshot.Ref{Kind: "Service", Namespace: string(value(ref.Namespace, gw.Namespace(l.o.Namespace))), Name: string(ref.Name)}
 	if !granted(l.v, l.o, to) {
-		return refuse(gw.RouteReasonRefNotPermitted, fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to Service %s", to.Namespace, l.o.Kind, l.o.Namespace, to.Name), wantedGrant(l.o, to))
+		return reject(gw.RouteReasonRefNotPermitted, fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to Service %s", to.Namespace, l.o.Kind, l.o.Namespace, to.Name), referenceGrantHelp(l.o, to))
 	}
 	o := l.v.Service(to.Namespace, to.Name)
 	if o == nil {
-		return refuse(gw.RouteReasonBackendNotFound, fmt.Sprintf("there is no Service %s/%s", to.Namespace, to.Name), "create it, or correct name and namespace; requests to it fail until then")
+		return reject(gw.RouteReasonBackendNotFound, fmt.Sprintf("there is no Service %s/%s", to.Namespace, to.Name), "create it, or correct name and namespace; requests to it fail until then")
 	}
 	s, ok := o.Spec.(*snapshot.Service)
 	if !ok {
-		return refuse(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s cannot be read", to.Namespace, to.Name), "correct the Service")
+		return reject(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s cannot be read", to.Namespace, to.Name), "correct the Service")
 	}
 	external := s.Type == "ExternalName"
 	if external && !l.f.externalNames {
-		return refuse(gw.RouteReasonInvalidKind, fmt.Sprintf("Service %s/%s has type ExternalName, which is disabled", to.Namespace, to.Name), "refer to a Service with endpoints, or set --external-name-backends")
+		return reject(gw.RouteReasonInvalidKind, fmt.Sprintf("Service %s/%s has type ExternalName, which is disabled", to.Namespace, to.Name), "refer to a Service with endpoints, or set --external-name-backends")
 	}
 	if ref.Port == nil {
-		return refuse(gw.RouteReasonBackendNotFound, "the port of the Service is missing", "it has "+portsOf(s))
+		return reject(gw.RouteReasonBackendNotFound, "the port of the Service is missing", "it has "+portsOf(s))
 	}
 	transport := serviceport.TCP
-	if speaks == speaksUDP {
+	if proto == protocolUDP {
 		transport = serviceport.UDP
 	}
 	port := serviceport.Find(o, *ref.Port, transport)
@@ -77,36 +77,36 @@ func (l *lowering) backend(g *snapshot.Object, path string, ref *gw.BackendObjec
 	}
 	if port == nil {
 		if slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Port == *ref.Port }) {
-			return refuse(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s does not support %s", *ref.Port, to.Namespace, to.Name, transport), "it has "+portsOf(s))
+			return reject(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s does not support %s", *ref.Port, to.Namespace, to.Name, transport), "it has "+portsOf(s))
 		}
-		return refuse(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s has no port %d", to.Namespace, to.Name, *ref.Port), "it has "+portsOf(s)+"; requests to it fail")
+		return reject(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s has no port %d", to.Namespace, to.Name, *ref.Port), "it has "+portsOf(s)+"; requests to it fail")
 	}
-	if speaks == speaksGRPC && serviceport.WebSocket(port) {
-		return refuse(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s uses protocol %s", *ref.Port, to.Namespace, to.Name, port.AppProtocol), "use another port, or correct the Service's appProtocol")
+	if proto == protocolGRPC && serviceport.WebSocket(port) {
+		return reject(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s uses protocol %s", *ref.Port, to.Namespace, to.Name, port.AppProtocol), "use another port, or correct the Service's appProtocol")
 	}
 	var tls *ir.UpstreamTLS
-	if speaks != speaksTLS && speaks != speaksUDP { // passthrough traffic is not wrapped in TLS again
+	if proto != protocolTLS && proto != protocolUDP { // passthrough traffic is not wrapped in TLS again
 		var closed bool
 		if tls, closed = l.backendTLS(g, path, o, port); closed {
 			return ""
 		}
 	}
-	if tls == nil && serviceport.TLS(port) && (speaks == speaksHTTP || speaks == speaksGRPC) {
+	if tls == nil && serviceport.TLS(port) && (proto == protocolHTTP || proto == protocolGRPC) {
 		const help = "create a BackendTLSPolicy for the Service"
 		message := fmt.Sprintf("port %d of Service %s/%s has appProtocol %s, but no BackendTLSPolicy", port.Port, to.Namespace, to.Name, port.AppProtocol)
 		if serviceport.WebSocket(port) {
-			return refuse(gw.RouteReasonUnsupportedProtocol, message, help)
+			return reject(gw.RouteReasonUnsupportedProtocol, message, help)
 		}
 		l.warn(codeBackend, path, message+"; requests are sent in clear text", help)
 	}
 	if message, help := serviceport.IgnoredEndpoints(l.v, o); message != "" && !external {
 		l.warn(codeBackend, path, message, help)
 	}
-	return l.cluster(o, port, tls, speaks)
+	return l.cluster(o, port, tls, proto)
 }
 
 // checkExternalName reports whether the route may connect to the target of an ExternalName Service. Tenancy checks its grants later.
-func (l *lowering) checkExternalName(path, target string, port int32) bool {
+func (l *translation) checkExternalName(path, target string, port int32) bool {
 	to := destination.Parse(target, l.f.options.ClusterDomain)
 	validHost := to.IP.IsValid() || len(validation.IsDNS1123Subdomain(to.Name)) == 0
 	if !validHost || port < 1 || port > math.MaxUint16 {
@@ -123,7 +123,7 @@ func (l *lowering) checkExternalName(path, target string, port int32) bool {
 	return len(denials) == 0
 }
 
-// portsOf lists the ports of a Service as a backendRef names them: a targetPort is none.
+// portsOf lists the Service ports that a backendRef can use. Target ports are not among them.
 func portsOf(s *snapshot.Service) string {
 	if len(s.Ports) == 0 {
 		return "no ports"
@@ -140,14 +140,14 @@ func portsOf(s *snapshot.Service) string {
 }
 
 // cluster adds the cluster of a Service's port and returns its name.
-func (l *lowering) cluster(service *snapshot.Object, port *snapshot.ServicePort, tls *ir.UpstreamTLS, speaks protocol) string {
-	declaresHTTP2 := speaks == speaksHTTP && serviceport.HTTP2(port)
+func (l *translation) cluster(service *snapshot.Object, port *snapshot.ServicePort, tls *ir.UpstreamTLS, proto protocol) string {
+	declaresHTTP2 := proto == protocolHTTP && serviceport.HTTP2(port)
 	b := emissary.Backend{
 		Namespace: service.Namespace, Service: service.Name, Port: uint32(port.Port), ExternalName: serviceport.ExternalName(service),
-		TLS: tls, HTTP2: speaks == speaksGRPC || declaresHTTP2, UDP: speaks == speaksUDP,
+		TLS: tls, HTTP2: proto == protocolGRPC || declaresHTTP2, UDP: proto == protocolUDP,
 	}
 	c, request := l.f.emissary.Backend(l.o, b, l.v)
-	if speaks == speaksTCP || speaks == speaksTLS {
+	if proto == protocolTCP || proto == protocolTLS {
 		c.Name = emissary.StreamClusterName(c, l.o.Ref, "")
 	}
 	if !slices.ContainsFunc(l.out.Clusters, func(o *ir.Cluster) bool { return o.Name == c.Name }) {
@@ -159,8 +159,8 @@ func (l *lowering) cluster(service *snapshot.Object, port *snapshot.ServicePort,
 	return c.Name
 }
 
-// nowhere adds the cluster without endpoints, which closes the connections that it is given, and returns its name.
-func (l *lowering) nowhere() string {
+// closedCluster adds a cluster without endpoints and returns its name. Envoy closes the connections that are routed to it.
+func (l *translation) closedCluster() string {
 	const set = "gateway/nowhere"
 	c := &ir.Cluster{Discovery: ir.DiscoveryEDS, EndpointSet: set, ConnectTimeoutMillis: emissary.DefaultConnectTimeout, LoadBalancer: "round_robin", Origins: l.refs}
 	c.Name = emissary.ClusterName(c)

@@ -10,13 +10,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Controllers are the names under which GatewayClasses are answered.
+// Controllers are the controllerName values of the GatewayClasses that Chancery serves.
 var Controllers = []string{"chancery.dev/gateway-controller", "getambassador.io/gateway-controller"}
 
 // annotationID picks the installation, as on other objects without the field ambassador_id.
 const annotationID = "getambassador.io/ambassador-id"
 
-// Ours returns the controllerName of a GatewayClass that the installation with this ambassador_id answers, "" for another's.
+// Ours returns the controllerName of a GatewayClass if it belongs to the installation with this ambassador_id, and ""
+// otherwise.
 func Ours(class *snapshot.Object, id string) string {
 	spec, ok := class.Spec.(*gw.GatewayClassSpec)
 	if !ok || !slices.Contains(Controllers, string(spec.ControllerName)) {
@@ -28,8 +29,8 @@ func Ours(class *snapshot.Object, id string) string {
 	return string(spec.ControllerName)
 }
 
-// class says what became of a GatewayClass.
-func (l *lowering) class(spec *gw.GatewayClassSpec) bool {
+// class sets the status of a GatewayClass, and reports whether it belongs to this installation.
+func (l *translation) class(spec *gw.GatewayClassSpec) bool {
 	if Ours(l.o, l.f.options.AmbassadorID) == "" {
 		if spec.ParametersRef != nil && l.f.adopts(gw.ObjectName(l.o.Name), l.v) {
 			l.ignoredForAdoption("spec.parametersRef", "parameters")
@@ -37,18 +38,19 @@ func (l *lowering) class(spec *gw.GatewayClassSpec) bool {
 		return false
 	}
 	s := l.status()
-	accepted := yes(string(gw.GatewayClassConditionStatusAccepted), string(gw.GatewayClassReasonAccepted), "the GatewayClass is accepted")
+	accepted := trueCondition(string(gw.GatewayClassConditionStatusAccepted), string(gw.GatewayClassReasonAccepted), "the GatewayClass is accepted")
 	if spec.ParametersRef != nil {
-		accepted = no(accepted.Type, string(gw.GatewayClassReasonInvalidParameters), "parameters are not supported; the installation's settings apply")
+		accepted = falseCondition(accepted.Type, string(gw.GatewayClassReasonInvalidParameters), "parameters are not supported; the installation's settings apply")
 		l.fail(codeClass, "spec.parametersRef", accepted.Message, "remove parametersRef")
 	}
 	s.Conditions = []ir.Condition{accepted,
-		yes(string(gw.GatewayClassConditionStatusSupportedVersion), string(gw.GatewayClassReasonSupportedVersion), "the API version is supported")}
+		trueCondition(string(gw.GatewayClassConditionStatusSupportedVersion), string(gw.GatewayClassReasonSupportedVersion), "the API version is supported")}
 	return true
 }
 
-// controller returns the controllerName of the class that a Gateway names, if it is served; there says whether there is such a class.
-func (f *FrontEnd) controller(class gw.ObjectName, v *snapshot.View) (name string, there bool) {
+// controller returns the controllerName of a GatewayClass, or "" if the class is not served. exists is false if the class
+// is missing.
+func (f *FrontEnd) controller(class gw.ObjectName, v *snapshot.View) (name string, exists bool) {
 	if f.adopts(class, v) {
 		return Controllers[0], true
 	}

@@ -138,7 +138,7 @@ func (c *clientSettings) checkProtocols() error {
 }
 
 // reportClientSettings also reports invalid content on the ConfigMap, so that the evaluator can keep its previous version.
-func (l *lowering) reportClientSettings(c *clientSettings) {
+func (l *translation) reportClientSettings(c *clientSettings) {
 	if c.err == nil {
 		return
 	}
@@ -153,7 +153,7 @@ func (l *lowering) reportClientSettings(c *clientSettings) {
 }
 
 // applyClientSettings completes a section whose TLS is known.
-func (l *lowering) applyClientSettings(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
+func (l *translation) applyClientSettings(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
 	if f.UDP {
 		return
 	}
@@ -180,7 +180,7 @@ func (l *lowering) applyClientSettings(g *gatewayPlan, listener *gw.Listener, f 
 }
 
 // forwardClientCertificate replaces a request's X-Forwarded-Client-Cert header with the certificate of its connection.
-func (l *lowering) forwardClientCertificate(f *ir.SectionFragment) {
+func (l *translation) forwardClientCertificate(f *ir.SectionFragment) {
 	settings := *f.HTTP.Settings
 	settings.ForwardClientCertDetails = "SANITIZE_SET"
 	settings.SetCurrentClientCertDetails = []string{"subject", "cert", "dns", "uri"}
@@ -191,7 +191,7 @@ func (l *lowering) forwardClientCertificate(f *ir.SectionFragment) {
 	}
 }
 
-func (l *lowering) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
+func (l *translation) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
 	f.HTTP3 = new(l.http3Mapping(g, listener))
 	if g.services == nil || g.service != "" {
 		return

@@ -2,7 +2,7 @@ package gatewayapi
 
 import "github.com/chancery-gateway/chancery/snapshot"
 
-// The front end's findings.
+// The front end's diagnostic codes.
 var (
 	codeClass = snapshot.Unresolved.Code("CH-GATEWAY-001", "Missing or invalid GatewayClass",
 		"The Gateway's GatewayClass does not exist or uses an unsupported feature.",

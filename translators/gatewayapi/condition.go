@@ -2,11 +2,11 @@ package gatewayapi
 
 import "github.com/chancery-gateway/chancery/translators/ir"
 
-func yes(kind, reason, message string) ir.Condition {
+func trueCondition(kind, reason, message string) ir.Condition {
 	return ir.Condition{Type: kind, True: true, Reason: reason, Message: message}
 }
 
-func no(kind, reason, message string) ir.Condition {
+func falseCondition(kind, reason, message string) ir.Condition {
 	return ir.Condition{Type: kind, Reason: reason, Message: message}
 }
 
@@ -24,7 +24,7 @@ func (d *conditionState) ok() bool { return d.reason == "" }
 // condition returns the status condition. trueReason and message apply if it has not failed.
 func (d *conditionState) condition(kind, trueReason, message string) ir.Condition {
 	if d.reason != "" {
-		return no(kind, d.reason, d.message)
+		return falseCondition(kind, d.reason, d.message)
 	}
-	return yes(kind, trueReason, message)
+	return trueCondition(kind, trueReason, message)
 }

@@ -46,9 +46,9 @@ func (f *FrontEnd) reserved(address string, port int32) bool {
 // sharedAddresses is set if there is no Gateway address range. Such listeners of different namespaces then conflict, so that one
 // cannot take the other's traffic.
 func (w *listenerPlanSet) findConflicts(byAge []*gatewayPlan, sharedAddresses bool) {
-	// A listener conflicts with the one that has its name, or with all of a socket if either has no names.
+	// Listeners on one socket conflict if they have the same hostname, or if either uses a protocol without hostnames.
 	first, byName := map[socket]*listenerPlan{}, map[serverName]*listenerPlan{}
-	wide, narrow := map[socket][]*listenerPlan{}, map[socket][]*listenerPlan{} // by port, on all addresses and on one
+	wide, narrow := map[socket][]*listenerPlan{}, map[socket][]*listenerPlan{} // by port: on the wildcard address, and on a specific address
 	for _, group := range listenerGroups(byAge) {
 		addresses, overlapping := group.gateway.addresses, sharedAddresses
 		if service := group.gateway.service; service != "" {

@@ -54,7 +54,7 @@ func extensionObject(route *snapshot.Object, ref *gw.LocalObjectReference) snaps
 }
 
 // extensionRef returns the reason why the filter at the path is not supported, or "" if a Wasm module handles it.
-func (l *lowering) extensionRef(path string, ref *gw.LocalObjectReference, e *effect) (unsupported string) {
+func (l *translation) extensionRef(path string, ref *gw.LocalObjectReference, e *filterEffect) (unsupported string) {
 	object := extensionObject(l.o, ref)
 	switch problem, claimed := l.extensions[object]; {
 	case strings.Contains(path, ".backendRefs["):
@@ -62,7 +62,7 @@ func (l *lowering) extensionRef(path string, ref *gw.LocalObjectReference, e *ef
 	case !claimed:
 		unsupported = fmt.Sprintf("filters of kind %s are not supported by any live Wasm module", object.GroupKind())
 	case problem != "":
-		e.refused = true
+		e.rejected = true
 		l.resolved.fail("InvalidExtensionRef", problem)
 	}
 	if unsupported != "" {
@@ -72,7 +72,7 @@ func (l *lowering) extensionRef(path string, ref *gw.LocalObjectReference, e *ef
 }
 
 // awaitModule marks the error about an ExtensionRef to a custom kind, which a Wasm module can still claim.
-func (l *lowering) awaitModule(path string, ref *gw.LocalObjectReference) {
+func (l *translation) awaitModule(path string, ref *gw.LocalObjectReference) {
 	for i := range l.out.Diagnostics {
 		if d := &l.out.Diagnostics[i]; d.Path == path+".extensionRef" && ref.Group != "" && !strings.Contains(path, ".backendRefs[") {
 			d.Missing = snapshot.MissingModule

@@ -1,7 +1,7 @@
 package gatewayapi
 
-// Features are Gateway API's features that are served, sorted: what a GatewayClass says it supports.
-// Not among them is GatewayInfrastructure: its conformance test expects the Service in the Gateway's namespace.
+// Features lists the supported Gateway API features, sorted, for the status of a GatewayClass. It omits
+// GatewayInfrastructure, whose conformance test expects the Service in the Gateway's namespace.
 var Features = []string{
 	"BackendTLSPolicy",
 	"BackendTLSPolicySANValidation",

@@ -9,9 +9,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 )
 
-// Every feature of a gateway that there is has been decided about.
+// Every Gateway API feature outside the mesh profile is either supported or explicitly excluded.
 func TestFeatures(t *testing.T) {
-	not := []string{"GatewayInfrastructure"}
+	unsupported := []string{"GatewayInfrastructure"}
 	if !slices.IsSorted(gatewayapi.Features) {
 		t.Error("the features are not sorted, which the API asks for")
 	}
@@ -20,7 +20,7 @@ func TestFeatures(t *testing.T) {
 		name := string(f.Name)
 		known[name] = true
 		mesh := features.MeshCoreFeatures.Has(f) || features.MeshExtendedFeatures.Has(f)
-		if _, served := slices.BinarySearch(gatewayapi.Features, name); !served && !mesh && !slices.Contains(not, name) {
+		if _, served := slices.BinarySearch(gatewayapi.Features, name); !served && !mesh && !slices.Contains(unsupported, name) {
 			t.Errorf("%s is neither served nor said not to be", name)
 		}
 	}

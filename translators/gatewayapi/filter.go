@@ -14,42 +14,42 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// effect is what the filters of a rule, or of one of its backends, ask for.
-type effect struct {
+// filterEffect is the combined result of the filters of a rule or backend.
+type filterEffect struct {
 	request, response ir.HeaderChanges
 	redirect          *gw.HTTPRequestRedirectFilter
 	rewrite           *gw.HTTPURLRewriteFilter
 	mirrors           []ir.Mirror
 	cors              *ir.CORS
 	features          []*ir.Feature
-	// refused is set when a filter cannot be applied: requests are answered 500, since none may pass it by.
-	refused bool
+	// rejected is set if a filter cannot be applied. Requests then get status 500, because they must not bypass the filter.
+	rejected bool
 }
 
-// plain reports whether the effect is on headers alone.
-func (e *effect) plain() bool {
-	return e.redirect == nil && e.rewrite == nil && len(e.mirrors) == 0 && e.cors == nil && len(e.features) == 0 && !e.refused
+// changesOnlyHeaders reports whether the filters change only headers.
+func (e *filterEffect) changesOnlyHeaders() bool {
+	return e.redirect == nil && e.rewrite == nil && len(e.mirrors) == 0 && e.cors == nil && len(e.features) == 0 && !e.rejected
 }
 
-// filters reads filters; those of GRPCRoutes come in the form of HTTPRoutes'.
-func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteFilter, speaks protocol) *effect {
-	e := &effect{}
+// filters translates a list of filters. The caller converts those of a GRPCRoute with httpFilters.
+func (l *translation) filters(g *snapshot.Object, path string, list []gw.HTTPRouteFilter, proto protocol) *filterEffect {
+	e := &filterEffect{}
 	seen := map[gw.HTTPRouteFilterType]bool{}
 	for i := range list {
 		f := &list[i]
 		at := fmt.Sprintf("%s.filters[%d]", path, i)
-		refuse := func(code *snapshot.Code, reason gw.RouteConditionReason, field, message, help string) {
-			e.refused = true
+		reject := func(code *snapshot.Code, reason gw.RouteConditionReason, field, message, help string) {
+			e.rejected = true
 			l.invalid.fail(string(reason), at+field+": "+message)
 			l.fail(code, at+field, message+"; requests of the rule get status 500", help)
 		}
 		if seen[f.Type] && f.Type != gw.HTTPRouteFilterRequestMirror && f.Type != gw.HTTPRouteFilterExtensionRef && f.Type != gw.HTTPRouteFilterExternalAuth {
-			refuse(codeValue, gw.RouteReasonIncompatibleFilters, ".type", fmt.Sprintf("duplicate filter %s", f.Type), "remove one of the two")
+			reject(codeValue, gw.RouteReasonIncompatibleFilters, ".type", fmt.Sprintf("duplicate filter %s", f.Type), "remove one of the two")
 			continue
 		}
 		seen[f.Type] = true
 		missing := func() {
-			refuse(codeValue, gw.RouteReasonUnsupportedValue, "", fmt.Sprintf("the settings of filter %s are missing", f.Type), "add the field that corresponds to type")
+			reject(codeValue, gw.RouteReasonUnsupportedValue, "", fmt.Sprintf("the settings of filter %s are missing", f.Type), "add the field that corresponds to type")
 		}
 		switch f.Type {
 		case gw.HTTPRouteFilterRequestHeaderModifier:
@@ -57,13 +57,13 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 				missing()
 				continue
 			}
-			e.request = l.headerChanges(at+".requestHeaderModifier", f.RequestHeaderModifier, &e.refused)
+			e.request = l.headerChanges(at+".requestHeaderModifier", f.RequestHeaderModifier, &e.rejected)
 		case gw.HTTPRouteFilterResponseHeaderModifier:
 			if f.ResponseHeaderModifier == nil {
 				missing()
 				continue
 			}
-			e.response = l.headerChanges(at+".responseHeaderModifier", f.ResponseHeaderModifier, &e.refused)
+			e.response = l.headerChanges(at+".responseHeaderModifier", f.ResponseHeaderModifier, &e.rejected)
 			if changesHeader(e.response, "server") {
 				l.ignored(at+".responseHeaderModifier", "Envoy overwrites the Server header of every response", "set server_name in the Module resource")
 			}
@@ -73,7 +73,7 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 				continue
 			}
 			if why := checkRedirect(e.redirect); why != "" {
-				refuse(codeValue, gw.RouteReasonUnsupportedValue, ".requestRedirect", why, "use scheme http or https, and statusCode 301, 302, 303, 307 or 308")
+				reject(codeValue, gw.RouteReasonUnsupportedValue, ".requestRedirect", why, "use scheme http or https, and statusCode 301, 302, 303, 307 or 308")
 			}
 		case gw.HTTPRouteFilterURLRewrite:
 			if e.rewrite = f.URLRewrite; e.rewrite == nil {
@@ -81,14 +81,14 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 				continue
 			}
 			if why := checkModifier(e.rewrite.Path); why != "" {
-				refuse(codeValue, gw.RouteReasonUnsupportedValue, ".urlRewrite.path", why, "")
+				reject(codeValue, gw.RouteReasonUnsupportedValue, ".urlRewrite.path", why, "")
 			}
 		case gw.HTTPRouteFilterRequestMirror:
 			if f.RequestMirror == nil {
 				missing()
 				continue
 			}
-			l.mirror(g, at+".requestMirror", f.RequestMirror, e, speaks)
+			l.mirror(g, at+".requestMirror", f.RequestMirror, e, proto)
 		case gw.HTTPRouteFilterExternalAuth:
 			l.externalAuth(g, at+".externalAuth", value(f.ExternalAuth, gw.HTTPExternalAuthFilter{}), e)
 		case gw.HTTPRouteFilterCORS:
@@ -97,7 +97,7 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 				continue
 			}
 			if why := checkCORS(f.CORS); why != "" {
-				refuse(codeValue, gw.RouteReasonUnsupportedValue, ".cors", why, "")
+				reject(codeValue, gw.RouteReasonUnsupportedValue, ".cors", why, "")
 				continue
 			}
 			e.cors = l.cors(at+".cors", f.CORS)
@@ -105,15 +105,15 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 			if f.ExtensionRef == nil {
 				missing()
 			} else if why := l.extensionRef(at, f.ExtensionRef, e); why != "" {
-				refuse(codeUnsupported, gw.RouteReasonUnsupportedValue, ".extensionRef", why, knownFilters(speaks))
+				reject(codeUnsupported, gw.RouteReasonUnsupportedValue, ".extensionRef", why, knownFilters(proto))
 				l.awaitModule(at, f.ExtensionRef)
 			}
 		default:
-			refuse(codeUnsupported, gw.RouteReasonUnsupportedValue, ".type", fmt.Sprintf("filter %s is not supported", f.Type), knownFilters(speaks))
+			reject(codeUnsupported, gw.RouteReasonUnsupportedValue, ".type", fmt.Sprintf("filter %s is not supported", f.Type), knownFilters(proto))
 		}
 	}
 	if e.redirect != nil && e.rewrite != nil {
-		e.refused = true
+		e.rejected = true
 		const why = "a rule cannot have both a redirect and a rewrite"
 		l.invalid.fail(string(gw.RouteReasonIncompatibleFilters), path+".filters: "+why)
 		l.fail(codeValue, path+".filters", why+"; its requests get status 500", "remove one of the two")
@@ -121,15 +121,15 @@ func (l *lowering) filters(g *snapshot.Object, path string, list []gw.HTTPRouteF
 	return e
 }
 
-func knownFilters(speaks protocol) string {
-	if speaks == speaksGRPC {
+func knownFilters(proto protocol) string {
+	if proto == protocolGRPC {
 		return "use RequestHeaderModifier, ResponseHeaderModifier or RequestMirror"
 	}
 	return "use RequestHeaderModifier, ResponseHeaderModifier, RequestRedirect, URLRewrite, RequestMirror, CORS or ExternalAuth"
 }
 
-// headerChanges reads a header filter. Values are literal: what Envoy would fill in is escaped.
-func (l *lowering) headerChanges(path string, f *gw.HTTPHeaderFilter, refused *bool) (out ir.HeaderChanges) {
+// headerChanges translates a header filter. Values are literal, so "%" is escaped to keep Envoy from expanding variables.
+func (l *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, refused *bool) (out ir.HeaderChanges) {
 	check := func(at string, errs ...error) bool {
 		for _, err := range errs {
 			if err != nil {
@@ -174,9 +174,9 @@ func (l *lowering) headerChanges(path string, f *gw.HTTPHeaderFilter, refused *b
 	return out
 }
 
-// mirror adds a copy of the requests. One that cannot be sent is left out: answers do not depend on it.
-func (l *lowering) mirror(g *snapshot.Object, path string, f *gw.HTTPRequestMirrorFilter, e *effect, speaks protocol) {
-	m := ir.Mirror{Cluster: l.backend(g, path+".backendRef", &f.BackendRef, speaks), Origins: l.refs, KeepHost: true}
+// mirror adds a request mirror. A mirror with an unusable backend is skipped, because responses do not depend on it.
+func (l *translation) mirror(g *snapshot.Object, path string, f *gw.HTTPRequestMirrorFilter, e *filterEffect, proto protocol) {
+	m := ir.Mirror{Cluster: l.backend(g, path+".backendRef", &f.BackendRef, proto), Origins: l.refs, KeepHost: true}
 	if m.Cluster == "" {
 		return
 	}
@@ -193,7 +193,7 @@ func (l *lowering) mirror(g *snapshot.Object, path string, f *gw.HTTPRequestMirr
 }
 
 // cors makes a cross-origin policy.
-func (l *lowering) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
+func (l *translation) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
 	out := &ir.CORS{Credentials: f.AllowCredentials, MaxAge: "5", KeepPreflights: true} // the age is the specification's default
 	if f.MaxAge > 0 {
 		out.MaxAge = fmt.Sprint(f.MaxAge)
@@ -210,7 +210,7 @@ func (l *lowering) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
 	return out
 }
 
-// checkCORS says what cannot stand in the headers of an answer.
+// checkCORS returns an error message if a value is invalid in a response header, and "" otherwise.
 func checkCORS(f *gw.HTTPCORSFilter) string {
 	for _, list := range [][2]string{{"allowMethods", joined(f.AllowMethods)}, {"allowHeaders", joined(f.AllowHeaders)}, {"exposeHeaders", joined(f.ExposeHeaders)}} {
 		if emissary.CheckHeaderText(list[1]) != nil {

@@ -1,6 +1,7 @@
-// Package gatewayapi is the front end for Gateway API: it lowers the listeners of Gateways and ListenerSets to sections, and
-// HTTPRoutes, GRPCRoutes, TLSRoutes, TCPRoutes and UDPRoutes to the routes of those, and says what became of each object in the terms of
-// its status. What is supported, and where an implementation may choose, is in docs/gateway-api.md.
+// Package gatewayapi is the front end for Gateway API. It translates the listeners of Gateways and ListenerSets to
+// sections (ir.SectionFragment), and HTTPRoutes, GRPCRoutes, TLSRoutes, TCPRoutes and UDPRoutes to routes on those
+// sections. It also computes each object's status. docs/gateway-api.md lists the supported features and the
+// implementation-specific choices.
 package gatewayapi
 
 import (
@@ -17,7 +18,8 @@ import (
 
 // Options are an installation's settings.
 type Options struct {
-	// Addresses is the range of which each Gateway gets an address of its own; invalid where all share the bind address.
+	// Addresses is the range from which each Gateway gets its own address. If it is the zero value, Gateways share the
+	// bind address.
 	Addresses netip.Prefix
 	// Services gives Gateways their own Services; nil for none. It excludes Addresses.
 	Services *Services
@@ -39,7 +41,7 @@ type FrontEnd struct {
 	externalNames   bool
 }
 
-// New returns the front end of the installation whose Module and services the other front end reads.
+// New returns the Gateway API front end. f supplies the installation's options, Module resource and gateway-wide services.
 func New(f *emissary.FrontEnd, o Options) *FrontEnd {
 	front := &FrontEnd{emissary: f, options: f.Options(), addresses: o.Addresses, services: o.Services, adoptedServices: o.Services}
 	front.externalNames = o.ExternalNameBackends
@@ -52,7 +54,7 @@ func New(f *emissary.FrontEnd, o Options) *FrontEnd {
 // Name returns "gatewayapi".
 func (*FrontEnd) Name() string { return "gatewayapi" }
 
-// Kinds returns the kinds that have a status. ReferenceGrants are read for others.
+// Kinds returns the kinds that have a status. ReferenceGrants are read only while other objects are translated.
 func (*FrontEnd) Kinds() []snapshot.GroupKind {
 	return []snapshot.GroupKind{
 		api.KindBackendTLSPolicy, api.KindGRPCRoute, api.KindGateway, api.KindGatewayClass, api.KindHTTPRoute, api.KindListenerSet,
@@ -60,7 +62,7 @@ func (*FrontEnd) Kinds() []snapshot.GroupKind {
 	}
 }
 
-// Ambient returns nothing.
+// Ambient returns nil, because Gateway API has no global configuration.
 func (*FrontEnd) Ambient(*snapshot.View) *ir.Fragments { return nil }
 
 // LowerWith is Lower for a route whose ExtensionRefs Wasm modules apply.
@@ -68,37 +70,37 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, extensions Ex
 	if f.options.SingleNamespace && o.Namespace != "" && o.Namespace != f.options.Namespace {
 		return nil
 	}
-	l := &lowering{f: f, o: o, v: v, out: &ir.Fragments{}, refs: []ir.Origin{o.Ref}, extensions: extensions}
-	ours := false
+	l := &translation{f: f, o: o, v: v, out: &ir.Fragments{}, refs: []ir.Origin{o.Ref}, extensions: extensions}
+	owned := false
 	switch spec := o.Spec.(type) {
 	case *gw.GatewayClassSpec:
-		ours = l.class(spec)
+		owned = l.class(spec)
 	case *gw.GatewaySpec:
-		ours = l.gateway(spec)
+		owned = l.gateway(spec)
 	case *gw.ListenerSetSpec:
-		ours = l.listenerSet(spec)
+		owned = l.listenerSet(spec)
 	case *gw.HTTPRouteSpec:
-		ours = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.httpRule)
+		owned = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.httpRule)
 	case *gw.GRPCRouteSpec:
-		ours = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.grpcRule)
+		owned = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.grpcRule)
 	case *gw.TLSRouteSpec:
-		ours = l.streams(&spec.CommonRouteSpec, spec.Hostnames, streamRules(spec))
+		owned = l.streamRoute(&spec.CommonRouteSpec, spec.Hostnames, streamRules(spec))
 	case *gw.TCPRouteSpec:
-		ours = l.streams(&spec.CommonRouteSpec, nil, streamRules(spec))
+		owned = l.streamRoute(&spec.CommonRouteSpec, nil, streamRules(spec))
 	case *gw.UDPRouteSpec:
-		ours = l.streams(&spec.CommonRouteSpec, nil, streamRules(spec))
+		owned = l.streamRoute(&spec.CommonRouteSpec, nil, streamRules(spec))
 	case *gw.BackendTLSPolicySpec:
-		ours = l.backendTLSPolicy(spec)
+		owned = l.backendTLSPolicy(spec)
 	}
-	if !ours && len(l.out.Diagnostics) == 0 {
+	if !owned && len(l.out.Diagnostics) == 0 {
 		return nil
 	}
 	f.emissary.ApplyRouteDefaults(o, l.out, v)
 	return l.out
 }
 
-// lowering is the work on one object.
-type lowering struct {
+// translation holds the state of one object's translation.
+type translation struct {
 	f          *FrontEnd
 	o          *snapshot.Object
 	v          *snapshot.View
@@ -106,36 +108,36 @@ type lowering struct {
 	extensions Extensions
 	// refs is the origin list; nodes share it.
 	refs []ir.Origin
-	// resolved is a route's condition ResolvedRefs, invalid what is wrong with some of its rules.
+	// resolved is a route's ResolvedRefs condition. invalid records the errors in its rules.
 	resolved, invalid conditionState
 	// clientCertificateErrors holds, by Gateway, why its client certificate for backends is unusable.
 	clientCertificateErrors map[*snapshot.Object]string
 }
 
-// report tells a thing once, however many parents it concerns.
-func (l *lowering) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
+// report adds a diagnostic, unless it was already added, for example for another parent.
+func (l *translation) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
 	if d := l.o.About(s, c, path, message, help); !slices.Contains(l.out.Diagnostics, d) {
 		l.out.Diagnostics = append(l.out.Diagnostics, d)
 	}
 }
 
-// fail reports what is not served.
-func (l *lowering) fail(c *snapshot.Code, path, message, help string) {
+// fail reports an error for a part of the object that is not served.
+func (l *translation) fail(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Error, c, path, message, help)
 }
 
-// warn reports what is odd but served, or may yet become right.
-func (l *lowering) warn(c *snapshot.Code, path, message, help string) {
+// warn reports a problem that does not prevent serving, or that creating another object may fix.
+func (l *translation) warn(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Warning, c, path, message, help)
 }
 
-// status begins the object's status.
-func (l *lowering) status() *ir.Status {
+// status initializes and returns the object's status.
+func (l *translation) status() *ir.Status {
 	l.out.Status = &ir.Status{Object: l.o.Ref, APIVersion: l.o.APIVersion, Generation: l.o.Generation}
 	return l.out.Status
 }
 
-// value returns what a pointer of an optional field points to, or what stands for an absent one.
+// value returns *p, or absent if p is nil.
 func value[T any](p *T, absent T) T {
 	if p == nil {
 		return absent

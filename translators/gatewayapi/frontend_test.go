@@ -22,24 +22,24 @@ func gatewayObject(t testing.TB, kind, namespace, name, spec string) *snapshot.O
 	return objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "gateway.networking.k8s.io/v1", "kind": %q, "metadata": {"name": %q, "namespace": %q}, "spec": {%s}}`, kind, name, namespace, spec))
 }
 
-func TestMeet(t *testing.T) {
+func TestIntersectHostname(t *testing.T) {
 	for _, c := range []struct{ a, b, want string }{
 		{"*", "*", "*"}, {"a.example.com", "*", "a.example.com"}, {"*", "*.example.com", "*.example.com"},
 		{"a.example.com", "*.example.com", "a.example.com"}, {"a.b.example.com", "*.example.com", "a.b.example.com"},
 		{"*.example.com", "*.b.example.com", "*.b.example.com"}, {"example.com", "*.example.com", ""},
 		{"a.example.com", "b.example.com", ""}, {"*.example.org", "*.example.com", ""}, {"aexample.com", "*.example.com", ""},
 	} {
-		if got := meet(c.a, c.b); got != c.want {
+		if got := intersectHostname(c.a, c.b); got != c.want {
 			t.Errorf("%q and %q meet in %q, want %q", c.a, c.b, got, c.want)
 		}
-		if got := meet(c.b, c.a); got != c.want {
+		if got := intersectHostname(c.b, c.a); got != c.want {
 			t.Errorf("%q and %q meet in %q, want %q", c.b, c.a, got, c.want)
 		}
 	}
 }
 
-// TestOrderIsTheSpecifications lists routes in the order in which they must come.
-func TestOrderIsTheSpecifications(t *testing.T) {
+// TestRouteOrderFollowsSpecification lists routes in the order in which they must come.
+func TestRouteOrderFollowsSpecification(t *testing.T) {
 	at := func(namespace, name string, created int64) *snapshot.Object {
 		o := &snapshot.Object{Ref: snapshot.Ref{Kind: "HTTPRoute", Namespace: namespace, Name: name}}
 		if created > 0 {
@@ -58,7 +58,7 @@ func TestOrderIsTheSpecifications(t *testing.T) {
 		orderKey("b.example.com", &rank{0, 9, 0, 1<<16 + 1}, o, 0),
 		orderKey("b.example.com", &rank{0, 9, 0, 1 << 16}, o, 0),
 		orderKey("b.example.com", &rank{0, 9, 0, 0, 1 << 16}, o, 0),
-		orderKey("b.example.com", &rank{0, 9}, at("z", "z", 0), 0), // without a time: the oldest
+		orderKey("b.example.com", &rank{0, 9}, at("z", "z", 0), 0), // no creation time, so it is the oldest
 		orderKey("b.example.com", &rank{0, 9}, at("z", "z", 99), 0),
 		orderKey("b.example.com", &rank{0, 9}, o, 0, 0),
 		orderKey("b.example.com", &rank{0, 9}, o, 0, 1),
@@ -77,8 +77,8 @@ func TestOrderIsTheSpecifications(t *testing.T) {
 	}
 }
 
-// TestGrantsAreForTheirVeryKind: a grant counts for the group, kind and namespace that it names, whoever asks (B131).
-func TestGrantsAreForTheirVeryKind(t *testing.T) {
+// A ReferenceGrant applies only to the group, kind and namespace that it lists, for every kind of referrer.
+func TestReferenceGrantRequiresExactReferrer(t *testing.T) {
 	referrers := []snapshot.Ref{}
 	for _, kind := range []string{"Gateway", "ListenerSet", "HTTPRoute", "GRPCRoute", "TLSRoute", "TCPRoute", "UDPRoute"} {
 		for _, group := range []string{"gateway.networking.k8s.io", "example.com", ""} {
@@ -90,7 +90,7 @@ func TestGrantsAreForTheirVeryKind(t *testing.T) {
 	for _, allowed := range referrers {
 		s := snapshot.Empty().Derive([]*snapshot.Object{gatewayObject(t, "ReferenceGrant", "target", "g",
 			fmt.Sprintf(`"from": [{"group": %q, "kind": %q, "namespace": %q}], "to": [{"group": "", "kind": "Service", "name": "s"}, {"group": "", "kind": "Secret"}]`, allowed.Group, allowed.Kind, allowed.Namespace))}, nil, nil)
-		for _, asks := range referrers {
+		for _, referrer := range referrers {
 			for _, to := range []struct {
 				ref  snapshot.Ref
 				open bool
@@ -99,16 +99,16 @@ func TestGrantsAreForTheirVeryKind(t *testing.T) {
 				{snapshot.Ref{Kind: "Secret", Namespace: "target", Name: "any"}, true}, {snapshot.Ref{Kind: "ConfigMap", Namespace: "target", Name: "s"}, false},
 				{snapshot.Ref{Group: "example.com", Kind: "Service", Namespace: "target", Name: "s"}, false}, {snapshot.Ref{Kind: "Service", Namespace: "elsewhere", Name: "s"}, false},
 			} {
-				if got := granted(snapshot.NewView(s), &snapshot.Object{Ref: asks}, to.ref); got != (to.open && asks == allowed) {
-					t.Errorf("a grant for %v lets %v name %v: %t", allowed, asks, to.ref, got)
+				if got := granted(snapshot.NewView(s), &snapshot.Object{Ref: referrer}, to.ref); got != (to.open && referrer == allowed) {
+					t.Errorf("a grant for %v lets %v name %v: %t", allowed, referrer, to.ref, got)
 				}
 			}
 		}
 	}
 }
 
-// TestAddressesOfTheRange: each Gateway has its own, which none other's coming or going changes but where two want one.
-func TestAddressesOfTheRange(t *testing.T) {
+// Each Gateway gets its own address from the range. Other Gateways change that address only if two need the same one.
+func TestGatewayAddressesAreUniqueAndStable(t *testing.T) {
 	f := New(emissary.New(emissary.Options{}), Options{Addresses: netip.MustParsePrefix("10.246.0.0/24")})
 	class := objecttest.Decode(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`)
 	gateway := func(i int, more string) *snapshot.Object {
@@ -144,7 +144,8 @@ func TestAddressesOfTheRange(t *testing.T) {
 			}
 		}
 	}
-	// What an older Gateway asks for is given to no other; what one has been given no younger one gets by asking.
+	// An older Gateway gets the address that it requests. A newer Gateway cannot request an address that is already
+	// assigned.
 	want := addresses()["g0"]
 	objects = append(objects, gateway(-100, `"addresses": [{"value": "`+want+`"}], `))
 	got := addresses()
@@ -163,7 +164,7 @@ func TestAddressesOfTheRange(t *testing.T) {
 			}
 		}
 	}
-	// Outside of the range nothing can be bound, and a full range gives none.
+	// An address outside the range is unusable, and an exhausted range assigns no address.
 	small := New(emissary.New(emissary.Options{}), Options{Addresses: netip.MustParsePrefix("10.246.0.0/30")})
 	objects = []*snapshot.Object{class, gateway(1, ""), gateway(2, ""), gateway(3, ""), gateway(4, `"addresses": [{"value": "192.0.2.1"}], `)}
 	w := small.planListeners(snapshot.NewView(snapshot.Empty().Derive(objects, nil, nil)))
@@ -175,9 +176,9 @@ func TestAddressesOfTheRange(t *testing.T) {
 	}
 }
 
-// TestCertificatesOfManyListeners: listeners are compared by the names of their certificates, which costs one reading of each
-// certificate, not one for each pair of listeners; and a reference that cannot be followed hides the certificate from nobody.
-func TestCertificatesOfManyListeners(t *testing.T) {
+// Listeners overlap if their certificates share a name. Each certificate is read once, not once per pair of listeners. An
+// invalid reference to a certificate does not hide it from other listeners.
+func TestOverlappingCertificatesAreReported(t *testing.T) {
 	f := New(emissary.New(emissary.Options{}), Options{})
 	objects := []*snapshot.Object{
 		objecttest.Decode(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
@@ -193,7 +194,7 @@ func TestCertificatesOfManyListeners(t *testing.T) {
 		}
 		objects = append(objects, gatewayObject(t, "ListenerSet", "a", fmt.Sprintf("s%d", i), `"parentRef": {"name": "g"}, "listeners": [`+strings.Join(listeners, ", ")+`]`))
 	}
-	cert, key := testenv.Certificate{Names: []string{"S0.example.com"}}.Issue() // for a name of another's, in capitals
+	cert, key := testenv.Certificate{Names: []string{"S0.example.com"}}.Issue() // another certificate's name, in a different case
 	objects = append(objects, objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "v1", "kind": "Secret", "metadata": {"name": "same", "namespace": "a"}, "type": "kubernetes.io/tls", "stringData": {"tls.crt": %q, "tls.key": %q}}`, cert, key)),
 		gatewayObject(t, "ListenerSet", "a", "same", `"parentRef": {"name": "g"}, "listeners": [{"name": "x", "port": 443, "protocol": "HTTPS", "hostname": "same.example.org", "tls": {"certificateRefs": [{"name": "same"}]}}]`))
 	s := snapshot.Empty().Derive(objects, nil, nil)
@@ -221,8 +222,8 @@ func TestCertificatesOfManyListeners(t *testing.T) {
 	}
 }
 
-// TestNumbersAndTextsOfNoAPIServer: manifests of files have passed no API server, so that ranges and characters are checked here.
-func TestNumbersAndTextsOfNoAPIServer(t *testing.T) {
+// No API server validates manifests from files, so the front end must check ranges and characters.
+func TestValuesAreValidatedWithoutAPIServer(t *testing.T) {
 	f := New(emissary.New(emissary.Options{}), Options{})
 	lower := func(kind, rule string) (routes []*ir.RouteFragment, streams []*ir.TCPRouteFragment, found []snapshot.Diagnostic) {
 		o := gatewayObject(t, kind, "a", "r", `"parentRefs": [{"name": "g"}], "rules": [`+rule+`]`)
@@ -247,32 +248,33 @@ func TestNumbersAndTextsOfNoAPIServer(t *testing.T) {
 			t.Errorf("%s: %v, want %q", filter, found, want)
 		}
 	}
-	// Shares that lead nowhere are added up without running over: here to 2^32 and a bit.
+	// The weights of unusable backends must not overflow. These add up to just over 2^32.
 	refs := strings.TrimSuffix(strings.Repeat(`{"name": "absent", "port": 80, "weight": 1000000}, `, 4295), ", ")
 	if _, streams, _ := lower("TCPRoute", `{"backendRefs": [`+refs+`]}`); len(streams) != 1 || len(streams[0].Clusters) != 1 || streams[0].Clusters[0].Weight != math.MaxUint32 {
 		t.Errorf("%d streams", len(streams))
 	}
 }
 
-func TestOursByAnnotation(t *testing.T) {
+func TestClassOwnershipFollowsAnnotation(t *testing.T) {
 	class := func(controller, annotations string) *snapshot.Object {
 		return objecttest.Decode(t, fmt.Sprintf(`{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc", "annotations": {%s}}, "spec": {"controllerName": %q}}`, annotations, controller))
 	}
 	const mark = `"getambassador.io/ambassador-id": "blue"`
 	for _, c := range []struct {
 		controller, annotations, id string
-		ours                        bool
+		owned                       bool
 	}{
 		{Controllers[0], "", "default", true}, {Controllers[1], "", "default", true}, {"example.com/other", "", "default", false},
 		{Controllers[0], "", "blue", false}, {Controllers[0], mark, "blue", true}, {Controllers[0], mark, "default", false},
 	} {
-		if got := Ours(class(c.controller, c.annotations), c.id) == c.controller; got != c.ours {
+		if got := Ours(class(c.controller, c.annotations), c.id) == c.controller; got != c.owned {
 			t.Errorf("%+v: %t", c, got)
 		}
 	}
 }
 
-// FuzzLower: whatever a route or Gateway holds, lowering it ends, says the same twice, and every field that it blames is one.
+// FuzzLower checks that the translation of any route or Gateway terminates, is deterministic, and reports well-formed
+// field paths.
 func FuzzLower(f *testing.F) {
 	for _, s := range []string{
 		`"parentRefs": [{"name": "g"}], "hostnames": ["a.example.com"], "rules": [{"matches": [{"path": {"type": "RegularExpression", "value": "/("}}], "backendRefs": [{"name": "s", "port": 80, "weight": 3}], "timeouts": {"request": "1s"}}]`,

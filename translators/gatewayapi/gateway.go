@@ -12,11 +12,11 @@ import (
 )
 
 // gateway makes the sections of a Gateway's own listeners.
-func (l *lowering) gateway(spec *gw.GatewaySpec) bool {
+func (l *translation) gateway(spec *gw.GatewaySpec) bool {
 	ref := l.o.Ref
 	g := planned(l.f, l.v, func(w *listenerPlanSet) *gatewayPlan { return w.gateways[ref] })
 	if g == nil {
-		if _, there := l.f.controller(spec.GatewayClassName, l.v); !there {
+		if _, exists := l.f.controller(spec.GatewayClassName, l.v); !exists {
 			l.warn(codeClass, "spec.gatewayClassName", fmt.Sprintf("GatewayClass %q does not exist, so the Gateway is not served", spec.GatewayClassName),
 				"create it, or correct the name")
 		} else if Ours(l.v.Get(api.KindGatewayClass, "", string(spec.GatewayClassName)), l.f.options.AmbassadorID) != "" {
@@ -78,7 +78,7 @@ func (l *lowering) gateway(spec *gw.GatewaySpec) bool {
 		s.Conditions = append(s.Conditions, resolved.condition(string(gw.GatewayConditionResolvedRefs), string(gw.GatewayReasonResolvedRefs), "all references are resolved"))
 	}
 	if g.insecureValidation() {
-		s.Conditions = append(s.Conditions, yes(string(gw.GatewayConditionInsecureFrontendValidationMode), string(gw.GatewayReasonConfigurationChanged),
+		s.Conditions = append(s.Conditions, trueCondition(string(gw.GatewayConditionInsecureFrontendValidationMode), string(gw.GatewayReasonConfigurationChanged),
 			"clients without a valid certificate are also served"))
 	}
 	s.Service = l.service(g)
@@ -88,8 +88,8 @@ func (l *lowering) gateway(spec *gw.GatewaySpec) bool {
 	return true
 }
 
-// sections adds the fragments of listeners that are accepted, each with what it names.
-func (l *lowering) sections(all []*section) {
+// sections emits the fragments of the accepted listeners and their Secrets.
+func (l *translation) sections(all []*section) {
 	for _, x := range all {
 		if x.fragment == nil {
 			continue
@@ -101,12 +101,12 @@ func (l *lowering) sections(all []*section) {
 	}
 }
 
-func (l *lowering) addSecret(s *ir.Secret) {
+func (l *translation) addSecret(s *ir.Secret) {
 	l.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
 // listenerSet makes the sections of a ListenerSet's listeners.
-func (l *lowering) listenerSet(spec *gw.ListenerSetSpec) bool {
+func (l *translation) listenerSet(spec *gw.ListenerSetSpec) bool {
 	ref := l.o.Ref
 	set := planned(l.f, l.v, func(w *listenerPlanSet) *setPlan { return w.sets[ref] })
 	if set == nil {
@@ -118,13 +118,13 @@ func (l *lowering) listenerSet(spec *gw.ListenerSetSpec) bool {
 	s := l.status()
 	s.Adopted = set.gateway.adopted
 	const accepted, programmed = string(gw.ListenerSetConditionAccepted), string(gw.ListenerSetConditionProgrammed)
-	refused := set.accepted
+	acceptance := set.accepted
 	if !set.gateway.accepted.ok() {
-		refused.fail(string(gw.ListenerSetReasonParentNotAccepted), "the Gateway is not accepted")
+		acceptance.fail(string(gw.ListenerSetReasonParentNotAccepted), "the Gateway is not accepted")
 	}
-	if !refused.ok() {
-		l.fail(codeListenerSet, "spec.parentRef", refused.message, "allow the namespace in the Gateway's allowedListeners")
-		s.Conditions = []ir.Condition{no(accepted, refused.reason, refused.message), no(programmed, refused.reason, refused.message)}
+	if !acceptance.ok() {
+		l.fail(codeListenerSet, "spec.parentRef", acceptance.message, "allow the namespace in the Gateway's allowedListeners")
+		s.Conditions = []ir.Condition{falseCondition(accepted, acceptance.reason, acceptance.message), falseCondition(programmed, acceptance.reason, acceptance.message)}
 		return true
 	}
 	s.Gateway = set.gateway.object.Ref
@@ -134,7 +134,7 @@ func (l *lowering) listenerSet(spec *gw.ListenerSetSpec) bool {
 		x := l.listener(set.gateway, p)
 		sections = append(sections, x)
 		s.Listeners = append(s.Listeners, x.status)
-		if x.accepted.ok() && x.fragment.Closed == "" { // one without a usable certificate is not served
+		if x.accepted.ok() && x.fragment.Closed == "" { // a listener without a usable certificate is not served
 			valid++
 		} else {
 			invalid = append(invalid, string(p.spec.Name))
@@ -146,15 +146,15 @@ func (l *lowering) listenerSet(spec *gw.ListenerSetSpec) bool {
 		reason, why = string(gw.ListenerSetReasonListenersNotValid), "not accepted: "+strings.Join(invalid, ", ")
 	}
 	if valid == 0 {
-		s.Conditions = []ir.Condition{no(accepted, string(gw.ListenerSetReasonListenersNotValid), why), no(programmed, string(gw.ListenerSetReasonListenersNotValid), why)}
+		s.Conditions = []ir.Condition{falseCondition(accepted, string(gw.ListenerSetReasonListenersNotValid), why), falseCondition(programmed, string(gw.ListenerSetReasonListenersNotValid), why)}
 		return true
 	}
-	s.Conditions = []ir.Condition{yes(accepted, reason, why), yes(programmed, string(gw.ListenerSetReasonProgrammed), "the configuration is sent to Envoy")}
+	s.Conditions = []ir.Condition{trueCondition(accepted, reason, why), trueCondition(programmed, string(gw.ListenerSetReasonProgrammed), "the configuration is sent to Envoy")}
 	return true
 }
 
-// clientCertificate checks the certificate that is shown to backends, which the routes name.
-func (l *lowering) clientCertificate(g *gatewayPlan) (resolved conditionState) {
+// clientCertificate validates the certificate that the Gateway presents to backends. The routes emit its Secret.
+func (l *translation) clientCertificate(g *gatewayPlan) (resolved conditionState) {
 	if g.spec.TLS == nil || g.spec.TLS.Backend == nil || g.spec.TLS.Backend.ClientCertificateRef == nil {
 		return resolved
 	}
@@ -165,12 +165,12 @@ func (l *lowering) clientCertificate(g *gatewayPlan) (resolved conditionState) {
 	}
 	if reason != "" {
 		resolved.fail(reason, why)
-		l.fail(codeCertificate, path, why+"; backends that require TLS receive no requests", wantedSecret(reason, g.object, g.spec.TLS.Backend.ClientCertificateRef))
+		l.fail(codeCertificate, path, why+"; backends that require TLS receive no requests", certificateHelp(reason, g.object, g.spec.TLS.Backend.ClientCertificateRef))
 	}
 	return resolved
 }
 
-// insecureValidation reports whether some port lets clients pass whose certificate does not hold.
+// insecureValidation reports whether any port accepts clients without a valid certificate.
 func (g *gatewayPlan) insecureValidation() bool {
 	if g.spec.TLS == nil || g.spec.TLS.Frontend == nil {
 		return false
@@ -186,7 +186,7 @@ func (g *gatewayPlan) insecureValidation() bool {
 	return insecure(&g.spec.TLS.Frontend.Default)
 }
 
-// sectionName names a listener among all sections.
-func sectionName(of *snapshot.Object, name gw.SectionName) string {
-	return of.Kind + "/" + of.Namespace + "/" + of.Name + "/" + string(name)
+// sectionName returns the unique name of a listener's section.
+func sectionName(owner *snapshot.Object, name gw.SectionName) string {
+	return owner.Kind + "/" + owner.Namespace + "/" + owner.Name + "/" + string(name)
 }

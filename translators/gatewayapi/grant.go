@@ -9,8 +9,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// granted reports whether an object may name another: they share a namespace, or a ReferenceGrant beside the other lets objects
-// of this very group, kind and namespace. It is the one place where this is decided.
+// granted reports whether one object may refer to another. They must share a namespace, or a ReferenceGrant in the
+// target's namespace must list the exact group, kind and namespace of the referrer. Every ReferenceGrant check uses this
+// function.
 func granted(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 	if from.Namespace == to.Namespace {
 		return true
@@ -29,8 +30,8 @@ func granted(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 	return false
 }
 
-// wantedGrant says which ReferenceGrant would let the object name the other.
-func wantedGrant(from *snapshot.Object, to snapshot.Ref) string {
+// referenceGrantHelp returns help text with the ReferenceGrant that would allow the reference.
+func referenceGrantHelp(from *snapshot.Object, to snapshot.Ref) string {
 	return fmt.Sprintf("create a ReferenceGrant in namespace %s with from: [{group: %s, kind: %s, namespace: %s}] and to: [{group: %q, kind: %s, name: %s}]",
 		to.Namespace, from.Group, from.Kind, from.Namespace, to.Group, to.Kind, to.Name)
 }

@@ -11,19 +11,19 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func (l *lowering) grpcRule(g *snapshot.Object, path string, from *gw.GRPCRouteRule) (*rule, []matched, int) {
+func (l *translation) grpcRule(g *snapshot.Object, path string, from *gw.GRPCRouteRule) (*rule, []rankedMatch, int) {
 	// gRPC clients see status 503 as UNAVAILABLE (GRPCRouteRule.backendRefs).
-	r := &rule{path: path, noBackend: statusNobody, effect: l.filters(g, path, httpFilters(from.Filters), speaksGRPC)}
+	r := &rule{path: path, noBackend: statusNoBackend, effect: l.filters(g, path, httpFilters(from.Filters), protocolGRPC)}
 	refs := make([]backendRef, len(from.BackendRefs))
 	for i, b := range from.BackendRefs {
 		refs[i] = backendRef{b.BackendRef, httpFilters(b.Filters)}
 	}
-	l.branches(g, r, refs, speaksGRPC)
+	l.branches(g, r, refs, protocolGRPC)
 	l.sessionPersistence(r, from.SessionPersistence)
 	return r, l.grpcMatches(path, from), len(refs)
 }
 
-// httpFilters are the filters of a GRPCRoute in the form of an HTTPRoute's.
+// httpFilters converts GRPCRoute filters to HTTPRoute filters.
 func httpFilters(from []gw.GRPCRouteFilter) []gw.HTTPRouteFilter {
 	out := make([]gw.HTTPRouteFilter, len(from))
 	for i, f := range from {
@@ -35,16 +35,16 @@ func httpFilters(from []gw.GRPCRouteFilter) []gw.HTTPRouteFilter {
 	return out
 }
 
-// grpcMatches makes the conditions of a rule: a method is the path "/service/method".
-func (l *lowering) grpcMatches(path string, rule *gw.GRPCRouteRule) []matched {
+// grpcMatches translates the matches of a rule. A gRPC method becomes the path "/service/method".
+func (l *translation) grpcMatches(path string, rule *gw.GRPCRouteRule) []rankedMatch {
 	if len(rule.Matches) == 0 {
-		return []matched{{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}}
+		return []rankedMatch{{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}}
 	}
-	var out []matched
+	var out []rankedMatch
 	for i := range rule.Matches {
 		from := &rule.Matches[i]
-		c := &conditions{l: l, path: fmt.Sprintf("%s.matches[%d]", path, i)}
-		m := matched{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}
+		c := &matchBuilder{l: l, path: fmt.Sprintf("%s.matches[%d]", path, i)}
+		m := rankedMatch{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}}
 		if from.Method != nil {
 			m.match.PathKind, m.match.Path = c.method(from.Method)
 			m.rank[0], m.rank[1] = uint32(len(value(from.Method.Service, ""))), uint32(len(value(from.Method.Method, "")))
@@ -62,8 +62,8 @@ func (l *lowering) grpcMatches(path string, rule *gw.GRPCRouteRule) []matched {
 	return out
 }
 
-// method makes the path of a method match; an absent part is any.
-func (c *conditions) method(from *gw.GRPCMethodMatch) (ir.PathKind, string) {
+// method returns the path condition for a method match. An omitted service or method matches any name.
+func (c *matchBuilder) method(from *gw.GRPCMethodMatch) (ir.PathKind, string) {
 	service, method := value(from.Service, ""), value(from.Method, "")
 	if strings.ContainsAny(service+method, "/?# ") && value(from.Type, gw.GRPCMethodMatchExact) == gw.GRPCMethodMatchExact {
 		c.fail(".method", fmt.Sprintf("%q is not a valid service or method name", service+"/"+method), "use names such as helloworld.Greeter and SayHello")

@@ -12,11 +12,11 @@ import (
 )
 
 // ignored warns about a field that is accepted and has no effect.
-func (l *lowering) ignored(path, why, help string) {
+func (l *translation) ignored(path, why, help string) {
 	l.warn(codeUnsupported, path, "ignored: "+why, help)
 }
 
-func (l *lowering) ignoredGatewayFields(g *gatewayPlan) {
+func (l *translation) ignoredGatewayFields(g *gatewayPlan) {
 	spec := g.spec
 	if infra := spec.Infrastructure; infra != nil && g.service == "" {
 		why, where := "Gateways get their own Services only with --gateway-service-template", "on Chancery's Service or Deployment"
@@ -49,7 +49,7 @@ func (l *lowering) ignoredGatewayFields(g *gatewayPlan) {
 	}
 }
 
-func (l *lowering) ignoredListenerFields(g *gatewayPlan, p *listenerPlan) {
+func (l *translation) ignoredListenerFields(g *gatewayPlan, p *listenerPlan) {
 	spec := p.spec
 	if value(spec.Hostname, "") != "" && (spec.Protocol == gw.TCPProtocolType || spec.Protocol == gw.UDPProtocolType) {
 		l.ignored(p.path+".hostname", fmt.Sprintf("protocol %s has no host names", spec.Protocol), "remove hostname")
@@ -62,14 +62,14 @@ func (l *lowering) ignoredListenerFields(g *gatewayPlan, p *listenerPlan) {
 		l.checkSelector(p.path+".allowedRoutes.namespaces", a.Namespaces.From, a.Namespaces.Selector)
 	}
 	terminates := spec.Protocol == gw.TLSProtocolType && spec.TLS != nil && value(spec.TLS.Mode, gw.TLSModeTerminate) == gw.TLSModeTerminate
-	if validation, field := g.frontend(spec.Port); terminates && validation != nil {
+	if validation, field := g.clientValidation(spec.Port); terminates && validation != nil {
 		l.warn(codeUnsupported, p.path+".protocol", "this listener does not check client certificates: the Gateway's "+field+" applies only to HTTPS",
 			"use protocol HTTPS, or pass TLS through to a backend that checks them")
 	}
 }
 
 // checkSelector warns about a namespace selector that is unused or cannot select anything.
-func (l *lowering) checkSelector(path string, from *gw.FromNamespaces, selector *labelSelector) {
+func (l *translation) checkSelector(path string, from *gw.FromNamespaces, selector *labelSelector) {
 	_, err := metav1.LabelSelectorAsSelector(selector)
 	switch used := value(from, "") == gw.NamespacesFromSelector; {
 	case !used && selector != nil:
@@ -82,7 +82,7 @@ func (l *lowering) checkSelector(path string, from *gw.FromNamespaces, selector 
 }
 
 // ignoredByRedirect warns about the parts of a redirecting rule that apply only to forwarded requests.
-func (l *lowering) ignoredByRedirect(path string, rule *gw.HTTPRouteRule) {
+func (l *translation) ignoredByRedirect(path string, rule *gw.HTTPRouteRule) {
 	check := func(set bool, field string) {
 		if set {
 			l.ignored(path+field, "the rule redirects, so it forwards no request", "remove it")
@@ -104,7 +104,7 @@ var codeLiteralVariable = snapshot.Notice.Code("CH-GATEWAY-039", "A variable in 
 var envoyVariable = regexp.MustCompile(`%[A-Z]{3}[A-Z0-9_]*(\([^)]*\))?(:[0-9]+)?%`)
 
 // noteVariable reports a header value that was written for a controller that expands Envoy's variables.
-func (l *lowering) noteVariable(path, value string) {
+func (l *translation) noteVariable(path, value string) {
 	if variable := envoyVariable.FindString(value); variable != "" {
 		l.report(snapshot.Info, codeLiteralVariable, path, variable+" is sent literally, because a header filter expands no variables", codeLiteralVariable.Cure)
 	}

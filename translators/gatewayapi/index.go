@@ -21,7 +21,7 @@ var policiesByService = snapshot.NewIndex("gatewayapi/policies", func(o *snapsho
 
 // routesByService finds the routes that could use TLS to a Service.
 var routesByService = snapshot.NewIndex("gatewayapi/routes", func(o *snapshot.Object) (keys []string) {
-	for _, b := range named(o.Spec) {
+	for _, b := range referencedBackends(o.Spec) {
 		if value(b.Group, "") == "" && value(b.Kind, "Service") == "Service" {
 			keys = append(keys, serviceKey(string(value(b.Namespace, gw.Namespace(o.Namespace))), string(b.Name)))
 		}

@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// section is what a listener became.
+// section is the result of translating one listener.
 type section struct {
 	plan     *listenerPlan
 	accepted conditionState
@@ -26,8 +26,8 @@ type section struct {
 	secrets  []*ir.Secret
 }
 
-// carried are the kinds of routes that listeners of a protocol can have.
-var carried = map[gw.ProtocolType][]snapshot.GroupKind{
+// routeKindsByProtocol maps each listener protocol to the route kinds that it supports.
+var routeKindsByProtocol = map[gw.ProtocolType][]snapshot.GroupKind{
 	gw.HTTPProtocolType:  {api.KindHTTPRoute, api.KindGRPCRoute},
 	gw.HTTPSProtocolType: {api.KindHTTPRoute, api.KindGRPCRoute},
 	gw.TLSProtocolType:   {api.KindTLSRoute},
@@ -36,7 +36,7 @@ var carried = map[gw.ProtocolType][]snapshot.GroupKind{
 }
 
 // listener checks a listener and makes its section.
-func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
+func (l *translation) listener(g *gatewayPlan, p *listenerPlan) *section {
 	x := &section{plan: p, accepted: p.conflict}
 	spec := p.spec
 	resolved := &x.resolved
@@ -48,30 +48,30 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 		}
 		l.fail(codeConflict, p.path, p.conflict.message+"; listener "+string(spec.Name)+" is not served", help)
 	}
-	refuse := func(reason, path, message, help string) {
+	reject := func(reason, path, message, help string) {
 		x.accepted.fail(reason, message)
 		l.fail(codeListener, p.path+path, message, help)
 	}
 	x.status.Name = string(spec.Name)
 	x.status.SupportedKinds = l.kinds(p, resolved)
 	if p.duplicateName {
-		refuse(string(gw.ListenerReasonUnsupportedValue), ".name", fmt.Sprintf("duplicate listener name %q", spec.Name), "use a unique name")
+		reject(string(gw.ListenerReasonUnsupportedValue), ".name", fmt.Sprintf("duplicate listener name %q", spec.Name), "use a unique name")
 	}
-	if carried[spec.Protocol] == nil {
-		refuse(string(gw.ListenerReasonUnsupportedProtocol), ".protocol", fmt.Sprintf("protocol %q is not supported", spec.Protocol), "use HTTP, HTTPS, TLS, TCP or UDP")
+	if routeKindsByProtocol[spec.Protocol] == nil {
+		reject(string(gw.ListenerReasonUnsupportedProtocol), ".protocol", fmt.Sprintf("protocol %q is not supported", spec.Protocol), "use HTTP, HTTPS, TLS, TCP or UDP")
 	}
 	if spec.Port < 1 || spec.Port > 65535 {
-		refuse(string(gw.ListenerReasonPortUnavailable), ".port", fmt.Sprintf("%d is not a valid port", spec.Port), "1 to 65535")
+		reject(string(gw.ListenerReasonPortUnavailable), ".port", fmt.Sprintf("%d is not a valid port", spec.Port), "1 to 65535")
 	} else if g.service == "" && slices.ContainsFunc(g.addresses, func(a string) bool { return l.f.reserved(a, spec.Port) }) {
-		refuse(string(gw.ListenerReasonPortUnavailable), ".port", fmt.Sprintf("port %d is reserved for Chancery", spec.Port), "use another port")
+		reject(string(gw.ListenerReasonPortUnavailable), ".port", fmt.Sprintf("port %d is reserved for Chancery", spec.Port), "use another port")
 	}
 	if err := checkWildcard(p.hostname); err != nil {
-		refuse(string(gw.ListenerReasonUnsupportedValue), ".hostname", err.Error(), "use an exact name or a wildcard such as \"*.example.com\"")
+		reject(string(gw.ListenerReasonUnsupportedValue), ".hostname", err.Error(), "use an exact name or a wildcard such as \"*.example.com\"")
 	}
 	f := &ir.SectionFragment{Origin: l.o, Name: sectionName(p.owner, spec.Name), Listener: string(spec.Name), At: p.path, Addresses: g.addresses, Port: uint32(max(spec.Port, 0)), Apart: l.f.addresses.IsValid(), Hostname: p.hostname}
 	f.Service, f.BindPort = g.service, l.mapping(g, spec).BindPort
 	f.Gateway, f.Adopted, f.UDP = g.object.Ref, g.adopted, spec.Protocol == gw.UDPProtocolType
-	if validation, _ := g.frontend(spec.Port); validation != nil {
+	if validation, _ := g.clientValidation(spec.Port); validation != nil {
 		f.Demanding = spec.Protocol == gw.HTTPSProtocolType && validation.Mode != gw.AllowInsecureFallback
 	}
 	frame := l.f.emissary.Frame(l.o, l.v)
@@ -88,7 +88,7 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 			}
 		}
 	}
-	l.terminate(g, x, f, resolved, refuse)
+	l.terminateTLS(g, x, f, resolved, reject)
 	l.applyClientSettings(g, spec, f)
 	if spec.TLS != nil && spec.Protocol != gw.HTTPSProtocolType && spec.Protocol != gw.TLSProtocolType {
 		l.warn(codeListener, p.path+".tls", fmt.Sprintf("ignored: protocol %s has no TLS", spec.Protocol), "use HTTPS or TLS")
@@ -121,9 +121,9 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 		rejected.TLS = nil // its Secrets are not in the program
 		l.out.RejectedSections = append(l.out.RejectedSections, &rejected)
 	}
-	conflict := no(string(gw.ListenerConditionConflicted), string(gw.ListenerReasonNoConflicts), "the listener has no conflicts")
+	conflict := falseCondition(string(gw.ListenerConditionConflicted), string(gw.ListenerReasonNoConflicts), "the listener has no conflicts")
 	if !p.conflict.ok() {
-		conflict = yes(conflict.Type, p.conflict.reason, p.conflict.message)
+		conflict = trueCondition(conflict.Type, p.conflict.reason, p.conflict.message)
 	}
 	x.status.Conditions = []ir.Condition{
 		x.accepted.condition(string(gw.ListenerConditionAccepted), string(gw.ListenerReasonAccepted), "the listener is accepted"),
@@ -138,15 +138,15 @@ func (l *lowering) listener(g *gatewayPlan, p *listenerPlan) *section {
 }
 
 // kinds returns the kinds of routes that may attach.
-func (l *lowering) kinds(p *listenerPlan, resolved *conditionState) []snapshot.GroupKind {
-	can := carried[p.spec.Protocol]
+func (l *translation) kinds(p *listenerPlan, resolved *conditionState) []snapshot.GroupKind {
+	supported := routeKindsByProtocol[p.spec.Protocol]
 	if p.spec.AllowedRoutes == nil || len(p.spec.AllowedRoutes.Kinds) == 0 {
-		return can
+		return supported
 	}
 	out, first := []snapshot.GroupKind{}, len(l.out.Diagnostics)
 	for i, k := range p.spec.AllowedRoutes.Kinds {
 		kind := snapshot.GroupKind{Group: string(value(k.Group, gw.GroupName)), Kind: string(k.Kind)}
-		if !slices.Contains(can, kind) {
+		if !slices.Contains(supported, kind) {
 			why := fmt.Sprintf("protocol %s does not support routes of kind %s", p.spec.Protocol, kind)
 			resolved.fail(string(gw.ListenerReasonInvalidRouteKinds), why)
 			l.fail(codeKinds, fmt.Sprintf("%s.allowedRoutes.kinds[%d]", p.path, i), why, "")
@@ -162,16 +162,16 @@ func (l *lowering) kinds(p *listenerPlan, resolved *conditionState) []snapshot.G
 	return out
 }
 
-// terminate decides what becomes of TLS. A listener none of whose certificates can be used is closed: its name is kept from
-// wider ones, and not served.
-func (l *lowering) terminate(g *gatewayPlan, x *section, f *ir.SectionFragment, resolved *conditionState, refuse func(reason, path, message, help string)) {
+// terminateTLS applies a listener's TLS settings. A listener without a usable certificate fails closed: it is not served, and
+// its hostname does not fall through to a wildcard listener.
+func (l *translation) terminateTLS(g *gatewayPlan, x *section, f *ir.SectionFragment, resolved *conditionState, reject func(reason, path, message, help string)) {
 	spec, path := x.plan.spec, x.plan.path+".tls"
 	if spec.Protocol != gw.HTTPSProtocolType && spec.Protocol != gw.TLSProtocolType {
 		return
 	}
 	f.ReadTLS = true
 	if spec.TLS == nil {
-		refuse(string(gw.ListenerReasonUnsupportedValue), ".tls", fmt.Sprintf("protocol %s needs tls", spec.Protocol), "set tls.certificateRefs")
+		reject(string(gw.ListenerReasonUnsupportedValue), ".tls", fmt.Sprintf("protocol %s needs tls", spec.Protocol), "set tls.certificateRefs")
 		return
 	}
 	for _, option := range sortedKeys(spec.TLS.Options) {
@@ -184,7 +184,7 @@ func (l *lowering) terminate(g *gatewayPlan, x *section, f *ir.SectionFragment, 
 		}
 		return
 	case mode != gw.TLSModeTerminate:
-		refuse(string(gw.ListenerReasonUnsupportedValue), ".tls.mode", fmt.Sprintf("mode %q cannot be used with protocol %s", mode, spec.Protocol), "Terminate")
+		reject(string(gw.ListenerReasonUnsupportedValue), ".tls.mode", fmt.Sprintf("mode %q cannot be used with protocol %s", mode, spec.Protocol), "Terminate")
 		return
 	}
 	tls := &ir.DownstreamTLS{}
@@ -198,7 +198,7 @@ func (l *lowering) terminate(g *gatewayPlan, x *section, f *ir.SectionFragment, 
 		c, reason, why := l.certificate(x.plan.owner, at, &spec.TLS.CertificateRefs[i])
 		if reason != "" {
 			resolved.fail(reason, why)
-			l.fail(codeCertificate, at, why, wantedSecret(reason, x.plan.owner, &spec.TLS.CertificateRefs[i]))
+			l.fail(codeCertificate, at, why, certificateHelp(reason, x.plan.owner, &spec.TLS.CertificateRefs[i]))
 			continue
 		}
 		if !slices.Contains(tls.Certificates, c.Secret.Name) {
@@ -210,7 +210,7 @@ func (l *lowering) terminate(g *gatewayPlan, x *section, f *ir.SectionFragment, 
 		f.Closed = "none of its certificates can be used"
 		return
 	}
-	l.validate(g, x, f, tls, resolved)
+	l.applyClientValidation(g, x, f, tls, resolved)
 	if f.Closed == "" {
 		f.TLS = tls
 		if spec.Protocol == gw.HTTPSProtocolType {
@@ -221,15 +221,15 @@ func (l *lowering) terminate(g *gatewayPlan, x *section, f *ir.SectionFragment, 
 	}
 }
 
-// certificate reads what a reference names. reason is "" for a usable one.
-func (l *lowering) certificate(of *snapshot.Object, path string, ref *gw.SecretObjectReference) (c *emissary.Certificate, reason, why string) {
+// certificate resolves a certificate reference of owner. reason is empty if the certificate is usable.
+func (l *translation) certificate(owner *snapshot.Object, path string, ref *gw.SecretObjectReference) (c *emissary.Certificate, reason, why string) {
 	group, kind := value(ref.Group, ""), value(ref.Kind, "Secret")
 	if group != "" || kind != "Secret" {
 		return nil, string(gw.ListenerReasonInvalidCertificateRef), fmt.Sprintf("a certificate must be in a Secret, not in a %s", snapshot.GroupKind{Group: string(group), Kind: string(kind)})
 	}
-	to := secretRef(of, ref)
-	if !granted(l.v, of, to) {
-		return nil, string(gw.ListenerReasonRefNotPermitted), fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to Secret %s", to.Namespace, of.Kind, of.Namespace, to.Name)
+	to := secretRef(owner, ref)
+	if !granted(l.v, owner, to) {
+		return nil, string(gw.ListenerReasonRefNotPermitted), fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to Secret %s", to.Namespace, owner.Kind, owner.Namespace, to.Name)
 	}
 	c, err := l.f.emissary.Certificate(l.o, path, to.Namespace, to.Name, l.v)
 	if err != nil {
@@ -243,19 +243,19 @@ func (l *lowering) certificate(of *snapshot.Object, path string, ref *gw.SecretO
 	return c, "", ""
 }
 
-func secretRef(of *snapshot.Object, ref *gw.SecretObjectReference) snapshot.Ref {
-	return snapshot.Ref{Kind: "Secret", Namespace: string(value(ref.Namespace, gw.Namespace(of.Namespace))), Name: string(ref.Name)}
+func secretRef(owner *snapshot.Object, ref *gw.SecretObjectReference) snapshot.Ref {
+	return snapshot.Ref{Kind: "Secret", Namespace: string(value(ref.Namespace, gw.Namespace(owner.Namespace))), Name: string(ref.Name)}
 }
 
-// wantedSecret is the help for a certificate that cannot be had.
-func wantedSecret(reason string, of *snapshot.Object, ref *gw.SecretObjectReference) string {
+// certificateHelp returns the help text for an unusable certificate reference.
+func certificateHelp(reason string, owner *snapshot.Object, ref *gw.SecretObjectReference) string {
 	if reason == string(gw.ListenerReasonRefNotPermitted) {
-		return wantedGrant(of, secretRef(of, ref))
+		return referenceGrantHelp(owner, secretRef(owner, ref))
 	}
 	return "refer to a Secret of type kubernetes.io/tls with tls.crt and tls.key"
 }
 
-// checkWildcard refuses what is neither a DNS name nor one with "*." before it (Gateway API: Hostname).
+// checkWildcard accepts only "*", or a DNS name with an optional "*." prefix (Gateway API: Hostname).
 func checkWildcard(name string) error {
 	if name == "*" {
 		return nil

@@ -13,21 +13,21 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// matched is one condition of a rule with its rank.
-type matched struct {
+// rankedMatch is one translated match of a rule, with its precedence.
+type rankedMatch struct {
 	match ir.Match
 	rank  rank
-	// prefix is the path that rewrites of a prefix replace; nil where the match has none.
+	// prefix is the path that ReplacePrefixMatch replaces. It is nil unless the match has the type PathPrefix.
 	prefix *string
 }
 
-// httpMatches makes the conditions of a rule. One that cannot be used is left out: nothing can meet it.
-func (l *lowering) httpMatches(path string, rule *gw.HTTPRouteRule) []matched {
+// httpMatches translates the matches of a rule. It omits an invalid match, which no request could satisfy.
+func (l *translation) httpMatches(path string, rule *gw.HTTPRouteRule) []rankedMatch {
 	if len(rule.Matches) == 0 {
 		root := ""
-		return []matched{{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, rank: rank{0, 1}, prefix: &root}}
+		return []rankedMatch{{match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, rank: rank{0, 1}, prefix: &root}}
 	}
-	var out []matched
+	var out []rankedMatch
 	for i := range rule.Matches {
 		if m := l.httpMatch(fmt.Sprintf("%s.matches[%d]", path, i), &rule.Matches[i]); m != nil {
 			out = append(out, *m)
@@ -36,9 +36,9 @@ func (l *lowering) httpMatches(path string, rule *gw.HTTPRouteRule) []matched {
 	return out
 }
 
-func (l *lowering) httpMatch(path string, from *gw.HTTPRouteMatch) *matched {
-	c := &conditions{l: l, path: path}
-	m := &matched{}
+func (l *translation) httpMatch(path string, from *gw.HTTPRouteMatch) *rankedMatch {
+	c := &matchBuilder{l: l, path: path}
+	m := &rankedMatch{}
 	text := "/"
 	kind := gw.PathMatchPathPrefix
 	if from.Path != nil {
@@ -60,7 +60,7 @@ func (l *lowering) httpMatch(path string, from *gw.HTTPRouteMatch) *matched {
 	default:
 		c.fail(".path.type", fmt.Sprintf("unknown type %q", kind), "use Exact, PathPrefix or RegularExpression")
 	}
-	if kind != gw.PathMatchRegularExpression && !properPath(text) {
+	if kind != gw.PathMatchRegularExpression && !isValidPath(text) {
 		c.fail(".path.value", fmt.Sprintf("%q is not a valid path", text), "use an absolute, percent-encoded path without a query, empty segments, dot segments or an escaped \"/\"")
 	}
 	m.rank[1] = uint32(len(m.match.Path)) // the trailing slash of a prefix does not count
@@ -103,47 +103,47 @@ func (l *lowering) httpMatch(path string, from *gw.HTTPRouteMatch) *matched {
 	return m
 }
 
-// methods are those that a match can ask for (Gateway API: HTTPMethod).
+// methods are the HTTP methods that are valid in a match (Gateway API: HTTPMethod).
 var methods = []gw.HTTPMethod{
 	gw.HTTPMethodGet, gw.HTTPMethodHead, gw.HTTPMethodPost, gw.HTTPMethodPut, gw.HTTPMethodDelete, gw.HTTPMethodConnect, gw.HTTPMethodOptions,
 	gw.HTTPMethodTrace, gw.HTTPMethodPatch,
 }
 
-// pathText has the characters of a path (RFC 3986, 3.3: pchar and "/").
-var pathText = regexp.MustCompile(`^/(?:[-A-Za-z0-9/._~!$&'()*+,;=:@]|%[0-9a-fA-F]{2})*$`)
+// pathPattern matches a path that has only valid characters (RFC 3986, 3.3: pchar and "/").
+var pathPattern = regexp.MustCompile(`^/(?:[-A-Za-z0-9/._~!$&'()*+,;=:@]|%[0-9a-fA-F]{2})*$`)
 
-// properPath reports whether a path is one, by the API server's own rules (Gateway API: HTTPPathMatch).
-func properPath(text string) bool {
-	if !pathText.MatchString(text) || strings.HasSuffix(text, "/.") || strings.HasSuffix(text, "/..") {
+// isValidPath reports whether a path passes the validation rules of the CRD (Gateway API: HTTPPathMatch).
+func isValidPath(text string) bool {
+	if !pathPattern.MatchString(text) || strings.HasSuffix(text, "/.") || strings.HasSuffix(text, "/..") {
 		return false
 	}
 	return !slices.ContainsFunc([]string{"//", "/./", "/../", "%2f", "%2F"}, func(part string) bool { return strings.Contains(text, part) })
 }
 
-// condition is a header to compare, of a route of either kind.
+// condition is a header match of an HTTPRoute or GRPCRoute.
 type condition struct{ name, kind, value string }
 
-// conditions checks the parts of one match.
-type conditions struct {
-	l      *lowering
+// matchBuilder checks the parts of one match.
+type matchBuilder struct {
+	l      *translation
 	path   string
 	failed bool
 }
 
-func (c *conditions) fail(field, message, help string) {
+func (c *matchBuilder) fail(field, message, help string) {
 	c.failed = true
 	c.l.invalid.fail(string(gw.RouteReasonUnsupportedValue), c.path+field+": "+message)
 	c.l.fail(codeValue, c.path+field, message, help)
 }
 
-func (c *conditions) regex(field, expr string) {
+func (c *matchBuilder) regex(field, expr string) {
 	if _, err := emissary.CheckRegex(expr, c.l.f.emissary.RegexMaxSize(c.l.v)); err != nil {
 		c.fail(field, fmt.Sprintf("%q is not a valid regular expression: %s", expr, err), "RE2 syntax")
 	}
 }
 
-// value reads how a value is compared.
-func (c *conditions) value(at string, v *ir.ValueMatch, kind string) {
+// value validates a header or query parameter match, and sets v.Kind from its type.
+func (c *matchBuilder) value(at string, v *ir.ValueMatch, kind string) {
 	switch kind {
 	case string(gw.HeaderMatchExact):
 	case string(gw.HeaderMatchRegularExpression):
@@ -157,9 +157,9 @@ func (c *conditions) value(at string, v *ir.ValueMatch, kind string) {
 	}
 }
 
-// headers makes the conditions on headers; of several of one name the first counts. An exact one counts for more than an
-// expression, other things being equal.
-func (c *conditions) headers(from []condition, r *rank) []ir.ValueMatch {
+// headers translates header matches and updates the rank. If a name is repeated, only its first entry applies. As a
+// tie-breaker, an exact match ranks above a regular expression.
+func (c *matchBuilder) headers(from []condition, r *rank) []ir.ValueMatch {
 	var out []ir.ValueMatch
 	exact := uint32(0)
 	for i, h := range from {
@@ -175,7 +175,7 @@ func (c *conditions) headers(from []condition, r *rank) []ir.ValueMatch {
 			c.fail(at+".name", fmt.Sprintf("header %q cannot be used in a match", h.name), "use the route's method, path or hostnames")
 		}
 		if v.Name == "host" {
-			v.Name = ":authority" // as Envoy calls it
+			v.Name = ":authority" // Envoy's name for the Host header
 		}
 		c.value(at, &v, h.kind)
 		if v.Kind == ir.ValueExact {

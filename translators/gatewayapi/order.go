@@ -10,13 +10,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// rank is what decides over the precedence of a match beside its host name: greater numbers come first, in this order.
+// rank holds the precedence criteria of a match, other than its hostname. They are compared in order, and the greater
+// value takes precedence.
 type rank [6]uint32
 
-// orderKey puts routes of a name in the order of the specification when sorted descending: by the host name that the route has
-// (more characters of one that is no wildcard, then more characters), by rank, by age and name of the object, and by the place in
-// it (Gateway API: HTTPRouteSpec.hostnames, HTTPRouteRule.matches; GRPCRoute alike).
-func orderKey(name string, r *rank, o *snapshot.Object, place ...int) string {
+// orderKey returns a key whose descending order is the route precedence of Gateway API (HTTPRouteSpec.hostnames,
+// HTTPRouteRule.matches, and their GRPCRoute equivalents). It compares the length of an exact hostname, the length of any
+// hostname, the rank, the object's age and name, and finally the position within the object.
+func orderKey(name string, r *rank, o *snapshot.Object, position ...int) string {
 	precise, length := uint32(0), uint32(len(name))
 	if !strings.HasPrefix(name, "*") {
 		precise = length
@@ -26,20 +27,20 @@ func orderKey(name string, r *rank, o *snapshot.Object, place ...int) string {
 	for _, n := range r {
 		k = binary.BigEndian.AppendUint32(k, n)
 	}
-	seconds := uint64(0) // an object without a time counts as the oldest
+	seconds := uint64(0) // an object without a creation time is the oldest
 	if !o.Created.IsZero() {
 		seconds = uint64(o.Created.UnixNano()) ^ 1<<63
 	}
 	k = binary.BigEndian.AppendUint64(k, ^seconds)
 	k = appendInverted(k, o.Namespace+"/"+o.Name)
 	k = appendInverted(k, o.Kind)
-	for _, n := range place {
+	for _, n := range position {
 		k = binary.BigEndian.AppendUint32(k, ^uint32(n))
 	}
 	return string(k)
 }
 
-// appendInverted appends a text so that what comes first in the alphabet is greater.
+// appendInverted appends s with its bytes inverted, so that alphabetically earlier strings give greater keys.
 func appendInverted(k []byte, s string) []byte {
 	for i := range len(s) {
 		k = append(k, ^s[i])
@@ -47,9 +48,9 @@ func appendInverted(k []byte, s string) []byte {
 	return append(k, 0xff)
 }
 
-// fragment places a route at one name of one listener.
-func (l *lowering) fragment(a *attachment, name string, r *ir.Route, rk *rank, place ...int) {
-	order := orderKey(a.matchingHostname(name), rk, l.o, place...)
+// fragment emits a route for one hostname of one listener.
+func (l *translation) fragment(a *attachment, name string, r *ir.Route, rk *rank, position ...int) {
+	order := orderKey(a.matchingHostname(name), rk, l.o, position...)
 	l.out.Routes = append(l.out.Routes, &ir.RouteFragment{
 		Origin: l.o, Section: a.section(), Hosts: ir.HostPattern{Kind: ir.HostGlob, Value: name}, Group: order, Order: order, Route: r,
 		Always: r.Match.PathKind != ir.PathRegex && ir.IsChallengePath(r.Match.Path),

@@ -33,9 +33,9 @@ func (f *FrontEnd) findOverlaps(g *gatewayPlan, v *snapshot.View) {
 		byHostname := firstOverlaps(listeners, func(p *listenerPlan) []string { return []string{p.hostname} })
 		for i, p := range listeners {
 			if other := byCertificate[i]; other != nil {
-				p.overlap = new(yes(condition, string(gw.ListenerReasonOverlappingCertificates), "a certificate also covers names of "+describe(other)))
+				p.overlap = new(trueCondition(condition, string(gw.ListenerReasonOverlappingCertificates), "a certificate also covers names of "+describe(other)))
 			} else if other := byHostname[i]; other != nil {
-				p.overlap = new(yes(condition, string(gw.ListenerReasonOverlappingHostnames), fmt.Sprintf("hostnames %q and %q (%s) overlap", p.hostname, other.hostname, describe(other))))
+				p.overlap = new(trueCondition(condition, string(gw.ListenerReasonOverlappingHostnames), fmt.Sprintf("hostnames %q and %q (%s) overlap", p.hostname, other.hostname, describe(other))))
 			}
 		}
 	}
@@ -80,7 +80,7 @@ func (f *FrontEnd) certificateNames(p *listenerPlan, v *snapshot.View) (names []
 	if p.spec.TLS == nil {
 		return nil
 	}
-	l := &lowering{f: f, o: p.owner, v: v, out: &ir.Fragments{}} // the listener's own translation reports the errors
+	l := &translation{f: f, o: p.owner, v: v, out: &ir.Fragments{}} // the listener's own translation reports the errors
 	for i := range p.spec.TLS.CertificateRefs {
 		if c, reason, _ := l.certificate(p.owner, "", &p.spec.TLS.CertificateRefs[i]); reason == "" {
 			for _, name := range c.Names {
@@ -91,8 +91,8 @@ func (f *FrontEnd) certificateNames(p *listenerPlan, v *snapshot.View) (names []
 	return names
 }
 
-// meet returns the narrower of two hostnames if one covers the other, or "".
-func meet(a, b string) string {
+// intersectHostname returns the narrower of two hostnames if one covers the other, or "".
+func intersectHostname(a, b string) string {
 	switch {
 	case hostname.Covers(b, a):
 		return a

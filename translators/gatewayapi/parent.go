@@ -19,23 +19,23 @@ type labelSelector = metav1.LabelSelector
 // attachment is one listener that a route is attached to, with the names that it serves there.
 type attachment struct {
 	gateway *snapshot.Object
-	of      *snapshot.Object
+	owner   *snapshot.Object
 	spec    *gw.Listener
 	// index is the position of spec among the listeners of its object.
 	index int
-	// names are hostnames of the route as far as the listener's allows.
+	// names is the intersection of the route's hostnames with the listener's hostname.
 	names []string
-	// hostnames are the route's own.
+	// hostnames are the valid entries of the route's spec.hostnames.
 	hostnames []string
 }
 
-func (a *attachment) section() string { return sectionName(a.of, a.spec.Name) }
+func (a *attachment) section() string { return sectionName(a.owner, a.spec.Name) }
 
-// parents finds the listeners that the route is attached to, each once, and begins the status of each parent of ours. hostnames
-// are the route's; none means all that a listener has.
-func (l *lowering) parents(spec *gw.CommonRouteSpec, hostnames []gw.Hostname) (all []*attachment, ours bool) {
+// parents returns the distinct listeners that the route attaches to, and initializes its status for each parent that this
+// installation serves. A route without hostnames inherits the hostname of each listener.
+func (l *translation) parents(spec *gw.CommonRouteSpec, hostnames []gw.Hostname) (all []*attachment, owned bool) {
 	var parents []ir.ParentStatus
-	refs, names := spec.ParentRefs, proper(hostnames)
+	refs, names := spec.ParentRefs, validHostnames(hostnames)
 	for i := range refs {
 		p, got := l.parent(fmt.Sprintf("spec.parentRefs[%d]", i), &refs[i], names)
 		if p == nil {
@@ -65,8 +65,9 @@ func (l *lowering) parents(spec *gw.CommonRouteSpec, hostnames []gw.Hostname) (a
 	return all, true
 }
 
-// proper returns the hostnames that are some, in lower case; nil for a route that names none, which has all of a listener's.
-func proper(hostnames []gw.Hostname) []string {
+// validHostnames returns the valid hostnames in lower case. It returns nil only for a route without hostnames, which inherits the
+// listener's hostname.
+func validHostnames(hostnames []gw.Hostname) []string {
 	if len(hostnames) == 0 {
 		return nil
 	}
@@ -86,8 +87,8 @@ func checkRouteName(h gw.Hostname) error {
 	return checkWildcard(strings.ToLower(string(h)))
 }
 
-// parent is parents for one reference; nil for one that is none of ours.
-func (l *lowering) parent(path string, ref *gw.ParentReference, hostnames []string) (*ir.ParentStatus, []*attachment) {
+// parent resolves one parentRef. It returns nil if this installation does not serve the parent.
+func (l *translation) parent(path string, ref *gw.ParentReference, hostnames []string) (*ir.ParentStatus, []*attachment) {
 	p := &ir.ParentStatus{Parent: Parent(l.o, ref)}
 	to := p.Parent.Ref()
 	if to.GroupKind() != api.KindGateway && to.GroupKind() != api.KindListenerSet {
@@ -99,13 +100,13 @@ func (l *lowering) parent(path string, ref *gw.ParentReference, hostnames []stri
 	o := l.v.Get(to.GroupKind(), to.Namespace, to.Name)
 	if o == nil {
 		help := "create it, or correct the name"
-		if namespace := l.elsewhere(to); namespace != "" {
+		if namespace := l.findParentNamespace(to); namespace != "" {
 			help = "to use the one in namespace " + namespace + ", set namespace in the parentRef"
 		}
 		l.warn(codeParent, path, to.String()+" does not exist or was rejected", help)
 		return nil, nil
 	}
-	gateway, listeners, refused := o, []gw.Listener(nil), ""
+	gateway, listeners, rejection := o, []gw.Listener(nil), ""
 	if set, is := o.Spec.(*gw.ListenerSetSpec); is {
 		parent := ParentGateway(o, set)
 		if gateway = l.v.Get(parent.GroupKind(), parent.Namespace, parent.Name); gateway == nil {
@@ -126,15 +127,15 @@ func (l *lowering) parent(path string, ref *gw.ParentReference, hostnames []stri
 	if gateway == o {
 		listeners = spec.Listeners
 	} else if !l.setAllowed(spec, gateway, o) {
-		refused = gateway.Ref.String() + " does not allow the ListenerSet"
+		rejection = gateway.Ref.String() + " does not allow the ListenerSet"
 	}
 	got, reason, why, help := l.listeners(o, gateway, listeners, &p.Parent, hostnames)
-	if refused != "" {
-		got, reason, why, help = nil, string(gw.RouteReasonNotAllowedByListeners), refused, "check spec.allowedListeners of the Gateway"
+	if rejection != "" {
+		got, reason, why, help = nil, string(gw.RouteReasonNotAllowedByListeners), rejection, "check spec.allowedListeners of the Gateway"
 	}
 	if reason != "" {
 		l.fail(codeParent, path, why, help)
-		p.Conditions = []ir.Condition{no(string(gw.RouteConditionAccepted), reason, why)}
+		p.Conditions = []ir.Condition{falseCondition(string(gw.RouteConditionAccepted), reason, why)}
 		return p, nil
 	}
 	for _, a := range got {
@@ -144,7 +145,7 @@ func (l *lowering) parent(path string, ref *gw.ParentReference, hostnames []stri
 	return p, got
 }
 
-func (l *lowering) setAllowed(spec *gw.GatewaySpec, gateway, set *snapshot.Object) bool {
+func (l *translation) setAllowed(spec *gw.GatewaySpec, gateway, set *snapshot.Object) bool {
 	if spec.AllowedListeners == nil || spec.AllowedListeners.Namespaces == nil {
 		return false
 	}
@@ -152,55 +153,55 @@ func (l *lowering) setAllowed(spec *gw.GatewaySpec, gateway, set *snapshot.Objec
 	return namespaceAllowed(l.v, value(n.From, gw.NamespacesFromNone), n.Selector, gateway.Namespace, set.Namespace)
 }
 
-// elsewhere returns a namespace that has an object of this kind and name, "" where none has.
-func (l *lowering) elsewhere(to snapshot.Ref) string {
+// findParentNamespace returns a namespace that has a parent of this kind and name, or "".
+func (l *translation) findParentNamespace(to snapshot.Ref) string {
 	for o := range l.v.Lookup(parentsByName, to.Kind+"/"+to.Name) {
 		return o.Namespace
 	}
 	return ""
 }
 
-// listeners picks those of a parent that take the route. reason is "" where some do.
-func (l *lowering) listeners(of, gateway *snapshot.Object, all []gw.Listener, ref *ir.ParentRef, hostnames []string) (got []*attachment, reason, why, help string) {
-	named, carries, allowed := 0, 0, 0
-	var there, hosts []string
+// listeners returns the listeners of a parent that accept the route. reason is empty if there is at least one.
+func (l *translation) listeners(owner, gateway *snapshot.Object, all []gw.Listener, ref *ir.ParentRef, hostnames []string) (got []*attachment, reason, why, help string) {
+	named, kindAllowed, allowed := 0, 0, 0
+	var available, hosts []string
 	for i := range all {
 		s := &all[i]
-		there = append(there, fmt.Sprintf("%s (port %d)", s.Name, s.Port))
+		available = append(available, fmt.Sprintf("%s (port %d)", s.Name, s.Port))
 		if ref.SectionName != "" && ref.SectionName != string(s.Name) || ref.Port != 0 && ref.Port != s.Port {
 			continue
 		}
 		named++
-		if !l.carries(s) {
+		if !l.allowsKind(s) {
 			continue
 		}
-		carries++
-		if !l.admits(s, of) {
+		kindAllowed++
+		if !l.allowsNamespace(s, owner) {
 			continue
 		}
 		allowed++
 		hosts = append(hosts, fmt.Sprintf("%q", hostnameOf(s)))
 		if names := intersect(hostnameOf(s), hostnames); len(names) > 0 {
-			got = append(got, &attachment{gateway: gateway, of: of, spec: s, index: i, names: names, hostnames: hostnames})
+			got = append(got, &attachment{gateway: gateway, owner: owner, spec: s, index: i, names: names, hostnames: hostnames})
 		}
 	}
 	switch {
 	case named == 0:
-		return nil, string(gw.RouteReasonNoMatchingParent), fmt.Sprintf("%s has no listener%s", ref.Ref(), wanted(ref)), "it has " + strings.Join(there, ", ")
-	case carries == 0:
-		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of kind %s", ref.Ref(), wanted(ref), l.o.Kind),
+		return nil, string(gw.RouteReasonNoMatchingParent), fmt.Sprintf("%s has no listener%s", ref.Ref(), describeSelection(ref)), "it has " + strings.Join(available, ", ")
+	case kindAllowed == 0:
+		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of kind %s", ref.Ref(), describeSelection(ref), l.o.Kind),
 			"check the listener's protocol and allowedRoutes.kinds"
 	case allowed == 0:
-		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of namespace %s", ref.Ref(), wanted(ref), l.o.Namespace),
-			fmt.Sprintf("ask the Gateway's owner to select namespace %s in allowedRoutes.namespaces; by default, a listener allows only routes in its own namespace, %s", l.o.Namespace, of.Namespace)
+		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of namespace %s", ref.Ref(), describeSelection(ref), l.o.Namespace),
+			fmt.Sprintf("ask the Gateway's owner to select namespace %s in allowedRoutes.namespaces; by default, a listener allows only routes in its own namespace, %s", l.o.Namespace, owner.Namespace)
 	case len(got) == 0:
-		return nil, string(gw.RouteReasonNoMatchingListenerHostname), fmt.Sprintf("no listener of %s%s matches a hostname of the route", ref.Ref(), wanted(ref)),
+		return nil, string(gw.RouteReasonNoMatchingListenerHostname), fmt.Sprintf("no listener of %s%s matches a hostname of the route", ref.Ref(), describeSelection(ref)),
 			"spec.hostnames must intersect " + strings.Join(hosts, " or ")
 	}
 	return got, "", "", ""
 }
 
-func wanted(ref *ir.ParentRef) string {
+func describeSelection(ref *ir.ParentRef) string {
 	s := ""
 	if ref.SectionName != "" {
 		s += fmt.Sprintf(" named %q", ref.SectionName)
@@ -211,10 +212,10 @@ func wanted(ref *ir.ParentRef) string {
 	return s
 }
 
-// carries reports whether the listener has routes of the object's kind.
-func (l *lowering) carries(s *gw.Listener) bool {
+// allowsKind reports whether the listener allows routes of the object's kind.
+func (l *translation) allowsKind(s *gw.Listener) bool {
 	kind := l.o.GroupKind()
-	if !slices.Contains(carried[s.Protocol], kind) {
+	if !slices.Contains(routeKindsByProtocol[s.Protocol], kind) {
 		return false
 	}
 	return s.AllowedRoutes == nil || len(s.AllowedRoutes.Kinds) == 0 || slices.ContainsFunc(s.AllowedRoutes.Kinds, func(k gw.RouteGroupKind) bool {
@@ -222,16 +223,16 @@ func (l *lowering) carries(s *gw.Listener) bool {
 	})
 }
 
-// admits reports whether the listener has routes of the object's namespace.
-func (l *lowering) admits(s *gw.Listener, of *snapshot.Object) bool {
+// allowsNamespace reports whether the listener allows routes from the object's namespace.
+func (l *translation) allowsNamespace(s *gw.Listener, owner *snapshot.Object) bool {
 	from, selector := gw.NamespacesFromSame, (*labelSelector)(nil)
 	if a := s.AllowedRoutes; a != nil && a.Namespaces != nil {
 		from, selector = value(a.Namespaces.From, gw.NamespacesFromSame), a.Namespaces.Selector
 	}
-	return namespaceAllowed(l.v, from, selector, of.Namespace, l.o.Namespace)
+	return namespaceAllowed(l.v, from, selector, owner.Namespace, l.o.Namespace)
 }
 
-// namespaceAllowed reports whether a rule about namespaces, written in namespace own, takes in the other.
+// namespaceAllowed reports whether from and selector, on an object in the namespace own, allow the namespace other.
 func namespaceAllowed(v *snapshot.View, from gw.FromNamespaces, selector *labelSelector, own, other string) bool {
 	switch from {
 	case gw.NamespacesFromAll:
@@ -243,7 +244,7 @@ func namespaceAllowed(v *snapshot.View, from gw.FromNamespaces, selector *labelS
 		if err != nil {
 			return false
 		}
-		set := labels.Set{"kubernetes.io/metadata.name": other} // which every namespace has
+		set := labels.Set{"kubernetes.io/metadata.name": other} // Kubernetes sets this label on every namespace
 		if o := v.Get(snapshot.KindNamespace, "", other); o != nil {
 			for k, v := range o.Labels {
 				set[k] = v
@@ -254,14 +255,14 @@ func namespaceAllowed(v *snapshot.View, from gw.FromNamespaces, selector *labelS
 	return false
 }
 
-// intersect returns the route's hostnames as far as they have a name in common with the listener's.
+// intersect returns the intersection of the route's hostnames with the listener's hostname.
 func intersect(listener string, hostnames []string) []string {
 	if hostnames == nil {
 		return []string{listener}
 	}
 	var out []string
 	for _, h := range hostnames {
-		if m := meet(h, listener); m != "" && !slices.Contains(out, m) {
+		if m := intersectHostname(h, listener); m != "" && !slices.Contains(out, m) {
 			out = append(out, m)
 		}
 	}

@@ -14,14 +14,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// systemAuthorities is where Envoy's machine has its own certificate authorities.
-const systemAuthorities = "/etc/ssl/certs/ca-certificates.crt"
+// systemCABundle is the path of the system CA bundle on Envoy's machine.
+const systemCABundle = "/etc/ssl/certs/ca-certificates.crt"
 
 // reasonInvalidBackendTLS is the reason of ResolvedRefs for a backend whose TLS settings are unusable.
 const reasonInvalidBackendTLS = "InvalidBackendTLS"
 
-// policyFor returns the BackendTLSPolicy that counts for a port of a Service: one for the port before one for the Service, then the
-// oldest (Gateway API: BackendTLSPolicySpec.targetRefs). nil for none.
+// policyFor returns the active BackendTLSPolicy for a Service port, or nil. A policy for the port takes precedence over a
+// policy for the whole Service, and then the oldest does (Gateway API: BackendTLSPolicySpec.targetRefs).
 func policyFor(v *snapshot.View, service *snapshot.Object, port string) *snapshot.Object {
 	var best *snapshot.Object
 	narrow := false
@@ -43,14 +43,15 @@ func policyFor(v *snapshot.View, service *snapshot.Object, port string) *snapsho
 	return best
 }
 
-// backendTLS returns how TLS is spoken to a Service's port; nil for not at all. A policy that cannot be used closes the backend.
-func (l *lowering) backendTLS(g *snapshot.Object, path string, service *snapshot.Object, port *snapshot.ServicePort) (tls *ir.UpstreamTLS, closed bool) {
+// backendTLS returns the TLS settings for a Service port, or nil for clear text. If the policy is unusable, the backend
+// fails closed.
+func (l *translation) backendTLS(g *snapshot.Object, path string, service *snapshot.Object, port *snapshot.ServicePort) (tls *ir.UpstreamTLS, closed bool) {
 	p := policyFor(l.v, service, port.Name)
 	if p == nil {
 		return nil, false
 	}
-	aside := &lowering{f: l.f, o: p, v: l.v, out: &ir.Fragments{}, refs: []ir.Origin{p.Ref}}
-	tls, secret, resolved, accepted := aside.policyTLS(p.Spec.(*gw.BackendTLSPolicySpec))
+	dryRun := &translation{f: l.f, o: p, v: l.v, out: &ir.Fragments{}, refs: []ir.Origin{p.Ref}}
+	tls, secret, resolved, accepted := dryRun.policyTLS(p.Spec.(*gw.BackendTLSPolicySpec))
 	if !accepted.ok() { // one valid CA certificate is enough
 		message := fmt.Sprintf("BackendTLSPolicy %s/%s cannot be used, so its backend receives no requests: %s", p.Namespace, p.Name, cmp.Or(resolved.message, accepted.message))
 		l.resolved.fail(reasonInvalidBackendTLS, message)
@@ -79,8 +80,8 @@ func (l *lowering) backendTLS(g *snapshot.Object, path string, service *snapshot
 	return tls, false
 }
 
-// policyTLS makes the settings that a policy asks for.
-func (l *lowering) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS, secret *ir.Secret, resolved, accepted conditionState) {
+// policyTLS translates the TLS settings of a BackendTLSPolicy.
+func (l *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS, secret *ir.Secret, resolved, accepted conditionState) {
 	const path = "spec.validation"
 	v := &spec.Validation
 	fail := func(d *conditionState, reason, at, message string) {
@@ -123,7 +124,7 @@ func (l *lowering) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS
 	for i, ref := range v.CACertificateRefs {
 		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: l.o.Namespace, Name: string(ref.Name)}
 		at := fmt.Sprintf(".caCertificateRefs[%d]", i)
-		pem, reason, why := l.authority(path+at, l.o, to)
+		pem, reason, why := l.caCertificates(path+at, l.o, to)
 		if reason != "" {
 			if reason == string(gw.ListenerReasonInvalidCACertificateKind) {
 				reason = string(gw.BackendTLSPolicyReasonInvalidKind)
@@ -139,7 +140,7 @@ func (l *lowering) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS
 	case len(v.CACertificateRefs) > 0 && wellKnown != "":
 		fail(&accepted, string(gw.PolicyReasonInvalid), "", "caCertificateRefs and wellKnownCACertificates are mutually exclusive")
 	case wellKnown == gw.WellKnownCACertificatesSystem:
-		secret = &ir.Secret{Name: "gateway/system/ca", CAFile: systemAuthorities, Origins: l.refs}
+		secret = &ir.Secret{Name: "gateway/system/ca", CAFile: systemCABundle, Origins: l.refs}
 	case wellKnown != "":
 		fail(&accepted, string(gw.PolicyReasonInvalid), ".wellKnownCACertificates", fmt.Sprintf("unknown set of CA certificates %q", wellKnown))
 	case len(v.CACertificateRefs) == 0:
@@ -156,8 +157,8 @@ func (l *lowering) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS
 	return tls, secret, resolved, accepted
 }
 
-// backendTLSPolicy says what became of a policy at each Gateway on which a route leads to one of its targets.
-func (l *lowering) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
+// backendTLSPolicy sets a policy's status for each Gateway that has a route to one of the policy's targets.
+func (l *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 	_, _, resolved, accepted := l.policyTLS(spec)
 	type ancestor struct {
 		gateway  ownGateway
@@ -181,15 +182,15 @@ func (l *lowering) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 			state.fail(string(gw.PolicyReasonTargetNotFound), fmt.Sprintf("no port of Service %s/%s is named %q", service.Namespace, service.Name, section))
 			l.warn(codePolicy, at+".sectionName", state.message, "use the name of a port")
 		}
-		if by := l.rival(service, section); by != nil {
-			state.fail(string(gw.PolicyReasonConflicted), fmt.Sprintf("BackendTLSPolicy %s/%s already targets %s", by.Namespace, by.Name, strings.TrimSuffix(service.Name+" "+section, " ")))
+		if older := l.conflictingPolicy(service, section); older != nil {
+			state.fail(string(gw.PolicyReasonConflicted), fmt.Sprintf("BackendTLSPolicy %s/%s already targets %s", older.Namespace, older.Name, strings.TrimSuffix(service.Name+" "+section, " ")))
 			l.fail(codePolicy, at, state.message, "remove one of the two")
 		}
 		for _, g := range l.ancestors(service) {
 			k := slices.IndexFunc(all, func(a *ancestor) bool { return a.gateway == g })
 			if k < 0 {
 				all = append(all, &ancestor{g, state})
-			} else if all[k].accepted.ok() { // whatever the order of targets
+			} else if all[k].accepted.ok() { // a failure takes precedence, regardless of the order of targets
 				all[k].accepted = state
 			}
 		}
@@ -219,8 +220,8 @@ func hasPort(service *snapshot.Object, name string) bool {
 	return ok && slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Name == name })
 }
 
-// rival returns an older policy with the very same target.
-func (l *lowering) rival(service snapshot.Ref, section string) *snapshot.Object {
+// conflictingPolicy returns an older policy with the same Service and section, or nil.
+func (l *translation) conflictingPolicy(service snapshot.Ref, section string) *snapshot.Object {
 	for o := range l.v.Lookup(policiesByService, serviceKey(service.Namespace, service.Name)) {
 		spec, ok := o.Spec.(*gw.BackendTLSPolicySpec)
 		if !ok || o == l.o || !l.o.NewerThan(o) {
@@ -243,7 +244,7 @@ type ownGateway struct {
 }
 
 // ancestors returns the Gateways of the routes that refer to the Service. A Gateway can appear more than once.
-func (l *lowering) ancestors(service snapshot.Ref) []ownGateway {
+func (l *translation) ancestors(service snapshot.Ref) []ownGateway {
 	var out []ownGateway
 	seen := map[snapshot.Ref]bool{}
 	for route := range l.v.Lookup(routesByService, serviceKey(service.Namespace, service.Name)) {
@@ -260,8 +261,9 @@ func (l *lowering) ancestors(service snapshot.Ref) []ownGateway {
 	return out
 }
 
-// gatewayOf resolves a reference to a Gateway or ListenerSet. The controller is empty if the Gateway is not ours.
-func (l *lowering) gatewayOf(parent snapshot.Ref) ownGateway {
+// gatewayOf resolves a reference to a Gateway or ListenerSet. The controller is empty if this installation does not serve
+// the Gateway.
+func (l *translation) gatewayOf(parent snapshot.Ref) ownGateway {
 	o := l.v.Get(parent.GroupKind(), parent.Namespace, parent.Name)
 	if o == nil || l.f.options.SingleNamespace && o.Namespace != l.f.options.Namespace {
 		return ownGateway{}
@@ -278,8 +280,8 @@ func (l *lowering) gatewayOf(parent snapshot.Ref) ownGateway {
 	return ownGateway{}
 }
 
-// named returns the backends that a route names, including its mirrors.
-func named(route any) (backends []*gw.BackendObjectReference) {
+// referencedBackends returns the backends that a route names, including its mirrors.
+func referencedBackends(route any) (backends []*gw.BackendObjectReference) {
 	mirrors := func(filters []gw.HTTPRouteFilter) {
 		for _, f := range filters {
 			if f.RequestMirror != nil {

@@ -7,7 +7,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Parent returns what a parentRef of an object names; what it leaves out is the specification's: a Gateway of the same namespace.
+// Parent returns an object's parentRef with the defaults filled in. The default parent is a Gateway in the object's
+// namespace.
 func Parent(of *snapshot.Object, r *gw.ParentReference) ir.ParentRef {
 	return ir.ParentRef{
 		Group: string(value(r.Group, gw.GroupName)), Kind: string(value(r.Kind, "Gateway")), Namespace: string(value(r.Namespace, gw.Namespace(of.Namespace))),
@@ -21,7 +22,7 @@ func ParentGateway(set *snapshot.Object, spec *gw.ListenerSetSpec) snapshot.Ref 
 	return Parent(set, &gw.ParentReference{Group: p.Group, Kind: p.Kind, Namespace: p.Namespace, Name: p.Name}).Ref()
 }
 
-// ParentRefs returns the parents that the spec of a route names, nil for what is no route.
+// ParentRefs returns the parentRefs of a route's spec, or nil for any other spec.
 func ParentRefs(spec any) []gw.ParentReference {
 	switch s := spec.(type) {
 	case *gw.HTTPRouteSpec:

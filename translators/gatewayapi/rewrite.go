@@ -11,15 +11,15 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// pathChange is what becomes of a path: at most one is set.
+// pathChange is a translated path modifier. At most one field is set.
 type pathChange struct {
 	full   *string
 	prefix *string
 	regex  *ir.RegexRewrite
 }
 
-// change reads a path modifier for one match. fits is false for a prefix to be replaced where the match has none.
-func change(m *gw.HTTPPathModifier, at *matched) (c pathChange, fits bool) {
+// translatePathModifier translates a path modifier for one match. ok is false for ReplacePrefixMatch on a match without a path prefix.
+func translatePathModifier(m *gw.HTTPPathModifier, match *rankedMatch) (c pathChange, ok bool) {
 	if m == nil {
 		return c, true
 	}
@@ -31,7 +31,7 @@ func change(m *gw.HTTPPathModifier, at *matched) (c pathChange, fits bool) {
 		c.full = &full
 		return c, true
 	}
-	if at.prefix == nil {
+	if match.prefix == nil {
 		return c, false
 	}
 	to := strings.TrimRight(value(m.ReplacePrefixMatch, ""), "/")
@@ -39,11 +39,11 @@ func change(m *gw.HTTPPathModifier, at *matched) (c pathChange, fits bool) {
 		to = "/" + to
 	}
 	switch {
-	case to == "" && *at.prefix == "":
-		// "/" by "/"
-	case to == "": // what is left begins with one "/"
-		c.regex = &ir.RegexRewrite{Pattern: "^" + regexp.QuoteMeta(*at.prefix) + "/*", Substitution: "/"}
-	case *at.prefix == "":
+	case to == "" && *match.prefix == "":
+		// Replacing "/" with "/" changes nothing.
+	case to == "": // the rest of the path must start with exactly one "/"
+		c.regex = &ir.RegexRewrite{Pattern: "^" + regexp.QuoteMeta(*match.prefix) + "/*", Substitution: "/"}
+	case *match.prefix == "":
 		to += "/"
 		c.prefix = &to
 	default:
@@ -52,14 +52,14 @@ func change(m *gw.HTTPPathModifier, at *matched) (c pathChange, fits bool) {
 	return c, true
 }
 
-// whole is the full path as a substitution for everything.
-func (c *pathChange) whole() *ir.RegexRewrite {
+// fullPathRewrite returns a rewrite that replaces the whole path with c.full.
+func (c *pathChange) fullPathRewrite() *ir.RegexRewrite {
 	return &ir.RegexRewrite{Pattern: "^.*$", Substitution: strings.ReplaceAll(*c.full, `\`, `\\`)}
 }
 
-// redirect makes the answer to requests that come in by the listener. What the filter does not name stays as it was, but for the
-// port: it follows from scheme or listener (Gateway API: HTTPRequestRedirectFilter.port).
-func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, at *matched) (*ir.Redirect, bool) {
+// redirect builds the redirect for requests on the listener. Parts of the URL that the filter omits are kept, except for
+// the port, which defaults to that of the scheme or of the listener (Gateway API: HTTPRequestRedirectFilter.port).
+func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, match *rankedMatch) (*ir.Redirect, bool) {
 	out := &ir.Redirect{Scheme: value(f.Scheme, ""), Host: string(value(f.Hostname, "")), Port: uint32(value(f.Port, 0)), Code: uint32(value(f.StatusCode, 302))}
 	switch {
 	case out.Port != 0:
@@ -68,7 +68,7 @@ func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, at *matched) (*ir
 	default:
 		out.Port = schemePorts[out.Scheme]
 	}
-	c, fits := change(f.Path, at)
+	c, pathValid := translatePathModifier(f.Path, match)
 	switch {
 	case c.full != nil:
 		out.Path = *c.full
@@ -77,29 +77,30 @@ func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, at *matched) (*ir
 	default:
 		out.PrefixRewrite = c.prefix
 	}
-	return out, fits
+	return out, pathValid
 }
 
 var schemePorts = map[string]uint32{"http": 80, "https": 443}
 
-// told returns a route as it is served under a name of the listener. A redirect does not write the port that is the scheme's own
-// (Gateway API: HTTPRequestRedirectFilter.port); as Envoy then keeps the one that the request names, which leads astray when it is
-// another, an exact name is written out, and under a wildcard those requests that name a port are told the right one.
-func told(r *ir.Route, name string, l *gw.Listener) []*ir.Route {
+// withRedirectPort returns the routes that implement r for one hostname of the listener. A redirect must omit the scheme's default
+// port (Gateway API: HTTPRequestRedirectFilter.port). But without a host or port in the redirect, Envoy keeps the port of
+// the request's Host header, which may be wrong. An exact hostname is therefore written into the redirect. For a wildcard,
+// an additional route sets the correct port if the Host header has a port.
+func withRedirectPort(r *ir.Route, name string, l *gw.Listener) []*ir.Route {
 	if r.Redirect == nil || r.Redirect.Port != schemePorts[cmp.Or(r.Redirect.Scheme, strings.ToLower(string(l.Protocol)))] {
 		return []*ir.Route{r}
 	}
-	short, to := *r, *r.Redirect
-	short.Redirect, to.Port = &to, 0
+	withoutPort, to := *r, *r.Redirect
+	withoutPort.Redirect, to.Port = &to, 0
 	if to.Host != "" {
-		return []*ir.Route{&short}
+		return []*ir.Route{&withoutPort}
 	}
 	if !strings.HasPrefix(name, "*") {
 		to.Host = name
-		return []*ir.Route{&short}
+		return []*ir.Route{&withoutPort}
 	}
-	ported := *r
-	ported.Match.Headers = append(slices.Clone(r.Match.Headers), ir.ValueMatch{Name: ":authority", Kind: ir.ValueRegex, Value: ".*:[0-9]+"})
-	sortMatches(ported.Match.Headers)
-	return []*ir.Route{&ported, &short}
+	withPort := *r
+	withPort.Match.Headers = append(slices.Clone(r.Match.Headers), ir.ValueMatch{Name: ":authority", Kind: ir.ValueRegex, Value: ".*:[0-9]+"})
+	sortMatches(withPort.Match.Headers)
+	return []*ir.Route{&withPort, &withoutPort}
 }

@@ -19,15 +19,15 @@ import (
 )
 
 // rejectValue reports an invalid field and makes the rule respond with 500.
-func (l *lowering) rejectValue(e *effect, code *snapshot.Code, path, message, help string) {
-	e.refused = true
+func (l *translation) rejectValue(e *filterEffect, code *snapshot.Code, path, message, help string) {
+	e.rejected = true
 	l.invalid.fail(string(gw.RouteReasonUnsupportedValue), path+": "+message)
 	l.fail(code, path, message+"; the rule responds with 500", help)
 }
 
 // externalAuth translates an ExternalAuth filter (GEP-1494). Its errors have the class Closed, so that no previous version
 // without the filter is served.
-func (l *lowering) externalAuth(g *snapshot.Object, path string, from gw.HTTPExternalAuthFilter, e *effect) {
+func (l *translation) externalAuth(g *snapshot.Object, path string, from gw.HTTPExternalAuthFilter, e *filterEffect) {
 	headers := func(field string, names []string) (out []string) {
 		for i, name := range names {
 			at := fmt.Sprintf("%s.%s[%d]", path, field, i)
@@ -49,11 +49,11 @@ func (l *lowering) externalAuth(g *snapshot.Object, path string, from gw.HTTPExt
 		}
 		return out
 	}
-	ref, auth, speaks := &from.BackendRef, &ir.ExternalAuth{}, speaksHTTP
+	ref, auth, proto := &from.BackendRef, &ir.ExternalAuth{}, protocolHTTP
 	auth.Service.URL = fmt.Sprintf("http://%s.%s:%d", ref.Name, value(ref.Namespace, gw.Namespace(l.o.Namespace)), value(ref.Port, 0))
 	switch from.ExternalAuthProtocol {
 	case gw.HTTPRouteExternalAuthGRPCProtocol:
-		auth.Service.GRPC, speaks = true, speaksGRPC
+		auth.Service.GRPC, proto = true, protocolGRPC
 		auth.RequestHeaders = headers("grpc.allowedHeaders", value(from.GRPCAuthConfig, gw.GRPCAuthConfig{}).AllowedRequestHeaders)
 	case gw.HTTPRouteExternalAuthHTTPProtocol:
 		c := value(from.HTTPAuthConfig, gw.HTTPAuthConfig{})
@@ -74,8 +74,8 @@ func (l *lowering) externalAuth(g *snapshot.Object, path string, from gw.HTTPExt
 		auth.Body = &ir.ExtAuthzBody{MaxBytes: uint32(body.MaxSize)}
 		l.decodeLaterField(path+".forwardBody.maxSize", &auth.Body.MaxBytes, e)
 	}
-	if auth.Service.Cluster = l.backend(g, path+".backendRef", ref, speaks); auth.Service.Cluster == "" {
-		e.refused = true
+	if auth.Service.Cluster = l.backend(g, path+".backendRef", ref, proto); auth.Service.Cluster == "" {
+		e.rejected = true
 	}
 	e.features = append(e.features, &ir.Feature{ExternalAuth: auth, Origins: l.refs, At: path})
 }
@@ -86,8 +86,8 @@ var controlHeaders = []string{
 	"expect", "host", "authority", ":authority", "proxy-authenticate", "proxy-authorization",
 }
 
-func (l *lowering) checkAuthResponseHeaders(path string, names []string, e *effect) {
-	if len(names) == 0 && !e.refused {
+func (l *translation) checkAuthResponseHeaders(path string, names []string, e *filterEffect) {
+	if len(names) == 0 && !e.rejected {
 		l.warn(codeAllAuthHeaders, path, "the list is empty, so all headers of the authorization response are copied, as in Gateway API 1.6; version 1.7.1 copies none",
 			"list each header that the backend trusts, such as X-User")
 	}
@@ -99,7 +99,7 @@ func (l *lowering) checkAuthResponseHeaders(path string, names []string, e *effe
 }
 
 // decodeLaterField decodes a field of Gateway API 1.7 that the Go types cannot hold. If it is absent, into stays unchanged.
-func (l *lowering) decodeLaterField(path string, into any, e *effect) {
+func (l *translation) decodeLaterField(path string, into any, e *filterEffect) {
 	text, isSet := l.o.Undecoded[path]
 	if !isSet {
 		return
@@ -110,7 +110,7 @@ func (l *lowering) decodeLaterField(path string, into any, e *effect) {
 }
 
 // sessionPersistence translates a rule's sessionPersistence (GEP-1619), which may be nil.
-func (l *lowering) sessionPersistence(r *rule, from *gw.SessionPersistence) {
+func (l *translation) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 	if from == nil {
 		return
 	}

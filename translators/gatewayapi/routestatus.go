@@ -10,14 +10,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// lowerRules calls lower for each rule on each listener, and then sets the route's conditions.
-func (l *lowering) lowerRules(at []*attachment, rules int, lower func(a *attachment, path string, i int)) {
+// forEachRule calls lower for each rule on each listener, and then sets the route's conditions.
+func (l *translation) forEachRule(at []*attachment, rules int, translate func(a *attachment, path string, i int)) {
 	all, implemented := l.invalid, false
 	for i := range rules {
 		l.invalid = conditionState{}
 		first, path := len(l.out.Routes), fmt.Sprintf("spec.rules[%d]", i)
 		for _, a := range at {
-			lower(a, path, i)
+			translate(a, path, i)
 		}
 		if l.invalid.ok() || slices.ContainsFunc(l.out.Routes[first:], func(f *ir.RouteFragment) bool { return f.Route.Direct == nil }) {
 			implemented = true
@@ -29,22 +29,22 @@ func (l *lowering) lowerRules(at []*attachment, rules int, lower func(a *attachm
 		}
 	}
 	l.invalid = all
-	l.conclude(at, implemented)
+	l.setRouteConditions(at, implemented)
 }
 
-// conclude sets the conditions of a route at its parents. A route is accepted if at least one rule is implemented.
-func (l *lowering) conclude(at []*attachment, implemented bool) {
+// setRouteConditions sets the conditions of a route at its parents. A route is accepted if at least one rule is implemented.
+func (l *translation) setRouteConditions(at []*attachment, implemented bool) {
 	const accepted = string(gw.RouteConditionAccepted)
 	for i := range l.out.Status.Parents {
 		p := &l.out.Status.Parents[i]
 		switch {
 		case len(p.Conditions) > 0: // the parent does not allow the route
 		case !implemented:
-			p.Conditions, p.Attached = []ir.Condition{no(accepted, l.invalid.reason, l.invalid.message)}, nil
+			p.Conditions, p.Attached = []ir.Condition{falseCondition(accepted, l.invalid.reason, l.invalid.message)}, nil
 		default:
-			p.Conditions = []ir.Condition{yes(accepted, string(gw.RouteReasonAccepted), "the route is attached")}
+			p.Conditions = []ir.Condition{trueCondition(accepted, string(gw.RouteReasonAccepted), "the route is attached")}
 			if !l.invalid.ok() {
-				p.Conditions = append(p.Conditions, yes(string(gw.RouteConditionPartiallyInvalid), string(gw.RouteReasonUnsupportedValue), "Dropped Rule: "+l.invalid.message))
+				p.Conditions = append(p.Conditions, trueCondition(string(gw.RouteConditionPartiallyInvalid), string(gw.RouteReasonUnsupportedValue), "Dropped Rule: "+l.invalid.message))
 			}
 		}
 		resolved := l.resolved
@@ -52,7 +52,7 @@ func (l *lowering) conclude(at []*attachment, implemented bool) {
 			resolved = l.resolveUnattached()
 		}
 		for _, a := range at {
-			if why := l.clientCertificateErrors[a.gateway]; why != "" && a.of.Ref == p.Parent.Ref() {
+			if why := l.clientCertificateErrors[a.gateway]; why != "" && a.owner.Ref == p.Parent.Ref() {
 				resolved.fail(reasonInvalidBackendTLS, why)
 			}
 		}
@@ -61,19 +61,19 @@ func (l *lowering) conclude(at []*attachment, implemented bool) {
 }
 
 // resolveUnattached checks the backends of a route that no listener allows. It produces no fragments.
-func (l *lowering) resolveUnattached() conditionState {
-	speaks := speaksHTTP
+func (l *translation) resolveUnattached() conditionState {
+	proto := protocolHTTP
 	switch l.o.Spec.(type) {
 	case *gw.GRPCRouteSpec:
-		speaks = speaksGRPC
+		proto = protocolGRPC
 	case *gw.TLSRouteSpec, *gw.TCPRouteSpec:
-		speaks = speaksTLS
+		proto = protocolTLS
 	case *gw.UDPRouteSpec:
-		speaks = speaksUDP
+		proto = protocolUDP
 	}
-	scratch := &lowering{f: l.f, o: l.o, v: l.v, out: &ir.Fragments{}, refs: l.refs}
-	for _, ref := range named(l.o.Spec) {
-		scratch.backend(&snapshot.Object{}, "", ref, speaks)
+	scratch := &translation{f: l.f, o: l.o, v: l.v, out: &ir.Fragments{}, refs: l.refs}
+	for _, ref := range referencedBackends(l.o.Spec) {
+		scratch.backend(&snapshot.Object{}, "", ref, proto)
 	}
 	return scratch.resolved
 }

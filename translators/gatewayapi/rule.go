@@ -13,10 +13,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// rule is a rule of an HTTPRoute or GRPCRoute but for its matches, as one Gateway's backends make it.
+// rule is an HTTPRoute or GRPCRoute rule without its matches. Its backends are resolved for one Gateway.
 type rule struct {
 	path     string
-	effect   *effect
+	effect   *filterEffect
 	branches []branch
 	// noBackend is the status for the share of an unusable backend.
 	noBackend uint32
@@ -27,25 +27,25 @@ type rule struct {
 	idle *int64
 }
 
-// branch is one backend with its weight; cluster is "" for one that cannot be used.
+// branch is one backend with its weight. cluster is empty if the backend is unusable.
 type branch struct {
 	weight  int64
 	cluster string
-	effect  *effect
+	effect  *filterEffect
 }
 
-// backendRef is a backend of a route of either kind.
+// backendRef is a backend of an HTTPRoute or GRPCRoute.
 type backendRef struct {
 	gw.BackendRef
 	filters []gw.HTTPRouteFilter
 }
 
 // branches reads the backends of a rule.
-func (l *lowering) branches(g *snapshot.Object, r *rule, refs []backendRef, speaks protocol) {
-	var plain []branch
+func (l *translation) branches(g *snapshot.Object, r *rule, refs []backendRef, proto protocol) {
+	var weighted []branch
 	for i := range refs {
 		at := fmt.Sprintf("%s.backendRefs[%d]", r.path, i)
-		b := branch{weight: int64(value(refs[i].Weight, 1)), cluster: l.backend(g, at, &refs[i].BackendObjectReference, speaks), effect: l.filters(g, at, refs[i].filters, speaks)}
+		b := branch{weight: int64(value(refs[i].Weight, 1)), cluster: l.backend(g, at, &refs[i].BackendObjectReference, proto), effect: l.filters(g, at, refs[i].filters, proto)}
 		if b.weight < 0 || b.weight > 1_000_000 {
 			l.invalid.fail(string(gw.RouteReasonUnsupportedValue), fmt.Sprintf("%s.weight: %d is out of range", at, b.weight))
 			l.fail(codeValue, at+".weight", fmt.Sprintf("%d is not a valid weight; the backend gets no requests", b.weight), "0 to 1000000")
@@ -54,46 +54,46 @@ func (l *lowering) branches(g *snapshot.Object, r *rule, refs []backendRef, spea
 		if b.weight > 0 && r.needsOwnRoute(b) {
 			r.branches = append(r.branches, b)
 		} else if b.weight > 0 {
-			plain = append(plain, b)
+			weighted = append(weighted, b)
 		}
 	}
-	r.branches = append(r.branches, plain...)
+	r.branches = append(r.branches, weighted...)
 }
 
-// Statuses of the answers that a rule gives itself. What nobody can be asked about for a fault of the route is 500; where the
-// route is in order and gives nobody a share, it is 503.
+// Statuses of a rule's direct responses. An error in the route gives 500. A valid rule whose backends all have weight 0
+// gives 503.
 const (
-	statusBroken = 500
-	statusNobody = 503
+	statusInvalidRoute = 500
+	statusNoBackend    = 503
 )
 
 // routes returns the routes for one match of a rule. That is one route with weighted clusters if possible, and otherwise
 // one route for each backend. The two forms cannot be mixed: Envoy decides both with the same random number.
-func (l *lowering) routes(r *rule, m *matched, a *attachment, name string, backends int) []*ir.Route {
-	build := func(e *effect, field string, clusters []ir.WeightedCluster, withoutClusters uint32) *ir.Route {
+func (l *translation) routes(r *rule, m *rankedMatch, a *attachment, name string, backends int) []*ir.Route {
+	build := func(e *filterEffect, field string, clusters []ir.WeightedCluster, withoutClusters uint32) *ir.Route {
 		route := &ir.Route{Name: name, Match: m.match, Origins: l.refs, CORS: e.cors, Features: e.features}
-		fits := true
+		pathValid := true
 		switch {
-		case e.refused:
-			route.Direct, route.Features = &ir.DirectResponse{Status: statusBroken, Reason: ir.ReasonInvalidRoute}, nil
+		case e.rejected:
+			route.Direct, route.Features = &ir.DirectResponse{Status: statusInvalidRoute, Reason: ir.ReasonInvalidRoute}, nil
 		case e.redirect != nil:
-			route.Redirect, fits = redirect(e.redirect, a.spec, m)
+			route.Redirect, pathValid = redirect(e.redirect, a.spec, m)
 			route.ResponseHeaders = e.response
 		case len(clusters) == 0:
 			route.Direct = &ir.DirectResponse{Status: withoutClusters, Reason: ir.ReasonNoBackend}
 			route.ResponseHeaders = e.response // for the response of a RoutePolicy
 		default:
-			fits = forward(route, r, e, m, clusters)
+			pathValid = forward(route, r, e, m, clusters)
 		}
-		if !fits {
+		if !pathValid {
 			const why = "a prefix can be replaced only where the match has a PathPrefix"
 			l.invalid.fail(string(gw.RouteReasonUnsupportedValue), r.path+field+": "+why)
 			l.fail(codeValue, r.path+field, why+"; its requests get status 500", "use ReplaceFullPath, or matches of type PathPrefix")
-			route.Redirect, route.Direct = nil, &ir.DirectResponse{Status: statusBroken, Reason: ir.ReasonInvalidRoute}
+			route.Redirect, route.Direct = nil, &ir.DirectResponse{Status: statusInvalidRoute, Reason: ir.ReasonInvalidRoute}
 		}
 		return route
 	}
-	if r.effect.refused || r.effect.redirect != nil || backends == 0 {
+	if r.effect.rejected || r.effect.redirect != nil || backends == 0 {
 		return []*ir.Route{build(r.effect, ".filters", nil, r.noBackend)}
 	}
 	if !slices.ContainsFunc(r.branches, r.needsOwnRoute) {
@@ -104,7 +104,7 @@ func (l *lowering) routes(r *rule, m *matched, a *attachment, name string, backe
 				clusters[i].Weight = uint32(b.weight)
 			}
 		}
-		return []*ir.Route{build(r.effect, ".filters", clusters, statusNobody)}
+		return []*ir.Route{build(r.effect, ".filters", clusters, statusNoBackend)}
 	}
 	routes := make([]*ir.Route, len(r.branches))
 	for i, fraction := range r.fractions() {
@@ -126,7 +126,7 @@ func (l *lowering) routes(r *rule, m *matched, a *attachment, name string, backe
 // needsOwnRoute reports whether a weighted cluster cannot express the backend. Envoy applies a route's header changes after
 // a weighted cluster's, so that includes a backend that overrides a header of the rule.
 func (r *rule) needsOwnRoute(b branch) bool {
-	return b.cluster == "" || !b.effect.plain() || shareHeader(r.effect.request, b.effect.request) || shareHeader(r.effect.response, b.effect.response)
+	return b.cluster == "" || !b.effect.changesOnlyHeaders() || shareHeader(r.effect.request, b.effect.request) || shareHeader(r.effect.response, b.effect.response)
 }
 
 func (r *rule) fractions() []*ir.Fraction {
@@ -146,28 +146,28 @@ func (r *rule) fractions() []*ir.Fraction {
 }
 
 // then returns the effect of a rule's filters followed by a backend's.
-func (e *effect) then(b *effect) *effect {
+func (e *filterEffect) then(b *filterEffect) *filterEffect {
 	rewrite := cmp.Or(b.rewrite, e.rewrite)
 	if b.rewrite != nil && e.rewrite != nil {
 		rewrite = &gw.HTTPURLRewriteFilter{Hostname: cmp.Or(b.rewrite.Hostname, e.rewrite.Hostname), Path: cmp.Or(b.rewrite.Path, e.rewrite.Path)}
 	}
-	return &effect{
+	return &filterEffect{
 		request: merged(e.request, b.request), response: merged(e.response, b.response), mirrors: slices.Concat(e.mirrors, b.mirrors),
-		redirect: b.redirect, rewrite: rewrite, cors: cmp.Or(b.cors, e.cors), refused: b.refused, features: slices.Concat(e.features, b.features),
+		redirect: b.redirect, rewrite: rewrite, cors: cmp.Or(b.cors, e.cors), rejected: b.rejected, features: slices.Concat(e.features, b.features),
 	}
 }
 
-// forward makes the route send requests on. It reports false for a rewrite that the match cannot have.
-func forward(to *ir.Route, r *rule, e *effect, m *matched, clusters []ir.WeightedCluster) bool {
+// forward makes the route forward its requests. It returns false if the path rewrite cannot be used with the match.
+func forward(to *ir.Route, r *rule, e *filterEffect, m *rankedMatch, clusters []ir.WeightedCluster) bool {
 	f := &ir.Forward{Clusters: clusters, TimeoutMillis: r.timeout, IdleTimeoutMillis: r.idle, Retry: r.retry, Upgrades: r.upgrades, Mirrors: e.mirrors}
 	if e.rewrite != nil {
 		f.HostRewrite = string(value(e.rewrite.Hostname, ""))
-		c, fits := change(e.rewrite.Path, m)
-		if !fits {
+		c, pathValid := translatePathModifier(e.rewrite.Path, m)
+		if !pathValid {
 			return false
 		}
 		if c.full != nil {
-			f.RegexRewrite = c.whole()
+			f.RegexRewrite = c.fullPathRewrite()
 		} else {
 			f.PrefixRewrite, f.RegexRewrite = c.prefix, c.regex
 		}

@@ -62,7 +62,7 @@ func needsLoadBalancer(a gw.GatewaySpecAddress) bool {
 func isStandardPort(port int32) bool { return port == 80 || port == 443 }
 
 // mapping returns the listener's port mapping, as the Gateway's own Service records it.
-func (l *lowering) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
+func (l *translation) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
 	m := ir.PortMapping{Port: uint32(listener.Port), Protocol: serviceport.TCP}
 	if listener.Protocol == gw.UDPProtocolType {
 		m.Protocol = serviceport.UDP
@@ -83,7 +83,7 @@ func (l *lowering) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping
 }
 
 // http3Mapping returns the mapping of the UDP port that has the number of an HTTPS listener.
-func (l *lowering) http3Mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
+func (l *translation) http3Mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
 	return l.mapping(g, &gw.Listener{Port: listener.Port, Protocol: gw.UDPProtocolType})
 }
 
@@ -93,7 +93,7 @@ func (s *Services) exposes(g *gatewayPlan, port int32) bool {
 }
 
 // service describes the Service for the listeners of a Gateway and of its ListenerSets; nil if Services are not provisioned.
-func (l *lowering) service(g *gatewayPlan) *ir.GatewayService {
+func (l *translation) service(g *gatewayPlan) *ir.GatewayService {
 	services := g.services
 	if services == nil {
 		return nil
@@ -105,7 +105,7 @@ func (l *lowering) service(g *gatewayPlan) *ir.GatewayService {
 		s.Internal, s.Class = true, ""
 	}
 	for _, p := range g.allListeners() {
-		usable := g.accepted.ok() && p.conflict.ok() && carried[p.spec.Protocol] != nil && services.exposes(g, p.spec.Port)
+		usable := g.accepted.ok() && p.conflict.ok() && routeKindsByProtocol[p.spec.Protocol] != nil && services.exposes(g, p.spec.Port)
 		mappings := []ir.PortMapping{l.mapping(g, p.spec)}
 		if g.client.http3 && p.spec.Protocol == gw.HTTPSProtocolType {
 			mappings = append(mappings, l.http3Mapping(g, p.spec))
@@ -125,7 +125,7 @@ func (l *lowering) service(g *gatewayPlan) *ir.GatewayService {
 
 // serviceMetadata copies labels or annotations, except for those that Chancery or Helm would act on. The Service is in a platform
 // namespace, where getambassador.io/config would have the platform's authority.
-func serviceMetadata[K, V ~string](l *lowering, path string, in map[K]V) map[string]string {
+func serviceMetadata[K, V ~string](l *translation, path string, in map[K]V) map[string]string {
 	out := make(map[string]string, len(in))
 	for _, key := range sortedKeys(in) {
 		domain, _, _ := strings.Cut(string(key), "/")

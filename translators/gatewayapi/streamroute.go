@@ -29,23 +29,24 @@ func streamRules(route any) (rules [][]gw.BackendRef) {
 	return rules
 }
 
-// streams makes the routes of connections. All of a connection goes one way, so the first rule has them all.
-func (l *lowering) streams(parents *gw.CommonRouteSpec, hostnames []gw.Hostname, rules [][]gw.BackendRef) bool {
-	at, ours := l.parents(parents, hostnames)
-	if !ours {
+// streamRoute translates a TLSRoute, TCPRoute or UDPRoute. Its rules have no matches, so the first rule receives every
+// connection.
+func (l *translation) streamRoute(parents *gw.CommonRouteSpec, hostnames []gw.Hostname, rules [][]gw.BackendRef) bool {
+	at, owned := l.parents(parents, hostnames)
+	if !owned {
 		return false
 	}
 	for i := 1; i < len(rules); i++ {
 		l.warn(codeUnsupported, fmt.Sprintf("spec.rules[%d]", i), "has no effect: the first rule receives every connection", "keep one rule")
 	}
 	for _, a := range at {
-		speaks := speaksTCP
+		proto := protocolTCP
 		if a.spec.Protocol == gw.TLSProtocolType && a.spec.TLS != nil && value(a.spec.TLS.Mode, gw.TLSModeTerminate) == gw.TLSModePassthrough {
-			speaks = speaksTLS
+			proto = protocolTLS
 		} else if a.spec.Protocol == gw.UDPProtocolType {
-			speaks = speaksUDP
+			proto = protocolUDP
 		}
-		clusters := l.shares(a.gateway, rules, speaks)
+		clusters := l.streamClusters(a.gateway, rules, proto)
 		for _, name := range a.names {
 			f := &ir.TCPRouteFragment{Origin: l.o, Section: a.section(), Order: orderKey(name, &rank{}, l.o), Clusters: clusters}
 			if a.spec.Protocol == gw.TLSProtocolType {
@@ -54,33 +55,34 @@ func (l *lowering) streams(parents *gw.CommonRouteSpec, hostnames []gw.Hostname,
 			l.out.TCPRoutes = append(l.out.TCPRoutes, f)
 		}
 	}
-	l.conclude(at, true)
+	l.setRouteConditions(at, true)
 	return true
 }
 
-// shares are the targets of the first rule. The share of those that cannot be used is closed.
-func (l *lowering) shares(g *snapshot.Object, rules [][]gw.BackendRef, speaks protocol) []ir.WeightedCluster {
+// streamClusters returns the weighted clusters of the first rule. Unusable backends keep their share of the connections, which
+// Envoy closes.
+func (l *translation) streamClusters(g *snapshot.Object, rules [][]gw.BackendRef, proto protocol) []ir.WeightedCluster {
 	var out []ir.WeightedCluster
-	lost := uint64(0)
+	unusableWeight := uint64(0)
 	if len(rules) > 0 {
 		for i := range rules[0] {
 			at := fmt.Sprintf("spec.rules[0].backendRefs[%d]", i)
 			b := &rules[0][i]
 			weight := value(b.Weight, 1)
-			cluster := l.backend(g, at, &b.BackendObjectReference, speaks)
+			cluster := l.backend(g, at, &b.BackendObjectReference, proto)
 			if weight < 0 || weight > 1_000_000 {
 				l.fail(codeValue, at+".weight", fmt.Sprintf("%d is not a valid weight; the backend gets no connections", weight), "0 to 1000000")
 				continue
 			}
 			if cluster == "" {
-				lost += uint64(weight)
+				unusableWeight += uint64(weight)
 			} else if weight > 0 {
 				out = append(out, ir.WeightedCluster{Cluster: cluster, Weight: uint32(weight)})
 			}
 		}
 	}
-	if lost > 0 || len(out) == 0 {
-		out = append(out, ir.WeightedCluster{Cluster: l.nowhere(), Weight: uint32(min(max(lost, 1), math.MaxUint32))})
+	if unusableWeight > 0 || len(out) == 0 {
+		out = append(out, ir.WeightedCluster{Cluster: l.closedCluster(), Weight: uint32(min(max(unusableWeight, 1), math.MaxUint32))})
 	}
 	return out
 }

@@ -49,8 +49,9 @@ func unknownGuard(gateway, owner *snapshot.Object, path string, protocol gw.Prot
 	return ""
 }
 
-// closeForUnknownGuard closes a listener that an unknown field covers. The listener keeps its hostname from wider listeners.
-func (l *lowering) closeForUnknownGuard(g *gatewayPlan, x *section, f *ir.SectionFragment) {
+// closeForUnknownGuard closes a listener that an unknown field covers. Its hostname does not fall through to a wildcard
+// listener.
+func (l *translation) closeForUnknownGuard(g *gatewayPlan, x *section, f *ir.SectionFragment) {
 	reason := unknownGuard(g.object, l.o, x.plan.path, x.plan.spec.Protocol, g.adopted)
 	if reason == "" {
 		return
@@ -65,11 +66,11 @@ func (l *lowering) closeForUnknownGuard(g *gatewayPlan, x *section, f *ir.Sectio
 }
 
 // reportUnknownGuard warns if the route is attached to a listener that closeForUnknownGuard closes.
-func (l *lowering) reportUnknownGuard(path string, a *attachment, adopted bool) {
-	if a.gateway.Undecoded == nil && a.of.Undecoded == nil {
+func (l *translation) reportUnknownGuard(path string, a *attachment, adopted bool) {
+	if a.gateway.Undecoded == nil && a.owner.Undecoded == nil {
 		return
 	}
-	reason := unknownGuard(a.gateway, a.of, fmt.Sprintf("spec.listeners[%d]", a.index), a.spec.Protocol, adopted)
+	reason := unknownGuard(a.gateway, a.owner, fmt.Sprintf("spec.listeners[%d]", a.index), a.spec.Protocol, adopted)
 	if reason != "" {
 		l.warn(codeUnknownGuard, path, fmt.Sprintf("%s, so this route fails closed on listener %s", reason, a.spec.Name), unknownFieldHelp)
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// frontend returns what the Gateway says about client certificates on a port, and the field that says it; nil for nothing.
-func (g *gatewayPlan) frontend(port int32) (*gw.FrontendTLSValidation, string) {
+// clientValidation returns the Gateway's client certificate validation for a port, or nil, and the path of that field.
+func (g *gatewayPlan) clientValidation(port int32) (*gw.FrontendTLSValidation, string) {
 	if g.spec.TLS == nil || g.spec.TLS.Frontend == nil {
 		return nil, ""
 	}
@@ -27,29 +27,29 @@ func (g *gatewayPlan) frontend(port int32) (*gw.FrontendTLSValidation, string) {
 	return f.Default.Validation, "spec.tls.frontend.default.validation"
 }
 
-// validate adds what is asked of clients' certificates. Where no usable authority is left the listener is closed, as opening it
-// to everyone would be worse.
-func (l *lowering) validate(g *gatewayPlan, x *section, f *ir.SectionFragment, tls *ir.DownstreamTLS, resolved *conditionState) {
-	want, path := g.frontend(x.plan.spec.Port)
-	if want == nil || x.plan.spec.Protocol != gw.HTTPSProtocolType {
+// applyClientValidation applies client certificate validation to a listener. Without a usable CA certificate, the listener fails closed
+// instead of accepting every client.
+func (l *translation) applyClientValidation(g *gatewayPlan, x *section, f *ir.SectionFragment, tls *ir.DownstreamTLS, resolved *conditionState) {
+	config, path := g.clientValidation(x.plan.spec.Port)
+	if config == nil || x.plan.spec.Protocol != gw.HTTPSProtocolType {
 		return
 	}
 	if x.plan.owner != g.object {
-		path = "spec.parentRef" // the Gateway's field is not this object's
+		path = "spec.parentRef" // the field is in the Gateway, not in this ListenerSet
 	}
 	var text []byte
 	var names []string
 	origins := slices.Clone(l.refs)
-	for i := range want.CACertificateRefs {
-		ref := &want.CACertificateRefs[i]
+	for i := range config.CACertificateRefs {
+		ref := &config.CACertificateRefs[i]
 		at := fmt.Sprintf("%s.caCertificateRefs[%d]", path, i)
 		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: string(value(ref.Namespace, gw.Namespace(g.object.Namespace))), Name: string(ref.Name)}
-		pem, reason, why := l.authority(at, g.object, to)
+		pem, reason, why := l.caCertificates(at, g.object, to)
 		if reason != "" {
 			resolved.fail(reason, why)
 			help := "refer to a ConfigMap with PEM certificates in ca.crt"
 			if reason == string(gw.ListenerReasonRefNotPermitted) {
-				help = wantedGrant(g.object, to)
+				help = referenceGrantHelp(g.object, to)
 			}
 			l.fail(codeCertificate, at, why, help)
 			continue
@@ -58,7 +58,7 @@ func (l *lowering) validate(g *gatewayPlan, x *section, f *ir.SectionFragment, t
 		names = append(names, to.Kind+"/"+to.Namespace+"/"+to.Name)
 		origins = append(origins, to)
 	}
-	if len(want.CACertificateRefs) == 0 {
+	if len(config.CACertificateRefs) == 0 {
 		l.fail(codeCertificate, path+".caCertificateRefs", "no CA certificate is specified; the listener is not served", "refer to a ConfigMap with PEM certificates in ca.crt")
 	}
 	if len(names) == 0 {
@@ -68,18 +68,18 @@ func (l *lowering) validate(g *gatewayPlan, x *section, f *ir.SectionFragment, t
 		return
 	}
 	s, err := emissary.Anchors(strings.Join(names, "+")+"/ca", text, origins...)
-	if err != nil { // each was read before
+	if err != nil { // not expected: each certificate was validated above
 		f.Closed = err.Error()
 		return
 	}
 	x.secrets = append(x.secrets, s)
 	tls.Validation = s.Name
-	tls.RequireClientCertificate = want.Mode != gw.AllowInsecureFallback
-	tls.AcceptUntrusted = want.Mode == gw.AllowInsecureFallback
+	tls.RequireClientCertificate = config.Mode != gw.AllowInsecureFallback
+	tls.AcceptUntrusted = config.Mode == gw.AllowInsecureFallback
 }
 
-// authority reads the certificate authorities of a ConfigMap's or Secret's key ca.crt. reason is "" for usable ones.
-func (l *lowering) authority(path string, from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
+// caCertificates reads the CA certificates in the key ca.crt of a ConfigMap or Secret. reason is empty if they are usable.
+func (l *translation) caCertificates(path string, from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
 	if to.Group != "" || to.Kind != "ConfigMap" && to.Kind != "Secret" {
 		return nil, string(gw.ListenerReasonInvalidCACertificateKind), fmt.Sprintf("CA certificates must be in a ConfigMap, not in a %s", to.GroupKind())
 	}
