@@ -11,8 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// act makes the outcome of a route that takes a share of the requests. matched is the part of the path that its match covers.
-func act(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched string, taken *drawn, x *exchange) Outcome {
+// routeOutcome returns the outcome for the share of requests that a route receives. matched is the part of the path that the route
+// matches.
+func routeOutcome(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched string, taken *drawSet, x *normalizedRequest) Outcome {
 	o := Outcome{
 		Share: taken.percent(), Route: route.Name, Match: describeMatch(&route.Match), Origins: route.Origins,
 		RequestHeaders: route.RequestHeaders, ResponseHeaders: route.ResponseHeaders, Matched: route, RoutePolicies: route.Policies,
@@ -56,7 +57,7 @@ func act(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched string, taken 
 	return o
 }
 
-func forward(p *ir.Program, f *ir.Forward, m *ir.Match, matched string, taken *drawn, x *exchange, o *Outcome) {
+func forward(p *ir.Program, f *ir.Forward, m *ir.Match, matched string, taken *drawSet, x *normalizedRequest, o *Outcome) {
 	o.Kind = Forwarded
 	o.Path = forwardedPath(f, m, matched, x)
 	o.Host = x.authority
@@ -80,9 +81,9 @@ func forward(p *ir.Program, f *ir.Forward, m *ir.Match, matched string, taken *d
 	}
 }
 
-// clusterShares divides the taken requests among the clusters. autoHost is the authority that an automatic host rewrite
-// replaces, "" for none.
-func clusterShares(p *ir.Program, clusters []ir.WeightedCluster, taken *drawn, autoHost string) []ClusterShare {
+// clusterShares divides a route's requests among its clusters. autoHost is the authority that an automatic host rewrite
+// replaces, or "" without such a rewrite.
+func clusterShares(p *ir.Program, clusters []ir.WeightedCluster, taken *drawSet, autoHost string) []ClusterShare {
 	weights := make([]uint32, len(clusters))
 	for i := range clusters {
 		weights[i] = clusters[i].Weight
@@ -93,7 +94,7 @@ func clusterShares(p *ir.Program, clusters []ir.WeightedCluster, taken *drawn, a
 		w := &clusters[i]
 		s := ClusterShare{Name: w.Cluster, Share: shares[i], RequestHeaders: w.RequestHeaders, ResponseHeaders: w.ResponseHeaders}
 		if c := findCluster(p, w.Cluster); c != nil {
-			s.Target, s.Origins = target(c), c.Origins
+			s.Target, s.Origins = describeTarget(c), c.Origins
 			s.Settings = connectionSettings(c)
 			if autoHost != "" && c.Host != autoHost && (c.Discovery == ir.DiscoveryStrictDNS || c.Discovery == ir.DiscoveryLogicalDNS) {
 				s.Host = c.Host
@@ -115,8 +116,8 @@ func findCluster(p *ir.Program, name string) *ir.Cluster {
 	return nil
 }
 
-// target says in words where a cluster's endpoints are.
-func target(c *ir.Cluster) string {
+// describeTarget describes the location of a cluster's endpoints.
+func describeTarget(c *ir.Cluster) string {
 	scheme := "http"
 	if c.TLS != nil {
 		scheme = "https"
@@ -130,9 +131,9 @@ func target(c *ir.Cluster) string {
 	return scheme + "://" + net.JoinHostPort(c.Host, strconv.FormatUint(uint64(c.Port), 10))
 }
 
-// forwardedPath is the request target that the upstream sees. Taking a prefix off leaves a slash, and one only where the
-// match goes by segments (the back end writes that so, since Envoy itself has no way to take a prefix off).
-func forwardedPath(f *ir.Forward, m *ir.Match, matched string, x *exchange) string {
+// forwardedPath returns the request target that the upstream receives. Envoy cannot remove a prefix, so the back end
+// replaces it with a slash. After a segment match, the result starts with exactly one slash.
+func forwardedPath(f *ir.Forward, m *ir.Match, matched string, x *normalizedRequest) string {
 	if f.RegexRewrite != nil || f.PrefixRewrite == nil {
 		return rewrite(x, matched, nil, f.RegexRewrite)
 	}
@@ -147,7 +148,7 @@ func forwardedPath(f *ir.Forward, m *ir.Match, matched string, x *exchange) stri
 }
 
 // rewrite returns the request target after a rewrite. An empty prefix rewrite changes nothing, as in Envoy.
-func rewrite(x *exchange, matched string, prefix *string, regex *ir.RegexRewrite) string {
+func rewrite(x *normalizedRequest, matched string, prefix *string, regex *ir.RegexRewrite) string {
 	switch {
 	case prefix != nil && *prefix != "":
 		return *prefix + x.target[len(matched):]
@@ -157,7 +158,8 @@ func rewrite(x *exchange, matched string, prefix *string, regex *ir.RegexRewrite
 	return x.target
 }
 
-// substitute replaces every match of the expression; \0 to \9 stand for groups and \\ for a backslash, as in RE2.
+// substitute replaces every match of the regular expression. As in RE2, \0 to \9 insert capture groups and \\ inserts a
+// backslash.
 func substitute(r *ir.RegexRewrite, s string) string {
 	re, err := regexp.Compile(r.Pattern)
 	if err != nil {
@@ -184,7 +186,7 @@ func substitute(r *ir.RegexRewrite, s string) string {
 }
 
 // location builds a redirect's Location as Envoy does (Envoy docs: config.route.v3.RedirectAction).
-func location(r *ir.Redirect, matched string, x *exchange) string {
+func location(r *ir.Redirect, matched string, x *normalizedRequest) string {
 	scheme := x.scheme
 	switch {
 	case r.Scheme != "":
@@ -225,8 +227,8 @@ func allowsUpgrade(route *ir.Route, upgrade string) bool {
 	return route.Forward != nil && slices.ContainsFunc(route.Forward.Upgrades, func(u string) bool { return strings.EqualFold(u, upgrade) })
 }
 
-// preflight reports whether the CORS filter answers the request itself; it does so on routes that forward only.
-func preflight(route *ir.Route, x *exchange) bool {
+// preflight reports whether the CORS filter responds to the request itself. It does so only on routes that forward.
+func preflight(route *ir.Route, x *normalizedRequest) bool {
 	origin := x.first("origin")
 	if route.CORS == nil || route.Forward == nil || x.method != "OPTIONS" || origin == "" || x.first("access-control-request-method") == "" {
 		return false

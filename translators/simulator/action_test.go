@@ -20,7 +20,7 @@ func TestDraw(t *testing.T) {
 		{[]*ir.Fraction{f(10, 100), f(500000, 1000000), nil}, []float64{10, 45, 45}},
 		{[]*ir.Fraction{f(0, 100), f(200, 100)}, []float64{0, 100}},
 	} {
-		left := everything()
+		left := allDraws()
 		for i, fraction := range c.fractions {
 			taken := left.take(fraction)
 			if math.Abs(taken.percent()-c.want[i]) > 1e-9 {
@@ -28,11 +28,11 @@ func TestDraw(t *testing.T) {
 			}
 		}
 	}
-	all := everything()
+	all := allDraws()
 	low := all.take(f(30, 100))
 	for _, c := range []struct {
 		name    string
-		d       drawn
+		d       drawSet
 		weights []uint32
 		want    []float64
 	}{
@@ -40,8 +40,8 @@ func TestDraw(t *testing.T) {
 		{"the number that chose the route chooses the cluster too", low, []uint32{50, 50}, []float64{30, 0}},
 		{"the rest", all, []uint32{50, 50}, []float64{20, 50}},
 		{"coprime weights are independent", low, []uint32{1, 2}, []float64{10, 20}},
-		{"whole", everything(), []uint32{1, 2, 1}, []float64{25, 50, 25}},
-		{"no weight", everything(), []uint32{0, 0}, []float64{0, 0}},
+		{"whole", allDraws(), []uint32{1, 2, 1}, []float64{25, 50, 25}},
+		{"no weight", allDraws(), []uint32{0, 0}, []float64{0, 0}},
 	} {
 		for i, have := range c.d.split(c.weights) {
 			if math.Abs(have-c.want[i]) > 1e-9 {

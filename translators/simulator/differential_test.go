@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// TestAgainstEnvoy runs random programs on a real Envoy and compares every answer with the simulator's. CHANCERY_SEED
-// draws others than the usual ones.
+// TestAgainstEnvoy runs random programs on a real Envoy and compares every response with the simulation. CHANCERY_SEED
+// overrides the default seed.
 func TestAgainstEnvoy(t *testing.T) {
 	testenv.Envoy(t)
 	seed := uint64(1)
@@ -42,7 +42,7 @@ func TestAgainstEnvoy(t *testing.T) {
 	for _, l := range p.Listeners {
 		l.Port = ports[l.Name]
 	}
-	c := &client{connections: map[string]*wire{}}
+	c := &client{connections: map[string]*clientConn{}}
 	defer c.close()
 	kinds := map[OutcomeKind]int{}
 	failures := 0
@@ -59,7 +59,7 @@ func TestAgainstEnvoy(t *testing.T) {
 			sum += o.Share
 		}
 		kinds[trace.Outcomes[0].Kind]++
-		if problem := explains(&trace, have, g.backends); problem != "" || math.Abs(sum-100) > 1e-6 {
+		if problem := diffTrace(&trace, have, g.backends); problem != "" || math.Abs(sum-100) > 1e-6 {
 			t.Errorf("%s at %s headers %v sni %q: shares add up to %g; %s\nhave %+v\nwant %s", r, l.Name, r.Headers, r.SNI, sum, problem, have, trace.Text())
 			if failures++; failures >= 10 {
 				t.FailNow()
@@ -74,12 +74,12 @@ func TestAgainstEnvoy(t *testing.T) {
 	}
 }
 
-// explains says why no outcome of the trace explains the answer, or "".
-func explains(trace *Trace, a answer, backends []uint32) string {
+// diffTrace returns "" if an outcome of the trace matches the response. Otherwise it lists the differences.
+func diffTrace(trace *Trace, a response, backends []uint32) string {
 	var problems []string
 	for i := range trace.Outcomes {
 		o := &trace.Outcomes[i]
-		problem := differs(o, trace, a, backends)
+		problem := diffOutcome(o, trace, a, backends)
 		if problem == "" && o.Share > 0 {
 			return ""
 		}
@@ -88,14 +88,14 @@ func explains(trace *Trace, a answer, backends []uint32) string {
 	return strings.Join(problems, "; ")
 }
 
-func differs(o *Outcome, trace *Trace, a answer, backends []uint32) string {
+func diffOutcome(o *Outcome, trace *Trace, a response, backends []uint32) string {
 	if (o.Kind == Refused) != a.refused {
 		return "one of them is refused"
 	}
 	if a.refused {
 		return ""
 	}
-	// An answer in between may get a route's headers or not.
+	// An intercepted response may lack the route's headers.
 	if a.route != o.Route && o.Kind != Intercepted {
 		return fmt.Sprintf("route %q, not %q", a.route, o.Route)
 	}
@@ -130,7 +130,7 @@ func differs(o *Outcome, trace *Trace, a answer, backends []uint32) string {
 	return fmt.Sprintf("upstream %s answered", a.upstream)
 }
 
-// TestSharesAgainstEnvoy counts where requests go when fractions and weights meet.
+// TestSharesAgainstEnvoy checks the distribution of requests when route fractions and cluster weights are combined.
 func TestSharesAgainstEnvoy(t *testing.T) {
 	testenv.Integration(t)
 	testenv.Envoy(t)
@@ -158,7 +158,7 @@ func TestSharesAgainstEnvoy(t *testing.T) {
 		p.RouteConfigs = append(p.RouteConfigs, &ir.RouteConfig{Name: name, VirtualHosts: []*ir.VirtualHost{{Name: "v", Domains: []string{"*"}, Routes: routes}}})
 	}
 	ports := startEnvoy(t, staticConfig(t, p))
-	c := &client{connections: map[string]*wire{}}
+	c := &client{connections: map[string]*clientConn{}}
 	defer c.close()
 	const n = 3000
 	for _, l := range p.Listeners {

@@ -15,7 +15,7 @@ func (a domainRank) better(b domainRank) bool {
 	return a.kind > b.kind || a.kind == b.kind && a.length > b.length
 }
 
-// matchDomain compares a domain with a lower-case host. A wildcard stands for at least one character.
+// matchDomain compares a domain with a lower-case host. A wildcard matches at least one character.
 func matchDomain(domain, host string) (domainRank, bool) {
 	domain = strings.ToLower(domain)
 	switch {
@@ -31,7 +31,7 @@ func matchDomain(domain, host string) (domainRank, bool) {
 	return domainRank{}, false
 }
 
-// bestDomain returns the virtual host's nearest domain for the host.
+// bestDomain returns the virtual host's most specific domain that matches the host.
 func bestDomain(v *ir.VirtualHost, host string) (domain string, rank domainRank, ok bool) {
 	for _, d := range v.Domains {
 		if r, match := matchDomain(d, host); match && (!ok || r.better(rank)) {
@@ -41,7 +41,7 @@ func bestDomain(v *ir.VirtualHost, host string) (domain string, rank domainRank,
 	return domain, rank, ok
 }
 
-// pickVirtualHost finds the virtual host for the authority and records those that came near.
+// pickVirtualHost finds the virtual host for the authority, and records near misses as candidates.
 func pickVirtualHost(rc *ir.RouteConfig, authority string, t *Trace) *ir.VirtualHost {
 	host := strings.ToLower(authority)
 	var best *ir.VirtualHost
@@ -70,7 +70,7 @@ func pickVirtualHost(rc *ir.RouteConfig, authority string, t *Trace) *ir.Virtual
 		} else {
 			continue
 		}
-		t.lose(c)
+		t.addCandidate(c)
 	}
 	if best != nil {
 		t.VirtualHost = &Step{Name: best.Name, Why: fmt.Sprintf("domain %q", bestName), Origins: best.Origins}

@@ -2,27 +2,27 @@ package simulator
 
 import "github.com/chancery-gateway/chancery/translators/ir"
 
-// Envoy draws one random number per request and compares its remainder with the fraction of each route in turn, and
-// picks among weighted clusters by the remainder of the same number (Envoy source: RouteEntryImplBase, pickWeightedCluster).
-// So shares depend on each other: after a route with 30 % the next one with 50 % takes 20 % of all requests. With
-// denominators 100 and 1,000,000 everything is decided by the number modulo 1,000,000, which draw keeps as 100 classes
-// (modulo 100) of 10,000 numbers each.
+// Envoy draws one random number per request. It compares the number's remainder with the fraction of each route in turn,
+// and uses the same number to select a weighted cluster (Envoy source: RouteEntryImplBase, pickWeightedCluster). Shares
+// therefore depend on each other: after a route with 30 %, a route with 50 % gets 20 % of all requests. With the
+// denominators 100 and 1,000,000, only the number modulo 1,000,000 matters. drawSet stores these values as 100 residue
+// classes (modulo 100) of 10,000 numbers each.
 
 const (
-	classes   = 100
-	classSize = 10_000
-	whole     = classes * classSize
+	classes    = 100
+	classSize  = 10_000
+	totalDraws = classes * classSize
 )
 
 // span is a half-open range of the numbers of one class.
 type span struct{ from, to uint32 }
 
-// drawn is a set of random numbers modulo 1,000,000: one span per class.
-type drawn [classes]span
+// drawSet is a set of random numbers modulo 1,000,000: one span per class.
+type drawSet [classes]span
 
-// everything returns the set of all numbers.
-func everything() drawn {
-	var d drawn
+// allDraws returns the set of all numbers.
+func allDraws() drawSet {
+	var d drawSet
 	for i := range d {
 		d[i] = span{0, classSize}
 	}
@@ -30,7 +30,7 @@ func everything() drawn {
 }
 
 // size returns how many of 1,000,000 numbers are in the set.
-func (d *drawn) size() uint32 {
+func (d *drawSet) size() uint32 {
 	n := uint32(0)
 	for _, s := range d {
 		n += s.to - s.from
@@ -38,14 +38,14 @@ func (d *drawn) size() uint32 {
 	return n
 }
 
-// take moves the numbers that a route with the fraction takes out of the set; nil takes all of them.
-func (d *drawn) take(f *ir.Fraction) drawn {
-	var out drawn
+// take removes and returns the numbers that the fraction selects. A nil fraction selects all of them.
+func (d *drawSet) take(f *ir.Fraction) drawSet {
+	var out drawSet
 	for class := range d {
 		s := &d[class]
 		end := s.to
 		if f != nil {
-			end = min(max(reach(*f, uint32(class)), s.from), s.to)
+			end = min(max(selectedInClass(*f, uint32(class)), s.from), s.to)
 		}
 		out[class] = span{s.from, end}
 		s.from = end
@@ -53,8 +53,8 @@ func (d *drawn) take(f *ir.Fraction) drawn {
 	return out
 }
 
-// reach returns how many numbers of the class, counted from its lowest, the fraction takes.
-func reach(f ir.Fraction, class uint32) uint32 {
+// selectedInClass returns how many numbers of the class the fraction selects, starting at the lowest.
+func selectedInClass(f ir.Fraction, class uint32) uint32 {
 	if f.Denominator == classes {
 		if class < f.Numerator {
 			return classSize
@@ -64,7 +64,7 @@ func reach(f ir.Fraction, class uint32) uint32 {
 	if f.Denominator == 0 {
 		return 0
 	}
-	n := min(uint64(f.Numerator)*whole/uint64(f.Denominator), whole)
+	n := min(uint64(f.Numerator)*totalDraws/uint64(f.Denominator), totalDraws)
 	if n <= uint64(class) {
 		return 0
 	}
@@ -72,10 +72,10 @@ func reach(f ir.Fraction, class uint32) uint32 {
 }
 
 // percent is the share of the set in all requests.
-func (d *drawn) percent() float64 { return float64(d.size()) * 100 / whole }
+func (d *drawSet) percent() float64 { return float64(d.size()) * 100 / totalDraws }
 
 // split returns the share of all requests, in percent, that each of the weights gets of the set.
-func (d *drawn) split(weights []uint32) []float64 {
+func (d *drawSet) split(weights []uint32) []float64 {
 	shares := make([]float64, len(weights))
 	if len(weights) == 1 {
 		shares[0] = d.percent()
@@ -88,11 +88,12 @@ func (d *drawn) split(weights []uint32) []float64 {
 	if total == 0 {
 		return shares
 	}
-	// A number modulo total is known as far as it is decided modulo the common divisor, and even beyond that.
-	g := gcd(total, whole)
+	// The set determines the random number only modulo g. The remainders modulo total that agree with it are equally
+	// likely.
+	g := gcd(total, totalDraws)
 	count := make([]uint64, g)
-	if d.size() == whole {
-		g, count = 1, []uint64{whole}
+	if d.size() == totalDraws {
+		g, count = 1, []uint64{totalDraws}
 	} else {
 		for class, s := range d {
 			for q := s.from; q < s.to; q++ {
@@ -105,16 +106,16 @@ func (d *drawn) split(weights []uint32) []float64 {
 		next := at + uint64(w)
 		sum := 0.0
 		for k, c := range count {
-			sum += float64(c) * float64(below(next, uint64(k), g)-below(at, uint64(k), g))
+			sum += float64(c) * float64(countCongruent(next, uint64(k), g)-countCongruent(at, uint64(k), g))
 		}
-		shares[i] = sum / float64(total/g) * 100 / whole
+		shares[i] = sum / float64(total/g) * 100 / totalDraws
 		at = next
 	}
 	return shares
 }
 
-// below counts the numbers under x whose remainder by g is k.
-func below(x, k, g uint64) uint64 {
+// countCongruent counts the numbers less than x that equal k modulo g.
+func countCongruent(x, k, g uint64) uint64 {
 	if x <= k {
 		return 0
 	}

@@ -53,7 +53,7 @@ func startEnvoy(t *testing.T, config []byte) map[string]uint32 {
 		default:
 		}
 		address, err := os.ReadFile(admin)
-		if err != nil || !adminSays(string(address), "/ready", "LIVE") {
+		if err != nil || !adminContains(string(address), "/ready", "LIVE") {
 			continue
 		}
 		return listenerPorts(t, string(address))
@@ -78,7 +78,7 @@ func adminGet(address, path string) (string, error) {
 	return string(body), err
 }
 
-func adminSays(address, path, want string) bool {
+func adminContains(address, path, want string) bool {
 	body, err := adminGet(address, path)
 	return err == nil && strings.Contains(body, want)
 }
@@ -109,25 +109,25 @@ func listenerPorts(t *testing.T, address string) map[string]uint32 {
 	return ports
 }
 
-// answer is what a client saw.
-type answer struct {
-	// refused is set when no HTTP answer came.
-	refused              bool
-	status               int
-	route, path          string
-	location             string
-	upstream             string // the port of the upstream that answered
-	seenPath, seenHost   string // what it saw
-	body                 string
-	connectionWillBeOver bool
+// response is the result of a request, as the client observed it.
+type response struct {
+	// refused is set if no HTTP response arrived.
+	refused            bool
+	status             int
+	route, path        string
+	location           string
+	upstream           string // the port of the upstream that responded
+	seenPath, seenHost string // as the upstream received them
+	body               string
+	closesConnection   bool
 }
 
-// client sends requests byte by byte as they are written, over one connection per destination.
+// client sends requests without normalizing them, over one connection per destination.
 type client struct {
-	connections map[string]*wire
+	connections map[string]*clientConn
 }
 
-type wire struct {
+type clientConn struct {
 	net.Conn
 	in *bufio.Reader
 }
@@ -138,23 +138,23 @@ func (c *client) close() {
 	}
 }
 
-func (c *client) send(address string, r Request) (answer, error) {
+func (c *client) send(address string, r Request) (response, error) {
 	key := fmt.Sprintf("%s|%v|%s", address, r.TLS, r.SNI)
 	for attempt := 0; ; attempt++ {
-		conn, kept := c.connections[key]
-		if !kept {
+		conn, reused := c.connections[key]
+		if !reused {
 			raw, err := net.DialTimeout("tcp", address, time.Minute)
 			if err != nil {
-				return answer{}, err
+				return response{}, err
 			}
 			if r.TLS {
 				raw = tls.Client(raw, &tls.Config{ServerName: r.SNI, InsecureSkipVerify: true, NextProtos: nil})
 			}
-			conn = &wire{raw, bufio.NewReader(raw)}
+			conn = &clientConn{raw, bufio.NewReader(raw)}
 			c.connections[key] = conn
 		}
-		a, err := conn.exchange(r)
-		if err == nil && !a.connectionWillBeOver {
+		a, err := conn.roundTrip(r)
+		if err == nil && !a.closesConnection {
 			return a, nil
 		}
 		conn.Close()
@@ -163,18 +163,18 @@ func (c *client) send(address string, r Request) (answer, error) {
 			return a, nil
 		}
 		if timeout, ok := err.(net.Error); ok && timeout.Timeout() {
-			return answer{}, err
+			return response{}, err
 		}
-		// A kept connection may have been closed since; a fresh one that dies was refused.
-		if !kept {
-			return answer{refused: true}, nil
+		// Envoy may have closed a reused connection, so only the failure of a new connection counts as a refusal.
+		if !reused {
+			return response{refused: true}, nil
 		}
 	}
 }
 
-func (c *wire) exchange(r Request) (answer, error) {
+func (c *clientConn) roundTrip(r Request) (response, error) {
 	if err := c.SetDeadline(time.Now().Add(time.Minute)); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	var out strings.Builder
 	fmt.Fprintf(&out, "%s %s HTTP/1.1\r\nhost: %s\r\n", r.Method, r.Path, r.Host)
@@ -186,16 +186,16 @@ func (c *wire) exchange(r Request) (answer, error) {
 	}
 	out.WriteString("\r\n")
 	if _, err := io.WriteString(c, out.String()); err != nil {
-		return answer{}, err
+		return response{}, err
 	}
 	res, err := http.ReadResponse(c.in, &http.Request{Method: r.Method})
 	if err != nil {
-		return answer{}, err
+		return response{}, err
 	}
-	a := answer{status: res.StatusCode, route: res.Header.Get("x-route"), path: res.Header.Get("x-path"), location: res.Header.Get("location"),
-		upstream: res.Header.Get("x-upstream"), seenPath: res.Header.Get("x-seen-path"), seenHost: res.Header.Get("x-seen-host"), connectionWillBeOver: res.Close}
+	a := response{status: res.StatusCode, route: res.Header.Get("x-route"), path: res.Header.Get("x-path"), location: res.Header.Get("location"),
+		upstream: res.Header.Get("x-upstream"), seenPath: res.Header.Get("x-seen-path"), seenHost: res.Header.Get("x-seen-host"), closesConnection: res.Close}
 	if a.status == http.StatusSwitchingProtocols {
-		a.connectionWillBeOver = true
+		a.closesConnection = true
 		return a, nil
 	}
 	body, err := io.ReadAll(res.Body)
@@ -203,7 +203,7 @@ func (c *wire) exchange(r Request) (answer, error) {
 	return a, err
 }
 
-// startBackends runs n upstreams that tell what they saw, and returns their ports.
+// startBackends runs n upstreams that echo the path and host in response headers, and returns their ports.
 func startBackends(t *testing.T, n int) []uint32 {
 	t.Helper()
 	var ports []uint32
@@ -228,7 +228,7 @@ func startBackends(t *testing.T, n int) []uint32 {
 	return ports
 }
 
-// serveBackend answers requests without judging their target, as Go's own server would.
+// serveBackend responds to requests without validating their target, unlike the server in net/http.
 func serveBackend(c net.Conn, port uint32) {
 	defer c.Close()
 	in := textproto.NewReader(bufio.NewReader(c))

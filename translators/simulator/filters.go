@@ -9,17 +9,17 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// FilterStep is what one filter of the chain does to the requests of an outcome before the route's action.
+// FilterStep describes the effect of one HTTP filter on an outcome's requests, before the route's action.
 type FilterStep struct {
-	// Name is the filter's, for example "envoy.filters.http.ext_authz".
+	// Name is the filter's name, for example "envoy.filters.http.ext_authz".
 	Name string `json:"name"`
-	// Does says it in words.
+	// Does describes the effect, for example "compresses responses".
 	Does    string      `json:"does"`
 	Origins []ir.Origin `json:"origins,omitempty"`
 }
 
-// filterSteps says which filters act on requests of the route, nil for none that matched, in their order. status is set
-// where one of them answers every such request itself, for reason.
+// filterSteps lists the filters that act on the route's requests, in order. r is nil if no route matched. status and
+// reason are set if a filter rejects all of these requests.
 func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterStep, status uint32, reason string) {
 	steps, rest := featureSteps(r)
 	steps = append(steps, settingSteps(r)...)
@@ -27,46 +27,46 @@ func filterSteps(p *ir.Program, h *ir.HTTPChain, r *ir.Route) (steps []FilterSte
 		if f.Name == ir.FilterRateLimit {
 			steps, rest = append(steps, rest...), nil
 		}
-		does := ""
+		effect := ""
 		switch c := f.Config.(type) {
 		case *ir.ExtAuthz:
 			if r == nil {
-				continue // Envoy asks about requests with a route only.
+				continue // Envoy authorizes only requests that match a route.
 			}
-			does = "calls " + c.Cluster
+			effect = "calls " + c.Cluster
 			switch {
-			case exempt(r):
-				does = "bypassed"
+			case bypassesAuth(r):
+				effect = "bypassed"
 			case c.Closed != "" || findCluster(p, c.Cluster) == nil:
-				does, status, reason = "refuses", 500, "the AuthService cannot be used"
+				effect, status, reason = "refuses", 500, "the AuthService cannot be used"
 			}
 		case *ir.AddressRules:
-			does = "filters by client address"
+			effect = "filters by client address"
 			if c.Closed != "" {
-				does, status, reason = "refuses", 403, "the address rules cannot be read"
+				effect, status, reason = "refuses", 403, "the address rules cannot be read"
 			}
 		case *ir.RateLimit:
 			limits := limitsOf(r)
 			if limits == nil {
 				continue
 			}
-			does = fmt.Sprintf("calls %s with %d descriptors", c.Cluster, len(limits.Descriptors))
+			effect = fmt.Sprintf("calls %s with %d descriptors", c.Cluster, len(limits.Descriptors))
 			if findCluster(p, c.Cluster) == nil && c.FailureModeDeny {
-				does, status, reason = "refuses", 500, "the RateLimitService cannot be used"
+				effect, status, reason = "refuses", 500, "the RateLimitService cannot be used"
 			}
 		case *ir.Buffer:
-			does = fmt.Sprintf("buffers request bodies up to %d bytes", c.MaxRequestBytes)
+			effect = fmt.Sprintf("buffers request bodies up to %d bytes", c.MaxRequestBytes)
 		case *ir.Lua:
-			does = "runs a script"
+			effect = "runs a script"
 		case *ir.Compressor:
 			if compressionOf(r) != nil {
 				continue
 			}
-			does = "compresses responses"
+			effect = "compresses responses"
 		default:
 			continue
 		}
-		steps = append(steps, FilterStep{Name: f.Name, Does: does, Origins: f.Origins})
+		steps = append(steps, FilterStep{Name: f.Name, Does: effect, Origins: f.Origins})
 		if status != 0 {
 			return steps, status, reason
 		}
@@ -125,8 +125,8 @@ func compressionOf(r *ir.Route) *ir.CompressorRoute {
 	return c
 }
 
-// exempt reports whether the filter that asks a service lets the route's requests pass unasked.
-func exempt(r *ir.Route) bool {
+// bypassesAuth reports whether the route's requests bypass the ext_authz filter.
+func bypassesAuth(r *ir.Route) bool {
 	c, _ := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute)
 	return r.Own || c != nil && c.Disabled
 }

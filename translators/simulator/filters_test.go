@@ -34,7 +34,7 @@ func TestFilterSteps(t *testing.T) {
 			{Name: ir.FilterRBAC, Config: &ir.AddressRules{}}}, nil, "forward 0 [lua: runs a script compressor: compresses responses buffer: buffers request bodies up to 5 bytes rbac: filters by client address]"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			p := edge()
+			p := sampleProgram()
 			p.Listeners[1].Chains[0].HTTP.Filters = c.filters
 			if c.edit != nil {
 				c.edit(p.RouteConfigs[1].VirtualHosts[0].Routes[3])
@@ -55,8 +55,8 @@ func TestFilterSteps(t *testing.T) {
 			}
 		})
 	}
-	// Without a route only what looks at every request acts.
-	p := edge()
+	// Without a matching route, only the filters that apply to every request run.
+	p := sampleProgram()
 	p.Listeners[1].Chains[0].HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Closed: "why"}}}
 	if o := simulate(t, p, "GET", "https://shop.example/none").Outcomes[0]; o.Kind != NotFound {
 		t.Errorf("%+v", o)

@@ -21,8 +21,8 @@ import (
 
 type object = map[string]any
 
-// gatewayWorld makes random Gateways, each on an address of its own, with HTTPRoutes to Services svc-0, svc-1 ...
-func (g *generator) gatewayWorld(n int, certificate, key []byte) []object {
+// gatewayObjects makes random Gateways, each on an address of its own, with HTTPRoutes to Services svc-0, svc-1 ...
+func (g *generator) gatewayObjects(n int, certificate, key []byte) []object {
 	meta := func(name string) object { return object{"name": name, "namespace": "default"} }
 	named := func(kind, name string, spec object) object {
 		return object{"apiVersion": "gateway.networking.k8s.io/v1", "kind": kind, "metadata": meta(name), "spec": spec}
@@ -125,8 +125,8 @@ func (g *generator) httpRule() object {
 	return rule
 }
 
-// compileObjects compiles the objects and makes each route of the program tell its name; a route that stands in several virtual
-// hosts has one.
+// compileObjects compiles the objects and makes each route return its name in a response header. A route that appears in
+// several virtual hosts has the same name in all of them.
 func compileObjects(t *testing.T, objects []object, backends int) *ir.Program {
 	t.Helper()
 	var decoded []*snapshot.Object
@@ -156,7 +156,7 @@ func compileObjects(t *testing.T, objects []object, backends int) *ir.Program {
 			}
 		}
 	}
-	told := map[*ir.Route]*ir.Route{}
+	copies := map[*ir.Route]*ir.Route{}
 	p.RouteConfigs = nil
 	for _, c := range r.Program.RouteConfigs {
 		config := *c
@@ -165,11 +165,11 @@ func compileObjects(t *testing.T, objects []object, backends int) *ir.Program {
 			host := *v
 			host.Routes = nil
 			for _, route := range v.Routes {
-				n := told[route]
+				n := copies[route]
 				if n == nil {
 					copied := *route
 					n = &copied
-					n.Name = fmt.Sprintf("route-%d", len(told))
+					n.Name = fmt.Sprintf("route-%d", len(copies))
 					n.ResponseHeaders.Add = append([]ir.HeaderValue{{Name: "x-route", Value: n.Name}, {Name: "x-path", Value: "%REQ(:PATH)%"}}, n.ResponseHeaders.Add...)
 					if n.Forward != nil {
 						forward := *n.Forward
@@ -180,7 +180,7 @@ func compileObjects(t *testing.T, objects []object, backends int) *ir.Program {
 						}
 						n.Forward = &forward
 					}
-					told[route] = n
+					copies[route] = n
 				}
 				host.Routes = append(host.Routes, n)
 			}
@@ -197,8 +197,8 @@ func compileObjects(t *testing.T, objects []object, backends int) *ir.Program {
 	return &p
 }
 
-// TestGatewaysAgainstEnvoy compiles random Gateways and routes, runs the program on a real Envoy and compares every answer with
-// the simulator's. CHANCERY_SEED repeats a run.
+// TestGatewaysAgainstEnvoy compiles random Gateways and routes, runs the program on a real Envoy and compares every
+// response with the simulation. CHANCERY_SEED repeats a run.
 func TestGatewaysAgainstEnvoy(t *testing.T) {
 	testenv.Envoy(t)
 	seed := uint64(1)
@@ -211,7 +211,7 @@ func TestGatewaysAgainstEnvoy(t *testing.T) {
 	}
 	g := &generator{Rand: rand.New(rand.NewPCG(seed, 2)), backends: startBackends(t, 4)}
 	certificate, key := testenv.Certificate{Names: []string{"a.test"}}.Issue()
-	p := compileObjects(t, g.gatewayWorld(40, certificate, key), len(g.backends))
+	p := compileObjects(t, g.gatewayObjects(40, certificate, key), len(g.backends))
 	if len(p.Listeners) < 40 {
 		t.Fatalf("%d listeners", len(p.Listeners))
 	}
@@ -219,7 +219,7 @@ func TestGatewaysAgainstEnvoy(t *testing.T) {
 	for _, l := range p.Listeners {
 		l.Port = ports[l.Name]
 	}
-	c := &client{connections: map[string]*wire{}}
+	c := &client{connections: map[string]*clientConn{}}
 	defer c.close()
 	const requests = 3000
 	kinds := map[OutcomeKind]int{}
@@ -232,7 +232,7 @@ func TestGatewaysAgainstEnvoy(t *testing.T) {
 			t.Fatalf("%s at %s: %v", r, l.Name, err)
 		}
 		kinds[trace.Outcomes[0].Kind]++
-		if problem := explains(&trace, have, g.backends); problem != "" {
+		if problem := diffTrace(&trace, have, g.backends); problem != "" {
 			t.Fatalf("seed %d: %s at %s headers %v sni %q: %s\nhave %+v\nwant %s", seed, r, l.Name, r.Headers, r.SNI, problem, have, trace.Text())
 		}
 	}

@@ -123,7 +123,7 @@ func (g *generator) match() ir.Match {
 	return m
 }
 
-// value fills in what a value match compares with. Envoy refuses empty prefixes and suffixes.
+// value sets the value of a match. Envoy rejects empty prefixes and suffixes.
 func (g *generator) value(m *ir.ValueMatch) {
 	switch m.Kind {
 	case ir.ValuePresent:
@@ -166,7 +166,7 @@ func (g *generator) rewrites() (prefix *string, regex *ir.RegexRewrite) {
 	return nil, nil
 }
 
-// route makes a route that answers with its own name in the header x-route, whatever it does.
+// route returns a route with a random action, which always puts its name in the response header x-route.
 func (g *generator) route(name string) *ir.Route {
 	r := &ir.Route{Name: name, Match: g.match(), ResponseHeaders: ir.HeaderChanges{Add: []ir.HeaderValue{{Name: "x-route", Value: name}, {Name: "x-path", Value: "%REQ(:PATH)%"}}}}
 	if g.chance(10) {

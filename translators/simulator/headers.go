@@ -7,26 +7,25 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// joined are the headers that Envoy keeps in one place each: several of the same name become one, the non-empty
-// ones with commas between.
-// Of all other headers each value is matched by itself (both measured on Envoy 1.40, whose inline headers these are).
-var joined = set(`accept accept-encoding access-control-request-headers access-control-request-method authorization
+// inlineHeaders are the headers that Envoy stores inline. It joins their non-empty values with commas before matching. For other
+// headers, it matches each value separately. The list and both behaviors were measured on Envoy 1.40.
+var inlineHeaders = set(`accept accept-encoding access-control-request-headers access-control-request-method authorization
 	cache-control content-encoding content-type expect grpc-accept-encoding grpc-timeout if-match if-modified-since
 	if-none-match if-range if-unmodified-since origin pragma referer user-agent via x-client-trace-id
 	x-envoy-attempt-count x-envoy-decorator-operation x-envoy-downstream-service-cluster x-envoy-downstream-service-node
 	x-envoy-external-address x-envoy-is-timeout-retry x-envoy-original-host x-envoy-original-path x-forwarded-client-cert
 	x-forwarded-for x-forwarded-host x-forwarded-port x-forwarded-proto x-request-id`)
 
-// hopByHop do not outlive the connection; "connection" and "upgrade" stay where a request asks for an upgrade.
+// hopByHop are the hop-by-hop headers, which Envoy removes. An upgrade request keeps "connection" and "upgrade".
 var hopByHop = set("connection keep-alive proxy-connection te transfer-encoding upgrade")
 
-// internalOnly are taken from a client that is not known as internal, as no client is by default.
+// internalOnly are the headers that Envoy removes unless the client is internal. By default, no client is internal.
 var internalOnly = set(`x-envoy-expected-rq-timeout-ms x-envoy-force-trace x-envoy-hedge-on-per-try-timeout x-envoy-internal
 	x-envoy-ip-tags x-envoy-max-retries x-envoy-original-url x-envoy-retriable-header-names x-envoy-retriable-status-codes
 	x-envoy-retry-grpc-on x-envoy-retry-on x-envoy-upstream-alt-stat-name x-envoy-upstream-rq-per-try-timeout-ms
 	x-envoy-upstream-rq-timeout-alt-response x-envoy-upstream-rq-timeout-ms x-envoy-upstream-stream-duration-ms`)
 
-// edgeOnly are taken from the client where Envoy believes the connection alone (use_remote_address).
+// edgeOnly are the headers that Envoy removes if it trusts only the connection's address (use_remote_address).
 var edgeOnly = set("x-envoy-decorator-operation x-envoy-downstream-service-cluster x-envoy-downstream-service-node")
 
 func set(words string) map[string]bool {
@@ -37,9 +36,9 @@ func set(words string) map[string]bool {
 	return out
 }
 
-// sanitize takes off the headers that Envoy does not take from clients.
-func sanitize(x *exchange, settings *ir.HTTPSettings) {
-	x.upgrade = wantedUpgrade(x)
+// sanitize removes the headers that Envoy does not accept from clients.
+func sanitize(x *normalizedRequest, settings *ir.HTTPSettings) {
+	x.upgrade = requestedUpgrade(x)
 	for name := range x.headers {
 		switch {
 		case x.upgrade != "" && (name == "connection" || name == "upgrade"):
@@ -50,8 +49,8 @@ func sanitize(x *exchange, settings *ir.HTTPSettings) {
 	}
 }
 
-// wantedUpgrade returns the protocol that an HTTP/1 request asks to upgrade to, or "".
-func wantedUpgrade(x *exchange) string {
+// requestedUpgrade returns the protocol that an HTTP/1 request asks to upgrade to, or "".
+func requestedUpgrade(x *normalizedRequest) string {
 	for _, connection := range x.header("connection") {
 		for token := range strings.SplitSeq(connection, ",") {
 			if strings.EqualFold(strings.TrimSpace(token), "upgrade") {
@@ -64,7 +63,7 @@ func wantedUpgrade(x *exchange) string {
 
 // forwarded sets x-forwarded-for, x-forwarded-proto, x-request-id and the scheme (Envoy docs: use_remote_address,
 // xff_num_trusted_hops).
-func forwarded(x *exchange, chain *ir.HTTPChain, settings *ir.HTTPSettings, r Request) {
+func forwarded(x *normalizedRequest, chain *ir.HTTPChain, settings *ir.HTTPSettings, r Request) {
 	proto := "http"
 	if r.TLS {
 		proto = "https"
@@ -80,11 +79,11 @@ func forwarded(x *exchange, chain *ir.HTTPChain, settings *ir.HTTPSettings, r Re
 		x.headers["x-forwarded-for"] = []string{strings.Join(append(x.header("x-forwarded-for"), client), ",")}
 	}
 	sent := x.first("x-forwarded-proto")
-	if _, there := x.headers["x-forwarded-proto"]; !there || chain.OverwritesForwardedProto() {
+	if _, present := x.headers["x-forwarded-proto"]; !present || chain.OverwritesForwardedProto() {
 		sent = proto
 		x.headers["x-forwarded-proto"] = []string{proto}
 	}
-	if _, there := x.headers["x-request-id"]; !there {
+	if _, present := x.headers["x-request-id"]; !present {
 		x.headers["x-request-id"] = []string{"00000000-0000-4000-8000-000000000000"}
 	}
 	x.scheme = proto

@@ -66,7 +66,7 @@ func (g *generator) hostRoutes(conditions [][]ir.ValueMatch, redirects int) (rou
 	for _, headers := range conditions {
 		routes = append(routes, new(*r))
 		routes[len(routes)-1].Match.Headers = headers
-		if g.chance(5) { // no longer a twin
+		if g.chance(5) { // the routes then differ in more than their host conditions
 			routes[len(routes)-1].Match.IgnoreCase = !r.Match.IgnoreCase
 		}
 	}
@@ -95,7 +95,7 @@ func (g *generator) layoutConfig(name string, large bool) (*ir.RouteConfig, []st
 		all := slices.Clone(shared)
 		for _, r := range routes {
 			at := g.IntN(len(all) + 1)
-			if len(all) > 0 && g.chance(90) { // next to the route before it, which may be its twin
+			if len(all) > 0 && g.chance(90) { // after the previous route, which may differ only in its host conditions
 				at = slices.Index(all, routes[max(0, slices.Index(routes, r)-1)]) + 1
 			}
 			all = slices.Insert(all, at, r)
@@ -232,7 +232,7 @@ func TestLayoutAgainstEnvoy(t *testing.T) {
 		p.Listeners, p.RouteConfigs, names[l] = append(p.Listeners, l), append(p.RouteConfigs, c), hosts
 	}
 	ports := startEnvoy(t, staticConfig(t, new(layout.Layout).Apply(p)))
-	c := &client{connections: map[string]*wire{}}
+	c := &client{connections: map[string]*clientConn{}}
 	defer c.close()
 	for _, l := range p.Listeners {
 		l.Port = ports[l.Name]
@@ -246,7 +246,7 @@ func TestLayoutAgainstEnvoy(t *testing.T) {
 			if have.status == 301 { // redirects to HTTPS do not add x-route
 				have.route = "insecure-redirect"
 			}
-			if problem := explains(&trace, have, nil); problem != "" {
+			if problem := diffTrace(&trace, have, nil); problem != "" {
 				t.Fatalf("%s at %s: %s\n%s", r, l.Name, problem, trace.Text())
 			}
 		}

@@ -8,13 +8,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// pickListener finds the listener that the client reaches. Where none has the wanted port, the first that fits the
-// request is taken: inside a cluster the Service in front of Envoy usually maps 443 to 8443 and so on.
+// pickListener finds the listener that the client reaches. If no listener has the request's port, it selects one that
+// accepts the connection, because the Service in front of Envoy usually maps ports, such as 443 to 8443.
 func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
 	if l := pickService(p, r, t); l != nil {
 		return l
 	}
-	var fits, others []*ir.Listener
+	var accepting, others []*ir.Listener
 	for _, l := range p.Listeners {
 		switch {
 		case r.Listener != "":
@@ -26,40 +26,40 @@ func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
 			t.Listener = &Step{Name: l.Name, Why: fmt.Sprintf("port %d", l.Port), Origins: l.Origins}
 			return l
 		case l.UDP, l.Service != "":
-		case serves(l, r):
-			fits = append(fits, l)
+		case acceptsConnection(l, r):
+			accepting = append(accepting, l)
 		default:
 			others = append(others, l)
 		}
 	}
-	if len(fits) == 0 {
+	if len(accepting) == 0 {
 		for _, l := range others {
-			t.lose(Candidate{Kind: "listener", Name: l.Name, Match: fmt.Sprintf("port %d", l.Port),
-				Reason: fmt.Sprintf("none of its filter chains matches %s", connection(r)), Origins: l.Origins})
+			t.addCandidate(Candidate{Kind: "listener", Name: l.Name, Match: fmt.Sprintf("port %d", l.Port),
+				Reason: fmt.Sprintf("none of its filter chains matches %s", describeConnection(r)), Origins: l.Origins})
 		}
 		return nil
 	}
-	// 8443 stands for 443 and 8080 for 80, by custom.
-	i := max(0, slices.IndexFunc(fits, func(l *ir.Listener) bool { return l.Port%1000 == r.Port }))
-	l := fits[i]
+	// By convention, 8443 serves port 443 and 8080 serves port 80.
+	i := max(0, slices.IndexFunc(accepting, func(l *ir.Listener) bool { return l.Port%1000 == r.Port }))
+	l := accepting[i]
 	t.Listener = &Step{Name: l.Name, Origins: l.Origins,
-		Why: fmt.Sprintf("no listener has port %d; port %d accepts %s", r.Port, l.Port, connection(r))}
-	for j, o := range fits {
+		Why: fmt.Sprintf("no listener has port %d; port %d accepts %s", r.Port, l.Port, describeConnection(r))}
+	for j, o := range accepting {
 		if j != i {
-			t.lose(Candidate{Kind: "listener", Name: o.Name, Match: fmt.Sprintf("port %d", o.Port),
+			t.addCandidate(Candidate{Kind: "listener", Name: o.Name, Match: fmt.Sprintf("port %d", o.Port),
 				Reason: fmt.Sprintf("also matches; select it with port %d", o.Port), Origins: o.Origins})
 		}
 	}
 	return l
 }
 
-// serves reports whether a connection like the request's comes about on the listener.
-func serves(l *ir.Listener, r Request) bool {
+// acceptsConnection reports whether the listener accepts the request's connection.
+func acceptsConnection(l *ir.Listener, r Request) bool {
 	c, _ := pickChain(l, r)
-	return c != nil && handshake(c, r) == ""
+	return c != nil && handshakeFailure(c, r) == ""
 }
 
-func connection(r Request) string {
+func describeConnection(r Request) string {
 	switch {
 	case !r.TLS:
 		return "clear text"
@@ -69,9 +69,10 @@ func connection(r Request) string {
 	return fmt.Sprintf("TLS for %q", strings.ToLower(r.SNI))
 }
 
-// pickChain follows Envoy's filter chain match: the exact server name, then wildcards from the longest to the shortest,
-// then chains without server names; within the one that is found the transport protocol, then any. There is no way
-// back: a server name that is found with the wrong transport protocol ends the search (Envoy docs: FilterChainMatch).
+// pickChain follows Envoy's filter chain matching. It tries the exact server name, then wildcards from longest to
+// shortest, then chains without server names. Among the chains found, it prefers the matching transport protocol to an
+// unset one. Envoy does not backtrack: a server name that has only the wrong transport protocol ends the search (Envoy
+// docs: FilterChainMatch).
 func pickChain(l *ir.Listener, r Request) (chain *ir.FilterChain, why string) {
 	transport, name := "raw_buffer", ""
 	switch {
@@ -99,10 +100,10 @@ func pickChain(l *ir.Listener, r Request) (chain *ir.FilterChain, why string) {
 		}
 		return nil, fmt.Sprintf("%s exists, but not for transport protocol %q", describeChain(wanted, ""), transport)
 	}
-	return nil, fmt.Sprintf("no filter chain matches %s", connection(r))
+	return nil, fmt.Sprintf("no filter chain matches %s", describeConnection(r))
 }
 
-// serverNames lists what Envoy looks up for a server name: itself, its wildcards, and "" for chains without names.
+// serverNames returns Envoy's lookup keys for a server name: the name, its wildcards, and "" for chains without names.
 func serverNames(name string) []string {
 	names := []string{}
 	if name != "" {
@@ -116,7 +117,8 @@ func serverNames(name string) []string {
 	return append(names, "")
 }
 
-// inspectsTLS: Envoy adds the TLS inspector by itself where a chain's match needs it.
+// inspectsTLS reports whether the listener has the TLS inspector, which Envoy adds automatically if a filter chain match
+// needs it.
 func inspectsTLS(l *ir.Listener) bool {
 	return l.TLSInspector || slices.ContainsFunc(l.Chains, func(c *ir.FilterChain) bool {
 		return len(c.Match.ServerNames) > 0 || c.Match.Transport == "tls"
@@ -142,8 +144,8 @@ func describeChain(serverName, transport string) string {
 	return strings.Join(parts, ", ")
 }
 
-// handshake says why client and chain do not come together, or "".
-func handshake(c *ir.FilterChain, r Request) string {
+// handshakeFailure returns the reason why the client cannot connect to the filter chain, or "".
+func handshakeFailure(c *ir.FilterChain, r Request) string {
 	switch {
 	case c.TLS != nil && !r.TLS:
 		return "the filter chain expects TLS, but the client uses clear text"
@@ -155,8 +157,9 @@ func handshake(c *ir.FilterChain, r Request) string {
 	return ""
 }
 
-// loseChains records the chains that would have taken the connection but for a nearer one, or for their transport protocol.
-func loseChains(l *ir.Listener, chosen *ir.FilterChain, r Request, t *Trace) {
+// addChainCandidates records the filter chains that were not selected because of a more specific chain or their transport
+// protocol.
+func addChainCandidates(l *ir.Listener, chosen *ir.FilterChain, r Request, t *Trace) {
 	names := serverNames(strings.ToLower(r.SNI))
 	for _, c := range l.Chains {
 		if c == chosen {
@@ -175,6 +178,6 @@ func loseChains(l *ir.Listener, chosen *ir.FilterChain, r Request, t *Trace) {
 		case c.Match.Transport == "raw_buffer" && r.TLS:
 			reason = "accepts clear text only"
 		}
-		t.lose(Candidate{Kind: "filter chain", Name: c.Name, Match: describeChain(names[at], c.Match.Transport), Reason: reason, Origins: c.Origins})
+		t.addCandidate(Candidate{Kind: "filter chain", Name: c.Name, Match: describeChain(names[at], c.Match.Transport), Reason: reason, Origins: c.Origins})
 	}
 }

@@ -10,18 +10,18 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// exchange is the request as the HTTP connection manager hands it to the routes.
-type exchange struct {
+// normalizedRequest is the request after the HTTP connection manager has normalized it for routing.
+type normalizedRequest struct {
 	method, authority, scheme string
-	// target is the normalised path with query string; path is without.
+	// target is the normalized path with the query string, and path is the same without it.
 	target, path string
 	headers      map[string][]string
-	// upgrade is the protocol that the client wants to go on with, or "".
+	// upgrade is the protocol that the client asks to upgrade to, or "".
 	upgrade string
 }
 
-// header returns what Envoy's matchers compare of a header; nil when it is absent.
-func (x *exchange) header(name string) []string {
+// header returns the values that Envoy's matchers compare, or nil if the header is absent.
+func (x *normalizedRequest) header(name string) []string {
 	switch name {
 	case ":method":
 		return []string{x.method}
@@ -33,7 +33,7 @@ func (x *exchange) header(name string) []string {
 		return []string{x.scheme}
 	}
 	values := x.headers[name]
-	if len(values) > 1 && joined[name] {
+	if len(values) > 1 && inlineHeaders[name] {
 		filled := slices.DeleteFunc(slices.Clone(values), func(v string) bool { return v == "" })
 		return []string{strings.Join(filled, ",")}
 	}
@@ -41,7 +41,7 @@ func (x *exchange) header(name string) []string {
 }
 
 // first returns a header's first value, or "".
-func (x *exchange) first(name string) string {
+func (x *normalizedRequest) first(name string) string {
 	if values := x.header(name); len(values) > 0 {
 		return values[0]
 	}
@@ -49,7 +49,7 @@ func (x *exchange) first(name string) string {
 }
 
 // query returns the first value of a query parameter, undecoded as Envoy compares it; nil when it is absent.
-func (x *exchange) query(name string) []string {
+func (x *normalizedRequest) query(name string) []string {
 	_, query, _ := strings.Cut(x.target, "?")
 	for _, pair := range strings.Split(query, "&") {
 		if n, v, _ := strings.Cut(pair, "="); n == name && pair != "" {
@@ -59,7 +59,7 @@ func (x *exchange) query(name string) []string {
 	return nil
 }
 
-// fullMatch reports whether the RE2 expression matches all of s; an expression that does not compile matches nothing.
+// fullMatch reports whether the RE2 regular expression matches all of s. An invalid regular expression matches nothing.
 func fullMatch(expression, s string) bool {
 	re, err := regexp.Compile(`\A(?:` + expression + `)\z`)
 	return err == nil && re.MatchString(s)
@@ -103,9 +103,9 @@ func lowerASCII(s string) string {
 	return string(b)
 }
 
-// matchValue compares the values of a header or parameter: one of them must match, or none when inverted. An absent one
-// matches nothing but an inverted presence, even when the comparison is inverted (Envoy docs: HeaderMatcher
-// invert_match, treat_missing_header_as_empty; several values measured on Envoy 1.40).
+// matchValue compares the values of a header or query parameter. At least one value must match, or none if m is inverted
+// (measured on Envoy 1.40). An absent header fails every condition, inverted or not, except an inverted presence check
+// (Envoy docs: HeaderMatcher invert_match, treat_missing_header_as_empty).
 func matchValue(m *ir.ValueMatch, values []string) bool {
 	if m.Kind == ir.ValuePresent {
 		return len(values) > 0 != m.Invert
@@ -129,8 +129,8 @@ func compareValue(m *ir.ValueMatch, value string) bool {
 	return value == want
 }
 
-// mismatch says which header or parameter keeps the request from a route whose path matches, or "".
-func mismatch(m *ir.Match, x *exchange) string {
+// mismatch describes the first header or query condition that the request fails, or returns "".
+func mismatch(m *ir.Match, x *normalizedRequest) string {
 	for i := range m.Headers {
 		h := &m.Headers[i]
 		if values := x.header(h.Name); !matchValue(h, values) {
@@ -164,7 +164,7 @@ func explainValue(what string, m *ir.ValueMatch, values []string) string {
 	return fmt.Sprintf("%s %s, expected %s", what, is, describeValue(m))
 }
 
-// describeValue says in words what a value must be.
+// describeValue describes the value that a condition expects.
 func describeValue(m *ir.ValueMatch) string {
 	var s string
 	switch m.Kind {
@@ -188,7 +188,7 @@ func describeValue(m *ir.ValueMatch) string {
 	return s
 }
 
-// describeMatch says a route's condition in words.
+// describeMatch describes a route's match conditions.
 func describeMatch(m *ir.Match) string {
 	var b strings.Builder
 	kind := string(m.PathKind)
@@ -222,7 +222,7 @@ func describeMatch(m *ir.Match) string {
 	return b.String()
 }
 
-// nearMiss says why a route whose path does not match is worth a word, or "".
+// nearMiss explains how a path almost matches, for example except for a trailing slash. Otherwise it returns "".
 func nearMiss(m *ir.Match, path string) string {
 	if m.PathKind == ir.PathRegex {
 		if re, err := regexp.Compile(m.Path); err == nil && re.MatchString(path) {

@@ -10,9 +10,9 @@ func cutQuery(target string) (path, rest string) {
 	return target, ""
 }
 
-// normalizePath does what Envoy's normalize_path does (the URL canonicalisation of Chromium's url library): dot segments
-// are resolved, "\" becomes "/", unreserved characters lose their escape, unsafe ones get one. ok is false for a path
-// that Envoy answers with 400.
+// normalizePath implements Envoy's normalize_path, which is the URL canonicalization of Chromium's url library. It
+// resolves dot segments, replaces "\" with "/", decodes unreserved characters and escapes unsafe ones. ok is false if
+// Envoy rejects the path with status 400.
 func normalizePath(path string) (normal string, ok bool) {
 	out := make([]byte, 0, len(path))
 	ok = true
@@ -29,7 +29,7 @@ func normalizePath(path string) (normal string, ok bool) {
 			case dotName:
 				out = append(out, '.')
 			case dotParent:
-				out = backUp(out)
+				out = dropLastSegment(out)
 			}
 			i += n + consumed
 			continue
@@ -72,7 +72,8 @@ const (
 	dotParent                 // ".."
 )
 
-// afterDot classifies what follows a dot that begins a segment, and says how much of it belongs to the dot segment.
+// afterDot classifies a segment that starts with a dot, given the text after that dot. It also returns the number of bytes
+// of s that belong to the dot segment.
 func afterDot(s string) (dotKind, int) {
 	if s == "" {
 		return dotCurrent, 0
@@ -92,8 +93,8 @@ func afterDot(s string) (dotKind, int) {
 	return dotName, 0
 }
 
-// backUp drops the last segment of a path that ends with a slash, and keeps the slash before it.
-func backUp(out []byte) []byte {
+// dropLastSegment drops the last segment of a path that ends with a slash, and keeps the slash before it.
+func dropLastSegment(out []byte) []byte {
 	i := len(out) - 1
 	if i <= 0 {
 		return out
@@ -165,7 +166,7 @@ func hasEscapedSlash(path string) bool {
 	return strings.Contains(lower, "%2f") || strings.Contains(lower, "%5c")
 }
 
-// splitPort splits "host:port"; port is "" and host everything where there is none. IPv6 literals keep their brackets.
+// splitPort splits "host:port". Without a port, it returns the whole authority and "". IPv6 literals keep their brackets.
 func splitPort(authority string) (host, port string) {
 	i := strings.LastIndexByte(authority, ':')
 	if i < 0 || strings.HasPrefix(authority, "[") && !strings.HasSuffix(authority[:i], "]") {

@@ -1,7 +1,7 @@
-// Package simulator answers, in process, what Envoy would do with one request under a linked program: which listener,
-// filter chain, virtual host and route take it, which shares go where, and why nearer candidates lost. It follows
-// Envoy's matching rules (Envoy docs: "HTTP route table", "HTTP connection manager", "FilterChainMatch") and reads
-// nothing but the program.
+// Package simulator predicts how Envoy handles a request under a linked ir.Program, without running Envoy. It reports the
+// selected listener, filter chain, virtual host and routes, the share of each backend, and why other candidates were not
+// selected. It follows Envoy's matching rules (Envoy docs: "HTTP route table", "HTTP connection manager",
+// "FilterChainMatch") and reads only the program.
 package simulator
 
 import (
@@ -22,14 +22,14 @@ type Header struct {
 // Request is one request as a client sends it.
 type Request struct {
 	Method string `json:"method"`
-	// Scheme is "http" or "https": what the client believes. TLS says what the connection is.
+	// Scheme is the scheme of the URL, "http" or "https". The TLS field determines the type of the connection.
 	Scheme string `json:"scheme"`
 	// Host is the authority: the Host header, with its port where the client sends one.
 	Host string `json:"host"`
 	// Path is the request target, query string included.
 	Path    string   `json:"path"`
 	Headers []Header `json:"headers,omitempty"`
-	// TLS says whether the client speaks TLS, with the server name SNI ("" for none, as with IP addresses).
+	// TLS is true if the client uses TLS. SNI is its server name, or "" if it sends none, as for an IP address.
 	TLS bool   `json:"tls"`
 	SNI string `json:"sni,omitempty"`
 	// Port is the port that the client connects to.
@@ -88,7 +88,7 @@ func (r *Request) parseURL(raw string) error {
 	if strings.Contains(authority, "@") {
 		return errors.New("user names and passwords are not supported; send an authorization header")
 	}
-	// The standard parser judges the authority; the path is kept as written, because Envoy sees it so.
+	// net/url validates only the authority. The path is kept as written, because Envoy receives it that way.
 	u, err := url.Parse(r.Scheme + "://" + authority)
 	if err != nil {
 		var inner *url.Error
@@ -106,7 +106,7 @@ func (r *Request) parseURL(raw string) error {
 			return fmt.Errorf("port %s must be from 1 to 65535", p)
 		}
 		r.Port = uint32(n)
-		// Clients leave a scheme's own port out of the Host header.
+		// Clients omit the scheme's default port from the Host header.
 		if r.TLS && n == 443 || !r.TLS && n == 80 {
 			authority = strings.TrimSuffix(authority, ":"+p)
 		}

@@ -41,7 +41,7 @@ func pickService(p *ir.Program, r Request, t *Trace) *ir.Listener {
 		return fmt.Sprintf("port %d of Service %s", l.Port, l.Service)
 	}
 	for _, l := range candidates[1:] {
-		t.lose(Candidate{Kind: "listener", Name: l.Name, Match: describe(l), Reason: "also fits, at the address of another Service", Origins: l.Origins})
+		t.addCandidate(Candidate{Kind: "listener", Name: l.Name, Match: describe(l), Reason: "also fits, at the address of another Service", Origins: l.Origins})
 	}
 	l := candidates[0]
 	t.Listener = &Step{Name: l.Name, Why: describe(l), Origins: l.Origins}

@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Simulate follows the request through the program. It never fails: what Envoy would refuse is an outcome.
+// Simulate traces the request through the program. It never fails: a rejection by Envoy is reported as an outcome.
 func Simulate(p *ir.Program, r Request) Trace {
 	t := &Trace{Request: r}
 	if p == nil {
@@ -18,20 +18,20 @@ func Simulate(p *ir.Program, r Request) Trace {
 		if r.Listener != "" {
 			return t.end(Refused, 0, fmt.Sprintf("there is no listener %q", r.Listener))
 		}
-		return t.end(Refused, 0, fmt.Sprintf("no listener has port %d, and none accepts %s", r.Port, connection(r)))
+		return t.end(Refused, 0, fmt.Sprintf("no listener has port %d, and none accepts %s", r.Port, describeConnection(r)))
 	}
 	chain, why := pickChain(l, r)
-	loseChains(l, chain, r, t)
+	addChainCandidates(l, chain, r, t)
 	if chain == nil {
 		return t.end(Refused, 0, why)
 	}
 	t.Chain = &Step{Name: chain.Name, Why: why, Origins: chain.Origins}
-	if reason := handshake(chain, r); reason != "" {
+	if reason := handshakeFailure(chain, r); reason != "" {
 		return t.end(Refused, 0, reason)
 	}
 	switch {
 	case chain.TCP != nil:
-		all := everything()
+		all := allDraws()
 		lists, _ := featureSteps(&ir.Route{Features: chain.TCP.Features})
 		t.Outcomes = []Outcome{{Share: 100, Kind: Proxied, Filters: lists, Clusters: clusterShares(p, chain.TCP.Clusters, &all, ""), Origins: chain.Origins}}
 		return *t
@@ -61,17 +61,18 @@ func Simulate(p *ir.Program, r Request) Trace {
 	if vhost == nil {
 		return t.end(NotFound, 404, fmt.Sprintf("no virtual host has a domain for %q", x.authority))
 	}
-	walk(p, chain.HTTP, vhost, x, t)
+	matchRoutes(p, chain.HTTP, vhost, x, t)
 	return *t
 }
 
-// receive does what the HTTP connection manager does to a request before it is routed. status is set when it answers itself.
-func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *exchange, status uint32, reason string) {
+// receive applies the HTTP connection manager's processing before routing. status is set if the connection manager rejects
+// the request.
+func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedRequest, status uint32, reason string) {
 	settings := chain.Settings
 	if settings == nil {
 		settings = &ir.HTTPSettings{}
 	}
-	x = &exchange{method: r.Method, authority: r.Host, headers: map[string][]string{}}
+	x = &normalizedRequest{method: r.Method, authority: r.Host, headers: map[string][]string{}}
 	for _, h := range r.Headers {
 		name := strings.ToLower(h.Name)
 		if strings.Contains(name, "_") {
@@ -125,11 +126,11 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *exchange, statu
 	return x, 0, ""
 }
 
-// walk tries the routes in order and shares the requests among those that match.
-func walk(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *exchange, t *Trace) {
-	left := everything()
-	lose := func(r *ir.Route, reason string) {
-		t.lose(Candidate{Kind: "route", Name: r.Name, Match: describeMatch(&r.Match), Reason: reason, Origins: r.Origins})
+// matchRoutes tries the routes in order and shares the requests among those that match.
+func matchRoutes(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *normalizedRequest, t *Trace) {
+	remaining := allDraws()
+	addCandidate := func(r *ir.Route, reason string) {
+		t.addCandidate(Candidate{Kind: "route", Name: r.Name, Match: describeMatch(&r.Match), Reason: reason, Origins: r.Origins})
 	}
 	for _, route := range vhost.Routes {
 		if x.method == "CONNECT" {
@@ -140,25 +141,25 @@ func walk(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *exchange, t 
 		if !ok {
 			continue
 		}
-		taken := drawn{}
+		taken := drawSet{}
 		reason := mismatch(m, x)
 		switch {
-		case reason == "" && left.size() == 0:
+		case reason == "" && remaining.size() == 0:
 			reason = "also matches, but an earlier route takes precedence"
 		case reason == "":
-			if taken = left.take(m.Fraction); taken.size() == 0 {
+			if taken = remaining.take(m.Fraction); taken.size() == 0 {
 				reason = fmt.Sprintf("a fraction of %d in %d leaves it no requests", m.Fraction.Numerator, m.Fraction.Denominator)
 			}
-		case left.size() == 0:
+		case remaining.size() == 0:
 			continue
 		}
 		if reason != "" {
-			lose(route, reason)
+			addCandidate(route, reason)
 			continue
 		}
-		t.Outcomes = append(t.Outcomes, act(p, h, route, matched, &taken, x))
+		t.Outcomes = append(t.Outcomes, routeOutcome(p, h, route, matched, &taken, x))
 	}
-	if left.size() == 0 {
+	if remaining.size() == 0 {
 		return
 	}
 	for _, route := range vhost.Routes {
@@ -166,14 +167,14 @@ func walk(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *exchange, t 
 			continue
 		}
 		if reason := nearMiss(&route.Match, x.path); reason != "" {
-			lose(route, reason)
+			addCandidate(route, reason)
 		}
 	}
 	reason := fmt.Sprintf("no route of the virtual host matches %s %s", x.method, x.path)
 	if x.method == "CONNECT" {
 		reason = "no route matches CONNECT requests"
 	}
-	o := Outcome{Share: left.percent(), Kind: NotFound, Status: 404, Reason: reason}
+	o := Outcome{Share: remaining.percent(), Kind: NotFound, Status: 404, Reason: reason}
 	if steps, status, why := filterSteps(p, h, nil); status != 0 {
 		o.Kind, o.Status, o.Reason, o.Filters = Intercepted, status, why, steps
 	}

@@ -13,8 +13,8 @@ func origin(kind, name string) []ir.Origin {
 	return []ir.Origin{{Kind: kind, Namespace: "default", Name: name}}
 }
 
-// edge is a small program as the linker makes it: a clear-text listener and a TLS listener with three hosts.
-func edge() *ir.Program {
+// sampleProgram is a small program as the linker makes it: a clear-text listener and a TLS listener with three hosts.
+func sampleProgram() *ir.Program {
 	settings := &ir.HTTPSettings{UseRemoteAddress: true}
 	http := func(rc string) *ir.HTTPChain {
 		return &ir.HTTPChain{RouteConfig: rc, StatPrefix: "ingress", Settings: settings}
@@ -65,8 +65,8 @@ func simulate(t *testing.T, p *ir.Program, method, url string, headers ...string
 	return Simulate(p, r)
 }
 
-func TestEdge(t *testing.T) {
-	p := edge()
+func TestSimulateSampleProgram(t *testing.T) {
+	p := sampleProgram()
 
 	trace := simulate(t, p, "GET", "https://shop.example/cart/1?q=2")
 	if a, b := trace.Share("cart-canary"), trace.Share("cart-main"); a != 30 || b != 70 {
@@ -213,7 +213,7 @@ func TestPickChain(t *testing.T) {
 }
 
 func TestMatch(t *testing.T) {
-	get := func(headers ...string) *exchange {
+	get := func(headers ...string) *normalizedRequest {
 		r, err := ParseRequest("GET", "http://Host.example/a/b?x=1&y=%31&x=2&z", headers)
 		if err != nil {
 			t.Fatal(err)
@@ -306,7 +306,7 @@ func TestSettings(t *testing.T) {
 }
 
 func TestText(t *testing.T) {
-	p := edge()
+	p := sampleProgram()
 	p.Clusters = append(p.Clusters, &ir.Cluster{Name: "dns", Host: "up.example", Port: 443, Discovery: ir.DiscoveryLogicalDNS, TLS: &ir.UpstreamTLS{}},
 		&ir.Cluster{Name: "pods", EndpointSet: "k8s/default/pods/80", Discovery: ir.DiscoveryEDS})
 	p.RouteConfigs[0].VirtualHosts[0].Routes = []*ir.Route{{
@@ -361,7 +361,7 @@ func TestText(t *testing.T) {
 }
 
 func TestPickListener(t *testing.T) {
-	p := edge()
+	p := sampleProgram()
 	p.Listeners = append(p.Listeners, &ir.Listener{Name: "https-2", Port: 9443, TLSInspector: true, Chains: p.Listeners[1].Chains}, &ir.Listener{Name: "quic", Port: 443, UDP: true, Chains: p.Listeners[1].Chains})
 	for _, c := range []struct{ url, listener, want, lost string }{
 		{"https://shop.example/", "", "https", "https-2"},
@@ -404,7 +404,7 @@ func FuzzSimulate(f *testing.F) {
 	f.Add("GET", "https://shop.example/cart/?a=b", "x-tenant: a")
 	f.Add("OPTIONS", "http://[::1]:8080/%2e%2e/%00//..\\?", "connection: upgrade")
 	f.Add("CONNECT", "http://a:1", "x-forwarded-proto: ftp")
-	p := edge()
+	p := sampleProgram()
 	f.Fuzz(func(t *testing.T, method, url, header string) {
 		r, err := ParseRequest(method, url, []string{header})
 		if err != nil {

@@ -9,13 +9,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Text renders the trace for people, one fact a line.
+// Text formats the trace as human-readable lines.
 func (t *Trace) Text() string {
-	w := &page{}
+	w := &textWriter{}
 	w.line(0, "%s", t.Request)
 	step := func(what string, s *Step) {
 		if s != nil {
-			w.line(1, "%-13s %s%s%s", what, s.Name, because(s.Why), from(s.Origins))
+			w.line(1, "%-13s %s%s%s", what, s.Name, parenthesize(s.Why), formatOrigins(s.Origins))
 		}
 	}
 	step("listener", t.Listener)
@@ -35,7 +35,7 @@ func (t *Trace) Text() string {
 	}
 	for i := range t.Candidates {
 		c := &t.Candidates[i]
-		w.line(1, "%s %s%s%s", c.Kind, c.Name, because(c.Match), from(c.Origins))
+		w.line(1, "%s %s%s%s", c.Kind, c.Name, parenthesize(c.Match), formatOrigins(c.Origins))
 		w.line(2, "%s", c.Reason)
 	}
 	if t.MoreCandidates > 0 {
@@ -44,15 +44,15 @@ func (t *Trace) Text() string {
 	return w.String()
 }
 
-type page struct{ strings.Builder }
+type textWriter struct{ strings.Builder }
 
-func (w *page) line(indent int, format string, args ...any) {
+func (w *textWriter) line(indent int, format string, args ...any) {
 	w.WriteString(strings.Repeat("  ", indent))
 	fmt.Fprintf(w, format, args...)
 	w.WriteByte('\n')
 }
 
-func (w *page) outcome(o *Outcome) {
+func (w *textWriter) outcome(o *Outcome) {
 	what := ""
 	switch o.Kind {
 	case Forwarded, Proxied:
@@ -74,16 +74,16 @@ func (w *page) outcome(o *Outcome) {
 	}
 	w.line(0, "%s %s", percent(o.Share), what)
 	if o.Route != "" || o.Match != "" {
-		w.line(1, "%-13s %s%s%s", "route", o.Route, because(o.Match), from(o.Origins))
+		w.line(1, "%-13s %s%s%s", "route", o.Route, parenthesize(o.Match), formatOrigins(o.Origins))
 	}
 	for _, policy := range o.RoutePolicies {
 		w.line(1, "%-13s %s", "policy", policy)
 	}
 	for _, f := range o.Filters {
-		w.line(1, "%-13s %s %s%s", "filter", strings.TrimPrefix(f.Name, "envoy.filters.http."), f.Does, from(f.Origins))
+		w.line(1, "%-13s %s %s%s", "filter", strings.TrimPrefix(f.Name, "envoy.filters.http."), f.Does, formatOrigins(f.Origins))
 	}
 	for _, c := range o.Clusters {
-		w.line(1, "%-13s %s %s%s%s", "cluster", percent(c.Share), c.Name, because(c.Target), from(c.Origins))
+		w.line(1, "%-13s %s %s%s%s", "cluster", percent(c.Share), c.Name, parenthesize(c.Target), formatOrigins(c.Origins))
 		if len(c.Settings) > 0 {
 			w.line(2, "%s", strings.Join(c.Settings, ", "))
 		}
@@ -108,13 +108,13 @@ func (w *page) outcome(o *Outcome) {
 		}
 	}
 	for _, m := range o.Mirrors {
-		w.line(1, "%-13s %s of these to %s%s", "mirror", percent(m.Share), m.Name, from(m.Origins))
+		w.line(1, "%-13s %s of these to %s%s", "mirror", percent(m.Share), m.Name, formatOrigins(m.Origins))
 	}
 	w.headers(1, "request", o.RequestHeaders)
 	w.headers(1, "response", o.ResponseHeaders)
 }
 
-func (w *page) headers(indent int, of string, h ir.HeaderChanges) {
+func (w *textWriter) headers(indent int, of string, h ir.HeaderChanges) {
 	for _, a := range h.Add {
 		verb := "set"
 		if a.Append {
@@ -131,15 +131,15 @@ func percent(share float64) string {
 	return strconv.FormatFloat(math.Round(share*1e4)/1e4, 'f', -1, 64) + " %"
 }
 
-func because(why string) string {
+func parenthesize(why string) string {
 	if why == "" {
 		return ""
 	}
 	return " (" + why + ")"
 }
 
-// from lists source objects, the first few of them.
-func from(origins []ir.Origin) string {
+// formatOrigins formats the first few source objects.
+func formatOrigins(origins []ir.Origin) string {
 	if len(origins) == 0 {
 		return ""
 	}

@@ -2,66 +2,67 @@ package simulator
 
 import "github.com/chancery-gateway/chancery/translators/ir"
 
-// Trace is what became of one request, step by step.
+// Trace records each step in the handling of one request.
 type Trace struct {
 	Request     Request `json:"request"`
 	Listener    *Step   `json:"listener,omitempty"`
 	Chain       *Step   `json:"filterChain,omitempty"`
 	RouteConfig string  `json:"routeConfig,omitempty"`
 	VirtualHost *Step   `json:"virtualHost,omitempty"`
-	// Host and Path are the authority and path that the routes were compared with, normalised as Envoy does before.
+	// Host and Path are the normalized authority and path that Envoy matches against the routes.
 	Host string `json:"host,omitempty"`
 	Path string `json:"path,omitempty"`
 	// Outcomes are in the order in which routes were tried; their shares add up to 100. There is always at least one.
 	Outcomes []Outcome `json:"outcomes"`
-	// Candidates came near and lost, nearest step last; MoreCandidates is the number of those left out.
+	// Candidates are the near misses, in the order of the steps from listener to route. MoreCandidates counts those that
+	// were omitted.
 	Candidates     []Candidate `json:"candidates,omitempty"`
 	MoreCandidates int         `json:"moreCandidates,omitempty"`
 }
 
-// Step is one thing that was chosen on the way.
+// Step is a selected listener, filter chain or virtual host.
 type Step struct {
 	Name string `json:"name"`
-	// Why says what made the choice, for example `server name "*.example.com"`.
+	// Why is the condition that selected it, for example `server name "*.example.com"`.
 	Why     string      `json:"why,omitempty"`
 	Origins []ir.Origin `json:"origins,omitempty"`
 }
 
-// OutcomeKind says what happens to a share of the requests.
+// OutcomeKind classifies how Envoy handles a share of the requests.
 type OutcomeKind string
 
 // The kinds of outcomes.
 const (
-	// Forwarded goes to Clusters.
+	// Forwarded means that the request is sent to Clusters.
 	Forwarded OutcomeKind = "forward"
-	// Redirected is answered with Status and Location.
+	// Redirected means that Envoy responds with Status and Location.
 	Redirected OutcomeKind = "redirect"
-	// Answered gets the route's own direct response.
+	// Answered means that Envoy sends the route's direct response.
 	Answered OutcomeKind = "direct"
-	// NotFound is answered with 404: no virtual host or no route takes the request.
+	// NotFound means that Envoy responds with 404, because no virtual host or route matches.
 	NotFound OutcomeKind = "not found"
-	// Intercepted is answered with Status by Envoy itself before the route's action, for Reason.
+	// Intercepted means that Envoy responds with Status before the route's action. Reason explains why.
 	Intercepted OutcomeKind = "intercepted"
-	// Refused gets no HTTP answer: no listener or filter chain takes the connection, or TLS does not come about.
+	// Refused means that there is no HTTP response: no listener or filter chain matches, or the TLS handshake fails.
 	Refused OutcomeKind = "refused"
-	// Proxied is passed on as a TCP connection to Clusters.
+	// Proxied means that the TCP connection is proxied to Clusters.
 	Proxied OutcomeKind = "tcp"
 )
 
-// Outcome is what happens to a share of the requests like this one.
+// Outcome describes how Envoy handles a share of identical requests.
 type Outcome struct {
 	// Share is in percent.
 	Share float64     `json:"share"`
 	Kind  OutcomeKind `json:"kind"`
-	// Route is the route's name, Match its condition in words.
+	// Route is the route's name, and Match describes its conditions.
 	Route string `json:"route,omitempty"`
 	Match string `json:"match,omitempty"`
 	// Matched is the route itself, or nil.
 	Matched *ir.Route `json:"-"`
-	// Reason says why there is no route's action: for NotFound, Intercepted and Refused.
+	// Reason explains why no route action runs. It is set for NotFound, Intercepted and Refused.
 	Reason   string         `json:"reason,omitempty"`
 	Clusters []ClusterShare `json:"clusters,omitempty"`
-	// Path and Host are what the upstream sees.
+	// Path and Host are the values that the upstream receives.
 	Path string `json:"path,omitempty"`
 	Host string `json:"host,omitempty"`
 	// TimeoutMillis is the route's timeout; 0 means none. Set for Forwarded only.
@@ -69,11 +70,11 @@ type Outcome struct {
 	Priority      string `json:"priority,omitempty"`
 	// Upgrades are the protocol upgrades that the route allows.
 	Upgrades []string `json:"upgrades,omitempty"`
-	// Status, Location and Body are the answer, for all kinds that are answered by Envoy.
+	// Status, Location and Body describe the response, if Envoy generates it.
 	Status   uint32 `json:"status,omitempty"`
 	Location string `json:"location,omitempty"`
 	Body     string `json:"body,omitempty"`
-	// RequestHeaders and ResponseHeaders are the route's changes, with Envoy's %COMMANDS% as they are.
+	// RequestHeaders and ResponseHeaders are the route's header changes. Envoy's %COMMANDS% are not expanded.
 	RequestHeaders  ir.HeaderChanges `json:"requestHeaders,omitzero"`
 	ResponseHeaders ir.HeaderChanges `json:"responseHeaders,omitzero"`
 	Mirrors         []MirrorShare    `json:"mirrors,omitempty"`
@@ -88,7 +89,7 @@ type Outcome struct {
 type ClusterShare struct {
 	Name  string  `json:"name"`
 	Share float64 `json:"share"`
-	// Target says in words where the cluster's endpoints are, for example "http://shop.default:8080".
+	// Target describes the location of the cluster's endpoints, for example "http://shop.default:8080".
 	Target string `json:"target,omitempty"`
 	// Settings describes the connection settings that differ from the defaults.
 	Settings []string `json:"settings,omitempty"`
@@ -106,14 +107,14 @@ type MirrorShare struct {
 	Origins []ir.Origin `json:"origins,omitempty"`
 }
 
-// Candidate is something that could have been chosen and was not.
+// Candidate is a listener, filter chain, virtual host or route that was considered but not selected.
 type Candidate struct {
 	// Kind is "listener", "filter chain", "virtual host" or "route".
 	Kind string `json:"kind"`
 	Name string `json:"name"`
-	// Match is the condition in words.
+	// Match describes its conditions.
 	Match string `json:"match,omitempty"`
-	// Reason says why it lost.
+	// Reason explains why it was not selected.
 	Reason  string      `json:"reason"`
 	Origins []ir.Origin `json:"origins,omitempty"`
 }
@@ -121,7 +122,7 @@ type Candidate struct {
 // maxCandidates bounds the candidates of one kind, so that a trace stays readable under large route tables.
 const maxCandidates = 8
 
-func (t *Trace) lose(c Candidate) {
+func (t *Trace) addCandidate(c Candidate) {
 	n := 0
 	for i := range t.Candidates {
 		if t.Candidates[i].Kind == c.Kind {
@@ -135,7 +136,7 @@ func (t *Trace) lose(c Candidate) {
 	t.Candidates = append(t.Candidates, c)
 }
 
-// end makes the one outcome of a request that no route takes.
+// end completes the trace with a single outcome, for a request that reaches no route.
 func (t *Trace) end(kind OutcomeKind, status uint32, reason string) Trace {
 	t.Outcomes = append(t.Outcomes, Outcome{Share: 100, Kind: kind, Status: status, Reason: reason})
 	return *t

@@ -1,4 +1,4 @@
-// Package simtest lets tests say what becomes of a request under a program:
+// Package simtest lets tests assert how a program handles a request:
 //
 //	simtest.Expect(t, program, "GET https://shop.example/cart", simtest.To("cart", 70), simtest.To("cart-canary", 30))
 //	simtest.Expect(t, program, "GET http://shop.example/", simtest.Redirect(301, "https://shop.example/"))
@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
-// Check is one expectation about a trace: it returns what is wrong, or "".
+// Check is one expectation about a trace. It returns a failure message, or "" if the expectation holds.
 type Check func(t *simulator.Trace) string
 
 // Expect simulates the request ("METHOD URL", then any number of -H 'name: value') and reports every check that fails,
@@ -30,14 +30,14 @@ func Expect(t testing.TB, p *ir.Program, request string, checks ...Check) {
 	ExpectRequest(t, p, r, checks...)
 }
 
-// ExpectRequest is Expect for a request that one line cannot say.
+// ExpectRequest is like Expect, for a request that the one-line syntax cannot express.
 func ExpectRequest(t testing.TB, p *ir.Program, r simulator.Request, checks ...Check) {
 	t.Helper()
 	trace := simulator.Simulate(p, r)
 	failed := false
 	for _, check := range checks {
-		if wrong := check(&trace); wrong != "" {
-			t.Errorf("%s: %s", r, wrong)
+		if failure := check(&trace); failure != "" {
+			t.Errorf("%s: %s", r, failure)
 			failed = true
 		}
 	}
@@ -65,7 +65,7 @@ func Parse(request string) (simulator.Request, error) {
 // tolerance for shares, in percent.
 const tolerance = 0.001
 
-// To wants the clusters whose names contain the text to get the share of all requests, in percent.
+// To expects the clusters whose names contain the text to receive the given percentage of all requests.
 func To(cluster string, share float64) Check {
 	return func(t *simulator.Trace) string {
 		have := 0.0
@@ -83,18 +83,18 @@ func To(cluster string, share float64) Check {
 	}
 }
 
-// one wants a fact of the outcome that takes all requests.
-func one(t *simulator.Trace, fact func(o *simulator.Outcome) string) string {
+// checkOnlyOutcome requires the trace to have exactly one outcome, and checks that outcome.
+func checkOnlyOutcome(t *simulator.Trace, check func(o *simulator.Outcome) string) string {
 	if len(t.Outcomes) != 1 {
 		return fmt.Sprintf("%d outcomes, want one", len(t.Outcomes))
 	}
-	return fact(&t.Outcomes[0])
+	return check(&t.Outcomes[0])
 }
 
-// Redirect wants all requests to be redirected with the status to the location.
+// Redirect expects all requests to be redirected to the location with the status.
 func Redirect(status uint32, location string) Check {
 	return func(t *simulator.Trace) string {
-		return one(t, func(o *simulator.Outcome) string {
+		return checkOnlyOutcome(t, func(o *simulator.Outcome) string {
 			if o.Kind != simulator.Redirected || o.Status != status || o.Location != location {
 				return fmt.Sprintf("%s %d %q, want redirect %d %q", o.Kind, o.Status, o.Location, status, location)
 			}
@@ -103,10 +103,10 @@ func Redirect(status uint32, location string) Check {
 	}
 }
 
-// Status wants Envoy itself to answer all requests with the status.
+// Status expects Envoy itself to respond to all requests with the status.
 func Status(status uint32) Check {
 	return func(t *simulator.Trace) string {
-		return one(t, func(o *simulator.Outcome) string {
+		return checkOnlyOutcome(t, func(o *simulator.Outcome) string {
 			if o.Status != status {
 				return fmt.Sprintf("%s with status %d, want %d", o.Kind, o.Status, status)
 			}
@@ -115,15 +115,15 @@ func Status(status uint32) Check {
 	}
 }
 
-// NotFound wants no route to take the request.
+// NotFound expects that no route matches the request.
 func NotFound() Check { return kind(simulator.NotFound) }
 
-// Refused wants the connection not to come about.
+// Refused expects the connection to fail.
 func Refused() Check { return kind(simulator.Refused) }
 
 func kind(want simulator.OutcomeKind) Check {
 	return func(t *simulator.Trace) string {
-		return one(t, func(o *simulator.Outcome) string {
+		return checkOnlyOutcome(t, func(o *simulator.Outcome) string {
 			if o.Kind != want {
 				return fmt.Sprintf("outcome is %q, want %q", o.Kind, want)
 			}
@@ -132,12 +132,12 @@ func kind(want simulator.OutcomeKind) Check {
 	}
 }
 
-// Path wants every forwarded request to have the path, query string included, at the upstream.
+// Path expects the upstream to receive this path, including the query string, for every forwarded request.
 func Path(want string) Check {
 	return forwarded("path", want, func(o *simulator.Outcome) string { return o.Path })
 }
 
-// Host wants every forwarded request to have the authority at the upstream.
+// Host expects the upstream to receive this authority for every forwarded request.
 func Host(want string) Check {
 	return forwarded("host", want, func(o *simulator.Outcome) string { return o.Host })
 }
@@ -161,7 +161,7 @@ func forwarded(what, want string, get func(o *simulator.Outcome) string) Check {
 	}
 }
 
-// From wants one of the outcomes to come from the object, written "Kind/namespace/name".
+// From expects an outcome to have the object, written "Kind/namespace/name", among its origins.
 func From(object string) Check {
 	return func(t *simulator.Trace) string {
 		var have []string
@@ -177,7 +177,7 @@ func From(object string) Check {
 	}
 }
 
-// Lost wants a candidate whose name or origin contains the text to have lost for a reason that contains reason.
+// Lost expects an unselected candidate whose name or origin contains candidate, and whose reason contains reason.
 func Lost(candidate, reason string) Check {
 	return func(t *simulator.Trace) string {
 		for i := range t.Candidates {

@@ -38,7 +38,7 @@ func TestExpect(t *testing.T) {
 	simtest.Expect(t, p, "GET https://shop.example/", simtest.Refused())
 }
 
-// recorder stands in for a test that is meant to fail.
+// recorder is a fake testing.TB that records expected failures.
 type recorder struct {
 	testing.TB
 	errors []string
