@@ -3,17 +3,20 @@ package xds
 import (
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// This file decides which resources a stream sends, and when. Start at send.
+
 // target returns the resource that the client should hold under a name: the published one, the fallback for it, or nil.
 func (st *stream) target(sub *subscription, name string) *ir.Resource {
 	want := st.desired(sub, name)
-	if f := sub.rejected[name]; f.fallback != nil && want != nil && f.version == want.Version {
-		return f.fallback
+	rejected := sub.rejected[name]
+	stillRejected := want != nil && want.Version == rejected.version
+	if stillRejected && rejected.fallback != nil {
+		return rejected.fallback
 	}
 	return want
 }
@@ -55,17 +58,14 @@ func (st *stream) endpointsPending(sub *subscription, name string) bool {
 	return st.server.endpointSetRefs[name] > 0
 }
 
-// send sends the dirty resources that differ from the client's. Unpublished resources are left to removeUnused, except that
-// these are removed at once:
-//   - Unknown names that the client has just subscribed to.
-//   - Listeners, because one that takes over an address must arrive together with the removal of the old one.
-//   - Resources subscribed by name that are known only from a reconnecting client's report. Extension configurations are not, because
-//     Envoy would fail the requests of the listeners that still use them.
+// send sends the dirty resources that differ from the client's. Those that must wait stay dirty for a later call.
 func (st *stream) send(sub *subscription, now time.Time) error {
-	if st.goal == nil || len(sub.dirty) == 0 && (sub.responded || !sub.wildcard) {
+	hasWork := len(sub.dirty) > 0 || sub.awaitsFirstResponse()
+	if st.goal == nil || !hasWork {
 		return nil
 	}
-	if !slices.Contains(dependencyTypes, sub.typeURL) && st.awaitsResubscription(sub, now) {
+	// A reconnecting Envoy may ask for routes before clusters. A route that arrived before its new cluster would fail its requests.
+	if !sub.isDependency() && st.awaitsResubscription(sub, now) {
 		st.wakeAt(st.resumeDeadline)
 		return nil
 	}
@@ -79,103 +79,208 @@ func (st *stream) send(sub *subscription, now time.Time) error {
 	case ir.TypeExtension:
 		st.expireEntries(sub, now)
 	}
-	var changed, replaced []*ir.Resource
-	var removed, compared []string
-	unknown := false
-	for name := range sub.dirty {
-		want, have := st.target(sub, name), sub.sent[name]
-		_, forced := sub.forced[name]
-		keepDirty := false
-		switch {
-		case want != nil:
-			delete(sub.removals, name)
-			if forced || have == nil || have.Version != want.Version {
-				next := st.sendable(sub, want, have, now)
-				if next == nil {
-					continue
-				}
-				changed = append(changed, next)
-				keepDirty = next != want
-			} else if have.Value == nil && !slices.Contains(dependencyTypes, sub.typeURL) {
-				sub.sent[name] = want // the content of the version that a reconnecting client reported
-			}
-			if !keepDirty {
-				sub.clearRejection(st.desired(sub, name))
-			}
-		case st.endpointsPending(sub, name):
-			if have == nil {
-				break // nothing to send until the set is published
-			}
-			continue // the client keeps its version until the set is published or no cluster uses it
-		case forced:
-			unknown = true
-			removed = append(removed, name)
-		case have == nil:
-		case sub.typeURL == ir.TypeListener, sub.onlyReported(have) && sub.typeURL != ir.TypeExtension:
-			removed = append(removed, name)
-		case sub.removals[name] == nil:
-			sub.removals[name], st.nextRemoval = &pendingRemoval{}, time.Time{}
+
+	changes := st.collectChanges(sub, now)
+	// newClusters and measureChanges read the client's old state, which recordSent overwrites.
+	content := response{resources: changes.updated, removed: changes.removed, newClusters: st.newClusters(sub, changes.updated)}
+	sent := st.measureChanges(sub, changes.updated, now)
+	content.replaced = sub.recordSent(changes)
+	if !st.needsResponse(sub, changes) {
+		return nil
+	}
+
+	sub.responded = true
+	for st.sendsSeparately(sub) && len(content.resources) > 1 {
+		if err := st.respond(sub, response{resources: content.resources[:1:1]}); err != nil {
+			return err
 		}
-		delete(sub.forced, name)
-		if !keepDirty {
+		content.resources = content.resources[1:]
+	}
+	if err := st.respond(sub, content); err != nil {
+		return err
+	}
+	if sent.Changed > 0 && st.server.onSent != nil {
+		sent.Node = st.node()
+		sent.Waited += time.Since(now)
+		st.server.onSent(sent)
+	}
+	if sub.typeURL == ir.TypeCluster {
+		return st.resendEndpoints(content.resources, now)
+	}
+	return nil
+}
+
+// isDependency reports whether the subscription is for clusters, endpoints or secrets, which precede routes and listeners.
+func (s *subscription) isDependency() bool { return slices.Contains(dependencyTypes, s.typeURL) }
+
+// awaitsFirstResponse reports whether a new wildcard subscription is unanswered. A starting Envoy waits for its list of listeners,
+// even if that is empty.
+func (s *subscription) awaitsFirstResponse() bool { return s.wildcard && !s.responded }
+
+// resourceChanges are the differences that one call of send delivers.
+type resourceChanges struct {
+	updated []*ir.Resource
+	removed []string
+	// hasUnknownName means that removed has a name that the client has just asked for, and that is not published.
+	hasUnknownName bool
+}
+
+// collectChanges compares the dirty names with the client's state. The result is sorted by name.
+func (st *stream) collectChanges(sub *subscription, now time.Time) resourceChanges {
+	var changes resourceChanges
+	var settled []string
+	for name := range sub.dirty {
+		var done bool
+		if want := st.target(sub, name); want != nil {
+			done = st.collectPublished(&changes, sub, name, want, now)
+		} else {
+			done = st.collectUnpublished(&changes, sub, name)
+		}
+		if done {
+			delete(sub.forced, name)
 			delete(sub.dirty, name)
-			compared = append(compared, name)
+			settled = append(settled, name)
 		}
 	}
 	if sub.typeURL == ir.TypeEndpoint && st.goal != st.server.newest() {
 		// These endpoints may come from a publication that the stream will skip. The next one that it adopts may revert them
 		// and so show no difference from st.goal. Keep the names dirty to compare them again.
-		for _, name := range compared {
+		for _, name := range settled {
 			sub.markDirty(name, false)
 		}
 	}
 	sub.dirty, sub.forced = shrunk(sub.dirty), shrunk(sub.forced)
-	slices.SortFunc(changed, byName)
-	slices.Sort(removed)
-	added := st.newClusters(sub, changed)
+	slices.SortFunc(changes.updated, byName)
+	slices.Sort(changes.removed)
+	return changes
+}
+
+// collectPublished adds as much of want as can be sent now. It reports whether the client will then hold want.
+func (st *stream) collectPublished(changes *resourceChanges, sub *subscription, name string, want *ir.Resource, now time.Time) (done bool) {
+	delete(sub.removals, name) // It may have been deleted and published again.
+	have := sub.sent[name]
+	_, forced := sub.forced[name]
+	upToDate := have != nil && have.Version == want.Version
+	switch {
+	case forced || !upToDate:
+		next := st.sendable(sub, want, have, now)
+		if next == nil {
+			return false
+		}
+		changes.updated = append(changes.updated, next)
+		if next != want {
+			// For example, a new guard on /admin is sent now, while the route for /shop waits for its cluster to warm.
+			delete(sub.forced, name)
+			return false
+		}
+	case have.Value == nil && !sub.isDependency():
+		// A reconnecting client reported only the version. The content shows which clusters and secrets it still uses.
+		sub.sent[name] = want
+	}
+	sub.clearRejection(st.desired(sub, name))
+	return true
+}
+
+// collectUnpublished handles a name without a published resource. It returns false if the name must be compared again.
+func (st *stream) collectUnpublished(changes *resourceChanges, sub *subscription, name string) (done bool) {
+	have := sub.sent[name]
+	_, forced := sub.forced[name]
+	switch {
+	case st.endpointsPending(sub, name):
+		// There is nothing to send. A client that has a version keeps it until the set is published or no cluster uses it.
+		return have == nil
+	case forced:
+		// The client has just subscribed to the name, and would wait for it.
+		changes.hasUnknownName = true
+		changes.removed = append(changes.removed, name)
+	case have == nil:
+		// The client has nothing to remove.
+	case sub.removesAtOnce(have):
+		changes.removed = append(changes.removed, name)
+	case sub.removals[name] == nil:
+		// The client's old route for /shop may still use this cluster, so the removal is left to removeUnused.
+		sub.removals[name] = &pendingRemoval{}
+		st.nextRemoval = time.Time{}
+	}
+	return true
+}
+
+// removesAtOnce reports whether an unpublished resource is removed without waiting until the client no longer uses it.
+func (s *subscription) removesAtOnce(have *ir.Resource) bool {
+	switch s.typeURL {
+	case ir.TypeListener:
+		// A listener that takes over port 8080 must arrive together with the removal of the old listener on that port.
+		return true
+	case ir.TypeExtension:
+		// Envoy would fail the requests of the listeners that still use the extension configuration.
+		return false
+	}
+	return s.onlyReported(have)
+}
+
+// measureChanges counts the resources that are sent because the configuration changed, and finds the longest wait among them.
+// The resources that answer a new subscription do not count, because they may have been published hours ago.
+func (st *stream) measureChanges(sub *subscription, updated []*ir.Resource, now time.Time) Sent {
 	sent := Sent{Type: sub.typeURL}
-	for _, r := range changed {
-		if have := sub.sent[r.Name]; have != nil && have.Version != r.Version || have == nil && sub.wildcard && sub.nonce != "" {
+	hasInitialList := sub.wildcard && sub.nonce != ""
+	for _, r := range updated {
+		have := sub.sent[r.Name]
+		isEdited := have != nil && have.Version != r.Version
+		isAdded := have == nil && hasInitialList
+		if isEdited || isAdded {
 			sent.Changed++
 			sent.Waited = max(sent.Waited, now.Sub(st.publishedAt(sub.typeURL, r.Name)))
 		}
-		if sub.sent[r.Name] == nil {
-			sub.initial[r.Name] = struct{}{}
-		} else if _, initial := sub.initial[r.Name]; !initial && sub.acked[r.Name] == nil && !slices.Contains(dependencyTypes, sub.typeURL) {
-			sub.acked[r.Name] = sub.sent[r.Name] // accepted on an earlier stream
+	}
+	return sent
+}
+
+// recordSent applies the changes to s.sent. It returns the versions that the client uses until it has applied them too.
+func (s *subscription) recordSent(changes resourceChanges) (replaced []*ir.Resource) {
+	for _, r := range changes.updated {
+		switch have := s.sent[r.Name]; {
+		case have == nil:
+			s.initial[r.Name] = struct{}{}
+		case s.acceptedOnEarlierStream(r.Name):
+			s.acked[r.Name] = have // The client keeps this version if it NACKs r.
 		}
-		replaced = sub.versions(replaced, r.Name)
-		sub.sent[r.Name] = r
+		replaced = s.versions(replaced, r.Name)
+		s.sent[r.Name] = r
 	}
-	for _, name := range removed {
-		replaced = sub.versions(replaced, name)
-		sub.drop(name)
+	for _, name := range changes.removed {
+		replaced = s.versions(replaced, name)
+		s.drop(name)
 	}
-	needed := len(changed) > 0 || len(removed) > 0 && (st.wire.delta() || sub.wildcard || unknown) || sub.wildcard && !sub.responded
-	if !needed {
-		return nil
+	return replaced
+}
+
+// acceptedOnEarlierStream reports whether the client holds a route, listener or other dependent resource from before it reconnected.
+func (s *subscription) acceptedOnEarlierStream(name string) bool {
+	_, neverAccepted := s.initial[name]
+	return !neverAccepted && s.acked[name] == nil && !s.isDependency()
+}
+
+// needsResponse reports whether a response would have any effect on the client.
+func (st *stream) needsResponse(sub *subscription, changes resourceChanges) bool {
+	if len(changes.updated) > 0 || changes.hasUnknownName || sub.awaitsFirstResponse() {
+		return true
 	}
-	sub.responded = true
-	if (sub.typeURL == ir.TypeSecret || sub.separately) && !(sub.wildcard && !st.wire.delta()) {
-		// One resource per response, because Envoy's NACK does not name the invalid one.
-		for len(changed) > 1 {
-			if err := st.respond(sub, response{resources: changed[:1:1]}); err != nil {
-				return err
-			}
-			changed = changed[1:]
-		}
+	// The state-of-the-world protocol cannot remove a resource that is subscribed by name, such as a route configuration.
+	canRemove := st.wire.delta() || sub.wildcard
+	return canRemove && len(changes.removed) > 0
+}
+
+// sendsFullState reports whether each response must list all resources. A state-of-the-world wildcard response removes every
+// resource that it omits.
+func (st *stream) sendsFullState(sub *subscription) bool { return sub.wildcard && !st.wire.delta() }
+
+// sendsSeparately reports whether each resource gets its own response. Envoy's NACK does not name an invalid secret, so a broken
+// certificate for a.test would otherwise count against that of b.test too.
+func (st *stream) sendsSeparately(sub *subscription) bool {
+	if st.sendsFullState(sub) {
+		return false
 	}
-	if err := st.respond(sub, response{resources: changed, removed: removed, replaced: replaced, newClusters: added}); err != nil {
-		return err
-	}
-	if sent.Changed > 0 && st.server.onSent != nil {
-		sent.Node, sent.Waited = st.node(), sent.Waited+time.Since(now)
-		st.server.onSent(sent)
-	}
-	if sub.typeURL == ir.TypeCluster {
-		return st.resendEndpoints(changed, now)
-	}
-	return nil
+	return sub.typeURL == ir.TypeSecret || sub.separately
 }
 
 const (
@@ -185,27 +290,36 @@ const (
 	endpointWindowTimeout = time.Second
 )
 
-// congested returns the time until which endpoint changes wait for an ACK. Endpoints that a cluster needs to warm never wait.
-// Extension configurations wait too, because Envoy subscribes to each in a request of its own.
+// congested returns the time until which changes wait for an ACK, or the zero time.
 func (s *subscription) congested() time.Time {
-	coalesced := s.typeURL == ir.TypeExtension || s.typeURL == ir.TypeEndpoint && len(s.forced) == 0
-	if !coalesced || len(s.unanswered) < endpointWindow {
+	if !s.coalescesChanges() || len(s.unanswered) < endpointWindow {
 		return time.Time{}
 	}
 	return s.unanswered[len(s.unanswered)-endpointWindow].at.Add(endpointWindowTimeout)
+}
+
+// coalescesChanges reports whether changes come in bursts and can wait for a slow client.
+func (s *subscription) coalescesChanges() bool {
+	switch s.typeURL {
+	case ir.TypeExtension:
+		return true // Envoy subscribes to each in a request of its own.
+	case ir.TypeEndpoint:
+		return len(s.forced) == 0 // Endpoints that a cluster needs to warm never wait.
+	}
+	return false
 }
 
 // respond assigns a nonce and version to a response, records it as unanswered, and sends it.
 func (st *stream) respond(sub *subscription, content response) error {
 	changed, removed := content.resources, content.removed
 	out := &reply{typeURL: sub.typeURL, nonce: st.nextNonce(), resources: changed, removed: removed}
-	if sub.wildcard && !st.wire.delta() {
-		// A state-of-the-world wildcard response removes every resource that it omits.
+	switch {
+	case st.sendsFullState(sub):
 		out.resources = slices.SortedFunc(maps.Values(sub.sent), byName)
 		out.version = digest(out.resources, nil)
-	} else if len(changed) == 1 && len(removed) == 0 {
+	case len(changed) == 1 && len(removed) == 0:
 		out.version = changed[0].Version
-	} else {
+	default:
 		out.version = digest(changed, removed)
 	}
 	now := st.server.timing.now()
@@ -226,6 +340,7 @@ func (st *stream) respond(sub *subscription, content response) error {
 		st.coldStale = true
 	case ir.TypeSecret:
 	default:
+		// sendable holds back the next version of these resources until the client has answered.
 		for _, r := range changed {
 			sub.inFlight[r.Name] = st.nonces
 		}
@@ -253,7 +368,7 @@ func (st *stream) resendEndpoints(clusters []*ir.Resource, now time.Time) error 
 		case c.EndpointSet == "":
 		case sub != nil:
 			sub.markDirty(c.EndpointSet, true)
-		case st.endpointsToResend != nil:
+		case st.endpointsToResend != nil: // The client has yet to subscribe to endpoints.
 			st.endpointsToResend[c.EndpointSet] = struct{}{}
 		}
 	}
@@ -263,115 +378,5 @@ func (st *stream) resendEndpoints(clusters []*ir.Resource, now time.Time) error 
 	return st.send(sub, now)
 }
 
-// handleAnswer records an ACK or NACK. It ignores a nonce that no response is waiting for.
-func (st *stream) handleAnswer(sub *subscription, q *request, now time.Time) {
-	responses := sub.takeAnswered(q.nonce, !st.wire.delta())
-	if len(responses) == 0 {
-		return
-	}
-	if sub.typeURL == ir.TypeCluster {
-		st.coldStale = true
-		for i := range responses {
-			st.warmPoll.dropAnswered(&responses[i])
-		}
-	}
-	if clusters, endpoints := st.subs[ir.TypeCluster], st.subs[ir.TypeEndpoint]; clusters != nil && endpoints != nil && len(clusters.unanswered) == 0 {
-		endpoints.lastResponse = map[string]uint64{} // it matters only for warming clusters
-	}
-	r := responses[len(responses)-1]
-	if q.nack {
-		st.handleNACK(sub, r, q.errorText, now)
-		responses = responses[:len(responses)-1]
-	}
-	for _, r := range responses {
-		sub.ackedVersion, sub.ackedAt = r.version, now
-		st.recordAccepted(sub, r.resources)
-		st.server.counters.count(sub.typeURL, func(c *TypeCounters) { c.ACKs++ })
-		if st.server.onACK != nil {
-			st.server.onACK(ACK{Node: st.node(), Type: sub.typeURL, Version: r.version, Resources: len(r.resources), Took: now.Sub(r.at)})
-		}
-	}
-}
-
-func (st *stream) handleNACK(sub *subscription, r response, text string, now time.Time) {
-	n := NACK{Node: st.node(), Type: sub.typeURL, Version: r.version, Text: text, At: now}
-	suspects := suspectsOf(r.resources, text)
-	for _, res := range suspects {
-		n.Names = append(n.Names, res.Name)
-		n.Origins = append(n.Origins, res.Origins...)
-	}
-	slices.SortFunc(n.Origins, ir.Origin.Compare)
-	n.Origins = slices.Compact(n.Origins)
-	if !sub.retrySeparately(r) {
-		st.recordRejected(sub, r, suspects, &n)
-	}
-	st.server.counters.count(sub.typeURL, func(c *TypeCounters) { c.NACKs++ })
-	st.server.log.Error("Envoy rejected a response", "node", n.Node, "type", shortType(n.Type), "names", strings.Join(n.Names, ","), "error", n.Text)
-	if st.server.onNACK != nil {
-		st.server.onNACK(n)
-	}
-}
-
-// clearRejection drops the NACK of a resource whose version has changed since.
-func (s *subscription) clearRejection(current *ir.Resource) {
-	if current == nil {
-		return
-	}
-	if f, ok := s.rejected[current.Name]; ok && f.version != current.Version {
-		delete(s.rejected, current.Name)
-	}
-}
-
 // onlyReported reports whether a resource is subscribed by name and known only from a reconnecting client's report.
 func (s *subscription) onlyReported(have *ir.Resource) bool { return have.Value == nil && !s.wildcard }
-
-// activeNACKs lists the NACKs that still apply, without duplicates.
-func (s *subscription) activeNACKs() []NACK {
-	var all []NACK
-	for _, name := range slices.Sorted(maps.Keys(s.rejected)) {
-		n := s.rejected[name].nack
-		if !slices.ContainsFunc(all, func(m NACK) bool { return sameNACK(m, n) }) {
-			all = append(all, n)
-		}
-	}
-	return all
-}
-
-// updateStatus copies the stream's state to nodeStatus, and calls OnStatus if the NACKs or omitted features may have changed.
-func (st *stream) updateStatus() {
-	types := make([]TypeStatus, 0, len(st.subs))
-	lacksChanged := false
-	for _, t := range st.types() {
-		sub := st.subs[t]
-		lacksChanged = lacksChanged || sub.adapted != nil && sub.lacking == nil
-		types = append(types, TypeStatus{
-			Type: t, SentVersion: sub.sentVersion, Sent: len(sub.sent), SentAt: sub.sentAt,
-			AckedVersion: sub.ackedVersion, AckedAt: sub.ackedAt, Unanswered: len(sub.unanswered), Refused: sub.activeNACKs(), Lacks: sub.lacks(),
-		})
-	}
-	st.mu.Lock()
-	nacksChanged := !slices.EqualFunc(nacksOf(st.nodeStatus.Types), nacksOf(types), sameNACK)
-	st.nodeStatus.Types, st.nodeStatus.Publication = types, st.answeredSeq
-	st.mu.Unlock()
-	changed := lacksChanged || nacksChanged
-	if changed && st.server.onStatus != nil {
-		st.server.onStatus()
-	}
-}
-
-func nacksOf(types []TypeStatus) (all []NACK) {
-	for _, t := range types {
-		all = append(all, t.Refused...)
-	}
-	return all
-}
-
-func sameNACK(a, b NACK) bool {
-	return a.At.Equal(b.At) && a.Version == b.Version && a.Text == b.Text
-}
-
-func (st *stream) status() NodeStatus {
-	st.mu.Lock()
-	defer st.mu.Unlock()
-	return st.nodeStatus
-}
