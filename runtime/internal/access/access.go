@@ -1,19 +1,8 @@
-// Package access compares two compiled programs and finds the requests that the second lets through more easily than the
-// first. It can also close exactly those requests. The evaluator's fallback and `diff --access` both use it. Only the
-// latter compares the paths that backends receive.
-//
-// The comparison covers requests with at most one value per header. It is exact unless a search reaches its limit, which
-// takes complex regular expressions; the result is then marked as uncertain.
 package access
 
 import (
-	"cmp"
-	"maps"
-	"reflect"
 	"slices"
-	"strings"
 
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -94,39 +83,27 @@ type Comparer struct {
 	rules           map[hostRules]*ruleTable // during one comparison
 }
 
-// connection is a class of connections that both programs handle uniformly.
-type connection struct {
-	base, next side
-	tls        bool
-	serverName string // exact, "*.suffix", or "" for any other
-	// serverNames are all names whose chains are like this one's.
-	serverNames []string
-	baseChains  chainIndex
-	weakenings  []Weakening
-	// newCredentials names the Secrets that accept more than in the baseline.
-	newCredentials []string
-	removal        *removalSearch
-	detailed       bool
-	policyChanges  bool
-	chainOrigins   []ir.Origin // see origins
-}
-
 // Compare returns the widenings from base to next in a stable order.
 func (c *Comparer) Compare(base, next *ir.Program) []Widening {
-	c.previous, c.cache, c.solver = c.cache, make(map[tableKey]*tablePair, len(c.cache)), solver{earlier: c.solver.values, maxWork: c.solver.maxWork}
+	// The caches keep only the entries that this comparison uses.
+	c.previous = c.cache
+	c.cache = make(map[tableKey]*tablePair, len(c.previous))
+	c.solver = solver{earlier: c.solver.values, maxWork: c.solver.maxWork}
 	c.rules = map[hostRules]*ruleTable{}
+
 	var out []Widening
 	credentials := newCredentials(base, next)
+	// A listener that only the baseline has cannot widen access.
 	for _, l := range next.Listeners {
-		for _, conn := range connections(side{program: base, listener: counterpart(base, l)}, side{program: next, listener: l}) {
-			first := len(out)
-			conn.newCredentials, conn.removal, conn.detailed = credentials, c.removal, c.detailed
+		was := side{program: base, listener: counterpart(base, l)}
+		now := side{program: next, listener: l}
+		for _, conn := range connections(was, now) {
+			conn.newCredentials = credentials
+			conn.removal = c.removal
+			conn.detailed = c.detailed
 			conn.policyChanges = c.PolicyChanges
-			if conn.next.chain.HTTP != nil {
-				out = c.compareHosts(out, conn)
-			} else if w, widens := conn.compareTCP(); widens && c.removal == nil || c.removal != nil && c.removal.removedChain(&w) {
-				out = append(out, w)
-			}
+			first := len(out)
+			out = c.compareConnection(out, conn)
 			for i := first; i < len(out); i++ {
 				conn.complete(&out[i])
 			}
@@ -136,139 +113,42 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	return out
 }
 
-// connections lists the classes of connections that the next listener accepts.
-func connections(base, next side) []*connection {
-	was, now := indexChains(base.listener), indexChains(next.listener)
-	names := slices.AppendSeq(slices.AppendSeq([]string{""}, maps.Keys(was)), maps.Keys(now))
-	slices.Sort(names)
-	var out []*connection
-	byConfig := map[[2]*ir.RouteConfig]*connection{}
-	add := func(tls bool, name string) {
-		c := &connection{base: base.with(was.pick(tls, name)), next: next.with(now.pick(tls, name)), tls: tls, serverName: name, serverNames: []string{name}, baseChains: was}
-		if c.next.chain == nil {
-			return
-		}
-		if c.bothHTTP() { // chains of one certificate share their routes and guards
-			configs := [2]*ir.RouteConfig{c.base.config, c.next.config}
-			if other := byConfig[configs]; other != nil && sameGuards(other.base.chain, c.base.chain) && sameGuards(other.next.chain, c.next.chain) {
-				other.serverNames = append(other.serverNames, name)
-				return
-			}
-			byConfig[configs] = c
-		}
-		c.weakenings = c.chainWeakenings()
-		out = append(out, c)
+// compareConnection appends the widenings of a connection.
+func (c *Comparer) compareConnection(out []Widening, conn *connection) []Widening {
+	if conn.next.chain.HTTP != nil {
+		return c.compareHosts(out, conn)
 	}
-	add(false, "")
-	for _, name := range slices.Compact(names) {
-		add(true, name)
+	w, counts := conn.compareTCP()
+	if c.removal != nil {
+		counts = c.removal.removedChain(&w)
+	}
+	if counts {
+		out = append(out, w)
 	}
 	return out
 }
 
-func sameGuards(a, b *ir.FilterChain) bool {
-	return reflect.DeepEqual(a.TLS, b.TLS) && reflect.DeepEqual(a.HTTP, b.HTTP)
+// Opens separates widenings from the differences that any fallback has. It removes the weakenings that do not count.
+func (w *Widening) Opens() bool {
+	w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), Weakening.hasUnknownIntent)
+	switch {
+	case len(w.Weakenings) > 0:
+		return true
+	case w.PathMoved:
+		// A rejected edit moves a route from /v1 to /v2. GET /v1 keeps working, because the edit asks for no protection.
+		return false
+	case w.Kind == Exposed:
+		// A rejected edit removes the rule for /debug, so GET /debug should get 404.
+		return true
+	}
+	// The requests reach another backend behind guards that are no weaker. That is harmless if GET /shop falls through to a route
+	// for / that the user wants too. It is not if it stays on a route that the user has removed.
+	return w.NewRoute
 }
 
-func (s side) with(chain *ir.FilterChain) side {
-	if chain != nil && ClosesConnections(chain) {
-		chain, s.closedRoutes = nil, chain.RouteOrigins(s.listener)
-	}
-	if s.chain = chain; chain != nil && chain.HTTP != nil {
-		s.config = cmp.Or(ir.Find(s.program.RouteConfigs, chain.HTTP.RouteConfig), &ir.RouteConfig{})
-	} else {
-		s.config = &ir.RouteConfig{}
-	}
-	return s
-}
-
-func (c *connection) bothHTTP() bool {
-	return c.base.chain != nil && c.base.chain.HTTP != nil && c.next.chain.HTTP != nil
-}
-
-func (c *connection) compareTCP() (Widening, bool) {
-	was, now := c.base.chain, c.next.chain
-	if now.TCP == nil {
-		return Widening{}, false
-	}
-	w := Widening{Kind: Exposed, Origins: now.Origins, Backends: c.next.backends(now.TCP.Clusters), NewRoute: true}
-	w.Request = c.example(request{hostField: cmp.Or(c.sni(), unlistedHost)})
-	if was == nil {
-		return w, true
-	}
-	if w.BaselineOrigins = was.Origins; was.TCP == nil {
-		return w, true
-	}
-	w.BaselineBackends = c.base.backends(was.TCP.Clusters)
-	w.NewRoute = slices.Equal(was.Match.ServerNames, now.Match.ServerNames) && !subset(now.Origins, was.Origins)
-	routes := &ir.Route{Origins: c.origins()}
-	w.Kind = Rerouted
-	w.Weakenings = slices.Concat(c.weakenings, c.featureWeakenings(ir.GuardsOf(was, nil), ir.GuardsOf(now, nil), routes))
-	if len(w.Weakenings) > 0 {
-		w.Kind = Weakened
-	}
-	return w, w.Kind == Weakened || !subset(w.Backends, w.BaselineBackends)
-}
-
-// origins returns the origins of both filter chains. The widenings of the connection share the slice.
-func (c *connection) origins() []ir.Origin {
-	if c.chainOrigins == nil {
-		c.chainOrigins = slices.Concat(c.next.chain.Origins, cmp.Or(c.base.chain, &ir.FilterChain{}).Origins)
-	}
-	return c.chainOrigins
-}
-
-// complete adds what all widenings of the connection have in common.
-func (c *connection) complete(w *Widening) {
-	w.Listeners, w.Port = c.origins(), c.next.listener.Origins
-	if c.detailed && w.site == nil {
-		w.site = &site{conn: c}
-	}
-	if c.base.chain == nil && len(c.base.closedRoutes) > 0 {
-		w.BaselineOrigins = c.base.closedRoutes
-	}
-	w.Request.Client = exampleClient(w.Weakenings)
-	// TLS chains share route configurations, so a difference that depends on the server name closes the connection.
-	if c.next.chain.HTTP == nil || c.tls && !c.bothHTTP() {
-		w.closing = closeChain(c.next.listener.Name, c.next.chain.Name, c.serverName)
-	}
-}
-
-// exampleClient returns an address that only the weaker IP rules allow, or "".
-func exampleClient(weakenings []Weakening) (address string) {
-	for _, x := range weakenings {
-		if x.client != "" {
-			address, _, _ = strings.Cut(x.client, " ")
-		}
-	}
-	return address
-}
-
-func (c *connection) sni() string { return strings.Replace(c.serverName, "*", wildcardLabel, 1) }
-
-func (c *connection) scheme() string {
-	if c.tls {
-		return "https"
-	}
-	return "http"
-}
-
-// example turns the solver's answer into a request on this connection.
-func (c *connection) example(r request) simulator.Request {
-	out := simulator.Request{
-		Method: cmp.Or(r[methodField], "GET"), Scheme: c.scheme(), Host: cmp.Or(r[hostField], unlistedHost), Path: cmp.Or(r[pathField], "/"),
-		TLS: c.tls, SNI: c.sni(), Port: c.next.listener.Port, Listener: c.next.listener.Name,
-	}
-	if name := hostname.WithoutPort(out.Host); c.tls && slices.Contains(c.serverNames, name) {
-		out.SNI = name
-	}
-	separator := "?"
-	for _, field := range slices.Sorted(maps.Keys(r)) {
-		if name, ok := strings.CutPrefix(field, queryMark); ok {
-			out.Path, separator = out.Path+separator+name+"="+r[field], "&"
-		} else if field != pathField && !strings.HasPrefix(field, ":") && (field != protoField || r[field] != c.scheme()) {
-			out.Headers = append(out.Headers, simulator.Header{Name: field, Value: r[field]})
-		}
-	}
-	return out
+// hasUnknownIntent reports whether one script or TLS setting only differs from another. An invalid script or cipher list does not
+// show how strict its author wanted to be, and a typo in it must not close every request of the listener.
+func (w Weakening) hasUnknownIntent() bool {
+	isScriptOrTLS := w.Guard == Script || w.Guard == TLS
+	return w.Replaced && isScriptOrTLS
 }

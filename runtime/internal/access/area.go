@@ -4,13 +4,15 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
+
+// This file keeps requests guarded after a RoutePolicy has lost its target. If the guarded route for /admin is deleted, GET /admin
+// falls through to /. The evaluator stores the route's Area, and closes the requests that Unguarded finds in each later program.
 
 // Area is the set of requests that some routes of one virtual host handled. It is a baseline that stays meaningful without
 // its program, and its JSON form is stored.
@@ -35,135 +37,13 @@ type AreaRule struct {
 	Match  ir.Match  `json:"match"`
 }
 
+// isException reports whether the rule takes requests out of the area, like an open /admin/health before a guarded /admin.
+func (r AreaRule) isException() bool { return r.Object == ir.Origin{} }
+
 // Keep returns the area with only the rules of the objects that keep accepts, and whether any remain.
 func (a Area) Keep(keep func(ir.Origin) bool) (Area, bool) {
-	remains := false
-	a.Rules = slices.DeleteFunc(slices.Clone(a.Rules), func(r AreaRule) bool {
-		kept := r.Object != ir.Origin{} && keep(r.Object)
-		remains = remains || kept
-		return !kept && r.Object != ir.Origin{}
-	})
-	return a, remains
-}
-
-// Tables indexes the virtual hosts of a program. It is not safe for concurrent use.
-type Tables struct {
-	configs map[string]*indexedConfig
-	byName  map[string][]*table
-	names   *hostname.Index[string] // the keys of byName
-	// irregular are those that can match a request without covering its hostKey, such as a wildcard that matches a port.
-	irregular []string
-	sources   map[tableName]*areaSource
-	solver    solver
-	// cache has the results that these tables have used, and inherited those of the previous tables.
-	cache, inherited searchCache
-}
-
-type indexedConfig struct {
-	side    // of the first chain that uses it
-	sockets []string
-	byName  map[string]*table
-}
-
-type table struct {
-	*indexedConfig
-	host  *ir.VirtualHost
-	names []string
-	rules *versionedRules // nil until needed
-	// weaker caches lacksGuards.
-	weaker map[guardedRoute]bool
-}
-
-type guardedRoute struct {
-	route  *ir.Route
-	policy *ir.RoutePolicy
-}
-
-// NewTables indexes a program.
-func NewTables(p *ir.Program) *Tables {
-	x := &Tables{configs: map[string]*indexedConfig{}, byName: map[string][]*table{}, sources: map[tableName]*areaSource{}, cache: newSearchCache(0)}
-	for _, l := range p.Listeners {
-		for _, chain := range l.Chains {
-			if chain.HTTP == nil {
-				continue
-			}
-			c := x.configs[chain.HTTP.RouteConfig]
-			if c == nil {
-				c = x.add(side{program: p, listener: l}.with(chain))
-				x.configs[chain.HTTP.RouteConfig] = c
-			}
-			if socket := schemeOf(chain) + "://" + l.Service + ":" + strconv.Itoa(int(l.Port)); !slices.Contains(c.sockets, socket) {
-				c.sockets = append(c.sockets, socket)
-			}
-		}
-	}
-	names := slices.Sorted(maps.Keys(x.byName))
-	x.names = hostname.NewIndex(names, func(name string) string { return name })
-	for _, name := range names {
-		if isWildcard(name) && strings.TrimRight(name, "*0123456789") != name || strings.ToLower(name) != name {
-			x.irregular = append(x.irregular, name)
-		}
-	}
-	return x
-}
-
-func (x *Tables) add(s side) *indexedConfig {
-	c := &indexedConfig{side: s, byName: map[string]*table{}}
-	for _, v := range s.config.VirtualHosts {
-		t := &table{indexedConfig: c, host: v, names: namesOf(v)}
-		for _, name := range t.names {
-			c.byName[name], x.byName[name] = t, append(x.byName[name], t)
-		}
-	}
-	return c
-}
-
-func schemeOf(chain *ir.FilterChain) string {
-	if chain.TLS != nil {
-		return "https"
-	}
-	return "http"
-}
-
-func (c *indexedConfig) isOn(sockets []string) bool {
-	return slices.ContainsFunc(c.sockets, func(s string) bool { return slices.Contains(sockets, s) })
-}
-
-func namesOf(v *ir.VirtualHost) (names []string) {
-	for _, d := range v.Domains {
-		names = append(names, hostname.WithoutPort(d))
-	}
-	slices.Sort(names)
-	return slices.Compact(names)
-}
-
-func isWildcard(name string) bool { return strings.Contains(name, "*") }
-
-// serving calls visit for each table that takes requests for a host pattern, with the name by which it does. Below a wildcard,
-// it tries only the given names, unless they are nil.
-func (x *Tables) serving(pattern string, names []string, visit func(t *table, name string)) {
-	covered := map[*indexedConfig]string{}
-	for name := range hostname.Covering(pattern) {
-		for _, t := range x.byName[name] {
-			if first := covered[t.indexedConfig]; first == "" || first == name {
-				covered[t.indexedConfig] = name
-				visit(t, name)
-			}
-		}
-	}
-	if !isWildcard(pattern) {
-		return
-	}
-	if names == nil {
-		names = x.names.Overlapping(pattern)
-	}
-	for _, name := range names {
-		if hostname.Overlaps(name, pattern) && !hostname.Covers(name, pattern) {
-			for _, t := range x.byName[name] {
-				visit(t, name)
-			}
-		}
-	}
+	a.Rules = slices.DeleteFunc(slices.Clone(a.Rules), func(r AreaRule) bool { return !r.isException() && !keep(r.Object) })
+	return a, !every(a.Rules, AreaRule.isException)
 }
 
 // areaSource is what the areas of one virtual host have in common.
@@ -185,8 +65,10 @@ func (x *Tables) areaSource(config *ir.RouteConfig, host *ir.VirtualHost) *areaS
 			switch {
 			case t.host == host:
 			case t.isOn(c.sockets) && rank(name) > rank(pattern):
+				// Requests for a.test never reached the virtual host of *.test.
 				a.OtherHosts = append(a.OtherHosts, name)
 			case slices.ContainsFunc(t.host.Routes, func(r *ir.Route) bool { return r.Forward != nil }):
+				// Another port served the same name with its own routes, which the policy did not guard.
 				a.OtherSockets = append(a.OtherSockets, t.sockets...)
 			}
 		})
@@ -209,7 +91,8 @@ func (x *Tables) Area(config *ir.RouteConfig, host *ir.VirtualHost, objects map[
 	for route := range objects {
 		for _, n := range source.positions[route] {
 			own := source.rules.rules[n]
-			inside, included[n] = append(inside, own), true
+			inside = append(inside, own)
+			included[n] = true
 			for _, i := range source.rules.forPath(own.host, own.prefix) {
 				// A redirect to HTTPS takes no request out of the area, because the client repeats it.
 				earlier := host.Routes[i]
@@ -261,7 +144,15 @@ func hostCondition(name string, invert bool) condition {
 // hostScope selects some of the hosts of a table.
 type hostScope struct {
 	name       string
-	conditions []condition
+	conditions []condition // nil for all hosts
+}
+
+// exactHost returns the hostKey that the conditions require, or "".
+func (s hostScope) exactHost() string {
+	if s.conditions == nil || isWildcard(s.name) {
+		return ""
+	}
+	return hostKey(s.name)
 }
 
 // scopes returns the tables that serve hosts of the area, each with the conditions that single those hosts out.
@@ -269,33 +160,27 @@ func (x *Tables) scopes(a *Area, names []string) (tables []*table, scopes map[*t
 	scopes = map[*table][]hostScope{}
 	whole := map[*table]int{} // counts the names that lie inside the area
 	for _, pattern := range a.Hosts {
-		precedes := func(name string) bool {
-			_, listed := slices.BinarySearch(a.OtherHosts, name)
-			return listed && rank(name) > rank(pattern)
-		}
 		x.serving(pattern, names, func(t *table, name string) {
+			// The scope is the narrower of the two. If the area's a.test is now served by "*", only a.test may be closed there.
 			inside := hostname.Covers(pattern, name)
 			if !inside {
 				name = pattern
 			}
-			if slices.ContainsFunc(slices.Collect(hostname.Covering(name)), precedes) || slices.ContainsFunc(scopes[t], func(s hostScope) bool { return s.name == name }) {
+			isListed := func(s hostScope) bool { return s.name == name }
+			if a.excludesHosts(name, pattern) || slices.ContainsFunc(scopes[t], isListed) {
 				return
 			}
-			s := hostScope{name, []condition{hostCondition(name, false)}}
-			for _, other := range a.OtherHosts {
-				hasOwnTable := t.byName[other] != nil && t.byName[other] != t
-				if isWildcard(name) && !hasOwnTable && precedes(other) && hostname.Overlaps(other, name) {
-					s.conditions, inside = append(s.conditions, hostCondition(other, true)), false
-				}
-			}
-			if inside {
+			exceptions := a.hostExceptions(t, name, pattern)
+			if inside && len(exceptions) == 0 {
 				whole[t]++
 			}
-			if scopes[t] = append(scopes[t], s); len(scopes[t]) == 1 {
+			if len(scopes[t]) == 0 {
 				tables = append(tables, t)
 			}
+			scopes[t] = append(scopes[t], hostScope{name, append([]condition{hostCondition(name, false)}, exceptions...)})
 		})
 	}
+	// A table that lies inside the area needs no condition on the host.
 	for t, n := range whole {
 		if n == len(t.names) {
 			scopes[t] = []hostScope{{name: t.names[0]}}
@@ -304,22 +189,59 @@ func (x *Tables) scopes(a *Area, names []string) (tables []*table, scopes map[*t
 	return tables, scopes
 }
 
+// tookPrecedence reports whether a name had its own virtual host, which took requests before the area's pattern.
+func (a *Area) tookPrecedence(name, pattern string) bool {
+	_, listed := slices.BinarySearch(a.OtherHosts, name)
+	return listed && rank(name) > rank(pattern)
+}
+
+// excludesHosts reports whether no request for the name belonged to the area's pattern. If *.shop.test had its own virtual host,
+// a new eu.shop.test is outside the area of *.test.
+func (a *Area) excludesHosts(name, pattern string) bool {
+	for wider := range hostname.Covering(name) {
+		if a.tookPrecedence(wider, pattern) {
+			return true
+		}
+	}
+	return false
+}
+
+// hostExceptions returns conditions that exclude the hosts which were outside the area, but which the table's wildcard now serves.
+func (a *Area) hostExceptions(t *table, name, pattern string) (out []condition) {
+	if !isWildcard(name) {
+		return nil
+	}
+	for _, other := range a.OtherHosts {
+		hasOwnTable := t.byName[other] != nil && t.byName[other] != t
+		if !hasOwnTable && a.tookPrecedence(other, pattern) && hostname.Overlaps(other, name) {
+			out = append(out, hostCondition(other, true))
+		}
+	}
+	return out
+}
+
 // Unguarded returns the requests of the area that reach a backend with weaker guards than the policy has.
 func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 	wanted, objects := make([]*rule, len(a.Rules)), map[ir.Origin]bool{}
 	for i := range a.Rules {
-		wanted[i], objects[a.Rules[i].Object] = newRule(&a.Rules[i].Match, a.StrippedPort), true
-		wanted[i].total = a.Rules[i].Object == ir.Origin{} // only those can take requests from later rules
+		r := &a.Rules[i]
+		wanted[i] = newRule(&r.Match, a.StrippedPort)
+		wanted[i].total = r.isException() // only those can take requests from later rules
+		objects[r.Object] = true
 	}
+	wasTarget := func(o ir.Origin) bool { return objects[o] }
 	tables, scopes := x.scopes(a, x.namesFor(wanted))
 	area := x.areaTable(wanted)
 	for _, t := range tables {
 		sameSocket := t.isOn(a.Sockets)
-		if !sameSocket && subset(t.sockets, a.OtherSockets) {
+		wasNeverGuarded := !sameSocket && subset(t.sockets, a.OtherSockets)
+		if wasNeverGuarded {
 			continue
 		}
 		isOpen := func(r *ir.Route) bool {
-			return r.Forward != nil && (sameSocket || slices.ContainsFunc(r.Origins, func(o ir.Origin) bool { return objects[o] })) && t.isWeaker(r, policy)
+			// On the old port, any route that takes GET /admin needs the guards. On a new port, only the former target does.
+			needsGuards := sameSocket || slices.ContainsFunc(r.Origins, wasTarget)
+			return r.Forward != nil && needsGuards && t.isWeaker(r, policy)
 		}
 		for _, scope := range scopes[t] {
 			out = x.search(out, t, scope, area, isOpen)
@@ -328,53 +250,77 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 	return out
 }
 
-// search appends the requests of the wanted rules that reach an open route of the table.
-func (x *Tables) search(out []Widening, t *table, scope hostScope, wanted *ruleTable, isOpen func(*ir.Route) bool) []Widening {
+// search appends the requests of the area that reach an open route of the table.
+func (x *Tables) search(out []Widening, t *table, scope hostScope, area *ruleTable, isOpen func(*ir.Route) bool) []Widening {
 	if t.rules == nil {
 		t.rules = x.rulesOf(t)
 	}
-	host, prefix, scopeKey := "", "", key(scope.conditions)
+	host, scopeKey := scope.exactHost(), key(scope.conditions)
+	hostPrefix := ""
 	if scope.conditions != nil {
-		if prefix = scope.conditions[0].literalPrefix(); !isWildcard(scope.name) {
-			host = hostKey(scope.name)
-		}
+		hostPrefix = scope.conditions[0].literalPrefix()
 	}
-	for _, i := range wanted.forHost(host) {
-		w := wanted.rules[i]
-		for _, n := range t.rules.forPath(cmp.Or(host, w.host), w.prefix) {
-			r := t.rules.rules[n]
-			if w.total || !mayOverlap(r.hostPrefix, prefix) || !w.mayOverlap(r) {
+	for _, i := range area.forHost(host) {
+		wanted := area.rules[i]
+		if wanted.total {
+			continue // an exception
+		}
+		for _, n := range t.rules.forPath(cmp.Or(host, wanted.host), wanted.prefix) {
+			served := t.rules.rules[n]
+			if !mayOverlap(served.hostPrefix, hostPrefix) || !wanted.mayOverlap(served) {
 				continue
 			}
-			for _, route := range r.routes {
+			for _, route := range served.routes {
 				if !isOpen(route) {
 					continue
 				}
-				found := x.cached(searchKey{w, scopeKey, route, t.rules.version(cmp.Or(r.host, host, w.host))}, func() searchResult {
-					q, result := x.solver.solve(onPath(slices.Concat(r.on(cmp.Or(host, w.host)), w.on(cmp.Or(host, r.host)), scope.conditions)), func(q request) []condition {
-						if earlier := t.rules.intercepted(&x.solver, q, n); earlier != nil {
-							return earlier
-						}
-						return wanted.intercepted(&x.solver, q, i)
-					})
-					if result == impossible {
-						return searchResult{}
-					}
-					return searchResult{closeRoute(t.config, t.host, r.idOf(route), slices.Concat(w.on(r.host), scope.conditions)),
-						cmp.Or(q[methodField], "GET"), cmp.Or(q[hostField], unlistedHost), cmp.Or(q[pathField], "/")}
+				version := t.rules.version(cmp.Or(served.host, host, wanted.host))
+				result := x.cached(searchKey{wanted, scopeKey, route, version}, func() searchResult {
+					return areaCandidate{area: area, table: t, wanted: i, served: n, route: route}.confirm(&x.solver, scope)
 				})
-				if found.closing == nil {
+				if result.closing == nil {
 					continue
 				}
-				example := simulator.Request{Method: found.method, Scheme: schemeOf(t.chain), Host: found.host, Path: found.path, Port: t.listener.Port}
+				example := simulator.Request{Method: result.method, Scheme: schemeOf(t.chain), Host: result.host, Path: result.path, Port: t.listener.Port}
 				if !isWildcard(scope.name) {
 					example.Host = scope.name
 				}
-				out = append(out, Widening{Kind: Weakened, Request: example, Route: route, Origins: route.Origins, closing: found.closing})
+				out = append(out, Widening{Kind: Weakened, Request: example, Route: route, Origins: route.Origins, closing: result.closing})
 			}
 		}
 	}
 	return out
+}
+
+// areaCandidate is a rule of an area, and an open route that may take its requests.
+type areaCandidate struct {
+	area           *ruleTable
+	table          *table
+	wanted, served int // positions of the rules in area and table
+	route          *ir.Route
+}
+
+// confirm looks for a request that matches both rules, and that neither an earlier route nor an exception of the area takes.
+func (c areaCandidate) confirm(s *solver, scope hostScope) searchResult {
+	wanted, served := c.area.rules[c.wanted], c.table.rules.rules[c.served]
+	host := scope.exactHost()
+	required := slices.Concat(served.on(cmp.Or(host, wanted.host)), wanted.on(cmp.Or(host, served.host)), scope.conditions)
+	r, result := s.solve(onPath(required), func(r request) []condition {
+		if earlier := c.table.rules.intercepted(s, r, c.served); earlier != nil {
+			return earlier
+		}
+		return c.area.intercepted(s, r, c.wanted)
+	})
+	if result == impossible {
+		return searchResult{}
+	}
+	further := slices.Concat(wanted.on(served.host), scope.conditions)
+	return searchResult{
+		closing: closeRoute(c.table.config, c.table.host, served.idOf(c.route), further),
+		method:  cmp.Or(r[methodField], "GET"),
+		host:    cmp.Or(r[hostField], unlistedHost),
+		path:    cmp.Or(r[pathField], "/"),
+	}
 }
 
 // isWeaker is lacksGuards with a cache, because one policy can have many areas.
@@ -393,9 +339,14 @@ func (t *table) isWeaker(r *ir.Route, policy *ir.RoutePolicy) bool {
 // lacksGuards reports whether the route may admit a request that the policy rejects.
 func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 	now := ir.GuardsOf(t.chain, r)
-	if now.Closed() || slices.Contains(r.Policies, policy.Origin.Ref) {
+	hasPolicy := slices.Contains(r.Policies, policy.Origin.Ref)
+	if now.Closed() || hasPolicy {
 		return false
 	}
+	if policy.Closed {
+		return true // The policy rejects every request, so no other guard is as strict.
+	}
+	// Another policy with the same login is enough. A missing rate limit is no reason to close GET /admin.
 	var was ir.Guards
 	for _, g := range ir.CombineGuards(policy.Guards) {
 		if g.Feature.ControlsAccess() {
@@ -403,5 +354,5 @@ func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 		}
 	}
 	c := connection{base: t.side, next: t.side}
-	return policy.Closed || len(c.featureWeakenings(was, now)) > 0
+	return len(c.featureWeakenings(was, now)) > 0
 }

@@ -43,9 +43,10 @@ func (x *Tables) Inherit(previous *Tables) {
 func (x *Tables) cached(k searchKey, search func() searchResult) searchResult {
 	result, known := x.inherited.results[k]
 	if !known {
-		if result, known = x.cache.results[k]; !known {
-			result = search()
-		}
+		result, known = x.cache.results[k]
+	}
+	if !known {
+		result = search()
 	}
 	x.cache.results[k] = result
 	return result
@@ -60,7 +61,8 @@ func (x *Tables) areaTable(rules []*rule) *ruleTable {
 	content := b.String()
 	t := x.cache.areas[content]
 	if t == nil {
-		if t = x.inherited.areas[content]; t == nil {
+		t = x.inherited.areas[content]
+		if t == nil {
 			t = newRuleTable(rules)
 		}
 		x.cache.areas[content] = t

@@ -61,75 +61,107 @@ func (a automaton) read(threads []uint32, value string, last, r rune) []uint32 {
 
 // construct returns the shortest value that fits the constraints, by a breadth-first search over the product of their automata.
 func (s *solver) construct(field string, constraints []constraint, fits func(value string, present bool) bool) (string, outcome) {
-	var automata []automaton
-	add := func(pattern string, want bool) bool {
-		re, err := syntax.Parse(pattern, syntax.Perl)
-		if err != nil {
-			return false
-		}
-		program, err := syntax.Compile(re.Simplify())
-		automata = append(automata, automaton{program: program, want: want})
-		return err == nil
+	automata, ok := automataOf(field, constraints)
+	if !ok {
+		return "", undecided
 	}
-	skipped := 0
-	for _, c := range constraints {
-		if !add(c.pattern(), c.want != c.invert) {
-			return "", undecided
-		}
-		added := &automata[len(automata)-1]
-		added.lead, added.skip, skipped = c.lead, c.skip, max(skipped, c.skip)
-		if port := c.port; port != "" { // the pattern is only an upper bound; these three determine the condition
-			c.port = ""
-			add(c.pattern(), false)
-			add(c.pattern()+":"+port, false)
-			add(".*:"+port, false)
-		}
-	}
-	add(cmp.Or(validValues[field], ".*"), true)
-	type state struct {
-		value   string
-		last    rune
-		threads [][]uint32
-	}
-	start := state{last: -1}
+	start, maxSkip := searchState{last: -1}, 0
 	for _, a := range automata {
 		start.threads = append(start.threads, a.start())
+		maxSkip = max(maxSkip, a.skip)
 	}
 	letters, seen := alphabet(automata), map[string]bool{}
 	defer func() { s.largeStates += max(0, len(seen)-smallStates) }()
-	for queue := []state{start}; len(queue) > 0; queue = queue[1:] {
-		at, valid := queue[0], len(automata)-1
-		if len(automata[valid].step(at.threads[valid], at.last, -1)) > 0 && fits(at.value, true) {
+	validity := len(automata) - 1
+	for queue := []searchState{start}; len(queue) > 0; queue = queue[1:] {
+		at := queue[0]
+		isValid := len(automata[validity].step(at.threads[validity], at.last, -1)) > 0
+		if isValid && fits(at.value, true) {
 			return at.value, found
 		}
-		if len(seen) > maxStates || len(seen) > smallStates && s.largeStates > sharedStates {
+		if len(seen) > s.stateLimit() {
 			return "", undecided
 		}
-	letter:
 		for _, r := range letters {
-			var threads [][]uint32
-			id := binary.AppendUvarint(nil, uint64(min(len(at.value), skipped)))
-			for i, a := range automata {
-				next := a.read(at.threads[i], at.value, at.last, r)
-				if a.want && len(next) == 0 {
-					continue letter
-				}
-				threads = append(threads, next)
-				for _, pc := range next {
-					id = binary.AppendUvarint(id, uint64(pc)+1)
-				}
-				id = append(id, 0)
+			threads := at.advance(automata, r)
+			if threads == nil {
+				continue
 			}
-			if syntax.IsWordChar(r) {
-				id = append(id, 1)
-			}
+			id := stateID(threads, min(len(at.value), maxSkip), r)
 			if !seen[string(id)] {
 				seen[string(id)] = true
-				queue = append(queue, state{at.value + string(r), r, threads})
+				queue = append(queue, searchState{at.value + string(r), r, threads})
 			}
 		}
 	}
 	return "", impossible
+}
+
+func (s *solver) stateLimit() int {
+	if s.largeStates > sharedStates {
+		return smallStates
+	}
+	return maxStates
+}
+
+// automataOf compiles the constraints. The last automaton accepts the valid values of the field.
+func automataOf(field string, constraints []constraint) (automata []automaton, ok bool) {
+	add := func(pattern string, a automaton) bool {
+		re, err := syntax.Parse(pattern, syntax.Perl)
+		if err != nil {
+			return false
+		}
+		a.program, err = syntax.Compile(re.Simplify())
+		automata = append(automata, a)
+		return err == nil
+	}
+	for _, c := range constraints {
+		if !add(c.pattern(), automaton{want: !c.excludes(), lead: c.lead, skip: c.skip}) {
+			return nil, false
+		}
+		if port := c.port; port != "" { // the pattern is only an upper bound; these three determine the condition
+			c.port = ""
+			add(c.pattern(), automaton{})
+			add(c.pattern()+":"+port, automaton{})
+			add(".*:"+port, automaton{})
+		}
+	}
+	add(cmp.Or(validValues[field], ".*"), automaton{want: true})
+	return automata, true
+}
+
+// searchState is the start of a value, with the threads (positions in the program) of each automaton after reading it.
+type searchState struct {
+	value   string
+	last    rune
+	threads [][]uint32
+}
+
+// advance returns the threads after one more character, or nil if a required pattern can no longer match.
+func (at searchState) advance(automata []automaton, r rune) (threads [][]uint32) {
+	for i, a := range automata {
+		next := a.read(at.threads[i], at.value, at.last, r)
+		if a.want && len(next) == 0 {
+			return nil
+		}
+		threads = append(threads, next)
+	}
+	return threads
+}
+
+// stateID is equal for two values that no automaton can distinguish, whatever follows. The search continues only the first.
+func stateID(threads [][]uint32, skipped int, last rune) []byte {
+	id := binary.AppendUvarint(nil, uint64(skipped))
+	for _, list := range threads {
+		for _, pc := range list {
+			id = binary.AppendUvarint(id, uint64(pc)+1)
+		}
+		id = append(id, 0)
+	}
+	if syntax.IsWordChar(last) { // \b depends on it
+		id = append(id, 1)
+	}
+	return id
 }
 
 // alphabet returns ASCII and the boundaries of every other character range that the automata mention.

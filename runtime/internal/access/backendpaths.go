@@ -9,6 +9,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// This file compares the paths that backends receive. Envoy applies the guards of the route that matches before the rewrite, so an
+// open /m/ that rewrites to / delivers GET /m/admin/ as /admin/, without the guards of the route for /admin/.
+
 // maxGuardedRoutes bounds the guarded routes that one changed route is compared with.
 const maxGuardedRoutes = 200
 
@@ -53,7 +56,11 @@ func (l forwarders) matching(scope, path string, below bool) iter.Seq[*forwarder
 		for end := len(full); end >= len(scope) && len(l) > 0; end-- {
 			key := full[:end]
 			i, _ := slices.BinarySearchFunc(l, key, func(f forwarder, key string) int { return strings.Compare(f.key, key) })
-			for ; i < len(l) && (l[i].key == key || below && key == full && strings.HasPrefix(l[i].key, key)); i++ {
+			for ; i < len(l); i++ {
+				isLongerPath := below && key == full && strings.HasPrefix(l[i].key, key)
+				if l[i].key != key && !isLongerPath {
+					break
+				}
 				if !yield(&l[i]) {
 					return
 				}
@@ -84,15 +91,19 @@ type pathSearch struct {
 func (x *pathSearch) newPath(w *Widening, services []string) (best *backendPath) {
 	swaps := swapsOf(w.Route)
 	for _, service := range services {
+		// A rewrite by regular expression may produce any path, so it is safe only if every path was reachable.
 		if swaps == nil && !x.reachedAllPaths(w, service) {
 			return &backendPath{}
 		}
 		for _, swap := range swaps {
-			if p := x.search(w, service, swap, nil); p != nil && p.certain {
-				return p
-			} else if p != nil {
-				best = p
+			p := x.search(w, service, swap, nil)
+			if p == nil {
+				continue
 			}
+			if p.certain {
+				return p
+			}
+			best = p
 		}
 	}
 	return best
@@ -104,7 +115,8 @@ func (x *pathSearch) guardedPath(w *Widening, services []string, index *backendI
 	for _, service := range services {
 		for _, own := range (forwarders{}).add("", forwarder{path: w.site.rule().conditions[0]}, swapsOf(w.Route)) {
 			for other := range index.guardedRoutes(service).matching("", own.key, true) {
-				if compared++; compared > maxGuardedRoutes {
+				compared++
+				if compared > maxGuardedRoutes {
 					return &backendPath{guardedBy: other.route.Origins, lacking: []Weakening{{Guard: Authentication, Replaced: true,
 						Detail: "the backend has too many guarded routes to compare"}}}
 				}
@@ -113,11 +125,15 @@ func (x *pathSearch) guardedPath(w *Widening, services []string, index *backendI
 				if len(lacking) == 0 || isItself {
 					continue
 				}
-				if p := x.sharedPath(w, service, &own, other); p != nil {
-					if p.guardedBy, p.lacking, best = other.route.Origins, lacking, p; p.certain {
-						return p
-					}
+				p := x.sharedPath(w, service, &own, other)
+				if p == nil {
+					continue
 				}
+				p.guardedBy, p.lacking = other.route.Origins, lacking
+				if p.certain {
+					return p
+				}
+				best = p
 			}
 		}
 	}
@@ -152,11 +168,10 @@ func (x *pathSearch) search(w *Widening, service string, swap pathSwap, required
 	r, result := w.site.confirm(x.solver, slices.Concat(swap.domain(), required), func(r request) []condition {
 		return x.reachedBefore(w, service, swap, w.site.rule().prefix, r)
 	})
-	_, opaque := r[":path"]
 	switch {
 	case result == impossible:
 		return nil
-	case result == undecided || opaque:
+	case isUncertain(r, result):
 		return &backendPath{}
 	}
 	return &backendPath{request: r, path: swap.apply(r[pathField]), certain: true}
@@ -178,17 +193,20 @@ func (x *pathSearch) reachedBefore(w *Widening, service string, swap pathSwap, p
 	conn, table := w.site.conn, w.site.tables.base
 	for _, host := range []string{hostKey(r[hostField]), ""} {
 		for f := range x.baseline(conn, table).matching(tableScope(service, host), swap.apply(r[pathField]), false) {
+			// Undo the old route's rewrite. If GET /m/a now delivers /a, the old route from /v1/ to / needed GET /v1/a for that.
 			old := f.swap.invertible()
 			toOld, ok := swap.undoneBy(old)
 			if !ok || f.opaque {
 				continue
 			}
-			other, required := maps.Clone(r), slices.Concat(onPath(table.rules[f.position].conditions), old.domain())
-			other[pathField] = toOld.apply(r[pathField])
-			if other[pathField] == "" || !x.solver.matches(required, other) || len(conn.routeWeakenings(f.route, w.Route)) > 0 {
+			oldRequest := maps.Clone(r)
+			oldRequest[pathField] = toOld.apply(r[pathField])
+			required := slices.Concat(onPath(table.rules[f.position].conditions), old.domain())
+			matchedOldRoute := oldRequest[pathField] != "" && x.solver.matches(required, oldRequest)
+			if !matchedOldRoute || conn.isWeaker(f.route, w.Route) {
 				continue
 			}
-			if further, ok := x.bypassing(w, service, f, other, toOld.image(prefix)); ok {
+			if further, ok := x.bypassing(w, service, f, oldRequest, toOld.image(prefix)); ok {
 				return toOld.before(x.solver, append(required, further...))
 			}
 		}
@@ -201,8 +219,11 @@ func (x *pathSearch) reachedBefore(w *Widening, service string, swap pathSwap, p
 func (x *pathSearch) bypassing(w *Widening, service string, f *forwarder, r request, prefix string) (out []condition, ok bool) {
 	conn, table := w.site.conn, w.site.tables.base
 	harmless := func(route *ir.Route) bool {
-		return builtIn(route.Origins) || route.Forward != nil && sameRewrite(route, f.route) &&
-			slices.Contains(conn.base.services(route), service) && len(conn.routeWeakenings(route, w.Route)) == 0
+		if builtIn(route.Origins) {
+			return true
+		}
+		forwardsAlike := route.Forward != nil && sameRewrite(route, f.route) && slices.Contains(conn.base.services(route), service)
+		return forwardsAlike && !conn.isWeaker(route, w.Route)
 	}
 	fails := func(c condition) bool {
 		value, present := r[c.field]
@@ -213,7 +234,8 @@ func (x *pathSearch) bypassing(w *Widening, service string, f *forwarder, r requ
 			break
 		}
 		earlier := table.rules[i]
-		if !earlier.total || !earlier.mayOverlap(table.rules[f.position]) || slices.ContainsFunc(earlier.routes, harmless) {
+		mayIntercept := earlier.total && earlier.mayOverlap(table.rules[f.position])
+		if !mayIntercept || slices.ContainsFunc(earlier.routes, harmless) {
 			continue
 		}
 		conditions := onPath(earlier.conditions)
@@ -221,6 +243,7 @@ func (x *pathSearch) bypassing(w *Widening, service string, f *forwarder, r requ
 		if failed < 0 {
 			return nil, false
 		}
+		// Every request that fails the same condition passes by this rule. An absent header also fails the inverted condition.
 		c := conditions[failed]
 		if _, present := r[c.field]; present {
 			c.invert = !c.invert

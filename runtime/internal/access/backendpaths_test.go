@@ -101,12 +101,14 @@ func TestDiffReportsEveryNewBackendPath(t *testing.T) {
 			if c.BackendPath == "" || strings.Contains(r.Path, "//") {
 				continue
 			}
-			if r.Client = outsider; len(c.RemainingGuards) > 0 {
+			r.Client = outsider
+			if len(c.RemainingGuards) > 0 {
 				r.Client = insider
 			}
 			all := deliveries(now.Effective(), r)
 			i := slices.IndexFunc(all, func(d delivery) bool { return d.route == c.Route[0] && d.path == c.BackendPath })
-			if confirmed++; i < 0 {
+			confirmed++
+			if i < 0 {
 				fail("wrong example", r, delivery{})
 			}
 			// The comparison does not invert regular expressions and full paths.
@@ -125,10 +127,12 @@ func TestDiffReportsEveryNewBackendPath(t *testing.T) {
 			for _, d := range deliveries(now.Effective(), r) {
 				previous := deliveries(old.Effective(), r)
 				moved := len(previous) > 0 && !slices.ContainsFunc(previous, func(old delivery) bool { return old.service == d.service })
-				if d.guarded && moved || strings.Contains(r.Path+" "+d.path, "//") || wasReachable(old.Effective(), r, d, true) {
+				isException := d.guarded && moved
+				if isException || strings.Contains(r.Path+" "+d.path, "//") || wasReachable(old.Effective(), r, d, true) {
 					continue
 				}
-				if found++; !slices.ContainsFunc(report.Changes, func(c Change) bool { return c.Route[0] == d.route }) {
+				found++
+				if !slices.ContainsFunc(report.Changes, func(c Change) bool { return c.Route[0] == d.route }) {
 					fail("not reported", r, d)
 				}
 			}

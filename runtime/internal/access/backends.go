@@ -66,7 +66,7 @@ func (r servedRoute) describeGuards() (out []string) {
 	if g.Auth != nil {
 		out = append(out, "authentication service "+strings.TrimPrefix(r.target(g.Auth.Cluster), "k8s/"))
 	}
-	if g.RateLimit != nil && g.RateLimit.FailureModeDeny {
+	if isMandatory(g.RateLimit) {
 		out = append(out, "rate limit service")
 	}
 	for _, f := range g.Features {
@@ -79,21 +79,28 @@ func requiresCertificate(g ir.Guards) bool { return g.TLS != nil && g.TLS.Requir
 
 // isOpen reports whether a client needs neither credentials nor a listed address to pass the guards.
 func isOpen(g ir.Guards) bool {
-	return g.Auth == nil && !slices.ContainsFunc(g.Features, needsCredentialsOrAddress) && !requiresCertificate(g) &&
-		!slices.ContainsFunc(addressRules(g), func(r *ir.AddressRules) bool { return len(r.Allow) > 0 })
+	authenticates := g.Auth != nil || requiresCertificate(g) || slices.ContainsFunc(g.Features, needsCredentialsOrAddress)
+	// A deny list or a rate limit still admits GET / from almost anyone.
+	hasAllowList := slices.ContainsFunc(addressRules(g), func(r *ir.AddressRules) bool { return len(r.Allow) > 0 })
+	return !authenticates && !hasAllowList
 }
 
 // lacks returns the guards of another route, which may be on another host or port, that r does not have.
 func (r servedRoute) lacks(other servedRoute) []Weakening {
 	c := connection{base: other.side, next: r.side}
 	c.weakenings = c.chainWeakenings()
-	out := slices.DeleteFunc(c.routeWeakenings(other.route, r.route), func(w Weakening) bool {
-		return w.Guard == TLS || w.Guard == UpstreamTLS || w.Guard == Upgrade || w.Guard == CORS
-	})
+	out := slices.DeleteFunc(c.routeWeakenings(other.route, r.route), Weakening.admitsSameClients)
+	// For a clear-text chain, chainWeakenings reports only the loss of TLS, which was just removed.
 	if r.chain.TLS == nil && requiresCertificate(other.guards()) {
 		out = append(out, Weakening{Guard: ClientCertificate, Detail: noCertificate})
 	}
 	return out
+}
+
+// admitsSameClients reports whether the weakening concerns only how clients reach a backend. A route for http://a.test/ bypasses
+// no guard of an open route for https://b.test/.
+func (w Weakening) admitsSameClients() bool {
+	return w.Guard == TLS || w.Guard == UpstreamTLS || w.Guard == Upgrade || w.Guard == CORS
 }
 
 // backendIndex holds the forwarding routes of a program by service. It is filled on first use.
@@ -135,7 +142,7 @@ func (x *backendIndex) requiresAuthentication(service string) bool {
 	routes := x.routesTo(service)
 	all, cached := x.authenticated[service]
 	if !cached {
-		all = len(routes) > 0 && !slices.ContainsFunc(routes, func(r servedRoute) bool { return !r.guards().Authenticated() })
+		all = len(routes) > 0 && every(routes, func(r servedRoute) bool { return r.guards().Authenticated() })
 		x.authenticated[service] = all
 	}
 	return all

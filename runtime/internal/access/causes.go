@@ -68,7 +68,9 @@ func (c causes) of(w *Widening) []snapshot.Ref {
 	// Objects that others refer to, such as a TLSContext or a Secret, are the origin of no route.
 	const most = 10
 	for _, ref := range c.all {
-		if !strings.HasSuffix(ref.Kind, "Mapping") && !strings.HasSuffix(ref.Kind, "Route") && !strings.HasPrefix(ref.Kind, "Endpoint") && len(out) < most {
+		isRoute := strings.HasSuffix(ref.Kind, "Mapping") || strings.HasSuffix(ref.Kind, "Route")
+		isEndpoints := strings.HasPrefix(ref.Kind, "Endpoint")
+		if !isRoute && !isEndpoints && len(out) < most {
 			out = append(out, ref)
 		}
 	}

@@ -58,21 +58,6 @@ func closeChain(listener, chain, serverName string) *closing {
 	return &closing{id: strings.Join([]string{"", listener, chain, serverName}, "\x01"), listener: listener, chain: chain, serverName: serverName}
 }
 
-// Opens separates widenings from the differences that any fallback has. It removes the weakenings that do not count.
-func (w *Widening) Opens() bool {
-	// An invalid script or cipher list says nothing about how strict its author wanted to be.
-	w.Weakenings = slices.DeleteFunc(slices.Clone(w.Weakenings), func(x Weakening) bool {
-		return x.Replaced && (x.Guard == Script || x.Guard == TLS)
-	})
-	switch {
-	case len(w.Weakenings) > 0:
-		return true
-	case w.Kind != Exposed:
-		return w.NewRoute && !w.PathMoved // otherwise requests fall through to a route that is guarded as well
-	}
-	return !w.PathMoved
-}
-
 // Closer rejects the requests of a set of widenings. The routes that it adds keep their pointers for as long as their closing and
 // the route that they precede are unchanged. The zero value closes nothing. It is not safe for concurrent use.
 type Closer struct {
@@ -115,21 +100,28 @@ func (a *addedRoute) cacheKey() addedKey { return addedKey{a.open, a.key, a.caus
 // closes requests is tried again without regular expressions. Set reports whether Apply will now give a different result.
 func (c *Closer) Set(widenings []Widening, omitted []*ir.Route) (changed bool) {
 	if len(widenings) == 0 {
-		changed, *c = !c.Empty(), Closer{}
+		changed = !c.Empty()
+		*c = Closer{}
 		return changed
 	}
 	closings, rejected := make(map[string]activeClosing, len(c.closings)), c.idsOf(omitted)
 	for i := range widenings {
 		w := &widenings[i]
 		id := w.closing.id
+		// Of several causes, the smallest is kept, so that the result does not depend on their order.
 		if other, ok := closings[id]; !ok || w.Cause.Compare(other.cause) < 0 {
-			closings[id] = activeClosing{w.closing, w.Cause, rejected[id] || c.closings[id].coarse}
+			// A closing stays coarse, because its exact match would be rejected again.
+			coarse := rejected[id] || c.closings[id].coarse
+			closings[id] = activeClosing{w.closing, w.Cause, coarse}
 		}
 	}
 	if maps.EqualFunc(closings, c.closings, func(a, b activeClosing) bool { return a.cause == b.cause && a.coarse == b.coarse }) {
 		return false
 	}
-	c.closings, c.tables, c.chains, c.revised = closings, map[tableName]map[string][]activeClosing{}, nil, true
+	c.closings = closings
+	c.tables = map[tableName]map[string][]activeClosing{}
+	c.chains = nil
+	c.revised = true
 	for _, id := range slices.Sorted(maps.Keys(closings)) {
 		x := closings[id]
 		if x.listener != "" {
@@ -178,10 +170,12 @@ func (c *Closer) Apply(p *ir.Program) *ir.Program {
 			t.Routes, t.State = c.closeRoutes(t.Host.Routes, c.tables[tableName{t.Config.Name, t.Host.Name}])
 		}
 		if len(t.State) > 0 {
-			c.added, count = append(c.added, t.State), count+len(t.State)
+			c.added = append(c.added, t.State)
+			count += len(t.State)
 		}
 	})
-	if c.revised = false; len(c.byKey) > 2*count {
+	c.revised = false
+	if len(c.byKey) > 2*count {
 		c.evict()
 	}
 	if len(c.chains) > 0 {
@@ -209,6 +203,7 @@ func ClosesConnections(c *ir.FilterChain) bool {
 	return c.TCP != nil && len(c.TCP.Clusters) == 1 && c.TCP.Clusters[0].Cluster == closedName
 }
 
+// closeChains replaces the open chains of a listener. Removing a TCP chain would let db.test fall through to the chain for *.test.
 func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 	matchKey := func(m ir.ChainMatch) string { return m.Transport + " " + strings.Join(m.ServerNames, " ") }
 	byName, byMatch := map[string]*ir.FilterChain{}, map[string]*ir.FilterChain{}
@@ -221,14 +216,21 @@ func (c *Closer) closeChains(l *ir.Listener) *ir.Listener {
 		if x.listener != l.Name || open == nil {
 			continue
 		}
-		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: open.Origins[:len(open.Origins)-len(open.RouteOrigins(l))], TCP: ir.ClosedProxy()}
-		if x.serverName != "" && !slices.Contains(open.Match.ServerNames, x.serverName) && !l.UDP {
-			closed.Name, closed.Match = closedName+"/"+x.serverName, ir.ChainMatch{ServerNames: []string{x.serverName}, Transport: "tls"}
+		changed = true
+		if l.UDP {
+			delete(byMatch, matchKey(open.Match)) // Datagrams have no other chain to fall through to.
+			continue
+		}
+		listenerOrigins := open.Origins[:len(open.Origins)-len(open.RouteOrigins(l))]
+		closed := &ir.FilterChain{Name: open.Name, Match: open.Match, Origins: listenerOrigins, TCP: ir.ClosedProxy()}
+		matchesByWildcard := x.serverName != "" && !slices.Contains(open.Match.ServerNames, x.serverName)
+		if matchesByWildcard {
+			// Add a chain for this server name, so that the open chain keeps serving its other names.
+			closed.Name = closedName + "/" + x.serverName
+			closed.Match = ir.ChainMatch{ServerNames: []string{x.serverName}, Transport: "tls"}
 			out.TLSInspector = true
 		}
-		if byMatch[matchKey(closed.Match)], changed = closed, true; l.UDP {
-			delete(byMatch, matchKey(closed.Match))
-		}
+		byMatch[matchKey(closed.Match)] = closed
 	}
 	if !changed {
 		return l
@@ -254,12 +256,14 @@ func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]activeClo
 	}
 	for i, r := range routes {
 		own := slices.Concat(closings[ids[i]], byName[r.Name])
-		if len(own) > 0 && (r.Forward != nil || !r.Own && !r.Rejects()) {
+		if len(own) > 0 && needsClosing(r) {
 			first := len(out)
 			exclusions := sync.OnceValue(func() *exclusionIndex { return indexExclusions(conditions(&r.Match, "")) })
 			for _, x := range own {
 				a := c.closingRoute(r, exclusions, x)
-				if added = append(added, a); len(out) == first || !supersedes(out[len(out)-1], a.route) {
+				added = append(added, a)
+				isRedundant := len(out) > first && supersedes(out[len(out)-1], a.route)
+				if !isRedundant {
 					out = append(out, a.route)
 				}
 			}
@@ -269,14 +273,23 @@ func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]activeClo
 	return out, added
 }
 
+// needsClosing reports whether a route gives its clients anything. A user's redirect or response does, because its target or body
+// can be confidential. A rejection and Chancery's own redirect to HTTPS do not.
+func needsClosing(r *ir.Route) bool {
+	respondsForUser := !r.Own && !r.Rejects()
+	return r.Forward != nil || respondsForUser
+}
+
 // closingRoute returns the route that closes the requests of x that reach the open route.
 func (c *Closer) closingRoute(open *ir.Route, exclusions func() *exclusionIndex, x activeClosing) addedRoute {
 	a := addedRoute{activeClosing: x, open: open}
-	if a.route = c.byKey[a.cacheKey()]; a.route != nil {
+	a.route = c.byKey[a.cacheKey()]
+	if a.route != nil {
 		return a
 	}
 	match := open.Match
-	if host := requiredHost(x.conditions...); host != "" && !x.coarse { // a coarse match may include other hosts
+	// A route that closes only a.test need not repeat "not b.test". A coarse match must, because it may include other hosts.
+	if host := requiredHost(x.conditions...); host != "" && !x.coarse {
 		match.Headers = nil
 		for _, i := range exclusions().positionsOn(host) {
 			if i > 0 && i <= len(open.Match.Headers) { // conditions lists the path, the headers and the query parameters
@@ -297,65 +310,12 @@ func (c *Closer) closingRoute(open *ir.Route, exclusions func() *exclusionIndex,
 // supersedes reports whether a closing route takes all requests of the next one, for the same cause. A route with a regular
 // expression does not count, because Envoy may reject it.
 func supersedes(r, next *ir.Route) bool {
+	sameCause := slices.Equal(r.Policies, next.Policies)
+	// If r covers next, next has all regular expressions of r.
+	return sameCause && r.Match.Covers(&next.Match) && !hasRegex(&next.Match)
+}
+
+func hasRegex(m *ir.Match) bool {
 	isRegex := func(v ir.ValueMatch) bool { return v.Kind == ir.ValueRegex }
-	m := &next.Match // If r covers it, it has all regular expressions of r.
-	return r.Match.Covers(m) && slices.Equal(r.Policies, next.Policies) &&
-		m.PathKind != ir.PathRegex && !slices.ContainsFunc(m.Headers, isRegex) && !slices.ContainsFunc(m.Query, isRegex)
-}
-
-// liesWithin reports whether m matches every path of a condition that is known to overlap it.
-func liesWithin(path condition, m *ir.Match) bool {
-	wide := ir.Match{PathKind: m.PathKind, Path: m.Path, IgnoreCase: m.IgnoreCase}
-	isOnePath := path.kind == ir.ValueExact && !path.fold
-	return isOnePath || path.kind != ir.ValueRegex && wide.Covers(&ir.Match{PathKind: ir.PathKind(path.kind), Path: path.value, IgnoreCase: path.fold})
-}
-
-// narrowed returns a match for the requests of m that also meet the conditions. Where that cannot be expressed, or coarse
-// forbids new regular expressions, it matches more requests of m, never fewer.
-func narrowed(m ir.Match, further []condition, coarse bool) ir.Match {
-	isOwn := membership(conditions(&m, ""))
-	m.Headers, m.Query = slices.Clip(m.Headers), slices.Clip(m.Query)
-	for i, c := range further {
-		bare := c
-		if bare.port = ""; isOwn(bare) || c.field == pathField && c.kind == ir.ValuePrefix && c.value == "/" {
-			continue
-		}
-		v := ir.ValueMatch{Name: c.field, Kind: c.kind, Value: c.value, IgnoreCase: c.fold, Invert: c.invert}
-		switch {
-		case i == 0 && m.PathKind == ir.PathPrefix && !(coarse && c.kind == ir.ValueRegex):
-			// A match has one path condition. A prefix can move to the :path header, where a query string does not affect it.
-			v = ir.ValueMatch{Name: ":path", Kind: ir.ValuePrefix, Value: m.Path, IgnoreCase: m.IgnoreCase}
-			m.PathKind, m.Path, m.IgnoreCase = ir.PathKind(c.kind), c.value, c.fold
-			if v.Value == "/" {
-				continue
-			}
-		case i == 0 && liesWithin(c, &m):
-			m.PathKind, m.Path, m.IgnoreCase = ir.PathKind(c.kind), c.value, c.fold
-			continue
-		case c.field == pathField:
-			if v.Name = ":path"; c.kind != ir.ValuePrefix {
-				v.Kind, v.Value, v.IgnoreCase = ir.ValuePrefix, c.literalPrefix(), true
-			}
-		case c.kind == domain && c.port == "" && !strings.Contains(c.value, "*"):
-			v.Kind = ir.ValueExact
-		case c.kind == domain || c.port != "":
-			v.Kind, v.Value, v.IgnoreCase = ir.ValueRegex, c.pattern(), false
-		}
-		if coarse && v.Kind == ir.ValueRegex {
-			if v.Invert {
-				continue
-			}
-			v.Kind, v.Value, v.IgnoreCase = ir.ValuePrefix, c.literalPrefix(), true
-		}
-		if v.Kind == ir.ValuePrefix && v.Value == "" || coarse && c.field != pathField && c.field != hostField {
-			continue
-		}
-		if name, ok := strings.CutPrefix(c.field, queryMark); ok {
-			v.Name = name
-			m.Query = append(m.Query, v)
-		} else {
-			m.Headers = append(m.Headers, v)
-		}
-	}
-	return m
+	return m.PathKind == ir.PathRegex || slices.ContainsFunc(m.Headers, isRegex) || slices.ContainsFunc(m.Query, isRegex)
 }

@@ -16,6 +16,8 @@ const (
 	methodField = ":method"
 	protoField  = "x-forwarded-proto"
 	queryMark   = "?"
+	// pathHeader is the path with its query string. The solver does not relate it to pathField.
+	pathHeader = ":path"
 )
 
 // Kinds of conditions in addition to those of ir.ValueKind.
@@ -43,7 +45,8 @@ type condition struct {
 func conditions(m *ir.Match, strippedPort string) []condition {
 	path := condition{field: pathField, kind: ir.ValueKind(m.PathKind), value: m.Path, fold: m.IgnoreCase && m.PathKind != ir.PathRegex}
 	if path.kind == segments {
-		if path.value = strings.TrimRight(path.value, "/"); path.value == "" {
+		path.value = strings.TrimRight(path.value, "/")
+		if path.value == "" {
 			path.kind, path.value = ir.ValuePrefix, "/"
 		}
 	}
@@ -53,8 +56,8 @@ func conditions(m *ir.Match, strippedPort string) []condition {
 		switch {
 		case h.Name == hostField || h.Name == "host":
 			c.field, c.port = hostField, strippedPort
-		case h.Name == ":path" && h.Kind == ir.ValuePrefix && !strings.Contains(h.Value, "?"):
-			c.field = pathField
+		case h.Name == pathHeader && h.Kind == ir.ValuePrefix && !strings.Contains(h.Value, "?"):
+			c.field = pathField // A query string cannot affect such a prefix.
 		}
 		out = append(out, c)
 	}
@@ -69,8 +72,12 @@ func conditions(m *ir.Match, strippedPort string) []condition {
 func onPath(list []condition) []condition {
 	for i := 0; i+1 < len(list); i++ {
 		c := list[i]
-		if c.field == ":path" && c.kind == ir.ValueExact && c.invert && !strings.Contains(c.value, "?") &&
-			list[i+1] == (condition{field: c.field, kind: ir.ValuePrefix, value: c.value + "?", fold: c.fold, invert: true}) {
+		excludesPath := c.field == pathHeader && c.kind == ir.ValueExact && c.invert && !strings.Contains(c.value, "?")
+		if !excludesPath {
+			continue
+		}
+		withQuery := condition{field: pathHeader, kind: ir.ValuePrefix, value: c.value + "?", fold: c.fold, invert: true}
+		if list[i+1] == withQuery {
 			c.field = pathField
 			list = slices.Concat(list[:i], []condition{c}, list[i+2:])
 		}
@@ -152,8 +159,18 @@ func (c condition) literalPrefix() string {
 
 // namesHost reports whether all values that the condition accepts, ignoring invert, have the hostKey of its own value.
 func (c condition) namesHost() bool {
-	return c.field == hostField && (c.kind == ir.ValueExact || c.kind == ir.ValuePrefix && strings.Contains(c.value, ":") ||
-		c.kind == domain && !strings.Contains(c.value, "*"))
+	if c.field != hostField {
+		return false
+	}
+	switch c.kind {
+	case ir.ValueExact:
+		return true
+	case ir.ValuePrefix:
+		return strings.Contains(c.value, ":") // "a.test:" names a host, but "a.test" also matches a.test.example.
+	case domain:
+		return !isWildcard(c.value)
+	}
+	return false
 }
 
 // mayOverlap reports whether two literal prefixes can start the same value.
@@ -162,9 +179,14 @@ func mayOverlap(a, b string) bool {
 	return strings.EqualFold(a[:n], b[:n])
 }
 
+// withoutPort removes the port of a condition from the end of a host.
 func withoutPort(host, port string) string {
 	i := strings.LastIndexByte(host, ':')
-	if i >= 0 && port != "" && (host[i+1:] == port || port == anyPort && !strings.HasSuffix(host, "]")) {
+	if i < 0 || port == "" {
+		return host
+	}
+	removesAnyPort := port == anyPort && !strings.HasSuffix(host, "]") // "[::1]" has no port.
+	if removesAnyPort || host[i+1:] == port {
 		return host[:i]
 	}
 	return host
@@ -193,7 +215,8 @@ func (s *solver) accepts(c condition, value string) bool {
 		return strings.HasSuffix(value, want)
 	case segments:
 		rest, ok := strings.CutPrefix(value, want)
-		return ok && (rest == "" || rest[0] == '/')
+		endsAtSegment := rest == "" || rest[0] == '/'
+		return ok && endsAtSegment
 	case domain:
 		if before, after, wild := strings.Cut(want, "*"); wild {
 			return len(value) >= len(want) && strings.HasPrefix(value, before) && strings.HasSuffix(value, after)

@@ -11,7 +11,7 @@ import (
 // skippingClients returns rules that allow only the clients that skip the guard.
 func skippingClients(f *ir.Feature) []*ir.AddressRules {
 	if len(f.SkipFrom) == 0 {
-		return []*ir.AddressRules{{Closed: "no client"}}
+		return noClient
 	}
 	return []*ir.AddressRules{{Allow: f.SkipFrom}}
 }
@@ -24,6 +24,7 @@ func newlySkipping(was, now *ir.Feature) string {
 	return newlyAllowed(skippingClients(was), skippingClients(now))
 }
 
+// becomesOptional reports whether only now admits a request without any token.
 func becomesOptional(was, now *ir.Feature) bool {
 	return now.Traits().Anonymous && !was.Traits().Anonymous
 }
@@ -33,20 +34,24 @@ func exemptsMore(was, now *ir.Feature) bool {
 	return becomesOptional(was, now) || newlySkipping(was, now) != ""
 }
 
-// admitsOnlySkipping reports whether the IP lists of now reject every client that had to pass the guard.
+// admitsOnlySkipping reports whether the IP lists of now reject every client that had to pass the guard. The guard can then go:
+// "only the office" is stricter than "a login, except from the office".
 func (c *connection) admitsOnlySkipping(was *ir.Feature, now ir.Guards) bool {
-	return len(was.SkipFrom) > 0 && !c.clientAddressDiffers() && newlyAllowed(skippingClients(was), addressRules(now)) == ""
+	if len(was.SkipFrom) == 0 || c.clientAddressDiffers() {
+		return false
+	}
+	return newlyAllowed(skippingClients(was), addressRules(now)) == ""
 }
 
-// describeExemption makes w more exact if a rival checks the same credentials as was, but for fewer requests.
-func (c *connection) describeExemption(w *Weakening, was *ir.Feature, rivals []*ir.Feature) {
-	i := slices.IndexFunc(rivals, func(x *ir.Feature) bool { return c.acceptsFewerCredentials(x, was) })
+// describeExemption makes w more exact if a successor checks the same credentials as was, but for fewer requests.
+func (c *connection) describeExemption(w *Weakening, was *ir.Feature, successors []*ir.Feature) {
+	i := slices.IndexFunc(successors, func(x *ir.Feature) bool { return c.acceptsFewerCredentials(x, was) })
 	if i < 0 {
 		return
 	}
-	w.client = newlySkipping(was, rivals[i])
+	w.client = newlySkipping(was, successors[i])
 	switch {
-	case becomesOptional(was, rivals[i]):
+	case becomesOptional(was, successors[i]):
 		w.Detail = was.String() + " becomes optional"
 	case w.client != "":
 		w.Detail = "client address " + w.client + " no longer needs " + was.String()

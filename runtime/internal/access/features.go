@@ -12,98 +12,123 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// featureWeakenings compares the guards that belong to two routes.
+// This file compares the guards that a RoutePolicy or a Wasm module puts on a route. The IR calls them features.
+
+// featureWeakenings returns the features of was that now does not match in strictness. The routes only add their origins to the
+// result. A request must pass all features, so an additional one never weakens a route.
 func (c *connection) featureWeakenings(was, now ir.Guards, routes ...*ir.Route) (out []Weakening) {
 	for _, f := range was.Features {
+		// Only a guard of the same class can take the place of f: a rate limit does not replace a login.
 		class := f.Traits().Guard
-		w := Weakening{Origins: slices.Clone(f.Origins)}
-		var rivals []*ir.Feature
+		origins := slices.Clone(f.Origins)
+		var successors []*ir.Feature
 		for _, other := range now.Features {
 			if other.Traits().Guard == class {
-				rivals, w.Origins = append(rivals, other), append(w.Origins, other.Origins...)
+				successors = append(successors, other)
+				origins = append(origins, other.Origins...)
 			}
 		}
+		var w *Weakening
 		switch class {
 		case ir.GuardAddress:
-			// All address rules are compared together.
-			if i := slices.IndexFunc(out, func(x Weakening) bool { return x.Guard == IPRules }); i >= 0 {
+			// All address rules are compared together, and reported once.
+			if i := slices.IndexFunc(out, isIPRules); i >= 0 {
 				out[i].Origins = append(out[i].Origins, f.Origins...)
 				continue
 			}
-			w.Guard = IPRules
-			if w.client = newlyAllowed(addressRules(was), addressRules(now)); w.client != "" {
-				w.Detail = "client address " + w.client + " is no longer rejected"
-			} else if c.clientAddressDiffers() {
-				w.Detail, w.Replaced = differentHop, true
-				w.Origins = slices.Concat(w.Origins, c.base.chain.Origins, c.next.chain.Origins)
-			}
+			w = c.addressWeakening(addressRules(was), addressRules(now), nil)
 		case ir.GuardRateLimit:
-			if !slices.ContainsFunc(rivals, func(x *ir.Feature) bool { return limitsAtLeast(x.LocalRateLimit, f.LocalRateLimit) }) {
-				w.Guard, w.Detail = RateLimit, "the "+f.String()+" is raised or removed"
-			}
+			w = localLimitWeakening(f, successors)
 		default:
-			c.compareGuard(&w, f, rivals, was, now)
+			w = c.credentialWeakening(f, successors, was, now)
 		}
-		if w.Detail != "" {
-			for _, r := range routes {
-				w.Origins = append(w.Origins, r.Origins...)
-			}
-			out = append(out, w)
+		if w == nil {
+			continue
 		}
+		w.Origins = append(origins, w.Origins...)
+		for _, r := range routes {
+			w.Origins = append(w.Origins, r.Origins...)
+		}
+		out = append(out, *w)
 	}
 	return out
 }
 
-func addressRules(g ir.Guards) []*ir.AddressRules {
-	list := []*ir.AddressRules{g.Addresses}
-	for _, f := range g.Features {
-		list = append(list, f.Addresses)
+// credentialWeakening compares an authentication guard or custom filter f with its successors. It returns nil if they are no weaker.
+func (c *connection) credentialWeakening(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) *Weakening {
+	guard := Authentication
+	if f.Traits().Guard == ir.GuardCustom {
+		guard = CustomFilter
 	}
-	return slices.DeleteFunc(list, func(r *ir.AddressRules) bool { return r == nil })
-}
-
-func allowsSomeClient(g ir.Guards) bool {
-	return len(g.Features) == 0 || newlyAllowed([]*ir.AddressRules{{Closed: "no client"}}, addressRules(g)) != ""
-}
-
-// compareGuard fills in w unless one of the rivals rejects every request that f rejects.
-func (c *connection) compareGuard(w *Weakening, f *ir.Feature, rivals []*ir.Feature, was, now ir.Guards) {
-	traits := f.Traits()
-	if w.Guard = Authentication; traits.Guard == ir.GuardCustom {
-		w.Guard = CustomFilter
-	}
-	isKept := slices.ContainsFunc(rivals, func(x *ir.Feature) bool { return c.implies(x, f) })
+	isKept := slices.ContainsFunc(successors, func(x *ir.Feature) bool { return c.implies(x, f) })
 	if !isKept && !c.admitsOnlySkipping(f, now) {
-		isNew := func(x *ir.Feature) bool {
-			if x.Traits().FailOpen || exemptsMore(f, x) {
-				return false
-			}
-			return !slices.ContainsFunc(was.Features, func(old *ir.Feature) bool { return c.implies(x, old) })
-		}
-		w.Detail = f.String() + " is no longer required"
-		if w.Replaced = slices.ContainsFunc(rivals, isNew) || was.Auth == nil && now.Auth != nil; w.Replaced {
+		w := &Weakening{Guard: guard, Detail: f.String() + " is no longer required"}
+		if c.isReplaced(f, successors, was, now) {
+			w.Replaced = true
 			w.Detail = f.String() + " is changed or replaced"
 		}
-		c.describeExemption(w, f, rivals)
-		return
+		c.describeExemption(w, f, successors)
+		return w
 	}
-	for _, name := range traits.IdentityHeaders {
-		if !slices.ContainsFunc(now.Features, func(x *ir.Feature) bool { return slices.Contains(x.Traits().IdentityHeaders, name) }) {
-			w.Detail = "clients can set the identity header " + name
-			return
+	// The guard's settings admit no further client, but its identity headers and Secrets can differ.
+	if name, ok := unprotectedIdentityHeader(f, now); ok {
+		return &Weakening{Guard: guard, Detail: "clients can set the identity header " + name}
+	}
+	if secrets := c.secretsWithNewCredentials(f); len(secrets) > 0 {
+		last := secrets[len(secrets)-1]
+		return &Weakening{Guard: guard, Detail: "Secret " + last.Namespace + "/" + last.Name + " has new credentials", Replaced: true, Origins: secrets}
+	}
+	return nil
+}
+
+// isReplaced reports whether a new guard may do the job of f, as when GET /admin needs a JWT in place of a password.
+func (c *connection) isReplaced(f *ir.Feature, successors []*ir.Feature, was, now ir.Guards) bool {
+	mayReplace := func(x *ir.Feature) bool {
+		// A guard that some requests pass without credentials is certainly weaker.
+		if x.Traits().FailOpen || exemptsMore(f, x) {
+			return false
+		}
+		// If the route needed both a password and a JWT, the remaining JWT replaces nothing.
+		existedBefore := slices.ContainsFunc(was.Features, func(old *ir.Feature) bool { return c.implies(x, old) })
+		return !existedBefore
+	}
+	gainsAuthService := was.Auth == nil && now.Auth != nil
+	return gainsAuthService || slices.ContainsFunc(successors, mayReplace)
+}
+
+// unprotectedIdentityHeader returns a header that f writes and no guard of now does. The backend still trusts it, so any user
+// could send "X-User: admin".
+func unprotectedIdentityHeader(f *ir.Feature, now ir.Guards) (name string, ok bool) {
+	for _, name := range f.Traits().IdentityHeaders {
+		writesHeader := func(x *ir.Feature) bool { return slices.Contains(x.Traits().IdentityHeaders, name) }
+		if !slices.ContainsFunc(now.Features, writesHeader) {
+			return name, true
 		}
 	}
-	for _, ref := range traits.Secrets {
-		isLoginSecret := f.OIDC != nil && (ref == &f.OIDC.ClientSecret || ref == f.OIDC.CookieSecret)
-		if !isLoginSecret && slices.Contains(c.newCredentials, ref.ID()) {
-			w.Detail, w.Replaced = "Secret "+ref.Namespace+"/"+ref.Name+" has new credentials", true
-			w.Origins = append(w.Origins, ir.Origin{Kind: "Secret", Namespace: ref.Namespace, Name: ref.Name})
+	return "", false
+}
+
+// secretsWithNewCredentials returns the Secrets of f that admit a further client, such as a new user in a password file.
+func (c *connection) secretsWithNewCredentials(f *ir.Feature) (secrets []ir.Origin) {
+	for _, ref := range f.Traits().Secrets {
+		if !isGatewaySecret(f, ref) && slices.Contains(c.newCredentials, ref.ID()) {
+			secrets = append(secrets, ir.Origin{Kind: "Secret", Namespace: ref.Namespace, Name: ref.Name})
 		}
 	}
+	return secrets
+}
+
+// isGatewaySecret reports whether ref is one of Envoy's own secrets for an OIDC login. Rotating it admits no further user.
+func isGatewaySecret(f *ir.Feature, ref *ir.SecretRef) bool {
+	if f.OIDC == nil {
+		return false
+	}
+	return ref == &f.OIDC.ClientSecret || ref == f.OIDC.CookieSecret
 }
 
 // implies reports whether now is known to be at least as strict as was.
 func (c *connection) implies(now, was *ir.Feature) bool {
+	// With another source of client addresses, a client may be able to claim an address that skips the guard.
 	if len(now.SkipFrom) > 0 && c.clientAddressDiffers() {
 		return false
 	}
@@ -112,11 +137,14 @@ func (c *connection) implies(now, was *ir.Feature) bool {
 
 // acceptsFewerCredentials is implies for the requests that both guards check.
 func (c *connection) acceptsFewerCredentials(now, was *ir.Feature) bool {
-	_, x := was.Config()
-	if _, y := now.Config(); reflect.DeepEqual(x, y) {
+	_, oldConfig := was.Config()
+	_, newConfig := now.Config()
+	if reflect.DeepEqual(oldConfig, newConfig) {
 		return true
 	}
-	if now.Traits().FailOpen && !was.Traits().FailOpen {
+	// A request without credentials would pass while the guard's server is down.
+	startsFailingOpen := now.Traits().FailOpen && !was.Traits().FailOpen
+	if startsFailingOpen {
 		return false
 	}
 	was, now = c.base.decisive(was), c.next.decisive(now)
@@ -131,25 +159,37 @@ func (c *connection) acceptsFewerCredentials(now, was *ir.Feature) bool {
 
 // fewerProviders reports whether was accepts every token that now accepts.
 func fewerProviders(now, was []ir.JWTProvider) bool {
-	return !slices.ContainsFunc(now, func(p ir.JWTProvider) bool {
-		return !slices.ContainsFunc(was, func(old ir.JWTProvider) bool { return acceptsFewerTokens(p, old) })
+	// A token needs only one provider, so each additional provider admits more.
+	return every(now, func(p ir.JWTProvider) bool {
+		return slices.ContainsFunc(was, func(old ir.JWTProvider) bool { return acceptsFewerTokens(p, old) })
 	})
 }
 
 // acceptsFewerUsers reports whether now has the login of was, and accepts no further session or bearer token.
 func acceptsFewerUsers(now, was ir.OIDC) bool {
-	sessions := true
-	if len(was.IDToken) > 0 {
-		sessions = len(now.IDToken) > 0 && fewerProviders(now.IDToken, was.IDToken)
-	} else if len(was.Bearer) > 0 { // these providers also check the access token of a session
-		sessions = len(now.IDToken) == 0 && len(now.Bearer) > 0
+	if !acceptsFewerSessions(now, was) || !fewerProviders(now.Bearer, was.Bearer) {
+		return false
 	}
-	tokens := fewerProviders(now.Bearer, was.Bearer)
+	// All other settings must be equal.
 	now.IDToken, now.Bearer = was.IDToken, was.Bearer
-	return sessions && tokens && reflect.DeepEqual(now, was)
+	return reflect.DeepEqual(now, was)
 }
 
-// decisive returns a copy of a feature with only the settings that decide which requests pass.
+// acceptsFewerSessions compares the checks of a user who has logged in. Without the check for "groups: admins", the session
+// cookie of any user of the identity provider passes.
+func acceptsFewerSessions(now, was ir.OIDC) bool {
+	switch {
+	case len(was.IDToken) > 0:
+		return len(now.IDToken) > 0 && fewerProviders(now.IDToken, was.IDToken)
+	case len(was.Bearer) > 0:
+		// Without IDToken, the Bearer providers also check the access token of a session. The caller compares them.
+		return len(now.IDToken) == 0 && len(now.Bearer) > 0
+	}
+	return true // was accepts every session
+}
+
+// decisive returns a copy of a feature with only the settings that decide which credentials pass. It clears harmless settings, such
+// as a realm or timeout, and those that are compared separately. A change of a field that it does not know counts as a weakening.
 func (s side) decisive(f *ir.Feature) *ir.Feature {
 	out := &ir.Feature{}
 	if text, err := json.Marshal(f); err != nil || json.Unmarshal(text, out) != nil {
@@ -157,6 +197,7 @@ func (s side) decisive(f *ir.Feature) *ir.Feature {
 	}
 	out.Origins, out.At, out.SkipFrom = nil, "", nil
 	for _, service := range out.Traits().Services {
+		// A cluster's name can change with a harmless setting, so identify the server by its address and CA.
 		target := s.target(service.Cluster)
 		if tls := s.cluster(service.Cluster).TLS; tls != nil {
 			target += " verified by " + tls.Validation
@@ -176,23 +217,45 @@ func (s side) decisive(f *ir.Feature) *ir.Feature {
 	return out
 }
 
+// acceptsFewerTokens reports whether every token that passes now also passes was.
 func acceptsFewerTokens(now, was ir.JWTProvider) bool {
-	narrower := func(now, was []string) bool { return len(was) == 0 || len(now) > 0 && subset(now, was) }
-	for _, claim := range was.RequiredClaims {
-		if !slices.ContainsFunc(now.RequiredClaims, func(x ir.RequiredClaim) bool { return x.Name == claim.Name && narrower(x.Values, claim.Values) }) {
-			return false
-		}
+	// If the values of "role" grow from [admin] to [admin, guest], a guest's token passes.
+	keepsClaims := every(was.RequiredClaims, func(old ir.RequiredClaim) bool {
+		return slices.ContainsFunc(now.RequiredClaims, func(claim ir.RequiredClaim) bool {
+			return claim.Name == old.Name && acceptsNoMore(claim.Values, old.Values)
+		})
+	})
+	keepsIssuer := was.Issuer == "" || was.Issuer == now.Issuer
+	keepsAudiences := acceptsNoMore(now.Audiences, was.Audiences)
+	// The location matters: a browser adds a cookie to a request from another site, but no bearer token.
+	sameLocations := slices.Equal(now.From, was.From)
+	sameKeys := now.JWKS == was.JWKS && reflect.DeepEqual(now.JWKSSecret, was.JWKSSecret) && reflect.DeepEqual(now.RemoteJWKS, was.RemoteJWKS)
+	return keepsClaims && keepsIssuer && keepsAudiences && sameLocations && sameKeys
+}
+
+// localLimitWeakening returns nil if one of the successors limits requests at least as much as f does.
+func localLimitWeakening(f *ir.Feature, successors []*ir.Feature) *Weakening {
+	keepsLimit := func(x *ir.Feature) bool { return limitsAtLeast(x.LocalRateLimit, f.LocalRateLimit) }
+	if slices.ContainsFunc(successors, keepsLimit) {
+		return nil
 	}
-	return (was.Issuer == "" || was.Issuer == now.Issuer) && narrower(now.Audiences, was.Audiences) && slices.Equal(now.From, was.From) &&
-		now.JWKS == was.JWKS && reflect.DeepEqual(now.JWKSSecret, was.JWKSSecret) && reflect.DeepEqual(now.RemoteJWKS, was.RemoteJWKS)
+	return &Weakening{Guard: RateLimit, Detail: "the " + f.String() + " is raised or removed"}
 }
 
 // limitsAtLeast reports whether now has no higher rate, no larger burst and no more buckets than was.
 func limitsAtLeast(now, was *ir.LocalRateLimit) bool {
-	return float64(now.Requests)*float64(was.IntervalMillis) <= float64(was.Requests)*float64(now.IntervalMillis) &&
-		cmp.Or(now.Burst, now.Requests) <= cmp.Or(was.Burst, was.Requests) &&
-		(now.PerTarget || !was.PerTarget) &&
-		(!now.PerClientAddress || was.PerClientAddress) && (now.PerHeader == "" || strings.EqualFold(now.PerHeader, was.PerHeader))
+	higherRate := float64(now.Requests)*float64(was.IntervalMillis) > float64(was.Requests)*float64(now.IntervalMillis)
+	largerBurst := cmp.Or(now.Burst, now.Requests) > cmp.Or(was.Burst, was.Requests)
+	return !higherRate && !largerBurst && !hasMoreBuckets(now, was)
+}
+
+// hasMoreBuckets reports whether now counts requests separately that was counts together. With a bucket for each value of X-Id, a
+// client avoids the limit by sending "X-Id: 1", "X-Id: 2" and so on.
+func hasMoreBuckets(now, was *ir.LocalRateLimit) bool {
+	splitsTarget := was.PerTarget && !now.PerTarget
+	splitsByAddress := now.PerClientAddress && !was.PerClientAddress
+	splitsByHeader := now.PerHeader != "" && !strings.EqualFold(now.PerHeader, was.PerHeader)
+	return splitsTarget || splitsByAddress || splitsByHeader
 }
 
 // newCredentials returns the names of the Secrets that have a key or a user in next that they lack in base.

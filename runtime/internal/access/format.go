@@ -34,7 +34,8 @@ func (c Change) example() string {
 	for _, h := range r.Headers {
 		text += fmt.Sprintf(" -H '%s: %s'", h.Name, h.Value)
 	}
-	if text += fmt.Sprintf(" (port %d", r.Port); r.TLS && r.SNI != r.Host {
+	text += fmt.Sprintf(" (port %d", r.Port)
+	if r.TLS && r.SNI != r.Host {
 		text += fmt.Sprintf(", SNI %q", r.SNI)
 	}
 	return text + ")"

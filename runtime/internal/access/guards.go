@@ -1,16 +1,15 @@
 package access
 
 import (
-	"cmp"
-	"fmt"
 	"maps"
-	"net/netip"
-	"reflect"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+// This file compares the guards of filter chains and routes. A change counts as a weakening unless the new guard is known to
+// reject every request that the old one rejects.
 
 // Guard names a kind of protection.
 type Guard string
@@ -46,7 +45,7 @@ type Weakening struct {
 func (c *connection) chainWeakenings() []Weakening {
 	was, now := c.base.chain, c.next.chain
 	if was == nil {
-		return nil
+		return nil // The baseline refuses the connection, so its requests count as exposed.
 	}
 	out := c.tlsWeakenings(was.TLS, now.TLS)
 	for i := range out {
@@ -56,239 +55,168 @@ func (c *connection) chainWeakenings() []Weakening {
 		return out
 	}
 	for _, f := range was.HTTP.Filters {
-		other := filter(now, f.Name)
-		w := Weakening{Origins: slices.Concat(f.Origins, other.Origins)}
-		switch config := f.Config.(type) {
-		case *ir.AddressRules:
-			rules, _ := other.Config.(*ir.AddressRules)
-			if w.client = newlyAllowed([]*ir.AddressRules{config}, addressRules(ir.Guards{Addresses: rules})); w.client != "" {
-				w.Guard, w.Detail = IPRules, "client address "+w.client+" is no longer rejected"
-			} else if rules != nil && c.clientAddressDiffers() {
-				w.Guard, w.Detail, w.Replaced = IPRules, differentHop, true
-				w.Origins = slices.Concat(w.Origins, was.Origins, now.Origins)
-			}
-		case *ir.Lua:
-			// A changed script cannot be compared, so only a script that stops answering requests counts as weaker.
-			if script, _ := other.Config.(*ir.Lua); answers(config) && (script == nil || script.Script != config.Script) {
-				w.Guard, w.Detail, w.Replaced = Script, "a Lua script that can reject requests is removed or changed", answers(script)
-			}
-		}
-		if w.Guard != "" {
-			out = append(out, w)
-		}
+		out = appendFound(out, c.filterWeakening(*f, filter(now, f.Name)))
 	}
 	return out
 }
 
-const (
-	differentHop  = "the client address is taken from a different proxy hop"
-	noCertificate = "a client certificate is no longer required"
-)
-
-func (c *connection) clientAddressDiffers() bool {
-	was, now := c.base.chain, c.next.chain
-	if was != nil && was.TCP != nil {
-		return c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol
+func appendFound(list []Weakening, w *Weakening) []Weakening {
+	if w == nil {
+		return list
 	}
-	return c.bothHTTP() && (was.HTTP.TrustedHops != now.HTTP.TrustedHops || settings(was).UseRemoteAddress != settings(now).UseRemoteAddress ||
-		was.HTTP.TrustedProxies != now.HTTP.TrustedProxies || c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol)
+	return append(list, *w)
 }
 
-func answers(l *ir.Lua) bool { return l != nil && strings.Contains(l.Script, "respond") }
+// filterWeakening compares two versions of an HTTP filter that no route can turn off. now is zero if the filter was removed.
+func (c *connection) filterWeakening(was, now ir.Filter) *Weakening {
+	origins := slices.Concat(was.Origins, now.Origins)
+	switch old := was.Config.(type) {
+	case *ir.AddressRules:
+		current, _ := now.Config.(*ir.AddressRules)
+		oldRules := []*ir.AddressRules{old}
+		if current == nil && newlyAllowed(oldRules, nil) == "" {
+			return nil // The removed rules rejected no address.
+		}
+		return c.addressWeakening(oldRules, addressRules(ir.Guards{Addresses: current}), origins)
+	case *ir.Lua:
+		// Scripts cannot be compared, so any edit of a script that can reject requests counts.
+		current, _ := now.Config.(*ir.Lua)
+		unchanged := current != nil && current.Script == old.Script
+		if canReject(old) && !unchanged {
+			const detail = "a Lua script that can reject requests is removed or changed"
+			return &Weakening{Guard: Script, Detail: detail, Replaced: canReject(current), Origins: origins}
+		}
+	}
+	return nil
+}
 
-func (c *connection) tlsWeakenings(was, now *ir.DownstreamTLS) (out []Weakening) {
-	if was == nil {
+// canReject reports whether a script may call Envoy's respond(), for example to return 403 for a request without a token.
+func canReject(l *ir.Lua) bool { return l != nil && strings.Contains(l.Script, "respond") }
+
+// routeWeakenings returns all guards that are weaker for a request that the forwarding route now takes in place of was.
+func (c *connection) routeWeakenings(was, now *ir.Route) []Weakening {
+	out := c.guardWeakenings(was, now)
+	// If GET /chat falls through to another object's route, that route's WebSocket or CORS settings concern its own backend.
+	if sameObject(was, now) {
+		out = append(out, c.forwardingWeakenings(was, now)...)
+	}
+	return out
+}
+
+// isWeaker reports whether now has any weaker guard than was.
+func (c *connection) isWeaker(was, now *ir.Route) bool { return len(c.routeWeakenings(was, now)) > 0 }
+
+func sameObject(a, b *ir.Route) bool { return slices.Equal(a.Origins, b.Origins) }
+
+func originsOf(was, now *ir.Route) []ir.Origin { return slices.Concat(was.Origins, now.Origins) }
+
+// filterOrigins returns the objects that configure an HTTP filter on either side.
+func (c *connection) filterOrigins(name string) []ir.Origin {
+	return slices.Concat(filter(c.base.chain, name).Origins, filter(c.next.chain, name).Origins)
+}
+
+// guardWeakenings compares the guards that decide which clients pass, including those of the filter chain.
+func (c *connection) guardWeakenings(was, now *ir.Route) []Weakening {
+	old, current := ir.GuardsOf(c.base.chain, was), ir.GuardsOf(c.next.chain, now)
+	out := slices.Clip(c.weakenings) // All routes of the connection share this list.
+	if len(out) > 0 && c.routeKeepsAddressRules(old, current) {
+		out = slices.DeleteFunc(slices.Clone(out), isIPRules)
+	}
+	out = append(out, c.featureWeakenings(old, current, was, now)...)
+	out = appendFound(out, c.authServiceWeakening(old, current, was, now))
+	return appendFound(out, c.rateLimitServiceWeakening(old, current, was, now))
+}
+
+// authServiceWeakening compares the AuthService's part in the guards of two routes. The origins of the result are either the routes
+// or the AuthServices, so that the evaluator withdraws the fallback of the right object.
+func (c *connection) authServiceWeakening(old, current ir.Guards, was, now *ir.Route) *Weakening {
+	if old.Auth == nil {
 		return nil
 	}
-	if now == nil {
-		return []Weakening{{Guard: TLS, Detail: "TLS is no longer terminated"}}
+	ofService := func(detail string) *Weakening {
+		return &Weakening{Guard: Authentication, Detail: detail, Origins: c.filterOrigins(ir.FilterExtAuthz)}
 	}
-	validates := func(t *ir.DownstreamTLS) bool { return t.Validation != "" && !t.AcceptUntrusted }
+	ofRoutes := func(detail string) *Weakening {
+		return &Weakening{Guard: Authentication, Detail: detail, Origins: originsOf(was, now)}
+	}
+	chainHasService := filter(c.next.chain, ir.FilterExtAuthz).Config != nil
+	rejectedEverything := old.Auth.Closed != ""
 	switch {
-	case was.RequireClientCertificate && !now.RequireClientCertificate:
-		out = append(out, Weakening{Guard: ClientCertificate, Detail: noCertificate})
-	case validates(was) && !validates(now):
-		out = append(out, Weakening{Guard: ClientCertificate, Detail: "client certificates are no longer validated"})
-	case validates(was) && c.base.trust(was.Validation) != c.next.trust(now.Validation):
-		out = append(out, Weakening{Guard: ClientCertificate, Detail: "the trusted CAs or the revocation list changed", Replaced: true})
+	case current.Auth == nil && chainHasService:
+		// For example, GET /admin falls through to a Mapping for / with bypass_auth.
+		return ofRoutes("authentication is bypassed")
+	case current.Auth == nil || rejectedEverything:
+		return ofService("authentication is no longer required")
+	case current.Auth.FailureModeAllow && !old.Auth.FailureModeAllow:
+		return ofService("requests pass while the authentication service is down")
+	case !c.sameAuthService(old.Auth, current.Auth):
+		return ofService("a different authentication service decides").replaced()
+	case !maps.Equal(old.AuthContext, current.AuthContext):
+		// The service may admit more users to GET /admin with the context "role: user" than with "role: admin".
+		return ofRoutes("the authentication service receives a different context").replaced()
 	}
-	const envoyMinimum = "1.2"
-	if minimum := cmp.Or(now.Params.MinVersion, envoyMinimum); minimum < cmp.Or(was.Params.MinVersion, envoyMinimum) {
-		out = append(out, Weakening{Guard: TLS, Detail: "TLS " + minimum + " is accepted"})
-	}
-	if a, b := was.Params.CipherSuites, now.Params.CipherSuites; len(a) > 0 && (len(b) == 0 || !subset(b, a)) {
-		out = append(out, Weakening{Guard: TLS, Detail: "more cipher suites are accepted", Replaced: true})
-	}
-	return out
+	return nil
 }
 
-// routeWeakenings compares the guards of two forwarding routes.
-func (c *connection) routeWeakenings(was, now *ir.Route) []Weakening {
-	out := slices.Clip(c.weakenings)
-	ofRoutes := func(guard Guard, detail string, replaced bool) {
-		out = append(out, Weakening{Guard: guard, Detail: detail, Replaced: replaced, Origins: slices.Concat(was.Origins, now.Origins)})
+func (w *Weakening) replaced() *Weakening {
+	w.Replaced = true
+	return w
+}
+
+// sameAuthService reports whether both sides call the same endpoint. One server can decide differently on /staff and on /guests.
+func (c *connection) sameAuthService(was, now *ir.ExtAuthz) bool {
+	sameServer := c.base.target(was.Cluster) == c.next.target(now.Cluster)
+	return sameServer && was.GRPC == now.GRPC && was.PathPrefix == now.PathPrefix
+}
+
+// rateLimitServiceWeakening is like authServiceWeakening for the RateLimitService.
+func (c *connection) rateLimitServiceWeakening(old, current ir.Guards, was, now *ir.Route) *Weakening {
+	if !isMandatory(old.RateLimit) {
+		return nil
 	}
-	ofFilter := func(name string, guard Guard, detail string, replaced bool) {
-		origins := slices.Concat(filter(c.base.chain, name).Origins, filter(c.next.chain, name).Origins)
-		out = append(out, Weakening{Guard: guard, Detail: detail, Replaced: replaced, Origins: origins})
-	}
-	a, b := ir.GuardsOf(c.base.chain, was), ir.GuardsOf(c.next.chain, now)
-	if len(out) > 0 && len(b.Features) > 0 && !c.clientAddressDiffers() && newlyAllowed(addressRules(a), addressRules(b)) == "" {
-		// The route's own IP rules reject the clients that the listener now admits.
-		out = slices.DeleteFunc(slices.Clone(out), func(w Weakening) bool { return w.Guard == IPRules })
-	}
-	out = append(out, c.featureWeakenings(a, b, was, now)...)
+	service, _ := filter(c.next.chain, ir.FilterRateLimit).Config.(*ir.RateLimit)
 	switch {
-	case a.Auth == nil:
-	case b.Auth == nil && filter(c.next.chain, ir.FilterExtAuthz).Config != nil:
-		ofRoutes(Authentication, "authentication is bypassed", false)
-	case b.Auth == nil || a.Auth.Closed != "":
-		ofFilter(ir.FilterExtAuthz, Authentication, "authentication is no longer required", false)
-	case b.Auth.FailureModeAllow && !a.Auth.FailureModeAllow:
-		ofFilter(ir.FilterExtAuthz, Authentication, "requests pass while the authentication service is down", false)
-	case c.base.target(a.Auth.Cluster) != c.next.target(b.Auth.Cluster) || a.Auth.GRPC != b.Auth.GRPC || a.Auth.PathPrefix != b.Auth.PathPrefix:
-		ofFilter(ir.FilterExtAuthz, Authentication, "a different authentication service decides", true)
-	case !maps.Equal(a.AuthContext, b.AuthContext):
-		ofRoutes(Authentication, "the authentication service receives a different context", true)
+	case !isMandatory(service):
+		return &Weakening{Guard: RateLimit, Detail: "rate limits are no longer mandatory", Origins: c.filterOrigins(ir.FilterRateLimit)}
+	case current.RateLimit == nil:
+		// For example, POST /login falls through to a Mapping without labels.
+		return &Weakening{Guard: RateLimit, Detail: "the route is no longer rate limited", Origins: originsOf(was, now)}
 	}
-	// A rate limit that fails open by its own setting is not an access control.
-	if a.RateLimit != nil && a.RateLimit.FailureModeDeny {
-		if service, _ := filter(c.next.chain, ir.FilterRateLimit).Config.(*ir.RateLimit); service == nil || !service.FailureModeDeny {
-			ofFilter(ir.FilterRateLimit, RateLimit, "rate limits are no longer mandatory", false)
-		} else if b.RateLimit == nil {
-			ofRoutes(RateLimit, "the route is no longer rate limited", false)
-		}
-	}
-	if !slices.Equal(was.Origins, now.Origins) {
-		return out // the rest protects a backend, and this is another object's backend
-	}
+	return nil
+}
+
+// isMandatory reports whether requests fail while the rate limit service is down. A limit that fails open is not an access control.
+func isMandatory(service *ir.RateLimit) bool { return service != nil && service.FailureModeDeny }
+
+// forwardingWeakenings compares the settings with which two versions of a route protect their backend.
+func (c *connection) forwardingWeakenings(was, now *ir.Route) (out []Weakening) {
 	if c.policyChanges {
-		out = append(out, policyChanges(was, now)...)
+		out = policyChanges(was, now)
 	}
+	// After a request with "Upgrade: spdy/3.1", the client has a tunnel to the backend that no guard inspects.
 	if !subset(now.Forward.Upgrades, was.Forward.Upgrades) {
 		origins := slices.Concat(now.Origins, was.Policies, now.Policies)
 		out = append(out, Weakening{Guard: Upgrade, Detail: "more protocol upgrades are allowed", Origins: origins})
 	}
-	if moreOrigins(was.CORS, now.CORS) {
-		ofRoutes(CORS, "more CORS origins are allowed", false)
+	if allowsMoreOrigins(was.CORS, now.CORS) {
+		out = append(out, Weakening{Guard: CORS, Detail: "more CORS origins are allowed", Origins: originsOf(was, now)})
 	}
-	for _, x := range was.Forward.Clusters {
-		for _, y := range now.Forward.Clusters {
-			if forwardsTo(was, y.Cluster) || c.base.service(x.Cluster) != c.next.service(y.Cluster) {
-				continue
-			}
-			switch from, to := c.base.cluster(x.Cluster), c.next.cluster(y.Cluster); {
-			case tlsStrength(to) < tlsStrength(from):
-				ofRoutes(UpstreamTLS, "the connection to "+c.next.service(y.Cluster)+" is no longer encrypted or verified", false)
-			case from.TLS != nil && from.TLS.Validation != "" && (c.base.trust(from.TLS.Validation) != c.next.trust(to.TLS.Validation) ||
-				len(from.TLS.VerifySAN) > 0 && (len(to.TLS.VerifySAN) == 0 || !subset(to.TLS.VerifySAN, from.TLS.VerifySAN))):
-				ofRoutes(TLS, "the certificate of "+c.next.service(y.Cluster)+" is verified against other CAs or names", true)
-			}
-		}
-	}
-	return out
+	return append(out, c.upstreamWeakenings(was, now)...)
 }
 
 func forwardsTo(r *ir.Route, cluster string) bool {
 	return slices.ContainsFunc(r.Forward.Clusters, func(w ir.WeightedCluster) bool { return w.Cluster == cluster })
 }
 
-func tlsStrength(c *ir.Cluster) int {
+// allowsMoreOrigins reports whether the pages of a further site may read responses, as with "Origin: https://other.test".
+func allowsMoreOrigins(was, now *ir.CORS) bool {
 	switch {
-	case c.TLS == nil:
-		return 0
-	case c.TLS.Validation == "":
-		return 1
+	case now == nil:
+		return false
+	case was == nil:
+		return true
+	case slices.Contains(was.Origins, "*"):
+		return false
 	}
-	return 2
-}
-
-func moreOrigins(was, now *ir.CORS) bool {
-	if now == nil || was == nil {
-		return now != nil
-	}
-	return !slices.Contains(was.Origins, "*") && !(subset(now.Origins, was.Origins) && subset(now.OriginRegex, was.OriginRegex))
-}
-
-func subset[T comparable](part, all []T) bool {
-	contains := membership(all)
-	return !slices.ContainsFunc(part, func(x T) bool { return !contains(x) })
-}
-
-// membership returns a test for the elements of a list, for repeated use.
-func membership[T comparable](list []T) func(T) bool {
-	if len(list) <= 16 {
-		return func(x T) bool { return slices.Contains(list, x) }
-	}
-	set := make(map[T]bool, len(list))
-	for _, x := range list {
-		set[x] = true
-	}
-	return func(x T) bool { return set[x] }
-}
-
-// newlyAllowed returns a client address that now allows and was rejects, or "". The answer changes only at the boundaries of
-// ranges, so those are the only addresses to test.
-func newlyAllowed(was, now []*ir.AddressRules) string {
-	if reflect.DeepEqual(was, now) {
-		return ""
-	}
-	remotes := []netip.Addr{netip.MustParseAddr("198.51.100.1")}
-	peers := slices.Clone(remotes)
-	var ranges []ir.AddressRange
-	for _, rules := range slices.Concat(was, now) {
-		ranges = slices.Concat(ranges, rules.Allow, rules.Deny)
-	}
-	for _, r := range ranges {
-		list := &remotes
-		if r.Peer {
-			list = &peers
-		}
-		*list = append(*list, prefix(r).Addr(), after(prefix(r)))
-	}
-	lowest := []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}
-	peers, remotes = append(peers, lowest...), append(remotes, lowest...)
-	widens := func(peer, remote netip.Addr) bool {
-		return peer.IsValid() && remote.IsValid() && allows(now, peer, remote) && !allows(was, peer, remote)
-	}
-	for _, a := range slices.Concat(peers, remotes) {
-		if widens(a, a) {
-			return a.String()
-		}
-	}
-	for _, peer := range peers {
-		for _, remote := range remotes {
-			if widens(peer, remote) {
-				return fmt.Sprintf("%s via %s", remote, peer)
-			}
-		}
-	}
-	return ""
-}
-
-func allows(all []*ir.AddressRules, peer, remote netip.Addr) bool {
-	contains := func(r ir.AddressRange) bool {
-		if r.Peer {
-			return prefix(r).Contains(peer)
-		}
-		return prefix(r).Contains(remote)
-	}
-	return !slices.ContainsFunc(all, func(rules *ir.AddressRules) bool {
-		return rules.Closed != "" || len(rules.Allow) > 0 && !slices.ContainsFunc(rules.Allow, contains) || slices.ContainsFunc(rules.Deny, contains)
-	})
-}
-
-func prefix(r ir.AddressRange) netip.Prefix {
-	address, _ := netip.ParseAddr(r.Prefix) // an invalid prefix contains nothing
-	return netip.PrefixFrom(address, int(r.Bits)).Masked()
-}
-
-// after returns the first address above the prefix.
-func after(p netip.Prefix) netip.Addr {
-	bytes := p.Addr().AsSlice()
-	for bit := max(p.Bits(), 0); bit < 8*len(bytes); bit++ {
-		bytes[bit/8] |= 0x80 >> (bit % 8)
-	}
-	last, _ := netip.AddrFromSlice(bytes)
-	return last.Next()
+	return !subset(now.Origins, was.Origins) || !subset(now.OriginRegex, was.OriginRegex)
 }

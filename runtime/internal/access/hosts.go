@@ -11,6 +11,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// This file pairs the virtual hosts of a connection, and confirms each of their candidates with an example request.
+
 // domainPair holds the domain that each side chooses for some host. The baseline's is "" if it has none.
 type domainPair struct{ base, next string }
 
@@ -25,11 +27,13 @@ type hostMap struct {
 func mapHosts(c *connection) hostMap {
 	m := hostMap{base: indexHosts(c.base), next: indexHosts(c.next), pairs: map[*ir.VirtualHost][]domainPair{}}
 	seen := map[domainPair]bool{}
+	// "Host: a.test:1" can miss the guarded virtual host of a.test and reach that of "*". Port 1 stands for any other port.
 	ports := []string{"", ":" + strconv.Itoa(int(c.next.listener.Port)), ":1"}
 	try := func(name string) {
 		for _, port := range ports {
 			host := name + port
-			if p := (domainPair{m.base.pick(host), m.next.pick(host)}); p.next != "" && !seen[p] {
+			p := domainPair{m.base.pick(host), m.next.pick(host)}
+			if p.next != "" && !seen[p] {
 				seen[p] = true
 				m.pairs[m.next.hosts[p.next]] = append(m.pairs[m.next.hosts[p.next]], p)
 			}
@@ -43,6 +47,7 @@ func mapHosts(c *connection) hostMap {
 			try(strings.Replace(strings.Replace(d, ":*", ":1", 1), "*", wildcardLabel, 1))
 		}
 	}
+	// A host can match both "api.*" and "*.test", which the names above do not cover.
 	wildcards := slices.Concat(m.base.wildcards, m.next.wildcards)
 	for _, a := range wildcards {
 		if prefix, ok := strings.CutSuffix(a, "*"); ok && prefix != "" && !strings.HasSuffix(prefix, ":") {
@@ -67,10 +72,15 @@ func (m hostMap) selector(s *solver, p domainPair) []condition {
 		return out // no domain takes precedence over an exact one
 	}
 	for _, other := range m.pairs[m.next.hosts[p.next]] {
+		// Closing requests for *.test must leave out a.test, if that has its own virtual host in the baseline.
+		takesPrecedence := rank(other.base) > rank(p.base) && m.base.hosts[other.base] != m.base.hosts[p.base]
+		if !takesPrecedence {
+			continue
+		}
 		exclude := m.base.condition(other.base)
 		exclude.invert = true
-		if rank(other.base) > rank(p.base) && m.base.hosts[other.base] != m.base.hosts[p.base] &&
-			(strings.Contains(other.base, "*") || s.accepts(own, other.base)) && !slices.Contains(out, exclude) {
+		mayShareHosts := isWildcard(other.base) || s.accepts(own, other.base)
+		if mayShareHosts && !slices.Contains(out, exclude) {
 			out = append(out, exclude)
 		}
 	}
@@ -82,11 +92,11 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 	m := mapHosts(conn)
 	for _, now := range conn.next.config.VirtualHosts {
 		pairs := m.pairs[now]
-		uniform := !slices.ContainsFunc(pairs, func(p domainPair) bool { return m.base.hosts[p.base] != m.base.hosts[pairs[0].base] })
+		// If all its hosts share one virtual host in the baseline too, one widening stands for all of them.
+		uniform := every(pairs, func(p domainPair) bool { return m.base.hosts[p.base] == m.base.hosts[pairs[0].base] })
 		reported := map[*candidate]bool{}
 		for _, p := range pairs {
-			was := m.base.hosts[p.base]
-			tables := c.tables(conn, was, now)
+			tables := c.tables(conn, m.base.hosts[p.base], now)
 			selector := &exclusionIndex{}
 			if !uniform && len(tables.candidates) > 0 {
 				selector = indexExclusions(m.selector(&c.solver, p))
@@ -104,19 +114,11 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 					if result == impossible {
 						continue
 					}
-					w := x.Widening
-					if reported[x] = scope == nil; c.detailed {
-						w.site, reported[x] = new(at), reported[x] && !at.dependsOnHost()
-					}
-					_, opaque := r[":path"] // a condition on the path with its query string, which the solver does not relate to the path
-					w.Request, w.Uncertain = conn.example(r), result == undecided || opaque
-					if w.Hosts, w.SameDomain = now.Origins, p.base == p.next; was != nil {
-						w.BaselineHosts = was.Origins
-					}
-					base := tables.base.rules[x.base]
-					host := cmp.Or(base.host, at.rule().host)
-					w.closing = closeRoute(conn.next.config, now, at.rule().idOf(w.Route), slices.Concat(base.on(host), selector.on(host), scope))
+					w := at.widening(r, result)
+					w.closing = at.closing(selector, scope)
 					out = append(out, w)
+					needsEachDomain := c.detailed && at.dependsOnHost()
+					reported[x] = scope == nil && !needsEachDomain
 				}
 			}
 		}
@@ -126,17 +128,19 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 
 var unscoped = [][]condition{nil}
 
-// scopes returns alternative conditions on the host, within which the candidate counts.
+// scopes returns alternative conditions on the host, within which the candidate counts. Without any, it does not count.
 func (c *Comparer) scopes(conn *connection, p domainPair, x *candidate) (out [][]condition) {
-	if r := x.Baseline; !c.IgnoreServerName || r == nil || !r.Own || r.Direct == nil || r.Direct.Status != http.StatusMisdirectedRequest {
+	if !c.IgnoreServerName || !isMisdirected(x.Baseline) {
 		return unscoped
 	}
-	names := conn.serverNames // with a port that their virtual host does not accept
-	if p.base != "*" {
-		name := hostname.WithoutPort(p.base)
-		if own := conn.baseChains.pick(true, name); own != nil && own.HTTP != nil && own.HTTP.RouteConfig != conn.base.config.Name {
-			return nil
-		}
+	// Status 421 protects a host only if the client cannot repeat the request on a better connection.
+	var names []string
+	switch name := hostname.WithoutPort(p.base); {
+	case p.base == "*":
+		names = conn.serverNames // with a port that their virtual host does not accept, as in "Host: a.test:1"
+	case conn.hasOtherChainFor(name):
+		return nil
+	default:
 		names = []string{name} // a closed host, for which there is no right connection
 	}
 	for _, name := range names {
@@ -145,6 +149,17 @@ func (c *Comparer) scopes(conn *connection, p domainPair, x *candidate) (out [][
 		}
 	}
 	return out
+}
+
+// isMisdirected reports whether a route, which may be nil, is Chancery's 421 for "Host: b.test" on a TLS connection to a.test.
+func isMisdirected(r *ir.Route) bool {
+	return r != nil && r.Own && r.Direct != nil && r.Direct.Status == http.StatusMisdirectedRequest
+}
+
+// hasOtherChainFor reports whether the baseline serves a TLS server name with other routes than those of this connection.
+func (c *connection) hasOtherChainFor(serverName string) bool {
+	chain := c.baseChains.pick(true, serverName)
+	return chain != nil && chain.HTTP != nil && chain.HTTP.RouteConfig != c.base.config.Name
 }
 
 // site is a candidate on one class of hosts. For a TCP route, it has only the connection.
@@ -161,36 +176,80 @@ func (at *site) rule() *rule { return at.tables.next.rules[at.candidate.next] }
 
 // dependsOnHost reports whether the routes around the candidate can differ between the domains of its virtual host.
 func (at *site) dependsOnHost() bool {
-	return at.candidate.Kind != Weakened && at.rule().host == "" && (at.tables.base.matchesHosts || at.tables.next.matchesHosts)
+	// Weaker guards count on any domain. For other changes, Diff asks what the same host served before.
+	tablesMatchHosts := at.tables.base.matchesHosts || at.tables.next.matchesHosts
+	return at.candidate.Kind != Weakened && at.rule().host == "" && tablesMatchHosts
+}
+
+// widening completes the candidate with the result of confirm.
+func (at *site) widening(r request, result outcome) Widening {
+	w := at.candidate.Widening
+	w.Request = at.conn.example(r)
+	w.Uncertain = isUncertain(r, result)
+	w.SameDomain = at.domains.base == at.domains.next
+	w.Hosts = at.hosts.next.hosts[at.domains.next].Origins
+	if was := at.hosts.base.hosts[at.domains.base]; was != nil {
+		w.BaselineHosts = was.Origins
+	}
+	if at.conn.detailed {
+		w.site = new(*at)
+	}
+	return w
+}
+
+// closing selects the requests of the candidate's route that also match its baseline rule, on the selected hosts. If /admin falls
+// through to /, it closes GET /admin and leaves GET /shop alone.
+func (at *site) closing(selector *exclusionIndex, scope []condition) *closing {
+	base, next := at.tables.base.rules[at.candidate.base], at.rule()
+	host := cmp.Or(base.host, next.host)
+	further := slices.Concat(base.on(host), selector.on(host), scope)
+	return closeRoute(at.conn.next.config, at.hosts.next.hosts[at.domains.next], next.idOf(at.candidate.Route), further)
 }
 
 // confirm looks for a request that both sides really send to the candidate's routes. If exclude is set, it returns the
 // conditions of further requests that do not count.
 func (at *site) confirm(s *solver, scope []condition, exclude func(request) []condition) (request, outcome) {
-	conn, m, p, t, x := at.conn, at.hosts, at.domains, at.tables, at.candidate
-	domains, base, next := []condition{m.base.condition(p.base), m.next.condition(p.next)}, t.base.rules[x.base], t.next.rules[x.next]
+	base, next := at.tables.base.rules[at.candidate.base], at.rule()
+	domains := []condition{at.hosts.base.condition(at.domains.base), at.hosts.next.condition(at.domains.next)}
 	name := cmp.Or(base.host, next.host, requiredHost(domains...))
 	required := slices.Concat(domains, next.on(name), base.on(name), scope)
-	for _, host := range required[2:] {
-		if host.field == hostField && !host.invert && !(mayOverlap(host.literalPrefix(), required[0].literalPrefix()) && mayOverlap(host.literalPrefix(), required[1].literalPrefix())) {
+	for _, c := range required[len(domains):] {
+		if requiresOtherHost(c, domains) {
 			return nil, impossible
 		}
 	}
-	return s.solve(onPath(append(required, conn.forwardedProto())), func(r request) []condition {
-		if d := m.next.pick(r[hostField]); rank(d) > rank(p.next) {
-			return []condition{m.next.condition(d)}
-		}
-		if d := m.base.pick(r[hostField]); rank(d) > rank(p.base) {
-			return []condition{m.base.condition(d)}
-		}
-		if earlier := t.next.intercepted(s, r, x.next); earlier != nil {
+	required = append(required, at.conn.forwardedProto())
+	return s.solve(onPath(required), func(r request) []condition {
+		if earlier := at.intercepted(s, r); earlier != nil {
 			return earlier
 		}
-		if earlier := t.base.intercepted(s, r, x.base); earlier != nil || exclude == nil {
-			return earlier
+		if exclude != nil {
+			return exclude(r)
 		}
-		return exclude(r)
+		return nil
 	})
+}
+
+// requiresOtherHost saves a search in the common case that a route for b.test is paired on the domain a.test.
+func requiresOtherHost(c condition, domains []condition) bool {
+	if c.field != hostField || c.invert {
+		return false
+	}
+	return !every(domains, func(d condition) bool { return mayOverlap(c.literalPrefix(), d.literalPrefix()) })
+}
+
+// intercepted returns the conditions of a domain or route that takes the request before the candidate on either side, or nil.
+func (at *site) intercepted(s *solver, r request) []condition {
+	if d := at.hosts.next.pick(r[hostField]); rank(d) > rank(at.domains.next) {
+		return []condition{at.hosts.next.condition(d)}
+	}
+	if d := at.hosts.base.pick(r[hostField]); rank(d) > rank(at.domains.base) {
+		return []condition{at.hosts.base.condition(d)}
+	}
+	if earlier := at.tables.next.intercepted(s, r, at.candidate.next); earlier != nil {
+		return earlier
+	}
+	return at.tables.base.intercepted(s, r, at.candidate.base)
 }
 
 // forwardedProto returns the condition that x-forwarded-proto meets in every request of the connection.
@@ -198,5 +257,6 @@ func (c *connection) forwardedProto() condition {
 	if c.next.chain.HTTP.OverwritesForwardedProto() {
 		return condition{field: protoField, kind: ir.ValueExact, value: c.scheme()}
 	}
+	// Envoy trusts the header, so a clear-text request with "X-Forwarded-Proto: https" passes a redirect to HTTPS.
 	return condition{field: protoField, kind: ir.ValuePresent}
 }

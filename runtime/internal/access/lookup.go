@@ -17,7 +17,7 @@ const (
 	unlistedHost  = wildcardLabel + ".invalid"
 )
 
-// side is what one program does with a connection. Fields are nil from the point where it rejects the connection.
+// side is what one program does with a connection. If it rejects the connection, chain is nil and config is empty.
 type side struct {
 	program  *ir.Program
 	listener *ir.Listener
@@ -118,7 +118,8 @@ func indexChains(l *ir.Listener) chainIndex {
 func (index chainIndex) pick(tls bool, serverName string) *ir.FilterChain {
 	var chains []*ir.FilterChain
 	for name := range hostname.CoveringByLabel(serverName) {
-		if chains = index[name]; chains != nil {
+		chains = index[name]
+		if chains != nil {
 			break
 		}
 	}
@@ -127,14 +128,29 @@ func (index chainIndex) pick(tls bool, serverName string) *ir.FilterChain {
 	}
 	var best *ir.FilterChain
 	for _, c := range chains {
-		if t := c.Match.Transport; t == "" && best == nil || t != "" && tls == (t != "raw_buffer") {
+		wantsTLS := c.Match.Transport != "raw_buffer"
+		switch {
+		case c.Match.Transport == "":
+			best = cmp.Or(best, c) // A chain that names the transport takes precedence.
+		case wantsTLS == tls:
 			best = c
 		}
 	}
-	if best == nil || best.TLS != nil && !tls || best.TLS == nil && best.HTTP != nil && tls {
+	if best == nil || !speaksTransport(best, tls) {
 		return nil
 	}
 	return best
+}
+
+// speaksTransport reports whether the chain can serve a client that does or does not start a TLS handshake.
+func speaksTransport(chain *ir.FilterChain, tls bool) bool {
+	switch {
+	case chain.TLS != nil:
+		return tls
+	case chain.HTTP != nil:
+		return !tls
+	}
+	return true // A TCP proxy passes any bytes through.
 }
 
 // hostIndex holds the virtual hosts of a route configuration by domain.
@@ -152,10 +168,12 @@ func indexHosts(s side) hostIndex {
 	}
 	for _, v := range s.config.VirtualHosts {
 		for _, d := range v.Domains {
-			if index.hosts[d] == nil {
-				if index.hosts[d] = v; strings.Contains(d, "*") {
-					index.wildcards = append(index.wildcards, d)
-				}
+			if index.hosts[d] != nil {
+				continue
+			}
+			index.hosts[d] = v
+			if isWildcard(d) {
+				index.wildcards = append(index.wildcards, d)
 			}
 		}
 	}
@@ -187,4 +205,18 @@ func (index hostIndex) pick(host string) string {
 		}
 	}
 	return ""
+}
+
+// with returns the side for one of its filter chains. A chain that fails closed counts as no chain.
+func (s side) with(chain *ir.FilterChain) side {
+	if chain != nil && ClosesConnections(chain) {
+		s.closedRoutes = chain.RouteOrigins(s.listener)
+		chain = nil
+	}
+	s.chain = chain
+	s.config = &ir.RouteConfig{}
+	if chain != nil && chain.HTTP != nil {
+		s.config = cmp.Or(ir.Find(s.program.RouteConfigs, chain.HTTP.RouteConfig), s.config)
+	}
+	return s
 }

@@ -27,8 +27,10 @@ func (d *differ) whyCounted(w *Widening, c *Change) string {
 	case protects(w.Baseline):
 		return "its requests were rejected or redirected to HTTPS"
 	case slices.ContainsFunc(at.tables.base.of(w.Route), func(r *rule) bool { return r.keeps(w.Route) }):
+		// A route for /blog that no longer requires the header X-Key has a new match, but is not a new route.
 		return "it changes the match of an existing route"
 	case !d.hostHadRoutes(w):
+		// There are no guards to compare with, and publishing a host needs a review.
 		return "its host had no route to a backend"
 	}
 	return cmp.Or(d.stricterPeer(w, at.conn.base, at.tables.base), d.stricterPeer(w, at.conn.next, at.tables.next))
@@ -47,9 +49,19 @@ func (d *differ) stricterPeer(w *Widening, s side, table *ruleTable) string {
 	return ""
 }
 
-// protects reports whether a route, which may be nil, rejects its requests or redirects them to HTTPS.
+// protects reports whether a route, which may be nil, keeps its requests from a backend on purpose. A 403 for GET /internal or a
+// redirect to HTTPS does. A 404 only means that there is no route yet.
 func protects(r *ir.Route) bool {
-	return r != nil && (r.Rejects() && r.Direct.Status != http.StatusNotFound || redirectsToHTTPS(r))
+	if r == nil {
+		return false
+	}
+	denies := r.Rejects() && r.Direct.Status != http.StatusNotFound
+	return denies || redirectsToHTTPS(r)
+}
+
+// failsClosed reports whether the route responds with a server error, as the route for /admin does while its guard lacks a Secret.
+func failsClosed(r *ir.Route) bool {
+	return r.Direct != nil && r.Direct.Status >= http.StatusInternalServerError
 }
 
 // hostHadRoutes reports whether the baseline has a user's forwarding route for the host of the widening's example.
@@ -77,15 +89,20 @@ func (d *differ) peersOf(s side, table *ruleTable, host string) []*ir.Route {
 	seen := map[string]bool{}
 	for _, i := range table.forHost(host) {
 		for _, r := range table.rules[i].routes {
-			id := closedName
+			var id string
 			switch {
-			case builtIn(r.Origins) || r.Forward == nil && (!r.Rejects() || r.Direct.Status < http.StatusInternalServerError):
+			case builtIn(r.Origins):
 				continue
 			case r.Forward != nil:
 				id = servedRoute{s, r}.guardKey()
+			case failsClosed(r):
+				id = closedName
+			default:
+				continue // A redirect or a 404 does not show which guards the host's backends need.
 			}
 			if !seen[id] {
-				seen[id], peers = true, append(peers, r)
+				seen[id] = true
+				peers = append(peers, r)
 			}
 		}
 	}

@@ -26,12 +26,18 @@ func policyChanges(was, now *ir.Route) []Weakening {
 	}
 	rewriteDiffers := !reflect.DeepEqual(was.Forward.RegexRewrite, now.Forward.RegexRewrite)
 	wanted, served := was.RequestHeaders, now.RequestHeaders
+	lacksRewrite := rewriteDiffers && was.Forward.RegexRewrite != nil
+	lacksHeaderChange := !subset(wanted.Add, served.Add) || !subset(wanted.Remove, served.Remove)
+	writesFurtherHeader := !subset(served.Add, wanted.Add)
 	switch {
-	case rewriteDiffers && was.Forward.RegexRewrite != nil:
+	case lacksRewrite:
+		// GET /secrets should reach the backend as /public/secrets.
 		return found(MissingChange, "the new rewrite does not apply")
-	case !subset(wanted.Add, served.Add), !subset(wanted.Remove, served.Remove):
+	case lacksHeaderChange:
+		// A client's "X-Role: admin" should be overwritten or removed.
 		return found(MissingChange, "a new change of request headers does not apply")
-	case rewriteDiffers, !subset(served.Add, wanted.Add):
+	case rewriteDiffers || writesFurtherHeader:
+		// Envoy should no longer add "X-Role: admin". Removing a further header is harmless.
 		return found(RemovedChange, "a removed rewrite or request header still applies")
 	}
 	return nil

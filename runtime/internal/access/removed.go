@@ -51,7 +51,8 @@ func Removed(old, now *translators.Result, limit int) (removals []Removal, more 
 		r := Removal{Object: owner(w.Origins).String(), Request: w.Request, Protocol: protocol(before, &w)}
 		if w.Route != nil {
 			m := w.Route.Match
-			m.Fraction, m.Headers = nil, slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool { return h.Name == hostField || h.Name == protoField })
+			m.Fraction = nil
+			m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(h ir.ValueMatch) bool { return h.Name == hostField || h.Name == protoField })
 			r.Match = matchtext.Describe(&m)
 		}
 		r.describeAnswer(&w)
@@ -68,7 +69,9 @@ func Removed(old, now *translators.Result, limit int) (removals []Removal, more 
 
 func (r *Removal) describeAnswer(w *Widening) {
 	answer := w.Baseline
-	if len(w.BaselineOrigins) > 0 && (answer == nil || serves(answer)) {
+	answeredByGateway := answer != nil && !serves(answer)
+	refusesConnection := w.refused || w.Route == nil
+	if len(w.BaselineOrigins) > 0 && !answeredByGateway {
 		r.AnsweredBy = owner(w.BaselineOrigins).String()
 	}
 	for _, b := range w.BaselineBackends {
@@ -77,7 +80,7 @@ func (r *Removal) describeAnswer(w *Widening) {
 	switch {
 	case len(r.Backends) > 0:
 		r.Message = "would reach " + targets(w.BaselineBackends)
-	case answer == nil && (w.refused || w.Route == nil):
+	case answer == nil && refusesConnection:
 		r.AnsweredBy, r.Message = "", "would not be accepted on this port"
 	case answer == nil:
 		r.Status = http.StatusNotFound
@@ -131,16 +134,16 @@ func owner(origins []ir.Origin) snapshot.Ref {
 }
 
 // serves reports whether a route is a user's and does not fail closed.
-func serves(r *ir.Route) bool {
-	return !r.Own && (r.Direct == nil || r.Direct.Status < http.StatusInternalServerError)
-}
+func serves(r *ir.Route) bool { return !r.Own && !failsClosed(r) }
 
 // Serving counts the HTTP routes and TCP chains of an object that do not fail closed. It includes those of the objects that it
 // embeds, or that Wasm modules generate from it.
 func Serving(result *translators.Result, object snapshot.Ref) (n int) {
-	p, selected := result.Program, func(ref ir.Origin) bool {
+	p := result.Program
+	selected := func(ref ir.Origin) bool {
 		o := result.Admitted.Get(ref.GroupKind(), ref.Namespace, ref.Name)
-		return ref == object || o != nil && o.Root().Ref == object
+		isDerived := o != nil && o.Root().Ref == object
+		return ref == object || isDerived
 	}
 	for _, config := range p.RouteConfigs {
 		for _, v := range config.VirtualHosts {
@@ -164,7 +167,8 @@ func Serving(result *translators.Result, object snapshot.Ref) (n int) {
 // keeps reports whether the rule still serves the path of a route for the same object.
 func (r *rule) keeps(route *ir.Route) bool {
 	return slices.ContainsFunc(r.routes, func(x *ir.Route) bool {
-		return serves(x) && owner(x.Origins) == owner(route.Origins) && x.Match.PathKind == route.Match.PathKind && x.Match.Path == route.Match.Path
+		samePath := x.Match.PathKind == route.Match.PathKind && x.Match.Path == route.Match.Path
+		return samePath && serves(x) && owner(x.Origins) == owner(route.Origins)
 	})
 }
 

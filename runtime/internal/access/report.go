@@ -83,6 +83,7 @@ func (d *differ) report() Report {
 	widenings := d.comparer.Compare(d.paths.base.program, d.paths.next.program)
 	d.comparer.detailed = false
 	var changes, allowed changeList
+	// A changeList keeps the first example of each change, so the certain ones go first.
 	for _, uncertain := range []bool{false, true} {
 		for i := range widenings {
 			w := &widenings[i]
@@ -93,7 +94,8 @@ func (d *differ) report() Report {
 			if !widens {
 				continue
 			}
-			if change.Responsible = d.causes.of(w); d.complete {
+			change.Responsible = d.causes.of(w)
+			if d.complete {
 				change.Edits, change.Gateways = d.causes.edits(change.Responsible), d.causes.gateways(w)
 				change.RemainingGuards = w.served().describeGuards()
 			}
@@ -116,125 +118,6 @@ func (d *differ) report() Report {
 // served returns the route or TCP chain that serves the requests of a widening that Diff found.
 func (w *Widening) served() servedRoute { return servedRoute{w.site.conn.next, w.Route} }
 
-// describe returns the change that a widening stands for, if it is one.
-func (d *differ) describe(w *Widening) (c Change, widens bool) {
-	c = Change{Kind: w.Kind, Certain: !w.Uncertain, Request: &w.Request, Route: w.Origins, Protocol: protocol(d.paths.next.program, w),
-		Message: "reaches " + targets(w.Backends) + " through " + names(w.Origins)}
-	if w.Kind == Weakened {
-		c.weaken(w.Weakenings)
-		return c, true
-	}
-	services, before := w.site.conn.next.services(w.Route), w.site.conn.base.services(w.Baseline)
-	kept := slices.DeleteFunc(slices.Clone(services), func(name string) bool { return !slices.Contains(before, name) })
-	reached := "; before, it reached " + targets(w.BaselineBackends)
-	switch {
-	case w.Kind == Exposed:
-		c.Message += "; before, " + rejection(w.Baseline)
-		d.addGuardedPath(&c, w, services)
-	case len(kept) == len(services):
-		widens = d.describeRewrite(&c, w, kept)
-		return c, widens
-	case builtIn(w.BaselineOrigins):
-		c.Kind, c.Message = Exposed, c.Message+"; before, it reached Chancery's probes or diagnostics"
-	case !builtIn(w.Origins) && !subset(owners(w.Backends, w.Origins, d.tenant), owners(w.BaselineBackends, w.BaselineOrigins, d.tenant)):
-		c.Message += "; before, it reached another tenant's backend, " + targets(w.BaselineBackends)
-	case w.NewRoute || builtIn(w.Origins):
-		c.Kind, c.Message = Exposed, c.Message+reached
-		d.addGuardedPath(&c, w, services)
-	case w.Route != nil && !w.served().guards().Authenticated() && slices.ContainsFunc(services, d.paths.base.requiresAuthentication):
-		c.Kind, c.Message = Exposed, c.Message+reached+", and every route to the new backend required authentication"
-	default:
-		c.Message += reached
-		widens = d.describeRewrite(&c, w, kept) || d.describeMove(&c, w, services)
-		return c, widens
-	}
-	return c, true
-}
-
-// describeRewrite reports whether the route forwards a path to one of the services that the same clients could not reach before.
-func (d *differ) describeRewrite(c *Change, w *Widening, services []string) bool {
-	if w.Route == nil || sameRewrite(w.Baseline, w.Route) {
-		return false
-	}
-	path := d.paths.newPath(w, services)
-	if path == nil {
-		return false
-	}
-	if guarded := d.paths.guardedPath(w, services, &d.paths.base); guarded != nil {
-		c.Kind, path = Weakened, guarded
-	} else {
-		c.Kind = Exposed
-	}
-	c.setPath(w, path)
-	return true
-}
-
-// describeMove reports whether requests that go to another backend of the same tenant may widen access.
-func (d *differ) describeMove(c *Change, w *Widening, services []string) bool {
-	if w.Route != nil {
-		if path := d.paths.guardedPath(w, services, &d.paths.base); path != nil {
-			c.Kind = Weakened
-			c.setPath(w, path)
-			return true
-		}
-	}
-	if !isOpen(w.served().guards()) {
-		return false
-	}
-	c.Kind, c.Certain = Exposed, false
-	if w.Route == nil || slices.Equal(w.Origins, w.BaselineOrigins) {
-		c.Message += "; the route is open, and the new backend may serve more"
-		return true
-	}
-	path := d.paths.newPath(w, services) // the requests fall through to another route
-	if path != nil {
-		c.setPath(w, path)
-	}
-	return path != nil
-}
-
-// addGuardedPath adds to a change that the route also reaches a path that another route guards.
-func (d *differ) addGuardedPath(c *Change, w *Widening, services []string) {
-	if !d.complete || w.Route == nil || builtIn(w.Origins) {
-		return
-	}
-	for _, index := range []*backendIndex{&d.paths.base, &d.paths.next} {
-		if path := d.paths.guardedPath(w, services, index); path != nil {
-			certain := c.Certain
-			c.setPath(w, path)
-			c.Certain = certain
-			return
-		}
-	}
-}
-
-// weaken records the guards that are weaker.
-func (c *Change) weaken(guards []Weakening) {
-	c.Guards, c.Certain = guards, c.Certain && slices.ContainsFunc(guards, func(x Weakening) bool { return !x.Replaced })
-	for _, x := range guards {
-		c.Message += "; " + x.Detail
-	}
-}
-
-// setPath records a path that the backend now receives, and makes the request for it the example.
-func (c *Change) setPath(w *Widening, p *backendPath) {
-	if p.request != nil {
-		c.Request = new(w.site.conn.example(p.request))
-	}
-	c.BackendPath, c.Certain, c.Request.Client = p.path, c.Certain && p.certain, exampleClient(p.lacking)
-	if p.path == "" {
-		c.Message += "; the backend may receive a path that "
-	} else {
-		c.Message += "; the backend receives " + p.path + ", which "
-	}
-	if p.guardedBy == nil {
-		c.Message += "these clients could not reach on this host before"
-		return
-	}
-	c.Message += "is guarded on " + names(p.guardedBy)
-	c.weaken(p.lacking)
-}
-
 // changeList holds one change for each route and effect, whatever the hosts and ports are.
 type changeList struct {
 	changes   []Change
@@ -253,7 +136,8 @@ func (l *changeList) add(c Change, w *Widening) {
 		if l.positions == nil {
 			l.positions = map[string]int{}
 		}
-		l.positions[id], l.changes = len(l.changes), append(l.changes, c)
+		l.positions[id] = len(l.changes)
+		l.changes = append(l.changes, c)
 		return
 	}
 	first := &l.changes[at]
@@ -301,7 +185,8 @@ func protocol(p *ir.Program, w *Widening) string {
 // unknownChanges reports xds-phase Wasm modules whose edits differ. They work below the IR, so they may add or remove any guard.
 func unknownChanges(old, now *translators.Result) []Change {
 	type edit struct{ module, digest, kind, name, path string }
-	edits := map[edit]int{}
+	const bothSides = 0b11
+	edits := map[edit]int{} // one bit for each side that has the edit
 	for side, r := range []*translators.Result{old, now} {
 		for _, w := range slices.Concat(r.Written...) {
 			if w.Phase == "xds" {
@@ -311,11 +196,13 @@ func unknownChanges(old, now *translators.Result) []Change {
 	}
 	settingsChanged := len(edits) > 0 && slices.ContainsFunc(now.Snapshot.Changes(old.Snapshot), func(c snapshot.Change) bool {
 		o := cmp.Or(c.New, c.Old)
-		return (o.Kind == "Translator" || o.Spec == nil) && differs(c.Old, c.New)
+		// With other input, a Wasm module can write another value to the same field. An object of a custom kind has no Spec.
+		isModuleInput := o.Kind == "Translator" || o.Spec == nil
+		return isModuleInput && differs(c.Old, c.New)
 	})
 	var modules []string
 	for e, sides := range edits {
-		if sides != 3 || settingsChanged {
+		if sides != bothSides || settingsChanged {
 			modules = append(modules, e.module)
 		}
 	}
@@ -329,33 +216,17 @@ func unknownChanges(old, now *translators.Result) []Change {
 }
 
 func differs(a, b *snapshot.Object) bool {
-	return (a == nil) != (b == nil) || a != nil && a.Hash != b.Hash
-}
-
-func owners(backends []Backend, origins []ir.Origin, tenant func(string) string) (out []string) {
-	for _, b := range backends {
-		if b.Namespace == "" && len(origins) > 0 {
-			b.Namespace = origins[len(origins)-1].Namespace
-		}
-		out = append(out, cmp.Or(tenant(b.Namespace), "namespace "+b.Namespace))
+	if a == nil || b == nil {
+		return a != b
 	}
-	return out
-}
-
-func rejection(r *ir.Route) string {
-	switch {
-	case r == nil:
-		return "no route matched"
-	case r.Direct != nil:
-		return fmt.Sprintf("it got status %d", r.Direct.Status)
-	case redirectsToHTTPS(r):
-		return "it was redirected to HTTPS"
-	}
-	return "it was redirected"
+	return a.Hash != b.Hash
 }
 
 func redirectsToHTTPS(r *ir.Route) bool {
-	return r.Redirect != nil && (r.Redirect.HTTPS || r.Redirect.Scheme == "https")
+	if r.Redirect == nil {
+		return false
+	}
+	return r.Redirect.HTTPS || r.Redirect.Scheme == "https"
 }
 
 func targets(backends []Backend) string {
@@ -363,11 +234,3 @@ func targets(backends []Backend) string {
 }
 
 func names(refs []snapshot.Ref) string { return joined(refs, snapshot.Ref.String) }
-
-func joined[T any](list []T, text func(T) string) string {
-	parts := make([]string, len(list))
-	for i, x := range list {
-		parts[i] = text(x)
-	}
-	return strings.Join(slices.Compact(parts), ", ")
-}

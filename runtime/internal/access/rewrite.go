@@ -25,29 +25,50 @@ func pathIs(kind ir.ValueKind, value string, invert bool) condition {
 
 // swapsOf returns the swaps by which a forwarding route rewrites paths. It returns nil for a regular expression that is
 // not equivalent to swaps.
-func swapsOf(r *ir.Route) (out []pathSwap) {
-	path, regex := conditions(&ir.Match{PathKind: r.Match.PathKind, Path: r.Match.Path, IgnoreCase: r.Match.IgnoreCase}, "")[0], r.Forward.RegexRewrite
-	to := "/"
-	switch {
-	case regex == nil && r.Forward.PrefixRewrite == nil:
-		return []pathSwap{{}}
-	case regex == nil:
-		if to = cmp.Or(*r.Forward.PrefixRewrite, "/"); path.kind == ir.ValueRegex {
-			return []pathSwap{{from: path.literalPrefix(), to: to, whole: true}}
+func swapsOf(r *ir.Route) []pathSwap {
+	path := conditions(&ir.Match{PathKind: r.Match.PathKind, Path: r.Match.Path, IgnoreCase: r.Match.IgnoreCase}, "")[0]
+	replaceAll := func(to string) []pathSwap { return []pathSwap{{from: path.literalPrefix(), to: to, whole: true}} }
+	if regex := r.Forward.RegexRewrite; regex != nil {
+		switch {
+		case setsFixedPath(regex):
+			return replaceAll(regex.Substitution)
+		case removesPrefix(regex, path):
+			return prefixSwaps(path, "/")
 		}
-	case regex.Pattern == "^.*$" && !strings.Contains(regex.Substitution, `\`):
-		return []pathSwap{{from: path.literalPrefix(), to: regex.Substitution, whole: true}}
-	case path.kind != segments || path.fold || *regex != ir.RegexRewrite{Pattern: "^" + regexp.QuoteMeta(path.value) + "/*", Substitution: "/"}:
-		return nil // anything but the way in which Gateway API removes a prefix
+		return nil
 	}
+	if r.Forward.PrefixRewrite == nil {
+		return []pathSwap{{}}
+	}
+	to := cmp.Or(*r.Forward.PrefixRewrite, "/")
+	if path.kind == ir.ValueRegex {
+		return replaceAll(to) // Envoy replaces the matched part, which is the whole path.
+	}
+	return prefixSwaps(path, to)
+}
+
+// setsFixedPath recognizes a rewrite of every path to the same one, such as Gateway API's ReplaceFullPath.
+func setsFixedPath(regex *ir.RegexRewrite) bool {
+	return regex.Pattern == "^.*$" && !strings.Contains(regex.Substitution, `\`)
+}
+
+// removesPrefix recognizes the rewrite for Gateway API's "replacePrefixMatch: /".
+func removesPrefix(regex *ir.RegexRewrite, path condition) bool {
+	removal := ir.RegexRewrite{Pattern: "^" + regexp.QuoteMeta(path.value) + "/*", Substitution: "/"}
+	return path.kind == segments && !path.fold && *regex == removal
+}
+
+// prefixSwaps returns the swaps that replace the matched prefix of a path.
+func prefixSwaps(path condition, to string) (out []pathSwap) {
 	spellings := []string{path.value}
-	if path.fold { // another spelling can pass by an earlier route
+	if path.fold { // GET /M/admin passes by an earlier, case-sensitive route for /m/admin.
 		spellings = append(spellings, strings.ToUpper(path.value), strings.ToLower(path.value))
 	}
+	removesSegments := path.kind == segments && strings.Trim(to, "/") == ""
 	for i, from := range spellings {
 		switch {
-		case slices.Index(spellings, from) < i:
-		case path.kind == segments && strings.Trim(to, "/") == "":
+		case slices.Contains(spellings[:i], from):
+		case removesSegments: // /m/a becomes /a, and /m becomes /.
 			out = append(out, pathSwap{from: from + "/", to: "/", only: []condition{pathIs(ir.ValuePrefix, from+"//", true)}},
 				pathSwap{from: from, to: "/", only: []condition{pathIs(ir.ValueExact, from, false)}})
 		default:
@@ -60,11 +81,22 @@ func swapsOf(r *ir.Route) (out []pathSwap) {
 // sameRewrite reports whether two forwarding routes are known to forward the same path for a request that both match.
 func sameRewrite(a, b *ir.Route) bool {
 	x, y := a.Forward, b.Forward
-	if !reflect.DeepEqual(x.RegexRewrite, y.RegexRewrite) || (x.PrefixRewrite == nil) != (y.PrefixRewrite == nil) {
+	if !reflect.DeepEqual(x.RegexRewrite, y.RegexRewrite) {
 		return false
 	}
-	replacesSamePart := a.Match.PathKind == b.Match.PathKind && (a.Match.Path == b.Match.Path || a.Match.PathKind == ir.PathRegex)
-	return x.PrefixRewrite == nil || *x.PrefixRewrite == *y.PrefixRewrite && replacesSamePart
+	if x.PrefixRewrite == nil || y.PrefixRewrite == nil {
+		return x.PrefixRewrite == y.PrefixRewrite
+	}
+	return *x.PrefixRewrite == *y.PrefixRewrite && replaceSamePart(&a.Match, &b.Match)
+}
+
+// replaceSamePart reports whether a prefix rewrite replaces the same text under both matches. With a rewrite to /, GET /a/b/c
+// becomes /b/c on the route for /a/, but /c on the route for /a/b/.
+func replaceSamePart(a, b *ir.Match) bool {
+	if a.PathKind != b.PathKind {
+		return false
+	}
+	return a.Path == b.Path || a.PathKind == ir.PathRegex
 }
 
 // domain returns the conditions on the paths that the swap applies to.
@@ -115,22 +147,29 @@ func (s pathSwap) undoneBy(other pathSwap) (pathSwap, bool) {
 	return pathSwap{from: s.from + rest, to: other.from}, ok && !s.whole
 }
 
-// before returns the conditions under which a request meets the given ones after the swap.
+// before returns the conditions under which a request meets the given ones after the swap. For a swap from /m/ to /, the prefix
+// /admin becomes /m/admin.
 func (s pathSwap) before(solver *solver, after []condition) []condition {
 	out := slices.Clip(s.domain())
+	keepsPaths := !s.whole && s.from == s.to
 	for _, c := range after {
-		n := len(s.to)
-		startsWithResult := len(c.value) >= n && (c.value[:n] == s.to || c.fold && strings.EqualFold(c.value[:n], s.to))
 		switch {
-		case c.field != pathField || !s.whole && s.from == s.to:
+		case c.field != pathField || keepsPaths:
 		case !s.whole && c.kind == ir.ValueRegex:
 			c.lead, c.skip = s.to, len(s.from)
-		case !s.whole && startsWithResult:
-			c.value = s.from + c.value[n:]
-		default: // the rest of the path makes no difference
+		case !s.whole && c.valueStartsWith(s.to):
+			c.value = s.from + c.value[len(s.to):]
+		default: // The rest of the path makes no difference, so the condition holds for all paths or for none.
 			c = pathIs(ir.ValuePrefix, "/", !solver.holds(c, s.to, true))
 		}
 		out = append(out, c)
 	}
 	return out
+}
+
+func (c condition) valueStartsWith(prefix string) bool {
+	if c.fold {
+		return len(c.value) >= len(prefix) && strings.EqualFold(c.value[:len(prefix)], prefix)
+	}
+	return strings.HasPrefix(c.value, prefix)
 }

@@ -1,102 +1,19 @@
 package access
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// rule is a run of routes with one match: a single route, or the branches of a traffic split.
-type rule struct {
-	routes     []*ir.Route
-	conditions []condition
-	key        string
-	prefix     string // of the path
-	hostPrefix string
-	// host is the hostKey of all its requests, or "". named is the condition that requires it.
-	host  string
-	named condition
-	// excluded are the inverted conditions on the host, such as the exceptions of a wildcard Ingress, in the form of named.
-	excluded map[condition]bool
-	// exclusions is nil unless there are such conditions.
-	exclusions *exclusionIndex
-	// matchID caches the matchID of its routes.
-	matchID string
-	// total means that no matching request passes on to later rules.
-	total bool
-	// normalization is set on a rule that stands for a setting of the connection manager.
-	normalization *Weakening
-}
-
-func newRule(m *ir.Match, strippedPort string) *rule {
-	r := &rule{conditions: conditions(m, strippedPort)}
-	r.key, r.prefix = key(r.conditions), r.conditions[0].literalPrefix()
-	for _, c := range r.conditions {
-		if c.field != hostField {
-			continue
-		}
-		if !c.invert {
-			r.hostPrefix = c.literalPrefix()
-		}
-		if !c.namesHost() {
-			continue
-		}
-		named := condition{kind: c.kind, value: strings.ToLower(c.value), port: c.port}
-		switch {
-		case !c.invert:
-			r.host, r.named = hostKey(c.value), named
-		case c.fold && r.excluded == nil:
-			r.excluded = map[condition]bool{named: true}
-		case c.fold:
-			r.excluded[named] = true
-		}
-	}
-	if r.excluded != nil {
-		r.exclusions = indexExclusions(r.conditions)
-	}
-	return r
-}
-
-// mayOverlap reports whether the literal parts of two rules allow a common request.
-func (r *rule) mayOverlap(other *rule) bool {
-	return mayOverlap(r.hostPrefix, other.hostPrefix) && mayOverlap(r.prefix, other.prefix) && !r.excluded[other.named] && !other.excluded[r.named]
-}
-
-func rules(v *ir.VirtualHost, strippedPort string) []*rule {
-	if v == nil {
-		return nil
-	}
-	out := make([]*rule, 0, len(v.Routes)+1)
-	for _, route := range v.Routes {
-		share := route.Match.Fraction
-		if share != nil && share.Numerator == 0 || route.Name == ir.AmbiguousRouteName && route.Forward == nil { // the latter come and go with guards
-			continue
-		}
-		r := newRule(&route.Match, strippedPort)
-		if n := len(out); n > 0 && out[n-1].key == r.key && !out[n-1].total {
-			r = out[n-1]
-		} else {
-			out = append(out, r)
-		}
-		r.routes, r.total = append(r.routes, route), share == nil || share.Numerator >= share.Denominator
-	}
-	// Branches of one split can differ in case sensitivity. Number the repeats of a match, so that each has its own twin.
-	partial := map[string]int{}
-	for _, r := range out {
-		repeat := partial[r.key]
-		if !r.total {
-			partial[r.key]++
-		}
-		r.key += strings.Repeat("\x03", repeat)
-	}
-	return out
-}
+// This file pairs the routes of two virtual hosts, and decides which pairs could widen access.
 
 // candidate is a pair of rules that widens access if some request reaches both.
 type candidate struct {
 	Widening
-	base, next int
+	base, next int // positions in the tables of a tablePair
 }
 
 // tablePair is the comparison of two route tables, before hosts are considered.
@@ -105,6 +22,7 @@ type tablePair struct {
 	candidates []*candidate
 }
 
+// tableKey has the inputs of compareTables.
 type tableKey struct {
 	baseChain, nextChain *ir.FilterChain
 	base, next           *ir.VirtualHost
@@ -114,16 +32,24 @@ type tableKey struct {
 	detailed             bool
 }
 
+// tables is compareTables with a cache.
 func (c *Comparer) tables(conn *connection, was, now *ir.VirtualHost) *tablePair {
-	k := tableKey{conn.base.chain, conn.next.chain, was, now, len(conn.weakenings), strings.Join(conn.newCredentials, " "), conn.clientAddressDiffers(), c.detailed}
-	t := c.cache[k]
-	if t == nil {
-		if t = c.previous[k]; t == nil {
-			c.Tables++
-			t = c.compareTables(conn, was, now)
-		}
-		c.cache[k] = t
+	k := tableKey{
+		baseChain: conn.base.chain, nextChain: conn.next.chain, base: was, next: now,
+		weakenings:     len(conn.weakenings),
+		newCredentials: strings.Join(conn.newCredentials, " "),
+		otherAddress:   conn.clientAddressDiffers(),
+		detailed:       c.detailed,
 	}
+	if t := c.cache[k]; t != nil {
+		return t
+	}
+	t := c.previous[k]
+	if t == nil {
+		c.Tables++
+		t = c.compareTables(conn, was, now)
+	}
+	c.cache[k] = t
 	return t
 }
 
@@ -144,7 +70,9 @@ func (c *Comparer) rulesOf(v *ir.VirtualHost, on side) *ruleTable {
 
 // compareTables compares the rules of each virtual host that may match the domains of the other.
 func (c *Comparer) compareTables(conn *connection, was, now *ir.VirtualHost) *tablePair {
-	if c.removal != nil && was == now || !slices.ContainsFunc(now.Routes, conn.compares) {
+	// An unchanged virtual host has lost no route. It can still widen, through the guards of its filter chain.
+	nothingRemoved := c.removal != nil && was == now
+	if nothingRemoved || !slices.ContainsFunc(now.Routes, conn.compares) {
 		return &tablePair{}
 	}
 	base, next := c.rulesOf(was, conn.base), c.rulesOf(now, conn.next)
@@ -161,9 +89,13 @@ func (c *Comparer) compareTables(conn *connection, was, now *ir.VirtualHost) *ta
 	return conn.compareRules(&c.solver, reachable, next, next.forDomains(was))
 }
 
-// compareRules pairs each rule of now at the positions with the rules of was that its requests could reach. A baseline rule is out
-// of the running once now has had a rule with the same match, so tables that mostly agree take linear time.
+// compareRules pairs each rule of now at the positions with the rules of was that its requests could reach.
+//
+// Twins keep the number of pairs linear for tables that mostly agree. If both tables have /admin before /, then:
+//   - the next /admin is not paired with the baseline's /, because the baseline's /admin takes its requests first;
+//   - the next / is not paired with the baseline's /admin, because the next /admin takes those requests first.
 func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positions []int) *tablePair {
+	// noRoute stands for Envoy's 404, so that every request has a baseline rule.
 	noRoute := &rule{total: true, conditions: conditions(&ir.Match{PathKind: ir.PathPrefix, Path: "/"}, "")}
 	base := slices.Concat(c.lostNormalization(), was, []*rule{noRoute})
 	t := &tablePair{base: newRuleTable(base), next: now}
@@ -171,44 +103,61 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 	for i, r := range slices.Backward(base) {
 		twins[r.key] = i
 	}
+	compare := c.compareRoute
+	if c.removal != nil {
+		compare = c.replacement
+	}
 	open := newOpenRules(t.base)
 	for _, n := range positions {
 		r := now.rules[n]
 		if open.passed[r.key] {
-			continue
+			continue // An earlier rule with the same match takes all its requests.
 		}
-		last, twinned := twins[r.key]
-		if !twinned {
+		last, hasTwin := twins[r.key]
+		if !hasTwin {
 			last = len(base) - 1
 		}
+		twin := base[last] // or noRoute
 		for _, route := range r.routes {
-			if !c.compares(route) || ir.GuardsOf(c.next.chain, route).Closed() {
+			if !c.needsPairing(route, twin) {
 				continue
 			}
-			fresh := !twinned || !slices.ContainsFunc(base[last].routes, func(x *ir.Route) bool { return slices.Equal(x.Origins, route.Origins) })
-			compare := c.compareRoute
-			if c.removal != nil {
-				if twinned && base[last].keeps(route) || !c.removal.examines(route.Origins, route.Name+route.Match.Path) {
+			isNew := !twin.hasRouteOf(route)
+			moved := isNew && c.removal == nil && c.pathMoved(s, t, r, route)
+			for _, b := range open.overlapping(r, last) {
+				if !base[b].isBaselineFor(r) {
 					continue
 				}
-				compare = c.replacement
-			}
-			moved := fresh && c.removal == nil && c.pathMoved(s, t, r, route)
-			for _, b := range open.overlapping(r, last) {
-				if other := base[b]; other.total || other.normalization != nil || other.key == r.key {
-					if w, ok := compare(other, route); ok {
-						w.NewRoute, w.PathMoved = fresh, moved
-						t.candidates = append(t.candidates, &candidate{w, b, n})
-					}
+				if w, ok := compare(base[b], route); ok {
+					w.NewRoute, w.PathMoved = isNew, moved
+					t.candidates = append(t.candidates, &candidate{w, b, n})
 				}
 			}
 		}
 		open.passed[r.key] = r.total
 	}
 	if len(t.candidates) == 0 {
-		return &tablePair{}
+		return &tablePair{} // The cache need not keep the tables.
 	}
 	return t
+}
+
+// isBaselineFor reports whether a baseline rule determines the access of the requests that it shares with next. A rule for 10% of
+// GET /admin protects nothing, because a client can repeat the request until a later rule takes it. Only its twin is compared with it.
+func (r *rule) isBaselineFor(next *rule) bool {
+	return r.total || r.normalization != nil || r.key == next.key
+}
+
+// needsPairing reports whether a route of the next program is paired with baseline rules at all.
+func (c *connection) needsPairing(route *ir.Route, twin *rule) bool {
+	// Behind a closed guard, such as an unreadable AuthService, the route gets no request.
+	if !c.compares(route) || ir.GuardsOf(c.next.chain, route).Closed() {
+		return false
+	}
+	if c.removal != nil {
+		return !twin.keeps(route) && c.removal.examines(route.Origins, route.Name+route.Match.Path)
+	}
+	return true
 }
 
 // compares reports whether a route of the next program is of interest. Only one that forwards can widen access.
@@ -219,36 +168,36 @@ func (c *connection) compares(r *ir.Route) bool {
 	return r.Forward != nil
 }
 
-// compareRoute compares a forwarding route with a baseline rule. A split is as open as its most open branch.
+// compareRoute compares a forwarding route with a baseline rule, and reports whether their common requests would widen.
 func (c *connection) compareRoute(was *rule, now *ir.Route) (Widening, bool) {
+	// The requests are exposed unless a branch of the baseline forwards them.
 	w := Widening{Kind: Exposed, Route: now, Origins: now.Origins}
 	if was.normalization != nil {
 		w.Kind, w.Weakenings = Weakened, []Weakening{*was.normalization}
 	}
 	for _, branch := range was.routes {
 		if branch.Forward == nil {
-			if w.Baseline == nil {
-				w.Baseline = branch
-			}
+			w.Baseline = cmp.Or(w.Baseline, branch)
 			continue
 		}
 		weakenings := c.routeWeakenings(branch, now)
-		unchanged := len(weakenings) == 0 && (!c.detailed || sameRewrite(branch, now))
-		if unchanged && !slices.ContainsFunc(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return !forwardsTo(branch, x.Cluster) }) {
+		if len(weakenings) == 0 && c.keepsDestination(branch, now) {
+			// A split is as open as its most open branch, because a client can repeat a request until it gets that branch.
 			return w, false
 		}
-		backends := c.base.backends(branch.Forward.Clusters)
-		if unchanged && subset(c.next.backends(now.Forward.Clusters), backends) {
-			return w, false
-		}
-		w.BaselineBackends = append(w.BaselineBackends, backends...)
-		if w.Kind == Exposed || slices.Equal(branch.Origins, now.Origins) {
-			if w.Kind, w.Weakenings, w.Baseline = Rerouted, weakenings, branch; len(weakenings) > 0 {
+		w.BaselineBackends = append(w.BaselineBackends, c.base.backends(branch.Forward.Clusters)...)
+		// Report the difference from the route's own branch, or else from the first branch that forwards.
+		isFirst := w.Kind == Exposed
+		if isFirst || sameObject(branch, now) {
+			w.Baseline, w.Weakenings = branch, weakenings
+			w.Kind = Rerouted
+			if len(weakenings) > 0 {
 				w.Kind = Weakened
 			}
 		}
 	}
-	if w.Backends = c.next.backends(now.Forward.Clusters); w.Baseline != nil {
+	w.Backends = c.next.backends(now.Forward.Clusters)
+	if w.Baseline != nil {
 		w.BaselineOrigins = w.Baseline.Origins
 	}
 	guards := ir.GuardsOf(c.next.chain, now)
@@ -256,18 +205,35 @@ func (c *connection) compareRoute(was *rule, now *ir.Route) (Widening, bool) {
 	return w, allowsSomeClient(guards)
 }
 
-// pathMoved reports whether the baseline has a route of the same object that differs only by a path which lies outside all
-// of the object's paths in the next table.
+// keepsDestination reports whether now sends requests only where was sends them.
+func (c *connection) keepsDestination(was, now *ir.Route) bool {
+	// Only Diff follows rewrites, by which GET /m/admin can reach the backend as /admin.
+	if c.detailed && !sameRewrite(was, now) {
+		return false
+	}
+	sameClusters := every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return forwardsTo(was, x.Cluster) })
+	// Two clusters with different settings can have the same backend.
+	return sameClusters || subset(c.next.backends(now.Forward.Clusters), c.base.backends(was.Forward.Clusters))
+}
+
+// pathMoved reports whether the baseline serves the route's object under another path instead. A baseline with /v2 in place of /v1
+// has moved the path. One with /api/public in place of /api has restricted it, so GET /api/private must not stay open.
 func (c *connection) pathMoved(s *solver, t *tablePair, r *rule, route *ir.Route) bool {
-	own := func(x *ir.Route) bool { return x.Forward != nil && slices.Equal(x.Origins, route.Origins) }
+	isOwn := func(x *ir.Route) bool { return x.Forward != nil && sameObject(x, route) }
 	for _, other := range t.base.of(route) {
-		i := slices.IndexFunc(other.routes, own)
-		if i < 0 || !subset(other.conditions[1:], r.conditions[1:]) || len(c.routeWeakenings(other.routes[i], route)) > 0 {
+		i := slices.IndexFunc(other.routes, isOwn)
+		if i < 0 {
 			continue
 		}
+		// A baseline that also requires a further header or guard is a restriction too.
+		hasFurtherCondition := !subset(other.conditions[1:], r.conditions[1:])
+		if hasFurtherCondition || c.isWeaker(other.routes[i], route) {
+			continue
+		}
+		// Look for a path of the baseline rule that lies outside all of the object's paths in the next table.
 		outside := []constraint{{other.conditions[0], true}}
 		for _, x := range t.next.of(route) {
-			if slices.ContainsFunc(x.routes, own) {
+			if slices.ContainsFunc(x.routes, isOwn) {
 				outside = append(outside, constraint{x.conditions[0], false})
 			}
 		}
@@ -279,7 +245,7 @@ func (c *connection) pathMoved(s *solver, t *tablePair, r *rule, route *ir.Route
 }
 
 // lostNormalization returns rules for the paths that only the baseline rewrites or rejects before routing. Without that step
-// they can pass by a guarded route.
+// they can pass by a guarded route: GET //admin matches / and not /admin, but the backend may treat it as /admin.
 func (c *connection) lostNormalization() (out []*rule) {
 	was, now := settings(c.base.chain), settings(c.next.chain)
 	add := func(lost bool, detail string, patterns ...string) {

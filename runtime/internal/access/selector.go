@@ -106,10 +106,12 @@ func (s *Selector) Select(c ir.Closure) (out []Widening) {
 	mayServe := func(d string) bool { return isWildcard(d) || s.solver.holds(host, d, true) }
 	seen := map[selectorRoute]bool{}
 	for _, x := range s.candidates(&c, wanted.prefix) {
-		if seen[x] || x.route.Forward == nil || !c.Covers(x.route) || !slices.ContainsFunc(x.host.Domains, mayServe) {
+		applies := x.route.Forward != nil && c.Covers(x.route) && slices.ContainsFunc(x.host.Domains, mayServe)
+		if !applies || seen[x] {
 			continue
 		}
-		if seen[x] = true; s.Only != nil && !s.Only(x.route) {
+		seen[x] = true
+		if s.Only != nil && !s.Only(x.route) {
 			continue
 		}
 		r := x.rule
@@ -119,8 +121,12 @@ func (s *Selector) Select(c ir.Closure) (out []Widening) {
 		if !mayOverlap(r.prefix, wanted.prefix) {
 			continue
 		}
-		if _, result := s.solver.solve(slices.Concat(r.on(requiredHost(host)), wanted.conditions), func(request) []condition { return nil }); result != impossible {
-			out = append(out, Widening{Kind: Exposed, Route: x.route, Origins: x.route.Origins, closing: closeRoute(x.config, x.host, r.idOf(x.route), wanted.conditions)})
+		// Earlier routes do not matter: the 503 route goes directly before this route, so they keep their requests.
+		neverIntercepted := func(request) []condition { return nil }
+		required := slices.Concat(r.on(requiredHost(host)), wanted.conditions)
+		if _, result := s.solver.solve(required, neverIntercepted); result != impossible {
+			requests := closeRoute(x.config, x.host, r.idOf(x.route), wanted.conditions)
+			out = append(out, Widening{Kind: Exposed, Route: x.route, Origins: x.route.Origins, closing: requests})
 		}
 	}
 	return out

@@ -10,7 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// outcome is the result of a search for a request.
+// outcome is the result of a search for a request. The values are ordered: min combines searches that must all succeed, and max
+// combines alternatives. Only impossible shows that a change is safe.
 type outcome uint8
 
 const (
@@ -36,6 +37,16 @@ type request map[string]string
 type constraint struct {
 	condition
 	want bool
+}
+
+// excludes reports whether the constraint rules out the values that its condition names, as in "not /admin".
+func (c constraint) excludes() bool { return c.want == c.invert }
+
+// isUncertain reports whether a result of solve may not be a real request. The solver can combine the path /a with a pathHeader
+// of "/b?x=1", for example.
+func isUncertain(r request, result outcome) bool {
+	_, hasPathHeader := r[pathHeader]
+	return result == undecided || hasPathHeader
 }
 
 // solver finds requests that meet some conditions and avoid others.
@@ -90,7 +101,8 @@ func (s *solver) solve(required []condition, intercept func(request) []condition
 	}
 	r, result := request{}, found
 	for _, field := range fields {
-		if result = min(result, s.assign(r, field, constraints)); result == impossible {
+		result = min(result, s.assign(r, field, constraints))
+		if result == impossible {
 			return nil, impossible
 		}
 	}
@@ -101,12 +113,15 @@ func (s *solver) solve(required []condition, intercept func(request) []condition
 	return s.refine(r, constraints, intercept)
 }
 
+// refine changes r until nothing intercepts it. If an earlier route takes GET /admin by its path and method, refine first tries
+// another path. It then tries the same path with another method, and finds POST /admin.
 func (s *solver) refine(r request, constraints []constraint, intercept func(request) []condition) (request, outcome) {
 	blocker := intercept(r)
 	if blocker == nil {
 		return r, found
 	}
-	if s.branches++; s.branches > maxBranches {
+	s.branches++
+	if s.branches > maxBranches {
 		return r, undecided
 	}
 	best, required := impossible, membership(constraints)
@@ -126,6 +141,7 @@ func (s *solver) refine(r request, constraints []constraint, intercept func(requ
 			return next, found
 		}
 		best = max(best, result)
+		// The requests that fail c have been searched, so the remaining branches can require it.
 		constraints = append(slices.Clip(constraints), constraint{c, true})
 	}
 	return r, best
@@ -147,84 +163,124 @@ func (s *solver) assign(r request, field string, all []constraint) outcome {
 			constraints = append(constraints, c)
 		}
 	}
+	// Constructing a value is expensive, so first try to omit the field, and then some simple values.
 	fits := s.fits(constraints)
-	candidates := slices.Clip(usualValues[field])
-	if candidates == nil && fits("", false) {
+	isOptional := usualValues[field] == nil
+	if isOptional && fits("", false) {
 		delete(r, field)
 		return found
 	}
-	pinned, host := false, ""
-	ignoresCase := !slices.ContainsFunc(constraints, func(c constraint) bool { return !c.fold })
-	for _, c := range constraints {
-		if c.want == c.invert || c.kind == ir.ValueRegex {
-			continue
-		}
-		if c.namesHost() {
-			if host != "" && host != hostKey(c.value) {
-				return impossible
-			}
-			host = hostKey(c.value)
-		}
-		pinned = pinned || c.kind == ir.ValueExact && c.want && (!c.fold || ignoresCase) && c.port == ""
-		switch {
-		case c.kind == domain:
-			candidates = append(candidates, strings.Replace(c.value, "*", wildcardLabel, 1))
-		case c.kind == ir.ValueSuffix:
-			candidates = append(candidates, wildcardLabel+c.value)
-		case c.kind == ir.ValuePrefix && field == hostField && strings.HasSuffix(c.value, ":"):
-			candidates = append(candidates, c.value+"1")
-		case c.kind == ir.ValuePrefix && field == hostField: // a prefix alone is rarely a valid host
-		case field != pathField || strings.HasPrefix(c.value, "/"):
-			candidates = append(candidates, c.value, c.value+"x")
-		}
-	}
-	if i := slices.IndexFunc(candidates, func(v string) bool { return fits(v, true) }); i >= 0 {
-		r[field] = candidates[i]
-		return found
-	}
-	if pinned {
+	if requiresTwoHosts(constraints) {
 		return impossible
 	}
-	active := slices.DeleteFunc(slices.Clone(constraints), func(c constraint) bool { return c.want == c.invert })
+	for _, value := range simpleValues(field, constraints) {
+		if fits(value, true) {
+			r[field] = value
+			return found
+		}
+	}
+	if allowsOneValue(constraints) {
+		return impossible // simpleValues had that value.
+	}
+	c := s.constructLazily(field, constraints)
+	if c.result == found {
+		r[field] = c.value
+	}
+	return c.result
+}
+
+func requiresTwoHosts(constraints []constraint) bool {
+	host := ""
+	for _, c := range constraints {
+		if c.excludes() || !c.namesHost() {
+			continue
+		}
+		if host != "" && host != hostKey(c.value) {
+			return true
+		}
+		host = hostKey(c.value)
+	}
+	return false
+}
+
+// simpleValues returns values that are likely to meet the constraints, and that make readable examples.
+func simpleValues(field string, constraints []constraint) []string {
+	values := slices.Clip(usualValues[field])
+	for _, c := range constraints {
+		if c.excludes() || c.kind == ir.ValueRegex {
+			continue
+		}
+		switch {
+		case c.kind == domain:
+			values = append(values, strings.Replace(c.value, "*", wildcardLabel, 1))
+		case c.kind == ir.ValueSuffix:
+			values = append(values, wildcardLabel+c.value)
+		case c.kind == ir.ValuePrefix && field == hostField:
+			if strings.HasSuffix(c.value, ":") { // Any other prefix is rarely a valid host.
+				values = append(values, c.value+"1")
+			}
+		case field != pathField || strings.HasPrefix(c.value, "/"):
+			values = append(values, c.value, c.value+"x")
+		}
+	}
+	return values
+}
+
+// allowsOneValue reports whether an exact match leaves no other value to try.
+func allowsOneValue(constraints []constraint) bool {
+	allIgnoreCase := every(constraints, func(c constraint) bool { return c.fold })
+	return slices.ContainsFunc(constraints, func(c constraint) bool {
+		requiresValue := c.kind == ir.ValueExact && c.want && !c.invert
+		// GET /ADMIN meets a case-insensitive /admin, and still passes by an earlier, case-sensitive /admin.
+		spellingMatters := c.fold && !allIgnoreCase
+		return requiresValue && !spellingMatters && c.port == ""
+	})
+}
+
+// constructLazily constructs a value. Of many exclusions, such as the hosts that a default backend omits, it adds only those that
+// an attempt violates.
+func (s *solver) constructLazily(field string, constraints []constraint) constructed {
+	active := slices.DeleteFunc(slices.Clone(constraints), constraint.excludes)
 	if len(constraints)-len(active) <= eagerExclusions {
 		active = constraints
 	}
 	for range maxAttempts {
 		c := s.constructOnce(field, active)
 		if c.result != found {
-			return c.result
+			return c
 		}
 		violated := slices.IndexFunc(constraints, func(x constraint) bool { return s.holds(x.condition, c.value, true) != x.want })
 		if violated < 0 {
-			r[field] = c.value
-			return found
+			return c
 		}
 		active = append(active, constraints[violated])
 	}
-	return undecided
+	return constructed{result: undecided}
 }
 
 func (s *solver) fits(constraints []constraint) func(value string, present bool) bool {
 	return func(value string, present bool) bool {
-		return !slices.ContainsFunc(constraints, func(c constraint) bool { return s.holds(c.condition, value, present) != c.want })
+		return every(constraints, func(c constraint) bool { return s.holds(c.condition, value, present) == c.want })
 	}
 }
 
 // constructOnce is construct with a cache and a limit on the total work.
 func (s *solver) constructOnce(field string, constraints []constraint) constructed {
-	if s.work += len(constraints); s.exhausted() {
+	s.work += len(constraints)
+	if s.exhausted() {
 		return constructed{result: undecided}
 	}
 	id := fmt.Sprintf("%s%#v", field, constraints)
-	c, cached := s.values[id]
-	if !cached {
-		if c, cached = s.earlier[id]; !cached {
-			c.value, c.result = s.construct(field, constraints, s.fits(constraints))
-		}
-		if s.values == nil {
-			s.values = map[string]constructed{}
-		}
-		s.values[id] = c
+	if c, cached := s.values[id]; cached {
+		return c
 	}
+	c, cached := s.earlier[id]
+	if !cached {
+		c.value, c.result = s.construct(field, constraints, s.fits(constraints))
+	}
+	if s.values == nil {
+		s.values = map[string]constructed{}
+	}
+	s.values[id] = c
 	return c
 }

@@ -1,0 +1,155 @@
+package access
+
+import (
+	"fmt"
+	"net/netip"
+	"reflect"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file compares IP rules, and the settings that determine the client address.
+
+const differentHop = "the client address is taken from a different proxy hop"
+
+// noClient rejects every address.
+var noClient = []*ir.AddressRules{{Closed: "no client"}}
+
+// addressWeakening compares two sets of IP rules. The result has the given origins, and is nil if now is no weaker.
+func (c *connection) addressWeakening(was, now []*ir.AddressRules, origins []ir.Origin) *Weakening {
+	if client := newlyAllowed(was, now); client != "" {
+		return &Weakening{Guard: IPRules, Detail: "client address " + client + " is no longer rejected", Origins: origins, client: client}
+	}
+	if c.clientAddressDiffers() {
+		origins = slices.Concat(origins, c.base.chain.Origins, c.next.chain.Origins)
+		return &Weakening{Guard: IPRules, Detail: differentHop, Replaced: true, Origins: origins}
+	}
+	return nil
+}
+
+// clientAddressDiffers reports whether the two sides may find different client addresses for one request. Equal IP rules can then
+// admit other clients: with one more trusted hop, any client can pass as 192.0.2.1 by sending "X-Forwarded-For: 192.0.2.1".
+func (c *connection) clientAddressDiffers() bool {
+	was, now := c.base.chain, c.next.chain
+	if was == nil {
+		return false
+	}
+	proxyProtocolDiffers := c.base.listener.ProxyProtocol != c.next.listener.ProxyProtocol
+	if was.TCP != nil {
+		return proxyProtocolDiffers
+	}
+	if !c.bothHTTP() {
+		return false
+	}
+	return proxyProtocolDiffers ||
+		was.HTTP.TrustedHops != now.HTTP.TrustedHops ||
+		was.HTTP.TrustedProxies != now.HTTP.TrustedProxies ||
+		settings(was).UseRemoteAddress != settings(now).UseRemoteAddress
+}
+
+// routeKeepsAddressRules reports whether the route's own IP rules reject the clients that its listener now admits. If an allow list
+// moves from the listener to a RoutePolicy for /admin, GET /admin is as protected as before.
+func (c *connection) routeKeepsAddressRules(was, now ir.Guards) bool {
+	if len(now.Features) == 0 || c.clientAddressDiffers() {
+		return false
+	}
+	return newlyAllowed(addressRules(was), addressRules(now)) == ""
+}
+
+// allowsSomeClient is false if the route's IP rules leave no address, as two disjoint allow lists do. Such a route opens nothing.
+func allowsSomeClient(g ir.Guards) bool {
+	return len(g.Features) == 0 || newlyAllowed(noClient, addressRules(g)) != ""
+}
+
+func isIPRules(w Weakening) bool { return w.Guard == IPRules }
+
+// addressRules returns the IP rules of the listener and the route. A client must pass all of them.
+func addressRules(g ir.Guards) []*ir.AddressRules {
+	list := []*ir.AddressRules{g.Addresses}
+	for _, f := range g.Features {
+		list = append(list, f.Addresses)
+	}
+	return slices.DeleteFunc(list, func(r *ir.AddressRules) bool { return r == nil })
+}
+
+// newlyAllowed returns a client address that now allows and was rejects, or "". The answer changes only at the boundaries of
+// ranges, so those are the only addresses to test.
+func newlyAllowed(was, now []*ir.AddressRules) string {
+	if reflect.DeepEqual(was, now) {
+		return ""
+	}
+	// A range applies to the peer of the connection, or to the remote address, which a trusted proxy can supply.
+	// A documentation address comes first, because it makes the best example.
+	remotes := []netip.Addr{netip.MustParseAddr("198.51.100.1")}
+	peers := slices.Clone(remotes)
+	var ranges []ir.AddressRange
+	for _, rules := range slices.Concat(was, now) {
+		ranges = slices.Concat(ranges, rules.Allow, rules.Deny)
+	}
+	for _, r := range ranges {
+		list := &remotes
+		if r.Peer {
+			list = &peers
+		}
+		*list = append(*list, prefix(r).Addr(), after(prefix(r)))
+	}
+	lowest := []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}
+	peers, remotes = append(peers, lowest...), append(remotes, lowest...)
+	widens := func(peer, remote netip.Addr) bool {
+		return peer.IsValid() && remote.IsValid() && allows(now, peer, remote) && !allows(was, peer, remote)
+	}
+	// Prefer a client that connects directly to one behind a proxy.
+	for _, a := range slices.Concat(peers, remotes) {
+		if widens(a, a) {
+			return a.String()
+		}
+	}
+	for _, peer := range peers {
+		for _, remote := range remotes {
+			if widens(peer, remote) {
+				return fmt.Sprintf("%s via %s", remote, peer)
+			}
+		}
+	}
+	return ""
+}
+
+func allows(all []*ir.AddressRules, peer, remote netip.Addr) bool {
+	contains := func(r ir.AddressRange) bool {
+		if r.Peer {
+			return prefix(r).Contains(peer)
+		}
+		return prefix(r).Contains(remote)
+	}
+	return every(all, func(rules *ir.AddressRules) bool {
+		passesAllowList := len(rules.Allow) == 0 || slices.ContainsFunc(rules.Allow, contains)
+		return rules.Closed == "" && passesAllowList && !slices.ContainsFunc(rules.Deny, contains)
+	})
+}
+
+func prefix(r ir.AddressRange) netip.Prefix {
+	address, _ := netip.ParseAddr(r.Prefix) // an invalid prefix contains nothing
+	return netip.PrefixFrom(address, int(r.Bits)).Masked()
+}
+
+// after returns the first address above the prefix.
+func after(p netip.Prefix) netip.Addr {
+	bytes := p.Addr().AsSlice()
+	for bit := max(p.Bits(), 0); bit < 8*len(bytes); bit++ {
+		bytes[bit/8] |= 0x80 >> (bit % 8)
+	}
+	last, _ := netip.AddrFromSlice(bytes)
+	return last.Next()
+}
+
+// exampleClient returns an address that only the weaker IP rules allow, or "".
+func exampleClient(weakenings []Weakening) (address string) {
+	for _, x := range weakenings {
+		if x.client != "" {
+			address, _, _ = strings.Cut(x.client, " ")
+		}
+	}
+	return address
+}

@@ -1,0 +1,112 @@
+package access
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// rule is a run of routes with one match: a single route, or the branches of a traffic split.
+type rule struct {
+	routes     []*ir.Route
+	conditions []condition
+	// key is equal for the rules of two tables that have the same match. Such rules are called twins.
+	key        string
+	prefix     string // of the path
+	hostPrefix string
+	// host is the hostKey of all its requests, or "". named is the condition that requires it.
+	host  string
+	named condition
+	// excluded are the inverted conditions on the host, such as the exceptions of a wildcard Ingress, in the form of named.
+	excluded map[condition]bool
+	// exclusions is nil unless there are such conditions.
+	exclusions *exclusionIndex
+	// matchID caches the matchID of its routes.
+	matchID string
+	// total means that no matching request passes on to later rules.
+	total bool
+	// normalization is set on a rule that stands for a setting of the connection manager.
+	normalization *Weakening
+}
+
+func newRule(m *ir.Match, strippedPort string) *rule {
+	r := &rule{conditions: conditions(m, strippedPort)}
+	r.key, r.prefix = key(r.conditions), r.conditions[0].literalPrefix()
+	for _, c := range r.conditions {
+		if c.field != hostField {
+			continue
+		}
+		if !c.invert {
+			r.hostPrefix = c.literalPrefix()
+		}
+		if !c.namesHost() {
+			continue
+		}
+		named := condition{kind: c.kind, value: strings.ToLower(c.value), port: c.port}
+		switch {
+		case !c.invert:
+			r.host, r.named = hostKey(c.value), named
+		case c.fold && r.excluded == nil:
+			r.excluded = map[condition]bool{named: true}
+		case c.fold:
+			r.excluded[named] = true
+		}
+	}
+	if r.excluded != nil {
+		r.exclusions = indexExclusions(r.conditions)
+	}
+	return r
+}
+
+// mayOverlap reports whether the literal parts of two rules allow a common request.
+func (r *rule) mayOverlap(other *rule) bool {
+	prefixesOverlap := mayOverlap(r.hostPrefix, other.hostPrefix) && mayOverlap(r.prefix, other.prefix)
+	return prefixesOverlap && !r.excluded[other.named] && !other.excluded[r.named]
+}
+
+// hasRouteOf reports whether one of the rule's routes comes from the same object as the given route.
+func (r *rule) hasRouteOf(route *ir.Route) bool {
+	return slices.ContainsFunc(r.routes, func(x *ir.Route) bool { return sameObject(x, route) })
+}
+
+// rejectsOtherSpellings reports whether the route only rejects requests such as GET //admin for a guarded /admin. Such routes come
+// and go with the guard, which is compared itself.
+func rejectsOtherSpellings(r *ir.Route) bool {
+	return r.Name == ir.AmbiguousRouteName && r.Forward == nil
+}
+
+// rules groups the routes of a virtual host, which may be nil.
+func rules(v *ir.VirtualHost, strippedPort string) []*rule {
+	if v == nil {
+		return nil
+	}
+	out := make([]*rule, 0, len(v.Routes)+1)
+	for _, route := range v.Routes {
+		share := route.Match.Fraction
+		getsNoTraffic := share != nil && share.Numerator == 0
+		if getsNoTraffic || rejectsOtherSpellings(route) {
+			continue
+		}
+		r := newRule(&route.Match, strippedPort)
+		last := len(out) - 1
+		continuesSplit := last >= 0 && out[last].key == r.key && !out[last].total
+		if continuesSplit {
+			r = out[last]
+		} else {
+			out = append(out, r)
+		}
+		r.routes = append(r.routes, route)
+		r.total = share == nil || share.Numerator >= share.Denominator
+	}
+	// Branches of one split can differ in case sensitivity. Number the repeats of a match, so that each has its own twin.
+	partial := map[string]int{}
+	for _, r := range out {
+		repeat := partial[r.key]
+		if !r.total {
+			partial[r.key]++
+		}
+		r.key += strings.Repeat("\x03", repeat)
+	}
+	return out
+}

@@ -1,0 +1,100 @@
+package access
+
+import (
+	"cmp"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file compares TLS from the client and TLS to the backend.
+
+const noCertificate = "a client certificate is no longer required"
+
+// tlsWeakenings compares the handshakes that two filter chains accept.
+func (c *connection) tlsWeakenings(was, now *ir.DownstreamTLS) (out []Weakening) {
+	if was == nil {
+		return nil
+	}
+	if now == nil {
+		return []Weakening{{Guard: TLS, Detail: "TLS is no longer terminated"}}
+	}
+	switch {
+	case was.RequireClientCertificate && !now.RequireClientCertificate:
+		out = append(out, Weakening{Guard: ClientCertificate, Detail: noCertificate})
+	case !validatesClients(was):
+		// Any certificate passed before.
+	case !validatesClients(now):
+		// A self-signed certificate now passes. That matters for an optional one too, because the backend may trust its subject.
+		out = append(out, Weakening{Guard: ClientCertificate, Detail: "client certificates are no longer validated"})
+	case c.trustDiffers(was.Validation, now.Validation):
+		out = append(out, Weakening{Guard: ClientCertificate, Detail: "the trusted CAs or the revocation list changed", Replaced: true})
+	}
+	if minVersion(now) < minVersion(was) {
+		out = append(out, Weakening{Guard: TLS, Detail: "TLS " + minVersion(now) + " is accepted"})
+	}
+	if !acceptsNoMore(now.Params.CipherSuites, was.Params.CipherSuites) {
+		out = append(out, Weakening{Guard: TLS, Detail: "more cipher suites are accepted", Replaced: true})
+	}
+	return out
+}
+
+func validatesClients(t *ir.DownstreamTLS) bool { return t.Validation != "" && !t.AcceptUntrusted }
+
+// minVersion returns "1.0" to "1.3", which compare as strings.
+func minVersion(t *ir.DownstreamTLS) string {
+	const envoyDefault = "1.2"
+	return cmp.Or(t.Params.MinVersion, envoyDefault)
+}
+
+// trustDiffers compares two CA Secrets by content. A renamed Secret admits the same certificates, and an edited one may admit more.
+func (c *connection) trustDiffers(was, now string) bool {
+	return c.base.trust(was) != c.next.trust(now)
+}
+
+// upstreamWeakenings compares the connections to each backend that both routes forward to. If a Mapping changes from https://web:443
+// to http://web:443, GET / crosses the network in clear text with its cookies.
+func (c *connection) upstreamWeakenings(was, now *ir.Route) (out []Weakening) {
+	for _, old := range was.Forward.Clusters {
+		for _, current := range now.Forward.Clusters {
+			if forwardsTo(was, current.Cluster) {
+				continue
+			}
+			service := c.next.service(current.Cluster)
+			if service != c.base.service(old.Cluster) {
+				continue
+			}
+			from, to := c.base.cluster(old.Cluster).TLS, c.next.cluster(current.Cluster).TLS
+			switch {
+			case tlsStrength(to) < tlsStrength(from):
+				out = append(out, Weakening{Guard: UpstreamTLS, Origins: originsOf(was, now),
+					Detail: "the connection to " + service + " is no longer encrypted or verified"})
+			case tlsStrength(from) == verified && c.acceptsOtherServers(from, to):
+				out = append(out, Weakening{Guard: TLS, Origins: originsOf(was, now), Replaced: true,
+					Detail: "the certificate of " + service + " is verified against other CAs or names"})
+			}
+		}
+	}
+	return out
+}
+
+// acceptsOtherServers reports whether now may accept a backend's certificate that was rejects. Both must verify certificates.
+func (c *connection) acceptsOtherServers(was, now *ir.UpstreamTLS) bool {
+	return c.trustDiffers(was.Validation, now.Validation) || !acceptsNoMore(now.VerifySAN, was.VerifySAN)
+}
+
+// The results of tlsStrength, weakest first.
+const (
+	clearText = iota
+	encrypted
+	verified
+)
+
+func tlsStrength(t *ir.UpstreamTLS) int {
+	switch {
+	case t == nil:
+		return clearText
+	case t.Validation == "":
+		return encrypted
+	}
+	return verified
+}
