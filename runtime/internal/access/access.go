@@ -12,7 +12,7 @@ type Kind string
 
 // The kinds of widening.
 const (
-	// Exposed requests reach a backend, and reached none in the baseline.
+	// Exposed requests reach a backend, and reached none in the baseline, or they get a fixed response that the baseline withheld.
 	Exposed Kind = "exposed"
 	// Weakened requests pass weaker guards than in the baseline.
 	Weakened Kind = "weakened"

@@ -67,7 +67,7 @@ func (x *Tables) areaSource(config *ir.RouteConfig, host *ir.VirtualHost) *areaS
 			case t.isOn(c.sockets) && rank(name) > rank(pattern):
 				// Requests for a.test never reached the virtual host of *.test.
 				a.OtherHosts = append(a.OtherHosts, name)
-			case slices.ContainsFunc(t.host.Routes, func(r *ir.Route) bool { return r.Forward != nil }):
+			case slices.ContainsFunc(t.host.Routes, servesContent):
 				// Another port served the same name with its own routes, which the policy did not guard.
 				a.OtherSockets = append(a.OtherSockets, t.sockets...)
 			}
@@ -220,7 +220,7 @@ func (a *Area) hostExceptions(t *table, name, pattern string) (out []condition) 
 	return out
 }
 
-// Unguarded returns the requests of the area that reach a backend with weaker guards than the policy has.
+// Unguarded returns the requests of the area that reach a backend or fixed response with weaker guards than the policy has.
 func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 	wanted, objects := make([]*rule, len(a.Rules)), map[ir.Origin]bool{}
 	for i := range a.Rules {
@@ -241,7 +241,7 @@ func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
 		isOpen := func(r *ir.Route) bool {
 			// On the old port, any route that takes GET /admin needs the guards. On a new port, only the former target does.
 			needsGuards := sameSocket || slices.ContainsFunc(r.Origins, wasTarget)
-			return r.Forward != nil && needsGuards && t.isWeaker(r, policy)
+			return servesContent(r) && needsGuards && t.isWeaker(r, policy)
 		}
 		for _, scope := range scopes[t] {
 			out = x.search(out, t, scope, area, isOpen)

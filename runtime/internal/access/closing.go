@@ -277,7 +277,7 @@ func (c *Closer) closeRoutes(routes []*ir.Route, closings map[string][]activeClo
 // can be confidential. A rejection and Chancery's own redirect to HTTPS do not.
 func needsClosing(r *ir.Route) bool {
 	respondsForUser := !r.Own && !r.Rejects()
-	return r.Forward != nil || respondsForUser
+	return servesContent(r) || respondsForUser
 }
 
 // closingRoute returns the route that closes the requests of x that reach the open route.

@@ -103,10 +103,6 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 	for i, r := range slices.Backward(base) {
 		twins[r.key] = i
 	}
-	compare := c.compareRoute
-	if c.removal != nil {
-		compare = c.replacement
-	}
 	open := newOpenRules(t.base)
 	for _, n := range positions {
 		r := now.rules[n]
@@ -123,12 +119,12 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 				continue
 			}
 			isNew := !twin.hasRouteOf(route)
-			moved := isNew && c.removal == nil && c.pathMoved(s, t, r, route)
+			moved := isNew && c.removal == nil && route.Forward != nil && c.pathMoved(s, t, r, route)
 			for _, b := range open.overlapping(r, last) {
 				if !base[b].isBaselineFor(r) {
 					continue
 				}
-				if w, ok := compare(base[b], route); ok {
+				if w, ok := c.comparePair(t.base, base[b], route); ok {
 					w.NewRoute, w.PathMoved = isNew, moved
 					t.candidates = append(t.candidates, &candidate{w, b, n})
 				}
@@ -160,12 +156,23 @@ func (c *connection) needsPairing(route *ir.Route, twin *rule) bool {
 	return true
 }
 
-// compares reports whether a route of the next program is of interest. Only one that forwards can widen access.
+// compares reports whether a route of the next program is of interest.
 func (c *connection) compares(r *ir.Route) bool {
 	if c.removal != nil {
 		return serves(r)
 	}
-	return r.Forward != nil
+	return servesContent(r)
+}
+
+// comparePair reports whether a route and a rule of the baseline table make a candidate.
+func (c *connection) comparePair(base *ruleTable, was *rule, now *ir.Route) (Widening, bool) {
+	switch {
+	case c.removal != nil:
+		return c.replacement(was, now)
+	case now.Forward == nil:
+		return c.compareResponse(base, was, now)
+	}
+	return c.compareRoute(was, now)
 }
 
 // compareRoute compares a forwarding route with a baseline rule, and reports whether their common requests would widen.

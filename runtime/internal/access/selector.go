@@ -96,7 +96,7 @@ func (s *Selector) candidates(c *ir.Closure, prefix string) (routes []selectorRo
 	return routes
 }
 
-// Select returns the forwarding routes that serve requests of the closure, as widenings.
+// Select returns the routes that serve content to requests of the closure, as widenings.
 func (s *Selector) Select(c ir.Closure) (out []Widening) {
 	wanted := newRule(&c.Match, "")
 	host := hostCondition(c.Host, false)
@@ -106,7 +106,7 @@ func (s *Selector) Select(c ir.Closure) (out []Widening) {
 	mayServe := func(d string) bool { return isWildcard(d) || s.solver.holds(host, d, true) }
 	seen := map[selectorRoute]bool{}
 	for _, x := range s.candidates(&c, wanted.prefix) {
-		applies := x.route.Forward != nil && c.Covers(x.route) && slices.ContainsFunc(x.host.Domains, mayServe)
+		applies := servesContent(x.route) && c.Covers(x.route) && slices.ContainsFunc(x.host.Domains, mayServe)
 		if !applies || seen[x] {
 			continue
 		}

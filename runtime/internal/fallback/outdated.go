@@ -33,7 +33,7 @@ func (o Outdated) Closer(current *ir.Program, repaired func(access.Widening) boo
 }
 
 // withWithdrawnResponses makes the redirects and direct responses of served look like forwarding routes if current lacks them or
-// guards them differently. The access comparison considers only forwarding routes.
+// guards them differently. The access comparison ignores redirects and new responses.
 func withWithdrawnResponses(served, current *ir.Program) *ir.Program {
 	return new(ir.Rewriter[struct{}]).Routes(served, func(t *ir.RouteTable[struct{}]) {
 		now := ir.Find(ir.Find(current.RouteConfigs, t.Config.Name).VirtualHosts, t.Host.Name)

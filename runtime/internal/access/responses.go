@@ -1,0 +1,93 @@
+package access
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file compares the routes that serve the fixed response of a RoutePolicy. Its author wrote it for the clients that pass the
+// route's guards. A new response therefore opens nothing, but an existing one must not lose its guards silently.
+
+// servesContent reports whether the route gives its clients anything that guards protect.
+func servesContent(r *ir.Route) bool { return r.Forward != nil || respondsWithContent(r) }
+
+func hasFixedResponse(r *ir.Route) bool { return r.Direct != nil && r.Direct.FromPolicy }
+
+// respondsWithContent reports whether the route has a fixed response other than a bare error, such as a 404 that hides /admin.
+func respondsWithContent(r *ir.Route) bool {
+	isBareError := r.Rejects() && r.Direct.Body == ""
+	return hasFixedResponse(r) && !isBareError
+}
+
+// compareResponse is compareRoute for a route with a fixed response. was is a rule of the table base.
+func (c *connection) compareResponse(base *ruleTable, was *rule, now *ir.Route) (Widening, bool) {
+	if was.normalization != nil {
+		return Widening{}, false // There is no backend that could read GET //admin as /admin.
+	}
+	w := Widening{Route: now, Origins: now.Origins}
+	if i := slices.IndexFunc(was.routes, func(r *ir.Route) bool { return withholds(r, now) }); i >= 0 {
+		w.Kind, w.Baseline = Exposed, was.routes[i]
+	}
+	predecessors := slices.DeleteFunc(slices.Clone(was.routes), func(r *ir.Route) bool { return !isPredecessor(r, now) })
+	if w.Baseline == nil && len(predecessors) == 0 {
+		// One edit can move a response from /v1 to /v2 and remove its login.
+		predecessors = routesWithResponse(base, now)
+	}
+	for _, old := range predecessors {
+		weakenings := c.guardWeakenings(old, now)
+		if len(weakenings) == 0 {
+			return w, false // The same clients could get the response before.
+		}
+		w.Kind, w.Baseline, w.Weakenings = Weakened, old, weakenings
+	}
+	if w.Baseline == nil {
+		return w, false
+	}
+	w.BaselineOrigins = w.Baseline.Origins
+	guards := ir.GuardsOf(c.next.chain, now)
+	w.Authenticated = guards.Authenticated() || requiresCertificate(guards)
+	return w, allowsSomeClient(guards)
+}
+
+// withholds reports whether the baseline route keeps the response of now from all its clients.
+func withholds(was, now *ir.Route) bool {
+	switch {
+	case was.Own && redirectsToHTTPS(was):
+		return true // GET http://a.test/ would also avoid the client certificate of https://a.test/.
+	case !failsClosed(was) || hasFixedResponse(was):
+		return false
+	case was.Direct.Reason == ir.ReasonNoBackend:
+		return false // A rule without backends is not closed. It is the usual place for a response.
+	}
+	// The route is closed, for example because its new login lacks a Secret.
+	return sameObject(cmp.Or(was.Direct.Replaces, was), now)
+}
+
+// isPredecessor reports whether the guards of a baseline route are meant for the response of now. They are not if GET /admin falls
+// through from a deleted route to another object's public "not found" page.
+func isPredecessor(was, now *ir.Route) bool {
+	if hasFixedResponse(was) {
+		// An edit can change the body, or rename the route.
+		return sameObject(was, now) || sameResponse(was, now)
+	}
+	// The response replaces the route's backend. Without a body it may be a redirect to HTTPS, which skips the login on purpose.
+	return sameObject(was, now) && now.Direct.Body != "" && !withholds(was, now)
+}
+
+func sameResponse(was, now *ir.Route) bool {
+	return hasFixedResponse(was) && was.Direct.Status == now.Direct.Status && was.Direct.Body == now.Direct.Body
+}
+
+// routesWithResponse returns the routes of the table with the same object and response as the given route, whatever they match.
+func routesWithResponse(t *ruleTable, route *ir.Route) (out []*ir.Route) {
+	for _, rule := range t.of(route) {
+		for _, r := range rule.routes {
+			if sameObject(r, route) && sameResponse(r, route) {
+				out = append(out, r)
+			}
+		}
+	}
+	return out
+}
