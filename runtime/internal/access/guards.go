@@ -166,7 +166,9 @@ func (w *Weakening) replaced() *Weakening {
 // sameAuthService reports whether both sides call the same endpoint. One server can decide differently on /staff and on /guests.
 func (c *connection) sameAuthService(was, now *ir.ExtAuthz) bool {
 	sameServer := c.base.target(was.Cluster) == c.next.target(now.Cluster)
-	return sameServer && was.GRPC == now.GRPC && was.PathPrefix == now.PathPrefix
+	// AuthServices share the load, so a client can repeat GET /admin until an added, more lenient server decides.
+	addsServer := !subset(c.next.cluster(now.Cluster).More, c.base.cluster(was.Cluster).More)
+	return sameServer && !addsServer && was.GRPC == now.GRPC && was.PathPrefix == now.PathPrefix
 }
 
 // rateLimitServiceWeakening is like authServiceWeakening for the RateLimitService.
