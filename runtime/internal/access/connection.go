@@ -96,6 +96,9 @@ func (c *connection) compareTCP() (Widening, bool) {
 	routes := &ir.Route{Origins: c.origins()}
 	w.Kind = Rerouted
 	w.Weakenings = slices.Concat(c.weakenings, c.featureWeakenings(ir.GuardsOf(was, nil), ir.GuardsOf(now, nil), routes))
+	if owner(was.Origins) == owner(now.Origins) { // as in routeWeakenings
+		w.Weakenings = append(w.Weakenings, c.upstreamWeakenings(was.TCP.Clusters, now.TCP.Clusters, now.Origins)...)
+	}
 	if len(w.Weakenings) > 0 {
 		w.Kind = Weakened
 	}

@@ -203,11 +203,11 @@ func (c *connection) forwardingWeakenings(was, now *ir.Route) (out []Weakening) 
 	if allowsMoreOrigins(was.CORS, now.CORS) {
 		out = append(out, Weakening{Guard: CORS, Detail: "more CORS origins are allowed", Origins: originsOf(was, now)})
 	}
-	return append(out, c.upstreamWeakenings(was, now)...)
+	return append(out, c.upstreamWeakenings(was.Forward.Clusters, now.Forward.Clusters, now.Origins)...)
 }
 
-func forwardsTo(r *ir.Route, cluster string) bool {
-	return slices.ContainsFunc(r.Forward.Clusters, func(w ir.WeightedCluster) bool { return w.Cluster == cluster })
+func hasCluster(clusters []ir.WeightedCluster, name string) bool {
+	return slices.ContainsFunc(clusters, func(w ir.WeightedCluster) bool { return w.Cluster == name })
 }
 
 // allowsMoreOrigins reports whether the pages of a further site may read responses, as with "Origin: https://other.test".

@@ -218,7 +218,7 @@ func (c *connection) keepsDestination(was, now *ir.Route) bool {
 	if c.detailed && !sameRewrite(was, now) {
 		return false
 	}
-	sameClusters := every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return forwardsTo(was, x.Cluster) })
+	sameClusters := every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return hasCluster(was.Forward.Clusters, x.Cluster) })
 	// Two clusters with different settings can have the same backend.
 	return sameClusters || subset(c.next.backends(now.Forward.Clusters), c.base.backends(was.Forward.Clusters))
 }

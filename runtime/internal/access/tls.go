@@ -53,11 +53,11 @@ func (c *connection) trustDiffers(was, now string) bool {
 
 // upstreamWeakenings compares the connections to each backend that both routes forward to. If a Mapping changes from https://web:443
 // to http://web:443, GET / crosses the network in clear text with its cookies.
-func (c *connection) upstreamWeakenings(was, now *ir.Route) (out []Weakening) {
-	for _, old := range was.Forward.Clusters {
-		for _, current := range now.Forward.Clusters {
-			if forwardsTo(was, current.Cluster) {
-				continue
+func (c *connection) upstreamWeakenings(was, now []ir.WeightedCluster, origins []ir.Origin) (out []Weakening) {
+	for _, old := range was {
+		for _, current := range now {
+			if hasCluster(was, current.Cluster) {
+				continue // The name of a cluster includes a hash of its TLS settings.
 			}
 			service := c.next.service(current.Cluster)
 			if service != c.base.service(old.Cluster) {
@@ -66,10 +66,10 @@ func (c *connection) upstreamWeakenings(was, now *ir.Route) (out []Weakening) {
 			from, to := c.base.cluster(old.Cluster).TLS, c.next.cluster(current.Cluster).TLS
 			switch {
 			case tlsStrength(to) < tlsStrength(from):
-				out = append(out, Weakening{Guard: UpstreamTLS, Origins: originsOf(was, now),
+				out = append(out, Weakening{Guard: UpstreamTLS, Origins: origins,
 					Detail: "the connection to " + service + " is no longer encrypted or verified"})
 			case tlsStrength(from) == verified && c.acceptsOtherServers(from, to):
-				out = append(out, Weakening{Guard: TLS, Origins: originsOf(was, now), Replaced: true,
+				out = append(out, Weakening{Guard: TLS, Origins: origins, Replaced: true,
 					Detail: "the certificate of " + service + " is verified against other CAs or names"})
 			}
 		}
