@@ -4,7 +4,7 @@ import "testing"
 
 func TestFallbackDoesNotOpenAFixedResponse(t *testing.T) {
 	t.Parallel()
-	const open, closed = "200 text/plain", "503"
+	const open, closed = "200", "503"
 	const page = "response: {status: 200, body: internal}"
 	const typo = "timeouts: {request: soon}"
 	responding := policyOn("page", allAdmins, page)
