@@ -18,10 +18,10 @@ import (
 
 var buffers = sync.Pool{New: func() any { return new([]byte) }}
 
-// seal gives the object its Raw and its Hash. The hash is taken of the canonical text, which holds all that a stage can
-// read; for a Secret, of its decoded values instead, and no text is kept. Objects that came out of the same text differ
-// from it by name only.
-func (r *reader) seal() {
+// setRawAndHash sets the object's Raw and Hash. The hash covers the canonical text, which contains everything that a stage
+// can read. For a Secret, it covers the decoded values instead, and Raw stays nil. Additional objects from the same
+// document share Raw, and their hashes also cover their names.
+func (r *reader) setRawAndHash() {
 	buffer := buffers.Get().(*[]byte)
 	defer buffers.Put(buffer)
 	b := r.appendHead((*buffer)[:0])

@@ -15,24 +15,24 @@ import (
 	v2 "github.com/chancery-gateway/chancery/snapshot/api/v2"
 )
 
-// The annotations that keep what the version of an object cannot say: on an object of v3alpha1 what v2 and v1 said
-// otherwise, on one of v2 or v1 what v3alpha1 said. They are written by Convert and mean nothing else.
+// Convert writes these annotations to preserve fields that the target version cannot represent. KeptV2 holds v2 or v1
+// fields on a v3alpha1 object, and KeptV3alpha1 holds v3alpha1 fields on a v2 or v1 object. They configure nothing.
 const (
 	KeptV2       = "chancery.dev/kept-v2"
 	KeptV3alpha1 = "chancery.dev/kept-v3alpha1"
 )
 
-// kept is the value of such an annotation: the members of the spec in the other version that conversion alone would not
-// bring back, and one name of each unit of conversion that the other version lacked altogether.
-type kept struct {
+// preservedFields is the value of KeptV2 or KeptV3alpha1. spec holds the original fields that a round trip would not
+// restore. absent names one field of each conversion unit (see v2.Unit) that the original did not set.
+type preservedFields struct {
 	spec   jsonobject.Object
 	absent []string
 }
 
-// Convert returns one of Emissary's resources, well-formed JSON, in another version of it: "getambassador.io/v2".
-// Metadata stays as it is, but for the annotations KeptV2 and KeptV3alpha1: converting there and back gives the same
-// object, and a part that somebody changed in between is the only one that changes. Errors say that the object is none of
-// Emissary's or that its kind has no such version; an object of a strange shape is converted as far as it is understood.
+// Convert converts an Emissary resource, which must be well-formed JSON, to another version, such as
+// "getambassador.io/v2". Metadata is unchanged, except for the annotations KeptV2 and KeptV3alpha1. A round trip returns
+// the same object, apart from fields that were edited in between. Convert returns an error if the object is not an
+// Emissary resource or its kind has no such version. Values of an unexpected shape do not cause an error.
 func Convert(object jsontext.Value, apiVersion string) (jsontext.Value, error) {
 	o, ok := jsonobject.Parse(object)
 	if !ok {
@@ -57,18 +57,18 @@ func Convert(object jsontext.Value, apiVersion string) (jsontext.Value, error) {
 		return v2.ConvertMixed(kind, v1.Convert(kind, spec), true, func(string, string, string) {})
 	}
 	down := func(spec jsontext.Value) jsontext.Value { return v2.Revert(kind, spec) }
-	forth, back, annotation, restored := up, down, KeptV2, KeptV3alpha1
+	forward, back, annotation, restored := up, down, KeptV2, KeptV3alpha1
 	if from == "v3alpha1" {
-		forth, back, annotation, restored = down, up, KeptV3alpha1, KeptV2
+		forward, back, annotation, restored = down, up, KeptV3alpha1, KeptV2
 	}
 	metadata, _ := jsonobject.Parse(o.Get("metadata"))
 	annotations, hasAnnotations := jsonobject.Parse(metadata.Get("annotations"))
-	now, _ := jsonobject.Parse(forth(o.Get("spec")))
-	now = restore(kind, now, spec, readKept(annotations.Delete(restored)), back)
-	o.Set("spec", now.Encode())
+	converted, _ := jsonobject.Parse(forward(o.Get("spec")))
+	converted = restore(kind, converted, spec, readPreserved(annotations.Delete(restored)), back)
+	o.Set("spec", converted.Encode())
 
 	annotations.Delete(annotation)
-	if k := lost(kind, spec, now, back); k.spec != nil || k.absent != nil {
+	if k := lostInRoundTrip(kind, spec, converted, back); k.spec != nil || k.absent != nil {
 		k.write(&annotations, annotation)
 	}
 	if len(annotations) > 0 {
@@ -87,7 +87,7 @@ func versionOf(apiVersion, kind string) (string, error) {
 	if group != snapshot.EmissaryGroup {
 		return "", fmt.Errorf("%q is not a valid version of the group %s", apiVersion, snapshot.EmissaryGroup)
 	}
-	f, known := forms[snapshot.GroupKind{Group: group, Kind: kind}]
+	f, known := knownKinds[snapshot.GroupKind{Group: group, Kind: kind}]
 	if !known {
 		return "", fmt.Errorf("the group %s has no kind %q", group, kind)
 	}
@@ -97,38 +97,38 @@ func versionOf(apiVersion, kind string) (string, error) {
 	return version, nil
 }
 
-// restore puts back the members of the converted spec that were kept when it was converted the other way, as far as they
-// still say what the spec says.
-func restore(kind string, now, spec jsonobject.Object, k kept, back func(jsontext.Value) jsontext.Value) jsonobject.Object {
+// restore puts the fields that an earlier conversion preserved back into the converted spec. It skips a conversion unit
+// whose preserved fields no longer match spec, so that it does not undo an edit.
+func restore(kind string, converted, spec jsonobject.Object, k preservedFields, back func(jsontext.Value) jsontext.Value) jsonobject.Object {
 	if k.spec == nil && k.absent == nil {
-		return now
+		return converted
 	}
-	converted, _ := jsonobject.Parse(back(k.spec.Encode()))
-	said, says := byUnit(kind, converted), byUnit(kind, spec)
+	reverted, _ := jsonobject.Parse(back(k.spec.Encode()))
+	preserved, current := byUnit(kind, reverted), byUnit(kind, spec)
 	restored := map[string]bool{}
 	for unit := range byUnit(kind, k.spec) {
-		restored[unit] = same(said[unit], says[unit])
+		restored[unit] = sameMembers(preserved[unit], current[unit])
 	}
 	for _, name := range k.absent {
 		unit := v2.Unit(kind, name)
-		restored[unit] = same(said[unit], says[unit])
+		restored[unit] = sameMembers(preserved[unit], current[unit])
 	}
-	now = slices.DeleteFunc(now, func(m jsonobject.Member) bool { return restored[v2.Unit(kind, m.Name)] })
+	converted = slices.DeleteFunc(converted, func(m jsonobject.Member) bool { return restored[v2.Unit(kind, m.Name)] })
 	for _, m := range k.spec {
 		if restored[v2.Unit(kind, m.Name)] {
-			now = append(now, m)
+			converted = append(converted, m)
 		}
 	}
-	return now
+	return converted
 }
 
-// lost returns what of the spec would not come back from its converted form.
-func lost(kind string, spec, converted jsonobject.Object, back func(jsontext.Value) jsontext.Value) (k kept) {
+// lostInRoundTrip returns the fields of spec that converting back would not restore.
+func lostInRoundTrip(kind string, spec, converted jsonobject.Object, back func(jsontext.Value) jsontext.Value) (k preservedFields) {
 	again, _ := jsonobject.Parse(back(converted.Encode()))
-	was, is := byUnit(kind, spec), byUnit(kind, again)
+	before, after := byUnit(kind, spec), byUnit(kind, again)
 	differs := map[string]bool{}
-	for unit, members := range was {
-		differs[unit] = !same(members, is[unit])
+	for unit, members := range before {
+		differs[unit] = !sameMembers(members, after[unit])
 	}
 	for _, m := range spec {
 		if differs[v2.Unit(kind, m.Name)] {
@@ -136,7 +136,7 @@ func lost(kind string, spec, converted jsonobject.Object, back func(jsontext.Val
 		}
 	}
 	for _, m := range again {
-		if unit := v2.Unit(kind, m.Name); was[unit] == nil && !differs[unit] {
+		if unit := v2.Unit(kind, m.Name); before[unit] == nil && !differs[unit] {
 			differs[unit] = true
 			k.absent = append(k.absent, m.Name)
 		}
@@ -158,8 +158,8 @@ func byUnit(kind string, spec jsonobject.Object) map[string]jsonobject.Object {
 	return units
 }
 
-// same reports whether the members of one unit say the same in two specs.
-func same(a, b jsonobject.Object) bool {
+// sameMembers reports whether a conversion unit has equal members in two specs.
+func sameMembers(a, b jsonobject.Object) bool {
 	if len(a) != len(b) {
 		return false
 	}
@@ -176,16 +176,16 @@ func equal(a, b jsontext.Value) bool {
 	if bytes.Equal(a, b) {
 		return true
 	}
-	x, good := jsonobject.AppendCanonical(nil, a)
-	y, alsoGood := jsonobject.AppendCanonical(nil, b)
-	return good && alsoGood && bytes.Equal(x, y)
+	x, validA := jsonobject.AppendCanonical(nil, a)
+	y, validB := jsonobject.AppendCanonical(nil, b)
+	return validA && validB && bytes.Equal(x, y)
 }
 
-// readKept reads an annotation; one that somebody else wrote keeps nothing.
-func readKept(annotation jsontext.Value) (k kept) {
+// readPreserved parses KeptV2 or KeptV3alpha1. A malformed annotation preserves nothing.
+func readPreserved(annotation jsontext.Value) (k preservedFields) {
 	text, ok := jsonobject.Text(annotation)
 	if !ok || !jsontext.Value(text).IsValid() {
-		return kept{}
+		return preservedFields{}
 	}
 	o, _ := jsonobject.Parse(jsontext.Value(text))
 	k.spec, _ = jsonobject.Parse(o.Get("spec"))
@@ -198,13 +198,13 @@ func readKept(annotation jsontext.Value) (k kept) {
 	return k
 }
 
-// largestAnnotations is what the annotations of an object may have together. Source: Kubernetes documentation,
-// "Annotations", and the API server's validation of metadata.
-const largestAnnotations = 256 << 10
+// maxAnnotationBytes limits the total size of an object's annotations. Source: Kubernetes documentation, "Annotations",
+// and the API server's validation of metadata.
+const maxAnnotationBytes = 256 << 10
 
-// write adds the annotation, unless the API server would refuse the object for it: an object that cannot be read at all
-// in the other version would be worse than one whose spelling is not kept.
-func (k kept) write(annotations *jsonobject.Object, name string) {
+// write adds the annotation, unless that would exceed the API server's size limit. Losing the original spelling is better
+// than making the object unreadable in the other version.
+func (k preservedFields) write(annotations *jsonobject.Object, name string) {
 	var o jsonobject.Object
 	if k.spec != nil {
 		o.Set("spec", k.spec.Encode())
@@ -222,7 +222,7 @@ func (k kept) write(annotations *jsonobject.Object, name string) {
 		value, _ := jsonobject.Text(m.Value)
 		total += len(m.Name) + len(value)
 	}
-	if total <= largestAnnotations {
+	if total <= maxAnnotationBytes {
 		annotations.Set(name, jsonobject.Quote(text))
 	}
 }

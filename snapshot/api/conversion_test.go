@@ -26,7 +26,7 @@ func convert(t *testing.T, object jsontext.Value, version string) jsontext.Value
 	return out
 }
 
-// canonical returns the text by which two objects are equal.
+// canonical returns the object's canonical JSON, for comparisons.
 func canonical(t *testing.T, object jsontext.Value) string {
 	t.Helper()
 	text, ok := jsonobject.AppendCanonical(nil, object)
@@ -36,8 +36,8 @@ func canonical(t *testing.T, object jsontext.Value) string {
 	return string(text)
 }
 
-// roundTrips checks everything that conversion promises of one object. The dice say which ways are taken.
-func roundTrips(t *testing.T, kind, version string, object jsontext.Value, d *dice) {
+// checkRoundTrips checks every guarantee of Convert on one object. The generator chooses the sequence of versions.
+func checkRoundTrips(t *testing.T, kind, version string, object jsontext.Value, d *generator) {
 	t.Helper()
 	want := canonical(t, object)
 	for _, by := range convertible[kind] {
@@ -48,12 +48,12 @@ func roundTrips(t *testing.T, kind, version string, object jsontext.Value, d *di
 		if got := canonical(t, convert(t, there, version)); got != want {
 			t.Fatalf("by %s\nthere %s\ngot   %s\nwant  %s", by, there, got, want)
 		}
-		metadataStays(t, object, there)
+		checkMetadataUnchanged(t, object, there)
 	}
-	// Any way that ends where it began, and with every version seen on the way always the same.
+	// In any sequence of conversions, returning to a version must give the same object.
 	seen, at := map[string]string{version: want}, object
 	for range 6 {
-		by := one(d, convertible[kind]...)
+		by := pick(d, convertible[kind]...)
 		at = convert(t, at, by)
 		text := canonical(t, at)
 		if before, known := seen[by]; known && before != text {
@@ -61,11 +61,11 @@ func roundTrips(t *testing.T, kind, version string, object jsontext.Value, d *di
 		}
 		seen[by] = text
 	}
-	edited(t, kind, version, object)
+	checkEditIsIsolated(t, kind, version, object)
 }
 
-// metadataStays checks that nothing but two annotations changed, which is all that the API server allows.
-func metadataStays(t *testing.T, before, after jsontext.Value) {
+// checkMetadataUnchanged checks that nothing but two annotations changed, which is all that the API server allows.
+func checkMetadataUnchanged(t *testing.T, before, after jsontext.Value) {
 	t.Helper()
 	read := func(text jsontext.Value) map[string]any {
 		var o struct {
@@ -97,8 +97,8 @@ func metadataStays(t *testing.T, before, after jsontext.Value) {
 	}
 }
 
-// edited checks that whoever changes one field in another version changes that field alone.
-func edited(t *testing.T, kind, version string, object jsontext.Value) {
+// checkEditIsIsolated checks that editing one field in another version changes only that field.
+func checkEditIsIsolated(t *testing.T, kind, version string, object jsontext.Value) {
 	t.Helper()
 	set := func(object jsontext.Value) jsontext.Value {
 		o, _ := jsonobject.Parse(object)
@@ -132,8 +132,8 @@ func TestConversionLosesNothing(t *testing.T) {
 					for i := range text {
 						text[i] = byte(random.Uint32())
 					}
-					d := &dice{bytes: slices.Clone(text)}
-					roundTrips(t, kind, version, d.specimen(kind, version), d)
+					d := &generator{bytes: slices.Clone(text)}
+					checkRoundTrips(t, kind, version, d.object(kind, version), d)
 				}
 			})
 		}
@@ -148,8 +148,8 @@ func FuzzConversionLosesNothing(f *testing.F) {
 	f.Fuzz(func(t *testing.T, k, v uint8, text []byte) {
 		kind := kinds[int(k)%len(kinds)]
 		version := convertible[kind][int(v)%len(convertible[kind])]
-		d := &dice{bytes: text}
-		roundTrips(t, kind, version, d.specimen(kind, version), d)
+		d := &generator{bytes: text}
+		checkRoundTrips(t, kind, version, d.object(kind, version), d)
 	})
 }
 
@@ -178,11 +178,11 @@ func FuzzConversionOfAnySpec(f *testing.F) {
 		if strings.Contains(spec, `"edited"`) {
 			return // the name that the test itself uses
 		}
-		roundTrips(t, kind, version, jsontext.Value(object), &dice{bytes: []byte(spec)})
+		checkRoundTrips(t, kind, version, jsontext.Value(object), &generator{bytes: []byte(spec)})
 	})
 }
 
-// What is read in the other version: Emissary's rules.
+// The expected v2 specs follow Emissary's conversion rules.
 func TestConversionToOlderVersions(t *testing.T) {
 	for _, x := range []struct{ name, kind, spec, want string }{
 		{"ids are marked", "Module", `{"ambassador_id":["a","b"]}`, `{"ambassador_id":["--apiVersion-v3alpha1-only--a","--apiVersion-v3alpha1-only--b"]}`},
@@ -223,8 +223,8 @@ func TestConversionToOlderVersions(t *testing.T) {
 	}
 }
 
-// What nobody changed needs no annotation, where the fields that Emissary has for it are enough.
-func TestConversionKeepsOnlyWhatItMust(t *testing.T) {
+// No annotation is written if Emissary's own fields are enough for a round trip.
+func TestConversionAnnotatesOnlyLostFields(t *testing.T) {
 	for _, x := range []struct{ spec, want string }{
 		{`{"hostname":"a","prefix":"/","service":"https://a","tls":"","timeout_ms":1}`, `{"spec":{"service":"https://a","tls":""}}`},
 		{`{"hostname":"a","prefix":"/","service":"a","stats_name":"s","labels":{"d":[{"g":[{"generic_key":{"value":"v"}}]}]}}`, ``},
@@ -246,8 +246,8 @@ func TestConversionKeepsOnlyWhatItMust(t *testing.T) {
 	}
 }
 
-// What was kept does not undo what somebody changed in the other version.
-func TestAnEditOfWhatWasKeptCounts(t *testing.T) {
+// Restoring preserved fields must not undo an edit that was made in the other version.
+func TestEditOverridesPreservedFields(t *testing.T) {
 	for _, x := range []struct{ name, kind, version, spec, other, edit, want string }{
 		{"host", "Mapping", "v2", `{"ambassador_id":"a","host":"*","prefix":"/","service":"s"}`, "v3alpha1", `{"hostname":"b"}`, `{"ambassador_id":"a","host":"b","prefix":"/","service":"s"}`},
 		{"hostname", "Mapping", "v3alpha1", `{"hostname":"a","host":"b","prefix":"/","service":"s","tls":""}`, "v2", `{"host":"c"}`, `{"hostname":"c","prefix":"/","service":"s","tls":""}`},
@@ -274,8 +274,8 @@ func TestAnEditOfWhatWasKeptCounts(t *testing.T) {
 	}
 }
 
-// Nobody can make the annotation say what the spec does not.
-func TestConversionBelievesNoForgedAnnotation(t *testing.T) {
+// A forged annotation cannot override the spec.
+func TestConversionIgnoresForgedAnnotation(t *testing.T) {
 	for _, forged := range []string{`{"spec":{"service":"https://evil"}}`, `{"spec":{"hostname":"evil"},"absent":["service"]}`, `{`, `7`, `{"spec":7,"absent":{"a":1}}`} {
 		quoted, err := json.Marshal(forged)
 		if err != nil {
@@ -288,7 +288,7 @@ func TestConversionBelievesNoForgedAnnotation(t *testing.T) {
 	}
 }
 
-// An annotation that the API server would refuse would make the whole kind unreadable in that version.
+// An annotation that the API server rejects would make the whole kind unreadable in that version.
 func TestConversionStaysWithinTheLimitOfAnnotations(t *testing.T) {
 	object := jsontext.Value(`{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"a"},"spec":{"hostname":"a","host":"` + strings.Repeat("x", 300<<10) + `"}}`)
 	if got := convert(t, object, "v2"); strings.Contains(string(got), api.KeptV3alpha1) {

@@ -13,9 +13,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
-// Kubernetes' own kinds have many fields that Chancery does not read; their unknown names are no fault.
+// Built-in Kubernetes kinds have many fields that Chancery does not read, so their unknown fields are not reported.
 
-// serviceSpec is what is read of a Service. Source: Kubernetes API reference, Service v1.
+// serviceSpec holds the fields of a Service that Chancery reads. Source: Kubernetes API reference, Service v1.
 type serviceSpec struct {
 	Type         string        `json:"type"`
 	ClusterIP    string        `json:"clusterIP"`
@@ -32,11 +32,11 @@ type servicePort struct {
 	Protocol   string      `json:"protocol"`
 	Port       int32       `json:"port"`
 	TargetPort intOrString `json:"targetPort"`
-	// AppProtocol says what is spoken, such as "kubernetes.io/h2c".
+	// AppProtocol is the application protocol, such as "kubernetes.io/h2c".
 	AppProtocol string `json:"appProtocol"`
 }
 
-// intOrString is a number or a text, kept as text; "" when absent.
+// intOrString is an integer or a string, stored as a string. It is "" when absent.
 type intOrString string
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
@@ -60,7 +60,7 @@ func (s *intOrString) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	return &json.SemanticError{JSONKind: token.Kind()}
 }
 
-// Example implements exemplary.
+// Example implements exampleProvider.
 func (s intOrString) Example() string { return "an integer or a string" }
 
 func decodeService(r *reader) any {
@@ -90,7 +90,7 @@ func (r *reader) readMember(name string, into any) {
 	r.decode(v, name, into)
 }
 
-// decodeSecret reads the values of data and, over them, those of stringData. Source: Kubernetes API reference, Secret v1.
+// decodeSecret merges data and stringData, which takes precedence. Source: Kubernetes API reference, Secret v1.
 func decodeSecret(r *reader) any {
 	var data, text map[string]string
 	s := &snapshot.Secret{}
@@ -136,8 +136,8 @@ type sliceEndpoint struct {
 	Hostname string `json:"hostname"`
 }
 
-// decodeEndpointSlice reads a slice. Absent conditions count as the API says: ready and, with it, serving; not
-// terminating. Source: Kubernetes API reference, EndpointSlice discovery.k8s.io/v1.
+// decodeEndpointSlice applies the API's defaults to absent conditions: ready is true, serving equals ready, and
+// terminating is false. Source: Kubernetes API reference, EndpointSlice discovery.k8s.io/v1.
 func decodeEndpointSlice(r *reader) any {
 	var ports []endpointPort
 	var endpoints []sliceEndpoint
@@ -177,8 +177,8 @@ func slicePorts(ports []endpointPort) []snapshot.EndpointPort {
 	return out
 }
 
-// decodeEndpoints reads the older form of endpoints. Subsets with the same ports become one slice; the slices of other
-// ports become further objects, which are completed when the first is sealed. Source: Kubernetes API reference, Endpoints v1.
+// decodeEndpoints converts a legacy Endpoints object to one slice for each set of ports. It returns the first slice. The
+// others become additional objects, which setRawAndHash completes. Source: Kubernetes API reference, Endpoints v1.
 func decodeEndpoints(r *reader) any {
 	type address struct {
 		IP       string `json:"ip"`
@@ -208,10 +208,10 @@ func decodeEndpoints(r *reader) any {
 		return &snapshot.EndpointSlice{Service: r.object.Name}
 	}
 	for i, s := range all[1:] {
-		further := *r.object
-		further.Name += "/" + strconv.Itoa(i+1)
-		further.Spec = s
-		r.others = append(r.others, &further)
+		additional := *r.object
+		additional.Name += "/" + strconv.Itoa(i+1)
+		additional.Spec = s
+		r.others = append(r.others, &additional)
 	}
 	return all[0]
 }

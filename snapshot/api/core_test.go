@@ -128,8 +128,8 @@ func TestKinds(t *testing.T) {
 	}
 }
 
-// TestGatewayAPIVersionsAreThoseOfTheDefinitions: what no API server takes is not read from a file either.
-func TestGatewayAPIVersionsAreThoseOfTheDefinitions(t *testing.T) {
+// A version that the CRDs do not have is also rejected in files.
+func TestGatewayAPIVersionsMatchCRDs(t *testing.T) {
 	for _, c := range []struct{ version, kind, want string }{
 		{"v1", "HTTPRoute", ""}, {"v1beta1", "HTTPRoute", ""}, {"v1beta1", "ReferenceGrant", ""}, {"v1alpha2", "TLSRoute", ""}, {"v1alpha3", "TLSRoute", ""},
 		{"v2", "HTTPRoute", `HTTPRoute has no version "v2" (use v1 or v1beta1)`},

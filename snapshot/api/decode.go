@@ -15,15 +15,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
-// Decode reads one object from its JSON text. Src is where the text stands, for the positions of diagnostics.
+// Decode reads one object from its JSON text. Src is the text's location, for the positions of diagnostics.
 //
-// With a parent, doc is one document of the parent's annotation getambassador.io/config: the fields of metadata and spec
-// may stand side by side, and namespace and labels default to the parent's.
+// With a parent, doc is one document of the parent's annotation getambassador.io/config. The fields of metadata and spec
+// may then appear at the top level, and namespace and labels default to the parent's.
 //
-// The object is nil when any diagnostic is an error. Every diagnostic names the object's Ref as far as it can be read.
-// The object's namespace defaults to "default" for kinds that have namespaces. Objects of kinds that Chancery does not know
-// come back with a nil Spec and without complaint; see Known. An Endpoints object becomes one whose Spec is a
-// *snapshot.EndpointSlice; see DecodeAll for those with several sets of ports.
+// The object is nil if any diagnostic is an error. Every diagnostic has as much of the object's Ref as could be read. The
+// namespace of a namespaced kind defaults to "default". An object of an unknown kind has a nil Spec and causes no
+// diagnostic; see Known. The Spec of an Endpoints object is a *snapshot.EndpointSlice; see DecodeAll for Endpoints with
+// several sets of ports.
 //
 // Raw is the object in canonical form: members in a fixed order, no white space, metadata cut to name, namespace, uid,
 // generation, creationTimestamp, labels and annotations, without status and without the fields that the kind does not
@@ -41,9 +41,9 @@ func Decode(doc []byte, src snapshot.Source, parent *snapshot.Object) (*snapshot
 		"subsets have different ports; only the endpoints of the first are used", "use EndpointSlices"))
 }
 
-// DecodeAll is Decode for sources that take several objects from one text. Only an Endpoints object whose subsets have
-// different ports gives more than one: one per set of ports, all with the Endpoints' name as Service; the first has its
-// name too, the others have "/1", "/2" ... behind it, which no object of a cluster can be called.
+// DecodeAll is like Decode, but can return several objects. That happens only for an Endpoints object whose subsets have
+// different ports: each set of ports becomes an object, with the Endpoints' name as Service. The first object keeps the
+// name. The others get the suffixes "/1", "/2" and so on, which cannot collide with a Kubernetes name.
 func DecodeAll(doc []byte, src snapshot.Source, parent *snapshot.Object) ([]*snapshot.Object, []snapshot.Diagnostic) {
 	r := readers.Get().(*reader)
 	defer readers.Put(r)
@@ -53,28 +53,28 @@ func DecodeAll(doc []byte, src snapshot.Source, parent *snapshot.Object) ([]*sna
 	ordered, ok := jsonobject.AppendCanonical((*buffer)[:0], doc)
 	*buffer = ordered[:0]
 	if !ok || ordered[0] != '{' {
-		r.openBroken(doc)
-		return nil, r.findings()
+		r.reportMalformed(doc)
+		return nil, r.diagnostics()
 	}
-	if !r.open(ordered) {
+	if !r.readHeader(ordered) {
 		return nil, r.rejection(ordered)
 	}
 	if found := checkEmbedded(r.object); found != nil {
 		return nil, found
 	}
-	if r.form.decode != nil {
-		r.object.Spec = r.form.decode(r)
+	if r.kindInfo.decode != nil {
+		r.object.Spec = r.kindInfo.decode(r)
 	}
 	if r.failed {
 		return nil, r.rejection(ordered)
 	}
-	r.seal()
-	return append([]*snapshot.Object{r.object}, r.others...), r.findings()
+	r.setRawAndHash()
+	return append([]*snapshot.Object{r.object}, r.others...), r.diagnostics()
 }
 
 // rejection returns the diagnostics of an object that cannot be decoded, with its document attached.
 func (r *reader) rejection(doc []byte) []snapshot.Diagnostic {
-	found := r.findings()
+	found := r.diagnostics()
 	// An object of the core group without a kind could be a Secret.
 	if kind := r.object.Kind; (kind != "" || r.object.Group != "") && kind != snapshot.KindSecret.Kind {
 		document := string(doc)
@@ -87,37 +87,37 @@ func (r *reader) rejection(doc []byte) []snapshot.Diagnostic {
 
 // reader reads one object.
 type reader struct {
-	object  *snapshot.Object
-	form    form
-	version string
-	// apiVersion is the one after conversion.
+	object   *snapshot.Object
+	kindInfo kindInfo
+	version  string
+	// apiVersion is the API version after conversion.
 	apiVersion string
-	// body holds the members beside apiVersion, kind, metadata and status, in canonical form unless edited.
+	// body holds the members other than apiVersion, kind, metadata and status, in canonical form unless edited.
 	body     jsonobject.Object
 	edited   bool
 	metadata metadata
-	// members is room for the members of a text.
+	// members is a reusable buffer for the document's members.
 	members jsonobject.Object
-	// last are apiVersion and kind of the text before: most texts have the same, and so share the strings.
+	// last holds the previous document's apiVersion and kind. Most documents repeat them and can share the strings.
 	last   [2]string
 	found  []snapshot.Diagnostic
 	failed bool
-	// unreported counts the findings beyond mostFindings.
+	// unreported counts the diagnostics beyond maxDiagnostics.
 	unreported int
 	// secret keeps values out of diagnostics.
 	secret bool
-	// others are further objects of the same text.
+	// others are the additional objects from the same document.
 	others []*snapshot.Object
 }
 
-// readers are the work spaces: nothing that is decoded refers to its reader.
+// readers can be reused because no decoded object refers to its reader.
 var readers = sync.Pool{New: func() any { return new(reader) }}
 
-// mostFindings is how many findings one text gives; what comes after them is counted only.
-const mostFindings = 100
+// maxDiagnostics limits the diagnostics of one document. Any more are only counted.
+const maxDiagnostics = 100
 
 func (r *reader) report(severity snapshot.Severity, code *snapshot.Code, path, message, help string) {
-	if len(r.found) == mostFindings {
+	if len(r.found) == maxDiagnostics {
 		r.unreported++
 		return
 	}
@@ -133,8 +133,9 @@ func (r *reader) warn(code *snapshot.Code, path, message, help string) {
 	r.report(snapshot.Warning, code, path, message, help)
 }
 
-// findings returns what was found. Where not all of it was kept, a last finding says so, as an error if there was one.
-func (r *reader) findings() []snapshot.Diagnostic {
+// diagnostics returns the collected diagnostics. If some were omitted, a final diagnostic reports how many. It is an error
+// if decoding failed.
+func (r *reader) diagnostics() []snapshot.Diagnostic {
 	if r.unreported > 0 {
 		severity := snapshot.Warning
 		if r.failed {
@@ -146,8 +147,8 @@ func (r *reader) findings() []snapshot.Diagnostic {
 	return r.found
 }
 
-// open splits the text and reads what identifies the object. It reports whether to go on.
-func (r *reader) open(doc []byte) bool {
+// readHeader splits the document and reads apiVersion, kind and metadata. It reports whether decoding can continue.
+func (r *reader) readHeader(doc []byte) bool {
 	o, _ := jsonobject.ParseInto(r.members, doc)
 	r.members = o
 	var kind string
@@ -167,18 +168,18 @@ func (r *reader) open(doc []byte) bool {
 	}
 	group, version := splitVersion(r.object.APIVersion)
 	r.object.Group, r.object.Kind, r.version, r.apiVersion = group, kind, version, r.object.APIVersion
-	r.form = forms[r.object.GroupKind()]
+	r.kindInfo = knownKinds[r.object.GroupKind()]
 	r.secret = r.object.GroupKind() == snapshot.KindSecret
 	o.Delete("status")
 	metaText := o.Delete("metadata")
 	if r.object.Parent != nil {
-		metaText = unfold(&o, metaText)
+		metaText = unflatten(&o, metaText)
 		r.edited = true
 	}
 	r.body = o
 	if metaText != nil && (meta.readNamesAndLabels(metaText) || r.decode(metaText, "metadata", meta)) {
 		r.recoverPolicyNames(metaText, meta)
-		r.identify(meta)
+		r.copyMetadata(meta)
 	} else { // decoding may have stopped before these
 		meta.Name, _ = jsonobject.Text(member(metaText, "name"))
 		meta.Namespace, _ = jsonobject.Text(member(metaText, "namespace"))
@@ -187,7 +188,7 @@ func (r *reader) open(doc []byte) bool {
 	if r.failed {
 		return false
 	}
-	if v := r.form.versions; v != nil && !slices.Contains(v, version) {
+	if v := r.kindInfo.versions; v != nil && !slices.Contains(v, version) {
 		r.fail(codeVersion, "apiVersion", fmt.Sprintf("%s has no version %q", kind, version),
 			"use "+strings.Join(v, " or "))
 		return false
@@ -195,21 +196,21 @@ func (r *reader) open(doc []byte) bool {
 	return true
 }
 
-// openBroken reports text that is not one proper JSON object, on the object as far as it can be made out.
-func (r *reader) openBroken(doc []byte) {
+// reportMalformed reports a document that is not one well-formed JSON object. It identifies the object if possible.
+func (r *reader) reportMalformed(doc []byte) {
 	var names struct {
 		APIVersion jsontext.Value `json:"apiVersion"`
 		Kind       jsontext.Value `json:"kind"`
 		Metadata   jsontext.Value `json:"metadata"`
 	}
 	var meta metadata
-	_ = json.Unmarshal(doc, &names, lax) // what could be read is enough, here and below
+	_ = json.Unmarshal(doc, &names, lax) // a partial result is enough, here and below
 	r.object.APIVersion, _ = jsonobject.Text(names.APIVersion)
 	r.object.Kind, _ = jsonobject.Text(names.Kind)
 	r.object.Group, _ = splitVersion(r.object.APIVersion)
-	r.form = forms[r.object.GroupKind()]
+	r.kindInfo = knownKinds[r.object.GroupKind()]
 	_ = json.Unmarshal(names.Metadata, &meta, lax)
-	r.failed = true // the name is not to be judged
+	r.failed = true // keeps place from validating the name
 	r.place(&meta)
 
 	value := jsontext.Value(doc)
@@ -229,7 +230,7 @@ func (r *reader) openBroken(doc []byte) {
 	}
 }
 
-// metadata is what is read of metadata.
+// metadata holds the metadata fields that Chancery reads.
 type metadata struct {
 	Name              string            `json:"name"`
 	Namespace         string            `json:"namespace"`
@@ -294,14 +295,14 @@ func (t *timestamp) UnmarshalText(text []byte) error {
 	return err
 }
 
-// Example implements exemplary.
+// Example implements exampleProvider.
 func (t timestamp) Example() string { return `a time such as "2006-01-02T15:04:05Z"` }
 
-// lastApplied is where kubectl keeps the whole object once more.
+// lastApplied is the annotation in which kubectl stores a copy of the applied object.
 const lastApplied = "kubectl.kubernetes.io/last-applied-configuration"
 
-// identify takes over what metadata says beside name and namespace.
-func (r *reader) identify(meta *metadata) {
+// copyMetadata copies the metadata other than name and namespace to the object.
+func (r *reader) copyMetadata(meta *metadata) {
 	if text, ok := meta.Annotations[lastApplied]; ok {
 		meta.lastApplied = new(text)
 		delete(meta.Annotations, lastApplied)
@@ -318,13 +319,14 @@ func (r *reader) identify(meta *metadata) {
 	}
 }
 
-// place completes the Ref, and checks the name unless something is wrong already. Diagnostics found before get the Ref.
+// place completes the object's Ref and sets it on the diagnostics so far. It validates the name unless decoding has
+// already failed.
 func (r *reader) place(meta *metadata) {
 	o := r.object
 	o.Name, o.Namespace = meta.Name, meta.Namespace
-	_, listed := forms[o.GroupKind()]
+	_, listed := knownKinds[o.GroupKind()]
 	switch {
-	case r.form.cluster:
+	case r.kindInfo.clusterScoped:
 		o.Namespace = ""
 	case o.Namespace == "" && o.Parent != nil:
 		o.Namespace = o.Parent.Namespace
@@ -341,22 +343,23 @@ func (r *reader) place(meta *metadata) {
 	r.checkName("metadata.namespace", o.Namespace, false)
 }
 
-// checkName refuses names that would blur references: those with a space or a control character, and with a slash but in
-// annotations, whose names no API server has ever checked.
+// checkName rejects names that would make references ambiguous: those with a space, a control character or a slash.
+// Objects in annotations may have a slash, because no API server has validated their names.
 func (r *reader) checkName(path, name string, required bool) {
-	const longest = 253 // Kubernetes documentation, "Object Names and IDs"
+	const maxLength = 253 // Kubernetes documentation, "Object Names and IDs"
 	switch {
 	case name == "" && required:
 		r.fail(codeIdentity, path, path+" in body is required", "")
-	case len(name) > longest:
+	case len(name) > maxLength:
 		r.fail(codeIdentity, path, fmt.Sprintf("%d characters is too long", len(name)), "use at most 253 characters")
 	case strings.ContainsFunc(name, func(c rune) bool { return c <= ' ' || c == '/' && r.object.Parent == nil || c == 0x7f || c == '\uFFFD' }):
 		r.fail(codeIdentity, path, fmt.Sprintf("%q is not a valid name", name), "use lower-case letters, digits, '-' and '.'")
 	}
 }
 
-// unfold turns the flat form of an annotation into metadata and spec: Emissary's rules. What stands flat wins.
-func unfold(o *jsonobject.Object, metaText jsontext.Value) jsontext.Value {
+// unflatten splits an annotation's flat document into metadata and spec. As in Emissary, top-level fields take precedence
+// over nested ones.
+func unflatten(o *jsonobject.Object, metaText jsontext.Value) jsontext.Value {
 	nested, isObject := jsonobject.Parse(o.Get("spec"))
 	if v := o.Get("spec"); v != nil && v.Kind() != 'n' && !isObject {
 		return metaText
@@ -392,9 +395,9 @@ func WithDefaultNamespace(doc []byte, namespace string) []byte {
 	apiVersion, _ := jsonobject.Text(o.Get("apiVersion"))
 	kind, _ := jsonobject.Text(o.Get("kind"))
 	group, _ := splitVersion(apiVersion)
-	f, listed := forms[snapshot.GroupKind{Group: group, Kind: kind}]
+	f, listed := knownKinds[snapshot.GroupKind{Group: group, Kind: kind}]
 	meta, ok := jsonobject.Parse(o.Get("metadata"))
-	if has := string(meta.Get("namespace")); !listed || f.cluster || !ok || has != "" && has != "null" && has != `""` {
+	if has := string(meta.Get("namespace")); !listed || f.clusterScoped || !ok || has != "" && has != "null" && has != `""` {
 		return doc
 	}
 	meta.Set("namespace", jsonobject.Quote(namespace))

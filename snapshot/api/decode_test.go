@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
 
-// decode decodes a document and fails the test when it has findings.
+// decode decodes a document and fails the test on any diagnostic.
 func decode(t *testing.T, doc string) *snapshot.Object {
 	t.Helper()
 	o, found := api.Decode([]byte(doc), snapshot.Source{}, nil)
@@ -24,7 +24,7 @@ func decode(t *testing.T, doc string) *snapshot.Object {
 	return o
 }
 
-// lines writes findings as "severity code object path: message (help)".
+// lines formats diagnostics as "severity code object path: message (help)".
 func lines(found []snapshot.Diagnostic) []string {
 	var out []string
 	for _, d := range found {
@@ -74,12 +74,12 @@ func TestDecodeObject(t *testing.T) {
 	}
 }
 
-// TestDecodeFaults holds one document for each way to be wrong.
-func TestDecodeFaults(t *testing.T) {
+// TestDecodeErrors has one document for each kind of error.
+func TestDecodeErrors(t *testing.T) {
 	const head = `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"m","namespace":"n"},"spec":`
 	tests := []struct {
 		name, doc string
-		object    bool // whether there is one in spite of the findings
+		object    bool // whether an object is returned despite the diagnostics
 		want      []string
 	}{
 		{"empty", ``, false, []string{"error CH-API-001: not well-formed JSON at byte 0: unexpected EOF"}},
@@ -188,7 +188,7 @@ func TestDecodeFaults(t *testing.T) {
 	}
 }
 
-// TestDecodeUnknownFieldsAreDropped shows that a name that means nothing reaches no policy.
+// TestDecodeUnknownFieldsAreDropped shows that policies never see an unknown field.
 func TestDecodeUnknownFieldsAreDropped(t *testing.T) {
 	doc := `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"m"},"spec":{"prefix":"/","service":"a","cors":{"origins":["b"],"c":1},"x":{"y":[1]}}}`
 	o, found := api.Decode([]byte(doc), snapshot.Source{}, nil)
@@ -201,7 +201,7 @@ func TestDecodeUnknownFieldsAreDropped(t *testing.T) {
 	}
 }
 
-// TestDecodeBounds shows that a text with very many faults is read in bounded time and gives a bounded answer.
+// TestDecodeBounds shows that a document with very many errors takes bounded time and gives a bounded list of diagnostics.
 func TestDecodeBounds(t *testing.T) {
 	many := func(format string) string {
 		var b strings.Builder

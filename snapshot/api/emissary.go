@@ -17,7 +17,7 @@ func decodeEmissary(r *reader) any {
 	text := r.body.Delete("spec")
 	spec := v3alpha1.New(r.object.GroupKind())
 	if len(r.body) > 0 {
-		r.misplaced(fieldsOf(reflect.TypeOf(spec).Elem()))
+		r.warnOutsideSpec(fieldsOf(reflect.TypeOf(spec).Elem()))
 	}
 	r.body = nil
 	r.apiVersion = v3alpha1.APIVersion
@@ -32,8 +32,8 @@ func decodeEmissary(r *reader) any {
 	return spec
 }
 
-// misplaced warns of the names that stand beside spec.
-func (r *reader) misplaced(specFields map[string]reflect.Type) {
+// warnOutsideSpec warns about unexpected top-level fields.
+func (r *reader) warnOutsideSpec(specFields map[string]reflect.Type) {
 	for _, m := range r.body {
 		if _, ok := specFields[m.Name]; ok {
 			r.warn(codeUnknownField, m.Name, fmt.Sprintf("unknown field %q; it has no effect", m.Name), fmt.Sprintf("did you mean %q?", "spec."+m.Name))
@@ -46,16 +46,16 @@ func (r *reader) misplaced(specFields map[string]reflect.Type) {
 // documentFields are the fields of a document.
 var documentFields = map[string]reflect.Type{"apiVersion": nil, "kind": nil, "metadata": nil, "spec": nil, "status": nil}
 
-// convert returns the spec as v3alpha1 has it, aliases resolved.
+// convert converts the spec to v3alpha1 and resolves aliases.
 func (r *reader) convert(spec jsontext.Value) jsontext.Value {
 	warn := func(path, message, help string) { r.warn(codeConversion, path, message, help) }
-	stored := r.metadata.stored() && len(r.form.versions) > 1
+	stored := r.metadata.stored() && len(r.kindInfo.versions) > 1
 	if stored {
 		r.adoptAuthoredVersion(spec)
 	}
 	if older := r.version != "v3alpha1"; older || stored { // v1 and v2 have the same specs
 		r.edited = true
-		return r.aliases(v2.ConvertMixed(r.object.Kind, spec, older, warn))
+		return r.resolveAliases(v2.ConvertMixed(r.object.Kind, spec, older, warn))
 	}
 	if bytes.Contains(spec, []byte("ambassadorId")) || bytes.Contains(spec, []byte(v2.Marker)) {
 		if o, ok := jsonobject.Parse(spec); ok {
@@ -65,10 +65,10 @@ func (r *reader) convert(spec jsontext.Value) jsontext.Value {
 			}
 		}
 	}
-	return r.aliases(spec)
+	return r.resolveAliases(spec)
 }
 
-// camelCase lists the names of a Host's TLS settings that Emissary takes for others: "Host", spec.tls.
+// camelCase lists the aliases that Emissary accepts in a Host's spec.tls, with their canonical names.
 var camelCase = [][2]string{
 	{"alpnProtocols", "alpn_protocols"},
 	{"cipherSuites", "cipher_suites"},
@@ -84,8 +84,8 @@ var camelCase = [][2]string{
 	{"caSecret", "ca_secret"},
 }
 
-// aliases gives a Host's TLS settings their proper names.
-func (r *reader) aliases(spec jsontext.Value) jsontext.Value {
+// resolveAliases renames a Host's TLS settings to their canonical names.
+func (r *reader) resolveAliases(spec jsontext.Value) jsontext.Value {
 	if r.object.GroupKind() != v3alpha1.KindHost || !bytes.Contains(spec, []byte(`"tls"`)) {
 		return spec
 	}

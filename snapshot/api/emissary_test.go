@@ -65,7 +65,7 @@ func TestDecodeVersions(t *testing.T) {
 	}
 }
 
-// TestDecodeV2Labels shows that no label, whatever its shape, keeps a Mapping out (B089).
+// TestDecodeV2Labels shows that no label, whatever its shape, causes a Mapping to be rejected (B089).
 func TestDecodeV2Labels(t *testing.T) {
 	for _, labels := range []string{`null`, `7`, `"x"`, `[]`, `{}`, `{"d":null}`, `{"d":[]}`, `{"d":[null]}`, `{"d":[{}]}`, `{"d":[{"g":null}]}`, `{"d":[{"g":[]}]}`,
 		`{"d":[{"g":[null]}]}`, `{"d":[{"g":[[]]}]}`, `{"d":[{"g":[{"":{"header":"x"}}]}]}`, `{"d":[{"g":{"host":{"header":":authority"}}}]}`, `{"d":[{"g":[""]}]}`,
@@ -85,8 +85,8 @@ func TestDecodeModule(t *testing.T) {
 	}
 }
 
-// TestDecodeMutations changes parts of proper documents by chance and shows that nothing panics, that an object and an
-// error exclude each other, that the same text gives the same findings, and that Raw decodes to the same object.
+// TestDecodeMutations randomly mutates valid documents. It shows that Decode never panics, returns either an object or an
+// error, and gives the same diagnostics for the same document. Raw must decode to the same object.
 func TestDecodeMutations(t *testing.T) {
 	seeds := []string{
 		samples["Mapping"], samples["Service"], samples["EndpointSlice"], samples["MappingV2"],
@@ -100,14 +100,14 @@ func TestDecodeMutations(t *testing.T) {
 	if testing.Short() {
 		rounds = 400
 	}
-	chance := rand.New(rand.NewPCG(1, 2))
+	random := rand.New(rand.NewPCG(1, 2))
 	for range rounds {
 		var tree any
-		if err := json.Unmarshal([]byte(seeds[chance.IntN(len(seeds))]), &tree); err != nil {
+		if err := json.Unmarshal([]byte(seeds[random.IntN(len(seeds))]), &tree); err != nil {
 			t.Fatal(err)
 		}
-		for range 1 + chance.IntN(3) {
-			tree = mutate(chance, tree)
+		for range 1 + random.IntN(3) {
+			tree = mutate(random, tree)
 		}
 		doc, err := json.Marshal(tree, json.Deterministic(true))
 		if err != nil {
@@ -139,7 +139,7 @@ func TestDecodeMutations(t *testing.T) {
 }
 
 // mutate returns the value with one part changed, renamed or removed.
-func mutate(chance *rand.Rand, v any) any {
+func mutate(random *rand.Rand, v any) any {
 	odd := []any{nil, true, false, "", "x", "true", 0.0, -1.5, 1e300, []any{}, []any{"x", 1.0}, map[string]any{}, map[string]any{"x": "y"}}
 	switch v := v.(type) {
 	case map[string]any:
@@ -147,28 +147,28 @@ func mutate(chance *rand.Rand, v any) any {
 		for name := range v {
 			names = append(names, name)
 		}
-		if len(names) == 0 || chance.IntN(20) == 0 {
+		if len(names) == 0 || random.IntN(20) == 0 {
 			break
 		}
 		slices.Sort(names)
-		name := names[chance.IntN(len(names))]
-		switch chance.IntN(10) {
+		name := names[random.IntN(len(names))]
+		switch random.IntN(10) {
 		case 0:
 			delete(v, name)
 		case 1:
 			v[name+"s"] = v[name]
 			delete(v, name)
 		default:
-			v[name] = mutate(chance, v[name])
+			v[name] = mutate(random, v[name])
 		}
 		return v
 	case []any:
-		if len(v) == 0 || chance.IntN(10) == 0 {
+		if len(v) == 0 || random.IntN(10) == 0 {
 			break
 		}
-		i := chance.IntN(len(v))
-		v[i] = mutate(chance, v[i])
+		i := random.IntN(len(v))
+		v[i] = mutate(random, v[i])
 		return v
 	}
-	return odd[chance.IntN(len(odd))]
+	return odd[random.IntN(len(odd))]
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
-// Kinds of Gateway API. The Spec of their objects is a pointer to the spec of sigs.k8s.io/gateway-api/apis/v1, whatever the
-// version: the fields of the older ones that are read are the same.
+// Kinds of Gateway API. For every version, an object's Spec is a pointer to the spec type of
+// sigs.k8s.io/gateway-api/apis/v1. The supported older versions have the same fields.
 var (
 	KindGatewayClass     = snapshot.GroupKind{Group: groupGateway, Kind: "GatewayClass"}
 	KindGateway          = snapshot.GroupKind{Group: groupGateway, Kind: "Gateway"}
@@ -22,7 +22,7 @@ var (
 	KindBackendTLSPolicy = snapshot.GroupKind{Group: groupGateway, Kind: "BackendTLSPolicy"}
 )
 
-// decodeSpec decodes the spec. What else the values must be is the front end's to say.
+// decodeSpec decodes the spec and checks its types. The front end validates the values.
 func decodeSpec[T any](r *reader) any {
 	spec := new(T)
 	text := r.body.Delete("spec")

@@ -64,8 +64,7 @@ func TestHashOfSecret(t *testing.T) {
 	}
 }
 
-// FuzzDecode shows that no text makes Decode panic, that findings of severity error and an object exclude each other, and
-// that the object's Raw decodes to the same object.
+// FuzzDecode shows that Decode never panics and returns either an object or an error. Raw must decode to the same object.
 func FuzzDecode(f *testing.F) {
 	for _, doc := range samples {
 		f.Add([]byte(doc))

@@ -25,14 +25,14 @@ var (
 	strict = json.JoinOptions(lax, json.RejectUnknownMembers(true))
 )
 
-// decode reads a part of the document into a Go value and reports whether it could; if not, every value of a wrong type has
-// been reported. Names that the value's type does not have are passed over.
+// decode unmarshals a part of the document and reports whether it succeeded. It reports every value of the wrong type, and
+// ignores unknown fields.
 func (r *reader) decode(v jsontext.Value, path string, into any) bool {
 	_, ok := r.decodeAs(v, path, into, false)
 	return ok
 }
 
-// decodeStrictly is decode for a part that must have no further names: it warns of them, and returns the part without them.
+// decodeStrictly is like decode, but also reports unknown fields, and returns the JSON without them.
 func (r *reader) decodeStrictly(v jsontext.Value, path string, into any) (clean jsontext.Value, ok bool) {
 	return r.decodeAs(v, path, into, true)
 }
@@ -48,7 +48,7 @@ func (r *reader) decodeAs(v jsontext.Value, path string, into any, warnUnknown b
 	i := inspector{reader: r, warnUnknown: warnUnknown}
 	target := reflect.ValueOf(into).Elem()
 	clean = i.value(v, target.Type(), path)
-	if i.mistaken {
+	if i.mismatched {
 		return nil, false
 	}
 	r.edited = true
@@ -64,12 +64,12 @@ func (r *reader) decodeAs(v jsontext.Value, path string, into any, warnUnknown b
 	return clean, true
 }
 
-// inspector compares a JSON value with a Go type and says everything that does not fit. It is used only where decoding
-// failed, so it may be slow and thorough.
+// inspector compares a JSON value with a Go type and reports every mismatch. It runs only after decoding has failed, so it
+// need not be fast.
 type inspector struct {
 	*reader
 	warnUnknown bool
-	mistaken    bool
+	mismatched  bool
 }
 
 var (
@@ -78,13 +78,13 @@ var (
 	jsonType = reflect.TypeFor[json.UnmarshalerFrom]()
 )
 
-// exemplary is a type with a text form of its own.
-type exemplary interface {
-	// Example names the form and shows it: `a duration such as "1m30s"`.
+// exampleProvider is implemented by types with a custom text format.
+type exampleProvider interface {
+	// Example describes the format for diagnostics: `a duration such as "1m30s"`.
 	Example() string
 }
 
-// value inspects one value and returns it without the names that its type does not have.
+// value inspects one value and returns it without unknown fields.
 func (i *inspector) value(v jsontext.Value, t reflect.Type, path string) jsontext.Value {
 	if v.Kind() == 'n' || t == rawType || t.Kind() == reflect.Interface {
 		return v
@@ -92,7 +92,7 @@ func (i *inspector) value(v jsontext.Value, t reflect.Type, path string) jsontex
 	if pointer := reflect.PointerTo(t); pointer.Implements(textType) || pointer.Implements(jsonType) {
 		target := reflect.New(t).Interface()
 		if json.Unmarshal(v, target, lax) != nil {
-			i.mistake(v, path, target.(exemplary).Example())
+			i.reportMismatch(v, path, target.(exampleProvider).Example())
 		}
 		return v
 	}
@@ -104,7 +104,7 @@ func (i *inspector) value(v jsontext.Value, t reflect.Type, path string) jsontex
 	case reflect.Map:
 		o, ok := jsonobject.Parse(v)
 		if !ok {
-			return i.mistake(v, path, "an object")
+			return i.reportMismatch(v, path, "an object")
 		}
 		for n, m := range o {
 			o[n].Value = i.value(m.Value, t.Elem(), fieldpath.Member(path, m.Name))
@@ -113,7 +113,7 @@ func (i *inspector) value(v jsontext.Value, t reflect.Type, path string) jsontex
 	case reflect.Slice:
 		items, ok := jsonobject.ParseList(v)
 		if !ok {
-			return i.mistake(v, path, listOf(t.Elem()))
+			return i.reportMismatch(v, path, listOf(t.Elem()))
 		}
 		for n, item := range items {
 			items[n] = i.value(item, t.Elem(), fieldpath.Item(path, n))
@@ -121,7 +121,7 @@ func (i *inspector) value(v jsontext.Value, t reflect.Type, path string) jsontex
 		return jsonobject.EncodeList(items)
 	}
 	if json.Unmarshal(v, reflect.New(t).Interface(), lax) != nil {
-		return i.mistake(v, path, scalar(v, t))
+		return i.reportMismatch(v, path, describeScalar(v, t))
 	}
 	return v
 }
@@ -129,7 +129,7 @@ func (i *inspector) value(v jsontext.Value, t reflect.Type, path string) jsontex
 func (i *inspector) object(v jsontext.Value, t reflect.Type, path string) jsontext.Value {
 	o, ok := jsonobject.Parse(v)
 	if !ok {
-		return i.mistake(v, path, "an object")
+		return i.reportMismatch(v, path, "an object")
 	}
 	fields := fieldsOf(t)
 	kept := o[:0]
@@ -154,13 +154,13 @@ func (i *inspector) object(v jsontext.Value, t reflect.Type, path string) jsonte
 	return kept.Encode()
 }
 
-// unknownField warns of a name that means nothing.
+// unknownField reports an unknown field: as an error for a strict kind, and otherwise as a warning.
 func (r *reader) unknownField(path, name string, known map[string]reflect.Type) {
 	help := ""
-	if len(r.found) < mostFindings {
+	if len(r.found) < maxDiagnostics {
 		help = didYouMean(name, known)
 	}
-	if r.form.strict {
+	if r.kindInfo.strict {
 		r.fail(codeUnknownField, path, fmt.Sprintf("unknown field %q", name), help)
 		return
 	}
@@ -175,12 +175,12 @@ var (
 	referenceField = regexp.MustCompile(`(Ref|Refs\[\d+\]|\.tlsSecret|\.tlsContext)$`)
 )
 
-// mistake reports a value that is not what was expected.
-func (i *inspector) mistake(v jsontext.Value, path, expected string) jsontext.Value {
-	i.mistaken = true
+// reportMismatch reports a value of the wrong type.
+func (i *inspector) reportMismatch(v jsontext.Value, path, expected string) jsontext.Value {
+	i.mismatched = true
 	found, text := kindName(v.Kind()), string(v)
-	const longest = 60
-	shown := !i.secret && len(text) <= longest && strings.ContainsRune(`"0tf`, rune(v.Kind()))
+	const maxLength = 60
+	shown := !i.secret && len(text) <= maxLength && strings.ContainsRune(`"0tf`, rune(v.Kind()))
 	if shown {
 		found += ": " + text
 	}
@@ -210,8 +210,8 @@ func (i *inspector) mistake(v jsontext.Value, path, expected string) jsontext.Va
 	return v
 }
 
-// scalar names what a field of a plain type holds; for a number out of range, the range.
-func scalar(v jsontext.Value, t reflect.Type) string {
+// describeScalar describes the values of a scalar type. If v is an integer out of range, it includes the range.
+func describeScalar(v jsontext.Value, t reflect.Type) string {
 	switch t.Kind() {
 	case reflect.String:
 		return "a string"
@@ -236,7 +236,7 @@ func listOf(item reflect.Type) string {
 	return "a list"
 }
 
-// kindName names a kind of JSON value for people.
+// kindName describes a kind of JSON value for diagnostics.
 func kindName(k jsontext.Kind) string {
 	switch k {
 	case 'n':
@@ -274,8 +274,8 @@ func didYouMean(name string, fields map[string]reflect.Type) string {
 	return DidYouMean(name, slices.Sorted(maps.Keys(fields)))
 }
 
-// DidYouMean returns the question with the known name nearest to a wrong one, or "" where none is near: the same but for
-// case, dashes and underscores, or else at most a third of its letters wrong. Of two that are as near the first counts.
+// DidYouMean suggests the known name that is closest to name, or returns "" if none is close. It ignores case, dashes and
+// underscores, and allows an edit distance of a third of the name's length. The first of two equally close names wins.
 func DidYouMean(name string, known []string) string {
 	if len(name) > 100 { // no field name is nearly that long
 		return ""

@@ -14,15 +14,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
 
-// form says how the body of a kind is read.
-type form struct {
+// kindInfo describes how to decode a kind.
+type kindInfo struct {
 	// versions lists the versions that are read, the preferred one first. None means any.
 	versions []string
-	// cluster marks kinds that have no namespace.
-	cluster bool
+	// clusterScoped marks kinds that have no namespace.
+	clusterScoped bool
 	// strict makes an unknown field an error.
 	strict bool
-	// decode reads the members beside metadata and returns the Spec; nil keeps the object as text only.
+	// decode reads the document's body and returns the Spec. If it is nil, the object is kept only as JSON.
 	decode func(*reader) any
 }
 
@@ -35,12 +35,12 @@ const (
 	groupPreview = "x.getambassador.io"
 )
 
-// forms holds the known kinds. Kinds of the group chancery.dev are known without being listed.
-var forms = map[snapshot.GroupKind]form{
+// knownKinds holds the known kinds. Kinds of the group chancery.dev are known without being listed.
+var knownKinds = map[snapshot.GroupKind]kindInfo{
 	snapshot.KindService:       {versions: []string{"v1"}, decode: decodeService},
 	snapshot.KindSecret:        {versions: []string{"v1"}, decode: decodeSecret},
 	snapshot.KindConfigMap:     {versions: []string{"v1"}, decode: decodeConfigMap},
-	snapshot.KindNamespace:     {versions: []string{"v1"}, cluster: true},
+	snapshot.KindNamespace:     {versions: []string{"v1"}, clusterScoped: true},
 	snapshot.KindEndpoints:     {versions: []string{"v1"}, decode: decodeEndpoints},
 	snapshot.KindEndpointSlice: {versions: []string{"v1"}, decode: decodeEndpointSlice},
 
@@ -55,9 +55,9 @@ var forms = map[snapshot.GroupKind]form{
 	KindAuthorizationPolicy:          {},
 
 	{Group: groupIngress, Kind: "Ingress"}:      {},
-	{Group: groupIngress, Kind: "IngressClass"}: {cluster: true},
+	{Group: groupIngress, Kind: "IngressClass"}: {clusterScoped: true},
 
-	KindGatewayClass:     {versions: []string{"v1", "v1beta1"}, cluster: true, decode: decodeSpec[gateway.GatewayClassSpec]},
+	KindGatewayClass:     {versions: []string{"v1", "v1beta1"}, clusterScoped: true, decode: decodeSpec[gateway.GatewayClassSpec]},
 	KindGateway:          {versions: []string{"v1", "v1beta1"}, decode: decodeSpec[gateway.GatewaySpec]},
 	KindListenerSet:      {versions: []string{"v1"}, decode: decodeSpec[gateway.ListenerSetSpec]},
 	KindHTTPRoute:        {versions: []string{"v1", "v1beta1"}, decode: decodeSpec[gateway.HTTPRouteSpec]},
@@ -84,19 +84,19 @@ var forms = map[snapshot.GroupKind]form{
 	v3alpha1.KindTracingService:             emissary,
 }
 
-var emissary = form{versions: []string{"v3alpha1", "v2", "v1"}, decode: decodeEmissary}
+var emissary = kindInfo{versions: []string{"v3alpha1", "v2", "v1"}, decode: decodeEmissary}
 
-// Known reports whether some stage of Chancery reads the kind. Decode takes objects of other kinds too, without looking at
-// them; whether they deserve a complaint is the source's decision.
+// Known reports whether some stage of Chancery reads the kind. Decode also accepts other kinds, without validating their
+// bodies. The source decides whether to report them.
 func Known(k snapshot.GroupKind) bool {
-	_, listed := forms[k]
+	_, listed := knownKinds[k]
 	return listed || k.Group == groupChancery
 }
 
 // Kinds returns the known kinds, sorted by group and kind.
 func Kinds() []snapshot.GroupKind {
-	kinds := make([]snapshot.GroupKind, 0, len(forms))
-	for k := range forms {
+	kinds := make([]snapshot.GroupKind, 0, len(knownKinds))
+	for k := range knownKinds {
 		kinds = append(kinds, k)
 	}
 	slices.SortFunc(kinds, func(a, b snapshot.GroupKind) int {
@@ -108,7 +108,8 @@ func Kinds() []snapshot.GroupKind {
 	return kinds
 }
 
-// splitVersion cuts apiVersion into group and version and replaces the groups that Emissary's resources, and Ingresses, had before.
+// splitVersion splits apiVersion into group and version. It maps the legacy groups of Emissary's resources and of
+// Ingresses to the current ones.
 func splitVersion(apiVersion string) (group, version string) {
 	if before, after, found := strings.Cut(apiVersion, "/"); found {
 		group, version = before, after

@@ -21,7 +21,7 @@ func (m *metadata) stored() bool {
 // Without a conversion webhook, the apiVersion of a stored object is only the version that the client requested, and
 // kubectl requests v2 by default. Patches and edits never count as a declaration.
 func (r *reader) authoredVersion(spec jsontext.Value) (version string, certain bool) {
-	// A conversion webhook marks the form in which it leaves an object.
+	// A conversion webhook leaves markers that identify the version it converted to.
 	if _, ok := r.object.Annotations[KeptV2]; ok {
 		return "v3alpha1", true
 	}

@@ -29,11 +29,11 @@ func TestRequestedVersionDoesNotChangeMeaning(t *testing.T) {
 	for _, kind := range kindsInOrder() {
 		for _, authored := range convertible[kind] {
 			for range 40 {
-				d := &dice{bytes: make([]byte, 600)}
+				d := &generator{bytes: make([]byte, 600)}
 				for i := range d.bytes {
 					d.bytes[i] = byte(random.Uint32())
 				}
-				whole, _ := jsonobject.Parse(d.specimen(kind, authored))
+				whole, _ := jsonobject.Parse(d.object(kind, authored))
 				spec := strings.ReplaceAll(string(whole.Get("spec")), "--apiVersion-v3alpha1-only--", "")
 				if !strings.HasPrefix(spec, "{") {
 					continue

@@ -1,5 +1,5 @@
-// Package v2 converts Emissary's custom resources of the version getambassador.io/v2 to v3alpha1. The rules are those of
-// Emissary's own conversion, except where that loses something or depends on chance: both are said beside the rule.
+// Package v2 converts Emissary's custom resources from getambassador.io/v2 to v3alpha1. It follows Emissary's own
+// conversion, except where that loses data or is nondeterministic. A comment marks each such difference.
 package v2
 
 import (
@@ -10,12 +10,12 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
-// Marker stands before every ambassador_id that Emissary's conversion writes into v2 from v3alpha1, so that readers of v2
-// overlook the object. It means nothing to a reader of v3alpha1.
+// Marker is the prefix that Emissary adds to every ambassador_id when it converts v3alpha1 to v2, so that v2 consumers
+// ignore the object. It has no effect in v3alpha1.
 const Marker = "--apiVersion-v3alpha1-only--"
 
-// renamed lists, by kind, the fields of v2 that have another name in v3alpha1. They are younger than v2 and kept in it
-// under a name of their own.
+// renamed lists, by kind, pairs of a field's names in v2 and v3alpha1. Most of these fields were added in v3alpha1, and v2
+// stores them under a prefixed name.
 var renamed = map[string][][2]string{
 	"AuthService":      {{"v3StatsName", "stats_name"}, {"v3CircuitBreakers", "circuit_breakers"}},
 	"LogService":       {{"v3ProtocolVersion", "protocol_version"}, {"v3StatsName", "stats_name"}},
@@ -27,17 +27,16 @@ var renamed = map[string][][2]string{
 	"Host":             {{"selector", "mappingSelector"}},
 }
 
-// younger lists, by kind, further fields that only v3alpha1 has.
-var younger = map[string][]string{
+// v3OnlyFields lists, by kind, the other fields that only v3alpha1 has.
+var v3OnlyFields = map[string][]string{
 	"AuthService":      {"v2ExplicitTLS"},
 	"Mapping":          {"hostname", "v2ExplicitTLS", "v2BoolHeaders", "v2BoolQueryParameters"},
 	"RateLimitService": {"v2ExplicitTLS"},
 	"TCPMapping":       {"v2ExplicitTLS"},
 }
 
-// Convert returns the spec of an object of the kind as v3alpha1 has it. It never fails: what it does not understand stays
-// as it is, for v3alpha1's own checks to judge. Warn is called for what changes its meaning or gets lost, with the field's
-// path in v2.
+// Convert converts a spec of the kind to v3alpha1. It never fails: unrecognized values are left for v3alpha1's validation.
+// It calls warn, with the v2 path, for each field that changes its meaning or is dropped.
 func Convert(kind string, spec jsontext.Value, warn func(path, message, help string)) jsontext.Value {
 	return convert(kind, spec, nil, warn)
 }
@@ -49,10 +48,10 @@ func convert(kind string, spec jsontext.Value, mixed *mixedSpec, warn func(path,
 	}
 	c := converter{&o, warn, mixed}
 	for _, r := range renamed[kind] {
-		c.younger("spec.", r[1], r[0])
+		c.renameToV3("spec.", r[1], r[0])
 	}
-	for _, name := range younger[kind] {
-		c.unknown("spec.", name, "")
+	for _, name := range v3OnlyFields[kind] {
+		c.dropV3Field("spec.", name, "")
 	}
 	AmbassadorID(&o)
 	switch kind {
@@ -63,7 +62,7 @@ func convert(kind string, spec jsontext.Value, mixed *mixedSpec, warn func(path,
 	case "TCPMapping":
 		c.tls("service", false)
 	case "Host":
-		c.within("tls", func(tls converter) { tls.younger("spec.tls.", "crl_secret", "v3CRLSecret") })
+		c.within("tls", func(tls converter) { tls.renameToV3("spec.tls.", "crl_secret", "v3CRLSecret") })
 	case "Mapping":
 		c.mapping()
 	case "TracingService":
@@ -80,9 +79,9 @@ type converter struct {
 	mixed *mixedSpec
 }
 
-// younger gives a field that v2 has under a name of its own its name in v3alpha1.
-func (c converter) younger(path, name, spelling string) {
-	c.unknown(path, name, spelling)
+// renameToV3 renames a field from its v2 spelling to its v3alpha1 name.
+func (c converter) renameToV3(path, name, spelling string) {
+	c.dropV3Field(path, name, spelling)
 	switch {
 	case c.preferV3() && spelling == "selector": // also a field of v3alpha1
 	case c.Has(name):
@@ -92,8 +91,8 @@ func (c converter) younger(path, name, spelling string) {
 	}
 }
 
-// unknown drops a field of v3alpha1 from a v2 object, as the API server does, unless the spec is mixed.
-func (c converter) unknown(path, name, spelling string) {
+// dropV3Field drops a field of v3alpha1 from a v2 object, as the API server does, unless the spec is mixed.
+func (c converter) dropV3Field(path, name, spelling string) {
 	if c.mixed != nil && c.Has(name) {
 		c.keepV3Field(path, name, spelling)
 		return
@@ -135,7 +134,7 @@ func AmbassadorID(o *jsonobject.Object) {
 		return
 	}
 	if len(items) == 1 && string(items[0]) == string(jsonobject.Quote(Marker+"default")) {
-		o.Delete("ambassador_id") // what v3alpha1 does not say either
+		o.Delete("ambassador_id") // this is how v2 stores an absent ambassador_id
 		return
 	}
 	for i, item := range items {
@@ -163,9 +162,9 @@ func (c converter) lists(names ...string) {
 	}
 }
 
-// tls applies v2's rules for the fields tls and service. A string that is not empty names a TLSContext. Otherwise TLS is
-// originated when the service says https:// or tls is true; v3alpha1 says it in the service alone, and v2ExplicitTLS
-// remembers the spelling (its serviceScheme only where keepScheme is).
+// tls converts v2's fields tls and service. A non-empty string in tls names a TLSContext. Otherwise TLS is originated if
+// the service starts with https:// or tls is true. v3alpha1 expresses that only with the scheme, so v2ExplicitTLS records
+// the original spelling. It includes serviceScheme only if keepScheme is set.
 func (c converter) tls(service string, keepScheme bool) {
 	tls := c.Get("tls")
 	if c.preferV3() && !isBool(tls) {
@@ -176,29 +175,29 @@ func (c converter) tls(service string, keepScheme bool) {
 		c.Set("v2ExplicitTLS", jsontext.Value(`{}`))
 		return
 	}
-	var memory jsonobject.Object
+	var record jsonobject.Object
 	switch {
 	case tls == nil:
 	case isText:
-		memory.Set("tls", jsonobject.Quote("string"))
+		record.Set("tls", jsonobject.Quote("string"))
 	case tls.Kind() == 't', tls.Kind() == 'f':
-		memory.Set("tls", jsonobject.Quote("bool:"+string(tls)))
+		record.Set("tls", jsonobject.Quote("bool:"+string(tls)))
 	case tls.Kind() == 'n':
-		memory.Set("tls", jsonobject.Quote("null"))
+		record.Set("tls", jsonobject.Quote("null"))
 	default:
-		return // neither text nor boolean: v3alpha1 refuses it
+		return // neither a string nor a boolean, so v3alpha1's validation rejects it
 	}
 	c.Delete("tls")
 	if address, ok := jsonobject.Text(c.Get(service)); ok && tls.Kind() == 't' {
 		if scheme, bare := splitScheme(address); !strings.EqualFold(scheme, "https://") {
 			c.Set(service, jsonobject.Quote("https://"+bare))
 			if keepScheme {
-				memory.Set("serviceScheme", jsonobject.Quote(scheme))
+				record.Set("serviceScheme", jsonobject.Quote(scheme))
 			}
 		}
 	}
-	if len(memory) > 0 {
-		c.Set("v2ExplicitTLS", memory.Encode())
+	if len(record) > 0 {
+		c.Set("v2ExplicitTLS", record.Encode())
 	}
 }
 
@@ -212,9 +211,9 @@ func splitScheme(service string) (scheme, bare string) {
 	return "", service
 }
 
-// tracing moves the old list of header names to custom_tags, which win where both are there.
+// tracing converts tag_headers to custom_tags. If both are set, custom_tags takes precedence.
 func (c converter) tracing() {
-	c.within("config", func(config converter) { config.younger("spec.config.", "propagation_modes", "v3PropagationModes") })
+	c.within("config", func(config converter) { config.renameToV3("spec.config.", "propagation_modes", "v3PropagationModes") })
 	tags, ok := tagsOf(c.Get("tag_headers"))
 	if !ok || c.preferV3() {
 		return

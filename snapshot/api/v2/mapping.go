@@ -15,11 +15,11 @@ const skipHost = "_skip_mapping_with_empty_host_"
 
 func (c converter) mapping() {
 	c.tls("service", true)
-	c.present("headers", "regex_headers", "v2BoolHeaders")
-	c.present("query_parameters", "regex_query_parameters", "v2BoolQueryParameters")
+	c.presenceMatches("headers", "regex_headers", "v2BoolHeaders")
+	c.presenceMatches("query_parameters", "regex_query_parameters", "v2BoolQueryParameters")
 	c.lists("remove_request_headers", "remove_response_headers")
 	c.within("cors", func(cors converter) {
-		cors.unknown("spec.cors.", "v2CommaSeparatedOrigins", "")
+		cors.dropV3Field("spec.cors.", "v2CommaSeparatedOrigins", "")
 		cors.lists("methods", "headers", "exposed_headers")
 		if origins, ok := jsonobject.Text(cors.Get("origins")); ok {
 			var list []jsontext.Value
@@ -62,9 +62,10 @@ func (c converter) hostname() {
 	}
 }
 
-// present turns the values true of a map of matches into the regex ".*", unless the name has a regex already, and
-// remembers them in order of name (Emissary's own order is by chance). The values false say nothing and are dropped.
-func (c converter) present(matches, regexes, memory string) {
+// presenceMatches converts each match with the value true to the regex ".*", unless the name already has a regex. It
+// records the names in recordField, sorted (Emissary's order is nondeterministic). Matches with the value false have no
+// effect and are dropped.
+func (c converter) presenceMatches(matches, regexes, recordField string) {
 	values, ok := jsonobject.Parse(c.Get(matches))
 	if !ok || c.preferV3() && !slices.ContainsFunc(values, func(m jsonobject.Member) bool { return isBool(m.Value) }) {
 		return
@@ -105,7 +106,7 @@ func (c converter) present(matches, regexes, memory string) {
 		}
 	}
 	c.Set(regexes, patterns.Encode())
-	c.Set(memory, jsonobject.EncodeList(list))
+	c.Set(recordField, jsonobject.EncodeList(list))
 }
 
 // addedHeaders turns the shorthand "name: value" into the object form.
@@ -128,14 +129,14 @@ func (c converter) addedHeaders() {
 func (c converter) labels(v jsontext.Value) jsontext.Value {
 	domains, ok := jsonobject.Parse(v)
 	if !ok {
-		group := jsonobject.Object{{Name: unrecognized, Value: c.carried("spec.labels", v, "an object of domains")}}
+		group := jsonobject.Object{{Name: unrecognized, Value: c.unrecognizedList("spec.labels", v, "an object of domains")}}
 		return jsonobject.Object{{Name: unrecognized, Value: jsonobject.EncodeList([]jsontext.Value{group.Encode()})}}.Encode()
 	}
 	for i, domain := range domains {
 		path := fieldpath.Member("spec.labels", domain.Name)
 		groups, ok := jsonobject.ParseList(domain.Value)
 		if !ok && domain.Value.Kind() != 'n' {
-			groups = []jsontext.Value{jsonobject.Object{{Name: unrecognized, Value: c.carried(path, domain.Value, "a list of groups")}}.Encode()}
+			groups = []jsontext.Value{jsonobject.Object{{Name: unrecognized, Value: c.unrecognizedList(path, domain.Value, "a list of groups")}}.Encode()}
 		}
 		var converted []jsontext.Value
 		for j, group := range groups {
@@ -154,9 +155,9 @@ func (c converter) labels(v jsontext.Value) jsontext.Value {
 func (c converter) labelGroup(path string, v jsontext.Value) []jsontext.Value {
 	groups, ok := jsonobject.Parse(v)
 	if !ok || len(groups) == 0 {
-		return []jsontext.Value{jsonobject.Object{{Name: unrecognized, Value: c.carried(path, v, "an object with one group")}}.Encode()}
+		return []jsontext.Value{jsonobject.Object{{Name: unrecognized, Value: c.unrecognizedList(path, v, "an object with one group")}}.Encode()}
 	}
-	byName(groups)
+	sortByName(groups)
 	var converted []jsontext.Value
 	for _, group := range groups {
 		at := fieldpath.Member(path, group.Name)
@@ -167,15 +168,16 @@ func (c converter) labelGroup(path string, v jsontext.Value) []jsontext.Value {
 			}
 			group.Value = jsonobject.EncodeList(labels)
 		} else {
-			group.Value = c.carried(at, group.Value, "a list of labels")
+			group.Value = c.unrecognizedList(at, group.Value, "a list of labels")
 		}
 		converted = append(converted, jsonobject.Object{group}.Encode())
 	}
 	return converted
 }
 
-// label converts one label. A string is one of three fixed labels or a generic one; an object is a generic label or names
-// headers: one label each, in order of key (Emissary's conversion keeps one of them by chance, and loses v3Key).
+// label converts one label. A string is one of three fixed labels, or a generic label. An object is a generic label, or
+// names headers that each become a label, sorted by key. Emissary's conversion keeps only an arbitrary header, and loses
+// v3Key.
 func (c converter) label(path string, v jsontext.Value) []jsontext.Value {
 	if c.mixed != nil && isV3Label(v) {
 		return []jsontext.Value{v}
@@ -201,7 +203,7 @@ func (c converter) label(path string, v jsontext.Value) []jsontext.Value {
 	if len(o) == 0 {
 		return []jsontext.Value{c.unrecognized(path, v, "a string, a header label or a generic_key")}
 	}
-	byName(o)
+	sortByName(o)
 	var labels []jsontext.Value
 	for _, m := range o {
 		header, _ := jsonobject.Parse(m.Value)
@@ -229,8 +231,8 @@ func (c converter) unrecognized(path string, v jsontext.Value, expected string) 
 	return jsonobject.Object{{Name: unrecognized, Value: v}}.Encode()
 }
 
-// carried returns a list of labels that carries something of unknown shape.
-func (c converter) carried(path string, v jsontext.Value, expected string) jsontext.Value {
+// unrecognizedList wraps a value of unknown shape in a list of one label.
+func (c converter) unrecognizedList(path string, v jsontext.Value, expected string) jsontext.Value {
 	return jsonobject.EncodeList([]jsontext.Value{c.unrecognized(path, v, expected)})
 }
 
@@ -243,6 +245,6 @@ func onlyNames(o jsonobject.Object, names ...string) bool {
 	return true
 }
 
-func byName(o jsonobject.Object) {
+func sortByName(o jsonobject.Object) {
 	slices.SortFunc(o, func(a, b jsonobject.Member) int { return strings.Compare(a.Name, b.Name) })
 }

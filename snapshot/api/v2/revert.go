@@ -8,9 +8,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
 )
 
-// Revert returns the spec of a v3alpha1 object of the kind as v2 has it, by the rules of Emissary's own conversion. It never
-// fails; what it does not understand stays as it is. What v2 cannot say is left out: whoever needs it again keeps it
-// elsewhere.
+// Revert converts a v3alpha1 spec of the kind to v2, following Emissary's own conversion. It never fails, and leaves
+// unrecognized values unchanged. It drops fields that v2 cannot represent, so a caller that needs them must preserve them.
 func Revert(kind string, spec jsontext.Value) jsontext.Value {
 	o, ok := jsonobject.Parse(spec)
 	if !ok {
@@ -21,7 +20,7 @@ func Revert(kind string, spec jsontext.Value) jsontext.Value {
 		if r[0] != "selector" {
 			o.Delete(r[0])
 		} else if v := o.Get(r[1]); v == nil || v.Kind() == 'n' {
-			continue // the selector of v3alpha1, which counts where there is no mappingSelector
+			continue // keep v3alpha1's selector, which applies if there is no mappingSelector
 		}
 		o.Rename(r[1], r[0])
 	}
@@ -47,10 +46,10 @@ func Revert(kind string, spec jsontext.Value) jsontext.Value {
 	return o.Encode()
 }
 
-// markedDefault is what an absent ambassador_id of v3alpha1 is in v2.
+// markedDefault represents an absent v3alpha1 ambassador_id in v2.
 var markedDefault = jsonobject.EncodeList([]jsontext.Value{jsonobject.Quote(Marker + "default")})
 
-// mark puts Marker before each ambassador_id, so that those who read v2 only overlook the object.
+// mark prefixes each ambassador_id with Marker, so that consumers that read only v2 ignore the object.
 func (c converter) mark() {
 	AmbassadorID(c.Object)
 	ids := c.Get("ambassador_id")
@@ -70,14 +69,15 @@ func (c converter) mark() {
 	c.Set("ambassador_id", jsonobject.EncodeList(items))
 }
 
-// revertTLS gives tls and service the spelling that v2ExplicitTLS remembers, as far as it still says the same: TLS is
-// originated where tls is true or a name, or else where the service says https://. Services of TCPMappings had no scheme.
+// revertTLS restores the spelling of tls and service from v2ExplicitTLS, unless that would change whether TLS is
+// originated. v2 originates TLS if tls is true or a name, or if the service starts with https://. The service of a v2
+// TCPMapping has no scheme.
 func (c converter) revertTLS(service string, hasScheme bool) {
-	memory, _ := jsonobject.Parse(c.Delete("v2ExplicitTLS"))
+	record, _ := jsonobject.Parse(c.Delete("v2ExplicitTLS"))
 	tls := c.Get("tls")
 	name, isText := jsonobject.Text(tls)
 	if tls != nil && tls.Kind() != 'n' && !isText {
-		return // no v3alpha1
+		return // not valid v3alpha1
 	}
 	address, isAddress := jsonobject.Text(c.Get(service))
 	scheme, bare := splitScheme(address)
@@ -85,7 +85,7 @@ func (c converter) revertTLS(service string, hasScheme bool) {
 	explicit := name != ""
 	if !explicit {
 		c.Delete("tls")
-		switch spelling, _ := jsonobject.Text(memory.Get("tls")); spelling {
+		switch spelling, _ := jsonobject.Text(record.Get("tls")); spelling {
 		case "null":
 			c.Set("tls", jsontext.Value("null"))
 		case "string":
@@ -98,19 +98,19 @@ func (c converter) revertTLS(service string, hasScheme bool) {
 			}
 		}
 	}
-	was, remembered := jsonobject.Text(memory.Get("serviceScheme"))
-	if _, rest := splitScheme(was); rest != "" {
-		remembered = false // no scheme
+	originalScheme, recorded := jsonobject.Text(record.Get("serviceScheme"))
+	if _, rest := splitScheme(originalScheme); rest != "" {
+		recorded = false // not a valid scheme
 	}
 	if !hasScheme {
-		was, remembered = "", true
+		originalScheme, recorded = "", true
 	}
-	if isAddress && remembered && (explicit || strings.EqualFold(was, "https://") == secure) {
-		c.Set(service, jsonobject.Quote(was+bare))
+	if isAddress && recorded && (explicit || strings.EqualFold(originalScheme, "https://") == secure) {
+		c.Set(service, jsonobject.Quote(originalScheme+bare))
 	}
 }
 
-// tagsOf returns the tags that v2's list of header names stands for.
+// tagsOf converts v2's tag_headers to custom tags.
 func tagsOf(headers jsontext.Value) (jsontext.Value, bool) {
 	items, ok := jsonobject.ParseList(headers)
 	if !ok {

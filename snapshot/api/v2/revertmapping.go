@@ -11,8 +11,8 @@ import (
 
 func (c converter) revertMapping() {
 	c.revertTLS("service", true)
-	c.revertPresent("headers", "regex_headers", "v2BoolHeaders")
-	c.revertPresent("query_parameters", "regex_query_parameters", "v2BoolQueryParameters")
+	c.revertPresenceMatches("headers", "regex_headers", "v2BoolHeaders")
+	c.revertPresenceMatches("query_parameters", "regex_query_parameters", "v2BoolQueryParameters")
 	c.within("cors", converter.revertOrigins)
 	c.within("add_request_headers", converter.revertAddedHeaders)
 	c.within("add_response_headers", converter.revertAddedHeaders)
@@ -20,13 +20,13 @@ func (c converter) revertMapping() {
 	c.within("labels", converter.revertLabels)
 }
 
-// revertHostname makes the one host of v2. A Mapping that has neither hostname nor host belongs to no host; v2 could not
-// say that.
+// revertHostname merges hostname and host into v2's host. A Mapping with neither matches no host by name. v2 cannot
+// express that, so the Mapping gets skipHost.
 func (c converter) revertHostname() {
 	hostname, host := c.Get("hostname"), c.Get("host")
 	for _, v := range []jsontext.Value{hostname, host} {
 		if v != nil && v.Kind() != 'n' && v.Kind() != '"' {
-			return // no v3alpha1
+			return // not valid v3alpha1
 		}
 	}
 	c.Delete("hostname")
@@ -52,17 +52,17 @@ func (c converter) revertHostname() {
 	}
 }
 
-// revertPresent turns the regexes of names that v2 spelled as true back into that, unless there is a value too.
-func (c converter) revertPresent(matches, regexes, memory string) {
-	names, _ := jsonobject.ParseList(c.Delete(memory))
+// revertPresenceMatches restores the matches that v2 spelled as true, except for names that also have an exact value.
+func (c converter) revertPresenceMatches(matches, regexes, recordField string) {
+	names, _ := jsonobject.ParseList(c.Delete(recordField))
 	patterns, ok := jsonobject.Parse(c.Get(regexes))
 	values, isObject := jsonobject.Parse(c.Get(matches))
 	if !ok || !isObject && c.Has(matches) && c.Get(matches).Kind() != 'n' {
 		return
 	}
-	there := map[string]bool{}
+	hasValue := map[string]bool{}
 	for _, v := range values {
-		there[v.Name] = true
+		hasValue[v.Name] = true
 	}
 	pattern := map[string]string{}
 	for _, p := range patterns {
@@ -73,10 +73,10 @@ func (c converter) revertPresent(matches, regexes, memory string) {
 	for _, quoted := range names {
 		name, ok := jsonobject.Text(quoted)
 		regex, has := pattern[name]
-		if !ok || !has || there[name] {
+		if !ok || !has || hasValue[name] {
 			continue
 		}
-		found, there[name], implied[name] = true, true, regex == ".*"
+		found, hasValue[name], implied[name] = true, true, regex == ".*"
 		values = append(values, jsonobject.Member{Name: name, Value: jsontext.Value("true")})
 	}
 	if !found {
@@ -110,7 +110,7 @@ func (c converter) revertOrigins() {
 	}
 }
 
-// revertAddedHeaders gives added headers the spelling that v2Representation remembers, as far as it can say the same.
+// revertAddedHeaders restores the spelling that v2Representation records, unless that would change the meaning.
 func (c converter) revertAddedHeaders() {
 	for i, m := range *c.Object {
 		header, ok := jsonobject.Parse(m.Value)

@@ -1,8 +1,8 @@
 package v2
 
-// together lists, by kind, the fields that are converted together, beside those that have another name in v3alpha1. No
-// other field's conversion looks at a second one.
-var together = map[string][][]string{
+// coupledFields lists, by kind, the fields that are converted together, in addition to the pairs in renamed. Every other
+// field is converted independently.
+var coupledFields = map[string][][]string{
 	"AuthService":      {{"auth_service", "tls", "v2ExplicitTLS"}},
 	"RateLimitService": {{"service", "tls", "v2ExplicitTLS"}},
 	"TCPMapping":       {{"service", "tls", "v2ExplicitTLS"}},
@@ -31,7 +31,7 @@ var units = func() map[string]map[string]string {
 			enter(kind, []string{pair[1], pair[0]})
 		}
 	}
-	for kind, groups := range together {
+	for kind, groups := range coupledFields {
 		for _, group := range groups {
 			enter(kind, group)
 		}
@@ -39,8 +39,8 @@ var units = func() map[string]map[string]string {
 	return all
 }()
 
-// Unit returns the name of the unit of conversion that a field of a spec belongs to, in v2 or v3alpha1: the fields of one
-// unit are converted together and without a look at any other. The name is that of one of its fields.
+// Unit returns the name of the conversion unit of a v2 or v3alpha1 spec field. A unit's fields are converted together, and
+// independently of all other fields. A unit is named after one of its fields.
 func Unit(kind, field string) string {
 	if field == "ambassadorId" {
 		return "ambassador_id"

@@ -45,7 +45,7 @@ type AuthServiceSpec struct {
 	V2ExplicitTLS *V2ExplicitTLS `json:"v2ExplicitTLS,omitzero"`
 }
 
-// AuthServiceIncludeBody says how much of the body is sent along.
+// AuthServiceIncludeBody sets how much of the request body is sent to the service.
 type AuthServiceIncludeBody struct {
 	// MaxBytes is the maximum body size.
 	// +kubebuilder:validation:Required
@@ -55,7 +55,7 @@ type AuthServiceIncludeBody struct {
 	AllowPartial *bool `json:"allow_partial,omitzero"`
 }
 
-// AuthServiceStatusOnError is an answer.
+// AuthServiceStatusOnError is the response while the service is unavailable.
 type AuthServiceStatusOnError struct {
 	// Code is the HTTP status.
 	Code int64 `json:"code,omitzero"`

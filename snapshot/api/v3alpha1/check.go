@@ -9,10 +9,10 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/internal/fieldpath"
 )
 
-// checker reports faults in the words of the API server's own schema validation.
+// checker reports errors with the same wording as the API server's schema validation.
 type checker func(path, message, help string)
 
-// required reports a field that is not there.
+// required reports a missing field.
 func (c checker) required(path string, present bool) {
 	if !present {
 		c(path, path+" in body is required", "")
@@ -37,9 +37,9 @@ func (c checker) between(path string, value, low, high int64) {
 	}
 }
 
-// notEmpty reports a list that is there and has no items.
-func (c checker) notEmpty(path string, there bool, length int) {
-	if there && length == 0 {
+// notEmpty reports a list that is present but empty.
+func (c checker) notEmpty(path string, present bool, length int) {
+	if present && length == 0 {
 		c(path, path+" in body should have at least 1 items", "omit the field, or list at least one item")
 	}
 }

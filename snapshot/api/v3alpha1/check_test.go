@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
 
-// TestCheck holds, for each kind, a spec that is right and one spec for each rule that it can break.
+// TestCheck holds, for each kind, a valid spec and one spec for each rule that it can break.
 func TestCheck(t *testing.T) {
 	tests := []struct {
 		kind, spec string

@@ -8,8 +8,8 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-// AmbassadorID lists the installations that an object is for. Empty means ["default"]; "_automatic_" alone is for all, and among
-// other names it counts for nothing, as in Emissary's compiler (config/config.py).
+// AmbassadorID lists the installations that an object is for. Empty means ["default"]. "_automatic_" matches every
+// installation, but only if it is the sole item, as in Emissary's compiler (config/config.py).
 type AmbassadorID []string
 
 // Matches reports whether the object is for the installation id.
@@ -50,13 +50,13 @@ type Duration time.Duration
 // Duration returns the time span.
 func (d Duration) Duration() time.Duration { return time.Duration(d) }
 
-// Example names the form of a duration, for diagnostics.
+// Example describes the format of a duration, for diagnostics.
 func (d Duration) Example() string { return `a duration such as "1m30s"` }
 
-// MarshalText writes the span in Go's form.
+// MarshalText formats the duration like time.Duration.String.
 func (d Duration) MarshalText() ([]byte, error) { return []byte(time.Duration(d).String()), nil }
 
-// UnmarshalText reads the span in Go's form.
+// UnmarshalText parses the duration with time.ParseDuration.
 func (d *Duration) UnmarshalText(text []byte) error {
 	span, err := time.ParseDuration(string(text))
 	*d = Duration(span)
@@ -81,8 +81,8 @@ type LabelSelectorRequirement struct {
 	Values []string `json:"values,omitzero"`
 }
 
-// V2ExplicitTLS remembers how a v2 object spelled its "tls" field, so that converting back gives the same text. It means
-// nothing to the compiler.
+// V2ExplicitTLS records how a v2 object spelled its "tls" field, so that converting back gives the same text. The compiler
+// ignores it.
 type V2ExplicitTLS struct {
 	// TLS is the spelling of an empty tls: "" for an absent field, "null", "string", "bool:true" or "bool:false".
 	// +kubebuilder:validation:Enum={"","null","bool:true","bool:false","string"}
@@ -151,7 +151,7 @@ type HealthCheckLocation struct {
 	GRPC *GRPCHealthCheck `json:"grpc,omitzero"`
 }
 
-// HTTPHealthCheck asks for one path.
+// HTTPHealthCheck requests one path.
 type HTTPHealthCheck struct {
 	// Path is the path of the check's request.
 	// +kubebuilder:validation:Required

@@ -26,7 +26,7 @@ type HostSpec struct {
 	TLS *TLSConfig `json:"tls,omitzero"`
 }
 
-// ACMEProviderSpec is what an ACME client would need.
+// ACMEProviderSpec holds the settings of an ACME client.
 type ACMEProviderSpec struct {
 	// Authority is the ACME server, or "none"; default Let's Encrypt.
 	Authority string `json:"authority,omitzero"`
@@ -52,7 +52,7 @@ type SecretReference struct {
 	Namespace string `json:"namespace,omitzero"`
 }
 
-// RequestPolicy is a Host's rule by security of the request.
+// RequestPolicy determines how a Host handles insecure requests.
 type RequestPolicy struct {
 	// Insecure is the rule for clear-text requests.
 	Insecure InsecureRequestPolicy `json:"insecure,omitzero"`

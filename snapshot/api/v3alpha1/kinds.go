@@ -1,6 +1,6 @@
-// Package v3alpha1 holds the Go types of Emissary-ingress' custom resources in the version getambassador.io/v3alpha1, to
-// which all older versions are converted at the door. The types carry the structural rules of the CRDs (Check) and no
-// meaning; what a field does is the front end's business. Field facts are those of Emissary's CRDs and documentation.
+// Package v3alpha1 holds the Go types of Emissary-ingress' custom resources in the version getambassador.io/v3alpha1.
+// Older versions are converted to it when they are decoded. The types only validate the structural rules of the CRDs
+// (Check); the front end implements the fields. Field facts are those of Emissary's CRDs and documentation.
 //
 // Absent and null are the same everywhere. A required string that is "" counts as missing: Emissary drops empty strings
 // on its way through Go, so that its compiler sees them as missing too.
@@ -36,9 +36,9 @@ func kind(name string) snapshot.GroupKind {
 	return snapshot.GroupKind{Group: snapshot.EmissaryGroup, Kind: name}
 }
 
-// Spec is what every spec of this package can do: check itself against the structural rules of its CRD. Report is called
-// once for each fault, in field order, with the field's path ("spec.circuit_breakers[0].priority"), a message that says
-// what was found, and a help text that says what is allowed.
+// Spec is implemented by every spec of this package. Check validates it against the structural rules of its CRD. It calls
+// report once for each error, in field order, with the field's path ("spec.circuit_breakers[0].priority"), a message about
+// the invalid value, and a help text with the allowed values.
 type Spec interface {
 	Check(report func(path, message, help string))
 }

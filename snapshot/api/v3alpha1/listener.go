@@ -72,7 +72,7 @@ const (
 	StackUDP   ProtocolStackElement = "UDP"
 )
 
-// SecurityModelType says which requests count as secure.
+// SecurityModelType determines which requests are considered secure.
 // +kubebuilder:validation:Enum=XFP;SECURE;INSECURE
 type SecurityModelType string
 
@@ -83,7 +83,7 @@ const (
 	SecurityModelInsecure SecurityModelType = "INSECURE"
 )
 
-// NamespaceFromType picks the namespaces whose Hosts a Listener takes.
+// NamespaceFromType selects the namespaces whose Hosts a Listener accepts.
 // +kubebuilder:validation:Enum=SELF;ALL;SELECTOR
 type NamespaceFromType string
 

@@ -192,7 +192,7 @@ type CORS struct {
 	V2CommaSeparatedOrigins bool `json:"v2CommaSeparatedOrigins,omitzero"`
 }
 
-// RetryPolicy says when a request is tried again.
+// RetryPolicy determines when a request is retried.
 type RetryPolicy struct {
 	// RetryOn is the condition.
 	// +kubebuilder:validation:Enum={"5xx","gateway-error","connect-failure","retriable-4xx","refused-stream","retriable-status-codes"}

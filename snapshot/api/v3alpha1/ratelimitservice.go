@@ -28,7 +28,7 @@ type RateLimitServiceSpec struct {
 	V2ExplicitTLS *V2ExplicitTLS `json:"v2ExplicitTLS,omitzero"`
 }
 
-// RateLimitGRPCConfig holds settings of gRPC answers.
+// RateLimitGRPCConfig configures responses to gRPC clients.
 type RateLimitGRPCConfig struct {
 	// UseResourceExhaustedCode returns RESOURCE_EXHAUSTED instead of UNAVAILABLE.
 	UseResourceExhaustedCode bool `json:"use_resource_exhausted_code,omitzero"`

@@ -6,13 +6,13 @@ import (
 	"github.com/go-json-experiment/json/jsontext"
 )
 
-const deepest = 1000
+const maxDepth = 1000
 
 var sorted = jsontext.ReorderRawObjects(true)
 
-// AppendCanonical appends v to b with the members of every object in order of name, without white space, and with every
-// string written in one way; numbers stay as they are. It reports false, and what it appended is then of no use, for
-// anything but one well-formed JSON value without duplicate names that is nested at most 1,000 deep.
+// AppendCanonical appends v to b with object members sorted by name, no white space, and normalized string escapes.
+// Numbers are unchanged. It reports false unless v is one well-formed JSON value with no duplicate names and at most 1,000
+// levels of nesting. In that case, the caller must discard the appended bytes.
 func AppendCanonical(b []byte, v jsontext.Value) ([]byte, bool) {
 	if out, ok := appendSimple(b, v); ok {
 		return out, true
@@ -25,10 +25,10 @@ func AppendCanonical(b []byte, v jsontext.Value) ([]byte, bool) {
 }
 
 func tooDeep(v jsontext.Value) bool {
-	if bytes.Count(v, []byte("{"))+bytes.Count(v, []byte("[")) <= deepest {
+	if bytes.Count(v, []byte("{"))+bytes.Count(v, []byte("[")) <= maxDepth {
 		return false
 	}
-	for d := jsontext.NewDecoder(bytes.NewBuffer(v)); d.StackDepth() <= deepest; {
+	for d := jsontext.NewDecoder(bytes.NewBuffer(v)); d.StackDepth() <= maxDepth; {
 		if _, err := d.ReadToken(); err != nil {
 			return false
 		}

@@ -21,13 +21,13 @@ var texts = []string{
 	strings.Repeat("[", 900) + strings.Repeat("]", 900),
 }
 
-// judge compares AppendCanonical with the library's own formatter.
-func judge(t *testing.T, text string) {
+// checkCanonical compares AppendCanonical with the library's own formatter.
+func checkCanonical(t *testing.T, text string) {
 	t.Helper()
 	want, err := jsontext.AppendFormat(nil, text, jsontext.ReorderRawObjects(true))
 	got, ok := AppendCanonical([]byte("before"), jsontext.Value(text))
 	if ok != (err == nil) {
-		if ok || strings.Count(text, "[")+strings.Count(text, "{") <= deepest {
+		if ok || strings.Count(text, "[")+strings.Count(text, "{") <= maxDepth {
 			t.Fatalf("%q: ok is %v, the library says %v", text, ok, err)
 		}
 		return
@@ -55,7 +55,7 @@ func judge(t *testing.T, text string) {
 
 func TestAppendCanonical(t *testing.T) {
 	for _, text := range texts {
-		judge(t, text)
+		checkCanonical(t, text)
 	}
 	got, ok := AppendCanonical(nil, jsontext.Value(` { "b" : [ 1.0 , "\u0041\/" ] , "a" : { "d" : 1 , "c" : 2 } } `))
 	if want := `{"a":{"c":2,"d":1},"b":[1.0,"A/"]}`; !ok || string(got) != want {
@@ -70,10 +70,10 @@ func FuzzAppendCanonical(f *testing.F) {
 	for _, text := range texts {
 		f.Add(text)
 	}
-	f.Fuzz(func(t *testing.T, text string) { judge(t, text) })
+	f.Fuzz(func(t *testing.T, text string) { checkCanonical(t, text) })
 }
 
-// FuzzParse shows that text which is not well formed, against the terms, still ends without a panic.
+// FuzzParse shows that malformed JSON causes no panic, although it violates Parse's precondition.
 func FuzzParse(f *testing.F) {
 	for _, text := range texts {
 		f.Add(text)

@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )
 
-// Object is a JSON object as a list of members in the order of writing.
+// Object is a JSON object as a list of members in source order.
 type Object []Member
 
 // Member is one member of an object.
@@ -24,7 +24,7 @@ type Member struct {
 // well formed. It reports false for anything but an object.
 func Parse(v jsontext.Value) (Object, bool) { return ParseInto(make(Object, 0, 8), v) }
 
-// ParseInto is Parse with the memory of an object that is no longer needed.
+// ParseInto is like Parse, but reuses the memory of o.
 func ParseInto(o Object, v jsontext.Value) (Object, bool) {
 	if v.Kind() != '{' {
 		return nil, false
@@ -36,7 +36,7 @@ func ParseInto(o Object, v jsontext.Value) (Object, bool) {
 	return o, true
 }
 
-// nameOf returns the name as a string, without a copy for those that most objects have.
+// nameOf converts a name to a string. It does not allocate for the most frequent names.
 func nameOf(name []byte) string {
 	for _, n := range frequent {
 		if string(name) == n {
@@ -48,7 +48,7 @@ func nameOf(name []byte) string {
 
 var frequent = []string{"apiVersion", "kind", "metadata", "spec", "addressType", "endpoints", "ports", "data", "type", "status"}
 
-// ParseList splits a JSON array into its items, under the same terms; it reports false for anything else.
+// ParseList splits a JSON array into its items, with the same requirements as Parse. It reports false for other values.
 func ParseList(v jsontext.Value) ([]jsontext.Value, bool) {
 	if v.Kind() != '[' {
 		return nil, false
@@ -157,7 +157,7 @@ func EncodeList(items []jsontext.Value) jsontext.Value {
 // Text returns the text of a JSON string; it reports false for anything else.
 func Text(v jsontext.Value) (string, bool) { return TextLike(v, "") }
 
-// TextLike is Text that returns like itself where the text is the same.
+// TextLike is like Text, but avoids an allocation by returning like if the text equals it.
 func TextLike(v jsontext.Value, like string) (string, bool) {
 	if v.Kind() != '"' {
 		return "", false

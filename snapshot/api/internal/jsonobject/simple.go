@@ -47,7 +47,7 @@ func (f *simpleFormatter) accept(c byte) bool {
 
 func (f *simpleFormatter) value(depth int) bool {
 	switch {
-	case depth == deepest || f.at == len(f.in):
+	case depth == maxDepth || f.at == len(f.in):
 		return false
 	case f.in[f.at] == '"':
 		return f.plainString() || f.escapedString()
