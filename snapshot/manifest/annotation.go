@@ -15,9 +15,9 @@ import (
 // pkg/snapshot/v1/annotations.go).
 const Annotation = "getambassador.io/config"
 
-// Annotations returns the objects in the parent's annotation, in the order written and in the form that objects of their
-// own have: the flat fields moved under metadata and spec, the parent's namespace and labels where they give none.
-// Only Services and Ingresses carry objects; others give nil.
+// Annotations returns the objects in the parent's annotation, in source order and shaped like standalone objects. Flat
+// fields move under metadata and spec, and namespace and labels default to the parent's. It returns nil unless the parent
+// is a Service or an Ingress.
 func Annotations(parent *snapshot.Object) []Document {
 	text, has := parent.Annotations[Annotation]
 	if !has || parent.Kind != "Service" && parent.Kind != "Ingress" {
@@ -36,7 +36,7 @@ func Annotations(parent *snapshot.Object) []Document {
 			*p = start
 		}
 	}
-	blame := func(d *snapshot.Diagnostic) {
+	attributeToParent := func(d *snapshot.Diagnostic) {
 		d.Object, d.APIVersion, d.Path = parent.Ref, parent.APIVersion, "metadata.annotations."+Annotation
 		move(&d.Position)
 	}
@@ -46,10 +46,10 @@ func Annotations(parent *snapshot.Object) []Document {
 			d.Text = nil
 		}
 		for j := range d.Warnings {
-			blame(&d.Warnings[j])
+			attributeToParent(&d.Warnings[j])
 		}
 		if d.Err != nil {
-			blame(d.Err)
+			attributeToParent(d.Err)
 		} else {
 			d.JSON = unflatten(d.JSON, parent)
 		}

@@ -2,7 +2,7 @@ package manifest
 
 import "github.com/chancery-gateway/chancery/snapshot"
 
-// The findings about text that cannot be read.
+// The diagnostic codes for reading manifests.
 var (
 	SyntaxYAML = snapshot.Unreadable.Code("CH-FILE-001", "Invalid YAML",
 		"The document has a syntax error, such as wrong indentation, an unclosed quote, a tab, or a colon in an unquoted value.",

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// seeds are texts at the edges of what the fast scanner reads.
+// seeds are edge cases for the fast scanner.
 var seeds = []string{
 	"a: 1\nb: two\n", "a:\n  b:\n    c: [ ]\n    d: {}\n    e: []\n", "a:\n- b\n- c: d\n  e: f\n-\n- - g\n  - h\n",
 	"a: yes\nb: off\nc: on\nd: y\ne: True\nf: NULL\ng: ~\nh:\n", "a: 0123\nb: 1_000\nc: 0x1F\nd: 0o17\ne: 0b11\nf: -0\ng: +7\nh: 1e3\ni: 1.0\n",
@@ -24,15 +24,15 @@ var seeds = []string{
 	"\r!tag\tvalue", "--- ---   e: f\n", "--- %x\n", "--- ...\n", "items:\n-  \n ctems:\n c: d\n", "items:\n- # c\n  a: b\n",
 }
 
-// agree fails the test where the scanner reads a document otherwise than the full parser.
-func agree(t *testing.T, text []byte) {
+// compareParsers fails the test if the fast scanner and the full parser read a document differently.
+func compareParsers(t *testing.T, text []byte) {
 	t.Helper()
 	var docs [][]byte
 	split(text, func(_ int, doc []byte) { docs = append(docs, doc) })
 	for _, doc := range docs {
-		scanner := plain{src: doc}
+		scanner := fastScanner{src: doc}
 		done := scanner.document()
-		f := full{text: doc}
+		f := fullParser{text: doc}
 		p := f.document()
 		if p == nil && !f.empty && !json.Valid(f.out) {
 			t.Fatalf("the full parser made invalid JSON of %q: %s", doc, f.out)
@@ -62,7 +62,7 @@ func agree(t *testing.T, text []byte) {
 
 func TestParsersAgree(t *testing.T) {
 	for _, text := range seeds {
-		agree(t, []byte(text))
+		compareParsers(t, []byte(text))
 	}
 }
 
@@ -76,7 +76,7 @@ func TestScannerReads(t *testing.T) {
 		"a: []\r\nb: {}\r\n\r\n# c\r\n":               `{"a":[],"b":{}}`,
 		"url: http://a/b#c\nk: “x” — y\n":             `{"url":"http://a/b#c","k":"“x” — y"}`,
 	} {
-		p := plain{src: []byte(text)}
+		p := fastScanner{src: []byte(text)}
 		if !p.document() {
 			t.Errorf("%q: the scanner gives up", text)
 		} else if string(p.out) != want {
@@ -94,6 +94,6 @@ func FuzzParsers(f *testing.F) {
 		if len(text) > 4096 || !utf8.Valid(text) {
 			return
 		}
-		agree(t, text)
+		compareParsers(t, text)
 	})
 }

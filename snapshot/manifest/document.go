@@ -1,5 +1,5 @@
-// Package manifest splits the text of manifests into documents and turns each into JSON. It reads YAML streams, JSON
-// values, List kinds and the snapshot JSON of Emissary-ingress, and the objects that stand in annotations.
+// Package manifest splits manifests into documents and converts each to JSON. It reads YAML streams, JSON values, List
+// kinds, the snapshot JSON of Emissary-ingress, and objects that are embedded in annotations.
 package manifest
 
 import (
@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// The bounds of what is read. They are far above what an API server would store (etcd's limit is 1.5 MiB an object).
+// Input limits. They far exceed the size of any object in an API server (etcd's limit is 1.5 MiB per object).
 const (
 	// MaxFile is the greatest size, in bytes, of the input of Documents and of one document or List item in Stream.
 	MaxFile = 64 << 20
@@ -27,7 +27,7 @@ const (
 	maxWarnings = 100
 	// maxTypeName is the greatest length of a kind or apiVersion that a typed list passes on to its items.
 	maxTypeName = 320
-	// maxFailures is how many documents of one file may be broken before the rest is given up.
+	// maxFailures is the number of invalid documents after which the rest of a file is skipped.
 	maxFailures = 1000
 )
 
@@ -39,14 +39,14 @@ type Document struct {
 	Position snapshot.Position
 	// Text is the document from the line of Position on, shared with the input; nil where several documents share a line.
 	Text []byte
-	// Err says why there is no JSON: an error diagnostic with code and position.
+	// Err is set if the document could not be read. It is an error diagnostic with a code and a position.
 	Err *snapshot.Diagnostic
 	// Warnings report values that were overridden by a merge key or a duplicate key.
 	Warnings []snapshot.Diagnostic
 }
 
-// Documents splits a file into its objects, in order. Empty documents are left out. A document that cannot be read
-// has Err set and costs only itself.
+// Documents splits a file into its objects, in order, and omits empty documents. A document that cannot be read has Err
+// set and does not affect the others.
 func Documents(file string, data []byte) []Document { return documents(file, data, manifestDialect) }
 
 // Batches is like Documents, but passes the documents to each in batches. It reuses the memory of a batch and of its JSON after
@@ -91,9 +91,8 @@ func isUTF16(data []byte) bool {
 	return bytes.HasPrefix(data, []byte("\xff\xfe")) || bytes.HasPrefix(data, []byte("\xfe\xff"))
 }
 
-// split calls each for every document of a YAML stream: its text, from the first line with content on, and that line's
-// number. A line that starts with "---" or "..." always ends a document, whatever it stands in (YAML 1.2 section 9.1.2:
-// such lines are forbidden content everywhere), so the cut needs no parser.
+// split calls each for every document of a YAML stream, with the number of its first content line and its text from there.
+// Splitting needs no parser: a "---" or "..." line ends a document even inside a scalar (YAML 1.2, section 9.1.2).
 func split(data []byte, each func(line int, text []byte)) {
 	line, start, startLine := 1, 0, 1
 	for at := 0; at < len(data); {
@@ -105,7 +104,7 @@ func split(data []byte, each func(line int, text []byte)) {
 			if rest := bytes.TrimLeft(data[at+3:next], " \t"); !blank(rest) && len(bytes.TrimSpace(rest)) > 0 {
 				start, startLine = next-len(rest), line
 				if marker(rest) {
-					start-- // not at the start of a line, and so no marker
+					start-- // keep a leading blank, so that this is not read as another marker
 				}
 			}
 		}
@@ -119,7 +118,7 @@ func split(data []byte, each func(line int, text []byte)) {
 	trim(data[start:], startLine, each)
 }
 
-// lineEnd returns the offset behind the line that holds offset at.
+// lineEnd returns the offset after the line that contains offset at.
 func lineEnd(data []byte, at int) int {
 	if end := bytes.IndexByte(data[at:], '\n'); end >= 0 {
 		return at + end + 1
@@ -164,12 +163,12 @@ type stream struct {
 	docs    []Document
 
 	failures int
-	// size is that of the file, taken that of the text of docs.
-	size, taken int
+	// size is the file's size, and consumed is the size of the text of docs.
+	size, consumed int
 
-	scanner plain
-	out     []byte // the JSON of documents before, and room for more
-	left    int    // how much text is still to be read, about
+	scanner fastScanner
+	out     []byte // the JSON of earlier documents, with spare capacity
+	left    int    // approximate size of the unread text
 }
 
 // document reads one document of the stream.
@@ -212,7 +211,7 @@ func (s *stream) yaml(line int, text []byte) {
 // conversion is the JSON form of a YAML document. out is nil for an empty document.
 type conversion struct {
 	out      []byte
-	head     heading
+	head     topLevelFields
 	warnings []problem
 }
 
@@ -225,7 +224,7 @@ func (s *stream) converted(line int, text []byte, c conversion) {
 
 // convert reads a YAML document with the fast scanner, and with the full parser if the scanner cannot.
 func (s *stream) convert(text []byte) (conversion, *problem) {
-	// The JSON of all documents stands in one buffer, which is a little greater than their text.
+	// Documents share one JSON buffer, which is slightly larger than their text.
 	if free := cap(s.out) - len(s.out); free < len(text)+len(text)/4+64 {
 		s.out = make([]byte, 0, max(min(s.left+s.left/8, 1<<20), 2*len(text)+64))
 	}
@@ -238,22 +237,22 @@ func (s *stream) convert(text []byte) (conversion, *problem) {
 		}
 		return conversion{out: slices.Clip(p.out), head: p.head}, nil
 	}
-	f := full{text: text, hasty: s.failures > 20, dialect: s.dialect}
+	f := fullParser{text: text, skipLineSearch: s.failures > 20, dialect: s.dialect}
 	if p := f.document(); p != nil {
 		return conversion{}, p
 	}
-	return conversion{f.out, heading{kind: f.kind, items: f.list, emissary: f.emissary}, f.warnings}, nil
+	return conversion{f.out, topLevelFields{kind: f.kind, items: f.list, emissary: f.emissary}, f.warnings}, nil
 }
 
-// heading is what tells how a document is to be taken.
-type heading struct {
+// topLevelFields holds the fields that identify a document as an object, a List or an Emissary snapshot.
+type topLevelFields struct {
 	kind     span   // the value of "kind" in the JSON, quotes included
 	emissary bool   // there is an object "Kubernetes"
-	items    []item // the elements of "items"; nil when that is no list
+	items    []item // the elements of "items"; nil if that is not a list
 }
 
-// object adds one object, or the items of a List or of a snapshot of Emissary's.
-func (s *stream) object(line int, text, out []byte, head heading) {
+// object adds one object, or the items of a List or an Emissary snapshot.
+func (s *stream) object(line int, text, out []byte, head topLevelFields) {
 	switch {
 	case out[0] != '{':
 		s.fail(line, text, problem{code: NotObject, message: "the document is " + describe(out) + ", not an object",
@@ -267,12 +266,12 @@ func (s *stream) object(line int, text, out []byte, head heading) {
 	}
 }
 
-// add adds a document made of text. Where there is no room, it makes as much as the rest of the file will need if that is like
-// what has been read.
+// add appends the document that was read from text. If docs is full, add estimates the capacity for the rest of the file
+// from the average document size so far.
 func (s *stream) add(text []byte, d Document) {
-	s.taken += len(text)
+	s.consumed += len(text)
 	if len(s.docs) == cap(s.docs) {
-		s.docs = slices.Grow(s.docs, min(3*len(s.docs), len(s.docs)*max(0, s.size-s.taken)/s.taken)+8)
+		s.docs = slices.Grow(s.docs, min(3*len(s.docs), len(s.docs)*max(0, s.size-s.consumed)/s.consumed)+8)
 	}
 	s.docs = append(s.docs, d)
 }
@@ -284,7 +283,7 @@ func (s *stream) fail(line int, text []byte, p problem) {
 		p = problem{code: TooBig, line: p.line, message: fmt.Sprintf("more than %d documents in the file are invalid; the rest is not read", maxFailures),
 			help: "fix the first error"}
 	}
-	// The YAML parser takes more characters for line breaks than editors do.
+	// The YAML parser treats more characters as line breaks than editors do.
 	p.line = min(p.line, bytes.Count(text, []byte{'\n'}))
 	s.docs = append(s.docs, failed(s.file, line, text, p))
 }
@@ -299,7 +298,7 @@ type problem struct {
 func failed(file string, line int, text []byte, p problem) Document {
 	at := snapshot.Position{File: file, Line: line + p.line}
 	return Document{Position: snapshot.Position{File: file, Line: line}, Text: text,
-		Err: &snapshot.Diagnostic{Severity: snapshot.Error, Code: p.code, Object: supposed(text), Position: at, Message: p.message, Help: p.help,
+		Err: &snapshot.Diagnostic{Severity: snapshot.Error, Code: p.code, Object: guessKind(text), Position: at, Message: p.message, Help: p.help,
 			Document: string(text[:min(len(text), 1<<16)])}}
 }
 
@@ -308,9 +307,9 @@ var (
 	versionField = regexp.MustCompile(`\bapiVersion["']?[ \t]*:[ \t]*["']?([a-z0-9.-]+)/v[0-9]`)
 )
 
-// supposed returns the group and kind that a broken document seems to be meant for, without a name: who would open up where
-// there is no object of the kind has to know that there was to be one.
-func supposed(text []byte) snapshot.Ref {
+// guessKind returns the apparent group and kind of an invalid document, without a name. The absence of some kinds, such as
+// AuthService, widens access, so callers must know that such an object was intended.
+func guessKind(text []byte) snapshot.Ref {
 	text = text[:min(len(text), 1<<16)]
 	kind := kindField.FindSubmatch(text)
 	if kind == nil {

@@ -6,8 +6,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// snapshotKinds are the keys of Emissary's snapshot JSON whose objects may come without kind and apiVersion (Emissary's
-// pkg/snapshot/v1/types.go). Under the other keys stand objects that say both.
+// snapshotKinds are the keys of Emissary's snapshot JSON whose objects may lack kind and apiVersion (Emissary's
+// pkg/snapshot/v1/types.go). The objects under other keys have both.
 var snapshotKinds = map[string]string{
 	`"service"`:                    `"apiVersion":"v1","kind":"Service"`,
 	`"Endpoints"`:                  `"apiVersion":"v1","kind":"Endpoints"`,
@@ -29,9 +29,8 @@ var snapshotKinds = map[string]string{
 	`"KubernetesServiceResolver"`:  `"apiVersion":"getambassador.io/v3alpha1","kind":"KubernetesServiceResolver"`,
 }
 
-// emissary adds the objects of a snapshot as Emissary-ingress writes it: every list under "Kubernetes", and "Invalid".
-// Its "annotations" are left out, since they are expanded from the Services and Ingresses that carry them; ConfigMaps are
-// in it but read by nobody.
+// emissary adds the objects of an Emissary-ingress snapshot: every list under "Kubernetes", and "Invalid". It skips
+// "annotations", which are expanded again from their Services and Ingresses, and "ConfigMaps", which are unused.
 func (s *stream) emissary(line int, text, out []byte) {
 	shared := len(text) != len(out) || &text[0] != &out[0]
 	at, seen := line, 0
@@ -41,7 +40,7 @@ func (s *stream) emissary(line int, text, out []byte) {
 		}
 		for e := range elements(out[array.start:array.end]) {
 			start, end := array.start+e.start, array.start+e.end
-			d := Document{JSON: complete(out[start:end:end], snapshotKinds[string(key)]), Position: snapshot.Position{File: s.file, Line: line}}
+			d := Document{JSON: withTypeMeta(out[start:end:end], snapshotKinds[string(key)]), Position: snapshot.Position{File: s.file, Line: line}}
 			if !shared {
 				at += bytes.Count(text[seen:start], []byte{'\n'})
 				seen = start
@@ -69,8 +68,8 @@ func (s *stream) emissary(line int, text, out []byte) {
 	}
 }
 
-// complete puts apiVersion and kind into an object that says no kind.
-func complete(object []byte, head string) []byte {
+// withTypeMeta adds apiVersion and kind to an object that has no kind.
+func withTypeMeta(object []byte, head string) []byte {
 	if head == "" || object[0] != '{' || hasKind(object) {
 		return object
 	}

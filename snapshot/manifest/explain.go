@@ -10,8 +10,8 @@ import (
 
 var yamlError = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s*)?(?:line (\d+): )?`)
 
-// syntax turns an error of the parser into a problem that says where and what would be right.
-func (f *full) syntax(err error) *problem {
+// syntax converts a parser error to a problem with a line and a suggested fix.
+func (f *fullParser) syntax(err error) *problem {
 	if at := templateLine(f.text); at >= 0 {
 		return template(at)
 	}
@@ -28,7 +28,7 @@ func (f *full) syntax(err error) *problem {
 	case strings.HasPrefix(text, "exceeded max depth"):
 		p.code, p.message, p.help = TooDeep, "mappings and lists are nested deeper than "+strconv.Itoa(MaxDepth)+" levels", "flatten the document"
 	case strings.HasPrefix(text, "did not find expected key"), strings.HasPrefix(text, "did not find expected '-' indicator"):
-		p.line = f.breaks(p.line, text)
+		p.line = f.errorLine(p.line, text)
 	case strings.HasPrefix(text, "did not find expected"):
 		p.line = min(p.line+1, bytes.Count(f.text, []byte{'\n'})) // these count lines from 0
 	case strings.HasPrefix(text, "control characters"):
@@ -54,14 +54,14 @@ func (f *full) syntax(err error) *problem {
 	return p
 }
 
-// breaks returns the line that brings the error about. The parser names the line where the mapping or list starts, which
-// may be far above; the text up to the line before the guilty one parses, so that a search by halves finds it.
-func (f *full) breaks(from int, message string) int {
+// errorLine returns the line that causes the error. The parser reports the start of the mapping or list, which may be far
+// above. The text before the offending line parses, so a binary search finds that line.
+func (f *fullParser) errorLine(from int, message string) int {
 	var ends []int
 	for at := 0; at < len(f.text); ends = append(ends, at) {
 		at = lineEnd(f.text, at)
 	}
-	if f.hasty || len(f.text) > 1<<18 || from >= len(ends) {
+	if f.skipLineSearch || len(f.text) > 1<<18 || from >= len(ends) {
 		return from
 	}
 	return from + sort.Search(len(ends)-1-from, func(n int) bool {
@@ -70,7 +70,7 @@ func (f *full) breaks(from int, message string) int {
 	})
 }
 
-// explanations say what would be right, by the parser's message.
+// explanations map the parser's error messages to suggested fixes.
 var explanations = []struct{ contains, help string }{
 	{"mapping values are not allowed", "quote a value that contains ': ', or check the indentation"},
 	{"did not find expected key", "check the indentation and the quotes of this line and the one before"},
@@ -86,11 +86,11 @@ var explanations = []struct{ contains, help string }{
 	{"control characters are not allowed", "remove the character; binary data belongs in base64"},
 }
 
-// find returns the first line that fits, counted from 0, or 0.
-func (f *full) find(fits func(line []byte) bool) int {
+// find returns the first matching line, counted from 0, or 0 if none matches.
+func (f *fullParser) find(matches func(line []byte) bool) int {
 	n := 0
 	for l := range bytes.Lines(f.text) {
-		if fits(l) {
+		if matches(l) {
 			return n
 		}
 		n++
@@ -99,7 +99,7 @@ func (f *full) find(fits func(line []byte) bool) int {
 }
 
 // line returns the line of that number, counted from 0.
-func (f *full) line(n int) []byte {
+func (f *fullParser) line(n int) []byte {
 	at := 0
 	for ; n > 0; n-- {
 		at = lineEnd(f.text, at)

@@ -13,23 +13,23 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// full reads any YAML document through the full parser.
-type full struct {
-	text     []byte
-	hasty    bool // many documents are broken: do not search long for the right line
-	out      []byte
-	list     []item
-	kind     span // the value of the top-level "kind", in out
-	emissary bool // there is a top-level mapping "Kubernetes"
-	empty    bool // nothing but null
-	depth    int
-	dialect  dialect
-	warnings []problem
-	items    bool // the next sequence is the top-level "items"
+// fullParser reads any YAML document through the full parser.
+type fullParser struct {
+	text           []byte
+	skipLineSearch bool // set after many invalid documents, to skip the search in errorLine
+	out            []byte
+	list           []item
+	kind           span // the value of the top-level "kind", in out
+	emissary       bool // there is a top-level mapping "Kubernetes"
+	empty          bool // nothing but null
+	depth          int
+	dialect        dialect
+	warnings       []problem
+	items          bool // the next sequence is the top-level "items"
 }
 
 // document converts the text. The result is in out and list.
-func (f *full) document() *problem {
+func (f *fullParser) document() *problem {
 	if len(f.text) > maxFullParse {
 		return &problem{code: TooBig, message: fmt.Sprintf("the document has %d bytes; the limit is %d unless it uses plain block style", len(f.text), maxFullParse),
 			help: "split the document"}
@@ -82,7 +82,7 @@ func parse(text []byte) (root *yaml.Node, err error) {
 	return doc.Content[0], nil
 }
 
-func (f *full) node(n *yaml.Node) *problem {
+func (f *fullParser) node(n *yaml.Node) *problem {
 	if n.Kind == yaml.MappingNode || n.Kind == yaml.SequenceNode {
 		if f.depth++; f.depth > MaxDepth {
 			return &problem{code: TooDeep, line: n.Line - 1, message: fmt.Sprintf("mappings and lists are nested deeper than %d levels", MaxDepth),
@@ -104,7 +104,7 @@ func (f *full) node(n *yaml.Node) *problem {
 	}
 }
 
-func (f *full) sequence(n *yaml.Node) *problem {
+func (f *fullParser) sequence(n *yaml.Node) *problem {
 	items := f.items
 	f.items = false
 	if p := collectionTag(n, "!!seq"); p != nil {
@@ -127,13 +127,13 @@ func (f *full) sequence(n *yaml.Node) *problem {
 	}
 	f.out = append(f.out, ']')
 	if items {
-		f.place(shared)
+		f.setItemOffsets(shared)
 	}
 	return nil
 }
 
-// place turns the lines of the items into offsets, which only tell the item apart in block style.
-func (f *full) place(shared bool) {
+// setItemOffsets converts the items' line numbers to offsets. Only in block style does an offset identify one item.
+func (f *fullParser) setItemOffsets(shared bool) {
 	at, line := 0, 0
 	for i := range f.list {
 		for line < f.list[i].text && at < len(f.text) {
@@ -145,7 +145,7 @@ func (f *full) place(shared bool) {
 	}
 }
 
-func (f *full) mapping(n *yaml.Node) *problem {
+func (f *fullParser) mapping(n *yaml.Node) *problem {
 	if p := collectionTag(n, "!!map"); p != nil {
 		return p
 	}
@@ -199,7 +199,7 @@ func collectionTag(n *yaml.Node, tag string) *problem {
 var taggedKinds = map[string]scalarKind{"!!null": kindNull, "!!bool": kindBool, "!!int": kindInt, "!!float": kindFloat}
 
 // scalar appends the JSON form of a scalar node to dst.
-func (f *full) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *problem) {
+func (f *fullParser) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *problem) {
 	value, tag := n.Value, ""
 	switch {
 	case n.Style&yaml.TaggedStyle != 0:
@@ -240,7 +240,7 @@ func infinite(n *yaml.Node) *problem {
 	return &problem{code: NoJSONForm, line: n.Line - 1, message: "the number " + n.Value + " cannot be represented in JSON", help: "quote the value if it is a string"}
 }
 
-func shown(n *yaml.Node) string {
+func describeNode(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
 		return "{...}"
@@ -253,7 +253,7 @@ func shown(n *yaml.Node) string {
 	return n.Value
 }
 
-func above(lines int) string {
+func describeDistance(lines int) string {
 	switch lines {
 	case 0:
 		return "on the same line"

@@ -12,8 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )
 
-// json reads the JSON values of one document: one, several behind each other, or one a line. It returns false when the
-// text is no JSON but may be YAML in flow style.
+// json reads one or more concatenated or newline-delimited JSON values. It returns false if the text is not JSON but may
+// be YAML in flow style.
 func (s *stream) json(line int, text []byte) bool {
 	first := true
 	for at, counted := 0, 0; ; first = false {
@@ -44,11 +44,11 @@ func (s *stream) json(line int, text []byte) bool {
 			continue
 		}
 		if end := skipBlank(text, c.pos); first && end < len(text) && (text[end] == '#' || text[end] == ':') {
-			return false // a comment behind it, or a flow mapping as a key: YAML
+			return false // YAML: a trailing comment, or a flow mapping as a key
 		}
 		own := text[at:c.pos:c.pos]
 		before := len(s.docs)
-		s.object(line, own, own, c.heading())
+		s.object(line, own, own, c.topLevelFields())
 		for i := before; c.floats && i < len(s.docs); i++ {
 			if d := &s.docs[i]; d.Err == nil {
 				d.JSON = wholeNumbers(d.JSON)
@@ -58,7 +58,7 @@ func (s *stream) json(line int, text []byte) bool {
 	}
 }
 
-// looksLikeJSON tells JSON with a mistake from YAML in flow style.
+// looksLikeJSON distinguishes malformed JSON from YAML in flow style.
 func looksLikeJSON(text []byte) bool {
 	if text[0] != '{' && text[0] != '[' {
 		return true
@@ -74,7 +74,7 @@ func looksLikeJSON(text []byte) bool {
 	}
 }
 
-// resync returns the offset of the next line that starts with '{', behind the value that starts at the offset.
+// resync returns the offset of the first line after at that starts with '{'. Reading resumes there after an error.
 func resync(text []byte, at int) int {
 	if next := bytes.Index(text[at+1:], []byte("\n{")); next >= 0 {
 		return at + 1 + next + 1
@@ -168,8 +168,8 @@ func elements(array []byte) iter.Seq[span] {
 	}
 }
 
-// heading returns what the top-level fields of the checked value say of it.
-func (c *checker) heading() (head heading) {
+// topLevelFields returns the fields that check recorded, with offsets relative to the value.
+func (c *checker) topLevelFields() (head topLevelFields) {
 	if c.items != (span{}) {
 		head.items = []item{}
 		list := c.data[c.items.start:c.items.end]
@@ -188,7 +188,7 @@ func (c *checker) heading() (head heading) {
 	return head
 }
 
-// field notes what a field of the top-level object says of the whole.
+// field records a top-level field if it determines the document's type.
 func (c *checker) field(key []byte, value span) {
 	switch string(key) {
 	case `"kind"`:

@@ -16,13 +16,13 @@ type item struct {
 
 var listSuffix = []byte(`List"`)
 
-// isList reports whether the JSON that the heading describes is a List or a typed list such as MappingList.
-func (h heading) isList(out []byte) bool {
+// isList reports whether the document is a List or a typed list such as MappingList.
+func (h topLevelFields) isList(out []byte) bool {
 	return h.items != nil && bytes.HasSuffix(out[h.kind.start:h.kind.end], listSuffix)
 }
 
 // itemType returns the apiVersion and kind members that a typed list implies for its items, and "" for a plain List.
-func (h heading) itemType(out []byte) string {
+func (h topLevelFields) itemType(out []byte) string {
 	kind, isList := bytes.CutSuffix(out[h.kind.start:h.kind.end], listSuffix)
 	if isList && len(kind) > 1 && len(kind) <= maxTypeName {
 		for key, v := range fields(out) {
@@ -35,7 +35,7 @@ func (h heading) itemType(out []byte) string {
 }
 
 // list adds the items of a List, each with its own line. text is nil for a List that is itself an item.
-func (s *stream) list(line int, text, out []byte, head heading) {
+func (s *stream) list(line int, text, out []byte, head topLevelFields) {
 	itemType, seen := head.itemType(out), 0
 	for i, it := range head.items {
 		var own []byte
@@ -50,7 +50,7 @@ func (s *stream) list(line int, text, out []byte, head heading) {
 				own = text[it.text:end:end]
 			}
 		}
-		s.item(i, line, own, complete(out[it.start:it.end:it.end], itemType))
+		s.item(i, line, own, withTypeMeta(out[it.start:it.end:it.end], itemType))
 	}
 }
 
@@ -63,7 +63,7 @@ func (s *stream) item(index, line int, text, out []byte) {
 	}
 	if bytes.Contains(out, listSuffix) {
 		if c := (checker{data: out}); c.check() == nil {
-			if head := c.heading(); head.isList(out) {
+			if head := c.topLevelFields(); head.isList(out) {
 				s.list(line, nil, out, head)
 				return
 			}

@@ -29,7 +29,7 @@ func Locate(text []byte, path string) int {
 		root = root.Content[0] // the item of a List, "- " before it
 	}
 	line := root.Line
-	// Objects in annotations are flat: their fields stand where others have metadata and spec.
+	// Objects in annotations are flat: the fields of metadata and spec are at the top level.
 	for _, head := range []string{"spec.", "metadata."} {
 		if rest, found := strings.CutPrefix(path, head); found && child(root, strings.TrimSuffix(head, ".")) == nil {
 			path = rest
@@ -112,19 +112,19 @@ func locatePlain(text []byte, path string) (line int, found bool) {
 	return line, false
 }
 
-var scanners = sync.Pool{New: func() any { return new(plain) }}
+var scanners = sync.Pool{New: func() any { return new(fastScanner) }}
 
 // isPlain reports whether the text is valid and has only block collections and one-line scalars. Large texts go to parseCached,
 // because they can have many diagnostics.
 func isPlain(text []byte) bool {
 	const maxRescan = 4 << 10
-	p := scanners.Get().(*plain)
+	p := scanners.Get().(*fastScanner)
 	defer scanners.Put(p)
 	p.reset(text, p.out[:0])
 	return len(text) <= maxRescan && p.document()
 }
 
-// step follows the first part of a path. The longest key that fits wins, so that keys may hold dots.
+// step follows the first part of a path. The longest matching key wins, so that keys may contain dots.
 func step(at *yaml.Node, path string) (key, value *yaml.Node, rest string) {
 	if index, rest, found := strings.Cut(strings.TrimPrefix(path, "["), "]"); found && path[0] == '[' {
 		n, err := strconv.Atoi(index)
@@ -168,7 +168,7 @@ func follow(at, key *yaml.Node) *yaml.Node {
 	return nil
 }
 
-// Resolve sets the diagnostic's line to its field's own, when it names a field and the text of its object was kept.
+// Resolve sets the diagnostic's position. It uses the line of the diagnostic's field if the object's text is available.
 func Resolve(source snapshot.Source, d *snapshot.Diagnostic) {
 	if source.Position == (snapshot.Position{}) {
 		return

@@ -2,7 +2,7 @@ package manifest
 
 import "testing"
 
-// TestLocatePlainAgrees: where the quick look-up answers, the parser says the same.
+// TestLocatePlainAgrees checks that every line that locatePlain finds matches the full parser's.
 func TestLocatePlainAgrees(t *testing.T) {
 	texts := []string{
 		"apiVersion: v1\nkind: X\nmetadata:\n  name: a\nspec:\n  prefix: /a\n  cors:\n    origins:\n    - a\n    methods: b\n  # prefix: no\n\n  weight: 3\n",
@@ -24,7 +24,7 @@ func TestLocatePlainAgrees(t *testing.T) {
 			answered++
 			root, err := parse([]byte(text))
 			if err != nil {
-				continue // the parser has nothing to say
+				continue // there is no result to compare with
 			}
 			want, at, rest := 0, keyNode(root), path
 			for rest != "" {

@@ -203,7 +203,7 @@ func TestDepth(t *testing.T) {
 	}
 }
 
-// TestBrokenYAMLIsExplained: the parser's words alone help nobody.
+// TestBrokenYAMLIsExplained checks the help texts, because the parser's error messages do not suggest a fix.
 func TestBrokenYAMLIsExplained(t *testing.T) {
 	for text, want := range map[string]string{
 		"a: [\n":              "a value is missing, or a bracket is not closed",

@@ -22,7 +22,7 @@ type mergedMapping struct {
 
 // collect adds the entries of n that m does not have yet. As in kubectl, a later entry overrides an earlier one, even if
 // the later one is a merge key; within a list of merged mappings, the first takes precedence.
-func (f *full) collect(m *mergedMapping, n *yaml.Node, depth int) *problem {
+func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem {
 	if depth > MaxDepth {
 		return &problem{code: TooDeep, line: n.Line - 1, message: fmt.Sprintf("merge keys (<<) are nested deeper than %d levels", MaxDepth),
 			help: "use fewer merge keys"}
@@ -41,7 +41,7 @@ func (f *full) collect(m *mergedMapping, n *yaml.Node, depth int) *problem {
 		}
 		if before, twice := lines[key]; twice {
 			p := problem{code: DuplicateKey, line: k.Line - 1, help: "remove one of the two",
-				message: fmt.Sprintf("the key %q is already set %s", shown(keyNode(k)), above(k.Line-before))}
+				message: fmt.Sprintf("the key %q is already set %s", describeNode(keyNode(k)), describeDistance(k.Line-before))}
 			if f.dialect != annotationDialect {
 				return &p
 			}
@@ -69,14 +69,14 @@ func (f *full) collect(m *mergedMapping, n *yaml.Node, depth int) *problem {
 			m.pairs[slot].value = value
 		case merged && depth == 0:
 			f.warn(problem{code: codeMergeOrder, line: k.Line - 1, help: "move << to the top of the mapping",
-				message: fmt.Sprintf("the value of %q is overridden by the merge key (<<) that follows it", shown(keyNode(k)))})
+				message: fmt.Sprintf("the value of %q is overridden by the merge key (<<) that follows it", describeNode(keyNode(k)))})
 		}
 	}
 	return nil
 }
 
 // merge adds the mapping, or the list of mappings, that is the value of a merge key.
-func (f *full) merge(m *mergedMapping, value *yaml.Node, depth int) *problem {
+func (f *fullParser) merge(m *mergedMapping, value *yaml.Node, depth int) *problem {
 	from := []*yaml.Node{keyNode(value)}
 	if from[0].Kind == yaml.SequenceNode {
 		from = from[0].Content
@@ -94,7 +94,7 @@ func (f *full) merge(m *mergedMapping, value *yaml.Node, depth int) *problem {
 }
 
 // key returns a mapping key as a string. Numbers and booleans are formatted as sigs.k8s.io/yaml formats them.
-func (f *full) key(k *yaml.Node) (string, *problem) {
+func (f *fullParser) key(k *yaml.Node) (string, *problem) {
 	n := keyNode(k)
 	if n.Kind == yaml.ScalarNode {
 		// The unused end of the output serves as scratch space.
@@ -112,10 +112,10 @@ func (f *full) key(k *yaml.Node) (string, *problem) {
 			return string(text), nil
 		}
 	}
-	return "", &problem{code: KeyNotString, line: k.Line - 1, message: "the key " + shown(n) + " is not a string", help: "put it in quotes"}
+	return "", &problem{code: KeyNotString, line: k.Line - 1, message: "the key " + describeNode(n) + " is not a string", help: "put it in quotes"}
 }
 
-func (f *full) warn(p problem) {
+func (f *fullParser) warn(p problem) {
 	if len(f.warnings) < maxWarnings && !slices.Contains(f.warnings, p) {
 		f.warnings = append(f.warnings, p)
 	}

@@ -2,11 +2,10 @@ package manifest
 
 import "bytes"
 
-// plain reads the YAML that manifests are mostly written in: block mappings and sequences of scalars that stand on one
-// line. It gives up at everything else (flow collections with content, block scalars, anchors, tags, scalars of several
-// lines, tabs) and at everything that is wrong, for the full parser to judge. What it does read, it reads as the full
-// parser does, byte for byte.
-type plain struct {
+// fastScanner reads the most common subset of YAML: block mappings and sequences of single-line scalars. It leaves every
+// error and all other syntax to the full parser: non-empty flow collections, block scalars, anchors, tags, multi-line
+// scalars and tabs. For the text that it accepts, its output is identical to the full parser's.
+type fastScanner struct {
 	src    []byte
 	out    []byte
 	pos    int // offset of the next content
@@ -14,18 +13,18 @@ type plain struct {
 	depth  int
 	keys   []span // keys of the open mappings, in out
 	key    span   // the key of the top-level mapping whose value is read
-	head   heading
+	head   topLevelFields
 }
 
 type span struct{ start, end int }
 
 // reset makes the scanner ready for a document, whose JSON it will append to out.
-func (p *plain) reset(src, out []byte) {
-	*p = plain{src: src, out: out, keys: p.keys[:0]}
+func (p *fastScanner) reset(src, out []byte) {
+	*p = fastScanner{src: src, out: out, keys: p.keys[:0]}
 }
 
 // document reads the whole document. It returns false when the text needs the full parser.
-func (p *plain) document() bool {
+func (p *fastScanner) document() bool {
 	if !p.next() || p.indent < 0 || !p.node() {
 		return false
 	}
@@ -33,7 +32,7 @@ func (p *plain) document() bool {
 }
 
 // next moves to the next content over blanks and comments. The position is at the start of a line.
-func (p *plain) next() bool {
+func (p *fastScanner) next() bool {
 	src := p.src
 	for at := p.pos; ; {
 		start := at
@@ -67,8 +66,8 @@ func (p *plain) next() bool {
 	}
 }
 
-// comment returns the offset behind the comment that starts at the offset and behind its line.
-func (p *plain) comment(at int) (int, bool) {
+// comment skips the comment at the offset, and returns the offset of the next line.
+func (p *fastScanner) comment(at int) (int, bool) {
 	for src := p.src; at < len(src); at++ {
 		switch classes[src[at]] {
 		case stop:
@@ -85,8 +84,8 @@ func (p *plain) comment(at int) (int, bool) {
 	return at, true
 }
 
-// eol returns the offset behind the end of line at the offset, and whether there is one.
-func (p *plain) eol(at int) (int, bool) {
+// eol reports whether a line ends at the offset, and returns the offset of the next line.
+func (p *fastScanner) eol(at int) (int, bool) {
 	switch {
 	case at == len(p.src):
 		return at, true
@@ -99,7 +98,7 @@ func (p *plain) eol(at int) (int, bool) {
 }
 
 // endOfLine skips blanks and a comment from the offset to the next content.
-func (p *plain) endOfLine(at int) bool {
+func (p *fastScanner) endOfLine(at int) bool {
 	start := at
 	for at < len(p.src) && p.src[at] == ' ' {
 		at++
@@ -118,7 +117,7 @@ func (p *plain) endOfLine(at int) bool {
 }
 
 // node reads the mapping or sequence that starts at the position.
-func (p *plain) node() bool {
+func (p *fastScanner) node() bool {
 	if p.depth++; p.depth > MaxDepth {
 		return false
 	}
@@ -133,7 +132,7 @@ func (p *plain) node() bool {
 }
 
 // dash reports whether an entry of a sequence starts at the position.
-func (p *plain) dash() bool {
+func (p *fastScanner) dash() bool {
 	if p.src[p.pos] != '-' {
 		return false
 	}
@@ -144,7 +143,7 @@ func (p *plain) dash() bool {
 	return c == ' ' || c == '\n' || c == '\r'
 }
 
-func (p *plain) sequence() bool {
+func (p *fastScanner) sequence() bool {
 	indent, items := p.indent, p.depth == 2 && p.topLevel(`"items"`)
 	if items {
 		p.head.items = []item{}
@@ -154,8 +153,8 @@ func (p *plain) sequence() bool {
 		if n > 0 {
 			p.out = append(p.out, ',')
 		}
-		if items && !p.filled() {
-			return false // the full parser tells the line of its first content
+		if items && !p.hasInlineValue() {
+			return false // the full parser finds the item's first content line
 		}
 		start, text := len(p.out), p.pos-indent
 		if !p.entry(indent) {
@@ -169,14 +168,14 @@ func (p *plain) sequence() bool {
 	return p.indent <= indent
 }
 
-// filled reports whether something stands behind the "-" at the position.
-func (p *plain) filled() bool {
+// hasInlineValue reports whether content follows the "-" at the position on the same line.
+func (p *fastScanner) hasInlineValue() bool {
 	line := bytes.TrimSpace(p.src[p.pos+1 : lineEnd(p.src, p.pos)])
 	return len(line) > 0 && line[0] != '#'
 }
 
 // entry reads "- value".
-func (p *plain) entry(indent int) bool {
+func (p *fastScanner) entry(indent int) bool {
 	at := p.pos + 1
 	for at < len(p.src) && p.src[at] == ' ' {
 		at++
@@ -201,16 +200,16 @@ func (p *plain) entry(indent int) bool {
 	return p.endOfLine(end) && p.indent <= indent
 }
 
-// nested reads the value that starts on a line of its own: a collection at column least or more, or nothing.
-func (p *plain) nested(indent, least int) bool {
-	if p.indent >= least && (p.indent > indent || p.dash()) {
+// nested reads a value that starts on a later line: a collection indented by at least minIndent, or else null.
+func (p *fastScanner) nested(indent, minIndent int) bool {
+	if p.indent >= minIndent && (p.indent > indent || p.dash()) {
 		return p.node()
 	}
 	p.out = append(p.out, "null"...)
 	return p.indent <= indent
 }
 
-func (p *plain) mapping() bool {
+func (p *fastScanner) mapping() bool {
 	indent, first := p.indent, len(p.keys)
 	p.out = append(p.out, '{')
 	for p.indent == indent {
@@ -237,7 +236,7 @@ func (p *plain) mapping() bool {
 			return false
 		}
 		if p.depth == 1 {
-			p.heading(from)
+			p.recordTopLevel(from)
 		}
 	}
 	p.keys = p.keys[:first]
@@ -245,8 +244,8 @@ func (p *plain) mapping() bool {
 	return p.indent < indent
 }
 
-// heading notes what the field of the top-level mapping that was just read says of the whole document.
-func (p *plain) heading(value int) {
+// recordTopLevel records the top-level field that was just read, if it determines the document's type.
+func (p *fastScanner) recordTopLevel(value int) {
 	switch {
 	case p.topLevel(`"kind"`):
 		p.head.kind = span{value, len(p.out)}
@@ -257,11 +256,11 @@ func (p *plain) heading(value int) {
 	}
 }
 
-func (p *plain) topLevel(key string) bool { return string(p.out[p.key.start:p.key.end]) == key }
+func (p *fastScanner) topLevel(key string) bool { return string(p.out[p.key.start:p.key.end]) == key }
 
-// unique notes the key that was just written and reports whether the mapping has it already. Wide mappings are left to
-// the full parser, which looks keys up in a table.
-func (p *plain) unique(first, start int) bool {
+// unique records the key that was just written, and reports false for a duplicate. It also reports false for a large
+// mapping, which is left to the full parser because that uses a hash map.
+func (p *fastScanner) unique(first, start int) bool {
 	key := p.out[start:]
 	open := p.keys[first:]
 	if len(open) >= 64 {
@@ -276,8 +275,8 @@ func (p *plain) unique(first, start int) bool {
 	return true
 }
 
-// colonAt reports whether ':' and a blank or the end of the line stand at the offset; blanks may stand before it.
-func (p *plain) colonAt(at int) bool {
+// colonAt reports whether the text at the offset is optional spaces, ':', and then a space or the end of the line.
+func (p *fastScanner) colonAt(at int) bool {
 	for at < len(p.src) && p.src[at] == ' ' {
 		at++
 	}
@@ -288,8 +287,8 @@ func (p *plain) colonAt(at int) bool {
 	return at == len(p.src) || p.src[at] == ' ' || p.src[at] == '\n' || p.src[at] == '\r'
 }
 
-// value reads the value of a key from the offset behind its colon.
-func (p *plain) value(at, indent int) bool {
+// value reads a key's value, starting at the offset after its colon.
+func (p *fastScanner) value(at, indent int) bool {
 	start := at
 	for at < len(p.src) && p.src[at] == ' ' {
 		at++

@@ -5,7 +5,7 @@ import "bytes"
 // classes of bytes.
 const (
 	other = iota // nothing special
-	esc          // needs care in a JSON string: " and \
+	esc          // must be escaped in a JSON string: " and \
 	hash         // #
 	colon        // :
 	quote        // '
@@ -24,8 +24,8 @@ var classes = func() (t [256]byte) {
 	return t
 }()
 
-// starts tells which bytes can start an unquoted scalar here; '-' needs a look at what follows.
-var starts = func() (t [256]bool) {
+// startsScalar marks the bytes that can start an unquoted scalar. '-' depends on the next byte and is checked separately.
+var startsScalar = func() (t [256]bool) {
 	for c := '!'; c <= '~'; c++ {
 		t[c] = bytes.IndexByte([]byte("-?:,[]{}#&*!|>'\"%@`"), byte(c)) < 0
 	}
@@ -35,8 +35,8 @@ var starts = func() (t [256]bool) {
 	return t
 }()
 
-// allowed reports whether the character that starts with 0xc2, 0xe2 or 0xef may stand in a line of YAML: no control, no
-// line break of Unicode's, no byte order mark.
+// allowed reports whether a character that starts with 0xc2, 0xe2 or 0xef may appear within a line of YAML. Control
+// characters, Unicode line breaks and the byte order mark may not.
 func allowed(b []byte) bool {
 	if len(b) < 2 {
 		return false
@@ -51,8 +51,8 @@ func allowed(b []byte) bool {
 	}
 }
 
-// scalar reads the scalar at the offset and appends its JSON. It returns the offset behind it.
-func (p *plain) scalar(at int) (int, bool) {
+// scalar reads the scalar at the offset and appends its JSON. It returns the offset after the scalar.
+func (p *fastScanner) scalar(at int) (int, bool) {
 	src := p.src
 	switch c := src[at]; {
 	case c == '"':
@@ -69,13 +69,13 @@ func (p *plain) scalar(at int) (int, bool) {
 		if at+1 == len(src) || src[at+1] <= ' ' {
 			return 0, false
 		}
-	case !starts[c]:
+	case !startsScalar[c]:
 		return 0, false
 	}
 	return p.unquoted(at)
 }
 
-func (p *plain) unquoted(at int) (int, bool) {
+func (p *fastScanner) unquoted(at int) (int, bool) {
 	src, start, escapes := p.src, at, false
 scan:
 	for ; at < len(src); at++ {
@@ -113,7 +113,7 @@ scan:
 		p.out = append(p.out, text...)
 		return end, true
 	}
-	// Text that starts with one of these cannot stand for anything but itself; no word that does is longer than "false".
+	// Text that starts with '/' or a letter is a string unless it is a keyword, and no keyword is longer than "false".
 	if c := text[0] | 0x20; !escapes && (text[0] == '/' || c >= 'a' && c <= 'z' && (len(text) > 5 || !startsKeyword(c))) {
 		p.out = append(p.out, '"')
 		p.out = append(p.out, text...)
@@ -128,7 +128,7 @@ scan:
 	return end, true
 }
 
-func (p *plain) double(at int) (int, bool) {
+func (p *fastScanner) double(at int) (int, bool) {
 	src, start := p.src, at
 	for at++; at < len(src); at++ {
 		switch classes[src[at]] {
@@ -154,7 +154,7 @@ func (p *plain) double(at int) (int, bool) {
 	return 0, false
 }
 
-func (p *plain) single(at int) (int, bool) {
+func (p *fastScanner) single(at int) (int, bool) {
 	src := p.src
 	p.out = append(p.out, '"')
 	at++

@@ -9,7 +9,7 @@ import (
 	"unicode/utf8"
 )
 
-// scalarKind is what a plain scalar stands for.
+// scalarKind is the type that a plain scalar resolves to.
 type scalarKind uint8
 
 const (
@@ -23,9 +23,9 @@ const (
 
 var yamlFloat = regexp.MustCompile(`^[-+]?(\.[0-9]+|[0-9]+(\.[0-9]*)?)([eE][-+]?[0-9]+)?$`)
 
-// resolve tells what an unquoted scalar stands for and appends its JSON form to dst. The rules are those of
-// sigs.k8s.io/yaml, which kubectl uses: YAML 1.1 with its booleans (yes, no, on, off, y, n), octals and underscores.
-// Timestamps stay strings. ok is false for a number that JSON cannot say.
+// resolve determines the type of an unquoted scalar and appends its JSON to dst. It follows sigs.k8s.io/yaml, which
+// kubectl uses: YAML 1.1 with its booleans (yes, no, on, off, y, n), octals and underscores. Timestamps stay strings. ok
+// is false for a number that JSON cannot represent.
 func resolve(dst []byte, in string) (out []byte, kind scalarKind, ok bool) {
 	if in == "" {
 		return append(dst, "null"...), kindNull, true
@@ -95,7 +95,7 @@ func number(dst []byte, in string) ([]byte, scalarKind, bool) {
 	return appendString(dst, in), kindString, true
 }
 
-// decimal reports whether the text is a JSON integer of at most 18 digits: its form is its value's.
+// decimal reports whether the text is a JSON integer of at most 18 digits, which can be copied without parsing.
 func decimal[T string | []byte](in T) bool {
 	at := 0
 	if in[0] == '-' {

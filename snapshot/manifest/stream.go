@@ -57,7 +57,7 @@ type splitter struct {
 	in   *bufio.Reader
 	each func([]Document)
 	err  error
-	// line is the line of the next unread byte, and undelivered the size of the text behind docs.
+	// line is the line of the next unread byte, and undelivered is the size of the source text of docs.
 	line, undelivered int
 	// stopped is set when a document exceeds the size limit.
 	stopped bool
@@ -143,7 +143,7 @@ func (s *splitter) yamlItems(list *openList, text []byte) []byte {
 	indent := indentOf(s.peekLine())
 	var item []byte
 	for s.more() {
-		if next := s.peekLine(); indentOf(next) != indent || !(&plain{src: next, pos: indent}).dash() {
+		if next := s.peekLine(); indentOf(next) != indent || !(&fastScanner{src: next, pos: indent}).dash() {
 			break
 		}
 		line := s.line
@@ -265,7 +265,7 @@ func (s *splitter) listItem(list *openList, line int, text []byte, isYAML bool) 
 		return
 	}
 	before := len(s.docs)
-	s.item(list.count-1, line, text, complete(c.out, list.itemType))
+	s.item(list.count-1, line, text, withTypeMeta(c.out, list.itemType))
 	attach(s.docs[before:], line, c.warnings)
 	if list.itemType == "" && c.out[0] == '{' && !hasKind(c.out) {
 		list.untyped, s.docs = append(list.untyped, s.docs[before:]...), s.docs[:before]
@@ -309,7 +309,7 @@ func (s *splitter) finish(line int, text []byte, list *openList) {
 		c := s.envelope(text)
 		itemType := c.head.itemType(c.out)
 		for _, d := range list.untyped {
-			d.JSON = complete(d.JSON, itemType)
+			d.JSON = withTypeMeta(d.JSON, itemType)
 			s.docs = append(s.docs, d)
 		}
 		if !c.head.isList(c.out) {
