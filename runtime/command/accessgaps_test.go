@@ -105,7 +105,7 @@ func TestAccessOfUnrenderedKustomization(t *testing.T) {
 	}
 }
 
-func TestAccessRefusesOnlyUnrenderedChanges(t *testing.T) {
+func TestAccessRejectsOnlyUnrenderedChanges(t *testing.T) {
 	var (
 		added    = yamlObject(emissaryV3, "Mapping", "name: added", "spec: {hostname: '*', prefix: /added/, service: added}")
 		patch    = yamlObject(emissaryV3, "Mapping", "name: shop", "spec: {bypass_auth: false}")

@@ -9,7 +9,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 )
 
-// reviewAdmission answers an AdmissionReview as the webhook would, on standard output. The exit code is 0 when the object is allowed, 1 when not.
+// reviewAdmission prints the webhook's response to an AdmissionReview. The exit code is 0 if the object is allowed, and 1
+// if it is rejected.
 func (a *app) reviewAdmission(ctx context.Context, file string, paths []string) error {
 	data, err := a.readInput(file)
 	if err != nil {
@@ -22,7 +23,7 @@ func (a *app) reviewAdmission(ctx context.Context, file string, paths []string) 
 	if err != nil {
 		return err
 	}
-	end, err := a.takeModules(ctx, cluster)
+	end, err := a.loadModules(ctx, cluster)
 	if err != nil {
 		return err
 	}
@@ -33,11 +34,11 @@ func (a *app) reviewAdmission(ctx context.Context, file string, paths []string) 
 		return err
 	}
 	defer e.Close()
-	answer, allowed, err := admission.Offline(ctx, e, cluster, data)
+	response, allowed, err := admission.Offline(ctx, e, cluster, data)
 	if err != nil {
 		return usage("%s: %w", file, err)
 	}
-	if err := writeJSON(a.out, answer); err != nil {
+	if err := writeJSON(a.out, response); err != nil {
 		return failure("writing the response: %w", err)
 	}
 	if !allowed {

@@ -19,7 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 )
 
-// apiextFlags are the flags of apiext. The addresses are those that Emissary has.
+// apiextFlags are the flags of apiext. The default addresses are the same as Emissary's.
 type apiextFlags struct {
 	selector, address, probes string
 }
@@ -72,7 +72,7 @@ Service chancery-apiext from beside.yaml, in addition to install.yaml.`,
 	return c
 }
 
-// apiext answers conversion reviews until ctx ends.
+// apiext serves the conversion webhook until ctx ends.
 func (a *app) apiext(ctx context.Context, service string, f *apiextFlags) error {
 	if _, err := labels.Parse(f.selector); err != nil {
 		return usage("--crd-label-selector %q: %w; expected a selector such as a=b,c=d", f.selector, err)
@@ -102,7 +102,7 @@ func (a *app) apiext(ctx context.Context, service string, f *apiextFlags) error 
 	return nil
 }
 
-// newApiext returns a server with what Emissary's environment variables say.
+// newApiext returns a server that is configured by Emissary's environment variables.
 func newApiext(config *rest.Config, service, namespace, selector string, log *slog.Logger) (*apiext.Server, error) {
 	server, err := apiext.New(config, service, namespace, log)
 	if err != nil {
@@ -114,8 +114,8 @@ func newApiext(config *rest.Config, service, namespace, selector string, log *sl
 	return server, nil
 }
 
-// answerConversions answers conversion reviews beside the gateway; end ends that.
-func (a *app) answerConversions(ctx context.Context, config *rest.Config, log *slog.Logger) (end func(), err error) {
+// startConversionWebhook serves the conversion webhook in the gateway's process until end is called.
+func (a *app) startConversionWebhook(ctx context.Context, config *rest.Config, log *slog.Logger) (end func(), err error) {
 	s := a.settings
 	l, err := fence.Listen("tcp", s.ApiextAddress)
 	if err != nil {
@@ -125,19 +125,19 @@ func (a *app) answerConversions(ctx context.Context, config *rest.Config, log *s
 	if err != nil {
 		return nil, failure("creating the Kubernetes client: %w", err)
 	}
-	server.Authority.Name = webhook.Secret // one authority for all that this process answers
+	server.Authority.Name = webhook.Secret // all webhooks of this process share one CA
 	serving, stop := context.WithCancelCause(ctx)
 	ended := make(chan error, 1)
 	go func() { ended <- server.Serve(serving, l, nil) }()
 	return func() {
-		stop(supervisor.ErrHurry) // the gateway has taken its time
+		stop(supervisor.ErrHurry) // the gateway has already waited during its own shutdown
 		if err := <-ended; err != nil {
 			log.Error("conversion webhook failed", "error", err)
 		}
 	}, nil
 }
 
-// podNamespace returns the namespace of apiext: that of POD_NAMESPACE, else that of the pod, else Emissary's.
+// podNamespace returns apiext's namespace: POD_NAMESPACE, or else the pod's namespace, or else Emissary's default.
 func podNamespace() string {
 	if ns := os.Getenv("POD_NAMESPACE"); ns != "" {
 		return ns

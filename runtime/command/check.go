@@ -54,7 +54,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 				fmt.Fprintln(a.err, "note: Envoy validation is skipped: "+err.Error())
 			}
 			defer collectRarely()()
-			a.asking, a.input.checking = true, true
+			a.validateWithModules, a.input.checking = true, true
 			r, err := a.check(c.Context(), paths, basePolicies)
 			if err != nil {
 				return err
@@ -71,7 +71,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 			if err := r.timings.finish(a, timed); err != nil {
 				return failure("writing timings: %w", err)
 			}
-			return verdict(found, failOnWarning)
+			return exitStatus(found, failOnWarning)
 		},
 	}
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: "+strings.Join(report.Formats(), ", ")+".")

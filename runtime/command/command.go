@@ -1,5 +1,5 @@
-// Package command is the command line: one file per command. Standard output carries the answer, standard error
-// diagnostics and progress.
+// Package command implements the command line, with one file per command. Results go to standard output, and diagnostics
+// and progress to standard error.
 package command
 
 import (
@@ -35,14 +35,14 @@ var _ evaluate.ModuleHost = (*modules.Modules)(nil)
 
 // The exit codes of every command.
 const (
-	exitFine    = 0
-	exitErrors  = 1 // the input has errors; what could be compiled was
+	exitOK      = 0
+	exitErrors  = 1 // the input has errors; its valid part was compiled
 	exitUsage   = 2 // wrong usage or unreadable input
-	exitFailure = 3 // Chancery itself or an engine of it failed
+	exitFailure = 3 // an internal failure of Chancery or one of its engines
 	exitWarning = 4 // warnings, with --fail-on-warning
 )
 
-// status is an error that carries an exit code. A nil err means that everything has been said.
+// status is an error that carries an exit code. err is nil if the problem has already been printed.
 type status struct {
 	code int
 	err  error
@@ -65,9 +65,9 @@ func failure(format string, args ...any) error {
 	return &status{exitFailure, fmt.Errorf(format, args...)}
 }
 
-// app is what every command works with.
+// app holds the state that all commands share.
 type app struct {
-	envoyVersion string // of the Envoy that is written for; "" for the newest
+	envoyVersion string // of the target Envoy; "" for the newest
 	in           io.Reader
 	out, err     io.Writer
 	settings     *settings.Settings
@@ -76,27 +76,27 @@ type app struct {
 	ownsStderr bool
 	// progress is nil unless standard error is a terminal.
 	progress *progressLine
-	// rules returns the operator's policies in force; nil for none. point is where policies are asked.
-	rules func() *policies.Supply
-	point policy.Point
+	// activePolicies returns the operator's active policies; nil for none. point is the enforcement point.
+	activePolicies func() *policies.Supply
+	point          policy.Point
 	// watcher keeps the revisions of the operator's policies in a running Chancery; nil for none.
 	watcher *supply.Watcher
 	// brake is nil outside a gateway with --max-withdrawn-percent.
 	brake *brake.Brake
-	// admitter is that of the newest compiler.
+	// admitter belongs to the newest compiler.
 	admitter atomic.Pointer[policies.Admitter]
-	// decisions takes what policies decide; nil for nothing.
+	// decisions is the policy decision log; nil if it is disabled.
 	decisions *decision.Log
-	// modules are what extends the compiler; nil for none.
+	// modules are the loaded Wasm modules; nil for none.
 	modules *modules.Modules
 	// fallbacks are shared with other replicas; nil outside a cluster.
 	fallbacks *evaluate.Shared
-	// asking has modules say what is wrong with objects before they are compiled.
-	asking bool
+	// validateWithModules makes Wasm modules validate objects before they are compiled.
+	validateWithModules bool
 }
 
-// busy are the names of the program that pick a command.
-var busy = []string{"entrypoint", "kubestatus", "apiext", "version"}
+// multiCallNames are the executable names that select a command, as in BusyBox.
+var multiCallNames = []string{"entrypoint", "kubestatus", "apiext", "version"}
 
 // Main runs the command that args name (args[0] is the program's own name) and returns the exit code. SIGINT and SIGTERM end it.
 func Main(args []string, in io.Reader, out, errs io.Writer) int {
@@ -112,13 +112,13 @@ func Main(args []string, in io.Reader, out, errs io.Writer) int {
 		case syscall.SIGTERM:
 			cancel(context.Canceled)
 		}
-		signal.Stop(signals) // the next one ends the process at once
+		signal.Stop(signals) // a second signal terminates the process immediately
 	}()
 	limitGarbage()
 	return Run(ctx, args, in, out, errs)
 }
 
-// Run is Main without signals: the end of ctx ends the command.
+// Run is like Main, but does not handle signals. Canceling ctx stops the command.
 func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) (code int) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -129,7 +129,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 	a := &app{in: in, out: out, err: errs, point: policy.PointCLI, ownsStderr: errs == io.Writer(os.Stderr)}
 	root := a.root()
 	rest := args[1:]
-	if name := filepath.Base(args[0]); slices.Contains(busy, name) {
+	if name := filepath.Base(args[0]); slices.Contains(multiCallNames, name) {
 		rest = append([]string{name}, rest...)
 	}
 	root.SetArgs(rest)
@@ -138,7 +138,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 	root.SetErr(errs)
 	err := a.execute(ctx, root, rest)
 	if err == nil {
-		return exitFine
+		return exitOK
 	}
 	var s *status
 	if !errors.As(err, &s) {
@@ -213,16 +213,16 @@ func noCommand(c *cobra.Command, args []string) error {
 	return usage("unknown command %q%s; see %q", args[0], hint, c.CommandPath()+" --help")
 }
 
-// takes is cobra's check of positional arguments for commands that take a few; what names them in the error.
-func takes(least, most int, what string) cobra.PositionalArgs {
+// argRange validates the number of positional arguments. description names them in the error.
+func argRange(minArgs, maxArgs int, description string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		switch {
-		case len(args) < least:
-			return usage("%s needs %s; see %q", c.Name(), what, c.CommandPath()+" --help")
-		case len(args) > most && most == 0:
+		case len(args) < minArgs:
+			return usage("%s needs %s; see %q", c.Name(), description, c.CommandPath()+" --help")
+		case len(args) > maxArgs && maxArgs == 0:
 			return usage("%s takes no arguments, not %q; see %q", c.Name(), args[0], c.CommandPath()+" --help")
-		case len(args) > most:
-			return usage("%s takes %s; unexpected argument %q; see %q", c.Name(), what, args[most], c.CommandPath()+" --help")
+		case len(args) > maxArgs:
+			return usage("%s takes %s; unexpected argument %q; see %q", c.Name(), description, args[maxArgs], c.CommandPath()+" --help")
 		}
 		return nil
 	}
@@ -246,9 +246,9 @@ func needPaths(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// verdict turns what was found into the exit code.
-func verdict(ds []snapshot.Diagnostic, failOnWarning bool) error {
-	code := exitFine
+// exitStatus returns an error with the exit code for the diagnostics, or nil for success.
+func exitStatus(ds []snapshot.Diagnostic, failOnWarning bool) error {
+	code := exitOK
 	if slices.ContainsFunc(ds, engine.Faulty) {
 		return &status{code: exitFailure}
 	}
@@ -260,7 +260,7 @@ func verdict(ds []snapshot.Diagnostic, failOnWarning bool) error {
 			code = exitWarning
 		}
 	}
-	if code == exitFine {
+	if code == exitOK {
 		return nil
 	}
 	return &status{code: code}

@@ -91,8 +91,8 @@ func TestExitCodes(t *testing.T) {
 		name string
 		args []string
 		code int
-		out  string // what standard output says
-		err  string // what standard error says
+		out  string // expected in standard output
+		err  string // expected in standard error
 	}{
 		{"help", []string{"--help"}, 0, "Available Commands", ""},
 		{"nothing", nil, 0, "Available Commands", ""},
@@ -274,7 +274,7 @@ func TestCompileWritesAllParts(t *testing.T) {
 	}
 }
 
-func TestYAMLSaysTheSame(t *testing.T) {
+func TestYAMLOutputMatchesJSON(t *testing.T) {
 	quiet(t)
 	_, asYAML, errs := call(t, working, "compile", "--emit", "ir", "--format", "yaml", "-")
 	if !strings.Contains(asYAML, "\nlisteners:\n") {
@@ -296,18 +296,18 @@ func TestCheckFormats(t *testing.T) {
 	}
 }
 
-// TestCheckAsksEnvoy takes a program that stands in for Envoy, for what a real one never refuses of ours.
-func TestCheckAsksEnvoy(t *testing.T) {
+// TestCheckValidatesWithEnvoy uses a fake Envoy to cover rejections that Chancery's output never causes in a real one.
+func TestCheckValidatesWithEnvoy(t *testing.T) {
 	quiet(t)
 	path := writeFile(t, "good.yaml", working)
-	refuses := `echo "error initializing configuration '$4': listener default/clear is not to its taste" >&2; exit 1`
+	rejects := `echo "error initializing configuration '$4': listener default/clear is not to its taste" >&2; exit 1`
 	for name, c := range map[string]struct {
 		script    string
 		code      int
 		out, errs string
 	}{
-		"content": {"exit 0", exitFine, "", "no findings"},
-		"refuses": {refuses, exitErrors, path + ":1: error: listener default/clear is not to its taste [CH-PROOF-001]\n    in Listener/default/clear", "1 error"},
+		"content": {"exit 0", exitOK, "", "no findings"},
+		"refuses": {rejects, exitErrors, path + ":1: error: listener default/clear is not to its taste [CH-PROOF-001]\n    in Listener/default/clear", "1 error"},
 		"crashes": {"kill -SEGV $$", exitFailure, "", "validating with Envoy"},
 	} {
 		envoy := writeFile(t, "envoy", "#!/bin/sh\n"+c.script+"\n")
@@ -321,7 +321,7 @@ func TestCheckAsksEnvoy(t *testing.T) {
 	}
 }
 
-// TestCheckWithRealEnvoy has the quickstart proved.
+// TestCheckWithRealEnvoy validates the quickstart.
 func TestCheckWithRealEnvoy(t *testing.T) {
 	testenv.Envoy(t)
 	quiet(t)
@@ -333,7 +333,7 @@ func TestCheckWithRealEnvoy(t *testing.T) {
 	if err := json.Unmarshal([]byte(lines[len(lines)-1]), &times); err != nil {
 		t.Fatal(err)
 	}
-	if code != exitFine || out != "" || times["validateNanos"] == 0 {
+	if code != exitOK || out != "" || times["validateNanos"] == 0 {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }
@@ -354,13 +354,13 @@ func TestQuickstartIsClean(t *testing.T) {
 	dir := t.TempDir()
 	certificate(t, dir)
 	code, out, errs := call(t, "", "check", "--envoy", "none", "../../testdata/quickstart", dir)
-	if code != exitFine || out != "" {
+	if code != exitOK || out != "" {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }
 
-// TestCheckNamesWhatEnvoyRefuses has several faults found in one run, each with its object and field, that only Envoy can find.
-func TestCheckNamesWhatEnvoyRefuses(t *testing.T) {
+// One run reports several errors that only Envoy can detect, each with its object and field.
+func TestCheckLocatesEnvoyRejections(t *testing.T) {
 	testenv.Envoy(t)
 	quiet(t)
 	text := working
@@ -382,7 +382,7 @@ func TestEnvoyRejectsOnlyAnInvalidAccessLog(t *testing.T) {
 		input := working + "\n---\n{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador}, spec: {config: {ip_deny: [{peer: 192.0.2.1}], " + config + "}}}\n"
 		code, out, errs := call(t, input, "compile", "-", "--emit", "ads")
 		served := strings.Contains(out, "192.0.2.1") && strings.Contains(out, "HttpConnectionManager")
-		if !served || (code == exitFine) != valid || strings.Contains(out, "FileAccessLog") != valid || strings.Contains(errs, "is omitted: Envoy reports") == valid {
+		if !served || (code == exitOK) != valid || strings.Contains(out, "FileAccessLog") != valid || strings.Contains(errs, "is omitted: Envoy reports") == valid {
 			t.Errorf("%s: exit code %d, served %t: %s", config, code, served, errs)
 		}
 	}

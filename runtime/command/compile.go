@@ -83,7 +83,7 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			if err := t.finish(a, timed); err != nil {
 				return failure("writing timings: %w", err)
 			}
-			return verdict(r.Diagnostics, failOnWarning)
+			return exitStatus(r.Diagnostics, failOnWarning)
 		},
 	}
 	c.Flags().StringVarP(&dir, "output", "o", "", "Output `directory` for all parts. It is created if necessary.")

@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// corpusFrame is what the sound object of each broken input hangs on.
+// corpusFrame holds the objects that the valid object of each broken input depends on.
 const corpusFrame = `apiVersion: getambassador.io/v3alpha1
 kind: Listener
 metadata: {name: frame, namespace: frame}
@@ -28,8 +28,8 @@ metadata: {name: sound, namespace: frame}
 spec: {hostname: "*", prefix: /sound/, service: web}
 `
 
-// TestCorpus compiles each broken input beside sound ones: one clear finding, the right exit code, no panic, and
-// everything else in the output.
+// TestCorpus compiles each broken input together with valid objects. It expects one clear diagnostic, the right exit code,
+// no panic, and all valid objects in the output.
 func TestCorpus(t *testing.T) {
 	testenv.Integration(t)
 	quiet(t)

@@ -49,7 +49,7 @@ func (a *app) demoCommand() *cobra.Command {
 			ctx, cancel := context.WithCancelCause(c.Context())
 			defer cancel(nil)
 			up, backends := make(chan struct{}), make(chan error, 1)
-			// The backends end after Envoy, which still talks to them while it drains.
+			// Stop the backends after Envoy, which still sends them requests while it drains.
 			own, end := context.WithCancel(context.WithoutCancel(ctx))
 			go func() { backends <- demo.Serve(own, demo.Backends, up) }()
 			select {

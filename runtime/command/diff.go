@@ -86,7 +86,7 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			if err != nil {
 				return failure("writing the response: %w", err)
 			}
-			return verdict(now.Diagnostics, failOnWarning)
+			return exitStatus(now.Diagnostics, failOnWarning)
 		},
 	}
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json, or markdown for a pull request comment.")

@@ -20,18 +20,18 @@ func (a *app) writeDiff(r *compare.Report, errorCount int, notes, format string)
 	}
 	switch format {
 	case "markdown":
-		_, err = fmt.Fprintf(a.out, "**%s**\n%s", diffVerdict(r, errorCount), codeBlock(notes+details.String()))
+		_, err = fmt.Fprintf(a.out, "**%s**\n%s", diffSummary(r, errorCount), codeBlock(notes+details.String()))
 		return err
 	case "json":
 		err = writeJSON(a.out, r)
 	default:
-		_, err = fmt.Fprintf(a.out, "%s\n%s", diffVerdict(r, errorCount), &details)
+		_, err = fmt.Fprintf(a.out, "%s\n%s", diffSummary(r, errorCount), &details)
 	}
 	fmt.Fprint(a.err, notes)
 	return err
 }
 
-func diffVerdict(r *compare.Report, errorCount int) string {
+func diffSummary(r *compare.Report, errorCount int) string {
 	text := "Routing changes."
 	switch {
 	case r.Empty():
@@ -77,9 +77,9 @@ func diagnosticChanges(added, resolved []snapshot.Diagnostic) string {
 	for _, d := range resolved {
 		others = append(others, line("resolved: ", d))
 	}
-	const most = 3
-	if len(others) > most {
-		others = append(others[:most-1], fmt.Sprintf("%d more diagnostics differ; \"chancery check --baseline\" lists the new ones\n", len(others)-most+1))
+	const maxLines = 3
+	if len(others) > maxLines {
+		others = append(others[:maxLines-1], fmt.Sprintf("%d more diagnostics differ; \"chancery check --baseline\" lists the new ones\n", len(others)-maxLines+1))
 	}
 	return strings.Join(slices.Concat(failures, others), "")
 }
@@ -89,8 +89,8 @@ func countUnchangedGaps(r access.Report, all, added []snapshot.Diagnostic) []str
 	unchanged := map[string]bool{}
 	for _, d := range all {
 		// An old problem, such as a listener without its Secret, can be the reason why an edited route opens nothing.
-		explainsVerdict := !r.Widens && d.Code.Class == snapshot.Unresolved
-		unchanged[describeGap(d)] = !explainsVerdict && d.Code != input.UnseenModule
+		explainsResult := !r.Widens && d.Code.Class == snapshot.Unresolved
+		unchanged[describeGap(d)] = !explainsResult && d.Code != input.UnseenModule
 	}
 	for _, d := range added {
 		delete(unchanged, describeGap(d))

@@ -72,7 +72,7 @@ func TestAdmissionReviewOfEmbeddedObjects(t *testing.T) {
 		o := decodeTenantInput(t, tenantManifests(holder+fields)).objects[0]
 		review := fmt.Sprintf(`{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"uid": "1", "operation": "CREATE", "object": %s}}`, o.Raw)
 		exit, out, errs := call(t, review, "check", "--envoy", "none", "--admission-review", "-", file)
-		if (exit == exitFine) != (code == "") || !strings.Contains(out, code) || strings.Contains(out, "b/stored") {
+		if (exit == exitOK) != (code == "") || !strings.Contains(out, code) || strings.Contains(out, "b/stored") {
 			t.Errorf("%s: exit code %d, want a rejection only with %q\n%s%s", fields, exit, code, out, errs)
 		}
 	}

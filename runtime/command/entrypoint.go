@@ -32,7 +32,7 @@ One replica writes the status of objects.`,
 		Example: `  chancery entrypoint
   KUBECONFIG=~/.kube/config chancery entrypoint --envoy none
   AMBASSADOR_ID=internal AMBASSADOR_SINGLE_NAMESPACE=yes AMBASSADOR_NAMESPACE=gateways chancery entrypoint`,
-		Args:        takes(0, 0, ""),
+		Args:        argRange(0, 0, ""),
 		Annotations: map[string]string{settingsHelp: "all"},
 		RunE: func(c *cobra.Command, _ []string) error {
 			return a.entrypoint(c.Context(), func(at gateway.Addresses) {
@@ -86,7 +86,7 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 		ended := make(chan error, 1)
 		go func() { ended <- writer.Run(writing) }()
 		defer func() {
-			end() // and gives the lease away, so that another replica need not wait for it
+			end() // also releases the Lease, so that another replica need not wait for it to expire
 			if err := <-ended; err != nil {
 				log.Error("status writer failed", "error", err)
 			}
@@ -105,14 +105,14 @@ func (a *app) entrypoint(ctx context.Context, ready func(gateway.Addresses)) err
 		defer stop()
 	}
 	if s.ApiextAddress != "" {
-		end, err := a.answerConversions(ctx, config, log)
+		end, err := a.startConversionWebhook(ctx, config, log)
 		if err != nil {
 			return err
 		}
 		defer end()
 	}
 	if s.WebhookAddress != "" {
-		end, err := a.answerReviews(ctx, config, &g)
+		end, err := a.startAdmissionWebhook(ctx, config, &g)
 		if err != nil {
 			return err
 		}
@@ -136,7 +136,7 @@ func (a *app) kubeOptions(config *rest.Config, log *slog.Logger) kube.Options {
 	return o
 }
 
-// ownNamespace returns the namespace that the program runs in: the pod's, unless somebody says otherwise.
+// ownNamespace returns the namespace that Chancery runs in. It is the pod's namespace unless --namespace is set.
 func ownNamespace(s *settings.Settings) string { return cmp.Or(knownNamespace(s), s.Namespace) }
 
 // knownNamespace returns --namespace if it is set, or else the pod's namespace, or "".
@@ -159,7 +159,7 @@ func serviceAccountNamespace() string {
 	return strings.TrimSpace(string(text))
 }
 
-// clusterConfig returns the access to the cluster: that of the kubeconfig file where there is one, else the pod's own.
+// clusterConfig returns the client configuration from the kubeconfig file, or else the in-cluster configuration.
 func clusterConfig() (*rest.Config, error) {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	return restConfig(clientcmd.NewNonInteractiveDeferredLoadingClientConfig(rules, nil))

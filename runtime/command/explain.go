@@ -99,7 +99,7 @@ or has no ready endpoints.`,
 			if err != nil {
 				return failure("writing the response: %w", err)
 			}
-			return verdict(r.Diagnostics, false)
+			return exitStatus(r.Diagnostics, false)
 		},
 	}
 	c.Flags().StringVar(&object, "object", "", "The `object` to trace: KIND/NAMESPACE/NAME or KIND/NAME.")
@@ -107,7 +107,7 @@ or has no ready endpoints.`,
 	return c
 }
 
-// parseRequest reads what stands behind "--": method, URL and -H headers in any order, as curl takes them.
+// parseRequest parses the arguments after "--": an optional method and a URL, with -H headers in any position, as in curl.
 func parseRequest(args []string) (simulator.Request, error) {
 	var words, headers []string
 	for i := 0; i < len(args); i++ {
@@ -169,5 +169,5 @@ func (a *app) explainObject(r *translators.Result, name, format string) error {
 			return failure("writing the response: %w", err)
 		}
 	}
-	return verdict(r.Diagnostics, false)
+	return exitStatus(r.Diagnostics, false)
 }

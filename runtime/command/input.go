@@ -141,7 +141,7 @@ func (a *app) liveCluster() (*input.Cluster, error) {
 
 // moduleKinds returns the kinds that the Wasm modules of a snapshot read.
 func (a *app) moduleKinds(ctx context.Context, s *snapshot.Snapshot) ([]snapshot.GroupKind, error) {
-	end, err := a.takeModules(ctx, s)
+	end, err := a.loadModules(ctx, s)
 	if err != nil {
 		return nil, err
 	}

@@ -11,10 +11,10 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/join"
 )
 
-// initConfigDir is where an image may have manifests of its own (Emissary's fixed path).
+// initConfigDir is where a container image can include manifests (Emissary's fixed path).
 const initConfigDir = "/ambassador/init-config"
 
-// configDirs returns the folders of manifests that are there.
+// configDirs returns the manifest directories that exist.
 func (a *app) configDirs() (dirs []string) {
 	for _, dir := range []string{a.settings.ConfigDir, initConfigDir} {
 		if _, err := os.Stat(dir); dir != "" && !errors.Is(err, fs.ErrNotExist) {
@@ -24,9 +24,9 @@ func (a *app) configDirs() (dirs []string) {
 	return dirs
 }
 
-// joined adds to the gateway's source what else the settings name: folders of manifests beside a cluster, Istio's
-// certificate, and what programs of this machine hand in.
-func (a *app) joined(o *gateway.Options) (gateway.Source, error) {
+// joinSources combines the gateway's source with the other configured sources: Istio's certificate, snapshots that local
+// programs post, and, for a cluster, the manifest directories.
+func (a *app) joinSources(o *gateway.Options) (gateway.Source, error) {
 	s := a.settings
 	var parts []join.Part
 	if s.IstioDir != "" {

@@ -29,7 +29,7 @@ func (a *app) kubestatusCommand() *cobra.Command {
 This command supports scripts written for Emissary-ingress; entrypoint writes status automatically.`,
 		Example: `  chancery kubestatus mapping -n shop
   chancery kubestatus mapping quote -n shop -u status.json`,
-		Args: takes(1, 2, "KIND and an optional NAME"),
+		Args: argRange(1, 2, "KIND and an optional NAME"),
 		RunE: func(c *cobra.Command, args []string) error {
 			o := metav1.ListOptions{FieldSelector: fields, LabelSelector: labels}
 			if len(args) == 2 {

@@ -21,7 +21,7 @@ import (
 
 // config returns the evaluator's configuration from the settings and the loaded policies and Wasm modules.
 func (a *app) config() evaluate.Config {
-	c := evaluate.Config{Settings: a.settings, EnvoyVersion: a.envoyVersion, Policies: a.rules, Point: a.point, Admitting: a.admitter.Store, Shared: a.fallbacks}
+	c := evaluate.Config{Settings: a.settings, EnvoyVersion: a.envoyVersion, Policies: a.activePolicies, Point: a.point, Admitting: a.admitter.Store, Shared: a.fallbacks}
 	c.SeparateAdopted = a.input.separateAdopted
 	if a.modules != nil {
 		c.Extender = a.modules
@@ -45,7 +45,7 @@ func (a *app) offline(ctx context.Context, c evaluate.Config) (*evaluate.Offline
 // For static, see evaluate.Offline.
 func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snapshot, static bool) (r *translators.Result, validating time.Duration, err error) {
 	if c.Extender == nil {
-		end, err := a.takeModules(ctx, s)
+		end, err := a.loadModules(ctx, s)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -76,7 +76,7 @@ func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snaps
 	return r, e.Validating, nil
 }
 
-// timings are what --timings prints: one line of JSON, times in nanoseconds.
+// timings is the output of --timings: one line of JSON, with times in nanoseconds.
 type timings struct {
 	Load      time.Duration `json:"loadNanos"`
 	Admit     time.Duration `json:"admitNanos"`
@@ -100,7 +100,7 @@ type timings struct {
 	begun time.Time
 }
 
-// finish writes the line when it is wanted.
+// finish prints the timings if wanted is set.
 func (t *timings) finish(a *app, wanted bool) error {
 	if !wanted {
 		return nil
@@ -114,7 +114,7 @@ func (t *timings) finish(a *app, wanted bool) error {
 	return err
 }
 
-// compilePaths loads and compiles the paths from nothing.
+// compilePaths loads the paths and compiles them from scratch.
 func (a *app) compilePaths(ctx context.Context, paths []string) (*translators.Result, *timings, error) {
 	return a.evaluatePaths(ctx, paths, false)
 }

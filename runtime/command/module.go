@@ -49,7 +49,7 @@ func (a *app) moduleCRDCommand() *cobra.Command {
 		Use:     "crd",
 		Short:   "Print the CustomResourceDefinition of Translator",
 		Example: "  chancery module crd | kubectl apply -f -",
-		Args:    takes(0, 0, ""),
+		Args:    argRange(0, 0, ""),
 		RunE: func(*cobra.Command, []string) error {
 			_, err := a.out.Write(modules.Definition)
 			return err
@@ -57,8 +57,8 @@ func (a *app) moduleCRDCommand() *cobra.Command {
 	}
 }
 
-// refused turns an error of a module into an exit code: 1, for it is the input that is wrong.
-func refused(err error) error {
+// moduleError adds help text and exit code 1 to a Wasm module's error, because the Wasm module is part of the input.
+func moduleError(err error) error {
 	var f *fault.Error
 	if !errors.As(err, &f) || f.Code == nil {
 		return &status{exitErrors, err}
@@ -66,7 +66,7 @@ func refused(err error) error {
 	return &status{exitErrors, fmt.Errorf("%w\n  help: %s", err, f.Code.Cure)}
 }
 
-// oneModule is cobra's check for commands that take one module.
+// oneModule validates the arguments of commands that take one Wasm module.
 func oneModule(c *cobra.Command, args []string) error {
 	if len(args) != 1 {
 		return usage("%s takes one module, a .wasm file; see %q", c.CommandPath(), c.CommandPath()+" --help")
@@ -74,7 +74,7 @@ func oneModule(c *cobra.Command, args []string) error {
 	return nil
 }
 
-// readModule reads a module and, where there is one, the signature beside it.
+// readModule reads a Wasm module, and its signature file if that exists.
 func readModule(path string) (*source.Artifact, error) {
 	art, err := source.File{Path: path}.Fetch(context.Background())
 	if err != nil {
@@ -83,7 +83,7 @@ func readModule(path string) (*source.Artifact, error) {
 	return art, nil
 }
 
-// openModule reads a module, and what it says of itself.
+// openModule reads a Wasm module and inspects its manifest and interface.
 func openModule(path string) (*source.Artifact, *wasm.Info, error) {
 	art, err := readModule(path)
 	if err != nil {
@@ -91,12 +91,12 @@ func openModule(path string) (*source.Artifact, *wasm.Info, error) {
 	}
 	info, err := wasm.Inspect(art.Module)
 	if err != nil {
-		return nil, nil, refused(fmt.Errorf("%s: %w", path, err))
+		return nil, nil, moduleError(fmt.Errorf("%s: %w", path, err))
 	}
 	return art, info, nil
 }
 
-// specFlags are those that say how a module is configured.
+// specFlags are the flags that configure a Wasm module.
 type specFlags struct {
 	settings, translator string
 }
@@ -106,7 +106,7 @@ func (f *specFlags) add(c *cobra.Command) {
 	c.Flags().StringVar(&f.translator, "translator", "", "JSON `file` with the grant, settings and limits, like NAME.json in --modules.")
 }
 
-// spec returns the configuration of the module at the path. Without grant it gets what it asks for.
+// spec returns the configuration of the Wasm module at the path. If it has no grant, withDefaultGrant can add one.
 func (f *specFlags) spec(path string) (wasm.Spec, error) {
 	s := wasm.Spec{}
 	if f.translator != "" {
@@ -135,8 +135,8 @@ func (f *specFlags) spec(path string) (wasm.Spec, error) {
 	return s, nil
 }
 
-// granted completes a spec that grants nothing with what the manifest asks for.
-func granted(s wasm.Spec, m *abi.Manifest) wasm.Spec {
+// withDefaultGrant grants everything that the manifest requests if the spec has no grant.
+func withDefaultGrant(s wasm.Spec, m *abi.Manifest) wasm.Spec {
 	s.Name = m.Name
 	s.Grant = s.Grant.WithDefault(wasm.Grant{Phases: m.Phases, Reads: m.Reads, Writes: m.Writes, Namespaces: []string{"*"}})
 	return s
@@ -155,7 +155,7 @@ func (a *app) moduleActionCommand(name, short string) *cobra.Command {
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			text, err := a.operate(c.Context(), "modules/"+name, url.Values{"name": {args[0]}})
+			text, err := a.postAction(c.Context(), "modules/"+name, url.Values{"name": {args[0]}})
 			if err != nil {
 				return err
 			}

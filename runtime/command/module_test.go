@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// newModule starts a new module by the command and builds it with the standard toolchain.
+// newModule creates a project with "module new" and builds it with the standard toolchain.
 func newModule(t *testing.T, name string, flags ...string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), name)
@@ -55,7 +55,8 @@ metadata: {name: hello, namespace: default}
 spec: {path: /hello, text: Good morning.}
 `
 
-// TestModuleCommands goes the way of an author: new, build, inspect, verify, test, run, bench, sign, and every wrong turn on it.
+// TestModuleCommands follows an author's workflow, with its error cases: new, build, inspect, verify, test, run, bench,
+// sign.
 func TestModuleCommands(t *testing.T) {
 	testenv.Integration(t)
 	dir := newModule(t, "greeter")
@@ -121,7 +122,7 @@ func TestModuleCommands(t *testing.T) {
 		t.Errorf("check with the module says %d\n%s", code, out)
 	}
 
-	// Another byte, and the signature is none any more.
+	// Changing one byte invalidates the signature.
 	text, err := os.ReadFile(module)
 	if err == nil {
 		text[len(text)-1] ^= 1
@@ -138,7 +139,7 @@ func TestModuleCommands(t *testing.T) {
 	}
 }
 
-// TestScaffolds: what "module new" writes is complete for every phase.
+// TestScaffolds checks that "module new" writes a complete project for every phase.
 func TestScaffolds(t *testing.T) {
 	testenv.Integration(t)
 	for phase := range scaffolds {

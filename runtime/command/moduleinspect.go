@@ -147,7 +147,7 @@ contain a signature by one of the keys. With --translator, the grant must cover 
 				err = wasm.Permit(info.Manifest, spec)
 			}
 			if err != nil {
-				return refused(fmt.Errorf("%s: %w", args[0], err))
+				return moduleError(fmt.Errorf("%s: %w", args[0], err))
 			}
 			signed := "not required"
 			if root != nil {
@@ -209,7 +209,7 @@ func (a *app) moduleSignCommand() *cobra.Command {
 			statement.NotBefore = time.Now().UTC().Truncate(time.Second)
 			signature, err := trust.Sign(private, statement, art.Signature)
 			if err != nil {
-				return refused(err)
+				return moduleError(err)
 			}
 			if err := os.WriteFile(args[0]+source.SignatureSuffix, signature, 0o644); err != nil {
 				return failure("%w", err)
@@ -259,11 +259,11 @@ func (a *app) modulePackCommand() *cobra.Command {
 			}
 			packed, err := wasm.SetManifest(art.Module, text)
 			if err != nil {
-				return refused(fmt.Errorf("%s: %w", manifest, err))
+				return moduleError(fmt.Errorf("%s: %w", manifest, err))
 			}
 			info, err := wasm.Inspect(packed)
 			if err != nil {
-				return refused(fmt.Errorf("%s: %w", args[0], err))
+				return moduleError(fmt.Errorf("%s: %w", args[0], err))
 			}
 			if err := os.WriteFile(args[0], packed, 0o644); err != nil {
 				return failure("%w", err)
@@ -275,7 +275,7 @@ func (a *app) modulePackCommand() *cobra.Command {
 	return c
 }
 
-// writeModules shows the state of modules for people.
+// writeModules prints the state of Wasm modules as text.
 func writeModules(out io.Writer, all []modules.Report) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	for _, r := range all {

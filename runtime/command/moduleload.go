@@ -18,15 +18,15 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/trust"
 )
 
-// settleTime is how long a command waits for modules to be fetched, compiled and tried.
+// settleTime is how long a command waits for Wasm modules to be fetched, compiled and validated.
 const settleTime = 10 * time.Minute
 
-// modulesOnce returns modules as the settings have them, for one compile; with specs, these and no others.
+// modulesOnce returns the Wasm modules for a single compile: those in specs if there are any, or else the configured ones.
 func (a *app) modulesOnce(specs ...wasm.Spec) (*modules.Modules, error) {
-	return a.newModules(a.settings.StateDir, modules.Options{Specs: specs, Once: true, Ask: a.asking, Log: slog.New(slog.DiscardHandler)})
+	return a.newModules(a.settings.StateDir, modules.Options{Specs: specs, Once: true, Ask: a.validateWithModules, Log: slog.New(slog.DiscardHandler)})
 }
 
-// newModules returns modules as the settings have them. What is kept between runs is kept in dir.
+// newModules returns the Wasm modules that the settings configure. Their persistent state is stored in dir.
 func (a *app) newModules(dir string, o modules.Options) (*modules.Modules, error) {
 	s := a.settings
 	o.Namespaces, o.Poll = s.PlatformNamespaces(), time.Minute
@@ -100,8 +100,8 @@ func (a *app) compareModuleAccess(ctx context.Context, c modules.Change) []strin
 	return new(access.Comparer).Warnings(results[0], results[1], true)
 }
 
-// takeModules brings the modules of a snapshot up before a compile from nothing, and returns what ends them.
-func (a *app) takeModules(ctx context.Context, s *snapshot.Snapshot) (end func(), err error) {
+// loadModules loads a snapshot's Wasm modules for a compile from scratch. The returned function closes them.
+func (a *app) loadModules(ctx context.Context, s *snapshot.Snapshot) (end func(), err error) {
 	if a.settings.Modules == "" && !modules.Configures(s) {
 		return func() {}, nil
 	}

@@ -20,7 +20,7 @@ var labelName = regexp.MustCompile(`^[a-z0-9]([a-z0-9-]*[a-z0-9])?$`)
 //go:embed scaffold
 var goldenCases embed.FS
 
-// scaffold is what a new Wasm module of a phase starts with.
+// scaffold is the project template for a Wasm module of one phase.
 type scaffold struct {
 	reads, writes, code string
 	// request is the request.json of the golden case.

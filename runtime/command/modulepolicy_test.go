@@ -37,8 +37,8 @@ metadata: {name: fine, namespace: default}
 spec: {redirects: [{from: /fine/, to: "https://www.example.com/fine"}]}
 `
 
-// TestPoliciesOnModules: policies hold for what modules read and for what they make. A denied object of a kind that only a module knows takes
-// what was made of it along; a core object that a module makes is denied as one of the manifests would be, and its source is told.
+// Policies apply to the inputs and outputs of Wasm modules. Denying an object of a custom kind also removes the objects
+// generated from it. A generated core object is denied like any other, and the denial is reported on its source.
 func TestPoliciesOnModules(t *testing.T) {
 	testenv.Integration(t)
 	dir := t.TempDir()
@@ -89,7 +89,7 @@ func TestPoliciesOnModules(t *testing.T) {
 					t.Errorf("%q does not go on:\n%s", text, out)
 				}
 			}
-			if want := map[bool]int{true: exitErrors, false: exitFine}[c.object != ""]; code != want {
+			if want := map[bool]int{true: exitErrors, false: exitOK}[c.object != ""]; code != want {
 				t.Errorf("exit code %d, not %d", code, want)
 			}
 			if _, found := runText(t, append([]string{"check", "--envoy", "none"}, args...)...); c.object != "" && (!strings.Contains(found, "not here") || !strings.Contains(found, c.object)) {

@@ -21,7 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
 
-// withModule compiles the paths without and with one module.
+// withModule compiles the paths without and with one Wasm module.
 func (a *app) withModule(ctx context.Context, paths []string, spec wasm.Spec) (plain, extended *translators.Result, state modules.Report, err error) {
 	if plain, _, err = a.compilePaths(ctx, paths); err != nil {
 		return nil, nil, state, err
@@ -38,9 +38,9 @@ func (a *app) withModule(ctx context.Context, paths []string, spec wasm.Spec) (p
 	if s, err := m.Host().Find(spec.Name); err != nil {
 		return nil, nil, state, failure("%w", err)
 	} else if s.SpecErr != nil {
-		return nil, nil, state, refused(s.SpecErr)
+		return nil, nil, state, moduleError(s.SpecErr)
 	} else if s.Live == nil {
-		return nil, nil, state, refused(fmt.Errorf("rejected at %s: %w", s.Candidate.Stage, s.Candidate.Err))
+		return nil, nil, state, moduleError(fmt.Errorf("rejected at %s: %w", s.Candidate.Stage, s.Candidate.Err))
 	}
 	config := a.config()
 	config.Extender = m
@@ -74,7 +74,7 @@ usage, and the differences as "chancery diff" does. It is granted everything tha
 			if err != nil {
 				return err
 			}
-			plain, extended, state, err := a.withModule(c.Context(), from, granted(spec, info.Manifest))
+			plain, extended, state, err := a.withModule(c.Context(), from, withDefaultGrant(spec, info.Manifest))
 			if err != nil {
 				return err
 			}
@@ -104,7 +104,7 @@ usage, and the differences as "chancery diff" does. It is granted everything tha
 			if err != nil {
 				return failure("writing the response: %w", err)
 			}
-			return verdict(appeared, false)
+			return exitStatus(appeared, false)
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths`: files, directories or -.")
@@ -113,7 +113,7 @@ usage, and the differences as "chancery diff" does. It is granted everything tha
 	return c
 }
 
-// writeOperations shows what was written, fields of one item together.
+// writeOperations prints a Wasm module's operations, with the fields grouped by item.
 func (a *app) writeOperations(all []translators.Written) {
 	if len(all) == 0 {
 		fmt.Fprintln(a.out, "no operations")
@@ -173,7 +173,7 @@ For the slowest unit, it compares the best times with Chancery's metering, with 
 			if err != nil {
 				return err
 			}
-			return a.bench(c.Context(), art.Module, granted(spec, info.Manifest), info, r, rounds, format)
+			return a.bench(c.Context(), art.Module, withDefaultGrant(spec, info.Manifest), info, r, rounds, format)
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths`: files, directories or -.")
@@ -183,8 +183,8 @@ For the slowest unit, it compares the best times with Chancery's metering, with 
 	return c
 }
 
-// measured is the best run of one unit.
-type measured struct {
+// unitMeasurement is the best run of one unit.
+type unitMeasurement struct {
 	Phase string     `json:"phase"`
 	Unit  string     `json:"unit"`
 	Usage wasm.Usage `json:"usage"`
@@ -194,30 +194,30 @@ func (a *app) bench(ctx context.Context, binary []byte, spec wasm.Spec, info *wa
 	begun := time.Now()
 	trial, err := wasm.Try(ctx, binary, spec)
 	if err != nil {
-		return refused(err)
+		return moduleError(err)
 	}
 	defer trial.Close()
 	compiled := time.Since(begun)
 	fronts, known := a.config().NewCompiler().FrontEnds(), evaluate.FrontEndKinds()
-	var all []measured
+	var all []unitMeasurement
 	var slowest wasm.Unit
 	var slowestPhase abi.Phase
 	for _, p := range info.Manifest.Phases {
 		for _, u := range modules.UnitsFor(r, fronts, known, trial.Handle(), p) {
-			best := measured{Phase: string(p), Unit: u.Key}
+			best := unitMeasurement{Phase: string(p), Unit: u.Key}
 			for i := range rounds {
 				_, used, err := trial.Translate(ctx, p, u)
 				if err != nil {
-					return refused(fmt.Errorf("%s %s: %w", p, u.Key, err))
+					return moduleError(fmt.Errorf("%s %s: %w", p, u.Key, err))
 				}
 				if i == 0 || used.Time < best.Usage.Time {
 					best.Usage = used
 				}
 			}
 			if best.Usage.Time == 0 {
-				continue // nothing in it that the module reads
+				continue // the unit has no item that the Wasm module reads
 			}
-			if len(all) == 0 || best.Usage.Time > slices.MaxFunc(all, func(a, b measured) int { return cmp.Compare(a.Usage.Time, b.Usage.Time) }).Usage.Time {
+			if len(all) == 0 || best.Usage.Time > slices.MaxFunc(all, func(a, b unitMeasurement) int { return cmp.Compare(a.Usage.Time, b.Usage.Time) }).Usage.Time {
 				slowest, slowestPhase = u, p
 			}
 			all = append(all, best)
@@ -228,14 +228,14 @@ func (a *app) bench(ctx context.Context, binary []byte, spec wasm.Spec, info *wa
 	}
 	guards, err := wasm.Compare(ctx, binary, spec, slowestPhase, slowest, rounds)
 	if err != nil {
-		return refused(err)
+		return moduleError(err)
 	}
 	if format == "json" {
 		return writeJSON(a.out, map[string]any{"compileNanos": compiled, "units": all, "slowest": slowest.Key, "guards": guards})
 	}
 	w := tabwriter.NewWriter(a.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintf(w, "compiled in %s; %s, best of %s\n\nPHASE\tUNIT\tTIME\tFUEL\tPAGES\n", compiled.Round(time.Millisecond), report.Count(len(all), "unit"), report.Count(rounds, "run"))
-	slices.SortStableFunc(all, func(a, b measured) int { return cmp.Compare(b.Usage.Time, a.Usage.Time) })
+	slices.SortStableFunc(all, func(a, b unitMeasurement) int { return cmp.Compare(b.Usage.Time, a.Usage.Time) })
 	var sum wasm.Usage
 	for i, m := range all {
 		if i < 20 {

@@ -29,12 +29,12 @@ type fixture struct {
 	// Items are those that the module added or changed, Removed those that it removed.
 	Items []abi.Item `json:"items,omitempty"`
 	// Routes and Clusters take the place of Items in a case with manifests, and Diagnostics that of Findings.
-	Routes      []*ir.Route    `json:"routes,omitempty"`
-	Clusters    []*ir.Cluster  `json:"clusters,omitempty"`
-	Diagnostics []string       `json:"diagnostics,omitempty"`
-	Removed     []string       `json:"removed,omitempty"`
-	Written     []fixtureWrite `json:"written,omitempty"`
-	Findings    []wasmFinding  `json:"findings,omitempty"`
+	Routes      []*ir.Route      `json:"routes,omitempty"`
+	Clusters    []*ir.Cluster    `json:"clusters,omitempty"`
+	Diagnostics []string         `json:"diagnostics,omitempty"`
+	Removed     []string         `json:"removed,omitempty"`
+	Written     []fixtureWrite   `json:"written,omitempty"`
+	Findings    []wasmDiagnostic `json:"findings,omitempty"`
 	// Error is the code of the failure, where the case fails.
 	Error string `json:"error,omitempty"`
 }
@@ -50,7 +50,7 @@ type fixtureWrite struct {
 // The input of a case is one of these files. If it has both, the request is used.
 const requestFile, manifestsFile = "request.json", "input.yaml"
 
-type wasmFinding = abi.Diagnostic
+type wasmDiagnostic = abi.Diagnostic
 
 func (a *app) moduleTestCommand() *cobra.Command {
 	var update bool
@@ -95,21 +95,21 @@ both results must match want.json. --update rewrites want.json; review the chang
 				fmt.Fprintf(a.err, "note: the copy of the SDK, version %s, differs from this program's; run: chancery module update-sdk\n", sdk.version)
 			}
 			spec.Fresh = true // each call in an instance of its own
-			trials := trials{}
-			defer trials.close()
+			compiled := compiledModules{}
+			defer compiled.close()
 			failed := 0
 			for _, dir := range cases {
 				begun := time.Now()
-				difference, err := a.runCase(c.Context(), trials, art.Module, spec, dir, update)
+				difference, err := a.runCase(c.Context(), compiled, art.Module, spec, dir, update)
 				if err != nil {
 					return err
 				}
-				verdict := "ok"
+				outcome := "ok"
 				if difference != "" {
-					verdict = "FAIL"
+					outcome = "FAIL"
 					failed++
 				}
-				fmt.Fprintf(a.out, "%-4s  %s  %s\n%s", verdict, dir, time.Since(begun).Round(time.Millisecond), difference)
+				fmt.Fprintf(a.out, "%-4s  %s  %s\n%s", outcome, dir, time.Since(begun).Round(time.Millisecond), difference)
 			}
 			fmt.Fprintf(a.out, "%s, %d failed\n", report.Count(len(cases), "case"), failed)
 			if failed > 0 {
@@ -158,8 +158,8 @@ func findCases(dir string) ([]string, error) {
 	return slices.Compact(cases), nil
 }
 
-// runCase returns how the outcome differs from what is wanted, "" when it does not.
-func (a *app) runCase(ctx context.Context, trials trials, binary []byte, spec wasm.Spec, dir string, update bool) (string, error) {
+// runCase returns the difference between the outcome and want.json, or "" if they match.
+func (a *app) runCase(ctx context.Context, compiled compiledModules, binary []byte, spec wasm.Spec, dir string, update bool) (string, error) {
 	if settings, err := os.ReadFile(filepath.Join(dir, "settings.json")); err == nil {
 		spec.Settings = settings
 	} else if !errors.Is(err, fs.ErrNotExist) {
@@ -171,7 +171,7 @@ func (a *app) runCase(ctx context.Context, trials trials, binary []byte, spec wa
 		if errors.Is(err, fs.ErrNotExist) {
 			outcomes[i], err = a.runManifests(ctx, binary, spec, filepath.Join(dir, manifestsFile))
 		} else {
-			outcomes[i], err = runRequest(ctx, trials, binary, spec, filepath.Join(dir, requestFile))
+			outcomes[i], err = runRequest(ctx, compiled, binary, spec, filepath.Join(dir, requestFile))
 		}
 		if err != nil {
 			return "", err
@@ -195,10 +195,10 @@ func (a *app) runCase(ctx context.Context, trials trials, binary []byte, spec wa
 	if err != nil {
 		return "", &status{exitUsage, err}
 	}
-	return unlike(string(wanted), string(got)), nil
+	return firstDifference(string(wanted), string(got)), nil
 }
 
-func runRequest(ctx context.Context, trials trials, binary []byte, spec wasm.Spec, path string) (fixture, error) {
+func runRequest(ctx context.Context, compiled compiledModules, binary []byte, spec wasm.Spec, path string) (fixture, error) {
 	text, err := os.ReadFile(path)
 	if err != nil {
 		return fixture{}, &status{exitUsage, err}
@@ -207,7 +207,7 @@ func runRequest(ctx context.Context, trials trials, binary []byte, spec wasm.Spe
 	if err := jsonv2.Unmarshal(text, &request, jsonv2.RejectUnknownMembers(true)); err != nil {
 		return fixture{}, usage("%s: %w", path, err)
 	}
-	trial, err := trials.get(ctx, binary, spec)
+	trial, err := compiled.get(ctx, binary, spec)
 	if err != nil {
 		return fixture{}, err
 	}
@@ -218,9 +218,9 @@ func runRequest(ctx context.Context, trials trials, binary []byte, spec wasm.Spe
 func (a *app) runManifests(ctx context.Context, binary []byte, spec wasm.Spec, path string) (f fixture, err error) {
 	info, err := wasm.Inspect(binary)
 	if err != nil {
-		return f, refused(err)
+		return f, moduleError(err)
 	}
-	plain, extended, _, err := a.withModule(ctx, []string{path}, granted(spec, info.Manifest))
+	plain, extended, _, err := a.withModule(ctx, []string{path}, withDefaultGrant(spec, info.Manifest))
 	if err != nil {
 		return f, err
 	}
@@ -256,22 +256,22 @@ func missingFrom[Node any](list, nodes []Node) (missing []Node) {
 	return missing
 }
 
-// trials are compiled modules by their settings.
-type trials map[string]*wasm.Trial
+// compiledModules caches compiled Wasm modules by their settings.
+type compiledModules map[string]*wasm.Trial
 
-func (t trials) get(ctx context.Context, binary []byte, spec wasm.Spec) (*wasm.Trial, error) {
+func (t compiledModules) get(ctx context.Context, binary []byte, spec wasm.Spec) (*wasm.Trial, error) {
 	if one := t[string(spec.Settings)]; one != nil {
 		return one, nil
 	}
 	one, err := wasm.Try(ctx, binary, spec)
 	if err != nil {
-		return nil, refused(err)
+		return nil, moduleError(err)
 	}
 	t[string(spec.Settings)] = one
 	return one, nil
 }
 
-func (t trials) close() {
+func (t compiledModules) close() {
 	for _, one := range t {
 		one.Close()
 	}
@@ -322,8 +322,8 @@ func indented(f fixture) []byte {
 // clusterHash matches the end of a cluster's name, which can change with the release of Chancery.
 var clusterHash = regexp.MustCompile(`("cluster_[^"]*)-[0-9a-f]{16}"`)
 
-// unlike shows the first lines that differ.
-func unlike(want, got string) string {
+// firstDifference formats the first pair of lines that differ.
+func firstDifference(want, got string) string {
 	if want == got {
 		return ""
 	}

@@ -11,8 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// objecting is a module that makes nothing of a MaintenancePage, but finds fault with the one that is called noon when it is asked.
-func objecting() []byte {
+// rejectingModule returns a Wasm module that generates nothing, but whose validate export rejects the MaintenancePage
+// named noon.
+func rejectingModule() []byte {
 	g := wasmtest.Guest{Manifest: wasmtest.Manifest(), Translate: wasmtest.Packed(0, 0),
 		Answer: `{"diagnostics":[{"severity":"error","item":{"kind":"MaintenancePage.pages.example.com","namespace":"default","name":"noon"},"path":"spec.body","message":"the text is too short","help":"say more"}]}`}
 	g.Validate = wasmtest.Packed(wasmtest.AnswerAt, uint32(len(g.Answer)))
@@ -21,10 +22,10 @@ func objecting() []byte {
 	return g.Bytes()
 }
 
-// TestValidateExport: check and the admission webhook ask a module's validate about objects of the kinds that it reads; a compile does not.
+// check and the admission webhook call a Wasm module's validate export for the kinds that it reads. compile does not.
 func TestValidateExport(t *testing.T) {
 	dir := t.TempDir()
-	for name, text := range map[string][]byte{"modules/objecting.wasm": objecting(), "in/in.yaml": []byte(lowered)} {
+	for name, text := range map[string][]byte{"modules/objecting.wasm": rejectingModule(), "in/in.yaml": []byte(lowered)} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -38,7 +39,7 @@ func TestValidateExport(t *testing.T) {
 	if code, out := run("check", in, "--envoy", "none"); code != exitErrors || strings.Count(out, "the text is too short") != 1 || !strings.Contains(out, "in.yaml:15") {
 		t.Errorf("check exits with %d and says\n%s", code, out)
 	}
-	if code, out := run("compile", in, "--emit", "ir"); code != exitFine || strings.Contains(out, "too short") {
+	if code, out := run("compile", in, "--emit", "ir"); code != exitOK || strings.Contains(out, "too short") {
 		t.Errorf("compile exits with %d and says\n%s", code, out)
 	}
 	review := func(name string) string {
@@ -56,7 +57,7 @@ func TestValidateExport(t *testing.T) {
 	if code, out := run("check", "--admission-review", review("noon")); code != exitErrors || !strings.Contains(out, `"allowed": false`) || !strings.Contains(out, "spec.body: module objecting: the text is too short") {
 		t.Errorf("the review of a bad object exits with %d and says\n%s", code, out)
 	}
-	if code, out := run("check", "--admission-review", review("other")); code != exitFine || !strings.Contains(out, `"allowed": true`) {
+	if code, out := run("check", "--admission-review", review("other")); code != exitOK || !strings.Contains(out, `"allowed": true`) {
 		t.Errorf("the review of a good object exits with %d and says\n%s", code, out)
 	}
 }

@@ -93,7 +93,7 @@ func block(n *yaml.Node) {
 	}
 }
 
-// writeAll writes every part to the directory. What may hold keys is readable by its owner only.
+// writeAll writes every part to the directory. Files that may contain private keys are readable only by their owner.
 func (o output) writeAll(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err

@@ -23,9 +23,9 @@ import (
 
 const teams = "../../policies/testdata/teams"
 
-// teamsVerdicts is the documented table: object, field, verdict, policy and the place of its rule; of the library's the file alone,
-// for its lines are not this test's.
-const teamsVerdicts = `bank-2 spec.timeout_ms info CH-POLICY-043 timeouts library/timeouts_bounded.rego:
+// teamsDecisions is the documented table: object, field, decision, policy and the rule's position. Library rules have no
+// line number, so that edits of the library do not break this test.
+const teamsDecisions = `bank-2 spec.timeout_ms info CH-POLICY-043 timeouts library/timeouts_bounded.rego:
 bank-4 spec.bypass_auth error CH-POLICY-040 bypass library/no_bypass_auth.rego:
 bank-9 metadata error CH-POLICY-040 limits library/tenant_limits.rego:
 news-1 spec.add_request_headers.X-Forwarded-For error CH-POLICY-040 headers library/header_safety.rego:
@@ -37,8 +37,8 @@ shop-5 spec.timeout_ms error CH-POLICY-040 timeouts library/timeouts_bounded.reg
 shop-7 spec.idle_timeout_ms error CH-POLICY-040 timeouts library/timeouts_bounded.rego:
 `
 
-// verdictTable renders the findings of policies, mutations left out.
-func verdictTable(ds []report.Finding) string {
+// decisionTable formats the policies' diagnostics, except for mutations.
+func decisionTable(ds []report.Finding) string {
 	var rows []string
 	for _, d := range ds {
 		if d.Policy == nil || d.Code == "CH-POLICY-064" {
@@ -56,7 +56,7 @@ func verdictTable(ds []report.Finding) string {
 	return strings.Join(rows, "")
 }
 
-// copyTeams copies the manifests and the guardrails to temporary folders, with the ports filled in.
+// copyTeams copies the manifests and the guardrails to temporary directories, with the ports filled in.
 func copyTeams(t *testing.T, clear, backend int) (manifests, guardrails string) {
 	t.Helper()
 	manifests, guardrails = t.TempDir(), t.TempDir()
@@ -79,8 +79,8 @@ func copyTeams(t *testing.T, clear, backend int) (manifests, guardrails string) 
 	return manifests, guardrails
 }
 
-// TestPolicyVerdicts: three tenants, 30 Mappings and nine policies give one table, from check and from compile.
-func TestPolicyVerdicts(t *testing.T) {
+// TestPolicyDecisions: three tenants, 30 Mappings and nine policies give one table, from check and from compile.
+func TestPolicyDecisions(t *testing.T) {
 	quiet(t)
 	manifests, guardrails := copyTeams(t, 8080, 9000)
 	for _, args := range [][]string{
@@ -93,8 +93,8 @@ func TestPolicyVerdicts(t *testing.T) {
 		if err := json.Unmarshal([]byte(out), &doc); err != nil {
 			t.Fatalf("%v: %v\n%s", args, err, errs)
 		}
-		if got := verdictTable(doc.Diagnostics); code != exitErrors || got != teamsVerdicts {
-			t.Errorf("%v: exit code %d\n%s\nwant\n%s", args, code, got, teamsVerdicts)
+		if got := decisionTable(doc.Diagnostics); code != exitErrors || got != teamsDecisions {
+			t.Errorf("%v: exit code %d\n%s\nwant\n%s", args, code, got, teamsDecisions)
 		}
 	}
 	code, out, _ := call(t, "", "compile", "--emit", "ir", "--policies", guardrails, manifests)
@@ -103,8 +103,8 @@ func TestPolicyVerdicts(t *testing.T) {
 	}
 }
 
-// TestPolicySwap: with a real Envoy a denied Mapping answers 404 and the others are served, before and after the rules are
-// replaced in the running process, and no request fails meanwhile.
+// On a real Envoy, a denied Mapping returns 404 and the others are served, both before and after the policies are replaced
+// in the running process. No request fails meanwhile.
 func TestPolicySwap(t *testing.T) {
 	testenv.Envoy(t)
 	quiet(t)
@@ -123,17 +123,17 @@ func TestPolicySwap(t *testing.T) {
 			t.Errorf("%s answers %d %q, want %d", path, code, body, want)
 		}
 	}
-	if got := verdictTable(s.findings()); got != teamsVerdicts {
-		t.Errorf("the server says\n%s\nwant\n%s", got, teamsVerdicts)
+	if got := decisionTable(s.diagnostics()); got != teamsDecisions {
+		t.Errorf("the server says\n%s\nwant\n%s", got, teamsDecisions)
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	var traffic sync.WaitGroup
-	var asked, failed atomic.Int64
+	var requests, failed atomic.Int64
 	traffic.Go(func() {
 		for ctx.Err() == nil {
-			asked.Add(1)
+			requests.Add(1)
 			if code, body := s.get("news.example.com", "/news-2/"); code != 200 {
 				failed.Add(1)
 				t.Errorf("during the swap: %d %q", code, body)
@@ -173,7 +173,7 @@ func TestPolicySwap(t *testing.T) {
 	if err := json.Unmarshal([]byte(out), &now); err != nil || len(now.Policies.Revisions) != 4 {
 		t.Fatalf("the revisions are not told: %v\n%s", err, out)
 	}
-	if code, out, errs := call(t, "", append([]string{"policy", "rollback", now.Policies.Revisions[1].Digest[:10]}, port...)...); code != exitFine || !strings.Contains(out, "active (rolled back)") {
+	if code, out, errs := call(t, "", append([]string{"policy", "rollback", now.Policies.Revisions[1].Digest[:10]}, port...)...); code != exitOK || !strings.Contains(out, "active (rolled back)") {
 		t.Errorf("rollback: exit code %d\n%s%s", code, out, errs)
 	}
 	testenv.Eventually(t, "the revision before governs", answers("bank.example.com", "/bank-3/", 404))
@@ -185,8 +185,8 @@ func TestPolicySwap(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"status"}, exitFine, "active (rolled back)"},
-		{[]string{"status", "--format", "json"}, exitFine, `"rolledBack": true`},
+		{[]string{"status"}, exitOK, "active (rolled back)"},
+		{[]string{"status", "--format", "json"}, exitOK, `"rolledBack": true`},
 		{[]string{"policy", "rollback", "none"}, exitErrors, `no stored revision matches "none"`},
 		{[]string{"policy", "rollback", "--state-dir", t.TempDir()}, exitFailure, "operator.token"},
 	} {
@@ -221,11 +221,11 @@ func TestPolicySwap(t *testing.T) {
 			t.Errorf("no %s in the decision log:\n%s", want, decisions)
 		}
 	}
-	t.Logf("%d requests during the swaps, %d failed", asked.Load(), failed.Load())
+	t.Logf("%d requests during the swaps, %d failed", requests.Load(), failed.Load())
 }
 
-// findings asks the server what it has found.
-func (s *served) findings() []report.Finding {
+// diagnostics fetches the server's current diagnostics.
+func (s *served) diagnostics() []report.Finding {
 	s.t.Helper()
 	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/diag/?json=true", s.health))
 	if err != nil {
@@ -259,24 +259,24 @@ func TestPolicyCommands(t *testing.T) {
 		code int
 		want string
 	}{
-		{[]string{"policy", "test", guardrails}, exitFine, "3 of 3 tests passed, 100.0 % of 2 rules covered"},
+		{[]string{"policy", "test", guardrails}, exitOK, "3 of 3 tests passed, 100.0 % of 2 rules covered"},
 		{[]string{"policy", "test", "--run", "missing", "--threshold", "90", guardrails}, exitErrors, "not covered: chancery.admission.owner.warn"},
-		{[]string{"policy", "test", "--format", "junit", guardrails}, exitFine, `<testcase name="test_missing"`},
+		{[]string{"policy", "test", "--format", "junit", guardrails}, exitOK, `<testcase name="test_missing"`},
 		{[]string{"policy", "test", broken}, exitFailure, ""},
 		{[]string{"policy", "test", manifests}, exitUsage, ""},
 		{[]string{"policy", "check", broken}, exitFailure, "typo.rego:3: error: undefined ref: input.object.spec.prefx"},
 		{[]string{"policy", "check", "/no/such"}, exitUsage, ""},
 		{[]string{"check", "--envoy", "none", "--policies", broken, manifests}, exitFailure, "CH-POLICY-023"},
-		{[]string{"policy", "diff", broken, guardrails, "--from", manifests}, exitFine, "denied -> changed"},
+		{[]string{"policy", "diff", broken, guardrails, "--from", manifests}, exitOK, "denied -> changed"},
 		{[]string{"policy", "diff", guardrails, broken, "--from", manifests}, exitFailure, "newly denied: 8 objects of tenant bank"},
-		{[]string{"policy", "diff", guardrails, guardrails, "--from", manifests}, exitFine, "no policy decision changes"},
-		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/shop/shop-7"}, exitFine, "spec.timeout_ms: (absent) -> 5000 by default-timeout"},
+		{[]string{"policy", "diff", guardrails, guardrails, "--from", manifests}, exitOK, "no policy decision changes"},
+		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/shop/shop-7"}, exitOK, "spec.timeout_ms: (absent) -> 5000 by default-timeout"},
 		{[]string{"explain", "--policies", guardrails, manifests, "--", "http://bank.example.com/bank-3/"}, exitErrors, "spec.timeout_ms: (absent) -> 5000 by default-timeout at library/default_timeout.rego:"},
 		{[]string{"explain", "--policies", guardrails, manifests, "--object", "Mapping/bank/bank-4"}, exitErrors, "bypass_auth is not allowed on /bank-4/"},
-		{[]string{"policy", "schema", "input", "--kind", "Mapping"}, exitFine, `"prefix_regex"`},
+		{[]string{"policy", "schema", "input", "--kind", "Mapping"}, exitOK, `"prefix_regex"`},
 		{[]string{"policy", "schema", "nothing"}, exitUsage, ""},
-		{[]string{"policy", "docs", guardrails}, exitFine, "## owner"},
-		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1"}, exitFine, "per object"},
+		{[]string{"policy", "docs", guardrails}, exitOK, "## owner"},
+		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1"}, exitOK, "per object"},
 	} {
 		code, out, errs := call(t, "", c.args...)
 		if code != c.code || !strings.Contains(out, c.want) {
@@ -299,10 +299,10 @@ func TestAdmissionReview(t *testing.T) {
 		code   int
 		want   []string
 	}{
-		"allowed":  {mapping("new", `,"timeout_ms":10`), exitFine, []string{`"allowed": true`, `"uid": "u-1"`}},
-		"changed":  {mapping("new", ``), exitFine, []string{`"allowed": true`, `"patchType": "JSONPatch"`}},
+		"allowed":  {mapping("new", `,"timeout_ms":10`), exitOK, []string{`"allowed": true`, `"uid": "u-1"`}},
+		"changed":  {mapping("new", ``), exitOK, []string{`"allowed": true`, `"patchType": "JSONPatch"`}},
 		"denied":   {mapping("new", `,"bypass_auth":true`), exitErrors, []string{`"allowed": false`, "bypass_auth is not allowed on /n/ (policy bypass, library/no_bypass_auth.rego:"}},
-		"warned":   {mapping("new", `,"timeout_ms":1,"retry_policy":{"retry_on":"5xx","num_retries":9,"per_try_timeout":"1s"}`), exitFine, []string{`"warnings": [`, "9 retries exceed the limit of 3"}},
+		"warned":   {mapping("new", `,"timeout_ms":1,"retry_policy":{"retry_on":"5xx","num_retries":9,"per_try_timeout":"1s"}`), exitOK, []string{`"warnings": [`, "9 retries exceed the limit of 3"}},
 		"unusable": {mapping("new", `,"weight":"heavy"`), exitErrors, []string{`"allowed": false`, "spec.weight"}},
 	} {
 		code, out, errs := call(t, review(c.object), "check", "--policies", guardrails, "--admission-review", "-", manifests)

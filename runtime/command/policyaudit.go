@@ -48,7 +48,7 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 			if format != "json" && format != "html" { // these contain the gaps
 				a.reportGaps(gaps, coverage)
 			}
-			return verdict(a.policyDiagnostics(r), false)
+			return exitStatus(a.policyDiagnostics(r), false)
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")

@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/report"
 )
 
-// policyBench is the answer of `chancery policy bench`.
+// policyBench is the output of `chancery policy bench`.
 type policyBench struct {
 	Objects  int           `json:"objects"`
 	Rounds   int           `json:"rounds"`
@@ -25,7 +25,7 @@ type policyCosts struct {
 	// Nanos is the mean time for one object.
 	Nanos       int64 `json:"nanos"`
 	Evaluations int64 `json:"evaluations"`
-	// Remembered are the answers that were taken again, since the policy had been asked about the same before.
+	// Remembered counts the decisions that were read from the cache.
 	Remembered int64 `json:"remembered"`
 }
 
@@ -63,15 +63,15 @@ func (a *app) policyBenchCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			world, err := a.readWorld(c.Context(), from)
+			objects, err := a.readAllKinds(c.Context(), from)
 			if err != nil {
 				return err
 			}
-			a.rules = func() *policies.Supply { return s }
+			a.activePolicies = func() *policies.Supply { return s }
 			b := policyBench{Rounds: rounds}
 			var last *policies.Admitter
 			for i := range rounds {
-				timings := a.config().NewCompiler().Compile(world).Timings
+				timings := a.config().NewCompiler().Compile(objects).Timings
 				last = a.admitter.Load()
 				if took := (timings.Admit + timings.Guardrails).Nanoseconds(); i == 0 || took < b.Cold {
 					b.Cold = took

@@ -51,7 +51,7 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 			if format != "json" && format != "sarif" { // these contain the summary
 				fmt.Fprintln(a.err, summary)
 			}
-			return verdict(found, failOnWarning)
+			return exitStatus(found, failOnWarning)
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")
@@ -66,8 +66,8 @@ func (a *app) previewPolicies(ctx context.Context, sources, from []string) (*pol
 	if err != nil {
 		return nil, nil, err
 	}
-	a.rules = func() *policies.Supply { return s } // its Tenants decide whether --cluster reads Pods
-	objects, err := a.readWorld(ctx, from)
+	a.activePolicies = func() *policies.Supply { return s } // its Tenants decide whether --cluster reads Pods
+	objects, err := a.readAllKinds(ctx, from)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -82,15 +82,15 @@ func (a *app) previewPolicies(ctx context.Context, sources, from []string) (*pol
 	return a.evaluatePolicies(ctx, s, objects)
 }
 
-// readWorld reads the objects for a policy command. Policies can match any kind, so all are kept.
-func (a *app) readWorld(ctx context.Context, from []string) (*snapshot.Snapshot, error) {
+// readAllKinds reads the objects for a policy command. Policies can match any kind, so all are kept.
+func (a *app) readAllKinds(ctx context.Context, from []string) (*snapshot.Snapshot, error) {
 	a.input.KeepUnused = true
 	return a.read(ctx, from)
 }
 
 // evaluatePolicies compiles the objects with the policies, without an Envoy.
 func (a *app) evaluatePolicies(ctx context.Context, s *policies.Supply, objects *snapshot.Snapshot) (*policies.Admitter, *translators.Result, error) {
-	a.rules = func() *policies.Supply { return s }
+	a.activePolicies = func() *policies.Supply { return s }
 	a.settings.Envoy = "none"
 	r, _, err := a.evaluate(ctx, a.config(), objects, false)
 	return a.admitter.Load(), r, err
@@ -99,7 +99,7 @@ func (a *app) evaluatePolicies(ctx context.Context, s *policies.Supply, objects 
 // policyDiagnostics returns the diagnostics of the newest result that concern policies and tenancy, or input that they did not see.
 func (a *app) policyDiagnostics(r *translators.Result) []snapshot.Diagnostic {
 	return slices.DeleteFunc(slices.Clone(r.Diagnostics), func(d snapshot.Diagnostic) bool {
-		ofSource := slices.ContainsFunc(a.rules().Findings, func(own snapshot.Diagnostic) bool { return own.Code == d.Code && own.Message == d.Message })
+		ofSource := slices.ContainsFunc(a.activePolicies().Findings, func(own snapshot.Diagnostic) bool { return own.Code == d.Code && own.Message == d.Message })
 		ofPolicy := d.Policy != "" || inFamily(d, "POLICY", "TENANT")
 		return !ofSource && !ofPolicy && !a.hidesFromPolicies(r, d)
 	})

@@ -20,8 +20,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators"
 )
 
-// verdictChange is one object about which two sets of rules differ.
-type verdictChange struct {
+// decisionChange describes an object on which two sets of policies decide differently.
+type decisionChange struct {
 	Object string   `json:"object"`
 	Tenant string   `json:"tenant"`
 	Old    string   `json:"old"`
@@ -29,12 +29,12 @@ type verdictChange struct {
 	Why    []string `json:"why"`
 }
 
-// policyDiff is the answer of `chancery policy diff`.
+// policyDiff is the output of `chancery policy diff`.
 type policyDiff struct {
-	Verdicts []verdictChange `json:"verdicts"`
-	// Tenants count, by tenant ("" for none), the objects that would be denied anew.
+	Verdicts []decisionChange `json:"verdicts"`
+	// Tenants counts the newly denied objects by tenant ("" for none).
 	Tenants map[string]int `json:"deniedAnewByTenant"`
-	// Removed says what would answer the requests of each removed route.
+	// Removed describes how the requests of each removed route would be handled.
 	Removed []access.Removal `json:"removedRoutes"`
 	Config  any              `json:"config"`
 	Summary *report.Coverage `json:"summary"`
@@ -66,28 +66,28 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			if err != nil {
 				return err
 			}
-			a.rules = func() *policies.Supply { return newPolicies } // its Tenants decide whether --cluster reads Pods
-			world, err := a.readWorld(c.Context(), from)
+			a.activePolicies = func() *policies.Supply { return newPolicies } // its Tenants decide whether --cluster reads Pods
+			objects, err := a.readAllKinds(c.Context(), from)
 			if err != nil {
 				return err
 			}
-			var verdicts [2]map[snapshot.Ref]*policies.Verdict
+			var decisions [2]map[snapshot.Ref]*policies.Verdict
 			var found []snapshot.Diagnostic
 			var results [2]*translators.Result
-			a.fallbacks = evaluate.Serving(world)
+			a.fallbacks = evaluate.Serving(objects)
 			for i, s := range []*policies.Supply{oldPolicies, newPolicies} {
-				a.rules = func() *policies.Supply { return s }
-				r, _, err := a.evaluate(c.Context(), a.config(), world, false)
+				a.activePolicies = func() *policies.Supply { return s }
+				r, _, err := a.evaluate(c.Context(), a.config(), objects, false)
 				if err != nil {
 					return err
 				}
-				results[i], found, verdicts[i] = r, r.Diagnostics, map[snapshot.Ref]*policies.Verdict{}
+				results[i], found, decisions[i] = r, r.Diagnostics, map[snapshot.Ref]*policies.Verdict{}
 				for _, v := range a.admitter.Load().Verdicts() {
-					verdicts[i][v.Object.Ref] = v
+					decisions[i][v.Object.Ref] = v
 				}
 			}
-			d := &policyDiff{Verdicts: []verdictChange{}, Tenants: map[string]int{}}
-			d.compare(verdicts[0], verdicts[1])
+			d := &policyDiff{Verdicts: []decisionChange{}, Tenants: map[string]int{}}
+			d.compare(decisions[0], decisions[1])
 			removed, _ := access.Removed(results[0], results[1], 0)
 			d.Removed = append([]access.Removal{}, removed...)
 			config := compare.Results(results[0], results[1])
@@ -115,8 +115,8 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 	return c
 }
 
-// standing says in one word what was made of an object.
-func standing(v *policies.Verdict) string {
+// decisionLabel summarizes the policy decision on an object in one word.
+func decisionLabel(v *policies.Verdict) string {
 	switch {
 	case v == nil:
 		return "admitted"
@@ -135,8 +135,8 @@ func (d *policyDiff) compare(old, now map[snapshot.Ref]*policies.Verdict) {
 	maps.Copy(refs, now)
 	for _, ref := range slices.SortedFunc(maps.Keys(refs), snapshot.Ref.Compare) {
 		before, after := old[ref], now[ref]
-		c := verdictChange{Object: ref.String(), Old: standing(before), New: standing(after), Why: []string{}}
-		said := func(v *policies.Verdict) (out []string) {
+		c := decisionChange{Object: ref.String(), Old: decisionLabel(before), New: decisionLabel(after), Why: []string{}}
+		messages := func(v *policies.Verdict) (out []string) {
 			if v != nil {
 				for _, f := range v.Findings {
 					out = append(out, strings.TrimSpace(f.Severity.String()+" "+f.Policy)+": "+f.Message)
@@ -145,7 +145,7 @@ func (d *policyDiff) compare(old, now map[snapshot.Ref]*policies.Verdict) {
 			}
 			return out
 		}
-		was, is := said(before), said(after)
+		was, is := messages(before), messages(after)
 		for _, s := range is {
 			if !slices.Contains(was, s) {
 				c.Why = append(c.Why, "new: "+s)

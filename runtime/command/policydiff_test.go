@@ -10,7 +10,7 @@ import (
 	"testing"
 )
 
-func TestPolicyDiffNamesWhatAnswersRemovedRoutes(t *testing.T) {
+func TestPolicyDiffNamesFallbacksOfRemovedRoutes(t *testing.T) {
 	dir := t.TempDir()
 	write := func(name, text string) string {
 		path := filepath.Join(dir, name)

@@ -38,15 +38,15 @@ func (a *app) policyExplainCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			world, err := a.readWorld(c.Context(), from)
+			objects, err := a.readAllKinds(c.Context(), from)
 			if err != nil {
 				return err
 			}
-			admitter, _, err := a.evaluatePolicies(c.Context(), s, world)
+			admitter, _, err := a.evaluatePolicies(c.Context(), s, objects)
 			if err != nil {
 				return err
 			}
-			found := trace.Find(world, object)
+			found := trace.Find(objects, object)
 			if len(found) == 0 {
 				return usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME", object)
 			}
@@ -75,12 +75,12 @@ func (a *app) policyExplainCommand() *cobra.Command {
 	return c
 }
 
-// explanation is the answer of `chancery policy explain`.
+// explanation is the output of `chancery policy explain`.
 type explanation struct {
 	Object   string            `json:"object"`
 	Tenant   string            `json:"tenant"`
 	Verdict  string            `json:"verdict"`
-	Asked    []askedPolicy     `json:"asked"`
+	Asked    []evaluatedPolicy `json:"asked"`
 	Findings []report.Finding  `json:"findings"`
 	Changes  []policies.Change `json:"changes"`
 	// Merges are the claims that the object takes part in.
@@ -113,7 +113,7 @@ func (e *explanation) addEvaluations(evaluations []engine.Replay) {
 	}
 }
 
-type askedPolicy struct {
+type evaluatedPolicy struct {
 	ID       string `json:"id"`
 	Package  string `json:"package"`
 	Revision string `json:"revision"`
@@ -121,7 +121,7 @@ type askedPolicy struct {
 }
 
 func explain(a *policies.Admitter, v *policies.Verdict) *explanation {
-	e := &explanation{Object: v.Object.Ref.String(), Tenant: v.Tenant, Verdict: standing(v), Asked: []askedPolicy{}, Changes: v.Changes, Inputs: v.Inputs,
+	e := &explanation{Object: v.Object.Ref.String(), Tenant: v.Tenant, Verdict: decisionLabel(v), Asked: []evaluatedPolicy{}, Changes: v.Changes, Inputs: v.Inputs,
 		Findings: report.NewDocument(v.Findings).Diagnostics}
 	if e.Changes == nil {
 		e.Changes = []policies.Change{}
@@ -130,7 +130,7 @@ func explain(a *policies.Admitter, v *policies.Verdict) *explanation {
 		for _, id := range ids {
 			for _, p := range a.Policies() {
 				if p.ID == id {
-					e.Asked = append(e.Asked, askedPolicy{p.ID, p.Package, p.Revision, broken})
+					e.Asked = append(e.Asked, evaluatedPolicy{p.ID, p.Package, p.Revision, broken})
 				}
 			}
 		}
@@ -176,7 +176,7 @@ func (e *explanation) write(w io.Writer) error {
 		fmt.Fprintf(&b, "  %s: %s -> %s by %s at %s\n", c.Path, absent(c.Old), absent(c.New), c.Policy, c.Rule)
 	}
 	for _, f := range e.Findings {
-		if f.Policy == nil || !slices.ContainsFunc(e.Asked, func(p askedPolicy) bool { return p.ID == f.Policy.ID }) {
+		if f.Policy == nil || !slices.ContainsFunc(e.Asked, func(p evaluatedPolicy) bool { return p.ID == f.Policy.ID }) {
 			fmt.Fprintf(&b, "  %s: %s\n", f.Severity, f.Message)
 		}
 	}
@@ -187,7 +187,7 @@ func (e *explanation) write(w io.Writer) error {
 	return err
 }
 
-// writeMerge says who won a claim by which rule, and where each field came from.
+// writeMerge prints the object that won a claim, the deciding rule, and the source of each field.
 func writeMerge(b *strings.Builder, m *policies.Merged) {
 	by := "the default (the oldest claim wins between tenants; the platform wins for gateway-wide objects)"
 	if m.Kind == "Defaults" {
@@ -217,7 +217,7 @@ func writeMerge(b *strings.Builder, m *policies.Merged) {
 	}
 }
 
-// explainPolicies adds what policies made of the objects: who set which field, who denied, who won a claim.
+// explainPolicies prints the policies' effects on the objects: mutations, denials and merge results.
 func (a *app) explainPolicies(refs []snapshot.Ref) error {
 	admitter := a.admitter.Load()
 	if admitter == nil || admitter.Set() == nil {

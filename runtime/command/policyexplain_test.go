@@ -48,7 +48,7 @@ warn contains "production" if {
 		if err := os.WriteFile(filepath.Join(filepath.Dir(rules), "prod_test.rego"), []byte(test), 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if code, out, errs := call(t, "", "policy", "test", filepath.Dir(rules)); code != exitFine {
+		if code, out, errs := call(t, "", "policy", "test", filepath.Dir(rules)); code != exitOK {
 			t.Errorf("%s: the replay fails:\n%s%s%s", point, out, errs, test)
 		}
 	}

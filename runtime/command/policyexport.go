@@ -24,7 +24,7 @@ Keep DIR outside --policies: every Rego package there is enforced.`,
 		Example: `  chancery policy export .opa
   opa check --capabilities .opa/capabilities.json --schema .opa/schemas/route.json guardrails/slow.rego
   opa test --capabilities .opa/test-capabilities.json guardrails/ .opa/library/`,
-		Args: takes(1, 1, "one DIR"),
+		Args: argRange(1, 1, "one DIR"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			n, err := exportForOPA(args[0])
 			if err != nil {

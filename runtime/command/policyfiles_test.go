@@ -20,10 +20,10 @@ func policyDirectory(t *testing.T, files map[string]string) string {
 
 func TestPolicyWithoutPackageFailsClosed(t *testing.T) {
 	quiet(t)
-	for line, want := range map[string]int{"package chancery.route.p": exitFine, "pakage chancery.route.p": exitFailure, "package chancery..p": exitFailure, "": exitFailure} {
+	for line, want := range map[string]int{"package chancery.route.p": exitOK, "pakage chancery.route.p": exitFailure, "package chancery..p": exitFailure, "": exitFailure} {
 		dir := policyDirectory(t, map[string]string{"p.rego": line + "\ndeny contains \"slow\" if input.route.timeout_ms > 30000"})
 		code, out, errs := call(t, tenantManifests(tenantPlatform), "compile", "--envoy", "none", "--policies", dir, "-")
-		if served := strings.Contains(out, "/cart/"); code != want || served != (want == exitFine) {
+		if served := strings.Contains(out, "/cart/"); code != want || served != (want == exitOK) {
 			t.Errorf("%q: exit code %d, want %d; route served: %t\n%s", line, code, want, served, errs)
 		}
 	}
@@ -45,7 +45,7 @@ spec:
 ---
 {apiVersion: constraints.gatekeeper.sh/v1beta1, kind: Never, metadata: {name: all}}`,
 	})
-	if code, out, errs := call(t, "", "policy", "test", dir, "--threshold", "100"); code != exitFine || !strings.Contains(out, "of 2 rules") {
+	if code, out, errs := call(t, "", "policy", "test", dir, "--threshold", "100"); code != exitOK || !strings.Contains(out, "of 2 rules") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)
 	}
 }

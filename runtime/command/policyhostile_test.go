@@ -9,8 +9,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestHostilePolicies: whatever a hostile policy does, the output for what it is not about is the same, byte for byte: that
-// of an input without its objects where they are refused, of the whole input where they stand.
+// A hostile policy does not change the output for objects that it does not match. If its objects are denied, the output
+// equals that of an input without them. Otherwise it equals that of the whole input.
 func TestHostilePolicies(t *testing.T) {
 	testenv.Integration(t)
 	quiet(t)

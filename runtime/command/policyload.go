@@ -26,7 +26,7 @@ func list(text string) (out []string) {
 	return out
 }
 
-// policyKey reads the key that rules must be signed with; nil when none is set.
+// policyKey reads the key that verifies policy signatures. It returns nil if none is set.
 func (a *app) policyKey() (*supply.Key, error) {
 	if a.settings.PolicyKey == "" {
 		return nil, nil
@@ -41,14 +41,14 @@ func (a *app) policyKey() (*supply.Key, error) {
 // loadPolicies reads --policies once.
 func (a *app) loadPolicies(ctx context.Context) error {
 	paths := list(a.settings.Policies)
-	if len(paths) == 0 || a.rules != nil {
+	if len(paths) == 0 || a.activePolicies != nil {
 		return nil
 	}
 	s, err := a.readPolicies(ctx, paths)
 	if err != nil {
 		return err
 	}
-	a.rules = func() *policies.Supply { return s }
+	a.activePolicies = func() *policies.Supply { return s }
 	return nil
 }
 
@@ -79,7 +79,7 @@ func (a *app) readOldPolicies(ctx context.Context, paths []string) (*policies.Su
 	return s, err
 }
 
-// watchPolicies reads --policies and goes on watching them; nil without any. What is kept of them lies in dir.
+// watchPolicies loads and watches --policies, and stores their revisions in dir. It returns nil if the flag is not set.
 func (a *app) watchPolicies(ctx context.Context, dir string, replica *replicas.Replica, log *slog.Logger) (*supply.Watcher, error) {
 	paths := list(a.settings.Policies)
 	if len(paths) == 0 {
@@ -104,20 +104,20 @@ func (a *app) watchPolicies(ctx context.Context, dir string, replica *replicas.R
 	if err != nil {
 		return nil, usage("--policies: %w", err)
 	}
-	a.rules, a.watcher = w.Current, w
+	a.activePolicies, a.watcher = w.Current, w
 	return w, nil
 }
 
-// governed adds the renewal of policies to a source: the last snapshot is delivered again when other policies are in force.
-// It delivers nothing until the policies have loaded, which keeps a new process unready.
-func governed(s gateway.Source, w *supply.Watcher) gateway.Source {
+// withPolicyUpdates returns a source that delivers the last snapshot again whenever the active policies change. It
+// delivers nothing until the policies have loaded, which keeps a new process unready.
+func withPolicyUpdates(s gateway.Source, w *supply.Watcher) gateway.Source {
 	if w == nil {
 		return s
 	}
-	return &governedSource{Source: s, watcher: w}
+	return &policyUpdateSource{Source: s, watcher: w}
 }
 
-type governedSource struct {
+type policyUpdateSource struct {
 	gateway.Source
 	watcher *supply.Watcher
 
@@ -126,8 +126,8 @@ type governedSource struct {
 }
 
 // Run runs the source and the watcher until ctx ends.
-func (g *governedSource) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
-	hand := func(s *snapshot.Snapshot) {
+func (g *policyUpdateSource) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
+	forward := func(s *snapshot.Snapshot) {
 		g.mu.Lock()
 		defer g.mu.Unlock()
 		if s != nil {
@@ -140,8 +140,8 @@ func (g *governedSource) Run(ctx context.Context, deliver func(*snapshot.Snapsho
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var watching sync.WaitGroup
-	watching.Go(func() { g.watcher.Run(ctx, func() { hand(nil) }) })
-	err := g.Source.Run(ctx, hand)
+	watching.Go(func() { g.watcher.Run(ctx, func() { forward(nil) }) })
+	err := g.Source.Run(ctx, forward)
 	cancel()
 	watching.Wait()
 	return err

@@ -43,8 +43,8 @@ func mergeRule(kinds, body string) string {
 	return "# METADATA\n# title: Merge\n# custom:\n#   match: {kinds: [" + kinds + "]}\npackage chancery.merge.m\n\n" + body + "\n"
 }
 
-// TestMergeKinds settles claims of every kind through a compile, by the default and by a policy; `policy explain` says who
-// won by which rule, and where each field came from.
+// TestMergeKinds resolves claims of every kind in a compile, by default and by a policy. `policy explain` must print the
+// winner, the deciding rule, and the source of each field.
 func TestMergeKinds(t *testing.T) {
 	testenv.Integration(t)
 	quiet(t)
@@ -65,7 +65,8 @@ func TestMergeKinds(t *testing.T) {
 	}
 	for name, c := range map[string]struct {
 		manifest, rego, object string
-		// found are finding codes with their objects; ir is what the program has, lacks what it has not; explained is what explain prints.
+		// found lists diagnostic codes with their objects. The IR must contain ir and must not contain lacks. explained is
+		// the expected output of explain.
 		found, ir, lacks, explained []string
 	}{
 		"Mapping by default": {twoMappings, "", "Mapping/shop/young", []string{"CH-POLICY-070 young"}, []string{"old"}, []string{"young"},
@@ -134,7 +135,7 @@ func TestMergeKinds(t *testing.T) {
 	}
 }
 
-// diagnosticsOf compiles the manifests under the rules and returns what was found.
+// diagnosticsOf compiles the manifests with the policies and returns the diagnostics.
 func diagnosticsOf(t *testing.T, guardrails, manifests string) []report.Finding {
 	t.Helper()
 	_, out, errs := call(t, "", "compile", "--emit", "diagnostics", "--policies", guardrails, manifests)

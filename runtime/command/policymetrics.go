@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 )
 
-// policyMetrics measures the policies in force, when it is asked.
+// policyMetrics collects the metrics of the active policies on each scrape.
 type policyMetrics struct {
 	set func() *engine.Set
 	log *decision.Log
@@ -21,20 +21,20 @@ var (
 	descPolicyEvaluations = prometheus.NewDesc("chancery_policy_evaluations_total", "Policy decisions, evaluated or read from the cache.", []string{"policy", "tenant", "how"}, nil)
 	descPolicySeconds     = prometheus.NewDesc("chancery_policy_seconds_total", "Total evaluation time. Policies that are evaluated together share the time.", []string{"policy", "tenant"}, nil)
 	descPolicyLatency     = prometheus.NewDesc("chancery_policy_evaluation_seconds", "Duration of individually timed evaluations, which include a sample and all slow evaluations.", []string{"policy", "tenant"}, nil)
-	descPolicyVerdicts    = prometheus.NewDesc("chancery_policy_results_total", "Results returned by policy rules.", []string{"policy", "tenant", "result"}, nil)
+	descPolicyResults     = prometheus.NewDesc("chancery_policy_results_total", "Results returned by policy rules.", []string{"policy", "tenant", "result"}, nil)
 	descPolicyHit         = prometheus.NewDesc("chancery_policy_last_hit_timestamp_seconds", "Time of a rule's last result. Absent if the rule has returned none.", []string{"policy", "tenant"}, nil)
 	descPolicyBroken      = prometheus.NewDesc("chancery_policy_out_of_order", "1 if the policy is invalid or quarantined.", []string{"policy", "tenant"}, nil)
 	descPolicyLog         = prometheus.NewDesc("chancery_policy_log_transitions_total", "Decision changes submitted to the decision log.", []string{"outcome"}, nil)
 )
 
-// Describe lists the measurements.
+// Describe implements prometheus.Collector.
 func (m *policyMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descPolicySet, descPolicyEvaluations, descPolicySeconds, descPolicyLatency, descPolicyVerdicts, descPolicyHit, descPolicyBroken, descPolicyLog} {
+	for _, d := range []*prometheus.Desc{descPolicySet, descPolicyEvaluations, descPolicySeconds, descPolicyLatency, descPolicyResults, descPolicyHit, descPolicyBroken, descPolicyLog} {
 		out <- d
 	}
 }
 
-// Collect measures.
+// Collect implements prometheus.Collector.
 func (m *policyMetrics) Collect(out chan<- prometheus.Metric) {
 	if m.log != nil {
 		written, dropped := m.log.Counts()
@@ -60,7 +60,7 @@ func (m *policyMetrics) Collect(out chan<- prometheus.Metric) {
 		}
 		out <- prometheus.MustNewConstHistogram(descPolicyLatency, all, float64(n.Measured.Load())/1e9, buckets, p.ID, p.Tenant)
 		for result, count := range map[string]int64{"deny": n.Denials.Load(), "warn": n.Warnings.Load(), "mutate": n.Mutations.Load(), "resolve": n.Resolved.Load(), "error": n.Errors.Load(), "timeout": n.Timeouts.Load()} {
-			out <- prometheus.MustNewConstMetric(descPolicyVerdicts, prometheus.CounterValue, float64(count), p.ID, p.Tenant, result)
+			out <- prometheus.MustNewConstMetric(descPolicyResults, prometheus.CounterValue, float64(count), p.ID, p.Tenant, result)
 		}
 		if at := n.LastHit.Load(); at > 0 {
 			out <- prometheus.MustNewConstMetric(descPolicyHit, prometheus.GaugeValue, float64(at), p.ID, p.Tenant)
@@ -73,7 +73,7 @@ func (m *policyMetrics) Collect(out chan<- prometheus.Metric) {
 	}
 }
 
-// decisionLog opens the decision log; nil when none is wanted.
+// decisionLog opens the decision log. It returns a nil log without --policy-log.
 func (a *app) decisionLog() (*decision.Log, io.Closer, error) {
 	if a.settings.PolicyLog == "" {
 		return nil, io.NopCloser(nil), nil

@@ -62,22 +62,22 @@ func TestRoutePolicyAtEveryEntryPoint(t *testing.T) {
 		run(exitErrors, ref+" "+c.field, "check", "--policies", rules, base, file)
 		run(exitErrors, ref+" "+c.field, "policy", "check", rules, from)
 		run(exitErrors, ref+": admitted -> denied", "policy", "diff", dryRun, rules, from)
-		run(exitFine, ref+": denied\n  evaluated slow", "policy", "explain", rules, from, "--object", ref)
-		run(exitFine, `"timeout_ms": 40000`, "policy", "explain", rules, from, "--object", ref, "--format", "json")
-		run(exitFine, " 1 evaluation,", "policy", "bench", rules, from, "--rounds", "1")
-		admission := exitFine // A RoutePolicy can still lower an inherited timeout, so the webhook only warns.
+		run(exitOK, ref+": denied\n  evaluated slow", "policy", "explain", rules, from, "--object", ref)
+		run(exitOK, `"timeout_ms": 40000`, "policy", "explain", rules, from, "--object", ref, "--format", "json")
+		run(exitOK, " 1 evaluation,", "policy", "bench", rules, from, "--rounds", "1")
+		admission := exitOK // A RoutePolicy can still lower an inherited timeout, so the webhook only warns.
 		if c.kind == "HTTPRoute" {
 			admission = exitErrors
 		}
 		run(admission, "(policy slow", "check", "--policies", rules, "--admission-review", "-", base)
-		for point, code := range map[string]int{"webhook": exitErrors, "compile": exitFine} {
+		for point, code := range map[string]int{"webhook": exitErrors, "compile": exitOK} {
 			scoped := writeFile(t, "slow.rego", "# METADATA\n# custom: {points: ["+point+"]}\n"+slowRoutes)
 			run(code, "allowed", "check", "--policies", scoped, "--admission-review", "-", base)
 		}
 		if out := run(exitErrors, "", "compile", "--policies", rules, base, file); strings.Contains(out, "/slow") {
 			t.Errorf("the denied %s is served", c.kind)
 		}
-		if run(exitFine, "/slow", "compile", "--policies", dryRun, base, file) != run(exitFine, "/slow", "compile", base, file) {
+		if run(exitOK, "/slow", "compile", "--policies", dryRun, base, file) != run(exitOK, "/slow", "compile", base, file) {
 			t.Errorf("a dry run changes the configuration of a %s", c.kind)
 		}
 	}
@@ -105,7 +105,7 @@ func TestRoutePolicyKeepsPreviousVersion(t *testing.T) {
 		return func() bool { code, got := s.get(host, "/m/"); return code == status && strings.HasPrefix(got, body) }
 	}
 	denied := func() bool {
-		return slices.ContainsFunc(s.findings(), func(f report.Finding) bool { return f.Code == "CH-POLICY-040" })
+		return slices.ContainsFunc(s.diagnostics(), func(f report.Finding) bool { return f.Code == "CH-POLICY-040" })
 	}
 	restart := func() { s.stop(context.Canceled); s.run() }
 	s.args = append(s.args, "--state-dir", t.TempDir(), "--shutdown-grace", "1s")
@@ -126,7 +126,7 @@ func TestRoutePolicyKeepsPreviousVersion(t *testing.T) {
 func TestPolicyExport(t *testing.T) {
 	quiet(t)
 	dir := t.TempDir()
-	if code, _, errs := call(t, "", "policy", "export", dir); code != exitFine {
+	if code, _, errs := call(t, "", "policy", "export", dir); code != exitOK {
 		t.Fatal(errs)
 	}
 	capabilities, err := ast.LoadCapabilitiesFile(filepath.Join(dir, "capabilities.json"))
@@ -184,7 +184,7 @@ func TestRoutePolicyAfterTenancy(t *testing.T) {
 	for _, c := range []struct {
 		host, want string
 		code       int
-	}{{"'*'", "*.shop.test", exitFine}, {"api.test", "warning: api.test [", exitFine}, {"bank.test", "CH-TENANT-001", exitErrors}} {
+	}{{"'*'", "*.shop.test", exitOK}, {"api.test", "warning: api.test [", exitOK}, {"bank.test", "CH-TENANT-001", exitErrors}} {
 		route := object("Mapping", "shop", "m", "2024", "prefix: /shop/, service: web, hostname: "+c.host)
 		if code, out, errs := call(t, manifest+route, "policy", "check", rules, "--from", "-"); code != c.code || !strings.Contains(out, c.want) {
 			t.Errorf("%s: exit code %d\n%s%s", c.host, code, out, errs)
@@ -212,7 +212,7 @@ func TestPolicyRollout(t *testing.T) {
 	source, decisions := &served{t: t, dir: t.TempDir()}, filepath.Join(t.TempDir(), "decisions")
 	reports := func(severity string) func() bool {
 		return func() bool {
-			return slices.ContainsFunc(s.findings(), func(f report.Finding) bool { return f.Code == "CH-POLICY-040" && f.Severity == severity })
+			return slices.ContainsFunc(s.diagnostics(), func(f report.Finding) bool { return f.Code == "CH-POLICY-040" && f.Severity == severity })
 		}
 	}
 	expect := func(step, severity string, status int) {
@@ -258,7 +258,7 @@ func TestPolicyDiffFailsWhenADenialStartsToRemove(t *testing.T) {
 		if code, out, errs := call(t, "", "policy", "diff", lenient, remove, from, "--envoy", "none"); code != exitErrors || !strings.Contains(out, "stops serving") {
 			t.Errorf("from %s to remove: exit code %d\n%s%s", onDeny, code, out, errs)
 		}
-		if code, out, errs := call(t, "", "policy", "diff", remove, lenient, from, "--envoy", "none"); code != exitFine {
+		if code, out, errs := call(t, "", "policy", "diff", remove, lenient, from, "--envoy", "none"); code != exitOK {
 			t.Errorf("from remove to %s: exit code %d\n%s%s", onDeny, code, out, errs)
 		}
 	}

@@ -19,7 +19,7 @@ func (a *app) policySchemaCommand() *cobra.Command {
 		Example: `  chancery policy schema route
   chancery policy schema input --kind Mapping
   chancery policy schema index`,
-		Args: takes(0, 1, "one NAME"),
+		Args: argRange(0, 1, "one NAME"),
 		RunE: func(_ *cobra.Command, args []string) error {
 			all := schema.All()
 			if len(kinds) > 0 {

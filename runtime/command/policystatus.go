@@ -14,17 +14,17 @@ import (
 	"github.com/chancery-gateway/chancery/policies/supply"
 )
 
-// policyStatus is what the diagnostics page says of policies.
+// policyStatus is the policies section of the diagnostics page.
 type policyStatus struct {
-	Digest   string          `json:"digest"`
-	Profile  string          `json:"profile"`
-	Bundle   string          `json:"bundleRevision,omitempty"`
-	Policies []policyInForce `json:"policies"`
-	// Revisions are those of --policies that are kept, the newest last.
+	Digest   string         `json:"digest"`
+	Profile  string         `json:"profile"`
+	Bundle   string         `json:"bundleRevision,omitempty"`
+	Policies []activePolicy `json:"policies"`
+	// Revisions are the stored revisions of --policies, the newest last.
 	Revisions []supply.Revision `json:"revisions,omitempty"`
 }
 
-type policyInForce struct {
+type activePolicy struct {
 	ID          string `json:"id"`
 	Tenant      string `json:"tenant,omitempty"`
 	Package     string `json:"package"`
@@ -34,9 +34,9 @@ type policyInForce struct {
 	Why         string `json:"why,omitempty"`
 }
 
-// policyReport says which policies are in force, and which revisions are kept; nil for none.
+// policyReport returns the active policies and the stored revisions, or nil if there are none.
 func (a *app) policyReport(s *engine.Set) any {
-	r := &policyStatus{Profile: engine.ProfileDigest(), Policies: []policyInForce{}}
+	r := &policyStatus{Profile: engine.ProfileDigest(), Policies: []activePolicy{}}
 	if a.watcher != nil {
 		r.Revisions = a.watcher.Revisions()
 	}
@@ -47,11 +47,11 @@ func (a *app) policyReport(s *engine.Set) any {
 		return r
 	}
 	r.Digest = s.Digest
-	if a.rules != nil {
-		r.Bundle = a.rules().Revision
+	if a.activePolicies != nil {
+		r.Bundle = a.activePolicies().Revision
 	}
 	for _, p := range s.Policies {
-		one := policyInForce{ID: p.ID, Tenant: p.Tenant, Package: p.Package, Revision: p.Revision, Enforcement: string(p.Spec.Enforcement), Status: "accepted"}
+		one := activePolicy{ID: p.ID, Tenant: p.Tenant, Package: p.Package, Revision: p.Revision, Enforcement: string(p.Spec.Enforcement), Status: "accepted"}
 		switch {
 		case p.Broken != nil:
 			one.Status, one.Why = "broken", p.Broken.String()
@@ -63,7 +63,7 @@ func (a *app) policyReport(s *engine.Set) any {
 	return r
 }
 
-// policyActions does what an operator asks of the rules: POST .../rollback?revision=NAME, "" for the one before.
+// policyActions handles POST .../rollback?revision=NAME. An empty NAME selects the previous revision.
 func (a *app) policyActions() http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.PathValue("action") != "rollback" {
@@ -75,7 +75,7 @@ func (a *app) policyActions() http.Handler {
 			return
 		}
 		w.Header().Set("Content-Type", "application/json")
-		_ = json.NewEncoder(w).Encode(a.watcher.Revisions()) // the client went away; nobody is left to be told
+		_ = json.NewEncoder(w).Encode(a.watcher.Revisions()) // fails only if the client has disconnected
 	})
 }
 
@@ -90,13 +90,13 @@ revision or a digest prefix from "chancery status". The default is the revision 
 Exit codes: 0 success, 1 revision not found, 3 Chancery is unreachable.`,
 		Example: `  chancery policy rollback
   chancery policy rollback 1.4`,
-		Args: takes(0, 1, "one REVISION"),
+		Args: argRange(0, 1, "one REVISION"),
 		RunE: func(c *cobra.Command, args []string) error {
 			which := ""
 			if len(args) > 0 {
 				which = args[0]
 			}
-			text, err := a.operate(c.Context(), "policies/rollback", url.Values{"revision": {which}})
+			text, err := a.postAction(c.Context(), "policies/rollback", url.Values{"revision": {which}})
 			if err != nil {
 				return err
 			}
@@ -109,7 +109,7 @@ Exit codes: 0 success, 1 revision not found, 3 Chancery is unreachable.`,
 	}
 }
 
-// writePolicies shows the policies in force and the revisions that are kept, for people.
+// writePolicies prints the active policies and the stored revisions as text.
 func writePolicies(out io.Writer, report any) error {
 	var s policyStatus
 	text, err := json.Marshal(report)
@@ -119,13 +119,13 @@ func writePolicies(out io.Writer, report any) error {
 	if err != nil {
 		return err
 	}
-	wrong := 0
+	failed := 0
 	for _, p := range s.Policies {
 		if p.Status != "accepted" {
-			wrong++
+			failed++
 		}
 	}
-	fmt.Fprintf(out, "policies: %d active, %d failed, set %s\n", len(s.Policies)-wrong, wrong, short(s.Digest))
+	fmt.Fprintf(out, "policies: %d active, %d failed, set %s\n", len(s.Policies)-failed, failed, short(s.Digest))
 	for _, p := range s.Policies {
 		if p.Status != "accepted" {
 			fmt.Fprintf(out, "  %s is %s: %s\n", p.ID, p.Status, p.Why)

@@ -59,7 +59,7 @@ Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 us
 				if err := report.Write(a.err, "text", r.Findings, report.Options{Colour: terminal(a.err)}); err != nil {
 					return failure("writing diagnostics: %w", err)
 				}
-				if err := verdict(r.Findings, false); err != nil {
+				if err := exitStatus(r.Findings, false); err != nil {
 					return &status{code: exitFailure}
 				}
 			}
@@ -132,7 +132,7 @@ func writeTests(w io.Writer, format string, r *suite.Report, verbose bool) error
 }
 
 func junitTests(w io.Writer, r *suite.Report) error {
-	type fault struct {
+	type detail struct {
 		Message string `xml:"message,attr"`
 	}
 	type testCase struct {
@@ -140,9 +140,9 @@ func junitTests(w io.Writer, r *suite.Report) error {
 		Class   string  `xml:"classname,attr"`
 		File    string  `xml:"file,attr"`
 		Seconds float64 `xml:"time,attr"`
-		Failure *fault  `xml:"failure"`
-		Error   *fault  `xml:"error"`
-		Skipped *fault  `xml:"skipped"`
+		Failure *detail `xml:"failure"`
+		Error   *detail `xml:"error"`
+		Skipped *detail `xml:"skipped"`
 	}
 	type suites struct {
 		XMLName  xml.Name   `xml:"testsuite"`
@@ -156,11 +156,11 @@ func junitTests(w io.Writer, r *suite.Report) error {
 		one := testCase{Name: t.Name, Class: t.Package, File: t.At, Seconds: t.Took.Seconds()}
 		switch t.Result {
 		case "fail":
-			one.Failure = &fault{t.Message}
+			one.Failure = &detail{t.Message}
 		case "error":
-			one.Error = &fault{t.Message}
+			one.Error = &detail{t.Message}
 		case "skip":
-			one.Skipped = &fault{}
+			one.Skipped = &detail{}
 		}
 		s.Cases = append(s.Cases, one)
 	}

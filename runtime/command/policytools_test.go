@@ -24,8 +24,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestPolicyFormats reads what the formats write as the programs do for which they are meant: each has as many findings, and
-// as many errors, as the JSON form.
+// TestPolicyFormats parses each output format as its consumers would. Each must have as many diagnostics and errors as the
+// JSON output.
 func TestPolicyFormats(t *testing.T) {
 	quiet(t)
 	manifests, guardrails := copyTeams(t, 8080, 9000)
@@ -168,7 +168,7 @@ func TestPolicyFormats(t *testing.T) {
 		t.Errorf("text accounts for %d of %d diagnostics:\n%s", counted, all, grouped)
 	}
 
-	// The tests of rules have formats, too. One of them fails here.
+	// Policy tests have output formats too. One of the tests fails here.
 	if err := os.WriteFile(filepath.Join(guardrails, "bad_test.rego"), []byte("package chancery.admission.bad_test\n\ntest_wrong if 1 == 2\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -191,7 +191,7 @@ func TestPolicyFormats(t *testing.T) {
 	}
 }
 
-// tapPoints reads TAP: the plan must be kept, numbers must rise, and blocks of details must be YAML.
+// tapPoints parses TAP. The count must match the plan, test numbers must increase, and detail blocks must be YAML.
 func tapPoints(t *testing.T, text string) (points, not int) {
 	t.Helper()
 	lines := strings.Split(text, "\n")
@@ -256,7 +256,7 @@ func keyFiles(t *testing.T) (private, public string) {
 	return private, public
 }
 
-// TestPolicyTools: what each command answers, and with which exit code.
+// TestPolicyTools checks each command's output and exit code.
 func TestPolicyTools(t *testing.T) {
 	testenv.Integration(t)
 	quiet(t)
@@ -285,29 +285,29 @@ func TestPolicyTools(t *testing.T) {
 	for _, c := range []struct {
 		args []string
 		code int
-		want string // in what is printed
+		want string // expected in the output
 	}{
-		{[]string{"policy"}, exitFine, "rollback"},
+		{[]string{"policy"}, exitOK, "rollback"},
 		{[]string{"policy", "tset"}, exitUsage, `did you mean "test"`},
-		{[]string{"policy", "crds"}, exitFine, "name: policyexceptions.chancery.dev"},
+		{[]string{"policy", "crds"}, exitOK, "name: policyexceptions.chancery.dev"},
 		{[]string{"policy", "crds", "more"}, exitUsage, ""},
-		{[]string{"policy", "docs"}, exitFine, "no_wildcard_hosts"},
-		{[]string{"policy", "docs", next}, exitFine, "Says which names are right."},
+		{[]string{"policy", "docs"}, exitOK, "no_wildcard_hosts"},
+		{[]string{"policy", "docs", next}, exitOK, "Says which names are right."},
 		{[]string{"policy", "docs", "/no/such"}, exitUsage, "no such file"},
-		{[]string{"policy", "schema"}, exitFine, `"index"`},
-		{[]string{"policy", "schema", "index"}, exitFine, `"ranks"`},
-		{[]string{"policy", "schema", "merge"}, exitFine, "RateLimitService"},
-		{[]string{"policy", "schema", "input", "--kind", "HTTPRoute.gateway.networking.k8s.io"}, exitFine, `"parameters"`},
+		{[]string{"policy", "schema"}, exitOK, `"index"`},
+		{[]string{"policy", "schema", "index"}, exitOK, `"ranks"`},
+		{[]string{"policy", "schema", "merge"}, exitOK, "RateLimitService"},
+		{[]string{"policy", "schema", "input", "--kind", "HTTPRoute.gateway.networking.k8s.io"}, exitOK, `"parameters"`},
 		{[]string{"policy", "schema", "inputs"}, exitUsage, "must be one of host, index, input, merge, route"},
 		{[]string{"policy", "sign", signed}, exitUsage, "--key"},
 		{[]string{"policy", "sign", "--key", private}, exitUsage, "PATH"},
 		{[]string{"policy", "sign", signed, "--key", "/no/such"}, exitUsage, "--key"},
 		{[]string{"policy", "sign", signed, "--key", odd}, exitUsage, "PEM"},
 		{[]string{"policy", "sign", empty, "--key", private}, exitUsage, "no policies"},
-		{[]string{"policy", "sign", signed, "--key", private}, exitFine, ".signatures.json written"},
+		{[]string{"policy", "sign", signed, "--key", private}, exitOK, ".signatures.json written"},
 		{[]string{"tar", "-C", signed, "-czf", bundle, "."}, 0, ""},
-		{[]string{"policy", "check", bundle, "--policy-key", public}, exitFine, "policies, 0 objects evaluated"},
-		{[]string{"policy", "check", signed, "--policy-key", public}, exitFine, ""},
+		{[]string{"policy", "check", bundle, "--policy-key", public}, exitOK, "policies, 0 objects evaluated"},
+		{[]string{"policy", "check", signed, "--policy-key", public}, exitOK, ""},
 		{[]string{"policy", "check", bundle, "--policy-key", other}, exitUsage, "CH-POLICY-081"},
 		{[]string{"policy", "check", bundle, "--policy-key", public, "--policy-key-id", "another"}, exitUsage, "CH-POLICY-081"},
 		{[]string{"policy", "check", guardrails, "--policy-key", public}, exitUsage, "CH-POLICY-081"},
@@ -315,22 +315,22 @@ func TestPolicyTools(t *testing.T) {
 		{[]string{"policy", "bench", guardrails}, exitUsage, "--from"},
 		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "0"}, exitUsage, "round"},
 		{[]string{"policy", "bench", guardrails, "--from", manifests, "--format", "xml"}, exitUsage, "xml"},
-		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--save", base}, exitFine, "cache hits"},
-		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--compare", base, "--threshold", "100000"}, exitFine, "against"},
+		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--save", base}, exitOK, "cache hits"},
+		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--compare", base, "--threshold", "100000"}, exitOK, "against"},
 		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--compare", fast}, exitErrors, "slower by"},
 		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--compare", odd}, exitUsage, "no benchmark results"},
-		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--format", "json"}, exitFine, `"coldNanos"`},
+		{[]string{"policy", "bench", guardrails, "--from", manifests, "--rounds", "1", "--format", "json"}, exitOK, `"coldNanos"`},
 		{[]string{"policy", "diff", guardrails, next}, exitUsage, "--from"},
 		{[]string{"policy", "diff", guardrails, "--from", manifests}, exitUsage, "old and the new"},
 		{[]string{"policy", "diff", guardrails, next, "--from", manifests, "--format", "xml"}, exitUsage, "xml"},
 		{[]string{"policy", "diff", guardrails, next, "--from", manifests}, exitErrors, "newly denied: 1 object of tenant bank"},
 		{[]string{"policy", "diff", guardrails, next, "--from", manifests}, exitErrors, "Mapping/bank/bank-3 (tenant bank): changed -> denied"},
-		{[]string{"policy", "diff", next, guardrails, "--from", manifests}, exitFine, "denied -> changed"},
+		{[]string{"policy", "diff", next, guardrails, "--from", manifests}, exitOK, "denied -> changed"},
 		{[]string{"policy", "diff", guardrails, next, "--from", manifests, "--format", "json"}, exitErrors, `"deniedAnewByTenant"`},
 		{[]string{"policy", "explain", guardrails, "--from", manifests}, exitUsage, "--object"},
 		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/bank/none"}, exitUsage, "no object"},
-		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/bank/bank-4"}, exitFine, "error library/no_bypass_auth.rego:41: bypass_auth is not allowed on /bank-4/"},
-		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/bank/bank-4", "--format", "json"}, exitFine, `"verdict": "denied"`},
+		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/bank/bank-4"}, exitOK, "error library/no_bypass_auth.rego:41: bypass_auth is not allowed on /bank-4/"},
+		{[]string{"policy", "explain", guardrails, "--from", manifests, "--object", "Mapping/bank/bank-4", "--format", "json"}, exitOK, `"verdict": "denied"`},
 	} {
 		if c.args[0] == "tar" {
 			if out, err := exec.Command("tar", c.args[1:]...).CombinedOutput(); err != nil {

@@ -26,7 +26,7 @@ while the control plane is unavailable.
 --fleet-certificate and --fleet-key name the client certificate, and --fleet-ca names the CAs of the control plane.
 The files are read again for each connection.`,
 		Example:     `  chancery proxy xds.example.com:8004 --fleet-certificate proxy.crt --fleet-key proxy.key --fleet-ca ca.crt`,
-		Args:        takes(1, 1, "the control plane's HOST:PORT"),
+		Args:        argRange(1, 1, "the control plane's HOST:PORT"),
 		Annotations: map[string]string{settingsHelp: "all"},
 		RunE: func(c *cobra.Command, args []string) error {
 			s := a.settings

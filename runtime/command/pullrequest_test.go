@@ -69,7 +69,7 @@ func TestDiffOfOneRouteIsShort(t *testing.T) {
 	for _, c := range []struct {
 		arguments     string
 		exit          int
-		verdict, once string
+		outcome, once string
 	}{
 		{"base added", 0, "Routing changes.", "HTTPRoute/default/r on Gateway/default/lan"},
 		{"added moved", 0, "Routing changes.", "moves from Gateway/default/lan to Gateway/default/public"},
@@ -82,8 +82,8 @@ func TestDiffOfOneRouteIsShort(t *testing.T) {
 	} {
 		out := expectCommand(t, "", "diff --adopt-gateway-classes vendor "+c.arguments, c.exit, "1 unchanged part")
 		noise := regexp.MustCompile(`resolved|Chart.yaml|/ambassador/`).FindString(out)
-		if !strings.HasPrefix(out, c.verdict) || strings.Count(out, c.once) != 1 || strings.Count(out, "\n") > 15 || noise != "" {
-			t.Errorf("%s: want %q first, %q once, no %q and at most 15 lines:\n%s", c.arguments, c.verdict, c.once, noise, out)
+		if !strings.HasPrefix(out, c.outcome) || strings.Count(out, c.once) != 1 || strings.Count(out, "\n") > 15 || noise != "" {
+			t.Errorf("%s: want %q first, %q once, no %q and at most 15 lines:\n%s", c.arguments, c.outcome, c.once, noise, out)
 		}
 	}
 	expectCommand(t, "", "diff --access --publish-diagnostics base host", 1, "c.test/ambassador/v0/ ")

@@ -54,7 +54,7 @@ func (a *app) modulePushCommand() *cobra.Command {
 		Short:   "Upload a Wasm module to an OCI registry",
 		Long:    "Uploads the module, and MODULE.sig if it exists." + pushHelp,
 		Example: "  chancery module push module.wasm registry.example.com/gateway/jwt:1.0.0",
-		Args:    takes(2, 2, "a Wasm module and a registry reference"),
+		Args:    argRange(2, 2, "a Wasm module and a registry reference"),
 		RunE: func(c *cobra.Command, args []string) error {
 			artifact, _, err := openModule(args[0])
 			if err != nil {
@@ -73,7 +73,7 @@ func (a *app) policyPushCommand() *cobra.Command {
 		Short:   "Upload policies to an OCI registry",
 		Long:    "Checks that the policies load, and uploads them as an OPA bundle." + pushHelp,
 		Example: "  chancery policy push policies/ registry.example.com/gateway/policies:stable",
-		Args:    takes(2, 2, "a policy directory or bundle and a registry reference"),
+		Args:    argRange(2, 2, "a policy directory or bundle and a registry reference"),
 		RunE: func(c *cobra.Command, args []string) error {
 			s, err := supply.Read(c.Context(), args[:1], nil)
 			if err != nil {

@@ -27,7 +27,7 @@ func TestReferencePages(t *testing.T) {
 	schema, schemaErr := os.ReadFile("../../translators/ir/schema.json")
 	irPage, irErr := docgen.IR(schema)
 	code, library, stderr := call(t, "", "policy", "docs")
-	if err := errors.Join(ownErr, readErr, kindsErr, metricsErr, schemaErr, irErr); err != nil || code != exitFine {
+	if err := errors.Join(ownErr, readErr, kindsErr, metricsErr, schemaErr, irErr); err != nil || code != exitOK {
 		t.Fatal(err, stderr)
 	}
 	for name, want := range map[string]string{

@@ -66,7 +66,7 @@ func TestKustomizeFindsTopLevelKustomizations(t *testing.T) {
 	expectCommand(t, "", "compile -k --exclude infra .", 2, "none.yaml")
 }
 
-func TestFileOfAnotherProgramIsNoError(t *testing.T) {
+func TestFileOfAnotherProgramIsNotAnError(t *testing.T) {
 	enterRepository(t, "routes.yaml", working, "other/deployment.yaml", yamlObject("apps/v1", "Deployment", "name: a", "spec: {}\nspec: {}"),
 		"other/machine.yaml", "metadata: {id: a}\nspec: {}\n")
 	expectCommand(t, "", "check .", 0, "2 warnings", "nothing that Chancery reads")

@@ -87,7 +87,7 @@ func (a *app) serve(ctx context.Context, paths []string, ready func(gateway.Addr
 	return a.gateway(ctx, o)
 }
 
-// gateway runs the gateway over a source, whose options lack what the settings say, until ctx ends.
+// gateway completes the options from the settings, and runs the gateway until ctx ends.
 func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	s, log := a.settings, o.Log
 	envoy, err := supervisor.Find(s.Envoy)
@@ -112,7 +112,7 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 			b.Envoy = envoy
 		}
 	}
-	rules, err := a.watchPolicies(ctx, o.StateDir, o.Replica, log)
+	watcher, err := a.watchPolicies(ctx, o.StateDir, o.Replica, log)
 	if err != nil {
 		return err
 	}
@@ -124,15 +124,15 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 		defer closer.Close()
 		defer decisions.Close()
 	}
-	inForce := func() *engine.Set {
+	activeSet := func() *engine.Set {
 		if admitter := a.admitter.Load(); admitter != nil {
 			return admitter.Set()
 		}
 		return nil
 	}
-	o.Collectors = append(o.Collectors, &policyMetrics{set: inForce, log: decisions})
-	o.Policies = func() any { return a.policyReport(inForce()) }
-	if rules != nil {
+	o.Collectors = append(o.Collectors, &policyMetrics{set: activeSet, log: decisions})
+	o.Policies = func() any { return a.policyReport(activeSet()) }
+	if watcher != nil {
 		o.PolicyActions = a.policyActions()
 	}
 	if a.modules, err = a.newModules(o.StateDir, moduleOptions); err != nil {
@@ -145,15 +145,15 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 		a.shareRevisions(o.Replica)
 	}
 	cluster, _ := o.Source.(*kube.Source)
-	if o.Source, err = a.joined(&o); err != nil {
+	if o.Source, err = a.joinSources(&o); err != nil {
 		return err
 	}
 	held := policyHold{a.modules.Extend(installation.Of(s).Filter(o.Source)), a.settings.PlatformNamespaces(), log}
 	// Consul comes last, because Tenants from --policies affect its watches.
-	withConsul := consul.New(a.withPods(governed(a.withBrake(held, log), rules), cluster, log), a.config().ConsulOptions(log))
+	withConsul := consul.New(a.withPods(withPolicyUpdates(a.withBrake(held, log), watcher), cluster, log), a.config().ConsulOptions(log))
 	o.Settings, o.Version, o.Source, o.Envoy, o.EnvoyOutput = s, Version, withConsul, envoy, a.out
 	o.NewCompiler = func() pipeline.Compiler { return a.config().NewCompiler() }
-	o.Changed = func(appeared, vanished []snapshot.Diagnostic) { a.tell(log, appeared, vanished) }
+	o.Changed = func(appeared, vanished []snapshot.Diagnostic) { a.logDiagnostics(log, appeared, vanished) }
 	return gatewayStatus(gateway.Run(ctx, o))
 }
 
@@ -170,22 +170,24 @@ func gatewayStatus(err error) error {
 	return nil
 }
 
-// mostAlike bounds how many remarks of one code are told at once: a file of thousands of objects that breaks is one fault.
-const mostAlike = 10
+// maxInfosPerCode limits the info diagnostics of one code that are logged at once. A single error in a file with thousands
+// of objects would otherwise flood the log.
+const maxInfosPerCode = 10
 
-// tell prints findings that appeared and vanished, for people or as log records. Of remarks that are alike it tells the first.
-func (a *app) tell(log *slog.Logger, appeared, vanished []snapshot.Diagnostic) {
+// logDiagnostics prints new and resolved diagnostics, as text or as log records. It only counts the info diagnostics
+// beyond maxInfosPerCode.
+func (a *app) logDiagnostics(log *slog.Logger, appeared, vanished []snapshot.Diagnostic) {
 	record := func(message string, d snapshot.Diagnostic) {
 		level := map[snapshot.Severity]slog.Level{snapshot.Error: slog.LevelError, snapshot.Warning: slog.LevelWarn}[d.Severity]
 		log.Log(context.Background(), level, message, "code", d.Code.ID, "severity", d.Severity.String(), "object", d.Object.String(),
 			"position", d.Position.String(), "path", d.Path, "text", d.Message, "help", d.Help)
 	}
 	structured := a.settings.LogFormat == "json"
-	say := func(ds []snapshot.Diagnostic, message, prefix string) {
-		alike := map[*snapshot.Code]int{}
+	write := func(ds []snapshot.Diagnostic, message, prefix string) {
+		infoCounts := map[*snapshot.Code]int{}
 		for _, d := range ds {
 			if d.Severity == snapshot.Info {
-				if alike[d.Code]++; alike[d.Code] > mostAlike {
+				if infoCounts[d.Code]++; infoCounts[d.Code] > maxInfosPerCode {
 					continue
 				}
 			}
@@ -195,8 +197,8 @@ func (a *app) tell(log *slog.Logger, appeared, vanished []snapshot.Diagnostic) {
 				fmt.Fprint(a.err, prefix+report.Line(d, terminal(a.err)))
 			}
 		}
-		for _, c := range slices.SortedFunc(maps.Keys(alike), func(a, b *snapshot.Code) int { return strings.Compare(a.ID, b.ID) }) {
-			more := alike[c] - mostAlike
+		for _, c := range slices.SortedFunc(maps.Keys(infoCounts), func(a, b *snapshot.Code) int { return strings.Compare(a.ID, b.ID) }) {
+			more := infoCounts[c] - maxInfosPerCode
 			switch {
 			case more <= 0:
 			case structured:
@@ -206,8 +208,8 @@ func (a *app) tell(log *slog.Logger, appeared, vanished []snapshot.Diagnostic) {
 			}
 		}
 	}
-	say(vanished, "diagnostic resolved", "resolved: ")
-	say(appeared, "finding", "")
+	write(vanished, "diagnostic resolved", "resolved: ")
+	write(appeared, "finding", "")
 }
 
 func newLogger(w io.Writer, level, format string) *slog.Logger {
@@ -222,7 +224,8 @@ func newLogger(w io.Writer, level, format string) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w, o))
 }
 
-// stateDir gives each set of paths a directory of its own, so that no run serves the last good state of another input.
+// stateDir returns a separate directory for each set of paths, so that no run serves another input's last known good
+// state.
 func stateDir(base string, paths []string) (string, error) {
 	var all []string
 	for _, p := range paths {

@@ -64,7 +64,7 @@ type served struct {
 	code       chan int
 }
 
-// backend answers with its name; slow requests wait for release.
+// backend starts a server that responds with its name.
 func backend(t *testing.T, name string) int {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -157,7 +157,7 @@ func (s *served) probe(name string) int {
 	return resp.StatusCode
 }
 
-// get asks Envoy for a host over clear text.
+// get sends Envoy a clear-text request for a host.
 func (s *served) get(host, path string) (status int, body string) {
 	r, err := http.NewRequest(http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d%s", s.clear, path), nil)
 	if err != nil {
@@ -215,7 +215,8 @@ spec:
 `, name, host, prefix, port)
 }
 
-// TestServe is the whole story with a real Envoy: ready, requests, an edit, a broken edit, a mended one, status, the end.
+// TestServe covers the life cycle with a real Envoy: readiness, requests, an edit, an invalid edit, its fix, status and
+// shutdown.
 func TestServe(t *testing.T) {
 	one, two := backend(t, "one"), backend(t, "two")
 	s := start(t, map[string]string{
@@ -252,15 +253,15 @@ func TestServe(t *testing.T) {
 		})
 	})
 
-	// From here on, what is not edited is asked for all the time, and must not fail once.
-	var asked, wrong atomic.Int64
+	// From here on, the unedited route gets continuous requests, and none may fail.
+	var requests, wrong atomic.Int64
 	var first text
 	ctx, cancel := context.WithCancel(context.Background())
 	var traffic sync.WaitGroup
 	traffic.Go(func() {
 		for ctx.Err() == nil {
 			status, body := s.get("shop.localhost", "/other/z")
-			asked.Add(1)
+			requests.Add(1)
 			if status != http.StatusOK || body != "one /z" {
 				if wrong.Add(1) == 1 {
 					fmt.Fprintf(&first, "%d %q", status, body)
@@ -318,8 +319,8 @@ func TestServe(t *testing.T) {
 	})
 	cancel()
 	traffic.Wait()
-	if wrong.Load() > 0 || asked.Load() == 0 {
-		t.Errorf("%d of %d requests for what was not edited failed, the first with %s", wrong.Load(), asked.Load(), first.String())
+	if wrong.Load() > 0 || requests.Load() == 0 {
+		t.Errorf("%d of %d requests for what was not edited failed, the first with %s", wrong.Load(), requests.Load(), first.String())
 	}
 
 	t.Run("overview", func(t *testing.T) {
@@ -370,7 +371,7 @@ func TestServe(t *testing.T) {
 		}
 	})
 
-	if code := s.stop(supervisor.ErrHurry); code != exitFine {
+	if code := s.stop(supervisor.ErrHurry); code != exitOK {
 		t.Errorf("exit code %d", code)
 	}
 	if status, _ := s.get("shop.localhost", "/a/x"); status != 0 {
@@ -397,7 +398,7 @@ func TestServeRestarts(t *testing.T) {
 	if err != nil || info.Mode().Perm() != 0o600 {
 		t.Errorf("state file: %v, %v", info.Mode(), err)
 	}
-	if code := s.stop(errors.New("SIGTERM")); code != exitFine {
+	if code := s.stop(errors.New("SIGTERM")); code != exitOK {
 		t.Fatalf("exit code %d", code)
 	}
 	s.errs = &text{}
@@ -427,13 +428,13 @@ func TestServeWithoutEnvoy(t *testing.T) {
 	testenv.Eventually(t, "ready", func() bool { return s.probe("check_ready") == http.StatusOK })
 	testenv.Eventually(t, "the finding is a log record", func() bool { return strings.Contains(errs.String(), `"msg":"finding","code":"CH-`) })
 	cancel()
-	if c := <-code; c != exitFine {
+	if c := <-code; c != exitOK {
 		t.Errorf("exit code %d: %s", c, errs.String())
 	}
 }
 
-// TestServeNothingUsable is alive, not ready, and says why.
-func TestServeNothingUsable(t *testing.T) {
+// Without usable input, serve is alive but not ready, and reports the reason.
+func TestServeWithoutUsableInput(t *testing.T) {
 	quiet(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("a: [\n"), 0o600); err != nil {
@@ -453,7 +454,7 @@ func TestServeNothingUsable(t *testing.T) {
 		t.Errorf("check_alive %d, check_ready %d", s.probe("check_alive"), s.probe("check_ready"))
 	}
 	cancel()
-	if c := <-code; c != exitFine {
+	if c := <-code; c != exitOK {
 		t.Errorf("exit code %d: %s", c, errs.String())
 	}
 }

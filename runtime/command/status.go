@@ -28,12 +28,12 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 		Example: `  chancery status
   chancery status --cluster --namespace chancery
   chancery status --health-port 18877 --format json`,
-		Args: takes(0, 0, ""),
+		Args: argRange(0, 0, ""),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if cluster {
 				return a.clusterStatus(c.Context(), format)
 			}
-			v, err := a.askOverview(c.Context())
+			v, err := a.fetchOverview(c.Context())
 			if err != nil {
 				return err
 			}
@@ -53,7 +53,7 @@ resource type that they accepted or rejected. With --cluster, lists every replic
 	return c
 }
 
-func (a *app) askOverview(ctx context.Context) (*gateway.Overview, error) {
+func (a *app) fetchOverview(ctx context.Context) (*gateway.Overview, error) {
 	address := a.healthAddress()
 	bounded, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -74,20 +74,20 @@ func (a *app) askOverview(ctx context.Context) (*gateway.Overview, error) {
 	return &v, nil
 }
 
-// healthAddress is where the Chancery of these settings answers.
+// healthAddress returns the address of the local Chancery's diagnostics endpoint.
 func (a *app) healthAddress() string {
 	return a.settings.DiagnosticsAddress()
 }
 
-// operate asks the Chancery that runs on this machine to change what it works with, and returns its answer.
-func (a *app) operate(ctx context.Context, action string, query url.Values) ([]byte, error) {
+// postAction sends an operator action, such as a rollback, to the local Chancery and returns the response body.
+func (a *app) postAction(ctx context.Context, action string, query url.Values) ([]byte, error) {
 	address := a.healthAddress()
 	r, err := http.NewRequestWithContext(ctx, http.MethodPost, "http://"+address+"/ambassador/v0/"+action+"?"+query.Encode(), nil)
 	if err != nil {
 		return nil, usage("%w", err)
 	}
-	if word, err := gateway.OperatorToken(a.settings.StateDir); err == nil {
-		r.Header.Set("Authorization", "Bearer "+word)
+	if token, err := gateway.OperatorToken(a.settings.StateDir); err == nil {
+		r.Header.Set("Authorization", "Bearer "+token)
 	}
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {

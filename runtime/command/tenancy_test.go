@@ -305,7 +305,7 @@ func TestTenantModuleOutput(t *testing.T) {
 func TestTenancyFlag(t *testing.T) {
 	quiet(t)
 	input := tenantManifests(tenantPlatform + "Mapping b/x hostname: a.test, prefix: /, service: web")
-	for flag, want := range map[string]int{"--format=text": exitErrors, "--tenancy=warn": exitFine} {
+	for flag, want := range map[string]int{"--format=text": exitErrors, "--tenancy=warn": exitOK} {
 		if code, out, errs := call(t, input, "check", "--envoy", "none", flag, "-"); code != want || !strings.Contains(out+errs, "CH-TENANT-001") {
 			t.Errorf("%s: exit code %d, want %d\n%s%s", flag, code, want, out, errs)
 		}
@@ -322,8 +322,8 @@ func TestTenantAdmissionReview(t *testing.T) {
 		o := decodeTenantInput(t, tenantManifests("Mapping b/x prefix: /, service: web, hostname: "+host)).objects[0]
 		review := fmt.Sprintf(`{"apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": {"uid": "1", "operation": "CREATE", "object": %s}}`, o.Raw)
 		_, out, errs := call(t, review, "check", "--envoy", "none", "--admission-review", "-", file)
-		var answer struct{ Response struct{ Allowed bool } }
-		if err := json.Unmarshal([]byte(out), &answer); err != nil || answer.Response.Allowed != allowed {
+		var response struct{ Response struct{ Allowed bool } }
+		if err := json.Unmarshal([]byte(out), &response); err != nil || response.Response.Allowed != allowed {
 			t.Errorf("%s: want allowed %t\n%s%s", host, allowed, out, errs)
 		}
 	}

@@ -18,8 +18,8 @@ func (a *app) hasTenants(s *snapshot.Snapshot) bool {
 	if tenancy.Mode(a.settings.Tenancy) == tenancy.Strict {
 		return true
 	}
-	if a.rules != nil {
-		if supply := a.rules(); supply != nil && slices.ContainsFunc(supply.Objects, func(o *snapshot.Object) bool { return o.GroupKind() == policy.KindTenant }) {
+	if a.activePolicies != nil {
+		if supply := a.activePolicies(); supply != nil && slices.ContainsFunc(supply.Objects, func(o *snapshot.Object) bool { return o.GroupKind() == policy.KindTenant }) {
 			return true
 		}
 	}

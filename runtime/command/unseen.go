@@ -23,7 +23,7 @@ func (a *app) withoutUnseenModules(ctx context.Context, s *snapshot.Snapshot) (*
 	if !a.input.cluster || s.Len(modules.KindTranslator) == 0 {
 		return s, nil
 	}
-	end, err := a.takeModules(ctx, s)
+	end, err := a.loadModules(ctx, s)
 	if err != nil {
 		return nil, err
 	}

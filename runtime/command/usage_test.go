@@ -16,7 +16,7 @@ func TestHelpShowsOwnFlags(t *testing.T) {
 	}
 }
 
-// TestArgumentsAreNamed: what is too much or missing is named, with the command whose help has the rest.
+// The error names the extra or missing argument, and refers to the command's help.
 func TestArgumentsAreNamed(t *testing.T) {
 	quiet(t)
 	for line, want := range map[string]string{

@@ -20,7 +20,7 @@ func (a *app) versionCommand() *cobra.Command {
 		Short: "Show the versions of Chancery and Envoy",
 		Example: `  chancery version
   chancery version --format json`,
-		Args: takes(0, 0, ""),
+		Args: argRange(0, 0, ""),
 		RunE: func(c *cobra.Command, _ []string) error {
 			v := struct {
 				Chancery string `json:"chancery"`

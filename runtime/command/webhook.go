@@ -22,8 +22,8 @@ type mentionReader interface {
 
 var _ mentionReader = (*kube.Source)(nil)
 
-// answerReviews answers the API server's admission reviews beside the gateway; end ends that.
-func (a *app) answerReviews(ctx context.Context, config *rest.Config, g *gateway.Options) (end func(), err error) {
+// startAdmissionWebhook serves the admission webhook in the gateway's process until end is called.
+func (a *app) startAdmissionWebhook(ctx context.Context, config *rest.Config, g *gateway.Options) (end func(), err error) {
 	client, err := dynamic.NewForConfig(config)
 	if err != nil {
 		return nil, failure("creating the Kubernetes client: %w", err)
@@ -38,8 +38,8 @@ func (a *app) answerReviews(ctx context.Context, config *rest.Config, g *gateway
 	if source, reads := g.Source.(mentionReader); reads {
 		trial.Mentioned = source.Mentioned
 	}
-	measures := webhook.NewMeasures(trial)
-	g.Collectors = append(g.Collectors, measures)
+	metrics := webhook.NewMeasures(trial)
+	g.Collectors = append(g.Collectors, metrics)
 	g.Validating = trial.Prove
 	observe := g.Observe
 	g.Observe = func(o gateway.Observation) {
@@ -57,9 +57,9 @@ func (a *app) answerReviews(ctx context.Context, config *rest.Config, g *gateway
 		Configuration: a.settings.WebhookConfiguration, Log: g.Log,
 		Judge: func(ctx context.Context, mutate bool, review []byte) ([]byte, error) {
 			begun := time.Now()
-			answer, verdict, err := reviewer.Review(ctx, mutate, review)
-			measures.Count(verdict, time.Since(begun))
-			return answer, err
+			response, outcome, err := reviewer.Review(ctx, mutate, review)
+			metrics.Count(outcome, time.Since(begun))
+			return response, err
 		},
 	}
 	serving, stop := context.WithCancel(context.WithoutCancel(ctx))

@@ -1,4 +1,4 @@
-// Package admission answers Kubernetes AdmissionReviews, for the webhook and for `check --admission-review`.
+// Package admission handles Kubernetes AdmissionReviews, for the webhook and for `check --admission-review`.
 package admission
 
 import (
@@ -27,7 +27,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Reviewer answers reviews against the snapshot that its Trial last observed. It is safe for concurrent use.
+// Reviewer evaluates reviews against the snapshot that its Trial last observed. It is safe for concurrent use.
 type Reviewer struct {
 	Trial *webhook.Trial
 	// Brake is nil without --max-withdrawn-percent.
@@ -47,8 +47,8 @@ func New(config func() evaluate.Config) *Reviewer {
 	}, Gateway: func() *evaluate.Shared { return config().Shared }}}
 }
 
-// Offline returns the combined answer of the mutating and the validating webhook in a cluster with these objects.
-func Offline(ctx context.Context, e *evaluate.Offline, cluster *snapshot.Snapshot, text []byte) (answer any, allowed bool, err error) {
+// Offline returns the combined response of the mutating and the validating webhook in a cluster with these objects.
+func Offline(ctx context.Context, e *evaluate.Offline, cluster *snapshot.Snapshot, text []byte) (response any, allowed bool, err error) {
 	review, q, err := parseReview(text)
 	if err != nil {
 		return nil, false, err
@@ -83,21 +83,21 @@ func parseReview(text []byte) (review admissionReview, q *admissionRequest, err 
 	return review, q, nil
 }
 
-// Review answers an AdmissionReview: by schema and policies first, then by what a compile says. The verdict is what the
-// review is counted by.
-func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (answer []byte, verdict string, err error) {
+// Review returns the response to an AdmissionReview. It checks the schema and the policies, and then compiles a dry run.
+// outcome is the review's label in the metrics.
+func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (response []byte, outcome string, err error) {
 	review, q, err := parseReview(text)
 	if err != nil {
 		return nil, webhook.Unread, err
 	}
-	verdict = webhook.Allowed
+	outcome = webhook.Allowed
 	switch own := a.ownRequest(q); {
 	case own == nil,
 		mutate && own.Operation == "DELETE",
 		mutate && classify(q) == metadataChange:
-		verdict, review.Response = webhook.Passed, &admissionResponse{UID: q.UID, Allowed: true}
+		outcome, review.Response = webhook.Passed, &admissionResponse{UID: q.UID, Allowed: true}
 	case mutate:
-		review.Response = a.mutated(q)
+		review.Response = a.mutate(q)
 	default:
 		review.Response = a.validate(ctx, own)
 		review.Response.PatchType, review.Response.Patch = "", ""
@@ -107,20 +107,20 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (answer
 		a.warnAboutInstallation(q, r)
 	}
 	if !r.Allowed {
-		verdict = webhook.Refused
+		outcome = webhook.Refused
 	}
 	r.limitWarnings()
-	answer, err = json.Marshal(review)
-	return answer, verdict, err
+	response, err = json.Marshal(review)
+	return response, outcome, err
 }
 
 // validate evaluates the object, and the configuration with it. An edit of labels or annotations is rejected only for errors that
 // the stored version does not have, so that controllers can still update a rejected object.
 func (a *Reviewer) validate(ctx context.Context, q *admissionRequest) *admissionResponse {
 	run := func(q *admissionRequest, tolerate func(errorID) bool) *admissionResponse {
-		r := a.answer(q, tolerate)
+		r := a.evaluatePolicies(q, tolerate)
 		r.policyWarnings = len(r.Warnings)
-		a.compileFor(ctx, q, r)
+		a.addDryRunResults(ctx, q, r)
 		return r
 	}
 	r := run(q, nil)
@@ -156,7 +156,7 @@ func (a *Reviewer) ours(live *snapshot.Snapshot, q *admissionRequest) bool {
 		}
 	}
 	if json.Unmarshal(text, &o) != nil {
-		return true // which is said where it is read
+		return true // decoding reports the error later
 	}
 	if whole, _ := decodeRequest(text); whole != nil {
 		otherClass := whole.GroupKind() == ingress.Kind && !ingress.Ours(whole, a.config().Settings.AmbassadorID, snapshot.NewView(live))
@@ -171,12 +171,12 @@ func (a *Reviewer) ours(live *snapshot.Snapshot, q *admissionRequest) bool {
 	if s.SingleNamespace && m.Namespace != "" && m.Namespace != s.Namespace {
 		return false
 	}
-	selects, err := labels.Parse(s.LabelSelector)
-	if err == nil && !selects.Matches(labels.Set(m.Labels)) {
+	labelSelector, err := labels.Parse(s.LabelSelector)
+	if err == nil && !labelSelector.Matches(labels.Set(m.Labels)) {
 		return false
 	}
-	picks, err := fields.ParseSelector(s.FieldSelector)
-	return err != nil || picks.Matches(fields.Set{"metadata.name": m.Name, "metadata.namespace": m.Namespace})
+	fieldSelector, err := fields.ParseSelector(s.FieldSelector)
+	return err != nil || fieldSelector.Matches(fields.Set{"metadata.name": m.Name, "metadata.namespace": m.Namespace})
 }
 
 // onlyAdopted reports whether an object is served only through adopted GatewayClasses. Denying it would block a change to
@@ -187,7 +187,7 @@ func (a *Reviewer) onlyAdopted(live *snapshot.Snapshot, text []byte) bool {
 	return o != nil && gatewayapi.OwnershipOf(o, &options, snapshot.NewView(live)) == gatewayapi.Adopted
 }
 
-// live returns the snapshot in force, an empty one before the first.
+// live returns the active snapshot, or an empty snapshot before the first is observed.
 func (a *Reviewer) live() *snapshot.Snapshot {
 	if live := a.Trial.Live(); live != nil {
 		return live
@@ -195,26 +195,28 @@ func (a *Reviewer) live() *snapshot.Snapshot {
 	return snapshot.Empty()
 }
 
-// mutated answers with what policies change. It refuses only what cannot be read at all, which the API server's schema would
-// do next in words of its own; the verdict of policies is given when nobody changes the object any more.
-func (a *Reviewer) mutated(q *admissionRequest) *admissionResponse {
+// mutate returns a response with the policies' mutations. It rejects only an object that cannot be decoded, which the API
+// server's schema validation would reject next with its own message. Policy denials are left to the validating webhook,
+// which sees the object after all mutations.
+func (a *Reviewer) mutate(q *admissionRequest) *admissionResponse {
 	r := &admissionResponse{UID: q.UID, Allowed: true}
 	if _, found := decodeRequest(q.Object); slices.ContainsFunc(found, func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error }) {
 		for i := range found {
-			r.say(&found[i])
+			r.addDiagnostic(&found[i])
 		}
 		r.Warnings = nil
 		return r
 	}
-	if said := a.answer(q, nil); said.Allowed {
-		r.PatchType, r.Patch = said.PatchType, said.Patch
+	if evaluated := a.evaluatePolicies(q, nil); evaluated.Allowed {
+		r.PatchType, r.Patch = evaluated.PatchType, evaluated.Patch
 	}
 	return r
 }
 
-// compileFor adds to the answer what a compile with the object says, or without it where it is to be deleted: errors that
-// no other object can heal refuse it. A deletion is never refused: what is wrong with the object is no reason to keep it.
-func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admissionResponse) {
+// addDryRunResults compiles with the object, or without it for a deletion, and adds the results to the response. Errors
+// that no other object can fix reject the object. A deletion is never rejected, because an object's errors are no reason
+// to keep it.
+func (a *Reviewer) addDryRunResults(ctx context.Context, q *admissionRequest, r *admissionResponse) {
 	text := q.Object
 	if q.Operation == "DELETE" {
 		text = q.OldObject
@@ -224,7 +226,7 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 		return
 	}
 	if o.Created.IsZero() {
-		o.Created = time.Now() // nothing that is there already is younger
+		o.Created = time.Now() // a new object must not be older than any stored object
 	}
 	var out *webhook.Outcome
 	var err error
@@ -248,7 +250,7 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	}
 	for i := range out.Own {
 		if d := &out.Own[i]; d.Missing != 0 {
-			r.say(d)
+			r.addDiagnostic(d)
 		}
 	}
 	r.policyWarnings = len(r.Warnings)
@@ -260,7 +262,7 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 		if d.Severity == snapshot.Error && (d.Code.Class.DependsOnOthers() || q.Operation == "CREATE" && gatewayapi.ReportedInStatus(&d)) {
 			d.Severity = snapshot.Warning
 		}
-		r.say(&d)
+		r.addDiagnostic(&d)
 	}
 	if !r.Allowed {
 		return
@@ -274,7 +276,7 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	for i := range out.Others {
 		if d := out.Others[i]; d.Severity != snapshot.Info {
 			d.Severity = snapshot.Warning
-			r.say(&d)
+			r.addDiagnostic(&d)
 		}
 	}
 	for _, s := range out.Effects.Sentences {
@@ -289,19 +291,19 @@ func (a *Reviewer) compileFor(ctx context.Context, q *admissionRequest, r *admis
 	}
 }
 
-// answer decodes the object and evaluates the admission policies. tolerate, which may be nil, selects errors to report as warnings.
-func (a *Reviewer) answer(q *admissionRequest, tolerate func(errorID) bool) *admissionResponse {
+// evaluatePolicies decodes the object and evaluates the admission policies. tolerate, which may be nil, selects errors to report as warnings.
+func (a *Reviewer) evaluatePolicies(q *admissionRequest, tolerate func(errorID) bool) *admissionResponse {
 	r := &admissionResponse{UID: q.UID, Allowed: true, tolerate: tolerate}
 	if q.Operation == "DELETE" || q.Operation == "CONNECT" {
-		return r // policies are about what is there, not about its end
+		return r // policies apply to an object's content, not to its deletion
 	}
 	o, found := decodeRequest(q.Object)
 	for i := range found {
-		r.say(&found[i])
+		r.addDiagnostic(&found[i])
 	}
 	if o == nil {
 		if len(q.Object) == 0 || string(q.Object) == "null" {
-			r.refuse("request.object is required for operation " + q.Operation)
+			r.reject("request.object is required for operation " + q.Operation)
 		}
 		return r
 	}
@@ -315,7 +317,7 @@ func (a *Reviewer) answer(q *admissionRequest, tolerate func(errorID) bool) *adm
 	v := a.admitter.Review(a.live(), o, old, q.Operation)
 	a.mu.Unlock()
 	for i := range v.Findings {
-		r.say(&v.Findings[i])
+		r.addDiagnostic(&v.Findings[i])
 	}
 	if r.Allowed && len(v.Changes) > 0 {
 		patch, err := json.Marshal(patchOf(v.Changes))

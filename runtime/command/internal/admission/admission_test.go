@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-func TestReviewsThatPassAtOnce(t *testing.T) {
+func TestReviewsThatSkipValidation(t *testing.T) {
 	mapping := func(ns, labels, prefix string) string {
 		return fmt.Sprintf(`{"apiVersion": "getambassador.io/v3alpha1", "kind": "Mapping", "metadata": {"name": "m", "namespace": %q, "labels": {%s}}, "spec": {"hostname": "*", "prefix": %s, "service": "s:80"}}`, ns, labels, prefix)
 	}
@@ -24,10 +24,10 @@ func TestReviewsThatPassAtOnce(t *testing.T) {
 		name, review string
 		mutate       bool
 		settings     settings.Settings
-		verdict      string
+		outcome      string
 	}{
 		{"wrong", review(`"operation": "CREATE", "object": ` + wrong), false, settings.Settings{}, webhook.Refused},
-		{"wrong, at the first door", review(`"operation": "CREATE", "object": ` + wrong), true, settings.Settings{}, webhook.Refused},
+		{"wrong, in the mutating webhook", review(`"operation": "CREATE", "object": ` + wrong), true, settings.Settings{}, webhook.Refused},
 		{"a name that is still to be made", review(`"operation": "CREATE", "object": ` + strings.Replace(mapping("edge", "", `"/a/"`), `"name"`, `"generateName"`, 1)), true, settings.Settings{}, webhook.Allowed},
 		{"a wrong one with such a name", review(`"operation": "CREATE", "object": ` + strings.Replace(wrong, `"name"`, `"generateName"`, 1)), true, settings.Settings{}, webhook.Refused},
 		{"a status", review(`"operation": "UPDATE", "subResource": "status", "object": ` + wrong + `, "oldObject": ` + wrong), false, settings.Settings{}, webhook.Passed},
@@ -40,28 +40,28 @@ func TestReviewsThatPassAtOnce(t *testing.T) {
 		{"the labels that are read", review(`"operation": "CREATE", "object": ` + wrong), false, settings.Settings{LabelSelector: "tier=front"}, webhook.Refused},
 		{"another name", review(`"operation": "CREATE", "object": ` + wrong), false, settings.Settings{FieldSelector: "metadata.name=n"}, webhook.Passed},
 		{"a deletion", review(`"operation": "DELETE", "oldObject": ` + wrong), false, settings.Settings{}, webhook.Allowed},
-		{"a deletion, at the first door", review(`"operation": "DELETE", "oldObject": ` + wrong), true, settings.Settings{}, webhook.Passed},
+		{"a deletion, in the mutating webhook", review(`"operation": "DELETE", "oldObject": ` + wrong), true, settings.Settings{}, webhook.Passed},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			a := reviewerFor(&x.settings)
-			answer, verdict, err := a.Review(t.Context(), x.mutate, []byte(x.review))
+			response, outcome, err := a.Review(t.Context(), x.mutate, []byte(x.review))
 			if err != nil {
 				t.Fatal(err)
 			}
 			var got admissionReview
-			if err := json.Unmarshal(answer, &got); err != nil {
+			if err := json.Unmarshal(response, &got); err != nil {
 				t.Fatal(err)
 			}
 			r := got.Response
-			if verdict != x.verdict || r == nil || r.UID != "u-1" || r.Allowed != (x.verdict != webhook.Refused) || got.Request != nil {
-				t.Errorf("the verdict is %s, not %s: %s", verdict, x.verdict, answer)
+			if outcome != x.outcome || r == nil || r.UID != "u-1" || r.Allowed != (x.outcome != webhook.Refused) || got.Request != nil {
+				t.Errorf("the verdict is %s, not %s: %s", outcome, x.outcome, response)
 			}
-			if verdict == webhook.Refused && (!strings.Contains(r.Status.Message, "spec.prefix") || !strings.Contains(r.Status.Message, "[CH-API-004]")) {
+			if outcome == webhook.Refused && (!strings.Contains(r.Status.Message, "spec.prefix") || !strings.Contains(r.Status.Message, "[CH-API-004]")) {
 				t.Errorf("the refusal is %q", r.Status.Message)
 			}
 		})
 	}
-	// What is wrong with an object does not keep it.
+	// An object's errors do not prevent its deletion.
 	plain := mapping("edge", "", `"/a/"`)
 	stored, found := decodeRequest([]byte(plain))
 	if stored == nil || len(found) > 0 {
@@ -70,37 +70,37 @@ func TestReviewsThatPassAtOnce(t *testing.T) {
 	said := stored.About(snapshot.Error, snapshot.NewCode("CH-TEST-002", "t", "c", "c"), "spec", "whoever read it said so", "")
 	reviewer := reviewerFor(&settings.Settings{})
 	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{stored}, nil, []snapshot.Diagnostic{said}))
-	if answer, verdict, err := reviewer.Review(t.Context(), false, []byte(review(`"operation": "DELETE", "oldObject": `+plain))); err != nil || verdict != webhook.Allowed {
-		t.Errorf("the deletion of a wrong object: %s, %v: %s", verdict, err, answer)
+	if response, outcome, err := reviewer.Review(t.Context(), false, []byte(review(`"operation": "DELETE", "oldObject": `+plain))); err != nil || outcome != webhook.Allowed {
+		t.Errorf("the deletion of a wrong object: %s, %v: %s", outcome, err, response)
 	}
 	for _, text := range []string{review(`"operation": "CREATE"`), review(`"operation": "CREATE", "object": null`)} {
 		a := reviewerFor(&settings.Settings{})
-		answer, verdict, err := a.Review(t.Context(), false, []byte(text))
-		if err != nil || verdict != webhook.Refused || !strings.Contains(string(answer), "request.object is required for operation") {
-			t.Errorf("without an object: %s, %v: %s", verdict, err, answer)
+		response, outcome, err := a.Review(t.Context(), false, []byte(text))
+		if err != nil || outcome != webhook.Refused || !strings.Contains(string(response), "request.object is required for operation") {
+			t.Errorf("without an object: %s, %v: %s", outcome, err, response)
 		}
 	}
 	a := reviewerFor(&settings.Settings{})
 	for _, text := range []string{"", "[]", `{"kind": "AdmissionReview"}`, `{"kind": "Other", "request": {"uid": "u"}}`} {
-		if _, verdict, err := a.Review(t.Context(), false, []byte(text)); err == nil || verdict != webhook.Unread {
-			t.Errorf("%q gives %s, %v", text, verdict, err)
+		if _, outcome, err := a.Review(t.Context(), false, []byte(text)); err == nil || outcome != webhook.Unread {
+			t.Errorf("%q gives %s, %v", text, outcome, err)
 		}
 	}
 }
 
-// Whose an Ingress is, its class says: nothing is said of others'.
+// An Ingress of another controller's class gets no errors or warnings.
 func TestReviewsOfIngresses(t *testing.T) {
 	class, _ := decodeRequest([]byte(`{"apiVersion": "networking.k8s.io/v1", "kind": "IngressClass", "metadata": {"name": "ours"}, "spec": {"controller": "getambassador.io/ingress-controller"}}`))
 	reviewer := reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "edge"})
 	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{class}, nil, nil))
-	for name, verdict := range map[string]string{
+	for name, outcome := range map[string]string{
 		`"ours"`: webhook.Refused, `"theirs"`: webhook.Passed, `null`: webhook.Passed,
 	} {
 		review := `{"kind": "AdmissionReview", "request": {"uid": "u", "operation": "CREATE", "object": {"apiVersion": "networking.k8s.io/v1", "kind": "Ingress", "metadata": {"name": "i", "namespace": "edge", "uid": "1"},
 			"spec": {"ingressClassName": ` + name + `, "defaultBackend": {"resource": {"kind": "Bucket", "name": "b"}}}}}}`
-		answer, got, err := reviewer.Review(t.Context(), false, []byte(review))
-		if err != nil || got != verdict {
-			t.Errorf("class %s: %s, %v: %s", name, got, err, answer)
+		response, got, err := reviewer.Review(t.Context(), false, []byte(review))
+		if err != nil || got != outcome {
+			t.Errorf("class %s: %s, %v: %s", name, got, err, response)
 		}
 	}
 }

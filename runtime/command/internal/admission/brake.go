@@ -29,6 +29,6 @@ func (a *Reviewer) applyBrake(ctx context.Context, q *admissionRequest, r *admis
 	case err != nil:
 		r.warn(fmt.Sprintf("%s: --max-withdrawn-percent was not checked: %v", o.Ref, err))
 	case d != nil:
-		r.say(d)
+		r.addDiagnostic(d)
 	}
 }

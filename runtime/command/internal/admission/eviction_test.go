@@ -40,9 +40,9 @@ func TestEditCannotEvictAListener(t *testing.T) {
 	reviewer := reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "default", DefaultListeners: true})
 	expect := func(edit, live *snapshot.Object, evicts bool) {
 		t.Helper()
-		answer, got, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "UPDATE", "object": %s}}`, edit.Raw))
-		if err != nil || (got == webhook.Refused) != evicts || strings.Contains(string(answer), "CH-RUN-021") != evicts {
-			t.Errorf("%s next to %s: got %s (%v), want rejected = %t", edit.Raw, live, answer, err, evicts)
+		response, got, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "UPDATE", "object": %s}}`, edit.Raw))
+		if err != nil || (got == webhook.Refused) != evicts || strings.Contains(string(response), "CH-RUN-021") != evicts {
+			t.Errorf("%s next to %s: got %s (%v), want rejected = %t", edit.Raw, live, response, err, evicts)
 		}
 	}
 	sharesPort := map[string]bool{"Listener Ingress": true, "Listener TCPMapping": true, "TCPMapping TCPMapping": true}

@@ -120,10 +120,10 @@ func (c *cluster) review(document, old string) (allowed bool, text string) {
 		q.Operation, q.OldObject = "UPDATE", c.json(old)
 	}
 	request, _ := json.Marshal(admissionReview{Kind: "AdmissionReview", Request: q})
-	answer, _, err := c.reviewer.Review(c.t.Context(), false, request)
+	response, _, err := c.reviewer.Review(c.t.Context(), false, request)
 	var got admissionReview
-	if err != nil || json.Unmarshal(answer, &got) != nil {
-		c.t.Fatal(err, string(answer))
+	if err != nil || json.Unmarshal(response, &got) != nil {
+		c.t.Fatal(err, string(response))
 	}
 	if r := got.Response; !r.Allowed {
 		return false, r.Status.Message
@@ -138,7 +138,7 @@ func (c *cluster) expect(document, old string, allowed bool, part string) {
 	}
 }
 
-// serves checks the gateway's answer to a request: a status code, or the name of the object whose route forwards it.
+// serves checks the gateway's response to a request: a status code, or the name of the object whose route forwards it.
 func (c *cluster) serves(port uint32, path, want string) {
 	c.t.Helper()
 	r, err := c.gateway.Evaluate(c.t.Context(), c.objects)

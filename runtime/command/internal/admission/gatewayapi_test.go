@@ -10,8 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// What is wrong with an object of Gateway API itself turns it away; what another's arrival can heal does not, and nothing is
-// said of other controllers' objects.
+// A Gateway API object is rejected for its own errors, but not for errors that creating another object can fix. Objects of
+// other controllers get no errors or warnings.
 func TestReviewsOfGatewayAPI(t *testing.T) {
 	const version = `"apiVersion": "gateway.networking.k8s.io/v1", "kind": `
 	var there []*snapshot.Object
@@ -32,7 +32,7 @@ func TestReviewsOfGatewayAPI(t *testing.T) {
 	route := func(parent, rule string) string {
 		return version + `"HTTPRoute", "metadata": {"name": "r", "namespace": "edge", "uid": "1"}, "spec": {"parentRefs": [{"name": "` + parent + `"}], "rules": [` + rule + `]}`
 	}
-	for name, test := range map[string]struct{ object, verdict string }{
+	for name, test := range map[string]struct{ object, outcome string }{
 		"route without its Service":  {route("g", `{"backendRefs": [{"name": "later", "port": 80}]}`), webhook.Allowed},
 		"route without its Gateway":  {route("later", `{}`), webhook.Allowed},
 		"route without a grant":      {route("g", `{"backendRefs": [{"name": "s", "namespace": "x", "port": 80}]}`), webhook.Allowed},
@@ -47,9 +47,9 @@ func TestReviewsOfGatewayAPI(t *testing.T) {
 		if !json.Valid([]byte(review)) {
 			t.Fatalf("%s: %s", name, review)
 		}
-		answer, got, err := reviewer.Review(t.Context(), false, []byte(review))
-		if err != nil || got != test.verdict {
-			t.Errorf("%s: %s, %v: %s", name, got, err, answer)
+		response, got, err := reviewer.Review(t.Context(), false, []byte(review))
+		if err != nil || got != test.outcome {
+			t.Errorf("%s: %s, %v: %s", name, got, err, response)
 		}
 	}
 }
@@ -67,8 +67,8 @@ func TestUnsupportedGatewayIsStoredButCannotReplaceAValidOne(t *testing.T) {
 		for operation, want := range map[string]string{"CREATE": webhook.Allowed, "UPDATE": webhook.Refused} {
 			review := `{"kind": "AdmissionReview", "request": {"uid": "u", "operation": "` + operation + `", "object": {"apiVersion": "gateway.networking.k8s.io/v1", "kind": "Gateway",
 				"metadata": {"name": "g", "namespace": "edge", "uid": "1"}, "spec": {"gatewayClassName": "ours", "listeners": [{"name": "x", "port": 80, ` + rest + `}}}}`
-			if answer, got, err := reviewer.Review(t.Context(), false, []byte(review)); got != want || !strings.Contains(string(answer), "CH-GATEWAY-") {
-				t.Errorf("%s with %s: got %s (%v), want %s and a diagnostic: %s", operation, rest, got, err, want, answer)
+			if response, got, err := reviewer.Review(t.Context(), false, []byte(review)); got != want || !strings.Contains(string(response), "CH-GATEWAY-") {
+				t.Errorf("%s with %s: got %s (%v), want %s and a diagnostic: %s", operation, rest, got, err, want, response)
 			}
 		}
 	}

@@ -22,7 +22,7 @@ func TestObjectsOfAnotherInstallation(t *testing.T) {
 		name             string
 		settings         settings.Settings
 		request          string
-		verdict, message string
+		outcome, message string
 	}{
 		{"in the other's namespace", public, create(policy("internal", "internal", "tls_floor")), webhook.Passed, ""},
 		{"the default one's, misplaced", public, create(policy("internal", "", "tls_floor")), webhook.Refused, "CH-POLICY-031"},
@@ -34,9 +34,9 @@ func TestObjectsOfAnotherInstallation(t *testing.T) {
 	} {
 		a := reviewerFor(&x.settings)
 		a.Trial.Observe(snapshot.Empty())
-		answer, verdict, err := a.Review(t.Context(), false, []byte(`{"kind": "AdmissionReview", "request": {`+x.request+`}}`))
-		if text := string(answer); err != nil || verdict != x.verdict || !strings.Contains(text, x.message) || x.message == "" && strings.Contains(text, "CH-") {
-			t.Errorf("%s: got %s, %s, %v", x.name, verdict, answer, err)
+		response, outcome, err := a.Review(t.Context(), false, []byte(`{"kind": "AdmissionReview", "request": {`+x.request+`}}`))
+		if text := string(response); err != nil || outcome != x.outcome || !strings.Contains(text, x.message) || x.message == "" && strings.Contains(text, "CH-") {
+			t.Errorf("%s: got %s, %s, %v", x.name, outcome, response, err)
 		}
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
-// admissionReview is what is read and written of Kubernetes' AdmissionReview (admission.k8s.io/v1).
+// admissionReview holds the fields of Kubernetes' AdmissionReview (admission.k8s.io/v1) that Chancery uses.
 type admissionReview struct {
 	APIVersion string             `json:"apiVersion"`
 	Kind       string             `json:"kind"`
@@ -56,7 +56,7 @@ const (
 	maxWarnings     = 20
 	maxWarningBytes = 1 << 10
 	maxWarningTotal = 4000
-	mostMessage     = 8 << 10
+	maxMessageBytes = 8 << 10
 )
 
 // limitWarnings keeps the warnings that the API server passes on whole, and counts the rest.
@@ -74,21 +74,21 @@ func (r *admissionResponse) limitWarnings() {
 	}
 }
 
-// refuse turns the object away; each reason is a line.
-func (r *admissionResponse) refuse(message string) {
+// reject rejects the object. Each call adds one line to the message.
+func (r *admissionResponse) reject(message string) {
 	r.Allowed, r.PatchType, r.Patch = false, "", ""
 	if r.Status == nil {
 		r.Status = &admissionStatus{Code: http.StatusForbidden, Reason: "Forbidden"}
 	} else {
 		message = r.Status.Message + "\n" + message
 	}
-	if len(message) > mostMessage {
-		message = strings.ToValidUTF8(message[:mostMessage], "") + "…"
+	if len(message) > maxMessageBytes {
+		message = strings.ToValidUTF8(message[:maxMessageBytes], "") + "…"
 	}
 	r.Status.Message = message
 }
 
-// warn adds a warning that has not been said.
+// warn adds a warning, unless it is a duplicate.
 func (r *admissionResponse) warn(text string) {
 	if r.warned == nil {
 		r.warned = map[string]bool{}
@@ -98,17 +98,17 @@ func (r *admissionResponse) warn(text string) {
 	}
 }
 
-// say rejects the object for an error that is not tolerated, and adds a warning for other errors and for warnings.
-func (r *admissionResponse) say(d *snapshot.Diagnostic) {
+// addDiagnostic rejects the object for an error that is not tolerated, and adds a warning for other errors and for warnings.
+func (r *admissionResponse) addDiagnostic(d *snapshot.Diagnostic) {
 	switch {
 	case d.Severity == snapshot.Error && (r.tolerate == nil || !r.tolerate(identify(d))):
-		r.refuse(webhook.Sentence(d))
+		r.reject(webhook.Sentence(d))
 	case d.Severity != snapshot.Info:
 		r.warn(webhook.Sentence(d))
 	}
 }
 
-// decodeRequest reads an object as it stands in a review. One whose name the API server has yet to make up gets a name.
+// decodeRequest decodes an object from a review. An object with only a generateName gets a placeholder name.
 func decodeRequest(text []byte) (*snapshot.Object, []snapshot.Diagnostic) {
 	if len(text) == 0 || string(text) == "null" {
 		return nil, nil

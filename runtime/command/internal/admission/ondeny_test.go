@@ -44,28 +44,28 @@ func TestOnDenyReport(t *testing.T) {
 		t.Run(stage, func(t *testing.T) {
 			rules := fmt.Sprintf("package chancery.%s.p\ndeny contains \"no\" if startswith(%s, \"bad\")", stage, c.name)
 			reviewer := reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "default"})
-			review := func(o *snapshot.Object) (answer, verdict string) {
-				text, verdict, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "CREATE", "object": %s}}`, o.Raw))
+			review := func(o *snapshot.Object) (response, outcome string) {
+				text, outcome, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "CREATE", "object": %s}}`, o.Raw))
 				if err != nil {
 					t.Fatal(err)
 				}
-				return string(text), verdict
+				return string(text), outcome
 			}
 			live := snapshot.Empty().Derive([]*snapshot.Object{listener, host("bad"), mapping("bad")}, nil, nil)
 			policy := object("chancery.dev/v1alpha1", "Policy", "p", fmt.Sprintf("onDeny: report, match: {kinds: [%s]}, rego: %q", c.violations[0].Kind, rules))
 			reviewer.Trial.Observe(live)
-			if answer, verdict := review(policy); verdict != webhook.Allowed || strings.Contains(answer, "remove") {
-				t.Errorf("the Policy: %s", answer)
+			if response, outcome := review(policy); outcome != webhook.Allowed || strings.Contains(response, "remove") {
+				t.Errorf("the Policy: %s", response)
 			}
 			reviewer.Trial.Observe(live.Derive([]*snapshot.Object{policy}, nil, nil))
 			for _, o := range c.violations {
-				if answer, verdict := review(o); verdict != webhook.Refused || !strings.Contains(answer, "CH-POLICY-040") {
-					t.Errorf("%s: %s", o.Ref, answer)
+				if response, outcome := review(o); outcome != webhook.Refused || !strings.Contains(response, "CH-POLICY-040") {
+					t.Errorf("%s: %s", o.Ref, response)
 				}
 			}
 			for _, o := range []*snapshot.Object{mapping("good"), host("good")} {
-				if answer, verdict := review(o); verdict != webhook.Allowed || strings.Contains(answer, "CH-") {
-					t.Errorf("%s: %s", o.Ref, answer)
+				if response, outcome := review(o); outcome != webhook.Allowed || strings.Contains(response, "CH-") {
+					t.Errorf("%s: %s", o.Ref, response)
 				}
 			}
 		})
@@ -74,8 +74,8 @@ func TestOnDenyReport(t *testing.T) {
 	// The gateway would serve the route, so the webhook must not store it to wait for its guard.
 	reviewer := reviewerFor(&settings.Settings{AmbassadorID: "default", Namespace: "default"})
 	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{listener, host("bad"), object("chancery.dev/v1alpha1", "Policy", "p", "library: require_auth, onDeny: report")}, nil, nil))
-	answer, verdict, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "CREATE", "object": %s}}`, mapping("open").Raw))
-	if err != nil || verdict != webhook.Refused {
-		t.Errorf("a route without a guard: %s, %v", answer, err)
+	response, outcome, err := reviewer.Review(t.Context(), false, fmt.Appendf(nil, `{"kind": "AdmissionReview", "request": {"operation": "CREATE", "object": %s}}`, mapping("open").Raw))
+	if err != nil || outcome != webhook.Refused {
+		t.Errorf("a route without a guard: %s, %v", response, err)
 	}
 }

@@ -52,7 +52,7 @@ func TestUpdateThatStopsAServedRoute(t *testing.T) {
 	}
 }
 
-func TestRouteWithItsOwnFaultClosesNothing(t *testing.T) {
+func TestRouteWithItsOwnErrorClosesNothing(t *testing.T) {
 	c := newCluster(t, mappings.route("name: site, namespace: other", "/"), mappings.route("name: admin, namespace: shop", "/admin/"), policyWith(requireAuth),
 		strings.Replace(routeRule(`deny contains "reserved path" if input.route.match.path == "/admin/"`), "name: rule", "name: second", 1))
 	c.serves(mappings.port, "/admin/x", "site")

@@ -8,7 +8,7 @@ import (
 
 var denyAdmin = routeRule(`deny contains "no" if startswith(input.origin.name, "admin")`)
 
-func TestWarningsNameWhatAnswersRemovedRoutes(t *testing.T) {
+func TestWarningsNameFallbacksOfRemovedRoutes(t *testing.T) {
 	for _, api := range routeAPIs {
 		admin := api.route("name: admin, namespace: shop", "/admin/")
 		for name, x := range map[string]struct {

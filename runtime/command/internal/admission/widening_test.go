@@ -13,10 +13,10 @@ import (
 func (c *cluster) deletion(document string) string {
 	c.t.Helper()
 	request, _ := json.Marshal(admissionReview{Kind: "AdmissionReview", Request: &admissionRequest{UID: "u", Operation: "DELETE", OldObject: c.json(document)}})
-	answer, _, err := c.reviewer.Review(c.t.Context(), false, request)
+	response, _, err := c.reviewer.Review(c.t.Context(), false, request)
 	var got admissionReview
-	if err != nil || json.Unmarshal(answer, &got) != nil || !got.Response.Allowed {
-		c.t.Fatal(err, string(answer))
+	if err != nil || json.Unmarshal(response, &got) != nil || !got.Response.Allowed {
+		c.t.Fatal(err, string(response))
 	}
 	return strings.Join(got.Response.Warnings, "\n")
 }

@@ -121,7 +121,7 @@ func (r Revision) contents() func(snapshot.Diagnostic) string {
 
 // Changes returns the diagnostics that only head has, and the errors and warnings that it fixes.
 func Changes(base, head Revision) (added, resolved []snapshot.Diagnostic) {
-	// An edit of unchecked input is news although its diagnostic reads the same.
+	// An edit of unchecked input counts as a change even if its diagnostic has the same text.
 	uncheckedInput := func(d snapshot.Diagnostic) string {
 		if input.IsLeftOut(d) {
 			return d.Document

@@ -27,8 +27,8 @@ const (
 // ReviewObject returns an error diagnostic if storing o would stop too many of the routes of live, and otherwise nil. mentioned
 // are the objects that o refers to and live lacks. An object may confirm its own change.
 func (b *Brake) ReviewObject(ctx context.Context, live *snapshot.Snapshot, o *snapshot.Object, mentioned []*snapshot.Object) (*snapshot.Diagnostic, error) {
-	findings := slices.DeleteFunc(slices.Clone(live.Findings()), func(d snapshot.Diagnostic) bool { return d.Object == o.Ref })
-	next := live.Derive(append([]*snapshot.Object{o}, mentioned...), nil, findings)
+	diagnostics := slices.DeleteFunc(slices.Clone(live.Findings()), func(d snapshot.Diagnostic) bool { return d.Object == o.Ref })
+	next := live.Derive(append([]*snapshot.Object{o}, mentioned...), nil, diagnostics)
 	var m *measurement
 	done := make(chan error, 1)
 	go func() {

@@ -9,8 +9,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// TestTell: of thousands of remarks that are alike the first are told and the others counted; no error is left out.
-func TestTell(t *testing.T) {
+// Of thousands of info diagnostics with one code, the first few are logged and the rest are counted. No error is omitted.
+func TestLogDiagnosticsLimitsInfos(t *testing.T) {
 	note, fault := &snapshot.Code{ID: "CH-TEST-001"}, &snapshot.Code{ID: "CH-TEST-002"}
 	var ds []snapshot.Diagnostic
 	for i := range 3000 {
@@ -23,15 +23,15 @@ func TestTell(t *testing.T) {
 		var out strings.Builder
 		a := &app{err: &out, settings: &settings.Settings{LogFormat: format}}
 		log := newLogger(&out, "info", format)
-		a.tell(log, ds, ds[:mostAlike+1])
+		a.logDiagnostics(log, ds, ds[:maxInfosPerCode+1])
 		got := out.String()
 		for i := range 40 {
 			if !strings.Contains(got, fmt.Sprintf("wrong %d.", i)) {
 				t.Errorf("%s: error %d is not told", format, i)
 			}
 		}
-		if n := strings.Count(got, "kept"); n != 2*mostAlike {
-			t.Errorf("%s: %d remarks are told, want %d", format, n, 2*mostAlike)
+		if n := strings.Count(got, "kept"); n != 2*maxInfosPerCode {
+			t.Errorf("%s: %d remarks are told, want %d", format, n, 2*maxInfosPerCode)
 		}
 		for _, want := range map[string][]string{
 			"text": {"\ninfo: 2990 more with the same code [CH-TEST-001]\n", "resolved: info: 1 more with the same code [CH-TEST-001]\n"},
