@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// serverInfo is what is read of Envoy's /server_info.
+// serverInfo holds the fields that the supervisor reads from Envoy's /server_info.
 type serverInfo struct {
 	Version string `json:"version"`
 	State   string `json:"state"`
@@ -17,15 +17,15 @@ type serverInfo struct {
 	} `json:"command_line_options"`
 }
 
-// ask asks the Envoy on the admin address about itself (Envoy docs: "/server_info").
-func ask(ctx context.Context, admin string) (info serverInfo, err error) {
+// fetchServerInfo queries the Envoy at the admin address (Envoy docs: "/server_info").
+func fetchServerInfo(ctx context.Context, admin string) (info serverInfo, err error) {
 	bounded, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()
 	r, err := http.NewRequestWithContext(bounded, http.MethodGet, "http://"+admin+"/server_info", nil)
 	if err != nil {
 		return info, err
 	}
-	r.Close = true // another Envoy may answer next time
+	r.Close = true // the next request may have to reach another Envoy process
 	resp, err := http.DefaultClient.Do(r)
 	if err != nil {
 		return info, err
@@ -40,13 +40,14 @@ func ask(ctx context.Context, admin string) (info serverInfo, err error) {
 	return info, nil
 }
 
-// deaf is how many times in a row an Envoy may leave a question without an answer: it answers none while it takes up configuration.
-const deaf = 3
+// maxMissedProbes is the number of consecutive failed probes after which Envoy is considered dead. One is not enough,
+// because the admin interface does not respond while Envoy applies configuration.
+const maxMissedProbes = 3
 
-// Alive reports whether an Envoy answers on the admin address.
+// Alive reports whether an Envoy responds on the admin address.
 func Alive(ctx context.Context, admin string) bool {
-	for range deaf {
-		_, err := ask(ctx, admin)
+	for range maxMissedProbes {
+		_, err := fetchServerInfo(ctx, admin)
 		if err == nil {
 			return true
 		}
@@ -57,32 +58,34 @@ func Alive(ctx context.Context, admin string) bool {
 	return false
 }
 
-// adopt watches an Envoy that outlived the process which started it, until it is gone or ctx ends; then it is ended as a child would be.
+// adopt monitors an Envoy that outlived the process that started it, until it exits. If ctx is canceled first, adopt
+// drains and stops it like a child process.
 func (s *Supervisor) adopt(ctx context.Context) {
 	s.set(func(st *Status) { st.State, st.Since = Running, time.Now() })
 	s.options.Log.Info("adopted the Envoy of an earlier run", "admin", s.options.AdminAddress)
 	tick := time.NewTicker(200 * time.Millisecond)
 	defer tick.Stop()
-	for missed := 0; missed < deaf; {
+	for missed := 0; missed < maxMissedProbes; {
 		select {
 		case <-ctx.Done():
-			s.dismiss(context.Cause(ctx))
+			s.stopAdopted(context.Cause(ctx))
 			return
-		case a := <-s.again:
-			a.done <- errors.New("cannot hot restart an adopted Envoy; it keeps serving")
+		case request := <-s.restarts:
+			request.done <- errors.New("cannot hot restart an adopted Envoy; it keeps serving")
 			continue
 		case <-tick.C:
 		}
 		missed++
-		if _, err := ask(ctx, s.options.AdminAddress); err == nil {
+		if _, err := fetchServerInfo(ctx, s.options.AdminAddress); err == nil {
 			missed = 0
 		}
 	}
 	s.options.Log.Warn("the adopted Envoy exited")
 }
 
-// dismiss drains an adopted Envoy and asks it to quit: it is no child that could be sent a signal.
-func (s *Supervisor) dismiss(cause error) {
+// stopAdopted drains an adopted Envoy and stops it through the admin interface, because there is no child process to
+// signal.
+func (s *Supervisor) stopAdopted(cause error) {
 	s.drain(errors.Is(cause, ErrHurry), nil)
 	ctx, cancel := context.WithTimeout(context.Background(), s.options.Kill)
 	defer cancel()

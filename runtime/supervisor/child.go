@@ -12,19 +12,19 @@ import (
 	"github.com/chancery-gateway/chancery/xds/envoyenv"
 )
 
-// child is one Envoy that was started here.
+// child is an Envoy process that this supervisor started.
 type child struct {
 	process *os.Process
 	epoch   int
-	// ended gets the outcome once.
-	ended chan error
+	// exited receives the process's exit result once.
+	exited chan error
 }
 
 // arguments returns Envoy's command line. It carries no configuration but the bootstrap's name.
 func (s *Supervisor) arguments(bootstrap string, epoch int) []string {
 	o := s.options
-	// Without a walk through every update for fields that it does not know, Envoy takes half the time for a large route table. The validating
-	// Envoy does that walk, so what reaches this one has passed it.
+	// Skipping the check for unknown fields halves the time that Envoy needs for a large route table. The validating Envoy
+	// has already run that check on every update.
 	args := []string{"-c", bootstrap, "--log-format", logFormat, "--log-format-escaped", "--ignore-unknown-dynamic-fields"}
 	// A draining filter chain can have outdated routes and guards. By default, Envoy would keep using its connections for minutes.
 	args = append(args, "--drain-strategy", "immediate")
@@ -58,13 +58,13 @@ func (s *Supervisor) start(bootstrap string, epoch int) (*child, error) {
 	cmd.Stdout = o.Stdout
 	output := &lineLog{log: o.Log}
 	cmd.Stderr = output
-	cmd.WaitDelay = time.Second // what Envoy may have left running does not hold us
-	// A group of its own: Ctrl-C in a terminal reaches us, and we drain Envoy.
+	cmd.WaitDelay = time.Second // do not block on pipes that Envoy's own children keep open
+	// With its own process group, Envoy does not receive a terminal's Ctrl-C, so the supervisor can drain it.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	if !o.Outlives {
 		exitWithParent(cmd.SysProcAttr)
 	}
-	started, ended := make(chan error), make(chan error, 1)
+	started, exited := make(chan error), make(chan error, 1)
 	go func() {
 		// The kernel sends Pdeathsig when the thread that forked ends, so this thread must live as long as the child.
 		runtime.LockOSThread()
@@ -76,53 +76,54 @@ func (s *Supervisor) start(bootstrap string, epoch int) (*child, error) {
 		started <- nil
 		err := cmd.Wait()
 		output.flush()
-		ended <- err
+		exited <- err
 	}()
 	if err := <-started; err != nil {
 		return nil, err
 	}
-	return &child{process: cmd.Process, epoch: epoch, ended: ended}, nil
+	return &child{process: cmd.Process, epoch: epoch, exited: exited}, nil
 }
 
-// once runs one child, and those that take over from it hot, to the end, and says how the last one ended.
-func (s *Supervisor) once(ctx context.Context, bootstrap *string) (exit string, err error) {
+// runUntilExit runs one child and its hot restart successors, and returns the exit status of the last one.
+func (s *Supervisor) runUntilExit(ctx context.Context, bootstrap *string) (exit string, err error) {
 	o := s.options
-	now, err := s.start(*bootstrap, 0)
+	current, err := s.start(*bootstrap, 0)
 	if err != nil {
 		return "", err
 	}
-	s.set(func(st *Status) { st.State, st.PID, st.Epoch, st.Since = Running, now.process.Pid, 0, time.Now() })
-	o.Log.Info("Envoy started", "pid", now.process.Pid, "path", o.Path)
-	var before *child // drains
-	defer func() { s.finish(before) }()
+	s.set(func(st *Status) { st.State, st.PID, st.Epoch, st.Since = Running, current.process.Pid, 0, time.Now() })
+	o.Log.Info("Envoy started", "pid", current.process.Pid, "path", o.Path)
+	var previous *child // draining after a hot restart
+	defer func() { s.terminate(previous) }()
 	for {
-		// An Envoy that is left alone by the one before while that still drains dies of it, so there is one hot restart at a time.
-		var gone chan error
-		asked := s.again
-		if before != nil {
-			gone, asked = before.ended, nil
+		// Envoy crashes if it is hot restarted while its predecessor is still draining, so only one hot restart runs at a
+		// time.
+		var previousExited chan error
+		restarts := s.restarts
+		if previous != nil {
+			previousExited, restarts = previous.exited, nil
 		}
 		select {
-		case err = <-now.ended:
+		case err = <-current.exited:
 		case <-ctx.Done():
-			err = s.stop(context.Cause(ctx), now.process, now.ended)
-		case err := <-gone:
-			o.Log.Info("the previous Envoy exited", "pid", before.process.Pid, "exit", outcome(err))
-			before = nil
+			err = s.stop(context.Cause(ctx), current.process, current.exited)
+		case err := <-previousExited:
+			o.Log.Info("the previous Envoy exited", "pid", previous.process.Pid, "exit", exitStatus(err))
+			previous = nil
 			continue
-		case a := <-asked:
-			next, err := s.takeOver(ctx, now, a.bootstrap, bootstrap)
+		case request := <-restarts:
+			next, err := s.takeOver(ctx, current, request.bootstrap, bootstrap)
 			if next != nil {
-				before, now = now, next
+				previous, current = current, next
 			}
-			a.done <- err
+			request.done <- err
 			continue
 		}
-		return outcome(err), nil
+		return exitStatus(err), nil
 	}
 }
 
-func outcome(err error) string {
+func exitStatus(err error) string {
 	if err != nil {
 		return err.Error()
 	}

@@ -40,8 +40,8 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// TestKilledSupervisorTakesEnvoyAlong kills the supervising process with SIGKILL.
-func TestKilledSupervisorTakesEnvoyAlong(t *testing.T) {
+// TestEnvoyExitsWithKilledSupervisor kills the supervising process with SIGKILL.
+func TestEnvoyExitsWithKilledSupervisor(t *testing.T) {
 	for _, outlives := range []bool{false, true} {
 		t.Run(fmt.Sprintf("outlives=%t", outlives), func(t *testing.T) {
 			parent := exec.Command(os.Args[0])
@@ -81,7 +81,7 @@ func TestKilledSupervisorTakesEnvoyAlong(t *testing.T) {
 	}
 }
 
-// zombie reports whether the process has ended and only waits to be noticed by its new parent.
+// zombie reports whether the process has exited, even if its new parent has not reaped it yet.
 func zombie(pid int) bool {
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -91,34 +91,32 @@ func zombie(pid int) bool {
 	return strings.HasPrefix(after, "Z")
 }
 
-// TestBusyEnvoyIsAlive: one that takes up configuration, and does not answer for so long, is there nevertheless; a port at which nobody
-// listens has none.
+// An Envoy that misses a probe while it applies configuration is alive. A closed port is not.
 func TestBusyEnvoyIsAlive(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int64
+	var requests atomic.Int64
 	admin := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if asked.Add(1) == 1 {
-			<-r.Context().Done() // whoever asks has given up
+		if requests.Add(1) == 1 {
+			<-r.Context().Done() // the probe has timed out
 			return
 		}
 		fmt.Fprint(w, `{"version":"x/1.40.0/y","state":"LIVE"}`)
 	}))
 	defer admin.Close()
-	if !Alive(t.Context(), admin.Listener.Addr().String()) || asked.Load() < 2 {
-		t.Errorf("after %d questions it is thought to be gone", asked.Load())
+	if !Alive(t.Context(), admin.Listener.Addr().String()) || requests.Load() < 2 {
+		t.Errorf("after %d questions it is thought to be gone", requests.Load())
 	}
 	if Alive(t.Context(), fmt.Sprint("127.0.0.1:", porttest.Free(t, 1)[0])) {
 		t.Error("nobody is alive")
 	}
 }
 
-// TestAdoptedEnvoyThatHungIsKept: an Envoy of an earlier run that does not answer for a while is taken over again when it does, and
-// nobody fights it for its ports.
+// An adopted Envoy that hangs is adopted again once it responds, so that no child keeps competing for its ports.
 func TestAdoptedEnvoyThatHungIsKept(t *testing.T) {
 	t.Parallel()
 	testenv.Integration(t)
 	var out log
-	left, gone, o := earlier(t, &out)
+	left, gone, o := startOrphan(t, &out)
 	o.PauseMin, o.PauseMax = 10*time.Millisecond, 100*time.Millisecond
 	s := New(o)
 	end := run(t, s)

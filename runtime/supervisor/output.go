@@ -7,29 +7,29 @@ import (
 	"strings"
 )
 
-// logFormat asks Envoy for lines that split cleanly (Envoy docs: "--log-format", spdlog's %l level, %n logger, %v text).
+// logFormat makes Envoy's log lines easy to split (Envoy docs: "--log-format", spdlog's %l level, %n logger, %v text).
 const logFormat = "%l\t%n\t%v"
 
-// longest is the number of bytes of one line of output that reach the log.
-const longest = 16 << 10
+// maxLineBytes is the length at which a logged line is truncated.
+const maxLineBytes = 16 << 10
 
 // lineLog is a writer that logs each line written to it.
 type lineLog struct {
 	log *slog.Logger
-	// rest is the begun line; skip is set while the tail of a line that was too long passes by.
-	rest []byte
-	skip bool
+	// partial is the current incomplete line. skip is set while the rest of an overlong line is discarded.
+	partial []byte
+	skip    bool
 }
 
-// Write takes any part of the output; it never fails.
+// Write accepts output in chunks of any size. It never fails.
 func (l *lineLog) Write(p []byte) (int, error) {
 	n := len(p)
 	for len(p) > 0 {
 		line, after, whole := bytes.Cut(p, []byte("\n"))
 		p = after
 		if !l.skip {
-			l.rest = append(l.rest, line[:min(len(line), longest-len(l.rest))]...)
-			l.skip = len(l.rest) == longest
+			l.partial = append(l.partial, line[:min(len(line), maxLineBytes-len(l.partial))]...)
+			l.skip = len(l.partial) == maxLineBytes
 		}
 		if whole {
 			l.flush()
@@ -38,13 +38,13 @@ func (l *lineLog) Write(p []byte) (int, error) {
 	return n, nil
 }
 
-// flush logs the begun line.
+// flush logs the buffered line.
 func (l *lineLog) flush() {
-	logLine(l.log, strings.TrimRight(string(l.rest), "\r"))
-	l.rest, l.skip = l.rest[:0], false
+	logLine(l.log, strings.TrimRight(string(l.partial), "\r"))
+	l.partial, l.skip = l.partial[:0], false
 }
 
-// unescape takes back what --log-format-escaped does, but for line breaks: one message stays one line.
+// unescape reverses --log-format-escaped. Line breaks become spaces, so that each message stays on one line.
 var unescape = strings.NewReplacer(`\'`, "'", `\"`, `"`, `\\`, `\`, `\n`, " ", `\t`, "\t")
 
 var levels = map[string]slog.Level{
@@ -52,7 +52,8 @@ var levels = map[string]slog.Level{
 	"warning": slog.LevelWarn, "error": slog.LevelError, "critical": slog.LevelError,
 }
 
-// logLine logs one line. What does not look like Envoy's log format (a crash report, a message of the loader) is an error.
+// logLine logs one line. A line that is not in logFormat, such as a crash report or a loader message, is logged as an
+// error.
 func logLine(log *slog.Logger, line string) {
 	if line == "" {
 		return

@@ -13,8 +13,8 @@ import (
 	"github.com/chancery-gateway/chancery/xds/envoyenv"
 )
 
-// again asks for a hot restart with another bootstrap.
-type again struct {
+// restartRequest requests a hot restart with a new bootstrap.
+type restartRequest struct {
 	bootstrap func() ([]byte, error)
 	done      chan error
 }
@@ -22,10 +22,11 @@ type again struct {
 // ErrCold is returned by HotRestart when hot restart is switched off.
 var ErrCold = errors.New("hot restart is disabled by base id 0; set --envoy-base-id to a number that no other Envoy on this machine uses")
 
-// startup is how long a new Envoy may take to get so far that it takes over.
-const startup = 2 * time.Minute
+// takeOverTimeout is how long a new Envoy may take to become live in a hot restart.
+const takeOverTimeout = 2 * time.Minute
 
-// checkHotRestart fails when a hot restart is wanted that the binary cannot do (Envoy docs: "--hot-restart-version").
+// checkHotRestart fails if hot restart is enabled but the binary does not support it (Envoy docs:
+// "--hot-restart-version").
 func (s *Supervisor) checkHotRestart(ctx context.Context) error {
 	if s.options.BaseID == 0 {
 		return nil
@@ -42,31 +43,31 @@ func (s *Supervisor) checkHotRestart(ctx context.Context) error {
 	return nil
 }
 
-// HotRestart starts another Envoy, with the binary as it is now, that takes the listening sockets over from the present one, which
-// drains and ends by itself (Envoy docs: "Hot restart"). It waits until an earlier one has ended so, asks for the bootstrap then, and
-// returns when the new Envoy serves. When that fails, the present one goes on. It returns ErrCold where hot restart is switched
-// off, and the context's error.
+// HotRestart starts a new Envoy from the binary that is now on disk. It takes over the listening sockets, and the current
+// Envoy drains and exits (Envoy docs: "Hot restart"). HotRestart waits for an Envoy that is still draining from an earlier
+// restart, then calls bootstrap, and returns once the new Envoy serves. On failure, the current Envoy keeps serving. It
+// returns ErrCold if hot restart is disabled, and the context's error if ctx is canceled.
 func (s *Supervisor) HotRestart(ctx context.Context, bootstrap func() ([]byte, error)) error {
 	if s.options.BaseID == 0 {
 		return ErrCold
 	}
-	a := again{bootstrap, make(chan error, 1)}
+	request := restartRequest{bootstrap, make(chan error, 1)}
 	select {
-	case s.again <- a:
+	case s.restarts <- request:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 	select {
-	case err := <-a.done:
+	case err := <-request.done:
 		return err
 	case <-ctx.Done():
 		return ctx.Err()
 	}
 }
 
-// takeOver starts the Envoy that takes over from the present one and waits until it is live. It returns nil for it when that
-// fails. file names the bootstrap in force, which is replaced.
-func (s *Supervisor) takeOver(ctx context.Context, now *child, bootstrap func() ([]byte, error), file *string) (*child, error) {
+// takeOver starts the successor of the current Envoy and waits until it is live. It returns a nil child on failure. file
+// is the path of the active bootstrap, which it replaces on success.
+func (s *Supervisor) takeOver(ctx context.Context, current *child, bootstrap func() ([]byte, error), file *string) (*child, error) {
 	o := s.options
 	content, err := bootstrap()
 	if err != nil {
@@ -76,31 +77,31 @@ func (s *Supervisor) takeOver(ctx context.Context, now *child, bootstrap func() 
 	if err != nil {
 		return nil, err
 	}
-	next, err := s.start(path, now.epoch+1)
+	next, err := s.start(path, current.epoch+1)
 	if err != nil {
 		os.Remove(path)
 		return nil, fmt.Errorf("starting Envoy: %w", err)
 	}
-	o.Log.Info("hot restarting Envoy", "pid", next.process.Pid, "before", now.process.Pid, "epoch", next.epoch)
+	o.Log.Info("hot restarting Envoy", "pid", next.process.Pid, "before", current.process.Pid, "epoch", next.epoch)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	limit := time.After(startup)
+	limit := time.After(takeOverTimeout)
 	for {
 		select {
-		case err := <-next.ended:
+		case err := <-next.exited:
 			os.Remove(path)
-			return nil, fmt.Errorf("the new Envoy exited before it took over: %s; the current Envoy keeps serving", outcome(err))
+			return nil, fmt.Errorf("the new Envoy exited before it took over: %s; the current Envoy keeps serving", exitStatus(err))
 		case <-limit:
-			s.finish(next)
+			s.terminate(next)
 			os.Remove(path)
-			return nil, fmt.Errorf("the new Envoy was not live within %s; the current Envoy keeps serving", startup)
+			return nil, fmt.Errorf("the new Envoy was not live within %s; the current Envoy keeps serving", takeOverTimeout)
 		case <-ctx.Done():
-			s.finish(next)
+			s.terminate(next)
 			os.Remove(path)
 			return nil, ctx.Err()
 		case <-tick.C:
 		}
-		if info, err := ask(ctx, o.AdminAddress); err != nil || info.State != "LIVE" || info.Options.Epoch != next.epoch {
+		if info, err := fetchServerInfo(ctx, o.AdminAddress); err != nil || info.State != "LIVE" || info.Options.Epoch != next.epoch {
 			continue
 		}
 		os.Remove(*file)
@@ -112,17 +113,17 @@ func (s *Supervisor) takeOver(ctx context.Context, now *child, bootstrap func() 
 	}
 }
 
-// finish ends a child that is not the one that serves; nil is none.
-func (s *Supervisor) finish(c *child) {
+// terminate stops a child other than the serving Envoy. It does nothing for nil.
+func (s *Supervisor) terminate(c *child) {
 	if c == nil {
 		return
 	}
-	_ = c.process.Signal(syscall.SIGTERM) // it may have ended
+	_ = c.process.Signal(syscall.SIGTERM) // it may already have exited
 	select {
-	case <-c.ended:
+	case <-c.exited:
 		return
 	case <-time.After(s.options.Kill):
 	}
 	_ = c.process.Kill()
-	<-c.ended
+	<-c.exited
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// forwarding is a bootstrap whose one listener leads to a backend; mark is told in a response header.
+// forwarding returns a bootstrap whose only listener routes to a backend and returns mark in a response header.
 func forwarding(admin, front, backend int, mark string) []byte {
 	return fmt.Appendf(nil, `{"admin":{"address":{"socket_address":{"address":"127.0.0.1","port_value":%d}}},
 "static_resources":{"listeners":[{"name":"l","address":{"socket_address":{"address":"127.0.0.1","port_value":%d}},"filter_chains":[{"filters":[{"name":"h",
@@ -31,9 +31,9 @@ func forwarding(admin, front, backend int, mark string) []byte {
 		admin, front, mark, backend)
 }
 
-// TestRealEnvoyIsRestartedHot: another Envoy takes over the listening socket, under traffic over kept and new connections and with a
-// request in flight. None fails, that one comes to its own end, and the next crash starts the new bootstrap from nothing.
-func TestRealEnvoyIsRestartedHot(t *testing.T) {
+// A hot restart fails no request on persistent or new connections, and lets a request in flight complete. The next crash
+// causes a cold start with the new bootstrap.
+func TestRealEnvoyHotRestart(t *testing.T) {
 	testenv.Integration(t)
 	path := testenv.Envoy(t)
 	release, arrived := make(chan struct{}), make(chan struct{}, 1)
@@ -86,8 +86,8 @@ func TestRealEnvoyIsRestartedHot(t *testing.T) {
 	long := make(chan error, 1)
 	go func() { _, err := get(&http.Client{Transport: &http.Transport{}}, "long"); long <- err }()
 	<-arrived
-	var asked, failed atomic.Int64
-	var why atomic.Value
+	var requests, failed atomic.Int64
+	var lastError atomic.Value
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	var traffic sync.WaitGroup
@@ -95,10 +95,10 @@ func TestRealEnvoyIsRestartedHot(t *testing.T) {
 		for range 2 {
 			traffic.Go(func() {
 				for ctx.Err() == nil {
-					asked.Add(1)
+					requests.Add(1)
 					if _, err := get(c, ""); err != nil {
 						failed.Add(1)
-						why.Store(err.Error())
+						lastError.Store(err.Error())
 					}
 				}
 			})
@@ -112,7 +112,7 @@ func TestRealEnvoyIsRestartedHot(t *testing.T) {
 			t.Errorf("status %+v", st)
 		}
 		testenv.Eventually(t, "the new Envoy answers", answered(mark))
-		if n == 0 { // the second restart waits until the first Envoy has ended by itself
+		if n == 0 { // the second restart waits until the first Envoy has exited
 			if err := syscall.Kill(first, 0); err != nil {
 				t.Errorf("the first Envoy does not drain: %v", err)
 			}
@@ -127,13 +127,13 @@ func TestRealEnvoyIsRestartedHot(t *testing.T) {
 	}
 	cancel()
 	traffic.Wait()
-	if failed.Load() > 0 || asked.Load() < 100 {
-		t.Errorf("%d of %d requests failed, the last: %v", failed.Load(), asked.Load(), why.Load())
+	if failed.Load() > 0 || requests.Load() < 100 {
+		t.Errorf("%d of %d requests failed, the last: %v", failed.Load(), requests.Load(), lastError.Load())
 	}
 	if got := out.String(); strings.Contains(got, "Cannot assign") || strings.Contains(got, "Address already in use") {
 		t.Error("a socket was opened anew")
 	}
-	t.Logf("%d requests over two hot restarts", asked.Load())
+	t.Logf("%d requests over two hot restarts", requests.Load())
 
 	last := s.Status().PID
 	if last <= 0 {
@@ -151,7 +151,7 @@ func TestRealEnvoyIsRestartedHot(t *testing.T) {
 	}
 }
 
-// TestHotRestartThatFailsChangesNothing: a bootstrap that the new Envoy does not take leaves the present one in service.
+// If the new Envoy rejects its bootstrap, the current Envoy keeps serving.
 func TestHotRestartThatFailsChangesNothing(t *testing.T) {
 	path := testenv.Envoy(t)
 	p := porttest.Free(t, 2)
@@ -177,8 +177,8 @@ func TestHotRestartThatFailsChangesNothing(t *testing.T) {
 	}
 }
 
-// TestHotRestartIsRefusedWhereItCannotBe says what would be right.
-func TestHotRestartIsRefusedWhereItCannotBe(t *testing.T) {
+// If hot restart is disabled or unsupported, the error suggests a fix.
+func TestUnavailableHotRestartFails(t *testing.T) {
 	cold := New(Options{Path: script(t, "exec sleep 60\n"), Dir: t.TempDir(), AdminAddress: "127.0.0.1:1", Stdout: io.Discard})
 	run(t, cold)
 	if err := cold.HotRestart(t.Context(), nil); !errors.Is(err, ErrCold) || !strings.Contains(err.Error(), "--envoy-base-id") {

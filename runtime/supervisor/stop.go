@@ -13,60 +13,59 @@ import (
 	"time"
 )
 
-// stop ends the child: fail its health check, drain its listeners, wait until it is idle or the grace is over, SIGTERM,
-// and SIGKILL when that does not help.
-func (s *Supervisor) stop(cause error, p *os.Process, ended <-chan error) error {
-	if err, dead := s.drain(errors.Is(cause, ErrHurry), ended); dead {
+// stop drains the child and sends it SIGTERM, followed by SIGKILL if it does not exit in time.
+func (s *Supervisor) stop(cause error, p *os.Process, exited <-chan error) error {
+	if err, dead := s.drain(errors.Is(cause, ErrHurry), exited); dead {
 		return err
 	}
 	if err := p.Signal(syscall.SIGTERM); err != nil {
-		return <-ended
+		return <-exited
 	}
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		return err
 	case <-time.After(s.options.Kill):
 	}
 	s.options.Log.Warn("Envoy did not exit after SIGTERM; killing it", "pid", p.Pid)
 	_ = p.Kill()
-	return <-ended
+	return <-exited
 }
 
-// drain fails the health check, drains the listeners, and waits until Envoy is idle or the grace is over.
-func (s *Supervisor) drain(requestsOnly bool, ended <-chan error) (err error, dead bool) {
+// drain fails the health check, drains the listeners, and waits until Envoy is idle or the grace period expires.
+func (s *Supervisor) drain(requestsOnly bool, exited <-chan error) (err error, dead bool) {
 	s.set(func(st *Status) { st.State = Draining })
 	if s.options.Delay > 0 && !requestsOnly {
-		if dead, err := s.keepAccepting(ended); dead {
+		if dead, err := s.keepAccepting(exited); dead {
 			return err, true
 		}
 	}
-	begun := time.Now()
+	start := time.Now()
 	ctx, cancel := context.WithTimeout(context.Background(), s.options.Grace)
 	defer cancel()
 	if s.post(ctx, "/healthcheck/fail") == nil && s.post(ctx, "/drain_listeners?graceful&skip_exit") == nil {
-		err, dead = s.waitIdle(ctx, requestsOnly, ended)
+		err, dead = s.waitIdle(ctx, requestsOnly, exited)
 	}
-	s.options.Log.Info("Envoy drained", "took", time.Since(begun).Round(time.Millisecond))
+	s.options.Log.Info("Envoy drained", "took", time.Since(start).Round(time.Millisecond))
 	return err, dead
 }
 
 // keepAccepting gives load balancers time to stop sending connections. With a failed health check, Envoy also asks the clients of
 // persistent connections to reconnect.
-func (s *Supervisor) keepAccepting(ended <-chan error) (dead bool, err error) {
+func (s *Supervisor) keepAccepting(exited <-chan error) (dead bool, err error) {
 	s.options.Log.Info("accepting connections until the shutdown delay ends", "delay", s.options.Delay)
 	ctx, cancel := context.WithTimeout(context.Background(), s.options.Delay)
 	defer cancel()
 	_ = s.post(ctx, "/healthcheck/fail") // drain sends it again
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		return true, err
 	case <-ctx.Done():
 		return false, nil
 	}
 }
 
-// waitIdle returns when no work is left, when ctx ends, or (dead) when the child ended by itself.
-func (s *Supervisor) waitIdle(ctx context.Context, requestsOnly bool, ended <-chan error) (err error, dead bool) {
+// waitIdle returns when Envoy is idle, ctx is done, or the child exits. dead is true in the last case.
+func (s *Supervisor) waitIdle(ctx context.Context, requestsOnly bool, exited <-chan error) (err error, dead bool) {
 	tick := time.NewTicker(50 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -74,7 +73,7 @@ func (s *Supervisor) waitIdle(ctx context.Context, requestsOnly bool, ended <-ch
 			return nil, false
 		}
 		select {
-		case err := <-ended:
+		case err := <-exited:
 			return err, true
 		case <-ctx.Done():
 			return nil, false
@@ -95,8 +94,8 @@ func (s *Supervisor) post(ctx context.Context, path string) error {
 	return resp.Body.Close()
 }
 
-// active counts what is in flight: HTTP requests, and connections too unless requestsOnly (Envoy docs: "HTTP connection
-// manager statistics", "Listener statistics").
+// active counts the HTTP requests in flight, and also open connections unless requestsOnly is set (Envoy docs: "HTTP
+// connection manager statistics", "Listener statistics").
 func (s *Supervisor) active(ctx context.Context, requestsOnly bool) (int, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+s.options.AdminAddress+`/stats?filter=downstream_(rq|cx)_active$`, nil)
 	if err != nil {

@@ -1,5 +1,5 @@
-// Package supervisor runs Envoy as a child process: starts it, turns its output into our log, starts it again with a
-// growing pause when it dies, and ends it gracefully.
+// Package supervisor runs Envoy as a child process. It forwards Envoy's output to the log, restarts it with exponential
+// backoff after a crash, and shuts it down gracefully.
 package supervisor
 
 import (
@@ -14,11 +14,11 @@ import (
 	"time"
 )
 
-// ErrHurry as the cause of a context's end (context.WithCancelCause) makes Run wait for requests in flight only, not for
-// connections that are merely open.
+// ErrHurry, as a cancellation cause (context.WithCancelCause), makes Run wait only for requests in flight and not for idle
+// connections.
 var ErrHurry = errors.New("stop as soon as no request is in flight")
 
-// Options say which Envoy runs and how.
+// Options configure a Supervisor.
 type Options struct {
 	// Path is the Envoy binary.
 	Path string
@@ -29,26 +29,27 @@ type Options struct {
 	// connections do not count as traffic.
 	AdminAddress string
 	ReadyAddress string
-	// Concurrency is the number of workers, 0 for one per core. BaseID tells this Envoy apart from others on the machine that can be
-	// restarted hot; 0 switches hot restart off.
+	// Concurrency is the number of workers, 0 for one per core. BaseID distinguishes this Envoy from others on the machine
+	// that use hot restart; 0 disables hot restart.
 	Concurrency int
 	BaseID      int
 	// Variables names environment variables that Envoy inherits in addition to the allowlist of package envoyenv.
 	Variables []string
-	// LogLevel is Envoy's own name of a level.
+	// LogLevel is one of Envoy's log levels.
 	LogLevel string
-	// DrainTime is --drain-time-s, in whole seconds. Grace bounds the graceful end, Kill the wait between SIGTERM and SIGKILL.
+	// DrainTime is --drain-time-s, in whole seconds. Grace limits draining during shutdown. Kill is the wait between
+	// SIGTERM and SIGKILL.
 	DrainTime time.Duration
 	Grace     time.Duration
 	Kill      time.Duration
 	// Delay is how long Envoy keeps accepting connections after its health check fails, before Grace begins. ErrHurry skips it.
 	Delay time.Duration
-	// Outlives lets Envoy run on when this process dies, and takes over one that did.
+	// Outlives keeps Envoy running if this process dies, and adopts an Envoy that an earlier process left running.
 	Outlives bool
-	// PauseMin and PauseMax bound the pause before a restart; it doubles with each death within Stable of the start.
-	// Zero values mean 250 ms, 30 s and 10 s.
+	// PauseMin and PauseMax bound the backoff before a restart. It doubles each time Envoy exits after running for less
+	// than Stable. Zero values mean 250 ms, 30 s and 10 s.
 	PauseMin, PauseMax, Stable time.Duration
-	// Stdout takes Envoy's standard output, which carries access logs; nil for our own.
+	// Stdout receives Envoy's standard output, which carries access logs. The default is os.Stdout.
 	Stdout io.Writer
 	Log    *slog.Logger
 }
@@ -66,22 +67,22 @@ const (
 	Unwanted State = "none" // there is no Envoy to run
 )
 
-// Status is what is known of the child process.
+// Status describes the child process.
 type Status struct {
 	State    State     `json:"state"`
 	PID      int       `json:"pid,omitempty"`
 	Since    time.Time `json:"since,omitzero"`
 	Restarts int       `json:"restarts"`
-	// Epoch counts the hot restarts since the last start from nothing.
+	// Epoch counts the hot restarts since the last cold start.
 	Epoch int `json:"epoch,omitempty"`
-	// LastExit says how the last child ended; "" when none did.
+	// LastExit is the exit status of the last child, or "" if none has exited.
 	LastExit string `json:"lastExit,omitempty"`
 }
 
 // Supervisor runs one Envoy.
 type Supervisor struct {
-	options Options
-	again   chan again
+	options  Options
+	restarts chan restartRequest
 
 	mu     sync.Mutex
 	status Status
@@ -107,7 +108,7 @@ func New(o Options) *Supervisor {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	return &Supervisor{options: o, again: make(chan again), status: Status{State: Waiting}}
+	return &Supervisor{options: o, restarts: make(chan restartRequest), status: Status{State: Waiting}}
 }
 
 // Status returns the present state.
@@ -123,8 +124,8 @@ func (s *Supervisor) set(change func(*Status)) {
 	change(&s.status)
 }
 
-// Run keeps Envoy running until ctx ends, then ends it gracefully and returns nil. It returns an error only when Envoy
-// cannot be started at all (the bootstrap cannot be written, the binary cannot be executed on the first try).
+// Run keeps Envoy running until ctx is canceled, then shuts it down gracefully and returns nil. It returns an error only
+// if Envoy cannot be started at all, for example if the bootstrap cannot be written or the first exec fails.
 func (s *Supervisor) Run(ctx context.Context) error {
 	o := s.options
 	defer s.set(func(st *Status) { st.State, st.PID = Stopped, 0 })
@@ -138,14 +139,14 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	defer func() { os.Remove(path) }()
 	pause := o.PauseMin
 	for first := true; ; first = false {
-		if o.Outlives && Alive(ctx, o.AdminAddress) { // perhaps one that hung, and so seemed to be gone
+		if o.Outlives && Alive(ctx, o.AdminAddress) { // possibly an Envoy that hung and was considered dead
 			s.adopt(ctx)
 			if ctx.Err() != nil {
 				return nil
 			}
 		}
 		started := time.Now()
-		exit, err := s.once(ctx, &path)
+		exit, err := s.runUntilExit(ctx, &path)
 		if err != nil && first {
 			return fmt.Errorf("starting Envoy: %w", err)
 		}
@@ -172,7 +173,7 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	}
 }
 
-// writeBootstrap writes the bootstrap where only we can read it.
+// writeBootstrap writes the bootstrap to a file that only the current user can read.
 func (s *Supervisor) writeBootstrap(content []byte) (string, error) {
 	if err := os.MkdirAll(s.options.Dir, 0o700); err != nil {
 		return "", fmt.Errorf("directory for Envoy's bootstrap: %w", err)

@@ -44,8 +44,8 @@ func (l *log) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(l, &slog.HandlerOptions{Level: slog.LevelDebug}))
 }
 
-// script writes a program that stands in for Envoy. Nobody forks meanwhile: a child that had the file open for writing would keep
-// the kernel from running it.
+// script writes a fake Envoy. It blocks forks meanwhile, because the kernel does not execute a file that a forked child
+// still has open for writing.
 func script(t *testing.T, body string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "envoy")
@@ -58,7 +58,7 @@ func script(t *testing.T, body string) string {
 	return path
 }
 
-// run starts the supervisor; end ends it and waits.
+// run starts the supervisor. The returned function stops it and waits.
 func run(t *testing.T, s *Supervisor) (end func(cause error) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancelCause(context.Background())
@@ -79,7 +79,7 @@ func run(t *testing.T, s *Supervisor) (end func(cause error) error) {
 	return end
 }
 
-func TestCrashingProgramIsRestartedWithGrowingPause(t *testing.T) {
+func TestCrashingProgramIsRestartedWithBackoff(t *testing.T) {
 	var out log
 	s := New(Options{Path: script(t, "echo boom >&2\nexit 7\n"), Dir: t.TempDir(), Log: out.logger(), PauseMin: time.Millisecond, PauseMax: 16 * time.Millisecond, Stdout: io.Discard})
 	end := run(t, s)
@@ -104,7 +104,7 @@ func TestCrashingProgramIsRestartedWithGrowingPause(t *testing.T) {
 	}
 }
 
-func TestStubbornProgramIsKilled(t *testing.T) {
+func TestProgramThatIgnoresSIGTERMIsKilled(t *testing.T) {
 	var out log
 	s := New(Options{Path: script(t, "trap '' TERM\necho up >&2\nwhile :; do sleep 1; done\n"), Dir: t.TempDir(), Log: out.logger(),
 		Grace: 10 * time.Millisecond, Kill: 50 * time.Millisecond, AdminAddress: "127.0.0.1:1", Stdout: io.Discard})
@@ -171,7 +171,7 @@ func TestProgramThatCannotStart(t *testing.T) {
 func TestOutput(t *testing.T) {
 	var out log
 	w := &lineLog{log: out.logger()}
-	long := strings.Repeat("x", 3*longest)
+	long := strings.Repeat("x", 3*maxLineBytes)
 	for _, part := range []string{"warn", "ing\tmain\tit isn\\'t \\\"so\\\"\\nbad\n", "no format\n\n", "-----BEGIN PRIVATE KEY-----\n", long + "\n", "info\tconfig\tlast"} {
 		if n, err := w.Write([]byte(part)); n != len(part) || err != nil {
 			t.Fatal(n, err)
@@ -184,7 +184,7 @@ func TestOutput(t *testing.T) {
 		t.Fatalf("%d lines: %.2000q", len(lines), lines)
 	}
 	for i := range want {
-		if !strings.Contains(lines[i], want[i]) || len(lines[i]) > longest+200 {
+		if !strings.Contains(lines[i], want[i]) || len(lines[i]) > maxLineBytes+200 {
 			t.Errorf("line %d is %.200q, want %q", i, lines[i], want[i])
 		}
 	}
@@ -257,7 +257,7 @@ func TestFind(t *testing.T) {
 	}
 }
 
-// TestRealEnvoyDrains holds a request open through the end: it comes to its own end, new work is refused by then.
+// TestRealEnvoyDrains checks that shutdown waits for a request in flight to complete.
 func TestRealEnvoyDrains(t *testing.T) {
 	path := testenv.Envoy(t)
 	release := make(chan struct{})
@@ -309,11 +309,11 @@ func TestRealEnvoyDrains(t *testing.T) {
 	if st := s.Status(); st.State != Running || st.PID == 0 {
 		t.Errorf("status %+v", st)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- end(ErrHurry) }()
+	exited := make(chan error, 1)
+	go func() { exited <- end(ErrHurry) }()
 	testenv.Eventually(t, "draining", func() bool { return s.Status().State == Draining })
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		t.Fatalf("ended while a request was in flight: %v", err)
 	case <-time.After(300 * time.Millisecond):
 	}
@@ -321,7 +321,7 @@ func TestRealEnvoyDrains(t *testing.T) {
 	if got := <-answer; got != "done <nil>" {
 		t.Errorf("the request in flight got %q", got)
 	}
-	if err := <-ended; err != nil {
+	if err := <-exited; err != nil {
 		t.Error(err)
 	}
 	if !strings.Contains(out.String(), "Envoy drained") || strings.Contains(out.String(), "killing it") {
@@ -358,8 +358,9 @@ func TestRealEnvoyIsRestartedAfterKill(t *testing.T) {
 	}
 }
 
-// earlier starts an Envoy as an earlier run would have left it, and returns it, how it ends, and the options of the next run.
-func earlier(t *testing.T, out *log) (left *exec.Cmd, gone <-chan error, next Options) {
+// startOrphan starts an Envoy as if an earlier run had left it. It returns the process, a channel for its exit result, and
+// the options for the next run.
+func startOrphan(t *testing.T, out *log) (left *exec.Cmd, gone <-chan error, next Options) {
 	t.Helper()
 	path := testenv.Envoy(t)
 	admin := porttest.Free(t, 1)[0]
@@ -369,18 +370,18 @@ func earlier(t *testing.T, out *log) (left *exec.Cmd, gone <-chan error, next Op
 	if err := left.Start(); err != nil {
 		t.Fatal(err)
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- left.Wait() }()
+	exited := make(chan error, 1)
+	go func() { exited <- left.Wait() }()
 	t.Cleanup(func() { _ = left.Process.Kill() })
 	testenv.Eventually(t, "the old Envoy is there", func() bool { return Alive(t.Context(), address) })
-	return left, ended, Options{Path: path, Bootstrap: []byte(bootstrap), Dir: t.TempDir(), AdminAddress: address, Concurrency: 1, Outlives: true,
+	return left, exited, Options{Path: path, Bootstrap: []byte(bootstrap), Dir: t.TempDir(), AdminAddress: address, Concurrency: 1, Outlives: true,
 		Grace: time.Second, Log: out.logger(), Stdout: io.Discard}
 }
 
 // TestRealEnvoyIsAdopted starts an Envoy as an earlier run would have left it.
 func TestRealEnvoyIsAdopted(t *testing.T) {
 	var out log
-	_, gone, o := earlier(t, &out)
+	_, gone, o := startOrphan(t, &out)
 	s := New(o)
 	end := run(t, s)
 	testenv.Eventually(t, "it is taken over", func() bool { return s.Status().State == Running })
@@ -398,8 +399,8 @@ func TestRealEnvoyIsAdopted(t *testing.T) {
 	}
 }
 
-// TestAdoptedEnvoyThatGoesIsReplaced kills the old Envoy and expects a child.
-func TestAdoptedEnvoyThatGoesIsReplaced(t *testing.T) {
+// TestAdoptedEnvoyThatExitsIsReplaced kills the old Envoy and expects a child.
+func TestAdoptedEnvoyThatExitsIsReplaced(t *testing.T) {
 	path := testenv.Envoy(t)
 	admin := porttest.Free(t, 1)[0]
 	address := fmt.Sprintf("127.0.0.1:%d", admin)
