@@ -6,9 +6,9 @@ import (
 	"unicode/utf8"
 )
 
-// reader takes a module's bytes apart. The first error sticks: every later read returns zero, so that a caller may check
-// once per item. Integers are read as the specification bounds them ("Integers", WebAssembly core 5.2.2): at most
-// ceil(bits/7) bytes and no set bit beyond the width.
+// reader decodes a Wasm binary. After the first error every read returns zero, so a caller can check once per item. It
+// enforces the specification's limits on integers ("Integers", WebAssembly core 5.2.2): at most ceil(bits/7) bytes, and no
+// set bit beyond the width.
 type reader struct {
 	data []byte
 	at   int

@@ -5,19 +5,19 @@ import (
 	"cmp"
 )
 
-// frame is one open block. pending is the greatest weight that may have passed uncharged on any way to the block's end.
+// frame is one open block. pending is the maximum uncharged weight on any path to the block's end.
 type frame struct {
 	op      byte
 	pending int
-	// entry is the pending weight at the start of an if, which its else starts with.
+	// entry is the pending weight at the start of an if. Its else branch starts with the same weight.
 	entry int
-	// depth is the number of blocks that are open in the output within this one's label.
+	// depth is the nesting depth of this block's label in the output.
 	depth int
-	// params are a loop's.
+	// params are the parameter types of a loop.
 	params []byte
 	// offset is the position of the opening instruction.
 	offset int
-	// dispatch is set for a loop that starts with one.
+	// dispatch is set for a loop that starts with a dispatch.
 	dispatch *dispatch
 }
 
@@ -36,26 +36,26 @@ type body struct {
 	size    int // instructions
 	// branches and loops are counted against the bounds.
 	branches, loops int
-	// headed is set when a loop comes before everything else that charges, and all calls are in it: its head then looks at
-	// the counters for the function's entry. Ways past the loop call nothing and are no longer than a region.
-	headed bool
-	inHead int // open blocks at that loop; 0 outside of it
-	any    bool
-	depth  int // open blocks in the output
+	// loopChecksEntry is set if a loop precedes every other charge and contains all calls. The loop's counter check then
+	// replaces the check at function entry. Paths that bypass the loop make no calls and weigh at most maxUnchargedWeight.
+	loopChecksEntry bool
+	entryLoopDepth  int // len(frames) at that loop; 0 outside it
+	charged         bool
+	depth           int // open blocks in the output
 	// shortcut, if not 0, is the index of the frame that replaces the target of the next br.
 	shortcut int
 }
 
-// branch counts one more place where control may part or meet.
-func (b *body) branch() {
+// countBranch counts a point where control flow splits or joins, and enforces maxBranches.
+func (b *body) countBranch() {
 	if b.branches++; b.branches > maxBranches {
-		b.p.exceeds(b.reader, "a function has more than %d blocks and branches", maxBranches)
+		b.p.limitExceeded(b.reader, "a function has more than %d blocks and branches", maxBranches)
 	}
 }
 
 func (b *body) copyU32(v uint32) { b.out = appendU32(b.out, v) }
 
-// charge takes one unit from the counter and asks the host when there are none left.
+// charge emits code that subtracts one unit of fuel and calls the host if none is left.
 func (b *body) charge() {
 	b.out = append(b.out, opGlobalGet)
 	b.copyU32(b.p.fuelGlobal)
@@ -63,7 +63,7 @@ func (b *body) charge() {
 	b.refill()
 }
 
-// loop opens a loop within another, to which it goes back when there are no units left:
+// loop opens a loop inside an outer loop, to which it branches when the fuel runs out:
 //
 //	loop
 //	  if fuel >= 0
@@ -75,20 +75,20 @@ func (b *body) charge() {
 //	  end
 //	end
 //
-// The call of the host stands outside of what is run again and again, so that a loop keeps in registers what it had there:
-// across a call, wazero keeps nothing.
+// The host call is outside the hot loop so that the loop's values can stay in registers. wazero preserves no registers
+// across a call.
 func (b *body) loop() (params []byte) {
 	b.p.report.Loops++
 	if b.loops++; b.loops > maxLoops {
-		b.p.exceeds(b.reader, "a function has more than %d loops", maxLoops)
+		b.p.limitExceeded(b.reader, "a function has more than %d loops", maxLoops)
 	}
 	start := len(b.out)
 	b.out = append(b.out, opLoop)
 	params = b.blockType()
 	opened := bytes.Clone(b.out[start:])
 	counters := []uint32{b.p.fuelGlobal}
-	if !b.any && !b.calls && !b.headed {
-		b.headed, b.inHead = true, len(b.frames)+1
+	if !b.charged && !b.calls && !b.loopChecksEntry {
+		b.loopChecksEntry, b.entryLoopDepth = true, len(b.frames)+1
 		counters = append(counters, b.p.stack)
 	}
 	b.out = b.p.appendCheck(b.out, counters...)
@@ -98,8 +98,8 @@ func (b *body) loop() (params []byte) {
 	return params
 }
 
-// back appends a branch back to a loop, with the charge. Conditional ones take a number from the stack, as br_if does.
-func (b *body) back(f *frame, conditional bool) {
+// branchBack emits a charge and a backward branch to a loop. A conditional branch pops its condition, as br_if does.
+func (b *body) branchBack(f *frame, conditional bool) {
 	open := func() {
 		b.out = b.p.appendBlockType(append(b.out, opIf), functionType{f.params, f.params})
 		b.depth++
@@ -123,7 +123,7 @@ func (b *body) back(f *frame, conditional bool) {
 		end()
 	}
 	b.p.report.Charges++
-	b.any = true
+	b.charged = true
 }
 
 // refill stores the counter that is on the stack, and calls the host when it is below zero.
@@ -134,18 +134,18 @@ func (b *body) refill() {
 	b.copyU32(b.p.fuelGlobal)
 	b.out = b.p.appendTick(b.out)
 	b.p.report.Charges++
-	b.pending, b.any = 0, true
+	b.pending, b.charged = 0, true
 }
 
-// call notes a call.
-func (b *body) call() {
+// recordCall records that the function makes a call.
+func (b *body) recordCall() {
 	b.calls = true
-	if b.inHead == 0 {
-		b.headed = false
+	if b.entryLoopDepth == 0 {
+		b.loopChecksEntry = false
 	}
 }
 
-// chargeLength takes units for the length on the stack (bytes, elements or pages), which stays there.
+// chargeLength emits a charge for the length on top of the stack (bytes, elements or pages), and leaves the length there.
 func (b *body) chargeLength(op byte, by int64) {
 	b.bulk = true
 	b.out = append(b.out, opLocalTee)
@@ -160,10 +160,10 @@ func (b *body) chargeLength(op byte, by int64) {
 	b.refill()
 }
 
-// label notes that control may leave for the label, and returns its block.
+// label reads a branch target, propagates the pending weight to it, and returns its frame.
 func (b *body) label() *frame {
 	l := b.u32()
-	b.branch()
+	b.countBranch()
 	if b.err == nil && int64(l) >= int64(len(b.frames)) {
 		b.fail(Malformed, "label %d does not exist: %d blocks are open", l, len(b.frames))
 	}
@@ -218,7 +218,7 @@ func (b *body) zero() {
 	b.out = append(b.out, 0)
 }
 
-// rewrite copies the instructions up to the end of the function, with charges put in. The final end is consumed, not copied.
+// rewrite copies the function's instructions and inserts charges. The final end is consumed, not copied.
 func (b *body) rewrite() {
 	b.frames = append(b.frames, frame{op: opBlock})
 	for b.err == nil {
@@ -230,8 +230,8 @@ func (b *body) rewrite() {
 			b.out = append(b.out, op)
 			b.pending, weight = 0, 0
 		case opBlock, opLoop, opIf:
-			if b.branch(); len(b.frames) > maxDepth {
-				b.p.exceeds(b.reader, "a function has blocks more than %d deep", maxDepth)
+			if b.countBranch(); len(b.frames) > maxDepth {
+				b.p.limitExceeded(b.reader, "a function has blocks more than %d deep", maxDepth)
 			}
 			f := frame{op: op, entry: b.pending, offset: b.at - 1}
 			if op == opLoop {
@@ -258,8 +258,8 @@ func (b *body) rewrite() {
 			b.out = append(b.out, op)
 		case opEnd:
 			f := b.frames[len(b.frames)-1]
-			if len(b.frames) == b.inHead {
-				b.inHead = 0
+			if len(b.frames) == b.entryLoopDepth {
+				b.entryLoopDepth = 0
 			}
 			b.frames = b.frames[:len(b.frames)-1]
 			if f.op != opLoop {
@@ -279,7 +279,7 @@ func (b *body) rewrite() {
 			}
 		case opBr, opBrIf:
 			if f := b.label(); f.op == opLoop {
-				b.back(f, op == opBrIf)
+				b.branchBack(f, op == opBrIf)
 			} else {
 				b.out = append(b.out, op)
 				b.copyLabel(f)
@@ -304,21 +304,21 @@ func (b *body) rewrite() {
 			}
 			b.pending, weight = 0, 0
 		case opReturn:
-			// The same as a branch to the function's own label; that is the wrapper's where there is one.
+			// A return becomes a branch out of the wrapper block, so that the stack counter is restored.
 			b.out = append(b.out, opBr)
 			b.copyLabel(&b.frames[0])
 			b.pending, weight = 0, 0
 		case opCall:
-			b.call()
+			b.recordCall()
 			weight = weightCall
 			b.out = append(b.out, op)
 			b.copyU32(b.p.function(b.p.functionIndex(b.reader)))
 		case opCallIndirect:
-			b.call()
+			b.recordCall()
 			weight = weightCall
 			b.out = append(b.out, op)
 			b.copyU32(b.p.typeIndex(b.reader))
-			b.copyU32(b.below(b.p.tables, "table"))
+			b.copyU32(b.indexBelow(b.p.tables, "table"))
 		case opSelectTyped:
 			b.out = append(b.out, op)
 			types := b.valueTypes()
@@ -326,10 +326,10 @@ func (b *body) rewrite() {
 			b.out = append(b.out, types...)
 		case opGlobalGet, opGlobalSet:
 			b.out = append(b.out, op)
-			b.copyU32(b.below(b.p.globals, "global"))
+			b.copyU32(b.indexBelow(b.p.globals, "global"))
 		case opTableGet, opTableSet:
 			b.out = append(b.out, op)
-			b.copyU32(b.below(b.p.tables, "table"))
+			b.copyU32(b.indexBelow(b.p.tables, "table"))
 		case opMemorySize:
 			b.out = append(b.out, op)
 			b.zero()
@@ -364,7 +364,7 @@ func (b *body) rewrite() {
 		default:
 			weight = b.plain(op)
 		}
-		if b.pending += weight; b.pending >= region {
+		if b.pending += weight; b.pending >= maxUnchargedWeight {
 			b.charge()
 		}
 	}

@@ -1,6 +1,6 @@
 package fuel
 
-// Opcodes that the pass treats each in its own way ("Instructions", WebAssembly core 5.4).
+// Opcodes that the pass handles individually ("Instructions", WebAssembly core 5.4).
 const (
 	opUnreachable  = 0x00
 	opBlock        = 0x02
@@ -51,14 +51,14 @@ const (
 	typeI64    = 0x7e
 )
 
-// What an instruction weighs. region is the weight of code that may run between two charges, so that one unit of the
-// counter stands for at most about region simple instructions, whatever the shape of the code.
+// Instruction weights. maxUnchargedWeight limits the code that runs between two charges, so one unit of fuel covers at
+// most about that many simple instructions, whatever the control flow.
 const (
-	region       = 256
-	weightPlain  = 1
-	weightMemory = 2
-	weightCall   = 4
-	weightDivide = 8
+	maxUnchargedWeight = 256
+	weightPlain        = 1
+	weightMemory       = 2
+	weightCall         = 4
+	weightDivide       = 8
 )
 
 // The price of bulk operations: bytes and table elements per unit, as powers of two, and units per page of memory.grow.
@@ -68,9 +68,9 @@ const (
 	pageUnits     = 64 << 10 >> bytesShift
 )
 
-// Bounds of one function. The time that wazero takes to compile a function grows with the square of its branches, and with
-// the cube of the loops that are nested in it, and nothing interrupts it: at these bounds it is some ten seconds. The largest
-// function of a Go guest of 3 MB has 30 KB, 800 blocks 550 deep, and one loop.
+// Limits of one function. wazero's compile time is quadratic in a function's branches and cubic in its nested loops, and
+// compilation cannot be interrupted. At these limits it takes about ten seconds. For comparison, the largest function of a
+// 3 MB Go guest has 30 KB, 800 blocks nested 550 deep, and one loop.
 const (
 	maxBody     = 1 << 20 // bytes
 	maxBranches = 10_000  // blocks, branches and labels of br_table
@@ -84,7 +84,7 @@ func (b *body) plain(op byte) int {
 	switch {
 	case op == 0x01, op == 0x1a, op == 0x1b: // nop, drop, select
 	case op >= opLocalGet && op <= opLocalTee:
-		b.copyU32(b.below(b.locals, "local"))
+		b.copyU32(b.indexBelow(b.locals, "local"))
 	case op >= opLoadFirst && op <= opStoreLast:
 		b.memarg()
 		return weightMemory
@@ -113,11 +113,11 @@ func (b *body) misc() int {
 	case 8: // memory.init
 		b.chargeLength(opI64ShrU, bytesShift)
 		head()
-		b.copyU32(b.below(max(b.p.dataCount, 0), "data segment"))
+		b.copyU32(b.indexBelow(max(b.p.dataCount, 0), "data segment"))
 		b.zero()
 	case 9: // data.drop
 		head()
-		b.copyU32(b.below(max(b.p.dataCount, 0), "data segment"))
+		b.copyU32(b.indexBelow(max(b.p.dataCount, 0), "data segment"))
 	case 10: // memory.copy
 		b.chargeLength(opI64ShrU, bytesShift)
 		head()
@@ -130,23 +130,23 @@ func (b *body) misc() int {
 	case 12: // table.init
 		b.chargeLength(opI64ShrU, elementsShift)
 		head()
-		b.copyU32(b.below(b.p.elements, "element segment"))
-		b.copyU32(b.below(b.p.tables, "table"))
+		b.copyU32(b.indexBelow(b.p.elements, "element segment"))
+		b.copyU32(b.indexBelow(b.p.tables, "table"))
 	case 13: // elem.drop
 		head()
-		b.copyU32(b.below(b.p.elements, "element segment"))
+		b.copyU32(b.indexBelow(b.p.elements, "element segment"))
 	case 14: // table.copy
 		b.chargeLength(opI64ShrU, elementsShift)
 		head()
-		b.copyU32(b.below(b.p.tables, "table"))
-		b.copyU32(b.below(b.p.tables, "table"))
+		b.copyU32(b.indexBelow(b.p.tables, "table"))
+		b.copyU32(b.indexBelow(b.p.tables, "table"))
 	case 15, 17: // table.grow, table.fill
 		b.chargeLength(opI64ShrU, elementsShift)
 		head()
-		b.copyU32(b.below(b.p.tables, "table"))
+		b.copyU32(b.indexBelow(b.p.tables, "table"))
 	case 16: // table.size
 		head()
-		b.copyU32(b.below(b.p.tables, "table"))
+		b.copyU32(b.indexBelow(b.p.tables, "table"))
 	default:
 		b.fail(Unmetered, "instruction 0xfc %d is not known", sub)
 	}

@@ -2,14 +2,14 @@ package fuel
 
 import "strings"
 
-// Interface is what a module asks of its host and offers to it.
+// Interface describes a Wasm module's imports, exports and memory.
 type Interface struct {
 	Imports []Import
 	Exports []Export
-	// Pages is the least size of the module's memory, in pages of 64 KiB; Memories is 0 or 1.
+	// Pages is the minimum size of the module's memory, in pages of 64 KiB; Memories is 0 or 1.
 	Memories int
 	Pages    uint32
-	// Start says that the module has a start section: code that runs while it is instantiated.
+	// Start is true if the module has a start section, whose code runs during instantiation.
 	Start bool
 }
 

@@ -1,8 +1,8 @@
 package fuel
 
-// SetPortion sets the number of units that are handed out at a time, until the function that it returns is called.
-func SetPortion(units int64) (restore func()) {
-	was := portion
-	portion = units
-	return func() { portion = was }
+// SetRefillUnits sets the fuel that each refill grants, until the returned function is called.
+func SetRefillUnits(units int64) (restore func()) {
+	was := refillUnits
+	refillUnits = units
+	return func() { refillUnits = was }
 }

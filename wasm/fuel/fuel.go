@@ -1,15 +1,15 @@
-// Package fuel makes a WebAssembly module count its own work, so that the host can end it at any time.
+// Package fuel instruments a WebAssembly module to meter its own work, so that the host can interrupt it at any time.
 //
-// wazero's compiled code has no safe points: a guest that spins holds Go's collector, and with it the whole process, and
-// wazero's own remedy (WithCloseOnContextDone) looks only at loop heads, misses calls without loops, and makes a Go guest
-// four to five times slower. Instrument rewrites the module instead, before it is compiled: at every function entry, at
-// every branch back to a loop, and wherever more than a fixed amount of straight-line code has passed, a counter goes down, and when it
-// is below zero the module calls the host (Meter), which looks at deadline and budget and hands out the next portion.
-// Bulk operations are charged by length, and functions that call others keep account of the native stack that they need.
+// wazero's compiled code has no safe points, so a spinning guest blocks Go's garbage collector and thereby the whole
+// process. wazero's WithCloseOnContextDone checks only at loop heads, misses calls without loops, and makes a Go guest
+// four to five times slower. Instead, Instrument rewrites the module before compilation. The module decrements a counter
+// at every function entry, at every backward branch, and after a fixed amount of straight-line code. When the counter is
+// negative, it calls the host (Meter), which checks the deadline and the budget and refills the counter. Bulk operations
+// are charged by length. Functions that make calls also track their native stack usage.
 //
-// The rewriting leaves the operand stack as it found it, so that it is valid at any place. It must not turn an invalid
-// module into a valid one that reaches the counter: every index is checked against the counts of the module as it came,
-// unknown opcodes and sections are refused, and so are modules that use the reserved names.
+// The inserted code leaves the operand stack unchanged, so it is valid anywhere. The pass must not turn an invalid module
+// into a valid one that can access the counter. It therefore checks every index against the original module's counts, and
+// rejects unknown opcodes, unknown sections and reserved names.
 package fuel
 
 import "fmt"
@@ -21,9 +21,9 @@ const (
 	PassRevision = "2"
 )
 
-// Reserved names: what the pass adds to a module. A module that uses one of them is refused.
+// The names that the pass adds to a Wasm module. A module that already uses one of them is rejected.
 const (
-	// ImportModule and ImportName name the imported function that the counter calls: () -> i64, the next portion.
+	// ImportModule and ImportName name the host function that refills the counter. Its type is () -> i64.
 	ImportModule = "chancery:meter"
 	ImportName   = "tick"
 	// ExportPrefix starts the names of the two globals that the pass exports.
@@ -32,26 +32,26 @@ const (
 	exportStack  = ExportPrefix + "stack"
 )
 
-// Kind says why a module was refused.
+// Kind is the reason why a Wasm module was rejected.
 type Kind uint8
 
-// The kinds of refusals.
+// The reasons for a rejection.
 const (
 	// Malformed modules break the binary format.
 	Malformed Kind = iota + 1
 	// Unsupported modules have a structure that is not WebAssembly 2.0's: components, several memories, unknown sections.
 	Unsupported
-	// Unmetered modules are sound as far as they were read, but have an instruction that the pass does not know and therefore
-	// can't meter, or a function of a size or shape that can't be compiled in time.
+	// Unmetered modules are well formed as far as they were read. They have an unknown instruction, which the pass cannot
+	// meter, or a function that would take too long to compile.
 	Unmetered
-	// Reserved: the module uses a name of the pass.
+	// Reserved modules use a name that the pass reserves.
 	Reserved
 )
 
 // Refusal is the error of Instrument.
 type Refusal struct {
 	Kind Kind
-	// Offset is the place in the module, in bytes.
+	// Offset is the byte offset in the module.
 	Offset  int
 	Message string
 }
@@ -59,10 +59,10 @@ type Refusal struct {
 // Error returns the message with the offset.
 func (e *Refusal) Error() string { return fmt.Sprintf("at byte %#x: %s", e.Offset, e.Message) }
 
-// Report says what the pass found and did.
+// Report holds statistics about an instrumented Wasm module.
 type Report struct {
 	Functions, Loops, Instructions int
-	// Charges is the number of places at which the counter goes down.
+	// Charges is the number of places that decrement the counter.
 	Charges int
 	// Before and After are the sizes in bytes.
 	Before, After int
@@ -74,8 +74,7 @@ type Section struct {
 	Content []byte
 }
 
-// CustomSections returns the custom sections of a module, in order, without looking at anything else than the frame of
-// each section.
+// CustomSections returns the custom sections of a Wasm module, in order. It reads only the headers of other sections.
 func CustomSections(data []byte) ([]Section, error) {
 	m, err := split(data)
 	if err != nil {

@@ -41,8 +41,8 @@ func newMachine(t testing.TB, config wazero.RuntimeConfig) *machine {
 	return &machine{runtime: r}
 }
 
-// run instantiates a module, calls its entry with several arguments, and returns everything that can be seen of it: results,
-// traps, globals and memory; and the fuel that it used.
+// run instantiates a module and calls its entry point with several arguments. It returns a trace of the results, traps,
+// globals and memory, and the fuel used.
 func (m *machine) run(t testing.TB, module []byte, budget int64) (trace string, used []int64) {
 	t.Helper()
 	meter := &fuel.Meter{Budget: budget}
@@ -94,9 +94,8 @@ func instrument(t testing.TB, module []byte) []byte {
 	return out
 }
 
-// TestEquivalence runs generated modules with and without metering: results, traps, globals and memory are the same, and
-// the fuel is the same each time, whether the host is asked now and then or for every unit. It is the part of the two
-// fuzzers that every test run does: so many seeds, and each of them also with bytes changed.
+// TestEquivalence runs generated modules with and without metering. Results, traps, globals and memory must be equal, and
+// the fuel used must not depend on the refill size. With TestMutations, it covers the two fuzzers in every test run.
 func TestEquivalence(t *testing.T) {
 	plain, metered := newMachine(t, wazero.NewRuntimeConfig()), newMachine(t, wazero.NewRuntimeConfig())
 	trapped := 0
@@ -108,7 +107,7 @@ func TestEquivalence(t *testing.T) {
 		if got != want {
 			t.Fatalf("seed %d: the metered module does something else:\n%s\nwant\n%s", seed, got, want)
 		}
-		restore := fuel.SetPortion(1)
+		restore := fuel.SetRefillUnits(1)
 		again, usedAgain := metered.run(t, instrument(t, module), 1<<40)
 		restore()
 		if again != got || fmt.Sprint(used) != fmt.Sprint(usedAgain) {
@@ -124,26 +123,26 @@ func TestEquivalence(t *testing.T) {
 	t.Logf("%d of %d modules trap", trapped, seeds)
 }
 
-// TestBudgetIsExact gives each call just what it needs, and then one unit less.
+// TestBudgetIsExact gives each call exactly the fuel that it needs, and then one unit less.
 func TestBudgetIsExact(t *testing.T) {
 	m := newMachine(t, wazero.NewRuntimeConfig())
 	tried := 0
 	for seed := uint64(0); tried < 40; seed++ {
 		module := instrument(t, generate.New(seed))
 		free, used := m.run(t, module, 1<<40)
-		most := int64(0)
+		maximum := int64(0)
 		for _, u := range used {
-			most = max(most, u)
+			maximum = max(maximum, u)
 		}
-		if strings.Count(free, "\n") < 3 || most < 10 {
+		if strings.Count(free, "\n") < 3 || maximum < 10 {
 			continue
 		}
 		tried++
-		if got, _ := m.run(t, module, most); got != free {
-			t.Errorf("seed %d with %d units: %s", seed, most, got)
+		if got, _ := m.run(t, module, maximum); got != free {
+			t.Errorf("seed %d with %d units: %s", seed, maximum, got)
 		}
-		if got, _ := m.run(t, module, most-1); !strings.Contains(got, "fuel budget used up") {
-			t.Errorf("seed %d with %d units, one too few: %s", seed, most-1, got)
+		if got, _ := m.run(t, module, maximum-1); !strings.Contains(got, "fuel budget used up") {
+			t.Errorf("seed %d with %d units, one too few: %s", seed, maximum-1, got)
 		}
 	}
 }
@@ -157,7 +156,7 @@ func base() *Module {
 	return m
 }
 
-// TestAttacks are modules that would become valid, or reach the counter, if the pass believed them.
+// TestAttacks covers modules that would become valid, or access the counter, if the pass did not validate them.
 func TestAttacks(t *testing.T) {
 	none := []byte(nil)
 	for _, c := range []struct {

@@ -15,9 +15,9 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/internal/generate"
 )
 
-// FuzzInstrument changes modules byte by byte. What the pass takes, wazero judges the same before and after it. wazero is
-// never shown what the pass refuses: it allocates what a vector announces before it looks at what follows, so that a
-// module of a kilobyte can end the process for want of memory.
+// FuzzInstrument mutates modules. If the pass accepts a module, wazero's validation result must be the same before and
+// after. Rejected modules never reach wazero: it allocates a vector's declared length before reading the items, so a 1 KB
+// module could exhaust the process's memory.
 func FuzzInstrument(f *testing.F) {
 	for seed := range uint64(20) {
 		f.Add(generate.New(seed))
@@ -33,7 +33,7 @@ func TestMutations(t *testing.T) {
 	ctx := context.Background()
 	r := validator(ctx)
 	defer r.Close(ctx)
-	taken, refused := 0, 0
+	accepted, rejected := 0, 0
 	for seed := range uint64(300) {
 		module := generate.New(seed)
 		random := rand.New(rand.NewPCG(seed, 11))
@@ -52,13 +52,13 @@ func TestMutations(t *testing.T) {
 				}
 			}
 			if checkValidity(t, r, changed) {
-				taken++
+				accepted++
 			} else {
-				refused++
+				rejected++
 			}
 		}
 	}
-	if t.Logf("%d taken, %d refused", taken, refused); taken < 500 || refused < 500 {
+	if t.Logf("%d taken, %d refused", accepted, rejected); accepted < 500 || rejected < 500 {
 		t.Error("one of the two is hardly tested")
 	}
 }
@@ -67,7 +67,7 @@ func validator(ctx context.Context) wazero.Runtime {
 	return wazero.NewRuntimeWithConfig(ctx, wazero.NewRuntimeConfigInterpreter().WithMemoryLimitPages(16).WithCoreFeatures(api.CoreFeaturesV2))
 }
 
-// checkValidity reports whether the pass takes the module. If so, it is valid afterwards exactly if it was before.
+// checkValidity reports whether the pass accepts the module. If so, it checks that instrumenting does not change validity.
 func checkValidity(t *testing.T, r wazero.Runtime, module []byte) bool {
 	t.Helper()
 	valid := func(module []byte) error {
@@ -108,7 +108,7 @@ func FuzzEquivalence(f *testing.F) {
 		module := generate.New(seed)
 		want, _ := m.run(t, module, 0)
 		for _, portion := range []int64{1, 2048} {
-			restore := fuel.SetPortion(portion)
+			restore := fuel.SetRefillUnits(portion)
 			got, _ := m.run(t, instrument(t, module), 1<<40)
 			restore()
 			if got != want {

@@ -20,9 +20,9 @@ func frameWords(locals, instructions int) int64 { return int64(16 + locals + ins
 type pass struct {
 	*module
 	report Report
-	// beyond says which bound of a function's shape the module exceeds; nil when it exceeds none.
-	beyond *Refusal
-	// What the pass adds, all behind the module's own.
+	// limitErr reports the first limit that a function exceeds, or is nil.
+	limitErr *Refusal
+	// The types and globals that the pass adds. Their indices follow the module's own.
 	added      []functionType
 	tickType   uint32
 	fuelGlobal uint32
@@ -34,7 +34,7 @@ type pass struct {
 	last *body
 }
 
-// Instrument returns the module with metering put in. The input is not changed. The error is a *Refusal.
+// Instrument returns a copy of the Wasm module with metering code. The error is a *Refusal.
 func Instrument(data []byte) ([]byte, Report, error) {
 	m, err := parse(data)
 	if err != nil {
@@ -42,28 +42,28 @@ func Instrument(data []byte) ([]byte, Report, error) {
 	}
 	p := &pass{module: m, last: &body{}}
 	for _, read := range []struct {
-		id byte
-		by func(*reader) ([]byte, int)
+		id      byte
+		rewrite func(*reader) ([]byte, int)
 	}{{sectionGlobal, p.readGlobals}, {sectionExport, p.readExports}, {sectionElement, p.readElements}} {
-		if err := p.replace(read.id, read.by); err != nil {
+		if err := p.replace(read.id, read.rewrite); err != nil {
 			return nil, Report{}, err
 		}
 	}
 	p.fuelGlobal, p.stack = uint32(m.globals), uint32(m.globals)+1
 	p.tickType = p.typeOf(functionType{results: []byte{typeI64}})
 	for _, read := range []struct {
-		id byte
-		by func(*reader) ([]byte, int)
+		id      byte
+		rewrite func(*reader) ([]byte, int)
 	}{{sectionData, p.readData}, {sectionStart, p.readStart}, {sectionCode, p.rewriteCode}} {
-		if err := p.replace(read.id, read.by); err != nil {
+		if err := p.replace(read.id, read.rewrite); err != nil {
 			return nil, Report{}, err
 		}
 	}
 	if m.sections[sectionCode] == nil && len(m.functions) > m.imported {
 		return nil, Report{}, &Refusal{Kind: Malformed, Offset: len(data), Message: "functions are declared, but there is no code section"}
 	}
-	if p.beyond != nil {
-		return nil, Report{}, p.beyond
+	if p.limitErr != nil {
+		return nil, Report{}, p.limitErr
 	}
 	out := p.assemble()
 	p.report.Functions = len(m.functions) - m.imported
@@ -71,14 +71,14 @@ func Instrument(data []byte) ([]byte, Report, error) {
 	return out, p.report, nil
 }
 
-// replace reads a section and puts what comes out in its place; the number is the count of the vector's items, or -1
-// where the section is no vector.
-func (p *pass) replace(id byte, by func(*reader) ([]byte, int)) *Refusal {
+// replace replaces a section with the output of rewrite, which also returns the number of items in the section's vector,
+// or -1 if the section is not a vector.
+func (p *pass) replace(id byte, rewrite func(*reader) ([]byte, int)) *Refusal {
 	r := p.sections[id]
 	if r == nil {
 		return nil
 	}
-	content, n := by(r)
+	content, n := rewrite(r)
 	if r.end("a section"); r.err != nil {
 		return r.err
 	}
@@ -89,16 +89,16 @@ func (p *pass) replace(id byte, by func(*reader) ([]byte, int)) *Refusal {
 	return nil
 }
 
-// exceeds notes that a function is beyond what can be metered and compiled in time. The rest of the module is read all the
-// same: an interpreter may run it.
-func (p *pass) exceeds(r *reader, format string, args ...any) {
-	if p.beyond == nil {
-		p.beyond = &Refusal{Kind: Unmetered, Offset: r.base + r.at, Message: fmt.Sprintf(format, args...)}
+// limitExceeded records that a function is too large to meter and compile in time. The rest of the module is still
+// checked, because an interpreter may run it.
+func (p *pass) limitExceeded(r *reader, format string, args ...any) {
+	if p.limitErr == nil {
+		p.limitErr = &Refusal{Kind: Unmetered, Offset: r.base + r.at, Message: fmt.Sprintf(format, args...)}
 	}
 }
 
-// function returns the index that a function of the module has afterwards: the added import is behind the module's own
-// imports and before its functions.
+// function maps an original function index to the new one. The added import goes between the module's imports and its own
+// functions.
 func (p *pass) function(i uint32) uint32 {
 	if int(i) < p.imported {
 		return i
@@ -106,7 +106,7 @@ func (p *pass) function(i uint32) uint32 {
 	return i + 1
 }
 
-// typeOf returns the index of a function type, which is added where the module has none that is equal.
+// typeOf returns the index of a function type, and adds the type if the module lacks it.
 func (p *pass) typeOf(t functionType) uint32 {
 	same := func(o functionType) bool { return bytes.Equal(o.params, t.params) && bytes.Equal(o.results, t.results) }
 	if i := slices.IndexFunc(p.types, same); i >= 0 {
@@ -132,7 +132,7 @@ func (p *pass) appendBlockType(b []byte, t functionType) []byte {
 	}
 }
 
-// appendCheck appends: whether none of the counters is below zero.
+// appendCheck appends code that tests whether all counters are non-negative.
 func (p *pass) appendCheck(b []byte, counters ...uint32) []byte {
 	for i, c := range counters {
 		if b = appendU32(append(b, opGlobalGet), c); i > 0 {
@@ -142,7 +142,7 @@ func (p *pass) appendCheck(b []byte, counters ...uint32) []byte {
 	return append(b, opI64Const, 0, opI64GeS)
 }
 
-// appendRefill appends what follows the block that is for counters above zero: call the host, and go back to the check.
+// appendRefill appends the else branch of a counter check, which calls the host and then repeats the check.
 func (p *pass) appendRefill(b []byte) []byte {
 	b = appendU32(append(b, opElse, opCall), uint32(p.imported))
 	b = appendU32(append(b, opGlobalSet), p.fuelGlobal)
@@ -175,7 +175,7 @@ func (p *pass) constant(r *reader, out []byte, globals int) []byte {
 		case opF64Const:
 			out = append(out, r.take(8)...)
 		case opGlobalGet:
-			out = appendU32(out, r.below(globals, "global"))
+			out = appendU32(out, r.indexBelow(globals, "global"))
 		case opRefNull:
 			out = append(out, r.byte())
 		case opRefFunc:
@@ -215,11 +215,11 @@ func (p *pass) readExports(r *reader) ([]byte, int) {
 		case externFunction:
 			e.index = p.function(p.functionIndex(r))
 		case externTable:
-			e.index = r.below(p.tables, "table")
+			e.index = r.indexBelow(p.tables, "table")
 		case externMemory:
-			e.index = r.below(p.memories, "memory")
+			e.index = r.indexBelow(p.memories, "memory")
 		case externGlobal:
-			e.index = r.below(p.globals, "global")
+			e.index = r.indexBelow(p.globals, "global")
 		default:
 			r.fail(Malformed, "export %q is of unknown kind %d", e.name, e.kind)
 		}
@@ -245,7 +245,7 @@ func (p *pass) readElements(r *reader) ([]byte, int) {
 		out = appendU32(out, form)
 		if form&1 == 0 {
 			if form&2 != 0 {
-				out = appendU32(out, r.below(p.tables, "table"))
+				out = appendU32(out, r.indexBelow(p.tables, "table"))
 			}
 			out = p.constant(r, out, p.globals)
 		}
@@ -281,7 +281,7 @@ func (p *pass) readData(r *reader) ([]byte, int) {
 		switch form {
 		case 1:
 		case 2:
-			out = appendU32(out, r.below(p.memories, "memory"))
+			out = appendU32(out, r.indexBelow(p.memories, "memory"))
 			fallthrough
 		case 0:
 			out = p.constant(r, out, p.globals)
@@ -304,7 +304,7 @@ func (p *pass) rewriteCode(r *reader) ([]byte, int) {
 	for i := 0; i < n && r.err == nil; i++ {
 		size := r.u32()
 		if size > maxBody {
-			p.exceeds(r, "a function has %d bytes; %d can be metered", size, maxBody)
+			p.limitExceeded(r, "a function has %d bytes; %d can be metered", size, maxBody)
 		}
 		sub := r.sub(size)
 		code = p.rewriteFunction(sub, p.types[p.functions[p.imported+i]], code[:0])
@@ -329,8 +329,8 @@ func (p *pass) rewriteCode(r *reader) ([]byte, int) {
 //	end
 //	stack += words
 //
-// Functions that call nothing leave out the stack: they add one frame at most. Those whose first loop looks at the
-// counters for them have a block in place of loop and if.
+// Leaf functions skip the stack accounting, because they add at most one frame. If a function's first loop already checks
+// the counters (loopChecksEntry), a plain block replaces the loop and the if.
 func (p *pass) rewriteFunction(r *reader, t functionType, out []byte) []byte {
 	b := &body{reader: r, p: p, locals: len(t.params), out: p.last.out[:0], frames: p.last.frames[:0]}
 	p.last = b
@@ -369,7 +369,7 @@ func (p *pass) rewriteFunction(r *reader, t functionType, out []byte) []byte {
 		counters = append(counters, p.stack)
 	}
 	results := functionType{results: t.results}
-	if b.headed {
+	if b.loopChecksEntry {
 		out = p.appendBlockType(append(out, opBlock), results)
 		out = append(out, b.out...)
 	} else {

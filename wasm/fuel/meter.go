@@ -10,52 +10,53 @@ import (
 	"github.com/tetratelabs/wazero/api"
 )
 
-// Why a metered call was ended. The error of the call wraps one of them; the instance must be discarded.
+// The errors that abort a metered call. The call's error wraps one of them, and the instance must be discarded.
 var (
 	// ErrExhausted: the call used more units than its budget.
 	ErrExhausted = errors.New("fuel budget used up")
-	// ErrDeadline: the call's time is over.
+	// ErrDeadline: the call exceeded its deadline.
 	ErrDeadline = errors.New("deadline passed")
 	// ErrCanceled: the call's context was canceled.
 	ErrCanceled = errors.New("call canceled")
 	// ErrStack: calls are nested too deeply for the native stack that a guest may use.
 	ErrStack = errors.New("calls nested too deeply")
-	// ErrUnmetered: guest code ran without a Meter in its context. It is a fault of the host.
+	// ErrUnmetered: guest code ran without a Meter in its context. This is a bug in the host.
 	ErrUnmetered = errors.New("guest code ran without a meter")
 )
 
-// portion is the number of units handed out at a time. A unit stands for at most some 256 instructions (see region), so
-// that the host regains control, and with it Go's collector, after some milliseconds at the very worst. Tests lower it.
-var portion int64 = 2048
+// refillUnits is the fuel that each refill grants. A unit covers at most about 256 instructions (see maxUnchargedWeight),
+// so the host and Go's garbage collector regain control within a few milliseconds. Tests lower it.
+var refillUnits int64 = 2048
 
-// Meter is the budget of one call, or of one instantiation. It serves one goroutine.
+// Meter is the budget of one call, or of one instantiation. It is not safe for concurrent use.
 type Meter struct {
 	// Budget is the number of units that the call may use.
 	Budget int64
 	// Deadline is when the call has to end; the zero value means never.
 	Deadline time.Time
-	// More is asked when the deadline has passed, and puts it off by what it returns; 0 ends the call, as does a nil More.
+	// More is called when the deadline has passed, and returns an extension. The call is aborted if More is nil or returns
+	// 0.
 	More func() time.Duration
 
-	// handed is the counter's value at the last refill plus everything used before.
-	handed int64
-	module api.Module
-	fuel   api.Global
-	stack  api.Global
+	// granted is the counter's value at the last refill plus all fuel used before it.
+	granted int64
+	module  api.Module
+	fuel    api.Global
+	stack   api.Global
 }
 
 type meterKey struct{}
 
-// Context returns a context in which metered code may run on the meter's account. The host function looks it up on each
-// portion, so that it should be the last value that is put into the context of a call.
+// Context returns a context in which metered code is charged to m. The host function looks m up on each refill, so add it
+// to the call's context last, where the lookup is fastest.
 func (m *Meter) Context(ctx context.Context) context.Context {
 	return context.WithValue(ctx, meterKey{}, m)
 }
 
-// Begin prepares a metered instance for a call: what is left of an earlier portion is taken away.
+// Begin prepares a metered instance for a call. It discards the fuel that is left from an earlier call.
 func (m *Meter) Begin(mod api.Module) {
 	m.bind(mod)
-	m.handed = 0
+	m.granted = 0
 	if g, ok := m.fuel.(api.MutableGlobal); ok {
 		g.Set(0)
 	}
@@ -66,7 +67,7 @@ func (m *Meter) Used() int64 {
 	if m.fuel == nil {
 		return 0
 	}
-	return m.handed - int64(m.fuel.Get())
+	return m.granted - int64(m.fuel.Get())
 }
 
 func (m *Meter) bind(mod api.Module) {
@@ -75,8 +76,8 @@ func (m *Meter) bind(mod api.Module) {
 	}
 }
 
-// late reports whether the time is over.
-func (m *Meter) late() bool {
+// deadlineExceeded reports whether the deadline has passed and More does not extend it.
+func (m *Meter) deadlineExceeded() bool {
 	if m.Deadline.IsZero() || time.Now().Before(m.Deadline) {
 		return false
 	}
@@ -88,7 +89,7 @@ func (m *Meter) late() bool {
 	return more <= 0
 }
 
-// refill accounts for what was used and returns the next portion, or why there is none.
+// refill returns the counter's next value, or an error if the call must be aborted.
 func (m *Meter) refill(ctx context.Context) (int64, error) {
 	if depth := int64(m.stack.Get()); depth < 0 {
 		return 0, ErrStack
@@ -97,7 +98,7 @@ func (m *Meter) refill(ctx context.Context) (int64, error) {
 	switch {
 	case used > m.Budget:
 		return 0, fmt.Errorf("%w: more than %d units", ErrExhausted, m.Budget)
-	case m.late():
+	case m.deadlineExceeded():
 		return 0, ErrDeadline
 	case ctx.Err() != nil:
 		if errors.Is(ctx.Err(), context.DeadlineExceeded) {
@@ -105,8 +106,8 @@ func (m *Meter) refill(ctx context.Context) (int64, error) {
 		}
 		return 0, ErrCanceled
 	}
-	next := min(portion, m.Budget-used)
-	m.handed = used + next
+	next := min(refillUnits, m.Budget-used)
+	m.granted = used + next
 	return next, nil
 }
 
@@ -118,8 +119,8 @@ func Install(ctx context.Context, r wazero.Runtime) error {
 	return err
 }
 
-// tick answers a metered module that has no units left. Its panics end the guest's call; wazero turns them into the
-// call's error.
+// tick is the host function that a guest calls when its fuel runs out. It aborts the call by panicking, and wazero returns
+// the panic as the call's error.
 func tick(ctx context.Context, mod api.Module, stack []uint64) {
 	m, ok := ctx.Value(meterKey{}).(*Meter)
 	if !ok {

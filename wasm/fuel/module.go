@@ -35,7 +35,7 @@ const (
 
 const functionForm = 0x60
 
-// Bounds of tables: their elements are the host's memory.
+// Tables are limited because their elements use host memory.
 const (
 	maxTable  = 1 << 20
 	maxTables = 16
@@ -51,7 +51,7 @@ type export struct {
 	index uint32
 }
 
-// module is what the pass has to know of a module. Sections that it does not change are kept as they came.
+// module is the parsed structure of a Wasm module. Sections that the pass does not change keep their original bytes.
 type module struct {
 	sections [sectionDataCount + 1]*reader
 	custom   []custom
@@ -63,15 +63,15 @@ type module struct {
 	importNames []importName
 	// tableSection holds the tables with bounded sizes.
 	tableSection []byte
-	// importSection holds the imports as they came, without their number.
+	// importSection holds the original bytes of the imports, without their count.
 	importSection []byte
 	tables        int
 	memories      int
-	pages         uint32 // least size of the memory
+	pages         uint32 // minimum size of the memory
 	globals       int
 	exports       []export
 	elements      int
-	dataCount     int // -1 where the module does not say
+	dataCount     int // -1 without a data count section
 }
 
 type importName struct {
@@ -227,22 +227,22 @@ func (m *module) readImports(r *reader) {
 	}
 }
 
-func (m *module) readTableType(r *reader) (element byte, least, most uint32) {
+func (m *module) readTableType(r *reader) (element byte, minimum, maximum uint32) {
 	if element = r.byte(); element != 0x70 && element != 0x6f {
 		r.fail(Unsupported, "reference type %#x is not known", element)
 	}
-	least, most = r.limits()
-	if least > maxTable {
-		r.fail(Unsupported, "a table of %d elements; %d are supported", least, maxTable)
+	minimum, maximum = r.limits()
+	if minimum > maxTable {
+		r.fail(Unsupported, "a table of %d elements; %d are supported", minimum, maxTable)
 	}
 	if m.tables++; m.tables > maxTables {
 		r.fail(Unsupported, "more than %d tables", maxTables)
 	}
-	return element, least, min(most, maxTable)
+	return element, minimum, min(maximum, maxTable)
 }
 
-// limits reads the size of a table or memory. Shared and 64-bit memories are refused.
-func (r *reader) limits() (least, most uint32) {
+// limits reads the size of a table or memory. Shared and 64-bit memories are rejected.
+func (r *reader) limits() (minimum, maximum uint32) {
 	switch flag := r.byte(); flag {
 	case 0:
 		return r.u32(), 1<<32 - 1
@@ -268,16 +268,16 @@ func (m *module) readFunctions(r *reader) {
 	}
 }
 
-// readTables reads the tables, and gives each a bound: the memory limit does not hold for them.
+// readTables reads the tables and gives each a maximum size, because the memory limit does not apply to them.
 func (m *module) readTables(r *reader) {
 	n := r.count("tables")
 	m.tableSection = appendU32(nil, uint32(n))
 	for i := 0; i < n && r.err == nil; i++ {
-		element, least, most := m.readTableType(r)
-		if most < least {
-			r.fail(Malformed, "a table has at least %d elements and at most %d", least, most)
+		element, minimum, maximum := m.readTableType(r)
+		if maximum < minimum {
+			r.fail(Malformed, "a table has at least %d elements and at most %d", minimum, maximum)
 		}
-		m.tableSection = appendU32(appendU32(append(m.tableSection, element, 1), least), most)
+		m.tableSection = appendU32(appendU32(append(m.tableSection, element, 1), minimum), maximum)
 	}
 }
 
@@ -302,8 +302,8 @@ func (m *module) functionIndex(r *reader) uint32 {
 	return i
 }
 
-// below reads an index and refuses one that is not below n.
-func (r *reader) below(n int, what string) uint32 {
+// indexBelow reads an index and rejects it unless it is less than n.
+func (r *reader) indexBelow(n int, what string) uint32 {
 	i := r.u32()
 	if r.err == nil && int64(i) >= int64(n) {
 		r.fail(Malformed, "%s %d does not exist: the module has %d", what, i, n)
