@@ -126,8 +126,8 @@ func lookalikes(rng *rand.Rand, n int) string {
 	return b.String()
 }
 
-// TestRecall: decisions are the same with and without the decision cache.
-func TestRecall(t *testing.T) {
+// TestDecisionCacheKeepsDecisions: decisions are the same with and without the decision cache.
+func TestDecisionCacheKeepsDecisions(t *testing.T) {
 	rng := rand.New(rand.NewPCG(5, 6))
 	supply := fullLibrary()
 	supply.Modules = append(supply.Modules, engine.Module{File: "tricky.rego", Text: []byte(tricky)})

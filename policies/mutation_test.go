@@ -71,8 +71,8 @@ func TestMutations(t *testing.T) {
 	}
 }
 
-// TestPoints: the effect of a denial depends on the enforcement mode and the enforcement point.
-func TestPoints(t *testing.T) {
+// TestEnforcementPoints: the effect of a denial depends on the enforcement mode and the enforcement point.
+func TestEnforcementPoints(t *testing.T) {
 	for _, c := range []struct {
 		custom string
 		point  api.Point

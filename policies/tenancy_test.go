@@ -103,8 +103,8 @@ func TestKeepLastGood(t *testing.T) {
 	}
 }
 
-// TestLastGoodRules: a broken revision of a policy changes only the diagnostics.
-func TestLastGoodRules(t *testing.T) {
+// TestBrokenRevisionKeepsPolicies: a broken revision of a policy changes only the diagnostics.
+func TestBrokenRevisionKeepsPolicies(t *testing.T) {
 	current := rules("owner.rego", owner)
 	a := policies.New(policies.Options{Point: "compile", Supply: func() *policies.Supply { return current }})
 	s := snapshotOf(t, mapping("x", "one", "")+mapping("x", "two", ""))
@@ -117,8 +117,8 @@ func TestLastGoodRules(t *testing.T) {
 	}
 }
 
-// TestTighten: adding a tenant policy never admits a denied object, and never changes another owner's object.
-func TestTighten(t *testing.T) {
+// TestTenantPoliciesOnlyRestrict: adding a tenant policy never admits a denied object, and never changes another owner's object.
+func TestTenantPoliciesOnlyRestrict(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	objects := twoTenants + mapping("shop", "a", "") + mapping("shop", "b", ", timeout_ms: 5") + mapping("bank", "c", "") + mapping("bank", "d", ", timeout_ms: 7") + mapping("free", "e", "") +
 		"---\napiVersion: v1\nkind: Service\nmetadata: {name: secret, namespace: bank}\nspec: {ports: [{port: 80}]}\n" +
@@ -181,9 +181,9 @@ func TestTenantView(t *testing.T) {
 	}
 }
 
-// TestFaultyTenant: an error in a Tenant is reported and lifts no restriction. The Tenant keeps its namespaces, its hosts do
+// TestInvalidTenantLiftsNoRestriction: an error in a Tenant is reported and lifts no restriction. The Tenant keeps its namespaces, its hosts do
 // not widen, and other Tenants are unaffected.
-func TestFaultyTenant(t *testing.T) {
+func TestInvalidTenantLiftsNoRestriction(t *testing.T) {
 	seen := rules("seen.rego", "package chancery.admission.seen\n\ndeny contains sprintf(\"of %s\", [input.tenant.name]) if input.tenant.name != \"\"\n")
 	for name, c := range map[string]struct{ spec, code string }{
 		"owner":         {"namespaces: [x]", "CH-POLICY-002"},
@@ -207,8 +207,8 @@ func TestFaultyTenant(t *testing.T) {
 	}
 }
 
-// TestMemo: an unchanged object is evaluated zero times, and each object is converted once.
-func TestMemo(t *testing.T) {
+// TestUnchangedObjectsAreNotEvaluated: an unchanged object is evaluated zero times, and each object is converted once.
+func TestUnchangedObjectsAreNotEvaluated(t *testing.T) {
 	current := rules("owner.rego", owner, "svc.rego", "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission.svc\n\nwarn contains \"no service\" if not data.chancery.index.services[sprintf(\"%s/%s\", [input.object.metadata.namespace, input.object.spec.service])]\n")
 	a := policies.New(policies.Options{Point: "compile", Supply: func() *policies.Supply { return current }})
 	var b strings.Builder
@@ -238,8 +238,8 @@ func TestMemo(t *testing.T) {
 	step("the same revision once more", nil, 0, 0)
 }
 
-// TestKeptForm: a last admitted version is removed once a platform policy denies it, even if another policy would keep it.
-func TestKeptForm(t *testing.T) {
+// TestDenialRemovesLastAdmittedVersion: a last admitted version is removed once a platform policy denies it, even if another policy would keep it.
+func TestDenialRemovesLastAdmittedVersion(t *testing.T) {
 	loose := rules("m.rego", "package chancery.lib.nothing\n")
 	strict := rules("m.rego", "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission.m\n\ndeny contains \"no evil\" if input.object.spec.service == \"evil\"\n")
 	broken := rules("m.rego", string(strict.Modules[0].Text), "b.rego", "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission.b\n\ndeny contains \"x\" if to_number(input.object.spec.service) > 1\n")

@@ -6,9 +6,9 @@ import (
 	"testing"
 )
 
-// TestMistakenNames: a likely typo in METADATA or match.kinds is reported, because a policy that matches nothing, or is not
+// TestMisspelledNames: a likely typo in METADATA or match.kinds is reported, because a policy that matches nothing, or is not
 // enforced as intended, looks like one without violations. Custom names are not reported.
-func TestMistakenNames(t *testing.T) {
+func TestMisspelledNames(t *testing.T) {
 	head := func(custom string) string {
 		return "# METADATA\n# custom:\n#   " + custom + "\npackage chancery.admission.p\n\ndeny contains \"x\"\n"
 	}
