@@ -12,7 +12,7 @@ import (
 )
 
 // Each CRD has the right scope and declares exactly the fields of its Go type, because the API server prunes all others.
-func TestDefinitions(t *testing.T) {
+func TestCRDs(t *testing.T) {
 	text, err := Definitions()
 	if err != nil {
 		t.Fatal(err)
