@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestPrints: fields that are equal have equal prints, those that are not do not, and absent ones have none.
-func TestPrints(t *testing.T) {
+// TestFingerprints: fields that are equal have equal prints, those that are not do not, and absent ones have none.
+func TestFingerprints(t *testing.T) {
 	var f Fields
 	whole, prefix, host, kind := f.Add(Path{"spec"}), f.Add(Path{"spec", "prefix"}), f.Add(Path{"spec", "host"}), f.Add(Path{"kind"})
 	prints := func(text string) []Print { return f.Prints(NewDocument([]byte(text))) }
@@ -28,8 +28,8 @@ func TestPrints(t *testing.T) {
 	}
 }
 
-// FuzzPrints: whatever has prints can be read as a value.
-func FuzzPrints(f *testing.F) {
+// FuzzFingerprints: whatever has prints can be read as a value.
+func FuzzFingerprints(f *testing.F) {
 	for _, text := range []string{`{"spec":{"prefix":"/a/"}}`, `{"a":1.5,"b":"1e9","c":[{"d":null}]}`, `{"a":"\"1e","b":-0}`, `{"a":1E5}`, `{"\u0061":{"a":"\\"}}`} {
 		f.Add([]byte(text))
 	}
