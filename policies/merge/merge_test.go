@@ -115,8 +115,8 @@ func TestSecurity(t *testing.T) {
 	}
 }
 
-// TestBelow: strategies of what is below a field hold there, and the field's own for the rest.
-func TestBelow(t *testing.T) {
+// TestNestedFieldStrategies: strategies of what is below a field hold there, and the field's own for the rest.
+func TestNestedFieldStrategies(t *testing.T) {
 	claims := []Claim{{ID: "platform", Parent: true, Spec: spec(t, `{"retry_policy":{"num_retries":2,"retry_on":"5xx"}}`)}, {ID: "team", Spec: spec(t, `{"retry_policy":{"num_retries":9,"per_try_timeout":"1s"}}`)}}
 	out, fields, _, err := Merge(claims, map[string]Strategy{"spec.retry_policy.num_retries": ParentCeiling, "spec.retry_policy": LastWins}, "")
 	if got := canonical(out); err != nil || got != `{"retry_policy":{"num_retries":2,"per_try_timeout":"1s","retry_on":"5xx"}}` {
