@@ -257,7 +257,7 @@ func TestLayoutNames(t *testing.T) {
 	}
 }
 
-func TestLayoutFolders(t *testing.T) {
+func TestLayoutDirectories(t *testing.T) {
 	for _, folder := range []string{"runtime", "xds", "wasm", "policies", "translators", "snapshot", "testdata"} {
 		data, err := os.ReadFile(filepath.Join("..", folder, "README.md"))
 		if err != nil {
