@@ -52,7 +52,7 @@ func ask(version string, objects ...string) string {
 		version, strings.Join(objects, ","))
 }
 
-func TestABatchIsAnsweredInItsOrder(t *testing.T) {
+func TestBatchResponseKeepsOrder(t *testing.T) {
 	var objects []string
 	for i := range 50 {
 		version := []string{"v1", "v2", "v3alpha1"}[i%3]
@@ -77,7 +77,7 @@ func TestABatchIsAnsweredInItsOrder(t *testing.T) {
 	}
 }
 
-func TestAnEmptyBatch(t *testing.T) {
+func TestEmptyBatch(t *testing.T) {
 	if a := post(t, &apiext.Conversion{Log: quiet()}, strings.NewReader(ask("getambassador.io/v2"))); a.Response.Result.Status != "Success" {
 		t.Errorf("%+v", a.Response)
 	}
@@ -116,7 +116,7 @@ func TestHostileReviews(t *testing.T) {
 	}
 }
 
-func TestAReviewThatIsTooLarge(t *testing.T) {
+func TestOversizedReview(t *testing.T) {
 	a := post(t, &apiext.Conversion{Log: quiet(), Largest: 1000}, io.LimitReader(spaces{}, 1<<20))
 	if want := "the limit is 1000 bytes"; a.Response.Result.Status != "Failure" || !strings.Contains(a.Response.Result.Message, want) {
 		t.Errorf("%+v", a.Response.Result)
@@ -128,7 +128,7 @@ type spaces struct{}
 
 func (spaces) Read(p []byte) (int, error) { return copy(p, bytes.Repeat([]byte(" "), len(p))), nil }
 
-func TestReviewsArePosted(t *testing.T) {
+func TestReviewsRequirePOST(t *testing.T) {
 	w := httptest.NewRecorder()
 	(&apiext.Conversion{Log: quiet()}).ServeHTTP(w, httptest.NewRequest(http.MethodGet, apiext.Path, nil))
 	if w.Code != http.StatusMethodNotAllowed {

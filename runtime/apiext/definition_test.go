@@ -33,7 +33,7 @@ const gadgets = `
   versions: [{name: v2, served: true, storage: true, schema: {openAPIV3Schema: {type: object}}}, {name: v3alpha1, served: true, storage: false, schema: {openAPIV3Schema: {type: object}}}]}}
 `
 
-func (b *bed) gadgets(t *testing.T) *unstructured.Unstructured {
+func (b *fixture) gadgets(t *testing.T) *unstructured.Unstructured {
 	t.Helper()
 	o, err := b.client.Resource(schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}).Get(t.Context(), fmt.Sprintf("gadget%ds.getambassador.io", gadget.Load()), metav1.GetOptions{})
 	if err != nil {
@@ -43,7 +43,7 @@ func (b *bed) gadgets(t *testing.T) *unstructured.Unstructured {
 }
 
 // definitions returns the definitions of the test alone, as a replica with all rights sees them.
-func (b *bed) definitions(t *testing.T) *apiext.Definitions {
+func (b *fixture) definitions(t *testing.T) *apiext.Definitions {
 	t.Helper()
 	s, err := apiext.New(b.Config(), "svc", "ns", slog.New(slog.NewTextHandler(t.Output(), nil)))
 	if err != nil {
@@ -56,7 +56,7 @@ func (b *bed) definitions(t *testing.T) *apiext.Definitions {
 // gadget counts the definitions: one that is deleted is there for a while.
 var gadget atomic.Int64
 
-func (b *bed) define(t *testing.T, conversion string) {
+func (b *fixture) define(t *testing.T, conversion string) {
 	t.Helper()
 	text := fmt.Sprintf(gadgets, gadget.Add(1), conversion)
 	if _, err := b.client.TryApply(kubetest.Objects(t, []byte(text))[0]); err != nil {
@@ -83,8 +83,8 @@ func bundleOf(t *testing.T, name string) []byte {
 // emissaryCA has an RSA key, like the CA that Emissary creates.
 var emissaryCA = testenv.Certificate{RSA: true}
 
-func TestDefinitionsAreWrittenOnlyWhenTheyDiffer(t *testing.T) {
-	b := bedOf(t)
+func TestCRDsAreWrittenOnlyWhenTheyDiffer(t *testing.T) {
+	b := sharedFixture(t)
 	d := b.definitions(t)
 	b.define(t, `{strategy: Webhook, webhook: {conversionReviewVersions: [v1beta1, v1], clientConfig: {service: {name: other, namespace: other, port: 444}}}}`)
 	bundle := bundleOf(t, "a")
@@ -123,8 +123,8 @@ func TestDefinitionsAreWrittenOnlyWhenTheyDiffer(t *testing.T) {
 }
 
 // A replica that is behind does not bring back an authority that another one has replaced.
-func TestAReplicaThatIsBehindWritesTheNewAuthority(t *testing.T) {
-	b := bedOf(t)
+func TestStaleReplicaWritesTheNewCA(t *testing.T) {
+	b := sharedFixture(t)
 	d := b.definitions(t)
 	b.define(t, `{strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {service: {name: svc, namespace: ns}}}}`)
 	old, current := bundleOf(t, "old"), bundleOf(t, "new")
@@ -138,8 +138,8 @@ func TestAReplicaThatIsBehindWritesTheNewAuthority(t *testing.T) {
 	}
 }
 
-func TestDefinitionsThatAreLeftAlone(t *testing.T) {
-	b := bedOf(t)
+func TestUnmanagedCRDsAreUnchanged(t *testing.T) {
+	b := sharedFixture(t)
 	for _, x := range []struct{ name, conversion, selector string }{
 		{"strategy None", `{strategy: None}`, "of=the-test"},
 		{"another label", `{strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {service: {name: svc, namespace: ns}}}}`, "of=somebody-else"},
@@ -190,8 +190,8 @@ func TestDefinitionsThatAreLeftAlone(t *testing.T) {
 }
 
 // A Secret that Emissary's apiext made stays: replicas of both are believed while one takes the other's place.
-func TestEmissarysAuthorityIsTakenOver(t *testing.T) {
-	b := bedOf(t)
+func TestEmissaryCAIsAdopted(t *testing.T) {
+	b := sharedFixture(t)
 	b.forgetSecret(t)
 	cert, key := emissaryCA.Issue()
 	b.client.Apply(fmt.Sprintf(`{apiVersion: v1, kind: Secret, type: kubernetes.io/tls, metadata: {name: %s, namespace: %s}, data: {tls.crt: %s, tls.key: %s}}`,
@@ -208,8 +208,8 @@ func TestEmissarysAuthorityIsTakenOver(t *testing.T) {
 }
 
 // With DISABLE_CA_MANAGEMENT and DISABLE_CRD_MANAGEMENT a replica says what it waits for, and is not ready.
-func TestWhatOthersKeepIsWaitedFor(t *testing.T) {
-	b := bedOf(t)
+func TestWaitsForExternalCAAndCRDs(t *testing.T) {
+	b := sharedFixture(t)
 	b.forgetSecret(t)
 	s := b.inProcess(t, time.Now)
 	s.Authority.ReadOnly = true
@@ -229,7 +229,7 @@ func TestWhatOthersKeepIsWaitedFor(t *testing.T) {
 
 // A replica without permission for the definitions is not ready, and its probe says why.
 func TestAReplicaWithoutPermissionIsNotReady(t *testing.T) {
-	b := bedOf(t)
+	b := sharedFixture(t)
 	config := b.Config()
 	config.Impersonate = rest.ImpersonationConfig{UserName: "system:serviceaccount:emissary-system:somebody"}
 	b.client.Apply(`
@@ -245,7 +245,7 @@ func TestAReplicaWithoutPermissionIsNotReady(t *testing.T) {
 
 // besideAccount gives the gateway's account what the install manifest and that of conversion beside it do, in apiext's
 // namespace, and returns its access.
-func besideAccount(t *testing.T, b *bed) *rest.Config {
+func besideAccount(t *testing.T, b *fixture) *rest.Config {
 	t.Helper()
 	install, err := deploy.Install(command.Version)
 	if err != nil {
@@ -271,8 +271,8 @@ func besideAccount(t *testing.T, b *bed) *rest.Config {
 }
 
 // The gateway answers as well, when it is told to, under the roles of its manifests.
-func TestBesideTheGateway(t *testing.T) {
-	b := bedOf(t)
+func TestConversionInGatewayProcess(t *testing.T) {
+	b := sharedFixture(t)
 	reviews := freePort(t)
 	health := freePort(t)
 	_, port, _ := strings.Cut(health, ":")

@@ -78,7 +78,7 @@ func versions(kind string) []string {
 }
 
 // in returns the object as the API server has it in a version.
-func (b *bed) in(t *testing.T, o *unstructured.Unstructured, version string) *unstructured.Unstructured {
+func (b *fixture) in(t *testing.T, o *unstructured.Unstructured, version string) *unstructured.Unstructured {
 	t.Helper()
 	other := o.DeepCopy()
 	other.SetAPIVersion("getambassador.io/" + version)
@@ -100,7 +100,7 @@ func said(t *testing.T, o *unstructured.Unstructured) string {
 }
 
 func TestEveryVersionThroughTheAPIServer(t *testing.T) {
-	b := bedOf(t)
+	b := sharedFixture(t)
 	one, two := b.apiext(t), b.apiext(t)
 	b.client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: versions}}")
 	for _, o := range kubetest.Objects(t, []byte(written)) {
@@ -160,7 +160,7 @@ func TestEveryVersionThroughTheAPIServer(t *testing.T) {
 }
 
 // latency prints what conversion costs an apply.
-func (b *bed) latency(t *testing.T) {
+func (b *fixture) latency(t *testing.T) {
 	const n = 200
 	for _, version := range []string{"v3alpha1", "v2"} {
 		begun := time.Now()
@@ -184,7 +184,7 @@ func resourceOf(kind, version string) schema.GroupVersionResource {
 }
 
 // apply creates or changes a Mapping in a version.
-func (b *bed) apply(ctx context.Context, version, namespace, name string, n int) error {
+func (b *fixture) apply(ctx context.Context, version, namespace, name string, n int) error {
 	text := fmt.Sprintf(`{"apiVersion":"getambassador.io/%s","kind":"Mapping","metadata":{"name":%q,"namespace":%q},"spec":{"prefix":"/%d/","service":"s"}}`, version, name, namespace, n)
 	force := true
 	_, err := b.client.Resource(resourceOf("Mapping", version)).Namespace(namespace).Patch(ctx, name, types.ApplyPatchType, []byte(text), metav1.PatchOptions{FieldManager: "t", Force: &force})
@@ -198,7 +198,7 @@ type load struct {
 	stop         func()
 }
 
-func (b *bed) load(t *testing.T, namespace string) *load {
+func (b *fixture) load(t *testing.T, namespace string) *load {
 	t.Helper()
 	b.client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: " + namespace + "}}")
 	b.converts(t, kubetest.Objects(t, fmt.Appendf(nil, "{apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: first, namespace: %s}, spec: {prefix: /, service: s}}", namespace))[0])
@@ -253,7 +253,7 @@ func (l *load) ends(t *testing.T) {
 	t.Logf("%d applies", l.done.Load())
 }
 
-func (b *bed) bundle(t *testing.T) string {
+func (b *fixture) bundle(t *testing.T) string {
 	t.Helper()
 	o, err := b.client.Resource(schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}).Get(t.Context(), "mappings.getambassador.io", metav1.GetOptions{})
 	if err != nil {
@@ -263,7 +263,7 @@ func (b *bed) bundle(t *testing.T) string {
 	return text
 }
 
-func (b *bed) deleteSecret(t *testing.T) {
+func (b *fixture) deleteSecret(t *testing.T) {
 	t.Helper()
 	secrets := b.client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(apiext.Namespace)
 	if err := secrets.Delete(t.Context(), apiext.Secret, metav1.DeleteOptions{}); err != nil {
@@ -273,7 +273,7 @@ func (b *bed) deleteSecret(t *testing.T) {
 
 // The authority is near its end: one of the replicas renews it, all show certificates of the new one, and nobody notices.
 func TestRenewalUnderLoad(t *testing.T) {
-	b := bedOf(t)
+	b := sharedFixture(t)
 	var ago atomic.Int64
 	now := func() time.Time { return time.Now().Add(-time.Duration(ago.Load())) }
 	const day = 24 * time.Hour
@@ -311,7 +311,7 @@ func TestRenewalUnderLoad(t *testing.T) {
 }
 
 // forgetSecret deletes the Secret, if there is one.
-func (b *bed) forgetSecret(t *testing.T) {
+func (b *fixture) forgetSecret(t *testing.T) {
 	t.Helper()
 	secrets := b.client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(apiext.Namespace)
 	_ = secrets.Delete(t.Context(), apiext.Secret, metav1.DeleteOptions{}) // or it is not there
@@ -319,8 +319,8 @@ func (b *bed) forgetSecret(t *testing.T) {
 
 // Whoever deletes the Secret asks for a new authority, and gets it without a failed apply; a replica that is asked to end, or
 // is killed, leaves the work to the other.
-func TestReplicasComeAndGoUnderLoad(t *testing.T) {
-	b := bedOf(t)
+func TestReplicaChurnUnderLoad(t *testing.T) {
+	b := sharedFixture(t)
 	one, two := b.apiext(t), b.apiext(t)
 	l := b.load(t, "replicas")
 	l.more(t, 30)

@@ -47,8 +47,8 @@ func storing(t *testing.T, stream, version string) string {
 
 // A cluster of Emissary's stores v2. Its definitions are replaced, and no object changes in any version; whatever is written
 // after that is stored as v3alpha1.
-func TestTheStoredVersionMoves(t *testing.T) {
-	b := bedOf(t)
+func TestStorageVersionMigration(t *testing.T) {
+	b := sharedFixture(t)
 	b.apiext(t)
 	manifest, err := deploy.Apiext(command.Version)
 	if err != nil {

@@ -41,26 +41,26 @@ func TestMain(m *testing.M) {
 	kubetest.Main(m)
 }
 
-// bed is an API server with Emissary's definitions, whose conversions go by a balancer to replicas of apiext.
-type bed struct {
+// fixture is an API server with Emissary's CRDs, whose conversions go through a balancer to replicas of apiext.
+type fixture struct {
 	*kubetest.Cluster
 	client *kubetest.Client
 	*balancer
 }
 
 var (
-	laid   *bed
-	laying sync.Mutex
+	cachedFixture *fixture
+	fixtureMu     sync.Mutex
 )
 
-// bedOf returns the bed of this test binary, which its tests use one after the other.
-func bedOf(t *testing.T) *bed {
+// sharedFixture returns the fixture of this test binary, which its tests use one after the other.
+func sharedFixture(t *testing.T) *fixture {
 	t.Helper()
-	laying.Lock()
-	defer laying.Unlock()
+	fixtureMu.Lock()
+	defer fixtureMu.Unlock()
 	c := kubetest.Shared(t)
 	client := kubetest.NewClient(t, c.Config())
-	if laid == nil {
+	if cachedFixture == nil {
 		b := &balancer{}
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
@@ -73,11 +73,11 @@ func bedOf(t *testing.T) *bed {
 			t.Fatal(err)
 		}
 		client.Apply(reached(t, manifest, b.port))
-		laid = &bed{Cluster: c, balancer: b}
+		cachedFixture = &fixture{Cluster: c, balancer: b}
 	}
-	laid.client = client
-	laid.keep(nil)
-	return laid
+	cachedFixture.client = client
+	cachedFixture.keep(nil)
+	return cachedFixture
 }
 
 // reached returns the manifest with the Service on this machine: the API server is outside of the cluster's network.
@@ -107,7 +107,7 @@ func reached(t *testing.T, manifest []byte, port int) string {
 }
 
 // account is the access of apiext's ServiceAccount.
-func (b *bed) account() *rest.Config {
+func (b *fixture) account() *rest.Config {
 	config := b.Config()
 	config.Impersonate = rest.ImpersonationConfig{UserName: "system:serviceaccount:emissary-system:emissary-apiext"}
 	return config
@@ -150,7 +150,7 @@ func freePort(t *testing.T) string {
 const patience = 2 * time.Minute
 
 // startAs starts the program with the arguments, its own name first.
-func (b *bed) startAs(t *testing.T, config *rest.Config, environment []string, args ...string) *replica {
+func (b *fixture) startAs(t *testing.T, config *rest.Config, environment []string, args ...string) *replica {
 	t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -179,7 +179,7 @@ func (b *bed) startAs(t *testing.T, config *rest.Config, environment []string, a
 }
 
 // apiext starts a replica and waits until it is ready and the balancer has it.
-func (b *bed) apiext(t *testing.T, environment ...string) *replica {
+func (b *fixture) apiext(t *testing.T, environment ...string) *replica {
 	t.Helper()
 	reviews, probes := freePort(t), freePort(t)
 	r := b.startAs(t, b.account(), environment, "apiext", "emissary-apiext", "--address", reviews, "--probe-address", probes)
@@ -249,11 +249,11 @@ func (b *balancer) serve(l net.Listener) {
 		if err != nil {
 			return
 		}
-		go b.lead(c)
+		go b.forward(c)
 	}
 }
 
-func (b *balancer) lead(c net.Conn) {
+func (b *balancer) forward(c net.Conn) {
 	defer c.Close()
 	b.mu.Lock()
 	b.next++
@@ -282,7 +282,7 @@ func (b *balancer) lead(c net.Conn) {
 }
 
 // inProcess starts a server inside of the test, with a clock of its own.
-func (b *bed) inProcess(t *testing.T, now func() time.Time) *apiext.Server {
+func (b *fixture) inProcess(t *testing.T, now func() time.Time) *apiext.Server {
 	t.Helper()
 	s, err := apiext.New(b.account(), apiext.Service, apiext.Namespace, slog.New(slog.NewTextHandler(t.Output(), nil)))
 	if err != nil {
@@ -293,7 +293,7 @@ func (b *bed) inProcess(t *testing.T, now func() time.Time) *apiext.Server {
 }
 
 // converts waits until the API server has objects converted by whoever the definition of a kind names now.
-func (b *bed) converts(t *testing.T, o *unstructured.Unstructured) {
+func (b *fixture) converts(t *testing.T, o *unstructured.Unstructured) {
 	t.Helper()
 	var err error
 	kubetest.Eventually(t, patience, "the definition leads to a replica", func(context.Context) bool {
@@ -306,7 +306,7 @@ func (b *bed) converts(t *testing.T, o *unstructured.Unstructured) {
 }
 
 // serve serves until the test ends.
-func (b *bed) serveIn(t *testing.T, s *apiext.Server) {
+func (b *fixture) serveIn(t *testing.T, s *apiext.Server) {
 	t.Helper()
 	var listeners []net.Listener
 	for range 2 {
