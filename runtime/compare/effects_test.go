@@ -88,7 +88,7 @@ func TestNewHostEndsOnlyRoutesThatItCovers(t *testing.T) {
 	}
 }
 
-func TestEffectsOnManyAreOneSentence(t *testing.T) {
+func TestEffectsOnManyObjectsAreSummarized(t *testing.T) {
 	var routes []*ir.Route
 	for i := range 5000 {
 		routes = append(routes, prefix(fmt.Sprintf("/%d/", i), "a", snapshot.Ref{Kind: "Mapping", Name: fmt.Sprint(i)}))
