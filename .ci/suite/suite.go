@@ -21,7 +21,7 @@ const slowOneShotCommands = "TenantNonInterference$|Corpus|ExitCodes|HostilePoli
 var raced = map[string]struct{ only, except string }{
 	"runtime/apiext":            {},
 	"runtime/command":           {except: slowOneShotCommands},
-	"runtime/deploy":            {only: "TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoysRefusal"},
+	"runtime/deploy":            {only: "TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoyRejection"},
 	"runtime/health":            {},
 	"runtime/internal/counter":  {},
 	"runtime/internal/evaluate": {except: "DependsOnlyOnTheInput"},

@@ -35,8 +35,8 @@ func (g *gateway) reviews(verdict string) float64 {
 	return g.metric(`chancery_admission_reviews_total{verdict="` + verdict + `"}`)
 }
 
-func TestDryRunSaysWhatWouldChange(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestDryRunReportsEffects(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	g, author := guarded(t, c, client, ns, port)
 	client.Apply(fmt.Sprintf(oneMapping, ns, "served"))
 	g.answers("/served/", 503, "")
@@ -130,8 +130,8 @@ deny contains {"msg": "bypass_auth is not for you", "path": "spec.bypass_auth"} 
 warn contains {"msg": "a rewrite surprises", "path": "spec.rewrite"} if input.object.spec.rewrite == "/surprise/"
 `
 
-func TestPoliciesChangeObjectsAtTheDoor(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestPoliciesChangeObjectsInWebhook(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "doors.rego"), []byte(guardrails), 0o600); err != nil {
 		t.Fatal(err)
@@ -217,8 +217,8 @@ var healed = map[string]bool{"CH-CLUSTER-002": true, "CH-CLUSTER-003": true, "CH
 
 var ownCode = regexp.MustCompile(`\[(CH-[A-Z]+-[0-9]+)\]`)
 
-func TestBrokenObjectsAreTurnedAway(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestWebhookRejectsBrokenObjects(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)
 	frame := filepath.Join(t.TempDir(), "frame.yaml")
 	if err := os.WriteFile(frame, fmt.Appendf(nil, `
@@ -319,7 +319,7 @@ func must(t *testing.T, o *unstructured.Unstructured) []byte {
 }
 
 func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)
 	address := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(author.hook)
 	issuer := func() string {

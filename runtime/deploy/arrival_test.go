@@ -24,7 +24,7 @@ import (
 
 // TestRouteArrivesFirst stores routes through the webhook before their RoutePolicy and their Wasm module.
 func TestRouteArrivesFirst(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {
 		t.Fatal(err)

@@ -13,7 +13,7 @@ import (
 
 // The kinds of an attaching module are watched, and are listed before a restarted process serves.
 func TestAttachedKindsInCluster(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	client.Apply(string(modules.Definition))
 	client.Apply(strings.NewReplacer("maintenancepages", "accessfilters", "MaintenancePage", "AccessFilter",
 		"redirectlists", "addresslists", "RedirectList", "AddressList", "pages.", "access.").Replace(pages))

@@ -80,7 +80,7 @@ func TestReplicasHoldRevisions(t *testing.T) {
 
 // The webhook and the gateway name a Translator's change alike, and a new pod does not take its module for a first installation.
 func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {
 		t.Fatal(err)

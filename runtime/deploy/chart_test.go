@@ -129,7 +129,7 @@ redis: {enabled: false}
 `,
 }
 
-func TestChartIsTakenByTheAPIServer(t *testing.T) {
+func TestAPIServerAcceptsChart(t *testing.T) {
 	if _, err := helm(t, "lint", "chart", "--strict"); err != nil {
 		t.Fatal(err)
 	}
@@ -161,7 +161,7 @@ func TestChartIsTakenByTheAPIServer(t *testing.T) {
 	}
 }
 
-func TestChartRefusesWrongValues(t *testing.T) {
+func TestChartRejectsInvalidValues(t *testing.T) {
 	for values, want := range map[string]string{
 		`{replicaCount: three}`:                                                           "replicaCount",
 		`{service: {type: External}}`:                                                     "service/type",
@@ -186,7 +186,7 @@ func TestChartRefusesWrongValues(t *testing.T) {
 	}
 }
 
-func TestChartSaysWhatHasNoEffect(t *testing.T) {
+func TestChartReportsIgnoredValues(t *testing.T) {
 	c := kubetest.Shared(t)
 	kubetest.NewClient(t, c.Config()).Apply(string(deploy.CRDs))
 	out, err := helm(t, "install", "r", "chart", "--dry-run=server", "--kubeconfig", kubetest.Kubeconfig(t, c.Config()), "--values",
@@ -362,9 +362,9 @@ func TestChartRulesAreFresh(t *testing.T) {
 	}
 }
 
-// TestChartDefinitionsStay: a release brings the definitions of our own kinds, an upgrade keeps them, and neither its end nor
+// TestChartKeepsCRDs: a release brings the definitions of our own kinds, an upgrade keeps them, and neither its end nor
 // another release takes them away with their objects.
-func TestChartDefinitionsStay(t *testing.T) {
+func TestChartKeepsCRDs(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())

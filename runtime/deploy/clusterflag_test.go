@@ -44,7 +44,7 @@ func runCommand(t *testing.T, stdin, line string, exit int, texts ...string) str
 }
 
 func TestClusterFlag(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	install, err := deploy.Install(command.Version)
 	if err != nil {
 		t.Fatal(err)

@@ -23,7 +23,7 @@ import (
 
 // Whatever Emissary's definitions take is the same after it was stored, in the version that it was written in, and is in
 // the others what conversion says: the API server drops nothing on the way.
-func TestWhatEmissarysDefinitionsTakeIsConvertedWhole(t *testing.T) {
+func TestValidEmissaryObjectsConvertLosslessly(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")

@@ -195,7 +195,7 @@ var loose = []struct {
 }
 
 // Whatever Emissary's definitions take, ours take, and keep every word of it.
-func TestDefinitionsTakeAllThatEmissarysTake(t *testing.T) {
+func TestCRDsAreASupersetOfEmissaryCRDs(t *testing.T) {
 	c := kubetest.Shared(t)
 	client := kubetest.NewClient(t, c.Config())
 	client.Apply(string(deploy.CRDs))

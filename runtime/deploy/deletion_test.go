@@ -28,10 +28,10 @@ func installedRules(t *testing.T) []any {
 	return hooks[0].(map[string]any)["rules"].([]any)
 }
 
-// TestDeletionsAreToldOf: as installed, whoever deletes a Listener or a Host reads what goes with it, with a dry run before it
+// TestDeletionsReportEffects: as installed, whoever deletes a Listener or a Host reads what goes with it, with a dry run before it
 // does. Deletions of RoutePolicies and Mappings are reviewed too.
-func TestDeletionsAreToldOf(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestDeletionsReportEffects(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {
 		t.Fatal(err)

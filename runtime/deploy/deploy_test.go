@@ -90,7 +90,7 @@ const accepted = `
 {apiVersion: getambassador.io/v3alpha1, kind: KubernetesServiceResolver, metadata: {name: a}}
 `
 
-func TestDefinitionsTakeWhatEmissarysTake(t *testing.T) {
+func TestCRDsAcceptEmissaryObjects(t *testing.T) {
 	c := kubetest.Shared(t)
 	client := kubetest.NewClient(t, c.Config())
 	client.Apply(string(deploy.CRDs))

@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-func TestEditsDisturbNobodyElse(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestEditsAffectNoOtherRoute(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	address, one := backend(t, "one")
 	_, two := backend(t, "two")
 	ports := map[string]int{"one": one, "two": two}

@@ -29,7 +29,7 @@ func soak(t testing.TB, usual time.Duration) time.Duration {
 // TestPodsFlood changes 2,000 pods a minute: of a Service whose pods answer, each a slice of its own, and of one with a
 // thousand pods in ten slices.
 func TestPodsFlood(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	const perMinute, alive = 2000, 6
 	address := ""
 	var ports []int

@@ -10,8 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 )
 
-// TestGatewayClassIsOurs: the class that users apply is one that an installation with the defaults answers.
-func TestGatewayClassIsOurs(t *testing.T) {
+// TestGatewayClassMatchesDefaults: the class that users apply is one that an installation with the defaults answers.
+func TestGatewayClassMatchesDefaults(t *testing.T) {
 	text, err := os.ReadFile("gatewayclass.yaml")
 	if err != nil {
 		t.Fatal(err)

@@ -22,7 +22,7 @@ import (
 // the chart gives and with the IngressClass that it brings.
 func TestIngress(t *testing.T) {
 	deleteOldListeners(t)
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	secure := porttest.Free(t, 1)[0]
 	for _, o := range rendered(t, "edge", ns, fmt.Sprintf("{admissionWebhook: {create: false}, ingressClassResource: {name: %s}, module: {enabled: false}}", ns)) {
 		if _, err := client.TryApply(o); err != nil {
@@ -122,8 +122,8 @@ func TestIngress(t *testing.T) {
 
 // Of Ingresses of our class what is wrong is told before they are stored, as far as the API server does not know it itself; others
 // are nobody's business here.
-func TestIngressesAtTheDoor(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestIngressAdmission(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)
 	try := func(class, spec string) (string, error) {
 		return author.try(kubetest.Objects(t, fmt.Appendf(nil, `{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: i, namespace: %s, annotations: {kubernetes.io/ingress.class: %s}}, spec: {%s}}`, ns, class, spec))[0])

@@ -50,7 +50,7 @@ spec:
 // waits for, under the permissions that the chart gives for it.
 func TestKnativeIngress(t *testing.T) {
 	deleteOldListeners(t)
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	client.Apply(knativeIngresses)
 	for _, o := range rendered(t, "edge", ns, "{env: {AMBASSADOR_KNATIVE_SUPPORT: true}, admissionWebhook: {create: false}, ingressClassResource: {enabled: false}, module: {enabled: false}}") {
 		if _, err := client.TryApply(o); err != nil {

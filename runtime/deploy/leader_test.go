@@ -81,7 +81,7 @@ func leader(t *testing.T, client *kubetest.Client, ns string) int {
 
 func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	t.Parallel()
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	address, at := backend(t, "one")
 	mapping := func(name string) string {
 		return fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %[2]s, namespace: %[1]s}, spec: {hostname: "*", prefix: /%[2]s/, service: "http://%[3]s:%[4]d", rewrite: ""}}`, ns, name, address, at)

@@ -312,8 +312,8 @@ func backend(t testing.TB, name string) (address string, port int) {
 	return address, l.Addr().(*net.TCPAddr).Port
 }
 
-// bed returns a cluster with the definitions, and a namespace of the test's own with a Listener and an open Host.
-func bed(t testing.TB) (c *kubetest.Cluster, client *kubetest.Client, ns string, port int) {
+// newFixture returns a cluster with the CRDs, and a namespace of the test's own with a Listener and an open Host.
+func newFixture(t testing.TB) (c *kubetest.Cluster, client *kubetest.Client, ns string, port int) {
 	t.Helper()
 	c = kubetest.Shared(t)
 	client = kubetest.NewClient(t, c.Config())
@@ -393,8 +393,8 @@ func state(t testing.TB, c *kubetest.Client, kind, ns, name string) string {
 	return s
 }
 
-func TestFromManifestToAnswer(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestFromManifestToResponse(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	address, one := backend(t, "one")
 	_, two := backend(t, "two")
 	client.Apply(fmt.Sprintf(`
@@ -459,7 +459,7 @@ spec: {ports: [{name: http, port: 80, targetPort: http}]}
 }
 
 func TestKubestatus(t *testing.T) {
-	c, client, ns, _ := bed(t)
+	c, client, ns, _ := newFixture(t)
 	client.Apply(fmt.Sprintf(oneMapping, ns, "m"))
 	file := filepath.Join(t.TempDir(), "status.json")
 	if err := os.WriteFile(file, []byte(`{"state": "Running", "reason": "told so"}`), 0o600); err != nil {

@@ -16,7 +16,7 @@ import (
 
 // TestChartEnablesIngressNginx runs a gateway with the Translator and the setting that the chart renders.
 func TestChartEnablesIngressNginx(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	objects := rendered(t, "chancery", ns, "{ingressNginx: {enabled: true, defaultCertificate: a/b, secretNamespaces: [a, b], config: {hsts-max-age: 63072000, hsts: true}}}")
 	pod := asJSON(t, container(t, objects))
 	translator, _, _ := unstructured.NestedString(find(t, objects, "ConfigMap", "chancery-file-config").Object, "data", "ambassadorConfig")

@@ -134,7 +134,7 @@ func (l *link) cut() {
 
 // While connections are refused, the outage is reported and an exception expires. Edits made meanwhile take effect afterwards.
 // A lost CRD removes no route.
-func TestTroubleOfTheAPIServerCostsNoRequest(t *testing.T) {
+func TestAPIServerOutageDropsNoRequest(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())

@@ -162,8 +162,8 @@ func refused(t *testing.T, client *kubetest.Client, o *unstructured.Unstructured
 	}
 }
 
-// TestOwnKindsInUseAreTaken: what the examples and tests of the repository hold of our own group is taken by the API server.
-func TestOwnKindsInUseAreTaken(t *testing.T) {
+// TestCRDsAcceptOwnKindsInUse: what the examples and tests of the repository hold of our own group is taken by the API server.
+func TestCRDsAcceptOwnKindsInUse(t *testing.T) {
 	client := ownKinds(t)
 	taken := map[string]int{}
 	root := filepath.Join("..", "..")

@@ -18,7 +18,7 @@ import (
 // gateway; the definitions are those of the install manifest.
 func TestPoliciesOfTheCluster(t *testing.T) {
 	deleteOldListeners(t)
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	manifest, err := deploy.Install(command.Version)
 	if err != nil {
 		t.Fatal(err)

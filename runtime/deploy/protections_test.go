@@ -54,7 +54,7 @@ func TestChartHasTheProtectionsOfTheManifest(t *testing.T) {
 
 // The test server has no namespace controller, so the test deletes the guard first, as that controller may.
 func TestNamespaceDeletionOpensNoRoute(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {
 		t.Fatal(err)
@@ -111,7 +111,7 @@ func emptyBackend(t *testing.T) int {
 }
 
 func TestNewReplicaWaitsForKindsThatOthersServe(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: %s},
   spec: {hostname: "*", prefix: /m/, service: "127.0.0.1:%d"}}`, ns, emptyBackend(t)))
 	args := []string{"--namespace", ns, "--single-namespace", "--update-status=false", "--envoy", "none"}

@@ -42,7 +42,7 @@ type replicaPair struct {
 }
 
 func startReplicas(t *testing.T, crds string, args ...string) *replicaPair {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	p := &replicaPair{t: t, client: client, ns: ns, web: httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))}
 	t.Cleanup(p.web.Close)
 	client.Apply(crds)

@@ -18,7 +18,7 @@ import (
 )
 
 func TestRoutePolicyInACluster(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
 	if err != nil {
 		t.Fatal(err)

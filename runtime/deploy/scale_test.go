@@ -104,7 +104,7 @@ func TestAtScale(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	address, one := backend(t, "one")
 	made := 0
 	fill := func(to int) {
@@ -127,8 +127,8 @@ func TestAtScale(t *testing.T) {
 	fill(min(1000, scale/2))
 	client.Apply("{apiVersion: v1, kind: Service, metadata: {name: quote, namespace: " + ns + "}, spec: {ports: [{name: http, port: 80, targetPort: http}]}}\n---" +
 		fmt.Sprintf(slice, ns, "quote-x", address, one) + "---" + fmt.Sprintf(oneMapping, ns, "always"))
-	door := porttest.Free(t, 1)[0]
-	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace", "--webhook-address", fmt.Sprintf("127.0.0.1:%d", door))
+	webhookPort := porttest.Free(t, 1)[0]
+	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace", "--webhook-address", fmt.Sprintf("127.0.0.1:%d", webhookPort))
 	begun := time.Now()
 	g.ready()
 	t.Logf("ready with %d Mappings after %s", made, time.Since(begun).Round(time.Millisecond))
@@ -184,7 +184,7 @@ func TestAtScale(t *testing.T) {
 	if m := g.memory(); m > 400 {
 		t.Errorf("%d MiB at %d Mappings; at most 400 are right for 5,000, their Services and 20,000 endpoints", m, scale)
 	}
-	parallelApplies(t, g, guard(t, c, client, ns, door), made)
+	parallelApplies(t, g, guard(t, c, client, ns, webhookPort), made)
 	churn(t, g, client, ns, address, one)
 	steadyChanges(t, g, client, ns, address, one)
 }

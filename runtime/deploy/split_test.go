@@ -65,7 +65,7 @@ func TestChartSplitMode(t *testing.T) {
 
 // TestSplitMode runs both halves with the chart's arguments and roles. The test mounts the Secret in place of a kubelet.
 func TestSplitMode(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	client.Apply(kubetest.GatewayAPI(t, "gatewayclasses", "gateways"))
 	all := rendered(t, "chancery", ns, `{mode: split, fullnameOverride: split, scope: {singleNamespace: true}, admissionWebhook: {create: false},
 		ingressClassResource: {enabled: false}, ownDefinitions: {create: false}, module: {regex_max_size: 5000}}`)

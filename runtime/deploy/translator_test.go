@@ -44,7 +44,7 @@ spec:
 // it knows, whose definitions come later; replaced by a better version, and by a worse one, which is refused with the reason in
 // the object's status while the better one goes on; and rolled back by reverting the object.
 func TestTranslator(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	client.Apply(string(modules.Definition))
 	dir := t.TempDir()
 	sum := map[string]string{}

@@ -23,10 +23,10 @@ import (
 // moduleKinds is the value that lets a release read the kinds of the SDK's example, and has it asked about them.
 const moduleKinds = `moduleKinds: [{apiGroup: pages.example.com, resources: [maintenancepages, redirectlists]}]`
 
-// TestModuleRefusesAtTheDoor: with the kinds of a module among the chart's values, the API server has the module's validate asked about their
+// TestWasmModuleInWebhook: with the kinds of a module among the chart's values, the API server has the module's validate asked about their
 // objects and turns away what it finds fault with, which the module's translate would take; and the chart's role reads them.
-func TestModuleRefusesAtTheDoor(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestWasmModuleInWebhook(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	client.Apply(string(modules.Definition))
 	client.Apply(pages)
 	module := wasmtest.Example(t, "lower", "1.0.0", "Validate: translate})\n}", `Validate: brevity})

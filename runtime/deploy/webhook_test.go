@@ -130,7 +130,7 @@ func (a *author) try(o *unstructured.Unstructured) (string, error) {
 }
 
 func TestAdmission(t *testing.T) {
-	c, client, ns, port := bed(t)
+	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)
 	mapping := func(version, name, spec string) *unstructured.Unstructured {
 		return author.object(version, "Mapping", name, spec)

@@ -17,8 +17,8 @@ import (
 // refusedByEnvoy is a header value that passes Chancery's own rules and that Envoy refuses.
 const refusedByEnvoy = `%REQ(a?b?c)%`
 
-// TestEnvoysRefusalIsOnTheObject: the verdict of the validating Envoy, or where there is none, that of the traffic's.
-func TestEnvoysRefusalIsOnTheObject(t *testing.T) {
+// TestEnvoyRejectionIsInStatus: the verdict of the validating Envoy, or where there is none, that of the traffic's.
+func TestEnvoyRejectionIsInStatus(t *testing.T) {
 	for name, x := range map[string]struct {
 		args []string
 		want []string
@@ -27,7 +27,7 @@ func TestEnvoysRefusalIsOnTheObject(t *testing.T) {
 		"by that of the traffic":  {[]string{"--validator=false"}, []string{"[CH-PROOF-002]"}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			c, client, ns, port := bed(t)
+			c, client, ns, port := newFixture(t)
 			address, at := backend(t, "one")
 			mapping := func(name, value string) string {
 				return fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %[2]s, namespace: %[1]s}, spec: {hostname: "*", prefix: /%[2]s/, service: "http://%[3]s:%[4]d", rewrite: "", add_request_headers: {x-told: {value: "%[5]s"}}}}`, ns, name, address, at, value)

@@ -51,8 +51,8 @@ func fetch(t testing.TB, method, url string) (int, []byte) {
 
 // The duties of Emissary's entrypoint beside a cluster: a folder of manifests, Istio's certificate, snapshots for tools, and
 // snapshots from tools.
-func TestFoldersAndSnapshots(t *testing.T) {
-	c, client, ns, port := bed(t)
+func TestDirectoriesAndSnapshots(t *testing.T) {
+	c, client, ns, port := newFixture(t)
 	address, backendPort := backend(t, "one")
 	base, certs := t.TempDir(), t.TempDir()
 	dir := filepath.Join(base, "ambassador-config")
@@ -147,8 +147,8 @@ func TestFoldersAndSnapshots(t *testing.T) {
 }
 
 // kubestatus is the program by another name, as in Emissary's image.
-func TestKubestatusByItsName(t *testing.T) {
-	c, client, ns, _ := bed(t)
+func TestKubestatusAsProgramName(t *testing.T) {
+	c, client, ns, _ := newFixture(t)
 	client.Apply(fmt.Sprintf(oneMapping, ns, "m"))
 	name := filepath.Join(t.TempDir(), "kubestatus")
 	self, err := os.Executable()
