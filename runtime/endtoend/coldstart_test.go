@@ -9,9 +9,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestColdStartWithAFaultyModule: a script that Envoy or Chancery's own rules refuse, with no good form of an earlier run to stand in, costs the
+// TestColdStartWithABrokenModule: a script that Envoy or Chancery's own rules refuse, with no good form of an earlier run to stand in, costs the
 // script alone: the listener serves everybody without it.
-func TestColdStartWithAFaultyModule(t *testing.T) {
+func TestColdStartWithABrokenModule(t *testing.T) {
 	for name, c := range map[string]struct{ script, code, says string }{
 		"refused by Envoy":     {"function envoy_on_request(h) if end", "CH-PROOF-010", "Envoy reports: "},
 		"refused by our rules": {"while true do end", "CH-ENVOY-020", "a loop (while)"},

@@ -26,7 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-var seeds = flag.Int("fault-seeds", 0, "override the random edits per kind of fault in TestFaultsNeitherOpenNorStopRequests")
+var seeds = flag.Int("fault-seeds", 0, "override the random edits per kind of fault in TestErrorsNeitherOpenNorStopRequests")
 
 // injection breaks one object at one stage. It returns the document unchanged if it does not apply.
 type injection struct {
@@ -190,10 +190,10 @@ func (e expectation) check(t *testing.T, s *site, mode string, served *ir.Progra
 	}
 }
 
-// TestFaultsNeitherOpenNorStopRequests injects one fault into a random edit. No request that both the previous and the intended configuration
+// TestErrorsNeitherOpenNorStopRequests injects one fault into a random edit. No request that both the previous and the intended configuration
 // reject may reach a backend, and no request that both serve may fail unless the broken part could be meant to reject it. That
 // holds in the running process, after a restart, and in a new pod. It also holds for the loss of a RoutePolicy's target.
-func TestFaultsNeitherOpenNorStopRequests(t *testing.T) {
+func TestErrorsNeitherOpenNorStopRequests(t *testing.T) {
 	s := newSite(t)
 	edits := cmp.Or(*seeds, testenv.Effort(2, 8, 16))
 	for seed := range uint64(edits / 2 * len(losses)) {
@@ -314,8 +314,8 @@ func generatorModule(kind, spec string) wasmtest.Guest {
 
 const homePage = "{apiVersion: example.com/v1, kind: Page, metadata: {name: home, namespace: app}, spec: {}}\n"
 
-// TestNoModuleFaultWidensAccess is the same property for a guard that a Wasm module generates.
-func TestNoModuleFaultWidensAccess(t *testing.T) {
+// TestNoModuleErrorWidensAccess is the same property for a guard that a Wasm module generates.
+func TestNoModuleErrorWidensAccess(t *testing.T) {
 	const auth, admin = `{"auth_service":"127.0.0.1:9001"`, `{"hostname":"*","prefix":"/a","precedence":9,"service":"127.0.0.1:9000"`
 	trapping := generatorModule("AuthService", auth+"}")
 	trapping.Translate = wasmtest.Trap
@@ -359,9 +359,9 @@ func TestNoModuleFaultWidensAccess(t *testing.T) {
 	}
 }
 
-// TestNoFaultWidensAccessOnEnvoy sends one edit for each injection through `serve`, and requests through its Envoy. Each is applied
+// TestNoErrorWidensAccessOnEnvoy sends one edit for each injection through `serve`, and requests through its Envoy. Each is applied
 // once on top of the previous configuration and once with no previous versions.
-func TestNoFaultWidensAccessOnEnvoy(t *testing.T) {
+func TestNoErrorWidensAccessOnEnvoy(t *testing.T) {
 	testenv.Integration(t)
 	auth := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Header.Get("Authorization") == "" {

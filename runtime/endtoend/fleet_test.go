@@ -137,8 +137,8 @@ func TestFleet(t *testing.T) {
 	testenv.Eventually(t, "the third Envoy has taken everything", func() bool { return nodes()["edge-3"].Publication > 0 })
 }
 
-// TestFleetFaults: what is missing for mutual TLS is told by its setting, and nothing is served.
-func TestFleetFaults(t *testing.T) {
+// TestFleetSettingErrors: what is missing for mutual TLS is told by its setting, and nothing is served.
+func TestFleetSettingErrors(t *testing.T) {
 	dir := t.TempDir()
 	for want, args := range map[string][]string{
 		"--fleet-certificate": {"--fleet-address", "127.0.0.1:1", "--fleet-key", "x", "--fleet-ca", "x"},

@@ -10,9 +10,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestIsolationWherePortsCount: one Host is named with a port, so that Envoy has to tell ports apart; those that want client certificates
+// TestIsolationWithPortInHostname: one Host is named with a port, so that Envoy has to tell ports apart; those that want client certificates
 // are not reached through the connection of a wider one, whatever port a request names.
-func TestIsolationWherePortsCount(t *testing.T) {
+func TestIsolationWithPortInHostname(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	b, ca := newBackend(t, "b", nil), newAuthority(t)
 	locked := "tlsSecret: {name: locked}, tls: {ca_secret: client-ca, cert_required: true}"

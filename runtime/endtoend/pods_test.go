@@ -44,9 +44,9 @@ func newPod(t *testing.T, number, port int, service string) *pod {
 	return p
 }
 
-// TestPodsComeAndGo: two thousand pods a minute come, and as many go, behind twenty services under traffic. No compile runs, no
+// TestPodChurn: two thousand pods a minute come, and as many go, behind twenty services under traffic. No compile runs, no
 // request fails, and endpoints follow on the fast path.
-func TestPodsComeAndGo(t *testing.T) {
+func TestPodChurn(t *testing.T) {
 	testenv.Integration(t)
 	const services, each, every = 20, 4, 29 * time.Millisecond
 	length := testenv.Effort[time.Duration](8, 8, 30) * time.Second

@@ -14,9 +14,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestAPortThatIsShared: whoever else listens on a port of Envoy's is told of with his process, until he leaves; Envoy's own
+// TestSharedPort: whoever else listens on a port of Envoy's is told of with his process, until he leaves; Envoy's own
 // workers and the processes on other ports are not.
-func TestAPortThatIsShared(t *testing.T) {
+func TestSharedPort(t *testing.T) {
 	testenv.Integration(t)
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "a", nil)

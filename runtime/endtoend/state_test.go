@@ -163,7 +163,7 @@ func plainStatus(port int, path string) int {
 	return response.StatusCode
 }
 
-func TestReleasedStateOpensWhole(t *testing.T) {
+func TestReleasedStateLoadsFully(t *testing.T) {
 	envoy := testenv.Envoy(t)
 	for fixture := range releasedRoutes {
 		t.Run(filepath.Base(fixture), func(t *testing.T) {
@@ -178,7 +178,7 @@ func TestReleasedStateOpensWhole(t *testing.T) {
 }
 
 // A new pod has only the Secrets that the released build wrote while the sources were broken.
-func TestReleasedSecretsOpenWhole(t *testing.T) {
+func TestReleasedSecretsLoadFully(t *testing.T) {
 	for _, fixture := range []string{secondRelease, thirdRelease} {
 		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, fixture) })
 	}
@@ -200,7 +200,7 @@ func testReleasedSecrets(t *testing.T, fixture string) {
 }
 
 // Only entrypoint reads listed-kinds.json.
-func TestReleasedClusterStateOpensWhole(t *testing.T) {
+func TestReleasedClusterStateLoadsFully(t *testing.T) {
 	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
 	s := copyReleasedState(t, thirdRelease)
 	sum := sha256.Sum256([]byte(config.Host + "\x00default\x00"))

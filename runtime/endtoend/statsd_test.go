@@ -63,8 +63,8 @@ func TestStatsd(t *testing.T) {
 	}
 }
 
-// TestStatsdNobody: a receiver whom nobody knows costs the statistics alone, and is told of.
-func TestStatsdNobody(t *testing.T) {
+// TestStatsdSinkDoesNotResolve: a receiver whom nobody knows costs the statistics alone, and is told of.
+func TestStatsdSinkDoesNotResolve(t *testing.T) {
 	g := start(t, map[string]string{"a.yaml": object("Host", "web", "hostname: web.example.com")}, "--statsd", "--statsd-host", "nobody.invalid")
 	testenv.Eventually(t, "the finding", func() bool {
 		return strings.Contains(g.finding("CH-RUN-002", "/"), `cannot resolve statsd-host "nobody.invalid"`)

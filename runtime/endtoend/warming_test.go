@@ -11,9 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/xds"
 )
 
-// TestASlowServiceHoldsUpNobody: while the cluster of a new Mapping waits for a health check that is never answered, other edits are
+// TestSlowServiceDelaysNoOtherRoute: while the cluster of a new Mapping waits for a health check that is never answered, other edits are
 // live, and what the Mapping replaces still serves.
-func TestASlowServiceHoldsUpNobody(t *testing.T) {
+func TestSlowServiceDelaysNoOtherRoute(t *testing.T) {
 	testenv.Integration(t)
 	port := porttest.Free(t, 1)[0]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)

@@ -157,9 +157,9 @@ func parse(t testing.TB, text []byte) *x509.Certificate {
 	return c
 }
 
-// TestLastGoodOutlivesTheProgram: an object that is edited to its worse while the program is down is served in the form that was
+// TestLastGoodSurvivesRestart: an object that is edited to its worse while the program is down is served in the form that was
 // good before, and is told of.
-func TestLastGoodOutlivesTheProgram(t *testing.T) {
+func TestLastGoodSurvivesRestart(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "b", nil)
 	mapping := func(header string) string {

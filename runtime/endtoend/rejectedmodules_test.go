@@ -32,9 +32,9 @@ func pageModule(version, body string, change func(*wasmtest.Guest)) []byte {
 	return g.Bytes()
 }
 
-// TestRefusedModules offers a running Chancery bad versions of a live module, one for each way of being bad. Each is refused at its stage, with
+// TestRejectedModules offers a running Chancery bad versions of a live module, one for each way of being bad. Each is refused at its stage, with
 // the reason in the status, on the diagnostics page and on the command line; the live one keeps its digest, and requests their answers.
-func TestRefusedModules(t *testing.T) {
+func TestRejectedModules(t *testing.T) {
 	testenv.Integration(t)
 	keys, strangers := t.TempDir(), t.TempDir()
 	signer := func(dir string) func([]byte) []byte {
