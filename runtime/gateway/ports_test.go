@@ -8,7 +8,7 @@ import (
 )
 
 // The field in a port diagnostic exists in the object's kind.
-func TestPortFieldIsTheKinds(t *testing.T) {
+func TestPortFieldDependsOnKind(t *testing.T) {
 	const listeners = `{"gatewayClassName":"c","parentRef":{"name":"g"},"listeners":[{"name":"a","port":80,"protocol":"HTTP"},{"name":"b","port":8080,"protocol":"HTTP"}]}`
 	for _, c := range []struct{ version, kind, spec, want string }{
 		{"getambassador.io/v3alpha1", "Listener", `{"port":8080,"protocol":"HTTP","securityModel":"XFP","hostBinding":{"namespace":{"from":"ALL"}}}`, "spec.port"},

@@ -8,7 +8,7 @@ import (
 )
 
 // An address that still resolves is kept, the last known one survives DNS failures, and an error is returned only without any.
-func TestReceiver(t *testing.T) {
+func TestStatsdSinkResolution(t *testing.T) {
 	away := errors.New("no such host")
 	type answer struct {
 		all []string
