@@ -31,7 +31,7 @@ func handler(metrics error) http.Handler {
 	})
 }
 
-func TestAnswers(t *testing.T) {
+func TestResponses(t *testing.T) {
 	for _, c := range []struct {
 		method, path, from string
 		status             int
@@ -69,7 +69,7 @@ func TestAnswers(t *testing.T) {
 	}
 }
 
-func TestIncompleteMetricsSaySo(t *testing.T) {
+func TestIncompleteMetricsAreMarked(t *testing.T) {
 	w := httptest.NewRecorder()
 	handler(errors.New("Envoy is\naway")).ServeHTTP(w, httptest.NewRequest("GET", "/metrics", nil))
 	if got := w.Body.String(); got != "chancery_x 1\n# incomplete: \"Envoy is\\naway\"\n" {
@@ -77,7 +77,7 @@ func TestIncompleteMetricsSaySo(t *testing.T) {
 	}
 }
 
-func TestServeEnds(t *testing.T) {
+func TestServeShutsDown(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -104,8 +104,8 @@ func TestServeEnds(t *testing.T) {
 	}
 }
 
-// TestDiagnosticsForThisMachine: a Module that turns the page off hides it from the network, not from an operator on the pod.
-func TestDiagnosticsForThisMachine(t *testing.T) {
+// TestLocalOnlyDiagnostics: a Module that turns the page off hides it from the network, not from an operator on the pod.
+func TestLocalOnlyDiagnostics(t *testing.T) {
 	hidden := true
 	h := New(Options{Overview: func(context.Context) any { return map[string]int{"errors": 1} }, Page: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), Local: func() bool { return hidden }})
 	ask := func(from string) (code int) {
