@@ -30,7 +30,7 @@ func flood(s *scheduler, namespace string, took time.Duration, total *atomic.Int
 	}
 }
 
-func TestFloodsAreBoundedAndLockNobodyOut(t *testing.T) {
+func TestFloodsAreBoundedAndLockNoUserOut(t *testing.T) {
 	for _, c := range []struct {
 		namespaces int
 		hash       time.Duration
