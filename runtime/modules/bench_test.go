@@ -68,8 +68,8 @@ func BenchmarkCompile(b *testing.B) {
 	}
 }
 
-// TestNoModulesCostNothing checks that an extender without modules adds no work to a cold or warm compile.
-func TestNoModulesCostNothing(t *testing.T) {
+// TestNoOverheadWithoutModules checks that an extender without modules adds no work to a cold or warm compile.
+func TestNoOverheadWithoutModules(t *testing.T) {
 	s := gridSnapshot(t, 20, 10)
 	edit := s.Derive(parse(t, strings.TrimPrefix(gridMapping(7, 7, "blue"), "---\n")), nil, nil)
 	m := start(t)

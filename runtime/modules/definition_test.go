@@ -12,8 +12,8 @@ import (
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
-// TestDefinition checks that the Translator CRD has exactly the fields that the code reads.
-func TestDefinition(t *testing.T) {
+// TestCRD checks that the Translator CRD has exactly the fields that the code reads.
+func TestCRD(t *testing.T) {
 	var crd struct {
 		Spec struct {
 			Versions []struct {

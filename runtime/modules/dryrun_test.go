@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// TestAsideLeavesNoTrace checks that a dry run has the same result as a normal compile, and does not affect the live modules.
-func TestAsideLeavesNoTrace(t *testing.T) {
+// TestDryRunHasNoSideEffects checks that a dry run has the same result as a normal compile, and does not affect the live modules.
+func TestDryRunHasNoSideEffects(t *testing.T) {
 	m := start(t, all(t)...)
 	c := newCompiler(m)
 	published := snapshotOf(t, base)
@@ -46,9 +46,9 @@ func TestAsideLeavesNoTrace(t *testing.T) {
 	}
 }
 
-// TestAsideIsNotHeldAgainst checks that failures in a dry run are not counted and suspend nothing, and that its results never become
+// TestDryRunFailuresAreNotCounted checks that failures in a dry run are not counted and suspend nothing, and that its results never become
 // a fallback.
-func TestAsideIsNotHeldAgainst(t *testing.T) {
+func TestDryRunFailuresAreNotCounted(t *testing.T) {
 	m := start(t, assembledSpec(t, wasmtest.Guest{Translate: wasmtest.TrapEvery(2)}, abi.IR, kindVirtualHost))
 	c := newCompiler(m)
 	published := snapshotOf(t, base)

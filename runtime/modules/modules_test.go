@@ -108,8 +108,8 @@ spec: {hostname: "shop.example.com", prefix: /n/, service: "other:8000"}
 	contains(t, "the program", everything(t, r)["program"], `{"name":"x-team","value":"blue"}`)
 }
 
-// TestOtherwiseNothing checks that the output keeps every byte and pointer if there are no modules or they change nothing.
-func TestOtherwiseNothing(t *testing.T) {
+// TestNoOpModulesKeepTheOutput checks that the output keeps every byte and pointer if there are no modules or they change nothing.
+func TestNoOpModulesKeepTheOutput(t *testing.T) {
 	s := snapshotOf(t, base)
 	plain := newCompiler(nil).Compile(s)
 	for name, m := range map[string]*Modules{"none": start(t), "idle": start(t, spec(t, "header", `{"label":"nobody","header":"x-nobody"}`))} {
@@ -263,8 +263,8 @@ spec:
 	}
 }
 
-// TestRefusedByEnvoy checks that a resource is served unchanged if Envoy rejects an optional module's change to it.
-func TestRefusedByEnvoy(t *testing.T) {
+// TestRejectedByEnvoy checks that a resource is served unchanged if Envoy rejects an optional module's change to it.
+func TestRejectedByEnvoy(t *testing.T) {
 	optional := spec(t, "cluster", `{"limit":77}`)
 	optional.Failure = wasm.OnFailureSkip
 	m := start(t, optional)

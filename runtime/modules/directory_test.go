@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestFaultsOfAFolderNameTheirFile checks that configuration errors are reported on NAME.json, and other errors on NAME.wasm.
-func TestFaultsOfAFolderNameTheirFile(t *testing.T) {
+// TestDirectoryErrorsNameTheirFile checks that configuration errors are reported on NAME.json, and other errors on NAME.wasm.
+func TestDirectoryErrorsNameTheirFile(t *testing.T) {
 	module, err := os.ReadFile(example(t, "header"))
 	if err != nil {
 		t.Fatal(err)
