@@ -103,8 +103,8 @@ func skeleton(n *html.Node) string {
 	return b.String()
 }
 
-// TestNamesAreTexts: whatever objects are called, the page has the same elements, and shows the names as they are.
-func TestNamesAreTexts(t *testing.T) {
+// TestNamesAreEscaped: whatever objects are called, the page has the same elements, and shows the names as they are.
+func TestNamesAreEscaped(t *testing.T) {
 	query := func(name string) string {
 		return "?" + url.Values{"q": {name}, "host": {""}, "url": {name}, "method": {name}, "headers": {name}, "object": {name}}.Encode()
 	}
@@ -131,8 +131,8 @@ func TestNamesAreTexts(t *testing.T) {
 	}
 }
 
-// TestPageStandsAlone: no script, nothing fetched, and everything that assistive programs need.
-func TestPageStandsAlone(t *testing.T) {
+// TestPageIsSelfContained: no script, nothing fetched, and everything that assistive programs need.
+func TestPageIsSelfContained(t *testing.T) {
 	page, _ := load(t, full("tame"), "?url=http://tame/&object=Mapping/tame/tame")
 	ids, targets := map[string]int{}, []string{}
 	level := 0
@@ -288,8 +288,8 @@ func TestExplainedRequestListsRejectedRoutesOfEveryAPI(t *testing.T) {
 	}
 }
 
-// TestWhyDoesItNotRoute: the answer names what takes the request, or the object whose fault it is that nothing does.
-func TestWhyDoesItNotRoute(t *testing.T) {
+// TestPageExplainsUnroutedRequests: the answer names what takes the request, or the object whose fault it is that nothing does.
+func TestPageExplainsUnroutedRequests(t *testing.T) {
 	object := func(kind, name, spec string) string {
 		return fmt.Sprintf("---\napiVersion: getambassador.io/v3alpha1\nkind: %s\nmetadata: {name: %s, namespace: app}\nspec: {%s}\n", kind, name, spec)
 	}
@@ -355,7 +355,7 @@ func TestBeforeTheFirstCompile(t *testing.T) {
 	}
 }
 
-func TestTakesHost(t *testing.T) {
+func TestHostPatternMatching(t *testing.T) {
 	for _, c := range []struct {
 		pattern string
 		regex   bool
