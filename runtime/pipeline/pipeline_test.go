@@ -135,7 +135,7 @@ func TestNewestSnapshotWins(t *testing.T) {
 	done.Wait()
 }
 
-func TestFindings(t *testing.T) {
+func TestDiagnostics(t *testing.T) {
 	a := snapshot.Diagnostic{Severity: snapshot.Error, Code: code, Message: "a"}
 	b := snapshot.Diagnostic{Severity: snapshot.Warning, Code: code, Message: "b"}
 	var told []string

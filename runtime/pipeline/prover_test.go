@@ -51,7 +51,7 @@ func (p *prover) setHold(hold chan struct{}) {
 	p.hold = hold
 }
 
-func TestProof(t *testing.T) {
+func TestValidation(t *testing.T) {
 	again := Proof{Again: true, Refused: map[*ir.Unit]string{{Name: "x"}: "no"}}
 	found := snapshot.Diagnostic{Severity: snapshot.Error, Code: code, Message: "refused"}
 	for _, c := range []struct {
@@ -83,7 +83,7 @@ func TestProof(t *testing.T) {
 }
 
 // Nothing is published if validation keeps asking for another compile.
-func TestEndlessRefusals(t *testing.T) {
+func TestEndlessRejections(t *testing.T) {
 	r := &recorder{}
 	o := options(r)
 	o.Prover = &prover{r: r, answers: []Proof{{Again: true}}}
