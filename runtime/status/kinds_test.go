@@ -47,7 +47,7 @@ const specimens = `
 {apiVersion: chancery.dev/v1alpha1, kind: PolicyException, metadata: {name: x}, spec: {policy: x, target: {kind: Mapping, name: m}, owner: me, reason: it is needed, expires: "2099-01-01T00:00:00Z"}}
 `
 
-func TestEveryKindIsToldOnce(t *testing.T) {
+func TestEveryKindGetsStatusOnce(t *testing.T) {
 	c, client, ns := newFixture(t)
 	crds, err := policy.Definitions()
 	if err != nil {
@@ -171,7 +171,7 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 	}
 }
 
-func TestKindsWithoutNamespaceAreTold(t *testing.T) {
+func TestClusterScopedKindsGetStatus(t *testing.T) {
 	c, client, ns := newFixture(t)
 	definitions, err := policy.Definitions()
 	if err != nil {

@@ -10,7 +10,7 @@ import (
 )
 
 // A new object's status is written before a backlog of hundreds, which takes minutes at this rate.
-func TestNobodyWaitsForThousands(t *testing.T) {
+func TestNewObjectSkipsTheBacklog(t *testing.T) {
 	c, client, ns := newFixture(t)
 	const many = 400
 	for i := range many {

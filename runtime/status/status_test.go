@@ -161,7 +161,7 @@ func condition(s map[string]any, kind string) string {
 	return ""
 }
 
-func TestWhatAuthorsRead(t *testing.T) {
+func TestStatusOfObjects(t *testing.T) {
 	c, client, ns := newFixture(t)
 	r := start(t, c, ns, "one")
 	client.Apply(fmt.Sprintf(`
@@ -248,7 +248,7 @@ func TestWhatAuthorsRead(t *testing.T) {
 	})
 }
 
-func TestManyAtOnceAndTheNextLeader(t *testing.T) {
+func TestBulkWritesAndLeaderChange(t *testing.T) {
 	c, client, ns := newFixture(t)
 	one := start(t, c, ns, "one")
 	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return one.Leading() })
