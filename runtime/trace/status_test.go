@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func TestFollowSaysWhatTheStatusSays(t *testing.T) {
+func TestFollowMatchesStatus(t *testing.T) {
 	const group = "gateway.networking.k8s.io"
 	gateway, route := snapshot.Ref{Group: group, Kind: "Gateway", Namespace: "a", Name: "g"}, snapshot.Ref{Group: group, Kind: "HTTPRoute", Namespace: "a", Name: "r"}
 	accepted := ir.Condition{Type: "Accepted", True: true, Reason: "Accepted", Message: "fine"}
