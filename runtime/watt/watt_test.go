@@ -72,7 +72,7 @@ func load(t testing.TB) *snapshot.Snapshot {
 }
 
 // What is written is read again as the same objects; of Secrets nothing but the keys is written.
-func TestSnapshotsAreReadAsTheyWereWritten(t *testing.T) {
+func TestSnapshotRoundTrip(t *testing.T) {
 	s := load(t)
 	var b bytes.Buffer
 	if err := watt.Write(&b, s, watt.Meta{AmbassadorID: "default"}); err != nil {
@@ -122,7 +122,7 @@ func TestSnapshotsAreReadAsTheyWereWritten(t *testing.T) {
 	}
 }
 
-func TestReadRefuses(t *testing.T) {
+func TestReadRejectsInvalidInput(t *testing.T) {
 	for text, want := range map[string]string{
 		`{`:                                    "invalid Emissary snapshot",
 		`{}`:                                   `it lacks "Kubernetes"`,
