@@ -54,7 +54,7 @@ func newTrial() *webhook.Trial {
 
 func isError(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error }
 
-func TestTrialSaysWhatACompileWouldSay(t *testing.T) {
+func TestDryRunMatchesCompile(t *testing.T) {
 	const many = 5000
 	all := baseObjects(t, many)
 	trial := newTrial()
@@ -83,7 +83,7 @@ func TestTrialSaysWhatACompileWouldSay(t *testing.T) {
 	}
 }
 
-func TestTrialSaysWhatWouldChange(t *testing.T) {
+func TestDryRunReportsChanges(t *testing.T) {
 	base := baseObjects(t, 6)
 	young := func(o *snapshot.Object) *snapshot.Object { o.Created = time.Now(); return o }
 	for _, c := range []struct {
@@ -149,7 +149,7 @@ func (r rejectingValidator) Judge(_ context.Context, units []*ir.Unit) (validato
 	return v, nil
 }
 
-func TestTrialAsksEnvoy(t *testing.T) {
+func TestDryRunValidatesWithEnvoy(t *testing.T) {
 	trial := newTrial()
 	trial.Observe(snapshot.Empty().Derive(baseObjects(t, 3), nil, nil))
 	bad := object(t, mapping, 9, "/9/", false)

@@ -38,7 +38,7 @@ func (r patchBlocker) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 // While the webhook configurations cannot be updated, the server presents no certificate that their bundle cannot verify.
-func TestNewAuthorityWaitsForTheConfigurations(t *testing.T) {
+func TestNewCAWaitsForTheConfigurations(t *testing.T) {
 	config := kubetest.Shared(t).Config()
 	var closed atomic.Bool
 	var refused atomic.Int64

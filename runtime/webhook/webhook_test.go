@@ -25,7 +25,7 @@ import (
 
 func TestMain(m *testing.M) { kubetest.Main(m) }
 
-func TestReplicasShareAnAuthorityThatIsRenewed(t *testing.T) {
+func TestReplicasShareAndRenewTheCA(t *testing.T) {
 	c := kubetest.Shared(t)
 	client, err := dynamic.NewForConfig(c.Config())
 	if err != nil {
