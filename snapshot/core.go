@@ -1,7 +1,7 @@
 package snapshot
 
 // The kinds of Kubernetes itself, cut down to what some stage reads. Sources fill them; everything else that an API
-// server sends is dropped at the door.
+// server sends is dropped during decoding.
 
 // GroupKinds that more than one package names.
 var (

@@ -25,9 +25,9 @@ func names(s *Snapshot) (out []string) {
 	return out
 }
 
-// TestManyDeriveFromOne: whoever asks what there would be derives from the snapshot that the pipeline derives from, too. The
+// TestManySnapshotsDeriveFromOneBase: whoever asks what there would be derives from the snapshot that the pipeline derives from, too. The
 // race detector looks on.
-func TestManyDeriveFromOne(t *testing.T) {
+func TestManySnapshotsDeriveFromOneBase(t *testing.T) {
 	var all []*Object
 	for i := range 200 {
 		all = append(all, mapping("x", fmt.Sprintf("m%03d", i), 1), slice(fmt.Sprintf("s%03d", i), "a", 1))
