@@ -24,8 +24,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// bed is a source over a folder of manifests.
-type bed struct {
+// fixture is a source over a directory of manifests.
+type fixture struct {
 	t   testing.TB
 	dir string
 	log *buffer
@@ -66,9 +66,9 @@ func byName(s *snapshot.Snapshot, o *snapshot.Object) (*snapshot.Object, string)
 var patient = consul.Options{First: 2 * time.Minute, Later: 2 * time.Minute}
 
 // start runs a source over manifests until the test ends.
-func start(t testing.TB, o consul.Options, manifests string) *bed {
+func start(t testing.TB, o consul.Options, manifests string) *fixture {
 	t.Helper()
-	b := &bed{t: t, dir: t.TempDir(), log: &buffer{}}
+	b := &fixture{t: t, dir: t.TempDir(), log: &buffer{}}
 	b.write("a.yaml", manifests)
 	inner, err := files.New([]string{b.dir}, files.Options{})
 	if err != nil {
@@ -99,7 +99,7 @@ func start(t testing.TB, o consul.Options, manifests string) *bed {
 }
 
 // write puts a whole file in place of another: nobody reads half of it.
-func (b *bed) write(name, text string) {
+func (b *fixture) write(name, text string) {
 	b.t.Helper()
 	if err := os.WriteFile(b.dir+".new", []byte(text), 0o600); err != nil {
 		b.t.Fatal(err)
@@ -110,14 +110,14 @@ func (b *bed) write(name, text string) {
 }
 
 // snapshots returns all that were delivered.
-func (b *bed) snapshots() []*snapshot.Snapshot {
+func (b *fixture) snapshots() []*snapshot.Snapshot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.all)
 }
 
 // addresses returns the endpoints of a service in the newest snapshot, as "address:port", joined.
-func (b *bed) addresses(resolver, service string) string {
+func (b *fixture) addresses(resolver, service string) string {
 	all := b.snapshots()
 	if len(all) == 0 {
 		return "no snapshot"
@@ -137,14 +137,14 @@ func addresses(s *snapshot.Snapshot, resolver, service string) string {
 	return strings.Join(out, " ")
 }
 
-func (b *bed) until(resolver, service, want string) {
+func (b *fixture) until(resolver, service, want string) {
 	b.t.Helper()
 	consultest.Eventually(b.t, fmt.Sprintf("%s by %s is %q, now %q", service, resolver, want, b.addresses(resolver, service)),
 		func() bool { return b.addresses(resolver, service) == want })
 }
 
 // found returns the findings of the newest snapshot, as "severity code object: message".
-func (b *bed) found() []string {
+func (b *fixture) found() []string {
 	var out []string
 	if all := b.snapshots(); len(all) > 0 {
 		for _, d := range all[len(all)-1].Findings() {
@@ -154,14 +154,14 @@ func (b *bed) found() []string {
 	return out
 }
 
-func (b *bed) finds(what string) {
+func (b *fixture) finds(what string) {
 	b.t.Helper()
 	consultest.Eventually(b.t, "finding "+what, func() bool {
 		return slices.ContainsFunc(b.found(), func(text string) bool { return strings.Contains(text, what) })
 	})
 }
 
-func (b *bed) findsNothing() {
+func (b *fixture) findsNothing() {
 	b.t.Helper()
 	consultest.Eventually(b.t, "no finding", func() bool { return len(b.found()) == 0 })
 }
@@ -218,7 +218,7 @@ func TestInstancesOfRealConsulArrive(t *testing.T) {
 	b.until("dc", "late", "")
 }
 
-func TestLastAnswerStaysWithoutTheAgent(t *testing.T) {
+func TestAgentOutageKeepsLastResponse(t *testing.T) {
 	a := consultest.Start(t, "dc1")
 	a.Register("quote", "q1", "127.0.0.1", "10.0.0.1", 8001, true)
 	b := start(t, patient, a.Resolver("default", "dc")+mapping("q", "dc", "quote"))
@@ -271,7 +271,7 @@ func TestResolversDoNotMix(t *testing.T) {
 	b.until("two", "quote", "")
 }
 
-func TestWhatIsWrongIsSaidOnTheResolver(t *testing.T) {
+func TestErrorsAreReportedOnTheResolver(t *testing.T) {
 	a := consultest.Start(t, "dc1")
 	a.Register("broken", "b1", "no-such-host.invalid", "10.0.0.1", 8001, true)
 	a.Register("broken", "b2", "127.0.0.2", "10.0.0.2", 0, true)
@@ -291,7 +291,7 @@ func TestWhatIsWrongIsSaidOnTheResolver(t *testing.T) {
 }
 
 // An agent that accepts and says nothing must not keep everything else from starting.
-func TestSilentAgentHoldsNobodyUp(t *testing.T) {
+func TestUnresponsiveAgentDoesNotBlock(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -306,7 +306,7 @@ func TestSilentAgentHoldsNobodyUp(t *testing.T) {
 }
 
 // Without a ConsulResolver the inner source's snapshots pass as they are.
-func TestNoResolverCostsNothing(t *testing.T) {
+func TestNoOverheadWithoutResolver(t *testing.T) {
 	b := start(t, consul.Options{}, mapping("q", "dc", "quote"))
 	consultest.Eventually(t, "a snapshot", func() bool { return len(b.snapshots()) > 0 })
 	first := b.snapshots()[0]
