@@ -23,7 +23,7 @@ func codesByFile(s *snapshot.Snapshot, dir string) string {
 }
 
 // A path without manifests is reported, and so is a special file that would block.
-func TestWhereNothingIsRead(t *testing.T) {
+func TestPathsWithoutManifestsAreReported(t *testing.T) {
 	dir := tree(t, "empty/notes.txt", "no manifest", "hollow/none.yaml", "# nothing\n", "ones/a.yaml", mapping("a", "/a"), "twice/a.yaml", mapping("b", "/b"))
 	if err := syscall.Mkfifo(filepath.Join(dir, "ones", "pipe.yaml"), 0o600); err != nil {
 		t.Skip(err)
@@ -58,7 +58,7 @@ func TestWhereNothingIsRead(t *testing.T) {
 }
 
 // Replacing a directory with an empty one retains its objects. Deleting the files one by one removes them.
-func TestAnEmptyFolderInPlaceOfAFullOne(t *testing.T) {
+func TestDirectoryReplacedByEmptyDirectory(t *testing.T) {
 	root := tree(t, "m/sub/a.yaml", mapping("a", "/a"), "m/b.yaml", mapping("b", "/b"))
 	dir := filepath.Join(root, "m")
 	w := watching(t, Options{}, dir)

@@ -94,7 +94,7 @@ func TestLoadStdin(t *testing.T) {
 	}
 }
 
-func TestLoadRefusesPaths(t *testing.T) {
+func TestLoadRejectsPaths(t *testing.T) {
 	if _, err := Load([]string{filepath.Join(t.TempDir(), "none")}, nil); err == nil || !os.IsNotExist(err) {
 		t.Errorf("a path that does not exist: %v", err)
 	}

@@ -175,7 +175,7 @@ func TestWatchOneFile(t *testing.T) {
 	}
 }
 
-func TestWatchFolderGone(t *testing.T) {
+func TestWatchDeletedDirectory(t *testing.T) {
 	dir := tree(t, "in/a.yaml", mapping("one", "/1"), "in/b.yaml", mapping("two", "/2"))
 	in := filepath.Join(dir, "in")
 	w := watching(t, Options{}, in)
@@ -313,7 +313,7 @@ func TestWatchBursts(t *testing.T) {
 	}
 }
 
-func TestWatchDeliversNothingForNothing(t *testing.T) {
+func TestWatchSkipsUnchangedSnapshots(t *testing.T) {
 	dir := tree(t, "a.yaml", mapping("one", "/1"))
 	w := watching(t, Options{Rescan: 30 * time.Millisecond}, dir)
 	now := time.Now()
