@@ -16,16 +16,16 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-type bed struct {
+type fixture struct {
 	t   testing.TB
 	dir string
 	mu  sync.Mutex
 	all []*snapshot.Snapshot
 }
 
-func start(t testing.TB, dir string, gone time.Duration) *bed {
+func start(t testing.TB, dir string, gone time.Duration) *fixture {
 	t.Helper()
-	b := &bed{t: t, dir: dir}
+	b := &fixture{t: t, dir: dir}
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	s := istio.New(istio.Options{Dir: dir, Namespace: "gw", Gone: gone})
@@ -45,7 +45,7 @@ func start(t testing.TB, dir string, gone time.Duration) *bed {
 	return b
 }
 
-func (b *bed) write(name string, text []byte) {
+func (b *fixture) write(name string, text []byte) {
 	b.t.Helper()
 	if err := os.WriteFile(filepath.Join(b.dir, name), text, 0o600); err != nil {
 		b.t.Fatal(err)
@@ -53,7 +53,7 @@ func (b *bed) write(name string, text []byte) {
 }
 
 // place writes a file aside and puts it in the place of the old one.
-func (b *bed) place(name string, text []byte) {
+func (b *fixture) place(name string, text []byte) {
 	b.t.Helper()
 	b.write(name+".new", text)
 	if err := os.Rename(filepath.Join(b.dir, name+".new"), filepath.Join(b.dir, name)); err != nil {
@@ -61,7 +61,7 @@ func (b *bed) place(name string, text []byte) {
 	}
 }
 
-func (b *bed) snapshots() []*snapshot.Snapshot {
+func (b *fixture) snapshots() []*snapshot.Snapshot {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.all)
@@ -74,7 +74,7 @@ func secret(s *snapshot.Snapshot) *snapshot.Secret {
 	return nil
 }
 
-func (b *bed) until(what string, ok func(*snapshot.Snapshot) bool) {
+func (b *fixture) until(what string, ok func(*snapshot.Snapshot) bool) {
 	b.t.Helper()
 	for deadline := time.Now().Add(2 * time.Minute); ; time.Sleep(2 * time.Millisecond) {
 		if all := b.snapshots(); len(all) > 0 && ok(all[len(all)-1]) {
@@ -86,7 +86,7 @@ func (b *bed) until(what string, ok func(*snapshot.Snapshot) bool) {
 	}
 }
 
-func (b *bed) holds(cert []byte) {
+func (b *fixture) holds(cert []byte) {
 	b.t.Helper()
 	b.until("the certificate is there", func(s *snapshot.Snapshot) bool {
 		x := secret(s)
@@ -101,7 +101,7 @@ func finding(part string) func(*snapshot.Snapshot) bool {
 }
 
 // However the files are written, no snapshot has a certificate without its own key.
-func TestNoHalfPairIsServed(t *testing.T) {
+func TestMismatchedKeyPairIsNotServed(t *testing.T) {
 	b := start(t, t.TempDir(), 10*time.Minute) // whatever the machine does meanwhile
 	b.until("it says that there is none", finding("warning CH-ISTIO-001 cert-chain.pem: no such file"))
 	var last []byte
@@ -184,7 +184,7 @@ func TestVolumesAreFollowed(t *testing.T) {
 	b.holds(place("..2", 2))
 }
 
-func TestWhatIsBrokenOrGone(t *testing.T) {
+func TestInvalidOrMissingFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	b := start(t, dir, 300*time.Millisecond)
 	b.until("the folder is missed", finding("warning CH-ISTIO-002 directory "+dir))
