@@ -129,7 +129,7 @@ func TestJoinEndsWithAPartThatFails(t *testing.T) {
 	}
 }
 
-func TestJoinOfOneIsThat(t *testing.T) {
+func TestJoinOfOneSourceReturnsIt(t *testing.T) {
 	a := newHand()
 	if join.New(join.Part{Source: a}) != join.Source(a) {
 		t.Error("wrapped for nothing")
