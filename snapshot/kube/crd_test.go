@@ -26,7 +26,7 @@ func (d failingCRDGets) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // A failed read of a CRD is retried. Otherwise unconverted objects would be treated as converted.
-func TestDefinitionsAreAskedForAgain(t *testing.T) {
+func TestCRDReadIsRetried(t *testing.T) {
 	c, client, ns := newFixture(t)
 	client.Apply(fmt.Sprintf("{apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: m, namespace: %s}, spec: {host: old.example.com, prefix: /, service: q}}", ns))
 	var left atomic.Int64

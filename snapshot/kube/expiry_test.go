@@ -172,7 +172,7 @@ func (b *body) Read(p []byte) (int, error) {
 
 // A watch that resumes from a compacted resourceVersion gets 410 Gone. A list delivers the missed changes, and no snapshot lacks
 // an object in between.
-func TestForgottenVersionsTakeNothingAway(t *testing.T) {
+func TestCompactedVersionsKeepObjects(t *testing.T) {
 	for name, flags := range map[string][]string{"watch cache": nil, "straight from etcd": {"--watch-cache=false"}} {
 		t.Run(name, func(t *testing.T) {
 			c, client := dedicatedCluster(t, flags...)
@@ -237,7 +237,7 @@ func TestForgottenVersionsTakeNothingAway(t *testing.T) {
 }
 
 // A watch that times out resumes without a new list. An idle kind resumes from a bookmark, so its resourceVersion does not expire.
-func TestWatchesThatExpireGoOn(t *testing.T) {
+func TestExpiredWatchesResume(t *testing.T) {
 	c, client := dedicatedCluster(t, "--min-request-timeout=4") // 4 to 8 s
 	client.Apply(definitions(t))
 	config := c.Config()

@@ -30,7 +30,7 @@ spec:
 }
 
 // An extra kind is watched once the API server serves it, and leaves the snapshot when it is no longer requested.
-func TestKindsOfOthers(t *testing.T) {
+func TestExtraKinds(t *testing.T) {
 	c, client, ns := newFixture(t)
 	page := snapshot.GroupKind{Group: "also.example.com", Kind: "Page"}
 	w := start(t, kube.Options{Config: c.Config()})
@@ -81,7 +81,7 @@ func TestKindsOfOthers(t *testing.T) {
 
 // An extra kind that RBAC denies gets a diagnostic and does not block snapshots. Its objects appear once access is granted as the
 // documentation of Wasm modules describes.
-func TestKindsOfOthersNeedPermission(t *testing.T) {
+func TestExtraKindsNeedPermission(t *testing.T) {
 	c, client, ns := newFixture(t)
 	page := snapshot.GroupKind{Group: "grant.example.com", Kind: "Page"}
 	client.Apply(definitionOf("Page", page.Group))

@@ -12,7 +12,7 @@ import (
 )
 
 // Mentioned returns the Secrets that only the given object mentions, without adding them to snapshots.
-func TestSecretsThatAQuestionMentions(t *testing.T) {
+func TestSecretsThatAReviewMentions(t *testing.T) {
 	c, client, ns := newFixture(t)
 	host := `{"apiVersion": "getambassador.io/v3alpha1", "kind": "Host", "metadata": {"name": %q, "namespace": %q}, "spec": {"hostname": "a.example.com", "tlsSecret": {"name": %q}}}`
 	client.Apply(fmt.Sprintf(oneSecret, "used", ns, "kubernetes.io/tls", "one") + fmt.Sprintf(oneSecret, "idle", ns, "kubernetes.io/tls", "two") + "---\n" + fmt.Sprintf(host, "h", ns, "used"))

@@ -39,7 +39,7 @@ func dedicatedCluster(t *testing.T, flags ...string) (*kubetest.Cluster, *kubete
 	return c, kubetest.NewClient(t, c.Config())
 }
 
-func TestKindsComeAndGo(t *testing.T) {
+func TestKindsAreAddedAndRemoved(t *testing.T) {
 	c, client := dedicatedCluster(t)
 	w := start(t, kube.Options{Config: c.Config()})
 	w.until("a first snapshot without any custom resource", func(s *snapshot.Snapshot) bool { return s.Len(snapshot.KindNamespace) > 0 })
@@ -128,7 +128,7 @@ func (a *attempts) awaitRetries(t *testing.T, n int) {
 	})
 }
 
-func TestOutagesTakeNothingAway(t *testing.T) {
+func TestOutagesKeepObjects(t *testing.T) {
 	c, client := dedicatedCluster(t)
 	client.Apply(definitions(t))
 	for i := range 50 {
@@ -186,7 +186,7 @@ func TestAbsentAPIServerAtStart(t *testing.T) {
 	}
 }
 
-func TestTokenThatIsNotTaken(t *testing.T) {
+func TestRejectedToken(t *testing.T) {
 	c := kubetest.Shared(t)
 	config := c.Config()
 	config.BearerToken = "expired"

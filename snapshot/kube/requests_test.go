@@ -27,7 +27,7 @@ func (r *requests) RoundTrip(q *http.Request) (*http.Response, error) {
 }
 
 // Watching the endpoints of many Services takes no more requests than watching none.
-func TestWatchesAreOfKinds(t *testing.T) {
+func TestWatchesArePerKind(t *testing.T) {
 	c, client, ns := newFixture(t)
 	const many = 100
 	var all strings.Builder

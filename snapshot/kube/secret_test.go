@@ -197,7 +197,7 @@ func (l *late) Read(p []byte) (int, error) {
 }
 
 // The role of Emissary's chart cannot read EndpointSlices. Endpoints are the fallback until it can.
-func TestEndpointsStandInForSlices(t *testing.T) {
+func TestSlicesFallBackToEndpoints(t *testing.T) {
 	c, client, ns := newFixture(t)
 	const role = `
 {apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: %[1]s}, rules: [

@@ -275,7 +275,7 @@ spec: {hostname: a.example.com, selector: {matchLabels: {a: b}}, tlsSecret: {nam
 	})
 }
 
-func TestWrongObjectKeepsItsLastGoodForm(t *testing.T) {
+func TestInvalidObjectKeepsLastGoodVersion(t *testing.T) {
 	c, client, ns := newFixture(t)
 	w := start(t, kube.Options{Config: c.Config()})
 	v2 := "{apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: m, namespace: " + ns + "}, spec: {prefix: %s, service: q, tls: %s}}"
@@ -314,7 +314,7 @@ func TestWrongObjectKeepsItsLastGoodForm(t *testing.T) {
 	w.until("the deletion", func(s *snapshot.Snapshot) bool { return mapping(s, ns, "m") == nil })
 }
 
-func TestObjectOfItsOwnCountsBeforeAnnotations(t *testing.T) {
+func TestStandaloneObjectOverridesAnnotations(t *testing.T) {
 	c, client, ns := newFixture(t)
 	w := start(t, kube.Options{Config: c.Config(), Namespace: ns})
 	service := `
