@@ -37,7 +37,7 @@ func statusOf(t *testing.T, r *translators.Result, kind, namespace, name string)
 }
 
 // Adding a ReferenceGrant allows a reference without an edit of the route, and removing it denies the reference again.
-func TestGrantsComeAndGo(t *testing.T) {
+func TestGrantsAreAddedAndRemoved(t *testing.T) {
 	st := newScenario(t, gatewayFrame+serviceJSON("secure", "vault")+gatewayObject("HTTPRoute", "a", "r", `"parentRefs": [{"name": "g"}], "rules": [{"backendRefs": [{"name": "vault", "namespace": "secure", "port": 80}]}]`))
 	const ask = "GET http://x.example.com:80/"
 	closed := func(r *translators.Result) {

@@ -441,7 +441,7 @@ func TestEndpointFastPath(t *testing.T) {
 }
 
 // A Host that fails schema validation must not count as absent, regardless of when it is added or removed.
-func TestRefusedHostKeepsClosed(t *testing.T) {
+func TestRejectedHostFailsClosed(t *testing.T) {
 	listener := `{"apiVersion": "getambassador.io/v3alpha1", "kind": "Listener", "metadata": {"name": "l", "namespace": "gw"}, "spec": {"port": 8080, "protocol": "HTTP", "securityModel": "XFP", "hostBinding": {"namespace": {"from": "ALL"}}}}`
 	objects, _ := parse(t, "in.json", listener)
 	_, refused := api.Decode([]byte(`{"apiVersion": "getambassador.io/v3alpha1", "kind": "Host", "metadata": {"name": "h", "namespace": "gw"}, "spec": {"hostname": 7}}`), snapshot.Source{}, nil)

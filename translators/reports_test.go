@@ -119,7 +119,7 @@ func TestIdentityIsKindNamespaceName(t *testing.T) {
 }
 
 // Resources that a route edit does not affect keep their pointers, so they are not sent again.
-func TestRouteEditMovesRoutesOnly(t *testing.T) {
+func TestRouteEditChangesOnlyRoutes(t *testing.T) {
 	st := newScenario(t, frame+mappingJSON("app", "m", `"hostname": "*", "prefix": "/m/", "service": "s"`)+mappingJSON("app", "n", `"hostname": "*", "prefix": "/n/", "service": "n"`))
 	before, after := st.edit(mappingJSON("app", "m", `"hostname": "*", "prefix": "/m/", "service": "s", "timeout_ms": 9000`))
 	for kind, rs := range after.Resources {
@@ -133,7 +133,7 @@ func TestRouteEditMovesRoutesOnly(t *testing.T) {
 }
 
 // One change needs the same work among 50 objects as among 2,000.
-func TestWorkIsThatOfTheChange(t *testing.T) {
+func TestWorkIsProportionalToTheChange(t *testing.T) {
 	var counts []translators.Counts
 	for _, n := range []int{50, 2000} {
 		hosts := n / 10
@@ -173,7 +173,7 @@ func TestWildcardOutputGrowsWithTheSum(t *testing.T) {
 
 // Each Host with its own certificate has its own route configuration, so the output grows with Hosts times Mappings, and no faster. A
 // route is built and encoded once for all Hosts, also after an edit.
-func TestCertificatesCostTheirPairs(t *testing.T) {
+func TestOutputGrowsWithCertificatesTimesMappings(t *testing.T) {
 	size := func(mappings, hosts int) (bytes int, edit translators.Counts) {
 		docs := strings.Replace(strings.Split(frame, "\n")[0], `"HTTP"`, `"HTTPS"`, 1) + "\n"
 		for h := range hosts {
@@ -203,7 +203,7 @@ func TestCertificatesCostTheirPairs(t *testing.T) {
 }
 
 // Objects with unresolved references get diagnostics, and cause no work until they change.
-func TestBrokenObjectsCostNothing(t *testing.T) {
+func TestBrokenObjectsAreNotRecompiled(t *testing.T) {
 	docs := frame
 	for m := range 1300 {
 		docs += mappingJSON("app", fmt.Sprintf("broken-%04d", m), fmt.Sprintf(`"hostname": "*", "prefix": "/b-%04d/", "service": "nope-%04d", "resolver": "endpoint"`, m, m))
@@ -223,7 +223,7 @@ func TestBrokenObjectsCostNothing(t *testing.T) {
 }
 
 // Fields that no pass reads do not count as changes: status, managed fields and resource versions.
-func TestStatusIsNoChange(t *testing.T) {
+func TestStatusUpdateIsNotAChange(t *testing.T) {
 	plain := mappingJSON("app", "m", `"hostname": "*", "prefix": "/m/", "service": "s"`)
 	st := newScenario(t, frame+plain)
 	noisy := strings.Replace(plain, `"namespace": "app"`, `"namespace": "app", "resourceVersion": "7", "managedFields": [{"manager": "x"}], "annotations": {"kubectl.kubernetes.io/last-applied-configuration": "{}"}`, 1)

@@ -10,8 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
-// TestServiceMoves changes the addresses of the gateway's own services. Their clusters change, and routes do not.
-func TestServiceMoves(t *testing.T) {
+// TestServiceAddressEditKeepsRoutes changes the addresses of the gateway's own services. Their clusters change, and routes do not.
+func TestServiceAddressEditKeepsRoutes(t *testing.T) {
 	inputWithPort := func(port int) string {
 		return fmt.Sprintf(`
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: l, namespace: gw}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
