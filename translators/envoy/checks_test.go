@@ -29,7 +29,7 @@ const (
 	stays
 )
 
-func TestGuiltyRoutes(t *testing.T) {
+func TestInvalidRoutes(t *testing.T) {
 	type edit = func(*ir.Route)
 	tests := []struct {
 		name string
@@ -184,7 +184,7 @@ func TestMemberOfASplitIsMissing(t *testing.T) {
 	}
 }
 
-func TestGuiltyNodes(t *testing.T) {
+func TestInvalidNodes(t *testing.T) {
 	second := func(prog *ir.Program) *ir.FilterChain { return prog.Listeners[0].Chains[1] }
 	tests := []struct {
 		name string
@@ -278,8 +278,8 @@ func chainNames(t *testing.T, out Output, listener string) []string {
 	return names
 }
 
-// TestFaultsSpread checks that an invalid secret closes its chains, and an invalid endpoint set its cluster and routes.
-func TestFaultsSpread(t *testing.T) {
+// TestErrorsPropagateToDependents checks that an invalid secret closes its chains, and an invalid endpoint set its cluster and routes.
+func TestErrorsPropagateToDependents(t *testing.T) {
 	prog := full()
 	prog.Secrets[1].Key = nil
 	out := emit(t, prog)
@@ -301,8 +301,8 @@ func TestFaultsSpread(t *testing.T) {
 	}
 }
 
-// TestDomainTwiceKeepsTheRest checks that the second virtual host loses only the duplicate domain.
-func TestDomainTwiceKeepsTheRest(t *testing.T) {
+// TestDuplicateDomainKeepsOtherDomains checks that the second virtual host loses only the duplicate domain.
+func TestDuplicateDomainKeepsOtherDomains(t *testing.T) {
 	prog := full()
 	prog.RouteConfigs[0].VirtualHosts[1].Domains = []string{"*", "One.Example.com"}
 	out := emit(t, prog)

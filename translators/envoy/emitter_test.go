@@ -87,7 +87,7 @@ func same(t *testing.T, got, want Output) {
 	}
 }
 
-func TestSplicedBytesAreTheMessages(t *testing.T) {
+func TestSplicedBytesMatchTheMessages(t *testing.T) {
 	prog := large(100, 7)
 	out := clean(t, emit(t, prog))
 	got := &routev3.RouteConfiguration{}
@@ -202,7 +202,7 @@ func TestSharedVirtualHostIsRefreshedEverywhere(t *testing.T) {
 	same(t, e.Emit(prog), emit(t, prog))
 }
 
-func TestMemoDoesNotGrow(t *testing.T) {
+func TestCacheDoesNotGrow(t *testing.T) {
 	prog := large(200, 4)
 	e := NewEmitter(Options{})
 	e.Emit(prog)
@@ -329,7 +329,7 @@ func TestOrderOfNodesDoesNotMatter(t *testing.T) {
 	same(t, emit(t, full()), want)
 }
 
-func TestNothing(t *testing.T) {
+func TestEmptyProgram(t *testing.T) {
 	e := NewEmitter(Options{})
 	for _, prog := range []*ir.Program{nil, {}, small(), nil} {
 		same(t, e.Emit(prog), emit(t, prog))

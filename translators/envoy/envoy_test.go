@@ -33,7 +33,7 @@ func validate(t *testing.T, text []byte) {
 	}
 }
 
-func TestEnvoyTakesEveryField(t *testing.T) {
+func TestEnvoyAcceptsEveryField(t *testing.T) {
 	prog := full()
 	out := clean(t, emit(t, prog))
 	var text bytes.Buffer
@@ -43,8 +43,8 @@ func TestEnvoyTakesEveryField(t *testing.T) {
 	validate(t, text.Bytes())
 }
 
-// TestEnvoyTakesStatsd covers both sink types and both address families. A host name must be rejected.
-func TestEnvoyTakesStatsd(t *testing.T) {
+// TestEnvoyAcceptsStatsd covers both sink types and both address families. A host name must be rejected.
+func TestEnvoyAcceptsStatsd(t *testing.T) {
 	for _, to := range []*ir.Statsd{
 		{Address: "192.0.2.1", Port: 8125, FlushMillis: 1500}, {Address: "2001:db8::1", Port: 1},
 		{Address: "192.0.2.1", Port: 65535, Datadog: true, EntityID: "pod-1"}, {Address: "192.0.2.1", Port: 8125, Datadog: true},
@@ -67,7 +67,7 @@ func TestEnvoyTakesStatsd(t *testing.T) {
 	}
 }
 
-func TestEnvoyTakesBootstrap(t *testing.T) {
+func TestEnvoyAcceptsBootstrap(t *testing.T) {
 	for _, o := range []BootstrapOptions{{}, {ADSAddress: "/run/chancery/ads.sock"}, {ADSAddress: "[::1]:8003", StateOfTheWorld: true}} {
 		b, err := Bootstrap(full().Bootstrap, o)
 		if err != nil {

@@ -65,7 +65,7 @@ func tracers() []*ir.Tracing {
 	}
 }
 
-func TestEnvoyTakesFilters(t *testing.T) {
+func TestEnvoyAcceptsFilters(t *testing.T) {
 	check := func(name string, prog *ir.Program) {
 		t.Run(name, func(t *testing.T) {
 			out := clean(t, emit(t, prog))
@@ -176,7 +176,7 @@ func TestLostServices(t *testing.T) {
 }
 
 // The gateway's own responses are exempt from authentication. They have that setting only if a chain has the filter.
-func TestOwnAnswersAreNotAsked(t *testing.T) {
+func TestOwnResponsesSkipAuthentication(t *testing.T) {
 	prog := filtered()
 	e := NewEmitter(Options{})
 	with := e.Emit(prog)
@@ -200,7 +200,7 @@ func TestOwnAnswersAreNotAsked(t *testing.T) {
 	}
 }
 
-func TestFilterFaults(t *testing.T) {
+func TestFilterErrors(t *testing.T) {
 	for _, x := range []*ir.Filter{
 		{Name: "envoy.filters.http.nosuch"}, {Name: ir.FilterLua}, {Name: ir.FilterBuffer, Config: &ir.Lua{}}, {Name: ir.FilterLua, Config: map[string]any{}},
 		{Name: ir.FilterBuffer, Config: &ir.Buffer{}}, {Name: ir.FilterRBAC, Config: &ir.AddressRules{}},

@@ -92,8 +92,8 @@ func runBinary(t *testing.T, path string, config []byte, ready uint32, expected 
 	t.Fatal("Envoy is not ready after two minutes")
 }
 
-// TestEnvoyAnswersFromStatic sends requests to an Envoy that runs static.json without a control plane.
-func TestEnvoyAnswersFromStatic(t *testing.T) {
+// TestEnvoyServesStaticConfiguration sends requests to an Envoy that runs static.json without a control plane.
+func TestEnvoyServesStaticConfiguration(t *testing.T) {
 	backend := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("x-got", r.Header.Get("x-add"))
 		fmt.Fprintf(w, "%s %s", r.Host, r.URL.Path)

@@ -9,9 +9,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// TestFaultyFilters checks that a chain is served without an invalid optional filter, and omitted if an access filter is invalid. The
+// TestInvalidFilters checks that a chain is served without an invalid optional filter, and omitted if an access filter is invalid. The
 // diagnostic is on the filter's own objects, and Envoy's rejection of the filter removes it from every chain.
-func TestFaultyFilters(t *testing.T) {
+func TestInvalidFilters(t *testing.T) {
 	origin := ir.Origin{Group: snapshot.EmissaryGroup, Kind: "Module", Namespace: "app", Name: "ambassador"}
 	for _, c := range []struct {
 		name         string

@@ -5,8 +5,8 @@ import (
 	"testing"
 )
 
-// TestLeastProgram compares the count with that of the instructions that Go's compiler makes.
-func TestLeastProgram(t *testing.T) {
+// TestMinRegexProgramSize compares the count with that of the instructions that Go's compiler makes.
+func TestMinRegexProgramSize(t *testing.T) {
 	for _, pattern := range []string{
 		"", "a", "/api/v[0-9]+/.*", "(a|b)*c", "(?i)hello", "x{3}", "x{2,5}", "x{2,}", "x{0,}", "x{0}", "(?:ab{2}){3,4}", "(a{2}|b)?", "[^a]{1,8}", "(?:a*)*", "(?:a+)+",
 		"^a$", `\bx\B`, "(?s).{10}", "(?:)", "(?:a|)", "((x))", "(?P<n>[a-z0-9-]+){0,7}", "(?:(?:a{2}){3}){4}", `\pL{9}`, "[[:^alpha:]]?",
