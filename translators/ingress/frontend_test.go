@@ -66,7 +66,7 @@ func TestRouteOfARule(t *testing.T) {
 	}
 }
 
-func TestWhoseNamespace(t *testing.T) {
+func TestSingleNamespace(t *testing.T) {
 	for namespace, ours := range map[string]bool{"app": true, "gw": false} {
 		if got := lower(t, emissary.Options{Namespace: namespace, SingleNamespace: true}, annotated(t, one), service) != nil; got != ours {
 			t.Errorf("the installation of %s alone: %t", namespace, got)
