@@ -98,7 +98,7 @@ func (lowerWins) MergeDefaults(_, _ *snapshot.Object, defaults, own map[string]i
 	return bounded, nil
 }
 
-func TestWhoseSettingsApply(t *testing.T) {
+func TestSettingsPrecedence(t *testing.T) {
 	timeout := func(millis int64, namespaces ...string) *ir.RoutePolicy {
 		p := policy(fmt.Sprint(millis))
 		p.Settings.TimeoutMillis, p.Namespaces = &millis, namespaces
