@@ -82,7 +82,7 @@ func TestDefaults(t *testing.T) {
 	}
 }
 
-func TestWhoseIngressesTheyAre(t *testing.T) {
+func TestIngressOwnership(t *testing.T) {
 	for metadata, ours := range map[string]bool{
 		"": true,
 		", annotations: {networking.knative.dev/ingress.class: Ambassador.ingress.networking.knative.dev}":      true,
@@ -97,7 +97,7 @@ func TestWhoseIngressesTheyAre(t *testing.T) {
 }
 
 // What is wrong costs the split that it is in, with its address.
-func TestWrongIngresses(t *testing.T) {
+func TestInvalidIngresses(t *testing.T) {
 	for from, c := range map[string]struct{ to, path, text string }{
 		"percent: 90":        {"percent: 190", "spec.rules[0].http.paths[0].splits[0].percent", "190 must be a percentage"},
 		"timeout: 48h":       {"timeout: soon", "spec.rules[0].http.paths[0].timeout", `"soon" must be a duration`},
