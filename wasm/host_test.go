@@ -145,7 +145,7 @@ func note(t testing.TB, o Outcome) string {
 	return v.Note
 }
 
-func TestModuleComesUp(t *testing.T) {
+func TestModuleLoads(t *testing.T) {
 	h := newTestHost(t, nil)
 	s := applyOne(t, h, Spec{Name: "one", Source: &memorySource{module: guest{Answer: setHeader("one")}.Bytes()}, Grant: grantAll()})
 	if s.Live == nil || s.Candidate.Stage != StagePromoted || s.Live.Guard != GuardFuel {
@@ -201,9 +201,9 @@ func TestUnchangedUnitsNeverEnterTheModule(t *testing.T) {
 	}
 }
 
-// TestRefusedCandidates offers invalid candidates for a live module. Each is rejected at the expected stage with the expected code,
+// TestRejectedCandidates offers invalid candidates for a live module. Each is rejected at the expected stage with the expected code,
 // and the live version's output does not change.
-func TestRefusedCandidates(t *testing.T) {
+func TestRejectedCandidates(t *testing.T) {
 	private, public, err := trust.GenerateKey()
 	if err != nil {
 		t.Fatal(err)

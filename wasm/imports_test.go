@@ -109,9 +109,9 @@ func TestImportsOutsideTheList(t *testing.T) {
 	}
 }
 
-// TestHostFunctionsAreTheListed checks that the runtime exports exactly the allowlist and the metering function, none of them
+// TestHostFunctionsMatchTheAllowlist checks that the runtime exports exactly the allowlist and the metering function, none of them
 // through reflection, that a module may import all of them, and that the documented list matches.
-func TestHostFunctionsAreTheListed(t *testing.T) {
+func TestHostFunctionsMatchTheAllowlist(t *testing.T) {
 	document, err := os.ReadFile("../docs/reference/wasm-abi.md")
 	if err != nil {
 		t.Fatal(err)

@@ -371,8 +371,8 @@ func TestUnmetered(t *testing.T) {
 	}
 }
 
-// TestFirstModuleIsTriedOnPresentInput checks that a first version's shadow run uses the current configuration.
-func TestFirstModuleIsTriedOnPresentInput(t *testing.T) {
+// TestFirstModuleIsValidatedOnCurrentInput checks that a first version's shadow run uses the current configuration.
+func TestFirstModuleIsValidatedOnCurrentInput(t *testing.T) {
 	h := newTestHost(t, func(c *Config) {
 		c.Sample = sampleOf(unitOf("u", "a"), unitOf("v", "b"))
 	})
@@ -384,8 +384,8 @@ func TestFirstModuleIsTriedOnPresentInput(t *testing.T) {
 	}
 }
 
-// TestFolder adds, changes and removes modules in a watched directory.
-func TestFolder(t *testing.T) {
+// TestDirectory adds, changes and removes modules in a watched directory.
+func TestDirectory(t *testing.T) {
 	dir := t.TempDir()
 	h := newTestHost(t, nil)
 	ctx, cancel := context.WithCancel(context.Background())

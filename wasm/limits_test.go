@@ -173,8 +173,8 @@ func TestForce(t *testing.T) {
 	}
 }
 
-// TestCacheForgets checks that the cache evicts only the files that were unused for a month.
-func TestCacheForgets(t *testing.T) {
+// TestCacheEvictsUnusedFiles checks that the cache evicts only the files that were unused for a month.
+func TestCacheEvictsUnusedFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "cache")
 	now := time.Now()
 	entries := func() (n int) {

@@ -98,8 +98,8 @@ func TestHostFailure(t *testing.T) {
 	c.close()
 }
 
-// TestDeadlineIsPutOff checks that a call continues past its deadline only while the meter extends it.
-func TestDeadlineIsPutOff(t *testing.T) {
+// TestDeadlineIsExtended checks that a call continues past its deadline only while the meter extends it.
+func TestDeadlineIsExtended(t *testing.T) {
 	work := Code(Const32(300_000), Put(2), Loop(Get(2), Const32(1), Op(Sub32), Tee(2), BrIf(0)), packed(0, 0))
 	c, i := load(t, guest{Translate: work}.Bytes(), GuardFuel)
 	defer c.close()
