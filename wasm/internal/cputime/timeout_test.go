@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// TestTimeOfABusyMachine checks that a timeout is extended, but not forever, while the process uses no CPU time.
-func TestTimeOfABusyMachine(t *testing.T) {
+// TestTimeoutIsExtendedOnABusyMachine checks that a timeout is extended, but not forever, while the process uses no CPU time.
+func TestTimeoutIsExtendedOnABusyMachine(t *testing.T) {
 	const limit = 200 * time.Millisecond
 	start, startCPU := time.Now(), Process()
 	ctx, cancel := WithTimeout(t.Context(), limit)
