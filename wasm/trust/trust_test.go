@@ -89,7 +89,7 @@ func TestVerify(t *testing.T) {
 	}
 }
 
-func TestLoadRootRefusesPrivateKeys(t *testing.T) {
+func TestLoadRootRejectsPrivateKeys(t *testing.T) {
 	private, _, err := GenerateKey()
 	if err != nil {
 		t.Fatal(err)
