@@ -57,7 +57,7 @@ func TestFirstFetchIsHeldUntilSomethingIsPublished(t *testing.T) {
 	})
 }
 
-func TestEmptyWildcardIsAnswered(t *testing.T) {
+func TestEmptyWildcardGetsAResponse(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		s.Publish(ir.ResourceSet{})
@@ -96,7 +96,7 @@ func TestRouteChangeSendsNothingElse(t *testing.T) { // B065
 	})
 }
 
-func TestEqualVersionsAreNoChange(t *testing.T) {
+func TestEqualVersionsAreNotAChange(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		s.Publish(small())
@@ -141,7 +141,7 @@ func TestMakeBeforeBreak(t *testing.T) {
 	})
 }
 
-func TestBarrierIsBoundedByTheClock(t *testing.T) {
+func TestBarrierTimesOut(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{BarrierTimeout: time.Hour})
 		set := small()
@@ -165,7 +165,7 @@ func TestBarrierIsBoundedByTheClock(t *testing.T) {
 
 // At most one version of a listener, route or extension configuration is in flight. After its ACK, a slow client receives
 // the newest version and skips those in between.
-func TestNewestWinsWhileAnAnswerIsOutstanding(t *testing.T) {
+func TestNewestWinsWhileAnACKIsOutstanding(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		for _, typ := range dependentTypes {
 			s := newServer(Options{})

@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func TestNACKIsRememberedWithOrigins(t *testing.T) {
+func TestNACKIsRecordedWithOrigins(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		var told []NACK
 		s := newServer(Options{OnNACK: func(n NACK) { told = append(told, n) }})
@@ -114,7 +114,7 @@ func TestStatus(t *testing.T) {
 	})
 }
 
-func TestRefusedSecretIsReplacedAtOnce(t *testing.T) {
+func TestRejectedSecretIsReplacedAtOnce(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		set := with(small(), res(ir.TypeSecret, "s1", "1"), res(ir.TypeSecret, "s2", "1"))
@@ -152,7 +152,7 @@ func TestRefusedSecretIsReplacedAtOnce(t *testing.T) {
 	})
 }
 
-func TestRefusedSecretInOrder(t *testing.T) {
+func TestRejectedSecretInOrder(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		set := with(small(), res(ir.TypeSecret, "s1", "1"))

@@ -12,7 +12,7 @@ import (
 )
 
 // A cluster is removed one grace period after its route was replaced. The publication counts as ACKed before the removal.
-func TestRemovedClustersStayForRequestsUnderWay(t *testing.T) {
+func TestRemovedClustersStayForRequestsInFlight(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		const grace = 30 * time.Minute
 		s := newServer(Options{RemovalGrace: grace})
@@ -50,7 +50,7 @@ func TestRemovedClustersStayForRequestsUnderWay(t *testing.T) {
 }
 
 // A removal that is due needs no other event.
-func TestRemovedClustersGoByThemselves(t *testing.T) {
+func TestRemovedClustersExpire(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{RemovalGrace: 200 * time.Millisecond})
 		set := with(small(), res(ir.TypeRouteConfig, "r1", "1", "c1"))
@@ -73,7 +73,7 @@ func TestRemovedClustersGoByThemselves(t *testing.T) {
 }
 
 // A client that NACKs a route configuration keeps the previous one and its clusters.
-func TestWhatARefusedRouteUsesStays(t *testing.T) {
+func TestRejectedRouteKeepsItsDependencies(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		set := with(small(), res(ir.TypeRouteConfig, "r1", "1", "c1"))
@@ -123,7 +123,7 @@ func TestTooManyRemovedClustersDoNotStay(t *testing.T) {
 
 // A reconnecting client reports its clusters before a publication and its routes after it. An unpublished cluster stays
 // until the route to it has been replaced.
-func TestWhatAReconnectingClientHoldsGoesInOrder(t *testing.T) {
+func TestRemovalsAreOrderedAfterReconnect(t *testing.T) {
 	s := newServer(Options{RemovalGrace: time.Millisecond})
 	s.timing.resume, s.timing.partialUpdate, s.timing.newResource = time.Second, time.Hour, time.Hour
 	s.Publish(setOf(res(ir.TypeListener, "l", "1")))
@@ -163,7 +163,7 @@ func TestWhatAReconnectingClientHoldsGoesInOrder(t *testing.T) {
 
 // If a route configuration is deleted while its update waits, its unpublished cluster stays as long as the route
 // configuration.
-func TestAClusterStaysForARouteThatGoesAfterIt(t *testing.T) {
+func TestClusterStaysUntilItsRouteIsRemoved(t *testing.T) {
 	s := newServer(Options{RemovalGrace: time.Millisecond})
 	s.timing.partialUpdate, s.timing.newResource = time.Hour, time.Hour
 	l, old := res(ir.TypeListener, "l", "1"), cluster("old", "1", "")

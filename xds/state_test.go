@@ -39,7 +39,7 @@ func TestDifferences(t *testing.T) {
 	}
 }
 
-func TestDisorderlySetsArePutInOrder(t *testing.T) {
+func TestUnsortedSetsAreSorted(t *testing.T) {
 	a, b, c := res(ir.TypeCluster, "a", "1"), res(ir.TypeCluster, "b", "1"), res(ir.TypeCluster, "c", "1")
 	tidy := []*ir.Resource{a, b, c}
 	got := sortedSet(ir.ResourceSet{"messy": {c, nil, a, a, b}, "tidy": tidy}, nil)
@@ -52,7 +52,7 @@ func TestDisorderlySetsArePutInOrder(t *testing.T) {
 }
 
 // Resources that are shared with the old list can be mixed with new ones in any order.
-func TestOrderIsSeenWhateverWasThereBefore(t *testing.T) {
+func TestOrderCheckDoesNotDependOnPreviousList(t *testing.T) {
 	pool := make([]*ir.Resource, 5)
 	for i := range pool {
 		pool[i] = res(ir.TypeCluster, string(rune('a'+i)), "1")

@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func TestUnknownNamesAreAnsweredAtOnce(t *testing.T) { // B061
+func TestUnknownNamesGetAnImmediateResponse(t *testing.T) { // B061
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		s.Publish(without(small(), res(ir.TypeCluster, "c2", ""), res(ir.TypeEndpoint, "e2", "")))
@@ -136,7 +136,7 @@ func TestDuplicateAndStaleNoncesAreIgnored(t *testing.T) {
 }
 
 // A state-of-the-world client that is busy may answer the newest response only: Envoy does so while clusters warm.
-func TestOneAnswerStandsForTheOlderOnes(t *testing.T) {
+func TestACKCoversOlderResponses(t *testing.T) {
 	s := newServer(Options{})
 	set := small()
 	s.Publish(set)

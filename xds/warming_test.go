@@ -18,7 +18,7 @@ func slow(t testing.TB, name string) *ir.Resource {
 
 // Listeners, route configurations and extension configurations that refer to a warming cluster keep their version. All
 // others are updated at once, in every publication.
-func TestOnlyWhatNeedsAWarmingClusterWaits(t *testing.T) {
+func TestOnlyDependentsWaitForAWarmingCluster(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		set := with(small(), res(ir.TypeRouteConfig, "r2", "1"))
@@ -73,7 +73,7 @@ func TestOneWarmingClusterHoldsBackNoOther(t *testing.T) {
 }
 
 // The later cluster has a shorter timeout, so the routes to it are sent first.
-func TestClustersBehindASilentOneWaitLess(t *testing.T) {
+func TestClustersBehindAStalledClusterWaitLess(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{BarrierTimeout: 3 * time.Hour})
 		set := with(small(), res(ir.TypeExtension, "x", "1"))
@@ -213,7 +213,7 @@ func (c *tableClient) expectRoutes() string {
 }
 
 // A reconnecting client may subscribe to its routes before it reports its clusters.
-func TestResumedClientIsNotLedToClustersItMayNotHave(t *testing.T) {
+func TestResumedClientGetsNoRoutesToUnconfirmedClusters(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		s.Publish(with(small(), res(ir.TypeRouteConfig, "r1", "2", "c2")))
@@ -229,7 +229,7 @@ func TestResumedClientIsNotLedToClustersItMayNotHave(t *testing.T) {
 }
 
 // A wait for an ACK times out even if no other event wakes the stream.
-func TestTheClockKnowsOfWhatWasJustSent(t *testing.T) {
+func TestACKWaitTimesOutWithoutOtherEvents(t *testing.T) {
 	s := newServer(Options{BarrierTimeout: time.Minute})
 	set := small()
 	c := drive(t, s, set, true)
