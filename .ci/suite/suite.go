@@ -40,7 +40,7 @@ var raced = map[string]struct{ only, except string }{
 	"translators":               {only: "TestOutputDoesNotDependOnCores"},
 	"wasm":                      {only: "HotSwaps|HostileSoak|Breaker|FailurePolicies|NeverEnter|Rollback|GivesUp"},
 	"xds":                       {},
-	"xds/validator":             {except: "TestWrittenFaults"},
+	"xds/validator":             {except: "TestInvalidWasmOutput"},
 }
 
 func isRaced(dir, test string) bool {

@@ -91,8 +91,8 @@ func TestSweep(t *testing.T) {
 	}
 }
 
-// TestSweepWhileItBegins checks that the directory of a starting child never looks abandoned to another validator.
-func TestSweepWhileItBegins(t *testing.T) {
+// TestSweepDuringStartup checks that the directory of a starting child never looks abandoned to another validator.
+func TestSweepDuringStartup(t *testing.T) {
 	temp, err := os.MkdirTemp("", "b")
 	if err != nil {
 		t.Fatal(err)

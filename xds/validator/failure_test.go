@@ -24,9 +24,9 @@ func uninspected(name, code string) *candidate {
 	return c
 }
 
-// TestKillersAndHangers checks that exactly the units that crash or hang Envoy are rejected, whether or not they are marked
+// TestCrashesAndHangs checks that exactly the units that crash or hang Envoy are rejected, whether or not they are marked
 // as risky.
-func TestKillersAndHangers(t *testing.T) {
+func TestCrashesAndHangs(t *testing.T) {
 	testenv.Integration(t)
 	v := open(t, nil)
 	var units []*ir.Unit
@@ -69,8 +69,8 @@ func TestKillersAndHangers(t *testing.T) {
 	})
 }
 
-// TestMurder checks that killing Envoy from outside does not change any result.
-func TestMurder(t *testing.T) {
+// TestExternalKill checks that killing Envoy from outside does not change any result.
+func TestExternalKill(t *testing.T) {
 	v := open(t, nil)
 	if err := v.Start(t.Context()); err != nil {
 		t.Fatal(err)

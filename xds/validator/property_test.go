@@ -202,11 +202,11 @@ func wholeEndpoints(t *testing.T, v *Validator, c *child, r *ir.Resource) string
 	return text
 }
 
-// TestWholeIsItsParts generates programs with 0, 1, 3 and 20 faults, some of which crash or hang Envoy. It checks that:
+// TestUnitsMatchFullValidation generates programs with 0, 1, 3 and 20 faults, some of which crash or hang Envoy. It checks that:
 //   - Exactly the invalid units are rejected.
 //   - Envoy rejects complete resources if and only if it rejects a unit.
 //   - Envoy accepts the resources that are emitted without the rejected units.
-func TestWholeIsItsParts(t *testing.T) {
+func TestUnitsMatchFullValidation(t *testing.T) {
 	programs := testenv.Effort(100, 200, 1200)
 	v := open(t, nil)
 	w := &generator{}
@@ -287,8 +287,8 @@ func checkRejected(t *testing.T, i int, guilty map[string]bool, v Verdicts) {
 	}
 }
 
-// TestGuiltyAmongMany finds exactly the 0, 1, 3 and 20 invalid routes among 5,000.
-func TestGuiltyAmongMany(t *testing.T) {
+// TestInvalidUnitsAmongMany finds exactly the 0, 1, 3 and 20 invalid routes among 5,000.
+func TestInvalidUnitsAmongMany(t *testing.T) {
 	v := open(t, nil)
 	for _, k := range []int{0, 1, 3, 20} {
 		w := &generator{Rand: rand.New(rand.NewPCG(uint64(k), 1)), invalid: map[string]bool{}}

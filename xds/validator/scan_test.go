@@ -67,8 +67,8 @@ func TestScan(t *testing.T) {
 	}
 }
 
-// TestFormsOfClusters checks that clusters share a validation if and only if they differ only in names and hosts.
-func TestFormsOfClusters(t *testing.T) {
+// TestClustersShareValidation checks that clusters share a validation if and only if they differ only in names and hosts.
+func TestClustersShareValidation(t *testing.T) {
 	v := open(t, nil)
 	dns := func(name, host string) *ir.Unit {
 		return eds(name, func(c *clusterv3.Cluster) { setInlineEndpoints(c, clusterv3.Cluster_STRICT_DNS, host) })
@@ -111,8 +111,8 @@ func TestFormsOfClusters(t *testing.T) {
 	}
 }
 
-// TestFormsOfChains checks that filter chains share a validation if and only if they differ only in their host.
-func TestFormsOfChains(t *testing.T) {
+// TestChainsShareValidation checks that filter chains share a validation if and only if they differ only in their host.
+func TestChainsShareValidation(t *testing.T) {
 	v := open(t, nil)
 	frame := listenerFrame("l", "192.0.2.1", 443)
 	good := []*ir.Unit{chainUnit("a", frame, withCertificate("cert-a")), chainUnit("b", frame, withCertificate("cert-b")), chainUnit("c", frame, func(c *listenerv3.FilterChain) {

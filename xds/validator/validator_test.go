@@ -276,9 +276,9 @@ func unitsOf(all []unitCase) []*ir.Unit {
 	return us
 }
 
-// TestVerdicts validates valid and invalid units of every kind, with and without namespaces. It repeats that in reverse
+// TestValidationResults validates valid and invalid units of every kind, with and without namespaces. It repeats that in reverse
 // order, to check that no result depends on earlier units.
-func TestVerdicts(t *testing.T) {
+func TestValidationResults(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		how  Confinement

@@ -219,9 +219,9 @@ const (
 	ends, hangs, notAsked = "(ends)", "(hangs)", "(not asked)"
 )
 
-// TestWrittenFaults injects faults that only a Wasm module of the xds phase can produce. Each must be harmless, or be
+// TestInvalidWasmOutput injects faults that only a Wasm module of the xds phase can produce. Each must be harmless, or be
 // detected by a rule or the validator. The test also checks how Envoy reacts to the unchecked resources.
-func TestWrittenFaults(t *testing.T) {
+func TestInvalidWasmOutput(t *testing.T) {
 	testenv.Integration(t)
 	cert, key := keyPair(t)
 	_, otherKey := keyPair(t)
@@ -340,9 +340,9 @@ func validateUninspected(t *testing.T, v *Validator, u *ir.Unit) string {
 	return j.out.Refused[u]
 }
 
-// TestOneAddressTwice checks that Envoy rejects a second listener on the same address, even one that does not bind. An
+// TestDuplicateAddress checks that Envoy rejects a second listener on the same address, even one that does not bind. An
 // emitter rule prevents that.
-func TestOneAddressTwice(t *testing.T) {
+func TestDuplicateAddress(t *testing.T) {
 	v := open(t, nil)
 	if err := v.Start(t.Context()); err != nil {
 		t.Fatal(err)

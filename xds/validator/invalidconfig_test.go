@@ -62,10 +62,10 @@ const (
 	harmless = "nobody" // Envoy accepts it, and no request is affected
 )
 
-// TestFaults injects one fault at a time into a valid program. The list covers configuration that Envoy 1.40 rejects or
+// TestInvalidConfigs injects one fault at a time into a valid program. The list covers configuration that Envoy 1.40 rejects or
 // silently accepts. An emitter rule or the validator must detect each harmful fault and report it on its own object, and
 // Envoy must accept the remaining resources.
-func TestFaults(t *testing.T) {
+func TestInvalidConfigs(t *testing.T) {
 	cert, key := keyPair(t)
 	_, otherKey := keyPair(t)
 	header := func(name, value string) func(*validProgram) {
