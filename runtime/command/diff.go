@@ -62,7 +62,7 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			}
 			// The limits of the user's rights apply to this change, although both sides have them.
 			hidden := slices.DeleteFunc(input.Unchecked(now.Snapshot), input.IsLeftOut)
-			defer report.Write(a.err, "text", hidden, report.Options{Colour: terminal(a.err)})
+			defer func() { _ = report.Write(a.err, "text", hidden, report.Options{Colour: terminal(a.err)}) }()
 			last := len(args) - 1
 			added, resolved := baseline.Changes(baseline.Revision{Result: old, Paths: args[:last]}, baseline.Revision{Result: now, Paths: args[last:]})
 			if widening {

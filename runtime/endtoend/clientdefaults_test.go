@@ -25,7 +25,7 @@ func dialLoopback(t *testing.T, port int) net.Conn {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { conn.Close() })
-	conn.SetDeadline(time.Now().Add(testenv.Timeout))
+	_ = conn.SetDeadline(time.Now().Add(testenv.Timeout))
 	return conn
 }
 

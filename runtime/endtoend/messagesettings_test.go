@@ -30,7 +30,7 @@ func messageBackend(t *testing.T, hold func()) *backend {
 			w.WriteHeader(http.StatusSwitchingProtocols)
 		case r.Header.Get("Content-Type") == "application/grpc":
 			w.Header().Set("Content-Type", "application/grpc")
-			io.Copy(w, r.Body)
+			_, _ = io.Copy(w, r.Body)
 			w.(http.Flusher).Flush()
 			w.Header().Set(http.TrailerPrefix+"Grpc-Status", "0")
 		case strings.HasSuffix(r.URL.Path, "/reset"):

@@ -70,7 +70,7 @@ func TestCORSCompressionAndBodyLimitOnEnvoy(t *testing.T) {
 			"per-key": withKey + "\n  localRateLimit: {requests: 1, unit: Hour, perHeader: x-api-key}",
 			"both":    "compression: {}",
 			"brotli":  "compression: {algorithms: [Brotli]}",
-			"off":     "compression: {disabled: true}",
+			"none":    "compression: {disabled: true}",
 			"small":   "bodyLimit: {maxBytes: 3}",
 		} {
 			documents = append(documents, routeOfEachKind(name, "web"), policyOnEachKind(name, field))
@@ -96,7 +96,7 @@ func TestCORSCompressionAndBodyLimitOnEnvoy(t *testing.T) {
 				t.Errorf("%s: an OPTIONS request that is not a preflight gets %d", kind, r.StatusCode)
 			}
 			for _, c := range [][3]string{{"/plain", "gzip, br", "gzip"}, {"/both", "gzip, br", "br"}, {"/both", "gzip", "gzip"}, {"/both", "identity", ""},
-				{"/brotli", "gzip, br", "br"}, {"/brotli", "gzip", ""}, {"/off", "gzip, br", ""}} {
+				{"/brotli", "gzip, br", "br"}, {"/brotli", "gzip", ""}, {"/none", "gzip, br", ""}} {
 				if got := s.send("GET", kind, c[0], nil, "Accept-Encoding", c[1]).Header.Values("Content-Encoding"); strings.Join(got, ",") != c[2] {
 					t.Errorf("%s: %q: got the encoding %q", kind, c, got)
 				}

@@ -74,7 +74,11 @@ func (e *Emitter) encodeOptional(part any, f *fieldErrors) (kind ir.UnitKind, va
 	switch part := part.(type) {
 	case *ir.Filter:
 		if m := filterMessage(part, e.clusters.usable.has, f); m != nil && len(*f) == 0 {
-			return ir.UnitExtension, f.marshal("", &corev3.TypedExtensionConfig{Name: part.Name, TypedConfig: httpFilter(part.Name, m, f).GetTypedConfig()})
+			filter := httpFilter(part.Name, m, f)
+			if e.older(40) {
+				fitCompressor(filter, f)
+			}
+			return ir.UnitExtension, f.marshal("", &corev3.TypedExtensionConfig{Name: part.Name, TypedConfig: filter.GetTypedConfig()})
 		}
 	case *ir.HTTPSettings:
 		if logs := accessLogs(part.AccessLogs, e.clusters.usable.has, f); len(*f) == 0 {
