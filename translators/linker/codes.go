@@ -52,7 +52,9 @@ var (
 		"The Listener terminates TLS and treats all requests as secure, so it cannot serve a Host without TLS.",
 		"Give the Host a tlsSecret, or the Listener securityModel XFP.")
 	codeNotOverQUIC = snapshot.Conflict.Code("CH-LINK-020", "Host is not served over HTTP/3",
-		"QUIC requires TLS 1.3, and Envoy does not request client certificates over it. A Host or Gateway listener with incompatible settings, or without its UDP port, is served over TCP only.",
+		"QUIC requires TLS 1.3, and Envoy does not request client certificates over it. A Host or Gateway listener is therefore served only over TCP "+
+			"if it validates client certificates, or if its maximum TLS version is below 1.3. "+
+			"The same happens if a UDP listener has the port, or if a tenant's listener shares the port of a Gateway without HTTP/3.",
 		"Bind the Host only to a TCP Listener, or remove the setting.")
 	codeMatchTaken = snapshot.Conflict.Code("CH-LINK-015", "Match already claimed",
 		"An Ingress and another object claim the same host and path. The oldest claim receives all requests.",

@@ -13,7 +13,11 @@ import (
 // This file keeps tenants from bypassing the platform's guards on a port with a host, section or TCP route of their own.
 
 var codePortGuard = snapshot.Notice.Code("CH-TENANT-012", "Guards of a shared port apply",
-	"A tenant's listener or host shares a port with the platform, and inherits its guards and client certificate check. It is not served if they cannot be applied.",
+	"A tenant's listener or host shares a port with the platform, and inherits its guards and client certificate check. It is not served if they cannot be applied. "+
+		"That affects a TLS listener, TCPMapping or TLS passthrough that would inherit a mandatory guard other than a rate limit. "+
+		"If the port requires client certificates, it also affects a Host or listener that trusts another CA or does not terminate TLS. "+
+		"If several Gateways could supply the guards, the oldest does; but if one of them has no guards, the tenant inherits none. "+
+		"If the platform has no Gateway on the port, the tenant inherits from the Gateways there that belong to no tenant.",
 	"To serve the name without these guards, use a port from spec.ports of the Tenant, or give the name a platform Host or listener without them.")
 
 // reportPortGuard reports the effect of a port's guards on a tenant's object, and returns whether to enforce it.

@@ -22,7 +22,11 @@ import (
 )
 
 var codeStaysOpen = snapshot.Notice.Code("CH-ATTACH-022", "Routes stay open without another controller's policy",
-	"A policy of an unknown kind, or a guard that attaches in a way that Chancery does not resolve, covers served routes that have neither authentication nor an allow list.",
+	"A policy of an unknown kind, or a guard that attaches in a way that Chancery does not resolve, covers served routes that have neither authentication nor an allow list. "+
+		"A RoutePolicy with only ipDeny does not count as a replacement. "+
+		"Chancery assumes that an Istio selector covers a Gateway if it matches the Gateway's labels, or contains the word ingress or gateway. "+
+		"To find policies in a cluster, check --cluster reads every custom kind whose name ends in Policy, "+
+		"provided that --adopt-gateway-classes or --adopt-ingress-classes is set.",
 	"If the policy restricts access, guard the routes with a RoutePolicy before you move traffic.")
 
 // istioRootNamespace is the default namespace of the policies that Istio applies in all namespaces.

@@ -34,6 +34,9 @@ var (
 		"Chancery cannot list Pods, or a tenant's route names a Service that does not exist or that --label-selector hides.",
 		"Allow Chancery to list and watch Pods, or create or label the Service.")
 	codeInfrastructure = snapshot.Notice.Code("CH-TENANT-013", "Service label or annotation outside the grant",
-		"A tenant's Gateway has a label or annotation in spec.infrastructure that its Tenant does not grant. It is not copied to the Gateway's Service.",
+		"A tenant's Gateway has a label or annotation in spec.infrastructure that its Tenant does not grant. It is not copied to the Gateway's Service. "+
+			"An annotation that selects the load balancer's network is treated differently, because it may be all that keeps the load balancer private. "+
+			"Unless the main Service has the same value, a new Service is not created until the annotation is granted or removed, even if its value is public. "+
+			"An existing Service keeps its private value, or takes the main Service's value if that restricts the network too.",
 		"Remove the entry, or add its key to spec.infrastructure of the Tenant.")
 )
