@@ -10,7 +10,7 @@ var (
 		"Two rules set a field to different values, or one rule changes part of a field that the other replaces. Neither mutation is applied.",
 		"Give one of the policies a higher priority, or make the rules agree.")
 	codeUnstable = snapshot.Denied.Code("CH-POLICY-062", "Mutations do not converge",
-		"Every round of mutations changes the object. A rule is not idempotent, or two rules undo each other.",
+		"The object still changes after 5 rounds of mutations. A rule is not idempotent, or two rules undo each other.",
 		"Make the rule check whether the field already has the intended value.")
 	codeInvalidMutation = snapshot.Denied.Code("CH-POLICY-063", "Mutation makes the object invalid",
 		"The mutated object fails schema validation.", "Correct the rule. The next diagnostic describes the validation error.")

@@ -79,7 +79,10 @@ var (
 	CodeOrder = snapshot.Notice.Code("CH-POLICY-072", "Merge policy depends on claim order",
 		"The result of a resolve rule changes with the order of the claims.", "Decide by the content of the claims (age, tenant, fields), not by their position in the list.")
 	CodeQuarantined = snapshot.Notice.Code("CH-POLICY-049", "Policy quarantined",
-		"A platform policy is not evaluated while it exceeds its budget, or its deadline on most of the objects that it matches. A tenant's policy is not evaluated while the tenant's policies exceed their budget.",
+		"The policy is too expensive, so it is not evaluated and counts as failed. "+
+			"Chancery samples up to eight objects for a platform policy, and quarantines it while more than three, and more than half, exceed its deadline. "+
+			"A platform policy that is not enforced is also quarantined above 2 million steps in total, not counting the first 1,000 of each evaluation. "+
+			"A tenant's policy is quarantined while the tenant's policies exceed their shared budget. A merge policy is never quarantined.",
 		"Make the rule cheaper, or narrow its match.")
 )
 

@@ -10,7 +10,10 @@ var (
 	codeDelta = snapshot.Notice.Code("CH-POLICY-082", "Delta bundles are not supported",
 		"Delta bundles (patch.json) have no signature and are rejected.", "Serve snapshot bundles.")
 	codeOlder = snapshot.Notice.Code("CH-POLICY-083", "Bundle revision is too old",
-		"The bundle's revision is lower than a previously active revision, or cannot be compared with it. The history persists across restarts.", "Serve a newer revision, or use `chancery policy rollback`.")
+		"The bundle's revision is lower than a previously active revision, or cannot be compared with it. The history persists across restarts. "+
+			"Once a source has had a numbered revision, only a number at least as high or a git hash is accepted. "+
+			"A short hash without letters, such as 1234567, counts as a number unless the previous revision was a hash of the same length.",
+		"Serve a newer revision, or use `chancery policy rollback`.")
 	codeChosen = snapshot.Notice.Code("CH-POLICY-085", "Policies rolled back",
 		"An operator activated an earlier revision of the policies.", "To end the rollback, publish a new revision or run `chancery policy rollback` with the newest revision.")
 	codeEmptied = snapshot.Notice.Code("CH-POLICY-086", "Empty policy source",

@@ -9,7 +9,10 @@ var (
 		"A Wasm module that processes this object reported a diagnostic.",
 		"See the message, which names the Wasm module.")
 	codeFailed = snapshot.Invalid.Code("CH-EXTEND-003", "A Wasm module failed",
-		"A Wasm module trapped, timed out or returned invalid output while processing this object or its configuration.",
+		"A Wasm module trapped, timed out or returned invalid output while processing this object or its configuration. "+
+			"Chancery searches a failed call's input for the cause. It stops after 100 failures in one namespace, or 5 that exhaust a limit, "+
+			"and may then treat the rest of that namespace's input as failed too. "+
+			"In the phase lower, a namespace whose read-only objects make the call fail is left out entirely.",
 		"Fix the Wasm module, or roll it back. Until then, its failure policy determines what is served.")
 	codeInvalid = snapshot.Invalid.Code("CH-EXTEND-004", "Invalid output of a Wasm module",
 		"The output is invalid or uses a name that already exists.",
@@ -27,7 +30,9 @@ var (
 		"The module is configured but is still loading or failed to load, so the routes that it may guard fail closed.",
 		"Fix the error that CH-EXTEND-006 or CH-EXTEND-007 reports, remove the module, or set its failurePolicy to skip.")
 	codeWidened = snapshot.Notice.Code("CH-EXTEND-031", "An upgrade of a Wasm module widens access",
-		"The live version or configuration of the Wasm module serves requests that the previous one rejected, or applies weaker guards to them.",
+		"The live version or configuration of the Wasm module serves requests that the previous one rejected, or applies weaker guards to them. "+
+			"Up to ten warnings each show an example request. "+
+			"Guards of the phase xds cannot be compared, so a new version that edits Envoy resources always gets this warning.",
 		"If that is not intended, roll the Wasm module back. The warning ends with its next change, or with a restart.")
 	codeUnattached = snapshot.Notice.Code("CH-EXTEND-009", "A route made by a Wasm module is not served",
 		"An ir/RouteFragment attaches to Listener and Host resources like a Mapping. It does not attach to a Gateway.",

@@ -163,7 +163,8 @@ var (
 		"After its promotion the Wasm module failed, or used more time or fuel than its predecessor by more than the limit.",
 		"Fix the Wasm module. Chancery tries each new digest.")
 	Open = code("074", "Wasm module suspended after failures",
-		"The Wasm module failed too often. Calls are suspended and retried after a delay.",
+		"The Wasm module failed on whole units five times within a minute. "+
+			"Calls for the namespaces of those units are suspended for ten seconds, and the pause doubles until a call succeeds.",
 		"Correct the Wasm module, or reset it.")
 	NoPrevious = code("075", "Nothing to roll back to",
 		"No earlier version of the Wasm module is kept.",

@@ -26,7 +26,8 @@ import (
 )
 
 var codeNotShared = snapshot.Notice.Code("CH-RUN-010", "Last known good versions are not shared between replicas",
-	"The Secrets that hold them are inaccessible, damaged or full. A new pod drops or closes what older pods serve from a previous version.",
+	"The Secrets that hold them are inaccessible, damaged or full. A new pod drops or closes what older pods serve from a previous version. "+
+		"When the Secret for objects is full, the namespaces that use the most space lose entries first.",
 	"Apply the Role from the current chart or install manifest, and fix the rejected objects. The leader replaces damaged content.")
 
 // The Secrets of each section. Their names are fixed, so that a Role can list them.
