@@ -2,7 +2,6 @@ package ir
 
 import (
 	"cmp"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -10,9 +9,15 @@ import (
 // Covers reports whether m matches every request that other matches. It returns false when unsure: regular expressions, header
 // and query conditions and fractions cover only their equals.
 func (m *Match) Covers(other *Match) bool {
+	return m.coversShare(other) && m.coversPath(other) && containsAll(other.Headers, m.Headers) && containsAll(other.Query, m.Query)
+}
+
+func (m *Match) coversShare(other *Match) bool {
+	if m.Fraction == nil {
+		return true
+	}
 	// Envoy draws one random number for each request, so equal fractions select the same requests.
-	sameShare := m.Fraction == nil || other.Fraction != nil && *m.Fraction == *other.Fraction
-	return sameShare && m.coversPath(other) && containsAll(other.Headers, m.Headers) && containsAll(other.Query, m.Query)
+	return other.Fraction != nil && *m.Fraction == *other.Fraction
 }
 
 // MayOverlap reports whether some request may match both m and other. It returns true when unsure: it compares only the paths,
@@ -36,7 +41,8 @@ func (m *Match) coversPath(other *Match) bool {
 	if wide.kind == PathPrefix && wide.shortest == "/" {
 		return true
 	}
-	if other.PathKind == PathRegex || other.IgnoreCase && !m.IgnoreCase {
+	missesOtherCases := other.IgnoreCase && !m.IgnoreCase
+	if other.PathKind == PathRegex || missesOtherCases {
 		return false
 	}
 	narrow := other.paths()
@@ -64,30 +70,38 @@ func (m *Match) paths() pathSet {
 	case PathExact:
 		return set
 	case PathSegments:
-		if set.shortest = strings.TrimRight(m.Path, "/"); set.shortest != "" {
+		set.shortest = strings.TrimRight(m.Path, "/")
+		if set.shortest != "" {
 			return set
 		}
 	case PathRegex:
-		set = pathSet{}
-		if re, err := regexp.Compile(m.Path); err == nil {
-			set.shortest, _ = re.LiteralPrefix()
-		}
+		set = pathSet{shortest: regexPrefix(m.Path)}
 	}
 	return pathSet{PathPrefix, cmp.Or(set.shortest, "/"), set.ignoreCase}
 }
 
 func (s pathSet) contains(path string) bool {
 	rest, ok := strings.CutPrefix(path, s.shortest)
-	return ok && (rest == "" || s.kind == PathPrefix || s.kind == PathSegments && rest[0] == '/')
+	if !ok {
+		return false
+	}
+	endsAtSegment := s.kind == PathSegments && strings.HasPrefix(rest, "/")
+	return rest == "" || s.kind == PathPrefix || endsAtSegment
 }
 
 // lowerASCII folds case as Envoy does.
 func lowerASCII(s string) string {
-	b := []byte(s)
-	for i, c := range b {
-		if 'A' <= c && c <= 'Z' {
+	var b []byte // most values need no copy
+	for i := range len(s) {
+		if 'A' <= s[i] && s[i] <= 'Z' {
+			if b == nil {
+				b = []byte(s)
+			}
 			b[i] += 'a' - 'A'
 		}
+	}
+	if b == nil {
+		return s
 	}
 	return string(b)
 }

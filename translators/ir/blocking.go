@@ -1,0 +1,34 @@
+package ir
+
+import "net/http"
+
+// Blocking classifies the routes that keep their requests from every backend.
+type Blocking uint8
+
+const (
+	// NotBlocked includes the errors that protect nothing, such as the linker's 404 and 421.
+	NotBlocked Blocking = iota
+	// BlockedByChoice is an error that a RoutePolicy or Wasm module asks for, such as a maintenance page. The route works as intended.
+	BlockedByChoice
+	// FailedClosed is the response that Chancery puts in place of a route that it cannot serve safely.
+	FailedClosed
+)
+
+// Blocking reports whether the route is closed, and why. It does not read the Reason, which is lost if a Wasm module copies the route.
+func (r *Route) Blocking() Blocking {
+	if !r.Rejects() {
+		return NotBlocked
+	}
+	d := r.Direct
+	ownDenial := d.Status == http.StatusForbidden && r.Own
+	hasClosingStatus := ownDenial || d.Status == http.StatusInternalServerError || d.Status == http.StatusServiceUnavailable
+	switch {
+	case d.FromPolicy: // A policy can hide a path with 404.
+		return BlockedByChoice
+	case hasClosingStatus && d.Body == "":
+		return FailedClosed
+	case d.Status == http.StatusForbidden || d.Status >= http.StatusInternalServerError:
+		return BlockedByChoice
+	}
+	return NotBlocked
+}
