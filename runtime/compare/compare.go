@@ -277,7 +277,8 @@ func drains(a, b *ir.Program) []Drain {
 		}
 		chains, byRoutes := map[string]*ir.FilterChain{}, map[string][]*ir.FilterChain{}
 		for _, c := range after.Chains {
-			if chains[c.Name] = c; c.TLS != nil && c.HTTP != nil {
+			chains[c.Name] = c
+			if c.TLS != nil && c.HTTP != nil {
 				byRoutes[c.HTTP.RouteConfig] = append(byRoutes[c.HTTP.RouteConfig], c)
 			}
 		}

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -223,7 +222,7 @@ const maxPrecedenceChecks = 50
 // compareVirtualHosts compares the old and new virtual host of one domain. One of them may be nil.
 func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHost) {
 	old, now := routesOf(a), routesOf(b)
-	removed, added := diffRoutes(old, now)
+	removed, added := changesByMatch(old, now)
 	if a != nil && b != nil && !slices.Equal(a.Domains, b.Domains) { // a wildcard's virtual host has routes for other hosts too
 		maps.DeleteFunc(removed, func(_ string, routes []*ir.Route) bool { return forOtherHost(routes[0], b, domain) })
 		maps.DeleteFunc(added, func(_ string, routes []*ir.Route) bool { return forOtherHost(routes[0], a, domain) })
@@ -253,24 +252,22 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 		}
 		if slices.Contains(r.Origins, e.about) && slices.Contains(added[matchKey(r)], r) {
 			compared++
-			e.checkPrecedence(domain, now, i)
+			e.checkPrecedence(domain, b, i)
 		}
 	}
 }
 
 // forOtherHost reports whether v serves the domain, and the route's conditions on the host exclude all of v's domains.
 func forOtherHost(r *ir.Route, v *ir.VirtualHost, domain string) bool {
-	return slices.Contains(v.Domains, domain) && slices.ContainsFunc(r.Match.Headers, func(h ir.ValueMatch) bool {
-		host := hostname.WithoutPort(strings.ToLower(h.Value))
-		exact := h.Kind == ir.ValueExact || h.Kind == ir.ValuePrefix && len(host) < len(h.Value)
-		if h.Name != ":authority" || h.Invert || !exact && h.Kind != ir.ValueSuffix {
-			return false
+	if !slices.Contains(v.Domains, domain) {
+		return false
+	}
+	for _, h := range r.Match.RequiredHosts() {
+		if !slices.ContainsFunc(v.Domains, func(d string) bool { return h.MayMatch(hostname.WithoutPort(d)) }) {
+			return true
 		}
-		return !slices.ContainsFunc(v.Domains, func(name string) bool {
-			name = hostname.WithoutPort(name)
-			return hostname.Covers(name, host) || !exact && hostname.Overlaps(name, "*"+host)
-		})
-	})
+	}
+	return false
 }
 
 // compareRoute records how the change of one match's route affects the other objects that defined it.
@@ -298,14 +295,17 @@ func (e *effectCollector) compareRoute(subject string, before, after *ir.Route) 
 	}
 }
 
-// checkPrecedence records the earlier routes that take all or a share of the requests of all[i], and the later routes whose
+// checkPrecedence records the earlier routes that take all or a share of the requests of route i, and the later routes whose
 // requests it takes.
-func (e *effectCollector) checkPrecedence(domain string, all []*ir.Route, i int) {
-	r := all[i]
+func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i int) {
+	all, r := v.Routes, v.Routes[i]
+	// Every pair with r is compared, so the search needs no routes to index.
+	search := ir.NewShadowSearch(&ir.VirtualHost{Domains: v.Domains}, true, nil)
 	subject := matchKey(r) + " on " + domain
 	for _, before := range all[:i] {
-		whole, part := before.Match.Covers(&r.Match), before.Match.Fraction != nil && matchKey(before) == matchKey(r)
-		if !whole && !part || slices.Contains(before.Origins, e.about) {
+		whole, part := search.Covers(before, r), before.Match.Fraction != nil && matchKey(before) == matchKey(r)
+		competes := whole || part
+		if !competes || slices.Contains(before.Origins, e.about) {
 			continue
 		}
 		others := e.otherObjects(before.Origins)
@@ -319,8 +319,9 @@ func (e *effectCollector) checkPrecedence(domain string, all []*ir.Route, i int)
 		}
 	}
 	for _, after := range all[i+1:] {
-		whole, part := r.Match.Covers(&after.Match), r.Match.Fraction != nil && matchKey(after) == matchKey(r)
-		if !whole && !part || after.Own || slices.Contains(after.Origins, e.about) {
+		whole, part := search.Covers(r, after), r.Match.Fraction != nil && matchKey(after) == matchKey(r)
+		competes := whole || part
+		if !competes || after.Own || slices.Contains(after.Origins, e.about) {
 			continue
 		}
 		others := e.otherObjects(after.Origins)
@@ -348,28 +349,16 @@ func matchKey(r *ir.Route) string {
 	return trace.Match(&m)
 }
 
-// diffRoutes returns the routes that are only in a and those only in b, by matchKey. Most lists differ in one place, so
-// their common prefix and suffix are skipped by comparing pointers.
-func diffRoutes(a, b []*ir.Route) (removed, added map[string][]*ir.Route) {
-	for len(a) > 0 && len(b) > 0 && a[0] == b[0] {
-		a, b = a[1:], b[1:]
-	}
-	for len(a) > 0 && len(b) > 0 && a[len(a)-1] == b[len(b)-1] {
-		a, b = a[:len(a)-1], b[:len(b)-1]
-	}
-	return without(a, b), without(b, a)
-}
-
-func without(a, b []*ir.Route) map[string][]*ir.Route {
-	has := make(map[*ir.Route]struct{}, len(b))
-	for _, r := range b {
-		has[r] = struct{}{}
-	}
-	out := map[string][]*ir.Route{}
-	for _, r := range a {
-		if _, both := has[r]; !both {
-			out[matchKey(r)] = append(out[matchKey(r)], r)
+// changesByMatch returns the removed and the added routes by matchKey.
+func changesByMatch(old, now []*ir.Route) (removed, added map[string][]*ir.Route) {
+	removed, added = map[string][]*ir.Route{}, map[string][]*ir.Route{}
+	for change := range ir.DiffRoutes(old, now) {
+		key := matchKey(change.Route)
+		if change.Added {
+			added[key] = append(added[key], change.Route)
+		} else {
+			removed[key] = append(removed[key], change.Route)
 		}
 	}
-	return out
+	return removed, added
 }

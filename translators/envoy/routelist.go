@@ -63,7 +63,7 @@ func (e *Emitter) routeList(routes []*ir.Route, hint *routeList) *routeList {
 		l = newRouteList(routes)
 		head, tail := 0, 0
 		if hint != nil {
-			head, tail = commonEnds(hint.src, routes)
+			head, tail = ir.CommonEnds(hint.src, routes)
 			copy(l.routes, hint.routes[:head])
 			copy(l.routes[len(routes)-tail:], hint.routes[len(hint.routes)-tail:])
 		}
@@ -210,16 +210,4 @@ func (l *routeList) appendTo(b []byte) []byte {
 	// Point into the newest buffer, which is being served, so that the older one can be freed.
 	l.joined, l.source = b[start:len(b):len(b)], nil
 	return b
-}
-
-// commonEnds returns the lengths of the common prefix and suffix of two lists. The two do not overlap.
-func commonEnds(a, b []*ir.Route) (head, tail int) {
-	n := min(len(a), len(b))
-	for head < n && a[head] == b[head] {
-		head++
-	}
-	for tail < n-head && a[len(a)-1-tail] == b[len(b)-1-tail] {
-		tail++
-	}
-	return head, tail
 }

@@ -90,7 +90,7 @@ func (l *Linker) misdirectedRoute(glob string, t *topology) *ir.Route {
 	if r == nil {
 		pattern := "(?i)" + strings.ReplaceAll(regexp.QuoteMeta(glob), `\*`, `[^:]+`) + ":[0-9]+"
 		r = &ir.Route{Name: "misdirected", Own: true, Direct: &ir.DirectResponse{Status: 421, Reason: ir.ReasonMisdirected},
-			Match: ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: ":authority", Kind: ir.ValueRegex, Value: pattern}}}}
+			Match: ir.Match{PathKind: ir.PathPrefix, Path: "/", Headers: []ir.ValueMatch{{Name: ir.HostHeader, Kind: ir.ValueRegex, Value: pattern}}}}
 	}
 	if t.misdirectedRoutes == nil {
 		t.misdirectedRoutes = map[string]*ir.Route{}
@@ -119,7 +119,7 @@ func withPort(r *ir.Route) *ir.Route {
 	twin := *r
 	twin.Match.Headers = slices.Clone(r.Match.Headers)
 	for i := range twin.Match.Headers {
-		if h := &twin.Match.Headers[i]; h.Name == ":authority" && h.Kind == ir.ValueExact && !h.Invert {
+		if h := &twin.Match.Headers[i]; h.Name == ir.HostHeader && h.Kind == ir.ValueExact && !h.Invert {
 			h.Kind, h.Value = ir.ValuePrefix, h.Value+":"
 		}
 	}

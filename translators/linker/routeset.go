@@ -102,7 +102,8 @@ func compareGroups(a, b *group) int {
 
 // relink updates the routes and returns the number of relinked groups.
 func (s *routeSet) relink(v *variants) int {
-	if s.changed = s.dirty; !s.dirty {
+	s.changed = s.dirty
+	if !s.dirty {
 		return 0
 	}
 	s.reorder()
@@ -110,9 +111,11 @@ func (s *routeSet) relink(v *variants) int {
 	s.routes = make([]*ir.Route, 0, len(s.ordered))
 	s.always, s.diagnostics, s.byPrelude, s.needsAllPorts = nil, nil, nil, false
 	for _, g := range s.ordered {
-		if g.dirty || g.yields && len(s.changedUsers) > 0 {
+		yieldsToChangedHosts := g.yields && len(s.changedUsers) > 0
+		if g.dirty || yieldsToChangedHosts {
 			g.routes, g.diagnostics = linkGroup(g.fragments, s.host, v)
-			if g.anyPort = ignoresPort(g.fragments); g.anyPort && hasExactAuthority(s.host, g.fragments[0]) {
+			g.anyPort = ignoresPort(g.fragments)
+			if g.anyPort && hasExactAuthority(s.host, g.fragments[0]) {
 				twin := v.anyPort(g.fragments[0])
 				if len(g.fragments) > 1 {
 					twin = withPort(g.routes[0])
@@ -120,7 +123,8 @@ func (s *routeSet) relink(v *variants) int {
 				g.routes = []*ir.Route{g.routes[0], twin}
 			}
 			f := yielding(g.fragments)
-			if g.yields = f != nil; g.yields {
+			g.yields = f != nil
+			if g.yields {
 				g.routes = s.withoutYieldedHosts(f, g.routes)
 			}
 			g.dirty, g.redirect[0], g.redirectInsecure[0] = false, nil, nil
@@ -128,7 +132,8 @@ func (s *routeSet) relink(v *variants) int {
 		}
 		s.routes = append(s.routes, g.routes...)
 		s.diagnostics = append(s.diagnostics, g.diagnostics...)
-		s.needsAllPorts = s.needsAllPorts || g.anyPort || len(g.fragments) > 0 && g.fragments[0].Hosts.Port != "" && !needsAuthority(s.host, g.fragments[0])
+		namesHostWithPort := len(g.fragments) > 0 && g.fragments[0].Hosts.Port != "" && !needsAuthority(s.host, g.fragments[0])
+		s.needsAllPorts = s.needsAllPorts || g.anyPort || namesHostWithPort
 		if len(g.fragments) > 0 && g.fragments[0].Always {
 			s.always = append(s.always, g.routes...)
 		}
@@ -213,7 +218,8 @@ func (s *routeSet) appendRedirects(out []*ir.Route, conditional bool, v *variant
 				cached[1] = v.httpsRedirect(v.anyPort(f), conditional)
 			}
 		}
-		if out = append(out, cached[0]); cached[1] != nil {
+		out = append(out, cached[0])
+		if cached[1] != nil {
 			out = append(out, cached[1])
 		}
 	}
@@ -265,8 +271,9 @@ var (
 // chain's requests are then either all secure or all insecure.
 func preludeFor(m ir.SecurityModel, a ir.InsecureAction, chain *ir.HTTPChain, tls bool) prelude {
 	certain := chain.OverwritesForwardedProto()
+	alwaysHTTPS := m == ir.SecurityXFP && certain && tls
 	switch {
-	case m == ir.SecuritySecure || a == ir.InsecureRoute || m == ir.SecurityXFP && certain && tls:
+	case m == ir.SecuritySecure || a == ir.InsecureRoute || alwaysHTTPS:
 		return preludeNone
 	case m == ir.SecurityInsecure || certain:
 		if a == ir.InsecureReject {

@@ -194,7 +194,8 @@ func withoutNewerClaims(fragments []*ir.RouteFragment) ([]*ir.RouteFragment, []s
 	var kept []*ir.RouteFragment
 	var diagnostics []snapshot.Diagnostic
 	for _, f := range fragments {
-		if f.Shadow || f == first || !f.Sole && !first.Sole {
+		mayShare := !f.Sole && !first.Sole
+		if f.Shadow || f == first || mayShare {
 			kept = append(kept, f)
 			continue
 		}
@@ -209,8 +210,8 @@ func withoutRedirectConflicts(live []*ir.RouteFragment, diagnostics []snapshot.D
 	first := live[0]
 	var kept []*ir.RouteFragment
 	for i, f := range live {
-		redirect := f.Route.Redirect != nil
-		if i == 0 || !redirect && first.Route.Redirect == nil {
+		neitherRedirects := f.Route.Redirect == nil && first.Route.Redirect == nil
+		if i == 0 || neitherRedirects {
 			kept = append(kept, f)
 			continue
 		}

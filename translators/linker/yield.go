@@ -35,7 +35,8 @@ func (s *routeSet) countUser(f *ir.RouteFragment, delta int) {
 	}
 	user := hostUser{f.Hosts.Value, f.Origin.Namespace, f.Sole}
 	before := s.users[user]
-	if s.users[user] = before + delta; before+delta == 0 {
+	s.users[user] = before + delta
+	if before+delta == 0 {
 		delete(s.users, user)
 	}
 	switch {
@@ -67,7 +68,9 @@ func (s *routeSet) yieldedHosts(f *ir.RouteFragment) map[string]bool {
 	}
 	hosts := map[string]bool{}
 	for user := range s.users {
-		selected := f.Yields&ir.YieldToIngresses != 0 && user.ingress || f.Yields&ir.YieldToOtherNamespaces != 0 && !own(user.pattern)
+		toIngress := f.Yields&ir.YieldToIngresses != 0 && user.ingress
+		toOtherNamespace := f.Yields&ir.YieldToOtherNamespaces != 0 && !own(user.pattern)
+		selected := toIngress || toOtherNamespace
 		if selected && hostname.Overlaps(f.Hosts.Value, user.pattern) {
 			oneLabel, seen := hosts[user.pattern]
 			hosts[user.pattern] = user.ingress && strings.HasPrefix(user.pattern, "*") && (oneLabel || !seen)
@@ -102,7 +105,7 @@ func (s *routeSet) withoutYieldedHosts(f *ir.RouteFragment, routes []*ir.Route) 
 // names, so these use no regular expressions, which Envoy would compile for each update.
 func appendExclusion(conditions []ir.ValueMatch, pattern string, oneLabel bool) []ir.ValueMatch {
 	reject := func(kind ir.ValueKind, value string) {
-		conditions = append(conditions, ir.ValueMatch{Name: ":authority", Kind: kind, Value: value, Invert: true, IgnoreCase: kind != ir.ValueRegex})
+		conditions = append(conditions, ir.ValueMatch{Name: ir.HostHeader, Kind: kind, Value: value, Invert: true, IgnoreCase: kind != ir.ValueRegex})
 	}
 	if !strings.Contains(pattern, "*") {
 		for _, name := range []string{pattern, pattern + "."} {

@@ -64,17 +64,14 @@ func bypassing(linked, changed *ir.VirtualHost) map[*ir.Route]bool {
 
 // exposedRoutes returns the forwarding routes whose clear-text requests no earlier route responds to.
 func exposedRoutes(routes []*ir.Route) (out []*ir.Route) {
-	var responders []*ir.Match
-	last := 0 // redirects have the order of their routes, so each search starts at the previous result
-	for _, r := range routes {
-		if r.Forward == nil {
-			responders = append(responders, overClearText(r.Match))
+	responds := func(r *ir.Route) bool { return r.Forward == nil }
+	search := ir.NewShadowSearch(&ir.VirtualHost{Routes: routes}, true, responds)
+	search.Assume = func(c ir.ValueMatch, _, _ *ir.Route) bool { return matchesInsecure(c) }
+	for i, r := range routes {
+		if responds(r) {
 			continue
 		}
-		covers := func(m *ir.Match) bool { return m.Covers(&r.Match) }
-		if i := slices.IndexFunc(responders[last:], covers); i >= 0 {
-			last += i
-		} else if !slices.ContainsFunc(responders[:last], covers) {
+		if _, whole := search.Find(i); !whole {
 			out = append(out, r)
 		}
 	}

@@ -57,7 +57,8 @@ func (b *builder) httpRoutes() {
 			if len(named[node.Name]) == 0 {
 				r.RequestedHosts = append(r.RequestedHosts, hosts...)
 			}
-			insecure := !p.host.httpsOnly && !redirects.cover(p, named[node.Name]) || slices.ContainsFunc(node.Match.Headers, matchesInsecure)
+			lacksRedirect := !p.host.httpsOnly && !redirects.cover(p, named[node.Name])
+			insecure := lacksRedirect || slices.ContainsFunc(node.Match.Headers, matchesInsecure)
 			if at.chain.TLS == nil && !at.offloaded {
 				r.BypassesRedirect = r.BypassesRedirect || p.host.bypassing[p.route]
 				r.Cleartext = r.Cleartext || insecure || r.BypassesRedirect
@@ -131,7 +132,7 @@ func (b *builder) httpRoute(node *ir.Route, fragments []*ir.RouteFragment, share
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(b.mapping().RegexHeaders)) {
-		if strings.EqualFold(name, ":authority") { // other patterns on the host are generated
+		if strings.EqualFold(name, ir.HostHeader) { // other patterns on the host are generated
 			r.addRegex(b.mapping().RegexHeaders[name], r.source.regexField("match.headers", name))
 		}
 	}
@@ -186,10 +187,10 @@ func (r builtRoute) setMatch(m *ir.Match) {
 	}
 	convert := func(conditions []ir.ValueMatch, part string) (out []ValueMatch) {
 		for _, c := range conditions {
-			if c.Kind == ir.ValueRegex && c.Name != ":authority" {
+			if c.Kind == ir.ValueRegex && c.Name != ir.HostHeader {
 				r.addRegex(c.Value, r.source.regexField(part, c.Name))
 			}
-			if c.Name != ":authority" && !matchesInsecure(c) {
+			if c.Name != ir.HostHeader && !matchesInsecure(c) {
 				out = append(out, ValueMatch{c.Name, string(c.Kind), c.Value, c.Invert})
 			}
 		}
@@ -278,7 +279,9 @@ func (b *builder) guards(r *Route, chain *ir.FilterChain, node *ir.Route) {
 	r.Auth.Required = r.Auth.External || r.Auth.ClientCertificate
 	if node != nil {
 		own, _ := node.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute)
-		r.Auth.Bypassed = node.Own && node.Forward != nil || own != nil && own.Disabled
+		precedesGuards := node.Own && node.Forward != nil
+		disablesAuth := own != nil && own.Disabled
+		r.Auth.Bypassed = precedesGuards || disablesAuth
 	}
 	if g.Addresses != nil {
 		r.IPRules = IPRules{cidrs(g.Addresses.Allow), cidrs(g.Addresses.Deny)}

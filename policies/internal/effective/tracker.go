@@ -109,7 +109,8 @@ func (t *Tracker) SetFragments(ref snapshot.Ref, f *ir.Fragments) {
 // Update moves to the program. It returns the objects whose inputs may differ, and the dependencies that changed.
 func (t *Tracker) Update(p *ir.Program) (objects map[snapshot.Ref]bool, dependencies []Dependency) {
 	relinked := t.moved || !slices.Equal(p.Listeners, t.program.Listeners)
-	if t.moved = relinked; relinked {
+	t.moved = relinked
+	if relinked {
 		t.bind(p.Listeners)
 	}
 	for i, node := range p.RouteConfigs {
@@ -121,7 +122,8 @@ func (t *Tracker) Update(p *ir.Program) (objects map[snapshot.Ref]bool, dependen
 			c = &routeConfig{node: &ir.RouteConfig{}, domains: map[string]*virtualHost{}, hosts: map[string]*virtualHost{}, bindings: t.bindings[node.Name]}
 			t.configs[node.Name] = c
 		}
-		if c.node.IgnorePort != node.IgnorePort || relinked && !reflect.DeepEqual(c.bindings, t.bindings[node.Name]) {
+		rebound := relinked && !reflect.DeepEqual(c.bindings, t.bindings[node.Name])
+		if c.node.IgnorePort != node.IgnorePort || rebound {
 			t.updateConfig(c, &ir.RouteConfig{})
 			c.bindings = t.bindings[node.Name]
 		}
@@ -222,13 +224,7 @@ func (t *Tracker) setDomains(h *virtualHost, domains []string) {
 
 // replaceRoutes updates the placements of the routes that differ between two versions of a virtual host.
 func (t *Tracker) replaceRoutes(h *virtualHost, before, after []*ir.Route) {
-	start, tail, common := 0, 0, min(len(before), len(after))
-	for start < common && before[start] == after[start] {
-		start++
-	}
-	for tail < common-start && before[len(before)-1-tail] == after[len(after)-1-tail] {
-		tail++
-	}
+	start, tail := ir.CommonEnds(before, after)
 	tail = max(tail-1, 0) // a route's share depends on its predecessor
 	delta := map[placement]int{}
 	count := func(routes []*ir.Route, sign int) {
@@ -266,7 +262,8 @@ func (t *Tracker) place(p placement, add bool) {
 		} else if i := slices.Index(list, p); i >= 0 {
 			list = slices.Delete(list, i, i+1)
 		}
-		if t.placements[ref] = list; len(list) == 0 {
+		t.placements[ref] = list
+		if len(list) == 0 {
 			delete(t.placements, ref)
 		}
 	}
@@ -339,13 +336,14 @@ func changedClusters(before, after []*ir.Cluster) (changed []Dependency) {
 		switch {
 		case len(before) > 0 && len(after) > 0 && before[0] == after[0]:
 			before, after = before[1:], after[1:]
-		case len(after) == 0 || len(before) > 0 && before[0].Name < after[0].Name:
+		case len(after) == 0, len(before) > 0 && before[0].Name < after[0].Name:
 			changed, before = append(changed, Dependency{"cluster", before[0].Name}), before[1:]
 		case len(before) == 0 || after[0].Name < before[0].Name:
 			changed, after = append(changed, Dependency{"cluster", after[0].Name}), after[1:]
 		default:
 			old := *before[0]
-			if old.Origins = after[0].Origins; !reflect.DeepEqual(&old, after[0]) {
+			old.Origins = after[0].Origins
+			if !reflect.DeepEqual(&old, after[0]) {
 				changed = append(changed, Dependency{"cluster", old.Name})
 			}
 			before, after = before[1:], after[1:]

@@ -1,6 +1,8 @@
 package access
 
 import (
+	"iter"
+	"maps"
 	"slices"
 	"strings"
 
@@ -12,7 +14,7 @@ type ruleTable struct {
 	rules []*rule
 	positions
 	byOrigin map[ir.Origin][]*rule // see of
-	byPath   map[string]*pathIndex // see related
+	byPath   *ir.PathIndex[string] // see related
 	// matchesHosts means that some rule has a condition on the host.
 	matchesHosts bool
 }
@@ -73,26 +75,43 @@ func (t *ruleTable) forDomains(v *ir.VirtualHost) []int {
 
 // forPath is like forHost, but omits the rules that match no path with the prefix.
 func (t *ruleTable) forPath(host, prefix string) []int {
-	found := slices.Concat(t.related(host, prefix)...)
+	found := slices.Concat(slices.Collect(t.related(host, prefix))...)
 	slices.Sort(found)
 	return found
 }
 
-// related returns the result of forPath in unsorted parts.
-func (t *ruleTable) related(host, prefix string) [][]int {
+// related yields the result of forPath in unsorted parts.
+func (t *ruleTable) related(host, prefix string) iter.Seq[[]int] {
+	const allRules = ":" // No hostKey has a colon.
 	if t.byPath == nil {
-		t.byPath = map[string]*pathIndex{}
+		groups := map[string][]int{allRules: t.all}
+		maps.Copy(groups, t.byHost)
+		t.byPath = ir.NewPathIndex(groups, func(i int) string { return strings.ToLower(t.rules[i].prefix) })
 	}
-	search := func(key string, positions []int) [][]int {
-		if t.byPath[key] == nil {
-			t.byPath[key] = newPathIndex(positions, func(i int) string { return t.rules[i].prefix })
-		}
-		return t.byPath[key].related(prefix)
-	}
+	prefix = strings.ToLower(prefix)
 	if host == "" {
-		return search(":", t.all) // No hostKey has a colon.
+		return t.byPath.Related(allRules, prefix)
 	}
-	return append(search(host, t.byHost[host]), search("", t.byHost[""])...)
+	return func(yield func([]int) bool) {
+		for _, group := range [...]string{host, ""} { // a rule that names no host applies to this one too
+			for part := range t.byPath.Related(group, prefix) {
+				if !yield(part) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// hasFewerRelated reports whether forPath would return fewer positions than the limit.
+func (t *ruleTable) hasFewerRelated(r *rule, limit int) bool {
+	for part := range t.related(r.host, r.prefix) {
+		limit -= len(part)
+		if limit <= 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // hostKey is equal for authorities that differ only in case or port.
@@ -121,7 +140,13 @@ func (t *ruleTable) intercepted(s *solver, r request, before int) []condition {
 		if i >= before {
 			break
 		}
-		if e := t.rules[i]; e.total && (e.host == "" || e.host == hostKey(host)) && mayOverlap(e.hostPrefix, host) && s.matches(onPath(e.on(hostKey(host))), r) {
+		e := t.rules[i]
+		// A rule that is not total, such as a lone canary, lets some matching requests pass on.
+		if !e.total || !mayOverlap(e.hostPrefix, host) {
+			continue
+		}
+		appliesToHost := e.host == "" || e.host == hostKey(host)
+		if appliesToHost && s.matches(onPath(e.on(hostKey(host))), r) {
 			return onPath(e.conditions)
 		}
 	}
@@ -153,17 +178,12 @@ func (o *openRules) overlapping(r *rule, last int) (found []int) {
 	if r.host != "" {
 		open = upToLast(o.byHost[r.host]) + upToLast(o.byHost[""])
 	}
-	if open > maxScan {
-		parts, related := o.table.related(r.host, r.prefix), 0
-		for _, part := range parts {
-			related += len(part)
-		}
-		if related < open {
-			return slices.DeleteFunc(o.table.forPath(r.host, r.prefix), func(i int) bool {
-				other := o.table.rules[i]
-				return i > last || o.passed[other.key] || !other.mayOverlap(r)
-			})
-		}
+	// Read the shorter list: the rules with a related path, or the open rules.
+	if open > maxScan && o.table.hasFewerRelated(r, open) {
+		return slices.DeleteFunc(o.table.forPath(r.host, r.prefix), func(i int) bool {
+			other := o.table.rules[i]
+			return i > last || o.passed[other.key] || !other.mayOverlap(r)
+		})
 	}
 	search := func(list []int) []int {
 		end := upToLast(list)
@@ -171,7 +191,8 @@ func (o *openRules) overlapping(r *rule, last int) (found []int) {
 		for _, i := range slices.Backward(list[:end]) {
 			if other := o.table.rules[i]; !o.passed[other.key] {
 				start--
-				if list[start] = i; other.mayOverlap(r) {
+				list[start] = i
+				if other.mayOverlap(r) {
 					found = append(found, i)
 				}
 			}

@@ -3,8 +3,6 @@ package attach
 import (
 	"cmp"
 	"fmt"
-	"maps"
-	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -49,21 +47,19 @@ type rejections struct {
 	diagnostics []snapshot.Diagnostic
 }
 
-// isClosed is narrower than Rejects: other client errors, such as the linker's 404 and 421, protect nothing.
-func isClosed(r *ir.Route) bool {
-	if hasPolicyResponse(r) {
-		return r.Rejects() // A policy can hide a path with 404.
-	}
-	return r.Direct != nil && (r.Direct.Status == http.StatusForbidden || r.Direct.Status >= http.StatusInternalServerError)
-}
+func isBlocked(r *ir.Route) bool { return r.Blocking() != ir.NotBlocked }
 
 func isGuard(f *ir.Feature) bool { return f.Traits().Guard != "" }
 
 // isProtected reports whether the route is closed or may have guards, and its match has other spellings.
 func isProtected(r *ir.Route) bool {
 	m := &r.Match
-	return (isClosed(r) || len(r.Features) > 0) && (m.Fraction == nil || m.Fraction.Numerator >= m.Fraction.Denominator) &&
-		(!matchesAllPaths(m) || slices.ContainsFunc(m.Headers, isHostName))
+	if !isBlocked(r) && len(r.Features) == 0 {
+		return false
+	}
+	takesAllRequests := m.Fraction == nil || m.Fraction.Numerator >= m.Fraction.Denominator
+	hasSpellings := !matchesAllPaths(m) || hostNameAt(m) >= 0
+	return takesAllRequests && hasSpellings
 }
 
 // rejectAmbiguous inserts each rejection before the first route that would forward its requests.
@@ -79,7 +75,7 @@ func rejectAmbiguous(routes []*ir.Route, spellings *spellingCache) rejections {
 			continue
 		}
 		switch list, rejection := before[at], spellings.rejection(r); {
-		case rejection == nil && !isClosed(r) && len(r.Origins) > 0:
+		case rejection == nil && !isBlocked(r) && len(r.Origins) > 0:
 			t.diagnostics = append(t.diagnostics, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeSpellings, Object: r.Origins[0], Help: codeSpellings.Cure,
 				Message: fmt.Sprintf("with repeated or escaped slashes, %q reaches a wider route without this route's guards", r.Match.Path)})
 		case rejection == nil:
@@ -103,31 +99,34 @@ func sameMatch(a, b *ir.Route) bool {
 // routeIndex finds the forwarding routes that can match other spellings of a path.
 type routeIndex struct {
 	routes []*ir.Route
-	// byPrefix lists the positions of the routes that match more than one path, by CommonPrefix.
-	byPrefix map[string][]int
-	// byHost lists the same positions by CommonPrefix and exactHost.
-	byHost map[[2]string][]int
-	// prefixes are the sorted keys of byPrefix, once needed.
-	prefixes []string
+	// byPath has the routes that match more than one path, in the groups of their exactHost and of allHosts.
+	byPath *ir.PathIndex[string]
 	// common are the features that all of those routes have.
 	common []*ir.Feature
 }
 
+const allHosts = "*"
+
 func indexRoutes(routes []*ir.Route, from int) routeIndex {
-	x := routeIndex{routes: routes, byPrefix: make(map[string][]int, len(routes)-from), byHost: map[[2]string][]int{}}
+	x := routeIndex{routes: routes}
+	byHost := map[string][]int{}
 	for i := from; i < len(routes); i++ {
 		r := routes[i]
-		if r.Forward == nil || r.Match.PathKind == ir.PathExact || isProbe(r) || isClosed(routes[i-1]) && sameMatch(routes[i-1], r) {
+		if r.Forward == nil || r.Match.PathKind == ir.PathExact || isProbe(r) {
 			continue
 		}
-		if len(x.byPrefix) == 0 {
+		if isBlocked(routes[i-1]) && sameMatch(routes[i-1], r) { // the evaluator has closed all its requests
+			continue
+		}
+		if len(byHost) == 0 {
 			x.common = slices.Clone(r.Features)
 		}
 		x.common = slices.DeleteFunc(x.common, func(f *ir.Feature) bool { return !containsEqual(r.Features, f) })
-		prefix := r.Match.CommonPrefix()
-		key := [2]string{prefix, exactHost(r)}
-		x.byPrefix[prefix], x.byHost[key] = append(x.byPrefix[prefix], i), append(x.byHost[key], i)
+		host := exactHost(r)
+		byHost[host] = append(byHost[host], i)
+		byHost[allHosts] = append(byHost[allHosts], i)
 	}
+	x.byPath = ir.NewPathIndex(byHost, func(i int) string { return routes[i].Match.CommonPrefix() })
 	return x
 }
 
@@ -135,12 +134,11 @@ func indexRoutes(routes []*ir.Route, from int) routeIndex {
 func (x *routeIndex) firstWeaker(i int) int {
 	r, first := x.routes[i], len(x.routes)
 	weaker := func(features []*ir.Feature) bool {
-		return isClosed(r) || slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return !containsEqual(features, f) && isGuard(f) })
+		return isBlocked(r) || slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return !containsEqual(features, f) && isGuard(f) })
 	}
 	if !weaker(x.common) {
 		return first
 	}
-	host := exactHost(r)
 	scan := func(positions []int) {
 		start, _ := slices.BinarySearch(positions, i+1)
 		for _, j := range positions[start:] {
@@ -150,35 +148,30 @@ func (x *routeIndex) firstWeaker(i int) int {
 			}
 		}
 	}
-	search := func(prefix string) {
-		if all := x.byPrefix[prefix]; host == "" || all == nil {
-			scan(all)
-			return
-		}
-		for _, other := range [...]string{"", host, hostname.WithoutPort(host)} {
-			scan(x.byHost[[2]string{prefix, other}])
-		}
+	hosts := []string{allHosts}
+	if host := exactHost(r); host != "" {
+		hosts = slices.Compact([]string{"", host, hostname.WithoutPort(host)})
 	}
 	path := r.Match.CommonPrefix()
-	for n := range len(path) + 1 {
-		search(path[:n])
-	}
-	if r.Match.PathKind == ir.PathRegex { // it can also lie within a longer prefix
-		if x.prefixes == nil {
-			x.prefixes = slices.Sorted(maps.Keys(x.byPrefix))
+	for _, host := range hosts {
+		if r.Match.PathKind == ir.PathRegex { // it can also lie within a longer prefix
+			for positions := range x.byPath.Related(host, path) {
+				scan(positions)
+			}
+			continue
 		}
-		for n, _ := slices.BinarySearch(x.prefixes, path); n < len(x.prefixes) && strings.HasPrefix(x.prefixes[n], path); n++ {
-			search(x.prefixes[n])
+		for positions := range x.byPath.Above(host, path) {
+			scan(positions)
 		}
 	}
 	return first
 }
 
-// exactHost returns the only host that the route matches, or "".
+// exactHost returns the only host that the route matches, with its port if it has just one, or "".
 func exactHost(r *ir.Route) string {
-	for _, c := range r.Match.Headers {
-		if c.Name == ":authority" && !c.Invert && (c.Kind == ir.ValueExact || c.Kind == ir.ValuePrefix && isHostName(c)) {
-			return strings.TrimSuffix(c.Value, ":")
+	for _, h := range r.Match.RequiredHosts() {
+		if h.Exact() && !h.Regex {
+			return h.Name + strings.TrimSuffix(h.Port, ir.AnyPort)
 		}
 	}
 	return ""

@@ -93,10 +93,8 @@ func isSeparableCookie(f *ir.Feature) bool {
 func scopeOfCookie(r *ir.Route, f *ir.Feature) cookieScope {
 	session := f.SessionPersistence
 	scope := cookieScope{name: session.Cookie, path: strings.TrimPrefix(session.Path, "/"), namespace: f.Origins[0].Namespace}
-	for _, h := range r.Match.Headers {
-		if h.Name == ":authority" && !h.Invert { // a wildcard Host has the routes of several names
-			scope.host = h.Value
-		}
+	for _, h := range r.Match.RequiredHosts() { // a wildcard Host has the routes of several names
+		scope.host = h.Name
 	}
 	return scope
 }

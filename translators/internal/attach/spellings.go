@@ -60,14 +60,16 @@ func (c *spellingCache) sweep(p *ir.Program) {
 // It returns nil if that needs a regular expression above the size limit.
 func ambiguousRoute(m ir.Match, limit uint32) *ir.Route {
 	if !matchesAllPaths(&m) {
-		if m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, pathSpellings(&m), false; !fits(m.Path, limit) {
+		m.PathKind, m.Path, m.IgnoreCase = ir.PathRegex, pathSpellings(&m), false
+		if !fits(m.Path, limit) {
 			return nil
 		}
 	}
-	if i := slices.IndexFunc(m.Headers, isHostName); i >= 0 {
+	if i := hostNameAt(&m); i >= 0 {
 		host := m.Headers[i]
 		pattern := `(?i)` + regexp.QuoteMeta(strings.TrimSuffix(host.Value, ":")) + `\.?(?::.*)?`
-		if m.Headers = slices.Clone(m.Headers); host.Kind == ir.ValueSuffix {
+		m.Headers = slices.Clone(m.Headers)
+		if host.Kind == ir.ValueSuffix {
 			pattern, m.Headers = ".*"+pattern, slices.Delete(m.Headers, i, i+1)
 		} else { // requests for other hosts do not run the regular expression
 			m.Headers[i].Kind, m.Headers[i].Value = ir.ValuePrefix, strings.TrimSuffix(host.Value, ":")
@@ -85,10 +87,19 @@ func matchesAllPaths(m *ir.Match) bool {
 	return (&ir.Match{PathKind: m.PathKind, Path: m.Path}).Covers(&ir.Match{PathKind: ir.PathPrefix, Path: "/"})
 }
 
-// isHostName reports whether the condition names a host without a specific port.
-func isHostName(c ir.ValueMatch) bool {
-	return c.Name == ":authority" && !c.Invert && (c.Kind == ir.ValuePrefix && len(c.Value) > 1 && strings.HasSuffix(c.Value, ":") ||
-		(c.Kind == ir.ValueExact || c.Kind == ir.ValueSuffix) && c.Value != "" && !strings.Contains(c.Value, ":"))
+// hostNameAt returns the position of the first condition that names a host without a specific port, or -1. Such a condition
+// misses "a.test." and either "a.test" or "a.test:80". A regular expression chooses its own spellings.
+func hostNameAt(m *ir.Match) int {
+	for i, h := range m.RequiredHosts() {
+		if h.Regex {
+			continue
+		}
+		requiresAnyPort := h.Port == ir.AnyPort && h.Possible == ir.WithPort
+		if h.Port == "" || requiresAnyPort {
+			return i
+		}
+	}
+	return -1
 }
 
 func pathSpellings(m *ir.Match) string {

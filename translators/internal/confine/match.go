@@ -69,7 +69,7 @@ func reaches(m *ir.Match, prefix string) bool {
 func anyPortCondition(host string) ir.ValueMatch { return hostCondition(host, `(:[0-9]*)?`) }
 
 func hostCondition(host, suffix string) ir.ValueMatch {
-	return ir.ValueMatch{Name: ":authority", Kind: ir.ValueRegex, Value: "(?i)" + strings.Replace(regexp.QuoteMeta(host), `\*`, ".+", 1) + suffix}
+	return ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValueRegex, Value: "(?i)" + strings.Replace(regexp.QuoteMeta(host), `\*`, ".+", 1) + suffix}
 }
 
 // reservedWithin returns the reserved hosts that overlap one of the host patterns.

@@ -90,7 +90,8 @@ func (p *programPass) confineHost(input hostInput, last *confinedHost) *confined
 			if !ok {
 				copied = p.excludeTenants(host, r)
 			}
-			if h.excluded[r] = copied; copied != nil {
+			h.excluded[r] = copied
+			if copied != nil {
 				h.routes = append(h.routes, copied)
 			}
 		case host == input.linked && p.foreign[r.Origins[0]].in == nil:
@@ -121,16 +122,11 @@ func (p *programPass) excludeTenants(host *ir.VirtualHost, r *ir.Route) *ir.Rout
 // servedHosts returns host patterns that cover all requests to a route of the virtual host.
 func servedHosts(host *ir.VirtualHost, r *ir.Route) (out []string) {
 	required := "*"
-	for _, m := range r.Match.Headers {
-		if m.Name != ":authority" || m.Invert {
-			continue
-		}
-		value := strings.ToLower(m.Value)
-		switch name := hostname.WithoutPort(value); {
-		case m.Kind == ir.ValueExact, m.Kind == ir.ValuePrefix && name != value:
-			required = name
-		case m.Kind == ir.ValueSuffix && strings.HasPrefix(name, "."):
-			required = "*" + name
+	for _, h := range r.Match.RequiredHosts() {
+		// Grants have only these two forms. A route with a regular expression is confined as if it matched every host.
+		isGrantable := h.Exact() || strings.HasPrefix(h.Name, "*.")
+		if isGrantable && !h.Regex {
+			required = h.Name
 		}
 	}
 	for _, domain := range host.Domains {

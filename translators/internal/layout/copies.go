@@ -41,7 +41,8 @@ func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
 	total, long := 0, 0
 	for _, config := range p.RouteConfigs {
 		for _, v := range config.VirtualHosts {
-			if total += len(v.Routes); len(v.Routes) >= minRoutes {
+			total += len(v.Routes)
+			if len(v.Routes) >= minRoutes {
 				long++
 			}
 		}

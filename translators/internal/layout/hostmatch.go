@@ -5,101 +5,27 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-const (
-	authority = ":authority"
-	anyHost   = "*"
-	anyPort   = ":*"
-)
+const anyHost = "*"
 
-// portSet is a set of requests for one host name. Requests with an invalid port are in none: every filter chain rejects them.
-type portSet uint8
-
-const (
-	withoutPort portSet = 1 << iota
-	withPort
-	allPorts = withoutPort | withPort
-)
-
-// hostMatch describes a condition on :authority.
-type hostMatch struct {
-	// name is an exact name in lower case, "*.suffix" or anyHost. The condition matches no other name, unless dot is set: then it
-	// also matches the name with a trailing dot.
-	name string
-	dot  bool
-	// port is "", anyPort or a port such as ":80".
-	port string
-	// The condition matches no request outside possible. For an exact name, it matches every request in certain.
-	possible, certain portSet
-}
-
-var unknownHost = hostMatch{name: anyHost, port: anyPort, possible: allPorts}
+var unknownHost = ir.HostMatch{Name: anyHost, Port: ir.AnyPort, Possible: ir.AllPorts, Approximate: true}
 
 func isWildcard(pattern string) bool { return strings.Contains(pattern, "*") }
 
-// names reports whether the condition is for the exact name.
-func (h *hostMatch) names(name string) bool {
-	return h.name == name || h.dot && strings.HasSuffix(name, ".") && h.name == name[:len(name)-1]
+// isForName reports whether a condition is for the exact name.
+func isForName(h *ir.HostMatch, name string) bool {
+	withDot := h.Dot && h.Name == strings.TrimSuffix(name, ".")
+	return h.Name == name || withDot
 }
 
-func parseHostMatch(c *ir.ValueMatch) hostMatch {
-	value := strings.ToLower(c.Value)
-	name := hostname.WithoutPort(value)
-	h := hostMatch{name: name, port: value[len(name):], possible: withPort}
-	switch {
-	case c.Kind == ir.ValueRegex:
-		h = parseHostRegex(c.Value)
-	case isWildcard(value):
+// domainOf returns the host of a condition if it can become a domain: an exact name or "*.suffix". Otherwise it returns unknownHost,
+// and the route stays in every virtual host.
+func domainOf(c *ir.ValueMatch) ir.HostMatch {
+	h := c.Host()
+	if h.Approximate || !isPlainPattern(h.Name) {
 		return unknownHost
-	case c.Kind == ir.ValuePrefix && h.port == ":":
-		h.port, h.certain = anyPort, withPort
-	case c.Kind != ir.ValueExact && c.Kind != ir.ValueSuffix:
-		return unknownHost
-	case h.port == "":
-		h.possible, h.certain = withoutPort, withoutPort
-	case !isNumber(h.port[1:]):
-		return unknownHost
-	}
-	if c.Kind == ir.ValueSuffix {
-		h.name = "*" + h.name
-	}
-	if c.Kind != ir.ValueRegex && !c.IgnoreCase {
-		h.certain = 0
-	}
-	if !isPlainPattern(h.name) {
-		return unknownHost
-	}
-	return h
-}
-
-// parseHostRegex recognizes a literal name, and the regular expressions that Ingress rules, tenancy and the rejection of ambiguous
-// requests generate.
-func parseHostRegex(pattern string) hostMatch {
-	pattern, ignoreCase := strings.CutPrefix(pattern, "(?i)")
-	pattern = strings.TrimSuffix(strings.TrimPrefix(pattern, "^"), "$")
-	h := hostMatch{possible: withoutPort}
-	for _, optionalPort := range []string{`(:[0-9]*)?`, `(?::[0-9]*)?`, `(?::.*)?`} {
-		if rest, ok := strings.CutSuffix(pattern, optionalPort); ok {
-			pattern, h.port, h.possible = rest, anyPort, allPorts
-			break
-		}
-	}
-	pattern, h.dot = strings.CutSuffix(pattern, `\.?`)
-	for _, wildcard := range []string{`.+`, `[^.]+`, `.*(?i)`, `.*`} {
-		if rest, ok := strings.CutPrefix(pattern, wildcard); ok {
-			pattern, h.name = rest, "*"
-			break
-		}
-	}
-	literal := strings.ReplaceAll(pattern, `\.`, ".")
-	if regexp.QuoteMeta(literal) != pattern {
-		return unknownHost
-	}
-	if h.name += strings.ToLower(literal); ignoreCase {
-		h.certain = h.possible
 	}
 	return h
 }
@@ -114,7 +40,8 @@ func isPlainPattern(pattern string) bool {
 // consistsOf reports whether s has only the characters of lower-case DNS names and the given ones.
 func consistsOf(s, others string) bool {
 	return !strings.ContainsFunc(s, func(c rune) bool {
-		return !('a' <= c && c <= 'z' || '0' <= c && c <= '9' || c == '.' || c == '-' || c == '_' || strings.ContainsRune(others, c))
+		isLetter, isDigit := 'a' <= c && c <= 'z', '0' <= c && c <= '9'
+		return !isLetter && !isDigit && c != '.' && c != '-' && c != '_' && !strings.ContainsRune(others, c)
 	})
 }
 
@@ -123,10 +50,10 @@ func isNumber(s string) bool { return s != "" && strings.Trim(s, "0123456789") =
 // routeInfo caches the analysis of a route and the copies made of it.
 type routeInfo struct {
 	// host is the narrowest condition, and header its index in Match.Headers.
-	host   hostMatch
+	host   ir.HostMatch
 	header int
 	// excluded has the requests that inverted conditions rule out, by exact name.
-	excluded map[string]portSet
+	excluded map[string]ir.PortSet
 	// twin is a route that was found to differ only in that it matches the host with a port.
 	twin     *ir.Route
 	variants []variant
@@ -136,7 +63,7 @@ type routeInfo struct {
 var unconditional = &routeInfo{host: unknownHost}
 
 func hasHostCondition(r *ir.Route) bool {
-	return slices.ContainsFunc(r.Match.Headers, func(c ir.ValueMatch) bool { return c.Name == authority })
+	return slices.ContainsFunc(r.Match.Headers, func(c ir.ValueMatch) bool { return c.Name == ir.HostHeader })
 }
 
 // inspect is like info, but does not cache routes without a condition on :authority.
@@ -156,36 +83,36 @@ func (l *Layout) info(r *ir.Route) *routeInfo {
 	l.routes[r] = info
 	for i := range r.Match.Headers {
 		c := &r.Match.Headers[i]
-		if c.Name != authority {
+		if c.Name != ir.HostHeader {
 			continue
 		}
-		switch h := parseHostMatch(c); {
+		switch h := domainOf(c); {
 		case c.Invert:
 			info.exclude(h)
-		case info.host.name == anyHost, isWildcard(info.host.name) && !isWildcard(h.name):
+		case info.host.Name == anyHost, isWildcard(info.host.Name) && !isWildcard(h.Name):
 			info.host, info.header = h, i
 		}
 	}
 	return info
 }
 
-func (info *routeInfo) exclude(h hostMatch) {
-	if isWildcard(h.name) {
+func (info *routeInfo) exclude(h ir.HostMatch) {
+	if isWildcard(h.Name) {
 		return
 	}
 	if info.excluded == nil {
-		info.excluded = map[string]portSet{}
+		info.excluded = map[string]ir.PortSet{}
 	}
-	info.excluded[h.name] |= h.certain
-	if h.dot {
-		info.excluded[h.name+"."] |= h.certain
+	info.excluded[h.Name] |= h.Certain()
+	if h.Dot {
+		info.excluded[h.Name+"."] |= h.Certain()
 	}
 }
 
 // mayMatch is false if the route matches none of these requests for a name or wildcard.
-func (info *routeInfo) mayMatch(name string, ports portSet) bool {
+func (info *routeInfo) mayMatch(name string, ports ir.PortSet) bool {
 	h := &info.host
-	return ports&h.possible&^info.excluded[name] != 0 && (isWildcard(h.name) || h.names(name))
+	return ports&h.Possible&^info.excluded[name] != 0 && (isWildcard(h.Name) || isForName(h, name))
 }
 
 // selector is the condition that limits a route to one of the members of a virtual host. The zero value is no condition.
@@ -199,11 +126,11 @@ type selector struct {
 func (s selector) condition() ir.ValueMatch {
 	switch suffix, wildcard := strings.CutPrefix(s.domain, "*"); {
 	case !wildcard:
-		return ir.ValueMatch{Name: authority, Kind: ir.ValuePrefix, Value: s.domain, IgnoreCase: true}
+		return ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValuePrefix, Value: s.domain, IgnoreCase: true}
 	case s.anyPort: // The last group is the text that Envoy removes as a port.
-		return ir.ValueMatch{Name: authority, Kind: ir.ValueRegex, Value: `(?i).*` + regexp.QuoteMeta(suffix) + `(?::[^:\]]*)?`}
+		return ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValueRegex, Value: `(?i).*` + regexp.QuoteMeta(suffix) + `(?::[^:\]]*)?`}
 	default:
-		return ir.ValueMatch{Name: authority, Kind: ir.ValueSuffix, Value: suffix, IgnoreCase: true}
+		return ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValueSuffix, Value: suffix, IgnoreCase: true}
 	}
 }
 

@@ -155,7 +155,8 @@ func (t *table) membersOf(v *ir.VirtualHost, own []placedRoute) (members []*memb
 			m.selector = selector{d, t.config.IgnorePort}
 			// The program of the regular expression has fewer instructions than its text has bytes.
 			tooLong := m.selector.anyPort && len(m.selector.condition().Value) > int(min(t.regexLimit, ir.MinRegexLimit))
-			if tooLong || d != name && (t.config.IgnorePort || !isNumber(d[len(name)+1:])) {
+			hasUnusablePort := d != name && (t.config.IgnorePort || !isNumber(d[len(name)+1:]))
+			if tooLong || hasUnusablePort {
 				return nil
 			}
 		} else if v.Domains[slices.IndexFunc(v.Domains, hasName)] == d {

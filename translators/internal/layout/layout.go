@@ -169,7 +169,10 @@ func reuse(last, c *ir.RouteConfig) *ir.RouteConfig {
 }
 
 func sameHost(a, b *ir.VirtualHost) bool {
-	return a == b || a.Name == b.Name && a.HTTP3Port == b.HTTP3Port &&
+	if a == b {
+		return true
+	}
+	return a.Name == b.Name && a.HTTP3Port == b.HTTP3Port &&
 		slices.Equal(a.Domains, b.Domains) && slices.Equal(a.Routes, b.Routes) && slices.Equal(a.Origins, b.Origins)
 }
 

@@ -30,7 +30,7 @@ func (l *Layout) newRouteList(routes []*ir.Route) (list routeList, all []int) {
 type member struct {
 	name    string
 	domains []string
-	ports   portSet
+	ports   ir.PortSet
 	// selector limits the own routes to this host if it shares a virtual host.
 	selector selector
 	// own routes are for this host only. Those of shared select their hosts themselves, so any host may have them.
@@ -86,7 +86,8 @@ func (l *Layout) packBuckets(parent *ir.VirtualHost, list routeList, members []*
 	distinct, shared, uses := totalWeight(list.routes), 0, map[*routeGroup]int{}
 	for _, m := range members {
 		for _, g := range m.shared {
-			if uses[g]++; uses[g] == 2 {
+			uses[g]++
+			if uses[g] == 2 {
 				for _, at := range g.positions {
 					shared += weight(list.routes[at])
 				}

@@ -70,7 +70,7 @@ func newPart(c *ir.RouteConfig) *part {
 		}
 		switch allPorts := len(servedPorts) == len(ports); {
 		case served == nil:
-		case name == anyHost, !allPorts && slices.Contains(servedPorts, anyPort):
+		case name == anyHost, !allPorts && slices.Contains(servedPorts, ir.AnyPort):
 			return nil
 		case allPorts:
 			p.addHost(name, served, nil)
@@ -86,17 +86,21 @@ func newPart(c *ir.RouteConfig) *part {
 func domainsOf(c *ir.RouteConfig) (owners map[string]*ir.VirtualHost, ports []string) {
 	owners, ports = map[string]*ir.VirtualHost{}, []string{""}
 	if !c.IgnorePort { // A route edit can change this setting, so both values must be able to share.
-		ports = append(ports, anyPort)
+		ports = append(ports, ir.AnyPort)
 	}
 	for _, v := range c.VirtualHosts {
 		for _, d := range v.Domains {
 			name := hostname.WithoutPort(d)
 			port := d[len(name):]
-			validPort := port == "" || !c.IgnorePort && (isNumber(port[1:]) || port == anyPort && !isWildcard(name))
-			if owners[d] != nil || !validPort || d != anyHost && !isPlainPattern(name) {
+			anyPortOfName := port == ir.AnyPort && !isWildcard(name)
+			validPort := port == "" || isNumber(port[1:]) || anyPortOfName
+			ignoredPort := port != "" && c.IgnorePort
+			validName := d == anyHost || isPlainPattern(name)
+			if owners[d] != nil || !validPort || ignoredPort || !validName {
 				return nil, nil
 			}
-			if owners[d] = v; !slices.Contains(ports, port) {
+			owners[d] = v
+			if !slices.Contains(ports, port) {
 				ports = append(ports, port)
 			}
 			if len(ports) > maxPorts {
@@ -126,7 +130,7 @@ func (p *part) addHost(name string, v *ir.VirtualHost, ports []string) {
 	first := []*ir.Route{reject(ir.ValueMatch{Name: ir.LabelHeader, Kind: ir.ValueExact, Value: p.label, Invert: true})}
 	var otherPorts []ir.ValueMatch
 	for _, port := range ports {
-		otherPorts = append(otherPorts, ir.ValueMatch{Name: authority, Kind: ir.ValueSuffix, Value: strings.TrimPrefix(name, "*") + port, IgnoreCase: true, Invert: true})
+		otherPorts = append(otherPorts, ir.ValueMatch{Name: ir.HostHeader, Kind: ir.ValueSuffix, Value: strings.TrimPrefix(name, "*") + port, IgnoreCase: true, Invert: true})
 	}
 	if ports != nil {
 		first = append(first, reject(otherPorts...))

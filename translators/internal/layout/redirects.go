@@ -73,8 +73,11 @@ func appendCovered(covered []int, routes []*ir.Route, start, end int) []int {
 
 // matchesByPath reports whether a match has only a literal path that Envoy accepts, and at most the linker's condition on the scheme.
 func matchesByPath(m *ir.Match) bool {
-	return m.PathKind != ir.PathRegex && !strings.ContainsAny(m.Path, "?#") && m.Fraction == nil && len(m.Query) == 0 &&
-		(len(m.Headers) == 0 || len(m.Headers) == 1 && m.Headers[0].Name == "x-forwarded-proto" && m.Headers[0].Kind == ir.ValueExact)
+	if m.PathKind == ir.PathRegex || strings.ContainsAny(m.Path, "?#") || m.Fraction != nil || len(m.Query) > 0 {
+		return false
+	}
+	onlyScheme := len(m.Headers) == 1 && m.Headers[0].Name == "x-forwarded-proto" && m.Headers[0].Kind == ir.ValueExact
+	return len(m.Headers) == 0 || onlyScheme
 }
 
 func newArrangedHost(split *ir.VirtualHost) *arrangedHost {

@@ -2,7 +2,6 @@ package layout
 
 import (
 	"reflect"
-	"slices"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -63,30 +62,34 @@ func (t *table) takeLastSplit(v *ir.VirtualHost) (routeList, map[string]*routeGr
 // dropChanged removes the groups whose routes differ from last. It returns false if the difference can affect every group.
 func (t *table) dropChanged(last *lastSplit, routes []*ir.Route) (routeList, bool) {
 	drop := func(info *routeInfo) {
-		delete(last.groups, info.host.name)
-		delete(last.groups, info.host.name+".")
+		delete(last.groups, info.host.Name)
+		delete(last.groups, info.host.Name+".")
 	}
 	old, list := last.list, routeList{routes, make([]*routeInfo, 0, len(routes))}
-	for differences := 0; len(old.routes)+len(routes) > 0; {
-		if len(old.routes) > 0 && len(routes) > 0 && old.routes[0] == routes[0] {
-			list.infos = append(list.infos, old.infos[0])
-			old, routes = routeList{old.routes[1:], old.infos[1:]}, routes[1:]
-			continue
-		}
-		if n := len(list.infos); n > 0 {
-			drop(list.infos[n-1]) // twins are merged only if no other host's route is between them
+	// keep copies the analysis of the unchanged routes before a position in each list.
+	keep := func(oldEnd, newEnd int) {
+		unchanged := newEnd - len(list.infos)
+		list.infos = append(list.infos, old.infos[oldEnd-unchanged:oldEnd]...)
+	}
+	differences := 0
+	for change := range ir.DiffRoutes(old.routes, routes) {
+		keep(change.Old, change.New)
+		if change.New > 0 {
+			drop(list.infos[change.New-1]) // twins are merged only if no other host's route is between them
 		}
 		var changed *routeInfo
-		if len(routes) > 0 && !slices.Contains(old.routes, routes[0]) {
-			changed = t.inspect(routes[0])
-			list.infos, routes = append(list.infos, changed), routes[1:]
+		if change.Added {
+			changed = t.inspect(change.Route)
+			list.infos = append(list.infos, changed)
 		} else {
-			changed, old = old.infos[0], routeList{old.routes[1:], old.infos[1:]}
+			changed = old.infos[change.Old]
 		}
-		if differences++; differences > maxDifferences || isWildcard(changed.host.name) {
+		differences++
+		if differences > maxDifferences || isWildcard(changed.host.Name) {
 			return list, false
 		}
 		drop(changed)
 	}
+	keep(len(old.routes), len(routes))
 	return list, true
 }

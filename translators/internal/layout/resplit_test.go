@@ -14,9 +14,9 @@ import (
 func hostRoute(host, path string, anyPort bool) *ir.Route {
 	r := &ir.Route{Name: host + path, Match: ir.Match{PathKind: ir.PathPrefix, Path: path}, Direct: &ir.DirectResponse{Status: 200}}
 	if anyPort && host != "" {
-		r.Match.Headers = []ir.ValueMatch{{Name: authority, Kind: ir.ValuePrefix, Value: host + ":", IgnoreCase: true}}
+		r.Match.Headers = []ir.ValueMatch{{Name: ir.HostHeader, Kind: ir.ValuePrefix, Value: host + ":", IgnoreCase: true}}
 	} else if host != "" {
-		r.Match.Headers = []ir.ValueMatch{{Name: authority, Kind: ir.ValueExact, Value: host, IgnoreCase: true}}
+		r.Match.Headers = []ir.ValueMatch{{Name: ir.HostHeader, Kind: ir.ValueExact, Value: host, IgnoreCase: true}}
 	}
 	return r
 }

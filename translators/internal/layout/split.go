@@ -31,7 +31,8 @@ func (t *table) indexDomains() bool {
 		return !t.invalid
 	}
 	sameDomains := func(a, b *ir.VirtualHost) bool { return a == b || slices.Equal(a.Domains, b.Domains) }
-	if t.indexed = t.config; last != nil && slices.EqualFunc(last.VirtualHosts, t.config.VirtualHosts, sameDomains) {
+	t.indexed = t.config
+	if last != nil && slices.EqualFunc(last.VirtualHosts, t.config.VirtualHosts, sameDomains) {
 		for i, v := range t.config.VirtualHosts {
 			if v != last.VirtualHosts[i] {
 				for _, d := range v.Domains {
@@ -50,7 +51,8 @@ func (t *table) indexDomains() bool {
 				fixed = strings.TrimSuffix(d, "*")
 			}
 			t.invalid = t.invalid || d == "" || t.owners[d] != nil || !consistsOf(fixed, ":[]")
-			t.prefixDomains = t.prefixDomains || !suffixDomain && fixed != d && !strings.HasSuffix(d, anyPort)
+			prefixDomain := !suffixDomain && fixed != d && !strings.HasSuffix(d, ir.AnyPort)
+			t.prefixDomains = t.prefixDomains || prefixDomain
 			t.owners[d] = v
 		}
 	}
@@ -61,7 +63,7 @@ func (t *table) indexDomains() bool {
 type routeGroup struct {
 	name      string
 	positions []int
-	// ports are the values of hostMatch.port, and "" if a route matches the name without a port.
+	// ports are the values of ir.HostMatch.Port, and "" if a route matches the name without a port.
 	ports []string
 	// domains are those that the group takes from the virtual host. remains means that the virtual host still needs the routes.
 	domains []string
@@ -96,7 +98,10 @@ func (t *table) split(v *ir.VirtualHost) []*ir.VirtualHost {
 	for _, g := range groups {
 		if g.kept != nil {
 			members = append(members, g.kept)
-		} else if t.assignDomains(g, v); len(g.domains) > 0 {
+			continue
+		}
+		t.assignDomains(g, v)
+		if len(g.domains) > 0 {
 			members = append(members, t.groupMember(list, g, byName))
 		}
 	}
@@ -108,7 +113,7 @@ func (t *table) split(v *ir.VirtualHost) []*ir.VirtualHost {
 	} else if packed, ok = t.packBuckets(v, list, members); !ok {
 		return []*ir.VirtualHost{v}
 	}
-	rest := &member{name: anyHost, ports: allPorts, shared: slices.DeleteFunc(groups, func(g *routeGroup) bool { return !g.remains })}
+	rest := &member{name: anyHost, ports: ir.AllPorts, shared: slices.DeleteFunc(groups, func(g *routeGroup) bool { return !g.remains })}
 	return append(packed, withRoutes(v, t.routesOf(list, []*member{rest})))
 }
 
@@ -120,10 +125,8 @@ func splitSize(v *ir.VirtualHost) int {
 	}
 	names := map[string]bool{}
 	for _, r := range v.Routes {
-		for _, c := range r.Match.Headers {
-			if c.Name == authority && !c.Invert {
-				names[hostname.WithoutPort(c.Value)] = true
-			}
+		for _, h := range r.Match.RequiredHosts() {
+			names[h.Name] = true
 		}
 		if size*(1+len(names)) > limit {
 			return limit
@@ -155,10 +158,11 @@ func soleName(domains []string) string {
 
 func (t *table) groupRoutes(list routeList, kept map[string]*routeGroup) (groups []*routeGroup, byName map[string]*routeGroup) {
 	byName = make(map[string]*routeGroup, len(kept))
-	add := func(name string, position int, h *hostMatch) {
+	add := func(name string, position int, h *ir.HostMatch) {
 		g := byName[name]
 		if g == nil {
-			if g = kept[name]; g == nil {
+			g = kept[name]
+			if g == nil {
 				g = &routeGroup{name: name}
 			}
 			byName[name], groups = g, append(groups, g)
@@ -167,20 +171,21 @@ func (t *table) groupRoutes(list routeList, kept map[string]*routeGroup) (groups
 			return
 		}
 		g.positions = append(g.positions, position)
-		if t.config.IgnorePort || h.possible&withoutPort != 0 {
+		if t.config.IgnorePort || h.Possible&ir.WithoutPort != 0 {
 			g.addPort("")
 		}
-		if !t.config.IgnorePort && h.port != "" {
-			g.addPort(h.port)
+		if !t.config.IgnorePort && h.Port != "" {
+			g.addPort(h.Port)
 		}
 	}
 	for i, info := range list.infos {
 		h := &info.host
-		if isWildcard(h.name) && h.port != "" && !t.config.IgnorePort { // no domain has a wildcard for both the name and the port
+		if isWildcard(h.Name) && h.Port != "" && !t.config.IgnorePort { // no domain has a wildcard for both the name and the port
 			h = &unknownHost
 		}
-		if add(h.name, i, h); h.dot {
-			add(h.name+".", i, h)
+		add(h.Name, i, h)
+		if h.Dot {
+			add(h.Name+".", i, h)
 		}
 	}
 	return groups, byName
@@ -214,7 +219,8 @@ func (t *table) assignDomains(g *routeGroup, v *ir.VirtualHost) {
 		return
 	}
 	for _, port := range g.ports {
-		if take(g.name + port); port != anyPort {
+		take(g.name + port)
+		if port != ir.AnyPort {
 			continue
 		}
 		// Envoy prefers all of these to "name:*".
@@ -251,11 +257,11 @@ func (t *table) newMember(name string, domains []string) *member {
 	for _, d := range domains {
 		switch {
 		case t.config.IgnorePort:
-			m.ports = allPorts
+			m.ports = ir.AllPorts
 		case strings.Contains(d, ":"):
-			m.ports |= withPort
+			m.ports |= ir.WithPort
 		default:
-			m.ports |= withoutPort
+			m.ports |= ir.WithoutPort
 		}
 	}
 	return m
@@ -275,11 +281,11 @@ func (l *Layout) ownRoutes(list routeList, positions []int, m *member) []placedR
 		if !info.mayMatch(m.name, m.ports) {
 			continue
 		}
-		var certain portSet
-		if info.host.names(m.name) {
-			certain = info.host.certain
+		var certain ir.PortSet
+		if isForName(&info.host, m.name) {
+			certain = info.host.Certain()
 		}
-		if certain == withPort {
+		if certain == ir.WithPort {
 			if i := slices.IndexFunc(own[pending:], func(p placedRoute) bool { return l.areTwins(p.route, r) }); i >= 0 {
 				own[pending+i].stripped = true
 				pending += i + 1
@@ -287,7 +293,7 @@ func (l *Layout) ownRoutes(list routeList, positions []int, m *member) []placedR
 			}
 		}
 		own = append(own, placedRoute{position: at, route: r, stripped: m.ports&^certain == 0})
-		if certain != withoutPort {
+		if certain != ir.WithoutPort {
 			pending = len(own)
 		}
 	}

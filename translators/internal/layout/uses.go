@@ -30,10 +30,12 @@ func (u *routeUses) count(routes []*ir.Route, delta, frequent int, hashOf func(*
 		if n >= frequent {
 			u.copies, u.frequent = u.copies-n, u.frequent-1
 		}
-		if n += delta; n >= frequent {
+		n += delta
+		if n >= frequent {
 			u.copies, u.frequent = u.copies+n, u.frequent+1
 		}
-		if u.byHash[hash] = n; n == 0 {
+		u.byHash[hash] = n
+		if n == 0 {
 			delete(u.byHash, hash)
 		}
 	}
@@ -74,7 +76,10 @@ func withPolicies(hash uint64, r *ir.Route) uint64 {
 func changedHosts(before, after []*ir.VirtualHost) iter.Seq2[*ir.VirtualHost, int] {
 	return func(yield func(*ir.VirtualHost, int) bool) {
 		for old, now := range changes(before, after, func(v *ir.VirtualHost) string { return v.Name }) {
-			if old != nil && !yield(old, -1) || now != nil && !yield(now, 1) {
+			if old != nil && !yield(old, -1) {
+				return
+			}
+			if now != nil && !yield(now, 1) {
 				return
 			}
 		}
@@ -89,7 +94,7 @@ func changes[Node any](before, after []*Node, name func(*Node) string) iter.Seq2
 			switch {
 			case len(before) > 0 && len(after) > 0 && (before[0] == after[0] || name(before[0]) == name(after[0])):
 				old, now, before, after = before[0], after[0], before[1:], after[1:]
-			case len(after) == 0 || len(before) > 0 && name(before[0]) < name(after[0]):
+			case len(after) == 0, len(before) > 0 && name(before[0]) < name(after[0]):
 				old, before = before[0], before[1:]
 			default:
 				now, after = after[0], after[1:]

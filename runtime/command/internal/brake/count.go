@@ -38,7 +38,8 @@ func count(before, after *translators.Result) (w withdrawal) {
 	places, lost := map[routeID]int{}, map[routeID]int{}
 	for pair, n := range pairs {
 		for _, r := range pair[0].routes {
-			if places[r.id] += n; !pair[1].serves(r) {
+			places[r.id] += n
+			if !pair[1].serves(r) {
 				lost[r.id] += n
 			}
 		}
@@ -167,28 +168,36 @@ func (x *routing) chainTable(c *ir.FilterChain) *routeTable {
 
 func (x *routing) hostTable(v *ir.VirtualHost, emitted func(*ir.Route) bool) *routeTable {
 	t := &routeTable{}
-	closed := map[string][]*ir.Match{} // the matches of earlier error responses, by path
-	for _, r := range v.Routes {
-		hides := func(m *ir.Match) bool { return m.Covers(&r.Match) }
-		switch {
-		case r.Rejects():
-			closed[r.Match.Path] = append(closed[r.Match.Path], onDomains(r.Match, v.Domains))
-		case r.Own || !emitted(r) || slices.ContainsFunc(closed[r.Match.Path], hides) || slices.ContainsFunc(closed["/"], hides):
-		default:
-			if served := x.identify(r); served != nil {
-				t.routes = append(t.routes, served)
-			}
+	routes := ir.Replace(v.Routes, func(r *ir.Route) *ir.Route { return onAllDomains(r, v.Domains) })
+	rejections := ir.NewShadowSearch(&ir.VirtualHost{Domains: v.Domains, Routes: routes}, true, (*ir.Route).Rejects)
+	for i, r := range routes {
+		if r.Rejects() || r.Own || !emitted(r) {
+			continue
+		}
+		if closedBy, _ := rejections.Find(i); closedBy != nil {
+			continue
+		}
+		if served := x.identify(r); served != nil {
+			t.routes = append(t.routes, served)
 		}
 	}
 	return t
 }
 
-// onDomains returns m without the conditions that name one of the domains.
-func onDomains(m ir.Match, domains []string) *ir.Match {
-	m.Headers = slices.DeleteFunc(slices.Clone(m.Headers), func(v ir.ValueMatch) bool {
-		return v.Name == ":authority" && v.Kind == ir.ValueExact && !v.Invert && slices.Contains(domains, v.Value)
+// onAllDomains widens an error response for one of the domains to all of them, because they share one routeTable.
+func onAllDomains(r *ir.Route, domains []string) *ir.Route {
+	if !r.Rejects() {
+		return r
+	}
+	wide := *r
+	wide.Match.Headers = slices.DeleteFunc(slices.Clone(r.Match.Headers), func(c ir.ValueMatch) bool {
+		if c.Name != ir.HostHeader || c.Invert {
+			return false
+		}
+		h := c.Host()
+		return h.Exact() && h.Port != ir.AnyPort && slices.Contains(domains, h.Name+h.Port)
 	})
-	return &m
+	return &wide
 }
 
 // identify returns nil for a route that Chancery adds, such as a probe.
