@@ -9,9 +9,12 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/serving"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
 )
 
 func (a *app) checkCommand() *cobra.Command {
@@ -104,5 +107,19 @@ func (a *app) check(ctx context.Context, paths, basePolicies []string) (*checkRe
 	if err != nil {
 		return nil, err
 	}
+	a.noteUnreachable(r)
 	return &checkResult{diagnostics: r.Diagnostics, coverage: a.coverage(r), timings: t}, nil
+}
+
+// noteUnreachable adds the notes on routes that receive no requests. The server reports those in each route's status instead.
+func (a *app) noteUnreachable(r *translators.Result) {
+	coverage := a.newCoverageCounter(r)
+	notes := serving.NewExplainer(r).Unreachable(func(o *snapshot.Object) bool {
+		coverage.count(o)
+		return coverage.checked[o.Ref]
+	})
+	if len(notes) > 0 {
+		evaluate.Locate(notes, r.Snapshot)
+		r.Diagnostics = snapshot.SortDiagnostics(slices.Concat(r.Diagnostics, notes))
+	}
 }

@@ -38,11 +38,13 @@ func (a *app) compileBaseline(ctx context.Context, paths, basePolicies []string)
 	if err != nil {
 		return nil, err
 	}
+	a.noteUnreachable(base)
 	head, validating, err := a.evaluate(ctx, a.config(), sides[1], false)
 	if err != nil {
 		return nil, err
 	}
 	t.record(head, validating)
+	a.noteUnreachable(head)
 	found := baseline.Unexcused(baseline.Revision{Result: base, Paths: a.input.Baseline}, baseline.Revision{Result: head, Paths: paths})
 	note := "the baseline excuses " + report.Count(len(head.Diagnostics)-len(found), "diagnostic")
 	if a.settings.Policies != "" && len(basePolicies) == 0 {

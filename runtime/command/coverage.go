@@ -28,10 +28,14 @@ type coverageCounter struct {
 	skipped map[snapshot.Ref]int
 }
 
+func (a *app) newCoverageCounter(r *translators.Result) *coverageCounter {
+	front := a.config().FrontEnd()
+	return &coverageCounter{front, ingress.New(front), front.Options(), a.settings.Knative, snapshot.NewView(r.Snapshot), map[snapshot.Ref]bool{}, map[snapshot.Ref]int{}}
+}
+
 // coverage returns how much of its input a result has checked.
 func (a *app) coverage(r *translators.Result) *report.Coverage {
-	front := a.config().FrontEnd()
-	c := coverageCounter{front, ingress.New(front), front.Options(), a.settings.Knative, snapshot.NewView(r.Snapshot), map[snapshot.Ref]bool{}, map[snapshot.Ref]int{}}
+	c := a.newCoverageCounter(r)
 	out := &report.Coverage{SkippedClasses: []report.SkippedClass{}}
 	for _, kind := range r.Snapshot.Kinds() {
 		out.Objects += r.Snapshot.Len(kind)
@@ -105,7 +109,8 @@ func (c *coverageCounter) countGenerated(r *translators.Result) {
 					continue
 				}
 				custom := !api.Known(ref.GroupKind()) && r.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name) != nil
-				if custom || ref.IsRoute() && r.Admitted.Get(ref.GroupKind(), ref.Namespace, ref.Name) != nil {
+				admittedRoute := ref.IsRoute() && r.Admitted.Get(ref.GroupKind(), ref.Namespace, ref.Name) != nil
+				if custom || admittedRoute {
 					c.checked[ref] = true
 				}
 			}

@@ -55,13 +55,14 @@ func (d diagnostic) about() string {
 	return snapshot.Ref{Kind: d.Object.Kind, Namespace: d.Object.Namespace, Name: d.Object.Name}.String()
 }
 
-// parseDiagnostics leaves out those about the cluster connection and the serving Envoy, which only a server has.
+// parseDiagnostics leaves out those about the cluster connection and the serving Envoy, which only a server has, and the notes on
+// unreachable routes, which only check prints.
 func parseDiagnostics(text string) []diagnostic {
 	var doc struct{ Diagnostics []diagnostic }
 	json.Unmarshal([]byte(text), &doc) // no diagnostics never equal the expected ones
 	slices.SortFunc(doc.Diagnostics, func(a, b diagnostic) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	return slices.DeleteFunc(doc.Diagnostics, func(d diagnostic) bool {
-		return strings.HasPrefix(d.Code, "CH-RUN-") || strings.HasPrefix(d.Code, "CH-KUBE-")
+		return strings.HasPrefix(d.Code, "CH-RUN-") || strings.HasPrefix(d.Code, "CH-KUBE-") || d.Code == "CH-LINK-036"
 	})
 }
 

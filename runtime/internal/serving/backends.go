@@ -102,9 +102,14 @@ func (t *Tracker) hasEndpoints(c *ir.Cluster) bool {
 	}
 	for o := range t.result.Admitted.EndpointSlices(c.Namespace, c.Service) {
 		slice, ok := o.Spec.(*snapshot.EndpointSlice)
-		if ok && slices.ContainsFunc(slice.Endpoints, func(e snapshot.Endpoint) bool { return e.Ready || e.Serving && e.Terminating }) {
+		if ok && slices.ContainsFunc(slice.Endpoints, acceptsRequests) {
 			return true
 		}
 	}
 	return false
+}
+
+func acceptsRequests(e snapshot.Endpoint) bool {
+	isDraining := e.Serving && e.Terminating
+	return e.Ready || isDraining
 }

@@ -67,7 +67,7 @@ func (e *Explainer) Request(trace *simulator.Trace) []string {
 				c = t.listeners.closedHosts[slices.MaxFunc(domains, func(a, b string) int { return len(a) - len(b) })]
 			}
 			found.add("", t.describe(route, failure{cause: c}))
-		case o.Matched != nil && isClosed(o.Matched) && o.Matched.Name != ir.AmbiguousRouteName:
+		case o.Matched != nil && failsClosed(o.Matched) && o.Matched.Name != ir.AmbiguousRouteName:
 			found.add("", t.describe(route, failure{cause: closedCause(o.Matched)}))
 		}
 		for _, share := range o.Clusters {
@@ -83,8 +83,11 @@ func (e *Explainer) Request(trace *simulator.Trace) []string {
 // request, or else "". The Service in front of Envoy may map the default port to either listener.
 func (e *Explainer) otherListener(trace *simulator.Trace) string {
 	r := trace.Request
-	isDefaultPort := r.Port == 80 && !r.TLS || r.Port == 443 && r.TLS
-	if !isDefaultPort || trace.Listener == nil {
+	defaultPort := 80
+	if r.TLS {
+		defaultPort = 443
+	}
+	if int(r.Port) != defaultPort || trace.Listener == nil {
 		return ""
 	}
 	for _, l := range e.t.program.Listeners {

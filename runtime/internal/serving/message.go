@@ -87,7 +87,12 @@ func (t *Tracker) describe(reader snapshot.Ref, f failure) string {
 	if f.path != "" {
 		subject += " for " + f.path
 	}
-	if f.reason == Shadowed {
+	switch {
+	case f.reason == NotAttached:
+		return subject + " never arrive, because none of the route's Hosts receives the host and port that it matches"
+	case f.reason == Shadowed && f.partial:
+		return fmt.Sprintf("%s go to %s, which takes precedence unless the Host header has a port", subject, t.name(reader, f.by))
+	case f.reason == Shadowed:
 		return fmt.Sprintf("%s go to %s, which takes precedence", subject, t.name(reader, f.by))
 	}
 	if f.domain != "" {
@@ -126,7 +131,8 @@ func (t *Tracker) mayName(reader snapshot.Ref, namespace string) bool {
 		return true
 	}
 	own, other := grants.Owner(reader.Namespace), grants.Owner(namespace)
-	return own.Platform || other.Platform || own == other && (own.Tenant == nil || own.Tenant.Name != "")
+	sameOwner := own == other && (own.Tenant == nil || own.Tenant.Name != "")
+	return own.Platform || other.Platform || sameOwner
 }
 
 const otherTenant = "an object of another tenant"

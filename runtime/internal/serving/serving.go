@@ -100,7 +100,7 @@ func (t *Tracker) Problem(o *snapshot.Object) Problem {
 		}
 	}
 	if !u.served && found.reason == "" {
-		found.add(NotAttached, "no listener forwards its requests (check that a Listener selects its Host, and that the Host does not only redirect or reject them)")
+		found.add(NotAttached, notForwardedMessage+" ("+notForwardedHelp+")")
 	}
 	if found.reason == "" {
 		return Problem{}
@@ -120,6 +120,8 @@ type usage struct {
 	// served means that some request reaches an action of the object.
 	served   bool
 	failures []failure
+	// unreachable are the failures of the paths that are shadowed, or have no domain, in every table.
+	unreachable []failure
 	// clusters are the backends of the served requests, sorted by name.
 	clusters []*ir.Cluster
 	// hostnames is set for an object with HTTP routes other than ACME challenges, which a closed host still serves.
@@ -142,7 +144,7 @@ type cause struct {
 	by snapshot.Ref
 	// status is the response, or 0 if there is none.
 	status uint32
-	// partial means that the route still serves some requests there.
+	// partial means that the route still serves some requests there. For a shadowed route, those have a port in their Host header.
 	partial bool
 	// domain is the host that is closed or on which the route is shadowed.
 	domain string
@@ -155,7 +157,9 @@ const noteWasm = "a Wasm module has failed"
 func (t *Tracker) usage(o *snapshot.Object) usage {
 	u := t.tables.usage(o, t.program)
 	if streams, ok := t.listeners.streams[o.Ref]; ok {
-		u = usage{u.served || streams.served, slices.Concat(u.failures, streams.failures), slices.Concat(u.clusters, streams.clusters), u.hostnames}
+		u.served = u.served || streams.served
+		u.failures = slices.Concat(u.failures, streams.failures)
+		u.clusters = slices.Concat(u.clusters, streams.clusters)
 	}
 	return u
 }

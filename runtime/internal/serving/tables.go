@@ -3,7 +3,6 @@ package serving
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -31,10 +30,29 @@ type tableKey struct {
 // table is an evaluated list of routes.
 type table struct {
 	entrance
-	// domain is the first domain of the first virtual host with the list.
-	domain   string
-	routes   []*ir.Route
-	failures []routeFailure
+	routes []*ir.Route
+	// hosts are those for which the failures hold. An update collects the current ones in nextHosts.
+	hosts, nextHosts tableHosts
+	failures         []routeFailure
+}
+
+// tableHosts describes the requests of all virtual hosts that share a list of routes.
+type tableHosts struct {
+	domains    []string
+	ignorePort bool
+}
+
+func (h *tableHosts) add(c *ir.RouteConfig, v *ir.VirtualHost) {
+	h.ignorePort = h.ignorePort || c.IgnorePort
+	if h.domains == nil { // most lists have one virtual host, and need no copy
+		h.domains = slices.Clip(v.Domains)
+	} else if !slices.Equal(h.domains, v.Domains) {
+		h.domains = append(h.domains, v.Domains...)
+	}
+}
+
+func (h *tableHosts) equal(other tableHosts) bool {
+	return h.ignorePort == other.ignorePort && slices.Equal(h.domains, other.domains)
 }
 
 type routeFailure struct {
@@ -63,6 +81,7 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 		now, before *table
 	}
 	var changes []change
+	kept := make([]*table, 0, len(x.byKey))
 	unused, previous := make(map[*table]bool, len(x.byKey)), x.byName
 	for _, t := range x.byKey {
 		unused[t] = true
@@ -77,20 +96,32 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 			name, key := tableName{c.Name, v.Name}, tableKey{&v.Routes[0], len(v.Routes), entranceOf(c, v)}
 			t := byKey[key]
 			if t == nil {
-				if t = x.byKey[key]; t != nil && t.domain == v.Domains[0] {
+				t = x.byKey[key]
+				if t != nil {
+					t.nextHosts = tableHosts{}
+					kept = append(kept, t)
 					delete(unused, t)
 				} else {
-					t = &table{entrance: key.entrance, domain: v.Domains[0], routes: v.Routes}
+					t = &table{entrance: key.entrance, routes: v.Routes}
 					changes = append(changes, change{t, previous[name]})
 				}
 				byKey[key] = t
 			}
+			t.nextHosts.add(c, v)
 			x.byName[name] = t
 		}
 	}
 	x.byKey = byKey
+	for _, t := range kept {
+		if !t.hosts.equal(t.nextHosts) { // a new domain can make a shadowed route reachable
+			x.replace(t, &table{})
+			t.failures = nil
+			changes = append(changes, change{now: t})
+		}
+	}
 	for _, c := range changes {
-		if !unused[c.before] || c.before.entrance != c.now.entrance || c.before.domain != c.now.domain {
+		c.now.hosts = c.now.nextHosts
+		if !unused[c.before] || c.before.entrance != c.now.entrance || !c.before.hosts.equal(c.now.hosts) {
 			c.before = &table{}
 		}
 		delete(unused, c.before)
@@ -104,25 +135,33 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 // replace evaluates the routes of a new table that its differences from the old one can affect, and updates the counts.
 func (x *tables) replace(old, now *table) {
 	scope := changedPaths(old.routes, now.routes)
-	var earlier matchIndex
+	// Only the routes in the scope and those that may cover them take part in the search.
+	host := &ir.VirtualHost{Domains: now.hosts.domains}
+	closers := map[int]*ir.Route{}
 	var closer *ir.Route
 	for _, r := range now.routes {
-		key := pathKey(r)
-		if scope.affects(key) && len(r.Origins) > 0 {
-			x.evaluated++
-			x.count(r, 1)
-			if c := now.evaluate(r, earlier.firstCovering(r, key), closer); c.reason != "" {
-				now.failures = append(now.failures, routeFailure{r, c})
-				x.countFailure(routeFailure{r, c}, 1)
+		if scope.needs(pathKey(r)) {
+			if closer != nil {
+				closers[len(host.Routes)] = closer
 			}
-		}
-		if scope.needs(key) {
-			earlier.add(r, key)
+			host.Routes = append(host.Routes, r)
 		}
 		if isCloser(r) {
 			closer = r
 		} else if len(r.Origins) > 0 {
 			closer = nil
+		}
+	}
+	search := ir.NewShadowSearch(host, now.hosts.ignorePort, func(*ir.Route) bool { return true })
+	search.Assume = isProbeExclusion
+	for i, r := range host.Routes {
+		if len(r.Origins) > 0 && scope.affects(pathKey(r)) {
+			x.evaluated++
+			x.count(r, 1)
+			if c := now.evaluate(r, search, i, closers[i]); c.reason != "" {
+				now.failures = append(now.failures, routeFailure{r, c})
+				x.countFailure(routeFailure{r, c}, 1)
+			}
 		}
 	}
 	for _, f := range old.failures {
@@ -139,27 +178,38 @@ func (x *tables) replace(old, now *table) {
 	}
 }
 
-// evaluate returns the cause that keeps a route from serving. covering is the first earlier route that matches all its requests,
-// and closer a route that the evaluator inserted to close some of them. Both may be nil.
-func (t *table) evaluate(r, covering, closer *ir.Route) cause {
+// evaluate returns the cause that keeps a route from serving. position is its place in the search. closer is a route that the
+// evaluator inserted to close some of its requests, or nil.
+func (t *table) evaluate(r *ir.Route, search *ir.ShadowSearch, position int, closer *ir.Route) cause {
 	switch {
 	case isHTTPSRedirect(r):
 		return cause{}
 	case t.blocked.reason != "":
 		return t.blocked
-	case covering != nil && len(covering.Origins) == 0 && isClosed(covering):
-		return closedCause(covering)
-	case covering != nil:
-		return cause{reason: Shadowed, by: cmp.Or(covering.Origins...), domain: t.domain}
-	case isClosed(r):
+	case search.Ports(r) == 0: // the linker puts a Mapping with host_regex on every Host
+		return cause{reason: NotAttached}
+	}
+	covering, whole := search.Find(position)
+	switch {
+	case whole:
+		return t.coveredBy(covering)
+	case failsClosed(r):
 		return closedCause(r)
 	}
-	if c := brokenGuard(t.guarded, r); c.reason != "" || closer == nil {
-		return c
+	c := brokenGuard(t.guarded, r)
+	if takesSome := cmp.Or(covering, closer); c.reason == "" && takesSome != nil {
+		c = t.coveredBy(takesSome)
+		c.partial = true
 	}
-	c := closedCause(closer)
-	c.partial = true
 	return c
+}
+
+// coveredBy returns the cause for a route whose requests go to an earlier route.
+func (t *table) coveredBy(earlier *ir.Route) cause {
+	if len(earlier.Origins) == 0 && failsClosed(earlier) {
+		return closedCause(earlier)
+	}
+	return cause{reason: Shadowed, by: cmp.Or(earlier.Origins...), domain: t.hosts.domains[0]}
 }
 
 func isHTTPSRedirect(r *ir.Route) bool { return r.Own && r.Redirect != nil }
@@ -167,11 +217,7 @@ func isHTTPSRedirect(r *ir.Route) bool { return r.Own && r.Redirect != nil }
 // isCloser reports whether the evaluator inserted the route to close requests of the route that follows it.
 func isCloser(r *ir.Route) bool { return r.Name == ir.ClosedCluster }
 
-// isClosed distinguishes the responses of Chancery's stages from the fixed responses that users configure.
-func isClosed(r *ir.Route) bool {
-	d := r.Direct
-	return d != nil && !d.FromPolicy && d.Body == "" && (d.Status == 500 || d.Status == 503 || d.Status == 403 && r.Own)
-}
+func failsClosed(r *ir.Route) bool { return r.Blocking() == ir.FailedClosed }
 
 func closedCause(r *ir.Route) cause {
 	return cause{reason: Closed, by: cmp.Or(r.Policies...), status: r.Direct.Status}
@@ -183,7 +229,8 @@ func (x *tables) count(r *ir.Route, delta int) {
 		n = &routeCount{}
 		x.routes[r] = n
 	}
-	if n.tables += delta; n.tables == 0 {
+	n.tables += delta
+	if n.tables == 0 {
 		delete(x.routes, r)
 	}
 	for _, ref := range participants(r) {
@@ -192,7 +239,8 @@ func (x *tables) count(r *ir.Route, delta int) {
 			o = &objectRoutes{routes: map[*ir.Route]*routeCount{}}
 			x.objects[ref] = o
 		}
-		if o.routes[r], o.usage = n, nil; n.tables == 0 {
+		o.routes[r], o.usage = n, nil
+		if n.tables == 0 {
 			delete(o.routes, r)
 		}
 		if len(o.routes) == 0 {
@@ -207,7 +255,8 @@ func (x *tables) countFailure(f routeFailure, delta int) {
 	if n.failures == nil {
 		n.failures = map[cause]int{}
 	}
-	if n.failures[f.cause] += delta; n.failures[f.cause] == 0 {
+	n.failures[f.cause] += delta
+	if n.failures[f.cause] == 0 {
 		delete(n.failures, f.cause)
 	}
 }
@@ -221,75 +270,4 @@ func participants(r *ir.Route) []ir.Origin {
 		}
 	}
 	return refs
-}
-
-func (x *tables) usage(o *snapshot.Object, p *ir.Program) usage {
-	routes := x.objects[o.Ref]
-	if routes == nil {
-		return usage{}
-	}
-	if routes.usage == nil {
-		routes.usage = summarize(o, routes.routes, p)
-	}
-	return *routes.usage
-}
-
-// summarize combines the routes of an object over all tables.
-func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount, p *ir.Program) *usage {
-	type rule struct{ name, path string }
-	var u usage
-	var hasOwnRoute, isPassive bool
-	served, shadowed := map[rule]bool{}, map[failure][]rule{}
-	for r, n := range routes {
-		if isHTTPSRedirect(r) {
-			continue
-		}
-		if !slices.Contains(r.Origins, o.Ref) { // a canary with weight 0, or a shadow Mapping
-			isPassive = true
-			continue
-		}
-		hasOwnRoute = true
-		if u.hostnames == nil && !ir.IsChallengePath(r.Match.Path) {
-			u.hostnames = hostnames(o)
-		}
-		serving := n.tables
-		for c, tables := range n.failures {
-			if !c.partial {
-				serving -= tables
-			}
-			switch f := (failure{c, r.Match.Path}); {
-			case c.reason != Shadowed:
-				u.failures = append(u.failures, f)
-			case c.by != o.Ref:
-				shadowed[f] = append(shadowed[f], rule{r.Name, r.Match.Path})
-			}
-		}
-		if serving > 0 {
-			u.served, served[rule{r.Name, r.Match.Path}] = true, true
-			if r.Forward != nil {
-				u.clusters = appendClusters(u.clusters, p, r.Forward.Clusters)
-			}
-		}
-	}
-	u.served = u.served || isPassive && !hasOwnRoute
-	// A route for a wildcard host is meant to yield to the routes of narrower hosts.
-	for f, rules := range shadowed {
-		everywhere := slices.ContainsFunc(rules, func(r rule) bool { return !served[r] })
-		if everywhere || !strings.Contains(f.domain, "*") && slices.Contains(u.hostnames, f.domain) {
-			u.failures = append(u.failures, f)
-		}
-	}
-	slices.SortFunc(u.failures, compareFailures)
-	slices.SortFunc(u.clusters, func(a, b *ir.Cluster) int { return strings.Compare(a.Name, b.Name) })
-	u.failures, u.clusters = slices.Compact(u.failures), slices.Compact(u.clusters)
-	return &u
-}
-
-func appendClusters(list []*ir.Cluster, p *ir.Program, targets []ir.WeightedCluster) []*ir.Cluster {
-	for _, target := range targets {
-		if c := ir.Find(p.Clusters, target.Cluster); c != nil {
-			list = append(list, c)
-		}
-	}
-	return list
 }

@@ -1,0 +1,133 @@
+package serving
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func (x *tables) usage(o *snapshot.Object, p *ir.Program) usage {
+	routes := x.objects[o.Ref]
+	if routes == nil {
+		return usage{}
+	}
+	if routes.usage == nil {
+		routes.usage = summarize(o, routes.routes, p)
+	}
+	return *routes.usage
+}
+
+// ruleID groups the routes that are made from one path of an object.
+type ruleID struct{ name, path string }
+
+// ruleUsage is what all tables do with the routes of one ruleID.
+type ruleUsage struct {
+	// served means that some request is served, and unshadowed that this takes no extra port in the Host header.
+	served, unshadowed bool
+	// attached means that some table has a domain for the rule.
+	attached bool
+	// shadows are the causes with the reason Shadowed, other than the object itself.
+	shadows []cause
+}
+
+// summarize combines the routes of an object over all tables.
+func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount, p *ir.Program) *usage {
+	var u usage
+	var isPassive bool
+	rules := map[ruleID]ruleUsage{}
+	for r, n := range routes {
+		if isHTTPSRedirect(r) {
+			continue
+		}
+		if !slices.Contains(r.Origins, o.Ref) { // a canary with weight 0, or a shadow Mapping
+			isPassive = true
+			continue
+		}
+		if u.hostnames == nil && !ir.IsChallengePath(r.Match.Path) {
+			u.hostnames = hostnames(o)
+		}
+		id := ruleID{r.Name, r.Match.Path}
+		rule := rules[id]
+		for c := range n.failures {
+			switch {
+			case c.reason == NotAttached:
+			case c.reason != Shadowed:
+				u.failures = append(u.failures, failure{c, id.path})
+			case c.by != o.Ref:
+				rule.shadows = append(rule.shadows, c)
+			}
+		}
+		if n.hasTableWithout(func(c cause) bool { return !c.partial }) {
+			u.served, rule.served = true, true
+			if r.Forward != nil {
+				u.clusters = appendClusters(u.clusters, p, r.Forward.Clusters)
+			}
+		}
+		if !isPortTwin(r) && n.hasTableWithout(func(c cause) bool { return !c.partial || c.reason == Shadowed }) {
+			rule.unshadowed = true
+		}
+		rule.attached = rule.attached || n.hasTableWithout(func(c cause) bool { return c.reason == NotAttached })
+		rules[id] = rule
+	}
+	if isPassive && len(rules) == 0 {
+		u.served = true
+	}
+	for id, rule := range rules {
+		u.addRule(id.path, rule)
+	}
+	u.failures = append(u.failures, u.unreachable...)
+	slices.SortFunc(u.failures, compareFailures)
+	slices.SortFunc(u.clusters, func(a, b *ir.Cluster) int { return strings.Compare(a.Name, b.Name) })
+	u.failures, u.clusters = slices.Compact(u.failures), slices.Compact(u.clusters)
+	return &u
+}
+
+// hasTableWithout reports whether the route has none of the selected causes in some table.
+func (n *routeCount) hasTableWithout(selected func(cause) bool) bool {
+	remaining := n.tables
+	for c, tables := range n.failures {
+		if selected(c) {
+			remaining -= tables
+		}
+	}
+	return remaining > 0
+}
+
+// isPortTwin reports whether the route is the linker's second route of an Ingress path, for its host with any port.
+func isPortTwin(r *ir.Route) bool {
+	for _, h := range r.Match.RequiredHosts() {
+		if h.Certain() == ir.WithPort {
+			return true
+		}
+	}
+	return false
+}
+
+// addRule records the failures of a rule that depend on all tables.
+func (u *usage) addRule(path string, rule ruleUsage) {
+	if !rule.attached {
+		u.unreachable = append(u.unreachable, failure{cause{reason: NotAttached}, path})
+	}
+	for _, c := range rule.shadows {
+		// A route for a wildcard host is meant to yield to the routes of narrower hosts.
+		namesDomain := !strings.Contains(c.domain, "*") && slices.Contains(u.hostnames, c.domain)
+		switch {
+		case !rule.unshadowed:
+			c.partial = rule.served
+			u.unreachable = append(u.unreachable, failure{c, path})
+		case namesDomain:
+			u.failures = append(u.failures, failure{c, path})
+		}
+	}
+}
+
+func appendClusters(list []*ir.Cluster, p *ir.Program, targets []ir.WeightedCluster) []*ir.Cluster {
+	for _, target := range targets {
+		if c := ir.Find(p.Clusters, target.Cluster); c != nil {
+			list = append(list, c)
+		}
+	}
+	return list
+}
