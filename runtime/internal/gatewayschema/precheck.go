@@ -2,14 +2,17 @@ package gatewayschema
 
 import (
 	"reflect"
+	"regexp"
 	"slices"
+	"strings"
 	"sync"
 
+	celgo "github.com/google/cel-go/cel"
 	"github.com/google/cel-go/common/types"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema"
 	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel"
-	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/cel/model"
-	celconfig "k8s.io/apiserver/pkg/apis/cel"
+	"k8s.io/apiextensions-apiserver/pkg/apiserver/schema/listtype"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apiserver/pkg/cel/common"
 	"k8s.io/apiserver/pkg/cel/environment"
 	"k8s.io/kube-openapi/pkg/validation/spec"
@@ -20,37 +23,65 @@ import (
 // The API server's validators rebuild their view of the schema for every field of every object. The prechecks run the same
 // library code on a view that is built once. They only accept: a value that fails goes to the validators for its errors.
 
-// schemaPrecheck returns a function that reports whether a value satisfies the schema.
-func schemaPrecheck(s spec.Schema) func(any) bool {
+// schemaPrecheck returns a function that adds the defaults to a value and reports whether it satisfies the schema, which s and
+// structural both describe. It fails for the values that an API server prunes first: nulls and unknown fields.
+func schemaPrecheck(s spec.Schema, structural schema.Structural) func(any) bool {
 	build := sync.OnceValue(func() func(any) bool {
-		var items func(any) bool
-		if s.Items != nil && s.Items.Schema != nil {
-			items, s.Items = schemaPrecheck(*s.Items.Schema), nil
+		children := func(any) bool { return true }
+		switch {
+		case structural.Items != nil:
+			children = itemsPrecheck(s, structural)
+		case len(structural.Properties) > 0:
+			children = propertiesPrecheck(s, structural)
 		}
-		properties := map[string]func(any) bool{}
-		if s.AdditionalProperties == nil {
-			for name, property := range s.Properties {
-				properties[name] = schemaPrecheck(property)
-			}
-			s.Properties = nil
-		}
+		s.Items, s.Properties = nil, nil
 		own := nodePrecheck(s)
-		return func(value any) bool {
-			valid := own(value)
-			switch value := value.(type) {
-			case []any:
-				for _, item := range value {
-					valid = valid && (items == nil || items(item))
-				}
-			case map[string]any:
-				for name, member := range value {
-					valid = valid && (properties[name] == nil || properties[name](member))
-				}
-			}
-			return valid
-		}
+		// The children come first, because a default can supply a required field.
+		return func(value any) bool { return value != nil && children(value) && own(value) }
 	})
 	return func(value any) bool { return build()(value) }
+}
+
+func itemsPrecheck(s spec.Schema, structural schema.Structural) func(any) bool {
+	isValid := schemaPrecheck(*s.Items.Schema, *structural.Items)
+	// The library looks for duplicates only in the fields of an object.
+	wrapper := &schema.Structural{Properties: map[string]schema.Structural{"list": {Extensions: structural.Extensions}}}
+	return func(value any) bool {
+		list, _ := value.([]any)
+		for _, item := range list {
+			if !isValid(item) {
+				return false
+			}
+		}
+		return len(list) < 2 || len(listtype.ValidateListSetsAndMaps(nil, wrapper, map[string]any{"list": value})) == 0
+	}
+}
+
+func propertiesPrecheck(s spec.Schema, structural schema.Structural) func(any) bool {
+	prechecks, defaults := map[string]func(any) bool{}, map[string]any{}
+	for name, property := range structural.Properties {
+		prechecks[name] = schemaPrecheck(s.Properties[name], property)
+		if property.Default.Object != nil {
+			defaults[name] = property.Default.Object
+		}
+	}
+	return func(value any) bool {
+		object, ok := value.(map[string]any)
+		if !ok {
+			return false
+		}
+		for name, fallback := range defaults {
+			if object[name] == nil {
+				object[name] = runtime.DeepCopyJSONValue(fallback)
+			}
+		}
+		for name, member := range object {
+			if isValid := prechecks[name]; isValid == nil || !isValid(member) {
+				return false
+			}
+		}
+		return true
+	}
 }
 
 // nodePrecheck is schemaPrecheck for a schema without children. Most objects and lists constrain only their required members or
@@ -78,25 +109,50 @@ func nodePrecheck(s spec.Schema) func(any) bool {
 
 // rulePrecheck returns a function that reports whether a new value satisfies the schema's own CEL rules, and at what cost.
 func rulePrecheck(s *schema.Structural, view common.Schema) func(any) (cost int64, ok bool) {
-	rules, err := cel.Compile(s, model.SchemaDeclType(s, false), celconfig.PerCallLimit,
-		environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion()), cel.StoredExpressionsEnvLoader())
+	program, err := conjunction(s)
 	return func(value any) (cost int64, ok bool) {
 		if err != nil || s.AdditionalProperties != nil { // the values of a map can have rules too
 			return 0, false
 		}
 		variables := map[string]any{cel.ScopedVarName: common.UnstructuredToVal(value, view)}
-		for _, rule := range rules {
-			if rule.Program == nil {
-				return 0, false
-			}
-			result, details, _ := rule.Program.Eval(variables) // an error is not true either
-			if result != types.True || details.ActualCost() == nil {
-				return 0, false
-			}
-			cost += int64(*details.ActualCost())
+		result, details, _ := program.Eval(variables) // an error is not true either
+		if result != types.True || details.ActualCost() == nil {
+			return 0, false
 		}
-		return cost, true
+		return int64(*details.ActualCost()), true
 	}
+}
+
+// conjunction returns one program for all of the schema's own rules. It skips type checking, which is half of the cost of
+// compiling them, and which the rules of a published CRD have passed.
+func conjunction(s *schema.Structural) (celgo.Program, error) {
+	terms := []string{"true"}
+	for _, rule := range s.XValidations {
+		onlyForUpdates := strings.Contains(rule.Rule, cel.OldScopedVarName) && rule.OptionalOldSelf == nil
+		if !onlyForUpdates {
+			terms = append(terms, "("+rule.Rule+")")
+		}
+	}
+	env := environment.MustBaseEnvSet(environment.DefaultCompatibilityVersion()).StoredExpressionsEnv()
+	parsed, issues := env.Parse(strings.Join(terms, " && "))
+	if issues.Err() != nil {
+		return nil, issues.Err()
+	}
+	return env.Program(parsed)
+}
+
+// plainPath matches paths such as /api/v1.2/, which have no escapes, no empty segments and no segments that start with a dot.
+var plainPath = regexp.MustCompile(`^(/[\w-][\w.-]*)*/?$`)
+
+// isPlainPathMatch reports whether an HTTPPathMatch is known to satisfy its rules. Most paths are unique, so the cache of a
+// ruleSet does not help with them.
+func isPlainPathMatch(value any) bool {
+	match, _ := value.(map[string]any)
+	if match["type"] == "Exact" || match["type"] == "PathPrefix" {
+		path, _ := match["value"].(string)
+		return path != "" && plainPath.MatchString(path)
+	}
+	return match["type"] == "RegularExpression"
 }
 
 // schemaView caches the children of a schema.

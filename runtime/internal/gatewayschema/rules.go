@@ -23,6 +23,8 @@ type ruleTree struct {
 	own        func() *ruleSet
 	items      *ruleTree
 	properties map[string]*ruleTree
+	// isPathMatch marks the field spec.rules.matches.path of an HTTPRoute.
+	isPathMatch bool
 }
 
 // extractRules moves the rules of s, its properties and its items into a tree. It returns nil if there are none.
@@ -47,9 +49,17 @@ func extractRules(s *schema.Structural) *ruleTree {
 	return t
 }
 
+// pathMatch returns the rules of HTTPPathMatch, given those of HTTPRoute.
+func (t *ruleTree) pathMatch() *ruleTree {
+	return t.properties["spec"].properties["rules"].items.properties["matches"].items.properties["path"]
+}
+
 // validate evaluates the rules for a value and subtracts their cost from the budget.
 func (t *ruleTree) validate(path *field.Path, value any, budget *int64) (errs field.ErrorList) {
 	if t == nil || value == nil || *budget < 0 {
+		return nil
+	}
+	if t.isPathMatch && isPlainPathMatch(value) {
 		return nil
 	}
 	if t.own != nil {

@@ -115,11 +115,14 @@ func load(file string) (*validator, error) {
 		return nil, err
 	}
 	v.rules = extractRules(v.structural)
+	if file == "HTTPRoute.v1.json" {
+		v.rules.pathMatch().isPathMatch = true
+	}
 	openAPI, converted, err := validation.NewSchemaValidator(&props)
 	if err != nil {
 		return nil, err
 	}
-	v.openAPI, v.precheck = openAPI, schemaPrecheck(*converted)
+	v.openAPI, v.precheck = openAPI, schemaPrecheck(*converted, *v.structural)
 	return v, nil
 }
 
@@ -148,15 +151,11 @@ func validate(o *snapshot.Object, doc []byte) (field.ErrorList, error) {
 	if err := json.Unmarshal(doc, &object); err != nil {
 		return nil, err
 	}
-	pruning.Prune(object, v.structural, true)
-	defaulting.PruneNonNullableNullsWithoutDefaults(object, v.structural)
-	defaulting.Default(object, v.structural)
+	delete(object, "status") // an API server ignores it on creation
 	meta := metav1.ObjectMeta{Name: o.Name, Namespace: o.Namespace, Labels: o.Labels, Annotations: o.Annotations}
-	errs := slices.Concat(
-		metavalidation.ValidateObjectMeta(&meta, o.Namespace != "", metavalidation.NameIsDNSSubdomain, field.NewPath("metadata")),
-		listtype.ValidateListSetsAndMaps(nil, v.structural, object))
+	errs := metavalidation.ValidateObjectMeta(&meta, o.Namespace != "", metavalidation.NameIsDNSSubdomain, field.NewPath("metadata"))
 	if !v.precheck(object) {
-		errs = append(errs, validation.ValidateCustomResource(nil, object, v.openAPI)...)
+		errs = append(errs, v.schemaErrors(object)...)
 	}
 	// The rules assume that required fields are present and that sizes are within their bounds.
 	if !slices.ContainsFunc(errs, func(e *field.Error) bool {
@@ -166,4 +165,12 @@ func validate(o *snapshot.Object, doc []byte) (field.ErrorList, error) {
 		errs = append(errs, v.rules.validate(nil, object, &budget)...)
 	}
 	return errs, nil
+}
+
+// schemaErrors prunes, defaults and validates an object with the API server's code.
+func (v *validator) schemaErrors(object map[string]any) field.ErrorList {
+	pruning.Prune(object, v.structural, true)
+	defaulting.PruneNonNullableNullsWithoutDefaults(object, v.structural)
+	defaulting.Default(object, v.structural)
+	return append(listtype.ValidateListSetsAndMaps(nil, v.structural, object), validation.ValidateCustomResource(nil, object, v.openAPI)...)
 }
