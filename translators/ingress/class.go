@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"encoding/json"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -63,33 +62,13 @@ func controllerOf(o *snapshot.Object, id string, v *snapshot.View) string {
 	return adopter(o, id, v)
 }
 
-// className returns spec.ingressClassName.
-func className(o *snapshot.Object) string {
-	if d := lastDecoded.Load(); d != nil && d.object == o && d.err == nil && d.spec.IngressClassName != nil {
-		return *d.spec.IngressClassName
-	}
-	var doc struct {
-		Spec struct {
-			IngressClassName string `json:"ingressClassName"`
-		} `json:"spec"`
-	}
-	if json.Unmarshal(o.Raw, &doc) != nil {
-		return "" // the finding is that of whoever reads the whole
-	}
-	return doc.Spec.IngressClassName
-}
-
 // classController returns the controller name of an IngressClass of this installation, or "". c may be nil.
 func classController(c *snapshot.Object, id string) string {
-	var doc struct {
-		Spec struct {
-			Controller string `json:"controller"`
-		} `json:"spec"`
-	}
-	if c == nil || !isFor(c, id) || json.Unmarshal(c.Raw, &doc) != nil {
+	controller, ok := declaredController(c)
+	if !ok || !isFor(c, id) {
 		return ""
 	}
-	if name := strings.ToLower(doc.Spec.Controller); name == chanceryController || name == emissaryController {
+	if name := strings.ToLower(controller); name == chanceryController || name == emissaryController {
 		return name
 	}
 	return ""

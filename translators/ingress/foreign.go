@@ -2,7 +2,6 @@ package ingress
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -28,14 +27,11 @@ func (f *FrontEnd) adoptedFrom(o *snapshot.Object, v *snapshot.View) string {
 	if !slices.Contains(f.options.AdoptIngressClasses, name) {
 		return ""
 	}
-	var class struct{ Spec struct{ Controller string } }
-	if c := v.Get(KindClass, "", name); c != nil {
-		_ = json.Unmarshal(c.Raw, &class) // An unreadable class counts as missing.
-	}
-	if class.Spec.Controller == chanceryController { // The class was handed over, so only its name shows the old controller.
+	controller, _ := declaredController(v.Get(KindClass, "", name)) // An unreadable class counts as missing.
+	if controller == chanceryController {                           // The class was handed over, so only its name shows the old controller.
 		return name
 	}
-	return cmp.Or(class.Spec.Controller, name)
+	return cmp.Or(controller, name)
 }
 
 // foreignScope returns the scope of an annotation that the adopted class' controller applies, and that no Wasm module does.

@@ -8,11 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync/atomic"
 
 	networking "k8s.io/api/networking/v1"
-	"k8s.io/api/networking/v1beta1"
-	"sigs.k8s.io/json"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
@@ -174,56 +171,6 @@ func (l *lowering) read() (*networking.IngressSpec, bool) {
 		l.warn(codeField, at, text+"; it has no effect", "correct or remove it")
 	}
 	return spec, true
-}
-
-// beta is the version before v1, of networking.k8s.io and of the group extensions before that.
-const beta = "v1beta1"
-
-// Spec returns the readable part of an Ingress' spec in version v1. The caller must not change it.
-func Spec(o *snapshot.Object) *networking.IngressSpec {
-	spec, _, _ := decode(o)
-	return cmp.Or(spec, &networking.IngressSpec{})
-}
-
-// decoded is the result of decode for an object.
-type decoded struct {
-	object *snapshot.Object
-	spec   *networking.IngressSpec
-	odd    []error
-	err    error
-}
-
-// lastDecoded is a cache, because the steps of one translation each need the spec.
-var lastDecoded atomic.Pointer[decoded]
-
-// decode reads the spec of an Ingress, which callers must not change. odd are the fields that no Ingress has.
-func decode(o *snapshot.Object) (spec *networking.IngressSpec, odd []error, err error) {
-	d := lastDecoded.Load()
-	if d == nil || d.object != o {
-		d = &decoded{object: o}
-		d.spec, d.odd, d.err = decodeVersion(o)
-		lastDecoded.Store(d)
-	}
-	return d.spec, d.odd, d.err
-}
-
-func decodeVersion(o *snapshot.Object) (spec *networking.IngressSpec, odd []error, err error) {
-	if strings.HasSuffix(o.APIVersion, "/"+beta) {
-		old := &v1beta1.IngressSpec{}
-		odd, err = strictly(o, old)
-		return of(old), odd, err
-	}
-	spec = &networking.IngressSpec{}
-	odd, err = strictly(o, spec)
-	return spec, odd, err
-}
-
-// strictly decodes the spec. The rest of the object is not read here.
-func strictly(o *snapshot.Object, spec any) (odd []error, err error) {
-	odd, err = json.UnmarshalStrict(o.Raw, &struct {
-		Spec any `json:"spec"`
-	}{spec})
-	return slices.DeleteFunc(odd, func(e error) bool { return !strings.Contains(e.Error(), `"spec`) }), err
 }
 
 // listening warns where there is no Listener at all: without one nothing is served, as in Emissary.

@@ -1,7 +1,6 @@
 package ingress
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
 
@@ -18,11 +17,8 @@ func (f *FrontEnd) isNginxClass(name string, v *snapshot.View) bool {
 	if !slices.Contains(f.options.AdoptIngressClasses, name) {
 		return false
 	}
-	var class struct{ Spec struct{ Controller string } }
-	if c := v.Get(KindClass, "", name); c == nil || json.Unmarshal(c.Raw, &class) != nil {
-		return true
-	}
-	return strings.Contains(class.Spec.Controller, "nginx") || class.Spec.Controller == chanceryController
+	controller, ok := declaredController(v.Get(KindClass, "", name))
+	return !ok || strings.Contains(controller, "nginx") || controller == chanceryController
 }
 
 // nginxDifferences affect every Ingress, so the migration report has each of them once. docs/ingress-nginx.md lists them too.

@@ -3,10 +3,9 @@ package references
 
 import (
 	"cmp"
+	"reflect"
 	"strconv"
 	"strings"
-
-	"github.com/go-json-experiment/json"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -14,14 +13,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
-var (
-	kindIngress      = snapshot.GroupKind{Group: "networking.k8s.io", Kind: "Ingress"}
-	kindIngressClass = snapshot.GroupKind{Group: "networking.k8s.io", Kind: "IngressClass"}
-	// kindResolver represents all three kinds of resolver.
-	kindResolver = v3alpha1.KindKubernetesServiceResolver
-)
+// kindResolver represents all three kinds of resolver.
+var kindResolver = v3alpha1.KindKubernetesServiceResolver
 
 // Reference is a field that names another object.
 type Reference struct {
@@ -83,8 +79,8 @@ var (
 			{path: "tls.frontend.default.validation.caCertificateRefs"},
 			{path: "tls.frontend.perPort.tls.validation.caCertificateRefs"},
 		},
-		kindIngress: {
-			{path: "ingressClassName", kind: kindIngressClass},
+		ingress.Kind: {
+			{path: "ingressClassName", kind: ingress.KindClass},
 			{path: "tls.secretName", kind: snapshot.KindSecret},
 			{path: "defaultBackend.service", kind: snapshot.KindService},
 			{path: "rules.http.paths.backend.service", kind: snapshot.KindService},
@@ -108,10 +104,10 @@ func Of(o *snapshot.Object) []Reference {
 	var out []Reference
 	spec := specOf(o)
 	for _, f := range referenceFields[o.GroupKind()] {
-		visit(spec, "spec", f.path, func(path string, value any) {
+		visit(spec, "spec", f.path, func(path string, value reflect.Value) {
 			to := snapshot.Ref{Group: f.kind.Group, Kind: cmp.Or(stringAt(value, "kind"), f.kind.Kind),
 				Namespace: cmp.Or(stringAt(value, "namespace"), o.Namespace), Name: cmp.Or(stringAt(value, ""), stringAt(value, "name"))}
-			visit(value, "", "group", func(_ string, group any) { to.Group, _ = group.(string) })
+			visit(value, "", "group", func(_ string, group reflect.Value) { to.Group = stringAt(group, "") })
 			switch dot := strings.LastIndexByte(to.Name, '.'); {
 			case f.dotted && f.kind == snapshot.KindService:
 				to.Name, to.Namespace = serviceName(to.Name, to.Namespace)
@@ -127,11 +123,11 @@ func Of(o *snapshot.Object) []Reference {
 }
 
 // portOf reads the port of a Gateway API or Ingress backend.
-func portOf(backend any) (port string) {
+func portOf(backend reflect.Value) (port string) {
 	for _, path := range []string{"port", "port.number"} {
-		visit(backend, "", path, func(_ string, v any) {
-			if number, ok := v.(float64); ok {
-				port = strconv.Itoa(int(number))
+		visit(backend, "", path, func(_ string, v reflect.Value) {
+			if v.CanInt() || v.CanFloat() {
+				port = strconv.FormatInt(v.Convert(reflect.TypeFor[int64]()).Int(), 10)
 			}
 		})
 	}
@@ -152,37 +148,6 @@ func serviceName(address, defaultNamespace string) (name, namespace string) {
 
 // Names returns the strings at a dotted path below an object's spec, through any lists.
 func Names(o *snapshot.Object, path string) (names []string) {
-	visit(specOf(o), "", path, func(_ string, name any) { names = append(names, stringAt(name, "")) })
+	visit(specOf(o), "", path, func(_ string, name reflect.Value) { names = append(names, stringAt(name, "")) })
 	return names
-}
-
-func specOf(o *snapshot.Object) any {
-	if m, ok := o.Spec.(*v3alpha1.MappingSpec); ok { // too numerous to decode again
-		return map[string]any{"service": m.Service, "tls": m.TLS, "resolver": m.Resolver}
-	}
-	var whole struct {
-		Spec any `json:"spec"`
-	}
-	_ = json.Unmarshal(o.Raw, &whole) // Raw is canonical JSON
-	return whole.Spec
-}
-
-// visit calls found for each value at a dotted path below value, which is at the field path "at".
-func visit(value any, at, path string, found func(at string, value any)) {
-	if list, ok := value.([]any); ok {
-		for i, item := range list {
-			visit(item, at+"["+strconv.Itoa(i)+"]", path, found)
-		}
-	} else if path == "" {
-		found(at, value)
-	} else if object, ok := value.(map[string]any); ok {
-		if name, rest, _ := strings.Cut(path, "."); object[name] != nil {
-			visit(object[name], at+"."+name, rest, found)
-		}
-	}
-}
-
-func stringAt(value any, path string) (s string) {
-	visit(value, "", path, func(_ string, v any) { s, _ = v.(string) })
-	return s
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
 var codeMisspelled = snapshot.Unresolved.Code("CH-FILE-030", "A reference is probably misspelled",
@@ -35,7 +36,7 @@ func targetKey(r snapshot.Ref) snapshot.Ref {
 	switch r.GroupKind() {
 	case v3alpha1.KindConsulResolver, v3alpha1.KindKubernetesEndpointResolver:
 		r.Kind = kindResolver.Kind
-	case kindResolver, v3alpha1.KindTLSContext, api.KindGatewayClass, kindIngressClass:
+	case kindResolver, v3alpha1.KindTLSContext, api.KindGatewayClass, ingress.KindClass:
 	default:
 		r.Name = r.Namespace + "/" + r.Name
 	}
