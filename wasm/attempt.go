@@ -110,7 +110,9 @@ func (a *attempt) load(ctx context.Context) (m *module, err error) {
 		return nil, fault.New(fault.Digest, "%s has %s; the configuration requires %s", a.spec.Source, a.digest, pinned)
 	}
 	a.enter(StageInspect)
-	if a.info, err = Inspect(artifact.Module); err != nil {
+	cachedMetered := h.cache.loadMetered(a.digest)
+	a.info, err = inspect(artifact.Module, a.digest, cachedMetered)
+	if err != nil {
 		return nil, err
 	}
 	manifest := a.info.Manifest
@@ -132,6 +134,9 @@ func (a *attempt) load(ctx context.Context) (m *module, err error) {
 	}
 
 	a.enter(StageCompile)
+	if cachedMetered == nil && guard == GuardFuel {
+		h.cache.storeMetered(a.digest, a.info.metered)
+	}
 	if m, err = h.build(ctx, a.spec, a.info, artifact.Module, guard); err != nil {
 		return nil, err
 	}

@@ -74,7 +74,7 @@ const maxUnusedAge = 30 * 24 * time.Hour
 // prune removes code and modules that have been unused for maxUnusedAge, such as replaced versions and the output of other versions
 // of the metering pass or wazero. A failed removal is retried at the next start.
 func (c *cache) prune(now time.Time) {
-	for _, pattern := range []string{"code/*/*", "modules/*"} {
+	for _, pattern := range []string{"code/*/*", "metered/*", "modules/*"} {
 		all, _ := filepath.Glob(filepath.Join(c.dir, pattern)) // the patterns are valid
 		for _, path := range all {
 			if info, err := os.Lstat(path); err == nil && now.Sub(info.ModTime()) > maxUnusedAge {

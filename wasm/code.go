@@ -94,7 +94,8 @@ func compile(ctx context.Context, info *Info, original []byte, guard Guard, page
 		return nil, fault.New(fault.Host, "%w", err)
 	}
 	// With a single worker, wazero ignores ctx during compilation.
-	c.compiled, err = c.runtime.CompileModule(experimental.WithCompilationWorkers(ctx, 2), binary)
+	workers := max(2, experimental.GetCompilationWorkers(ctx))
+	c.compiled, err = c.runtime.CompileModule(experimental.WithCompilationWorkers(ctx, workers), binary)
 	switch ended := errors.Is(err, context.DeadlineExceeded) || errors.Is(err, context.Canceled); {
 	case ended && errors.Is(context.Cause(ctx), context.DeadlineExceeded):
 		return nil, fault.New(fault.CompileTime, "the module was not compiled after %v", time.Since(start).Round(time.Millisecond))

@@ -2,6 +2,9 @@ package wasm
 
 import (
 	"context"
+	"runtime"
+
+	"github.com/tetratelabs/wazero/experimental"
 
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 	"github.com/chancery-gateway/chancery/wasm/fault"
@@ -107,8 +110,14 @@ func (h *Host) freeCode(k codeKey, e *codeEntry) {
 	e.code.close()
 }
 
+// maxCompileThreads limits the memory of one compilation, because each thread has its own buffers.
+const maxCompileThreads = 8
+
 // compileCached compiles through the code cache. If the module compiles only without the cache, the cached code is set aside.
 func (h *Host) compileCached(ctx context.Context, k codeKey, info *Info, module []byte) (*code, error) {
+	if !h.config.Durable { // a user waits for a command, whereas a server needs its cores for other work
+		ctx = experimental.WithCompilationWorkers(ctx, min(runtime.GOMAXPROCS(0), maxCompileThreads))
+	}
 	dir := h.cache.codeDir(k)
 	c, cacheErr := compile(ctx, info, module, k.guard, k.pages, dir)
 	if dir == "" || !fault.Is(cacheErr, fault.Compile) && !fault.Is(cacheErr, fault.Cache) {

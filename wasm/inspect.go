@@ -67,11 +67,14 @@ type Info struct {
 
 // Inspect reads a module's manifest, imports and exports, and checks whether it can be metered, without compiling it. It returns an
 // error if the module cannot run under any guard.
-func Inspect(module []byte) (*Info, error) {
+func Inspect(module []byte) (*Info, error) { return inspect(module, DigestOf(module), nil) }
+
+// inspect is Inspect for a module with a known digest. If metered holds its instrumented binary, Info.Report stays empty.
+func inspect(module []byte, digest Digest, metered []byte) (*Info, error) {
 	if len(module) > maxModuleBytes {
 		return nil, fault.New(fault.Size, "the module has %d bytes; %d are allowed", len(module), maxModuleBytes)
 	}
-	info := &Info{Digest: DigestOf(module), Size: len(module)}
+	info := &Info{Digest: digest, Size: len(module), metered: metered}
 	sections, err := fuel.CustomSections(module)
 	if err != nil {
 		return nil, meteringError(err)
@@ -79,7 +82,9 @@ func Inspect(module []byte) (*Info, error) {
 	if info.Manifest, info.ManifestDigest, err = manifestOf(sections); err != nil {
 		return nil, err
 	}
-	info.metered, info.Report, err = fuel.Instrument(module)
+	if metered == nil {
+		info.metered, info.Report, err = fuel.Instrument(module)
+	}
 	if err != nil {
 		if r, ok := errors.AsType[*fuel.Refusal](err); !ok || r.Kind != fuel.Unmetered {
 			return nil, meteringError(err)
