@@ -72,7 +72,7 @@ var layers = []struct {
 	packages []string
 	reason   string
 }{
-	{"system", []string{"internal/ballast", "internal/memory"}, "these concern only the process and its machine"},
+	{"system", []string{"internal/ballast", "internal/envoyversion", "internal/memory"}, "these concern only the process and its machine"},
 	{"foundation", []string{
 		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/counter", "internal/fence", "internal/fleet",
 		"internal/gatewayschema", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata",

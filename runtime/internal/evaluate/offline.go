@@ -8,8 +8,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/envoyversion"
 	"github.com/chancery-gateway/chancery/runtime/proof"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/envoy"
@@ -31,7 +31,7 @@ type Offline struct {
 // NewOffline targets the Envoy binary at path. With "", it targets the newest version and applies only Chancery's own checks.
 func NewOffline(ctx context.Context, c Config, path string) *Offline {
 	if path != "" {
-		c.EnvoyVersion, _ = supervisor.Version(ctx, path) // a binary that does not work fails when it is asked to validate
+		c.EnvoyVersion, _ = envoyversion.Of(ctx, path, c.Settings.StateDir) // a binary that does not work fails when it is asked to validate
 	}
 	return &Offline{Config: c, envoy: path}
 }
