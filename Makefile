@@ -86,7 +86,7 @@ fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 soak: envoy servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
 	CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
-bench: build $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
+bench: build modules $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
 	@GO="$(GO)" $(GO) run ./.ci/bench -release "$$(ls $(CACHE)/bin/chancery-$(RELEASE))" -envoy $(ENVOY_BINARY) $(BENCH_FLAGS) \
 		$(if $(filter command environment,$(origin PACKAGES)),$(PACKAGES))

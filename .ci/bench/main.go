@@ -1,4 +1,4 @@
-// Command bench measures Chancery against the limits in targets.go. With packages as arguments, it runs all of their Go
+// Command bench measures Chancery against the limits in targets.go and waits.go. With packages as arguments, it runs all of their Go
 // benchmarks instead. It writes its tables to out/bench.txt and the numbers to out/bench.json, and fails if a benchmark does.
 package main
 
@@ -25,6 +25,8 @@ var (
 	largeInput = flag.String("large-input", "", "manifest with 100,000 Mappings (default: generated)")
 	envoy      = flag.String("envoy", "envoy", "Envoy binary that serves the shapes")
 	onlyShapes = flag.Bool("shapes", false, "measure only the shapes")
+	onlyWaits  = flag.Bool("waits", false, "measure only the commands that users wait for")
+	modules    = flag.String("modules", "bin/modules", "directory with the ingress-nginx Wasm module")
 	runs       = flag.Int("runs", 5, "runs of each command")
 
 	sizing      = flag.Bool("sizing", false, "print only the memory of a pod for each shape")
@@ -50,16 +52,21 @@ func main() {
 	if flag.NArg() > 0 {
 		r.goTest(append([]string{"-bench", ".", "-benchmem"}, flag.Args()...)...)
 		print(&text, r.order, r.numbers)
+	} else if *onlyWaits {
+		r.measureWaits()
+		print(&text, r.order, r.numbers)
+		r.printTargets(&text, waitTargets)
 	} else {
 		r.measureShapes()
 		if !*onlyShapes {
+			r.measureWaits()
 			r.measureCommands()
 			for _, b := range suite {
 				r.goTest(b[0], "-bench", b[1], "-benchtime", b[2])
 			}
 		}
 		print(&text, r.order, r.numbers)
-		r.printTargets(&text)
+		r.printTargets(&text, slices.Concat(waitTargets, targets))
 	}
 	fmt.Print(text.String())
 	check(os.MkdirAll("out", 0o755))

@@ -25,7 +25,6 @@ type target struct {
 var targets = []target{
 	{"check with 20 policies / none: CPU", "Command/check-policies", "Command/check", "cpu-ms", 4},
 	{"check with 20 policies / none: memory", "Command/check-policies", "Command/check", "peak-MiB", 2},
-	{"compile / last release: CPU", "Command/compile", "Command/compile-release", "cpu-ms", 1},
 	{"compile / start, decode and marshal: CPU", "BenchmarkProcess/mappings=10000", "", "x-limit", 3},
 	{"lower, link and emit / last release: time", "Command/compile", "Command/compile-release", "lower-link-emit-ms", 0.6},
 	{"100,000 / 10,000 Mappings: CPU", "Command/compile-100000", "Command/compile", "cpu-ms", 11},
@@ -42,7 +41,7 @@ var targets = []target{
 	{"500 xDS clients: KiB each", "BenchmarkFleet/services=5000", "", "KiB/client", 1024},
 }
 
-func (r *results) printTargets(out io.Writer) {
+func (r *results) printTargets(out io.Writer, targets []target) {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	defer w.Flush()
 	fmt.Fprintln(w, "\nTarget\tMeasured\tAt most\t")
