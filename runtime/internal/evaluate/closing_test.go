@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/losttarget"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -55,7 +57,7 @@ func (r *testReplica) evaluate(lines string) *translators.Result {
 	for _, c := range next.Changes(last) {
 		if c.New == nil {
 			remove = append(remove, c.Ref())
-		} else if hashOf(c.Old) != hashOf(c.New) {
+		} else if object.Hash(c.Old) != object.Hash(c.New) {
 			put = append(put, c.New)
 		}
 	}
@@ -139,12 +141,14 @@ func TestCachedClosingsEqualFreshOnes(t *testing.T) {
 			}
 			lines := officePolicy + strings.Join(slices.Sorted(maps.Values(objects)), "")
 			check := &cold.evaluator.Fallback.access
-			check.outliving.tables, check.closer = nil, access.Closer{}
+			check.lostTargets, check.closer = losttarget.Tracker{}, access.Closer{}
 			got, want := warm.evaluate(lines), cold.evaluate(lines)
 			if !reflect.DeepEqual(got.Program.RouteConfigs, want.Program.RouteConfigs) {
 				t.Fatalf("seed %d, step %d: the routes differ for\n%s", seed, step, lines)
 			}
-			closed += min(1, len(check.outliving.closed))
+			if slices.ContainsFunc(want.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-PROOF-017" }) {
+				closed++
+			}
 		}
 	}
 	if closed < 15 {
@@ -169,8 +173,8 @@ func TestLostTargetsOfManyHostsCostLinearWork(t *testing.T) {
 				simtest.Expect(t, p, "GET http://h2.test/w", simtest.Status(503))
 				simtest.Expect(t, p, "GET http://h2.test/x", simtest.To("web", 100))
 				stored := 0
-				for _, l := range r.evaluator.Fallback.access.outliving.lost {
-					stored += len(l.encode())
+				for _, l := range r.evaluator.Fallback.access.lostTargets.Lost().Encode() {
+					stored += len(l.Data)
 				}
 				return [2]float64{r.allocations() / float64(hosts), float64(stored) / float64(hosts)}
 			}

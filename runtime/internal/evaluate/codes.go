@@ -22,7 +22,4 @@ var (
 	CodePreviousTooOpen = snapshot.Notice.Code("CH-PROOF-016", "The previous version is not served because it is more open",
 		"The new version was rejected, and its readable part restricts access that the previous version allows.",
 		"Fix the object.")
-	codeLostTarget = snapshot.Notice.Code("CH-PROOF-017", "Requests of a RoutePolicy's lost target are closed",
-		"A target of a RoutePolicy with guards was deleted, renamed or detached. Its requests would reach a backend through another route or host without those guards, so they get status 503.",
-		"Restore or correct the target. If its protection is no longer wanted, remove the target from the policy, or delete the policy.")
 )

@@ -64,7 +64,7 @@ func (c Config) NewAdmitter() *policies.Admitter {
 	o := policies.Options{Point: c.Point, Supply: c.Policies, AmbassadorID: s.AmbassadorID, Namespaces: s.PlatformNamespaces(), Decided: c.Decided,
 		Tenancy: tenancy.Mode(s.Tenancy), RoutePoint: c.RoutePoint, ClusterDomain: s.ClusterDomain, Foreign: installation.Of(s).Ignored}
 	if c.Shared != nil {
-		o.History, o.Previous = c.Shared.history, c.Shared.lastAdmitted
+		o.History, o.Previous = c.Shared.store().PolicyHistory, c.Shared.store().LastAdmitted
 	}
 	a := policies.New(o)
 	if c.Admitting != nil {
@@ -84,7 +84,7 @@ func (c Config) NewCompiler() *translators.Compiler {
 	admitter := c.NewAdmitter()
 	o := translators.Options{FrontEnds: fronts, Admitter: admitter, Guardrails: admitter, Grants: admitter.Grants, Extender: c.Extender, EnvoyVersion: c.EnvoyVersion, Locate: locate}
 	o.ClientTimeouts.RequestHeaders, o.ClientTimeouts.TLSHandshake = s.RequestHeadersTimeout, s.TLSHandshakeTimeout
-	o.WasServed = c.Shared.wasServed
+	o.WasServed = c.Shared.store().WasServed
 	o.Attribution = s.TrafficAttribution
 	o.SharedRouteConfigs = s.SharedRouteConfigs
 	return translators.New(o)

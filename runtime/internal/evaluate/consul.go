@@ -4,6 +4,7 @@ import (
 	"log/slog"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/consul"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
@@ -26,15 +27,22 @@ func (c Config) ConsulOptions(log *slog.Logger) consul.Options {
 		Want: func(s *snapshot.Snapshot, o *snapshot.Object) (*snapshot.Object, string) {
 			v := snapshot.NewView(s)
 			if grants.Enforced() {
-				v.Hide(func(r snapshot.Ref) bool {
-					if other := get(s, r); other != nil && grants.Impersonates(other.Root().Namespace, r.Namespace) {
-						return true
-					}
-					t := grants.Owner(r.Namespace).Tenant
-					return t != nil && (t != grants.Owner(o.Namespace).Tenant || tenancy.GatewayWide(r.GroupKind()))
-				})
+				v.Hide(func(r snapshot.Ref) bool { return isHiddenFrom(o, r, s, grants) })
 			}
 			return front.ConsulInView(v, o)
 		},
 	}
+}
+
+// isHiddenFrom reports whether tenancy keeps a route from using the object ref. Otherwise a tenant's ConsulResolver with the right
+// name could choose the endpoints that receive another team's GET /cart.
+func isHiddenFrom(route *snapshot.Object, ref snapshot.Ref, s *snapshot.Snapshot, grants *tenancy.Grants) bool {
+	if o := object.Get(s, ref); o != nil && grants.Impersonates(o.Root().Namespace, ref.Namespace) {
+		return true
+	}
+	tenant := grants.Owner(ref.Namespace).Tenant
+	if tenant == nil {
+		return false
+	}
+	return tenant != grants.Owner(route.Namespace).Tenant || tenancy.GatewayWide(ref.GroupKind())
 }

@@ -7,78 +7,88 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/references"
-	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// defaultedRequests returns the requests of rejected routes that would reach another team's default backend. defaulted are the
-// widenings of default backends. Only the hosts that a route names count, so that a denied catch-all route closes nothing.
-func (f *Fallback) defaultedRequests(in *round, drafted []*rejection, defaulted []access.Widening, intended, served *ir.Program) (closing []access.Widening) {
-	if len(defaulted) == 0 {
-		return nil
+// closeDefaulted closes the requests of rejected routes that would reach another team's default backend. No guard is weaker there,
+// but that team would receive GET shop.test/cart with the user's cookies. Only the hosts that a route names count, so that a denied
+// catch-all route closes nothing.
+func (c *comparison) closeDefaulted(widenings []access.Widening) {
+	isDefaulted := func(w access.Widening) bool { return ingress.IsDefaultBackend(w.Route) }
+	if !slices.ContainsFunc(widenings, isDefaulted) {
+		return
 	}
-	add := func(x *rejection, w access.Widening) {
-		// These requests are not the default backend's, so a denied route may close them like an invalid one.
-		if in.isOtherTeam(x.ref.Namespace, w.Origins[0].Namespace) && in.mayClose(&rejection{ref: x.ref, class: snapshot.Invalid, drafts: x.drafts}, &w) {
-			w.Cause = x.ref
-			x.noteClosed(&w)
-			closing = append(closing, w)
+	hosts := hostCache{}
+	for _, w := range widenings {
+		if !isDefaulted(w) {
+			continue
 		}
-	}
-	named := map[*rejection][]string{nil: nil}
-	namedHosts := func(x *rejection) []string {
-		if _, known := named[x]; !known {
-			named[x] = x.namedHosts()
-		}
-		return named[x]
-	}
-	for _, w := range defaulted {
 		for _, origin := range w.BaselineOrigins {
-			x := f.rejectionOf(origin)
-			covers := func(host string) bool {
-				return hostname.Covers(host, hostname.WithoutPort(strings.ToLower(w.Request.Host)))
-			}
-			if slices.ContainsFunc(namedHosts(x), covers) {
-				add(x, w)
+			if x := c.rejectionOf(origin); x != nil && coversHost(hosts.namedBy(x), w.Request.Host) {
+				c.closeDefaultBackend(x, w)
 			}
 		}
 	}
-	// A default backend leaves out the hosts of other namespaces. It must not gain a host because all its routes are rejected.
-	before, after := access.Selector{Program: intended, Only: ingress.IsDefaultBackend}, access.Selector{Program: served, Only: ingress.IsDefaultBackend}
-	for _, x := range drafted {
-		for _, host := range namedHosts(x) {
+	c.closeGainedHosts(hosts)
+}
+
+// closeGainedHosts closes the hosts that a default backend gains because all their routes are rejected. It normally leaves out the
+// hosts of other namespaces, so it must not receive GET shop.test/other either, which no rejected route matches.
+func (c *comparison) closeGainedHosts(hosts hostCache) {
+	intended := access.Selector{Program: c.intended, Only: ingress.IsDefaultBackend}
+	served := access.Selector{Program: c.served, Only: ingress.IsDefaultBackend}
+	for _, x := range c.drafted {
+		for _, host := range hosts.namedBy(x) {
 			requests := ir.CloseHost(x.ref, host)
-			wanted := map[string]bool{}
-			for _, w := range before.Select(requests) {
-				wanted[w.Route.Name] = true
+			isIntended := map[string]bool{}
+			for _, w := range intended.Select(requests) {
+				isIntended[w.Route.Name] = true
 			}
-			for _, w := range after.Select(requests) {
-				if !wanted[w.Route.Name] {
-					add(x, w)
+			for _, w := range served.Select(requests) {
+				if !isIntended[w.Route.Name] {
+					c.closeDefaultBackend(x, w)
 				}
 			}
 		}
 	}
-	return closing
 }
 
-// isOtherTeam reports whether the namespace of a default backend belongs neither to the owner of a route nor to the platform.
-func (in *round) isOtherTeam(route, backend string) bool {
-	tenant, platform := in.compiler.Owner(backend)
-	return route != backend && !platform && (tenant == "" || tenant != in.tenant(route))
+// closeDefaultBackend closes requests of the route x, unless the default backend belongs to the same team or to the platform.
+func (c *comparison) closeDefaultBackend(x *rejection, w access.Widening) {
+	backend := c.ownerOf(w.Origins[0])
+	if backend.platform || backend.isSameTeam(c.ownerOf(x.ref)) {
+		return
+	}
+	// These requests are not the default backend's, so the route may close them even if it is denied.
+	c.closeFor(claimant{ref: x.ref, guessedMatch: x.hasGuessedMatch()}, w)
+}
+
+func coversHost(patterns []string, host string) bool {
+	host = hostname.WithoutPort(strings.ToLower(host))
+	return slices.ContainsFunc(patterns, func(pattern string) bool { return hostname.Covers(pattern, host) })
+}
+
+// hostCache holds the results of namedHosts, which decodes the object.
+type hostCache map[*rejection][]string
+
+func (c hostCache) namedBy(x *rejection) []string {
+	if _, cached := c[x]; !cached {
+		c[x] = x.namedHosts()
+	}
+	return c[x]
 }
 
 // namedHosts returns the host patterns of a rejected route in lower case, except for "*" and regular expressions.
 func (x *rejection) namedHosts() (hosts []string) {
 	for _, d := range x.drafts {
-		if d.object == nil || !d.object.IsRoute() {
+		if d.Object == nil || !d.Object.IsRoute() {
 			continue
 		}
-		if m, ok := d.object.Spec.(*v3alpha1.MappingSpec); !ok {
-			hosts = slices.Concat(hosts, references.Names(d.object, "hostnames"), references.Names(d.object, "rules.host"))
+		if m, ok := d.Object.Spec.(*v3alpha1.MappingSpec); !ok {
+			hosts = slices.Concat(hosts, references.Names(d.Object, "hostnames"), references.Names(d.Object, "rules.host"))
 		} else if !m.DeprecatedHostRegex {
 			hosts = append(hosts, cmp.Or(m.Hostname, m.DeprecatedHost))
 		}

@@ -102,7 +102,8 @@ func TestInvalidEntryOfATenant(t *testing.T) {
 						forbidden = append(forbidden, d.Object.Name)
 					}
 				}
-				if slices.Sort(forbidden); got != want || strings.Join(forbidden, " ") != c.forbidden {
+				slices.Sort(forbidden)
+				if got != want || strings.Join(forbidden, " ") != c.forbidden {
 					t.Errorf("process %d forbids %v, want %s; same configuration: %t\n%v", i, forbidden, c.forbidden, got == want, r.diagnostics)
 				}
 				if reported := slices.Contains(r.reported(), "error CH-POLICY-002 Tenant"); reported == (name == "the list is fixed") {

@@ -140,7 +140,8 @@ func TestFaultyForm(t *testing.T) {
 				bads := c.s
 
 				later := newChain(t, dir, judge) // a restart
-				if r, _ = later.deliver(bads); routesOf(r) != "/a/ /b2/" {
+				r, _ = later.deliver(bads)
+				if routesOf(r) != "/a/ /b2/" {
 					t.Errorf("after a restart served are %s", routesOf(r))
 				}
 				r, ds = c.deliver(c.put(object("Mapping", "a", `{"hostname":"*","prefix":"/cured/","service":"a"}`)))

@@ -1,75 +1,88 @@
 package evaluate
 
 import (
+	"encoding/json"
 	"regexp"
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy"
 )
 
-var quoted = regexp.MustCompile(`'([^']{2,})'|"([^"]{2,})"`)
-
-// Locate names the fields in findings about parts that Envoy refuses, in place.
+// Locate adds the field and its position to each diagnostic about a unit that Envoy rejected. It changes ds in place.
 func Locate(ds []snapshot.Diagnostic, s *snapshot.Snapshot) {
 	for i := range ds {
 		d := &ds[i]
 		if d.Code != envoy.CodeRejected || d.Path != "" {
 			continue
 		}
-		if o := s.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name); o != nil {
-			_, sentence, _ := strings.Cut(d.Message, "Envoy reports: ")
-			d.Path = Field(o, sentence)
+		if o := object.Get(s, d.Object); o != nil {
+			_, message, _ := strings.Cut(d.Message, "Envoy reports: ")
+			d.Path = Field(o, message)
 			locate(o, d)
 		}
 	}
 }
 
-// Field returns the path of the field that a sentence of Envoy's quotes, as in "spec.prefix"; "" when none can be told. Envoy
-// knows nothing of objects, but it mostly cites the value that it dislikes.
-func Field(o *snapshot.Object, sentence string) string {
-	var cited []string
-	for _, m := range quoted.FindAllStringSubmatch(sentence, -1) {
-		cited = append(cited, m[1]+m[2])
-	}
-	if _, after, found := strings.Cut(sentence, ": "); found {
-		cited = append(cited, strings.TrimSuffix(after, "."))
-	}
-	best, found, rivals := 0, "", 0
-	walk("spec", decodeJSON(o.Raw)["spec"], func(path, value string) {
+// Field returns the path of the field that Envoy's error message is about, such as "spec.prefix", or "" if that is unclear. The
+// message names no object or field, but usually cites the invalid value.
+func Field(o *snapshot.Object, message string) string {
+	var body map[string]any
+	_ = json.Unmarshal(o.Raw, &body) // Without a body, no field is found.
+	cited := citedValues(message)
+	best, found, ambiguous := 0, "", false
+	walkStrings("spec", body["spec"], func(path, value string) {
 		for _, c := range cited {
-			common := 0
-			switch {
-			case strings.Contains(value, c):
-				common = len(c)
-			case len(value) >= 4 && strings.Contains(c, value):
-				common = len(value)
-			}
-			switch {
-			case common >= 2 && common > best:
-				best, found, rivals = common, path, 0
-			case common == best && best > 0 && path != found:
-				rivals++
+			switch n := overlap(value, c); {
+			case n > best:
+				best, found, ambiguous = n, path, false
+			case n == best && path != found:
+				ambiguous = true
 			}
 		}
 	})
-	if rivals > 0 {
+	if ambiguous {
 		return ""
 	}
 	return found
 }
 
-// walk visits every text in a JSON value; the order of object members does not matter to its caller.
-func walk(path string, v any, visit func(path, value string)) {
+var quoted = regexp.MustCompile(`'([^']{2,})'|"([^"]{2,})"`)
+
+// citedValues returns the quoted parts of an error message, and the text after its first colon.
+func citedValues(message string) (cited []string) {
+	for _, m := range quoted.FindAllStringSubmatch(message, -1) {
+		cited = append(cited, m[1]+m[2])
+	}
+	if _, after, found := strings.Cut(message, ": "); found {
+		cited = append(cited, strings.TrimSuffix(after, "."))
+	}
+	return cited
+}
+
+// overlap returns the length of the string that the other contains, or 0. Very short strings would match by chance.
+func overlap(value, cited string) int {
+	switch {
+	case len(cited) >= 2 && strings.Contains(value, cited):
+		return len(cited)
+	case len(value) >= 4 && strings.Contains(cited, value):
+		return len(value)
+	}
+	return 0
+}
+
+// walkStrings visits every string in a JSON value, in no particular order.
+func walkStrings(path string, v any, visit func(path, value string)) {
 	switch v := v.(type) {
 	case map[string]any:
 		for k, x := range v {
-			walk(path+"."+k, x, visit)
+			walkStrings(path+"."+k, x, visit)
 		}
 	case []any:
 		for i, x := range v {
-			walk(path+"["+strconv.Itoa(i)+"]", x, visit)
+			walkStrings(path+"["+strconv.Itoa(i)+"]", x, visit)
 		}
 	case string:
 		visit(path, v)

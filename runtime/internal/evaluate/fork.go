@@ -1,8 +1,12 @@
 package evaluate
 
 import (
+	"cmp"
 	"context"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/losttarget"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -12,16 +16,16 @@ import (
 func (c Config) Fork(open func(context.Context, *ir.Bootstrap) (Validator, error)) (Config, *Fallback) {
 	parent := c.Shared
 	c.Shared = &Shared{}
-	c.Shared.Exchange(parent.current().encoded)
+	c.Shared.store().ImportFrom(parent.store())
 	return c, resume(parent, FallbackOptions{OpenValidator: open, Shared: c.Shared})
 }
 
 // resume returns a Fallback that starts from the previous versions in from, which may be nil.
 func resume(from *Shared, o FallbackOptions) *Fallback {
-	state := from.state()
+	state := from.store().Local()
 	f, _ := NewFallback(o) // Nothing is loaded.
 	if state != nil {
-		f.remember(state)
+		f.setState(state)
 	}
 	return f
 }
@@ -30,21 +34,27 @@ func resume(from *Shared, o FallbackOptions) *Fallback {
 // that an object under `onDeny: keepLastGood` is older than the policy.
 func Serving(s *snapshot.Snapshot) *Shared {
 	shared := &Shared{}
-	shared.local.Store(&lastGood{accepted: s, admitted: s})
+	shared.store().SetLocal(&lastgood.State{Accepted: s, Baseline: losttarget.Baseline{Admitted: s}})
 	return shared
 }
 
 // Follow gives a dry run the gateway's previous versions of the objects that are unchanged from live. With a nil gateway, it
 // assumes Serving(live).
 func (f *Fallback) Follow(gateway *Shared, live *snapshot.Snapshot) {
-	if f.gateway, f.live = gateway, live; gateway == nil {
-		f.gateway = Serving(live)
+	if gateway == nil {
+		gateway = Serving(live)
 	}
+	f.gateway, f.live = gateway.store(), live
 }
 
-// history returns the state from which a rejected version of an object takes its previous version.
-func (f *Fallback) history(ref snapshot.Ref, version snapshot.Hash) *lastGood {
-	if state := f.gateway.state(); state != nil && hashOf(get(f.live, ref)) == version {
+// baseline returns the last served configuration. For a dry run that follows a gateway, it is the gateway's.
+func (f *Fallback) baseline() *losttarget.Baseline {
+	return &cmp.Or(f.gateway.Local(), f.state.Load()).Baseline
+}
+
+// historyOf returns the state from which a rejected version of an object takes its previous version.
+func (f *Fallback) historyOf(ref snapshot.Ref, version snapshot.Hash) *lastgood.State {
+	if state := f.gateway.Local(); state != nil && object.Hash(object.Get(f.live, ref)) == version {
 		return state
 	}
 	return f.state.Load()

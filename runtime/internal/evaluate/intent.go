@@ -1,9 +1,12 @@
 package evaluate
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -18,16 +21,31 @@ type intent struct {
 	generators map[snapshot.Ref]*rejection
 }
 
+type draft struct {
+	*salvage.Draft
+	// mutated caches Object after the mutations of policies, which can add guards.
+	mutated *snapshot.Object
+}
+
 // needsDraft reports whether what is served for the object can differ in access from what it asks for.
 func (in *round) needsDraft(x *rejection) bool {
-	if x.written == nil && x.document == nil || x.ref.GroupKind() == snapshot.KindSecret || configuresEvaluation(x.ref) {
+	switch {
+	case x.written == nil && x.document == nil:
+		return false // Nothing is readable.
+	case x.ref.GroupKind() == snapshot.KindSecret, object.ConfiguresEvaluation(x.ref):
 		return false
+	case object.IsRoutePolicy(x.ref):
+		return in.earlierVersion(x) != nil // Otherwise its front end closes the targets.
 	}
-	if isRoutePolicy(x.ref) { // without a previous version, its front end fails closed
-		return x.action == usePrevious || in.retained(x) != nil
-	}
-	// A front end that serves the valid parts of a host, listener or global setting fails closed by itself.
-	return x.class != snapshot.Invalid || x.action != asWritten || x.ref.IsRoute() || x.written.Spec == nil || len(x.vetoed) > 0
+	return !x.frontEndFailsClosed()
+}
+
+// frontEndFailsClosed reports whether a front end serves the valid parts of a host, listener or global setting, and closes the
+// rest by itself. That does not hold for a route: without its invalid rule, GET /admin falls through to the route for /. After a
+// withdrawal, the object is known to restrict access, so it is compared in any case.
+func (x *rejection) frontEndFailsClosed() bool {
+	validPartsAreServed := x.class == snapshot.Invalid && x.action == asWritten
+	return validPartsAreServed && !x.ref.IsRoute() && !isCustomKind(x.written) && len(x.withdrawn) == 0
 }
 
 // compile returns the intended result, repairing the drafts until the front ends accept them.
@@ -37,95 +55,134 @@ func (t *intent) compile(in *round, rejections []*rejection) *translators.Result
 	}
 	for _, x := range rejections {
 		if x.drafts == nil || in.result.Intermediate.Reconfigured {
-			previous := x.previous
-			if previous == nil {
-				previous = in.retained(x)
-			}
-			x.drafts = []*draft{newDraft(x.written, x.document, previous)}
-			if isRoutePolicy(x.ref) {
-				x.draftSelectors(x.drafts[0], previous)
-				parts := x.policyParts()
-				if x.drafts[0].object == nil || x.class != snapshot.Denied && parts.asksForNewGuard(previous) {
-					x.drafts[0] = &draft{object: x.recoveredPolicy(parts), attempts: map[string][]any{}}
-				}
-			}
-			for _, o := range x.generated {
-				x.drafts = append(x.drafts, newDraft(o, nil, nil))
-			}
-			for _, e := range x.errors { // generated objects that were discarded
-				for e.Document = range strings.SplitSeq(e.Document, "\n---\n") {
-					if doc := readDocument(&e); doc != nil && doc.ref != x.ref && (in.admitted(doc.ref) == nil || in.admitted(doc.ref).Parent != nil) {
-						x.drafts = append(x.drafts, newDraft(nil, doc, nil))
-					}
-				}
-			}
+			x.drafts = in.newDrafts(x)
 		}
 	}
 	for pass := 1; ; pass++ {
 		r := t.compiler.Compile(t.snapshot(in, rejections))
-		if pass == maxRepairs {
+		if pass == salvage.MaxRepairs {
 			return r
 		}
-		errors, changed := indexErrors(r.Diagnostics), false
-		for _, x := range rejections {
-			for _, d := range x.drafts {
-				if d.object == nil {
-					continue
-				}
-				ref := d.object.Ref
-				if d.object.Spec == nil {
-					for _, generated := range t.compiler.Generated(ref) {
-						t.generators[generated.Ref] = x
-					}
-				}
-				repairable := slices.DeleteFunc(errors[ref], func(e snapshot.Diagnostic) bool {
-					// The front end guards whatever an invalid target could mean.
-					return isTargetError(e) || e.Code.Class != snapshot.Invalid && (e.Code.Class != snapshot.Unresolved || !isMapping(ref) || t.compiler.Contributes(ref))
-				})
-				switch {
-				case len(repairable) == 0:
-				case d.repair(repairable):
-					changed = true
-				case d.object.Spec == nil: // only the failed Wasm module could read it
-					d.object, changed = nil, true
-				}
-			}
-		}
+		changed := t.repairAll(rejections, indexErrors(r.Diagnostics))
 		if !changed {
 			return r
 		}
 	}
 }
 
+// newDrafts returns the drafts of a rejected object and of the objects that a Wasm module generated from it.
+func (in *round) newDrafts(x *rejection) []*draft {
+	earlier := cmp.Or(x.previous, in.retained(x))
+	drafts := []*draft{{Draft: x.forSalvage().Draft(earlier)}}
+	for _, o := range x.generated {
+		drafts = append(drafts, &draft{Draft: salvage.DraftOf(o)})
+	}
+	// If the Wasm module's output was discarded, only the errors have it.
+	for _, e := range x.errors {
+		for text := range strings.SplitSeq(e.Document, "\n---\n") {
+			e.Document = text
+			doc := salvage.Read(&e)
+			if doc != nil && doc.Ref != x.ref && !in.isStandalone(doc.Ref) {
+				drafts = append(drafts, &draft{Draft: doc.Draft()})
+			}
+		}
+	}
+	return drafts
+}
+
+// isStandalone reports whether an admitted object with this name is neither generated nor embedded. Discarded output with the same
+// name must not replace it in the intended configuration.
+func (in *round) isStandalone(ref snapshot.Ref) bool {
+	o := in.admitted(ref)
+	return o != nil && o.Parent == nil
+}
+
+// repairAll applies the errors of one compile to the drafts, and notes the objects that it generated from them.
+func (t *intent) repairAll(rejections []*rejection, errors errorIndex) (changed bool) {
+	for _, x := range rejections {
+		for _, d := range x.drafts {
+			if d.Object == nil {
+				continue
+			}
+			if isCustomKind(d.Object) {
+				for _, generated := range t.compiler.Generated(d.Object.Ref) {
+					t.generators[generated.Ref] = x
+				}
+			}
+			if t.repair(d, errors[d.Object.Ref]) {
+				changed = true
+			}
+		}
+	}
+	return changed
+}
+
+func (t *intent) repair(d *draft, errors []snapshot.Diagnostic) (changed bool) {
+	errors = slices.DeleteFunc(slices.Clone(errors), func(e snapshot.Diagnostic) bool { return !t.needsRepair(e) })
+	if len(errors) == 0 {
+		return false
+	}
+	if d.Repair(errors) {
+		d.mutated = nil
+		return true
+	}
+	if isCustomKind(d.Object) { // The Wasm module keeps failing, so only the drafts of its output remain.
+		d.Object = nil
+		return true
+	}
+	return false
+}
+
+// needsRepair reports whether an error keeps a part of a draft out of the intended configuration.
+func (t *intent) needsRepair(e snapshot.Diagnostic) bool {
+	switch {
+	case salvage.IsTargetError(e):
+		// The front end guards whatever "kind: Maping" could mean. Removing that target would leave GET /admin unguarded.
+		return false
+	case e.Code.Class == snapshot.Unresolved:
+		return object.IsMapping(e.Object) && !t.compiler.Contributes(e.Object) // as in classify
+	}
+	return e.Code.Class == snapshot.Invalid
+}
+
+// snapshot returns the input of the intended configuration, and resets sealed and generators to match it.
 func (t *intent) snapshot(in *round, rejections []*rejection) *snapshot.Snapshot {
-	put := in.compiler.WithheldPolicies()
+	put := in.compiler.WithheldPolicies() // Their targets are closed in both configurations.
 	var remove []snapshot.Ref
 	t.sealed, t.generators = map[snapshot.Ref]bool{}, map[snapshot.Ref]*rejection{}
 	for _, x := range rejections {
 		for _, d := range x.drafts {
-			if d.object == nil {
+			if d.Object == nil {
 				continue
 			}
 			if d.mutated == nil {
-				d.mutated = in.compiler.Mutate(d.object)
+				d.mutated = in.compiler.Mutate(d.Object)
 			}
 			o := d.mutated
-			if o.Spec == nil {
+			if isCustomKind(o) { // The draft's output replaces that of the served version.
 				for _, generated := range in.compiler.Generated(o.Ref) {
-					remove, t.generators[generated.Ref] = append(remove, generated.Ref), x
+					remove = append(remove, generated.Ref)
+					t.generators[generated.Ref] = x
 				}
 			}
-			if x.class == snapshot.Unreadable && d.lossy && !o.Ref.IsRoute() && in.admitted(o.Ref) == nil {
+			if in.mayHideGuard(x, d) {
 				t.sealed[o.Ref] = true
-				sealed := *o // another pointer, so that the compiler translates it again
-				o = &sealed
+				o = new(*o) // another pointer, so that the compiler translates it again
 			}
-			put, t.generators[o.Ref] = append(put, o), x
+			put = append(put, o)
+			t.generators[o.Ref] = x
 		}
 	}
 	s := in.result.Admitted.Derive(put, remove, in.given.Findings())
 	s.Forget()
 	return s
+}
+
+// mayHideGuard reports whether the draft of a host, listener or global setting lacks an unreadable part, and no version of the object
+// is served. That part of a Host could ask for client certificates, so GET admin.test/ must not pass through the wildcard Host.
+func (in *round) mayHideGuard(x *rejection, d *draft) bool {
+	lacksUnreadablePart := x.class == snapshot.Unreadable && d.Lossy
+	return lacksUnreadablePart && !d.Object.IsRoute() && in.admitted(d.Object.Ref) == nil
 }
 
 // seal closes everything that a sealed object covers.
@@ -148,7 +205,7 @@ func (t *intent) seal(o *snapshot.Object, f *ir.Fragments) *ir.Fragments {
 		}
 		out.Sections = append(out.Sections, &closed)
 	}
-	if f.Bootstrap != nil {
+	if f.Bootstrap != nil { // The Module resource applies to every host.
 		out.Closures = append(slices.Clip(f.Closures), ir.CloseHost(o.Ref, "*"))
 	}
 	return &out

@@ -1,6 +1,3 @@
-// Package evaluate owns the path from a snapshot to a validated result. It assembles the compiler, validates the output on
-// Envoy, chooses a fallback for each rejected object, and repeats until the result is stable. Every command, the admission
-// webhook and the server use it.
 package evaluate
 
 import (
@@ -78,8 +75,10 @@ type Evaluator struct {
 // Evaluate returns the final result for the snapshot, with all diagnostics. Its counts and timings are those of the first round.
 func (e *Evaluator) Evaluate(ctx context.Context, s *snapshot.Snapshot) (*translators.Result, error) {
 	var first *translators.Result
-	r, d, err := Loop(ctx, e.Compiler, func() *snapshot.Snapshot { return e.Fallback.Substitute(s) }, func(r *translators.Result) Decision {
-		if e.Rounds++; first == nil {
+	input := func() *snapshot.Snapshot { return e.Fallback.Substitute(s) }
+	r, d, err := Loop(ctx, e.Compiler, input, func(r *translators.Result) Decision {
+		e.Rounds++
+		if first == nil {
 			first = r
 		}
 		defer func(start time.Time) { e.Deciding += time.Since(start) }(time.Now())

@@ -60,25 +60,22 @@ func (o *Offline) Close() {
 // Evaluate returns the result that a new server would serve. With static, or if the Envoy cannot run as a validator, Envoy
 // loads the complete static configuration, and its rejection is reported as proof.Refused.
 func (o *Offline) Evaluate(ctx context.Context, s *snapshot.Snapshot, static bool) (*translators.Result, error) {
-	e := &Evaluator{Compiler: o.NewCompiler(), Fallback: resume(o.Shared, FallbackOptions{OpenValidator: o.OpenValidator, Shared: o.Shared, DryRun: o.Shared == nil})}
+	options := FallbackOptions{OpenValidator: o.OpenValidator, Shared: o.Shared, DryRun: o.Shared == nil}
+	e := &Evaluator{Compiler: o.NewCompiler(), Fallback: resume(o.Shared, options)}
 	r, err := e.Evaluate(ctx, s)
-	if o.Close(); err != nil {
+	o.Close()
+	if err != nil {
 		return nil, err
 	}
 	diagnostics := slices.DeleteFunc(slices.Clone(r.Diagnostics), func(d snapshot.Diagnostic) bool { return d.Code == CodeNoValidator })
 	start := time.Now()
-	if o.envoy != "" && (static || len(diagnostics) < len(r.Diagnostics)) {
-		var config bytes.Buffer
-		if err := envoy.WriteStatic(&config, o.Settings.Bootstrap(r.Program), r.Resources); err != nil {
-			return nil, fmt.Errorf("the static configuration: %w", err)
-		}
-		message, err := proof.Validate(ctx, o.envoy, config.Bytes(), os.TempDir())
+	validatorFailed := len(diagnostics) < len(r.Diagnostics)
+	if static || validatorFailed {
+		found, err := o.validateStatic(ctx, r)
 		if err != nil {
-			return nil, fmt.Errorf("validating with Envoy: %w", err)
+			return nil, err
 		}
-		if message != "" {
-			diagnostics = append(diagnostics, proof.Diagnostics(proof.Refused, message, "", proof.About(message, r.Resources), r.Snapshot)...)
-		}
+		diagnostics = append(diagnostics, found...)
 	}
 	if o.envoy != "" {
 		o.Validating += e.Deciding + time.Since(start)
@@ -89,6 +86,25 @@ func (o *Offline) Evaluate(ctx context.Context, s *snapshot.Snapshot, static boo
 	r.Diagnostics = snapshot.SortDiagnostics(diagnostics)
 	r.Intermediate.Compiler = nil // releases its caches
 	return r, nil
+}
+
+// validateStatic makes Envoy, if there is one, load the result as a static configuration.
+func (o *Offline) validateStatic(ctx context.Context, r *translators.Result) ([]snapshot.Diagnostic, error) {
+	if o.envoy == "" {
+		return nil, nil
+	}
+	var config bytes.Buffer
+	if err := envoy.WriteStatic(&config, o.Settings.Bootstrap(r.Program), r.Resources); err != nil {
+		return nil, fmt.Errorf("the static configuration: %w", err)
+	}
+	message, err := proof.Validate(ctx, o.envoy, config.Bytes(), os.TempDir())
+	if err != nil {
+		return nil, fmt.Errorf("validating with Envoy: %w", err)
+	}
+	if message == "" {
+		return nil, nil
+	}
+	return proof.Diagnostics(proof.Refused, message, "", proof.About(message, r.Resources), r.Snapshot), nil
 }
 
 // ModuleHost is an Extender that loads Wasm modules.

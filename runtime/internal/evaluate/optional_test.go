@@ -81,7 +81,8 @@ func TestNewcomer(t *testing.T) {
 				t.Fatal(err)
 			}
 			later := newChain(t, dir, patient{"spoiled"})
-			if r, ds = later.deliver(ask.s); listenersOf(r) != c.served {
+			r, ds = later.deliver(ask.s)
+			if listenersOf(r) != c.served {
 				t.Errorf("after a restart: listeners %q: %v", listenersOf(r), ds)
 			}
 			r, ds = ask.deliver(ask.put(c.cured))

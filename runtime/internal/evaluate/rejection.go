@@ -1,11 +1,11 @@
 package evaluate
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -13,11 +13,17 @@ import (
 type action uint8
 
 const (
-	// asWritten leaves the snapshot alone. The stage that rejected the object serves its valid parts, if any.
+	// asWritten leaves the snapshot alone. The stage that rejected the object serves its valid parts, if any. The source or the
+	// admission stage may also supply an earlier version by itself: see round.retained.
 	asWritten action = iota
+	// usePrevious substitutes the last known good version.
 	usePrevious
+	// drop removes the object, or substitutes its placeholder.
 	drop
 )
+
+// notRejected is the class of an object that needs no fallback. A rejection with this class is deleted when the actions are stable.
+const notRejected snapshot.Class = 0
 
 // version identifies the input that was rejected.
 type version struct {
@@ -27,8 +33,12 @@ type version struct {
 	cause *snapshot.Diagnostic
 }
 
-func (v version) current(s *snapshot.Snapshot, ref snapshot.Ref) bool {
-	return hashOf(get(s, ref)) == v.hash && (v.cause == nil || slices.Contains(s.Findings(), *v.cause))
+// isCurrent reports whether the snapshot still has this version of the object.
+func (v version) isCurrent(s *snapshot.Snapshot, ref snapshot.Ref) bool {
+	if object.Hash(object.Get(s, ref)) != v.hash {
+		return false
+	}
+	return v.cause == nil || slices.Contains(s.Findings(), *v.cause)
 }
 
 // rejection is one rejected version of an object and the state of its fallback.
@@ -36,92 +46,89 @@ type rejection struct {
 	ref     snapshot.Ref
 	version version
 	class   snapshot.Class
+	errors  []snapshot.Diagnostic
 	since   time.Time
-	// written is the rejected version; it is nil if it is unreadable, and document then holds the readable part.
-	written   *snapshot.Object
-	document  *document
+	// written is the rejected version. If that is unreadable, document holds the readable part instead. Both may be nil.
+	written  *snapshot.Object
+	document *salvage.Document
+	// generated are the objects that a Wasm module made of written.
 	generated []*snapshot.Object
-	errors    []snapshot.Diagnostic
 
-	action   action
+	action action
+	// previous is the last known good version, or nil.
 	previous *snapshot.Object
-	// mayKeep allows the previous version. optional allows dropping a new object that breaks shared configuration.
-	mayKeep, optional bool
-	previousFailed    bool
+	// mayKeep means that the cause of the rejection allows the previous version.
+	mayKeep bool
+	// previousFailed means that the previous version was tried, and was rejected too.
+	previousFailed bool
+	// withdrawn holds earlier versions that must not be served, mostly because they are more open than a later one asked for.
+	// It outlives further broken edits.
+	withdrawn map[snapshot.Hash]bool
 	// unserved means that no version of the object was admitted into the last served configuration.
 	unserved bool
-	// droppedElsewhere means that another replica has seen the object break shared configuration.
+	// breaksShared means that the object is new and makes shared configuration invalid, such as the filters of every listener.
+	breaksShared bool
+	// droppedElsewhere means that another replica has dropped the object for that reason.
 	droppedElsewhere bool
-	// vetoed holds earlier versions that are more open than a later one asked for. It outlives further broken edits.
-	vetoed map[snapshot.Hash]bool
 
-	withheldCopy *snapshot.Object
-	drafts       []*draft
-	// tooOpen and closed describe what the access check found; closedRoutes counts the objects whose routes it closed.
-	tooOpen, closed string
-	closedRoutes    map[snapshot.Ref]bool
+	// tooOpen describes a request that an earlier fallback let through, or is empty.
+	tooOpen string
+	// closed describes the requests that the last access check closed for this object.
+	closed closedRequests
+
+	// These are derived from the rejected and the previous version when they are first needed.
+	cachedPlaceholder *snapshot.Object
+	drafts            []*draft
 }
 
-// usable reports whether the previous version is still a candidate.
-func (x *rejection) usable(previous *snapshot.Object) bool {
-	return previous != nil && previous.Hash != x.version.hash && !x.vetoed[previous.Hash] && !x.previousFailed
+// hasUsablePrevious reports whether there is a previous version that has not been ruled out. The rejected version can itself be
+// the last accepted one, for example if a new policy denies it.
+func (x *rejection) hasUsablePrevious() bool {
+	if x.previous == nil || x.previous.Hash == x.version.hash {
+		return false
+	}
+	return !x.previousIsWithdrawn() && !x.previousFailed
 }
 
-// reset makes the next round evaluate the rejected version again.
-func (x *rejection) reset() { x.action, x.previousFailed, x.drafts = asWritten, false, nil }
+func (x *rejection) previousIsWithdrawn() bool {
+	return x.previous != nil && x.withdrawn[x.previous.Hash]
+}
 
-// report returns the diagnostics that the compiler cannot give, because it does not see the rejected version.
-func (x *rejection) report(in *round) (out []snapshot.Diagnostic) {
-	keptByPolicy := x.class == snapshot.Denied && x.usable(x.previous) && in.retained(x) != nil
-	if x.action == asWritten && !keptByPolicy && x.tooOpen == "" && x.closed == "" {
-		return nil
+// wasTooOpen reports whether the access check has ruled out a fallback of the object.
+func (x *rejection) wasTooOpen() bool { return x.tooOpen != "" }
+
+// isCompiled reports whether the compiler gets the rejected version, so that its errors are about that version.
+func (x *rejection) isCompiled() bool { return x.action == asWritten && x.class != snapshot.Unreadable }
+
+// requireUID discards a previous version that belongs to a deleted object of the same name. Deleting the route for /old must
+// stop GET /old, even if a broken route with its name appears before the next evaluation.
+func (x *rejection) requireUID(uid string) {
+	if x.previous != nil && object.Recreated(x.previous.UID, uid) {
+		x.withdrawn[x.previous.Hash] = true
+		x.previous = nil
 	}
-	note := func(severity snapshot.Severity, code *snapshot.Code, message, help string) {
-		d := snapshot.Diagnostic{Severity: severity, Code: code, Object: x.ref, Message: message, Help: help}
-		if x.version.cause != nil {
-			d.APIVersion, d.Position = x.version.cause.APIVersion, x.version.cause.Position
-		} else {
-			d = x.written.About(severity, code, "", message, help)
+}
+
+// retry makes the next round evaluate the rejected version again.
+func (x *rejection) retry() {
+	x.action = asWritten
+	x.previousFailed = false
+	x.drafts = nil
+}
+
+func (x *rejection) forSalvage() salvage.Rejected {
+	return salvage.Rejected{
+		Ref: x.ref, Written: x.written, Errors: x.errors, Denied: x.class == snapshot.Denied,
+		Cause: x.version.cause, Document: x.document, Previous: x.previous,
+	}
+}
+
+// filter returns the rejections for which keep holds, in a new slice.
+func filter(rejections []*rejection, keep func(*rejection) bool) (out []*rejection) {
+	for _, x := range rejections {
+		if keep(x) {
+			out = append(out, x)
 		}
-		out = append(out, d)
-	}
-	since := x.since.UTC().Format(time.RFC3339)
-	if x.action != asWritten && x.class != snapshot.Unreadable {
-		out = slices.Clone(x.errors)
-	}
-	byEnvoy := len(out) > 0 && out[0].Code == CodeEnvoyRejected
-	switch {
-	case x.action == usePrevious && byEnvoy:
-		out[0].Help = "the previous version is served since " + since
-	case x.action == usePrevious, keptByPolicy:
-		note(snapshot.Info, CodePreviousServed, "the new version is "+x.class.String(), "the previous version is served since "+since)
-	case x.action == drop && x.optional && byEnvoy:
-		out[0].Code, out[0].Help = CodeOmitted, "the object is dropped since "+since
-	case x.action == drop && x.optional:
-		note(snapshot.Info, CodeOmitted, "the object makes shared configuration invalid", "the object is dropped since "+since)
-	case x.tooOpen != "" && len(x.vetoed) > 0:
-		note(snapshot.Warning, CodePreviousTooOpen, "the previous version is not served because it is more open than the new one: "+x.tooOpen, "")
-	}
-	if x.closed != "" {
-		others := ""
-		if n := len(x.closedRoutes) - 1; n > 0 {
-			others = fmt.Sprintf(" (and %d more)", n)
-		}
-		note(snapshot.Warning, CodeClosed, "requests that this object would guard are closed; without it, "+x.closed+others,
-			"fix the object, or delete it if its protection is not wanted")
 	}
 	return out
-}
-
-func isMapping(ref snapshot.Ref) bool { return strings.HasSuffix(ref.Kind, "Mapping") }
-
-func get(s *snapshot.Snapshot, ref snapshot.Ref) *snapshot.Object {
-	return s.Get(ref.GroupKind(), ref.Namespace, ref.Name)
-}
-
-func hashOf(o *snapshot.Object) snapshot.Hash {
-	if o == nil {
-		return snapshot.Hash{}
-	}
-	return o.Hash
 }

@@ -1,233 +1,166 @@
 package evaluate
 
 import (
-	"bytes"
 	"cmp"
-	"maps"
-	"reflect"
-	"strings"
-	"sync"
-	"sync/atomic"
 
-	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // Shared passes the previous versions of a Fallback to the admission stage, and exchanges fallbacks with other replicas. A version
 // from another replica is only a candidate: it goes through the same policies, validation and access check as a local one. The zero
 // value is ready to use, and a nil Shared shares nothing.
-type Shared struct {
-	local    atomic.Pointer[lastGood]
-	imported atomic.Pointer[importedRecords]
-	exported atomic.Pointer[exportedRecords]
-}
+type Shared struct{ versions lastgood.Store }
 
-type importedRecords struct {
-	encoded map[string][]byte
-	records map[snapshot.Ref]*fallbackRecord
-	lost    map[binding]*lostTarget
-	history *policies.History
-	// revision increases with each import that needs a new evaluation.
-	revision int
-}
-
-type exportedRecords struct {
-	encoded func() map[string][]byte
-	// revision is that of the import that was evaluated.
-	revision int
-}
-
-var noRecords = &importedRecords{}
-
-func (s *Shared) current() *importedRecords {
-	if s == nil {
-		return noRecords
-	}
-	return cmp.Or(s.imported.Load(), noRecords)
-}
-
-func (s *Shared) state() *lastGood {
+func (s *Shared) store() *lastgood.Store {
 	if s == nil {
 		return nil
 	}
-	return s.local.Load()
-}
-
-func (s *Shared) history() *policies.History { return s.current().history }
-
-// wasServed implements translators.Options.WasServed.
-func (s *Shared) wasServed(ref snapshot.Ref) bool {
-	state := s.state()
-	return state != nil && served(state.admitted, ref) != nil
-}
-
-// lastAdmitted implements policies.Options.Previous. A shared record takes precedence, so that replicas agree.
-func (s *Shared) lastAdmitted(o *snapshot.Object) *snapshot.Object {
-	if r := s.current().records[o.Ref]; r != nil && r.describes(o) && (r.Withdrawn || r.admitted != nil) {
-		return r.admitted
-	}
-	if local := s.local.Load(); local != nil {
-		return served(local.admitted, o.Ref)
-	}
-	return nil
+	return &s.versions
 }
 
 // Exchange imports the stored records and returns this replica's. If reevaluate is set, the caller must evaluate its snapshot
 // again; until then, Exchange returns the stored records. Calls must not overlap.
 func (s *Shared) Exchange(stored map[string][]byte) (own map[string][]byte, reevaluate bool) {
-	in, out := s.current(), s.exported.Load()
-	if out != nil {
-		own = out.encoded()
-	}
-	if !maps.EqualFunc(stored, in.encoded, bytes.Equal) {
-		in = &importedRecords{encoded: stored, records: map[snapshot.Ref]*fallbackRecord{}, lost: map[binding]*lostTarget{}, history: in.history, revision: in.revision}
-		for name, data := range stored {
-			if l := decodeLostTarget(data); l != nil {
-				in.lost[l.binding] = l
-			} else if r := decodeRecord(data); r != nil {
-				in.records[r.Object] = r
-			} else {
-				continue
-			}
-			reevaluate = reevaluate || !bytes.Equal(data, own[name])
-		}
-		if history := policyHistory(in.records); !reflect.DeepEqual(history, in.history) {
-			in.history = history
-		}
-		if reevaluate {
-			in.revision++
-		}
-		s.imported.Store(in)
-	}
-	if out == nil || out.revision != in.revision {
-		return stored, reevaluate
-	}
-	return own, false
+	return s.versions.Exchange(stored)
 }
 
-// policyHistory returns the part of the records that the admission stage needs, or nil.
-func policyHistory(records map[snapshot.Ref]*fallbackRecord) *policies.History {
-	h := &policies.History{Admitted: map[snapshot.Ref]string{}, Accepted: map[string]*snapshot.Object{}}
-	for ref, r := range records {
-		if r.Admitted != "" {
-			h.Admitted[ref] = r.Admitted
-		}
-		if _, hash, _ := strings.Cut(r.Rejected, "/"); r.previous != nil && configuresEvaluation(ref) {
-			h.Accepted[hash] = r.previous
-		}
+// importRecords fixes the shared records for this round. If new ones arrived, another round is needed: the admission stage reads
+// them too, and may have run before that.
+func (f *Fallback) importRecords() (arrived bool) {
+	evaluated := f.imported.Revision
+	f.imported = f.options.Shared.store().Imported()
+	return f.imported.Revision != evaluated
+}
+
+// fingerprint identifies the rejected version in every replica. It returns "" if nothing is known about that version.
+func (x *rejection) fingerprint() string {
+	switch cause := x.version.cause; {
+	case cause != nil && cause.Document != "":
+		return lastgood.DocumentFingerprint(cause.Document)
+	case cause == nil && x.written != nil:
+		return lastgood.Fingerprint(x.written)
 	}
-	if len(h.Admitted)+len(h.Accepted) == 0 {
-		return nil
-	}
-	return h
+	return ""
 }
 
 // previousOf returns the last known good version of a readable object, or nil.
 func (f *Fallback) previousOf(o *snapshot.Object) *snapshot.Object {
-	if r := f.shared.records[o.Ref]; r != nil && !r.obsolete.Load() && r.previous != nil && r.Rejected == fingerprint(o) {
-		return r.previous
+	if r := f.imported.Record(o.Ref); r != nil && r.Previous != nil && r.Rejected == lastgood.Fingerprint(o) {
+		return r.Previous
 	}
-	return get(f.accepted.Load(), o.Ref)
+	return object.Get(f.accepted(), o.Ref)
 }
 
-// adopt applies the shared record for the rejected version, if there is one. It reports whether the candidates changed.
-func (f *Fallback) adopt(in *round, x *rejection) (changed bool) {
-	r := f.shared.records[x.ref]
-	if r == nil || r.obsolete.Load() || r.Rejected != x.fingerprint() {
+// adoptRecord applies the shared record for the rejected version, if there is one. It reports whether it replaced x.previous.
+func (f *Fallback) adoptRecord(in *round, x *rejection) (newPrevious bool) {
+	r := f.imported.Record(x.ref)
+	if r == nil || r.Rejected != x.fingerprint() {
 		return false
 	}
 	switch {
-	case r.Dropped && x.previous == nil && x.tooOpen == "":
+	case r.Dropped && x.previous == nil && !x.wasTooOpen():
 		x.droppedElsewhere = true
-		x.optional = x.optional || x.class == snapshot.Invalid
-	case r.previous != nil && r.previous.Hash != hashOf(x.previous) && !x.vetoed[r.previous.Hash]:
-		// The fingerprint of an unreadable embedded object has no UID.
-		if root := get(in.given, r.previous.Root().Ref); root == nil || root.UID == r.previous.Root().UID {
-			x.previous, x.previousFailed, x.optional, changed = r.previous, false, false, true
-			x.drafts, x.withheldCopy = nil, nil // Both use the previous version.
-			x.unserved = r.Unserved
-		}
+		x.breaksShared = x.breaksShared || x.class == snapshot.Invalid
+	case in.mayAdopt(x, r.Previous):
+		x.previous, x.unserved = r.Previous, r.Unserved
+		x.previousFailed, x.breaksShared = false, false
+		x.drafts, x.cachedPlaceholder = nil, nil
+		newPrevious = true
 	}
 	if r.Withdrawn && x.previous != nil {
-		x.vetoed[x.previous.Hash] = true
+		x.withdrawn[x.previous.Hash] = true
 	}
-	return changed
+	return newPrevious
 }
 
-// retire stops using the record of a rejection that has ended, even if the leader fails to remove it.
-func (f *Fallback) retire(x *rejection) {
-	if r := f.shared.records[x.ref]; r != nil && x.written != nil && r.Rejected == fingerprint(x.written) {
-		r.obsolete.Store(true)
+// mayAdopt reports whether another replica's previous version, which may be nil, replaces the local one. A local withdrawal takes
+// precedence, because that replica may have missed the edit that asked for a login on GET /admin.
+func (in *round) mayAdopt(x *rejection, previous *snapshot.Object) bool {
+	if previous == nil || previous.Hash == object.Hash(x.previous) || x.withdrawn[previous.Hash] {
+		return false
 	}
+	// The fingerprint of an unreadable embedded object has no UID, so it also matches in a recreated Service.
+	root := object.Get(in.given, previous.Root().Ref)
+	return root == nil || root.UID == previous.Root().UID
 }
 
-// export offers the fallbacks of a final round to other replicas.
-func (f *Fallback) export(in *round) {
-	if f.options.Shared == nil {
+// exportRecords offers the fallbacks of a final round to other replicas.
+func (f *Fallback) exportRecords(in *round) {
+	store := f.options.Shared.store()
+	if store == nil {
 		return
 	}
-	records := map[snapshot.Ref]*fallbackRecord{}
-	for _, d := range in.given.Findings() {
-		if d.Object.Name == "" && d.Code.Class == snapshot.Unresolved { // The kind cannot be listed, so its objects may still exist.
-			for ref, r := range f.shared.records {
-				if ref.GroupKind() == d.Object.GroupKind() {
-					records[ref] = r
-				}
-			}
-		}
-	}
+	records := f.recordsOfUnlistedKinds(in)
 	for _, x := range f.rejections {
 		if r := in.record(x); r != nil {
 			records[x.ref] = r
 		}
 	}
 	for rejected, kept := range in.admission().Kept {
-		r := records[kept.Ref]
-		switch {
-		case r != nil:
-		case configuresEvaluation(kept.Ref):
-			r = &fallbackRecord{Object: kept.Ref, Rejected: fingerprint(rejected), previous: kept}
-		default: // generated by a Wasm module, or served without validation
-			r = &fallbackRecord{Object: kept.Ref, Rejected: fingerprint(rejected)}
-		}
-		if !configuresEvaluation(kept.Ref) {
-			r = r.withAdmitted(kept)
-		}
-		records[kept.Ref] = r
+		records[kept.Ref] = withKeptVersion(records[kept.Ref], rejected, kept)
 	}
-	lost := f.access.outliving.lost
-	f.options.Shared.exported.Store(&exportedRecords{revision: f.shared.revision, encoded: sync.OnceValue(func() map[string][]byte {
-		encoded := map[string][]byte{}
-		for _, r := range records {
-			if data := r.encode(); data != nil {
-				encoded[recordName(r.Object)] = data
+	store.Export(f.imported, records, f.access.lostTargets.Lost())
+}
+
+// recordsOfUnlistedKinds returns the imported records of the kinds that this replica cannot list. Their objects may still exist.
+func (f *Fallback) recordsOfUnlistedKinds(in *round) map[snapshot.Ref]*lastgood.Record {
+	records := map[snapshot.Ref]*lastgood.Record{}
+	for _, d := range in.given.Findings() {
+		if d.Object.Name == "" && d.Code.Class == snapshot.Unresolved {
+			for _, r := range f.imported.OfKind(d.Object.GroupKind()) {
+				records[r.Object] = r
 			}
 		}
-		for _, l := range lost {
-			encoded[l.name()] = l.encode()
-		}
-		return encoded
-	})})
+	}
+	return records
 }
 
 // record describes the fallback of x. It returns nil if a replica without history reaches the same result.
-func (in *round) record(x *rejection) *fallbackRecord {
-	r := &fallbackRecord{Object: x.ref}
-	switch admitted := served(in.admission().Objects, x.ref); {
+func (in *round) record(x *rejection) *lastgood.Record {
+	r := &lastgood.Record{Object: x.ref, Previous: x.previous}
+	admitted := lastgood.Served(in.admission().Objects, x.ref)
+	switch {
+	case x.previous == nil && x.action == drop && x.breaksShared:
+		r.Dropped = true
 	case x.previous == nil:
-		r.Dropped = x.action == drop && x.optional
-	case x.vetoed[x.previous.Hash]:
-		r.previous, r.Withdrawn = x.previous, true
+		return nil
+	case x.previousIsWithdrawn():
+		r.Withdrawn = true
 	case x.class == snapshot.Denied && x.action != drop && admitted != nil:
-		r.previous, r.Admitted = x.previous, admitted.Hash.String()
-	case x.class == snapshot.Unreadable, x.class == snapshot.Invalid && x.previous.Hash != x.version.hash:
-		r.previous, r.Unserved = x.previous, admitted == nil
-	}
-	if r.previous == nil && !r.Dropped {
+		r.AdmittedHash = admitted.Hash.String()
+	case x.isBrokenEdit():
+		r.Unserved = admitted == nil
+	default:
 		return nil
 	}
-	if r.Rejected = x.fingerprint(); r.Rejected == "" {
+	r.Rejected = x.fingerprint()
+	if r.Rejected == "" {
 		return nil
 	}
 	return r
+}
+
+// isBrokenEdit reports whether the object is unreadable, or is invalid and differs from its last accepted version.
+func (x *rejection) isBrokenEdit() bool {
+	if x.class == snapshot.Invalid {
+		return object.Hash(x.previous) != x.version.hash
+	}
+	return x.class == snapshot.Unreadable
+}
+
+// withKeptVersion returns the record of an object that the admission stage replaced by itself. existing is nil if the object
+// configures evaluation, was generated by a Wasm module, or was served without validation.
+func withKeptVersion(existing *lastgood.Record, rejected, kept *snapshot.Object) *lastgood.Record {
+	r := lastgood.Record{Object: kept.Ref, Rejected: lastgood.Fingerprint(rejected)}
+	if object.ConfiguresEvaluation(kept.Ref) {
+		r.Previous = kept
+		return cmp.Or(existing, &r)
+	}
+	if existing != nil {
+		r = *existing
+	}
+	r.Admitted, r.AdmittedHash = kept, kept.Hash.String()
+	return &r
 }

@@ -80,7 +80,8 @@ func clusterState(t *testing.T, lines string) *snapshot.Snapshot {
 	var add func(data []byte, parent *snapshot.Object)
 	add = func(data []byte, parent *snapshot.Object) {
 		o, found := api.Decode(data, snapshot.Source{}, parent)
-		if findings = append(findings, found...); o != nil {
+		findings = append(findings, found...)
+		if o != nil {
 			objects = append(objects, o)
 			for _, d := range manifest.Annotations(o) {
 				add(d.JSON, o)
@@ -188,7 +189,8 @@ func TestSharedFallbacks(t *testing.T) {
 		r.serve(open)
 		want, alone := old.serve(last), r.serve(last)
 		stored, _ := old.Exchange(nil)
-		if r.Exchange(stored); alone == want || r.serve(last) != want {
+		r.Exchange(stored)
+		if alone == want || r.serve(last) != want {
 			t.Errorf("the replicas disagree despite %s", stored)
 		}
 	})

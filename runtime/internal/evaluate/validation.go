@@ -28,7 +28,7 @@ func StartValidator(ctx context.Context, o validator.Options, b *ir.Bootstrap) (
 	return validator.New(o)
 }
 
-// validation sends changed units to the validator and remembers those that got no answer.
+// validation sends changed units to the validator and keeps those that got no result for the next round.
 type validation struct {
 	open      func(context.Context, *ir.Bootstrap) (Validator, error)
 	validator Validator

@@ -155,7 +155,8 @@ func TestNobodyJudges(t *testing.T) {
 		}
 		c.absent = nil
 		r.Changed = nil // the next compile changes nothing
-		if p = fallback.Decide(t.Context(), s, r); !p.Again || len(p.Refused) != 1 || p.Hold || p.Retry != 0 {
+		p = fallback.Decide(t.Context(), s, r)
+		if !p.Again || len(p.Refused) != 1 || p.Hold || p.Retry != 0 {
 			t.Errorf("require %v, later: %+v", require, p)
 		}
 	}

@@ -1,4 +1,4 @@
-package evaluate
+package salvage
 
 import (
 	"fmt"
@@ -10,43 +10,56 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
+// separators divide the steps of a diagnostic's path.
+const separators = ".[]"
+
 // resolve splits a diagnostic's path, such as "spec.rules[0].headers.x.y", into keys and indexes. Keys may contain dots, so it
 // follows the value. The last step may name a field that is absent.
 func resolve(value any, path string) (steps []any) {
-	for path != "" {
-		path = strings.TrimLeft(path, ".[]")
-		name := path
-		if i := strings.IndexAny(path, ".[]"); i >= 0 {
-			name = path[:i]
-		}
-		switch v := value.(type) {
-		case map[string]any:
-			if quoted, err := strconv.QuotedPrefix(path); err == nil { // as in annotations["example.com/key"]
-				name, _ = strconv.Unquote(quoted)
-				steps, value, path = append(steps, name), v[name], path[len(quoted):]
-				continue
-			}
-			for key := range v {
-				if rest, ok := strings.CutPrefix(path, key); ok && len(key) > len(name) && (rest == "" || strings.Contains(".[]", rest[:1])) {
-					name = key
-				}
-			}
-			if name == "" {
-				return steps
-			}
-			steps, value = append(steps, name), v[name]
-		case []any:
-			i, err := strconv.Atoi(name)
-			if err != nil || i < 0 || i >= len(v) {
-				return steps
-			}
-			steps, value = append(steps, i), v[i]
-		default:
+	for {
+		step, rest := firstStep(value, strings.TrimLeft(path, separators))
+		if step == nil {
 			return steps
 		}
-		path = path[len(name):]
+		steps = append(steps, step)
+		value, path = lookup(value, step), rest
 	}
-	return steps
+}
+
+// firstStep returns the key or index of value with which the path starts, or nil.
+func firstStep(value any, path string) (step any, rest string) {
+	name := path
+	if i := strings.IndexAny(path, separators); i >= 0 {
+		name = path[:i]
+	}
+	switch v := value.(type) {
+	case map[string]any:
+		if quoted, err := strconv.QuotedPrefix(path); err == nil { // as in annotations["example.com/key"]
+			name, _ = strconv.Unquote(quoted)
+			return name, path[len(quoted):]
+		}
+		for key := range v {
+			if len(key) > len(name) && startsWithKey(path, key) {
+				name = key
+			}
+		}
+		if name != "" {
+			return name, path[len(name):]
+		}
+	case []any:
+		if i, err := strconv.Atoi(name); err == nil && i >= 0 && i < len(v) {
+			return i, path[len(name):]
+		}
+	}
+	return nil, ""
+}
+
+func startsWithKey(path, key string) bool {
+	rest, ok := strings.CutPrefix(path, key)
+	if !ok {
+		return false
+	}
+	return rest == "" || strings.Contains(separators, rest[:1])
 }
 
 var mistyped = regexp.MustCompile(`^invalid type: .*, found an? (\w+)`)
@@ -71,7 +84,8 @@ func exactPaths(body map[string]any, e snapshot.Diagnostic) (paths []string) {
 				visit(fmt.Sprintf("%s[%d]", path, i), element, names)
 			}
 		case map[string]any:
-			if kind = "object"; len(names) > 0 {
+			kind = "object"
+			if len(names) > 0 {
 				visit(path+"."+names[0], v[names[0]], names[1:])
 			}
 		}
@@ -89,7 +103,7 @@ func exactPaths(body map[string]any, e snapshot.Diagnostic) (paths []string) {
 }
 
 // lookup returns the value at the steps, or nil.
-func lookup(value any, steps []any) any {
+func lookup(value any, steps ...any) any {
 	for _, step := range steps {
 		switch step := step.(type) {
 		case string:
@@ -109,7 +123,7 @@ func lookup(value any, steps []any) any {
 // store sets the value at steps from resolve. A nil value removes the field or list element.
 func store(root map[string]any, steps []any, value any) {
 	above, last := steps[:len(steps)-1], steps[len(steps)-1]
-	switch parent := lookup(root, above).(type) {
+	switch parent := lookup(root, above...).(type) {
 	case map[string]any:
 		if value == nil {
 			delete(parent, last.(string))
@@ -125,20 +139,14 @@ func store(root map[string]any, steps []any, value any) {
 	}
 }
 
-func clone(value any) any {
-	switch v := value.(type) {
-	case map[string]any:
-		out := make(map[string]any, len(v))
-		for name, field := range v {
-			out[name] = clone(field)
-		}
-		return out
-	case []any:
-		out := make([]any, len(v))
-		for i, element := range v {
-			out[i] = clone(element)
-		}
-		return out
+// fieldText returns the names on the way to a field, followed by its value, as in `spec: timeouts: {"request":45}`.
+func fieldText(body map[string]any, steps []any) string {
+	var text strings.Builder
+	for _, step := range steps {
+		fmt.Fprintf(&text, "%v: ", step)
 	}
-	return value
+	if len(steps) > 0 {
+		text.Write(encodeJSON(lookup(body, steps...)))
+	}
+	return text.String()
 }

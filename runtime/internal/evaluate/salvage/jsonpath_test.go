@@ -1,4 +1,4 @@
-package evaluate
+package salvage
 
 import (
 	"encoding/json"

@@ -1,8 +1,7 @@
-package evaluate
+package salvage
 
 import (
 	"crypto/sha256"
-	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -33,24 +32,25 @@ func completeIdentity(text []byte) []byte {
 		fill(metadata, "name", fmt.Sprintf("unnamed-%.4x", sha256.Sum256(text)))
 	}
 	if changed {
-		text, _ = json.Marshal(body) // decoded from JSON
+		return encodeJSON(body)
 	}
 	return text
 }
 
-// likelyKind returns the kind outside the core group that a document names, even under a misspelled key.
+// likelyKind returns the kind outside the core group that a document names, even under a misspelled key such as "Kind".
 func likelyKind(body map[string]any) (snapshot.GroupKind, bool) {
 	apiVersion, _ := body["apiVersion"].(string)
 	names := []any{body["kind"]}
 	if body["kind"] == nil {
 		names = slices.Collect(maps.Values(body))
-		hasTargets := lookup(body, []any{"spec", "targetRefs"}) != nil || lookup(body, []any{"spec", "targetSelectors"}) != nil
+		hasTargets := lookup(body, "spec", "targetRefs") != nil || lookup(body, "spec", "targetSelectors") != nil
 		if hasTargets && apiVersion != "" {
 			names = append(names, v1alpha1.KindRoutePolicy.Kind)
 		}
 	}
 	for _, k := range slices.Backward(api.Kinds()) { // Kubernetes' Ingress before Knative's
-		if k.Group != "" && slices.Contains(names, any(k.Kind)) && (apiVersion == "" || strings.HasPrefix(apiVersion, k.Group+"/")) {
+		groupFits := apiVersion == "" || strings.HasPrefix(apiVersion, k.Group+"/")
+		if k.Group != "" && groupFits && slices.Contains(names, any(k.Kind)) {
 			return k, true
 		}
 	}

@@ -1,0 +1,157 @@
+package losttarget
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// target is an object that a RoutePolicy applies to, or one of its rules or listeners.
+type target struct {
+	Object  snapshot.Ref `json:"object"`
+	Section string       `json:"section,omitempty"`
+}
+
+func (t target) String() string {
+	if t.Section == "" {
+		return t.Object.String()
+	}
+	return fmt.Sprintf("section %q of %s", t.Section, t.Object)
+}
+
+// binding connects a RoutePolicy with one of its targets.
+type binding struct {
+	Policy snapshot.Ref `json:"policy"`
+	Target target       `json:"target"`
+}
+
+func (b binding) compare(other binding) int {
+	return cmp.Or(b.Policy.Compare(other.Policy), b.Target.Object.Compare(other.Target.Object), strings.Compare(b.Target.Section, other.Target.Section))
+}
+
+func sortedBindings[T any](m map[binding]T) []binding {
+	return slices.SortedFunc(maps.Keys(m), binding.compare)
+}
+
+// The ways in which a policy is bound to a target. The values are stored.
+const (
+	byReference  = "targetRefs"
+	byAnnotation = "annotation"
+	bySelector   = "targetSelectors"
+)
+
+// isBound reports whether the policy still asks to guard the target. Ending the binding is how an operator opens the requests:
+// GET /admin stays closed after its route is deleted, until that route is also removed from targetRefs.
+func (in *Round) isBound(l *record) bool {
+	policy := in.guardingPolicy(l.Policy)
+	if policy == nil || object.Recreated(l.PolicyUID, policy.Origin.Root().UID) {
+		return false
+	}
+	o := in.existing(l.Target.Object)
+	switch l.By {
+	case byReference:
+		return refersTo(policy, l.Target)
+	case byAnnotation: // A deleted route never withdrew its annotation.
+		return o == nil || namesPolicy(o, l.Policy)
+	default: // A selector asks for no particular route, so a deleted route is not missing.
+		return o != nil && len(specOf(policy).TargetSelectors) > 0 && maps.Equal(o.Labels, l.Labels)
+	}
+}
+
+// guardingPolicy returns the RoutePolicy if it exists and controls access, or nil. Losing a timeout or a rate limit is no reason
+// to reject GET /admin. A policy that fails closed counts, because its guards are unknown.
+func (in *Round) guardingPolicy(ref snapshot.Ref) *ir.RoutePolicy {
+	p := in.Result.Intermediate.Compiler.RoutePolicy(ref)
+	if p == nil {
+		return nil
+	}
+	controlsAccess := func(g ir.PolicyGuard) bool { return g.Feature.ControlsAccess() }
+	if p.Closed || slices.ContainsFunc(p.Guards, controlsAccess) {
+		return p
+	}
+	return nil
+}
+
+func specOf(p *ir.RoutePolicy) *v1alpha1.RoutePolicySpec {
+	return p.Origin.Spec.(*v1alpha1.RoutePolicySpec)
+}
+
+// refersTo reports whether the target is in the policy's targetRefs.
+func refersTo(p *ir.RoutePolicy, t target) bool {
+	return t.Object.Namespace == p.Origin.Namespace && slices.ContainsFunc(specOf(p).TargetRefs, func(ref v1alpha1.TargetRef) bool {
+		return ref.Kind == t.Object.Kind && ref.Name == t.Object.Name && ref.SectionName == t.Section
+	})
+}
+
+// namesPolicy reports whether the annotation of a route, or of the object that it comes from, lists the policy. o may be nil.
+func namesPolicy(o *snapshot.Object, policy snapshot.Ref) bool {
+	if o == nil || o.Namespace != policy.Namespace {
+		return false
+	}
+	for _, values := range []map[string]string{o.Annotations, o.Labels} {
+		for key, value := range values {
+			if api.MeansRoutePolicies(key) && slices.Contains(strings.Fields(strings.ReplaceAll(value, ",", " ")), policy.Name) {
+				return true
+			}
+		}
+	}
+	return namesPolicy(o.Parent, policy)
+}
+
+// parentOf returns the Host or listener that serves a virtual host, or the zero value.
+func parentOf(v *ir.VirtualHost) target {
+	if len(v.Origins) == 0 {
+		return target{}
+	}
+	return target{v.Origins[0], v.Listener}
+}
+
+func isParent(ref snapshot.Ref) bool {
+	return ref.Kind == "Host" || ref.GroupKind() == api.KindGateway || ref.GroupKind() == api.KindListenerSet
+}
+
+// parentTargets returns the targets whose policies apply to every route of a parent.
+func parentTargets(objects *snapshot.Snapshot, parent target) []target {
+	if !isParent(parent.Object) {
+		return nil
+	}
+	targets := slices.Compact([]target{parent, {Object: parent.Object}})
+	if o := object.Get(objects, parent.Object); o != nil {
+		if spec, ok := o.Spec.(*gw.ListenerSetSpec); ok {
+			targets = append(targets, target{Object: gatewayapi.ParentGateway(o, spec)})
+		}
+	}
+	return targets
+}
+
+// routeTargets returns the targets that select a route itself: its objects and its rule.
+func routeTargets(objects *snapshot.Snapshot, r *ir.Route) (targets []target) {
+	for _, origin := range r.Origins {
+		targets = append(targets, target{Object: origin})
+		o, i := object.Get(objects, origin), int(r.Rule)-1
+		if o == nil || i < 0 {
+			continue
+		}
+		var name *gw.SectionName
+		if spec, ok := o.Spec.(*gw.HTTPRouteSpec); ok && i < len(spec.Rules) {
+			name = spec.Rules[i].Name
+		} else if spec, ok := o.Spec.(*gw.GRPCRouteSpec); ok && i < len(spec.Rules) {
+			name = spec.Rules[i].Name
+		}
+		if name != nil {
+			targets = append(targets, target{origin, string(*name)})
+		}
+	}
+	return targets
+}

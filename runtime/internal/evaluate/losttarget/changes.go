@@ -1,0 +1,152 @@
+package losttarget
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// changedBinding holds the guarded routes of one binding that the round does not serve unchanged.
+type changedBinding struct {
+	*record
+	tables []changedTable
+}
+
+// changedTable holds such routes of one virtual host of the baseline, each with its object.
+type changedTable struct {
+	config *ir.RouteConfig
+	host   *ir.VirtualHost
+	routes map[*ir.Route]ir.Origin
+}
+
+// changedBindings compares the round with the program of the baseline. It recognizes unchanged nodes by pointer.
+func (in *Round) changedBindings(before *ir.Program) map[binding]*changedBinding {
+	if before == nil || in.Given.Len(v1alpha1.KindRoutePolicy)+in.Result.Admitted.Len(v1alpha1.KindRoutePolicy) == 0 {
+		return nil
+	}
+	changed := map[binding]*changedBinding{}
+	for _, config := range before.RouteConfigs {
+		now := cmp.Or(ir.Find(in.Result.Intermediate.Unrestricted.RouteConfigs, config.Name), &ir.RouteConfig{})
+		if now == config {
+			continue
+		}
+		for _, v := range config.VirtualHosts {
+			for _, r := range changedRoutes(v, ir.Find(now.VirtualHosts, v.Name)) {
+				for _, l := range in.bindingsOf(v, r) {
+					if changed[l.binding] == nil {
+						changed[l.binding] = &changedBinding{record: l}
+					}
+					changed[l.binding].add(config, v, r)
+				}
+			}
+		}
+	}
+	return changed
+}
+
+// add records a route. The routes of one virtual host must be added in succession.
+func (c *changedBinding) add(config *ir.RouteConfig, v *ir.VirtualHost, r *ir.Route) {
+	n := len(c.tables)
+	continuesTable := n > 0 && c.tables[n-1].host == v && c.tables[n-1].config == config
+	if !continuesTable {
+		c.tables = append(c.tables, changedTable{config, v, map[*ir.Route]ir.Origin{}})
+	}
+	origin := c.Target.Object
+	if isParent(origin) {
+		origin = r.Origins[0]
+	}
+	c.tables[len(c.tables)-1].routes[r] = origin
+}
+
+// changedRoutes returns the routes of was that have policies and that now lacks. now may be nil.
+func changedRoutes(was, now *ir.VirtualHost) (routes []*ir.Route) {
+	if was == now {
+		return nil
+	}
+	kept := map[*ir.Route]bool{}
+	if now != nil && parentOf(now) == parentOf(was) {
+		for _, r := range now.Routes {
+			if r.Policies != nil {
+				kept[r] = true
+			}
+		}
+	}
+	for _, r := range was.Routes {
+		if r.Policies != nil && len(r.Origins) > 0 && !kept[r] {
+			routes = append(routes, r)
+		}
+	}
+	return routes
+}
+
+// bindingsOf returns the bindings through which policies guarded a route of the baseline. They have no areas yet.
+func (in *Round) bindingsOf(v *ir.VirtualHost, r *ir.Route) (out []*record) {
+	for _, ref := range r.Policies {
+		if policy := in.guardingPolicy(ref); policy != nil && wasGuardedBy(r, ref) {
+			out = append(out, in.bindingsTo(policy, v, r)...)
+		}
+	}
+	return out
+}
+
+// wasGuardedBy reports whether one of the route's policies restricted it. If the route for /health skipped the guards, GET /health
+// was public and stays so. A route that does not forward, such as a closed one, let no request through.
+func wasGuardedBy(r *ir.Route, policy snapshot.Ref) bool {
+	isItsGuard := func(f *ir.Feature) bool { return f.ControlsAccess() && slices.Contains(f.Origins, policy) }
+	return r.Forward == nil || slices.ContainsFunc(r.Features, isItsGuard)
+}
+
+// bindingsTo works out why a policy applied to a route, which the IR does not record.
+func (in *Round) bindingsTo(policy *ir.RoutePolicy, v *ir.VirtualHost, r *ir.Route) (out []*record) {
+	objects := in.Baseline.Admitted
+	for _, t := range append(parentTargets(objects, parentOf(v)), routeTargets(objects, r)...) {
+		if refersTo(policy, t) {
+			out = append(out, in.newRecord(policy, t, byReference))
+		}
+	}
+	route := object.Get(objects, r.Origins[0])
+	refersToRoute := len(out) > 0 && !isParent(out[len(out)-1].Target.Object) // Parents come first.
+	if route == nil || refersToRoute {
+		return out
+	}
+	if namesPolicy(route, policy.Origin.Ref) {
+		return append(out, in.newRecord(policy, target{Object: route.Ref}, byAnnotation))
+	}
+	if len(out) > 0 {
+		return out
+	}
+	selected := in.newRecord(policy, target{Object: route.Ref}, bySelector)
+	selected.Labels = route.Labels
+	return []*record{selected}
+}
+
+func (in *Round) newRecord(policy *ir.RoutePolicy, t target, by string) *record {
+	objects := in.Baseline.Admitted
+	// The UID is that of the baseline, so that a recreated policy inherits no lost targets.
+	bound := cmp.Or(object.Get(objects, policy.Origin.Ref), policy.Origin)
+	return &record{binding: binding{bound.Ref, t}, PolicyUID: bound.Root().UID, By: by, Version: object.Hash(object.Get(objects, t.Object)).String()}
+}
+
+// routesOf returns the objects of all routes that are or may be lost.
+func routesOf(known Set, changed map[binding]*changedBinding) map[snapshot.Ref]bool {
+	routes := map[snapshot.Ref]bool{}
+	for _, l := range known {
+		for _, a := range l.Areas {
+			for _, r := range a.Rules {
+				routes[r.Object] = true
+			}
+		}
+	}
+	for _, c := range changed {
+		for _, t := range c.tables {
+			for _, origin := range t.routes {
+				routes[origin] = true
+			}
+		}
+	}
+	return routes
+}

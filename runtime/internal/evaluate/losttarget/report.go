@@ -1,0 +1,76 @@
+package losttarget
+
+import (
+	"fmt"
+	"slices"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/gatewayapi"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+var codeLostTarget = snapshot.Notice.Code("CH-PROOF-017", "Requests of a RoutePolicy's lost target are closed",
+	"A target of a RoutePolicy with guards was deleted, renamed or detached. Its requests would reach a backend through another route or host without those guards, so they get status 503.",
+	"Restore or correct the target. If its protection is no longer wanted, remove the target from the policy, or delete the policy.")
+
+// Report returns a diagnostic for each lost target that closes requests, and adds it to the policy's status in the result.
+// The arguments are those of the last update.
+func (t *Tracker) Report(given *snapshot.Snapshot, result *translators.Result) (out []snapshot.Diagnostic) {
+	if len(t.closed) == 0 {
+		return nil
+	}
+	in := &Round{Given: given, Result: result}
+	result.Statuses = slices.Clone(result.Statuses) // The compiler may reuse its slice.
+	for _, b := range sortedBindings(t.closed) {
+		problem, help := in.describe(t.lost[b])
+		message := fmt.Sprintf("%s %s, so the requests that the policy guarded there get status 503; otherwise %s without the policy's guards",
+			b.Target, problem, t.closed[b])
+		out = append(out, in.guardingPolicy(b.Policy).Origin.About(snapshot.Warning, codeLostTarget, "", message, help))
+		if i, found := in.findStatus(b.Policy); found {
+			result.Statuses[i] = withLostTarget(*result.Statuses[i], b.Target, message+" ("+help+")")
+		}
+	}
+	return out
+}
+
+func (in *Round) describe(l *record) (problem, help string) {
+	name := l.Target.Object.String()
+	problem = "is no longer attached to all the routes or hosts that it had"
+	help = "correct " + name + " or the objects that it refers to"
+	if in.existing(l.Target.Object) == nil {
+		problem, help = "no longer exists", "restore it"
+	}
+	switch l.By {
+	case byReference:
+		help += ", or update spec.targetRefs"
+	case byAnnotation:
+		help += "; to open the requests, delete the policy, or apply " + name + " without the annotation " + v1alpha1.AnnotationRoutePolicies
+	default:
+		help += ", or delete the route"
+	}
+	return problem, help
+}
+
+// maxAncestors is the limit of Gateway API's PolicyStatus.
+const maxAncestors = 16
+
+// withLostTarget returns the status with the target as its first ancestor.
+func withLostTarget(s ir.Status, t target, message string) *ir.Status {
+	self := ir.ParentRef{Group: t.Object.Group, Kind: t.Object.Kind, Namespace: t.Object.Namespace, Name: t.Object.Name, SectionName: t.Section}
+	lost := ir.ParentStatus{Parent: self, Controller: gatewayapi.Controllers[0],
+		Conditions: []ir.Condition{{Type: string(gw.PolicyConditionAccepted), Reason: string(gw.PolicyReasonTargetNotFound), Message: message}}}
+	parents := []ir.ParentStatus{lost}
+	for _, p := range s.Parents {
+		if p.Parent == self {
+			parents[0].Controller = p.Controller
+		} else {
+			parents = append(parents, p)
+		}
+	}
+	s.Parents = parents[:min(len(parents), maxAncestors)]
+	return &s
+}

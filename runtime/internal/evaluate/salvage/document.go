@@ -1,0 +1,176 @@
+package salvage
+
+import (
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+// Document is the readable part of an object that the source could not decode.
+type Document struct {
+	Ref snapshot.Ref
+	UID string
+	// Embedded are the objects in its getambassador.io/config annotation.
+	Embedded []*Document
+
+	json []byte
+	// skipped is the text that had to be left out to get past a syntax error.
+	skipped string
+	// unclosed is the last line, if brackets had to be added after it.
+	unclosed string
+	// isEmbedded means that the object is in another object's annotation.
+	isEmbedded bool
+	// allEmbedded means that the annotation has no objects other than Embedded.
+	allEmbedded bool
+}
+
+// parseBudget bounds the bytes that each strategy parses while it looks for the readable part of one document.
+const parseBudget = 256 << 10
+
+// Read returns the document of a source error, or nil if not even the object's identity is readable. It tries the strategies
+// that lose the least text first.
+func Read(cause *snapshot.Diagnostic) *Document {
+	if cause.Document == "" {
+		return nil
+	}
+	if doc := parse(cause, cause.Document, ""); doc != nil {
+		return doc
+	}
+	if !strings.Contains(cause.Document, "kind") {
+		return nil // not a manifest
+	}
+	if doc := readWithClosedBrackets(cause); doc != nil {
+		return doc
+	}
+	if doc := readWithoutOneEntry(cause); doc != nil {
+		return doc
+	}
+	return readLongestPrefix(cause)
+}
+
+// readWithClosedBrackets reads a document that ends like "timeouts: {request: 5s".
+func readWithClosedBrackets(cause *snapshot.Diagnostic) *Document {
+	doc := parse(cause, closeBrackets(cause.Document), "")
+	if doc != nil {
+		text := strings.TrimSpace(cause.Document)
+		doc.unclosed = text[strings.LastIndexByte(text, '\n')+1:]
+	}
+	return doc
+}
+
+// readWithoutOneEntry reads a document with one broken entry, such as a line that is indented with a tab.
+func readWithoutOneEntry(cause *snapshot.Diagnostic) *Document {
+	text := cause.Document
+	bounds := entryBounds(text)
+	tries := parseBudget / len(text)
+	for i := len(bounds) - 1; i > 0 && len(bounds)-i <= tries; i-- {
+		head, entry, tail := text[:bounds[i-1]], text[bounds[i-1]:bounds[i]], text[bounds[i]:]
+		// The last entry of a line such as "{a: 1, b: 2}" takes the closing bracket with it.
+		if strings.HasSuffix(head, ",") && !strings.HasSuffix(entry, ",") {
+			head = closeBrackets(head)
+		}
+		if doc := parse(cause, head+tail, entry); doc != nil {
+			return doc
+		}
+	}
+	return nil
+}
+
+// readLongestPrefix reads a document with several broken entries, such as a merge conflict, up to the first of them.
+func readLongestPrefix(cause *snapshot.Diagnostic) *Document {
+	text := cause.Document
+	var ends []int
+	spent := 0
+	for _, end := range entryBounds(text) {
+		spent += end
+		if spent > parseBudget {
+			break
+		}
+		ends = append(ends, end)
+	}
+	for _, end := range slices.Backward(ends) {
+		if doc := parse(cause, closeBrackets(text[:end]), text[end:]); doc != nil {
+			return doc
+		}
+	}
+	return nil
+}
+
+// entryBounds returns 0 and the end of each entry. An entry ends at a line break or a comma.
+func entryBounds(text string) []int {
+	bounds := []int{0}
+	for i := range len(text) {
+		if text[i] == '\n' || text[i] == ',' || i == len(text)-1 {
+			bounds = append(bounds, i+1)
+		}
+	}
+	return bounds
+}
+
+// parse returns nil unless the text, which is the document of cause without skipped, is valid YAML and identifies one object.
+func parse(cause *snapshot.Diagnostic, text, skipped string) *Document {
+	var docs []manifest.Document
+	inAnnotation := strings.HasSuffix(cause.Path, manifest.Annotation)
+	if inAnnotation {
+		docs = manifest.Annotations(&snapshot.Object{Ref: cause.Object, Annotations: map[string]string{manifest.Annotation: text}})
+	} else {
+		docs = manifest.Documents("", []byte(text))
+	}
+	if len(docs) != 1 || docs[0].Err != nil {
+		return nil
+	}
+	if skipped == "" { // Otherwise the real kind or name may be in the skipped text.
+		docs[0].JSON = completeIdentity(docs[0].JSON)
+	}
+	doc := newDocument(docs[0].JSON, skipped)
+	if doc == nil {
+		return nil
+	}
+	doc.isEmbedded = inAnnotation || cause.ParentNamespace != ""
+	if !doc.isEmbedded {
+		doc.readEmbedded()
+	}
+	return doc
+}
+
+// newDocument returns nil if the JSON text does not identify an object.
+func newDocument(text []byte, skipped string) *Document {
+	doc := &Document{json: text, skipped: skipped}
+	if o, errors := api.Decode(doc.json, snapshot.Source{}, nil); o != nil {
+		doc.Ref = o.Ref
+	} else if len(errors) > 0 {
+		doc.Ref = errors[0].Object
+	}
+	if doc.Ref.Name == "" || doc.Ref.Kind == "" {
+		return nil
+	}
+	doc.keepPolicyNames(skipped)
+	doc.UID, _ = lookup(decodeJSON(doc.json), "metadata", "uid").(string)
+	return doc
+}
+
+var quotedText = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|'[^'\n]*'`)
+
+// closeBrackets completes the flow collections that are open at the end of the text.
+func closeBrackets(text string) string {
+	var open []byte
+	for _, c := range []byte(quotedText.ReplaceAllString(text, "")) {
+		switch {
+		case c == '{':
+			open = append(open, '}')
+		case c == '[':
+			open = append(open, ']')
+		case len(open) > 0 && c == open[len(open)-1]:
+			open = open[:len(open)-1]
+		}
+	}
+	slices.Reverse(open)
+	return strings.TrimRight(text, ", \r\n") + string(open) + "\n"
+}
+
+// notInEffect matches comments and unresolved merge conflicts.
+var notInEffect = regexp.MustCompile(`(?ms)(^|\s)#[^\n]*|^<{7}.*?^>{7}`)
