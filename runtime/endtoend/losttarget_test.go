@@ -205,3 +205,16 @@ func TestLostTargetRecordWithManyHosts(t *testing.T) {
 		}
 	}
 }
+
+// Helm changes a label of every object with each release, including a release that breaks a route's parentRefs.
+func TestUnrelatedLabelDoesNotOpenALostRoute(t *testing.T) {
+	t.Parallel()
+	for _, selector := range []string{byLabel, "targetSelectors: [{matchExpressions: [{key: tier, operator: In, values: [admin]}]}]"} {
+		base := markedRoutes(t, "labels: {tier: admin, helm.sh/chart: shop-1}").with("Knative", "").with("p", routePolicy("app/p", selector, officeOnly))
+		c := newControlPlane(t, "", nil)
+		c.serve(base.load(t))
+		released := base.edited(t, "HTTPRoute", "name: edge", "name: egde").edited(t, "HTTPRoute", "shop-1", "shop-2")
+		c.expectTreatment(c.serve(released.load(t)), "a.test:8081/admin", "503")
+		c.expectNothingLost("the selected label changes", released.edited(t, "HTTPRoute", "tier: admin", "tier: public"))
+	}
+}

@@ -65,8 +65,25 @@ func (in *Round) isBound(l *record) bool {
 	case byAnnotation: // A deleted route never withdrew its annotation.
 		return o == nil || namesPolicy(o, l.Policy)
 	default: // A selector asks for no particular route, so a deleted route is not missing.
-		return o != nil && len(specOf(policy).TargetSelectors) > 0 && maps.Equal(o.Labels, l.Labels)
+		return o != nil && len(specOf(policy).TargetSelectors) > 0 && !isRelabeled(policy, l.Labels, o.Labels)
 	}
+}
+
+// isRelabeled reports whether a label changed that the policy's selectors read. Other labels do not count: a Helm release that
+// detaches the route for /admin also changes helm.sh/chart, and GET /admin must still be closed.
+func isRelabeled(policy *ir.RoutePolicy, was, now map[string]string) bool {
+	var keys []string
+	for _, s := range specOf(policy).TargetSelectors {
+		keys = slices.AppendSeq(keys, maps.Keys(s.MatchLabels))
+		for _, requirement := range s.MatchExpressions {
+			keys = append(keys, requirement.Key)
+		}
+	}
+	return slices.ContainsFunc(keys, func(key string) bool {
+		before, had := was[key]
+		after, has := now[key]
+		return before != after || had != has
+	})
 }
 
 // guardingPolicy returns the RoutePolicy if it exists and controls access, or nil. Losing a timeout or a rate limit is no reason
