@@ -14,6 +14,8 @@ func TestMistakenIdentityOpensNoRoute(t *testing.T) {
 		{"policy", "kind: RoutePolicy", "Kind: RoutePolicy", guarded, "503"},
 		{"policy", "kind: RoutePolicy", "", guarded, "503"},
 		{"policy", "name: p\n", "nme: p\n", "503", "503"},
+		{"policy", "spec:", "  spec:", guarded, "503"},
+		{"policy", "spec:\n", "", guarded, "503"},
 		{"admin", "apiVersion", "apiversion", guarded, "503"},
 		{"admin", "kind", "Kind", guarded, "503"},
 		{"admin", "getambassador.io/v3alpha1", version, guarded, "503"},

@@ -184,6 +184,7 @@ func (r *reader) open(doc []byte) bool {
 		meta.Namespace, _ = jsonobject.Text(member(metaText, "namespace"))
 	}
 	r.place(meta)
+	r.rejectSpecInMetadata(metaText)
 	if r.failed {
 		return false
 	}

@@ -3,6 +3,7 @@ package api
 import (
 	"bytes"
 	"fmt"
+	"reflect"
 	"regexp"
 	"strings"
 
@@ -26,6 +27,25 @@ func decodeRoutePolicy(r *reader) any {
 		}
 	}
 	return spec
+}
+
+// rejectSpecInMetadata reports a RoutePolicy whose line "spec:" is missing or indented. Unknown fields of the metadata are ignored,
+// so it would be a valid policy without guards.
+func (r *reader) rejectSpecInMetadata(metadata []byte) {
+	if metadata == nil || r.object.GroupKind() != v1alpha1.KindRoutePolicy || r.body.Has("spec") {
+		return
+	}
+	names := []string{"spec"}
+	for f := range reflect.TypeFor[v1alpha1.RoutePolicySpec]().Fields() {
+		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		names = append(names, name)
+	}
+	for _, name := range names {
+		if member(metadata, name) != nil {
+			r.fail(codeUnknownField, "metadata."+name, fmt.Sprintf("unknown field %q", name), `start the spec with an unindented line "spec:"`)
+			return
+		}
+	}
 }
 
 // MeansRoutePolicies reports whether a key is v1alpha1.AnnotationRoutePolicies or a misspelling of it in Chancery's domain.

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -149,8 +150,33 @@ func newDocument(text []byte, skipped string) *Document {
 		return nil
 	}
 	doc.keepPolicyNames(skipped)
+	if object.IsRoutePolicy(doc.Ref) {
+		doc.moveSpecOutOfMetadata()
+	}
 	doc.UID, _ = lookup(decodeJSON(doc.json), "metadata", "uid").(string)
 	return doc
+}
+
+// moveSpecOutOfMetadata recovers the targets and guards of a RoutePolicy whose line "spec:" is missing or indented.
+func (doc *Document) moveSpecOutOfMetadata() {
+	body := decodeJSON(doc.json)
+	if body["spec"] != nil {
+		return
+	}
+	metadata, _ := body["metadata"].(map[string]any)
+	spec, _ := metadata["spec"].(map[string]any)
+	if spec == nil {
+		spec = map[string]any{}
+	}
+	for name, value := range metadata {
+		if isTargetField(name) || isGuard(name) || isExemption(name) || slices.Contains(strictSettings, name) {
+			spec[name] = value
+		}
+	}
+	if len(spec) > 0 {
+		body["spec"] = spec
+		doc.json = encodeJSON(body)
+	}
 }
 
 var quotedText = regexp.MustCompile(`"(?:[^"\\\n]|\\.)*"|'[^'\n]*'`)
