@@ -19,16 +19,28 @@ var codeMisspelled = snapshot.Unresolved.Code("CH-FILE-030", "A reference is pro
 
 // targetIndex finds the objects that references can name.
 type targetIndex struct {
-	names  map[snapshot.GroupKind][]string
+	names  map[nameGroup][]string
 	exists map[snapshot.Ref]bool
 	// suggestions caches the result of suggest.
 	suggestions map[snapshot.Ref]string
-	// shortened has, for the kinds with many dangling references, the positions in names by their shortenings.
-	shortened map[snapshot.GroupKind]map[string][]int
 }
 
-// maxScans is the number of dangling references that are compared with all names, because that is cheaper than an index.
-const maxScans = 256
+// nameGroup identifies the names that can be typos of each other. A typo never changes a digit (see isTypo), so a reference is not
+// compared with thousands of numbered names.
+type nameGroup struct {
+	kind   snapshot.GroupKind
+	digits string
+}
+
+func groupOf(key snapshot.Ref) nameGroup {
+	var digits []byte
+	for _, c := range []byte(key.Name) {
+		if '0' <= c && c <= '9' {
+			digits = append(digits, c)
+		}
+	}
+	return nameGroup{key.GroupKind(), string(digits)}
+}
 
 // targetKey reduces a reference to the parts that identify its target. Name includes the namespace where that counts.
 func targetKey(r snapshot.Ref) snapshot.Ref {
@@ -44,76 +56,43 @@ func targetKey(r snapshot.Ref) snapshot.Ref {
 }
 
 func newTargetIndex(s *snapshot.Snapshot) *targetIndex {
-	x := &targetIndex{names: map[snapshot.GroupKind][]string{}, exists: map[snapshot.Ref]bool{}, suggestions: map[snapshot.Ref]string{},
-		shortened: map[snapshot.GroupKind]map[string][]int{}}
-	add := func(r snapshot.Ref) {
-		r = targetKey(r)
-		x.exists[r], x.names[r.GroupKind()] = true, append(x.names[r.GroupKind()], r.Name)
-	}
+	x := &targetIndex{names: map[nameGroup][]string{}, exists: map[snapshot.Ref]bool{}, suggestions: map[snapshot.Ref]string{}}
 	for _, kind := range s.Kinds() {
 		if (kind != v3alpha1.KindMapping || s.Len(v1alpha1.KindRoutePolicy) > 0) && kind != snapshot.KindEndpointSlice {
 			for o := range s.List(kind) {
-				add(o.Ref)
+				x.add(o.Ref)
 			}
 		}
 	}
 	for _, d := range s.Findings() {
 		if d.Object.Name != "" && !x.exists[targetKey(d.Object)] {
-			add(d.Object) // invalid or pending
+			x.add(d.Object) // invalid or pending
 		}
 	}
 	for _, name := range []string{"endpoint", "kubernetes-endpoint", "kubernetes-service"} {
-		add(snapshot.Ref{Group: kindResolver.Group, Kind: kindResolver.Kind, Name: name})
+		x.add(snapshot.Ref{Group: kindResolver.Group, Kind: kindResolver.Kind, Name: name})
 	}
 	return x
+}
+
+func (x *targetIndex) add(r snapshot.Ref) {
+	key := targetKey(r)
+	group := groupOf(key)
+	x.exists[key] = true
+	x.names[group] = append(x.names[group], key.Name)
 }
 
 // suggest returns the name that a dangling reference probably means, or "".
 func (x *targetIndex) suggest(key snapshot.Ref) string {
 	name, cached := x.suggestions[key]
 	if !cached {
-		names := x.candidates(key)
+		names := x.names[groupOf(key)]
 		if i := slices.IndexFunc(names, func(name string) bool { return isTypo(key.Name, name) }); i >= 0 {
 			name = names[i]
 		}
 		x.suggestions[key] = name
 	}
 	return name
-}
-
-// candidates returns, in their order, names of the key's kind that include all for which isTypo holds.
-func (x *targetIndex) candidates(key snapshot.Ref) (names []string) {
-	kind := key.GroupKind()
-	if len(x.suggestions) < maxScans {
-		return x.names[kind]
-	}
-	if x.shortened[kind] == nil {
-		x.shortened[kind] = map[string][]int{}
-		for i, name := range x.names[kind] {
-			for _, short := range shortenings(name) {
-				x.shortened[kind][short] = append(x.shortened[kind][short], i)
-			}
-		}
-	}
-	var positions []int
-	for _, short := range shortenings(key.Name) {
-		positions = append(positions, x.shortened[kind][short]...)
-	}
-	slices.Sort(positions)
-	for _, i := range slices.Compact(positions) {
-		names = append(names, x.names[kind][i])
-	}
-	return names
-}
-
-// shortenings returns the name in lower case, whole and without each character. Names that differ by a typo have one in common.
-func shortenings(name string) []string {
-	name = strings.ToLower(name)
-	out := []string{name}
-	for i := range len(name) {
-		out = append(out, name[:i]+name[i+1:])
-	}
-	return out
 }
 
 // isTypo reports whether two different names differ only in case, or by one missing, extra, wrong or swapped character.
@@ -134,13 +113,18 @@ func isTypo(a, b string) bool {
 	}
 	x, y := a[start:len(a)-end], b[start:len(b)-end]
 	swapped := len(x) == 2 && len(y) == 2 && x[0] == y[1] && x[1] == y[0]
-	if len(x) > 1 && !swapped || strings.ContainsAny(x+y, "0123456789") {
+	isOneEdit := len(x) <= 1 || swapped
+	if !isOneEdit || strings.ContainsAny(x+y, "0123456789") {
 		return strings.EqualFold(x, y)
 	}
 	const separators = "-./0123456789"
 	before, after := a[:start], a[len(a)-end:]+"/"
 	word := len(before) - 1 - strings.LastIndexAny(before, separators) + len(x) + strings.IndexAny(after, separators)
-	return word > 3 || word == 3 && (swapped || y == "") || strings.EqualFold(x, y)
+	shortestWord := 4
+	if swapped || y == "" {
+		shortestWord = 3 // "wbe" is a typo of "web", but "app" is not one of "api"
+	}
+	return word >= shortestWord || strings.EqualFold(x, y)
 }
 
 // Typos turns each diagnostic about a misspelled reference in a file into an error with a suggestion. It changes ds in

@@ -26,16 +26,16 @@ func TestManyDanglingReferencesAreNotComparedWithAllNames(t *testing.T) {
 		return snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Name: fmt.Sprintf(format, i)}
 	}
 	for i := range 1000 {
-		x.names[kind] = append(x.names[kind], key("team-%d/gateway", i).Name)
+		x.add(snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: fmt.Sprint("team-", i), Name: "gateway"})
 	}
 	for i := range 1000 {
 		for _, typo := range []string{"gatway", "gatewway", "gatewya", "gatevay", "GATEway"} {
-			if got := x.suggest(key("team-%d/"+typo, i)); got != x.names[kind][i] {
+			if got := x.suggest(key("team-%d/"+typo, i)); got != key("team-%d/gateway", i).Name {
 				t.Fatalf("%s in namespace %d: got %q", typo, i, got)
 			}
 		}
 	}
-	if n := len(x.candidates(key("team-%d/gatway", 500))); n > 2 { // team-50 is the other
+	if n := len(x.names[groupOf(key("team-%d/gatway", 500))]); n > 2 {
 		t.Errorf("%d candidates, want at most 2", n)
 	}
 }
