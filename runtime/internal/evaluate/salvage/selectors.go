@@ -160,6 +160,7 @@ func (s *guessedSelector) readFields(fields map[string]any) {
 
 func (s *guessedSelector) readField(name string, value any) {
 	fields, isObject := value.(map[string]any)
+	_, isList := value.([]any)
 	switch {
 	case value == nil:
 		s.incomplete = true
@@ -176,7 +177,7 @@ func (s *guessedSelector) readField(name string, value any) {
 		}
 	case resembles(name, "kinds"):
 		s.Kinds = texts(value)
-	case name == "tenants", name == "tenant":
+	case resembles(name, "tenants"):
 		s.Tenants = texts(value)
 	case name == "group", isGuard(name):
 		// These are not conditions. As labels, they would make the selector match no route.
@@ -184,10 +185,10 @@ func (s *guessedSelector) readField(name string, value any) {
 		s.readLabels(value)
 	case isObject && isSelectorField(name): // an extra level, as in "selector: {matchLabels: ...}"
 		s.readFields(fields)
-	case isObject, len(asList(value)) != 1:
+	case isObject, isList:
 		s.incomplete = true
 	default: // a label that is not indented below matchLabels
-		s.MatchLabels[name] = fmt.Sprint(asList(value)[0])
+		s.MatchLabels[name] = fmt.Sprint(value)
 	}
 }
 
@@ -219,7 +220,7 @@ func guessRequirement(value any) (r metav1.LabelSelectorRequirement) {
 		switch values := texts(fields[name]); {
 		case resembles(name, "values"):
 			r.Values = values
-		case resembles(name, "operator", "op"):
+		case resembles(name, "operator"):
 			r.Operator = metav1.LabelSelectorOperator(strings.Join(values, ""))
 		case resembles(name, "key"):
 			r.Key = strings.Join(values, "")

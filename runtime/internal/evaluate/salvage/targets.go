@@ -91,7 +91,7 @@ func appendTargets(targets []v1alpha1.TargetRef, value any, inTargets bool) []v1
 		}
 	case map[string]any:
 		if looksLikeTarget(v, inTargets) {
-			return append(targets, readTarget(v))
+			return append(targets, readTargets(v)...)
 		}
 		for _, field := range slices.Sorted(maps.Keys(v)) {
 			if mayHoldTargets(field) {
@@ -120,7 +120,8 @@ func mayHoldTargets(field string) bool {
 	return !isSelectorField(field)
 }
 
-func readTarget(fields map[string]any) v1alpha1.TargetRef {
+// readTargets reads one entry, whose name may be a list.
+func readTargets(fields map[string]any) (targets []v1alpha1.TargetRef) {
 	text := func(field string) string {
 		if fields[field] == nil {
 			return ""
@@ -128,5 +129,8 @@ func readTarget(fields map[string]any) v1alpha1.TargetRef {
 		return fmt.Sprint(fields[field])
 	}
 	section, _ := fields["sectionName"].(string)
-	return v1alpha1.TargetRef{Group: text("group"), Kind: text("kind"), Name: strings.Trim(text("name"), "[]"), SectionName: section}
+	for _, name := range texts(fields["name"]) {
+		targets = append(targets, v1alpha1.TargetRef{Group: text("group"), Kind: text("kind"), Name: name, SectionName: section})
+	}
+	return targets
 }
