@@ -244,3 +244,25 @@ func (r *testReplica) allocations() float64 {
 		}
 	})
 }
+
+// TestPackageExample follows the example in the package comment.
+func TestPackageExample(t *testing.T) {
+	t.Parallel()
+	const bypass = "bypass_auth: true"
+	base := emissaryLine("AuthService", "auth", "auth_service: auth") + mappingLine("site", "*", "/", bypass)
+	for fields, wantRounds := range map[string]int64{"": 4, bypass: 2} {
+		r := newTestReplica(t, nil)
+		r.evaluate(base + mappingLine("admin", "*", "/admin/", bypass))
+		r.evaluator.Rounds = 0
+		p := r.evaluate(base + emissaryLine("Mapping", "admin", "hostname: '*', prefix: /admin/, service: 'a:b', "+fields)).Program
+		if r.evaluator.Rounds != wantRounds {
+			t.Errorf("%q takes %d rounds, want %d", fields, r.evaluator.Rounds, wantRounds)
+		}
+		simtest.Expect(t, p, "GET http://a.test/", simtest.To("web", 100))
+		if fields == bypass {
+			simtest.Expect(t, p, "GET http://a.test/admin/", simtest.To("web", 100))
+		} else {
+			simtest.Expect(t, p, "GET http://a.test/admin/", simtest.Status(503))
+		}
+	}
+}
