@@ -43,7 +43,7 @@ func newChain(t *testing.T, dir string, judge evaluate.Validator) *chain {
 	return c
 }
 
-// deliver compiles the next snapshot until it is proven, as the pipeline does, and returns what there is to say.
+// deliver evaluates a snapshot as the pipeline does, and returns the result with all diagnostics.
 func (c *chain) deliver(s *snapshot.Snapshot) (*translators.Result, []snapshot.Diagnostic) {
 	c.t.Helper()
 	c.s = s
@@ -101,9 +101,9 @@ func about(ds []snapshot.Diagnostic, name string) (codes []string) {
 	return codes
 }
 
-// TestFaultyForm: one bad edit takes no live route away, whichever rule of ours refuses it, with an Envoy to ask and without.
-func TestFaultyForm(t *testing.T) {
-	for _, judge := range []evaluate.Validator{nil, &court{}} {
+// An invalid edit removes no route, whichever stage rejects it, with and without a validator.
+func TestInvalidEditKeepsPreviousVersion(t *testing.T) {
+	for _, judge := range []evaluate.Validator{nil, &fakeValidator{}} {
 		for name, bad := range map[string]string{
 			"front end": `{"hostname":"*","prefix":"/new/","service":"a:99999"}`,
 			"header":    `{"hostname":"*","prefix":"/new/","service":"a","add_request_headers":{"x a":{"value":"y"}}}`,
@@ -166,7 +166,7 @@ func TestFaultyForm(t *testing.T) {
 	}
 }
 
-// TestUnreadableAtStart: an object that cannot be read when Chancery starts is served as an earlier run knew it.
+// An object that is unreadable at start-up is served in its stored version.
 func TestUnreadableAtStart(t *testing.T) {
 	dir := t.TempDir()
 	c := newChain(t, dir, nil)
@@ -192,8 +192,8 @@ func TestUnreadableAtStart(t *testing.T) {
 	}
 }
 
-// TestAnotherObjectOfTheName: who is made anew has no good form, even when nobody saw the time between.
-func TestAnotherObjectOfTheName(t *testing.T) {
+// A recreated object has no previous version, even if no snapshot showed its deletion.
+func TestRecreatedObjectHasNoPreviousVersion(t *testing.T) {
 	c := newChain(t, "", nil)
 	with := func(uid, spec string) string {
 		return strings.Replace(object("Mapping", "a", spec), `"name"`, `"uid":"`+uid+`","name"`, 1)
@@ -205,10 +205,10 @@ func TestAnotherObjectOfTheName(t *testing.T) {
 	}
 }
 
-// patient refuses what it is told to.
-type patient struct{ word string }
+// wordValidator rejects the units that contain its word.
+type wordValidator struct{ word string }
 
-func (p patient) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, error) {
+func (p wordValidator) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, error) {
 	out := validator.Verdicts{Refused: map[*ir.Unit]string{}}
 	for _, u := range units {
 		if strings.Contains(string(u.Value), p.word) {
@@ -218,9 +218,9 @@ func (p patient) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts,
 	return out, nil
 }
 
-// TestReopen: when another Envoy judges, what the last one refused is tried again, and what only this one refuses is refused.
+// After a change of Envoy, the new validator decides about every version again.
 func TestReopen(t *testing.T) {
-	judge := patient{"large"}
+	judge := wordValidator{"large"}
 	c := newChain(t, "", nil)
 	opened := 0
 	c.fallback, _ = evaluate.NewFallback(evaluate.FallbackOptions{OpenValidator: func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { opened++; return judge, nil }})
@@ -232,7 +232,7 @@ func TestReopen(t *testing.T) {
 	if got := routesOf(r); got != "/a/ /b/ /old/" {
 		t.Fatalf("served are %s", got)
 	}
-	judge = patient{"old"}
+	judge = wordValidator{"old"}
 	c.fallback.Reopen()
 	c.c = translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{})}}) // as Pipeline.Renew does
 	r, ds := c.deliver(c.s)

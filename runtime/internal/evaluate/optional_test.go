@@ -33,9 +33,8 @@ func restricted(r *translators.Result) bool {
 	return slices.ContainsFunc(r.Resources[ir.TypeListener], func(x *ir.Resource) bool { return strings.Contains(string(x.Value), ir.FilterRBAC) })
 }
 
-// TestNewcomer: a new object that spoils what others make together costs nobody but itself, until it is corrected, with Envoy's word
-// and by our own rules.
-func TestNewcomer(t *testing.T) {
+// A new object that breaks shared configuration affects only itself, whether Envoy or Chancery rejects it.
+func TestNewObjectThatBreaksListeners(t *testing.T) {
 	module := func(config string) string {
 		return `{"apiVersion":"getambassador.io/v3alpha1","kind":"Module","metadata":{"name":"ambassador","namespace":"app"},"spec":{"config":` + config + `}}`
 	}
@@ -54,7 +53,7 @@ func TestNewcomer(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			ask := newChain(t, dir, patient{"spoiled"})
+			ask := newChain(t, dir, wordValidator{"spoiled"})
 			r, ds := ask.deliver(ask.put(listener, mapping))
 			if got := listenersOf(r); got != "app/l" {
 				t.Fatalf("listeners %q: %v", got, ds)
@@ -80,7 +79,7 @@ func TestNewcomer(t *testing.T) {
 			if err := ask.fallback.Save(); err != nil {
 				t.Fatal(err)
 			}
-			later := newChain(t, dir, patient{"spoiled"})
+			later := newChain(t, dir, wordValidator{"spoiled"})
 			r, ds = later.deliver(ask.s)
 			if listenersOf(r) != c.served {
 				t.Errorf("after a restart: listeners %q: %v", listenersOf(r), ds)
@@ -93,14 +92,14 @@ func TestNewcomer(t *testing.T) {
 	}
 }
 
-// TestNeverGood: a Mapping that was faulty from its first form on is not said to be served in a good one.
-func TestNeverGood(t *testing.T) {
+// A Mapping that was invalid from the start is not reported as served in a previous version.
+func TestNeverValidObjectHasNoPreviousVersion(t *testing.T) {
 	for name, form := range map[string]string{
 		"our rules": `{"hostname":"*","prefix":"/a/[b-","prefix_regex":true,"service":"a"}`,
 		"Envoy":     `{"hostname":"*","prefix":"/spoiled/","service":"a"}`,
 	} {
 		t.Run(name, func(t *testing.T) {
-			c := newChain(t, "", patient{"spoiled"})
+			c := newChain(t, "", wordValidator{"spoiled"})
 			c.deliver(c.put(listener, object("Mapping", "b", `{"hostname":"*","prefix":"/b/","service":"b"}`)))
 			c.deliver(c.put(object("Mapping", "a", form)))
 			r, ds := c.deliver(c.put(object("Mapping", "a", `{"hostname":"*","prefix":"/x/(","prefix_regex":true,"service":"a"}`)))

@@ -27,9 +27,8 @@ func (strict) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, er
 	return out, nil
 }
 
-// TestRandomEdits: over random edits, many at a time, with faults that our rules and Envoy find, each object is served in its
-// newest form that was good since it was made, or not at all; nothing else changes for it; and a program that starts in the middle
-// with what is on the disk serves the same.
+// After random edits, each object is served in its last known good version, or not at all. A process that starts from the
+// stored state serves the same.
 func TestRandomEdits(t *testing.T) {
 	for seed := range uint64(8) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

@@ -31,10 +31,10 @@ func mapping(t *testing.T, name, prefix string) *snapshot.Object {
 	return objecttest.Mapping(t, name, prefix, "x")
 }
 
-// court refuses units whose value holds the word "bad".
-type court struct{ absent error }
+// fakeValidator rejects the units that contain "bad", unless it is absent.
+type fakeValidator struct{ absent error }
 
-func (c *court) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, error) {
+func (c *fakeValidator) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, error) {
 	out := validator.Verdicts{Refused: map[*ir.Unit]string{}}
 	if c.absent != nil {
 		out.Unjudged = units
@@ -75,7 +75,7 @@ func served(s *snapshot.Snapshot, name string) string {
 	return string(prefixOf(o))
 }
 
-func newFallback(t *testing.T, dir string, c *court, require bool) *evaluate.Fallback {
+func newFallback(t *testing.T, dir string, c *fakeValidator, require bool) *evaluate.Fallback {
 	t.Helper()
 	fallback, err := evaluate.NewFallback(evaluate.FallbackOptions{OpenValidator: func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { return c, nil }, Dir: dir, RequireValidator: require})
 	if err != nil {
@@ -84,9 +84,9 @@ func newFallback(t *testing.T, dir string, c *court, require bool) *evaluate.Fal
 	return fallback
 }
 
-func TestLastGoodForm(t *testing.T) {
+func TestEnvoyRejectionKeepsPreviousVersion(t *testing.T) {
 	dir := t.TempDir()
-	fallback := newFallback(t, dir, &court{}, false)
+	fallback := newFallback(t, dir, &fakeValidator{}, false)
 	good := snapshot.Empty().Derive([]*snapshot.Object{mapping(t, "a", "/good/"), mapping(t, "b", "/other/")}, nil, nil)
 	if p := fallback.Decide(t.Context(), good, result(fallback.Substitute(good))); p.Again || len(p.Findings) > 0 {
 		t.Fatalf("good: %+v", p)
@@ -118,7 +118,7 @@ func TestLastGoodForm(t *testing.T) {
 		}
 	})
 	t.Run("outlives the process", func(t *testing.T) {
-		fallback := newFallback(t, dir, &court{}, false)
+		fallback := newFallback(t, dir, &fakeValidator{}, false)
 		if p := fallback.Decide(t.Context(), bad, result(fallback.Substitute(bad))); !p.Again || served(fallback.Substitute(bad), "a") != "/good/" {
 			t.Errorf("%+v", p)
 		}
@@ -142,10 +142,10 @@ func TestLastGoodForm(t *testing.T) {
 	})
 }
 
-// TestNobodyJudges: without an Envoy everything is served with a warning, or held back where one is required; and it is judged later.
-func TestNobodyJudges(t *testing.T) {
+// Without a validator, the result is served with a warning, or held back if one is required. It is validated later.
+func TestUnavailableValidator(t *testing.T) {
 	for _, require := range []bool{false, true} {
-		c := &court{absent: errors.New("no Envoy here")}
+		c := &fakeValidator{absent: errors.New("no Envoy here")}
 		fallback := newFallback(t, "", c, require)
 		s := snapshot.Empty().Derive([]*snapshot.Object{mapping(t, "a", "/bad/")}, nil, nil)
 		r := result(fallback.Substitute(s))
