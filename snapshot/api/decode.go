@@ -185,6 +185,7 @@ func (r *reader) readHeader(doc []byte) bool {
 		meta.Namespace, _ = jsonobject.Text(member(metaText, "namespace"))
 	}
 	r.place(meta)
+	r.rejectSpecInMetadata(metaText)
 	if r.failed {
 		return false
 	}
