@@ -245,6 +245,7 @@ func TestIngressNginx(t *testing.T) {
 		t.Errorf("the backend does not receive the client's certificate:%s", got)
 	}
 	t.Run("library", func(t *testing.T) { testNginxLibrary(t, append(flags, "--state-dir", g.state), ca) })
+	t.Run("size", func(t *testing.T) { testNginxConfigSize(t, modules, g.state) })
 	t.Run("balancing", func(t *testing.T) { testNginxBalancing(t, c) })
 	t.Run("limits", func(t *testing.T) { testNginxLimits(t, c, g) })
 	t.Run("ConfigMap", func(t *testing.T) {

@@ -62,8 +62,8 @@ type Emitter struct {
 	bucketOwners *tenancy.Grants
 	// sawErrorResponses is set once a route had error responses. Routes are not searched for them before.
 	sawErrorResponses bool
-	// separateChains is set by SeparateChains.
-	separateChains bool
+	// These are set by SeparateChains and SeparateRoutes.
+	separateChains, separateRoutes bool
 	// merged caches the listeners of MergeChains.
 	merged map[*ir.Resource]*ir.Resource
 	// minor is Envoy's minor version, or 0 for the newest.

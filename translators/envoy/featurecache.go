@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
@@ -158,7 +159,7 @@ func (e *Emitter) validateFilter(b *featureBuilder, x *featureFilter, name strin
 	case x.order == orderBodyLimit, x.message == nil && b.older:
 		return 0
 	case x.message == nil: // The validator's extension accepts only known types.
-		set := newGuardSet("", []*translatedFeature{{id: b.id, filters: []*featureFilter{x}}}, false, &b.errs)
+		set := newGuardSet("", []*translatedFeature{{id: b.id, filters: []*featureFilter{x}}}, false, false, &b.errs)
 		kind, unit = ir.UnitRoute, &routev3.Route{
 			Match: &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}}, Action: unavailableAction, TypedPerFilterConfig: set.own,
 		}
@@ -189,6 +190,7 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 	const failClosed = "fail closed (503)"
 	var distinct []*translatedFeature
 	key := ""
+	upgrades := r.Forward != nil && len(r.Forward.Upgrades) > 0
 	for i, c := range list {
 		if len(c.skipped) > 0 {
 			report(r.Features[i], c.skipped, snapshot.Warning, "ignore invalid credentials")
@@ -197,6 +199,10 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 			report(r.Features[i], c.errs, snapshot.Error, failClosed)
 		} else if !strings.Contains(key, c.id) {
 			distinct, key = append(distinct, &c.translatedFeature), key+c.id
+			if c.limitsBody() { // Only slots need origins. Without them, the limits of many Ingresses are one set.
+				key += "/upgrades=" + strconv.FormatBool(upgrades) + " "
+				continue
+			}
 			for _, o := range r.Features[i].Origins {
 				key += o.String() + " "
 			}
@@ -207,7 +213,8 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 	}
 	if set = e.features.sets[key]; set == nil {
 		var f fieldErrors
-		if set = newGuardSet(key, distinct, e.older(featureChainMinor), &f); len(f) > 0 {
+		set = newGuardSet(key, distinct, e.older(featureChainMinor), upgrades, &f)
+		if len(f) > 0 {
 			return nil, f.diagnostics(unitName("route", r.Name), effectClosed, r.Origins), false
 		}
 		if e.features.sets[key] = set; e.attribution {

@@ -101,6 +101,7 @@ func testFeatures(t *testing.T, binary, version string) {
 		local   = `{"addresses": {"allow": [{"prefix": "127.0.0.0", "bits": 8}]}}`
 		foreign = `{"addresses": {"allow": [{"prefix": "192.0.2.0", "bits": 24}]}}`
 		types   = "type.googleapis.com/envoy.extensions.filters.http."
+		upgrade = "method: GET|connection: upgrade|upgrade: websocket"
 		key     = "x-api-key: " + secretKey
 	)
 	// An exchange is a POST with the headers, and the expected status and response headers. Lines are separated by "|".
@@ -188,6 +189,12 @@ func testFeatures(t *testing.T, binary, version string) {
 			{"body: abcd|upgrade: websocket|" + key, "413"},
 			{"method: GET|connection: upgrade|upgrade: websocket", "401"}, {"method: GET|connection: upgrade|upgrade: websocket|" + key, "101|echo: above the limit\n"},
 		}},
+		{"websocket", "", []exchange{
+			{upgrade + "|x-want: limited-websocket", "200"}, {upgrade + "|x-want: body", "403"}, {"x-want: limited-websocket", "403"},
+		}},
+		{"limited-websocket", `{"bodyLimit": {"maxBytes": 3}}`, []exchange{
+			{upgrade + "|x-want: body", "403"}, {"x-want: body|body: abc", "200"}, {"x-want: open|body: abcd", "200"},
+		}},
 		// The global authorization service makes Envoy select the route that x-want names.
 		{"open", "", []exchange{{"", "200"}, {"x-want: key", "403"}, {"x-want: all-address-rules", "403"}, {"x-want: addresses", "200"}}},
 		{"same-guard", apiKey, []exchange{{"x-want: key|" + key, "200"}, {"x-want: basic-and-key|" + key, "403"}}},
@@ -229,7 +236,7 @@ func testFeatures(t *testing.T, binary, version string) {
 		switch c.name {
 		case "cors":
 			r.CORS = &ir.CORS{Origins: []string{"https://a.test"}}
-		case "upgrade":
+		case "upgrade", "websocket", "limited-websocket":
 			r.Forward.Upgrades = []string{"websocket"}
 		case "limit-on-redirect":
 			r.Forward, r.Redirect = nil, &ir.Redirect{Host: "b.test"}

@@ -31,6 +31,8 @@ type guardSet struct {
 	inRoute, unsupported []*featureFilter
 	// recordsSkipLists is set if addressFilter looks the client up in the skip lists of the features.
 	recordsSkipLists bool
+	// onlyBodyLimit is set if all features are body limits. The limit is then a shared setting.
+	onlyBodyLimit bool
 }
 
 // slotUse is a filter that runs in a slot.
@@ -49,6 +51,8 @@ type setBuilder struct {
 	errs *fieldErrors
 	// older is set for an Envoy before 1.40.
 	older bool
+	// upgrades is set if the routes accept upgrade requests.
+	upgrades bool
 	// before and after are the filters of the route's own chains.
 	before, after []*featureFilter
 	// checks are the conditions of checkFilter.
@@ -63,8 +67,8 @@ type setBuilder struct {
 	bodyLimit uint64
 }
 
-func newGuardSet(key string, features []*translatedFeature, older bool, f *fieldErrors) *guardSet {
-	b := setBuilder{guardSet: &guardSet{key: key, own: map[string]*anypb.Any{}, shared: map[string]*anypb.Any{}}, errs: f, older: older}
+func newGuardSet(key string, features []*translatedFeature, older, upgrades bool, f *fieldErrors) *guardSet {
+	b := setBuilder{guardSet: &guardSet{key: key, own: map[string]*anypb.Any{}, shared: map[string]*anypb.Any{}}, errs: f, older: older, upgrades: upgrades}
 	b.positions, b.marks, b.limited = map[string]string{}, map[string]string{}, map[string]string{}
 	type ownedFilter struct {
 		*featureFilter
@@ -89,7 +93,10 @@ func newGuardSet(key string, features []*translatedFeature, older bool, f *field
 	b.hide(hidden)
 	b.addChain(beforeFilter, b.before)
 	b.addChain(chainFilter, b.after)
-	if b.bodyLimit > 0 {
+	b.onlyBodyLimit = !slices.ContainsFunc(features, func(x *translatedFeature) bool { return !x.limitsBody() })
+	if b.onlyBodyLimit {
+		setBodyLimit(b.shared, b.bodyLimit, older)
+	} else if b.bodyLimit > 0 {
 		setBodyLimit(b.own, b.bodyLimit, older)
 	}
 	b.addCounters()
@@ -147,7 +154,11 @@ func (b *setBuilder) addConditions(features []*translatedFeature) {
 			if slots := b.positions[id]; slots != "" {
 				id = shortHash(id, slots)
 			}
-			passed, b.checks = append(passed, id), append(b.checks, hasPassed(id))
+			check := hasPassed(id)
+			if x.limitsBody() {
+				check = bodyLimitCheck(check, b.upgrades)
+			}
+			passed, b.checks = append(passed, id), append(b.checks, check)
 		}
 	}
 	if len(passed) > 0 {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
+	"slices"
 
 	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
@@ -27,6 +28,8 @@ type listGuards struct {
 	common *guardSet
 	// uniform means that the routes inherit everything.
 	uniform bool
+	// unlimited is set if a backend route has no body limit.
+	unlimited bool
 }
 
 func (l *routeList) guards() *listGuards {
@@ -34,22 +37,33 @@ func (l *routeList) guards() *listGuards {
 		return l.guarded
 	}
 	g, counts, unguarded := &listGuards{}, map[string]int{}, 0
-	for _, p := range l.encoded {
+	for i, p := range l.encoded {
+		g.unlimited = g.unlimited || l.lacksBodyLimit(i)
 		if p.guards == nil {
 			unguarded++
 		}
 		for _, set := range p.guards {
 			if set == nil {
 				unguarded++
-			} else if counts[set.key]++; counts[set.key] == 1 {
+				continue
+			}
+			counts[set.key]++
+			if counts[set.key] == 1 {
 				g.sets = append(g.sets, set)
 			}
 		}
 	}
 	most := unguarded
 	for _, set := range g.sets {
-		if counts[set.key] > most {
+		if counts[set.key] > most && set.inheritable(g.unlimited) {
 			g.common, most = set, counts[set.key]
+		}
+	}
+	// Probes and redirects often outnumber the backend routes of a host.
+	for _, set := range g.sets {
+		savesSpace := (counts[set.key]-1)*bodyLimitWeight > unguarded
+		if g.common == nil && set.onlyBodyLimit && !g.unlimited && savesSpace {
+			g.common = set
 		}
 	}
 	allInherit := len(g.sets) == 1 && unguarded == 0 && len(g.common.limited) == 0
@@ -57,6 +71,18 @@ func (l *routeList) guards() *listGuards {
 	l.guarded = g
 	return g
 }
+
+// bodyLimitWeight is how many times as large the settings of a body limit are as those that cancel it.
+const bodyLimitWeight = 4
+
+// lacksBodyLimit reports whether route i is a backend route without a body limit.
+func (l *routeList) lacksBodyLimit(i int) bool {
+	return l.forwards(i) && !isProbe(l.src[i]) && !slices.ContainsFunc(l.src[i].Features, isBodyLimit)
+}
+
+// inheritable reports whether a level may have the set. unlimited is set if a backend route below that level has no body limit.
+// Such a route could cancel an inherited limit, but Envoy would still apply it to requests that the AuthService moves to the route.
+func (s *guardSet) inheritable(unlimited bool) bool { return !s.onlyBodyLimit || !unlimited }
 
 // noGuards is the set of a route without features.
 var noGuards = &guardSet{}
@@ -113,8 +139,8 @@ type hostLevel struct {
 	head     []byte
 }
 
-// appendGuardedHosts appends the virtual hosts and the settings of a route configuration with guards, and fills its slots.
-func (e *Emitter) appendGuardedHosts(value []byte, state *configState) []byte {
+// appendInheritingHosts appends the virtual hosts and the settings of a route configuration with guards or defaults, and fills its slots.
+func (e *Emitter) appendInheritingHosts(value []byte, state *configState) []byte {
 	tables, common := e.guardTables(state), commonGuards(state.hosts)
 	// A setting of the route configuration enables its filter for all routes, so the virtual hosts that do not use it switch it off.
 	top := &guardSet{marks: common.marks, shared: map[string]*anypb.Any{}}
@@ -135,10 +161,11 @@ func (e *Emitter) appendGuardedHosts(value []byte, state *configState) []byte {
 			l.head = encodeSettings(fieldHostFilterConfig, set.settingsOver(top, top))
 			levels[set.key] = l
 		}
-		uniform, size := h.list.guards().uniform, h.size()
+		uniform := h.list.guards().uniform && h.list.defaults == nil
+		size := h.size()
 		if !uniform {
 			routes = l.appendRoutes(routes[:0], h.list)
-			size = len(h.head) + len(routes)
+			size = len(h.head) + len(routes) + len(h.list.defaults)
 		}
 		value = protowire.AppendVarint(protowire.AppendTag(value, fieldVirtualHosts, protowire.BytesType), uint64(size+len(l.head)))
 		value = append(value, h.head...)
@@ -146,6 +173,7 @@ func (e *Emitter) appendGuardedHosts(value []byte, state *configState) []byte {
 			value = h.list.appendTo(value)
 		} else {
 			value = append(value, routes...)
+			value = append(value, h.list.defaults...)
 		}
 		value = append(value, l.head...)
 	}
@@ -158,10 +186,11 @@ func (e *Emitter) appendGuardedHosts(value []byte, state *configState) []byte {
 // a set of only one virtual host among several stays there.
 func commonGuards(hosts []*cachedHost) *guardSet {
 	common, most, counts := noGuards, min(len(hosts)-1, 1), map[string]int{}
+	unlimited := slices.ContainsFunc(hosts, func(h *cachedHost) bool { return h.list.guards().unlimited })
 	for _, h := range hosts {
 		set := cmp.Or(h.list.guards().common, noGuards)
 		counts[set.key]++
-		if counts[set.key] > most {
+		if counts[set.key] > most && set.inheritable(unlimited) {
 			common, most = set, counts[set.key]
 		}
 	}
@@ -202,7 +231,11 @@ func (l *hostLevel) routeSuffix(set *guardSet) []byte {
 	if suffix, cached := l.suffixes[set.key]; cached {
 		return suffix
 	}
-	w := encoding{b: encodeSettings(fieldRouteFilterConfig, set.settingsOver(l.common, l.top))}
+	settings := set.settingsOver(l.common, l.top)
+	for name := range set.own { // The route's own body limit replaces an inherited limit, and must not be switched off.
+		delete(settings, name)
+	}
+	w := encoding{b: encodeSettings(fieldRouteFilterConfig, settings)}
 	if m := routeMetadata(limitedMetadata, set.limited); m != nil {
 		w.trusted(fieldRouteMetadata, m)
 	}
@@ -212,8 +245,8 @@ func (l *hostLevel) routeSuffix(set *guardSet) []byte {
 
 // appendRoutes appends the routes of a list, each with what it does not inherit.
 func (l *hostLevel) appendRoutes(b []byte, list *routeList) []byte {
-	for _, p := range list.encoded {
-		for i, rest := 0, p.framed; len(rest) > 0; i++ {
+	for index, p := range list.encoded {
+		for i, rest := 0, list.framedRoute(index); len(rest) > 0; i++ {
 			set := noGuards
 			if p.guards != nil && p.guards[i] != nil {
 				set = p.guards[i]

@@ -60,9 +60,19 @@ func filterStateInput(key string) *xdscorev3.TypedExtensionConfig {
 	return &xdscorev3.TypedExtensionConfig{Name: "state", TypedConfig: packValid(&inputsv3.FilterStateInput{Key: key})}
 }
 
+func headerInput(name string) *xdscorev3.TypedExtensionConfig {
+	return &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: packValid(&matcherv3.HttpRequestHeaderMatchInput{HeaderName: name})}
+}
+
 func headerContains(name, text string) *predicate {
-	input := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: packValid(&matcherv3.HttpRequestHeaderMatchInput{HeaderName: name})}
-	return valueMatches(input, &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: text}})
+	return valueMatches(headerInput(name), &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Contains{Contains: text}})
+}
+
+// headerPresent is the condition that a request header has a value. The matching API has no test for presence.
+func headerPresent(name string) *predicate {
+	engine := &xdsmatcherv3.RegexMatcher_GoogleRe2{GoogleRe2: &xdsmatcherv3.RegexMatcher_GoogleRE2{}}
+	pattern := &xdsmatcherv3.StringMatcher_SafeRegex{SafeRegex: &xdsmatcherv3.RegexMatcher{EngineType: engine, Regex: "[ -~]+"}}
+	return valueMatches(headerInput(name), &xdsmatcherv3.StringMatcher{MatchPattern: pattern})
 }
 
 // metadataMatches is a condition on one key of the request's dynamic metadata.

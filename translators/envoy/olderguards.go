@@ -3,7 +3,6 @@ package envoy
 import (
 	"bytes"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -11,7 +10,6 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	basicv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/basic_auth/v3"
-	bufferv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/buffer/v3"
 	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	limitv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/local_ratelimit/v3"
@@ -20,7 +18,6 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
-	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -90,8 +87,8 @@ func fitGuardFilter(x *hcmv3.HttpFilter, scope string) *hcmv3.HttpFilter {
 	switch {
 	case isSlot && x.GetTypedConfig().MessageIs(&compositev3.Composite{}):
 		return disabledFilter(x.Name, slotLoader(id.resourceName(scope)))
-	case x.Name == bodyFilter && !x.GetTypedConfig().MessageIs(&bufferv3.Buffer{}):
-		return disabledFilter(x.Name, packValid(&bufferv3.Buffer{MaxRequestBytes: wrapperspb.UInt32(math.MaxUint32)}))
+	case x.Name == bodyFilter && !proto.Equal(x.GetTypedConfig(), olderBodyFilter()):
+		return disabledFilter(x.Name, olderBodyFilter())
 	case x.Name == loginFilter && x.GetTypedConfig().MessageIs(&oauthv3.OAuth2{}):
 		return disabledFilter(x.Name, emptySlot())
 	case x.Name == reconnectFilter && x.GetTypedConfig().MessageIs(&luav3.Lua{}):
@@ -124,11 +121,7 @@ func fitSlot(r *ir.Resource) *ir.Resource {
 
 // fitRoutes converts slots and body limits, and closes the routes with filters that the Envoy cannot build from a route.
 func fitRoutes(config *ir.Resource, minor int) (fit *ir.Resource, lacks string) {
-	fit = editRoutes(withoutTableSlots(config), bodyFilter, func(r *routev3.Route) {
-		if limit := streamingBodyLimit(r.TypedPerFilterConfig[bodyFilter]); limit > 0 {
-			setBodyLimit(r.TypedPerFilterConfig, limit, true)
-		}
-	})
+	fit = fitBodyLimits(withoutTableSlots(config))
 	effects := map[string]bool{}
 	for _, filter := range []string{beforeFilter, loginFilter, chainFilter, routeSlotPrefix} {
 		fit = editRoutes(fit, filter, func(r *routev3.Route) {
@@ -159,7 +152,7 @@ func hasOwnFilter(r *routev3.Route, filter string) bool {
 // closeRoute makes a route respond with 503, without any guards that it could inherit.
 func closeRoute(r *routev3.Route) {
 	r.Action, r.TypedPerFilterConfig = unavailableAction, map[string]*anypb.Any{}
-	for _, name := range []string{markFilter, addressFilter, claimsFilter, checkFilter} {
+	for _, name := range []string{markFilter, addressFilter, bodyFilter, lengthFilter, claimsFilter, checkFilter} {
 		r.TypedPerFilterConfig[name] = switchedOff(name)
 	}
 }

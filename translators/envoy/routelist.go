@@ -29,6 +29,8 @@ type routeList struct {
 	usesUnavailable bool
 	// idempotent is the number of routes with RetryPolicy.Idempotent.
 	idempotent int
+	// defaults is the result of hostDefaults.
+	defaults []byte
 	// guarded caches the result of guards.
 	guarded *listGuards
 	// revision changes whenever a route is rebuilt, even if its bytes stay the same.
@@ -171,6 +173,7 @@ func (e *Emitter) fillList(l, hint *routeList, head, tail int) {
 		}
 	}
 	l.hash = contentHash(l.hashes)
+	l.defaults = e.hostDefaults(l)
 	e.routeCache.revisions++
 	l.revision = e.routeCache.revisions
 }

@@ -15,11 +15,15 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// encodedRoute is the encoding of one route and its variants. It is immutable once cached.
+// encodedRoute is the encoding of one route and its variants. Only underDefaults changes once it is cached.
 type encodedRoute struct {
 	// framed is the route as a field of a virtual host, including tag and length. It is nil if the route is omitted.
 	framed []byte
 	hash   uint64
+	// underDefaults caches the result of framedRoute for a virtual host with defaults.
+	underDefaults []byte
+	// hasVariants is set if framed holds variants of the route.
+	hasVariants bool
 	// guards has the guards of each route in framed, or is nil if there are none. framed lacks their shared settings.
 	guards      []*guardSet
 	diagnostics []snapshot.Diagnostic
@@ -261,7 +265,8 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 	now := &configState{hosts: make([]*cachedHost, len(rc.VirtualHosts)), revisions: make([]uint64, len(rc.VirtualHosts))}
 	now.findDomainConflicts(rc, prev)
 	changed := old == nil || old.src != rc || old.resource == nil
-	size, guarded := 0, false
+	size := 0
+	inherits := false // whether any route has guards or defaults to inherit
 	var headers []*corev3.HeaderValueOption
 	before := prev.hosts
 	for i, v := range rc.VirtualHosts {
@@ -276,13 +281,14 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		now.hosts[i], now.revisions[i] = u, u.list.revision
 		changed = changed || i >= len(prev.hosts) || prev.hosts[i] != u || prev.revisions[i] != u.list.revision
 		e.refreshHost(u)
-		size, guarded = size+u.size()+16, guarded || len(u.list.guards().sets) > 0
+		size += u.size() + 16
+		inherits = inherits || len(u.list.guards().sets) > 0 || u.list.defaults != nil
 		if u.list.idempotent > 0 {
 			headers = retryMarkedRequests
 		}
 	}
 	now.scopes = e.slots.ofHosts(rc.Name)
-	if guarded {
+	if inherits {
 		now.slots = prev.slots
 		changed = changed || !slices.Equal(now.scopes, prev.scopes)
 	}
@@ -315,7 +321,7 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 			continue
 		}
 		hash.add(h.hash)
-		if guarded {
+		if inherits {
 			continue
 		}
 		value = protowire.AppendTag(value, fieldVirtualHosts, protowire.BytesType)
@@ -323,11 +329,11 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		value = append(value, h.head...)
 		value = h.list.appendTo(value)
 	}
-	if guarded {
-		value = e.appendGuardedHosts(value, now)
+	if inherits {
+		value = e.appendInheritingHosts(value, now)
 		hash.add(contentHash(value))
 	}
-	if guarded && rc.Sources != nil {
+	if inherits && rc.Sources != nil {
 		e.fillSharedScopes(rc, now)
 	} else {
 		e.fillScopes(now.slots, now.scopes...)

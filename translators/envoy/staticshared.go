@@ -93,7 +93,8 @@ func hostPart(v *routev3.VirtualHost, label string) *routev3.VirtualHost {
 			part.Routes = append(part.Routes, r)
 		}
 	}
-	part.TypedPerFilterConfig = v.TypedPerFilterConfig
+	part.TypedPerFilterConfig, part.RetryPolicy = v.TypedPerFilterConfig, v.RetryPolicy
+	part.RequestHeadersToAdd, part.RequestHeadersToRemove = v.RequestHeadersToAdd, v.RequestHeadersToRemove
 	return part
 }
 

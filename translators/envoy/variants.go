@@ -8,7 +8,7 @@ import (
 
 // splits replace a forwarding route whose configuration depends on the request with variants, in order of precedence. The last
 // variant has the route's own match. A split returns nil for a route that it does not concern.
-var splits = []func(*ir.Route) []*ir.Route{exemptUpgrades, secureSessionCookie, pinSessionBackend, preferZstd}
+var splits = []func(*ir.Route) []*ir.Route{secureSessionCookie, pinSessionBackend, preferZstd}
 
 // variant returns a copy of the route for the requests with a header.
 func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
@@ -51,6 +51,6 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		}
 	}
 	p.framed, p.guards = slices.Concat(framed...), guards
-	p.hash = contentHash(p.framed)
+	p.hash, p.hasVariants = contentHash(p.framed), true
 	return p
 }

@@ -1,0 +1,143 @@
+package envoy
+
+import (
+	"reflect"
+	"slices"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// The ingress-nginx module gives every route forwarding headers and a retry policy, which are five times as large as the rest of the
+// route. If all backend routes of a virtual host agree on them, the virtual host has them instead. A majority is not enough,
+// because a route cannot cancel the header changes of its virtual host.
+
+// forwardingHeaders are the only headers that a virtual host may set. Probes receive them too, so a tenant must not be able to choose a value.
+var forwardingHeaders = []ir.HeaderValue{
+	{Name: "x-real-ip", Value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"},
+	{Name: "x-forwarded-for", Value: "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"},
+	{Name: "x-forwarded-host", Value: "%REQ(:authority)%"},
+	{Name: "x-forwarded-scheme", Value: "%REQ(x-forwarded-proto)%"},
+	{Name: "x-scheme", Value: "%REQ(x-forwarded-proto)%"},
+	{Name: "x-forwarded-port", Value: "443"},
+}
+
+// removableHeaders are the only headers that a virtual host may remove. Without x-forwarded-proto, for example, a request to the
+// diagnostics page could pass for a local one.
+var removableHeaders = []string{"proxy", "x-forwarded-port"}
+
+// SeparateRoutes makes later emissions keep request headers and retry policies in each route, for an extension that reads route
+// configurations. A virtual host's headers would override those that the extension gives a route.
+func (e *Emitter) SeparateRoutes(separate bool) {
+	if separate != e.separateRoutes {
+		e.separateRoutes = separate
+		e.resetCaches(e.maxProgram)
+	}
+}
+
+// isProbe reports whether a route is one of the liveness, readiness and diagnostics routes, which every virtual host has.
+func isProbe(r *ir.Route) bool {
+	return len(r.Origins) == 1 && r.Origins[0].Kind == "Module" && r.Origins[0].Group == "getambassador.io"
+}
+
+// setsOnlyForwardingHeaders reports whether a virtual host may make the changes.
+func setsOnlyForwardingHeaders(changes *ir.HeaderChanges) bool {
+	return len(changes.Add) > 0 && isSubset(changes.Add, forwardingHeaders) && isSubset(changes.Remove, removableHeaders)
+}
+
+func isSubset[T comparable](part, whole []T) bool {
+	return !slices.ContainsFunc(part, func(x T) bool { return !slices.Contains(whole, x) })
+}
+
+func haveSameDefaults(a, b *ir.Route) bool {
+	return slices.Equal(a.RequestHeaders.Add, b.RequestHeaders.Add) &&
+		slices.Equal(a.RequestHeaders.Remove, b.RequestHeaders.Remove) &&
+		reflect.DeepEqual(a.Forward.Retry, b.Forward.Retry)
+}
+
+// forwards reports whether route i sends its requests to a cluster.
+func (l *routeList) forwards(i int) bool { return l.src[i].Forward != nil && !l.encoded[i].closed }
+
+// sharedDefaults returns a route whose request headers and retry policy all backend routes have, or nil.
+func (l *routeList) sharedDefaults() *ir.Route {
+	var model *ir.Route
+	sharing := 0
+	for i, r := range l.src {
+		changesHeaders := len(r.RequestHeaders.Add)+len(r.RequestHeaders.Remove) > 0
+		switch {
+		case !l.forwards(i):
+			continue
+		case l.encoded[i].hasVariants: // A variant can have other headers than its route.
+			return nil
+		case isProbe(r) && changesHeaders:
+			return nil
+		case isProbe(r):
+			continue
+		case model == nil && setsOnlyForwardingHeaders(&r.RequestHeaders):
+			model = r
+		case model == nil, !haveSameDefaults(model, r):
+			return nil
+		}
+		sharing++
+	}
+	if sharing < 2 {
+		return nil
+	}
+	return model
+}
+
+// hostDefaults returns the encoded fields that a virtual host has in place of the list's routes, or nil.
+func (e *Emitter) hostDefaults(l *routeList) []byte {
+	if e.separateRoutes {
+		return nil
+	}
+	model := l.sharedDefaults()
+	if model == nil {
+		return nil
+	}
+	var f fieldErrors // stays empty, because the route is valid
+	host := &routev3.VirtualHost{
+		RequestHeadersToAdd:    headersToAdd("request", model.RequestHeaders.Add, &f),
+		RequestHeadersToRemove: model.RequestHeaders.Remove,
+	}
+	if model.Forward.Retry != nil {
+		host.RetryPolicy = retryPolicy(model.Forward.Retry, &f)
+	}
+	return f.marshal("", host)
+}
+
+// framedRoute returns the encoding of route i without the fields that it inherits from the list's defaults.
+func (l *routeList) framedRoute(i int) []byte {
+	p := l.encoded[i]
+	if l.defaults == nil || !l.forwards(i) {
+		return p.framed
+	}
+	if p.underDefaults == nil {
+		p.underDefaults = appendFramed(nil, fieldRoutes, underDefaults(l.src[i], fieldValue(p.framed)))
+	}
+	return p.underDefaults
+}
+
+// underDefaults converts the encoding of a forwarding route for a virtual host with defaults.
+func underDefaults(r *ir.Route, route []byte) []byte {
+	without := func(message []byte, fields ...protowire.Number) []byte {
+		message, _ = withoutFields(message, 0, fields...) // this package has encoded it
+		return message
+	}
+	switch {
+	case isProbe(r) && r.Forward.Retry != nil:
+		return route
+	case isProbe(r): // An empty retry policy cancels that of the virtual host.
+		return replaceFields(route, fieldRouteForward, func(action []byte) []byte {
+			return appendFramed(slices.Clip(action), fieldActionRetryPolicy, nil)
+		})
+	}
+	route = without(route, fieldRouteRequestHeadersToAdd, fieldRouteRequestHeadersToRemove)
+	w := encoding{b: replaceFields(route, fieldRouteForward, func(action []byte) []byte { return without(action, fieldActionRetryPolicy) })}
+	if retriesIdempotent(r) { // On the virtual host, the mark would make Envoy retry probes.
+		w.trusted(fieldRouteRequestHeadersToAdd, markIdempotent)
+	}
+	return w.b
+}
