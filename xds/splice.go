@@ -21,9 +21,10 @@ const (
 	fieldRoute   protowire.Number = 14 // Route.name
 )
 
-// Routes inherit guards from typed_per_filter_config and metadata of their virtual host and route configuration.
+// Routes inherit guards from typed_per_filter_config and metadata of their virtual host and route configuration. From the virtual host,
+// they also inherit request_headers_to_add, request_headers_to_remove and retry_policy.
 var (
-	inheritedFromHost   = []protowire.Number{15, 24}
+	inheritedFromHost   = []protowire.Number{15, 24, 7, 13, 16}
 	inheritedFromConfig = []protowire.Number{16, 17}
 )
 

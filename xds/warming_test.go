@@ -117,6 +117,8 @@ func TestSplice(t *testing.T) {
 	moved.Domains = []string{"h", "x"}
 	headed := host("h", forward("/", "a"))
 	headed.RequestMirrorPolicies = []*routev3.RouteAction_RequestMirrorPolicy{{Cluster: "cold"}}
+	withDefaults := host("h", forward("/m", "a"), forward("/", "a"))
+	withDefaults.RequestHeadersToRemove = []string{"proxy"}
 	for _, tt := range []struct {
 		name             string
 		have, want, form *routev3.RouteConfiguration
@@ -132,6 +134,7 @@ func TestSplice(t *testing.T) {
 		{"a host more", table(host("h", forward("/", "a"))), table(host("h", forward("/", "b")), host("new", forward("/", "cold"), forward("/x", "a"))), table(host("h", forward("/", "b")))},
 		{"a host less", table(host("g", forward("/", "a")), host("h", forward("/", "a"))), table(host("h", forward("/", "cold"))), table(host("h", forward("/", "a")))},
 		{"a domain moved to a host more", table(moved), table(host("h", forward("/", "b")), host("x", forward("/", "cold"))), table(moved)},
+		{"an old route needs its host's defaults", table(withDefaults), table(host("h", forward("/m", "cold"), forward("/", "b"))), table(withDefaults)},
 		{"a host's own setting", table(host("h", forward("/", "b"))), table(headed), table(host("h", forward("/", "b")))},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -88,6 +88,17 @@ func TestProbesInheritNoChosenHeaders(t *testing.T) {
 	}
 }
 
+func TestExtensionCanKeepBodyLimits(t *testing.T) {
+	t.Parallel()
+	for _, envoyVersion := range []string{"", "1.36.4"} {
+		e := NewEmitter(Options{Version: envoyVersion})
+		set := e.Emit(hostProgram(nginxHost(t, smallBodies))).Resources
+		if reason := e.Against(set[ir.TypeRouteConfig][0], Around(set, NeedsOf)); reason != "" {
+			t.Errorf("version %q: %s", envoyVersion, reason)
+		}
+	}
+}
+
 func TestInheritedDefaultsOnEnvoy(t *testing.T) {
 	t.Parallel()
 	onBothEnvoys(t, func(t *testing.T, binary, version string) {

@@ -13,6 +13,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	tracev3 "github.com/envoyproxy/go-control-plane/envoy/config/trace/v3"
 	aggregatev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/clusters/aggregate/v3"
+	matchingv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/common/matching/v3"
 	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	tcpproxyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
@@ -156,6 +157,10 @@ func (n *Needs) message(m proto.Message) {
 	case *hcmv3.HttpConnectionManager:
 		n.refer(ir.TypeRouteConfig, "route configuration", m.GetRds().GetRouteConfigName())
 		for _, x := range m.HttpFilters {
+			// A filter with a matcher also reads the settings of the filter that it wraps.
+			if wrapper := new(matchingv3.ExtensionWithMatcher); x.GetTypedConfig().UnmarshalTo(wrapper) == nil {
+				n.filters = append(n.filters, setting{x.Name, configType(wrapper.GetExtensionConfig().GetTypedConfig())})
+			}
 			if x.GetConfigDiscovery() == nil {
 				n.filters = append(n.filters, setting{x.Name, configType(x.GetTypedConfig())})
 				continue
