@@ -8,11 +8,14 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // accessLogs builds the access loggers, omitting those whose cluster does not exist.
-func accessLogs(list []ir.AccessLog, present func(string) bool, f *fieldErrors) []*accesslogv3.AccessLog {
+func accessLogs(list []ir.AccessLog, present func(string) bool, f *checks.Errors) []*accesslogv3.AccessLog {
 	var out []*accesslogv3.AccessLog
 	for i := range list {
 		if l := &list[i]; l.Cluster == "" || present(l.Cluster) {
@@ -22,9 +25,9 @@ func accessLogs(list []ir.AccessLog, present func(string) bool, f *fieldErrors) 
 	return out
 }
 
-func accessLog(l *ir.AccessLog, f *fieldErrors) *accesslogv3.AccessLog {
+func accessLog(l *ir.AccessLog, f *checks.Errors) *accesslogv3.AccessLog {
 	var name string
-	var config validated
+	var config checks.Validated
 	switch l.Type {
 	case "file":
 		name, config = fileLogger, fileLog(l, f)
@@ -38,24 +41,24 @@ func accessLog(l *ir.AccessLog, f *fieldErrors) *accesslogv3.AccessLog {
 	case "grpc_tcp":
 		name, config = "envoy.access_loggers.tcp_grpc", &grpcv3.TcpGrpcAccessLogConfig{CommonConfig: grpcLog(l)}
 	default:
-		f.add(codeValue, "access_log", "the type %q must be one of file, grpc_http, grpc_tcp", l.Type)
+		f.Add(checks.CodeValue, "access_log", "the type %q must be one of file, grpc_http, grpc_tcp", l.Type)
 		return nil
 	}
-	return &accesslogv3.AccessLog{Name: name, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.pack("access_log", config)}}
+	return &accesslogv3.AccessLog{Name: name, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.Pack("access_log", config)}}
 }
 
 // fileLog builds a file logger. Envoy's json_format preserves the type of a value that consists of a single command.
-func fileLog(l *ir.AccessLog, f *fieldErrors) *filev3.FileAccessLog {
-	checkFilePath("access_log.path", l.Path, f)
+func fileLog(l *ir.AccessLog, f *checks.Errors) *filev3.FileAccessLog {
+	checks.FilePath("access_log.path", l.Path, f)
 	out := &filev3.FileAccessLog{Path: l.Path}
 	switch {
 	case len(l.JSON)+len(l.NestedJSON) > 0:
-		for _, k := range sortedKeys(l.JSON) {
-			checkFormat("access_log.log_format.json_format."+k, l.JSON[k], f)
+		for _, k := range wire.SortedKeys(l.JSON) {
+			checks.Format("access_log.log_format.json_format."+k, l.JSON[k], f)
 		}
 		fields, err := structpb.NewStruct(l.NestedJSON)
 		if err != nil {
-			f.add(codeValue, "access_log.log_format.json_format", "%v", err)
+			f.Add(checks.CodeValue, "access_log.log_format.json_format", "%v", err)
 			break
 		}
 		for k, v := range l.JSON {
@@ -64,7 +67,7 @@ func fileLog(l *ir.AccessLog, f *fieldErrors) *filev3.FileAccessLog {
 		out.AccessLogFormat = &filev3.FileAccessLog_LogFormat{LogFormat: &corev3.SubstitutionFormatString{
 			Format: &corev3.SubstitutionFormatString_JsonFormat{JsonFormat: fields}}}
 	case l.Format != "":
-		checkFormat("access_log.log_format.text_format_source", l.Format, f)
+		checks.Format("access_log.log_format.text_format_source", l.Format, f)
 		out.AccessLogFormat = &filev3.FileAccessLog_LogFormat{LogFormat: &corev3.SubstitutionFormatString{
 			Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: &corev3.DataSource{
 				Specifier: &corev3.DataSource_InlineString{InlineString: l.Format}}}}}
@@ -80,7 +83,7 @@ func grpcLog(l *ir.AccessLog) *grpcv3.CommonGrpcAccessLogConfig {
 		GrpcService:         &corev3.GrpcService{TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{ClusterName: l.Cluster}}},
 	}
 	if l.FlushMillis != 0 {
-		out.BufferFlushInterval = millis(l.FlushMillis)
+		out.BufferFlushInterval = build.Millis(l.FlushMillis)
 	}
 	if l.FlushBytes != 0 {
 		out.BufferSizeBytes = wrapperspb.UInt32(l.FlushBytes)

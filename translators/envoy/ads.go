@@ -11,6 +11,8 @@ import (
 	bootstrapv3 "github.com/envoyproxy/go-control-plane/envoy/config/bootstrap/v3"
 	"google.golang.org/protobuf/reflect/protoreflect"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/envoy/wirejson"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -24,12 +26,12 @@ const writeBufferSize = 64 << 10
 // protobuf JSON with an "@type", indented by two spaces, with short messages on one line. It returns an error if w does, or if a
 // resource's type is not linked into the binary.
 func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
-	set = withoutUnusedSlots(new(Credentials).Inline(withoutPasswordFiles(set)))
-	set = withAsyncFetch(set)
+	set = withoutUnusedSlots(new(guards.Credentials).Inline(guards.WithoutPasswordFiles(set)))
+	set = guards.WithAsyncFetch(set)
 	c := wirejson.Encoder{Options: wirejson.Options{Multiline: true, Depth: 3, Inline: maxInlineSize}}
 	out := bufio.NewWriterSize(w, writeBufferSize)
 	out.WriteString("{\n  \"version\": " + strconv.Quote(version) + ",\n  \"resources\": {")
-	for i, url := range sortedKeys(set) {
+	for i, url := range wire.SortedKeys(set) {
 		if i > 0 {
 			out.WriteByte(',')
 		}
@@ -57,12 +59,12 @@ func WriteADS(w io.Writer, set ir.ResourceSet, version string) error {
 
 // withoutUnusedSlots returns a set that has each slot only where its listeners read it: in ECDS or in the route configuration.
 func withoutUnusedSlots(set ir.ResourceSet) ir.ResourceSet {
-	isSlot := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, slotPrefix) }
+	isSlot := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, guards.SlotPrefix) }
 	if !slices.ContainsFunc(set[ir.TypeExtension], isSlot) {
 		return set
 	}
-	if slices.ContainsFunc(set[ir.TypeListener], hasSlotLoader) {
-		return withSlotsInECDS(set)
+	if slices.ContainsFunc(set[ir.TypeListener], guards.HasSlotLoader) {
+		return guards.WithSlotsInECDS(set)
 	}
 	set = maps.Clone(set)
 	set[ir.TypeExtension] = slices.DeleteFunc(slices.Clone(set[ir.TypeExtension]), isSlot)
@@ -71,24 +73,24 @@ func withoutUnusedSlots(set ir.ResourceSet) ir.ResourceSet {
 
 // Version is the version of a whole set: a hash of the types, names and versions of its resources.
 func Version(set ir.ResourceSet) string {
-	hash := newHashCombiner()
-	for _, url := range sortedKeys(set) {
-		hash.add(contentHash([]byte(url)))
+	hash := wire.NewHashCombiner()
+	for _, url := range wire.SortedKeys(set) {
+		hash.Add(wire.Hash([]byte(url)))
 		for _, r := range set[url] {
-			hash.add(contentHash([]byte(r.Name)))
-			hash.add(contentHash([]byte(r.Version)))
+			hash.Add(wire.Hash([]byte(r.Name)))
+			hash.Add(wire.Hash([]byte(r.Version)))
 		}
 	}
-	return version(hash.sum())
+	return wire.Version(hash.Sum())
 }
 
 // WriteBootstrap writes a bootstrap as protobuf JSON, indented by two spaces.
 func WriteBootstrap(w io.Writer, b *bootstrapv3.Bootstrap) error {
-	wire, err := deterministic.Marshal(b)
+	encoded, err := wire.Deterministic.Marshal(b)
 	if err != nil {
 		return err
 	}
-	return writeMessage(w, b.ProtoReflect().Descriptor(), wire)
+	return writeMessage(w, b.ProtoReflect().Descriptor(), encoded)
 }
 
 func writeMessage(w io.Writer, d protoreflect.MessageDescriptor, wire []byte, rewrites ...wirejson.Rewrite) error {

@@ -7,13 +7,14 @@ import (
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
-	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
-	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/structpb"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -22,15 +23,10 @@ import (
 const (
 	// ownerMetadata names the tenant, the object and the rule. A virtual host has only the tenant.
 	ownerMetadata = "chancery.route"
-	// rejectionMetadata has a guard and a policy for each way in which the route rejects requests. The key is the name of a slot,
-	// one of the constants below, or Envoy's response code details.
+	// rejectionMetadata has a guard and a policy for each way in which the route rejects requests. The key is one of
+	// guards.RejectionKeys, directRejection, or Envoy's response code details.
 	rejectionMetadata = "chancery.rejections"
-
-	loginRejection  = "login"
-	chainRejection  = "chain"
-	directRejection = "direct_response"
-	// loginRedirect is the details of the redirect to an OIDC provider, for which Envoy records no filter.
-	loginRedirect = "oauth.missing_credentials"
+	directRejection   = "direct_response"
 )
 
 // Attribute makes later emissions name the tenant, route and rejecting guard of each request in the access log, spans and
@@ -62,13 +58,13 @@ func tenantName(grants *tenancy.Grants, namespace string) string {
 // hostAttribution returns the metadata of a virtual host, for requests that belong to no route object. It may be nil.
 func (e *Emitter) hostAttribution(domains []string) *corev3.Metadata {
 	if tenant := e.tenants.TenantOfDomains(domains); tenant != "" {
-		return routeMetadata(ownerMetadata, map[string]string{"tenant": tenant})
+		return build.RouteMetadata(ownerMetadata, map[string]string{"tenant": tenant})
 	}
 	return nil
 }
 
 // attribute appends the metadata of a route to its encoding.
-func (e *Emitter) attribute(w *encoding, r *ir.Route, found rejections) {
+func (e *Emitter) attribute(w *encode.Writer, r *ir.Route, found rejections) {
 	m := &corev3.Metadata{FilterMetadata: map[string]*structpb.Struct{}}
 	if r.Direct != nil && r.Direct.Replaces != nil {
 		r = r.Direct.Replaces
@@ -79,13 +75,13 @@ func (e *Emitter) attribute(w *encoding, r *ir.Route, found rejections) {
 		if rule := rulePath(r); rule != "" {
 			fields["rule"] = rule
 		}
-		m = routeMetadata(ownerMetadata, fields)
+		m = build.RouteMetadata(ownerMetadata, fields)
 	}
 	if len(found) > 0 {
 		m.FilterMetadata[rejectionMetadata] = found.encode()
 	}
 	if len(m.FilterMetadata) > 0 {
-		w.trusted(fieldRouteMetadata, m)
+		w.Trusted(encode.FieldRouteMetadata, m)
 	}
 }
 
@@ -142,7 +138,7 @@ func (x *rejection) fields() map[string]string {
 func (all rejections) encode() *structpb.Struct {
 	out := &structpb.Struct{Fields: map[string]*structpb.Value{}}
 	for key, x := range all {
-		out.Fields[key] = structpb.NewStructValue(stringStruct(x.fields()))
+		out.Fields[key] = structpb.NewStructValue(build.StringStruct(x.fields()))
 		if x.reason != "" {
 			out.Fields["reason"] = structpb.NewStringValue(string(x.reason))
 		}
@@ -158,8 +154,8 @@ func closedBy(reason ir.Reason, policies []ir.Origin) rejections {
 }
 
 // unservable returns the rejections of a route that the back end closes. diagnostics are those of its guards.
-func unservable(diagnostics []snapshot.Diagnostic, reasons fieldErrors) rejections {
-	if len(reasons) > 0 && reasons[0].code == codeMissing {
+func unservable(diagnostics []snapshot.Diagnostic, reasons checks.Errors) rejections {
+	if len(reasons) > 0 && reasons[0].Code == checks.CodeMissing {
 		return closedBy(ir.ReasonNoBackend, nil)
 	}
 	if len(reasons) > 0 {
@@ -175,20 +171,20 @@ func unservable(diagnostics []snapshot.Diagnostic, reasons fieldErrors) rejectio
 }
 
 // rejectionsOf returns the rejections of a valid route. features has the translation of each of its features.
-func (e *Emitter) rejectionsOf(r *ir.Route, features []*cachedFeature, set *guardSet) rejections {
+func (e *Emitter) rejectionsOf(r *ir.Route, features []*cachedFeature, set *guards.Set) rejections {
 	found := rejections{}
 	if r.Direct != nil && r.Direct.Reason != "" {
 		found = closedBy(r.Direct.Reason, e.closingObjects(r))
 	}
 	if limits, _ := r.Filters[ir.FilterRateLimit].(*ir.RateLimitRoute); limits != nil && e.globalFilters.limits {
-		policies := orElse(slices.DeleteFunc(slices.Clone(r.Policies), e.lacksGlobalLimit), r.Origins)
+		policies := checks.OrElse(slices.DeleteFunc(slices.Clone(r.Policies), e.lacksGlobalLimit), r.Origins)
 		found.add("request_rate_limited", "globalRateLimit", policies)
 		found.add("rate_limiter_error", "globalRateLimit", policies)
 	}
 	for i, c := range features {
 		guard, _ := r.Features[i].Config()
-		for _, key := range rejectionKeys(&c.translatedFeature, set) {
-			found.add(key, guard, orElse(r.Features[i].Origins, r.Origins))
+		for _, key := range guards.RejectionKeys(&c.Feature, set) {
+			found.add(key, guard, checks.OrElse(r.Features[i].Origins, r.Origins))
 		}
 	}
 	return found
@@ -210,69 +206,4 @@ func (e *Emitter) closingObjects(r *ir.Route) []ir.Origin {
 		}
 	}
 	return nil
-}
-
-// rejectionKeys returns the keys of rejectionMetadata under which a feature of the set rejects requests.
-func rejectionKeys(c *translatedFeature, set *guardSet) (keys []string) {
-	if c.clients != nil {
-		keys = append(keys, rbacDetails(addressPolicy(c.id)))
-	}
-	if len(c.claims) > 0 {
-		keys = append(keys, rbacDetails(claimPolicy(c.id)))
-	}
-	for _, x := range c.filters {
-		isPlaced := func(placed *featureFilter) bool {
-			return placed.name == x.name || x.alone != nil && placed.name == x.alone.name
-		}
-		if x.order == orderLogin {
-			keys = append(keys, loginRedirect)
-		}
-		use := slices.IndexFunc(set.uses, func(u slotUse) bool { return isPlaced(u.filter) })
-		switch {
-		case x.order == orderGRPCWeb: // not a guard
-		case x.order == orderBodyLimit: // The second is lengthFilter.
-			keys = append(keys, "request_payload_too_large", "fault_filter_abort")
-		case slices.ContainsFunc(set.inRoute, isPlaced):
-			keys = append(keys, chainRejection)
-		case x.order == orderLogin:
-			keys = append(keys, loginRejection)
-		case use >= 0:
-			keys = append(keys, set.uses[use].slot.String())
-		}
-	}
-	return keys
-}
-
-func addressPolicy(feature string) string { return "address-" + feature }
-func claimPolicy(feature string) string   { return "claim-" + feature }
-
-func rbacDetails(policy string) string { return "rbac_access_denied_matched_policy[" + policy + "]" }
-
-// namePolicies replaces the address and claim filters of a set with equivalent ones that have a DENY policy for each guard.
-// Envoy reports the name of such a policy, but not which condition of an ALLOW policy has failed.
-func (s *guardSet) namePolicies(features []*translatedFeature) {
-	addresses, claims := map[string]*configv3.Principal{}, map[string]*configv3.Principal{}
-	for _, x := range features {
-		if x.clients != nil && !slices.Contains(s.ranges, x) {
-			addresses[addressPolicy(x.id)] = not(x.clients)
-		}
-		if len(x.claims) > 0 {
-			claims[claimPolicy(x.id)] = not(allOf(x.claims))
-		}
-	}
-	if len(addresses) > 0 {
-		s.shared[addressFilter] = denyEach(addresses)
-	}
-	if len(claims) > 0 {
-		s.shared[claimsFilter] = denyEach(claims)
-	}
-}
-
-// denyEach returns a setting that denies the requests that meet any of the named conditions.
-func denyEach(conditions map[string]*configv3.Principal) *anypb.Any {
-	rules := &configv3.RBAC{Action: configv3.RBAC_DENY, Policies: map[string]*configv3.Policy{}}
-	for name, condition := range conditions {
-		rules.Policies[name] = policy(name, []*configv3.Principal{condition})[name]
-	}
-	return packValid(&rbacv3.RBACPerRoute{Rbac: &rbacv3.RBAC{Rules: rules}})
 }

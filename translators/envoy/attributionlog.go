@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 
 	accesslogv3 "github.com/envoyproxy/go-control-plane/envoy/config/accesslog/v3"
@@ -17,9 +16,12 @@ import (
 	metadatav3 "github.com/envoyproxy/go-control-plane/envoy/type/metadata/v3"
 	tagv3 "github.com/envoyproxy/go-control-plane/envoy/type/tracing/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
-	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -32,21 +34,18 @@ const (
 	statsLogger    = "chancery.tenant_stats"
 	standardOutput = "/dev/fd/1"
 	spanPrefix     = "chancery."
+)
 
-	// replyOwnerKey is where Envoy records the name of the filter that sent a local reply.
-	replyOwnerKey = "envoy.filters.network.http_connection_manager.local_reply_owner"
-
-	celReplyOwner = "filter_state['" + replyOwnerKey + "']"
-	celDetails    = "response.code_details"
+const (
 	celMetadata   = "xds.route_metadata.filter_metadata"
 	celRejections = celMetadata + "['" + rejectionMetadata + "']"
 
 	tenantFormat = "%CEL(('route_metadata' in xds && '" + ownerMetadata + "' in " + celMetadata +
 		" ? xds.route_metadata : xds.virtual_host_metadata).filter_metadata['" + ownerMetadata + "'].tenant)%"
 	// The oauth2 filter appends the query of a failed callback, with its authorization code, to the details.
-	reasonFormat = "%CEL(" + celDetails + " == '" + directRejection + "' && '" + rejectionMetadata + "' in " + celMetadata +
-		" && 'reason' in " + celRejections + " ? " + celRejections + ".reason : response.code == 401 && " + celDetails +
-		".contains(':') ? re.extract(" + celDetails + `, '^([^:]*)', r'\1') : ` + celDetails + ")%"
+	reasonFormat = "%CEL(" + guards.CELDetails + " == '" + directRejection + "' && '" + rejectionMetadata + "' in " + celMetadata +
+		" && 'reason' in " + celRejections + " ? " + celRejections + ".reason : response.code == 401 && " + guards.CELDetails +
+		".contains(':') ? re.extract(" + guards.CELDetails + `, '^([^:]*)', r'\1') : ` + guards.CELDetails + ")%"
 )
 
 // logKeys maps the keys of ownerMetadata to those of the access log.
@@ -63,26 +62,26 @@ var connectionFields = map[string]string{
 // requestFields omit the query and every header that can hold credentials.
 var requestFields = map[string]string{
 	"protocol": "%PROTOCOL%", "method": "%REQ(:METHOD)%", "host": "%REQ(:AUTHORITY)%", "path": "%PATH(NQ:ORIG_OR_PATH)%",
-	"status": "%RESPONSE_CODE%", "reason": reasonFormat, "filter": "%FILTER_STATE(" + replyOwnerKey + ":PLAIN)%",
+	"status": "%RESPONSE_CODE%", "reason": reasonFormat, "filter": "%FILTER_STATE(" + guards.ReplyOwnerKey + ":PLAIN)%",
 	"user_agent": "%REQ(USER-AGENT)%", "request_id": "%REQ(X-REQUEST-ID)%", "trace_id": "%TRACE_ID%",
 }
 
 // attributeChain adds the access log, span attributes and statistics to the encoding of a filter chain.
-func (e *Emitter) attributeChain(m *listenerv3.FilterChain, c *ir.FilterChain, f *fieldErrors) {
+func (e *Emitter) attributeChain(m *listenerv3.FilterChain, c *ir.FilterChain, f *checks.Errors) {
 	for _, filter := range m.Filters {
 		switch config, _ := filter.GetTypedConfig().UnmarshalNew(); config := config.(type) {
 		case *hcmv3.HttpConnectionManager:
 			attributeRequests(config, rejectionExpression(c.HTTP.Filters), f)
-			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("http_connection_manager", config)}
+			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.Pack("http_connection_manager", config)}
 		case *tcpv3.TcpProxy:
 			config.AccessLog = append(config.AccessLog, e.connectionLog(c, "TCP", f))
-			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("tcp_proxy", config)}
+			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.Pack("tcp_proxy", config)}
 		}
 	}
 }
 
 // attributeRequests replaces the manager's log to a file, and keeps its path.
-func attributeRequests(m *hcmv3.HttpConnectionManager, rejection string, f *fieldErrors) {
+func attributeRequests(m *hcmv3.HttpConnectionManager, rejection string, f *checks.Errors) {
 	owner := map[string]string{}
 	for key := range logKeys {
 		owner[key] = "%METADATA(ROUTE:" + ownerMetadata + ":" + key + ")%"
@@ -108,7 +107,7 @@ func attributeRequests(m *hcmv3.HttpConnectionManager, rejection string, f *fiel
 		attributes[logKeys[key]] = format
 	}
 	tags := slices.DeleteFunc(m.Tracing.CustomTags, func(t *tagv3.CustomTag) bool { return isAttribute(t, attributes) })
-	for _, name := range sortedKeys(attributes) {
+	for _, name := range wire.SortedKeys(attributes) {
 		tags = append(tags, &tagv3.CustomTag{Tag: spanPrefix + name, Type: &tagv3.CustomTag_Value{Value: attributes[name]}})
 	}
 	m.Tracing.CustomTags = tags
@@ -122,50 +121,31 @@ func isAttribute(t *tagv3.CustomTag, attributes map[string]string) bool {
 // rejectionExpression returns a CEL expression for the guard and the policy that have rejected a request.
 func rejectionExpression(filters []*ir.Filter) string {
 	var b strings.Builder
-	is := func(filter string) string { return celReplyOwner + " == b" + celString(filter) }
 	gatewayGuard := func(filter, guard string, origins []ir.Origin) {
 		fields := rejections{}.add("", guard, origins).fields()
 		var entries []string
-		for _, key := range sortedKeys(fields) {
-			entries = append(entries, celString(key)+": "+celString(fields[key]))
+		for _, key := range wire.SortedKeys(fields) {
+			entries = append(entries, guards.CELString(key)+": "+guards.CELString(fields[key]))
 		}
-		fmt.Fprintf(&b, "%s ? {%s} : ", is(filter), strings.Join(entries, ", "))
+		fmt.Fprintf(&b, "%s ? {%s} : ", guards.CELRepliedBy(filter), strings.Join(entries, ", "))
 	}
-	fmt.Fprintf(&b, "%[1]s == %[2]s ? %[3]s[%[2]s] : ", celDetails, celString(loginRedirect), celRejections)
+	fmt.Fprintf(&b, "%[1]s == %[2]s ? %[3]s[%[2]s] : ", guards.CELDetails, guards.CELString(guards.LoginRedirect), celRejections)
 	gatewayGuard(traversalFilterName, "pathTraversal", nil)
-	gatewayGuard(checkFilter, "finalRouteCheck", nil)
-	guards := map[string]string{
+	gatewayGuard(guards.CheckFilter, "finalRouteCheck", nil)
+	guardNames := map[string]string{
 		ir.FilterExtAuthz: "authService", ir.FilterRBAC: "addresses", ir.FilterBuffer: "bodyLimit", ir.FilterLua: "script",
 	}
 	for _, x := range filters {
-		if guard := guards[x.Name]; guard != "" {
+		if guard := guardNames[x.Name]; guard != "" {
 			gatewayGuard(x.Name, guard, x.Origins)
 		}
 	}
 
-	b.WriteString(celRejections + "[")
-	choose := func(condition, key string) { fmt.Fprintf(&b, "%s ? %s : ", condition, celString(key)) }
-	// CEL can compare bytes but has no prefix test for them. In the order of names, a counter's slot follows that of its limits.
-	precedes := func(id slotID) string { return celReplyOwner + " < b" + celString(id.filterName()) }
-	fmt.Fprintf(&b, "%s ? (", precedes(slotClientLimit))
-	choose(is(loginFilter), loginRejection)
-	// A filter in a route's own chain responds under its own name. That starts with featurePrefix, like the name of a route slot.
-	choose(fmt.Sprintf("%[1]s > b%[2]s && %[1]s < b%[3]s", celReplyOwner, celString(featurePrefix), celString(featurePrefix+"~")), chainRejection)
-	b.WriteString(celDetails + ") : ")
-	choose(precedes(slotJWT), slotClientLimit.String())
-	choose(precedes(slotLimit), slotJWT.String())
-	choose(precedes(slotAfterLogin), slotLimit.String())
-	for id := slotStep0; id <= slotStep2; id++ {
-		choose(is(id.filterName()), id.String())
-	}
-	return b.String() + celDetails + "]"
+	return b.String() + celRejections + "[" + guards.RejectionKeyExpression() + "]"
 }
 
-// celString quotes text for a CEL expression within a format, which a percent sign would end.
-func celString(text string) string { return strings.ReplaceAll(strconv.Quote(text), "%", `\x25`) }
-
 // connectionLog returns the log of a TCP or UDP proxy, which serves one route object.
-func (e *Emitter) connectionLog(c *ir.FilterChain, protocol string, f *fieldErrors) *accesslogv3.AccessLog {
+func (e *Emitter) connectionLog(c *ir.FilterChain, protocol string, f *checks.Errors) *accesslogv3.AccessLog {
 	owner := map[string]string{}
 	if len(c.Origins) > 0 { // The first origin opens the port.
 		for key, value := range e.ownerFields(c.Origins[min(1, len(c.Origins)-1)]) {
@@ -188,22 +168,14 @@ func logFields(owner map[string]string) map[string]string {
 	return fields
 }
 
-func jsonLog(path string, fields map[string]string, f *fieldErrors) *accesslogv3.AccessLog {
-	format := &corev3.SubstitutionFormatString{OmitEmptyValues: true, Format: &corev3.SubstitutionFormatString_JsonFormat{JsonFormat: stringStruct(fields)}}
+func jsonLog(path string, fields map[string]string, f *checks.Errors) *accesslogv3.AccessLog {
+	format := &corev3.SubstitutionFormatString{OmitEmptyValues: true, Format: &corev3.SubstitutionFormatString_JsonFormat{JsonFormat: build.StringStruct(fields)}}
 	config := &filev3.FileAccessLog{Path: path, AccessLogFormat: &filev3.FileAccessLog_LogFormat{LogFormat: format}}
-	return &accesslogv3.AccessLog{Name: fileLogger, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.pack("access_log", config)}}
-}
-
-func stringStruct(values map[string]string) *structpb.Struct {
-	out := &structpb.Struct{Fields: make(map[string]*structpb.Value, len(values))}
-	for key, value := range values {
-		out.Fields[key] = structpb.NewStringValue(value)
-	}
-	return out
+	return &accesslogv3.AccessLog{Name: fileLogger, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.Pack("access_log", config)}}
 }
 
 // tenantStatistics returns the logger that counts requests. All filter chains share its series, and only a Tenant adds any.
-func tenantStatistics(f *fieldErrors) *accesslogv3.AccessLog {
+func tenantStatistics(f *checks.Errors) *accesslogv3.AccessLog {
 	tenant := &statsv3.Config_Tag{Name: "tenant", ValueFormat: tenantFormat}
 	class := &statsv3.Config_Tag{Name: "envoy_response_code_class", ValueFormat: "%CEL(response.code / 100)%"}
 	config := &statsv3.Config{
@@ -216,7 +188,7 @@ func tenantStatistics(f *fieldErrors) *accesslogv3.AccessLog {
 			Unit: statsv3.Config_Histogram_Milliseconds, ValueFormat: "%DURATION%",
 		}},
 	}
-	return &accesslogv3.AccessLog{Name: statsLogger, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.pack("access_log", config)}}
+	return &accesslogv3.AccessLog{Name: statsLogger, ConfigType: &accesslogv3.AccessLog_TypedConfig{TypedConfig: f.Pack("access_log", config)}}
 }
 
 // fitAttribution converts a manager for an Envoy before 1.40, and reports whether that changes it. Such an Envoy has no logger for

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -53,7 +54,7 @@ func processTime(b *testing.B) time.Duration {
 }
 
 func marshalOnly(b *testing.B, m proto.Message) {
-	if _, err := deterministic.Marshal(m); err != nil {
+	if _, err := wire.Deterministic.Marshal(m); err != nil {
 		b.Fatal(err)
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"math"
 	"net"
 	"strconv"
 	"strings"
@@ -26,11 +27,11 @@ import (
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-// adsCluster is the bootstrap cluster for the control plane. It has the same name as in Emissary.
-const adsCluster = "xds_cluster"
 
 // BootstrapOptions configure how Envoy reaches its control plane.
 type BootstrapOptions struct {
@@ -47,7 +48,7 @@ const (
 	// CurrentFeature is in the client_features of every bootstrap that Bootstrap builds.
 	CurrentFeature = "dev.chancery.table_slots"
 	// CurrentFilter is in every HTTP filter chain.
-	CurrentFilter = markFilter
+	CurrentFilter = guards.MarkFilter
 	// SlotsFeature is the CurrentFeature of version 0.3.0. Bootstraps must lack it, so that such a control plane renames its routes.
 	//
 	// Deprecated: Use CurrentFeature.
@@ -71,7 +72,7 @@ func Bootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap, err
 		ExclusionList: &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{slotStats}},
 	}}
 	out.Node.ClientFeatures = append(out.Node.ClientFeatures, CurrentFeature)
-	server, err := grpcCluster(adsCluster, o.ADSAddress)
+	server, err := grpcCluster(checks.ADSCluster, o.ADSAddress)
 	if err != nil {
 		return nil, err
 	}
@@ -81,12 +82,12 @@ func Bootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap, err
 		api = corev3.ApiConfigSource_GRPC
 	}
 	out.DynamicResources = &bootstrapv3.Bootstrap_DynamicResources{
-		LdsConfig: overADS(), CdsConfig: overADS(),
+		LdsConfig: build.OverADS(), CdsConfig: build.OverADS(),
 		AdsConfig: &corev3.ApiConfigSource{
 			ApiType: api, TransportApiVersion: corev3.ApiVersion_V3,
 			SetNodeOnFirstMessageOnly: true, // the node lists every extension, which would add 50 kB to each ACK
 			GrpcServices: []*corev3.GrpcService{{TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{
-				EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{ClusterName: adsCluster}}}},
+				EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{ClusterName: checks.ADSCluster}}}},
 		},
 	}
 	return out, out.ValidateAll()
@@ -135,11 +136,11 @@ func baseBootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap,
 		}},
 	}
 	if b.ReadyPort != 0 {
-		var f fieldErrors
+		var f checks.Errors
 		ready := readyListener(loopback, b.ReadyPort, &f)
-		f.check("ready listener", ready)
+		f.Check("ready listener", ready)
 		if len(f) > 0 {
-			return nil, fmt.Errorf("bootstrap: ready listener: %s: %s", f[0].path, f[0].message)
+			return nil, fmt.Errorf("bootstrap: ready listener: %s: %s", f[0].Path, f[0].Message)
 		}
 		out.StaticResources.Listeners = []*listenerv3.Listener{ready}
 	}
@@ -203,7 +204,7 @@ func adsAddress(at string) (*corev3.Address, error) {
 }
 
 // readyListener builds the listener that serves /ready. Unlike the admin interface, it responds only if a worker thread is running.
-func readyListener(loopback string, port uint32, f *fieldErrors) *listenerv3.Listener {
+func readyListener(loopback string, port uint32, f *checks.Errors) *listenerv3.Listener {
 	health := &healthv3.HealthCheck{
 		PassThroughMode: wrapperspb.Bool(false),
 		Headers: []*routev3.HeaderMatcher{{Name: ":path", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{
@@ -213,8 +214,8 @@ func readyListener(loopback string, port uint32, f *fieldErrors) *listenerv3.Lis
 		StatPrefix:     "ready_http",
 		RouteSpecifier: &hcmv3.HttpConnectionManager_RouteConfig{RouteConfig: &routev3.RouteConfiguration{Name: "ready"}},
 		HttpFilters: []*hcmv3.HttpFilter{
-			httpFilter("envoy.filters.http.health_check", health, f),
-			httpFilter(routerFilter, &routerv3.Router{}, f),
+			build.HTTPFilter("envoy.filters.http.health_check", health, f),
+			build.HTTPFilter(routerFilter, &routerv3.Router{}, f),
 		},
 		NormalizePath: wrapperspb.Bool(true),
 	}
@@ -222,6 +223,20 @@ func readyListener(loopback string, port uint32, f *fieldErrors) *listenerv3.Lis
 		Name:    fmt.Sprintf("ambassador-listener-ready-%s-%d", loopback, port),
 		Address: address(loopback, port),
 		FilterChains: []*listenerv3.FilterChain{{Filters: []*listenerv3.Filter{{
-			Name: httpManagerName, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("ready", manager)}}}}},
+			Name: httpManagerName, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: f.Pack("ready", manager)}}}}},
 	}
+}
+
+// AddPasswordVerifier tells the Envoy of a bootstrap the path of the socket of the verifier and the rate limit counter.
+func AddPasswordVerifier(b *bootstrapv3.Bootstrap, socket string) error {
+	c, err := grpcCluster(checks.VerifierCluster, socket)
+	if err != nil {
+		return err
+	}
+	// The verifier limits each tenant's waiting requests. A shared limit here would let one tenant use up the others' capacity.
+	unlimited := wrapperspb.UInt32(math.MaxInt32)
+	c.CircuitBreakers = &clusterv3.CircuitBreakers{Thresholds: []*clusterv3.CircuitBreakers_Thresholds{{MaxRequests: unlimited, MaxPendingRequests: unlimited}}}
+	b.StaticResources.Clusters = append(b.StaticResources.Clusters, c)
+	b.Node.ClientFeatures = append(b.Node.ClientFeatures, guards.PasswordVerifierFeature)
+	return nil
 }

@@ -11,6 +11,10 @@ import (
 	inputsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/common_inputs/network/v3"
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 )
 
 // Envoy's ServerNameMatcher is marked as work in progress and logs a warning for each entry, so this file uses the basic matchers.
@@ -50,24 +54,24 @@ func chainMatcher(selected map[string]string, quic bool) *xdsmatcherv3.Matcher {
 			result = selectChain(chain)
 		}
 	}
-	input := func(m validated) *xdscorev3.TypedExtensionConfig {
-		return &xdscorev3.TypedExtensionConfig{Name: "input", TypedConfig: packValid(m)}
+	input := func(m checks.Validated) *xdscorev3.TypedExtensionConfig {
+		return &xdscorev3.TypedExtensionConfig{Name: "input", TypedConfig: build.Pack(m)}
 	}
 	serverName := input(&inputsv3.ServerNameInput{})
 	if len(byTransport) > 0 {
-		result = nested(exactMatch(input(&inputsv3.TransportProtocolInput{}), byTransport, result))
+		result = build.Nested(build.ExactMatch(input(&inputsv3.TransportProtocolInput{}), byTransport, result))
 	}
 	if len(bySuffix) > 0 {
-		result = suffixTree{serverName, bySuffix}.match(sortedKeys(bySuffix), "", result, maxSuffixDepth)
+		result = suffixTree{serverName, bySuffix}.match(wire.SortedKeys(bySuffix), "", result, maxSuffixDepth)
 	}
 	if len(byName) > 0 {
-		result = nested(exactMatch(serverName, byName, result))
+		result = build.Nested(build.ExactMatch(serverName, byName, result))
 	}
 	return cmp.Or(result.GetMatcher(), &xdsmatcherv3.Matcher{OnNoMatch: result})
 }
 
 func selectChain(name string) *xdsmatcherv3.Matcher_OnMatch {
-	value := &anypb.Any{TypeUrl: typePrefix + "google.protobuf.StringValue", Value: new(fieldErrors).marshal("", wrapperspb.String(name))}
+	value := &anypb.Any{TypeUrl: wire.TypePrefix + "google.protobuf.StringValue", Value: new(checks.Errors).Marshal("", wrapperspb.String(name))}
 	return &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{Action: &xdscorev3.TypedExtensionConfig{Name: "chain", TypedConfig: value}}}
 }
 
@@ -79,13 +83,13 @@ type suffixTree struct {
 
 // match returns the matcher for suffixes that all end in common. It splits a long list by the last character in which they differ.
 func (t suffixTree) match(suffixes []string, common string, otherwise *xdsmatcherv3.Matcher_OnMatch, depth int) *xdsmatcherv3.Matcher_OnMatch {
-	var cases []*fieldMatcher
+	var cases []*build.FieldMatcher
 	if len(suffixes) <= maxSuffixList || depth == 0 {
 		slices.SortStableFunc(suffixes, func(a, b string) int { return len(b) - len(a) })
 		for _, suffix := range suffixes {
-			cases = append(cases, when(t.endsIn(suffix), t.actions[suffix]))
+			cases = append(cases, build.When(t.endsIn(suffix), t.actions[suffix]))
 		}
-		return firstMatch(otherwise, cases...)
+		return build.FirstMatch(otherwise, cases...)
 	}
 	groups := map[string][]string{}
 	for _, suffix := range suffixes {
@@ -93,21 +97,21 @@ func (t suffixTree) match(suffixes []string, common string, otherwise *xdsmatche
 		longer := suffix[len(suffix)-len(common)-size:]
 		groups[longer] = append(groups[longer], suffix)
 	}
-	keys := sortedKeys(groups)
+	keys := wire.SortedKeys(groups)
 	if len(keys) == 1 {
 		return t.match(suffixes, keys[0], otherwise, depth)
 	}
 	for _, longer := range keys {
 		if longer != common {
-			cases = append(cases, when(t.endsIn(longer), t.match(groups[longer], longer, cmp.Or(t.actions[common], otherwise), depth-1)))
+			cases = append(cases, build.When(t.endsIn(longer), t.match(groups[longer], longer, cmp.Or(t.actions[common], otherwise), depth-1)))
 		}
 	}
 	if action := t.actions[common]; action != nil {
-		cases = append(cases, when(t.endsIn(common), action))
+		cases = append(cases, build.When(t.endsIn(common), action))
 	}
-	return firstMatch(otherwise, cases...)
+	return build.FirstMatch(otherwise, cases...)
 }
 
-func (t suffixTree) endsIn(suffix string) *predicate {
-	return valueMatches(t.input, &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Suffix{Suffix: suffix}})
+func (t suffixTree) endsIn(suffix string) *build.Predicate {
+	return build.ValueMatches(t.input, &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Suffix{Suffix: suffix}})
 }

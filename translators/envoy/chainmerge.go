@@ -14,6 +14,8 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -59,8 +61,8 @@ func isInvalidServerName(name string) bool {
 
 // chainPrefix returns the bytes that precede the content of a filter chain in an encoded listener.
 func chainPrefix(name string, match ir.ChainMatch, content []byte) []byte {
-	header := new(fieldErrors).marshal("", chainHeader(name, match))
-	return append(protowire.AppendVarint(protowire.AppendTag(nil, fieldChains, protowire.BytesType), uint64(len(header)+len(content))), header...)
+	header := new(checks.Errors).Marshal("", chainHeader(name, match))
+	return append(protowire.AppendVarint(protowire.AppendTag(nil, wire.FieldChains, protowire.BytesType), uint64(len(header)+len(content))), header...)
 }
 
 // withChains returns the encoding of a listener. No two chains may match the same connections. To save memory, the content of their
@@ -88,7 +90,7 @@ func withChains(head []byte, chains []chainParts, quic, merge bool) []byte {
 		}
 	}
 	if merge {
-		pieces = append(pieces, new(fieldErrors).marshal("", &listenerv3.Listener{FilterChainMatcher: chainMatcher(selected, quic)}))
+		pieces = append(pieces, new(checks.Errors).Marshal("", &listenerv3.Listener{FilterChainMatcher: chainMatcher(selected, quic)}))
 	}
 	listener := bytes.Join(pieces, nil)
 	for i, c := range chains {
@@ -121,7 +123,7 @@ func (e *Emitter) MergeChains(set ir.ResourceSet) ir.ResourceSet {
 // mergeListener completes the chains of a listener. It merges the equal HTTPS chains, unless the listener selects chains by
 // more than the server name and the transport protocol.
 func mergeListener(r *ir.Resource) *ir.Resource {
-	var f fieldErrors
+	var f checks.Errors
 	l := &listenerv3.Listener{}
 	_ = proto.Unmarshal(r.Value, l) // It was marshalled from this type.
 	chains, bodies, merge := make([]chainParts, len(l.FilterChains)), map[string]*chainBody{}, l.FilterChainMatcher == nil
@@ -135,10 +137,10 @@ func mergeListener(r *ir.Resource) *ir.Resource {
 		} else {
 			chains[i].match, merge = ir.ChainMatch{}, false // The body keeps the match.
 		}
-		key := string(f.marshal("", c))
+		key := string(f.Marshal("", c))
 		if bodies[key] == nil {
 			config := completeChain(c)
-			bodies[key] = &chainBody{content: f.marshal("", c)}
+			bodies[key] = &chainBody{content: f.Marshal("", c)}
 			if config != "" && c.TransportSocket != nil {
 				bodies[key].mergedName = contentName(config, bodies[key].content)
 			}
@@ -148,8 +150,8 @@ func mergeListener(r *ir.Resource) *ir.Resource {
 	completeChain(l.DefaultFilterChain)
 	l.FilterChains = nil
 	out := *r
-	out.Value = withChains(f.marshal("", l), chains, l.UdpListenerConfig != nil, merge)
-	out.Version = version(contentHash(out.Value))
+	out.Value = withChains(f.Marshal("", l), chains, l.UdpListenerConfig != nil, merge)
+	out.Version = wire.Version(wire.Hash(out.Value))
 	return &out
 }
 
@@ -163,7 +165,7 @@ func completeChain(c *listenerv3.FilterChain) (config string) {
 		}
 		config = manager.GetRds().GetRouteConfigName()
 		followReroutes(manager.HttpFilters)
-		filter.GetTypedConfig().Value = new(fieldErrors).marshal("", manager)
+		filter.GetTypedConfig().Value = new(checks.Errors).Marshal("", manager)
 	}
 	return config
 }

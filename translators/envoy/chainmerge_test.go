@@ -16,6 +16,10 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -90,7 +94,7 @@ func TestMergeChainsAfterAnExtension(t *testing.T) {
 	merge := func(r *ir.Resource) *listenerv3.Listener {
 		return decodeListener(t, e.MergeChains(ir.ResourceSet{ir.TypeListener: {r}})[ir.TypeListener][0])
 	}
-	if got, want := bytes.Count(separate.Value, []byte(slotPrefix)), 3*len(dynamicSlots); got != want {
+	if got, want := bytes.Count(separate.Value, []byte(guards.SlotPrefix)), 3*len(guards.DynamicSlots); got != want {
 		t.Errorf("the extension receives %d slots, want %d", got, want)
 	}
 	if !proto.Equal(merge(separate), decodeListener(t, emit(t, prog).Resources[ir.TypeListener][0])) {
@@ -101,7 +105,7 @@ func TestMergeChainsAfterAnExtension(t *testing.T) {
 		chains int
 		merged bool
 	}{
-		"another setting": {func(c *listenerv3.FilterChain) { c.TransportSocketConnectTimeout = millis(1000) }, 2, true},
+		"another setting": {func(c *listenerv3.FilterChain) { c.TransportSocketConnectTimeout = build.Millis(1000) }, 2, true},
 		"no filters":      {func(c *listenerv3.FilterChain) { c.Filters = nil }, 2, true},
 		"another match":   {func(c *listenerv3.FilterChain) { c.FilterChainMatch.SourcePorts = []uint32{1} }, 3, false},
 	} {
@@ -110,10 +114,10 @@ func TestMergeChainsAfterAnExtension(t *testing.T) {
 			t.Fatalf("the extension finds the server names %q", names)
 		}
 		c.edit(l.FilterChains[1])
-		if l = merge(withMessage(separate, l)); len(l.FilterChains) != c.chains || (l.FilterChainMatcher != nil) != c.merged {
+		if l = merge(wire.WithMessage(separate, l)); len(l.FilterChains) != c.chains || (l.FilterChainMatcher != nil) != c.merged {
 			t.Errorf("%s: %d chains and the matcher %v", name, len(l.FilterChains), l.FilterChainMatcher)
 		}
-		if !c.merged && len(l.FilterChains[1].FilterChainMatch.SourcePorts) != 1 || !strings.Contains(l.FilterChains[0].String(), slotJWT.filterName()) {
+		if !c.merged && len(l.FilterChains[1].FilterChainMatch.SourcePorts) != 1 || !strings.Contains(l.FilterChains[0].String(), guards.SlotJWT.FilterName()) {
 			t.Errorf("%s: a match or a slot is missing", name)
 		}
 	}
@@ -216,7 +220,7 @@ func TestWildcardsAreNotComparedInTurn(t *testing.T) {
 	if n := comparisons(chainMatcher(many, false)); n == 0 || n > 50 {
 		t.Errorf("a connection can need %d comparisons", n)
 	}
-	if err := (proto.UnmarshalOptions{RecursionLimit: 64}).Unmarshal(new(fieldErrors).marshal("", chainMatcher(deep, false)), &xdsmatcherv3.Matcher{}); err != nil {
+	if err := (proto.UnmarshalOptions{RecursionLimit: 64}).Unmarshal(new(checks.Errors).Marshal("", chainMatcher(deep, false)), &xdsmatcherv3.Matcher{}); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,6 +8,9 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -32,7 +35,7 @@ type chainInputs struct {
 	omitted string
 	// scope and login are the slots that the chain is built with.
 	scope *scope
-	login *slot
+	login *guards.Slot
 }
 
 // chainBody is the encoding of a filter chain without its name and match. The chains of the hosts with one certificate share it.
@@ -42,7 +45,7 @@ type chainBody struct {
 	content []byte
 	// mergedName is the name for all chains with this content, or "" if they do not serve HTTPS.
 	mergedName string
-	errs       fieldErrors
+	errs       checks.Errors
 	// hash is that of content.
 	hash uint64
 	// submittedHead is the hash of the listener head with which the body was last submitted for validation.
@@ -57,7 +60,7 @@ func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *ca
 	head, headHash, id, f := e.listenerHead(l, old)
 	if len(f) > 0 {
 		delete(e.chains.listeners, l.Name)
-		return &cachedResource[ir.Listener]{diagnostics: f.diagnostics(unitName("listener", l.Name), effectOmitted, l.Origins)}
+		return &cachedResource[ir.Listener]{diagnostics: f.Diagnostics(checks.UnitName("listener", l.Name), checks.EffectOmitted, l.Origins)}
 	}
 	builtChains := e.units.Chains
 	e.prebuildChains(l)
@@ -67,7 +70,7 @@ func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *ca
 	owner := map[string]*ir.FilterChain{}
 	for _, c := range l.Chains {
 		if f := checkChainMatch(l, c, owner); len(f) > 0 {
-			diagnostics = append(diagnostics, f.diagnostics(unitName("filter chain", c.Name), effectOmitted, c.Origins)...)
+			diagnostics = append(diagnostics, f.Diagnostics(checks.UnitName("filter chain", c.Name), checks.EffectOmitted, c.Origins)...)
 			continue
 		}
 		u := e.chain(c, l.UDP)
@@ -76,7 +79,7 @@ func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *ca
 			continue
 		}
 		if f := e.submitChain(c, u.body, head, headHash); len(f) > 0 {
-			diagnostics = append(diagnostics, f.diagnostics(unitName("filter chain", c.Name), effectOmitted, allOrigins(c))...)
+			diagnostics = append(diagnostics, f.Diagnostics(checks.UnitName("filter chain", c.Name), checks.EffectOmitted, allOrigins(c))...)
 			continue
 		}
 		for _, key := range matchKeys(&c.Match) {
@@ -90,40 +93,40 @@ func (e *Emitter) listener(l *ir.Listener, old *cachedResource[ir.Listener]) *ca
 	}
 	e.units.Listeners++
 	if len(chains) == 0 {
-		f.add(codeNoChain, "filter_chains", "none is defined")
-		return &cachedResource[ir.Listener]{id: id, diagnostics: append(diagnostics, f.diagnostics(unitName("listener", l.Name), effectOmitted, l.Origins)...)}
+		f.Add(checks.CodeNoChain, "filter_chains", "none is defined")
+		return &cachedResource[ir.Listener]{id: id, diagnostics: append(diagnostics, f.Diagnostics(checks.UnitName("listener", l.Name), checks.EffectOmitted, l.Origins)...)}
 	}
-	parts, hash := make([]chainParts, len(chains)), newHashCombiner()
-	hash.add(headHash)
+	parts, hash := make([]chainParts, len(chains)), wire.NewHashCombiner()
+	hash.Add(headHash)
 	for i, c := range chains {
 		parts[i] = c.chainParts
-		hash.add(c.hash)
-		hash.add(c.body.hash)
+		hash.Add(c.hash)
+		hash.Add(c.body.hash)
 	}
 	if e.separateChains {
-		hash.add(0)
+		hash.Add(0)
 	}
 	value := withChains(head, parts, l.UDP, !e.separateChains)
 	return &cachedResource[ir.Listener]{
 		id:          id,
-		resource:    &ir.Resource{Type: ir.TypeListener, Name: l.Name, Version: version(hash.sum()), Value: value, Origins: listenerOrigins(l)},
+		resource:    &ir.Resource{Type: ir.TypeListener, Name: l.Name, Version: wire.Version(hash.Sum()), Value: value, Origins: listenerOrigins(l)},
 		diagnostics: diagnostics,
 	}
 }
 
 // listenerHead encodes a listener without its chains, and submits it for validation unless old has the same head. id is its unit ID.
-func (e *Emitter) listenerHead(l *ir.Listener, old *cachedResource[ir.Listener]) (head []byte, hash, id uint64, f fieldErrors) {
+func (e *Emitter) listenerHead(l *ir.Listener, old *cachedResource[ir.Listener]) (head []byte, hash, id uint64, f checks.Errors) {
 	m := listenerHead(l, e.timeouts, &f)
-	f.check("", m)
+	f.Check("", m)
 	if _, err := netip.ParseAddr(l.Address); err != nil {
-		f.add(codeValue, "address.socket_address.address", "%q is not a valid IP address", l.Address)
+		f.Add(checks.CodeValue, "address.socket_address.address", "%q is not a valid IP address", l.Address)
 	}
-	head = f.marshal("", m)
-	hash = contentHash(head)
+	head = f.Marshal("", m)
+	hash = wire.Hash(head)
 	if len(f) > 0 || l.UDP { // a QUIC listener is invalid without chains, so it is validated only with them
 		return head, hash, 0, f
 	}
-	if id = unitID(ir.UnitListener, hash, 0); old == nil || old.id != id || e.validation.isRejected(id) {
+	if id = wire.UnitID(ir.UnitListener, hash, 0); old == nil || old.id != id || e.validation.isRejected(id) {
 		e.validation.submit(ir.UnitListener, l.Name, head, hash, l.Origins, &f)
 	}
 	return head, hash, id, f
@@ -131,13 +134,13 @@ func (e *Emitter) listenerHead(l *ir.Listener, old *cachedResource[ir.Listener])
 
 // submitChain submits a chain for validation with its listener's head, unless its body has been submitted with that before. It returns
 // Envoy's error if the combination was rejected.
-func (e *Emitter) submitChain(c *ir.FilterChain, u *chainBody, head []byte, headHash uint64) (f fieldErrors) {
-	id := unitID(ir.UnitChain, u.hash, headHash)
+func (e *Emitter) submitChain(c *ir.FilterChain, u *chainBody, head []byte, headHash uint64) (f checks.Errors) {
+	id := wire.UnitID(ir.UnitChain, u.hash, headHash)
 	if e.validation.addRejection(id, &f) || u.submittedHead == headHash {
 		return f
 	}
 	u.submittedHead = headHash
-	value := append(f.marshal("", chainHeader(c.Name, c.Match)), u.content...)
+	value := append(f.Marshal("", chainHeader(c.Name, c.Match)), u.content...)
 	if u.scope != nil { // Chains that differ only in their scope share a validation result.
 		id, zeros := []byte(u.scope.id), strings.Repeat("0", len(u.scope.id))
 		for rest := value; len(rest) > 0; {
@@ -160,7 +163,7 @@ func listenerOrigins(l *ir.Listener) []ir.Origin {
 		}
 		for _, x := range c.HTTP.Filters {
 			if _, script := x.Config.(*ir.Lua); script && len(x.Origins) > 0 && !slices.Contains(origins, x.Origins[0]) {
-				origins = sortOrigins(origins, x.Origins)
+				origins = checks.SortOrigins(origins, x.Origins)
 			}
 		}
 	}
@@ -168,16 +171,16 @@ func listenerOrigins(l *ir.Listener) []ir.Origin {
 }
 
 // checkChainMatch checks a chain's match against its listener and the earlier chains. owner holds those chains by match key.
-func checkChainMatch(l *ir.Listener, c *ir.FilterChain, owner map[string]*ir.FilterChain) fieldErrors {
-	var f fieldErrors
+func checkChainMatch(l *ir.Listener, c *ir.FilterChain, owner map[string]*ir.FilterChain) checks.Errors {
+	var f checks.Errors
 	for _, key := range matchKeys(&c.Match) {
 		if first := owner[key]; first != nil {
-			f.add(codeChainMatch, "filter_chain_match", "filter chain %q matches the same connections (%s)", first.Name, describeMatchKey(key))
-			f[len(f)-1].help = "the first in name order is served"
+			f.Add(checks.CodeChainMatch, "filter_chain_match", "filter chain %q matches the same connections (%s)", first.Name, describeMatchKey(key))
+			f[len(f)-1].Help = "the first in name order is served"
 		}
 	}
 	if len(c.Match.ServerNames) > 0 && !l.TLSInspector && !l.UDP {
-		f.add(codeInspector, "filter_chain_match.server_names", "listener %q has no TLS inspector", l.Name)
+		f.Add(checks.CodeInspector, "filter_chain_match.server_names", "listener %q has no TLS inspector", l.Name)
 	}
 	return f
 }
@@ -202,7 +205,7 @@ func (e *Emitter) chain(c *ir.FilterChain, quic bool) *cachedChain {
 	}
 	node := c
 	c, omitted, found := e.withoutInvalidOptional(c)
-	var f fieldErrors
+	var f checks.Errors
 	if t := c.TLS; t != nil {
 		for _, n := range t.Certificates {
 			e.checkSecret("transport_socket", n, false, &f)
@@ -210,19 +213,19 @@ func (e *Emitter) chain(c *ir.FilterChain, quic bool) *cachedChain {
 		e.checkSecret("transport_socket", t.Validation, true, &f)
 	}
 	if c.HTTP != nil && !e.routes.usable.has(c.HTTP.RouteConfig) {
-		f.add(codeMissing, "http_connection_manager.rds.route_config_name", "there is no route configuration %q", c.HTTP.RouteConfig)
+		f.Add(checks.CodeMissing, "http_connection_manager.rds.route_config_name", "there is no route configuration %q", c.HTTP.RouteConfig)
 	}
-	var lost fieldErrors
+	var lost checks.Errors
 	if c.TCP != nil {
 		for i := range c.TCP.Clusters {
 			if n := c.TCP.Clusters[i].Cluster; !e.clusters.usable.has(n) {
-				lost.add(codeMissing, "tcp_proxy.cluster", "there is no usable cluster %q", n)
+				lost.Add(checks.CodeMissing, "tcp_proxy.cluster", "there is no usable cluster %q", n)
 			}
 		}
 	}
 	orphans, missing, usesUnavailable := missingServices(c, e.clusters.usable.has)
 	for i := range lost {
-		missing += lost[i].message + "\n"
+		missing += lost[i].Message + "\n"
 	}
 	usesUnavailable = usesUnavailable || len(lost) > 0
 	slots := e.slots.ofChain(c)
@@ -236,10 +239,10 @@ func (e *Emitter) chain(c *ir.FilterChain, quic bool) *cachedChain {
 	u = &cachedChain{refs: refs, quic: quic, usesUnavailable: usesUnavailable, hash: checkChainHeader(c, &f)}
 	e.chains.chains[node] = u
 	if f = append(f, body.errs...); len(f) > 0 {
-		u.diagnostics = append(found, f.diagnostics(unitName("filter chain", c.Name), effectOmitted, chainOrigins(c, quic, e.clusters.usable.has))...)
+		u.diagnostics = append(found, f.Diagnostics(checks.UnitName("filter chain", c.Name), checks.EffectOmitted, chainOrigins(c, quic, e.clusters.usable.has))...)
 		return u
 	}
-	u.diagnostics = append(append(found, orphans...), lost.diagnostics(unitName("filter chain", c.Name), "closes connections to a target", c.Origins)...)
+	u.diagnostics = append(append(found, orphans...), lost.Diagnostics(checks.UnitName("filter chain", c.Name), "closes connections to a target", c.Origins)...)
 	u.chainParts = chainParts{c.Name, c.Match, body}
 	return u
 }
@@ -264,9 +267,9 @@ func (e *Emitter) chainBody(c *ir.FilterChain, inputs chainInputs) *chainBody {
 		e.attributeChain(m, c, &b.errs)
 	}
 	e.fitChain(m, &b.errs)
-	b.errs.check("", m)
-	b.content = b.errs.marshal("", m)
-	b.hash = contentHash(b.content)
+	b.errs.Check("", m)
+	b.content = b.errs.Marshal("", m)
+	b.hash = wire.Hash(b.content)
 	if key != "" {
 		b.mergedName, e.chains.bodies[key] = contentName(c.HTTP.RouteConfig, b.content), b
 	}
@@ -279,7 +282,7 @@ func chainOrigins(c *ir.FilterChain, quic bool, present func(string) bool) []ir.
 	if c.HTTP == nil {
 		return c.Origins
 	}
-	var f fieldErrors
+	var f checks.Errors
 	httpManager(c.HTTP, quic, ClientTimeouts{}, &scope{}, present, &f)
 	if len(f) == 0 {
 		return c.Origins
@@ -288,7 +291,7 @@ func chainOrigins(c *ir.FilterChain, quic bool, present func(string) bool) []ir.
 	if !all && c.HTTP.Settings != nil {
 		origins = append(origins, c.HTTP.Settings.Origins...)
 	}
-	return sortOrigins(c.Origins, origins)
+	return checks.SortOrigins(c.Origins, origins)
 }
 
 // withoutAddressConflicts omits each listener that has the address of an earlier one.
@@ -316,9 +319,9 @@ func withoutAddressConflicts(nodes []*ir.Listener, resources []*ir.Resource) ([]
 			if len(diagnostics) == 0 {
 				out = append([]*ir.Resource(nil), resources[:i]...)
 			}
-			var f fieldErrors
-			f.add(codeAddress, "address", "listener %q has the address %s and port %d", first, host, port)
-			diagnostics = append(diagnostics, f.diagnostics(unitName("listener", l.Name), effectOmitted, l.Origins)...)
+			var f checks.Errors
+			f.Add(checks.CodeAddress, "address", "listener %q has the address %s and port %d", first, host, port)
+			diagnostics = append(diagnostics, f.Diagnostics(checks.UnitName("listener", l.Name), checks.EffectOmitted, l.Origins)...)
 			continue
 		}
 		owner[s] = r.Name
@@ -327,11 +330,4 @@ func withoutAddressConflicts(nodes []*ir.Listener, resources []*ir.Resource) ([]
 		}
 	}
 	return out, diagnostics
-}
-
-// sortOrigins joins two lists of origins, sorted and without duplicates.
-func sortOrigins(a, b []ir.Origin) []ir.Origin {
-	all := slices.Concat(a, b)
-	slices.SortFunc(all, ir.Origin.Compare)
-	return slices.Compact(all)
 }

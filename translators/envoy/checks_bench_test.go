@@ -6,6 +6,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -34,9 +35,9 @@ func BenchmarkRules(b *testing.B) {
 	}
 	b.Run("written", func(b *testing.B) {
 		perRoute(b, func() {
-			var f fieldErrors
+			var f checks.Errors
 			for _, m := range written {
-				f.checkMessage(m)
+				f.CheckMessage(m)
 			}
 			if len(f) > 0 {
 				b.Fatal(f)

@@ -17,6 +17,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -38,62 +40,62 @@ func TestGuiltyRoutes(t *testing.T) {
 		path string
 		fate outcome
 	}{
-		{"header name", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x y", Value: "1"}} }, codeHeaderName, "request_headers_to_add", answers503},
-		{"pseudo header", func(r *ir.Route) { r.ResponseHeaders.Add = []ir.HeaderValue{{Name: ":path", Value: "1"}} }, codeHeaderName, "response_headers_to_add", answers503},
-		{"header line break", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "a\nb"}} }, codeRule, "request_headers_to_add", answers503},
+		{"header name", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x y", Value: "1"}} }, checks.CodeHeaderName, "request_headers_to_add", answers503},
+		{"pseudo header", func(r *ir.Route) { r.ResponseHeaders.Add = []ir.HeaderValue{{Name: ":path", Value: "1"}} }, checks.CodeHeaderName, "response_headers_to_add", answers503},
+		{"header line break", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "a\nb"}} }, checks.CodeRule, "request_headers_to_add", answers503},
 		{"header too long", func(r *ir.Route) {
 			r.ResponseHeaders.Add = []ir.HeaderValue{{Name: "x", Value: strings.Repeat("x", 16385)}}
-		}, codeRule, "response_headers_to_add", answers503},
+		}, checks.CodeRule, "response_headers_to_add", answers503},
 		{"headers too many", func(r *ir.Route) {
 			r.RequestHeaders.Add = slices.Repeat([]ir.HeaderValue{{Name: "x", Value: "1"}}, 1001)
-		}, codeRule, "request_headers_to_add", answers503},
-		{"host header", func(r *ir.Route) { r.RequestHeaders.Remove = []string{"Host"} }, codeHeaderName, "request_headers_to_remove", answers503},
-		{"format", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "%BAD("}} }, codeFormat, "request_headers_to_add", answers503},
-		{"percent", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "100%"}} }, codeFormat, "request_headers_to_add", answers503},
-		{"retry word", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx,foo"} }, codeRetryOn, "route.retry_policy.retry_on", answers503},
-		{"weights zero", func(r *ir.Route) { r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a"}, {Cluster: "b"}} }, codeWeights, "route.weighted_clusters", answers503},
+		}, checks.CodeRule, "request_headers_to_add", answers503},
+		{"host header", func(r *ir.Route) { r.RequestHeaders.Remove = []string{"Host"} }, checks.CodeHeaderName, "request_headers_to_remove", answers503},
+		{"format", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "%BAD("}} }, checks.CodeFormat, "request_headers_to_add", answers503},
+		{"percent", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "100%"}} }, checks.CodeFormat, "request_headers_to_add", answers503},
+		{"retry word", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx,foo"} }, checks.CodeRetryOn, "route.retry_policy.retry_on", answers503},
+		{"weights zero", func(r *ir.Route) { r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a"}, {Cluster: "b"}} }, checks.CodeWeights, "route.weighted_clusters", answers503},
 		{"weights overflow", func(r *ir.Route) {
 			r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a", Weight: 1 << 31}, {Cluster: "b", Weight: 1 << 31}}
-		}, codeWeights, "route.weighted_clusters", answers503},
-		{"no target", func(r *ir.Route) { r.Forward.Clusters = nil }, codeWeights, "route.weighted_clusters", answers503},
-		{"group", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "/(a)", Substitution: "\\7"} }, codeSubstitution, "route.regex_rewrite.substitution", answers503},
-		{"rewrite pattern", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "(", Substitution: ""} }, codeRegex, "route.regex_rewrite.pattern", answers503},
-		{"timeout", func(r *ir.Route) { r.Forward.TimeoutMillis = -1 }, codeValue, "route.timeout", answers503},
-		{"retry timeout", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx", PerTryTimeoutMillis: p(int64(-1))} }, codeValue, "route.retry_policy.per_try_timeout", answers503},
-		{"priority", func(r *ir.Route) { r.Forward.Priority = "low" }, codeValue, "route.priority", answers503},
-		{"host rewrite", func(r *ir.Route) { r.Forward.HostRewrite = "a\nb" }, codeRule, "route.host_rewrite_literal", answers503},
-		{"hash", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{}} }, codeValue, "route.hash_policy", answers503},
-		{"cookie name", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{Cookie: &ir.HashCookie{}}} }, codeRule, "route.hash_policy[0].cookie.name", answers503},
-		{"cors regex", func(r *ir.Route) { r.CORS = &ir.CORS{OriginRegex: []string{"["}} }, codeRegex, "cors.allow_origin_string_match", answers503},
-		{"filter", func(r *ir.Route) { r.Filters = map[string]any{"envoy.filters.http.nope": 1} }, codeFilter, "typed_per_filter_config", answers503},
-		{"no action", func(r *ir.Route) { r.Forward = nil }, codeValue, "action", answers503},
-		{"two actions", func(r *ir.Route) { r.Direct = &ir.DirectResponse{Status: 200} }, codeValue, "action", answers503},
-		{"status", func(r *ir.Route) { r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 99} }, codeRule, "direct_response.status", answers503},
+		}, checks.CodeWeights, "route.weighted_clusters", answers503},
+		{"no target", func(r *ir.Route) { r.Forward.Clusters = nil }, checks.CodeWeights, "route.weighted_clusters", answers503},
+		{"group", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "/(a)", Substitution: "\\7"} }, checks.CodeSubstitution, "route.regex_rewrite.substitution", answers503},
+		{"rewrite pattern", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "(", Substitution: ""} }, checks.CodeRegex, "route.regex_rewrite.pattern", answers503},
+		{"timeout", func(r *ir.Route) { r.Forward.TimeoutMillis = -1 }, checks.CodeValue, "route.timeout", answers503},
+		{"retry timeout", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx", PerTryTimeoutMillis: p(int64(-1))} }, checks.CodeValue, "route.retry_policy.per_try_timeout", answers503},
+		{"priority", func(r *ir.Route) { r.Forward.Priority = "low" }, checks.CodeValue, "route.priority", answers503},
+		{"host rewrite", func(r *ir.Route) { r.Forward.HostRewrite = "a\nb" }, checks.CodeRule, "route.host_rewrite_literal", answers503},
+		{"hash", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{}} }, checks.CodeValue, "route.hash_policy", answers503},
+		{"cookie name", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{Cookie: &ir.HashCookie{}}} }, checks.CodeRule, "route.hash_policy[0].cookie.name", answers503},
+		{"cors regex", func(r *ir.Route) { r.CORS = &ir.CORS{OriginRegex: []string{"["}} }, checks.CodeRegex, "cors.allow_origin_string_match", answers503},
+		{"filter", func(r *ir.Route) { r.Filters = map[string]any{"envoy.filters.http.nope": 1} }, checks.CodeFilter, "typed_per_filter_config", answers503},
+		{"no action", func(r *ir.Route) { r.Forward = nil }, checks.CodeValue, "action", answers503},
+		{"two actions", func(r *ir.Route) { r.Direct = &ir.DirectResponse{Status: 200} }, checks.CodeValue, "action", answers503},
+		{"status", func(r *ir.Route) { r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 99} }, checks.CodeRule, "direct_response.status", answers503},
 		{"body", func(r *ir.Route) {
 			r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 200, Body: strings.Repeat("x", 4097)}
-		}, codeValue, "direct_response.body", answers503},
-		{"redirect code", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Code: 200} }, codeValue, "redirect.response_code", answers503},
-		{"redirect host", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Host: "a\rb"} }, codeRule, "redirect.host_redirect", answers503},
-		{"not UTF-8", func(r *ir.Route) { r.Forward.HostRewrite = "\xff" }, codeRule, "", answers503},
-		{"missing cluster", func(r *ir.Route) { r.Forward.Clusters[0].Cluster = "nope" }, codeMissing, "route.cluster", answers503},
-		{"missing mirror", func(r *ir.Route) { r.Forward.Mirrors = []ir.Mirror{{Cluster: "nope"}} }, codeMissing, "route.request_mirror_policies.cluster", stays},
+		}, checks.CodeValue, "direct_response.body", answers503},
+		{"redirect code", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Code: 200} }, checks.CodeValue, "redirect.response_code", answers503},
+		{"redirect host", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Host: "a\rb"} }, checks.CodeRule, "redirect.host_redirect", answers503},
+		{"not UTF-8", func(r *ir.Route) { r.Forward.HostRewrite = "\xff" }, checks.CodeRule, "", answers503},
+		{"missing cluster", func(r *ir.Route) { r.Forward.Clusters[0].Cluster = "nope" }, checks.CodeMissing, "route.cluster", answers503},
+		{"missing mirror", func(r *ir.Route) { r.Forward.Mirrors = []ir.Mirror{{Cluster: "nope"}} }, checks.CodeMissing, "route.request_mirror_policies.cluster", stays},
 		{"missing member", func(r *ir.Route) {
 			r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a", Weight: 9}, {Cluster: "nope", Weight: 1}}
-		}, codeMissing, "route.cluster", stays},
-		{"match regex", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "[a-"} }, codeRegex, "match.safe_regex", gone},
-		{"match program", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "/[a-z]{300}"} }, codeProgram, "match.safe_regex", gone},
+		}, checks.CodeMissing, "route.cluster", stays},
+		{"match regex", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "[a-"} }, checks.CodeRegex, "match.safe_regex", gone},
+		{"match program", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "/[a-z]{300}"} }, checks.CodeProgram, "match.safe_regex", gone},
 		{"rewrite program", func(r *ir.Route) {
 			r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: strings.Repeat("a", 250), Substitution: ""}
-		}, codeProgram, "route.regex_rewrite.pattern", answers503},
+		}, checks.CodeProgram, "route.regex_rewrite.pattern", answers503},
 		{"program within the limit", func(r *ir.Route) {
 			r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: strings.Repeat("a", 190), Substitution: ""}
 		}, nil, "", stays},
-		{"match look-ahead", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "(?=a)"} }, codeRegex, "match.safe_regex", gone},
-		{"match kind", func(r *ir.Route) { r.Match.PathKind = "glob" }, codeValue, "match", gone},
-		{"match header", func(r *ir.Route) { r.Match.Headers = []ir.ValueMatch{{Name: "x y", Kind: ir.ValuePresent}} }, codeHeaderName, "match.headers", gone},
-		{"match empty prefix", func(r *ir.Route) { r.Match.Headers = []ir.ValueMatch{{Name: "x", Kind: ir.ValuePrefix}} }, codeRule, "match.headers[0].string_match.prefix", gone},
-		{"inverted query", func(r *ir.Route) { r.Match.Query = []ir.ValueMatch{{Name: "x", Kind: ir.ValuePresent, Invert: true}} }, codeValue, "match.query_parameters", gone},
-		{"fraction", func(r *ir.Route) { r.Match.Fraction = &ir.Fraction{Numerator: 1, Denominator: 7} }, codeValue, "match.runtime_fraction", gone},
+		{"match look-ahead", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "(?=a)"} }, checks.CodeRegex, "match.safe_regex", gone},
+		{"match kind", func(r *ir.Route) { r.Match.PathKind = "glob" }, checks.CodeValue, "match", gone},
+		{"match header", func(r *ir.Route) { r.Match.Headers = []ir.ValueMatch{{Name: "x y", Kind: ir.ValuePresent}} }, checks.CodeHeaderName, "match.headers", gone},
+		{"match empty prefix", func(r *ir.Route) { r.Match.Headers = []ir.ValueMatch{{Name: "x", Kind: ir.ValuePrefix}} }, checks.CodeRule, "match.headers[0].string_match.prefix", gone},
+		{"inverted query", func(r *ir.Route) { r.Match.Query = []ir.ValueMatch{{Name: "x", Kind: ir.ValuePresent, Invert: true}} }, checks.CodeValue, "match.query_parameters", gone},
+		{"fraction", func(r *ir.Route) { r.Match.Fraction = &ir.Fraction{Numerator: 1, Denominator: 7} }, checks.CodeValue, "match.runtime_fraction", gone},
 	}
 	for _, c := range tests {
 		t.Run(c.name, func(t *testing.T) {
@@ -118,7 +120,7 @@ func TestGuiltyRoutes(t *testing.T) {
 			if len(others) != 1 || !proto.Equal(others[0], decodeRoutes(t, emit(t, prog))[1]) {
 				t.Errorf("the innocent routes became %v", others)
 			}
-			checkUnchangedExcept(t, out, emit(t, prog), ir.TypeRouteConfig, unavailable)
+			checkUnchangedExcept(t, out, emit(t, prog), ir.TypeRouteConfig, checks.UnavailableCluster)
 		})
 	}
 }
@@ -171,10 +173,10 @@ func TestMemberOfASplitIsMissing(t *testing.T) {
 	r.Forward = &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: "a", Weight: 9}, {Cluster: "nope", Weight: 1}}}
 	out := emit(t, withRoute(prog, 0, 0, &r))
 	split := decodeRoutes(t, out)[0].GetRoute().GetWeightedClusters().GetClusters()
-	if len(split) != 2 || split[0].GetName() != "a" || split[1].GetName() != unavailable || split[1].GetWeight().GetValue() != 1 {
+	if len(split) != 2 || split[0].GetName() != "a" || split[1].GetName() != checks.UnavailableCluster || split[1].GetWeight().GetValue() != 1 {
 		t.Errorf("the split became %v", split)
 	}
-	placeholder := ir.Find(out.Resources[ir.TypeCluster], unavailable)
+	placeholder := ir.Find(out.Resources[ir.TypeCluster], checks.UnavailableCluster)
 	c := &clusterv3.Cluster{}
 	if placeholder == nil || proto.Unmarshal(placeholder.Value, c) != nil || len(c.GetLoadAssignment().GetEndpoints()) != 0 {
 		t.Errorf("the unavailable cluster is %v", c)
@@ -194,45 +196,45 @@ func TestGuiltyNodes(t *testing.T) {
 		// object gets the diagnostic. url and lost identify the omitted resource.
 		object, url, lost string
 	}{
-		{"cluster lb", func(p *ir.Program) { p.Clusters[0].LoadBalancer = "x" }, codeValue, "lb_policy", "everything", ir.TypeCluster, "dns"},
-		{"cluster rule", func(p *ir.Program) { p.Clusters[0].ConnectTimeoutMillis = -1 }, codeRule, "connect_timeout", "everything", ir.TypeCluster, "dns"},
-		{"cluster breaker twice", func(p *ir.Program) { p.Clusters[0].CircuitBreakers[1].Priority = "default" }, codeValue, "circuit_breakers.thresholds.priority", "everything", ir.TypeCluster, "dns"},
-		{"cluster packed rule", func(p *ir.Program) { p.Clusters[0].DNSFamily = "v5" }, codeValue, "cluster_type.dns_lookup_family", "everything", ir.TypeCluster, "dns"},
-		{"cluster TLS versions", func(p *ir.Program) { p.Clusters[1].TLS.Params.MaxVersion = "1.1" }, codeTLSVersions, "tls_params", "regex", ir.TypeCluster, "eds"},
-		{"cluster secret", func(p *ir.Program) { p.Clusters[1].TLS.Certificate = "nope" }, codeMissing, "transport_socket", "regex", ir.TypeCluster, "eds"},
-		{"cluster SAN without anchors", func(p *ir.Program) { p.Clusters[1].TLS.Validation = "" }, codeValue, "transport_socket.common_tls_context", "regex", ir.TypeCluster, "eds"},
-		{"cluster endpoints", func(p *ir.Program) { p.Clusters[1].EndpointSet = "nope" }, codeMissing, "eds_cluster_config.service_name", "regex", ir.TypeCluster, "eds"},
-		{"cluster discovery", func(p *ir.Program) { p.Clusters[4].Discovery = "magic" }, codeValue, "type", "exact", ir.TypeCluster, "static"},
-		{"cluster port", func(p *ir.Program) { p.Clusters[4].Port = 70000 }, codeRule, "load_assignment.endpoints[0].lb_endpoints[0].endpoint.address.socket_address.port_value", "exact", ir.TypeCluster, "static"},
-		{"cluster health check", func(p *ir.Program) { p.Clusters[1].HealthChecks[0].TimeoutMillis = 0 }, codeRule, "health_checks[0].timeout", "regex", ir.TypeCluster, "eds"},
-		{"reserved name", func(p *ir.Program) { p.Clusters[4].Name = "xds_cluster" }, codeReserved, "name", "exact", ir.TypeCluster, "xds_cluster"},
-		{"endpoint address", func(p *ir.Program) { p.EndpointSets[0].Endpoints[0].Address = "host.name" }, codeValue, "endpoints", "e", ir.TypeEndpoint, "k8s/default/e/80"},
-		{"secret without key", func(p *ir.Program) { p.Secrets[1].Key = nil }, codeValue, "tls_certificate.private_key", "cert", ir.TypeSecret, "default/cert"},
-		{"secret of nothing", func(p *ir.Program) { p.Secrets[0].CA = nil }, codeValue, "type", "ca", ir.TypeSecret, "default/ca/ca"},
-		{"chain match twice", func(p *ir.Program) { p.Listeners[0].Chains[2].Match.ServerNames = []string{"ONE.example.org"} }, codeChainMatch, "filter_chain_match", "t", "chain", "tls-tcp"},
-		{"chain TLS versions", func(p *ir.Program) { second(p).TLS.Params.MaxVersion = "1.0" }, codeTLSVersions, "tls_params", "one", "chain", "tls-one"},
-		{"chain TLS version name", func(p *ir.Program) { second(p).TLS.Params.MinVersion = "2" }, codeValue, "tls_params.tls_minimum_protocol_version", "one", "chain", "tls-one"},
-		{"chain secret", func(p *ir.Program) { second(p).TLS.Validation = "nope" }, codeMissing, "transport_socket", "one", "chain", "tls-one"},
-		{"chain routes", func(p *ir.Program) { second(p).HTTP.RouteConfig = "nope" }, codeMissing, "http_connection_manager.rds.route_config_name", "one", "chain", "tls-one"},
-		{"chain wildcard", func(p *ir.Program) { second(p).Match.ServerNames = []string{"a*.example.com"} }, codeValue, "filter_chain_match.server_names", "one", "chain", "tls-one"},
-		{"chain filter", func(p *ir.Program) { second(p).HTTP.Filters = []*ir.Filter{{Name: "nope"}} }, codeFilter, "http_filters", "one", "chain", "tls-one"},
-		{"chain stat prefix", func(p *ir.Program) { second(p).HTTP.StatPrefix = "" }, codeRule, "http_connection_manager.stat_prefix", "one", "chain", "tls-one"},
-		{"chain access log", func(p *ir.Program) { second(p).HTTP.Settings.AccessLogs = []ir.AccessLog{{Type: "file"}} }, codeRule, "access_log.path", "one", "chain", "tls-one"},
+		{"cluster lb", func(p *ir.Program) { p.Clusters[0].LoadBalancer = "x" }, checks.CodeValue, "lb_policy", "everything", ir.TypeCluster, "dns"},
+		{"cluster rule", func(p *ir.Program) { p.Clusters[0].ConnectTimeoutMillis = -1 }, checks.CodeRule, "connect_timeout", "everything", ir.TypeCluster, "dns"},
+		{"cluster breaker twice", func(p *ir.Program) { p.Clusters[0].CircuitBreakers[1].Priority = "default" }, checks.CodeValue, "circuit_breakers.thresholds.priority", "everything", ir.TypeCluster, "dns"},
+		{"cluster packed rule", func(p *ir.Program) { p.Clusters[0].DNSFamily = "v5" }, checks.CodeValue, "cluster_type.dns_lookup_family", "everything", ir.TypeCluster, "dns"},
+		{"cluster TLS versions", func(p *ir.Program) { p.Clusters[1].TLS.Params.MaxVersion = "1.1" }, checks.CodeTLSVersions, "tls_params", "regex", ir.TypeCluster, "eds"},
+		{"cluster secret", func(p *ir.Program) { p.Clusters[1].TLS.Certificate = "nope" }, checks.CodeMissing, "transport_socket", "regex", ir.TypeCluster, "eds"},
+		{"cluster SAN without anchors", func(p *ir.Program) { p.Clusters[1].TLS.Validation = "" }, checks.CodeValue, "transport_socket.common_tls_context", "regex", ir.TypeCluster, "eds"},
+		{"cluster endpoints", func(p *ir.Program) { p.Clusters[1].EndpointSet = "nope" }, checks.CodeMissing, "eds_cluster_config.service_name", "regex", ir.TypeCluster, "eds"},
+		{"cluster discovery", func(p *ir.Program) { p.Clusters[4].Discovery = "magic" }, checks.CodeValue, "type", "exact", ir.TypeCluster, "static"},
+		{"cluster port", func(p *ir.Program) { p.Clusters[4].Port = 70000 }, checks.CodeRule, "load_assignment.endpoints[0].lb_endpoints[0].endpoint.address.socket_address.port_value", "exact", ir.TypeCluster, "static"},
+		{"cluster health check", func(p *ir.Program) { p.Clusters[1].HealthChecks[0].TimeoutMillis = 0 }, checks.CodeRule, "health_checks[0].timeout", "regex", ir.TypeCluster, "eds"},
+		{"reserved name", func(p *ir.Program) { p.Clusters[4].Name = "xds_cluster" }, checks.CodeReserved, "name", "exact", ir.TypeCluster, "xds_cluster"},
+		{"endpoint address", func(p *ir.Program) { p.EndpointSets[0].Endpoints[0].Address = "host.name" }, checks.CodeValue, "endpoints", "e", ir.TypeEndpoint, "k8s/default/e/80"},
+		{"secret without key", func(p *ir.Program) { p.Secrets[1].Key = nil }, checks.CodeValue, "tls_certificate.private_key", "cert", ir.TypeSecret, "default/cert"},
+		{"secret of nothing", func(p *ir.Program) { p.Secrets[0].CA = nil }, checks.CodeValue, "type", "ca", ir.TypeSecret, "default/ca/ca"},
+		{"chain match twice", func(p *ir.Program) { p.Listeners[0].Chains[2].Match.ServerNames = []string{"ONE.example.org"} }, checks.CodeChainMatch, "filter_chain_match", "t", "chain", "tls-tcp"},
+		{"chain TLS versions", func(p *ir.Program) { second(p).TLS.Params.MaxVersion = "1.0" }, checks.CodeTLSVersions, "tls_params", "one", "chain", "tls-one"},
+		{"chain TLS version name", func(p *ir.Program) { second(p).TLS.Params.MinVersion = "2" }, checks.CodeValue, "tls_params.tls_minimum_protocol_version", "one", "chain", "tls-one"},
+		{"chain secret", func(p *ir.Program) { second(p).TLS.Validation = "nope" }, checks.CodeMissing, "transport_socket", "one", "chain", "tls-one"},
+		{"chain routes", func(p *ir.Program) { second(p).HTTP.RouteConfig = "nope" }, checks.CodeMissing, "http_connection_manager.rds.route_config_name", "one", "chain", "tls-one"},
+		{"chain wildcard", func(p *ir.Program) { second(p).Match.ServerNames = []string{"a*.example.com"} }, checks.CodeValue, "filter_chain_match.server_names", "one", "chain", "tls-one"},
+		{"chain filter", func(p *ir.Program) { second(p).HTTP.Filters = []*ir.Filter{{Name: "nope"}} }, checks.CodeFilter, "http_filters", "one", "chain", "tls-one"},
+		{"chain stat prefix", func(p *ir.Program) { second(p).HTTP.StatPrefix = "" }, checks.CodeRule, "http_connection_manager.stat_prefix", "one", "chain", "tls-one"},
+		{"chain access log", func(p *ir.Program) { second(p).HTTP.Settings.AccessLogs = []ir.AccessLog{{Type: "file"}} }, checks.CodeRule, "access_log.path", "one", "chain", "tls-one"},
 		{"chain access log format", func(p *ir.Program) {
 			second(p).HTTP.Settings.AccessLogs = []ir.AccessLog{{Type: "file", Path: "/dev/null", Format: "%REQ(a"}}
-		}, codeFormat, "access_log.log_format.text_format_source", "one", "chain", "tls-one"},
+		}, checks.CodeFormat, "access_log.log_format.text_format_source", "one", "chain", "tls-one"},
 		{"chain settings are another object's", func(p *ir.Program) {
 			second(p).HTTP.Settings.HeadersWithUnderscoresAction, second(p).HTTP.Settings.Origins = "x", from("Module", "ambassador")
-		}, codeValue, "common_http_protocol_options.headers_with_underscores_action", "ambassador", "chain", "tls-one"},
-		{"chain certificate details", func(p *ir.Program) { second(p).HTTP.Settings.ForwardClientCertDetails = "x" }, codeValue, "forward_client_cert_details", "one", "chain", "tls-one"},
-		{"no inspector", func(p *ir.Program) { p.Listeners[0].TLSInspector = false }, codeInspector, "filter_chain_match.server_names", "one", "chain", "tls-one"},
-		{"listener port", func(p *ir.Program) { p.Listeners[2].Port = 70000 }, codeRule, "address.socket_address.port_value", "t", ir.TypeListener, "tcp"},
-		{"listener address", func(p *ir.Program) { p.Listeners[2].Address = "localhost" }, codeValue, "address.socket_address.address", "t", ir.TypeListener, "tcp"},
-		{"listener clash", func(p *ir.Program) { p.Listeners[2].Port = 18080 }, codeAddress, "address", "t", ir.TypeListener, "tcp"},
-		{"listener without chains", func(p *ir.Program) { p.Listeners[2].Chains = nil }, codeNoChain, "filter_chains", "t", ir.TypeListener, "tcp"},
-		{"domain twice", func(p *ir.Program) { p.RouteConfigs[0].VirtualHosts[1].Domains = []string{"ONE.example.com", "*"} }, codeDomain, "domains", "star", "", ""},
-		{"domain empty", func(p *ir.Program) { p.RouteConfigs[0].VirtualHosts[1].Domains = nil }, codeRule, "domains", "star", "", ""},
-		{"name twice", func(p *ir.Program) { p.Clusters[4].Name = "dns" }, codeDuplicate, "name", "exact", ir.TypeCluster, "static"},
+		}, checks.CodeValue, "common_http_protocol_options.headers_with_underscores_action", "ambassador", "chain", "tls-one"},
+		{"chain certificate details", func(p *ir.Program) { second(p).HTTP.Settings.ForwardClientCertDetails = "x" }, checks.CodeValue, "forward_client_cert_details", "one", "chain", "tls-one"},
+		{"no inspector", func(p *ir.Program) { p.Listeners[0].TLSInspector = false }, checks.CodeInspector, "filter_chain_match.server_names", "one", "chain", "tls-one"},
+		{"listener port", func(p *ir.Program) { p.Listeners[2].Port = 70000 }, checks.CodeRule, "address.socket_address.port_value", "t", ir.TypeListener, "tcp"},
+		{"listener address", func(p *ir.Program) { p.Listeners[2].Address = "localhost" }, checks.CodeValue, "address.socket_address.address", "t", ir.TypeListener, "tcp"},
+		{"listener clash", func(p *ir.Program) { p.Listeners[2].Port = 18080 }, checks.CodeAddress, "address", "t", ir.TypeListener, "tcp"},
+		{"listener without chains", func(p *ir.Program) { p.Listeners[2].Chains = nil }, checks.CodeNoChain, "filter_chains", "t", ir.TypeListener, "tcp"},
+		{"domain twice", func(p *ir.Program) { p.RouteConfigs[0].VirtualHosts[1].Domains = []string{"ONE.example.com", "*"} }, checks.CodeDomain, "domains", "star", "", ""},
+		{"domain empty", func(p *ir.Program) { p.RouteConfigs[0].VirtualHosts[1].Domains = nil }, checks.CodeRule, "domains", "star", "", ""},
+		{"name twice", func(p *ir.Program) { p.Clusters[4].Name = "dns" }, checks.CodeDuplicate, "name", "exact", ir.TypeCluster, "static"},
 	}
 	for _, c := range tests {
 		t.Run(c.name, func(t *testing.T) {
@@ -297,7 +299,7 @@ func TestFaultsSpread(t *testing.T) {
 		t.Errorf("the route to a refused cluster is %v", r)
 	}
 	for _, object := range []string{"b"} {
-		checkDiagnostic(t, out, codeMissing, "route.cluster", object)
+		checkDiagnostic(t, out, checks.CodeMissing, "route.cluster", object)
 	}
 }
 
@@ -321,8 +323,8 @@ func TestFormat(t *testing.T) {
 		"%START_TIME(%Y/%m)%": true, "%DYNAMIC_METADATA(a:b)%": true, "%CEL(f(x) == ')' )%": true,
 		"%": false, "%%%": false, "%a%": false, "%REQ(X": false, "%REQ(X)": false, "%REQ(X):a%": false, "50% off": false,
 	} {
-		var f fieldErrors
-		checkFormat("x", value, &f)
+		var f checks.Errors
+		checks.Format("x", value, &f)
 		if (len(f) == 0) != good {
 			t.Errorf("%q: good is %v", value, len(f) == 0)
 		}
@@ -336,7 +338,7 @@ func TestProgramSizeLimit(t *testing.T) {
 	r.Match = ir.Match{PathKind: ir.PathRegex, Path: strings.Repeat("a", 210)}
 	prog = withRoute(prog, 0, 0, &r)
 	e := NewEmitter(Options{})
-	checkDiagnostic(t, e.Emit(prog), codeProgram, "match.safe_regex", "a")
+	checkDiagnostic(t, e.Emit(prog), checks.CodeProgram, "match.safe_regex", "a")
 	wide := *prog
 	wide.Bootstrap = &ir.Bootstrap{RegexMaxSize: 230}
 	out := clean(t, e.Emit(&wide))
@@ -354,17 +356,17 @@ func TestProgramSizeLimit(t *testing.T) {
 			t.Errorf("limit %d: Envoy says %v: %s", limit, err, log)
 		}
 	}
-	checkDiagnostic(t, e.Emit(prog), codeProgram, "match.safe_regex", "a")
+	checkDiagnostic(t, e.Emit(prog), checks.CodeProgram, "match.safe_regex", "a")
 }
 
-// TestHeaderRulesAreStricterThanProtobuf checks that the headers that headersToAdd accepts pass the rules that checkRoute skips.
+// TestHeaderRulesAreStricterThanProtobuf checks that the headers that build.HeadersToAdd accepts pass the rules that CheckRoute skips.
 func TestHeaderRulesAreStricterThanProtobuf(t *testing.T) {
 	passed := 0
 	for c := range 256 {
 		for _, h := range []ir.HeaderValue{{Name: "x" + string([]byte{byte(c)}), Value: "v"}, {Name: "x", Value: string([]byte{byte(c)})}, {Name: string(rune(c))}} {
-			var f, g fieldErrors
-			for _, m := range headersToAdd("request", []ir.HeaderValue{h}, &f) {
-				g.check("", m)
+			var f, g checks.Errors
+			for _, m := range build.HeadersToAdd("request", []ir.HeaderValue{h}, &f) {
+				g.Check("", m)
 			}
 			if len(f) == 0 && len(g) > 0 {
 				t.Errorf("%+v passes, but protobuf says %v", h, g)

@@ -16,6 +16,8 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -25,20 +27,20 @@ var edgeHeaders = []string{"x-envoy-decorator-operation", "x-envoy-downstream-se
 
 // trustProxies takes the client address from a header if the peer is a trusted proxy. Envoy's extension for that excludes
 // use_remote_address, so the protections of that setting are configured separately.
-func trustProxies(m *hcmv3.HttpConnectionManager, proxies ir.TrustedProxies, f *fieldErrors) {
+func trustProxies(m *hcmv3.HttpConnectionManager, proxies ir.TrustedProxies, f *checks.Errors) {
 	const path = "original_ip_detection_extensions"
 	trusted := &xffv3.XffTrustedCidrs{}
 	for text := range strings.SplitSeq(proxies.Ranges, ",") {
 		prefix, err := netip.ParsePrefix(text)
 		if err != nil {
-			f.add(codeValue, path, "%q is not a valid CIDR range", text)
+			f.Add(checks.CodeValue, path, "%q is not a valid CIDR range", text)
 			return
 		}
 		trusted.Cidrs = append(trusted.Cidrs, &corev3.CidrRange{AddressPrefix: prefix.Addr().String(), PrefixLen: wrapperspb.UInt32(uint32(prefix.Bits()))})
 	}
 	m.UseRemoteAddress, m.XffNumTrustedHops = wrapperspb.Bool(false), 0
 	m.OriginalIpDetectionExtensions = []*corev3.TypedExtensionConfig{{Name: "envoy.http.original_ip_detection.xff",
-		TypedConfig: f.pack(path, &xffv3.XffConfig{XffTrustedCidrs: trusted, SkipXffAppend: wrapperspb.Bool(false)})}}
+		TypedConfig: f.Pack(path, &xffv3.XffConfig{XffTrustedCidrs: trusted, SkipXffAppend: wrapperspb.Bool(false)})}}
 
 	var early []*rulesv3.HeaderMutation
 	remove := func(names ...string) {
@@ -49,7 +51,7 @@ func trustProxies(m *hcmv3.HttpConnectionManager, proxies ir.TrustedProxies, f *
 	// Envoy's extension for a named header trusts every peer, so the header takes the place of x-forwarded-for instead.
 	if proxies.Header != "" {
 		remove("x-forwarded-for")
-		early = append(early, setHeader("x-forwarded-for", "%REQ("+proxies.Header+")%"))
+		early = append(early, build.SetHeader("x-forwarded-for", "%REQ("+proxies.Header+")%"))
 	}
 	remove(edgeHeaders...)
 	if !m.PreserveExternalRequestId {
@@ -60,17 +62,9 @@ func trustProxies(m *hcmv3.HttpConnectionManager, proxies ir.TrustedProxies, f *
 }
 
 // mutateEarly changes request headers before Envoy determines the client address.
-func mutateEarly(m *hcmv3.HttpConnectionManager, mutations []*rulesv3.HeaderMutation, f *fieldErrors) {
+func mutateEarly(m *hcmv3.HttpConnectionManager, mutations []*rulesv3.HeaderMutation, f *checks.Errors) {
 	m.EarlyHeaderMutationExtensions = append(m.EarlyHeaderMutationExtensions, &corev3.TypedExtensionConfig{Name: "envoy.http.early_header_mutation.header_mutation",
-		TypedConfig: f.pack("early_header_mutation_extensions", &earlyv3.HeaderMutation{Mutations: mutations})})
-}
-
-// setHeader overwrites a header, unless the format gives no text.
-func setHeader(name, format string) *rulesv3.HeaderMutation {
-	header := &corev3.HeaderValueOption{
-		Header: &corev3.HeaderValue{Key: name, Value: format}, AppendAction: corev3.HeaderValueOption_OVERWRITE_IF_EXISTS_OR_ADD,
-	}
-	return &rulesv3.HeaderMutation{Action: &rulesv3.HeaderMutation_Append{Append: header}}
+		TypedConfig: f.Pack("early_header_mutation_extensions", &earlyv3.HeaderMutation{Mutations: mutations})})
 }
 
 // maxForwardedEntries bounds the entries of x-forwarded-for that plainAddresses converts: the client's, and those of five proxies.
@@ -95,13 +89,13 @@ func plainAddresses(entries int) []*rulesv3.HeaderMutation {
 		entry  = `\[?::ffff:([0-9.]+)\]?(?::[0-9]+)?|([0-9.]+):[0-9]+|\[([0-9a-f:.]+)\](?::[0-9]+)?`
 		plain  = `re.extract(` + header + `, r'(?i)^(\C*[, \t])?(?:` + entry + `)([, \t].*)?$', r'\1\2\3\4\5')`
 	)
-	return slices.Repeat([]*rulesv3.HeaderMutation{setHeader("x-forwarded-for", `%CEL(`+needed+` ? `+plain+` : '')%`)}, entries)
+	return slices.Repeat([]*rulesv3.HeaderMutation{build.SetHeader("x-forwarded-for", `%CEL(`+needed+` ? `+plain+` : '')%`)}, entries)
 }
 
 // forwardedHeadersFilter denies clear-text requests that claim HTTPS unless they come from a trusted proxy. They would otherwise skip
 // the redirect to HTTPS, and with it the check of a client certificate. It also denies the requests that hidesClient matches.
-func forwardedHeadersFilter(trusted []*corev3.CidrRange, f *fieldErrors) *hcmv3.HttpFilter {
-	clearText := &routev3.HeaderMatcher{Name: "x-forwarded-proto", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: exactly("http")}}
+func forwardedHeadersFilter(trusted []*corev3.CidrRange, f *checks.Errors) *hcmv3.HttpFilter {
+	clearText := &routev3.HeaderMatcher{Name: "x-forwarded-proto", HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: build.Exactly("http")}}
 	allowed := []*configv3.Principal{
 		{Identifier: &configv3.Principal_Header{Header: clearText}},
 		{Identifier: &configv3.Principal_Authenticated_{Authenticated: &configv3.Principal_Authenticated{}}}, // any TLS connection
@@ -109,8 +103,8 @@ func forwardedHeadersFilter(trusted []*corev3.CidrRange, f *fieldErrors) *hcmv3.
 	for _, cidr := range trusted {
 		allowed = append(allowed, &configv3.Principal{Identifier: &configv3.Principal_DirectRemoteIp{DirectRemoteIp: cidr}})
 	}
-	allowed = []*configv3.Principal{allOf([]*configv3.Principal{anyOf(allowed), not(hidesClient(trusted))})}
-	return httpFilter("chancery.forwarded_proto", &rbacv3.RBAC{RulesStatPrefix: "forwarded_proto", Rules: &configv3.RBAC{Policies: policy("forwarded-proto", allowed)}}, f)
+	allowed = []*configv3.Principal{build.AllOf([]*configv3.Principal{build.AnyOf(allowed), build.Not(hidesClient(trusted))})}
+	return build.HTTPFilter("chancery.forwarded_proto", &rbacv3.RBAC{RulesStatPrefix: "forwarded_proto", Rules: &configv3.RBAC{Policies: build.Policy("forwarded-proto", allowed)}}, f)
 }
 
 // hidesClient matches a request that has the address of a proxy because its x-forwarded-for has more than 20 entries. Envoy ignores
@@ -123,8 +117,8 @@ func hidesClient(trusted []*corev3.CidrRange) *configv3.Principal {
 	// Envoy has appended the peer's address, so 21 entries have 21 commas. No character class matches invalid UTF-8, so the entries
 	// of such a header cannot be counted.
 	tooLong := forwardedForMatches(`(?:[\t-~]*,){21}[\t-~]*`)
-	notASCII := not(forwardedForMatches(`[\t-~]*`))
-	return allOf([]*configv3.Principal{anyOf(proxies), anyOf([]*configv3.Principal{tooLong, notASCII})})
+	notASCII := build.Not(forwardedForMatches(`[\t-~]*`))
+	return build.AllOf([]*configv3.Principal{build.AnyOf(proxies), build.AnyOf([]*configv3.Principal{tooLong, notASCII})})
 }
 
 func forwardedForMatches(pattern string) *configv3.Principal {

@@ -3,6 +3,7 @@ package envoy
 import (
 	"testing"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -15,7 +16,7 @@ func TestForwardedAddressesInOtherForms(t *testing.T) {
 		"last.test":   {TrustedHops: 1, Settings: &ir.HTTPSettings{}},
 	}
 	onBothEnvoys(t, func(t *testing.T, binary, version string) {
-		prog := withServerNames(featureProgram(featureRoute(t, "deny", deny)), sortedKeys(chains)...)
+		prog := withServerNames(featureProgram(featureRoute(t, "deny", deny)), wire.SortedKeys(chains)...)
 		for _, c := range prog.Listeners[0].Chains {
 			settings := chains[c.Match.ServerNames[0]]
 			settings.StatPrefix, settings.RouteConfig = c.HTTP.StatPrefix, c.HTTP.RouteConfig

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,21 +26,21 @@ var lbPolicies = map[string]clusterv3.Cluster_LbPolicy{
 }
 
 // clusterMessage builds and validates one cluster.
-func clusterMessage(c *ir.Cluster, f *fieldErrors) *clusterv3.Cluster {
+func clusterMessage(c *ir.Cluster, f *checks.Errors) *clusterv3.Cluster {
 	policy, known := lbPolicies[c.LoadBalancer]
 	if !known {
-		f.add(codeValue, "lb_policy", "%q must be one of round_robin, least_request, ring_hash, maglev", c.LoadBalancer)
+		f.Add(checks.CodeValue, "lb_policy", "%q must be one of round_robin, least_request, ring_hash, maglev", c.LoadBalancer)
 	}
 	out := &clusterv3.Cluster{Name: c.Name, AltStatName: c.StatName, LbPolicy: policy, CommonLbConfig: panicThreshold(c)}
 	if c.Discovery == ir.DiscoveryEDS {
-		out.EdsClusterConfig = &clusterv3.Cluster_EdsClusterConfig{EdsConfig: ads, ServiceName: c.EndpointSet}
+		out.EdsClusterConfig = &clusterv3.Cluster_EdsClusterConfig{EdsConfig: build.ADS, ServiceName: c.EndpointSet}
 		// By default, Envoy keeps a removed endpoint for as long as it passes its health checks.
 		out.IgnoreHealthOnHostRemoval = len(c.HealthChecks) > 0
 	} else {
 		out.LoadAssignment = loadAssignment(c)
 	}
 	if c.ConnectTimeoutMillis != 0 {
-		out.ConnectTimeout = millis(c.ConnectTimeoutMillis)
+		out.ConnectTimeout = build.Millis(c.ConnectTimeoutMillis)
 	}
 	for i := range c.HealthChecks {
 		h := healthCheck(c, &c.HealthChecks[i], f)
@@ -78,15 +80,15 @@ func clusterMessage(c *ir.Cluster, f *fieldErrors) *clusterv3.Cluster {
 	case dns:
 		out.ClusterDiscoveryType = &clusterv3.Cluster_ClusterType{ClusterType: dnsCluster(c, f)}
 	default:
-		f.add(codeValue, "type", "discovery %q must be one of strict_dns, logical_dns, static, eds", c.Discovery)
+		f.Add(checks.CodeValue, "type", "discovery %q must be one of strict_dns, logical_dns, static, eds", c.Discovery)
 	}
-	f.check("", out)
+	f.Check("", out)
 	return out
 }
 
 // setSlowStart does nothing for the load balancers that use a hash.
 func setSlowStart(c *clusterv3.Cluster, windowMillis int64) {
-	config := &clusterv3.Cluster_SlowStartConfig{SlowStartWindow: millis(windowMillis)}
+	config := &clusterv3.Cluster_SlowStartConfig{SlowStartWindow: build.Millis(windowMillis)}
 	switch c.LbPolicy {
 	case clusterv3.Cluster_ROUND_ROBIN:
 		c.LbConfig = &clusterv3.Cluster_RoundRobinLbConfig_{RoundRobinLbConfig: &clusterv3.Cluster_RoundRobinLbConfig{SlowStartConfig: config}}
@@ -122,17 +124,17 @@ var dnsFamilies = map[string]dnscommonv3.DnsLookupFamily{
 }
 
 // dnsCluster builds the cluster extension that replaces the deprecated fields dns_lookup_family and respect_dns_ttl.
-func dnsCluster(c *ir.Cluster, f *fieldErrors) *clusterv3.Cluster_CustomClusterType {
+func dnsCluster(c *ir.Cluster, f *checks.Errors) *clusterv3.Cluster_CustomClusterType {
 	family, known := dnsFamilies[c.DNSFamily]
 	if !known {
-		f.add(codeValue, "cluster_type.dns_lookup_family", "%q must be one of v4, v6, auto", c.DNSFamily)
+		f.Add(checks.CodeValue, "cluster_type.dns_lookup_family", "%q must be one of v4, v6, auto", c.DNSFamily)
 	}
-	return &clusterv3.Cluster_CustomClusterType{Name: "envoy.cluster.dns", TypedConfig: f.pack("cluster_type", &dnsv3.DnsCluster{
+	return &clusterv3.Cluster_CustomClusterType{Name: "envoy.cluster.dns", TypedConfig: f.Pack("cluster_type", &dnsv3.DnsCluster{
 		RespectDnsTtl: c.RespectDNSTTL, DnsLookupFamily: family, AllAddressesInSingleEndpoint: c.Discovery == ir.DiscoveryLogicalDNS,
 	})}
 }
 
-func circuitBreakers(list []ir.CircuitBreaker, f *fieldErrors) *clusterv3.CircuitBreakers {
+func circuitBreakers(list []ir.CircuitBreaker, f *checks.Errors) *clusterv3.CircuitBreakers {
 	out := &clusterv3.CircuitBreakers{}
 	seen := map[corev3.RoutingPriority]bool{}
 	for i := range list {
@@ -143,10 +145,10 @@ func circuitBreakers(list []ir.CircuitBreaker, f *fieldErrors) *clusterv3.Circui
 		case "high":
 			priority = corev3.RoutingPriority_HIGH
 		default:
-			f.add(codeValue, "circuit_breakers.thresholds.priority", "%q must be one of default, high", b.Priority)
+			f.Add(checks.CodeValue, "circuit_breakers.thresholds.priority", "%q must be one of default, high", b.Priority)
 		}
 		if seen[priority] {
-			f.add(codeValue, "circuit_breakers.thresholds.priority", "priority %q appears twice", b.Priority)
+			f.Add(checks.CodeValue, "circuit_breakers.thresholds.priority", "priority %q appears twice", b.Priority)
 		}
 		seen[priority] = true
 		out.Thresholds = append(out.Thresholds, &clusterv3.CircuitBreakers_Thresholds{
@@ -160,8 +162,8 @@ func circuitBreakers(list []ir.CircuitBreaker, f *fieldErrors) *clusterv3.Circui
 // unavailableCluster builds the cluster without endpoints that replaces missing clusters.
 func unavailableCluster() *clusterv3.Cluster {
 	return &clusterv3.Cluster{
-		Name:                 unavailable,
+		Name:                 checks.UnavailableCluster,
 		ClusterDiscoveryType: &clusterv3.Cluster_Type{Type: clusterv3.Cluster_STATIC},
-		LoadAssignment:       &endpointv3.ClusterLoadAssignment{ClusterName: unavailable},
+		LoadAssignment:       &endpointv3.ClusterLoadAssignment{ClusterName: checks.UnavailableCluster},
 	}
 }

@@ -13,30 +13,32 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // compressor builds the filter that compresses responses with gzip.
-func compressor(c *ir.Compressor, f *fieldErrors) *compressorv3.Compressor {
+func compressor(c *ir.Compressor, f *checks.Errors) *compressorv3.Compressor {
 	level, known := gzipv3.Gzip_CompressionLevel_value[or(c.Level, "DEFAULT_COMPRESSION")]
 	if !known {
-		f.add(codeValue, "compression_level", "%q is not a valid level", c.Level)
+		f.Add(checks.CodeValue, "compression_level", "%q is not a valid level", c.Level)
 	}
 	strategy, known := gzipv3.Gzip_CompressionStrategy_value[or(c.Strategy, "DEFAULT_STRATEGY")]
 	if !known {
-		f.add(codeValue, "compression_strategy", "%q is not a valid strategy", c.Strategy)
+		f.Add(checks.CodeValue, "compression_strategy", "%q is not a valid strategy", c.Strategy)
 	}
 	library := &gzipv3.Gzip{
 		MemoryLevel: nonZeroUInt32(c.MemoryLevel), WindowBits: nonZeroUInt32(c.WindowBits),
 		CompressionLevel: gzipv3.Gzip_CompressionLevel(level), CompressionStrategy: gzipv3.Gzip_CompressionStrategy(strategy),
 	}
 	responses := compressedResponses()
-	responses.CommonConfig = &compressorv3.Compressor_CommonDirectionConfig{MinContentLength: nonZeroUInt32(c.MinContentLength), ContentTypeMatcher: exactIgnoreCase(c.ContentTypes).GetPatterns()}
+	responses.CommonConfig = &compressorv3.Compressor_CommonDirectionConfig{MinContentLength: nonZeroUInt32(c.MinContentLength), ContentTypeMatcher: build.ExactIgnoreCase(c.ContentTypes).GetPatterns()}
 	responses.RemoveAcceptEncodingHeader = c.RemoveAcceptEncoding
 	responses.DisableOnEtagHeader = c.DisableOnETag
 	responses.WeakenEtagOnCompress = !c.DisableOnETag // it would take precedence
 	return &compressorv3.Compressor{
-		CompressorLibrary:       &corev3.TypedExtensionConfig{Name: "envoy.compression.gzip.compressor", TypedConfig: f.pack("compressor_library", library)},
+		CompressorLibrary:       &corev3.TypedExtensionConfig{Name: "envoy.compression.gzip.compressor", TypedConfig: f.Pack("compressor_library", library)},
 		ResponseDirectionConfig: responses,
 	}
 }
@@ -51,10 +53,10 @@ const routeCompressorPrefix = "chancery.compress."
 
 // routeCompressors are in every HTTP filter chain, and disabled until a route enables them.
 var routeCompressors = sync.OnceValue(func() []*hcmv3.HttpFilter {
-	f := new(fieldErrors)
-	filter := func(encoding, name string, library validated) *hcmv3.HttpFilter {
-		out := httpFilter(routeCompressorPrefix+encoding, &compressorv3.Compressor{
-			CompressorLibrary:       &corev3.TypedExtensionConfig{Name: name, TypedConfig: f.pack("compressor_library", library)},
+	f := new(checks.Errors)
+	filter := func(encoding, name string, library checks.Validated) *hcmv3.HttpFilter {
+		out := build.HTTPFilter(routeCompressorPrefix+encoding, &compressorv3.Compressor{
+			CompressorLibrary:       &corev3.TypedExtensionConfig{Name: name, TypedConfig: f.Pack("compressor_library", library)},
 			ResponseDirectionConfig: compressedResponses(),
 			ChooseFirst:             encoding == "br", // browsers list gzip first, with the same weight
 		}, f)
@@ -65,7 +67,7 @@ var routeCompressors = sync.OnceValue(func() []*hcmv3.HttpFilter {
 })
 
 // compressorRoute enables the route's compressors in place of the chain's.
-func compressorRoute(c *ir.CompressorRoute, put func(filter string, config validated), f *fieldErrors) {
+func compressorRoute(c *ir.CompressorRoute, put func(filter string, config checks.Validated), f *checks.Errors) {
 	put(ir.FilterCompressor, &routev3.FilterConfig{Disabled: true})
 	for _, encoding := range c.Encodings {
 		if encoding == zstd {
@@ -75,7 +77,7 @@ func compressorRoute(c *ir.CompressorRoute, put func(filter string, config valid
 			continue
 		}
 		if encoding != "br" && encoding != "gzip" {
-			f.add(codeValue, "typed_per_filter_config", "the encoding %q must be one of br, gzip, zstd", encoding)
+			f.Add(checks.CodeValue, "typed_per_filter_config", "the encoding %q must be one of br, gzip, zstd", encoding)
 		}
 		put(routeCompressorPrefix+encoding, &compressorv3.CompressorPerRoute{Override: &compressorv3.CompressorPerRoute_Overrides{
 			Overrides: &compressorv3.CompressorOverrides{ResponseDirectionConfig: &compressorv3.ResponseDirectionOverrides{}},

@@ -5,11 +5,13 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // corsPolicy builds a route's settings for the CORS filter. An origin "*" is a literal: Envoy treats an exact "*" as any.
-func corsPolicy(c *ir.CORS, f *fieldErrors) *corsv3.CorsPolicy {
+func corsPolicy(c *ir.CORS, f *checks.Errors) *corsv3.CorsPolicy {
 	out := &corsv3.CorsPolicy{
 		AllowMethods:  c.Methods,
 		AllowHeaders:  c.Headers,
@@ -22,7 +24,7 @@ func corsPolicy(c *ir.CORS, f *fieldErrors) *corsv3.CorsPolicy {
 	}
 	for _, o := range c.OriginRegex {
 		out.AllowOriginStringMatch = append(out.AllowOriginStringMatch,
-			&matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: regex("cors.allow_origin_string_match", o, f)}})
+			&matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: build.Regex("cors.allow_origin_string_match", o, f)}})
 	}
 	if c.Credentials != nil {
 		out.AllowCredentials = wrapperspb.Bool(*c.Credentials)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -16,8 +17,8 @@ func TestBucketsBelongToTheTenantOfTheirRoute(t *testing.T) {
 	prog, e := featureProgram(own, common), NewEmitter(Options{})
 	owners := func() (list []string) {
 		for i, r := range tableOf(t, e.Emit(prog).Resources, prog.RouteConfigs[0].Name).VirtualHosts[0].Routes {
-			id := limitID([]*ir.Route{own, common}[i].Features[0].LocalRateLimit)
-			owner, _, _ := strings.Cut(r.Metadata.FilterMetadata[bucketMetadata].Fields[id].GetStringValue(), "/")
+			id := guards.LimitID([]*ir.Route{own, common}[i].Features[0].LocalRateLimit)
+			owner, _, _ := strings.Cut(r.Metadata.FilterMetadata[guards.BucketMetadata].Fields[id].GetStringValue(), "/")
 			list = append(list, owner)
 		}
 		return list
@@ -33,7 +34,7 @@ func TestBucketsBelongToTheTenantOfTheirRoute(t *testing.T) {
 
 func TestIngressPathKeepsItsBucketWithinItsRule(t *testing.T) {
 	bucket := func(position string) string {
-		return shortHash(routeIdentity(&ir.Route{Name: "shop/web-" + position, Origins: []ir.Origin{{Kind: "Ingress", Namespace: "shop", Name: "web"}}}))
+		return guards.ShortHash(routeIdentity(&ir.Route{Name: "shop/web-" + position, Origins: []ir.Origin{{Kind: "Ingress", Namespace: "shop", Name: "web"}}}))
 	}
 	if bucket("0-0") != bucket("0-1") {
 		t.Error("an earlier path changes the bucket")

@@ -11,13 +11,14 @@ import (
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	customv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/custom_response/v3"
-	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	localv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/custom_response/local_response_policy/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
-	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/structpb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -26,12 +27,12 @@ import (
 // no route changes a listener.
 const routeResponseFilter = ir.FilterCustomResponse + ".route"
 
-func customResponse(c *ir.ErrorResponses, f *fieldErrors) *customv3.CustomResponse {
+func customResponse(c *ir.ErrorResponses, f *checks.Errors) *customv3.CustomResponse {
 	if len(c.Rules) == 0 {
 		return &customv3.CustomResponse{}
 	}
-	typed := func(name string, m validated) *xdscorev3.TypedExtensionConfig {
-		return &xdscorev3.TypedExtensionConfig{Name: name, TypedConfig: f.pack("custom_response_matcher", m)}
+	typed := func(name string, m checks.Validated) *xdscorev3.TypedExtensionConfig {
+		return &xdscorev3.TypedExtensionConfig{Name: name, TypedConfig: f.Pack("custom_response_matcher", m)}
 	}
 	byStatus := map[string]*xdsmatcherv3.Matcher_OnMatch{}
 	for _, rule := range c.Rules {
@@ -45,7 +46,7 @@ func customResponse(c *ir.ErrorResponses, f *fieldErrors) *customv3.CustomRespon
 	return &customv3.CustomResponse{CustomResponseMatcher: &xdsmatcherv3.Matcher{MatcherType: &xdsmatcherv3.Matcher_MatcherTree_{MatcherTree: tree}}}
 }
 
-func localResponse(rule ir.ErrorResponse, f *fieldErrors) *localv3.LocalResponsePolicy {
+func localResponse(rule ir.ErrorResponse, f *checks.Errors) *localv3.LocalResponsePolicy {
 	text := &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: rule.Text}}
 	body := &corev3.SubstitutionFormatString{Format: &corev3.SubstitutionFormatString_TextFormatSource{TextFormatSource: text}}
 	contentType := "text/plain"
@@ -57,12 +58,12 @@ func localResponse(rule ir.ErrorResponse, f *fieldErrors) *localv3.LocalResponse
 		}
 		body.Format, contentType = &corev3.SubstitutionFormatString_JsonFormat{JsonFormat: &structpb.Struct{Fields: fields}}, "application/json"
 	case rule.File != "":
-		checkFilePath("body_format.text_format_source", rule.File, f)
+		checks.FilePath("body_format.text_format_source", rule.File, f)
 		text.Specifier = &corev3.DataSource_Filename{Filename: rule.File}
 	}
 	// The policy ignores the content type of its body format.
 	header := ir.HeaderValue{Name: "content-type", Value: strings.ReplaceAll(cmp.Or(rule.ContentType, contentType), "%", "%%")}
-	return &localv3.LocalResponsePolicy{BodyFormat: body, ResponseHeadersToAdd: headersToAdd("response", []ir.HeaderValue{header}, f)}
+	return &localv3.LocalResponsePolicy{BodyFormat: body, ResponseHeadersToAdd: build.HeadersToAdd("response", []ir.HeaderValue{header}, f)}
 }
 
 func hasErrorResponses(r *ir.Route) bool {
@@ -82,19 +83,16 @@ func (e *Emitter) findErrorResponses(configs []*ir.RouteConfig) {
 
 // routeResponseSource returns routeResponseFilter for a listener.
 var routeResponseSource = sync.OnceValue(func() *hcmv3.HttpFilter {
-	types := []string{packValid(&customv3.CustomResponse{}).TypeUrl, idleFilter().TypeUrl}
-	source := &corev3.ExtensionConfigSource{ConfigSource: warmingADS, TypeUrls: types}
+	types := []string{build.Pack(&customv3.CustomResponse{}).TypeUrl, build.IdleFilter().TypeUrl}
+	source := &corev3.ExtensionConfigSource{ConfigSource: build.WarmingADS, TypeUrls: types}
 	return &hcmv3.HttpFilter{Name: routeResponseFilter, Disabled: true, ConfigType: &hcmv3.HttpFilter_ConfigDiscovery{ConfigDiscovery: source}}
 })
 
-// idleFilter does nothing.
-var idleFilter = sync.OnceValue(func() *anypb.Any { return packValid(&rbacv3.RBAC{}) })
-
 // routeResponseSlot returns the ECDS resource of routeResponseFilter. Envoy marks the custom response filter as work in progress
-// and warns about it, so idleFilter takes its place until a route needs it.
+// and warns about it, so build.IdleFilter takes its place until a route needs it.
 func routeResponseSlot(used bool) *ir.Resource {
 	if !used {
-		return extension(routeResponseFilter, idleFilter())
+		return encode.Extension(routeResponseFilter, build.IdleFilter())
 	}
-	return extension(routeResponseFilter, packValid(&customv3.CustomResponse{}))
+	return encode.Extension(routeResponseFilter, build.Pack(&customv3.CustomResponse{}))
 }

@@ -4,11 +4,15 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // CodeRejected is the code of diagnostics about units that Envoy rejected.
-var CodeRejected = codeRejected
+var CodeRejected = checks.CodeRejected
+
+// TooOld reports a feature that the Envoy version does not support.
+var TooOld = checks.TooOld
 
 // Degraded lists the nodes of a program that the back end closed or omitted.
 type Degraded struct {

@@ -14,6 +14,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -86,18 +90,13 @@ type Emitter struct {
 	units               Units
 	validation          validationState
 	// encoding is a reusable buffer.
-	encoding encoding
+	encoding encode.Writer
 }
-
-// reservedClusters are those of Bootstrap, and the one without endpoints.
-var reservedClusters = []string{adsCluster, verifierCluster, unavailable}
-
-func isReservedCluster(cluster string) bool { return slices.Contains(reservedClusters, cluster) }
 
 // NewEmitter returns an Emitter with empty caches.
 func NewEmitter(o Options) *Emitter {
 	if o.ReservedClusters == nil {
-		o.ReservedClusters = reservedClusters
+		o.ReservedClusters = checks.ReservedClusters
 	}
 	e := &Emitter{reserved: map[string]bool{}, minor: minor(o.Version), timeouts: o.ClientTimeouts}
 	for _, n := range o.ReservedClusters {
@@ -114,10 +113,13 @@ func (e *Emitter) resetCaches(limit uint32) {
 	e.endpoints = resourceCache[ir.EndpointSet]{kind: "endpoint set", name: func(s *ir.EndpointSet) string { return s.Name }, origins: func(s *ir.EndpointSet) []ir.Origin { return s.Origins }}
 	e.clusters = resourceCache[ir.Cluster]{kind: "cluster", name: func(c *ir.Cluster) string { return c.Name }, origins: func(c *ir.Cluster) []ir.Origin { return c.Origins }}
 	e.routes = resourceCache[ir.RouteConfig]{kind: "route configuration", name: func(r *ir.RouteConfig) string { return r.Name }, origins: func(r *ir.RouteConfig) []ir.Origin { return r.Origins },
-		onRemove: func(name string) { e.routeCache.replace(name, nil); e.fillScopes(slotSet{}, e.slots.ofHosts(name)...) }}
+		onRemove: func(name string) {
+			e.routeCache.replace(name, nil)
+			e.fillScopes(guards.SlotSet{}, e.slots.ofHosts(name)...)
+		}}
 	e.listeners = resourceCache[ir.Listener]{kind: "listener", name: func(l *ir.Listener) string { return l.Name }, origins: func(l *ir.Listener) []ir.Origin { return l.Origins }}
 	e.routeCache, e.chains = newRouteCache(), newChainCache()
-	e.features = featureCache{features: map[featureKey]*cachedFeature{}, sets: map[string]*guardSet{}}
+	e.features = featureCache{features: map[featureKey]*cachedFeature{}, sets: map[string]*guards.Set{}}
 }
 
 // Emit emits the program. A nil program has no resources.
@@ -174,17 +176,17 @@ func (e *Emitter) Emit(p *ir.Program) Output {
 
 // newCachedResource submits an encoded resource for validation. If f has errors or Envoy has rejected the same content, the result has
 // diagnostics instead of a resource.
-func newCachedResource[S any](e *Emitter, url string, kind ir.UnitKind, name string, value []byte, origins []ir.Origin, f fieldErrors) *cachedResource[S] {
+func newCachedResource[S any](e *Emitter, url string, kind ir.UnitKind, name string, value []byte, origins []ir.Origin, f checks.Errors) *cachedResource[S] {
 	u := &cachedResource[S]{}
-	hash := contentHash(value)
+	hash := wire.Hash(value)
 	if len(f) == 0 {
 		u.id = e.validation.submit(kind, name, value, hash, origins, &f)
 	}
 	if len(f) > 0 {
-		u.diagnostics = f.diagnostics(unitName(string(kind), name), effectOmitted, origins)
+		u.diagnostics = f.Diagnostics(checks.UnitName(string(kind), name), checks.EffectOmitted, origins)
 		return u
 	}
-	u.resource = &ir.Resource{Type: url, Name: name, Version: version(hash), Value: value, Origins: origins}
+	u.resource = &ir.Resource{Type: url, Name: name, Version: wire.Version(hash), Value: value, Origins: origins}
 	return u
 }
 
@@ -196,10 +198,10 @@ func (e *Emitter) secret(s *ir.Secret, old *cachedResource[ir.Secret]) *cachedRe
 		return old
 	}
 	e.units.Secrets++
-	var f fieldErrors
+	var f checks.Errors
 	m := secretMessage(s, &f)
-	f.check("", m)
-	return newCachedResource[ir.Secret](e, ir.TypeSecret, ir.UnitSecret, s.Name, f.marshal("", m), s.Origins, f)
+	f.Check("", m)
+	return newCachedResource[ir.Secret](e, ir.TypeSecret, ir.UnitSecret, s.Name, f.Marshal("", m), s.Origins, f)
 }
 
 func (e *Emitter) endpointSet(s *ir.EndpointSet, _ *cachedResource[ir.EndpointSet]) *cachedResource[ir.EndpointSet] {
@@ -209,12 +211,12 @@ func (e *Emitter) endpointSet(s *ir.EndpointSet, _ *cachedResource[ir.EndpointSe
 }
 
 func (e *Emitter) cluster(c *ir.Cluster, old *cachedResource[ir.Cluster]) *cachedResource[ir.Cluster] {
-	var f fieldErrors
+	var f checks.Errors
 	if e.reserved[c.Name] {
-		f.add(codeReserved, "name", "cluster name %q is reserved for Chancery", c.Name)
+		f.Add(checks.CodeReserved, "name", "cluster name %q is reserved for Chancery", c.Name)
 	}
 	if c.Discovery == ir.DiscoveryEDS && !e.endpoints.usable.has(c.EndpointSet) {
-		f.add(codeMissing, "eds_cluster_config.service_name", "there is no endpoint set %q", c.EndpointSet)
+		f.Add(checks.CodeMissing, "eds_cluster_config.service_name", "there is no endpoint set %q", c.EndpointSet)
 	}
 	if t := c.TLS; t != nil {
 		e.checkSecret("transport_socket", t.Certificate, false, &f)
@@ -225,7 +227,7 @@ func (e *Emitter) cluster(c *ir.Cluster, old *cachedResource[ir.Cluster]) *cache
 	}
 	e.units.Clusters++
 	fit, found := e.fitCluster(c)
-	value := f.marshal("", clusterMessage(fit, &f))
+	value := f.Marshal("", clusterMessage(fit, &f))
 	u := newCachedResource[ir.Cluster](e, ir.TypeCluster, ir.UnitCluster, c.Name, value, c.Origins, f)
 	if u.resource != nil && c.Discovery == ir.DiscoveryEDS {
 		u.resource.EndpointSet = c.EndpointSet
@@ -236,15 +238,15 @@ func (e *Emitter) cluster(c *ir.Cluster, old *cachedResource[ir.Cluster]) *cache
 
 // checkSecret rejects a reference to a secret that is missing or of the wrong kind. Envoy would accept it and then never serve
 // traffic.
-func (e *Emitter) checkSecret(path, name string, wantCA bool, f *fieldErrors) {
+func (e *Emitter) checkSecret(path, name string, wantCA bool, f *checks.Errors) {
 	switch {
 	case name == "":
 	case !e.secrets.usable.has(name):
-		f.add(codeMissing, path, "there is no usable secret %q", name)
+		f.Add(checks.CodeMissing, path, "there is no usable secret %q", name)
 	case e.isCASecret(name) != wantCA && wantCA:
-		f.add(codeMissing, path, "secret %q holds a TLS certificate; expected CA certificates", name)
+		f.Add(checks.CodeMissing, path, "secret %q holds a TLS certificate; expected CA certificates", name)
 	case e.isCASecret(name) != wantCA:
-		f.add(codeMissing, path, "secret %q holds CA certificates; expected a TLS certificate", name)
+		f.Add(checks.CodeMissing, path, "secret %q holds CA certificates; expected a TLS certificate", name)
 	}
 }
 
@@ -264,12 +266,12 @@ func (e *Emitter) withUnavailable() []*ir.Resource {
 		return list
 	}
 	if e.unavailableResource == nil {
-		var f fieldErrors
+		var f checks.Errors
 		c := unavailableCluster()
-		value := f.marshal("", c)
-		e.unavailableResource = &ir.Resource{Type: ir.TypeCluster, Name: c.Name, Version: version(contentHash(value)), Value: value}
+		value := f.Marshal("", c)
+		e.unavailableResource = &ir.Resource{Type: ir.TypeCluster, Name: c.Name, Version: wire.Version(wire.Hash(value)), Value: value}
 	}
-	at, _ := slices.BinarySearchFunc(list, unavailable, func(r *ir.Resource, n string) int {
+	at, _ := slices.BinarySearchFunc(list, checks.UnavailableCluster, func(r *ir.Resource, n string) int {
 		if r.Name < n {
 			return -1
 		}

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -105,7 +107,7 @@ func TestSplicedBytesAreTheMessages(t *testing.T) {
 
 // messages builds a program's route configurations and clusters without caching or splicing.
 func messages(prog *ir.Program) ([]*routev3.RouteConfiguration, []*clusterv3.Cluster) {
-	var f fieldErrors
+	var f checks.Errors
 	all := func(string) bool { return true }
 	var rcs []*routev3.RouteConfiguration
 	for _, rc := range prog.RouteConfigs {
@@ -113,7 +115,7 @@ func messages(prog *ir.Program) ([]*routev3.RouteConfiguration, []*clusterv3.Clu
 		for _, v := range rc.VirtualHosts {
 			h := &routev3.VirtualHost{Name: v.Name, Domains: v.Domains}
 			for _, r := range v.Routes {
-				h.Routes = append(h.Routes, decoded(&routev3.Route{}, func(w *encoding) { w.route(r, all, globalFilters{}, nil, nil, &f) }))
+				h.Routes = append(h.Routes, decoded(&routev3.Route{}, func(w *encode.Writer) { w.Route(r, all, routeFilters(r, globalFilters{}, nil, &f), nil, &f) }))
 			}
 			m.VirtualHosts = append(m.VirtualHosts, h)
 		}
@@ -127,10 +129,10 @@ func messages(prog *ir.Program) ([]*routev3.RouteConfiguration, []*clusterv3.Clu
 }
 
 // decoded returns the message that is encoded.
-func decoded[M proto.Message](m M, encode func(w *encoding)) M {
-	w := &encoding{}
-	encode(w)
-	if err := proto.Unmarshal(w.b, m); err != nil {
+func decoded[M proto.Message](m M, write func(w *encode.Writer)) M {
+	w := &encode.Writer{}
+	write(w)
+	if err := proto.Unmarshal(w.Buffer, m); err != nil {
 		panic(err)
 	}
 	return m

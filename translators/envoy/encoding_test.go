@@ -10,21 +10,24 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // canonical fails unless wire is the deterministic encoding of a message that passes Envoy's validation rules.
-func canonical(t *testing.T, src any, wire []byte, m validated) {
+func canonical(t *testing.T, src any, encoded []byte, m checks.Validated) {
 	t.Helper()
-	if err := proto.Unmarshal(wire, m); err != nil {
+	if err := proto.Unmarshal(encoded, m); err != nil {
 		t.Fatalf("%+v: %v", src, err)
 	}
-	again, err := deterministic.Marshal(m)
+	again, err := wire.Deterministic.Marshal(m)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !bytes.Equal(wire, again) {
-		t.Errorf("%+v became %x, right is %x: %v", src, wire, again, m)
+	if !bytes.Equal(encoded, again) {
+		t.Errorf("%+v became %x, right is %x: %v", src, encoded, again, m)
 	}
 	if len(m.ProtoReflect().GetUnknown()) > 0 {
 		t.Errorf("%+v: unknown fields in %v", src, m)
@@ -160,21 +163,21 @@ func (d generator) cluster() *ir.Cluster {
 // Envoy's protobuf validation rules, which the back end applies only to unusual values.
 func TestEncodingsAreCanonical(t *testing.T) {
 	d := generator{rand.New(rand.NewPCG(7, 11))}
-	w := &encoding{}
+	w := &encode.Writer{}
 	all := func(string) bool { return true }
 	fine := map[string]int{}
 	for range 20_000 {
-		var f fieldErrors
+		var f checks.Errors
 		r := d.route()
-		w.reset()
-		w.route(r, all, globalFilters{auth: true, limits: true}, nil, nil, &f)
-		if w.checkRoute(0, &f); len(f) == 0 {
+		w.Reset()
+		w.Route(r, all, routeFilters(r, globalFilters{auth: true, limits: true}, nil, &f), nil, &f)
+		if w.CheckRoute(0, &f); len(f) == 0 {
 			fine["route"]++
-			canonical(t, r, w.b, &routev3.Route{})
+			canonical(t, r, w.Buffer, &routev3.Route{})
 		}
 		f = nil
 		c := d.cluster()
-		if value := f.marshal("", clusterMessage(c, &f)); len(f) == 0 {
+		if value := f.Marshal("", clusterMessage(c, &f)); len(f) == 0 {
 			fine["cluster"]++
 			canonical(t, c, value, &clusterv3.Cluster{})
 		}

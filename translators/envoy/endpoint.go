@@ -7,16 +7,18 @@ import (
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // endpointMessage builds one EDS resource with a locality for each zone, sorted by zone.
-func endpointMessage(s *ir.EndpointSet, f *fieldErrors) *endpointv3.ClusterLoadAssignment {
+func endpointMessage(s *ir.EndpointSet, f *checks.Errors) *endpointv3.ClusterLoadAssignment {
 	byZone := map[string]*endpointv3.LocalityLbEndpoints{}
 	for i := range s.Endpoints {
 		e := &s.Endpoints[i]
 		if _, err := netip.ParseAddr(e.Address); err != nil {
-			f.add(codeValue, "endpoints", "%q is not a valid IP address", e.Address)
+			f.Add(checks.CodeValue, "endpoints", "%q is not a valid IP address", e.Address)
 		}
 		group := byZone[e.Zone]
 		if group == nil {
@@ -31,7 +33,7 @@ func endpointMessage(s *ir.EndpointSet, f *fieldErrors) *endpointv3.ClusterLoadA
 		group.LbEndpoints = append(group.LbEndpoints, endpoint)
 	}
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: s.Name}
-	for _, z := range sortedKeys(byZone) {
+	for _, z := range wire.SortedKeys(byZone) {
 		out.Endpoints = append(out.Endpoints, byZone[z])
 	}
 	return out
@@ -50,12 +52,12 @@ func address(host string, port uint32) *corev3.Address {
 // EndpointResource marshals one endpoint set, for endpoint updates that bypass the compiler. If the set is invalid, it returns nil and
 // diagnostics.
 func EndpointResource(s *ir.EndpointSet) (*ir.Resource, []snapshot.Diagnostic) {
-	var f fieldErrors
+	var f checks.Errors
 	m := endpointMessage(s, &f)
-	f.check("", m)
-	value := f.marshal("", m)
+	f.Check("", m)
+	value := f.Marshal("", m)
 	if len(f) > 0 {
-		return nil, f.diagnostics(unitName("endpoint set", s.Name), effectOmitted, s.Origins)
+		return nil, f.Diagnostics(checks.UnitName("endpoint set", s.Name), checks.EffectOmitted, s.Origins)
 	}
-	return &ir.Resource{Type: ir.TypeEndpoint, Name: s.Name, Version: version(contentHash(value)), Value: value, Origins: s.Origins}, nil
+	return &ir.Resource{Type: ir.TypeEndpoint, Name: s.Name, Version: wire.Version(wire.Hash(value)), Value: value, Origins: s.Origins}, nil
 }

@@ -15,17 +15,19 @@ import (
 	localv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/custom_response/local_response_policy/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 type matchCondition = xdsmatcherv3.Matcher_MatcherList_Predicate
 
 // routeResponses builds the setting of routeResponseFilter, from a Mapping's overrides or the error pages of a RoutePolicy.
-func routeResponses(c *ir.ErrorResponses, older bool, f *fieldErrors) *customv3.CustomResponse {
+func routeResponses(c *ir.ErrorResponses, older bool, f *checks.Errors) *customv3.CustomResponse {
 	if !slices.ContainsFunc(c.Rules, func(r ir.ErrorResponse) bool { return r.From != "" }) {
 		return customResponse(c, f)
 	}
-	var cases []*fieldMatcher
+	var cases []*build.FieldMatcher
 	var statuses []uint32
 	for i, page := range c.Rules {
 		statuses = append(statuses, page.Status)
@@ -36,11 +38,11 @@ func routeResponses(c *ir.ErrorResponses, older bool, f *fieldErrors) *customv3.
 		if !older { // The access log keeps the cause of the error.
 			response.ResponseCodeDetailsAction = &localv3.LocalResponsePolicy_PreserveResponseCodeDetails{PreserveResponseCodeDetails: true}
 		}
-		action := &xdsmatcherv3.Matcher_OnMatch_Action{Action: &xdscorev3.TypedExtensionConfig{Name: "response", TypedConfig: f.pack("custom_response_matcher", response)}}
-		cases = append(cases, &fieldMatcher{Predicate: pageCondition(statuses, page.From), OnMatch: &xdsmatcherv3.Matcher_OnMatch{OnMatch: action}})
+		action := &xdsmatcherv3.Matcher_OnMatch_Action{Action: &xdscorev3.TypedExtensionConfig{Name: "response", TypedConfig: f.Pack("custom_response_matcher", response)}}
+		cases = append(cases, &build.FieldMatcher{Predicate: pageCondition(statuses, page.From), OnMatch: &xdsmatcherv3.Matcher_OnMatch{OnMatch: action}})
 		statuses = nil
 	}
-	return &customv3.CustomResponse{CustomResponseMatcher: firstMatch(nil, cases...).GetMatcher()}
+	return &customv3.CustomResponse{CustomResponseMatcher: build.FirstMatch(nil, cases...).GetMatcher()}
 }
 
 func samePage(a, b ir.ErrorResponse) bool {
@@ -59,9 +61,9 @@ func pageCondition(statuses []uint32, from string) *matchCondition {
 	}
 	// A page drops the headers of the response, and without this one a browser does not ask for a password.
 	if slices.Contains(statuses, http.StatusUnauthorized) {
-		header := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: packValid(&matcherv3.HttpResponseHeaderMatchInput{HeaderName: "www-authenticate"})}
+		header := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: build.Pack(&matcherv3.HttpResponseHeaderMatchInput{HeaderName: "www-authenticate"})}
 		basic := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: "basic"}, IgnoreCase: true}
-		all = append(all, negated(when(valueMatches(header, basic), nil).Predicate))
+		all = append(all, negated(build.When(build.ValueMatches(header, basic), nil).Predicate))
 	}
 	if len(all) == 1 {
 		return all[0]
@@ -71,11 +73,11 @@ func pageCondition(statuses []uint32, from string) *matchCondition {
 }
 
 func hasStatus(statuses []uint32) *matchCondition {
-	input := &xdscorev3.TypedExtensionConfig{Name: "status", TypedConfig: packValid(&matcherv3.HttpResponseStatusCodeMatchInput{})}
+	input := &xdscorev3.TypedExtensionConfig{Name: "status", TypedConfig: build.Pack(&matcherv3.HttpResponseStatusCodeMatchInput{})}
 	list := &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{}
 	for _, status := range statuses {
 		value := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: strconv.Itoa(int(status))}}
-		list.Predicate = append(list.Predicate, when(valueMatches(input, value), nil).Predicate)
+		list.Predicate = append(list.Predicate, build.When(build.ValueMatches(input, value), nil).Predicate)
 	}
 	if len(statuses) == 1 {
 		return list.Predicate[0]
@@ -94,9 +96,9 @@ var isFromBackend = sync.OnceValue(func() *matchCondition {
 	text := &expr.Constant{ConstantKind: &expr.Constant_StringValue{StringValue: "via_upstream"}}
 	upstream := &expr.Expr{Id: 3, ExprKind: &expr.Expr_ConstExpr{ConstExpr: text}}
 	equal := &expr.Expr{Id: 4, ExprKind: &expr.Expr_CallExpr{CallExpr: &expr.Expr_Call{Function: "_==_", Args: []*expr.Expr{details, upstream}}}}
-	matcher := packValid(&xdsmatcherv3.CelMatcher{ExprMatch: &xdstypev3.CelExpression{CelExprParsed: &expr.ParsedExpr{Expr: equal}}})
-	return when(&predicate{
-		Input:   &xdscorev3.TypedExtensionConfig{Name: "attributes", TypedConfig: packValid(&xdsmatcherv3.HttpAttributesCelMatchInput{})},
+	matcher := build.Pack(&xdsmatcherv3.CelMatcher{ExprMatch: &xdstypev3.CelExpression{CelExprParsed: &expr.ParsedExpr{Expr: equal}}})
+	return build.When(&build.Predicate{
+		Input:   &xdscorev3.TypedExtensionConfig{Name: "attributes", TypedConfig: build.Pack(&xdsmatcherv3.HttpAttributesCelMatchInput{})},
 		Matcher: &xdsmatcherv3.Matcher_MatcherList_Predicate_SinglePredicate_CustomMatch{CustomMatch: &xdscorev3.TypedExtensionConfig{Name: "cel", TypedConfig: matcher}},
 	}, nil).Predicate
 })

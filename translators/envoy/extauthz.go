@@ -8,28 +8,29 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	authzv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/ext_authz/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
-	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/structpb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // extAuthz builds the global external authorization filter. Without a usable service, the filter fails closed (500), except on the
 // routes that disable it.
-func extAuthz(c *ir.ExtAuthz, present func(string) bool, f *fieldErrors) *authzv3.ExtAuthz {
+func extAuthz(c *ir.ExtAuthz, present func(string) bool, f *checks.Errors) *authzv3.ExtAuthz {
 	if failsClosed(c, present) {
 		return &authzv3.ExtAuthz{
 			TransportApiVersion: corev3.ApiVersion_V3,
-			Services:            &authzv3.ExtAuthz_GrpcService{GrpcService: grpcService(unavailable, 1)},
+			Services:            &authzv3.ExtAuthz_GrpcService{GrpcService: build.GRPCService(checks.UnavailableCluster, 1)},
 			StatusOnError:       &typev3.HttpStatus{Code: typev3.StatusCode_InternalServerError},
 			FilterEnabled:       &corev3.RuntimeFractionalPercent{DefaultValue: &typev3.FractionalPercent{}},
 			DenyAtDisable:       &corev3.RuntimeFeatureFlag{DefaultValue: wrapperspb.Bool(true), RuntimeKey: "chancery.ext_authz.closed"},
 		}
 	}
 	if c.TimeoutMillis <= 0 {
-		f.add(codeValue, "timeout", "a timeout of %d ms is too short", c.TimeoutMillis)
+		f.Add(checks.CodeValue, "timeout", "a timeout of %d ms is too short", c.TimeoutMillis)
 	}
 	out := &authzv3.ExtAuthz{
 		TransportApiVersion: corev3.ApiVersion_V3,
@@ -43,14 +44,14 @@ func extAuthz(c *ir.ExtAuthz, present func(string) bool, f *fieldErrors) *authzv
 		out.WithRequestBody = &authzv3.BufferSettings{MaxRequestBytes: b.MaxBytes, AllowPartialMessage: b.Partial}
 	}
 	if c.GRPC {
-		out.Services = &authzv3.ExtAuthz_GrpcService{GrpcService: grpcService(c.Cluster, c.TimeoutMillis)}
+		out.Services = &authzv3.ExtAuthz_GrpcService{GrpcService: build.GRPCService(c.Cluster, c.TimeoutMillis)}
 		return out
 	}
-	out.AllowedHeaders = exactIgnoreCase(c.RequestHeaders)
-	answer := exactIgnoreCase(c.AnswerHeaders)
+	out.AllowedHeaders = build.ExactIgnoreCase(c.RequestHeaders)
+	answer := build.ExactIgnoreCase(c.AnswerHeaders)
 	service := &authzv3.HttpService{
 		ServerUri: &corev3.HttpUri{
-			Uri: c.URI, HttpUpstreamType: &corev3.HttpUri_Cluster{Cluster: c.Cluster}, Timeout: millis(c.TimeoutMillis),
+			Uri: c.URI, HttpUpstreamType: &corev3.HttpUri_Cluster{Cluster: c.Cluster}, Timeout: build.Millis(c.TimeoutMillis),
 		},
 		PathPrefix:            c.PathPrefix,
 		AuthorizationResponse: &authzv3.AuthorizationResponse{AllowedUpstreamHeaders: answer, AllowedClientHeaders: answer},
@@ -59,8 +60,8 @@ func extAuthz(c *ir.ExtAuthz, present func(string) bool, f *fieldErrors) *authzv
 		add := &authzv3.AuthorizationRequest{}
 		for i := range c.AddHeaders {
 			h := &c.AddHeaders[i]
-			checkHeaderName("authorization_request.headers_to_add", h.Name, f)
-			checkHeaderValue("authorization_request.headers_to_add", h, f)
+			checks.HeaderName("authorization_request.headers_to_add", h.Name, f)
+			checks.HeaderValue("authorization_request.headers_to_add", h, f)
 			add.HeadersToAdd = append(add.HeadersToAdd, &corev3.HeaderValue{Key: h.Name, Value: h.Value})
 		}
 		service.AuthorizationRequest = add
@@ -72,33 +73,6 @@ func extAuthz(c *ir.ExtAuthz, present func(string) bool, f *fieldErrors) *authzv
 // failsClosed reports whether the filter has no usable service.
 func failsClosed(c *ir.ExtAuthz, present func(string) bool) bool {
 	return c.Closed != "" || c.Cluster == "" || !present(c.Cluster)
-}
-
-func extAuthzRoute(c *ir.ExtAuthzRoute) *authzv3.ExtAuthzPerRoute {
-	if c.Disabled {
-		return &authzv3.ExtAuthzPerRoute{Override: &authzv3.ExtAuthzPerRoute_Disabled{Disabled: true}}
-	}
-	return &authzv3.ExtAuthzPerRoute{Override: &authzv3.ExtAuthzPerRoute_CheckSettings{
-		CheckSettings: &authzv3.CheckSettings{ContextExtensions: c.Context}}}
-}
-
-// exactIgnoreCase returns a case-insensitive exact matcher for a list of header names or media types.
-func exactIgnoreCase(list []string) *matcherv3.ListStringMatcher {
-	if len(list) == 0 {
-		return nil
-	}
-	out := &matcherv3.ListStringMatcher{}
-	for _, n := range list {
-		out.Patterns = append(out.Patterns, &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Exact{Exact: n}, IgnoreCase: true})
-	}
-	return out
-}
-
-func grpcService(cluster string, timeoutMillis int64) *corev3.GrpcService {
-	return &corev3.GrpcService{
-		TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{ClusterName: cluster}},
-		Timeout:         millis(timeoutMillis),
-	}
 }
 
 // closedReply returns the response body for an ext_authz filter that fails closed, as in Emissary. It is nil without such a filter.

@@ -5,7 +5,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +13,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -78,32 +79,24 @@ func closedRoutes(t *testing.T, config *ir.Resource) string {
 	return strings.Join(list, " ")
 }
 
-func TestEveryFeatureHasATranslator(t *testing.T) {
-	for field := range reflect.TypeFor[ir.Feature]().Fields() {
-		if field.Type.Kind() == reflect.Pointer && featureTranslators[field.Type] == nil {
-			t.Errorf("%s has no translator", field.Name)
-		}
-	}
-}
-
 func TestInvalidFeatureClosesOnlyItsRoute(t *testing.T) {
 	const types = `{"custom": {"config": {"@type": "type.googleapis.com/envoy.extensions.filters.http.`
 	listener := emit(t, small()).Resources[ir.TypeListener][0].Version
 	for feature, code := range map[string]*snapshot.Code{
-		`{}`:                                       codeFilter,
-		`{"jwt": {}, "addresses": {}}`:             codeFilter,
-		`{"addresses": {}}`:                        codeValue,
-		`{"jwt": {}}`:                              codeValue,
-		`{"bodyLimit": {}}`:                        codeRule,
-		`{"sessionPersistence": {}}`:               codeValue,
-		`{"localRateLimit": {"requests": 1}}`:      codeValue,
-		`{"apiKey": {"keys": {"name": "absent"}}}`: codeMissing,
-		`{"apiKey": {"keys": {"name": "keys"}, "clientHeader": "host"}}`: codeHeaderName,
-		`{"basicAuth": {"users": {"name": "bcrypt", "key": "k"}}}`:       codeCredentials,
-		`{"externalAuth": {"service": {"cluster": "absent"}}}`:           codeMissing,
-		`{"custom": {"config": {}}}`:                                     codeValue,
-		types + `router.v3.Router"}}}`:                                   codeValue,
-		types + `csrf.v3.CsrfPolicy", "typo": 1}}}`:                      codeValue,
+		`{}`:                                       checks.CodeFilter,
+		`{"jwt": {}, "addresses": {}}`:             checks.CodeFilter,
+		`{"addresses": {}}`:                        checks.CodeValue,
+		`{"jwt": {}}`:                              checks.CodeValue,
+		`{"bodyLimit": {}}`:                        checks.CodeRule,
+		`{"sessionPersistence": {}}`:               checks.CodeValue,
+		`{"localRateLimit": {"requests": 1}}`:      checks.CodeValue,
+		`{"apiKey": {"keys": {"name": "absent"}}}`: checks.CodeMissing,
+		`{"apiKey": {"keys": {"name": "keys"}, "clientHeader": "host"}}`: checks.CodeHeaderName,
+		`{"basicAuth": {"users": {"name": "bcrypt", "key": "k"}}}`:       checks.CodeCredentials,
+		`{"externalAuth": {"service": {"cluster": "absent"}}}`:           checks.CodeMissing,
+		`{"custom": {"config": {}}}`:                                     checks.CodeValue,
+		types + `router.v3.Router"}}}`:                                   checks.CodeValue,
+		types + `csrf.v3.CsrfPolicy", "typo": 1}}}`:                      checks.CodeValue,
 	} {
 		out := NewEmitter(Options{}).Emit(featureProgram(featureRoute(t, "bad", feature), featureRoute(t, "good", `{"apiKey": {"keys": {"name": "keys"}}}`)))
 		if got := closedRoutes(t, out.Resources[ir.TypeRouteConfig][0]); got != "bad" || out.Resources[ir.TypeListener][0].Version != listener {
@@ -120,7 +113,7 @@ func TestInvalidFeatureClosesOnlyItsRoute(t *testing.T) {
 
 func TestCredentialsAreInlinedOnlyForDelivery(t *testing.T) {
 	prog := featureProgram(featureRoute(t, "key", `{"apiKey": {"keys": {"name": "keys"}}}`), featureRoute(t, "other", `{"bodyLimit": {"maxBytes": 1}}`))
-	e, credentials := NewEmitter(Options{}), &Credentials{}
+	e, credentials := NewEmitter(Options{}), &guards.Credentials{}
 	for _, key := range []string{"first-key", "second-key", "", "third-key"} {
 		next := *prog
 		next.Secrets = []*ir.Secret{apiKeys(key)}
@@ -156,7 +149,7 @@ func TestRejectedFeatureIsReportedOnItsOrigin(t *testing.T) {
 		}
 	}
 	out := e.Emit(prog)
-	if d := out.Diagnostics; len(d) != 1 || d[0].Code != codeRejected || d[0].Object != policyOrigin {
+	if d := out.Diagnostics; len(d) != 1 || d[0].Code != checks.CodeRejected || d[0].Object != policyOrigin {
 		t.Errorf("diagnostics: %v", d)
 	}
 	if got := closedRoutes(t, out.Resources[ir.TypeRouteConfig][0]); got != "key" {
@@ -176,7 +169,7 @@ func TestFeaturesForOlderEnvoy(t *testing.T) {
 			t.Errorf("closed routes %q, or a route has a filter that the version lacks", got)
 		}
 	}
-	if d := out.Diagnostics; len(d) != 1 || d[0].Code != TooOld || !strings.Contains(lacks, `"custom"`) {
+	if d := out.Diagnostics; len(d) != 1 || d[0].Code != checks.TooOld || !strings.Contains(lacks, `"custom"`) {
 		t.Errorf("diagnostics: %v; fleet: %s", d, lacks)
 	}
 	for i, r := range newest[ir.TypeExtension] {

@@ -4,17 +4,14 @@ import (
 	"bytes"
 	"cmp"
 	"maps"
-	"reflect"
 	"slices"
 	"strconv"
 	"strings"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/proto"
-
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -33,7 +30,7 @@ func featureKeyOf(x *ir.Feature, m *ir.Match) featureKey {
 
 // cachedFeature is a translated feature with the inputs that it is valid for.
 type cachedFeature struct {
-	translatedFeature
+	guards.Feature
 	traits ir.Traits
 	// credentials and clusters have an element for each Secret and service of the traits.
 	credentials []*ir.Secret
@@ -48,7 +45,7 @@ type featureCache struct {
 	// live is the number of features after the last sweep.
 	live int
 	// sets holds the guard sets of the current emission by their keys.
-	sets        map[string]*guardSet
+	sets        map[string]*guards.Set
 	credentials map[string]*ir.Secret
 	// generation changes with credentials.
 	generation uint64
@@ -89,7 +86,7 @@ func (e *Emitter) routeFeatures(r *ir.Route) (list []*cachedFeature) {
 }
 
 func (e *Emitter) isCurrent(c *cachedFeature) bool {
-	return (len(c.errs) > 0 || !slices.ContainsFunc(c.probes, e.validation.isRejected)) &&
+	return (len(c.Errs) > 0 || !slices.ContainsFunc(c.probes, e.validation.isRejected)) &&
 		slices.EqualFunc(c.traits.Secrets, c.credentials, func(ref *ir.SecretRef, s *ir.Secret) bool { return e.features.credentials[ref.ID()] == s }) &&
 		slices.EqualFunc(c.traits.Services, c.clusters, func(s *ir.Service, exists bool) bool { return e.clusters.usable.has(s.Cluster) == exists })
 }
@@ -98,108 +95,64 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 	kind, config := key.feature.Config()
 	c := &cachedFeature{traits: key.feature.Traits()}
 	if config == nil {
-		c.errs.add(codeFilter, "features", "a feature must have exactly one configuration")
+		c.Errs.Add(checks.CodeFilter, "features", "a feature must have exactly one configuration")
 	}
 	for _, ref := range c.traits.Secrets {
 		s := e.features.credentials[ref.ID()]
 		if c.credentials = append(c.credentials, s); s == nil {
-			c.errs.add(codeMissing, "", "Secret %s/%s is not available", ref.Namespace, ref.Name)
+			c.Errs.Add(checks.CodeMissing, "", "Secret %s/%s is not available", ref.Namespace, ref.Name)
 		}
 	}
 	for _, s := range c.traits.Services {
 		exists := e.clusters.usable.has(s.Cluster)
 		if c.clusters = append(c.clusters, exists); !exists {
-			c.errs.add(codeMissing, "", "cluster %q is not available", s.Cluster)
+			c.Errs.Add(checks.CodeMissing, "", "cluster %q is not available", s.Cluster)
 		}
 	}
-	if len(c.errs) > 0 {
+	if len(c.Errs) > 0 {
 		return c
 	}
 
-	b := &featureBuilder{pathPrefix: key.pathPrefix, credentials: e.features.credentials, older: e.older(featureChainMinor)}
-	b.id = shortHash(kind, config, key.pathPrefix)
-	if hasRemoteKeys(key.feature) {
-		// Equal guards of two owners can have different keys.
-		b.keyOwner = keyOwner(key.feature)
-		b.id = shortHash(b.id, b.keyOwner)
-		e.features.sawRemoteKeys = true
-	}
-	for _, name := range c.traits.IdentityHeaders {
-		checkHeaderName("", name, &b.errs)
-		if err := allowlist.CheckLiteralHeader(name); err != nil {
-			b.errs.add(codeHeaderName, "", "%v", err)
+	e.features.sawRemoteKeys = e.features.sawRemoteKeys || guards.HasRemoteKeys(key.feature)
+	submit := func(unit ir.UnitKind, value []byte, confidential bool, f *checks.Errors) {
+		id := e.validation.submit(unit, kind, value, wire.Hash(value), checks.OrElse(key.feature.Origins, routeOrigins), f)
+		if !e.validation.isRejected(id) {
+			e.validation.pending[len(e.validation.pending)-1].Confidential = confidential
 		}
-		// Authorization and Cookie carry the credentials that the guards check.
-		if name = strings.ToLower(name); name != "authorization" && name != "cookie" {
-			b.identityHeaders = append(b.identityHeaders, headerSpellings(name)...)
-		}
+		c.probes = append(c.probes, id)
 	}
-	b.setSkipList(key.feature)
-	featureTranslators[reflect.TypeOf(config)](b, config)
-	b.applySkipList()
-	for _, x := range b.filters {
-		x.origins = key.feature.Origins
-		if len(b.errs) == 0 {
-			c.probes = append(c.probes, e.validateFilter(b, x, kind, orElse(x.origins, routeOrigins)))
-		}
-		x.withhold()
-	}
-	if len(b.errs) > 0 {
-		b.secrets = nil
-	}
-	c.translatedFeature = b.translatedFeature
+	c.Feature = guards.Translate(key.feature, guards.Environment{
+		PathPrefix: key.pathPrefix, Credentials: e.features.credentials, Older: e.older(guards.FeatureChainMinor), Submit: submit,
+	})
 	return c
 }
 
-// validateFilter gives the validator one filter alone, so that a rejection is reported on its feature and never fails a slot.
-func (e *Emitter) validateFilter(b *featureBuilder, x *featureFilter, name string, origins []ir.Origin) (id uint64) {
-	var kind ir.UnitKind
-	var unit proto.Message
-	switch {
-	case x.order == orderBodyLimit, x.message == nil && b.older:
-		return 0
-	case x.message == nil: // The validator's extension accepts only known types.
-		set := newGuardSet("", []*translatedFeature{{id: b.id, filters: []*featureFilter{x}}}, false, false, &b.errs)
-		kind, unit = ir.UnitRoute, &routev3.Route{
-			Match: &routev3.RouteMatch{PathSpecifier: &routev3.RouteMatch_Prefix{Prefix: "/"}}, Action: unavailableAction, TypedPerFilterConfig: set.own,
-		}
-	default:
-		kind, unit = ir.UnitExtension, &corev3.TypedExtensionConfig{Name: name, TypedConfig: x.config}
-	}
-	value := b.errs.marshal("", unit)
-	id = e.validation.submit(kind, name, value, contentHash(value), origins, &b.errs)
-	if !e.validation.isRejected(id) {
-		e.validation.pending[len(e.validation.pending)-1].Confidential = b.confidential
-	}
-	return id
-}
-
 // routeGuards returns the configuration of a route's features, or nil if it has none. If ok is false, the route must fail closed.
-func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet, diagnostics []snapshot.Diagnostic, ok bool) {
+func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.Set, diagnostics []snapshot.Diagnostic, ok bool) {
 	if len(list) == 0 {
 		return nil, nil, true
 	}
 	ok = true
-	report := func(x *ir.Feature, f fieldErrors, severity snapshot.Severity, effect string) {
+	report := func(x *ir.Feature, f checks.Errors, severity snapshot.Severity, effect string) {
 		x = cmp.Or(x, &ir.Feature{})
-		for _, d := range f.diagnostics("routes with "+x.String(), effect, orElse(x.Origins, r.Origins)) {
+		for _, d := range f.Diagnostics("routes with "+x.String(), effect, checks.OrElse(x.Origins, r.Origins)) {
 			d.Severity, d.Path = severity, x.At
 			diagnostics, ok = append(diagnostics, d), ok && severity != snapshot.Error
 		}
 	}
 	const failClosed = "fail closed (503)"
-	var distinct []*translatedFeature
+	var distinct []*guards.Feature
 	key := ""
 	upgrades := r.Forward != nil && len(r.Forward.Upgrades) > 0
 	for i, c := range list {
-		if len(c.skipped) > 0 {
-			report(r.Features[i], c.skipped, snapshot.Warning, "ignore invalid credentials")
+		if len(c.Skipped) > 0 {
+			report(r.Features[i], c.Skipped, snapshot.Warning, "ignore invalid credentials")
 		}
-		if len(c.errs) > 0 {
-			report(r.Features[i], c.errs, snapshot.Error, failClosed)
-		} else if !strings.Contains(key, c.id) {
-			distinct, key = append(distinct, &c.translatedFeature), key+c.id
-			if c.limitsBody() { // Only slots need origins. Without them, the limits of many Ingresses are one set.
+		if len(c.Errs) > 0 {
+			report(r.Features[i], c.Errs, snapshot.Error, failClosed)
+		} else if !strings.Contains(key, c.ID) {
+			distinct, key = append(distinct, &c.Feature), key+c.ID
+			if c.LimitsBody() { // Only slots need origins. Without them, the limits of many Ingresses are one set.
 				key += "/upgrades=" + strconv.FormatBool(upgrades) + " "
 				continue
 			}
@@ -212,31 +165,32 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guardSet
 		return nil, diagnostics, false
 	}
 	if set = e.features.sets[key]; set == nil {
-		var f fieldErrors
-		set = newGuardSet(key, distinct, e.older(featureChainMinor), upgrades, &f)
+		var f checks.Errors
+		set = guards.NewSet(key, distinct, e.older(guards.FeatureChainMinor), upgrades, &f)
 		if len(f) > 0 {
-			return nil, f.diagnostics(unitName("route", r.Name), effectClosed, r.Origins), false
+			return nil, f.Diagnostics(checks.UnitName("route", r.Name), checks.EffectClosed, r.Origins), false
 		}
-		if e.features.sets[key] = set; e.attribution {
-			set.namePolicies(distinct)
+		e.features.sets[key] = set
+		if e.attribution {
+			set.NamePolicies(distinct)
 		}
-		set.recordSkipLists(distinct)
+		set.RecordSkipLists(distinct)
 	}
 	for i, c := range list {
-		if f := set.checkSkipList(&c.translatedFeature); len(f) > 0 {
+		if f := set.CheckSkipList(&c.Feature); len(f) > 0 {
 			report(r.Features[i], f, snapshot.Warning, "authenticate every client")
 		}
 	}
-	if e.older(featureChainMinor) {
-		var f fieldErrors
-		f.add(TooOld, "", "a custom filter, contextExtensions, a second login or this guard after %d other authentication filters on a route requires Envoy 1.%d, but the version in use is 1.%d",
-			steps, featureChainMinor, e.minor)
+	if e.older(guards.FeatureChainMinor) {
+		var f checks.Errors
+		f.Add(checks.TooOld, "", "a custom filter, contextExtensions, a second login or this guard after %d other authentication filters on a route requires Envoy 1.%d, but the version in use is 1.%d",
+			guards.Steps, guards.FeatureChainMinor, e.minor)
 		for i, c := range list {
-			if slices.ContainsFunc(set.unsupported, func(x *featureFilter) bool { return strings.Contains(x.name, c.id) }) {
+			if set.NeedsNewerEnvoy(&c.Feature) {
 				report(r.Features[i], f, snapshot.Error, failClosed)
 			} else if r.Features[i].OIDC != nil {
-				var chunking fieldErrors
-				chunking.add(TooOld, "", "splitting a cookie requires Envoy 1.40, but the version in use is 1.%d", e.minor)
+				var chunking checks.Errors
+				chunking.Add(checks.TooOld, "", "splitting a cookie requires Envoy 1.40, but the version in use is 1.%d", e.minor)
 				report(r.Features[i], chunking, snapshot.Warning, "cannot sign in a user whose token exceeds about 3 kB")
 			}
 		}
@@ -255,15 +209,13 @@ func (e *Emitter) withFeatureSecrets(ofSlots []*ir.Resource) []*ir.Resource {
 	}
 	for _, l := range e.routeCache.lists {
 		for _, set := range l.guards().sets {
-			for _, x := range set.inRoute {
-				if x.secret != nil {
-					added[x.name] = x.secret
-				}
+			for _, s := range set.RouteSecrets() {
+				added[s.Name] = s
 			}
 		}
 		for _, u := range l.routes {
 			for _, c := range u.features {
-				for _, s := range c.secrets {
+				for _, s := range c.Secrets {
 					added[s.Name] = s
 				}
 			}

@@ -19,6 +19,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -115,7 +116,7 @@ func testFeatures(t *testing.T, binary, version string) {
 		return oldest
 	}
 	long := func(verb, last string) string {
-		return `{"addresses": {"` + verb + `": [` + strings.Repeat(`{"prefix": "192.0.2.0", "bits": 24}, `, maxInlineRanges) + `{"prefix": "` + last + `", "bits": 8}]}}`
+		return `{"addresses": {"` + verb + `": [` + strings.Repeat(`{"prefix": "192.0.2.0", "bits": 24}, `, guards.MaxInlineRanges) + `{"prefix": "` + last + `", "bits": 8}]}}`
 	}
 	const sameIssuer = `, "requiredClaims": [{"name": "a"}], "claimsToHeaders": [{"claim": "sub", "header": "x-user"}]},
 		{"jwksSecret": {"name": "jwks", "key": "k"}, "issuer": "a", "requiredClaims": [{"name": "b"}], "claimsToHeaders": [{"claim": "sub", "header": "x-user"}]`
@@ -213,7 +214,7 @@ func testFeatures(t *testing.T, binary, version string) {
 	}...)
 	if version == "" {
 		manyKeys := apiKey
-		for i := range steps {
+		for i := range guards.Steps {
 			manyKeys += fmt.Sprintf(`, {"apiKey": {"keys": {"name": "keys"}, "from": [{"header": "x-%d"}]}}`, i)
 		}
 		const moreKeys = key + "|x-0: " + secretKey + "|x-1: " + secretKey

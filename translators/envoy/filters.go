@@ -17,6 +17,10 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,13 +28,13 @@ const routerFilter = "envoy.filters.http.router"
 
 // httpFilters builds the HTTP filters of a chain, ending with the router. The CORS filter is always included, so that adding the first
 // CORS policy does not change a listener. present reports whether a cluster exists.
-func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present func(string) bool, f *fieldErrors) []*hcmv3.HttpFilter {
-	first, middle, last := slots.listenerFilters()
+func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present func(string) bool, f *checks.Errors) []*hcmv3.HttpFilter {
+	first, middle, last := guards.ListenerFilters(slots.login())
 	out := append(make([]*hcmv3.HttpFilter, 0, len(list)+len(middle)+16), traversalFilter())
 	out = append(out, routeCompressors()...)
 	out = append(out, first...)
 	if !slices.ContainsFunc(list, func(x *ir.Filter) bool { return x.Name == ir.FilterCORS }) {
-		out = append(out, disabledFilter(ir.FilterCORS, packValid(&corsv3.Cors{})))
+		out = append(out, build.DisabledFilter(ir.FilterCORS, build.Pack(&corsv3.Cors{})))
 	}
 	out = append(out, routeResponseSource())
 	for _, x := range list {
@@ -38,22 +42,18 @@ func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present fu
 			out, middle = append(out, middle...), nil
 		}
 		if m := filterMessage(x, present, f); m != nil {
-			filter := httpFilter(x.Name, m, f)
+			filter := build.HTTPFilter(x.Name, m, f)
 			filter.Disabled = x.Name == ir.FilterCORS
 			out = append(out, filter)
 		}
 	}
 	out = append(append(out, middle...), last...)
 	followReroutes(out)
-	return append(out, httpFilter(routerFilter, &routerv3.Router{SuppressEnvoyHeaders: s.SuppressEnvoyHeaders}, f))
-}
-
-func httpFilter(name string, config validated, f *fieldErrors) *hcmv3.HttpFilter {
-	return &hcmv3.HttpFilter{Name: name, ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: f.pack("http_filters."+name, config)}}
+	return append(out, build.HTTPFilter(routerFilter, &routerv3.Router{SuppressEnvoyHeaders: s.SuppressEnvoyHeaders}, f))
 }
 
 // filterMessage builds the configuration of one filter. For an unsupported filter, it adds an error and returns nil.
-func filterMessage(x *ir.Filter, present func(string) bool, f *fieldErrors) validated {
+func filterMessage(x *ir.Filter, present func(string) bool, f *checks.Errors) checks.Validated {
 	switch c := x.Config.(type) {
 	case nil:
 		switch x.Name {
@@ -74,7 +74,7 @@ func filterMessage(x *ir.Filter, present func(string) bool, f *fieldErrors) vali
 		}
 	case *ir.AddressRules:
 		if x.Name == ir.FilterRBAC {
-			return addressRules(c, f)
+			return guards.AddressRules(c, f)
 		}
 	case *ir.Buffer:
 		if x.Name == ir.FilterBuffer {
@@ -86,7 +86,7 @@ func filterMessage(x *ir.Filter, present func(string) bool, f *fieldErrors) vali
 		}
 	case *ir.Lua:
 		if x.Name == ir.FilterLua {
-			checkScript("http_filters."+x.Name, c.Script, f)
+			checks.Script("http_filters."+x.Name, c.Script, f)
 			return &luav3.Lua{DefaultSourceCode: &corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: c.Script}}}
 		}
 	case *ir.ErrorResponses:
@@ -98,7 +98,7 @@ func filterMessage(x *ir.Filter, present func(string) bool, f *fieldErrors) vali
 			return grpcStats(c)
 		}
 	}
-	f.add(codeFilter, "http_filters", "the filter %q or its settings are not supported", x.Name)
+	f.Add(checks.CodeFilter, "http_filters", "the filter %q or its settings are not supported", x.Name)
 	return nil
 }
 
@@ -111,29 +111,29 @@ type globalFilters struct {
 
 // routeFilters builds a route's typed_per_filter_config. It omits the settings for global filters that no chain has. Routes that the
 // gateway adds for its own responses are exempt from authentication.
-func routeFilters(r *ir.Route, global globalFilters, features map[string]*anypb.Any, f *fieldErrors) map[string]*anypb.Any {
+func routeFilters(r *ir.Route, global globalFilters, features map[string]*anypb.Any, f *checks.Errors) map[string]*anypb.Any {
 	out := maps.Clone(features)
-	put := func(name string, m validated) {
+	put := func(name string, m checks.Validated) {
 		if out == nil {
 			out = map[string]*anypb.Any{}
 		}
-		out[name] = f.pack("typed_per_filter_config."+name, m)
+		out[name] = f.Pack("typed_per_filter_config."+name, m)
 	}
 	if r.CORS != nil {
 		put(ir.FilterCORS, corsPolicy(r.CORS, f))
 	}
 	if r.Direct != nil && r.Direct.Reason == ir.ReasonMisdirected {
-		put(reconnectFilter, &routev3.FilterConfig{Config: &anypb.Any{}})
+		put(guards.ReconnectFilter, &routev3.FilterConfig{Config: &anypb.Any{}})
 	}
 	if r.Own && global.auth {
-		put(ir.FilterExtAuthz, extAuthzRoute(&ir.ExtAuthzRoute{Disabled: true}))
+		put(ir.FilterExtAuthz, build.ExtAuthzRoute(&ir.ExtAuthzRoute{Disabled: true}))
 	}
-	for _, name := range sortedKeys(r.Filters) {
+	for _, name := range wire.SortedKeys(r.Filters) {
 		switch c := r.Filters[name].(type) {
 		case *ir.ExtAuthzRoute:
 			if name == ir.FilterExtAuthz {
 				if global.auth && !r.Own {
-					put(name, extAuthzRoute(c))
+					put(name, build.ExtAuthzRoute(c))
 				}
 				continue
 			}
@@ -158,7 +158,7 @@ func routeFilters(r *ir.Route, global globalFilters, features map[string]*anypb.
 				continue
 			}
 		}
-		f.add(codeFilter, "typed_per_filter_config", "the route's settings for the filter %q are not supported", name)
+		f.Add(checks.CodeFilter, "typed_per_filter_config", "the route's settings for the filter %q are not supported", name)
 	}
 	return out
 }
@@ -185,15 +185,15 @@ func missingServices(c *ir.FilterChain, present func(string) bool) (diagnostics 
 		if cluster == "" || present(cluster) {
 			return false
 		}
-		var f fieldErrors
-		f.add(codeMissing, "cluster", "there is no usable cluster %q", cluster)
-		diagnostics = append(diagnostics, f.diagnostics(what, effect, origins)...)
+		var f checks.Errors
+		f.Add(checks.CodeMissing, "cluster", "there is no usable cluster %q", cluster)
+		diagnostics = append(diagnostics, f.Diagnostics(what, effect, origins)...)
 		missing += what + " " + cluster + "\n"
 		return true
 	}
 	reportLogs := func(list []ir.AccessLog) {
 		for i := range list {
-			reportMissing(list[i].Cluster, unitName("access log", list[i].LogName), effectOmitted, list[i].Origins)
+			reportMissing(list[i].Cluster, checks.UnitName("access log", list[i].LogName), checks.EffectOmitted, list[i].Origins)
 		}
 	}
 	if c.TCP != nil {
@@ -203,7 +203,7 @@ func missingServices(c *ir.FilterChain, present func(string) bool) (diagnostics 
 		return diagnostics, missing, usesUnavailable
 	}
 	for _, x := range c.HTTP.Filters {
-		what := unitName("filter", x.Name)
+		what := checks.UnitName("filter", x.Name)
 		switch c := x.Config.(type) {
 		case *ir.ExtAuthz:
 			if reportMissing(c.Cluster, what, "rejects every request", x.Origins) || c.Cluster == "" || c.Closed != "" {
@@ -217,7 +217,7 @@ func missingServices(c *ir.FilterChain, present func(string) bool) (diagnostics 
 	}
 	reportLogs(c.HTTP.AccessLogs)
 	if t := c.HTTP.Tracing; t != nil {
-		reportMissing(t.Cluster, "tracing", effectOmitted, t.Origins)
+		reportMissing(t.Cluster, "tracing", checks.EffectOmitted, t.Origins)
 	}
 	return diagnostics, missing, usesUnavailable
 }
@@ -226,9 +226,9 @@ func missingServices(c *ir.FilterChain, present func(string) bool) (diagnostics 
 func filterOrigins(h *ir.HTTPChain, present func(string) bool, total int) (origins []ir.Origin, all bool) {
 	found := 0
 	for _, x := range h.Filters {
-		var f fieldErrors
+		var f checks.Errors
 		if m := filterMessage(x, present, &f); m != nil {
-			httpFilter(x.Name, m, &f)
+			build.HTTPFilter(x.Name, m, &f)
 		}
 		if len(f) > 0 {
 			origins = append(origins, x.Origins...)

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -101,13 +103,13 @@ func TestGoldenFilters(t *testing.T) {
 	prog := filtered()
 	prog.Listeners[0].Chains[0].HTTP.Filters[3].Origins = from("Module", "script")
 	out := clean(t, emit(t, prog))
-	if o := ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Origins; !slices.Equal(o, sortOrigins(from("Listener", "http"), from("Module", "script"))) {
+	if o := ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Origins; !slices.Equal(o, checks.SortOrigins(from("Listener", "http"), from("Module", "script"))) {
 		t.Errorf("the script's object is not to blame for the listener: %v", o)
 	}
 	golden(t, "listener-filters", ir.TypeListener, ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Value)
 	for _, r := range routesOf(t, out, prog.RouteConfigs[0].Name) {
 		if r.TypedPerFilterConfig != nil {
-			golden(t, "filtered-route-"+r.Name, typePrefix+"envoy.config.route.v3.Route", wire(t, r))
+			golden(t, "filtered-route-"+r.Name, wire.TypePrefix+"envoy.config.route.v3.Route", marshalled(t, r))
 		}
 	}
 	prog.Listeners[0].Chains[0].HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Closed: "why"}}, {Name: ir.FilterRBAC, Config: &ir.AddressRules{Closed: "why"}}}
@@ -165,7 +167,7 @@ func TestLostServices(t *testing.T) {
 	if len(m.AccessLog) != len(h.Settings.AccessLogs) || m.Tracing != nil || m.LocalReplyConfig == nil {
 		t.Errorf("%d logs, tracing %v, replies %v", len(m.AccessLog), m.Tracing, m.LocalReplyConfig)
 	}
-	if ir.Find(out.Resources[ir.TypeCluster], unavailable) == nil {
+	if ir.Find(out.Resources[ir.TypeCluster], checks.UnavailableCluster) == nil {
 		t.Error("nobody stands in for the lost services")
 	}
 	var text bytes.Buffer

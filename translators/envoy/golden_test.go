@@ -13,6 +13,7 @@ import (
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/envoy/wirejson"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -42,20 +43,20 @@ func TestGolden(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, r := range rc.VirtualHosts[0].Routes {
-		golden(t, "route-"+r.Name, typePrefix+"envoy.config.route.v3.Route", wire(t, r))
+		golden(t, "route-"+r.Name, wire.TypePrefix+"envoy.config.route.v3.Route", marshalled(t, r))
 	}
 	rc.VirtualHosts[0].Routes = nil
-	golden(t, "routes", ir.TypeRouteConfig, wire(t, rc))
+	golden(t, "routes", ir.TypeRouteConfig, marshalled(t, rc))
 	b, err := Bootstrap(prog.Bootstrap, BootstrapOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	golden(t, "bootstrap", typePrefix+"envoy.config.bootstrap.v3.Bootstrap", wire(t, b))
+	golden(t, "bootstrap", wire.TypePrefix+"envoy.config.bootstrap.v3.Bootstrap", marshalled(t, b))
 }
 
-func wire(t *testing.T, m proto.Message) []byte {
+func marshalled(t *testing.T, m proto.Message) []byte {
 	t.Helper()
-	b, err := deterministic.Marshal(m)
+	b, err := wire.Deterministic.Marshal(m)
 	if err != nil {
 		t.Fatal(err)
 	}

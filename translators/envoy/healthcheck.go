@@ -9,15 +9,17 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // healthCheck builds one active health check of the cluster.
-func healthCheck(c *ir.Cluster, h *ir.HealthCheck, f *fieldErrors) *corev3.HealthCheck {
+func healthCheck(c *ir.Cluster, h *ir.HealthCheck, f *checks.Errors) *corev3.HealthCheck {
 	out := &corev3.HealthCheck{
-		Timeout:            millis(h.TimeoutMillis),
-		Interval:           millis(h.IntervalMillis),
-		NoTrafficInterval:  millis(h.IntervalMillis), // the default of 60 s would also delay the first probe after a request
+		Timeout:            build.Millis(h.TimeoutMillis),
+		Interval:           build.Millis(h.IntervalMillis),
+		NoTrafficInterval:  build.Millis(h.IntervalMillis), // the default of 60 s would also delay the first probe after a request
 		HealthyThreshold:   wrapperspb.UInt32(h.HealthyThreshold),
 		UnhealthyThreshold: wrapperspb.UInt32(h.UnhealthyThreshold),
 	}
@@ -34,16 +36,16 @@ func healthCheck(c *ir.Cluster, h *ir.HealthCheck, f *fieldErrors) *corev3.Healt
 	case h.TCP && h.HTTP == nil:
 		out.HealthChecker = &corev3.HealthCheck_TcpHealthCheck_{TcpHealthCheck: &corev3.HealthCheck_TcpHealthCheck{}}
 	default:
-		f.add(codeValue, "health_checks.health_checker", "a health check must be one of HTTP, gRPC and TCP")
+		f.Add(checks.CodeValue, "health_checks.health_checker", "a health check must be one of HTTP, gRPC and TCP")
 	}
 	return out
 }
 
-func httpHealthCheck(c *ir.Cluster, h *ir.HTTPHealthCheck, f *fieldErrors) *corev3.HealthCheck_HttpHealthCheck {
+func httpHealthCheck(c *ir.Cluster, h *ir.HTTPHealthCheck, f *checks.Errors) *corev3.HealthCheck_HttpHealthCheck {
 	out := &corev3.HealthCheck_HttpHealthCheck{
 		Path: h.Path, Host: cmp.Or(h.Host, probeHost(c)),
-		RequestHeadersToAdd:    headersToAdd("request", h.RequestHeaders.Add, f),
-		RequestHeadersToRemove: headersToRemove("request", h.RequestHeaders.Remove, f),
+		RequestHeadersToAdd:    build.HeadersToAdd("request", h.RequestHeaders.Add, f),
+		RequestHeadersToRemove: build.HeadersToRemove("request", h.RequestHeaders.Remove, f),
 	}
 	if c.HTTP2 {
 		out.CodecClientType = typev3.CodecClientType_HTTP2

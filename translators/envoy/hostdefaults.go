@@ -5,8 +5,11 @@ import (
 	"slices"
 
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -35,11 +38,6 @@ func (e *Emitter) SeparateRoutes(separate bool) {
 		e.separateRoutes = separate
 		e.resetCaches(e.maxProgram)
 	}
-}
-
-// isProbe reports whether a route is one of the liveness, readiness and diagnostics routes, which every virtual host has.
-func isProbe(r *ir.Route) bool {
-	return len(r.Origins) == 1 && r.Origins[0].Kind == "Module" && r.Origins[0].Group == "getambassador.io"
 }
 
 // setsOnlyForwardingHeaders reports whether a virtual host may make the changes.
@@ -71,9 +69,9 @@ func (l *routeList) sharedDefaults() *ir.Route {
 			continue
 		case l.encoded[i].hasVariants: // A variant can have other headers than its route.
 			return nil
-		case isProbe(r) && changesHeaders:
+		case encode.IsProbe(r) && changesHeaders:
 			return nil
-		case isProbe(r):
+		case encode.IsProbe(r):
 			continue
 		case model == nil && setsOnlyForwardingHeaders(&r.RequestHeaders):
 			model = r
@@ -97,15 +95,15 @@ func (e *Emitter) hostDefaults(l *routeList) []byte {
 	if model == nil {
 		return nil
 	}
-	var f fieldErrors // stays empty, because the route is valid
+	var f checks.Errors // stays empty, because the route is valid
 	host := &routev3.VirtualHost{
-		RequestHeadersToAdd:    headersToAdd("request", model.RequestHeaders.Add, &f),
+		RequestHeadersToAdd:    build.HeadersToAdd("request", model.RequestHeaders.Add, &f),
 		RequestHeadersToRemove: model.RequestHeaders.Remove,
 	}
 	if model.Forward.Retry != nil {
-		host.RetryPolicy = retryPolicy(model.Forward.Retry, &f)
+		host.RetryPolicy = encode.RetryPolicy(model.Forward.Retry, &f)
 	}
-	return f.marshal("", host)
+	return f.Marshal("", host)
 }
 
 // framedRoute returns the encoding of route i without the fields that it inherits from the list's defaults.
@@ -115,29 +113,7 @@ func (l *routeList) framedRoute(i int) []byte {
 		return p.framed
 	}
 	if p.underDefaults == nil {
-		p.underDefaults = appendFramed(nil, fieldRoutes, underDefaults(l.src[i], fieldValue(p.framed)))
+		p.underDefaults = wire.AppendFramed(nil, wire.FieldRoutes, encode.UnderDefaults(l.src[i], wire.FieldValue(p.framed)))
 	}
 	return p.underDefaults
-}
-
-// underDefaults converts the encoding of a forwarding route for a virtual host with defaults.
-func underDefaults(r *ir.Route, route []byte) []byte {
-	without := func(message []byte, fields ...protowire.Number) []byte {
-		message, _ = withoutFields(message, 0, fields...) // this package has encoded it
-		return message
-	}
-	switch {
-	case isProbe(r) && r.Forward.Retry != nil:
-		return route
-	case isProbe(r): // An empty retry policy cancels that of the virtual host.
-		return replaceFields(route, fieldRouteForward, func(action []byte) []byte {
-			return appendFramed(slices.Clip(action), fieldActionRetryPolicy, nil)
-		})
-	}
-	route = without(route, fieldRouteRequestHeadersToAdd, fieldRouteRequestHeadersToRemove)
-	w := encoding{b: replaceFields(route, fieldRouteForward, func(action []byte) []byte { return without(action, fieldActionRetryPolicy) })}
-	if retriesIdempotent(r) { // On the virtual host, the mark would make Envoy retry probes.
-		w.trusted(fieldRouteRequestHeadersToAdd, markIdempotent)
-	}
-	return w.b
 }

@@ -8,13 +8,15 @@ import (
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 const httpManagerName = "envoy.filters.network.http_connection_manager"
 
 // httpManager builds the HTTP connection manager, which gets its routes over RDS. present reports whether a cluster exists.
-func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *scope, present func(string) bool, f *fieldErrors) *listenerv3.Filter {
+func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *scope, present func(string) bool, f *checks.Errors) *listenerv3.Filter {
 	s := c.Settings
 	if s == nil {
 		s = &ir.HTTPSettings{}
@@ -22,7 +24,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 	m := &hcmv3.HttpConnectionManager{
 		StatPrefix: c.StatPrefix,
 		RouteSpecifier: &hcmv3.HttpConnectionManager_Rds{Rds: &hcmv3.Rds{
-			ConfigSource: warmingADS, RouteConfigName: c.RouteConfig,
+			ConfigSource: build.WarmingADS, RouteConfigName: c.RouteConfig,
 		}},
 		HttpFilters:               httpFilters(c.Filters, s, slots, present, f),
 		UseRemoteAddress:          wrapperspb.Bool(s.UseRemoteAddress),
@@ -40,7 +42,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 		m.PathWithEscapedSlashesAction = hcmv3.HttpConnectionManager_REJECT_REQUEST
 	}
 	if timeouts.RequestHeaders > 0 {
-		m.RequestHeadersTimeout = millis(timeouts.RequestHeaders.Milliseconds())
+		m.RequestHeadersTimeout = build.Millis(timeouts.RequestHeaders.Milliseconds())
 	}
 	if s.MaxRequestHeadersKB != 0 {
 		m.MaxRequestHeadersKb = wrapperspb.UInt32(s.MaxRequestHeadersKB)
@@ -58,7 +60,7 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 		mutateEarly(m, plainAddresses(entries), f)
 	}
 	if c.Label != "" {
-		mutateEarly(m, []*rulesv3.HeaderMutation{setHeader(ir.LabelHeader, c.Label)}, f)
+		mutateEarly(m, []*rulesv3.HeaderMutation{build.SetHeader(ir.LabelHeader, c.Label)}, f)
 	}
 	clientCertificates(m, s, f)
 	m.AccessLog = append(accessLogs(c.AccessLogs, present, f), accessLogs(s.AccessLogs, present, f)...)
@@ -66,19 +68,19 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 	if t := c.Tracing; t != nil && present(t.Cluster) {
 		m.Tracing = tracing(t, f)
 	}
-	return &listenerv3.Filter{Name: httpManagerName, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("http_connection_manager", m)}}
+	return &listenerv3.Filter{Name: httpManagerName, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: f.Pack("http_connection_manager", m)}}
 }
 
 // commonOptions returns nil if all options have Envoy's defaults.
-func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptions {
+func commonOptions(s *ir.HTTPSettings, f *checks.Errors) *corev3.HttpProtocolOptions {
 	out := &corev3.HttpProtocolOptions{MaxHeadersCount: nonZeroUInt32(s.MaxRequestHeaders)}
 	if s.IdleTimeoutMillis != nil {
-		out.IdleTimeout = timeout("common_http_protocol_options.idle_timeout", *s.IdleTimeoutMillis, f)
+		out.IdleTimeout = build.Timeout("common_http_protocol_options.idle_timeout", *s.IdleTimeoutMillis, f)
 	}
 	if a := s.HeadersWithUnderscoresAction; a != "" {
 		v, known := corev3.HttpProtocolOptions_HeadersWithUnderscoresAction_value[a]
 		if !known {
-			f.add(codeValue, "common_http_protocol_options.headers_with_underscores_action", "%q must be one of ALLOW, REJECT_REQUEST, DROP_HEADER", a)
+			f.Add(checks.CodeValue, "common_http_protocol_options.headers_with_underscores_action", "%q must be one of ALLOW, REJECT_REQUEST, DROP_HEADER", a)
 		}
 		out.HeadersWithUnderscoresAction = corev3.HttpProtocolOptions_HeadersWithUnderscoresAction(v)
 	}
@@ -89,7 +91,7 @@ func commonOptions(s *ir.HTTPSettings, f *fieldErrors) *corev3.HttpProtocolOptio
 }
 
 // http1Options builds the options of HTTP/1. Proper case takes precedence over overrides, as in Emissary.
-func http1Options(s *ir.HTTPSettings, f *fieldErrors) *corev3.Http1ProtocolOptions {
+func http1Options(s *ir.HTTPSettings, f *checks.Errors) *corev3.Http1ProtocolOptions {
 	out := &corev3.Http1ProtocolOptions{AcceptHttp_10: s.AcceptHTTP10, AllowChunkedLength: s.AllowChunkedLength}
 	// Some clients send "Upgrade: TLS/1.2" (RFC 2817) with ordinary requests, and Envoy would respond with 403.
 	out.IgnoreHttp_11Upgrade = []*matcherv3.StringMatcher{{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: "TLS/"}, IgnoreCase: true}}
@@ -106,11 +108,11 @@ func http1Options(s *ir.HTTPSettings, f *fieldErrors) *corev3.Http1ProtocolOptio
 	return out
 }
 
-func clientCertificates(m *hcmv3.HttpConnectionManager, s *ir.HTTPSettings, f *fieldErrors) {
+func clientCertificates(m *hcmv3.HttpConnectionManager, s *ir.HTTPSettings, f *checks.Errors) {
 	if a := s.ForwardClientCertDetails; a != "" {
 		v, known := hcmv3.HttpConnectionManager_ForwardClientCertDetails_value[a]
 		if !known {
-			f.add(codeValue, "forward_client_cert_details", "%q must be one of SANITIZE, FORWARD_ONLY, APPEND_FORWARD, SANITIZE_SET, ALWAYS_FORWARD_ONLY", a)
+			f.Add(checks.CodeValue, "forward_client_cert_details", "%q must be one of SANITIZE, FORWARD_ONLY, APPEND_FORWARD, SANITIZE_SET, ALWAYS_FORWARD_ONLY", a)
 		}
 		m.ForwardClientCertDetails = hcmv3.HttpConnectionManager_ForwardClientCertDetails(v)
 	}
@@ -131,7 +133,7 @@ func clientCertificates(m *hcmv3.HttpConnectionManager, s *ir.HTTPSettings, f *f
 		case "uri":
 			d.Uri = true
 		default:
-			f.add(codeValue, "set_current_client_cert_details", "%q must be one of subject, cert, chain, dns, uri", key)
+			f.Add(checks.CodeValue, "set_current_client_cert_details", "%q must be one of subject, cert, chain, dns, uri", key)
 		}
 	}
 	m.SetCurrentClientCertDetails = d

@@ -11,6 +11,8 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -29,7 +31,7 @@ func TestFetchedKeysAreInlinedOnlyForDelivery(t *testing.T) {
 	} {
 		for _, version := range []string{"", "1.36.4"} {
 			prog := featureProgram(featureRoute(t, "api", guard))
-			e, credentials := NewEmitter(Options{Version: version}), &Credentials{}
+			e, credentials := NewEmitter(Options{Version: version}), &guards.Credentials{}
 			emitted := e.Emit(prog).Resources
 			unfetched := credentials.Inline(emitted)
 			versions := map[string]bool{Version(unfetched): true}
@@ -76,8 +78,8 @@ func TestEqualGuardsOfTwoNamespacesShareNoKeys(t *testing.T) {
 func TestOnlyFilesHaveAsyncFetch(t *testing.T) {
 	prog := featureProgram(featureRoute(t, "api", `{"jwt": {"providers": [`+remoteProvider+`]}}`))
 	set := emit(t, prog).Resources
-	for _, r := range guardResources(new(Credentials).Inline(set)) {
-		editJWTFilters(r, func(m *jwtv3.JwtAuthentication) {
+	for _, r := range guardResources(new(guards.Credentials).Inline(set)) {
+		guards.EditJWTFilters(r, func(m *jwtv3.JwtAuthentication) {
 			if strings.Contains(m.String(), "async_fetch") {
 				t.Errorf("%s is served with async_fetch", r.Name)
 			}
@@ -90,13 +92,13 @@ func TestOnlyFilesHaveAsyncFetch(t *testing.T) {
 }
 
 func TestTunedClusterKeepsItsFetchedKeys(t *testing.T) {
-	emitted := withMessage(&ir.Resource{}, &clusterv3.Cluster{Name: "issuer"})
+	emitted := wire.WithMessage(&ir.Resource{}, &clusterv3.Cluster{Name: "issuer"})
 	for want, served := range map[bool]*clusterv3.Cluster{
 		false: {Name: "issuer", CircuitBreakers: &clusterv3.CircuitBreakers{}},
 		true:  {Name: "issuer", TransportSocket: &corev3.TransportSocket{Name: "other"}},
 	} {
 		var s KeySource
-		s.CompareCluster(emitted, withMessage(emitted, served))
+		s.CompareCluster(emitted, wire.WithMessage(emitted, served))
 		if s.Rewritten != want {
 			t.Errorf("%v: Rewritten is %t", served, s.Rewritten)
 		}

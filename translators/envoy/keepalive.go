@@ -9,6 +9,8 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -35,7 +37,7 @@ func clientKeepalive() []*corev3.SocketOption {
 }
 
 var encodedKeepalive = sync.OnceValue(func() []byte {
-	return new(fieldErrors).marshal("", &listenerv3.Listener{SocketOptions: clientKeepalive()})
+	return new(checks.Errors).Marshal("", &listenerv3.Listener{SocketOptions: clientKeepalive()})
 })
 
 // FitSockets returns a listener for an Envoy with the given client features. Envoy replaces a socket whose options change, which
@@ -55,5 +57,5 @@ func FitSockets(listener *ir.Resource, features []string) *ir.Resource {
 	} else if len(m.SocketOptions) == 0 && m.GetAddress().GetSocketAddress() != nil { // a Wasm module may have its own options, or a pipe
 		m.SocketOptions = clientKeepalive()
 	}
-	return withMessage(listener, &m)
+	return wire.WithMessage(listener, &m)
 }

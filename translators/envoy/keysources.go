@@ -10,6 +10,8 @@ import (
 	jwtv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/jwt_authn/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -35,7 +37,7 @@ type KeySource struct {
 
 // Secret returns the resource that passes the source's keys to Credentials.Inline. The keys must be valid, because Envoy
 // otherwise rejects the guards of other routes too.
-func (s KeySource) Secret(keys []byte) *ir.Resource { return genericSecret(s.secretName, keys) }
+func (s KeySource) Secret(keys []byte) *ir.Resource { return guards.GenericSecret(s.secretName, keys) }
 
 // CompareCluster sets Rewritten from the cluster's resources before and after the Wasm xds phase. Either may be nil.
 func (s *KeySource) CompareCluster(emitted, served *ir.Resource) {
@@ -69,11 +71,11 @@ func (e *Emitter) KeySources(p *ir.Program) (sources []KeySource) {
 		}
 		for _, route := range l.routes {
 			for i, c := range route.features {
-				if len(c.remoteProviders) == 0 || len(c.errs) > 0 || seen[c] {
+				if len(c.RemoteProviders) == 0 || len(c.Errs) > 0 || seen[c] {
 					continue
 				}
 				seen[c] = true
-				for _, provider := range c.remoteProviders {
+				for _, provider := range c.RemoteProviders {
 					sources = append(sources, newKeySource(p, route.src, route.src.Features[i], provider))
 				}
 			}
@@ -86,33 +88,13 @@ func (e *Emitter) KeySources(p *ir.Program) (sources []KeySource) {
 func newKeySource(p *ir.Program, r *ir.Route, f *ir.Feature, provider *jwtv3.JwtProvider) KeySource {
 	remote := provider.GetRemoteJwks()
 	return KeySource{
-		Owner:      keyOwner(f),
+		Owner:      guards.KeyOwner(f),
 		URL:        remote.HttpUri.Uri,
 		Cluster:    ir.Find(p.Clusters, remote.HttpUri.GetCluster()),
 		Timeout:    remote.HttpUri.Timeout.AsDuration(),
 		Lifetime:   cmp.Or(remote.CacheDuration.AsDuration(), defaultKeyLifetime),
-		Origins:    orElse(f.Origins, r.Origins),
+		Origins:    checks.OrElse(f.Origins, r.Origins),
 		At:         f.At,
-		secretName: keySecretName(provider),
+		secretName: guards.KeySecretName(provider),
 	}
-}
-
-func hasRemoteKeys(f *ir.Feature) bool {
-	tokens := f.JWT
-	if f.OIDC != nil {
-		tokens = f.OIDC.Tokens()
-	}
-	return tokens != nil && slices.ContainsFunc(tokens.Providers, func(p ir.JWTProvider) bool { return p.RemoteJWKS != nil })
-}
-
-// keyOwner returns the namespace of a feature. A Wasm module's feature can have several, or none.
-func keyOwner(f *ir.Feature) string {
-	var namespaces []string
-	for _, o := range f.Origins {
-		if o.Namespace != "" {
-			namespaces = append(namespaces, o.Namespace)
-		}
-	}
-	slices.Sort(namespaces)
-	return strings.Join(slices.Compact(namespaces), ",")
 }

@@ -11,6 +11,9 @@ import (
 	inspectorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/listener/tls_inspector/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -30,7 +33,7 @@ func listenerAddress(l *ir.Listener) *corev3.Address {
 }
 
 // listenerHead builds a listener without its filter chains, which are spliced in.
-func listenerHead(l *ir.Listener, timeouts ClientTimeouts, f *fieldErrors) *listenerv3.Listener {
+func listenerHead(l *ir.Listener, timeouts ClientTimeouts, f *checks.Errors) *listenerv3.Listener {
 	out := &listenerv3.Listener{Name: l.Name, Address: listenerAddress(l)}
 	if l.BufferLimit != 0 {
 		out.PerConnectionBufferLimitBytes = wrapperspb.UInt32(l.BufferLimit)
@@ -50,33 +53,33 @@ func listenerHead(l *ir.Listener, timeouts ClientTimeouts, f *fieldErrors) *list
 		out.ListenerFilters = append(out.ListenerFilters, listenerFilter("envoy.filters.listener.tls_inspector", &inspectorv3.TlsInspector{}, f))
 		// The timeout of a filter chain starts only after the inspector has read the ClientHello.
 		if limit := timeouts.TLSHandshake; limit > 0 && limit < listenerFiltersTimeout {
-			out.ListenerFiltersTimeout = millis(limit.Milliseconds())
+			out.ListenerFiltersTimeout = build.Millis(limit.Milliseconds())
 		}
 	}
 	return out
 }
 
-func listenerFilter(name string, config validated, f *fieldErrors) *listenerv3.ListenerFilter {
-	return &listenerv3.ListenerFilter{Name: name, ConfigType: &listenerv3.ListenerFilter_TypedConfig{TypedConfig: f.pack("listener_filters", config)}}
+func listenerFilter(name string, config checks.Validated, f *checks.Errors) *listenerv3.ListenerFilter {
+	return &listenerv3.ListenerFilter{Name: name, ConfigType: &listenerv3.ListenerFilter_TypedConfig{TypedConfig: f.Pack("listener_filters", config)}}
 }
 
 // checkChainHeader checks the name and the match of a filter chain, and returns their hash.
-func checkChainHeader(c *ir.FilterChain, f *fieldErrors) (hash uint64) {
+func checkChainHeader(c *ir.FilterChain, f *checks.Errors) (hash uint64) {
 	for _, n := range c.Match.ServerNames {
 		if isInvalidServerName(n) {
-			f.add(codeValue, "filter_chain_match.server_names", "%q must be a DNS name, optionally starting with \"*.\"", n)
+			f.Add(checks.CodeValue, "filter_chain_match.server_names", "%q must be a DNS name, optionally starting with \"*.\"", n)
 		}
 	}
-	return contentHash(f.marshal("", chainHeader(c.Name, c.Match)))
+	return wire.Hash(f.Marshal("", chainHeader(c.Name, c.Match)))
 }
 
 // filterChain builds a filter chain without its name and match. present reports whether a cluster exists.
-func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, slots *scope, present func(string) bool, f *fieldErrors) *listenerv3.FilterChain {
+func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, slots *scope, present func(string) bool, f *checks.Errors) *listenerv3.FilterChain {
 	out := &listenerv3.FilterChain{}
 	if c.TLS != nil {
 		out.TransportSocket = downstreamTLS(c.TLS, quic, f)
 		if timeouts.TLSHandshake > 0 && !quic { // QUIC has its own handshake timeout.
-			out.TransportSocketConnectTimeout = millis(timeouts.TLSHandshake.Milliseconds())
+			out.TransportSocketConnectTimeout = build.Millis(timeouts.TLSHandshake.Milliseconds())
 		}
 	}
 	switch {
@@ -86,7 +89,7 @@ func filterChain(c *ir.FilterChain, quic bool, timeouts ClientTimeouts, slots *s
 		guardStream(out, c.TCP.Features, f)
 		out.Filters = append(out.Filters, tcpProxy(c.TCP, present, f))
 	default:
-		f.add(codeValue, "filters", "a filter chain must serve either HTTP or TCP")
+		f.Add(checks.CodeValue, "filters", "a filter chain must serve either HTTP or TCP")
 	}
 	return out
 }

@@ -20,6 +20,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -129,7 +130,7 @@ func TestEnvoyAnswersFromStatic(t *testing.T) {
 	prog.Listeners = append(prog.Listeners, &ir.Listener{Name: "tcp", Address: "127.0.0.1", Port: free[3], Chains: []*ir.FilterChain{
 		{Name: "tcp", TCP: &ir.TCPChain{StatPrefix: "tcp", Clusters: []ir.WeightedCluster{{Cluster: "a"}}}}}})
 	out := emit(t, prog)
-	checkDiagnostic(t, out, codeMissing, "route.cluster", "a")
+	checkDiagnostic(t, out, checks.CodeMissing, "route.cluster", "a")
 	var text bytes.Buffer
 	if err := WriteStatic(&text, prog.Bootstrap, out.Resources); err != nil {
 		t.Fatal(err)

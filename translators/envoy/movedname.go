@@ -7,31 +7,16 @@ import (
 
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
-	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 )
 
 // A connection stays on its filter chain when its server name moves to another chain, and its requests then get 421. Few clients
 // other than browsers reconnect after that status, so Envoy must close the connection.
 
-// reconnectFilter closes a connection after a 421 for its own server name. In HTTP/2, Envoy sends GOAWAY and completes the open
-// streams. A 421 for another host, as on a browser's coalesced connection, closes nothing. Before Envoy 1.40, the filter does nothing.
-const reconnectFilter = "chancery.reconnect"
-
-const reconnectScript = `function envoy_on_request(handle)
-  local host, info = handle:headers():get(":authority"):gsub(":%d*$", ""), handle:streamInfo()
-  if host:lower() == info:requestedServerName():lower() then info:drainConnectionUponCompletion() end
-end`
-
-func reconnectConfig() *anypb.Any {
-	return packValid(&luav3.Lua{DefaultSourceCode: source([]byte(reconnectScript), ""), SharedVmId: reconnectFilter, ClearRouteCache: wrapperspb.Bool(false)})
-}
-
 // maxRemovedNames bounds the removed server names that a chainHistory keeps, in case they return on another chain.
 const maxRemovedNames = 1024
 
-// chainHistory replaces reconnectFilter for an older Envoy, which can close connections only by draining their whole chain.
+// chainHistory replaces guards.ReconnectFilter for an older Envoy, which can close connections only by draining their whole chain.
 // It follows the versions of one listener that one Envoy receives.
 type chainHistory struct {
 	// chainOf has the last chain of each server name. A wildcard is a suffix that starts with a dot.

@@ -14,12 +14,15 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // Envoy silently ignores unknown fields, so the back end must know which of its fields an older version lacks. Of the API additions
 // between 1.36 and 1.40, it sets core.v3.HealthCheck.name, the compressor's content_type_matcher and
-// weaken_etag_on_compress, and the guard fields in olderguards.go.
+// weaken_etag_on_compress, and the guard fields in internal/guards/olderguards.go.
 //
 // The Emitter targets the local Envoy, and Fit converts its output for older remote proxies. Unsupported format commands and similar
 // values need no code here: the validator has the local Envoy's version and rejects them.
@@ -45,11 +48,11 @@ func (e *Emitter) fitCluster(c *ir.Cluster) (*ir.Cluster, []snapshot.Diagnostic)
 	if len(c.HealthChecks) < 2 || !e.older(40) {
 		return c, nil
 	}
-	var f fieldErrors
-	f.add(TooOld, "health_checks", "Envoy 1.%d supports one health check per cluster; multiple checks require 1.40", e.minor)
+	var f checks.Errors
+	f.Add(checks.TooOld, "health_checks", "Envoy 1.%d supports one health check per cluster; multiple checks require 1.40", e.minor)
 	fit := *c
 	fit.HealthChecks = c.HealthChecks[:1]
-	found := f.diagnostics(unitName("cluster", c.Name), "uses only its first health check", c.Origins)
+	found := f.Diagnostics(checks.UnitName("cluster", c.Name), "uses only its first health check", c.Origins)
 	for i := range found {
 		found[i].Severity = snapshot.Warning
 	}
@@ -57,29 +60,29 @@ func (e *Emitter) fitCluster(c *ir.Cluster) (*ir.Cluster, []snapshot.Diagnostic)
 }
 
 // fitChain converts a filter chain if the Envoy is older than 1.40.
-func (e *Emitter) fitChain(m *listenerv3.FilterChain, f *fieldErrors) {
+func (e *Emitter) fitChain(m *listenerv3.FilterChain, f *checks.Errors) {
 	if e.older(40) {
 		fitHTTPFilters(m, f)
 	}
 }
 
 // fitHTTPFilters converts compressors, attribution and the filters of guards for an Envoy before 1.40. It reports whether that changes anything.
-func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
+func fitHTTPFilters(m *listenerv3.FilterChain, f *checks.Errors) (changed bool) {
 	for _, filter := range m.GetFilters() {
 		var manager hcmv3.HttpConnectionManager
 		if filter.GetTypedConfig().UnmarshalTo(&manager) != nil {
 			continue // TCP
 		}
 		fit, scope := fitAttribution(&manager), scopeIDOf(&manager)
-		fit = addOlderFilters(&manager) || fit
+		fit = guards.AddOlderFilters(&manager) || fit
 		for i, h := range manager.HttpFilters {
-			if x := fitGuardFilter(h, scope); x != nil {
+			if x := guards.FitGuardFilter(h, scope); x != nil {
 				manager.HttpFilters[i], fit = x, true
 			}
 			fit = fitCompressor(h, f) || fit
 		}
 		if fit {
-			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("filters", &manager)}
+			filter.ConfigType = &listenerv3.Filter_TypedConfig{TypedConfig: f.Pack("filters", &manager)}
 			changed = true
 		}
 	}
@@ -87,7 +90,7 @@ func fitHTTPFilters(m *listenerv3.FilterChain, f *fieldErrors) (changed bool) {
 }
 
 // fitCompressor converts the filter if it is a compressor, and reports whether that changes it.
-func fitCompressor(h *hcmv3.HttpFilter, f *fieldErrors) (changed bool) {
+func fitCompressor(h *hcmv3.HttpFilter, f *checks.Errors) (changed bool) {
 	var c compressorv3.Compressor
 	if !h.GetTypedConfig().MessageIs(&c) || h.GetTypedConfig().UnmarshalTo(&c) != nil {
 		return false
@@ -105,7 +108,7 @@ func fitCompressor(h *hcmv3.HttpFilter, f *fieldErrors) (changed bool) {
 		}
 		common.ContentTypeMatcher = nil
 	}
-	h.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: f.pack("http_filters."+h.Name, &c)}
+	h.ConfigType = &hcmv3.HttpFilter_TypedConfig{TypedConfig: f.Pack("http_filters."+h.Name, &c)}
 	return true
 }
 
@@ -120,20 +123,20 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 	histories := map[string]*chainHistory{}
 	return func(r *ir.Resource) (*ir.Resource, string) {
 		switch {
-		case r.Type == ir.TypeCluster && hasRepeatedField(r.Value, fieldHealthChecks):
+		case r.Type == ir.TypeCluster && wire.HasRepeatedField(r.Value, fieldHealthChecks):
 			var m clusterv3.Cluster
 			if proto.Unmarshal(r.Value, &m) != nil {
 				break
 			}
-			checks := len(m.HealthChecks)
+			count := len(m.HealthChecks)
 			m.HealthChecks = m.HealthChecks[:1]
 			m.HealthChecks[0].Name = "" // also new in 1.40
-			return withMessage(r, &m), fmt.Sprintf("%s uses only the first of its %d health_checks: Envoy 1.%d supports one per cluster; multiple checks require 1.40",
-				unitName("cluster", r.Name), checks, n)
+			return wire.WithMessage(r, &m), fmt.Sprintf("%s uses only the first of its %d health_checks: Envoy 1.%d supports one per cluster; multiple checks require 1.40",
+				checks.UnitName("cluster", r.Name), count, n)
 		case r.Type == ir.TypeRouteConfig:
-			return fitRoutes(r, n)
+			return guards.FitRoutes(r, n)
 		case r.Type == ir.TypeExtension:
-			return fitSlot(r), ""
+			return guards.FitSlot(r), ""
 		case r.Type == ir.TypeListener:
 			var m listenerv3.Listener
 			if proto.Unmarshal(r.Value, &m) != nil {
@@ -143,45 +146,14 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 				histories[r.Name] = &chainHistory{}
 			}
 			changed := histories[r.Name].drainAfterMoves(&m)
-			var f fieldErrors
+			var f checks.Errors
 			for _, chain := range append(slices.Clone(m.FilterChains), m.DefaultFilterChain) {
 				changed = fitHTTPFilters(chain, &f) || changed
 			}
 			if changed && len(f) == 0 {
-				return withMessage(r, &m), ""
+				return wire.WithMessage(r, &m), ""
 			}
 		}
 		return r, ""
 	}
-}
-
-// withMessage returns a copy of the resource with m as its content.
-func withMessage(r *ir.Resource, m proto.Message) *ir.Resource {
-	value, err := deterministic.Marshal(m)
-	if err != nil {
-		return r // cannot happen for a decoded message
-	}
-	fit := *r
-	fit.Value, fit.Version = value, version(contentHash(value))
-	return &fit
-}
-
-// hasRepeatedField reports whether a marshalled message has a field more than once.
-func hasRepeatedField(message []byte, field protowire.Number) bool {
-	times := 0
-	for len(message) > 0 {
-		number, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			break
-		}
-		if number == field {
-			times++
-		}
-		size := protowire.ConsumeFieldValue(number, kind, message[n:])
-		if size < 0 {
-			break
-		}
-		message = message[n+size:]
-	}
-	return times > 1
 }

@@ -12,6 +12,8 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wasmoutput"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -36,7 +38,7 @@ func TestOlderEnvoys(t *testing.T) {
 	for version, lacks := range map[string]bool{"": false, "1.40.0": false, "1.41.2": false, "2.0.0": false, "1.39.3": true, "1.36.4": true, "1.36.2.post1": true} {
 		out := NewEmitter(Options{Version: version}).Emit(prog)
 		told := slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool {
-			return d.Code == TooOld && d.Severity == snapshot.Warning && strings.Contains(d.Message, "1.40")
+			return d.Code == checks.TooOld && d.Severity == snapshot.Warning && strings.Contains(d.Message, "1.40")
 		})
 		var cluster clusterv3.Cluster
 		for _, r := range out.Resources[ir.TypeCluster] {
@@ -93,7 +95,7 @@ func TestOlderEnvoys(t *testing.T) {
 			for i, r := range list {
 				got, text := fit(r)
 				want := out.Resources[kind][i]
-				a, b := rewritable[kind](), rewritable[kind]()
+				a, b := wasmoutput.Rewritable[kind](), wasmoutput.Rewritable[kind]()
 				if proto.Unmarshal(got.Value, a) != nil || proto.Unmarshal(want.Value, b) != nil || !proto.Equal(a, b) {
 					t.Errorf("Envoy %s: %s %s is %v, emitted for it %v", version, kind, r.Name, a, b)
 				}
@@ -110,7 +112,7 @@ func TestOlderEnvoys(t *testing.T) {
 
 func mustRead(t *testing.T, r *ir.Resource) proto.Message {
 	t.Helper()
-	m := rewritable[r.Type]()
+	m := wasmoutput.Rewritable[r.Type]()
 	if err := proto.Unmarshal(r.Value, m); err != nil {
 		t.Fatal(err)
 	}

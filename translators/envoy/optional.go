@@ -8,6 +8,9 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -32,7 +35,7 @@ func isOptional(x *ir.Filter) bool {
 // part alone, in the same round as the chains that contain it.
 type cachedOptional struct {
 	id          uint64
-	errs        fieldErrors
+	errs        checks.Errors
 	diagnostics []snapshot.Diagnostic
 }
 
@@ -70,15 +73,15 @@ func hasOwnLogs(s *ir.HTTPSettings) bool {
 }
 
 // encodeOptional encodes a validation unit that holds only the part. Access logs are wrapped in a listener on an ephemeral port.
-func (e *Emitter) encodeOptional(part any, f *fieldErrors) (kind ir.UnitKind, value []byte) {
+func (e *Emitter) encodeOptional(part any, f *checks.Errors) (kind ir.UnitKind, value []byte) {
 	switch part := part.(type) {
 	case *ir.Filter:
 		if m := filterMessage(part, e.clusters.usable.has, f); m != nil && len(*f) == 0 {
-			return ir.UnitExtension, f.marshal("", &corev3.TypedExtensionConfig{Name: part.Name, TypedConfig: httpFilter(part.Name, m, f).GetTypedConfig()})
+			return ir.UnitExtension, f.Marshal("", &corev3.TypedExtensionConfig{Name: part.Name, TypedConfig: build.HTTPFilter(part.Name, m, f).GetTypedConfig()})
 		}
 	case *ir.HTTPSettings:
 		if logs := accessLogs(part.AccessLogs, e.clusters.usable.has, f); len(*f) == 0 {
-			return ir.UnitListener, f.marshal("", &listenerv3.Listener{Name: "chancery/access-log", Address: address("127.0.0.1", 0), AccessLog: logs})
+			return ir.UnitListener, f.Marshal("", &listenerv3.Listener{Name: "chancery/access-log", Address: address("127.0.0.1", 0), AccessLog: logs})
 		}
 	}
 	return "", nil
@@ -94,12 +97,12 @@ func (e *Emitter) validateOptional(part any, what, name string, origins []ir.Ori
 		u = &cachedOptional{}
 		e.chains.optional[part] = u
 		if kind, value := e.encodeOptional(part, &u.errs); value != nil && len(u.errs) == 0 {
-			u.id = e.validation.submit(kind, name, value, contentHash(value), origins, &u.errs)
+			u.id = e.validation.submit(kind, name, value, wire.Hash(value), origins, &u.errs)
 		}
 	} else {
 		u.errs = nil
 		e.validation.addRejection(u.id, &u.errs)
 	}
-	u.diagnostics = u.errs.diagnostics(unitName(what, name), effectOmitted, origins)
+	u.diagnostics = u.errs.Diagnostics(checks.UnitName(what, name), checks.EffectOmitted, origins)
 	return u.diagnostics
 }

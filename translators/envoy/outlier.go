@@ -4,6 +4,7 @@ import (
 	clusterv3 "github.com/envoyproxy/go-control-plane/envoy/config/cluster/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -17,10 +18,10 @@ func outlierDetection(o *ir.OutlierDetection) *clusterv3.OutlierDetection {
 		out.MaxEjectionPercent = wrapperspb.UInt32(o.MaxEjectionPercent)
 	}
 	if o.IntervalMillis != 0 {
-		out.Interval = millis(o.IntervalMillis)
+		out.Interval = build.Millis(o.IntervalMillis)
 	}
 	if o.BaseEjectionMillis != 0 {
-		out.BaseEjectionTime = millis(o.BaseEjectionMillis)
+		out.BaseEjectionTime = build.Millis(o.BaseEjectionMillis)
 	}
 	return out
 }

@@ -10,6 +10,7 @@ import (
 	heapv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/resource_monitors/fixed_heap/v3"
 	"google.golang.org/protobuf/types/known/durationpb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -26,11 +27,11 @@ func limitLoad(out *bootstrapv3.Bootstrap, b *ir.Bootstrap) error {
 	if b.MaxConnections == 0 && b.MaxHeapBytes == 0 {
 		return nil
 	}
-	var f fieldErrors
+	var f checks.Errors
 	m := &overloadv3.OverloadManager{RefreshInterval: durationpb.New(250 * time.Millisecond)}
-	monitor := func(name string, config validated) {
+	monitor := func(name string, config checks.Validated) {
 		m.ResourceMonitors = append(m.ResourceMonitors, &overloadv3.ResourceMonitor{
-			Name: name, ConfigType: &overloadv3.ResourceMonitor_TypedConfig{TypedConfig: f.pack(name, config)}})
+			Name: name, ConfigType: &overloadv3.ResourceMonitor_TypedConfig{TypedConfig: f.Pack(name, config)}})
 	}
 	if b.MaxConnections != 0 {
 		monitor("envoy.resource_monitors.global_downstream_max_connections", &connectionsv3.DownstreamConnectionsConfig{MaxActiveDownstreamConnections: b.MaxConnections})
@@ -47,7 +48,7 @@ func limitLoad(out *bootstrapv3.Bootstrap, b *ir.Bootstrap) error {
 		}
 	}
 	if len(f) > 0 {
-		return fmt.Errorf("bootstrap: %s: %s", f[0].path, f[0].message)
+		return fmt.Errorf("bootstrap: %s: %s", f[0].Path, f[0].Message)
 	}
 	out.OverloadManager, out.Admin.IgnoreGlobalConnLimit = m, true
 	for _, l := range out.StaticResources.Listeners {

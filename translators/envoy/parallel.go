@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/internal/parallel"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -13,7 +14,7 @@ import (
 // inParallel is parallel.Chunks with a copy of the Emitter for each chunk. work must not write to the maps that the copies share.
 func inParallel[T any](e *Emitter, nodes []T, work func(worker *Emitter, chunk []T) (commit func())) {
 	template := *e
-	template.units, template.validation.pending, template.encoding = Units{}, nil, encoding{}
+	template.units, template.validation.pending, template.encoding = Units{}, nil, encode.Writer{}
 	e.validation.pending = slices.Grow(e.validation.pending, len(nodes))
 	parallel.Chunks(nodes, func(chunk []T) func() {
 		worker := template

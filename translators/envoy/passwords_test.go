@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -19,13 +21,13 @@ func TestSaltedHashesGoOnlyToTheVerifier(t *testing.T) {
 	} {
 		prog := featureProgram(featureRoute(t, "login", `{"basicAuth": {"users": {"name": "file", "key": "k"}}}`))
 		prog.Secrets = append(prog.Secrets, &ir.Secret{Name: ref.ID(), Data: map[string][]byte{"k": []byte(file)}})
-		set := new(Credentials).Inline(emit(t, prog).Resources)
+		set := new(guards.Credentials).Inline(emit(t, prog).Resources)
 		if got := PasswordFiles(set)[ref.ID()]; got != want {
 			t.Errorf("%q: the verifier gets %q, want %q", file, got, want)
 		}
-		for _, list := range withoutPasswordFiles(set) {
+		for _, list := range guards.WithoutPasswordFiles(set) {
 			for _, r := range list {
-				if bytes.Contains(r.Value, []byte(salted)) || bytes.Contains(r.Value, []byte(passwordFilePrefix)) {
+				if bytes.Contains(r.Value, []byte(salted)) || bytes.Contains(r.Value, []byte(guards.PasswordFilePrefix)) {
 					t.Errorf("%q: %s has the hash or subscribes to its file", file, r.Name)
 				}
 			}
@@ -35,13 +37,13 @@ func TestSaltedHashesGoOnlyToTheVerifier(t *testing.T) {
 
 func TestNoRouteReachesTheVerifier(t *testing.T) {
 	direct := featureRoute(t, "direct", "")
-	direct.Forward = forward(verifierCluster)
-	prog := featureProgram(direct, featureRoute(t, "guard", `{"externalAuth": {"service": {"cluster": "`+verifierCluster+`", "grpc": true}}}`))
+	direct.Forward = forward(checks.VerifierCluster)
+	prog := featureProgram(direct, featureRoute(t, "guard", `{"externalAuth": {"service": {"cluster": "`+checks.VerifierCluster+`", "grpc": true}}}`))
 	namesake := *prog.Clusters[0]
-	namesake.Name = verifierCluster
+	namesake.Name = checks.VerifierCluster
 	prog.Clusters = append(prog.Clusters, &namesake)
 	out := NewEmitter(Options{}).Emit(prog)
-	reserved := slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == codeReserved })
+	reserved := slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == checks.CodeReserved })
 	if closed := closedRoutes(t, out.Resources[ir.TypeRouteConfig][0]); !reserved || closed != "direct guard" {
 		t.Errorf("closed routes: %q; diagnostics: %v", closed, out.Diagnostics)
 	}

@@ -7,11 +7,14 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // protocolOptions builds the HTTP options of a cluster, or returns nil if all have Envoy's defaults.
-func protocolOptions(c *ir.Cluster, f *fieldErrors) *anypb.Any {
+func protocolOptions(c *ir.Cluster, f *checks.Errors) *anypb.Any {
 	hasLimits := c.IdleTimeoutMillis != nil || c.MaxConnectionMillis != nil || c.MaxResponseHeadersKB != 0
 	if !c.HTTP2 && c.HTTPVersion == "" && !c.ForwardAuth && !hasLimits && len(c.HeaderCase) == 0 {
 		return nil
@@ -23,22 +26,22 @@ func protocolOptions(c *ir.Cluster, f *fieldErrors) *anypb.Any {
 			common.MaxResponseHeadersKb = wrapperspb.UInt32(c.MaxResponseHeadersKB)
 		}
 		if c.IdleTimeoutMillis != nil {
-			common.IdleTimeout = timeout("typed_extension_protocol_options.common_http_protocol_options.idle_timeout", *c.IdleTimeoutMillis, f)
+			common.IdleTimeout = build.Timeout("typed_extension_protocol_options.common_http_protocol_options.idle_timeout", *c.IdleTimeoutMillis, f)
 		}
 		// 0 means no limit, as in Emissary. Envoy would drain each connection as soon as it opens.
 		if c.MaxConnectionMillis != nil && *c.MaxConnectionMillis != 0 {
-			common.MaxConnectionDuration = timeout("typed_extension_protocol_options.common_http_protocol_options.max_connection_duration", *c.MaxConnectionMillis, f)
+			common.MaxConnectionDuration = build.Timeout("typed_extension_protocol_options.common_http_protocol_options.max_connection_duration", *c.MaxConnectionMillis, f)
 		}
 		out.CommonHttpProtocolOptions = common
 	}
 	if c.ForwardAuth {
-		out.HttpFilters = forwardAuthFilters(f)
+		out.HttpFilters = guards.ForwardAuthFilters(f)
 	}
 	setHTTPVersion(out, c, f)
-	return f.pack("typed_extension_protocol_options", out)
+	return f.Pack("typed_extension_protocol_options", out)
 }
 
-func setHTTPVersion(out *upstreamv3.HttpProtocolOptions, c *ir.Cluster, f *fieldErrors) {
+func setHTTPVersion(out *upstreamv3.HttpProtocolOptions, c *ir.Cluster, f *checks.Errors) {
 	http1, http2 := &corev3.Http1ProtocolOptions{}, &corev3.Http2ProtocolOptions{}
 	if len(c.HeaderCase) > 0 {
 		http1.HeaderKeyFormat = preserveCase(f)
@@ -57,14 +60,14 @@ func setHTTPVersion(out *upstreamv3.HttpProtocolOptions, c *ir.Cluster, f *field
 		both := &upstreamv3.HttpProtocolOptions_AutoHttpConfig{HttpProtocolOptions: http1, Http2ProtocolOptions: http2}
 		out.UpstreamProtocolOptions = &upstreamv3.HttpProtocolOptions_AutoConfig{AutoConfig: both}
 	default:
-		f.add(codeValue, "typed_extension_protocol_options", "the HTTP version %q must be client, or with TLS negotiated", c.HTTPVersion)
+		f.Add(checks.CodeValue, "typed_extension_protocol_options", "the HTTP version %q must be client, or with TLS negotiated", c.HTTPVersion)
 	}
 }
 
 // preserveCase preserves the case of header names. Envoy cannot override the case of individual headers.
-func preserveCase(f *fieldErrors) *corev3.Http1ProtocolOptions_HeaderKeyFormat {
+func preserveCase(f *checks.Errors) *corev3.Http1ProtocolOptions_HeaderKeyFormat {
 	return &corev3.Http1ProtocolOptions_HeaderKeyFormat{HeaderFormat: &corev3.Http1ProtocolOptions_HeaderKeyFormat_StatefulFormatter{
 		StatefulFormatter: &corev3.TypedExtensionConfig{
-			Name: "preserve_case", TypedConfig: f.pack("header_key_format", &preservev3.PreserveCaseFormatterConfig{}),
+			Name: "preserve_case", TypedConfig: f.Pack("header_key_format", &preservev3.PreserveCaseFormatterConfig{}),
 		}}}
 }

@@ -7,10 +7,11 @@ import (
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Envoy selects a request's filters by its first route. A route enables checkFilter and the CORS filter by configuring them, so other routes
+// Envoy selects a request's filters by its first route. A route enables guards.CheckFilter and the CORS filter by configuring them, so other routes
 // do not pay for them. But if a filter can change the route, a request could reach a guarded route without them.
 
 // keepsRoute lists the installation's filters that never change a request's route.
@@ -21,17 +22,17 @@ var keepsRoute = []string{
 
 // mayReroute reports whether a filter can change the route of an unguarded request, as the AuthService, a script or a Wasm module's filter can.
 func mayReroute(x *hcmv3.HttpFilter) bool {
-	isRouteFeature := guardFilters()[x.Name] != nil || strings.HasPrefix(x.Name, routeCompressorPrefix)
+	isRouteFeature := guards.FixedFilters()[x.Name] != nil || strings.HasPrefix(x.Name, routeCompressorPrefix)
 	return !isRouteFeature && !slices.Contains(keepsRoute, x.Name)
 }
 
-// followReroutes enables checkFilter and the CORS filter for all requests if another filter can change their route.
+// followReroutes enables guards.CheckFilter and the CORS filter for all requests if another filter can change their route.
 func followReroutes(filters []*hcmv3.HttpFilter) {
 	if !slices.ContainsFunc(filters, mayReroute) {
 		return
 	}
 	for i, x := range filters {
-		if x.Name == checkFilter || x.Name == ir.FilterCORS {
+		if x.Name == guards.CheckFilter || x.Name == ir.FilterCORS {
 			filters[i] = proto.CloneOf(x)
 			filters[i].Disabled = false
 		}

@@ -7,19 +7,22 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 func TestFiltersThatEveryRequestRuns(t *testing.T) {
 	plain := []string{traversalFilterName, routerFilter}
-	rerouting := []string{traversalFilterName, ir.FilterCORS, ir.FilterLua, checkFilter, routerFilter}
+	rerouting := []string{traversalFilterName, ir.FilterCORS, ir.FilterLua, guards.CheckFilter, routerFilter}
 	script := &ir.Filter{Name: ir.FilterLua, Config: &ir.Lua{Script: "function envoy_on_request(handle) end"}}
-	build := func(filters ...*ir.Filter) []*hcmv3.HttpFilter {
-		return httpFilters(filters, &ir.HTTPSettings{}, nil, nil, new(fieldErrors))
+	create := func(filters ...*ir.Filter) []*hcmv3.HttpFilter {
+		return httpFilters(filters, &ir.HTTPSettings{}, nil, nil, new(checks.Errors))
 	}
-	extended := build()
+	extended := create()
 	extended = slices.Insert(extended, len(extended)-2, &hcmv3.HttpFilter{Name: ir.FilterLua})
-	config := packValid(&hcmv3.HttpConnectionManager{HttpFilters: extended})
+	config := build.Pack(&hcmv3.HttpConnectionManager{HttpFilters: extended})
 	completeChain(&listenerv3.FilterChain{Filters: []*listenerv3.Filter{{ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: config}}}})
 	completed := &hcmv3.HttpConnectionManager{}
 	if err := config.UnmarshalTo(completed); err != nil {
@@ -29,8 +32,8 @@ func TestFiltersThatEveryRequestRuns(t *testing.T) {
 		filters []*hcmv3.HttpFilter
 		want    []string
 	}{
-		"a script": {build(script), rerouting}, "a Wasm module's script": {completed.HttpFilters, rerouting},
-		"no filter": {build(), plain}, "CORS": {build(&ir.Filter{Name: ir.FilterCORS}), plain},
+		"a script": {create(script), rerouting}, "a Wasm module's script": {completed.HttpFilters, rerouting},
+		"no filter": {create(), plain}, "CORS": {create(&ir.Filter{Name: ir.FilterCORS}), plain},
 	} {
 		var got []string
 		for _, x := range tt.filters {

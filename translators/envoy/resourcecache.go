@@ -5,6 +5,8 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -44,7 +46,7 @@ func (w *nameSet) update(name string, present bool) {
 	} else {
 		delete(w.names, name)
 	}
-	w.recent[w.generation%uint64(len(w.recent))] = contentHash([]byte(name))
+	w.recent[w.generation%uint64(len(w.recent))] = wire.Hash([]byte(name))
 	w.generation++
 }
 
@@ -150,9 +152,9 @@ func (s *resourceCache[S]) remove(u *cachedResource[S]) {
 func (s *resourceCache[S]) duplicate(u *cachedResource[S], later *S) *cachedResource[S] {
 	c := *u
 	c.src = nil
-	f := fieldErrors{}
-	f.add(codeDuplicate, "name", "another resource with this name takes precedence")
-	c.diagnostics = append(slices.Clone(u.diagnostics), f.diagnostics(unitName(s.kind, u.name), effectOmitted, s.origins(later))...)
+	f := checks.Errors{}
+	f.Add(checks.CodeDuplicate, "name", "another resource with this name takes precedence")
+	c.diagnostics = append(slices.Clone(u.diagnostics), f.Diagnostics(checks.UnitName(s.kind, u.name), checks.EffectOmitted, s.origins(later))...)
 	return &c
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -112,7 +114,7 @@ func (e *Emitter) affected(l *routeList) bool {
 
 func clusterHashes(units []*cachedRoute) []uint64 {
 	hashes := []uint64{}
-	add := func(name string) { hashes = append(hashes, contentHash([]byte(name))) }
+	add := func(name string) { hashes = append(hashes, wire.Hash([]byte(name))) }
 	for _, u := range units {
 		if to := u.src.Forward; to != nil {
 			for i := range to.Clusters {
@@ -158,10 +160,10 @@ func (e *Emitter) fillList(l, hint *routeList, head, tail int) {
 			l.diagnostics = append(l.diagnostics, p.diagnostics...)
 		}
 	}
-	l.idempotent = countIdempotent(l.src[head : n-tail])
+	l.idempotent = encode.CountIdempotent(l.src[head : n-tail])
 	if hint != nil {
 		m := len(hint.src)
-		l.idempotent += hint.idempotent - countIdempotent(hint.src[head:m-tail])
+		l.idempotent += hint.idempotent - encode.CountIdempotent(hint.src[head:m-tail])
 		copy(l.encoded[n-tail:], hint.encoded[m-tail:])
 		copy(l.hashes[8*(n-tail):], hint.hashes[8*(m-tail):])
 		shift := at - hint.offset(m-tail) // Modulo 2³², as the sums below are.
@@ -172,7 +174,7 @@ func (e *Emitter) fillList(l, hint *routeList, head, tail int) {
 			l.source, l.head, l.tail = hint, head, tail
 		}
 	}
-	l.hash = contentHash(l.hashes)
+	l.hash = wire.Hash(l.hashes)
 	l.defaults = e.hostDefaults(l)
 	e.routeCache.revisions++
 	l.revision = e.routeCache.revisions

@@ -12,20 +12,24 @@ import (
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// encodedRoute is the encoding of one route and its variants. Only underDefaults changes once it is cached.
+// encodedRoute is the encoding of one route and its variants. Only encode.UnderDefaults changes once it is cached.
 type encodedRoute struct {
 	// framed is the route as a field of a virtual host, including tag and length. It is nil if the route is omitted.
 	framed []byte
 	hash   uint64
-	// underDefaults caches the result of framedRoute for a virtual host with defaults.
+	// encode.UnderDefaults caches the result of framedRoute for a virtual host with defaults.
 	underDefaults []byte
 	// hasVariants is set if framed holds variants of the route.
 	hasVariants bool
 	// guards has the guards of each route in framed, or is nil if there are none. framed lacks their shared settings.
-	guards      []*guardSet
+	guards      []*guards.Set
 	diagnostics []snapshot.Diagnostic
 	// usesUnavailable is set if the route refers to the unavailable cluster.
 	usesUnavailable bool
@@ -81,16 +85,16 @@ func (e *Emitter) missingClusters(r *ir.Route) []string {
 func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cachedFeature) *encodedRoute {
 	e.units.Routes++
 	e.sawErrorResponses = e.sawErrorResponses || hasErrorResponses(r)
-	guards, diagnostics, ok := e.routeGuards(r, features)
+	set, diagnostics, ok := e.routeGuards(r, features)
 	p := &encodedRoute{diagnostics: diagnostics}
 	if !ok {
 		return e.buildClosedRoute(r, p, nil)
 	}
 	var own map[string]*anypb.Any
-	if guards != nil {
-		own = guards.own
+	if set != nil {
+		own = set.Own
 	}
-	var f fieldErrors
+	var f checks.Errors
 	targets, mirrors := 0, 0
 	if len(missing) > 0 {
 		for i := range r.Forward.Clusters {
@@ -101,61 +105,50 @@ func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cac
 		for i := range r.Forward.Mirrors {
 			if m := &r.Forward.Mirrors[i]; slices.Contains(missing, m.Cluster) {
 				mirrors++
-				lost := fieldErrors{}
-				lost.add(codeMissing, "route.request_mirror_policies.cluster", "there is no usable cluster %q", m.Cluster)
-				p.diagnostics = append(p.diagnostics, lost.diagnostics(unitName("mirror of route", r.Name), effectOmitted, orElse(m.Origins, r.Origins))...)
+				lost := checks.Errors{}
+				lost.Add(checks.CodeMissing, "route.request_mirror_policies.cluster", "there is no usable cluster %q", m.Cluster)
+				p.diagnostics = append(p.diagnostics, lost.Diagnostics(checks.UnitName("mirror of route", r.Name), checks.EffectOmitted, checks.OrElse(m.Origins, r.Origins))...)
 			}
 		}
 		if lost := len(missing) - mirrors; lost > 0 {
-			gone := fieldErrors{}
+			gone := checks.Errors{}
 			for _, n := range missing[:lost] {
-				gone.add(codeMissing, "route.cluster", "there is no usable cluster %q", n)
+				gone.Add(checks.CodeMissing, "route.cluster", "there is no usable cluster %q", n)
 			}
 			if targets == 0 {
 				return e.buildClosedRoute(r, p, gone)
 			}
 			p.usesUnavailable = true
-			p.diagnostics = append(p.diagnostics, gone.diagnostics(unitName("route", r.Name), "returns 503 for a share of its requests", r.Origins)...)
+			p.diagnostics = append(p.diagnostics, gone.Diagnostics(checks.UnitName("route", r.Name), "returns 503 for a share of its requests", r.Origins)...)
 		}
 	}
 	w := &e.encoding
-	w.reset()
-	start := w.begin(fieldRoutes)
-	w.route(r, func(name string) bool { return !slices.Contains(missing, name) }, e.globalFilters, own, e.bucketsOf(src), &f)
+	w.Reset()
+	start := w.Begin(wire.FieldRoutes)
+	filters := routeFilters(r, e.globalFilters, own, &f)
+	w.Route(r, func(name string) bool { return !slices.Contains(missing, name) }, filters, e.bucketsOf(src), &f)
 	if e.attribution {
-		e.attribute(w, r, e.rejectionsOf(r, features, guards))
+		e.attribute(w, r, e.rejectionsOf(r, features, set))
 	}
-	checkProgramSizes(r, e.maxProgram, &f)
-	w.checkRoute(start, &f)
+	checks.ProgramSizes(r, e.maxProgram, &f)
+	w.CheckRoute(start, &f)
 	if len(r.RequestHeaders.Add) > maxHeaders || len(r.ResponseHeaders.Add) > maxHeaders {
-		f.add(codeRule, "request_headers_to_add", "there are more than %d headers", maxHeaders)
+		f.Add(checks.CodeRule, "request_headers_to_add", "there are more than %d headers", maxHeaders)
 	}
-	w.end(start)
-	p.framed = w.bytes()
-	p.hash = contentHash(fieldValue(p.framed))
+	w.End(start)
+	p.framed = w.Bytes()
+	p.hash = wire.Hash(wire.FieldValue(p.framed))
 	if len(f) == 0 {
-		p.id = e.validation.submit(ir.UnitRoute, r.Name, fieldValue(p.framed), p.hash, r.Origins, &f)
+		p.id = e.validation.submit(ir.UnitRoute, r.Name, wire.FieldValue(p.framed), p.hash, r.Origins, &f)
 	}
 	if len(f) > 0 {
 		p.usesUnavailable = false
 		return e.buildClosedRoute(r, p, f)
 	}
-	if guards != nil {
-		p.guards = []*guardSet{guards}
+	if set != nil {
+		p.guards = []*guards.Set{set}
 	}
 	return p
-}
-
-// checkRoute applies the protobuf validation rules to the route, except to its added headers. headersToAdd has checked those more
-// strictly, and their rules use regular expressions, which are the slowest.
-func (w *encoding) checkRoute(start int, f *fieldErrors) {
-	if !w.mustValidate(f) {
-		return
-	}
-	if m := (&routev3.Route{}); w.decode(start, m, f) {
-		m.RequestHeadersToAdd, m.ResponseHeadersToAdd = nil, nil
-		f.check("", m)
-	}
 }
 
 // maxHeaders is the number of headers that Envoy's protobuf validation rules allow a route to add.
@@ -163,38 +156,31 @@ const maxHeaders = 1000
 
 // buildClosedRoute replaces an invalid route with a 503 response, so that its requests do not fall through to a broader route. If the
 // match itself is invalid, the route is omitted.
-func (e *Emitter) buildClosedRoute(r *ir.Route, p *encodedRoute, reasons fieldErrors) *encodedRoute {
-	var f fieldErrors
+func (e *Emitter) buildClosedRoute(r *ir.Route, p *encodedRoute, reasons checks.Errors) *encodedRoute {
+	var f checks.Errors
 	w := &e.encoding
-	w.reset()
-	start := w.begin(fieldRoutes)
-	w.closedRoute(r, &f)
+	w.Reset()
+	start := w.Begin(wire.FieldRoutes)
+	w.ClosedRoute(r, &f)
 	if e.attribution {
 		e.attribute(w, r, unservable(p.diagnostics, reasons))
 	}
-	checkMatchProgramSizes(&r.Match, e.maxProgram, &f)
-	w.checkRoute(start, &f)
-	w.end(start)
-	p.framed = w.bytes()
-	p.hash = contentHash(fieldValue(p.framed))
+	checks.MatchProgramSizes(&r.Match, e.maxProgram, &f)
+	w.CheckRoute(start, &f)
+	w.End(start)
+	p.framed = w.Bytes()
+	p.hash = wire.Hash(wire.FieldValue(p.framed))
 	p.closed = true
-	effect := effectClosed
+	effect := checks.EffectClosed
 	if len(f) == 0 {
-		p.id = e.validation.submit(ir.UnitRoute, r.Name, fieldValue(p.framed), p.hash, r.Origins, &f)
+		p.id = e.validation.submit(ir.UnitRoute, r.Name, wire.FieldValue(p.framed), p.hash, r.Origins, &f)
 		reasons = append(reasons, f...)
 	}
 	if len(f) > 0 {
-		p.framed, p.hash, effect = nil, 0, effectOmitted
+		p.framed, p.hash, effect = nil, 0, checks.EffectOmitted
 	}
-	p.diagnostics = append(p.diagnostics, reasons.diagnostics(unitName("route", r.Name), effect, r.Origins)...)
+	p.diagnostics = append(p.diagnostics, reasons.Diagnostics(checks.UnitName("route", r.Name), effect, r.Origins)...)
 	return p
-}
-
-func orElse(a, b []ir.Origin) []ir.Origin {
-	if len(a) > 0 {
-		return a
-	}
-	return b
 }
 
 // cachedHost is the cached encoding of one virtual host.
@@ -220,23 +206,23 @@ func (e *Emitter) hostHead(v *ir.VirtualHost, domains []string) *cachedHost {
 	if len(domains) == 0 && len(v.Domains) > 0 {
 		return u // Other virtual hosts have all its domains, which findDomainConflicts has reported.
 	}
-	var f fieldErrors
+	var f checks.Errors
 	m := &routev3.VirtualHost{Name: v.Name, Domains: domains, Metadata: e.hostAttribution(domains)}
 	if v.HTTP3Port != 0 { // RFC 7838; a day, as in Emissary
 		m.ResponseHeadersToAdd = []*corev3.HeaderValueOption{{Header: &corev3.HeaderValue{Key: "alt-svc", Value: fmt.Sprintf(`h3=":%d"; ma=86400`, v.HTTP3Port)},
 			AppendAction: corev3.HeaderValueOption_ADD_IF_ABSENT}}
 	}
-	f.check("", m)
+	f.Check("", m)
 	for _, d := range domains {
-		checkDomain("domains", d, &f)
+		checks.Domain("domains", d, &f)
 	}
-	u.head = f.marshal("", m)
+	u.head = f.Marshal("", m)
 	if len(f) == 0 {
-		u.id = e.validation.submit(ir.UnitHost, v.Name, u.head, contentHash(u.head), v.Origins, &f)
+		u.id = e.validation.submit(ir.UnitHost, v.Name, u.head, wire.Hash(u.head), v.Origins, &f)
 	}
 	if len(f) > 0 {
 		u.head = nil
-		u.diagnostics = f.diagnostics(unitName("virtual host", v.Name), effectOmitted, v.Origins)
+		u.diagnostics = f.Diagnostics(checks.UnitName("virtual host", v.Name), checks.EffectOmitted, v.Origins)
 	}
 	return u
 }
@@ -251,7 +237,7 @@ type configState struct {
 	diagnostics []snapshot.Diagnostic
 	// scopes are those for which the guards were placed.
 	scopes []*scope
-	slots  slotSet
+	slots  guards.SlotSet
 	// rewritten is the last output of an extension, and restored is that with the slots.
 	rewritten, restored *ir.Resource
 }
@@ -284,7 +270,7 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		size += u.size() + 16
 		inherits = inherits || len(u.list.guards().sets) > 0 || u.list.defaults != nil
 		if u.list.idempotent > 0 {
-			headers = retryMarkedRequests
+			headers = encode.RetryMarkedRequests
 		}
 	}
 	now.scopes = e.slots.ofHosts(rc.Name)
@@ -297,41 +283,41 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		return old
 	}
 	e.units.RouteConfigs++
-	var f fieldErrors
+	var f checks.Errors
 	m := &routev3.RouteConfiguration{Name: rc.Name}
-	f.check("", m)
+	f.Check("", m)
 	if rc.Name == "" {
-		f.add(codeValue, "name", "a route configuration must have a name")
+		f.Add(checks.CodeValue, "name", "a route configuration must have a name")
 	}
-	head := f.marshal("", m)
+	head := f.Marshal("", m)
 	m = &routev3.RouteConfiguration{ValidateClusters: wrapperspb.Bool(false), IgnorePortInHostMatching: rc.IgnorePort, RequestHeadersToAdd: headers}
 	if rc.Sources != nil {
 		m.RequestHeadersToRemove = []string{ir.LabelHeader}
 	}
-	tail := f.marshal("", m)
+	tail := f.Marshal("", m)
 	value := make([]byte, 0, len(head)+len(tail)+size)
 	value = append(value, head...)
-	hash := newHashCombiner()
-	hash.add(contentHash(head))
-	hash.add(contentHash(tail))
+	hash := wire.NewHashCombiner()
+	hash.Add(wire.Hash(head))
+	hash.Add(wire.Hash(tail))
 	diagnostics := now.diagnostics
 	for _, h := range now.hosts {
 		diagnostics = append(append(diagnostics, h.diagnostics...), h.list.diagnostics...)
 		if h.head == nil {
 			continue
 		}
-		hash.add(h.hash)
+		hash.Add(h.hash)
 		if inherits {
 			continue
 		}
-		value = protowire.AppendTag(value, fieldVirtualHosts, protowire.BytesType)
+		value = protowire.AppendTag(value, wire.FieldVirtualHosts, protowire.BytesType)
 		value = protowire.AppendVarint(value, uint64(h.size()))
 		value = append(value, h.head...)
 		value = h.list.appendTo(value)
 	}
 	if inherits {
 		value = e.appendInheritingHosts(value, now)
-		hash.add(contentHash(value))
+		hash.Add(wire.Hash(value))
 	}
 	if inherits && rc.Sources != nil {
 		e.fillSharedScopes(rc, now)
@@ -340,10 +326,10 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 	}
 	value = append(value, tail...)
 	if len(f) > 0 {
-		return &cachedResource[ir.RouteConfig]{diagnostics: append(diagnostics, f.diagnostics(unitName("route configuration", rc.Name), effectOmitted, rc.Origins)...)}
+		return &cachedResource[ir.RouteConfig]{diagnostics: append(diagnostics, f.Diagnostics(checks.UnitName("route configuration", rc.Name), checks.EffectOmitted, rc.Origins)...)}
 	}
 	return &cachedResource[ir.RouteConfig]{
-		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: version(hash.sum()), Value: value, Origins: rc.Origins},
+		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: wire.Version(hash.Sum()), Value: value, Origins: rc.Origins},
 		diagnostics: diagnostics,
 	}
 }
@@ -371,10 +357,10 @@ func (e *Emitter) refreshHost(h *cachedHost) {
 		return
 	}
 	e.units.VirtualHosts++
-	hash := newHashCombiner()
-	hash.add(contentHash(h.head))
-	hash.add(h.list.hash)
-	h.listHash, h.hash = h.list.hash, hash.sum()|1
+	hash := wire.NewHashCombiner()
+	hash.Add(wire.Hash(h.head))
+	hash.Add(h.list.hash)
+	h.listHash, h.hash = h.list.hash, hash.Sum()|1
 }
 
 // findDomainConflicts finds duplicate domains, ignoring case. The first virtual host keeps such a domain. The search is skipped if the
@@ -400,9 +386,9 @@ func (s *configState) findDomainConflicts(rc *ir.RouteConfig, prev *configState)
 				s.lostDomains = map[int][]string{}
 			}
 			s.lostDomains[i] = append(s.lostDomains[i], d)
-			var f fieldErrors
-			f.add(codeDomain, "domains", "%q belongs to virtual host %q", d, first.Name)
-			s.diagnostics = append(s.diagnostics, f.diagnostics(unitName("domain of virtual host", v.Name), effectOmitted, v.Origins)...)
+			var f checks.Errors
+			f.Add(checks.CodeDomain, "domains", "%q belongs to virtual host %q", d, first.Name)
+			s.diagnostics = append(s.diagnostics, f.Diagnostics(checks.UnitName("domain of virtual host", v.Name), checks.EffectOmitted, v.Origins)...)
 		}
 	}
 }

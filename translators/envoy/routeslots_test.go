@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -22,7 +23,7 @@ func TestRouteSlots(t *testing.T) {
 		featureRoute(t, "keys", repeat(8, `{"apiKey": {"keys": {"name": "keys"}, "from": [{"header": "x-%d"}]}}`)),
 		featureRoute(t, "logins", repeat(2, `{"oidc": {"authorizationUrl": "https://id.test/", "token": {"cluster": "a"}, "clientId": "c%d", "clientSecret": {"name": "jwks", "key": "k"}}}`)))
 	set := clean(t, emit(t, prog)).Resources
-	emitted, delivered := set[ir.TypeRouteConfig][0], new(Credentials).Inline(set)[ir.TypeRouteConfig][0]
+	emitted, delivered := set[ir.TypeRouteConfig][0], new(guards.Credentials).Inline(set)[ir.TypeRouteConfig][0]
 	if bytes.Contains(delivered.Value, []byte("FilterChainConfigPerRoute")) {
 		t.Error("a built-in guard uses the filter_chain filter")
 	}

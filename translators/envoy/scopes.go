@@ -1,22 +1,15 @@
 package envoy
 
 import (
-	"bytes"
 	"cmp"
 	"maps"
 	"slices"
 	"strings"
-	"sync"
 
-	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
-	compositev3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/composite/v3"
-	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	earlyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/early_header_mutation/header_mutation/v3"
-	"google.golang.org/protobuf/types/known/anypb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -26,7 +19,7 @@ import (
 // scope has the ECDS resources of all filter chains with the same route configuration and label.
 type scope struct {
 	id        string
-	slots     slotSet
+	slots     guards.SlotSet
 	resources []*ir.Resource
 }
 
@@ -61,7 +54,9 @@ func (s *slotState) ofChain(c *ir.FilterChain) *scope {
 
 func scopeName(c *ir.HTTPChain) string { return cmp.Or(c.Label, c.RouteConfig) }
 
-func scopeID(label, routeConfig string) string { return cmp.Or(label, shortHash(routeConfig)[:16]) }
+func scopeID(label, routeConfig string) string {
+	return cmp.Or(label, guards.ShortHash(routeConfig)[:16])
+}
 
 // scopeIDOf returns the ID of the scope of an encoded connection manager.
 func scopeIDOf(m *hcmv3.HttpConnectionManager) string {
@@ -115,12 +110,12 @@ func (s *slotState) update(p *ir.Program) {
 func compareScopes(a, b *scope) int { return strings.Compare(a.id, b.id) }
 
 // fillScopes replaces the slots of the scopes.
-func (e *Emitter) fillScopes(slots slotSet, scopes ...*scope) {
+func (e *Emitter) fillScopes(slots guards.SlotSet, scopes ...*scope) {
 	for _, s := range scopes {
 		if s.slots == slots {
 			continue
 		}
-		if s.login() != slots[slotLogin] {
+		if s.login() != slots[guards.SlotLogin] {
 			e.routes.usable.generation++ // Chains are checked again.
 		}
 		s.slots, s.resources = slots, nil
@@ -129,11 +124,11 @@ func (e *Emitter) fillScopes(slots slotSet, scopes ...*scope) {
 }
 
 // login returns the slot that is part of the listener, or nil if it is empty. s may be nil.
-func (s *scope) login() *slot {
+func (s *scope) login() *guards.Slot {
 	if s == nil {
 		return nil
 	}
-	return s.slots[slotLogin]
+	return s.slots[guards.SlotLogin]
 }
 
 // resources returns the ECDS resources of all scopes, sorted by name, and the secrets of their confidential filters.
@@ -145,16 +140,7 @@ func (s *slotState) resources() (extensions, secrets []*ir.Resource) {
 	s.extensions, s.secrets, s.stale = make([]*ir.Resource, 0, len(s.extensions)), nil, false
 	for _, x := range scopes {
 		s.extensions = append(s.extensions, x.extensions()...)
-		for _, content := range x.slots {
-			if content == nil {
-				continue
-			}
-			for _, filter := range content.filters {
-				if filter.secret != nil {
-					s.secrets = append(s.secrets, filter.secret)
-				}
-			}
-		}
+		s.secrets = append(s.secrets, x.slots.Secrets()...)
 	}
 	if len(scopes) > 0 {
 		s.extensions = append(s.extensions, routeResponseSlot(s.errorResponses))
@@ -162,51 +148,10 @@ func (s *slotState) resources() (extensions, secrets []*ir.Resource) {
 	return s.extensions, s.secrets
 }
 
-// resourceName returns the name of the slot's ECDS resource in the scope with that ID.
-func (id slotID) resourceName(scope string) string { return slotPrefix + scope + "/" + id.String() }
-
 // extensions returns the ECDS resources of all slots, sorted by name.
 func (s *scope) extensions() []*ir.Resource {
-	if s.resources != nil {
-		return s.resources
-	}
-	for _, name := range sortedKeys(dynamicSlots) {
-		id := dynamicSlots[name]
-		x := cmp.Or(s.slots[id], &slot{config: emptySlot()})
-		r := extension(id.resourceName(s.id), x.config)
-		r.Origins = x.origins
-		s.resources = append(s.resources, r)
+	if s.resources == nil {
+		s.resources = s.slots.Extensions(s.id)
 	}
 	return s.resources
 }
-
-// extension returns an ECDS resource.
-func extension(name string, config *anypb.Any) *ir.Resource {
-	w := encoding{b: make([]byte, 0, len(name)+len(config.TypeUrl)+len(config.Value)+2*fieldOverhead)}
-	w.text(fieldExtensionName, name)
-	at := w.begin(fieldExtensionConfig)
-	w.b = appendFramed(appendFramed(w.b, fieldAnyType, []byte(config.TypeUrl)), fieldAnyValue, config.Value)
-	w.end(at)
-	return &ir.Resource{Type: ir.TypeExtension, Name: name, Version: version(contentHash(w.b)), Value: w.b}
-}
-
-// emptySlot denies every request. No route enables it.
-var emptySlot = sync.OnceValue(func() *anypb.Any {
-	return withMatcher(&rbacv3.RBAC{Rules: &configv3.RBAC{}}, &xdsmatcherv3.Matcher{})
-})
-
-// slotLoader returns a filter that looks an ECDS resource up when a request reaches it. Envoy creates a plain ECDS filter when the
-// request starts, and crashes if a composite filter is replaced before the request gets there.
-func slotLoader(resource string) *anypb.Any {
-	source := &corev3.ExtensionConfigSource{ConfigSource: warmingADS, TypeUrls: []string{emptySlot().TypeUrl}}
-	load := &compositev3.ExecuteFilterAction{DynamicConfig: &compositev3.DynamicConfig{Name: resource, ConfigDiscovery: source}}
-	return withMatcher(&compositev3.Composite{}, &xdsmatcherv3.Matcher{OnNoMatch: matchAction(load)})
-}
-
-// hasSlotLoader reports whether a listener reads its slots from ECDS.
-func hasSlotLoader(listener *ir.Resource) bool {
-	return bytes.Contains(listener.Value, []byte(slotPrefix)) && !bytes.Contains(listener.Value, tableSlotFilter())
-}
-
-// tableSlotFilter is the encoding of a listener's slot for Envoy 1.40.
-var tableSlotFilter = sync.OnceValue(func() []byte { return new(fieldErrors).marshal("", guardFilters()[slotJWT.filterName()]) })

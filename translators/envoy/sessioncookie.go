@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -47,7 +48,7 @@ func pinSessionBackend(r *ir.Route) []*ir.Route {
 		if target.Weight == 0 {
 			continue
 		}
-		id := shortHash(session.Cookie, target.Cluster)[:16]
+		id := guards.ShortHash(session.Cookie, target.Cluster)[:16]
 		pinned := variant(r, ir.ValueMatch{Name: "cookie", Kind: ir.ValueRegex, Value: ".*=" + id + ".*"})
 		pinned.Forward = new(*r.Forward)
 		pinned.Forward.Clusters = []ir.WeightedCluster{target}

@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -12,14 +13,14 @@ func (e *Emitter) fillSharedScopes(config *ir.RouteConfig, state *configState) {
 	for domain, label := range config.Labels {
 		byDomain[domain] = e.slots.scopes[label]
 	}
-	content := make(map[*scope]*slotContent, len(state.scopes))
+	content := make(map[*scope]*guards.SlotContent, len(state.scopes))
 	for _, s := range state.scopes {
-		content[s] = &slotContent{}
+		content[s] = &guards.SlotContent{}
 	}
-	add := func(set *guardSet, domains ...string) {
+	add := func(set *guards.Set, domains ...string) {
 		for _, domain := range domains {
 			if c := content[hostname.Lookup(byDomain, domain)]; c != nil {
-				c.add(set.entries)
+				c.Add(set)
 			}
 		}
 	}
@@ -28,17 +29,17 @@ func (e *Emitter) fillSharedScopes(config *ir.RouteConfig, state *configState) {
 		for i, p := range h.list.encoded {
 			for _, set := range p.guards {
 				switch domain := h.list.src[i].Match.Domain; {
-				case set == nil || everywhere[set.key]:
+				case set == nil || everywhere[set.Key]:
 				case domain != "":
 					add(set, domain)
 				default:
 					add(set, h.src.Domains...)
-					everywhere[set.key] = true
+					everywhere[set.Key] = true
 				}
 			}
 		}
 	}
 	for s, c := range content {
-		e.fillScopes(c.encode(s.slots), s)
+		e.fillScopes(c.Encode(s.slots), s)
 	}
 }

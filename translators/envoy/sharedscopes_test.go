@@ -19,6 +19,8 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/internal/layout"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -81,7 +83,7 @@ func TestSharedRouteConfigKeepsTenantsApart(t *testing.T) {
 func withRDS(t *testing.T, static []byte, routes *ir.Resource) []byte {
 	file := filepath.Join(t.TempDir(), "routes.pb")
 	response := &discoveryv3.DiscoveryResponse{Resources: []*anypb.Any{{TypeUrl: routes.Type, Value: routes.Value}}}
-	if err := os.WriteFile(file, new(fieldErrors).marshal("", response), 0o600); err != nil {
+	if err := os.WriteFile(file, new(checks.Errors).Marshal("", response), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	source := &corev3.ConfigSource{ConfigSourceSpecifier: &corev3.ConfigSource_PathConfigSource{PathConfigSource: &corev3.PathConfigSource{Path: file}}}
@@ -122,7 +124,7 @@ func TestSharedRouteConfigOnEnvoy(t *testing.T) {
 			}
 			otherHost := 200 // A slot in a listener has buckets for each filter chain.
 			if overRDS {
-				routes := new(Credentials).Inline(set)[ir.TypeRouteConfig][0]
+				routes := new(guards.Credentials).Inline(set)[ir.TypeRouteConfig][0]
 				if fit := Fit(version); fit != nil {
 					routes, _ = fit(routes)
 				} else {

@@ -8,6 +8,7 @@ import (
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	"google.golang.org/protobuf/encoding/protojson"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -36,7 +37,7 @@ func TestMergeSlot(t *testing.T) {
 			"xdsMatcher": {"matcherTree": {"exactMatchMap": {"map": {`+strings.Join(entries, ",")+`}}}}}}`), m); err != nil {
 			t.Fatal(err)
 		}
-		return withMessage(&ir.Resource{Type: ir.TypeExtension, Name: "slot"}, m)
+		return wire.WithMessage(&ir.Resource{Type: ir.TypeExtension, Name: "slot"}, m)
 	}
 	for name, tt := range map[string]struct {
 		old, new, want *ir.Resource

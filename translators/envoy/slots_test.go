@@ -22,6 +22,9 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -63,7 +66,7 @@ func TestGuardsDoNotDependOnEarlierEdits(t *testing.T) {
 			routes[tenant] = tenantRoute(t, tenant, tenant, limitGuard(step%7+1)+","+strings.Replace(jwtGuard, `"a"`, fmt.Sprintf(`"%d"`, step%9), 1))
 			delete(routes, fmt.Sprint("tenant-", random.IntN(150)))
 			var list []*ir.Route
-			for _, name := range sortedKeys(routes) {
+			for _, name := range wire.SortedKeys(routes) {
 				list = append(list, routes[name])
 			}
 			warm := clean(t, e.Emit(featureProgram(list...))).Resources
@@ -126,7 +129,7 @@ func hostProgram(lists ...[]*ir.Route) *ir.Program {
 
 func TestInheritedGuardsAreConfiguredOnce(t *testing.T) {
 	ranges := `{"addresses": {"deny": [` + strings.Repeat(`{"prefix": "192.0.2.0", "bits": 24}, `, 100) + `{"prefix": "198.51.100.0", "bits": 24}]}}`
-	guards := featureRoute(t, "guards", ranges+","+keyGuard+","+jwtGuard).Features
+	features := featureRoute(t, "guards", ranges+","+keyGuard+","+jwtGuard).Features
 	var lists [][]*ir.Route
 	for host := range 30 {
 		var routes []*ir.Route
@@ -136,12 +139,12 @@ func TestInheritedGuardsAreConfiguredOnce(t *testing.T) {
 			if host == 3 || i == 3 {
 				own = `{"addresses": {"allow": [{"prefix": "10.0.0.0", "bits": 8}]}}`
 			}
-			routes = append(routes, featureRoute(t, strconv.Itoa(i), own).WithFeatures(guards...))
+			routes = append(routes, featureRoute(t, strconv.Itoa(i), own).WithFeatures(features...))
 		}
 		lists = append(lists, routes)
 	}
 	var all string
-	for _, list := range withoutUnusedSlots(new(Credentials).Inline(clean(t, emit(t, hostProgram(lists...))).Resources)) {
+	for _, list := range withoutUnusedSlots(new(guards.Credentials).Inline(clean(t, emit(t, hostProgram(lists...))).Resources)) {
 		for _, r := range list {
 			all += string(r.Value)
 		}
@@ -222,8 +225,8 @@ func TestRouteFailsClosedIfItsSlotLacksTheGuard(t *testing.T) {
 			set, before := NewEmitter(Options{Version: version}).Emit(prog).Resources, NewEmitter(Options{Version: version}).Emit(old).Resources
 			set[ir.TypeExtension], set[ir.TypeSecret] = before[ir.TypeExtension], before[ir.TypeSecret]
 			set[ir.TypeRouteConfig] = ir.Replace(set[ir.TypeRouteConfig], func(r *ir.Resource) *ir.Resource {
-				return editTableSlots(r, func(id slotID, _ *anypb.Any) *anypb.Any {
-					return tableOf(t, before, r.Name).TypedPerFilterConfig[id.filterName()]
+				return guards.EditTableSlots(r, func(id guards.SlotID, _ *anypb.Any) *anypb.Any {
+					return tableOf(t, before, r.Name).TypedPerFilterConfig[id.FilterName()]
 				})
 			})
 			return set
@@ -254,12 +257,12 @@ func TestRouteFailsClosedIfItsSlotHasNoConfiguration(t *testing.T) {
 		unconfigure = func(value any) {
 			list, _ := value.([]any)
 			object, _ := value.(map[string]any)
-			if name, _ := object["name"].(string); strings.HasPrefix(name, slotPrefix) {
+			if name, _ := object["name"].(string); strings.HasPrefix(name, guards.SlotPrefix) {
 				source := map[string]any{"path_config_source": map[string]any{"path": empty}}
 				clear(object)
 				object["name"], object["disabled"] = name, true
-				loader, _ := protojson.Marshal(slotLoader(name))
-				ads, _ := protojson.Marshal(warmingADS)
+				loader, _ := protojson.Marshal(guards.SlotLoader(name))
+				ads, _ := protojson.Marshal(build.WarmingADS)
 				file, _ := json.Marshal(source)
 				object["typed_config"] = json.RawMessage(bytes.Replace(loader, ads, file, 1))
 				return

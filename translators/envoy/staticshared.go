@@ -10,6 +10,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -48,11 +49,11 @@ func (configs sharedConfigs) partOf(r *ir.Resource, label string) (*ir.Resource,
 	if misdirected != nil {
 		addOtherLabels(misdirected, own, configs[r.Name].VirtualHosts)
 	}
-	value, err := withoutFields(r.Value, 0, fieldVirtualHosts)
+	value, err := wire.WithoutFields(r.Value, 0, wire.FieldVirtualHosts)
 	if err != nil {
 		return nil, err
 	}
-	value, err = deterministic.MarshalAppend(value, &routev3.RouteConfiguration{VirtualHosts: hosts})
+	value, err = wire.Deterministic.MarshalAppend(value, &routev3.RouteConfiguration{VirtualHosts: hosts})
 	return &ir.Resource{Name: r.Name, Value: value}, err
 }
 

@@ -8,6 +8,8 @@ import (
 	networkrbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/rbac/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -16,7 +18,7 @@ var allAddresses = []netip.Prefix{netip.MustParsePrefix("0.0.0.0/0"), netip.Must
 // guardStream adds the IP lists of a TCP chain. An RBAC filter decides only when the client sends data, and by then the TCP proxy has
 // forwarded the backend's greeting, such as an SSH banner. So the chain also matches only the allowed clients. Protobuf merges that
 // match with the one in chainHeader, and Envoy tries no chain of a wider server name for the other clients.
-func guardStream(out *listenerv3.FilterChain, features []*ir.Feature, f *fieldErrors) {
+func guardStream(out *listenerv3.FilterChain, features []*ir.Feature, f *checks.Errors) {
 	if len(features) == 0 {
 		return
 	}
@@ -25,11 +27,11 @@ func guardStream(out *listenerv3.FilterChain, features []*ir.Feature, f *fieldEr
 		_, config := x.Config()
 		rules, ok := config.(*ir.AddressRules)
 		if !ok {
-			f.add(codeValue, "filters", "a feature of a TCP chain must be a list of address ranges")
+			f.Add(checks.CodeValue, "filters", "a feature of a TCP chain must be a list of address ranges")
 			continue
 		}
-		filter := f.pack("filters", &networkrbacv3.RBAC{StatPrefix: "addresses", Rules: addressRules(rules, f).Rules})
-		out.Filters = append(out.Filters, &listenerv3.Filter{Name: addressFilter, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: filter}})
+		filter := f.Pack("filters", &networkrbacv3.RBAC{StatPrefix: "addresses", Rules: guards.AddressRules(rules, f).Rules})
+		out.Filters = append(out.Filters, &listenerv3.Filter{Name: guards.AddressFilter, ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: filter}})
 		rejected = append(rejected, prefixesOf(rules.Deny)...)
 		if len(rules.Allow) > 0 {
 			rejected = append(rejected, subtractRanges(allAddresses, prefixesOf(rules.Allow))...)
@@ -58,7 +60,7 @@ func needsSourceMatch(parts chainParts) bool {
 
 func prefixesOf(ranges []ir.AddressRange) (out []netip.Prefix) {
 	for _, r := range ranges {
-		address, _ := netip.ParseAddr(r.Prefix) // addressRules reports an invalid range
+		address, _ := netip.ParseAddr(r.Prefix) // guards.AddressRules reports an invalid range
 		out = append(out, netip.PrefixFrom(address, int(r.Bits)))
 	}
 	return out

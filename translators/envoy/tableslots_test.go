@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -50,12 +51,12 @@ func tableOf(t *testing.T, set ir.ResourceSet, name string) *routev3.RouteConfig
 
 // withSlotsInTables gives a static configuration its slots as they are served to Envoy 1.40.
 func withSlotsInTables(t *testing.T, static []byte, set ir.ResourceSet) []byte {
-	set = new(Credentials).Inline(set)
+	set = new(guards.Credentials).Inline(set)
 	return editManagers(t, static, func(m *hcmv3.HttpConnectionManager) {
 		for i, x := range m.HttpFilters {
-			if _, isSlot := dynamicSlots[x.Name]; isSlot {
+			if _, isSlot := guards.DynamicSlots[x.Name]; isSlot {
 				routes := m.GetRouteConfig()
-				m.HttpFilters[i], routes.TypedPerFilterConfig = guardFilters()[x.Name], tableOf(t, set, routes.Name).TypedPerFilterConfig
+				m.HttpFilters[i], routes.TypedPerFilterConfig = guards.FixedFilters()[x.Name], tableOf(t, set, routes.Name).TypedPerFilterConfig
 			}
 		}
 	})
@@ -75,7 +76,7 @@ func TestNewestEnvoyRunsSlotsForTheOldest(t *testing.T) {
 		if !olderListener {
 			config = withSlotsInTables(t, config, older())
 		}
-		config = withRDS(t, config, new(Credentials).Inline(older())[ir.TypeRouteConfig][0])
+		config = withRDS(t, config, new(guards.Credentials).Inline(older())[ir.TypeRouteConfig][0])
 		runBinary(t, testenv.Envoy(t), config, prog.Bootstrap.ReadyPort, "Inline match tree is provided")
 		if got := keyStatuses(t, prog.Listeners[0].Port); got != "401 200" {
 			t.Errorf("older listener %t: got %s", olderListener, got)
@@ -121,9 +122,9 @@ func TestRouteFailsClosedOnListenerOfAnotherRelease(t *testing.T) {
 	prog := featureProgram(featureRoute(t, "key", keyGuard))
 	config := staticFeatures(t, prog, func() ir.ResourceSet { return emit(t, prog).Resources })
 	config = editManagers(t, config, func(m *hcmv3.HttpConnectionManager) {
-		m.HttpFilters = slices.DeleteFunc(m.HttpFilters, func(x *hcmv3.HttpFilter) bool { return strings.HasPrefix(x.Name, slotPrefix) })
+		m.HttpFilters = slices.DeleteFunc(m.HttpFilters, func(x *hcmv3.HttpFilter) bool { return strings.HasPrefix(x.Name, guards.SlotPrefix) })
 		for _, x := range m.HttpFilters {
-			if x.Name == markFilter {
+			if x.Name == guards.MarkFilter {
 				x.Name = "chancery.mark" // as in 0.3.0
 			}
 		}

@@ -4,16 +4,18 @@ import (
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
 	tcpv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/tcp_proxy/v3"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // tcpProxy builds the TCP proxy filter. The unavailable cluster replaces a missing target, so that its share of the connections is
 // closed.
-func tcpProxy(c *ir.TCPChain, present func(string) bool, f *fieldErrors) *listenerv3.Filter {
+func tcpProxy(c *ir.TCPChain, present func(string) bool, f *checks.Errors) *listenerv3.Filter {
 	m := &tcpv3.TcpProxy{StatPrefix: c.StatPrefix}
-	checkWeights("tcp_proxy.weighted_clusters", c.Clusters, f)
+	checks.Weights("tcp_proxy.weighted_clusters", c.Clusters, f)
 	if len(c.Clusters) == 1 {
-		m.ClusterSpecifier = &tcpv3.TcpProxy_Cluster{Cluster: orUnavailable(c.Clusters[0].Cluster, present)}
+		m.ClusterSpecifier = &tcpv3.TcpProxy_Cluster{Cluster: build.OrUnavailable(c.Clusters[0].Cluster, present)}
 	} else {
 		split := &tcpv3.TcpProxy_WeightedCluster{}
 		for i := range c.Clusters {
@@ -21,14 +23,14 @@ func tcpProxy(c *ir.TCPChain, present func(string) bool, f *fieldErrors) *listen
 				continue // Envoy requires a weight of at least 1.
 			}
 			split.Clusters = append(split.Clusters, &tcpv3.TcpProxy_WeightedCluster_ClusterWeight{
-				Name: orUnavailable(c.Clusters[i].Cluster, present), Weight: c.Clusters[i].Weight,
+				Name: build.OrUnavailable(c.Clusters[i].Cluster, present), Weight: c.Clusters[i].Weight,
 			})
 		}
 		m.ClusterSpecifier = &tcpv3.TcpProxy_WeightedClusters{WeightedClusters: split}
 	}
 	if c.IdleTimeoutMillis != nil {
-		m.IdleTimeout = timeout("tcp_proxy.idle_timeout", *c.IdleTimeoutMillis, f)
+		m.IdleTimeout = build.Timeout("tcp_proxy.idle_timeout", *c.IdleTimeoutMillis, f)
 	}
 	m.AccessLog = accessLogs(c.AccessLogs, present, f)
-	return &listenerv3.Filter{Name: "envoy.filters.network.tcp_proxy", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: f.pack("tcp_proxy", m)}}
+	return &listenerv3.Filter{Name: "envoy.filters.network.tcp_proxy", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: f.Pack("tcp_proxy", m)}}
 }

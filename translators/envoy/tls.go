@@ -12,31 +12,10 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-// overADS returns a new config source for the ADS stream.
-func overADS() *corev3.ConfigSource {
-	return &corev3.ConfigSource{
-		ConfigSourceSpecifier: &corev3.ConfigSource_Ads{Ads: &corev3.AggregatedConfigSource{}},
-		ResourceApiVersion:    corev3.ApiVersion_V3,
-	}
-}
-
-// ads is a shared overADS, for messages that are only marshalled and never returned to callers.
-var ads = overADS()
-
-// warmingADS is like ads, for the routes and slots of a listener. After the timeout, Envoy replaces the serving listener with one
-// that lacks them. The default of 15 s is too short for thousands of new filter chains, because each slot takes a request.
-var warmingADS = func() *corev3.ConfigSource {
-	source := overADS()
-	source.InitialFetchTimeout = millis(5 * 60_000)
-	return source
-}()
-
-func sdsSecret(name string) *tlsv3.SdsSecretConfig {
-	return &tlsv3.SdsSecretConfig{Name: name, SdsConfig: ads}
-}
 
 var tlsVersions = map[string]tlsv3.TlsParameters_TlsProtocol{
 	"":    tlsv3.TlsParameters_TLS_AUTO,
@@ -47,16 +26,16 @@ var tlsVersions = map[string]tlsv3.TlsParameters_TlsProtocol{
 }
 
 // tlsParameters builds the settings common to upstream and downstream TLS, or returns nil if all have Envoy's defaults.
-func tlsParameters(p *ir.TLSParams, f *fieldErrors) *tlsv3.TlsParameters {
+func tlsParameters(p *ir.TLSParams, f *checks.Errors) *tlsv3.TlsParameters {
 	lowest, known := tlsVersions[p.MinVersion]
 	if !known {
-		f.add(codeValue, "tls_params.tls_minimum_protocol_version", "%q must be one of 1.0, 1.1, 1.2, 1.3", p.MinVersion)
+		f.Add(checks.CodeValue, "tls_params.tls_minimum_protocol_version", "%q must be one of 1.0, 1.1, 1.2, 1.3", p.MinVersion)
 	}
 	highest, known := tlsVersions[p.MaxVersion]
 	if !known {
-		f.add(codeValue, "tls_params.tls_maximum_protocol_version", "%q must be one of 1.0, 1.1, 1.2, 1.3", p.MaxVersion)
+		f.Add(checks.CodeValue, "tls_params.tls_maximum_protocol_version", "%q must be one of 1.0, 1.1, 1.2, 1.3", p.MaxVersion)
 	}
-	checkTLSRange("tls_params", lowest, highest, f)
+	checks.TLSRange("tls_params", lowest, highest, f)
 	if lowest == 0 && highest == 0 && len(p.CipherSuites) == 0 && len(p.Curves) == 0 {
 		return nil
 	}
@@ -66,47 +45,33 @@ func tlsParameters(p *ir.TLSParams, f *fieldErrors) *tlsv3.TlsParameters {
 	}
 }
 
-// checkTLSRange rejects a minimum version above the maximum. Envoy's default minimum is 1.2 (Envoy docs: TlsParameters).
-func checkTLSRange(path string, lowest, highest tlsv3.TlsParameters_TlsProtocol, f *fieldErrors) {
-	if lowest == tlsv3.TlsParameters_TLS_AUTO {
-		lowest = tlsv3.TlsParameters_TLSv1_2
-	}
-	if highest != tlsv3.TlsParameters_TLS_AUTO && lowest > highest {
-		f.add(codeTLSVersions, path, "the minimum %s is above the maximum %s", tlsNames[lowest], tlsNames[highest])
-	}
-}
-
-var tlsNames = map[tlsv3.TlsParameters_TlsProtocol]string{
-	tlsv3.TlsParameters_TLSv1_0: "1.0", tlsv3.TlsParameters_TLSv1_1: "1.1", tlsv3.TlsParameters_TLSv1_2: "1.2", tlsv3.TlsParameters_TLSv1_3: "1.3",
-}
-
 // downstreamTLS builds the transport socket that terminates TLS. QUIC wraps the same context in another message.
-func downstreamTLS(t *ir.DownstreamTLS, quic bool, f *fieldErrors) *corev3.TransportSocket {
+func downstreamTLS(t *ir.DownstreamTLS, quic bool, f *checks.Errors) *corev3.TransportSocket {
 	common := &tlsv3.CommonTlsContext{TlsParams: tlsParameters(&t.Params, f), AlpnProtocols: t.Params.ALPN}
 	for _, c := range t.Certificates {
-		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, sdsSecret(c))
+		common.TlsCertificateSdsSecretConfigs = append(common.TlsCertificateSdsSecretConfigs, build.SDSSecret(c))
 	}
 	if len(t.Certificates) == 0 {
-		f.add(codeMissing, "transport_socket.common_tls_context", "no certificate is specified")
+		f.Add(checks.CodeMissing, "transport_socket.common_tls_context", "no certificate is specified")
 	}
 	switch {
 	case t.Validation != "" && t.AcceptUntrusted:
 		common.ValidationContextType = combinedValidation(&tlsv3.CertificateValidationContext{TrustChainVerification: tlsv3.CertificateValidationContext_ACCEPT_UNTRUSTED}, t.Validation)
 	case t.Validation != "":
-		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: sdsSecret(t.Validation)}
+		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: build.SDSSecret(t.Validation)}
 	}
 	context := &tlsv3.DownstreamTlsContext{CommonTlsContext: common}
 	if t.RequireClientCertificate {
 		context.RequireClientCertificate = wrapperspb.Bool(true)
 	}
 	if quic {
-		return socket("envoy.transport_sockets.quic", f.pack("transport_socket", &quicv3.QuicDownstreamTransport{DownstreamTlsContext: context}))
+		return socket("envoy.transport_sockets.quic", f.Pack("transport_socket", &quicv3.QuicDownstreamTransport{DownstreamTlsContext: context}))
 	}
-	return socket("envoy.transport_sockets.tls", f.pack("transport_socket", context))
+	return socket("envoy.transport_sockets.tls", f.Pack("transport_socket", context))
 }
 
 // upstreamTLS builds the transport socket that originates TLS.
-func upstreamTLS(t *ir.UpstreamTLS, f *fieldErrors) *corev3.TransportSocket {
+func upstreamTLS(t *ir.UpstreamTLS, f *checks.Errors) *corev3.TransportSocket {
 	// As a client, Envoy defaults to at most TLS 1.2, with X25519 and P-256 only.
 	params := t.Params
 	params.MaxVersion = cmp.Or(params.MaxVersion, "1.3")
@@ -115,11 +80,11 @@ func upstreamTLS(t *ir.UpstreamTLS, f *fieldErrors) *corev3.TransportSocket {
 	}
 	common := &tlsv3.CommonTlsContext{TlsParams: tlsParameters(&params, f), AlpnProtocols: t.Params.ALPN}
 	if t.Certificate != "" {
-		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{sdsSecret(t.Certificate)}
+		common.TlsCertificateSdsSecretConfigs = []*tlsv3.SdsSecretConfig{build.SDSSecret(t.Certificate)}
 	}
 	switch {
 	case t.Validation == "" && len(t.VerifySAN) > 0:
-		f.add(codeValue, "transport_socket.common_tls_context", "verifying the names in the server's certificate requires CA certificates")
+		f.Add(checks.CodeValue, "transport_socket.common_tls_context", "verifying the names in the server's certificate requires CA certificates")
 	case len(t.VerifySAN) > 0:
 		rules := &tlsv3.CertificateValidationContext{}
 		for _, n := range t.VerifySAN {
@@ -136,16 +101,16 @@ func upstreamTLS(t *ir.UpstreamTLS, f *fieldErrors) *corev3.TransportSocket {
 		}
 		common.ValidationContextType = combinedValidation(rules, t.Validation)
 	case t.Validation != "":
-		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: sdsSecret(t.Validation)}
+		common.ValidationContextType = &tlsv3.CommonTlsContext_ValidationContextSdsSecretConfig{ValidationContextSdsSecretConfig: build.SDSSecret(t.Validation)}
 	}
-	return socket("envoy.transport_sockets.tls", f.pack("transport_socket", &tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: t.SNI}))
+	return socket("envoy.transport_sockets.tls", f.Pack("transport_socket", &tlsv3.UpstreamTlsContext{CommonTlsContext: common, Sni: t.SNI}))
 }
 
 // combinedValidation combines validation rules with the CA certificates of a secret.
 func combinedValidation(rules *tlsv3.CertificateValidationContext, secret string) *tlsv3.CommonTlsContext_CombinedValidationContext {
 	return &tlsv3.CommonTlsContext_CombinedValidationContext{
 		CombinedValidationContext: &tlsv3.CommonTlsContext_CombinedCertificateValidationContext{
-			DefaultValidationContext: rules, ValidationContextSdsSecretConfig: sdsSecret(secret),
+			DefaultValidationContext: rules, ValidationContextSdsSecretConfig: build.SDSSecret(secret),
 		}}
 }
 

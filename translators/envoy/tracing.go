@@ -8,12 +8,13 @@ import (
 	typev3 "github.com/envoyproxy/go-control-plane/envoy/type/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // tracing builds the tracing configuration of a connection manager, including the provider. A provider in the bootstrap would require
 // a restart for each change.
-func tracing(t *ir.Tracing, f *fieldErrors) *hcmv3.HttpConnectionManager_Tracing {
+func tracing(t *ir.Tracing, f *checks.Errors) *hcmv3.HttpConnectionManager_Tracing {
 	out := &hcmv3.HttpConnectionManager_Tracing{
 		ClientSampling: percent(t.Client), RandomSampling: percent(t.Random), OverallSampling: percent(t.Overall),
 		SpawnUpstreamSpan: wrapperspb.Bool(true),
@@ -27,7 +28,7 @@ func tracing(t *ir.Tracing, f *fieldErrors) *hcmv3.HttpConnectionManager_Tracing
 		case "HTTP_PROTO":
 			version = tracev3.ZipkinConfig_HTTP_PROTO
 		default:
-			f.add(codeValue, "tracing.provider.collector_endpoint_version", "%q must be one of HTTP_JSON, HTTP_PROTO", t.EndpointVersion)
+			f.Add(checks.CodeValue, "tracing.provider.collector_endpoint_version", "%q must be one of HTTP_JSON, HTTP_PROTO", t.EndpointVersion)
 		}
 		c := &tracev3.ZipkinConfig{
 			CollectorCluster: t.Cluster, CollectorEndpoint: t.Endpoint, CollectorEndpointVersion: version,
@@ -36,17 +37,17 @@ func tracing(t *ir.Tracing, f *fieldErrors) *hcmv3.HttpConnectionManager_Tracing
 		if t.SharedSpan != nil {
 			c.SharedSpanContext = wrapperspb.Bool(*t.SharedSpan)
 		}
-		provider.ConfigType = &tracev3.Tracing_Http_TypedConfig{TypedConfig: f.pack("tracing.provider", c)}
+		provider.ConfigType = &tracev3.Tracing_Http_TypedConfig{TypedConfig: f.Pack("tracing.provider", c)}
 	case "datadog":
-		provider.ConfigType = &tracev3.Tracing_Http_TypedConfig{TypedConfig: f.pack("tracing.provider",
+		provider.ConfigType = &tracev3.Tracing_Http_TypedConfig{TypedConfig: f.Pack("tracing.provider",
 			&tracev3.DatadogConfig{CollectorCluster: t.Cluster, ServiceName: t.ServiceName, CollectorHostname: t.Hostname})}
 	case "opentelemetry":
-		provider.ConfigType = &tracev3.Tracing_Http_TypedConfig{TypedConfig: f.pack("tracing.provider", &tracev3.OpenTelemetryConfig{
+		provider.ConfigType = &tracev3.Tracing_Http_TypedConfig{TypedConfig: f.Pack("tracing.provider", &tracev3.OpenTelemetryConfig{
 			ServiceName: t.ServiceName,
 			GrpcService: &corev3.GrpcService{TargetSpecifier: &corev3.GrpcService_EnvoyGrpc_{EnvoyGrpc: &corev3.GrpcService_EnvoyGrpc{ClusterName: t.Cluster}}},
 		})}
 	default:
-		f.add(codeValue, "tracing.provider", "%q must be one of zipkin, datadog, opentelemetry", t.Driver)
+		f.Add(checks.CodeValue, "tracing.provider", "%q must be one of zipkin, datadog, opentelemetry", t.Driver)
 	}
 	out.Provider = provider
 	for i := range t.Tags {
@@ -64,7 +65,7 @@ func percent(n *float64) *typev3.Percent {
 	return &typev3.Percent{Value: *n}
 }
 
-func customTag(t *ir.TracingTag, f *fieldErrors) *tagv3.CustomTag {
+func customTag(t *ir.TracingTag, f *checks.Errors) *tagv3.CustomTag {
 	out := &tagv3.CustomTag{Tag: t.Tag}
 	switch t.Kind {
 	case "literal":
@@ -74,7 +75,7 @@ func customTag(t *ir.TracingTag, f *fieldErrors) *tagv3.CustomTag {
 	case "request_header":
 		out.Type = &tagv3.CustomTag_RequestHeader{RequestHeader: &tagv3.CustomTag_Header{Name: t.Source, DefaultValue: t.Value}}
 	default:
-		f.add(codeValue, "tracing.custom_tags", "%q must be one of literal, environment, request_header", t.Kind)
+		f.Add(checks.CodeValue, "tracing.custom_tags", "%q must be one of literal, environment, request_header", t.Kind)
 		return nil
 	}
 	return out

@@ -9,6 +9,8 @@ import (
 	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
 	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 )
 
 // hiddenDotSegment matches a path that still has a dot segment after Envoy has normalized it, because the segment is delimited by
@@ -38,12 +40,12 @@ var traversalFilter = sync.OnceValue(func() *hcmv3.HttpFilter {
 			Principals:  []*configv3.Principal{{Identifier: &configv3.Principal_Any{Any: true}}},
 		}}},
 	}
-	config := withMatcher(rules, skipPlainRequests())
+	config := build.WithMatcher(rules, skipPlainRequests())
 	return &hcmv3.HttpFilter{Name: traversalFilterName, ConfigType: &hcmv3.HttpFilter_TypedConfig{TypedConfig: config}}
 })
 
 // skipPlainRequests saves the cost of the regular expressions for the requests that neither can match.
 func skipPlainRequests() *xdsmatcherv3.Matcher {
-	isPlain := noneOf(headerContains(":path", "%"), headerContains(":path", "/."), headerContains(":authority", ":"))
-	return firstMatch(nil, &fieldMatcher{Predicate: isPlain, OnMatch: skip()}).GetMatcher()
+	isPlain := build.NoneOf(build.HeaderContains(":path", "%"), build.HeaderContains(":path", "/."), build.HeaderContains(":authority", ":"))
+	return build.FirstMatch(nil, &build.FieldMatcher{Predicate: isPlain, OnMatch: build.Skip()}).GetMatcher()
 }

@@ -12,6 +12,8 @@ import (
 	hashingv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/matching/input_matchers/consistent_hashing/v3"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -25,10 +27,10 @@ func proxiesDatagrams(l *ir.Listener) bool {
 
 // datagramListener emits a listener that has a UDP proxy filter and no filter chains.
 func (e *Emitter) datagramListener(l *ir.Listener, old *cachedResource[ir.Listener]) *cachedResource[ir.Listener] {
-	var f fieldErrors
+	var f checks.Errors
 	chain := l.Chains[0]
 	if len(chain.TCP.Features) > 0 {
-		f.add(codeValue, "udp_proxy", "a UDP listener cannot have features")
+		f.Add(checks.CodeValue, "udp_proxy", "a UDP listener cannot have features")
 	}
 	socket := &corev3.UdpSocketConfig{MaxRxDatagramSize: wrapperspb.UInt64(maxDatagramBytes)}
 	proxy := &udpv3.UdpProxyConfig{
@@ -40,28 +42,28 @@ func (e *Emitter) datagramListener(l *ir.Listener, old *cachedResource[ir.Listen
 		proxy.AccessLog = append(proxy.AccessLog, e.connectionLog(chain, "UDP", &f))
 	}
 	if ms := chain.TCP.IdleTimeoutMillis; ms != nil {
-		proxy.IdleTimeout = timeout("udp_proxy.idle_timeout", *ms, &f)
+		proxy.IdleTimeout = build.Timeout("udp_proxy.idle_timeout", *ms, &f)
 	}
 	m := &listenerv3.Listener{
 		Name: l.Name, Address: listenerAddress(l),
 		UdpListenerConfig: &listenerv3.UdpListenerConfig{DownstreamSocketConfig: socket},
 		ListenerFilters:   []*listenerv3.ListenerFilter{listenerFilter("envoy.filters.udp_listener.udp_proxy", proxy, &f)},
 	}
-	f.check("", m)
-	value := f.marshal("", m)
+	f.Check("", m)
+	value := f.Marshal("", m)
 	if len(f) == 0 && old != nil && old.src == l && old.resource != nil && bytes.Equal(old.resource.Value, value) && !e.validation.isRejected(old.id) {
 		return old
 	}
 	e.units.Listeners++
-	return newCachedResource[ir.Listener](e, ir.TypeListener, ir.UnitListener, l.Name, value, sortOrigins(l.Origins, chain.Origins), f)
+	return newCachedResource[ir.Listener](e, ir.TypeListener, ir.UnitListener, l.Name, value, checks.SortOrigins(l.Origins, chain.Origins), f)
 }
 
 // datagramMatcher selects a cluster by weight. The UDP proxy has no weighted clusters, so each target gets a range of the
 // hash of the source port. That also keeps a session on one cluster.
-func datagramMatcher(targets []ir.WeightedCluster, present func(string) bool, f *fieldErrors) *xdsmatcherv3.Matcher {
-	checkWeights("udp_proxy.matcher", targets, f)
-	extension := func(name string, config validated) *xdscorev3.TypedExtensionConfig {
-		return &xdscorev3.TypedExtensionConfig{Name: name, TypedConfig: f.pack("udp_proxy.matcher", config)}
+func datagramMatcher(targets []ir.WeightedCluster, present func(string) bool, f *checks.Errors) *xdsmatcherv3.Matcher {
+	checks.Weights("udp_proxy.matcher", targets, f)
+	extension := func(name string, config checks.Validated) *xdscorev3.TypedExtensionConfig {
+		return &xdscorev3.TypedExtensionConfig{Name: name, TypedConfig: f.Pack("udp_proxy.matcher", config)}
 	}
 	var total uint32
 	for i := range targets {
@@ -71,7 +73,7 @@ func datagramMatcher(targets []ir.WeightedCluster, present func(string) bool, f 
 	threshold := total
 	for i := range targets {
 		route := &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{
-			Action: extension("route", &udpv3.Route{Cluster: orUnavailable(targets[i].Cluster, present)}),
+			Action: extension("route", &udpv3.Route{Cluster: build.OrUnavailable(targets[i].Cluster, present)}),
 		}}
 		if threshold -= targets[i].Weight; threshold == 0 {
 			matcher.OnNoMatch = route
@@ -90,9 +92,4 @@ func datagramMatcher(targets []ir.WeightedCluster, present func(string) bool, f 
 		matcher.MatcherType = &xdsmatcherv3.Matcher_MatcherList_{MatcherList: ranges}
 	}
 	return matcher
-}
-
-// isConnectionless reports whether a listener uses UDP without QUIC, and therefore has no filter chains.
-func isConnectionless(m *listenerv3.Listener) bool {
-	return m.GetAddress().GetSocketAddress().GetProtocol() == corev3.SocketAddress_UDP && m.GetUdpListenerConfig().GetQuicOptions() == nil
 }

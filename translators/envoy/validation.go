@@ -1,11 +1,8 @@
 package envoy
 
 import (
-	"encoding/binary"
-
-	"github.com/cespare/xxhash/v2"
-	"google.golang.org/protobuf/encoding/protowire"
-
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -43,18 +40,9 @@ func (r *validationState) isRejected(id uint64) bool {
 	return rejected
 }
 
-// unitID combines a unit's kind, its content hash and the hash of its ir.Unit.Frame, which is 0 without a frame.
-func unitID(kind ir.UnitKind, hash, frame uint64) uint64 {
-	var b [24]byte
-	binary.LittleEndian.PutUint64(b[:], xxhash.Sum64String(string(kind)))
-	binary.LittleEndian.PutUint64(b[8:], hash)
-	binary.LittleEndian.PutUint64(b[16:], frame)
-	return contentHash(b[:])
-}
-
 // submit queues a unit for validation and returns its ID. If Envoy has already rejected the unit, it adds that error to f instead.
-func (r *validationState) submit(kind ir.UnitKind, name string, value []byte, hash uint64, origins []ir.Origin, f *fieldErrors) uint64 {
-	id := unitID(kind, hash, 0)
+func (r *validationState) submit(kind ir.UnitKind, name string, value []byte, hash uint64, origins []ir.Origin, f *checks.Errors) uint64 {
+	id := wire.UnitID(kind, hash, 0)
 	if !r.addRejection(id, f) {
 		r.pending = append(r.pending, &ir.Unit{Kind: kind, Name: name, Value: value, Origins: origins, ID: id})
 	}
@@ -62,25 +50,12 @@ func (r *validationState) submit(kind ir.UnitKind, name string, value []byte, ha
 }
 
 // addRejection adds Envoy's error to f if the unit was rejected, and reports whether it was.
-func (r *validationState) addRejection(id uint64, f *fieldErrors) bool {
+func (r *validationState) addRejection(id uint64, f *checks.Errors) bool {
 	text, rejected := r.rejections[id]
 	if rejected {
-		f.add(codeRejected, "", "Envoy reports: %s", text)
+		f.Add(checks.CodeRejected, "", "Envoy reports: %s", text)
 	}
 	return rejected
-}
-
-// fieldValue returns a length-delimited field without its tag and length.
-func fieldValue(framed []byte) []byte {
-	_, _, n := protowire.ConsumeTag(framed)
-	if n < 0 {
-		return nil
-	}
-	value, n := protowire.ConsumeBytes(framed[n:])
-	if n < 0 {
-		return nil
-	}
-	return value
 }
 
 // allOrigins returns the origins of a chain, of its settings and of its filters.
@@ -90,10 +65,10 @@ func allOrigins(c *ir.FilterChain) []ir.Origin {
 	}
 	all := c.Origins
 	if c.HTTP.Settings != nil {
-		all = sortOrigins(all, c.HTTP.Settings.Origins)
+		all = checks.SortOrigins(all, c.HTTP.Settings.Origins)
 	}
 	for _, x := range c.HTTP.Filters {
-		all = sortOrigins(all, x.Origins)
+		all = checks.SortOrigins(all, x.Origins)
 	}
 	return all
 }

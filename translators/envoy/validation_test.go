@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -28,7 +29,7 @@ func TestRefuse(t *testing.T) {
 		second := e.Emit(prog)
 		told := false
 		for _, d := range second.Diagnostics {
-			told = told || d.Code == codeRejected && strings.Contains(d.Message, "Envoy reports: no, thanks") && (len(guilty.Origins) == 0 || slices.Contains(guilty.Origins, d.Object))
+			told = told || d.Code == checks.CodeRejected && strings.Contains(d.Message, "Envoy reports: no, thanks") && (len(guilty.Origins) == 0 || slices.Contains(guilty.Origins, d.Object))
 		}
 		if !told {
 			t.Errorf("%s %q: no diagnostic: %v", u.Kind, u.Name, second.Diagnostics)
@@ -74,11 +75,11 @@ func TestRefuseClosedRoute(t *testing.T) {
 	e.Refuse(map[*ir.Unit]string{find(e.Emit(prog)): "first"})
 	out := e.Emit(prog)
 	e.Refuse(map[*ir.Unit]string{find(out): "second"})
-	if len(out.Changed) != 1 || !strings.Contains(out.Diagnostics[0].Message, effectClosed) {
+	if len(out.Changed) != 1 || !strings.Contains(out.Diagnostics[0].Message, checks.EffectClosed) {
 		t.Errorf("%d units, %v", len(out.Changed), out.Diagnostics)
 	}
 	out = e.Emit(prog)
-	if len(out.Diagnostics) != 2 || !strings.Contains(out.Diagnostics[0].Message, effectOmitted) || strings.Contains(string(out.Resources[ir.TypeRouteConfig][0].Value), "/a/") {
+	if len(out.Diagnostics) != 2 || !strings.Contains(out.Diagnostics[0].Message, checks.EffectOmitted) || strings.Contains(string(out.Resources[ir.TypeRouteConfig][0].Value), "/a/") {
 		t.Errorf("%v", out.Diagnostics)
 	}
 	if len(out.Changed) != 0 {

@@ -3,6 +3,8 @@ package envoy
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -35,7 +37,7 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		return p
 	}
 	var framed [][]byte
-	var guards []*guardSet
+	var sets []*guards.Set
 	for i, route := range list {
 		v := p
 		if route != r {
@@ -44,13 +46,13 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		// The requests of a variant whose only cluster is missing go to the next one.
 		if !v.closed || i == len(list)-1 {
 			if framed = append(framed, v.framed); v.guards != nil {
-				guards = append(guards, v.guards...)
+				sets = append(sets, v.guards...)
 			} else if v.framed != nil {
-				guards = append(guards, nil)
+				sets = append(sets, nil)
 			}
 		}
 	}
-	p.framed, p.guards = slices.Concat(framed...), guards
-	p.hash, p.hasVariants = contentHash(p.framed), true
+	p.framed, p.guards = slices.Concat(framed...), sets
+	p.hash, p.hasVariants = wire.Hash(p.framed), true
 	return p
 }

@@ -8,6 +8,7 @@ import (
 	zstdv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/compression/zstd/compressor/v3"
 	compressorv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/compressor/v3"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -19,7 +20,7 @@ const zstd = "zstd"
 func zstdSetting() *compressorv3.CompressorPerRoute {
 	return &compressorv3.CompressorPerRoute{Override: &compressorv3.CompressorPerRoute_Overrides{Overrides: &compressorv3.CompressorOverrides{
 		ResponseDirectionConfig: &compressorv3.ResponseDirectionOverrides{},
-		CompressorLibrary:       &corev3.TypedExtensionConfig{Name: zstd, TypedConfig: packValid(&zstdv3.Zstd{})},
+		CompressorLibrary:       &corev3.TypedExtensionConfig{Name: zstd, TypedConfig: build.Pack(&zstdv3.Zstd{})},
 	}}}
 }
 

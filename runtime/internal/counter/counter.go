@@ -1,5 +1,5 @@
 // Package counter counts the local rate limits of one Envoy that are longer than a second. Unlike Envoy's buckets, its counts are shared
-// by all listeners and outlive every edit. translators/envoy/counter.go describes the calls.
+// by all listeners and outlive every edit. translators/envoy/internal/guards/counter.go describes the calls.
 package counter
 
 import (

@@ -1,0 +1,86 @@
+package checks
+
+import "github.com/chancery-gateway/chancery/snapshot"
+
+// The diagnostic codes of the back end. Each affects only the route or resource that it is reported for.
+var (
+	CodeRule = snapshot.Invalid.Code("CH-ENVOY-001", "Value violates Envoy's validation rules",
+		"Envoy's protobuf definitions do not allow the value.",
+		"Change the field that the value comes from; the message names Envoy's field and its rule.")
+	CodeMissing = snapshot.Unresolved.Code("CH-ENVOY-002", "Reference to a missing resource",
+		"A referenced cluster, certificate, endpoint set or route configuration does not exist or was rejected.",
+		"Fix the object that defines the resource. Its diagnostic gives the reason.")
+	CodeReserved = snapshot.Invalid.Code("CH-ENVOY-003", "Reserved cluster name",
+		"A cluster has the name of one of the bootstrap's clusters; Envoy would silently ignore it.",
+		"Choose another name.")
+	CodeDomain = snapshot.Conflict.Code("CH-ENVOY-004", "Two virtual hosts claim one domain",
+		"A hostname appears twice in one route configuration. The comparison is case-insensitive.",
+		"Remove one of the claims.")
+	CodeChainMatch = snapshot.Conflict.Code("CH-ENVOY-005", "Two filter chains of a listener match the same connections",
+		"Two hosts or TCP routes use the same server name on one listener.",
+		"Remove one of them or give it another server name.")
+	CodeAddress = snapshot.Conflict.Code("CH-ENVOY-006", "Two listeners use the same address",
+		"Two listeners have the same address, port and transport.",
+		"Give one of them another port.")
+	CodeInspector = snapshot.Invalid.Code("CH-ENVOY-007", "A server name is matched without a TLS inspector",
+		"A filter chain selects by SNI on a listener without a TLS inspector, so it can never match.",
+		"Put TLS into the listener's protocol stack.")
+	CodeTLSVersions = snapshot.Invalid.Code("CH-ENVOY-008", "The TLS versions are contradictory",
+		"The minimum TLS version is above the maximum; Envoy accepts this and rejects every connection.",
+		"Lower the minimum or raise the maximum.")
+	CodeHeaderName = snapshot.Invalid.Code("CH-ENVOY-009", "Invalid header name",
+		"The name is not a valid RFC 9110 token, or Envoy does not allow modifying the header (\":path\", \"host\").",
+		"Use letters, digits and the characters !#$%&'*+-.^_`|~ only.")
+	CodeRetryOn = snapshot.Invalid.Code("CH-ENVOY-010", "The retry condition is unknown",
+		"retry_on contains a condition that Envoy does not support and would silently ignore.",
+		"Use Envoy's conditions, for example \"5xx,connect-failure\".")
+	CodeWeights = snapshot.Invalid.Code("CH-ENVOY-011", "Invalid weights",
+		"All weights of a split are zero, or their sum exceeds 4294967295.",
+		"Give at least one target a weight above zero.")
+	CodeSubstitution = snapshot.Invalid.Code("CH-ENVOY-012", "The substitution names a group that the pattern does not have",
+		"A rewrite refers to \\N, but its regular expression has fewer groups.",
+		"Add the group or lower the number.")
+	CodeRegex = snapshot.Invalid.Code("CH-ENVOY-013", "The regular expression is not valid RE2",
+		"RE2 cannot parse the regular expression, so Envoy would reject it.",
+		"Correct the regular expression; RE2 has no look-around and no back-references.")
+	CodeFilter = snapshot.Invalid.Code("CH-ENVOY-014", "The HTTP filter is unknown",
+		"Chancery cannot generate Envoy configuration for the filter or its per-route settings.",
+		"Remove the filter or update Chancery.")
+	CodeDuplicate = snapshot.Conflict.Code("CH-ENVOY-015", "Duplicate resource name",
+		"Two different IR nodes have the same name. The first is served.",
+		"Give one of them another name.")
+	CodeValue = snapshot.Invalid.Code("CH-ENVOY-016", "The value cannot be expressed in Envoy's configuration",
+		"A field has a value that Envoy has no counterpart for.",
+		"Use one of the values that the message lists.")
+	CodeFormat = snapshot.Invalid.Code("CH-ENVOY-017", "Invalid header value format",
+		"A % begins a command that is never closed; Envoy would reject the whole route configuration.",
+		"Write %% for a literal percent sign, or close the command: %REQ(name)%.")
+	CodeNoChain = snapshot.Unresolved.Code("CH-ENVOY-018", "The listener has no filter chains",
+		"The listener has no filter chain, or each of its chains has been rejected.",
+		"Attach a host or TCP route, or fix the errors of those that are attached.")
+	CodeRejected = snapshot.Invalid.Code("CH-PROOF-010", "Envoy rejected part of the configuration",
+		"The configuration passed Chancery's checks, but the validator rejected it. It was not sent to the serving Envoy.",
+		"Fix the object according to Envoy's error message. Other objects are not affected.")
+	CodeProgram = snapshot.Invalid.Code("CH-ENVOY-019", "The regular expression is too large",
+		"The RE2 program exceeds the size limit, so Envoy would reject the whole route configuration.",
+		"Shorten the regular expression, or raise regex_max_size and restart Envoy, which reads it at startup.")
+	CodeScript = snapshot.Invalid.Code("CH-ENVOY-020", "Lua script can block Envoy while loading",
+		"A Lua script loops or exits outside its functions. Envoy runs that code on its main thread, which could block all configuration updates.",
+		"Move the code into envoy_on_request or envoy_on_response.")
+	CodeFile = snapshot.Invalid.Code("CH-ENVOY-021", "File path is not allowed",
+		"The path refers to a device, a kernel file system or the credentials of the process. Reading it could block Envoy indefinitely.",
+		"Use a regular file, for example on a mounted volume.")
+	CodeCredentials = snapshot.Unresolved.Code("CH-ENVOY-023", "Invalid credentials in a Secret",
+		"A guard refers to a Secret whose content has the wrong format. An invalid user or API key is ignored. Without a valid one, the guarded routes fail closed.",
+		"Correct the Secret. Create password hashes with htpasswd. Each API key must be unique.")
+	_ = snapshot.Notice.Code("CH-ENVOY-024", "Tenants share guard state",
+		"Only version 0.3.0 reports this. There, one tenant's policy edit can reset another's rate limits or fetched keys.",
+		"Upgrade Chancery.")
+	CodeNotSkipped = snapshot.Notice.Code("CH-ENVOY-030", "Listed clients cannot skip authentication",
+		"A route has too many guards or lists for skipAuthenticationFrom to work. The listed clients must authenticate like all others.",
+		"Use the same list in the route's policies, or fewer authentication guards.")
+	// TooOld reports a feature that the Envoy version does not support.
+	TooOld = snapshot.Invalid.Code("CH-ENVOY-022", "Feature requires a newer Envoy",
+		"The Envoy version in use would silently ignore the feature or reject the resource that contains it.",
+		"Upgrade Envoy, or remove the setting.")
+)

@@ -1,0 +1,37 @@
+package encode
+
+import (
+	"slices"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// IsProbe reports whether a route is one of the liveness, readiness and diagnostics routes, which every virtual host has.
+func IsProbe(r *ir.Route) bool {
+	return len(r.Origins) == 1 && r.Origins[0].Kind == "Module" && r.Origins[0].Group == "getambassador.io"
+}
+
+// UnderDefaults converts the encoding of a forwarding route for a virtual host with defaults.
+func UnderDefaults(r *ir.Route, route []byte) []byte {
+	without := func(message []byte, fields ...protowire.Number) []byte {
+		message, _ = wire.WithoutFields(message, 0, fields...) // the back end has encoded it
+		return message
+	}
+	switch {
+	case IsProbe(r) && r.Forward.Retry != nil:
+		return route
+	case IsProbe(r): // An empty retry policy cancels that of the virtual host.
+		return wire.ReplaceFields(route, fieldRouteForward, func(action []byte) []byte {
+			return wire.AppendFramed(slices.Clip(action), fieldActionRetryPolicy, nil)
+		})
+	}
+	route = without(route, fieldRouteRequestHeadersToAdd, fieldRouteRequestHeadersToRemove)
+	w := Writer{Buffer: wire.ReplaceFields(route, fieldRouteForward, func(action []byte) []byte { return without(action, fieldActionRetryPolicy) })}
+	if retriesIdempotent(r) { // On the virtual host, the mark would make Envoy retry probes.
+		w.Trusted(fieldRouteRequestHeadersToAdd, markIdempotent)
+	}
+	return w.Buffer
+}

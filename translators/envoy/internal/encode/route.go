@@ -1,0 +1,106 @@
+package encode
+
+import (
+	"net/http"
+
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// Route appends the fields of a config.route.v3.Route. present reports whether a cluster exists. filters is the typed_per_filter_config.
+func (w *Writer) Route(r *ir.Route, present func(string) bool, filters map[string]*anypb.Any, metadata *corev3.Metadata, f *checks.Errors) {
+	w.routeMatch(fieldRouteMatch, &r.Match, f)
+	if metadata != nil {
+		w.Trusted(FieldRouteMetadata, metadata)
+	}
+	if retriesIdempotent(r) {
+		w.Trusted(fieldRouteRequestHeadersToAdd, markIdempotent)
+	}
+	for _, h := range build.HeadersToAdd("request", r.RequestHeaders.Add, f) {
+		w.Trusted(fieldRouteRequestHeadersToAdd, h)
+	}
+	for _, h := range build.HeadersToAdd("response", r.ResponseHeaders.Add, f) {
+		w.Trusted(fieldRouteResponseHeadersToAdd, h)
+	}
+	for _, n := range build.HeadersToRemove("response", r.ResponseHeaders.Remove, f) {
+		w.explicitText(fieldRouteResponseHeadersToRemove, n)
+	}
+	for _, n := range build.HeadersToRemove("request", r.RequestHeaders.Remove, f) {
+		w.explicitText(fieldRouteRequestHeadersToRemove, n)
+	}
+	for _, name := range wire.SortedKeys(filters) {
+		w.Packed(FieldRouteFilterConfig, name, filters[name])
+	}
+	w.text(fieldRouteName, r.Name)
+	actions := 0
+	if r.Forward != nil {
+		actions++
+		w.routeAction(fieldRouteForward, r.Forward, &r.Match, present, f)
+	}
+	if r.Redirect != nil {
+		actions++
+		w.redirectAction(fieldRouteRedirect, r.Redirect, f)
+	}
+	if r.Direct != nil {
+		actions++
+		w.directResponse(fieldRouteDirectResponse, r.Direct, f)
+	}
+	if actions != 1 {
+		f.Add(checks.CodeValue, "action", "a route must have exactly one action, found %d", actions)
+	}
+}
+
+// directResponse appends a config.route.v3.DirectResponseAction.
+func (w *Writer) directResponse(n protowire.Number, d *ir.DirectResponse, f *checks.Errors) {
+	at := w.Begin(n)
+	w.number(fieldDirectStatus, uint64(d.Status))
+	w.needsValidation = w.needsValidation || d.Status < 200 || d.Status >= 600
+	if d.Body != "" {
+		if len(d.Body) > maxBody {
+			f.Add(checks.CodeValue, "direct_response.body", "the size is %d bytes, and Envoy's limit is %d", len(d.Body), maxBody)
+		}
+		body := w.Begin(fieldDirectBody)
+		w.explicitText(fieldDirectInlineString, d.Body)
+		w.End(body)
+	}
+	w.End(at)
+}
+
+// maxBody is the default of RouteConfiguration.max_direct_response_body_size_bytes.
+const maxBody = 4096
+
+// ClosedRoute appends a route with the same match that responds with 503, so that its requests do not fall through to a broader route.
+func (w *Writer) ClosedRoute(r *ir.Route, f *checks.Errors) {
+	w.routeMatch(fieldRouteMatch, &r.Match, f)
+	w.text(fieldRouteName, r.Name)
+	w.directResponse(fieldRouteDirectResponse, &ir.DirectResponse{Status: http.StatusServiceUnavailable}, f)
+}
+
+// CheckRoute applies the protobuf validation rules to the route, except to its added headers. build.HeadersToAdd has checked those more
+// strictly, and their rules use regular expressions, which are the slowest.
+func (w *Writer) CheckRoute(start int, f *checks.Errors) {
+	if !w.mustValidate(f) {
+		return
+	}
+	if m := (&routev3.Route{}); w.decode(start, m, f) {
+		m.RequestHeadersToAdd, m.ResponseHeadersToAdd = nil, nil
+		f.Check("", m)
+	}
+}
+
+// Extension returns an ECDS resource.
+func Extension(name string, config *anypb.Any) *ir.Resource {
+	w := Writer{Buffer: make([]byte, 0, len(name)+len(config.TypeUrl)+len(config.Value)+2*wire.FieldOverhead)}
+	w.text(fieldExtensionName, name)
+	at := w.Begin(fieldExtensionConfig)
+	w.Buffer = wire.AppendFramed(wire.AppendFramed(w.Buffer, fieldAnyType, []byte(config.TypeUrl)), fieldAnyValue, config.Value)
+	w.End(at)
+	return &ir.Resource{Type: ir.TypeExtension, Name: name, Version: wire.Version(wire.Hash(w.Buffer)), Value: w.Buffer}
+}

@@ -1,0 +1,198 @@
+package guards
+
+import (
+	"cmp"
+	"crypto/hmac"
+	"crypto/sha256"
+	_ "embed"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
+	oauthv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/oauth2/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	"google.golang.org/protobuf/types/known/structpb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func init() { registerFeature(translateOIDC) }
+
+func translateOIDC(b *featureBuilder, c *ir.OIDC) {
+	if u, err := url.Parse(c.AuthorizationURL); err != nil || u.Host == "" {
+		b.invalid("authorizationUrl", "%q is not an absolute URL", c.AuthorizationURL)
+	}
+	path := func(field, value string) *matcherv3.PathMatcher {
+		if !strings.HasPrefix(value, "/") {
+			b.invalid(field, "%q must start with a slash", value)
+		}
+		return &matcherv3.PathMatcher{Rule: &matcherv3.PathMatcher_Path{Path: build.Exactly(value)}}
+	}
+	redirect := cmp.Or(c.RedirectPath, b.PathPrefix+"/oauth2/callback")
+	if c.CookieDomain != "" && !checks.IsToken(c.CookieDomain) {
+		b.invalid("cookieDomain", "%q is not a valid domain", c.CookieDomain)
+	}
+
+	// Routes with the same client share a session. Any other client has different cookie names and a different signing key.
+	client := ShortHash(c.AuthorizationURL, c.Token.URL, c.ClientID, c.ClientSecret, c.CookieSecret, c.AllScopes())
+	if c.CookieDomain != "" {
+		client = ShortHash(client, c.CookieDomain)
+	}
+	key := hmac.New(sha256.New, b.secretValue(*cmp.Or(c.CookieSecret, &c.ClientSecret)))
+	key.Write([]byte(client))
+	secret, suffix := "chancery.oidc/"+client, "-"+client[:8]
+	lax := &oauthv3.CookieConfig{SameSite: oauthv3.CookieConfig_LAX}
+	var passThrough []*routev3.HeaderMatcher
+	if len(c.Bearer) > 0 {
+		passThrough = append(passThrough, headerPrefix("authorization", bearerPrefix))
+	}
+	if b.skip.id != "" {
+		passThrough = append(passThrough, skipLogin(b))
+	}
+	authType := oauthv3.OAuth2Config_URL_ENCODED_BODY
+	if c.ClientSecretBasic {
+		authType = oauthv3.OAuth2Config_BASIC_AUTH
+	}
+	// With bearer tokens, oidcScript forwards the access token, because it must first see whether the client sent a token.
+	forward := c.ForwardAccessToken && len(c.Bearer) == 0
+	b.add(orderLogin, &oauthv3.OAuth2{Config: &oauthv3.OAuth2Config{
+		AuthorizationEndpoint:       normalURL(c.AuthorizationURL),
+		TokenEndpoint:               serviceURI(&c.Token),
+		EndSessionEndpoint:          normalURL(c.EndSessionURL),
+		AuthType:                    authType,
+		AuthScopes:                  c.AllScopes(),
+		RedirectUri:                 "%REQ(x-forwarded-proto)%://%REQ(:authority)%" + strings.ReplaceAll(redirect, "%", "%%"),
+		RedirectPathMatcher:         path("redirectPath", redirect),
+		SignoutPath:                 path("logoutPath", cmp.Or(c.LogoutPath, b.PathPrefix+"/oauth2/logout")),
+		ForwardBearerToken:          forward,
+		PreserveAuthorizationHeader: !forward,
+		PassThroughMatcher:          passThrough,
+		DenyRedirectMatcher:         scriptRequests(),
+		TokenCookieChunking:         &oauthv3.TokenCookieChunking{},
+		DefaultExpiresIn:            build.Millis(time.Hour.Milliseconds()),
+		Credentials: &oauthv3.OAuth2Credentials{
+			ClientId:       c.ClientID,
+			CookieDomain:   c.CookieDomain,
+			TokenSecret:    b.addSecret(secret+"/client", b.secretValue(c.ClientSecret)),
+			TokenFormation: &oauthv3.OAuth2Credentials_HmacSecret{HmacSecret: b.addSecret(secret+"/hmac", key.Sum(nil))},
+			CookieNames: &oauthv3.OAuth2Credentials_CookieNames{
+				BearerToken: "AccessToken" + suffix, IdToken: "IdToken" + suffix, RefreshToken: "RefreshToken" + suffix,
+				OauthHmac: "OauthHMAC" + suffix, OauthExpires: "OauthExpires" + suffix, OauthNonce: "OauthNonce" + suffix, CodeVerifier: "CodeVerifier" + suffix,
+			},
+		},
+		CookieConfigs: &oauthv3.CookieConfigs{
+			BearerTokenCookieConfig: lax, IdTokenCookieConfig: lax, RefreshTokenCookieConfig: lax,
+			OauthHmacCookieConfig: lax, OauthExpiresCookieConfig: lax, OauthNonceCookieConfig: lax, CodeVerifierCookieConfig: lax,
+		},
+	}})
+	addOIDCScript(b, c, suffix)
+	verifyOIDCTokens(b, c, suffix)
+}
+
+// skipLogin returns the matcher for the clients of the login's skip list.
+func skipLogin(b *featureBuilder) *routev3.HeaderMatcher {
+	b.skip.inHeader = true
+	b.identityHeaders = append(b.identityHeaders, skipListsHeader)
+	b.hideHeaders(skipListsHeader)
+	// oidcScript records nothing for a request that has skipped the login, so the header alone admits no client.
+	b.evidence = append(b.evidence, build.HasMetadata(oidcMetadata, []string{b.ID}, build.AnyValue))
+	return &routev3.HeaderMatcher{Name: skipListsHeader, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: build.Containing(b.skip.id)}}
+}
+
+// scriptRequests matches the requests that cannot follow a redirect to a login page. Without a session, they get 401.
+func scriptRequests() []*routev3.HeaderMatcher {
+	notNavigation := headerPrefix("sec-fetch-mode", "navigate")
+	notNavigation.InvertMatch = true // a request without the header does not match
+	return []*routev3.HeaderMatcher{
+		notNavigation, headerPrefix("x-requested-with", "XMLHttpRequest"), headerPrefix("accept", "application/json"),
+		headerPrefix("authorization", bearerPrefix), headerPrefix("content-type", "application/grpc"), headerPrefix("upgrade", "websocket"),
+	}
+}
+
+// headerPrefix ignores case.
+func headerPrefix(name, prefix string) *routev3.HeaderMatcher {
+	value := &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Prefix{Prefix: prefix}, IgnoreCase: true}
+	return &routev3.HeaderMatcher{Name: name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
+}
+
+// oidcScript follows the oauth2 filter, which leaves the decrypted tokens in the Cookie header. It removes the access token, and
+// records in oidcMetadata whether the request has a "session" or a "bearer" token. Envoy's disable_access_token_set_cookie
+// would keep the token from the other routes of the session too.
+//
+//go:embed oidc.lua
+var oidcScript []byte
+
+// logoutScript corrects the redirect to a logout URL that has a query.
+//
+//go:embed oidclogout.lua
+var logoutScript []byte
+
+const oidcMetadata = "chancery.oidc"
+
+func addOIDCScript(b *featureBuilder, c *ir.OIDC, suffix string) {
+	accessToken, attributes := "remove", ""
+	if c.ForwardAccessToken && len(c.Bearer) > 0 {
+		accessToken = "forward"
+	} else if c.ForwardAccessToken {
+		accessToken = "keep"
+	}
+	if c.CookieDomain != "" {
+		attributes = "; domain=" + c.CookieDomain
+	}
+	settings, err := structpb.NewStruct(map[string]any{
+		"id": b.ID, "suffix": suffix, "access_token": accessToken, "bearer": len(c.Bearer) > 0, "id_token": len(c.IDToken) > 0,
+		"cookie_attributes": attributes, "end_session": normalURL(c.EndSessionURL), "skip_list": b.skip.id,
+	})
+	if err != nil {
+		b.invalid("", "%v", err)
+	}
+	add := func(order filterOrder, script []byte) {
+		b.add(order, &luav3.Lua{
+			DefaultSourceCode: build.DataSource(script, ""), SharedVmId: oidcMetadata, FilterContext: settings, ClearRouteCache: wrapperspb.Bool(false),
+		})
+	}
+	switch {
+	case !strings.Contains(c.EndSessionURL, "?"):
+		add(orderLogin, oidcScript)
+	case b.Older:
+		add(orderLogin, slices.Concat(oidcScript, logoutScript))
+	default:
+		// In Envoy 1.40, a slot does not see the response of an earlier filter.
+		add(orderLogin, oidcScript)
+		add(orderBeforeAuth, logoutScript)
+	}
+}
+
+// verifyOIDCTokens checks the ID token of a session, and the token of a request that has skipped the login.
+func verifyOIDCTokens(b *featureBuilder, c *ir.OIDC, suffix string) {
+	tokens := c.Tokens()
+	if len(tokens.Providers) == 0 {
+		return
+	}
+	statPrefix := JWTStatPrefix(tokens)
+	for i := range c.IDToken {
+		tokens.Providers[i].From = []ir.CredentialSource{{Cookie: "IdToken" + suffix}}
+	}
+	accepted := requireJWT(b, tokens, statPrefix)
+	session, bearer := accepted[:len(c.IDToken)], accepted[len(c.IDToken):]
+	if len(session) == 0 {
+		session = bearer
+	}
+	var allowed []*configv3.Principal
+	allow := func(credential string, conditions []*configv3.Principal) {
+		is := build.HasMetadata(oidcMetadata, []string{b.ID}, &matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_StringMatch{StringMatch: build.Exactly(credential)}})
+		for _, condition := range conditions {
+			allowed = append(allowed, build.AllOf([]*configv3.Principal{is, condition}))
+		}
+	}
+	allow("session", session)
+	allow("bearer", bearer)
+	b.requireClaims(allowed...)
+}

@@ -1,0 +1,123 @@
+package guards
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	rbacv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/rbac/v3"
+	"google.golang.org/protobuf/types/known/anypb"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+)
+
+// These are keys of RejectionKeys.
+const (
+	loginRejection = "login"
+	chainRejection = "chain"
+	// LoginRedirect is the details of the redirect to an OIDC provider, for which Envoy records no filter.
+	LoginRedirect = "oauth.missing_credentials"
+)
+
+// RejectionKeys returns the keys of the route metadata under which a feature of the set rejects requests.
+func RejectionKeys(c *Feature, set *Set) (keys []string) {
+	if c.clients != nil {
+		keys = append(keys, rbacDetails(addressPolicy(c.ID)))
+	}
+	if len(c.claims) > 0 {
+		keys = append(keys, rbacDetails(claimPolicy(c.ID)))
+	}
+	for _, x := range c.filters {
+		isPlaced := func(placed *featureFilter) bool {
+			return placed.name == x.name || x.alone != nil && placed.name == x.alone.name
+		}
+		if x.order == orderLogin {
+			keys = append(keys, LoginRedirect)
+		}
+		use := slices.IndexFunc(set.uses, func(u slotUse) bool { return isPlaced(u.filter) })
+		switch {
+		case x.order == orderGRPCWeb: // not a guard
+		case x.order == orderBodyLimit: // The second is lengthFilter.
+			keys = append(keys, "request_payload_too_large", "fault_filter_abort")
+		case slices.ContainsFunc(set.inRoute, isPlaced):
+			keys = append(keys, chainRejection)
+		case x.order == orderLogin:
+			keys = append(keys, loginRejection)
+		case use >= 0:
+			keys = append(keys, set.uses[use].slot.String())
+		}
+	}
+	return keys
+}
+
+func addressPolicy(feature string) string { return "address-" + feature }
+
+func claimPolicy(feature string) string { return "claim-" + feature }
+
+func rbacDetails(policy string) string { return "rbac_access_denied_matched_policy[" + policy + "]" }
+
+// NamePolicies replaces the address and claim filters of a set with equivalent ones that have a DENY policy for each guard.
+// Envoy reports the name of such a policy, but not which condition of an ALLOW policy has failed.
+func (s *Set) NamePolicies(features []*Feature) {
+	addresses, claims := map[string]*configv3.Principal{}, map[string]*configv3.Principal{}
+	for _, x := range features {
+		if x.clients != nil && !slices.Contains(s.ranges, x) {
+			addresses[addressPolicy(x.ID)] = build.Not(x.clients)
+		}
+		if len(x.claims) > 0 {
+			claims[claimPolicy(x.ID)] = build.Not(build.AllOf(x.claims))
+		}
+	}
+	if len(addresses) > 0 {
+		s.shared[AddressFilter] = denyEach(addresses)
+	}
+	if len(claims) > 0 {
+		s.shared[claimsFilter] = denyEach(claims)
+	}
+}
+
+// denyEach returns a setting that denies the requests that meet any of the named conditions.
+func denyEach(conditions map[string]*configv3.Principal) *anypb.Any {
+	rules := &configv3.RBAC{Action: configv3.RBAC_DENY, Policies: map[string]*configv3.Policy{}}
+	for name, condition := range conditions {
+		rules.Policies[name] = build.Policy(name, []*configv3.Principal{condition})[name]
+	}
+	return build.Pack(&rbacv3.RBACPerRoute{Rbac: &rbacv3.RBAC{Rules: rules}})
+}
+
+// These identify the cause of a response.
+const (
+	// ReplyOwnerKey is where Envoy records the name of the filter that sent a local reply.
+	ReplyOwnerKey = "envoy.filters.network.http_connection_manager.local_reply_owner"
+
+	celReplyOwner = "filter_state['" + ReplyOwnerKey + "']"
+	CELDetails    = "response.code_details"
+)
+
+// CELRepliedBy returns the CEL condition that a filter has sent the response.
+func CELRepliedBy(filter string) string { return celReplyOwner + " == b" + CELString(filter) }
+
+// RejectionKeyExpression returns a CEL expression for the one of the RejectionKeys that applies to a response.
+func RejectionKeyExpression() string {
+	var b strings.Builder
+	choose := func(condition, key string) { fmt.Fprintf(&b, "%s ? %s : ", condition, CELString(key)) }
+	// CEL can compare bytes but has no prefix test for them. In the order of names, a counter's slot follows that of its limits.
+	precedes := func(id SlotID) string { return celReplyOwner + " < b" + CELString(id.FilterName()) }
+	fmt.Fprintf(&b, "%s ? (", precedes(slotClientLimit))
+	choose(CELRepliedBy(LoginFilter), loginRejection)
+	// A filter in a route's own chain responds under its own name. That starts with FeaturePrefix, like the name of a route slot.
+	choose(fmt.Sprintf("%[1]s > b%[2]s && %[1]s < b%[3]s", celReplyOwner, CELString(FeaturePrefix), CELString(FeaturePrefix+"~")), chainRejection)
+	b.WriteString(CELDetails + ") : ")
+	choose(precedes(SlotJWT), slotClientLimit.String())
+	choose(precedes(slotLimit), SlotJWT.String())
+	choose(precedes(slotAfterLogin), slotLimit.String())
+	for id := slotStep0; id <= slotStep2; id++ {
+		choose(CELRepliedBy(id.FilterName()), id.String())
+	}
+	return b.String() + CELDetails
+}
+
+// CELString quotes text for a CEL expression within a format, which a percent sign would end.
+func CELString(text string) string { return strings.ReplaceAll(strconv.Quote(text), "%", `\x25`) }

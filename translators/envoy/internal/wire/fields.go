@@ -1,0 +1,118 @@
+package wire
+
+import (
+	"bytes"
+	"slices"
+
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// EditRoutes edits the routes whose encoding contains the marker. It does not decode other routes.
+func EditRoutes(config *ir.Resource, marker string, edit func(*routev3.Route)) *ir.Resource {
+	text := []byte(marker)
+	if !bytes.Contains(config.Value, text) {
+		return config
+	}
+	out := *config
+	out.Value = ReplaceFields(config.Value, FieldVirtualHosts, func(host []byte) []byte {
+		return ReplaceFields(host, FieldRoutes, func(route []byte) []byte {
+			if !bytes.Contains(route, text) {
+				return route
+			}
+			m := &routev3.Route{}
+			_ = proto.Unmarshal(route, m) // the back end has encoded it
+			edit(m)
+			route, _ = Deterministic.Marshal(m) // cannot fail for a decoded message
+			return route
+		})
+	})
+	out.Version = Version(Hash(out.Value))
+	return &out
+}
+
+// ReplaceFields returns a copy of an encoded message with each value of one repeated message field replaced.
+func ReplaceFields(message []byte, field protowire.Number, replace func([]byte) []byte) []byte {
+	out := make([]byte, 0, len(message))
+	for {
+		number, _, n := protowire.ConsumeField(message)
+		switch {
+		case n < 0:
+			return out
+		case number == field:
+			out = AppendFramed(out, field, replace(FieldValue(message[:n])))
+		default:
+			out = append(out, message[:n]...)
+		}
+		message = message[n:]
+	}
+}
+
+// HasRepeatedField reports whether a marshalled message has a field more than once.
+func HasRepeatedField(message []byte, field protowire.Number) bool {
+	times := 0
+	for len(message) > 0 {
+		number, kind, n := protowire.ConsumeTag(message)
+		if n < 0 {
+			break
+		}
+		if number == field {
+			times++
+		}
+		size := protowire.ConsumeFieldValue(number, kind, message[n:])
+		if size < 0 {
+			break
+		}
+		message = message[n+size:]
+	}
+	return times > 1
+}
+
+// FieldOverhead is the capacity to reserve for a field's tag and length.
+const FieldOverhead = 8
+
+// FindField returns the value of a length-delimited field of an encoded message, or nil if it is absent.
+func FindField(wire []byte, want protowire.Number) []byte {
+	for {
+		number, _, n := protowire.ConsumeField(wire)
+		if n < 0 {
+			return nil
+		}
+		if number == want {
+			return FieldValue(wire)
+		}
+		wire = wire[n:]
+	}
+}
+
+// WithoutFields returns a copy of an encoded message without the numbered fields. more is the extra capacity to reserve.
+func WithoutFields(wire []byte, more int, numbers ...protowire.Number) ([]byte, error) {
+	out := make([]byte, 0, len(wire)+more)
+	for len(wire) > 0 {
+		number, _, n := protowire.ConsumeField(wire)
+		if n < 0 {
+			return nil, protowire.ParseError(n)
+		}
+		if !slices.Contains(numbers, number) {
+			out = append(out, wire[:n]...)
+		}
+		wire = wire[n:]
+	}
+	return out, nil
+}
+
+// FieldValue returns a length-delimited field without its tag and length.
+func FieldValue(framed []byte) []byte {
+	_, _, n := protowire.ConsumeTag(framed)
+	if n < 0 {
+		return nil
+	}
+	value, n := protowire.ConsumeBytes(framed[n:])
+	if n < 0 {
+		return nil
+	}
+	return value
+}
