@@ -198,6 +198,33 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 	return set, diagnostics, ok
 }
 
+// featureUse is a feature with the first route of a list that has it.
+type featureUse struct {
+	route      *ir.Route
+	feature    *ir.Feature
+	translated *cachedFeature
+}
+
+// featuresWithSecrets returns the list's valid features that have secrets or remote keys. The result is cached, so that an edit
+// visits only the routes of the edited list.
+func (l *routeList) featuresWithSecrets() []featureUse {
+	if l.withSecrets != nil {
+		return l.withSecrets
+	}
+	l.withSecrets = []featureUse{}
+	seen := map[*cachedFeature]bool{}
+	for _, route := range l.routes {
+		for i, c := range route.features {
+			hasSecrets := len(c.Secrets) > 0 || len(c.RemoteProviders) > 0
+			if hasSecrets && len(c.Errs) == 0 && !seen[c] {
+				seen[c] = true
+				l.withSecrets = append(l.withSecrets, featureUse{route.src, route.src.Features[i], c})
+			}
+		}
+	}
+	return l.withSecrets
+}
+
 // withFeatureSecrets returns the secrets of the program and those that the features of served routes add.
 func (e *Emitter) withFeatureSecrets(ofSlots []*ir.Resource) []*ir.Resource {
 	if len(e.features.credentials)+len(ofSlots) == 0 {
@@ -213,11 +240,9 @@ func (e *Emitter) withFeatureSecrets(ofSlots []*ir.Resource) []*ir.Resource {
 				added[s.Name] = s
 			}
 		}
-		for _, u := range l.routes {
-			for _, c := range u.features {
-				for _, s := range c.Secrets {
-					added[s.Name] = s
-				}
+		for _, use := range l.featuresWithSecrets() {
+			for _, s := range use.translated.Secrets {
+				added[s.Name] = s
 			}
 		}
 	}

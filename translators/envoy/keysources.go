@@ -69,15 +69,13 @@ func (e *Emitter) KeySources(p *ir.Program) (sources []KeySource) {
 		if l.uses == 0 {
 			continue
 		}
-		for _, route := range l.routes {
-			for i, c := range route.features {
-				if len(c.RemoteProviders) == 0 || len(c.Errs) > 0 || seen[c] {
-					continue
-				}
-				seen[c] = true
-				for _, provider := range c.RemoteProviders {
-					sources = append(sources, newKeySource(p, route.src, route.src.Features[i], provider))
-				}
+		for _, use := range l.featuresWithSecrets() {
+			if seen[use.translated] {
+				continue
+			}
+			seen[use.translated] = true
+			for _, provider := range use.translated.RemoteProviders {
+				sources = append(sources, newKeySource(p, use.route, use.feature, provider))
 			}
 		}
 	}

@@ -35,6 +35,8 @@ type routeList struct {
 	defaults []byte
 	// guarded caches the result of guards.
 	guarded *listGuards
+	// withSecrets caches the result of featuresWithSecrets.
+	withSecrets []featureUse
 	// revision changes whenever a route is rebuilt, even if its bytes stay the same.
 	revision uint64
 	// joined is the concatenation of the routes, as a slice of the last route configuration that they were appended to. It may be nil.

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	// manyCopies is the number of virtual hosts from which a route counts toward the warning. The recommended shards stay below it.
+	// manyCopies is the number of virtual hosts from which a route counts toward the warning.
 	manyCopies = 4 * maxShards
 	// reportedCopies is the number of copies above which they are reported, whatever their cause.
 	reportedCopies = 2 * maxCopies

@@ -4,7 +4,6 @@ package encode
 import (
 	"bytes"
 	"cmp"
-	"strings"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -145,7 +144,7 @@ func (w *Writer) mustValidate(f *checks.Errors) bool { return w.needsValidation 
 func (w *Writer) decode(start int, m proto.Message, f *checks.Errors) bool {
 	err := cmp.Or(w.err, proto.Unmarshal(w.Buffer[start:], m))
 	if err != nil {
-		f.Add(checks.CodeRule, "", "%s", strings.TrimPrefix(strings.ReplaceAll(err.Error(), "\u00a0", " "), "proto: "))
+		f.Add(checks.CodeRule, "", "%s", wire.ErrorText(err))
 	}
 	return err == nil
 }

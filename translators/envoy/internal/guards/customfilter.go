@@ -52,7 +52,7 @@ func packJSON(path string, text []byte, f *checks.Errors) *anypb.Any {
 		return f.Pack(path, &xdstypev3.TypedStruct{TypeUrl: typeURL, Value: fields})
 	}
 	if err != nil {
-		f.Add(checks.CodeValue, path, "%s", strings.TrimPrefix(strings.ReplaceAll(err.Error(), "\u00a0", " "), "proto: "))
+		f.Add(checks.CodeValue, path, "%s", wire.ErrorText(err))
 		return nil
 	}
 	n := len(*f)

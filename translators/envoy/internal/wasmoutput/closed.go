@@ -77,7 +77,7 @@ func CloseLike(r, model *ir.Resource) *ir.Resource {
 			}
 		}
 	}
-	return (&partCloser{resource: r}).with(own)
+	return wire.WithMessage(r, own)
 }
 
 // partCloser closes the rejected routes or filter chains of one resource that an extension wrote.
@@ -104,16 +104,9 @@ func CloseParts(r *ir.Resource, check func(*ir.Resource) string) (*ir.Resource, 
 	return rest, c.closed
 }
 
-func (c *partCloser) with(m proto.Message) *ir.Resource {
-	r := *c.resource
-	r.Value, _ = proto.MarshalOptions{Deterministic: true}.Marshal(m) // m was decoded from valid bytes
-	r.Version = wire.Version(wire.Hash(r.Value))
-	return &r
-}
-
 // rejects checks a message that contains only the named part.
 func (c *partCloser) rejects(name string, m proto.Message) bool {
-	reason := c.check(c.with(m))
+	reason := c.check(wire.WithMessage(c.resource, m))
 	if reason != "" {
 		c.closed[name] = reason
 	}
@@ -140,7 +133,7 @@ func (c *partCloser) routes() *ir.Resource {
 		}
 	}
 	config.VirtualHosts = hosts
-	return c.with(config)
+	return wire.WithMessage(c.resource, config)
 }
 
 // chains removes the filters of rejected filter chains, so that Envoy closes their connections. It returns nil if no chain is left.
@@ -161,5 +154,5 @@ func (c *partCloser) chains() *ir.Resource {
 		return nil
 	}
 	listener.FilterChains = chains
-	return c.with(listener)
+	return wire.WithMessage(c.resource, listener)
 }

@@ -49,7 +49,7 @@ func Parse(url string, text []byte, origins []ir.Origin) (*ir.Resource, *checks.
 	}
 	m := empty()
 	if err := protojson.Unmarshal(text, m); err != nil {
-		return nil, nil, fmt.Errorf("%s", strings.TrimPrefix(strings.ReplaceAll(err.Error(), "\u00a0", " "), "proto: "))
+		return nil, nil, fmt.Errorf("%s", wire.ErrorText(err))
 	}
 	var f checks.Errors
 	f.CheckMessage(m)

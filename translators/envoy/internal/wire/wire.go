@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"slices"
+	"strings"
 
 	"github.com/cespare/xxhash/v2"
 	"google.golang.org/protobuf/encoding/protowire"
@@ -98,4 +99,9 @@ func UnitID(kind ir.UnitKind, hash, frame uint64) uint64 {
 	binary.LittleEndian.PutUint64(b[8:], hash)
 	binary.LittleEndian.PutUint64(b[16:], frame)
 	return Hash(b[:])
+}
+
+// ErrorText returns the message of a protobuf error without its prefix. The library uses a non-breaking space there in some builds.
+func ErrorText(err error) string {
+	return strings.TrimPrefix(strings.ReplaceAll(err.Error(), "\u00a0", " "), "proto: ")
 }
