@@ -430,14 +430,8 @@ func (w *Writer) write(ctx context.Context, r snapshot.Ref) error {
 		}
 		client := w.client.Resource(resource).Namespace(r.Namespace)
 		o, err := client.Get(ctx, r.Name, metav1.GetOptions{})
-		// A Wasm module's routes and RoutePolicies are never in the cluster. An object that takes such a name later has a UID.
-		generated := want.Status != nil && s.Get(r.GroupKind(), r.Namespace, r.Name) == nil
-		if apierrors.IsNotFound(err) && generated {
-			w.mu.Lock()
-			w.stored[r] = want
-			w.mu.Unlock()
-		}
 		if apierrors.IsNotFound(err) || err == nil && want.UID != "" && string(o.GetUID()) != want.UID {
+			w.recordIfGenerated(r, want, s)
 			return nil // deleted; the next observation reflects that
 		}
 		if err != nil {

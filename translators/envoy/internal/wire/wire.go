@@ -47,7 +47,7 @@ func (c *HashCombiner) Add(h uint64) {
 }
 
 func (c *HashCombiner) flush() {
-	c.digest.Write(c.buffer[:c.used])
+	_, _ = c.digest.Write(c.buffer[:c.used]) // never fails
 	c.used = 0
 }
 
