@@ -431,6 +431,7 @@ func (w *Writer) write(ctx context.Context, r snapshot.Ref) error {
 		client := w.client.Resource(resource).Namespace(r.Namespace)
 		o, err := client.Get(ctx, r.Name, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) || err == nil && want.UID != "" && string(o.GetUID()) != want.UID {
+			w.recordIfGenerated(r, want, s)
 			return nil // deleted; the next observation reflects that
 		}
 		if err != nil {

@@ -3,12 +3,14 @@ package envoy
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // splits replace a forwarding route whose configuration depends on the request with variants, in order of precedence. The last
 // variant has the route's own match. A split returns nil for a route that it does not concern.
-var splits = []func(*ir.Route) []*ir.Route{exemptUpgrades, secureSessionCookie, pinSessionBackend, preferZstd}
+var splits = []func(*ir.Route) []*ir.Route{secureSessionCookie, pinSessionBackend, preferZstd}
 
 // variant returns a copy of the route for the requests with a header.
 func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
@@ -35,7 +37,7 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		return p
 	}
 	var framed [][]byte
-	var guards []*guardSet
+	var sets []*guards.Set
 	for i, route := range list {
 		v := p
 		if route != r {
@@ -44,13 +46,13 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		// The requests of a variant whose only cluster is missing go to the next one.
 		if !v.closed || i == len(list)-1 {
 			if framed = append(framed, v.framed); v.guards != nil {
-				guards = append(guards, v.guards...)
+				sets = append(sets, v.guards...)
 			} else if v.framed != nil {
-				guards = append(guards, nil)
+				sets = append(sets, nil)
 			}
 		}
 	}
-	p.framed, p.guards = slices.Concat(framed...), guards
-	p.hash = contentHash(p.framed)
+	p.framed, p.guards = slices.Concat(framed...), sets
+	p.hash, p.hasVariants = wire.Hash(p.framed), true
 	return p
 }
