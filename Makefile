@@ -126,6 +126,7 @@ envoy: $(ENVOY) $(OLDEST_ENVOY) ## fetch the Envoy that the tests and `make run`
 servers: ## build the kube-apiserver, etcd, Helm, Consul and oauth2-proxy that tests use (once, outside the tree)
 	@GO="$(GO)" .ci/servers
 	@.ci/oldest-kube
+	@GO="$(GO)" .ci/cluster-clients
 	@GO="$(GO)" .ci/helm
 	@GO="$(GO)" .ci/consul
 	@GO="$(GO)" .ci/oauth2-proxy

@@ -75,7 +75,7 @@ var layers = []struct {
 	{"system", []string{"internal/ballast", "internal/memory"}, "these concern only the process and its machine"},
 	{"foundation", []string{
 		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/counter", "internal/fence", "internal/fleet",
-		"internal/gatewayschema", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata",
+		"internal/gatewayschema", "internal/guidetest", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata",
 		"internal/tenantreport", "internal/wakeup",
 	}, "any package may use these, so they depend only on the system"},
 	{"ownership", []string{"internal/installation"},

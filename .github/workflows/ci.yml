@@ -34,7 +34,7 @@ jobs:
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
         with:
           path: ~/.cache/chancery/servers
-          key: servers-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus') }}
+          key: servers-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus') }}
       - name: Allow the user namespaces that the validator, the cluster tests and Chromium need
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       - run: .ci/run

@@ -3,34 +3,35 @@ package command
 import (
 	"fmt"
 	"net/http"
-	"os"
-	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/guidetest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// TestAppExampleRequiresKey serves the input of docs/guides/wasm-app.md.
+// TestAppExampleRequiresKey serves the input and the Translator of docs/guides/wasm-app.md with the SDK's example.
 func TestAppExampleRequiresKey(t *testing.T) {
 	testenv.Integration(t)
-	page, err := os.ReadFile("../../docs/guides/wasm-app.md")
-	if err != nil {
-		t.Fatal(err)
+	guides := guidetest.Read(t, guidesDir)
+	setup, guide := guidetest.Find(t, guides, "example-setup"), guidetest.Find(t, guides, "wasm-app")
+	input := guide.File(t, "manifests/app.yaml")
+	for _, name := range []string{"class", "gateway", "service"} {
+		input += "---\n" + setup.File(t, "manifests/"+name+".yaml")
 	}
-	input := regexp.MustCompile("# app.yaml[^`]*").FindString(string(page))
-	input = strings.NewReplacer("8080", "PORT_CLEAR", "9000", strconv.Itoa(backend(t, "web"))).Replace(input)
 	module := writeFile(t, "app.wasm", string(wasmtest.Example(t, "app", "1.0.0")))
-	translator := regexp.MustCompile("apiVersion: chancery.dev/v1alpha1[^`]*").FindString(string(page))
-	translator = strings.NewReplacer("/modules", filepath.Dir(module), "namespace: chancery", "namespace: default").Replace(translator)
+	local := strings.NewReplacer("8080", "PORT_CLEAR", "9000", strconv.Itoa(backend(t, "web")), "namespace: chancery", "namespace: default")
+	input = local.Replace(input)
+	translator := local.Replace(guide.File(t, "translator.yaml"))
+	translator = regexp.MustCompile(`source: .*`).ReplaceAllLiteralString(translator, "source: {file: "+module+"}")
 	s := start(t, map[string]string{"app.yaml": input, "translator.yaml": translator})
 	expect := func(key string, status int) {
 		t.Helper()
 		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/", s.clear), nil)
-		request.Host, request.Close = "shop.example.com", true
+		request.Host, request.Close = "shop.localhost", true
 		request.Header.Set("x-api-key", key)
 		testenv.Eventually(t, fmt.Sprintf("status %d for key %q", status, key), func() bool {
 			response, err := http.DefaultClient.Do(request)

@@ -33,20 +33,25 @@ type release struct {
 	accessLog string
 }
 
-// installRelease installs the chart with the production values in the namespace of the same name, and starts the program with the
-// pod's environment and service account.
+// installRelease installs the chart with the production values in the namespace of the same name, and starts its pod.
 func installRelease(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, name, values string) *release {
 	t.Helper()
 	args := []string{name, "--namespace", name, "--kubeconfig", kubetest.Kubeconfig(t, c.Config())}
 	if _, err := helm(t, slices.Concat([]string{"install"}, args, []string{"chart", "--create-namespace", "--values", productionValues, "--values", valuesFile(t, values)})...); err != nil {
 		t.Fatal(err)
 	}
-	manifest, err := helm(t, append([]string{"get", "manifest"}, args...)...)
+	return startRelease(t, c, client, name, name+"-chancery")
+}
+
+// startRelease starts the program with the environment and service account of an installed release's pod, and with further flags.
+func startRelease(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, name, deployment string, flags ...string) *release {
+	t.Helper()
+	manifest, err := helm(t, "get", "manifest", name, "--namespace", name, "--kubeconfig", kubetest.Kubeconfig(t, c.Config()))
 	if err != nil {
 		t.Fatal(err)
 	}
 	all := kubetest.Objects(t, []byte(manifest))
-	pod := podTemplate(t, all, name+"-chancery").Spec
+	pod := podTemplate(t, all, deployment).Spec
 	env := []string{"AMBASSADOR_NAMESPACE=" + name}
 	for _, e := range pod.Containers[0].Env {
 		if e.ValueFrom == nil && e.Name != "HOME" {
@@ -77,7 +82,8 @@ func installRelease(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, 
 		}
 	}
 	r := &release{accessLog: filepath.Join(t.TempDir(), "access.log")}
-	r.gateway = newGateway(t, config, ports[0], "--shutdown-delay", "0s", "--snapshot-address=", "--webhook-address", fmt.Sprint("127.0.0.1:", ports[1]))
+	flags = append(flags, "--shutdown-delay", "0s", "--snapshot-address=", "--webhook-address", fmt.Sprint("127.0.0.1:", ports[1]))
+	r.gateway = newGateway(t, config, ports[0], flags...)
 	out, err := os.Create(r.accessLog)
 	if err != nil {
 		t.Fatal(err)

@@ -176,7 +176,7 @@ func (c *Cluster) start() error {
 
 // StartEtcd starts etcd with the data it had.
 func (c *Cluster) StartEtcd() (err error) {
-	client, peer := "http://127.0.0.1:"+strconv.Itoa(c.etcd), "http://127.0.0.1:"+strconv.Itoa(c.peer)
+	client, peer := c.EtcdURL(), "http://127.0.0.1:"+strconv.Itoa(c.peer)
 	c.etcdProcess, err = run(filepath.Join(c.dir, "etcd"), "--data-dir", filepath.Join(c.data, "etcd"), "--unsafe-no-fsync", "--log-level", "error",
 		"--listen-client-urls", client, "--advertise-client-urls", client, "--listen-peer-urls", peer,
 		"--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer,
@@ -186,7 +186,7 @@ func (c *Cluster) StartEtcd() (err error) {
 
 // StartAPIServer starts the API server and waits until it is ready.
 func (c *Cluster) StartAPIServer() (err error) {
-	c.apiProcess, err = run(c.apiServer, append([]string{"--etcd-servers=http://127.0.0.1:" + strconv.Itoa(c.etcd),
+	c.apiProcess, err = run(c.apiServer, append([]string{"--etcd-servers=" + c.EtcdURL(),
 		"--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file=" + filepath.Join(c.data, "key"),
 		"--service-account-signing-key-file=" + filepath.Join(c.data, "key"), "--secure-port=" + strconv.Itoa(c.api), "--bind-address=127.0.0.1",
 		"--advertise-address=192.0.2.1", // never dialed; without it, the server needs a default route
@@ -229,6 +229,26 @@ func (c *Cluster) RestartAPIServer(flags ...string) error {
 	return c.StartAPIServer()
 }
 
+// EtcdURL returns the address for etcd's clients.
+func (c *Cluster) EtcdURL() string { return "http://127.0.0.1:" + strconv.Itoa(c.etcd) }
+
+// RestoreEtcd restarts etcd and the API server with a copy of the data directory that `etcdutl snapshot restore` wrote.
+func (c *Cluster) RestoreEtcd(dir string) error {
+	c.KillAPIServer()
+	c.etcdProcess.kill()
+	data := filepath.Join(c.data, "etcd")
+	if err := os.RemoveAll(data); err != nil {
+		return err
+	}
+	if err := os.CopyFS(data, os.DirFS(dir)); err != nil {
+		return err
+	}
+	if err := c.StartEtcd(); err != nil {
+		return err
+	}
+	return c.StartAPIServer()
+}
+
 // Wipe deletes one key directly from etcd, bypassing the API server.
 func (c *Cluster) Wipe(key string) error {
 	return c.callEtcd("kv/deleterange", map[string][]byte{"key": []byte(key)}, nil)
@@ -253,7 +273,7 @@ func (c *Cluster) callEtcd(what string, question, answer any) error {
 	if err != nil {
 		return err
 	}
-	r, err := http.Post("http://127.0.0.1:"+strconv.Itoa(c.etcd)+"/v3/"+what, "application/json", bytes.NewReader(body))
+	r, err := http.Post(c.EtcdURL()+"/v3/"+what, "application/json", bytes.NewReader(body))
 	if err != nil {
 		return err
 	}

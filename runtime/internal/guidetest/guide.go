@@ -1,0 +1,131 @@
+// Package guidetest follows the pages of docs/guides as a reader would. It relies on these conventions:
+//
+//   - A code block whose first line is "# NAME" or "// NAME", or whose fence has title="NAME", is a file.
+//   - A console block has commands after "$ ", each with its output, in which "..." matches any text.
+//   - A command must succeed, unless its output has an error or the next command is "echo $?".
+//   - A line that begins with "Start from" links to the pages that the following steps need. A page can have several.
+//   - Other blocks, such as sh, are not run.
+package guidetest
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// Install is the guide that all guides with a cluster start from.
+const Install = "install"
+
+// Guide is a page, or the part of a page from one "Start from" line to the next.
+type Guide struct {
+	// Name is the page's file name without ".md".
+	Name string
+	// Needs names the pages whose first parts must run before this guide.
+	Needs []string
+	steps []step
+}
+
+// step writes a file or runs a command.
+type step struct {
+	file, content   string
+	command, output string
+}
+
+var (
+	blockOrStart = regexp.MustCompile("(?ms)^```([^\n]*)\n(.*?)^```|^Start from [^\n]*")
+	linkedPage   = regexp.MustCompile(`\]\(([a-z-]+)\.md\)`)
+	fileName     = regexp.MustCompile(`^\w+(?: title="(\S+)"|\n(?:#|//) (\S*\.\S+))\n`)
+	// A backslash continues a command on the next line.
+	commandLines = regexp.MustCompile(`^(?:.*\\\n)*.*`)
+)
+
+// Read returns the guides in dir, in the order of their names.
+func Read(t testing.TB, dir string) []*Guide {
+	t.Helper()
+	pages, err := filepath.Glob(filepath.Join(dir, "*.md"))
+	if err != nil || len(pages) == 0 {
+		t.Fatalf("found no guides in %s: %v", dir, err)
+	}
+	var all []*Guide
+	for _, page := range pages {
+		text, err := os.ReadFile(page)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, parse(strings.TrimSuffix(filepath.Base(page), ".md"), string(text))...)
+	}
+	return all
+}
+
+func parse(name, page string) []*Guide {
+	guide := &Guide{Name: name}
+	parts := []*Guide{guide}
+	for _, match := range blockOrStart.FindAllStringSubmatch(page, -1) {
+		if strings.HasPrefix(match[0], "```") {
+			guide.steps = append(guide.steps, parseBlock(match[1], match[2])...)
+			continue
+		}
+		if len(guide.steps) > 0 {
+			guide = &Guide{Name: name}
+			parts = append(parts, guide)
+		}
+		for _, link := range linkedPage.FindAllStringSubmatch(match[0], -1) {
+			guide.Needs = append(guide.Needs, link[1])
+		}
+	}
+	return parts
+}
+
+func parseBlock(fence, content string) []step {
+	if name := fileName.FindStringSubmatch(fence + "\n" + content); name != nil {
+		return []step{{file: name[1] + name[2], content: content}}
+	}
+	if fence != "console" {
+		return nil
+	}
+	var steps []step
+	for _, text := range strings.Split("\n"+content, "\n$ ")[1:] {
+		command := commandLines.FindString(text)
+		steps = append(steps, step{command: command, output: normalize(text[len(command):])})
+	}
+	return steps
+}
+
+// Find returns the first part of the named page.
+func Find(t testing.TB, all []*Guide, name string) *Guide {
+	t.Helper()
+	i := slices.IndexFunc(all, func(g *Guide) bool { return g.Name == name })
+	if i < 0 {
+		t.Fatalf("the guide %s does not exist", name)
+	}
+	return all[i]
+}
+
+// NeedsCluster reports whether the guide is the installation or starts from it.
+func (g *Guide) NeedsCluster() bool { return g.Name == Install || slices.Contains(g.Needs, Install) }
+
+// File returns the first version of a file that the guide writes.
+func (g *Guide) File(t testing.TB, name string) string {
+	t.Helper()
+	i := slices.IndexFunc(g.steps, func(s step) bool { return s.file == name })
+	if i < 0 {
+		t.Fatalf("the guide %s has no file %s", g.Name, name)
+	}
+	return g.steps[i].content
+}
+
+var trailingSpace = regexp.MustCompile(`[ \r]+\n`)
+
+// normalize removes the white space that a page does not show.
+func normalize(output string) string {
+	return strings.TrimSpace(trailingSpace.ReplaceAllString(output, "\n"))
+}
+
+// matches reports whether a command printed the output that the page shows.
+func matches(got, want string) bool {
+	pattern := strings.NewReplacer(`\.\.\.`+"\n", ".*", `\.\.\.`, ".*").Replace(regexp.QuoteMeta(want))
+	return regexp.MustCompile(`(?s)^` + pattern + `\n?$`).MatchString(normalize(got) + "\n")
+}

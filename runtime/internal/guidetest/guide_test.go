@@ -1,0 +1,48 @@
+package guidetest
+
+import (
+	"reflect"
+	"strings"
+	"testing"
+)
+
+func TestPageIsSplitIntoPartsAndSteps(t *testing.T) {
+	t.Parallel()
+	page := strings.ReplaceAll(`Start from [a](a.md) and [b](b.md).
+~~~yaml
+# dir/a.yaml
+~~~
+~~~json title="b.json"
+{}
+~~~
+~~~sh
+not run
+~~~
+Start from [a cluster](install.md).
+~~~console
+$ true
+$ echo \
+  one
+one
+~~~
+`, "~", "`")
+	want := []*Guide{
+		{"page", []string{"a", "b"}, []step{{file: "dir/a.yaml", content: "# dir/a.yaml\n"}, {file: "b.json", content: "{}\n"}}},
+		{"page", []string{Install}, []step{{command: "true"}, {command: "echo \\\n  one", output: "one"}}},
+	}
+	if got := parse("page", page); !reflect.DeepEqual(got, want) {
+		t.Errorf("got %d parts, from %+v to %+v", len(got), got[0], got[len(got)-1])
+	}
+}
+
+func TestOnlyAnEllipsisOmitsOutput(t *testing.T) {
+	t.Parallel()
+	for want, matched := range map[string]bool{
+		"a\nb\nc": true, "a\n...\nc": true, "...\nb\n...": true, "...\nc\n...": true,
+		"": false, "a\nb": false, "b\n...": false, "a\n.\nc": false,
+	} {
+		if matches("a\r\nb \nc\n", want) != matched {
+			t.Errorf("%q matches: %t", want, !matched)
+		}
+	}
+}
