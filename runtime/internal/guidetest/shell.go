@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -34,7 +33,7 @@ type Shell struct {
 
 var (
 	// Queries are repeated until their output matches, because the gateway applies changes in the background.
-	query = regexp.MustCompile(`^(curl|grep|chancery status|kubectl (get|wait|auth)) |^chancery status$|--dry-run=server`)
+	query = regexp.MustCompile(`^(curl|grep|chancery status|kubectl get|kubectl wait)|--dry-run=server`)
 	// These variables of the developer would change the output, or point a command at a real cluster or repository.
 	foreignSetting = regexp.MustCompile(`^(CHANCERY|AMBASSADOR|KUBE|HELM|ETCD|GIT|MAKE|GOFLAGS)`)
 	errorOutput    = regexp.MustCompile(`: error|Error from server`)
@@ -96,7 +95,7 @@ func (s *Shell) run(command, want string, showsExitCode bool) {
 	case command == "echo $?":
 		s.expect("echo "+strconv.Itoa(s.exitCode), want, false)
 	case strings.HasSuffix(command, "&"):
-		s.startJob(strings.TrimSuffix(command, "&"))
+		s.startJob(command)
 	default:
 		s.expect(command, want, showsExitCode)
 	}
@@ -104,6 +103,8 @@ func (s *Shell) run(command, want string, showsExitCode bool) {
 
 // expect runs a command and returns its output, which must match want.
 func (s *Shell) expect(command, want string, anyExitCode bool) (got string) {
+	// grep succeeds when it finds an error in a log.
+	mustFail := errorOutput.MatchString(want) && !strings.HasPrefix(command, "grep ")
 	var mismatch string
 	// A timeout ends the goroutine, so only a deferred call can report the last attempt.
 	defer func() {
@@ -116,7 +117,7 @@ func (s *Shell) expect(command, want string, anyExitCode bool) (got string) {
 		output, err := process.CombinedOutput()
 		got, s.exitCode = string(output), process.ProcessState.ExitCode()
 		mismatch = fmt.Sprintf("$ %s\n%s\n(error: %v), want:\n%s", command, got, err, want)
-		exitedAsShown := anyExitCode || (err != nil) == errorOutput.MatchString(want)
+		exitedAsShown := anyExitCode || (err != nil) == mustFail
 		if exitedAsShown && matches(got, want) {
 			mismatch = ""
 		}
@@ -128,14 +129,17 @@ func (s *Shell) expect(command, want string, anyExitCode bool) (got string) {
 	return got
 }
 
-// startJob runs a command until the test ends.
+// startJob runs a command that ends in "&" until the test ends.
 func (s *Shell) startJob(command string) {
-	job := s.command("exec " + command)
+	// The job stops when its input closes, which also happens if the test binary panics or is killed.
+	job := s.command(command + " read line; kill $!; wait")
 	job.Stderr = s.t.Output()
+	input, err := job.StdinPipe()
+	s.check(err)
 	s.check(job.Start())
 	s.t.Cleanup(func() {
-		_ = job.Process.Signal(syscall.SIGTERM) // It may have exited.
-		_ = job.Wait()                          // The signal is the expected error.
+		s.check(input.Close())
+		s.check(job.Wait())
 	})
 }
 
