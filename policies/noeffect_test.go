@@ -83,6 +83,8 @@ func TestMessageWithManyInputFieldsLoads(t *testing.T) {
 	const fields = `sprintf("%v", [[r.protocol, r.hosts, r.ports, r.match, r.backends, r.timeout_ms]])`
 	for _, rule := range []string{
 		"deny contains " + fields + " if r := input.route",
+		"deny contains msg if {\nr := input.route\nb := r.backends[0]\nknown := [b.service, object.get(r, \"action\", 0)]\nmsg := " + fields + "\n}",
+		"deny contains msg if {\nr := input.route\nb := r.backends[0]\nmsg := {\"msg\": b.service, \"details\": [r.hosts, r.ports]}\n" + fields + "\n}",
 		"import input.route as r\ndeny contains " + fields,
 		"deny contains " + strings.ReplaceAll(fields, "r.", "input.route."),
 	} {

@@ -131,16 +131,18 @@ func (s *sizeScope) body(b ast.Body) {
 
 // bind raises the size of each variable in a pattern to that of the matched value, which is an upper bound.
 func (s *sizeScope) bind(pattern *ast.Term, size int) {
-	if _, isRef := pattern.Value.(ast.Ref); isRef {
-		return
-	}
-	ast.WalkVars(pattern, func(v ast.Var) bool {
-		if !v.IsWildcard() {
-			s.vars[v] = max(size, s.vars[v])
-			delete(s.aliases, v)
+	ast.NewGenericVisitor(func(x any) (skip bool) {
+		switch v := x.(type) {
+		case ast.Ref, ast.Call: // `x := [r.hosts, count(r)]` reads r, and does not bind it
+			return true
+		case ast.Var:
+			if !v.IsWildcard() {
+				s.vars[v] = max(size, s.vars[v])
+				delete(s.aliases, v)
+			}
 		}
 		return false
-	})
+	}).Walk(pattern)
 }
 
 // term returns the size of a term's type.
