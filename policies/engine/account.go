@@ -127,14 +127,9 @@ func (a *account) configure(r *Round) {
 // will not hold, because OPA's rule index reads them, and equal keys must mean equal costs.
 func (t *policyUsage) project(fields *index.Fields) {
 	reads := t.policy.reads
-	t.fields, t.readsScope, t.readsAll = nil, false, false
-	for _, rule := range reads.rules {
-		t.readsScope, t.readsAll = t.readsScope || rule.readsScope, t.readsAll || rule.readsAll
-		for _, path := range rule.paths {
-			if slot := fields.Add(path); !slices.Contains(t.fields, slot) {
-				t.fields = append(t.fields, slot)
-			}
-		}
+	t.fields, t.readsScope, t.readsAll = nil, reads.readsScope, reads.readsAll
+	for _, path := range reads.paths {
+		t.fields = append(t.fields, fields.Add(path))
 	}
 }
 

@@ -2,13 +2,15 @@ package engine
 
 import (
 	"context"
-	"encoding/binary"
+	"errors"
 	"sync"
+
+	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/chancery-gateway/chancery/policies/index"
 )
 
-// Memory caches policy decisions by the input fields that the policy reads, so that objects that agree in those fields share
+// Memory caches policy decisions by the input fields that an evaluation read, so that objects that agree in those fields share
 // one evaluation. It is valid for one Set, one tenancy and one enforcement point. Decisions that depend on other objects are
 // not cached. It is safe for concurrent use.
 type Memory struct {
@@ -30,179 +32,157 @@ type cachedDecision struct {
 	steps   int64
 }
 
-// decisionCache holds the decisions of one policy in one phase. mu guards all fields.
+// decisionCache holds the decisions of one policy in one phase, in a tree. Evaluation is deterministic, so the values that it
+// has read so far determine the field that it reads next, and finally the decision.
 type decisionCache struct {
-	mu            sync.Mutex
-	decisions     map[index.Print]cachedDecision
-	lookups, hits int
-	// disabled is set for good once the hit rate is too low to pay for the lookups.
-	disabled bool
+	input     *inputField
+	allFields []*inputField
+	// needsIndex is set if the policy has too many rules for a recorded evaluation.
+	needsIndex bool
+
+	mu        sync.RWMutex // guards the tree
+	root      decisionNode
+	children  map[branch]*decisionNode
+	decisions int
 }
 
-// A decisionCache is cleared when it holds maxCachedDecisions. It is disabled if fewer than one in maxLookupsPerHit lookups
-// hit in a window of hitRateWindow lookups.
-const (
-	maxCachedDecisions = 4096
-	hitRateWindow      = 1000
-	maxLookupsPerHit   = 8
-)
+// decisionNode has either the field to read next, or a decision. The root of an empty tree has neither.
+type decisionNode struct {
+	next     *inputField
+	decision *cachedDecision
+}
 
-func (m *Memory) cacheFor(p *Policy, ph Phase) *decisionCache {
+// branch identifies the child of a node for one value of its next field.
+type branch struct {
+	parent *decisionNode
+	value  index.Print
+}
+
+// A decisionCache is cleared when it holds maxCachedDecisions.
+const maxCachedDecisions = 4096
+
+// cacheFor returns nil if the plan's decisions cannot be cached. A Ledger caches those of tenants.
+func (m *Memory) cacheFor(p *plan, ph Phase) *decisionCache {
+	if p.policy.Tenant != "" || p.err != nil {
+		return nil
+	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	key := cacheID{p, ph}
-	if m.caches[key] == nil {
-		m.caches[key] = &decisionCache{decisions: map[index.Print]cachedDecision{}}
+	key := cacheID{p.policy, ph}
+	if _, known := m.caches[key]; !known {
+		m.caches[key] = newDecisionCache(findFields(p))
 	}
 	return m.caches[key]
 }
 
-// get returns the cached decision. It disables the cache if hits are too rare.
-func (a *decisionCache) get(k index.Print) (decision cachedDecision, found bool) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.disabled {
-		return cachedDecision{}, false
+func newDecisionCache(f *fieldFinder) *decisionCache {
+	if f.root.whole {
+		return nil
 	}
-	decision, found = a.decisions[k]
-	a.lookups++
-	if found {
-		a.hits++
-	}
-	if a.lookups == hitRateWindow {
-		if a.hits*maxLookupsPerHit < a.lookups {
-			a.disabled, a.decisions = true, nil
-		}
-		a.lookups, a.hits = 0, 0
-	}
-	return decision, found
+	return &decisionCache{input: f.root, allFields: f.root.descendants(), needsIndex: len(f.rules) > maxRecordedRules, children: map[branch]*decisionNode{}}
 }
 
-func (a *decisionCache) put(k index.Print, decision cachedDecision) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.disabled {
-		return
+// get returns the decision for the input, or nil.
+func (c *decisionCache) get(in *cacheInput) *cachedDecision {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	for node := &c.root; node != nil; node = c.children[branch{node, in.fingerprint(node.next)}] {
+		if node.next == nil {
+			return node.decision
+		}
 	}
-	if len(a.decisions) >= maxCachedDecisions {
-		clear(a.decisions)
-	}
-	a.decisions[k] = decision
+	return nil
 }
 
-// queryCache connects a Query to a Memory. Its slices are parallel to Query.policies.
-type queryCache struct {
-	fields index.Fields
-	// caches has nil for a policy whose decisions cannot be cached.
-	caches      []*decisionCache
-	keyBuilders []*keyBuilder
+// put adds the decision of an evaluation that read these fields.
+func (c *decisionCache) put(in *cacheInput, read []*inputField, decision *cachedDecision) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.decisions == maxCachedDecisions {
+		c.root, c.decisions = decisionNode{}, 0
+		clear(c.children)
+	}
+	c.decisions++
+	node := &c.root
+	for _, field := range read {
+		if *node == (decisionNode{}) {
+			node.next = field
+		}
+		if node.next != field {
+			return // OPA read the fields in another order before
+		}
+		key := branch{node, in.fingerprint(field)}
+		node = c.children[key]
+		if node == nil {
+			node = &decisionNode{}
+			c.children[key] = node
+		}
+	}
+	if node.next == nil {
+		node.decision = decision
+	}
 }
 
-// keyBuilder computes one policy's cache keys. It is a projection whose paths are resolved to slots, which are indexes into
-// the result of index.Fields.Prints.
-type keyBuilder struct {
-	rules []ruleSlots
-	roots []int
+// cacheInput is the input of all policies of a query. Fingerprints come from the same values that OPA reads.
+type cacheInput struct {
+	build InputFunc
+	value *ast.Term // an object, with null for the parameters
+	scope string
+	text  []byte // scratch space
 }
 
-// ruleSlots is a ruleReads with slots instead of paths.
-type ruleSlots struct {
-	guard                int // -1 for none
-	conditions           []*cachedCondition
-	fields, callees      []int
-	readsScope, readsAll bool
+// fingerprint identifies what an evaluation learns from reading the field.
+func (in *cacheInput) fingerprint(f *inputField) index.Print {
+	value := in.value
+	for _, name := range f.path {
+		value = value.Get(name)
+		if value == nil {
+			return index.Print{}
+		}
+	}
+	inScope := f.path[0].Value == ast.String("namespace") || f.path[0].Value == ast.String("tenant")
+	switch {
+	case f.hasRecordedMembers(value):
+		return index.Print{1}
+	case inScope && !ast.IsScalar(value.Value): // a tenant's lists can be long
+		in.text = append(append(in.text[:0], '@'), in.scope...)
+	default:
+		in.text, _ = value.AppendText(in.text[:0]) // never fails for JSON values
+	}
+	return index.PrintOf(in.text)
 }
 
-// uncacheable reports whether an entry point without a guard can read the whole input.
-func (r *keyBuilder) uncacheable() bool {
-	for _, n := range r.roots {
-		if r.rules[n].readsAll && r.rules[n].guard < 0 {
-			return true
-		}
+// decide returns the cached decision, or evaluates the plan. c may be nil.
+func (c *decisionCache) decide(ctx context.Context, p *plan, in *cacheInput, store *index.Store) Answer {
+	stats := p.policy.Stats
+	if c == nil || stats.quarantined.Load() {
+		a, _ := p.evaluate(ctx, in.build, store)
+		return a
 	}
-	return false
-}
-
-func newKeyBuilder(p projection, ph Phase, fields *index.Fields) *keyBuilder {
-	r := &keyBuilder{}
-	for _, e := range ph.entries() {
-		r.roots = append(r.roots, p.entries[e]...)
+	if hit := c.get(in); hit != nil {
+		stats.Remembered.Add(1)
+		stats.usage.charge(hit.steps, false)
+		return Answer{Results: hit.results}
 	}
-	for _, reads := range p.rules {
-		slots := ruleSlots{guard: -1, callees: reads.callees, readsScope: reads.readsScope, readsAll: reads.readsAll}
-		if reads.guard != (index.Path{}) {
-			slots.guard = fields.Add(reads.guard)
-		}
-		for _, c := range reads.conditions {
-			cond := &cachedCondition{condition: c, slot: -1, failed: map[index.Print]bool{}}
-			if c.field != (index.Path{}) {
-				cond.slot = fields.Add(c.field)
-			}
-			slots.conditions = append(slots.conditions, cond)
-		}
-		for _, path := range reads.paths {
-			slots.fields = append(slots.fields, fields.Add(path))
-		}
-		r.rules = append(r.rules, slots)
+	var (
+		a     Answer
+		steps int64
+		read  []*inputField
+		err   error
+	)
+	if !c.needsIndex {
+		a, steps, read, err = p.evaluateRecorded(ctx, in.value.Value.(ast.Object), c.input, store)
 	}
-	return r
-}
-
-// key returns a fingerprint of the fields that the policy would read from an object. ok is false if those cannot be
-// determined. A rule's fields are included only if its guard is present and no condition fails.
-func (r *keyBuilder) key(fingerprints []index.Print, scope index.Print, input InputFunc) (k index.Print, ok bool) {
-	buf := make([]byte, 0, 512)
-	seen := make([]bool, len(r.rules))
-	add := func(p index.Print) {
-		buf = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(buf, p[0]), p[1])
+	if c.needsIndex || err != nil {
+		a, steps = p.evaluate(ctx, in.build, store)
+		read = append(read, c.allFields...)
 	}
-	var visit func(n int) bool
-	visit = func(n int) bool {
-		if seen[n] {
-			return true
-		}
-		seen[n] = true
-		rule := &r.rules[n]
-		if rule.guard >= 0 {
-			add(fingerprints[rule.guard])
-			if fingerprints[rule.guard] == (index.Print{}) {
-				return true
-			}
-		}
-		for _, c := range rule.conditions {
-			field := scope
-			if c.slot >= 0 {
-				field = fingerprints[c.slot]
-			}
-			add(field)
-			if c.fails(field, input) {
-				buf = append(buf, 0)
-				return true
-			}
-			buf = append(buf, 1)
-		}
-		if rule.readsAll {
-			return false
-		}
-		for _, slot := range rule.fields {
-			add(fingerprints[slot])
-		}
-		if rule.readsScope {
-			add(scope)
-		}
-		for _, callee := range rule.callees {
-			if !visit(callee) {
-				return false
-			}
-		}
-		return true
+	// Another error can mean that OPA read more than allFields.
+	readsKnown := err == nil || errors.Is(err, errOverBudget)
+	if readsKnown && len(a.Failures)+len(a.Reads) == 0 {
+		c.put(in, read, &cachedDecision{a.Results, steps})
 	}
-	for _, n := range r.roots {
-		if !visit(n) {
-			return index.Print{}, false
-		}
-	}
-	return index.PrintOf(buf), true
+	return a
 }
 
 // Remember makes About cache the query's decisions in m.
@@ -210,52 +190,26 @@ func (q *Query) Remember(m *Memory) *Query {
 	if q == nil || m == nil {
 		return q
 	}
-	r, cacheable := &queryCache{}, false
-	for _, p := range q.policies {
-		keys := newKeyBuilder(p.reads, q.phase, &r.fields)
-		var cache *decisionCache
-		if !keys.uncacheable() {
-			cache, cacheable = m.cacheFor(p, q.phase), true
-		}
-		r.caches, r.keyBuilders = append(r.caches, cache), append(r.keyBuilders, keys)
-	}
-	if cacheable {
-		q.cache = r
+	q.caches = make([]*decisionCache, len(q.plans))
+	for i, p := range q.plans {
+		q.caches[i] = m.cacheFor(p, q.phase)
 	}
 	return q
 }
 
-// About is like Ask, but uses cached decisions. document is the object, and scope identifies input.namespace and input.tenant.
-func (q *Query) About(ctx context.Context, document *index.Document, scope string, input InputFunc, store *index.Store) Answer {
-	if q == nil || q.cache == nil {
+// About is like Ask, but uses cached decisions. scope identifies input.namespace and input.tenant. The document is not used.
+func (q *Query) About(ctx context.Context, _ *index.Document, scope string, input InputFunc, store *index.Store) Answer {
+	if q == nil || q.caches == nil {
 		return q.Ask(ctx, input, store)
 	}
-	r := q.cache
-	fingerprints := r.fields.Prints(document)
-	if fingerprints == nil {
+	value, err := input(ast.NullTerm())
+	if _, isObject := value.(ast.Object); err != nil || !isObject {
 		return q.Ask(ctx, input, store)
 	}
+	in := &cacheInput{build: input, value: ast.NewTerm(value), scope: scope, text: make([]byte, 0, 256)}
 	var a Answer
-	scopeFingerprint := index.PrintOf([]byte(scope))
-	for i, p := range q.policies {
-		var key index.Print
-		cacheable := r.caches[i] != nil && !p.Stats.quarantined.Load()
-		if cacheable {
-			key, cacheable = r.keyBuilders[i].key(fingerprints, scopeFingerprint, input)
-		}
-		if cacheable {
-			if hit, found := r.caches[i].get(key); found {
-				p.Stats.Remembered.Add(1)
-				p.Stats.usage.charge(hit.steps, false)
-				a.merge(Answer{Results: hit.results})
-				continue
-			}
-		}
-		fresh, steps := q.plans[i].evaluate(ctx, input, store)
-		if cacheable && len(fresh.Failures)+len(fresh.Reads) == 0 {
-			r.caches[i].put(key, cachedDecision{fresh.Results, steps})
-		}
-		a.merge(fresh)
+	for i, p := range q.plans {
+		a.merge(q.caches[i].decide(ctx, p, in, store))
 	}
 	return a
 }

@@ -95,7 +95,7 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	for _, p := range u.packages {
 		all := u.closure(p)
 		p.digest = digest(all)
-		if p.isPolicy() {
+		if p.isPolicy() && u.tenant != "" {
 			p.reads = project(p.modules, u.modulesAt)
 		}
 		for _, r := range p.rules {

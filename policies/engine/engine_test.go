@@ -37,7 +37,6 @@ func teamsSnapshot(t *testing.T) *snapshot.Snapshot {
 
 // TestIndexing checks that OPA's rule index changes no decision. An index that skipped a matching rule would admit objects.
 func TestIndexing(t *testing.T) {
-	defer engine.Indexed(true)
 	s := teamsSnapshot(t)
 	supply := &policies.Supply{Digest: "x"}
 	supply.Modules = append(supply.Modules, library.Modules()...)
@@ -45,8 +44,8 @@ func TestIndexing(t *testing.T) {
 		"deny contains \"b\" if {\n\tinput.object.kind == \"Mapping\"\n\tstartswith(input.object.spec.prefix, \"/bank\")\n}\n\ndeny contains \"c\" if glob.match(\"/news-*\", [], input.object.spec.prefix)\n")})
 	var outputs [2]string
 	for i, on := range []bool{true, false} {
-		engine.Indexed(on)
-		a := policies.New(policies.Options{Point: "cli", Supply: func() *policies.Supply { return supply }})
+		// The decision cache evaluates without the index.
+		a := policies.New(policies.Options{Point: "cli", Forgetful: on, Supply: func() *policies.Supply { return supply }})
 		_, diags := a.Admit(s)
 		outputs[i] = fmt.Sprint(diags)
 		if len(diags) < 50 {

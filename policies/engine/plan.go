@@ -110,9 +110,6 @@ func (p *plan) evaluateWith(ctx context.Context, input InputFunc, store *index.S
 	return a
 }
 
-// ruleIndexing enables OPA's rule index, which skips rules that cannot match. Tests turn it off to compare results.
-var ruleIndexing = true
-
 // run evaluates the plan until it ends or the meter stops it.
 func (p *plan) run(ctx context.Context, input ast.Value, store storage.Store, reading *index.Reading, m *meter) (a Answer, err error) {
 	if p.err != nil {
@@ -127,12 +124,13 @@ func (p *plan) run(ctx context.Context, input ast.Value, store storage.Store, re
 		}
 		a.Reads = reading.Keys
 	}()
+	_, recorded := input.(*recordedObject)
 	query := topdown.NewQuery(p.body)
 	if p.policy.Tenant != "" {
 		query = query.WithQueryTracer(m)
 	}
 	err = query.WithQueryCompiler(p.queryCompiler).WithCompiler(p.moduleCompiler).WithPrintHook(p.prints).WithStore(store).WithTransaction(reading).
-		WithInput(ast.NewTerm(input)).WithIndexing(ruleIndexing).WithCancel(m).WithMetrics(metrics.NoOp()).WithStrictBuiltinErrors(true).WithTime(time.Unix(0, 0)).
+		WithInput(ast.NewTerm(input)).WithIndexing(!recorded).WithCancel(m).WithMetrics(metrics.NoOp()).WithStrictBuiltinErrors(true).WithTime(time.Unix(0, 0)).
 		Iter(ctx, func(r topdown.QueryResult) error {
 			if p.outputs[0].entry == "resolve" {
 				return a.addResolution(p, r)

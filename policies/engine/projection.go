@@ -9,44 +9,17 @@ import (
 	"github.com/chancery-gateway/chancery/policies/index"
 )
 
-// projection lists the input fields that each rule of a policy reads. Objects that agree in them get the same decision.
+// projection lists the input fields that a tenant's policy can read. Objects that agree in them get the same decision.
 type projection struct {
-	rules []ruleReads
-	// entries holds the indexes in rules of each entry point, by name.
-	entries map[string][]int
-}
-
-// ruleReads holds the fields that one rule reads directly, and the rules that it refers to.
-type ruleReads struct {
-	// guard is a field without which the rule is undefined and reads nothing else, or the zero Path.
-	guard      index.Path
-	conditions []condition
-	paths      []index.Path
-	// readsScope is set if the rule reads the namespace or tenant, and readsAll if paths cannot describe its reads.
+	paths []index.Path
+	// readsScope is set if the policy reads the namespace or tenant, and readsAll if paths cannot describe its reads.
 	readsScope, readsAll bool
-	callees              []int
 }
 
 // project computes the projection of a policy's Rego modules. modulesAt returns the Rego modules of another package and of its
 // transitive dependencies.
 func project(mods []*module, modulesAt func(path string) []*module) projection {
-	p := &projector{projection: projection{entries: map[string][]int{}}, rulesByName: map[ast.Var][]int{}, external: map[string]int{}, modulesAt: modulesAt}
-	n := 0
-	for _, m := range mods {
-		for _, r := range m.parsed.Rules {
-			name, ok := r.Head.Ref()[0].Value.(ast.Var)
-			if !ok {
-				continue
-			}
-			p.rulesByName[name] = append(p.rulesByName[name], n)
-			if slices.Contains(entryPoints, string(name)) {
-				p.entries[string(name)] = append(p.entries[string(name)], n)
-			}
-			n++
-		}
-	}
-	p.rules = make([]ruleReads, n)
-	n = 0
+	p := &projector{external: map[string]bool{}, modulesAt: modulesAt}
 	for _, m := range mods {
 		p.imports = map[ast.Var]ast.Ref{}
 		for _, i := range m.parsed.Imports {
@@ -55,10 +28,7 @@ func project(mods []*module, modulesAt func(path string) []*module) projection {
 			}
 		}
 		for _, r := range m.parsed.Rules {
-			if _, ok := r.Head.Ref()[0].Value.(ast.Var); ok {
-				p.rule(n, r)
-				n++
-			}
+			p.rule(r)
 		}
 	}
 	return p.projection
@@ -66,15 +36,13 @@ func project(mods []*module, modulesAt func(path string) []*module) projection {
 
 type projector struct {
 	projection
-	rulesByName  map[ast.Var][]int
 	imports      map[ast.Var]ast.Ref
-	external     map[string]int // by path
+	external     map[string]bool // the paths in data whose reads are included
 	modulesAt    func(path string) []*module
 	constantVars map[ast.Var][]string // variables of the current rule that iterate over constant strings
 }
 
-func (p *projector) rule(n int, r *ast.Rule) {
-	reads := ruleReads{guard: p.guard(r), conditions: p.conditions(r)}
+func (p *projector) rule(r *ast.Rule) {
 	p.constantVars = constantLists(r)
 	var v *ast.GenericVisitor
 	visitObjectGet := func(terms []*ast.Term) bool {
@@ -89,7 +57,7 @@ func (p *projector) rule(n int, r *ast.Rule) {
 		if !isRef || !isString || !isConstantRef(ref) {
 			return false
 		}
-		p.read(&reads, ref.Append(ast.NewTerm(key)))
+		p.read(ref.Append(ast.NewTerm(key)))
 		v.Walk(terms[2])
 		v.Walk(terms[3])
 		return true
@@ -97,7 +65,7 @@ func (p *projector) rule(n int, r *ast.Rule) {
 	v = ast.NewGenericVisitor(func(x any) bool {
 		switch x := x.(type) {
 		case *ast.With: // replaces input or data
-			reads.readsAll = true
+			p.readsAll = true
 			return true
 		case *ast.Expr:
 			if terms, ok := x.Terms.([]*ast.Term); ok && visitObjectGet(terms) {
@@ -109,11 +77,11 @@ func (p *projector) rule(n int, r *ast.Rule) {
 		case *ast.Term:
 			switch value := x.Value.(type) {
 			case ast.Var:
-				p.read(&reads, ast.Ref{x})
+				p.read(ast.Ref{x})
 			case ast.Call:
 				return visitObjectGet(value)
 			case ast.Ref:
-				p.read(&reads, value)
+				p.read(value)
 				walkSteps(v, value)
 				return true
 			}
@@ -121,13 +89,10 @@ func (p *projector) rule(n int, r *ast.Rule) {
 		return false
 	})
 	v.Walk(r)
-	slices.Sort(reads.callees)
-	reads.callees = slices.Compact(reads.callees)
-	p.rules[n] = reads
 }
 
-// read records the fields or rules that a reference reads.
-func (p *projector) read(reads *ruleReads, r ast.Ref) {
+// read records the fields that a reference reads.
+func (p *projector) read(r ast.Ref) {
 	head, ok := r[0].Value.(ast.Var)
 	if !ok {
 		return
@@ -140,29 +105,28 @@ func (p *projector) read(reads *ruleReads, r ast.Ref) {
 	case head == ast.DefaultRootDocument.Value.(ast.Var):
 		switch to := dotted(r); {
 		case to == "" || to == "chancery":
-			reads.readsAll = true
+			p.readsAll = true
 		case to == "chancery.index" || strings.HasPrefix(to, "chancery.index."):
 			// The store records each read, and such an evaluation is not cached.
-		default:
-			reads.callees = append(reads.callees, p.packageAt(to))
+		case !p.external[to]:
+			p.external[to] = true
+			p.readModules(p.modulesAt(to))
 		}
 	case head == ast.InputRootDocument.Value.(ast.Var):
-		p.readInput(reads, r)
-	default:
-		reads.callees = append(reads.callees, p.rulesByName[head]...)
+		p.readInput(r)
 	}
 }
 
-func (p *projector) readInput(reads *ruleReads, r ast.Ref) {
+func (p *projector) readInput(r ast.Ref) {
 	names := constantPrefix(r[1:], 3)
 	if len(names) == 0 {
-		reads.readsAll = true
+		p.readsAll = true
 		return
 	}
 	switch names[0] {
 	case "object":
 		if len(names) == 1 {
-			reads.readsAll = true
+			p.readsAll = true
 			return
 		}
 		var path index.Path
@@ -170,48 +134,35 @@ func (p *projector) readInput(reads *ruleReads, r ast.Ref) {
 		if len(names) == 2 && len(r) > 3 {
 			if v, ok := r[3].Value.(ast.Var); ok && p.constantVars[v] != nil {
 				for _, name := range p.constantVars[v] {
-					reads.add(index.Path{names[1], name})
+					p.add(index.Path{names[1], name})
 				}
 				return
 			}
 		}
-		reads.add(path)
+		p.add(path)
 	case "route", "host", "origin":
 		var path index.Path
 		copy(path[:], names)
-		reads.add(path)
+		p.add(path)
 	case "namespace", "tenant":
-		reads.readsScope = true
+		p.readsScope = true
 	case "parameters", "point", "version": // equal for all objects
 	default: // the operation and the old object
-		reads.readsAll = true
+		p.readsAll = true
 	}
 }
 
-func (r *ruleReads) add(path index.Path) {
-	if !slices.Contains(r.paths, path) {
-		r.paths = append(r.paths, path)
+func (p *projection) add(path index.Path) {
+	if !slices.Contains(p.paths, path) {
+		p.paths = append(p.paths, path)
 	}
 }
 
-// packageAt returns the index of a synthetic rule that has the combined reads of the packages at the path and of their
-// dependencies.
-func (p *projector) packageAt(path string) int {
-	if i, ok := p.external[path]; ok {
-		return i
-	}
-	i := len(p.rules)
-	p.external[path] = i
-	p.rules = append(p.rules, combinedReads(p.modulesAt(path)))
-	return i
-}
-
-// combinedReads returns the union of the reads of the Rego modules.
-func combinedReads(mods []*module) (out ruleReads) {
-	p := &projector{}
+// readModules records the reads of the Rego modules of other packages.
+func (p *projector) readModules(mods []*module) {
 	for _, m := range mods {
 		if m.dynamicRef != nil {
-			out.readsAll = true
+			p.readsAll = true
 		}
 		refer := func(r ast.Ref) {
 			if len(r) == 0 {
@@ -219,10 +170,10 @@ func combinedReads(mods []*module) (out ruleReads) {
 			}
 			switch {
 			case r[0].Equal(ast.InputRootDocument):
-				p.readInput(&out, r)
+				p.readInput(r)
 			case r[0].Equal(ast.DefaultRootDocument):
 				to := dotted(r) // other packages are among the modules
-				out.readsAll = out.readsAll || to == "" || to == "chancery" || to == "chancery.index" || strings.HasPrefix(to, "chancery.index.")
+				p.readsAll = p.readsAll || to == "" || to == "chancery" || to == "chancery.index" || strings.HasPrefix(to, "chancery.index.")
 			}
 		}
 		for _, i := range m.parsed.Imports {
@@ -231,61 +182,13 @@ func combinedReads(mods []*module) (out ruleReads) {
 			}
 		}
 		m.walk(refer, func(v ast.Var, _ *ast.Location) {
-			out.readsAll = out.readsAll || v == ast.InputRootDocument.Value.(ast.Var)
+			p.readsAll = p.readsAll || v == ast.InputRootDocument.Value.(ast.Var)
 		})
 		ast.WalkWiths(m.parsed, func(*ast.With) bool {
-			out.readsAll = true
+			p.readsAll = true
 			return true
 		})
 	}
-	return out
-}
-
-// guard returns a field that the rule's first expression requires. If it is absent, the rule is undefined before any other
-// expression is evaluated.
-func (p *projector) guard(r *ast.Rule) index.Path {
-	if r.Default || r.Else != nil || len(r.Body) == 0 || r.Body[0].Negated || len(r.Body[0].With) > 0 {
-		return index.Path{}
-	}
-	var operands []*ast.Term
-	switch terms := r.Body[0].Terms.(type) {
-	case *ast.Term:
-		operands = []*ast.Term{terms}
-	case []*ast.Term:
-		if _, builtin := ast.BuiltinMap[terms[0].Value.String()]; !builtin {
-			return index.Path{}
-		}
-		operands = terms[1:]
-	case *ast.SomeDecl:
-		member, ok := terms.Symbols[0].Value.(ast.Call)
-		if !ok || len(terms.Symbols) != 1 {
-			return index.Path{}
-		}
-		operands = member[len(member)-1:]
-	default:
-		return index.Path{}
-	}
-	var found index.Path
-	for _, o := range operands {
-		switch value := o.Value.(type) {
-		case ast.Null, ast.Boolean, ast.Number, ast.String:
-		case ast.Ref:
-			if target, imported := p.imports[headOf(value)]; imported {
-				value = target.Concat(value[1:])
-			}
-			if !isConstantRef(value) || !value[0].Equal(ast.InputRootDocument) {
-				return index.Path{}
-			}
-			if names := constantPrefix(value[1:], 3); len(names) > 1 && names[0] == "object" && found == (index.Path{}) {
-				copy(found[:], names[1:])
-			} else if len(names) > 1 && (names[0] == "route" || names[0] == "host") && found == (index.Path{}) {
-				copy(found[:], names)
-			}
-		default:
-			return index.Path{}
-		}
-	}
-	return found
 }
 
 func headOf(r ast.Ref) ast.Var {

@@ -61,7 +61,7 @@ func (l *Ledger) Quarantine(r Round, subjects func(*Policy) []Subject) func() (c
 				l.measured[p] = &measurements{costs: map[index.Print]subjectCost{}}
 			}
 			m, u, wasQuarantined := l.measured[p], &p.Stats.usage, p.QuarantinedIn(l.compiled)
-			// Half of the budget leaves a margin for cached decisions, which are charged the cost of a similar subject.
+			// Half of the budget leaves a margin, because the counter is from recorded evaluations, and the measurement is not.
 			costly := !r.Enforced(p) && u.steps.Load()-m.obsolete > advisorySteps/2
 			if !wasQuarantined && !costly && u.overruns.Load() <= toleratedOverruns {
 				continue

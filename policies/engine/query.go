@@ -68,10 +68,9 @@ type Answer struct {
 
 // Query is a compiled query for several policies of one owner. It is safe for concurrent use.
 type Query struct {
-	phase    Phase
-	policies []*Policy
-	plans    []*plan     // one for each policy
-	cache    *queryCache // nil if caching is off
+	phase  Phase
+	plans  []*plan          // one for each policy
+	caches []*decisionCache // one for each plan, or nil if caching is off
 }
 
 // InputFunc builds the input document with the given parameters.
@@ -83,10 +82,10 @@ func (s *Set) Prepare(ph Phase, policies []*Policy) *Query {
 	q := &Query{phase: ph}
 	for _, p := range policies {
 		if p.Has(ph) {
-			q.policies, q.plans = append(q.policies, p), append(q.plans, s.compile(ph, p))
+			q.plans = append(q.plans, s.compile(ph, p))
 		}
 	}
-	if len(q.policies) == 0 {
+	if len(q.plans) == 0 {
 		return nil
 	}
 	return q
