@@ -257,7 +257,7 @@ func addAllObjects(s *snapshot.Snapshot, all map[snapshot.Ref]struct{}) map[snap
 
 // affectedObjects returns the changed objects, and those that read a changed index entry. It marks the latter as stale.
 func (a *Admitter) affectedObjects(changes []snapshot.Change, keys map[index.Key]struct{}) map[snapshot.Ref]struct{} {
-	dirty := map[snapshot.Ref]struct{}{}
+	dirty := make(map[snapshot.Ref]struct{}, len(changes))
 	for _, c := range changes {
 		if Judged(c.Ref().GroupKind()) {
 			dirty[c.Ref()] = struct{}{}

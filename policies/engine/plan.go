@@ -126,6 +126,9 @@ func (p *plan) run(ctx context.Context, input ast.Value, store storage.Store, re
 	}()
 	_, recorded := input.(*recordedObject)
 	query := topdown.NewQuery(p.body)
+	if recorded {
+		query = query.WithVirtualCache(ruleCache{topdown.NewVirtualCache()})
+	}
 	if p.policy.Tenant != "" {
 		query = query.WithQueryTracer(m)
 	}

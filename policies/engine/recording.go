@@ -3,9 +3,11 @@ package engine
 import (
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
+	"github.com/open-policy-agent/opa/v1/topdown"
 
 	"github.com/chancery-gateway/chancery/policies/index"
 )
@@ -62,6 +64,18 @@ func (f *inputField) hasRecordedMembers(value *ast.Term) bool {
 	}
 	_, isObject := value.Value.(ast.Object)
 	return isObject
+}
+
+// ruleCache is OPA's cache of rule values within one evaluation, without the entry points. Those are read only once, and
+// storing them takes a sixth of a short evaluation.
+type ruleCache struct{ topdown.VirtualCache }
+
+// Put implements topdown.VirtualCache.
+func (c ruleCache) Put(rule ast.Ref, value *ast.Term) {
+	name, _ := rule[len(rule)-1].Value.(ast.String)
+	if !strings.HasSuffix(string(name), entrySuffix) {
+		c.VirtualCache.Put(rule, value)
+	}
 }
 
 // evaluateRecorded is like evaluate, and also returns the fields that it read. After an error, the caller must repeat the

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -73,7 +74,7 @@ func New(t *api.Tenancy) *Index {
 
 // Update takes up changes and returns the entries that differ, each with its whole table.
 func (x *Index) Update(changes []snapshot.Change) map[Key]struct{} {
-	x.changed = map[Key]struct{}{}
+	x.changed = make(map[Key]struct{}, len(changes))
 	dirtyHosts, dirtyGrants := map[string]bool{}, map[string]bool{}
 	moved := map[group]int{} // first place that may differ
 	for _, c := range changes {
@@ -109,7 +110,7 @@ func (x *Index) Update(changes []snapshot.Change) map[Key]struct{} {
 	for g, from := range moved {
 		list := x.ranks[g]
 		for i := from; i < len(list); i++ {
-			x.set(Ranks, list[i].Ref.String(), ast.Number(json.Number(itoa(i+1))))
+			x.set(Ranks, list[i].Ref.String(), ast.Number(strconv.Itoa(i+1)))
 		}
 		x.recount(g.tenant)
 	}
@@ -132,8 +133,6 @@ func listOrNil(terms []*ast.Term) ast.Value {
 	}
 	return ast.NewArray(terms...)
 }
-
-func itoa(n int) string { b, _ := json.Marshal(n); return string(b) }
 
 func (x *Index) set(table, name string, v ast.Value) {
 	t := x.tables[table]
