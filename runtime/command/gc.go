@@ -14,6 +14,8 @@ import (
 const (
 	// gcHeadroom is how far the heap of a one-shot command grows between collections.
 	gcHeadroom = 176 << 20
+	// policyHeadroom lets about ten policies check 10,000 objects without a collection, which would not lower the peak.
+	policyHeadroom = 256 << 20
 	// minHeapGoal lets most inputs compile without a collection.
 	minHeapGoal = 288 << 20
 	// heapPerObject is about what a compile keeps for each object. Collections below that size would free little.
@@ -75,7 +77,7 @@ func collectRarely() func() {
 func (t *gcTuner) expect(s *snapshot.Snapshot, policies bool) {
 	t.update(func() {
 		if policies { // most of what Rego allocates is garbage
-			t.expected += gcHeadroom
+			t.expected += policyHeadroom
 		}
 		for kind := range s.AllKinds() {
 			t.expected += heapPerObject * uint64(s.Len(kind))
