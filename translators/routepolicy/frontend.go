@@ -109,7 +109,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}
-		t.report(snapshot.Warning, codeClosed, "", closedMessage, codeClosed.Cure)
+		t.report(snapshot.Warning, codeClosed, "", describeClosure(spec), codeClosed.Cure)
 	}
 	t.attach(spec)
 	t.status(spec)
@@ -131,6 +131,19 @@ func (t *translation) checkBodyLimit() {
 }
 
 const closedMessage = "the policy is rejected, so its targets respond with 503"
+
+// describeClosure states which routes a rejected policy closes. The spec of an unreadable policy has only the targets that could
+// be recovered, and the front end does not know which routes a selector matches.
+func describeClosure(spec *v1alpha1.RoutePolicySpec) string {
+	const onlyAnnotated = "only routes that name it in " + v1alpha1.AnnotationRoutePolicies
+	switch {
+	case len(spec.TargetRefs) > 0:
+		return closedMessage
+	case len(spec.TargetSelectors) > 0:
+		return "the policy is rejected; " + onlyAnnotated + " or match its readable selectors, if any, respond with 503"
+	}
+	return "the policy is rejected and no target was found in it; " + onlyAnnotated + " respond with 503, and it protects no other route"
+}
 
 func (t *translation) report(s snapshot.Severity, code *snapshot.Code, path, message, help string) {
 	t.add(t.object.About(s, code, path, message, help))

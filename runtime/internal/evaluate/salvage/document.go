@@ -21,6 +21,8 @@ type Document struct {
 	json []byte
 	// skipped is the text that had to be left out to get past a syntax error.
 	skipped string
+	// text is the whole document as written, or "" if it is not known.
+	text string
 	// unclosed is the last line, if brackets had to be added after it.
 	unclosed string
 	// isEmbedded means that the object is in another object's annotation.
@@ -131,6 +133,7 @@ func parse(cause *snapshot.Diagnostic, text, skipped string) *Document {
 	if doc == nil {
 		return nil
 	}
+	doc.text = cause.Document
 	doc.isEmbedded = inAnnotation || cause.ParentNamespace != ""
 	if !doc.isEmbedded {
 		doc.readEmbedded()

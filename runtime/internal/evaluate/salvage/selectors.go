@@ -3,6 +3,7 @@ package salvage
 import (
 	"fmt"
 	"maps"
+	"math"
 	"regexp"
 	"slices"
 	"strings"
@@ -54,6 +55,11 @@ func (r Rejected) apparentSelectors(body map[string]any, previous *snapshot.Obje
 	var entries []any
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		entries = append(entries, asList(fields[name])...)
+	}
+	if hidden != "" && len(fields) == 0 {
+		if whole := readSelectorsAlone(r.Document.text); whole != nil {
+			entries, hidden = whole, ""
+		}
 	}
 	selectors := slices.Clone(selectorsOf(previous))
 	entries = entries[min(len(selectors), len(entries)):]
@@ -112,6 +118,36 @@ func decodeSelectors(fields map[string]any) (selectors []v1alpha1.TargetSelector
 	}
 	ok = decodeStrictly(fields["targetSelectors"], &selectors)
 	return selectors, ok
+}
+
+// selectorsKey matches the start of the field targetSelectors at any indentation, even without its colon.
+var selectorsKey = regexp.MustCompile(`(?m)^[ \t]*targetSelectors\b:?`)
+
+// readSelectorsAlone parses the list targetSelectors apart from the rest of a document, or returns nil. After a tab before the
+// key, the list is intact, but the readable part lacks it or has it as a continuation of the preceding field.
+func readSelectorsAlone(document string) (entries []any) {
+	parts := selectorsKey.Split(notInEffect.ReplaceAllString(document, ""), 2)
+	if len(parts) < 2 {
+		return nil
+	}
+	lines := strings.Split(strings.ReplaceAll(parts[1], "\t", "  "), "\n")
+	// The key's indentation is unreliable, so the list ends at the first field that is no deeper than the lines before it.
+	end, depth := 1, math.MaxInt
+	for ; end < len(lines); end++ {
+		content := strings.TrimLeft(lines[end], " \r")
+		indent := len(lines[end]) - len(content)
+		if content == "" || indent > depth {
+			continue
+		}
+		if !strings.HasPrefix(content, "-") {
+			break
+		}
+		depth = indent
+	}
+	if yaml.Unmarshal([]byte(strings.Join(lines[:end], "\n")), &entries) != nil {
+		return nil
+	}
+	return entries
 }
 
 // selectorsInText returns the entries in the text that a syntax error hides. That text is often valid by itself, and only
