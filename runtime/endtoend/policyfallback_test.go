@@ -257,3 +257,20 @@ func TestInvalidCredentialsAffectOnlyThemselves(t *testing.T) {
 		return strings.Contains(g.finding("CH-ATTACH-002", "RoutePolicy/keys"), "line 1") && strings.Contains(g.finding("CH-ENVOY-023", "RoutePolicy/users"), "line 1")
 	})
 }
+
+func TestMisspelledGuardDoesNotHideAStricterEdit(t *testing.T) {
+	t.Parallel()
+	base := threeAPIs(t)
+	for name, c := range map[string]struct{ targets, guard, mapping, ingress string }{
+		"only the typo": {"Mapping/admin", "ipAlow: [192.0.2.0/24]", "p.ipAllow", ""},
+		"new target":    {"Mapping/admin Ingress/admin", "ipAlow: [192.0.2.0/24]", "503", "503"},
+		"fewer clients": {"Mapping/admin", "ipAlow: [192.0.2.1]", "503", ""},
+	} {
+		t.Run(name, func(t *testing.T) {
+			plane := newControlPlane(t, "", nil)
+			plane.serve(base.with("p", policyOn("p", "Mapping/admin", officeOnly)).load(t))
+			p := plane.serve(base.with("p", policyOn("p", c.targets, c.guard)).load(t))
+			plane.expectTreatment(p, "a.test:8080/admin", c.mapping, "i.test:8080/admin/i", c.ingress, otherURLs, "")
+		})
+	}
+}

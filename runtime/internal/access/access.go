@@ -136,9 +136,10 @@ func (w *Widening) Opens() bool {
 		return true
 	case w.PathMoved:
 		// A rejected edit moves a route from /v1 to /v2. GET /v1 keeps working, because the edit asks for no protection.
+		// Rules are not paired: an edit that removes /debug and adds /docs to the same object also counts as a move.
 		return false
 	case w.Kind == Exposed:
-		// A rejected edit removes the rule for /debug, so GET /debug should get 404.
+		// A rejected edit removes the rule for /debug and adds no path, so GET /debug should get 404.
 		return true
 	}
 	// The requests reach another backend behind guards that are no weaker. That is harmless if GET /shop falls through to a route

@@ -93,7 +93,7 @@ func (o namespaceOwner) isSameTeam(other namespaceOwner) bool {
 }
 
 // isIsolatedFrom reports whether o is a Tenant that the other owner must not affect. Only the tenant shop and the platform can
-// make GET shop.test/cart fail.
+// make GET shop.test/cart fail. Tenants share a host only through disjoint paths, because overlapping grants are rejected.
 func (o namespaceOwner) isIsolatedFrom(other namespaceOwner) bool {
 	return o.tenant != "" && o.tenant != other.tenant && !other.platform
 }

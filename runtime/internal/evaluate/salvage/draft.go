@@ -53,6 +53,7 @@ func newDraft(written *snapshot.Object, doc *Document, previous *snapshot.Object
 	correctFrom(d.body)
 	if object.IsRoutePolicy(doc.Ref) {
 		draftTargets(d.body, doc)
+		correctGuardNames(d.body, d.previous)
 	}
 	d.decode()
 	return d

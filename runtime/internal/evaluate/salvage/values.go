@@ -2,6 +2,7 @@ package salvage
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
 	"slices"
@@ -115,6 +116,25 @@ func inheritFields(fields, previous map[string]any, hidden string) {
 func repeatsSwitch(hidden, name string, on bool) bool {
 	setting := regexp.MustCompile(regexp.QuoteMeta(name) + `\W+` + strconv.FormatBool(on))
 	return setting.MatchString(notInEffect.ReplaceAllString(hidden, ""))
+}
+
+// correctGuardNames corrects misspellings of the guards that a RoutePolicy's previous version has. A repair would remove "ipAlow".
+// The draft would then ask for no guard, and a target that the same edit adds would stay open under the previous version.
+func correctGuardNames(body, previous map[string]any) {
+	spec, _ := body["spec"].(map[string]any)
+	was, _ := previous["spec"].(map[string]any)
+	for _, guard := range slices.Sorted(maps.Keys(was)) {
+		if !isGuard(guard) || spec[guard] != nil {
+			continue
+		}
+		for _, name := range slices.Sorted(maps.Keys(spec)) {
+			if !isGuard(name) && resembles(name, guard) {
+				spec[guard] = spec[name]
+				delete(spec, name)
+				break
+			}
+		}
+	}
 }
 
 // correctFrom corrects typos in the namespaces.from fields of a draft. An unknown value allows no namespace, which would make any
