@@ -64,7 +64,10 @@ func (w *Rewriter[State]) CloseObjects(p *Program, objects map[Origin]bool) *Pro
 		return slices.ContainsFunc(origins, func(ref Origin) bool { return objects[ref] })
 	}
 	return w.Close(p, func(_ *RouteConfig, v *VirtualHost, r *Route) bool {
-		return closed(r.Origins) || closed(v.Origins) || r.Forward != nil && slices.ContainsFunc(r.Forward.Mirrors, func(m Mirror) bool { return closed(m.Origins) })
+		if closed(r.Origins) || closed(v.Origins) {
+			return true
+		}
+		return r.Forward != nil && slices.ContainsFunc(r.Forward.Mirrors, func(m Mirror) bool { return closed(m.Origins) })
 	}, func(_ *Listener, chain *FilterChain) bool { return chain.TCP != nil && closed(chain.Origins) })
 }
 

@@ -35,7 +35,8 @@ func GuardsOf(chain *FilterChain, route *Route) Guards {
 			g.Addresses = config
 		case *ExtAuthz:
 			own, _ := route.Filters[f.Name].(*ExtAuthzRoute)
-			if route.Own || own != nil && own.Disabled {
+			disabled := own != nil && own.Disabled
+			if route.Own || disabled {
 				continue
 			}
 			g.Auth = config
@@ -63,5 +64,7 @@ func (g Guards) Authenticated() bool {
 
 // Closed reports whether a guard rejects every request.
 func (g Guards) Closed() bool {
-	return g.Auth != nil && g.Auth.Closed != "" || g.Addresses != nil && g.Addresses.Closed != ""
+	authClosed := g.Auth != nil && g.Auth.Closed != ""
+	addressesClosed := g.Addresses != nil && g.Addresses.Closed != ""
+	return authClosed || addressesClosed
 }

@@ -48,7 +48,8 @@ func (b *jsonWriter) value(v any) {
 		b.err = err
 		return
 	}
-	if b.out.Truncate(b.out.Len() - len("\n")); b.out.Len() > flushThreshold {
+	b.out.Truncate(b.out.Len() - len("\n"))
+	if b.out.Len() > flushThreshold {
 		b.flush()
 	}
 }

@@ -76,7 +76,10 @@ func (w *Rewriter[State]) host(c *RouteConfig, v *VirtualHost, expected []*Route
 	var t *RouteTable[State]
 	if i := len(w.order); i < len(expected) && expected[i].Host == v && (expected[i].Config == c || expected[i].Config.Name == c.Name) {
 		t = expected[i]
-	} else if t = w.tables[tableName{c.Name, v.Name}]; t == nil {
+	} else {
+		t = w.tables[tableName{c.Name, v.Name}]
+	}
+	if t == nil {
 		t = &RouteTable[State]{}
 		w.tables[tableName{c.Name, v.Name}] = t
 	}
