@@ -21,7 +21,8 @@ func (t *topology) hasChallenge(h *ir.HostFragment) bool { return t.setOf[hostID
 
 // withFallbacks adds the fallback hosts whose names no host of the listener covers.
 func withFallbacks(hosts, fallbacks []*ir.HostFragment, lf *ir.ListenerFragment) []*ir.HostFragment {
-	if lf.UDP || lf.TLS && lf.Security == ir.SecuritySecure {
+	tlsOnly := lf.TLS && lf.Security == ir.SecuritySecure
+	if lf.UDP || tlsOnly {
 		return hosts // no clear text
 	}
 	if len(fallbacks) == 0 {

@@ -136,8 +136,14 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 		seen := map[*ir.HostFragment]bool{}
 		for _, m := range wide {
 			for _, h := range p.index.Covered(m.SNI) {
-				if seen[h] || own[h.Domain] || p.topology.borrowsTLS(h) && !(unassigned && p.linker.reserved(h.SNI)) {
+				if seen[h] || own[h.Domain] {
 					continue
+				}
+				if p.topology.borrowsTLS(h) {
+					reserved := unassigned && p.linker.reserved(h.SNI)
+					if !reserved {
+						continue
+					}
 				}
 				seen[h] = true
 				foreign, excluded = append(foreign, h.Domain), append(excluded, h)
@@ -187,7 +193,10 @@ func (p *httpPlan) planClear() {
 	open := func(h *ir.HostFragment) bool { return h.Closed == "" && h.Insecure == ir.InsecureRoute }
 	plan.addPortDomains()
 	excluded := slices.DeleteFunc(slices.Clone(p.hosts), func(h *ir.HostFragment) bool {
-		return h.Domain != h.SNI || h.Closed == "" && preludeFor(p.listener.Security, h.Insecure, p.listener.Chain, false) == preludeNone
+		if h.Domain != h.SNI {
+			return true
+		}
+		return h.Closed == "" && preludeFor(p.listener.Security, h.Insecure, p.listener.Chain, false) == preludeNone
 	})
 	plan.excludeWildcards(excluded, func(h *hostPlan) bool { return h.set != nil && h.prelude == preludeNone }, p.linker, p.topology)
 	plan.isolateHosts = slices.ContainsFunc(served, func(h *ir.HostFragment) bool { return open(h) && strings.Contains(h.Domain, "*") }) &&

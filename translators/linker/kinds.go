@@ -49,7 +49,8 @@ func (t *routeTable) countKind(f *ir.RouteFragment, by int) {
 		return
 	}
 	t.mixed = t.mixed || s.mixed()
-	if s.kinds[f.Origin.Kind] += by; s.kinds[f.Origin.Kind] == 0 {
+	s.kinds[f.Origin.Kind] += by
+	if s.kinds[f.Origin.Kind] == 0 {
 		delete(s.kinds, f.Origin.Kind)
 	}
 	t.mixed = t.mixed || s.mixed()

@@ -151,7 +151,8 @@ func (l *Linker) apply(c Change) {
 	}
 	if !sameStructure(old, now) {
 		l.topologyDirty = true
-		if delete(l.structural, c.Ref); isStructural(now) {
+		delete(l.structural, c.Ref)
+		if isStructural(now) {
 			l.structural[c.Ref] = now
 		}
 	}

@@ -20,7 +20,10 @@ func (l *Linker) attachPassthrough(t *topology, lf *ir.ListenerFragment, out *ir
 	slices.SortStableFunc(routes, func(a, b *ir.TCPRouteFragment) int { return a.Origin.Created.Compare(b.Origin.Created) })
 	for _, f := range routes {
 		conflicts := func(h *ir.HostFragment) bool {
-			return h.Demanding || h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
+			if h.Demanding {
+				return true
+			}
+			return h.SNI == f.SNI && h.Origin != nil && !h.Synthesized && h.Origin.Namespace != f.Origin.Namespace
 		}
 		if taken[f.SNI] || slices.ContainsFunc(hosts.Covering(f.SNI), conflicts) {
 			t.diagnostics = append(t.diagnostics, f.Origin.About(snapshot.Warning, codePassthrough, "spec.rules",

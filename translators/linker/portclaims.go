@@ -15,7 +15,8 @@ func competes(lf *ir.ListenerFragment, s *ir.SectionFragment, address string) bo
 		return false
 	}
 	ip, _ := netip.ParseAddr(lf.Address)
-	return lf.Address == address || ip.IsUnspecified() && !s.Apart
+	coversAddress := ip.IsUnspecified() && !s.Apart
+	return lf.Address == address || coversAddress
 }
 
 // listenerClaims returns the listeners, without those whose port belongs to an older Gateway or ListenerSet.

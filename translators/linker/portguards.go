@@ -59,7 +59,10 @@ func needsHTTP(p *ir.RoutePolicy) bool {
 // withClientCheck returns a tenant's TLS settings with the owner's client certificate check. It returns nil if the owner's
 // settings are unusable, or if the tenant trusts another CA, because Envoy has one list of CAs for a filter chain.
 func withClientCheck(own, owner *ir.DownstreamTLS) *ir.DownstreamTLS {
-	if own == nil || owner == nil || own.Validation != "" && own.Validation != owner.Validation {
+	if own == nil || owner == nil {
+		return nil
+	}
+	if own.Validation != "" && own.Validation != owner.Validation {
 		return nil
 	}
 	out := *own
@@ -90,7 +93,10 @@ func (l *Linker) guardTenantHosts(t *topology, lf *ir.ListenerFragment, hosts []
 	}
 	return ir.Replace(hosts, func(h *ir.HostFragment) *ir.HostFragment {
 		owner := narrowest(platform, h.SNI)
-		if !l.ofTenant(h.Origin) || owner == nil || h.Closed != "" || !owner.Demanding && !t.targeted.guarded(owner) {
+		if !l.ofTenant(h.Origin) || owner == nil || h.Closed != "" {
+			return h
+		}
+		if !owner.Demanding && !t.targeted.guarded(owner) {
 			return h
 		}
 		out, severity := h, snapshot.Info
@@ -101,7 +107,8 @@ func (l *Linker) guardTenantHosts(t *topology, lf *ir.ListenerFragment, hosts []
 			if h.Insecure == ir.InsecureRoute {
 				out.Insecure = owner.Insecure
 			}
-			if owner.Closed != "" || h.TLS != nil && out.TLS == nil {
+			incompatibleTLS := h.TLS != nil && out.TLS == nil
+			if owner.Closed != "" || incompatibleTLS {
 				message = fmt.Sprintf("%q is closed on port %d, because the client certificate check of %s cannot be applied to it", h.SNI, lf.Port, owner.Origin.Ref)
 				out.Closed, out.TLS, severity = message, nil, snapshot.Warning
 			}
@@ -130,7 +137,9 @@ func (l *Linker) withoutGuardBypasses(t *topology, lf *ir.ListenerFragment, tcp 
 		return tcp
 	}
 	return ir.Replace(tcp, func(f *ir.TCPRouteFragment) *ir.TCPRouteFragment {
-		onListener := f.Section == "" && (f.Port == lf.Port || f.Passthrough && lf.TLS && lf.HTTP)
+		passesThrough := f.Passthrough && lf.TLS && lf.HTTP
+		onPort := f.Port == lf.Port || passesThrough
+		onListener := f.Section == "" && onPort
 		if !onListener || f.SNI == "" || !l.ofTenant(f.Origin) {
 			return f
 		}
@@ -138,7 +147,8 @@ func (l *Linker) withoutGuardBypasses(t *topology, lf *ir.ListenerFragment, tcp 
 		if owner == nil {
 			return f
 		}
-		bypasses := owner.Demanding && owner.Closed != "" || slices.ContainsFunc(t.parentGuards[ir.PortOwner{Object: owner.Origin.Ref}], needsHTTP)
+		clientCheckClosed := owner.Demanding && owner.Closed != ""
+		bypasses := clientCheckClosed || slices.ContainsFunc(t.parentGuards[ir.PortOwner{Object: owner.Origin.Ref}], needsHTTP)
 		if bypasses && l.reportPortGuard(t, f.Origin, snapshot.Warning, "",
 			fmt.Sprintf("%q is not served on port %d, because the guards of %s cannot be applied to a TCP route", f.SNI, lf.Port, owner.Origin.Ref)) {
 			return nil
@@ -183,7 +193,9 @@ func (l *Linker) guardTenantSections(plans []*sectionPlan) {
 			}
 			if platform[at] == nil {
 				platform[at] = l.platformSections(others, filter(rejected, func(r *ir.SectionFragment) bool {
-					return r.Port == s.Port && (at.plan == nil || r.Service == s.Service && !r.Apart)
+					sharesAddress := r.Service == s.Service && !r.Apart
+					inScope := at.plan == nil || sharesAddress
+					return r.Port == s.Port && inScope
 				}))
 			}
 			if owners, covered := platform[at].owning(s); len(owners) > 0 {
@@ -271,14 +283,17 @@ func (p *sectionPlan) guardSection(s *ir.SectionFragment, owners []*ir.SectionFr
 		out.TLS = withClientCheck(s.TLS, owner.TLS)
 	}
 	guards := fmt.Sprintf("the guards of %s on port %d", target(owner).Object, s.Port)
-	switch bypasses := httpOnly && s.HTTP == nil || out != s && out.TLS == nil; {
-	case bypasses:
+	bypassesHTTPGuards := httpOnly && s.HTTP == nil
+	bypassesClientCheck := out != s && out.TLS == nil
+	inheritsHTTPGuards := guarded && s.HTTP != nil
+	switch {
+	case bypassesHTTPGuards || bypassesClientCheck:
 		reason := fmt.Sprintf("listener %s is not served, because %s cannot be applied to it", s.Listener, guards)
 		if l.reportPortGuard(t, s.Origin, snapshot.Warning, s.At, reason) {
 			t.rejectedSections = append(t.rejectedSections, SectionRefusal{Section: s, Why: reason})
 			return nil
 		}
-	case demanding || guarded && s.HTTP != nil:
+	case demanding || inheritsHTTPGuards:
 		if !l.reportPortGuard(t, s.Origin, snapshot.Info, s.At, fmt.Sprintf("%s apply to listener %s", guards, s.Listener)) {
 			return s
 		}

@@ -14,7 +14,9 @@ func (p *sectionPlan) resolveSettings() {
 	rank := func(s *ir.SectionFragment) int { return btoi(p.linker.tenantOf(s.Origin) != nil) + 2*btoi(s.Adopted) }
 	owner := p.sections[0]
 	for _, s := range p.sections[1:] {
-		if own, best := rank(s), rank(owner); own < best || own == best && older(s.Origin, owner.Origin) {
+		own, best := rank(s), rank(owner)
+		winsTie := own == best && older(s.Origin, owner.Origin)
+		if own < best || winsTie {
 			owner = s
 		}
 	}

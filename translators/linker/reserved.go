@@ -71,11 +71,19 @@ func (l *Linker) reservedHosts(t *topology, lf *ir.ListenerFragment, hosts, reso
 // narrowest returns the host that takes precedence among those that cover the name, or nil.
 func narrowest(hosts hostIndex, name string) (owner *ir.HostFragment) {
 	for _, h := range hosts.Covering(name) {
-		if owner == nil || h.SNI == owner.SNI && older(h.Origin, owner.Origin) || h.SNI != owner.SNI && hostname.Covers(owner.SNI, h.SNI) {
+		if owner == nil || takesPrecedence(h, owner) {
 			owner = h
 		}
 	}
 	return owner
+}
+
+// takesPrecedence reports whether h has a narrower name than other, or has the same name and is older.
+func takesPrecedence(h, other *ir.HostFragment) bool {
+	if h.SNI == other.SNI {
+		return older(h.Origin, other.Origin)
+	}
+	return hostname.Covers(other.SNI, h.SNI)
 }
 
 // ownerAndRivals returns the narrowest trusted host that covers the name, or nil, and the wildcards that would take precedence over it.

@@ -229,7 +229,8 @@ func (t *routeTable) detach(s *routeSet, f *ir.RouteFragment) {
 
 // release records that one set no longer holds the fragment.
 func (t *routeTable) release(f *ir.RouteFragment) {
-	if t.attached[f]--; t.attached[f] <= 0 {
+	t.attached[f]--
+	if t.attached[f] <= 0 {
 		delete(t.attached, f)
 		t.unattached[f] = struct{}{}
 	}
@@ -374,7 +375,8 @@ func (t *routeTable) cheaperThan(buckets []*bucket, required []string) (watched 
 func (t *routeTable) drop(s *routeSet) {
 	delete(t.sets, s.key)
 	for _, pair := range s.labels {
-		if delete(t.bySelector[pair], s); len(t.bySelector[pair]) == 0 {
+		delete(t.bySelector[pair], s)
+		if len(t.bySelector[pair]) == 0 {
 			delete(t.bySelector, pair)
 		}
 	}

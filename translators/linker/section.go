@@ -173,7 +173,8 @@ func (p *sectionPlan) planClear(used map[*routeSet]bool) {
 		if s.ReadTLS || s.HTTP == nil {
 			continue
 		}
-		if first == nil || p.linker.tenantOf(first.Origin) != nil && p.linker.tenantOf(s.Origin) == nil {
+		platformOverTenant := first != nil && p.linker.tenantOf(first.Origin) != nil && p.linker.tenantOf(s.Origin) == nil
+		if first == nil || platformOverTenant {
 			first = s
 		}
 		p.addDomains(plan, s, used)

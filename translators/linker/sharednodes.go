@@ -127,8 +127,13 @@ var clusterNode = nodeKind[ir.Cluster]{
 }
 
 var secretNode = nodeKind[ir.Secret]{
-	name:  func(s *ir.Secret) string { return s.Name },
-	equal: func(a, b *ir.Secret) bool { return a == b || a.Fingerprint == b.Fingerprint && a.Fingerprint != "" },
+	name: func(s *ir.Secret) string { return s.Name },
+	equal: func(a, b *ir.Secret) bool {
+		if a == b {
+			return true
+		}
+		return a.Fingerprint == b.Fingerprint && a.Fingerprint != ""
+	},
 	merge: withOrigins(func(s *ir.Secret) *[]ir.Origin { return &s.Origins }),
 }
 

@@ -151,14 +151,37 @@ func (l *Linker) activeHosts() (hosts, fallbacks []*ir.HostFragment) {
 			fallbacks = append(fallbacks, h)
 			continue
 		}
-		if !h.Synthesized && (!h.Shared || l.grants.Enforced() && h.Domain == "*") && l.tenantOf(h.Origin) == nil {
+		if l.replacesSynthesized(h) {
 			forAll, forUnreserved = forAll || !l.unassigned(h.Origin), true
 		}
 		named[h.Domain] = named[h.Domain] || !h.Synthesized
 	}
 	return slices.DeleteFunc(hosts, func(h *ir.HostFragment) bool {
-		return h.Fallback || h.Synthesized && (forAll || named[h.Domain] || forUnreserved && !l.reserved(h.Domain))
+		if h.Fallback {
+			return true
+		}
+		if !h.Synthesized {
+			return false
+		}
+		if forAll || named[h.Domain] {
+			return true
+		}
+		return forUnreserved && !l.reserved(h.Domain)
 	}), fallbacks
+}
+
+// replacesSynthesized reports whether the host also replaces synthesized hosts with other names.
+func (l *Linker) replacesSynthesized(h *ir.HostFragment) bool {
+	if h.Synthesized {
+		return false
+	}
+	if h.Shared {
+		enforcedCatchAll := l.grants.Enforced() && h.Domain == "*"
+		if !enforcedCatchAll {
+			return false
+		}
+	}
+	return l.tenantOf(h.Origin) == nil
 }
 
 // activeListeners keeps one listener for each address, port and transport. A synthesized listener loses without a diagnostic.
