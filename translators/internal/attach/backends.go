@@ -100,7 +100,9 @@ func union[T any](sorted, further []*T, compare func(a, b *T) int) []*T {
 	out := make([]*T, 0, len(sorted)+len(further))
 	for _, node := range slices.CompactFunc(further, func(a, b *T) bool { return compare(a, b) == 0 }) {
 		i, present := slices.BinarySearchFunc(sorted, node, compare)
-		if out, sorted = append(out, sorted[:i]...), sorted[i:]; !present {
+		out = append(out, sorted[:i]...)
+		sorted = sorted[i:]
+		if !present {
 			out = append(out, node)
 		}
 	}

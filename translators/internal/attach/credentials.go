@@ -72,7 +72,8 @@ func credentialHeader(f *ir.Feature) string {
 			add(p.From, "authorization")
 		}
 	}
-	if names = slices.Compact(names); len(names) != 1 {
+	names = slices.Compact(names)
+	if len(names) != 1 {
 		return ""
 	}
 	return names[0]

@@ -84,7 +84,8 @@ func (p *pass) findClosedChains() {
 // foreignStreamPolicies returns the policies of other gateways for a TCPRoute or TLSRoute and for the parents that serve the chain.
 func (p *pass) foreignStreamPolicies(route snapshot.Ref, c *ir.FilterChain) (policies []*ir.RoutePolicy) {
 	o := p.get(route)
-	if o == nil || route.GroupKind() != api.KindTCPRoute && route.GroupKind() != api.KindTLSRoute {
+	isStream := route.GroupKind() == api.KindTCPRoute || route.GroupKind() == api.KindTLSRoute
+	if o == nil || !isStream {
 		return nil
 	}
 	for _, a := range p.byTarget[route] {

@@ -60,11 +60,22 @@ func (p *pass) inheritedLayers(h *ir.VirtualHost) (layers []layer) {
 	if h.PortOwner != (ir.PortOwner{}) {
 		layers = p.serverLayers(layers, h.PortOwner.Object, h.PortOwner.Listener, portLevels)
 	}
-	// The linker gives a targeted Host its own virtual host. An Ingress also defines hosts, but is not a parent.
-	if len(h.Origins) > 0 && (h.Listener != "" || h.Origins[0].GroupKind() == v3alpha1.KindHost && p.byTarget[h.Origins[0]] != nil) {
+	if p.hasParent(h) {
 		layers = p.serverLayers(layers, h.Origins[0], h.Listener, ownLevels)
 	}
 	return slices.Clip(layers)
+}
+
+// hasParent reports whether the first origin of the virtual host is a parent whose policies it inherits.
+func (p *pass) hasParent(h *ir.VirtualHost) bool {
+	if len(h.Origins) == 0 {
+		return false
+	}
+	if h.Listener != "" {
+		return true
+	}
+	// The linker gives a targeted Host its own virtual host. An Ingress also defines hosts, but is not a parent.
+	return h.Origins[0].GroupKind() == v3alpha1.KindHost && p.byTarget[h.Origins[0]] != nil
 }
 
 // layersKey is equal for equal lists of layers.
@@ -95,7 +106,8 @@ func (p *pass) serverLayers(layers []layer, server snapshot.Ref, listener string
 			layers = p.appendLayers(layers, gateway.Ref, "", levels[0])
 		}
 	}
-	if layers = p.appendLayers(layers, o.Ref, "", levels[1]); listener != "" {
+	layers = p.appendLayers(layers, o.Ref, "", levels[1])
+	if listener != "" {
 		layers = p.appendLayers(layers, o.Ref, listener, levels[2])
 	}
 	return layers
@@ -120,7 +132,8 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 	if r.Own {
 		return nil
 	}
-	if layers = p.withSelected(inherited, r); len(layers) > 0 && (isChallenge(r) || isProbe(r)) {
+	layers = p.withSelected(inherited, r)
+	if len(layers) > 0 && (isChallenge(r) || isProbe(r)) {
 		layers = nil
 	}
 	// A client can repeat a request until it reaches any member of a canary group.
@@ -173,9 +186,15 @@ func (p *pass) withSelected(inherited []layer, r *ir.Route) []layer {
 
 // isChallenge reports whether the route serves only ACME challenges. A rewrite could expose other paths of the backend.
 func isChallenge(r *ir.Route) bool {
+	if r.Match.PathKind == ir.PathRegex || !ir.IsChallengePath(r.Match.Path) {
+		return false
+	}
 	f := r.Forward
-	return r.Match.PathKind != ir.PathRegex && ir.IsChallengePath(r.Match.Path) &&
-		(f == nil || f.RegexRewrite == nil && (f.PrefixRewrite == nil || *f.PrefixRewrite == r.Match.Path))
+	if f == nil {
+		return true
+	}
+	keepsPrefix := f.PrefixRewrite == nil || *f.PrefixRewrite == r.Match.Path
+	return f.RegexRewrite == nil && keepsPrefix
 }
 
 // isProbe reports whether the route is the liveness or readiness probe, which also bypass the AuthService.

@@ -74,10 +74,12 @@ func (p *pass) checkLoginPaths(l *attachedList) {
 			}
 			check := func(field, set, path string) {
 				// The default path below a prefix belongs to the route itself. Searching for each of those would be quadratic.
-				if set == "" && mayServe(r, browserRequest(path)) || checked[use{f, path}] {
+				servesDefault := set == "" && mayServe(r, browserRequest(path))
+				if servesDefault || checked[use{f, path}] {
 					return
 				}
-				if checked[use{f, path}] = true; !servesLoginPath(l.routes, f.OIDC, path) {
+				checked[use{f, path}] = true
+				if !servesLoginPath(l.routes, f.OIDC, path) {
 					l.diagnostics = append(l.diagnostics, p.warn(f, codeLogin, "."+field, "a GET request for "+path+" reaches no route with this login",
 						"set "+field+" to a path of a route that has this policy, or add such a route")...)
 				}

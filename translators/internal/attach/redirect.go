@@ -146,14 +146,21 @@ func redirectTarget(r *ir.Route) (toHTTPS, isLink bool) {
 	for _, h := range r.ResponseHeaders.Add {
 		if rest, ok := strings.CutPrefix(h.Value, "https://"); ok && strings.EqualFold(h.Name, "location") {
 			rest = strings.TrimSuffix(strings.TrimSuffix(rest, "%REQ(:path)%"), "/")
-			return true, !strings.HasPrefix(rest, "%") && strings.ContainsAny(rest, "/?") || r.Direct.Body != ""
+			hasPathOrQuery := !strings.HasPrefix(rest, "%") && strings.ContainsAny(rest, "/?")
+			return true, hasPathOrQuery || r.Direct.Body != ""
 		}
 	}
 	return false, false
 }
 
 func matchesClearText(m ir.ValueMatch) bool {
-	return strings.EqualFold(m.Name, "x-forwarded-proto") && m.Kind == ir.ValueExact && (m.Invert && m.Value == "https" || !m.Invert && m.Value == "http")
+	if !strings.EqualFold(m.Name, "x-forwarded-proto") || m.Kind != ir.ValueExact {
+		return false
+	}
+	if m.Invert {
+		return m.Value == "https"
+	}
+	return m.Value == "http"
 }
 
 func isAuthentication(f *ir.Feature) bool { return f.Traits().Guard == ir.GuardAuthentication }
@@ -164,8 +171,9 @@ func withoutAuthentication(r *ir.Route) *ir.Route {
 	out := *r
 	out.Features = ir.Replace(r.Features, func(f *ir.Feature) *ir.Feature {
 		perAddress := f.LocalRateLimit != nil && f.LocalRateLimit.PerClientAddress && f.LocalRateLimit.PerHeader == ""
-		afterAuth := f.LocalRateLimit != nil && !perAddress || f.Custom != nil && f.Custom.Position != ir.BeforeAuth
-		if afterAuth || isAuthentication(f) {
+		limitAfterAuth := f.LocalRateLimit != nil && !perAddress
+		customAfterAuth := f.Custom != nil && f.Custom.Position != ir.BeforeAuth
+		if limitAfterAuth || customAfterAuth || isAuthentication(f) {
 			return nil
 		}
 		return f

@@ -87,7 +87,8 @@ func (a *attachedRoute) addGuards() {
 			applied = append(applied, g)
 		}
 		for _, g := range ir.CombineGuards(applied) {
-			if descriptors = append(descriptors, g.Descriptors...); g.Feature != nil {
+			descriptors = append(descriptors, g.Descriptors...)
+			if g.Feature != nil {
 				features = append(features, l.forTarget(g.Feature))
 			}
 		}
@@ -99,7 +100,8 @@ func (a *attachedRoute) addGuards() {
 			features = append(features, own)
 		}
 	}
-	if r.Features = features; len(descriptors) == 0 {
+	r.Features = features
+	if len(descriptors) == 0 {
 		return
 	}
 	if own, ok := r.Filters[ir.FilterRateLimit].(*ir.RateLimitRoute); ok {
@@ -164,7 +166,8 @@ func (p *pass) applySettings(a *attachedRoute) {
 		if !l.hasSettingsFor(r) {
 			continue
 		}
-		if s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings)); l.level < levelSplit {
+		s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings))
+		if l.level < levelSplit {
 			parents = append(parents, l)
 		}
 	}

@@ -80,7 +80,9 @@ func (s *Stage) Update(old, now *ir.Fragments) {
 	if old != nil {
 		for _, a := range old.Attachments {
 			rest := slices.DeleteFunc(s.byTarget[a.Target], func(other ir.Attachment) bool { return other == a })
-			if s.byTarget[a.Target], s.changed = rest, true; len(rest) == 0 {
+			s.byTarget[a.Target] = rest
+			s.changed = true
+			if len(rest) == 0 {
 				delete(s.byTarget, a.Target)
 			}
 		}
