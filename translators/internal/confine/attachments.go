@@ -9,7 +9,8 @@ import (
 // confineAttachments closes the targets of a RoutePolicy that calls a server outside its tenant's grant. A tenant's targets and
 // Secrets are always in the policy's namespace. A tenant's host can also serve the platform's routes, which get only its guards.
 func (c *confinement) confineAttachments() {
-	if c.result.Policy == nil && len(c.result.Attachments) == 0 || c.owner.Tenant == nil {
+	hasPolicies := c.result.Policy != nil || len(c.result.Attachments) > 0
+	if !hasPolicies || c.owner.Tenant == nil {
 		return
 	}
 	confined := map[*ir.RoutePolicy]*ir.RoutePolicy{}

@@ -57,8 +57,11 @@ func (r referrer) checkDestination(d backend) *violation {
 	}
 	switch {
 	case address.IsValid():
+		if r.tenant.AllowsAddress(address) {
+			return nil
+		}
 		// In a cluster, loopback leads to the gateway's own listeners and sidecars.
-		if r.tenant.AllowsAddress(address) || address.IsLoopback() && !r.view.PodsRequested() {
+		if address.IsLoopback() && !r.view.PodsRequested() {
 			return nil
 		}
 		v := r.forbid(snapshot.Ref{Kind: "address", Name: singleAddress(address)}, field)

@@ -72,12 +72,15 @@ func (s *Stage) pinAll(next *pins, changed map[snapshot.Ref]bool) {
 	next.clusters, next.requests = slices.Clone(next.linked), slices.Clone(next.linkedRequests)
 	for i, c := range next.linked {
 		p, cached := s.pins.byCluster[c]
-		if !cached || len(changed) > 0 && slices.ContainsFunc(p.reads, func(ref snapshot.Ref) bool { return changed[ref] }) {
+		stale := cached && len(changed) > 0 && slices.ContainsFunc(p.reads, func(ref snapshot.Ref) bool { return changed[ref] })
+		if !cached || stale {
 			view := snapshot.NewView(s.visible())
 			p = s.pin(c, resolver{s.grants, view})
 			p.reads, _ = view.Reads()
 		}
-		if next.byCluster[c], next.clusters[i] = p, cmp.Or(p.cluster, c); p.request != nil {
+		next.byCluster[c] = p
+		next.clusters[i] = cmp.Or(p.cluster, c)
+		if p.request != nil {
 			next.requests = append(next.requests, p.request)
 		}
 		if p.missing {
@@ -103,7 +106,8 @@ func (s *Stage) pin(c *ir.Cluster, r resolver) pin {
 		request := &ir.EndpointRequest{Namespace: to.service.Namespace, Service: to.service.Name, Port: c.Port, Pod: to.Pod, Hostname: c.Host}
 		request.Name = fmt.Sprintf("k8s/%s/%s/%d/as/%s", request.Namespace, request.Service, c.Port, c.Host)
 		spec := r.service(to)
-		request.PodPort = to.Pod != "" || spec != nil && spec.ClusterIP == "None"
+		headless := spec != nil && spec.ClusterIP == "None"
+		request.PodPort = to.Pod != "" || headless
 		out.Discovery, out.EndpointSet, out.Namespace, out.Service = ir.DiscoveryEDS, request.Name, request.Namespace, request.Service
 		out.DNSFamily, out.RespectDNSTTL = "", false
 		return pin{cluster: &out, request: request, missing: spec == nil}

@@ -105,7 +105,8 @@ func (a *audit) watch(s *Stage, requests []*ir.EndpointRequest, all bool) {
 
 func (a *audit) remove(service Service) {
 	for _, address := range a.addresses[service] {
-		if a.listing[address] = slices.DeleteFunc(a.listing[address], func(s Service) bool { return s == service }); len(a.listing[address]) == 0 {
+		a.listing[address] = slices.DeleteFunc(a.listing[address], func(s Service) bool { return s == service })
+		if len(a.listing[address]) == 0 {
 			delete(a.listing, address)
 		}
 	}
@@ -137,7 +138,8 @@ func (s *Stage) Endpoints(changes []snapshot.Change, stale map[Service]bool) (ch
 		}
 	}
 	// The caller may abandon this snapshot for a compile, whose changes would then not cover these Services.
-	if a.pending = map[Service]bool{}; changed {
+	a.pending = map[Service]bool{}
+	if changed {
 		for service := range stale {
 			if _, known := a.addresses[service]; known {
 				a.pending[service] = true
@@ -159,7 +161,8 @@ func (a *audit) check(f EndpointFilter) {
 		for _, e := range slice.Endpoints {
 			for _, text := range e.Addresses {
 				address, err := netip.ParseAddr(text)
-				if err != nil || !e.Ready && !e.Serving {
+				usable := e.Ready || e.Serving
+				if err != nil || !usable {
 					continue
 				}
 				address = address.Unmap()

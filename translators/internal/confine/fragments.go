@@ -100,7 +100,8 @@ func without[T any](list []T, drop func(T) bool) []T {
 }
 
 func (c *confinement) report(d snapshot.Diagnostic) {
-	if d = c.inMode(d); !slices.Contains(c.result.Diagnostics, d) {
+	d = c.inMode(d)
+	if !slices.Contains(c.result.Diagnostics, d) {
 		c.result.Diagnostics = append(c.result.Diagnostics, d)
 	}
 }
@@ -166,9 +167,17 @@ func firstOf(violations map[string]*violation, names []string) (v *violation) {
 	return v
 }
 
+// usesHostField reports whether a Mapping's host is in spec.host rather than spec.hostname.
+func usesHostField(apiVersion string, spec *v3alpha1.MappingSpec) bool {
+	if apiVersion == "getambassador.io/v2" {
+		return true
+	}
+	return spec.Hostname == "" && spec.DeprecatedHost != ""
+}
+
 func (c *confinement) addRoute(f *ir.RouteFragment) {
 	host, field := "*", cmp.Or(c.field("spec.hostname", "spec.hostnames"), f.At)
-	if spec, ok := c.object.Spec.(*v3alpha1.MappingSpec); ok && (c.object.APIVersion == "getambassador.io/v2" || spec.Hostname == "" && spec.DeprecatedHost != "") {
+	if spec, ok := c.object.Spec.(*v3alpha1.MappingSpec); ok && usesHostField(c.object.APIVersion, spec) {
 		field = "spec.host"
 	}
 	if f.Hosts.Kind == ir.HostGlob {
@@ -190,7 +199,8 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 		return
 	}
 	if v := firstOf(c.clusters, f.Route.Clusters()); v != nil {
-		if c.reject(v, f.At); f.Shadow {
+		c.reject(v, f.At)
+		if f.Shadow {
 			return
 		}
 		closed := *f
@@ -341,7 +351,8 @@ func (c *confinement) prune() {
 	}
 	f.Clusters = without(f.Clusters, func(x *ir.Cluster) bool { return !slices.Contains(clusters, x.Name) })
 	for _, x := range f.Clusters {
-		if endpoints = append(endpoints, x.EndpointSet); x.TLS != nil {
+		endpoints = append(endpoints, x.EndpointSet)
+		if x.TLS != nil {
 			secrets = append(secrets, x.TLS.Certificate, x.TLS.Validation)
 		}
 	}

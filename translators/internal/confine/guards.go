@@ -25,7 +25,10 @@ func (s *Stage) IgnoredGuards(given *snapshot.Snapshot, p *ir.Program) (closures
 			origin.Namespace = parentNamespace
 		}
 		t := s.grants.Owner(origin.Namespace).Tenant
-		if t == nil || len(t.Namespaces) == 0 || o.Spec != nil && !s.serves(given, o) {
+		if t == nil || len(t.Namespaces) == 0 {
+			return
+		}
+		if o.Spec != nil && !s.serves(given, o) {
 			return
 		}
 		for _, guard := range emissary.RequestedGuards(o) {
@@ -70,7 +73,8 @@ func (s *Stage) applies(guard emissary.Guard, p *ir.Program) bool {
 			return false
 		}
 		if rules, ok := f.Config.(*ir.AddressRules); ok {
-			return guard == emissary.GuardDenyList || guard == emissary.GuardAllowList && len(rules.Allow) > 0
+			providesAllowList := guard == emissary.GuardAllowList && len(rules.Allow) > 0
+			return guard == emissary.GuardDenyList || providesAllowList
 		}
 		auth, ok := f.Config.(*ir.ExtAuthz)
 		return guard == emissary.GuardAuthorization && ok && auth.Closed == ""

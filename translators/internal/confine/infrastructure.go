@@ -41,7 +41,7 @@ func (c *confinement) confineService() {
 func (c *confinement) splitByGrant(field string, entries map[string]string, grants []string) (granted, ungranted map[string]string) {
 	granted, ungranted = map[string]string{}, map[string]string{}
 	for _, key := range slices.Sorted(maps.Keys(entries)) {
-		if tenancy.Lists(grants, key, entries[key]) || key == externalDNSNames && c.mayClaimAll(entries[key]) {
+		if c.maySet(grants, key, entries[key]) {
 			granted[key] = entries[key]
 			continue
 		}
@@ -61,4 +61,12 @@ func (c *confinement) mayClaimAll(names string) bool {
 	return !slices.ContainsFunc(strings.Split(strings.ToLower(names), ","), func(name string) bool {
 		return !c.grants.MayClaim(c.owner, strings.TrimSpace(name))
 	})
+}
+
+// maySet reports whether the tenant may set a label or annotation to this value.
+func (c *confinement) maySet(grants []string, key, value string) bool {
+	if tenancy.Lists(grants, key, value) {
+		return true
+	}
+	return key == externalDNSNames && c.mayClaimAll(value)
 }

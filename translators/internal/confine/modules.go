@@ -19,7 +19,10 @@ func (s *Stage) ModuleFragments(all map[snapshot.Ref]*ir.Fragments) (map[snapsho
 	var diagnostics []snapshot.Diagnostic
 	for ref, f := range all {
 		o := get(s.in, ref)
-		if _, rejected := s.rejected[ref.GroupKind()][ref]; o == nil || rejected && s.grants.Enforced() {
+		if o == nil {
+			continue
+		}
+		if _, rejected := s.rejected[ref.GroupKind()][ref]; rejected && s.grants.Enforced() {
 			continue
 		}
 		c := s.foreign[ref]
@@ -47,7 +50,10 @@ func (in hostInput) originals() map[string][]*ir.Route {
 
 func sameMatch(originals []*ir.Route, r *ir.Route) bool {
 	return slices.ContainsFunc(originals, func(o *ir.Route) bool {
-		return o == r || slices.Equal(o.Origins, r.Origins) && reflect.DeepEqual(o.Match, r.Match)
+		if o == r {
+			return true
+		}
+		return slices.Equal(o.Origins, r.Origins) && reflect.DeepEqual(o.Match, r.Match)
 	})
 }
 
@@ -57,7 +63,8 @@ func (p *programPass) confineModuleRoute(h *confinedHost, r *ir.Route, owner ten
 	for _, cluster := range r.Clusters() {
 		use := backendUse{origin, cluster}
 		v := p.checkBackend(use)
-		if h.backends[use] = v; v.code != nil {
+		h.backends[use] = v
+		if v.code != nil {
 			h.diagnostics, r = append(h.diagnostics, p.moduleDiagnostic(origin, &v)), r.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonNotGranted)
 		}
 	}

@@ -71,8 +71,10 @@ func get(s *snapshot.Snapshot, r snapshot.Ref) *snapshot.Object {
 // withoutAuthority reports whether a source's diagnostic is about an object that would be rejected if it were readable. Front
 // ends must not close the gateway for it.
 func (s *Stage) withoutAuthority(d snapshot.Diagnostic) bool {
-	return s.grants.Impersonates(d.ParentNamespace, d.Object.Namespace) ||
-		tenancy.GatewayWide(d.Object.GroupKind()) && s.grants.Owner(d.Object.Namespace).Tenant != nil
+	if s.grants.Impersonates(d.ParentNamespace, d.Object.Namespace) {
+		return true
+	}
+	return tenancy.GatewayWide(d.Object.GroupKind()) && s.grants.Owner(d.Object.Namespace).Tenant != nil
 }
 
 // staleKinds returns the kinds whose rejections the changes can affect.
@@ -85,11 +87,16 @@ func (s *Stage) staleKinds(changes []snapshot.Change) map[snapshot.GroupKind]boo
 		_, rejected := s.rejected[k][ref]
 		_, limited := s.limit(ref)
 		reorders := c.Old == nil || c.New == nil || !c.Old.Created.Equal(c.New.Created)
-		if rejected || limited && reorders || tenancy.GatewayWide(k) || c.New != nil && c.New.Parent != nil {
+		affectsLimit := limited && reorders
+		embedded := c.New != nil && c.New.Parent != nil
+		if rejected || affectsLimit || tenancy.GatewayWide(k) || embedded {
 			stale[k] = true
 		}
 		listeners = listeners || definesListeners(k) || k == v3alpha1.KindTCPMapping
-		parents = parents || k.Kind == "GatewayClass" || reorders && (embeds(c.Old) || embeds(c.New))
+		parents = parents || k.Kind == "GatewayClass"
+		if !parents && reorders {
+			parents = embeds(c.Old) || embeds(c.New)
+		}
 	}
 	if parents {
 		for k := range s.in.AllKinds() {

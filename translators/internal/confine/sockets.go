@@ -135,7 +135,10 @@ func (s *Stage) checkSocket(owner tenancy.Owner, wanted socket, shared sharedSoc
 			return &violation{codePort, wanted.portPath, fmt.Sprintf("port %d belongs to %s", wanted.port, other.object.Ref), "attach routes to that listener, or use another port"}
 		}
 	}
-	if granted || joined && s.grants.Port(wanted.port) == nil {
+	if granted {
+		return nil
+	}
+	if joined && s.grants.Port(wanted.port) == nil {
 		return nil
 	}
 	return portViolation(owner, wanted.portPath, wanted.port)
