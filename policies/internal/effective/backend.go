@@ -132,7 +132,7 @@ func (b *builder) resolve(address, local string, aliases int) Backend {
 		to.Namespace, to.Loopback = labels[1], strings.HasPrefix(d.Name, "127-")
 	case d.Form == destination.Bare:
 		to.Service, to.Namespace, to.External = d.Service, local, local == ""
-	case d.Form == destination.Short && (b.service(d.Namespace, d.Service) != nil || d.Pod == "" && b.isNamespace(d.Namespace)):
+	case d.Form == destination.Short && b.resolvesInCluster(d):
 		to.Service, to.Namespace, to.External = d.Service, d.Namespace, false
 	}
 	if to.Service == "" {
@@ -164,4 +164,12 @@ func (b *builder) isNamespace(name string) bool {
 	}
 	b.reads = append(b.reads, Dependency{"namespace", name})
 	return b.services.snapshot.Get(snapshot.KindNamespace, "", name) != nil
+}
+
+// resolvesInCluster reports whether a short name refers to an existing Service, or to any Service of an existing namespace.
+func (b *builder) resolvesInCluster(d destination.Destination) bool {
+	if b.service(d.Namespace, d.Service) != nil {
+		return true
+	}
+	return d.Pod == "" && b.isNamespace(d.Namespace)
 }

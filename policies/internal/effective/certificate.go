@@ -63,7 +63,9 @@ func changedSecrets(before, after []*ir.Secret) (changed []Dependency) {
 	}
 	for _, lists := range [][2][]*ir.Secret{{before, after}, {after, before}} {
 		for _, s := range lists[0] {
-			if other := ir.Find(lists[1], s.Name); other == nil || other != s && !slices.Equal(other.Certificate, s.Certificate) {
+			other := ir.Find(lists[1], s.Name)
+			replaced := other != nil && other != s && !slices.Equal(other.Certificate, s.Certificate)
+			if other == nil || replaced {
 				changed = append(changed, Dependency{"secret", s.Name})
 			}
 		}

@@ -15,7 +15,10 @@ import (
 func (b *builder) hosts() (inputs []Input) {
 	for _, f := range b.own.Hosts {
 		attached := func(e exposure) bool { return slices.Contains(e.match.ServerNames, f.Domain) }
-		if f.Synthesized || f.Fallback && !slices.ContainsFunc(b.exposures[b.object.Ref], attached) {
+		if f.Synthesized {
+			continue
+		}
+		if f.Fallback && !slices.ContainsFunc(b.exposures[b.object.Ref], attached) {
 			continue
 		}
 		h, source := Host{Name: f.SNI, Protocol: "http", TLS: hostTLS(f.TLS), Cleartext: string(f.Insecure)}, Source{at: f.At}
@@ -61,9 +64,14 @@ func (b *builder) host(h Host, source Source, port uint32) (inputs []Input) {
 	var settings []*HostTLS
 	for _, e := range b.exposures[b.object.Ref] {
 		named := slices.ContainsFunc(serverNames(e.match), func(n string) bool {
-			return hostname.WithoutPort(n) == h.Name || e.stream != nil && hostname.Covers(h.Name, n)
+			if hostname.WithoutPort(n) == h.Name {
+				return true
+			}
+			return e.stream != nil && hostname.Covers(h.Name, n)
 		})
-		if port != 0 && e.port != port || (e.stream != nil) != (h.Protocol == "tls") || !named {
+		otherPort := port != 0 && e.port != port
+		otherProtocol := (e.stream != nil) != (h.Protocol == "tls")
+		if otherPort || otherProtocol || !named {
 			continue
 		}
 		h.Served, h.Ports = true, append(h.Ports, e.port)
@@ -73,7 +81,8 @@ func (b *builder) host(h Host, source Source, port uint32) (inputs []Input) {
 			settings = append(settings, tls)
 		}
 	}
-	if h.Ports = sortedSet(h.Ports); settings == nil {
+	h.Ports = sortedSet(h.Ports)
+	if settings == nil {
 		settings = []*HostTLS{h.TLS}
 	}
 	h.Parents = sortedParents(h.Parents)

@@ -59,7 +59,8 @@ func (b *builder) inheritedFields(r builtRoute) fieldSet {
 		}
 	}
 	forwards := r.Action == "forward"
-	ownTimeout := m.Timeout != nil || rule.Timeouts.Request != "" || rule.Timeouts.BackendRequest != "" && rule.Retry == nil
+	singleTryTimeout := rule.Timeouts.BackendRequest != "" && rule.Retry == nil
+	ownTimeout := m.Timeout != nil || rule.Timeouts.Request != "" || singleTryTimeout
 	add(authFields, !r.Auth.Bypassed)
 	add(timeoutFields, forwards && !ownTimeout && r.source.timeout == "")
 	add(idleFields, forwards && m.IdleTimeout == nil)
@@ -103,7 +104,10 @@ func (s Source) refersTo(path, field string) bool {
 	}
 	if strings.HasPrefix(path, "spec") {
 		own := s.Field(field)
-		return within(own, path) || own != s.Field("") && within(path, own)
+		if within(own, path) {
+			return true
+		}
+		return own != s.Field("") && within(path, own)
 	}
 	path = strings.TrimPrefix(strings.TrimPrefix(path, "input."), "route.")
 	if list, _, indexed := strings.Cut(path, "["); indexed {

@@ -69,7 +69,10 @@ func (b *builder) streamParents(e exposure) []Parent {
 		}
 		for _, s := range b.sections(ref) {
 			onPort := s.Port == e.port && s.HTTP == nil && s.UDP == (b.object.Kind == "UDPRoute") && s.ReadTLS == (e.match.Transport == "tls")
-			if !onPort || s.ReadTLS && !hostname.Covers(s.Hostname, serverNames(e.match)[0]) {
+			if !onPort {
+				continue
+			}
+			if s.ReadTLS && !hostname.Covers(s.Hostname, serverNames(e.match)[0]) {
 				continue
 			}
 			attached := len(b.own.TCPRoutes) == 0 || slices.ContainsFunc(b.own.TCPRoutes, func(f *ir.TCPRouteFragment) bool { return f.Section == s.Name })

@@ -54,7 +54,8 @@ func (r *builtRoute) applyRouterHeaders(features []*ir.Feature) {
 		}
 		r.Retries = cmp.Or(r.Retries, &Retries{Attempts: 1})
 		for condition := range strings.SplitSeq(h.value, ",") {
-			if condition = strings.TrimSpace(condition); condition != "" && !slices.Contains(r.Retries.On, condition) {
+			condition = strings.TrimSpace(condition)
+			if condition != "" && !slices.Contains(r.Retries.On, condition) {
 				r.Retries.On = append(r.Retries.On, condition)
 			}
 		}
@@ -80,5 +81,7 @@ func (r *builtRoute) applyRouterHeaders(features []*ir.Feature) {
 // raises returns the header's timeout, and whether it is unlimited or longer than current. 0 means unlimited.
 func (h routerHeader) raises(current int64) (ms int64, ok bool) {
 	n, ok := h.number(0)
-	return int64(n), ok && (n == 0 || current != 0 && int64(n) > current)
+	longer := current != 0 && int64(n) > current
+	raised := n == 0 || longer
+	return int64(n), ok && raised
 }

@@ -115,7 +115,9 @@ func routeSource(o *snapshot.Object, f *ir.RouteFragment) Source {
 	rule, _, inRule := strings.Cut(f.At, ".http.")
 	switch spec, _ := o.Spec.(*v3alpha1.MappingSpec); {
 	case spec != nil:
-		if s.api = mappingAPI; o.APIVersion == "getambassador.io/v2" || spec.Hostname == "" && spec.DeprecatedHost != "" {
+		s.api = mappingAPI
+		usesDeprecatedHost := spec.Hostname == "" && spec.DeprecatedHost != ""
+		if o.APIVersion == "getambassador.io/v2" || usesDeprecatedHost {
 			s.hosts = "spec.host"
 		}
 	case o.Group == gatewayGroup:

@@ -12,8 +12,11 @@ func (b *builder) streamRoutes() {
 	declares := func(ref ir.Origin) bool { return b.fragments[ref] != nil && len(b.fragments[ref].TCPRoutes) > 0 }
 	served := false
 	for _, e := range b.exposures[b.object.Ref] {
+		if e.stream == nil {
+			continue
+		}
 		// A chain's origins include its listener, which is responsible only if no route object is.
-		if e.stream == nil || !declares(b.object.Ref) && slices.ContainsFunc(e.stream.Origins, declares) {
+		if !declares(b.object.Ref) && slices.ContainsFunc(e.stream.Origins, declares) {
 			continue
 		}
 		r := b.streamRoute(e.stream, 100)

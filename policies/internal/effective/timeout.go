@@ -19,12 +19,15 @@ func (b *builder) setTimeouts(r builtRoute, node *ir.Route, declared *ir.Forward
 		setsIdle = setsIdle || equals(p.Settings.IdleTimeoutMillis, 0)
 	}
 	if declared.TimeoutMillis == f.TimeoutMillis && !policySetsTimeout {
-		r.TimeoutOmitted = r.source.api == mappingAPI && b.mapping().Timeout == nil ||
-			r.source.api == gatewayAPI && f.TimeoutMillis == 0 && !b.rule(r.source).setsTimeout()
+		mappingOmits := r.source.api == mappingAPI && b.mapping().Timeout == nil
+		ruleOmits := r.source.api == gatewayAPI && f.TimeoutMillis == 0 && !b.rule(r.source).setsTimeout()
+		r.TimeoutOmitted = mappingOmits || ruleOmits
 	}
 	if equals(f.IdleTimeoutMillis, 0) && !setsIdle {
 		// The idle timeout stays off if a policy replaces the request timeout of 0. A Gateway API rule has no idle timeout field.
-		r.IdleImplied = f.TimeoutMillis == 0 || equals(declared.IdleTimeoutMillis, 0) && (declared.TimeoutMillis == 0 || r.source.api == gatewayAPI)
+		sourceImplies := declared.TimeoutMillis == 0 || r.source.api == gatewayAPI
+		staysOff := equals(declared.IdleTimeoutMillis, 0) && sourceImplies
+		r.IdleImplied = f.TimeoutMillis == 0 || staysOff
 	}
 	return policySetsTimeout
 }
@@ -48,7 +51,8 @@ func (r *Route) markDefaults(d *ir.RouteDefaults, policySetsTimeout bool) {
 // setsTimeout reports whether the rule sets the request timeout, or turns it off with a backendRequest of 0.
 func (r sourceRule) setsTimeout() bool {
 	perTry, err := time.ParseDuration(r.Timeouts.BackendRequest)
-	return r.Timeouts.Request != "" || err == nil && perTry == 0
+	turnsOff := err == nil && perTry == 0
+	return r.Timeouts.Request != "" || turnsOff
 }
 
 func equals[T comparable](p *T, value T) bool { return p != nil && *p == value }

@@ -11,7 +11,9 @@ func (t *Tracker) updatePolicies(old, now *ir.Fragments) {
 	if old != nil {
 		for _, a := range old.Attachments {
 			rest := slices.DeleteFunc(t.policies[a.Target], func(p *ir.RoutePolicy) bool { return p == a.Policy })
-			if t.policies[a.Target], t.changed[a.Target] = rest, true; len(rest) == 0 {
+			t.policies[a.Target] = rest
+			t.changed[a.Target] = true
+			if len(rest) == 0 {
 				delete(t.policies, a.Target)
 			}
 		}
