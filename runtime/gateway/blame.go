@@ -65,7 +65,8 @@ func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
 	unnamed := func(c *ir.RouteConfig) bool {
 		return !slices.ContainsFunc(names, func(name string) bool {
 			prefix, _, shared := strings.Cut(name, ir.SharedConfigMark)
-			return name == c.Name || shared && strings.HasPrefix(c.Name, prefix)
+			sharesPrefix := shared && strings.HasPrefix(c.Name, prefix)
+			return name == c.Name || sharesPrefix
 		})
 	}
 	before, after := slices.DeleteFunc(slices.Clone(old.RouteConfigs), unnamed), slices.DeleteFunc(slices.Clone(new.RouteConfigs), unnamed)

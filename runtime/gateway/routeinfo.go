@@ -158,7 +158,7 @@ func describeRoute(host *ir.VirtualHost, route *ir.Route, s *snapshot.Snapshot) 
 	}
 	for _, h := range route.Match.Headers {
 		switch {
-		case h.Name == ":authority" && h.Kind == ir.ValueExact && !h.Invert:
+		case h.Name == ir.HostHeader && h.Kind == ir.ValueExact && !h.Invert:
 			info.Host = h.Value
 		case h.Name == ":method" && !h.Invert:
 			info.Method = h.Value
