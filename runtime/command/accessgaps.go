@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -85,12 +86,22 @@ func withGaps(r access.Report, old, now *translators.Result, skipped []report.Sk
 		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
 			Message: "RBAC hides kinds that affect routes or guards: " + strings.Join(hidden, ", ")})
 	}
+	// A policy whose Rego is not loaded removes its routes from both sides, so the deletion of their guard would go unnoticed.
+	if i := slices.IndexFunc(now.Diagnostics, isRemovedByBrokenPolicy); i >= 0 && len(changed) > 0 {
+		r.Widens = true
+		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
+			Message: "the objects that policy " + now.Diagnostics[i].Policy + " matches are not compared; fix the policy, or load its Rego with --policies"})
+	}
 	if !maps.Equal(unseenModuleInputs(old), unseenModuleInputs(now)) {
 		r.Widens = true
 		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
 			Message: "the Translator or a route of a Wasm module that is not checked has changed"})
 	}
 	return r
+}
+
+func isRemovedByBrokenPolicy(d snapshot.Diagnostic) bool {
+	return d.Code == engine.CodeBroken && d.Severity == snapshot.Error && !d.KeepServing
 }
 
 // unseenModuleInputs returns the versions of the Translators that could not be loaded, and of the routes that need a Wasm module.

@@ -267,7 +267,7 @@ clean:
 
 .PHONY: test clean
 `,
-		"go.mod": "module " + name + "\n\ngo 1.26\n\nrequire github.com/chancery-gateway/chancery v0.0.0\n\nreplace github.com/chancery-gateway/chancery => ./chancery\n",
+		"go.mod": "module example.com/" + name + "\n\ngo 1.26\n\nrequire github.com/chancery-gateway/chancery v0.0.0\n\nreplace github.com/chancery-gateway/chancery => ./chancery\n",
 	}
 	if s.request != "" {
 		files["testdata/first/request.json"] = s.request

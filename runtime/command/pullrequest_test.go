@@ -107,3 +107,13 @@ func TestBaselineDoesNotExcuseStricterEnforcement(t *testing.T) {
 	expectCommand(t, "", "check --policies rules --baseline base base", 0)
 	expectCommand(t, "", "check --policies rules --baseline base head", 1, "too slow")
 }
+
+func TestAccessDiffFailsWithoutRegoOfPolicy(t *testing.T) {
+	const v1alpha1 = "chancery.dev/v1alpha1"
+	routes := working + yamlObject(v1alpha1, "Policy", "name: slow", "spec: {package: chancery.route.slow}")
+	guard := yamlObject(v1alpha1, "RoutePolicy", "name: office", "spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: shop}], ipAllow: [192.0.2.1]}")
+	enterRepository(t, "rules/slow.rego", slowRule, "base/a.yaml", routes+guard, "head/a.yaml", routes)
+	expectCommand(t, "", "diff --access base head", 1, "may widen", "load its Rego with --policies")
+	expectCommand(t, "", "diff --access --policies rules base head", 1, "Access widens")
+	expectCommand(t, "", "diff --access base base", 0)
+}
