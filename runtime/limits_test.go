@@ -24,7 +24,7 @@ func TestLimitsPage(t *testing.T) {
 		{"YAML document", "| %s", "snapshot/manifest", "maxFullParse"},
 		{"Nesting of mappings", "| %s levels", "snapshot/manifest", "MaxDepth"},
 		{"Unparsable documents", "| %s;", "snapshot/manifest", "maxFailures"},
-		{"Decoding or schema", "first %s are", "snapshot/api", "mostFindings"},
+		{"Decoding or schema", "first %s are", "snapshot/api", "maxDiagnostics"},
 		{"Object name", "| %s characters", "snapshot/api", "longest"},
 		{"File read by", "| %s", "snapshot/manifest", "MaxFile"},
 		{"Policy source", "| %s files", "policies/supply", "maxFiles"},
