@@ -14,6 +14,9 @@ import (
 type Sessions struct {
 	tables   ir.Rewriter[sessionTable]
 	clusters []*ir.Cluster
+	// active is set once a program had a cookie. Until then, searched has the route configurations of the last program.
+	active   bool
+	searched []*ir.RouteConfig
 }
 
 // sessionTable is the result for the routes of one virtual host.
@@ -35,6 +38,12 @@ type cookieScope struct{ name, path, host, namespace string }
 
 // Separate returns the program with the conflicting cookies renamed.
 func (s *Sessions) Separate(p *ir.Program) *ir.Program {
+	// Most gateways have no sessions, and a visit to every virtual host would add a sixth to each of their edits.
+	if !s.active && !addsCookie(s.searched, p.RouteConfigs) {
+		s.searched = p.RouteConfigs
+		return p
+	}
+	s.active, s.searched = true, nil
 	clustersChanged := !slices.Equal(s.clusters, p.Clusters)
 	s.clusters = p.Clusters
 	shared := map[listKey]sessionTable{}
@@ -52,6 +61,33 @@ func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 		t.State = shared[key]
 		t.Routes = t.State.routes
 	})
+}
+
+// addsCookie reports whether a route of now has a separable cookie. No route of before has one.
+func addsCookie(before, now []*ir.RouteConfig) bool {
+	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSeparableCookie) }
+	searched := map[listKey]bool{}
+	for i, config := range now {
+		if i < len(before) && before[i] == config {
+			continue
+		}
+		var known []*ir.VirtualHost
+		if old := ir.Find(before, config.Name); old != nil {
+			known = old.VirtualHosts
+		}
+		for j, host := range config.VirtualHosts {
+			unchanged := j < len(known) && known[j] == host
+			if unchanged || len(host.Routes) == 0 {
+				continue
+			}
+			key := listKey{first: &host.Routes[0], length: len(host.Routes)}
+			if !searched[key] && slices.ContainsFunc(host.Routes, hasCookie) {
+				return true
+			}
+			searched[key] = true
+		}
+	}
+	return false
 }
 
 // separate leaves the configured name to the backend of the last route, so that a new route for /api does not end the sessions of /.
