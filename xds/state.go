@@ -64,36 +64,13 @@ func isSortedUnique(list, old []*ir.Resource) bool {
 // diffSorted calls changed, in order, for each name at which two sorted lists differ. Resources with the same pointer or
 // version are equal. A nil argument means that the name is not in that list.
 func diffSorted(old, new []*ir.Resource, changed func(old, new *ir.Resource)) {
-	if sameList(old, new) {
-		return
-	}
-	i, j := 0, 0
-	for i < len(old) && j < len(new) {
-		a, b := old[i], new[j]
-		if a == b {
-			i, j = i+1, j+1
-			continue
+	for a, b := range ir.Changes(old, new) {
+		switch {
+		case a == nil, b == nil, a.Version != b.Version:
+			changed(a, b)
+		case b.Type == ir.TypeCluster && !slices.Equal(a.Origins, b.Origins): // The origins decide whether it is restricted.
+			changed(a, b)
 		}
-		switch c := strings.Compare(a.Name, b.Name); {
-		case c < 0:
-			changed(a, nil)
-			i++
-		case c > 0:
-			changed(nil, b)
-			j++
-		default:
-			// The origins of a cluster decide whether it is restricted.
-			if a.Version != b.Version || b.Type == ir.TypeCluster && !slices.Equal(a.Origins, b.Origins) {
-				changed(a, b)
-			}
-			i, j = i+1, j+1
-		}
-	}
-	for ; i < len(old); i++ {
-		changed(old[i], nil)
-	}
-	for ; j < len(new); j++ {
-		changed(nil, new[j])
 	}
 }
 

@@ -102,7 +102,7 @@ func (l *translation) module() {
 // newSettings reads a Module resource. For nil, it returns the defaults.
 func (f *FrontEnd) newSettings(object *snapshot.Object) *settings {
 	s := &settings{
-		object: object, resolver: "kubernetes-service", secretNamespacing: true, regexMaxSize: defaultRegexMaxSize, ipv4: true,
+		object: object, resolver: "kubernetes-service", secretNamespacing: true, regexMaxSize: ir.DefaultRegexLimit, ipv4: true,
 		diagService: f.options.DiagService,
 		http:        &ir.HTTPSettings{UseRemoteAddress: true, ServerName: "envoy"},
 		bootstrap:   &ir.Bootstrap{AdminPort: 8001, ReadyPort: f.options.ReadyPort, NodeID: f.options.NodeID, NodeCluster: f.options.NodeCluster},

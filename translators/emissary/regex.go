@@ -13,9 +13,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 )
 
-// defaultRegexMaxSize is the default of regex_max_size in the Module resource.
-const defaultRegexMaxSize = 200
-
 // checkRegex validates a regular expression as Envoy does: it must have RE2 syntax and a program size of at most limit. It
 // returns the number of capture groups.
 func checkRegex(expr string, limit uint32) (groups int, err error) {

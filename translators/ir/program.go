@@ -65,10 +65,13 @@ type Bootstrap struct {
 // MinRegexLimit is the lowest RE2 program size limit that Envoy is given, so that Chancery's own regular expressions fit.
 const MinRegexLimit = 100
 
+// DefaultRegexLimit is the default of regex_max_size in the Module resource.
+const DefaultRegexLimit = 200
+
 // RegexLimit returns RegexMaxSize or its default. b may be nil.
 func (b *Bootstrap) RegexLimit() uint32 {
 	if b == nil || b.RegexMaxSize == 0 {
-		return 200
+		return DefaultRegexLimit
 	}
 	return b.RegexMaxSize
 }

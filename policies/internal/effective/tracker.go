@@ -1,6 +1,7 @@
 package effective
 
 import (
+	"cmp"
 	"maps"
 	"reflect"
 	"slices"
@@ -329,24 +330,13 @@ func (t *Tracker) expose(p *ir.Program) {
 
 // changedClusters compares two sorted lists. It ignores origins, which change whenever another route shares a cluster.
 func changedClusters(before, after []*ir.Cluster) (changed []Dependency) {
-	if len(before) == len(after) && len(before) > 0 && &before[0] == &after[0] {
-		return nil
-	}
-	for len(before)+len(after) > 0 {
-		switch {
-		case len(before) > 0 && len(after) > 0 && before[0] == after[0]:
-			before, after = before[1:], after[1:]
-		case len(after) == 0, len(before) > 0 && before[0].Name < after[0].Name:
-			changed, before = append(changed, Dependency{"cluster", before[0].Name}), before[1:]
-		case len(before) == 0 || after[0].Name < before[0].Name:
-			changed, after = append(changed, Dependency{"cluster", after[0].Name}), after[1:]
-		default:
-			old := *before[0]
-			old.Origins = after[0].Origins
-			if !reflect.DeepEqual(&old, after[0]) {
-				changed = append(changed, Dependency{"cluster", old.Name})
-			}
-			before, after = before[1:], after[1:]
+	for old, now := range ir.Changes(before, after) {
+		if old != nil && now != nil {
+			old = new(*old)
+			old.Origins = now.Origins
+		}
+		if !reflect.DeepEqual(old, now) {
+			changed = append(changed, Dependency{"cluster", cmp.Or(old, now).Name})
 		}
 	}
 	return changed

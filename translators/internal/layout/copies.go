@@ -52,7 +52,7 @@ func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
 		return nil
 	}
 	none := &ir.RouteConfig{}
-	for old, now := range changes(c.counted, p.RouteConfigs, func(x *ir.RouteConfig) string { return x.Name }) {
+	for old, now := range ir.Changes(c.counted, p.RouteConfigs) {
 		for v, delta := range changedHosts(cmp.Or(old, none).VirtualHosts, cmp.Or(now, none).VirtualHosts) {
 			if len(v.Routes) >= minRoutes {
 				c.uses.count(v.Routes, delta, manyCopies, keyHash)

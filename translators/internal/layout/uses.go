@@ -75,31 +75,11 @@ func withPolicies(hash uint64, r *ir.Route) uint64 {
 
 func changedHosts(before, after []*ir.VirtualHost) iter.Seq2[*ir.VirtualHost, int] {
 	return func(yield func(*ir.VirtualHost, int) bool) {
-		for old, now := range changes(before, after, func(v *ir.VirtualHost) string { return v.Name }) {
+		for old, now := range ir.Changes(before, after) {
 			if old != nil && !yield(old, -1) {
 				return
 			}
 			if now != nil && !yield(now, 1) {
-				return
-			}
-		}
-	}
-}
-
-// changes yields the old and the new node for each name in which two sorted lists differ. One of them may be nil.
-func changes[Node any](before, after []*Node, name func(*Node) string) iter.Seq2[*Node, *Node] {
-	return func(yield func(old, now *Node) bool) {
-		for len(before)+len(after) > 0 {
-			var old, now *Node
-			switch {
-			case len(before) > 0 && len(after) > 0 && (before[0] == after[0] || name(before[0]) == name(after[0])):
-				old, now, before, after = before[0], after[0], before[1:], after[1:]
-			case len(after) == 0, len(before) > 0 && name(before[0]) < name(after[0]):
-				old, before = before[0], before[1:]
-			default:
-				now, after = after[0], after[1:]
-			}
-			if old != now && !yield(old, now) {
 				return
 			}
 		}
