@@ -25,7 +25,7 @@ func TestLimitsPage(t *testing.T) {
 		{"Nesting of mappings", "| %s levels", "snapshot/manifest", "MaxDepth"},
 		{"Unparsable documents", "| %s;", "snapshot/manifest", "maxFailures"},
 		{"Decoding or schema", "first %s are", "snapshot/api", "maxDiagnostics"},
-		{"Object name", "| %s characters", "snapshot/api", "longest"},
+		{"Object name", "| %s characters", "snapshot/api", "maxLength"},
 		{"File read by", "| %s", "snapshot/manifest", "MaxFile"},
 		{"Policy source", "| %s files", "policies/supply", "maxFiles"},
 		{"Policy source", " %s each", "policies/supply", "maxFile"},
