@@ -49,6 +49,9 @@ func (m *Modules) Extend(s Source) Source {
 
 type extendedSource struct {
 	Source
+	// lacksKinds is set while the last snapshot predates the listing of a watched kind. mu guards it.
+	lacksKinds bool
+
 	modules *Modules
 	watcher Watcher // nil for a source that has every kind anyway
 
@@ -93,6 +96,10 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 		return
 	}
 	more := e.updateWatchedKinds()
+	// The source reports a kind as listed before it delivers the objects, so only a new snapshot can end the wait.
+	if s != nil || more {
+		e.lacksKinds = len(e.watchedKinds) > 0 && (more || !e.watcher.Listed())
+	}
 	if !e.started {
 		if missing := e.modules.missing(); len(missing) > 0 {
 			e.logWaiting(missing)
@@ -104,7 +111,7 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 		e.listDeadline = time.Now().Add(loadWait)
 		time.AfterFunc(loadWait, e.modules.wake)
 	}
-	if (!e.started || time.Now().Before(e.listDeadline)) && len(e.watchedKinds) > 0 && (more || !e.watcher.Listed()) {
+	if (!e.started || time.Now().Before(e.listDeadline)) && len(e.watchedKinds) > 0 && e.lacksKinds {
 		e.modules.options.Log.Info("waiting for the objects that Wasm modules read", "kinds", e.watchedKinds)
 		return
 	}
