@@ -375,3 +375,15 @@ func TestRandomObjectsKeepCertificatesShared(t *testing.T) {
 		t.Error("no certificate shares")
 	}
 }
+
+// BenchmarkSharedEdit changes a route of one host, among hosts that share route configurations and routes for all hosts.
+func BenchmarkSharedEdit(b *testing.B) {
+	c := sharingCompiler(2)
+	s := compileText(b, c, customerDomains("mapping", 1000, 200)).Snapshot
+	for i := 0; b.Loop(); i++ {
+		edit := layoutMapping("edited", shapes.Hostname(500), fmt.Sprintf("/edit/%d/", i), "")
+		s = s.Derive(decodeAll(b, []string{strings.TrimPrefix(edit, "---\n")}), nil, nil)
+		c.Compile(s)
+		s.Forget()
+	}
+}

@@ -32,7 +32,7 @@ func routeCounts(t *testing.T, resources []*ir.Resource) (total, longest int) {
 	return total, longest
 }
 
-func compileText(t *testing.T, c *translators.Compiler, text string) *translators.Result {
+func compileText(t testing.TB, c *translators.Compiler, text string) *translators.Result {
 	t.Helper()
 	r := c.Compile(load(t, "input.yaml", text))
 	if r.Errors() > 0 {
