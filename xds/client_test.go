@@ -20,6 +20,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -178,7 +179,7 @@ func body(name, version string, refers ...string) []byte {
 }
 
 func splitBody(b []byte) (name, version string) {
-	return string(firstValue(b, 101)), string(firstValue(b, 102))
+	return string(protofield.First(b, 101)), string(protofield.First(b, 102))
 }
 
 var testNode = &core.Node{Id: "envoy-1", Cluster: "ambassador"}

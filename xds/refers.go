@@ -3,34 +3,20 @@ package xds
 import (
 	"bytes"
 
-	"google.golang.org/protobuf/encoding/protowire"
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 )
 
 // refers reports whether an encoded message contains a string for which matches returns true, at any depth and including
 // messages packed in an Any. It needs no schema, because every reference to a resource contains its name. An unrelated
 // string that happens to be equal counts too.
 func refers(message []byte, matches func(text []byte) bool) bool {
-	for len(message) > 0 {
-		_, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			return false
-		}
-		message = message[n:]
-		if kind != protowire.BytesType {
-			if n = protowire.ConsumeFieldValue(1, kind, message); n < 0 {
-				return false
-			}
-			message = message[n:]
+	for f := range protofield.All(message) {
+		if f.Value == nil {
 			continue
 		}
-		value, n := protowire.ConsumeBytes(message)
-		if n < 0 {
-			return false
-		}
-		if matches(value) || refers(value, matches) {
+		if matches(f.Value) || refers(f.Value, matches) {
 			return true
 		}
-		message = message[n:]
 	}
 	return false
 }
@@ -43,8 +29,8 @@ func refersToAny(message []byte, names map[string]struct{}) bool {
 	}
 	for name := range names {
 		text := []byte(name)
-		for f := range fields(message) {
-			if bytes.Contains(f.value, text) && refers(f.raw, inSet(names)) {
+		for f := range protofield.All(message) {
+			if bytes.Contains(f.Value, text) && refers(f.Raw, inSet(names)) {
 				return true
 			}
 		}

@@ -8,6 +8,7 @@ import (
 
 	"google.golang.org/protobuf/encoding/protowire"
 
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -37,30 +38,30 @@ func splice(have, want *ir.Resource, cold, pending func([]byte) bool) *ir.Resour
 	}
 	waits := func(name []byte) bool { return cold(name) || pending(name) }
 	old := map[string][]byte{}
-	for field := range fields(have.Value) {
-		if field.number == fieldHosts {
-			old[string(firstValue(field.value, fieldName))] = field.value
+	for field := range protofield.All(have.Value) {
+		if field.Number == fieldHosts {
+			old[string(protofield.First(field.Value, fieldName))] = field.Value
 		}
 	}
 	value := make([]byte, 0, len(want.Value))
 	domains := map[string]bool{} // the domains of the omitted virtual hosts
-	for field := range fields(want.Value) {
-		if field.number != fieldHosts || !refers(field.value, waits) {
-			value = append(value, field.raw...)
+	for field := range protofield.All(want.Value) {
+		if field.Number != fieldHosts || !refers(field.Value, waits) {
+			value = append(value, field.Raw...)
 			continue
 		}
-		oldHost, known := old[string(firstValue(field.value, fieldName))]
+		oldHost, known := old[string(protofield.First(field.Value, fieldName))]
 		if !known {
-			for f := range fields(field.value) {
-				if f.number == fieldDomains {
-					domains[string(f.value)] = true
+			for f := range protofield.All(field.Value) {
+				if f.Number == fieldDomains {
+					domains[string(f.Value)] = true
 				}
 			}
 			continue
 		}
-		host, ok := spliceHost(oldHost, field.value, waits, pending)
+		host, ok := spliceHost(oldHost, field.Value, waits, pending)
 		if !ok {
-			if !sameFields(oldHost, field.value, fieldDomains) {
+			if !sameFields(oldHost, field.Value, fieldDomains) {
 				return have
 			}
 			host = oldHost
@@ -69,8 +70,8 @@ func splice(have, want *ir.Resource, cold, pending func([]byte) bool) *ir.Resour
 		value = protowire.AppendBytes(value, host)
 	}
 	for _, host := range old {
-		for f := range fields(host) {
-			if f.number == fieldDomains && domains[string(f.value)] {
+		for f := range protofield.All(host) {
+			if f.Number == fieldDomains && domains[string(f.Value)] {
 				return have // the domain moves to an omitted virtual host and would be unrouted
 			}
 		}
@@ -88,37 +89,37 @@ func spliceHost(oldHost, newHost []byte, waits, pending func([]byte) bool) (host
 		return nil, false
 	}
 	byMatch, byName, newMatches := map[string][]byte{}, map[string][]byte{}, map[string]bool{}
-	for f := range fields(newHost) {
-		if f.number == fieldRoutes {
-			newMatches[string(firstValue(f.value, fieldMatch))] = true
+	for f := range protofield.All(newHost) {
+		if f.Number == fieldRoutes {
+			newMatches[string(protofield.First(f.Value, fieldMatch))] = true
 		}
 	}
-	for f := range fields(oldHost) {
-		if f.number != fieldRoutes {
+	for f := range protofield.All(oldHost) {
+		if f.Number != fieldRoutes {
 			continue
 		}
-		match, name := string(firstValue(f.value, fieldMatch)), string(firstValue(f.value, fieldRoute))
+		match, name := string(protofield.First(f.Value, fieldMatch)), string(protofield.First(f.Value, fieldRoute))
 		if byMatch[match] == nil {
-			byMatch[match] = f.raw
+			byMatch[match] = f.Raw
 		}
 		if name != "" && !newMatches[match] {
-			byName[name] = append(byName[name], f.raw...)
+			byName[name] = append(byName[name], f.Raw...)
 		}
 	}
 	host = make([]byte, 0, len(newHost))
-	for f := range fields(newHost) {
+	for f := range protofield.All(newHost) {
 		switch {
-		case slices.Contains(inheritedFromHost, f.number), !refers(f.raw, waits):
-			host = append(host, f.raw...)
-		case f.number != fieldRoutes:
+		case slices.Contains(inheritedFromHost, f.Number), !refers(f.Raw, waits):
+			host = append(host, f.Raw...)
+		case f.Number != fieldRoutes:
 			return nil, false
 		default:
-			oldRoutes := byMatch[string(firstValue(f.value, fieldMatch))]
-			if oldRoutes == nil && refers(f.raw, pending) {
+			oldRoutes := byMatch[string(protofield.First(f.Value, fieldMatch))]
+			if oldRoutes == nil && refers(f.Raw, pending) {
 				return nil, false // a wider route without the guard could receive the requests
 			}
 			if oldRoutes == nil {
-				name := string(firstValue(f.value, fieldRoute))
+				name := string(protofield.First(f.Value, fieldRoute))
 				oldRoutes = byName[name]
 				delete(byName, name) // add them once, even if several new routes have the name
 			}
@@ -131,52 +132,12 @@ func spliceHost(oldHost, newHost []byte, waits, pending func([]byte) bool) (host
 // sameFields reports whether two encoded messages have the same values in the given fields.
 func sameFields(a, b []byte, numbers ...protowire.Number) bool {
 	selected := func(message []byte) (out []byte) {
-		for f := range fields(message) {
-			if slices.Contains(numbers, f.number) {
-				out = append(out, f.raw...)
+		for f := range protofield.All(message) {
+			if slices.Contains(numbers, f.Number) {
+				out = append(out, f.Raw...)
 			}
 		}
 		return out
 	}
 	return bytes.Equal(selected(a), selected(b))
-}
-
-// field is one field of an encoded message. raw includes the tag, and value is the content of a length-delimited field.
-type field struct {
-	number     protowire.Number
-	raw, value []byte
-}
-
-// fields iterates over the fields of an encoded message. It stops at malformed input.
-func fields(message []byte) func(yield func(field) bool) {
-	return func(yield func(field) bool) {
-		for len(message) > 0 {
-			number, kind, n := protowire.ConsumeTag(message)
-			if n < 0 {
-				return
-			}
-			size := protowire.ConsumeFieldValue(number, kind, message[n:])
-			if size < 0 {
-				return
-			}
-			f := field{number: number, raw: message[:n+size]}
-			if kind == protowire.BytesType {
-				f.value, _ = protowire.ConsumeBytes(message[n:])
-			}
-			message = message[n+size:]
-			if !yield(f) {
-				return
-			}
-		}
-	}
-}
-
-// firstValue returns the first value of a length-delimited field, or nil.
-func firstValue(message []byte, number protowire.Number) []byte {
-	for f := range fields(message) {
-		if f.number == number {
-			return f.value
-		}
-	}
-	return nil
 }

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
@@ -123,7 +124,7 @@ func Fit(version string) func(*ir.Resource) (fit *ir.Resource, lacks string) {
 	histories := map[string]*chainHistory{}
 	return func(r *ir.Resource) (*ir.Resource, string) {
 		switch {
-		case r.Type == ir.TypeCluster && wire.HasRepeatedField(r.Value, fieldHealthChecks):
+		case r.Type == ir.TypeCluster && len(protofield.Values(r.Value, fieldHealthChecks)) > 1:
 			var m clusterv3.Cluster
 			if proto.Unmarshal(r.Value, &m) != nil {
 				break

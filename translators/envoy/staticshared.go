@@ -14,6 +14,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// This file reads the labels from the encoded routes, because WriteStatic receives only resources. They can come from xds.Load, whose
+// format has no layout. layout.part.addHost writes the routes that requiredLabel finds, and layout.selector those of selectedDomain.
+
 // sharedConfigs holds the route configurations with Sources by name. A static filter chain cannot share one, so it gets only its part.
 type sharedConfigs map[string]*routev3.RouteConfiguration
 

@@ -15,6 +15,7 @@ import (
 	"google.golang.org/protobuf/types/known/anypb"
 	"google.golang.org/protobuf/types/known/wrapperspb"
 
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -207,21 +208,8 @@ func routeConfig(cs []*candidate, serial uint64) []byte {
 
 // isValidationContext reports whether a secret holds trusted CAs rather than a certificate and key.
 func isValidationContext(u *ir.Unit) bool {
-	for b := u.Value; len(b) > 0; {
-		number, kind, n := protowire.ConsumeTag(b)
-		if n < 0 {
-			return false
-		}
-		if number == 4 { // Secret.validation_context
-			return true
-		}
-		m := protowire.ConsumeFieldValue(number, kind, b[n:])
-		if m < 0 {
-			return false
-		}
-		b = b[n+m:]
-	}
-	return false
+	const fieldValidationContext = 4 // Secret.validation_context
+	return protofield.First(u.Value, fieldValidationContext) != nil
 }
 
 // listener returns the listener to send: either a listener unit with a placeholder filter chain, or filter chain units in

@@ -8,6 +8,8 @@ import (
 	"google.golang.org/grpc"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/types/known/emptypb"
+
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 )
 
 // A header can have bytes that are not UTF-8, and Envoy sends them in a string field. The generated decoder rejects such a call, which
@@ -37,9 +39,9 @@ func lenientService() *grpc.ServiceDesc {
 
 func decodeRequest(message []byte) *servicev3.RateLimitRequest {
 	r := &servicev3.RateLimitRequest{Domain: text(message, fieldDomain)}
-	for _, descriptor := range values(message, fieldDescriptors) {
+	for _, descriptor := range protofield.Values(message, fieldDescriptors) {
 		d := &descriptorv3.RateLimitDescriptor{}
-		for _, entry := range values(descriptor, fieldEntries) {
+		for _, entry := range protofield.Values(descriptor, fieldEntries) {
 			d.Entries = append(d.Entries, &descriptorv3.RateLimitDescriptor_Entry{Key: text(entry, fieldKey), Value: text(entry, fieldValue)})
 		}
 		r.Descriptors = append(r.Descriptors, d)
@@ -47,24 +49,6 @@ func decodeRequest(message []byte) *servicev3.RateLimitRequest {
 	return r
 }
 
-// values returns the values of a length-delimited field.
-func values(message []byte, field protowire.Number) (list [][]byte) {
-	for {
-		number, kind, size := protowire.ConsumeField(message)
-		if size < 0 {
-			return list
-		}
-		if number == field && kind == protowire.BytesType {
-			value, _ := protowire.ConsumeBytes(message[protowire.SizeTag(number):])
-			list = append(list, value)
-		}
-		message = message[size:]
-	}
-}
-
 func text(message []byte, field protowire.Number) string {
-	if list := values(message, field); len(list) > 0 {
-		return string(list[0])
-	}
-	return ""
+	return string(protofield.First(message, field))
 }

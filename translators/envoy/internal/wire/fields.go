@@ -8,6 +8,7 @@ import (
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chancery-gateway/chancery/snapshot/protofield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -37,56 +38,18 @@ func EditRoutes(config *ir.Resource, marker string, edit func(*routev3.Route)) *
 // ReplaceFields returns a copy of an encoded message with each value of one repeated message field replaced.
 func ReplaceFields(message []byte, field protowire.Number, replace func([]byte) []byte) []byte {
 	out := make([]byte, 0, len(message))
-	for {
-		number, _, n := protowire.ConsumeField(message)
-		switch {
-		case n < 0:
-			return out
-		case number == field:
-			out = AppendFramed(out, field, replace(FieldValue(message[:n])))
-		default:
-			out = append(out, message[:n]...)
+	for f := range protofield.All(message) {
+		if f.Number == field {
+			out = AppendFramed(out, field, replace(f.Value))
+		} else {
+			out = append(out, f.Raw...)
 		}
-		message = message[n:]
 	}
-}
-
-// HasRepeatedField reports whether a marshalled message has a field more than once.
-func HasRepeatedField(message []byte, field protowire.Number) bool {
-	times := 0
-	for len(message) > 0 {
-		number, kind, n := protowire.ConsumeTag(message)
-		if n < 0 {
-			break
-		}
-		if number == field {
-			times++
-		}
-		size := protowire.ConsumeFieldValue(number, kind, message[n:])
-		if size < 0 {
-			break
-		}
-		message = message[n+size:]
-	}
-	return times > 1
+	return out
 }
 
 // FieldOverhead is the capacity to reserve for a field's tag and length.
 const FieldOverhead = 8
-
-// FindField returns the value of a length-delimited field of an encoded message, or nil if it is absent.
-func FindField(wire []byte, want protowire.Number) []byte {
-	for {
-		number, _, n := protowire.ConsumeField(wire)
-		if n < 0 {
-			return nil
-		}
-		if number == want {
-			return FieldValue(wire)
-		}
-		wire = wire[n:]
-	}
-}
 
 // WithoutFields returns a copy of an encoded message without the numbered fields. more is the extra capacity to reserve.
 func WithoutFields(wire []byte, more int, numbers ...protowire.Number) ([]byte, error) {
