@@ -373,10 +373,8 @@ func (c *Compiler) restoreReferenced(x Extension, before, now ir.ResourceSet) (d
 	return diagnostics
 }
 
-// sameSet reports whether two sets consist of identical slices.
-func sameSet(a, b ir.ResourceSet) bool {
-	return maps.EqualFunc(a, b, func(x, y []*ir.Resource) bool { return len(x) == len(y) && (len(x) == 0 || &x[0] == &y[0]) })
-}
+// sameSet reports whether two sets have the same resources, by pointer.
+func sameSet(a, b ir.ResourceSet) bool { return maps.EqualFunc(a, b, ir.SameNodes) }
 
 var codeNameConflict = snapshot.Notice.Code("CH-EXTEND-001", "A Wasm module generates an object that already exists",
 	"A Wasm module translates this object to an object whose name is already in use.",

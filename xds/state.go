@@ -38,7 +38,7 @@ func sortedSet(set, old ir.ResourceSet) ir.ResourceSet {
 }
 
 func isSortedUnique(list, old []*ir.Resource) bool {
-	if sameList(list, old) {
+	if ir.SameNodes(list, old) {
 		return true
 	}
 	i, known := 0, false // known: the previous element of list came from old[:i]
@@ -72,10 +72,6 @@ func diffSorted(old, new []*ir.Resource, changed func(old, new *ir.Resource)) {
 			changed(a, b)
 		}
 	}
-}
-
-func sameList(a, b []*ir.Resource) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }
 
 // digest returns the version of a group of resources and removed names. It is a content hash, so every replica and every

@@ -46,7 +46,7 @@ func TestUnsortedSetsAreSorted(t *testing.T) {
 	if !slices.Equal(got["messy"], tidy) {
 		t.Errorf("got %v", namesOf(got["messy"]))
 	}
-	if !sameList(got["tidy"], tidy) {
+	if len(got["tidy"]) != len(tidy) || &got["tidy"][0] != &tidy[0] {
 		t.Error("an ordered list was copied")
 	}
 }

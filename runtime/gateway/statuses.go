@@ -78,14 +78,9 @@ func (g *Gateway) advanceStatuses(ctx context.Context) {
 		}
 		g.statuses.answered = (*p)[0].statuses
 	}
-	changed := !sameSlice(before, g.statuses.answered)
+	changed := !ir.SameNodes(before, g.statuses.answered)
 	g.mu.Unlock()
 	if changed {
 		g.observe()
 	}
-}
-
-// sameSlice compares by identity. A result whose statuses are unchanged shares the slice of the previous one.
-func sameSlice(a, b []*ir.Status) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0])
 }

@@ -82,3 +82,6 @@ func WithoutPort(host string) string {
 	}
 	return host
 }
+
+// IsWildcard reports whether a pattern has a wildcard in any position, as "*.example.com" and "www.*" do.
+func IsWildcard(pattern string) bool { return strings.Contains(pattern, "*") }

@@ -70,8 +70,9 @@ type resourceCache[S any] struct {
 // update makes the cache match the program's nodes. It reuses an entry if the node pointer and refs are unchanged. Otherwise it calls
 // build with the previous entry of that name, or nil.
 func (s *resourceCache[S]) update(nodes []*S, refs generations, build func(n *S, old *cachedResource[S]) *cachedResource[S]) {
-	if s.entries != nil && refs == s.refs && len(nodes) == len(s.nodes) && (len(nodes) == 0 || &nodes[0] == &s.nodes[0]) {
-		return // The slice is the same as in the last update.
+	if s.entries != nil && refs == s.refs && ir.SameNodes(nodes, s.nodes) {
+		s.nodes = nodes // The next comparison with this slice takes constant time.
+		return
 	}
 	s.nodes, s.refs = nodes, refs
 	if s.usable.names == nil {

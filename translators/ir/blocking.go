@@ -32,3 +32,6 @@ func (r *Route) Blocking() Blocking {
 	}
 	return NotBlocked
 }
+
+// HasPolicyResponse reports whether the fixed response of a RoutePolicy, such as a maintenance page, replaces the route's backends.
+func (r *Route) HasPolicyResponse() bool { return r.Direct != nil && r.Direct.FromPolicy }

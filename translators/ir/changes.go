@@ -1,6 +1,10 @@
 package ir
 
-import "iter"
+import (
+	"cmp"
+	"iter"
+	"slices"
+)
 
 // Changes compares two lists that are sorted by name. It yields the old and the new node for each name whose pointers differ.
 // A node is nil if its list lacks the name.
@@ -9,7 +13,7 @@ func Changes[T any, Node interface {
 	named
 }](before, after []Node) iter.Seq2[Node, Node] {
 	return func(yield func(old, now Node) bool) {
-		if len(before) == len(after) && len(before) > 0 && &before[0] == &after[0] {
+		if sameSlice(before, after) {
 			return
 		}
 		for i, j := 0, 0; i < len(before) || j < len(after); {
@@ -35,3 +39,22 @@ func Changes[T any, Node interface {
 		}
 	}
 }
+
+// HostChanges yields the Changes of the virtual hosts of each route configuration.
+func HostChanges(before, after []*RouteConfig) iter.Seq2[*VirtualHost, *VirtualHost] {
+	return func(yield func(old, now *VirtualHost) bool) {
+		none := &RouteConfig{}
+		for oldConfig, config := range Changes(before, after) {
+			for old, now := range Changes(cmp.Or(oldConfig, none).VirtualHosts, cmp.Or(config, none).VirtualHosts) {
+				if !yield(old, now) {
+					return
+				}
+			}
+		}
+	}
+}
+
+// SameNodes reports whether two lists have the same pointers. It takes constant time for a list that a compile has reused.
+func SameNodes[Node any](a, b []*Node) bool { return sameSlice(a, b) || slices.Equal(a, b) }
+
+func sameSlice[T any](a, b []T) bool { return len(a) == len(b) && len(a) > 0 && &a[0] == &b[0] }

@@ -3,7 +3,6 @@ package ir
 import (
 	"maps"
 	"reflect"
-	"slices"
 )
 
 // Rewriter replaces routes and listeners of successive programs. Later stages recognize unchanged nodes by pointer, so it copies
@@ -50,11 +49,11 @@ func (w *Rewriter[State]) Routes(p *Program, rewrite func(*RouteTable[State])) *
 	w.configs = make(map[*RouteConfig]*RouteConfig, len(last))
 	configs := Replace(p.RouteConfigs, func(c *RouteConfig) *RouteConfig {
 		hosts := Replace(c.VirtualHosts, func(v *VirtualHost) *VirtualHost { return w.host(c, v, expected, rewrite) })
-		if sameNodes(hosts, c.VirtualHosts) {
+		if SameNodes(hosts, c.VirtualHosts) {
 			return c
 		}
 		out := last[c]
-		if out == nil || !sameNodes(hosts, out.VirtualHosts) {
+		if out == nil || !SameNodes(hosts, out.VirtualHosts) {
 			out = new(*c)
 			out.VirtualHosts = hosts
 		}
@@ -65,7 +64,7 @@ func (w *Rewriter[State]) Routes(p *Program, rewrite func(*RouteTable[State])) *
 	if len(w.tables) != len(w.order) {
 		maps.DeleteFunc(w.tables, func(_ tableName, t *RouteTable[State]) bool { return t.call != w.calls })
 	}
-	if !sameNodes(configs, p.RouteConfigs) {
+	if !SameNodes(configs, p.RouteConfigs) {
 		p = new(*p)
 		p.RouteConfigs = configs
 	}
@@ -90,11 +89,11 @@ func (w *Rewriter[State]) host(c *RouteConfig, v *VirtualHost, expected []*Route
 	}
 	before := t.Routes
 	rewrite(t)
-	if sameNodes(t.Routes, before) {
+	if SameNodes(t.Routes, before) {
 		return t.result
 	}
 	t.result = v
-	if !sameNodes(t.Routes, v.Routes) {
+	if !SameNodes(t.Routes, v.Routes) {
 		t.result = new(*v)
 		t.result.Routes = t.Routes
 	}
@@ -117,7 +116,7 @@ func (w *Rewriter[State]) Listeners(p *Program, replace func(*Listener) *Listene
 		w.listeners[l] = out
 		return out
 	})
-	if !sameNodes(listeners, p.Listeners) {
+	if !SameNodes(listeners, p.Listeners) {
 		p = new(*p)
 		p.Listeners = listeners
 	}
@@ -140,8 +139,4 @@ func Replace[Node any](list []*Node, replace func(*Node) *Node) []*Node {
 		return list
 	}
 	return out
-}
-
-func sameNodes[Node any](a, b []*Node) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
 }

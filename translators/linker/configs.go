@@ -86,13 +86,8 @@ func (l *Linker) virtualHost(h *hostPlan, allPorts bool, prev *ir.VirtualHost) *
 		v.Routes = slices.Concat(h.exclusions, v.Routes)
 	}
 	if prev != nil && prev.HTTP3Port == v.HTTP3Port && prev.Listener == v.Listener && prev.PortOwner == v.PortOwner &&
-		slices.Equal(prev.Domains, v.Domains) && slices.Equal(prev.Origins, v.Origins) && sameRoutes(prev.Routes, v.Routes) {
+		slices.Equal(prev.Domains, v.Domains) && slices.Equal(prev.Origins, v.Origins) && ir.SameNodes(prev.Routes, v.Routes) {
 		return prev
 	}
 	return new(v)
-}
-
-// sameRoutes compares routes by pointer, in constant time if a and b are the same slice.
-func sameRoutes(a, b []*ir.Route) bool {
-	return len(a) == len(b) && (len(a) == 0 || &a[0] == &b[0] || slices.Equal(a, b))
 }

@@ -149,7 +149,7 @@ type hostScope struct {
 
 // exactHost returns the hostKey that the conditions require, or "".
 func (s hostScope) exactHost() string {
-	if s.conditions == nil || isWildcard(s.name) {
+	if s.conditions == nil || hostname.IsWildcard(s.name) {
 		return ""
 	}
 	return hostKey(s.name)
@@ -208,7 +208,7 @@ func (a *Area) excludesHosts(name, pattern string) bool {
 
 // hostExceptions returns conditions that exclude the hosts which were outside the area, but which the table's wildcard now serves.
 func (a *Area) hostExceptions(t *table, name, pattern string) (out []condition) {
-	if !isWildcard(name) {
+	if !hostname.IsWildcard(name) {
 		return nil
 	}
 	for _, other := range a.OtherHosts {
@@ -282,7 +282,7 @@ func (x *Tables) search(out []Widening, t *table, scope hostScope, area *ruleTab
 					continue
 				}
 				example := simulator.Request{Method: result.method, Scheme: schemeOf(t.chain), Host: result.host, Path: result.path, Port: t.listener.Port}
-				if !isWildcard(scope.name) {
+				if !hostname.IsWildcard(scope.name) {
 					example.Host = scope.name
 				}
 				out = append(out, Widening{Kind: Weakened, Request: example, Route: route, Origins: route.Origins, closing: result.closing})

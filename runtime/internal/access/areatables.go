@@ -65,7 +65,7 @@ func NewTables(p *ir.Program) *Tables {
 	names := slices.Sorted(maps.Keys(x.byName))
 	x.names = hostname.NewIndex(names, func(name string) string { return name })
 	for _, name := range names {
-		mayMatchPort := isWildcard(name) && strings.TrimRight(name, "*0123456789") != name // "*80" matches a.test:8080.
+		mayMatchPort := hostname.IsWildcard(name) && strings.TrimRight(name, "*0123456789") != name // "*80" matches a.test:8080.
 		hasUpperCase := strings.ToLower(name) != name
 		if mayMatchPort || hasUpperCase {
 			x.irregular = append(x.irregular, name)
@@ -105,8 +105,6 @@ func namesOf(v *ir.VirtualHost) (names []string) {
 	return slices.Compact(names)
 }
 
-func isWildcard(name string) bool { return strings.Contains(name, "*") }
-
 // serving calls visit for each table that takes requests for a host pattern, with the name by which it does. Below a wildcard,
 // it tries only the given names, unless they are nil.
 func (x *Tables) serving(pattern string, names []string, visit func(t *table, name string)) {
@@ -120,7 +118,7 @@ func (x *Tables) serving(pattern string, names []string, visit func(t *table, na
 			}
 		}
 	}
-	if !isWildcard(pattern) {
+	if !hostname.IsWildcard(pattern) {
 		return
 	}
 	if names == nil {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -168,7 +169,7 @@ func (c condition) namesHost() bool {
 	case ir.ValuePrefix:
 		return strings.Contains(c.value, ":") // "a.test:" names a host, but "a.test" also matches a.test.example.
 	case domain:
-		return !isWildcard(c.value)
+		return !hostname.IsWildcard(c.value)
 	}
 	return false
 }

@@ -191,7 +191,7 @@ func rejection(r *ir.Route) string {
 
 // destination names the backends of a widening or its fixed response. It omits the body, which may be confidential.
 func destination(w *Widening) string {
-	if w.Route != nil && hasFixedResponse(w.Route) {
+	if w.Route != nil && w.Route.HasPolicyResponse() {
 		return fmt.Sprintf("a fixed response (status %d)", w.Route.Direct.Status)
 	}
 	return targets(w.Backends)

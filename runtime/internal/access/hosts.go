@@ -79,7 +79,7 @@ func (m hostMap) selector(s *solver, p domainPair) []condition {
 		}
 		exclude := m.base.condition(other.base)
 		exclude.invert = true
-		mayShareHosts := isWildcard(other.base) || s.accepts(own, other.base)
+		mayShareHosts := hostname.IsWildcard(other.base) || s.accepts(own, other.base)
 		if mayShareHosts && !slices.Contains(out, exclude) {
 			out = append(out, exclude)
 		}

@@ -172,7 +172,7 @@ func indexHosts(s side) hostIndex {
 				continue
 			}
 			index.hosts[d] = v
-			if isWildcard(d) {
+			if hostname.IsWildcard(d) {
 				index.wildcards = append(index.wildcards, d)
 			}
 		}

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -77,7 +78,7 @@ func valueMatchOf(c condition, coarse bool) (ir.ValueMatch, bool) {
 	}
 	v := ir.ValueMatch{Name: c.field, Kind: c.kind, Value: c.value, IgnoreCase: c.fold, Invert: c.invert}
 	widenToPrefix := func() { v.Kind, v.Value, v.IgnoreCase = ir.ValuePrefix, c.literalPrefix(), true }
-	isExactDomain := c.kind == domain && c.port == "" && !isWildcard(c.value)
+	isExactDomain := c.kind == domain && c.port == "" && !hostname.IsWildcard(c.value)
 	switch {
 	case c.field == pathField:
 		v.Name = pathHeader

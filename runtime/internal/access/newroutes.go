@@ -95,7 +95,7 @@ func (d *differ) peersOf(s side, table *ruleTable, host string) []*ir.Route {
 				continue
 			case r.Forward != nil:
 				id = servedRoute{s, r}.guardKey()
-			case hasFixedResponse(r) && r.Rejects():
+			case r.HasPolicyResponse() && r.Rejects():
 				id = closedName // The new route could rewrite GET /new to the blocked /metrics.
 			case failsClosed(r):
 				id = closedName

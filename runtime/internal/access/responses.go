@@ -13,12 +13,10 @@ import (
 // servesContent reports whether the route gives its clients anything that guards protect.
 func servesContent(r *ir.Route) bool { return r.Forward != nil || respondsWithContent(r) }
 
-func hasFixedResponse(r *ir.Route) bool { return r.Direct != nil && r.Direct.FromPolicy }
-
 // respondsWithContent reports whether the route has a fixed response other than a bare error, such as a 404 that hides /admin.
 func respondsWithContent(r *ir.Route) bool {
 	isBareError := r.Rejects() && r.Direct.Body == ""
-	return hasFixedResponse(r) && !isBareError
+	return r.HasPolicyResponse() && !isBareError
 }
 
 // compareResponse is compareRoute for a route with a fixed response. was is a rule of the table base.
@@ -56,7 +54,7 @@ func withholds(was, now *ir.Route) bool {
 	switch {
 	case was.Own && redirectsToHTTPS(was):
 		return true // GET http://a.test/ would also avoid the client certificate of https://a.test/.
-	case !failsClosed(was) || hasFixedResponse(was):
+	case !failsClosed(was) || was.HasPolicyResponse():
 		return false
 	case was.Direct.Reason == ir.ReasonNoBackend:
 		return false // A rule without backends is not closed. It is the usual place for a response.
@@ -68,7 +66,7 @@ func withholds(was, now *ir.Route) bool {
 // isPredecessor reports whether the guards of a baseline route are meant for the response of now. They are not if GET /admin falls
 // through from a deleted route to another object's public "not found" page.
 func isPredecessor(was, now *ir.Route) bool {
-	if hasFixedResponse(was) {
+	if was.HasPolicyResponse() {
 		// An edit can change the body, or rename the route.
 		return sameObject(was, now) || sameResponse(was, now)
 	}
@@ -77,7 +75,7 @@ func isPredecessor(was, now *ir.Route) bool {
 }
 
 func sameResponse(was, now *ir.Route) bool {
-	return hasFixedResponse(was) && was.Direct.Status == now.Direct.Status && was.Direct.Body == now.Direct.Body
+	return was.HasPolicyResponse() && was.Direct.Status == now.Direct.Status && was.Direct.Body == now.Direct.Body
 }
 
 // routesWithResponse returns the routes of the table with the same object and response as the given route, whatever they match.

@@ -47,7 +47,7 @@ func (s *Selector) index() {
 			h := &selectorHost{position: len(s.all), config: config, host: v}
 			s.all = append(s.all, h)
 			for _, name := range namesOf(v) {
-				if isWildcard(name) && strings.TrimRight(name, "0123456789") != name { // It may match a port.
+				if hostname.IsWildcard(name) && strings.TrimRight(name, "0123456789") != name { // It may match a port.
 					name = "*"
 				}
 				domains = append(domains, selectorDomain{strings.ToLower(name), h})
@@ -67,7 +67,7 @@ func (s *Selector) candidates(c *ir.Closure, prefix string) (routes []selectorRo
 	if s.hosts == nil {
 		s.index()
 	}
-	if c.Namespaces != nil && isWildcard(c.Host) {
+	if c.Namespaces != nil && hostname.IsWildcard(c.Host) {
 		for _, namespace := range c.Namespaces {
 			routes = append(routes, s.byNamespace[namespace]...)
 		}
@@ -82,7 +82,7 @@ func (s *Selector) candidates(c *ir.Closure, prefix string) (routes []selectorRo
 		slices.SortFunc(hosts, func(a, b *selectorHost) int { return a.position - b.position })
 		hosts = slices.Compact(hosts)
 	}
-	if !isWildcard(c.Host) {
+	if !hostname.IsWildcard(c.Host) {
 		exact = hostKey(c.Host)
 	}
 	for _, h := range hosts {
@@ -103,7 +103,7 @@ func (s *Selector) Select(c ir.Closure) (out []Widening) {
 	if c.Host != "*" {
 		wanted.conditions = append(wanted.conditions, host)
 	}
-	mayServe := func(d string) bool { return isWildcard(d) || s.solver.holds(host, d, true) }
+	mayServe := func(d string) bool { return hostname.IsWildcard(d) || s.solver.holds(host, d, true) }
 	seen := map[selectorRoute]bool{}
 	for _, x := range s.candidates(&c, wanted.prefix) {
 		applies := servesContent(x.route) && c.Covers(x.route) && slices.ContainsFunc(x.host.Domains, mayServe)

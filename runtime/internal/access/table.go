@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -64,7 +65,7 @@ func (t *ruleTable) forDomains(v *ir.VirtualHost) []int {
 	}
 	found := slices.Clone(t.byHost[""])
 	for _, name := range namesOf(v) {
-		if isWildcard(name) {
+		if hostname.IsWildcard(name) {
 			return t.all
 		}
 		found = append(found, t.byHost[hostKey(name)]...)

@@ -29,7 +29,7 @@ func (s *Stage) GuardModuleRoutes(objects *snapshot.Snapshot, program *ir.Progra
 }
 
 func (p *pass) guardModuleRoute(h *ir.VirtualHost, r *ir.Route, inherited []layer) *ir.Route {
-	if isBlocked(r) && !hasPolicyResponse(r) {
+	if isBlocked(r) && !r.HasPolicyResponse() {
 		return r
 	}
 	subject := *r

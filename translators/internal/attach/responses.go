@@ -54,5 +54,3 @@ func acceptsResponse(r *ir.Route) bool {
 func keepsDestination(r *ir.Route) bool {
 	return isChallenge(r) || r.Origins[0].GroupKind() == v3alpha1.KindModule
 }
-
-func hasPolicyResponse(r *ir.Route) bool { return r.Direct != nil && r.Direct.FromPolicy }

@@ -67,25 +67,15 @@ func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 func addsCookie(before, now []*ir.RouteConfig) bool {
 	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSeparableCookie) }
 	searched := map[listKey]bool{}
-	for i, config := range now {
-		if i < len(before) && before[i] == config {
+	for _, host := range ir.HostChanges(before, now) {
+		if host == nil || len(host.Routes) == 0 {
 			continue
 		}
-		var known []*ir.VirtualHost
-		if old := ir.Find(before, config.Name); old != nil {
-			known = old.VirtualHosts
+		key := listKey{first: &host.Routes[0], length: len(host.Routes)}
+		if !searched[key] && slices.ContainsFunc(host.Routes, hasCookie) {
+			return true
 		}
-		for j, host := range config.VirtualHosts {
-			unchanged := j < len(known) && known[j] == host
-			if unchanged || len(host.Routes) == 0 {
-				continue
-			}
-			key := listKey{first: &host.Routes[0], length: len(host.Routes)}
-			if !searched[key] && slices.ContainsFunc(host.Routes, hasCookie) {
-				return true
-			}
-			searched[key] = true
-		}
+		searched[key] = true
 	}
 	return false
 }

@@ -5,14 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 const anyHost = "*"
 
 var unknownHost = ir.HostMatch{Name: anyHost, Port: ir.AnyPort, Possible: ir.AllPorts, Approximate: true}
-
-func isWildcard(pattern string) bool { return strings.Contains(pattern, "*") }
 
 // isForName reports whether a condition is for the exact name.
 func isForName(h *ir.HostMatch, name string) bool {
@@ -89,7 +88,7 @@ func (l *Layout) info(r *ir.Route) *routeInfo {
 		switch h := domainOf(c); {
 		case c.Invert:
 			info.exclude(h)
-		case info.host.Name == anyHost, isWildcard(info.host.Name) && !isWildcard(h.Name):
+		case info.host.Name == anyHost, hostname.IsWildcard(info.host.Name) && !hostname.IsWildcard(h.Name):
 			info.host, info.header = h, i
 		}
 	}
@@ -97,7 +96,7 @@ func (l *Layout) info(r *ir.Route) *routeInfo {
 }
 
 func (info *routeInfo) exclude(h ir.HostMatch) {
-	if isWildcard(h.Name) {
+	if hostname.IsWildcard(h.Name) {
 		return
 	}
 	if info.excluded == nil {
@@ -112,7 +111,7 @@ func (info *routeInfo) exclude(h ir.HostMatch) {
 // mayMatch is false if the route matches none of these requests for a name or wildcard.
 func (info *routeInfo) mayMatch(name string, ports ir.PortSet) bool {
 	h := &info.host
-	return ports&h.Possible&^info.excluded[name] != 0 && (isWildcard(h.Name) || isForName(h, name))
+	return ports&h.Possible&^info.excluded[name] != 0 && (hostname.IsWildcard(h.Name) || isForName(h, name))
 }
 
 // selector is the condition that limits a route to one of the members of a virtual host. The zero value is no condition.

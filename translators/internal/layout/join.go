@@ -150,7 +150,7 @@ func (t *table) membersOf(v *ir.VirtualHost, own []placedRoute) (members []*memb
 		name := hostname.WithoutPort(d)
 		hasName := func(other string) bool { return hostname.WithoutPort(other) == name }
 		var m *member
-		if isWildcard(name) {
+		if hostname.IsWildcard(name) {
 			m = t.newMember(name, []string{d})
 			m.selector = selector{d, t.config.IgnorePort}
 			// The program of the regular expression has fewer instructions than its text has bytes.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -119,7 +120,7 @@ func (l *Layout) buckets(parent *ir.VirtualHost, list routeList, members []*memb
 			prefixes = prefixes[:len(prefixes)-1]
 		}
 		b := bucket{hash: xxhash.Sum64String(m.name) % count, prefixes: len(prefixes)}
-		if isWildcard(m.name) {
+		if hostname.IsWildcard(m.name) {
 			b.prefixes, b.labels = 0, strings.Count(m.name, ".")+1
 		}
 		byBucket[b], prefixes = append(byBucket[b], m), append(prefixes, m.name)
@@ -169,7 +170,7 @@ func (l *Layout) routesOf(list routeList, members []*member) []*ir.Route {
 		for ; len(own) > 0 && own[0].position <= at; own = own[1:] {
 			routes = append(routes, own[0].route)
 		}
-		needs := func(m *member) bool { return isWildcard(m.name) || list.infos[at].mayMatch(m.name, m.ports) }
+		needs := func(m *member) bool { return hostname.IsWildcard(m.name) || list.infos[at].mayMatch(m.name, m.ports) }
 		if slices.ContainsFunc(members, needs) {
 			routes = append(routes, list.routes[at])
 		}

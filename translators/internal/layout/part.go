@@ -92,7 +92,7 @@ func domainsOf(c *ir.RouteConfig) (owners map[string]*ir.VirtualHost, ports []st
 		for _, d := range v.Domains {
 			name := hostname.WithoutPort(d)
 			port := d[len(name):]
-			anyPortOfName := port == ir.AnyPort && !isWildcard(name)
+			anyPortOfName := port == ir.AnyPort && !hostname.IsWildcard(name)
 			validPort := port == "" || isNumber(port[1:]) || anyPortOfName
 			ignoredPort := port != "" && c.IgnorePort
 			validName := d == anyHost || isPlainPattern(name)

@@ -3,6 +3,7 @@ package layout
 import (
 	"reflect"
 
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -34,7 +35,7 @@ func (t *table) keepSplit(v *ir.VirtualHost, list routeList, members []*member, 
 		kept = make(map[string]*routeGroup, len(members))
 	}
 	for _, m := range members {
-		if g := byName[m.name]; g.kept == nil && !g.remains && !isWildcard(g.name) {
+		if g := byName[m.name]; g.kept == nil && !g.remains && !hostname.IsWildcard(g.name) {
 			kept[g.name] = &routeGroup{name: g.name, kept: &member{name: m.name, host: m.host, weight: m.weight}}
 		}
 	}
@@ -85,7 +86,7 @@ func (t *table) dropChanged(last *lastSplit, routes []*ir.Route) (routeList, boo
 			changed = old.infos[change.Old]
 		}
 		differences++
-		if differences > maxDifferences || isWildcard(changed.host.Name) {
+		if differences > maxDifferences || hostname.IsWildcard(changed.host.Name) {
 			return list, false
 		}
 		drop(changed)

@@ -150,7 +150,7 @@ func soleName(domains []string) string {
 		return ""
 	}
 	name := hostname.WithoutPort(domains[0])
-	if isWildcard(name) || !isPlainPattern(name) || slices.ContainsFunc(domains, func(d string) bool { return hostname.WithoutPort(d) != name }) {
+	if hostname.IsWildcard(name) || !isPlainPattern(name) || slices.ContainsFunc(domains, func(d string) bool { return hostname.WithoutPort(d) != name }) {
 		return ""
 	}
 	return name
@@ -180,7 +180,7 @@ func (t *table) groupRoutes(list routeList, kept map[string]*routeGroup) (groups
 	}
 	for i, info := range list.infos {
 		h := &info.host
-		if isWildcard(h.Name) && h.Port != "" && !t.config.IgnorePort { // no domain has a wildcard for both the name and the port
+		if hostname.IsWildcard(h.Name) && h.Port != "" && !t.config.IgnorePort { // no domain has a wildcard for both the name and the port
 			h = &unknownHost
 		}
 		add(h.Name, i, h)
@@ -242,11 +242,11 @@ func (t *table) assignDomains(g *routeGroup, v *ir.VirtualHost) {
 func (t *table) groupMember(list routeList, g *routeGroup, byName map[string]*routeGroup) *member {
 	m := t.newMember(g.name, g.domains)
 	for name := range hostname.CoveringByLabel(g.name) {
-		if wider := byName[name]; wider != nil && isWildcard(name) {
+		if wider := byName[name]; wider != nil && hostname.IsWildcard(name) {
 			m.shared = append(m.shared, wider)
 		}
 	}
-	if !isWildcard(g.name) {
+	if !hostname.IsWildcard(g.name) {
 		m.own = t.ownRoutes(list, g.positions, m)
 	}
 	return m
