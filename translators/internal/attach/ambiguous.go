@@ -1,7 +1,6 @@
 package attach
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -9,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -20,12 +20,11 @@ var codeSpellings = snapshot.Notice.Code("CH-ATTACH-010", "Other spellings of a 
 // closed route for "/admin", but the backend of a wider route can serve them as that path.
 func (s *Stage) RejectAmbiguous(p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	if limit := p.Bootstrap.RegexLimit(); limit != s.spellings.limit {
-		s.spellings, s.ambiguous = spellingCache{limit: limit, routes: map[*ir.Route]*ir.Route{}}, ir.Rewriter[rejections]{}
+		s.spellings, s.ambiguous = spellingCache{limit: limit, routes: routecache.New[*ir.Route]()}, ir.Rewriter[rejections]{}
 	}
-	s.spellings.sweep(p)
 	var diagnostics []snapshot.Diagnostic
 	shared := map[listKey]rejections{}
-	p = s.ambiguous.Routes(p, func(t *ir.RouteTable[rejections]) {
+	out := s.ambiguous.Routes(p, func(t *ir.RouteTable[rejections]) {
 		if t.Changed && slices.ContainsFunc(t.Routes, isProtected) {
 			key := listKey{first: &t.Routes[0], length: len(t.Routes)}
 			if _, ok := shared[key]; !ok {
@@ -37,8 +36,8 @@ func (s *Stage) RejectAmbiguous(p *ir.Program) (*ir.Program, []snapshot.Diagnost
 		}
 		diagnostics = append(diagnostics, t.State.diagnostics...)
 	})
-	s.spellings.live = cmp.Or(s.spellings.live, len(s.spellings.routes))
-	return p, snapshot.SortDiagnostics(diagnostics)
+	s.spellings.routes.Sweep(p.RouteConfigs)
+	return out, snapshot.SortDiagnostics(diagnostics)
 }
 
 // rejections is the result of RejectAmbiguous for one list of routes.

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -28,32 +29,16 @@ var regexToken = regexp.MustCompile(`\\Q.*?(?:\\E|$)|\[\^?\]?(?:\[:\^?\w+:\]|\\.
 // spellingCache holds the results of ambiguousRoute for one size limit, so that all hosts with a route share its rejection.
 type spellingCache struct {
 	limit  uint32
-	routes map[*ir.Route]*ir.Route
-	// live is the size of routes after the last sweep.
-	live int
+	routes routecache.Cache[*ir.Route]
 }
 
 func (c *spellingCache) rejection(r *ir.Route) *ir.Route {
-	rejection, ok := c.routes[r]
+	rejection, ok := c.routes.Entries[r]
 	if !ok {
 		rejection = ambiguousRoute(r.Match, c.limit)
-		c.routes[r] = rejection
+		c.routes.Entries[r] = rejection
 	}
 	return rejection
-}
-
-// sweep evicts the routes that p lacks, once the cache has doubled.
-func (c *spellingCache) sweep(p *ir.Program) {
-	if len(c.routes) <= 2*c.live+64 {
-		return
-	}
-	kept := make(map[*ir.Route]*ir.Route, c.live)
-	for r := range ir.AllRoutes(p.RouteConfigs) {
-		if rejection, ok := c.routes[r]; ok {
-			kept[r] = rejection
-		}
-	}
-	c.routes, c.live = kept, len(kept)
 }
 
 // ambiguousRoute returns a route that rejects every spelling of the path and host that m matches.

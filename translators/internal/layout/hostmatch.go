@@ -74,12 +74,12 @@ func (l *Layout) inspect(r *ir.Route) *routeInfo {
 }
 
 func (l *Layout) info(r *ir.Route) *routeInfo {
-	info := l.routes[r]
+	info := l.routes.Entries[r]
 	if info != nil {
 		return info
 	}
 	info = &routeInfo{host: unknownHost}
-	l.routes[r] = info
+	l.routes.Entries[r] = info
 	for i := range r.Match.Headers {
 		c := &r.Match.Headers[i]
 		if c.Name != ir.HostHeader {

@@ -24,6 +24,7 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -31,9 +32,7 @@ import (
 // concurrent use.
 type Layout struct {
 	configs map[string]*arrangedConfig
-	routes  map[*ir.Route]*routeInfo
-	// live is the size of routes after the last sweep.
-	live int
+	routes  routecache.Cache[*routeInfo]
 	// source and result are the route configurations of the last call.
 	source, result []*ir.RouteConfig
 	aliases        aliases
@@ -75,7 +74,7 @@ type arrangedHost struct {
 func (l *Layout) Apply(p *ir.Program) *ir.Program {
 	if limit := p.Bootstrap.RegexLimit(); limit != l.regexLimit {
 		l.regexLimit, l.source = limit, nil
-		l.configs, l.routes = map[string]*arrangedConfig{}, map[*ir.Route]*routeInfo{}
+		l.configs, l.routes = map[string]*arrangedConfig{}, routecache.New[*routeInfo]()
 	}
 	l.certificates.update(p)
 	out := *l.aliases.apply(p, l.certificates.shards)
@@ -99,7 +98,7 @@ func (l *Layout) config(c *ir.RouteConfig) *ir.RouteConfig {
 	t := table{Layout: l, config: c, domainIndex: &a.domains}
 	hosts := shareRedirects(a.arrange(&t))
 	result := c
-	if !slices.Equal(hosts, c.VirtualHosts) && t.indexDomains() {
+	if !slices.Equal(hosts, c.VirtualHosts) && t.indexDomains(t.config) {
 		slices.SortStableFunc(hosts, func(a, b *ir.VirtualHost) int { return strings.Compare(a.Name, b.Name) })
 		result = new(*c)
 		result.VirtualHosts = hosts
@@ -185,19 +184,7 @@ func (l *Layout) sweep() {
 		}
 		l.configs = kept
 	}
-	if l.live == 0 {
-		l.live = len(l.routes)
-	}
-	if len(l.routes) <= 2*l.live {
-		return
-	}
-	kept := make(map[*ir.Route]*routeInfo, l.live)
-	for r := range ir.AllRoutes(l.source) {
-		if info := l.routes[r]; info != nil {
-			kept[r] = info
-		}
-	}
-	l.routes, l.live = kept, len(kept)
+	l.routes.Sweep(l.source)
 }
 
 // SourceRoutes returns the routes of p that the given routes of Apply(p) represent.
@@ -217,7 +204,7 @@ func (l *Layout) SourceRoutes(p *ir.Program, arranged []*ir.Route) (sources []*i
 			add(r)
 		}
 	}
-	for r, info := range l.routes {
+	for r, info := range l.routes.Entries {
 		if slices.ContainsFunc(info.variants, func(v variant) bool { return given[v.route] }) {
 			add(r)
 			add(info.twin)

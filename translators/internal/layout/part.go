@@ -43,10 +43,14 @@ func newPart(c *ir.RouteConfig) *part {
 	if i := slices.IndexFunc(c.VirtualHosts, isMisdirected); i >= 0 {
 		p.misdirected = c.VirtualHosts[i]
 	}
-	owners, ports := domainsOf(c)
+	var index domainIndex
+	if !index.indexDomains(c) {
+		return nil
+	}
+	owners, ports := index.owners, portsOf(c)
 	// A shard can respond to an unknown port only with 421.
 	keepsUnknownPorts := !c.IgnorePort && owners[anyHost] != p.misdirected
-	if owners == nil || keepsUnknownPorts {
+	if ports == nil || keepsUnknownPorts {
 		return nil
 	}
 	for d := range owners {
@@ -81,10 +85,10 @@ func newPart(c *ir.RouteConfig) *part {
 	return p
 }
 
-// domainsOf returns the virtual host of each domain, and a representative of each class of ports that c treats alike. It returns nil
-// if a domain is repeated, or is not a plain pattern with an optional port.
-func domainsOf(c *ir.RouteConfig) (owners map[string]*ir.VirtualHost, ports []string) {
-	owners, ports = map[string]*ir.VirtualHost{}, []string{""}
+// portsOf returns a representative of each class of ports that c treats alike. It returns nil if there are too many, or if a domain is
+// not a plain pattern with an optional port.
+func portsOf(c *ir.RouteConfig) []string {
+	ports := []string{""}
 	if !c.IgnorePort { // A route edit can change this setting, so both values must be able to share.
 		ports = append(ports, ir.AnyPort)
 	}
@@ -96,19 +100,18 @@ func domainsOf(c *ir.RouteConfig) (owners map[string]*ir.VirtualHost, ports []st
 			validPort := port == "" || isNumber(port[1:]) || anyPortOfName
 			ignoredPort := port != "" && c.IgnorePort
 			validName := d == anyHost || isPlainPattern(name)
-			if owners[d] != nil || !validPort || ignoredPort || !validName {
-				return nil, nil
+			if !validPort || ignoredPort || !validName {
+				return nil
 			}
-			owners[d] = v
 			if !slices.Contains(ports, port) {
 				ports = append(ports, port)
 			}
 			if len(ports) > maxPorts {
-				return nil, nil
+				return nil
 			}
 		}
 	}
-	return owners, ports
+	return ports
 }
 
 func (p *part) hasWider(name string) bool {

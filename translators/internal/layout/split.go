@@ -15,50 +15,6 @@ type table struct {
 	*domainIndex
 }
 
-// domainIndex has the virtual host of each domain. prefixDomains means that a domain such as "www.*" exists.
-type domainIndex struct {
-	indexed                *ir.RouteConfig
-	owners                 map[string]*ir.VirtualHost
-	invalid, prefixDomains bool
-	// splits holds the last split of each virtual host by its first domain, while the domains stay the same.
-	splits map[string]*lastSplit
-}
-
-// indexDomains returns false for duplicate or unusual domains. The back end may omit those, so the table must stay as it is.
-func (t *table) indexDomains() bool {
-	last := t.indexed
-	if last == t.config {
-		return !t.invalid
-	}
-	sameDomains := func(a, b *ir.VirtualHost) bool { return a == b || slices.Equal(a.Domains, b.Domains) }
-	t.indexed = t.config
-	if last != nil && slices.EqualFunc(last.VirtualHosts, t.config.VirtualHosts, sameDomains) {
-		for i, v := range t.config.VirtualHosts {
-			if v != last.VirtualHosts[i] {
-				for _, d := range v.Domains {
-					t.owners[d] = v
-				}
-			}
-		}
-		return !t.invalid
-	}
-	t.owners, t.invalid, t.prefixDomains = make(map[string]*ir.VirtualHost, len(t.config.VirtualHosts)), false, false
-	t.splits = nil
-	for _, v := range t.config.VirtualHosts {
-		for _, d := range v.Domains {
-			fixed, suffixDomain := strings.CutPrefix(d, "*")
-			if !suffixDomain {
-				fixed = strings.TrimSuffix(d, "*")
-			}
-			t.invalid = t.invalid || d == "" || t.owners[d] != nil || !consistsOf(fixed, ":[]")
-			prefixDomain := !suffixDomain && fixed != d && !strings.HasSuffix(d, ir.AnyPort)
-			t.prefixDomains = t.prefixDomains || prefixDomain
-			t.owners[d] = v
-		}
-	}
-	return !t.invalid
-}
-
 // routeGroup is the routes of a virtual host that are for one host name or wildcard.
 type routeGroup struct {
 	name      string
@@ -89,7 +45,7 @@ func (t *table) unsplit(v *ir.VirtualHost) *ir.VirtualHost {
 
 // split returns a virtual host for each name that the routes of v are for, and v with the routes for its other requests.
 func (t *table) split(v *ir.VirtualHost) []*ir.VirtualHost {
-	if !t.indexDomains() {
+	if !t.indexDomains(t.config) {
 		return []*ir.VirtualHost{v}
 	}
 	list, kept := t.takeLastSplit(v)
