@@ -1,9 +1,7 @@
 package layout
 
 import (
-	"cmp"
 	"fmt"
-	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -25,42 +23,50 @@ var codeCopies = snapshot.Notice.Code("CH-ENVOY-025", "Routes for all hosts have
 
 // Copies reports programs that consist mostly of copies of a few routes. The zero value is ready to use.
 type Copies struct {
-	// uses counts the long virtual hosts of counted, which is nil while the programs are small.
-	uses    routeUses
-	counted []*ir.RouteConfig
-
-	checked     []*ir.RouteConfig
+	// checked are the route configurations of the last call. routes and longHosts are their totals.
+	checked           []*ir.RouteConfig
+	routes, longHosts int
+	// uses counts the routes of the long virtual hosts. It is empty unless isLarge is true.
+	uses        routeUses
 	diagnostics []snapshot.Diagnostic
+}
+
+func isLong(v *ir.VirtualHost) bool { return len(v.Routes) >= minRoutes }
+
+func (c *Copies) isLarge() bool { return c.routes > reportedCopies && c.longHosts >= manyCopies }
+
+// update reads the virtual hosts that changed since the last call, or all of them when the program becomes large.
+func (c *Copies) update(configs []*ir.RouteConfig) {
+	var counted []*ir.RouteConfig
+	if c.isLarge() {
+		counted = c.checked
+	}
+	for v, delta := range hostDeltas(ir.HostChanges(c.checked, configs)) {
+		c.routes += delta * len(v.Routes)
+		if isLong(v) {
+			c.longHosts += delta
+		}
+	}
+	c.checked = configs
+	if !c.isLarge() {
+		c.uses = routeUses{}
+		return
+	}
+	for v, delta := range hostDeltas(ir.HostChanges(counted, configs)) {
+		if isLong(v) {
+			c.uses.count(v.Routes, delta, manyCopies, keyHash)
+		}
+	}
 }
 
 // Check returns the warning for the program that the back end receives, or nil.
 func (c *Copies) Check(p *ir.Program) []snapshot.Diagnostic {
-	if slices.Equal(p.RouteConfigs, c.checked) {
+	if ir.SameNodes(p.RouteConfigs, c.checked) {
 		return c.diagnostics
 	}
-	total, long := 0, 0
-	for _, config := range p.RouteConfigs {
-		for _, v := range config.VirtualHosts {
-			total += len(v.Routes)
-			if len(v.Routes) >= minRoutes {
-				long++
-			}
-		}
-	}
-	if total <= reportedCopies || long < manyCopies {
-		*c = Copies{checked: p.RouteConfigs}
-		return nil
-	}
-	none := &ir.RouteConfig{}
-	for old, now := range ir.Changes(c.counted, p.RouteConfigs) {
-		for v, delta := range changedHosts(cmp.Or(old, none).VirtualHosts, cmp.Or(now, none).VirtualHosts) {
-			if len(v.Routes) >= minRoutes {
-				c.uses.count(v.Routes, delta, manyCopies, keyHash)
-			}
-		}
-	}
-	c.counted, c.checked, c.diagnostics = p.RouteConfigs, p.RouteConfigs, nil
-	if c.uses.copies > reportedCopies && 2*c.uses.copies > total {
+	c.update(p.RouteConfigs)
+	c.diagnostics = nil
+	if c.uses.copies > reportedCopies && 2*c.uses.copies > c.routes {
 		c.diagnostics = []snapshot.Diagnostic{{Severity: snapshot.Warning, Code: codeCopies, Object: c.example(), Help: codeCopies.Cure,
 			Message: fmt.Sprintf("%d routes for many hosts, such as this object's, each have about %d copies", c.uses.frequent, c.uses.copies/c.uses.frequent)}}
 	}
@@ -72,7 +78,7 @@ func isUserRoute(r *ir.Route) bool { return len(r.Origins) > 0 && r.Origins[0].K
 
 // example returns the object of the first route with many copies.
 func (c *Copies) example() ir.Origin {
-	for r := range ir.AllRoutes(c.counted) {
+	for r := range ir.AllRoutes(c.checked) {
 		if isUserRoute(r) && c.uses.byHash[keyHash(r)] >= manyCopies {
 			return r.Origins[0]
 		}

@@ -28,6 +28,7 @@ type hostUses struct {
 	hosts []*ir.VirtualHost
 	// sharing is the number of virtual hosts from which a route counts as shared.
 	sharing int
+	divided divisionCache
 }
 
 func mayJoin(v *ir.VirtualHost) bool {
@@ -40,7 +41,7 @@ func (u *hostUses) update(hosts []*ir.VirtualHost, sharing int) {
 	if sharing != u.sharing {
 		*u = hostUses{sharing: sharing}
 	}
-	for v, delta := range changedHosts(u.hosts, hosts) {
+	for v, delta := range hostDeltas(ir.Changes(u.hosts, hosts)) {
 		if mayJoin(v) {
 			u.count(v.Routes, delta, sharing, linkedHash)
 		}
@@ -61,48 +62,11 @@ func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []
 	}
 	uses.update(hosts, sharing)
 	if uses.total <= maxWeight(0, uses.lists)+free || !uses.mostlyCopies() {
+		uses.divided = divisionCache{}
 		return nil, hosts
 	}
-	first := representatives{}
-	var classes []*sharingHosts
-	byHash := map[uint64]*sharingHosts{}
-	var shared []*ir.Route
-	for _, v := range hosts {
-		if !mayJoin(v) {
-			continue
-		}
-		var own []placedRoute
-		hash, ownWeight := uint64(v.HTTP3Port), 0
-		shared = shared[:0]
-		for _, r := range v.Routes {
-			if routeHash := linkedHash(r); uses.byHash[routeHash] >= sharing {
-				routeHash = withPolicies(routeHash, r)
-				if equal := first.find(routeHash, v, r); equal != nil {
-					shared, hash = append(shared, equal), hash*31+routeHash
-					continue
-				}
-			}
-			own, ownWeight = append(own, placedRoute{position: len(shared), route: r}), ownWeight+weight(r)
-		}
-		// Each member needs the own routes. If those outweigh the shared ones, a bucket saves nothing.
-		if (ownWeight+1)*len(v.Domains) > totalWeight(shared) {
-			continue
-		}
-		members := t.membersOf(v, own)
-		if len(members) == 0 {
-			continue
-		}
-		c := byHash[hash]
-		if c == nil {
-			c = &sharingHosts{shared: slices.Clone(shared)}
-			byHash[hash], classes = c, append(classes, c)
-		} else if c.hosts[0].HTTP3Port != v.HTTP3Port || !slices.EqualFunc(c.shared, shared, sameRoute) {
-			continue
-		}
-		c.hosts, c.members, c.own = append(c.hosts, v), append(c.members, members...), c.own+ownWeight*len(members)
-	}
 	replaced := map[*ir.VirtualHost]bool{}
-	for _, c := range classes {
+	for _, c := range t.groupByShared(uses.divideHosts()) {
 		shared := totalWeight(c.shared)
 		if c.own+shared*len(c.hosts) <= maxWeight(c.own+shared, len(c.hosts)) {
 			continue
@@ -120,28 +84,36 @@ func (t *table) join(hosts []*ir.VirtualHost, uses *hostUses) (joined, others []
 	return joined, slices.DeleteFunc(slices.Clone(hosts), func(v *ir.VirtualHost) bool { return replaced[v] })
 }
 
-// representatives holds, for each hash, the routes of the first virtual host that has it.
-type representatives map[uint64]hostRoutes
-
-type hostRoutes struct {
-	host   *ir.VirtualHost
-	routes []*ir.Route
-}
-
-// find returns the representative that equals a route of v, or nil if the route only resembles those of an earlier host.
-func (all representatives) find(hash uint64, v *ir.VirtualHost, r *ir.Route) *ir.Route {
-	x := all[hash]
-	if x.host == nil || x.host == v {
-		all[hash] = hostRoutes{v, append(x.routes, r)}
-		return r
+// groupByShared groups the hosts that have the same shared routes. It omits those that cannot be in a bucket.
+func (t *table) groupByShared(divisions []*division) (classes []*sharingHosts) {
+	byHash := map[uint64]*sharingHosts{}
+	for _, d := range divisions {
+		// Each member needs the own routes. If those outweigh the shared ones, a bucket saves nothing.
+		if (d.ownWeight+1)*len(d.host.Domains) > d.sharedWeight {
+			continue
+		}
+		members := t.membersOf(d.host, d.own)
+		if len(members) == 0 {
+			continue
+		}
+		c := byHash[d.hash]
+		switch {
+		case c == nil:
+			c = &sharingHosts{shared: d.shared}
+			byHash[d.hash] = c
+			classes = append(classes, c)
+		case c.hosts[0].HTTP3Port != d.host.HTTP3Port:
+			continue
+		case ir.SameNodes(c.shared, d.shared):
+			d.shared = c.shared // This frees a copy, and the next comparison takes constant time.
+		case !slices.EqualFunc(c.shared, d.shared, sameRoute):
+			continue
+		}
+		c.hosts = append(c.hosts, d.host)
+		c.members = append(c.members, members...)
+		c.own += d.ownWeight * len(members)
 	}
-	if slices.Contains(x.routes, r) {
-		return r
-	}
-	if i := slices.IndexFunc(x.routes, func(other *ir.Route) bool { return sameRoute(other, r) }); i >= 0 {
-		return x.routes[i]
-	}
-	return nil
+	return classes
 }
 
 // membersOf returns a member for each exact name and each wildcard domain of v, or nil if one of them has no selector.

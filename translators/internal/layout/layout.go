@@ -6,7 +6,7 @@
 //
 //   - split.go moves host names out of wildcard virtual hosts.
 //   - resplit.go limits a later split to the host names whose routes changed.
-//   - pack.go and join.go bound the copies of routes that apply to many hosts.
+//   - pack.go, join.go and divide.go bound the copies of routes that apply to many hosts.
 //   - redirects.go removes redundant redirects to HTTPS.
 //   - alias.go removes duplicate clear-text route configurations.
 //   - certificates.go and shard.go merge the route configurations of certificates, if ShareRouteConfigs is set.

@@ -13,6 +13,8 @@ type routeUses struct {
 	byHash map[uint64]int
 	// total is the number of routes in the lists, frequent that of the frequent hashes, and copies that of their routes.
 	lists, total, frequent, copies int
+	// generation changes whenever a hash becomes frequent or ceases to be.
+	generation int
 }
 
 // count adds or removes a list. All calls must have the same hash function, and the same count from which a hash is frequent.
@@ -30,7 +32,11 @@ func (u *routeUses) count(routes []*ir.Route, delta, frequent int, hashOf func(*
 		if n >= frequent {
 			u.copies, u.frequent = u.copies-n, u.frequent-1
 		}
+		wasFrequent := n >= frequent
 		n += delta
+		if wasFrequent != (n >= frequent) {
+			u.generation++
+		}
 		if n >= frequent {
 			u.copies, u.frequent = u.copies+n, u.frequent+1
 		}
@@ -73,9 +79,10 @@ func withPolicies(hash uint64, r *ir.Route) uint64 {
 	return hash
 }
 
-func changedHosts(before, after []*ir.VirtualHost) iter.Seq2[*ir.VirtualHost, int] {
+// hostDeltas yields each old virtual host with -1, and each new one with 1.
+func hostDeltas(changes iter.Seq2[*ir.VirtualHost, *ir.VirtualHost]) iter.Seq2[*ir.VirtualHost, int] {
 	return func(yield func(*ir.VirtualHost, int) bool) {
-		for old, now := range ir.Changes(before, after) {
+		for old, now := range changes {
 			if old != nil && !yield(old, -1) {
 				return
 			}
