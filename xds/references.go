@@ -37,29 +37,43 @@ func (s *subscription) versions(list []*ir.Resource, name string) []*ir.Resource
 	return list
 }
 
-// collectOutdated adds the versions whose replacement is unsent, unanswered or NACKed, and those that await removal.
+// collectOutdated adds the versions that are being replaced, and those that await removal.
 func (st *stream) collectOutdated(held outdated, sub *subscription) {
-	if sub.typeURL == ir.TypeEndpoint || sub.typeURL == ir.TypeSecret {
-		return // they refer to nothing
+	if sub.refersToNothing() {
+		return
 	}
-	var list []*ir.Resource
-	for name := range sub.dirty {
-		list = sub.versions(list, name)
-	}
-	for name := range sub.rejected {
-		list = sub.versions(list, name)
-	}
-	for name := range sub.updates {
-		list = sub.versions(list, name)
-	}
+	list := sub.replacedVersions()
 	for name := range sub.removals {
 		list = sub.versions(list, name)
 	}
-	for i := range sub.unanswered {
-		if r := &sub.unanswered[i]; !r.overdue {
+	st.addUnpublished(held, sub, list)
+}
+
+func (s *subscription) refersToNothing() bool {
+	return s.typeURL == ir.TypeEndpoint || s.typeURL == ir.TypeSecret
+}
+
+// replacedVersions returns the versions whose replacement is unsent, unanswered or NACKed.
+func (s *subscription) replacedVersions() (list []*ir.Resource) {
+	for name := range s.dirty {
+		list = s.versions(list, name)
+	}
+	for name := range s.rejected {
+		list = s.versions(list, name)
+	}
+	for name := range s.updates {
+		list = s.versions(list, name)
+	}
+	for i := range s.unanswered {
+		if r := &s.unanswered[i]; !r.overdue {
 			list = append(list, r.replaced...)
 		}
 	}
+	return list
+}
+
+// addUnpublished adds the versions in list that differ from the published ones.
+func (st *stream) addUnpublished(held outdated, sub *subscription, list []*ir.Resource) {
 	for _, r := range list {
 		if published := st.served(sub.typeURL, r.Name); published == nil || published.Version != r.Version {
 			d := sub.removals[r.Name]
@@ -113,7 +127,10 @@ func (held outdated) findReferrers(removals map[string]*pendingRemoval) {
 func (held outdated) inUse(d *pendingRemoval) bool {
 	for ; len(d.referrers) > 0; d.referrers = d.referrers[1:] {
 		state, holds := held[d.referrers[0]]
-		if holds && (!state.expiring || !d.due.IsZero()) && (d.searched || !state.nacked) {
+		expiresFirst := state.expiring && d.due.IsZero()
+		// After a NACK no ACK will come, so the route table counts only if a search finds the name in it.
+		needsSearch := state.nacked && !d.searched
+		if holds && !expiresFirst && !needsSearch {
 			return true
 		}
 	}

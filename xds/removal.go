@@ -1,6 +1,7 @@
 package xds
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -22,18 +23,70 @@ type pendingRemoval struct {
 // maxSurplusClusters is the number by which the clusters in their grace period may exceed the served clusters.
 const maxSurplusClusters = 1024
 
+// removalWait describes the events before which another check of the pending removals would have the same result. Without it, each
+// endpoint update would read all of them for as long as the client keeps a route configuration that it has NACKed.
+type removalWait struct {
+	// until is the end of the first grace period, or zero if none has started.
+	until time.Time
+	// references is nil unless the client still refers to a pending removal.
+	references *referenceState
+}
+
+// referenceState changes whenever the client may have stopped referring to a pending removal.
+type referenceState struct {
+	publication uint64
+	pending     int
+	replaced    outdated
+}
+
+func (a *referenceState) equal(b *referenceState) bool {
+	return a.publication == b.publication && a.pending == b.pending && maps.Equal(a.replaced, b.replaced)
+}
+
+func (st *stream) referenceState() *referenceState {
+	state := &referenceState{publication: st.goal.seq, replaced: outdated{}}
+	for _, sub := range st.subs {
+		state.pending += len(sub.removals)
+		if !sub.refersToNothing() {
+			st.addUnpublished(state.replaced, sub, sub.replacedVersions())
+		}
+	}
+	return state
+}
+
+// removalsNeedCheck reports whether an event that removalWait describes has happened.
+func (st *stream) removalsNeedCheck(now time.Time) bool {
+	w := st.removalWait
+	if w == nil {
+		return true
+	}
+	graceEnded := !w.until.IsZero() && !now.Before(w.until)
+	referencesChanged := w.references != nil && !w.references.equal(st.referenceState())
+	return graceEnded || referencesChanged
+}
+
 // removeUnused removes the resources that are unused and past their grace period.
 func (st *stream) removeUnused(now time.Time) error {
 	switch {
 	case !st.hasPendingRemovals():
+		st.removalWait = nil // releases the replaced resources
 		return nil
 	case now.Before(st.resumeDeadline):
 		st.wakeAt(st.resumeDeadline)
 		return nil
-	case now.Before(st.nextRemoval):
-		st.wakeAt(st.nextRemoval)
-		return nil
+	case st.removalsNeedCheck(now):
+		if err := st.checkRemovals(now); err != nil {
+			return err
+		}
 	}
+	if until := st.removalWait.until; !until.IsZero() {
+		st.wakeAt(until)
+	}
+	return nil
+}
+
+// checkRemovals starts and ends the grace periods of the pending removals, and sets removalWait.
+func (st *stream) checkRemovals(now time.Time) error {
 	held, cutoff := outdated{}, st.removalCutoff(now)
 	used := false
 	var next time.Time
@@ -72,11 +125,9 @@ func (st *stream) removeUnused(now time.Time) error {
 	if st.removalCutoff(now).After(now) {
 		next = now
 	}
-	if !next.IsZero() {
-		st.wakeAt(next)
-	}
-	if !used {
-		st.nextRemoval = next
+	st.removalWait = &removalWait{until: next}
+	if used {
+		st.removalWait.references = st.referenceState()
 	}
 	return nil
 }
@@ -114,8 +165,8 @@ func (st *stream) remove(sub *subscription, names []string) error {
 	for _, name := range names {
 		sub.drop(name)
 	}
-	if len(names) == 0 || !st.wire.delta() && !sub.wildcard {
-		return nil // the state-of-the-world protocol cannot remove a resource that was requested by name
+	if len(names) == 0 || !st.canRemove(sub) {
+		return nil
 	}
 	slices.Sort(names)
 	return st.respond(sub, response{removed: names})

@@ -222,3 +222,24 @@ func TestEndpointsOfAPublicationThatIsSkipped(t *testing.T) {
 		t.Errorf("removed are %v, want [e]", gone)
 	}
 }
+
+func TestEndpointUpdatesDoNotCheckPendingRemovals(t *testing.T) {
+	bothProtocols(t, func(t *testing.T, delta bool) {
+		s := newServer(Options{})
+		set := with(small(), res(ir.TypeRouteConfig, "r1", "1", "c1"))
+		c := drive(t, s, set, delta)
+		s.Publish(with(without(set, set[ir.TypeCluster][0]), res(ir.TypeRouteConfig, "r1", "2", "c2")))
+		c.pass(0)
+		route := c.sends(ir.TypeRouteConfig)[0]
+		wait := c.st.removalWait
+		s.PublishEndpoints([]*ir.Resource{res(ir.TypeEndpoint, "e2", "new")}, nil)
+		c.st.notify([]string{"e2"})
+		c.pass(0)
+		c.ack(c.sends(ir.TypeEndpoint)[0])
+		if wait == nil || c.st.removalWait != wait {
+			t.Error("the removals were checked again, although no reference changed")
+		}
+		c.ack(route)
+		c.removes("c1", "", "c2")
+	})
+}

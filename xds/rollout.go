@@ -20,6 +20,7 @@ func (st *stream) advance(now time.Time) (time.Time, error) {
 	st.nextWake = time.Time{}
 	newest := st.server.newest()
 	if newest == nil {
+		st.updateStatus()
 		return time.Time{}, nil
 	}
 	st.collectWarm()
@@ -39,7 +40,7 @@ func (st *stream) advance(now time.Time) (time.Time, error) {
 	}
 	st.expire(now) // schedules the timeouts of the responses just sent
 	st.pollWarm(now)
-	st.checkAnswered(now)
+	st.reportProgress(now)
 	return st.nextWake, nil
 }
 
@@ -117,20 +118,28 @@ func (st *stream) expire(now time.Time) {
 	}
 }
 
-// checkAnswered records when the client has ACKed or NACKed all of the goal. It does not wait for removal grace periods.
-func (st *stream) checkAnswered(now time.Time) {
-	if st.answeredSeq >= st.goal.seq {
-		return
+// reportProgress updates the stream's status, and wakes the callers of Acknowledged if the client has just completed the goal.
+func (st *stream) reportProgress(now time.Time) {
+	completed := st.answeredSeq < st.goal.seq && st.hasAnsweredGoal(now)
+	if completed {
+		st.answeredSeq = st.goal.seq
 	}
+	st.updateStatus() // This comes first, because a caller of Acknowledged may read Status next.
+	if completed {
+		st.server.acknowledged.record(st.answeredSeq, nacksOf(st.status().Types))
+	}
+}
+
+// hasAnsweredGoal reports whether the client has ACKed or NACKed all of the goal. It does not wait for removal grace periods.
+func (st *stream) hasAnsweredGoal(now time.Time) bool {
 	for _, t := range []string{ir.TypeCluster, ir.TypeListener} {
 		if st.subs[t] == nil && len(st.goal.set[t]) > 0 {
-			return
+			return false
 		}
 	}
 	if st.server.grace == 0 && now.Before(st.resumeDeadline) && st.hasPendingRemovals() {
-		return
+		return false
 	}
-	var nacks []NACK
 	for _, t := range st.types() {
 		sub := st.subs[t]
 		unsent := !slices.Contains(dependencyTypes, t) && len(sub.dirty) > 0
@@ -138,11 +147,8 @@ func (st *stream) checkAnswered(now time.Time) {
 			unsent = false // the routes wait until the extension configuration changes
 		}
 		if len(sub.unanswered) > 0 || unsent {
-			return
+			return false
 		}
-		nacks = append(nacks, sub.activeNACKs()...)
 	}
-	st.answeredSeq = st.goal.seq
-	st.updateStatus() // A caller of Acknowledged may read Status next.
-	st.server.acknowledged.record(st.answeredSeq, nacks)
+	return true
 }

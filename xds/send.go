@@ -200,7 +200,10 @@ func (st *stream) collectUnpublished(changes *resourceChanges, sub *subscription
 	case sub.removals[name] == nil:
 		// The client's old route for /shop may still use this cluster, so the removal is left to removeUnused.
 		sub.removals[name] = &pendingRemoval{}
-		st.nextRemoval = time.Time{}
+		st.removalWait = nil
+	default:
+		// The name was published and deleted again before anything was sent. While it was dirty, it counted as used.
+		st.removalWait = nil
 	}
 	return true
 }
@@ -265,10 +268,11 @@ func (st *stream) needsResponse(sub *subscription, changes resourceChanges) bool
 	if len(changes.updated) > 0 || changes.hasUnknownName || sub.awaitsFirstResponse() {
 		return true
 	}
-	// The state-of-the-world protocol cannot remove a resource that is subscribed by name, such as a route configuration.
-	canRemove := st.wire.delta() || sub.wildcard
-	return canRemove && len(changes.removed) > 0
+	return st.canRemove(sub) && len(changes.removed) > 0
 }
+
+// canRemove is false for the resources that a state-of-the-world client subscribes to by name, such as route configurations.
+func (st *stream) canRemove(sub *subscription) bool { return st.wire.delta() || sub.wildcard }
 
 // sendsFullState reports whether each response must list all resources. A state-of-the-world wildcard response removes every
 // resource that it omits.

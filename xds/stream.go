@@ -52,8 +52,8 @@ type stream struct {
 	// nothing is removed before then.
 	resumeDeadline time.Time
 	resumed        bool
-	// nextRemoval is the time before which no pending removal needs to be checked.
-	nextRemoval time.Time
+	// removalWait is nil if the pending removals have not been checked since the last one was added.
+	removalWait *removalWait
 	// coldNames are the clusters and pendingEntries the ECDS filter entries that routes must wait for. waitGeneration counts
 	// the changes of both, and coldStale means that coldNames must be recomputed.
 	coldNames, pendingEntries map[string]struct{}
@@ -159,7 +159,6 @@ func (st *stream) run(ctx context.Context) error {
 			early = nil
 			continue
 		}
-		st.updateStatus()
 		incoming := requests
 		if early != nil {
 			incoming = nil
