@@ -3,13 +3,11 @@ package guards
 import (
 	"bytes"
 	"iter"
-	"slices"
 	"strings"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	chainv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/filter_chain/v3"
-	tlsv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/transport_sockets/tls/v3"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/anypb"
 
@@ -58,49 +56,6 @@ func (c *Credentials) Inline(set ir.ResourceSet) ir.ResourceSet {
 	return c.keys.apply(set, keySecretPrefix, func(r *ir.Resource) *ir.Resource { return EditJWTFilters(r, c.inlineKeys) })
 }
 
-// inliner moves secrets into slots and route configurations. It caches the edited resources while the secrets are unchanged.
-type inliner struct {
-	secrets []*ir.Resource
-	inlined map[*ir.Resource]*ir.Resource
-}
-
-// apply takes the secrets whose names have the prefix out of a set. edit can then read them with value.
-func (in *inliner) apply(set ir.ResourceSet, prefix string, edit func(*ir.Resource) *ir.Resource) ir.ResourceSet {
-	hasPrefix := func(r *ir.Resource) bool { return strings.HasPrefix(r.Name, prefix) }
-	var secrets []*ir.Resource
-	for _, r := range set[ir.TypeSecret] {
-		if hasPrefix(r) {
-			secrets = append(secrets, r)
-		}
-	}
-	if !slices.EqualFunc(secrets, in.secrets, func(a, b *ir.Resource) bool { return a.Version == b.Version }) {
-		in.secrets, in.inlined = secrets, nil
-	}
-	if len(secrets) == 0 {
-		return set
-	}
-	previous := in.inlined
-	in.inlined = map[*ir.Resource]*ir.Resource{}
-	out := replaceGuardResources(set, func(r *ir.Resource) *ir.Resource {
-		in.inlined[r] = previous[r]
-		if in.inlined[r] == nil {
-			in.inlined[r] = edit(r)
-		}
-		return in.inlined[r]
-	})
-	out[ir.TypeSecret] = slices.DeleteFunc(slices.Clone(set[ir.TypeSecret]), hasPrefix)
-	return out
-}
-
-// value returns the content of a secret, or nil.
-func (in *inliner) value(name string) []byte {
-	r, secret := ir.Find(in.secrets, name), &tlsv3.Secret{}
-	if r == nil || proto.Unmarshal(r.Value, secret) != nil {
-		return nil
-	}
-	return secret.GetGenericSecret().GetSecret().GetInlineBytes()
-}
-
 func (c *Credentials) inlineResource(r *ir.Resource) *ir.Resource {
 	if r.Type == ir.TypeExtension {
 		return editSlot(r, confidentialPrefix, c.inlineFilter)
@@ -109,10 +64,13 @@ func (c *Credentials) inlineResource(r *ir.Resource) *ir.Resource {
 	return wire.EditRoutes(r, confidentialPrefix, func(route *routev3.Route) { editOwnFilters(route, c.inlineFilter) })
 }
 
+// ownChains are the filters whose setting on a route is a list of further filters.
+var ownChains = []string{beforeFilter, chainFilter}
+
 // editOwnFilters edits the filters in a route's route slots and chains.
 func editOwnFilters(route *routev3.Route, edit func(*corev3.TypedExtensionConfig)) {
 	editRouteSlots(route, edit)
-	for _, name := range []string{beforeFilter, chainFilter} {
+	for _, name := range ownChains {
 		chain := unpackChain(route.TypedPerFilterConfig[name])
 		for _, x := range chain {
 			edit(x)
@@ -140,11 +98,7 @@ func WithoutCredentials(r *ir.Resource) *ir.Resource {
 	}
 	r = editTableFilters(r, confidentialPrefix, closeFilter)
 	r = wire.EditRoutes(r, confidentialPrefix, func(route *routev3.Route) {
-		confidential := false
-		editOwnFilters(route, func(x *corev3.TypedExtensionConfig) {
-			confidential = confidential || strings.HasPrefix(x.Name, confidentialPrefix)
-		})
-		if confidential {
+		if hasConfidentialFilter(route) {
 			closeRoute(route)
 		}
 	})
@@ -153,6 +107,21 @@ func WithoutCredentials(r *ir.Resource) *ir.Resource {
 			closeRoute(route)
 		}
 	})
+}
+
+// hasConfidentialFilter reports whether one of the filters that editOwnFilters visits has credentials.
+func hasConfidentialFilter(route *routev3.Route) (found bool) {
+	for _, name := range RouteSlots {
+		if slot := unpackRouteSlot(route, name); slot != nil {
+			build.EditFilters(slot.XdsMatcher, confidentialPrefix, func(*corev3.TypedExtensionConfig) { found = true })
+		}
+	}
+	for _, name := range ownChains {
+		for _, x := range unpackChain(route.TypedPerFilterConfig[name]) {
+			found = found || strings.HasPrefix(x.Name, confidentialPrefix)
+		}
+	}
+	return found
 }
 
 // unpackChain returns the filters of the setting for one of a route's own chains.

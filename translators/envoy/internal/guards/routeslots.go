@@ -45,9 +45,18 @@ func fitsOlderRouteSlot(config *anypb.Any) bool { return config.MessageIs(&authz
 // editRouteSlots edits the filters in the route slots of a route.
 func editRouteSlots(r *routev3.Route, edit func(*corev3.TypedExtensionConfig)) {
 	for _, name := range RouteSlots {
-		if setting := new(matchingv3.ExtensionWithMatcherPerRoute); r.TypedPerFilterConfig[name].UnmarshalTo(setting) == nil {
+		if setting := unpackRouteSlot(r, name); setting != nil {
 			build.EditFilters(setting.XdsMatcher, "", edit)
 			r.TypedPerFilterConfig[name] = build.Pack(setting)
 		}
 	}
+}
+
+// unpackRouteSlot returns the route's setting for a route slot, or nil.
+func unpackRouteSlot(r *routev3.Route, name string) *matchingv3.ExtensionWithMatcherPerRoute {
+	setting := &matchingv3.ExtensionWithMatcherPerRoute{}
+	if r.TypedPerFilterConfig[name].UnmarshalTo(setting) != nil {
+		return nil
+	}
+	return setting
 }
