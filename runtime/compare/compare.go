@@ -302,7 +302,7 @@ func drains(a, b *ir.Program) []Drain {
 	return out
 }
 
-// sameContent reports whether two HTTPS chains are one Envoy chain.
+// sameContent reports whether two HTTPS chains are one Envoy chain. The back end decides that by their encoding, so origins do not count.
 func sameContent(a, b *ir.FilterChain) bool {
 	return comparableJSON([]any{a.TLS, a.HTTP}) == comparableJSON([]any{b.TLS, b.HTTP})
 }

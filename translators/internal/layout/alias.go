@@ -87,7 +87,7 @@ func (a *aliases) findCandidates(listeners []*ir.Listener) {
 func sameTable(a, b *ir.RouteConfig) bool {
 	return a != nil && b != nil && a.IgnorePort == b.IgnorePort && slices.EqualFunc(a.VirtualHosts, b.VirtualHosts, func(v, w *ir.VirtualHost) bool {
 		return v.HTTP3Port == w.HTTP3Port && slices.Equal(v.Domains, w.Domains) && slices.Equal(v.Origins, w.Origins) &&
-			slices.EqualFunc(v.Routes, w.Routes, sameRoute)
+			sameRoutes(v.Routes, w.Routes)
 	})
 }
 

@@ -106,7 +106,7 @@ func (t *table) groupByShared(divisions []*division) (classes []*sharingHosts) {
 			continue
 		case ir.SameNodes(c.shared, d.shared):
 			d.shared = c.shared // This frees a copy, and the next comparison takes constant time.
-		case !slices.EqualFunc(c.shared, d.shared, sameRoute):
+		case !sameRoutes(c.shared, d.shared):
 			continue
 		}
 		c.hosts = append(c.hosts, d.host)

@@ -228,3 +228,7 @@ type routeKey struct {
 func keyOf(r *ir.Route) routeKey { return routeKey{r.Name, r.Match.Path, cmp.Or(r.Origins...)} }
 
 func sameRoute(a, b *ir.Route) bool { return a == b || reflect.DeepEqual(a, b) }
+
+func sameRoutes(a, b []*ir.Route) bool {
+	return ir.SameNodes(a, b) || slices.EqualFunc(a, b, sameRoute)
+}
