@@ -108,7 +108,8 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	a.point = policy.PointCompile
 	moduleOptions := modules.Options{Log: log, CompareAccess: a.compareModuleAccess}
 	if b := a.brakeFor(&o); b != nil {
-		if moduleOptions.Review = b.ReviewModule; s.Validator {
+		moduleOptions.Review = b.ReviewModule
+		if s.Validator {
 			b.Envoy = envoy
 		}
 	}
@@ -120,7 +121,8 @@ func (a *app) gateway(ctx context.Context, o gateway.Options) error {
 	if err != nil {
 		return err
 	}
-	if a.decisions = decisions; decisions != nil {
+	a.decisions = decisions
+	if decisions != nil {
 		defer closer.Close()
 		defer decisions.Close()
 	}
@@ -187,7 +189,8 @@ func (a *app) logDiagnostics(log *slog.Logger, appeared, vanished []snapshot.Dia
 		infoCounts := map[*snapshot.Code]int{}
 		for _, d := range ds {
 			if d.Severity == snapshot.Info {
-				if infoCounts[d.Code]++; infoCounts[d.Code] > maxInfosPerCode {
+				infoCounts[d.Code]++
+				if infoCounts[d.Code] > maxInfosPerCode {
 					continue
 				}
 			}

@@ -398,7 +398,9 @@ func WithDefaultNamespace(doc []byte, namespace string) []byte {
 	group, _ := splitVersion(apiVersion)
 	f, listed := knownKinds[snapshot.GroupKind{Group: group, Kind: kind}]
 	meta, ok := jsonobject.Parse(o.Get("metadata"))
-	if has := string(meta.Get("namespace")); !listed || f.clusterScoped || !ok || has != "" && has != "null" && has != `""` {
+	written := string(meta.Get("namespace"))
+	hasNamespace := written != "" && written != "null" && written != `""`
+	if !listed || f.clusterScoped || !ok || hasNamespace {
 		return doc
 	}
 	meta.Set("namespace", jsonobject.Quote(namespace))

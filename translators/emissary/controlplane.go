@@ -72,7 +72,8 @@ func (l *translation) yieldToProbes(m *ir.Match, precedence int64) {
 		return
 	}
 	for _, p := range l.set.probes {
-		if !p.bypassAuth || precedence == 0 && len(m.Path) < len(p.prefix) || !mayMatchPath(m, p.prefix) {
+		probeComesFirst := precedence == 0 && len(m.Path) < len(p.prefix)
+		if !p.bypassAuth || probeComesFirst || !mayMatchPath(m, p.prefix) {
 			continue
 		}
 		m.Headers = append(slices.Clip(m.Headers),

@@ -162,7 +162,8 @@ func (t *tlsSettings) params() (ir.TLSParams, *tlsError) {
 		return p, nil
 	}
 	for protocol := range strings.SplitSeq(t.alpn, ",") {
-		if protocol = strings.TrimSpace(protocol); protocol == "" || len(protocol) > 255 {
+		protocol = strings.TrimSpace(protocol)
+		if protocol == "" || len(protocol) > 255 {
 			return ir.TLSParams{}, &tlsError{"alpn_protocols", newSecretError(codeTLSSetting, "%q must be a list of protocols such as \"h2,http/1.1\"", t.alpn)}
 		}
 		p.ALPN = append(p.ALPN, protocol)

@@ -48,10 +48,12 @@ func (m *routeCache) replace(name string, now *configState) {
 		return
 	}
 	for _, h := range prev.hosts {
-		if h.uses--; h.uses == 0 && m.hosts[h.src] == h {
+		h.uses--
+		if h.uses == 0 && m.hosts[h.src] == h {
 			delete(m.hosts, h.src)
 		}
-		if h.list.uses--; h.list.uses == 0 {
+		h.list.uses--
+		if h.list.uses == 0 {
 			delete(m.lists, keyOf(h.list.src))
 		}
 	}

@@ -132,7 +132,8 @@ func mergeListener(r *ir.Resource) *ir.Resource {
 		chains[i] = chainParts{name: c.Name, match: ir.ChainMatch{ServerNames: m.ServerNames, Transport: m.TransportProtocol}}
 		rest := proto.CloneOf(m)
 		rest.ServerNames, rest.TransportProtocol = nil, ""
-		if c.Name = ""; proto.Size(rest) == 0 && !slices.ContainsFunc(m.ServerNames, isInvalidServerName) {
+		c.Name = ""
+		if proto.Size(rest) == 0 && !slices.ContainsFunc(m.ServerNames, isInvalidServerName) {
 			c.FilterChainMatch = nil
 		} else {
 			chains[i].match, merge = ir.ChainMatch{}, false // The body keeps the match.

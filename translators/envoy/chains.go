@@ -126,7 +126,8 @@ func (e *Emitter) listenerHead(l *ir.Listener, old *cachedResource[ir.Listener])
 	if len(f) > 0 || l.UDP { // a QUIC listener is invalid without chains, so it is validated only with them
 		return head, hash, 0, f
 	}
-	if id = wire.UnitID(ir.UnitListener, hash, 0); old == nil || old.id != id || e.validation.isRejected(id) {
+	id = wire.UnitID(ir.UnitListener, hash, 0)
+	if old == nil || old.id != id || e.validation.isRejected(id) {
 		e.validation.submit(ir.UnitListener, l.Name, head, hash, l.Origins, &f)
 	}
 	return head, hash, id, f
@@ -238,7 +239,8 @@ func (e *Emitter) chain(c *ir.FilterChain, quic bool) *cachedChain {
 	body := e.chainBody(c, inputs)
 	u = &cachedChain{refs: refs, quic: quic, usesUnavailable: usesUnavailable, hash: checkChainHeader(c, &f)}
 	e.chains.chains[node] = u
-	if f = append(f, body.errs...); len(f) > 0 {
+	f = append(f, body.errs...)
+	if len(f) > 0 {
 		u.diagnostics = append(found, f.Diagnostics(checks.UnitName("filter chain", c.Name), checks.EffectOmitted, chainOrigins(c, quic, e.clusters.usable.has))...)
 		return u
 	}

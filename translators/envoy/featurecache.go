@@ -99,13 +99,15 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 	}
 	for _, ref := range c.traits.Secrets {
 		s := e.features.credentials[ref.ID()]
-		if c.credentials = append(c.credentials, s); s == nil {
+		c.credentials = append(c.credentials, s)
+		if s == nil {
 			c.Errs.Add(checks.CodeMissing, "", "Secret %s/%s is not available", ref.Namespace, ref.Name)
 		}
 	}
 	for _, s := range c.traits.Services {
 		exists := e.clusters.usable.has(s.Cluster)
-		if c.clusters = append(c.clusters, exists); !exists {
+		c.clusters = append(c.clusters, exists)
+		if !exists {
 			c.Errs.Add(checks.CodeMissing, "", "cluster %q is not available", s.Cluster)
 		}
 	}
@@ -164,7 +166,8 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 	if !ok {
 		return nil, diagnostics, false
 	}
-	if set = e.features.sets[key]; set == nil {
+	set = e.features.sets[key]
+	if set == nil {
 		var f checks.Errors
 		set = guards.NewSet(key, distinct, e.older(guards.FeatureChainMinor), upgrades, &f)
 		if len(f) > 0 {

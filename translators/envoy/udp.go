@@ -75,7 +75,8 @@ func datagramMatcher(targets []ir.WeightedCluster, present func(string) bool, f 
 		route := &xdsmatcherv3.Matcher_OnMatch{OnMatch: &xdsmatcherv3.Matcher_OnMatch_Action{
 			Action: extension("route", &udpv3.Route{Cluster: build.OrUnavailable(targets[i].Cluster, present)}),
 		}}
-		if threshold -= targets[i].Weight; threshold == 0 {
+		threshold -= targets[i].Weight
+		if threshold == 0 {
 			matcher.OnNoMatch = route
 			break
 		}

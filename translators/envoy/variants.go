@@ -45,7 +45,8 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		}
 		// The requests of a variant whose only cluster is missing go to the next one.
 		if !v.closed || i == len(list)-1 {
-			if framed = append(framed, v.framed); v.guards != nil {
+			framed = append(framed, v.framed)
+			if v.guards != nil {
 				sets = append(sets, v.guards...)
 			} else if v.framed != nil {
 				sets = append(sets, nil)

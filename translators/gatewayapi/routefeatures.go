@@ -74,7 +74,8 @@ func (l *translation) externalAuth(g *snapshot.Object, path string, from gw.HTTP
 		auth.Body = &ir.ExtAuthzBody{MaxBytes: uint32(body.MaxSize)}
 		l.decodeLaterField(path+".forwardBody.maxSize", &auth.Body.MaxBytes, e)
 	}
-	if auth.Service.Cluster = l.backend(g, path+".backendRef", ref, proto); auth.Service.Cluster == "" {
+	auth.Service.Cluster = l.backend(g, path+".backendRef", ref, proto)
+	if auth.Service.Cluster == "" {
 		e.rejected = true
 	}
 	e.features = append(e.features, &ir.Feature{ExternalAuth: auth, Origins: l.refs, At: path})
@@ -146,7 +147,8 @@ func (l *translation) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 	}
 	if session.Cookie != "" && value(lifetime, "") == gw.PermanentCookieLifetimeType {
 		ttl, err := time.ParseDuration(string(value(from.AbsoluteTimeout, "")))
-		if session.TTLSeconds = int64(ttl / time.Second); err != nil || ttl < time.Second {
+		session.TTLSeconds = int64(ttl / time.Second)
+		if err != nil || ttl < time.Second {
 			l.rejectValue(e, codeValue, path+".absoluteTimeout", "a permanent cookie needs a duration of at least 1s", "use a value such as 1h")
 		}
 	} else if from.AbsoluteTimeout != nil {

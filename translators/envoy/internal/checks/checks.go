@@ -38,7 +38,9 @@ func HeaderName(path, name string, f *Errors) {
 
 // Domain rejects a * that Envoy would match literally.
 func Domain(path, d string, f *Errors) {
-	if inner := strings.TrimSuffix(strings.TrimPrefix(d, "*"), "*"); strings.Contains(inner, "*") || len(d) > len(inner)+1 && d != "*" {
+	inner := strings.TrimSuffix(strings.TrimPrefix(d, "*"), "*")
+	atBothEnds := len(d) > len(inner)+1
+	if strings.Contains(inner, "*") || atBothEnds {
 		f.Add(CodeValue, path, "the * in %q must be first or last; Envoy would match it literally", d)
 	}
 }
@@ -112,7 +114,7 @@ func commandLength(s string) int {
 		return 2
 	}
 	i := 1
-	for i < len(s) && (s[i] >= 'A' && s[i] <= 'Z' || s[i] >= '0' && s[i] <= '9' || s[i] == '_') {
+	for i < len(s) && isCommandChar(s[i]) {
 		i++
 	}
 	if i == 1 || i == len(s) {
@@ -201,3 +203,5 @@ var tlsNames = map[tlsv3.TlsParameters_TlsProtocol]string{
 func isConnectionless(m *listenerv3.Listener) bool {
 	return m.GetAddress().GetSocketAddress().GetProtocol() == corev3.SocketAddress_UDP && m.GetUdpListenerConfig().GetQuicOptions() == nil
 }
+
+func isCommandChar(c byte) bool { return isUpper(c) || isDigit(c) || c == '_' }

@@ -74,7 +74,8 @@ func (f *Errors) checkRouting(m proto.Message) {
 		f.checkHeaders(m.RequestHeadersToAdd, m.RequestHeadersToRemove, m.ResponseHeadersToAdd, m.ResponseHeadersToRemove)
 		for i, d := range m.Domains {
 			n := len(*f)
-			if Domain("", d, f); len(*f) > n {
+			Domain("", d, f)
+			if len(*f) > n {
 				f.prefixPaths(n, fmt.Sprintf("domains[%d]", i))
 			}
 		}

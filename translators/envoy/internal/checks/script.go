@@ -99,10 +99,10 @@ func luaToken(s string) (word, rest string) {
 	return "", ""
 }
 
-func isLetter(c byte) bool {
-	return c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c == '_' || c >= 0x80
-}
-func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+func isLetter(c byte) bool { return isLower(c) || isUpper(c) || c == '_' || c >= 0x80 }
+func isLower(c byte) bool  { return c >= 'a' && c <= 'z' }
+func isUpper(c byte) bool  { return c >= 'A' && c <= 'Z' }
+func isDigit(c byte) bool  { return c >= '0' && c <= '9' }
 
 // longBracket returns the number of equals signs in the [==[ at the start of s, or -1 if there is no such bracket.
 func longBracket(s string) int {

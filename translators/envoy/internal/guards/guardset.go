@@ -280,7 +280,8 @@ func (b *setBuilder) addChain(name string, filters []*featureFilter) {
 	if len(filters) == 0 {
 		return
 	}
-	if b.inRoute = append(b.inRoute, filters...); b.older {
+	b.inRoute = append(b.inRoute, filters...)
+	if b.older {
 		b.unsupported = append(b.unsupported, filters...)
 	}
 	var chain []*corev3.TypedExtensionConfig

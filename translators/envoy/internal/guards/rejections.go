@@ -31,7 +31,8 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 	}
 	for _, x := range c.filters {
 		isPlaced := func(placed *featureFilter) bool {
-			return placed.name == x.name || x.alone != nil && placed.name == x.alone.name
+			placedAlone := x.alone != nil && placed.name == x.alone.name
+			return placed.name == x.name || placedAlone
 		}
 		if x.order == orderLogin {
 			keys = append(keys, LoginRedirect)

@@ -18,7 +18,8 @@ import (
 func init() { registerFeature(translateSessionPersistence) }
 
 func translateSessionPersistence(b *featureBuilder, c *ir.SessionPersistence) {
-	if !checks.IsToken(c.Cookie+c.Header) || c.Cookie != "" && c.Header != "" {
+	hasBoth := c.Cookie != "" && c.Header != ""
+	if !checks.IsToken(c.Cookie+c.Header) || hasBoth {
 		b.invalid("", "exactly one valid cookie or header name is required")
 	}
 	extension, state := "envoy.http.stateful_session.header", checks.Validated(&headerv3.HeaderBasedSessionState{Name: c.Header})

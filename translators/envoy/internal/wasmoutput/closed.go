@@ -124,11 +124,13 @@ func (c *partCloser) routes() *ir.Resource {
 		config.VirtualHosts = hosts[h : h+1]
 		routes := host.Routes
 		for i, route := range routes {
-			if host.Routes = routes[i : i+1]; c.rejects(route.Name, config) {
+			host.Routes = routes[i : i+1]
+			if c.rejects(route.Name, config) {
 				routes[i] = &routev3.Route{Name: route.Name, Match: route.Match, Action: build.UnavailableAction}
 			}
 		}
-		if host.Routes = routes; c.rejects(host.Name, config) {
+		host.Routes = routes
+		if c.rejects(host.Name, config) {
 			hosts[h] = closedHost(host.Name, host.Domains...)
 		}
 	}
@@ -144,7 +146,8 @@ func (c *partCloser) chains() *ir.Resource {
 	}
 	chains, open := listener.FilterChains, 0
 	for i, chain := range chains {
-		if listener.FilterChains = chains[i : i+1]; c.rejects(chain.Name, listener) {
+		listener.FilterChains = chains[i : i+1]
+		if c.rejects(chain.Name, listener) {
 			chains[i] = &listenerv3.FilterChain{Name: chain.Name, FilterChainMatch: chain.FilterChainMatch}
 		} else {
 			open++

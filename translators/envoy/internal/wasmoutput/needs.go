@@ -225,7 +225,8 @@ func (s *Surroundings) Check(r *ir.Resource, regexLimit uint32) string {
 	}
 	for _, p := range n.patterns {
 		var f checks.Errors
-		if checks.ProgramSize("", p, regexLimit, &f); len(f) > 0 {
+		checks.ProgramSize("", p, regexLimit, &f)
+		if len(f) > 0 {
 			return fmt.Sprintf("regular expression %.40q: %s", p, f[0].Message)
 		}
 	}

@@ -63,7 +63,8 @@ func Parse(url string, text []byte, origins []ir.Origin) (*ir.Resource, *checks.
 	case *clusterv3.Cluster:
 		r.Name = m.Name
 		if m.GetType() == clusterv3.Cluster_EDS {
-			if r.EndpointSet = m.GetEdsClusterConfig().GetServiceName(); r.EndpointSet == "" {
+			r.EndpointSet = m.GetEdsClusterConfig().GetServiceName()
+			if r.EndpointSet == "" {
 				r.EndpointSet = m.Name
 			}
 		}
@@ -101,7 +102,8 @@ func Pieces(r *ir.Resource) []*ir.Unit {
 		}
 		hosts := m.VirtualHosts
 		m.VirtualHosts, m.ValidateClusters = nil, nil // the validator does not have the clusters
-		if m.Name = ""; proto.Size(m) > 0 {
+		m.Name = ""
+		if proto.Size(m) > 0 {
 			out = append(out, unit(ir.UnitRouteConfig, r.Name, m, nil))
 		}
 		for _, v := range hosts {
