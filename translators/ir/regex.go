@@ -15,14 +15,18 @@ import (
 // Many passes ask about the same regular expressions. The results are cached by text and not stored in the routes, because
 // passes and Wasm modules edit copies of routes, in which a stored result would go stale.
 var (
-	regexHost   = cached(parseRegexHost)
-	regexPrefix = cached(parseRegexPrefix)
+	regexHost    = cached(parseRegexHost, maxCachedRegexes)
+	regexPrefix  = cached(parseRegexPrefix, maxCachedRegexes)
+	regexCoverOf = cached(parseRegexCover, maxCompiledRegexes)
 )
 
-const maxCachedRegexes = 1 << 15
+const (
+	maxCachedRegexes   = 1 << 15
+	maxCompiledRegexes = 1 << 10 // Each takes kilobytes.
+)
 
-func cached[T any](parse func(pattern string) T) func(string) T {
-	results, _ := lru.New[string, T](maxCachedRegexes) // fails only for a size below 1
+func cached[T any](parse func(pattern string) T, size int) func(string) T {
+	results, _ := lru.New[string, T](size) // fails only for a size below 1
 	return func(pattern string) T {
 		result, ok := results.Get(pattern)
 		if !ok {

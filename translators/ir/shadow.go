@@ -12,6 +12,11 @@ import (
 type ShadowSearch struct {
 	// Assume, if set, reports whether an inverted condition of wide holds for all relevant requests of narrow.
 	Assume func(c ValueMatch, wide, narrow *Route) bool
+	// RunRegexes lets "/api/.*" cover "/api/v2". That is right for reports, but not for access decisions: in Envoy, "." does not
+	// match invalid UTF-8, so a crafted request can still reach the later route.
+	RunRegexes bool
+	// regexRuns counts the regular expressions that were run for the current route.
+	regexRuns int
 
 	routes []*Route
 	index  *PathIndex[shadowGroup]
@@ -22,8 +27,11 @@ type ShadowSearch struct {
 	ports   PortSet
 }
 
+// maxRegexRuns keeps the search linear for a host with thousands of regular expressions.
+const maxRegexRuns = 100
+
 // shadowGroup keeps the search fast where thousands of routes have one path. Its routes cover only routes that are within
-// the host pattern and have the same condition.
+// the host pattern and have the same condition. A condition with only a name stands for all that accept several values of it.
 type shadowGroup struct {
 	host      string
 	condition ValueMatch
@@ -53,6 +61,10 @@ func NewShadowSearch(v *VirtualHost, ignorePort bool, mayShadow func(*Route) boo
 		if mayShadow(r) {
 			g := groupOf(&r.Match)
 			groups[g] = append(groups[g], i)
+			if acceptsSeveralValues(g.condition) {
+				g.condition = ValueMatch{Name: g.condition.Name}
+				groups[g] = append(groups[g], i)
+			}
 			s.byHost = s.byHost || g.host != "*"
 		}
 	}
@@ -105,6 +117,7 @@ func (s *ShadowSearch) Find(position int) (by *Route, whole bool) {
 
 // Covers reports whether wide shadows narrow if it comes first, in the sense of Find.
 func (s *ShadowSearch) Covers(wide, narrow *Route) bool {
+	s.regexRuns = 0
 	return s.covers(wide, narrow, usualPorts(s.Ports(narrow)))
 }
 
@@ -119,6 +132,7 @@ func usualPorts(ports PortSet) PortSet {
 func (s *ShadowSearch) first(position int, ports PortSet) (found *Route) {
 	r, end := s.routes[position], position
 	path := r.Match.CommonPrefix()
+	s.regexRuns = 0
 	search := func(g shadowGroup) {
 		for candidates := range s.index.Above(g, path) {
 			for _, i := range candidates {
@@ -135,6 +149,9 @@ func (s *ShadowSearch) first(position int, ports PortSet) (found *Route) {
 	for _, host := range s.hostsAround(r) {
 		for _, c := range conditions {
 			search(shadowGroup{host, c})
+			if requiresOneValue(c) {
+				search(shadowGroup{host, ValueMatch{Name: c.Name}})
+			}
 		}
 	}
 	return found
@@ -156,16 +173,17 @@ func (s *ShadowSearch) hostsAround(r *Route) []string {
 // covers reports whether wide matches all requests of narrow that are in ports, which is WithoutPort or WithPort.
 func (s *ShadowSearch) covers(wide, narrow *Route, ports PortSet) bool {
 	w, n := &wide.Match, &narrow.Match
-	paths := n
-	if n.PathKind == PathRegex && w.PathKind != PathRegex { // the prefix "/api/" covers "/api/v[0-9]+"
-		paths = &Match{PathKind: PathPrefix, Path: regexPrefix(n.Path)}
-	}
-	if !w.coversShare(n) || !w.coversPath(paths) || !containsAll(n.Query, w.Query) {
+	if !w.coversShare(n) || !s.coversPath(w, n) {
 		return false
+	}
+	for _, c := range w.Query {
+		if !s.implies(n.Query, c) {
+			return false
+		}
 	}
 	for _, c := range w.Headers {
 		switch {
-		case slices.Contains(n.Headers, c):
+		case s.implies(n.Headers, c):
 		case c.Name == HostHeader && c.Invert && s.neverMatches(c.Host(), n, ports):
 		case c.Name == HostHeader && !c.Invert && s.alwaysMatches(c.Host(), n, ports):
 		case c.Invert && s.Assume != nil && s.Assume(c, wide, narrow):
@@ -174,6 +192,48 @@ func (s *ShadowSearch) covers(wide, narrow *Route, ports PortSet) bool {
 		}
 	}
 	return true
+}
+
+func (s *ShadowSearch) coversPath(wide, narrow *Match) bool {
+	switch {
+	case wide.PathKind == PathRegex:
+		return wide.coversPath(narrow) || s.regex(wide.Path).coversPaths(narrow.paths())
+	case narrow.PathKind == PathRegex: // the prefix "/api/" covers "/api/v[0-9]+"
+		return wide.coversPath(&Match{PathKind: PathPrefix, Path: regexPrefix(narrow.Path)})
+	}
+	return wide.coversPath(narrow)
+}
+
+// implies reports whether c holds for every request that meets the conditions, as the method "GET|POST" does for "GET".
+func (s *ShadowSearch) implies(conditions []ValueMatch, c ValueMatch) bool {
+	if slices.Contains(conditions, c) {
+		return true
+	}
+	if !acceptsSeveralValues(c) {
+		return false
+	}
+	for _, given := range conditions {
+		if given.Name == c.Name && requiresOneValue(given) {
+			return c.Kind == ValuePresent || s.regex(c.Value).matches(given.Value)
+		}
+	}
+	return false
+}
+
+func acceptsSeveralValues(c ValueMatch) bool {
+	isPattern := c.Kind == ValueRegex || c.Kind == ValuePresent
+	return isPattern && !c.Invert
+}
+
+func requiresOneValue(c ValueMatch) bool { return c.Kind == ValueExact && !c.Invert && !c.IgnoreCase }
+
+// regex returns a cover that matches nothing if the pattern may not be run.
+func (s *ShadowSearch) regex(pattern string) regexCover {
+	s.regexRuns++
+	if !s.RunRegexes || s.regexRuns > maxRegexRuns {
+		return regexCover{}
+	}
+	return regexCoverOf(pattern)
 }
 
 // alwaysMatches reports whether h matches the host of every request of m that is in ports.

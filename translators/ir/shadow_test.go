@@ -117,3 +117,34 @@ func TestShadowedRouteGetsNoRequest(t *testing.T) {
 		}
 	}
 }
+
+func TestRegexShadowsExactlyThePathsThatItMatches(t *testing.T) {
+	t.Parallel()
+	patterns := strings.Fields(`.* /.* /.+ /a.* ^/a/.*$ /a/.+ /a(/.*)? /a(/|$)(.*) (?i)/A/.* /a/[^/]+ /b.*|/a/b /(a|b)/.* /a.*b /a/b /a$.* /a/b\b.*x`)
+	endings := map[ir.PathKind][]string{ir.PathExact: {""}, ir.PathSegments: {"", "/", "/x/y"}, ir.PathPrefix: {"", "x", "/", "/x/y"}}
+	for _, pattern := range patterns {
+		re := regexp.MustCompile("^(?:" + pattern + ")$")
+		for kind := range endings {
+			for _, path := range []string{"/a", "/ab", "/a/b", "/b/c"} {
+				want := !slices.ContainsFunc(endings[kind], func(end string) bool { return !re.MatchString(path + end) })
+				if got := regexShadows(pattern, ir.Match{PathKind: kind, Path: path}); got != want {
+					t.Errorf("%s before %s %s: shadowed is %t", pattern, kind, path, got)
+				}
+			}
+		}
+	}
+	if regexShadows(`/a\b.*`, prefix("/a")) {
+		t.Error("/ax reaches the prefix /a")
+	}
+	if regexShadows(`/a.*`, ir.Match{PathKind: ir.PathExact, Path: "/a", IgnoreCase: true}) {
+		t.Error("/A reaches the path that ignores case")
+	}
+}
+
+func regexShadows(pattern string, later ir.Match) bool {
+	routes := []*ir.Route{{Match: ir.Match{PathKind: ir.PathRegex, Path: pattern}}, {Match: later}}
+	search := ir.NewShadowSearch(&ir.VirtualHost{Routes: routes}, true, func(*ir.Route) bool { return true })
+	search.RunRegexes = true
+	_, whole := search.Find(1)
+	return whole
+}

@@ -88,6 +88,12 @@ func (t *Tracker) describe(reader snapshot.Ref, f failure) string {
 		subject += " for " + f.path
 	}
 	switch {
+	case f.reason == NotAttached && f.domain != "":
+		host := "a more specific Host"
+		if f.by != (snapshot.Ref{}) {
+			host = t.name(reader, f.by)
+		}
+		return fmt.Sprintf("%s never arrive, because %s receives %s and does not forward to this route", subject, host, f.domain)
 	case f.reason == NotAttached:
 		return subject + " never arrive, because none of the route's Hosts receives the host and port that it matches"
 	case f.reason == Shadowed && f.partial:

@@ -66,7 +66,7 @@ func (t *Tracker) Update(r *translators.Result, diagnostics []snapshot.Diagnosti
 		slices.SortStableFunc(list, func(a, b *snapshot.Diagnostic) int { return relevance(b) - relevance(a) })
 	}
 	t.listeners = t.indexListeners()
-	t.tables.update(t.program, t.listeners.entrance)
+	t.tables.update(t.program, &t.listeners)
 }
 
 // Routed reports whether the program has an HTTP route of the object, even a closed one.
@@ -100,7 +100,7 @@ func (t *Tracker) Problem(o *snapshot.Object) Problem {
 		}
 	}
 	if !u.served && found.reason == "" {
-		found.add(NotAttached, notForwardedMessage+" ("+notForwardedHelp+")")
+		found.add(NotAttached, notForwardedMessage+" ("+notForwardedHelp(o)+")")
 	}
 	if found.reason == "" {
 		return Problem{}
@@ -121,7 +121,7 @@ type usage struct {
 	served   bool
 	failures []failure
 	// unreachable are the failures of the paths that are shadowed, or have no domain, in every table.
-	unreachable []failure
+	unreachable []unreachableRule
 	// clusters are the backends of the served requests, sorted by name.
 	clusters []*ir.Cluster
 	// hostnames is set for an object with HTTP routes other than ACME challenges, which a closed host still serves.
@@ -146,7 +146,7 @@ type cause struct {
 	status uint32
 	// partial means that the route still serves some requests there. For a shadowed route, those have a port in their Host header.
 	partial bool
-	// domain is the host that is closed or on which the route is shadowed.
+	// domain is the host that is closed, that another virtual host receives, or on which the route is shadowed.
 	domain string
 	// note explains the cause if no diagnostic does.
 	note string

@@ -34,25 +34,8 @@ type table struct {
 	// hosts are those for which the failures hold. An update collects the current ones in nextHosts.
 	hosts, nextHosts tableHosts
 	failures         []routeFailure
-}
-
-// tableHosts describes the requests of all virtual hosts that share a list of routes.
-type tableHosts struct {
-	domains    []string
-	ignorePort bool
-}
-
-func (h *tableHosts) add(c *ir.RouteConfig, v *ir.VirtualHost) {
-	h.ignorePort = h.ignorePort || c.IgnorePort
-	if h.domains == nil { // most lists have one virtual host, and need no copy
-		h.domains = slices.Clip(v.Domains)
-	} else if !slices.Equal(h.domains, v.Domains) {
-		h.domains = append(h.domains, v.Domains...)
-	}
-}
-
-func (h *tableHosts) equal(other tableHosts) bool {
-	return h.ignorePort == other.ignorePort && slices.Equal(h.domains, other.domains)
+	// diversions has the result of tableHosts.diversion for each host name of the routes.
+	diversions map[string]cause
 }
 
 type routeFailure struct {
@@ -73,7 +56,7 @@ type objectRoutes struct {
 
 // update evaluates the lists of routes that are new. Each starts from the list that its virtual host had before, if that is no
 // longer in use.
-func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.VirtualHost) entrance) {
+func (x *tables) update(p *ir.Program, l *listeners) {
 	if x.routes == nil {
 		x.routes, x.objects = map[*ir.Route]*routeCount{}, map[snapshot.Ref]*objectRoutes{}
 	}
@@ -89,11 +72,12 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 	byKey := make(map[tableKey]*table, len(x.byKey))
 	x.byName = make(map[tableName]*table, len(previous))
 	for _, c := range p.RouteConfigs {
+		domains := &domainIndex{config: c, closed: l.closedDomains}
 		for _, v := range c.VirtualHosts {
 			if len(v.Routes) == 0 || len(v.Domains) == 0 {
 				continue
 			}
-			name, key := tableName{c.Name, v.Name}, tableKey{&v.Routes[0], len(v.Routes), entranceOf(c, v)}
+			name, key := tableName{c.Name, v.Name}, tableKey{&v.Routes[0], len(v.Routes), l.entrance(c, v)}
 			t := byKey[key]
 			if t == nil {
 				t = x.byKey[key]
@@ -107,13 +91,15 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 				}
 				byKey[key] = t
 			}
-			t.nextHosts.add(c, v)
+			t.nextHosts.add(domains, v)
 			x.byName[name] = t
 		}
 	}
 	x.byKey = byKey
 	for _, t := range kept {
-		if !t.hosts.equal(t.nextHosts) { // a new domain can make a shadowed route reachable
+		if t.holdsFor(t) {
+			t.hosts = t.nextHosts // releases the previous program
+		} else { // a new domain can make a shadowed route reachable
 			x.replace(t, &table{})
 			t.failures = nil
 			changes = append(changes, change{now: t})
@@ -121,7 +107,7 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 	}
 	for _, c := range changes {
 		c.now.hosts = c.now.nextHosts
-		if !unused[c.before] || c.before.entrance != c.now.entrance || !c.before.hosts.equal(c.now.hosts) {
+		if !unused[c.before] || c.before.entrance != c.now.entrance || !c.before.holdsFor(c.now) {
 			c.before = &table{}
 		}
 		delete(unused, c.before)
@@ -134,6 +120,7 @@ func (x *tables) update(p *ir.Program, entranceOf func(*ir.RouteConfig, *ir.Virt
 
 // replace evaluates the routes of a new table that its differences from the old one can affect, and updates the counts.
 func (x *tables) replace(old, now *table) {
+	now.diversions = old.diversions
 	scope := changedPaths(old.routes, now.routes)
 	// Only the routes in the scope and those that may cover them take part in the search.
 	host := &ir.VirtualHost{Domains: now.hosts.domains}
@@ -154,6 +141,7 @@ func (x *tables) replace(old, now *table) {
 	}
 	search := ir.NewShadowSearch(host, now.hosts.ignorePort, func(*ir.Route) bool { return true })
 	search.Assume = isProbeExclusion
+	search.RunRegexes = true
 	for i, r := range host.Routes {
 		if len(r.Origins) > 0 && scope.affects(pathKey(r)) {
 			x.evaluated++
@@ -188,6 +176,9 @@ func (t *table) evaluate(r *ir.Route, search *ir.ShadowSearch, position int, clo
 		return t.blocked
 	case search.Ports(r) == 0: // the linker puts a Mapping with host_regex on every Host
 		return cause{reason: NotAttached}
+	}
+	if c := t.diversionOf(r); c.reason != "" {
+		return c
 	}
 	covering, whole := search.Find(position)
 	switch {

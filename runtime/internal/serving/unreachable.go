@@ -4,23 +4,34 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 var codeUnreachable = snapshot.Notice.Code("CH-LINK-036", "Route is never reached",
-	"An earlier route matches all requests of this route, or none of its Hosts forwards them. Only `chancery check` prints this note. In a cluster, see the route's status.",
-	"Remove the route, or change the match or precedence of one of the routes. If no other route is named, check the route's Host and Listener.")
+	"An earlier route matches all requests of a route or of one of its rules, no Host or listener forwards them, or its path cannot match. "+
+		"Only `chancery check` prints this diagnostic. In a cluster, the route's status has the reason `Shadowed` or `NotAttached`.",
+	"Remove the unused rule or route, or narrow the match of the earlier route. If no other route is named, check the route's Host or listener. "+
+		"`chancery explain` shows which route a request reaches, and why.")
 
-const (
-	notForwardedMessage = "no listener forwards its requests"
-	notForwardedHelp    = "check that a Listener selects its Host, and that the Host does not only redirect or reject them"
-)
+const notForwardedMessage = "no listener forwards its requests"
 
-// Unreachable returns a note for each valid HTTP route that receives no requests. The stage that rejects or closes a route reports
+func notForwardedHelp(o *snapshot.Object) string {
+	if o.Group == gw.GroupName {
+		return "check that parentRefs selects the listener with the most specific hostname for the route's hosts"
+	}
+	return "check that a Listener selects its Host, and that the Host does not only redirect or reject them"
+}
+
+// Unreachable returns a note for each valid route or rule that receives no requests. The stage that rejects or closes a route reports
 // that itself. owns reports whether an object belongs to this installation.
 func (e *Explainer) Unreachable(owns func(*snapshot.Object) bool) (notes []snapshot.Diagnostic) {
 	t := &e.t
@@ -29,47 +40,106 @@ func (e *Explainer) Unreachable(owns func(*snapshot.Object) bool) (notes []snaps
 		if o == nil || !ref.IsRoute() {
 			continue
 		}
-		note := func(path, message, help string) {
+		note := func(rule uint32, message, help string) {
+			path := ""
+			if rule > 0 {
+				path = fmt.Sprintf("spec.rules[%d]", rule-1)
+			}
 			notes = append(notes, o.About(snapshot.Info, codeUnreachable, path, message, help))
 		}
-		for _, f := range t.tables.usage(o, t.program).unreachable {
-			help := "remove this route, or change the match or precedence of one of the two"
-			if f.reason == NotAttached {
-				help = "change the route's host, or create a Host for it"
+		u := t.tables.usage(o, t.program)
+		for _, rule := range u.unreachable {
+			hasPlainHost := slices.ContainsFunc(rule.routes, func(r *ir.Route) bool { return !isPortTwin(r) })
+			for _, r := range rule.routes {
+				if !isPortTwin(r) || !hasPlainHost {
+					note(r.Rule, t.describe(ref, rule.failure), unreachableHelp(o, &u, rule.cause, r))
+				}
 			}
-			note("", t.describe(ref, f), help)
 		}
 		for _, rule := range redundantRules(ref, routes) {
-			note(fmt.Sprintf("spec.rules[%d]", rule-1), "other rules of this route take all requests of this rule", "remove the rule, or change its matches")
+			note(rule, "other rules of this route take all requests of this rule", "remove the rule, or change its matches")
+		}
+		for r := range routes.routes {
+			if help := impossiblePathHelp(&r.Match); help != "" && slices.Contains(r.Origins, ref) {
+				note(r.Rule, "no request has a path that matches "+r.Match.Path, help)
+			}
 		}
 	}
 	return snapshot.SortDiagnostics(append(notes, t.notForwarded(owns)...))
 }
 
-// notForwarded returns the notes on valid Mappings and Ingresses whose Hosts have no Listener, or only redirect or reject requests.
+// unreachableHelp returns the fix for one route of an object. It never suggests removing an object that serves other requests.
+func unreachableHelp(o *snapshot.Object, u *usage, c cause, r *ir.Route) string {
+	switch {
+	case c.reason == NotAttached && c.by.GroupKind() == ingress.Kind && o.GroupKind() == v3alpha1.KindMapping:
+		return `add the label "chancery.dev/ingress: rule", which a Mapping needs on the tls hosts of an Ingress`
+	case c.reason == NotAttached && c.domain != "":
+		return "make sure that a Host for " + c.domain + " selects the route, and that it does not only redirect or reject requests"
+	case c.reason == NotAttached:
+		return "change the route's host, or create a Host for it"
+	case o.GroupKind() == v3alpha1.KindMapping && c.by.GroupKind() == v3alpha1.KindMapping:
+		return "give this Mapping a higher precedence than the other, narrow the other's match, or remove this Mapping"
+	case !u.served:
+		return "narrow the other route's match, or remove this route"
+	}
+	match := matchtext.Describe(&r.Match)
+	if slices.Contains(u.hostnames, c.domain) && !strings.Contains(match, c.domain) {
+		match += " on " + c.domain
+	}
+	return "narrow the other route's match, or remove only this match: " + match
+}
+
+// impossiblePathHelp returns the fix for a path that no request has, or "". The front ends report literal paths without a slash.
+func impossiblePathHelp(m *ir.Match) string {
+	start := m.CommonPrefix()
+	switch {
+	case m.PathKind == ir.PathRegex && !strings.HasPrefix(start, "/"):
+		return "start the regular expression with /, because it must match the whole path"
+	case m.PathKind != ir.PathPrefix && strings.Contains(start, "?"):
+		return "match the query parameters separately, because the path does not include them"
+	}
+	return ""
+}
+
+// notForwarded returns the notes on valid routes that are not in the program. Their Hosts have no Listener or only redirect or reject
+// requests, or another listener of their Gateway has a more specific hostname.
 func (t *Tracker) notForwarded(owns func(*snapshot.Object) bool) (notes []snapshot.Diagnostic) {
 	s := t.result.Admitted
-	if s.Len(v3alpha1.KindListener) == 0 { // an application's repository leaves those to the platform
-		return nil
+	var candidates []*snapshot.Object
+	// An application's repository leaves the Listeners to the platform.
+	if s.Len(v3alpha1.KindListener) > 0 && !t.hasBrokenObject(v3alpha1.KindHost) {
+		candidates = slices.AppendSeq(candidates, s.List(v3alpha1.KindMapping))
+		candidates = slices.AppendSeq(candidates, s.List(ingress.Kind))
 	}
-	// A Host that lacks its Secret, for example, has its own diagnostic. A note on each of its routes would bury that.
-	for _, d := range t.result.Diagnostics {
-		if d.Object.GroupKind() == v3alpha1.KindHost && d.Code.Class != snapshot.Notice {
-			return nil
+	if !t.hasBrokenObject(api.KindGateway, api.KindListenerSet) {
+		for _, status := range t.result.Statuses {
+			if o := t.get(status.Object); o != nil && o.IsRoute() && slices.ContainsFunc(status.Parents, isAccepted) {
+				candidates = append(candidates, o)
+			}
 		}
 	}
-	for _, kind := range []snapshot.GroupKind{v3alpha1.KindMapping, ingress.Kind} {
-		for o := range s.List(kind) {
-			u := t.usage(o)
-			if !u.absent() || t.diagnostics[o.Ref] != nil || !owns(o) {
-				continue
-			}
-			if t.Problem(o).Reason == NotAttached {
-				notes = append(notes, o.About(snapshot.Info, codeUnreachable, "", notForwardedMessage, notForwardedHelp))
-			}
+	for _, o := range candidates {
+		u := t.usage(o)
+		if !u.absent() || t.diagnostics[o.Ref] != nil || !owns(o) {
+			continue
+		}
+		if t.Problem(o).Reason == NotAttached {
+			notes = append(notes, o.About(snapshot.Info, codeUnreachable, "", notForwardedMessage, notForwardedHelp(o)))
 		}
 	}
 	return notes
+}
+
+func isAccepted(p ir.ParentStatus) bool {
+	return slices.ContainsFunc(p.Conditions, func(c ir.Condition) bool { return c.Reason == string(gw.RouteReasonAccepted) })
+}
+
+// hasBrokenObject reports whether an object of the kinds has a problem, such as a missing Secret. A note on each of its routes would
+// bury its diagnostic.
+func (t *Tracker) hasBrokenObject(kinds ...snapshot.GroupKind) bool {
+	return slices.ContainsFunc(t.result.Diagnostics, func(d snapshot.Diagnostic) bool {
+		return slices.Contains(kinds, d.Object.GroupKind()) && d.Code.Class != snapshot.Notice
+	})
 }
 
 // redundantRules returns the numbers of the rules that their own object shadows in every table. They do not affect its status,

@@ -17,6 +17,8 @@ import (
 
 func ownsAll(*snapshot.Object) bool { return true }
 
+const selectsOthers = "mappingSelector: {matchLabels: {team: other}}"
+
 func TestUnreachableRoutesGetANote(t *testing.T) {
 	t.Parallel()
 	wide, anyHost := mapping("wide", "*.test", "/", "precedence: 1"), host("any", "*", "")
@@ -34,6 +36,13 @@ func TestUnreachableRoutesGetANote(t *testing.T) {
 		"Ingress, wildcard Host": {wide + anyHost + ingressFor("m", "web", "x.test"), withoutPort},
 		"regex below a prefix":   {mapping("wide", "a.test", "/api/", "precedence: 1") + mapping("m", "a.test", "'/api/v[0-9]'", "prefix_regex: true"), shadowed},
 		"regex without a Host":   {objecttest.Manifest("Mapping", "m", `host: '.*\.example', host_regex: true, prefix: /, service: web`), "that it matches"},
+		"prefix below a regex":   {mapping("wide", "a.test", "'/api/.*'", "prefix_regex: true, precedence: 1") + mapping("m", "a.test", "/api/v2", ""), shadowed},
+		"method regex":           {mapping("wide", "a.test", "/", "method: 'GET|PUT', method_regex: true, precedence: 1") + mapping("m", "a.test", "/", "method: PUT"), shadowed},
+		"other method":           {mapping("wide", "a.test", "/", "method: 'GET|PUT', method_regex: true, precedence: 1") + mapping("m", "a.test", "/", "method: POST"), ""},
+		"regex without a slash":  {mapping("m", "a.test", "'api/.*'", "prefix_regex: true"), "matches api/.*"},
+		"query in the path":      {mapping("m", "a.test", "'/s?q=1'", "prefix_exact: true"), "matches /s?q=1"},
+		"narrower Host":          {anyHost + host("x", "x.test", selectsOthers) + mapping("m", "x.test", "/", ""), "Host/app/x receives x.test and does not forward to this route"},
+		"closed narrower Host":   {anyHost + host("x", "x.test", "tlsSecret: {name: absent}") + mapping("m", "x.test", "/", ""), ""},
 		"repeated rule":          {httpRoute("m", "a.test", "/x", "/y", "/x"), "of this rule"},
 		"only redirected":        {objecttest.Manifest("Host", "r", "hostname: r.test") + mapping("m", "r.test", "/", ""), notForwardedMessage},
 		"closed Host":            {host("x", "x.example", "tlsSecret: {name: absent}") + mapping("m", "*.example", "/", ""), ""},
@@ -48,12 +57,38 @@ func TestUnreachableRoutesGetANote(t *testing.T) {
 	}
 }
 
+func TestNoteNamesTheShadowedRuleOfAServingRoute(t *testing.T) {
+	t.Parallel()
+	notes := NewExplainer(compile(t, httpRoute("a", "a.test", "/y")+httpRoute("m", "a.test", "/x", "/y"))).Unreachable(ownsAll)
+	if len(notes) != 1 || notes[0].Path != "spec.rules[1]" || !strings.Contains(notes[0].Help, "remove only this match") {
+		t.Errorf("got %+v", notes)
+	}
+}
+
+func TestStatusFollowsANarrowerHost(t *testing.T) {
+	t.Parallel()
+	compiler := config(t).NewCompiler()
+	var tracker Tracker
+	for i, step := range []struct{ host, want string }{
+		{"", ""}, {host("x", "x.test", selectsOthers), NotAttached}, {host("x", "x.test", ""), ""}, {host("x", "x.test", selectsOthers), NotAttached}, {"", ""},
+	} {
+		s := load(t, base+host("any", "*", "")+mapping("m", "x.test", "/", "")+step.host)
+		r := compiler.Compile(s)
+		tracker.Update(r, r.Diagnostics)
+		if p := tracker.Problem(routeObjects(s)[0]); p.Reason != step.want || p.Inactive != (step.want != "") {
+			t.Errorf("step %d: got %+v, want the reason %q", i, p, step.want)
+		}
+	}
+}
+
 func randomManifest(random *rand.Rand) string {
 	pick := func(from ...string) string { return from[random.IntN(len(from))] }
 	name := fmt.Sprint("r", random.IntN(5))
 	switch random.IntN(10) {
 	case 0:
 		return host(pick("h1", "h2"), pick("*", "*.test", "*.a.test", "x.a.test", "a.example"), "")
+	case 4:
+		return mapping(name, pick("*", "*.test", "a.test"), pick("'/.*'", "'/i.*'", "'/i/j.*'"), "prefix_regex: true, "+pick("precedence: 0", "precedence: 2"))
 	case 1:
 		return httpRoute(name, pick("a.test", "a.test, b.test", "'*.test'"), pick("/", "/i", "/i/j"))
 	case 2:

@@ -28,8 +28,17 @@ type ruleUsage struct {
 	served, unshadowed bool
 	// attached means that some table has a domain for the rule.
 	attached bool
+	// diverted is the most informative of the causes with the reason NotAttached.
+	diverted cause
+	routes   []*ir.Route
 	// shadows are the causes with the reason Shadowed, other than the object itself.
 	shadows []cause
+}
+
+// unreachableRule is a failure of all routes of one ruleID.
+type unreachableRule struct {
+	failure
+	routes []*ir.Route
 }
 
 // summarize combines the routes of an object over all tables.
@@ -50,9 +59,13 @@ func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount, p *ir.Progr
 		}
 		id := ruleID{r.Name, r.Match.Path}
 		rule := rules[id]
+		rule.routes = append(rule.routes, r)
 		for c := range n.failures {
 			switch {
 			case c.reason == NotAttached:
+				if compareFailures(failure{cause: c}, failure{cause: rule.diverted}) > 0 {
+					rule.diverted = c
+				}
 			case c.reason != Shadowed:
 				u.failures = append(u.failures, failure{c, id.path})
 			case c.by != o.Ref:
@@ -77,7 +90,9 @@ func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount, p *ir.Progr
 	for id, rule := range rules {
 		u.addRule(id.path, rule)
 	}
-	u.failures = append(u.failures, u.unreachable...)
+	for _, rule := range u.unreachable {
+		u.failures = append(u.failures, rule.failure)
+	}
 	slices.SortFunc(u.failures, compareFailures)
 	slices.SortFunc(u.clusters, func(a, b *ir.Cluster) int { return strings.Compare(a.Name, b.Name) })
 	u.failures, u.clusters = slices.Compact(u.failures), slices.Compact(u.clusters)
@@ -108,7 +123,7 @@ func isPortTwin(r *ir.Route) bool {
 // addRule records the failures of a rule that depend on all tables.
 func (u *usage) addRule(path string, rule ruleUsage) {
 	if !rule.attached {
-		u.unreachable = append(u.unreachable, failure{cause{reason: NotAttached}, path})
+		u.unreachable = append(u.unreachable, unreachableRule{failure{rule.diverted, path}, rule.routes})
 	}
 	for _, c := range rule.shadows {
 		// A route for a wildcard host is meant to yield to the routes of narrower hosts.
@@ -116,7 +131,7 @@ func (u *usage) addRule(path string, rule ruleUsage) {
 		switch {
 		case !rule.unshadowed:
 			c.partial = rule.served
-			u.unreachable = append(u.unreachable, failure{c, path})
+			u.unreachable = append(u.unreachable, unreachableRule{failure{c, path}, rule.routes})
 		case namesDomain:
 			u.failures = append(u.failures, failure{c, path})
 		}

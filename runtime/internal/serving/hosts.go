@@ -1,0 +1,108 @@
+package serving
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// tableHosts describes the requests of all virtual hosts that share a list of routes.
+type tableHosts struct {
+	domains                 []string
+	ignorePort, hasWildcard bool
+	configs                 []*domainIndex
+}
+
+func (h *tableHosts) add(c *domainIndex, v *ir.VirtualHost) {
+	h.ignorePort = h.ignorePort || c.config.IgnorePort
+	h.hasWildcard = h.hasWildcard || slices.ContainsFunc(v.Domains, isWildcardName)
+	if n := len(h.configs); n == 0 || h.configs[n-1] != c {
+		h.configs = append(h.configs, c)
+	}
+	if h.domains == nil { // most lists have one virtual host, and need no copy
+		h.domains = slices.Clip(v.Domains)
+	} else if !slices.Equal(h.domains, v.Domains) {
+		h.domains = append(h.domains, v.Domains...)
+	}
+}
+
+func (h *tableHosts) sameDomains(other tableHosts) bool {
+	return h.ignorePort == other.ignorePort && slices.Equal(h.domains, other.domains)
+}
+
+func isWildcardName(domain string) bool { return hostname.IsWildcard(hostname.WithoutPort(domain)) }
+
+// domainIndex finds the virtual host that Envoy selects in a route configuration. It is filled on first use.
+type domainIndex struct {
+	config *ir.RouteConfig
+	// closed has the domains of the closed Hosts.
+	closed *hostname.Index[string]
+	owners map[string]*ir.VirtualHost
+}
+
+func (x *domainIndex) find(name string) *ir.VirtualHost {
+	if x.owners == nil {
+		x.owners = make(map[string]*ir.VirtualHost, len(x.config.VirtualHosts))
+		for _, v := range x.config.VirtualHosts {
+			for _, domain := range v.Domains {
+				x.owners[domain] = v
+			}
+		}
+	}
+	return hostname.Lookup(x.owners, name)
+}
+
+// diversion returns the cause if more specific virtual hosts receive all requests for a name, in place of those with the routes.
+// That happens to a Mapping for a.test that the Host "*.test" selects, if the Host "a.test" does not select it too.
+func (h *tableHosts) diversion(name string, routes []*ir.Route) (c cause) {
+	for _, config := range h.configs {
+		v := config.find(name)
+		if v == nil {
+			continue
+		}
+		isClosed := len(config.closed.Covering(name)) > 0 // listeners.closedFor reports that
+		if isClosed || ir.SameNodes(v.Routes, routes) {
+			return cause{}
+		}
+		c.reason, c.domain = NotAttached, name
+		if len(v.Origins) == 1 { // Several Hosts can share a virtual host.
+			c.by = v.Origins[0]
+		}
+	}
+	return c
+}
+
+// diversionOf returns the diversion of the route's host name, if it has exactly one.
+func (t *table) diversionOf(r *ir.Route) cause {
+	if !t.hosts.hasWildcard {
+		return cause{}
+	}
+	for _, h := range r.Match.RequiredHosts() {
+		if !h.Exact() || h.Dot || h.Possible != ir.WithoutPort {
+			continue
+		}
+		if t.diversions == nil {
+			t.diversions = map[string]cause{}
+		}
+		if _, known := t.diversions[h.Name]; !known {
+			t.diversions[h.Name] = t.hosts.diversion(h.Name, t.routes)
+		}
+		return t.diversions[h.Name]
+	}
+	return cause{}
+}
+
+// holdsFor reports whether the table's failures are still valid for the hosts of its next version.
+func (t *table) holdsFor(next *table) bool {
+	hasManyUnusedNames := len(t.diversions) > 2*len(next.routes) // a new evaluation evicts them
+	if hasManyUnusedNames || !t.hosts.sameDomains(next.nextHosts) {
+		return false
+	}
+	for name, c := range t.diversions {
+		if c != next.nextHosts.diversion(name, next.routes) {
+			return false
+		}
+	}
+	return true
+}
