@@ -61,9 +61,9 @@ func withGaps(r access.Report, old, now *translators.Result, skipped []report.Sk
 		}
 	}
 	for _, d := range now.Diagnostics {
-		unreadable := d.Code.Class == snapshot.Unreadable && d.Severity == snapshot.Error || d.Code == input.RenderFailed
-		unresolved := d.Code.Class == snapshot.Unresolved && (changed[d.Object] || routeChanged && !d.Object.IsRoute())
-		if d.Position.File != "" && (unresolved && d.Severity != snapshot.Info || unreadable) {
+		// A Host or Gateway can affect each changed route.
+		mayServeChange := routeChanged && !d.Object.IsRoute()
+		if isInputGap(d, changed[d.Object] || mayServeChange) {
 			r.Unchecked = append(r.Unchecked, describeGap(d))
 		}
 	}
@@ -75,29 +75,45 @@ func withGaps(r access.Report, old, now *translators.Result, skipped []report.Sk
 	}
 	r.Unchecked = slices.Compact(r.Unchecked)
 
+	for _, reason := range hiddenWidenings(old, now, len(changed) > 0) {
+		r.Widens = true
+		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{}, Message: reason})
+	}
+	return r
+}
+
+// isInputGap reports whether a diagnostic shows that a file is unreadable, or that a change depends on a missing object.
+func isInputGap(d snapshot.Diagnostic, concernsChange bool) bool {
+	switch {
+	case d.Position.File == "":
+		return false
+	case d.Code == input.RenderFailed:
+		return true
+	case d.Code.Class == snapshot.Unresolved:
+		return concernsChange && d.Severity != snapshot.Info
+	}
+	return d.Code.Class == snapshot.Unreadable && d.Severity == snapshot.Error
+}
+
+// hiddenWidenings returns the reasons why access may widen in routes that both sides leave out.
+func hiddenWidenings(old, now *translators.Result, objectsChanged bool) (reasons []string) {
 	var hidden []string
 	for _, d := range now.Snapshot.Findings() {
 		if d.Code == kube.Hidden && !slices.Contains(dispensableKinds, d.Object.Kind) {
 			hidden = append(hidden, d.Object.Kind)
 		}
 	}
-	if len(hidden) > 0 && len(changed) > 0 {
-		r.Widens = true
-		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
-			Message: "RBAC hides kinds that affect routes or guards: " + strings.Join(hidden, ", ")})
+	if len(hidden) > 0 && objectsChanged {
+		reasons = append(reasons, "RBAC hides kinds that affect routes or guards: "+strings.Join(hidden, ", "))
 	}
 	// A policy whose Rego is not loaded removes its routes from both sides, so the deletion of their guard would go unnoticed.
-	if i := slices.IndexFunc(now.Diagnostics, isRemovedByBrokenPolicy); i >= 0 && len(changed) > 0 {
-		r.Widens = true
-		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
-			Message: "the objects that policy " + now.Diagnostics[i].Policy + " matches are not compared; fix the policy, or load its Rego with --policies"})
+	if i := slices.IndexFunc(now.Diagnostics, isRemovedByBrokenPolicy); i >= 0 && objectsChanged {
+		reasons = append(reasons, "the objects that policy "+now.Diagnostics[i].Policy+" matches are not compared; fix the policy, or load its Rego with --policies")
 	}
 	if !maps.Equal(unseenModuleInputs(old), unseenModuleInputs(now)) {
-		r.Widens = true
-		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{},
-			Message: "the Translator or a route of a Wasm module that is not checked has changed"})
+		reasons = append(reasons, "the Translator or a route of a Wasm module that is not checked has changed")
 	}
-	return r
+	return reasons
 }
 
 func isRemovedByBrokenPolicy(d snapshot.Diagnostic) bool {
@@ -121,8 +137,9 @@ func unseenModuleInputs(r *translators.Result) map[snapshot.Ref]string {
 
 // mayGuardElsewhere reports whether the kind is a policy with which another gateway can limit access.
 func mayGuardElsewhere(k snapshot.GroupKind) bool {
-	return api.IsForeignPolicy(k) || k.Group == api.KindSecurityPolicy.Group &&
+	extendsEnvoyGateway := k.Group == api.KindSecurityPolicy.Group &&
 		slices.Contains([]string{"ClientTrafficPolicy", "EnvoyExtensionPolicy", "EnvoyPatchPolicy"}, k.Kind)
+	return extendsEnvoyGateway || api.IsForeignPolicy(k)
 }
 
 func describeGap(d snapshot.Diagnostic) string {

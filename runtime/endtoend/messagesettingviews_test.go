@@ -205,8 +205,11 @@ func TestBlockedPathStaysBlocked(t *testing.T) {
 	}
 
 	plane.serve(base.load(t))
-	expectForwarded(t, plane.serve(base.with("admin", strings.ReplaceAll(admin, "name: admin", "name: renamed")).load(t)), urls, "503")
-	expectForwarded(t, plane.serve(base.with("admin", "").load(t)), urls, "503")
+	for _, renamedOrDeleted := range []string{strings.ReplaceAll(admin, "name: admin", "name: renamed"), ""} {
+		p := plane.serve(base.with("admin", renamedOrDeleted).load(t))
+		expectForwarded(t, p, urls, "503")
+		expectForwarded(t, p, strings.ReplaceAll(urls, "/admin", "/other"), "/pub/other")
+	}
 }
 
 func TestBackendTLSOfWrongTypeStaysOn(t *testing.T) {
