@@ -49,9 +49,6 @@ func (m *Modules) Extend(s Source) Source {
 
 type extendedSource struct {
 	Source
-	// lacksKinds is set while the last snapshot predates the listing of a watched kind. mu guards it.
-	lacksKinds bool
-
 	modules *Modules
 	watcher Watcher // nil for a source that has every kind anyway
 
@@ -59,7 +56,9 @@ type extendedSource struct {
 	mu           sync.Mutex
 	last         *snapshot.Snapshot
 	watchedKinds []snapshot.GroupKind
-	// listBy bounds the wait of a running process for new kinds.
+	// lacksKinds is set while last predates the listing of a watched kind.
+	lacksKinds bool
+	// listDeadline bounds the wait of a running process for new kinds.
 	listDeadline time.Time
 	// started is set once a snapshot has been delivered, and waiting is the last logged reason for withholding it.
 	started bool
@@ -96,7 +95,7 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 		return
 	}
 	more := e.updateWatchedKinds()
-	// The source reports a kind as listed before it delivers the objects, so only a new snapshot can end the wait.
+	// The source reports a kind as listed just before it delivers the objects, so only a new snapshot can end the wait.
 	if s != nil || more {
 		e.lacksKinds = len(e.watchedKinds) > 0 && (more || !e.watcher.Listed())
 	}

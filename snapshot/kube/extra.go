@@ -38,9 +38,13 @@ func (s *Source) Also(kinds []snapshot.GroupKind) {
 	s.rediscover()
 }
 
-// Listed reports whether the kinds of the last call of Also have been listed, or cannot be.
+// Listed reports whether the kinds of the last call of Also have been listed, or cannot be. It stays false while Run delivers a
+// snapshot from before the listing, because the receiver would conclude that the kinds have no objects.
 func (s *Source) Listed() bool {
-	return s.discovered() && s.settled()
+	s.mu.Lock()
+	snapshotIsOlder := s.extra.deliveryDue && s.started.Load()
+	s.mu.Unlock()
+	return !snapshotIsOlder && s.discovered() && s.settled()
 }
 
 // discovered reports whether discovery has covered the kinds of the last call of Also.
@@ -52,11 +56,15 @@ func (s *Source) discovered() bool {
 
 // takeDueDelivery reports, once, that the kinds of Also have been listed and a snapshot must be delivered.
 func (s *Source) takeDueDelivery() bool {
-	if !s.Listed() {
+	_, calls := s.requestedKinds()
+	if !s.discovered() || !s.settled() {
 		return false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if calls != s.extra.calls {
+		return false // Also has just asked for other kinds.
+	}
 	due := s.extra.deliveryDue
 	s.extra.deliveryDue = false
 	return due
