@@ -103,6 +103,7 @@ func withChains(head []byte, chains []chainParts, quic, merge bool) []byte {
 func (e *Emitter) MergeChains(set ir.ResourceSet) ir.ResourceSet {
 	set = maps.Clone(set)
 	if configs := set[ir.TypeRouteConfig]; !slices.Equal(configs, e.routes.resources) {
+		e.addScopesOfCopies(set)
 		set[ir.TypeRouteConfig] = ir.Replace(configs, e.restoreTableSlots)
 	}
 	last := e.merged

@@ -104,15 +104,38 @@ func (e *Emitter) restoreTableSlots(config *ir.Resource) *ir.Resource {
 	older := e.older(guards.FeatureChainMinor)
 	state := e.routeCache.configs[config.Name]
 	if state == nil {
-		var sources []*guards.SlotSet
-		for _, other := range e.routeCache.configs {
-			sources = append(sources, &other.slots)
-		}
-		return guards.WithTableSlots(config, older, func(id guards.SlotID) *guards.Slot { return guards.SlotForCopy(config, id, sources) })
+		slots := e.slotsForCopy(config)
+		return guards.WithTableSlots(config, older, func(id guards.SlotID) *guards.Slot { return slots[id] })
 	}
 	if state.rewritten != config {
 		state.rewritten = config
 		state.restored = guards.WithTableSlots(config, older, func(id guards.SlotID) *guards.Slot { return state.slots[id] })
 	}
 	return state.restored
+}
+
+// slotsForCopy returns the slots of a new route configuration into which an extension has copied the routes of others.
+func (e *Emitter) slotsForCopy(config *ir.Resource) (slots guards.SlotSet) {
+	var sources []*guards.SlotSet
+	for _, other := range e.routeCache.configs {
+		sources = append(sources, &other.slots)
+	}
+	for _, id := range guards.DynamicSlots {
+		slots[id] = guards.SlotForCopy(config, id, sources)
+	}
+	return slots
+}
+
+// addScopesOfCopies adds the ECDS resources for the route configurations that an extension has added. static.json and an Envoy
+// before 1.40 look for them under the name of a chain's route configuration.
+func (e *Emitter) addScopesOfCopies(set ir.ResourceSet) {
+	for _, config := range set[ir.TypeRouteConfig] {
+		if e.routeCache.configs[config.Name] != nil {
+			continue
+		}
+		slots := e.slotsForCopy(config)
+		for _, r := range slots.Extensions(scopeID("", config.Name)) {
+			set[ir.TypeExtension] = ir.Insert(set[ir.TypeExtension], r)
+		}
+	}
 }

@@ -118,6 +118,28 @@ func TestExtensionsCannotRemoveSlots(t *testing.T) {
 	}
 }
 
+func TestChainWithACopiedRouteConfigKeepsItsGuards(t *testing.T) {
+	prog, e := featureProgram(featureRoute(t, "key", keyGuard)), NewEmitter(Options{})
+	e.SeparateChains(true)
+	config := staticFeatures(t, prog, func() ir.ResourceSet {
+		set := e.Emit(prog).Resources
+		for url, field := range map[string]string{ir.TypeRouteConfig: "name", ir.TypeListener: "routeConfigName"} {
+			text, _ := Text(set[url][0])
+			renamed := bytes.Replace(text, fmt.Appendf(nil, "%q:%q", field, prog.RouteConfigs[0].Name), fmt.Appendf(nil, `%q:"copy"`, field), 1)
+			written, err := Parse(url, renamed, nil)
+			if err != nil || bytes.Equal(text, renamed) {
+				t.Fatalf("cannot rename the route configuration in %s: %v", text, err)
+			}
+			set[url] = []*ir.Resource{written}
+		}
+		return e.MergeChains(set)
+	})
+	runBinary(t, testenv.Envoy(t), config, prog.Bootstrap.ReadyPort)
+	if got := keyStatuses(t, prog.Listeners[0].Port); got != "401 200" {
+		t.Errorf("got %s", got)
+	}
+}
+
 func TestRouteFailsClosedOnListenerOfAnotherRelease(t *testing.T) {
 	prog := featureProgram(featureRoute(t, "key", keyGuard))
 	config := staticFeatures(t, prog, func() ir.ResourceSet { return emit(t, prog).Resources })
