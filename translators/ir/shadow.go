@@ -1,6 +1,7 @@
 package ir
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -68,7 +69,7 @@ func NewShadowSearch(v *VirtualHost, ignorePort bool, mayShadow func(*Route) boo
 			s.byHost = s.byHost || g.host != "*"
 		}
 	}
-	// Without its slash, the prefix "/" is above every path.
+	// Without its slash, the prefix "/" is empty, so the index yields it for every path.
 	s.index = NewPathIndex(groups, func(i int) string { return strings.TrimSuffix(s.routes[i].Match.CommonPrefix(), "/") })
 	return s
 }
@@ -129,7 +130,38 @@ func usualPorts(ports PortSet) PortSet {
 	return WithoutPort
 }
 
+// first returns the first route that covers the route at a position. A route for all hosts is also covered if a.test and b.test are
+// the only domains, and each has its own earlier route. first then returns that of the first domain.
 func (s *ShadowSearch) first(position int, ports PortSet) (found *Route) {
+	found = s.firstForAllDomains(position, ports)
+	if found != nil || !s.byHost || len(s.domains) == 1 || namesOneHost(s.routes[position]) {
+		return found
+	}
+	for i := range s.domains {
+		one := *s
+		one.domains = s.domains[i : i+1]
+		if one.Ports(s.routes[position]) == 0 {
+			continue
+		}
+		by := one.firstForAllDomains(position, ports)
+		if by == nil {
+			return nil
+		}
+		found = cmp.Or(found, by)
+	}
+	return found
+}
+
+func namesOneHost(r *Route) bool {
+	for _, h := range r.Match.RequiredHosts() {
+		if h.Exact() {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *ShadowSearch) firstForAllDomains(position int, ports PortSet) (found *Route) {
 	r, end := s.routes[position], position
 	path := r.Match.CommonPrefix()
 	s.regexRuns = 0

@@ -148,3 +148,17 @@ func regexShadows(pattern string, later ir.Match) bool {
 	_, whole := search.Find(1)
 	return whole
 }
+
+func TestRouteIsShadowedIfEachDomainHasAnEarlierRoute(t *testing.T) {
+	t.Parallel()
+	routes := []*ir.Route{{Match: prefix("/")}, {Match: prefix("/")}, {Match: prefix("/")}}
+	for i, name := range []string{"a.test", "b.test"} {
+		routes[i].Match.Headers = []ir.ValueMatch{{Name: ir.HostHeader, Kind: ir.ValueExact, Value: name, IgnoreCase: true}}
+	}
+	for domains, want := range map[string]bool{"a.test b.test": true, "a.test b.test c.test": false, "*.test a.test": false} {
+		search := ir.NewShadowSearch(&ir.VirtualHost{Domains: strings.Fields(domains), Routes: routes}, false, func(*ir.Route) bool { return true })
+		if _, whole := search.Find(2); whole != want {
+			t.Errorf("%s: shadowed is %t", domains, whole)
+		}
+	}
+}
