@@ -36,7 +36,7 @@ func snapshotOf(t testing.TB, text string) *snapshot.Snapshot {
 	return snapshot.Empty().Derive(parse(t, "world.yaml", text), nil, nil)
 }
 
-// rules returns a supply of modules by file name.
+// rules returns a policy source with Rego modules by file name.
 func rules(files ...string) *policies.Supply {
 	s := &policies.Supply{Digest: strings.Join(files, "\x00")}
 	for i := 0; i < len(files); i += 2 {

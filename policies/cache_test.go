@@ -139,7 +139,7 @@ func TestDecisionCacheKeepsDecisions(t *testing.T) {
 		for i := range output {
 			a := policies.New(policies.Options{Point: api.PointCLI, Forgetful: i == 0, Supply: func() *policies.Supply { return supply }, Now: func() time.Time { return time.Unix(0, 0) }})
 			out, found := a.Admit(s)
-			output[i], outs[i] = lines(found), elsewhere(out, nil)
+			output[i], outs[i] = lines(found), otherNamespaces(out, nil)
 			var b strings.Builder
 			for _, v := range a.Verdicts() {
 				fmt.Fprintf(&b, "%s %t %v %s", v.Object.Ref, v.Denied, v.Changes, lines(v.Findings))
@@ -152,7 +152,7 @@ func TestDecisionCacheKeepsDecisions(t *testing.T) {
 				if n := p.Stats.Remembered.Load(); i == 1 {
 					again += n
 				} else if n > 0 {
-					t.Errorf("%s took answers again", p.ID)
+					t.Errorf("%s has cache hits without a cache", p.ID)
 				}
 				output[i] += fmt.Sprintln(p.ID, p.Stats.Denials.Load(), p.Stats.Warnings.Load(), p.Stats.Mutations.Load())
 			}
@@ -160,13 +160,13 @@ func TestDecisionCacheKeepsDecisions(t *testing.T) {
 		if output[0] != output[1] || outs[0] != outs[1] {
 			for i, line := range strings.Split(output[0], "\n") {
 				if other := strings.Split(output[1], "\n"); i < len(other) && other[i] != line {
-					t.Fatalf("line %d: asked anew\n%s\nremembered\n%s", i, line, other[i])
+					t.Fatalf("line %d: uncached\n%s\ncached\n%s", i, line, other[i])
 				}
 			}
 			t.Fatal("the outcomes differ")
 		}
 	}
 	if again < 1000 {
-		t.Errorf("%d answers were taken again: nothing is shown", again)
+		t.Errorf("%d cache hits are too few for this test", again)
 	}
 }

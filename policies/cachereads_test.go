@@ -97,7 +97,7 @@ func TestCachedDecisionsEqualUncachedDecisions(t *testing.T) {
 		}
 		all.WriteString(got)
 	}
-	compare(elsewhere(cached.Admit(s)), elsewhere(uncached.Admit(s)))
+	compare(otherNamespaces(cached.Admit(s)), otherNamespaces(uncached.Admit(s)))
 	objects := parse(t, "requests.yaml", lookalikes(rng, 200))
 	for _, o := range objects {
 		if o.Kind != "Mapping" {

@@ -168,8 +168,8 @@ func TestGuardrailsWarmEqualsCold(t *testing.T) {
 		"warn contains \"alias\" if data.chancery.index.services[\"shop/alias\"]"
 	supplies := []*policies.Supply{rules("e.rego", echo, "s.rego", slowRule), rules("e.rego", echo, "m.rego", youngestWins), rules("s.rego", slowRule, "m.rego", shortestTimeout), nil}
 	supply := supplies[0]
-	build := func(forgetful bool) *translators.Compiler {
-		return compiler(policies.New(policies.Options{Point: "compile", Forgetful: forgetful, Supply: func() *policies.Supply { return supply }}))
+	build := func(withoutCache bool) *translators.Compiler {
+		return compiler(policies.New(policies.Options{Point: "compile", Forgetful: withoutCache, Supply: func() *policies.Supply { return supply }}))
 	}
 	render := func(r *translators.Result) string {
 		program, err := json.Marshal(r.Program)

@@ -25,8 +25,8 @@ func loops(t *testing.T) string {
 	return string(text)
 }
 
-// elsewhere renders the objects and diagnostics of all namespaces except target.
-func elsewhere(s *snapshot.Snapshot, found []snapshot.Diagnostic) string {
+// otherNamespaces renders the objects and diagnostics of all namespaces except target.
+func otherNamespaces(s *snapshot.Snapshot, found []snapshot.Diagnostic) string {
 	var b strings.Builder
 	for _, k := range s.Kinds() {
 		for o := range s.List(k) {
@@ -48,7 +48,7 @@ func elsewhere(s *snapshot.Snapshot, found []snapshot.Diagnostic) string {
 func TestHostile(t *testing.T) {
 	objects := mapping("target", "one", "") + mapping("target", "two", "") + mapping("other", "three", "") + mapping("bank", "four", ", timeout_ms: 5")
 	out, found := admitter(rules("owner.rego", owner)).Admit(snapshotOf(t, objects))
-	want := elsewhere(out, found)
+	want := otherNamespaces(out, found)
 	files, err := filepath.Glob("testdata/hostile/*")
 	if err != nil || len(files) < 35 {
 		t.Fatal(len(files), err)
@@ -72,10 +72,10 @@ func TestHostile(t *testing.T) {
 			}
 			out, found := admitter(rules(modules...)).Admit(snapshotOf(t, objects+manifest))
 			if !slices.Contains(codes(found), code) {
-				t.Errorf("no finding %s:\n%s", code, lines(found))
+				t.Errorf("no diagnostic %s:\n%s", code, lines(found))
 			}
-			if got := elsewhere(out, found); got != want {
-				t.Errorf("others are not as before:\n%s\nwant\n%s", got, want)
+			if got := otherNamespaces(out, found); got != want {
+				t.Errorf("other objects changed:\n%s\nwant\n%s", got, want)
 			}
 			for _, d := range found {
 				if d.Code.ID == code && d.Position.File == "" {
@@ -90,7 +90,7 @@ func TestHostile(t *testing.T) {
 	by := map[string]string{}
 	for _, k := range kinds {
 		if other := by[expected[k]]; expected[k] == "" || other != "" {
-			t.Errorf("%s has code %q, as %q", k, expected[k], other)
+			t.Errorf("%s has code %q, which is empty or also used by %q", k, expected[k], other)
 		}
 		by[expected[k]] = k
 	}

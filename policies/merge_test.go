@@ -84,7 +84,7 @@ func TestJoin(t *testing.T) {
 }
 
 func TestMergePolicies(t *testing.T) {
-	for name, c := range map[string]struct{ rego, stands, code string }{
+	for name, c := range map[string]struct{ rego, wantAdmitted, code string }{
 		"winner":               {`resolve := {"winner": "Mapping/shop/young", "reason": "the shop pays"} if count(input.claims) > 1`, "shop/young", "CH-POLICY-070"},
 		"reject":               {`resolve := {"reject": [{"id": c.id, "msg": "no"} | some c in input.claims; c.tenant == "bank"]} if input.kind == "Mapping"`, "shop/young", "CH-POLICY-070"},
 		"by place":             {`resolve := {"winner": input.claims[0].id} if count(input.claims) > 1`, "bank/canary bank/old", "CH-POLICY-072"},
@@ -99,8 +99,8 @@ func TestMergePolicies(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			a := admitter(rules("m.rego", "package chancery.merge.m\n\n"+c.rego+"\n"))
 			out, found := a.Admit(snapshotOf(t, contest))
-			if got := mappings(out); got != c.stands {
-				t.Errorf("%s stand, want %s\n%s", got, c.stands, lines(found))
+			if got := mappings(out); got != c.wantAdmitted {
+				t.Errorf("%s are admitted, want %s\n%s", got, c.wantAdmitted, lines(found))
 			}
 			if !slices.Contains(codes(found), c.code) {
 				t.Errorf("no %s in\n%s", c.code, lines(found))

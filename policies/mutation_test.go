@@ -65,7 +65,7 @@ func TestMutations(t *testing.T) {
 				t.Errorf("%s, want %s\n%s", strings.Join(got, " "), c.codes, lines(found))
 			}
 			if name == "fight" && (!strings.Contains(found[0].Message, "p (0.rego:") || !strings.Contains(found[0].Message, "q (1.rego:")) {
-				t.Errorf("both policies are to be named: %s", found[0].Message)
+				t.Errorf("both policies must be named: %s", found[0].Message)
 			}
 		})
 	}
@@ -122,7 +122,7 @@ func TestOrder(t *testing.T) {
 				s.Forget()
 			}
 		}
-		got := elsewhere(out, nil) + lines(found)
+		got := otherNamespaces(out, nil) + lines(found)
 		if first == "" {
 			first = got
 		}

@@ -28,7 +28,7 @@ func TestQuarantine(t *testing.T) {
 		n[c]++
 	}
 	if n["CH-POLICY-040"] != 40 || n["CH-POLICY-041"] != 40 || n["CH-POLICY-048"] != 40 || n["CH-POLICY-044"] != 0 {
-		t.Errorf("%v: every object is under the quarantine, and every verdict of the other policy stands", n)
+		t.Errorf("%v: want every object quarantined, and all decisions of the other policy kept", n)
 	}
 	for _, p := range a.Policies() {
 		if timeouts := p.Stats.Timeouts.Load(); p.ID == "hostile" && timeouts != 8+5 { // the first batch, and most of the sample

@@ -265,7 +265,7 @@ func TestDenialRemovesLastAdmittedVersion(t *testing.T) {
 			got = string(o.Raw)
 		}
 		if c.want == "" && got != "" || !strings.Contains(got, c.want) {
-			t.Errorf("%s: %q stands\n%s", name, got, lines(found))
+			t.Errorf("%s: %q is admitted\n%s", name, got, lines(found))
 		}
 	}
 }
@@ -309,7 +309,7 @@ func TestSelector(t *testing.T) {
 		s = s.Derive(parse(t, "n.yaml", namespace(c.labels)), nil, nil)
 		out, found := a.Admit(s)
 		if mappings(out) != c.want || a.Tenant("x") != map[bool]string{true: "team", false: ""}[c.want == ""] {
-			t.Errorf("%s: %q stands, tenant %q\n%s", c.labels, mappings(out), a.Tenant("x"), lines(found))
+			t.Errorf("%s: %q is admitted, tenant %q\n%s", c.labels, mappings(out), a.Tenant("x"), lines(found))
 		}
 		s.Forget()
 	}

@@ -15,7 +15,7 @@ func TestMisspelledNames(t *testing.T) {
 	object := func(kinds string) string {
 		return "---\napiVersion: chancery.dev/v1alpha1\nkind: Policy\nmetadata: {name: p, namespace: platform}\nspec: {package: chancery.admission.p, match: {kinds: " + kinds + "}}\n"
 	}
-	for name, c := range map[string]struct{ custom, manifest, code, says string }{
+	for name, c := range map[string]struct{ custom, manifest, code, wantMessage string }{
 		"kind":               {"match: {kinds: [Maping]}", "", "CH-POLICY-036", `unknown kind "Maping"`},
 		"case of a kind":     {"match: {kinds: [Host, mapping]}", "", "CH-POLICY-036", `unknown kind "mapping"`},
 		"kind in an object":  {"severity: low", object("[Maping]"), "CH-POLICY-036", `did you mean "Mapping"?`},
@@ -30,8 +30,8 @@ func TestMisspelledNames(t *testing.T) {
 			output += d.Help + "\n"
 		}
 		if c.code == "" && (strings.Contains(output, "CH-POLICY-033") || strings.Contains(output, "CH-POLICY-036")) ||
-			c.code != "" && (!slices.Contains(codes(found), c.code) || !strings.Contains(output, c.says)) {
-			t.Errorf("%s: want %s %s\n%s", name, c.code, c.says, output)
+			c.code != "" && (!slices.Contains(codes(found), c.code) || !strings.Contains(output, c.wantMessage)) {
+			t.Errorf("%s: want %s %s\n%s", name, c.code, c.wantMessage, output)
 		}
 	}
 }
