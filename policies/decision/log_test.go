@@ -20,7 +20,7 @@ func TestLog(t *testing.T) {
 	}
 }
 
-// TestDrops: a sink that does not take anything costs transitions, which are counted, and never the caller's time.
+// TestDrops checks that a blocked sink never blocks the caller. Transitions are dropped and counted instead.
 func TestDrops(t *testing.T) {
 	s := slow{make(chan struct{})}
 	l := New(s, 2, nil)
