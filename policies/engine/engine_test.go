@@ -49,7 +49,7 @@ func TestIndexing(t *testing.T) {
 		_, diags := a.Admit(s)
 		outputs[i] = fmt.Sprint(diags)
 		if len(diags) < 50 {
-			t.Errorf("%d findings are too few to show anything", len(diags))
+			t.Errorf("%d diagnostics are too few to show anything", len(diags))
 		}
 	}
 	if outputs[0] != outputs[1] {
