@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// TestFingerprints: fields that are equal have equal prints, those that are not do not, and absent ones have none.
+// TestFingerprints checks that fields have equal fingerprints if and only if they are equal. An absent field has none.
 func TestFingerprints(t *testing.T) {
 	var f Fields
 	whole, prefix, host, kind := f.Add(Path{"spec"}), f.Add(Path{"spec", "prefix"}), f.Add(Path{"spec", "host"}), f.Add(Path{"kind"})
@@ -19,7 +19,7 @@ func TestFingerprints(t *testing.T) {
 		t.Error(c)
 	}
 	if c, d := prints(`{"spec":{"prefix":"/a/","prefix":"/b/"}}`), prints(`{"spec":{"prefix":"/b/"}}`); c[prefix] == d[prefix] || c[prefix] == a[prefix] {
-		t.Error("a name that is there twice looks like one that is there once")
+		t.Error("a duplicate name does not change the fingerprint")
 	}
 	for _, text := range []string{"", "[]", "{", `{"a":1e9}`, `{"a":` + strings.Repeat("1", maxDigits+1) + `}`, `{"a":` + strings.Repeat("[", maxDepth+1) + strings.Repeat("]", maxDepth+1) + `}`} {
 		if prints(text) != nil {
@@ -28,7 +28,7 @@ func TestFingerprints(t *testing.T) {
 	}
 }
 
-// FuzzFingerprints: whatever has prints can be read as a value.
+// FuzzFingerprints checks that every document that has fingerprints can be decoded.
 func FuzzFingerprints(f *testing.F) {
 	for _, text := range []string{`{"spec":{"prefix":"/a/"}}`, `{"a":1.5,"b":"1e9","c":[{"d":null}]}`, `{"a":"\"1e","b":-0}`, `{"a":1E5}`, `{"\u0061":{"a":"\\"}}`} {
 		f.Add([]byte(text))
