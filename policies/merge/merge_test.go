@@ -71,7 +71,7 @@ func TestStrategies(t *testing.T) {
 	}
 }
 
-// TestLattice: the combinators that need no order give one result for the claims in every order.
+// TestLattice checks that the commutative strategies give the same result for every order of the claims.
 func TestLattice(t *testing.T) {
 	values := []string{`{"n":3,"l":["a","b"],"b":true}`, `{"n":1,"l":["b","c"],"b":false}`, `{"n":2,"l":["b"],"b":true}`}
 	fields := map[string]Strategy{"spec.n": Min, "spec.l": Intersection, "spec.b": DenyOverrides}
@@ -99,7 +99,8 @@ func TestLattice(t *testing.T) {
 	}
 }
 
-// TestSecurity: security fields are equal or strictest unless a rule picks otherwise, and never the youngest's.
+// TestSecurity checks that security fields must be equal or take the strictest value, unless a rule selects another strategy.
+// The newest claim can never decide them.
 func TestSecurity(t *testing.T) {
 	claims := []Claim{{ID: "old", Spec: spec(t, `{"bypass_auth":true,"cors":{"origins":["a"]},"x":1}`)}, {ID: "young", Spec: spec(t, `{"bypass_auth":false,"cors":{"origins":["a"]},"x":2}`)},
 		{ID: "odd", Spec: spec(t, `{"cors":{"origins":["*"]}}`)}}
@@ -111,11 +112,11 @@ func TestSecurity(t *testing.T) {
 		t.Errorf("%+v", rejected)
 	}
 	if _, _, _, err := Merge(claims, map[string]Strategy{"spec.tls.sni": LastWins}, ""); err == nil {
-		t.Error("a security field by the last claim")
+		t.Error("LastWins is accepted for a security field")
 	}
 }
 
-// TestNestedFieldStrategies: strategies of what is below a field hold there, and the field's own for the rest.
+// TestNestedFieldStrategies checks that a nested field uses its own strategy if it has one, and otherwise its parent's.
 func TestNestedFieldStrategies(t *testing.T) {
 	claims := []Claim{{ID: "platform", Parent: true, Spec: spec(t, `{"retry_policy":{"num_retries":2,"retry_on":"5xx"}}`)}, {ID: "team", Spec: spec(t, `{"retry_policy":{"num_retries":9,"per_try_timeout":"1s"}}`)}}
 	out, fields, _, err := Merge(claims, map[string]Strategy{"spec.retry_policy.num_retries": ParentCeiling, "spec.retry_policy": LastWins}, "")
@@ -127,7 +128,7 @@ func TestNestedFieldStrategies(t *testing.T) {
 	}
 }
 
-// TestAbsent: what a claim does not say counts as what it means, and 0 as no limit.
+// TestAbsent checks that an omitted field is merged as its default value, and 0 as unlimited.
 func TestAbsent(t *testing.T) {
 	for name, c := range map[string]struct {
 		old, young string
