@@ -44,7 +44,7 @@ func TestRejectedRevision(t *testing.T) {
 		"library":       {"p.yaml", edit("tls_floor", "unknown"), "028"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dir, state, code := folder(t, valid), t.TempDir(), "CH-POLICY-"+c.code
+			dir, state, code := writeDir(t, valid), t.TempDir(), "CH-POLICY-"+c.code
 			running := run(t, dir, state, nil)
 			want := running.Current().Digest
 			put(t, dir, c.file, c.text)
@@ -70,14 +70,14 @@ func TestRejectedRevision(t *testing.T) {
 }
 
 func TestBrokenDryRunDoesNotRejectRevision(t *testing.T) {
-	dir := folder(t, map[string]string{"a.rego": rego, "b.rego": "# METADATA\n# custom: {enforcement: dryrun}\npackage chancery.admission.b\n{"})
+	dir := writeDir(t, map[string]string{"a.rego": rego, "b.rego": "# METADATA\n# custom: {enforcement: dryrun}\npackage chancery.admission.b\n{"})
 	if w := run(t, dir, "", nil); len(w.Current().Modules) != 2 {
 		t.Error(w.Current().Findings)
 	}
 }
 
 func TestBrokenDryRunConstraintDoesNotRejectRevision(t *testing.T) {
-	dir, state := folder(t, map[string]string{"a.rego": rego}), t.TempDir()
+	dir, state := writeDir(t, map[string]string{"a.rego": rego}), t.TempDir()
 	running := run(t, dir, state, nil)
 	before := running.Current().Digest
 	put(t, dir, "c.yaml", "{apiVersion: constraints.gatekeeper.sh/v1beta1, kind: T, metadata: {name: c}, spec: {enforcementAction: dryrun}}")
@@ -91,14 +91,14 @@ func TestBrokenDryRunConstraintDoesNotRejectRevision(t *testing.T) {
 
 func TestEmptySource(t *testing.T) {
 	for _, files := range []map[string]string{{}, {"README.md": "x"}, {"p.yaml": "\n"}, {".manifest": "{}", "data.json": "{}\n"}} {
-		if _, err := Read(t.Context(), []string{folder(t, files)}, nil); !errors.Is(err, ErrEmpty) {
+		if _, err := Read(t.Context(), []string{writeDir(t, files)}, nil); !errors.Is(err, ErrEmpty) {
 			t.Errorf("%v: %v", files, err)
 		}
 	}
-	_, err := Read(t.Context(), []string{folder(t, map[string]string{"none.yaml": ""})}, nil)
+	_, err := Read(t.Context(), []string{writeDir(t, map[string]string{"none.yaml": ""})}, nil)
 	must(t, err)
 	for _, name := range []string{"", "p.yaml"} {
-		dir := folder(t, map[string]string{"a.rego": rego, "p.yaml": policyObject})
+		dir := writeDir(t, map[string]string{"a.rego": rego, "p.yaml": policyObject})
 		w := run(t, filepath.Join(dir, name), "", nil)
 		put(t, dir, "p.yaml", "")
 		if w.look(t.Context(), false); len(w.Current().Objects) != 1 || found(w.Current()) != "CH-POLICY-086" {
@@ -109,7 +109,7 @@ func TestEmptySource(t *testing.T) {
 
 func TestSymbolicLinks(t *testing.T) {
 	for _, source := range []string{"", "rules", "..data"} {
-		dir := folder(t, map[string]string{"..1/rules/a.rego": rego, "..2/rules/a.rego": rego, "..2/rules/b.rego": rego})
+		dir := writeDir(t, map[string]string{"..1/rules/a.rego": rego, "..2/rules/a.rego": rego, "..2/rules/b.rego": rego})
 		link := func(target, name string) {
 			must(t, os.Symlink(target, dir+"/.new"), os.Rename(dir+"/.new", filepath.Join(dir, name)))
 		}
@@ -132,7 +132,7 @@ func TestRevisionOrder(t *testing.T) {
 		"9f2c1ab 4071593 1234567 c81d0e2", "4071593 c81d0e2 1234567", "5 c81d0e2 !4 6", "1766626000 !1766625000 1766627000 !latest",
 		"v1.2 1.2 v1.10 !v1.9", "main latest 1",
 	} {
-		dir, state := folder(t, map[string]string{"a.rego": rego}), t.TempDir()
+		dir, state := writeDir(t, map[string]string{"a.rego": rego}), t.TempDir()
 		for _, step := range strings.Fields(sequence) {
 			revision, rejected := strings.CutPrefix(step, "!")
 			put(t, dir, ".manifest", fmt.Sprintf(`{"revision": %q}`, revision))
@@ -165,7 +165,7 @@ func TestOPABundle(t *testing.T) {
 			}
 			var out bytes.Buffer
 			must(t, b.GenerateSignature(bundle.NewSigningConfig(c.signing, c.alg, ""), "default", false), bundle.NewWriter(&out).Write(b))
-			file := filepath.Join(folder(t, map[string]string{"bundle.tar.gz": out.String()}), "bundle.tar.gz")
+			file := filepath.Join(writeDir(t, map[string]string{"bundle.tar.gz": out.String()}), "bundle.tar.gz")
 			if s := run(t, file, "", nil).Current(); s.Revision != "9f2c1ab" || s.Data.String() != `{"allowed": ["a"]}` {
 				t.Errorf("revision %q, data %v", s.Revision, s.Data)
 			}
@@ -179,7 +179,7 @@ func TestOPABundle(t *testing.T) {
 func TestCompiledAndScopedBundles(t *testing.T) {
 	const source = "# METADATA\n# custom: {enforcement: warn}\npackage chancery.route.slow\n\ndeny contains \"slow\" if input.route.timeout_ms > 1\n"
 	private, public := keys(t)
-	t.Chdir(folder(t, map[string]string{"rules/a.rego": source, "claims.json": `{"scope": "prod"}`}))
+	t.Chdir(writeDir(t, map[string]string{"rules/a.rego": source, "claims.json": `{"scope": "prod"}`}))
 	for _, c := range []struct{ target, entrypoint, scope, problem string }{
 		{"rego", "chancery/route/slow/deny", "prod", ""},
 		{"plan", "chancery/route/slow/deny", "prod", ""},

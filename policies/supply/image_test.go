@@ -109,7 +109,7 @@ func TestLayoutWithSeveralImages(t *testing.T) {
 		image := fmt.Appendf(nil, `{"layers": [{"mediaType": %q, "digest": "sha256:%s"}]}`, mediaBundle, sum(layer))
 		files["blobs/sha256/"+sum(layer)], files["blobs/sha256/"+sum(image)], digests[name] = string(layer), string(image), "sha256:"+sum(image)
 	}
-	dir := folder(t, files)
+	dir := writeDir(t, files)
 	// index takes entries of the form IMAGE=TAG.
 	index := func(entries string) {
 		var manifests []any

@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 )
 
-// run starts a watcher of the folder that keeps its state.
+// run starts a watcher of the directory, with persistent state.
 func run(t *testing.T, dir, state string, key *Key) *Watcher {
 	t.Helper()
 	w, err := New(context.Background(), []string{dir}, Options{Dir: state, Key: key})
@@ -40,11 +40,11 @@ func found(s *policies.Supply) string {
 	return strings.Join(out, " ")
 }
 
-// TestRestart: what was in force comes back when the path is gone or holds what may not be taken, and the highest revision is
-// known from run to run.
+// TestRestart checks that the active revision is restored if the source is missing or rejected, and that the highest revision
+// number survives a restart.
 func TestRestart(t *testing.T) {
 	private, public := keys(t)
-	dir, state := folder(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "2.0"}`}), filepath.Join(t.TempDir(), "state")
+	dir, state := writeDir(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "2.0"}`}), filepath.Join(t.TempDir(), "state")
 	sign := func() {
 		t.Helper()
 		signature, err := Sign(dir, private, "k1")
@@ -66,13 +66,13 @@ func TestRestart(t *testing.T) {
 	}
 	_, other := keys(t)
 	if _, err := New(context.Background(), []string{dir}, Options{Dir: state, Key: &other}); code(t, err) != "CH-POLICY-081" {
-		t.Errorf("what was kept is taken without the right signature: %v", err)
+		t.Errorf("the stored revision is accepted without a valid signature: %v", err)
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
 	}
 	if s := run(t, dir, state, &public).Current(); s.Digest != first || len(s.Modules) != 1 || found(s) != "CH-POLICY-080" {
-		t.Errorf("the folder is gone: digest %s, found %q", s.Digest, found(s))
+		t.Errorf("the directory is gone: digest %s, found %q", s.Digest, found(s))
 	}
 	if err := os.WriteFile(filepath.Join(state, recordName), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)
@@ -85,9 +85,10 @@ func TestRestart(t *testing.T) {
 	}
 }
 
-// TestRollback: a kept revision comes back at once, stays over a restart, and yields to the next change of the rules.
+// TestRollback checks that a rollback to a stored revision applies immediately, survives a restart, and ends with the next
+// change of the policies.
 func TestRollback(t *testing.T) {
-	dir, state := folder(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "1"}`}), filepath.Join(t.TempDir(), "state")
+	dir, state := writeDir(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "1"}`}), filepath.Join(t.TempDir(), "state")
 	w := run(t, dir, state, nil)
 	first := w.Current()
 	for i := range 12 {
@@ -114,7 +115,7 @@ func TestRollback(t *testing.T) {
 	}
 	w = run(t, dir, state, nil)
 	if all := w.Revisions(); w.Current().Revision != strings.Repeat("9", 11) || !all[kept-2].RolledBack {
-		t.Fatalf("after a restart revision %s is in force", w.Current().Revision)
+		t.Fatalf("after a restart revision %s is active", w.Current().Revision)
 	}
 	if err := w.Rollback(strings.Repeat("9", 12)); err != nil || found(w.Current()) != "" || w.Current().Digest != last.Digest {
 		t.Errorf("back to the newest: %v, found %q", err, found(w.Current()))

@@ -24,8 +24,8 @@ import (
 
 const rego = "package chancery.admission.p\n\ndeny contains \"x\" if input.object.kind\n"
 
-// folder writes files to a temporary folder.
-func folder(t *testing.T, files map[string]string) string {
+// writeDir writes files to a temporary directory.
+func writeDir(t *testing.T, files map[string]string) string {
 	t.Helper()
 	dir := t.TempDir()
 	for name, text := range files {
@@ -91,7 +91,7 @@ func code(t *testing.T, err error) string {
 }
 
 func TestRead(t *testing.T) {
-	dir := folder(t, map[string]string{
+	dir := writeDir(t, map[string]string{
 		"a.rego": rego, "sub/b.rego": rego, "sub/data.json": `{"x": 1}`, ".manifest": `{"revision": "7"}`, ".hidden/c.rego": rego, "README.md": "text",
 		"p.yaml":   "apiVersion: chancery.dev/v1alpha1\nkind: Policy\nmetadata: {name: p}\nspec: {library: tls_floor}\n---\napiVersion: v1\nkind: Service\nmetadata: {name: s}\n",
 		"bad.yaml": "a: [",
@@ -101,7 +101,7 @@ func TestRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if len(s.Modules) != 2 || len(s.Objects) != 1 || s.Revision != "7" || len(s.Findings) != 1 || s.Data.String() != `{"sub": {"x": 1}}` {
-		t.Errorf("%d modules, %d objects, revision %q, findings %v, data %v", len(s.Modules), len(s.Objects), s.Revision, s.Findings, s.Data)
+		t.Errorf("%d modules, %d objects, revision %q, diagnostics %v, data %v", len(s.Modules), len(s.Objects), s.Revision, s.Findings, s.Data)
 	}
 }
 
@@ -135,7 +135,7 @@ func TestSignatures(t *testing.T) {
 	renamed := public
 	renamed.ID = "k2"
 	signed := func(change func(dir string)) string {
-		dir := folder(t, map[string]string{"a.rego": rego, "data.json": `{"a": [1, 2]}`, ".manifest": `{"revision": "1"}`})
+		dir := writeDir(t, map[string]string{"a.rego": rego, "data.json": `{"a": [1, 2]}`, ".manifest": `{"revision": "1"}`})
 		signature, err := Sign(dir, private, "k1")
 		if err != nil {
 			t.Fatal(err)
@@ -165,7 +165,7 @@ func TestSignatures(t *testing.T) {
 		"edited":       {signed(edit("a.rego", rego+"\n")), public, false},
 		"added":        {signed(edit("b.rego", rego)), public, false},
 		"removed":      {signed(func(dir string) { os.Remove(filepath.Join(dir, "a.rego")) }), public, false},
-		"unsigned":     {folder(t, map[string]string{"a.rego": rego}), public, false},
+		"unsigned":     {writeDir(t, map[string]string{"a.rego": rego}), public, false},
 		"delta":        {signed(edit("patch.json", `{"data": []}`)), public, false},
 		"no signature": {signed(edit(signatures, `{"signatures": []}`)), public, false},
 		"plugin":       {signed(edit(signatures, `{"signatures": ["x"], "plugin": "none"}`)), public, false},
@@ -177,9 +177,10 @@ func TestSignatures(t *testing.T) {
 	}
 }
 
-// TestWatch: a good change is taken, a broken or older one is not and is told, and a kept revision comes back.
+// TestWatch checks that a valid change is accepted, a broken or older one is rejected and reported, and a rollback restores a
+// stored revision.
 func TestWatch(t *testing.T) {
-	dir := folder(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "1.5"}`})
+	dir := writeDir(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "1.5"}`})
 	w, err := New(context.Background(), []string{dir}, Options{})
 	if err != nil {
 		t.Fatal(err)
@@ -208,7 +209,7 @@ func TestWatch(t *testing.T) {
 		t.Errorf("a higher revision: %v %q", w.Current().Findings, w.Current().Revision)
 	}
 	if err := w.Rollback(first.Digest); err != nil || w.Current().Digest != first.Digest || w.Rollback("none") == nil {
-		t.Error("no way back")
+		t.Error("the rollback fails, or accepts an unknown revision")
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		t.Fatal(err)
@@ -223,7 +224,7 @@ func TestWatch(t *testing.T) {
 			}
 		}
 		if len(w.Current().Modules) == 0 || strings.Join(codes, " ") != want {
-			t.Errorf("%s: %d modules and findings %q, not %q", what, len(w.Current().Modules), codes, want)
+			t.Errorf("%s: %d modules and diagnostics %q, not %q", what, len(w.Current().Modules), codes, want)
 		}
 	}
 	stays("the folder vanishes", "CH-POLICY-080")
@@ -238,12 +239,12 @@ func TestWatch(t *testing.T) {
 	stays("the rules are back", "")
 }
 
-// TestHTTP: the second request carries the entity tag, and an answer of 304 changes nothing.
+// TestHTTP checks that the second request carries the ETag, and that a 304 response changes nothing.
 func TestHTTP(t *testing.T) {
-	var asked, unchanged atomic.Int64
+	var requestCount, unchanged atomic.Int64
 	body := archive(t, map[string]string{"a.rego": rego})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		asked.Add(1)
+		requestCount.Add(1)
 		if r.Header.Get("If-None-Match") == `"v1"` {
 			unchanged.Add(1)
 			w.WriteHeader(http.StatusNotModified)
@@ -258,11 +259,11 @@ func TestHTTP(t *testing.T) {
 		t.Fatal(err)
 	}
 	if w.look(context.Background(), true) || unchanged.Load() != 1 || len(w.Current().Modules) != 1 {
-		t.Errorf("asked %d times, unchanged %d", asked.Load(), unchanged.Load())
+		t.Errorf("%d requests, %d unchanged", requestCount.Load(), unchanged.Load())
 	}
 	server.Close()
 	if w.look(context.Background(), true); len(w.Current().Modules) != 1 {
-		t.Error("a server that is gone takes the rules with it")
+		t.Error("the policies are lost when the server is down")
 	}
 }
 
@@ -276,11 +277,11 @@ func TestLayout(t *testing.T) {
 		"oci-layout": `{"imageLayoutVersion": "1.0.0"}`, "index.json": `{"manifests": [{"digest": "sha256:` + sum(image) + `"}]}`,
 		"blobs/sha256/" + sum(image): string(image), "blobs/sha256/" + sum(layer): string(layer),
 	}
-	if s, err := Read(context.Background(), []string{folder(t, files)}, nil); err != nil || len(s.Modules) != 1 {
+	if s, err := Read(context.Background(), []string{writeDir(t, files)}, nil); err != nil || len(s.Modules) != 1 {
 		t.Fatal(err)
 	}
 	files["blobs/sha256/"+sum(layer)] = string(archive(t, map[string]string{"evil.rego": rego}))
-	if _, err := Read(context.Background(), []string{folder(t, files)}, nil); code(t, err) != "CH-POLICY-080" {
-		t.Errorf("a blob that is not what its name says: %v", err)
+	if _, err := Read(context.Background(), []string{writeDir(t, files)}, nil); code(t, err) != "CH-POLICY-080" {
+		t.Errorf("a blob that does not match its digest: %v", err)
 	}
 }
