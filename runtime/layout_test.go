@@ -19,12 +19,12 @@ import (
 
 const module = "github.com/chancery-gateway/chancery"
 
-// rules say who may import what inside this module. The first rule whose folder holds the package counts.
+// rules list the allowed imports within this Go module. The first rule whose directory contains the package applies.
 var rules = []struct {
-	folder string
-	may    []string // folders, with what is below them
-	never  []string // import paths of other modules
-	reason string
+	directory string
+	may       []string // directories, including their subdirectories
+	never     []string // import paths of other modules
+	reason    string
 }{
 	{"snapshot", []string{"snapshot"}, []string{"github.com/envoyproxy/go-control-plane"},
 		"the snapshot is the bottom: it says what the world looks like and knows nothing of what is made of it"},
@@ -135,15 +135,15 @@ func packages(t *testing.T) []goPackage {
 	}
 }
 
-func below(dir, folder string) bool {
-	return folder == "" || dir == folder || strings.HasPrefix(dir, folder+"/")
+func below(dir, directory string) bool {
+	return directory == "" || dir == directory || strings.HasPrefix(dir, directory+"/")
 }
 
 func TestLayoutImports(t *testing.T) {
 	for _, p := range packages(t) {
 		at := strings.TrimPrefix(strings.TrimPrefix(p.ImportPath, module), "/")
 		for _, r := range rules {
-			if !below(at, r.folder) {
+			if !below(at, r.directory) {
 				continue
 			}
 			for _, imported := range p.Imports {
@@ -153,7 +153,7 @@ func TestLayoutImports(t *testing.T) {
 				if slices.ContainsFunc(r.never, func(n string) bool { return below(imported, n) }) {
 					t.Errorf("%s imports %s: %s", at, imported, r.reason)
 				}
-				if strings.HasPrefix(imported, objectTypes) && (r.folder == "translators/envoy" || r.folder == "translators/linker" || r.folder == "translators/simulator") {
+				if strings.HasPrefix(imported, objectTypes) && (r.directory == "translators/envoy" || r.directory == "translators/linker" || r.directory == "translators/simulator") {
 					t.Errorf("%s imports %s: only front ends look at source objects", at, imported)
 				}
 			}
@@ -242,11 +242,11 @@ func TestLayoutNames(t *testing.T) {
 	vague := []string{"util", "utils", "common", "helper", "helpers", "manager", "types", "misc", "base"}
 	for _, p := range packages(t) {
 		if slices.Contains(vague, p.Name) {
-			t.Errorf("package %s: a name that says nothing; packages are nouns", p.ImportPath)
+			t.Errorf("package %s: the name is too vague; packages are nouns", p.ImportPath)
 		}
 		for _, f := range slices.Concat(p.GoFiles, p.TestGoFiles, p.XTestGoFiles) {
 			if slices.Contains(vague, strings.TrimSuffix(strings.TrimSuffix(f, ".go"), "_test")) {
-				t.Errorf("file %s: a name that says nothing", filepath.Join(p.Dir, f))
+				t.Errorf("file %s: the name is too vague", filepath.Join(p.Dir, f))
 			}
 			data, err := os.ReadFile(filepath.Join(p.Dir, f))
 			if err != nil {
@@ -257,19 +257,19 @@ func TestLayoutNames(t *testing.T) {
 				most = 700 // tables are read by the row
 			}
 			if n := bytes.Count(data, []byte("\n")); n > most && !bytes.Contains(data[:min(len(data), 400)], []byte("DO NOT EDIT")) {
-				t.Errorf("file %s has %d lines; at most %d are readable at one sitting", filepath.Join(p.Dir, f), n, most)
+				t.Errorf("file %s has %d lines; at most %d are allowed", filepath.Join(p.Dir, f), n, most)
 			}
 		}
 	}
 }
 
 func TestLayoutDirectories(t *testing.T) {
-	for _, folder := range []string{"runtime", "xds", "wasm", "policies", "translators", "snapshot", "testdata"} {
-		data, err := os.ReadFile(filepath.Join("..", folder, "README.md"))
+	for _, directory := range []string{"runtime", "xds", "wasm", "policies", "translators", "snapshot", "testdata"} {
+		data, err := os.ReadFile(filepath.Join("..", directory, "README.md"))
 		if err != nil {
 			t.Error(err)
 		} else if n := bytes.Count(data, []byte("\n")); n < 5 || n > 80 {
-			t.Errorf("%s/README.md has %d lines; it opens the folder in a few words", folder, n)
+			t.Errorf("%s/README.md has %d lines; it must be a short introduction to the directory", directory, n)
 		}
 	}
 }
