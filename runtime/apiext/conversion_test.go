@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/apiext"
 )
 
-// answered is the answer to a review.
-type answered struct {
+// reviewResponse is the response to a ConversionReview.
+type reviewResponse struct {
 	APIVersion string `json:"apiVersion"`
 	Kind       string `json:"kind"`
 	Response   struct {
@@ -28,26 +28,26 @@ type answered struct {
 	} `json:"response"`
 }
 
-func post(t *testing.T, c *apiext.Conversion, body io.Reader) answered {
+func post(t *testing.T, c *apiext.Conversion, body io.Reader) reviewResponse {
 	t.Helper()
 	w := httptest.NewRecorder()
 	c.ServeHTTP(w, httptest.NewRequest(http.MethodPost, apiext.Path, body))
 	if w.Code != http.StatusOK || w.Header().Get("Content-Type") != "application/json" {
 		t.Fatalf("status %d, %s", w.Code, w.Header().Get("Content-Type"))
 	}
-	var a answered
+	var a reviewResponse
 	if err := json.Unmarshal(w.Body.Bytes(), &a); err != nil {
 		t.Fatalf("%v: %s", err, w.Body)
 	}
 	if a.APIVersion != "apiextensions.k8s.io/v1" || a.Kind != "ConversionReview" || a.Response.ConvertedObjects == nil {
-		t.Fatalf("the answer is %s", w.Body)
+		t.Fatalf("the response is %s", w.Body)
 	}
 	return a
 }
 
 func quiet() *slog.Logger { return slog.New(slog.DiscardHandler) }
 
-func ask(version string, objects ...string) string {
+func reviewRequest(version string, objects ...string) string {
 	return fmt.Sprintf(`{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","request":{"uid":"u","desiredAPIVersion":%q,"objects":[%s]}}`,
 		version, strings.Join(objects, ","))
 }
@@ -58,7 +58,7 @@ func TestBatchResponseKeepsOrder(t *testing.T) {
 		version := []string{"v1", "v2", "v3alpha1"}[i%3]
 		objects = append(objects, fmt.Sprintf(`{"apiVersion":"getambassador.io/%s","kind":"Mapping","metadata":{"name":"m%d","namespace":"n"},"spec":{"prefix":"/%d/","service":"s"}}`, version, i, i))
 	}
-	a := post(t, &apiext.Conversion{Log: quiet()}, strings.NewReader(ask("getambassador.io/v2", objects...)))
+	a := post(t, &apiext.Conversion{Log: quiet()}, strings.NewReader(reviewRequest("getambassador.io/v2", objects...)))
 	if a.Response.Result.Status != "Success" || a.Response.UID != "u" || len(a.Response.ConvertedObjects) != len(objects) {
 		t.Fatalf("%+v", a.Response.Result)
 	}
@@ -78,12 +78,12 @@ func TestBatchResponseKeepsOrder(t *testing.T) {
 }
 
 func TestEmptyBatch(t *testing.T) {
-	if a := post(t, &apiext.Conversion{Log: quiet()}, strings.NewReader(ask("getambassador.io/v2"))); a.Response.Result.Status != "Success" {
+	if a := post(t, &apiext.Conversion{Log: quiet()}, strings.NewReader(reviewRequest("getambassador.io/v2"))); a.Response.Result.Status != "Success" {
 		t.Errorf("%+v", a.Response)
 	}
 }
 
-// Whatever comes, the answer is a failed review with a sentence.
+// Every invalid request gets a failed review with an error message.
 func TestHostileReviews(t *testing.T) {
 	good := `{"apiVersion":"getambassador.io/v2","kind":"Mapping","metadata":{"name":"m","namespace":"n"}}`
 	for _, x := range []struct{ name, body, uid, want string }{
@@ -92,25 +92,25 @@ func TestHostileReviews(t *testing.T) {
 		{"a list", `[]`, "", "the ConversionReview cannot be read: "},
 		{"null", `null`, "", "the ConversionReview has no request"},
 		{"deep", strings.Repeat("[", 100000), "", "the ConversionReview cannot be read: "},
-		{"deep objects", ask("getambassador.io/v2", strings.Repeat(`{"a":`, 20000)+"1"+strings.Repeat("}", 20000)), "u", "exceeded max depth"},
+		{"deep objects", reviewRequest("getambassador.io/v2", strings.Repeat(`{"a":`, 20000)+"1"+strings.Repeat("}", 20000)), "u", "exceeded max depth"},
 		{"no request", `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview"}`, "", "the ConversionReview has no request"},
 		{"objects of another shape", `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","request":{"uid":"u","objects":{"a":1}}}`, "u", "the ConversionReview cannot be read: "},
 		{"a name twice", `{"apiVersion":"apiextensions.k8s.io/v1","kind":"ConversionReview","request":{"uid":"u","objects":[{"a":1,"a":2}]}}`, "u", `duplicate object member name "a"`},
-		{"no UTF-8", ask("getambassador.io/v2", "{\"a\":\"\xff\"}"), "u", "invalid UTF-8"},
-		{"an older review", strings.ReplaceAll(ask("getambassador.io/v2", good), "apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"), "u", `expected a ConversionReview of apiextensions.k8s.io/v1, found a "ConversionReview" of "apiextensions.k8s.io/v1beta1"`},
-		{"another review", strings.ReplaceAll(ask("getambassador.io/v2", good), "ConversionReview", "AdmissionReview"), "u", `found a "AdmissionReview"`},
-		{"an unknown version", ask("getambassador.io/v9", good), "u", `object 1 of 1, Mapping n/m: Mapping has no version "v9", only v3alpha1, v2, v1`},
-		{"an object of an unknown version", ask("getambassador.io/v2", strings.ReplaceAll(good, "/v2", "/v9")), "u", `Mapping has no version "v9"`},
-		{"another group", ask("getambassador.io/v2", good, `{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"d"}}`), "u", `object 2 of 2, Deployment /d: "apps/v1" is not a valid version of the group getambassador.io`},
-		{"to another group", ask("apps/v1", good), "u", `"apps/v1" is not a valid version of the group getambassador.io`},
-		{"an unknown kind", ask("getambassador.io/v2", strings.ReplaceAll(good, "Mapping", "Gadget")), "u", `the group getambassador.io has no kind "Gadget"`},
-		{"no object", ask("getambassador.io/v2", "null"), "u", "object 1 of 1: the object is null, not a JSON object"},
-		{"a number", ask("getambassador.io/v2", "7"), "u", "the object is a number, not a JSON object"},
+		{"no UTF-8", reviewRequest("getambassador.io/v2", "{\"a\":\"\xff\"}"), "u", "invalid UTF-8"},
+		{"an older review", strings.ReplaceAll(reviewRequest("getambassador.io/v2", good), "apiextensions.k8s.io/v1", "apiextensions.k8s.io/v1beta1"), "u", `expected a ConversionReview of apiextensions.k8s.io/v1, found a "ConversionReview" of "apiextensions.k8s.io/v1beta1"`},
+		{"another review", strings.ReplaceAll(reviewRequest("getambassador.io/v2", good), "ConversionReview", "AdmissionReview"), "u", `found a "AdmissionReview"`},
+		{"an unknown version", reviewRequest("getambassador.io/v9", good), "u", `object 1 of 1, Mapping n/m: Mapping has no version "v9", only v3alpha1, v2, v1`},
+		{"an object of an unknown version", reviewRequest("getambassador.io/v2", strings.ReplaceAll(good, "/v2", "/v9")), "u", `Mapping has no version "v9"`},
+		{"another group", reviewRequest("getambassador.io/v2", good, `{"apiVersion":"apps/v1","kind":"Deployment","metadata":{"name":"d"}}`), "u", `object 2 of 2, Deployment /d: "apps/v1" is not a valid version of the group getambassador.io`},
+		{"to another group", reviewRequest("apps/v1", good), "u", `"apps/v1" is not a valid version of the group getambassador.io`},
+		{"an unknown kind", reviewRequest("getambassador.io/v2", strings.ReplaceAll(good, "Mapping", "Gadget")), "u", `the group getambassador.io has no kind "Gadget"`},
+		{"no object", reviewRequest("getambassador.io/v2", "null"), "u", "object 1 of 1: the object is null, not a JSON object"},
+		{"a number", reviewRequest("getambassador.io/v2", "7"), "u", "the object is a number, not a JSON object"},
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			a := post(t, &apiext.Conversion{Log: quiet()}, strings.NewReader(x.body))
 			if r := a.Response; r.Result.Status != "Failure" || !strings.Contains(r.Result.Message, x.want) || r.UID != x.uid || len(r.ConvertedObjects) > 0 {
-				t.Errorf("the answer is %+v, not %q for %q", r, x.want, x.uid)
+				t.Errorf("the response is %+v, not %q for %q", r, x.want, x.uid)
 			}
 		})
 	}
@@ -123,7 +123,7 @@ func TestOversizedReview(t *testing.T) {
 	}
 }
 
-// spaces never ends.
+// spaces is an endless reader of spaces.
 type spaces struct{}
 
 func (spaces) Read(p []byte) (int, error) { return copy(p, bytes.Repeat([]byte(" "), len(p))), nil }
@@ -136,9 +136,9 @@ func TestReviewsRequirePOST(t *testing.T) {
 	}
 }
 
-// FuzzReview shows that nothing that is posted ends the server, and that every answer is a review.
+// FuzzReview checks that no request body crashes the server, and that every response is a ConversionReview.
 func FuzzReview(f *testing.F) {
-	f.Add([]byte(ask("getambassador.io/v2", `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"annotations":{"chancery.dev/kept-v2":"{}"}},"spec":{"labels":{"a":[{"b":[1]}]}}}`)))
+	f.Add([]byte(reviewRequest("getambassador.io/v2", `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"annotations":{"chancery.dev/kept-v2":"{}"}},"spec":{"labels":{"a":[{"b":[1]}]}}}`)))
 	f.Add([]byte(`{`))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		a := post(t, &apiext.Conversion{Log: slog.New(slog.NewTextHandler(t.Output(), nil))}, bytes.NewReader(body))
@@ -154,14 +154,14 @@ func FuzzReview(f *testing.F) {
 	})
 }
 
-// BenchmarkReview is the cost of an object in a review of many, the review's own JSON included.
+// BenchmarkReview measures the time per object in a large review, including the JSON of the review itself.
 func BenchmarkReview(b *testing.B) {
 	const n = 500
 	objects := make([]string, n)
 	for i := range objects {
 		objects[i] = fmt.Sprintf(`{"apiVersion":"getambassador.io/v2","kind":"Mapping","metadata":{"name":"m%d","namespace":"n","uid":"u"},"spec":{"ambassador_id":"edge","prefix":"/%d/","service":"shop:8080","host":"shop.example.com","tls":true,"timeout_ms":3000,"headers":{"x-a":true},"cors":{"origins":"a,b"},"add_request_headers":{"x-b":"c"}}}`, i, i)
 	}
-	c, body := &apiext.Conversion{Log: quiet()}, []byte(ask("getambassador.io/v3alpha1", objects...))
+	c, body := &apiext.Conversion{Log: quiet()}, []byte(reviewRequest("getambassador.io/v3alpha1", objects...))
 	b.ReportAllocs()
 	for b.Loop() {
 		r := httptest.NewRequest(http.MethodPost, apiext.Path, bytes.NewReader(body))

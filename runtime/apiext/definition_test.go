@@ -26,7 +26,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// gadgets is a definition of the group that no other test knows.
+// gadgets is a CRD in Emissary's group that no other test uses.
 const gadgets = `
 {apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition, metadata: {name: gadget%[1]ds.getambassador.io, labels: {of: the-test}}, spec: {
   group: getambassador.io, scope: Namespaced, names: {kind: Gadget%[1]d, listKind: Gadget%[1]dList, plural: gadget%[1]ds, singular: gadget%[1]d}, conversion: %[2]s,
@@ -42,8 +42,8 @@ func (b *fixture) gadgets(t *testing.T) *unstructured.Unstructured {
 	return o
 }
 
-// definitions returns the definitions of the test alone, as a replica with all rights sees them.
-func (b *fixture) definitions(t *testing.T) *apiext.Definitions {
+// crdManager returns a manager of only this test's CRDs, with full permissions.
+func (b *fixture) crdManager(t *testing.T) *apiext.Definitions {
 	t.Helper()
 	s, err := apiext.New(b.Config(), "svc", "ns", slog.New(slog.NewTextHandler(t.Output(), nil)))
 	if err != nil {
@@ -53,7 +53,7 @@ func (b *fixture) definitions(t *testing.T) *apiext.Definitions {
 	return s.Definitions
 }
 
-// gadget counts the definitions: one that is deleted is there for a while.
+// gadget numbers the CRDs, because a deleted CRD remains for a while.
 var gadget atomic.Int64
 
 func (b *fixture) define(t *testing.T, conversion string) {
@@ -64,7 +64,7 @@ func (b *fixture) define(t *testing.T, conversion string) {
 	}
 	t.Cleanup(func() { b.client.Delete(text) })
 	// The API server writes to its status for a while.
-	kubetest.Eventually(t, patience, "the definition is established", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the CRD is established", func(context.Context) bool {
 		conditions, _, _ := unstructured.NestedSlice(b.gadgets(t).Object, "status", "conditions")
 		return slices.ContainsFunc(conditions, func(c any) bool {
 			m := c.(map[string]any)
@@ -73,7 +73,7 @@ func (b *fixture) define(t *testing.T, conversion string) {
 	})
 }
 
-// bundleOf returns certificates that nobody believes.
+// bundleOf returns a bundle of certificates that no client trusts.
 func bundleOf(t *testing.T, name string) []byte {
 	t.Helper()
 	cert, _ := testenv.Certificate{Names: []string{name}}.Issue()
@@ -85,15 +85,15 @@ var emissaryCA = testenv.Certificate{RSA: true}
 
 func TestCRDsAreWrittenOnlyWhenTheyDiffer(t *testing.T) {
 	b := sharedFixture(t)
-	d := b.definitions(t)
+	d := b.crdManager(t)
 	b.define(t, `{strategy: Webhook, webhook: {conversionReviewVersions: [v1beta1, v1], clientConfig: {service: {name: other, namespace: other, port: 444}}}}`)
 	bundle := bundleOf(t, "a")
 	d.Bundle = func(context.Context) ([]byte, error) { return bundle, nil }
-	// Many at once: one of them writes.
+	// Of several concurrent replicas, only one writes.
 	var all sync.WaitGroup
 	before := b.gadgets(t).GetGeneration()
 	for range 4 {
-		other := b.definitions(t)
+		other := b.crdManager(t)
 		other.Bundle = d.Bundle
 		all.Go(func() {
 			if err := other.Publish(t.Context(), bundle); err != nil {
@@ -114,27 +114,27 @@ func TestCRDsAreWrittenOnlyWhenTheyDiffer(t *testing.T) {
 		t.Errorf("got  %v\nwant %v", is, want)
 	}
 	if err := d.Publish(t.Context(), bundle); err != nil || b.gadgets(t).GetGeneration() != before+1 {
-		t.Errorf("what was right has been written again (%v)", err)
+		t.Errorf("an up-to-date CRD was written again (%v)", err)
 	}
 	bundle = bundleOf(t, "b")
 	if err := d.Publish(t.Context(), bundle); err != nil || b.gadgets(t).GetGeneration() != before+2 {
-		t.Errorf("a new authority has not been written (%v)", err)
+		t.Errorf("a new CA has not been written (%v)", err)
 	}
 }
 
-// A replica that is behind does not bring back an authority that another one has replaced.
+// A stale replica does not restore a CA that another replica has replaced.
 func TestStaleReplicaWritesTheNewCA(t *testing.T) {
 	b := sharedFixture(t)
-	d := b.definitions(t)
+	d := b.crdManager(t)
 	b.define(t, `{strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {service: {name: svc, namespace: ns}}}}`)
 	old, current := bundleOf(t, "old"), bundleOf(t, "new")
 	d.Bundle = func(context.Context) ([]byte, error) { return current, nil }
 	if err := d.Publish(t.Context(), old); err == nil || !strings.Contains(err.Error(), "another replica has just renewed") {
-		t.Errorf("the answer is %v", err)
+		t.Errorf("the response is %v", err)
 	}
 	text, _, _ := unstructured.NestedString(b.gadgets(t).Object, "spec", "conversion", "webhook", "clientConfig", "caBundle")
 	if text != base64.StdEncoding.EncodeToString(current) {
-		t.Error("the definition carries the old authority")
+		t.Error("the CRD carries the old CA")
 	}
 }
 
@@ -146,7 +146,7 @@ func TestUnmanagedCRDsAreUnchanged(t *testing.T) {
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			b.define(t, x.conversion)
-			d := b.definitions(t)
+			d := b.crdManager(t)
 			d.Selector = x.selector
 			bundle := bundleOf(t, "a")
 			d.Bundle = func(context.Context) ([]byte, error) { return bundle, nil }
@@ -158,7 +158,7 @@ func TestUnmanagedCRDsAreUnchanged(t *testing.T) {
 	}
 	t.Run("a URL", func(t *testing.T) {
 		b.define(t, `{strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {url: "https://127.0.0.1:1/x"}}}`)
-		d := b.definitions(t)
+		d := b.crdManager(t)
 		bundle := bundleOf(t, "a")
 		d.Bundle = func(context.Context) ([]byte, error) { return bundle, nil }
 		if err := d.Publish(t.Context(), bundle); err != nil {
@@ -178,56 +178,56 @@ func TestUnmanagedCRDsAreUnchanged(t *testing.T) {
 		{"somebody else has written ours", "", append(bundleOf(t, "theirs"), ours...)},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			d := b.definitions(t)
+			d := b.crdManager(t)
 			d.ReadOnly = true
 			d.Bundle = func(context.Context) ([]byte, error) { return ours, nil }
 			b.define(t, fmt.Sprintf(`{strategy: Webhook, webhook: {conversionReviewVersions: [v1], clientConfig: {caBundle: %s, url: "https://127.0.0.1:1/x"}}}`, base64.StdEncoding.EncodeToString(x.carried)))
 			if err := d.Publish(t.Context(), ours); x.want == "" && err != nil || x.want != "" && (err == nil || !strings.Contains(err.Error(), x.want)) {
-				t.Errorf("the answer is %v", err)
+				t.Errorf("the response is %v", err)
 			}
 		})
 	}
 }
 
-// A Secret that Emissary's apiext made stays: replicas of both are believed while one takes the other's place.
+// The Secret of Emissary's apiext is kept, so that replicas of both programs are trusted during a migration.
 func TestEmissaryCAIsAdopted(t *testing.T) {
 	b := sharedFixture(t)
-	b.forgetSecret(t)
+	b.deleteSecretIfPresent(t)
 	cert, key := emissaryCA.Issue()
 	b.client.Apply(fmt.Sprintf(`{apiVersion: v1, kind: Secret, type: kubernetes.io/tls, metadata: {name: %s, namespace: %s}, data: {tls.crt: %s, tls.key: %s}}`,
 		apiext.Secret, apiext.Namespace, base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key)))
-	t.Cleanup(func() { b.forgetSecret(t) })
+	t.Cleanup(func() { b.deleteSecretIfPresent(t) })
 	s := b.inProcess(t, time.Now)
 	b.serveIn(t, s)
 	if text, err := base64.StdEncoding.DecodeString(b.bundle(t)); err != nil || !bytes.Equal(text, cert) {
-		t.Errorf("the definitions carry\n%s\nnot\n%s", text, cert)
+		t.Errorf("the CRDs carry\n%s\nnot\n%s", text, cert)
 	}
 	l := b.load(t, "emissarys")
 	l.more(t, 10)
-	l.ends(t)
+	l.finish(t)
 }
 
-// With DISABLE_CA_MANAGEMENT and DISABLE_CRD_MANAGEMENT a replica says what it waits for, and is not ready.
+// With DISABLE_CA_MANAGEMENT and DISABLE_CRD_MANAGEMENT, a replica is not ready and reports what it is waiting for.
 func TestWaitsForExternalCAAndCRDs(t *testing.T) {
 	b := sharedFixture(t)
-	b.forgetSecret(t)
+	b.deleteSecretIfPresent(t)
 	s := b.inProcess(t, time.Now)
 	s.Authority.ReadOnly = true
 	if err := s.Authority.Refresh(t.Context()); err == nil || !strings.Contains(err.Error(), "emissary-system/emissary-ingress-webhook-ca does not exist and CA management is disabled") {
-		t.Errorf("the answer is %v", err)
+		t.Errorf("the response is %v", err)
 	}
 	if s.Ready() == nil {
 		t.Error("it is ready")
 	}
 	_, key := emissaryCA.Issue()
 	b.client.Apply(fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {name: %s, namespace: %s}, data: {tls.crt: "", tls.key: %s}}`, apiext.Secret, apiext.Namespace, base64.StdEncoding.EncodeToString(key)))
-	t.Cleanup(func() { b.forgetSecret(t) })
+	t.Cleanup(func() { b.deleteSecretIfPresent(t) })
 	if err := s.Authority.Refresh(t.Context()); err == nil || !strings.Contains(err.Error(), "must hold a CA in tls.crt and tls.key") {
-		t.Errorf("the answer is %v", err)
+		t.Errorf("the response is %v", err)
 	}
 }
 
-// A replica without permission for the definitions is not ready, and its probe says why.
+// A replica without permission for the CRDs is not ready, and its probe reports the reason.
 func TestAReplicaWithoutPermissionIsNotReady(t *testing.T) {
 	b := sharedFixture(t)
 	config := b.Config()
@@ -237,15 +237,15 @@ func TestAReplicaWithoutPermissionIsNotReady(t *testing.T) {
 `)
 	probes := freePort(t)
 	b.startAs(t, config, nil, "apiext", "emissary-apiext", "--address", freePort(t), "--probe-address", probes)
-	kubetest.Eventually(t, patience, "the probe says why", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the probe reports the reason", func(context.Context) bool {
 		err := probe(probes)
 		return err != nil && strings.Contains(err.Error(), "500") && strings.Contains(err.Error(), "customresourcedefinitions")
 	})
 }
 
-// besideAccount gives the gateway's account what the install manifest and that of conversion beside it do, in apiext's
-// namespace, and returns its access.
-func besideAccount(t *testing.T, b *fixture) *rest.Config {
+// gatewayAccount gives the gateway's ServiceAccount the roles of the install manifest and of beside.yaml, in apiext's namespace.
+// It returns the account's client configuration.
+func gatewayAccount(t *testing.T, b *fixture) *rest.Config {
 	t.Helper()
 	install, err := deploy.Install(command.Version)
 	if err != nil {
@@ -270,17 +270,17 @@ func besideAccount(t *testing.T, b *fixture) *rest.Config {
 	return config
 }
 
-// The gateway answers as well, when it is told to, under the roles of its manifests.
+// The gateway can serve the conversion webhook itself, with the roles of its manifests.
 func TestConversionInGatewayProcess(t *testing.T) {
 	b := sharedFixture(t)
 	reviews := freePort(t)
 	health := freePort(t)
 	_, port, _ := strings.Cut(health, ":")
-	r := b.startAs(t, besideAccount(t, b), []string{"AMBASSADOR_NAMESPACE=emissary-system"}, "entrypoint", "--envoy", "none", "--apiext-address", reviews, "--apiext-service", "emissary-apiext",
+	r := b.startAs(t, gatewayAccount(t, b), []string{"AMBASSADOR_NAMESPACE=emissary-system"}, "entrypoint", "--envoy", "none", "--apiext-address", reviews, "--apiext-service", "emissary-apiext",
 		"--health-address", "127.0.0.1", "--health-port", port, "--ads-address", freePort(t), "--state-dir", t.TempDir(), "--namespace", "emissary-system", "--update-status=false")
 	b.add(backend{reviews: reviews})
 	b.client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: beside}}")
-	kubetest.Eventually(t, patience, "a Mapping of v2 is taken", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "a Mapping of v2 is accepted", func(context.Context) bool {
 		select {
 		case <-r.done:
 			t.Fatalf("the gateway ended:\n%s", r.log)
@@ -290,12 +290,12 @@ func TestConversionInGatewayProcess(t *testing.T) {
 	})
 	l := b.load(t, "beside")
 	l.more(t, 10)
-	l.ends(t)
+	l.finish(t)
 	secret, err := b.client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace("emissary-system").Get(t.Context(), webhook.Secret, metav1.GetOptions{})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if text, _, _ := unstructured.NestedString(secret.Object, "data", "tls.crt"); text != b.bundle(t) {
-		t.Error("the definitions carry another authority than that of the gateway's webhooks")
+		t.Error("the CRDs carry another CA than that of the gateway's webhooks")
 	}
 }

@@ -29,7 +29,7 @@ import (
 
 const child = "CHANCERY_APIEXT_CHILD"
 
-// TestMain runs the tests, or, as a child of one, the program under the name that its first argument gives.
+// TestMain runs the tests. In a test's child process, it runs Chancery instead, with the first argument as the program name.
 func TestMain(m *testing.M) {
 	if os.Getenv(child) != "" {
 		go func() {
@@ -72,7 +72,7 @@ func sharedFixture(t *testing.T) *fixture {
 		if err != nil {
 			t.Fatal(err)
 		}
-		client.Apply(reached(t, manifest, b.port))
+		client.Apply(withLocalService(t, manifest, b.port))
 		cachedFixture = &fixture{Cluster: c, balancer: b}
 	}
 	cachedFixture.client = client
@@ -80,8 +80,9 @@ func sharedFixture(t *testing.T) *fixture {
 	return cachedFixture
 }
 
-// reached returns the manifest with the Service on this machine: the API server is outside of the cluster's network.
-func reached(t *testing.T, manifest []byte, port int) string {
+// withLocalService returns the manifest with a Service that points to this machine, because the API server is outside the cluster's
+// network.
+func withLocalService(t *testing.T, manifest []byte, port int) string {
 	t.Helper()
 	var out strings.Builder
 	for _, o := range kubetest.Objects(t, manifest) {
@@ -106,7 +107,7 @@ func reached(t *testing.T, manifest []byte, port int) string {
 	return out.String()
 }
 
-// account is the access of apiext's ServiceAccount.
+// account returns the client configuration of apiext's ServiceAccount.
 func (b *fixture) account() *rest.Config {
 	config := b.Config()
 	config.Impersonate = rest.ImpersonationConfig{UserName: "system:serviceaccount:emissary-system:emissary-apiext"}
@@ -122,7 +123,7 @@ type replica struct {
 	done            chan struct{}
 }
 
-// record keeps what a process wrote.
+// record stores the output of a process.
 type record struct {
 	mu sync.Mutex
 	b  bytes.Buffer
@@ -146,8 +147,8 @@ func freePort(t *testing.T) string {
 	return fmt.Sprintf("127.0.0.1:%d", porttest.Free(t, 1)[0])
 }
 
-// patience is how long tests wait for what must come about.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for expected events.
+const waitTimeout = 2 * time.Minute
 
 // startAs starts the program with the arguments, its own name first.
 func (b *fixture) startAs(t *testing.T, config *rest.Config, environment []string, args ...string) *replica {
@@ -191,7 +192,7 @@ func (b *fixture) apiext(t *testing.T, environment ...string) *replica {
 
 func (r *replica) ready() {
 	r.t.Helper()
-	kubetest.Eventually(r.t, patience, "the replica is ready", func(context.Context) bool {
+	kubetest.Eventually(r.t, waitTimeout, "the replica is ready", func(context.Context) bool {
 		select {
 		case <-r.done:
 			r.t.Fatalf("the replica ended:\n%s", r.log)
@@ -201,9 +202,9 @@ func (r *replica) ready() {
 	})
 }
 
-// probe asks the probe of readiness.
+// probe requests the readiness probe.
 func probe(address string) error {
-	client := http.Client{Timeout: 20 * time.Second} // of a machine that is slow; whoever has ended answers at once
+	client := http.Client{Timeout: 20 * time.Second} // for a slow machine; a request to an exited process fails immediately
 	answer, err := client.Get("http://" + address + "/probes/ready")
 	if err != nil {
 		return err
@@ -219,7 +220,7 @@ func probe(address string) error {
 	return nil
 }
 
-// balancer leads connections to backends that are ready, as a Service does.
+// balancer forwards connections to ready backends, as a Service does.
 type balancer struct {
 	port int
 
@@ -236,7 +237,7 @@ func (b *balancer) add(x backend) {
 	b.backends = append(b.backends, x)
 }
 
-// keep forgets all backends but these.
+// keep removes all other backends.
 func (b *balancer) keep(some []backend) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -292,11 +293,11 @@ func (b *fixture) inProcess(t *testing.T, now func() time.Time) *apiext.Server {
 	return s
 }
 
-// converts waits until the API server has objects converted by whoever the definition of a kind names now.
-func (b *fixture) converts(t *testing.T, o *unstructured.Unstructured) {
+// awaitConversion waits until the API server converts objects through the webhook that the kind's CRD currently names.
+func (b *fixture) awaitConversion(t *testing.T, o *unstructured.Unstructured) {
 	t.Helper()
 	var err error
-	kubetest.Eventually(t, patience, "the definition leads to a replica", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the CRD routes to a replica", func(context.Context) bool {
 		_, err = b.client.TryApply(o)
 		return err == nil || !strings.Contains(err.Error(), "conversion webhook")
 	})
@@ -326,10 +327,10 @@ func (b *fixture) serveIn(t *testing.T, s *apiext.Server) {
 		}
 	})
 	b.add(backend{listeners[0].Addr().String(), listeners[1].Addr().String()})
-	kubetest.Eventually(t, patience, "the server is ready", func(context.Context) bool { return s.Ready() == nil })
+	kubetest.Eventually(t, waitTimeout, "the server is ready", func(context.Context) bool { return s.Ready() == nil })
 }
 
-// term asks a replica to end and waits for that.
+// term sends SIGTERM to a replica and waits until it exits.
 func (r *replica) term() {
 	r.t.Helper()
 	if err := r.process.Process.Signal(syscall.SIGTERM); err != nil {
@@ -337,7 +338,7 @@ func (r *replica) term() {
 	}
 	select {
 	case <-r.done:
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		r.t.Fatal("the replica does not end")
 	}
 	if code := r.process.ProcessState.ExitCode(); code != 0 {

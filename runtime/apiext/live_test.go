@@ -21,7 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// written are objects as people write them, with all that one version has and another has not.
+// written are realistic objects that use the fields in which the versions differ.
 const written = `
 {apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: a}, spec: {ambassador_id: one, prefix: /, service: s, tls: true, headers: {a: true, b: c}, regex_headers: {a: x}, query_parameters: {q: true}, cors: {origins: "a,b", methods: GET}, add_request_headers: {x: y, z: {value: v, append: false}}, remove_request_headers: r, labels: {ambassador: [{l: [remote_address, {generic_key: k, v3Key: j}, {h: {header: x, omit_if_not_present: true}, i: {header: y}}]}]}, v3StatsName: n, v3health_checks: [{health_check: {http: {path: /h}}}]}}
 ---
@@ -66,7 +66,7 @@ const written = `
 {apiVersion: getambassador.io/v3alpha1, kind: KubernetesServiceResolver, metadata: {name: a}, spec: {ambassador_id: [a]}}
 `
 
-// versions returns those of a kind.
+// versions returns the API versions of a kind.
 func versions(kind string) []string {
 	switch kind {
 	case "Host":
@@ -77,7 +77,7 @@ func versions(kind string) []string {
 	return []string{"v1", "v2", "v3alpha1"}
 }
 
-// in returns the object as the API server has it in a version.
+// in reads the object from the API server in the given version.
 func (b *fixture) in(t *testing.T, o *unstructured.Unstructured, version string) *unstructured.Unstructured {
 	t.Helper()
 	other := o.DeepCopy()
@@ -89,8 +89,8 @@ func (b *fixture) in(t *testing.T, o *unstructured.Unstructured, version string)
 	return got
 }
 
-// said is what an object says, apart from what the API server adds.
-func said(t *testing.T, o *unstructured.Unstructured) string {
+// authoredContent returns the object without the fields that the API server adds.
+func authoredContent(t *testing.T, o *unstructured.Unstructured) string {
 	t.Helper()
 	text, err := json.Marshal(map[string]any{"apiVersion": o.GetAPIVersion(), "spec": o.Object["spec"], "annotations": o.GetAnnotations()})
 	if err != nil {
@@ -105,7 +105,7 @@ func TestEveryVersionThroughTheAPIServer(t *testing.T) {
 	b.client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: versions}}")
 	for _, o := range kubetest.Objects(t, []byte(written)) {
 		o.SetNamespace("versions")
-		b.converts(t, o)
+		b.awaitConversion(t, o)
 		original, err := o.MarshalJSON()
 		if err != nil {
 			t.Fatal(err)
@@ -119,8 +119,8 @@ func TestEveryVersionThroughTheAPIServer(t *testing.T) {
 			if err := want.UnmarshalJSON(text); err != nil {
 				t.Fatal(err)
 			}
-			if got := said(t, b.in(t, o, version)); got != said(t, want) {
-				t.Errorf("%s %s in %s\ngot  %s\nwant %s", o.GetKind(), o.GetName(), version, got, said(t, want))
+			if got := authoredContent(t, b.in(t, o, version)); got != authoredContent(t, want) {
+				t.Errorf("%s %s in %s\ngot  %s\nwant %s", o.GetKind(), o.GetName(), version, got, authoredContent(t, want))
 			}
 			list, err := b.client.Resource(resourceOf(o.GetKind(), version)).Namespace("versions").List(t.Context(), metav1.ListOptions{})
 			if err != nil || len(list.Items) == 0 {
@@ -143,15 +143,15 @@ func TestEveryVersionThroughTheAPIServer(t *testing.T) {
 		if err := unstructured.SetNestedField(before.Object, int64(7000), "spec", "timeout_ms"); err != nil {
 			t.Fatal(err)
 		}
-		if got := said(t, b.in(t, before, "v2")); got != said(t, before) {
-			t.Errorf("got  %s\nwant %s", got, said(t, before))
+		if got := authoredContent(t, b.in(t, before, "v2")); got != authoredContent(t, before) {
+			t.Errorf("got  %s\nwant %s", got, authoredContent(t, before))
 		}
 	})
 	t.Run("a Service of the right name is all that is needed", func(t *testing.T) {
 		for _, r := range []*replica{one, two} {
 			for _, word := range []string{"forbidden", "cannot be", "cannot update the", "cannot read the webhook"} {
 				if strings.Contains(r.log.String(), word) {
-					t.Errorf("the log speaks of %q:\n%s", word, r.log)
+					t.Errorf("the log contains %q:\n%s", word, r.log)
 				}
 			}
 		}
@@ -159,7 +159,7 @@ func TestEveryVersionThroughTheAPIServer(t *testing.T) {
 	b.latency(t)
 }
 
-// latency prints what conversion costs an apply.
+// latency logs the time that conversion adds to an apply.
 func (b *fixture) latency(t *testing.T) {
 	const n = 200
 	for _, version := range []string{"v3alpha1", "v2"} {
@@ -191,7 +191,7 @@ func (b *fixture) apply(ctx context.Context, version, namespace, name string, n 
 	return err
 }
 
-// load applies and reads Mappings of all versions, from several sides, until it is stopped.
+// load applies and reads Mappings of all versions concurrently, until it is stopped.
 type load struct {
 	done, failed atomic.Int64
 	first        sync.Once
@@ -201,7 +201,7 @@ type load struct {
 func (b *fixture) load(t *testing.T, namespace string) *load {
 	t.Helper()
 	b.client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: " + namespace + "}}")
-	b.converts(t, kubetest.Objects(t, fmt.Appendf(nil, "{apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: first, namespace: %s}, spec: {prefix: /, service: s}}", namespace))[0])
+	b.awaitConversion(t, kubetest.Objects(t, fmt.Appendf(nil, "{apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: first, namespace: %s}, spec: {prefix: /, service: s}}", namespace))[0])
 	ctx, cancel := context.WithCancel(t.Context())
 	l := &load{}
 	var all sync.WaitGroup
@@ -236,15 +236,15 @@ func (b *fixture) load(t *testing.T, namespace string) *load {
 	return l
 }
 
-// more waits until the load has gone on for n applies.
+// more waits for n more applies.
 func (l *load) more(t *testing.T, n int64) {
 	t.Helper()
 	from := l.done.Load()
-	kubetest.Eventually(t, patience, "the load goes on", func(context.Context) bool { return l.done.Load() >= from+n })
+	kubetest.Eventually(t, waitTimeout, "more applies complete", func(context.Context) bool { return l.done.Load() >= from+n })
 }
 
-// ends stops the load, none of which may have failed.
-func (l *load) ends(t *testing.T) {
+// finish stops the load, and fails the test if any request failed.
+func (l *load) finish(t *testing.T) {
 	t.Helper()
 	l.stop()
 	if failed := l.failed.Load(); failed > 0 {
@@ -271,7 +271,8 @@ func (b *fixture) deleteSecret(t *testing.T) {
 	}
 }
 
-// The authority is near its end: one of the replicas renews it, all show certificates of the new one, and nobody notices.
+// When the CA is about to expire, one replica renews it. All replicas then present certificates from the new CA, and no request
+// fails.
 func TestRenewalUnderLoad(t *testing.T) {
 	b := sharedFixture(t)
 	var ago atomic.Int64
@@ -279,7 +280,7 @@ func TestRenewalUnderLoad(t *testing.T) {
 	const day = 24 * time.Hour
 	ago.Store(int64(300 * day))
 	first := b.inProcess(t, now)
-	b.forgetSecret(t)
+	b.deleteSecretIfPresent(t)
 	if err := first.Authority.Refresh(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -299,26 +300,25 @@ func TestRenewalUnderLoad(t *testing.T) {
 	}
 	old := []string{serial(one), serial(two)}
 	ago.Store(0) // 65 of 365 days are left
-	kubetest.Eventually(t, patience, "both replicas have new certificates", func(context.Context) bool { return serial(one) != old[0] && serial(two) != old[1] })
+	kubetest.Eventually(t, waitTimeout, "both replicas have new certificates", func(context.Context) bool { return serial(one) != old[0] && serial(two) != old[1] })
 	l.more(t, 60)
-	l.ends(t)
+	l.finish(t)
 	if string(one.Authority.Bundle()) != string(two.Authority.Bundle()) {
-		t.Error("the replicas have two authorities")
+		t.Error("the replicas have two CAs")
 	}
 	if b.bundle(t) == before {
-		t.Error("the definitions carry the old authority only")
+		t.Error("the CRDs carry the old CA only")
 	}
 }
 
-// forgetSecret deletes the Secret, if there is one.
-func (b *fixture) forgetSecret(t *testing.T) {
+// deleteSecretIfPresent deletes the Secret, if there is one.
+func (b *fixture) deleteSecretIfPresent(t *testing.T) {
 	t.Helper()
 	secrets := b.client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(apiext.Namespace)
-	_ = secrets.Delete(t.Context(), apiext.Secret, metav1.DeleteOptions{}) // or it is not there
+	_ = secrets.Delete(t.Context(), apiext.Secret, metav1.DeleteOptions{}) // it may not exist
 }
 
-// Whoever deletes the Secret asks for a new authority, and gets it without a failed apply; a replica that is asked to end, or
-// is killed, leaves the work to the other.
+// Deleting the Secret creates a new CA without a failed apply. If a replica is terminated or killed, the other one takes over.
 func TestReplicaChurnUnderLoad(t *testing.T) {
 	b := sharedFixture(t)
 	one, two := b.apiext(t), b.apiext(t)
@@ -326,9 +326,9 @@ func TestReplicaChurnUnderLoad(t *testing.T) {
 	l.more(t, 30)
 	before := b.bundle(t)
 	b.deleteSecret(t)
-	kubetest.Eventually(t, patience, "the definitions carry another authority", func(context.Context) bool { return b.bundle(t) != before })
+	kubetest.Eventually(t, waitTimeout, "the CRDs carry another CA", func(context.Context) bool { return b.bundle(t) != before })
 	l.more(t, 30)
-	t.Logf("%d of %d applies failed while the authority changed", l.failed.Load(), l.done.Load())
+	t.Logf("%d of %d applies failed while the CA changed", l.failed.Load(), l.done.Load())
 	one.term()
 	l.more(t, 30)
 	three := b.apiext(t)
@@ -341,13 +341,13 @@ func TestReplicaChurnUnderLoad(t *testing.T) {
 	}
 	<-two.done
 	l.more(t, 30)
-	// What was under way in the killed process is lost, on each of its connections, and nothing after.
+	// The request in flight on each connection to the killed process fails. No later request does.
 	if failed := l.failed.Load(); failed > 9 {
 		t.Errorf("%d applies failed after one replica of two was killed", failed)
 	}
 	l.failed.Store(0)
 	l.more(t, 60)
-	l.ends(t)
+	l.finish(t)
 	if err := probe(three.probes); err != nil {
 		t.Error(err)
 	}

@@ -18,8 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// storing returns the definitions with another stored version, where they have it.
-func storing(t *testing.T, stream, version string) string {
+// withStorageVersion returns the CRDs with another storage version, for the kinds that have that version.
+func withStorageVersion(t *testing.T, stream, version string) string {
 	t.Helper()
 	var out strings.Builder
 	for _, o := range kubetest.Objects(t, []byte(stream)) {
@@ -45,8 +45,7 @@ func storing(t *testing.T, stream, version string) string {
 	return out.String()
 }
 
-// A cluster of Emissary's stores v2. Its definitions are replaced, and no object changes in any version; whatever is written
-// after that is stored as v3alpha1.
+// An Emissary cluster stores v2. Replacing its CRDs changes no object in any version, and later writes are stored as v3alpha1.
 func TestStorageVersionMigration(t *testing.T) {
 	b := sharedFixture(t)
 	b.apiext(t)
@@ -54,8 +53,8 @@ func TestStorageVersionMigration(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := storing(t, reached(t, manifest, b.port), "v3alpha1")
-	theirs := storing(t, ours, "v2")
+	ours := withStorageVersion(t, withLocalService(t, manifest, b.port), "v3alpha1")
+	theirs := withStorageVersion(t, ours, "v2")
 	b.client.Apply(theirs)
 	t.Cleanup(func() {
 		for _, o := range kubetest.Objects(t, []byte(ours)) {
@@ -80,11 +79,11 @@ func TestStorageVersionMigration(t *testing.T) {
 		}
 		return strings.TrimPrefix(is.APIVersion, "getambassador.io/")
 	}
-	// touch writes an object until it is stored in a version: the API server goes by a definition a moment after it was changed.
+	// touch writes an object until it is stored in the version, because the API server applies a CRD change with a delay.
 	turn := 0
 	touch := func(o *unstructured.Unstructured, version string) {
 		t.Helper()
-		kubetest.Eventually(t, patience, fmt.Sprintf("%s %s is stored as %s after it was written", o.GetKind(), o.GetName(), version), func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, fmt.Sprintf("%s %s is stored as %s after it was written", o.GetKind(), o.GetName(), version), func(context.Context) bool {
 			turn++
 			patch := fmt.Appendf(nil, `{"metadata": {"labels": {"touched": "%d"}}}`, turn)
 			if _, err := b.client.Of(o).Patch(t.Context(), o.GetName(), types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
@@ -96,8 +95,8 @@ func TestStorageVersionMigration(t *testing.T) {
 	}
 	for _, o := range objects {
 		o.SetNamespace("moves")
-		unstructured.RemoveNestedField(o.Object, "spec", "unknown") // Emissary's own drop it
-		b.converts(t, o)
+		unstructured.RemoveNestedField(o.Object, "spec", "unknown") // Emissary's CRDs prune it
+		b.awaitConversion(t, o)
 		if o.GetKind() != "Listener" {
 			touch(o, "v2")
 		}
@@ -114,14 +113,14 @@ func TestStorageVersionMigration(t *testing.T) {
 			if err := want.UnmarshalJSON(text); err != nil {
 				t.Fatal(err)
 			}
-			seen[o.GetKind()+o.GetName()+version] = said(t, want)
+			seen[o.GetKind()+o.GetName()+version] = authoredContent(t, want)
 		}
 	}
 	same := func(when string) {
 		t.Helper()
 		for _, o := range objects {
 			for _, version := range versions(o.GetKind()) {
-				if got, want := said(t, b.in(t, o, version)), seen[o.GetKind()+o.GetName()+version]; got != want {
+				if got, want := authoredContent(t, b.in(t, o, version)), seen[o.GetKind()+o.GetName()+version]; got != want {
 					t.Errorf("%s %s in %s %s\ngot  %s\nwant %s", o.GetKind(), o.GetName(), version, when, got, want)
 				}
 			}
