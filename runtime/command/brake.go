@@ -8,7 +8,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/gateway"
 )
 
-// heldEntry is the entry of the modules section that lists brake.Brake.Unloaded. It is not a valid key of a Wasm module.
+// heldEntry names the entry of the replicas' shared modules section that lists brake.Brake.Unloaded. It is not a valid key of a
+// Wasm module.
 const heldEntry = "_held"
 
 // brakeFor returns the gateway's brake, or nil without --max-withdrawn-percent.
@@ -26,7 +27,7 @@ func (a *app) brakeFor(o *gateway.Options) *brake.Brake {
 	return a.brake
 }
 
-// withBrake shows the snapshots of a source to the brake, if there is one.
+// withBrake passes the snapshots of a source to the brake (--max-withdrawn-percent), if there is one.
 func (a *app) withBrake(s gateway.Source, log *slog.Logger) gateway.Source {
 	if a.brake == nil {
 		return s

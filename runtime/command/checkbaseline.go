@@ -12,7 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// compileBaseline compiles the paths, and removes the diagnostics that --baseline excuses.
+// compileBaseline compiles the paths, and removes the diagnostics that --baseline has for the same version of the same object.
 func (a *app) compileBaseline(ctx context.Context, paths, basePolicies []string) (*checkResult, error) {
 	if slices.Contains(paths, "-") && slices.Contains(a.input.Baseline, "-") {
 		return nil, usage("only one of PATH and --baseline can be standard input")

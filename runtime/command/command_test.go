@@ -223,7 +223,7 @@ func TestCompileWritesAllParts(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !json.Valid(data) || !bytes.HasSuffix(data, []byte("\n")) {
-			t.Errorf("%s is no JSON text", name)
+			t.Errorf("%s is not valid JSON", name)
 		}
 		info, err := os.Stat(path)
 		if err != nil {

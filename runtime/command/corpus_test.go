@@ -86,28 +86,28 @@ func TestCorpus(t *testing.T) {
 			if err := json.Unmarshal(text, &doc); err != nil {
 				t.Fatal(err)
 			}
-			grave, matching := 0, 0
+			errorCount, matching := 0, 0
 			for _, d := range doc.Diagnostics {
 				if d.Severity == "info" && !strings.HasPrefix(d.Code, in.code) {
 					continue
 				}
 				if d.Severity == "error" {
-					grave++
+					errorCount++
 				}
 				matching++
 				if !strings.HasPrefix(d.Code, in.code) || d.Message == "" || !strings.HasPrefix(filepath.Base(d.Object.Position), "input.") {
-					t.Errorf("finding %+v, want code %s at a line of the input", d, in.code)
+					t.Errorf("diagnostic %+v, want code %s at a line of the input", d, in.code)
 				}
 			}
 			if matching != 1 {
-				t.Errorf("%d findings: %s", matching, text)
+				t.Errorf("%d diagnostics: %s", matching, text)
 			}
-			if want := min(grave, 1); code != want {
+			if want := min(errorCount, 1); code != want {
 				t.Errorf("exit code %d, want %d", code, want)
 			}
 			static, err := os.ReadFile(filepath.Join(out, "static.json"))
 			if err != nil || !strings.Contains(string(static), `"/sound/"`) {
-				t.Errorf("the sound object is not in the output: %v", err)
+				t.Errorf("the valid object is not in the output: %v", err)
 			}
 		})
 	}

@@ -60,7 +60,8 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			if err != nil {
 				return err
 			}
-			// The limits of the user's rights apply to this change, although both sides have them.
+			// Report the input that the user's permissions hide. It is missing on both sides, but still limits the check of this
+			// change.
 			hidden := slices.DeleteFunc(input.Unchecked(now.Snapshot), input.IsLeftOut)
 			defer func() { _ = report.Write(a.err, "text", hidden, report.Options{Colour: terminal(a.err)}) }()
 			last := len(args) - 1

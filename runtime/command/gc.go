@@ -33,10 +33,10 @@ const (
 type gcTuner struct {
 	watch    sync.Once
 	mu       sync.Mutex
-	commands int // that are running
-	original int // the GC percentage without any
+	commands int // the number of running commands
+	original int // the GC percentage to restore when no command runs
 	expected uint64
-	limited  bool // by limitGarbage
+	limited  bool // set by limitGarbage
 }
 
 var gc gcTuner

@@ -67,7 +67,7 @@ func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snaps
 		}
 		front := routepolicy.New(c.FrontEnd())
 		r.Diagnostics = slices.Concat(front.WithOpenRoutes(r.Diagnostics, s, r.Program, moduleKinds), front.LostClientValidation(s))
-		a.excuseUnseenModules(r.Diagnostics)
+		a.downgradeUnseenModuleErrors(r.Diagnostics)
 		r.Diagnostics = input.Review(s, files.DemoteUnread(s, r.Diagnostics, a.input.paths, moduleKinds))
 	} else {
 		references.Typos(s, r.Diagnostics)

@@ -17,7 +17,7 @@ func newModule(t *testing.T, name string, flags ...string) string {
 	t.Helper()
 	dir := filepath.Join(t.TempDir(), name)
 	if code, out := runText(t, append([]string{"module", "new", dir}, flags...)...); code != 0 {
-		t.Fatalf("module new says %d\n%s", code, out)
+		t.Fatalf("module new exits with %d\n%s", code, out)
 	}
 	build := exec.Command("go", "build", "-buildmode=c-shared", "-trimpath", "-ldflags", "-s -w", "-o", "module.wasm", ".")
 	build.Dir, build.Env = dir, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm", "GOFLAGS=-mod=mod", "GOWORK=off")
@@ -25,7 +25,7 @@ func newModule(t *testing.T, name string, flags ...string) string {
 		t.Fatalf("go build: %v\n%s", err, text)
 	}
 	if code, out := runText(t, "module", "pack", filepath.Join(dir, "module.wasm"), "--manifest", filepath.Join(dir, "manifest.json")); code != 0 {
-		t.Fatalf("module pack says %d\n%s", code, out)
+		t.Fatalf("module pack exits with %d\n%s", code, out)
 	}
 	return dir
 }
@@ -110,16 +110,16 @@ func TestModuleCommands(t *testing.T) {
 	} {
 		code, out := runText(t, c.args...)
 		if code != c.code {
-			t.Errorf("%v says %d, want %d\n%s", c.args, code, c.code, out)
+			t.Errorf("%v exits with %d, want %d\n%s", c.args, code, c.code, out)
 		}
 		for _, w := range c.want {
 			if !strings.Contains(out, w) {
-				t.Errorf("%v does not say %q:\n%s", c.args, w, out)
+				t.Errorf("%v lacks %q:\n%s", c.args, w, out)
 			}
 		}
 	}
 	if code, out := runText(t, "check", in, "--modules", dir, "--module-keys", keys, "--envoy", "none"); code != 0 || strings.Contains(out, "skipped") {
-		t.Errorf("check with the module says %d\n%s", code, out)
+		t.Errorf("check with the module exits with %d\n%s", code, out)
 	}
 
 	// Changing one byte invalidates the signature.
@@ -135,7 +135,7 @@ func TestModuleCommands(t *testing.T) {
 		t.Errorf("a changed module verifies: %d\n%s", code, out)
 	}
 	if code, out := runText(t, "check", in, "--modules", dir, "--module-keys", keys, "--envoy", "none"); code != 1 || !strings.Contains(out, "is rejected at ") {
-		t.Errorf("check with a changed module says %d\n%s", code, out)
+		t.Errorf("check with a changed module exits with %d\n%s", code, out)
 	}
 }
 

@@ -25,7 +25,7 @@ type scaffold struct {
 	reads, writes, code string
 	// request is the request.json of the golden case.
 	request string
-	// attach is that member of the manifest, and test replaces requestTest. Both are for a case with an input.yaml.
+	// attach is the manifest's "attach" field, and test replaces requestTest. Both are for a golden case with an input.yaml.
 	attach, test string
 }
 

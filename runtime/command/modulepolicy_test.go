@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-const lowered = `
+const pageManifests = `
 apiVersion: getambassador.io/v3alpha1
 kind: Listener
 metadata: {name: l, namespace: default}
@@ -53,7 +53,7 @@ func TestPoliciesOnModules(t *testing.T) {
 		}
 		return path
 	}
-	in := write("in/in.yaml", lowered)
+	in := write("in/in.yaml", pageManifests)
 	write("modules/lower.wasm", string(wasmtest.Example(t, "lower", "1.0.0")))
 	rule := func(kind, condition string) string {
 		return "# METADATA\n# title: A test\n# custom:\n#   severity: high\n#   match: {kinds: [" + kind + "]}\npackage chancery.admission.test\n\n" +
@@ -86,14 +86,14 @@ func TestPoliciesOnModules(t *testing.T) {
 			}
 			for _, text := range c.present {
 				if !strings.Contains(out, text) {
-					t.Errorf("%q does not go on:\n%s", text, out)
+					t.Errorf("%q is missing from the output:\n%s", text, out)
 				}
 			}
 			if want := map[bool]int{true: exitErrors, false: exitOK}[c.object != ""]; code != want {
 				t.Errorf("exit code %d, not %d", code, want)
 			}
 			if _, found := runText(t, append([]string{"check", "--envoy", "none"}, args...)...); c.object != "" && (!strings.Contains(found, "not here") || !strings.Contains(found, c.object)) {
-				t.Errorf("check says:\n%s", found)
+				t.Errorf("check reports:\n%s", found)
 			}
 		})
 	}

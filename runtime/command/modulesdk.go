@@ -55,7 +55,8 @@ func writeSDK(dir string) error {
 // sdkCopy describes the copy of the SDK in a project.
 type sdkCopy struct {
 	version string
-	// current means that it equals this program's SDK, and edited that it differs from what its version names.
+	// current is set if the copy equals this program's SDK. edited is set if it matches neither that SDK nor its recorded
+	// digest.
 	current, edited bool
 }
 

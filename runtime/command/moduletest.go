@@ -26,16 +26,16 @@ import (
 
 // fixture is the outcome of one case, as want.json holds it.
 type fixture struct {
-	// Items are those that the module added or changed, Removed those that it removed.
+	// Items are the items that the Wasm module added or changed. Removed are the items that it removed.
 	Items []abi.Item `json:"items,omitempty"`
-	// Routes and Clusters take the place of Items in a case with manifests, and Diagnostics that of Findings.
+	// In a case with manifests, Routes and Clusters replace Items, and Diagnostics replaces Findings.
 	Routes      []*ir.Route      `json:"routes,omitempty"`
 	Clusters    []*ir.Cluster    `json:"clusters,omitempty"`
 	Diagnostics []string         `json:"diagnostics,omitempty"`
 	Removed     []string         `json:"removed,omitempty"`
 	Written     []fixtureWrite   `json:"written,omitempty"`
 	Findings    []wasmDiagnostic `json:"findings,omitempty"`
-	// Error is the code of the failure, where the case fails.
+	// Error is the diagnostic code if the case fails.
 	Error string `json:"error,omitempty"`
 }
 

@@ -25,7 +25,7 @@ func rejectingModule() []byte {
 // check and the admission webhook call a Wasm module's validate export for the kinds that it reads. compile does not.
 func TestValidateExport(t *testing.T) {
 	dir := t.TempDir()
-	for name, text := range map[string][]byte{"modules/objecting.wasm": rejectingModule(), "in/in.yaml": []byte(lowered)} {
+	for name, text := range map[string][]byte{"modules/objecting.wasm": rejectingModule(), "in/in.yaml": []byte(pageManifests)} {
 		if err := os.MkdirAll(filepath.Dir(filepath.Join(dir, name)), 0o700); err != nil {
 			t.Fatal(err)
 		}
@@ -37,10 +37,10 @@ func TestValidateExport(t *testing.T) {
 	run := func(args ...string) (int, string) { t.Helper(); return runText(t, append(args, flags...)...) }
 	in := filepath.Join(dir, "in")
 	if code, out := run("check", in, "--envoy", "none"); code != exitErrors || strings.Count(out, "the text is too short") != 1 || !strings.Contains(out, "in.yaml:15") {
-		t.Errorf("check exits with %d and says\n%s", code, out)
+		t.Errorf("check exits with %d and prints\n%s", code, out)
 	}
 	if code, out := run("compile", in, "--emit", "ir"); code != exitOK || strings.Contains(out, "too short") {
-		t.Errorf("compile exits with %d and says\n%s", code, out)
+		t.Errorf("compile exits with %d and prints\n%s", code, out)
 	}
 	review := func(name string) string {
 		object := map[string]any{"apiVersion": "pages.example.com/v1", "kind": "MaintenancePage", "metadata": map[string]any{"name": name, "namespace": "default"}, "spec": map[string]any{"body": "x"}}
@@ -55,9 +55,9 @@ func TestValidateExport(t *testing.T) {
 		return path
 	}
 	if code, out := run("check", "--admission-review", review("noon")); code != exitErrors || !strings.Contains(out, `"allowed": false`) || !strings.Contains(out, "spec.body: module objecting: the text is too short") {
-		t.Errorf("the review of a bad object exits with %d and says\n%s", code, out)
+		t.Errorf("the review of a bad object exits with %d and prints\n%s", code, out)
 	}
 	if code, out := run("check", "--admission-review", review("other")); code != exitOK || !strings.Contains(out, `"allowed": true`) {
-		t.Errorf("the review of a good object exits with %d and says\n%s", code, out)
+		t.Errorf("the review of a good object exits with %d and prints\n%s", code, out)
 	}
 }

@@ -71,7 +71,7 @@ func (o output) write(w io.Writer, name, format string) error {
 	return toYAML(w, b.Bytes())
 }
 
-// toYAML writes JSON as YAML in block style, keys in the order they have.
+// toYAML writes JSON as YAML in block style, and keeps the order of the keys.
 func toYAML(w io.Writer, data []byte) error {
 	var doc yaml.Node
 	if err := yaml.Unmarshal(data, &doc); err != nil {

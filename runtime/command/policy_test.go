@@ -114,17 +114,17 @@ func TestPolicySwap(t *testing.T) {
 	s.args = []string{"chancery", "serve", s.dir, "--policies", guardrails, "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(s.health),
 		"--admin-port", strconv.Itoa(s.admin), "--ready-port", strconv.Itoa(p[4]), "--ads-address", "127.0.0.1:0", "--envoy-concurrency", "1", "--shutdown-grace", "1s", "--policy-log", filepath.Join(t.TempDir(), "decisions.json")}
 	s.run()
-	answers := func(host, path string, want int) func() bool {
+	responds := func(host, path string, want int) func() bool {
 		return func() bool { code, _ := s.get(host, path); return code == want }
 	}
-	testenv.Eventually(t, "an admitted Mapping is served", answers("bank.example.com", "/bank-3/", 200))
+	testenv.Eventually(t, "an admitted Mapping is served", responds("bank.example.com", "/bank-3/", 200))
 	for path, want := range map[string]int{"/bank-1/": 200, "/bank-2/": 200, "/bank-4/": 404, "/bank-9/": 404} {
 		if code, body := s.get("bank.example.com", path); code != want {
 			t.Errorf("%s answers %d %q, want %d", path, code, body, want)
 		}
 	}
 	if got := decisionTable(s.diagnostics()); got != teamsDecisions {
-		t.Errorf("the server says\n%s\nwant\n%s", got, teamsDecisions)
+		t.Errorf("the server reports\n%s\nwant\n%s", got, teamsDecisions)
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -154,15 +154,15 @@ func TestPolicySwap(t *testing.T) {
 		return fmt.Sprintf("# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission.more\n\ndeny contains {\"msg\": \"not today\", \"path\": \"spec.prefix\"} if input.object.spec.prefix == %q\n", path)
 	}
 	replace("more.rego", rule("/bank-3/"))
-	testenv.Eventually(t, "the new rule denies", answers("bank.example.com", "/bank-3/", 404))
+	testenv.Eventually(t, "the new rule denies", responds("bank.example.com", "/bank-3/", 404))
 	replace("more.rego", "package chancery.admission.more\n\ndeny contains if {\n")
 	testenv.Eventually(t, "a broken revision is reported", func() bool { return strings.Contains(s.errs.String(), "CH-POLICY-020") })
 	if code, _ := s.get("bank.example.com", "/bank-3/"); code != 404 {
-		t.Errorf("the last good revision of the rules is gone: %d", code)
+		t.Errorf("the last good revision of the policies is gone: %d", code)
 	}
 	replace("more.rego", rule("/bank-1/"))
-	testenv.Eventually(t, "the next rule denies another", answers("bank.example.com", "/bank-1/", 404))
-	testenv.Eventually(t, "and lets the first one in", answers("bank.example.com", "/bank-3/", 200))
+	testenv.Eventually(t, "the next rule denies another", responds("bank.example.com", "/bank-1/", 404))
+	testenv.Eventually(t, "the first Mapping is admitted again", responds("bank.example.com", "/bank-3/", 200))
 	port := []string{"--health-port", strconv.Itoa(s.health)}
 	_, out, _ := call(t, "", append([]string{"status", "--format", "json"}, port...)...)
 	var now struct {
@@ -171,13 +171,13 @@ func TestPolicySwap(t *testing.T) {
 		}
 	}
 	if err := json.Unmarshal([]byte(out), &now); err != nil || len(now.Policies.Revisions) != 4 {
-		t.Fatalf("the revisions are not told: %v\n%s", err, out)
+		t.Fatalf("the revisions are not reported: %v\n%s", err, out)
 	}
 	if code, out, errs := call(t, "", append([]string{"policy", "rollback", now.Policies.Revisions[1].Digest[:10]}, port...)...); code != exitOK || !strings.Contains(out, "active (rolled back)") {
 		t.Errorf("rollback: exit code %d\n%s%s", code, out, errs)
 	}
-	testenv.Eventually(t, "the revision before governs", answers("bank.example.com", "/bank-3/", 404))
-	testenv.Eventually(t, "all of it", answers("bank.example.com", "/bank-1/", 200))
+	testenv.Eventually(t, "the previous revision is active", responds("bank.example.com", "/bank-3/", 404))
+	testenv.Eventually(t, "all of it", responds("bank.example.com", "/bank-1/", 200))
 	cancel()
 	traffic.Wait()
 	for _, c := range []struct {
@@ -196,12 +196,12 @@ func TestPolicySwap(t *testing.T) {
 	}
 	s.stop(nil)
 	s.run()
-	testenv.Eventually(t, "a restart stays with the revision", answers("bank.example.com", "/bank-1/", 200))
+	testenv.Eventually(t, "a restart stays with the revision", responds("bank.example.com", "/bank-1/", 200))
 	if code, _ := s.get("bank.example.com", "/bank-3/"); code != 404 {
 		t.Errorf("after the restart: %d", code)
 	}
 	replace("more.rego", rule("/bank-2/"))
-	testenv.Eventually(t, "the next change ends the rollback", answers("bank.example.com", "/bank-2/", 404))
+	testenv.Eventually(t, "the next change ends the rollback", responds("bank.example.com", "/bank-2/", 404))
 	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", s.health))
 	if err != nil {
 		t.Fatal(err)
@@ -211,7 +211,7 @@ func TestPolicySwap(t *testing.T) {
 	for _, want := range []string{`chancery_policy_results_total{policy="bypass",result="deny",tenant=""}`, "chancery_policy_set_info{digest=", `chancery_policy_log_transitions_total{outcome="dropped"} 0`, `chancery_policy_evaluation_seconds_bucket{policy="more",tenant="",le="+Inf"}`,
 		`chancery_policy_evaluations_total{how="evaluated",policy="more",tenant=""}`, "# TYPE chancery_policy_evaluation_seconds histogram"} {
 		if err != nil || !strings.Contains(string(page), want) {
-			t.Errorf("no %s among the measurements", want)
+			t.Errorf("no %s among the metrics", want)
 		}
 	}
 	s.stop(nil)

@@ -87,7 +87,7 @@ func TestRoutePolicyOnWasmOutput(t *testing.T) {
 	quiet(t)
 	module := writeFile(t, "lower.wasm", string(wasmtest.Example(t, "lower", "1.0.0")))
 	rules := writeFile(t, "p.rego", "package chancery.route.p\ndeny contains \"not here\" if input.route.match.path in {\"/closed/\", \"/old/\"}\n")
-	code, out, errs := call(t, lowered, "compile", "-", "--emit", "ir", "--envoy", "none", "--modules", filepath.Dir(module), "--policies", rules, "--state-dir", t.TempDir())
+	code, out, errs := call(t, pageManifests, "compile", "-", "--emit", "ir", "--envoy", "none", "--modules", filepath.Dir(module), "--policies", rules, "--state-dir", t.TempDir())
 	if code != exitErrors || strings.Contains(out, "Back at noon") || strings.Contains(out, "/new") || !strings.Contains(out, "/fine/") ||
 		!strings.Contains(errs, "MaintenancePage/default/noon") || !strings.Contains(errs, "RedirectList/default/moved") {
 		t.Errorf("exit code %d\n%s%s", code, out, errs)

@@ -35,7 +35,7 @@ func TestUnreadyUntilPoliciesLoad(t *testing.T) {
 		t.Fatal(err)
 	}
 	testenv.Eventually(t, "readiness", func() bool { return s.probe("check_ready") == http.StatusOK })
-	testenv.Eventually(t, "the admitted route", s.answers("shop.localhost", "/open/", "one /"))
+	testenv.Eventually(t, "the admitted route", s.responds("shop.localhost", "/open/", "one /"))
 	if code, _ := s.get("shop.localhost", "/closed/"); code != http.StatusNotFound {
 		t.Errorf("the denied route returns %d", code)
 	}

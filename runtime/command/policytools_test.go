@@ -47,7 +47,7 @@ func TestPolicyFormats(t *testing.T) {
 		}
 	}
 	if all < 30 || errors != 7 {
-		t.Fatalf("%d findings, %d errors", all, errors)
+		t.Fatalf("%d diagnostics, %d errors", all, errors)
 	}
 
 	type testCase struct {
@@ -79,7 +79,7 @@ func TestPolicyFormats(t *testing.T) {
 			if c.Failure != nil {
 				failed++
 				if c.Failure.Message == "" {
-					t.Errorf("a failure that says nothing: %s", c.Name)
+					t.Errorf("a failure without a message: %s", c.Name)
 				}
 			}
 		}
@@ -343,7 +343,7 @@ func TestPolicyTools(t *testing.T) {
 			t.Errorf("%v: exit code %d, want %d and %q\n%s%s", c.args, code, c.code, c.want, out, errs)
 		}
 		if c.code == exitUsage && out != "" {
-			t.Errorf("%v: wrong usage prints an answer: %s", c.args, out)
+			t.Errorf("%v: wrong usage prints a result: %s", c.args, out)
 		}
 	}
 }

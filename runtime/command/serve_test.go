@@ -176,7 +176,7 @@ func (s *served) get(host, path string) (status int, body string) {
 	return resp.StatusCode, string(data)
 }
 
-func (s *served) answers(host, path, want string) func() bool {
+func (s *served) responds(host, path, want string) func() bool {
 	return func() bool {
 		_, body := s.get(host, path)
 		return body == want
@@ -228,10 +228,10 @@ func TestServe(t *testing.T) {
 	if code := s.probe("check_alive"); code != http.StatusOK {
 		t.Errorf("check_alive answers %d", code)
 	}
-	testenv.Eventually(t, "the first answer", s.answers("shop.localhost", "/a/x", "one /x"))
+	testenv.Eventually(t, "the first response", s.responds("shop.localhost", "/a/x", "one /x"))
 
 	t.Run("TLS", func(t *testing.T) {
-		testenv.Eventually(t, "an answer over TLS", func() bool {
+		testenv.Eventually(t, "a response over TLS", func() bool {
 			client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{ServerName: "account.localhost", InsecureSkipVerify: true}}}
 			defer client.CloseIdleConnections()
 			r, err := http.NewRequest(http.MethodGet, fmt.Sprintf("https://127.0.0.1:%d/y", s.tls), nil)
@@ -274,30 +274,30 @@ func TestServe(t *testing.T) {
 	t.Run("edit", func(t *testing.T) {
 		begun := time.Now()
 		s.write("shop.yaml", mapping("shop", "shop.localhost", "/a/", two))
-		testenv.Eventually(t, "the edit is live", s.answers("shop.localhost", "/a/x", "two /x"))
+		testenv.Eventually(t, "the edit is live", s.responds("shop.localhost", "/a/x", "two /x"))
 		t.Logf("live after %s", time.Since(begun))
 	})
 	t.Run("broken edit", func(t *testing.T) {
 		s.write("bad.yaml", "# a comment\n"+mapping("bad", "shop.localhost", "/bad(", one)+"  prefix_regex: true\n")
 		want := filepath.Join(s.dir, "bad.yaml") + ":7: error: "
-		testenv.Eventually(t, "the finding is printed", func() bool { return strings.Contains(s.errs.String(), want) })
+		testenv.Eventually(t, "the diagnostic is printed", func() bool { return strings.Contains(s.errs.String(), want) })
 		if text := s.errs.String(); !strings.Contains(text, "in Mapping/default/bad spec.prefix") {
-			t.Errorf("the finding does not name object and field:\n%s", text)
+			t.Errorf("the diagnostic does not name object and field:\n%s", text)
 		}
 		s.write("shop.yaml", mapping("shop", "shop.localhost", "/a/", one))
-		testenv.Eventually(t, "other edits go on", s.answers("shop.localhost", "/a/x", "one /x"))
+		testenv.Eventually(t, "other edits take effect", s.responds("shop.localhost", "/a/x", "one /x"))
 		if code, out, _ := call(t, "", "status", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(s.health)); code != 0 || !strings.Contains(out, ", 1 error\n") || !strings.Contains(out, "RouteConfiguration") {
 			t.Errorf("status: exit code %d\n%s", code, out)
 		}
 	})
 	t.Run("broken file", func(t *testing.T) {
 		s.write("syntax.yaml", "apiVersion: v1\nkind: Service\nspec: [\n")
-		testenv.Eventually(t, "the finding is printed", func() bool { return strings.Contains(s.errs.String(), "syntax.yaml:") })
+		testenv.Eventually(t, "the diagnostic is printed", func() bool { return strings.Contains(s.errs.String(), "syntax.yaml:") })
 	})
 	t.Run("mended", func(t *testing.T) {
 		s.write("bad.yaml", mapping("bad", "shop.localhost", "/good/", one))
-		testenv.Eventually(t, "the mended object is live", s.answers("shop.localhost", "/good/x", "one /x"))
-		testenv.Eventually(t, "the finding is gone", func() bool { return strings.Contains(s.errs.String(), "resolved: "+filepath.Join(s.dir, "bad.yaml")) })
+		testenv.Eventually(t, "the fixed object is live", s.responds("shop.localhost", "/good/x", "one /x"))
+		testenv.Eventually(t, "the diagnostic is gone", func() bool { return strings.Contains(s.errs.String(), "resolved: "+filepath.Join(s.dir, "bad.yaml")) })
 	})
 	t.Run("refused by Envoy", func(t *testing.T) {
 		taken, err := net.Listen("tcp", "127.0.0.1:0")
@@ -308,23 +308,23 @@ func TestServe(t *testing.T) {
 		s.write("taken.yaml", fmt.Sprintf("apiVersion: getambassador.io/v3alpha1\nkind: Listener\nmetadata: {name: taken, namespace: default}\nspec: {port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}\n",
 			taken.Addr().(*net.TCPAddr).Port))
 		want := filepath.Join(s.dir, "taken.yaml") + ":1: error: "
-		testenv.Eventually(t, "Envoy's words are printed at the object", func() bool { return strings.Contains(s.errs.String(), want) })
+		testenv.Eventually(t, "Envoy's error message is reported on the object", func() bool { return strings.Contains(s.errs.String(), want) })
 		if text := s.errs.String(); !strings.Contains(text, "[CH-PROOF-002]") || !strings.Contains(text, "in Listener/default/taken") {
-			t.Errorf("the finding has no code or object:\n%s", text)
+			t.Errorf("the diagnostic has no code or object:\n%s", text)
 		}
 		if err := os.Remove(filepath.Join(s.dir, "taken.yaml")); err != nil {
 			t.Fatal(err)
 		}
-		testenv.Eventually(t, "the finding is gone", func() bool { return strings.Contains(s.errs.String(), "resolved: "+want) })
+		testenv.Eventually(t, "the diagnostic is gone", func() bool { return strings.Contains(s.errs.String(), "resolved: "+want) })
 	})
 	cancel()
 	traffic.Wait()
 	if wrong.Load() > 0 || requests.Load() == 0 {
-		t.Errorf("%d of %d requests for what was not edited failed, the first with %s", wrong.Load(), requests.Load(), first.String())
+		t.Errorf("%d of %d requests to unedited routes failed, the first with %s", wrong.Load(), requests.Load(), first.String())
 	}
 
 	t.Run("overview", func(t *testing.T) {
-		testenv.Eventually(t, "the overview tells what is", func() bool {
+		testenv.Eventually(t, "the overview shows the current state", func() bool {
 			resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/diag/?json=true", s.health))
 			if err != nil {
 				t.Fatal(err)
@@ -387,7 +387,7 @@ func TestServeRestarts(t *testing.T) {
 	testenv.Integration(t)
 	one := backend(t, "one")
 	s := start(t, map[string]string{"listeners.yaml": listeners, "shop.yaml": mapping("shop", "shop.localhost", "/a/", one)})
-	testenv.Eventually(t, "the first answer", s.answers("shop.localhost", "/a/x", "one /x"))
+	testenv.Eventually(t, "the first response", s.responds("shop.localhost", "/a/x", "one /x"))
 	base := os.Getenv("CHANCERY_STATE_DIR")
 	var saved []string
 	testenv.Eventually(t, "the last good state is on disk", func() bool {
@@ -403,7 +403,7 @@ func TestServeRestarts(t *testing.T) {
 	}
 	s.errs = &text{}
 	s.run()
-	testenv.Eventually(t, "an answer after the restart", s.answers("shop.localhost", "/a/x", "one /x"))
+	testenv.Eventually(t, "a response after the restart", s.responds("shop.localhost", "/a/x", "one /x"))
 	if !strings.Contains(s.errs.String(), "serving the last known good configuration") {
 		t.Error("the last good state is not used")
 	}
@@ -426,7 +426,7 @@ func TestServeWithoutEnvoy(t *testing.T) {
 	}()
 	s := &served{t: t, health: health}
 	testenv.Eventually(t, "ready", func() bool { return s.probe("check_ready") == http.StatusOK })
-	testenv.Eventually(t, "the finding is a log record", func() bool { return strings.Contains(errs.String(), `"msg":"finding","code":"CH-`) })
+	testenv.Eventually(t, "the diagnostic is a log record", func() bool { return strings.Contains(errs.String(), `"msg":"finding","code":"CH-`) })
 	cancel()
 	if c := <-code; c != exitOK {
 		t.Errorf("exit code %d: %s", c, errs.String())
@@ -449,7 +449,7 @@ func TestServeWithoutUsableInput(t *testing.T) {
 		code <- Run(ctx, []string{"chancery", "serve", "--envoy", "none", "--ads-address", "127.0.0.1:0", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(health), dir}, strings.NewReader(""), io.Discard, &errs)
 	}()
 	s := &served{t: t, health: health}
-	testenv.Eventually(t, "the finding is printed", func() bool { return strings.Contains(errs.String(), "a.yaml:") })
+	testenv.Eventually(t, "the diagnostic is printed", func() bool { return strings.Contains(errs.String(), "a.yaml:") })
 	if s.probe("check_alive") != http.StatusOK || s.probe("check_ready") != http.StatusServiceUnavailable {
 		t.Errorf("check_alive %d, check_ready %d", s.probe("check_alive"), s.probe("check_ready"))
 	}

@@ -15,7 +15,8 @@ import (
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
-// This file keeps --cluster commands from reporting the limits of the user's machine and rights as the state of the cluster.
+// A command with --cluster may be unable to fetch a Wasm module or read an object that the gateway can. This file reports such
+// "unseen" input as unchecked, instead of as an error in the cluster.
 
 // withoutUnseenModules replaces each Translator whose Wasm module this machine cannot fetch with a warning.
 // A Wasm module that is fetched and then rejected remains an error.
@@ -70,9 +71,9 @@ func (a *app) noteInstallation(using string) {
 	fmt.Fprintf(a.err, "note: using %s; policy sources, Wasm modules and manifests in its pods are not checked unless you pass them\n", using)
 }
 
-// excuseUnseenModules turns the errors that a Wasm module in the pods may resolve into warnings, such as those about
+// downgradeUnseenModuleErrors turns the errors that a Wasm module in the pods may resolve into warnings, such as those about
 // ingress-nginx annotations.
-func (a *app) excuseUnseenModules(ds []snapshot.Diagnostic) {
+func (a *app) downgradeUnseenModuleErrors(ds []snapshot.Diagnostic) {
 	if !a.input.mayLackModules {
 		return
 	}

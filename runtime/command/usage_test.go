@@ -5,7 +5,8 @@ import (
 	"testing"
 )
 
-// TestHelpShowsOwnFlags: settings do not bury the flags of a command, and are all there where they matter.
+// TestHelpShowsOwnFlags checks that settings do not hide a command's own flags, and that the commands that need all settings
+// list them.
 func TestHelpShowsOwnFlags(t *testing.T) {
 	quiet(t)
 	for command, all := range map[string]bool{"": true, "serve": true, "entrypoint": true, "check": false, "status": false, "policy test": false, "module run": false} {
@@ -30,7 +31,7 @@ func TestArgumentsAreNamed(t *testing.T) {
 		"policy schema index b": `schema takes one NAME; unexpected argument "b"; see "chancery policy schema --help"`,
 	} {
 		if code, _, errs := call(t, "", strings.Fields(line)...); code != exitUsage || !strings.Contains(errs, want) {
-			t.Errorf("%s ends with %d and says %s, want %s", line, code, errs, want)
+			t.Errorf("%s ends with %d and prints %s, want %s", line, code, errs, want)
 		}
 	}
 }
