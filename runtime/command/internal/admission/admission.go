@@ -245,7 +245,7 @@ func (a *Reviewer) addDryRunResults(ctx context.Context, q *admissionRequest, r 
 	if q.Operation == "DELETE" {
 		out.Own = nil
 		if !q.DryRun && o.IsRoute() {
-			out.Removed = nil // that is the purpose of the request
+			out.Removed = nil // a deletion is meant to remove routes
 		}
 	}
 	for i := range out.Own {

@@ -54,10 +54,10 @@ func TestReviewsThatSkipValidation(t *testing.T) {
 			}
 			r := got.Response
 			if outcome != x.outcome || r == nil || r.UID != "u-1" || r.Allowed != (x.outcome != webhook.Refused) || got.Request != nil {
-				t.Errorf("the verdict is %s, not %s: %s", outcome, x.outcome, response)
+				t.Errorf("the result is %s, not %s: %s", outcome, x.outcome, response)
 			}
 			if outcome == webhook.Refused && (!strings.Contains(r.Status.Message, "spec.prefix") || !strings.Contains(r.Status.Message, "[CH-API-004]")) {
-				t.Errorf("the refusal is %q", r.Status.Message)
+				t.Errorf("the rejection is %q", r.Status.Message)
 			}
 		})
 	}
@@ -67,9 +67,9 @@ func TestReviewsThatSkipValidation(t *testing.T) {
 	if stored == nil || len(found) > 0 {
 		t.Fatal(stored, found)
 	}
-	said := stored.About(snapshot.Error, snapshot.NewCode("CH-TEST-002", "t", "c", "c"), "spec", "whoever read it said so", "")
+	diagnostic := stored.About(snapshot.Error, snapshot.NewCode("CH-TEST-002", "t", "c", "c"), "spec", "whoever read it said so", "")
 	reviewer := reviewerFor(&settings.Settings{})
-	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{stored}, nil, []snapshot.Diagnostic{said}))
+	reviewer.Trial.Observe(snapshot.Empty().Derive([]*snapshot.Object{stored}, nil, []snapshot.Diagnostic{diagnostic}))
 	if response, outcome, err := reviewer.Review(t.Context(), false, []byte(review(`"operation": "DELETE", "oldObject": `+plain))); err != nil || outcome != webhook.Allowed {
 		t.Errorf("the deletion of a wrong object: %s, %v: %s", outcome, err, response)
 	}

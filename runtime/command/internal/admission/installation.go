@@ -17,8 +17,8 @@ func (a *Reviewer) scope() installation.Scope {
 	return scope
 }
 
-// ownRequest returns what a request means to this installation, or nil if it concerns only others. An update that moves an object
-// to another installation is a deletion.
+// ownRequest returns the request as it applies to this installation, or nil if it concerns only other installations. An update
+// that moves an object to another installation becomes a deletion.
 func (a *Reviewer) ownRequest(q *admissionRequest) *admissionRequest {
 	if q.SubResource != "" || q.Operation == "CONNECT" || classify(q) == noChange {
 		return nil
