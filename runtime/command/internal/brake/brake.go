@@ -33,7 +33,7 @@ type Brake struct {
 
 	config  func() evaluate.Config
 	created time.Time
-	// turn holds a token during an evaluation, because each keeps a complete configuration in memory.
+	// turn is a semaphore that allows one evaluation at a time, because each keeps a complete configuration in memory.
 	turn chan struct{}
 	// warm makes a series of webhook reviews incremental. It is guarded by turn.
 	warm *evaluation
@@ -133,7 +133,7 @@ func (b *Brake) holds(m *measurement, s *snapshot.Snapshot) bool {
 	return exceeds && !platformConfirms(s, b.config().Settings, m.id)
 }
 
-// describe completes a sentence whose subject is the change.
+// describe returns the effect of a change as a sentence without its subject, which the caller adds.
 func (b *Brake) describe(m *measurement) string {
 	if m.err != nil {
 		return fmt.Sprintf("cannot be checked against --max-withdrawn-percent: %v", m.err)

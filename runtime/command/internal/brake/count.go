@@ -235,7 +235,7 @@ func (x *routing) emitted(name string) func(*ir.Route) bool {
 	if x.rewritten {
 		resource = ir.Find(x.result.Resources[ir.TypeRouteConfig], name)
 	}
-	if resource == nil { // After a rewrite too, an equal route configuration can be served in its place.
+	if resource == nil { // Either no Wasm module changed resources, or an equal route configuration is served in place of this one.
 		return func(*ir.Route) bool { return true }
 	}
 	config := &routev3.RouteConfiguration{}

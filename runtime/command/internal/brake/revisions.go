@@ -137,8 +137,8 @@ func (b *Brake) Restore(stateDir string, shared []string, log *slog.Logger) {
 	b.unloaded = slices.Compact(slices.Sorted(slices.Values(append(stored.Modules, shared...))))
 }
 
-// Watch returns a source that shows each snapshot to the brake. The first one waits while undecided reports true, so that a new
-// process does not serve an outdated revision of the policies. While it runs, held Wasm modules are tried again.
+// Watch returns a source that passes each snapshot to the brake. The first snapshot waits while undecided reports true, so that
+// a new process does not serve an outdated revision of the policies. While the source runs, held Wasm modules are retried.
 func (b *Brake) Watch(s modules.Source, m *modules.Modules, undecided func() bool, log *slog.Logger) modules.Source {
 	return &watched{s, b, m, undecided, log}
 }
