@@ -67,8 +67,8 @@ func TestEffects(t *testing.T) {
 			if counts := fmt.Sprint(e.Added, e.Changed, e.Removed); counts != c.counts {
 				t.Errorf("counts %s, want %s", counts, c.counts)
 			}
-			if said := strings.Join(e.Sentences, "\n"); said != c.want {
-				t.Errorf("said %q, want %q", said, c.want)
+			if summary := strings.Join(e.Sentences, "\n"); summary != c.want {
+				t.Errorf("got %q, want %q", summary, c.want)
 			}
 		})
 	}
