@@ -29,17 +29,17 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// reviews returns how many admission reviews were answered with the verdict.
-func (g *gateway) reviews(verdict string) float64 {
+// reviews returns the number of admission reviews with the result.
+func (g *gateway) reviews(outcome string) float64 {
 	g.t.Helper()
-	return g.metric(`chancery_admission_reviews_total{verdict="` + verdict + `"}`)
+	return g.metric(`chancery_admission_reviews_total{verdict="` + outcome + `"}`)
 }
 
 func TestDryRunReportsEffects(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	g, author := guarded(t, c, client, ns, port)
 	client.Apply(fmt.Sprintf(oneMapping, ns, "served"))
-	g.answers("/served/", 503, "")
+	g.awaitResponse("/served/", 503, "")
 	g.quiet()
 	compiles := g.metric("chancery_compiles_total")
 	for _, x := range []struct {
@@ -57,13 +57,13 @@ func TestDryRunReportsEffects(t *testing.T) {
 			[]string{"Mapping/" + ns + "/all: shadows prefix /", "Mapping/" + ns + "/served", "would add 1, change 0 and remove 0 routes; no connection would be drained"}},
 	} {
 		t.Run(x.name, func(t *testing.T) {
-			said, err := author.try(x.o)
+			reported, err := author.try(x.o)
 			if err != nil {
 				t.Fatal(err)
 			}
 			for _, w := range x.want {
-				if !strings.Contains(said, w) {
-					t.Errorf("the warnings are %q, which do not speak of %q", said, w)
+				if !strings.Contains(reported, w) {
+					t.Errorf("the warnings are %q, which lack %q", reported, w)
 				}
 			}
 		})
@@ -74,8 +74,8 @@ func TestDryRunReportsEffects(t *testing.T) {
 		if err := author.Of(o).Delete(t.Context(), "l", metav1.DeleteOptions{DryRun: []string{"All"}}); err != nil {
 			t.Fatal(err)
 		}
-		if said := author.warned.take(); !strings.Contains(said, "because the listener is removed") {
-			t.Errorf("the warnings are %q", said)
+		if reported := author.warned.take(); !strings.Contains(reported, "because the listener is removed") {
+			t.Errorf("the warnings are %q", reported)
 		}
 	})
 	t.Run("nothing is stored or published", func(t *testing.T) {
@@ -86,15 +86,15 @@ func TestDryRunReportsEffects(t *testing.T) {
 		if n := g.metric("chancery_compiles_total") - compiles; n != 0 {
 			t.Errorf("%v compiles were published", n)
 		}
-		g.answers("/served/", 503, "")
+		g.awaitResponse("/served/", 503, "")
 	})
 	t.Run("finalizers and statuses are not reviewed", func(t *testing.T) {
 		o := author.object("v3alpha1", "Mapping", "served", "")
-		kubetest.Eventually(t, patience, "its status is written", func(context.Context) bool { return state(t, client, "Mapping", ns, "served") != "" })
+		kubetest.Eventually(t, waitTimeout, "its status is written", func(context.Context) bool { return state(t, client, "Mapping", ns, "served") != "" })
 		looked, trials := g.reviews("allowed")+g.reviews("refused"), g.metric("chancery_admission_compiles_total")
-		// The API server asks once more for a write that meets another one, such as the program's own of a status.
+		// The API server repeats the review if a write conflicts with another, such as Chancery's status update.
 		attempt := 0
-		kubetest.Eventually(t, patience, "two writes, each asked about at both doors, pass at once", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "two writes, each reviewed by both webhooks, pass at once", func(context.Context) bool {
 			passed := g.reviews("passed")
 			attempt++
 			for _, patch := range []string{`{"metadata": {"finalizers": ["example.com/a%d"]}}`, `{"metadata": {"finalizers": null}, "status": {"reason": "%d"}}`} {
@@ -109,12 +109,12 @@ func TestDryRunReportsEffects(t *testing.T) {
 			return g.reviews("passed")-passed == 4
 		})
 		if n, m := g.reviews("allowed")+g.reviews("refused")-looked, g.metric("chancery_admission_compiles_total")-trials; n != 0 || m != 0 {
-			t.Errorf("%v objects were looked at, with %v compiles", n, m)
+			t.Errorf("%v objects were reviewed, with %v compiles", n, m)
 		}
 	})
 }
 
-// guardrails are policies of which one changes and one refuses.
+// guardrails are one policy that mutates objects and one that denies them.
 const guardrails = `# METADATA
 # custom:
 #   match: {kinds: [Mapping]}
@@ -180,17 +180,17 @@ func TestPoliciesChangeObjectsInWebhook(t *testing.T) {
 	_, err = author.TryApply(author.object("v3alpha1", "Mapping", "bypass", `hostname: "*", prefix: /b/, service: "http://127.0.0.1:1", bypass_auth: true`))
 	for _, want := range []string{"Mapping/" + ns + "/bypass spec.bypass_auth: bypass_auth is not for you", "doors.rego:"} {
 		if err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("a policy's refusal is %v, which lacks %q", err, want)
+			t.Errorf("a policy's rejection is %v, which lacks %q", err, want)
 		}
 	}
-	if said, err := author.try(author.object("v3alpha1", "Mapping", "warned", `hostname: "*", prefix: /w/, service: "http://127.0.0.1:1", rewrite: /surprise/`)); err != nil || strings.Count(said, "a rewrite surprises") != 1 {
-		t.Errorf("a policy's warning is %q, %v", said, err)
+	if reported, err := author.try(author.object("v3alpha1", "Mapping", "warned", `hostname: "*", prefix: /w/, service: "http://127.0.0.1:1", rewrite: /surprise/`)); err != nil || strings.Count(reported, "a rewrite surprises") != 1 {
+		t.Errorf("a policy's warning is %q, %v", reported, err)
 	}
 }
 
-// checked returns the codes that `chancery check` gives to the object of the name, beside what is there, and whether one of
-// them is a reason to turn the object away.
-func checked(t *testing.T, name string, paths ...string) (codes []string, refused bool) {
+// checked returns the codes that `chancery check` reports for the named object, together with the existing objects. It also
+// reports whether the webhook must reject the object for one of them.
+func checked(t *testing.T, name string, paths ...string) (codes []string, rejected bool) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	command.Run(t.Context(), append([]string{"chancery", "check", "--envoy", "none", "--format", "json"}, paths...), strings.NewReader(""), &out, &errs)
@@ -206,14 +206,15 @@ func checked(t *testing.T, name string, paths ...string) (codes []string, refuse
 	for _, d := range doc.Diagnostics {
 		if d.Severity != "info" && d.Object.Kind+"/"+d.Object.Name == name {
 			codes = append(codes, d.Code)
-			refused = refused || d.Severity == "error" && !healed[d.Code]
+			rejected = rejected || d.Severity == "error" && !fixableByOthers[d.Code]
 		}
 	}
-	return codes, refused
+	return codes, rejected
 }
 
-// healed are errors that the arrival of another object mends: they are warned of, since objects arrive in any order.
-var healed = map[string]bool{"CH-CLUSTER-002": true, "CH-CLUSTER-003": true, "CH-TLS-001": true, "CH-TLS-003": true, "CH-AUTH-001": true}
+// fixableByOthers are the errors that creating another object can fix. The webhook only warns about them, because objects arrive in any
+// order.
+var fixableByOthers = map[string]bool{"CH-CLUSTER-002": true, "CH-CLUSTER-003": true, "CH-TLS-001": true, "CH-TLS-003": true, "CH-AUTH-001": true}
 
 var ownCode = regexp.MustCompile(`\[(CH-[A-Z]+-[0-9]+)\]`)
 
@@ -232,7 +233,7 @@ func TestWebhookRejectsBrokenObjects(t *testing.T) {
 	if err != nil || len(inputs) < 20 {
 		t.Fatalf("%d inputs, %v", len(inputs), err)
 	}
-	refusals := 0
+	rejections := 0
 	for _, in := range inputs {
 		t.Run(filepath.Base(in), func(t *testing.T) {
 			text, err := os.ReadFile(in)
@@ -241,7 +242,7 @@ func TestWebhookRejectsBrokenObjects(t *testing.T) {
 			}
 			text = bytes.ReplaceAll(text, []byte("namespace: app"), []byte("namespace: "+ns))
 			o := kubetest.Objects(t, text)[0]
-			codes, refused := checked(t, o.GetKind()+"/bad", frame, write(t, text))
+			codes, rejected := checked(t, o.GetKind()+"/bad", frame, write(t, text))
 			for _, o := range kubetest.Objects(t, text)[1:] {
 				author.warned.take()
 				if o.GetKind() == "Secret" {
@@ -249,22 +250,22 @@ func TestWebhookRejectsBrokenObjects(t *testing.T) {
 					t.Cleanup(func() { client.Delete(string(must(t, o))) })
 				}
 			}
-			var said string
-			// What stands beside it is not asked about, so that nobody knows when it has been seen.
-			kubetest.Eventually(t, patience, "what stands beside it is seen", func(context.Context) bool {
+			var reported string
+			// The other objects are stored without a review, so the test cannot know when Chancery has seen them.
+			kubetest.Eventually(t, waitTimeout, "the webhook has the other objects", func(context.Context) bool {
 				_, err = author.Of(o).Create(t.Context(), o, metav1.CreateOptions{DryRun: []string{"All"}})
-				said = author.warned.take()
-				return len(kubetest.Objects(t, text)) == 1 || !strings.Contains(said, "CH-TLS-001")
+				reported = author.warned.take()
+				return len(kubetest.Objects(t, text)) == 1 || !strings.Contains(reported, "CH-TLS-001")
 			})
-			if refused != (err != nil) {
-				t.Fatalf("check says %v, refused %t; the API server says %v", codes, refused, err)
+			if rejected != (err != nil) {
+				t.Fatalf("check reports %v, rejected %t; the API server reports %v", codes, rejected, err)
 			}
-			where := said
-			if refused {
-				refusals++
+			where := reported
+			if rejected {
+				rejections++
 				where = err.Error()
 				if !strings.Contains(where, o.GetKind()+"/"+ns+"/bad") {
-					t.Errorf("the refusal names no object: %s", where)
+					t.Errorf("the rejection names no object: %s", where)
 				}
 			}
 			found := map[string]bool{}
@@ -273,23 +274,23 @@ func TestWebhookRejectsBrokenObjects(t *testing.T) {
 			}
 			for _, code := range codes {
 				if !found[code] {
-					t.Errorf("check says %v; the API server says %q", codes, where)
+					t.Errorf("check reports %v; the API server reports %q", codes, where)
 				}
 			}
 			if len(codes) == 0 {
-				t.Error("check has nothing against it")
+				t.Error("check reports no problem")
 			}
 			t.Log(where)
 		})
 	}
-	t.Logf("%d of %d refused", refusals, len(inputs))
+	t.Logf("%d of %d rejected", rejections, len(inputs))
 	good := 0
 	for _, o := range kubetest.Objects(t, []byte(accepted)) {
 		o.SetNamespace(ns)
-		codes, refused := checked(t, o.GetKind()+"/"+o.GetName(), frame, write(t, must(t, o)))
+		codes, rejected := checked(t, o.GetKind()+"/"+o.GetName(), frame, write(t, must(t, o)))
 		_, err := author.Of(o).Create(t.Context(), o, metav1.CreateOptions{DryRun: []string{"All"}})
-		if refused != (err != nil) {
-			t.Errorf("%s %s: check says %v, the API server says %v", o.GetAPIVersion(), o.GetKind(), codes, err)
+		if rejected != (err != nil) {
+			t.Errorf("%s %s: check reports %v, the API server reports %v", o.GetAPIVersion(), o.GetKind(), codes, err)
 		}
 		if err == nil {
 			good++
@@ -323,7 +324,7 @@ func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
 	_, author := guarded(t, c, client, ns, port)
 	address := regexp.MustCompile(`127\.0\.0\.1:\d+`).FindString(author.hook)
 	issuer := func() string {
-		conn, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", address, &tls.Config{InsecureSkipVerify: true})
+		conn, err := tls.DialWithDialer(&net.Dialer{Timeout: waitTimeout}, "tcp", address, &tls.Config{InsecureSkipVerify: true})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -336,7 +337,6 @@ func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
 	var working sync.WaitGroup
 	for w := range 4 {
 		working.Go(func() {
-			// A client of its own connects anew now and then, so that the API server does, too.
 			for i := 0; ctx.Err() == nil; i++ {
 				o := author.object("v3alpha1", "Mapping", fmt.Sprintf("load%d", w), fmt.Sprintf(`hostname: "*", prefix: /load%d/%d/, service: "http://127.0.0.1:1"`, w, i))
 				if _, err := author.TryApply(o); err != nil {
@@ -351,12 +351,12 @@ func TestCertificatesAreRenewedUnderLoad(t *testing.T) {
 	}
 	before := issuer()
 	testenv.AwaitMore(t, 50, "applies before the renewal", applied.Load)
-	// Deleting the Secret is how one asks for a new authority.
+	// Deleting the Secret requests a new CA.
 	secrets := client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(ns)
 	if err := secrets.Delete(t.Context(), webhook.Secret, metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	took := kubetest.Eventually(t, patience, "a certificate of another authority is shown", func(context.Context) bool {
+	took := kubetest.Eventually(t, waitTimeout, "a certificate of another CA is shown", func(context.Context) bool {
 		return issuer() != before
 	})
 	testenv.AwaitMore(t, 100, "applies after the renewal", applied.Load)

@@ -32,7 +32,7 @@ func TestApiextManifestIsFresh(t *testing.T) {
 	}
 }
 
-// The manifest is applied over Emissary's own, so that what cannot be changed there has to be the same.
+// The manifest is applied over Emissary's, so the immutable fields must be equal.
 func TestApiextManifestKeepsEmissarysNames(t *testing.T) {
 	manifest, err := os.ReadFile("apiext.yaml")
 	if err != nil {

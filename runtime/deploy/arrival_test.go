@@ -57,12 +57,12 @@ func TestRouteArrivesFirst(t *testing.T) {
 	public := map[string]string{"public": "yes"}
 	site := mapping("site", "/", public)
 	store(site, "")
-	g.answers("/admin/", 200, "backend")
+	g.awaitResponse("/admin/", 200, "backend")
 
 	store(mapping("admin", "/admin/", nil), "not served until a RoutePolicy")
-	g.answers("/admin/", 503, "")
+	g.awaitResponse("/admin/", 503, "")
 	client.Apply(own("RoutePolicy", `targetRefs: [{group: getambassador.io, kind: Mapping, name: admin}], basicAuth: {secretRef: {name: users}}`))
-	g.answers("/admin/", 401, "")
+	g.awaitResponse("/admin/", 401, "")
 
 	_, err = author.Of(site).Patch(t.Context(), "site", types.MergePatchType, []byte(`{"metadata": {"labels": null}}`), metav1.PatchOptions{})
 	if err == nil || !strings.Contains(err.Error(), "would stop a served route") {
@@ -88,7 +88,7 @@ func TestRouteArrivesFirst(t *testing.T) {
 		t.Helper()
 		client.Apply(translator(source))
 		o := kubetest.Objects(t, []byte(translator(source)))[0]
-		kubetest.Eventually(t, patience, "Programmed has the reason "+reason, func(ctx context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "Programmed has the reason "+reason, func(ctx context.Context) bool {
 			got, err := client.Of(o).Get(ctx, "x", metav1.GetOptions{})
 			if err != nil {
 				return false
@@ -104,15 +104,15 @@ func TestRouteArrivesFirst(t *testing.T) {
 	}
 	programmed(fmt.Sprintf("file: %q", file+".absent"), "Invalid")
 	fresh := mapping("fresh", "/fresh/", public)
-	kubetest.Eventually(t, patience, "the webhook has the Translator", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the webhook has the Translator", func(context.Context) bool {
 		warnings, _ := author.try(fresh)
 		return strings.Contains(warnings, "CH-EXTEND-008")
 	})
 	store(fresh, "not served until the Wasm module is live")
-	g.answers("/fresh/", 503, "")
-	g.answers("/", 200, "backend")
+	g.awaitResponse("/fresh/", 503, "")
+	g.awaitResponse("/", 200, "backend")
 	programmed(fmt.Sprintf("file: %q", file), "Programmed")
-	g.answers("/fresh/", 200, "backend")
+	g.awaitResponse("/fresh/", 200, "backend")
 
 	// The earlier version stays live while the source of the next one does not respond.
 	programmed(fmt.Sprintf("http: %q", registry.URL), "Pending")

@@ -29,9 +29,9 @@ func TestAttachedKindsInCluster(t *testing.T) {
 	apply("access.example.com/v1", "AccessFilter", "targetRefs: [{kind: Mapping, name: x}], allow: [{name: x}]")
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace")
 	g.ready()
-	g.answers("/x", 503, "")
+	g.awaitResponse("/x", 503, "")
 	apply("access.example.com/v1", "AddressList", "ranges: [192.0.2.0/24]")
-	g.answers("/x", 403, "RBAC: access denied")
+	g.awaitResponse("/x", 403, "RBAC: access denied")
 	g.restart()
 	if status, _ := g.get("/x"); status != 403 {
 		t.Errorf("after a restart: status %d, want 403", status)

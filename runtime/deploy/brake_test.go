@@ -45,8 +45,8 @@ func TestReplicasHoldRevisions(t *testing.T) {
  spec: {hostname: "*", prefix: /m/, service: %q}}`, ns, confirmed, p.web.URL))
 	}
 	mapping("")
-	p.answers("/m/", 200, "")
-	p.answers("/version/", 200, "1.0.0")
+	p.awaitResponse("/m/", 200, "")
+	p.awaitResponse("/version/", 200, "1.0.0")
 	p.awaitStored("policies", "contents")
 	p.awaitStored("modules", "/version/")
 
@@ -70,12 +70,12 @@ func TestReplicasHoldRevisions(t *testing.T) {
 			return len(ids) == 2
 		})
 	}
-	p.answers("/m/", 200, "")
-	p.answers("/version/", 200, "1.0.0")
+	p.awaitResponse("/m/", 200, "")
+	p.awaitResponse("/version/", 200, "1.0.0")
 
 	mapping(strings.Join(ids, ","))
-	p.answers("/m/", 404, "")
-	p.answers("/version/", 404, "")
+	p.awaitResponse("/m/", 404, "")
+	p.awaitResponse("/version/", 404, "")
 }
 
 // The webhook and the gateway name a Translator's change alike, and a new pod does not take its module for a first installation.
@@ -90,7 +90,7 @@ func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
 	web := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
 	defer web.Close()
 	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: %s}, spec: {hostname: "*", prefix: /m/, service: %q}}`, ns, web.URL))
-	g.answers("/m/", 200, "")
+	g.awaitResponse("/m/", 200, "")
 
 	const kind = "xds/envoy.config.route.v3.RouteConfiguration"
 	module := filepath.Join(t.TempDir(), "close.wasm")
@@ -120,7 +120,7 @@ func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
 	})
 	client.Apply(translator(""))
 	(&replicaPair{t: t, ns: ns}).awaitStored("modules", "_held", ns+"/close")
-	g.answers("/m/", 200, "")
+	g.awaitResponse("/m/", 200, "")
 
 	g.stop()
 	if err := os.RemoveAll(g.state); err != nil {
@@ -130,5 +130,5 @@ func TestTranslatorIsHeldUntilConfirmed(t *testing.T) {
 	unready := regexp.MustCompile(`not ready: a required Wasm module.*would stop 1 of 1 served routes.*` + id)
 	testenv.Eventually(t, "the new pod holds the module", func() bool { return unready.MatchString(g.log.String()) })
 	client.Apply(translator(id))
-	g.answers("/m/", 410, "")
+	g.awaitResponse("/m/", 410, "")
 }

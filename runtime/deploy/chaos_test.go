@@ -84,7 +84,7 @@ func (p *chaosPod) sendTraffic() (stop func()) {
 	var failures []func() int64
 	for path, port := range map[string]int{"/mapping/": p.port, "/ingress/": p.port, "/route/": p.gatewayPort} {
 		g := &gateway{t: p.t, host: p.host, port: port}
-		g.answers(path, 200, "web")
+		g.awaitResponse(path, 200, "web")
 		failures = append(failures, g.traffic(path))
 	}
 	stop = sync.OnceFunc(func() {
@@ -107,7 +107,7 @@ func (p *chaosPod) await(what string, resources []string, n int, count func() ma
 			p.t.Logf("%s: missing for %v", what, missing)
 		}
 	}()
-	kubetest.Eventually(p.t, patience, what, func(context.Context) bool {
+	kubetest.Eventually(p.t, waitTimeout, what, func(context.Context) bool {
 		counts := count()
 		missing = slices.DeleteFunc(slices.Clone(resources), func(r string) bool { return counts[r] >= n })
 		return len(missing) == 0
@@ -130,13 +130,13 @@ func (p *chaosPod) startDespite(fault kubetest.Fault, meanwhile func()) {
 	p.t.Helper()
 	p.proxy.Inject(fault)
 	p.start()
-	kubetest.Eventually(p.t, patience, "the new process reports the errors", func(context.Context) bool {
+	kubetest.Eventually(p.t, waitTimeout, "the new process reports the errors", func(context.Context) bool {
 		_, text := (&gateway{host: "127.0.0.1", port: p.health}).get("/metrics?envoy=false")
 		return regexp.MustCompile(`(?m)^chancery_api_server_stale_seconds [1-9]`).MatchString(text)
 	})
 	meanwhile()
 	p.proxy.Inject(nil)
-	kubetest.Eventually(p.t, patience, "the first compile", func(context.Context) bool {
+	kubetest.Eventually(p.t, waitTimeout, "the first compile", func(context.Context) bool {
 		time.Sleep(50 * time.Millisecond)
 		return p.metric("chancery_compiles_total") > 0
 	})
@@ -159,8 +159,8 @@ func watchedResources(gatewayAPI []string) []string {
 	return all
 }
 
-// allDefinitions returns the CRDs of Emissary's kinds and of Chancery's own.
-func allDefinitions(t *testing.T) string {
+// allCRDs returns the CRDs of Emissary's kinds and of Chancery's own.
+func allCRDs(t *testing.T) string {
 	t.Helper()
 	own, err := deploy.OwnDefinitions()
 	if err != nil {
@@ -186,7 +186,7 @@ func TestChaosChangesNothing(t *testing.T) {
 	c := kubetest.Dedicated(t, "--feature-gates=WatchList=true")
 	client := kubetest.NewClient(t, c.Config())
 	gatewayAPI := []string{"gatewayclasses", "gateways", "httproutes", "referencegrants"}
-	client.Apply(allDefinitions(t) + "\n" + kubetest.GatewayAPI(t, gatewayAPI...))
+	client.Apply(allCRDs(t) + "\n" + kubetest.GatewayAPI(t, gatewayAPI...))
 	client.Apply("{apiVersion: v1, kind: Namespace, metadata: {name: edge}}")
 	for _, o := range rendered(t, "edge", "edge", "{fullnameOverride: edge}") {
 		if strings.Contains(o.GetKind(), "Role") {
@@ -258,7 +258,7 @@ func TestChaosChangesNothing(t *testing.T) {
 	injectEachError()
 
 	var first int
-	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool {
 		pid := leader(t, client, "edge")
 		first = slices.IndexFunc(pods, func(p *chaosPod) bool { return p.process.Process.Pid == pid })
 		return first >= 0
@@ -278,7 +278,7 @@ func TestChaosChangesNothing(t *testing.T) {
 		}
 	})
 	stopTraffic[first] = replaced.sendTraffic()
-	kubetest.Eventually(t, patience, "another leader", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "another leader", func(context.Context) bool {
 		pid := leader(t, client, "edge")
 		return pid == restarted.process.Process.Pid || pid == replaced.process.Process.Pid
 	})
@@ -292,7 +292,7 @@ func TestChaosChangesNothing(t *testing.T) {
 	})
 	restartServer("--feature-gates=WatchList=true")
 	for i, p := range pods {
-		kubetest.Eventually(t, patience, "no error remains", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "no error remains", func(context.Context) bool {
 			time.Sleep(50 * time.Millisecond)
 			return p.metric("chancery_api_server_stale_seconds")+p.metric(`chancery_diagnostics{severity="error"}`) == 0
 		})

@@ -38,7 +38,7 @@ func helm(t testing.TB, args ...string) (string, error) {
 	return out.String(), nil
 }
 
-// rendered returns what the chart makes of values.
+// rendered returns the objects that the chart renders for the values.
 func rendered(t testing.TB, release, namespace, values string) []*unstructured.Unstructured {
 	t.Helper()
 	out, err := helm(t, "template", release, "chart", "--namespace", namespace, "--values", valuesFile(t, values))
@@ -67,7 +67,7 @@ func find(t testing.TB, all []*unstructured.Unstructured, kind, name string) *un
 	return all[i]
 }
 
-// valueSets are those of Emissary's own chart's trials, and each other value that it knows.
+// valueSets has the values from the tests of Emissary's chart, and every other value that the chart supports.
 var valueSets = map[string]string{
 	"none":    ``,
 	"scaling": `{deploymentStrategy: {type: Recreate}, service: {type: NodePort}, autoscaling: {enabled: true}, createDefaultListeners: true, podDisruptionBudget: {maxUnavailable: 1}}`,
@@ -240,26 +240,26 @@ func TestChartAndManifestAgree(t *testing.T) {
 	for _, field := range []string{"securityContext", "livenessProbe", "readinessProbe", "startupProbe", "volumeMounts"} {
 		w, g := asJSON(t, want[field]), asJSON(t, got[field])
 		if w != g {
-			t.Errorf("%s: the manifest says\n%s\nthe chart\n%s", field, w, g)
+			t.Errorf("%s: the manifest has\n%s\nthe chart\n%s", field, w, g)
 		}
 	}
-	// Our own definitions are the same, and stay when the release goes.
+	// Chancery's CRDs are equal in both, and are kept when the release is uninstalled.
 	for _, o := range plain {
 		if o.GetKind() != "CustomResourceDefinition" {
 			continue
 		}
 		has := find(t, chart, o.GetKind(), o.GetName())
 		if has.GetAnnotations()["helm.sh/resource-policy"] != "keep" {
-			t.Errorf("%s goes with the release", o.GetName())
+			t.Errorf("%s would be deleted with the release", o.GetName())
 		}
 		if has.SetAnnotations(nil); asJSON(t, o.Object) != asJSON(t, has.Object) {
 			t.Errorf("%s differs", o.GetName())
 		}
 	}
 	if without := rendered(t, "chancery", "chancery", "{ownDefinitions: {create: false}}"); slices.ContainsFunc(without, func(o *unstructured.Unstructured) bool { return o.GetKind() == "CustomResourceDefinition" }) {
-		t.Error("there are definitions that nobody wants")
+		t.Error("the chart renders CRDs although they are disabled")
 	}
-	// With conversion in the gateway's process, what beside.yaml says comes in.
+	// With conversion in the gateway's process, the chart also includes the content of beside.yaml.
 	text, err := deploy.Beside()
 	if err != nil {
 		t.Fatal(err)
@@ -272,9 +272,9 @@ func TestChartAndManifestAgree(t *testing.T) {
 	ports, _, _ := unstructured.NestedSlice(find(t, converting, "Service", "chancery-apiext").Object, "spec", "ports")
 	if c := asJSON(t, container(t, converting)); len(ports) != 1 || ports[0].(map[string]any)["targetPort"] != "apiext" ||
 		!strings.Contains(c, `{"containerPort":9444,"name":"apiext"}`) || !strings.Contains(c, `{"name":"CHANCERY_APIEXT_ADDRESS","value":"0.0.0.0:9444"},{"name":"CHANCERY_APIEXT_SERVICE","value":"chancery-apiext"}`) {
-		t.Errorf("conversion: the Service leads to %v of %s", ports, c)
+		t.Errorf("conversion: the Service routes to %v of %s", ports, c)
 	}
-	// With a single namespace the cluster's role reads nothing that has a namespace, and both roles no more than before.
+	// In single-namespace mode, the ClusterRole reads no namespaced kind, and both roles together allow no more than before.
 	single := rendered(t, "chancery", "chancery", "{scope: {singleNamespace: true}}")
 	both := allowed(t, find(t, plain, "ClusterRole", "chancery"), find(t, plain, "Role", "chancery"))
 	for _, right := range allowed(t, find(t, single, "ClusterRole", "chancery"), find(t, single, "Role", "chancery")) {
@@ -333,11 +333,11 @@ func TestChartRunsUnderItsOwnRole(t *testing.T) {
 	client.Allows(config.Impersonate.UserName, "chart-role", "watch", "getambassador.io", "mappings")
 	g := entrypoint(t, config, port, "--namespace", "chart-role", "--single-namespace")
 	g.ready()
-	g.answers("/m/", 200, "one /m/")
-	kubetest.Eventually(t, patience, "the status is written", func(context.Context) bool { return state(t, client, "Mapping", "chart-role", "m") == "Running" })
+	g.awaitResponse("/m/", 200, "one /m/")
+	kubetest.Eventually(t, waitTimeout, "the status is written", func(context.Context) bool { return state(t, client, "Mapping", "chart-role", "m") == "Running" })
 	for _, word := range []string{"CH-KUBE", "forbidden", "cannot be written", "cannot write an Event"} {
 		if log := g.log.String(); strings.Contains(log, word) {
-			t.Errorf("the log speaks of %q:\n%s", word, log)
+			t.Errorf("the log contains %q:\n%s", word, log)
 		}
 	}
 }
@@ -362,8 +362,8 @@ func TestChartRulesAreFresh(t *testing.T) {
 	}
 }
 
-// TestChartKeepsCRDs: a release brings the definitions of our own kinds, an upgrade keeps them, and neither its end nor
-// another release takes them away with their objects.
+// TestChartKeepsCRDs checks that a release installs Chancery's CRDs. They and their objects must survive an upgrade, an
+// uninstall and another release.
 func TestChartKeepsCRDs(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)

@@ -76,7 +76,7 @@ func TestClusterFlag(t *testing.T) {
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace")
 	g.ready()
 	var live, checked report.Document
-	kubetest.Eventually(t, patience, "the control plane's diagnostics", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the control plane's diagnostics", func(context.Context) bool {
 		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/diag/?json=true", g.health))
 		if err != nil {
 			return false
@@ -90,7 +90,7 @@ func TestClusterFlag(t *testing.T) {
 	if diff := cmp.Diff(live.Diagnostics, checked.Diagnostics); diff != "" {
 		t.Errorf("diagnostics differ (-control plane +check):\n%s", diff)
 	}
-	g.answers("/endless/", 404, "")
+	g.awaitResponse("/endless/", 404, "")
 	g.stop()
 	run("", "explain --cluster --envoy none -- GET http://a.test/endless/", 1, "404")
 

@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// What `kubectl get` prints: the API server is asked for a table, as kubectl does.
+// The test requests a table from the API server, as `kubectl get` does.
 func TestColumns(t *testing.T) {
 	c := kubetest.Shared(t)
 	client := ownKinds(t)
@@ -42,7 +42,7 @@ func TestColumns(t *testing.T) {
 	if err := client.PatchStatus(programmed); err != nil {
 		t.Fatal(err)
 	}
-	ask, err := rest.HTTPClientFor(c.Config())
+	httpClient, err := rest.HTTPClientFor(c.Config())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -61,7 +61,7 @@ func TestColumns(t *testing.T) {
 			t.Fatal(err)
 		}
 		q.Header.Set("Accept", "application/json;as=Table;v=v1;g=meta.k8s.io")
-		answer, err := ask.Do(q)
+		answer, err := httpClient.Do(q)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -90,7 +90,7 @@ func TestColumns(t *testing.T) {
 	}
 }
 
-// TestEveryKindHasColumns: `kubectl get` tells of every kind when it was made, and what became of it.
+// TestEveryKindHasColumns checks that `kubectl get` shows the age and state of every kind.
 func TestEveryKindHasColumns(t *testing.T) {
 	manifest, err := deploy.Install("v0")
 	if err != nil {

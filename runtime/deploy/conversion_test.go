@@ -21,8 +21,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// Whatever Emissary's definitions take is the same after it was stored, in the version that it was written in, and is in
-// the others what conversion says: the API server drops nothing on the way.
+// Every object that Emissary's CRDs accept is read back unchanged in its own version, and equals the result of conversion in the
+// other versions. The API server prunes nothing.
 func TestValidEmissaryObjectsConvertLosslessly(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)
@@ -46,14 +46,14 @@ func TestValidEmissaryObjectsConvertLosslessly(t *testing.T) {
 	}()
 	client := kubetest.NewClient(t, c.Config())
 	client.Apply(byURL(t, fmt.Sprintf("https://%s%s", l.Addr(), apiext.Path)))
-	// Nothing is converted before something is there, so the first object shows whether the definitions have been brought up to date.
-	kubetest.Eventually(t, patience, "the definitions lead to the webhook", func(context.Context) bool { return s.Ready() == nil })
+	// Conversion needs an object, so the first object shows whether the CRDs have been updated.
+	kubetest.Eventually(t, waitTimeout, "the CRDs route to the webhook", func(context.Context) bool { return s.Ready() == nil })
 	served := map[string]bool{}
 	made := 0
-	for kind, byVersion := range facts(t) {
+	for kind, byVersion := range emissarySchemas(t) {
 		for version, spec := range byVersion {
 			for turn := range 10 {
-				m := &maker{random: rand.New(rand.NewPCG(5, uint64(turn))), turn: turn, share: []int{0, 100, 50, 30}[turn%4]}
+				m := &valueGenerator{random: rand.New(rand.NewPCG(5, uint64(turn))), turn: turn, share: []int{0, 100, 50, 30}[turn%4]}
 				o := &unstructured.Unstructured{Object: map[string]any{"apiVersion": "getambassador.io/" + version, "kind": kind,
 					"metadata": map[string]any{"name": fmt.Sprintf("x-%s-%d", version, turn), "namespace": "default"}, "spec": m.value(spec)}}
 				if version == "v2" && turn > 1 {
@@ -68,7 +68,7 @@ func TestValidEmissaryObjectsConvertLosslessly(t *testing.T) {
 				}
 				_, err = client.Of(o).Create(t.Context(), o.DeepCopy(), metav1.CreateOptions{})
 				if !served[kind] { // the API server may not have noticed yet that a kind is converted
-					kubetest.Eventually(t, patience, kind+" is converted", func(context.Context) bool {
+					kubetest.Eventually(t, waitTimeout, kind+" is converted", func(context.Context) bool {
 						if err != nil {
 							_, err = client.Of(o).Create(t.Context(), o.DeepCopy(), metav1.CreateOptions{})
 						}
@@ -96,7 +96,7 @@ func TestValidEmissaryObjectsConvertLosslessly(t *testing.T) {
 						continue
 					}
 					if diff := cmp.Diff(want.Object["spec"], got.Object["spec"]); diff != "" {
-						t.Errorf("%s %s in %s is not what it should be:\n%s", version, kind, other, diff)
+						t.Errorf("%s %s in %s differs from the expected object:\n%s", version, kind, other, diff)
 					}
 				}
 			}
@@ -118,7 +118,7 @@ func converted(t *testing.T, client *kubetest.Client, o *unstructured.Unstructur
 	return true
 }
 
-// byURL returns the definitions with a URL as what converts between their versions.
+// byURL returns the CRDs with a URL as their conversion webhook.
 func byURL(t *testing.T, url string) string {
 	t.Helper()
 	stream, _, err := deploy.ConvertedCRDs("apiext", "default")

@@ -18,7 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// field is what Emissary's definitions say of a value.
+// field is the schema of a value in Emissary's CRDs.
 type field struct {
 	kind                string // string, integer, boolean, array, object; any, object+any
 	required            bool
@@ -26,13 +26,13 @@ type field struct {
 	least, most         *int64
 	minItems, oneMember bool
 	scheme              bool
-	flat                bool // members are texts, of which the definition says nothing
+	flat                bool // the members are strings, and the CRD has no schema for them
 	members             map[string]*field
 	item, other         *field // of a list, and of an object whose members may have any name
 }
 
-// facts reads what Emissary's definitions say, by kind and version.
-func facts(t *testing.T) map[string]map[string]*field {
+// emissarySchemas reads the schemas of Emissary's CRDs, by kind and version.
+func emissarySchemas(t *testing.T) map[string]map[string]*field {
 	t.Helper()
 	text, err := os.ReadFile("testdata/emissary.txt")
 	if err != nil {
@@ -55,7 +55,7 @@ func facts(t *testing.T) map[string]map[string]*field {
 			case name == "enum":
 				f.enum = strings.Split(value, ",")
 			case name == "pattern":
-				f.scheme = true // the only one is that of the scheme of a service
+				f.scheme = true // the only pattern is the one for a service's scheme
 			case err != nil:
 				t.Fatalf("%q: %v", line, err)
 			case name == "minimum":
@@ -100,14 +100,14 @@ func facts(t *testing.T) map[string]map[string]*field {
 	return all
 }
 
-// maker makes values of a field. Turn picks among the values that it may have, share is the chance in percent that what
-// may be absent is there.
-type maker struct {
+// valueGenerator generates values of a field. turn selects among the allowed values, and share is the chance in percent that an optional
+// field is set.
+type valueGenerator struct {
 	random      *rand.Rand
 	turn, share int
 }
 
-func (m *maker) value(f *field) any {
+func (m *valueGenerator) value(f *field) any {
 	switch f.kind {
 	case "string":
 		switch {
@@ -174,9 +174,9 @@ func (m *maker) value(f *field) any {
 	return o
 }
 
-// loose are the fields of v2 and v1 of which a structural schema can say nothing, and what they may hold.
+// loose lists the fields of v2 and v1 that a structural schema cannot describe, with their possible values.
 var loose = []struct {
-	kinds  []string // none for all
+	kinds  []string // empty for all kinds
 	path   []string
 	values []any
 }{
@@ -194,13 +194,13 @@ var loose = []struct {
 	{[]string{"Mapping"}, []string{"add_request_headers"}, []any{map[string]any{"a": "b", "c": map[string]any{"value": "d", "append": false}}}},
 }
 
-// Whatever Emissary's definitions take, ours take, and keep every word of it.
+// Chancery's CRDs accept every object that Emissary's CRDs accept, and prune nothing.
 func TestCRDsAreASupersetOfEmissaryCRDs(t *testing.T) {
 	c := kubetest.Shared(t)
 	client := kubetest.NewClient(t, c.Config())
 	client.Apply(string(deploy.CRDs))
 	made := 0
-	for kind, byVersion := range facts(t) {
+	for kind, byVersion := range emissarySchemas(t) {
 		for version, spec := range byVersion {
 			versions := []string{version}
 			if version == "v2" && kind != "Host" {
@@ -209,7 +209,7 @@ func TestCRDsAreASupersetOfEmissaryCRDs(t *testing.T) {
 			for _, v := range versions {
 				random := rand.New(rand.NewPCG(3, 9))
 				for turn := range 16 {
-					m := &maker{random: random, turn: turn, share: []int{0, 100, 30}[min(turn, 2)]}
+					m := &valueGenerator{random: random, turn: turn, share: []int{0, 100, 30}[min(turn, 2)]}
 					if turn >= 3 && turn < 9 {
 						m.share = 100
 					}
@@ -229,7 +229,7 @@ func TestCRDsAreASupersetOfEmissaryCRDs(t *testing.T) {
 					}
 					made++
 					if diff := cmp.Diff(want.Object["spec"], got.Object["spec"]); diff != "" {
-						t.Errorf("%s %s is not what it was:\n%s", v, kind, diff)
+						t.Errorf("%s %s has changed:\n%s", v, kind, diff)
 					}
 				}
 			}

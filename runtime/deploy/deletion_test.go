@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// installedRules returns the rules by which the install manifest has the API server ask before it stores or deletes.
+// installedRules returns the admission webhook rules of the install manifest, for writes and deletions.
 func installedRules(t *testing.T) []any {
 	t.Helper()
 	manifest, err := deploy.Install(command.Version)
@@ -28,8 +28,8 @@ func installedRules(t *testing.T) []any {
 	return hooks[0].(map[string]any)["rules"].([]any)
 }
 
-// TestDeletionsReportEffects: as installed, whoever deletes a Listener or a Host reads what goes with it, with a dry run before it
-// does. Deletions of RoutePolicies and Mappings are reviewed too.
+// TestDeletionsReportEffects checks that, with the installed rules, deleting a Listener or Host returns warnings about the
+// effects, also in a dry run. Deletions of RoutePolicies and Mappings are reviewed too.
 func TestDeletionsReportEffects(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	definitions, err := deploy.OwnDefinitions()
@@ -55,7 +55,7 @@ func TestDeletionsReportEffects(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	g.answers("/a/", 404, "")
+	g.awaitResponse("/a/", 404, "")
 	for _, x := range []struct {
 		kind, name, want string
 	}{
@@ -63,25 +63,25 @@ func TestDeletionsReportEffects(t *testing.T) {
 		{"Host", "shop", "loses host shop.example.com to Host/" + ns + "/h"},
 	} {
 		o := author.object("v3alpha1", x.kind, x.name, "")
-		var said string
-		kubetest.Eventually(t, patience, "the API server asks about deletions of a "+x.kind, func(ctx context.Context) bool {
+		var reported string
+		kubetest.Eventually(t, waitTimeout, "the webhook reviews deletions of a "+x.kind, func(ctx context.Context) bool {
 			author.warned.take()
 			if err := author.Of(o).Delete(ctx, x.name, metav1.DeleteOptions{DryRun: []string{"All"}}); err != nil {
 				t.Fatal(err)
 			}
-			said = author.warned.take()
-			return strings.Contains(said, x.want)
+			reported = author.warned.take()
+			return strings.Contains(reported, x.want)
 		})
-		if !strings.Contains(said, fmt.Sprintf("%s/%s/%s: would add ", x.kind, ns, x.name)) {
-			t.Errorf("a dry run of the deletion of %s says %q", x.name, said)
+		if !strings.Contains(reported, fmt.Sprintf("%s/%s/%s: would add ", x.kind, ns, x.name)) {
+			t.Errorf("a dry run of the deletion of %s reports %q", x.name, reported)
 		}
 	}
 	reviews := g.reviews("allowed")
 	if err := author.Of(shop).Delete(t.Context(), "shop", metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	if said := author.warned.take(); !strings.Contains(said, "loses host shop.example.com") || g.reviews("allowed") != reviews+1 {
-		t.Errorf("the deletion of a Host says %q", said)
+	if reported := author.warned.take(); !strings.Contains(reported, "loses host shop.example.com") || g.reviews("allowed") != reviews+1 {
+		t.Errorf("the deletion of a Host reports %q", reported)
 	}
 	policy := kubetest.Objects(t, fmt.Appendf(nil, `{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: office, namespace: %s},
   spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: a}], ipAllow: [192.0.2.0/24]}}`, ns))[0]
@@ -95,7 +95,7 @@ func TestDeletionsReportEffects(t *testing.T) {
 		}
 		return strings.Contains(author.warned.take(), "RoutePolicy/"+ns+"/office: access weakened: ")
 	}
-	kubetest.Eventually(t, patience, "a dry run warns about the RoutePolicy", func(context.Context) bool { return deletePolicy("All") })
+	kubetest.Eventually(t, waitTimeout, "a dry run warns about the RoutePolicy", func(context.Context) bool { return deletePolicy("All") })
 	if !deletePolicy() {
 		t.Error("the deletion of a RoutePolicy has no warning")
 	}

@@ -40,16 +40,16 @@ func TestInstallRunsUnderItsOwnRole(t *testing.T) {
 	client.Allows(config.Impersonate.UserName, "chancery", "update", "coordination.k8s.io", "leases")
 	g := entrypoint(t, config, port, "--namespace", "chancery")
 	g.ready()
-	g.answers("/m/", 200, "one /m/")
-	kubetest.Eventually(t, patience, "the status is written", func(context.Context) bool { return state(t, client, "Mapping", "chancery", "m") == "Running" })
+	g.awaitResponse("/m/", 200, "one /m/")
+	kubetest.Eventually(t, waitTimeout, "the status is written", func(context.Context) bool { return state(t, client, "Mapping", "chancery", "m") == "Running" })
 	for _, word := range []string{"CH-KUBE", "forbidden", "cannot be written", "cannot write an Event"} {
 		if log := g.log.String(); strings.Contains(log, word) {
-			t.Errorf("the log speaks of %q:\n%s", word, log)
+			t.Errorf("the log contains %q:\n%s", word, log)
 		}
 	}
 }
 
-// Each object must be taken, in each version that Emissary has the kind in.
+// Each object must be accepted in every version that Emissary has for its kind.
 const accepted = `
 {apiVersion: getambassador.io/v2, kind: Mapping, metadata: {name: a}, spec: {ambassador_id: one, prefix: /, service: s, tls: true, headers: {a: true}, cors: {origins: "a,b", methods: GET}, add_request_headers: {x: y}, labels: {ambassador: [{l: [remote_address, {generic_key: k}, {h: {header: x, omit_if_not_present: true}}]}]}}}
 ---
@@ -112,7 +112,7 @@ func TestCRDsAcceptEmissaryObjects(t *testing.T) {
 	} {
 		o := kubetest.Objects(t, []byte(text))[0]
 		if err := apply(o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s gives %v, which does not speak of %q", text, err, want)
+			t.Errorf("%s gives %v, which lacks %q", text, err, want)
 		}
 	}
 }

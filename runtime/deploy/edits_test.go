@@ -35,19 +35,19 @@ func TestEditsAffectNoOtherRoute(t *testing.T) {
 	client.Apply(fmt.Sprintf(mapping, ns, "stable", "stable"))
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace", "--envoy-concurrency", "2")
 	g.ready()
-	g.answers("/stable/", 200, "one")
+	g.awaitResponse("/stable/", 200, "one")
 	wrong := g.traffic("/stable/")
 
 	serviceOf := map[string]string{}                         // of each Mapping
 	hosts, secrets := map[string]bool{}, map[string]string{} // the names that the Secrets' certificates are for
-	// shown waits until the Host's own certificate is shown, or none while it has none.
+	// shown waits until Envoy presents the Host's certificate, or none if the Host has none.
 	shown := func(h string) {
 		t.Helper()
 		want := ""
 		if hosts[h] {
 			want = secrets[h]
 		}
-		kubetest.Eventually(t, patience, fmt.Sprintf("%s shows the certificate %q", h, want), func(context.Context) bool { return certificateOf(secure, h+".example.com") == want })
+		kubetest.Eventually(t, waitTimeout, fmt.Sprintf("%s shows the certificate %q", h, want), func(context.Context) bool { return certificateOf(secure, h+".example.com") == want })
 	}
 	const seed = 7
 	random := rand.New(rand.NewPCG(seed, seed))
@@ -60,7 +60,7 @@ func TestEditsAffectNoOtherRoute(t *testing.T) {
 			m, s := pick("m", 12), string("abc"[random.IntN(3)])
 			client.Apply(fmt.Sprintf(mapping, ns, m, s))
 			serviceOf[m] = s
-			g.answers("/"+m+"/", 200, backendOf[s])
+			g.awaitResponse("/"+m+"/", 200, backendOf[s])
 		case 3, 4:
 			m := pick("m", 12)
 			if serviceOf[m] == "" {
@@ -68,23 +68,23 @@ func TestEditsAffectNoOtherRoute(t *testing.T) {
 			}
 			client.Delete(fmt.Sprintf(mapping, ns, m, "a"))
 			delete(serviceOf, m)
-			g.answers("/"+m+"/", 404, "")
+			g.awaitResponse("/"+m+"/", 404, "")
 		case 5, 6: // endpoints
 			s, b := string("abc"[random.IntN(3)]), []string{"one", "two"}[random.IntN(2)]
 			client.Apply(fmt.Sprintf(slice, ns, s, address, ports[b]))
 			backendOf[s] = b
 			for m, of := range serviceOf {
 				if of == s {
-					g.answers("/"+m+"/", 200, b)
+					g.awaitResponse("/"+m+"/", 200, b)
 				}
 			}
-		case 7: // a Service goes and comes
+		case 7: // a Service is deleted and recreated
 			s := string("abc"[random.IntN(3)])
 			client.Delete(fmt.Sprintf(service, ns, s))
 			client.Apply(fmt.Sprintf(service, ns, s))
 			for m, of := range serviceOf {
 				if of == s {
-					g.answers("/"+m+"/", 200, backendOf[s])
+					g.awaitResponse("/"+m+"/", 200, backendOf[s])
 				}
 			}
 		case 8:
@@ -112,12 +112,12 @@ func TestEditsAffectNoOtherRoute(t *testing.T) {
 		worst = max(worst, time.Since(begun))
 	}
 	for m, s := range serviceOf {
-		g.answers("/"+m+"/", 200, backendOf[s])
+		g.awaitResponse("/"+m+"/", 200, backendOf[s])
 	}
 	t.Logf("the slowest edit was effective after %s; %v compiles, %v updates of endpoints alone", worst.Round(time.Millisecond),
 		g.metric("chancery_compiles_total"), g.metric("chancery_endpoint_updates_total"))
 	if wrong() > 0 {
-		t.Error("requests that no edit concerned went wrong")
+		t.Error("requests to unedited routes failed")
 	}
 }
 
@@ -127,9 +127,9 @@ func certificate(name string) (string, string) {
 	return string(cert), string(key)
 }
 
-// certificateOf returns the common name of the certificate that is shown for a server name, "" for none.
+// certificateOf returns the common name of the certificate that Envoy presents for a server name, or "".
 func certificateOf(port int, name string) string {
-	c, err := tls.DialWithDialer(&net.Dialer{Timeout: patience}, "tcp", fmt.Sprintf("127.0.0.1:%d", port), &tls.Config{ServerName: name, InsecureSkipVerify: true})
+	c, err := tls.DialWithDialer(&net.Dialer{Timeout: waitTimeout}, "tcp", fmt.Sprintf("127.0.0.1:%d", port), &tls.Config{ServerName: name, InsecureSkipVerify: true})
 	if err != nil {
 		return ""
 	}

@@ -30,7 +30,7 @@ func issue(t testing.TB, dir, name string, serial int64) {
 	}
 }
 
-// fetch asks a server of the program's own.
+// fetch sends a request to one of Chancery's own servers.
 func fetch(t testing.TB, method, url string) (int, []byte) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
@@ -49,8 +49,8 @@ func fetch(t testing.TB, method, url string) (int, []byte) {
 	return resp.StatusCode, body
 }
 
-// The duties of Emissary's entrypoint beside a cluster: a folder of manifests, Istio's certificate, snapshots for tools, and
-// snapshots from tools.
+// In addition to the cluster, Emissary's entrypoint reads a directory of manifests and Istio's certificate. It also serves
+// snapshots to tools, and accepts snapshots from them.
 func TestDirectoriesAndSnapshots(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	address, backendPort := backend(t, "one")
@@ -84,13 +84,13 @@ func TestDirectoriesAndSnapshots(t *testing.T) {
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace", "--snapshot-address", fmt.Sprintf("127.0.0.1:%d", p[1]),
 		"--snapshot-external-address", external, "--accept-snapshots", "--istio-secret-dir", certs, "--config-dir", dir)
 	g.ready()
-	g.answers("/cluster/", 200, "one /cluster/")
-	g.answers("/file/", 200, "one /file/")
+	g.awaitResponse("/cluster/", 200, "one /cluster/")
+	g.awaitResponse("/file/", 200, "one /file/")
 	manifest("b.yaml", mapping("later", "/later/"))
-	g.answers("/later/", 200, "one /later/")
+	g.awaitResponse("/later/", 200, "one /later/")
 	manifest("b.yaml", mapping("from-cluster", "/twice/"))
-	g.answers("/later/", 404, "")
-	g.answers("/cluster/", 200, "one /cluster/") // the cluster's own counts
+	g.awaitResponse("/later/", 404, "")
+	g.awaitResponse("/cluster/", 200, "one /cluster/") // the cluster's object takes precedence
 
 	serial := func() int64 {
 		conn, err := tls.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", p[0]), &tls.Config{ServerName: "istio.example.com", InsecureSkipVerify: true})
@@ -100,9 +100,9 @@ func TestDirectoriesAndSnapshots(t *testing.T) {
 		defer conn.Close()
 		return conn.ConnectionState().PeerCertificates[0].SerialNumber.Int64()
 	}
-	kubetest.Eventually(t, patience, "Istio's certificate is served", func(context.Context) bool { return serial() == 1 })
+	kubetest.Eventually(t, waitTimeout, "Istio's certificate is served", func(context.Context) bool { return serial() == 1 })
 	issue(t, certs, "istio.example.com", 2)
-	kubetest.Eventually(t, patience, "the next one is served", func(context.Context) bool { return serial() == 2 })
+	kubetest.Eventually(t, waitTimeout, "the next one is served", func(context.Context) bool { return serial() == 2 })
 
 	snapshotURL := fmt.Sprintf("http://127.0.0.1:%d/snapshot", p[1])
 	for _, url := range []string{snapshotURL, "http://" + external + "/snapshot-external"} {
@@ -142,11 +142,11 @@ func TestDirectoriesAndSnapshots(t *testing.T) {
 	if status, body := fetch(t, http.MethodPost, fmt.Sprintf("http://127.0.0.1:%d/_internal/v0/watt?url=http://%s/snapshot", g.health, l.Addr())); status != 200 {
 		t.Errorf("%d %s", status, body)
 	}
-	g.answers("/handed/", 200, "one /handed/")
-	g.answers("/cluster/", 200, "one /cluster/")
+	g.awaitResponse("/handed/", 200, "one /handed/")
+	g.awaitResponse("/cluster/", 200, "one /cluster/")
 }
 
-// kubestatus is the program by another name, as in Emissary's image.
+// As in Emissary's image, kubestatus is the same binary under another name.
 func TestKubestatusAsProgramName(t *testing.T) {
 	c, client, ns, _ := newFixture(t)
 	client.Apply(fmt.Sprintf(oneMapping, ns, "m"))

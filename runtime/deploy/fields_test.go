@@ -84,12 +84,12 @@ func TestFieldsAreDocumented(t *testing.T) {
 				}
 			}
 			if len(by) != 1 {
-				t.Errorf("%s %s stands %d times in docs/reference/emissary.md: %v", kind, field, len(by), by)
+				t.Errorf("%s %s appears %d times in docs/reference/emissary.md: %v", kind, field, len(by), by)
 			}
 		}
 		for _, row := range rows[kind] {
 			if !used[row] {
-				t.Errorf("docs/reference/emissary.md has %s %s, which the definition has not", kind, row)
+				t.Errorf("docs/reference/emissary.md has %s %s, which the CRD lacks", kind, row)
 			}
 		}
 	}

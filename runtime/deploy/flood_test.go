@@ -8,11 +8,10 @@ import (
 	"time"
 )
 
-// soakVariable makes the tests of churn as long as it says, such as 10m; without it they take as long as continuous
-// integration has the time for.
+// soakVariable sets the duration of the churn tests, such as 10m. The default is short enough for CI.
 const soakVariable = "CHANCERY_SOAK"
 
-// soak returns how long churn goes on.
+// soak returns the duration of a churn test.
 func soak(t testing.TB, usual time.Duration) time.Duration {
 	t.Helper()
 	text := os.Getenv(soakVariable)
@@ -26,8 +25,8 @@ func soak(t testing.TB, usual time.Duration) time.Duration {
 	return d
 }
 
-// TestPodsFlood changes 2,000 pods a minute: of a Service whose pods answer, each a slice of its own, and of one with a
-// thousand pods in ten slices.
+// TestPodsFlood changes 2,000 pods a minute in two Services. The pods of one serve requests and have an EndpointSlice each. The
+// other has a thousand pods in ten slices.
 func TestPodsFlood(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	const perMinute, alive = 2000, 6
@@ -62,7 +61,7 @@ func TestPodsFlood(t *testing.T) {
 	}
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace")
 	g.ready()
-	g.answers("/always/", 200, "pod")
+	g.awaitResponse("/always/", 200, "pod")
 	g.quiet()
 	compiles, fast, work := g.metric("chancery_compiles_total"), g.metric("chancery_endpoint_updates_total"), g.stage("endpoints")
 	before := g.memory()

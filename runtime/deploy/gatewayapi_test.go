@@ -41,8 +41,8 @@ const oneHTTPRoute = `
 ---
 `
 
-// The path of Gateway API's objects from the API server to a live route and back to their statuses, under the permissions of
-// the install manifest: each Gateway at an address of its own, and what the traffic's Envoy refuses on the Gateway.
+// The test follows Gateway API objects from the API server to a live route and back to their statuses, with the permissions of
+// the install manifest. Each Gateway has its own address, and its status reports NACKs from the serving Envoy.
 func TestGatewayAPI(t *testing.T) {
 	deleteOldListeners(t)
 	c := kubetest.Shared(t)
@@ -84,8 +84,8 @@ func TestGatewayAPI(t *testing.T) {
 		s, _ := got.Object["status"].(map[string]any)
 		return s
 	}
-	// says waits until a condition of the entry that the path leads to begins so: "True Accepted 1".
-	says := func(kind, name, condition, want string, path ...string) {
+	// awaitCondition waits until a condition of the status entry at path starts with want, such as "True Accepted 1".
+	awaitCondition := func(kind, name, condition, want string, path ...string) {
 		t.Helper()
 		got := ""
 		defer func() {
@@ -93,7 +93,7 @@ func TestGatewayAPI(t *testing.T) {
 				t.Logf("%s of %s %s is %q in %v", condition, kind, name, got, status(kind, name))
 			}
 		}()
-		kubetest.Eventually(t, patience, fmt.Sprintf("%s of %s %s %v is %s", condition, kind, name, path, want), func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, fmt.Sprintf("%s of %s %s %v is %s", condition, kind, name, path, want), func(context.Context) bool {
 			entry := status(kind, name)
 			if len(path) > 0 {
 				list, _, _ := unstructured.NestedSlice(entry, path[0])
@@ -119,15 +119,15 @@ func TestGatewayAPI(t *testing.T) {
 		}
 		return fmt.Sprint(list[0].(map[string]any)["value"])
 	}
-	answers := func(at string, port int, path, want string) {
+	awaitResponse := func(at string, port int, path, want string) {
 		t.Helper()
 		got := ""
 		defer func() {
 			if t.Failed() {
-				t.Logf("the answer is %q", got)
+				t.Logf("the response is %q", got)
 			}
 		}()
-		kubetest.Eventually(t, patience, fmt.Sprintf("%s:%d%s is answered %s", at, port, path, want), func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, fmt.Sprintf("%s:%d%s returns %s", at, port, path, want), func(context.Context) bool {
 			r, err := http.Get(fmt.Sprintf("http://%s:%d%s", at, port, path))
 			if err != nil {
 				got = err.Error()
@@ -139,20 +139,20 @@ func TestGatewayAPI(t *testing.T) {
 			return err == nil && strings.HasPrefix(got, want)
 		})
 	}
-	says("GatewayClass", ns, "Accepted", "True Accepted 1")
+	awaitCondition("GatewayClass", ns, "Accepted", "True Accepted 1")
 	for _, name := range []string{"first", "second"} {
-		says("Gateway", name, "Programmed", "True Programmed 1")
-		says("Gateway", name, "Programmed", "True Programmed 1", "listeners", "1")
+		awaitCondition("Gateway", name, "Programmed", "True Programmed 1")
+		awaitCondition("Gateway", name, "Programmed", "True Programmed 1", "listeners", "1")
 	}
 	first, second := address("first"), address("second")
 	if first == second {
 		t.Errorf("both Gateways are at %s", first)
 	}
-	says("HTTPRoute", "a", "Accepted", "True Accepted 1", "parents", "0")
-	says("HTTPRoute", "b", "ResolvedRefs", "True ResolvedRefs 1", "parents", "0")
-	answers(first, p[0], "/a", "200 one /a")
-	answers(second, p[0], "/b", "200 two /b")
-	answers(first, p[0], "/b", "404")
+	awaitCondition("HTTPRoute", "a", "Accepted", "True Accepted 1", "parents", "0")
+	awaitCondition("HTTPRoute", "b", "ResolvedRefs", "True ResolvedRefs 1", "parents", "0")
+	awaitResponse(first, p[0], "/a", "200 one /a")
+	awaitResponse(second, p[0], "/b", "200 two /b")
+	awaitResponse(first, p[0], "/b", "404")
 
 	t.Run("what Envoy refuses", func(t *testing.T) {
 		taken, err := net.Listen("tcp", net.JoinHostPort(first, strconv.Itoa(p[2])))
@@ -161,49 +161,49 @@ func TestGatewayAPI(t *testing.T) {
 		}
 		defer taken.Close()
 		client.Apply(fmt.Sprintf(oneGateway, ns, "first", p[0], p[2]))
-		says("Gateway", "first", "Programmed", "False RefusedByEnvoy 2")
-		says("Gateway", "second", "Programmed", "True Programmed 1")
-		answers(first, p[0], "/a", "200 one /a")
+		awaitCondition("Gateway", "first", "Programmed", "False RefusedByEnvoy 2")
+		awaitCondition("Gateway", "second", "Programmed", "True Programmed 1")
+		awaitResponse(first, p[0], "/a", "200 one /a")
 		client.Apply(fmt.Sprintf(oneGateway, ns, "first", p[0], p[1]))
-		says("Gateway", "first", "Programmed", "True Programmed 3")
+		awaitCondition("Gateway", "first", "Programmed", "True Programmed 3")
 	})
 	t.Run("a backend with TLS", func(t *testing.T) {
 		trusted, at, port := secureBackend(t, "backend.example.com")
 		other, _, _ := secureBackend(t, "backend.example.com")
-		authority := func(pem string) {
+		applyCA := func(pem string) {
 			text, err := json.Marshal(map[string]any{"apiVersion": "v1", "kind": "ConfigMap", "metadata": map[string]any{"name": "ca", "namespace": ns}, "data": map[string]any{"ca.crt": pem}})
 			if err != nil {
 				t.Fatal(err)
 			}
 			client.Apply(string(text))
 		}
-		authority(other)
+		applyCA(other)
 		client.Apply(fmt.Sprintf(gatewayService, ns, "secure", at, port) + fmt.Sprintf(oneHTTPRoute, ns, "tls", "second", "secure") + fmt.Sprintf(`
 {apiVersion: gateway.networking.k8s.io/v1, kind: BackendTLSPolicy, metadata: {name: p, namespace: %s}, spec: {targetRefs: [{group: "", kind: Service, name: secure}], validation: {hostname: backend.example.com, caCertificateRefs: [{group: "", kind: ConfigMap, name: ca}]}}}
 `, ns))
-		says("BackendTLSPolicy", "p", "Accepted", "True Accepted 1", "ancestors", "0")
-		says("HTTPRoute", "tls", "Accepted", "True Accepted 1", "parents", "0")
-		answers(second, p[0], "/tls", "503") // by the wrong authority, not in clear text
-		authority(trusted)
-		answers(second, p[0], "/tls", "200 over TLS for backend.example.com")
+		awaitCondition("BackendTLSPolicy", "p", "Accepted", "True Accepted 1", "ancestors", "0")
+		awaitCondition("HTTPRoute", "tls", "Accepted", "True Accepted 1", "parents", "0")
+		awaitResponse(second, p[0], "/tls", "503") // the CA is wrong, and Envoy does not fall back to clear text
+		applyCA(trusted)
+		awaitResponse(second, p[0], "/tls", "200 over TLS for backend.example.com")
 	})
 	t.Run("a route that goes", func(t *testing.T) {
 		client.Delete(fmt.Sprintf(oneHTTPRoute, ns, "a", "first", "one"))
-		answers(first, p[0], "/a", "404")
-		kubetest.Eventually(t, patience, "nothing is attached", func(context.Context) bool {
+		awaitResponse(first, p[0], "/a", "404")
+		kubetest.Eventually(t, waitTimeout, "nothing is attached", func(context.Context) bool {
 			list, _, _ := unstructured.NestedSlice(status("Gateway", "first"), "listeners")
 			return len(list) == 2 && fmt.Sprint(list[0].(map[string]any)["attachedRoutes"]) == "0"
 		})
 	})
 	for _, word := range []string{"CH-KUBE", "forbidden", "cannot be written", "cannot write an Event"} {
 		if log := g.log.String(); strings.Contains(log, word) {
-			t.Errorf("the log speaks of %q", word)
+			t.Errorf("the log contains %q", word)
 		}
 	}
 }
 
-// secureBackend answers over TLS with a certificate for the name, which is its own authority, on podIP.
-func secureBackend(t testing.TB, name string) (authority, address string, port int) {
+// secureBackend serves TLS on podIP, with a self-signed certificate for the name.
+func secureBackend(t testing.TB, name string) (caPEM, address string, port int) {
 	t.Helper()
 	cert, key := testenv.Certificate{Names: []string{name}}.Issue()
 	pair, err := tls.X509KeyPair(cert, key)

@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 )
 
-// TestGatewayClassMatchesDefaults: the class that users apply is one that an installation with the defaults answers.
+// TestGatewayClassMatchesDefaults checks that a default installation serves the GatewayClass that users apply.
 func TestGatewayClassMatchesDefaults(t *testing.T) {
 	text, err := os.ReadFile("gatewayclass.yaml")
 	if err != nil {

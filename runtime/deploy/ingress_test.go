@@ -18,8 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 )
 
-// The path of an Ingress from the API server to live routes with TLS, and back to its addresses, under the permissions that
-// the chart gives and with the IngressClass that it brings.
+// The test follows an Ingress from the API server to live TLS routes and back to the addresses in its status. It uses the
+// chart's permissions and IngressClass.
 func TestIngress(t *testing.T) {
 	deleteOldListeners(t)
 	c, client, ns, port := newFixture(t)
@@ -82,7 +82,7 @@ func TestIngress(t *testing.T) {
 	}
 	is := func(url, host, want string) {
 		t.Helper()
-		kubetest.Eventually(t, time.Minute, url+" of "+host+" is answered "+want, func(context.Context) bool { return get(url, host) == want })
+		kubetest.Eventually(t, time.Minute, url+" of "+host+" returns "+want, func(context.Context) bool { return get(url, host) == want })
 	}
 	clear, over := fmt.Sprintf("http://127.0.0.1:%d", port), fmt.Sprintf("https://127.0.0.1:%d", secure)
 	is(clear+"/b/x", "plain.example.com", "200 one /x")
@@ -107,7 +107,7 @@ func TestIngress(t *testing.T) {
 	kubetest.Eventually(t, time.Minute, "its addresses", func(context.Context) bool {
 		return addresses(ours) == `[{"ip":"192.0.2.10"},{"hostname":"edge.example.com"}]`
 	})
-	// It goes to another class: what it said is not served any more.
+	// After a move to another class, its routes are no longer served.
 	ours = ingress("ours", "somebody-elses", "rules: ["+rule("plain.example.com", "/b")+"]")
 	kubetest.Eventually(t, time.Minute, "its end", func(context.Context) bool { return strings.HasPrefix(get(clear+"/b/x", "plain.example.com"), "404") })
 	if got := addresses(theirs); got != "null" {
@@ -115,13 +115,13 @@ func TestIngress(t *testing.T) {
 	}
 	for _, word := range []string{"CH-KUBE", "forbidden", "cannot be written", "cannot write an Event"} {
 		if log := g.log.String(); strings.Contains(log, word) {
-			t.Errorf("the log speaks of %q", word)
+			t.Errorf("the log contains %q", word)
 		}
 	}
 }
 
-// Of Ingresses of our class what is wrong is told before they are stored, as far as the API server does not know it itself; others
-// are nobody's business here.
+// For an Ingress of Chancery's class, the webhook reports the errors that the API server does not detect itself. It ignores
+// other Ingresses.
 func TestIngressAdmission(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	_, author := guarded(t, c, client, ns, port)
@@ -136,13 +136,13 @@ func TestIngressAdmission(t *testing.T) {
 		t.Errorf("one of another class: %v", err)
 	}
 	// The Service may come later.
-	said, err := try("ambassador", "rules: [{host: a.example.com, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: later, port: {name: http}}}}]}}]")
+	reported, err := try("ambassador", "rules: [{host: a.example.com, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: later, port: {name: http}}}}]}}]")
 	if err != nil {
 		t.Errorf("a Service that is not there yet: %v", err)
 	}
-	t.Log(said)
-	said, err = try("ambassador", "rules: [{host: a.example.com, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: later, port: {number: 80}}}}]}}]")
-	if err != nil || !strings.Contains(said, "Service "+ns+"/later") {
-		t.Errorf("the warning is %q, %v", said, err)
+	t.Log(reported)
+	reported, err = try("ambassador", "rules: [{host: a.example.com, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: later, port: {number: 80}}}}]}}]")
+	if err != nil || !strings.Contains(reported, "Service "+ns+"/later") {
+		t.Errorf("the warning is %q, %v", reported, err)
 	}
 }

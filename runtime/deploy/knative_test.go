@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// knativeIngresses is Knative's own definition as far as it matters here: no schema, and a status of its own.
+// knativeIngresses is a minimal version of Knative's CRD, with a status subresource and no schema.
 const knativeIngresses = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -46,8 +46,8 @@ spec:
         - {serviceName: two, serviceNamespace: %[1]s, servicePort: 80, percent: 50}
 `
 
-// The path of a Knative Ingress from the API server to a live route with its shares, and back to the status that Knative
-// waits for, under the permissions that the chart gives for it.
+// The test follows a Knative Ingress from the API server to a live traffic split, and back to the status that Knative waits for.
+// It uses the chart's permissions for Knative.
 func TestKnativeIngress(t *testing.T) {
 	deleteOldListeners(t)
 	c, client, ns, port := newFixture(t)
@@ -92,14 +92,14 @@ func TestKnativeIngress(t *testing.T) {
 		}
 		return resp.StatusCode, string(body)
 	}
-	kubetest.Eventually(t, patience, "the Ingress is served", func(context.Context) bool { status, _ := get("ours.example.com"); return status == 200 })
+	kubetest.Eventually(t, waitTimeout, "the Ingress is served", func(context.Context) bool { status, _ := get("ours.example.com"); return status == 200 })
 	seen := map[string]int{}
 	for range 200 {
 		status, body := get("ours.example.com")
 		seen[fmt.Sprintf("%d %s", status, body)]++
 	}
 	if len(seen) != 2 || seen["200 one /x"] < 50 || seen["200 two /x"] < 50 {
-		t.Errorf("answers %v, not halves", seen)
+		t.Errorf("got responses %v, want an even split", seen)
 	}
 	if status, body := get("theirs.example.com"); status != 404 {
 		t.Errorf("an Ingress of another class: %d %s", status, body)
@@ -136,22 +136,22 @@ func TestKnativeIngress(t *testing.T) {
 	is := func(a answer, balancer, network, ready string) bool {
 		return a.Generation == 0 && a.Conditions["LoadBalancerReady"] == balancer && a.Conditions["NetworkConfigured"] == network && a.Conditions["Ready"] == ready
 	}
-	kubetest.Eventually(t, patience, "it is ready", func(context.Context) bool { return is(status("ours"), "True", "True", "True") })
+	kubetest.Eventually(t, waitTimeout, "it is ready", func(context.Context) bool { return is(status("ours"), "True", "True", "True") })
 	if a := status("ours"); !strings.Contains(a.Text, `"privateLoadBalancer":{"ingress":[{"domainInternal":"edge-chancery.`+ns+`.svc.corp.local"}]}`) {
 		t.Errorf("status %s", a.Text)
 	}
-	kubetest.Eventually(t, patience, "the wrong one is not", func(context.Context) bool { return is(status("wrong"), "True", "False", "False") })
+	kubetest.Eventually(t, waitTimeout, "the invalid Ingress is not ready", func(context.Context) bool { return is(status("wrong"), "True", "False", "False") })
 	if a := status("wrong"); !strings.Contains(a.Text, "500 must be a percentage") {
 		t.Errorf("status %s", a.Text)
 	}
 	client.Apply(fmt.Sprintf(knativeIngress, ns, "wrong", "ambassador.ingress.networking.knative.dev", "50"))
-	kubetest.Eventually(t, patience, "it is right now", func(context.Context) bool { return is(status("wrong"), "True", "True", "True") })
+	kubetest.Eventually(t, waitTimeout, "the fixed Ingress is ready", func(context.Context) bool { return is(status("wrong"), "True", "True", "True") })
 	if a := status("theirs"); a.Text != "null" {
 		t.Errorf("status of one that is not ours: %s", a.Text)
 	}
 	for _, word := range []string{"CH-KUBE", "forbidden", "cannot be written", "cannot write an Event"} {
 		if log := g.log.String(); strings.Contains(log, word) {
-			t.Errorf("the log speaks of %q", word)
+			t.Errorf("the log contains %q", word)
 		}
 	}
 }

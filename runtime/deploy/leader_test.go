@@ -64,7 +64,7 @@ func (s *statuses) of(name string) int {
 	return s.turns[name]
 }
 
-// leader returns the number of the process that leads, 0 for none.
+// leader returns the leader's process ID, or 0 if there is no leader.
 func leader(t *testing.T, client *kubetest.Client, ns string) int {
 	t.Helper()
 	o, err := client.Resource(leases).Namespace(ns).Get(t.Context(), status.LeaseName("default"), metav1.GetOptions{})
@@ -86,7 +86,7 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	mapping := func(name string) string {
 		return fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %[2]s, namespace: %[1]s}, spec: {hostname: "*", prefix: /%[2]s/, service: "http://%[3]s:%[4]d", rewrite: ""}}`, ns, name, address, at)
 	}
-	told := followStatuses(t, client, ns)
+	statusChanges := followStatuses(t, client, ns)
 	const many = 20
 	for i := range many {
 		client.Apply(mapping(fmt.Sprintf("m%d", i)))
@@ -95,12 +95,12 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	for i := range 2 {
 		g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace", "--envoy-outlives", "--bind-address", fmt.Sprintf("127.0.0.%d", i+1))
 		g.ready()
-		g.answers("/m0/", 200, "one /m0/")
+		g.awaitResponse("/m0/", 200, "one /m0/")
 		replicas = append(replicas, g)
 	}
-	kubetest.Eventually(t, patience, "all are told", func(context.Context) bool { return told.of(fmt.Sprintf("m%d", many-1)) == 1 })
+	kubetest.Eventually(t, waitTimeout, "all objects have a status", func(context.Context) bool { return statusChanges.of(fmt.Sprintf("m%d", many-1)) == 1 })
 	var one, other *gateway
-	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool {
 		pid := leader(t, client, ns)
 		for i, g := range replicas {
 			if g.process.Process.Pid == pid {
@@ -109,20 +109,20 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 		}
 		return one != nil
 	})
-	// Both serve what is new, whoever leads.
+	// Both the leader and the follower serve a new Mapping.
 	client.Apply(mapping("both"))
-	t.Logf("the leader answers after %s, the follower %s later", one.answers("/both/", 200, "one").Round(time.Millisecond), other.answers("/both/", 200, "one").Round(time.Millisecond))
-	kubetest.Eventually(t, patience, "it is told", func(context.Context) bool { return told.of("both") == 1 })
+	t.Logf("the leader answers after %s, the follower %s later", one.awaitResponse("/both/", 200, "one").Round(time.Millisecond), other.awaitResponse("/both/", 200, "one").Round(time.Millisecond))
+	kubetest.Eventually(t, waitTimeout, "the Mapping has a status", func(context.Context) bool { return statusChanges.of("both") == 1 })
 
 	wrong := []func() int64{one.traffic("/m0/"), other.traffic("/m0/")}
 	one.kill()
 	begun := time.Now()
 	client.Apply(mapping("orphan"))
-	other.answers("/orphan/", 200, "one") // at once: who leads is nothing to the traffic
+	other.awaitResponse("/orphan/", 200, "one") // immediately, because traffic does not depend on the leader
 	live := time.Since(begun)
-	kubetest.Eventually(t, patience, "the other replica leads and tells", func(context.Context) bool { return told.of("orphan") == 1 })
+	kubetest.Eventually(t, waitTimeout, "the other replica becomes the leader and writes the status", func(context.Context) bool { return statusChanges.of("orphan") == 1 })
 	took := time.Since(begun)
-	t.Logf("a Mapping made after the leader's death is live after %s and told after %s", live.Round(time.Millisecond), took.Round(time.Millisecond))
+	t.Logf("a Mapping made after the leader's death is live after %s and has a status after %s", live.Round(time.Millisecond), took.Round(time.Millisecond))
 	if pid := leader(t, client, ns); pid != other.process.Process.Pid {
 		t.Errorf("process %d leads, not %d", pid, other.process.Process.Pid)
 	}
@@ -136,17 +136,17 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	}
 	one.start()
 	one.ready()
-	one.answers("/orphan/", 200, "one")
+	one.awaitResponse("/orphan/", 200, "one")
 	// A watch delivers in order, so the writes that the restart caused arrive before this status.
 	client.Apply(mapping("last"))
-	one.answers("/last/", 200, "one")
-	testenv.Eventually(t, "the last Mapping has a status", func() bool { return told.of("last") == 1 })
+	one.awaitResponse("/last/", 200, "one")
+	testenv.Eventually(t, "the last Mapping has a status", func() bool { return statusChanges.of("last") == 1 })
 	for i := range many {
-		if n := told.of(fmt.Sprintf("m%d", i)); n != 1 {
+		if n := statusChanges.of(fmt.Sprintf("m%d", i)); n != 1 {
 			t.Errorf("the status of m%d changed %d times", i, n)
 		}
 	}
-	if n, m := told.of("both"), told.of("orphan"); n != 1 || m != 1 {
+	if n, m := statusChanges.of("both"), statusChanges.of("orphan"); n != 1 || m != 1 {
 		t.Errorf("the statuses of the later Mappings changed %d and %d times", n, m)
 	}
 }

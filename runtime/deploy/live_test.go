@@ -78,8 +78,8 @@ func (x *buffer) String() string {
 	return x.b.String()
 }
 
-// patience is how long tests wait for what must come about.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for expected events.
+const waitTimeout = 2 * time.Minute
 
 // gateway is one running `chancery entrypoint` with a real Envoy.
 type gateway struct {
@@ -88,7 +88,7 @@ type gateway struct {
 	host         string
 	port, health int
 	admin        int
-	state        string // the folder that outlives it
+	state        string // the state directory, which outlives the process
 	args         []string
 	env          []string
 	log          *buffer
@@ -144,13 +144,13 @@ func (g *gateway) start() {
 	}
 }
 
-// stop ends the program in order.
+// stop shuts the program down gracefully.
 func (g *gateway) stop() {
 	if g.process == nil {
 		return
 	}
 	_ = g.process.Process.Signal(syscall.SIGTERM) // it may have ended by itself
-	late := time.AfterFunc(patience, func() {
+	late := time.AfterFunc(waitTimeout, func() {
 		g.t.Error("the program does not end")
 		_ = g.process.Process.Kill()
 	})
@@ -205,7 +205,7 @@ func (g *gateway) memory() int {
 // ready waits until requests are answered.
 func (g *gateway) ready() {
 	g.t.Helper()
-	kubetest.Eventually(g.t, patience, "ready", func(context.Context) bool {
+	kubetest.Eventually(g.t, waitTimeout, "ready", func(context.Context) bool {
 		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", g.health))
 		if err != nil {
 			return false
@@ -215,7 +215,7 @@ func (g *gateway) ready() {
 	})
 }
 
-// get asks Envoy for a path and returns status and body.
+// get requests a path from Envoy and returns the status and body.
 func (g *gateway) get(path string) (int, string) {
 	r, err := http.Get(fmt.Sprintf("http://%s:%d%s", g.host, g.port, path))
 	if err != nil {
@@ -229,16 +229,16 @@ func (g *gateway) get(path string) (int, string) {
 	return r.StatusCode, string(body)
 }
 
-// answers waits until a path is answered with the status and a body that starts so.
-func (g *gateway) answers(path string, status int, body string) time.Duration {
+// awaitResponse waits until a path returns the status and a body with the given prefix.
+func (g *gateway) awaitResponse(path string, status int, body string) time.Duration {
 	g.t.Helper()
-	return kubetest.Eventually(g.t, patience, fmt.Sprintf("%s is answered with %d %q", path, status, body), func(context.Context) bool {
+	return kubetest.Eventually(g.t, waitTimeout, fmt.Sprintf("%s returns %d %q", path, status, body), func(context.Context) bool {
 		s, b := g.get(path)
 		return s == status && strings.HasPrefix(b, body)
 	})
 }
 
-// metrics returns the program's own measurements.
+// metrics returns Chancery's metrics.
 func (g *gateway) metrics() string {
 	g.t.Helper()
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics?envoy=false", g.health))
@@ -267,11 +267,11 @@ func (g *gateway) metric(name string) float64 {
 	return v
 }
 
-// quiet waits until no compile has run for a while: what a start leaves to be done is done.
+// quiet waits until no compile has run for a while, which means that the start-up work is done.
 func (g *gateway) quiet() {
 	g.t.Helper()
 	last, since := -1.0, time.Now()
-	kubetest.Eventually(g.t, patience, "no compile runs", func(context.Context) bool {
+	kubetest.Eventually(g.t, waitTimeout, "no compile runs", func(context.Context) bool {
 		if now := g.metric("chancery_compiles_total"); now != last {
 			last, since = now, time.Now()
 		}
@@ -410,25 +410,25 @@ spec: {ports: [{name: http, port: 80, targetPort: http}]}
 	begun := time.Now()
 	client.Apply(fmt.Sprintf(oneMapping, ns, "new"))
 	applied := time.Since(begun)
-	g.answers("/new/", 200, "one /new/")
+	g.awaitResponse("/new/", 200, "one /new/")
 	path.add(applied, time.Since(begun), before, g.stages())
 	path.print(t)
-	told := kubetest.Eventually(t, patience, "its status says so", func(context.Context) bool {
+	statusDelay := kubetest.Eventually(t, waitTimeout, "its status is updated", func(context.Context) bool {
 		return state(t, client, "Mapping", ns, "new") == "Running"
 	})
-	t.Logf("the status says so %s later", told.Round(10*time.Microsecond))
+	t.Logf("the status is updated %s later", statusDelay.Round(10*time.Microsecond))
 
 	t.Run("update", func(t *testing.T) {
 		client.Apply(strings.Replace(fmt.Sprintf(oneMapping, ns, "new"), "/new/", "/newer/", 1))
-		t.Logf("effective after %s", g.answers("/newer/", 200, "one /newer/"))
-		g.answers("/new/", 404, "")
+		t.Logf("effective after %s", g.awaitResponse("/newer/", 200, "one /newer/"))
+		g.awaitResponse("/new/", 404, "")
 	})
 	t.Run("endpoints past the compiler", func(t *testing.T) {
 		g.quiet()
 		compiles, fast := g.metric("chancery_compiles_total"), g.metric("chancery_endpoint_updates_total")
 		stage := g.stage("endpoints")
 		client.Apply(fmt.Sprintf(slice, ns, "s", address, two))
-		t.Logf("effective after %s", g.answers("/newer/", 200, "two"))
+		t.Logf("effective after %s", g.awaitResponse("/newer/", 200, "two"))
 		testenv.Eventually(t, "the update is counted", func() bool { return g.metric("chancery_endpoint_updates_total") > fast })
 		if n := g.metric("chancery_compiles_total") - compiles; n != 0 {
 			t.Errorf("%v compiles ran", n)
@@ -438,9 +438,9 @@ spec: {ports: [{name: http, port: 80, targetPort: http}]}
 		}
 		t.Logf("endpoints stage took %.3f ms", 1000*(g.stage("endpoints")-stage))
 		client.Apply(fmt.Sprintf(slice, ns, "more", address, one))
-		g.answers("/newer/", 200, "one")
+		g.awaitResponse("/newer/", 200, "one")
 		client.Delete(fmt.Sprintf(slice, ns, "s", address, two))
-		kubetest.Eventually(t, patience, "only one is left", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "only one is left", func(context.Context) bool {
 			for range 10 {
 				if _, b := g.get("/newer/"); !strings.HasPrefix(b, "one") {
 					return false
@@ -454,7 +454,7 @@ spec: {ports: [{name: http, port: 80, targetPort: http}]}
 	})
 	t.Run("delete", func(t *testing.T) {
 		client.Delete(fmt.Sprintf(oneMapping, ns, "new"))
-		t.Logf("effective after %s", g.answers("/newer/", 404, ""))
+		t.Logf("effective after %s", g.awaitResponse("/newer/", 404, ""))
 	})
 }
 

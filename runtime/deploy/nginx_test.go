@@ -47,12 +47,12 @@ spec:
   rules: [{http: {paths: [{path: /staff, pathType: Prefix, backend: {service: {name: staff, port: {number: 80}}}}]}}]`, ns))
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace", "--config-dir", dir, "--adopt-ingress-classes", "nginx")
 	g.ready()
-	g.answers("/staff", 503, "")
+	g.awaitResponse("/staff", 503, "")
 	hash := sha1.Sum([]byte("secret"))
 	client.Apply(fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {name: users, namespace: %s}, stringData: {auth: "anna:{SHA}%s"}}`,
 		ns, base64.StdEncoding.EncodeToString(hash[:])))
-	g.answers("/staff", 401, "")
+	g.awaitResponse("/staff", 401, "")
 	g.stop()
 	g.start()
-	g.answers("/staff", 401, "")
+	g.awaitResponse("/staff", 401, "")
 }

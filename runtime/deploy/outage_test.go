@@ -23,7 +23,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// traffic asks for a path all the time and counts the answers that are not right.
+// traffic requests a path continuously and counts the wrong responses.
 func (g *gateway) traffic(path string) (wrong func() int64) {
 	var all, bad atomic.Int64
 	done, ended := make(chan struct{}), make(chan struct{})
@@ -37,7 +37,7 @@ func (g *gateway) traffic(path string) (wrong func() int64) {
 			}
 			if status, body := g.get(path); status != 200 {
 				if bad.Add(1) == 1 {
-					g.t.Logf("the first wrong answer: %d %q", status, body)
+					g.t.Logf("the first wrong response: %d %q", status, body)
 				}
 			}
 			all.Add(1)
@@ -48,12 +48,12 @@ func (g *gateway) traffic(path string) (wrong func() int64) {
 	return func() int64 {
 		close(done)
 		<-ended
-		g.t.Logf("%d requests, %d wrong answers", all.Load(), bad.Load())
+		g.t.Logf("%d requests, %d wrong responses", all.Load(), bad.Load())
 		return bad.Load()
 	}
 }
 
-// readiness returns what the program says of itself when it is asked whether it is ready.
+// readiness returns the response of the readiness probe.
 func (g *gateway) readiness() string {
 	g.t.Helper()
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", g.health))
@@ -82,13 +82,13 @@ type link struct {
 func newLink(t testing.TB, target string) *link {
 	t.Helper()
 	l := &link{t: t, target: target, address: fmt.Sprintf("127.0.0.1:%d", porttest.Free(t, 1)[0])}
-	l.mend()
+	l.reconnect()
 	t.Cleanup(l.cut)
 	return l
 }
 
-// mend lets connections through.
-func (l *link) mend() {
+// reconnect lets connections through.
+func (l *link) reconnect() {
 	l.t.Helper()
 	at, err := net.Listen("tcp", l.address)
 	if err != nil {
@@ -121,7 +121,7 @@ func (l *link) mend() {
 	}()
 }
 
-// cut closes what is open and lets nothing through.
+// cut closes the open connections and blocks new ones.
 func (l *link) cut() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -138,7 +138,7 @@ func TestAPIServerOutageDropsNoRequest(t *testing.T) {
 	t.Parallel()
 	c := kubetest.Dedicated(t)
 	client := kubetest.NewClient(t, c.Config())
-	client.Apply(allDefinitions(t))
+	client.Apply(allCRDs(t))
 	port := porttest.Free(t, 1)[0]
 	address, at := backend(t, "one")
 	mapping := func(name string) string {
@@ -164,14 +164,14 @@ func TestAPIServerOutageDropsNoRequest(t *testing.T) {
 	config.Host = "https://" + network.address
 	g := entrypoint(t, config, port)
 	g.ready()
-	g.answers("/m/", 200, "one /m/")
+	g.awaitResponse("/m/", 200, "one /m/")
 	wrong := g.traffic("/m/")
-	g.answers("/waived/", 200, "one")
+	g.awaitResponse("/waived/", 200, "one")
 	health := &gateway{t: t, host: "127.0.0.1", port: g.health}
 	reports := func(state string, stale bool) {
 		t.Helper()
-		kubetest.Eventually(t, patience, "the metric shows: "+state, func(context.Context) bool { return g.metric("chancery_api_server_stale_seconds") > 0 == stale })
-		kubetest.Eventually(t, patience, "status and the page show: "+state, func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "the metric shows: "+state, func(context.Context) bool { return g.metric("chancery_api_server_stale_seconds") > 0 == stale })
+		kubetest.Eventually(t, waitTimeout, "status and the page show: "+state, func(context.Context) bool {
 			var out bytes.Buffer
 			command.Main([]string{"chancery", "status", "--health-port", fmt.Sprint(g.health)}, nil, &out, &out)
 			_, page := health.get("/ambassador/v0/diag/")
@@ -181,12 +181,12 @@ func TestAPIServerOutageDropsNoRequest(t *testing.T) {
 	reports("connected", false)
 
 	expires := waiveFor(5 * time.Second)
-	kubetest.Eventually(t, patience, "the new expiry is known", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the new expiry is known", func(context.Context) bool {
 		_, text := health.get("/ambassador/v0/diag/?filter=diagnostics")
 		return strings.Contains(text, expires)
 	})
 	network.cut()
-	g.answers("/waived/", 404, "")
+	g.awaitResponse("/waived/", 404, "")
 	reports("failing for", true)
 	for i := range 20 {
 		client.Apply(mapping(fmt.Sprintf("meanwhile%d", i)))
@@ -195,22 +195,22 @@ func TestAPIServerOutageDropsNoRequest(t *testing.T) {
 	if err := c.RestartAPIServer(); err != nil { // so that watches cannot resume
 		t.Fatal(err)
 	}
-	g.answers("/goes/", 200, "one")
+	g.awaitResponse("/goes/", 200, "one")
 	begun := time.Now()
-	network.mend()
-	g.answers("/goes/", 404, "")
-	g.answers("/meanwhile19/", 200, "one")
+	network.reconnect()
+	g.awaitResponse("/goes/", 404, "")
+	g.awaitResponse("/meanwhile19/", 200, "one")
 	t.Logf("all that happened meanwhile is live %s after the network is back", time.Since(begun).Round(time.Millisecond))
 	reports("connected", false)
 
 	if err := c.Wipe("/registry/apiextensions.k8s.io/customresourcedefinitions/mappings.getambassador.io"); err != nil {
 		t.Fatal(err)
 	}
-	kubetest.Eventually(t, patience, "the loss is reported", func(context.Context) bool { return strings.Contains(g.log.String(), "CH-KUBE-002") })
-	g.answers("/m/", 200, "one")
+	kubetest.Eventually(t, waitTimeout, "the loss is reported", func(context.Context) bool { return strings.Contains(g.log.String(), "CH-KUBE-002") })
+	g.awaitResponse("/m/", 200, "one")
 	client.Apply(string(deploy.CRDs))
 	client.Apply(mapping("again"))
-	t.Logf("a Mapping made after the definition is back is live after %s", g.answers("/again/", 200, "one").Round(time.Millisecond))
+	t.Logf("a Mapping made after the CRD is back is live after %s", g.awaitResponse("/again/", 200, "one").Round(time.Millisecond))
 	if wrong() > 0 {
 		t.Error("requests failed")
 	}
@@ -238,8 +238,8 @@ func TestRestartsWithoutAPIServer(t *testing.T) {
 			}
 			g := entrypoint(t, c.Config(), port, args...)
 			g.ready()
-			g.answers("/m/", 200, "one /m/")
-			kubetest.Eventually(t, patience, "the good state is on disk", func(context.Context) bool {
+			g.awaitResponse("/m/", 200, "one /m/")
+			kubetest.Eventually(t, waitTimeout, "the good state is on disk", func(context.Context) bool {
 				files, _ := filepath.Glob(filepath.Join(g.state, "*", "last-good.xds"))
 				return slices.ContainsFunc(files, func(f string) bool {
 					text, err := os.ReadFile(f)
@@ -254,7 +254,7 @@ func TestRestartsWithoutAPIServer(t *testing.T) {
 			}
 			g.kill()
 			if !outlives { // it dies with Chancery, but has sockets to close
-				kubetest.Eventually(t, patience, "Envoy is gone", func(context.Context) bool {
+				kubetest.Eventually(t, waitTimeout, "Envoy is gone", func(context.Context) bool {
 					c, err := net.Dial("tcp", fmt.Sprintf("127.0.0.1:%d", g.admin))
 					if err == nil {
 						c.Close()
@@ -264,18 +264,18 @@ func TestRestartsWithoutAPIServer(t *testing.T) {
 			}
 			begun := time.Now()
 			g.start()
-			g.answers("/m/", 200, "one /m/")
+			g.awaitResponse("/m/", 200, "one /m/")
 			t.Logf("answers %s after a restart without an API server", time.Since(begun).Round(time.Millisecond))
 			g.ready()
-			if said := g.readiness(); !strings.Contains(said, "configuration of an earlier run") {
-				t.Errorf("what is served is not marked as stale: %q", said)
+			if reported := g.readiness(); !strings.Contains(reported, "configuration of an earlier run") {
+				t.Errorf("the served configuration is not marked as stale: %q", reported)
 			}
 			if err := c.StartAPIServer(); err != nil {
 				t.Fatal(err)
 			}
 			client.Apply(fmt.Sprintf(mapping, "late", address, at))
-			t.Logf("a Mapping made afterwards is live after %s", g.answers("/late/", 200, "one /late/").Round(time.Millisecond))
-			kubetest.Eventually(t, patience, "what is served is not marked as stale any more", func(context.Context) bool {
+			t.Logf("a Mapping made afterwards is live after %s", g.awaitResponse("/late/", 200, "one /late/").Round(time.Millisecond))
+			kubetest.Eventually(t, waitTimeout, "the served configuration is not marked as stale any more", func(context.Context) bool {
 				return !strings.Contains(g.readiness(), "earlier run")
 			})
 			if outlives && wrong() > 0 {

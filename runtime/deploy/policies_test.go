@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// TestPoliciesOfTheCluster: Policy, Tenant and PolicyException objects in the API server govern the next compile of a running
-// gateway; the definitions are those of the install manifest.
+// TestPoliciesOfTheCluster checks that Policy, Tenant and PolicyException objects in the API server apply to the next compile of
+// a running gateway. It uses the CRDs of the install manifest.
 func TestPoliciesOfTheCluster(t *testing.T) {
 	deleteOldListeners(t)
 	c, client, ns, port := newFixture(t)
@@ -31,7 +31,7 @@ func TestPoliciesOfTheCluster(t *testing.T) {
 		}
 	}
 	if definitions < 3 {
-		t.Fatalf("the install manifest has %d definitions", definitions)
+		t.Fatalf("the install manifest has %d CRDs", definitions)
 	}
 	address, backendPort := backend(t, "one")
 	team := ns + "-team"
@@ -42,7 +42,7 @@ func TestPoliciesOfTheCluster(t *testing.T) {
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--tenancy", "warn") // only a policy may close the tenant's route
 	g.ready()
 	for _, path := range []string{"/bounded/", "/endless/", "/teams/"} {
-		g.answers(path, 200, "one")
+		g.awaitResponse(path, 200, "one")
 	}
 	object := func(kind, ns, name, spec string) *unstructured.Unstructured {
 		o := kubetest.Objects(t, []byte(fmt.Sprintf("{apiVersion: chancery.dev/v1alpha1, kind: %s, metadata: {name: %s%s}, spec: {%s}}", kind, name, map[bool]string{true: "", false: ", namespace: " + ns}[ns == ""], spec)))[0]
@@ -51,26 +51,26 @@ func TestPoliciesOfTheCluster(t *testing.T) {
 		return o
 	}
 	timeouts := object("Policy", ns, "timeouts", "library: timeouts_bounded, parameters: {required: true}")
-	g.answers("/endless/", 404, "")
-	g.answers("/bounded/", 200, "one")
-	kubetest.Eventually(t, patience, "the denial is in the Mapping's status", func(context.Context) bool { return state(t, client, "Mapping", ns, "endless") == "Inactive" })
+	g.awaitResponse("/endless/", 404, "")
+	g.awaitResponse("/bounded/", 200, "one")
+	kubetest.Eventually(t, waitTimeout, "the denial is in the Mapping's status", func(context.Context) bool { return state(t, client, "Mapping", ns, "endless") == "Inactive" })
 	exception := object("PolicyException", ns, "for-endless", "policy: timeouts, target: {kind: Mapping, namespace: "+ns+", name: endless}, owner: anna, reason: moving, expires: \"2099-01-01T00:00:00Z\"")
-	g.answers("/endless/", 200, "one")
+	g.awaitResponse("/endless/", 200, "one")
 	object("Policy", team, "theirs", "match: {kinds: [Mapping]}, rego: \"package chancery.tenants[\\\""+team+"\\\"]\\ndeny contains \\\"closed today\\\" if input.object.spec.prefix == \\\"/teams/\\\"\\n\"")
 	if code, _ := g.get("/teams/"); code != 200 {
-		t.Errorf("a policy in a namespace of nobody has effect: %d", code)
+		t.Errorf("a policy in a namespace without a Tenant has effect: %d", code)
 	}
 	object("Tenant", "", team, "owner: bob, namespaces: ["+team+"]")
-	g.answers("/teams/", 404, "")
-	g.answers("/bounded/", 200, "one")
+	g.awaitResponse("/teams/", 404, "")
+	g.awaitResponse("/bounded/", 200, "one")
 	object("Policy", ns, "mistyped", "library: tls_floor, enforcment: warn")
-	kubetest.Eventually(t, patience, "the misspelt field is told", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the misspelt field is reported", func(context.Context) bool {
 		return strings.Contains(g.log.String(), "Policy has no field spec.enforcment")
 	})
 	for _, o := range []*unstructured.Unstructured{exception, timeouts} {
 		if err := client.Of(o).Delete(t.Context(), o.GetName(), metav1.DeleteOptions{}); err != nil {
 			t.Fatal(err)
 		}
-		g.answers("/endless/", map[bool]int{true: 404, false: 200}[o == exception], "")
+		g.awaitResponse("/endless/", map[bool]int{true: 404, false: 200}[o == exception], "")
 	}
 }

@@ -171,13 +171,13 @@ func TestProductionOnOldestKubernetes(t *testing.T) {
 	tenant.Apply(mapping("shop", "web", "timeout_ms: 5000") + mapping("shop", "admin", "ambassador_id: [internal]"))
 	client.Apply(object("Policy", "name: more, namespace: public", "library: tls_floor") + object("Policy", "name: more, namespace: internal, "+forInternal, "library: no_wildcard_hosts, enforcement: dryrun") +
 		object("RoutePolicy", "name: all, namespace: public", "targetSelectors: [{tenants: [shop]}], timeouts: {idle: 1m}"))
-	public.answers("/web/", 200, "web")
-	internal.answers("/admin/", 200, "web")
-	public.answers("/admin/", 404, "")
+	public.awaitResponse("/web/", 200, "web")
+	internal.awaitResponse("/admin/", 200, "web")
+	public.awaitResponse("/admin/", 404, "")
 
 	t.Log("A RoutePolicy without the annotation guards the routes of every installation.")
 	tenant.Apply(object("RoutePolicy", "name: office, namespace: shop", "targetRefs: [{group: getambassador.io, kind: Mapping, name: admin}], ipAllow: [192.0.2.0/24]"))
-	internal.answers("/admin/", 403, "")
+	internal.awaitResponse("/admin/", 403, "")
 
 	t.Log("The production settings are active.")
 	rejects(client, strings.Replace(mapping("stray", "stray", "timeout_ms: 5000"), "'*'", "stray.test", 1), "--tenancy=strict")

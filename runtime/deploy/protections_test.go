@@ -88,7 +88,7 @@ func TestNamespaceDeletionOpensNoRoute(t *testing.T) {
 			t.Error(err)
 		}
 	}()
-	g.answers("/admin/", 404, "")
+	g.awaitResponse("/admin/", 404, "")
 	client.Delete(guard)
 	client.Apply(fmt.Sprintf(route, "other", ns, web))
 	g.stop()
@@ -97,7 +97,7 @@ func TestNamespaceDeletionOpensNoRoute(t *testing.T) {
 	}
 	g.start()
 	g.ready()
-	g.answers("/other/", 200, "")
+	g.awaitResponse("/other/", 200, "")
 	if status, _ := g.get("/admin/"); status != 404 {
 		t.Errorf("a new pod responds with %d", status)
 	}

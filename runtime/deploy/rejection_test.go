@@ -14,10 +14,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// refusedByEnvoy is a header value that passes Chancery's own rules and that Envoy refuses.
-const refusedByEnvoy = `%REQ(a?b?c)%`
+// rejectedByEnvoy is a header value that passes Chancery's validation, but that Envoy rejects.
+const rejectedByEnvoy = `%REQ(a?b?c)%`
 
-// TestEnvoyRejectionIsInStatus: the verdict of the validating Envoy, or where there is none, that of the traffic's.
+// TestEnvoyRejectionIsInStatus checks that the status has the error of the validating Envoy or, without a validator, of the
+// serving Envoy.
 func TestEnvoyRejectionIsInStatus(t *testing.T) {
 	for name, x := range map[string]struct {
 		args []string
@@ -35,8 +36,8 @@ func TestEnvoyRejectionIsInStatus(t *testing.T) {
 			client.Apply(mapping("m", "good") + "\n---\n" + mapping("other", "good"))
 			g := entrypoint(t, c.Config(), port, append([]string{"--namespace", ns, "--single-namespace"}, x.args...)...)
 			g.ready()
-			g.answers("/m/", 200, "one")
-			told := func(name string) string {
+			g.awaitResponse("/m/", 200, "one")
+			statusText := func(name string) string {
 				got, err := client.Resource(mappings).Namespace(ns).Get(t.Context(), name, metav1.GetOptions{})
 				if err != nil {
 					t.Fatal(err)
@@ -46,21 +47,21 @@ func TestEnvoyRejectionIsInStatus(t *testing.T) {
 				return s + " " + reason
 			}
 			for _, name := range []string{"m", "other"} {
-				kubetest.Eventually(t, patience, name+"'s status says that it runs", func(context.Context) bool { return told(name) == "Running " })
+				kubetest.Eventually(t, waitTimeout, name+"'s status is Running", func(context.Context) bool { return statusText(name) == "Running " })
 			}
 			wrong := g.traffic("/m/")
-			client.Apply(mapping("m", refusedByEnvoy))
-			took := kubetest.Eventually(t, patience, "Envoy's words are on the Mapping", func(context.Context) bool {
-				said := told("m")
-				return strings.HasPrefix(said, "Inactive ") && !slices.ContainsFunc(x.want, func(w string) bool { return !strings.Contains(said, w) })
+			client.Apply(mapping("m", rejectedByEnvoy))
+			took := kubetest.Eventually(t, waitTimeout, "Envoy's error message is on the Mapping", func(context.Context) bool {
+				reported := statusText("m")
+				return strings.HasPrefix(reported, "Inactive ") && !slices.ContainsFunc(x.want, func(w string) bool { return !strings.Contains(reported, w) })
 			})
-			t.Logf("after %s: %s", took.Round(time.Millisecond), told("m"))
-			if said := told("other"); said != "Running " {
-				t.Errorf("the other Mapping says %q", said)
+			t.Logf("after %s: %s", took.Round(time.Millisecond), statusText("m"))
+			if reported := statusText("other"); reported != "Running " {
+				t.Errorf("the other Mapping reports %q", reported)
 			}
 			client.Apply(mapping("m", "better"))
-			took = kubetest.Eventually(t, patience, "its status says that it runs again", func(context.Context) bool { return told("m") == "Running " })
-			t.Logf("healed after %s", took.Round(time.Millisecond))
+			took = kubetest.Eventually(t, waitTimeout, "its status is Running again", func(context.Context) bool { return statusText("m") == "Running " })
+			t.Logf("fixed after %s", took.Round(time.Millisecond))
 			if wrong() > 0 {
 				t.Error("requests failed")
 			}

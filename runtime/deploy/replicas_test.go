@@ -85,10 +85,10 @@ func (p *replicaPair) replace() (hashes []string) {
 	return hashes
 }
 
-func (p *replicaPair) answers(path string, status int, body string) {
+func (p *replicaPair) awaitResponse(path string, status int, body string) {
 	p.t.Helper()
 	for _, g := range p.pods {
-		g.answers(path, status, body)
+		g.awaitResponse(path, status, body)
 	}
 }
 
@@ -203,10 +203,10 @@ func TestReplicasSharePreviousVersions(t *testing.T) {
 		p.client.Apply(os.Expand(replicaObjects, func(name string) string { return fmt.Sprint(values[name]) }))
 	}
 	served := func() {
-		p.answers("/mapping/", 200, "")
-		p.answers("/ingress/", 503, "no healthy upstream")
+		p.awaitResponse("/mapping/", 200, "")
+		p.awaitResponse("/ingress/", 503, "no healthy upstream")
 		for _, g := range p.pods {
-			(&gateway{t: t, host: g.host, port: ports[1]}).answers("/route/", 200, "")
+			(&gateway{t: t, host: g.host, port: ports[1]}).awaitResponse("/route/", 200, "")
 			testenv.Eventually(t, "the certificate is served", func() bool {
 				c, err := tls.Dial("tcp", fmt.Sprint(g.host, ":", ports[0]), &tls.Config{ServerName: "example.com", InsecureSkipVerify: true})
 				return err == nil && c.Close() == nil && bytes.Equal(c.ConnectionState().PeerCertificates[0].Raw, block.Bytes)
@@ -257,9 +257,9 @@ func TestReplicasShareRevisions(t *testing.T) {
 	}
 	active := func(release int) {
 		t.Helper()
-		p.answers("/version/", 200, fmt.Sprint(release, ".0.0"))
+		p.awaitResponse("/version/", 200, fmt.Sprint(release, ".0.0"))
 		for n := 1; n <= 2; n++ {
-			p.answers(fmt.Sprintf("/m%d/", n), map[bool]int{true: 404, false: 200}[n == release], "")
+			p.awaitResponse(fmt.Sprintf("/m%d/", n), map[bool]int{true: 404, false: 200}[n == release], "")
 		}
 	}
 	active(1)

@@ -64,17 +64,17 @@ func TestRoutePolicyInACluster(t *testing.T) {
 	}
 	const both, accepted, invalid = "Gateway/edge Mapping/admin", "Accepted=True Accepted", "Accepted=False Invalid"
 	apply(policy("a", "admin", "ipAlow: [192.0.2.0/24]"), both, invalid, "spec.ipAlow")
-	g.answers("/admin/", 503, "")
+	g.awaitResponse("/admin/", 503, "")
 	apply(policy("a", "admin", "ipAllow: [192.0.2.0/24], timeouts: {request: 1m}"), both, accepted, "")
-	g.answers("/admin/", 403, "")
+	g.awaitResponse("/admin/", 403, "")
 	apply(policy("b", "admin", "timeouts: {request: 2m}"), both, "Accepted=False Conflicted", "RoutePolicy/"+ns+"/a")
 	apply(policy("b", "none", "timeouts: {request: 2m}"), "HTTPRoute/none Mapping/none", "Accepted=False TargetNotFound", "")
 	apply(policy("a", "admin", "jtw: {}"), both, invalid, "spec.jtw")
-	g.answers("/admin/", 503, "")
+	g.awaitResponse("/admin/", 503, "")
 
 	withKeys := policy("a", "admin", "apiKey: {secretRef: {name: keys}, from: [{query: key}]}")
 	apply(withKeys, both, invalid, "spec.apiKey.secretRef")
-	g.answers("/open/", 200, "")
+	g.awaitResponse("/open/", 200, "")
 	// reports waits until the route's status contains the text, and the route has a Warning Event with the reason.
 	reports := func(document, text, reason string) {
 		t.Helper()
@@ -97,9 +97,9 @@ func TestRoutePolicyInACluster(t *testing.T) {
 	client.Delete(lost)
 	for _, key := range []string{"first-key", "second-key"} {
 		client.Apply(fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: keys, namespace: %s}, stringData: {api-keys: 'ci:%s'}}", ns, key))
-		g.answers("/admin/?key="+key, 200, "")
+		g.awaitResponse("/admin/?key="+key, 200, "")
 	}
-	g.answers("/admin/?key=first-key", 401, "")
+	g.awaitResponse("/admin/?key=first-key", 401, "")
 	apply(withKeys, both, accepted, "")
 	reports(closedRoutes[0], "reason:Ready status:True type:Ready", "Closed")
 

@@ -48,16 +48,16 @@ func median(all []time.Duration) string {
 	return fmt.Sprintf("median %s, worst %s", all[len(all)/2].Round(10*time.Microsecond), all[len(all)-1].Round(10*time.Microsecond))
 }
 
-// legs are the stages from the snapshot to the Envoy's answer, in their order; lower, link and emit are parts of compile, and
-// all together are apply.
-var legs = []string{"wait", "lower", "link", "emit", "compile", "prove", "publish", "send", "acknowledge", "apply"}
+// stageNames are the stages from the snapshot to Envoy's ACK, in order. "lower", "link" and "emit" are parts of "compile", and "apply"
+// is the total.
+var stageNames = []string{"wait", "lower", "link", "emit", "compile", "prove", "publish", "send", "acknowledge", "apply"}
 
-// trace gathers the time of each leg of many applies.
+// trace collects the duration of each stage over many applies.
 type trace map[string][]time.Duration
 
-// add takes up one apply: the time of its write, the time to the answer, and the stages before and after.
+// add records one apply: the duration of the write, the time until the response, and the stage totals before and after it.
 func (p trace) add(write, answer time.Duration, before, after map[string]float64) {
-	for _, l := range legs {
+	for _, l := range stageNames {
 		p[l] = append(p[l], time.Duration((after[l]-before[l])*float64(time.Second)))
 	}
 	apply := p["apply"][len(p["apply"])-1]
@@ -69,7 +69,7 @@ func (p trace) add(write, answer time.Duration, before, after map[string]float64
 func (p trace) print(t *testing.T) {
 	t.Helper()
 	t.Logf("%-44s %s", "write to the API server", median(p["write"]))
-	for _, l := range legs {
+	for _, l := range stageNames {
 		t.Logf("  %-42s %s", l, median(p[l]))
 	}
 	t.Logf("%-44s %s", "write, watch and snapshot, and the answer", median(p["around"]))
@@ -92,8 +92,7 @@ func (g *gateway) stages() map[string]float64 {
 
 var stageSum = regexp.MustCompile(`(?m)^chancery_stage_duration_seconds_sum\{stage="([a-z-]+)"\} (\S+)$`)
 
-// scaleVariable holds the number of Mappings and Services of the greater run, where the machine has the time: 5000 take
-// some minutes.
+// scaleVariable sets the number of Mappings and Services for an optional larger run. 5000 take several minutes.
 const scaleVariable = "DEPLOY_TEST_SCALE"
 
 func TestAtScale(t *testing.T) {
@@ -133,9 +132,9 @@ func TestAtScale(t *testing.T) {
 	g.ready()
 	t.Logf("ready with %d Mappings after %s", made, time.Since(begun).Round(time.Millisecond))
 	measure := func() {
-		g.answers("/always/", 200, "one")
+		g.awaitResponse("/always/", 200, "one")
 		g.quiet()
-		var live, told []time.Duration
+		var live, statusDelays []time.Duration
 		path := trace{}
 		compiles := g.metric("chancery_compiles_total")
 		times := 10
@@ -148,16 +147,16 @@ func TestAtScale(t *testing.T) {
 			begun := time.Now()
 			client.Apply(fmt.Sprintf(oneMapping, ns, name))
 			written := time.Since(begun)
-			g.answers("/"+name+"/", 200, "one")
+			g.awaitResponse("/"+name+"/", 200, "one")
 			live = append(live, time.Since(begun))
 			path.add(written, live[len(live)-1], before, g.stages())
 			if i%10 == 0 {
-				kubetest.Eventually(t, patience, "status", func(context.Context) bool { return state(t, client, "Mapping", ns, name) == "Running" })
-				told = append(told, time.Since(begun))
+				kubetest.Eventually(t, waitTimeout, "status", func(context.Context) bool { return state(t, client, "Mapping", ns, name) == "Running" })
+				statusDelays = append(statusDelays, time.Since(begun))
 			}
-			time.Sleep(110 * time.Millisecond) // each is a change after quiet
+			time.Sleep(110 * time.Millisecond) // each change follows an idle period
 		}
-		t.Logf("%d Mappings: applied to answered: %s; to status: %s", made, median(live), median(told))
+		t.Logf("%d Mappings: from apply to response: %s; to status: %s", made, median(live), median(statusDelays))
 		path.print(t)
 		t.Logf("%v compiles for %d Mappings", g.metric("chancery_compiles_total")-compiles, times)
 		var moved []time.Duration
@@ -171,7 +170,7 @@ func TestAtScale(t *testing.T) {
 			}
 			begun := time.Now()
 			client.Apply(fmt.Sprintf(slice, ns, "quote-x", address, at))
-			g.answers("/always/", 200, name)
+			g.awaitResponse("/always/", 200, name)
 			moved = append(moved, time.Since(begun))
 			time.Sleep(110 * time.Millisecond)
 		}
@@ -182,7 +181,7 @@ func TestAtScale(t *testing.T) {
 	fill(scale)
 	measure()
 	if m := g.memory(); m > 400 {
-		t.Errorf("%d MiB at %d Mappings; at most 400 are right for 5,000, their Services and 20,000 endpoints", m, scale)
+		t.Errorf("%d MiB at %d Mappings; want at most 400 for 5,000, their Services and 20,000 endpoints", m, scale)
 	}
 	parallelApplies(t, g, guard(t, c, client, ns, webhookPort), made)
 	churn(t, g, client, ns, address, one)
@@ -213,15 +212,15 @@ func parallelApplies(t *testing.T, g *gateway, author *author, there int) {
 	n := g.metric(name+"count") - count
 	t.Logf("50 parallel applies at %d Mappings: %s; %v reviews of %.2f ms on average, waiting included, with %v compiles; the program used %s of CPU", there, median(took), n,
 		1000*(g.metric(name+"sum")-seconds)/n, g.metric("chancery_admission_compiles_total")-compiles, g.usage().chancery.cpu-cpu)
-	if n != 100 { // each at both doors
-		t.Errorf("%v reviews were answered", n)
+	if n != 100 { // the mutating and the validating webhook each review every object
+		t.Errorf("%v reviews were handled", n)
 	}
 	if n := g.metric("chancery_admission_compiles_total") - compiles; n > 2*50 { // the object, and at worst what was applied before it
 		t.Errorf("%v compiles for 50 objects", n)
 	}
 }
 
-// churn edits Mappings and endpoints, and looks whether memory stays as it is.
+// churn edits Mappings and endpoints, and checks that memory use does not grow.
 func churn(t *testing.T, g *gateway, client *kubetest.Client, ns, address string, at int) {
 	t.Helper()
 	var resident [120]int

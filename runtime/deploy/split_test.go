@@ -133,12 +133,12 @@ func TestSplitMode(t *testing.T) {
 	proxy.start()
 	defer proxy.kill()
 	proxy.ready()
-	proxy.answers("/first/", 200, "web")
+	proxy.awaitResponse("/first/", 200, "web")
 	contains(admin, "/runtime", "5000")
 
 	t.Log("It reports the NACKs of another replica's proxy.")
 	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: first, namespace: %s},
-		spec: {hostname: "*", prefix: /first/, service: %q, add_request_headers: {a: {value: %q}}}}`, ns, web.URL, refusedByEnvoy))
+		spec: {hostname: "*", prefix: /first/, service: %q, add_request_headers: {a: {value: %q}}}}`, ns, web.URL, rejectedByEnvoy))
 	testenv.Eventually(t, "the NACK is in the status", func() bool { return state(t, client, "Mapping", ns, "first") == "Inactive" })
 	route("first", web.URL)
 	testenv.Eventually(t, "the status recovers", func() bool { return state(t, client, "Mapping", ns, "first") == "Running" })
@@ -148,21 +148,21 @@ func TestSplitMode(t *testing.T) {
 	control.kill()
 	contains(health, "/metrics", "envoy_control_plane_connected_state{} 0")
 	proxy.ready()
-	proxy.answers("/first/", 200, "web")
+	proxy.awaitResponse("/first/", 200, "web")
 
 	t.Log("It reconnects under a new CA without a restart.")
 	client.Delete("{apiVersion: v1, kind: Secret, metadata: {name: split-control-plane-ca, namespace: " + ns + "}}")
 	route("second", web.URL)
 	control.start()
 	mount()
-	proxy.answers("/second/", 200, "web")
+	proxy.awaitResponse("/second/", 200, "web")
 	contains(health, "/metrics", "\nchancery_envoy_restarts 0")
 
 	t.Log("During the shutdown delay, it is unready, accepts connections and receives updates.")
 	if err := proxy.process.Process.Signal(syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	health.answers("/ambassador/v0/check_ready", 503, "Chancery is shutting down")
+	health.awaitResponse("/ambassador/v0/check_ready", 503, "Chancery is shutting down")
 	route("third", web.URL)
-	proxy.answers("/third/", 200, "web")
+	proxy.awaitResponse("/third/", 200, "web")
 }

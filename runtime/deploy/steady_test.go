@@ -32,7 +32,7 @@ func steadyChanges(t *testing.T, g *gateway, client *kubetest.Client, ns, addres
 		peak.chancery.mib, peak.envoys.mib = max(peak.chancery.mib, now.chancery.mib), max(peak.envoys.mib, now.envoys.mib)
 	}
 	after, took := g.usage(), time.Since(begun)
-	g.answers("/always/", 200, fmt.Sprintf("%s /edit%d/", []string{"other", "one"}[(seconds-1)%2], seconds-1))
+	g.awaitResponse("/always/", 200, fmt.Sprintf("%s /edit%d/", []string{"other", "one"}[(seconds-1)%2], seconds-1))
 	if n := failed(); n > 0 {
 		t.Errorf("%d requests failed", n)
 	}

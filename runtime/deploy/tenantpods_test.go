@@ -90,11 +90,11 @@ endpoints: [{addresses: [%q], targetRef: {kind: Pod, namespace: shop, name: web}
 	g := entrypoint(t, config, port)
 	logs := func(text string) {
 		t.Helper()
-		kubetest.Eventually(t, patience, "the log has "+text, func(context.Context) bool { return strings.Contains(g.log.String(), text) })
+		kubetest.Eventually(t, waitTimeout, "the log has "+text, func(context.Context) bool { return strings.Contains(g.log.String(), text) })
 	}
 	envoyHasEndpoint := func(want bool) {
 		t.Helper()
-		kubetest.Eventually(t, patience, fmt.Sprint("Envoy has the endpoint: ", want), func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, fmt.Sprint("Envoy has the endpoint: ", want), func(context.Context) bool {
 			response, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/clusters", g.admin))
 			if err != nil {
 				return false

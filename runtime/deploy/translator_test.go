@@ -19,7 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// pages are the definitions of the kinds that the SDK's example lowers.
+// pages are the CRDs of the kinds that the SDK's example translates.
 const pages = `
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
@@ -40,9 +40,9 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
 `
 
-// TestTranslator is a module's life in a cluster: named by a Translator object with its sha256, fed with objects of kinds that only
-// it knows, whose definitions come later; replaced by a better version, and by a worse one, which is refused with the reason in
-// the object's status while the better one goes on; and rolled back by reverting the object.
+// TestTranslator covers the life cycle of a Wasm module in a cluster. A Translator names the module with its sha256, and the
+// CRDs of its custom kinds are installed later. A valid version replaces it. A broken version is rejected with the reason in the
+// Translator's status, while the valid one keeps serving. Reverting the Translator rolls the module back.
 func TestTranslator(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	client.Apply(string(modules.Definition))
@@ -86,7 +86,7 @@ spec:
 		o.SetKind("Translator")
 		o.SetNamespace(ns)
 		var last any
-		kubetest.Eventually(t, patience, "Programmed="+status+" with "+text, func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "Programmed="+status+" with "+text, func(context.Context) bool {
 			got, err := client.Of(o).Get(t.Context(), "pages", metav1.GetOptions{})
 			if err != nil {
 				return false
@@ -116,16 +116,16 @@ spec:
 	programmed("True", "")
 	client.Apply(pages)
 	client.Apply(page("Back at noon."))
-	g.answers("/closed/x", 503, "Back at noon.")
+	g.awaitResponse("/closed/x", 503, "Back at noon.")
 	againstCluster(t, c.Config(), ns, "", "explain --cluster --envoy none -- GET http://a.test/closed/x", 0, "503", "MaintenancePage/"+ns+"/noon")
 	client.Apply(page("Back at one."))
-	g.answers("/closed/x", 503, "Back at one.")
+	g.awaitResponse("/closed/x", 503, "Back at one.")
 
 	client.Apply(translator("1.1.0", sum["1.0.0"]))
 	programmed("False", "the configuration requires")
-	g.answers("/closed/x", 503, "Back at one.")
+	g.awaitResponse("/closed/x", 503, "Back at one.")
 	client.Apply(translator("1.1.0", sum["1.1.0"]))
-	g.answers("/closed/x", 503, "second: Back at one.")
+	g.awaitResponse("/closed/x", 503, "second: Back at one.")
 	programmed("True", "")
 
 	live = "1.1.0"
@@ -133,15 +133,15 @@ spec:
 	programmed("False", "version 1.2.0")
 	programmed("False", "version 1.1.0")
 	programmed("False", "worse")
-	g.answers("/closed/x", 503, "second: Back at one.")
+	g.awaitResponse("/closed/x", 503, "second: Back at one.")
 	client.Apply(page("Back at two."))
-	g.answers("/closed/x", 503, "second: Back at two.")
+	g.awaitResponse("/closed/x", 503, "second: Back at two.")
 
 	client.Apply(translator("1.1.0", sum["1.1.0"]))
 	programmed("True", "")
-	g.answers("/closed/x", 503, "second: Back at two.")
+	g.awaitResponse("/closed/x", 503, "second: Back at two.")
 
-	// A restart has the page from the first moment: the first configuration waits for what the module lowers.
+	// After a restart, the page is served immediately, because the first configuration waits for the Wasm module's objects.
 	g.restart()
 	if status, body := g.get("/closed/x"); status != 503 || body != "second: Back at two." {
 		t.Errorf("after a restart: %d %q", status, body)
@@ -161,8 +161,8 @@ spec:
 	client.Apply(fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: access, namespace: %s}, stringData: {bearer-token: test-token}}", ns))
 	live = "1.0.0"
 	programmed("True", "")
-	g.answers("/closed/x", 503, "Back at two.")
+	g.awaitResponse("/closed/x", 503, "Back at two.")
 
 	client.Delete(translator("1.1.0", sum["1.1.0"]))
-	g.answers("/closed/x", 404, "")
+	g.awaitResponse("/closed/x", 404, "")
 }

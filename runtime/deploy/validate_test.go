@@ -20,11 +20,11 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// moduleKinds is the value that lets a release read the kinds of the SDK's example, and has it asked about them.
+// moduleKinds is the chart value that lets a release read and review the kinds of the SDK's example.
 const moduleKinds = `moduleKinds: [{apiGroup: pages.example.com, resources: [maintenancepages, redirectlists]}]`
 
-// TestWasmModuleInWebhook: with the kinds of a module among the chart's values, the API server has the module's validate asked about their
-// objects and turns away what it finds fault with, which the module's translate would take; and the chart's role reads them.
+// TestWasmModuleInWebhook lists a Wasm module's kinds in the chart's values. The webhook must then reject the objects that the
+// module's validate export rejects, even if translate would accept them. The chart's role must be able to read these kinds.
 func TestWasmModuleInWebhook(t *testing.T) {
 	c, client, ns, port := newFixture(t)
 	client.Apply(string(modules.Definition))
@@ -69,7 +69,7 @@ spec:
 	if err != nil || len(hooks) != 1 {
 		t.Fatal(hooks, err)
 	}
-	// Services lead nowhere here.
+	// Services are not reachable in the test cluster.
 	hooks[0].(map[string]any)["clientConfig"] = map[string]any{"url": fmt.Sprintf("https://127.0.0.1:%d/webhooks/admission", at)}
 	if err := unstructured.SetNestedSlice(hook.Object, hooks, "webhooks"); err != nil {
 		t.Fatal(err)
@@ -100,7 +100,7 @@ spec:
 	if _, err := client.TryApply(page("noon", "Back at noon.")); err != nil {
 		t.Fatal(err)
 	}
-	g.answers("/noon/x", 503, "Back at noon.")
+	g.awaitResponse("/noon/x", 503, "Back at noon.")
 	refused := func(o *unstructured.Unstructured, options metav1.CreateOptions) string {
 		_, err := client.Of(o).Create(t.Context(), o, options)
 		if err == nil {
@@ -108,15 +108,15 @@ spec:
 		}
 		return err.Error()
 	}
-	// Until the program has written its authority into the configuration, it is not believed, and objects pass.
+	// Until Chancery has written its CA to the webhook configuration, the API server does not trust it and admits all objects.
 	short, why := page("short", "no"), ""
-	kubetest.Eventually(t, patience, "the API server has the module asked", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the webhook calls the Wasm module", func(context.Context) bool {
 		why = refused(short, metav1.CreateOptions{DryRun: []string{"All"}})
 		return why != ""
 	})
 	for _, part := range []string{"admission.chancery.dev", "MaintenancePage/" + ns + "/short", "spec.body", "module " + ns + "/pages", `"no" is too short`, "say when it is back"} {
 		if !strings.Contains(why, part) {
-			t.Errorf("the refusal lacks %q: %s", part, why)
+			t.Errorf("the rejection lacks %q: %s", part, why)
 		}
 	}
 	if why := refused(short, metav1.CreateOptions{}); !strings.Contains(why, "too short") {
@@ -126,35 +126,36 @@ spec:
 		t.Errorf("the object is there: %v", err)
 	}
 	if _, err := client.TryApply(page("noon", "now")); err == nil || !strings.Contains(err.Error(), "too short") {
-		t.Errorf("a change for the worse is stored: %v", err)
+		t.Errorf("an invalid edit is stored: %v", err)
 	}
-	g.answers("/noon/x", 503, "Back at noon.")
+	g.awaitResponse("/noon/x", 503, "Back at noon.")
 	if _, err := client.TryApply(page("noon", "Back at one.")); err != nil {
-		t.Errorf("a change for the better: %v", err)
+		t.Errorf("a valid edit: %v", err)
 	}
-	g.answers("/noon/x", 503, "Back at one.")
+	g.awaitResponse("/noon/x", 503, "Back at one.")
 	list := `{apiVersion: pages.example.com/v1, kind: RedirectList, metadata: {name: moved, namespace: %s}, spec: {hostname: "*", redirects: [{from: /old/, to: %q}]}}`
 	if _, err := client.TryApply(kubetest.Objects(t, fmt.Appendf(nil, list, ns, "nowhere"))[0]); err == nil || !strings.Contains(err.Error(), "spec.redirects[0].to") {
-		t.Errorf("what the module's translate refuses is stored: %v", err)
+		t.Errorf("an object that the Wasm module's translate rejects is stored: %v", err)
 	}
 	if _, err := client.TryApply(kubetest.Objects(t, fmt.Appendf(nil, list, ns, "https://www.example.com/new"))[0]); err != nil {
 		t.Error(err)
 	}
 
-	// Where nobody asks, the same object is stored and served: it was the module's validate that had it turned away.
+	// Without a review, the same object is stored and served. So it was the validate export that rejected it.
 	if err := client.Of(hook).Delete(t.Context(), hook.GetName(), metav1.DeleteOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	kubetest.Eventually(t, patience, "it is stored", func(context.Context) bool { return refused(short, metav1.CreateOptions{}) == "" })
-	g.answers("/short/x", 503, "no")
+	kubetest.Eventually(t, waitTimeout, "it is stored", func(context.Context) bool { return refused(short, metav1.CreateOptions{}) == "" })
+	g.awaitResponse("/short/x", 503, "no")
 	for _, word := range []string{"CH-KUBE", "forbidden", "cannot be written", "cannot write an Event"} {
 		if log := g.log.String(); strings.Contains(log, word) {
-			t.Errorf("the log speaks of %q:\n%s", word, log)
+			t.Errorf("the log contains %q:\n%s", word, log)
 		}
 	}
 }
 
-// TestModuleKindsAreAsDocumented: what the chart makes of moduleKinds is what docs/reference/wasm-modules.md has people write without the chart.
+// TestModuleKindsAreAsDocumented checks that the chart renders moduleKinds like the manifests that
+// docs/reference/wasm-modules.md gives for use without the chart.
 func TestModuleKindsAreAsDocumented(t *testing.T) {
 	text, err := os.ReadFile("../../docs/reference/wasm-modules.md")
 	if err != nil {
@@ -201,10 +202,10 @@ func TestModuleKindsAreAsDocumented(t *testing.T) {
 		}
 		want := append(rules(first(find(t, before, "ValidatingWebhookConfiguration", "chancery")), "rules"), rules(rule.Object, "rules")...)
 		if got := rules(first(find(t, after, "ValidatingWebhookConfiguration", "chancery")), "rules"); asJSON(t, got) != asJSON(t, want) {
-			t.Errorf("%q: the webhook is asked about\n%s\nnot\n%s", scope, asJSON(t, got), asJSON(t, want))
+			t.Errorf("%q: the webhook reviews\n%s\nnot\n%s", scope, asJSON(t, got), asJSON(t, want))
 		}
 		if b, a := find(t, before, "MutatingWebhookConfiguration", "chancery"), find(t, after, "MutatingWebhookConfiguration", "chancery"); asJSON(t, a) != asJSON(t, b) {
-			t.Errorf("%q: the mutating webhook is another", scope)
+			t.Errorf("%q: the mutating webhook differs", scope)
 		}
 	}
 }

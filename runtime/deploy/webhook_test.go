@@ -17,7 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 )
 
-// warnings collects what the API server warns of.
+// warnings collects the API server's warnings.
 type warnings struct {
 	mu  sync.Mutex
 	all []string
@@ -37,7 +37,7 @@ func (w *warnings) take() string {
 	return all
 }
 
-// hook has the program asked about everything in one namespace; nothing is let through that it has not seen.
+// hook sends all objects of one namespace to the webhook, and admits none without a review.
 const hook = `
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingWebhookConfiguration
@@ -71,7 +71,7 @@ webhooks:
   rules: [{apiGroups: [getambassador.io, chancery.dev], apiVersions: ["*"], operations: [CREATE, UPDATE], resources: ["*"], scope: Namespaced}]
 `
 
-// author applies objects whose admission a running program is asked about.
+// author applies objects that a running webhook reviews.
 type author struct {
 	*kubetest.Client
 	t      testing.TB
@@ -80,7 +80,7 @@ type author struct {
 	warned *warnings
 }
 
-// guarded starts the program as a webhook for the namespace, and waits until the API server asks it.
+// guarded starts Chancery as the namespace's webhook, and waits until the API server calls it.
 func guarded(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, ns string, port int, args ...string) (*gateway, *author) {
 	t.Helper()
 	at := porttest.Free(t, 1)[0]
@@ -89,7 +89,7 @@ func guarded(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, ns stri
 	return g, guard(t, c, client, ns, at)
 }
 
-// guard lets the API server ask the program that listens on the port about all of the namespace.
+// guard registers the webhook on the port for all objects of the namespace.
 func guard(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, ns string, at int) *author {
 	t.Helper()
 	a := &author{t: t, ns: ns, hook: fmt.Sprintf(hook, at, ns), warned: &warnings{}}
@@ -98,14 +98,14 @@ func guard(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, ns string
 	config := c.Config()
 	config.WarningHandler = a.warned
 	a.Client = kubetest.NewClient(t, config)
-	a.asks()
+	a.awaitWebhook()
 	return a
 }
 
-// asks waits until the API server asks. Until the program has written its authority into the configuration, it is not believed.
-func (a *author) asks() {
+// awaitWebhook waits until the API server calls the webhook. It is trusted only after Chancery has written its CA to the configuration.
+func (a *author) awaitWebhook() {
 	a.t.Helper()
-	kubetest.Eventually(a.t, patience, "the API server asks", func(context.Context) bool {
+	kubetest.Eventually(a.t, waitTimeout, "the API server calls the webhook", func(context.Context) bool {
 		_, err := a.try(a.object("v3alpha1", "Mapping", "probe", `hostname: "*", prefix: "/(", prefix_regex: true, service: s`))
 		return err != nil && strings.Contains(err.Error(), "CH-MAPPING-002")
 	})
@@ -147,37 +147,37 @@ func TestAdmission(t *testing.T) {
 	} {
 		t.Run(x.name, func(t *testing.T) {
 			o := mapping(x.version, strings.ReplaceAll(x.name, " ", "-"), x.spec)
-			said, err := author.try(o)
+			reported, err := author.try(o)
 			_, again := author.TryApply(o)
 			for _, err := range []error{err, again} {
 				if x.refused == "" && err != nil || x.refused != "" && (err == nil || !strings.Contains(err.Error(), x.refused)) {
-					t.Errorf("the answer is %v, not %q", err, x.refused)
+					t.Errorf("the response is %v, not %q", err, x.refused)
 				}
 			}
 			if x.refused != "" {
 				return
 			}
-			said, summed, _ := strings.Cut(said, "Mapping/"+ns+"/"+o.GetName()+": would ")
-			said, _, exposed := strings.Cut(said, "Mapping/"+ns+"/"+o.GetName()+": access exposed: GET ")
-			if !exposed || !strings.Contains(said, x.warned) || x.warned == "" && said != "" || summed != "add 1, change 0 and remove 0 routes; no connection would be drained" {
-				t.Errorf("the warnings are %q and %q, not %q", said, summed, x.warned)
+			reported, summed, _ := strings.Cut(reported, "Mapping/"+ns+"/"+o.GetName()+": would ")
+			reported, _, exposed := strings.Cut(reported, "Mapping/"+ns+"/"+o.GetName()+": access exposed: GET ")
+			if !exposed || !strings.Contains(reported, x.warned) || x.warned == "" && reported != "" || summed != "add 1, change 0 and remove 0 routes; no connection would be drained" {
+				t.Errorf("the warnings are %q and %q, not %q", reported, summed, x.warned)
 			}
-			if said := author.warned.take(); !strings.Contains(said, x.warned) || x.warned == "" && said != "" {
-				t.Errorf("the warnings of what is stored are %q, not %q", said, x.warned)
+			if reported := author.warned.take(); !strings.Contains(reported, x.warned) || x.warned == "" && reported != "" {
+				t.Errorf("the warnings for the stored object are %q, not %q", reported, x.warned)
 			}
 		})
 	}
 	t.Run("labels of a wrong object may change", func(t *testing.T) {
-		// One that was stored before the webhook was there.
+		// This object was stored before the webhook existed.
 		client.Delete(author.hook)
 		wrong := mapping("v3alpha1", "wrong", `hostname: "*", prefix: "/(", prefix_regex: true, service: s`)
-		kubetest.Eventually(t, patience, "it is stored", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "it is stored", func(context.Context) bool {
 			_, err := client.TryApply(wrong)
 			return err == nil
 		})
-		kubetest.Eventually(t, patience, "its status says what is wrong", func(context.Context) bool { return state(t, client, "Mapping", ns, "wrong") == "Inactive" })
+		kubetest.Eventually(t, waitTimeout, "its status reports the error", func(context.Context) bool { return state(t, client, "Mapping", ns, "wrong") == "Inactive" })
 		client.Apply(author.hook)
-		author.asks()
+		author.awaitWebhook()
 		patch := []byte(`{"metadata": {"labels": {"a": "b"}}}`)
 		if _, err := author.Of(wrong).Patch(t.Context(), "wrong", types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
 			t.Error(err)

@@ -20,7 +20,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
-// ownKinds makes the definitions of our own group known to the shared API server.
+// ownKinds installs the CRDs of chancery.dev in the shared API server.
 func ownKinds(t *testing.T) *kubetest.Client {
 	t.Helper()
 	client := kubetest.NewClient(t, kubetest.Shared(t).Config())
@@ -33,14 +33,14 @@ func ownKinds(t *testing.T) *kubetest.Client {
 	return client
 }
 
-// own returns an object of our own group.
+// own returns an object of the group chancery.dev.
 func own(t *testing.T, kind, name, spec string) *unstructured.Unstructured {
 	t.Helper()
 	return kubetest.Objects(t, fmt.Appendf(nil, "{apiVersion: chancery.dev/v1alpha1, kind: %s, metadata: {name: %s, namespace: default}, spec: %s}", kind, name, spec))[0]
 }
 
-// reads returns what Chancery's own reader finds wrong with the object, "" for nothing.
-func reads(t *testing.T, o *unstructured.Unstructured) string {
+// decodeErrors returns the errors that Chancery's decoder reports for the object, or "".
+func decodeErrors(t *testing.T, o *unstructured.Unstructured) string {
 	t.Helper()
 	text, err := json.Marshal(o.Object)
 	if err != nil {
@@ -60,21 +60,21 @@ func reads(t *testing.T, o *unstructured.Unstructured) string {
 		}
 		return ""
 	}
-	var said []string
+	var reported []string
 	for _, d := range policy.Read(snapshot.Empty().Derive([]*snapshot.Object{decoded}, nil, nil)).Findings {
-		said = append(said, d.String())
+		reported = append(reported, d.String())
 	}
-	return strings.Join(said, "\n")
+	return strings.Join(reported, "\n")
 }
 
-// TestOwnKindsAreCheckedByTheAPIServer: a wrong object of our own group is refused by the API server itself, webhook or not, with
-// the field and what would be right; nothing is that the reader takes.
+// TestOwnKindsAreCheckedByTheAPIServer checks that the API server rejects an invalid chancery.dev object without the webhook,
+// and names the field and the valid values. It must accept every object that Chancery's decoder accepts.
 func TestOwnKindsAreCheckedByTheAPIServer(t *testing.T) {
 	client := ownKinds(t)
 	digest := strings.Repeat("5aF0", 16)
 	const exception = `policy: p, target: {kind: Mapping, name: m}, owner: me, reason: it is needed, expires: "2099-01-01T00:00:00Z"`
 	except := func(old, new string) string { return "{" + strings.Replace(exception, old, new, 1) + "}" }
-	for _, x := range []struct{ kind, spec, field, want string }{ // of want "", the reader takes it and so does the API server
+	for _, x := range []struct{ kind, spec, field, want string }{ // if want is "", both the decoder and the API server accept it
 		{"Policy", `{library: tls_floor}`, "", ""},
 		{"Policy", `{library: tls_floor, rego: "", package: "", enforcement: "", onDeny: "", onFailure: "", deadline: ""}`, "", ""},
 		{"Policy", `{package: chancery.admission.x, enforcement: dryrun, points: [cli, webhook, compile, audit], onDeny: keepLastGood, onFailure: open, priority: -3}`, "", ""},
@@ -112,7 +112,7 @@ func TestOwnKindsAreCheckedByTheAPIServer(t *testing.T) {
 		{"PolicyException", "{" + exception + "}", "", ""},
 		{"PolicyException", except("kind: Mapping", "group: networking.k8s.io, namespace: a, kind: Ingress"), "", ""},
 		{"PolicyException", except("2099-01-01T00:00:00Z", "2099-12-31T23:59:59.5+02:00"), "", ""},
-		{"PolicyException", except("2099-01-01T00:00:00Z", "1999-12-31T23:59:59Z"), "", ""}, // which is told, and waives nothing
+		{"PolicyException", except("2099-01-01T00:00:00Z", "1999-12-31T23:59:59Z"), "", ""}, // it is reported, and waives nothing
 		{"PolicyException", except("policy: p, ", ""), "spec.policy", "Required value"},
 		{"PolicyException", except("policy: p", `policy: "  "`), "spec.policy", "must not be empty"},
 		{"PolicyException", except("policy: p", `policy: "p*"`), "spec.policy", "name exactly one policy and one object"},
@@ -135,23 +135,24 @@ func TestOwnKindsAreCheckedByTheAPIServer(t *testing.T) {
 		if x.kind == "Tenant" {
 			o.SetNamespace("")
 		}
-		refused(t, client, o, x.field, x.want)
-		if found := reads(t, o); (found == "") != (x.want == "") {
-			t.Errorf("%s %.200s: the reader finds %q", x.kind, x.spec, found)
+		expectRejection(t, client, o, x.field, x.want)
+		if found := decodeErrors(t, o); (found == "") != (x.want == "") {
+			t.Errorf("%s %.200s: the decoder reports %q", x.kind, x.spec, found)
 		}
 	}
-	// What is wrong with these the reader says when it goes for the module.
-	refused(t, client, own(t, "Translator", "x", `{}`), "spec.source", "Required value")
-	refused(t, client, own(t, "Translator", "x", `{source: {}}`), "spec.source", "set exactly one of file, oci and http")
-	refused(t, client, own(t, "Translator", "x", `{source: {http: "https://example.com/m.wasm"}}`), "spec.sha256", "it is required for a remote source")
-	refused(t, client, own(t, "Translator", "x", `{source: {http: "ftp://example.com/m.wasm"}, sha256: "`+digest+`"}`), "spec.source.http", "must be an http or https URL")
+	// Chancery reports these errors only when it fetches the Wasm module.
+	expectRejection(t, client, own(t, "Translator", "x", `{}`), "spec.source", "Required value")
+	expectRejection(t, client, own(t, "Translator", "x", `{source: {}}`), "spec.source", "set exactly one of file, oci and http")
+	expectRejection(t, client, own(t, "Translator", "x", `{source: {http: "https://example.com/m.wasm"}}`), "spec.sha256", "it is required for a remote source")
+	expectRejection(t, client, own(t, "Translator", "x", `{source: {http: "ftp://example.com/m.wasm"}, sha256: "`+digest+`"}`), "spec.source.http", "must be an http or https URL")
 	dotted := own(t, "Tenant", "a.b", `{owner: me, namespaces: [a]}`)
 	dotted.SetNamespace("")
-	refused(t, client, dotted, "", "the name of a Tenant must not contain a dot")
+	expectRejection(t, client, dotted, "", "the name of a Tenant must not contain a dot")
 }
 
-// refused fails unless the API server refuses the object at the field in the words, or takes it where there are none.
-func refused(t *testing.T, client *kubetest.Client, o *unstructured.Unstructured, field, want string) {
+// expectRejection fails the test unless the API server rejects the object with the field and message. Without them, it must accept the
+// object.
+func expectRejection(t *testing.T, client *kubetest.Client, o *unstructured.Unstructured, field, want string) {
 	t.Helper()
 	_, err := client.Of(o).Create(t.Context(), o, metav1.CreateOptions{DryRun: []string{"All"}})
 	switch {
@@ -162,7 +163,8 @@ func refused(t *testing.T, client *kubetest.Client, o *unstructured.Unstructured
 	}
 }
 
-// TestCRDsAcceptOwnKindsInUse: what the examples and tests of the repository hold of our own group is taken by the API server.
+// TestCRDsAcceptOwnKindsInUse checks that the API server accepts the chancery.dev objects in the repository's examples and
+// tests.
 func TestCRDsAcceptOwnKindsInUse(t *testing.T) {
 	client := ownKinds(t)
 	taken := map[string]int{}
@@ -189,8 +191,8 @@ func TestCRDsAcceptOwnKindsInUse(t *testing.T) {
 			} else {
 				o.SetNamespace("default")
 			}
-			if reads(t, o) != "" {
-				continue // it is there to be refused
+			if decodeErrors(t, o) != "" {
+				continue // it is invalid on purpose
 			}
 			taken[o.GetKind()]++
 			if _, err := client.Of(o).Create(t.Context(), o, metav1.CreateOptions{DryRun: []string{"All"}}); err != nil {
