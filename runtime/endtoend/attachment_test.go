@@ -193,7 +193,7 @@ var attachments = []struct {
 	{"missing rule", policyOn("p", "HTTPRoute/web/none", officeOnly), "CH-ATTACH-003 spec.targetRefs[0].sectionName", []string{adminURLs, ""}},
 	{"invalid policy on parents", policyOn("p", "Host/b Gateway/edge/b", "ipAllow: []"), "CH-ATTACH-001 spec.ipAllow", []string{"b.test:8080/+port b.test:8081/", "503", otherURLs, ""}},
 	{"invalid route under a guarded Host", join(policyOn("p", "Host/a", officeOnly),
-		object("Mapping", "bad", `hostname: a.test, prefix: /bad, service: web, add_request_headers: {x: {value: "`+refusedByEnvoy+`"}}`)), "", []string{"a.test:8080/", "p.ipAllow"}},
+		object("Mapping", "bad", `hostname: a.test, prefix: /bad, service: web, add_request_headers: {x: {value: "`+rejectedByEnvoy+`"}}`)), "", []string{"a.test:8080/", "p.ipAllow"}},
 	{"unreadable target", join(policyOn("p", "Mapping/bad", officeOnly), object("Mapping", "bad", "hostname: a.test, prefix: /bad, service: web, timeout_ms: x")), "",
 		[]string{"a.test:8080/bad", "503", otherURLs, ""}},
 	{"ceilings", join(ceilings, policyOn("h", "Host/a Gateway/edge", "timeouts: {request: 5s}", "circuitBreaker: {maxConnections: 50}"),

@@ -64,7 +64,7 @@ func (g *gateway) logged(key, value string) (found logLine) {
 				return true
 			}
 		}
-		ask(g.t, "POST", fmt.Sprintf("http://127.0.0.1:%d/reopen_logs", g.admin), "", nil) // flushes the log
+		sendRequest(g.t, "POST", fmt.Sprintf("http://127.0.0.1:%d/reopen_logs", g.admin), "", nil) // flushes the log
 		return false
 	})
 	return found
@@ -120,7 +120,7 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 	newest := len(args) == 0
 	s, provider, auth, web := guardedSite{t, porttest.Free(t, 6)}, newIdentityProvider(t), newGuard(t), newBackend(t, "web", nil)
 	collector, spans := spanCollector(t)
-	limiter := grpcServer(t, func(s *grpc.Server) { ratelimitv3.RegisterRateLimitServiceServer(s, &judge{}) })
+	limiter := grpcServer(t, func(s *grpc.Server) { ratelimitv3.RegisterRateLimitServiceServer(s, &grpcServices{}) })
 	longList := "127.0.0.1"
 	for i := range 40 {
 		longList += fmt.Sprint(", 192.0.2.", 2*i)

@@ -29,7 +29,7 @@ func TestEdgeDefaults(t *testing.T) {
 }
 
 func testEdgeDefaults(t *testing.T, args ...string) {
-	ports, ca := porttest.Free(t, 2), newAuthority(t)
+	ports, ca := porttest.Free(t, 2), newTestCA(t)
 	pair, err := tls.X509KeyPair(ca.issue("backend.test"))
 	if err != nil {
 		t.Fatal(err)
@@ -116,8 +116,8 @@ func TestEnvoyErrorsHideEnvironmentValues(t *testing.T) {
 	t.Setenv("SCRIPT_KEY", "hunter2-"+strings.Repeat("x", 80)) // Envoy quotes only the start.
 	g := start(t, map[string]string{"a.yaml": clearListener(porttest.Free(t, 1)[0]), "m.yaml": object("Module", "ambassador", "config: {}")}, "--namespace", "app")
 	g.write("m.yaml", object("Module", "ambassador", `config: {lua_scripts: "key = '$SCRIPT_KEY' )"}`))
-	testenv.Eventually(t, "Envoy rejects the script", func() bool { return g.finding("CH-PROOF-011", "Module/ambassador") != "" })
-	if text := g.finding("CH-PROOF-011", "Module/ambassador") + g.log.String(); strings.Contains(text, "hunter2") {
+	testenv.Eventually(t, "Envoy rejects the script", func() bool { return g.diagnosticMessage("CH-PROOF-011", "Module/ambassador") != "" })
+	if text := g.diagnosticMessage("CH-PROOF-011", "Module/ambassador") + g.log.String(); strings.Contains(text, "hunter2") {
 		t.Error("the value of the variable is shown")
 	}
 }

@@ -54,8 +54,8 @@ func resident(b *testing.B, pid int) float64 {
 	return float64(pages*os.Getpagesize()) / (1 << 20)
 }
 
-// computed is the processor time of a process (proc(5): stat, in ticks of 1/100 s).
-func computed(b *testing.B, pid int) time.Duration {
+// processCPUTime is the processor time of a process (proc(5): stat, in ticks of 1/100 s).
+func processCPUTime(b *testing.B, pid int) time.Duration {
 	b.Helper()
 	data, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {
@@ -74,9 +74,9 @@ func computed(b *testing.B, pid int) time.Duration {
 	return time.Duration(ticks) * 10 * time.Millisecond
 }
 
-// BenchmarkMappingToACK changes one Mapping among 5,000: from the snapshot, by compile, the validating Envoy's verdict and xDS, to the
-// acknowledgement of the traffic's Envoy. They are served on 500 TLS hosts, each with a route configuration of its own, or in clear text,
-// where all hosts share one.
+// BenchmarkMappingToACK changes one Mapping among 5,000. It measures the time from the snapshot through the compile, validation
+// and xDS to the serving Envoy's ACK. The Mappings are served on 500 TLS hosts with a route configuration each, or in clear
+// text, where all hosts share one.
 func BenchmarkMappingToACK(b *testing.B) {
 	b.Run("tls", func(b *testing.B) { mappingToACK(b, 500, "") })
 	const clear = `, "requestPolicy": {"insecure": {"action": "Route"}}`
@@ -84,11 +84,11 @@ func BenchmarkMappingToACK(b *testing.B) {
 	b.Run("clear-250-hosts", func(b *testing.B) { mappingToACK(b, 250, clear) })
 }
 
-// mappingToACK does it for a number of hosts; policy is more of each Host's spec.
+// mappingToACK runs the benchmark for a number of hosts. policy is added to each Host's spec.
 func mappingToACK(b *testing.B, hosts int, policy string) {
 	binary := testenv.Envoy(b)
 	ports := porttest.Free(b, 3)
-	cert, key := newAuthority(b).issue("*.example.com")
+	cert, key := newTestCA(b).issue("*.example.com")
 	objects := []*snapshot.Object{
 		decoded(b, fmt.Sprintf(`{"apiVersion":"getambassador.io/v3alpha1","kind":"Listener","metadata":{"name":"l","namespace":"app"},"spec":{"port":%d,"protocol":"HTTPS","securityModel":"XFP","hostBinding":{"namespace":{"from":"ALL"}}}}`, ports[0])),
 	}
@@ -112,11 +112,11 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 		b.Fatal(err)
 	}
 	go server.Serve(ctx, l, nil)
-	var judge *validator.Validator
+	var unitValidator *validator.Validator
 	q, err := evaluate.NewFallback(evaluate.FallbackOptions{RequireValidator: true, OpenValidator: func(ctx context.Context, boot *ir.Bootstrap) (evaluate.Validator, error) {
 		var err error
-		judge, err = validator.New(validator.Options{Envoy: binary, Version: "bench", Runtime: envoy.Runtime(boot)})
-		return judge, err
+		unitValidator, err = validator.New(validator.Options{Envoy: binary, Version: "bench", Runtime: envoy.Runtime(boot)})
+		return unitValidator, err
 	}})
 	if err != nil {
 		b.Fatal(err)
@@ -132,8 +132,8 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 	begun := time.Now()
 	p.Deliver(s)
 	first := <-published
-	b.Logf("whole state compiled and proven in %s: %+v", time.Since(begun).Round(time.Millisecond), judge.Status().Metrics)
-	defer judge.Close()
+	b.Logf("whole state compiled and validated in %s: %+v", time.Since(begun).Round(time.Millisecond), unitValidator.Status().Metrics)
+	defer unitValidator.Close()
 
 	boot := ir.Bootstrap{AdminPort: uint32(ports[1]), ReadyPort: uint32(ports[2])}
 	bootstrap, err := envoy.Bootstrap(&boot, envoy.BootstrapOptions{ADSAddress: l.Addr().String()})
@@ -157,10 +157,10 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 	b.Logf("acknowledged by a new Envoy in %s", time.Since(begun).Round(time.Millisecond))
 
 	var times, ours []time.Duration
-	pids := []int{os.Getpid(), judge.Status().PID, child.Status().PID}
+	pids := []int{os.Getpid(), unitValidator.Status().PID, child.Status().PID}
 	var used []time.Duration
 	for _, pid := range pids {
-		used = append(used, computed(b, pid))
+		used = append(used, processCPUTime(b, pid))
 	}
 	for i := 0; b.Loop(); i++ {
 		s = s.Derive([]*snapshot.Object{mapping(i*37%5000, i+1)}, nil, nil)
@@ -174,7 +174,7 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 		times = append(times, time.Since(at))
 	}
 	for i, name := range []string{"own", "validator", "envoy"} {
-		b.ReportMetric(float64((computed(b, pids[i])-used[i]).Microseconds())/1000/float64(len(times)), name+"-cpu-ms/op")
+		b.ReportMetric(float64((processCPUTime(b, pids[i])-used[i]).Microseconds())/1000/float64(len(times)), name+"-cpu-ms/op")
 	}
 	b.ReportMetric(float64(server.Counters().Timeouts), "timeouts")
 	slices.Sort(times)
@@ -189,5 +189,5 @@ func mappingToACK(b *testing.B, hosts int, policy string) {
 	runtime.ReadMemStats(&m)
 	b.ReportMetric(float64(m.HeapAlloc)/(1<<20), "heap-MiB")
 	b.ReportMetric(resident(b, os.Getpid()), "own-MiB")
-	b.ReportMetric(resident(b, judge.Status().PID), "validator-MiB")
+	b.ReportMetric(resident(b, unitValidator.Status().PID), "validator-MiB")
 }

@@ -34,8 +34,8 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// mortal is a gateway whose program is a process of its own, and whose Envoy outlives it.
-type mortal struct {
+// gatewayProcess is a gateway that runs as a separate process, and whose Envoy outlives it.
+type gatewayProcess struct {
 	*gateway
 	args    []string
 	state   string // the directory
@@ -44,11 +44,11 @@ type mortal struct {
 	output  *os.File // no pipe, which the Envoy that outlives the program would hold
 }
 
-func startMortal(t *testing.T, files map[string]string) *mortal {
+func startGatewayProcess(t *testing.T, files map[string]string) *gatewayProcess {
 	t.Helper()
 	envoy := testenv.Envoy(t)
 	p := porttest.Free(t, 4)
-	m := &mortal{gateway: &gateway{t: t, dir: t.TempDir(), health: p[0], admin: p[1]}, ads: p[3]}
+	m := &gatewayProcess{gateway: &gateway{t: t, dir: t.TempDir(), health: p[0], admin: p[1]}, ads: p[3]}
 	for name, content := range files {
 		m.write(name, content)
 	}
@@ -67,7 +67,7 @@ func startMortal(t *testing.T, files map[string]string) *mortal {
 			t.Errorf("the program ends with %v", err)
 		}
 		if t.Failed() {
-			text := m.said()
+			text := m.logText()
 			t.Logf("log:\n%s", text[max(0, len(text)-12000):])
 		}
 	})
@@ -75,7 +75,7 @@ func startMortal(t *testing.T, files map[string]string) *mortal {
 	return m
 }
 
-func (m *mortal) launch() {
+func (m *gatewayProcess) launch() {
 	m.t.Helper()
 	self, err := os.Executable()
 	if err != nil {
@@ -89,8 +89,8 @@ func (m *mortal) launch() {
 	}
 }
 
-// said returns the log of all lives.
-func (m *mortal) said() string {
+// logText returns the log of all runs.
+func (m *gatewayProcess) logText() string {
 	m.t.Helper()
 	text, err := os.ReadFile(m.output.Name())
 	if err != nil {
@@ -99,7 +99,7 @@ func (m *mortal) said() string {
 	return string(text)
 }
 
-func (m *mortal) ready() {
+func (m *gatewayProcess) ready() {
 	m.t.Helper()
 	testenv.Eventually(m.t, "ready", func() bool {
 		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", m.health))
@@ -112,13 +112,13 @@ func (m *mortal) ready() {
 }
 
 // kill ends the program without a warning.
-func (m *mortal) kill() {
+func (m *gatewayProcess) kill() {
 	m.process.Process.Kill()
 	m.process.Wait() // by the signal
 }
 
-// murder kills the program and starts it again.
-func (m *mortal) murder(pause time.Duration) {
+// killAndRestart kills the program and starts it again.
+func (m *gatewayProcess) killAndRestart(pause time.Duration) {
 	m.t.Helper()
 	m.kill()
 	time.Sleep(pause)
@@ -127,7 +127,7 @@ func (m *mortal) murder(pause time.Duration) {
 }
 
 // validator returns the process of the validating Envoy, 0 for none.
-func (m *mortal) validator() int {
+func (m *gatewayProcess) validator() int {
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/diag/?json=true", m.health))
 	if err != nil {
 		return 0
@@ -140,7 +140,7 @@ func (m *mortal) validator() int {
 	return all.Validator.PID
 }
 
-// socket is a WebSocket that stays open: what is written comes back.
+// socket opens a long-lived WebSocket that echoes its input.
 func socket(ctx context.Context, t *testing.T, address, host, path string) func() error {
 	t.Helper()
 	conn, err := net.Dial("tcp", address)
@@ -175,7 +175,7 @@ func socketOn(ctx context.Context, t *testing.T, conn net.Conn, host, path strin
 	}
 }
 
-// chaosTime is a quarter of a minute, or what CHANCERY_SOAK says for `make soak`.
+// chaosTime is 15 seconds, or the value of CHANCERY_SOAK for `make soak`.
 func chaosTime(t *testing.T) time.Duration {
 	t.Helper()
 	if text := os.Getenv("CHANCERY_SOAK"); text != "" {
@@ -188,21 +188,21 @@ func chaosTime(t *testing.T) time.Duration {
 	return 15 * time.Second
 }
 
-// TestChaos edits at random, throws bad objects in, and kills the validator and the program itself, under constant traffic of every
-// kind: nothing that was not edited fails, nothing refused reaches the traffic's Envoy, and no edit touches a listener.
+// TestChaos makes random edits, adds invalid objects, and kills the validator and Chancery, under constant traffic of every
+// kind. No unedited route may fail, no rejected resource may reach the serving Envoy, and no edit may change a listener.
 func TestChaos(t *testing.T) {
 	testenv.Integration(t)
 	ports := porttest.Free(t, 2)
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)
 	backends := map[string]*backend{"a": a, "b": b}
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	slice := func(to string) string {
 		return fmt.Sprintf("apiVersion: discovery.k8s.io/v1\nkind: EndpointSlice\nmetadata: {name: eds-1, namespace: app, labels: {kubernetes.io/service-name: eds}}\naddressType: IPv4\nports: [{port: %d}]\nendpoints: [{addresses: [127.0.0.1]}]\n", backends[to].port)
 	}
 	mapping := func(name, host, path, to, more string) string {
 		return object("Mapping", name, fmt.Sprintf(`hostname: "%s", prefix: %s, service: "127.0.0.1:%d"%s`, host, path, backends[to].port, more))
 	}
-	m := startMortal(t, map[string]string{
+	m := startGatewayProcess(t, map[string]string{
 		"listeners.yaml": join(object("Listener", "clear", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", ports[0])),
 			object("Listener", "secure", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", ports[1]))),
 		"hosts.yaml": join(object("Host", "web", "hostname: web.example.com, requestPolicy: {insecure: {action: Route}}"),
@@ -238,7 +238,7 @@ func TestChaos(t *testing.T) {
 
 	answered := func(path, backend string) func() bool {
 		return func() bool {
-			got, err := ask(t, "GET", web+path, "web.example.com", nil)
+			got, err := sendRequest(t, "GET", web+path, "web.example.com", nil)
 			return err == nil && got.status == 200 && got.echo.Backend == backend
 		}
 	}
@@ -271,18 +271,18 @@ func TestChaos(t *testing.T) {
 				more = fmt.Sprintf(", connect_timeout_ms: %d", 2000+r.IntN(1000))
 			}
 			m.write("edited.yaml", mapping("edited", "web.example.com", "/edited/", to, more))
-			testenv.Eventually(t, "the route leads to the other backend", answered("/edited/x", to))
+			testenv.Eventually(t, "the route forwards to the other backend", answered("/edited/x", to))
 		case "endpoint":
 			m.write("endpoints.yaml", slice(to))
 			testenv.Eventually(t, "the endpoints changed", answered("/eds/x", to))
 		case "certificate":
-			was, err := ask(t, "GET", secure+"/still/x", "tls.example.com", nil)
+			was, err := sendRequest(t, "GET", secure+"/still/x", "tls.example.com", nil)
 			if err != nil {
 				t.Fatal(err)
 			}
 			m.write("secret.yaml", ca.secret("tls", "tls.example.com"))
-			testenv.Eventually(t, "the certificate is another", func() bool {
-				now, err := ask(t, "GET", secure+"/still/x", "tls.example.com", nil)
+			testenv.Eventually(t, "the certificate has changed", func() bool {
+				now, err := sendRequest(t, "GET", secure+"/still/x", "tls.example.com", nil)
 				return err == nil && now.cert.SerialNumber.Cmp(was.cert.SerialNumber) != 0
 			})
 		case "host":
@@ -290,20 +290,20 @@ func TestChaos(t *testing.T) {
 			m.write("new-host.yaml", join(object("Host", "more", fmt.Sprintf("hostname: %s.example.com, requestPolicy: {insecure: {action: Route}}", name)),
 				mapping("more", name+".example.com", "/", to, "")))
 			testenv.Eventually(t, "the new host is served", func() bool {
-				got, err := ask(t, "GET", web+"/x", name+".example.com", nil)
+				got, err := sendRequest(t, "GET", web+"/x", name+".example.com", nil)
 				return err == nil && got.status == 200 && got.echo.Backend == to
 			})
 		case "bad route":
-			m.write("bad.yaml", mapping("bad", "web.example.com", fmt.Sprintf("/bad-%d/", i), to, `, add_request_headers: {x-a: {value: "`+refusedByEnvoy+`"}}`))
+			m.write("bad.yaml", mapping("bad", "web.example.com", fmt.Sprintf("/bad-%d/", i), to, `, add_request_headers: {x-a: {value: "`+rejectedByEnvoy+`"}}`))
 			testenv.Eventually(t, "the bad route is found", func() bool {
-				return m.finding("CH-PROOF-010", "Mapping/bad")+m.finding("CH-PROOF-011", "Mapping/bad") != ""
+				return m.diagnosticMessage("CH-PROOF-010", "Mapping/bad")+m.diagnosticMessage("CH-PROOF-011", "Mapping/bad") != ""
 			})
 			m.remove("bad.yaml")
 		case "bad certificate":
 			m.write("secret.yaml", strings.Replace(ca.secret("tls", "tls.example.com"), "tls.key: ", "tls.key: AAAA", 1))
-			testenv.Eventually(t, "the bad certificate is found", func() bool { return m.finding("CH-PROOF-011", "Secret/tls") != "" })
+			testenv.Eventually(t, "the bad certificate is found", func() bool { return m.diagnosticMessage("CH-PROOF-011", "Secret/tls") != "" })
 			m.write("secret.yaml", ca.secret("tls", "tls.example.com"))
-			testenv.Eventually(t, "the finding is gone", func() bool { return m.finding("CH-PROOF-011", "Secret/tls") == "" })
+			testenv.Eventually(t, "the diagnostic is gone", func() bool { return m.diagnosticMessage("CH-PROOF-011", "Secret/tls") == "" })
 		case "bad object":
 			m.write("bad-object.yaml", object("Mapping", "worse", fmt.Sprintf(`hostname: web.example.com, prefix: "/still[%d(", prefix_regex: true, service: x`, i)))
 		case "broken file":
@@ -317,7 +317,7 @@ func TestChaos(t *testing.T) {
 				syscall.Kill(pid, syscall.SIGKILL) // may be gone
 			}
 		case "kill program":
-			m.murder(time.Duration(r.IntN(500)) * time.Millisecond)
+			m.killAndRestart(time.Duration(r.IntN(500)) * time.Millisecond)
 		}
 	}
 	cancel()
@@ -327,16 +327,16 @@ func TestChaos(t *testing.T) {
 	}
 	for _, p := range probes {
 		if n := p.failed.Load(); n > 0 {
-			t.Errorf("%s: %d of %d requests for what was not edited failed, the first: %s", p.name, n, p.asked.Load(), p.wrong())
+			t.Errorf("%s: %d of %d requests to unedited routes failed, the first: %s", p.name, n, p.requestCount.Load(), p.wrong())
 		}
-		t.Logf("%s: %d requests", p.name, p.asked.Load())
+		t.Logf("%s: %d requests", p.name, p.requestCount.Load())
 	}
 	if kinds["disconnect"] == 0 {
 		t.Error("no xDS connection was broken")
 	}
 	t.Logf("%v in %s: goroutines %.0f to %.0f, heap %.1f to %.1f MiB", kinds, time.Since(begun).Round(time.Second), goroutines, m.measure("go_goroutines"),
 		heap/(1<<20), m.measure("go_memstats_heap_inuse_bytes")/(1<<20))
-	// What works or ends just now goes; what was left behind does not.
+	// Work in flight finishes, but leaks remain.
 	testenv.Eventually(t, fmt.Sprintf("no more goroutines than the %.0f of half-time, and some", goroutines), func() bool { return m.measure("go_goroutines") <= goroutines+20 })
 	testenv.Eventually(t, fmt.Sprintf("a heap like the one of half-time, %.0f bytes", heap), func() bool { return m.measure("go_memstats_heap_inuse_bytes") <= 2*heap+(32<<20) })
 	if n, k := m.stat("listener_manager.listener_added"), m.stat("listener_manager.listener_modified"); n != added || k != modified {
@@ -347,7 +347,7 @@ func TestChaos(t *testing.T) {
 			t.Errorf("%s is %d", refused, n)
 		}
 	}
-	if strings.Contains(m.said(), "Envoy rejected a resource") {
-		t.Error("something refused reached the traffic's Envoy")
+	if strings.Contains(m.logText(), "Envoy rejected a resource") {
+		t.Error("a rejected resource reached the serving Envoy")
 	}
 }

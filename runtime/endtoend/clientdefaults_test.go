@@ -63,7 +63,7 @@ func TestDefaultsSuitOrdinaryClients(t *testing.T) {
 		}
 		for _, kind := range routeKinds {
 			address, host := site.address(kind, "/files")
-			if a, err := ask(t, "GET", strings.Replace(address, "127.0.0.1", "[::1]", 1), host, nil); a.status != 403 {
+			if a, err := sendRequest(t, "GET", strings.Replace(address, "127.0.0.1", "[::1]", 1), host, nil); a.status != 403 {
 				t.Errorf("%s: an IPv6 client outside the IP list gets %d, %v", kind, a.status, err)
 			}
 			expectCompressionDefaults(t, site, kind, newest)

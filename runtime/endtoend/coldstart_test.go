@@ -9,10 +9,10 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestColdStartWithABrokenModule: a script that Envoy or Chancery's own rules refuse, with no good form of an earlier run to stand in, costs the
-// script alone: the listener serves everybody without it.
+// TestColdStartWithABrokenModule starts with a script that Envoy or Chancery rejects, and without a last known good version. The
+// listener must serve all requests without the script.
 func TestColdStartWithABrokenModule(t *testing.T) {
-	for name, c := range map[string]struct{ script, code, says string }{
+	for name, c := range map[string]struct{ script, code, wantMessage string }{
 		"refused by Envoy":     {"function envoy_on_request(h) if end", "CH-PROOF-010", "Envoy reports: "},
 		"refused by our rules": {"while true do end", "CH-ENVOY-020", "a loop (while)"},
 	} {
@@ -29,23 +29,23 @@ func TestColdStartWithABrokenModule(t *testing.T) {
 				"module.yaml": module(c.script),
 			})
 			served := func() (status int, scripted string, encoding string) {
-				a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "any.example.com", nil, "Accept-Encoding", "br")
+				a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "any.example.com", nil, "Accept-Encoding", "br")
 				if err != nil {
 					return 0, err.Error(), ""
 				}
 				return a.status, a.echo.Header.Get("X-Lua"), a.header.Get("Content-Encoding")
 			}
-			testenv.Eventually(t, "everybody is served", func() bool { status, _, _ := served(); return status == 200 })
-			testenv.Eventually(t, "the Module is blamed", func() bool {
-				text := g.finding(c.code, "Module/ambassador")
-				return strings.Contains(text, `HTTP filter "envoy.filters.http.lua" is omitted: `) && strings.Contains(text, c.says)
+			testenv.Eventually(t, "requests are served", func() bool { status, _, _ := served(); return status == 200 })
+			testenv.Eventually(t, "the Module resource has a diagnostic", func() bool {
+				text := g.diagnosticMessage(c.code, "Module/ambassador")
+				return strings.Contains(text, `HTTP filter "envoy.filters.http.lua" is omitted: `) && strings.Contains(text, c.wantMessage)
 			})
 			if strings.Contains(g.log.String(), "Envoy rejected a resource") {
-				t.Error("something refused reached the traffic's Envoy")
+				t.Error("a rejected resource reached the serving Envoy")
 			}
 			g.write("module.yaml", module("function envoy_on_request(h) h:headers():add('x-lua', 'ran') end"))
 			testenv.Eventually(t, "the corrected script runs", func() bool { _, scripted, _ := served(); return scripted == "ran" })
-			testenv.Eventually(t, "nobody is blamed any more", func() bool { return g.finding(c.code, "Module/ambassador") == "" })
+			testenv.Eventually(t, "the diagnostic is resolved", func() bool { return g.diagnosticMessage(c.code, "Module/ambassador") == "" })
 		})
 	}
 }

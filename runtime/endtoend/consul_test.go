@@ -18,7 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// metric reads one of the program's own numbers.
+// metric reads one of Chancery's metrics.
 func (g *gateway) metric(name string) int {
 	g.t.Helper()
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/metrics", g.health))
@@ -41,12 +41,12 @@ func (g *gateway) metric(name string) int {
 	return int(n)
 }
 
-// Services of a real Consul are answered from the first request on, follow it without a compile and without a failed
-// request, and go on without it.
+// The services of a real Consul are served from the first request. Endpoint changes need no compile and fail no request, and the
+// routes keep serving while Consul is down.
 func TestConsul(t *testing.T) {
 	agent := consultest.Start(t, "dc12")
 	port := porttest.Free(t, 1)[0]
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	cert, key := ca.issue("web")
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
@@ -75,7 +75,7 @@ func TestConsul(t *testing.T) {
 	})
 	url := fmt.Sprintf("http://127.0.0.1:%d", port)
 	by := func(path, backend string) bool {
-		got, err := ask(t, "GET", url+path, "", nil)
+		got, err := sendRequest(t, "GET", url+path, "", nil)
 		return err == nil && got.status == 200 && got.echo.Backend == backend
 	}
 	for path, backend := range map[string]string{"/web/x": "a", "/node/x": "a", "/safe/x": "secure"} {
@@ -83,10 +83,10 @@ func TestConsul(t *testing.T) {
 			t.Errorf("%s is not answered by %s from the start", path, backend)
 		}
 	}
-	if got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/raw", tcp), "", nil); err != nil || got.echo.Backend != "a" {
+	if got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/raw", tcp), "", nil); err != nil || got.echo.Backend != "a" {
 		t.Errorf("TCP: %v %v", got, err)
 	}
-	if got, err := ask(t, "GET", url+"/none/x", "", nil); err != nil || got.status != 503 {
+	if got, err := sendRequest(t, "GET", url+"/none/x", "", nil); err != nil || got.status != 503 {
 		t.Errorf("a service without instances: %v %v", got, err)
 	}
 
@@ -118,14 +118,14 @@ func TestConsul(t *testing.T) {
 	testenv.Eventually(t, "a fast update for each move", func() bool { return g.metric("chancery_endpoint_updates_total")-fast >= 10 })
 	agent.Kill()
 	testenv.Eventually(t, "the agent's absence is reported", func() bool { return strings.Contains(g.log.String(), "Consul is unavailable") })
-	testenv.AwaitMore(t, 100, "requests without the agent", p.asked.Load)
+	testenv.AwaitMore(t, 100, "requests without the agent", p.requestCount.Load)
 	if !by("/web/x", "a") {
-		t.Error("without the agent its last answer does not count")
+		t.Error("without the agent the last known endpoints are not served")
 	}
 	cancel()
 	running.Wait()
 	if n := p.failed.Load(); n > 0 {
-		t.Errorf("%d of %d requests failed: %s", n, p.asked.Load(), p.wrong())
+		t.Errorf("%d of %d requests failed: %s", n, p.requestCount.Load(), p.wrong())
 	}
 	agent.Restart()
 	agent.Register("web", "web-b", "127.0.0.1", "10.0.0.1", b.port, true)

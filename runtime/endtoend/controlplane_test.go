@@ -79,7 +79,7 @@ func TestOnlyPlatformRoutesReachControlPorts(t *testing.T) {
 		literal := fmt.Sprintf(`service: "127.0.0.1:%d"`, port)
 		g.write("literal.yaml", join(mapping("tenant", literal), inPlatformNamespace(mapping("platform", literal))))
 		await(clear, "/platform"+path, true)
-		testenv.Eventually(t, "the diagnostic", func() bool { return g.finding("CH-ACCESS-001", "Mapping/tenant") != "" })
+		testenv.Eventually(t, "the diagnostic", func() bool { return g.diagnosticMessage("CH-ACCESS-001", "Mapping/tenant") != "" })
 		if status, _ := getLocal(t, clear, "/tenant"+path); status == 200 {
 			t.Errorf("a tenant Mapping reaches %s", path)
 		}
@@ -96,18 +96,18 @@ func TestOnlyPlatformRoutesReachControlPorts(t *testing.T) {
 
 func TestSecretsGoOnlyToTheSupervisedEnvoy(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
-	ca := newAuthority(t)
-	m := startMortal(t, map[string]string{"secret.yaml": ca.secret("tls", "a.test"), "base.yaml": join(
+	ca := newTestCA(t)
+	m := startGatewayProcess(t, map[string]string{"secret.yaml": ca.secret("tls", "a.test"), "base.yaml": join(
 		object("Listener", "tls", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)),
 		object("Host", "a", "hostname: a.test, tlsSecret: {name: tls}"))})
-	stranger, err := tls.X509KeyPair(ca.issue("chancery-xds"))
+	untrusted, err := tls.X509KeyPair(ca.issue("chancery-xds"))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for name, creds := range map[string]credentials.TransportCredentials{
 		"clear text":     insecure.NewCredentials(),
 		"no certificate": credentials.NewTLS(&tls.Config{InsecureSkipVerify: true}),
-		"another key":    credentials.NewTLS(&tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{stranger}}),
+		"another key":    credentials.NewTLS(&tls.Config{InsecureSkipVerify: true, Certificates: []tls.Certificate{untrusted}}),
 	} {
 		conn, err := grpc.NewClient(fmt.Sprint("127.0.0.1:", m.ads), grpc.WithTransportCredentials(creds))
 		if err != nil {
@@ -137,9 +137,9 @@ func TestSecretsGoOnlyToTheSupervisedEnvoy(t *testing.T) {
 	m.launch()
 	m.ready()
 	// Shutdown stops Envoy only after it has been adopted.
-	testenv.Eventually(t, "Envoy is adopted", func() bool { return strings.Contains(m.said(), "adopted the Envoy") })
+	testenv.Eventually(t, "Envoy is adopted", func() bool { return strings.Contains(m.logText(), "adopted the Envoy") })
 	testenv.Eventually(t, "the adopted Envoy serves the renewed certificate", func() bool {
-		got, err := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", port), "a.test", nil)
+		got, err := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", port), "a.test", nil)
 		return err == nil && got.cert.Subject.CommonName == "renewed.test"
 	})
 }
@@ -171,7 +171,7 @@ func TestTenantRouteLimits(t *testing.T) {
 			t.Errorf("%s: got %q, want %q in it", path, body, want)
 		}
 	}
-	if g.finding("CH-ACCESS-002", "Mapping/exact") == "" {
+	if g.diagnosticMessage("CH-ACCESS-002", "Mapping/exact") == "" {
 		t.Error("the claim on a probe path is not reported")
 	}
 	for want, paths := range map[int][]string{

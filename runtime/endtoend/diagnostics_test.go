@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestProbesThroughEnvoy: Envoy leads to the health port that is set, not to its default.
+// TestProbesThroughEnvoy checks that Envoy routes probes to the configured health port, not to the default one.
 func TestProbesThroughEnvoy(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	start(t, map[string]string{"base.yaml": join(
@@ -19,13 +19,13 @@ func TestProbesThroughEnvoy(t *testing.T) {
 		object("Host", "h", `hostname: "*", requestPolicy: {insecure: {action: Route}}`))})
 	for _, path := range []string{"/ambassador/v0/check_ready", "/ambassador/v0/check_alive", "/ambassador/v0/diag/"} {
 		testenv.Eventually(t, path+" is answered", func() bool {
-			got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)
+			got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)
 			return err == nil && got.status == 200
 		})
 	}
 }
 
-// TestDiagnosticsPage: what is wrong, why a request does not route, and what Envoy took, on one page.
+// TestDiagnosticsPage checks that the page shows the errors, the reason why a request has no route, and Envoy's ACKs.
 func TestDiagnosticsPage(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	g := start(t, map[string]string{"base.yaml": join(

@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// disconnect breaks every xDS connection of the program, as a network does, and returns their number. Neither side is asked.
-func (m *mortal) disconnect() int {
+// disconnect breaks all xDS connections without notice to either side, like a network failure. It returns their number.
+func (m *gatewayProcess) disconnect() int {
 	m.t.Helper()
 	ends := m.adsSockets()
 	if len(ends) == 0 {
@@ -45,7 +45,7 @@ func (m *mortal) disconnect() int {
 }
 
 // adsSockets are the established connections at the xDS port, as /proc names them (proc(5): net/tcp).
-func (m *mortal) adsSockets() map[string]bool {
+func (m *gatewayProcess) adsSockets() map[string]bool {
 	m.t.Helper()
 	text, err := os.ReadFile("/proc/net/tcp")
 	if err != nil {

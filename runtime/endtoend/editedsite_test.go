@@ -45,10 +45,10 @@ type editedSite struct {
 	// ports are those of the HTTP Listener, the HTTP Gateway listener, and the same for HTTPS.
 	ports       []int
 	versions    map[sitePart]int
-	ca          *authority
+	ca          *testCA
 	jwks, token string
 
-	chancery *mortal
+	chancery *gatewayProcess
 	// modules is the directory of the Wasm module.
 	modules     string
 	newestEnvoy bool
@@ -69,7 +69,7 @@ func newEditedSite(t *testing.T, ports []int) *editedSite {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &editedSite{t: t, servers: newHoldingServers(t, jwks), ports: ports, versions: map[sitePart]int{}, ca: newAuthority(t), jwks: string(jwks), token: token}
+	return &editedSite{t: t, servers: newHoldingServers(t, jwks), ports: ports, versions: map[sitePart]int{}, ca: newTestCA(t), jwks: string(jwks), token: token}
 }
 
 // startEditedSite serves a new site with --envoy-outlives. envoyArgs come from onBothEnvoys.
@@ -84,7 +84,7 @@ func startEditedSite(t *testing.T, envoyArgs []string) *editedSite {
 	files := s.files()
 	files["filter.yaml"] = "{apiVersion: example.com/v1, kind: Extra, metadata: {name: extra, namespace: a}, spec: {" +
 		"targetRefs: [{kind: Mapping, name: wasm}, {kind: Ingress, name: wasm}, {kind: HTTPRoute, name: wasm}]}}\n"
-	s.chancery = startMortal(t, files)
+	s.chancery = startGatewayProcess(t, files)
 	return s
 }
 
@@ -267,7 +267,7 @@ func (s *editedSite) await(parts ...sitePart) {
 
 func (s *editedSite) isServed(origin siteOrigin, part sitePart) bool {
 	get := func(path string) answer {
-		a, _ := ask(s.t, http.MethodGet, origin.url+path, origin.host, nil, s.validHeaders(path)...)
+		a, _ := sendRequest(s.t, http.MethodGet, origin.url+path, origin.host, nil, s.validHeaders(path)...)
 		return a
 	}
 	version := fmt.Sprint(s.versions[part])
@@ -300,7 +300,7 @@ func (s *editedSite) isServed(origin siteOrigin, part sitePart) bool {
 func (s *editedSite) expectFirstEnvoy() {
 	s.t.Helper()
 	responds := s.chancery.envoy("/ready") != ""
-	if !responds || strings.Contains(s.chancery.said(), "Envoy exited") {
+	if !responds || strings.Contains(s.chancery.logText(), "Envoy exited") {
 		s.t.Fatal("Envoy died")
 	}
 }

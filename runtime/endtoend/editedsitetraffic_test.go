@@ -89,7 +89,7 @@ func (s *editedSite) requests(origin siteOrigin) []siteRequest {
 
 // beginLogin returns the callback path of a new login, which lacks only the value of its code, and the browser's cookies.
 func (s *editedSite) beginLogin(origin siteOrigin) (callback, cookies string) {
-	a, _ := ask(s.t, http.MethodGet, origin.url+"/login", origin.host, nil, s.validHeaders("/login")...)
+	a, _ := sendRequest(s.t, http.MethodGet, origin.url+"/login", origin.host, nil, s.validHeaders("/login")...)
 	_, query, _ := strings.Cut(a.header.Get("Location"), "?")
 	values, _ := url.ParseQuery(query)
 	return "/login/oauth2/callback?state=" + url.QueryEscape(values.Get("state")) + "&code=", cookiesOf(a)
@@ -100,7 +100,7 @@ func (s *editedSite) signIn(origin siteOrigin) (session string) {
 	// The filter redirects before its secrets arrive.
 	testenv.Eventually(s.t, fmt.Sprint("a login on ", origin), func() bool {
 		callback, cookies := s.beginLogin(origin)
-		a, _ := ask(s.t, http.MethodGet, origin.url+callback+"good", origin.host, nil, append(s.validHeaders("/login"), "Cookie", cookies)...)
+		a, _ := sendRequest(s.t, http.MethodGet, origin.url+callback+"good", origin.host, nil, append(s.validHeaders("/login"), "Cookie", cookies)...)
 		session = cookiesOf(a)
 		return strings.Contains(session, "RefreshToken")
 	})

@@ -17,14 +17,14 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// probe asks one URL all the time over connections that are kept, and counts what was not answered as it should be.
+// probe requests one URL continuously over persistent connections, and counts the wrong responses.
 type probe struct {
-	name          string
-	url, host     string
-	backend, path string
-	client        *http.Client
-	asked, failed atomic.Int64
-	first         atomic.Pointer[string]
+	name                 string
+	url, host            string
+	backend, path        string
+	client               *http.Client
+	requestCount, failed atomic.Int64
+	first                atomic.Pointer[string]
 }
 
 func (p *probe) run(ctx context.Context) {
@@ -33,12 +33,12 @@ func (p *probe) run(ctx context.Context) {
 			p.failed.Add(1)
 			p.first.CompareAndSwap(nil, &wrong)
 		}
-		p.asked.Add(1)
+		p.requestCount.Add(1)
 		time.Sleep(2 * time.Millisecond)
 	}
 }
 
-// wrong is the first answer that was not as it should be.
+// wrong returns the first wrong response.
 func (p *probe) wrong() string {
 	if first := p.first.Load(); first != nil {
 		return *first
@@ -68,15 +68,15 @@ func (p *probe) once() string {
 	return ""
 }
 
-// TestEdits makes 200 random edits of the folder under constant traffic: what is not edited is never answered wrong, each
-// edit takes effect, and edits of routes, endpoints and certificates never touch a listener.
+// TestEdits makes 200 random edits of the directory under constant traffic. Unedited routes must always respond correctly, and
+// each edit must take effect. Edits of routes, endpoints and certificates must not change a listener.
 func TestEdits(t *testing.T) {
 	testenv.Integration(t)
 	ports := porttest.Free(t, 2)
 	clear, secure := ports[0], ports[1]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)
 	backends := map[string]*backend{"a": a, "b": b}
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	slice := func(port int) string {
 		return fmt.Sprintf("apiVersion: discovery.k8s.io/v1\nkind: EndpointSlice\nmetadata: {name: eds-1, namespace: app, labels: {kubernetes.io/service-name: eds}}\naddressType: IPv4\nports: [{port: %d}]\nendpoints: [{addresses: [127.0.0.1]}]\n", port)
 	}
@@ -117,13 +117,13 @@ func TestEdits(t *testing.T) {
 
 	served := func(url, host, backend string) func() bool {
 		return func() bool {
-			got, err := ask(t, "GET", url, host, nil)
+			got, err := sendRequest(t, "GET", url, host, nil)
 			return err == nil && got.status == 200 && got.echo.Backend == backend
 		}
 	}
 	answered := func(url, host string, status int) func() bool {
 		return func() bool {
-			got, err := ask(t, "GET", url, host, nil)
+			got, err := sendRequest(t, "GET", url, host, nil)
 			return err == nil && got.status == status
 		}
 	}
@@ -134,7 +134,7 @@ func TestEdits(t *testing.T) {
 	const edits = 200
 	for i := range edits {
 		for _, p := range probes {
-			testenv.Eventually(t, p.name+" keeps up with the edits", func() bool { return p.asked.Load() > int64(i) })
+			testenv.Eventually(t, p.name+" keeps up with the edits", func() bool { return p.requestCount.Load() > int64(i) })
 		}
 		to := []string{"a", "b"}[r.IntN(2)]
 		kind := []string{"route", "endpoint", "certificate", "new route", "broken file", "bad object"}[r.IntN(6)]
@@ -142,15 +142,15 @@ func TestEdits(t *testing.T) {
 		switch kind {
 		case "route":
 			g.write("edited.yaml", mapping("edited", "web.example.com", "/edited/", to))
-			testenv.Eventually(t, "the route leads to the other backend", served(httpURL+"/edited/x", "web.example.com", to))
+			testenv.Eventually(t, "the route routes to the other backend", served(httpURL+"/edited/x", "web.example.com", to))
 		case "endpoint":
 			g.write("endpoints.yaml", slice(backends[to].port))
 			testenv.Eventually(t, "the endpoints changed", served(httpURL+"/eds/x", "web.example.com", to))
 		case "certificate":
-			cert, _ := ask(t, "GET", tlsURL+"/still/x", "tls.example.com", nil)
+			cert, _ := sendRequest(t, "GET", tlsURL+"/still/x", "tls.example.com", nil)
 			g.write("secret.yaml", ca.secret("tls", "tls.example.com"))
-			testenv.Eventually(t, "the certificate is another", func() bool {
-				now, err := ask(t, "GET", tlsURL+"/still/x", "tls.example.com", nil)
+			testenv.Eventually(t, "the certificate has changed", func() bool {
+				now, err := sendRequest(t, "GET", tlsURL+"/still/x", "tls.example.com", nil)
 				return err == nil && now.cert.SerialNumber.Cmp(cert.cert.SerialNumber) != 0
 			})
 		case "new route":
@@ -170,7 +170,7 @@ func TestEdits(t *testing.T) {
 			}
 			g.write("broken.yaml", text)
 			if broken {
-				testenv.Eventually(t, "the mended file is served", served(httpURL+"/mended/x", "web.example.com", to))
+				testenv.Eventually(t, "the fixed file is served", served(httpURL+"/mended/x", "web.example.com", to))
 			}
 			broken = !broken
 		case "bad object":
@@ -181,9 +181,9 @@ func TestEdits(t *testing.T) {
 	running.Wait()
 	for _, p := range probes {
 		if n := p.failed.Load(); n > 0 {
-			t.Errorf("%s: %d of %d requests for what was not edited failed, the first: %s", p.name, n, p.asked.Load(), p.wrong())
+			t.Errorf("%s: %d of %d requests to unedited routes failed, the first: %s", p.name, n, p.requestCount.Load(), p.wrong())
 		}
-		t.Logf("%s: %d requests", p.name, p.asked.Load())
+		t.Logf("%s: %d requests", p.name, p.requestCount.Load())
 	}
 	t.Logf("edits: %v", kinds)
 	if n := g.stat("listener_manager.listener_added"); n != added {

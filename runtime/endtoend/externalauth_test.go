@@ -30,7 +30,7 @@ func TestExternalAuthWithOAuth2Proxy(t *testing.T) {
 		policyOn("app", "HTTPRoute/app", "externalAuth: {http: {url: 'http://"+address+"', timeout: 1m}, "+identity+"}"),
 		policyOn("admin", "HTTPRoute/admin", "externalAuth: {http: {url: 'http://"+address+"/app/oauth2/auth?allowed_groups=admins', timeout: 1m}, exactUrl: true, "+identity+"}"))})
 	testenv.Eventually(t, "the redirect of oauth2-proxy", func() bool {
-		a, _ := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/app", ports[0]), "shop.example.test", nil)
+		a, _ := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/app", ports[0]), "shop.example.test", nil)
 		return a.status == 302
 	})
 	site := fmt.Sprint("https://shop.example.test:", ports[0])
@@ -91,7 +91,7 @@ func testExternalAuthCall(t *testing.T, args ...string) {
 	for _, kind := range routeKinds {
 		send := func(method, path string, status int) answer {
 			url, host := s.address(kind, path)
-			a, _ := ask(t, method, url, host, nil, "Cookie", fmt.Sprint("status=", status),
+			a, _ := sendRequest(t, method, url, host, nil, "Cookie", fmt.Sprint("status=", status),
 				"X-Forwarded-Host", "other.test", "X-Forwarded-Uri", "/other", "X-Forwarded-For", "192.0.2.1", "X-Chancery-Path", "/other")
 			return a
 		}

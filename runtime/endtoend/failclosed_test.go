@@ -79,8 +79,8 @@ var (
 		{stage: "front end, in a guard", drops: true, apply: replacing("127.0.0.2", "127.0.0.x", "auth_service: ", "auth_service: ftp://", "ca_secret: ca", "ca_secret: missing")},
 		{stage: "reference", drops: true, apply: appending("Mapping", "resolver: missing", "RoutePolicy", "apiKey: {secretRef: {name: missing}}")},
 		{stage: "back end", apply: appending("Mapping\n", `add_request_headers: {x: {value: "%REQ("}}`, "Module", "  lua_scripts: while true do end")},
-		{stage: "Envoy", apply: appending("Mapping\n", `add_request_headers: {x: {value: "`+refusedByEnvoy+`"}}`)},
-		{stage: "Envoy, in the access log", harmless: true, apply: appending("Module", `  envoy_log_format: "`+refusedByEnvoy+`"`)},
+		{stage: "Envoy", apply: appending("Mapping\n", `add_request_headers: {x: {value: "`+rejectedByEnvoy+`"}}`)},
+		{stage: "Envoy, in the access log", harmless: true, apply: appending("Module", `  envoy_log_format: "`+rejectedByEnvoy+`"`)},
 		{stage: "admission", drops: true, apply: labelled, policy: regoPolicy("admission", "input.object.metadata.labels.bad", "")},
 		{stage: "admission, keepLastGood", apply: labelled, policy: regoPolicy("admission", "input.object.metadata.labels.bad", ", onDeny: keepLastGood")},
 		{stage: "guardrail", drops: true, apply: appending("Mapping", "timeout_ms: 90000"), policy: regoPolicy("route", "input.route.timeout_ms == 90000", "")},
@@ -329,7 +329,7 @@ func TestNoModuleErrorWidensAccess(t *testing.T) {
 		"unreadable guard":  {"AuthService", auth, generatorModule("AuthService", auth+`,"timeout_ms":"3s"}`).Bytes()},
 		"unreadable route":  {"Mapping", admin, generatorModule("Mapping", admin+`,"timeout_ms":"3s"}`).Bytes()},
 		"invalid route":     {"Mapping", admin, generatorModule("Mapping", admin+`,"priority":"urgent"}`).Bytes()},
-		"rejected by Envoy": {"Mapping", admin, generatorModule("Mapping", admin+`,"add_request_headers":{"x":{"value":"`+refusedByEnvoy+`"}}}`).Bytes()},
+		"rejected by Envoy": {"Mapping", admin, generatorModule("Mapping", admin+`,"add_request_headers":{"x":{"value":"`+rejectedByEnvoy+`"}}}`).Bytes()},
 	} {
 		for seed := range uint64(3) {
 			t.Run(fmt.Sprint(name, seed), func(t *testing.T) {
@@ -431,7 +431,7 @@ func (g *gateway) apply(m manifests) {
 		if strings.Contains(g.log.String(), fmt.Sprint("in Gateway/app/marker-", port)) {
 			return true // a broken policy or Module resource affects the marker too
 		}
-		_, err := ask(g.t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "marker", nil)
+		_, err := sendRequest(g.t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "marker", nil)
 		return err == nil
 	})
 }

@@ -16,12 +16,12 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestFeatures asks a real Envoy for every routing feature: status, body, headers, TLS.
+// TestFeatures checks every routing feature on a real Envoy: status, body, headers and TLS.
 func TestFeatures(t *testing.T) {
 	p := porttest.Free(t, 4)
 	clear, secure, raw, mtls := p[0], p[1], p[2], p[3]
 	a, b, shadow := newBackend(t, "a", nil), newBackend(t, "b", nil), newBackend(t, "shadow", nil)
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	cert, key := ca.issue("upstream.example.com")
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
@@ -142,7 +142,7 @@ func TestFeatures(t *testing.T) {
 		{"only weight 0", "GET", "/dark/", nil, 503, "", "", nil},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			got, err := ask(t, c.method, base+c.path, "web.example.com", nil, c.headers...)
+			got, err := sendRequest(t, c.method, base+c.path, "web.example.com", nil, c.headers...)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -156,24 +156,24 @@ func TestFeatures(t *testing.T) {
 	}
 	t.Run("retries", func(t *testing.T) {
 		for range 6 {
-			if got, err := ask(t, "GET", base+"/flaky/", "web.example.com", nil); err != nil || got.status != 200 {
+			if got, err := sendRequest(t, "GET", base+"/flaky/", "web.example.com", nil); err != nil || got.status != 200 {
 				t.Fatalf("%d, %v", got.status, err)
 			}
 		}
 	})
 	t.Run("unknown host", func(t *testing.T) {
-		if got, err := ask(t, "GET", base+"/", "nobody.example.org", nil); err != nil || got.status != 404 {
+		if got, err := sendRequest(t, "GET", base+"/", "nobody.example.org", nil); err != nil || got.status != 404 {
 			t.Fatalf("%d, %v", got.status, err)
 		}
 	})
 	t.Run("canary shares", func(t *testing.T) {
 		before, total := b.hits.Load(), int64(1500)
 		for range total {
-			if got, err := ask(t, "GET", base+"/canary/", "web.example.com", nil); err != nil || got.status != 200 {
+			if got, err := sendRequest(t, "GET", base+"/canary/", "web.example.com", nil); err != nil || got.status != 200 {
 				t.Fatalf("%d, %v", got.status, err)
 			}
 		}
-		// 20 % of 1,500 is 300 with a standard deviation of 15.5: five of them, and some.
+		// 20 % of 1,500 is 300, with a standard deviation of 15.5. The bounds allow a little more than five deviations.
 		if got := b.hits.Load() - before; got < 220 || got > 380 {
 			t.Errorf("the canary got %d of %d requests, want about 300", got, total)
 		}
@@ -181,7 +181,7 @@ func TestFeatures(t *testing.T) {
 	t.Run("shadow", func(t *testing.T) {
 		before := shadow.hits.Load()
 		for range 20 {
-			if got, err := ask(t, "GET", base+"/shadowed/", "web.example.com", nil); err != nil || got.echo.Backend != "a" {
+			if got, err := sendRequest(t, "GET", base+"/shadowed/", "web.example.com", nil); err != nil || got.echo.Backend != "a" {
 				t.Fatalf("%q, %v", got.echo.Backend, err)
 			}
 		}
@@ -190,7 +190,7 @@ func TestFeatures(t *testing.T) {
 	t.Run("websocket", func(t *testing.T) { websocket(t, clear, "web.example.com", "/ws/") })
 	t.Run("redirect of clear text", func(t *testing.T) {
 		for _, port := range []int{clear, secure} {
-			got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/x?y=1", port), "tls.example.com", nil)
+			got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/x?y=1", port), "tls.example.com", nil)
 			if err != nil || got.status != 301 {
 				t.Fatalf("%d, %v", got.status, err)
 			}
@@ -202,7 +202,7 @@ func TestFeatures(t *testing.T) {
 			c = &tls.Config{}
 		}
 		c.ServerName, c.InsecureSkipVerify = sni, true
-		return ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/x", secure), host, c)
+		return sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/x", secure), host, c)
 	}
 	t.Run("TLS by server name", func(t *testing.T) {
 		got, err := overTLS("tls.example.com", "tls.example.com", nil)
@@ -214,7 +214,7 @@ func TestFeatures(t *testing.T) {
 			t.Errorf("%+v, %v", got, err)
 		}
 		if _, err := overTLS("x.wild.example.com", "x.wild.example.com", &tls.Config{MaxVersion: tls.VersionTLS12}); err == nil {
-			t.Error("TLS 1.2 was accepted although 1.3 is the least")
+			t.Error("TLS 1.2 was accepted although 1.3 is the minimum")
 		}
 		if _, err := overTLS("unknown.example.com", "tls.example.com", nil); err == nil {
 			t.Error("an unknown server name was answered")
@@ -240,16 +240,16 @@ func TestFeatures(t *testing.T) {
 		}
 	})
 	t.Run("TCP", func(t *testing.T) {
-		if got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/tcp", raw), "any", nil); err != nil || got.echo.Backend != "a" {
+		if got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/tcp", raw), "any", nil); err != nil || got.echo.Backend != "a" {
 			t.Errorf("%+v, %v", got, err)
 		}
-		got, err := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/tcp", mtls), "tls.example.com", nil)
+		got, err := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/tcp", mtls), "tls.example.com", nil)
 		if err != nil || got.echo.Backend != "b" || got.cert.VerifyHostname("tls.example.com") != nil {
 			t.Errorf("%+v, %v", got, err)
 		}
 	})
 	if n := g.stat("listener_manager.lds.update_rejected"); n != 0 {
-		t.Errorf("Envoy refused %d listener updates", n)
+		t.Errorf("Envoy rejected %d listener updates", n)
 	}
 }
 

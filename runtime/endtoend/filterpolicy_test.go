@@ -41,7 +41,7 @@ metadata:
       - {path: "/*/admin", filters: [{name: jwt}]}
 `})
 	status := func(port int, host, path string) int {
-		a, _ := ask(t, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d%s", port, path), host, nil)
+		a, _ := sendRequest(t, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d%s", port, path), host, nil)
 		return a.status
 	}
 	for host, port := range map[string]int{"a.mapping.test": ports[0], "ingress.test": ports[0], "gateway.test": ports[1], "Gateway.test:80": ports[1]} {

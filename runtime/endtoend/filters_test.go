@@ -24,11 +24,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// guard is an AuthService that speaks HTTP: it lets through what has "x-token: good" and writes down what it is asked.
+// guard is an HTTP AuthService that allows requests with "x-token: good", and records its calls.
 type guard struct {
-	port  int
-	mu    sync.Mutex
-	asked []*http.Request
+	port      int
+	mu        sync.Mutex
+	authCalls []*http.Request
 }
 
 func newGuard(t testing.TB) *guard {
@@ -46,7 +46,7 @@ func newGuard(t testing.TB) *guard {
 
 func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.mu.Lock()
-	g.asked = append(g.asked, r)
+	g.authCalls = append(g.authCalls, r)
 	g.mu.Unlock()
 	w.Header().Set("X-User", "alice")
 	w.Header().Set("X-Private", "secret")
@@ -60,25 +60,25 @@ func (g *guard) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// count returns how many questions there were, and the last.
+// count returns the number of calls, and the last call.
 func (g *guard) count() (int, *http.Request) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if len(g.asked) == 0 {
+	if len(g.authCalls) == 0 {
 		return 0, nil
 	}
-	return len(g.asked), g.asked[len(g.asked)-1]
+	return len(g.authCalls), g.authCalls[len(g.authCalls)-1]
 }
 
 func clearListener(port int) string {
 	return object("Listener", "clear", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port))
 }
 
-// TestAuthentication asks about every request, but for what is exempt, and never opens while it changes.
+// TestAuthentication checks that every request is authorized unless it is exempt, and that no edit opens a route.
 func TestAuthentication(t *testing.T) {
 	p := porttest.Free(t, 2)
 	clear, secure := p[0], p[1]
-	app, guard, ca := newBackend(t, "app", nil), newGuard(t), newAuthority(t)
+	app, guard, ca := newBackend(t, "app", nil), newGuard(t), newTestCA(t)
 	at := fmt.Sprintf(`"127.0.0.1:%d"`, app.port)
 	auth := func(spec string) string {
 		return object("AuthService", "auth", fmt.Sprintf(`auth_service: "127.0.0.1:%d", path_prefix: /check, allowed_request_headers: [X-Token], allowed_authorization_headers: [X-User]%s`, guard.port, spec))
@@ -96,7 +96,7 @@ func TestAuthentication(t *testing.T) {
 	get := func(url, host string, headers ...string) answer {
 		t.Helper()
 		var config *tls.Config
-		a, err := ask(t, "GET", url, host, config, headers...)
+		a, err := sendRequest(t, "GET", url, host, config, headers...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -105,9 +105,9 @@ func TestAuthentication(t *testing.T) {
 	status := func(want int) func() bool {
 		return func() bool { return get(base+"/x", "web.example.com", "X-Token", "good").status == want }
 	}
-	// One that its schema refuses from the start has no last good form: its routes are closed.
+	// An AuthService that never passed its schema has no last known good version, so its routes fail closed.
 	if !status(500)() {
-		t.Error("open beside a refused AuthService")
+		t.Error("a route is open despite a rejected AuthService")
 	}
 	g.write("auth.yaml", auth(""))
 	// Envoy updates one listener after the other.
@@ -117,7 +117,7 @@ func TestAuthentication(t *testing.T) {
 	})
 	for _, c := range []struct {
 		name, url, host, token string
-		status, asked          int
+		status, authCalls      int
 	}{
 		{"without token", base + "/x", "web.example.com", "", 401, 1},
 		{"with token", base + "/x?q=1", "web.example.com", "good", 200, 1},
@@ -138,14 +138,14 @@ func TestAuthentication(t *testing.T) {
 			a := get(c.url, c.host, "X-Token", c.token, "X-Other", "1")
 			after, last := guard.count()
 			live := c.name == "liveness" // The port of the probes is not the standard one here: 503 in place of 200.
-			if a.status != c.status && !(live && a.status == 503) || after-before != c.asked {
-				t.Fatalf("%d after %d questions, want %d after %d", a.status, after-before, c.status, c.asked)
+			if a.status != c.status && !(live && a.status == 503) || after-before != c.authCalls {
+				t.Fatalf("%d after %d authorization calls, want %d after %d", a.status, after-before, c.status, c.authCalls)
 			}
-			if c.asked == 0 {
+			if c.authCalls == 0 {
 				return
 			}
 			if !strings.HasPrefix(last.URL.Path, "/check/") || last.Header.Get("X-Other") != "" || last.Header.Get("X-Token") != c.token || last.Host != c.host {
-				t.Errorf("asked %s of %s with %v", last.URL, last.Host, last.Header)
+				t.Errorf("the AuthService received %s for %s with %v", last.URL, last.Host, last.Header)
 			}
 			switch a.status {
 			case 200:
@@ -160,7 +160,7 @@ func TestAuthentication(t *testing.T) {
 		})
 	}
 
-	// One that cannot be asked closes, and no edit opens on its way.
+	// An unusable AuthService fails closed, and no edit opens a route temporarily.
 	stop, done := make(chan struct{}), make(chan struct{})
 	go func() {
 		defer close(done)
@@ -170,7 +170,7 @@ func TestAuthentication(t *testing.T) {
 				return
 			case <-time.After(5 * time.Millisecond):
 			}
-			if a, err := ask(t, "GET", base+"/x", "web.example.com", nil); err == nil && a.status == 200 {
+			if a, err := sendRequest(t, "GET", base+"/x", "web.example.com", nil); err == nil && a.status == 200 {
 				t.Error("a request without token went through")
 			}
 		}
@@ -188,11 +188,11 @@ func TestAuthentication(t *testing.T) {
 	close(stop)
 	<-done
 	g.remove("auth.yaml")
-	testenv.Eventually(t, "nobody is asked", func() bool { return get(base+"/x", "web.example.com").status == 200 })
+	testenv.Eventually(t, "requests need no authorization", func() bool { return get(base+"/x", "web.example.com").status == 200 })
 }
 
-// TestAuthenticationWhileItChanges edits the AuthService under constant traffic: not one request that may pass is refused,
-// and not one is let through unasked, not even while it moves to another address.
+// TestAuthenticationWhileItChanges edits the AuthService under constant traffic. No valid request may be rejected and no request
+// may skip authorization, even while the service moves to another address.
 func TestAuthenticationWhileItChanges(t *testing.T) {
 	clear := porttest.Free(t, 1)[0]
 	app := newBackend(t, "app", nil)
@@ -216,7 +216,7 @@ func TestAuthenticationWhileItChanges(t *testing.T) {
 					return
 				default:
 				}
-				a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", clear), "web.example.com", nil, "X-Token", token)
+				a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", clear), "web.example.com", nil, "X-Token", token)
 				if err != nil || a.status != want {
 					t.Errorf("token %s: %d %v, want %d", token, a.status, err, want)
 				}
@@ -227,13 +227,13 @@ func TestAuthenticationWhileItChanges(t *testing.T) {
 	for i := 1; i <= 10; i++ {
 		before := updates()
 		g.write("auth.yaml", auth(guards[0], 60000+i))
-		testenv.Eventually(t, "the edit is in force", func() bool { return updates() > before })
+		testenv.Eventually(t, "the edit is active", func() bool { return updates() > before })
 	}
 	for i := 1; i <= 20; i++ {
 		at := guards[i%2]
 		before, _ := at.count()
 		g.write("auth.yaml", auth(at, 60000))
-		testenv.Eventually(t, "the other is asked", func() bool { n, _ := at.count(); return n > before })
+		testenv.Eventually(t, "the other AuthService is called", func() bool { n, _ := at.count(); return n > before })
 	}
 	close(stop)
 	traffic.Wait()
@@ -253,24 +253,24 @@ func grpcServer(t testing.TB, register func(*grpc.Server)) int {
 	return l.Addr().(*net.TCPAddr).Port
 }
 
-// judge answers for authorization and rate limits over gRPC.
-type judge struct {
+// grpcServices implements the gRPC services for authorization, rate limits and access logs.
+type grpcServices struct {
 	authv3.UnimplementedAuthorizationServer
 	ratelimitv3.UnimplementedRateLimitServiceServer
 	logv3.UnimplementedAccessLogServiceServer
 	logged chan string
 }
 
-// Check lets through what the route vouches for.
-func (j *judge) Check(_ context.Context, r *authv3.CheckRequest) (*authv3.CheckResponse, error) {
+// Check allows a request based on its route's context extensions.
+func (j *grpcServices) Check(_ context.Context, r *authv3.CheckRequest) (*authv3.CheckResponse, error) {
 	if r.GetAttributes().GetContextExtensions()["vouched"] == "yes" {
 		return &authv3.CheckResponse{Status: &statuspb.Status{Code: int32(codes.OK)}}, nil
 	}
 	return &authv3.CheckResponse{Status: &statuspb.Status{Code: int32(codes.PermissionDenied)}}, nil
 }
 
-// ShouldRateLimit refuses descriptors that end in "tenant: greedy" behind the default label.
-func (j *judge) ShouldRateLimit(_ context.Context, r *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
+// ShouldRateLimit rejects descriptors that have the default label and end in "tenant: greedy".
+func (j *grpcServices) ShouldRateLimit(_ context.Context, r *ratelimitv3.RateLimitRequest) (*ratelimitv3.RateLimitResponse, error) {
 	code := ratelimitv3.RateLimitResponse_OK
 	for _, d := range r.Descriptors {
 		if e := d.Entries; r.Domain == "ambassador" && len(e) == 2 && e[0].Key == "generic_key" && e[0].Value == "edge" && e[1].Key == "tenant" && e[1].Value == "greedy" {
@@ -281,7 +281,7 @@ func (j *judge) ShouldRateLimit(_ context.Context, r *ratelimitv3.RateLimitReque
 }
 
 // StreamAccessLogs passes on the paths that are logged.
-func (j *judge) StreamAccessLogs(s logv3.AccessLogService_StreamAccessLogsServer) error {
+func (j *grpcServices) StreamAccessLogs(s logv3.AccessLogService_StreamAccessLogsServer) error {
 	for {
 		m, err := s.Recv()
 		if err != nil {
@@ -293,12 +293,12 @@ func (j *judge) StreamAccessLogs(s logv3.AccessLogService_StreamAccessLogsServer
 	}
 }
 
-// TestServicesOverGRPC has authentication, rate limits and access logs asked and told over gRPC.
+// TestServicesOverGRPC checks authentication, rate limits and access logs over gRPC.
 func TestServicesOverGRPC(t *testing.T) {
 	clear := porttest.Free(t, 1)[0]
 	app := newBackend(t, "app", nil)
 	at := fmt.Sprintf(`"127.0.0.1:%d"`, app.port)
-	j := &judge{logged: make(chan string, 100)}
+	j := &grpcServices{logged: make(chan string, 100)}
 	port := grpcServer(t, func(s *grpc.Server) {
 		authv3.RegisterAuthorizationServer(s, j)
 		ratelimitv3.RegisterRateLimitServiceServer(s, j)
@@ -321,7 +321,7 @@ func TestServicesOverGRPC(t *testing.T) {
 	}{
 		{"/closed/", "modest", 403}, {"/vouched/", "modest", 200}, {"/limited/", "modest", 200}, {"/limited/", "greedy", 429}, {"/vouched/", "greedy", 200},
 	} {
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", clear, c.path), "web.example.com", nil, "X-Tenant", c.tenant)
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", clear, c.path), "web.example.com", nil, "X-Tenant", c.tenant)
 		if err != nil || a.status != c.status {
 			t.Errorf("%s for %s: %d %v, want %d", c.path, c.tenant, a.status, err, c.status)
 		}
@@ -383,12 +383,12 @@ func TestModuleFilters(t *testing.T) {
 	if r, _ = send("larger than ten bytes"); r.StatusCode != http.StatusRequestEntityTooLarge {
 		t.Errorf("large body: %d", r.StatusCode)
 	}
-	// A script that does not load, or never ends, is never loaded: the last good one runs on.
+	// A script that fails to load or never ends is rejected, and the last known good script keeps running.
 	for _, c := range []struct{ script, code string }{
 		{"function envoy_on_request(h ", "CH-PROOF-011"}, {"while true do end", "CH-PROOF-013"}, {"(function() while true do end end)()", "CH-PROOF-011"},
 	} {
 		g.write("module.yaml", module(fmt.Sprintf("lua_scripts: %q", c.script)))
-		testenv.Eventually(t, "refused: "+c.script, func() bool { return g.finding(c.code, "Module/ambassador") != "" })
+		testenv.Eventually(t, "rejected: "+c.script, func() bool { return g.diagnosticMessage(c.code, "Module/ambassador") != "" })
 		if _, text := send("small"); !strings.Contains(text, `"X-Lua":["ran"]`) {
 			t.Errorf("the last good script does not run: %s", text)
 		}

@@ -17,8 +17,8 @@ import (
 	"github.com/chancery-gateway/chancery/xds"
 )
 
-// elsewhere starts an Envoy of the fleet, which shows a certificate, and returns its admin port.
-func elsewhere(t *testing.T, id string, xdsPort int, cert, key, ca string) int {
+// startRemoteEnvoy starts a remote Envoy with a client certificate, and returns its admin port.
+func startRemoteEnvoy(t *testing.T, id string, xdsPort int, cert, key, ca string) int {
 	t.Helper()
 	path := testenv.Envoy(t)
 	admin := porttest.Free(t, 1)[0]
@@ -56,11 +56,11 @@ static_resources:
 	return admin
 }
 
-// TestFleet: Envoys elsewhere are served over the network, those with a trusted certificate only; each shows with its node and all that it
-// took; a renewed certificate counts without a restart.
+// TestFleet checks that remote Envoy proxies are served only if their certificate is trusted. The status lists each node with
+// its ACKs, and a renewed certificate takes effect without a restart.
 func TestFleet(t *testing.T) {
 	ports := porttest.Free(t, 2)
-	b, ca, stranger := newBackend(t, "b", nil), newAuthority(t), newAuthority(t)
+	b, ca, untrusted := newBackend(t, "b", nil), newTestCA(t), newTestCA(t)
 	dir := t.TempDir()
 	file := func(name string, content []byte) string {
 		path := filepath.Join(dir, name)
@@ -69,7 +69,7 @@ func TestFleet(t *testing.T) {
 		}
 		return path
 	}
-	pair := func(from *authority, name string) (cert, key string) {
+	pair := func(from *testCA, name string) (cert, key string) {
 		c, k := from.issue(name)
 		return file(name+".pem", c), file(name+".key", k)
 	}
@@ -96,13 +96,13 @@ func TestFleet(t *testing.T) {
 		}
 		return found
 	}
-	badCert, badKey := pair(stranger, "stranger.example.com")
-	strangersAdmin := elsewhere(t, "stranger", ports[1], badCert, badKey, trusted)
+	badCert, badKey := pair(untrusted, "stranger.example.com")
+	untrustedAdmin := startRemoteEnvoy(t, "stranger", ports[1], badCert, badKey, trusted)
 	for _, id := range []string{"edge-1", "edge-2"} {
 		c, k := pair(ca, id+".example.com")
-		elsewhere(t, id, ports[1], c, k, trusted)
+		startRemoteEnvoy(t, id, ports[1], c, k, trusted)
 	}
-	testenv.Eventually(t, "both Envoys have taken everything", func() bool {
+	testenv.Eventually(t, "both Envoys have ACKed all resources", func() bool {
 		n := nodes()
 		return n["edge-1"].Publication > 0 && n["edge-2"].Publication > 0
 	})
@@ -112,11 +112,11 @@ func TestFleet(t *testing.T) {
 		}
 	}
 	testenv.Eventually(t, "they serve", func() bool {
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", ports[0]), "any.example.com", nil)
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", ports[0]), "any.example.com", nil)
 		return err == nil && a.status == 200
 	})
-	testenv.Eventually(t, "the stranger has tried", func() bool {
-		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/stats?filter=cluster.xds.upstream_cx_(destroy|connect_fail)$", strangersAdmin))
+	testenv.Eventually(t, "the untrusted Envoy has tried to connect", func() bool {
+		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/stats?filter=cluster.xds.upstream_cx_(destroy|connect_fail)$", untrustedAdmin))
 		if err != nil {
 			return false
 		}
@@ -128,16 +128,16 @@ func TestFleet(t *testing.T) {
 		t.Error("an Envoy without a trusted certificate is served")
 	}
 
-	// Our own certificate is renewed by another authority, which the next Envoy trusts.
-	cert2, key2 := stranger.issue("xds.example.com")
+	// Another CA, which the next Envoy trusts, issues Chancery's new certificate.
+	cert2, key2 := untrusted.issue("xds.example.com")
 	file("xds.example.com.pem", cert2)
 	file("xds.example.com.key", key2)
 	c, k := pair(ca, "edge-3.example.com")
-	elsewhere(t, "edge-3", ports[1], c, k, file("ca2.pem", stranger.pem()))
-	testenv.Eventually(t, "the third Envoy has taken everything", func() bool { return nodes()["edge-3"].Publication > 0 })
+	startRemoteEnvoy(t, "edge-3", ports[1], c, k, file("ca2.pem", untrusted.pem()))
+	testenv.Eventually(t, "the third Envoy has ACKed all resources", func() bool { return nodes()["edge-3"].Publication > 0 })
 }
 
-// TestFleetSettingErrors: what is missing for mutual TLS is told by its setting, and nothing is served.
+// TestFleetSettingErrors checks that the error names the missing setting for mutual TLS, and that nothing is served.
 func TestFleetSettingErrors(t *testing.T) {
 	dir := t.TempDir()
 	for want, args := range map[string][]string{

@@ -1,5 +1,5 @@
-// Package endtoend tests the whole program as its users meet it: manifests in a folder, `chancery serve`, a real Envoy,
-// real backends and real requests.
+// Package endtoend tests the whole program as users run it: manifests in a directory, `chancery serve`, a real Envoy, real
+// backends and real requests.
 package endtoend
 
 import (
@@ -28,7 +28,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// gateway is one running `chancery serve` over a folder.
+// gateway is one running `chancery serve` over a directory.
 type gateway struct {
 	t      testing.TB
 	dir    string
@@ -62,8 +62,8 @@ func (x *buffer) String() string {
 	return x.b.String()
 }
 
-// start serves a new folder with these files, with more arguments, and waits until the program is ready.
-// Envoy has one worker, because several would each apply an update at their own time.
+// start serves a new directory with these files and additional arguments, and waits until Chancery is ready. Envoy has one
+// worker, because several would each apply an update at their own time.
 func start(t testing.TB, files map[string]string, more ...string) *gateway {
 	t.Helper()
 	testenv.Envoy(t)
@@ -117,7 +117,7 @@ func (g *gateway) run(more ...string) {
 	})
 }
 
-// write puts a file in place at once, as an editor does.
+// write replaces a file atomically, as an editor does.
 func (g *gateway) write(name, content string) {
 	g.t.Helper()
 	temp := filepath.Join(g.dir, "."+name+".new")
@@ -156,15 +156,14 @@ func (g *gateway) stat(name string) int {
 	return all.Stats[0].Value
 }
 
-// echo is what a backend saw, and who it is.
+// echo holds a backend's name and the request that it received.
 type echo struct {
 	Backend, Method, Path, Query, Host, Proto string
 	Header                                    http.Header
 }
 
-// backend answers every request with an echo. Paths with "slow" wait for a second, paths with "drip" are answered bit by bit over
-// two, paths with "flaky" fail with 503 twice
-// out of three times, and an upgrade to websocket is taken and echoes bytes.
+// backend responds to every request with an echo. Paths with "slow" wait for a second. Paths with "drip" stream the response
+// over two seconds. Paths with "flaky" fail with 503 two times out of three. A WebSocket upgrade is accepted and echoes bytes.
 type backend struct {
 	name string
 	port int
@@ -235,8 +234,8 @@ type answer struct {
 	cert   *x509.Certificate
 }
 
-// ask sends one request on a new connection of its own and does not follow redirects.
-func ask(t testing.TB, method, url, host string, config *tls.Config, headers ...string) (answer, error) {
+// sendRequest sends one request on a new connection of its own and does not follow redirects.
+func sendRequest(t testing.TB, method, url, host string, config *tls.Config, headers ...string) (answer, error) {
 	t.Helper()
 	if config == nil {
 		config = &tls.Config{ServerName: host, InsecureSkipVerify: true}
@@ -274,31 +273,31 @@ func ask(t testing.TB, method, url, host string, config *tls.Config, headers ...
 	return a, nil
 }
 
-// authority makes certificates for tests.
-type authority struct {
+// testCA issues certificates for tests.
+type testCA struct {
 	cert []byte
 	pair tls.Certificate
 }
 
-func newAuthority(t testing.TB) *authority {
+func newTestCA(t testing.TB) *testCA {
 	t.Helper()
 	cert, key := testenv.Certificate{}.Issue()
 	pair, err := tls.X509KeyPair(cert, key)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &authority{cert, pair}
+	return &testCA{cert, pair}
 }
 
 // issue returns a certificate and its key as PEM.
-func (a *authority) issue(names ...string) (cert, key []byte) {
+func (a *testCA) issue(names ...string) (cert, key []byte) {
 	return testenv.Certificate{Names: names, Issuer: &a.pair}.Issue()
 }
 
-func (a *authority) pem() []byte { return slices.Clone(a.cert) }
+func (a *testCA) pem() []byte { return slices.Clone(a.cert) }
 
 // secret renders a Secret with a new certificate.
-func (a *authority) secret(name string, names ...string) string {
+func (a *testCA) secret(name string, names ...string) string {
 	cert, key := a.issue(names...)
 	return fmt.Sprintf("apiVersion: v1\nkind: Secret\nmetadata: {name: %s, namespace: app}\ntype: kubernetes.io/tls\ndata:\n  tls.crt: %s\n  tls.key: %s\n",
 		name, base64.StdEncoding.EncodeToString(cert), base64.StdEncoding.EncodeToString(key))

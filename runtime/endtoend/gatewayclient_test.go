@@ -78,7 +78,7 @@ func TestGatewayFieldsOnEnvoy(t *testing.T) {
 	filter := func(service, fields string) string {
 		return "filters: [{type: ExternalAuth, externalAuth: {protocol: HTTP, backendRef: {name: " + service + ", port: 80}, http: {path: /check, allowedHeaders: [X-Token]" + fields + "}}}]"
 	}
-	start(t, map[string]string{"all.yaml": join(v1Object("GatewayClass", "ours", "controllerName: chancery.dev/gateway-controller"), newAuthority(t).secret("cert", "proxied.test"),
+	start(t, map[string]string{"all.yaml": join(v1Object("GatewayClass", "ours", "controllerName: chancery.dev/gateway-controller"), newTestCA(t).secret("cert", "proxied.test"),
 		service("web", newBackend(t, "one", nil)), secondEndpoint, service("auth", &backend{port: auth.Listener.Addr().(*net.TCPAddr).Port}),
 		gatewayWithSettings("proxied", proxied, "HTTPS, tls: {certificateRefs: [{name: cert}]}", "proxyProtocol: true, minTLSVersion: 1.3"),
 		gatewayWithSettings("hops", hops, "HTTP", "trustedHops: 1, stripTrailingHostDot: true"), gatewayWithSettings("plain", plain, "HTTP", ""),
@@ -113,7 +113,7 @@ func TestGatewayFieldsOnEnvoy(t *testing.T) {
 	})
 	await := func(t *testing.T, path string, status int, headers ...string) (a answer) {
 		testenv.Eventually(t, fmt.Sprint(path, " returns ", status), func() bool {
-			a, _ = ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", plain, path), "plain.test", nil, headers...)
+			a, _ = sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", plain, path), "plain.test", nil, headers...)
 			return a.status == status
 		})
 		return a

@@ -15,7 +15,7 @@ func TestGatewayClientSettingsOnEnvoy(t *testing.T) {
 	t.Parallel()
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
 		const https = "HTTPS, tls: {certificateRefs: [{name: cert}]}"
-		ports, ca := porttest.Free(t, 3), newAuthority(t)
+		ports, ca := porttest.Free(t, 3), newTestCA(t)
 		secure, limited, idle := ports[0], ports[1], ports[2]
 		wildcard := func(settings string) string {
 			return strings.Replace(gatewayWithSettings("wild", secure, https, settings), "wild.test", "'*.test'", 1)
@@ -38,7 +38,7 @@ func TestGatewayClientSettingsOnEnvoy(t *testing.T) {
 		for _, enabled := range []bool{true, false, true} {
 			g.write("wild.yaml", wildcard(fmt.Sprint("http3: ", enabled)))
 			testenv.Eventually(t, "alt-svc follows the setting", func() bool {
-				a, _ := ask(t, "GET", "https://"+address, "a.test", nil)
+				a, _ := sendRequest(t, "GET", "https://"+address, "a.test", nil)
 				return a.status == 200 && a.header.Get("alt-svc") == advertised[enabled]
 			})
 		}
@@ -48,7 +48,7 @@ func TestGatewayClientSettingsOnEnvoy(t *testing.T) {
 				return status == want
 			})
 		}
-		if g.finding("CH-LINK-020", "Gateway/mutual") == "" {
+		if g.diagnosticMessage("CH-LINK-020", "Gateway/mutual") == "" {
 			t.Error("the listener without HTTP/3 has no warning")
 		}
 
@@ -58,7 +58,7 @@ func TestGatewayClientSettingsOnEnvoy(t *testing.T) {
 		}
 		const header = "X-Forwarded-Client-Cert"
 		client := &tls.Config{ServerName: "mutual.test", InsecureSkipVerify: true, Certificates: []tls.Certificate{certificate}}
-		a, err := ask(t, "GET", "https://"+address, "mutual.test", client, header, "DNS=forged.test")
+		a, err := sendRequest(t, "GET", "https://"+address, "mutual.test", client, header, "DNS=forged.test")
 		if got := a.echo.Header.Get(header); !strings.Contains(got, "DNS=client.test") || strings.Contains(got, "forged.test") {
 			t.Errorf("the backend received the certificate %q, %v", got, err)
 		}

@@ -51,7 +51,7 @@ func editAmongManyRoutes(b *testing.B, guarded bool) {
 	await := func(host, path string, status int, headers ...string) {
 		testenv.Eventually(b, fmt.Sprint(host, path, " gets ", status), func() bool {
 			time.Sleep(50 * time.Millisecond) // requests must not add much to Envoy's CPU time
-			a, _ := ask(b, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), host, nil, headers...)
+			a, _ := sendRequest(b, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), host, nil, headers...)
 			return a.status == status
 		})
 	}
@@ -59,12 +59,12 @@ func editAmongManyRoutes(b *testing.B, guarded bool) {
 	await("h999.test", "/p9", withoutToken)
 
 	pid := g.envoyPID()
-	used := computed(b, pid)
+	used := processCPUTime(b, pid)
 	for i := 0; b.Loop(); i++ {
 		g.write("edited.yaml", route("edited", fmt.Sprint("/v", i)))
 		await("edited.test", fmt.Sprint("/v", i), 200, "Authorization", keys.bearer)
 	}
-	b.ReportMetric((computed(b, pid)-used).Seconds()*1e3/float64(b.N), "envoy-cpu-ms/op")
+	b.ReportMetric((processCPUTime(b, pid)-used).Seconds()*1e3/float64(b.N), "envoy-cpu-ms/op")
 	b.ReportMetric(resident(b, pid), "envoy-MiB")
 }
 
@@ -78,14 +78,14 @@ func BenchmarkLimitedRequest(b *testing.B) {
 				object("Mapping", "m", `hostname: "*", prefix: /, service: web, resolver: endpoint`),
 				policyOn("limit", "Mapping/m", "localRateLimit: {requests: 1000000, unit: "+unit+"}"))})
 			pid, url := g.envoyPID(), fmt.Sprintf("http://127.0.0.1:%d/", port)
-			inEnvoy, inChancery := computed(b, pid), computed(b, os.Getpid())
+			inEnvoy, inChancery := processCPUTime(b, pid), processCPUTime(b, os.Getpid())
 			for b.Loop() {
-				if a, err := ask(b, "GET", url, "a.test", nil); a.status != 200 {
+				if a, err := sendRequest(b, "GET", url, "a.test", nil); a.status != 200 {
 					b.Fatal(a.status, err)
 				}
 			}
-			b.ReportMetric((computed(b, pid)-inEnvoy).Seconds()*1e6/float64(b.N), "envoy-cpu-µs/op")
-			b.ReportMetric((computed(b, os.Getpid())-inChancery).Seconds()*1e6/float64(b.N), "process-cpu-µs/op")
+			b.ReportMetric((processCPUTime(b, pid)-inEnvoy).Seconds()*1e6/float64(b.N), "envoy-cpu-µs/op")
+			b.ReportMetric((processCPUTime(b, os.Getpid())-inChancery).Seconds()*1e6/float64(b.N), "process-cpu-µs/op")
 		})
 	}
 }

@@ -178,7 +178,7 @@ func TestTenantsOfOneSecretKeepGuardState(t *testing.T) {
 	guarded := func(host, name, field string) string {
 		return join(route(host, name), policyOn(name, "Mapping/"+name, field))
 	}
-	platform := []string{patientModule, inPlatformNamespace(newAuthority(t).secret("shop", "*.shop.test"))}
+	platform := []string{patientModule, inPlatformNamespace(newTestCA(t).secret("shop", "*.shop.test"))}
 	for _, protocol := range []string{"TCP", "UDP"} {
 		platform = append(platform, inPlatformNamespace(object("Listener", strings.ToLower(protocol),
 			fmt.Sprintf("port: %d, protocolStack: [TLS, HTTP, %s], securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port, protocol))))
@@ -193,7 +193,7 @@ func TestTenantsOfOneSecretKeepGuardState(t *testing.T) {
 		"--drain-time", "1s")
 	overTCP := func(serverName, host, path string, headers ...string) int {
 		config := &tls.Config{ServerName: serverName + ".shop.test", InsecureSkipVerify: true}
-		a, _ := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d%s", port, path), host+".shop.test", config, headers...)
+		a, _ := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d%s", port, path), host+".shop.test", config, headers...)
 		return a.status
 	}
 	overUDP := func(serverName, host, path string) int {

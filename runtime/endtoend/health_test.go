@@ -19,7 +19,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// probeOf asks check_alive or check_ready; 0 when nobody answers.
+// probeOf requests check_alive or check_ready. The status is 0 if there is no response.
 func (g *gateway) probeOf(name string) (int, string) {
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_%s", g.health, name))
 	if err != nil {
@@ -43,13 +43,13 @@ func (g *gateway) envoyPID() int {
 	return status.Process.PID
 }
 
-// TestAliveAndReady: ready means that an Envoy has acknowledged the first proven configuration and serves now; alive means that Chancery
-// itself works, whatever becomes of Envoy.
+// TestAliveAndReady checks both probes. Ready means that an Envoy has ACKed the first validated configuration and is serving.
+// Alive means that Chancery itself works, regardless of Envoy.
 func TestAliveAndReady(t *testing.T) {
 	t.Parallel()
 	testenv.Integration(t)
 	real := testenv.Envoy(t)
-	// The traffic's Envoy starts when the file is there.
+	// The serving Envoy starts once the file exists.
 	dir := t.TempDir()
 	script, gate := filepath.Join(dir, "envoy"), filepath.Join(dir, "gate")
 	text := fmt.Sprintf("#!/bin/sh\ncase \"$*\" in *chancery-validator-*) ;; *drain-time*) while [ ! -e %s ]; do sleep 0.05; done;; esac\nexec %s \"$@\"\n", gate, real)
@@ -83,18 +83,18 @@ func TestAliveAndReady(t *testing.T) {
 	testenv.Eventually(t, "ready", is(200, 200, "are ready"))
 
 	pid := 0
-	testenv.Eventually(t, "Envoy's process is told of", func() bool { pid = g.envoyPID(); return pid > 0 })
+	testenv.Eventually(t, "Envoy's process is reported", func() bool { pid = g.envoyPID(); return pid > 0 })
 	if err := syscall.Kill(pid, syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, "an Envoy that stands still is not ready", is(200, 503, "does not respond"))
+	testenv.Eventually(t, "a suspended Envoy is not ready", is(200, 503, "does not respond"))
 	if err := syscall.Kill(pid, syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
 	testenv.Eventually(t, "ready again", is(200, 200, ""))
 	g.write("bad.yaml", "a: [\n")
 	g.write("worse.yaml", object("Mapping", "worse", `hostname: "*", prefix: "/[", prefix_regex: true, service: x`))
-	testenv.Eventually(t, "the fault is found", func() bool { return strings.Contains(g.log.String(), "Mapping/app/worse") })
+	testenv.Eventually(t, "the error is reported", func() bool { return strings.Contains(g.log.String(), "Mapping/app/worse") })
 	if !is(200, 200, "")() {
 		t.Error("bad input makes it unready")
 	}
@@ -110,7 +110,7 @@ func TestAliveAndReady(t *testing.T) {
 	}
 	testenv.Eventually(t, "ready with another Envoy", is(200, 200, ""))
 
-	// The end: first nobody is sent here any more, then the listeners drain, and the request in flight comes to its end.
+	// During shutdown, readiness fails first. Then the listeners drain, and the request in flight completes.
 	url := fmt.Sprintf("http://127.0.0.1:%d", p[2])
 	long, kept := make(chan int, 1), &http.Client{Transport: &http.Transport{}}
 	hits := b.hits.Load()
@@ -145,7 +145,7 @@ func TestAliveAndReady(t *testing.T) {
 		defer r.Body.Close()
 		return r.StatusCode == http.StatusServiceUnavailable
 	})
-	if r, err := kept.Get(url + "/kept"); err == nil { // it is still answered, and told to go elsewhere
+	if r, err := kept.Get(url + "/kept"); err == nil { // the request is still served, and the response closes the connection
 		if r.StatusCode != 200 || !r.Close {
 			t.Errorf("while it drains: %s, close %v", r.Status, r.Close)
 		}

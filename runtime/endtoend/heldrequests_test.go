@@ -63,7 +63,7 @@ func TestHeldRequestsSurviveRestart(t *testing.T) {
 			s.restart()
 			editGuards()
 		})
-		if n := strings.Count(s.chancery.said(), "Envoy started"); n != 1 {
+		if n := strings.Count(s.chancery.logText(), "Envoy started"); n != 1 {
 			t.Errorf("Envoy started %d times", n)
 		}
 	})

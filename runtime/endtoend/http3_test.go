@@ -46,18 +46,18 @@ func overQUIC(t testing.TB, port int, sni, host, path string) (status int, heade
 		}
 	}
 	if resp.ProtoMajor != 3 {
-		t.Errorf("the answer is %s", resp.Proto)
+		t.Errorf("the response is %s", resp.Proto)
 	}
 	return resp.StatusCode, resp.Header, e.Backend, nil
 }
 
-// TestHTTP3: a Listener of UDP serves Hosts with TLS over QUIC, TCP's responses tell clients of it, an edit of a route reaches both,
-// and what a Host asks of its clients is not got around.
+// TestHTTP3 checks that a UDP Listener serves TLS Hosts over QUIC, and that responses over TCP advertise it. A route edit must
+// reach both protocols, and QUIC must not bypass a Host's client certificate check.
 func TestHTTP3(t *testing.T) {
 	p := porttest.Free(t, 2)
 	both, lone := p[0], p[1]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	listener := func(name string, port int, last string) string {
 		return object("Listener", name, fmt.Sprintf("port: %d, protocolStack: [TLS, HTTP, %s], securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port, last))
 	}
@@ -88,8 +88,8 @@ func TestHTTP3(t *testing.T) {
 	if status, _, _, err := overQUIC(t, both, "mtls.example.com", "mtls.example.com", "/"); err != nil || status != 421 {
 		t.Errorf("a Host that asks for client certificates: %d %v", status, err)
 	}
-	if g.finding("CH-LINK-020", "Host/mtls") == "" || g.finding("CH-LINK-020", "Host/shop") != "" {
-		t.Error("who is not served over HTTP/3 is not told, or who is, is")
+	if g.diagnosticMessage("CH-LINK-020", "Host/mtls") == "" || g.diagnosticMessage("CH-LINK-020", "Host/shop") != "" {
+		t.Error("want the HTTP/3 diagnostic on Host/mtls and not on Host/shop")
 	}
 	advertised := both
 	if both%1000 == 443 {
@@ -110,7 +110,7 @@ func TestHTTP3(t *testing.T) {
 	} {
 		config := client.Clone()
 		config.ServerName = c.host
-		got, err := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", c.port), c.host, config)
+		got, err := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", c.port), c.host, config)
 		if err != nil || got.status != 200 || got.header.Get("alt-svc") != c.want {
 			t.Errorf("%s on port %d: %v %d, alt-svc %q, want %q", c.host, c.port, err, got.status, got.header.Get("alt-svc"), c.want)
 		}

@@ -26,12 +26,12 @@ func toService(path, kind, service, port string) string {
 	return fmt.Sprintf("{path: %s, pathType: %s, backend: {service: {name: %s, port: {%s}}}}", path, kind, service, port)
 }
 
-// TestIngress asks a real Envoy for what Ingresses say: paths, hosts, certificates, what is wrong, and edits while it runs.
+// TestIngress checks Ingresses on a real Envoy: paths, hosts, certificates, errors and live edits.
 func TestIngress(t *testing.T) {
 	p := porttest.Free(t, 2)
 	clear, secure := p[0], p[1]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	rules := func(last string) string {
 		return fmt.Sprintf(`tls: [{hosts: [tls.example.com], secretName: tls}, {hosts: [late.example.com], secretName: late}], rules: [
   {host: tls.example.com, http: {paths: [%s]}}, {host: late.example.com, http: {paths: [%s]}},
@@ -53,7 +53,7 @@ func TestIngress(t *testing.T) {
 
 	check := func(name, url, host string, status int, backend, path string) {
 		t.Helper()
-		got, err := ask(t, "GET", url, host, nil)
+		got, err := sendRequest(t, "GET", url, host, nil)
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -75,28 +75,28 @@ func TestIngress(t *testing.T) {
 	check("TLS", over+"/x", "tls.example.com", 200, "a", "/x")
 	check("the same in clear text", base+"/x", "tls.example.com", 200, "a", "/x")
 	check("a certificate that is not there yet", base+"/x", "late.example.com", 200, "a", "/x")
-	if got, err := ask(t, "GET", over+"/x", "late.example.com", nil); err == nil {
+	if got, err := sendRequest(t, "GET", over+"/x", "late.example.com", nil); err == nil {
 		t.Errorf("TLS without a certificate: %d", got.status)
 	}
 
 	g.write("late.yaml", ca.secret("late", "late.example.com"))
 	testenv.Eventually(t, "TLS with the certificate", func() bool {
-		got, err := ask(t, "GET", over+"/x", "late.example.com", nil)
+		got, err := sendRequest(t, "GET", over+"/x", "late.example.com", nil)
 		return err == nil && got.status == 200 && got.echo.Backend == "a" && strings.Contains(fmt.Sprint(got.cert.DNSNames), "late.example.com")
 	})
 	check("before an edit", base+"/moving", "one.example.com", 200, "a", "/")
 	g.write("ingress.yaml", ingress("shop", rules(toService("/moving", "Prefix", "b", "number: 80"))))
 	testenv.Eventually(t, "the edit", func() bool {
-		got, err := ask(t, "GET", base+"/moving", "one.example.com", nil)
+		got, err := sendRequest(t, "GET", base+"/moving", "one.example.com", nil)
 		return err == nil && got.echo.Backend == "b"
 	})
 	g.remove("ingress.yaml")
 	testenv.Eventually(t, "the rest of it", func() bool {
-		got, err := ask(t, "GET", base+"/cart", "one.example.com", nil)
+		got, err := sendRequest(t, "GET", base+"/cart", "one.example.com", nil)
 		return err == nil && got.echo.Backend == "b" && got.echo.Path == "/cart"
 	})
 	testenv.Eventually(t, "the end of its certificates", func() bool {
-		_, err := ask(t, "GET", over+"/x", "tls.example.com", nil)
+		_, err := sendRequest(t, "GET", over+"/x", "tls.example.com", nil)
 		return err != nil
 	})
 }

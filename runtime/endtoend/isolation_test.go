@@ -10,11 +10,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestIsolationWithPortInHostname: one Host is named with a port, so that Envoy has to tell ports apart; those that want client certificates
-// are not reached through the connection of a wider one, whatever port a request names.
+// TestIsolationWithPortInHostname gives one Host a hostname with a port, so that Envoy must distinguish ports. Hosts that
+// require client certificates must stay unreachable over a wider Host's connection, for any port in the request.
 func TestIsolationWithPortInHostname(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
-	b, ca := newBackend(t, "b", nil), newAuthority(t)
+	b, ca := newBackend(t, "b", nil), newTestCA(t)
 	locked := "tlsSecret: {name: locked}, tls: {ca_secret: client-ca, cert_required: true}"
 	start(t, map[string]string{"base.yaml": join(
 		object("Listener", "l", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)),
@@ -27,14 +27,14 @@ func TestIsolationWithPortInHostname(t *testing.T) {
 		fmt.Sprintf("apiVersion: v1\nkind: Secret\nmetadata: {name: client-ca, namespace: app}\ntype: Opaque\ndata: {ca.crt: %s}\n", base64.StdEncoding.EncodeToString(ca.pem())),
 		object("Mapping", "all", fmt.Sprintf(`hostname: "*", prefix: /, service: "127.0.0.1:%d"`, b.port)))})
 	send := func(scheme, sni, host string) int {
-		a, err := ask(t, "GET", fmt.Sprintf("%s://127.0.0.1:%d/", scheme, port), host, &tls.Config{ServerName: sni, InsecureSkipVerify: true})
+		a, err := sendRequest(t, "GET", fmt.Sprintf("%s://127.0.0.1:%d/", scheme, port), host, &tls.Config{ServerName: sni, InsecureSkipVerify: true})
 		if err != nil {
 			t.Fatalf("%s %s: %v", sni, host, err)
 		}
 		return a.status
 	}
 	testenv.Eventually(t, "the wide Host serves", func() bool {
-		a, err := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", port), "other.example.org", nil)
+		a, err := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", port), "other.example.org", nil)
 		return err == nil && a.status == 200
 	})
 	here := fmt.Sprint(":", port)

@@ -55,7 +55,7 @@ func TestFetchedKeysRotateAndOutlastTheIssuer(t *testing.T) {
 		return regexp.MustCompile(`chancery_config_info{.*`).FindString(metrics)
 	}
 	awaitWarning := func(text string) {
-		testenv.Eventually(t, text, func() bool { return strings.Contains(g.finding("CH-RUN-020", "RoutePolicy/api"), text) })
+		testenv.Eventually(t, text, func() bool { return strings.Contains(g.diagnosticMessage("CH-RUN-020", "RoutePolicy/api"), text) })
 	}
 	awaitWarning("no earlier keys")
 	s.await("/api", 401, bearer(first, "shop")...)

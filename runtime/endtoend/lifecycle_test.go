@@ -13,7 +13,7 @@ import (
 func TestNewEnvoyStartsAfterNACK(t *testing.T) {
 	p := porttest.Free(t, 1)
 	b := newBackend(t, "b", nil)
-	ca := newAuthority(t)
+	ca := newTestCA(t)
 	mapping := func(name, header string) string {
 		return object("Mapping", name, fmt.Sprintf(`hostname: %s.test, prefix: /, service: "127.0.0.1:%d", add_request_headers: {x-version: {value: %q}}`, name, b.port, header))
 	}
@@ -31,13 +31,13 @@ func TestNewEnvoyStartsAfterNACK(t *testing.T) {
 	serves := func(name, want string) {
 		t.Helper()
 		testenv.Eventually(t, name+" serves version "+want, func() bool {
-			got, err := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", p[0]), name+".test", nil)
+			got, err := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", p[0]), name+".test", nil)
 			return err == nil && got.echo.Header.Get("X-Version") == want
 		})
 	}
 	serves("b", "first")
-	g.write("b.yaml", mapping("b", refusedByEnvoy))
-	testenv.Eventually(t, "the NACK", func() bool { return g.finding("CH-PROOF-002", "Mapping/b") != "" })
+	g.write("b.yaml", mapping("b", rejectedByEnvoy))
+	testenv.Eventually(t, "the NACK", func() bool { return g.diagnosticMessage("CH-PROOF-002", "Mapping/b") != "" })
 	pid := g.envoyPID()
 	if pid <= 0 || syscall.Kill(pid, syscall.SIGKILL) != nil {
 		t.Fatalf("cannot kill Envoy (pid %d)", pid)
@@ -66,7 +66,7 @@ func TestShutdownDelayKeepsAccepting(t *testing.T) {
 		return status == 503 && strings.Contains(g.log.String(), "shutdown delay")
 	})
 	for i := range 100 {
-		if got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "a.test", nil); err != nil || got.status != 200 {
+		if got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "a.test", nil); err != nil || got.status != 200 {
 			t.Fatalf("connection %d: status %d, %v", i, got.status, err)
 		}
 	}

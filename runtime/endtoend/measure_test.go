@@ -43,7 +43,7 @@ func (g *gateway) measurements() map[string]float64 {
 	}
 }
 
-// measure reads one of the program's own measurements.
+// measure reads one of Chancery's metrics.
 func (g *gateway) measure(name string) float64 {
 	g.t.Helper()
 	n, found := g.measurements()[name]
@@ -109,8 +109,8 @@ func (s stage) String() string {
 	return fmt.Sprintf("%.0f times, mean %s, half within %s, 99 of 100 within %s", s.count, mean.Round(time.Microsecond), s.quantile(0.5), s.quantile(0.99))
 }
 
-// TestEveryStageIsMeasured: one edit of a route passes each of its stages once, one of endpoints each of its own, and the histograms
-// hold the times.
+// TestEveryStageIsMeasured checks that a route edit and an endpoint change each pass their stages once, and that the histograms
+// record the durations.
 func TestEveryStageIsMeasured(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	a, b := newBackend(t, "a", nil), newBackend(t, "b", nil)
@@ -129,7 +129,7 @@ func TestEveryStageIsMeasured(t *testing.T) {
 	})
 	is := func(backend, header string) func() bool {
 		return func() bool {
-			got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "any.example.com", nil)
+			got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "any.example.com", nil)
 			return err == nil && got.echo.Backend == backend && got.echo.Header.Get("X-Told") == header
 		}
 	}
@@ -153,7 +153,7 @@ func TestEveryStageIsMeasured(t *testing.T) {
 	testenv.Eventually(t, "the route is edited", is("a", "second"))
 	testenv.Eventually(t, "it is acknowledged", func() bool { return apply() > applied })
 	stages := []string{"wait", "lower", "link", "emit", "compile", "prove", "publish", "send", "acknowledge", "apply"}
-	testenv.Eventually(t, "each stage is counted", func() bool { // which may be after Envoy has what comes of it
+	testenv.Eventually(t, "each stage is counted", func() bool { // Envoy can receive a stage's output before that
 		now := counts(before)
 		return !slices.ContainsFunc(stages, func(name string) bool { return now[name] == 0 })
 	})

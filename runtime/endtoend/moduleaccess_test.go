@@ -22,7 +22,7 @@ func TestModuleUpgradeThatWidensAccessIsReported(t *testing.T) {
 	auth := object("AuthService", "auth", fmt.Sprintf(`auth_service: "127.0.0.1:%d"`, porttest.Free(t, 1)[0]))
 	file := tempFile(t, "m.wasm", string(version("1.0.0", false)))
 	g := start(t, map[string]string{"site.yaml": join(plainSite(port, b.port), auth, homePage)}, "--modules", filepath.Dir(file))
-	warning := func() string { return g.finding("CH-EXTEND-031", "/") }
+	warning := func() string { return g.diagnosticMessage("CH-EXTEND-031", "/") }
 
 	put(t, file, version("1.1.0", true))
 	testenv.Eventually(t, "the open route and its warning", func() bool { return plainStatus(port, "/admin/") == 200 && warning() != "" })

@@ -63,7 +63,7 @@ func TestAccessExample(t *testing.T) {
 	g.write("filter.yaml", accessFilter)
 	expect("allowed", 200, 200)
 	for path, want := range map[string]int{"/extension": 403, "/": 200} {
-		a, err := ask(t, "POST", fmt.Sprintf("http://127.0.0.1:%d%s", ports[1], path), "a.test", nil, "Origin", "http://other.test")
+		a, err := sendRequest(t, "POST", fmt.Sprintf("http://127.0.0.1:%d%s", ports[1], path), "a.test", nil, "Origin", "http://other.test")
 		if err != nil || a.status != want {
 			t.Errorf("cross-site POST to %s: status %d, error %v, want %d", path, a.status, err, want)
 		}

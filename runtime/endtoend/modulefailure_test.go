@@ -51,7 +51,7 @@ func TestModuleFailureWithEachRouteAPI(t *testing.T) {
 				t.Errorf("%s: status %d, want 503", path, got)
 			}
 		}
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/edited", ports[i]), "any.example.com", nil)
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/edited", ports[i]), "any.example.com", nil)
 		if rest := plainStatus(ports[i], "/"); err != nil || a.header.Get("x-v") != "good" || rest != 200 {
 			t.Errorf("listener %d: /edited: %+v, %v; /: %d", i, a, err, rest)
 		}

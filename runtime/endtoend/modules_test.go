@@ -18,7 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// modulesOf returns what the diagnostics page says of modules.
+// modulesOf returns the Wasm modules on the diagnostics page.
 func (g *gateway) modulesOf() (all []struct {
 	Name      string
 	Live      *struct{ Version, Digest string }
@@ -39,7 +39,7 @@ func (g *gateway) modulesOf() (all []struct {
 	return all
 }
 
-// put puts a file into a folder at once.
+// put writes a file to a directory atomically.
 func put(t testing.TB, path string, content []byte) {
 	t.Helper()
 	temp := filepath.Join(filepath.Dir(path), ".new")
@@ -51,14 +51,14 @@ func put(t testing.TB, path string, content []byte) {
 	}
 }
 
-// TestModules: a module is put into the watched folder of a running Chancery, a request sees its effect; it is replaced while requests run, none
-// of which fails; a worse one is refused with its reason while the live one goes on; one command rolls back.
+// TestModules adds a Wasm module to the watched directory of a running Chancery, and replaces it under traffic without a failed
+// request. A broken version is rejected with its reason while the live one keeps serving. One command rolls back.
 func TestModules(t *testing.T) {
 	testenv.Integration(t)
 	const header = `{"settings": {"label": "team", "header": "x-team"}, "shadow": {}, "grant": {"phases": ["ir"], "reads": ["*"], "writes": [{"kind": "ir/VirtualHost"}], "namespaces": ["*"], "limits": {"milliseconds": 60000}}}`
 	first := wasmtest.Example(t, "header", "1.0.0")
 	second := wasmtest.Example(t, "header", "1.1.0", "(settings.Header, value)", `(settings.Header, "second " + value)`)
-	worse := wasmtest.Example(t, "header", "1.2.0", "labels := map[[2]string]string{}", "labels := map[[2]string]string{}\n\tif len(in.Items) > 0 {\n\t\tpanic(\"worse\")\n\t}")
+	brokenVersion := wasmtest.Example(t, "header", "1.2.0", "labels := map[[2]string]string{}", "labels := map[[2]string]string{}\n\tif len(in.Items) > 0 {\n\t\tpanic(\"worse\")\n\t}")
 	lower := wasmtest.Example(t, "lower", "1.0.0")
 
 	port := porttest.Free(t, 1)[0]
@@ -72,7 +72,7 @@ func TestModules(t *testing.T) {
 	)}, "--modules", dir)
 	url := fmt.Sprintf("http://127.0.0.1:%d", port)
 	team := func() string {
-		a, err := ask(t, "GET", url+"/", "any.example.com", nil)
+		a, err := sendRequest(t, "GET", url+"/", "any.example.com", nil)
 		if err != nil {
 			return err.Error()
 		}
@@ -84,7 +84,7 @@ func TestModules(t *testing.T) {
 	put(t, filepath.Join(dir, "header.wasm"), first)
 	testenv.Eventually(t, "the module's effect", func() bool { return team() == "red" })
 
-	var failed, asked atomic.Int64
+	var failed, requestCount atomic.Int64
 	var why sync.Map
 	stop := make(chan struct{})
 	var clients sync.WaitGroup
@@ -96,8 +96,8 @@ func TestModules(t *testing.T) {
 					return
 				default:
 				}
-				a, err := ask(t, "GET", url+"/", "any.example.com", nil)
-				asked.Add(1)
+				a, err := sendRequest(t, "GET", url+"/", "any.example.com", nil)
+				requestCount.Add(1)
 				if err != nil || a.status != http.StatusOK || a.header.Get("x-team") == "" {
 					failed.Add(1)
 					why.Store(fmt.Sprint(err, a.status, a.header), true)
@@ -108,7 +108,7 @@ func TestModules(t *testing.T) {
 	put(t, filepath.Join(dir, "header.wasm"), second)
 	testenv.Eventually(t, "the second version's effect", func() bool { return team() == "second red" })
 	put(t, filepath.Join(dir, "lower.wasm"), lower)
-	testenv.Eventually(t, "the lowered page", func() bool {
+	testenv.Eventually(t, "the translated page", func() bool {
 		r, err := http.Get(url + "/closed/x")
 		if err != nil {
 			return false
@@ -119,8 +119,8 @@ func TestModules(t *testing.T) {
 	})
 
 	live := ""
-	put(t, filepath.Join(dir, "header.wasm"), worse)
-	testenv.Eventually(t, "the refusal", func() bool {
+	put(t, filepath.Join(dir, "header.wasm"), brokenVersion)
+	testenv.Eventually(t, "the rejection", func() bool {
 		for _, m := range g.modulesOf() {
 			if m.Name == "header" && m.Candidate != nil && m.Candidate.Version == "1.2.0" && m.Candidate.Reason != "" && m.Live != nil {
 				live = m.Live.Version + " " + m.Candidate.Stage + " " + m.Candidate.Reason
@@ -133,7 +133,7 @@ func TestModules(t *testing.T) {
 		t.Errorf("the live version and the reason: %s", live)
 	}
 	if got := team(); got != "second red" {
-		t.Errorf("after the refusal x-team is %q", got)
+		t.Errorf("after the rejection x-team is %q", got)
 	}
 	run := func(args ...string) (int, string) {
 		var out strings.Builder
@@ -141,22 +141,22 @@ func TestModules(t *testing.T) {
 		return code, out.String()
 	}
 	if code, text := run("status"); code != 0 || !strings.Contains(text, "module header 1.1.0") || !strings.Contains(text, "rejected at shadow: 1.2.0") {
-		t.Errorf("status says %d\n%s", code, text)
+		t.Errorf("status exits with %d\n%s", code, text)
 	}
 	if code, text := run("module", "rollback", "header"); code != 0 {
-		t.Errorf("rollback says %d\n%s", code, text)
+		t.Errorf("rollback exits with %d\n%s", code, text)
 	}
 	testenv.Eventually(t, "the first version's effect again", func() bool { return team() == "red" })
-	testenv.Eventually(t, "50 requests", func() bool { return asked.Load() >= 50 })
+	testenv.Eventually(t, "50 requests", func() bool { return requestCount.Load() >= 50 })
 	close(stop)
 	clients.Wait()
 	if failed.Load() > 0 {
 		reasons := ""
 		why.Range(func(k, _ any) bool { reasons += fmt.Sprintln(k); return true })
-		t.Errorf("%d of %d requests failed:\n%s", failed.Load(), asked.Load(), reasons)
+		t.Errorf("%d of %d requests failed:\n%s", failed.Load(), requestCount.Load(), reasons)
 	}
-	t.Logf("%d requests, none failed", asked.Load())
+	t.Logf("%d requests, none failed", requestCount.Load())
 	if code, text := run("module", "rollback", "nobody"); code != 1 || !strings.Contains(text, "nobody") {
-		t.Errorf("rolling back an unknown module says %d\n%s", code, text)
+		t.Errorf("rolling back an unknown module exits with %d\n%s", code, text)
 	}
 }

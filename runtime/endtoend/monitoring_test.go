@@ -21,7 +21,7 @@ func TestMonitoring(t *testing.T) {
 	modules, policies := t.TempDir(), t.TempDir()
 	put(t, filepath.Join(modules, "page.wasm"), pageModule("1.0.0", "text", nil))
 	put(t, filepath.Join(policies, "p.rego"), []byte("package chancery.admission.p\n\ndeny contains \"denied\" if input.object.metadata.name == \"denied\"\n"))
-	g := start(t, map[string]string{"all.yaml": join(clearTextListener(p[0]), newAuthority(t).secret("tls", "a.test"),
+	g := start(t, map[string]string{"all.yaml": join(clearTextListener(p[0]), newTestCA(t).secret("tls", "a.test"),
 		object("Listener", "tls", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", p[1])),
 		object("Host", "a", "hostname: a.test, tlsSecret: {name: tls}"), service("pods", &backend{port: 9}),
 		object("Mapping", "tagged", `hostname: a.test, prefix: /a/, method: PUT, precedence: 2, service: "127.0.0.1:9", cluster_tag: tag-1`),
@@ -54,7 +54,7 @@ func TestMonitoring(t *testing.T) {
 	})
 	t.Run("gzip and usedonly", func(t *testing.T) {
 		for accept, want := range map[string]string{"br, gzip;q=0.5": "gzip", "gzip; q=0": "", "identity": ""} {
-			got, err := ask(t, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/metrics", g.health), "", nil, "Accept-Encoding", accept)
+			got, err := sendRequest(t, http.MethodGet, fmt.Sprintf("http://127.0.0.1:%d/metrics", g.health), "", nil, "Accept-Encoding", accept)
 			if err != nil || got.header.Get("Content-Encoding") != want {
 				t.Errorf("Accept-Encoding %q: %v, %v", accept, got.header, err)
 			}

@@ -64,7 +64,7 @@ func TestSharedRouteConfigsSettingReachesTheCompiler(t *testing.T) {
 }
 
 func testConnectionsFollowTheirHost(t *testing.T, sharedConfigs string) {
-	port, ca, finish := porttest.Free(t, 1)[0], newAuthority(t), make(chan struct{})
+	port, ca, finish := porttest.Free(t, 1)[0], newTestCA(t), make(chan struct{})
 	web := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/stream" {
 			w.(http.Flusher).Flush()

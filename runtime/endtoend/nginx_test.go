@@ -182,7 +182,7 @@ func lineAfter(text, prefix string) string {
 func TestIngressNginx(t *testing.T) {
 	testenv.Integration(t)
 	testenv.Envoy(t)
-	ports, ca, modules := porttest.Free(t, 3), newAuthority(t), t.TempDir()
+	ports, ca, modules := porttest.Free(t, 3), newTestCA(t), t.TempDir()
 	put(t, filepath.Join(modules, "ingress-nginx.wasm"), wasmtest.Example(t, "../../ingressnginx", "1.0.0"))
 	configure := func(config string) {
 		put(t, filepath.Join(modules, "ingress-nginx.json"), []byte(`{"settings": {"classes": ["nginx"], "sslPassthrough": true, "config": {`+config+`}}}`))
@@ -191,7 +191,7 @@ func TestIngressNginx(t *testing.T) {
 	c := nginxClient{clear: ports[0], secure: ports[1], certificates: map[string]tls.Certificate{}}
 	c.certificates["trusted"], _ = tls.X509KeyPair(ca.issue("anna"))
 	c.certificates["ben"], _ = tls.X509KeyPair(ca.issue("ben", "CN=anna"))
-	c.certificates["untrusted"], _ = tls.X509KeyPair(newAuthority(t).issue("mallory"))
+	c.certificates["untrusted"], _ = tls.X509KeyPair(newTestCA(t).issue("mallory"))
 	a, b := nginxBackend(t, "a", nil), nginxBackend(t, "b", nil)
 	pair, _ := tls.X509KeyPair(ca.issue("backend.test"))
 	verifiable := nginxBackend(t, "verifiable", &tls.Config{Certificates: []tls.Certificate{pair}, ClientAuth: tls.RequestClientCert})
@@ -281,7 +281,7 @@ func migrationReport(t *testing.T, args []string) map[string][]string {
 }
 
 // testNginxLibrary checks that library policies deny what an author asks for, and not the module's defaults.
-func testNginxLibrary(t *testing.T, flags []string, ca *authority) {
+func testNginxLibrary(t *testing.T, flags []string, ca *testCA) {
 	var policies []string
 	for name, parameters := range map[string]string{"tls_floor": "", "header_safety": "", "timeouts_bounded": "max: 4000", "retries_bounded": "max: 1", "safe_regex": "maxLength: 20"} {
 		policies = append(policies, fmt.Sprintf("apiVersion: chancery.dev/v1alpha1\nkind: Policy\nmetadata: {name: %s}\nspec: {library: %s, parameters: {%s}}\n",

@@ -153,7 +153,7 @@ func TestComparisonWithNginx(t *testing.T) {
 	if binary == "" {
 		testenv.Missing(t, "nginx is not installed")
 	}
-	p, ca, modules, closed := porttest.Free(t, 6), newAuthority(t), t.TempDir(), new(sync.Map)
+	p, ca, modules, closed := porttest.Free(t, 6), newTestCA(t), t.TempDir(), new(sync.Map)
 	nginx, chancery := comparedProxy{p[0], p[1]}, comparedProxy{p[2], p[3]}
 	ports, files := map[string]int{"CLEAR": p[0], "SECURE": p[1], "DOWN": p[4], "NONE": p[5]}, map[string][]byte{}
 	shared := []string{service("down", &backend{port: p[4]})}

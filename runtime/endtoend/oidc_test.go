@@ -124,7 +124,7 @@ func TestOIDCInBrowser(t *testing.T) {
 	start(t, map[string]string{"all.yaml": join(httpsSite(t, port), policyOn("login", "HTTPRoute/app", provider.jwt(),
 		provider.oidc(fmt.Sprintf("cookieDomain: example.test, endSessionUrl: %q, idToken: {%s}", at("shop", "/public/end?realm=staff"), provider.admins()))))})
 	testenv.Eventually(t, "the listener", func() bool {
-		a, _ := ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/app", port), "shop.example.test", nil)
+		a, _ := sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/app", port), "shop.example.test", nil)
 		return a.status == 302
 	})
 	fetch := func(what, options, want string) {
@@ -193,7 +193,7 @@ func TestOIDCInBrowser(t *testing.T) {
 func (s guardedSite) session(kind, path string) string {
 	s.t.Helper()
 	first := s.get(kind, path)
-	granted, err := ask(s.t, "GET", first.header.Get("Location"), "", nil)
+	granted, err := sendRequest(s.t, "GET", first.header.Get("Location"), "", nil)
 	if err != nil {
 		s.t.Fatalf("%s %s: status %d, then %v", kind, path, first.status, err)
 	}
@@ -213,7 +213,7 @@ func TestTwoLoginsOnOneRoute(t *testing.T) {
 	// signIn follows the redirects of one login, and returns its cookies.
 	signIn := func(cookies string) string {
 		redirect := s.get("Mapping", "/both", "Cookie", cookies)
-		granted, err := ask(t, "GET", redirect.header.Get("Location"), "", nil)
+		granted, err := sendRequest(t, "GET", redirect.header.Get("Location"), "", nil)
 		if err != nil {
 			t.Fatalf("status %d, then %v", redirect.status, err)
 		}
@@ -269,7 +269,7 @@ func testOIDCWithAPIClients(t *testing.T, args ...string) {
 	}
 	g := start(t, map[string]string{"all.yaml": join(documents...)}, args...)
 	s.await("/login", 302)
-	if warning := g.finding("CH-ENVOY-022", "RoutePolicy/login"); (warning != "") != (len(args) > 0) {
+	if warning := g.diagnosticMessage("CH-ENVOY-022", "RoutePolicy/login"); (warning != "") != (len(args) > 0) {
 		t.Errorf("only the oldest Envoy lacks cookie chunking, but the warning is %q", warning)
 	}
 

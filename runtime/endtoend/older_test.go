@@ -15,7 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/xds"
 )
 
-// overview is what the diagnostics page knows.
+// overview returns the data of the diagnostics page.
 func overview(t *testing.T, g *gateway) (all running.Overview) {
 	t.Helper()
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/diag/?json=true", g.health))
@@ -29,12 +29,12 @@ func overview(t *testing.T, g *gateway) (all running.Overview) {
 	return all
 }
 
-// TestFleetOfVersions: an Envoy 1.36 of the fleet is served what it knows and takes all of it; what it does without is a finding that names
-// the node and the object, as long as it is connected. A newer one beside it gets everything.
+// TestFleetOfVersions checks that a remote Envoy 1.36 receives only the features that it supports, and ACKs everything. While it
+// is connected, a diagnostic names the node and the object for each omitted feature. A newer Envoy still gets all features.
 func TestFleetOfVersions(t *testing.T) {
 	oldest := testenv.OldestEnvoy(t)
 	ports := porttest.Free(t, 2)
-	b, ca := newBackend(t, "b", nil), newAuthority(t)
+	b, ca := newBackend(t, "b", nil), newTestCA(t)
 	dir := t.TempDir()
 	pair := func(name string) (cert, key string) {
 		c, k := ca.issue(name)
@@ -80,28 +80,28 @@ func TestFleetOfVersions(t *testing.T) {
 	newest := testenv.Envoy(t)
 	t.Setenv("CHANCERY_ENVOY", oldest)
 	c, k := pair("edge-old.example.com")
-	admin := elsewhere(t, "edge-old", ports[1], c, k, trusted)
-	testenv.Eventually(t, "the older Envoy has taken everything", func() bool { return node("edge-old").Publication > 0 })
+	admin := startRemoteEnvoy(t, "edge-old", ports[1], c, k, trusted)
+	testenv.Eventually(t, "the older Envoy has ACKed all resources", func() bool { return node("edge-old").Publication > 0 })
 	if n := node("edge-old"); !strings.HasPrefix(n.Version, "1.36.") {
 		t.Errorf("its version is %s", n.Version)
 	}
-	testenv.Eventually(t, "it is told what the older Envoy lacks", func() bool {
+	testenv.Eventually(t, "a diagnostic names the feature that the older Envoy lacks", func() bool {
 		all := lacks()
 		return len(all) == 1 && strings.HasPrefix(all[0], "warning Mapping checked: on Envoy edge-old (1.36.") && strings.Contains(all[0], "health_checks")
 	})
 	testenv.Eventually(t, "it serves", func() bool {
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", ports[0]), "any.example.com", nil)
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", ports[0]), "any.example.com", nil)
 		return err == nil && a.status == 200
 	})
-	a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", ports[0]), "any.example.com", nil, "Accept-Encoding", "gzip")
+	a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", ports[0]), "any.example.com", nil, "Accept-Encoding", "gzip")
 	if err != nil || a.header.Get("Content-Encoding") != "" {
 		t.Errorf("JSON, which is not among the content types, is compressed: %v %v", a.header, err)
 	}
 
 	t.Setenv("CHANCERY_ENVOY", newest)
 	c, k = pair("edge-new.example.com")
-	elsewhere(t, "edge-new", ports[1], c, k, trusted)
-	testenv.Eventually(t, "the newer Envoy has taken everything", func() bool { return node("edge-new").Publication > 0 })
+	startRemoteEnvoy(t, "edge-new", ports[1], c, k, trusted)
+	testenv.Eventually(t, "the newer Envoy has ACKed all resources", func() bool { return node("edge-new").Publication > 0 })
 	for _, id := range []string{"edge-old", "edge-new"} {
 		for _, typ := range node(id).Types {
 			if len(typ.Refused) > 0 || (len(typ.Lacks) > 0) != (id == "edge-old" && strings.HasSuffix(typ.Type, "Cluster")) {
@@ -110,12 +110,12 @@ func TestFleetOfVersions(t *testing.T) {
 		}
 	}
 	if all := lacks(); len(all) != 1 || strings.Contains(all[0], "edge-new") {
-		t.Errorf("findings %q", all)
+		t.Errorf("diagnostics %q", all)
 	}
 	quit, err := http.Post(fmt.Sprintf("http://127.0.0.1:%d/quitquitquit", admin), "", nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	quit.Body.Close()
-	testenv.Eventually(t, "what an Envoy that has gone lacked is told no more", func() bool { return len(lacks()) == 0 })
+	testenv.Eventually(t, "the diagnostic is resolved after the older Envoy disconnects", func() bool { return len(lacks()) == 0 })
 }

@@ -35,7 +35,7 @@ import (
 // Wasm module makes another such Mapping.
 var parityObjects = join(homePage,
 	object("Mapping", "denied", `hostname: "*", prefix: /denied/, service: web`),
-	object("Mapping", "rejected", `hostname: "*", prefix: /rejected/, service: web, add_request_headers: {x: {value: "`+refusedByEnvoy+`"}}`))
+	object("Mapping", "rejected", `hostname: "*", prefix: /rejected/, service: web, add_request_headers: {x: {value: "`+rejectedByEnvoy+`"}}`))
 
 // runsParityCase selects the golden cases for one Envoy version. Each takes seconds, so only `make soak` runs them all.
 func runsParityCase(index int, version string) bool {
@@ -87,7 +87,7 @@ func parityInputs(t *testing.T) (names []string, inputs map[string]manifests) {
 		}
 		return string(text)
 	}
-	ca, encode := newAuthority(t), base64.StdEncoding.EncodeToString
+	ca, encode := newTestCA(t), base64.StdEncoding.EncodeToString
 	cert, key := ca.issue("*.example.com")
 	cert2, key2 := ca.issue("other.example")
 	keys := strings.NewReplacer("$PEM", strconv.Quote(string(cert)), `"$TRUST"`, strconv.Quote(string(cert)), "$CERT2", encode(cert2), "$KEY2", encode(key2), "$CERT", encode(cert), "$KEY", encode(key))
@@ -119,7 +119,7 @@ func TestEntryPointsAgree(t *testing.T) {
 	policies, permissive, modules := t.TempDir(), t.TempDir(), t.TempDir()
 	writeTo(t, policies, "rule.yaml", regoPolicy("admission", `input.object.metadata.name == "denied"`, ""))
 	writeTo(t, permissive, "rule.yaml", regoPolicy("admission", `input.object.metadata.name == ""`, ""))
-	module := writeTo(t, modules, "m.wasm", string(generatorModule("Mapping", `{"hostname":"*","prefix":"/made/","service":"web","add_request_headers":{"x":{"value":"`+refusedByEnvoy+`"}}}`).Bytes()))
+	module := writeTo(t, modules, "m.wasm", string(generatorModule("Mapping", `{"hostname":"*","prefix":"/made/","service":"web","add_request_headers":{"x":{"value":"`+rejectedByEnvoy+`"}}}`).Bytes()))
 	names, inputs := parityInputs(t)
 	for version, envoy := range map[string]string{"newest": newest, "oldest": testenv.OldestEnvoy(t)} {
 		// The cases name fixed ports and outside hosts, so Envoy validates them but must not serve them.

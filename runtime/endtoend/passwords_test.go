@@ -135,13 +135,13 @@ func (s guardedSite) awaitWithoutVerifier() {
 func TestPasswordsWhileChanceryRestarts(t *testing.T) {
 	testenv.Integration(t)
 	s := guardedSite{t, porttest.Free(t, 2)}
-	m := startMortal(t, passwordFiles(t, s))
+	m := startGatewayProcess(t, passwordFiles(t, s))
 	s.await("/salted", 200, basicLogin("ann", "first")...)
 	m.process.Process.Kill()
 	m.process.Wait()
 	s.awaitWithoutVerifier()
 	m.launch()
-	testenv.Eventually(t, "Envoy is adopted", func() bool { return strings.Contains(m.said(), "adopted the Envoy") })
+	testenv.Eventually(t, "Envoy is adopted", func() bool { return strings.Contains(m.logText(), "adopted the Envoy") })
 	s.await("/salted", 200, basicLogin("ann", "first")...)
 }
 
@@ -168,7 +168,7 @@ func TestEnvoyWithoutVerifier(t *testing.T) {
 		s.awaitWithoutVerifier()
 		if config == "bootstrap.json" {
 			testenv.Eventually(t, "the policy names the Envoy", func() bool {
-				return strings.Contains(g.finding("CH-RUN-040", "RoutePolicy/salted"), "Envoy chancery has no password verifier")
+				return strings.Contains(g.diagnosticMessage("CH-RUN-040", "RoutePolicy/salted"), "Envoy chancery has no password verifier")
 			})
 		}
 		envoy.Process.Kill()

@@ -20,11 +20,11 @@ import (
 
 // pod is one short-lived server at an address of its own.
 type pod struct {
-	address string
-	server  *http.Server
-	born    time.Time
-	// met is the time from birth to the first request, in nanoseconds.
-	met atomic.Int64
+	address   string
+	server    *http.Server
+	startedAt time.Time
+	// firstRequestDelay is the time from the pod's start to its first request, in nanoseconds.
+	firstRequestDelay atomic.Int64
 }
 
 func newPod(t *testing.T, number, port int, service string) *pod {
@@ -34,9 +34,9 @@ func newPod(t *testing.T, number, port int, service string) *pod {
 	if err != nil {
 		t.Fatal(err)
 	}
-	p.born = time.Now()
+	p.startedAt = time.Now()
 	p.server = &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		p.met.CompareAndSwap(0, int64(time.Since(p.born)))
+		p.firstRequestDelay.CompareAndSwap(0, int64(time.Since(p.startedAt)))
 		w.Header().Set("Content-Type", "application/json")
 		json.NewEncoder(w).Encode(echo{Backend: service, Path: r.URL.Path})
 	})}
@@ -44,8 +44,8 @@ func newPod(t *testing.T, number, port int, service string) *pod {
 	return p
 }
 
-// TestPodChurn: two thousand pods a minute come, and as many go, behind twenty services under traffic. No compile runs, no
-// request fails, and endpoints follow on the fast path.
+// TestPodChurn replaces 2,000 pods a minute in twenty Services under traffic. No compile may run, no request may fail, and
+// endpoints must be updated on the fast path.
 func TestPodChurn(t *testing.T) {
 	testenv.Integration(t)
 	const services, each, every = 20, 4, 29 * time.Millisecond
@@ -65,13 +65,13 @@ func TestPodChurn(t *testing.T) {
 	alive := make([][]*pod, services)
 	var old []*pod
 	count := 0
-	born := func(i int) {
+	startPod := func(i int) {
 		alive[i] = append(alive[i], newPod(t, count, ports[1], name(i)))
 		count++
 	}
 	for i := range services {
 		for range each {
-			born(i)
+			startPod(i)
 		}
 		files["service-"+name(i)+".yaml"] = fmt.Sprintf("apiVersion: v1\nkind: Service\nmetadata: {name: %s, namespace: app}\nspec: {ports: [{port: 80}]}\n", name(i))
 		files["mapping-"+name(i)+".yaml"] = object("Mapping", name(i), fmt.Sprintf(`hostname: "*", prefix: /%[1]s/, resolver: endpoint, service: %[1]s, timeout_ms: 20000`, name(i)))
@@ -93,12 +93,12 @@ func TestPodChurn(t *testing.T) {
 		running.Go(func() { p.run(ctx) })
 	}
 	dice := rand.New(rand.NewPCG(5, 6))
-	var asking sync.Mutex
-	var clusters string // what Envoy knows
+	var adminMutex sync.Mutex
+	var clusters string // as Envoy reports them
 	var known time.Time
 	listed := func(p *pod) bool {
-		asking.Lock()
-		defer asking.Unlock()
+		adminMutex.Lock()
+		defer adminMutex.Unlock()
 		if time.Since(known) > 200*time.Millisecond {
 			clusters, known = g.envoy("/clusters"), time.Now()
 		}
@@ -109,20 +109,20 @@ func TestPodChurn(t *testing.T) {
 		i := dice.IntN(services)
 		gone := alive[i][0]
 		alive[i] = alive[i][1:]
-		born(i)
+		startPod(i)
 		g.write("slice-"+name(i)+".yaml", slice(i, alive[i]))
 		old = append(old, gone)
 		steps++
-		leaving.Go(func() { // as a kubelet does it: the pod serves on for a while, here until Envoy knows that it goes
+		leaving.Go(func() { // as with a kubelet, a terminating pod keeps serving, here until Envoy has removed it
 			time.Sleep(2 * time.Second)
-			testenv.Eventually(t, "the pod is left alone", func() bool { return !listed(gone) })
+			testenv.Eventually(t, "Envoy has removed the pod", func() bool { return !listed(gone) })
 			gone.server.Shutdown(context.Background())
 		})
 	}
 	took := time.Since(begun)
 	for i := range services {
 		for _, p := range alive[i] {
-			testenv.Eventually(t, "the newest pods are asked", func() bool { return p.met.Load() > 0 })
+			testenv.Eventually(t, "the newest pods receive requests", func() bool { return p.firstRequestDelay.Load() > 0 })
 		}
 	}
 	leaving.Wait()
@@ -131,7 +131,7 @@ func TestPodChurn(t *testing.T) {
 	after := g.measurements()
 	for _, p := range probes {
 		if n := p.failed.Load(); n > 0 {
-			t.Errorf("%s: %d of %d requests failed, the first: %s", p.name, n, p.asked.Load(), p.wrong())
+			t.Errorf("%s: %d of %d requests failed, the first: %s", p.name, n, p.requestCount.Load(), p.wrong())
 		}
 	}
 	for _, total := range []string{"chancery_compiles_total", "chancery_xds_refusals_total"} {
@@ -147,22 +147,22 @@ func TestPodChurn(t *testing.T) {
 			p.server.Close()
 		}
 	}
-	var met []time.Duration
-	asked := int64(0)
+	var delays []time.Duration
+	requestCount := int64(0)
 	for _, p := range old[len(old)/10:] {
-		if d := time.Duration(p.met.Load()); d > 0 {
-			met = append(met, d)
+		if d := time.Duration(p.firstRequestDelay.Load()); d > 0 {
+			delays = append(delays, d)
 		}
 	}
 	for _, p := range probes {
-		asked += p.asked.Load()
+		requestCount += p.requestCount.Load()
 	}
-	if len(met) == 0 {
-		t.Fatal("none of those that went was ever asked")
+	if len(delays) == 0 {
+		t.Fatal("no terminated pod ever received a request")
 	}
-	slices.Sort(met)
-	t.Logf("%d pods came and went in %s (%.0f a minute), %d requests; from a pod's birth to its first request: half within %s, 99 of 100 within %s",
-		steps, took.Round(time.Second), float64(steps)/took.Minutes(), asked, met[len(met)/2].Round(time.Millisecond), met[len(met)*99/100].Round(time.Millisecond))
+	slices.Sort(delays)
+	t.Logf("%d pods came and went in %s (%.0f a minute), %d requests; from a pod's start to its first request: half within %s, 99 of 100 within %s",
+		steps, took.Round(time.Second), float64(steps)/took.Minutes(), requestCount, delays[len(delays)/2].Round(time.Millisecond), delays[len(delays)*99/100].Round(time.Millisecond))
 	for _, s := range []string{"wait", "endpoints", "publish", "send-endpoints"} {
 		t.Logf("%s: %s", s, stageOf(after, s).since(stageOf(before, s)))
 	}

@@ -75,7 +75,7 @@ func TestBrokenRoutePolicyWithAGuard(t *testing.T) {
 		{with("basicAuth: {secretRef: {name: missing}}", "timeouts: {request: 45}"), "CH-ATTACH-002 spec.basicAuth.secretRef", "503", "503"},
 		{with("apiKey: {secretRef: {name: keys}}"), "CH-ATTACH-002 spec.apiKey.secretRef", "503", "503"},
 		{with("globalRateLimit: {descriptors: [{entries: [{value: a}]}]}"), "CH-ATTACH-002 spec.globalRateLimit", "503", "503"},
-		{with("jwt: {providers: [{issuer: '" + refusedByEnvoy + "', remoteJwks: {url: 'http://auth'}}]}"), "", "503", "503"},
+		{with("jwt: {providers: [{issuer: '" + rejectedByEnvoy + "', remoteJwks: {url: 'http://auth'}}]}"), "", "503", "503"},
 		// Any other error that could concern a guard keeps the previous version.
 		{replacing("192.0.2.1", "192.0.2.1, 192.0.2.x")(good), "CH-ATTACH-001 spec.ipDeny[1]", previous, "503"},
 		{replacing("ipDeny", "ipDenny")(good), "CH-API-005 spec.ipDenny", previous, "503"},
@@ -254,7 +254,7 @@ func TestInvalidCredentialsAffectOnlyThemselves(t *testing.T) {
 		s.await("/users", status, "authorization", credentials)
 	}
 	testenv.Eventually(t, "both diagnostics name the first invalid line", func() bool {
-		return strings.Contains(g.finding("CH-ATTACH-002", "RoutePolicy/keys"), "line 1") && strings.Contains(g.finding("CH-ENVOY-023", "RoutePolicy/users"), "line 1")
+		return strings.Contains(g.diagnosticMessage("CH-ATTACH-002", "RoutePolicy/keys"), "line 1") && strings.Contains(g.diagnosticMessage("CH-ENVOY-023", "RoutePolicy/users"), "line 1")
 	})
 }
 

@@ -22,13 +22,13 @@ type controlPlane struct {
 	result *translators.Result
 }
 
-// markerValidator rejects units that contain refusedByEnvoy, as Envoy does.
+// markerValidator rejects units that contain rejectedByEnvoy, as Envoy does.
 type markerValidator struct{}
 
 func (markerValidator) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, error) {
 	out := validator.Verdicts{Refused: map[*ir.Unit]string{}}
 	for _, u := range units {
-		if strings.Contains(string(u.Value), refusedByEnvoy) {
+		if strings.Contains(string(u.Value), rejectedByEnvoy) {
 			out.Refused[u] = "More than 1 alternative header specified in token: a?b?c"
 		}
 	}

@@ -14,7 +14,7 @@ import (
 
 func TestProxy(t *testing.T) {
 	testenv.Envoy(t)
-	p, dir, ca := porttest.Free(t, 5), t.TempDir(), newAuthority(t)
+	p, dir, ca := porttest.Free(t, 5), t.TempDir(), newTestCA(t)
 	traffic, xds, health, admin := p[0], p[1], p[2], p[3]
 	cert, key := ca.issue("localhost")
 	var files []string
@@ -35,7 +35,7 @@ func TestProxy(t *testing.T) {
 	await := func(port int, path string, want int, headers ...string) {
 		t.Helper()
 		testenv.Eventually(t, fmt.Sprint(path, " returns ", want), func() bool {
-			got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "a.test", nil, headers...)
+			got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "a.test", nil, headers...)
 			return err == nil && got.status == want
 		})
 	}

@@ -24,7 +24,7 @@ func TestRedirectToHTTPSComesBeforeCredentials(t *testing.T) {
 	g := start(t, map[string]string{"site.yaml": join(
 		strings.Replace(guardedSite{t, p}.listeners(), "protocol: HTTP}]", fmt.Sprintf("protocol: HTTP}, {name: https, port: %d, protocol: HTTPS, tls: {certificateRefs: [{name: tls}]}}]", p[3]), 1),
 		inPlatformNamespace(object("Listener", "tls", fmt.Sprintf("port: %d, protocol: HTTPS, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", p[2]))),
-		patientModule, newAuthority(t).secret("tls", "*.test"), guardSecret(guardKey), service("web", newBackend(t, "web", nil)),
+		patientModule, newTestCA(t).secret("tls", "*.test"), guardSecret(guardKey), service("web", newBackend(t, "web", nil)),
 		object("Host", "host", "hostname: host.test, tlsSecret: {name: tls}"),
 		object("Mapping", "host", "hostname: host.test, prefix: /, service: web"),
 		object("Mapping", "open", "hostname: open.test, prefix: /, service: web"),
@@ -52,13 +52,13 @@ func TestRedirectToHTTPSComesBeforeCredentials(t *testing.T) {
 			{"http", p[1], "a.test", "/moved", 301}, {"http", p[1], "a.test", "/app", 401}, {"http", p[1], "a.test", "/clear", 401}, {"http", p[1], "a.test", "/link", 401}, {"http", p[1], "a.test", "/office", 403},
 		} {
 			testenv.Eventually(t, fmt.Sprint(c), func() bool {
-				got, _ := ask(t, "GET", fmt.Sprintf("%s://127.0.0.1:%d%s", c.scheme, c.port, c.path), c.host, nil)
+				got, _ := sendRequest(t, "GET", fmt.Sprintf("%s://127.0.0.1:%d%s", c.scheme, c.port, c.path), c.host, nil)
 				return got.status == c.want
 			})
 		}
 	}
 	check()
-	if g.finding("CH-ATTACH-040", "HTTPRoute/redirects") == "" || g.finding("CH-ATTACH-040", "Ingress/plain") == "" || g.finding("CH-ATTACH-040", "Ingress/ingress") != "" {
+	if g.diagnosticMessage("CH-ATTACH-040", "HTTPRoute/redirects") == "" || g.diagnosticMessage("CH-ATTACH-040", "Ingress/plain") == "" || g.diagnosticMessage("CH-ATTACH-040", "Ingress/ingress") != "" {
 		t.Errorf("only the link and the Ingress without a Host must be reported: %+v", overview(t, g).Diagnostics)
 	}
 
@@ -66,7 +66,7 @@ func TestRedirectToHTTPSComesBeforeCredentials(t *testing.T) {
 	g.write("guard.yaml", inPlatformNamespace(object("AuthService", "auth", fmt.Sprintf(`auth_service: "127.0.0.1:%d", timeout_ms: 60000`, auth.Listener.Addr().(*net.TCPAddr).Port))))
 	for _, port := range []int{p[0], p[1]} {
 		testenv.Eventually(t, "the AuthService rejects a request", func() bool {
-			got, _ := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/app", port), "open.test", nil)
+			got, _ := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/app", port), "open.test", nil)
 			return got.status == 401 && got.header.Get("www-authenticate") == ""
 		})
 	}

@@ -32,11 +32,12 @@ func pageModule(version, body string, change func(*wasmtest.Guest)) []byte {
 	return g.Bytes()
 }
 
-// TestRejectedModules offers a running Chancery bad versions of a live module, one for each way of being bad. Each is refused at its stage, with
-// the reason in the status, on the diagnostics page and on the command line; the live one keeps its digest, and requests their answers.
+// TestRejectedModules offers a running Chancery one invalid version of a live Wasm module for each kind of error. Each must be
+// rejected at its stage, with the reason in the status, on the diagnostics page and on the command line. The live digest and the
+// responses must not change.
 func TestRejectedModules(t *testing.T) {
 	testenv.Integration(t)
-	keys, strangers := t.TempDir(), t.TempDir()
+	keys, untrustedKeys := t.TempDir(), t.TempDir()
 	signer := func(dir string) func([]byte) []byte {
 		private, public, err := trust.GenerateKey()
 		if err != nil {
@@ -52,7 +53,7 @@ func TestRejectedModules(t *testing.T) {
 		return func(module []byte) []byte {
 			info, err := wasm.Inspect(module)
 			if err != nil {
-				return nil // it is refused before anyone looks at the signature
+				return nil // rejected before the signature is verified
 			}
 			signature, err := trust.Sign(key, wasm.StatementOf(info), nil)
 			if err != nil {
@@ -61,7 +62,7 @@ func TestRejectedModules(t *testing.T) {
 			return signature
 		}
 	}
-	sign, forge := signer(keys), signer(strangers)
+	sign, forge := signer(keys), signer(untrustedKeys)
 
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "b", nil)
@@ -100,7 +101,7 @@ func TestRejectedModules(t *testing.T) {
 		if err != nil {
 			return err.Error(), ""
 		}
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "a.example.com", nil)
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "a.example.com", nil)
 		if err != nil {
 			return err.Error(), ""
 		}
@@ -158,7 +159,7 @@ func TestRejectedModules(t *testing.T) {
 					t.Log(last)
 				}
 			}()
-			testenv.Eventually(t, "the refusal on the diagnostics page", func() bool {
+			testenv.Eventually(t, "the rejection on the diagnostics page", func() bool {
 				for _, m := range g.modulesOf() {
 					if m.Name != c.module || m.Candidate == nil {
 						continue
@@ -184,9 +185,9 @@ func TestRejectedModules(t *testing.T) {
 				t.Errorf("status exits with %d", code)
 			}
 			if want := fmt.Sprintf("rejected at %s: %s", c.stage, c.version); !strings.Contains(out.String(), want) || !strings.Contains(out.String(), c.code) {
-				t.Errorf("status does not say %q with %s:\n%s", want, c.code, out.String())
+				t.Errorf("status lacks %q with %s:\n%s", want, c.code, out.String())
 			}
-			testenv.Eventually(t, "the finding", func() bool {
+			testenv.Eventually(t, "the diagnostic", func() bool {
 				return strings.Contains(g.log.String(), fmt.Sprintf("(%s) is rejected at %s: ", digest.Short(), c.stage))
 			})
 			if closed, team := served(); closed != "503 count-0" || team != "red" {

@@ -73,7 +73,7 @@ func (s guardedSite) address(kind, path string) (url, host string) {
 // get returns status 0 if the request fails.
 func (s guardedSite) get(kind, path string, headers ...string) answer {
 	url, host := s.address(kind, path)
-	a, _ := ask(s.t, "GET", url, host, nil, headers...)
+	a, _ := sendRequest(s.t, "GET", url, host, nil, headers...)
 	return a
 }
 
@@ -141,7 +141,7 @@ func (s guardedSite) login(kind, path string, provider *mockoidc.MockOIDC) strin
 	if first.status != 302 || !strings.HasPrefix(first.header.Get("Location"), provider.AuthorizationEndpoint()) {
 		s.t.Fatalf("%s without a session: %+v", kind, first)
 	}
-	granted, err := ask(s.t, "GET", first.header.Get("Location"), "", nil)
+	granted, err := sendRequest(s.t, "GET", first.header.Get("Location"), "", nil)
 	if err != nil {
 		s.t.Fatal(err)
 	}
@@ -189,7 +189,7 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 	t.Cleanup(private.Close)
 	rpc := grpcServer(t, func(s *grpc.Server) {
 		authv3.RegisterAuthorizationServer(s, tokenChecker{})
-		ratelimitv3.RegisterRateLimitServiceServer(s, &judge{})
+		ratelimitv3.RegisterRateLimitServiceServer(s, &grpcServices{})
 	})
 
 	// Every request of a guard with an identity header also claims to be root.
@@ -298,9 +298,9 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 	}
 
 	for _, policy := range []string{"RoutePolicy/unreachable", "RoutePolicy/oidc-keys"} {
-		testenv.Eventually(t, "the JWKS diagnostic on "+policy, func() bool { return g.finding("CH-RUN-020", policy) != "" })
+		testenv.Eventually(t, "the JWKS diagnostic on "+policy, func() bool { return g.diagnosticMessage("CH-RUN-020", policy) != "" })
 	}
-	if g.finding("CH-RUN-020", "RoutePolicy/remote") != "" || !strings.Contains(g.finding("CH-PROOF-010", "RoutePolicy/rejected"), "withheld") {
+	if g.diagnosticMessage("CH-RUN-020", "RoutePolicy/remote") != "" || !strings.Contains(g.diagnosticMessage("CH-PROOF-010", "RoutePolicy/rejected"), "withheld") {
 		t.Errorf("diagnostics: %+v", overview(t, g).Diagnostics)
 	}
 	keysAvailable.Store(true)
@@ -321,7 +321,7 @@ func TestRoutePolicyFeaturesOnEnvoy(t *testing.T) {
 			}
 		}
 	}
-	testenv.Eventually(t, "the JWKS diagnostic ends", func() bool { return g.finding("CH-RUN-020", "RoutePolicy/unreachable") == "" })
+	testenv.Eventually(t, "the JWKS diagnostic ends", func() bool { return g.diagnosticMessage("CH-RUN-020", "RoutePolicy/unreachable") == "" })
 }
 
 func TestSkippedGuardStillRemovesIdentityHeaders(t *testing.T) {

@@ -66,7 +66,7 @@ func TestBackendSelectionOnEnvoy(t *testing.T) {
 	}
 	g := start(t, map[string]string{"all.yaml": join(docs...), "moving.yaml": service("moving", backends[0])})
 	get := func(t *testing.T, port int, path string) echo {
-		got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "a.test", nil)
+		got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "a.test", nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -119,7 +119,7 @@ func TestOwnIngressClassOnEnvoy(t *testing.T) {
 		"apiVersion: getambassador.io/v3alpha1\nkind: Module\nmetadata: {name: ambassador, namespace: default}\nspec: {config: {resolver: endpoint, cluster_request_timeout_ms: 60000}}\n",
 		"apiVersion: networking.k8s.io/v1\nkind: IngressClass\nmetadata: {name: ambassador}\nspec: {controller: chancery.dev/ingress-controller}\n",
 		service("web", newBackend(t, "web", nil)), service("solver", newBackend(t, "solver", nil)),
-		newAuthority(t).secret("ecdsa", "one.test", "two.test"), rsaSecret("rsa", "one.test", "two.test"),
+		newTestCA(t).secret("ecdsa", "one.test", "two.test"), rsaSecret("rsa", "one.test", "two.test"),
 		ingress("one", "tls: [{hosts: [one.test, two.test], secretName: ecdsa}, {hosts: [one.test], secretName: rsa}], "+rule("one.test", "/api", "web")),
 		ingress("two", "tls: [{hosts: [two.test], secretName: rsa}], "+rule("clear.test", "/", "web")),
 		ingress("solver", rule("pending.test", challenge, "solver")),
@@ -132,7 +132,7 @@ func TestOwnIngressClassOnEnvoy(t *testing.T) {
 		{"http", "pending.test", challenge, "solver"}, {"http", "late.test", challenge, "solver"},
 	} {
 		for _, host := range []string{c.host, c.host + ":1234"} {
-			got, err := ask(t, "GET", c.scheme+"://"+address+c.path, host, &tls.Config{ServerName: c.host, InsecureSkipVerify: true})
+			got, err := sendRequest(t, "GET", c.scheme+"://"+address+c.path, host, &tls.Config{ServerName: c.host, InsecureSkipVerify: true})
 			if e := got.echo; err != nil || e.Backend != c.backend || e.Path != c.path || e.Host != host {
 				t.Errorf("%s%s: status %d, %+v, %v", host, c.path, got.status, e, err)
 			}
@@ -151,7 +151,7 @@ func TestOwnIngressClassOnEnvoy(t *testing.T) {
 		}
 	}
 	var record tls.RecordHeaderError
-	if _, err := ask(t, "GET", "https://"+address, "unknown.test", nil); !errors.As(err, &record) || string(record.RecordHeader[:]) != "HTTP/" {
+	if _, err := sendRequest(t, "GET", "https://"+address, "unknown.test", nil); !errors.As(err, &record) || string(record.RecordHeader[:]) != "HTTP/" {
 		t.Errorf("unknown server name: got %v, want an HTTP response", err)
 	}
 
@@ -168,10 +168,10 @@ func TestOwnIngressClassOnEnvoy(t *testing.T) {
 	// An edit that adds a guard must not keep the open previous version.
 	g.write("admin.yaml", ingress("admin, annotations: {nginx.ingress.kubernetes.io/auth-type: basic}", rule("clear.test", "/admin", "web")))
 	testenv.Eventually(t, "503 on the guarded path", func() bool {
-		got, _ := ask(t, "GET", "http://"+address+"/admin", "clear.test:80", nil)
+		got, _ := sendRequest(t, "GET", "http://"+address+"/admin", "clear.test:80", nil)
 		return got.status == http.StatusServiceUnavailable
 	})
-	if got, err := ask(t, "GET", "http://"+address+"/shop", "clear.test", nil); got.status != http.StatusOK {
+	if got, err := sendRequest(t, "GET", "http://"+address+"/shop", "clear.test", nil); got.status != http.StatusOK {
 		t.Errorf("the other Ingress: %d, %v", got.status, err)
 	}
 }
@@ -220,7 +220,7 @@ func TestUDPRouteOnEnvoy(t *testing.T) {
 		testenv.Eventually(t, "a reply from "+name, func() bool { return exchange(time.Second) == name })
 	}
 	expectShares(t, 300, map[string]float64{"a": 0.8, "b": 0.2, "c": 0}, func() string { return exchange(5 * time.Second) })
-	if got, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "a.test", nil); got.status != http.StatusNotFound {
+	if got, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "a.test", nil); got.status != http.StatusNotFound {
 		t.Errorf("HTTP on the same port: %d, %v", got.status, err)
 	}
 

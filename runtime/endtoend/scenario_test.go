@@ -23,7 +23,7 @@ import (
 type site struct {
 	*rand.Rand
 	clear, secure, gateway, backend, auth int
-	ca                                    *authority
+	ca                                    *testCA
 	secrets                               string
 }
 
@@ -31,7 +31,7 @@ type site struct {
 type manifests map[string]string
 
 func newSite(t testing.TB) *site {
-	s := &site{clear: 8080, secure: 8443, gateway: 8081, backend: 9000, auth: 9001, ca: newAuthority(t)}
+	s := &site{clear: 8080, secure: 8443, gateway: 8081, backend: 9000, auth: 9001, ca: newTestCA(t)}
 	s.secrets = join(s.ca.secret("cert", "a.test", "b.test"),
 		"{apiVersion: v1, kind: Secret, metadata: {name: ca, namespace: app}, data: {tls.crt: "+base64.StdEncoding.EncodeToString(s.ca.pem())+"}}\n")
 	return s
@@ -168,14 +168,14 @@ func (v visit) reaches(p *ir.Program) (origins []ir.Origin) {
 		}
 	}
 	for _, o := range trace.Outcomes {
-		asks := slices.ContainsFunc(o.Filters, func(f simulator.FilterStep) bool {
+		callsAuth := slices.ContainsFunc(o.Filters, func(f simulator.FilterStep) bool {
 			return f.Name == "externalAuth" || f.Name == ir.FilterExtAuthz && f.Does != "bypassed"
 		})
 		// The address lists of the generated RoutePolicies hold single addresses.
 		blocked := slices.ContainsFunc(o.Filters, func(f simulator.FilterStep) bool {
 			return f.Name == "addresses" && strings.Contains(f.Does, "deny") == strings.Contains(f.Does, v.Client+"/32")
 		})
-		if o.Kind == simulator.Forwarded && !blocked && (v.token || !asks) {
+		if o.Kind == simulator.Forwarded && !blocked && (v.token || !callsAuth) {
 			origins = append(origins, o.Origins...)
 		}
 	}

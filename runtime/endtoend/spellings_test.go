@@ -33,7 +33,7 @@ func TestOtherSpellingsDoNotBypassGuards(t *testing.T) {
 	plane.serve(manifests{"all": input}.load(t))
 
 	expect := func(port int, host, path string, status int) {
-		if a, err := ask(t, "GET", fmt.Sprint("http://127.0.0.1:", port, path), host, nil); a.status != status {
+		if a, err := sendRequest(t, "GET", fmt.Sprint("http://127.0.0.1:", port, path), host, nil); a.status != status {
 			t.Errorf("%s%s: status %d, want %d (%v)", host, path, a.status, status, err)
 		}
 		trace := simulator.Simulate(plane.result.Program, simulator.Request{Method: "GET", Scheme: "http", Port: uint32(port), Host: host, Path: path})

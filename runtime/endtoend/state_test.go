@@ -132,7 +132,7 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 			if ctx.Err() != nil {
 				t.Fatalf("Chancery exited:\n%s", log)
 			}
-			a, _ := ask(t, http.MethodGet, "http://"+address+path, address, nil)
+			a, _ := sendRequest(t, http.MethodGet, "http://"+address+path, address, nil)
 			return a.status == want
 		})
 	}

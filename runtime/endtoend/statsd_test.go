@@ -12,12 +12,12 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestStatsd: Envoy sends what it counts to the receiver that Emissary's variables name, in both forms.
+// TestStatsd checks that Envoy sends its statistics to the sink that Emissary's variables name, as StatsD and as DogStatsD.
 func TestStatsd(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		env  map[string]string
-		want string // a line that the receiver gets
+		want string // a line that the sink receives
 	}{
 		{"statsd", map[string]string{"STATSD_HOST": "localhost"}, `(?m)^envoy\.http\.ingress_http\.downstream_rq_2xx:[1-9][0-9]*\|c$`},
 		{"datadog", map[string]string{"STATSD_HOST": "127.0.0.1", "DOGSTATSD": "true", "DD_ENTITY_ID": "pod-1"},
@@ -53,8 +53,8 @@ func TestStatsd(t *testing.T) {
 				object("Mapping", "web", fmt.Sprintf("hostname: web.example.com, prefix: /, service: \"127.0.0.1:%d\"", newBackend(t, "a", nil).port)),
 			)})
 			line := regexp.MustCompile(c.want)
-			testenv.Eventually(t, "the receiver is told of a request", func() bool {
-				if _, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "web.example.com", nil); err != nil {
+			testenv.Eventually(t, "the StatsD sink receives a request's statistics", func() bool {
+				if _, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "web.example.com", nil); err != nil {
 					return false
 				}
 				return line.MatchString(got.String())
@@ -63,10 +63,10 @@ func TestStatsd(t *testing.T) {
 	}
 }
 
-// TestStatsdSinkDoesNotResolve: a receiver whom nobody knows costs the statistics alone, and is told of.
+// TestStatsdSinkDoesNotResolve checks that a sink whose name does not resolve is reported, and affects only the statistics.
 func TestStatsdSinkDoesNotResolve(t *testing.T) {
 	g := start(t, map[string]string{"a.yaml": object("Host", "web", "hostname: web.example.com")}, "--statsd", "--statsd-host", "nobody.invalid")
-	testenv.Eventually(t, "the finding", func() bool {
-		return strings.Contains(g.finding("CH-RUN-002", "/"), `cannot resolve statsd-host "nobody.invalid"`)
+	testenv.Eventually(t, "the diagnostic", func() bool {
+		return strings.Contains(g.diagnosticMessage("CH-RUN-002", "/"), `cannot resolve statsd-host "nobody.invalid"`)
 	})
 }

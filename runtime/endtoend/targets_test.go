@@ -173,7 +173,7 @@ func TestPreviousRouteDoesNotReplaceOneWithPolicies(t *testing.T) {
 	const mappingURL = "a.test:8080/admin"
 	for name, c := range map[string]struct{ id, document, url string }{
 		"invalid":            {"Mapping", adminMapping("app/admin", namesP, "a.test", "regex_rewrite: {pattern: '(', substitution: x}"), mappingURL},
-		"rejected by Envoy":  {"Mapping", adminMapping("app/admin", namesP, "a.test", `add_request_headers: {x: {value: "`+refusedByEnvoy+`"}}`), mappingURL},
+		"rejected by Envoy":  {"Mapping", adminMapping("app/admin", namesP, "a.test", `add_request_headers: {x: {value: "`+rejectedByEnvoy+`"}}`), mappingURL},
 		"unreadable":         {"Mapping", adminMapping("app/admin", namesP, "a.test", "timeout_ms: soon"), mappingURL},
 		"list as annotation": {"Mapping", adminMapping("app/admin", "annotations: {chancery.dev/route-policies: [p]}", "a.test"), mappingURL},
 		"syntax error":       {"Mapping", adminMapping("app/admin", `annotations: {chancery.dev/route-policies: "p}`, "a.test"), mappingURL},

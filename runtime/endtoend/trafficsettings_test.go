@@ -119,7 +119,7 @@ func TestCORSCompressionAndBodyLimitOnEnvoy(t *testing.T) {
 func TestFailingEndpointsAreAvoidedOnEnvoy(t *testing.T) {
 	t.Parallel()
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
-		s, ca := guardedSite{t, porttest.Free(t, 2)}, newAuthority(t)
+		s, ca := guardedSite{t, porttest.Free(t, 2)}, newTestCA(t)
 		var failing atomic.Bool
 		var probeHost, probeProtocol atomic.Value
 		var failedProbes atomic.Int64
@@ -192,7 +192,7 @@ func TestSessionCookieOnEnvoy(t *testing.T) {
 		const weighted = "backendRefs: [{name: old, port: 80}, {name: new, port: 80}]"
 		// The clear-text listeners are behind a proxy that reports the scheme.
 		start(t, map[string]string{"all.yaml": join(s.listeners(), strings.Replace(patientModule, "config: {", "config: {trusted_proxies: [127.0.0.1], ", 1),
-			backends("old"), backends("new"), newAuthority(t).secret("cert", "tls.test"),
+			backends("old"), backends("new"), newTestCA(t).secret("cert", "tls.test"),
 			routeOfEachKind("default", "old"), policyOnEachKind("default", "sessionPersistence: {cookie: s}"),
 			routeOfEachKind("none", "old"), policyOnEachKind("none", "sessionPersistence: {cookie: s, sameSite: None}"),
 			v1Object("Gateway", "tls", fmt.Sprintf("gatewayClassName: chancery, listeners: [{name: l, port: %d, protocol: HTTPS, tls: {certificateRefs: [{name: cert}]}}]", secure)),
@@ -219,7 +219,7 @@ func TestSessionCookieOnEnvoy(t *testing.T) {
 		}
 		for _, path := range []string{"/", "/own"} {
 			get := func(cookies string) answer {
-				a, _ := ask(t, "GET", fmt.Sprint("https://127.0.0.1:", secure, path), "tls.test", nil, "Cookie", cookies)
+				a, _ := sendRequest(t, "GET", fmt.Sprint("https://127.0.0.1:", secure, path), "tls.test", nil, "Cookie", cookies)
 				return a
 			}
 			for _, name := range []string{"old", "new"} {
@@ -244,7 +244,7 @@ func TestTrustedProxiesOnEnvoy(t *testing.T) {
 			return strings.Replace(gatewayWithSettings(name, port, protocol, settings), "ours", "chancery", 1)
 		}
 		// The test's connections come from 127.0.0.1, which is a trusted proxy except on the Gateways "direct" and "tls".
-		start(t, map[string]string{"all.yaml": join(s.listeners(), service("web", newBackend(t, "web", nil)), newAuthority(t).secret("cert", "tls.test"),
+		start(t, map[string]string{"all.yaml": join(s.listeners(), service("web", newBackend(t, "web", nil)), newTestCA(t).secret("cert", "tls.test"),
 			strings.Replace(patientModule, "config: {", "config: {trusted_proxies: [127.0.0.1, 10.0.0.0/8], ", 1),
 			routeOfEachKind("office", "web"), policyOnEachKind("office", officeOnly),
 			routeOfEachKind("limit", "web"), policyOnEachKind("limit", "localRateLimit: {requests: 1, unit: Hour, perClientAddress: true}"),

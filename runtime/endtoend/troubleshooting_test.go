@@ -35,7 +35,7 @@ func TestTroubleshootingTable(t *testing.T) {
 	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, cluster.Config()))
 
 	ports, web, auth, provider := porttest.Free(t, 3), newBackend(t, "web", nil), newGuard(t), newIdentityProvider(t)
-	limiter := grpcServer(t, func(s *grpc.Server) { ratelimitv3.RegisterRateLimitServiceServer(s, &judge{}) })
+	limiter := grpcServer(t, func(s *grpc.Server) { ratelimitv3.RegisterRateLimitServiceServer(s, &grpcServices{}) })
 	toBackend, unreachable := fmt.Sprintf("service: '127.0.0.1:%d', timeout_ms: 60000", web.port), fmt.Sprint("127.0.0.1:", ports[2])
 	mapping := func(name, fields string) string {
 		return object("Mapping", name, fmt.Sprintf("hostname: %s.test, prefix: /, rewrite: '', %s", name, fields))

@@ -51,7 +51,7 @@ func TestUpgradeAdoptsEnvoy(t *testing.T) {
 		u.awaitVerifier()
 		load.closedPath.Store("")
 		u.awaitUpgrade(load)
-		if strings.Contains(u.chancery.said(), "Envoy started") {
+		if strings.Contains(u.chancery.logText(), "Envoy started") {
 			t.Error("Envoy was replaced")
 		}
 	})
@@ -94,7 +94,7 @@ func prepareUpgrade(t *testing.T, envoyArgs []string) (u *upgrade, fixture strin
 	}
 	output, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	u.check(err)
-	m := &mortal{gateway: &gateway{t: t, dir: t.TempDir(), health: ports[5], admin: ports[6]}, ads: ports[7], state: t.TempDir(), output: output}
+	m := &gatewayProcess{gateway: &gateway{t: t, dir: t.TempDir(), health: ports[5], admin: ports[6]}, ads: ports[7], state: t.TempDir(), output: output}
 	m.args = append([]string{"serve", m.dir, "--state-dir", m.state, "--envoy", u.envoy}, strings.Fields(fmt.Sprintf(
 		"--bind-address 127.0.0.1 --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d --ads-address 127.0.0.1:%d "+
 			"--envoy-concurrency 2 --shutdown-grace 0s --envoy-outlives", m.health, m.admin, u.readyPort, m.ads))...)
@@ -186,7 +186,7 @@ func (u *upgrade) stop() {
 	_ = u.chancery.process.Process.Signal(syscall.SIGTERM)
 	_ = u.chancery.process.Wait()
 	if u.t.Failed() {
-		log := u.chancery.said()
+		log := u.chancery.logText()
 		u.t.Logf("log:\n%s", log[max(0, len(log)-8000):])
 	}
 }
@@ -202,7 +202,7 @@ func (u *upgrade) awaitUpgrade(load *siteLoad) {
 	u.write(partGuards, partSecrets)
 	u.await(partGuards)
 	load.awaitResponses(150)
-	if strings.Contains(u.chancery.said(), "Envoy rejected a resource") {
+	if strings.Contains(u.chancery.logText(), "Envoy rejected a resource") {
 		u.t.Error("Envoy rejected a resource")
 	}
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// finding returns the message of the first finding with the code about the object, "" for none.
-func (g *gateway) finding(code, object string) string {
+// diagnosticMessage returns the message of the object's first diagnostic with the code, or "".
+func (g *gateway) diagnosticMessage(code, object string) string {
 	g.t.Helper()
 	r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/diag/?json=true", g.health))
 	if err != nil {
@@ -43,11 +43,12 @@ func (g *gateway) finding(code, object string) string {
 	return ""
 }
 
-// refusedByEnvoy is a header value that passes Chancery's own rules and that Envoy refuses.
-const refusedByEnvoy = `%REQ(a?b?c)%`
+// rejectedByEnvoy is a header value that passes Chancery's validation, but that Envoy rejects.
+const rejectedByEnvoy = `%REQ(a?b?c)%`
 
-// TestQuarantine: what Envoy refuses costs its own object only, which goes on in its last good form, past a restart too; a new
-// object answers 503 and lets no wider route take its place; the cure ends it.
+// TestQuarantine checks that Envoy's rejection affects only the invalid object, which keeps its last known good version, also
+// after a restart. A new object responds with 503 instead of falling through to a wider route. Fixing the object ends the
+// fallback.
 func TestQuarantine(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "b", nil)
@@ -62,8 +63,8 @@ func TestQuarantine(t *testing.T) {
 		"own.yaml":     mapping("own", "/own/", "first"),
 	}
 	g := start(t, files)
-	told := func(path string) string {
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)
+	statusAndHeader := func(path string) string {
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)
 		if err != nil {
 			return err.Error()
 		}
@@ -71,25 +72,25 @@ func TestQuarantine(t *testing.T) {
 	}
 	is := func(path, want string) {
 		t.Helper()
-		testenv.Eventually(t, path+" answers "+want, func() bool { return told(path) == want })
+		testenv.Eventually(t, path+" answers "+want, func() bool { return statusAndHeader(path) == want })
 	}
 	is("/changed/", "200[first]")
-	g.write("changed.yaml", mapping("changed", "/changed/", refusedByEnvoy))
-	g.write("new.yaml", mapping("new", "/new/", refusedByEnvoy))
-	g.write("own.yaml", mapping("own", "/own/", "%REQ(")) // Chancery's own rules refuse that
+	g.write("changed.yaml", mapping("changed", "/changed/", rejectedByEnvoy))
+	g.write("new.yaml", mapping("new", "/new/", rejectedByEnvoy))
+	g.write("own.yaml", mapping("own", "/own/", "%REQ(")) // Chancery's own validation rejects this
 	g.write("other.yaml", mapping("other", "/other/", "other"))
 	is("/other/", "200[other]")
 	is("/changed/", "200[first]")
 	is("/new/", "503[]")
 	is("/own/", "200[first]")
-	testenv.Eventually(t, "findings of our own rules", func() bool {
-		return g.finding("CH-PROOF-013", "Mapping/own") != "" && strings.Contains(g.finding("CH-MAPPING-003", "Mapping/own"), "spec.add_request_headers[x-told].value")
+	testenv.Eventually(t, "diagnostics from Chancery's validation", func() bool {
+		return g.diagnosticMessage("CH-PROOF-013", "Mapping/own") != "" && strings.Contains(g.diagnosticMessage("CH-MAPPING-003", "Mapping/own"), "spec.add_request_headers[x-told].value")
 	})
-	testenv.Eventually(t, "findings", func() bool {
-		return g.finding("CH-PROOF-011", "Mapping/changed") != "" && g.finding("CH-PROOF-010", "Mapping/new") != ""
+	testenv.Eventually(t, "diagnostics", func() bool {
+		return g.diagnosticMessage("CH-PROOF-011", "Mapping/changed") != "" && g.diagnosticMessage("CH-PROOF-010", "Mapping/new") != ""
 	})
-	if text := g.finding("CH-PROOF-011", "Mapping/changed"); !strings.Contains(text, "spec.add_request_headers") || !strings.Contains(text, "More than 1 alternative header specified in token: a?b?c") {
-		t.Errorf("finding %q", text)
+	if text := g.diagnosticMessage("CH-PROOF-011", "Mapping/changed"); !strings.Contains(text, "spec.add_request_headers") || !strings.Contains(text, "More than 1 alternative header specified in token: a?b?c") {
+		t.Errorf("diagnostic %q", text)
 	}
 	g.write("changed.yaml", mapping("changed", "/changed/", "second"))
 	g.write("new.yaml", mapping("new", "/new/", "second"))
@@ -97,19 +98,19 @@ func TestQuarantine(t *testing.T) {
 	is("/own/", "200[second]")
 	is("/changed/", "200[second]")
 	is("/new/", "200[second]")
-	testenv.Eventually(t, "the findings are gone", func() bool {
-		return g.finding("CH-PROOF-011", "Mapping/changed") == "" && g.finding("CH-PROOF-010", "Mapping/new") == ""
+	testenv.Eventually(t, "the diagnostics are gone", func() bool {
+		return g.diagnosticMessage("CH-PROOF-011", "Mapping/changed") == "" && g.diagnosticMessage("CH-PROOF-010", "Mapping/new") == ""
 	})
 	if strings.Contains(g.log.String(), "Envoy rejected a resource") {
-		t.Error("something refused reached the traffic's Envoy")
+		t.Error("a rejected resource reached the serving Envoy")
 	}
 }
 
-// TestCertificateQuarantine: a renewal that went wrong leaves the old certificate in service; a new host without a usable one is
-// not served at all.
+// TestCertificateQuarantine checks that the old certificate keeps serving after a broken renewal, and that a new host without a
+// usable certificate is not served.
 func TestCertificateQuarantine(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
-	b, ca := newBackend(t, "b", nil), newAuthority(t)
+	b, ca := newBackend(t, "b", nil), newTestCA(t)
 	cert, key := ca.issue("old.example.com")
 	_, otherKey := ca.issue("old.example.com")
 	secret := func(name string, cert, key []byte) string {
@@ -122,29 +123,29 @@ func TestCertificateQuarantine(t *testing.T) {
 			object("Mapping", "m", fmt.Sprintf(`hostname: "*", prefix: /, service: "127.0.0.1:%d"`, b.port))),
 		"old.yaml": secret("old", cert, key),
 	})
-	asked := func(host string) (answer, error) {
-		return ask(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", port), host, &tls.Config{ServerName: host, InsecureSkipVerify: true})
+	requestHost := func(host string) (answer, error) {
+		return sendRequest(t, "GET", fmt.Sprintf("https://127.0.0.1:%d/", port), host, &tls.Config{ServerName: host, InsecureSkipVerify: true})
 	}
-	served := func(host string) bool { a, err := asked(host); return err == nil && a.status == 200 }
+	served := func(host string) bool { a, err := requestHost(host); return err == nil && a.status == 200 }
 	testenv.Eventually(t, "the first certificate serves", func() bool { return served("old.example.com") })
 	g.write("old.yaml", secret("old", cert, otherKey))
 	g.write("new.yaml", join(object("Host", "new", `hostname: new.example.com, tlsSecret: {name: new}`), secret("new", cert, otherKey)))
-	testenv.Eventually(t, "the finding", func() bool { return g.finding("CH-PROOF-011", "Secret/old") != "" })
+	testenv.Eventually(t, "the diagnostic", func() bool { return g.diagnosticMessage("CH-PROOF-011", "Secret/old") != "" })
 	for range 20 {
 		if !served("old.example.com") {
 			t.Fatal("the old certificate is not served any more")
 		}
-		if _, err := asked("new.example.com"); err == nil {
+		if _, err := requestHost("new.example.com"); err == nil {
 			t.Fatal("a host without a usable certificate is served")
 		}
 	}
 	cert2, key2 := ca.issue("old.example.com")
 	g.write("old.yaml", secret("old", cert2, key2))
 	testenv.Eventually(t, "the next certificate serves", func() bool {
-		a, err := asked("old.example.com")
+		a, err := requestHost("old.example.com")
 		return err == nil && a.status == 200 && a.cert.SerialNumber.Cmp(parse(t, cert2).SerialNumber) == 0
 	})
-	testenv.Eventually(t, "the finding is gone", func() bool { return g.finding("CH-PROOF-011", "Secret/old") == "" })
+	testenv.Eventually(t, "the diagnostic is gone", func() bool { return g.diagnosticMessage("CH-PROOF-011", "Secret/old") == "" })
 }
 
 func parse(t testing.TB, text []byte) *x509.Certificate {
@@ -157,45 +158,45 @@ func parse(t testing.TB, text []byte) *x509.Certificate {
 	return c
 }
 
-// TestLastGoodSurvivesRestart: an object that is edited to its worse while the program is down is served in the form that was
-// good before, and is told of.
+// TestLastGoodSurvivesRestart breaks an object while Chancery is down. Its last known good version must be served, with a
+// diagnostic.
 func TestLastGoodSurvivesRestart(t *testing.T) {
 	port := porttest.Free(t, 1)[0]
 	b := newBackend(t, "b", nil)
 	mapping := func(header string) string {
 		return object("Mapping", "m", fmt.Sprintf(`hostname: "*", prefix: /m/, service: "127.0.0.1:%d", add_request_headers: {x-told: {value: "%s"}}`, b.port, header))
 	}
-	m := startMortal(t, map[string]string{
+	m := startGatewayProcess(t, map[string]string{
 		"base.yaml": join(object("Listener", "l", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)),
 			object("Host", "h", `hostname: "*", requestPolicy: {insecure: {action: Route}}`)),
 		"m.yaml": mapping("good"),
 	})
-	told := func() string {
-		a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/m/", port), "any.example.com", nil)
+	statusAndHeader := func() string {
+		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/m/", port), "any.example.com", nil)
 		if err != nil {
 			return err.Error()
 		}
 		return fmt.Sprintf("%d%s", a.status, a.echo.Header["X-Told"])
 	}
-	testenv.Eventually(t, "it is served", func() bool { return told() == "200[good]" })
-	testenv.Eventually(t, "the good form is on the disk", func() bool {
+	testenv.Eventually(t, "it is served", func() bool { return statusAndHeader() == "200[good]" })
+	testenv.Eventually(t, "the last known good version is stored", func() bool {
 		found, err := filepath.Glob(filepath.Join(m.state, "*", "last-good.objects"))
 		return err == nil && len(found) == 1
 	})
 	m.kill()
-	m.write("m.yaml", mapping(refusedByEnvoy))
+	m.write("m.yaml", mapping(rejectedByEnvoy))
 	m.launch()
 	m.ready()
-	testenv.Eventually(t, "the finding", func() bool { return m.finding("CH-PROOF-011", "Mapping/m") != "" })
-	if got := told(); got != "200[good]" {
+	testenv.Eventually(t, "the diagnostic", func() bool { return m.diagnosticMessage("CH-PROOF-011", "Mapping/m") != "" })
+	if got := statusAndHeader(); got != "200[good]" {
 		t.Errorf("answer %s", got)
 	}
 	m.write("m.yaml", mapping("better"))
-	testenv.Eventually(t, "the cure is served", func() bool { return told() == "200[better]" })
+	testenv.Eventually(t, "the fixed object is served", func() bool { return statusAndHeader() == "200[better]" })
 }
 
-// TestValidatorAbsent: while no validating Envoy starts, changes are served with a warning, or wait for one where it is required;
-// nothing that is served already is lost, and the verdict is made up for.
+// TestValidatorAbsent checks that, while no validating Envoy can start, changes are served with a warning, or wait if validation
+// is required. Existing routes keep serving, and the changes are validated later.
 func TestValidatorAbsent(t *testing.T) {
 	testenv.Integration(t)
 	real := testenv.Envoy(t)
@@ -214,13 +215,13 @@ func TestValidatorAbsent(t *testing.T) {
 			mapping := func(name, header string) string {
 				return object("Mapping", name, fmt.Sprintf(`hostname: "*", prefix: /%s/, service: "127.0.0.1:%d", add_request_headers: {x-told: {value: "%s"}}`, name, b.port, header))
 			}
-			m := startMortal(t, map[string]string{
+			m := startGatewayProcess(t, map[string]string{
 				"base.yaml": join(object("Listener", "l", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", port)),
 					object("Host", "h", `hostname: "*", requestPolicy: {insecure: {action: Route}}`)),
 				"m.yaml": mapping("m", "good"),
 			})
 			status := func(path string) int {
-				a, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)
+				a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", port, path), "any.example.com", nil)
 				if err != nil {
 					return 0
 				}
@@ -231,25 +232,25 @@ func TestValidatorAbsent(t *testing.T) {
 				t.Fatal(err)
 			}
 			pid := 0
-			testenv.Eventually(t, "the validator's process is told of", func() bool { pid = m.validator(); return pid > 0 })
+			testenv.Eventually(t, "the validator's process is reported", func() bool { pid = m.validator(); return pid > 0 })
 			syscall.Kill(pid, syscall.SIGKILL) // may be gone
 			testenv.Eventually(t, "the validator is gone", func() bool { return m.validator() != pid })
 			m.write("new.yaml", mapping("new", "good"))
-			testenv.Eventually(t, "the finding", func() bool { return strings.Contains(m.finding("CH-PROOF-012", "/"), "out of order") })
+			testenv.Eventually(t, "the diagnostic", func() bool { return strings.Contains(m.diagnosticMessage("CH-PROOF-012", "/"), "out of order") })
 			if require {
 				if got := status("/new/"); got != 404 {
-					t.Errorf("what nobody judged is answered %d", got)
+					t.Errorf("the unvalidated route returns %d", got)
 				}
 			} else {
 				testenv.Eventually(t, "the change is served", func() bool { return status("/new/") == 200 })
 			}
 			if got := status("/m/"); got != 200 {
-				t.Errorf("what was served before is answered %d", got)
+				t.Errorf("the existing route returns %d", got)
 			}
 			if err := os.Remove(broken); err != nil {
 				t.Fatal(err)
 			}
-			testenv.Eventually(t, "the change is proven and served", func() bool { return status("/new/") == 200 && m.finding("CH-PROOF-012", "/") == "" })
+			testenv.Eventually(t, "the change is validated and served", func() bool { return status("/new/") == 200 && m.diagnosticMessage("CH-PROOF-012", "/") == "" })
 		})
 	}
 }

@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// TestSharedPort: whoever else listens on a port of Envoy's is told of with his process, until he leaves; Envoy's own
-// workers and the processes on other ports are not.
+// TestSharedPort checks that another process that listens on one of Envoy's ports is reported until it closes the port. Envoy's
+// own workers and processes on other ports are not reported.
 func TestSharedPort(t *testing.T) {
 	testenv.Integration(t)
 	port := porttest.Free(t, 1)[0]
@@ -26,7 +26,7 @@ func TestSharedPort(t *testing.T) {
 		object("Mapping", "web", fmt.Sprintf("hostname: web.example.com, prefix: /, service: \"127.0.0.1:%d\"", b.port)),
 	)}, "--envoy-concurrency", "2")
 	testenv.Eventually(t, "Envoy listens", func() bool {
-		_, err := ask(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "web.example.com", nil)
+		_, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/", port), "web.example.com", nil)
 		return err == nil
 	})
 	share := net.ListenConfig{Control: func(_, _ string, c syscall.RawConn) error {
@@ -42,10 +42,10 @@ func TestSharedPort(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	testenv.Eventually(t, "the finding", func() bool {
-		said := g.finding("CH-RUN-003", "Listener/clear")
-		return strings.Contains(said, fmt.Sprintf("process %d ", os.Getpid())) && strings.Contains(said, fmt.Sprintf("listens on 127.0.0.1:%d ", port))
+	testenv.Eventually(t, "the diagnostic", func() bool {
+		message := g.diagnosticMessage("CH-RUN-003", "Listener/clear")
+		return strings.Contains(message, fmt.Sprintf("process %d ", os.Getpid())) && strings.Contains(message, fmt.Sprintf("listens on 127.0.0.1:%d ", port))
 	})
 	l.Close()
-	testenv.Eventually(t, "the finding is gone", func() bool { return g.finding("CH-RUN-003", "Listener/clear") == "" })
+	testenv.Eventually(t, "the diagnostic is gone", func() bool { return g.diagnosticMessage("CH-RUN-003", "Listener/clear") == "" })
 }
