@@ -9,7 +9,7 @@ import (
 
 // An address that still resolves is kept, the last known one survives DNS failures, and an error is returned only without any.
 func TestStatsdSinkResolution(t *testing.T) {
-	away := errors.New("no such host")
+	dnsErr := errors.New("no such host")
 	type answer struct {
 		all []string
 		err error
@@ -23,8 +23,8 @@ func TestStatsdSinkResolution(t *testing.T) {
 		{"IPv6 alone", []answer{{all: []string{"2001:db8::2", "2001:db8::1"}}}, []string{"2001:db8::1*"}},
 		{"others join", []answer{{all: []string{"10.0.0.5"}}, {all: []string{"10.0.0.1", "10.0.0.5"}}}, []string{"10.0.0.5*", "10.0.0.5"}},
 		{"it moves", []answer{{all: []string{"10.0.0.5"}}, {all: []string{"10.0.0.6"}}}, []string{"10.0.0.5*", "10.0.0.6*"}},
-		{"DNS goes away", []answer{{all: []string{"10.0.0.5"}}, {err: away}, {}}, []string{"10.0.0.5*", "10.0.0.5", "10.0.0.5"}},
-		{"late", []answer{{err: away}, {}, {all: []string{"10.0.0.5"}}}, []string{"!", "!", "10.0.0.5*"}},
+		{"DNS goes away", []answer{{all: []string{"10.0.0.5"}}, {err: dnsErr}, {}}, []string{"10.0.0.5*", "10.0.0.5", "10.0.0.5"}},
+		{"late", []answer{{err: dnsErr}, {}, {all: []string{"10.0.0.5"}}}, []string{"!", "!", "10.0.0.5*"}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := newStatsdSink("statsd", true)
@@ -47,7 +47,7 @@ func TestStatsdSinkResolution(t *testing.T) {
 					got += "*"
 				}
 				if got != c.want[i] {
-					t.Errorf("answer %d leads to %q, want %q", i, got, c.want[i])
+					t.Errorf("lookup %d gives %q, want %q", i, got, c.want[i])
 				}
 			}
 			r.await(t.Context()) // returns after a lookup, even a failed one
