@@ -18,7 +18,7 @@ func handler(metrics error) http.Handler {
 		Ready:    func(context.Context) (bool, string) { return false, "not yet" },
 		Overview: func(context.Context) any { return map[string]int{"answer": 42} },
 		Page: http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-			_, _ = io.WriteString(w, "a page") // a recorder takes everything
+			_, _ = io.WriteString(w, "a page") // writing to a recorder cannot fail
 		}),
 		Metrics: func(_ context.Context, w io.Writer) error {
 			_, err := io.WriteString(w, "chancery_x 1\n")
@@ -108,27 +108,27 @@ func TestServeShutsDown(t *testing.T) {
 func TestLocalOnlyDiagnostics(t *testing.T) {
 	hidden := true
 	h := New(Options{Overview: func(context.Context) any { return map[string]int{"errors": 1} }, Page: http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}), Local: func() bool { return hidden }})
-	ask := func(from string) (code int) {
+	statusFrom := func(from string) (code int) {
 		for _, query := range []string{"", "?json=true", "?filter=errors&json=true"} { // the page, and the same as data
 			r := httptest.NewRequest("GET", "/ambassador/v0/diag/"+query, nil)
 			r.RemoteAddr = from
 			w := httptest.NewRecorder()
 			h.ServeHTTP(w, r)
 			if code != 0 && w.Code != code {
-				t.Errorf("%s is answered %d where the page is answered %d", query, w.Code, code)
+				t.Errorf("%s returns %d where the page returns %d", query, w.Code, code)
 			}
 			code = w.Code
 		}
 		return code
 	}
-	if got := ask("10.0.0.1:1"); got != 404 {
-		t.Errorf("the network is answered %d", got)
+	if got := statusFrom("10.0.0.1:1"); got != 404 {
+		t.Errorf("a remote client gets %d", got)
 	}
-	if got := ask("127.0.0.1:1"); got != 200 {
-		t.Errorf("the machine is answered %d", got)
+	if got := statusFrom("127.0.0.1:1"); got != 200 {
+		t.Errorf("a local client gets %d", got)
 	}
 	hidden = false
-	if got := ask("10.0.0.1:1"); got != 200 {
-		t.Errorf("with the page on, the network is answered %d", got)
+	if got := statusFrom("10.0.0.1:1"); got != 200 {
+		t.Errorf("with the page on, a remote client gets %d", got)
 	}
 }
