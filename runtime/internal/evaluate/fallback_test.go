@@ -29,11 +29,11 @@ type chain struct {
 
 const listener = `{"apiVersion":"getambassador.io/v3alpha1","kind":"Listener","metadata":{"name":"l","namespace":"app"},"spec":{"port":8080,"protocol":"HTTP","securityModel":"XFP","hostBinding":{"namespace":{"from":"ALL"}}}}`
 
-func newChain(t *testing.T, dir string, judge evaluate.Validator) *chain {
+func newChain(t *testing.T, dir string, unitValidator evaluate.Validator) *chain {
 	t.Helper()
 	o := evaluate.FallbackOptions{Dir: dir}
-	if judge != nil {
-		o.OpenValidator = func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { return judge, nil }
+	if unitValidator != nil {
+		o.OpenValidator = func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { return unitValidator, nil }
 	}
 	fallback, err := evaluate.NewFallback(o)
 	if err != nil {
@@ -72,7 +72,7 @@ func object(kind, name, spec string) string {
 	return fmt.Sprintf(`{"apiVersion":"getambassador.io/v3alpha1","kind":%q,"metadata":{"name":%q,"namespace":"app"},"spec":%s}`, kind, name, spec)
 }
 
-// routesOf are the prefixes of the routes that lead to a cluster.
+// routesOf returns the prefixes of the routes that forward to a cluster.
 func routesOf(r *translators.Result) string {
 	var out []string
 	for _, x := range r.Resources[ir.TypeRouteConfig] {
@@ -103,7 +103,7 @@ func about(ds []snapshot.Diagnostic, name string) (codes []string) {
 
 // An invalid edit removes no route, whichever stage rejects it, with and without a validator.
 func TestInvalidEditKeepsPreviousVersion(t *testing.T) {
-	for _, judge := range []evaluate.Validator{nil, &fakeValidator{}} {
+	for _, unitValidator := range []evaluate.Validator{nil, &fakeValidator{}} {
 		for name, bad := range map[string]string{
 			"front end": `{"hostname":"*","prefix":"/new/","service":"a:99999"}`,
 			"header":    `{"hostname":"*","prefix":"/new/","service":"a","add_request_headers":{"x a":{"value":"y"}}}`,
@@ -111,23 +111,23 @@ func TestInvalidEditKeepsPreviousVersion(t *testing.T) {
 			"back end":  `{"hostname":"*","prefix":"/new/","service":"a","add_request_headers":{"x-a":{"value":"%REQ("}}}`,
 			"rewrite":   `{"hostname":"*","prefix":"/new/","service":"a","regex_rewrite":{"pattern":"(a)","substitution":"\\7"}}`,
 		} {
-			t.Run(fmt.Sprintf("%s, %T", name, judge), func(t *testing.T) {
+			t.Run(fmt.Sprintf("%s, %T", name, unitValidator), func(t *testing.T) {
 				dir := t.TempDir()
-				c := newChain(t, dir, judge)
+				c := newChain(t, dir, unitValidator)
 				r, ds := c.deliver(c.put(listener, object("Mapping", "a", `{"hostname":"*","prefix":"/a/","service":"a"}`), object("Mapping", "b", `{"hostname":"*","prefix":"/b/","service":"b"}`)))
 				if got := routesOf(r); got != "/a/ /b/" {
-					t.Fatalf("served are %s: %v", got, ds)
+					t.Fatalf("the routes are %s: %v", got, ds)
 				}
 				r, ds = c.deliver(c.put(object("Mapping", "a", bad), object("Mapping", "b", `{"hostname":"*","prefix":"/b2/","service":"b"}`), object("Mapping", "c", bad)))
 				if got := routesOf(r); got != "/a/ /b2/" {
-					t.Errorf("served are %s: %v", got, ds)
+					t.Errorf("the routes are %s: %v", got, ds)
 				}
-				said := about(ds, "a")
-				if len(said) < 2 || !slices.Contains(said, evaluate.CodePreviousServed.ID) || c.fallback.Held() != 1 {
-					t.Errorf("said is %v", ds)
+				codesOfA := about(ds, "a")
+				if len(codesOfA) < 2 || !slices.Contains(codesOfA, evaluate.CodePreviousServed.ID) || c.fallback.Held() != 1 {
+					t.Errorf("the diagnostics are %v", ds)
 				}
 				if rest := about(ds, "c"); len(rest) == 0 || slices.Contains(rest, evaluate.CodePreviousServed.ID) { // new: it simply loses
-					t.Errorf("said is %v", ds)
+					t.Errorf("the diagnostics are %v", ds)
 				}
 				for _, d := range ds {
 					if d.Object.Name == "a" && d.Severity == snapshot.Error && d.Path == "" && !strings.HasPrefix(d.Code.ID, "CH-ENVOY") {
@@ -139,14 +139,14 @@ func TestInvalidEditKeepsPreviousVersion(t *testing.T) {
 				}
 				bads := c.s
 
-				later := newChain(t, dir, judge) // a restart
+				later := newChain(t, dir, unitValidator) // a restart
 				r, _ = later.deliver(bads)
 				if routesOf(r) != "/a/ /b2/" {
-					t.Errorf("after a restart served are %s", routesOf(r))
+					t.Errorf("after a restart the routes are %s", routesOf(r))
 				}
 				r, ds = c.deliver(c.put(object("Mapping", "a", `{"hostname":"*","prefix":"/cured/","service":"a"}`)))
 				if got := routesOf(r); got != "/b2/ /cured/" || c.fallback.Held() != 0 || len(about(ds, "a")) > 0 {
-					t.Errorf("cured: %s, %v", got, ds)
+					t.Errorf("fixed: %s, %v", got, ds)
 				}
 				r, _ = c.deliver(c.put(object("Mapping", "a", bad)))
 				if got := routesOf(r); got != "/b2/ /cured/" {
@@ -159,7 +159,7 @@ func TestInvalidEditKeepsPreviousVersion(t *testing.T) {
 				}
 				r, _ = c.deliver(c.put(object("Mapping", "a", bad))) // a new one of the name
 				if got := routesOf(r); got != "/b2/" {
-					t.Errorf("made anew: %s", got)
+					t.Errorf("rebuilt: %s", got)
 				}
 			})
 		}
@@ -176,14 +176,14 @@ func TestUnreadableAtStart(t *testing.T) {
 	}
 	_, found := api.Decode([]byte(object("Mapping", "a", `{"hostname":"*","prefix":7}`)), snapshot.Source{}, nil)
 	if len(found) == 0 {
-		t.Fatal("nothing is wrong")
+		t.Fatal("the invalid Mapping has no diagnostic")
 	}
 	later := newChain(t, dir, nil)
 	s := later.put(listener).Derive(nil, nil, found)
 	for range 2 {
 		r, ds := later.deliver(s)
 		if got := routesOf(r); got != "/a/" || !slices.Contains(about(ds, "a"), evaluate.CodePreviousServed.ID) {
-			t.Errorf("served are %s: %v", got, ds)
+			t.Errorf("the routes are %s: %v", got, ds)
 		}
 	}
 	r, ds := later.deliver(s.Derive(nil, nil, nil))
@@ -201,7 +201,7 @@ func TestRecreatedObjectHasNoPreviousVersion(t *testing.T) {
 	c.deliver(c.put(listener, with("1", `{"hostname":"*","prefix":"/a/","service":"a"}`)))
 	r, _ := c.deliver(c.put(with("2", `{"hostname":"*","prefix":"/b/","service":"a:99999"}`)))
 	if got := routesOf(r); got != "" {
-		t.Errorf("served are %s", got)
+		t.Errorf("the routes are %s", got)
 	}
 }
 
@@ -220,23 +220,23 @@ func (p wordValidator) Judge(_ context.Context, units []*ir.Unit) (validator.Ver
 
 // After a change of Envoy, the new validator decides about every version again.
 func TestReopen(t *testing.T) {
-	judge := wordValidator{"large"}
+	unitValidator := wordValidator{"large"}
 	c := newChain(t, "", nil)
 	opened := 0
-	c.fallback, _ = evaluate.NewFallback(evaluate.FallbackOptions{OpenValidator: func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { opened++; return judge, nil }})
+	c.fallback, _ = evaluate.NewFallback(evaluate.FallbackOptions{OpenValidator: func(context.Context, *ir.Bootstrap) (evaluate.Validator, error) { opened++; return unitValidator, nil }})
 	mapping := func(name, prefix string) string {
 		return object("Mapping", name, fmt.Sprintf(`{"hostname":"*","prefix":"/%s/","service":"s"}`, prefix))
 	}
 	c.deliver(c.put(listener, mapping("a", "a"), mapping("b", "b")))
 	r, _ := c.deliver(c.put(mapping("a", "large-a"), mapping("c", "large-c"), mapping("d", "old")))
 	if got := routesOf(r); got != "/a/ /b/ /old/" {
-		t.Fatalf("served are %s", got)
+		t.Fatalf("the routes are %s", got)
 	}
-	judge = wordValidator{"old"}
+	unitValidator = wordValidator{"old"}
 	c.fallback.Reopen()
 	c.c = translators.New(translators.Options{FrontEnds: []translators.FrontEnd{emissary.New(emissary.Options{})}}) // as Pipeline.Renew does
 	r, ds := c.deliver(c.s)
 	if got := routesOf(r); got != "/b/ /large-a/ /large-c/" || opened != 2 || c.fallback.Held() != 0 {
-		t.Errorf("served are %s after %d judges: %v", got, opened, ds)
+		t.Errorf("the routes are %s after %d validators: %v", got, opened, ds)
 	}
 }

@@ -28,7 +28,7 @@ func listenersOf(r *translators.Result) string {
 	return strings.Join(out, " ")
 }
 
-// restricted reports whether some listener asks where a request comes from.
+// restricted reports whether a listener restricts client addresses.
 func restricted(r *translators.Result) bool {
 	return slices.ContainsFunc(r.Resources[ir.TypeListener], func(x *ir.Resource) bool { return strings.Contains(string(x.Value), ir.FilterRBAC) })
 }
@@ -40,9 +40,9 @@ func TestNewObjectThatBreaksListeners(t *testing.T) {
 	}
 	mapping := object("Mapping", "a", `{"hostname":"*","prefix":"/a/","service":"a"}`)
 	for name, c := range map[string]struct {
-		spoils, cured string
-		served        string
-		omitted       bool
+		breaking, fixed string
+		served          string
+		omitted         bool
 	}{
 		"refused by Envoy": {module(`{"lua_scripts":"spoiled"}`), module(`{"lua_scripts":"x = 1"}`), "app/l", true},
 		"by our own rules": {module(`{"lua_scripts":"while true do end"}`), module(`{"lua_scripts":"x = 1"}`), "app/l", true},
@@ -53,40 +53,40 @@ func TestNewObjectThatBreaksListeners(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			dir := t.TempDir()
-			ask := newChain(t, dir, wordValidator{"spoiled"})
-			r, ds := ask.deliver(ask.put(listener, mapping))
+			running := newChain(t, dir, wordValidator{"spoiled"})
+			r, ds := running.deliver(running.put(listener, mapping))
 			if got := listenersOf(r); got != "app/l" {
 				t.Fatalf("listeners %q: %v", got, ds)
 			}
 			for range 2 { // one more delivery makes no difference
-				r, ds = ask.deliver(ask.put(c.spoils))
+				r, ds = running.deliver(running.put(c.breaking))
 				if got := listenersOf(r); got != c.served {
 					t.Errorf("spoiled: listeners %q, want %q: %v", got, c.served, ds)
 				}
 				if got := about(ds, "ambassador"); len(got) == 0 || c.omitted != slices.Contains(got, evaluate.CodeOmitted.ID) || slices.Contains(got, evaluate.CodeEnvoyRejected.ID) {
-					t.Errorf("said is %v", ds)
+					t.Errorf("the diagnostics are %v", ds)
 				}
 				if got := restricted(r); got != (c.served != "" && !c.omitted) {
 					t.Errorf("access is restricted: %v", got)
 				}
-				if ask.fallback.Held() != 0 {
-					t.Errorf("%d objects are served in their previous version, want 0", ask.fallback.Held())
+				if running.fallback.Held() != 0 {
+					t.Errorf("%d objects are served in their previous version, want 0", running.fallback.Held())
 				}
 				if c.served == "" {
 					break
 				}
 			}
-			if err := ask.fallback.Save(); err != nil {
+			if err := running.fallback.Save(); err != nil {
 				t.Fatal(err)
 			}
 			later := newChain(t, dir, wordValidator{"spoiled"})
-			r, ds = later.deliver(ask.s)
+			r, ds = later.deliver(running.s)
 			if listenersOf(r) != c.served {
 				t.Errorf("after a restart: listeners %q: %v", listenersOf(r), ds)
 			}
-			r, ds = ask.deliver(ask.put(c.cured))
+			r, ds = running.deliver(running.put(c.fixed))
 			if got := listenersOf(r); got != "app/l" || len(about(ds, "ambassador")) > 0 {
-				t.Errorf("cured: listeners %q: %v", got, ds)
+				t.Errorf("fixed: listeners %q: %v", got, ds)
 			}
 		})
 	}
@@ -104,10 +104,10 @@ func TestNeverValidObjectHasNoPreviousVersion(t *testing.T) {
 			c.deliver(c.put(object("Mapping", "a", form)))
 			r, ds := c.deliver(c.put(object("Mapping", "a", `{"hostname":"*","prefix":"/x/(","prefix_regex":true,"service":"a"}`)))
 			if got := about(ds, "a"); routesOf(r) != "/b/" || len(got) == 0 || slices.Contains(got, evaluate.CodePreviousServed.ID) || slices.Contains(got, evaluate.CodeEnvoyRejected.ID) {
-				t.Errorf("served are %s: %v", routesOf(r), ds)
+				t.Errorf("the routes are %s: %v", routesOf(r), ds)
 			}
 			if c.fallback.Held() != 0 {
-				t.Error("it has a good form")
+				t.Error("a previous version is served")
 			}
 		})
 	}

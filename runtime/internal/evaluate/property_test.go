@@ -14,7 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/xds/validator"
 )
 
-// strict refuses routes whose bytes hold the word "envoy-refuses".
+// strict rejects the routes that contain "envoy-refuses".
 type strict struct{}
 
 func (strict) Judge(_ context.Context, units []*ir.Unit) (validator.Verdicts, error) {
@@ -74,7 +74,7 @@ func TestRandomEdits(t *testing.T) {
 				}
 				slices.Sort(want)
 				if got := routesOf(result); got != strings.Join(want, " ") {
-					t.Fatalf("step %d: served are %s\nwant %s\n%v", step, got, strings.Join(want, " "), ds)
+					t.Fatalf("step %d: the routes are %s\nwant %s\n%v", step, got, strings.Join(want, " "), ds)
 				}
 				if step%20 != 19 {
 					continue

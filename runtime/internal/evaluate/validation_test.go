@@ -98,11 +98,11 @@ func TestEnvoyRejectionKeepsPreviousVersion(t *testing.T) {
 	}
 	for u := range p.Refused {
 		if u.Name != "c" {
-			t.Errorf("%s is taken out, which was good before", u.Name)
+			t.Errorf("%s is removed although it has a valid previous version", u.Name)
 		}
 	}
 	if d := p.Findings; len(d) != 1 || d[0].Object.Name != "a" || d[0].Path != "spec.prefix" || !strings.Contains(d[0].Message, "cannot stand '/bad/'") {
-		t.Errorf("findings %v", d)
+		t.Errorf("diagnostics %v", d)
 	}
 	taken := fallback.Substitute(bad)
 	if got := served(taken, "a") + served(taken, "b") + served(taken, "c"); got != "/good//other//bad-and-new/" {
@@ -164,14 +164,14 @@ func TestUnavailableValidator(t *testing.T) {
 
 func TestField(t *testing.T) {
 	o := decoded(t, `{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"a","namespace":"app"},"spec":{"hostname":"*","prefix":"/x[a-","prefix_regex":true,"service":"backend","regex_headers":{"x-a":"b{1,900}"}}}`)
-	for sentence, want := range map[string]string{
+	for envoyMessage, want := range map[string]string{
 		"missing ]: [a-": "spec.prefix",
 		"regex 'b{1,900}' RE2 program size of 809 > max program size": "spec.regex_headers.x-a",
 		"something else": "",
 		"":               "",
 	} {
-		if got := evaluate.Field(o, sentence); got != want {
-			t.Errorf("%q is about %q, want %q", sentence, got, want)
+		if got := evaluate.Field(o, envoyMessage); got != want {
+			t.Errorf("%q is about %q, want %q", envoyMessage, got, want)
 		}
 	}
 }
