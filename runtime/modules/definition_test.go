@@ -44,11 +44,11 @@ func compare(t *testing.T, path string, s schema, of reflect.Type) {
 	switch {
 	case of == reflect.TypeFor[json.RawMessage]():
 		if !s.Keep {
-			t.Errorf("%s is to be kept whatever it is", path)
+			t.Errorf("%s must preserve unknown fields", path)
 		}
 	case of.Kind() == reflect.Slice:
 		if s.Type != "array" || s.Items == nil {
-			t.Errorf("%s is a list, but the schema says %q", path, s.Type)
+			t.Errorf("%s is a list, but the schema has %q", path, s.Type)
 			return
 		}
 		compare(t, path+"[]", *s.Items, of.Elem())
@@ -66,7 +66,7 @@ func compare(t *testing.T, path string, s schema, of reflect.Type) {
 		}
 		for name := range s.Properties {
 			if !slices.Contains(fields, name) {
-				t.Errorf("the schema has %s.%s, which nobody reads", path, name)
+				t.Errorf("the schema has %s.%s, which is never read", path, name)
 			}
 		}
 	default:

@@ -37,23 +37,23 @@ func TestDirectoryErrorsNameTheirFile(t *testing.T) {
 					t.Fatal(err)
 				}
 			}
-			found := fromFolder(t, dir)
+			found := diagnosticFiles(t, dir)
 			switch {
 			case c.want == "" && len(found) > 0:
 				t.Error(found)
 			case c.want != "" && (len(found) != 1 || found[0] != filepath.Join(dir, c.want)):
-				t.Errorf("the findings are about %q, not %s", found, c.want)
+				t.Errorf("the diagnostics are about %q, not %s", found, c.want)
 			}
 		})
 	}
 	gone := filepath.Join(t.TempDir(), "gone")
-	if found := fromFolder(t, gone); len(found) != 1 || found[0] != gone {
-		t.Errorf("of a folder that is not there the findings are about %q", found)
+	if found := diagnosticFiles(t, gone); len(found) != 1 || found[0] != gone {
+		t.Errorf("for a missing directory, the diagnostics are about %q", found)
 	}
 }
 
-// fromFolder returns the files that the diagnostics for a module directory refer to.
-func fromFolder(t *testing.T, dir string) []string {
+// diagnosticFiles returns the files that the diagnostics for a module directory refer to.
+func diagnosticFiles(t *testing.T, dir string) []string {
 	t.Helper()
 	m, err := New(Options{Folder: dir, CacheDir: cacheDir})
 	if err != nil {

@@ -33,16 +33,16 @@ func TestDryRunHasNoSideEffects(t *testing.T) {
 		}
 	}
 	with := published.Derive(nil, []snapshot.Ref{tried.Ref}, nil)
-	aside := newCompiler(m.Aside().(*Modules))
-	got := everything(t, aside.Compile(with))
+	dryRun := newCompiler(m.Aside().(*Modules))
+	got := everything(t, dryRun.Compile(with))
 	if m.Fresh() {
-		t.Error("a compile aside made the answers of the published ones look fresh")
+		t.Error("a dry run made the published results look fresh")
 	}
 	if m.last.snapshot != last {
-		t.Error("new modules would be tried on what was only asked about")
+		t.Error("new modules would be validated on the input of a dry run")
 	}
 	if want := everything(t, c.Compile(with)); !maps.Equal(got, want) {
-		t.Error("a compile aside comes out differently")
+		t.Error("a dry run has a different result")
 	}
 }
 
@@ -63,7 +63,7 @@ func TestDryRunFailuresAreNotCounted(t *testing.T) {
 		t.Errorf("counted: %+v, before %+v; the breaker is %s", s.Counts, counts, s.Breaker)
 	}
 	if got := everything(t, c.Compile(published)); !maps.Equal(got, want) {
-		t.Error("what was only asked about changed what is served")
+		t.Error("a dry run changed the served configuration")
 	}
 	if n := m.Host().Status()[0].Counts; n.Calls != counts.Calls || n.Remembered != counts.Remembered+1 {
 		t.Errorf("an unchanged unit entered the module: %+v", n)

@@ -42,10 +42,10 @@ func TestFailurePolicies(t *testing.T) {
 		for _, c := range []struct {
 			policy wasm.FailurePolicy
 			// kept is set if the last successful output is served instead of the edit.
-			kept     bool
-			severity snapshot.Severity
-			became   string
-			counted  func(wasm.Counts) int64
+			kept        bool
+			severity    snapshot.Severity
+			wantMessage string
+			counted     func(wasm.Counts) int64
 		}{
 			{"", true, snapshot.Error, "its last good output is kept", func(n wasm.Counts) int64 { return n.Kept }},
 			{wasm.OnFailureKeep, true, snapshot.Error, "its last good output is kept", func(n wasm.Counts) int64 { return n.Kept }},
@@ -71,20 +71,20 @@ func TestFailurePolicies(t *testing.T) {
 				}
 				r := edited("/second/")
 				if got := served(r); strings.Contains(got, "/m/") != c.kept || strings.Contains(got, "/second/") == c.kept {
-					t.Errorf("after the failure is served:\n%q", got)
+					t.Errorf("served after the failure:\n%q", got)
 				}
 				if strings.Contains(served(r), "503") || !strings.Contains(served(r), "/n/") {
-					t.Errorf("the host does not serve what it did:\n%q", served(r))
+					t.Errorf("the host does not keep its previous routes:\n%q", served(r))
 				}
 				i := slices.IndexFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == codeFailed })
-				if i < 0 || r.Diagnostics[i].Severity != c.severity || !strings.Contains(r.Diagnostics[i].Message, c.became) || strings.Contains(r.Diagnostics[i].Message, "CH-WASM") || r.Diagnostics[i].Help != fault.Trap.Cure {
-					t.Errorf("what is said is %v", r.Diagnostics)
+				if i < 0 || r.Diagnostics[i].Severity != c.severity || !strings.Contains(r.Diagnostics[i].Message, c.wantMessage) || strings.Contains(r.Diagnostics[i].Message, "CH-WASM") || r.Diagnostics[i].Help != fault.Trap.Cure {
+					t.Errorf("the report is %v", r.Diagnostics)
 				}
 				if n := m.Host().Status()[0].Counts; c.counted(n) != 1 || n.Kept+n.Skipped+n.Blocked != 1 || n.Errors["CH-WASM-040"] != 1 {
 					t.Errorf("counted: %+v", n)
 				}
 				if got := served(edited("/third/")); !strings.Contains(got, "/third/") { // another instance, whose first call is fine
-					t.Errorf("after the failure has passed is served:\n%q", got)
+					t.Errorf("served after the recovery:\n%q", got)
 				}
 			})
 		}
@@ -95,7 +95,7 @@ func TestFailurePolicies(t *testing.T) {
 			for _, x := range r.Resources[ir.TypeRouteConfig] {
 				found = found || len(x.Value) > 0 && strings.Contains(string(x.Value), "\xf7\x03") // 503 as a varint
 				if strings.Contains(string(x.Value), "/m/") {
-					t.Error("what the module never saw goes on")
+					t.Error("a route that the Wasm module never processed is served")
 				}
 			}
 			if !found {

@@ -63,7 +63,7 @@ func TestExamples(t *testing.T) {
 	contains(t, "the program", program, `"direct":{"status":503,"body":"Back at noon."}`, `"path":"/new"`, `{"name":"x-team","value":"red"}`,
 		`"kind":"MaintenancePage"`, `"name":"redirect-moved-0"`)
 	if n := strings.Count(program, "x-team"); n != 1 {
-		t.Errorf("the header stands on %d routes, not on the one of the labelled Mapping", n)
+		t.Errorf("the header is set on %d routes, not on the one of the labelled Mapping", n)
 	}
 	limited := 0
 	for _, x := range r.Resources[ir.TypeCluster] {
@@ -80,20 +80,20 @@ func TestExamples(t *testing.T) {
 	for _, w := range slices.Concat(r.Written...) {
 		phases[w.Phase] = true
 		if w.Reason == "" || len(w.Objects) == 0 || w.Digest == "" {
-			t.Errorf("%+v does not say from where and why", w)
+			t.Errorf("%+v lacks its origin or reason", w)
 		}
 	}
 	if len(phases) != 3 {
 		t.Errorf("phases %v wrote", phases)
 	}
 
-	called, remembered := calls(m)
+	called, cacheHits := calls(m)
 	again := c.Compile(s)
-	if n, k := calls(m); n != called || k <= remembered {
-		t.Errorf("an unchanged world entered wasm %d times (%d answers were remembered)", n-called, k-remembered)
+	if n, k := calls(m); n != called || k <= cacheHits {
+		t.Errorf("an unchanged snapshot called the Wasm module %d times (%d results were cached)", n-called, k-cacheHits)
 	}
 	if again.Counts.Emitted != 0 || len(again.Changed) != 0 {
-		t.Errorf("an unchanged world emitted %d units, %d to prove", again.Counts.Emitted, len(again.Changed))
+		t.Errorf("an unchanged snapshot emitted %d units, %d to validate", again.Counts.Emitted, len(again.Changed))
 	}
 	edited := s.Derive(parse(t, strings.ReplaceAll(`
 apiVersion: getambassador.io/v3alpha1
@@ -103,7 +103,7 @@ spec: {hostname: "shop.example.com", prefix: /n/, service: "other:8000"}
 `, "\t", "")), nil, nil)
 	r = c.Compile(edited)
 	if n, _ := calls(m); n != called+1 {
-		t.Errorf("one label entered wasm %d times", n-called)
+		t.Errorf("one label called the Wasm module %d times", n-called)
 	}
 	contains(t, "the program", everything(t, r)["program"], `{"name":"x-team","value":"blue"}`)
 }
@@ -173,8 +173,8 @@ func TestWarmEqualsCold(t *testing.T) {
 			t.Fatalf("step %d (%s): %d parts, want %d", step, text, len(got), len(want))
 		}
 	}
-	if called, remembered := calls(m); remembered < called {
-		t.Errorf("%d units entered wasm, %d were remembered", called, remembered)
+	if called, cacheHits := calls(m); cacheHits < called {
+		t.Errorf("%d units called the Wasm module, %d were cached", called, cacheHits)
 	}
 }
 
@@ -188,7 +188,7 @@ func TestInvalidResult(t *testing.T) {
 	r := c.Compile(snapshotOf(t, bad))
 	i := slices.IndexFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == codeFailed })
 	if i < 0 || !strings.Contains(r.Diagnostics[i].Message, "module lower") || r.Diagnostics[i].Object.Kind != "RedirectList" {
-		t.Fatalf("nobody is told: %v", r.Diagnostics)
+		t.Fatalf("the diagnostic is missing: %v", r.Diagnostics)
 	}
 	fresh := newCompiler(start(t, spec(t, "lower", ""))).Compile(snapshotOf(t, bad))
 	program := everything(t, fresh)["program"]
@@ -197,7 +197,7 @@ func TestInvalidResult(t *testing.T) {
 	}
 	contains(t, "the program", program, "Back at noon.")
 	if strings.Contains(program, "redirect-moved") {
-		t.Error("an invalid object went on")
+		t.Error("an invalid object is served")
 	}
 }
 
@@ -210,7 +210,7 @@ func TestNameTaken(t *testing.T) {
 	if !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool {
 		return d.Object.Kind == "RedirectList" && strings.Contains(d.Message, "takes precedence")
 	}) {
-		t.Errorf("nobody is told: %v", r.Diagnostics)
+		t.Errorf("the diagnostic is missing: %v", r.Diagnostics)
 	}
 }
 
@@ -277,7 +277,7 @@ func TestRejectedByEnvoy(t *testing.T) {
 		}
 	}
 	if len(refused) != 2 { // the back end's version and the module's
-		t.Fatalf("%d units of the cluster are to be proven", len(refused))
+		t.Fatalf("%d units of the cluster are to be validated", len(refused))
 	}
 	for u := range refused {
 		if r, err := envoy.Text(&ir.Resource{Type: ir.TypeCluster, Value: u.Value}); err == nil && !strings.Contains(string(r), "maxRequestsPerConnection") {
@@ -288,15 +288,15 @@ func TestRejectedByEnvoy(t *testing.T) {
 	r := c.Compile(s)
 	for k, v := range everything(t, r) {
 		if strings.HasPrefix(k, ir.TypeCluster) && v != plain[k] {
-			t.Errorf("%s is not what it is without the module", k)
+			t.Errorf("%s differs from the output without the module", k)
 		}
 	}
 	if !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool {
 		return d.Code == codeRejected && strings.Contains(d.Message, "(cluster)") && strings.Contains(d.Message, "Envoy's own words") && d.Object.Name == "m"
 	}) {
-		t.Errorf("nobody is told: %v", r.Diagnostics)
+		t.Errorf("the diagnostic is missing: %v", r.Diagnostics)
 	}
 	if len(r.Written) != 0 {
-		t.Errorf("it is said to be written: %v", r.Written)
+		t.Errorf("the write is still reported: %v", r.Written)
 	}
 }
