@@ -24,7 +24,7 @@ import (
 
 var testCode = snapshot.NewCode("CH-PAGETEST-001", "A finding of a test", "A test.", "None.")
 
-// load asks for the page of a state, and parses it as a browser would.
+// load requests the page for a state, and parses it as a browser would.
 func load(t *testing.T, s State, query string) (*html.Node, string) {
 	t.Helper()
 	w := httptest.NewRecorder()
@@ -48,7 +48,7 @@ func attribute(n *html.Node, key string) string {
 	return ""
 }
 
-// text returns the words of an element, blanks joined; style sheets left out.
+// text returns the text of an element, with white space collapsed and without style sheets.
 func text(n *html.Node) string {
 	var all []string
 	for d := range n.Descendants() {
@@ -103,18 +103,18 @@ func skeleton(n *html.Node) string {
 	return b.String()
 }
 
-// TestNamesAreEscaped: whatever objects are called, the page has the same elements, and shows the names as they are.
+// TestNamesAreEscaped checks that object names are shown literally, and never change the page's elements.
 func TestNamesAreEscaped(t *testing.T) {
 	query := func(name string) string {
 		return "?" + url.Values{"q": {name}, "host": {""}, "url": {name}, "method": {name}, "headers": {name}, "object": {name}}.Encode()
 	}
-	tame, _ := load(t, full("tame"), query("tame"))
+	harmless, _ := load(t, full("tame"), query("tame"))
 	for _, name := range []string{
 		`<script>alert(1)</script>`, `"><img/src=x/onerror=alert(1)>`, `'onmouseover='alert(1)`, `javascript:alert(1)`, `</style><svg/onload=alert(1)>`, `</textarea><b>`, `-->`, `{{.Version}}`, `</title><h1>`, "&lt;&amp;", "\u202e\u0000", `]]>`, "`${1}`",
 	} {
 		s := full(name)
 		got, body := load(t, s, query(name))
-		if a, b := skeleton(tame), skeleton(got); a != b {
+		if a, b := skeleton(harmless), skeleton(got); a != b {
 			t.Errorf("%q changes the page:\n%s", name, body[:min(len(body), 4000)])
 		}
 		for d := range got.Descendants() {
@@ -131,7 +131,7 @@ func TestNamesAreEscaped(t *testing.T) {
 	}
 }
 
-// TestPageIsSelfContained: no script, nothing fetched, and everything that assistive programs need.
+// TestPageIsSelfContained checks that the page has no script, fetches nothing, and has the markup that screen readers need.
 func TestPageIsSelfContained(t *testing.T) {
 	page, _ := load(t, full("tame"), "?url=http://tame/&object=Mapping/tame/tame")
 	ids, targets := map[string]int{}, []string{}
@@ -148,7 +148,7 @@ func TestPageIsSelfContained(t *testing.T) {
 			t.Errorf("there is an element %s", d.Data)
 		case "html":
 			if attribute(d, "lang") != "en" {
-				t.Error("the language is not told")
+				t.Error("the page declares no language")
 			}
 		case "a":
 			to := attribute(d, "href")
@@ -182,7 +182,7 @@ func TestPageIsSelfContained(t *testing.T) {
 			level = now
 		}
 		if style := attribute(d, "style"); style != "" {
-			t.Errorf("%s has a style of its own, which the browser is told to leave out", d.Data)
+			t.Errorf("%s has a style of its own, which the Content-Security-Policy blocks", d.Data)
 		}
 	}
 	for id, n := range ids {
@@ -192,12 +192,13 @@ func TestPageIsSelfContained(t *testing.T) {
 	}
 	for _, id := range targets {
 		if ids[id] == 0 && id != "object" {
-			t.Errorf("a link leads to #%s, which is nowhere", id)
+			t.Errorf("a link leads to #%s, which does not exist", id)
 		}
 	}
 }
 
-// TestThousandsOfRoutes: a page stays small, its links lead through all of it, and a search finds one of them.
+// TestThousandsOfRoutes checks that each page stays small, that the links reach every route, and that a search finds a single
+// route.
 func TestThousandsOfRoutes(t *testing.T) {
 	const n = 3000
 	s := full("tame")
@@ -255,7 +256,7 @@ func TestThousandsOfRoutes(t *testing.T) {
 		t.Errorf("the search finds %s", got)
 	}
 	if got, _ := load(t, s, "?q=nothing-has-this"); !strings.Contains(text(got), "No diagnostics match the filter.") || !strings.Contains(text(got), "No routes match the filter.") {
-		t.Error("an empty search is not told")
+		t.Error("an empty search is not reported")
 	}
 }
 
@@ -288,7 +289,8 @@ func TestExplainedRequestListsRejectedRoutesOfEveryAPI(t *testing.T) {
 	}
 }
 
-// TestPageExplainsUnroutedRequests: the answer names what takes the request, or the object whose fault it is that nothing does.
+// TestPageExplainsUnroutedRequests checks that the page names the route that serves a request, or the object whose error leaves
+// it without one.
 func TestPageExplainsUnroutedRequests(t *testing.T) {
 	object := func(kind, name, spec string) string {
 		return fmt.Sprintf("---\napiVersion: getambassador.io/v3alpha1\nkind: %s\nmetadata: {name: %s, namespace: app}\nspec: {%s}\n", kind, name, spec)
@@ -324,15 +326,15 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			page, _ := load(t, s, "?"+c.query)
 			shown := text(page)
-			shown, _, _ = strings.Cut(shown, "Filter this page") // what follows is there whatever is asked
+			shown, _, _ = strings.Cut(shown, "Filter this page") // the rest does not depend on the query
 			for _, w := range c.want {
 				if !strings.Contains(shown, w) {
-					t.Errorf("%q is not said: %s", w, shown)
+					t.Errorf("%q is missing from the page: %s", w, shown)
 				}
 			}
 			for _, w := range c.never {
 				if strings.Contains(shown, w) {
-					t.Errorf("%q is said: %s", w, shown)
+					t.Errorf("%q must not be on the page: %s", w, shown)
 				}
 			}
 		})
@@ -340,7 +342,7 @@ func TestPageExplainsUnroutedRequests(t *testing.T) {
 	routes, _ := load(t, s, "?host=shop.example.com")
 	for _, want := range []string{"shop.example.com port 8080, clear text", "Defined by Host/app/shop", "cart.app:80", "/moved/"} {
 		if !strings.Contains(text(routes), want) {
-			t.Errorf("the routes do not say %q: %s", want, text(routes))
+			t.Errorf("the routes lack %q: %s", want, text(routes))
 		}
 	}
 }
@@ -350,7 +352,7 @@ func TestBeforeTheFirstCompile(t *testing.T) {
 	page, _ := load(t, State{Why: "waiting for the first configuration", Process: "waiting"}, "?url=http://x/&object=Mapping/a/b&q=x")
 	for _, want := range []string{"not ready", "waiting for the first configuration", "none yet", "Nothing has been compiled yet.", "No Envoy is connected."} {
 		if !strings.Contains(text(page), want) {
-			t.Errorf("%q is not said: %s", want, text(page))
+			t.Errorf("%q is missing from the page: %s", want, text(page))
 		}
 	}
 }
