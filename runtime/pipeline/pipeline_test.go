@@ -121,7 +121,7 @@ func TestNewestSnapshotWins(t *testing.T) {
 	var done sync.WaitGroup
 	done.Go(func() { p.Run(ctx) })
 	p.Deliver(servicesSnapshot(1))
-	testenv.Eventually(t, "the first compile is under way", func() bool { return strings.Contains(r.callLog(), "compile:1") && p.Busy() > 0 })
+	testenv.Eventually(t, "the first compile is in flight", func() bool { return strings.Contains(r.callLog(), "compile:1") && p.Busy() > 0 })
 	for n := 2; n <= 9; n++ {
 		p.Deliver(servicesSnapshot(n))
 	}
@@ -138,15 +138,15 @@ func TestNewestSnapshotWins(t *testing.T) {
 func TestDiagnostics(t *testing.T) {
 	a := snapshot.Diagnostic{Severity: snapshot.Error, Code: code, Message: "a"}
 	b := snapshot.Diagnostic{Severity: snapshot.Warning, Code: code, Message: "b"}
-	var told []string
+	var reportedChanges []string
 	r := &recorder{ds: []snapshot.Diagnostic{a}}
 	o := options(r)
 	o.Changed = func(appeared, vanished []snapshot.Diagnostic) {
 		for _, d := range appeared {
-			told = append(told, "+"+d.Message)
+			reportedChanges = append(reportedChanges, "+"+d.Message)
 		}
 		for _, d := range vanished {
-			told = append(told, "-"+d.Message)
+			reportedChanges = append(reportedChanges, "-"+d.Message)
 		}
 	}
 	o.Resolve = func(ds []snapshot.Diagnostic) {
@@ -162,16 +162,16 @@ func TestDiagnostics(t *testing.T) {
 	p.Add("other", []snapshot.Diagnostic{b})
 	p.Add("other", []snapshot.Diagnostic{b})
 	if ds := p.Findings(); len(ds) != 2 || ds[0].Position.Line != 7 {
-		t.Errorf("findings %v", ds)
+		t.Errorf("diagnostics %v", ds)
 	}
 	r.ds = nil
 	p.step(t.Context(), delivery{servicesSnapshot(2), time.Now()})
 	p.Add("other", nil)
-	if got := strings.Join(told, " "); got != "+a +b -a -b" {
-		t.Errorf("told %s", got)
+	if got := strings.Join(reportedChanges, " "); got != "+a +b -a -b" {
+		t.Errorf("reported %s", got)
 	}
 	if len(p.Findings()) != 0 {
-		t.Errorf("findings %v", p.Findings())
+		t.Errorf("diagnostics %v", p.Findings())
 	}
 }
 

@@ -76,7 +76,7 @@ func TestValidation(t *testing.T) {
 				t.Errorf("got  %s\nwant %s", r.callLog(), c.want)
 			}
 			if last := c.answers[len(c.answers)-1]; len(p.Findings()) != len(last.Findings) || (p.retry != nil) != (last.Retry > 0) {
-				t.Errorf("findings %v, again %v", p.Findings(), p.retry != nil)
+				t.Errorf("diagnostics %v, again %v", p.Findings(), p.retry != nil)
 			}
 		})
 	}
@@ -88,8 +88,8 @@ func TestEndlessRejections(t *testing.T) {
 	o := options(r)
 	o.Prover = &prover{r: r, answers: []Proof{{Again: true}}}
 	New(o).step(t.Context(), delivery{servicesSnapshot(1), time.Now()})
-	if said := r.callLog(); strings.Contains(said, "publish") || strings.Count(said, "prove") != evaluate.MaxRounds {
-		t.Errorf("%s", said)
+	if gotCalls := r.callLog(); strings.Contains(gotCalls, "publish") || strings.Count(gotCalls, "prove") != evaluate.MaxRounds {
+		t.Errorf("%s", gotCalls)
 	}
 }
 
@@ -105,16 +105,16 @@ func TestEndpointsDoNotWait(t *testing.T) {
 	var done sync.WaitGroup
 	done.Go(func() { p.Run(ctx) })
 	p.Deliver(servicesSnapshot(0))
-	testenv.Eventually(t, "the first is proven", func() bool { return strings.HasSuffix(r.callLog(), "prove:0 publish") })
+	testenv.Eventually(t, "the first is validated", func() bool { return strings.HasSuffix(r.callLog(), "prove:0 publish") })
 	pr.setHold(hold)
 	p.Deliver(servicesSnapshot(1))
-	testenv.Eventually(t, "a proof is under way", func() bool { return strings.Contains(r.callLog(), "prove:1") })
+	testenv.Eventually(t, "a validation is in flight", func() bool { return strings.Contains(r.callLog(), "prove:1") })
 	r.setFast(true)
 	p.Deliver(servicesSnapshot(2))
 	testenv.Eventually(t, "endpoints are published", func() bool { return strings.Contains(r.callLog(), "publish-endpoints") })
 	r.setFast(false)
 	p.Deliver(servicesSnapshot(3))
-	testenv.Eventually(t, "the other change has been looked at", func() bool { return strings.Count(r.callLog(), "endpoints") >= 4 })
+	testenv.Eventually(t, "the other change has been processed", func() bool { return strings.Count(r.callLog(), "endpoints") >= 4 })
 	close(hold)
 	testenv.Eventually(t, "all is published", func() bool {
 		calls := r.callLog()
