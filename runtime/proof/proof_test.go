@@ -31,10 +31,10 @@ func TestValidate(t *testing.T) {
 				t.Fatal(err)
 			}
 			if c.want == "" && refusal != "" || !strings.Contains(refusal, c.want) {
-				t.Errorf("refusal %q, want %q", refusal, c.want)
+				t.Errorf("rejection %q, want %q", refusal, c.want)
 			}
 			if strings.Contains(refusal, dir) {
-				t.Errorf("the refusal names a temporary file: %q", refusal)
+				t.Errorf("the rejection names a temporary file: %q", refusal)
 			}
 			if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 				t.Errorf("left over: %v, %v", left, err)
@@ -60,7 +60,7 @@ func TestValidateFails(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			refusal, err := Validate(t.Context(), c.envoy, nil, t.TempDir())
 			if refusal != "" || err == nil || !strings.Contains(err.Error(), c.want) {
-				t.Errorf("refusal %q, error %v", refusal, err)
+				t.Errorf("rejection %q, error %v", refusal, err)
 			}
 		})
 	}
@@ -73,11 +73,11 @@ func TestValidateFails(t *testing.T) {
 		t.Error("no error without a directory")
 	}
 	if got := sentence("bad: -----BEGIN PRIVATE KEY-----", "f"); strings.Contains(got, "BEGIN") {
-		t.Errorf("a key gets out: %q", got)
+		t.Errorf("a private key leaks: %q", got)
 	}
 }
 
-// TestSweep: files whose writer was killed are removed, for they hold keys; those of one that works stay.
+// TestSweep checks that the files of a killed process are removed, because they contain keys. Those of a running process stay.
 func TestSweep(t *testing.T) {
 	dir := t.TempDir()
 	file := func(name string, age time.Duration) string {
