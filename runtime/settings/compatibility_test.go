@@ -13,10 +13,10 @@ import (
 // byLibraries are variables that our libraries and the system read for us.
 var byLibraries = []string{"KUBERNETES_SERVICE_HOST", "KUBERNETES_SERVICE_PORT", "HOME", "HOSTNAME", "PATH"}
 
-// notEmissarys are variables that the program reads and Emissary does not know, beside CHANCERY_*.
-var notEmissarys = []string{"NO_COLOR", "TERM", "GOGC", "GOMEMLIMIT", "CLUSTER_ANY_RANGE"}
+// chanceryOnly are the variables that only Chancery reads, in addition to CHANCERY_*.
+var chanceryOnly = []string{"NO_COLOR", "TERM", "GOGC", "GOMEMLIMIT", "CLUSTER_ANY_RANGE"}
 
-// inSource returns the variables that the sources name where they read the environment.
+// inSource returns the environment variables that the source code reads.
 func inSource(t *testing.T) map[string]bool {
 	t.Helper()
 	read := map[string]bool{}
@@ -28,7 +28,7 @@ func inSource(t *testing.T) map[string]bool {
 			return err
 		case d.IsDir():
 			if name := d.Name(); strings.HasPrefix(name, ".") && path != root || strings.HasSuffix(name, "test") || name == "testenv" {
-				return filepath.SkipDir // helpers of tests are no part of the program
+				return filepath.SkipDir // test helpers are not part of the program
 			}
 			return nil
 		case !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go"):
@@ -49,7 +49,7 @@ func inSource(t *testing.T) map[string]bool {
 	return read
 }
 
-// documented returns the variables of the table in docs/reference/emissary.md with their verdicts.
+// documented returns the variables in the table of docs/reference/emissary.md, with their support status.
 func documented(t *testing.T) map[string]string {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("..", "..", "docs", "reference", "emissary.md"))
@@ -68,17 +68,17 @@ func documented(t *testing.T) map[string]string {
 		if len(cells) < 4 {
 			continue
 		}
-		verdict, note := strings.TrimSpace(cells[2]), strings.TrimSpace(cells[3])
+		support, note := strings.TrimSpace(cells[2]), strings.TrimSpace(cells[3])
 		for _, m := range name.FindAllStringSubmatch(cells[1], -1) {
 			if all[m[1]] != "" {
-				t.Errorf("%s stands twice", m[1])
+				t.Errorf("%s appears twice", m[1])
 			}
-			all[m[1]] = verdict
-			if !slices.Contains([]string{"same", "better", "not"}, verdict) {
-				t.Errorf("%s: %q is no verdict", m[1], verdict)
+			all[m[1]] = support
+			if !slices.Contains([]string{"same", "better", "not"}, support) {
+				t.Errorf("%s: %q is not a valid support status", m[1], support)
 			}
-			if verdict != "same" && note == "" {
-				t.Errorf("%s: %s, but not why", m[1], verdict)
+			if support != "same" && note == "" {
+				t.Errorf("%s: %s, without a reason", m[1], support)
 			}
 		}
 	}
@@ -97,30 +97,30 @@ func TestVariablesAreDocumented(t *testing.T) {
 	}
 	docs := documented(t)
 	for name := range read {
-		if strings.HasPrefix(name, "CHANCERY_") || slices.Contains(notEmissarys, name) {
+		if strings.HasPrefix(name, "CHANCERY_") || slices.Contains(chanceryOnly, name) {
 			continue
 		}
-		if verdict := docs[name]; verdict != "same" && verdict != "better" {
-			t.Errorf("%s is read, and docs/reference/emissary.md says %q of it", name, verdict)
+		if support := docs[name]; support != "same" && support != "better" {
+			t.Errorf("%s is read, and docs/reference/emissary.md lists it as %q", name, support)
 		}
 	}
 	for name := range withoutEffect {
 		if docs[name] != "not" {
-			t.Errorf("%s has no effect, and docs/reference/emissary.md says %q of it", name, docs[name])
+			t.Errorf("%s has no effect, and docs/reference/emissary.md lists it as %q", name, docs[name])
 		}
 		if read[name] {
-			t.Errorf("%s is read, and told to have no effect", name)
+			t.Errorf("%s is read, but is reported to have no effect", name)
 		}
 	}
-	for name, verdict := range docs {
+	for name, support := range docs {
 		isRead := read[name] || slices.Contains(byLibraries, name)
 		switch {
-		case verdict == "not" && isRead:
-			t.Errorf("docs/reference/emissary.md says that %s has no effect, and it is read", name)
-		case verdict == "not" && strings.HasPrefix(name, "AMBASSADOR_") && withoutEffect[name] == "":
-			t.Errorf("whoever sets %s is not told why it has no effect", name)
-		case verdict != "not" && !isRead:
-			t.Errorf("docs/reference/emissary.md says %q of %s, which nobody reads", verdict, name)
+		case support == "not" && isRead:
+			t.Errorf("docs/reference/emissary.md states that %s has no effect, and it is read", name)
+		case support == "not" && strings.HasPrefix(name, "AMBASSADOR_") && withoutEffect[name] == "":
+			t.Errorf("no message for %s explains why it has no effect", name)
+		case support != "not" && !isRead:
+			t.Errorf("docs/reference/emissary.md has %q for %s, which is never read", support, name)
 		}
 	}
 }

@@ -185,7 +185,7 @@ func TestProblems(t *testing.T) {
 			}
 			for _, w := range c.want {
 				if !strings.Contains(err.Error(), w) {
-					t.Errorf("error %q does not say %q", err, w)
+					t.Errorf("error %q lacks %q", err, w)
 				}
 			}
 		})
@@ -219,15 +219,15 @@ func TestUnused(t *testing.T) {
 	}
 }
 
-// TestKeysStayOnTheMachine: xDS in clear text is for this machine.
-func TestKeysStayOnTheMachine(t *testing.T) {
+// TestClearTextXDSMustBeLocal checks that clear-text xDS is allowed only on the local machine.
+func TestClearTextXDSMustBeLocal(t *testing.T) {
 	for at, want := range map[string]bool{"127.0.0.1:8003": true, "[::1]:8003": true, "[::ffff:127.0.0.1]:8003": true, "0.0.0.0:8003": false, "10.0.0.1:8003": false, "[::]:8003": false} {
 		_, err := load(t, []string{"--ads-address", at}, nil, "")
 		if (err == nil) != want {
 			t.Errorf("%s: %v", at, err)
 		}
 		if err != nil && !strings.Contains(err.Error(), "fleet-address") {
-			t.Errorf("%v does not say what would be right", err)
+			t.Errorf("%v does not name the valid values", err)
 		}
 	}
 }
