@@ -83,7 +83,7 @@ func (b *gatewayFixture) object(kind, name string, generation int64) *snapshot.O
 		ns = ""
 	}
 	var o *snapshot.Object
-	kubetest.Eventually(b.t, patience, kind+" "+name+" is known", func(context.Context) bool {
+	kubetest.Eventually(b.t, waitTimeout, kind+" "+name+" is known", func(context.Context) bool {
 		select {
 		case b.now = <-b.latest:
 		default:
@@ -178,7 +178,7 @@ func (b *gatewayFixture) until(what string, find func() []string, want ...string
 			b.t.Logf("%s is %q, not %q", what, got, want)
 		}
 	}()
-	kubetest.Eventually(b.t, patience, what, func(context.Context) bool {
+	kubetest.Eventually(b.t, waitTimeout, what, func(context.Context) bool {
 		got = find()
 		return slices.EqualFunc(got, want, func(is, w string) bool { return strings.HasPrefix(is, w) && (w != "" || is == "") })
 	})
@@ -242,7 +242,7 @@ func TestGatewayAPIStatuses(t *testing.T) {
 		b.expectGateway("True Accepted 1", "False RefusedByEnvoy 1 Envoy's own words", "True Programmed 1", "2", "False Invalid 1", "False InvalidCertificateRef 1")
 		b.until("the route", func() []string { return []string{condition(ours(), "Accepted"), condition(theirs(), "Accepted")} }, "False RefusedByEnvoy 1 Envoy's own words", "True Fine 1")
 		if now := entry(b.read("Gateway", "g"), "conditions", "type", "Accepted")["lastTransitionTime"]; now != since {
-			t.Errorf("a condition that stays has turned at %v, before at %v", now, since)
+			t.Errorf("an unchanged condition has the transition time %v, want %v", now, since)
 		}
 		b.observeACKed(class, gateway, route)
 		b.until("the route", func() []string { return []string{condition(ours(), "Accepted")} }, "True Accepted 1")

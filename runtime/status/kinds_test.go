@@ -71,25 +71,25 @@ func TestEveryKindGetsStatusOnce(t *testing.T) {
 		return s
 	}
 	for _, o := range all {
-		kubetest.Eventually(t, patience, o.GetKind()+" is told", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, o.GetKind()+" has a status", func(context.Context) bool {
 			return strings.HasPrefix(condition(read(o), "Programmed"), "True Programmed 1")
 		})
 	}
-	kubetest.Eventually(t, patience, "each is written once", func(context.Context) bool { return r.Writes() == int64(len(all)) })
+	kubetest.Eventually(t, waitTimeout, "each is written once", func(context.Context) bool { return r.Writes() == int64(len(all)) })
 	bad := all[3]
 	r.more <- []snapshot.Diagnostic{{Severity: snapshot.Error, Code: proof.NotAccepted, Message: "Envoy's own words",
 		Object: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: bad.GetKind(), Namespace: ns, Name: bad.GetName()}}}
-	took := kubetest.Eventually(t, patience, "a refusal is told", func(context.Context) bool {
+	took := kubetest.Eventually(t, waitTimeout, "the status reports the rejection", func(context.Context) bool {
 		return strings.HasPrefix(condition(read(bad), "Programmed"), "False RefusedByEnvoy")
 	})
-	t.Logf("a refusal is on the %s after %s", bad.GetKind(), took)
+	t.Logf("a rejection is on the %s after %s", bad.GetKind(), took)
 	if n := r.Writes(); n != int64(len(all))+1 {
 		t.Errorf("%d writes for %d objects and one change", n, len(all))
 	}
 }
 
 // Ingresses show the addresses of the Service with our label, whatever its name. An unchanged status is not written.
-func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
+func TestIngressStatusHasServiceAddresses(t *testing.T) {
 	c, client, ns := newFixture(t)
 	client.Apply(fmt.Sprintf(`
 {apiVersion: networking.k8s.io/v1, kind: IngressClass, metadata: {name: ours, annotations: {getambassador.io/ambassador-id: edge}}, spec: {controller: getambassador.io/ingress-controller}}
@@ -138,7 +138,7 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 	// All namespaces are watched, because IngressClasses are cluster-scoped.
 	proxy, config := proxied(t, c)
 	r := startAs(t, c, config, "edge", "", ns, "one")
-	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return r.Leading() })
+	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool { return r.Leading() })
 	markers := r.awaitRound(t, client, proxy, ns, "edge")
 	if n := r.Writes() - markers; n != 0 {
 		t.Errorf("%d writes while the Service has no address", n)
@@ -147,7 +147,7 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 		balance("edge", addresses)
 		want := []string{`[{"ip":"192.0.2.1"},{"hostname":"edge.example.com"}]`, `[{"ip":"192.0.2.2"}]`}[i]
 		for _, o := range []*unstructured.Unstructured{annotated, classed} {
-			took := kubetest.Eventually(t, patience, o.GetName()+" has the addresses", func(context.Context) bool { return entries(o) == want })
+			took := kubetest.Eventually(t, waitTimeout, o.GetName()+" has the addresses", func(context.Context) bool { return entries(o) == want })
 			t.Logf("%s has the addresses after %s", o.GetName(), took)
 		}
 		if n := r.Writes() - markers; n != int64(2*(i+1)) {
@@ -159,7 +159,7 @@ func TestIngressesAreGivenTheAddressesOfTheService(t *testing.T) {
 	if _, err := client.TryApply(classed); err != nil {
 		t.Fatal(err)
 	}
-	kubetest.Eventually(t, patience, "an Ingress without routes has no addresses", func(context.Context) bool { return entries(classed) == "null" || entries(classed) == "[]" })
+	kubetest.Eventually(t, waitTimeout, "an Ingress without routes has no addresses", func(context.Context) bool { return entries(classed) == "null" || entries(classed) == "[]" })
 	if n := r.Writes() - markers; n != 5 {
 		t.Errorf("%d writes for two Ingresses, two changes and one that is served no more", n)
 	}
@@ -183,7 +183,7 @@ func TestClusterScopedKindsGetStatus(t *testing.T) {
 		t.Fatal(err)
 	}
 	startFor(t, c, "tenants", "", ns, "one")
-	kubetest.Eventually(t, patience, "the Tenant is told", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the Tenant has a status", func(context.Context) bool {
 		got, err := client.Of(tenant).Get(t.Context(), ns, metav1.GetOptions{})
 		if err != nil {
 			t.Fatal(err)

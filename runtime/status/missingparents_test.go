@@ -34,7 +34,7 @@ func TestRouteWithMissingGatewayGetsEvent(t *testing.T) {
 func (b *gatewayFixture) expectNotAttached(route, message string) {
 	b.t.Helper()
 	events := b.client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "events"}).Namespace(b.ns)
-	kubetest.Eventually(b.t, patience, "one Event: "+message, func(ctx context.Context) bool {
+	kubetest.Eventually(b.t, waitTimeout, "one Event: "+message, func(ctx context.Context) bool {
 		list, err := events.List(ctx, metav1.ListOptions{FieldSelector: "type=Warning,reason=NotAttached,involvedObject.name=" + route})
 		return err == nil && len(list.Items) == 1 && list.Items[0].Object["message"] == message
 	})

@@ -27,12 +27,12 @@ func TestStatusWithoutPermission(t *testing.T) {
 		client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %[1]s, namespace: %[2]s}, spec: {hostname: "*", prefix: /%[1]s/, service: s}}`, name, ns))
 	}
 	mapping("m")
-	kubetest.Eventually(t, patience, "the writer has tried", func(context.Context) bool { return r.Writes() > 0 })
+	kubetest.Eventually(t, waitTimeout, "the writer has tried", func(context.Context) bool { return r.Writes() > 0 })
 	for range 3 {
 		select {
 		case r.more <- nil: // Observe does not block
-		case <-time.After(patience):
-			t.Fatal("the writer holds up who tells it")
+		case <-time.After(waitTimeout):
+			t.Fatal("the writer blocks its caller")
 		}
 	}
 	if s := statusOf(t, client, "Mapping", ns, "m"); s != nil {
@@ -41,7 +41,7 @@ func TestStatusWithoutPermission(t *testing.T) {
 	mapping("later")
 	client.Apply(fmt.Sprintf(role, ns, `, {apiGroups: [getambassador.io], resources: ["*/status"], verbs: [patch]}`))
 	for _, name := range []string{"m", "later"} {
-		kubetest.Eventually(t, patience, name+" is told", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, name+" has a status", func(context.Context) bool {
 			return condition(statusOf(t, client, "Mapping", ns, name), "Programmed") != ""
 		})
 	}

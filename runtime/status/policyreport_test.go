@@ -27,7 +27,7 @@ func TestPolicyReports(t *testing.T) {
 	reports := dynamic.NewForConfigOrDie(c.Config()).Resource(schema.GroupVersionResource{Group: "wgpolicyk8s.io", Version: "v1alpha2", Resource: "policyreports"}).Namespace(ns)
 	expect := func(count int, parts ...string) {
 		t.Helper()
-		kubetest.Eventually(t, patience, fmt.Sprint(count, " reports with ", parts), func(ctx context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, fmt.Sprint(count, " reports with ", parts), func(ctx context.Context) bool {
 			list, err := reports.List(ctx, metav1.ListOptions{})
 			ok := err == nil && len(list.Items) == count
 			for _, part := range parts {

@@ -49,7 +49,7 @@ func TestIngressesOfServicesWithoutLoadBalancer(t *testing.T) {
 			}
 			proxy, config := proxied(t, c)
 			r := startWith(t, c, ns, status.Options{Config: config, ID: "p-" + name, Namespace: ns, Identity: name, PublishService: x.publish})
-			kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return r.Leading() })
+			kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool { return r.Leading() })
 			is := func() string {
 				got, err := client.Of(o).Get(t.Context(), o.GetName(), metav1.GetOptions{})
 				if err != nil {
@@ -65,7 +65,7 @@ func TestIngressesOfServicesWithoutLoadBalancer(t *testing.T) {
 				}
 				return
 			}
-			kubetest.Eventually(t, patience, "the addresses "+x.want, func(context.Context) bool { return is() == x.want })
+			kubetest.Eventually(t, waitTimeout, "the addresses "+x.want, func(context.Context) bool { return is() == x.want })
 			if n := r.Writes(); n != 1 {
 				t.Errorf("%d writes for one Ingress", n)
 			}

@@ -17,12 +17,12 @@ func TestNewObjectSkipsTheBacklog(t *testing.T) {
 		client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m%d, namespace: %s}, spec: {hostname: "*", prefix: /%d/, service: a}}`, i, ns, i))
 	}
 	r := startWith(t, c, ns, status.Options{Config: c.Config(), ID: "default", Namespace: ns, Identity: "one", Rate: 10})
-	kubetest.Eventually(t, patience, "the first are told", func(context.Context) bool { return r.Writes() > 5 })
+	kubetest.Eventually(t, waitTimeout, "the first objects have a status", func(context.Context) bool { return r.Writes() > 5 })
 	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: zz, namespace: %s}, spec: {hostname: "*", prefix: /zz/, service: a}}`, ns))
-	kubetest.Eventually(t, patience, "the new one is told", func(context.Context) bool { return statusOf(t, client, "Mapping", ns, "zz")["state"] == "Running" })
+	kubetest.Eventually(t, waitTimeout, "the new one has a status", func(context.Context) bool { return statusOf(t, client, "Mapping", ns, "zz")["state"] == "Running" })
 	if n := r.Writes(); n >= many {
-		t.Errorf("it was told after %d writes", n)
+		t.Errorf("its status was written after %d writes", n)
 	} else {
-		t.Logf("it was told among the first %d of %d", n, many)
+		t.Logf("its status was written among the first %d of %d", n, many)
 	}
 }

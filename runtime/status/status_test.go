@@ -178,7 +178,7 @@ func TestStatusOfObjects(t *testing.T) {
 	is := func(kind, name string, want map[string]string) {
 		t.Helper()
 		var got string
-		kubetest.Eventually(t, patience, kind+" "+name+" is as wanted", func(context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, kind+" "+name+" is as wanted", func(context.Context) bool {
 			s := statusOf(t, client, kind, ns, name)
 			got = fmt.Sprint(s)
 			for field, text := range want {
@@ -212,7 +212,7 @@ func TestStatusOfObjects(t *testing.T) {
 		r.more <- nil
 		is("Mapping", "good", map[string]string{"state": "Running", "reason": "", "Programmed": "True Programmed 1"})
 		var all []string
-		kubetest.Eventually(t, patience, "two Events", func(ctx context.Context) bool {
+		kubetest.Eventually(t, waitTimeout, "two Events", func(ctx context.Context) bool {
 			events, err := client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "events"}).Namespace(ns).
 				List(ctx, metav1.ListOptions{FieldSelector: "involvedObject.name=good"})
 			if err != nil {
@@ -251,7 +251,7 @@ func TestStatusOfObjects(t *testing.T) {
 func TestBulkWritesAndLeaderChange(t *testing.T) {
 	c, client, ns := newFixture(t)
 	one := start(t, c, ns, "one")
-	kubetest.Eventually(t, patience, "a leader", func(context.Context) bool { return one.Leading() })
+	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool { return one.Leading() })
 	two := start(t, c, ns, "two")
 	begun := time.Now()
 	const many = 600 // more than one page of a list
@@ -259,7 +259,7 @@ func TestBulkWritesAndLeaderChange(t *testing.T) {
 		client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m%d, namespace: %s}, spec: {hostname: "*", prefix: /%d/, service: a}}`, i, ns, i))
 	}
 	made := time.Since(begun)
-	told := func(ctx context.Context) int {
+	countStatuses := func(ctx context.Context) int {
 		list, err := client.Resource(mappings).Namespace(ns).List(ctx, metav1.ListOptions{})
 		if err != nil {
 			t.Fatal(err)
@@ -272,10 +272,10 @@ func TestBulkWritesAndLeaderChange(t *testing.T) {
 		}
 		return n
 	}
-	kubetest.Eventually(t, patience, "all are told", func(ctx context.Context) bool {
-		return one.Writes() >= many && told(ctx) == many
+	kubetest.Eventually(t, waitTimeout, "all objects have a status", func(ctx context.Context) bool {
+		return one.Writes() >= many && countStatuses(ctx) == many
 	})
-	t.Logf("made in %s, all told after %s, %d writes", made, time.Since(begun), one.Writes())
+	t.Logf("made in %s, all statuses written after %s, %d writes", made, time.Since(begun), one.Writes())
 	if n := one.Writes(); n < many || n > many*11/10 {
 		t.Errorf("%d writes for %d Mappings", n, many)
 	}
@@ -285,10 +285,10 @@ func TestBulkWritesAndLeaderChange(t *testing.T) {
 	n := one.Writes()
 	begun = time.Now()
 	one.kill()
-	kubetest.Eventually(t, patience, "the other replica leads", func(context.Context) bool { return two.Leading() })
+	kubetest.Eventually(t, waitTimeout, "the other replica leads", func(context.Context) bool { return two.Leading() })
 	t.Logf("taken over after %s", time.Since(begun))
 	client.Apply(fmt.Sprintf(`{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: late, namespace: %s}, spec: {hostname: "*", prefix: /late/, service: a}}`, ns))
-	kubetest.Eventually(t, patience, "the new one is told", func(ctx context.Context) bool { return two.Writes() > 0 && told(ctx) == many+1 })
+	kubetest.Eventually(t, waitTimeout, "the new one has a status", func(ctx context.Context) bool { return two.Writes() > 0 && countStatuses(ctx) == many+1 })
 	if two.Writes() != 1 || one.Writes() != n {
 		t.Errorf("%d and %d writes after the change of leader", two.Writes(), one.Writes()-n)
 	}
@@ -297,5 +297,5 @@ func TestBulkWritesAndLeaderChange(t *testing.T) {
 // fixtureCount makes namespaces unique, so that leftovers such as roles do not affect a test's next run.
 var fixtureCount atomic.Int64
 
-// patience is the timeout for expected events.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for expected events.
+const waitTimeout = 2 * time.Minute
