@@ -104,10 +104,10 @@ func TestBusyEnvoyIsAlive(t *testing.T) {
 	}))
 	defer admin.Close()
 	if !Alive(t.Context(), admin.Listener.Addr().String()) || requests.Load() < 2 {
-		t.Errorf("after %d questions it is thought to be gone", requests.Load())
+		t.Errorf("Envoy is considered dead after %d probes", requests.Load())
 	}
 	if Alive(t.Context(), fmt.Sprint("127.0.0.1:", porttest.Free(t, 1)[0])) {
-		t.Error("nobody is alive")
+		t.Error("a closed port counts as a live Envoy")
 	}
 }
 
@@ -120,7 +120,7 @@ func TestAdoptedEnvoyThatHungIsKept(t *testing.T) {
 	o.PauseMin, o.PauseMax = 10*time.Millisecond, 100*time.Millisecond
 	s := New(o)
 	end := run(t, s)
-	testenv.Eventually(t, "it is taken over", func() bool { return strings.Count(out.String(), "adopted the Envoy") == 1 })
+	testenv.Eventually(t, "Envoy is adopted", func() bool { return strings.Count(out.String(), "adopted the Envoy") == 1 })
 	if err := left.Process.Signal(syscall.SIGSTOP); err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func TestAdoptedEnvoyThatHungIsKept(t *testing.T) {
 	if err := left.Process.Signal(syscall.SIGCONT); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, "it is taken over again", func() bool {
+	testenv.Eventually(t, "Envoy is adopted again", func() bool {
 		return strings.Count(out.String(), "adopted the Envoy") == 2 && s.Status().State == Running && s.Status().PID == 0
 	})
 	if err := end(nil); err != nil {

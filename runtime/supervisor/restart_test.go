@@ -131,7 +131,7 @@ func TestRealEnvoyHotRestart(t *testing.T) {
 		t.Errorf("%d of %d requests failed, the last: %v", failed.Load(), requests.Load(), lastError.Load())
 	}
 	if got := out.String(); strings.Contains(got, "Cannot assign") || strings.Contains(got, "Address already in use") {
-		t.Error("a socket was opened anew")
+		t.Error("a socket was opened again")
 	}
 	t.Logf("%d requests over two hot restarts", requests.Load())
 
@@ -142,7 +142,7 @@ func TestRealEnvoyHotRestart(t *testing.T) {
 	if err := syscall.Kill(last, syscall.SIGKILL); err != nil {
 		t.Fatal(err)
 	}
-	testenv.Eventually(t, "another one starts from nothing", func() bool { st := s.Status(); return st.Restarts == 1 && st.Epoch == 0 && answered("2")() })
+	testenv.Eventually(t, "a new Envoy starts cold", func() bool { st := s.Status(); return st.Restarts == 1 && st.Epoch == 0 && answered("2")() })
 	if err := end(ErrHurry); err != nil {
 		t.Error(err)
 	}
@@ -170,7 +170,7 @@ func TestHotRestartThatFailsChangesNothing(t *testing.T) {
 	testenv.Eventually(t, "Envoy serves", func() bool { return s.Status().PID != 0 && serves() })
 	before := s.Status()
 	if err := s.HotRestart(t.Context(), func() ([]byte, error) { return []byte(`{"no":"bootstrap"}`), nil }); err == nil || !strings.Contains(err.Error(), "the current Envoy keeps serving") {
-		t.Errorf("the restart says %v", err)
+		t.Errorf("the restart returns %v", err)
 	}
 	if !serves() || s.Status().PID != before.PID {
 		t.Errorf("status %+v", s.Status())

@@ -22,7 +22,7 @@ var ErrHurry = errors.New("stop as soon as no request is in flight")
 type Options struct {
 	// Path is the Envoy binary.
 	Path string
-	// Bootstrap is the content of its bootstrap file, JSON; Dir is the directory that holds the file.
+	// Bootstrap is the JSON content of Envoy's bootstrap file. Dir is the directory for that file.
 	Bootstrap []byte
 	Dir       string
 	// AdminAddress is host:port of Envoy's admin interface, as in Bootstrap. ReadyAddress is that of the ready listener, whose own

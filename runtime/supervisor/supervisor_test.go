@@ -384,7 +384,7 @@ func TestRealEnvoyIsAdopted(t *testing.T) {
 	_, gone, o := startOrphan(t, &out)
 	s := New(o)
 	end := run(t, s)
-	testenv.Eventually(t, "it is taken over", func() bool { return s.Status().State == Running })
+	testenv.Eventually(t, "Envoy is adopted", func() bool { return s.Status().State == Running })
 	if pid := s.Status().PID; pid != 0 {
 		t.Errorf("another Envoy %d was started", pid)
 	}
@@ -412,7 +412,7 @@ func TestAdoptedEnvoyThatExitsIsReplaced(t *testing.T) {
 	testenv.Eventually(t, "the old Envoy is there", func() bool { return Alive(t.Context(), address) })
 	s := New(Options{Path: path, Bootstrap: []byte(bootstrap), Dir: t.TempDir(), AdminAddress: address, Concurrency: 1, Outlives: true, Grace: time.Second, Stdout: io.Discard})
 	run(t, s)
-	testenv.Eventually(t, "it is taken over", func() bool { return s.Status().State == Running })
+	testenv.Eventually(t, "Envoy is adopted", func() bool { return s.Status().State == Running })
 	if err := left.Process.Kill(); err != nil {
 		t.Fatal(err)
 	}
