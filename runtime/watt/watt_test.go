@@ -71,7 +71,7 @@ func load(t testing.TB) *snapshot.Snapshot {
 	return s
 }
 
-// What is written is read again as the same objects; of Secrets nothing but the keys is written.
+// A written snapshot is read back as the same objects. Secrets are written with their keys but without their values.
 func TestSnapshotRoundTrip(t *testing.T) {
 	s := load(t)
 	var b bytes.Buffer
@@ -132,7 +132,7 @@ func TestReadRejectsInvalidInput(t *testing.T) {
 		`{"Kubernetes":{"Mapping":{"a":"b"}}}`: "Kubernetes.Mapping",
 	} {
 		if _, _, err := watt.Read([]byte(text)); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s gives %v, which does not say %q", text, err, want)
+			t.Errorf("%s gives %v, which lacks %q", text, err, want)
 		}
 	}
 	_, findings, err := watt.Read([]byte(`{"Kubernetes":{"Mapping":[{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"x"},"spec":{"prefix":1}}],"service":null}}`))
