@@ -59,7 +59,7 @@ func TestDryRunMatchesCompile(t *testing.T) {
 	all := baseObjects(t, many)
 	trial := newTrial()
 	if _, err := trial.Review(t.Context(), all[2]); !errors.Is(err, webhook.ErrEarly) {
-		t.Errorf("before there is a snapshot there is the verdict %v", err)
+		t.Errorf("before the first snapshot, the result is %v", err)
 	}
 	trial.Observe(snapshot.Empty().Derive(all, nil, nil))
 	out, err := trial.Review(t.Context(), object(t, mapping, 1, "/(", true))
@@ -74,12 +74,12 @@ func TestDryRunMatchesCompile(t *testing.T) {
 	}
 	// One object's errors do not appear in the review of the next.
 	if out, err := trial.Review(t.Context(), all[3]); err != nil || slices.ContainsFunc(out.Own, isError) || out.Effects.Added+out.Effects.Changed+out.Effects.Removed != 0 {
-		t.Errorf("the object that was wrong in the trial is wrong for good: %+v, %v", out, err)
+		t.Errorf("the error of a dry run persists: %+v, %v", out, err)
 	}
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := trial.Review(late, all[3]); err == nil {
-		t.Error("a review that came too late has a verdict")
+		t.Error("a review that came too late has a result")
 	}
 }
 
@@ -114,13 +114,13 @@ func TestDryRunReportsChanges(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			said := strings.Join(out.Effects.Sentences, "\n")
-			if (len(c.want) == 0) != (said == "") {
-				t.Errorf("what is said is %q", said)
+			effects := strings.Join(out.Effects.Sentences, "\n")
+			if (len(c.want) == 0) != (effects == "") {
+				t.Errorf("the report is %q", effects)
 			}
 			for _, w := range c.want {
-				if !strings.Contains(said, w) {
-					t.Errorf("what is said is %q, not %q", said, w)
+				if !strings.Contains(effects, w) {
+					t.Errorf("the report is %q, not %q", effects, w)
 				}
 			}
 		})
@@ -131,7 +131,7 @@ func TestDryRunReportsChanges(t *testing.T) {
 		trial.Observe(snapshot.Empty().Derive(append(slices.Clone(base), first), nil, nil))
 		out, err := trial.Review(t.Context(), object(t, mapping, 9, "/9/", false))
 		if want := []string{"loses prefix /9/ on * to an earlier route: Mapping/default/first"}; err != nil || !slices.Equal(out.Effects.Sentences, want) {
-			t.Errorf("what is said is %q, %v", out.Effects.Sentences, err)
+			t.Errorf("the report is %q, %v", out.Effects.Sentences, err)
 		}
 	})
 }
@@ -158,10 +158,10 @@ func TestDryRunValidatesWithEnvoy(t *testing.T) {
 	if err != nil || !slices.ContainsFunc(out.Own, func(d snapshot.Diagnostic) bool {
 		return isError(d) && d.Code.ID == "CH-PROOF-010" && strings.Contains(d.Message, "Envoy's own words") && !d.Code.Class.DependsOnOthers()
 	}) {
-		t.Errorf("what Envoy refuses gives %+v, %v", out, err)
+		t.Errorf("an object that Envoy rejects gives %+v, %v", out, err)
 	}
 	if out, err := trial.Review(t.Context(), object(t, mapping, 8, "/8/", false)); err != nil || slices.ContainsFunc(out.Own, isError) {
-		t.Errorf("what Envoy takes gives %+v, %v", out, err)
+		t.Errorf("an object that Envoy accepts gives %+v, %v", out, err)
 	}
 }
 
@@ -195,7 +195,7 @@ func TestReviewsDoNotWaitForever(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
 	if out, err := trial.Review(ctx, all[3]); err == nil {
-		t.Errorf("a review beside one that hangs gives %+v", out)
+		t.Errorf("a review during a blocked review gives %+v", out)
 	}
 	close(s.end)
 	if err := <-first; err != nil {

@@ -98,7 +98,7 @@ func TestNewCAWaitsForTheConfigurations(t *testing.T) {
 	}
 	until("the new authority is not offered", func() bool { return !bytes.Equal(authority.Bundle(), bundle) && refused.Load() > 2 })
 	if !bytes.Equal(shown(), first) {
-		t.Fatal("the certificate of an authority is shown that no configuration names")
+		t.Fatal("the server presents a certificate whose CA is in no webhook configuration")
 	}
 	closed.Store(false)
 	until("the new authority's certificate is not shown", func() bool { return !bytes.Equal(shown(), first) })

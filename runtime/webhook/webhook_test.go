@@ -31,12 +31,12 @@ func TestReplicasShareAndRenewTheCA(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const life = 8 * time.Hour
+	const lifetime = 8 * time.Hour
 	var passed atomic.Int64 // elapsed time on the fake clock
 	now := func() time.Time { return time.Now().Add(time.Duration(passed.Load())) }
 	name := "ca-" + strings.ToLower(rand.Text()) // an earlier run leaves a CA that is not valid yet
 	newOne := func() *webhook.Authority {
-		return &webhook.Authority{Client: client, Namespace: "default", Name: name, Hosts: []string{"a.example.com", "127.0.0.1"}, Life: life, Now: now,
+		return &webhook.Authority{Client: client, Namespace: "default", Name: name, Hosts: []string{"a.example.com", "127.0.0.1"}, Life: lifetime, Now: now,
 			Log: slog.New(slog.NewTextHandler(t.Output(), nil))}
 	}
 	one, two := newOne(), newOne()
@@ -51,12 +51,12 @@ func TestReplicasShareAndRenewTheCA(t *testing.T) {
 		}
 	}
 	if string(one.Bundle()) != string(two.Bundle()) {
-		t.Fatal("two replicas have two authorities")
+		t.Fatal("two replicas have two CAs")
 	}
 	first := string(one.Bundle())
 	// The clock stands still during a verification, or a delayed one would see its certificate expire. Refresh still runs concurrently.
 	var verifying sync.Mutex
-	verify := func(server, believer *webhook.Authority) error {
+	verify := func(server, verifier *webhook.Authority) error {
 		verifying.Lock()
 		defer verifying.Unlock()
 		cert, err := server.Certificate(&tls.ClientHelloInfo{})
@@ -64,7 +64,7 @@ func TestReplicasShareAndRenewTheCA(t *testing.T) {
 			return err
 		}
 		roots := x509.NewCertPool()
-		roots.AppendCertsFromPEM(believer.Bundle())
+		roots.AppendCertsFromPEM(verifier.Bundle())
 		for _, host := range []string{"a.example.com", "127.0.0.1"} {
 			if _, err := cert.Leaf.Verify(x509.VerifyOptions{Roots: roots, DNSName: host, CurrentTime: now()}); err != nil {
 				return err
@@ -93,7 +93,7 @@ func TestReplicasShareAndRenewTheCA(t *testing.T) {
 	const steps = 80 // per CA lifetime; a certificate is served for at least an eighth of that
 	for step := range 2 * steps {
 		verifying.Lock()
-		passed.Add(int64(life / steps))
+		passed.Add(int64(lifetime / steps))
 		verifying.Unlock()
 		if err := one.Refresh(t.Context()); err != nil {
 			t.Error(err)
@@ -107,7 +107,7 @@ func TestReplicasShareAndRenewTheCA(t *testing.T) {
 	cancel()
 	<-done
 	if string(one.Bundle()) == first {
-		t.Error("the authority was not renewed")
+		t.Error("the CA was not renewed")
 	}
 }
 
@@ -177,7 +177,7 @@ func TestServerKeepsItsLimits(t *testing.T) {
 		}
 		given, err := time.ParseDuration(strings.TrimPrefix(string(text), x.want))
 		if err != nil || given > x.most || given < x.most-15*time.Second { // allows for a slow machine
-			t.Errorf("%s gives the judge %s, %v; not %s", x.path, given, err, x.most)
+			t.Errorf("%s gives the review a timeout of %s, %v; not %s", x.path, given, err, x.most)
 		}
 	}
 }
