@@ -25,8 +25,8 @@ func names(s *Snapshot) (out []string) {
 	return out
 }
 
-// TestManySnapshotsDeriveFromOneBase: whoever asks what there would be derives from the snapshot that the pipeline derives from, too. The
-// race detector looks on.
+// TestManySnapshotsDeriveFromOneBase derives from one snapshot concurrently, as dry runs and the pipeline do. It relies on the
+// race detector.
 func TestManySnapshotsDeriveFromOneBase(t *testing.T) {
 	var all []*Object
 	for i := range 200 {
@@ -101,7 +101,7 @@ func TestEndpointSlicesOfAService(t *testing.T) {
 	}
 }
 
-// TestChanges: the recorded difference over any number of steps, there and back, equals the full comparison.
+// TestChanges checks that the recorded difference equals a full comparison, over any number of steps and in both directions.
 func TestChanges(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 1))
 	for range 300 {
