@@ -40,7 +40,7 @@ func (r *reader) setRawAndHash() {
 	*buffer = b[:0]
 }
 
-// appendHead writes everything up to the members of the body.
+// appendHead appends the part of the canonical JSON that precedes the body: apiVersion, kind and metadata.
 func (r *reader) appendHead(b []byte) []byte {
 	o := r.object
 	b = append(b, `{"apiVersion":`...)

@@ -292,7 +292,7 @@ func TestConversionIgnoresForgedAnnotation(t *testing.T) {
 func TestConversionStaysWithinTheLimitOfAnnotations(t *testing.T) {
 	object := jsontext.Value(`{"apiVersion":"getambassador.io/v3alpha1","kind":"Mapping","metadata":{"name":"a"},"spec":{"hostname":"a","host":"` + strings.Repeat("x", 300<<10) + `"}}`)
 	if got := convert(t, object, "v2"); strings.Contains(string(got), api.KeptV3alpha1) {
-		t.Error("the annotation is larger than the API server takes")
+		t.Error("the annotation is larger than the API server accepts")
 	}
 }
 

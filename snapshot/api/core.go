@@ -216,7 +216,7 @@ func decodeEndpoints(r *reader) any {
 	return all[0]
 }
 
-// secretKeys are the entries of Secrets that some stage reads; values under other names are not kept.
+// secretKeys are the keys of Secrets that some stage reads. The values of other keys are discarded.
 var secretKeys = map[string]bool{
 	"tls.crt": true, "tls.key": true, "ca.crt": true, "user.key": true, "crl.pem": true,
 	"cert-chain.pem": true, "key.pem": true, "root-cert.pem": true, "cert_required": true,

@@ -144,7 +144,7 @@ func TestGatewayAPIVersionsMatchCRDs(t *testing.T) {
 			continue
 		}
 		if o != nil || len(found) != 1 || found[0].Path != "apiVersion" || found[0].Message+" ("+found[0].Help+")" != c.want {
-			t.Errorf("%s %s: object %v, findings %v", c.kind, c.version, o != nil, found)
+			t.Errorf("%s %s: object %v, diagnostics %v", c.kind, c.version, o != nil, found)
 		}
 	}
 }

@@ -228,7 +228,7 @@ func TestDecodeBounds(t *testing.T) {
 	} {
 		o, found := api.Decode([]byte(test.doc), snapshot.Source{}, parent)
 		if len(found) != 101 || found[100].Code.ID != "CH-API-010" || found[100].Severity != test.last || (o == nil) != (test.last == snapshot.Error) {
-			t.Errorf("%s: %d findings, the last %v", name, len(found), found[len(found)-1])
+			t.Errorf("%s: %d diagnostics, the last %v", name, len(found), found[len(found)-1])
 		}
 	}
 }

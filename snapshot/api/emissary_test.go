@@ -116,7 +116,7 @@ func TestDecodeMutations(t *testing.T) {
 		o, found := api.Decode(doc, snapshot.Source{}, nil)
 		failed := slices.ContainsFunc(found, func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error })
 		if failed == (o != nil) {
-			t.Fatalf("%s: object %v, findings %v", doc, o, found)
+			t.Fatalf("%s: object %v, diagnostics %v", doc, o, found)
 		}
 		indented := jsontext.Value(doc).Clone()
 		if err := indented.Indent(); err != nil {
@@ -124,7 +124,7 @@ func TestDecodeMutations(t *testing.T) {
 		}
 		again, same := api.Decode(indented, snapshot.Source{}, nil)
 		if diff := cmp.Diff(found, same); diff != "" && doc[0] == '{' {
-			t.Fatalf("%s: findings differ: %s", doc, diff)
+			t.Fatalf("%s: diagnostics differ: %s", doc, diff)
 		}
 		if o == nil || o.Raw == nil {
 			continue

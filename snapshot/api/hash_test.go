@@ -88,7 +88,7 @@ func FuzzDecode(f *testing.F) {
 				failed = failed || d.Severity == snapshot.Error
 			}
 			if failed == (o != nil) {
-				t.Fatalf("object %v, findings %v", o, found)
+				t.Fatalf("object %v, diagnostics %v", o, found)
 			}
 			if o == nil || o.Raw == nil {
 				continue
