@@ -28,7 +28,7 @@ func checkCanonical(t *testing.T, text string) {
 	got, ok := AppendCanonical([]byte("before"), jsontext.Value(text))
 	if ok != (err == nil) {
 		if ok || strings.Count(text, "[")+strings.Count(text, "{") <= maxDepth {
-			t.Fatalf("%q: ok is %v, the library says %v", text, ok, err)
+			t.Fatalf("%q: ok is %v, the library reports %v", text, ok, err)
 		}
 		return
 	}
@@ -62,7 +62,7 @@ func TestAppendCanonical(t *testing.T) {
 		t.Errorf("got %s, %v, want %s", got, ok, want)
 	}
 	if _, ok := AppendCanonical(nil, jsontext.Value(strings.Repeat("[", 1001)+strings.Repeat("]", 1001))); ok {
-		t.Error("1,001 levels are taken")
+		t.Error("1,001 levels are accepted")
 	}
 }
 

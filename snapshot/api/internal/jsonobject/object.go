@@ -61,7 +61,7 @@ func ParseList(v jsontext.Value) ([]jsontext.Value, bool) {
 	return items, true
 }
 
-// Members yields names and values of an object, which must be well formed; nothing for anything else.
+// Members yields the names and values of an object, which must be well formed. It yields nothing for other JSON values.
 func Members(v jsontext.Value) iter.Seq2[[]byte, jsontext.Value] {
 	return func(yield func([]byte, jsontext.Value) bool) {
 		if v.Kind() == '{' {

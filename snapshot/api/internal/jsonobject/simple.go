@@ -100,7 +100,7 @@ func (f *simpleFormatter) object(depth int) bool {
 	return f.sort(members, start)
 }
 
-// sort reorders the members that out has from start on. It reports false for a duplicate name.
+// sort sorts the members in out[start:]. It reports false for a duplicate name.
 func (f *simpleFormatter) sort(members []member, start int) bool {
 	compare := func(a, b member) int { return bytes.Compare(f.out[a.name:a.nameEnd], f.out[b.name:b.nameEnd]) }
 	ascending := func() bool {
