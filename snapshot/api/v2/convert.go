@@ -117,8 +117,7 @@ func (c converter) within(name string, edit func(converter)) {
 	}
 }
 
-// AmbassadorID turns an ambassador_id that is a string into a list, adds the items of the alias ambassadorId, and takes
-// Marker away.
+// AmbassadorID converts a string in ambassador_id to a list, adds the items of the alias ambassadorId, and removes Marker.
 func AmbassadorID(o *jsonobject.Object) {
 	ids := asList(o.Get("ambassador_id"))
 	if alias := o.Get("ambassadorId"); alias != nil {
@@ -145,7 +144,7 @@ func AmbassadorID(o *jsonobject.Object) {
 	o.Set("ambassador_id", jsonobject.EncodeList(items))
 }
 
-// asList returns a string as a list of one, and anything else as it is.
+// asList wraps a string in a list. It returns other values unchanged.
 func asList(v jsontext.Value) jsontext.Value {
 	if v.Kind() == '"' {
 		return jsonobject.EncodeList([]jsontext.Value{v})
@@ -153,7 +152,7 @@ func asList(v jsontext.Value) jsontext.Value {
 	return v
 }
 
-// lists turns members that are strings into lists of one.
+// lists applies asList to the named members.
 func (c converter) lists(names ...string) {
 	for _, name := range names {
 		if v := c.Get(name); v != nil {

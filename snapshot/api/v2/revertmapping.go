@@ -158,7 +158,7 @@ func (c converter) revertLabels() {
 	}
 }
 
-// revertLabel converts one label. One of a shape that v3alpha1 does not describe stays as it is.
+// revertLabel converts one label to v2. A label whose shape is not valid in v3alpha1 is returned unchanged.
 func revertLabel(v jsontext.Value) jsontext.Value {
 	label, ok := jsonobject.Parse(v)
 	if !ok || len(label) != 1 {
