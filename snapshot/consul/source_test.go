@@ -62,7 +62,7 @@ func byName(s *snapshot.Snapshot, o *snapshot.Object) (*snapshot.Object, string)
 	return s.Get(v3alpha1.KindConsulResolver, o.Namespace, spec.Resolver), spec.Service
 }
 
-// patient waits for whatever an agent says, however slow the machine is.
+// patient has timeouts that are long enough for an agent's response on any machine.
 var patient = consul.Options{First: 2 * time.Minute, Later: 2 * time.Minute}
 
 // start runs a source over manifests until the test ends.
@@ -98,7 +98,7 @@ func start(t testing.TB, o consul.Options, manifests string) *fixture {
 	return b
 }
 
-// write puts a whole file in place of another: nobody reads half of it.
+// write replaces a file atomically, so that the source never reads a part of it.
 func (b *fixture) write(name, text string) {
 	b.t.Helper()
 	if err := os.WriteFile(b.dir+".new", []byte(text), 0o600); err != nil {
@@ -143,7 +143,7 @@ func (b *fixture) until(resolver, service, want string) {
 		func() bool { return b.addresses(resolver, service) == want })
 }
 
-// found returns the findings of the newest snapshot, as "severity code object: message".
+// found returns the diagnostics of the newest snapshot, as "severity code object: message".
 func (b *fixture) found() []string {
 	var out []string
 	if all := b.snapshots(); len(all) > 0 {
@@ -193,7 +193,7 @@ func TestInstancesOfRealConsulArrive(t *testing.T) {
 	b.until("dc", "quote", "127.0.0.3:8003 ::1:8003")
 	a.Deregister("q3")
 	a.Deregister("q4")
-	b.until("dc", "quote", "") // the agent says so, so it is believed
+	b.until("dc", "quote", "") // an empty result from the agent is trusted
 
 	// Each change is a change of endpoints alone.
 	all := b.snapshots()
@@ -205,7 +205,7 @@ func TestInstancesOfRealConsulArrive(t *testing.T) {
 		}
 	}
 
-	// A service that is new in a running source is there with the snapshot that asks for it.
+	// The first snapshot that refers to a new service already has its endpoints.
 	a.Register("late", "l1", "127.0.0.9", "10.0.0.9", 9000, true)
 	b.write("b.yaml", mapping("l", "dc", "late"))
 	b.until("dc", "late", "127.0.0.9:9000")
@@ -226,7 +226,7 @@ func TestAgentOutageKeepsLastResponse(t *testing.T) {
 	a.Kill()
 	b.finds(`warning CH-CONSUL-002 ConsulResolver/default/dc: cannot query service "quote"`)
 	b.finds("connection refused; its last known endpoints stay active")
-	// Findings and other objects come and go meanwhile; the endpoints stay.
+	// The endpoints stay while diagnostics and other objects change.
 	b.write("b.yaml", "{apiVersion: v1, kind: Service, metadata: {name: other}, spec: {ports: [{port: 80}]}}")
 	consultest.Eventually(t, "the Service is there", func() bool {
 		all := b.snapshots()
@@ -235,14 +235,14 @@ func TestAgentOutageKeepsLastResponse(t *testing.T) {
 	n := len(b.snapshots())
 	testenv.AwaitMore(t, 3, "queries", b.queries.Load)
 	if more := len(b.snapshots()) - n; more > 0 {
-		t.Errorf("%d snapshots say nothing new while the agent is away", more)
+		t.Errorf("%d snapshots have no change while the agent is down", more)
 	}
 	for i, s := range b.snapshots() {
 		if got := addresses(s, "dc", "quote"); got != "127.0.0.1:8001" {
 			t.Errorf("snapshot %d has %q", i, got)
 		}
 	}
-	// Its successor knows nothing, counts from the beginning, and is believed.
+	// The new agent has no data and restarts its index. Its results are trusted.
 	a.Restart()
 	b.findsNothing()
 	b.until("dc", "quote", "")
@@ -260,7 +260,7 @@ func TestResolversDoNotMix(t *testing.T) {
 		mapping("a", "one", "quote")+mapping("b", "two", "quote"))
 	b.until("one", "quote", "127.0.0.1:8001")
 	b.until("two", "quote", "127.0.0.2:8002")
-	// An edit of a resolver leaves what was known in force until the other agent has answered.
+	// After an edit of a resolver, the known endpoints stay active until the new agent has responded.
 	b.write("a.yaml", two.Resolver("default", "one")+mapping("a", "one", "quote"))
 	b.until("one", "quote", "127.0.0.2:8002")
 	for i, s := range b.snapshots() {
@@ -290,7 +290,7 @@ func TestErrorsAreReportedOnTheResolver(t *testing.T) {
 	}
 }
 
-// An agent that accepts and says nothing must not keep everything else from starting.
+// An agent that accepts connections but never responds must not block the start.
 func TestUnresponsiveAgentDoesNotBlock(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
