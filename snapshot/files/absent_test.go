@@ -81,13 +81,13 @@ func TestDirectoryReplacedByEmptyDirectory(t *testing.T) {
 	if err := os.Rename(dir, filepath.Join(root, "aside")); err != nil {
 		t.Fatal(err)
 	}
-	w.until("the folder is moved away", func(s *snapshot.Snapshot) bool { return names(s) == "a b" && codesByFile(s, root) == "CH-FILE-020 m" })
+	w.until("the directory is moved away", func(s *snapshot.Snapshot) bool { return names(s) == "a b" && codesByFile(s, root) == "CH-FILE-020 m" })
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		t.Fatal(err)
 	}
 	emptied("an empty one is in its place")
 	write(t, filepath.Join(dir, "none.yaml"), "")
-	w.until("a file says that there is nothing", func(s *snapshot.Snapshot) bool { return names(s) == "" && codesByFile(s, root) == "" })
+	w.until("a file declares no objects", func(s *snapshot.Snapshot) bool { return names(s) == "" && codesByFile(s, root) == "" })
 	write(t, filepath.Join(dir, "a.yaml"), mapping("a", "/a"))
 	w.mappings("a")
 	for _, name := range []string{"none.yaml", "a.yaml"} {
@@ -108,7 +108,7 @@ func TestAFileThatBecomesAPipe(t *testing.T) {
 	if err := os.Rename(filepath.Join(dir, "pipe"), filepath.Join(dir, "a.yaml")); err != nil {
 		t.Fatal(err)
 	}
-	w.until("the pipe is told of", func(s *snapshot.Snapshot) bool {
+	w.until("the pipe is reported", func(s *snapshot.Snapshot) bool {
 		return names(s) == "a b" && strings.Contains(codesByFile(s, dir), "CH-FILE-020 a.yaml")
 	})
 	write(t, filepath.Join(dir, "b.yaml"), mapping("b", "/b")+"---\n"+mapping("c", "/c"))

@@ -35,7 +35,7 @@ func TestBroken(t *testing.T) {
 			}
 			found := s.Findings()
 			if len(found) != 1 {
-				t.Fatalf("%d findings, want 1:\n%s", len(found), lines(s, filepath.Dir(name)))
+				t.Fatalf("%d diagnostics, want 1:\n%s", len(found), lines(s, filepath.Dir(name)))
 			}
 			d, code := found[0], strings.TrimSpace(string(text))
 			got := d.Code.ID
@@ -49,7 +49,7 @@ func TestBroken(t *testing.T) {
 				t.Errorf("no position or message: %s", d)
 			}
 			if get(s, "good") == nil {
-				t.Errorf("the sound object is missing: %s", d)
+				t.Errorf("the valid object is missing: %s", d)
 			}
 		})
 	}
@@ -85,10 +85,10 @@ func TestBig(t *testing.T) {
 				first = &d
 			}
 			if first == nil {
-				t.Fatalf("no finding, want %s", c.want)
+				t.Fatalf("no diagnostic, want %s", c.want)
 			}
 			if c.objects && get(s, "good") == nil {
-				t.Error("the sound object is missing")
+				t.Error("the valid object is missing")
 			}
 		})
 	}

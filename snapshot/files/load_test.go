@@ -77,7 +77,7 @@ more.yaml:12: error CH-FILE-022 Maping/m kind: the kind Maping of getambassador.
 more.yaml:16: warning CH-FILE-022 Mapping/m apiVersion: the kind Mapping of core (v1) is unknown; the object has no effect (the kind Mapping belongs to the group getambassador.io)
 `
 	if got := lines(s, dir); got != want {
-		t.Errorf("findings:\n%s\nwant:\n%s", got, want)
+		t.Errorf("diagnostics:\n%s\nwant:\n%s", got, want)
 	}
 }
 
@@ -90,7 +90,7 @@ func TestLoadStdin(t *testing.T) {
 		t.Errorf("Mappings: %s", got)
 	}
 	if got := lines(s, ""); !strings.HasPrefix(got, "<stdin>:10: error CH-FILE-001: mapping values are not allowed") {
-		t.Errorf("findings: %s", got)
+		t.Errorf("diagnostics: %s", got)
 	}
 }
 
@@ -129,7 +129,7 @@ func TestLoadLinks(t *testing.T) {
 		t.Errorf("Mappings: %s", got)
 	}
 	if got := lines(s, dir); !strings.HasPrefix(got, "dangling.yaml: error CH-FILE-020: the file cannot be read: no such file or directory") || strings.Count(got, "\n") != 1 {
-		t.Errorf("findings: %s", got)
+		t.Errorf("diagnostics: %s", got)
 	}
 }
 

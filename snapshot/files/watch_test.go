@@ -86,7 +86,7 @@ func (w *watch) until(what string, fits func(*snapshot.Snapshot) bool) *snapshot
 	if s == nil {
 		w.t.Fatalf("no snapshot: %s", what)
 	}
-	w.t.Fatalf("timed out: %s; there are Mappings %q and findings:\n%s", what, names(s), lines(s, ""))
+	w.t.Fatalf("timed out: %s; there are Mappings %q and diagnostics:\n%s", what, names(s), lines(s, ""))
 	return nil
 }
 
@@ -111,7 +111,7 @@ func TestWatchEdits(t *testing.T) {
 	s := w.until("an edit", func(s *snapshot.Snapshot) bool { return get(s, "two") != get(before, "two") })
 	for _, name := range []string{"one", "three"} {
 		if get(s, name) != get(before, name) {
-			t.Errorf("%s is another object though it says the same", name)
+			t.Errorf("%s has a new pointer although it is unchanged", name)
 		}
 	}
 	if c := s.Changes(before); len(c) != 1 {
@@ -164,14 +164,14 @@ func TestWatchOneFile(t *testing.T) {
 	if err := os.Remove(filepath.Join(dir, "a.yaml")); err != nil {
 		t.Fatal(err)
 	}
-	s := w.until("a finding", func(s *snapshot.Snapshot) bool { return strings.Contains(lines(s, dir), "a.yaml: error CH-FILE-020") })
+	s := w.until("a diagnostic", func(s *snapshot.Snapshot) bool { return strings.Contains(lines(s, dir), "a.yaml: error CH-FILE-020") })
 	if names(s) != "four" {
 		t.Errorf("a root that vanished took its objects along: %q", names(s))
 	}
 	w.write(filepath.Join(dir, "a.yaml"), mapping("five", "/5"))
 	s = w.mappings("five")
 	if got := lines(s, dir); got != "" {
-		t.Errorf("findings remain: %s", got)
+		t.Errorf("diagnostics remain: %s", got)
 	}
 }
 
@@ -182,14 +182,14 @@ func TestWatchDeletedDirectory(t *testing.T) {
 	if err := os.Rename(in, filepath.Join(dir, "out")); err != nil {
 		t.Fatal(err)
 	}
-	s := w.until("a finding", func(s *snapshot.Snapshot) bool { return strings.Contains(lines(s, dir), "in: error CH-FILE-020") })
+	s := w.until("a diagnostic", func(s *snapshot.Snapshot) bool { return strings.Contains(lines(s, dir), "in: error CH-FILE-020") })
 	if names(s) != "one two" || len(s.Findings()) != 1 {
-		t.Errorf("Mappings %q, findings:\n%s", names(s), lines(s, dir))
+		t.Errorf("Mappings %q, diagnostics:\n%s", names(s), lines(s, dir))
 	}
 	w.write(filepath.Join(in, "a.yaml"), mapping("one", "/1"))
 	s = w.mappings("one")
 	if len(s.Findings()) != 0 {
-		t.Errorf("findings remain: %s", lines(s, dir))
+		t.Errorf("diagnostics remain: %s", lines(s, dir))
 	}
 }
 
@@ -224,7 +224,7 @@ func TestWatchConfigMap(t *testing.T) {
 	defer w.mu.Unlock()
 	for _, s := range w.all {
 		if len(s.Findings()) > 0 || get(s, "one") != get(w.all[0], "one") {
-			t.Errorf("a swap shows: Mappings %q, findings %s", names(s), lines(s, dir))
+			t.Errorf("a swap shows: Mappings %q, diagnostics %s", names(s), lines(s, dir))
 		}
 	}
 }
@@ -237,12 +237,12 @@ func TestWatchKeepsLastGood(t *testing.T) {
 
 	// The second document breaks, the third is edited in the same moment.
 	w.write(name, mapping("one", "/1")+"---\n"+strings.Replace(mapping("two", "/2"), "spec:", "spec: :", 1)+"---\n"+mapping("three", "/33"))
-	s := w.until("a finding", func(s *snapshot.Snapshot) bool { return len(s.Findings()) > 0 })
+	s := w.until("a diagnostic", func(s *snapshot.Snapshot) bool { return len(s.Findings()) > 0 })
 	if names(s) != "one three two" || get(s, "two") != get(before, "two") || get(s, "three") == get(before, "three") {
-		t.Errorf("Mappings %q, findings:\n%s", names(s), lines(s, dir))
+		t.Errorf("Mappings %q, diagnostics:\n%s", names(s), lines(s, dir))
 	}
 	if got := lines(s, dir); !strings.Contains(got, "a.yaml:14: error CH-FILE-001") || !strings.Contains(got, "info CH-FILE-024 Mapping/default/two") {
-		t.Errorf("findings:\n%s", got)
+		t.Errorf("diagnostics:\n%s", got)
 	}
 
 	// It stays while other things change, and goes when the file is clean again.
@@ -253,7 +253,7 @@ func TestWatchKeepsLastGood(t *testing.T) {
 	}
 	w.write(name, mapping("three", "/3"))
 	if s = w.mappings("three"); len(s.Findings()) > 0 {
-		t.Errorf("findings remain: %s", lines(s, dir))
+		t.Errorf("diagnostics remain: %s", lines(s, dir))
 	}
 
 	// An object that fails its schema keeps its last known good version. Others in the file can still be deleted.
@@ -262,7 +262,7 @@ func TestWatchKeepsLastGood(t *testing.T) {
 	w.write(name, strings.Replace(mapping("three", "/3"), "prefix: /3", "prefix: [1]", 1))
 	s = w.mappings("three")
 	if got := lines(s, dir); !strings.Contains(got, "a.yaml:7: error CH-API-") || get(s, "three").Hash != get(before, "three").Hash {
-		t.Errorf("findings:\n%s", got)
+		t.Errorf("diagnostics:\n%s", got)
 	}
 }
 
@@ -281,7 +281,7 @@ func TestWatchHalfWritten(t *testing.T) {
 			write(t, name, text[:size])
 			now = now.Add(25 * time.Millisecond)
 			if s, _ = source.read(batch{files: []string{name}}, false, now, pending); get(s, "one") == nil {
-				t.Fatalf("a half-written file took an object away: %q, findings:\n%s", names(s), lines(s, dir))
+				t.Fatalf("a half-written file took an object away: %q, diagnostics:\n%s", names(s), lines(s, dir))
 			}
 		}
 		if want := fmt.Sprint("one two-", i); names(s) != want {
