@@ -52,7 +52,7 @@ func (b *fixture) write(name string, text []byte) {
 	}
 }
 
-// place writes a file aside and puts it in the place of the old one.
+// place replaces a file atomically.
 func (b *fixture) place(name string, text []byte) {
 	b.t.Helper()
 	b.write(name+".new", text)
@@ -81,7 +81,7 @@ func (b *fixture) until(what string, ok func(*snapshot.Snapshot) bool) {
 			return
 		}
 		if time.Now().After(deadline) {
-			b.t.Fatalf("never came about: %s", what)
+			b.t.Fatalf("timed out: %s", what)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func (b *fixture) holds(cert []byte) {
 	})
 }
 
-func finding(part string) func(*snapshot.Snapshot) bool {
+func hasDiagnostic(part string) func(*snapshot.Snapshot) bool {
 	return func(s *snapshot.Snapshot) bool {
 		return len(s.Findings()) == 1 && strings.Contains(s.Findings()[0].Severity.String()+" "+s.Findings()[0].Code.ID+" "+s.Findings()[0].Message, part)
 	}
@@ -102,8 +102,8 @@ func finding(part string) func(*snapshot.Snapshot) bool {
 
 // However the files are written, no snapshot has a certificate without its own key.
 func TestMismatchedKeyPairIsNotServed(t *testing.T) {
-	b := start(t, t.TempDir(), 10*time.Minute) // whatever the machine does meanwhile
-	b.until("it says that there is none", finding("warning CH-ISTIO-001 cert-chain.pem: no such file"))
+	b := start(t, t.TempDir(), 10*time.Minute) // long enough for any machine
+	b.until("the missing certificate is reported", hasDiagnostic("warning CH-ISTIO-001 cert-chain.pem: no such file"))
 	var last []byte
 	for i := range 12 {
 		cert, key := testenv.Certificate{Serial: int64(i + 1)}.Issue()
@@ -122,7 +122,7 @@ func TestMismatchedKeyPairIsNotServed(t *testing.T) {
 				b.write(f.name, f.text[:len(f.text)/2])
 				time.Sleep(80 * time.Millisecond)
 				b.write(f.name, f.text)
-			case 2: // by another file in its place
+			case 2: // by an atomic replacement
 				b.place(f.name, f.text)
 			}
 			time.Sleep(80 * time.Millisecond)
@@ -151,7 +151,7 @@ func TestMismatchedKeyPairIsNotServed(t *testing.T) {
 	}
 }
 
-// Kubernetes writes volumes through a link that leads to another folder each time.
+// Kubernetes updates a volume by pointing a symbolic link to a new directory.
 func TestVolumesAreFollowed(t *testing.T) {
 	dir := t.TempDir()
 	place := func(name string, serial int64) []byte {
@@ -187,7 +187,7 @@ func TestVolumesAreFollowed(t *testing.T) {
 func TestInvalidOrMissingFiles(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "later")
 	b := start(t, dir, 300*time.Millisecond)
-	b.until("the folder is missed", finding("warning CH-ISTIO-002 directory "+dir))
+	b.until("the missing directory is reported", hasDiagnostic("warning CH-ISTIO-002 directory "+dir))
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -196,19 +196,19 @@ func TestInvalidOrMissingFiles(t *testing.T) {
 	b.place("cert-chain.pem", cert)
 	b.place("key.pem", key)
 	b.holds(cert)
-	b.until("nothing is wrong", func(s *snapshot.Snapshot) bool { return len(s.Findings()) == 0 })
+	b.until("no diagnostic remains", func(s *snapshot.Snapshot) bool { return len(s.Findings()) == 0 })
 	b.place("key.pem", other)
-	b.until("the wrong key is found", finding("error CH-ISTIO-001 cert-chain.pem and key.pem are not a valid key pair"))
+	b.until("the wrong key is found", hasDiagnostic("error CH-ISTIO-001 cert-chain.pem and key.pem are not a valid key pair"))
 	b.holds(cert)
 	if text := b.snapshots()[len(b.snapshots())-1].Findings()[0].Message; !strings.HasSuffix(text, "the last valid pair stays active") || strings.Contains(text, "BEGIN") {
 		t.Error(text)
 	}
 	b.place("key.pem", key)
-	b.until("nothing is wrong", func(s *snapshot.Snapshot) bool { return len(s.Findings()) == 0 && secret(s) != nil })
+	b.until("no diagnostic remains", func(s *snapshot.Snapshot) bool { return len(s.Findings()) == 0 && secret(s) != nil })
 	if err := os.Remove(filepath.Join(dir, "key.pem")); err != nil {
 		t.Fatal(err)
 	}
 	b.until("the Secret is gone", func(s *snapshot.Snapshot) bool {
-		return secret(s) == nil && finding("warning CH-ISTIO-001 key.pem: no such file")(s)
+		return secret(s) == nil && hasDiagnostic("warning CH-ISTIO-001 key.pem: no such file")(s)
 	})
 }
