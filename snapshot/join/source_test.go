@@ -12,20 +12,20 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 )
 
-// hand is a source that delivers what it is handed.
-type hand struct {
+// manualSource is a source whose snapshots the test supplies.
+type manualSource struct {
 	next chan *snapshot.Snapshot
 	done chan struct{}
 	last *snapshot.Snapshot
 	err  error
 }
 
-func newHand() *hand {
-	return &hand{next: make(chan *snapshot.Snapshot), done: make(chan struct{}), last: snapshot.Empty()}
+func newManualSource() *manualSource {
+	return &manualSource{next: make(chan *snapshot.Snapshot), done: make(chan struct{}), last: snapshot.Empty()}
 }
 
 // Run implements join.Source.
-func (h *hand) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
+func (h *manualSource) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -41,28 +41,28 @@ func (h *hand) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error 
 }
 
 // Resolve implements join.Source.
-func (h *hand) Resolve([]snapshot.Diagnostic) {}
+func (h *manualSource) Resolve([]snapshot.Diagnostic) {}
 
-func (h *hand) say(put []*snapshot.Object, remove []snapshot.Ref) {
+func (h *manualSource) publish(put []*snapshot.Object, remove []snapshot.Ref) {
 	h.last = h.last.Derive(put, remove, nil)
 	h.next <- h.last
 	<-h.done
 }
 
-// Whatever the parts say in whatever order, the join is their union in which the first counts, and its recorded changes
-// are the difference.
+// For any order of deliveries, the join is the union of its sources, and the first source takes precedence. Its recorded changes
+// equal the difference between snapshots.
 func TestJoinIsTheUnion(t *testing.T) {
-	a, b := newHand(), newHand()
+	a, b := newManualSource(), newManualSource()
 	j := join.New(join.Part{Source: a, Name: "a"}, join.Part{Source: b, Name: "b"})
 	ctx, cancel := context.WithCancel(t.Context())
 	var got []*snapshot.Snapshot
 	ended := make(chan error)
 	go func() { ended <- j.Run(ctx, func(s *snapshot.Snapshot) { got = append(got, s) }) }()
-	b.say(nil, nil)
+	b.publish(nil, nil)
 	if len(got) > 0 {
-		t.Fatal("delivered before every part had said something")
+		t.Fatal("delivered before every source had delivered")
 	}
-	a.say([]*snapshot.Object{objecttest.Mapping(t, "default/x", "/", "first")}, nil)
+	a.publish([]*snapshot.Object{objecttest.Mapping(t, "default/x", "/", "first")}, nil)
 	r := rand.New(rand.NewPCG(1, 2))
 	for range 500 {
 		part, name := a, fmt.Sprint("m", r.IntN(6))
@@ -70,13 +70,13 @@ func TestJoinIsTheUnion(t *testing.T) {
 			part = b
 		}
 		if r.IntN(3) == 0 {
-			part.say(nil, []snapshot.Ref{objecttest.Mapping(t, "default/"+name, "/", "x").Ref})
+			part.publish(nil, []snapshot.Ref{objecttest.Mapping(t, "default/"+name, "/", "x").Ref})
 		} else {
-			part.say([]*snapshot.Object{objecttest.Mapping(t, "default/"+name, "/", fmt.Sprint("s", r.IntN(4)))}, nil)
+			part.publish([]*snapshot.Object{objecttest.Mapping(t, "default/"+name, "/", fmt.Sprint("s", r.IntN(4)))}, nil)
 		}
 		s := got[len(got)-1]
 		want, twice := map[snapshot.Ref]*snapshot.Object{}, 0
-		for _, from := range []*hand{a, b} {
+		for _, from := range []*manualSource{a, b} {
 			for _, k := range from.last.Kinds() {
 				for o := range from.last.List(k) {
 					if want[o.Ref] == nil {
@@ -92,12 +92,12 @@ func TestJoinIsTheUnion(t *testing.T) {
 			for o := range s.List(k) {
 				n++
 				if w := want[o.Ref]; w == nil || w.Hash != o.Hash {
-					t.Fatalf("%s is not the one that counts", o.Ref)
+					t.Fatalf("%s is not from the source with precedence", o.Ref)
 				}
 			}
 		}
 		if n != len(want) || len(s.Findings()) != twice {
-			t.Fatalf("%d objects for %d, %d findings for %d", n, len(want), len(s.Findings()), twice)
+			t.Fatalf("%d objects for %d, %d diagnostics for %d", n, len(want), len(s.Findings()), twice)
 		}
 		seen := map[snapshot.Ref]bool{}
 		for _, c := range s.Changes(got[len(got)-2]) {
@@ -116,8 +116,8 @@ func TestJoinIsTheUnion(t *testing.T) {
 	}
 }
 
-func TestJoinEndsWithAPartThatFails(t *testing.T) {
-	a, b := newHand(), newHand()
+func TestJoinStopsWhenASourceFails(t *testing.T) {
+	a, b := newManualSource(), newManualSource()
 	a.err = errors.New("broken")
 	ended := make(chan error)
 	go func() {
@@ -130,8 +130,8 @@ func TestJoinEndsWithAPartThatFails(t *testing.T) {
 }
 
 func TestJoinOfOneSourceReturnsIt(t *testing.T) {
-	a := newHand()
+	a := newManualSource()
 	if join.New(join.Part{Source: a}) != join.Source(a) {
-		t.Error("wrapped for nothing")
+		t.Error("a single source was wrapped")
 	}
 }
