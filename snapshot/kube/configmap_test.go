@@ -36,10 +36,10 @@ func TestConfigMapsAreReadWhenTheyAreMentioned(t *testing.T) {
 	w.until("it changes", func(s *snapshot.Snapshot) bool { return crt(s, "named") == "two" })
 	for i, s := range w.since(0) {
 		if got := crt(s, "idle"); got != "" {
-			t.Errorf("snapshot %d has %q of a ConfigMap that nobody mentions", i, got)
+			t.Errorf("snapshot %d has %q of a ConfigMap that no object refers to", i, got)
 		}
 		if s.Len(snapshot.KindConfigMap) > 0 && s.Len(policy) == 0 {
-			t.Errorf("snapshot %d has a ConfigMap without anybody who mentions it", i)
+			t.Errorf("snapshot %d has a ConfigMap that no object refers to", i)
 		}
 	}
 	client.Delete(definitions)

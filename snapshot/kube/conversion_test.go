@@ -69,23 +69,23 @@ func TestConversionWebhookThatIsDown(t *testing.T) {
 
 	apply(map[string]any{"strategy": "Webhook", "webhook": map[string]any{"conversionReviewVersions": []any{"v1"}, "clientConfig": map[string]any{"url": "https://127.0.0.1:1/convert"}}})
 	n := w.delivered()
-	c.KillAPIServer() // it remembers nothing that was converted before
+	c.KillAPIServer() // drops its cache of converted objects
 	if err := c.StartAPIServer(); err != nil {
 		t.Fatal(err)
 	}
 	client.Apply("{apiVersion: v1, kind: Service, metadata: {name: meanwhile, namespace: default}, spec: {ports: [{port: 80}]}}")
-	w.until("another kind goes on", func(s *snapshot.Snapshot) bool { return s.Get(snapshot.KindService, "default", "meanwhile") != nil })
+	w.until("another kind is still updated", func(s *snapshot.Snapshot) bool { return s.Get(snapshot.KindService, "default", "meanwhile") != nil })
 
 	defer func() {
 		if _, found := w.Stale(); t.Failed() {
 			t.Logf("current errors: %v", found)
 		}
 	}()
-	took := kubetest.Eventually(t, patience, "what the API server says of it", func(context.Context) bool {
+	took := kubetest.Eventually(t, waitTimeout, "the API server's error message", func(context.Context) bool {
 		_, found := w.Stale()
 		return len(found) == 1 && found[0].Code.ID == "CH-KUBE-005" && found[0].Object.Kind == "Mapping" && strings.Contains(found[0].Message, "conversion webhook")
 	})
-	t.Logf("told after %s", took)
+	t.Logf("reported after %s", took)
 	// A source that starts now waits for the kind, since without it routes would be closed, and logs that.
 	var log safeBuffer
 	late, err := kube.New(kube.Options{Config: c.Config(), Logger: slog.New(slog.NewTextHandler(&log, nil))})
@@ -108,7 +108,7 @@ func TestConversionWebhookThatIsDown(t *testing.T) {
 			}
 		})
 	}()
-	kubetest.Eventually(t, patience, "it says what it waits for", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the source logs why it waits", func(context.Context) bool {
 		return strings.Contains(log.String(), "kind=mappings.getambassador.io")
 	})
 
@@ -118,7 +118,7 @@ func TestConversionWebhookThatIsDown(t *testing.T) {
 		if mapping(s, "default", "m") == nil {
 			t.Error("the first snapshot lacks the Mapping")
 		}
-	case <-time.After(patience):
+	case <-time.After(waitTimeout):
 		t.Error("there is no first snapshot")
 	}
 	cancel()

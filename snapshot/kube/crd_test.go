@@ -39,6 +39,6 @@ func TestCRDReadIsRetried(t *testing.T) {
 		return m != nil && m.Hostname == "old.example.com"
 	})
 	if left.Load() >= 0 {
-		t.Error("the definition was not asked for")
+		t.Error("the CRD was not requested")
 	}
 }

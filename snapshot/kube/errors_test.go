@@ -39,7 +39,7 @@ func newFaultyCluster(t *testing.T) *faultyCluster {
 // awaitErrors waits until each resource has had n injected errors.
 func (f *faultyCluster) awaitErrors(n int, resources ...string) {
 	f.t.Helper()
-	kubetest.Eventually(f.t, patience, fmt.Sprint("injected errors for ", resources), func(context.Context) bool {
+	kubetest.Eventually(f.t, waitTimeout, fmt.Sprint("injected errors for ", resources), func(context.Context) bool {
 		injected := f.Injected()
 		return !slices.ContainsFunc(resources, func(r string) bool { return injected[r] < n })
 	})
@@ -92,7 +92,7 @@ func TestErrorsDoNotChangeListedKinds(t *testing.T) {
 	w.WatchPods()
 	w.until("all kinds", func(s *snapshot.Snapshot) bool { return w.Listed() && s.PodsListed() })
 	var watches []string
-	kubetest.Eventually(t, patience, "the watches", func(context.Context) bool {
+	kubetest.Eventually(t, waitTimeout, "the watches", func(context.Context) bool {
 		watches = slices.Compact(f.Watches())
 		return !slices.ContainsFunc([]string{"pods", "deployments.apps", "secrets", authServices, mappings}, func(r string) bool { return !slices.Contains(watches, r) })
 	})
@@ -102,7 +102,7 @@ func TestErrorsDoNotChangeListedKinds(t *testing.T) {
 		f.Inject(failing(status, watches...))
 		f.awaitErrors(2, watches...)
 		f.Inject(nil)
-		kubetest.Eventually(t, patience, fmt.Sprint("the watches after error ", i), func(context.Context) bool { return len(slices.Compact(f.Watches())) >= len(watches) })
+		kubetest.Eventually(t, waitTimeout, fmt.Sprint("the watches after error ", i), func(context.Context) bool { return len(slices.Compact(f.Watches())) >= len(watches) })
 	}
 	for _, omitted := range [][]string{{"/apis"}, {"/apis/getambassador.io/v3alpha1"}, {"/apis/apps/v1", "/apis/getambassador.io/v3alpha1", "/apis/getambassador.io/v2", "/apis/getambassador.io/v1"}} {
 		f.Inject(failing(404, omitted...))
@@ -153,9 +153,9 @@ func TestStaleReportsLastingErrors(t *testing.T) {
 		{"CH-KUBE-007", func(string, *http.Request) int { return kubetest.Hang }}, // open watches stay open and silent
 	} {
 		f.Inject(step.fault)
-		kubetest.Eventually(t, patience, step.want, func(context.Context) bool { age, _ := w.Stale(); return age > 0 && staleCodes(w) == step.want })
+		kubetest.Eventually(t, waitTimeout, step.want, func(context.Context) bool { age, _ := w.Stale(); return age > 0 && staleCodes(w) == step.want })
 		f.Inject(nil)
-		kubetest.Eventually(t, patience, "the recovery", func(context.Context) bool { age, found := w.Stale(); return age == 0 && found == nil })
+		kubetest.Eventually(t, waitTimeout, "the recovery", func(context.Context) bool { age, found := w.Stale(); return age == 0 && found == nil })
 	}
 	if codes(w.now()) != "" {
 		t.Errorf("a snapshot has the diagnostics %q", codes(w.now()))
@@ -197,10 +197,10 @@ func TestFirstSnapshotWaitsOutTransientErrors(t *testing.T) {
 	}
 	// Stale reports an error only after a permanent one would have ended the wait.
 	for _, name := range []string{"403 that RBAC does not confirm", "404 for a built-in kind"} {
-		kubetest.Eventually(t, patience, name, func(context.Context) bool { return staleCodes(sources[name]) != "" || sources[name].now() != nil })
+		kubetest.Eventually(t, waitTimeout, name, func(context.Context) bool { return staleCodes(sources[name]) != "" || sources[name].now() != nil })
 	}
 	for name, p := range proxies {
-		kubetest.Eventually(t, patience, name, func(context.Context) bool { return len(p.Injected()) > 0 })
+		kubetest.Eventually(t, waitTimeout, name, func(context.Context) bool { return len(p.Injected()) > 0 })
 		p.Inject(nil)
 	}
 	for name, w := range sources {
@@ -216,7 +216,7 @@ func TestRestartWaitsForKindsThatWereListed(t *testing.T) {
 	start(t, f.options).first()
 	f.Inject(failing(403, authServices, "selfsubjectaccessreviews.authorization.k8s.io"))
 	w := start(t, f.options)
-	kubetest.Eventually(t, patience, "the longer wait", func(context.Context) bool { return strings.Contains(w.logged(), "kind="+authServices+" for=10m0s") })
+	kubetest.Eventually(t, waitTimeout, "the longer wait", func(context.Context) bool { return strings.Contains(w.logged(), "kind="+authServices+" for=10m0s") })
 	f.Inject(nil)
 	if s := w.first(); codes(s) != "" {
 		t.Errorf("the first snapshot has the diagnostics %q", codes(s))

@@ -40,7 +40,7 @@ type traffic struct {
 	lists     int // lists, and watches that begin with all objects
 	resumed   int // watches from a version on
 	ended     int // watches that the API server ended without an error
-	gone      int // answers 410, as a status or in a watch
+	gone      int // 410 responses, as a status or in a watch
 	bookmarks int
 	last      int // the greatest version that a watch resumed from
 }
@@ -207,7 +207,7 @@ func TestCompactedVersionsKeepObjects(t *testing.T) {
 				t.Errorf("%d Mappings while the API server cannot be reached", s.Len(v3alpha1.KindMapping))
 			}
 			meteredTransport.set(false)
-			w.until("what happened meanwhile", func(s *snapshot.Snapshot) bool {
+			w.until("the missed changes", func(s *snapshot.Snapshot) bool {
 				m := mapping(s, "default", "m1")
 				return m != nil && m.Prefix == "/changed/" && mapping(s, "default", "made") != nil && mapping(s, "default", "m2") == nil
 			})
@@ -217,7 +217,7 @@ func TestCompactedVersionsKeepObjects(t *testing.T) {
 			after := meteredTransport.of("mappings")
 			t.Logf("before %+v, after %+v", before, after)
 			if after.resumed == 0 || after.gone == 0 {
-				t.Error("nothing was answered 410 Gone, so nothing is shown")
+				t.Error("no request got 410 Gone, so the test is inconclusive")
 			}
 			if after.lists == before.lists {
 				t.Error("there was no list after 410 Gone")
@@ -255,7 +255,7 @@ func TestExpiredWatchesResume(t *testing.T) {
 		lists[k] = meteredTransport.of(k).lists
 	}
 	first := 0
-	quiet := func() bool { // every kind has gone on twice, and the quiet one from a later version
+	quiet := func() bool { // every watch has resumed twice, and the idle one from a later version
 		for _, k := range kinds {
 			if is := meteredTransport.of(k); is.ended < 2 || is.resumed < is.ended {
 				return false
@@ -263,7 +263,7 @@ func TestExpiredWatchesResume(t *testing.T) {
 		}
 		return meteredTransport.of("hosts").last > first
 	}
-	for begun, i := time.Now(), 0; time.Since(begun) < patience; i++ {
+	for begun, i := time.Now(), 0; time.Since(begun) < waitTimeout; i++ {
 		name := fmt.Sprintf("m%d", i)
 		client.Apply(fmt.Sprintf(oneMapping, name, "default", "/x/"))
 		w.until(name, func(s *snapshot.Snapshot) bool { return mapping(s, "default", name) != nil })
@@ -286,7 +286,7 @@ func TestExpiredWatchesResume(t *testing.T) {
 		}
 	}
 	if hosts := meteredTransport.of("hosts"); hosts.bookmarks == 0 || hosts.last <= first {
-		t.Errorf("the quiet kind went on from version %d after %d bookmarks, from %d at first", hosts.last, hosts.bookmarks, first)
+		t.Errorf("the idle kind resumed from version %d after %d bookmarks, from %d at first", hosts.last, hosts.bookmarks, first)
 	}
 	most := 0
 	for _, s := range w.since(0) {

@@ -14,8 +14,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 )
 
-// definitionOf is a CustomResourceDefinition without a schema.
-func definitionOf(kind, group string) string {
+// schemalessCRD is a CustomResourceDefinition without a schema.
+func schemalessCRD(kind, group string) string {
 	plural := strings.ToLower(kind) + "s"
 	return fmt.Sprintf(`
 apiVersion: apiextensions.k8s.io/v1
@@ -35,7 +35,7 @@ func TestExtraKinds(t *testing.T) {
 	page := snapshot.GroupKind{Group: "also.example.com", Kind: "Page"}
 	w := start(t, kube.Options{Config: c.Config()})
 	w.first()
-	kubetest.Eventually(t, patience, "nothing was asked for, so that all of it is listed", func(context.Context) bool { return w.Listed() })
+	kubetest.Eventually(t, waitTimeout, "an empty set of extra kinds counts as listed", func(context.Context) bool { return w.Listed() })
 	about := func(s *snapshot.Snapshot) int {
 		n := 0
 		for _, d := range s.Findings() {
@@ -46,9 +46,9 @@ func TestExtraKinds(t *testing.T) {
 		return n
 	}
 	w.Also([]snapshot.GroupKind{page, {Kind: "Secret"}, {Group: "getambassador.io", Kind: "Mapping"}})
-	w.until("a finding about the absent kind", func(s *snapshot.Snapshot) bool { return about(s) == 1 })
+	w.until("a diagnostic about the absent kind", func(s *snapshot.Snapshot) bool { return about(s) == 1 })
 
-	client.Apply(definitionOf("Page", page.Group))
+	client.Apply(schemalessCRD("Page", page.Group))
 	client.Apply(fmt.Sprintf(`{apiVersion: also.example.com/v1, kind: Page, metadata: {name: one, namespace: %s}, spec: {body: hello}}`, ns))
 	w.until("its object", func(s *snapshot.Snapshot) bool { return s.Get(page, ns, "one") != nil && about(s) == 0 })
 	if raw := string(w.now().Get(page, ns, "one").Raw); !strings.Contains(raw, `"body":"hello"`) {
@@ -64,9 +64,9 @@ func TestExtraKinds(t *testing.T) {
 	w.until("its end", func(s *snapshot.Snapshot) bool { return s.Get(page, ns, "one") == nil })
 	client.Apply(fmt.Sprintf(`{apiVersion: also.example.com/v1, kind: Page, metadata: {name: two, namespace: %s}}`, ns))
 	client.Apply(fmt.Sprintf(oneMapping, "later", ns, "/later/"))
-	w.until("an object that is watched always", func(s *snapshot.Snapshot) bool { return mapping(s, ns, "later") != nil })
+	w.until("an object of a built-in kind", func(s *snapshot.Snapshot) bool { return mapping(s, ns, "later") != nil })
 	if w.now().Get(page, ns, "two") != nil {
-		t.Error("a kind that nobody asks for is watched still")
+		t.Error("a kind that is no longer requested is still watched")
 	}
 
 	// Requesting it again causes one delivery, even without objects.
@@ -74,9 +74,9 @@ func TestExtraKinds(t *testing.T) {
 	client.Delete(fmt.Sprintf(`{apiVersion: also.example.com/v1, kind: Page, metadata: {name: two, namespace: %s}}`, ns))
 	before := w.delivered()
 	w.Also([]snapshot.GroupKind{page})
-	kubetest.Eventually(t, patience, "a delivery", func(context.Context) bool { return w.delivered() > before })
-	kubetest.Eventually(t, patience, "the kind is listed", func(context.Context) bool { return w.Listed() })
-	client.Delete(definitionOf("Page", page.Group))
+	kubetest.Eventually(t, waitTimeout, "a delivery", func(context.Context) bool { return w.delivered() > before })
+	kubetest.Eventually(t, waitTimeout, "the kind is listed", func(context.Context) bool { return w.Listed() })
+	client.Delete(schemalessCRD("Page", page.Group))
 }
 
 // An extra kind that RBAC denies gets a diagnostic and does not block snapshots. Its objects appear once access is granted as the
@@ -84,7 +84,7 @@ func TestExtraKinds(t *testing.T) {
 func TestExtraKindsNeedPermission(t *testing.T) {
 	c, client, ns := newFixture(t)
 	page := snapshot.GroupKind{Group: "grant.example.com", Kind: "Page"}
-	client.Apply(definitionOf("Page", page.Group))
+	client.Apply(schemalessCRD("Page", page.Group))
 	client.Apply(fmt.Sprintf(`{apiVersion: grant.example.com/v1, kind: Page, metadata: {name: one, namespace: %s}}`, ns))
 	var rules []string
 	for _, r := range kube.Resources() {
@@ -110,15 +110,15 @@ subjects: [{kind: User, name: %[3]s, apiGroup: rbac.authorization.k8s.io}]
 	w := start(t, kube.Options{Config: config, Rescan: time.Second})
 	w.first()
 	w.Also([]snapshot.GroupKind{page})
-	w.until("a finding that names the kind", func(s *snapshot.Snapshot) bool { return codes(s) == "CH-KUBE-001 Page" })
+	w.until("a diagnostic that names the kind", func(s *snapshot.Snapshot) bool { return codes(s) == "CH-KUBE-001 Page" })
 	for _, d := range w.now().Findings() {
 		if d.Code.ID == "CH-KUBE-001" && (d.Severity != snapshot.Warning || !strings.Contains(d.Message, "pages.grant.example.com")) {
-			t.Errorf("the finding is %s", d)
+			t.Errorf("the diagnostic is %s", d)
 		}
 	}
-	kubetest.Eventually(t, patience, "nobody waits for it", func(context.Context) bool { return w.Listed() })
+	kubetest.Eventually(t, waitTimeout, "the kind does not block snapshots", func(context.Context) bool { return w.Listed() })
 	client.Apply(fmt.Sprintf(oneMapping, "meanwhile", ns, "/meanwhile/"))
 	w.until("other objects", func(s *snapshot.Snapshot) bool { return mapping(s, ns, "meanwhile") != nil })
 	client.Apply(role(ns+"-pages", `{apiGroups: [grant.example.com], resources: [pages], verbs: [get, list, watch]}`))
-	w.until("its object once it may be read", func(s *snapshot.Snapshot) bool { return s.Get(page, ns, "one") != nil && codes(s) == "" })
+	w.until("its object once access is granted", func(s *snapshot.Snapshot) bool { return s.Get(page, ns, "one") != nil && codes(s) == "" })
 }

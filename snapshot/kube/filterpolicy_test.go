@@ -14,7 +14,7 @@ func TestFilterPoliciesAreWatched(t *testing.T) {
 	w := start(t, kube.Options{Config: c.Config(), Namespace: ns})
 	w.first()
 	for kind, version := range map[snapshot.GroupKind]string{snapshot.KindFilterPolicy: "v1beta2", snapshot.KindGatewayFilterPolicy: "v1alpha1"} {
-		crd := strings.NewReplacer("filterpolicys", "filterpolicies", "name: v1,", "name: "+version+",").Replace(definitionOf(kind.Kind, kind.Group))
+		crd := strings.NewReplacer("filterpolicys", "filterpolicies", "name: v1,", "name: "+version+",").Replace(schemalessCRD(kind.Kind, kind.Group))
 		policy := fmt.Sprintf(`{apiVersion: %s/%s, kind: FilterPolicy, metadata: {name: p, namespace: %s}, spec: {rules: [{path: /books}]}}`, kind.Group, version, ns)
 		client.Apply(crd)
 		client.Apply(policy)

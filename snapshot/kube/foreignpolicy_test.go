@@ -15,7 +15,7 @@ func TestForeignPoliciesAreWatched(t *testing.T) {
 	w := start(t, kube.Options{Config: c.Config(), Namespace: ns, LabelSelector: "shard=a"})
 	w.first()
 	for kind, version := range map[snapshot.GroupKind]string{api.KindSecurityPolicy: "v1alpha1", api.KindTrafficPolicy: "v1alpha1", api.KindAuthorizationPolicy: "v1beta1"} {
-		crd := strings.NewReplacer("policys", "policies", "name: v1,", "name: "+version+",").Replace(definitionOf(kind.Kind, kind.Group))
+		crd := strings.NewReplacer("policys", "policies", "name: v1,", "name: "+version+",").Replace(schemalessCRD(kind.Kind, kind.Group))
 		policy := fmt.Sprintf(`{apiVersion: %s/%s, kind: %s, metadata: {name: p, namespace: %s}, spec: {targetRef: {name: books}}}`, kind.Group, version, kind.Kind, ns)
 		client.Apply(crd)
 		client.Apply(policy)

@@ -20,7 +20,7 @@ func TestSecretsThatAReviewMentions(t *testing.T) {
 	w.until("the Host and its Secret", func(s *snapshot.Snapshot) bool {
 		return s.Get(v3alpha1.KindHost, ns, "h") != nil && crt(s, ns, "used") == "one"
 	})
-	ask := func(ctx context.Context, secret string) string {
+	mentionedSecrets := func(ctx context.Context, secret string) string {
 		o, found := api.Decode(fmt.Appendf(nil, host, "new", ns, secret), snapshot.Source{}, nil)
 		if o == nil {
 			t.Fatal(found)
@@ -32,16 +32,16 @@ func TestSecretsThatAReviewMentions(t *testing.T) {
 		return text
 	}
 	for secret, want := range map[string]string{"idle": "idle two", "used": "", "none": ""} {
-		if got := ask(t.Context(), secret); got != want {
+		if got := mentionedSecrets(t.Context(), secret); got != want {
 			t.Errorf("a Host that mentions %s is given %q, not %q", secret, got, want)
 		}
 	}
 	late, cancel := context.WithCancel(t.Context())
 	cancel()
-	if got := ask(late, "idle"); got != "" {
-		t.Errorf("a question that nobody waits for is given %q", got)
+	if got := mentionedSecrets(late, "idle"); got != "" {
+		t.Errorf("a canceled call returns %q", got)
 	}
 	if crt(w.now(), ns, "idle") != "" {
-		t.Error("a question let the snapshot have a Secret")
+		t.Error("Mentioned added a Secret to the snapshot")
 	}
 }

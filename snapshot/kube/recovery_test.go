@@ -66,7 +66,7 @@ spec:
 	client.Apply(widget)
 	w.until("a kind of chancery.dev", func(s *snapshot.Snapshot) bool { return s.Len(kindWidget) == 1 })
 	client.Delete(ours)
-	w.until("it is gone with its definition", func(s *snapshot.Snapshot) bool { return s.Len(kindWidget) == 0 && codes(s) == "" })
+	w.until("it is gone with its CRD", func(s *snapshot.Snapshot) bool { return s.Len(kindWidget) == 0 && codes(s) == "" })
 
 	// A CRD that disappears without being deleted must not remove the routes.
 	if err := c.Wipe("/registry/apiextensions.k8s.io/customresourcedefinitions/mappings.getambassador.io"); err != nil {
@@ -76,7 +76,7 @@ spec:
 		return codes(s) == "CH-KUBE-002 Mapping" && mapping(s, "default", "m") != nil
 	})
 	client.Apply(definitions(t))
-	w.until("all is well again", func(s *snapshot.Snapshot) bool { return codes(s) == "" })
+	w.until("the source has recovered", func(s *snapshot.Snapshot) bool { return codes(s) == "" })
 	for _, s := range w.since(n) {
 		if mapping(s, "default", "m") == nil {
 			t.Error("a snapshot lacked the Mapping on the way")
@@ -141,12 +141,12 @@ func TestOutagesKeepObjects(t *testing.T) {
 	n := w.delivered()
 	for range 2 {
 		c.KillAPIServer()
-		kubetest.Eventually(t, patience, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
+		kubetest.Eventually(t, waitTimeout, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
 		attempts.awaitRetries(t, 3)
 		if err := c.StartAPIServer(); err != nil {
 			t.Fatal(err)
 		}
-		took := kubetest.Eventually(t, patience, "the outage is over", func(context.Context) bool { return w.Outage() == 0 })
+		took := kubetest.Eventually(t, waitTimeout, "the outage is over", func(context.Context) bool { return w.Outage() == 0 })
 		t.Logf("watching again %s after the API server was ready", took)
 	}
 	client.Apply(fmt.Sprintf(oneMapping, "late", "default", "/late/"))
@@ -174,7 +174,7 @@ func TestAbsentAPIServerAtStart(t *testing.T) {
 	client.Apply(fmt.Sprintf(oneMapping, "m", "default", "/m/"))
 	c.KillAPIServer()
 	w := start(t, kube.Options{Config: c.Config()})
-	kubetest.Eventually(t, patience, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
+	kubetest.Eventually(t, waitTimeout, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
 	if w.now() != nil {
 		t.Error("a snapshot of nothing was delivered")
 	}
@@ -182,7 +182,7 @@ func TestAbsentAPIServerAtStart(t *testing.T) {
 		t.Fatal(err)
 	}
 	if s := w.first(); mapping(s, "default", "m") == nil || codes(s) != "" {
-		t.Errorf("the first snapshot has %d Mappings and the findings %q", s.Len(v3alpha1.KindMapping), codes(s))
+		t.Errorf("the first snapshot has %d Mappings and the diagnostics %q", s.Len(v3alpha1.KindMapping), codes(s))
 	}
 }
 
@@ -192,7 +192,7 @@ func TestRejectedToken(t *testing.T) {
 	config.BearerToken = "expired"
 	attempts := countAttempts(config)
 	w := start(t, kube.Options{Config: config})
-	kubetest.Eventually(t, patience, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
+	kubetest.Eventually(t, waitTimeout, "the outage is noticed", func(context.Context) bool { return w.Outage() > 0 })
 	attempts.awaitRetries(t, 6)
 	if w.now() != nil {
 		t.Error("a snapshot of nothing was delivered")
@@ -231,11 +231,11 @@ subjects: [{kind: User, name: %[1]s, apiGroup: rbac.authorization.k8s.io}]
 	w := start(t, kube.Options{Config: config, Rescan: time.Second})
 	w.until("a first snapshot that names the kind", func(s *snapshot.Snapshot) bool { return codes(s) == "CH-KUBE-001 Mapping" })
 	if took := time.Since(begun); took < 2*time.Second {
-		t.Errorf("a refusal was believed after %s; an API server that has just started refuses too", took)
+		t.Errorf("a denial was treated as permanent after %s; an API server that has just started rejects too", took)
 	}
 	for _, d := range w.now().Findings() {
 		if d.Severity != snapshot.Error || !strings.Contains(d.Message, "mappings.getambassador.io") || !strings.Contains(d.Message, ns) {
-			t.Errorf("the finding is %s", d)
+			t.Errorf("the diagnostic is %s", d)
 		}
 	}
 	client.Apply(fmt.Sprintf(role, ns, strings.Join(append(names, "mappings"), ", ")))
@@ -250,7 +250,7 @@ func TestCoalescing(t *testing.T) {
 	begun, n := time.Now(), w.delivered()
 	client.Apply(fmt.Sprintf(oneMapping, "m0", ns, "/0/"))
 	w.until("the first of many", func(s *snapshot.Snapshot) bool { return mapping(s, ns, "m0") != nil })
-	t.Logf("the first change after quiet took %s, the request included", time.Since(begun))
+	t.Logf("the first change after an idle period took %s, the request included", time.Since(begun))
 	for i := range 300 {
 		client.Apply(fmt.Sprintf(oneMapping, fmt.Sprintf("m%d", i), ns, fmt.Sprintf("/x%d/", i)))
 	}

@@ -41,23 +41,23 @@ func TestWatchesArePerKind(t *testing.T) {
 `, i+1, ns)
 	}
 	client.Apply(all.String())
-	asked := &requests{paths: map[string]int{}}
+	requestCounts := &requests{paths: map[string]int{}}
 	config := c.Config()
 	config.Wrap(func(next http.RoundTripper) http.RoundTripper {
-		asked.RoundTripper = next
-		return asked
+		requestCounts.RoundTripper = next
+		return requestCounts
 	})
 	if s := start(t, kube.Options{Config: config, Namespace: ns}).first(); s.Len(v3alpha1.KindMapping) != many || s.Len(snapshot.KindEndpointSlice) != many || s.Len(snapshot.KindService) != many {
 		t.Errorf("the first snapshot has %d Mappings, %d Services and %d EndpointSlices", s.Len(v3alpha1.KindMapping), s.Len(snapshot.KindService), s.Len(snapshot.KindEndpointSlice))
 	}
-	asked.mu.Lock()
-	defer asked.mu.Unlock()
-	for path, n := range asked.paths {
+	requestCounts.mu.Lock()
+	defer requestCounts.mu.Unlock()
+	for path, n := range requestCounts.paths {
 		if n > many/2 || strings.Contains(path, "/s1") || strings.Contains(path, "/m1") {
 			t.Errorf("%d requests of %s", n, path)
 		}
 	}
-	if len(asked.paths) == 0 {
+	if len(requestCounts.paths) == 0 {
 		t.Error("no request was counted")
 	}
 }

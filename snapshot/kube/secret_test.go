@@ -54,7 +54,7 @@ metadata:
       {apiVersion: getambassador.io/v3alpha1, kind: Host, name: noted, hostname: noted.example.com, tlsSecret: {name: annotated}}
 spec: {ports: [{port: 80}]}
 `, ns))
-	w := start(t, kube.Options{Config: c.Config(), Namespace: ns, Patience: patience})
+	w := start(t, kube.Options{Config: c.Config(), Namespace: ns, Patience: waitTimeout})
 	first := w.first()
 	if s := first; s.Get(v3alpha1.KindHost, ns, "h") == nil {
 		t.Error("the first snapshot lacks the Host")
@@ -85,7 +85,7 @@ spec: {ports: [{port: 80}]}
 	}
 
 	client.Delete(fmt.Sprintf(host, "later", "later", "idle"))
-	w.until("nobody mentions it any more", func(s *snapshot.Snapshot) bool { return crt(s, ns, "idle") == "" })
+	w.until("no object refers to it any more", func(s *snapshot.Snapshot) bool { return crt(s, ns, "idle") == "" })
 	client.Delete(fmt.Sprintf(oneSecret, "first", ns, "kubernetes.io/tls", "two"))
 	w.until("the Secret is gone", func(s *snapshot.Snapshot) bool { return crt(s, ns, "first") == "" })
 	client.Apply(fmt.Sprintf(oneSecret, "first", ns, "kubernetes.io/tls", "three"))
@@ -237,7 +237,7 @@ func TestSlicesFallBackToEndpoints(t *testing.T) {
 		return false
 	}
 	if !forbidden(w.now()) {
-		t.Errorf("no finding says so: %v", w.now().Findings())
+		t.Errorf("no diagnostic reports the fallback: %v", w.now().Findings())
 	}
 	client.Apply(fmt.Sprintf(role, ns, `{apiGroups: [discovery.k8s.io], resources: [endpointslices], verbs: [get, list, watch]},`))
 	w.until("EndpointSlices are read", func(s *snapshot.Snapshot) bool { return endpoints(s) == "EndpointSlice 10.9.8.6" && !forbidden(s) })

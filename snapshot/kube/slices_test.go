@@ -27,17 +27,17 @@ func TestEndpointsWhereSlicesAreNotServed(t *testing.T) {
 	}
 	w.until("Endpoints are read", func(s *snapshot.Snapshot) bool { return addresses(s) == "Endpoints 10.9.8.7" })
 	if is := codes(w.now()); is != "CH-KUBE-005 EndpointSlice" {
-		t.Errorf("the findings are %q", is)
+		t.Errorf("the diagnostics are %q", is)
 	}
 	for _, d := range w.now().Findings() {
 		if d.Code.ID == "CH-KUBE-005" && !strings.Contains(d.Message, "endpointslices.discovery.k8s.io are not served") {
-			t.Errorf("the finding is %s", d)
+			t.Errorf("the diagnostic is %s", d)
 		}
 	}
 	client.Apply(`{apiVersion: v1, kind: Endpoints, metadata: {name: quote, namespace: default}, subsets: [{addresses: [{ip: 10.9.8.7}, {ip: 10.9.8.8}], ports: [{name: http, port: 8080}]}]}`)
 	w.until("another endpoint", func(s *snapshot.Snapshot) bool { return addresses(s) == "Endpoints 10.9.8.7, Endpoints 10.9.8.8" })
 
-	if err := c.RestartAPIServer(); err != nil { // as an upgrade to one that does
+	if err := c.RestartAPIServer(); err != nil { // like an upgrade to a version that serves them
 		t.Fatal(err)
 	}
 	client.Apply(`{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: quote-1, namespace: default, labels: {kubernetes.io/service-name: quote}}, addressType: IPv4, ports: [{name: http, port: 8080}], endpoints: [{addresses: [10.9.8.6]}]}`)

@@ -113,13 +113,13 @@ func (w *watching) first() *snapshot.Snapshot {
 	return w.since(0)[0]
 }
 
-// patience is the timeout for expected events.
-const patience = 2 * time.Minute
+// waitTimeout is the timeout for expected events.
+const waitTimeout = 2 * time.Minute
 
 // until waits for a snapshot of which ok holds.
 func (w *watching) until(what string, ok func(*snapshot.Snapshot) bool) time.Duration {
 	w.t.Helper()
-	return kubetest.Eventually(w.t, patience, what, func(context.Context) bool { s := w.now(); return s != nil && ok(s) })
+	return kubetest.Eventually(w.t, waitTimeout, what, func(context.Context) bool { s := w.now(); return s != nil && ok(s) })
 }
 
 func mapping(s *snapshot.Snapshot, namespace, name string) *v3alpha1.MappingSpec {
@@ -231,7 +231,7 @@ spec: {hostname: a.example.com, selector: {matchLabels: {a: b}}, tlsSecret: {nam
 		t.Errorf("the Secret keeps %d values, not the 2 that are read", len(d))
 	}
 	if s.Get(snapshot.KindSecret, ns, "release") != nil {
-		t.Error("a Secret of a type that nobody reads is kept")
+		t.Error("a Secret of a type that is never read is kept")
 	}
 	slice := s.Get(snapshot.KindEndpointSlice, ns, "quote-1")
 	if e := slice.Spec.(*snapshot.EndpointSlice); e.Service != "quote" || e.Endpoints[0].Zone != "a" || bytes.Contains(slice.Raw, []byte("nodeName")) {
@@ -297,7 +297,7 @@ func TestInvalidObjectKeepsLastGoodVersion(t *testing.T) {
 	client.Apply(fmt.Sprintf(v2, "/good/", "true"))
 	w.until("the good one", func(s *snapshot.Snapshot) bool { return mapping(s, ns, "m") != nil })
 	bad()
-	w.until("the finding", func(s *snapshot.Snapshot) bool {
+	w.until("the diagnostic", func(s *snapshot.Snapshot) bool {
 		var wrong, kept bool
 		for _, d := range s.Findings() {
 			if d.Object.Namespace == ns {
