@@ -44,7 +44,7 @@ func compareParsers(t *testing.T, text []byte) {
 			continue // a known weakness of the library with comments
 		}
 		if p != nil {
-			t.Fatalf("%q: the scanner reads %s, the full parser says %s", doc, scanner.out, p.message)
+			t.Fatalf("%q: the scanner reads %s, the full parser reports %s", doc, scanner.out, p.message)
 		}
 		if !bytes.Equal(scanner.out, f.out) {
 			t.Fatalf("%q:\nscanner %s\nfull    %s", doc, scanner.out, f.out)

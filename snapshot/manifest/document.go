@@ -64,7 +64,8 @@ func documents(file string, data []byte, d dialect) []Document {
 	return scan(file, data, d, func(*stream) {})
 }
 
-// scan reads a file, calls afterDocument after each YAML document, and returns the documents that it leaves in the stream.
+// scan reads a file and calls afterDocument after each YAML document. It returns the documents that afterDocument has not
+// removed from the stream.
 func scan(file string, data []byte, d dialect, afterDocument func(*stream)) []Document {
 	if len(data) > MaxFile {
 		return []Document{failed(file, 0, data[:0], problem{code: TooBig,

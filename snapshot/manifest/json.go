@@ -92,8 +92,8 @@ func skipBlank(text []byte, at int) int {
 // checker checks one JSON value: grammar (RFC 8259), unique keys, depth.
 type checker struct {
 	data  []byte
-	start int // where the value starts; lines of problems count from there
-	pos   int // where it ends, after check
+	start int // the offset of the value; the line of a problem is relative to it
+	pos   int // the end offset of the value, once check has returned
 
 	kind, items span // the values of the top-level fields of these names
 	emissary    bool // there is a top-level object "Kubernetes"

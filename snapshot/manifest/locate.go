@@ -11,9 +11,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// Locate returns the line of a field within a document's text, counted from 0 at the text's first line. The path is as
-// in diagnostics: "spec.cors.origins[1]", "spec.headers.x-foo"; keys may hold dots. Where the field does not exist it is
-// the line of the nearest parent that does; text that does not parse gives 0.
+// Locate returns the line of a field within a document's text, counted from 0. The path is written as in diagnostics, such as
+// "spec.cors.origins[1]" or "spec.headers.x-foo", and its keys may contain dots. For a missing field, Locate returns the line of
+// the nearest parent that exists. It returns 0 if the text does not parse.
 func Locate(text []byte, path string) int {
 	if bytes.IndexByte(bytes.TrimRight(text, "\n"), '\n') < 0 {
 		return 0
@@ -26,7 +26,7 @@ func Locate(text []byte, path string) int {
 		return 0
 	}
 	if root.Kind == yaml.SequenceNode && len(root.Content) > 0 {
-		root = root.Content[0] // the item of a List, "- " before it
+		root = root.Content[0] // the text is a List item, which starts with "- "
 	}
 	line := root.Line
 	// Objects in annotations are flat: the fields of metadata and spec are at the top level.

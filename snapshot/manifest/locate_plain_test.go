@@ -14,14 +14,14 @@ func TestLocatePlainAgrees(t *testing.T) {
 		"spec:\n  a:\n  - weight: 1\n  weight: 2\n",
 		"spec:\n  a: first\n    spec:\n    weight: 2\n",
 	}
-	answered := 0
+	located := 0
 	for _, text := range texts {
 		for _, path := range []string{"spec", "spec.prefix", "spec.weight", "spec.cors.methods", "spec.cors.origins", "spec.a.b", "spec.b", "metadata.name", "spec.none"} {
 			line, found := locatePlain([]byte(text), path)
 			if !found {
 				continue
 			}
-			answered++
+			located++
 			root, err := parse([]byte(text))
 			if err != nil {
 				continue // there is no result to compare with
@@ -39,8 +39,8 @@ func TestLocatePlainAgrees(t *testing.T) {
 			}
 		}
 	}
-	if answered < 12 {
-		t.Errorf("only %d paths were answered", answered)
+	if located < 12 {
+		t.Errorf("only %d paths were located", located)
 	}
 }
 
