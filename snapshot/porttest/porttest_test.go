@@ -8,20 +8,20 @@ import (
 	"testing"
 )
 
-// TestFree: nobody is given a port that another holds, however many ask at a time, and all of them can be listened on.
+// TestFree checks that concurrent callers get distinct ports, and can listen on all of them.
 func TestFree(t *testing.T) {
 	var mu sync.Mutex
 	var all []int
-	var asking sync.WaitGroup
+	var callers sync.WaitGroup
 	for range 20 {
-		asking.Go(func() {
+		callers.Go(func() {
 			ports := Free(t, 20)
 			mu.Lock()
 			defer mu.Unlock()
 			all = append(all, ports...)
 		})
 	}
-	asking.Wait()
+	callers.Wait()
 	slices.Sort(all)
 	if n := len(slices.Compact(slices.Clone(all))); len(all) != 400 || n != 400 {
 		t.Fatalf("%d ports, of which %d differ", len(all), n)
@@ -40,7 +40,7 @@ func TestFree(t *testing.T) {
 	}
 }
 
-// TestRelease: what is given back can be had again.
+// TestRelease checks that a released port can be reserved again.
 func TestRelease(t *testing.T) {
 	ports, release, err := Reserve(3)
 	if err != nil {
