@@ -214,7 +214,7 @@ func benchWarm(b *testing.B, docs []string, n, hosts int) {
 		spent += cpu() - start
 		s.Forget()
 		if r.Counts.Lowered != 1 || r.Counts.Linked != 1 {
-			b.Fatalf("lowered %d, linked %d", r.Counts.Lowered, r.Counts.Linked)
+			b.Fatalf("translated %d, linked %d", r.Counts.Lowered, r.Counts.Linked)
 		}
 	}
 	b.ReportMetric(float64(spent.Microseconds())/float64(b.N)/1e3, "ms-cpu/change")

@@ -21,19 +21,19 @@ var update = flag.Bool("update", false, "rewrite the expected parts of testdata/
 // TestCases compiles each directory of testdata/cases. requests.txt lists requests with their expected outcomes and is never
 // generated. want.txt is the whole result as text, which -update rewrites.
 func TestCases(t *testing.T) {
-	folders, err := filepath.Glob("../testdata/cases/*")
-	if err != nil || len(folders) == 0 {
+	caseDirs, err := filepath.Glob("../testdata/cases/*")
+	if err != nil || len(caseDirs) == 0 {
 		t.Fatalf("no cases: %v", err)
 	}
-	for _, folder := range folders {
-		t.Run(filepath.Base(folder), func(t *testing.T) {
-			input, err := os.ReadFile(filepath.Join(folder, "input.yaml"))
+	for _, caseDir := range caseDirs {
+		t.Run(filepath.Base(caseDir), func(t *testing.T) {
+			input, err := os.ReadFile(filepath.Join(caseDir, "input.yaml"))
 			if err != nil {
 				t.Fatal(err)
 			}
 			r := newCompiler().Compile(load(t, "input.yaml", string(input)))
-			checkRequests(t, filepath.Join(folder, "requests.txt"), r.Program)
-			golden(t, filepath.Join(folder, "want.txt"), describe(r))
+			checkRequests(t, filepath.Join(caseDir, "requests.txt"), r.Program)
+			golden(t, filepath.Join(caseDir, "want.txt"), describe(r))
 		})
 	}
 }
@@ -48,11 +48,11 @@ func checkRequests(t *testing.T, file string, p *ir.Program) {
 		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
 			continue
 		}
-		ask, want, ok := strings.Cut(line, " => ")
+		requestText, want, ok := strings.Cut(line, " => ")
 		if !ok {
 			t.Fatalf("%s:%d: no =>", file, n+1)
 		}
-		words := strings.Split(ask, " -H ")
+		words := strings.Split(requestText, " -H ")
 		method, url, _ := strings.Cut(words[0], " ")
 		var headers []string
 		for _, h := range words[1:] {
@@ -64,7 +64,7 @@ func checkRequests(t *testing.T, file string, p *ir.Program) {
 		}
 		trace := simulator.Simulate(p, q)
 		if got := outcomes(trace, strings.Contains(want, " path ")); got != want {
-			t.Errorf("%s:%d: %s\n got  %s\n want %s\n%s", file, n+1, ask, got, want, trace.Text())
+			t.Errorf("%s:%d: %s\n got  %s\n want %s\n%s", file, n+1, requestText, got, want, trace.Text())
 		}
 	}
 }

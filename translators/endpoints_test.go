@@ -52,10 +52,10 @@ func TestNewSelectorRecompilesNoRoute(t *testing.T) {
 		st := newScenario(t, input)
 		st.edit(manifestOf("Service", "web", "selector: {app: blue}, ports: [{port: 80}]"))
 		if _, r := st.edit(manifestOf("Service", "web", "selector: {app: green}, ports: [{port: 80}]")); r.Counts.Lowered != 0 {
-			t.Errorf("%s: a new selector lowered %d objects, want 0", api, r.Counts.Lowered)
+			t.Errorf("%s: a new selector translated %d objects, want 0", api, r.Counts.Lowered)
 		}
 		if _, r := st.edit(manifestOf("Service", "web", "selector: {app: green}, ports: [{port: 81}]")); r.Counts.Lowered != 1 {
-			t.Errorf("%s: a new port lowered %d objects, want 1", api, r.Counts.Lowered)
+			t.Errorf("%s: a new port translated %d objects, want 1", api, r.Counts.Lowered)
 		}
 		st.edit("", snapshot.Ref{Kind: "Service", Namespace: "app", Name: "web"})
 	}

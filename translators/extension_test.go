@@ -67,26 +67,26 @@ func TestWrittenOnce(t *testing.T) {
 	c := New(Options{Extender: a})
 	r := c.Compile(snapshot.Empty())
 	if len(r.Resources[ir.TypeCluster]) != 2 || len(a.refused) != 2 || len(r.Changed) != 2 {
-		t.Fatalf("%d clusters, %d units, refused %v", len(r.Resources[ir.TypeCluster]), len(r.Changed), a.refused)
+		t.Fatalf("%d clusters, %d units, rejected %v", len(r.Resources[ir.TypeCluster]), len(r.Changed), a.refused)
 	}
 	read := maps.Clone(c.extensionState.needs)
 	a.refused = nil
 	r = c.Compile(snapshot.Empty())
 	if len(r.Changed) != 0 || len(a.refused) != 2 {
-		t.Errorf("again %d units are shown, refused %v", len(r.Changed), a.refused)
+		t.Errorf("again %d units are submitted for validation, rejected %v", len(r.Changed), a.refused)
 	}
 	if !maps.Equal(read, c.extensionState.needs) {
-		t.Error("what has been read was read again")
+		t.Error("an unchanged resource was decoded again")
 	}
 	a.add = append(a.add, written1(t, "nope", ""))
 	a.refused = nil
 	r = c.Compile(snapshot.Empty())
 	if len(r.Resources[ir.TypeCluster]) != 5 || len(a.refused) != 0 || len(r.Changed) != 3 {
-		t.Errorf("with what was missing: %d clusters, %d units, refused %v", len(r.Resources[ir.TypeCluster]), len(r.Changed), a.refused)
+		t.Errorf("with the missing dependency: %d clusters, %d units, rejected %v", len(r.Resources[ir.TypeCluster]), len(r.Changed), a.refused)
 	}
 	a.add = nil
 	if c.Compile(snapshot.Empty()); len(c.extensionState.needs) != 0 || len(c.extensionState.rewritten) != 0 {
-		t.Error("what is gone is remembered")
+		t.Error("removed resources are still cached")
 	}
 }
 

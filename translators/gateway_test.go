@@ -39,10 +39,10 @@ func statusOf(t *testing.T, r *translators.Result, kind, namespace, name string)
 // Adding a ReferenceGrant allows a reference without an edit of the route, and removing it denies the reference again.
 func TestGrantsAreAddedAndRemoved(t *testing.T) {
 	st := newScenario(t, gatewayFrame+serviceJSON("secure", "vault")+gatewayObject("HTTPRoute", "a", "r", `"parentRefs": [{"name": "g"}], "rules": [{"backendRefs": [{"name": "vault", "namespace": "secure", "port": 80}]}]`))
-	const ask = "GET http://x.example.com:80/"
+	const requestText = "GET http://x.example.com:80/"
 	closed := func(r *translators.Result) {
 		t.Helper()
-		simtest.Expect(t, r.Program, ask, simtest.Status(500))
+		simtest.Expect(t, r.Program, requestText, simtest.Status(500))
 		if slices.ContainsFunc(r.Program.Clusters, func(c *ir.Cluster) bool { return c.Service == "vault" }) {
 			t.Error("a cluster of the other namespace's Service is there")
 		}
@@ -53,9 +53,9 @@ func TestGrantsAreAddedAndRemoved(t *testing.T) {
 	closed(st.last)
 	grant := gatewayObject("ReferenceGrant", "secure", "g", `"from": [{"group": "gateway.networking.k8s.io", "kind": "HTTPRoute", "namespace": "a"}], "to": [{"group": "", "kind": "Service"}]`)
 	_, open := st.edit(grant)
-	simtest.Expect(t, open.Program, ask, simtest.To("cluster_vault_secure", 100))
+	simtest.Expect(t, open.Program, requestText, simtest.To("cluster_vault_secure", 100))
 	if open.Counts.Lowered != 1 {
-		t.Errorf("the grant had %d objects lowered", open.Counts.Lowered)
+		t.Errorf("the grant had %d objects translated", open.Counts.Lowered)
 	}
 	if c := statusOf(t, open, "HTTPRoute", "a", "r").Parents[0].Conditions; !c[1].True {
 		t.Errorf("conditions %+v", c)
@@ -82,7 +82,7 @@ func TestReadyEndpointChangesEDSAlone(t *testing.T) {
 		}
 	}
 	if !slices.Equal(before.Statuses, after.Statuses) {
-		t.Error("statuses were made anew")
+		t.Error("statuses were rebuilt")
 	}
 }
 
@@ -101,12 +101,12 @@ func TestAttachedRoutesAreCounted(t *testing.T) {
 	before, after := st.edit(route("one", "one.example.com") + route("two", "two.example.com"))
 	want(after, 2)
 	if statusOf(t, before, "Gateway", "a", "other") != statusOf(t, after, "Gateway", "a", "other") {
-		t.Error("the status of a Gateway without routes was made anew")
+		t.Error("the status of a Gateway without routes was rebuilt")
 	}
 	before, after = st.edit(route("one", "changed.example.com"))
 	want(after, 2)
 	if statusOf(t, before, "Gateway", "a", "g") != statusOf(t, after, "Gateway", "a", "g") {
-		t.Error("the Gateway's status says the same and was made anew")
+		t.Error("the Gateway's status is unchanged but was rebuilt")
 	}
 	_, after = st.edit("", snapshot.Ref{Group: "gateway.networking.k8s.io", Kind: "HTTPRoute", Namespace: "a", Name: "one"})
 	want(after, 1)

@@ -41,6 +41,6 @@ func TestWorkOfAnIngress(t *testing.T) {
 	// Every Ingress gets a diagnostic when the Service loses the port.
 	_, after = st.edit(`{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "web", "namespace": "app"}, "spec": {"ports": [{"port": 81}]}}`)
 	if n := len(after.Diagnostics); n != 298 || after.Counts.Lowered != 298 {
-		t.Errorf("the Service lost its port: %d findings, %+v", n, after.Counts)
+		t.Errorf("the Service lost its port: %d diagnostics, %+v", n, after.Counts)
 	}
 }

@@ -18,8 +18,8 @@ import (
 
 var _ attach.Merger = (*policies.Admitter)(nil)
 
-// governedCompiler enforces Tenants, and denies routes with a timeout above 30 seconds.
-func governedCompiler(x translators.Extender) *translators.Compiler {
+// enforcingCompiler enforces Tenants, and denies routes with a timeout above 30 seconds.
+func enforcingCompiler(x translators.Extender) *translators.Compiler {
 	const rule = "package chancery.route.slow\n\ndeny contains \"too slow\" if input.route.timeout_ms > 30000\n"
 	supply := &policies.Supply{Digest: "slow", Modules: []engine.Module{{File: "slow.rego", Text: []byte(rule)}}}
 	a := policies.New(policies.Options{Point: "compile", Namespaces: []string{"platform"}, Tenancy: tenancy.Enforce, Supply: func() *policies.Supply { return supply }})
@@ -37,7 +37,7 @@ func TestArchitecturePageListsThePasses(t *testing.T) {
 			previewed = append(previewed, row[1])
 		}
 	}
-	c := governedCompiler(nil)
+	c := enforcingCompiler(nil)
 	if !slices.Equal(all, c.Passes()) {
 		t.Errorf("the page lists %v, but the compiler runs %v", all, c.Passes())
 	}
@@ -47,13 +47,13 @@ func TestArchitecturePageListsThePasses(t *testing.T) {
 }
 
 func TestTimingsAddUpToTheTotal(t *testing.T) {
-	got := governedCompiler(nil).Compile(load(t, "in.yaml", governedInput())).Timings
+	got := enforcingCompiler(nil).Compile(load(t, "in.yaml", allPassesInput())).Timings
 	if got.Admit+got.Lower+got.Link+got.Endpoints+got.Emit != got.Total || got.Guardrails > got.Emit {
 		t.Errorf("%+v", got)
 	}
 }
 
-// routeAdder is an extension that adds a route, which the policy of governedCompiler denies, to each virtual host.
+// routeAdder is an extension that adds a route, which the policy of enforcingCompiler denies, to each virtual host.
 type routeAdder struct {
 	translators.Extension
 	tables ir.Rewriter[struct{}]
@@ -83,12 +83,12 @@ func (a *routeAdder) Link(_ *snapshot.Snapshot, p *ir.Program) (*ir.Program, []s
 	}), nil
 }
 
-func governedMapping(tenant, name, spec string) string {
+func tenantMapping(tenant, name, spec string) string {
 	return fmt.Sprintf("---\n{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: %s, namespace: %s}, spec: {hostname: %[2]s.test, %s}}\n", name, tenant, spec)
 }
 
-// governedInput gives the hosts red.test and blue.test routes that each pass changes.
-func governedInput() string {
+// allPassesInput gives the hosts red.test and blue.test routes that each pass changes.
+func allPassesInput() string {
 	input := `
 {apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: http, namespace: platform}, spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}
 ---
@@ -105,14 +105,14 @@ func governedInput() string {
 {apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: host, namespace: %[1]s}, spec: {targetRefs: [{group: getambassador.io, kind: Host, name: main}], ipAllow: [10.0.0.0/8]}}
 ---
 {apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: invalid, namespace: %[1]s}, spec: {targetRefs: [{group: getambassador.io, kind: Mapping, name: closed}], ipAllow: [nowhere]}}
-`, tenant) + governedMapping(tenant, "root", "prefix: /, service: web") + governedMapping(tenant, "closed", "prefix: /closed/, service: web") +
-			governedMapping(tenant, "denied", "prefix: /denied/, service: web, timeout_ms: 60000")
+`, tenant) + tenantMapping(tenant, "root", "prefix: /, service: web") + tenantMapping(tenant, "closed", "prefix: /closed/, service: web") +
+			tenantMapping(tenant, "denied", "prefix: /denied/, service: web, timeout_ms: 60000")
 	}
 	return input
 }
 
 func TestUnchangedVirtualHostKeepsItsPointerThroughEveryPass(t *testing.T) {
-	c := governedCompiler(&routeAdder{})
+	c := enforcingCompiler(&routeAdder{})
 	var red, blue []*ir.VirtualHost // by pass
 	var passes []string
 	c.AfterEachPass(func(pass string, p *ir.Program) {
@@ -122,7 +122,7 @@ func TestUnchangedVirtualHostKeepsItsPointerThroughEveryPass(t *testing.T) {
 		}
 		passes, red, blue = append(passes, pass), append(red, find("red.test")), append(blue, find("blue.test"))
 	})
-	s := load(t, "in.yaml", governedInput())
+	s := load(t, "in.yaml", allPassesInput())
 	r := c.Compile(s)
 	var rewriting []string
 	for i := 1; i < len(passes); i++ {
@@ -135,8 +135,8 @@ func TestUnchangedVirtualHostKeepsItsPointerThroughEveryPass(t *testing.T) {
 		t.Fatalf("the passes %v change the virtual host, want %v; diagnostics: %v", rewriting, want, r.Diagnostics)
 	}
 	for _, edit := range []string{
-		governedMapping("blue", "root", "prefix: /, service: web, timeout_ms: 1000"),
-		governedMapping("blue", "new", "prefix: /new/, service: web, timeout_ms: 60000"),
+		tenantMapping("blue", "root", "prefix: /, service: web, timeout_ms: 1000"),
+		tenantMapping("blue", "new", "prefix: /new/, service: web, timeout_ms: 60000"),
 		"{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: host, namespace: blue}, spec: {targetRefs: [{group: getambassador.io, kind: Host, name: main}], ipAllow: [10.1.0.0/16]}}",
 	} {
 		lastRed, lastBlue := red, blue

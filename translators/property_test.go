@@ -362,7 +362,7 @@ func TestOneBadObject(t *testing.T) {
 			o, ds := api.Decode([]byte(text), snapshot.Source{}, nil)
 			if o == nil {
 				if len(ds) == 0 {
-					t.Fatalf("bad object %d vanished without a word", i)
+					t.Fatalf("bad object %d vanished without a diagnostic", i)
 				}
 				continue
 			}
@@ -396,7 +396,7 @@ func TestEndpointFastPath(t *testing.T) {
 	served := map[string]*ir.Resource{}
 	for seed := uint64(6); len(served) < 3; seed++ { // find an input that requests endpoints
 		if generator = newGenerator(seed); seed > 60 {
-			t.Fatal("no town asks for endpoints")
+			t.Fatal("no generated input requests endpoints")
 		}
 		for range 300 {
 			generator.next(t)
@@ -432,7 +432,7 @@ func TestEndpointFastPath(t *testing.T) {
 		}
 	}
 	if warm := c.Compile(s); warm.Counts.Lowered != 0 || warm.Counts.Linked != 0 {
-		t.Errorf("a compile after the fast path lowered %d objects and linked %d groups", warm.Counts.Lowered, warm.Counts.Linked)
+		t.Errorf("a compile after the fast path translated %d objects and linked %d groups", warm.Counts.Lowered, warm.Counts.Linked)
 	}
 	mapping := generator.build(t, "getambassador.io/v3alpha1", "Mapping", "red", "new", nil, fields{"hostname": "*", "prefix": "/new/", "service": "one"})
 	if _, ok := c.Endpoints(s.Derive([]*snapshot.Object{mapping}, nil, nil)); ok {
@@ -454,6 +454,6 @@ func TestRejectedHostFailsClosed(t *testing.T) {
 		}
 	}
 	if n := len(newCompiler().Compile(closed).Program.RouteConfigs); n != 0 {
-		t.Error("a refused Host opened the gateway")
+		t.Error("a rejected Host opened the gateway")
 	}
 }

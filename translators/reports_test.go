@@ -108,7 +108,7 @@ func TestIdentityIsKindNamespaceName(t *testing.T) {
 		mappingJSON("app", "a.c", `"hostname": "*", "prefix": "/ac/", "service": "ac"`))
 	_, after := st.edit(mappingJSON("app", "second", `"hostname": "*", "prefix": "/two/", "regex_headers": {"x-tenant": "b.*"}, "regex_query_parameters": {"q": "z.*"}, "service": "two-b"`))
 	if after.Counts.Lowered != 1 || after.Counts.Linked != 1 {
-		t.Errorf("lowered %d, linked %d", after.Counts.Lowered, after.Counts.Linked)
+		t.Errorf("translated %d, linked %d", after.Counts.Lowered, after.Counts.Linked)
 	}
 	simtest.Expect(t, after.Program, "GET http://x:8080/two/?q=zz -H 'x-tenant: bb'", simtest.To("two_b", 100))
 	_, after = st.edit("", mappingRef("other", "first"))
@@ -210,15 +210,15 @@ func TestBrokenObjectsAreNotRecompiled(t *testing.T) {
 	}
 	st := newScenario(t, docs)
 	if n := len(st.last.Diagnostics); n != 1300 {
-		t.Fatalf("%d findings", n)
+		t.Fatalf("%d diagnostics", n)
 	}
 	again := st.c.Compile(st.s)
 	if c := again.Counts; c.Lowered+c.Linked+c.Emitted+c.EndpointSets != 0 {
-		t.Errorf("the work of nothing: %+v", c)
+		t.Errorf("the work without a change: %+v", c)
 	}
 	_, after := st.edit(`{"apiVersion": "v1", "kind": "Service", "metadata": {"name": "nope-0007", "namespace": "app"}, "spec": {"ports": [{"port": 80}]}}`)
 	if after.Counts.Lowered != 1 || after.Counts.Linked > 1 || len(after.Diagnostics) != 1299 {
-		t.Errorf("the work of one Service: %+v, and %d findings", after.Counts, len(after.Diagnostics))
+		t.Errorf("the work of one Service: %+v, and %d diagnostics", after.Counts, len(after.Diagnostics))
 	}
 }
 
@@ -233,7 +233,7 @@ func TestStatusUpdateIsNotAChange(t *testing.T) {
 		t.Errorf("work was done: %+v", after.Counts)
 	}
 	if before.Program.RouteConfigs[0] != after.Program.RouteConfigs[0] {
-		t.Error("the program was made anew")
+		t.Error("the program was rebuilt")
 	}
 }
 

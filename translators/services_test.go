@@ -38,7 +38,7 @@ func TestServiceAddressEditKeepsRoutes(t *testing.T) {
 	for url, list := range after.Resources {
 		for i, r := range list {
 			if w := cold.Resources[url][i]; w.Name != r.Name || w.Version != r.Version {
-				t.Errorf("%s %s is not as from scratch", url, r.Name)
+				t.Errorf("%s %s differs from a cold compile", url, r.Name)
 			}
 			if b := before.Resources[url][i]; b != r {
 				moved[r.Name] = true
