@@ -8,7 +8,8 @@ import (
 )
 
 // namedModule returns the active Module resource of that name, or nil. Platform namespaces take precedence, then the first
-// namespace in alphabetical order. The chart's default yields to an older one, so that installing Chancery keeps the settings in use.
+// namespace in alphabetical order. If that resource sets only diagnostics, as the chart's default does, an older Module resource
+// takes precedence. Installing Chancery thus keeps the settings that are in use.
 func (f *FrontEnd) namedModule(v *snapshot.View, name string) *snapshot.Object {
 	first := f.firstModule(v, func(o *snapshot.Object) bool { return o.Name == name })
 	if first == nil || !setsOnlyDiagnostics(first) {

@@ -45,7 +45,7 @@ func TestCluster(t *testing.T) {
 				`"healthChecks":[{"timeoutMillis":1000,"intervalMillis":5000,"healthyThreshold":1,"unhealthyThreshold":2,"http":{"path":"/healthz","host":"h","expectedStatuses":[{"from":200,"to":205}]}}]`, ""},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
-			f := lowerMapping(t, "prefix: /, "+c.spec, services)
+			f := translateMapping(t, "prefix: /, "+c.spec, services)
 			want(t, f, c.diagnostics)
 			got := cluster(t, f)
 			equal(t, "cluster", withoutNameAndOrigins(got), `{"name":"",`+c.want+`}`)
@@ -58,7 +58,7 @@ func TestCluster(t *testing.T) {
 
 // Equal upstreams share one cluster however they are written, and different upstreams never do.
 func TestClusterNames(t *testing.T) {
-	name := func(spec string) string { return cluster(t, lowerMapping(t, "prefix: /, "+spec)).Name }
+	name := func(spec string) string { return cluster(t, translateMapping(t, "prefix: /, "+spec)).Name }
 	if a, b := name(`service: quote`), name(`service: "http://quote.app"`); a != b {
 		t.Errorf("%s and %s are one upstream", a, b)
 	}
@@ -93,7 +93,7 @@ func TestStatNames(t *testing.T) {
 		`service: "https://a.b:443"`:                       "a_b_443",
 		`service: "[::2]"`:                                 "___2_",
 	} {
-		if got := cluster(t, lowerMapping(t, "prefix: /, "+spec)).StatName; got != want {
+		if got := cluster(t, translateMapping(t, "prefix: /, "+spec)).StatName; got != want {
 			t.Errorf("%s: %s, want %s", spec, got, want)
 		}
 	}
@@ -177,7 +177,7 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 	root := full()
 	walk(reflect.ValueOf(root).Elem(), "", root)
 	if changed < 40 {
-		t.Errorf("only %d fields looked at", changed)
+		t.Errorf("only %d fields were checked", changed)
 	}
 	if identity(full(), "tag", nil) == base {
 		t.Error("the tag is not part of the identity")
@@ -185,7 +185,7 @@ func TestClusterIdentityIsComplete(t *testing.T) {
 }
 
 func TestLoadBalancer(t *testing.T) {
-	f := lowerMapping(t, `prefix: /, rewrite: "", service: web, resolver: endpoint, load_balancer: {policy: ring_hash, cookie: {name: sticky, path: /, ttl: 600s}}`,
+	f := translateMapping(t, `prefix: /, rewrite: "", service: web, resolver: endpoint, load_balancer: {policy: ring_hash, cookie: {name: sticky, path: /, ttl: 600s}}`,
 		`{apiVersion: v1, kind: Service, metadata: {name: web}, spec: {ports: [{port: 80}]}}`)
 	want(t, f, "")
 	if cluster(t, f).LoadBalancer != "ring_hash" {
@@ -194,7 +194,7 @@ func TestLoadBalancer(t *testing.T) {
 	equal(t, "hash", route(t, f).Route.Forward.Hash, `[{"cookie":{"name":"sticky","path":"/","ttlSeconds":600}}]`)
 
 	// The load balancer of the Module resource applies with any resolver.
-	f = lowerMapping(t, `prefix: /, service: web`, `{kind: Module, metadata: {name: ambassador}, spec: {config: {load_balancer: {policy: maglev, header: X-User}}}}`)
+	f = translateMapping(t, `prefix: /, service: web`, `{kind: Module, metadata: {name: ambassador}, spec: {config: {load_balancer: {policy: maglev, header: X-User}}}}`)
 	want(t, f, "")
 	if cluster(t, f).LoadBalancer != "maglev" {
 		t.Errorf("policy %s", cluster(t, f).LoadBalancer)
@@ -204,12 +204,12 @@ func TestLoadBalancer(t *testing.T) {
 
 // An unusable service or resolver does not hide the Mapping's other errors.
 func TestMappingReportsAllClusterErrors(t *testing.T) {
-	f := lowerMapping(t, `prefix: /, service: "a}:80", resolver: no-such-resolver, tls: no-such-context, connect_timeout_ms: 0, load_balancer: {policy: ring_hash}`)
+	f := translateMapping(t, `prefix: /, service: "a}:80", resolver: no-such-resolver, tls: no-such-context, connect_timeout_ms: 0, load_balancer: {policy: ring_hash}`)
 	want(t, f, "error CH-CLUSTER-001 spec.service; error CH-CLUSTER-002 spec.resolver; error CH-CLUSTER-003 spec.tls; error CH-CLUSTER-007 spec.connect_timeout_ms; error CH-CLUSTER-006 spec.load_balancer")
 	if len(f.Routes) > 0 || len(f.Clusters) > 0 {
 		t.Error("the Mapping is served")
 	}
-	f = lowerMapping(t, `prefix: /, service: web, resolver: no-such-resolver, load_balancer: {policy: maglev}`)
+	f = translateMapping(t, `prefix: /, service: web, resolver: no-such-resolver, load_balancer: {policy: maglev}`)
 	want(t, f, "error CH-CLUSTER-002 spec.resolver; error CH-CLUSTER-006 spec.load_balancer")
 }
 
@@ -231,7 +231,7 @@ func TestResolvers(t *testing.T) {
 		{"resolver: dc1, load_balancer: {policy: least_request}", []string{`{kind: ConsulResolver, metadata: {name: dc1, namespace: zz}, spec: {address: "consul:8500"}}`}, ir.DiscoveryEDS, ""},
 		{"resolver: mine", []string{service, `{kind: KubernetesServiceResolver, metadata: {name: mine}}`, `{kind: KubernetesEndpointResolver, metadata: {name: mine, namespace: zz}}`}, ir.DiscoveryStrictDNS, ""},
 	} {
-		f := lowerMapping(t, "prefix: /, service: web, "+c.spec, c.docs...)
+		f := translateMapping(t, "prefix: /, service: web, "+c.spec, c.docs...)
 		want(t, f, c.diagnostics)
 		if c.discovery == "" {
 			if len(f.Routes) > 0 {
@@ -244,26 +244,26 @@ func TestResolvers(t *testing.T) {
 		}
 	}
 	w := newFixture(t, `{kind: KubernetesServiceResolver, metadata: {name: endpoint}}`)
-	want(t, w.lower(t, "KubernetesServiceResolver/endpoint"), "error CH-CLUSTER-002 metadata.name")
+	want(t, w.translate(t, "KubernetesServiceResolver/endpoint"), "error CH-CLUSTER-002 metadata.name")
 	w = newFixture(t, `{kind: ConsulResolver, metadata: {name: dc1}}`)
-	want(t, w.lower(t, "ConsulResolver/dc1"), "error CH-CLUSTER-002 spec.address")
+	want(t, w.translate(t, "ConsulResolver/dc1"), "error CH-CLUSTER-002 spec.address")
 }
 
 // A Consul service is looked up by name alone, without a namespace or port.
 func TestConsulService(t *testing.T) {
 	resolver := `{kind: ConsulResolver, metadata: {name: dc1, namespace: zz}, spec: {address: "consul:8500"}}`
-	f := lowerMapping(t, `prefix: /, service: "https://web-1", resolver: dc1`, resolver)
+	f := translateMapping(t, `prefix: /, service: "https://web-1", resolver: dc1`, resolver)
 	c := cluster(t, f)
 	if c.EndpointSet != "consul/zz/dc1/web-1" || c.TLS == nil || c.Host != "" || c.Port != 0 {
 		t.Errorf("%+v", c)
 	}
 	equal(t, "request", f.EndpointSets, `[{"Name":"consul/zz/dc1/web-1","Namespace":"zz","Service":"consul:dc1:web-1","Port":0,"PortName":"","Resolver":{"group":"getambassador.io","kind":"ConsulResolver","namespace":"zz","name":"dc1"}}]`)
-	want(t, lowerMapping(t, `prefix: /, service: "web-1:8080", resolver: dc1`, resolver), "warning CH-CLUSTER-001 spec.service")
+	want(t, translateMapping(t, `prefix: /, service: "web-1:8080", resolver: dc1`, resolver), "warning CH-CLUSTER-001 spec.service")
 }
 
 func TestOwnNamespaceServices(t *testing.T) {
 	module := `{kind: Module, metadata: {name: ambassador}, spec: {config: {use_ambassador_namespace_for_service_resolution: true}}}`
-	c := cluster(t, lowerMapping(t, `prefix: /, service: web`, module))
+	c := cluster(t, translateMapping(t, `prefix: /, service: web`, module))
 	if c.Host != "web" || c.Namespace != "gw" {
 		t.Errorf("host %s in %s", c.Host, c.Namespace)
 	}

@@ -27,7 +27,7 @@ func TestEnvironmentExpansion(t *testing.T) {
 		{"app", "/$metadata", "/$metadata", ""},
 	} {
 		w := newFixture(t, fmt.Sprintf(`{kind: Mapping, metadata: {name: m, namespace: %s}, spec: {prefix: /, service: s, rewrite: %q}}`, c.namespace, c.written), tenants)
-		f := w.lower(t, "Mapping/"+c.namespace+"/m")
+		f := w.translate(t, "Mapping/"+c.namespace+"/m")
 		want(t, f, c.diagnostic)
 		equal(t, c.written, route(t, f).Route.Forward.PrefixRewrite, strconv.Quote(c.value))
 	}
@@ -36,19 +36,19 @@ func TestEnvironmentExpansion(t *testing.T) {
 		`{kind: TracingService, metadata: {name: t}, spec: {service: "${HOST_IP}:8126", driver: datadog, custom_tags: [{tag: p, request_header: {name: ":path"}}]}}`,
 		`{kind: ConsulResolver, metadata: {name: c}, spec: {address: "${PRIVATE}.test"}}`,
 		`{kind: Mapping, metadata: {name: m}, spec: {prefix: /, service: s, resolver: c}}`), tenants)
-	chain, collector := w.lower(t, "Listener/l").Listeners[0].Chain, cluster(t, w.lower(t, "TracingService/t"))
+	chain, collector := w.translate(t, "Listener/l").Listeners[0].Chain, cluster(t, w.translate(t, "TracingService/t"))
 	equal(t, "script", chain.Filters[0].Config, `{"script":"-- a\"b"}`)
 	if collector.Host != "192.0.2.7" || chain.Tracing.Cluster != collector.Name {
 		t.Errorf("tracing %+v goes to %+v", chain.Tracing, collector)
 	}
-	want(t, w.lower(t, "ConsulResolver/c"), "error CH-ENV-001 spec.address")
+	want(t, w.translate(t, "ConsulResolver/c"), "error CH-ENV-001 spec.address")
 	if resolver, _ := w.Consul(w.snapshot, w.snapshot.Get(api.KindMapping, "app", "m")); resolver != nil {
 		t.Error("a resolver with a forbidden variable is queried")
 	}
 }
 
 func TestModuleSpellings(t *testing.T) {
-	f, s := lowerModule(t, `cors: {origins: "http://a,http://b", methods: "GET, PATCH", headers: X-Cart, max_age: 60, credentials: "true", other: 1},
+	f, s := translateModule(t, `cors: {origins: "http://a,http://b", methods: "GET, PATCH", headers: X-Cart, max_age: 60, credentials: "true", other: 1},
 		circuit_breakers: [{priority: HIGH, max_requests: "9"}], retry_policy: {retry_on: 5xx, num_retries: "2"}, max_request_headers_kb: 0,
 		default_labels: {d: {defaults: [{remote_address: null}]}}, runtime_flags: {share: {numerator: 5}},
 		envoy_log_type: json, envoy_log_format: {a: "%PROTOCOL%", http: {status: "%RESPONSE_CODE%"}, v: 1}`)
@@ -59,7 +59,7 @@ func TestModuleSpellings(t *testing.T) {
 }
 
 func TestModuleShortForms(t *testing.T) {
-	f, s := lowerModule(t, `diagnostics: null, liveness_probe: false, enable_grpc_web: null, cluster_request_timeout_ms: 1500.5`)
+	f, s := translateModule(t, `diagnostics: null, liveness_probe: false, enable_grpc_web: null, cluster_request_timeout_ms: 1500.5`)
 	want(t, f, "")
 	equal(t, "probes", []any{len(s.probes), s.probes[0].prefix, s.bootstrap.LocalDiagnostics}, `[1,"/ambassador/v0/check_ready",true]`)
 	equal(t, "filters and timeout", []any{len(s.filters), s.timeout}, `[1,1501]`)
@@ -93,7 +93,7 @@ func TestIneffectiveFieldsAreReported(t *testing.T) {
 		{"AuthService", "auth_service: s, proto: grpc, protocol_version: v3, add_linkerd_headers: true", "add_linkerd_headers"},
 		{"Module", "config: {set_current_client_cert_details: {uri: true}}", "config.set_current_client_cert_details"},
 	} {
-		f := newFixture(t, fmt.Sprintf(`{kind: %s, metadata: {name: ambassador}, spec: {%s}}`, c.kind, c.spec)).lower(t, c.kind+"/ambassador")
+		f := newFixture(t, fmt.Sprintf(`{kind: %s, metadata: {name: ambassador}, spec: {%s}}`, c.kind, c.spec)).translate(t, c.kind+"/ambassador")
 		if d := f.Diagnostics; len(d) != 1 || d[0].Severity != snapshot.Warning || d[0].Path != "spec."+c.field {
 			t.Errorf("%s: got %q", c.spec, formatDiagnostics(f))
 		}

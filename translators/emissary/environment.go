@@ -69,7 +69,7 @@ func (f *FrontEnd) expand(o *snapshot.Object) (*snapshot.Object, []snapshot.Diag
 	return &out, x.diagnostics
 }
 
-// expanded is expand for callers that read another object, which reports its own diagnostics.
+// expanded is like expand, but discards the diagnostics. It is for reading another object, whose own translation reports them.
 func (f *FrontEnd) expanded(o *snapshot.Object) *snapshot.Object {
 	o, _ = f.expand(o)
 	return o

@@ -99,7 +99,7 @@ func readFilterRule(item any) filterRule {
 	return rule
 }
 
-// exemptingPolicies has the FilterPolicies with a rule that lets requests pass, by their author.
+// exemptingPolicies indexes the FilterPolicies that have a rule without filters, by their author's namespace.
 var exemptingPolicies = snapshot.NewIndex("emissary/filter-exemptions", func(o *snapshot.Object) []string {
 	var doc struct {
 		Spec map[string]any `json:"spec"`
@@ -114,7 +114,7 @@ var exemptingPolicies = snapshot.NewIndex("emissary/filter-exemptions", func(o *
 // maxExemptions bounds the size of the closures of one rule. Further exemptions stay closed.
 const maxExemptions = 64
 
-// filterPolicy closes the requests that a FilterPolicy sends through filters.
+// filterPolicy emits closures for the requests that a FilterPolicy sends through filters, so that they fail closed with 503.
 func (l *translation) filterPolicy() {
 	rules := l.f.filterRules(l.o)
 	// Only the same namespace can exempt requests. Between objects, only precedence defines an order.

@@ -15,7 +15,7 @@ const aListener = `{kind: Listener, metadata: {name: l}, spec: {port: 8080, prot
 func chainOf(t *testing.T, docs ...string) *ir.HTTPChain {
 	t.Helper()
 	w := newFixture(t, strings.Join(append(docs, aListener), "\n---\n"))
-	return w.lower(t, "Listener/l").Listeners[0].Chain
+	return w.translate(t, "Listener/l").Listeners[0].Chain
 }
 
 // filter returns the configuration of the chain's filter of this name; nil where there is none.
@@ -74,7 +74,7 @@ func TestModuleFilters(t *testing.T) {
 		{`enable_grpc_web: false`, ir.FilterGRPCWeb, `null`, "warning CH-MODULE-001 spec.config.enable_grpc_web"},
 	} {
 		t.Run(c.config, func(t *testing.T) {
-			f, s := lowerModule(t, c.config)
+			f, s := translateModule(t, c.config)
 			want(t, f, c.diagnostics)
 			equal(t, c.name, filter(&ir.HTTPChain{Filters: s.filters}, c.name), c.want)
 		})
@@ -108,9 +108,9 @@ func TestAuthService(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			w := newFixture(t, aListener+"\n---\n{kind: AuthService, metadata: {name: a}, spec: {"+c.spec+"}}")
-			f := w.lower(t, "AuthService/a")
+			f := w.translate(t, "AuthService/a")
 			want(t, f, c.diagnostics)
-			listener := w.lower(t, "Listener/l")
+			listener := w.translate(t, "Listener/l")
 			want(t, listener, "")
 			x := filter(listener.Listeners[0].Chain, ir.FilterExtAuthz).(*ir.ExtAuthz)
 			if c.want == "closed" {
@@ -120,7 +120,7 @@ func TestAuthService(t *testing.T) {
 				return
 			}
 			if x.Cluster != cluster(t, f).Name || cluster(t, f).HTTP2 != x.GRPC {
-				t.Errorf("the filter asks %q, there is %+v", x.Cluster, cluster(t, f))
+				t.Errorf("the filter calls %q, there is %+v", x.Cluster, cluster(t, f))
 			}
 			x.Cluster = "C"
 			equal(t, "filter", x, c.want)
@@ -139,11 +139,11 @@ func TestSeveralAuthServices(t *testing.T) {
 		`{kind: AuthService, metadata: {name: e, namespace: gw}, spec: {auth_service: "bad}"}}`,
 		`{kind: AuthService, metadata: {name: f, namespace: gw}, spec: {auth_service: foreign, ambassador_id: [other]}}`,
 	}, "\n---\n"))
-	want(t, w.lower(t, "AuthService/aaa/a"), "error CH-SERVICE-001")
-	want(t, w.lower(t, "AuthService/gw/d"), "error CH-SERVICE-001")
-	want(t, w.lower(t, "AuthService/gw/c"), "")
-	want(t, w.lower(t, "AuthService/gw/e"), "error CH-CLUSTER-001 spec.auth_service")
-	active := w.lower(t, "AuthService/gw/b")
+	want(t, w.translate(t, "AuthService/aaa/a"), "error CH-SERVICE-001")
+	want(t, w.translate(t, "AuthService/gw/d"), "error CH-SERVICE-001")
+	want(t, w.translate(t, "AuthService/gw/c"), "")
+	want(t, w.translate(t, "AuthService/gw/e"), "error CH-CLUSTER-001 spec.auth_service")
+	active := w.translate(t, "AuthService/gw/b")
 	want(t, active, "")
 	c := cluster(t, active)
 	if len(c.Origins) != 2 {
@@ -152,7 +152,7 @@ func TestSeveralAuthServices(t *testing.T) {
 	if c.Host != "one" || c.Port != 81 || compact(t, c.More) != `[{"host":"10.0.0.7","port":80}]` {
 		t.Errorf("targets %s:%d and %v", c.Host, c.Port, c.More)
 	}
-	chain := w.lower(t, "Listener/l").Listeners[0].Chain
+	chain := w.translate(t, "Listener/l").Listeners[0].Chain
 	x := filter(chain, ir.FilterExtAuthz).(*ir.ExtAuthz)
 	if x.Cluster != c.Name || compact(t, x.AddHeaders) != `[{"name":"l5d-dst-override","value":"one:81"}]` {
 		t.Errorf("%+v", x)
@@ -165,19 +165,19 @@ func TestSeveralAuthServices(t *testing.T) {
 // An AuthService that its source rejected fails closed, unless a valid one exists.
 func TestRejectedAuthServiceFailsClosed(t *testing.T) {
 	rejected := snapshot.Diagnostic{Severity: snapshot.Error, Object: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: "AuthService", Namespace: "app", Name: "x"}}
-	lower := func(docs string) *ir.Fragments {
+	translate := func(docs string) *ir.Fragments {
 		w := newFixture(t, docs)
 		s := w.snapshot.Derive(nil, nil, []snapshot.Diagnostic{rejected})
 		return w.Lower(s.Get(api.KindListener, "app", "l"), snapshot.NewView(s))
 	}
-	f := lower(aListener)
+	f := translate(aListener)
 	want(t, f, "warning CH-AUTH-001")
 	if x, _ := filter(f.Listeners[0].Chain, ir.FilterExtAuthz).(*ir.ExtAuthz); x == nil || x.Closed == "" {
 		t.Errorf("open: %+v", x)
 	}
-	f = lower(aListener + "\n---\n{kind: AuthService, metadata: {name: other}, spec: {auth_service: auth}}")
+	f = translate(aListener + "\n---\n{kind: AuthService, metadata: {name: other}, spec: {auth_service: auth}}")
 	if x, _ := filter(f.Listeners[0].Chain, ir.FilterExtAuthz).(*ir.ExtAuthz); x == nil || x.Cluster == "" {
-		t.Errorf("the other is not asked: %+v", x)
+		t.Errorf("the other AuthService is not a target: %+v", x)
 	}
 }
 
@@ -191,7 +191,7 @@ func TestRouteAuth(t *testing.T) {
 		`service: s, bypass_auth: false, auth_context_extensions: {}`:                          `null`,
 		`service: s, shadow: false, bypass_auth: true, weight: 5, auth_context_extensions: {}`: `{"envoy.filters.http.ext_authz":{"disabled":true}}`,
 	} {
-		f := lowerMapping(t, "prefix: /, "+spec, `{kind: AuthService, metadata: {name: a}, spec: {auth_service: a, proto: grpc, protocol_version: v3}}`)
+		f := translateMapping(t, "prefix: /, "+spec, `{kind: AuthService, metadata: {name: a}, spec: {auth_service: a, proto: grpc, protocol_version: v3}}`)
 		want(t, f, "")
 		equal(t, spec, route(t, f).Route.Filters, expected)
 	}
@@ -206,12 +206,12 @@ func TestRateLimitService(t *testing.T) {
 		{`service: rl, protocol_version: v2, failure_mode_deny: true`, `{"domain":"ambassador","timeoutMillis":20,"failureModeDeny":true}`, "error CH-SERVICE-002 spec.protocol_version; error CH-RATELIMIT-001"},
 	} {
 		w := newFixture(t, aListener+"\n---\n{kind: RateLimitService, metadata: {name: r}, spec: {"+c.spec+"}}")
-		f := w.lower(t, "RateLimitService/r")
+		f := w.translate(t, "RateLimitService/r")
 		want(t, f, c.diagnostics)
-		x, _ := filter(w.lower(t, "Listener/l").Listeners[0].Chain, ir.FilterRateLimit).(*ir.RateLimit)
+		x, _ := filter(w.translate(t, "Listener/l").Listeners[0].Chain, ir.FilterRateLimit).(*ir.RateLimit)
 		if x != nil && x.Cluster != "" {
 			if x.Cluster != cluster(t, f).Name || !cluster(t, f).HTTP2 {
-				t.Errorf("%s asks %q", c.spec, x.Cluster)
+				t.Errorf("%s calls %q", c.spec, x.Cluster)
 			}
 			x.Cluster = "C"
 		}
@@ -222,8 +222,8 @@ func TestRateLimitService(t *testing.T) {
 ---
 {kind: RateLimitService, metadata: {name: b}, spec: {service: rl, protocol_version: v3}}
 `)
-	want(t, w.lower(t, "RateLimitService/a"), "")
-	want(t, w.lower(t, "RateLimitService/b"), "error CH-SERVICE-001")
+	want(t, w.translate(t, "RateLimitService/a"), "")
+	want(t, w.translate(t, "RateLimitService/b"), "error CH-SERVICE-001")
 }
 
 func TestLabels(t *testing.T) {
@@ -253,7 +253,7 @@ func TestLabels(t *testing.T) {
 		// Translate twice with one front end, to check that the default labels do not accumulate.
 		w := newFixture(t, strings.Join(append(c.docs, "{kind: Mapping, metadata: {name: m}, spec: {"+spec+"}}"), "\n---\n"))
 		for range 2 {
-			f := w.lower(t, "Mapping/m")
+			f := w.translate(t, "Mapping/m")
 			want(t, f, c.diagnostics)
 			got, _ := route(t, f).Route.Filters[ir.FilterRateLimit].(*ir.RateLimitRoute)
 			if got == nil {
@@ -262,7 +262,7 @@ func TestLabels(t *testing.T) {
 			equal(t, c.labels, got.Descriptors, c.want)
 		}
 	}
-	f := lowerMapping(t, `prefix: /, service: s, labels: {ambassador: [{one: [{request_headers: {key: k, header_name: "x y"}}]}]}`, rls)
+	f := translateMapping(t, `prefix: /, service: s, labels: {ambassador: [{one: [{request_headers: {key: k, header_name: "x y"}}]}]}`, rls)
 	want(t, f, "error CH-MAPPING-009 spec.labels[ambassador][0].one[0].request_headers.header_name")
 }
 
@@ -277,9 +277,9 @@ func TestLogService(t *testing.T) {
 		{`service: log, driver: http, protocol_version: v3, flush_interval_time: 0, flush_interval_byte_size: -1`, ``, "error CH-SERVICE-002 spec.flush_interval_time; error CH-SERVICE-002 spec.flush_interval_byte_size"},
 	} {
 		w := newFixture(t, aListener+"\n---\n{kind: LogService, metadata: {name: x}, spec: {"+c.spec+"}}")
-		f := w.lower(t, "LogService/x")
+		f := w.translate(t, "LogService/x")
 		want(t, f, c.diagnostics)
-		l := w.lower(t, "Listener/l").Listeners[0]
+		l := w.translate(t, "Listener/l").Listeners[0]
 		if c.want == "" {
 			if len(l.Chain.AccessLogs) > 0 || len(f.Clusters) > 0 {
 				t.Errorf("%s: a log %+v", c.spec, l.Chain.AccessLogs)
@@ -311,9 +311,9 @@ func TestTracingService(t *testing.T) {
 		{`driver: zipkin, service: z, custom_tags: [{tag: t}]`, `null`, "error CH-SERVICE-002 spec.custom_tags[0]"},
 	} {
 		w := newFixture(t, aListener+"\n---\n{kind: TracingService, metadata: {name: x}, spec: {"+c.spec+"}}")
-		f := w.lower(t, "TracingService/x")
+		f := w.translate(t, "TracingService/x")
 		want(t, f, c.diagnostics)
-		x := w.lower(t, "Listener/l").Listeners[0].Chain.Tracing
+		x := w.translate(t, "Listener/l").Listeners[0].Chain.Tracing
 		if x != nil {
 			if x.Cluster != cluster(t, f).Name || cluster(t, f).HTTP2 != (x.Driver == "opentelemetry") {
 				t.Errorf("%s: %+v", c.spec, cluster(t, f))
@@ -333,7 +333,7 @@ func TestDatadogLogs(t *testing.T) {
 		"datadog": `[{"type":"file","path":"/dev/fd/1","json":{"a":"%PROTOCOL%","dd.span_id":"%REQ(X-DATADOG-PARENT-ID)%","dd.trace_id":"%REQ(X-DATADOG-TRACE-ID)%"}}]`,
 	} {
 		w := newFixture(t, strings.Join([]string{aListener, module, `{kind: TracingService, metadata: {name: x}, spec: {service: t, driver: ` + driver + `}}`}, "\n---\n"))
-		equal(t, driver, w.lower(t, "Listener/l").Listeners[0].Chain.Settings.AccessLogs, expected)
+		equal(t, driver, w.translate(t, "Listener/l").Listeners[0].Chain.Settings.AccessLogs, expected)
 		equal(t, "the Module's", w.module(snapshot.NewView(w.snapshot)).http.AccessLogs, plain)
 	}
 }

@@ -60,8 +60,8 @@ func newFixture(t testing.TB, text string, edit ...func(*Options)) *fixture {
 	return &fixture{FrontEnd: New(o), snapshot: snapshot.Empty().Derive(objects, nil, nil)}
 }
 
-// lower translates the object "Kind/namespace/name", or "Kind/name" in namespace app.
-func (w *fixture) lower(t testing.TB, ref string) *ir.Fragments {
+// translate translates the object "Kind/namespace/name", or "Kind/name" in namespace app.
+func (w *fixture) translate(t testing.TB, ref string) *ir.Fragments {
 	t.Helper()
 	parts := strings.Split(ref, "/")
 	if len(parts) == 2 {
@@ -74,11 +74,11 @@ func (w *fixture) lower(t testing.TB, ref string) *ir.Fragments {
 	return w.Lower(o, snapshot.NewView(w.snapshot))
 }
 
-// lowerMapping translates Mapping app/m with the given spec (the inside of a YAML flow mapping) and additional documents.
-func lowerMapping(t testing.TB, spec string, more ...string) *ir.Fragments {
+// translateMapping translates Mapping app/m with the given spec (the inside of a YAML flow mapping) and additional documents.
+func translateMapping(t testing.TB, spec string, more ...string) *ir.Fragments {
 	t.Helper()
 	docs := append([]string{fmt.Sprintf("{kind: Mapping, metadata: {name: m}, spec: {%s}}", spec)}, more...)
-	return newFixture(t, strings.Join(docs, "\n---\n")).lower(t, "Mapping/m")
+	return newFixture(t, strings.Join(docs, "\n---\n")).translate(t, "Mapping/m")
 }
 
 // formatDiagnostics formats each diagnostic as "severity code path".
@@ -98,7 +98,7 @@ func formatDiagnostics(f *ir.Fragments) string {
 func want(t *testing.T, f *ir.Fragments, expected string) {
 	t.Helper()
 	if got := formatDiagnostics(f); got != expected {
-		t.Errorf("findings\n got %q\nwant %q\n%v", got, expected, f.Diagnostics)
+		t.Errorf("diagnostics\n got %q\nwant %q\n%v", got, expected, f.Diagnostics)
 	}
 }
 

@@ -35,11 +35,11 @@ func FuzzLower(f *testing.F) {
 		}
 		front.Ambient(snapshot.NewView(s))
 		if kind == "Mapping" && len(first.Routes) == 0 && (len(first.Clusters) > 0 || len(first.Diagnostics) == 0) {
-			t.Errorf("a refused Mapping leaves %+v", first)
+			t.Errorf("a rejected Mapping leaves %+v", first)
 		}
 		again := New(Options{}).Lower(o, snapshot.NewView(s))
 		if compact(t, first) != compact(t, again) {
-			t.Error("lowering twice gives two results")
+			t.Error("translating twice gives two results")
 		}
 	})
 }

@@ -101,11 +101,11 @@ func TestUnreadableFilterPolicy(t *testing.T) {
 
 func TestAuthenticationModule(t *testing.T) {
 	filter := func(w *fixture) *ir.ExtAuthz {
-		filters := w.lower(t, "Listener/l").Listeners[0].Chain.Filters
+		filters := w.translate(t, "Listener/l").Listeners[0].Chain.Filters
 		return filters[len(filters)-1].Config.(*ir.ExtAuthz)
 	}
 	w := newFixture(t, documents(anyListener, moduleDoc("gw", "authentication", `auth_service: "auth:9001", path_prefix: /verify, tls: false`)))
-	f := w.lower(t, "Module/gw/authentication")
+	f := w.translate(t, "Module/gw/authentication")
 	want(t, f, "")
 	if x := filter(w); x.Cluster != cluster(t, f).Name || x.PathPrefix != "/verify" {
 		t.Errorf("filter %+v", x)
@@ -116,7 +116,7 @@ func TestAuthenticationModule(t *testing.T) {
 		`path_prefix: /x`:                   "error CH-SERVICE-002 spec.config.auth_service",
 	} {
 		w := newFixture(t, documents(anyListener, moduleDoc("gw", "authentication", config)))
-		want(t, w.lower(t, "Module/gw/authentication"), expected+"; error CH-AUTH-001")
+		want(t, w.translate(t, "Module/gw/authentication"), expected+"; error CH-AUTH-001")
 		if filter(w).Closed == "" {
 			t.Errorf("%s: the filter is open", config)
 		}
@@ -162,13 +162,13 @@ func TestTLSModule(t *testing.T) {
 		w := newFixture(t, module)
 		f := w.Ambient(snapshot.NewView(w.snapshot))
 		if c.host != "" {
-			f = newFixture(t, documents(module, `{kind: Host, metadata: {name: h}, spec: {`+c.host+`}}`)).lower(t, "Host/h")
+			f = newFixture(t, documents(module, `{kind: Host, metadata: {name: h}, spec: {`+c.host+`}}`)).translate(t, "Host/h")
 		}
 		if got := hostState(f); got != c.state {
 			t.Errorf("%+v: got %s", c, got)
 		}
 	}
-	f := lowerMapping(t, "prefix: /, service: s, tls: upstream", moduleDoc("gw", "tls", "upstream: {"+files+"}"))
+	f := translateMapping(t, "prefix: /, service: s, tls: upstream", moduleDoc("gw", "tls", "upstream: {"+files+"}"))
 	want(t, f, "")
 	if cluster(t, f).TLS.Certificate != f.Secrets[0].Name || f.Secrets[0].KeyFile != "/k" {
 		t.Errorf("client certificate %+v", f.Secrets[0])
@@ -180,12 +180,12 @@ func TestModuleGuardsFailClosed(t *testing.T) {
 		`lua_scripts: [a]`, `ip_allow: null`, `ipAllow: [{peer: 10.0.0.1}]`, `tls: {server: {}, client: {cert_required: true}}`,
 		`defaults: {httpmapping: {remove_request_headers: {x-user: true}}}`,
 	} {
-		f, s := lowerModule(t, config)
+		f, s := translateModule(t, config)
 		if !hasErrors(f.Diagnostics) || len(s.filters) != 1 || s.filters[0].Config.(*ir.AddressRules).Closed == "" {
 			t.Errorf("%s: %s, filters %s", config, formatDiagnostics(f), compact(t, s.filters))
 		}
 	}
-	_, s := lowerModule(t, `reject_requests_with_escaped_slashes: ture, merge_slashes: [], headers_with_underscores_action: REJECT,
+	_, s := translateModule(t, `reject_requests_with_escaped_slashes: ture, merge_slashes: [], headers_with_underscores_action: REJECT,
 		diagnostics: hidden, defaults: {remove_request_headers: [x-user, "a b"]}`)
 	equal(t, "strictest values", []any{s.http.RejectEscapedSlashes, s.http.MergeSlashes, s.http.HeadersWithUnderscoresAction, s.bootstrap.LocalDiagnostics, s.remove.request},
 		`[true,true,"REJECT_REQUEST",true,["x-user"]]`)
@@ -202,11 +202,11 @@ func TestHostGuardsFailClosed(t *testing.T) {
 			`{kind: TLSContext, metadata: {name: h-context, namespace: gw}, spec: {}}`,
 			`{kind: Host, metadata: {name: h}, spec: {tlsSecret: {name: s}, `+spec+`}}`))
 		w.reject("TLSContext", "app", "h-context")
-		equal(t, spec, hostState(w.lower(t, "Host/h")), `"closed"`)
+		equal(t, spec, hostState(w.translate(t, "Host/h")), `"closed"`)
 	}
 	const unused = `{kind: TLSContext, metadata: {name: c}, spec: {hosts: [a.test], cacert_chain_file: /ca, cert_required: true}}`
-	if f := newFixture(t, unused).lower(t, "TLSContext/c"); len(f.Closures) != 1 || f.Closures[0].Host != "a.test" {
+	if f := newFixture(t, unused).translate(t, "TLSContext/c"); len(f.Closures) != 1 || f.Closures[0].Host != "a.test" {
 		t.Errorf("closures %+v", f.Closures)
 	}
-	want(t, newFixture(t, documents(unused, `{kind: Host, metadata: {name: h}, spec: {}}`)).lower(t, "TLSContext/c"), "warning CH-TLS-007 spec.cert_required")
+	want(t, newFixture(t, documents(unused, `{kind: Host, metadata: {name: h}, spec: {}}`)).translate(t, "TLSContext/c"), "warning CH-TLS-007 spec.cert_required")
 }

@@ -24,7 +24,7 @@ func TestHost(t *testing.T) {
 		{`hostname: a.b, acmeProvider: {authority: none}`, `a.b a.b redirect`, ""},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
-			f := lowerHost(t, c.spec)
+			f := translateHost(t, c.spec)
 			want(t, f, c.diagnostics)
 			h := hostOf(t, f)
 			if got := h.Domain + " " + h.SNI + " " + string(h.Insecure); got != c.want || h.Closed != "" || h.TLS != nil || h.Select != nil {
@@ -33,7 +33,7 @@ func TestHost(t *testing.T) {
 		})
 	}
 	for _, name := range []string{"a*b.c", "*.x.*", "a b", "a..b", "x:y", "*."} {
-		f := lowerHost(t, `hostname: "`+name+`"`)
+		f := translateHost(t, `hostname: "`+name+`"`)
 		want(t, f, "error CH-HOST-001 spec.hostname")
 	}
 }
@@ -47,7 +47,7 @@ func TestHostSelector(t *testing.T) {
 		{`mappingSelector: {matchLabels: {}}`, `{}`, ""},
 		{`mappingSelector: {matchExpressions: [{key: a, operator: Exists}]}`, `null`, "error CH-HOST-002 spec.mappingSelector.matchExpressions"},
 	} {
-		f := lowerHost(t, `hostname: a.b, `+c.spec)
+		f := translateHost(t, `hostname: a.b, `+c.spec)
 		want(t, f, c.diagnostics)
 		h := hostOf(t, f)
 		equal(t, c.spec, h.Select, c.want)
@@ -114,7 +114,7 @@ func TestHostTLS(t *testing.T) {
 			if !strings.Contains(spec, "hostname") {
 				spec = "hostname: h.example.com, " + spec
 			}
-			f := lowerHost(t, spec, c.docs...)
+			f := translateHost(t, spec, c.docs...)
 			want(t, f, c.diagnostics)
 			h := hostOf(t, f)
 			if c.want == "" {
@@ -156,8 +156,8 @@ func TestHostTLSIsScopedToNamespace(t *testing.T) {
 			secretDoc(namespace+"/site-cert", "kubernetes.io/tls", "tls.crt", cert, "tls.key", key))
 	}
 	w := newFixture(t, strings.Join(docs, "\n---\n"))
-	equal(t, "red", hostOf(t, w.lower(t, "Host/red/site")).TLS, `{"certificates":["red/site-cert"],"params":{"minVersion":"1.2"}}`)
-	equal(t, "blue", hostOf(t, w.lower(t, "Host/blue/site")).TLS, `{"certificates":["blue/site-cert"],"params":{"minVersion":"1.3"}}`)
+	equal(t, "red", hostOf(t, w.translate(t, "Host/red/site")).TLS, `{"certificates":["red/site-cert"],"params":{"minVersion":"1.2"}}`)
+	equal(t, "blue", hostOf(t, w.translate(t, "Host/blue/site")).TLS, `{"certificates":["blue/site-cert"],"params":{"minVersion":"1.3"}}`)
 }
 
 // Envoy supports every cipher suite and curve that the front end accepts.
@@ -184,7 +184,7 @@ func TestTLSContext(t *testing.T) {
 		`min_tls_version: v1.3, max_tls_version: v1.0`:     "error CH-TLS-006 spec.min_tls_version",
 		`redirect_cleartext_from: 80`:                      "warning CH-TLS-007 spec.redirect_cleartext_from",
 	} {
-		f := newFixture(t, "{kind: TLSContext, metadata: {name: c}, spec: {"+spec+"}}\n---\n"+tls).lower(t, "TLSContext/c")
+		f := newFixture(t, "{kind: TLSContext, metadata: {name: c}, spec: {"+spec+"}}\n---\n"+tls).translate(t, "TLSContext/c")
 		want(t, f, expected)
 		if len(f.Secrets) > 0 {
 			t.Error("a TLSContext that nothing uses brings secrets")
@@ -218,7 +218,7 @@ func TestUpstreamTLS(t *testing.T) {
 		{`service: web, tls: foreign`, "", "error CH-CLUSTER-003 spec.tls"},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
-			f := lowerMapping(t, "prefix: /, "+c.spec, docs...)
+			f := translateMapping(t, "prefix: /, "+c.spec, docs...)
 			want(t, f, c.diagnostics)
 			if c.want == "" {
 				if len(f.Clusters)+len(f.Routes) > 0 {

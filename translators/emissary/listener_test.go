@@ -30,7 +30,7 @@ func TestListener(t *testing.T) {
 		{`port: 443, protocol: HTTP, l7Depth: -1, securityModel: XFP, ` + all, "", "error CH-LISTENER-004 spec.l7Depth"},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
-			f := newFixture(t, `{kind: Listener, metadata: {name: l}, spec: {`+c.spec+`}}`).lower(t, "Listener/l")
+			f := newFixture(t, `{kind: Listener, metadata: {name: l}, spec: {`+c.spec+`}}`).translate(t, "Listener/l")
 			want(t, f, c.diagnostics)
 			if c.want == "" {
 				if len(f.Listeners) > 0 {
@@ -67,7 +67,7 @@ func TestHostBinding(t *testing.T) {
 		{`{}`, "", "error CH-LISTENER-002 spec.hostBinding"},
 		{`{namespace: {from: ALL}, selector: {matchExpressions: [{key: a, operator: Exists}]}}`, "", "error CH-LISTENER-002 spec.hostBinding.selector.matchExpressions"},
 	} {
-		f := newFixture(t, `{kind: Listener, metadata: {name: l}, spec: {port: 80, protocol: HTTP, securityModel: XFP, hostBinding: `+c.binding+`}}`).lower(t, "Listener/l")
+		f := newFixture(t, `{kind: Listener, metadata: {name: l}, spec: {port: 80, protocol: HTTP, securityModel: XFP, hostBinding: `+c.binding+`}}`).translate(t, "Listener/l")
 		want(t, f, c.diagnostics)
 		if (c.want != "") != (len(f.Listeners) == 1) {
 			t.Errorf("%s: %d listeners", c.binding, len(f.Listeners))
@@ -88,7 +88,7 @@ func TestListenerChain(t *testing.T) {
 ---
 {kind: Module, metadata: {name: ambassador}, spec: {config: {buffer_limit_bytes: 5000, xff_num_trusted_hops: 9}}}
 `, func(o *Options) { o.BindAddress = "::" })
-	edge, inner := w.lower(t, "Listener/edge").Listeners[0], w.lower(t, "Listener/inner").Listeners[0]
+	edge, inner := w.translate(t, "Listener/edge").Listeners[0], w.translate(t, "Listener/inner").Listeners[0]
 	if edge.Chain.TrustedHops != 2 || edge.Chain.MaxConcurrentStreams != 7 || inner.Chain.TrustedHops != 0 || inner.Chain.MaxConcurrentStreams != 0 {
 		t.Errorf("edge %+v, inner %+v", edge.Chain, inner.Chain)
 	}
@@ -124,11 +124,11 @@ func TestTCPMapping(t *testing.T) {
 	} {
 		t.Run(c.spec, func(t *testing.T) {
 			w := newFixture(t, strings.Join(append(docs, `{kind: TCPMapping, metadata: {name: m}, spec: {`+c.spec+`}}`), "\n---\n"))
-			f := w.lower(t, "TCPMapping/m")
+			f := w.translate(t, "TCPMapping/m")
 			want(t, f, c.diagnostics)
 			if c.tls == "" {
 				if len(f.TCPRoutes)+len(f.Clusters)+len(f.Listeners)+len(f.Secrets) > 0 {
-					t.Errorf("a refused TCPMapping leaves fragments: %+v", f)
+					t.Errorf("a rejected TCPMapping leaves fragments: %+v", f)
 				}
 				return
 			}
@@ -163,7 +163,7 @@ func TestTCPListener(t *testing.T) {
 ---
 {kind: TCPMapping, metadata: {name: c}, spec: {port: 7000, service: c}}
 `)
-	a, b, c := w.lower(t, "TCPMapping/a").Listeners[0], w.lower(t, "TCPMapping/b").Listeners[0], w.lower(t, "TCPMapping/c").Listeners[0]
+	a, b, c := w.translate(t, "TCPMapping/a").Listeners[0], w.translate(t, "TCPMapping/b").Listeners[0], w.translate(t, "TCPMapping/c").Listeners[0]
 	a.Origin, b.Origin = nil, nil
 	if compact(t, a) != compact(t, b) || !a.TLS || !a.Synthesized || a.Name != "listener-0.0.0.0-5671" || a.TCPStatPrefix != "ingress_tls_5671" {
 		t.Errorf("a %+v\nb %+v", a, b)

@@ -19,7 +19,7 @@ func route(t *testing.T, f *ir.Fragments) *ir.RouteFragment {
 }
 
 func TestMappingDefaults(t *testing.T) {
-	f := lowerMapping(t, `hostname: "*", prefix: /backend/, service: backend`)
+	f := translateMapping(t, `hostname: "*", prefix: /backend/, service: backend`)
 	want(t, f, "")
 	r := route(t, f)
 	cluster := f.Clusters[0].Name
@@ -52,7 +52,7 @@ func TestMappingHosts(t *testing.T) {
 			if c.spec != "" {
 				spec += ", " + c.spec
 			}
-			f := lowerMapping(t, spec)
+			f := translateMapping(t, spec)
 			want(t, f, c.diagnostics)
 			r := route(t, f)
 			equal(t, "hosts", r.Hosts, c.hosts)
@@ -95,10 +95,10 @@ func TestInvalidMappingIsRejected(t *testing.T) {
 		`resolver: endpoint, load_balancer: {policy: maglev, header: x, source_ip: true}`: "warning CH-CLUSTER-009 spec.service; error CH-CLUSTER-006 spec.load_balancer",
 	} {
 		t.Run(spec, func(t *testing.T) {
-			f := lowerMapping(t, "prefix: /, service: s, "+spec)
+			f := translateMapping(t, "prefix: /, service: s, "+spec)
 			want(t, f, expected)
 			if len(f.Routes)+len(f.Clusters)+len(f.EndpointSets)+len(f.Secrets) > 0 {
-				t.Errorf("a refused Mapping leaves fragments: %+v", f)
+				t.Errorf("a rejected Mapping leaves fragments: %+v", f)
 			}
 		})
 	}
@@ -106,12 +106,12 @@ func TestInvalidMappingIsRejected(t *testing.T) {
 
 // The service of a redirect must be a host. Paths have separate fields.
 func TestRedirectHost(t *testing.T) {
-	want(t, lowerMapping(t, `prefix: /, service: x/path, host_redirect: true`), "error CH-CLUSTER-001 spec.service")
+	want(t, translateMapping(t, `prefix: /, service: x/path, host_redirect: true`), "error CH-CLUSTER-001 spec.service")
 }
 
 // A stray character rejects the Mapping, and the message names the field.
 func TestMappingServiceTypo(t *testing.T) {
-	f := lowerMapping(t, `hostname: other.example.com, prefix: /, grpc: true, service: "example.org}:443", host_rewrite: "example.org}"`)
+	f := translateMapping(t, `hostname: other.example.com, prefix: /, grpc: true, service: "example.org}:443", host_rewrite: "example.org}"`)
 	want(t, f, "error CH-CLUSTER-001 spec.service")
 	if !strings.Contains(f.Diagnostics[0].Message, "spec.service: invalid host") {
 		t.Errorf("message %q", f.Diagnostics[0].Message)
@@ -120,7 +120,7 @@ func TestMappingServiceTypo(t *testing.T) {
 
 // A glob in place of a regular expression gets a hint with the correct syntax.
 func TestGlobAsRegexHint(t *testing.T) {
-	f := lowerMapping(t, `host: "*.apps.example.com", host_regex: true, prefix: /, service: a`)
+	f := translateMapping(t, `host: "*.apps.example.com", host_regex: true, prefix: /, service: a`)
 	message := f.Diagnostics[0].Message
 	if !strings.Contains(message, "missing argument to repetition operator: *") || !strings.Contains(message, `".*"`) {
 		t.Errorf("message %q", message)
@@ -135,8 +135,8 @@ func TestRegexSize(t *testing.T) {
 	}
 	expr := strings.Join(networks, "|")
 	spec := `prefix: /, service: a, regex_headers: {x-forwarded-for: "` + expr + `"}`
-	want(t, lowerMapping(t, spec), "error CH-MAPPING-002 spec.regex_headers[x-forwarded-for]")
-	want(t, lowerMapping(t, spec, `{kind: Module, metadata: {name: ambassador}, spec: {config: {regex_max_size: 400}}}`), "")
+	want(t, translateMapping(t, spec), "error CH-MAPPING-002 spec.regex_headers[x-forwarded-for]")
+	want(t, translateMapping(t, spec, `{kind: Module, metadata: {name: ambassador}, spec: {config: {regex_max_size: 400}}}`), "")
 }
 
 func TestMappingWarnings(t *testing.T) {
@@ -166,7 +166,7 @@ func TestMappingWarnings(t *testing.T) {
 			if !strings.Contains(spec, "service:") {
 				base += "service: s, "
 			}
-			f := lowerMapping(t, base+spec)
+			f := translateMapping(t, base+spec)
 			want(t, f, expected)
 			route(t, f)
 		})
@@ -186,7 +186,7 @@ func TestMappingForward(t *testing.T) {
 		{`rewrite: "", retry_policy: {retry_on: 5xx, num_retries: 3, per_try_timeout: 0.25s}`, `"timeoutMillis":3000,"retry":{"on":"5xx","numRetries":3,"perTryTimeoutMillis":250}`},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
-			f := lowerMapping(t, "prefix: /, service: s, "+c.spec)
+			f := translateMapping(t, "prefix: /, service: s, "+c.spec)
 			want(t, f, "")
 			equal(t, "forward", route(t, f).Route.Forward, `{"clusters":[{"cluster":"`+f.Clusters[0].Name+`"}],`+c.want+`}`)
 		})
@@ -203,7 +203,7 @@ func TestMappingMatch(t *testing.T) {
 			`{"pathKind":"prefix","path":"/a","query":[{"name":"p","kind":"regex","value":"w.*"},{"name":"q","kind":"exact","value":"v"}]}`},
 		{`prefix: /a, method: "GET|HEAD", method_regex: true`, `{"pathKind":"prefix","path":"/a","headers":[{"name":":method","kind":"regex","value":"GET|HEAD"}]}`},
 	} {
-		f := lowerMapping(t, "service: s, "+c.spec)
+		f := translateMapping(t, "service: s, "+c.spec)
 		want(t, f, "")
 		equal(t, c.spec, route(t, f).Route.Match, c.want)
 	}
@@ -211,18 +211,18 @@ func TestMappingMatch(t *testing.T) {
 
 func TestMappingHeaderChanges(t *testing.T) {
 	module := `{kind: Module, metadata: {name: ambassador}, spec: {config: {defaults: {httpmapping: {add_request_headers: {x-d: {value: d, append: false}}, remove_response_headers: [server]}}}}}`
-	f := lowerMapping(t, `prefix: /, service: "s:81", add_linkerd_headers: true`, module)
+	f := translateMapping(t, `prefix: /, service: "s:81", add_linkerd_headers: true`, module)
 	want(t, f, "")
 	equal(t, "request", route(t, f).Route.RequestHeaders, `{"add":[{"name":"x-d","value":"d"},{"name":"l5d-dst-override","value":"s.app:81","append":true}]}`)
 	equal(t, "response", route(t, f).Route.ResponseHeaders, `{"remove":["server"]}`)
 
-	f = lowerMapping(t, `prefix: /, service: s, add_request_headers: {}, remove_response_headers: [x-e]`, module)
+	f = translateMapping(t, `prefix: /, service: s, add_request_headers: {}, remove_response_headers: [x-e]`, module)
 	equal(t, "request", route(t, f).Route.RequestHeaders, `{}`)
 	equal(t, "response", route(t, f).Route.ResponseHeaders, `{"remove":["x-e"]}`)
 }
 
 func TestMappingCORS(t *testing.T) {
-	f := lowerMapping(t, `prefix: /, service: s, cors: {origins: ["*", "https://a"], methods: [GET, POST], headers: [x-a], exposed_headers: [x-b], credentials: true, max_age: "86400"}`)
+	f := translateMapping(t, `prefix: /, service: s, cors: {origins: ["*", "https://a"], methods: [GET, POST], headers: [x-a], exposed_headers: [x-b], credentials: true, max_age: "86400"}`)
 	want(t, f, "")
 	equal(t, "cors", route(t, f).Route.CORS, `{"origins":["*","https://a"],"methods":"GET, POST","headers":"x-a","exposeHeaders":"x-b","maxAge":"86400","credentials":true}`)
 }
@@ -239,7 +239,7 @@ func TestMappingRedirect(t *testing.T) {
 		{`service: x, regex_redirect: {pattern: "/(a)", substitution: "/\\1/b"}`, `{"host":"x","regexRewrite":{"pattern":"/(a)","substitution":"/\\1/b"},"code":301}`, ""},
 	} {
 		t.Run(c.spec, func(t *testing.T) {
-			f := lowerMapping(t, `hostname: "*", prefix: /old/about, host_redirect: true, `+c.spec)
+			f := translateMapping(t, `hostname: "*", prefix: /old/about, host_redirect: true, `+c.spec)
 			want(t, f, c.diagnostics)
 			r := route(t, f).Route
 			equal(t, "redirect", r.Redirect, c.want)
@@ -248,7 +248,7 @@ func TestMappingRedirect(t *testing.T) {
 			}
 		})
 	}
-	f := lowerMapping(t, `prefix: /, service: x, host_redirect: true, shadow: true, weight: 7`)
+	f := translateMapping(t, `prefix: /, service: x, host_redirect: true, shadow: true, weight: 7`)
 	want(t, f, "warning CH-MAPPING-005 spec.host_redirect")
 	if r := route(t, f); !r.Shadow || *r.Weight != 7 || r.Route.Forward == nil {
 		t.Errorf("shadow %v weight %v", r.Shadow, r.Weight)
@@ -266,7 +266,7 @@ func TestMappingBranches(t *testing.T) {
 ---
 {kind: Mapping, metadata: {name: other}, spec: {hostname: "*", prefix: /q/, service: web, method: GET}}
 `)
-	a, b, s, other := route(t, w.lower(t, "Mapping/a")), route(t, w.lower(t, "Mapping/b")), route(t, w.lower(t, "Mapping/s")), route(t, w.lower(t, "Mapping/other"))
+	a, b, s, other := route(t, w.translate(t, "Mapping/a")), route(t, w.translate(t, "Mapping/b")), route(t, w.translate(t, "Mapping/s")), route(t, w.translate(t, "Mapping/other"))
 	if a.Group != b.Group || a.Order != b.Order || s.Group != a.Group {
 		t.Error("branches of one match are in different groups")
 	}
@@ -307,7 +307,7 @@ func TestOrder(t *testing.T) {
 	type entry struct{ spec, order, group string }
 	var entries []entry
 	for _, spec := range ordered {
-		r := route(t, lowerMapping(t, "service: s, "+spec))
+		r := route(t, translateMapping(t, "service: s, "+spec))
 		entries = append(entries, entry{spec, r.Order, r.Group})
 	}
 	rand.Shuffle(len(entries), func(i, j int) { entries[i], entries[j] = entries[j], entries[i] })
@@ -327,7 +327,7 @@ func TestGroupsDoNotCollide(t *testing.T) {
 		`prefix: /a, query_parameters: {b: c}`, `prefix: /a, regex_headers: {b: c}`, `prefix: /a`, `prefix: /a, prefix_exact: true`,
 		`prefix: /a, precedence: 1`, `prefix: /a, hostname: "*"`, `prefix: /a, hostname: a.b`, `prefix: /a, hostname: "a.b:80"`, `prefix: /a, host: a.b, host_regex: true`,
 	} {
-		g := route(t, lowerMapping(t, "service: s, "+spec)).Group
+		g := route(t, translateMapping(t, "service: s, "+spec)).Group
 		if other, taken := seen[g]; taken {
 			t.Errorf("%s and %s share a group", spec, other)
 		}
@@ -338,12 +338,12 @@ func TestGroupsDoNotCollide(t *testing.T) {
 func TestAmbassadorID(t *testing.T) {
 	for ids, mine := range map[string]bool{`[]`: false, `[edge]`: true, `[other]`: false, `[other, edge]`: true, `[_automatic_]`: true, `[_automatic_, other]`: false} {
 		w := newFixture(t, `{kind: Mapping, metadata: {name: m}, spec: {ambassador_id: `+ids+`, prefix: /, service: s}}`, func(o *Options) { o.AmbassadorID = "edge" })
-		if got := w.lower(t, "Mapping/m") != nil; got != mine {
-			t.Errorf("%s: lowered %v", ids, got)
+		if got := w.translate(t, "Mapping/m") != nil; got != mine {
+			t.Errorf("%s: translated %v", ids, got)
 		}
 	}
 	w := newFixture(t, `{kind: Mapping, metadata: {name: m}, spec: {prefix: /, service: s}}`, func(o *Options) { o.SingleNamespace = true })
-	if w.lower(t, "Mapping/m") != nil {
-		t.Error("an object of another namespace is lowered in single-namespace mode")
+	if w.translate(t, "Mapping/m") != nil {
+		t.Error("an object of another namespace is translated in single-namespace mode")
 	}
 }

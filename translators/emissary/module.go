@@ -44,7 +44,7 @@ type settings struct {
 	outliers                     *ir.OutlierDetection
 	headerCase                   []string
 	cors                         *ir.CORS
-	// proxiesInvalid means that a proxy may be taken for a client.
+	// proxiesInvalid is set if the trusted proxies have an error, so that a proxy's address may be mistaken for the client's.
 	proxiesInvalid bool
 	proxies        ir.TrustedProxies
 	retry          *ir.RetryPolicy

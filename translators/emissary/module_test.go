@@ -9,14 +9,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-func lowerModule(t *testing.T, config string) (*ir.Fragments, *settings) {
+func translateModule(t *testing.T, config string) (*ir.Fragments, *settings) {
 	t.Helper()
 	w := newFixture(t, `{kind: Module, metadata: {name: ambassador}, spec: {config: {`+config+`}}}`)
-	return w.lower(t, "Module/ambassador"), w.module(snapshot.NewView(w.snapshot))
+	return w.translate(t, "Module/ambassador"), w.module(snapshot.NewView(w.snapshot))
 }
 
 func TestModuleDefaults(t *testing.T) {
-	f, s := lowerModule(t, "")
+	f, s := translateModule(t, "")
 	want(t, f, "")
 	equal(t, "bootstrap", f.Bootstrap, `{"adminPort":8001,"readyPort":8006,"nodeId":"chancery","nodeCluster":"default-gw","regexMaxSize":200,"origins":[{"group":"getambassador.io","kind":"Module","namespace":"app","name":"ambassador"}]}`)
 	h := *s.http
@@ -37,7 +37,7 @@ func TestModuleDefaults(t *testing.T) {
 }
 
 func TestModuleKeys(t *testing.T) {
-	f, s := lowerModule(t, `
+	f, s := translateModule(t, `
 		use_remote_address: false, server_name: mine, strip_matching_host_port: "yes", merge_slashes: true, reject_requests_with_escaped_slashes: true,
 		enable_http10: true, allow_chunked_length: true, preserve_external_request_id: true, suppress_envoy_headers: true,
 		header_case_overrides: [X-FOO], headers_with_underscores_action: REJECT_REQUEST, max_request_headers_kb: 96, listener_idle_timeout_ms: 1000,
@@ -57,7 +57,7 @@ func TestModuleKeys(t *testing.T) {
 		t.Errorf("bootstrap %+v", f.Bootstrap)
 	}
 
-	m := lowerMapping(t, `prefix: /, rewrite: "", service: web`, `{kind: Module, metadata: {name: ambassador}, spec: {config: {
+	m := translateMapping(t, `prefix: /, rewrite: "", service: web`, `{kind: Module, metadata: {name: ambassador}, spec: {config: {
 		cluster_request_timeout_ms: 7, cluster_idle_timeout_ms: 8, enable_ipv4: false, enable_ipv6: true, circuit_breakers: [{max_requests: 3}],
 		keepalive: {time: 4}, load_balancer: {policy: least_request}, retry_policy: {retry_on: 5xx}, cors: {origins: ["*"]}, header_case_overrides: [X-FOO]}}}`)
 	want(t, m, "")
@@ -97,7 +97,7 @@ func TestModuleInvalidKeys(t *testing.T) {
 		`gzip: {enabled: true}, use_proxy_proto: true, no_such_key: 1`: "warning CH-MODULE-003 spec.config.gzip.enabled; warning CH-MODULE-003 spec.config.no_such_key; warning CH-MODULE-002 spec.config.use_proxy_proto",
 	} {
 		t.Run(config, func(t *testing.T) {
-			f, s := lowerModule(t, config+`, merge_slashes: true`)
+			f, s := translateModule(t, config+`, merge_slashes: true`)
 			want(t, f, expected)
 			if !s.http.MergeSlashes || f.Bootstrap == nil {
 				t.Error("other keys are lost")
@@ -122,14 +122,14 @@ func TestModuleChoice(t *testing.T) {
 		t.Errorf("%s counts", s.http.ServerName)
 	}
 	if w.module(v) != s {
-		t.Error("the settings are made anew for an equal Module")
+		t.Error("the settings are rebuilt for an equal Module")
 	}
-	if w.lower(t, "Module/a/ambassador") != nil {
-		t.Error("another installation's Module is lowered")
+	if w.translate(t, "Module/a/ambassador") != nil {
+		t.Error("another installation's Module is translated")
 	}
-	want(t, w.lower(t, "Module/b/ambassador"), "")
+	want(t, w.translate(t, "Module/b/ambassador"), "")
 	for _, ignored := range []string{"Module/c/ambassador", "Module/a/tls"} {
-		f := w.lower(t, ignored)
+		f := w.translate(t, ignored)
 		if f.Bootstrap != nil || !strings.HasPrefix(formatDiagnostics(f), "warning CH-MODULE-004") {
 			t.Errorf("%s: %s", ignored, formatDiagnostics(f))
 		}
@@ -244,6 +244,6 @@ func TestOtherKinds(t *testing.T) {
 		"AuthService": "", "RateLimitService": "", "LogService": "", "TracingService": "",
 		"DevPortal": "warning CH-KIND-001", "ConsulResolver": "", "KubernetesEndpointResolver": "",
 	} {
-		want(t, w.lower(t, kind+"/x"), expected)
+		want(t, w.translate(t, kind+"/x"), expected)
 	}
 }

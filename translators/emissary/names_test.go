@@ -21,7 +21,7 @@ func TestCheckFormat(t *testing.T) {
 	}
 	for _, text := range bad {
 		if checkFormat(text) == nil {
-			t.Errorf("%q is let through", text)
+			t.Errorf("%q is accepted", text)
 		}
 	}
 }
@@ -38,7 +38,7 @@ func TestCheckFormatMatchesEnvoy(t *testing.T) {
 		t.Run(text, func(t *testing.T) {
 			out, err := exec.Command(envoy, "--mode", "validate", "-l", "error", "--config-yaml", fmt.Sprintf(config, strconv.Quote(text))).CombinedOutput()
 			if ours := checkFormat(text); (err == nil) != (ours == nil) {
-				t.Errorf("we say %v, Envoy says %v: %s", ours, err, out)
+				t.Errorf("Chancery reports %v, Envoy reports %v: %s", ours, err, out)
 			}
 		})
 	}

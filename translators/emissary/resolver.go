@@ -43,8 +43,8 @@ func (l *translation) resolver(name string) (kind string, found *snapshot.Object
 	return kind, found
 }
 
-// Consul returns the ConsulResolver by which a Mapping or TCPMapping finds its service, and the service's name in Consul; nil
-// for an object that needs no Consul.
+// Consul returns the ConsulResolver that a Mapping or TCPMapping uses, and the name of its service in Consul. The resolver is
+// nil if the object does not use Consul.
 func (f *FrontEnd) Consul(s *snapshot.Snapshot, o *snapshot.Object) (of *snapshot.Object, service string) {
 	return f.ConsulInView(snapshot.NewView(s), o)
 }

@@ -27,11 +27,11 @@ func secretDoc(name, kind string, data ...string) string {
 	return fmt.Sprintf(`{apiVersion: v1, kind: Secret, metadata: {name: %s, namespace: %s}, type: %s, data: {%s}}`, name, namespace, kind, strings.Join(fields, ", "))
 }
 
-// lowerHost translates Host app/h with additional documents.
-func lowerHost(t testing.TB, spec string, more ...string) *ir.Fragments {
+// translateHost translates Host app/h with additional documents.
+func translateHost(t testing.TB, spec string, more ...string) *ir.Fragments {
 	t.Helper()
 	docs := append([]string{fmt.Sprintf("{kind: Host, metadata: {name: h}, spec: {%s}}", spec)}, more...)
-	return newFixture(t, strings.Join(docs, "\n---\n")).lower(t, "Host/h")
+	return newFixture(t, strings.Join(docs, "\n---\n")).translate(t, "Host/h")
 }
 
 func hostOf(t *testing.T, f *ir.Fragments) *ir.HostFragment {
@@ -65,7 +65,7 @@ func TestSecretDiagnostics(t *testing.T) {
 		{"expired", secretDoc("app/s", "kubernetes.io/tls", "tls.crt", old, "tls.key", oldKey), "warning CH-TLS-005 spec.tlsSecret", "expired at", true},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			f := lowerHost(t, `hostname: h.example.com, tlsSecret: {name: s}`, c.secret)
+			f := translateHost(t, `hostname: h.example.com, tlsSecret: {name: s}`, c.secret)
 			want(t, f, c.diagnostics)
 			h := hostOf(t, f)
 			if c.served != (h.Closed == "" && h.TLS != nil && len(f.Secrets) == 1) {
@@ -91,7 +91,7 @@ func TestSecretsDoNotLeak(t *testing.T) {
 		secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", strings.Replace(key, "PRIVATE", "EC PRIVATE", 2)),
 		secretDoc("app/s", "kubernetes.io/tls", "tls.crt", cert, "tls.key", body),
 	} {
-		f := lowerHost(t, `hostname: h.example.com, tlsSecret: {name: s}`, doc)
+		f := translateHost(t, `hostname: h.example.com, tlsSecret: {name: s}`, doc)
 		text := compact(t, f.Secrets)
 		for _, d := range f.Diagnostics {
 			text += d.String()
@@ -121,7 +121,7 @@ func TestCertsSingleNamespace(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	w := newFixture(t, "{kind: Host, metadata: {name: h}, spec: {tlsSecret: {name: s}}}\n---\n"+secretDoc("app/s", "Opaque", "tls.crt", cert, "tls.key", key),
 		func(o *Options) { o.CertsSingleNamespace = true })
-	f := w.lower(t, "Host/h")
+	f := w.translate(t, "Host/h")
 	want(t, f, "error CH-TLS-001 spec.tlsSecret")
 	if hostOf(t, f).Closed == "" {
 		t.Error("the host is open")
@@ -132,10 +132,10 @@ func TestSecretNameWithDotsIsSuggested(t *testing.T) {
 	cert, key := newPair(time.Now().Add(time.Hour))
 	secret := secretDoc("app/tls.example.com", "Opaque", "tls.crt", cert, "tls.key", key)
 	for spec, want := range map[string]bool{"secret: tls.example.com": true, "ca_secret: tls.example.com": true, "secret: tls.example.org": false} {
-		found := newFixture(t, "{kind: TLSContext, metadata: {name: c}, spec: {"+spec+"}}\n---\n"+secret).lower(t, "TLSContext/c").Diagnostics
+		found := newFixture(t, "{kind: TLSContext, metadata: {name: c}, spec: {"+spec+"}}\n---\n"+secret).translate(t, "TLSContext/c").Diagnostics
 		if len(found) != 1 || strings.Contains(found[0].Message, `write "tls.example.com.app"`) != want {
 			t.Errorf("%s: %v", spec, found)
 		}
 	}
-	want(t, newFixture(t, "{kind: TLSContext, metadata: {name: c}, spec: {secret: tls.example.com.app}}\n---\n"+secret).lower(t, "TLSContext/c"), "")
+	want(t, newFixture(t, "{kind: TLSContext, metadata: {name: c}, spec: {secret: tls.example.com.app}}\n---\n"+secret).translate(t, "TLSContext/c"), "")
 }

@@ -100,7 +100,7 @@ func TestServiceOfCluster(t *testing.T) {
 	} {
 		w := newFixture(t, `{kind: Mapping, metadata: {name: m}, spec: {hostname: "*", prefix: /, service: `+c.spec+`}}`,
 			func(o *Options) { o.ClusterDomain = c.domain })
-		if got := cluster(t, w.lower(t, "Mapping/m")); got.Namespace+"/"+got.Service != c.want {
+		if got := cluster(t, w.translate(t, "Mapping/m")); got.Namespace+"/"+got.Service != c.want {
 			t.Errorf("%s in domain %q: got %s/%s, want %s", c.spec, c.domain, got.Namespace, got.Service, c.want)
 		}
 	}
