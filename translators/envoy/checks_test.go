@@ -27,57 +27,57 @@ type outcome int
 
 const (
 	gone outcome = iota
-	answers503
+	responds503
 	stays
 )
 
 func TestInvalidRoutes(t *testing.T) {
 	type edit = func(*ir.Route)
 	tests := []struct {
-		name string
-		edit edit
-		code *snapshot.Code
-		path string
-		fate outcome
+		name        string
+		edit        edit
+		code        *snapshot.Code
+		path        string
+		wantOutcome outcome
 	}{
-		{"header name", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x y", Value: "1"}} }, checks.CodeHeaderName, "request_headers_to_add", answers503},
-		{"pseudo header", func(r *ir.Route) { r.ResponseHeaders.Add = []ir.HeaderValue{{Name: ":path", Value: "1"}} }, checks.CodeHeaderName, "response_headers_to_add", answers503},
-		{"header line break", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "a\nb"}} }, checks.CodeRule, "request_headers_to_add", answers503},
+		{"header name", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x y", Value: "1"}} }, checks.CodeHeaderName, "request_headers_to_add", responds503},
+		{"pseudo header", func(r *ir.Route) { r.ResponseHeaders.Add = []ir.HeaderValue{{Name: ":path", Value: "1"}} }, checks.CodeHeaderName, "response_headers_to_add", responds503},
+		{"header line break", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "a\nb"}} }, checks.CodeRule, "request_headers_to_add", responds503},
 		{"header too long", func(r *ir.Route) {
 			r.ResponseHeaders.Add = []ir.HeaderValue{{Name: "x", Value: strings.Repeat("x", 16385)}}
-		}, checks.CodeRule, "response_headers_to_add", answers503},
+		}, checks.CodeRule, "response_headers_to_add", responds503},
 		{"headers too many", func(r *ir.Route) {
 			r.RequestHeaders.Add = slices.Repeat([]ir.HeaderValue{{Name: "x", Value: "1"}}, 1001)
-		}, checks.CodeRule, "request_headers_to_add", answers503},
-		{"host header", func(r *ir.Route) { r.RequestHeaders.Remove = []string{"Host"} }, checks.CodeHeaderName, "request_headers_to_remove", answers503},
-		{"format", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "%BAD("}} }, checks.CodeFormat, "request_headers_to_add", answers503},
-		{"percent", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "100%"}} }, checks.CodeFormat, "request_headers_to_add", answers503},
-		{"retry word", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx,foo"} }, checks.CodeRetryOn, "route.retry_policy.retry_on", answers503},
-		{"weights zero", func(r *ir.Route) { r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a"}, {Cluster: "b"}} }, checks.CodeWeights, "route.weighted_clusters", answers503},
+		}, checks.CodeRule, "request_headers_to_add", responds503},
+		{"host header", func(r *ir.Route) { r.RequestHeaders.Remove = []string{"Host"} }, checks.CodeHeaderName, "request_headers_to_remove", responds503},
+		{"format", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "%BAD("}} }, checks.CodeFormat, "request_headers_to_add", responds503},
+		{"percent", func(r *ir.Route) { r.RequestHeaders.Add = []ir.HeaderValue{{Name: "x", Value: "100%"}} }, checks.CodeFormat, "request_headers_to_add", responds503},
+		{"retry word", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx,foo"} }, checks.CodeRetryOn, "route.retry_policy.retry_on", responds503},
+		{"weights zero", func(r *ir.Route) { r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a"}, {Cluster: "b"}} }, checks.CodeWeights, "route.weighted_clusters", responds503},
 		{"weights overflow", func(r *ir.Route) {
 			r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a", Weight: 1 << 31}, {Cluster: "b", Weight: 1 << 31}}
-		}, checks.CodeWeights, "route.weighted_clusters", answers503},
-		{"no target", func(r *ir.Route) { r.Forward.Clusters = nil }, checks.CodeWeights, "route.weighted_clusters", answers503},
-		{"group", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "/(a)", Substitution: "\\7"} }, checks.CodeSubstitution, "route.regex_rewrite.substitution", answers503},
-		{"rewrite pattern", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "(", Substitution: ""} }, checks.CodeRegex, "route.regex_rewrite.pattern", answers503},
-		{"timeout", func(r *ir.Route) { r.Forward.TimeoutMillis = -1 }, checks.CodeValue, "route.timeout", answers503},
-		{"retry timeout", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx", PerTryTimeoutMillis: p(int64(-1))} }, checks.CodeValue, "route.retry_policy.per_try_timeout", answers503},
-		{"priority", func(r *ir.Route) { r.Forward.Priority = "low" }, checks.CodeValue, "route.priority", answers503},
-		{"host rewrite", func(r *ir.Route) { r.Forward.HostRewrite = "a\nb" }, checks.CodeRule, "route.host_rewrite_literal", answers503},
-		{"hash", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{}} }, checks.CodeValue, "route.hash_policy", answers503},
-		{"cookie name", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{Cookie: &ir.HashCookie{}}} }, checks.CodeRule, "route.hash_policy[0].cookie.name", answers503},
-		{"cors regex", func(r *ir.Route) { r.CORS = &ir.CORS{OriginRegex: []string{"["}} }, checks.CodeRegex, "cors.allow_origin_string_match", answers503},
-		{"filter", func(r *ir.Route) { r.Filters = map[string]any{"envoy.filters.http.nope": 1} }, checks.CodeFilter, "typed_per_filter_config", answers503},
-		{"no action", func(r *ir.Route) { r.Forward = nil }, checks.CodeValue, "action", answers503},
-		{"two actions", func(r *ir.Route) { r.Direct = &ir.DirectResponse{Status: 200} }, checks.CodeValue, "action", answers503},
-		{"status", func(r *ir.Route) { r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 99} }, checks.CodeRule, "direct_response.status", answers503},
+		}, checks.CodeWeights, "route.weighted_clusters", responds503},
+		{"no target", func(r *ir.Route) { r.Forward.Clusters = nil }, checks.CodeWeights, "route.weighted_clusters", responds503},
+		{"group", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "/(a)", Substitution: "\\7"} }, checks.CodeSubstitution, "route.regex_rewrite.substitution", responds503},
+		{"rewrite pattern", func(r *ir.Route) { r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: "(", Substitution: ""} }, checks.CodeRegex, "route.regex_rewrite.pattern", responds503},
+		{"timeout", func(r *ir.Route) { r.Forward.TimeoutMillis = -1 }, checks.CodeValue, "route.timeout", responds503},
+		{"retry timeout", func(r *ir.Route) { r.Forward.Retry = &ir.RetryPolicy{On: "5xx", PerTryTimeoutMillis: p(int64(-1))} }, checks.CodeValue, "route.retry_policy.per_try_timeout", responds503},
+		{"priority", func(r *ir.Route) { r.Forward.Priority = "low" }, checks.CodeValue, "route.priority", responds503},
+		{"host rewrite", func(r *ir.Route) { r.Forward.HostRewrite = "a\nb" }, checks.CodeRule, "route.host_rewrite_literal", responds503},
+		{"hash", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{}} }, checks.CodeValue, "route.hash_policy", responds503},
+		{"cookie name", func(r *ir.Route) { r.Forward.Hash = []ir.HashPolicy{{Cookie: &ir.HashCookie{}}} }, checks.CodeRule, "route.hash_policy[0].cookie.name", responds503},
+		{"cors regex", func(r *ir.Route) { r.CORS = &ir.CORS{OriginRegex: []string{"["}} }, checks.CodeRegex, "cors.allow_origin_string_match", responds503},
+		{"filter", func(r *ir.Route) { r.Filters = map[string]any{"envoy.filters.http.nope": 1} }, checks.CodeFilter, "typed_per_filter_config", responds503},
+		{"no action", func(r *ir.Route) { r.Forward = nil }, checks.CodeValue, "action", responds503},
+		{"two actions", func(r *ir.Route) { r.Direct = &ir.DirectResponse{Status: 200} }, checks.CodeValue, "action", responds503},
+		{"status", func(r *ir.Route) { r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 99} }, checks.CodeRule, "direct_response.status", responds503},
 		{"body", func(r *ir.Route) {
 			r.Forward, r.Direct = nil, &ir.DirectResponse{Status: 200, Body: strings.Repeat("x", 4097)}
-		}, checks.CodeValue, "direct_response.body", answers503},
-		{"redirect code", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Code: 200} }, checks.CodeValue, "redirect.response_code", answers503},
-		{"redirect host", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Host: "a\rb"} }, checks.CodeRule, "redirect.host_redirect", answers503},
-		{"not UTF-8", func(r *ir.Route) { r.Forward.HostRewrite = "\xff" }, checks.CodeRule, "", answers503},
-		{"missing cluster", func(r *ir.Route) { r.Forward.Clusters[0].Cluster = "nope" }, checks.CodeMissing, "route.cluster", answers503},
+		}, checks.CodeValue, "direct_response.body", responds503},
+		{"redirect code", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Code: 200} }, checks.CodeValue, "redirect.response_code", responds503},
+		{"redirect host", func(r *ir.Route) { r.Forward, r.Redirect = nil, &ir.Redirect{Host: "a\rb"} }, checks.CodeRule, "redirect.host_redirect", responds503},
+		{"not UTF-8", func(r *ir.Route) { r.Forward.HostRewrite = "\xff" }, checks.CodeRule, "", responds503},
+		{"missing cluster", func(r *ir.Route) { r.Forward.Clusters[0].Cluster = "nope" }, checks.CodeMissing, "route.cluster", responds503},
 		{"missing mirror", func(r *ir.Route) { r.Forward.Mirrors = []ir.Mirror{{Cluster: "nope"}} }, checks.CodeMissing, "route.request_mirror_policies.cluster", stays},
 		{"missing member", func(r *ir.Route) {
 			r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "a", Weight: 9}, {Cluster: "nope", Weight: 1}}
@@ -86,7 +86,7 @@ func TestInvalidRoutes(t *testing.T) {
 		{"match program", func(r *ir.Route) { r.Match = ir.Match{PathKind: ir.PathRegex, Path: "/[a-z]{300}"} }, checks.CodeProgram, "match.safe_regex", gone},
 		{"rewrite program", func(r *ir.Route) {
 			r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: strings.Repeat("a", 250), Substitution: ""}
-		}, checks.CodeProgram, "route.regex_rewrite.pattern", answers503},
+		}, checks.CodeProgram, "route.regex_rewrite.pattern", responds503},
 		{"program within the limit", func(r *ir.Route) {
 			r.Forward.RegexRewrite = &ir.RegexRewrite{Pattern: strings.Repeat("a", 190), Substitution: ""}
 		}, nil, "", stays},
@@ -100,25 +100,25 @@ func TestInvalidRoutes(t *testing.T) {
 	for _, c := range tests {
 		t.Run(c.name, func(t *testing.T) {
 			prog := small()
-			guilty := *prog.RouteConfigs[0].VirtualHosts[0].Routes[0]
-			f := *guilty.Forward
+			invalidRoute := *prog.RouteConfigs[0].VirtualHosts[0].Routes[0]
+			f := *invalidRoute.Forward
 			f.Clusters = slices.Clone(f.Clusters)
-			guilty.Forward = &f
-			c.edit(&guilty)
-			bad := withRoute(prog, 0, 0, &guilty)
+			invalidRoute.Forward = &f
+			c.edit(&invalidRoute)
+			bad := withRoute(prog, 0, 0, &invalidRoute)
 			out := emit(t, bad)
 			checkDiagnostic(t, out, c.code, c.path, "a")
 			routes := decodeRoutes(t, out)
 			others := routes
-			if c.fate != gone {
+			if c.wantOutcome != gone {
 				others = routes[1:]
 				direct := routes[0].GetDirectResponse()
-				if (direct.GetStatus() == 503) != (c.fate == answers503) || routes[0].GetMatch().GetPrefix() != "/a/" {
-					t.Errorf("the guilty route became %v", routes[0])
+				if (direct.GetStatus() == 503) != (c.wantOutcome == responds503) || routes[0].GetMatch().GetPrefix() != "/a/" {
+					t.Errorf("the invalid route became %v", routes[0])
 				}
 			}
 			if len(others) != 1 || !proto.Equal(others[0], decodeRoutes(t, emit(t, prog))[1]) {
-				t.Errorf("the innocent routes became %v", others)
+				t.Errorf("the valid routes became %v", others)
 			}
 			checkUnchangedExcept(t, out, emit(t, prog), ir.TypeRouteConfig, checks.UnavailableCluster)
 		})
@@ -256,7 +256,7 @@ func TestInvalidNodes(t *testing.T) {
 				}
 			}
 			if err := WriteStatic(io.Discard, prog.Bootstrap, out.Resources); err != nil {
-				t.Errorf("what is left does not hold together: %v", err)
+				t.Errorf("the remaining resources are inconsistent: %v", err)
 			}
 			same(t, NewEmitter(Options{}).Emit(prog), out)
 		})
@@ -296,7 +296,7 @@ func TestErrorsPropagateToDependents(t *testing.T) {
 	prog.EndpointSets[0].Endpoints[0].Address = "x"
 	out = emit(t, prog)
 	if r := decodeRoutes(t, out)[1]; r.GetDirectResponse().GetStatus() != 503 {
-		t.Errorf("the route to a refused cluster is %v", r)
+		t.Errorf("the route to a rejected cluster is %v", r)
 	}
 	for _, object := range []string{"b"} {
 		checkDiagnostic(t, out, checks.CodeMissing, "route.cluster", object)
@@ -353,7 +353,7 @@ func TestProgramSizeLimit(t *testing.T) {
 		}
 		log, err := exec.Command(testenv.Envoy(t), "--mode", "validate", "-c", file, "--disable-hot-restart").CombinedOutput()
 		if (err == nil) != good {
-			t.Errorf("limit %d: Envoy says %v: %s", limit, err, log)
+			t.Errorf("limit %d: Envoy reports %v: %s", limit, err, log)
 		}
 	}
 	checkDiagnostic(t, e.Emit(prog), checks.CodeProgram, "match.safe_regex", "a")
@@ -369,7 +369,7 @@ func TestHeaderRulesAreStricterThanProtobuf(t *testing.T) {
 				g.Check("", m)
 			}
 			if len(f) == 0 && len(g) > 0 {
-				t.Errorf("%+v passes, but protobuf says %v", h, g)
+				t.Errorf("%+v passes, but protobuf reports %v", h, g)
 			}
 			if len(f) == 0 {
 				passed++

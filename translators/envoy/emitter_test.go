@@ -217,13 +217,13 @@ func TestCacheDoesNotGrow(t *testing.T) {
 		e.Emit(prog)
 	}
 	if n := len(e.routeCache.routes); n > 2*200+sweepSlack {
-		t.Errorf("the memo has %d routes for 200", n)
+		t.Errorf("the cache has %d routes for 200", n)
 	}
 	if len(e.routeCache.lists) != 4 || len(e.routeCache.hosts) != 4 || len(e.routeCache.configs) != 1 {
-		t.Errorf("the memo has %d lists, %d hosts and %d configurations for 4, 4 and 1", len(e.routeCache.lists), len(e.routeCache.hosts), len(e.routeCache.configs))
+		t.Errorf("the cache has %d lists, %d hosts and %d configurations for 4, 4 and 1", len(e.routeCache.lists), len(e.routeCache.hosts), len(e.routeCache.configs))
 	}
 	if n := len(e.chains.chains); n > 2+sweepSlack {
-		t.Errorf("the memo has %d chains for 1", n)
+		t.Errorf("the cache has %d chains for 1", n)
 	}
 }
 
@@ -314,7 +314,7 @@ func TestWarmEqualsCold(t *testing.T) {
 	}
 	e.Emit(nil)
 	if len(e.routeCache.lists)+len(e.routeCache.hosts)+len(e.routeCache.configs) != 0 {
-		t.Errorf("the memo keeps %d lists, %d hosts and %d configurations of nothing", len(e.routeCache.lists), len(e.routeCache.hosts), len(e.routeCache.configs))
+		t.Errorf("the cache keeps %d lists, %d hosts and %d configurations of nothing", len(e.routeCache.lists), len(e.routeCache.hosts), len(e.routeCache.configs))
 	}
 }
 

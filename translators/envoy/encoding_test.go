@@ -27,7 +27,7 @@ func canonical(t *testing.T, src any, encoded []byte, m checks.Validated) {
 		t.Fatal(err)
 	}
 	if !bytes.Equal(encoded, again) {
-		t.Errorf("%+v became %x, right is %x: %v", src, encoded, again, m)
+		t.Errorf("%+v became %x, want %x: %v", src, encoded, again, m)
 	}
 	if len(m.ProtoReflect().GetUnknown()) > 0 {
 		t.Errorf("%+v: unknown fields in %v", src, m)
@@ -187,7 +187,7 @@ func TestEncodingsAreCanonical(t *testing.T) {
 	}
 	for _, what := range []string{"route", "cluster"} {
 		if n := fine[what]; n < 5_000 || n > 18_000 {
-			t.Errorf("%d times a %s without a fault: too few or too many to say much", n, what)
+			t.Errorf("%d valid samples of %s: too few or too many for a useful test", n, what)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestGoldenFilters(t *testing.T) {
 	prog.Listeners[0].Chains[0].HTTP.Filters[3].Origins = from("Module", "script")
 	out := clean(t, emit(t, prog))
 	if o := ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Origins; !slices.Equal(o, checks.SortOrigins(from("Listener", "http"), from("Module", "script"))) {
-		t.Errorf("the script's object is not to blame for the listener: %v", o)
+		t.Errorf("the script's object is not an origin of the listener: %v", o)
 	}
 	golden(t, "listener-filters", ir.TypeListener, ir.Find(out.Resources[ir.TypeListener], prog.Listeners[0].Name).Value)
 	for _, r := range routesOf(t, out, prog.RouteConfigs[0].Name) {
@@ -161,14 +161,14 @@ func TestLostServices(t *testing.T) {
 		got = append(got, d.Code.ID+" "+d.Object.Kind)
 	}
 	if text := strings.Join(got, ", "); text != "CH-ENVOY-002 AuthService, CH-ENVOY-002 LogService, CH-ENVOY-002 RateLimitService, CH-ENVOY-002 TracingService" {
-		t.Errorf("findings %v", out.Diagnostics)
+		t.Errorf("diagnostics %v", out.Diagnostics)
 	}
 	m := managerOf(t, out, l.Name)
 	if len(m.AccessLog) != len(h.Settings.AccessLogs) || m.Tracing != nil || m.LocalReplyConfig == nil {
 		t.Errorf("%d logs, tracing %v, replies %v", len(m.AccessLog), m.Tracing, m.LocalReplyConfig)
 	}
 	if ir.Find(out.Resources[ir.TypeCluster], checks.UnavailableCluster) == nil {
-		t.Error("nobody stands in for the lost services")
+		t.Error("the missing services have no fallback cluster")
 	}
 	var text bytes.Buffer
 	if err := WriteStatic(&text, prog.Bootstrap, out.Resources); err != nil {
@@ -221,7 +221,7 @@ func TestFilterErrors(t *testing.T) {
 			t.Errorf("%s %+v is served", x.Name, x.Config)
 		}
 		if !slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Object.Name == "guilty" }) {
-			t.Errorf("%s %+v: nobody is blamed: %v", x.Name, x.Config, out.Diagnostics)
+			t.Errorf("%s %+v: no object has a diagnostic: %v", x.Name, x.Config, out.Diagnostics)
 		}
 	}
 	for name, c := range map[string]any{

@@ -37,7 +37,7 @@ func TestOlderEnvoys(t *testing.T) {
 	newest := NewEmitter(Options{}).Emit(prog).Resources
 	for version, lacks := range map[string]bool{"": false, "1.40.0": false, "1.41.2": false, "2.0.0": false, "1.39.3": true, "1.36.4": true, "1.36.2.post1": true} {
 		out := NewEmitter(Options{Version: version}).Emit(prog)
-		told := slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool {
+		reported := slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool {
 			return d.Code == checks.TooOld && d.Severity == snapshot.Warning && strings.Contains(d.Message, "1.40")
 		})
 		var cluster clusterv3.Cluster
@@ -48,8 +48,8 @@ func TestOlderEnvoys(t *testing.T) {
 				}
 			}
 		}
-		if n := len(cluster.HealthChecks); told != lacks || lacks && n != 1 || !lacks && n != 2 {
-			t.Errorf("Envoy %s: %d health checks, told %v: %v", version, n, told, out.Diagnostics)
+		if n := len(cluster.HealthChecks); reported != lacks || lacks && n != 1 || !lacks && n != 2 {
+			t.Errorf("Envoy %s: %d health checks, reported %v: %v", version, n, reported, out.Diagnostics)
 		}
 		found := 0
 		for _, r := range out.Resources[ir.TypeListener] {

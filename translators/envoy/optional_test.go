@@ -59,7 +59,7 @@ func TestInvalidFilters(t *testing.T) {
 			kept = kept || strings.Contains(string(r.Value), c.filter.Name)
 		}
 		if served := len(out.Resources[ir.TypeListener]) == len(prog.Listeners); served != c.served || reported != c.served || kept {
-			t.Errorf("%s: served %v, want %v; said of the filter %v; kept %v: %v", c.name, served, c.served, reported, kept, out.Diagnostics)
+			t.Errorf("%s: served %v, want %v; reported on the filter %v; kept %v: %v", c.name, served, c.served, reported, kept, out.Diagnostics)
 		}
 		if again := e.Emit(prog); again.Emitted != 0 || !slices.EqualFunc(again.Diagnostics, out.Diagnostics, func(a, b snapshot.Diagnostic) bool { return a.Message == b.Message && a.Object == b.Object }) {
 			t.Errorf("%s: emitted again %d, %v", c.name, again.Emitted, again.Diagnostics)

@@ -14,24 +14,24 @@ func TestRefuse(t *testing.T) {
 	prog := full()
 	whole := clean(t, emit(t, prog))
 	if len(whole.Changed) == 0 {
-		t.Fatal("nothing to prove")
+		t.Fatal("nothing to validate")
 	}
 	kinds := map[ir.UnitKind]int{}
 	for i, u := range whole.Changed {
 		kinds[u.Kind]++
 		e := NewEmitter(Options{})
 		first := e.Emit(prog)
-		guilty := first.Changed[i]
-		if guilty.ID != u.ID {
-			t.Fatalf("unit %d is %s %q, then %s %q", i, u.Kind, u.Name, guilty.Kind, guilty.Name)
+		rejectedUnit := first.Changed[i]
+		if rejectedUnit.ID != u.ID {
+			t.Fatalf("unit %d is %s %q, then %s %q", i, u.Kind, u.Name, rejectedUnit.Kind, rejectedUnit.Name)
 		}
-		e.Refuse(map[*ir.Unit]string{guilty: "no, thanks"})
+		e.Refuse(map[*ir.Unit]string{rejectedUnit: "no, thanks"})
 		second := e.Emit(prog)
-		told := false
+		reported := false
 		for _, d := range second.Diagnostics {
-			told = told || d.Code == checks.CodeRejected && strings.Contains(d.Message, "Envoy reports: no, thanks") && (len(guilty.Origins) == 0 || slices.Contains(guilty.Origins, d.Object))
+			reported = reported || d.Code == checks.CodeRejected && strings.Contains(d.Message, "Envoy reports: no, thanks") && (len(rejectedUnit.Origins) == 0 || slices.Contains(rejectedUnit.Origins, d.Object))
 		}
-		if !told {
+		if !reported {
 			t.Errorf("%s %q: no diagnostic: %v", u.Kind, u.Name, second.Diagnostics)
 		}
 		for url, list := range second.Resources {
@@ -46,17 +46,17 @@ func TestRefuse(t *testing.T) {
 		}
 		// A new Emitter with the same rejection must give the same output.
 		cold := NewEmitter(Options{})
-		cold.Refuse(map[*ir.Unit]string{guilty: "no, thanks"})
+		cold.Refuse(map[*ir.Unit]string{rejectedUnit: "no, thanks"})
 		if a, b := Version(second.Resources), Version(cold.Emit(prog).Resources); a != b {
 			t.Errorf("%s %q: warm %s, cold %s", u.Kind, u.Name, a, b)
 		}
 		if third := e.Emit(prog); third.Emitted != 0 || len(third.Changed) != 0 || Version(third.Resources) != Version(second.Resources) {
-			t.Errorf("%s %q: a further emission makes %d units and shows %d", u.Kind, u.Name, third.Emitted, len(third.Changed))
+			t.Errorf("%s %q: a further emission makes %d units and submits %d for validation", u.Kind, u.Name, third.Emitted, len(third.Changed))
 		}
 	}
 	for _, k := range []ir.UnitKind{ir.UnitRoute, ir.UnitHost, ir.UnitCluster, ir.UnitSecret, ir.UnitListener, ir.UnitChain} {
 		if kinds[k] == 0 {
-			t.Errorf("no %s was shown", k)
+			t.Errorf("no %s was submitted for validation", k)
 		}
 	}
 }
@@ -68,7 +68,7 @@ func TestRefuseClosedRoute(t *testing.T) {
 	find := func(out Output) *ir.Unit {
 		i := slices.IndexFunc(out.Changed, func(u *ir.Unit) bool { return u.Kind == ir.UnitRoute && u.Name == "a" })
 		if i < 0 {
-			t.Fatalf("route a is not shown: %v", out.Changed)
+			t.Fatalf("route a is not submitted for validation: %v", out.Changed)
 		}
 		return out.Changed[i]
 	}
@@ -83,6 +83,6 @@ func TestRefuseClosedRoute(t *testing.T) {
 		t.Errorf("%v", out.Diagnostics)
 	}
 	if len(out.Changed) != 0 {
-		t.Errorf("%d units are shown", len(out.Changed))
+		t.Errorf("%d units are submitted for validation", len(out.Changed))
 	}
 }
