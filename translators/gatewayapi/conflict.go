@@ -80,17 +80,18 @@ func (w *listenerPlanSet) findConflicts(byAge []*gatewayPlan, sharedAddresses bo
 			for _, address := range addresses {
 				first[l.socket(address)], byName[l.serverName(address)] = cmp.Or(first[l.socket(address)], l), l
 				if isUnspecified(address) {
-					wide[l.socket("")] = withNamespace(wide[l.socket("")], l)
+					wide[l.socket("")] = keepTwoNamespaces(wide[l.socket("")], l)
 				} else if overlapping {
-					narrow[l.socket("")] = withNamespace(narrow[l.socket("")], l)
+					narrow[l.socket("")] = keepTwoNamespaces(narrow[l.socket("")], l)
 				}
 			}
 		}
 	}
 }
 
-// withNamespace keeps the first listeners of two namespaces, of which at least one is foreign to any other listener.
-func withNamespace(listeners []*listenerPlan, l *listenerPlan) []*listenerPlan {
+// keepTwoNamespaces appends l only if it is the first listener, or the first from a second namespace. Two namespaces are enough to
+// find a conflict: for any later listener, at least one of them is not its own.
+func keepTwoNamespaces(listeners []*listenerPlan, l *listenerPlan) []*listenerPlan {
 	if len(listeners) == 0 || len(listeners) == 1 && listeners[0].owner.Namespace != l.owner.Namespace {
 		return append(listeners, l)
 	}

@@ -10,7 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Extensions holds the objects of a route's ExtensionRefs that Wasm modules apply, each with the reason why it is unusable, or "".
+// Extensions has a key for each object that a route's ExtensionRefs name and a Wasm module applies. The value is the reason why
+// the object is unusable, or "".
 type Extensions map[snapshot.Ref]string
 
 // Lower turns one object into fragments. It returns nil for an object of another controller.

@@ -21,7 +21,7 @@ func TestFeatures(t *testing.T) {
 		known[name] = true
 		mesh := features.MeshCoreFeatures.Has(f) || features.MeshExtendedFeatures.Has(f)
 		if _, served := slices.BinarySearch(gatewayapi.Features, name); !served && !mesh && !slices.Contains(unsupported, name) {
-			t.Errorf("%s is neither served nor said not to be", name)
+			t.Errorf("%s is neither supported nor excluded", name)
 		}
 	}
 	for _, name := range gatewayapi.Features {

@@ -129,11 +129,11 @@ func knownFilters(proto protocol) string {
 }
 
 // headerChanges translates a header filter. Values are literal, so "%" is escaped to keep Envoy from expanding variables.
-func (l *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, refused *bool) (out ir.HeaderChanges) {
+func (l *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, invalidFilter *bool) (out ir.HeaderChanges) {
 	check := func(at string, errs ...error) bool {
 		for _, err := range errs {
 			if err != nil {
-				*refused = true
+				*invalidFilter = true
 				l.invalid.fail(string(gw.RouteReasonUnsupportedValue), at+": "+err.Error())
 				l.fail(codeValue, at, err.Error()+"; requests of the rule get status 500", "")
 				return false

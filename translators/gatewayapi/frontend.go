@@ -65,7 +65,7 @@ func (*FrontEnd) Kinds() []snapshot.GroupKind {
 // Ambient returns nil, because Gateway API has no global configuration.
 func (*FrontEnd) Ambient(*snapshot.View) *ir.Fragments { return nil }
 
-// LowerWith is Lower for a route whose ExtensionRefs Wasm modules apply.
+// LowerWith is like Lower, but extensions lists the route's ExtensionRefs that Wasm modules apply.
 func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, extensions Extensions) *ir.Fragments {
 	if f.options.SingleNamespace && o.Namespace != "" && o.Namespace != f.options.Namespace {
 		return nil

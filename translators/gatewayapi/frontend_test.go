@@ -225,7 +225,7 @@ func TestOverlappingCertificatesAreReported(t *testing.T) {
 // No API server validates manifests from files, so the front end must check ranges and characters.
 func TestValuesAreValidatedWithoutAPIServer(t *testing.T) {
 	f := New(emissary.New(emissary.Options{}), Options{})
-	lower := func(kind, rule string) (routes []*ir.RouteFragment, streams []*ir.TCPRouteFragment, found []snapshot.Diagnostic) {
+	translate := func(kind, rule string) (routes []*ir.RouteFragment, streams []*ir.TCPRouteFragment, found []snapshot.Diagnostic) {
 		o := gatewayObject(t, kind, "a", "r", `"parentRefs": [{"name": "g"}], "rules": [`+rule+`]`)
 		s := snapshot.Empty().Derive([]*snapshot.Object{o,
 			objecttest.Decode(t, `{"apiVersion": "gateway.networking.k8s.io/v1", "kind": "GatewayClass", "metadata": {"name": "gc"}, "spec": {"controllerName": "chancery.dev/gateway-controller"}}`),
@@ -240,9 +240,9 @@ func TestValuesAreValidatedWithoutAPIServer(t *testing.T) {
 		`{"type": "CORS", "cors": {"allowOrigins": ["*"], "exposeHeaders": ["a\nb"]}}`:     "exposeHeaders has control characters",
 		`{"type": "CORS", "cors": {"allowOrigins": ["*"], "allowMethods": ["GET\n"]}}`:     "allowMethods has control characters",
 	} {
-		routes, _, found := lower("HTTPRoute", `{"filters": [`+filter+`]}`)
+		routes, _, found := translate("HTTPRoute", `{"filters": [`+filter+`]}`)
 		if len(routes) != 1 || routes[0].Route.Direct == nil || routes[0].Route.Direct.Status != 500 {
-			t.Errorf("%s: requests are not answered 500", filter)
+			t.Errorf("%s: requests do not get 500", filter)
 		}
 		if !slices.ContainsFunc(found, func(d snapshot.Diagnostic) bool { return strings.HasPrefix(d.Message, want) }) {
 			t.Errorf("%s: %v, want %q", filter, found, want)
@@ -250,7 +250,7 @@ func TestValuesAreValidatedWithoutAPIServer(t *testing.T) {
 	}
 	// The weights of unusable backends must not overflow. These add up to just over 2^32.
 	refs := strings.TrimSuffix(strings.Repeat(`{"name": "absent", "port": 80, "weight": 1000000}, `, 4295), ", ")
-	if _, streams, _ := lower("TCPRoute", `{"backendRefs": [`+refs+`]}`); len(streams) != 1 || len(streams[0].Clusters) != 1 || streams[0].Clusters[0].Weight != math.MaxUint32 {
+	if _, streams, _ := translate("TCPRoute", `{"backendRefs": [`+refs+`]}`); len(streams) != 1 || len(streams[0].Clusters) != 1 || streams[0].Clusters[0].Weight != math.MaxUint32 {
 		t.Errorf("%d streams", len(streams))
 	}
 }
@@ -299,7 +299,7 @@ func FuzzLower(f *testing.F) {
 			s := snapshot.Empty().Derive(append(slices.Clone(base), o), nil, nil)
 			one, two := front.Lower(o, snapshot.NewView(s)), front.Lower(o, snapshot.NewView(s))
 			if (one == nil) != (two == nil) {
-				t.Fatal("lowered once and not twice")
+				t.Fatal("only one of two translations has a result")
 			}
 			if one == nil {
 				continue
@@ -309,7 +309,7 @@ func FuzzLower(f *testing.F) {
 			}
 			for _, d := range one.Diagnostics {
 				if d.Object != o.Ref || strings.Contains(d.Path, "..") {
-					t.Errorf("finding %v", d)
+					t.Errorf("diagnostic %v", d)
 				}
 			}
 			seen := map[string]bool{}

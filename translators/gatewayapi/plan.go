@@ -31,8 +31,8 @@ type gatewayPlan struct {
 	adopted bool
 	// services is nil unless Services are provisioned for the Gateway.
 	services *Services
-	// addresses are those that it binds, and statusAddresses those that it reports. accepted and usable fail for an invalid or
-	// unavailable address in its spec.
+	// addresses are the addresses that the Gateway binds, and statusAddresses those in its status. The conditions accepted and
+	// usable fail if its spec has an invalid or unavailable address.
 	addresses        []string
 	statusAddresses  []string
 	accepted, usable conditionState

@@ -10,7 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// forEachRule calls lower for each rule on each listener, and then sets the route's conditions.
+// forEachRule calls translate for each rule on each listener, and then sets the route's conditions.
 func (l *translation) forEachRule(at []*attachment, rules int, translate func(a *attachment, path string, i int)) {
 	all, implemented := l.invalid, false
 	for i := range rules {
