@@ -22,7 +22,7 @@ func onlySolvers(paths []networking.HTTPIngressPath) bool {
 }
 
 // challengeHost lets HTTP-01 challenges reach a name that no other host serves yet.
-func (l *lowering) challengeHost(name, path string) {
+func (l *translation) challengeHost(name, path string) {
 	if name == "" || strings.Contains(name, "*") || slices.ContainsFunc(l.out.Hosts, func(h *ir.HostFragment) bool { return h.Domain == name }) {
 		return
 	}

@@ -16,7 +16,7 @@ const (
 	// classAnnotation is the older way to name a class; its value "ambassador" needs no IngressClass.
 	classAnnotation = "kubernetes.io/ingress.class"
 	annotatedClass  = "ambassador"
-	// defaultAnnotation makes an IngressClass that of new Ingresses that name none.
+	// defaultAnnotation marks the default IngressClass for new Ingresses that name no class.
 	defaultAnnotation = "ingressclass.kubernetes.io/is-default-class"
 	idAnnotation      = "getambassador.io/ambassador-id"
 )
@@ -27,9 +27,10 @@ const (
 	emissaryController = "getambassador.io/ingress-controller"
 )
 
-// Ours reports whether an Ingress is for the installation with this ambassador_id: it bears the annotation of the class
-// "ambassador", or its IngressClass has a controller of ours, and both are for that id. The API server fills in the default class
-// of an Ingress that names none when it is created; for one that never was in a cluster this is made up for.
+// Ours reports whether an Ingress belongs to the installation with this ambassador_id. It must have the annotation of the class
+// "ambassador" or an IngressClass with one of Chancery's controller names, and both objects must be for that id. The API server
+// sets the default class when an Ingress without a class is created. Ours does the same for an Ingress that was never in a
+// cluster.
 func Ours(o *snapshot.Object, id string, v *snapshot.View) bool { return controllerOf(o, id, v) != "" }
 
 // controllerOf returns the controller name under which this installation serves the Ingress, or "".
@@ -74,7 +75,8 @@ func classController(c *snapshot.Object, id string) string {
 	return ""
 }
 
-// isFor reports whether the annotation of an object without field for it, "default" where it is missing, names this ambassador_id.
+// isFor reports whether the object's annotation names this ambassador_id. It is for kinds without that field. A missing
+// annotation means "default".
 func isFor(o *snapshot.Object, id string) bool {
 	is := o.Annotations[idAnnotation]
 	if is == "" {

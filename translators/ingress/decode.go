@@ -70,7 +70,7 @@ var readIngress = oncePerObject(func(o *snapshot.Object) (d decodedIngress) {
 	if strings.HasSuffix(o.APIVersion, "/"+beta) {
 		old := &v1beta1.IngressSpec{}
 		d.unknown, d.err = decodeStrictly(o, old)
-		d.spec = of(old)
+		d.spec = specFromBeta(old)
 	} else {
 		d.spec = &networking.IngressSpec{}
 		d.unknown, d.err = decodeStrictly(o, d.spec)

@@ -21,7 +21,7 @@ const lastPrecedence = math.MinInt32
 const defaultBackendName = "default-backend"
 
 // defaultBackend adds the routes of the default backend: for the hosts of the Ingress, and for hosts that no other namespace uses.
-func (l *lowering) defaultBackend(spec *networking.IngressSpec) {
+func (l *translation) defaultBackend(spec *networking.IngressSpec) {
 	if spec.DefaultBackend == nil {
 		return
 	}
@@ -65,7 +65,7 @@ func (l *lowering) defaultBackend(spec *networking.IngressSpec) {
 }
 
 // reserve adds the route of a rule without paths. It returns 404 after every default backend, unless a Wasm module changes it.
-func (l *lowering) reserve(h ruleHost, rule int) {
+func (l *translation) reserve(h ruleHost, rule int) {
 	d := &emissary.Derived{Name: fmt.Sprint(rule), At: fmt.Sprintf("spec.rules[%d]", rule), OneLabel: true, Except: h.except, Status: http.StatusNotFound}
 	if h.closed {
 		d.Status = http.StatusServiceUnavailable
@@ -78,7 +78,7 @@ func (l *lowering) reserve(h ruleHost, rule int) {
 }
 
 // yield applies to the routes from index first on.
-func (l *lowering) yield(first int, to ir.Yield) {
+func (l *translation) yield(first int, to ir.Yield) {
 	for _, r := range l.out.Routes[first:] {
 		r.Yields = to
 	}

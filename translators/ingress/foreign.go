@@ -35,7 +35,7 @@ func (f *FrontEnd) adoptedFrom(o *snapshot.Object, v *snapshot.View) string {
 }
 
 // foreignScope returns the scope of an annotation that the adopted class' controller applies, and that no Wasm module does.
-func (l *lowering) foreignScope(o *snapshot.Object, key string) annotations.Scope {
+func (l *translation) foreignScope(o *snapshot.Object, key string) annotations.Scope {
 	if l.adoptedFrom == "" {
 		return annotations.Unrelated
 	}
@@ -47,7 +47,7 @@ func (l *lowering) foreignScope(o *snapshot.Object, key string) annotations.Scop
 }
 
 // checkForeignAnnotation reports an annotation of the Ingress, and closes the paths for a guard.
-func (l *lowering) checkForeignAnnotation(key string) {
+func (l *translation) checkForeignAnnotation(key string) {
 	path := "metadata.annotations." + key
 	switch scope := l.foreignScope(l.o, key); {
 	case scope.Restricts():
@@ -62,7 +62,7 @@ func (l *lowering) checkForeignAnnotation(key string) {
 }
 
 // backendClosed reports whether an annotation of the backend's Service guards it.
-func (l *lowering) backendClosed(b *networking.IngressBackend, path string) (closed bool) {
+func (l *translation) backendClosed(b *networking.IngressBackend, path string) (closed bool) {
 	if l.adoptedFrom == "" || b.Service == nil {
 		return false
 	}
@@ -101,7 +101,7 @@ func classHostKey(o *snapshot.Object, host string) string {
 }
 
 // foreignHostClosed is hostClosed for the annotations of the adopted class' controller.
-func (l *lowering) foreignHostClosed(host, path string) bool {
+func (l *translation) foreignHostClosed(host, path string) bool {
 	if l.adoptedFrom == "" {
 		return false
 	}
@@ -118,7 +118,7 @@ func (l *lowering) foreignHostClosed(host, path string) bool {
 
 // checkDefaultScheme warns about a restriction that needs no annotation: an AWS load balancer is internal by default. It closes
 // nothing, because the class' parameters or the controller's flags can change that default.
-func (l *lowering) checkDefaultScheme() {
+func (l *translation) checkDefaultScheme() {
 	const key = "alb.ingress.kubernetes.io/scheme"
 	isAWS := l.adoptedFrom == "alb" || strings.HasSuffix(l.adoptedFrom, "/alb")
 	if !isAWS || l.closed || l.o.Annotations[key] != "" || annotations.IsIgnored(l.o, key) {

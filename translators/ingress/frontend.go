@@ -1,6 +1,6 @@
-// Package ingress is the front end for Kubernetes' Ingresses (networking.k8s.io/v1): each path of each rule is lowered as the
-// Mapping, and each host of tls as the Host, that Emissary-ingress would make of it. What the Ingress API says otherwise holds:
-// prefixes are compared element by element, "*." stands for one label, and the rules of all Ingresses of a host stand together.
+// Package ingress is the front end for Kubernetes Ingresses (networking.k8s.io/v1). Like Emissary-ingress, it translates each
+// path of a rule as a Mapping, and each host of spec.tls as a Host. Where the Ingress API differs, it takes precedence: prefixes
+// match whole path segments, "*." matches one label, and the rules of all Ingresses for a host are merged.
 package ingress
 
 import (
@@ -24,13 +24,13 @@ type FrontEnd struct {
 	options  emissary.Options
 }
 
-// New returns the front end of the installation whose Mappings and Hosts are lowered by the other front end.
+// New returns the Ingress front end. f translates the Mappings and Hosts of the same installation.
 func New(f *emissary.FrontEnd) *FrontEnd { return &FrontEnd{f, f.Options()} }
 
 // Name returns "ingress".
 func (*FrontEnd) Name() string { return "ingress" }
 
-// Kinds returns the one kind.
+// Kinds returns only the kind Ingress.
 func (*FrontEnd) Kinds() []snapshot.GroupKind { return []snapshot.GroupKind{Kind} }
 
 // LowerWith is Lower for an Ingress that Wasm modules handle in part.
@@ -39,7 +39,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, claims Claims
 	if controller == "" {
 		return f.unknownClass(o, v)
 	}
-	l := &lowering{f: f, o: o, v: v, out: &ir.Fragments{}, standard: controller == chanceryController && !f.options.EmissaryIngress}
+	l := &translation{f: f, o: o, v: v, out: &ir.Fragments{}, standard: controller == chanceryController && !f.options.EmissaryIngress}
 	l.claims, l.closed, l.nginx = claims, claims.Failed, l.standard && f.followsNginx(o, v)
 	l.adoptedFrom = f.adoptedFrom(o, v)
 	l.checkAnnotations()
@@ -48,7 +48,7 @@ func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, claims Claims
 	if !read || l.canary {
 		return l.out
 	}
-	l.listening()
+	l.warnWithoutListener()
 	l.tls(spec.TLS)
 	l.rules(spec)
 	l.secureUnlisted(spec.TLS)
@@ -74,8 +74,9 @@ func (f *FrontEnd) controller(o *snapshot.Object, v *snapshot.View) string {
 	return controller
 }
 
-// unknownClass returns what there is to say about an Ingress whose class is not there, or that has none and never was in a cluster
-// to be given one; nil about one of others. Where one namespace is read there are no classes to be seen.
+// unknownClass returns the diagnostic for an Ingress whose class does not exist, or that has no class and was never in a cluster
+// that could set the default. It returns nil for another controller's Ingress. In single-namespace mode, IngressClasses are not
+// visible.
 func (f *FrontEnd) unknownClass(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	if f.options.SingleNamespace || !isFor(o, f.options.AmbassadorID) {
 		return nil
@@ -104,8 +105,8 @@ func hasDefaultClass(v *snapshot.View) bool {
 	return false
 }
 
-// lowering is the work on one Ingress.
-type lowering struct {
+// translation holds the state of one Ingress' translation.
+type translation struct {
 	f      *FrontEnd
 	o      *snapshot.Object
 	v      *snapshot.View
@@ -119,37 +120,37 @@ type lowering struct {
 	adoptedFrom string
 	// closed and canary follow from the annotations of other controllers.
 	closed, canary bool
-	// secured are the names of the hosts that tls makes.
+	// secured are the names of the hosts from spec.tls.
 	secured      []string
 	certificates []certificateClaim
 	// named are the distinct hosts of the rules, and unnamed is set if a rule has none.
 	named   []ruleHost
 	isNamed map[string]bool
 	unnamed bool
-	// given finds the field that has a match already.
+	// given maps each match to the field that first defined it.
 	given map[string]string
 }
 
-func (l *lowering) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
+func (l *translation) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
 	if d := l.o.About(s, c, path, message, help); !slices.Contains(l.out.Diagnostics, d) {
 		l.out.Diagnostics = append(l.out.Diagnostics, d)
 	}
 }
 
-func (l *lowering) fail(c *snapshot.Code, path, message, help string) {
+func (l *translation) fail(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Error, c, path, message, help)
 }
 
-func (l *lowering) warn(c *snapshot.Code, path, message, help string) {
+func (l *translation) warn(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Warning, c, path, message, help)
 }
 
-func (l *lowering) inform(c *snapshot.Code, path, message, help string) {
+func (l *translation) inform(c *snapshot.Code, path, message, help string) {
 	l.report(snapshot.Info, c, path, message, help)
 }
 
-// read decodes the spec as the API server does: fields that are unknown or stand twice are told of, a wrong type is an error.
-func (l *lowering) read() (*networking.IngressSpec, bool) {
+// read decodes the spec as the API server does. It reports unknown and duplicate fields, and a wrong type is an error.
+func (l *translation) read() (*networking.IngressSpec, bool) {
 	if _, version, _ := strings.Cut(l.o.APIVersion, "/"); version != "v1" && version != beta {
 		l.fail(codeField, "apiVersion", fmt.Sprintf("Ingress version %s is not supported", version), "write networking.k8s.io/v1")
 		return nil, false
@@ -173,8 +174,8 @@ func (l *lowering) read() (*networking.IngressSpec, bool) {
 	return spec, true
 }
 
-// listening warns where there is no Listener at all: without one nothing is served, as in Emissary.
-func (l *lowering) listening() {
+// warnWithoutListener warns if there is no Listener. As in Emissary, nothing is served without one.
+func (l *translation) warnWithoutListener() {
 	if l.f.options.DefaultListeners {
 		return
 	}

@@ -20,11 +20,11 @@ func annotated(t testing.TB, spec string) *snapshot.Object {
 	return objecttest.Decode(t, fmt.Sprintf("{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: app, labels: {team: red}, annotations: {kubernetes.io/ingress.class: ambassador}}, spec: %s}", spec))
 }
 
-// lower lowers an Ingress beside other objects and a Listener.
-func lower(t testing.TB, o emissary.Options, in *snapshot.Object, beside ...string) *ir.Fragments {
+// translate translates an Ingress in a snapshot with the other objects and a Listener.
+func translate(t testing.TB, o emissary.Options, in *snapshot.Object, others ...string) *ir.Fragments {
 	t.Helper()
 	objects := []*snapshot.Object{in, objecttest.Decode(t, "{apiVersion: getambassador.io/v3alpha1, kind: Listener, metadata: {name: l, namespace: gw}, spec: {port: 80, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}}")}
-	for _, text := range beside {
+	for _, text := range others {
 		objects = append(objects, objecttest.Decode(t, text))
 	}
 	return ingress.New(emissary.New(o)).Lower(in, snapshot.NewView(snapshot.Empty().Derive(objects, nil, nil)))
@@ -42,7 +42,7 @@ func secret() string {
 }
 
 func TestRouteOfARule(t *testing.T) {
-	f := lower(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service)
+	f := translate(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service)
 	if len(f.Routes) != 1 || len(f.Clusters) != 1 {
 		t.Fatalf("%d routes, %d clusters, %v", len(f.Routes), len(f.Clusters), f.Diagnostics)
 	}
@@ -60,7 +60,7 @@ func TestRouteOfARule(t *testing.T) {
 		t.Error("the Ingress' own labels were changed")
 	}
 	// With an endpoint resolver its endpoints are those of the Service's port.
-	f = lower(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, "{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador, namespace: gw}, spec: {config: {resolver: endpoint}}}")
+	f = translate(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, "{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador, namespace: gw}, spec: {config: {resolver: endpoint}}}")
 	if len(f.EndpointSets) != 1 || f.EndpointSets[0].Name != "k8s/app/web/8080" {
 		t.Errorf("endpoints %+v, %v", f.EndpointSets, f.Diagnostics)
 	}
@@ -68,17 +68,17 @@ func TestRouteOfARule(t *testing.T) {
 
 func TestSingleNamespace(t *testing.T) {
 	for namespace, ours := range map[string]bool{"app": true, "gw": false} {
-		if got := lower(t, emissary.Options{Namespace: namespace, SingleNamespace: true}, annotated(t, one), service) != nil; got != ours {
+		if got := translate(t, emissary.Options{Namespace: namespace, SingleNamespace: true}, annotated(t, one), service) != nil; got != ours {
 			t.Errorf("the installation of %s alone: %t", namespace, got)
 		}
 	}
-	// Classes lie in no namespace, so that none is read where one namespace is.
+	// IngressClasses are cluster-scoped, so single-namespace mode does not read them.
 	unknown := objecttest.Decode(t, "{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: shop, namespace: app}, spec: {ingressClassName: nobody, rules: []}}")
-	if f := lower(t, emissary.Options{Namespace: "app", SingleNamespace: true}, unknown); f != nil {
+	if f := translate(t, emissary.Options{Namespace: "app", SingleNamespace: true}, unknown); f != nil {
 		t.Errorf("a class that cannot be read: %v", f.Diagnostics)
 	}
-	if f := lower(t, emissary.Options{AmbassadorID: "other"}, annotated(t, one), service); f != nil {
-		t.Error("an Ingress of another installation is lowered")
+	if f := translate(t, emissary.Options{AmbassadorID: "other"}, annotated(t, one), service); f != nil {
+		t.Error("an Ingress of another installation is translated")
 	}
 }
 
@@ -88,7 +88,7 @@ func TestClassOfAnotherInstallation(t *testing.T) {
 		warns                 bool
 	}{{"chancery.dev/ingress-controller", "", true}, {"chancery.dev/ingress-controller", "blue", false}, {"k8s.io/ingress-nginx", "", false}} {
 		const format = "{apiVersion: networking.k8s.io/v1, kind: %s, metadata: {name: c, annotations: {getambassador.io/ambassador-id: %q}}, spec: {%s}}"
-		f := lower(t, emissary.Options{}, objecttest.Decode(t, fmt.Sprintf(format, "Ingress", c.ingressID, "ingressClassName: c")),
+		f := translate(t, emissary.Options{}, objecttest.Decode(t, fmt.Sprintf(format, "Ingress", c.ingressID, "ingressClassName: c")),
 			fmt.Sprintf(format, "IngressClass", "blue", "controller: "+c.controller))
 		if (f != nil) != c.warns || c.warns && !strings.Contains(f.Diagnostics[0].Help, "getambassador.io/ambassador-id: blue") {
 			t.Errorf("%+v: got %+v", c, f)
@@ -96,18 +96,18 @@ func TestClassOfAnotherInstallation(t *testing.T) {
 	}
 }
 
-// What follows tls is Emissary's Host "<ingress>-<entry>-<host>", with the TLSContext of that name.
+// As in Emissary, spec.tls becomes the Host "<ingress>-<entry>-<host>", with the TLSContext of that name.
 func TestHostOfTLS(t *testing.T) {
-	f := lower(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service)
+	f := translate(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service)
 	if len(f.Hosts) != 1 || !f.Hosts[0].Fallback || len(f.Diagnostics) != 1 || f.Diagnostics[0].Path != "spec.tls[0].secretName" || f.Diagnostics[0].Object.Kind != "Ingress" || f.Diagnostics[0].Object.Name != "shop" {
 		t.Errorf("without the Secret: %d hosts, %v", len(f.Hosts), f.Diagnostics)
 	}
 	context := `{apiVersion: getambassador.io/v3alpha1, kind: TLSContext, metadata: {name: shop-0-0-context, namespace: app}, spec: {min_tls_version: v1.3, ca_secret: nowhere, hosts: [a.example.com]}}`
-	f = lower(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, context, secret())
+	f = translate(t, emissary.Options{Namespace: "gw"}, annotated(t, one), service, context, secret())
 	if len(f.Hosts) != 1 || !f.Hosts[0].Fallback || !strings.Contains(fmt.Sprint(f.Diagnostics), "nowhere") {
 		t.Errorf("with a wrong TLSContext: %d hosts, %v", len(f.Hosts), f.Diagnostics)
 	}
-	f = lower(t, emissary.Options{Namespace: "gw", LooseLabelSelectors: true}, annotated(t, one), service, strings.Replace(context, "ca_secret: nowhere, ", "", 1), secret())
+	f = translate(t, emissary.Options{Namespace: "gw", LooseLabelSelectors: true}, annotated(t, one), service, strings.Replace(context, "ca_secret: nowhere, ", "", 1), secret())
 	if len(f.Hosts) != 1 {
 		t.Fatal(f.Diagnostics)
 	}
@@ -122,7 +122,7 @@ func TestHostOfTLS(t *testing.T) {
 	}
 }
 
-// Whatever a spec holds: no panic, and what cannot be used is told of.
+// No spec causes a panic, and every unusable part gets a diagnostic.
 func FuzzIngress(f *testing.F) {
 	f.Add(`{"rules":[{"host":"*.example.com","http":{"paths":[{"path":"/a","pathType":"Prefix","backend":{"service":{"name":"web","port":{"number":80}}}}]}}],"defaultBackend":{"resource":{"kind":"x","name":"y"}},"tls":[{"hosts":["a"],"secretName":"s"},{}]}`)
 	f.Add(`{"rules":null,"tls":[null],"defaultBackend":{}}`)
@@ -133,7 +133,7 @@ func FuzzIngress(f *testing.F) {
 		if o == nil {
 			return
 		}
-		out := lower(t, emissary.Options{}, o, service)
+		out := translate(t, emissary.Options{}, o, service)
 		groups := map[string]bool{}
 		for _, r := range out.Routes {
 			if groups[r.Group] {
@@ -144,7 +144,7 @@ func FuzzIngress(f *testing.F) {
 				t.Errorf("route %+v", r.Route)
 			}
 			if r.Route.Direct != nil && len(out.Diagnostics) == 0 {
-				t.Error("a closed path, and nobody is told why")
+				t.Error("a path fails closed without a diagnostic")
 			}
 		}
 	})
@@ -152,7 +152,7 @@ func FuzzIngress(f *testing.F) {
 
 func TestMissingSecretNamesTheCertificateInUse(t *testing.T) {
 	for certificate, want := range map[string]string{"": `HTTPS for "a.example.com" fails`, "gw/default": `"a.example.com" uses the default certificate`} {
-		f := lower(t, emissary.Options{Namespace: "gw", DefaultCertificate: certificate}, annotated(t, one), service)
+		f := translate(t, emissary.Options{Namespace: "gw", DefaultCertificate: certificate}, annotated(t, one), service)
 		if len(f.Diagnostics) != 1 || !strings.Contains(f.Diagnostics[0].Message, want) {
 			t.Errorf("default certificate %q: got %v, want %q", certificate, f.Diagnostics, want)
 		}

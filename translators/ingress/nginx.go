@@ -92,7 +92,7 @@ func hasEffect(o *snapshot.Object, effect annotationEffect) bool {
 func IsCanary(o *snapshot.Object) bool { return o.GroupKind() == Kind && hasEffect(o, marksCanary) }
 
 // checkAnnotations reports the annotations that are not applied. Values stay out of the messages: they can contain credentials.
-func (l *lowering) checkAnnotations() {
+func (l *translation) checkAnnotations() {
 	l.canary = hasEffect(l.o, marksCanary)
 	for _, key := range slices.Sorted(maps.Keys(l.o.Annotations)) {
 		effect := classify(l.o, key)
@@ -138,7 +138,7 @@ var hostGuards = snapshot.NewIndex("ingress/host-guards", func(o *snapshot.Objec
 
 // hostClosed reports whether another Ingress guards the whole host. Only an Ingress in the same namespace counts, so
 // that a tenant cannot close another tenant's routes.
-func (l *lowering) hostClosed(host, path string) bool {
+func (l *translation) hostClosed(host, path string) bool {
 	host = strings.ToLower(host)
 	guards := l.v.Lookup(hostGuards, l.o.Namespace+"/"+host)
 	if x := l.claims.Outline; x != nil {
@@ -162,7 +162,7 @@ const regexCharacters = `*+?()[]{}|^$\`
 
 // nginxPattern returns a match for the requests that ingress-nginx routes to a path that it reads as a regular
 // expression: case is ignored, and only the start is anchored. It returns nil for a literal path.
-func (l *lowering) nginxPattern(p *networking.HTTPIngressPath) *ir.Match {
+func (l *translation) nginxPattern(p *networking.HTTPIngressPath) *ir.Match {
 	first := strings.IndexAny(p.Path, regexCharacters)
 	if first < 0 && !enabled(nginxAnnotation(l.o, "use-regex")) && nginxAnnotation(l.o, "rewrite-target") == "" {
 		return nil

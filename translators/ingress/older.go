@@ -6,9 +6,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 )
 
-// of returns the spec of the version before v1 as v1: no API server serves it any more, but the snapshots that Emissary-ingress
-// writes hold Ingresses in it.
-func of(old *v1beta1.IngressSpec) *networking.IngressSpec {
+// specFromBeta converts a v1beta1 spec to v1. API servers no longer serve v1beta1, but the snapshots of Emissary-ingress use it.
+func specFromBeta(old *v1beta1.IngressSpec) *networking.IngressSpec {
 	out := &networking.IngressSpec{IngressClassName: old.IngressClassName, DefaultBackend: backendOf(old.Backend)}
 	for _, t := range old.TLS {
 		out.TLS = append(out.TLS, networking.IngressTLS{Hosts: t.Hosts, SecretName: t.SecretName})
@@ -19,7 +18,7 @@ func of(old *v1beta1.IngressSpec) *networking.IngressSpec {
 			rule.HTTP = &networking.HTTPIngressRuleValue{}
 			for i := range r.HTTP.Paths {
 				p := &r.HTTP.Paths[i]
-				kind := networking.PathTypeImplementationSpecific // where none is said
+				kind := networking.PathTypeImplementationSpecific // the default
 				if p.PathType != nil {
 					kind = networking.PathType(*p.PathType)
 				}

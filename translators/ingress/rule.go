@@ -28,7 +28,7 @@ type ruleHost struct {
 }
 
 // rules makes a route of each path.
-func (l *lowering) rules(spec *networking.IngressSpec) {
+func (l *translation) rules(spec *networking.IngressSpec) {
 	l.isNamed = map[string]bool{}
 	for i := range spec.Rules {
 		r, at := &spec.Rules[i], fmt.Sprintf("spec.rules[%d]", i)
@@ -74,7 +74,7 @@ func (l *lowering) rules(spec *networking.IngressSpec) {
 }
 
 // ruleHostname returns the host of a rule in lower case, or "" if it matches every host.
-func (l *lowering) ruleHostname(name, at string) (host string, ok bool) {
+func (l *translation) ruleHostname(name, at string) (host string, ok bool) {
 	if name == "" || name == "*" { // Emissary accepts "*"
 		return "", true
 	}
@@ -87,7 +87,7 @@ func (l *lowering) ruleHostname(name, at string) (host string, ok bool) {
 }
 
 // path adds the routes of one path of a rule.
-func (l *lowering) path(host string, p *networking.HTTPIngressPath, d *emissary.Derived, closed bool) {
+func (l *translation) path(host string, p *networking.HTTPIngressPath, d *emissary.Derived, closed bool) {
 	closed = l.backendClosed(&p.Backend, d.At) || closed
 	if closed && !isSolver(p) {
 		d.Status = http.StatusServiceUnavailable
@@ -120,16 +120,16 @@ func (l *lowering) path(host string, p *networking.HTTPIngressPath, d *emissary.
 // exactPrecedence puts exact paths first, as in Emissary.
 const exactPrecedence = 1
 
-// route makes the routes of one path: on its host or, without one, on the hosts that tls makes, or on all where it makes none.
-// b is nil for a fixed response.
-func (l *lowering) route(host string, d *emissary.Derived, spec *api.MappingSpec, b *networking.IngressBackend, at string) {
-	anyPort := l.standard || d.Status != 0 // a port must not lead around a closed route
+// route adds the routes of one path. Without a host, they apply to the hosts from spec.tls, or to all hosts if there are none. b
+// is nil for a fixed response.
+func (l *translation) route(host string, d *emissary.Derived, spec *api.MappingSpec, b *networking.IngressBackend, at string) {
+	anyPort := l.standard || d.Status != 0 // a port in the Host header must not bypass a closed route
 	if l.standard {
 		spec.Rewrite, spec.AllowUpgrade = new(string), []string{"websocket"}
 	}
 	var service string
 	if b != nil {
-		var wrong *fault
+		var wrong *backendError
 		if service, wrong = l.service(b); wrong != nil {
 			l.fail(wrong.code, at+wrong.field, wrong.text+"; requests get status 503", "")
 			d.Status = http.StatusServiceUnavailable
@@ -193,8 +193,8 @@ func ignorePort(r *ir.RouteFragment) {
 	}
 }
 
-// join adds what a path became, unless an earlier one has its match.
-func (l *lowering) join(part *ir.Fragments, at string) {
+// join adds the fragments of a path, unless an earlier path has the same match.
+func (l *translation) join(part *ir.Fragments, at string) {
 	for _, r := range part.Routes {
 		if first, is := l.given[r.Group]; is {
 			l.warn(codeTwice, at, "the same host and path already appear at "+first, "remove one of the two")
@@ -208,8 +208,8 @@ func (l *lowering) join(part *ir.Fragments, at string) {
 	l.out.Join(part)
 }
 
-// match returns the Mapping of a path without host and service; nil where the path is none.
-func (l *lowering) match(p *networking.HTTPIngressPath, d *emissary.Derived) *api.MappingSpec {
+// match returns the Mapping for a path, without host and service. It returns nil if the path is invalid.
+func (l *translation) match(p *networking.HTTPIngressPath, d *emissary.Derived) *api.MappingSpec {
 	kind := networking.PathTypeImplementationSpecific
 	if p.PathType == nil {
 		l.warn(codePath, d.At+".pathType", "pathType is missing; ImplementationSpecific is used", "write Exact, Prefix or ImplementationSpecific")
@@ -245,7 +245,7 @@ func (l *lowering) match(p *networking.HTTPIngressPath, d *emissary.Derived) *ap
 	return spec
 }
 
-// badPath says what is wrong with a path, by the API server's own rules and what Envoy can compare.
+// badPath returns the reason why the API server would reject the path or Envoy cannot match it, or "".
 func badPath(path string, kind networking.PathType) string {
 	if !strings.HasPrefix(path, "/") {
 		return `does not begin with "/"`
@@ -269,25 +269,25 @@ func badPath(path string, kind networking.PathType) string {
 	return ""
 }
 
-// fault is what is wrong with a backend: the field is below it.
-type fault struct {
+// backendError describes an invalid backend. Its field is relative to the backend.
+type backendError struct {
 	code        *snapshot.Code
 	field, text string
 }
 
-// service returns a backend as a Mapping's service, or what is wrong with it.
-func (l *lowering) service(b *networking.IngressBackend) (string, *fault) {
+// service converts a backend to the service field of a Mapping.
+func (l *translation) service(b *networking.IngressBackend) (string, *backendError) {
 	switch {
 	case b.Resource != nil && b.Service != nil:
-		return "", &fault{codeBackend, "", "service and resource are mutually exclusive"}
+		return "", &backendError{codeBackend, "", "service and resource are mutually exclusive"}
 	case b.Resource != nil:
-		return "", &fault{codeBackend, ".resource", fmt.Sprintf("resource backends such as %s %q are not supported", b.Resource.Kind, b.Resource.Name)}
+		return "", &backendError{codeBackend, ".resource", fmt.Sprintf("resource backends such as %s %q are not supported", b.Resource.Kind, b.Resource.Name)}
 	case b.Service == nil:
-		return "", &fault{codeBackend, "", "the service is missing"}
+		return "", &backendError{codeBackend, "", "the service is missing"}
 	case b.Service.Name == "":
-		return "", &fault{codeBackend, ".service.name", "the name is missing"}
+		return "", &backendError{codeBackend, ".service.name", "the name is missing"}
 	case len(validation.IsDNS1123Label(b.Service.Name)) > 0:
-		return "", &fault{codeBackend, ".service.name", fmt.Sprintf("%q is not a valid Service name", b.Service.Name)}
+		return "", &backendError{codeBackend, ".service.name", fmt.Sprintf("%q is not a valid Service name", b.Service.Name)}
 	}
 	port, wrong := l.port(b.Service)
 	if wrong != nil {
@@ -299,15 +299,15 @@ func (l *lowering) service(b *networking.IngressBackend) (string, *fault) {
 }
 
 // port returns the number of a Service's port, which may be named.
-func (l *lowering) port(b *networking.IngressServiceBackend) (int32, *fault) {
+func (l *translation) port(b *networking.IngressServiceBackend) (int32, *backendError) {
 	number, name := b.Port.Number, b.Port.Name
 	switch {
 	case name == "" && number == 0:
-		return 0, &fault{code: codeBackend, text: "the port is missing: write number or name"}
+		return 0, &backendError{code: codeBackend, text: "the port is missing: write number or name"}
 	case name != "" && number != 0:
-		return 0, &fault{code: codeBackend, text: "number and name are mutually exclusive"}
+		return 0, &backendError{code: codeBackend, text: "number and name are mutually exclusive"}
 	case name == "" && (number < 1 || number > 65535):
-		return 0, &fault{code: codeBackend, text: fmt.Sprintf("%d is not a valid port", number)}
+		return 0, &backendError{code: codeBackend, text: fmt.Sprintf("%d is not a valid port", number)}
 	case name == "":
 		return number, nil
 	}
@@ -316,7 +316,7 @@ func (l *lowering) port(b *networking.IngressServiceBackend) (int32, *fault) {
 	}
 	o := l.v.Service(l.o.Namespace, b.Name)
 	if o == nil {
-		return 0, &fault{code: codePort, text: fmt.Sprintf("Service %s/%s does not exist, so port name %q cannot be resolved", l.o.Namespace, b.Name, name)}
+		return 0, &backendError{code: codePort, text: fmt.Sprintf("Service %s/%s does not exist, so port name %q cannot be resolved", l.o.Namespace, b.Name, name)}
 	}
 	var known []string
 	if s, ok := o.Spec.(*snapshot.Service); ok {
@@ -327,5 +327,5 @@ func (l *lowering) port(b *networking.IngressServiceBackend) (int32, *fault) {
 			known = append(known, fmt.Sprintf("%d %s", p.Port, p.Name))
 		}
 	}
-	return 0, &fault{code: codePort, text: fmt.Sprintf("no port of Service %s/%s is named %q; it has %s", l.o.Namespace, b.Name, name, strings.Join(known, ", "))}
+	return 0, &backendError{code: codePort, text: fmt.Sprintf("no port of Service %s/%s is named %q; it has %s", l.o.Namespace, b.Name, name, strings.Join(known, ", "))}
 }

@@ -14,15 +14,15 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// hostLabel is on every route of a rule with a host, and selects those for the hosts that tls makes: Mappings are not on them, as
-// in Emissary, which has a label for each Ingress.
+// hostLabel is set on every route of a rule with a host. The hosts from spec.tls select routes by it, so they do not serve
+// Mappings. Emissary does the same with a label for each Ingress.
 const (
 	hostLabel      = "chancery.dev/ingress"
 	hostLabelValue = "rule"
 )
 
 // tls makes a host of each name with a certificate.
-func (l *lowering) tls(entries []networking.IngressTLS) {
+func (l *translation) tls(entries []networking.IngressTLS) {
 	for i := range entries {
 		e, at := &entries[i], fmt.Sprintf("spec.tls[%d]", i)
 		if e.SecretName == "" {
@@ -41,7 +41,7 @@ func (l *lowering) tls(entries []networking.IngressTLS) {
 	}
 }
 
-func (l *lowering) reportMissingSecretName(at string) {
+func (l *translation) reportMissingSecretName(at string) {
 	switch {
 	case l.f.hasDefaultCertificate(l.v):
 	case l.nginx && !l.f.hasHosts(l.v):
@@ -52,10 +52,10 @@ func (l *lowering) reportMissingSecretName(at string) {
 	}
 }
 
-// secure makes the host of one name. It is called as Emissary calls it, which is where a TLSContext is looked for.
-func (l *lowering) secure(host, secret, name, at, where string) {
+// secure adds the TLS host for one hostname. The Host is named as in Emissary, because its name selects the TLSContext.
+func (l *translation) secure(host, secret, name, at, where string) {
 	replacesDefault := host == "*" && !l.f.hasHosts(l.v)
-	part, closed := l.lowerHost(host, secret, name, where, replacesDefault)
+	part, closed := l.translateHost(host, secret, name, where, replacesDefault)
 	claim := certificateClaim{host, cmp.Or(keyType(part.Secrets), secret)}
 	if slices.Contains(l.certificates, claim) {
 		l.warn(codeTwice, where, fmt.Sprintf("%q already has a certificate", host), "remove one of the two")
@@ -76,7 +76,7 @@ func (l *lowering) secure(host, secret, name, at, where string) {
 			d.Message = text + "; until this is fixed, " + l.withoutCertificate(host)
 		}
 	}
-	if closed { // Clear text is served anyway, and what issues the certificate may need that.
+	if closed { // Clear text is still served, because the certificate's issuer may need it.
 		part = &ir.Fragments{Diagnostics: part.Diagnostics}
 		l.challengeHost(host, where)
 	}
@@ -90,15 +90,15 @@ func (l *lowering) secure(host, secret, name, at, where string) {
 }
 
 // withoutCertificate describes the effect of an unusable Secret. Redirects to HTTPS do not depend on it alone.
-func (l *lowering) withoutCertificate(host string) string {
+func (l *translation) withoutCertificate(host string) string {
 	if l.f.hasDefaultCertificate(l.v) {
 		return fmt.Sprintf("%q uses the default certificate unless it has another one", host)
 	}
 	return fmt.Sprintf("HTTPS for %q fails unless it has another certificate", host)
 }
 
-// lowerHost translates a name with its certificate. With allRoutes, the host also serves Mappings, as the default host does.
-func (l *lowering) lowerHost(host, secret, name, at string, allRoutes bool) (part *ir.Fragments, closed bool) {
+// translateHost translates a name with its certificate. With allRoutes, the host also serves Mappings, as the default host does.
+func (l *translation) translateHost(host, secret, name, at string, allRoutes bool) (part *ir.Fragments, closed bool) {
 	spec := &api.HostSpec{Hostname: host, TLSSecret: &api.SecretReference{Name: secret}, RequestPolicy: &api.RequestPolicy{}}
 	spec.RequestPolicy.Insecure.Action = api.InsecureRoute
 	if !allRoutes {
@@ -117,7 +117,7 @@ func (l *lowering) lowerHost(host, secret, name, at string, allRoutes bool) (par
 
 // secureUnlisted gives a host that tls does not list the first certificate that is valid for it, as ingress-nginx does. If Host
 // resources exist, they decide instead.
-func (l *lowering) secureUnlisted(entries []networking.IngressTLS) {
+func (l *translation) secureUnlisted(entries []networking.IngressTLS) {
 	if !l.nginx || len(entries) == 0 {
 		return
 	}
@@ -134,7 +134,7 @@ func (l *lowering) secureUnlisted(entries []networking.IngressTLS) {
 			continue
 		}
 		// The entry itself reports an unusable Secret.
-		if part, closed := l.lowerHost(h.name, entries[i].SecretName, fmt.Sprintf("%s-%d-0", l.o.Name, i), h.field, true); !closed {
+		if part, closed := l.translateHost(h.name, entries[i].SecretName, fmt.Sprintf("%s-%d-0", l.o.Name, i), h.field, true); !closed {
 			part.Hosts[0].Implied, part.Diagnostics = true, nil
 			l.out.Join(part)
 		}
@@ -180,7 +180,7 @@ func keyType(secrets []*ir.Secret) string {
 	return ""
 }
 
-// hasHosts reports whether there is a Host, be it a refused one.
+// hasHosts reports whether any Host exists, even a rejected one.
 func (f *FrontEnd) hasHosts(v *snapshot.View) bool {
 	for o := range v.List(api.KindHost) {
 		if f.emissary.Owns(o) {
@@ -191,7 +191,7 @@ func (f *FrontEnd) hasHosts(v *snapshot.View) bool {
 }
 
 // hostname checks a host as the API server does and returns it in lower case; Emissary knows "*" too.
-func (l *lowering) hostname(name, at string) (string, bool) {
+func (l *translation) hostname(name, at string) (string, bool) {
 	host := strings.ToLower(name)
 	if host == "*" {
 		return host, true
@@ -207,9 +207,9 @@ func (l *lowering) hostname(name, at string) (string, bool) {
 	return host, true
 }
 
-// except returns the names below a wildcard for which some Ingress of ours has rules of their own: they go before the wildcard's,
-// whatever the paths.
-func (l *lowering) except(wildcard string) []string {
+// except returns the names below a wildcard that have their own rules in an Ingress of this installation. Those rules take
+// precedence over the wildcard's, regardless of their paths.
+func (l *translation) except(wildcard string) []string {
 	var out []string
 	below := func(claims map[string][]hostClaim) []hostClaim { return claims[wildcard] }
 	for _, c := range snapshot.Shared(l.v, l.f, "ingress/hosts-by-wildcard", l.f.hostsByWildcard, below) {
@@ -254,7 +254,7 @@ func claimsHost(r *networking.IngressRule) bool {
 	return r.HTTP != nil && slices.ContainsFunc(r.HTTP.Paths, func(p networking.HTTPIngressPath) bool { return !ir.IsChallengePath(p.Path) })
 }
 
-// labels are those of routes that the hosts of tls take.
+// labels returns the labels of the routes that the hosts from spec.tls select.
 func labels(o *snapshot.Object) map[string]string {
 	out := map[string]string{hostLabel: hostLabelValue}
 	for k, v := range o.Labels {
