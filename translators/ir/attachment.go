@@ -65,7 +65,8 @@ type PolicyGuard struct {
 	CombinesWith string
 }
 
-// CombineGuards returns the guards of one policy as a route has them: a pair that has a Combined feature becomes that feature.
+// CombineGuards returns the guards of one policy in the form that a route uses. Two guards that have a Combined feature are
+// replaced by that feature.
 func CombineGuards(guards []PolicyGuard) []PolicyGuard {
 	for i, g := range guards {
 		if g.Combined == nil {

@@ -25,7 +25,8 @@ func (r *Route) Because(reason Reason) *Route {
 	return r
 }
 
-// RestoreReason takes the fields that JSON omits from the original, if the route still has the original's direct response.
+// RestoreReason copies the fields of a direct response that JSON omits, such as Reason, from original. It does so only if both
+// routes respond with the same status and body.
 func (r *Route) RestoreReason(original *Route) {
 	if a, b := r.Direct, original.Direct; a != nil && b != nil && a.Status == b.Status && a.Body == b.Body {
 		r.Direct = b

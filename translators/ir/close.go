@@ -22,9 +22,9 @@ func (p *Program) Close(routes func(*VirtualHost, *Route) bool, chains func(*Lis
 	return new(Rewriter[struct{}]).Close(new(*p), func(_ *RouteConfig, v *VirtualHost, r *Route) bool { return routes(v, r) }, chains)
 }
 
-// Close returns the program with the selected routes responding with 503, and without the selected filter chains.
-// A listener that loses its last filter chain is removed. It visits all chains before the first route. A Rewriter that closes
-// must do nothing else.
+// Close returns the program with the selected routes responding with 503, and without the selected filter chains. A listener
+// that loses its last filter chain is removed. Close visits all chains before the first route. Do not use the same Rewriter for
+// other rewrites: Close assumes that every route that the Rewriter replaced is closed.
 func (w *Rewriter[State]) Close(p *Program, routes func(*RouteConfig, *VirtualHost, *Route) bool, chains func(*Listener, *FilterChain) bool) *Program {
 	p = w.Listeners(p, func(l *Listener) *Listener {
 		open := slices.DeleteFunc(slices.Clone(l.Chains), func(c *FilterChain) bool { return chains(l, c) })

@@ -317,7 +317,7 @@ type RouteFragment struct {
 	Yields Yield `json:",omitempty"`
 }
 
-// Yield is a set of conditions on the other routes that name a host.
+// Yield is a bit mask that selects the hosts that a route does not serve because other routes name them.
 type Yield uint8
 
 const (

@@ -7,15 +7,15 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 )
 
-// HostHeader names the conditions of a Match that select hosts. That is their form in JSON, and therefore in Wasm modules.
-// Passes read them as a HostMatch.
+// HostHeader is the header name of the conditions in Match.Headers that select hosts. JSON, and therefore Wasm modules, see them
+// as header conditions. Passes decode them to a HostMatch.
 const HostHeader = ":authority"
 
 // AnyPort is the Port of a HostMatch that is not limited to one port.
 const AnyPort = ":*"
 
-// PortSet is a set of requests for one host name, by whether their Host header has a port. Requests with an invalid port are in
-// none: every filter chain rejects them.
+// PortSet classifies the requests for one host name by whether their Host header has a port. No PortSet includes requests with
+// an invalid port, because every filter chain rejects them.
 type PortSet uint8
 
 // The sets of requests for a name.
@@ -25,7 +25,8 @@ const (
 	AllPorts    = WithoutPort | WithPort
 )
 
-// HostMatch is the meaning of a condition on the host. The condition matches no request outside Name, Port and Possible.
+// HostMatch is a decoded condition on the Host header. Every request that the condition matches also fits Name, Port and
+// Possible.
 type HostMatch struct {
 	// Name is an exact name, "*suffix", "prefix*" or "*", in lower case. Unlike in a domain, the wildcard can be empty.
 	Name string
@@ -110,7 +111,8 @@ func isDigits(s string) bool { return s != "" && strings.Trim(s, "0123456789") =
 // Exact reports whether Name has no wildcard.
 func (h *HostMatch) Exact() bool { return !strings.Contains(h.Name, "*") }
 
-// Certain returns the requests that the condition always matches, among those for a name that it accepts.
+// Certain returns the requests that the condition is guaranteed to match, provided that it accepts their host name. The set is
+// empty if the condition is approximate, case-sensitive or limited to one port.
 func (h *HostMatch) Certain() PortSet {
 	if !h.isComplete() || h.hasOnePort() {
 		return 0
@@ -137,7 +139,8 @@ func (h *HostMatch) hasTooManyLabels(pattern string) bool {
 	return h.oneLabel && strings.Count(strings.TrimRight(pattern, ".*"), ".") > strings.Count(h.Name, ".")
 }
 
-// coversName reports whether a complete h accepts every name of other. Names with an empty label, such as ".test", do not count.
+// coversName reports whether h accepts every name of other. It requires h.isComplete(). Names with an empty label, such as
+// ".test", are ignored.
 func (h *HostMatch) coversName(other *HostMatch) bool {
 	switch {
 	case other.Dot && !h.Dot:

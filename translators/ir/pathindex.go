@@ -60,7 +60,7 @@ func sortPaths(positions []int, prefixOf func(int) string) sortedPaths {
 	return x
 }
 
-// Above yields the positions whose prefix starts the path: for "/a/b", those of "/a/b", "/a" and "/".
+// Above yields the positions whose prefix is a prefix of path. For "/a/b", those are the positions with "/a/b", "/a" and "/".
 func (index *PathIndex[Group]) Above(g Group, path string) iter.Seq[[]int] {
 	return func(yield func([]int) bool) {
 		x := index.group(g)
@@ -73,7 +73,7 @@ func (index *PathIndex[Group]) Above(g Group, path string) iter.Seq[[]int] {
 			if i == 0 {
 				return
 			}
-			// Every shorter prefix also starts the entry before this one.
+			// Any shorter prefix of the path is also a prefix of the preceding entry.
 			prefix, candidates = sharedPrefix(prefix, candidates[i-1]), candidates[:i]
 		}
 	}
