@@ -13,8 +13,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/knative"
 )
 
-// lower lowers an Ingress with this metadata and spec, beside a Service with a named port.
-func lower(t testing.TB, metadata, spec string) *ir.Fragments {
+// translate translates an Ingress with this metadata and spec. The snapshot also has a Service with a named port.
+func translate(t testing.TB, metadata, spec string) *ir.Fragments {
 	t.Helper()
 	o := objecttest.Decode(t, fmt.Sprintf("{apiVersion: networking.internal.knative.dev/v1alpha1, kind: Ingress, metadata: {name: hello, namespace: app%s}, spec: %s}", metadata, spec))
 	service := objecttest.Decode(t, "{apiVersion: v1, kind: Service, metadata: {name: named, namespace: app}, spec: {ports: [{name: http2, port: 8012}]}}")
@@ -28,7 +28,7 @@ const split = `{rules: [{hosts: [a.example.com, hello.app.svc.cluster.local], vi
   {serviceName: rev-2, servicePort: 80, percent: 10}]}]}}]}`
 
 func TestSplitsBecomeRoutes(t *testing.T) {
-	f := lower(t, "", split)
+	f := translate(t, "", split)
 	if len(f.Diagnostics) > 0 {
 		t.Fatal(f.Diagnostics)
 	}
@@ -65,14 +65,14 @@ func TestSplitsBecomeRoutes(t *testing.T) {
 	if len(names) != 4 {
 		t.Errorf("routes share names: %v", names)
 	}
-	// The two shares of one host are of one group, different hosts are not.
+	// The two splits of one host share a group. Different hosts do not.
 	if f.Routes[0].Group != f.Routes[2].Group || f.Routes[0].Group == f.Routes[1].Group {
 		t.Error("the splits are not of one group")
 	}
 }
 
 func TestDefaults(t *testing.T) {
-	f := lower(t, "", `{rules: [{hosts: [a.example.com], http: {paths: [{splits: [{serviceName: named, servicePort: http2}]}]}}]}`)
+	f := translate(t, "", `{rules: [{hosts: [a.example.com], http: {paths: [{splits: [{serviceName: named, servicePort: http2}]}]}}]}`)
 	if len(f.Routes) != 1 || len(f.Diagnostics) > 0 {
 		t.Fatal(f.Diagnostics)
 	}
@@ -90,13 +90,13 @@ func TestIngressOwnership(t *testing.T) {
 		", annotations: {getambassador.io/ambassador-id: other}":                                                false,
 		", annotations: {getambassador.io/ambassador-id: default, networking.knative.dev/ingress.class: other}": false,
 	} {
-		if got := lower(t, metadata, split) != nil; got != ours {
+		if got := translate(t, metadata, split) != nil; got != ours {
 			t.Errorf("%q: %t", metadata, got)
 		}
 	}
 }
 
-// What is wrong costs the split that it is in, with its address.
+// An error affects only its own split, and is reported with its field path.
 func TestInvalidIngresses(t *testing.T) {
 	for from, c := range map[string]struct{ to, path, text string }{
 		"percent: 90":        {"percent: 190", "spec.rules[0].http.paths[0].splits[0].percent", "190 must be a percentage"},
@@ -106,16 +106,16 @@ func TestInvalidIngresses(t *testing.T) {
 		"path: /p":           {"path: [1]", "spec", "path: expected a string, found a list"},
 	} {
 		spec := strings.Replace(split, from, c.to, 1)
-		f := lower(t, "", spec)
+		f := translate(t, "", spec)
 		if len(f.Diagnostics) == 0 || f.Diagnostics[0].Path != c.path || !strings.Contains(f.Diagnostics[0].Message, c.text) || f.Diagnostics[0].Severity != snapshot.Error {
 			t.Errorf("%s gives %v", c.to, f.Diagnostics)
 		}
 	}
-	f := lower(t, "", strings.Replace(split, "a.example.com", `"a b"`, 1))
+	f := translate(t, "", strings.Replace(split, "a.example.com", `"a b"`, 1))
 	if len(f.Routes) != 2 || len(f.Diagnostics) == 0 || f.Diagnostics[0].Path != "spec.rules[0].http.paths[0].splits[0]" {
 		t.Errorf("%d routes, %v", len(f.Routes), f.Diagnostics)
 	}
-	f = lower(t, "", `{httpOption: Redirected, tls: [{hosts: [a], secretName: s}], rules: []}`)
+	f = translate(t, "", `{httpOption: Redirected, tls: [{hosts: [a], secretName: s}], rules: []}`)
 	if len(f.Diagnostics) != 2 || f.Diagnostics[0].Code.ID != "CH-KNATIVE-002" || f.Diagnostics[1].Severity != snapshot.Warning {
 		t.Errorf("%v", f.Diagnostics)
 	}
