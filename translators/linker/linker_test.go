@@ -86,7 +86,7 @@ func TestShares(t *testing.T) {
 				t.Errorf("direct response has %v, want %v", got["direct"], c.direct)
 			}
 			if (len(diagnostics) > 0) != c.warns {
-				t.Errorf("findings: %v", diagnostics)
+				t.Errorf("diagnostics: %v", diagnostics)
 			}
 		})
 	}
@@ -98,7 +98,7 @@ func TestShadowTakesNoShare(t *testing.T) {
 	v := newVariants()
 	routes, diagnostics := linkGroup([]*ir.RouteFragment{live, shadow}, &ir.HostFragment{SNI: "*"}, &v)
 	if len(routes) != 1 || len(diagnostics) != 0 {
-		t.Fatalf("%d routes, findings %v", len(routes), diagnostics)
+		t.Fatalf("%d routes, diagnostics %v", len(routes), diagnostics)
 	}
 	want := []ir.Mirror{{Cluster: "shadow", Fraction: &ir.Fraction{Numerator: 1, Denominator: 100}}}
 	if d := cmp.Diff(want, routes[0].Forward.Mirrors); d != "" || routes[0].Match.Fraction != nil {
@@ -261,7 +261,7 @@ func TestUntouchedNodesKeepTheirPointers(t *testing.T) {
 		t.Errorf("%d groups were linked, want 1", after.Groups)
 	}
 	if before.Listeners[0] != after.Program.Listeners[0] {
-		t.Error("the listener was made anew")
+		t.Error("the listener was rebuilt")
 	}
 	was, now := before.RouteConfigs[0], after.Program.RouteConfigs[0]
 	if was == now || was.VirtualHosts[0] != now.VirtualHosts[0] || was.VirtualHosts[1] == now.VirtualHosts[1] {
