@@ -35,9 +35,9 @@ func policyObject(t *testing.T, spec string) *snapshot.Object {
 	return decode(t, "{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p, namespace: app}, spec: {"+spec+"}}")
 }
 
-// lower translates a policy of namespace app, in which the Mapping m exists. Port 8001 is a control plane port.
+// translate translates a policy of namespace app, in which the Mapping m exists. Port 8001 is a control plane port.
 // An object named "denied" is withheld.
-func lower(t *testing.T, policy *snapshot.Object, others ...string) *ir.Fragments {
+func translate(t *testing.T, policy *snapshot.Object, others ...string) *ir.Fragments {
 	t.Helper()
 	objects := []*snapshot.Object{policy}
 	for _, text := range append(others, "{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: app}, spec: {prefix: /, service: web}}") {
@@ -149,7 +149,7 @@ func TestErrorsCloseOnlyWhatTheyCouldGuard(t *testing.T) {
 		{"healthCheck: {http: {path: /}, interval: 99ms}", "", "healthCheck.interval"},
 		{"ipDeny: [x], skipGuards: [jwt], retry: {}, " + auth("url: 'http://auth'"), "closed", "ipDeny[0]"},
 	} {
-		f := lower(t, policyObject(t, onMapping+c.spec), secrets...)
+		f := translate(t, policyObject(t, onMapping+c.spec), secrets...)
 		if got := summary(f.Attachments[0].Policy); got != c.want || errorPaths(f) != c.errors {
 			t.Errorf("%s: got %q with errors at %q, want %q with errors at %q", c.spec, got, errorPaths(f), c.want, c.errors)
 		}
@@ -163,7 +163,7 @@ func TestErrorsCloseOnlyWhatTheyCouldGuard(t *testing.T) {
 }
 
 func TestOmittedProviderKeepsItsHeadersReserved(t *testing.T) {
-	f := lower(t, policyObject(t, onMapping+"jwt: {providers: [{remoteJwks: {url: 'http://a'}}, "+
+	f := translate(t, policyObject(t, onMapping+"jwt: {providers: [{remoteJwks: {url: 'http://a'}}, "+
 		"{remoteJwks: {url: 'http://b'}, audiences: [], claimsToHeaders: [{claim: sub, header: X-User}]}]}"))
 	var reserved []string
 	for _, g := range f.Attachments[0].Policy.Guards {
@@ -175,7 +175,7 @@ func TestOmittedProviderKeepsItsHeadersReserved(t *testing.T) {
 }
 
 func TestOnlyTheGuardsKeyIsReadFromASecret(t *testing.T) {
-	f := lower(t, policyObject(t, onMapping+"basicAuth: {secretRef: {name: s}}"), secret("app", "s", "stringData: {htpasswd: users, password: x}"))
+	f := translate(t, policyObject(t, onMapping+"basicAuth: {secretRef: {name: s}}"), secret("app", "s", "stringData: {htpasswd: users, password: x}"))
 	if len(f.Secrets) != 1 || len(f.Secrets[0].Data) != 1 || string(f.Secrets[0].Data["htpasswd"]) != "users" {
 		t.Errorf("Secrets = %+v", f.Secrets)
 	}
@@ -209,7 +209,7 @@ func TestWithheldPolicy(t *testing.T) {
 	} {
 		o := policyObject(t, onMapping+spec)
 		o.Withheld = true
-		if got := summary(lower(t, o).Attachments[0].Policy); got != want {
+		if got := summary(translate(t, o).Attachments[0].Policy); got != want {
 			t.Errorf("%s: got %q, want %q", spec, got, want)
 		}
 	}
@@ -219,7 +219,7 @@ func TestEmbeddedPolicyStaysInItsNamespace(t *testing.T) {
 	for namespace, attachments := range map[string]int{"app": 1, "other": 0} {
 		o := policyObject(t, onMapping+office)
 		o.Parent = &snapshot.Object{Ref: snapshot.Ref{Kind: "Service", Namespace: namespace, Name: "web"}}
-		if f := lower(t, o); len(f.Attachments) != attachments || (errorPaths(f) == "") != (attachments > 0) {
+		if f := translate(t, o); len(f.Attachments) != attachments || (errorPaths(f) == "") != (attachments > 0) {
 			t.Errorf("annotation in %s: %d attachments, %v", namespace, len(f.Attachments), f.Diagnostics)
 		}
 	}
@@ -236,7 +236,7 @@ func TestInvalidTargetGetsOnlyTheGuards(t *testing.T) {
 		{"group: getambassador.io, kind: Maping", "Mapping", guards},
 		{"group: '', kind: Service", "Mapping Ingress HTTPRoute GRPCRoute Host Gateway ListenerSet TCPMapping TCPRoute TLSRoute UDPRoute", guards},
 	} {
-		f := lower(t, policyObject(t, "targetRefs: [{name: m, "+c.target+"}], skipGuards: [jwt], retry: {}, "+office))
+		f := translate(t, policyObject(t, "targetRefs: [{name: m, "+c.target+"}], skipGuards: [jwt], retry: {}, "+office))
 		var kinds []string
 		for _, a := range f.Attachments {
 			kinds = append(kinds, strings.TrimSuffix(a.Target.Kind+"/"+a.Section, "/"))
@@ -264,7 +264,7 @@ func TestAcceptedCondition(t *testing.T) {
 		{onMapping + "retry: {}", strings.Replace(older("retry: {}"), "name: a", "name: denied", 1), "Accepted"},
 		{onMapping + "timeouts: {idle: 1s}", older("timeouts: {request: 1s}"), "Accepted"},
 	} {
-		parents := lower(t, policyObject(t, c.spec), c.other).Status.Parents
+		parents := translate(t, policyObject(t, c.spec), c.other).Status.Parents
 		if len(parents) != 1 || parents[0].Conditions[0].Reason != c.want {
 			t.Errorf("%s after %s: got %+v, want %s", c.spec, c.other, parents, c.want)
 		}

@@ -53,7 +53,7 @@ func TestUnusablePartsAreReported(t *testing.T) {
 		"externalAuth: {http: {url: 'http://a'}, responseHeaders: [Content-Type]}": "060 externalAuth.responseHeaders[0]",
 		office + ", optionalGuards: [ipAllow, jwt]":                                "060 optionalGuards[1]",
 	} {
-		f := lower(t, policyObject(t, onMapping+spec), loginSecret)
+		f := translate(t, policyObject(t, onMapping+spec), loginSecret)
 		var got []string
 		for _, d := range f.Diagnostics {
 			if d.Code != codeClosed {
@@ -74,7 +74,7 @@ func TestOnlyBearerTokensReplaceTheLogin(t *testing.T) {
 		", from: [{cookie: token}]":                                            false,
 	} {
 		spec := "oidc: {" + loginFields + "authorizationUrl: 'https://id.test/a'}, jwt: {providers: [{issuer: a, jwksSecretRef: {name: s}" + from + "}]}"
-		login := lower(t, policyObject(t, onMapping+spec), loginSecret).Attachments[0].Policy.Guards[1]
+		login := translate(t, policyObject(t, onMapping+spec), loginSecret).Attachments[0].Policy.Guards[1]
 		if (login.Combined != nil) != want || len(login.Feature.OIDC.Bearer) > 0 {
 			t.Errorf("%q: got %v and, combined, %v", from, login.Feature, login.Combined)
 		}
@@ -96,7 +96,7 @@ func TestServersHaveTheGlobalSettings(t *testing.T) {
 			"jwt: {providers: [{issuer: a, remoteJwks: {url: '%s'}}]}", "externalAuth: {http: {url: '%s'}}", "externalAuth: {grpc: {url: '%s'}}",
 			"oidc: {authorizationUrl: 'https://id.test/a', clientId: c, clientSecretRef: {name: s}, token: {url: '%s'}}",
 		} {
-			f := lower(t, policyObject(t, onMapping+fmt.Sprintf(spec, url)), module, service, loginSecret)
+			f := translate(t, policyObject(t, onMapping+fmt.Sprintf(spec, url)), module, service, loginSecret)
 			c := f.Clusters[0]
 			if got := fmt.Sprint(c.Discovery, " ", c.EndpointSet+c.Host, " ", c.DNSFamily); got != want || (len(f.EndpointSets) == 1) != (c.Discovery == ir.DiscoveryEDS) ||
 				c.IdleTimeoutMillis == nil || c.Keepalive == nil || len(c.CircuitBreakers) != 1 {
@@ -110,7 +110,7 @@ func TestNamespacesDoNotShareAServer(t *testing.T) {
 	name := func(namespace string) string {
 		o := policyObject(t, onMapping+"externalAuth: {http: {url: 'http://auth.shared'}}")
 		o.Namespace = namespace
-		return lower(t, o).Clusters[0].Name
+		return translate(t, o).Clusters[0].Name
 	}
 	if name("a") == name("b") {
 		t.Errorf("both namespaces use the cluster %s", name("a"))
@@ -118,7 +118,7 @@ func TestNamespacesDoNotShareAServer(t *testing.T) {
 }
 
 func TestFramingHeadersOfTheClientAreKept(t *testing.T) {
-	f := lower(t, policyObject(t, onMapping+"externalAuth: {http: {url: 'http://auth'}, responseHeaders: [Content-Type, x-user]}"))
+	f := translate(t, policyObject(t, onMapping+"externalAuth: {http: {url: 'http://auth'}, responseHeaders: [Content-Type, x-user]}"))
 	if got := f.Attachments[0].Policy.Guards[0].Feature.Traits().IdentityHeaders; fmt.Sprint(got) != "[x-user]" {
 		t.Errorf("removed headers = %q, want only x-user", got)
 	}

@@ -27,12 +27,12 @@ func TestPatternsInGuardsAreErrors(t *testing.T) {
 		{jwt, `requiredClaims: [{name: a, values: ['auth0|1', 'a+b@a.test', 'read:\*']}]`, "jwt", ""},
 		{"localRateLimit: {requests: 1, unit: Second, %s}", "perHeader: 'x-*'", "closed", "localRateLimit.perHeader"},
 	} {
-		f := lower(t, policyObject(t, onMapping+fmt.Sprintf(c.guard, c.fields)))
+		f := translate(t, policyObject(t, onMapping+fmt.Sprintf(c.guard, c.fields)))
 		if got := summary(f.Policy); got != c.want || errorPaths(f) != c.errors {
 			t.Errorf("%s: got %q with errors at %q, want %q with errors at %q", c.fields, got, errorPaths(f), c.want, c.errors)
 		}
 	}
-	f := lower(t, policyObject(t, onMapping+fmt.Sprintf(jwt, `audiences: ['a:*', 'b:\*']`)))
+	f := translate(t, policyObject(t, onMapping+fmt.Sprintf(jwt, `audiences: ['a:*', 'b:\*']`)))
 	if got := f.Policy.Guards[0].Feature.JWT.Providers[0].Audiences; !slices.Equal(got, []string{"a:*", "b:*"}) {
 		t.Errorf("audiences = %q", got)
 	}
