@@ -69,7 +69,7 @@ func TestAgainstEnvoy(t *testing.T) {
 	t.Log(kinds)
 	for _, k := range []OutcomeKind{Forwarded, Redirected, Answered, NotFound, Intercepted, Refused} {
 		if kinds[k] < requests/500 {
-			t.Errorf("only %d outcomes of kind %q: the generator misses its aim", kinds[k], k)
+			t.Errorf("only %d outcomes of kind %q: the generated inputs are too uniform", kinds[k], k)
 		}
 	}
 }

@@ -71,10 +71,10 @@ func selectedInClass(f ir.Fraction, class uint32) uint32 {
 	return uint32((n - uint64(class) + classes - 1) / classes)
 }
 
-// percent is the share of the set in all requests.
+// percent returns the size of the set as a percentage of all requests.
 func (d *drawSet) percent() float64 { return float64(d.size()) * 100 / totalDraws }
 
-// split returns the share of all requests, in percent, that each of the weights gets of the set.
+// split divides the set by the weights, and returns each part as a percentage of all requests.
 func (d *drawSet) split(weights []uint32) []float64 {
 	shares := make([]float64, len(weights))
 	if len(weights) == 1 {

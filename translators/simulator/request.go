@@ -40,7 +40,7 @@ type Request struct {
 	Client string `json:"client,omitempty"`
 }
 
-// String returns "METHOD URL", the URL made of the Host header.
+// String returns "METHOD URL". The URL's authority is the Host header.
 func (r Request) String() string { return r.Method + " " + r.Scheme + "://" + r.Host + r.Path }
 
 // ParseRequest makes a request as curl would: method ("" is GET), an absolute http or https URL, and headers as

@@ -159,7 +159,7 @@ func TestNormalizePath(t *testing.T) {
 		}
 	}
 	if _, ok := normalizePath("/a%00"); ok {
-		t.Error("an escaped NUL must be refused")
+		t.Error("an escaped NUL must be rejected")
 	}
 	if have := mergeSlashes("//a///b/"); have != "/a/b/" {
 		t.Errorf("merged: %s", have)
@@ -419,7 +419,7 @@ func FuzzSimulate(f *testing.F) {
 			t.Errorf("shares add up to %g:\n%s", sum, trace.Text())
 		}
 		if again := Simulate(p, r); again.Text() != trace.Text() {
-			t.Errorf("two answers:\n%s\n%s", trace.Text(), again.Text())
+			t.Errorf("two different traces:\n%s\n%s", trace.Text(), again.Text())
 		}
 	})
 }
