@@ -53,8 +53,8 @@ func overhead(b *testing.B, module []byte, e example) {
 	b.ReportMetric(float64(best[guardCloseOnDone])/plain, "closeOnDone/plain")
 }
 
-// BenchmarkNothing runs a module that changes nothing over 10,000 units: cold, warm, and with one unit changed.
-func BenchmarkNothing(b *testing.B) {
+// BenchmarkNoOpModule runs a module that changes nothing over 10,000 units: cold, warm, and with one unit changed.
+func BenchmarkNoOpModule(b *testing.B) {
 	h := newTestHost(b, func(c *Config) { c.Watch.Time = -1 })
 	spec := Spec{Name: "nothing", Source: &memorySource{module: guest{}.Bytes()}, Grant: grantAll()}
 	applyOne(b, h, spec)

@@ -163,7 +163,7 @@ func TestModuleLoads(t *testing.T) {
 	}
 }
 
-func TestUnchangedUnitsNeverEnterTheModule(t *testing.T) {
+func TestUnchangedUnitsNeverCallTheModule(t *testing.T) {
 	h := newTestHost(t, nil)
 	applyOne(t, h, Spec{Name: "one", Source: &memorySource{module: guest{Answer: setHeader("one")}.Bytes()}, Grant: grantAll()})
 	units := make([]Unit, 100)
@@ -178,7 +178,7 @@ func TestUnchangedUnitsNeverEnterTheModule(t *testing.T) {
 	cold := run()
 	warm := run()
 	if c := find(t, h, "one").Counts; c.Calls != 100 || c.Remembered != 100 {
-		t.Errorf("%d calls, %d remembered; 100 and 100 were wanted", c.Calls, c.Remembered)
+		t.Errorf("%d calls, %d cached; 100 and 100 were wanted", c.Calls, c.Remembered)
 	}
 	for i := range cold {
 		if string(cold[i].Items[0].Value) != string(warm[i].Items[0].Value) || cold[i].Hash != warm[i].Hash {

@@ -34,9 +34,9 @@ func TestImportsOutsideTheList(t *testing.T) {
 		return func(m *Module) { m.ImportOther(module, name, kind, of) }
 	}
 	type attempt struct {
-		imports func(*Module)
-		code    *snapshot.Code
-		says    string
+		imports     func(*Module)
+		code        *snapshot.Code
+		wantMessage string
 	}
 	attempts := map[string]attempt{
 		"a socket of an extension": {function("wasi_snapshot_preview1", "sock_open"), fault.Import, "wasi_snapshot_preview1.sock_open"},
@@ -83,14 +83,14 @@ func TestImportsOutsideTheList(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			whole := guest{Answer: setHeader("x"), Prepare: a.imports}.Bytes()
 			module := whole
-			if strings.HasSuffix(a.says, "memory") { // a second memory is rejected earlier
+			if strings.HasSuffix(a.wantMessage, "memory") { // a second memory is rejected earlier
 				m := &Module{}
 				a.imports(m)
 				module = withSection(whole, m.Bytes())
 			}
 			_, err := Inspect(module)
-			if !fault.Is(err, a.code) || !strings.Contains(err.Error(), a.says) {
-				t.Errorf("it is refused with %v, not with %s for %q", err, a.code.ID, a.says)
+			if !fault.Is(err, a.code) || !strings.Contains(err.Error(), a.wantMessage) {
+				t.Errorf("it is rejected with %v, not with %s for %q", err, a.code.ID, a.wantMessage)
 			}
 			if a.code == fault.Reserved {
 				return // the metering import exists, but is useless to a module without a meter

@@ -83,7 +83,7 @@ func TestFailurePolicies(t *testing.T) {
 			t.Errorf("%+v: %+v", c, o)
 		}
 		if c.note != "" && !strings.Contains(string(o.Items[0].Value), `"content":"a"`) {
-			t.Errorf("the unit did not keep its last good form: %s", o.Items[0].Value)
+			t.Errorf("the unit did not keep its last known good version: %s", o.Items[0].Value)
 		}
 	}
 }
@@ -208,9 +208,9 @@ func TestModuleLoadsWhenItsSignatureBecomesValid(t *testing.T) {
 	testenv.Eventually(t, "the module is live", func() bool { return find(t, h, "m").Live != nil })
 }
 
-// TestSignatureComesLater checks that a module that was rejected for its signature is loaded again when the signature changes, in
+// TestChangedSignatureRetriesTheModule checks that a module that was rejected for its signature is loaded again when the signature changes, in
 // the adjacent file or on a web server.
-func TestSignatureComesLater(t *testing.T) {
+func TestChangedSignatureRetriesTheModule(t *testing.T) {
 	private, public, err := trust.GenerateKey()
 	if err != nil {
 		t.Fatal(err)

@@ -115,8 +115,8 @@ func TestInputTooLarge(t *testing.T) {
 	}
 }
 
-// TestCallerGivesUp checks that a canceled call stops and does not count as a failure of the module.
-func TestCallerGivesUp(t *testing.T) {
+// TestCanceledCallIsNotAFailure checks that a canceled call stops and does not count as a failure of the module.
+func TestCanceledCallIsNotAFailure(t *testing.T) {
 	h := newTestHost(t, nil)
 	m := guest{Answer: setHeader("fine"), Translate: onX(Loop(Br(0)))}.Bytes() // loops forever on content that starts with x
 	s := Spec{Name: "m", Source: &memorySource{module: m}, Grant: grantAll()}

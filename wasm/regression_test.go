@@ -76,7 +76,7 @@ func TestSlownessRollsBack(t *testing.T) {
 			takes.Store(int64(c.live))
 			for i := range minWatchedCalls {
 				if s := find(t, h, "m"); s.Live.Version != "1.0.1" {
-					t.Fatalf("it is judged after %d calls: %v", i, s.Candidate.Err)
+					t.Fatalf("the version was rolled back after only %d calls: %v", i, s.Candidate.Err)
 				}
 				if got := note(t, runOne(h, unitOf("u", fmt.Sprint("b", i)))); got != "fine" {
 					t.Fatalf("call %d: %q", i, got)
@@ -93,7 +93,7 @@ func TestSlownessRollsBack(t *testing.T) {
 				t.Errorf("version %s is live, the candidate ended with %v", s.Live.Version, s.Candidate.Err)
 			}
 			if got := note(t, runOne(h, unitOf("u", "after"))); got != "good" {
-				t.Errorf("the next call is answered with %q", got)
+				t.Errorf("the next call returns %q", got)
 			}
 			h.Look() // the source still has it
 			settle(t, h)

@@ -38,7 +38,7 @@ var raced = map[string]struct{ only, except string }{
 	"snapshot/kube":             {},
 	"snapshot/porttest":         {},
 	"translators":               {only: "TestOutputDoesNotDependOnCores"},
-	"wasm":                      {only: "HotSwaps|HostileSoak|Breaker|FailurePolicies|NeverEnter|Rollback|GivesUp"},
+	"wasm":                      {only: "HotSwaps|HostileSoak|Breaker|FailurePolicies|NeverCallTheModule|Rollback|CanceledCall"},
 	"xds":                       {},
 	"xds/validator":             {except: "TestInvalidWasmOutput"},
 }
