@@ -61,7 +61,8 @@ const (
 	weightDivide       = 8
 )
 
-// The price of bulk operations: bytes and table elements per unit, as powers of two, and units per page of memory.grow.
+// The fuel cost of bulk operations. Bytes and table elements per unit of fuel are given as powers of two. memory.grow costs a
+// number of units per page.
 const (
 	bytesShift    = 8
 	elementsShift = 5
@@ -78,7 +79,7 @@ const (
 	maxDepth    = 4_000
 )
 
-// plain copies an instruction that needs nothing else, and returns its weight.
+// plain copies an instruction that needs no rewriting, and returns its weight.
 func (b *body) plain(op byte) int {
 	b.out = append(b.out, op)
 	switch {

@@ -58,7 +58,7 @@ func TestMutations(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d taken, %d refused", accepted, rejected); accepted < 500 || rejected < 500 {
+	if t.Logf("%d accepted, %d rejected", accepted, rejected); accepted < 500 || rejected < 500 {
 		t.Error("one of the two is hardly tested")
 	}
 }
@@ -90,10 +90,10 @@ func checkValidity(t *testing.T, r wazero.Runtime, module []byte) bool {
 		t.Fatalf("validity changed:\nbefore: %v\nafter:  %v\nmodule: %x", before, after, module)
 	}
 	if report.After != len(out) || report.Before != len(module) {
-		t.Fatalf("the report says %+v", report)
+		t.Fatalf("the report is %+v", report)
 	}
 	if _, _, err := fuel.Instrument(out); err == nil {
-		t.Fatal("a metered module was metered again: its reserved names must be refused")
+		t.Fatal("a metered module was metered again: its reserved names must be rejected")
 	}
 	return true
 }

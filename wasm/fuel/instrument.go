@@ -158,7 +158,7 @@ func (p *pass) appendTick(b []byte) []byte {
 	return append(b, opEnd)
 }
 
-// constant copies a constant expression, with function indices moved.
+// constant copies a constant expression, and renumbers its function indices.
 func (p *pass) constant(r *reader, out []byte, globals int) []byte {
 	for r.err == nil {
 		op := r.byte()
@@ -385,7 +385,7 @@ func (p *pass) rewriteFunction(r *reader, t functionType, out []byte) []byte {
 	return append(out, opEnd)
 }
 
-// appendAdd appends: global = global op by.
+// appendAdd appends code for "global = global OP by", where op is the opcode of OP.
 func appendAdd(b []byte, global uint32, op byte, by int64) []byte {
 	b = appendU32(append(b, opGlobalGet), global)
 	b = appendSigned(append(b, opI64Const), by)
