@@ -108,7 +108,7 @@ func TestFile(t *testing.T) {
 	expect(t, File{large}, nil, fault.Size, false)
 }
 
-// layout writes an OCI image layout whose one manifest has the layers, and returns its folder.
+// layout writes an OCI image layout whose one manifest has the layers, and returns its directory.
 func layout(t *testing.T, layers map[string][]byte) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -160,7 +160,7 @@ func TestLayout(t *testing.T) {
 	expect(t, Layout{Dir: dir}, nil, fault.Archive, false)
 }
 
-// TestDeclaredSizes: headers that announce terabytes cost nothing, and streams that unpack to them are cut at the limit.
+// TestDeclaredSizes checks that a declared size of terabytes is not allocated, and that decompression stops at the limit.
 func TestDeclaredSizes(t *testing.T) {
 	var b bytes.Buffer
 	w := tar.NewWriter(&b)
