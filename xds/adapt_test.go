@@ -32,8 +32,8 @@ func fitClusters(version string) func(*ir.Resource) (*ir.Resource, string) {
 // long as the older Envoy is connected and the resource uses them, even if the adapted version does not change.
 func TestOlderNode(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
-		var told atomic.Int64
-		s := newServer(Options{Fit: fitClusters, OnStatus: func() { told.Add(1) }})
+		var notifications atomic.Int64
+		s := newServer(Options{Fit: fitClusters, OnStatus: func() { notifications.Add(1) }})
 		set := with(small(), cluster("c2", "new-1", ""))
 		s.Publish(set)
 		conn := serve(t, s)
@@ -76,7 +76,7 @@ func TestOlderNode(t *testing.T) {
 		lacks("older: c2 lacks what is new-1")
 
 		// This edit changes nothing for the older Envoy.
-		before := told.Load()
+		before := notifications.Load()
 		set = with(set, cluster("c2", "new-2", ""))
 		s.Publish(set)
 		if a := newer.next(ir.TypeCluster); a.got["c2"] != "new-2" {
@@ -85,9 +85,9 @@ func TestOlderNode(t *testing.T) {
 			newer.ack(a)
 		}
 		lacks("older: c2 lacks what is new-2")
-		for end := time.Now().Add(testTimeout); told.Load() == before; time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(testTimeout); notifications.Load() == before; time.Sleep(time.Millisecond) {
 			if time.Now().After(end) {
-				t.Fatal("nobody was told")
+				t.Fatal("there was no notification")
 			}
 		}
 
@@ -109,12 +109,12 @@ func TestOlderNode(t *testing.T) {
 		lacks("older: c2 lacks what is new-4")
 
 		// The client reconnects and reports its versions, so nothing is sent again.
-		before = told.Load()
+		before = notifications.Load()
 		older.cancel()
 		lacks()
-		for end := time.Now().Add(testTimeout); told.Load() == before; time.Sleep(time.Millisecond) {
+		for end := time.Now().Add(testTimeout); notifications.Load() == before; time.Sleep(time.Millisecond) {
 			if time.Now().After(end) {
-				t.Fatal("nobody was told that it has gone")
+				t.Fatal("the disconnect caused no notification")
 			}
 		}
 		again := open("older", 36)

@@ -235,18 +235,18 @@ func (c *client) unsubscribe(typeURL string, names ...string) {
 	c.sendSotW(&discovery.DiscoveryRequest{TypeUrl: typeURL, ResourceNames: c.names[typeURL], ResponseNonce: c.nonce[typeURL], VersionInfo: c.seen[typeURL]})
 }
 
-func (c *client) reply(a received, refusal string) {
+func (c *client) reply(a received, nackMessage string) {
 	c.t.Helper()
 	var detail *status.Status
-	if refusal != "" {
-		detail = &status.Status{Code: 13, Message: refusal}
+	if nackMessage != "" {
+		detail = &status.Status{Code: 13, Message: nackMessage}
 	}
 	if c.delta {
 		c.sendDelta(&discovery.DeltaDiscoveryRequest{TypeUrl: a.typeURL, ResponseNonce: a.nonce, ErrorDetail: detail})
 		return
 	}
 	c.nonce[a.typeURL] = a.nonce
-	if refusal == "" {
+	if nackMessage == "" {
 		c.seen[a.typeURL] = a.version
 	}
 	c.sendSotW(&discovery.DiscoveryRequest{TypeUrl: a.typeURL, ResourceNames: c.names[a.typeURL], ResponseNonce: a.nonce, VersionInfo: c.seen[a.typeURL], ErrorDetail: detail})

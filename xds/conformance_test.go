@@ -148,7 +148,7 @@ func TestBarrierTimesOut(t *testing.T) {
 		c := drive(t, s, set, delta)
 		s.Publish(with(set, cluster("c3", "1", ""), res(ir.TypeListener, "l1", "2", "c3")))
 		c.pass(0)
-		c.sends(ir.TypeCluster) // never answered
+		c.sends(ir.TypeCluster) // never ACKed
 		c.pass(50 * time.Minute)
 		c.sends()
 		c.pass(20 * time.Minute)
@@ -190,7 +190,7 @@ func TestNewestWinsWhileAnACKIsOutstanding(t *testing.T) {
 			c.silent()
 			c.ack(first)
 			if got := c.expect(typ, first.names); got.got["x"] != "100" {
-				t.Errorf("%s: after the answer came version %s", shortType(typ), got.got["x"])
+				t.Errorf("%s: after the ACK, got version %s", shortType(typ), got.got["x"])
 			}
 			waitAcknowledged(t, s, n)
 			c.silent()
@@ -202,7 +202,7 @@ func TestNewestWinsWhileAnACKIsOutstanding(t *testing.T) {
 	})
 }
 
-func TestEndpointsPassEveryWait(t *testing.T) {
+func TestEndpointUpdatesNeverWait(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		set := small()
@@ -210,7 +210,7 @@ func TestEndpointsPassEveryWait(t *testing.T) {
 		c := connect(t, serve(t, s), delta)
 		c.boot(set)
 		s.Publish(with(set, cluster("c2", "2", "")))
-		a := c.next(ir.TypeCluster) // unanswered
+		a := c.next(ir.TypeCluster) // not ACKed
 		s.PublishEndpoints([]*ir.Resource{res(ir.TypeEndpoint, "e1", "2")}, nil)
 		if got := c.expect(ir.TypeEndpoint, []string{"e1"}); got.got["e1"] != "2" {
 			t.Errorf("got endpoints %s", got.got["e1"])

@@ -63,9 +63,9 @@ func (c *driven) subscribe(typeURL string, names ...string) {
 
 func (c *driven) ack(r *reply) { c.t.Helper(); c.answer(r, "") }
 
-func (c *driven) answer(r *reply, refusal string) {
+func (c *driven) answer(r *reply, nackMessage string) {
 	c.t.Helper()
-	c.handle(&request{typeURL: r.typeURL, nonce: r.nonce, names: c.names[r.typeURL], nack: refusal != "", errorText: refusal})
+	c.handle(&request{typeURL: r.typeURL, nonce: r.nonce, names: c.names[r.typeURL], nack: nackMessage != "", errorText: nackMessage})
 }
 
 // pass advances the clock and returns the stream's next wake-up time.

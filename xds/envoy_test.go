@@ -21,7 +21,7 @@ func TestRealEnvoy(t *testing.T) {
 		b := newEnvoyFixture(t, delta)
 		set := setOf(b.cluster("hello", 20*time.Second), b.endpoints("hello", b.hello), b.listener("web", b.port, ""), b.route("hello", "1"))
 		waitAcknowledged(t, b.server, b.server.Publish(set))
-		b.eventually("first answer", func() bool { code, text, _ := b.get("/"); return code == 200 && text == "hello" })
+		b.eventually("first response", func() bool { code, text, _ := b.get("/"); return code == 200 && text == "hello" })
 		if st := b.server.Status(); len(st) != 1 || st[0].ID != "bed" || !strings.HasPrefix(st[0].Version, "1.") || st[0].Delta != delta {
 			t.Errorf("status %+v", st)
 		}
@@ -113,14 +113,14 @@ func TestRealEnvoySecrets(t *testing.T) {
 			t.Fatalf("the foreign key was answered with %v", err)
 		}
 		if got := name(); got != "one" {
-			t.Errorf("certificate %q after the refusal", got)
+			t.Errorf("certificate %q after the rejection", got)
 		}
 		// An unrelated edit of the listener is accepted.
 		bad = with(bad, b.listener("tls", b.tlsPort, "site", func(l *listenerv3.Listener) { l.StatPrefix = "edited" }))
 		b.server.Publish(bad)
 		b.eventually("listener edit", func() bool { return b.stat("listener_manager.listener_modified") == "1" })
 		if got := b.stat("listener_manager.lds.update_rejected"); got != "0" {
-			t.Errorf("%s listener updates were refused", got)
+			t.Errorf("%s listener updates were rejected", got)
 		}
 		// A valid certificate clears the NACK.
 		cert, key = testenv.Certificate{Names: []string{"two"}}.Issue()
@@ -137,7 +137,7 @@ func TestRealEnvoyManyNewServices(t *testing.T) {
 		b := newEnvoyFixture(t, delta)
 		set := setOf(b.cluster("hello", 20*time.Second), b.endpoints("hello", b.hello), b.listener("web", b.port, ""), b.route("hello", "1"))
 		waitAcknowledged(t, b.server, b.server.Publish(set))
-		b.eventually("first answer", func() bool { code, _, _ := b.get("/"); return code == http.StatusOK })
+		b.eventually("first response", func() bool { code, _, _ := b.get("/"); return code == http.StatusOK })
 		paths := make([]string, services)
 		routes := b.routes("hello", "2")
 		var late []*ir.Resource
@@ -176,7 +176,7 @@ func TestRealEnvoySilentDNS(t *testing.T) {
 		b := newEnvoyFixtureWithDNS(t, delta, newResolver(t, func(string) time.Duration { return 0 }).port())
 		set := setOf(b.cluster("hello", 20*time.Second), b.endpoints("hello", b.hello), b.listener("web", b.port, ""), b.route("hello", "1"))
 		waitAcknowledged(t, b.server, b.server.Publish(set))
-		b.eventually("first answer", func() bool { _, text, _ := b.get("/"); return text == "hello" })
+		b.eventually("first response", func() bool { _, text, _ := b.get("/"); return text == "hello" })
 		end := b.traffic("/", "/silent")
 		routes := b.routes("hello", "2")
 		lead := func(prefix, to string) {
@@ -187,7 +187,7 @@ func TestRealEnvoySilentDNS(t *testing.T) {
 		set = with(set, b.dns("silent", b.hallo), pack(t, "routes", routes))
 		b.server.Publish(set)
 		b.eventually("the cluster is being warmed", func() bool { return b.stat("cluster_manager.warming_clusters") == "1" })
-		b.eventually("the edit beside it", func() bool { _, _, edition := b.get("/"); return edition == "2" })
+		b.eventually("the unrelated edit", func() bool { _, _, edition := b.get("/"); return edition == "2" })
 
 		lead("/eds", "eds")
 		lead("/static", "static")
@@ -198,7 +198,7 @@ func TestRealEnvoySilentDNS(t *testing.T) {
 			b.eventually(path, func() bool { _, text, _ := b.get(path); return text == "hallo" })
 		}
 		if b.stat("cluster_manager.warming_clusters") == "0" || b.server.Counters().Timeouts > 0 {
-			t.Error("the cluster is not being warmed any more: nothing was shown")
+			t.Error("the cluster is no longer warming, so the test is inconclusive")
 		}
 		if _, text, _ := b.get("/silent"); text != "hello" {
 			t.Errorf("routed early: %q", text)
@@ -221,7 +221,7 @@ func TestRealEnvoyManySlowNames(t *testing.T) {
 		}).port())
 		set := setOf(b.cluster("hello", 20*time.Second), b.endpoints("hello", b.hello), b.listener("web", b.port, ""), b.route("hello", "1"))
 		waitAcknowledged(t, b.server, b.server.Publish(set))
-		b.eventually("first answer", func() bool { code, _, _ := b.get("/"); return code == http.StatusOK })
+		b.eventually("first response", func() bool { code, _, _ := b.get("/"); return code == http.StatusOK })
 		paths := make([]string, services)
 		routes, list := b.routes("hello", "2"), all(set)
 		for i := range services {

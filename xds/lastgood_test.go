@@ -72,7 +72,7 @@ func TestDamagedStateIsSetAside(t *testing.T) {
 				t.Errorf("set aside: %v", err)
 			}
 			if _, err := Load(dir); !errors.Is(err, fs.ErrNotExist) {
-				t.Errorf("the next start meets it again: %v", err)
+				t.Errorf("the next start reads the damaged file again: %v", err)
 			}
 		})
 	}

@@ -217,7 +217,7 @@ func TestFloodOfEndpoints(t *testing.T) {
 }
 
 // The goroutines and state of a stream are released when it ends.
-func TestStreamsLeaveNothingBehind(t *testing.T) {
+func TestClosedStreamsDoNotLeak(t *testing.T) {
 	s := newServer(Options{})
 	s.Publish(small())
 	conn := serve(t, s)
@@ -227,7 +227,7 @@ func TestStreamsLeaveNothingBehind(t *testing.T) {
 	for i := range 50 {
 		c := connect(t, conn, i%2 == 0)
 		c.subscribe(ir.TypeCluster)
-		c.next(ir.TypeCluster) // half-way: not answered
+		c.next(ir.TypeCluster) // not ACKed
 		c.cancel()
 	}
 	for end := time.Now().Add(testTimeout); ; time.Sleep(5 * time.Millisecond) {

@@ -13,8 +13,8 @@ import (
 
 func TestNACKIsRecordedWithOrigins(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
-		var told []NACK
-		s := newServer(Options{OnNACK: func(n NACK) { told = append(told, n) }})
+		var notifications []NACK
+		s := newServer(Options{OnNACK: func(n NACK) { notifications = append(notifications, n) }})
 		set := small()
 		s.Publish(set)
 		c := connect(t, serve(t, s), delta)
@@ -29,13 +29,13 @@ func TestNACKIsRecordedWithOrigins(t *testing.T) {
 		}
 		got := refusal.NACKs[0]
 		if got.Node != "envoy-1" || got.Type != ir.TypeCluster || len(got.Names) != 1 || got.Names[0] != "c2" || len(got.Origins) != 1 || got.Origins[0].Name != "c2" {
-			t.Errorf("refusal %+v", got)
+			t.Errorf("rejection %+v", got)
 		}
-		if len(told) != 1 || told[0].Text != got.Text {
-			t.Errorf("hook was told %v", told)
+		if len(notifications) != 1 || notifications[0].Text != got.Text {
+			t.Errorf("the hook received %v", notifications)
 		}
 		c.silent() // the rejected version is not sent again
-		testenv.Eventually(t, "the status shows the refusal", func() bool {
+		testenv.Eventually(t, "the status shows the rejection", func() bool {
 			st := s.Status()
 			return len(st) == 1 && len(st[0].Types[0].Refused) == 1 && st[0].ID == "envoy-1"
 		})
@@ -43,7 +43,7 @@ func TestNACKIsRecordedWithOrigins(t *testing.T) {
 		c.ack(c.next(ir.TypeCluster))
 		waitAcknowledged(t, s, n)
 		c.silent()
-		testenv.Eventually(t, "the refusal ends with its resource", func() bool { return len(s.Status()[0].Types[0].Refused) == 0 })
+		testenv.Eventually(t, "the rejection ends with its resource", func() bool { return len(s.Status()[0].Types[0].Refused) == 0 })
 	})
 }
 
@@ -81,7 +81,7 @@ func TestStatus(t *testing.T) {
 	bothProtocols(t, func(t *testing.T, delta bool) {
 		s := newServer(Options{})
 		if got := s.Status(); len(got) != 0 {
-			t.Errorf("status of no one: %v", got)
+			t.Errorf("status without clients: %v", got)
 		}
 		set := small()
 		n := s.Publish(set)
@@ -89,7 +89,7 @@ func TestStatus(t *testing.T) {
 		c.boot(set)
 		waitAcknowledged(t, s, n)
 		c.silent()
-		testenv.Eventually(t, "the publication is booked", func() bool { return s.Status()[0].Publication == n })
+		testenv.Eventually(t, "the publication is recorded", func() bool { return s.Status()[0].Publication == n })
 		got := s.Status()[0]
 		if got.ID != "envoy-1" || got.Cluster != "ambassador" || got.Address == "" || got.Delta != delta || got.Since.IsZero() || got.Publication != n {
 			t.Errorf("status %+v", got)

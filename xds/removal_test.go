@@ -157,7 +157,7 @@ func TestRemovalsAreOrderedAfterReconnect(t *testing.T) {
 		}
 	}
 	if want := []string{"new", "r", "-old"}; !slices.Equal(did, want) {
-		t.Errorf("the client is told of %v, want %v", did, want)
+		t.Errorf("the client receives %v, want %v", did, want)
 	}
 }
 

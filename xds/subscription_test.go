@@ -135,7 +135,7 @@ func TestDuplicateAndStaleNoncesAreIgnored(t *testing.T) {
 	})
 }
 
-// A state-of-the-world client that is busy may answer the newest response only: Envoy does so while clusters warm.
+// A busy state-of-the-world client may ACK only the newest response, as Envoy does while clusters warm.
 func TestACKCoversOlderResponses(t *testing.T) {
 	s := newServer(Options{})
 	set := small()

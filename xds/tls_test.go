@@ -31,7 +31,7 @@ func TestMutualTLS(t *testing.T) {
 	}
 	serverCert, serverPool := pair("xds.example.com")
 	envoyCert, envoyPool := pair("envoy.example.com")
-	strangerCert, _ := pair("stranger.example.com")
+	untrustedCert, _ := pair("stranger.example.com")
 
 	s := newServer(Options{})
 	s.Publish(small())
@@ -47,7 +47,7 @@ func TestMutualTLS(t *testing.T) {
 		want  bool
 	}{
 		{"known", []tls.Certificate{envoyCert}, true},
-		{"stranger", []tls.Certificate{strangerCert}, false},
+		{"stranger", []tls.Certificate{untrustedCert}, false},
 		{"anonymous", nil, false},
 	} {
 		t.Run(tt.name, func(t *testing.T) {

@@ -27,7 +27,7 @@ func TestOnlyDependentsWaitForAWarmingCluster(t *testing.T) {
 		c.boot(set)
 		set = with(set, slow(t, "cold"), res(ir.TypeRouteConfig, "r1", "2", "cold"), res(ir.TypeRouteConfig, "r2", "2"))
 		s.Publish(set)
-		a := c.next(ir.TypeCluster) // no answer yet
+		a := c.next(ir.TypeCluster) // not ACKed yet
 		c.expect(ir.TypeRouteConfig, []string{"r2"})
 		c.silent()
 		set = with(set, res(ir.TypeListener, "l1", "2"), res(ir.TypeRouteConfig, "r2", "3"))
@@ -176,7 +176,7 @@ func TestPartOfARouteConfiguration(t *testing.T) {
 		a := w.next(ir.TypeCluster)
 		part := w.next(ir.TypeRouteConfig)
 		if time.Since(begun) < s.timing.partialUpdate {
-			t.Error("Envoy has no time to answer before it is sent a part")
+			t.Error("Envoy has no time to ACK before it is sent a part")
 		}
 		if got, whole := part.got["r1"], set[ir.TypeRouteConfig][0].Version; delta && got == whole {
 			t.Error("the whole was sent while the cluster was not warm")
