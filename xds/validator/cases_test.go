@@ -58,10 +58,10 @@ func TestCases(t *testing.T) {
 			}
 			units += len(r.Changed)
 			for u, text := range mustValidate(t, v, r.Changed...).Refused {
-				t.Errorf("%s %q is refused: %s", u.Kind, u.Name, text)
+				t.Errorf("%s %q is rejected: %s", u.Kind, u.Name, text)
 			}
 			for name, text := range validateWhole(t, v, r.Resources) {
-				t.Errorf("%s is refused: %s", name, text)
+				t.Errorf("%s is rejected: %s", name, text)
 			}
 		})
 	}

@@ -28,7 +28,7 @@ func TestSweep(t *testing.T) {
 	t.Cleanup(func() { os.RemoveAll(temp) })
 	state := t.TempDir()
 	t.Setenv("TMPDIR", temp)
-	folder := func(name string) string {
+	makeDir := func(name string) string {
 		dir := filepath.Join(temp, name)
 		if err := os.Mkdir(dir, 0o700); err != nil {
 			t.Fatal(err)
@@ -51,17 +51,17 @@ func TestSweep(t *testing.T) {
 		return l
 	}
 	// A killed owner leaves a socket without a listener.
-	l := listen(folder(dirPrefix + "killed"))
+	l := listen(makeDir(dirPrefix + "killed"))
 	l.SetUnlinkOnClose(false)
 	l.Close()
-	defer listen(folder(dirPrefix + "alive")).Close()
-	old := folder(dirPrefix + "emptied")
+	defer listen(makeDir(dirPrefix + "alive")).Close()
+	old := makeDir(dirPrefix + "emptied")
 	file(filepath.Join(old, "bootstrap.json"), 0)
 	if err := os.Chtimes(old, time.Time{}, time.Now().Add(-2*staleAfter)); err != nil {
 		t.Fatal(err)
 	}
-	folder(dirPrefix + "begun")
-	folder("somebody-else")
+	makeDir(dirPrefix + "begun")
+	makeDir("somebody-else")
 	if err := os.Symlink(old, filepath.Join(temp, dirPrefix+"link")); err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestSweepDuringStartup(t *testing.T) {
 		l, err := listen(dir)
 		listening.Store(true)
 		if <-looks {
-			t.Fatalf("folder %d was taken for abandoned", i)
+			t.Fatalf("directory %d was taken for abandoned", i)
 		}
 		if err != nil {
 			t.Fatal(err)
@@ -188,11 +188,11 @@ func TestKilled(t *testing.T) {
 		return len(found)
 	}
 	if left() != 1 {
-		t.Fatalf("%d folders are left", left())
+		t.Fatalf("%d directories are left", left())
 	}
 	t.Setenv("TMPDIR", temp)
 	removeStaleDirs(slog.New(slog.DiscardHandler))
 	if left() != 0 {
-		t.Error("its folder is still there")
+		t.Error("its directory is still there")
 	}
 }

@@ -42,7 +42,7 @@ func TestCrashesAndHangs(t *testing.T) {
 	out := mustValidate(t, v, units...)
 	compare(t, bad, out)
 	if len(out.Refused) != len(bad) {
-		t.Errorf("%d refused, want %d: %v", len(out.Refused), len(bad), out.Refused)
+		t.Errorf("%d rejected, want %d: %v", len(out.Refused), len(bad), out.Refused)
 	}
 	s := v.Status()
 	// The number of restarts depends on the load of the machine. The results do not.
@@ -64,7 +64,7 @@ func TestCrashesAndHangs(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(j.out.Refused) != 2 || !strings.Contains(j.out.Refused[killer.unit], "exit status 2") || !strings.Contains(j.out.Refused[hanger.unit], "stops responding") {
-			t.Errorf("refused %v", j.out.Refused)
+			t.Errorf("rejected %v", j.out.Refused)
 		}
 	})
 }
@@ -90,7 +90,7 @@ func TestExternalKill(t *testing.T) {
 		bad := regex("bad", fmt.Sprintf("/[%d", round))
 		units = append(units, bad)
 		if out := mustValidate(t, v, units...); len(out.Refused) != 1 || out.Refused[bad] == "" {
-			t.Errorf("refused %v", out.Refused)
+			t.Errorf("rejected %v", out.Refused)
 		}
 		killer.Wait()
 	}
@@ -133,8 +133,8 @@ func TestFiles(t *testing.T) {
 	compare(t, all, mustValidate(t, v, unitsOf(all)...))
 }
 
-// TestMemory checks that cached results survive a restart, unless Envoy or its settings changed or the file is damaged.
-func TestMemory(t *testing.T) {
+// TestCachedResultsSurviveARestart checks that cached results survive a restart, unless Envoy or its settings changed or the file is damaged.
+func TestCachedResultsSurviveARestart(t *testing.T) {
 	dir := t.TempDir()
 	bad := regex("bad", "/[a")
 	run := func(change func(*Options)) Metrics {
@@ -147,7 +147,7 @@ func TestMemory(t *testing.T) {
 		})
 		out := mustValidate(t, v, prefix("a"), prefix("b"), bad, prefix("b"))
 		if len(out.Refused) != 1 || !strings.Contains(out.Refused[bad], "missing ]") {
-			t.Errorf("refused %v", out.Refused)
+			t.Errorf("rejected %v", out.Refused)
 		}
 		if err := v.Close(); err != nil {
 			t.Fatal(err)
@@ -228,7 +228,7 @@ func TestMetrics(t *testing.T) {
 	mustValidate(t, v, units...)
 	is("again", Metrics{Judged: 3, Refused: 1, Starts: 1, Responses: 4, CacheHits: 3})
 	if v.Status().Took <= took {
-		t.Error("the time stands still")
+		t.Error("the total validation time did not grow")
 	}
 	old := v.Status().PID
 	if old <= 0 {
@@ -270,7 +270,7 @@ func TestBackOff(t *testing.T) {
 	begun := time.Now()
 	count := func() int {
 		if _, err := v.Judge(t.Context(), []*ir.Unit{prefix("a")}); err == nil {
-			t.Fatal("judged by nobody")
+			t.Fatal("validation succeeds without an Envoy")
 		}
 		text, err := os.ReadFile(starts)
 		if err != nil {

@@ -12,10 +12,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// faultyObject is the origin of the parts that get a fault. The rest of the program has other origins.
-var faultyObject = snapshot.Ref{Kind: "Fault", Name: "guilty"}
+// invalidObject is the origin of the parts that get a fault. The rest of the program has other origins.
+var invalidObject = snapshot.Ref{Kind: "Fault", Name: "guilty"}
 
-var faultyOrigins = []ir.Origin{faultyObject}
+var invalidOrigins = []ir.Origin{invalidObject}
 
 // validProgram is a valid program with one node of each kind, and pointers to the nodes that tests make invalid.
 type validProgram struct {
@@ -34,23 +34,23 @@ type validProgram struct {
 
 func newValidProgram(cert, key string) *validProgram {
 	other := []ir.Origin{{Kind: "Other", Name: "innocent"}}
-	s := &validProgram{Program: &ir.Program{Version: ir.Version}, settings: &ir.HTTPSettings{Origins: faultyOrigins}}
+	s := &validProgram{Program: &ir.Program{Version: ir.Version}, settings: &ir.HTTPSettings{Origins: invalidOrigins}}
 	s.forward = &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: "other"}}, TimeoutMillis: 3000}
-	s.route = &ir.Route{Name: "guilty", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/guilty/"}, Forward: s.forward, Origins: faultyOrigins}
-	innocent := &ir.Route{Name: "innocent", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Forward: &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: "other"}}, TimeoutMillis: 3000}, Origins: other}
-	s.host = &ir.VirtualHost{Name: "guilty", Domains: []string{"guilty.example.com"}, Routes: []*ir.Route{s.route, innocent}, Origins: faultyOrigins}
-	s.set = &ir.EndpointSet{Name: "guilty", Endpoints: []ir.Endpoint{{Address: "192.0.2.1", Port: 80}}, Origins: faultyOrigins}
-	s.cluster = &ir.Cluster{Name: "guilty", Discovery: ir.DiscoveryEDS, EndpointSet: "guilty", ConnectTimeoutMillis: 3000, Origins: faultyOrigins}
-	s.secret = &ir.Secret{Name: "guilty", Certificate: []byte(cert), Key: []byte(key), Origins: faultyOrigins}
-	s.anchors = &ir.Secret{Name: "guilty/ca", CA: []byte(cert), Origins: faultyOrigins}
+	s.route = &ir.Route{Name: "guilty", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/guilty/"}, Forward: s.forward, Origins: invalidOrigins}
+	validRoute := &ir.Route{Name: "innocent", Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Forward: &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: "other"}}, TimeoutMillis: 3000}, Origins: other}
+	s.host = &ir.VirtualHost{Name: "guilty", Domains: []string{"guilty.example.com"}, Routes: []*ir.Route{s.route, validRoute}, Origins: invalidOrigins}
+	s.set = &ir.EndpointSet{Name: "guilty", Endpoints: []ir.Endpoint{{Address: "192.0.2.1", Port: 80}}, Origins: invalidOrigins}
+	s.cluster = &ir.Cluster{Name: "guilty", Discovery: ir.DiscoveryEDS, EndpointSet: "guilty", ConnectTimeoutMillis: 3000, Origins: invalidOrigins}
+	s.secret = &ir.Secret{Name: "guilty", Certificate: []byte(cert), Key: []byte(key), Origins: invalidOrigins}
+	s.anchors = &ir.Secret{Name: "guilty/ca", CA: []byte(cert), Origins: invalidOrigins}
 	s.chain = &ir.FilterChain{Name: "guilty", Match: ir.ChainMatch{ServerNames: []string{"guilty.example.com"}, Transport: "tls"}, TLS: &ir.DownstreamTLS{Certificates: []string{"guilty"}, Validation: "guilty/ca"},
-		HTTP: &ir.HTTPChain{RouteConfig: "routes", StatPrefix: "x", Settings: s.settings}, Origins: faultyOrigins}
+		HTTP: &ir.HTTPChain{RouteConfig: "routes", StatPrefix: "x", Settings: s.settings}, Origins: invalidOrigins}
 	s.listener = &ir.Listener{Name: "guilty", Address: "192.0.2.1", Port: 443, TLSInspector: true, Chains: []*ir.FilterChain{s.chain,
-		{Name: "innocent", Match: ir.ChainMatch{Transport: "raw_buffer"}, HTTP: &ir.HTTPChain{RouteConfig: "routes", StatPrefix: "x", Settings: &ir.HTTPSettings{}}, Origins: other}}, Origins: faultyOrigins}
+		{Name: "innocent", Match: ir.ChainMatch{Transport: "raw_buffer"}, HTTP: &ir.HTTPChain{RouteConfig: "routes", StatPrefix: "x", Settings: &ir.HTTPSettings{}}, Origins: other}}, Origins: invalidOrigins}
 	s.Clusters = []*ir.Cluster{s.cluster, {Name: "other", Discovery: ir.DiscoveryStrictDNS, Host: "other.example.com", Port: 80, ConnectTimeoutMillis: 3000, Origins: other}}
 	s.EndpointSets = []*ir.EndpointSet{s.set}
 	s.Secrets = []*ir.Secret{s.secret, s.anchors}
-	s.RouteConfigs = []*ir.RouteConfig{{Name: "routes", Origins: faultyOrigins, VirtualHosts: []*ir.VirtualHost{s.host, {Name: "innocent", Domains: []string{"innocent.example.com"}, Routes: []*ir.Route{innocent}, Origins: other}}}}
+	s.RouteConfigs = []*ir.RouteConfig{{Name: "routes", Origins: invalidOrigins, VirtualHosts: []*ir.VirtualHost{s.host, {Name: "innocent", Domains: []string{"innocent.example.com"}, Routes: []*ir.Route{validRoute}, Origins: other}}}}
 	s.Listeners = []*ir.Listener{s.listener}
 	return s
 }
@@ -73,7 +73,7 @@ func TestInvalidConfigs(t *testing.T) {
 	}
 	lua := func(code string) func(*validProgram) {
 		return func(s *validProgram) {
-			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterLua, Origins: faultyOrigins, Config: &ir.Lua{Script: code}}}
+			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterLua, Origins: invalidOrigins, Config: &ir.Lua{Script: code}}}
 		}
 	}
 	slash := "/"
@@ -221,7 +221,7 @@ func TestInvalidConfigs(t *testing.T) {
 		{"TCP to an unknown cluster", byRule, func(s *validProgram) {
 			s.chain.HTTP, s.chain.TCP = nil, &ir.TCPChain{StatPrefix: "x", Clusters: []ir.WeightedCluster{{Cluster: "nope"}}}
 		}},
-		{"unknown filter", byRule, func(s *validProgram) { s.chain.HTTP.Filters = []*ir.Filter{{Name: "foo", Origins: faultyOrigins}} }},
+		{"unknown filter", byRule, func(s *validProgram) { s.chain.HTTP.Filters = []*ir.Filter{{Name: "foo", Origins: invalidOrigins}} }},
 		{"access log format", byEnvoy, func(s *validProgram) {
 			s.settings.AccessLogs = []ir.AccessLog{{Type: "file", Path: "/dev/stdout", Format: "%NOPE%"}}
 		}},
@@ -235,44 +235,44 @@ func TestInvalidConfigs(t *testing.T) {
 		{"script that loops within its functions", harmless, lua("function envoy_on_request(h) while h:headers():get('x') do break end end")},
 		{"TLS maximum below Envoy's minimum", byRule, func(s *validProgram) { s.chain.TLS.Params.MaxVersion = "1.1" }},
 		{"range of addresses of 33 bits", byRule, func(s *validProgram) {
-			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterRBAC, Origins: faultyOrigins, Config: &ir.AddressRules{Allow: []ir.AddressRange{{Prefix: "192.0.2.0", Bits: 33}}}}}
+			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterRBAC, Origins: invalidOrigins, Config: &ir.AddressRules{Allow: []ir.AddressRange{{Prefix: "192.0.2.0", Bits: 33}}}}}
 		}},
 		{"authorisation by an unknown cluster", byRule, func(s *validProgram) {
-			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Origins: faultyOrigins, Config: &ir.ExtAuthz{Cluster: "nope", GRPC: true, TimeoutMillis: 1000}}}
+			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Origins: invalidOrigins, Config: &ir.ExtAuthz{Cluster: "nope", GRPC: true, TimeoutMillis: 1000}}}
 		}},
 		{"rate limits of an unknown cluster", byRule, func(s *validProgram) {
-			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterRateLimit, Origins: faultyOrigins, Config: &ir.RateLimit{Cluster: "nope", Domain: "x", TimeoutMillis: 20}}}
+			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterRateLimit, Origins: invalidOrigins, Config: &ir.RateLimit{Cluster: "nope", Domain: "x", TimeoutMillis: 20}}}
 		}},
 		{"traces to a cluster that is there", harmless, func(s *validProgram) {
-			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "zipkin", Cluster: "other", Endpoint: "/api", EndpointVersion: "HTTP_JSON", Origins: faultyOrigins}
+			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "zipkin", Cluster: "other", Endpoint: "/api", EndpointVersion: "HTTP_JSON", Origins: invalidOrigins}
 		}},
 		{"traces by datadog to a cluster that is there", harmless, func(s *validProgram) {
-			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "datadog", Cluster: "other", ServiceName: "x", Origins: faultyOrigins}
+			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "datadog", Cluster: "other", ServiceName: "x", Origins: invalidOrigins}
 		}},
 		{"traces by OpenTelemetry to a cluster that is there", harmless, func(s *validProgram) {
-			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "opentelemetry", Cluster: "other", ServiceName: "x", Origins: faultyOrigins}
+			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "opentelemetry", Cluster: "other", ServiceName: "x", Origins: invalidOrigins}
 		}},
 		{"HTTP/3", harmless, func(s *validProgram) {
-			s.Listeners = append(s.Listeners, &ir.Listener{Name: "quic", Address: "192.0.2.1", Port: 443, UDP: true, Origins: faultyOrigins, Chains: []*ir.FilterChain{s.chain}})
+			s.Listeners = append(s.Listeners, &ir.Listener{Name: "quic", Address: "192.0.2.1", Port: 443, UDP: true, Origins: invalidOrigins, Chains: []*ir.FilterChain{s.chain}})
 		}},
 		{"HTTP/3 with an unknown cipher", byEnvoy, func(s *validProgram) {
 			quic := *s.chain
 			quic.Name, quic.TLS = "quic", &ir.DownstreamTLS{Certificates: []string{"guilty"}, Params: ir.TLSParams{CipherSuites: []string{"NOPE"}}}
-			s.Listeners = append(s.Listeners, &ir.Listener{Name: "quic", Address: "192.0.2.1", Port: 443, UDP: true, Origins: faultyOrigins, Chains: []*ir.FilterChain{&quic}})
+			s.Listeners = append(s.Listeners, &ir.Listener{Name: "quic", Address: "192.0.2.1", Port: 443, UDP: true, Origins: invalidOrigins, Chains: []*ir.FilterChain{&quic}})
 		}},
 		{"TCP to a cluster that is there", harmless, func(s *validProgram) {
 			s.chain.HTTP, s.chain.TCP = nil, &ir.TCPChain{StatPrefix: "x", Clusters: []ir.WeightedCluster{{Cluster: "other"}}}
 		}},
 		{"services that are there", harmless, func(s *validProgram) {
-			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Origins: faultyOrigins, Config: &ir.ExtAuthz{Cluster: "other", GRPC: true, TimeoutMillis: 1000}},
-				{Name: ir.FilterRateLimit, Origins: faultyOrigins, Config: &ir.RateLimit{Cluster: "other", Domain: "x", TimeoutMillis: 20}}}
-			s.chain.HTTP.AccessLogs = []ir.AccessLog{{Type: "grpc_http", Cluster: "other", LogName: "x", Origins: faultyOrigins}}
+			s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Origins: invalidOrigins, Config: &ir.ExtAuthz{Cluster: "other", GRPC: true, TimeoutMillis: 1000}},
+				{Name: ir.FilterRateLimit, Origins: invalidOrigins, Config: &ir.RateLimit{Cluster: "other", Domain: "x", TimeoutMillis: 20}}}
+			s.chain.HTTP.AccessLogs = []ir.AccessLog{{Type: "grpc_http", Cluster: "other", LogName: "x", Origins: invalidOrigins}}
 		}},
 		{"traces to an unknown cluster", byRule, func(s *validProgram) {
-			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "zipkin", Cluster: "nope", Origins: faultyOrigins}
+			s.chain.HTTP.Tracing = &ir.Tracing{Driver: "zipkin", Cluster: "nope", Origins: invalidOrigins}
 		}},
 		{"access log to an unknown cluster", byRule, func(s *validProgram) {
-			s.chain.HTTP.AccessLogs = []ir.AccessLog{{Type: "grpc_http", Cluster: "nope", LogName: "x", Origins: faultyOrigins}}
+			s.chain.HTTP.AccessLogs = []ir.AccessLog{{Type: "grpc_http", Cluster: "nope", LogName: "x", Origins: invalidOrigins}}
 		}},
 		{"header size limit", byRule, func(s *validProgram) { s.settings.MaxRequestHeadersKB = 100_000 }},
 		{"streams", byRule, func(s *validProgram) { s.chain.HTTP.MaxConcurrentStreams = 1 << 31 }},
@@ -309,18 +309,18 @@ func TestInvalidConfigs(t *testing.T) {
 				t.Errorf("found by %s, want %s: %v", finder, f.finder, out.Diagnostics)
 			}
 			found[finder]++
-			if finder != harmless && !slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Object == faultyObject }) {
-				t.Errorf("nothing is said about the guilty object: %v", out.Diagnostics)
+			if finder != harmless && !slices.ContainsFunc(out.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Object == invalidObject }) {
+				t.Errorf("no diagnostic is about the invalid object: %v", out.Diagnostics)
 			}
 			if refused := validateWhole(t, v, out.Resources); len(refused) > 0 {
-				t.Errorf("as a whole, Envoy refuses what is left: %v", refused)
+				t.Errorf("as a whole, Envoy rejects the remaining resources: %v", refused)
 			}
-			innocent := false
+			validHostServed := false
 			for _, r := range out.Resources[ir.TypeRouteConfig] {
-				innocent = innocent || strings.Contains(string(r.Value), "innocent.example.com")
+				validHostServed = validHostServed || strings.Contains(string(r.Value), "innocent.example.com")
 			}
-			if !innocent {
-				t.Error("the innocent host is not served any more")
+			if !validHostServed {
+				t.Error("the valid host is not served any more")
 			}
 		})
 	}

@@ -245,19 +245,19 @@ func TestUnitsMatchFullValidation(t *testing.T) {
 		}
 		if lethal == "" {
 			if refused := validateWhole(t, v, out.Resources); (len(refused) > 0) != (len(w.invalid) > 0) {
-				t.Errorf("program %d: guilty %v, but as a whole %v", i, w.invalid, refused)
+				t.Errorf("program %d: invalid %v, but as a whole %v", i, w.invalid, refused)
 			}
 		}
 		for rounds := 0; len(results.Refused) > 0; rounds++ {
 			if rounds == 5 {
-				t.Fatalf("program %d: no end of refusals: %v", i, results.Refused)
+				t.Fatalf("program %d: no end of rejections: %v", i, results.Refused)
 			}
 			e.Refuse(results.Refused)
 			out = e.Emit(p)
 			results = mustValidate(t, v, out.Changed...)
 		}
 		if refused := validateWhole(t, v, out.Resources); len(refused) > 0 {
-			t.Errorf("program %d: without the guilty %v Envoy still refuses %v", i, w.invalid, refused)
+			t.Errorf("program %d: without the invalid %v Envoy still rejects %v", i, w.invalid, refused)
 		}
 		if t.Failed() {
 			return
@@ -271,16 +271,16 @@ func TestUnitsMatchFullValidation(t *testing.T) {
 	t.Logf("%d programs, %v, %+v", programs, counts, v.Status().Metrics)
 }
 
-func checkRejected(t *testing.T, i int, guilty map[string]bool, v Verdicts) {
+func checkRejected(t *testing.T, i int, wantRejected map[string]bool, v Verdicts) {
 	t.Helper()
 	found := map[string]bool{}
 	for u, text := range v.Refused {
 		found[string(u.Kind)+" "+u.Name] = true
-		if !guilty[string(u.Kind)+" "+u.Name] {
-			t.Errorf("program %d: %s %q is innocent: %s", i, u.Kind, u.Name, text)
+		if !wantRejected[string(u.Kind)+" "+u.Name] {
+			t.Errorf("program %d: %s %q is valid: %s", i, u.Kind, u.Name, text)
 		}
 	}
-	for g := range guilty {
+	for g := range wantRejected {
 		if !found[g] {
 			t.Errorf("program %d: %s was accepted", i, g)
 		}
@@ -307,8 +307,8 @@ func TestInvalidUnitsAmongMany(t *testing.T) {
 		checkRejected(t, k, w.invalid, mustValidate(t, v, units...))
 		after := v.Status().Metrics
 		if n := after.Responses - before.Responses; n > uint64(5000/batchSize+1+k*batchSize) {
-			t.Errorf("%d guilty took %d responses", k, n)
+			t.Errorf("%d invalid took %d responses", k, n)
 		}
-		t.Logf("%d guilty of 5,000: %s, %d responses", k, after.Took-before.Took, after.Responses-before.Responses)
+		t.Logf("%d invalid of 5,000: %s, %d responses", k, after.Took-before.Took, after.Responses-before.Responses)
 	}
 }

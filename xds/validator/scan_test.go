@@ -34,7 +34,7 @@ func TestScan(t *testing.T) {
 			t.Fatal(err)
 		}
 		if x.walk("", m.ProtoReflect(), ""); x.risky || x.usesFiles || x.renamed { // Envoy checks the protobuf rules itself
-			t.Errorf("%s %q is not looked at: %+v", u.Kind, u.Name, x)
+			t.Errorf("%s %q is not inspected: %+v", u.Kind, u.Name, x)
 		}
 	}
 	for _, s := range unitCases(t) {
@@ -56,11 +56,11 @@ func TestScan(t *testing.T) {
 		unit(ir.UnitExtension, "lua", &corev3.TypedExtensionConfig{TypedConfig: mustAny(&luav3.Lua{})}),
 	} {
 		if nothingToInspect(newMessage(u.Kind), u.Value) {
-			t.Errorf("%s %q is not looked at", u.Kind, u.Name)
+			t.Errorf("%s %q is not inspected", u.Kind, u.Name)
 		}
 	}
 	if nothingToInspect(newMessage(ir.UnitRoute), []byte{0xff}) {
-		t.Error("what cannot be read is not looked at")
+		t.Error("an unreadable unit is not inspected")
 	}
 	if read == 0 || skipped == 0 {
 		t.Errorf("%d read, %d skipped", read, skipped)
@@ -83,22 +83,22 @@ func TestClustersShareValidation(t *testing.T) {
 		return eds(name, func(c *clusterv3.Cluster) { setInlineEndpoints(c, clusterv3.Cluster_STATIC, host) })
 	}
 	good := []*ir.Unit{eds("a", nil), eds("b", nil), dns("c", "c.example.com"), dns("d", "d.example.com"), static("e", "192.0.2.1"), static("f", "192.0.2.2")}
-	guilty := []*ir.Unit{bad("g"), bad("h"), static("i", "i.example.com"), static("k", "k.example.com")}
-	out := mustValidate(t, v, append(good, guilty...)...)
-	if len(out.Refused) != len(guilty) || out.Refused[guilty[0]] == "" || out.Refused[guilty[1]] == "" || out.Refused[guilty[2]] == "" || out.Refused[guilty[3]] == "" {
-		t.Errorf("refused %v", out.Refused)
+	wantRejected := []*ir.Unit{bad("g"), bad("h"), static("i", "i.example.com"), static("k", "k.example.com")}
+	out := mustValidate(t, v, append(good, wantRejected...)...)
+	if len(out.Refused) != len(wantRejected) || out.Refused[wantRejected[0]] == "" || out.Refused[wantRejected[1]] == "" || out.Refused[wantRejected[2]] == "" || out.Refused[wantRejected[3]] == "" {
+		t.Errorf("rejected %v", out.Refused)
 	}
-	if a, b := out.Refused[guilty[0]], out.Refused[guilty[1]]; a == b {
+	if a, b := out.Refused[wantRejected[0]], out.Refused[wantRejected[1]]; a == b {
 		t.Errorf("both are called the same: %q", a)
 	}
 	if s := v.Status(); s.Judged != 7 { // one for a and b, one for c and d, e, f, one for g and h, i, k
-		t.Errorf("judged %d", s.Judged)
+		t.Errorf("validated %d", s.Judged)
 	}
 	// A later cluster with the same normalized value uses the cached result, even if that is a rejection.
 	before := v.Status()
 	next, again := dns("l", "l.example.com"), bad("m")
 	if out := mustValidate(t, v, next, again); len(out.Refused) != 1 || out.Refused[again] == "" {
-		t.Errorf("refused %v", out.Refused)
+		t.Errorf("rejected %v", out.Refused)
 	}
 	if s := v.Status(); s.Judged != before.Judged || s.CacheHits != before.CacheHits+2 {
 		t.Errorf("%+v, then %+v", before.Metrics, s.Metrics)
@@ -124,10 +124,10 @@ func TestChainsShareValidation(t *testing.T) {
 	partial := chainUnit("g", frame, func(c *listenerv3.FilterChain) { c.FilterChainMatch.ServerNames = []string{"g*.example.com"} })
 	out := mustValidate(t, v, append(append(good, other, partial), bad...)...)
 	if len(out.Refused) != 3 || out.Refused[bad[0]] == "" || out.Refused[bad[1]] == "" || out.Refused[partial] == "" {
-		t.Errorf("refused %v", out.Refused)
+		t.Errorf("rejected %v", out.Refused)
 	}
 	if s := v.Status(); s.Judged != 4 { // one for a, b and c, d in its listener, e and f, g
-		t.Errorf("judged %d", s.Judged)
+		t.Errorf("validated %d", s.Judged)
 	}
 	for names, want := range map[string]bool{"a.example.com": true, "*.a.example.com b": true, "": false, "*": false, "a*.b": false, "a A": false, "a/b": false} {
 		if got := plainServerNames(strings.Fields(names)); got != want {

@@ -60,7 +60,7 @@ func mustValidate(t testing.TB, v *Validator, units ...*ir.Unit) Verdicts {
 		t.Fatal(err)
 	}
 	if len(out.Unjudged) > 0 {
-		t.Fatalf("%d units were not judged", len(out.Unjudged))
+		t.Fatalf("%d units were not validated", len(out.Unjudged))
 	}
 	return out
 }
@@ -256,7 +256,7 @@ func compare(t *testing.T, all []unitCase, got Verdicts) {
 		text, refused := got.Refused[s.unit]
 		switch {
 		case s.want == "" && refused:
-			t.Errorf("%s %q is innocent, but: %s", s.unit.Kind, s.unit.Name, text)
+			t.Errorf("%s %q is valid, but: %s", s.unit.Kind, s.unit.Name, text)
 		case s.want != "" && !refused:
 			t.Errorf("%s %q was accepted, want %q", s.unit.Kind, s.unit.Name, s.want)
 		case s.want != "" && !regexp.MustCompile(s.want).MatchString(text):
@@ -293,7 +293,7 @@ func TestValidationResults(t *testing.T) {
 			before := v.Status().Responses
 			compare(t, all, mustValidate(t, v, unitsOf(all)...))
 			if v.Status().Responses != before {
-				t.Error("known verdicts were asked for again")
+				t.Error("cached units were validated again")
 			}
 			v.cache = newCache("", [32]byte{1})
 			slices.Reverse(all)

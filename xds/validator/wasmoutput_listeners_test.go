@@ -50,15 +50,15 @@ func filterOf(name string, config func() proto.Message) func(*editable) {
 	return func(h *editable) { h.filter(name, config()) }
 }
 
-func rules(p *rulesv3.Permission, who *rulesv3.Principal) func(*editable) {
+func rules(p *rulesv3.Permission, principal *rulesv3.Principal) func(*editable) {
 	return filterOf("envoy.filters.http.rbac", func() proto.Message {
-		return &rbacv3.RBAC{Rules: &rulesv3.RBAC{Policies: map[string]*rulesv3.Policy{"p": {Permissions: []*rulesv3.Permission{p}, Principals: []*rulesv3.Principal{who}}}}}
+		return &rbacv3.RBAC{Rules: &rulesv3.RBAC{Policies: map[string]*rulesv3.Policy{"p": {Permissions: []*rulesv3.Permission{p}, Principals: []*rulesv3.Principal{principal}}}}}
 	})
 }
 
 var (
-	anything = &rulesv3.Permission{Rule: &rulesv3.Permission_Any{Any: true}}
-	anybody  = &rulesv3.Principal{Identifier: &rulesv3.Principal_Any{Any: true}}
+	anything     = &rulesv3.Permission{Rule: &rulesv3.Permission_Any{Any: true}}
+	anyPrincipal = &rulesv3.Principal{Identifier: &rulesv3.Principal_Any{Any: true}}
 )
 
 func from(prefix string, bits uint32) *rulesv3.Principal {
@@ -174,7 +174,7 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 		{"chain: certificate file that is a FIFO", byEnvoy, `not a regular file but a FIFO`, hangs, inline(filename(fifo), filename(fifo))},
 		{"chain: certificate file that is a device", byRule, `CH-ENVOY-021 .*tls_certificates\[0\]`, `(?i)/dev/zero|failed|certificate`, inline(filename("/dev/zero"), filename("/dev/zero"))},
 		{"chain: no certificate", byEnvoy, `(?i)certificate`, `(?i)certificate`, func(h *editable) { h.chain.TransportSocket = downstream(&tlsv3.CommonTlsContext{}) }},
-		{"chain: unknown secret", byRule, `there is no secret "nope"`, notAsked, func(h *editable) {
+		{"chain: unknown secret", byRule, `there is no secret "nope"`, notSent, func(h *editable) {
 			h.chain.TransportSocket = downstream(&tlsv3.CommonTlsContext{TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{overSDS("nope")}})
 		}},
 		{"chain: unknown cipher", byEnvoy, `(?i)cipher`, `(?i)cipher`, func(h *editable) {
@@ -193,12 +193,12 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 		{"filter: script that loops at load", byRule, `CH-ENVOY-020 .*default_source_code: a loop \(while\)`, hangs, script("while true do end")},
 		{"filter: script that repeats at load", byRule, `CH-ENVOY-020 .*a loop \(repeat\)`, hangs, script("--[[ while ]] repeat until false")},
 		{"filter: script that ends the process", byRule, `CH-ENVOY-020 .*os.exit`, ends, script("os.exit(1)")},
-		{"filter: script that fills the memory", byEnvoy, `stops responding|exits when`, notAsked, script("local t = {}; (function() for i = 1, 1e18 do t[i % 64] = string.rep('x', i % 1e6) end end)()")},
+		{"filter: script that fills the memory", byEnvoy, `stops responding|exits when`, notSent, script("local t = {}; (function() for i = 1, 1e18 do t[i % 64] = string.rep('x', i % 1e6) end end)()")},
 		{"filter: body of a script that is a FIFO", byEnvoy, `not a regular file but a FIFO`, hangs, filterOf("envoy.filters.http.lua", func() proto.Message { return &luav3.Lua{DefaultSourceCode: filename(fifo)} })},
 		{"filter: unknown", byEnvoy, `(?i)registered|implementation`, `(?i)registered|implementation`, filterOf("foo", func() proto.Message {
 			return &tcpv3.TcpProxy{StatPrefix: "x", ClusterSpecifier: &tcpv3.TcpProxy_Cluster{Cluster: "other"}}
 		})},
-		{"filter: type that is not linked in", byRule, `(?i)resolve|no.such`, notAsked, func(h *editable) {
+		{"filter: type that is not linked in", byRule, `(?i)resolve|no.such`, notSent, func(h *editable) {
 			h.filter("envoy.filters.http.buffer", buffer)
 			h.text = func(s string) string {
 				return strings.ReplaceAll(s, "envoy.extensions.filters.http.buffer.v3.Buffer", "no.such.Message")
@@ -215,14 +215,14 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 				ConfigSource: overADS, TypeUrls: []string{"type.googleapis.com/envoy.extensions.filters.http.buffer.v3.Buffer"}}}}}, h.manager.HttpFilters...)
 		}},
 		{"filter: bad expression of access rules", byRule, `CH-ENVOY-013 .*regex`, `missing \]`, rules(&rulesv3.Permission{Rule: &rulesv3.Permission_UrlPath{UrlPath: &matcherv3.PathMatcher{Rule: &matcherv3.PathMatcher_Path{
-			Path: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: regexOf("[a-")}}}}}}, anybody)},
+			Path: &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_SafeRegex{SafeRegex: regexOf("[a-")}}}}}}, anyPrincipal)},
 		{"filter: access rules of no address", byRule, `CH-ENVOY-016 .*is not a valid CIDR range`, `(?i)malformed|invalid`, rules(anything, from("not an address", 8))},
 		{"filter: access rules of 33 bits", byRule, `CH-ENVOY-016 .*192.0.2.0/33 is not a valid CIDR range`, "", rules(anything, from("192.0.2.0", 33))},
 		{"filter: access rules of 129 bits", byRule, `CH-ENVOY-016 .*is not a valid CIDR range`, `PrefixLen`, rules(anything, from("2001:db8::", 129))},
 		{"filter: access rules without principals", byRule, `CH-ENVOY-001 .*principals`, `Principals`, filterOf("envoy.filters.http.rbac", func() proto.Message {
 			return &rbacv3.RBAC{Rules: &rulesv3.RBAC{Policies: map[string]*rulesv3.Policy{"p": {Permissions: []*rulesv3.Permission{anything}}}}}
 		})},
-		{"filter: access rules sixty deep", harmless, "", "", rules(deep(60), anybody)},
+		{"filter: access rules sixty deep", harmless, "", "", rules(deep(60), anyPrincipal)},
 		{"filter: bad keys for tokens", byEnvoy, `(?i)jwks`, `(?i)jwks`, tokens(keys("no keys"), "one")},
 		{"filter: unknown provider of tokens", byEnvoy, `(?i)provider|two`, `(?i)provider|two`, tokens(keys(`{"keys":[]}`), "two")},
 		{"filter: provider of tokens without keys", byRule, `CH-ENVOY-001 .*jwks_source_specifier`, `is required`, tokens(&jwtv3.JwtProvider{Issuer: "x"}, "one")},
@@ -250,14 +250,14 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 		{"filter: rate limits of an unknown cluster", byRule, `there is no cluster "nope"`, "", filterOf("envoy.filters.http.ratelimit", func() proto.Message {
 			return &limitv3.RateLimit{Domain: "x", RateLimitService: rateLimitService("nope")}
 		})},
-		{"filter: OAuth2 of an unknown cluster", byRule, `there is no (cluster|secret) "(nope|token|hmac)"`, notAsked, filterOf("envoy.filters.http.oauth2", func() proto.Message { return oauth("nope", "token", "hmac") })},
-		{"filter: OAuth2 of unknown secrets", byRule, `there is no secret "(token|hmac)"`, notAsked, filterOf("envoy.filters.http.oauth2", func() proto.Message { return oauth("other", "token", "hmac") })},
+		{"filter: OAuth2 of an unknown cluster", byRule, `there is no (cluster|secret) "(nope|token|hmac)"`, notSent, filterOf("envoy.filters.http.oauth2", func() proto.Message { return oauth("nope", "token", "hmac") })},
+		{"filter: OAuth2 of unknown secrets", byRule, `there is no secret "(token|hmac)"`, notSent, filterOf("envoy.filters.http.oauth2", func() proto.Message { return oauth("other", "token", "hmac") })},
 		// Connection managers.
 		{"manager: bad format of the access log", byEnvoy, `(?i)NOPE|Incorrect|Not supported`, `(?i)NOPE|Incorrect|Not supported`, fileLog("/dev/null", "%NOPE%\n")},
 		{"manager: unclosed command in the access log", byEnvoy, `(?i)Couldn't find|Incorrect`, `(?i)Couldn't find|Incorrect`, fileLog("/dev/null", "%REQ(")},
 		{"manager: access log that cannot be opened", byEnvoy, `/absent/log`, `/absent/log`, fileLog("/absent/log", "")},
 		{"manager: access log that is a FIFO", byEnvoy, `not a regular file but a FIFO`, hangs, fileLog(fifo, "")},
-		{"manager: access log into the kernel", byRule, `CH-ENVOY-021 .*access_log\[0\]`, notAsked, fileLog("/proc/self/mem", "")},
+		{"manager: access log into the kernel", byRule, `CH-ENVOY-021 .*access_log\[0\]`, notSent, fileLog("/proc/self/mem", "")},
 		{"manager: access log to an unknown cluster", byRule, `there is no cluster "nope"`, "", logTo("envoy.access_loggers.http_grpc", &grpclogv3.HttpGrpcAccessLogConfig{CommonConfig: &grpclogv3.CommonGrpcAccessLogConfig{
 			LogName: "x", TransportApiVersion: corev3.ApiVersion_V3, GrpcService: grpcTo("nope")}})},
 		{"manager: zipkin at an unknown cluster", byRule, `there is no cluster "nope"`, `(?i)nope`, trace("envoy.tracers.zipkin", &tracev3.ZipkinConfig{CollectorCluster: "nope", CollectorEndpoint: "/x", CollectorEndpointVersion: tracev3.ZipkinConfig_HTTP_JSON})},
@@ -318,11 +318,11 @@ func writtenListeners(t *testing.T, cert, key, otherKey string) []writtenFault {
 		{"listener: default chain with an unknown filter", byEnvoy, `(?i)registered|implementation`, `(?i)registered|implementation`, func(h *editable) {
 			h.listener.DefaultFilterChain = &listenerv3.FilterChain{Filters: []*listenerv3.Filter{{Name: "foo", ConfigType: &listenerv3.Filter_TypedConfig{TypedConfig: mustAny(buffer)}}}}
 		}},
-		{"listener: address of another", byRule, `listener "guilty" has the same address`, notAsked, func(h *editable) {
+		{"listener: address of another", byRule, `listener "guilty" has the same address`, notSent, func(h *editable) {
 			h.listener.PerConnectionBufferLimitBytes = wrapperspb.UInt32(1 << 20)
 			h.added = append(h.added, another(h, 443))
 		}},
-		{"listener: address of another, which does not bind", byRule, `listener "guilty" has the same address`, notAsked, func(h *editable) {
+		{"listener: address of another, which does not bind", byRule, `listener "guilty" has the same address`, notSent, func(h *editable) {
 			l := another(h, 443)
 			l.BindToPort = wrapperspb.Bool(false)
 			h.added = append(h.added, l)

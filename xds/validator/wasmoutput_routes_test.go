@@ -109,8 +109,8 @@ func writtenRoutes() []writtenFault {
 		{"route: negative timeout", byEnvoy, `(?i)duration|timeout`, `(?i)duration|timeout`, func(h *editable) { h.action.Timeout = durationpb.New(-time.Second) }},
 		{"route: body too long", byEnvoy, `(?i)4096|response body`, `(?i)4096|response body`, answerFrom(&corev3.DataSource{Specifier: &corev3.DataSource_InlineString{InlineString: strings.Repeat("x", 4097)}})},
 		{"route: absent body file", byEnvoy, `/absent/body`, `/absent/body`, answerFrom(filename("/absent/body"))},
-		{"route: body file that is a device", byRule, `CH-ENVOY-021 .*body.filename: /dev/zero`, notAsked, answerFrom(filename("/dev/zero"))},
-		{"route: body file of the kernel's", byRule, `CH-ENVOY-021`, notAsked, answerFrom(filename("/tmp/../proc/self/environ"))},
+		{"route: body file that is a device", byRule, `CH-ENVOY-021 .*body.filename: /dev/zero`, notSent, answerFrom(filename("/dev/zero"))},
+		{"route: body file of the kernel's", byRule, `CH-ENVOY-021`, notSent, answerFrom(filename("/tmp/../proc/self/environ"))},
 		{"route: body file of the pod's credentials", byRule, `CH-ENVOY-021`, `serviceaccount`, answerFrom(filename("/var/run/secrets/kubernetes.io/serviceaccount/token"))},
 		{"route: body of no source", byRule, `CH-ENVOY-001`, `is required`, answerFrom(&corev3.DataSource{})},
 		{"route: status out of range", byRule, `CH-ENVOY-001 .*status`, `Status`, func(h *editable) {
@@ -146,12 +146,12 @@ func writtenRoutes() []writtenFault {
 		{"route: match of a header name with a space", byRule, `CH-ENVOY-009 .*match.headers\[0\].name`, "", func(h *editable) {
 			h.route.Match.Headers = []*routev3.HeaderMatcher{{Name: "x a", HeaderMatchSpecifier: &routev3.HeaderMatcher_PresentMatch{PresentMatch: true}}}
 		}},
-		{"route: settings of no known extension", byRule, `(?i)resolve|no.such`, notAsked, func(h *editable) {
+		{"route: settings of no known extension", byRule, `(?i)resolve|no.such`, notSent, func(h *editable) {
 			h.text = func(s string) string {
 				return strings.Replace(s, `"match":`, `"typedPerFilterConfig":{"foo":{"@type":"type.googleapis.com/no.such.Message"}},"match":`, 1)
 			}
 		}},
-		{"route: an unknown field", byRule, `unknown field`, notAsked, func(h *editable) {
+		{"route: an unknown field", byRule, `unknown field`, notSent, func(h *editable) {
 			h.text = func(s string) string { return strings.Replace(s, `"match":`, `"frobnicate":1,"match":`, 1) }
 		}},
 		// Since Envoy 1.40, the message type selects the filter, not the name.
@@ -194,7 +194,7 @@ func writtenRoutes() []writtenFault {
 		{"configuration: script that ends the process in disguise", byEnvoy, `exits when`, ends, withLua(func(h *editable) { h.routes.TypedPerFilterConfig = luaSettings("local o = os; o['exit'](1)") })},
 		{"host: script that does not parse", byEnvoy, `script load error`, `script load error`, withLua(func(h *editable) { h.host.TypedPerFilterConfig = luaSettings("function (") })},
 		{"host: unknown command", byEnvoy, `UNKNOWN`, `UNKNOWN`, func(h *editable) { h.host.ResponseHeadersToAdd = headerOption("x", "%UNKNOWN%") }},
-		{"configuration: text that is no UTF-8", byRule, `(?i)utf-?8`, notAsked, func(h *editable) {
+		{"configuration: text that is no UTF-8", byRule, `(?i)utf-?8`, notSent, func(h *editable) {
 			h.text = func(s string) string { return strings.Replace(s, "/guilty/", "/\xff/", 1) }
 		}},
 		{"configuration: a deprecated field", harmless, "", "", func(h *editable) {

@@ -155,12 +155,12 @@ func (m *moduleRun) write(set ir.ResourceSet, x proto.Message, change func(strin
 		}
 	}
 	if change == nil {
-		m.raw[url] = append(m.raw[url], &ir.Resource{Type: url, Name: name, Value: mustMarshal(x), Origins: faultyOrigins})
+		m.raw[url] = append(m.raw[url], &ir.Resource{Type: url, Name: name, Value: mustMarshal(x), Origins: invalidOrigins})
 	}
-	r, err := envoy.Parse(url, text, faultyOrigins)
+	r, err := envoy.Parse(url, text, invalidOrigins)
 	if err != nil {
 		m.lost[resourceName{url, name}] = true
-		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeWritten, Object: faultyObject, Message: err.Error()}
+		d := snapshot.Diagnostic{Severity: snapshot.Error, Code: codeWritten, Object: invalidObject, Message: err.Error()}
 		var rule *envoy.Violation
 		if errors.As(err, &rule) {
 			d.Code = rule.Code
@@ -216,7 +216,7 @@ type writtenFault struct {
 
 const (
 	// Special values of writtenFault.envoy: Envoy exits, Envoy hangs, or the fault cannot be sent.
-	ends, hangs, notAsked = "(ends)", "(hangs)", "(not asked)"
+	ends, hangs, notSent = "(ends)", "(hangs)", "(not asked)"
 )
 
 // TestInvalidWasmOutput injects faults that only a Wasm module of the xds phase can produce. Each must be harmless, or be
@@ -250,8 +250,8 @@ func TestInvalidWasmOutput(t *testing.T) {
 				}
 				for u, errorText := range results.Refused {
 					text = errorText
-					if !slices.Contains(u.Origins, faultyObject) {
-						t.Errorf("%s %q is blamed on %v", u.Kind, u.Name, u.Origins)
+					if !slices.Contains(u.Origins, invalidObject) {
+						t.Errorf("%s %q is attributed to %v", u.Kind, u.Name, u.Origins)
 					}
 				}
 				finder = byEnvoy
@@ -265,8 +265,8 @@ func TestInvalidWasmOutput(t *testing.T) {
 				t.Errorf("found by %s: %q; want %s: %q", finder, text, f.finder, f.found)
 			}
 			found[finder]++
-			if finder != harmless && !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Object == faultyObject }) {
-				t.Errorf("nothing is said about the guilty object: %v", r.Diagnostics)
+			if finder != harmless && !slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Object == invalidObject }) {
+				t.Errorf("no diagnostic is about the invalid object: %v", r.Diagnostics)
 			}
 			if (finder == harmless) != (len(m.lost) == 0) {
 				t.Errorf("found by %s, and not served is %v", finder, m.lost)
@@ -277,7 +277,7 @@ func TestInvalidWasmOutput(t *testing.T) {
 				}
 			}
 			if refused := validateWhole(t, v, r.Resources); len(refused) > 0 {
-				t.Errorf("as a whole, Envoy refuses what is left: %v", refused)
+				t.Errorf("as a whole, Envoy rejects the remaining resources: %v", refused)
 			}
 			if f.envoy == hangs {
 				checkEnvoyReaction(t, impatient, m.raw, f.envoy)
@@ -302,7 +302,7 @@ func versionOf(set ir.ResourceSet, n resourceName) string {
 func checkEnvoyReaction(t *testing.T, v *Validator, raw ir.ResourceSet, want string) {
 	t.Helper()
 	switch want {
-	case notAsked:
+	case notSent:
 	case ends, hangs:
 		errorText := ""
 		for _, rs := range raw {
@@ -323,7 +323,7 @@ func checkEnvoyReaction(t *testing.T, v *Validator, raw ir.ResourceSet, want str
 			errorText = append(errorText, text)
 		}
 		if text := strings.Join(errorText, "\n"); (text == "") != (want == "") || !regexp.MustCompile(want).MatchString(text) {
-			t.Errorf("a real Envoy says %q, want %q", text, want)
+			t.Errorf("a real Envoy reports %q, want %q", text, want)
 		}
 	}
 }

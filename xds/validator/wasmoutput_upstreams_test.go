@@ -86,20 +86,20 @@ func writtenUpstreams() []writtenFault {
 	return []writtenFault{
 		{"cluster: name where an address must be", byEnvoy, `malformed IP address`, `malformed IP address`, func(h *editable) { setInlineEndpoints(h.cluster, clusterv3.Cluster_STATIC, "name.example.com") }},
 		{"cluster: EDS without its settings", byEnvoy, `(?i)eds`, `(?i)eds`, func(h *editable) { h.cluster.EdsClusterConfig = nil }},
-		{"cluster: EDS of an unknown set", byRule, `there is no endpoint set "nope"`, notAsked, func(h *editable) { h.cluster.EdsClusterConfig.ServiceName = "nope" }},
-		{"endpoints: taken away from a cluster that needs them", byRule, `still referenced`, notAsked, func(h *editable) { h.gone = ir.TypeEndpoint }},
-		{"cluster: taken away from routes that need it", byRule, `still referenced`, notAsked, func(h *editable) {
+		{"cluster: EDS of an unknown set", byRule, `there is no endpoint set "nope"`, notSent, func(h *editable) { h.cluster.EdsClusterConfig.ServiceName = "nope" }},
+		{"endpoints: taken away from a cluster that needs them", byRule, `still referenced`, notSent, func(h *editable) { h.gone = ir.TypeEndpoint }},
+		{"cluster: taken away from routes that need it", byRule, `still referenced`, notSent, func(h *editable) {
 			h.action.ClusterSpecifier = &routev3.RouteAction_Cluster{Cluster: "guilty"}
 			h.gone = ir.TypeCluster
 		}},
-		{"configuration: taken away from a listener that needs it", byRule, `still referenced`, notAsked, func(h *editable) { h.gone = ir.TypeRouteConfig }},
+		{"configuration: taken away from a listener that needs it", byRule, `still referenced`, notSent, func(h *editable) { h.gone = ir.TypeRouteConfig }},
 		{"cluster: LOGICAL_DNS of two endpoints", byEnvoy, `(?i)LOGICAL_DNS|single`, `(?i)LOGICAL_DNS|single`, func(h *editable) {
 			setInlineEndpoints(h.cluster, clusterv3.Cluster_LOGICAL_DNS, "a.example.com", "b.example.com")
 		}},
 		{"cluster: garbage CA", byEnvoy, `(?i)CA|certificate`, `(?i)CA|certificate`, func(h *editable) { h.cluster.TransportSocket = upstreamSocket(trusting(inText("nonsense"))) }},
 		{"cluster: absent CA file", byEnvoy, `/absent/ca`, `/absent/ca`, func(h *editable) { h.cluster.TransportSocket = upstreamSocket(trusting(filename("/absent/ca"))) }},
-		{"cluster: CA file that is a device", byRule, `CH-ENVOY-021 transport_socket`, notAsked, func(h *editable) { h.cluster.TransportSocket = upstreamSocket(trusting(filename("/dev/zero"))) }},
-		{"cluster: unknown secret", byRule, `there is no secret "nope"`, notAsked, func(h *editable) {
+		{"cluster: CA file that is a device", byRule, `CH-ENVOY-021 transport_socket`, notSent, func(h *editable) { h.cluster.TransportSocket = upstreamSocket(trusting(filename("/dev/zero"))) }},
+		{"cluster: unknown secret", byRule, `there is no secret "nope"`, notSent, func(h *editable) {
 			h.cluster.TransportSocket = upstreamSocket(&tlsv3.CommonTlsContext{TlsCertificateSdsSecretConfigs: []*tlsv3.SdsSecretConfig{overSDS("nope")}})
 		}},
 		{"cluster: unknown cipher", byEnvoy, `(?i)cipher`, `(?i)cipher`, func(h *editable) {
