@@ -184,7 +184,7 @@ func (r *reader) readHeader(doc []byte) bool {
 		meta.Name, _ = jsonobject.Text(member(metaText, "name"))
 		meta.Namespace, _ = jsonobject.Text(member(metaText, "namespace"))
 	}
-	r.place(meta)
+	r.completeRef(meta)
 	r.rejectSpecInMetadata(metaText)
 	if r.failed {
 		return false
@@ -211,8 +211,8 @@ func (r *reader) reportMalformed(doc []byte) {
 	r.object.Group, _ = splitVersion(r.object.APIVersion)
 	r.kindInfo = knownKinds[r.object.GroupKind()]
 	_ = json.Unmarshal(names.Metadata, &meta, lax)
-	r.failed = true // keeps place from validating the name
-	r.place(&meta)
+	r.failed = true // keeps completeRef from validating the name
+	r.completeRef(&meta)
 
 	value := jsontext.Value(doc)
 	err := value.Format() // checks the whole text
@@ -320,9 +320,9 @@ func (r *reader) copyMetadata(meta *metadata) {
 	}
 }
 
-// place completes the object's Ref and sets it on the diagnostics so far. It validates the name unless decoding has
+// completeRef completes the object's Ref and sets it on the diagnostics so far. It validates the name unless decoding has
 // already failed.
-func (r *reader) place(meta *metadata) {
+func (r *reader) completeRef(meta *metadata) {
 	o := r.object
 	o.Name, o.Namespace = meta.Name, meta.Namespace
 	_, listed := knownKinds[o.GroupKind()]
