@@ -245,7 +245,7 @@ func computeShares(live []*ir.RouteFragment) (shares []int, reason *weightProble
 			"give at least one branch a weight above 0"}
 	case len(live) == 1:
 		if unweighted == 0 && sum != 100 {
-			reason = &weightProblem{codeWeights, "has no effect: no other object has this match, so this one receives all traffic",
+			reason = &weightProblem{codeWeights, "has no effect: no other object has this match, so there is no traffic split",
 				"give the canary and its main object the same match, or remove the weight"}
 		}
 		return []int{1}, reason

@@ -42,6 +42,9 @@ func (e *Explainer) Object(o *snapshot.Object) []string {
 		p.Message += "; or it has another ambassador_id or class"
 	}
 	found.add("", p.Message)
+	for _, note := range t.uselessRules(o) {
+		found.add("", Sentence(&note))
+	}
 	for _, c := range u.clusters {
 		found.add("", t.backendProblem(o.Ref, c))
 	}

@@ -4,11 +4,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/chancery-gateway/chancery/runtime/internal/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
@@ -24,81 +22,60 @@ var codeUnreachable = snapshot.Notice.Code("CH-LINK-036", "Route is never reache
 
 const notForwardedMessage = "no listener forwards its requests"
 
-func notForwardedHelp(o *snapshot.Object) string {
-	if o.Group == gw.GroupName {
-		return "check that parentRefs selects the listener with the most specific hostname for the route's hosts"
-	}
-	return "check that a Listener selects its Host, and that the Host does not only redirect or reject them"
-}
-
 // Unreachable returns a note for each valid route or rule that receives no requests. The stage that rejects or closes a route reports
 // that itself. owns reports whether an object belongs to this installation.
 func (e *Explainer) Unreachable(owns func(*snapshot.Object) bool) (notes []snapshot.Diagnostic) {
 	t := &e.t
-	for ref, routes := range t.tables.objects {
+	for ref := range t.tables.objects {
 		o := t.get(ref)
 		if o == nil || !ref.IsRoute() {
 			continue
 		}
-		note := func(rule uint32, message, help string) {
-			path := ""
-			if rule > 0 {
-				path = fmt.Sprintf("spec.rules[%d]", rule-1)
-			}
-			notes = append(notes, o.About(snapshot.Info, codeUnreachable, path, message, help))
-		}
-		u := t.tables.usage(o, t.program)
-		for _, rule := range u.unreachable {
-			hasPlainHost := slices.ContainsFunc(rule.routes, func(r *ir.Route) bool { return !isPortTwin(r) })
-			for _, r := range rule.routes {
-				if !isPortTwin(r) || !hasPlainHost {
-					note(r.Rule, t.describe(ref, rule.failure), unreachableHelp(o, &u, rule.cause, r))
-				}
-			}
-		}
-		for _, rule := range redundantRules(ref, routes) {
-			note(rule, "other rules of this route take all requests of this rule", "remove the rule, or change its matches")
-		}
-		for r := range routes.routes {
-			if help := impossiblePathHelp(&r.Match); help != "" && slices.Contains(r.Origins, ref) {
-				note(r.Rule, "no request has a path that matches "+r.Match.Path, help)
-			}
-		}
+		notes = append(notes, t.hiddenRules(o)...)
+		notes = append(notes, t.uselessRules(o)...)
 	}
 	return snapshot.SortDiagnostics(append(notes, t.notForwarded(owns)...))
 }
 
-// unreachableHelp returns the fix for one route of an object. It never suggests removing an object that serves other requests.
-func unreachableHelp(o *snapshot.Object, u *usage, c cause, r *ir.Route) string {
-	switch {
-	case c.reason == NotAttached && c.by.GroupKind() == ingress.Kind && o.GroupKind() == v3alpha1.KindMapping:
-		return `add the label "chancery.dev/ingress: rule", which a Mapping needs on the tls hosts of an Ingress`
-	case c.reason == NotAttached && c.domain != "":
-		return "make sure that a Host for " + c.domain + " selects the route, and that it does not only redirect or reject requests"
-	case c.reason == NotAttached:
-		return "change the route's host, or create a Host for it"
-	case o.GroupKind() == v3alpha1.KindMapping && c.by.GroupKind() == v3alpha1.KindMapping:
-		return "give this Mapping a higher precedence than the other, narrow the other's match, or remove this Mapping"
-	case !u.served:
-		return "narrow the other route's match, or remove this route"
+// ruleNote returns a note on the rule with an ir.Route.Rule, or on the whole object for 0.
+func ruleNote(o *snapshot.Object, rule uint32, message, help string) snapshot.Diagnostic {
+	path := ""
+	if rule > 0 {
+		path = fmt.Sprintf("spec.rules[%d]", rule-1)
 	}
-	match := matchtext.Describe(&r.Match)
-	if slices.Contains(u.hostnames, c.domain) && !strings.Contains(match, c.domain) {
-		match += " on " + c.domain
-	}
-	return "narrow the other route's match, or remove only this match: " + match
+	return o.About(snapshot.Info, codeUnreachable, path, message, help)
 }
 
-// impossiblePathHelp returns the fix for a path that no request has, or "". The front ends report literal paths without a slash.
-func impossiblePathHelp(m *ir.Match) string {
-	start := m.CommonPrefix()
-	switch {
-	case m.PathKind == ir.PathRegex && !strings.HasPrefix(start, "/"):
-		return "start the regular expression with /, because it must match the whole path"
-	case m.PathKind != ir.PathPrefix && strings.Contains(start, "?"):
-		return "match the query parameters separately, because the path does not include them"
+// hiddenRules returns the notes on the matches whose requests go to other objects, or to no Host.
+func (t *Tracker) hiddenRules(o *snapshot.Object) (notes []snapshot.Diagnostic) {
+	u := t.tables.usage(o, t.program)
+	for _, rule := range u.unreachable {
+		hasPlainHost := slices.ContainsFunc(rule.routes, func(r *ir.Route) bool { return !isPortTwin(r) })
+		for _, r := range rule.routes {
+			repeatsAnother := hasPlainHost && isPortTwin(r)
+			if !repeatsAnother && impossiblePathHelp(&r.Match) == "" {
+				notes = append(notes, ruleNote(o, r.Rule, t.describe(o.Ref, rule.failure), unreachableHelp(o, &u, rule.cause, r)))
+			}
+		}
 	}
-	return ""
+	return notes
+}
+
+// uselessRules returns the notes on the rules that get no requests whatever other objects do. They do not affect the status.
+func (t *Tracker) uselessRules(o *snapshot.Object) (notes []snapshot.Diagnostic) {
+	routes := t.tables.objects[o.Ref]
+	if routes == nil {
+		return nil
+	}
+	for _, rule := range redundantRules(o.Ref, routes) {
+		notes = append(notes, ruleNote(o, rule, "other rules of this route take all requests of this rule", "remove the rule, or change its matches"))
+	}
+	for r := range routes.routes {
+		if help := impossiblePathHelp(&r.Match); help != "" && slices.Contains(r.Origins, o.Ref) {
+			notes = append(notes, ruleNote(o, r.Rule, "no request has a path that matches "+r.Match.Path, help))
+		}
+	}
+	return snapshot.SortDiagnostics(notes)
 }
 
 // notForwarded returns the notes on valid routes that are not in the program. Their Hosts have no Listener or only redirect or reject

@@ -65,6 +65,22 @@ func TestNoteNamesTheShadowedRuleOfAServingRoute(t *testing.T) {
 	}
 }
 
+func TestNoteOnACanaryAdvisesTheSamePrecedence(t *testing.T) {
+	t.Parallel()
+	notes := NewExplainer(compile(t, mapping("main", "a.test", "/", "precedence: 1")+mapping("m", "a.test", "/", "weight: 10"))).Unreachable(ownsAll)
+	if len(notes) != 1 || !strings.Contains(notes[0].Help, "the same hostname, match and precedence") {
+		t.Errorf("got %+v", notes)
+	}
+}
+
+func TestExplainReportsARepeatedRule(t *testing.T) {
+	t.Parallel()
+	r := compile(t, httpRoute("m", "a.test", "/x", "/x"))
+	if got := NewExplainer(r).Object(routeObjects(r.Snapshot)[0]); len(got) == 0 || !strings.HasPrefix(got[0], "spec.rules[1]: other rules") {
+		t.Errorf("got %q", got)
+	}
+}
+
 func TestStatusFollowsANarrowerHost(t *testing.T) {
 	t.Parallel()
 	compiler := config(t).NewCompiler()
