@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -183,50 +182,6 @@ func (e *Emitter) buildClosedRoute(r *ir.Route, p *encodedRoute, reasons checks.
 	return p
 }
 
-// cachedHost is the cached encoding of one virtual host.
-type cachedHost struct {
-	src  *ir.VirtualHost
-	list *routeList
-	// listHash is the value of list.hash that hash was computed from.
-	listHash, hash uint64
-	// head is the encoding of the virtual host without its routes. It is nil if the virtual host is omitted.
-	head        []byte
-	diagnostics []snapshot.Diagnostic
-	// id is the ID of the validation unit.
-	id uint64
-	// uses counts the route configurations that have the virtual host.
-	uses int
-}
-
-func (h *cachedHost) size() int { return len(h.head) + h.list.size() }
-
-// hostHead encodes a virtual host without its routes.
-func (e *Emitter) hostHead(v *ir.VirtualHost, domains []string) *cachedHost {
-	u := &cachedHost{src: v}
-	if len(domains) == 0 && len(v.Domains) > 0 {
-		return u // Other virtual hosts have all its domains, which findDomainConflicts has reported.
-	}
-	var f checks.Errors
-	m := &routev3.VirtualHost{Name: v.Name, Domains: domains, Metadata: e.hostAttribution(domains)}
-	if v.HTTP3Port != 0 { // RFC 7838; a day, as in Emissary
-		m.ResponseHeadersToAdd = []*corev3.HeaderValueOption{{Header: &corev3.HeaderValue{Key: "alt-svc", Value: fmt.Sprintf(`h3=":%d"; ma=86400`, v.HTTP3Port)},
-			AppendAction: corev3.HeaderValueOption_ADD_IF_ABSENT}}
-	}
-	f.Check("", m)
-	for _, d := range domains {
-		checks.Domain("domains", d, &f)
-	}
-	u.head = f.Marshal("", m)
-	if len(f) == 0 {
-		u.id = e.validation.submit(ir.UnitHost, v.Name, u.head, wire.Hash(u.head), v.Origins, &f)
-	}
-	if len(f) > 0 {
-		u.head = nil
-		u.diagnostics = f.Diagnostics(checks.UnitName("virtual host", v.Name), checks.EffectOmitted, v.Origins)
-	}
-	return u
-}
-
 // configState is the cached state of a route configuration, in addition to its cachedResource.
 type configState struct {
 	hosts []*cachedHost
@@ -259,11 +214,11 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		for len(before) > 0 && before[0].src.Name < v.Name {
 			before = before[1:]
 		}
-		var hint *routeList
+		var previous *cachedHost
 		if len(before) > 0 && before[0].src.Name == v.Name {
-			hint = before[0].list
+			previous = before[0]
 		}
-		u := e.host(v, now.lostDomains[i], hint)
+		u := e.host(v, now.lostDomains[i], previous)
 		now.hosts[i], now.revisions[i] = u, u.list.revision
 		changed = changed || i >= len(prev.hosts) || prev.hosts[i] != u || prev.revisions[i] != u.list.revision
 		e.refreshHost(u)
@@ -332,35 +287,6 @@ func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteCo
 		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: wire.Version(hash.Sum()), Value: value, Origins: rc.Origins},
 		diagnostics: diagnostics,
 	}
-}
-
-// host returns the encoding of a virtual host without the lostDomains. Only a host that has all its domains is cached.
-func (e *Emitter) host(v *ir.VirtualHost, lostDomains []string, hint *routeList) *cachedHost {
-	if len(lostDomains) > 0 {
-		domains := slices.DeleteFunc(slices.Clone(v.Domains), func(d string) bool { return slices.Contains(lostDomains, d) })
-		u := e.hostHead(v, domains)
-		u.list = e.routeList(v.Routes, hint)
-		return u
-	}
-	u := e.routeCache.hosts[v]
-	if u == nil || e.validation.isRejected(u.id) {
-		u = e.hostHead(v, v.Domains)
-		e.routeCache.hosts[v] = u
-	}
-	u.list = e.routeList(v.Routes, hint)
-	return u
-}
-
-// refreshHost updates the host's hash if its route list has changed.
-func (e *Emitter) refreshHost(h *cachedHost) {
-	if h.hash != 0 && h.listHash == h.list.hash {
-		return
-	}
-	e.units.VirtualHosts++
-	hash := wire.NewHashCombiner()
-	hash.Add(wire.Hash(h.head))
-	hash.Add(h.list.hash)
-	h.listHash, h.hash = h.list.hash, hash.Sum()|1
 }
 
 // findDomainConflicts finds duplicate domains, ignoring case. The first virtual host keeps such a domain. The search is skipped if the
