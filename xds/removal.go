@@ -24,7 +24,7 @@ type pendingRemoval struct {
 const maxSurplusClusters = 1024
 
 // removalWait describes the events before which another check of the pending removals would have the same result. Without it, each
-// endpoint update would read all of them for as long as the client keeps a route configuration that it has NACKed.
+// endpoint update would read all of them for as long as the client keeps its old routes after a NACK.
 type removalWait struct {
 	// until is the end of the first grace period, or zero if none has started.
 	until time.Time

@@ -64,7 +64,7 @@ func (g *gateway) logged(key, value string) (found logLine) {
 				return true
 			}
 		}
-		sendRequest(g.t, "POST", fmt.Sprintf("http://127.0.0.1:%d/reopen_logs", g.admin), "", nil) // flushes the log
+		_, _ = sendRequest(g.t, "POST", fmt.Sprintf("http://127.0.0.1:%d/reopen_logs", g.admin), "", nil) // flushes the log
 		return false
 	})
 	return found

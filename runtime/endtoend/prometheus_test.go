@@ -149,7 +149,7 @@ func TestAlertsAndDashboardInPrometheus(t *testing.T) {
 			tenantQueries++
 			testenv.Eventually(t, "a value of "+target.Expr, func() bool {
 				for _, path := range []string{"/flaky", "/absent"} {
-					sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", ports[0], path), "shop.test", nil)
+					_, _ = sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d%s", ports[0], path), "shop.test", nil)
 				}
 				time.Sleep(100 * time.Millisecond)
 				n, _ := p.query(variables.Replace(target.Expr))
