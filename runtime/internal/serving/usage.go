@@ -1,9 +1,11 @@
 package serving
 
 import (
+	"maps"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/matchtext"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -122,6 +124,9 @@ func isPortTwin(r *ir.Route) bool {
 
 // addRule records the failures of a rule that depend on all tables.
 func (u *usage) addRule(path string, rule ruleUsage) {
+	if !rule.unshadowed {
+		rule.routes = distinctMatches(rule.routes)
+	}
 	if !rule.attached {
 		u.unreachable = append(u.unreachable, unreachableRule{failure{rule.diverted, path}, rule.routes})
 	}
@@ -136,6 +141,16 @@ func (u *usage) addRule(path string, rule ruleUsage) {
 			u.failures = append(u.failures, failure{c, path})
 		}
 	}
+}
+
+// distinctMatches keeps one route for each match. Each Host with a RoutePolicy has its own copy of a route, and a note for each
+// copy and each Host would take quadratic time.
+func distinctMatches(routes []*ir.Route) []*ir.Route {
+	byMatch := map[string]*ir.Route{}
+	for _, r := range routes {
+		byMatch[matchtext.Describe(&r.Match)] = r
+	}
+	return slices.Collect(maps.Values(byMatch))
 }
 
 func appendClusters(list []*ir.Cluster, p *ir.Program, targets []ir.WeightedCluster) []*ir.Cluster {
