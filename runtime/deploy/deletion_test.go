@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -76,11 +77,26 @@ func TestDeletionsReportEffects(t *testing.T) {
 			t.Errorf("a dry run of the deletion of %s reports %q", x.name, reported)
 		}
 	}
-	reviews := g.reviews("allowed")
-	if err := author.Of(shop).Delete(t.Context(), "shop", metav1.DeleteOptions{}); err != nil {
-		t.Fatal(err)
+	// The API server repeats a review if the status writer updates the object meanwhile. A precondition turns that into a conflict.
+	countReviewsOfDeletion := func(o *unstructured.Unstructured) (reviews int) {
+		kubetest.Eventually(t, waitTimeout, "the deletion has no conflict", func(ctx context.Context) bool {
+			current, err := author.Of(o).Get(ctx, o.GetName(), metav1.GetOptions{})
+			if err != nil {
+				t.Fatal(err)
+			}
+			author.warned.take()
+			before := g.reviews("allowed")
+			err = author.Of(o).Delete(ctx, o.GetName(), *metav1.NewRVDeletionPrecondition(current.GetResourceVersion()))
+			if err != nil && !apierrors.IsConflict(err) {
+				t.Fatal(err)
+			}
+			reviews = int(g.reviews("allowed") - before)
+			return err == nil
+		})
+		return reviews
 	}
-	if reported := author.warned.take(); !strings.Contains(reported, "loses host shop.example.com") || g.reviews("allowed") != reviews+1 {
+	reviews := countReviewsOfDeletion(shop)
+	if reported := author.warned.take(); !strings.Contains(reported, "loses host shop.example.com") || reviews != 1 {
 		t.Errorf("the deletion of a Host reports %q", reported)
 	}
 	policy := kubetest.Objects(t, fmt.Appendf(nil, `{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: office, namespace: %s},
@@ -99,11 +115,7 @@ func TestDeletionsReportEffects(t *testing.T) {
 	if !deletePolicy() {
 		t.Error("the deletion of a RoutePolicy has no warning")
 	}
-	reviews = g.reviews("allowed")
-	if err := author.Of(author.object("v3alpha1", "Mapping", "a", "")).Delete(t.Context(), "a", metav1.DeleteOptions{}); err != nil {
-		t.Fatal(err)
-	}
-	if n := g.reviews("allowed") - reviews; n != 1 {
+	if n := countReviewsOfDeletion(author.object("v3alpha1", "Mapping", "a", "")); n != 1 {
 		t.Errorf("the deletion of a Mapping took %v reviews, want 1", n)
 	}
 }
