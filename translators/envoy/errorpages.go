@@ -35,8 +35,9 @@ func routeResponses(c *ir.ErrorResponses, older bool, f *checks.Errors) *customv
 			continue // The statuses of a page share one copy of its body.
 		}
 		response := localResponse(page, f)
-		if !older { // The access log keeps the cause of the error.
-			response.ResponseCodeDetailsAction = &localv3.LocalResponsePolicy_PreserveResponseCodeDetails{PreserveResponseCodeDetails: true}
+		// preserve_response_code_details would keep the cause of the error, but Envoy 1.40 then corrupts long values in the access log.
+		if !older {
+			response.ResponseCodeDetailsAction = &localv3.LocalResponsePolicy_ResponseCodeDetails{ResponseCodeDetails: "error_page"}
 		}
 		action := &xdsmatcherv3.Matcher_OnMatch_Action{Action: &xdscorev3.TypedExtensionConfig{Name: "response", TypedConfig: f.Pack("custom_response_matcher", response)}}
 		cases = append(cases, &build.FieldMatcher{Predicate: pageCondition(statuses, page.From), OnMatch: &xdsmatcherv3.Matcher_OnMatch{OnMatch: action}})
