@@ -77,6 +77,9 @@ type Endpoint struct {
 	Serving     bool
 	Terminating bool
 	Zone        string
+	NodeName    string
+	// ForZones are the zones whose clients should use the endpoint, from its hints.
+	ForZones []string
 	// Hostname is the endpoint's DNS label below its Service; "" if it has none.
 	Hostname string
 }

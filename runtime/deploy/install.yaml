@@ -1019,6 +1019,8 @@ spec:
                       from:
                         description: 'Sender of the error: Gateway (the default), Backend or Any.'
                         type: string
+                      status:
+                        type: integer
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                   type: array

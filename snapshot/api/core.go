@@ -133,7 +133,13 @@ type sliceEndpoint struct {
 		Terminating *bool `json:"terminating"`
 	} `json:"conditions"`
 	Zone     string `json:"zone"`
+	NodeName string `json:"nodeName"`
 	Hostname string `json:"hostname"`
+	Hints    struct {
+		ForZones []struct {
+			Name string `json:"name"`
+		} `json:"forZones"`
+	} `json:"hints"`
 }
 
 // decodeEndpointSlice applies the API's defaults to absent conditions: ready is true, serving equals ready, and
@@ -157,7 +163,11 @@ func decodeEndpointSlice(r *reader) any {
 			Serving:     ready,
 			Terminating: e.Conditions.Terminating != nil && *e.Conditions.Terminating,
 			Zone:        e.Zone,
+			NodeName:    e.NodeName,
 			Hostname:    e.Hostname,
+		}
+		for _, zone := range e.Hints.ForZones {
+			s.Endpoints[i].ForZones = append(s.Endpoints[i].ForZones, zone.Name)
 		}
 		if e.Conditions.Serving != nil {
 			s.Endpoints[i].Serving = *e.Conditions.Serving

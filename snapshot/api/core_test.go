@@ -12,7 +12,7 @@ import (
 )
 
 func TestDecodeCoreKinds(t *testing.T) {
-	yes := snapshot.Endpoint{Addresses: []string{"10.1.0.3"}, Ready: true, Serving: true, Zone: "eu-1b"}
+	yes := snapshot.Endpoint{Addresses: []string{"10.1.0.3"}, Ready: true, Serving: true, Zone: "eu-1b", NodeName: "node-2"}
 	tests := []struct {
 		name, doc, ref string
 		spec           any
@@ -29,8 +29,8 @@ func TestDecodeCoreKinds(t *testing.T) {
 		{"EndpointSlice", samples["EndpointSlice"], "EndpointSlice/shop/quote-x7k2p", &snapshot.EndpointSlice{Service: "quote", AddressType: "IPv4",
 			Ports: []snapshot.EndpointPort{{Name: "http", Protocol: "TCP", Port: 8080}},
 			Endpoints: []snapshot.Endpoint{
-				{Addresses: []string{"10.1.0.1"}, Ready: true, Serving: true, Zone: "eu-1a"},
-				{Addresses: []string{"10.1.0.2"}, Serving: true, Terminating: true, Zone: "eu-1b"}, yes}}},
+				{Addresses: []string{"10.1.0.1"}, Ready: true, Serving: true, Zone: "eu-1a", NodeName: "node-1"},
+				{Addresses: []string{"10.1.0.2"}, Serving: true, Terminating: true, Zone: "eu-1b", NodeName: "node-2"}, yes}}},
 		{"EndpointSlice without conditions", `{"apiVersion":"discovery.k8s.io/v1","kind":"EndpointSlice","metadata":{"name":"e"},"endpoints":[{"addresses":["a"]},{"addresses":["b"],"conditions":{"ready":false}}]}`,
 			"EndpointSlice/default/e", &snapshot.EndpointSlice{Endpoints: []snapshot.Endpoint{{Addresses: []string{"a"}, Ready: true, Serving: true}, {Addresses: []string{"b"}}}}},
 		{"Endpoints", `{"apiVersion":"v1","kind":"Endpoints","metadata":{"name":"e","namespace":"n"},"subsets":[{"addresses":[{"ip":"1.1.1.1","nodeName":"x"}],"notReadyAddresses":[{"ip":"1.1.1.2"}],` +

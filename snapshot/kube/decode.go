@@ -82,7 +82,7 @@ func trim(u *unstructured.Unstructured) {
 		endpoints, _ := u.Object["endpoints"].([]any)
 		for _, e := range endpoints {
 			if endpoint, ok := e.(map[string]any); ok {
-				for _, field := range []string{"targetRef", "nodeName", "hints", "deprecatedTopology"} {
+				for _, field := range []string{"targetRef", "deprecatedTopology"} {
 					delete(endpoint, field)
 				}
 			}

@@ -180,7 +180,7 @@ kind: EndpointSlice
 metadata: {name: quote-1, namespace: %[1]s, labels: {kubernetes.io/service-name: quote}}
 addressType: IPv4
 ports: [{name: http, port: 8080, protocol: TCP}]
-endpoints: [{addresses: [10.1.2.3], zone: a, nodeName: n, conditions: {ready: true, serving: true, terminating: false}}]
+endpoints: [{addresses: [10.1.2.3], zone: a, nodeName: node1, hints: {forZones: [{name: b}]}, targetRef: {kind: Pod, name: p}, conditions: {ready: true, serving: true, terminating: false}}]
 ---
 apiVersion: v1
 kind: Secret
@@ -234,8 +234,11 @@ spec: {hostname: a.example.com, selector: {matchLabels: {a: b}}, tlsSecret: {nam
 		t.Error("a Secret of a type that is never read is kept")
 	}
 	slice := s.Get(snapshot.KindEndpointSlice, ns, "quote-1")
-	if e := slice.Spec.(*snapshot.EndpointSlice); e.Service != "quote" || e.Endpoints[0].Zone != "a" || bytes.Contains(slice.Raw, []byte("nodeName")) {
+	if e := slice.Spec.(*snapshot.EndpointSlice); e.Service != "quote" || e.Endpoints[0].Zone != "a" || bytes.Contains(slice.Raw, []byte("targetRef")) {
 		t.Errorf("the slice became %+v, %s", e, slice.Raw)
+	}
+	if e := slice.Spec.(*snapshot.EndpointSlice).Endpoints[0]; e.NodeName != "node1" || !slices.Equal(e.ForZones, []string{"b"}) {
+		t.Errorf("the endpoint lacks its node or its hints: %+v", e)
 	}
 	if o := s.Get(v3alpha1.KindMapping, ns, "second"); o.UID == "" || o.Created.IsZero() || bytes.Contains(o.Raw, []byte("managedFields")) {
 		t.Errorf("metadata became %+v", o)

@@ -39,7 +39,7 @@ type Cluster struct {
 	ConnectTimeoutMillis int64  `json:"connectTimeoutMillis"`
 	IdleTimeoutMillis    *int64 `json:"idleTimeoutMillis,omitempty"`
 	MaxConnectionMillis  *int64 `json:"maxConnectionMillis,omitempty"`
-	// DNSFamily is "v4", "v6" or "auto" (DNS discovery only).
+	// DNSFamily is "v4", "v6", "auto", which prefers IPv6, or "v4_preferred" (DNS discovery only).
 	DNSFamily     string `json:"dnsFamily,omitempty"`
 	RespectDNSTTL bool   `json:"respectDnsTtl,omitempty"`
 	// LoadBalancer is "round_robin", "least_request", "ring_hash" or "maglev".
@@ -188,6 +188,8 @@ type Endpoint struct {
 	Address string `json:"address"`
 	Port    uint32 `json:"port"`
 	Zone    string `json:"zone,omitempty"`
+	// ForZones lists the zones whose proxies prefer the endpoint, separated by commas. It is set only with zone routing.
+	ForZones string `json:"forZones,omitempty"`
 }
 
 // Secret is one SDS resource: a certificate with its private key, or trusted CA certificates. The JSON form omits its

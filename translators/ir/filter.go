@@ -151,6 +151,8 @@ type ErrorResponse struct {
 	// From is the sender of the responses that a RoutePolicy's error page replaces: "Gateway", "Backend" or "Any". It is empty
 	// for error_response_overrides, which apply to every sender.
 	From string `json:"from,omitempty"`
+	// NewStatus is the status that the client receives; 0 keeps Status.
+	NewStatus uint32 `json:"newStatus,omitempty"`
 }
 
 // Buffer configures FilterBuffer, which reads the whole request before Envoy forwards it. A request that exceeds

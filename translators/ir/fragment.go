@@ -90,6 +90,8 @@ type EndpointRequest struct {
 	Pod string `json:",omitempty"`
 	// Hostname is copied to EndpointSet.Hostname.
 	Hostname string `json:",omitempty"`
+	// AllZones ignores the zone hints of the endpoints.
+	AllZones bool `json:",omitempty"`
 	// Resolver is set for endpoints that belong to no Kubernetes Service. It is the object that discovered them, such as a
 	// ConsulResolver. Service is then the service name on their EndpointSlices, and all ports of those slices are used.
 	Resolver Origin

@@ -146,6 +146,8 @@ type Mirror struct {
 	Origins  []Origin  `json:"origins,omitempty"`
 	// KeepHost omits the suffix "-shadow" from the Host header of the copy.
 	KeepHost bool `json:"keepHost,omitempty"`
+	// RequestHeaders apply to the copy only, after the changes of the route and its backend.
+	RequestHeaders HeaderChanges `json:"requestHeaders,omitzero"`
 }
 
 // HashPolicy selects the hash key for a ring hash or Maglev cluster: exactly one of Cookie, Header and SourceIP.

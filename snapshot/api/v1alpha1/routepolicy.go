@@ -50,7 +50,7 @@ type RoutePolicySpec struct {
 	Response        *Response      `json:"response,omitempty"`
 	RequestHeaders  *HeaderChanges `json:"requestHeaders,omitempty"`
 	ResponseHeaders *HeaderChanges `json:"responseHeaders,omitempty"`
-	ErrorPages      []ErrorPage    `json:"errorPages,omitempty"`
+	ErrorPages      []ErrorPage    `json:"errorPages,omitzero"`
 	Upgrades        []string       `json:"upgrades,omitempty"`
 	GRPCWeb         *bool          `json:"grpcWeb,omitempty"`
 
@@ -251,6 +251,8 @@ type ErrorPage struct {
 	Body        string  `json:"body"`
 	ContentType string  `json:"contentType,omitempty"`
 	From        string  `json:"from,omitempty"`
+	// Status replaces the status of the response.
+	Status *int64 `json:"status,omitempty"`
 }
 
 // Timeouts limit a request. "0s" disables a timeout.
