@@ -132,12 +132,12 @@ func Definitions() ([]byte, error) {
 		for path, more := range d.checks {
 			maps.Copy(schemaAt(spec, path), more)
 		}
-		for path, text := range descriptions[d.kind] {
-			schemaAt(spec, path)["description"] = text
-		}
-		root := map[string]any{"type": "object", "required": []string{"spec"}, "properties": map[string]any{
+		describe(spec, d.kind, "")
+		status := map[string]any{"type": "object", "x-kubernetes-preserve-unknown-fields": true,
+			"description": "Conditions that Chancery reports for the object."}
+		root := map[string]any{"type": "object", "description": description(d.kind, ""), "required": []string{"spec"}, "properties": map[string]any{
 			"apiVersion": map[string]any{"type": "string"}, "kind": map[string]any{"type": "string"}, "metadata": map[string]any{"type": "object"},
-			"spec": spec, "status": map[string]any{"type": "object", "x-kubernetes-preserve-unknown-fields": true},
+			"spec": spec, "status": status,
 		}}
 		if len(d.objectRules) > 0 {
 			root["x-kubernetes-validations"] = d.objectRules
@@ -162,6 +162,20 @@ func Definitions() ([]byte, error) {
 		}
 	}
 	return out.Bytes(), e.Close()
+}
+
+// describe adds the descriptions to the schema of a field and to those below it.
+func describe(schema map[string]any, kind, path string) {
+	if text := description(kind, path); text != "" {
+		schema["description"] = text
+	}
+	if items, ok := schema["items"].(map[string]any); ok {
+		describe(items, kind, path+"[]")
+	}
+	properties, _ := schema["properties"].(map[string]any)
+	for name, property := range properties {
+		describe(property.(map[string]any), kind, strings.TrimPrefix(path+"."+name, "."))
+	}
 }
 
 // schemaAt returns the schema of a field by its path.

@@ -9,6 +9,8 @@ import (
 
 	apiextensions "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	"sigs.k8s.io/yaml"
+
+	"github.com/chancery-gateway/chancery/policies/schema"
 )
 
 // Each CRD has the right scope and declares exactly the fields of its Go type, because the API server prunes all others.
@@ -47,12 +49,14 @@ func TestCRDs(t *testing.T) {
 	}
 }
 
-// The generators accept a missing description, and leave an empty cell in the manual.
-func TestEverySpecFieldHasADescription(t *testing.T) {
+// A description whose field has been renamed would be ignored.
+func TestEveryDescriptionHasAField(t *testing.T) {
 	for _, d := range definitions {
-		for field := range d.spec.Fields() {
-			if name, _, _ := strings.Cut(field.Tag.Get("json"), ","); descriptions[d.kind][name] == "" {
-				t.Errorf("%s: spec.%s has no entry in descriptions.go", d.kind, name)
+		spec := structural(schema.Of(d.spec))
+		describe(spec, d.kind, "")
+		for path, text := range descriptions[d.kind] {
+			if got := schemaAt(spec, path)["description"]; got != text { // schemaAt panics for an unknown path
+				t.Errorf("%s: spec.%s has the description %q, want %q", d.kind, path, got, text)
 			}
 		}
 	}

@@ -22,15 +22,17 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
+          description: A Translator loads a Wasm module into the compiler, and grants it permissions.
           type: object
           required: [spec]
           properties:
             apiVersion: {type: string}
             kind: {type: string}
             metadata: {type: object}
-            status: {type: object, x-kubernetes-preserve-unknown-fields: true}
+            status: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Conditions and the live version of the Wasm module.}
             spec:
               type: object
+              description: Source, permissions and settings of the Wasm module.
               required: [source]
               x-kubernetes-validations:
                 - rule: "!has(self.source.http) || self.source.http == '' || has(self.sha256) && self.sha256 != ''"
@@ -60,8 +62,8 @@ spec:
                       description: The directory of an OCI image layout.
                       required: [dir]
                       properties:
-                        dir: {type: string}
-                        tag: {type: string}
+                        dir: {type: string, description: Path of the directory.}
+                        tag: {type: string, description: Reference name of the image in index.json. The default is the only image.}
                 sha256:
                   type: string
                   description: The digest of the module, 64 hexadecimal digits, with or without "sha256:" before them.
@@ -72,36 +74,41 @@ spec:
                   type: object
                   description: Permissions of the Wasm module. Anything that is not granted is denied.
                   properties:
-                    phases: {type: array, items: {type: string, enum: [lower, attach, ir, xds]}}
+                    phases: {type: array, items: {type: string, enum: [lower, attach, ir, xds]}, description: Phases in which the Wasm module may run.}
                     reads: {type: array, items: {type: string}, description: "Kinds as in the manifest; * for every kind."}
                     writes:
                       type: array
+                      description: Changes that the Wasm module may make.
                       items:
                         type: object
                         required: [kind]
                         properties:
-                          kind: {type: string}
-                          operations: {type: array, items: {type: string, enum: [add, replace, patch, remove]}}
-                          namePrefix: {type: string}
-                          fields: {type: array, items: {type: string}, description: "JSON pointers; * matches any member."}
+                          kind: {type: string, description: "A kind as in the manifest; * for every kind."}
+                          operations: {type: array, items: {type: string, enum: [add, replace, patch, remove]}, description: Allowed operations. The default is all.}
+                          namePrefix: {type: string, description: Prefix that the names of the changed items must have. The default is any name.}
+                          fields: {type: array, items: {type: string}, description: "JSON pointers; * matches any member. The default is all fields."}
                     namespaces: {type: array, items: {type: string}, description: "Namespaces that the Wasm module applies to; * for all."}
                     limits:
                       type: object
+                      description: Upper bounds for the limits that the manifest requests. 0 selects the default.
                       properties:
-                        pages: {type: integer, format: int64, minimum: 0, description: "Memory, in pages of 64 KiB."}
-                        fuel: {type: integer, format: int64, minimum: 0, description: "Maximum units of work for one call."}
-                        milliseconds: {type: integer, format: int64, minimum: 0}
-                        inputBytes: {type: integer, format: int64, minimum: 0}
-                        outputBytes: {type: integer, format: int64, minimum: 0}
+                        pages: {type: integer, format: int64, minimum: 0, description: "Memory, in pages of 64 KiB. The default is 512, and the maximum is 2048."}
+                        fuel: {type: integer, format: int64, minimum: 0, description: "Maximum units of work for one call. The default is 200000000."}
+                        milliseconds: {type: integer, format: int64, minimum: 0, description: "CPU time for one call, in milliseconds. The default is 2000."}
+                        inputBytes: {type: integer, format: int64, minimum: 0, description: "Size of one call's input, in bytes. The default is 4194304."}
+                        outputBytes: {type: integer, format: int64, minimum: 0, description: "Size of one call's output, in bytes. The default is 4194304."}
                 settings: {x-kubernetes-preserve-unknown-fields: true, description: "Settings of the Wasm module, validated against the schema in its manifest."}
-                failurePolicy: {type: string, enum: ["", keep_last_output, skip, block]}
-                priority: {type: integer, format: int64, description: "Lower priorities run first. If two Wasm modules write the same field, the higher priority wins."}
-                interpreter: {type: boolean, description: "Run in the interpreter, with a deadline but without fuel metering."}
-                fresh: {type: boolean, description: "Use a new instance for every call."}
+                failurePolicy:
+                  type: string
+                  enum: ["", keep_last_output, skip, block]
+                  description: Whether a failed call keeps the last output (the default), is skipped, which fails open, or blocks the affected routes.
+                priority: {type: integer, format: int64, description: "Lower priorities run first. If two Wasm modules write the same field, the higher priority wins. The default is 0."}
+                interpreter: {type: boolean, description: "Run in the interpreter, with a deadline but without fuel metering. The default is false."}
+                fresh: {type: boolean, description: "Use a new instance for every call. The default is false."}
                 shadow:
                   type: object
                   description: Limits for the run on recorded inputs before a version is promoted. 0 disables a limit.
                   properties:
-                    maxChanged: {type: integer, format: int64, minimum: 0}
-                    maxSlowdown: {type: number, minimum: 0}
-                force: {type: boolean, description: "Allow a downgrade, and ignore the limits in shadow."}
+                    maxChanged: {type: integer, format: int64, minimum: 0, description: "Number of recorded units whose output may differ from the live version's. The default is no limit."}
+                    maxSlowdown: {type: number, minimum: 0, description: "Factor by which time or fuel may exceed the live version's. The default is no limit."}
+                force: {type: boolean, description: "Allow a downgrade, and ignore the limits in shadow. The default is false."}
