@@ -161,6 +161,11 @@ func (r *Root) Select(match func(crypto.PublicKey) bool) []string {
 // Verify judges a detached signature (nil when there is none) of the module that want describes (but for NotBefore). It
 // returns the trusted keys that signed.
 func (r *Root) Verify(text []byte, want Statement, now time.Time) ([]string, error) {
+	// Without keys, a signature proves nothing, so even an outdated one is ignored.
+	hasKeys := len(r.keys)+len(r.cosignOnly) > 0
+	if !hasKeys && r.Required == 0 {
+		return nil, nil
+	}
 	if len(text) == 0 {
 		if r.Required > 0 {
 			return nil, fault.New(fault.Signature, "the module has no signature; %d are required", r.Required)

@@ -56,6 +56,11 @@ func TestVerify(t *testing.T) {
 	}
 	other := s
 	other.Version = "2.0.0"
+	for _, text := range [][]byte{sign(s, alice), sign(other, alice), []byte("malformed")} {
+		if by, err := new(Root).Verify(text, s, now); by != nil || err != nil {
+			t.Errorf("without keys, the signature %.20q gives %v and %v, but must be ignored", text, by, err)
+		}
+	}
 	forged := bytes.Replace(sign(other, alice), []byte("2.0.0"), []byte("1.0.0"), 1)
 	for _, c := range []struct {
 		name     string
