@@ -16,7 +16,7 @@ var (
 		"Rename the package.")
 	codeBuiltin = snapshot.Notice.Code("CH-POLICY-022", "Built-in function is not allowed",
 		"The function accesses the network, clock or environment, is nondeterministic, or can exhaust resources.",
-		"Remove the call. Read the data from input or data.chancery.index.")
+		"Remove the call. Read the data from input, a data file or data.chancery.index.")
 	codeNoFunction = snapshot.Notice.Code("CH-POLICY-035", "Undefined function",
 		"A rule calls a function that is neither built in nor defined in a loaded Rego module.", "Correct the name, or load the Rego module that defines it.")
 	codeTypes = snapshot.Notice.Code("CH-POLICY-023", "Rego type error",

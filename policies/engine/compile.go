@@ -131,6 +131,7 @@ func (u *compileUnit) compileOnce() (*ast.Compiler, ast.Errors) {
 			if p.instrumented != nil {
 				parsed = p.instrumented[m]
 			}
+			addExportedSchemas(set, parsed)
 			if p.isPolicy() && !annotated {
 				for _, a := range parsed.Annotations {
 					if a.Scope == "package" {
@@ -180,6 +181,26 @@ func (u *compileUnit) compileOnce() (*ast.Compiler, ast.Errors) {
 
 // compileTimeout limits the wall-clock time for compiling a unit.
 const compileTimeout = 20 * time.Second
+
+// exportedSchemas are the schemas that `chancery policy export` writes, by name.
+var exportedSchemas = sync.OnceValue(schema.All)
+
+// addExportedSchemas adds the schemas that a Rego module's METADATA names. OPA names a schema by its path below the directory of
+// --schema, so only the last step counts: schema.route and schema.schemas.route are both route.json.
+func addExportedSchemas(set *ast.SchemaSet, m *ast.Module) {
+	for _, a := range m.Annotations {
+		for _, declared := range a.Schemas {
+			ref := declared.Schema
+			if len(ref) < 2 {
+				continue
+			}
+			name, _ := ref[len(ref)-1].Value.(ast.String)
+			if s, exported := exportedSchemas()[string(name)]; exported {
+				set.Put(ref, any(s))
+			}
+		}
+	}
+}
 
 // schemas returns the annotations that bind the package's documents to their schemas.
 func (p *regoPackage) schemas(set *ast.SchemaSet) []*ast.SchemaAnnotation {
@@ -232,11 +253,13 @@ func explainError(e *ast.Error) (*snapshot.Code, string, string) {
 	case e.Code == ast.TypeErr && strings.Contains(message, "undefined function"):
 		name := strings.TrimPrefix(message, "undefined function ")
 		if _, exists := ast.BuiltinMap[name]; exists {
-			return codeBuiltin, fmt.Sprintf("rules may not call %s", name), "use only the built-in functions of the profile " + Profile + "; policies can read only input and data.chancery.index"
+			return codeBuiltin, fmt.Sprintf("rules may not call %s", name), "use only the built-in functions of the profile " + Profile + "; policies can read only input, data files and data.chancery.index"
 		}
 		return codeNoFunction, message, "correct the name, or define the function"
 	case e.Code == ast.TypeErr && (strings.Contains(message, "undefined ref") || strings.Contains(message, "match error") || strings.Contains(message, "invalid argument")):
 		return codeTypes, describeTypes(message, e.Details), ""
+	case e.Code == ast.TypeErr && strings.HasPrefix(message, "undefined schema"):
+		return codeCompile, message, "name one of schema." + strings.Join(slices.Sorted(maps.Keys(exportedSchemas())), ", schema.")
 	case e.Code == ast.UnsafeVarErr:
 		return codeCompile, message, "assign the variable in the rule's body"
 	}

@@ -33,7 +33,9 @@ func openObject(properties schema.Schema) schema.Schema {
 func (s *Set) knownInput(u *compileUnit, p *regoPackage, users []*regoPackage) schema.Schema {
 	kind := schema.Schema{keyKind: true}
 	object := openObject(schema.Schema{"kind": kind})
-	replaced := slices.ContainsFunc(users, func(user *regoPackage) bool { return slices.ContainsFunc(u.closure(user), (*module).replacesInput) })
+	replaced := slices.ContainsFunc(append(slices.Clip(users), p), func(user *regoPackage) bool {
+		return slices.ContainsFunc(u.closure(user), (*module).replacesInput)
+	})
 	var input schema.Schema
 	switch {
 	case p.inputs.Compiled():
@@ -52,7 +54,7 @@ func (s *Set) knownInput(u *compileUnit, p *regoPackage, users []*regoPackage) s
 		}
 		return object
 	default:
-		return nil
+		return sharedInput(users)
 	}
 	if parameters := s.suppliedParameters(u, users); parameters != nil && !replaced {
 		input["properties"].(schema.Schema)["parameters"] = parameters

@@ -35,8 +35,16 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 				if p.isPolicy() || users[m] == nil {
 					out = append(out, u.unevaluatedRules(p, m)...)
 				}
-				if compiled := u.compiler.Modules[m.File]; users[m] != nil && !m.Generated && compiled != nil {
+				compiled := u.compiler.Modules[m.File]
+				if m.Generated || compiled == nil {
+					continue
+				}
+				if users[m] != nil {
 					out = append(out, u.missingData(m, compiled, hasData)...)
+				}
+				// The platform can publish a shared package before any policy uses it.
+				isOwnLibrary := strings.HasPrefix(p.name, libRoot) && m.Tenant == u.tenant
+				if users[m] != nil || isOwnLibrary {
 					out = append(out, u.schemaMismatches(m, compiled, s.knownInput(u, p, users[m]))...)
 				}
 			}
