@@ -20,6 +20,8 @@ func (a *app) policyExportCommand() *cobra.Command {
 		Long: `Writes capabilities.json (the builtins that policies may call), test-capabilities.json (which adds print),
 schemas/NAME.json and library/*.rego to DIR. Existing files with these names are replaced.
 
+With --schema DIR/schemas, OPA checks a policy against the schema that its METADATA names, such as schema.route.
+
 Keep DIR outside --policies: every Rego package there is enforced.`,
 		Example: `  chancery policy export .opa
   opa check --capabilities .opa/capabilities.json --schema .opa/schemas/route.json guardrails/slow.rego

@@ -1,6 +1,7 @@
 package command
 
 import (
+	"context"
 	"encoding/xml"
 	"fmt"
 	"io"
@@ -8,11 +9,14 @@ import (
 	"strings"
 	"time"
 
+	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/library"
 	"github.com/chancery-gateway/chancery/policies/suite"
 	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 var testFormats = []string{"text", "json", "junit", "tap", "github"}
@@ -25,10 +29,10 @@ func (a *app) policyTestCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "test PATH...",
 		Short: "Run policy tests and report coverage",
-		Long: `Runs every test_* rule in the *_test.rego files. Policies are loaded and type-checked as they are by compile.
+		Long: `Runs every test_* rule in the *_test.rego files. Policies and data files are loaded as they are by check.
 Coverage counts rules: a rule is covered if a test evaluates it.
 
-Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 usage error, 3 a policy is invalid.`,
+Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 usage error or no test ran, 3 a policy is invalid.`,
 		Example: `  chancery policy test guardrails/
   chancery policy test --threshold 90 --format junit guardrails/ > tests.xml
   chancery policy test --run host_owner guardrails/
@@ -43,15 +47,14 @@ Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 us
 			if !slices.Contains(testFormats, format) {
 				return usage("--format %q must be one of %s", format, strings.Join(testFormats, ", "))
 			}
-			modules := library.Modules()
+			s := &policies.Supply{Modules: library.Modules()}
 			if !own {
-				s, err := a.readPolicies(c.Context(), paths)
-				if err != nil {
+				var err error
+				if s, err = a.readPolicies(c.Context(), paths); err != nil {
 					return err
 				}
-				modules = s.Modules
 			}
-			r, err := suite.Run(c.Context(), modules, suite.Options{Run: run, Timeout: timeout})
+			r, err := runPolicyTests(c.Context(), s, suite.Options{Run: run, Timeout: timeout})
 			if err != nil {
 				return usage("running the tests: %w", err)
 			}
@@ -69,6 +72,9 @@ Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 us
 			if len(r.Tests) == 0 {
 				return usage("there are no tests: no test_* rule in a *_test.rego file%s", map[bool]string{true: " matches --run", false: ""}[run != ""])
 			}
+			if skippedTests(r) == len(r.Tests) {
+				return usage("no test ran: each has the prefix todo_")
+			}
 			if r.Failed() > 0 {
 				return &status{code: exitErrors}
 			}
@@ -85,6 +91,30 @@ Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 us
 	c.Flags().BoolVar(&own, "library", false, "Test the built-in policy library.")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "Also list tests that pass.")
 	return c
+}
+
+// runPolicyTests runs the tests with the sources' data files.
+func runPolicyTests(ctx context.Context, s *policies.Supply, o suite.Options) (*suite.Report, error) {
+	if s.Incomplete != nil { // such as a data file that does not parse
+		return &suite.Report{Findings: []snapshot.Diagnostic{*s.Incomplete}}, nil
+	}
+	if s.Data != nil {
+		data, err := ast.JSON(s.Data)
+		if err != nil {
+			return nil, err
+		}
+		o.Data, _ = data.(map[string]any)
+	}
+	return suite.Run(ctx, s.Modules, o)
+}
+
+func skippedTests(r *suite.Report) (n int) {
+	for _, t := range r.Tests {
+		if t.Result == "skip" {
+			n++
+		}
+	}
+	return n
 }
 
 // writeTests writes the outcome of a run.
@@ -125,7 +155,12 @@ func writeTests(w io.Writer, format string, r *suite.Report, verbose bool) error
 				fmt.Fprintf(&b, "%s: not covered: %s.%s\n", rule.At, rule.Package, rule.Name)
 			}
 		}
-		fmt.Fprintf(&b, "%d of %d tests passed, %.1f %% of %s covered\n", len(r.Tests)-r.Failed(), len(r.Tests), r.Coverage, report.Count(len(r.Rules), "rule"))
+		skipped := skippedTests(r)
+		fmt.Fprintf(&b, "%d of %d tests passed, ", len(r.Tests)-r.Failed()-skipped, len(r.Tests))
+		if skipped > 0 {
+			fmt.Fprintf(&b, "%d skipped, ", skipped)
+		}
+		fmt.Fprintf(&b, "%.1f %% of %s covered\n", r.Coverage, report.Count(len(r.Rules), "rule"))
 	}
 	_, err := io.WriteString(w, b.String())
 	return err
@@ -149,9 +184,10 @@ func junitTests(w io.Writer, r *suite.Report) error {
 		Name     string     `xml:"name,attr"`
 		Tests    int        `xml:"tests,attr"`
 		Failures int        `xml:"failures,attr"`
+		Skipped  int        `xml:"skipped,attr"`
 		Cases    []testCase `xml:"testcase"`
 	}
-	s := suites{Name: "chancery policy test", Tests: len(r.Tests), Failures: r.Failed()}
+	s := suites{Name: "chancery policy test", Tests: len(r.Tests), Failures: r.Failed(), Skipped: skippedTests(r)}
 	for _, t := range r.Tests {
 		one := testCase{Name: t.Name, Class: t.Package, File: t.At, Seconds: t.Took.Seconds()}
 		switch t.Result {
