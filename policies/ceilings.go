@@ -76,7 +76,11 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 			if numbers[path] == own[path] {
 				continue
 			}
-			message := fmt.Sprintf("%s is %d instead of %d, as %s sets", path, numbers[path], own[path], parent.Ref)
+			name, unit := fieldName(child, path), ""
+			if name != path && strings.HasSuffix(path, "_ms") {
+				unit = " ms"
+			}
+			message := fmt.Sprintf("%s is %d%s instead of %d%[3]s, as %[5]s sets", name, numbers[path], unit, own[path], parent.Ref)
 			if failure != nil {
 				message += fmt.Sprintf(", because merge policy %s failed: %s", p.ID, failure.Message)
 			}
@@ -126,7 +130,7 @@ func (a *Admitter) applyCeilings(c *routeClaims, ref snapshot.Ref, f *ir.Fragmen
 		}
 		for _, w := range d.warnings {
 			field := "retries.attempts"
-			if strings.HasPrefix(w.Message, timeout) {
+			if strings.HasPrefix(w.Message, fieldName(fragment.Origin, timeout)) {
 				field = timeout
 			}
 			w.Path, w.Compiled = effective.SourceField(fragment, field), true

@@ -77,6 +77,7 @@ func TestRetryHeadersCountAsRetries(t *testing.T) {
 
 func TestUnlimitedTimeoutsAreDenied(t *testing.T) {
 	const request, idle = ": timeout_ms 0 means no limit", ": idle_timeout_ms 0 means no limit"
+	const ruleRequest, ruleIdle = ": timeouts.request 0 means no limit", ": timeouts.idle 0 means no limit"
 	route := func(kind, fields string) string {
 		return gatewayRoute(kind, "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80}]"+fields+"}]")
 	}
@@ -86,10 +87,10 @@ func TestUnlimitedTimeoutsAreDenied(t *testing.T) {
 		{shopMapping("x", "service: web, idle_timeout_ms: 0"), "spec.idle_timeout_ms" + idle},
 		{shopMapping("x", "service: web, idle_timeout_ms: 0") + unlimitedDefault, "spec.idle_timeout_ms" + idle},
 		{shopMapping("x", "service: web, timeout_ms: 0"), "spec.timeout_ms" + request},
-		{http + routePolicy("HTTPRoute", "timeouts: {idle: 0s}"), "spec.rules[0]" + idle},
-		{http + routePolicy("HTTPRoute", "timeouts: {request: 0s}"), "spec.rules[0].timeouts.request" + request},
-		{route("GRPCRoute", "") + routePolicy("GRPCRoute", "timeouts: {request: 0s, idle: 5s}"), "spec.rules[0]" + request},
-		{route("HTTPRoute", ", timeouts: {backendRequest: 0s}"), "spec.rules[0].timeouts.request" + request},
+		{http + routePolicy("HTTPRoute", "timeouts: {idle: 0s}"), "spec.rules[0]" + ruleIdle},
+		{http + routePolicy("HTTPRoute", "timeouts: {request: 0s}"), "spec.rules[0].timeouts.request" + ruleRequest},
+		{route("GRPCRoute", "") + routePolicy("GRPCRoute", "timeouts: {request: 0s, idle: 5s}"), "spec.rules[0]" + ruleRequest},
+		{route("HTTPRoute", ", timeouts: {backendRequest: 0s}"), "spec.rules[0].timeouts.request" + ruleRequest},
 		{http, ""},
 		{http + routePolicy("HTTPRoute", "timeouts: {idle: 5s}"), ""},
 		{route("HTTPRoute", ", timeouts: {request: 5s}") + routePolicy("HTTPRoute", "timeouts: {request: 0s}"), ""},

@@ -203,7 +203,7 @@ func TestCeilingsHoldForEveryAPI(t *testing.T) {
 		`package chancery.merge.m
 
 resolve := {"fields": {"spec.timeout_ms": "parent-ceiling", "spec.retry_policy.num_retries": "parent-ceiling"}} if input.kind == "Defaults"`))
-	const lowered = "timeout_ms is 7000 instead of %d, as Module/platform/ambassador sets"
+	const lowered = "timeouts.request is 7000 ms instead of %d ms, as Module/platform/ambassador sets"
 	ceiling, slow := platformModule("cluster_request_timeout_ms: 7000"), httpRoute("HTTPRoute", ", timeouts: {request: 2m}")
 	for _, one := range [][2]string{
 		{slow + shopTenant + ceiling, "[7000, 0]; " + fmt.Sprintf(lowered, 120000)},
@@ -213,7 +213,7 @@ resolve := {"fields": {"spec.timeout_ms": "parent-ceiling", "spec.retry_policy.n
 		{httpRoute("HTTPRoute", ", timeouts: {request: 1s}") + shopTenant + ceiling, "[1000, 0]"},
 		{knativeIngress(", timeout: 1m") + shopTenant + ceiling, "[7000, 0]; " + fmt.Sprintf(lowered, 60000)},
 		{httpRoute("HTTPRoute", ", retry: {attempts: 9}") + shopTenant + platformModule("retry_policy: {retry_on: 5xx, num_retries: 2}"),
-			"[0, 2]; retry_policy.num_retries is 2 instead of 9, as Module/platform/ambassador sets"},
+			"[0, 2]; retry.attempts is 2 instead of 9, as Module/platform/ambassador sets"},
 	} {
 		if got := printed(c.Compile(snapshotOf(t, platform()+one[0]))); got != one[1] {
 			t.Errorf("%sgot %s, want %s", one[0], got, one[1])

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/policies/internal/patch"
 	"github.com/chancery-gateway/chancery/policies/merge"
@@ -104,7 +105,8 @@ func (a *Admitter) joinRoutes(m *claimState, by *decidingRule, winner *objectSta
 				if loser == winner {
 					return fmt.Errorf("%s cannot win: %s", e.object.Ref, r.Message)
 				}
-				a.rejectClaim(m, loser, winner, by, "", r.Message)
+				name := fieldName(loser.object, strings.TrimPrefix(r.Path, "spec."))
+				a.rejectClaim(m, loser, winner, by, "", strings.Replace(r.Message, r.Path, name, 1))
 			}
 			if joined[f], err = withFields(f, spec); err != nil {
 				return err

@@ -17,19 +17,32 @@
 #   defaults: {max: 60000, required: true}
 package chancery.route.timeouts_bounded
 
-deny contains {"msg": "timeout_ms is missing", "path": "timeout_ms"} if {
+# Messages name a Mapping's fields only for a Mapping. Other routes have these settings in a rule or in a RoutePolicy.
+other_api if input.origin.kind in {"HTTPRoute", "GRPCRoute", "Ingress"}
+
+other_names := {"timeout_ms": "timeouts.request", "idle_timeout_ms": "timeouts.idle", "connect_timeout_ms": "backend.connectTimeout"}
+
+name(field) := other_names[field] if other_api
+
+name(field) := field if not other_api
+
+unit := " ms" if other_api
+
+unit := "" if not other_api
+
+deny contains {"msg": sprintf("%s is missing", [name("timeout_ms")]), "path": "timeout_ms"} if {
 	input.parameters.required
 	input.route.timeout_omitted
 	input.origin.kind != "GRPCRoute"
 }
 
-deny contains {"msg": "timeout_ms 0 means no limit", "path": "timeout_ms"} if {
+deny contains {"msg": sprintf("%s 0 means no limit", [name("timeout_ms")]), "path": "timeout_ms"} if {
 	input.route.timeout_ms == 0
 	not input.route.timeout_omitted
 	not module_default("timeout_ms")
 }
 
-deny contains {"msg": "idle_timeout_ms 0 means no limit", "path": "idle_timeout_ms"} if {
+deny contains {"msg": sprintf("%s 0 means no limit", [name("idle_timeout_ms")]), "path": "idle_timeout_ms"} if {
 	input.route.idle_timeout_ms == 0
 	input.route.protocol in {"http", "grpc"}
 	not input.route.idle_timeout_implied
@@ -42,7 +55,7 @@ timeouts["idle_timeout_ms"] := input.route.idle_timeout_ms
 
 timeouts["connect_timeout_ms"] := input.route.connect_timeout_ms if input.route.connect_timeout_ms != 3000
 
-deny contains {"msg": sprintf("%s %d is above %d", [field, value, input.parameters.max]), "path": field} if {
+deny contains {"msg": sprintf("%s %d%s is above %d%s", [name(field), value, unit, input.parameters.max, unit]), "path": field} if {
 	input.route.protocol in {"http", "grpc"}
 	some field, value in timeouts
 	value > input.parameters.max

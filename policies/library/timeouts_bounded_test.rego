@@ -16,6 +16,13 @@ test_at_limit if denials({}) == 0
 
 test_above_limit if denials({"route": {"timeout_ms": 1001, "idle_timeout_ms": 1001, "connect_timeout_ms": 1001}}) == 3
 
+test_names_of_the_route_api if {
+	route := {"timeout_ms": 1001, "idle_timeout_ms": 0}
+	changes := {"origin": {"kind": "HTTPRoute"}, "route": route}
+	messages := {d.msg | some d in data.chancery.route.timeouts_bounded.deny} with input as object.union(base, changes)
+	messages == {"timeouts.request 1001 ms is above 1000 ms", "timeouts.idle 0 means no limit"}
+}
+
 test_unlimited if denials({"route": {"timeout_ms": 0}}) == 1
 
 test_unlimited_idle if denials({"route": {"idle_timeout_ms": 0}}) == 1

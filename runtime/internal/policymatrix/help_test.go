@@ -17,6 +17,7 @@ func TestHelpNamesTheFix(t *testing.T) {
 		return doc(chanceryV1, "Policy", namespace+"/p", `rego: "package chancery.tenants.t.`+namespace+`\ndeny contains \"no\" if false"`)
 	}
 	timeouts := shopPolicy("library: timeouts_bounded", "")
+	quotesInput := doc(chanceryV1, "Policy", "platform/p", `rego: "package chancery.route.p\ndeny contains \"timeout_ms is 0\" if input.route.timeout_ms == 0"`)
 	f := newFixture(t)
 	for _, c := range []struct{ manifests, code, help string }{
 		{route + tenant("namespaces: [a], hosts: [shop.test]"), "CH-TENANT-001", "spec.namespaces of the Tenant"},
@@ -24,7 +25,7 @@ func TestHelpNamesTheFix(t *testing.T) {
 		{tenant("namespaceSelector: {matchExpressions: []}"), "CH-POLICY-001", "namespaceSelector: {team: shop}"},
 		{tenant("namespaces: [a, b]") + own("a") + own("b"), "CH-POLICY-029", "change metadata.name"},
 		{own("a"), "CH-POLICY-031", "spec.namespaces of its Tenant"},
-		{route + timeouts, "CH-POLICY-040", "timeout_ms is the field spec.rules[0].timeouts.request"},
+		{route + quotesInput, "CH-POLICY-040", "timeout_ms is the field spec.rules[0].timeouts.request"},
 		{route + timeouts + routePolicy(appTarget+"timeouts: {request: 5m}"), "CH-POLICY-040", "spec.timeouts.request of RoutePolicy/shop/r"},
 		{route + shopPolicy("library: require_auth", ""), "CH-POLICY-040", "chancery.dev/route-policies"},
 		{route + shopPolicy("library: absent", ""), "CH-POLICY-048", "fix Policy/platform/p"},
