@@ -41,16 +41,33 @@ func bestDomain(v *ir.VirtualHost, host string) (domain string, rank domainRank,
 	return domain, rank, ok
 }
 
+// routedHost returns the name by which Envoy selects the virtual host.
+func routedHost(rc *ir.RouteConfig, authority string) string {
+	if rc.IgnorePort {
+		authority, _ = splitPort(authority)
+	}
+	return strings.ToLower(authority)
+}
+
+// bestVirtualHost returns the virtual host with the most specific domain for a lower-case host, or nil.
+func bestVirtualHost(rc *ir.RouteConfig, host string) (best *ir.VirtualHost, domain string, rank domainRank) {
+	for _, v := range rc.VirtualHosts {
+		if d, r, ok := bestDomain(v, host); ok && r.better(rank) {
+			best, domain, rank = v, d, r
+		}
+	}
+	return best, domain, rank
+}
+
 // pickVirtualHost finds the virtual host for the authority, and records near misses as candidates.
 func pickVirtualHost(rc *ir.RouteConfig, authority string, t *Trace) *ir.VirtualHost {
-	host := strings.ToLower(authority)
-	var best *ir.VirtualHost
-	var bestRank domainRank
-	var bestName string
-	for _, v := range rc.VirtualHosts {
-		if d, rank, ok := bestDomain(v, host); ok && (best == nil || rank.better(bestRank)) {
-			best, bestRank, bestName = v, rank, d
-		}
+	host := routedHost(rc, authority)
+	best, bestName, bestRank := bestVirtualHost(rc, host)
+	if best != nil {
+		t.VirtualHost = &Step{Name: best.Name, Why: fmt.Sprintf("domain %q", bestName), Origins: best.Origins}
+	}
+	if t.Request.Brief {
+		return best
 	}
 	bare, port := splitPort(host)
 	for _, v := range rc.VirtualHosts {
@@ -71,9 +88,6 @@ func pickVirtualHost(rc *ir.RouteConfig, authority string, t *Trace) *ir.Virtual
 			continue
 		}
 		t.addCandidate(c)
-	}
-	if best != nil {
-		t.VirtualHost = &Step{Name: best.Name, Why: fmt.Sprintf("domain %q", bestName), Origins: best.Origins}
 	}
 	return best
 }

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -61,9 +62,18 @@ func (x *normalizedRequest) query(name string) []string {
 
 // fullMatch reports whether the RE2 regular expression matches all of s. An invalid regular expression matches nothing.
 func fullMatch(expression, s string) bool {
-	re, err := regexp.Compile(`\A(?:` + expression + `)\z`)
-	return err == nil && re.MatchString(s)
+	compiled := compiledExpressions.Get().(map[string]*regexp.Regexp)
+	defer compiledExpressions.Put(compiled)
+	re, known := compiled[expression]
+	if !known {
+		re, _ = regexp.Compile(`\A(?:` + expression + `)\z`)
+		compiled[expression] = re
+	}
+	return re != nil && re.MatchString(s)
 }
+
+// compiledExpressions holds caches for fullMatch. The garbage collector drops a cache that is no longer in use.
+var compiledExpressions = sync.Pool{New: func() any { return map[string]*regexp.Regexp{} }}
 
 // matchPath compares the path and returns the part of it that a prefix rewrite replaces.
 func matchPath(m *ir.Match, path string) (matched string, ok bool) {
@@ -127,6 +137,24 @@ func compareValue(m *ir.ValueMatch, value string) bool {
 		return strings.HasSuffix(value, want)
 	}
 	return value == want
+}
+
+// matchesValues reports whether the request meets all header and query conditions.
+func matchesValues(m *ir.Match, x *normalizedRequest) bool {
+	failsHeader := func(h ir.ValueMatch) bool { return !matchValue(&h, x.header(h.Name)) }
+	failsQuery := func(q ir.ValueMatch) bool { return !matchValue(&q, x.query(q.Name)) }
+	return !slices.ContainsFunc(m.Headers, failsHeader) && !slices.ContainsFunc(m.Query, failsQuery)
+}
+
+// comparesClient reports whether the client's address decides if the request meets the header and query conditions.
+func comparesClient(m *ir.Match, x *normalizedRequest) bool {
+	holdsClient := func(h ir.ValueMatch) bool { return h.Name == "x-forwarded-for" || h.Name == "x-envoy-external-address" }
+	if !slices.ContainsFunc(m.Headers, holdsClient) {
+		return false
+	}
+	others := *m
+	others.Headers = slices.DeleteFunc(slices.Clone(m.Headers), holdsClient)
+	return matchesValues(&others, x)
 }
 
 // mismatch describes the first header or query condition that the request fails, or returns "".

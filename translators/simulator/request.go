@@ -36,6 +36,10 @@ type Request struct {
 	Port uint32 `json:"port,omitempty"`
 	// Listener picks a listener by name, whatever its port; "" picks by port.
 	Listener string `json:"listener,omitempty"`
+	// Gateway limits the listeners to those of one Gateway, given as "namespace/name".
+	Gateway string `json:"gateway,omitempty"`
+	// Brief omits the candidates from the trace, which makes it several times faster.
+	Brief bool `json:"-"`
 	// Client is the client's IP address, for x-forwarded-for; "" is 127.0.0.1.
 	Client string `json:"client,omitempty"`
 }

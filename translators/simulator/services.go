@@ -3,12 +3,14 @@ package simulator
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // pickService chooses among the Services that offer the request's port, or returns nil if no Gateway has its own Service there.
-// DNS makes this choice for a real client, so the best guess is the listener that has a route for the request.
+// DNS makes this choice for a real client, so the best guess is the listener that serves the host, and among
+// equals the one that has a route for the request.
 func pickService(p *ir.Program, r Request, t *Trace) *ir.Listener {
 	var candidates []*ir.Listener
 	shared := *p
@@ -26,8 +28,12 @@ func pickService(p *ir.Program, r Request, t *Trace) *ir.Listener {
 	if l := pickListener(&shared, r, &Trace{}); l != nil {
 		candidates = append(candidates, l)
 	}
+	candidates = bestForHost(p, r, candidates)
 	routing := slices.DeleteFunc(slices.Clone(candidates), func(l *ir.Listener) bool {
-		r.Listener = l.Name
+		if len(candidates) == 1 {
+			return false
+		}
+		r.Listener, r.Brief = l.Name, true
 		kind := Simulate(p, r).Outcomes[0].Kind
 		return kind == Refused || kind == NotFound
 	})
@@ -47,3 +53,66 @@ func pickService(p *ir.Program, r Request, t *Trace) *ir.Listener {
 	t.Listener = &Step{Name: l.Name, Why: describe(l), Origins: l.Origins}
 	return l
 }
+
+// onGateway returns the program with only the listeners of a Gateway. Gateways without their own Service can share a listener.
+func onGateway(p *ir.Program, gateway string) *ir.Program {
+	namespace, name, _ := strings.Cut(gateway, "/")
+	isNamed := func(o ir.Origin) bool { return isGateway(o) && o.Namespace == namespace && o.Name == name }
+	out := *p
+	out.Listeners = slices.DeleteFunc(slices.Clone(p.Listeners), func(l *ir.Listener) bool {
+		hasChain := slices.ContainsFunc(l.Chains, func(c *ir.FilterChain) bool { return slices.ContainsFunc(c.Origins, isNamed) })
+		return !hasChain && !slices.ContainsFunc(l.Origins, isNamed)
+	})
+	return &out
+}
+
+func isGateway(o ir.Origin) bool { return o.Kind == "Gateway" }
+
+// bestForHost returns the listeners that serve the request's host most specifically, in their order.
+func bestForHost(p *ir.Program, r Request, listeners []*ir.Listener) (best []*ir.Listener) {
+	if len(listeners) < 2 {
+		return listeners
+	}
+	var bestRank domainRank
+	for i, l := range listeners {
+		rank := hostRank(p, r, l)
+		if i == 0 || rank.better(bestRank) {
+			best, bestRank = nil, rank
+		}
+		if rank == bestRank {
+			best = append(best, l)
+		}
+	}
+	return best
+}
+
+// hostRank returns the rank of the most specific name under which a listener serves the request's host. A listener without routes
+// for the host ranks below "*", and one that rejects the connection lower still.
+func hostRank(p *ir.Program, r Request, l *ir.Listener) domainRank {
+	chain, _ := pickChain(l, r)
+	if chain == nil || handshakeFailure(chain, r) != "" {
+		return domainRank{kind: -1}
+	}
+	if chain.HTTP == nil {
+		_, rank, _ := bestDomain(&ir.VirtualHost{Domains: append([]string{"*"}, chain.Match.ServerNames...)}, r.SNI)
+		return rank
+	}
+	rc := findRouteConfig(p, chain.HTTP.RouteConfig)
+	if rc == nil {
+		return domainRank{}
+	}
+	host := routedHost(rc, r.Host)
+	vhost, _, rank := bestVirtualHost(rc, host)
+	if vhost == nil || !slices.ContainsFunc(vhost.Routes, servesRequests) {
+		return domainRank{}
+	}
+	// A Mapping or Ingress under a wildcard Host names its host in a condition.
+	namesHost := func(h ir.ValueMatch) bool { return h.Name == ir.HostHeader && !h.Invert && compareValue(&h, host) }
+	if slices.ContainsFunc(vhost.Routes, func(route *ir.Route) bool { return slices.ContainsFunc(route.Match.Headers, namesHost) }) {
+		rank, _ = matchDomain(host, host)
+	}
+	return rank
+}
+
+// servesRequests is false for the route that sends a client to another connection.
+func servesRequests(r *ir.Route) bool { return r.Direct == nil || r.Direct.Reason != ir.ReasonMisdirected }

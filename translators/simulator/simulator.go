@@ -13,6 +13,12 @@ func Simulate(p *ir.Program, r Request) Trace {
 	if p == nil {
 		p = &ir.Program{}
 	}
+	if r.Gateway != "" {
+		p = onGateway(p, r.Gateway)
+		if len(p.Listeners) == 0 {
+			return t.end(Refused, 0, fmt.Sprintf("Gateway %s has no active listener", r.Gateway))
+		}
+	}
 	l := pickListener(p, r, t)
 	if l == nil {
 		if r.Listener != "" {
@@ -21,7 +27,9 @@ func Simulate(p *ir.Program, r Request) Trace {
 		return t.end(Refused, 0, fmt.Sprintf("no listener has port %d, and none accepts %s", r.Port, describeConnection(r)))
 	}
 	chain, why := pickChain(l, r)
-	addChainCandidates(l, chain, r, t)
+	if !r.Brief {
+		addChainCandidates(l, chain, r, t)
+	}
 	if chain == nil {
 		return t.end(Refused, 0, why)
 	}
@@ -44,25 +52,25 @@ func Simulate(p *ir.Program, r Request) Trace {
 		return t.end(Intercepted, status, reason)
 	}
 	t.Host, t.Path = x.authority, x.target
-	var rc *ir.RouteConfig
-	for _, c := range p.RouteConfigs {
-		if c.Name == chain.HTTP.RouteConfig {
-			rc = c
-		}
-	}
+	rc := findRouteConfig(p, chain.HTTP.RouteConfig)
 	if rc == nil {
 		return t.end(NotFound, 404, fmt.Sprintf("route configuration %q does not exist", chain.HTTP.RouteConfig))
 	}
-	authority := x.authority
-	if rc.IgnorePort {
-		authority, _ = splitPort(authority)
-	}
-	vhost := pickVirtualHost(rc, authority, t)
+	vhost := pickVirtualHost(rc, x.authority, t)
 	if vhost == nil {
 		return t.end(NotFound, 404, fmt.Sprintf("no virtual host has a domain for %q", x.authority))
 	}
 	matchRoutes(p, chain.HTTP, vhost, x, t)
 	return *t
+}
+
+func findRouteConfig(p *ir.Program, name string) *ir.RouteConfig {
+	for _, c := range p.RouteConfigs {
+		if c.Name == name {
+			return c
+		}
+	}
+	return nil
 }
 
 // receive applies the HTTP connection manager's processing before routing. status is set if the connection manager rejects
@@ -133,12 +141,19 @@ func matchRoutes(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *norma
 		t.addCandidate(Candidate{Kind: "route", Name: r.Name, Match: describeMatch(&r.Match), Reason: reason, Origins: r.Origins})
 	}
 	for _, route := range vhost.Routes {
-		if x.method == "CONNECT" {
+		isDecided := t.Request.Brief && len(t.Outcomes) > 0 && remaining.size() == 0
+		if x.method == "CONNECT" || isDecided {
 			break
 		}
 		m := &route.Match
 		matched, ok := matchPath(m, x.path)
 		if !ok {
+			continue
+		}
+		if comparesClient(m, x) && remaining.size() > 0 {
+			t.ComparesClient = true
+		}
+		if t.Request.Brief && !matchesValues(m, x) {
 			continue
 		}
 		taken := drawSet{}
@@ -163,7 +178,10 @@ func matchRoutes(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *norma
 		return
 	}
 	for _, route := range vhost.Routes {
-		if _, ok := matchPath(&route.Match, x.path); ok || len(t.Outcomes) > 0 {
+		if t.Request.Brief || len(t.Outcomes) > 0 {
+			break
+		}
+		if _, ok := matchPath(&route.Match, x.path); ok {
 			continue
 		}
 		if reason := nearMiss(&route.Match, x.path); reason != "" {

@@ -18,6 +18,8 @@ type Trace struct {
 	// were omitted.
 	Candidates     []Candidate `json:"candidates,omitempty"`
 	MoreCandidates int         `json:"moreCandidates,omitempty"`
+	// ComparesClient is set if the choice of the route has compared a header that holds Request.Client.
+	ComparesClient bool `json:"-"`
 }
 
 // Step is a selected listener, filter chain or virtual host.
@@ -123,6 +125,9 @@ type Candidate struct {
 const maxCandidates = 8
 
 func (t *Trace) addCandidate(c Candidate) {
+	if t.Request.Brief {
+		return
+	}
 	n := 0
 	for i := range t.Candidates {
 		if t.Candidates[i].Kind == c.Kind {
