@@ -72,7 +72,7 @@ func (e *Emitter) attribute(w *encode.Writer, r *ir.Route, found rejections) {
 	// The layout lets the routes of several objects share one redirect to HTTPS.
 	if sharedRedirect := r.Own && r.Redirect != nil && r.Name == "insecure-redirect"; len(r.Origins) > 0 && !sharedRedirect {
 		fields := e.ownerFields(r.Origins[0])
-		if rule := rulePath(r); rule != "" {
+		if rule := RulePath(r); rule != "" {
 			fields["rule"] = rule
 		}
 		m = build.RouteMetadata(ownerMetadata, fields)
@@ -85,8 +85,9 @@ func (e *Emitter) attribute(w *encode.Writer, r *ir.Route, found rejections) {
 	}
 }
 
-// rulePath returns the field of its object that a route was made from, or "" if the object is a single rule.
-func rulePath(r *ir.Route) string {
+// RulePath returns the field of its object that a route was made from, or "" if the object is a single rule. The route must have an
+// origin.
+func RulePath(r *ir.Route) string {
 	if r.Rule > 0 {
 		return fmt.Sprintf("spec.rules[%d]", r.Rule-1)
 	}

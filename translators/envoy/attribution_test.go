@@ -20,7 +20,7 @@ func TestRulePath(t *testing.T) {
 		{"Ingress", "made-by-a-module", 0, ""},
 	} {
 		r := &ir.Route{Name: c.name, Rule: c.rule, Origins: []ir.Origin{{Kind: c.kind, Namespace: "app", Name: "web-1"}}}
-		if got := rulePath(r); got != c.want {
+		if got := RulePath(r); got != c.want {
 			t.Errorf("%s %s: got %q, want %q", c.kind, c.name, got, c.want)
 		}
 	}

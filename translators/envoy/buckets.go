@@ -72,7 +72,7 @@ func routeIdentity(r *ir.Route) any {
 		name = ""
 	} else if len(r.Origins) > 0 {
 		// An Ingress can have one path in the rules of several hosts, so only the position of the path is left out.
-		if rule, _, isPath := strings.Cut(rulePath(r), ".http.paths"); isPath {
+		if rule, _, isPath := strings.Cut(RulePath(r), ".http.paths"); isPath {
 			name = rule
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -19,6 +20,8 @@ type Degraded struct {
 	// Closed routes respond with 503. Omitted routes and chains are missing, so their traffic goes to the next match.
 	Closed, Omitted []*ir.Route
 	OmittedChains   []*ir.FilterChain
+	// failedPolicies has the RoutePolicy whose guard cannot be configured, for the routes that are closed for that reason.
+	failedPolicies map[*ir.Route]ir.Origin
 }
 
 // Degraded describes the last Emit, which must have been of p.
@@ -35,7 +38,7 @@ func (e *Emitter) Degraded(p *ir.Program) (d Degraded) {
 					if part.framed == nil {
 						d.Omitted = append(d.Omitted, host.list.src[i])
 					} else if part.closed {
-						d.Closed = append(d.Closed, host.list.src[i])
+						d.addClosed(host.list.src[i], part.diagnostics)
 					}
 				}
 			}
@@ -54,6 +57,31 @@ func (e *Emitter) Degraded(p *ir.Program) (d Degraded) {
 	return d
 }
 
+func (d *Degraded) addClosed(r *ir.Route, diagnostics []snapshot.Diagnostic) {
+	d.Closed = append(d.Closed, r)
+	i := slices.IndexFunc(diagnostics, func(x snapshot.Diagnostic) bool {
+		return x.Severity == snapshot.Error && slices.Contains(r.Policies, x.Object)
+	})
+	if i < 0 {
+		return
+	}
+	if d.failedPolicies == nil {
+		d.failedPolicies = map[*ir.Route]ir.Origin{}
+	}
+	d.failedPolicies[r] = diagnostics[i].Object
+}
+
+// closed returns the replacement of a closed route. A policy that has caused the failure comes first among its policies.
+func (d Degraded) closed(r *ir.Route) *ir.Route {
+	out := r.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidRoute)
+	out.Policies = r.Policies
+	if failed, found := d.failedPolicies[r]; found {
+		others := slices.DeleteFunc(slices.Clone(r.Policies), func(policy ir.Origin) bool { return policy == failed })
+		out.Policies, out.Direct.Reason = slices.Insert(others, 0, failed), ir.ReasonInvalidPolicy
+	}
+	return out
+}
+
 // Apply returns the program as Envoy runs it.
 func (d Degraded) Apply(p *ir.Program) *ir.Program {
 	if len(d.Closed)+len(d.Omitted)+len(d.OmittedChains) == 0 {
@@ -64,8 +92,7 @@ func (d Degraded) Apply(p *ir.Program) *ir.Program {
 		replacements[r] = nil
 	}
 	for _, r := range d.Closed {
-		replacements[r] = r.Closed(http.StatusServiceUnavailable, false)
-		replacements[r].Policies = r.Policies
+		replacements[r] = d.closed(r)
 	}
 	route := func(r *ir.Route) *ir.Route {
 		if replacement, ok := replacements[r]; ok {

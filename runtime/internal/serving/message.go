@@ -39,8 +39,8 @@ func (f *findings) String() string {
 	return text
 }
 
-// closureWarnings are the codes with which the evaluator and a failed Wasm module report that they close requests.
-var closureWarnings = []string{"CH-PROOF-015", "CH-PROOF-017", "CH-EXTEND-003"}
+// closureWarnings are the codes with which the evaluator, a failed Wasm module and a tenant's grant close or drop requests.
+var closureWarnings = []string{"CH-PROOF-015", "CH-PROOF-017", "CH-EXTEND-003", "CH-TENANT-601"}
 
 // explainsFailure reports whether a diagnostic can be the reason why requests are not served.
 func explainsFailure(d *snapshot.Diagnostic) bool {

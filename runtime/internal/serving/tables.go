@@ -211,7 +211,16 @@ func isCloser(r *ir.Route) bool { return r.Name == ir.ClosedCluster }
 func failsClosed(r *ir.Route) bool { return r.Blocking() == ir.FailedClosed }
 
 func closedCause(r *ir.Route) cause {
-	return cause{reason: Closed, by: cmp.Or(r.Policies...), status: r.Direct.Status}
+	return cause{reason: Closed, by: ClosedBy(r), status: r.Direct.Status}
+}
+
+// ClosedBy returns the other object whose error closes a route, or the zero Ref. A route with an error of its own still lists the
+// valid policies that it inherits.
+func ClosedBy(r *ir.Route) snapshot.Ref {
+	if reason := r.Direct.Reason; reason != ir.ReasonInvalidPolicy && reason != ir.ReasonFailClosed {
+		return snapshot.Ref{}
+	}
+	return cmp.Or(r.Policies...)
 }
 
 func (x *tables) count(r *ir.Route, delta int) {

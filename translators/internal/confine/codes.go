@@ -9,6 +9,10 @@ var (
 	codeNarrowed = snapshot.Notice.Code("CH-TENANT-002", "Wildcard route confined",
 		"A route's match or a wildcard Host includes hosts or paths of other owners. It serves only the rest.",
 		"Name the intended host and path to remove this diagnostic.")
+	codeBesideGrant = snapshot.Forbidden.Code("CH-TENANT-601", "Path beside the grant",
+		"A route's path resembles a prefix in spec.paths of its Tenant, as /order resembles /orders, but matches no path below that prefix. "+
+			"The match gets no requests, and the object's other matches are served.",
+		"Use a path below a granted prefix, or extend spec.paths of the Tenant.")
 	codePort = snapshot.Forbidden.Code("CH-TENANT-003", "Port outside the grant",
 		"The object needs a port, address, load balancer or listener that belongs to the platform or to another tenant, or that is not granted.",
 		"Attach to a listener of the platform, or add a free port to spec.ports of the Tenant.")

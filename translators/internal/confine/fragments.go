@@ -198,6 +198,10 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 		c.dropRoute(c.hostViolation(c.owner, field, cmp.Or(f.Hosts.Value, host)))
 		return
 	}
+	if !slices.ContainsFunc(regions, func(r region) bool { return r.missed == "" }) {
+		c.besideGrant(f, regions[0])
+		return
+	}
 	if v := firstOf(c.clusters, f.Route.Clusters()); v != nil {
 		c.reject(v, f.At)
 		if f.Shadow {
@@ -215,6 +219,16 @@ func (c *confinement) addRoute(f *ir.RouteFragment) {
 	for _, r := range regions {
 		c.result.Routes = append(c.result.Routes, narrow(f, r))
 	}
+}
+
+// besideGrant reports a route whose path the grant narrows to nothing.
+func (c *confinement) besideGrant(f *ir.RouteFragment, r region) {
+	field := cmp.Or(f.At, c.field("spec.prefix", "spec.rules"))
+	if rule := f.Route.Rule; rule > 0 {
+		field = fmt.Sprintf("spec.rules[%d].matches", rule-1)
+	}
+	message := fmt.Sprintf("path %s gets no requests, because it is outside the grant %s of tenant %s on %s", f.Route.Match.Path, r.missed, c.owner.Tenant.Name, r.host)
+	c.report(c.object.About(snapshot.Warning, codeBesideGrant, field, message, "use a path below "+r.missed+", or extend spec.paths of the Tenant"))
 }
 
 // dropRoute reports a route outside the grant. For an inherited host, that is an error only if no other route remains.

@@ -15,6 +15,8 @@ type region struct {
 	host string
 	// path is the condition that keeps the match below a delegated prefix. It is empty if the match needs none.
 	path []ir.ValueMatch
+	// missed is the delegated prefix if the match has no path below it, so that the region is empty.
+	missed string
 }
 
 // regions intersects a host pattern and a path match with the tenant's grant.
@@ -33,7 +35,11 @@ func (s *Stage) regions(t *tenancy.Tenant, host string, m *ir.Match) (out []regi
 		case below(m, p.Prefix):
 			out = append(out, region{host: p.Host})
 		case reaches(m, p.Prefix):
-			out = append(out, region{p.Host, []ir.ValueMatch{pathCondition(p.Prefix)}})
+			r := region{host: p.Host, path: []ir.ValueMatch{pathCondition(p.Prefix)}}
+			if !m.MayOverlap(&ir.Match{PathKind: ir.PathSegments, Path: p.Prefix}) {
+				r.missed = p.Prefix
+			}
+			out = append(out, r)
 		}
 	}
 	return out
