@@ -71,7 +71,9 @@ func TestClosedRouteBlamesTheObjectWithTheError(t *testing.T) {
 }
 
 func TestPathBesideTheGrantNamesTheGrant(t *testing.T) {
-	route := func(rules string) string { return shopRoute("web", "public", "hostnames: [api.test], rules: ["+rules+"]") }
+	route := func(rules string) string {
+		return shopRoute("web", "public", "hostnames: [api.test], rules: ["+rules+"]")
+	}
 	enterRepository(t, "base.yaml", openGateway+shopService("web")+
 		yamlObject("chancery.dev/v1alpha1", "Tenant", "name: shop", "spec: {owner: o, namespaces: [shop], paths: [{host: api.test, prefix: /orders}]}"),
 		"typo.yaml", route(ruleTo("/order", "web")), "both.yaml", route(ruleTo("/orders", "web")+", "+ruleTo("/order", "web")), "wide.yaml", route(ruleTo("/", "web")))

@@ -383,6 +383,7 @@ spec:
       name: v1alpha1
       schema:
         openAPIV3Schema:
+          description: A Policy activates Rego rules. Set exactly one of rego, library and package.
           properties:
             apiVersion:
               type: string
@@ -433,13 +434,17 @@ spec:
                       description: Label selector for the object's Namespace.
                       properties:
                         matchExpressions:
+                          description: Conditions on labels. A selected object must meet all of them.
                           items:
                             properties:
                               key:
+                                description: Key of the label.
                                 type: string
                               operator:
+                                description: In, NotIn, Exists or DoesNotExist.
                                 type: string
                               values:
+                                description: Values for In and NotIn.
                                 items:
                                   type: string
                                 type: array
@@ -449,6 +454,7 @@ spec:
                         matchLabels:
                           additionalProperties:
                             type: string
+                          description: Labels that a selected object must have.
                           type: object
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -496,7 +502,7 @@ spec:
                     type: string
                   type: array
                 priority:
-                  description: The higher priority wins when mutations conflict. With equal priorities, neither is applied.
+                  description: The higher priority wins when mutations conflict. With equal priorities, neither is applied. The default is 0.
                   type: integer
                 rego:
                   description: Source of one Rego v1 module.
@@ -517,6 +523,7 @@ spec:
                 - message: set exactly one of rego, library and package
                   rule: '[has(self.rego) && self.rego != '''', has(self.library) && self.library != '''', has(self.__package__) && self.__package__ != ''''].filter(is, is).size() == 1'
             status:
+              description: Conditions that Chancery reports for the object.
               type: object
               x-kubernetes-preserve-unknown-fields: true
           required:
@@ -572,6 +579,7 @@ spec:
       name: v1alpha1
       schema:
         openAPIV3Schema:
+          description: A PolicyException waives one policy for one object until it expires.
           properties:
             apiVersion:
               type: string
@@ -650,6 +658,7 @@ spec:
               type: object
               x-kubernetes-preserve-unknown-fields: true
             status:
+              description: Conditions that Chancery reports for the object.
               type: object
               x-kubernetes-preserve-unknown-fields: true
           required:
@@ -696,6 +705,7 @@ spec:
       name: v1alpha1
       schema:
         openAPIV3Schema:
+          description: A Tenant grants hosts, paths and ports to a set of namespaces. Set namespaces or namespaceSelector.
           properties:
             apiVersion:
               type: string
@@ -744,7 +754,7 @@ spec:
                         type: string
                       type: array
                     loadBalancer:
-                      description: Whether a Gateway may have its own Service. It is checked only with --tenancy=strict.
+                      description: Whether a Gateway may have its own Service. The default is false. It is checked only with --tenancy=strict.
                       type: boolean
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -812,6 +822,7 @@ spec:
                 - message: 'the tenant has no namespace: set namespaces or namespaceSelector'
                   rule: has(self.namespaces) && self.namespaces.size() > 0 || has(self.namespaceSelector) && self.namespaceSelector.size() > 0
             status:
+              description: Conditions that Chancery reports for the object.
               type: object
               x-kubernetes-preserve-unknown-fields: true
           required:
@@ -858,6 +869,7 @@ spec:
       name: v1alpha1
       schema:
         openAPIV3Schema:
+          description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways.
           properties:
             apiVersion:
               type: string
@@ -866,30 +878,38 @@ spec:
             metadata:
               type: object
             spec:
-              description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways. See docs/reference/route-policy.md for the nested fields.
+              description: A RoutePolicy attaches guards and traffic settings to routes, Hosts and Gateways.
               properties:
                 apiKey:
                   description: Requires one of the API keys in a Secret.
                   properties:
                     clientHeader:
+                      description: Request header in which the backend receives the client's name. The default is none.
                       type: string
                     from:
+                      description: Locations of the API key. The default is the header x-api-key.
                       items:
                         properties:
                           cookie:
+                            description: Name of a cookie.
                             type: string
                           header:
+                            description: Name of a request header. Set exactly one of header, query and cookie.
                             type: string
                           prefix:
+                            description: Not valid for an API key. Only a JWT can have a prefix.
                             type: string
                           query:
+                            description: Name of a query parameter.
                             type: string
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       type: array
                     secretRef:
+                      description: Secret with one client:key per line under the key api-keys.
                       properties:
                         name:
+                          description: Name of an Opaque Secret in the policy's namespace.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -899,26 +919,31 @@ spec:
                   description: Configures the connections to the backends. Policies override it field by field.
                   properties:
                     connectTimeout:
+                      description: Time to connect, including the TLS handshake, as a duration such as 10s. The default is 3s.
                       type: string
                     httpVersion:
-                      description: HTTP1, HTTP2, Client (the version of each request) or Negotiated (by ALPN, which needs TLS).
+                      description: HTTP1 (the default), HTTP2, Client (the version of each request) or Negotiated (by ALPN, which needs TLS).
                       type: string
                     idleTimeout:
-                      description: Closes a connection without requests. 0s disables the timeout.
+                      description: Closes a connection without requests after this duration. 0s disables the timeout. The default is 1h.
                       type: string
                     proxyProtocol:
-                      description: 'Version of the PROXY header to send: V1, V2 or None.'
+                      description: 'Version of the PROXY header to send: V1, V2 or None (the default).'
                       type: string
                     slowStart:
-                      description: Time over which a new endpoint reaches its full share of requests, such as 30s.
+                      description: Duration over which a new endpoint reaches its full share of requests, such as 30s. The default is 0s, which disables it.
                       type: string
                     tcpKeepalive:
+                      description: Sends TCP keepalive probes. By default, none are sent.
                       properties:
                         idleTime:
+                          description: Idle time before the first probe, as a duration from 1s to 9h. The default is that of the operating system.
                           type: string
                         interval:
+                          description: Time between probes, as a duration from 1s to 9h. The default is that of the operating system.
                           type: string
                         probes:
+                          description: Number of failed probes that close the connection, from 1 to 127. The default is that of the operating system.
                           type: integer
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -926,8 +951,10 @@ spec:
                       description: Uses TLS for a backend without TLS settings of its own. The system CAs verify it, unless insecureSkipVerify is set.
                       properties:
                         insecureSkipVerify:
+                          description: Accepts any certificate. The default is false.
                           type: boolean
                         serverName:
+                          description: Server name (SNI) to send, which the certificate must have. The default is the backend's name.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
@@ -937,45 +964,56 @@ spec:
                   description: Requires a user name and password from an htpasswd file in a Secret.
                   properties:
                     realm:
+                      description: Realm in the WWW-Authenticate header of a 401 response.
                       type: string
                     secretRef:
+                      description: Secret with an htpasswd file under the key htpasswd.
                       properties:
                         name:
+                          description: Name of an Opaque Secret in the policy's namespace.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     userHeader:
+                      description: Request header in which the backend receives the user name. The default is none.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 bodyLimit:
-                  description: Rejects larger request bodies with 413.
+                  description: Rejects larger request bodies with 413. By default, there is no limit.
                   properties:
                     maxBytes:
+                      description: Maximum size of a request body, in bytes.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 circuitBreaker:
-                  description: Limits the load that each Envoy puts on a backend.
+                  description: Limits the load that each Envoy puts on a backend. Requests above a limit get 503.
                   properties:
                     maxConnections:
+                      description: Maximum number of connections. The default is 1024.
                       type: integer
                     maxPendingRequests:
+                      description: Maximum number of requests that wait for a connection. The default is 1024.
                       type: integer
                     maxRequests:
+                      description: Maximum number of concurrent requests. The default is 1024.
                       type: integer
                     maxRetries:
+                      description: Maximum number of concurrent retries. The default is 3.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 compression:
-                  description: Compresses responses with Brotli, Gzip or Zstd. The default algorithms are Brotli and Gzip.
+                  description: Compresses text, JSON, JavaScript and XML responses.
                   properties:
                     algorithms:
+                      description: Brotli, Gzip or Zstd. The default is Brotli and Gzip.
                       items:
                         type: string
                       type: array
                     disabled:
+                      description: Turns off inherited compression. The default is false.
                       type: boolean
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -983,43 +1021,53 @@ spec:
                   description: Answers preflight requests before authentication, and adds CORS headers to responses.
                   properties:
                     allowCredentials:
+                      description: Allows requests with cookies and other credentials. The default is false.
                       type: boolean
                     allowHeaders:
+                      description: Request headers to allow, or *. By default, browsers allow only the CORS-safelisted headers.
                       items:
                         type: string
                       type: array
                     allowMethods:
+                      description: Methods to allow, or *. By default, browsers allow GET, HEAD and POST.
                       items:
                         type: string
                       type: array
                     allowOrigins:
+                      description: Origins to allow, such as https://shop.example.com, https://*.example.com or *.
                       items:
                         type: string
                       type: array
                     exposeHeaders:
+                      description: Response headers that scripts may read. By default, browsers expose only the CORS-safelisted headers.
                       items:
                         type: string
                       type: array
                     maxAge:
+                      description: Time that a browser may cache a preflight response, as a duration such as 10m. By default, the browser decides.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 errorPages:
-                  description: Replaces error responses. The first matching entry applies.
+                  description: Replaces error responses. The first matching entry applies. A policy can have 16 entries. An empty list turns inherited pages off.
                   items:
                     properties:
                       body:
+                        description: Literal text of up to 4096 bytes.
                         type: string
                       codes:
+                        description: HTTP status codes to replace, from 400 to 599.
                         items:
                           type: integer
                         type: array
                       contentType:
+                        description: Content type of the body. The default is text/plain.
                         type: string
                       from:
                         description: 'Sender of the error: Gateway (the default), Backend or Any.'
                         type: string
                       status:
+                        description: HTTP status code that the client receives. By default, a page keeps the status of the error.
                         type: integer
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
@@ -1033,65 +1081,86 @@ spec:
                       description: Sent to a gRPC server with each request. Requires Envoy 1.40.
                       type: object
                     exactUrl:
+                      description: Calls http.url as written. The default is false, which appends the request's path.
                       type: boolean
                     failOpen:
+                      description: Allows requests while the server is unavailable. The default is false, which rejects them with 403.
                       type: boolean
                     grpc:
+                      description: Server with Envoy's gRPC authorization API.
                       properties:
                         caSecretRef:
+                          description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
                           properties:
                             name:
+                              description: Name of an Opaque Secret in the policy's namespace.
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         timeout:
+                          description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
                           type: string
                         url:
+                          description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     http:
+                      description: HTTP server. A 2xx response allows the request.
                       properties:
                         caSecretRef:
+                          description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
                           properties:
                             name:
+                              description: Name of an Opaque Secret in the policy's namespace.
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         timeout:
+                          description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
                           type: string
                         url:
+                          description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     maxBodyBytes:
+                      description: Sends the request body, of up to this many bytes (at most 1048576). A larger body gets 413. By default, no body is sent.
                       type: integer
                     requestHeaders:
+                      description: Client headers that the server receives in addition to Authorization. The default is Cookie for http, and all headers for grpc.
                       items:
                         type: string
                       type: array
                     responseHeaders:
+                      description: Headers that the server sets on the request to the backend. The client's values are removed. The default is none.
                       items:
                         type: string
                       type: array
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 globalRateLimit:
-                  description: Sends descriptors to the RateLimitService.
+                  description: Sends descriptors to the RateLimitService, which holds the limits.
                   properties:
                     descriptors:
+                      description: Descriptors to send for each request. Each identifies one counter.
                       items:
                         properties:
                           entries:
+                            description: Keys and values of the descriptor. Each entry needs exactly one of value, header and clientAddress.
                             items:
                               properties:
                                 clientAddress:
+                                  description: Sends the client address under the key remote_address. The default is false.
                                   type: boolean
                                 header:
+                                  description: Request header that supplies the value. If a request lacks it, the descriptor is not sent.
                                   type: string
                                 key:
+                                  description: Key of the entry. It is required with header. With value, the default is generic_key.
                                   type: string
                                 value:
+                                  description: Fixed value of the entry.
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
@@ -1102,52 +1171,64 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 grpcWeb:
-                  description: Translates gRPC-Web requests to gRPC.
+                  description: Translates gRPC-Web requests to gRPC. The default is false.
                   type: boolean
                 healthCheck:
                   description: Probes each endpoint. Set exactly one of http, grpc and tcp.
                   properties:
                     grpc:
+                      description: Probes with grpc.health.v1. The backend must use HTTP/2.
                       properties:
                         service:
+                          description: Service name to check. The default is the whole server.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     healthyThreshold:
+                      description: Number of successful probes that restore an endpoint. The default is 1.
                       type: integer
                     http:
+                      description: Probes with a GET request.
                       properties:
                         expectedStatuses:
+                          description: HTTP status codes that count as healthy, from 200 to 599. The default is 200.
                           items:
                             type: integer
                           type: array
                         host:
+                          description: Host header of the request. The default is the route's host rewrite, or else the TLS server name, or else the backend's name.
                           type: string
                         path:
+                          description: Path of the request, such as /healthz.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     interval:
+                      description: Time between probes, as a duration of at least 100ms. The default is 5s.
                       type: string
                     panicThreshold:
+                      description: Percentage of healthy endpoints below which Envoy uses all endpoints. The default is 1.
                       type: integer
                     tcp:
+                      description: Probes by opening a connection. Write {}.
                       properties: {}
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     timeout:
+                      description: Time for one probe, as a duration such as 1s. The default is 3s.
                       type: string
                     unhealthyThreshold:
+                      description: Number of failed probes that remove an endpoint. The default is 2.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 ipAllow:
-                  description: Client address ranges to allow.
+                  description: Client addresses or CIDR ranges to allow, such as 192.0.2.0/24. Other clients get 403. By default, all are allowed.
                   items:
                     type: string
                   type: array
                 ipDeny:
-                  description: Client address ranges to reject.
+                  description: Client addresses or CIDR ranges to reject with 403.
                   items:
                     type: string
                   type: array
@@ -1155,71 +1236,94 @@ spec:
                   description: Requires a JSON Web Token from one of the providers.
                   properties:
                     optional:
-                      description: Admits requests without a token. An invalid token is still rejected.
+                      description: Admits requests without a token. An invalid token is still rejected. The default is false.
                       type: boolean
                     providers:
+                      description: Issuers whose tokens are accepted. Each needs exactly one of jwks, jwksSecretRef and remoteJwks.
                       items:
                         properties:
                           audiences:
+                            description: The aud claim must contain one of these values. By default, it is not checked.
                             items:
                               type: string
                             type: array
                           cacheDuration:
+                            description: Time after which remoteJwks is fetched again, as a duration of at least 1s. The default is 10m.
                             type: string
                           claimsToHeaders:
+                            description: Claims that the backend receives in request headers. The client's values are removed. The default is none.
                             items:
                               properties:
                                 claim:
+                                  description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
                                   type: string
                                 header:
+                                  description: Name of the request header.
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             type: array
                           from:
+                            description: Locations of the token. The default is a bearer token in the Authorization header.
                             items:
                               properties:
                                 cookie:
+                                  description: Name of a cookie.
                                   type: string
                                 header:
+                                  description: Name of a request header. Set exactly one of header, query and cookie.
                                   type: string
                                 prefix:
+                                  description: Text before the token in the header, such as "Bearer ". The default is none.
                                   type: string
                                 query:
+                                  description: Name of a query parameter.
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             type: array
                           issuer:
+                            description: Value that the iss claim must have. By default, it is not checked.
                             type: string
                           jwks:
+                            description: JSON Web Key Set with the issuer's public keys.
                             type: string
                           jwksSecretRef:
+                            description: Secret with a JSON Web Key Set under the key jwks. It can hold symmetric keys.
                             properties:
                               name:
+                                description: Name of an Opaque Secret in the policy's namespace.
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           remoteJwks:
+                            description: Server from which the JSON Web Key Set is fetched.
                             properties:
                               caSecretRef:
+                                description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
                                 properties:
                                   name:
+                                    description: Name of an Opaque Secret in the policy's namespace.
                                     type: string
                                 type: object
                                 x-kubernetes-preserve-unknown-fields: true
                               timeout:
+                                description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
                                 type: string
                               url:
+                                description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace.
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           requiredClaims:
+                            description: Claims that a token must all have. Other tokens get 403. The default is none.
                             items:
                               properties:
                                 name:
+                                  description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
                                   type: string
                                 values:
+                                  description: The claim must equal or contain one of these values. By default, it only needs to be present.
                                   items:
                                     type: string
                                   type: array
@@ -1232,32 +1336,42 @@ spec:
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 loadBalancer:
-                  description: Load balancing algorithm. RingHash and Maglev require one hash key.
+                  description: Load balancing algorithm. RingHash and Maglev require exactly one of header, cookie and clientAddress.
                   properties:
                     clientAddress:
+                      description: Uses the client address as the hash key. The default is false.
                       type: boolean
                     cookie:
+                      description: Cookie whose value is the hash key.
                       type: string
                     header:
+                      description: Request header whose value is the hash key.
                       type: string
                     type:
+                      description: RoundRobin, LeastRequest, RingHash or Maglev.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 localRateLimit:
-                  description: Limits requests in each Envoy, for each route or with perTarget for each target.
+                  description: Limits requests in each Envoy, for each route or with perTarget for each target. Further requests get 429.
                   properties:
                     burst:
+                      description: Number of requests allowed at once. The default is the value of requests.
                       type: integer
                     perClientAddress:
+                      description: Counts each client address separately. The default is false.
                       type: boolean
                     perHeader:
+                      description: Counts each value of this request header separately. By default, all requests are counted together.
                       type: string
                     perTarget:
+                      description: Counts all routes of a target together. The default is false, which counts each path match separately.
                       type: boolean
                     requests:
+                      description: Number of requests allowed in each unit of time.
                       type: integer
                     unit:
+                      description: 'Unit of time: Second, Minute or Hour.'
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1265,68 +1379,92 @@ spec:
                   description: Requires a login at an OpenID Connect provider. A bearer token that jwt accepts replaces the login.
                   properties:
                     authorizationUrl:
+                      description: The provider's authorization endpoint, to which browsers without a session are redirected.
                       type: string
                     clientAuthentication:
                       description: Basic for client_secret_basic, or Post for client_secret_post (the default).
                       type: string
                     clientId:
+                      description: ID of the client that is registered with the provider.
                       type: string
                     clientSecretRef:
+                      description: Secret with the client secret under the key client-secret.
                       properties:
                         name:
+                          description: Name of an Opaque Secret in the policy's namespace.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     cookieDomain:
+                      description: Shares the session among all hosts of this domain. By default, each host has its own session.
                       type: string
                     endSessionUrl:
+                      description: The provider's logout endpoint. By default, a logout ends only the gateway's session.
                       type: string
                     forwardAccessToken:
+                      description: Sends the access token to the backend as a bearer token. The default is false.
                       type: boolean
                     idToken:
+                      description: Verifies the session's ID token. Set exactly one of jwks, jwksSecretRef and remoteJwks. By default, every account of the provider is admitted.
                       properties:
                         cacheDuration:
+                          description: Time after which remoteJwks is fetched again, as a duration of at least 1s. The default is 10m.
                           type: string
                         claimsToHeaders:
+                          description: Claims that the backend receives in request headers. The client's values are removed. The default is none.
                           items:
                             properties:
                               claim:
+                                description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
                                 type: string
                               header:
+                                description: Name of the request header.
                                 type: string
                             type: object
                             x-kubernetes-preserve-unknown-fields: true
                           type: array
                         issuer:
+                          description: Value that the iss claim must have. By default, it is not checked.
                           type: string
                         jwks:
+                          description: JSON Web Key Set with the issuer's public keys.
                           type: string
                         jwksSecretRef:
+                          description: Secret with a JSON Web Key Set under the key jwks. It can hold symmetric keys.
                           properties:
                             name:
+                              description: Name of an Opaque Secret in the policy's namespace.
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         remoteJwks:
+                          description: Server from which the JSON Web Key Set is fetched.
                           properties:
                             caSecretRef:
+                              description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
                               properties:
                                 name:
+                                  description: Name of an Opaque Secret in the policy's namespace.
                                   type: string
                               type: object
                               x-kubernetes-preserve-unknown-fields: true
                             timeout:
+                              description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
                               type: string
                             url:
+                              description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace.
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         requiredClaims:
+                          description: Claims that a token must all have. Other tokens get 403. The default is none.
                           items:
                             properties:
                               name:
+                                description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
                                 type: string
                               values:
+                                description: The claim must equal or contain one of these values. By default, it only needs to be present.
                                 items:
                                   type: string
                                 type: array
@@ -1336,31 +1474,39 @@ spec:
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                     logoutPath:
+                      description: Path that ends the session. The default is /oauth2/logout below the route's path prefix.
                       type: string
                     redirectPath:
+                      description: Path of the callback. The default is /oauth2/callback below the route's path prefix.
                       type: string
                     scopes:
+                      description: Scopes to request in addition to openid. The default is none.
                       items:
                         type: string
                       type: array
                     token:
+                      description: The provider's token endpoint, which Envoy calls.
                       properties:
                         caSecretRef:
+                          description: Secret with PEM certificates under the key ca.crt. By default, the system CAs verify the server.
                           properties:
                             name:
+                              description: Name of an Opaque Secret in the policy's namespace.
                               type: string
                           type: object
                           x-kubernetes-preserve-unknown-fields: true
                         timeout:
+                          description: Time to wait for the server, as a duration such as 500ms. The default is 5s.
                           type: string
                         url:
+                          description: Absolute http or https URL. A host without a dot is a Service in the policy's namespace.
                           type: string
                       type: object
                       x-kubernetes-preserve-unknown-fields: true
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 optionalGuards:
-                  description: Guards of this policy that a policy on a narrower target may skip.
+                  description: Guards of this policy that a policy on a narrower target may skip, such as jwt. By default, none may be skipped.
                   items:
                     type: string
                   type: array
@@ -1368,12 +1514,16 @@ spec:
                   description: Ejects endpoints that keep failing.
                   properties:
                     baseEjectionTime:
+                      description: Duration of the first ejection. Repeated ejections last longer. The default is 30s.
                       type: string
                     consecutive5xx:
+                      description: Number of consecutive 5xx responses that eject an endpoint. The default is 5.
                       type: integer
                     interval:
+                      description: Time between checks for ejected endpoints to restore, as a duration of at least 100ms. The default is 10s.
                       type: string
                     maxEjectionPercent:
+                      description: Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1383,14 +1533,17 @@ spec:
                     add:
                       additionalProperties:
                         type: string
+                      description: Headers that are added to existing values. A value can contain Envoy variables, such as %PROTOCOL%.
                       type: object
                     remove:
+                      description: Names of headers to remove. This happens before set and add.
                       items:
                         type: string
                       type: array
                     set:
                       additionalProperties:
                         type: string
+                      description: Headers that replace existing values. A value can contain Envoy variables, such as %PROTOCOL%.
                       type: object
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1398,10 +1551,13 @@ spec:
                   description: Responds without a backend, after the guards.
                   properties:
                     body:
+                      description: Literal text of up to 4096 bytes. The default is an empty body.
                       type: string
                     contentType:
+                      description: Content type of the body. The default is text/plain.
                       type: string
                     status:
+                      description: HTTP status code, from 200 to 599.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1411,42 +1567,52 @@ spec:
                     add:
                       additionalProperties:
                         type: string
+                      description: Headers that are added to existing values. A value can contain Envoy variables, such as %PROTOCOL%.
                       type: object
                     remove:
+                      description: Names of headers to remove. This happens before set and add.
                       items:
                         type: string
                       type: array
                     set:
                       additionalProperties:
                         type: string
+                      description: Headers that replace existing values. A value can contain Envoy variables, such as %PROTOCOL%.
                       type: object
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 retry:
-                  description: Retries failed requests. The conditions are those of Envoy's retry_on.
+                  description: Retries failed requests.
                   properties:
                     attempts:
+                      description: Number of retries after the first try, from 0 to 1000. The default is 1.
                       type: integer
                     backoff:
+                      description: Base interval between tries, as a duration such as 100ms. The default is 25ms.
                       type: string
                     codes:
+                      description: HTTP status codes to retry in addition to the conditions, from 400 to 599. The default is none.
                       items:
                         type: integer
                       type: array
                     conditions:
+                      description: Conditions of Envoy's retry_on, such as 5xx. The default is connect-failure, refused-stream and reset.
                       items:
                         type: string
                       type: array
                     perTryTimeout:
+                      description: Time for each try, as a duration such as 2s. The default is the request timeout.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
                 rewrite:
-                  description: Replaces each match of an RE2 pattern in the path. The substitution can refer to groups as \1 to \9.
+                  description: Replaces each match of an RE2 pattern in the path.
                   properties:
                     pattern:
+                      description: RE2 regular expression, applied to the path without the query.
                       type: string
                     substitution:
+                      description: Replacement for each match. It can refer to groups as \1 to \9.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1454,14 +1620,19 @@ spec:
                   description: Keeps a session on one endpoint. Set exactly one of cookie and header.
                   properties:
                     cookie:
+                      description: Name of the cookie that Envoy sets.
                       type: string
                     header:
+                      description: Name of the response header that Envoy sets, and that the client must send back.
                       type: string
                     path:
+                      description: Path of the cookie. The default is /.
                       type: string
                     sameSite:
+                      description: 'SameSite attribute of the cookie: Lax, Strict or None. The default is Lax on HTTPS.'
                       type: string
                     ttl:
+                      description: Lifetime of the cookie, as a duration such as 1h. By default, it lasts until the browser closes.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1471,21 +1642,25 @@ spec:
                     type: string
                   type: array
                 skipGuards:
-                  description: Inherited optional guards to skip.
+                  description: Inherited optional guards to skip, such as jwt.
                   items:
                     type: string
                   type: array
                 targetRefs:
-                  description: Objects in the policy's namespace. sectionName selects one rule or listener. A route can also name the policy in the annotation chancery.dev/route-policies.
+                  description: Objects in the policy's namespace. A route can also name the policy in the annotation chancery.dev/route-policies.
                   items:
                     properties:
                       group:
+                        description: 'API group of the target: gateway.networking.k8s.io, networking.k8s.io or getambassador.io.'
                         type: string
                       kind:
+                        description: Kind of the target, such as HTTPRoute, Gateway, Ingress, Mapping or Host.
                         type: string
                       name:
+                        description: Name of the target.
                         type: string
                       sectionName:
+                        description: Name of one rule or listener of the target. The default is the whole object.
                         type: string
                     required:
                       - group
@@ -1500,19 +1675,23 @@ spec:
                   items:
                     properties:
                       kinds:
-                        description: Kinds of routes, such as HTTPRoute. Without the field, routes of every API are selected.
+                        description: Kinds of routes, such as HTTPRoute. By default, routes of every API are selected.
                         items:
                           type: string
                         minItems: 1
                         type: array
                       matchExpressions:
+                        description: Conditions on labels. A selected object must meet all of them.
                         items:
                           properties:
                             key:
+                              description: Key of the label.
                               type: string
                             operator:
+                              description: In, NotIn, Exists or DoesNotExist.
                               type: string
                             values:
+                              description: Values for In and NotIn.
                               items:
                                 type: string
                               type: array
@@ -1522,18 +1701,23 @@ spec:
                       matchLabels:
                         additionalProperties:
                           type: string
+                        description: Labels that a selected object must have.
                         type: object
                       namespaceSelector:
                         description: Selects in the namespaces with these labels. Only for a policy in a platform namespace.
                         properties:
                           matchExpressions:
+                            description: Conditions on labels. A selected object must meet all of them.
                             items:
                               properties:
                                 key:
+                                  description: Key of the label.
                                   type: string
                                 operator:
+                                  description: In, NotIn, Exists or DoesNotExist.
                                   type: string
                                 values:
+                                  description: Values for In and NotIn.
                                   items:
                                     type: string
                                   type: array
@@ -1543,6 +1727,7 @@ spec:
                           matchLabels:
                             additionalProperties:
                               type: string
+                            description: Labels that a selected object must have.
                             type: object
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
@@ -1557,11 +1742,13 @@ spec:
                   minItems: 1
                   type: array
                 timeouts:
-                  description: Request and idle timeouts. 0s disables a timeout.
+                  description: Request and idle timeouts.
                   properties:
                     idle:
+                      description: Time that a request may carry no data, as a duration such as 30s. 0s disables it. The default is 5m.
                       type: string
                     request:
+                      description: Time for the whole response, as a duration such as 30s. 0s disables it. The default is that of the route's API, or of the Module resource.
                       type: string
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
@@ -1573,6 +1760,7 @@ spec:
               type: object
               x-kubernetes-preserve-unknown-fields: true
             status:
+              description: Conditions that Chancery reports for the object.
               type: object
               x-kubernetes-preserve-unknown-fields: true
           required:
@@ -1607,15 +1795,17 @@ spec:
         - {name: Age, type: date, jsonPath: .metadata.creationTimestamp}
       schema:
         openAPIV3Schema:
+          description: A Translator loads a Wasm module into the compiler, and grants it permissions.
           type: object
           required: [spec]
           properties:
             apiVersion: {type: string}
             kind: {type: string}
             metadata: {type: object}
-            status: {type: object, x-kubernetes-preserve-unknown-fields: true}
+            status: {type: object, x-kubernetes-preserve-unknown-fields: true, description: Conditions and the live version of the Wasm module.}
             spec:
               type: object
+              description: Source, permissions and settings of the Wasm module.
               required: [source]
               x-kubernetes-validations:
                 - rule: "!has(self.source.http) || self.source.http == '' || has(self.sha256) && self.sha256 != ''"
@@ -1645,8 +1835,8 @@ spec:
                       description: The directory of an OCI image layout.
                       required: [dir]
                       properties:
-                        dir: {type: string}
-                        tag: {type: string}
+                        dir: {type: string, description: Path of the directory.}
+                        tag: {type: string, description: Reference name of the image in index.json. The default is the only image.}
                 sha256:
                   type: string
                   description: The digest of the module, 64 hexadecimal digits, with or without "sha256:" before them.
@@ -1657,39 +1847,44 @@ spec:
                   type: object
                   description: Permissions of the Wasm module. Anything that is not granted is denied.
                   properties:
-                    phases: {type: array, items: {type: string, enum: [lower, attach, ir, xds]}}
+                    phases: {type: array, items: {type: string, enum: [lower, attach, ir, xds]}, description: Phases in which the Wasm module may run.}
                     reads: {type: array, items: {type: string}, description: "Kinds as in the manifest; * for every kind."}
                     writes:
                       type: array
+                      description: Changes that the Wasm module may make.
                       items:
                         type: object
                         required: [kind]
                         properties:
-                          kind: {type: string}
-                          operations: {type: array, items: {type: string, enum: [add, replace, patch, remove]}}
-                          namePrefix: {type: string}
-                          fields: {type: array, items: {type: string}, description: "JSON pointers; * matches any member."}
+                          kind: {type: string, description: "A kind as in the manifest; * for every kind."}
+                          operations: {type: array, items: {type: string, enum: [add, replace, patch, remove]}, description: Allowed operations. The default is all.}
+                          namePrefix: {type: string, description: Prefix that the names of the changed items must have. The default is any name.}
+                          fields: {type: array, items: {type: string}, description: "JSON pointers; * matches any member. The default is all fields."}
                     namespaces: {type: array, items: {type: string}, description: "Namespaces that the Wasm module applies to; * for all."}
                     limits:
                       type: object
+                      description: Upper bounds for the limits that the manifest requests. 0 selects the default.
                       properties:
-                        pages: {type: integer, format: int64, minimum: 0, description: "Memory, in pages of 64 KiB."}
-                        fuel: {type: integer, format: int64, minimum: 0, description: "Maximum units of work for one call."}
-                        milliseconds: {type: integer, format: int64, minimum: 0}
-                        inputBytes: {type: integer, format: int64, minimum: 0}
-                        outputBytes: {type: integer, format: int64, minimum: 0}
+                        pages: {type: integer, format: int64, minimum: 0, description: "Memory, in pages of 64 KiB. The default is 512, and the maximum is 2048."}
+                        fuel: {type: integer, format: int64, minimum: 0, description: "Maximum units of work for one call. The default is 200000000."}
+                        milliseconds: {type: integer, format: int64, minimum: 0, description: "CPU time for one call, in milliseconds. The default is 2000."}
+                        inputBytes: {type: integer, format: int64, minimum: 0, description: "Size of one call's input, in bytes. The default is 4194304."}
+                        outputBytes: {type: integer, format: int64, minimum: 0, description: "Size of one call's output, in bytes. The default is 4194304."}
                 settings: {x-kubernetes-preserve-unknown-fields: true, description: "Settings of the Wasm module, validated against the schema in its manifest."}
-                failurePolicy: {type: string, enum: ["", keep_last_output, skip, block]}
-                priority: {type: integer, format: int64, description: "Lower priorities run first. If two Wasm modules write the same field, the higher priority wins."}
-                interpreter: {type: boolean, description: "Run in the interpreter, with a deadline but without fuel metering."}
-                fresh: {type: boolean, description: "Use a new instance for every call."}
+                failurePolicy:
+                  type: string
+                  enum: ["", keep_last_output, skip, block]
+                  description: Whether a failed call keeps the last output (the default), is skipped, which fails open, or blocks the affected routes.
+                priority: {type: integer, format: int64, description: "Lower priorities run first. If two Wasm modules write the same field, the higher priority wins. The default is 0."}
+                interpreter: {type: boolean, description: "Run in the interpreter, with a deadline but without fuel metering. The default is false."}
+                fresh: {type: boolean, description: "Use a new instance for every call. The default is false."}
                 shadow:
                   type: object
                   description: Limits for the run on recorded inputs before a version is promoted. 0 disables a limit.
                   properties:
-                    maxChanged: {type: integer, format: int64, minimum: 0}
-                    maxSlowdown: {type: number, minimum: 0}
-                force: {type: boolean, description: "Allow a downgrade, and ignore the limits in shadow."}
+                    maxChanged: {type: integer, format: int64, minimum: 0, description: "Number of recorded units whose output may differ from the live version's. The default is no limit."}
+                    maxSlowdown: {type: number, minimum: 0, description: "Factor by which time or fuel may exceed the live version's. The default is no limit."}
+                force: {type: boolean, description: "Allow a downgrade, and ignore the limits in shadow. The default is false."}
 ---
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition

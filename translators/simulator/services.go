@@ -115,4 +115,6 @@ func hostRank(p *ir.Program, r Request, l *ir.Listener) domainRank {
 }
 
 // servesRequests is false for the route that sends a client to another connection.
-func servesRequests(r *ir.Route) bool { return r.Direct == nil || r.Direct.Reason != ir.ReasonMisdirected }
+func servesRequests(r *ir.Route) bool {
+	return r.Direct == nil || r.Direct.Reason != ir.ReasonMisdirected
+}
