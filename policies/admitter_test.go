@@ -104,7 +104,7 @@ func TestTypo(t *testing.T) {
 	a := admitter(rules("typo.rego", "# METADATA\n# custom:\n#   match: {kinds: [Mapping]}\npackage chancery.admission.typo\n\ndeny contains \"x\" if input.object.spec.prefx == \"/\"\n", "owner.rego", owner,
 		"http.rego", "package chancery.admission.http\n\ndeny contains \"x\" if http.send({\"url\": \"http://x\"}).status_code == 200\n"))
 	_, found := a.Admit(snapshotOf(t, mapping("x", "one", "")))
-	want := `http.rego:3: error CH-POLICY-022: rules may not call http.send (use only the built-in functions of the profile pure/1; policies can read only input and data.chancery.index)
+	want := `http.rego:3: error CH-POLICY-022: rules may not call http.send (use only the built-in functions of the profile pure/1; policies can read only input, data files and data.chancery.index)
 typo.rego:6: error CH-POLICY-023: undefined ref: input.object.spec.prefx (known fields: prefix, grpc, cors, docs, host, ...)
 `
 	if got := lines(found); !strings.HasPrefix(got, want) {
