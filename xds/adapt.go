@@ -73,7 +73,7 @@ func (s *subscription) evictAdapted(name string) {
 
 // servedList returns the published resources of a type, adapted to the client.
 func (st *stream) servedList(sub *subscription) []*ir.Resource {
-	list := st.goal.set[sub.typeURL]
+	list := st.published(sub.typeURL)
 	if !st.adapts(sub.typeURL) {
 		return list
 	}

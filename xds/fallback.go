@@ -11,7 +11,7 @@ func (s *Server) Restore(set ir.ResourceSet) uint64 {
 		set = renameSet(set, restoredSuffix)
 	}
 	publication := s.Publish(set)
-	for typeURL, list := range set {
+	for typeURL, list := range s.newest().set {
 		s.keepAccepted(typeURL, list)
 	}
 	return publication

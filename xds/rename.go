@@ -6,10 +6,7 @@ import (
 	"strings"
 	"sync/atomic"
 
-	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
-	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	"google.golang.org/protobuf/encoding/protowire"
-	"google.golang.org/protobuf/proto"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -42,7 +39,8 @@ func renameSet(set ir.ResourceSet, suffix string) ir.ResourceSet {
 func renameResources(typeURL string, list []*ir.Resource, suffix string) []*ir.Resource {
 	switch typeURL {
 	case ir.TypeListener:
-		return ir.Replace(list, func(r *ir.Resource) *ir.Resource { return withRenamedRoutes(r, suffix) })
+		addSuffix := func(_ []byte, routes string) string { return routes + suffix }
+		return ir.Replace(list, func(r *ir.Resource) *ir.Resource { return withRenamedRoutes(r, addSuffix) })
 	case ir.TypeRouteConfig:
 		return ir.Replace(list, func(r *ir.Resource) *ir.Resource { return renamedRoutes(r, suffix) })
 	}
@@ -128,19 +126,17 @@ func renamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
 	return &out
 }
 
-func withRenamedRoutes(r *ir.Resource, suffix string) *ir.Resource {
-	// These messages were validated before they were published.
-	listener, deterministic := &listenerv3.Listener{}, proto.MarshalOptions{Deterministic: true}
-	_ = proto.Unmarshal(r.Value, listener)
-	for _, chain := range append(slices.Clip(listener.FilterChains), listener.DefaultFilterChain) {
-		for _, filter := range chain.GetFilters() {
-			if manager := new(hcmv3.HttpConnectionManager); filter.GetTypedConfig().UnmarshalTo(manager) == nil && manager.GetRds() != nil {
-				manager.GetRds().RouteConfigName += suffix
-				filter.GetTypedConfig().Value, _ = deterministic.Marshal(manager)
-			}
-		}
+// withRenamedRoutes returns a listener in which each HTTP filter chain uses the route configuration that rename returns for it.
+func withRenamedRoutes(r *ir.Resource, rename func(chain []byte, routes string) string) *ir.Resource {
+	editChain := func(chain []byte) []byte {
+		return editRouteConfigName(chain, func(name string) string { return rename(chain, name) })
+	}
+	value := editAt(r.Value, []protowire.Number{fieldChains}, editChain)
+	value = editAt(value, []protowire.Number{fieldDefaultChain}, editChain)
+	if bytes.Equal(value, r.Value) {
+		return r
 	}
 	out := *r
-	out.Value, _ = deterministic.Marshal(listener)
+	out.Value = value
 	return &out
 }

@@ -51,7 +51,7 @@ func (st *stream) adopt(newest *publishedSet) {
 	}
 	st.goal = newest
 	for _, t := range st.types() {
-		st.subs[t].markChanges(newest.set[t])
+		st.subs[t].markChanges(st.published(t))
 	}
 }
 

@@ -28,7 +28,7 @@ func (st *stream) served(typeURL, name string) *ir.Resource {
 		return nil
 	}
 	if typeURL != ir.TypeEndpoint {
-		return st.adaptCached(typeURL, name, st.goal.find(typeURL, name))
+		return st.adaptCached(typeURL, name, ir.Find(st.published(typeURL), name))
 	}
 	st.server.mu.RLock()
 	defer st.server.mu.RUnlock()

@@ -6,6 +6,7 @@
 package xds
 
 import (
+	"cmp"
 	"context"
 	"crypto/tls"
 	"fmt"
@@ -149,13 +150,12 @@ func (s *Server) EndpointMark() uint64 {
 // PublishSince is like Publish, but keeps the endpoint sets that PublishEndpoints changed after the mark, because they are
 // newer than those in set.
 func (s *Server) PublishSince(set ir.ResourceSet, mark uint64) uint64 {
-	var old ir.ResourceSet
-	if current := s.newest(); current != nil {
-		old = current.set
-	}
-	next := &publishedSet{set: sortedSet(set, old), at: time.Now()}
+	previous := cmp.Or(s.newest(), &publishedSet{})
+	next := &publishedSet{given: sortedSet(set, previous.given), at: time.Now()}
+	next.nameRoutesAfterGuards(previous)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	var old ir.ResourceSet
 	if s.current != nil {
 		old, next.seq = s.current.set, s.current.seq
 	}
@@ -240,8 +240,8 @@ func (s *Server) Served() ir.ResourceSet {
 	if s.current == nil {
 		return nil
 	}
-	set := make(ir.ResourceSet, len(s.current.set)+1)
-	for t, list := range s.current.set {
+	set := make(ir.ResourceSet, len(s.current.given)+1)
+	for t, list := range s.current.given {
 		set[t] = list
 	}
 	if len(s.overrides) > 0 {

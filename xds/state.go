@@ -13,8 +13,14 @@ import (
 // publishedSet is the immutable result of one call to Publish. Each list in set is sorted by name.
 type publishedSet struct {
 	seq uint64
-	set ir.ResourceSet
-	at  time.Time
+	// given has the resources that were passed to Publish. In set, route configurations are named after their chains' guards.
+	given, set ir.ResourceSet
+	// allRoutes has the route configurations of both.
+	allRoutes []*ir.Resource
+	// listeners and routes hold the renaming of each resource of given, for the next publication.
+	listeners map[*ir.Resource]guardedListener
+	routes    map[guardedRoutes]*ir.Resource
+	at        time.Time
 }
 
 func (s *publishedSet) find(typeURL, name string) *ir.Resource { return ir.Find(s.set[typeURL], name) }

@@ -52,6 +52,8 @@ type stream struct {
 	// nothing is removed before then.
 	resumeDeadline time.Time
 	resumed        bool
+	// hasOwnListeners is set if the client subscribed to routes before listeners, so its bootstrap names route configurations.
+	hasOwnListeners bool
 	// removalWait is nil if the pending removals have not been checked since the last one was added.
 	removalWait *removalWait
 	// coldNames are the clusters and pendingEntries the ECDS filter entries that routes must wait for. waitGeneration counts
@@ -285,12 +287,15 @@ func (st *stream) subscribe(sub *subscription, q *request, first bool, now time.
 		st.handleFirstRequest(sub, q, now)
 	}
 	if st.goal != nil && sub.seen == nil {
-		sub.markChanges(st.goal.set[sub.typeURL])
+		sub.markChanges(st.published(sub.typeURL))
 	}
 }
 
 // handleFirstRequest handles the first request of a type, after its subscription was applied.
 func (st *stream) handleFirstRequest(sub *subscription, q *request, now time.Time) {
+	if sub.typeURL == ir.TypeRouteConfig {
+		st.hasOwnListeners = st.subs[ir.TypeListener] == nil
+	}
 	if sub.typeURL == ir.TypeEndpoint {
 		for name := range st.endpointsToResend {
 			sub.markDirty(name, true)

@@ -127,6 +127,9 @@ func (st *stream) sendable(sub *subscription, want, have *ir.Resource, now time.
 	if _, inFlight := sub.inFlight[want.Name]; inFlight {
 		return nil // one version at a time; the newest follows the ACK
 	}
+	if sub.typeURL == ir.TypeListener && st.wouldGetOutdatedRoutes(want, have) {
+		return nil
+	}
 	cold := st.coldClusters()
 	var pending map[string]struct{}
 	if sub.typeURL == ir.TypeRouteConfig {

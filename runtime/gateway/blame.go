@@ -66,7 +66,7 @@ func changedRoutes(old, new *ir.Program, names []string) (origins []ir.Origin) {
 		return !slices.ContainsFunc(names, func(name string) bool {
 			prefix, _, shared := strings.Cut(name, ir.SharedConfigMark)
 			sharesPrefix := shared && strings.HasPrefix(c.Name, prefix)
-			return name == c.Name || sharesPrefix
+			return ir.RouteConfigName(name) == c.Name || sharesPrefix
 		})
 	}
 	before, after := slices.DeleteFunc(slices.Clone(old.RouteConfigs), unnamed), slices.DeleteFunc(slices.Clone(new.RouteConfigs), unnamed)

@@ -70,7 +70,7 @@ func scopeIDOf(m *hcmv3.HttpConnectionManager) string {
 			}
 		}
 	}
-	return scopeID(label, m.GetRds().GetRouteConfigName())
+	return scopeID(label, ir.RouteConfigName(m.GetRds().GetRouteConfigName()))
 }
 
 // ofHosts returns the scopes that serve the virtual hosts of a route configuration. Without labels, a request can reach each

@@ -1,5 +1,7 @@
 package ir
 
+import "strings"
+
 // Type URLs of the xDS resources that Chancery serves.
 const (
 	TypeCluster     = "type.googleapis.com/envoy.config.cluster.v3.Cluster"
@@ -26,3 +28,12 @@ type Resource struct {
 
 // ResourceSet is a complete xDS configuration. It maps each type URL to its resources, sorted by name.
 type ResourceSet map[string][]*Resource
+
+// GuardsMark follows the name of a route configuration that the xDS server sends for filter chains with guards of their own.
+const GuardsMark = "@guards-"
+
+// RouteConfigName returns the name that a route configuration has in the Program, given the name under which Envoy received it.
+func RouteConfigName(served string) string {
+	name, _, _ := strings.Cut(served, GuardsMark)
+	return name
+}
