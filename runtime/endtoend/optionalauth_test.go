@@ -155,6 +155,9 @@ func TestOptionalAuthenticationOnEnvoy(t *testing.T) {
 			}
 		}
 		checkSkipHeaderIsNotTrusted(t, g, s)
+		if strings.Contains(g.log.String(), "unsupported action") {
+			t.Error("Envoy logs an error for the clients that skip a guard")
+		}
 	})
 }
 

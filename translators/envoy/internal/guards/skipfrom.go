@@ -184,10 +184,10 @@ func jwtEntries(filters []*featureFilter) []*featureFilter {
 func (x *featureFilter) slotAction() *xdsmatcherv3.Matcher_OnMatch {
 	var cases []*build.FieldMatcher
 	if x.skipMark != "" {
-		cases = append(cases, build.When(build.MetadataMatches(ir.FilterExtAuthz, x.skipMark, build.AnyValue), build.Skip()))
+		cases = append(cases, build.When(build.MetadataMatches(ir.FilterExtAuthz, x.skipMark, build.AnyValue), runNothing()))
 	}
 	for _, exempt := range x.exemptions {
-		action := build.Skip()
+		action := runNothing()
 		if exempt.instead != nil {
 			action = exempt.instead.slotAction()
 		}
@@ -198,3 +198,7 @@ func (x *featureFilter) slotAction() *xdsmatcherv3.Matcher_OnMatch {
 	}
 	return build.FirstMatch(build.Execute(x.name, x.config), cases...)
 }
+
+// runNothing is the action for a request that is exempt from a slot's filter. With build.Skip, Envoy 1.40 would log an error for each
+// such request, because a slot in a route configuration does not support that action.
+func runNothing() *xdsmatcherv3.Matcher_OnMatch { return build.Execute("exempt", build.IdleFilter()) }
