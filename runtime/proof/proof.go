@@ -68,6 +68,10 @@ func Validate(ctx context.Context, envoy string, static []byte, dir string) (ref
 	if !errors.As(err, &exit) {
 		return "", fmt.Errorf("%s --mode validate: %w", envoy, err)
 	}
+	// With the statistics logger of --traffic-attribution, Envoy 1.40 accepts the configuration and then crashes while it exits.
+	if strings.Contains(out.String(), "configuration '"+f.Name()+"' OK") {
+		return "", nil
+	}
 	text := sentence(out.String(), f.Name())
 	if exit.ExitCode() != 1 || text == "" {
 		return "", fmt.Errorf("%s --mode validate: %w: %s", envoy, err, text)
