@@ -121,3 +121,82 @@ func TestTenantCannotEscapeTheListOfATLSListener(t *testing.T) {
 		}
 	}
 }
+
+func TestAddressListOutlivesItsStream(t *testing.T) {
+	t.Parallel()
+	const tcpRoute, tlsRoute = "kind: TCPRoute\nmetadata:\n  name: db", "kind: TLSRoute\nmetadata:\n  name: db"
+	base := markedRoutes(t, "").with("streams", markedStreams(""))
+	renameListener := func(m manifests, name, port string) manifests {
+		return m.edited(t, "edge", "name: "+name+", port: "+port, "name: v2, port: "+port).
+			with("streams", strings.ReplaceAll(m["streams"], "sectionName: "+name, "sectionName: v2"))
+	}
+	renameRoute := func(kind string) func(manifests) manifests {
+		return func(m manifests) manifests { return m.edited(t, "streams", kind, kind+"2") }
+	}
+	for name, c := range map[string]struct {
+		target, guard string
+		edit          func(manifests) manifests
+		want          string
+	}{
+		"TCPRoute":        {"TCPRoute/db", officeOnly, renameRoute(tcpRoute), "tcp=closed"},
+		"closed TCPRoute": {"TCPRoute/db", "externalAuth: {http: {url: 'http://web'}}", renameRoute(tcpRoute), "tcp=closed"},
+		"TLSRoute":        {"TLSRoute/db", officeOnly, renameRoute(tlsRoute), "tcp/db.test=closed"},
+		"TLSRoute that falls to a wildcard": {"TLSRoute/db", officeOnly,
+			func(m manifests) manifests {
+				return renameRoute(tlsRoute)(m).edited(t, "streams", "[db.test]", "[db.example]")
+			}, ir.ClosedCluster + "/db.test=closed"},
+		"wildcard TLSRoute": {"TLSRoute/other", officeOnly, renameRoute("kind: TLSRoute\nmetadata:\n  name: other"), "tcp/*.test=closed"},
+		"TCP listener":      {"Gateway/edge/tcp", officeOnly, func(m manifests) manifests { return renameListener(m, "tcp", "8084") }, "tcp=closed"},
+		"TCP listener on a new port": {"Gateway/edge/tcp", officeOnly,
+			func(m manifests) manifests { return renameListener(m, "tcp", "8084").edited(t, "edge", "8084", "8094") }, "tcp=closed"},
+		"TLS listener": {"Gateway/edge/tls", officeOnly, func(m manifests) manifests { return renameListener(m, "tls", "8086") }, "tcp/*.test=closed tcp/db.test=closed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			guarded, state, stale := base.with("p", policyOn("p", c.target, c.guard)), t.TempDir(), t.TempDir()
+			lost := c.edit(guarded)
+			running, stopped := newControlPlane(t, state, nil), newControlPlane(t, stale, nil)
+			running.serve(guarded.load(t))
+			stopped.serve(guarded.load(t))
+			stopped.save()
+			check := func(p *controlPlane) {
+				t.Helper()
+				if got := guardedStreams(p.serve(lost.load(t))); got != c.want {
+					t.Errorf("got %q, want %q", got, c.want)
+				}
+				p.expectDiagnostic(lostTargetCode)
+			}
+			check(running)
+			check(running)
+			running.save()
+			check(newControlPlane(t, state, nil))
+			check(newControlPlane(t, stale, nil))
+			check(running.newPod())
+			running.newPod().expectNothingLost("the policy is deleted", lost.with("p", ""))
+			running.expectNothingLost("the target returns", guarded)
+		})
+	}
+}
+
+func TestGuardedStreamMoveClosesNothing(t *testing.T) {
+	t.Parallel()
+	const tcpRoute = "kind: TCPRoute\nmetadata:\n  name: db"
+	base := markedRoutes(t, "").with("streams", markedStreams("")).
+		edited(t, "edge", "{name: udp,", "{name: public, port: 8094, protocol: TCP}, {name: udp,")
+	onRoute, onListener := base.with("p", policyOn("p", "TCPRoute/db", officeOnly)), base.with("p", policyOn("p", "Gateway/edge/tcp", officeOnly))
+	renamed := onRoute.edited(t, "streams", tcpRoute, tcpRoute+"2")
+	for name, c := range map[string]struct {
+		before, after manifests
+		want          string
+	}{
+		"name and reference":            {onRoute, renamed.edited(t, "p", "name: db", "name: db2"), "tcp=1"},
+		"another policy with the list":  {onRoute, renamed.with("q", policyOn("q", "TCPRoute/db2", officeOnly)), "tcp=1"},
+		"port":                          {onRoute, onRoute.edited(t, "edge", "8084", "8095"), "tcp=1"},
+		"route leaves guarded listener": {onListener, onListener.edited(t, "streams", "sectionName: tcp", "sectionName: public"), ""},
+	} {
+		plane := newControlPlane(t, "", nil)
+		plane.serve(c.before.load(t))
+		if got := guardedStreams(plane.serve(c.after.load(t))); got != c.want || plane.reports(lostTargetCode) {
+			t.Errorf("%s: got %q, want %q\n%v", name, got, c.want, plane.result.Diagnostics)
+		}
+	}
+}

@@ -222,6 +222,9 @@ func (a *Area) hostExceptions(t *table, name, pattern string) (out []condition) 
 
 // Unguarded returns the requests of the area that reach a backend or fixed response with weaker guards than the policy has.
 func (x *Tables) Unguarded(a *Area, policy *ir.RoutePolicy) (out []Widening) {
+	if a.IsStream() {
+		return x.unguardedConnections(a, policy)
+	}
 	wanted, objects := make([]*rule, len(a.Rules)), map[ir.Origin]bool{}
 	for i := range a.Rules {
 		r := &a.Rules[i]
@@ -346,6 +349,11 @@ func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 	if policy.Blocks() && r.Forward != nil {
 		return true // The policy responded to GET /metrics with 403, so no guard is as strict.
 	}
+	return t.isWeakerThan(policy, now)
+}
+
+// isWeakerThan reports whether the guards may admit a client that the policy's guards reject.
+func (s side) isWeakerThan(policy *ir.RoutePolicy, now ir.Guards) bool {
 	if policy.Closed {
 		return true // The policy rejects every request, so no other guard is as strict.
 	}
@@ -356,6 +364,6 @@ func (t *table) lacksGuards(r *ir.Route, policy *ir.RoutePolicy) bool {
 			was.Features = append(was.Features, g.Feature)
 		}
 	}
-	c := connection{base: t.side, next: t.side}
+	c := connection{base: s, next: s}
 	return len(c.featureWeakenings(was, now)) > 0
 }

@@ -12,6 +12,7 @@ import (
 
 // Tables indexes the virtual hosts of a program. It is not safe for concurrent use.
 type Tables struct {
+	program *ir.Program
 	configs map[string]*indexedConfig
 	byName  map[string][]*table
 	names   *hostname.Index[string] // the keys of byName
@@ -46,7 +47,7 @@ type guardedRoute struct {
 
 // NewTables indexes a program.
 func NewTables(p *ir.Program) *Tables {
-	x := &Tables{configs: map[string]*indexedConfig{}, byName: map[string][]*table{}, sources: map[tableName]*areaSource{}, cache: newSearchCache(0)}
+	x := &Tables{program: p, configs: map[string]*indexedConfig{}, byName: map[string][]*table{}, sources: map[tableName]*areaSource{}, cache: newSearchCache(0)}
 	for _, l := range p.Listeners {
 		for _, chain := range l.Chains {
 			if chain.HTTP == nil {
@@ -57,7 +58,7 @@ func NewTables(p *ir.Program) *Tables {
 				c = x.add(side{program: p, listener: l}.with(chain))
 				x.configs[chain.HTTP.RouteConfig] = c
 			}
-			if socket := schemeOf(chain) + "://" + l.Service + ":" + strconv.Itoa(int(l.Port)); !slices.Contains(c.sockets, socket) {
+			if socket := socketOf(schemeOf(chain), l); !slices.Contains(c.sockets, socket) {
 				c.sockets = append(c.sockets, socket)
 			}
 		}
@@ -84,6 +85,10 @@ func (x *Tables) add(s side) *indexedConfig {
 		}
 	}
 	return c
+}
+
+func socketOf(scheme string, l *ir.Listener) string {
+	return scheme + "://" + l.Service + ":" + strconv.Itoa(int(l.Port))
 }
 
 func schemeOf(chain *ir.FilterChain) string {

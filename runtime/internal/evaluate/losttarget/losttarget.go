@@ -9,6 +9,8 @@
 //  3. It records the requests of those routes as areas, which outlive the routes and the process (record.go).
 //  4. It returns the requests in all areas that now reach a backend without the policy's guards. The evaluator closes them.
 //
+// TCP and TLS routes are simpler, and take the first three steps in streams.go.
+//
 // In this package, a parent is a Host, Gateway, ListenerSet or listener: a target whose policies apply to all of its routes.
 package losttarget
 
@@ -98,7 +100,7 @@ func (t *Tracker) unguardedRequests(in *Round, l *record) (closing []access.Wide
 			w.Cause = l.Policy
 			closing = append(closing, w)
 			if t.closed[l.binding] == "" && len(w.Origins) > 0 {
-				t.closed[l.binding] = w.Request.String() + " would reach " + w.Origins[0].String()
+				t.closed[l.binding] = describeRequest(&w) + " would reach " + w.Origins[0].String()
 			}
 		}
 	}
@@ -111,10 +113,13 @@ func (in *Round) findLost(before *ir.Program) Set {
 	maps.Copy(known, in.Shared)
 	maps.Copy(known, in.Baseline.Lost)
 	changed := in.changedBindings(before)
+	lost := in.newlyLostStreams(before)
 	if len(known)+len(changed) == 0 {
-		return nil
+		return lost
 	}
-	lost := Set{}
+	if lost == nil {
+		lost = Set{}
+	}
 	p := in.place(routesOf(known, changed))
 	for _, l := range known {
 		if in.isBound(l) {

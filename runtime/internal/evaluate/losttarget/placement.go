@@ -55,6 +55,12 @@ func (p *placement) addRoute(r *ir.Route, parents []target) {
 // remainingAreas returns the parts of the recorded areas that are still lost.
 func (p *placement) remainingAreas(l *record) (areas []lostArea) {
 	for _, a := range l.Areas {
+		if a.IsStream() {
+			if p.isLostStream(l.Target) {
+				areas = append(areas, a)
+			}
+			continue
+		}
 		if rest, ok := a.Keep(func(route ir.Origin) bool { return p.isLost(l, a.Parent, route) }); ok {
 			areas = append(areas, lostArea{a.Parent, rest})
 		}

@@ -6,6 +6,7 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators"
@@ -14,7 +15,7 @@ import (
 )
 
 var codeLostTarget = snapshot.Notice.Code("CH-PROOF-017", "Requests of a RoutePolicy's lost target are closed",
-	"A target of a RoutePolicy with guards was deleted, renamed or detached. Its requests would reach a backend through another route or host without those guards, so they get status 503.",
+	"A target of a RoutePolicy with guards was deleted, renamed or detached. Its requests would reach a backend through another route or host without those guards, so they get status 503. The connections of a TCP or TLS route are closed.",
 	"Restore or correct the target. If its protection is no longer wanted, remove the target from the policy, or delete the policy.")
 
 // Report returns a diagnostic for each lost target that closes requests, and adds it to the policy's status in the result.
@@ -27,8 +28,11 @@ func (t *Tracker) Report(given *snapshot.Snapshot, result *translators.Result) (
 	result.Statuses = slices.Clone(result.Statuses) // The compiler may reuse its slice.
 	for _, b := range sortedBindings(t.closed) {
 		problem, help := in.describe(t.lost[b])
-		message := fmt.Sprintf("%s %s, so the requests that the policy guarded there get status 503; otherwise %s without the policy's guards",
-			b.Target, problem, t.closed[b])
+		effect := "the requests that the policy guarded there get status 503"
+		if t.lost[b].Areas[0].IsStream() {
+			effect = "the connections that the policy guarded there are closed"
+		}
+		message := fmt.Sprintf("%s %s, so %s; otherwise %s without the policy's guards", b.Target, problem, effect, t.closed[b])
 		out = append(out, in.guardingPolicy(b.Policy).Origin.About(snapshot.Warning, codeLostTarget, "", message, help))
 		if i, found := in.findStatus(b.Policy); found {
 			result.Statuses[i] = withLostTarget(*result.Statuses[i], b.Target, message+" ("+help+")")
@@ -53,6 +57,16 @@ func (in *Round) describe(l *record) (problem, help string) {
 		help += ", or delete the route"
 	}
 	return problem, help
+}
+
+func describeRequest(w *access.Widening) string {
+	if w.Route != nil {
+		return w.Request.String()
+	}
+	if w.Request.SNI != "" {
+		return fmt.Sprintf("a connection to %s:%d", w.Request.SNI, w.Request.Port)
+	}
+	return fmt.Sprintf("a connection to port %d", w.Request.Port)
 }
 
 // maxAncestors is the limit of Gateway API's PolicyStatus.

@@ -1,0 +1,113 @@
+package losttarget
+
+import (
+	"cmp"
+	"slices"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file finds the lost targets among TCP and TLS routes and their listeners. It follows only targetRefs, because an annotation or
+// a selector still applies to a renamed route.
+
+// newlyLostStreams returns the targets that guarded a TCP chain of the baseline, and that the round loses. It is nil if there are none.
+func (in *Round) newlyLostStreams(before *ir.Program) (lost Set) {
+	if before == nil {
+		return nil
+	}
+	for _, l := range before.Listeners {
+		now := cmp.Or(ir.Find(in.Result.Intermediate.Unrestricted.Listeners, l.Name), &ir.Listener{})
+		if now == l || l.UDP {
+			continue
+		}
+		for _, c := range l.Chains {
+			if !isGuardedStream(c) || keepsTargets(now, c) {
+				continue
+			}
+			for _, r := range in.streamBindings(l, c) {
+				if !in.isBound(r) || !in.isLostStream(r.Target) {
+					continue
+				}
+				if lost == nil {
+					lost = Set{}
+				}
+				lost.add(r, []lostArea{{Area: access.StreamArea(before, l, c)}})
+			}
+		}
+	}
+	return lost
+}
+
+// isGuardedStream also holds for a closed chain, such as that of a TCPRoute whose policy asks for a login.
+func isGuardedStream(c *ir.FilterChain) bool {
+	hasLists := c.TCP != nil && len(c.TCP.Features) > 0
+	return hasLists || access.ClosesConnections(c)
+}
+
+// keepsTargets reports whether a listener still has a chain with the same routes and the same Gateway listener.
+func keepsTargets(now *ir.Listener, was *ir.FilterChain) bool {
+	return slices.ContainsFunc(now.Chains, func(c *ir.FilterChain) bool {
+		return c.Name == was.Name && c.TCP != nil && c.TCP.Listener == was.TCP.Listener && slices.Equal(c.Origins, was.Origins)
+	})
+}
+
+// streamBindings returns the entries of targetRefs that guarded a chain of the baseline. They have no areas yet.
+func (in *Round) streamBindings(l *ir.Listener, c *ir.FilterChain) (out []*record) {
+	for o := range in.Baseline.Admitted.List(v1alpha1.KindRoutePolicy) {
+		policy := in.guardingPolicy(o.Ref)
+		isItsList := func(f *ir.Feature) bool { return slices.Contains(f.Origins, o.Ref) }
+		guardedChain := access.ClosesConnections(c) || slices.ContainsFunc(c.TCP.Features, isItsList)
+		if policy == nil || !guardedChain {
+			continue
+		}
+		for _, ref := range specOf(policy).TargetRefs {
+			if t, ok := streamTarget(l, c, o.Namespace, ref); ok {
+				out = append(out, in.newRecord(policy, t, byReference))
+			}
+		}
+	}
+	return out
+}
+
+// streamTarget returns the route or listener of the chain that a reference names.
+func streamTarget(l *ir.Listener, c *ir.FilterChain, namespace string, ref v1alpha1.TargetRef) (t target, ok bool) {
+	i := slices.IndexFunc(c.Origins, func(o snapshot.Ref) bool { return o.Kind == ref.Kind && o.Namespace == namespace && o.Name == ref.Name })
+	if i < 0 {
+		return t, false
+	}
+	t = target{c.Origins[i], ref.SectionName}
+	isRoute := slices.Contains(c.RouteOrigins(l), t.Object)
+	isListener := t.Section != "" && t.Section == c.TCP.Listener
+	return t, isRoute || isListener
+}
+
+// isLostStream reports whether a listener no longer exists, or a route is no longer served. A route that moves from a guarded
+// listener to another one leaves the guard on purpose.
+func (in *Round) isLostStream(t target) bool {
+	if isParent(t.Object) {
+		return !hasListener(in.admitted(t.Object), t.Section)
+	}
+	servesTarget := func(c *ir.FilterChain) bool { return c.TCP != nil && slices.Contains(c.Origins, t.Object) }
+	return !slices.ContainsFunc(in.Result.Intermediate.Unrestricted.Listeners, func(l *ir.Listener) bool {
+		return slices.ContainsFunc(l.Chains, servesTarget)
+	})
+}
+
+// hasListener reports whether a Gateway or ListenerSet, which may be nil, has a listener with the name.
+func hasListener(parent *snapshot.Object, name string) bool {
+	if parent == nil {
+		return false
+	}
+	switch spec := parent.Spec.(type) {
+	case *gw.GatewaySpec:
+		return slices.ContainsFunc(spec.Listeners, func(l gw.Listener) bool { return string(l.Name) == name })
+	case *gw.ListenerSetSpec:
+		return slices.ContainsFunc(spec.Listeners, func(l gw.ListenerEntry) bool { return string(l.Name) == name })
+	}
+	return false
+}
