@@ -47,7 +47,7 @@ func TestUnappliedPoliciesNameTheOpenRoutes(t *testing.T) {
 		{unknown("kind: HTTPRoute, name: a") + policy("chancery.dev/v1alpha1", "RoutePolicy", "app",
 			"targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: a}], ipAllow: [192.0.2.0/24]"), "", false},
 		{policy("gateway.envoyproxy.io/v1alpha1", "SecurityPolicy", "app", "targetRefs: [{kind: HTTPRoute, name: a}], basicAuth: {}") +
-			policy("chancery.dev/v1alpha1", "RoutePolicy", "app", "targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}], ipDeny: [192.0.2.1]"), a, false},
+			policy("chancery.dev/v1alpha1", "RoutePolicy", "app", "targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: public}], ipDeny: [192.0.2.1]"), "", false}, // closed
 		{servicesNamed("api, annotations: {konghq.com/plugins: keys}") + manifestOf("Ingress", "moved, annotations: {kubernetes.io/ingress.class: ambassador}", ingressRule("ambassador", "m.test", "/", "api")), "Ingress/app/moved", false},
 		{istio("istio-system", ""), both, true},
 		{istio("istio-system", "targetRefs: [{kind: GatewayClass, name: chancery}]"), both, true},
@@ -76,5 +76,68 @@ func TestUnappliedPoliciesNameTheOpenRoutes(t *testing.T) {
 		if got != c.want || serverWarns != c.serverWarns {
 			t.Errorf("got %q and %t, want %q and %t\n%s%v", got, serverWarns, c.want, c.serverWarns, c.input, r.Diagnostics)
 		}
+	}
+}
+
+// migrationFindings returns the objects about which WithOpenRoutes reports the code.
+func migrationFindings(t *testing.T, options emissary.Options, input, code string) (objects []string) {
+	f := emissary.New(options)
+	front := routepolicy.New(f)
+	compiler := translators.New(translators.Options{FrontEnds: []translators.FrontEnd{f, ingress.New(f), gatewayapi.New(f, gatewayapi.Options{}), front}})
+	r := compiler.Compile(load(t, "in.yaml", input))
+	for _, d := range front.WithOpenRoutes(r.Diagnostics, r.Snapshot, r.Program, nil) {
+		if d.Code.ID == code {
+			objects = append(objects, d.Object.Name)
+		}
+	}
+	slices.Sort(objects)
+	return objects
+}
+
+func TestIgnoredClientAddressPolicyNamesTheRoutesThatReadIt(t *testing.T) {
+	t.Parallel()
+	object := func(version, kind, name, spec string) string {
+		return fmt.Sprintf("---\n{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: app}, spec: {%s}}\n", version, kind, name, spec)
+	}
+	input := gatewayBase + gatewayWith("{name: http, port: 8081, protocol: HTTP}, {name: tcp, port: 9000, protocol: TCP}", "") +
+		routeOf("TCPRoute", "db", "rules: [{backendRefs: [{name: next, port: 80}]}]") +
+		object("chancery.dev/v1alpha1", "RoutePolicy", "db", "targetRefs: [{group: gateway.networking.k8s.io, kind: TCPRoute, name: db}], ipAllow: [10.0.0.0/8]")
+	const login = "externalAuth: {http: {url: 'http://web'}}"
+	for name, guard := range map[string]string{
+		"list": "ipDeny: [192.0.2.1]", "skip": login + ", skipAuthenticationFrom: [10.0.0.0/8]", "login": login,
+		"limit": "localRateLimit: {requests: 1, unit: Second, perClientAddress: true}", "total": "localRateLimit: {requests: 1, unit: Second}",
+	} {
+		input += routeOf("HTTPRoute", name, "hostnames: ["+name+".test], rules: [{"+forwardToWeb+"}]") +
+			object("chancery.dev/v1alpha1", "RoutePolicy", name, "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: "+name+"}], "+guard)
+	}
+	const onGateway = "targetRefs: [{kind: Gateway, name: public}], "
+	for _, c := range []struct{ kind, spec, want string }{
+		{"ClientTrafficPolicy", onGateway + "clientIPDetection: {xForwardedFor: {numTrustedHops: 1}}", "limit list skip"},
+		{"ClientTrafficPolicy", onGateway + "proxyProtocol: {}", "db limit list skip"},
+		{"ClientTrafficPolicy", onGateway + "enableProxyProtocol: false", ""},
+		{"ClientTrafficPolicy", "targetRefs: [{kind: Gateway, name: another}], clientIPDetection: {}", ""},
+		{"BackendTrafficPolicy", onGateway + "proxyProtocol: {version: V2}", ""},
+		{"ListenerPolicy", onGateway + "default: {httpSettings: {xffNumTrustedHops: 2}}", "limit list skip"},
+	} {
+		got := migrationFindings(t, emissary.Options{}, input+object("example.com/v1", c.kind, "p", c.spec), "CH-ATTACH-102")
+		if strings.Join(got, " ") != c.want {
+			t.Errorf("%s with %s: got %v, want %s", c.kind, c.spec, got, c.want)
+		}
+	}
+}
+
+func TestAdoptingAnUnknownControllerGivesANote(t *testing.T) {
+	t.Parallel()
+	class := func(version, kind, name, spec string) string {
+		return fmt.Sprintf("---\n{apiVersion: %s, kind: %s, metadata: {name: %s}, spec: {%s}}\n", version, kind, name, spec)
+	}
+	input := class("networking.k8s.io/v1", "IngressClass", "a", "controller: example.com/ingress") +
+		class("networking.k8s.io/v1", "IngressClass", "b", "controller: traefik.io/ingress-controller") +
+		class("networking.k8s.io/v1", "IngressClass", "not-adopted", "controller: example.com/ingress") +
+		class("gateway.networking.k8s.io/v1", "GatewayClass", "c", "controllerName: example.com/gateway") +
+		class("gateway.networking.k8s.io/v1", "GatewayClass", "d", "controllerName: gateway.envoyproxy.io/gatewayclass-controller")
+	options := emissary.Options{AdoptIngressClasses: []string{"a", "b", "nginx", "missing"}, AdoptGatewayClasses: []string{"c", "d"}}
+	if got := migrationFindings(t, options, input, "CH-ATTACH-103"); !slices.Equal(got, []string{"a", "c", "missing"}) {
+		t.Errorf("the notes are about %v", got)
 	}
 }

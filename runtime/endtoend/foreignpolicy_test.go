@@ -3,6 +3,7 @@ package endtoend
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
@@ -50,6 +51,14 @@ func TestForeignGuardsCloseTheirTargets(t *testing.T) {
 		{securityPolicy("app/f", "targetRefs: [{kind: HttpRoute, name: admin, sectionName: 7}]", otherGuard), 1},
 		{kgatewayPolicy(onAdmin, "extauth: {extensionRef: {name: auth}}"), 1},
 		{kgatewayPolicy(onAdmin, "extAuth: {disable: {}}", "timeouts: {request: 1s}"), 0},
+		{securityPolicy("app/f", onAdmin, "authorization: {defaultAction: Allow}"), 0},
+		{securityPolicy("app/f", onAdmin, "authorization: {defaultAction: Allow, rules: [{action: Allow}]}"), 0},
+		{securityPolicy("app/f", onAdmin, "authorization: {defaultAction: Allow, rules: [{action: Deny}]}"), 1},
+		{securityPolicy("app/f", onAdmin, "authorization: {defaultAction: Allow, rule: [{action: Deny}]}"), 1},
+		{securityPolicy("app/f", onAdmin, "authorization: {rules: [{action: Allow}]}"), 1},
+		{securityPolicy("app/f", onAdmin, "authorization: {defaultAction: Allow}", otherGuard), 1},
+		{kgatewayPolicy(onAdmin, "acl: {defaultAction: allow}"), 0},
+		{kgatewayPolicy(onAdmin, "acl: {defaultAction: deny}"), 1},
 		{istioPolicy(onEdge), 3},
 		{istioPolicy(onEdge, "rules: [{}]"), 0},
 		{istioPolicy(onEdge, "action: DENY", "rules: [{}]"), 3},
@@ -85,6 +94,43 @@ func TestForeignGuardsCloseTheirTargets(t *testing.T) {
 		}
 		if slices.Sort(reported); slices.Equal(reported, []string{"HTTPRoute/app/admin", "SecurityPolicy/app/f"}) != (c[1] == "503") {
 			t.Errorf("with %q, the diagnostics are about %v", c[0], reported)
+		}
+	}
+}
+
+func TestReplacementOfAForeignGuard(t *testing.T) {
+	const (
+		onAdmin, onEdge = "targetRefs: [" + adminRoute + "]", "targetRefs: [" + edgeGateway + "]"
+		blockList       = "ipDeny: [203.0.113.0/24]"
+		login           = "externalAuth: {http: {url: 'http://web'}}"
+	)
+	foreignLogin := securityPolicy("app/f", onAdmin, otherGuard)
+	foreignList := securityPolicy("app/f", onAdmin, "authorization: {defaultAction: Allow, rules: [{action: Deny, principal: {clientCIDRs: [203.0.113.0/24]}}]}")
+	plane, m := newKnativePlane(t, ""), markedRoutes(t, adminLabel)
+	for _, c := range []struct{ foreign, binding, guard, want, warning string }{
+		{foreignLogin, onEdge, blockList, "503", ""},
+		{foreignLogin, byLabel, blockList, "503", ""},
+		{foreignLogin, onAdmin, blockList, "p.ipDeny", "without a login"},
+		{foreignLogin, onAdmin, officeOnly, "p.ipAllow", "without a login"},
+		{foreignLogin, onEdge, officeOnly, "p.ipAllow", "without a login"},
+		{foreignLogin, onEdge, login, "p.externalAuth", "inherited"},
+		{foreignLogin, onAdmin, login, "p.externalAuth", ""},
+		{foreignList, onEdge, blockList, "p.ipDeny", "inherited"},
+		{foreignList, onAdmin, blockList, "p.ipDeny", ""},
+		{istioPolicy(onAdmin, "rules: [{from: [{source: {requestPrincipals: ['*']}}]}]"), onEdge, blockList, "503", ""},
+		{istioPolicy(onAdmin, "action: DENY", "rules: [{from: [{source: {ipBlocks: [203.0.113.0/24]}}]}]"), onEdge, blockList, "p.ipDeny", "inherited"},
+	} {
+		t.Log(c)
+		p := plane.serve(m.with("f", c.foreign).with("p", routePolicy("app/p", c.binding, c.guard)).load(t))
+		plane.expectTreatment(p, "a.test:8081/admin", c.want, "a.test:8080/", "")
+		warning := ""
+		for _, d := range plane.result.Diagnostics {
+			if d.Code.ID == "CH-ATTACH-101" && d.Object.String() == "HTTPRoute/app/admin" {
+				warning += d.Message
+			}
+		}
+		if (warning == "") != (c.warning == "") || !strings.Contains(warning, c.warning) {
+			t.Errorf("the warning is %q, want %q", warning, c.warning)
 		}
 	}
 }

@@ -63,6 +63,8 @@ type PolicyGuard struct {
 	// Combined replaces this guard and the policy's guard with the name CombinesWith, on the routes that have both.
 	Combined     *Feature
 	CombinesWith string
+	// ForeignLogin marks a guard of another gateway's policy that asks clients for an identity. Such a guard has no Feature.
+	ForeignLogin bool
 }
 
 // CombineGuards returns the guards of one policy in the form that a route uses. Two guards that have a Combined feature are

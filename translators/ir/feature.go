@@ -110,6 +110,11 @@ func (f *Feature) ControlsAccess() bool {
 	return f != nil && f.Traits().Guard != "" && f.Traits().Guard != GuardRateLimit
 }
 
+// OnlyDenies reports whether the feature is a guard that admits every client that it does not list, such as ipDeny.
+func (f *Feature) OnlyDenies() bool {
+	return f != nil && f.Addresses != nil && len(f.Addresses.Allow) == 0
+}
+
 // AlwaysAuthenticates reports whether the feature requires credentials from every client.
 func (f *Feature) AlwaysAuthenticates() bool {
 	t := f.Traits()

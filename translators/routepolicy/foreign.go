@@ -3,7 +3,6 @@ package routepolicy
 import (
 	"cmp"
 	"encoding/json"
-	"maps"
 	"slices"
 	"strings"
 
@@ -18,10 +17,6 @@ import (
 
 var (
 	foreignTargetKinds = []snapshot.GroupKind{api.KindGateway, api.KindListenerSet, api.KindHTTPRoute, api.KindGRPCRoute, api.KindTCPRoute, api.KindTLSRoute}
-	// securityPolicySettings are the fields of a SecurityPolicy that reject no request. Every other field is a guard.
-	securityPolicySettings = []string{"targetRef", "targetRefs", "targetSelectors", "mergeType", "cors"}
-	// trafficPolicyGuards are the fields of a TrafficPolicy that limit access, including the names in earlier releases.
-	trafficPolicyGuards = []string{"acl", "apiKeyAuth", "apiKeyAuthentication", "basicAuth", "extAuth", "jwt", "jwtAuth", "oauth2", "rbac"}
 	// gatewayPodLabels name the Gateway of a pod, so an Istio selector with one of them targets that Gateway.
 	gatewayPodLabels = []string{"gateway.networking.k8s.io/gateway-name", "istio.io/gateway-name"}
 )
@@ -66,10 +61,7 @@ func (t *foreignTarget) kinds() []snapshot.GroupKind {
 // foreignPolicy attaches a closed policy to the targets of another gateway's guards. The compiler removes it from each route that
 // a RoutePolicy guards, and reports the routes that stay closed.
 func (f *FrontEnd) foreignPolicy(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
-	policy := &ir.RoutePolicy{Origin: o, Closed: true}
-	for _, name := range foreignGuards(o) {
-		policy.Guards = append(policy.Guards, ir.PolicyGuard{Name: name})
-	}
+	policy := &ir.RoutePolicy{Origin: o, Closed: true, Guards: foreignGuards(o)}
 	if policy.Guards == nil || o.Root().Namespace != o.Namespace {
 		return nil
 	}
@@ -169,40 +161,4 @@ func (f *FrontEnd) reaches(policy *snapshot.Object, t *foreignTarget, target sna
 		return own
 	}
 	return own || f.isPlatform(policy.Namespace) || gatewayapi.MayRefer(v, policy, target)
-}
-
-// foreignGuards returns the sorted names of the policy's fields that limit access.
-func foreignGuards(o *snapshot.Object) []string {
-	var doc struct{ Spec map[string]any }
-	_ = json.Unmarshal(o.Raw, &doc) // a spec that is not an object has no targets
-	spec := doc.Spec
-	if o.GroupKind() == api.KindAuthorizationPolicy {
-		if o.Annotations["istio.io/dry-run"] == "true" || !istioRejects(spec) {
-			return nil
-		}
-		return []string{"rules"}
-	}
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(spec)), func(name string) bool {
-		if o.GroupKind() == api.KindSecurityPolicy {
-			return spec[name] == nil || slices.Contains(securityPolicySettings, name)
-		}
-		fields, _ := spec[name].(map[string]any)
-		isGuard := slices.ContainsFunc(trafficPolicyGuards, func(guard string) bool { return strings.EqualFold(guard, name) })
-		return spec[name] == nil || !isGuard || fields["disable"] != nil || fields["enablement"] == "DisableAll"
-	})
-}
-
-// istioRejects reports whether an AuthorizationPolicy can reject a request. An empty rule matches every request.
-func istioRejects(spec map[string]any) bool {
-	rules, isList := spec["rules"].([]any)
-	switch spec["action"] {
-	case "AUDIT":
-		return false
-	case nil, "ALLOW":
-		return !slices.ContainsFunc(rules, func(rule any) bool {
-			fields, ok := rule.(map[string]any)
-			return ok && len(fields) == 0
-		})
-	}
-	return len(rules) > 0 || !isList && spec["rules"] != nil
 }

@@ -58,15 +58,15 @@ func groupTarget(o *snapshot.Object) policyTarget {
 	return policyTarget{kind: "group", name: cmp.Or(o.Annotations["alb.ingress.kubernetes.io/group.name"], o.Ref.String())}
 }
 
-// openRoutes lists the routes that forward traffic without a guard, under each target that covers them.
-func (f *FrontEnd) openRoutes(v *snapshot.View, p *ir.Program) map[policyTarget][]snapshot.Ref {
-	open := map[policyTarget][]snapshot.Ref{}
-	for place := range unguardedPlaces(p) {
+// routesByTarget lists the routes of the places under each target that covers them.
+func (f *FrontEnd) routesByTarget(places map[routePlace]bool, v *snapshot.View) map[policyTarget][]snapshot.Ref {
+	routes := map[policyTarget][]snapshot.Ref{}
+	for place := range places {
 		for _, target := range f.placeTargets(place, v) {
-			open[target] = append(open[target], place.route)
+			routes[target] = append(routes[target], place.route)
 		}
 	}
-	return open
+	return routes
 }
 
 // routePlace is a rule of a route on a listener of its parent. rule counts from 1, and is 0 if it is not known.
@@ -79,35 +79,44 @@ type routePlace struct {
 // rejectsStrangers is false for a deny list, so that one on a Gateway does not hide the lost logins of all its routes.
 // It is also false for an optional login.
 func rejectsStrangers(f *ir.Feature) bool {
-	isDenyList := f.Addresses != nil && len(f.Addresses.Allow) == 0
-	return f.ControlsAccess() && !isDenyList && !f.Traits().Anonymous
+	return f.ControlsAccess() && !f.OnlyDenies() && !f.Traits().Anonymous
 }
 
+// unguardedPlaces returns the places that forward traffic without a guard.
 func unguardedPlaces(p *ir.Program) map[routePlace]bool {
 	places := map[routePlace]bool{}
 	for _, config := range p.RouteConfigs {
-		for _, host := range config.VirtualHosts {
-			var parent snapshot.Ref
-			if host.Listener != "" {
-				parent = cmp.Or(host.Origins...)
-			}
-			for _, r := range host.Routes {
-				if r.Forward != nil && !slices.ContainsFunc(r.Features, rejectsStrangers) && !ir.IsChallengePath(r.Match.Path) {
-					places[routePlace{cmp.Or(r.Origins...), parent, host.Listener, int(r.Rule)}] = true
-				}
-			}
-		}
+		addHTTPPlaces(places, config, func(r *ir.Route) bool {
+			return r.Forward != nil && !slices.ContainsFunc(r.Features, rejectsStrangers) && !ir.IsChallengePath(r.Match.Path)
+		})
 	}
 	forwards := func(c ir.WeightedCluster) bool { return c.Cluster != ir.ClosedCluster }
 	for _, l := range p.Listeners {
 		for _, c := range l.Chains {
 			if c.TCP != nil && !slices.ContainsFunc(c.TCP.Features, rejectsStrangers) && slices.ContainsFunc(c.TCP.Clusters, forwards) {
-				parent := cmp.Or(c.Origins...)
-				places[routePlace{cmp.Or(c.RouteOrigins(l)...), parent, c.TCP.Listener, 0}] = true
+				places[streamPlace(l, c)] = true
 			}
 		}
 	}
 	return places
+}
+
+func addHTTPPlaces(places map[routePlace]bool, config *ir.RouteConfig, include func(*ir.Route) bool) {
+	for _, host := range config.VirtualHosts {
+		var parent snapshot.Ref
+		if host.Listener != "" {
+			parent = cmp.Or(host.Origins...)
+		}
+		for _, r := range host.Routes {
+			if include(r) {
+				places[routePlace{cmp.Or(r.Origins...), parent, host.Listener, int(r.Rule)}] = true
+			}
+		}
+	}
+}
+
+func streamPlace(l *ir.Listener, c *ir.FilterChain) routePlace {
+	return routePlace{cmp.Or(c.RouteOrigins(l)...), cmp.Or(c.Origins...), c.TCP.Listener, 0}
 }
 
 // placeTargets returns everything that a policy can name to cover the place.

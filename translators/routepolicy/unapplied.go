@@ -50,12 +50,14 @@ func (f *FrontEnd) warnUnresolved(policy *snapshot.Object, attached []ir.Attachm
 }
 
 // WithOpenRoutes adds a warning for each policy or guard of another controller that covers open routes of the program, except
-// for the kinds that Wasm modules read. It visits every object and route, so it is for commands and not for a server.
+// for the kinds that Wasm modules read. It also reports the routes that lose the client's address, and adopted classes of unknown
+// controllers. It visits every object and route, so it is for commands and not for a server.
 func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Snapshot, p *ir.Program, moduleKinds []snapshot.GroupKind) []snapshot.Diagnostic {
 	// The warnings of warnUnresolved are replaced with ones that name the routes.
 	warnings := slices.DeleteFunc(slices.Clone(compiled), func(d snapshot.Diagnostic) bool { return d.Code == codeStaysOpen })
 	v := snapshot.NewView(s)
-	open := sync.OnceValue(func() map[policyTarget][]snapshot.Ref { return f.openRoutes(v, p) })
+	open := sync.OnceValue(func() map[policyTarget][]snapshot.Ref { return f.routesByTarget(unguardedPlaces(p), v) })
+	proxied := f.newProxiedRoutes(p, v)
 	warn := func(o *snapshot.Object, path, subject string, targets []policyTarget) {
 		routes := map[string]bool{}
 		for _, target := range targets {
@@ -76,10 +78,13 @@ func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Sn
 			if kind == ingress.KindClass {
 				warn(o, "spec.parameters", "the parameters of this class", f.parameterTargets(o))
 			} else if !slices.Contains(moduleKinds, kind) {
-				warn(o, "", "this "+o.Kind, f.policyTargets(o, v))
+				targets := f.policyTargets(o, v)
+				warn(o, "", "this "+o.Kind, targets)
+				warnings = append(warnings, proxied.warnings(o, targets)...)
 			}
 		}
 	}
+	warnings = append(warnings, f.unknownControllerNotes(v)...)
 	return snapshot.SortDiagnostics(warnings)
 }
 

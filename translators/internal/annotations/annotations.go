@@ -70,12 +70,16 @@ func Classify(o *snapshot.Object, key, controllerName string) Scope {
 // IsIgnored reports whether the object lists the key in IgnoreKey.
 func IsIgnored(o *snapshot.Object, key string) bool { return includes(key)(o.Annotations[IgnoreKey]) }
 
+// IsKnownController reports whether the name of a controller, or of its class, is one whose annotations Chancery recognizes.
+func IsKnownController(name string) bool {
+	return slices.ContainsFunc(controllers, func(c controller) bool { return strings.Contains(name, c.marker) })
+}
+
 func (c controller) mayBe(name string) bool {
 	if strings.Contains(name, "ingress-nginx") { // This name contains F5's marker.
 		return false
 	}
-	isNamed := func(c controller) bool { return strings.Contains(name, c.marker) }
-	return isNamed(c) || !slices.ContainsFunc(controllers, isNamed)
+	return strings.Contains(name, c.marker) || !IsKnownController(name)
 }
 
 // hasName ignores letter case, which is the safe choice where a controller does so too.

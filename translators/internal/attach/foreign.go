@@ -15,34 +15,9 @@ import (
 var codeForeign = snapshot.Closed.Code("CH-ATTACH-020", "Another gateway's guard cannot be applied",
 	"The route is the target of an Envoy Gateway SecurityPolicy, a kgateway TrafficPolicy or an Istio AuthorizationPolicy that limits "+
 		"access. Chancery does not apply those, so the route responds with 503 until a RoutePolicy guards it. A TCP or TLS route closes its connections.",
-	"Add a RoutePolicy with an equivalent guard to the route, or delete the other gateway's policy.")
+	"Add a RoutePolicy with an equivalent guard to the route, or delete the other gateway's policy. An inherited ipDeny does not replace a login.")
 
 func isForeign(p *ir.RoutePolicy) bool { return api.IsForeignPolicy(p.Origin.GroupKind()) }
-
-// withoutReplaced removes the policies of other gateways that a RoutePolicy's guard replaces.
-func withoutReplaced(layers []layer) []layer {
-	if !slices.ContainsFunc(layers, func(l layer) bool { return isForeign(l.RoutePolicy) }) {
-		return layers
-	}
-	return slices.DeleteFunc(slices.Clone(layers), func(l layer) bool { return isForeign(l.RoutePolicy) && isReplaced(l, layers) })
-}
-
-// isReplaced reports whether a layer has a guard that limits access. A guard that the route skips still replaces a policy of the
-// route's parent, because the exemption is deliberate. It does not replace a policy for the route itself.
-func isReplaced(foreign layer, layers []layer) bool {
-	route := attachedRoute{layers: layers}
-	for _, l := range layers {
-		for _, g := range l.Guards {
-			if g.Feature.Traits().Anonymous {
-				continue // An optional JWT leaves the route open to every client.
-			}
-			if g.Feature.ControlsAccess() && (foreign.level <= levelListener || !route.skips(l, g)) {
-				return true
-			}
-		}
-	}
-	return false
-}
 
 // reportForeign returns an error for the policy and a warning for the route that it closes.
 func (p *pass) reportForeign(policy *ir.RoutePolicy, route snapshot.Ref, effect, help string) []snapshot.Diagnostic {
@@ -67,18 +42,28 @@ func (p *pass) reportForeignLayers(a *attachedRoute) {
 func (p *pass) findClosedChains() {
 	for _, l := range p.result.Program.Listeners {
 		for _, c := range l.Chains {
-			if c.TCP == nil || len(c.TCP.Features) > 0 {
+			if c.TCP == nil {
 				continue
 			}
 			for _, route := range c.Origins {
 				for _, policy := range p.foreignStreamPolicies(route, c) {
-					p.result.ClosedChains = append(p.result.ClosedChains, c)
-					p.result.Diagnostics = append(p.result.Diagnostics, p.reportForeign(policy, route, "close their connections",
-						"target the route or its listener with a RoutePolicy that has ipAllow or ipDeny")...)
+					p.closeUnlessReplaced(c, route, policy)
 				}
 			}
 		}
 	}
+}
+
+func (p *pass) closeUnlessReplaced(c *ir.FilterChain, route snapshot.Ref, policy *ir.RoutePolicy) {
+	layers := p.allLayers(&ir.Route{Origins: []ir.Origin{route}}, p.listenerLayers(c))
+	found := replacementsOf(layer{RoutePolicy: policy, level: levelRoute}, layers)
+	if len(found) > 0 {
+		p.result.Diagnostics = append(p.result.Diagnostics, p.reportReplacement(policy, found, route)...)
+		return
+	}
+	p.result.ClosedChains = append(p.result.ClosedChains, c)
+	p.result.Diagnostics = append(p.result.Diagnostics, p.reportForeign(policy, route, "close their connections",
+		"target the route or its listener with a RoutePolicy that has ipAllow")...)
 }
 
 // foreignStreamPolicies returns the policies of other gateways for a TCPRoute or TLSRoute and for the parents that serve the chain.

@@ -128,7 +128,12 @@ func (p *pass) appendLayers(layers []layer, target ir.Origin, section string, at
 }
 
 // layers returns the policies that apply to a route.
-func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
+func (p *pass) layers(r *ir.Route, inherited []layer) []layer {
+	return withoutReplaced(p.allLayers(r, inherited))
+}
+
+// allLayers also returns the policies of other gateways that a RoutePolicy replaces.
+func (p *pass) allLayers(r *ir.Route, inherited []layer) (layers []layer) {
 	if r.Own {
 		return nil
 	}
@@ -154,7 +159,7 @@ func (p *pass) layers(r *ir.Route, inherited []layer) (layers []layer) {
 			}
 		}
 	}
-	return withoutReplaced(layers)
+	return layers
 }
 
 // withSelected adds the policies that select the route by its labels or namespace to those of its parent.

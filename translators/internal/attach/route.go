@@ -22,16 +22,19 @@ var codeRequired = snapshot.Notice.Code("CH-ATTACH-007", "Inherited guard cannot
 
 // attachedRoute is the result for one route with the same inherited layers.
 type attachedRoute struct {
-	layers      []layer
-	route       *ir.Route
-	backends    []*backend
-	diagnostics []snapshot.Diagnostic
+	// layers is allLayers without the replaced policies of other gateways.
+	layers, allLayers []layer
+	route             *ir.Route
+	backends          []*backend
+	diagnostics       []snapshot.Diagnostic
 	// used is set while the current pass refers to the result.
 	used bool
 }
 
-func (p *pass) attach(r *ir.Route, layers []layer) *attachedRoute {
-	a := withGuards(r, layers)
+func (p *pass) attach(r *ir.Route, allLayers []layer) *attachedRoute {
+	a := withGuards(r, withoutReplaced(allLayers))
+	a.allLayers = allLayers
+	p.reportReplacements(a)
 	p.reportForeignLayers(a)
 	p.checkCredentials(a)
 	p.checkLogins(a)

@@ -170,12 +170,12 @@ func (p *pass) attachList(routes []*ir.Route, inherited []layer) *attachedList {
 	if l == nil || p.changed {
 		l = &attachedList{}
 		l.routes = ir.Replace(routes, func(r *ir.Route) *ir.Route {
-			layers := p.layers(r, inherited)
+			layers := p.allLayers(r, inherited)
 			if len(layers) == 0 {
 				return r
 			}
 			a := p.routes[routeKey{r, key.inherited}]
-			if a == nil || !slices.Equal(a.layers, layers) {
+			if a == nil || !slices.Equal(a.allLayers, layers) {
 				a = p.attach(r, layers)
 				p.routes[routeKey{r, key.inherited}] = a
 				p.result.Attached++

@@ -28,11 +28,16 @@ func (p *pass) guardStreams(l *ir.Listener) *ir.Listener {
 	return l
 }
 
-func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
-	var ofListener []layer
-	if c.TCP.Listener != "" {
-		ofListener = slices.Clip(p.appendLayers(nil, c.Origins[0], c.TCP.Listener, levelListener))
+// listenerLayers returns the policies that name the Gateway listener of a TCP chain.
+func (p *pass) listenerLayers(c *ir.FilterChain) []layer {
+	if c.TCP.Listener == "" {
+		return nil
 	}
+	return slices.Clip(p.appendLayers(nil, c.Origins[0], c.TCP.Listener, levelListener))
+}
+
+func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
+	ofListener := p.listenerLayers(c)
 	var lists []*ir.Feature
 	// Weighted TCPMappings share a chain, and a client can reconnect until it reaches any of them.
 	for _, route := range c.RouteOrigins(l) {

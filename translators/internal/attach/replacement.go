@@ -1,0 +1,88 @@
+package attach
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file decides which guards of RoutePolicies open a route that another gateway's policy closes.
+
+var codeDoubtfulReplacement = snapshot.Notice.Code("CH-ATTACH-101", "Another gateway's guard may have no equivalent",
+	"A RoutePolicy's guard replaces another gateway's policy, so the route is served. The guard may not have been meant as the replacement, "+
+		"because the route only inherits it, or because it is an IP list and the other policy asks for a login.",
+	"Give the route an equivalent guard. If the present one is enough, the warning ends when you delete the other gateway's policy.")
+
+// replacement is a guard that takes the place of another gateway's policy.
+type replacement struct {
+	from  layer
+	guard ir.PolicyGuard
+}
+
+// isInherited reports whether the policy reaches the route through its Gateway, listener or Host, or through a selector.
+func (l layer) isInherited() bool { return l.level < levelSplit }
+
+func hasForeignLogin(p *ir.RoutePolicy) bool {
+	return slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.ForeignLogin })
+}
+
+// withoutReplaced removes the policies of other gateways that a RoutePolicy's guard replaces.
+func withoutReplaced(layers []layer) []layer {
+	if !slices.ContainsFunc(layers, func(l layer) bool { return isForeign(l.RoutePolicy) }) {
+		return layers
+	}
+	return slices.DeleteFunc(slices.Clone(layers), func(l layer) bool {
+		return isForeign(l.RoutePolicy) && len(replacementsOf(l, layers)) > 0
+	})
+}
+
+// replacementsOf returns the guards of the layers that replace another gateway's policy.
+func replacementsOf(foreign layer, layers []layer) (found []replacement) {
+	route := attachedRoute{layers: layers}
+	for _, l := range layers {
+		for _, g := range l.Guards {
+			switch {
+			case !g.Feature.ControlsAccess(), g.Feature.Traits().Anonymous:
+				// A rate limit or an optional JWT leaves the route open to every client.
+			case g.Feature.OnlyDenies() && l.isInherited() && hasForeignLogin(foreign.RoutePolicy):
+				// A block list on the Gateway would otherwise remove the logins of all its routes.
+			case foreign.level > levelListener && route.skips(l, g):
+				// A skipped guard still replaces a policy of the route's parent, because the exemption is deliberate.
+			default:
+				found = append(found, replacement{l, g})
+			}
+		}
+	}
+	return found
+}
+
+func (p *pass) reportReplacements(a *attachedRoute) {
+	for _, l := range a.allLayers {
+		if isForeign(l.RoutePolicy) && len(a.route.Origins) > 0 {
+			found := replacementsOf(l, a.allLayers)
+			a.diagnostics = append(a.diagnostics, p.reportReplacement(l.RoutePolicy, found, a.route.Origins[0])...)
+		}
+	}
+}
+
+// reportReplacement warns unless one of the replacements is the route's own guard and as strong in kind as the other gateway's.
+func (p *pass) reportReplacement(foreign *ir.RoutePolicy, found []replacement, route snapshot.Ref) []snapshot.Diagnostic {
+	dropsLogin := func(r replacement) bool {
+		isList := r.guard.Feature.Traits().Guard == ir.GuardAddress || r.guard.Feature.OnlyDenies()
+		return isList && hasForeignLogin(foreign)
+	}
+	isDeliberate := func(r replacement) bool { return !r.from.isInherited() && !dropsLogin(r) }
+	o := p.get(route)
+	if o == nil || len(found) == 0 || slices.ContainsFunc(found, isDeliberate) {
+		return nil
+	}
+	best, doubt := found[0], "is served without a login"
+	if i := slices.IndexFunc(found, func(r replacement) bool { return !dropsLogin(r) }); i >= 0 {
+		best, doubt = found[i], "is served with an inherited guard"
+	}
+	message := fmt.Sprintf("%s %s: spec.%s of %s replaces %s", route, doubt, best.guard.Name, best.from.Origin.Ref, foreign.Origin.Ref)
+	return []snapshot.Diagnostic{o.About(snapshot.Warning, codeDoubtfulReplacement, "", message,
+		"check that the guard is enough for this route, or give the route an equivalent one")}
+}
