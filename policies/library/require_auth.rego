@@ -4,8 +4,8 @@
 #   A route that forwards traffic requires the AuthService, authentication by a RoutePolicy, or a verified client
 #   certificate, except on the allowed paths.
 #   An optional JWT, or a login with skipAuthenticationFrom, counts only if a parameter accepts it.
-#   An allowed prefix covers whole segments of the route's own path. An exempt route gets a warning if it rewrites its prefix to the backend's
-#   root, which is the default of a Mapping; give it prefix_exact or an empty rewrite.
+#   An allowed prefix covers whole segments of the route's own path. An exempt route gets a warning if it rewrites its prefix to a path
+#   outside the allowed ones. A Mapping rewrites to the backend's root by default; give it prefix_exact or an empty rewrite.
 #   TCP and TLS routes need a client certificate. A route that no listener serves is denied only if
 #   it bypasses authorization.
 # custom:
@@ -29,8 +29,12 @@ allowed if {
 # A prefix covers whole path segments: /healthz does not cover /healthz-admin.
 allowed if {
 	input.route.match.type != "regex"
+	below_allowed(input.route.match.path)
+}
+
+below_allowed(path) if {
 	some prefix in input.parameters.allowed
-	startswith(input.route.match.path, concat("", [trim_suffix(prefix, "/"), "/"]))
+	startswith(path, concat("", [trim_suffix(prefix, "/"), "/"]))
 }
 
 allowed if {
@@ -89,18 +93,17 @@ exempt if {
 	allowed
 }
 
-# A Mapping replaces its prefix with "/" by default, so /healthz/admin would reach the backend's /admin.
-exposes_root if {
-	input.route.match.type != "exact"
-	trim(input.route.rewrite.prefix, "/") == ""
-}
-
-exposes_root if {
+# The path that the backend receives for PREFIX/any/path. It is undefined if the route keeps the path or matches it exactly.
+backend_path := regex.replace(sample, input.route.rewrite.pattern, substitution) if {
 	input.route.match.type != "exact"
 	sample := concat("/", [trim_suffix(input.route.match.path, "/"), "any/path"])
 	substitution := regex.replace(input.route.rewrite.substitution, `\\(\d)`, "$${$1}")
-	trim_left(regex.replace(sample, input.route.rewrite.pattern, substitution), "/") == "any/path"
 }
+
+else := concat("/", [trim_suffix(input.route.rewrite.prefix, "/"), "any/path"]) if input.route.match.type != "exact"
+
+# A Mapping replaces its prefix with "/" by default, so /healthz/admin would reach the backend's /admin.
+exposes_root if trim_left(backend_path, "/") == "any/path"
 
 denies_root if startswith(concat("", [input.route.match.path, "/"]), input.parameters.denyRootRewrite[_])
 
@@ -119,4 +122,16 @@ warn contains root_result if {
 	exempt
 	exposes_root
 	not denies_root
+}
+
+# With /healthz rewritten to /actuator, /healthz/env reaches /actuator/env without the login of the route for that path.
+warn contains {"msg": msg, "path": "rewrite"} if {
+	exempt
+	not exposes_root
+	target := regex.replace(backend_path, `/+`, "/")
+	not below_allowed(concat("", [target, "/"]))
+	msg := sprintf(
+		"%s is rewritten to %s, which exposes paths outside the allowed ones without authentication; keep the path or match it exactly",
+		[input.route.match.path, trim_suffix(target, "/any/path")],
+	)
 }

@@ -66,6 +66,21 @@ test_other_root_rewrite_warns if {
 	count(policy.warn) == 1 with input as object.union(base, change)
 }
 
+test_rewrite_outside_allowed_paths_warns if {
+	every rewrite, want in {
+		{"prefix": "/actuator"}: 1,
+		{"prefix": "/healthz-admin"}: 1,
+		{"pattern": "^/healthz(/|$)(.*)", "substitution": `/actuator/\2`}: 1,
+		{"prefix": "/healthz"}: 0,
+		{"prefix": "/public/health/"}: 0,
+		{"pattern": ".*", "substitution": "/healthz"}: 0,
+		{"host": "web"}: 0,
+	} {
+		route := {"action": "forward", "match": {"path": "/healthz"}, "rewrite": rewrite}
+		warnings({"route": route, "parameters": {"allowed": ["/healthz", "/public/"]}}) == want
+	}
+}
+
 optional(guard, parameters) := {"route": {"auth": {"optional": [guard]}}, "parameters": parameters}
 
 test_optional_jwt if {
