@@ -3,6 +3,7 @@ package access
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -80,6 +81,7 @@ type Comparer struct {
 	cache, previous map[tableKey]*tablePair
 	removal         *removalSearch           // set by Removed
 	detailed        bool                     // set by Diff
+	baseObjects     *snapshot.Snapshot       // set by Diff
 	rules           map[hostRules]*ruleTable // during one comparison
 }
 
@@ -100,7 +102,7 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 		for _, conn := range connections(was, now) {
 			conn.newCredentials = credentials
 			conn.removal = c.removal
-			conn.detailed = c.detailed
+			conn.detailed, conn.baseObjects = c.detailed, c.baseObjects
 			conn.policyChanges = c.PolicyChanges
 			first := len(out)
 			out = c.compareConnection(out, conn)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
@@ -29,6 +30,8 @@ type connection struct {
 	detailed      bool
 	policyChanges bool
 	chainOrigins  []ir.Origin // see origins
+	// baseObjects are the source objects of the baseline. Only Diff sets them.
+	baseObjects *snapshot.Snapshot
 }
 
 // connections lists the classes of connections that the next listener accepts.

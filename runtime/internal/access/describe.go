@@ -13,7 +13,7 @@ import (
 // describe returns the change that a widening stands for, if it is one.
 func (d *differ) describe(w *Widening) (c Change, widens bool) {
 	c = Change{Kind: w.Kind, Certain: !w.Uncertain, Request: &w.Request, Route: w.Origins, Protocol: protocol(d.paths.next.program, w),
-		Message: "reaches " + destination(w) + " through " + names(w.Origins)}
+		Message: "reaches " + describeDestination(w) + " through " + names(w.Origins)}
 	widens = true
 	switch w.Kind {
 	case Weakened:
@@ -189,8 +189,8 @@ func rejection(r *ir.Route) string {
 	return "it was redirected"
 }
 
-// destination names the backends of a widening or its fixed response. It omits the body, which may be confidential.
-func destination(w *Widening) string {
+// describeDestination names the backends of a widening or its fixed response. It omits the body, which may be confidential.
+func describeDestination(w *Widening) string {
 	if w.Route != nil && w.Route.HasPolicyResponse() {
 		return fmt.Sprintf("a fixed response (status %d)", w.Route.Direct.Status)
 	}

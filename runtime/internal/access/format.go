@@ -85,6 +85,8 @@ func (r Report) result() string {
 		}
 	}
 	switch {
+	case !r.Widens && r.Incomplete:
+		return "Access may widen: the edit affects input that could not be compared."
 	case !r.Widens && len(r.Unchecked) > 0:
 		return "Access does not widen in the part of the input that could be compared."
 	case !r.Widens:

@@ -27,6 +27,7 @@ const (
 	Upgrade           Guard = "upgrade"
 	CORS              Guard = "cors"
 	PathNormalization Guard = "pathNormalization"
+	RequestHeaders    Guard = "requestHeaders"
 )
 
 // Weakening is one guard that lets more requests pass than in the baseline.
@@ -100,7 +101,7 @@ func (c *connection) routeWeakenings(was, now *ir.Route) []Weakening {
 	if sameObject(was, now) {
 		out = append(out, c.forwardingWeakenings(was, now)...)
 	}
-	return out
+	return appendFound(out, c.requestHeaderWeakening(was, now))
 }
 
 // isWeaker reports whether now has any weaker guard than was.

@@ -20,6 +20,8 @@ type Report struct {
 	NewRoutes []Change `json:"newRoutes,omitempty"`
 	// Unchecked lists the gaps in the input that can hide a change.
 	Unchecked []string `json:"unchecked,omitempty"`
+	// Incomplete is set if the edit touches such a gap.
+	Incomplete bool `json:"-"`
 }
 
 // Change is one route that became more open.
@@ -73,15 +75,18 @@ type differ struct {
 }
 
 func (c *Comparer) newDiffer(old, now *translators.Result, tenant func(string) string, complete bool) *differ {
+	base, next := old.Effective(), now.Effective()
+	if complete {
+		base, next = withRealDestinations(base, old.Admitted, old.Admitted), withRealDestinations(next, now.Admitted, old.Admitted)
+	}
 	return &differ{comparer: c, tenant: tenant, causes: newCauses(old, now), complete: complete, peers: map[peerKey][]*ir.Route{},
-		paths: pathSearch{solver: &c.solver, base: backendIndex{program: old.Effective()}, next: backendIndex{program: now.Effective()},
-			tables: map[*ruleTable]forwarders{}}}
+		paths: pathSearch{solver: &c.solver, base: backendIndex{program: base}, next: backendIndex{program: next}, tables: map[*ruleTable]forwarders{}}}
 }
 
 func (d *differ) report() Report {
-	d.comparer.detailed = true
+	d.comparer.detailed, d.comparer.baseObjects = true, d.causes.old.Admitted
 	widenings := d.comparer.Compare(d.paths.base.program, d.paths.next.program)
-	d.comparer.detailed = false
+	d.comparer.detailed, d.comparer.baseObjects = false, nil
 	var changes, allowed changeList
 	// A changeList keeps the first example of each change, so the certain ones go first.
 	for _, uncertain := range []bool{false, true} {

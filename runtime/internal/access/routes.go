@@ -218,7 +218,8 @@ func (c *connection) keepsDestination(was, now *ir.Route) bool {
 	if c.detailed && !sameRewrite(was, now) {
 		return false
 	}
-	sameClusters := every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return hasCluster(was.Forward.Clusters, x.Cluster) })
+	// For Diff, a cluster can keep its name while its Service leads elsewhere.
+	sameClusters := !c.detailed && every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return hasCluster(was.Forward.Clusters, x.Cluster) })
 	// Two clusters with different settings can have the same backend.
 	return sameClusters || subset(c.next.backends(now.Forward.Clusters), c.base.backends(was.Forward.Clusters))
 }
