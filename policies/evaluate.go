@@ -90,7 +90,7 @@ func (ps *policyState) selectForObject(o *snapshot.Object) *policySelection {
 func (ps *policyState) selectPolicies(o *snapshot.Object, input string, accepts func(engine.Inputs) bool) *policySelection {
 	sel := &policySelection{owner: ps.tenancy.Name(o.Namespace)}
 	selects := func(m *api.Match, o *snapshot.Object, tenant string) bool {
-		return m.Takes(o, tenant) && m.TakesNamespace(o, ps.labels[o.Namespace])
+		return !o.Assumed && m.Takes(o, tenant) && m.TakesNamespace(o, ps.labels[o.Namespace])
 	}
 	// An embedded object can name any namespace, so the policies for its author's namespace select it too.
 	var asAuthor *snapshot.Object

@@ -86,8 +86,10 @@ func (a *Admitter) Replays(ctx context.Context, r snapshot.Ref) (out []engine.Re
 // Verdicts returns the decisions on all objects that are subject to policies, sorted by reference.
 func (a *Admitter) Verdicts() []*Verdict {
 	var out []*Verdict
-	for r := range a.objects {
-		out = append(out, a.Verdict(r))
+	for r, e := range a.objects {
+		if !e.object.Assumed {
+			out = append(out, a.Verdict(r))
+		}
 	}
 	slices.SortFunc(out, func(x, y *Verdict) int { return x.Object.Ref.Compare(y.Object.Ref) })
 	return out

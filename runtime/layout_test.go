@@ -92,7 +92,7 @@ var layers = []struct {
 		"stored formats must not depend on how a fallback is chosen"},
 	{"evaluation", []string{"compare", "modules", "internal/evaluate"},
 		"every entry point must get the same result, so evaluation cannot depend on its caller"},
-	{"consumers", []string{"page", "pipeline", "status", "command/internal/audit", "command/internal/baseline", "command/internal/brake"},
+	{"consumers", []string{"page", "pipeline", "status", "command/internal/audit", "command/internal/baseline", "command/internal/brake", "command/internal/preview"},
 		"each runs the evaluator or presents its results, and works without the others"},
 	{"adapters", []string{"quarantine"},
 		"adapters wrap lower layers for outside callers; they are below the webhook only because its API names quarantine.Judge"},

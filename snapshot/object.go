@@ -44,6 +44,8 @@ type Object struct {
 	Parent *Object
 	// Withheld marks the copy of a denied object that the admission stage sees but does not pass on.
 	Withheld bool
+	// Assumed marks an object that a command adds in place of one that its input lacks. Policies neither evaluate nor see it.
+	Assumed bool
 }
 
 // Root returns the outermost object that carries o, or o itself. Its namespace determines the authority of o, because an embedded

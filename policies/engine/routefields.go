@@ -20,6 +20,10 @@ func (r *Result) RouteFields(candidates []string, isCandidate func(path string) 
 	return slices.DeleteFunc(slices.Clone(candidates), func(field string) bool { return !reads.includes("route." + field) })
 }
 
+// Reads reports whether a deny, warn or mutate rule reads a field of the input, directly or through other rules. The field is
+// dotted and has no indexes, as in "route.backends.address".
+func (r *Rule) Reads(field string) bool { return r.source != nil && (*r.reads)().includes(field) }
+
 // inputReads holds the references of a rule and of the rules that it uses, as dotted names without their variable steps.
 type inputReads struct {
 	// absolute references start at input. relative ones start at a variable or a rule, which may hold any part of the input.

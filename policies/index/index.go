@@ -117,9 +117,12 @@ func (x *Index) Update(changes []snapshot.Change) map[Key]struct{} {
 	return x.changed
 }
 
-// authentic returns o, or nil if a tenant embedded it under another owner's namespace.
+// authentic returns o, or nil if it is only assumed, or if a tenant embedded it under another owner's namespace.
 func (x *Index) authentic(o *snapshot.Object) *snapshot.Object {
-	if o != nil && o.Parent != nil {
+	if o == nil || o.Assumed {
+		return nil
+	}
+	if o.Parent != nil {
 		if tenant := x.tenancy.Name(o.Root().Namespace); tenant != "" && tenant != x.tenancy.Name(o.Namespace) {
 			return nil
 		}

@@ -61,19 +61,19 @@ func TestAccessReport(t *testing.T) {
 		"other pending CA":                   {listener("HTTPS") + site + pending, host("corp"), host("public"), 1, "trusted CAs"},
 		"same pending CA":                    {listener("HTTPS") + site + pending, host("corp"), host("corp"), 0, "does not widen."},
 		"other backend name":                 {gatewayOf("protocol: HTTP") + service + route("HTTPRoute", ""), backendTLS("a.test"), backendTLS("b.test"), 1, "other CAs or names"},
-		"no Listener":                        {site, "", admin, 4, "not compared: routes changed"},
-		"no AuthService":                     {clearText, site, open, 4, "not compared: Mapping/shop/site sets bypass_auth"},
+		"no Listener":                        {site, "", admin, 2, "no Listener and Host of the input serve it"},
+		"no AuthService":                     {clearText, site, open, 2, "Mapping/shop/site: it sets bypass_auth"},
 		"no Service":                         {gatewayOf("protocol: HTTP"), "", route("HTTPRoute", ""), 1, "reaches shop/web/80 "},
 		"no Service, UDP":                    {gatewayOf("protocol: UDP"), "", route("UDPRoute", ""), 1, "exposed: UDP datagram"},
 		"no Service, same route":             {gatewayOf("protocol: HTTP"), route("HTTPRoute", ""), route("HTTPRoute", "hostnames: [a.test]"), 0, "does not widen."},
 		"no Service, other Gateway":          {gatewayOf("protocol: HTTP") + private, strings.Replace(route("HTTPRoute", ""), "{name: g}", "{name: lan}", 1), route("HTTPRoute", ""), 1, "served by Gateway/shop/g\n"},
 		"no Service, named port":             {clearText, "", namedPort, 1, "through Ingress/shop/i"},
-		"removed Service":                    {gatewayOf("protocol: HTTP"), service, route("HTTPRoute", ""), 4, "not compared: new.yaml:"},
+		"removed Service":                    {gatewayOf("protocol: HTTP"), service, route("HTTPRoute", ""), 1, "not compared: Service/shop/web is removed"},
 		"other controller":                   {strings.Replace(gatewayOf("protocol: HTTP"), "chancery.dev/", "example.com/", 1) + service, "", route("HTTPRoute", ""), 4, "use --adopt-gateway-classes c"},
 		"Helm release":                       {clearText, "", in("helm.toolkit.fluxcd.io/v2")("HelmRelease", "web", ""), 4, "not compared: HelmRelease/shop/web changed"},
 		"edited SecurityPolicy":              {clearText, envoyGateway("SecurityPolicy", "p", "authorization: {defaultAction: Deny}"), envoyGateway("SecurityPolicy", "p", "authorization: {defaultAction: Allow}"), 4, "not compared: SecurityPolicy/shop/p changed"},
 		"removed ClientTrafficPolicy":        {clearText, envoyGateway("ClientTrafficPolicy", "p", "tls: {clientValidation: {}}"), "", 4, "not compared: ClientTrafficPolicy/shop/p changed"},
-		"no Secret":                          {listener("HTTPS") + host("corp") + auth, site, open, 4, "there is no Secret"},
+		"no Secret":                          {listener("HTTPS") + host("corp") + auth, site, open, 1, "there is no Secret"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			enterRepository(t, "old.yaml", c.common+c.old, "new.yaml", c.common+c.now)

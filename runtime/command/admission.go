@@ -19,10 +19,12 @@ func (a *app) reviewAdmission(ctx context.Context, file string, paths []string) 
 	if err := a.loadPolicies(ctx); err != nil {
 		return err
 	}
-	cluster, err := a.read(ctx, paths)
+	a.input.Assume = false // the webhook sees the cluster as it is
+	in, err := a.read(ctx, paths)
 	if err != nil {
 		return err
 	}
+	cluster := in.Snapshot
 	end, err := a.loadModules(ctx, cluster)
 	if err != nil {
 		return err

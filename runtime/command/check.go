@@ -9,12 +9,13 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/serving"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 )
 
 func (a *app) checkCommand() *cobra.Command {
@@ -27,6 +28,7 @@ func (a *app) checkCommand() *cobra.Command {
 		Long: `Compiles manifests and reports each problem with its file, line, object, field and fix.
 If an Envoy binary is found, it validates the result too; --envoy none skips this.
 The summary counts the checked routes, and names the classes of other controllers that were skipped.
+If a part of the input could not be checked, that gap is a warning, and the last line starts with INCOMPLETE.
 
 With the chart, each Gateway has its own Service, so several can use port 80. To check files for such
 an installation, pass --gateway-service-template chancery. --cluster reads this setting from the cluster.`,
@@ -39,7 +41,8 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
   chancery check --policies guardrails/ manifests/
   chancery check --baseline base/manifests manifests/  # only the problems of a pull request
   chancery check --policies guardrails/ --admission-review review.json
-  helm template shop ./chart | chancery check --fail-on-warning -`,
+  chancery check --with ../platform --var DOMAIN=example.com manifests/
+  helm template shop ./chart | chancery check --default-namespace shop --fail-on-warning -`,
 		Args: func(c *cobra.Command, args []string) error {
 			if admission != "" || a.input.cluster {
 				return nil
@@ -57,7 +60,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 				fmt.Fprintln(a.err, "note: Envoy validation is skipped: "+err.Error())
 			}
 			defer collectRarely()()
-			a.validateWithModules, a.input.checking = true, true
+			a.validateWithModules, a.input.checking, a.input.assumeSecrets = true, true, true
 			r, err := a.check(c.Context(), paths, basePolicies)
 			if err != nil {
 				return err
@@ -74,7 +77,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 			if err := r.timings.finish(a, timed); err != nil {
 				return failure("writing timings: %w", err)
 			}
-			return exitStatus(found, failOnWarning)
+			return a.finishWith(ending{r.coverage, summaryFormat(format), r.blocking}, exitStatus(found, failOnWarning))
 		},
 	}
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: "+strings.Join(report.Formats(), ", ")+".")
@@ -92,6 +95,8 @@ type checkResult struct {
 	diagnostics []snapshot.Diagnostic
 	coverage    *report.Coverage
 	timings     *timings
+	// blocking are the gaps that make the command exit with 2.
+	blocking []input.Gap
 	// baselineSummary holds whole lines, and is empty without --baseline.
 	baselineSummary string
 }
@@ -103,21 +108,29 @@ func (a *app) check(ctx context.Context, paths, basePolicies []string) (*checkRe
 	if len(basePolicies) > 0 {
 		return nil, usage("--baseline-policies requires --baseline")
 	}
-	r, t, err := a.compilePaths(ctx, paths)
+	r, t, err := a.previewPaths(ctx, paths)
 	if err != nil {
 		return nil, err
 	}
-	a.noteUnreachable(r)
-	return &checkResult{diagnostics: r.Diagnostics, coverage: a.coverage(r), timings: t}, nil
+	noteUnreachable(r)
+	blocking := emptyInput(r)
+	if a.input.failOnGaps {
+		blocking = r.Gaps
+	}
+	return &checkResult{diagnostics: r.Diagnostics, coverage: r.Summary, timings: t, blocking: blocking}, nil
+}
+
+// summaryFormat returns ending.format for a command that prints diagnostics, whose summary goes to standard error.
+func summaryFormat(format string) string {
+	if format == "text" {
+		return ""
+	}
+	return format
 }
 
 // noteUnreachable adds the notes on routes that receive no requests. The server reports those in each route's status instead.
-func (a *app) noteUnreachable(r *translators.Result) {
-	coverage := a.newCoverageCounter(r)
-	notes := serving.NewExplainer(r).Unreachable(func(o *snapshot.Object) bool {
-		coverage.count(o)
-		return coverage.checked[o.Ref]
-	})
+func noteUnreachable(r *preview.Result) {
+	notes := serving.NewExplainer(r.Result).Unreachable(func(o *snapshot.Object) bool { return r.Checked(o.Ref) })
 	if len(notes) > 0 {
 		evaluate.Locate(notes, r.Snapshot)
 		r.Diagnostics = snapshot.SortDiagnostics(slices.Concat(r.Diagnostics, notes))

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/baseline"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -34,18 +35,17 @@ func (a *app) compileBaseline(ctx context.Context, paths, basePolicies []string)
 		return nil, err
 	}
 	t.Load = time.Since(t.begun)
-	base, _, err := a.evaluate(ctx, baseConfig, sides[0], false)
+	base, err := a.preview(ctx, baseConfig, sides[0], nil)
 	if err != nil {
 		return nil, err
 	}
-	a.noteUnreachable(base)
-	head, validating, err := a.evaluate(ctx, a.config(), sides[1], false)
+	noteUnreachable(base)
+	head, err := a.preview(ctx, a.config(), sides[1], t)
 	if err != nil {
 		return nil, err
 	}
-	t.record(head, validating)
-	a.noteUnreachable(head)
-	found := baseline.Unexcused(baseline.Revision{Result: base, Paths: a.input.Baseline}, baseline.Revision{Result: head, Paths: paths})
+	noteUnreachable(head)
+	found := baseline.Unexcused(baseline.Revision{Result: base.Result, Paths: a.input.Baseline}, baseline.Revision{Result: head.Result, Paths: paths})
 	note := "the baseline excuses " + report.Count(len(head.Diagnostics)-len(found), "diagnostic")
 	if a.settings.Policies != "" && len(basePolicies) == 0 {
 		note += "; changes to --policies were not checked (pass --baseline-policies)"
@@ -53,8 +53,14 @@ func (a *app) compileBaseline(ctx context.Context, paths, basePolicies []string)
 	if a.settings.Modules != "" {
 		note += "; changes to --modules were not checked"
 	}
-	// The coverage counts unreadable routes by their diagnostics, so it needs them all.
-	return &checkResult{found, a.coverage(head), t, note + "\n" + leftOutNote(head.Diagnostics, found)}, nil
+	blocking := emptyInput(base, head)
+	if a.input.failOnGaps {
+		blocking = append(blocking, preview.Edited(base, head)...)
+	}
+	for _, g := range emptyInput(base) { // an empty baseline excuses nothing, but its renderer has failed too
+		found = append(found, g.Diagnostic)
+	}
+	return &checkResult{found, head.Summary, t, blocking, note + "\n" + leftOutNote(head.Diagnostics, found)}, nil
 }
 
 // leftOutNote returns a line that counts the unchecked parts of the input whose diagnostics are not printed, or "".

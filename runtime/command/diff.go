@@ -3,17 +3,15 @@ package command
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/baseline"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
-	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 )
 
 func (a *app) diffCommand() *cobra.Command {
@@ -27,7 +25,8 @@ It also shows which listeners or filter chains Envoy would drain. Edits of route
 Like the chart, diff does not route to the diagnostics page, unless --publish-diagnostics or --cluster enables that.
 
 With --access, prints the requests that B lets through more easily than A, each with an example and the responsible edit.
-The exit code is then 1 if access widens or may widen, 2 if unrendered input that can affect routing differs, and 0 otherwise.`,
+The exit code is then 1 if access widens or may widen, 2 if the edit touches input that could not be checked, and 0 otherwise.
+--allow-unchecked accepts such gaps.`,
 		Example: `  chancery diff manifests/ manifests-new/
   git show main:shop.yaml | chancery diff - shop.yaml
   chancery diff --access --format markdown base/ manifests/
@@ -51,43 +50,39 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 			if allowNewRoutes && !widening {
 				return usage("--allow-new-routes requires --access")
 			}
-			a.input.AssumeServices = widening
+			a.input.assumeSecrets, a.input.KeepDeletions = widening, !widening
 			if !a.input.cluster && !a.settings.IsSet("publish-diagnostics") {
 				a.settings.PublishDiagnostics = false // as in the chart and the install manifest
 			}
 			defer collectRarely()()
-			old, now, err := a.compileRevisions(c.Context(), args)
+			old, now, err := a.previewRevisions(c.Context(), args)
 			if err != nil {
 				return err
+			}
+			last := len(args) - 1
+			added, resolved := baseline.Changes(baseline.Revision{Result: old.Result, Paths: args[:last]}, baseline.Revision{Result: now.Result, Paths: args[last:]})
+			gaps := preview.Compare(old, now)
+			end := ending{gaps.Summary, format, emptyInput(old, now)}
+			if widening {
+				changes := (&access.Comparer{AllowNewRoutes: allowNewRoutes}).Diff(old.Result, now.Result, now.Admitter.Tenant)
+				r := gaps.Access(changes, added, format != "json" && !failOnWarning) // with the flag, each line is a reason for the exit code
+				err, end.gaps = a.writeAccess(r, format, failOnWarning), append(end.gaps, gaps.Touched...)
+				fmt.Fprint(a.err, diagnosticChanges(r.Diagnostics, resolved))
+			} else {
+				notes := diagnosticChanges(added, resolved) + leftOutNote(now.Diagnostics, added)
+				if now.Summary.RoutesSkipped > 0 {
+					notes += now.Summary.String() + "\n"
+				}
+				if err := a.writeDiff(compare.Results(old.Result, now.Result), gaps, now.Errors(), notes, format); err != nil {
+					return failure("writing the response: %w", err)
+				}
+				err = exitStatus(now.Diagnostics, failOnWarning)
 			}
 			// Report the input that the user's permissions hide. It is missing on both sides, but still limits the check of this
 			// change.
 			hidden := slices.DeleteFunc(input.Unchecked(now.Snapshot), input.IsLeftOut)
-			defer func() { _ = report.Write(a.err, "text", hidden, report.Options{Colour: terminal(a.err)}) }()
-			last := len(args) - 1
-			added, resolved := baseline.Changes(baseline.Revision{Result: old, Paths: args[:last]}, baseline.Revision{Result: now, Paths: args[last:]})
-			if widening {
-				r := (&access.Comparer{AllowNewRoutes: allowNewRoutes}).Diff(old, now, a.admitter.Load().Tenant)
-				r = withGaps(r, old, now, a.coverage(now).SkippedClasses)
-				if format != "json" && !failOnWarning { // with the flag, each gap is a reason for the exit code
-					r.Unchecked = countUnchangedGaps(r, now.Diagnostics, added)
-				}
-				added = slices.DeleteFunc(added, func(d snapshot.Diagnostic) bool { return slices.Contains(r.Unchecked, describeGap(d)) })
-				defer fmt.Fprint(a.err, diagnosticChanges(added, resolved)) // after the result
-				if changed := changedUnrendered(old, now, args); len(changed) > 0 {
-					return a.rejectUnrendered(r, changed, format)
-				}
-				return a.writeAccess(r, format, failOnWarning)
-			}
-			notes := diagnosticChanges(added, resolved) + leftOutNote(now.Diagnostics, added)
-			if coverage := a.coverage(now); coverage.RoutesSkipped > 0 {
-				notes += coverage.String() + "\n"
-			}
-			err = a.writeDiff(compare.Results(old, now), now.Errors(), notes, format)
-			if err != nil {
-				return failure("writing the response: %w", err)
-			}
-			return exitStatus(now.Diagnostics, failOnWarning)
+			_ = report.Write(a.err, "text", hidden, report.Options{Colour: terminal(a.err)}) // standard error
+			return a.finishWith(end, err)
 		},
 	}
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json, or markdown for a pull request comment.")
@@ -97,7 +92,7 @@ The exit code is then 1 if access widens or may widen, 2 if unrendered input tha
 	return c
 }
 
-func (a *app) writeAccess(r access.Report, format string, failOnGaps bool) (err error) {
+func (a *app) writeAccess(r preview.AccessReport, format string, failOnWarning bool) (err error) {
 	switch format {
 	case "json":
 		err = writeJSON(a.out, r)
@@ -111,19 +106,8 @@ func (a *app) writeAccess(r access.Report, format string, failOnGaps bool) (err 
 		return failure("writing the response: %w", err)
 	case r.Widens:
 		return &status{code: exitErrors}
-	case failOnGaps && len(r.Unchecked) > 0:
+	case failOnWarning && r.HasWarnings:
 		return &status{code: exitWarning}
 	}
 	return nil
-}
-
-// rejectUnrendered returns the error for unrendered files that differ. A reviewer still gets the changes that could be compared.
-func (a *app) rejectUnrendered(r access.Report, changed []string, format string) error {
-	if format != "json" {
-		r.Widens = true
-		r.Changes = append(r.Changes, access.Change{Kind: access.Weakened, Message: "unrendered input differs: " + strings.Join(changed, ", ")})
-		_ = a.writeAccess(r, format, false) // the usage error takes precedence
-	}
-	return usage("--access cannot compare unrendered input that differs and can affect routing (%s): %s; render it with -k, helm template or envsubst, or pass --exclude",
-		files.Unrendered.ID, strings.Join(changed, ", "))
 }

@@ -5,35 +5,41 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
-	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // writeDiff prints the result of diff without --access. notes are lines about diagnostics.
-func (a *app) writeDiff(r *compare.Report, errorCount int, notes, format string) (err error) {
+func (a *app) writeDiff(r *compare.Report, gaps *preview.Comparison, errorCount int, notes, format string) (err error) {
 	var details strings.Builder
 	if !r.Empty() {
 		_ = r.Write(&details) // a strings.Builder does not fail
 	}
+	headline := diffSummary(r, len(gaps.Touched) > 0, errorCount)
 	switch format {
 	case "markdown":
-		_, err = fmt.Fprintf(a.out, "**%s**\n%s", diffSummary(r, errorCount), codeBlock(notes+details.String()))
+		_, err = fmt.Fprintf(a.out, "**%s**\n%s", headline, codeBlock(notes+details.String()))
 		return err
 	case "json":
-		err = writeJSON(a.out, r)
+		err = writeJSON(a.out, struct {
+			*compare.Report
+			Summary *report.Coverage `json:"summary"`
+		}{r, gaps.Summary})
 	default:
-		_, err = fmt.Fprintf(a.out, "%s\n%s", diffSummary(r, errorCount), &details)
+		_, err = fmt.Fprintf(a.out, "%s\n%s", headline, &details)
 	}
 	fmt.Fprint(a.err, notes)
 	return err
 }
 
-func diffSummary(r *compare.Report, errorCount int) string {
+func diffSummary(r *compare.Report, touchesGap bool, errorCount int) string {
 	text := "Routing changes."
 	switch {
+	case touchesGap && len(r.Routes)+len(r.Resources)+len(r.Drains) == 0:
+		text = "Routing may change: the edit affects input that could not be compared."
 	case r.Empty():
 		text = "There is no difference."
 	case len(r.Drains) > 0:
@@ -82,22 +88,4 @@ func diagnosticChanges(added, resolved []snapshot.Diagnostic) string {
 		others = append(others[:maxLines-1], fmt.Sprintf("%d more diagnostics differ; \"chancery check --baseline\" lists the new ones\n", len(others)-maxLines+1))
 	}
 	return strings.Join(slices.Concat(failures, others), "")
-}
-
-// countUnchangedGaps returns the gaps of an access report, with one line in place of those that the old input has too.
-func countUnchangedGaps(r access.Report, all, added []snapshot.Diagnostic) []string {
-	unchanged := map[string]bool{}
-	for _, d := range all {
-		// An old problem, such as a listener without its Secret, can be the reason why an edited route opens nothing.
-		explainsResult := !r.Widens && d.Code.Class == snapshot.Unresolved
-		unchanged[describeGap(d)] = !explainsResult && d.Code != input.UnseenModule
-	}
-	for _, d := range added {
-		delete(unchanged, describeGap(d))
-	}
-	gaps := slices.DeleteFunc(slices.Clone(r.Unchecked), func(gap string) bool { return unchanged[gap] })
-	if n := len(r.Unchecked) - len(gaps); n > 0 {
-		gaps = append(gaps, report.Count(n, "unchanged part")+" of the input; --format json lists all")
-	}
-	return gaps
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/serving"
+	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/trace"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -56,13 +57,14 @@ or has no ready endpoints.`,
 				}
 			}
 			defer collectRarely()()
-			r, _, err := a.compilePaths(c.Context(), paths)
+			previewed, _, err := a.previewPaths(c.Context(), paths)
 			if err != nil {
 				return err
 			}
-			a.reportUnchecked(r.Snapshot)
+			r := previewed.Result
+			a.reportUnchecked(previewed)
 			if object != "" {
-				return a.explainObject(r, object, format)
+				return a.finish(previewed, format, a.explainObject(r, previewed.Summary, object, format))
 			}
 			if n := r.Errors(); n > 0 {
 				fmt.Fprintf(a.err, "note: errors in the input: %d; see \"chancery check\"\n", n)
@@ -76,9 +78,10 @@ or has no ready endpoints.`,
 			if format == "json" {
 				err = writeJSON(a.out, struct {
 					simulator.Trace
-					Problems  []string `json:"problems,omitempty"`
-					Unchecked []string `json:"unchecked,omitempty"`
-				}{t, problems, unchecked})
+					Problems  []string         `json:"problems,omitempty"`
+					Unchecked []string         `json:"unchecked,omitempty"`
+					Summary   *report.Coverage `json:"summary"`
+				}{t, problems, unchecked, previewed.Summary})
 			} else {
 				var text string
 				for _, note := range unchecked {
@@ -99,7 +102,7 @@ or has no ready endpoints.`,
 			if err != nil {
 				return failure("writing the response: %w", err)
 			}
-			return exitStatus(r.Diagnostics, false)
+			return a.finish(previewed, format, exitStatus(r.Diagnostics, false))
 		},
 	}
 	c.Flags().StringVar(&object, "object", "", "The `object` to trace: KIND/NAMESPACE/NAME or KIND/NAME.")
@@ -144,7 +147,7 @@ func parseRequest(args []string) (simulator.Request, error) {
 	return r, nil
 }
 
-func (a *app) explainObject(r *translators.Result, name, format string) error {
+func (a *app) explainObject(r *translators.Result, summary *report.Coverage, name, format string) error {
 	found := trace.Find(r.Snapshot, name)
 	if len(found) == 0 {
 		return usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME, for example Mapping/default/shop", name)
@@ -154,7 +157,11 @@ func (a *app) explainObject(r *translators.Result, name, format string) error {
 		t := trace.Follow(r, o)
 		t.Problems = explainer.Object(o)
 		if format == "json" {
-			if err := writeJSON(a.out, t); err != nil {
+			withSummary := struct {
+				*trace.Object
+				Summary *report.Coverage `json:"summary"`
+			}{t, summary}
+			if err := writeJSON(a.out, withSummary); err != nil {
 				return failure("writing the response: %w", err)
 			}
 			continue

@@ -4,10 +4,13 @@ import (
 	"context"
 	"log/slog"
 	"os"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
+	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -17,7 +20,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
-	"github.com/chancery-gateway/chancery/translators"
 )
 
 // clusterTimeout bounds each request of --cluster.
@@ -35,6 +37,10 @@ type inputFlags struct {
 	checking bool
 	// mayLackModules is set if the installation of --cluster can have Wasm modules that the command has not loaded.
 	mayLackModules bool
+	// assumeSecrets is preview.Options.AssumeSecrets.
+	assumeSecrets bool
+	// failOnGaps makes check exit with 2 for a gap that is neither accepted nor in the baseline.
+	failOnGaps bool
 	// paths are those that were read.
 	paths []string
 }
@@ -54,15 +60,40 @@ func (a *app) withPreviewFlags(c *cobra.Command) *cobra.Command {
 	c.Flags().BoolVar(&a.input.cluster, "cluster", false, "Read the objects of a live cluster. Files override them.")
 	c.Flags().StringVar(&a.input.kubeconfig, "kubeconfig", "", "Kubeconfig `file` for --cluster.")
 	c.Flags().StringVar(&a.input.context, "context", "", "Kubeconfig context for --cluster.")
-	c.PreRun = func(*cobra.Command, []string) {
-		a.input.Preview, a.input.separateAdopted = true, a.settings.AdoptGatewayClasses != ""
+	c.Flags().StringArrayVar(&a.input.With, "with", nil, "Manifest `path` with objects that are kept elsewhere, such as the platform's Gateway. Both sides of a diff get them. Can be repeated.")
+	c.Flags().StringVar(&a.input.DefaultNamespace, "default-namespace", "", "The `namespace` of objects that have none, as in the output of helm template.")
+	c.Flags().StringArrayVar(&a.input.AllowUnchecked, "allow-unchecked", nil,
+		"Accept the gaps that match a `pattern`: KIND/NAMESPACE/NAME or a file's path, with * as a wildcard, or - for empty input. Can be repeated.")
+	vars := c.Flags().StringArray("var", nil, "The value of a variable such as ${NAME}, as `NAME=VALUE`. Can be repeated.")
+	c.PreRunE = func(*cobra.Command, []string) (err error) {
+		a.input.Preview, a.input.Assume, a.input.separateAdopted = true, true, a.settings.AdoptGatewayClasses != ""
+		if namespace := a.input.DefaultNamespace; namespace != "" && len(validation.IsDNS1123Label(namespace)) > 0 {
+			return usage("--default-namespace %q is not a valid name of a namespace", namespace)
+		}
+		a.input.Vars, err = parseVars(*vars)
+		return err
 	}
 	return a.withFileFlags(c)
 }
 
+var variableName = regexp.MustCompile(`^[A-Za-z_][\w-]*$`)
+
+func parseVars(assignments []string) (map[string]string, error) {
+	vars := map[string]string{}
+	for _, assignment := range assignments {
+		name, value, hasValue := strings.Cut(assignment, "=")
+		if !hasValue || !variableName.MatchString(name) {
+			return nil, usage("--var %q must be NAME=VALUE, such as DOMAIN=example.com", name)
+		}
+		vars[name] = value
+	}
+	return vars, nil
+}
+
 func (a *app) inputOptions() input.Options {
 	o := a.input.Options
-	o.Stdin = a.in
+	o.Stdin, o.ID = a.in, a.settings.AmbassadorID
+	o.GatewayVariables, o.HasModules = a.settings.TenantVariables(), a.settings.Modules != ""
 	o.KeepUnused = o.KeepUnused || a.settings.Policies != "" || a.settings.Modules != ""
 	return o
 }
@@ -76,8 +107,8 @@ func (a *app) watchFiles(paths []string, log *slog.Logger) (*files.Source, error
 	return files.New(paths, files.Options{MaxDelay: a.settings.ReconfigMaxDelay, Logger: log, Reader: reader})
 }
 
-// read returns the snapshot of the paths.
-func (a *app) read(ctx context.Context, paths []string) (*snapshot.Snapshot, error) {
+// read returns the objects of the paths.
+func (a *app) read(ctx context.Context, paths []string) (*input.Revision, error) {
 	all, err := a.readRevisions(ctx, paths)
 	if err != nil {
 		return nil, err
@@ -85,9 +116,15 @@ func (a *app) read(ctx context.Context, paths []string) (*snapshot.Snapshot, err
 	return all[0], nil
 }
 
-func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*snapshot.Snapshot, err error) {
+func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*input.Revision, err error) {
 	a.input.paths = slices.Concat(revisions...)
 	o, what := a.inputOptions(), describe(a.input.paths)
+	if slices.Contains(o.With, "-") && slices.Contains(a.input.paths, "-") {
+		return nil, usage("only one of PATH and --with can be standard input")
+	}
+	if o.Assume && !a.settings.IsSet("default-listeners") {
+		a.settings.DefaultListeners = true // as in the chart and the install manifest
+	}
 	if a.input.cluster {
 		if o.Cluster, err = a.liveCluster(); err != nil {
 			return nil, usage("--cluster: %w", err)
@@ -104,8 +141,8 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 	} else if err != nil {
 		return nil, &status{exitUsage, err}
 	}
-	for i, s := range all {
-		all[i], err = a.withoutUnseenModules(ctx, installation.Of(a.settings).Select(s))
+	for _, r := range all {
+		r.Snapshot, err = a.withoutUnseenModules(ctx, installation.Of(a.settings).Select(r.Snapshot))
 		if err != nil {
 			return nil, err
 		}
@@ -150,27 +187,6 @@ func (a *app) moduleKinds(ctx context.Context, s *snapshot.Snapshot) ([]snapshot
 		return nil, nil
 	}
 	return a.modules.Kinds(), nil
-}
-
-// reportUnchecked prints the parts of the input that were left out, for commands that do not print all diagnostics.
-func (a *app) reportUnchecked(s *snapshot.Snapshot) {
-	_ = report.Write(a.err, "text", input.Unchecked(s), report.Options{Colour: terminal(a.err)}) // standard error
-}
-
-// compileRevisions compiles the two sides of a diff. With one path, the old side is the cluster alone.
-func (a *app) compileRevisions(ctx context.Context, paths []string) (old, now *translators.Result, err error) {
-	if err := a.loadPolicies(ctx); err != nil {
-		return nil, nil, err
-	}
-	last := len(paths) - 1
-	sides, err := a.readRevisions(ctx, paths[:last], paths[last:])
-	if err != nil {
-		return nil, nil, err
-	}
-	if old, _, err = a.evaluate(ctx, a.config(), sides[0], false); err == nil {
-		now, _, err = a.evaluate(ctx, a.config(), sides[1], false)
-	}
-	return old, now, err
 }
 
 // reportOptions returns the options for diagnostics about the paths on standard output.

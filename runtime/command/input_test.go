@@ -62,7 +62,7 @@ func TestInputRepository(t *testing.T) {
 		"jobs.yaml", yamlObject("batch/v1", "Job", "generateName: a-", "")+yamlObject("cert-manager.io/v1", "Issuer", "name: a", ""),
 		"drafts/a.yaml", yamlObject(emissaryV3, "Maping", "name: a", ""))
 
-	out := expectCommand(t, "", "check --fail-on-warning --exclude drafts .", 0, "1 Job, 1 Issuer", "chancery check -k prod", "helm template chart |")
+	out := expectCommand(t, "", "check --exclude drafts .", 0, "INCOMPLETE: 4 gaps", "1 Job, 1 Issuer", "chancery check -k prod", "helm template chart |")
 	if strings.Count(out, "CH-FILE-023") != 1 {
 		t.Errorf("want one summary line:\n%s", out)
 	}
@@ -71,7 +71,7 @@ func TestInputRepository(t *testing.T) {
 	expectCommand(t, "", "explain -k prod -- GET http://shop.example.com/store/", 0, "Mapping/default/prod-shop")
 	expectCommand(t, "", "diff -k base prod", 0, "/store/")
 	expectCommand(t, "", "diff base prod", 0, "chancery check -k prod")
-	expectCommand(t, "", "diff --access base prod", 2, "unrendered")
+	expectCommand(t, "", "diff --access base prod", 2, "until they are rendered")
 	expectCommand(t, "", "diff --access -k base prod", 1, "/store/")
 	expectCommand(t, "", "check -k bad", 1, "base/routes.yaml:22: error: expected a string")
 	expectCommand(t, "", "check -k missing", 2, "none.yaml")
@@ -138,7 +138,7 @@ func TestInputReferencesAndSchemas(t *testing.T) {
 		expectCommand(t, base+text, "check -", 1, want, "1 error")
 	}
 	expectCommand(t, base+route("parentRefs: [{name: elsewhere}]")+mapping("service: checkout-v2"), "check -", 0)
-	expectCommand(t, base+route("hostnames: ['a.${DOMAIN}']"), "check -", 0, "${DOMAIN} is not substituted")
+	expectCommand(t, base+route("hostnames: ['a.${DOMAIN}']"), "check -", 0, "stand-ins for 1 variable")
 }
 
 func TestInputSARIFLocations(t *testing.T) {

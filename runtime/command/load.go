@@ -124,13 +124,13 @@ func (a *app) evaluatePaths(ctx context.Context, paths []string, static bool) (*
 	if err := a.loadPolicies(ctx); err != nil {
 		return nil, nil, err
 	}
-	s, err := a.read(ctx, paths)
+	in, err := a.read(ctx, paths)
 	if err != nil {
 		return nil, nil, err
 	}
 	t.Load = time.Since(t.begun)
-	gc.expect(s, a.settings.Policies != "")
-	r, validating, err := a.evaluate(ctx, a.config(), s, static)
+	gc.expect(in.Snapshot, a.settings.Policies != "")
+	r, validating, err := a.evaluate(ctx, a.config(), in.Snapshot, static)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -13,7 +13,7 @@ func (a *app) policyCommand() *cobra.Command {
 	}
 	c.SuggestionsMinimumDistance = 2
 	c.AddCommand(a.policyPushCommand(), a.withPreviewFlags(a.policyAuditCommand()))
-	c.AddCommand(a.policyTestCommand(), a.withPreviewFlags(a.policyCheckCommand()), a.policyBenchCommand(), a.withPreviewFlags(a.policyDiffCommand()), a.policyExplainCommand(),
+	c.AddCommand(a.policyTestCommand(), a.withPreviewFlags(a.policyCheckCommand()), a.policyBenchCommand(), a.withPreviewFlags(a.policyDiffCommand()), a.withPreviewFlags(a.policyExplainCommand()),
 		a.policySchemaCommand(), a.policyExportCommand(), a.policyDocsCommand(), a.policyCRDsCommand(), a.policySignCommand(), a.policyRollbackCommand())
 	return c
 }

@@ -21,8 +21,9 @@ func (a *app) policyAuditCommand() *cobra.Command {
 		Long: `Reports one result for each policy and each object that it matches: pass, fail, waived or skipped.
 The report has totals by policy and tenant, and marks the exceptions that are unused or expire within 30 days.
 POLICIES defaults to --policies. The Policy objects of the input apply too.
+Each part of the input that could not be checked is a gap, and has a skipped row. --allow-unchecked accepts gaps.
 
-Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a policy is invalid.`,
+Exit codes: 0 success, 1 an object is denied or unreadable, 2 a gap or a usage error, 3 a policy is invalid.`,
 		Example: `  chancery policy audit guardrails/ --from manifests/
   chancery policy audit guardrails/ --cluster --format html > audit.html`,
 		RunE: func(c *cobra.Command, paths []string) error {
@@ -36,19 +37,21 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 				paths = list(a.settings.Policies)
 			}
 			a.point = policy.PointAudit
-			admitter, r, err := a.previewPolicies(c.Context(), paths, from)
+			r, err := a.previewPolicies(c.Context(), paths, from)
 			if err != nil {
 				return err
 			}
-			gaps, coverage := a.previewGaps(r), a.coverage(r)
+			r.RequireRoutes()
+			gaps := a.previewGaps(r)
 			options := a.reportOptions(format, slices.Concat(paths, from))
-			if err := audit.New(admitter, gaps, coverage, time.Now()).Write(a.out, format, options); err != nil {
+			in := audit.Input{Admitter: r.Admitter, Decision: r.Decision, Gaps: r.Gaps, Diagnostics: gaps, Summary: r.Summary}
+			if err := audit.New(in, time.Now()).Write(a.out, format, options); err != nil {
 				return failure("writing the report: %w", err)
 			}
 			if format != "json" && format != "html" { // these contain the gaps
-				a.reportGaps(gaps, coverage)
+				a.reportGaps(gaps, r.Summary)
 			}
-			return exitStatus(a.policyDiagnostics(r), false)
+			return a.finishWith(ending{r.Summary, format, r.Gaps}, exitStatus(a.policyDiagnostics(r), false))
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")

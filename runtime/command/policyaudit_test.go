@@ -35,7 +35,7 @@ func TestAuditReportsEachPolicyAndObject(t *testing.T) {
 	const line = "policy audit rules --from in --format "
 	text := strings.Join(strings.Fields(expectCommand(t, "", line+"text", 1)), " ")
 	for _, want := range []string{
-		"2 policies: 3 fail, 3 skipped, 2 waived, 5 pass", "names 1 1 0 4 slow 2 2 2 1", "books 2 0 0 0",
+		"2 policies: 3 fail, 4 skipped, 2 waived, 5 pass", "names 1 1 0 4 slow 2 2 2 1", "books 2 1 0 0", "skipped - Mapping/books/cart",
 		"fail slow Mapping/books/cart books anna@example.com medium too slow", "skipped slow HTTPRoute/default/orphan", "skipped names Mapping/default/typo",
 		"export active", "report expiring", "late expired", "shop unused", "orphan not checked",
 	} {
@@ -44,8 +44,8 @@ func TestAuditReportsEachPolicyAndObject(t *testing.T) {
 		}
 	}
 	var document struct{ Results []map[string]string }
-	if err := json.Unmarshal([]byte(expectCommand(t, "", line+"json", 1)), &document); err != nil || len(document.Results) != 13 {
-		t.Errorf("got %d results, want 13: %v", len(document.Results), err)
+	if err := json.Unmarshal([]byte(expectCommand(t, "", line+"json", 1)), &document); err != nil || len(document.Results) != 14 {
+		t.Errorf("got %d results, want 14: %v", len(document.Results), err)
 	}
 	expectCommand(t, "", line+"csv", 1, "\nnames,Mapping/books/cart,fail,books,anna@example.com,high,deny,'=1+1 ", "\nslow,Mapping/default/shop,pass,")
 	expectCommand(t, "", line+"sarif", 1, `"ruleId": "slow"`, `"id": "names"`)
@@ -68,7 +68,7 @@ func TestAuditReportInBrowser(t *testing.T) {
 		b.Call("Page.navigate", `{"url": "file://%s?width=%d"}`, file, width)
 		b.WaitFor(fmt.Sprint("width=", width))
 		for script, want := range map[string]string{
-			`total.innerText.replace(/\s+/g, " ")`:                      "3 fail 3 skipped 2 waived 5 pass",
+			`total.innerText.replace(/\s+/g, " ")`:                      "3 fail 4 skipped 2 waived 5 pass",
 			`results.innerText.includes("<img src=x>")`:                 "true",
 			`document.querySelectorAll("[src], [href], script").length`: "0",
 			`document.documentElement.scrollWidth > innerWidth`:         "false",

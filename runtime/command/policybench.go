@@ -71,7 +71,7 @@ func (a *app) policyBenchCommand() *cobra.Command {
 			b := policyBench{Rounds: rounds}
 			var last *policies.Admitter
 			for i := range rounds {
-				timings := a.config().NewCompiler().Compile(objects).Timings
+				timings := a.config().NewCompiler().Compile(objects.Snapshot).Timings
 				last = a.admitter.Load()
 				if took := (timings.Admit + timings.Guardrails).Nanoseconds(); i == 0 || took < b.Cold {
 					b.Cold = took

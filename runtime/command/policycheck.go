@@ -10,11 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
-	"github.com/chancery-gateway/chancery/translators"
 )
 
 func (a *app) policyCheckCommand() *cobra.Command {
@@ -35,14 +34,14 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 			if !slices.Contains(report.Formats(), format) {
 				return usage("--format %q must be one of %s", format, strings.Join(report.Formats(), ", "))
 			}
-			admitter, r, err := a.previewPolicies(c.Context(), paths, from)
+			r, err := a.previewPolicies(c.Context(), paths, from)
 			if err != nil {
 				return err
 			}
 			found, options := a.policyDiagnostics(r), a.reportOptions(format, slices.Concat(paths, from))
-			summary := fmt.Sprintf("%s; %s, %s evaluated", report.Summary(found), report.Count(len(admitter.Policies()), "policy"), report.Count(len(admitter.Verdicts()), "object"))
+			summary := fmt.Sprintf("%s; %s, %s evaluated", report.Summary(found), report.Count(len(r.Admitter.Policies()), "policy"), report.Count(len(r.Admitter.Verdicts()), "object"))
 			if len(from) > 0 || a.input.cluster {
-				options.Coverage = a.coverage(r)
+				options.Coverage = r.Summary
 				summary += "; " + options.Coverage.String()
 			}
 			if err := report.Write(a.out, format, found, options); err != nil {
@@ -51,7 +50,7 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 			if format != "json" && format != "sarif" { // these contain the summary
 				fmt.Fprintln(a.err, summary)
 			}
-			return exitStatus(found, failOnWarning)
+			return a.finish(r, summaryFormat(format), exitStatus(found, failOnWarning))
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")
@@ -61,15 +60,15 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 usage error, 3 a p
 }
 
 // previewPolicies evaluates the policy sources on the objects of from and --cluster.
-func (a *app) previewPolicies(ctx context.Context, sources, from []string) (*policies.Admitter, *translators.Result, error) {
+func (a *app) previewPolicies(ctx context.Context, sources, from []string) (*preview.Result, error) {
 	s, err := a.readPolicies(ctx, sources)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	a.activePolicies = func() *policies.Supply { return s } // its Tenants decide whether --cluster reads Pods
-	objects, err := a.readAllKinds(ctx, from)
+	in, err := a.readAllKinds(ctx, from)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if a.input.cluster {
 		// Like any local file, a Policy of the sources replaces its applied version.
@@ -77,43 +76,44 @@ func (a *app) previewPolicies(ctx context.Context, sources, from []string) (*pol
 		for _, o := range s.Objects {
 			replaced = append(replaced, o.Ref)
 		}
-		objects = objects.Derive(nil, replaced, objects.Findings())
+		in.Snapshot = in.Derive(nil, replaced, in.Findings())
 	}
-	return a.evaluatePolicies(ctx, s, objects)
+	a.settings.Envoy = "none"
+	return a.preview(ctx, a.config(), in, nil)
 }
 
 // readAllKinds reads the objects for a policy command. Policies can match any kind, so all are kept.
-func (a *app) readAllKinds(ctx context.Context, from []string) (*snapshot.Snapshot, error) {
-	a.input.KeepUnused = true
+func (a *app) readAllKinds(ctx context.Context, from []string) (*input.Revision, error) {
+	a.input.KeepUnused, a.input.assumeSecrets = true, true
 	return a.read(ctx, from)
 }
 
-// evaluatePolicies compiles the objects with the policies, without an Envoy.
-func (a *app) evaluatePolicies(ctx context.Context, s *policies.Supply, objects *snapshot.Snapshot) (*policies.Admitter, *translators.Result, error) {
-	a.activePolicies = func() *policies.Supply { return s }
-	a.settings.Envoy = "none"
-	r, _, err := a.evaluate(ctx, a.config(), objects, false)
-	return a.admitter.Load(), r, err
-}
-
 // policyDiagnostics returns the diagnostics of the newest result that concern policies and tenancy, or input that they did not see.
-func (a *app) policyDiagnostics(r *translators.Result) []snapshot.Diagnostic {
+func (a *app) policyDiagnostics(r *preview.Result) []snapshot.Diagnostic {
+	isGapWarning := map[snapshot.Diagnostic]bool{}
+	for _, g := range r.Gaps {
+		g.Document = ""
+		isGapWarning[g.Diagnostic] = g.Severity == snapshot.Warning
+	}
 	return slices.DeleteFunc(slices.Clone(r.Diagnostics), func(d snapshot.Diagnostic) bool {
+		d.Document = ""
 		ofSource := slices.ContainsFunc(a.activePolicies().Findings, func(own snapshot.Diagnostic) bool { return own.Code == d.Code && own.Message == d.Message })
 		ofPolicy := d.Policy != "" || inFamily(d, "POLICY", "TENANT")
-		return !ofSource && !ofPolicy && !a.hidesFromPolicies(r, d)
+		return !ofSource && !ofPolicy && !isGapWarning[d] && !a.hidesFromPolicies(r, d)
 	})
 }
 
 // previewGaps returns the policyDiagnostics that are not decisions on objects.
-func (a *app) previewGaps(r *translators.Result) []snapshot.Diagnostic {
-	return slices.DeleteFunc(a.policyDiagnostics(r), func(d snapshot.Diagnostic) bool { return d.Policy != "" && d.Object.Name != "" })
+func (a *app) previewGaps(r *preview.Result) []snapshot.Diagnostic {
+	return slices.DeleteFunc(a.policyDiagnostics(r), func(d snapshot.Diagnostic) bool {
+		return d.Policy != "" && d.Object.Name != "" && !input.IsLeftOut(d)
+	})
 }
 
 // hidesFromPolicies reports whether a diagnostic can explain why a policy was not evaluated on a part of the input.
-func (a *app) hidesFromPolicies(r *translators.Result, d snapshot.Diagnostic) bool {
+func (a *app) hidesFromPolicies(r *preview.Result, d snapshot.Diagnostic) bool {
 	if d.Severity == snapshot.Info {
-		return d.Code == files.Unrendered || d.Code == input.Releases
+		return input.IsLeftOut(d) || d.Code == input.Releases
 	}
 	if d.Code.Class == snapshot.Unreadable || inFamily(d, "FILE", "KUBE", "EXTEND") {
 		return true

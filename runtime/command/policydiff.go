@@ -12,12 +12,12 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/compare"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 )
 
 // decisionChange describes an object on which two sets of policies decide differently.
@@ -73,25 +73,25 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			}
 			var decisions [2]map[snapshot.Ref]*policies.Verdict
 			var found []snapshot.Diagnostic
-			var results [2]*translators.Result
-			a.fallbacks = evaluate.Serving(objects)
+			var results [2]*preview.Result
+			a.fallbacks = evaluate.Serving(objects.Snapshot)
 			for i, s := range []*policies.Supply{oldPolicies, newPolicies} {
 				a.activePolicies = func() *policies.Supply { return s }
-				r, _, err := a.evaluate(c.Context(), a.config(), objects, false)
+				r, err := a.preview(c.Context(), a.config(), objects, nil)
 				if err != nil {
 					return err
 				}
 				results[i], found, decisions[i] = r, r.Diagnostics, map[snapshot.Ref]*policies.Verdict{}
-				for _, v := range a.admitter.Load().Verdicts() {
-					decisions[i][v.Object.Ref] = v
+				for _, v := range r.Admitter.Verdicts() {
+					decisions[i][v.Object.Ref] = r.Decision(v)
 				}
 			}
 			d := &policyDiff{Verdicts: []decisionChange{}, Tenants: map[string]int{}}
 			d.compare(decisions[0], decisions[1])
-			removed, _ := access.Removed(results[0], results[1], 0)
+			removed, _ := access.Removed(results[0].Result, results[1].Result, 0)
 			d.Removed = append([]access.Removal{}, removed...)
-			config := compare.Results(results[0], results[1])
-			d.Config, d.Summary = config, a.coverage(results[1])
+			config := compare.Results(results[0].Result, results[1].Result)
+			d.Config, d.Summary = config, results[1].Summary
 			if format == "json" {
 				err = writeJSON(a.out, d)
 			} else if err = d.write(a.out); err == nil {
@@ -102,12 +102,11 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			}
 			a.reportGaps(a.previewGaps(results[1]), d.Summary)
 			if slices.ContainsFunc(found, engine.Faulty) {
-				return &status{code: exitFailure}
+				err = &status{code: exitFailure}
+			} else if len(d.Tenants) > 0 {
+				err = &status{code: exitErrors}
 			}
-			if len(d.Tenants) > 0 {
-				return &status{code: exitErrors}
-			}
-			return nil
+			return a.finish(results[1], format, err)
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the objects to evaluate.")
@@ -191,6 +190,8 @@ func (d *policyDiff) write(w io.Writer) error {
 	}
 	if len(d.Verdicts) == 0 && d.Summary.RoutesSkipped > 0 {
 		fmt.Fprintf(&b, "no policy decision changes; %s not checked\n", report.Count(d.Summary.RoutesSkipped, "route"))
+	} else if len(d.Verdicts) == 0 && !d.Summary.Complete {
+		b.WriteString("no policy decision changes in the part of the input that could be checked\n")
 	} else if len(d.Verdicts) == 0 {
 		b.WriteString("no policy decision changes\n")
 	}

@@ -25,8 +25,8 @@ func (a *app) policyExplainCommand() *cobra.Command {
 		Short:   "Show the policy decisions and mutations for an object",
 		Example: `  chancery policy explain guardrails/ --from manifests/ --object Mapping/shop/cart`,
 		Args: func(c *cobra.Command, args []string) error {
-			if object == "" || len(from) == 0 {
-				return usage("explain needs --from and --object; see %q", c.CommandPath()+" --help")
+			if object == "" || len(from) == 0 && !a.input.cluster {
+				return usage("explain needs --from and --object, or --cluster in place of --from; see %q", c.CommandPath()+" --help")
 			}
 			return needPaths(c, args)
 		},
@@ -34,19 +34,12 @@ func (a *app) policyExplainCommand() *cobra.Command {
 			if format != "text" && format != "json" {
 				return usage("--format %q must be \"text\" or \"json\"", format)
 			}
-			s, err := a.readPolicies(c.Context(), args)
+			r, err := a.previewPolicies(c.Context(), args, from)
 			if err != nil {
 				return err
 			}
-			objects, err := a.readAllKinds(c.Context(), from)
-			if err != nil {
-				return err
-			}
-			admitter, _, err := a.evaluatePolicies(c.Context(), s, objects)
-			if err != nil {
-				return err
-			}
-			found := trace.Find(objects, object)
+			a.reportUnchecked(r)
+			admitter, found := r.Admitter, trace.Find(r.Snapshot, object)
 			if len(found) == 0 {
 				return usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME", object)
 			}
@@ -55,7 +48,8 @@ func (a *app) policyExplainCommand() *cobra.Command {
 				if v == nil {
 					v = &policies.Verdict{Object: o, Form: o}
 				}
-				e := explain(admitter, v)
+				e := explain(admitter, r.Decision(v))
+				e.Summary = r.Summary
 				e.addEvaluations(admitter.Replays(c.Context(), o.Ref))
 				if format == "json" {
 					err = writeJSON(a.out, e)
@@ -66,7 +60,7 @@ func (a *app) policyExplainCommand() *cobra.Command {
 					return failure("writing the response: %w", err)
 				}
 			}
-			return nil
+			return a.finish(r, format, nil)
 		},
 	}
 	c.Flags().StringSliceVar(&from, "from", nil, "Manifest `paths` with the object and the objects that it depends on.")
@@ -88,6 +82,7 @@ type explanation struct {
 	// Inputs are the distinct inputs of Evaluations, followed by the routes and hosts that no policy evaluated.
 	Inputs      []json.RawMessage `json:"inputs,omitempty"`
 	Evaluations []engine.Replay   `json:"evaluations,omitempty"`
+	Summary     *report.Coverage  `json:"summary,omitempty"`
 }
 
 // addEvaluations replaces the routes and hosts in Inputs with the complete inputs of the policies.

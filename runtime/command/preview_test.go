@@ -25,7 +25,7 @@ func TestPolicySourceIsNotReadAsManifests(t *testing.T) {
 		"head/rules/testdata/slow.yaml", slowMapping("default", "fixture"), "chancery.yaml", "policies: [head/rules]\ngateway-shared-ports: [8080, 8443]\n")
 	expectCommand(t, "", "check head", 0, "1 route checked", "part of a policy source")
 	expectCommand(t, "", "policy check head/rules --from head", 0, "1 policy")
-	expectCommand(t, "", "diff base head", 0, "no difference")
+	expectCommand(t, "", "diff base head", 0, "Routing may change", "part of a policy source")
 	expectCommand(t, "", "check --policies base base", 0, "1 route checked")
 	// A result that carries traffic keeps the other objects, which could be guards.
 	expectCommand(t, "", "compile head", 1, "Mapping/default/fixture")

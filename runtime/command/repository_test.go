@@ -55,12 +55,12 @@ func TestKustomizeFindsTopLevelKustomizations(t *testing.T) {
 		"broken/kustomization.yaml", "resources: [none.yaml]\n")
 
 	const check = "check -k --adopt-gateway-classes vendor "
-	out := expectCommand(t, "", check+"--exclude broken --exclude plugin --exclude staging --fail-on-warning .", 0,
-		"2 routes checked\n", "remote resources are not checked", "2 HelmReleases, 1 Argo CD Application, 1 kustomize Helm chart")
+	out := expectCommand(t, "", check+"--exclude broken --exclude plugin --exclude staging --fail-on-warning --allow-unchecked infra/edge .", 0,
+		"2 routes checked; 2 releases not rendered\n", "remote resources are not checked", "2 HelmReleases, 1 Argo CD Application, 1 kustomize Helm chart")
 	if strings.Count(out, "CH-FILE-040") != 1 {
 		t.Errorf("want one note about releases:\n%s", out)
 	}
-	expectCommand(t, "", check+".", 1, "1 error, 2 warnings", "broken/kustomization.yaml: error", "chancery check -k apps/staging", "2 routes checked\n")
+	expectCommand(t, "", check+".", 1, "1 error, 4 warnings", "broken/kustomization.yaml: error", "chancery check -k apps/staging", "2 routes checked;")
 	expectCommand(t, "", "explain -k --adopt-gateway-classes vendor --exclude broken . -- GET http://prod.test/", 0, "HTTPRoute/default/shop")
 	expectCommand(t, "", "compile -k apps", 1, "CH-FILE-021")
 	expectCommand(t, "", "compile -k --exclude infra .", 2, "none.yaml")

@@ -68,6 +68,9 @@ func needsHiddenSecret(s *snapshot.Snapshot, translator *snapshot.Object) bool {
 // noteInstallation records that the pods can have policy sources and Wasm modules that no object of the cluster names.
 func (a *app) noteInstallation(using string) {
 	a.input.mayLackModules = a.settings.Modules == ""
+	if !a.settings.IsSet("default-listeners") {
+		a.settings.DefaultListeners = false // the installation publishes the setting only if it is set
+	}
 	fmt.Fprintf(a.err, "note: using %s; policy sources, Wasm modules and manifests in its pods are not checked unless you pass them\n", using)
 }
 

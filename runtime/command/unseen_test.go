@@ -5,9 +5,9 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
-	"github.com/chancery-gateway/chancery/snapshot/files"
-	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
@@ -18,15 +18,15 @@ func TestWasmModuleInPodsIsNotChecked(t *testing.T) {
 		t.Fatal(err)
 	}
 	a.settings.Envoy, a.input.cluster, a.input.Preview = "none", true, true
-	compile := func(manifests string) *translators.Result {
-		s, err := files.Load([]string{"-"}, strings.NewReader(manifests))
+	compile := func(manifests string) *preview.Result {
+		sides, err := input.Load(t.Context(), input.Options{Preview: true, Stdin: strings.NewReader(manifests)}, []string{"-"})
 		if err == nil {
-			s, err = a.withoutUnseenModules(t.Context(), s)
+			sides[0].Snapshot, err = a.withoutUnseenModules(t.Context(), sides[0].Snapshot)
 		}
 		if err != nil {
 			t.Fatal(err)
 		}
-		r, _, err := a.evaluate(t.Context(), a.config(), s, false)
+		r, err := a.preview(t.Context(), a.config(), sides[0], nil)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -45,12 +45,15 @@ func TestWasmModuleInPodsIsNotChecked(t *testing.T) {
 	for path, needsModule := range map[string]bool{"/shop/": false, "/admin": true} {
 		request, _ := parseRequest([]string{"http://shop.example.com" + path})
 		trace := simulator.Simulate(r.Effective(), request)
-		notes, unknown := uncheckedOnPath(r, &trace)
+		notes, unknown := uncheckedOnPath(r.Result, &trace)
 		if len(notes) == 0 || unknown != needsModule || strings.Contains(trace.Text(), "forwarded") == needsModule {
 			t.Errorf("%s: got %q and unknown=%t for\n%s", path, notes, unknown, trace.Text())
 		}
 	}
-	if withGaps(access.Report{}, r, r, nil).Widens || !withGaps(access.Report{}, r, compile(routes), nil).Widens {
+	widens := func(now *preview.Result) bool {
+		return preview.Compare(r, now).Access(access.Report{}, nil, false).Widens
+	}
+	if widens(r) || !widens(compile(routes)) {
 		t.Error("access may widen only if the Translator is removed")
 	}
 	if compile(working+translator(writeFile(t, "invalid.wasm", "text"))).Errors() == 0 {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"strings"
 )
@@ -12,6 +13,58 @@ type Coverage struct {
 	// RoutesSkipped counts the routes of skipped classes and other installations, and those whose Gateway is not in the input.
 	RoutesSkipped  int            `json:"routesSkipped"`
 	SkippedClasses []SkippedClass `json:"skippedClasses"`
+	// Complete is false if there are Gaps, even if all are accepted.
+	Complete bool  `json:"complete"`
+	Gaps     []Gap `json:"gaps"`
+	// ReleasesNotRendered counts the unrendered Helm releases that are not gaps, because their values ask for no route.
+	ReleasesNotRendered int `json:"releasesNotRendered,omitempty"`
+	// StandIns are the names of the variables that had no value.
+	StandIns []string `json:"standIns,omitempty"`
+}
+
+// Gap is a part of the input that could not be checked.
+type Gap struct {
+	// Object is KIND/NAMESPACE/NAME, or "" for a whole file.
+	Object   string `json:"object"`
+	Position string `json:"position"`
+	Code     string `json:"code"`
+	Reason   string `json:"reason"`
+	// Help is the step that closes the gap.
+	Help string `json:"help"`
+	// Routes is the estimated number of unchecked routes, or 0 if that is unknown.
+	Routes int `json:"routes"`
+	// Accepted is set if --allow-unchecked matches the gap.
+	Accepted bool `json:"accepted"`
+}
+
+// Incomplete returns a line that starts with "INCOMPLETE" and counts the gaps, or "" if there are none.
+func (c *Coverage) Incomplete() string {
+	if len(c.Gaps) == 0 {
+		return ""
+	}
+	routes, accepted, counted := 0, 0, map[string]bool{}
+	var names []string
+	for _, g := range c.Gaps {
+		if g.Accepted {
+			accepted++
+		}
+		if name := cmp.Or(g.Object, g.Position, g.Code); !counted[name] {
+			routes, names, counted[name] = routes+g.Routes, append(names, name), true
+		}
+	}
+	text := "INCOMPLETE: " + Count(len(c.Gaps), "gap")
+	if accepted > 0 {
+		text += fmt.Sprintf(" (%d accepted)", accepted)
+	}
+	if routes > 0 {
+		text += " with about " + Count(routes, "route")
+	}
+	const most = 3
+	text += ": " + strings.Join(names[:min(most, len(names))], ", ")
+	if len(names) > most {
+		text += fmt.Sprintf(" and %d more", len(names)-most)
+	}
+	return clean(text)
 }
 
 // SkippedClass is a GatewayClass or IngressClass that the input uses and the installation does not serve.
@@ -26,6 +79,12 @@ func (c *Coverage) String() string {
 	text := fmt.Sprintf("%s read; %s checked", Count(c.Objects, "object"), Count(c.RoutesChecked, "route"))
 	if c.RoutesSkipped > 0 {
 		text += fmt.Sprintf(", %d skipped", c.RoutesSkipped)
+	}
+	if c.ReleasesNotRendered > 0 {
+		text += "; " + Count(c.ReleasesNotRendered, "release") + " not rendered"
+	}
+	if len(c.StandIns) > 0 {
+		text += "; stand-ins for " + Count(len(c.StandIns), "variable")
 	}
 	for _, k := range []struct{ kind, flag string }{{"GatewayClass", "--adopt-gateway-classes"}, {"IngressClass", "--adopt-ingress-classes"}} {
 		var names, counts []string

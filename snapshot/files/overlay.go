@@ -47,10 +47,16 @@ func (r *repository) unapplied(all []*fileContent) map[string][]string {
 	return out
 }
 
+// releaseRoute matches a patch of the values with which a Helm release asks for a route.
+var releaseRoute = regexp.MustCompile(`(?is)\bvalues(Object)?\b.*\b(ingress(es)?|(http)?routes?)\b`)
+
 // patchesKnownKind reports whether p is an inline patch that can change an object that Chancery reads.
 func (p fileReference) patchesKnownKind() bool {
 	if p.Patch == "" {
 		return false
+	}
+	if releaseRoute.MatchString(p.Patch) {
+		return true
 	}
 	if p.Target.Kind == "" {
 		return !strings.Contains(p.Patch, "apiVersion") || ourObject().MatchString(p.Patch)

@@ -92,7 +92,11 @@ func (r *Reader) decode(docs []manifest.Document, known map[uint64]*document) []
 
 // add decodes one document into u, followed by the objects in its annotation.
 func (r *Reader) add(u *document, d *manifest.Document, parent *snapshot.Object) {
+	omitted := r.Prepare != nil && parent == nil && d.Err == nil && !r.Prepare(d)
 	u.diagnostics = append(u.diagnostics, d.Warnings...)
+	if omitted {
+		return
+	}
 	if d.Err != nil {
 		u.unreadable, u.malformed = true, d.Err.Code != manifest.NotObject
 		u.diagnostics = append(u.diagnostics, *d.Err)

@@ -25,6 +25,9 @@ type Reader struct {
 	Validate func(o *snapshot.Object, doc []byte) []snapshot.Diagnostic
 	// Render, if set, is called by Load for each path. If it returns true, its documents replace the content of the path.
 	Render func(path string) ([]manifest.Document, bool, error)
+	// Prepare, if set, can edit each well-formed document before it is decoded. If it returns false, only the document's
+	// Warnings are kept. It is called concurrently.
+	Prepare func(d *manifest.Document) bool
 	// Unrendered lets Load report kustomize patches, Helm templates and encrypted Secrets as unchecked instead of invalid.
 	// Do not set it for a snapshot that will be served: an unchecked file may contain a guard.
 	Unrendered bool

@@ -15,4 +15,14 @@ var (
 	RenderFailed = snapshot.Notice.Code("CH-FILE-041", "A kustomization cannot be rendered",
 		"kustomize fails on a kustomization that -k found in a directory. Its files are checked as written.",
 		"Fix the kustomization, or pass --exclude.")
+	// EmptyInput is the code of the gap for standard input without a document.
+	EmptyInput = snapshot.Notice.Code("CH-FILE-300", "Standard input is empty",
+		"The program that renders the manifests has failed, or has printed nothing. The command exits with 2.",
+		"Fix that program. If empty input is expected, pass --allow-unchecked -.")
+	codeRelease = snapshot.Notice.Code("CH-FILE-301", "A Helm release asks for a route, but is not rendered",
+		"The values of a HelmRelease or Argo CD Application have a key ingress, route or httpRoute that is neither empty nor disabled.",
+		"Pass the rendered manifests, and accept the release with --allow-unchecked. Or use --cluster.")
+	codeUnapplied = snapshot.Notice.Code("CH-FILE-302", "Settings of a Kustomization or Application are not applied",
+		"A Flux Kustomization has components or patches, or an edit changes a path, namespace or variable with which Flux or Argo CD renders manifests.",
+		"Pass the rendered manifests, and accept the object with --allow-unchecked.")
 )

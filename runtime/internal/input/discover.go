@@ -2,12 +2,14 @@ package input
 
 import (
 	"bytes"
+	"cmp"
 	"crypto/sha256"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -32,7 +34,11 @@ type discovery struct {
 	consumed map[string]bool
 	// objects holds the first rendering of each object.
 	objects map[snapshot.Ref]renderedObject
-	notes   []snapshot.Diagnostic
+	// destinations holds the namespaces to which Argo CD Applications deploy a directory, by its real path.
+	destinations map[string][]string
+	// unapplied are the notes on input that is left out, but has no route or guard.
+	notes, unapplied []snapshot.Diagnostic
+	gaps             []Gap
 	// found counts the kustomizations, and charts their Helm charts that were left out.
 	found, charts int
 }
@@ -43,7 +49,8 @@ type renderedObject struct {
 }
 
 func newDiscovery(r *files.Reader, preview bool) *discovery {
-	return &discovery{preview: preview, exclude: r.Exclude, rendered: map[string][]manifest.Document{}, consumed: map[string]bool{}, objects: map[snapshot.Ref]renderedObject{}}
+	return &discovery{preview: preview, exclude: r.Exclude, rendered: map[string][]manifest.Document{}, consumed: map[string]bool{},
+		objects: map[snapshot.Ref]renderedObject{}, destinations: map[string][]string{}}
 }
 
 // render implements files.Reader.Render for the paths that expand returns.
@@ -51,8 +58,18 @@ func (d *discovery) render(path string) ([]manifest.Document, bool, error) {
 	if docs, ok := d.rendered[path]; ok {
 		return docs, true, nil
 	}
-	return render(path)
+	docs, ok, err := render(path)
+	if err == nil || !d.preview || !missingTool.MatchString(err.Error()) {
+		return docs, ok, err
+	}
+	// The rest of the kustomization is rendered, or else its files are read as written.
+	file := kustomizationAt(path)
+	ok, err = d.add(file, "")
+	return d.rendered[file], ok, err
 }
+
+// missingTool matches the errors of kustomize about helmCharts and plugins.
+var missingTool = regexp.MustCompile(`--enable-helm|external plugins disabled`)
 
 // excludes implements files.Reader.Exclude. It also hides the manifests that a kustomization includes or omits.
 func (d *discovery) excludes(root, path string) bool {
@@ -78,6 +95,9 @@ func (d *discovery) expand(paths []string) (expanded []string, err error) {
 		root = filepath.Clean(root)
 		names := slices.DeleteFunc(files.List([]string{root}), func(name string) bool { return d.exclude != nil && d.exclude(root, name) })
 		namespaces := fluxNamespaces(names)
+		if d.preview {
+			d.addDestinations(names)
+		}
 		for _, file := range topLevel(names) {
 			ok, err := d.add(file, namespaces[realPath(filepath.Dir(file))])
 			if err != nil {
@@ -106,13 +126,19 @@ func (d *discovery) add(file, namespace string) (bool, error) {
 	}
 	d.charts += disk.charts
 	if err != nil {
-		d.notes = append(d.notes, renderFailure(file, errors.Unwrap(err), disk))
+		d.addFailure(file, errors.Unwrap(err), disk)
 		return false, nil
 	}
 	if len(disk.remote) > 0 {
 		list := strings.Join(disk.remote, " ")
-		d.notes = append(d.notes, leftOut(file, snapshot.Info, "remote resources are not checked: "+snapshot.RedactURLs(list), []byte(list)))
+		d.gaps = append(d.gaps, Gap{Diagnostic: leftOut(file, snapshot.Warning, "remote resources are not checked: "+snapshot.RedactURLs(list), []byte(list))})
 	}
+	if disk.charts > 0 {
+		note := leftOut(file, snapshot.Warning, "the helmCharts of the kustomization are not rendered", nil)
+		note.Help, note.Document = "pipe the output of kustomize build --enable-helm into the command", kustomizationDigest(disk.read, true)
+		d.gaps = append(d.gaps, Gap{Diagnostic: note})
+	}
+	docs = inNamespaces(docs, d.destinations[realPath(filepath.Dir(file))])
 	if d.preview {
 		docs = d.withoutRepeated(file, docs)
 	}
@@ -126,14 +152,44 @@ func (d *discovery) add(file, namespace string) (bool, error) {
 	return len(docs) > 0, nil
 }
 
-// renderFailure returns an error for an invalid kustomization, and a warning for one that other tools may be able to render.
-func renderFailure(file string, err error, disk *kustomizeFS) snapshot.Diagnostic {
-	d := snapshot.Diagnostic{Severity: snapshot.Error, Code: RenderFailed, Position: snapshot.Position{File: file}, Message: snapshot.RedactURLs(err.Error()), Help: "fix the kustomization, or pass --exclude"}
-	if disk.needsOtherTools() || strings.Contains(d.Message, "security; file") { // Flux lifts kustomize's load restrictions
-		d.Severity, d.Code, d.Help = snapshot.Warning, files.Unrendered, "pipe the output of kustomize build into chancery check -"
-		d.Message = "the kustomization cannot be rendered without other tools, so its files are checked as written: " + d.Message
+// addFailure reports an invalid kustomization as an error, and one that other tools may be able to render as a gap.
+func (d *discovery) addFailure(file string, err error, disk *kustomizeFS) {
+	note := snapshot.Diagnostic{Severity: snapshot.Error, Code: RenderFailed, Position: snapshot.Position{File: file}, Message: snapshot.RedactURLs(err.Error()),
+		Help: "fix the kustomization, or pass --exclude", Document: kustomizationDigest(disk.read, false)}
+	if !disk.needsOtherTools() && !strings.Contains(note.Message, "security; file") { // Flux lifts kustomize's load restrictions
+		d.notes = append(d.notes, note)
+		return
 	}
-	return d
+	note.Severity, note.Code, note.Help = snapshot.Warning, files.Unrendered, "pipe the output of kustomize build into chancery check -"
+	note.Message = "the kustomization cannot be rendered without other tools, so its files are checked as written: " + note.Message
+	d.gaps = append(d.gaps, Gap{Diagnostic: note})
+}
+
+// kustomizationDigest returns a digest of the kustomizations among the files, or only of their Helm charts. Of a chart's values,
+// it covers the routing keys.
+func kustomizationDigest(names []string, onlyCharts bool) string {
+	var parts []any
+	for _, name := range names {
+		if kustomizationAt(name) == "" {
+			continue
+		}
+		for _, doc := range Documents(name) {
+			k := withoutWorkloadFields(decoded(doc.JSON))
+			for _, chart := range listAt(k, "helmCharts") {
+				parts = append(parts, k["namespace"], pick(chart, "name", "releaseName", "namespace"), routingValues(valueAt(chart, "valuesInline")))
+				for _, file := range append(listAt(chart, "additionalValuesFiles"), valueAt(chart, "valuesFile")) {
+					for _, values := range Documents(filepath.Join(filepath.Dir(name), fmt.Sprint(file))) {
+						parts = append(parts, routingValues(decoded(values.JSON)))
+					}
+				}
+			}
+			delete(k, "helmCharts")
+			if !onlyCharts {
+				parts = append(parts, k)
+			}
+		}
+	}
+	return Digest(parts...)
 }
 
 // leftOut returns the diagnostic for content of a kustomization that is not checked. Its digest lets a diff detect a change.
@@ -142,26 +198,32 @@ func leftOut(file string, severity snapshot.Severity, message string, content []
 		Help: "run: chancery check -k " + filepath.Dir(file), Document: fmt.Sprintf("%x", sha256.Sum256(content))}
 }
 
-// withoutRepeated removes the objects that an earlier kustomization rendered, such as the overlay for another cluster. It warns if
-// an object that Chancery reads differs.
+// withoutRepeated removes the objects that an earlier kustomization rendered, such as the overlay for another cluster. A route or
+// guard that differs is a gap.
 func (d *discovery) withoutRepeated(file string, docs []manifest.Document) (rest []manifest.Document) {
-	var other string
-	var differing []byte
 	for _, doc := range docs {
 		var o declaredObject
 		if json.Unmarshal(doc.JSON, &o) != nil {
 			rest = append(rest, doc)
 			continue
 		}
-		first, repeated := d.objects[o.ref()]
-		if !repeated {
-			d.objects[o.ref()], rest = renderedObject{file, doc.JSON}, append(rest, doc)
-		} else if api.Known(o.ref().GroupKind()) && !bytes.Equal(first.json, doc.JSON) {
-			other, differing = first.kustomization, append(differing, doc.JSON...)
+		ref := o.ref()
+		first, repeated := d.objects[ref]
+		switch {
+		case !repeated:
+			d.objects[ref], rest = renderedObject{file, doc.JSON}, append(rest, doc)
+		case bytes.Equal(first.json, doc.JSON):
+		case !api.Known(ref.GroupKind()):
+			rest = append(rest, doc) // this version of a release may ask for a route
+		default:
+			note := leftOut(file, snapshot.Warning, "this version of the object is not checked, because "+first.kustomization+" defines it differently", doc.JSON)
+			note.Object, note.APIVersion = ref, o.APIVersion
+			if ref.Group == "" { // such as a Service or a ConfigMap
+				d.unapplied = append(d.unapplied, note)
+			} else {
+				d.gaps = append(d.gaps, Gap{Diagnostic: note, Namespaces: []string{ref.Namespace}})
+			}
 		}
-	}
-	if other != "" {
-		d.notes = append(d.notes, leftOut(file, snapshot.Warning, "some objects are not checked, because "+other+" defines them differently", differing))
 	}
 	return rest
 }
@@ -207,21 +269,95 @@ func fluxNamespaces(names []string) map[string]string {
 			if json.Unmarshal(doc.JSON, &o) != nil || !strings.HasPrefix(o.APIVersion, fluxGroup) || o.Spec.Path == "" || strings.Contains(o.Spec.TargetNamespace, "$") {
 				continue
 			}
-			// The path starts at the root of the repository, which is a directory above the file.
-			for root := realPath(name); root != filepath.Dir(root); {
-				root = filepath.Dir(root)
-				if dir := realPath(filepath.Join(root, o.Spec.Path)); files.KustomizationFile(dir) != "" && namespaces[dir] == "" {
-					namespaces[dir] = o.Spec.TargetNamespace
-					break
-				}
-			}
+			dir := findDirectory(name, o.Spec.Path, func(dir string) bool { return files.KustomizationFile(dir) != "" })
+			namespaces[dir] = cmp.Or(namespaces[dir], o.Spec.TargetNamespace)
 		}
 	}
 	return namespaces
 }
 
+// findDirectory returns the real path of a directory that a file names, or "". The path starts at the root of the repository,
+// which is the nearest directory above the file for which it leads to a match.
+func findDirectory(file, path string, isMatch func(dir string) bool) string {
+	for root := realPath(file); root != filepath.Dir(root); {
+		root = filepath.Dir(root)
+		if dir := realPath(filepath.Join(root, path)); isMatch(dir) {
+			return dir
+		}
+	}
+	return ""
+}
+
+// addDestinations records the destination.namespace of the Argo CD Applications in the files.
+func (d *discovery) addDestinations(names []string) {
+	isDirectory := func(dir string) bool {
+		info, err := os.Stat(dir)
+		return err == nil && info.IsDir()
+	}
+	for _, name := range names {
+		for _, doc := range documentsOf(name, kindApplication.Group) {
+			o, _ := api.Decode(doc.JSON, snapshot.Source{}, nil)
+			if o == nil || o.GroupKind() != kindApplication {
+				continue
+			}
+			spec := specOf(o)
+			namespace := textAt(spec, "destination.namespace")
+			for _, source := range sourcesOf(spec) {
+				// "." exists in every directory, and usually belongs to another repository.
+				path := filepath.Clean(textAt(source, "path"))
+				if path == "." || namespace == "" || unknownText.MatchString(namespace) {
+					continue
+				}
+				if dir := findDirectory(name, path, isDirectory); dir != "" && !slices.Contains(d.destinations[dir], namespace) {
+					d.destinations[dir] = append(d.destinations[dir], namespace)
+				}
+			}
+		}
+	}
+}
+
+// destinationOf returns the namespace to which an Application deploys the nearest directory above a file, or "".
+func (d *discovery) destinationOf(file string) string {
+	if len(d.destinations) == 0 {
+		return ""
+	}
+	for dir := realPath(file); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if namespaces := d.destinations[dir]; len(namespaces) > 0 {
+			return namespaces[0]
+		}
+	}
+	return ""
+}
+
+// inNamespaces returns a copy of the documents for each namespace, which applies to the objects that have none.
+func inNamespaces(docs []manifest.Document, namespaces []string) (copies []manifest.Document) {
+	if len(namespaces) == 0 {
+		return docs
+	}
+	for i, namespace := range namespaces {
+		for _, doc := range docs {
+			written := doc.JSON
+			doc.JSON = api.WithDefaultNamespace(written, namespace)
+			if i == 0 || !bytes.Equal(doc.JSON, written) {
+				copies = append(copies, doc)
+			}
+		}
+	}
+	return copies
+}
+
 // Documents parses a file again. It returns nothing for a pipe or an unreadable file.
 func Documents(name string) []manifest.Document { return documentsOf(name, "") }
+
+// DocumentAt returns the JSON of the document that has a position. For a document that does not parse, it returns its text.
+func DocumentAt(p snapshot.Position) string {
+	for _, doc := range slices.Backward(Documents(p.File)) {
+		if doc.Position.Line <= p.Line {
+			return cmp.Or(string(doc.JSON), string(doc.Text))
+		}
+	}
+	return ""
+}
 
 // documentsOf parses a file if it contains the text. Load reports unreadable files.
 func documentsOf(name, text string) []manifest.Document {

@@ -1,18 +1,24 @@
-// Package input builds the snapshots of one-shot commands from files, kustomizations and a live cluster.
+// Package input builds the snapshots of one-shot commands from files, kustomizations and a live cluster. For a command that
+// previews, it also assumes the objects that the cluster will have, and lists the input that it could not see.
 package input
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/internal/references"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
 // Options select how input is read.
@@ -25,57 +31,126 @@ type Options struct {
 	PolicySources, Baseline []string
 	// Kustomize renders the paths that are kustomizations, and the top-level kustomizations below other directories.
 	Kustomize bool
-	// Preview is for snapshots that are only inspected, never served. Unrendered files are skipped with a diagnostic, and
-	// pending Secrets get placeholders.
-	Preview bool
-	// AssumeServices adds the Services that routes refer to and that no revision has. The result must never be served.
-	AssumeServices bool
+	// Render, if set, replaces the reading of each revision's paths. It must report the gaps of releases and Kustomizations.
+	Render func(ctx context.Context, paths []string) (*Rendering, error)
 	// KeepUnused is files.Reader.KeepUnused.
 	KeepUnused bool
 	// Cluster, if set, supplies the objects over which the files are laid.
 	Cluster *Cluster
+
+	// Preview is for snapshots that are only inspected, never served. Unrendered files are gaps, variables get stand-ins, and
+	// pending Secrets get placeholders. The following fields need it.
+	Preview bool
+	// Assume adds the Services and classes that the input lacks.
+	Assume bool
+	// KeepDeletions keeps a revision from assuming an object that an earlier revision has.
+	KeepDeletions bool
+	// With are the paths of further objects. A revision's own version of an object takes precedence.
+	With []string
+	// Vars are the values of variables, and GatewayVariables the names of those that the gateway expands itself.
+	Vars             map[string]string
+	GatewayVariables []string
+	// DefaultNamespace, if set, is the namespace of objects that have none.
+	DefaultNamespace string
+	// AllowUnchecked lists the patterns of the accepted gaps.
+	AllowUnchecked []string
+	// ID is the ambassador_id of the installation.
+	ID string
+	// HasModules is set if Wasm modules are loaded without a Translator.
+	HasModules bool
+}
+
+// Rendering is the result of Options.Render.
+type Rendering struct {
+	Documents []manifest.Document
+	Gaps      []Gap
+	// Diagnostics do not repeat the Gaps.
+	Diagnostics []snapshot.Diagnostic
+}
+
+// Revision is one version of the input. Its snapshot includes the objects that are assumed; see snapshot.Object.Assumed.
+type Revision struct {
+	*snapshot.Snapshot
+	Paths []string
+	// Gaps are those that show before the objects are evaluated.
+	Gaps []Gap
+	// Unapplied is input that is left out, but is a gap only for a diff in which it changes.
+	Unapplied []Gap
+	// OtherReleases counts the unrendered Helm releases that ask for no route.
+	OtherReleases int
+
+	options          Options
+	defaultNamespace string
+	// all are the revisions of the same Load, and read is the snapshot of this one before any assumption.
+	all        []*Revision
+	read       *snapshot.Snapshot
+	visibility visibility
+
+	// mu guards the following fields while files are read.
+	mu sync.Mutex
+	// standIns maps each stand-in to its variable, and substituted has the fields with stand-ins by the objects' written names.
+	standIns    map[string]string
+	substituted map[snapshot.Ref][]Field
+	deployers   []*snapshot.Object
+	// encrypted has the digests of encrypted objects by their names.
+	encrypted map[string][]string
 }
 
 // Reader returns the reader of files for the options.
 func (o Options) Reader() (*files.Reader, error) {
 	exclude, err := excluder(o.Exclude)
-	r := &files.Reader{Exclude: exclude, Validate: gatewayschema.Validate, Unrendered: o.Preview, KeepUnused: o.KeepUnused}
+	r := &files.Reader{Exclude: exclude, Validate: gatewayschema.Validate, Unrendered: o.Preview, KeepUnused: o.KeepUnused, Namespace: o.DefaultNamespace}
 	if o.Kustomize {
 		r.Render = render
 	}
 	if o.Cluster != nil {
-		r.Namespace = o.Cluster.DefaultNamespace
+		r.Namespace = cmp.Or(r.Namespace, o.Cluster.DefaultNamespace)
 	}
 	return r, err
 }
 
-// Load returns one snapshot for each revision, which is a list of paths. All revisions are laid over the same state of
-// the cluster, and an object that a revision removes from the previous one is removed from that state too.
-func Load(ctx context.Context, o Options, revisions ...[]string) ([]*snapshot.Snapshot, error) {
-	out, kustomizations := make([]*snapshot.Snapshot, len(revisions)), 0
+// Load reads each revision, which is a list of paths. All revisions are laid over the same state of the cluster, and an object
+// that a revision removes from the previous one is removed from that state too.
+func Load(ctx context.Context, o Options, revisions ...[]string) ([]*Revision, error) {
+	out, kustomizations := make([]*Revision, len(revisions)), 0
 	for i, paths := range revisions {
-		revision := o
-		revision.PolicySources = o.policySourcesOf(revisions, i)
-		s, found, err := revision.load(paths)
+		own := o
+		own.PolicySources = o.policySourcesOf(revisions, i)
+		r, found, err := own.load(ctx, paths)
 		if err != nil {
 			return nil, err
 		}
-		out[i], kustomizations = s, kustomizations+found
+		r.all, out[i], kustomizations = out, r, kustomizations+found
 	}
-	if o.Kustomize && kustomizations == 0 {
+	if len(o.With) > 0 {
+		o.Render = nil
+		shared, found, err := o.load(ctx, o.With)
+		if err != nil {
+			return nil, fmt.Errorf("--with: %w", err)
+		}
+		kustomizations += found
+		for _, r := range out {
+			r.include(shared)
+		}
+	}
+	if o.Kustomize && kustomizations == 0 && out[0].options.Render == nil {
 		return nil, fmt.Errorf("-k requires a kustomization.yaml in or below a directory; found none in %q", strings.Join(slices.Concat(revisions...), ", "))
+	}
+	snapshots := make([]*snapshot.Snapshot, len(out))
+	for i, r := range out {
+		snapshots[i] = r.Snapshot
 	}
 	var err error
 	if o.Cluster != nil {
-		if out, err = o.Cluster.under(ctx, out); err != nil {
+		if snapshots, err = o.Cluster.under(ctx, snapshots); err != nil {
 			return nil, fmt.Errorf("reading the cluster: %w", err)
 		}
 	}
-	if o.AssumeServices {
-		assumeServices(out)
+	for i, r := range out {
+		r.Snapshot, r.read, r.visibility = snapshots[i], snapshots[i], visibilityOf(snapshots[i].Findings())
 	}
 	for i := 0; o.Preview && i < len(out); i++ {
-		if out[i], err = withPlaceholders(out[i]); err != nil {
+		if err := out[i].complete(); err != nil {
 			return nil, err
 		}
 	}
@@ -83,35 +158,107 @@ func Load(ctx context.Context, o Options, revisions ...[]string) ([]*snapshot.Sn
 }
 
 // load reads the files of one revision. It also returns the number of kustomizations that it found.
-func (o Options) load(paths []string) (*snapshot.Snapshot, int, error) {
-	r, err := o.Reader()
+func (o Options) load(ctx context.Context, paths []string) (*Revision, int, error) {
+	reader, err := o.Reader()
 	if err != nil {
 		return nil, 0, err
 	}
+	r := &Revision{Paths: paths, options: o, defaultNamespace: cmp.Or(reader.Namespace, "default"),
+		standIns: map[string]string{}, substituted: map[snapshot.Ref][]Field{}, encrypted: map[string][]string{}}
 	var notes []snapshot.Diagnostic
 	if o.Preview {
-		notes = o.excludeNested(r, paths)
+		notes = o.excludeNested(reader, paths)
 	}
-	d := newDiscovery(r, o.Preview)
-	d.notes = notes
-	if o.Kustomize {
+	d := newDiscovery(reader, o.Preview)
+	d.unapplied = notes
+	if o.Preview {
+		reader.Prepare = func(doc *manifest.Document) bool { return r.prepare(doc, d.destinationOf(doc.Position.File)) }
+	}
+	switch {
+	case o.Render != nil && len(paths) > 0:
+		rendering, err := o.Render(ctx, paths)
+		if err != nil {
+			return nil, 0, err
+		}
+		d.notes, d.gaps, paths = rendering.Diagnostics, rendering.Gaps, []string{renderedPath}
+		reader.Render = func(string) ([]manifest.Document, bool, error) { return rendering.Documents, true, nil }
+	case o.Kustomize:
 		if paths, err = d.expand(paths); err != nil {
 			return nil, 0, err
 		}
-		r.Render, r.Exclude = d.render, d.excludes
+		reader.Render, reader.Exclude = d.render, d.excludes
 	}
-	s, err := r.Load(paths, o.Stdin)
-	if err != nil {
+	if r.Snapshot, err = reader.Load(paths, o.Stdin); err != nil {
 		return nil, 0, err
 	}
+	if o.Preview {
+		r.addGaps(d)
+	}
+	return r, d.found, nil
+}
+
+// renderedPath names the documents of Options.Render as a whole.
+const renderedPath = "<rendered>"
+
+// prepare implements files.Reader.Prepare. namespace is the destination of the Application that deploys the file, or "".
+func (r *Revision) prepare(d *manifest.Document, namespace string) bool {
+	if namespace != "" {
+		d.JSON = api.WithDefaultNamespace(d.JSON, namespace)
+	}
+	r.recordEncrypted(d)
+	if mayHaveVariable(d.JSON) && !r.substitute(d) {
+		return false
+	}
+	r.recordDeployer(d)
+	return true
+}
+
+// addGaps collects the input that was left out while the files were read.
+func (r *Revision) addGaps(d *discovery) {
+	r.Gaps = d.gaps
+	for _, note := range d.unapplied {
+		r.Unapplied = append(r.Unapplied, Gap{Diagnostic: note})
+	}
+	found := slices.Concat(d.notes, d.unapplied)
+	for _, note := range r.Findings() {
+		switch {
+		case note.Code == files.Unrendered && note.Document != "":
+			r.Gaps = append(r.Gaps, Gap{Diagnostic: note})
+		case note.Code.ID == "CH-FILE-026" && note.Position.File == "<stdin>":
+			note.Code, note.Help = EmptyInput, "fix the program that renders the manifests, or pass --allow-unchecked -"
+			r.Gaps = append(r.Gaps, Gap{Diagnostic: note, Namespaces: []string{}})
+		default:
+			found = append(found, note)
+		}
+	}
+	if r.options.Render == nil {
+		r.addDeployerGaps()
+	}
 	// The objects that releases have created are in the cluster.
-	if o.Preview && o.Cluster == nil {
-		d.notes = append(d.notes, releasesNote(s, d.charts)...)
+	if r.options.Render == nil && r.options.Cluster == nil {
+		found = append(found, releasesNote(r.Snapshot, d.charts)...)
 	}
-	if len(d.notes) > 0 {
-		s = derive(s, nil, nil, slices.Concat(s.Findings(), d.notes))
+	r.Snapshot = derive(r.Snapshot, nil, nil, found)
+}
+
+// include adds the objects of --with that the revision does not define itself.
+func (r *Revision) include(shared *Revision) {
+	put := slices.DeleteFunc(objects(shared.Snapshot), func(o *snapshot.Object) bool { return get(r.Snapshot, o.Ref) != nil })
+	r.Snapshot = derive(r.Snapshot, put, nil, slices.Concat(r.Findings(), shared.Findings()))
+	r.Gaps, r.OtherReleases = slices.Concat(r.Gaps, shared.Gaps), r.OtherReleases+shared.OtherReleases
+	maps.Copy(r.standIns, shared.standIns)
+	for ref, fields := range shared.substituted {
+		r.substituted[ref] = slices.Concat(r.substituted[ref], fields)
 	}
-	return s, d.found, nil
+}
+
+// LacksNamespace reports whether an object is in the default namespace only because its manifest names none.
+func (r *Revision) LacksNamespace(o *snapshot.Object) bool {
+	if o.Namespace != r.defaultNamespace || o.Parent != nil {
+		return false
+	}
+	docs := manifest.Documents(o.Source.Position.File, o.Source.Text)
+	return len(docs) == 1 && textAt(decoded(docs[0].JSON), "metadata.name") != "" && textAt(decoded(docs[0].JSON), "metadata.namespace") == ""
 }
 
 // derive returns a changed snapshot that does not refer to its base.

@@ -9,7 +9,6 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/base64"
-	"encoding/json"
 	"encoding/pem"
 	"errors"
 	"fmt"
@@ -41,11 +40,16 @@ var suppliers = []struct {
 	{"isindir.github.com", "SopsSecret", "SOPS", []string{"secretTemplates.name"}},
 }
 
+// secretUsers are the kinds that refer to Secrets or ConfigMaps.
+var secretUsers = []snapshot.GroupKind{
+	ingress.Kind, api.KindGateway, api.KindListenerSet, api.KindBackendTLSPolicy, v3alpha1.KindHost, v3alpha1.KindTLSContext, v1alpha1.KindRoutePolicy,
+}
+
 // usedReferences returns the Secrets and ConfigMaps that the objects of a snapshot refer to, and a diagnostic for each
 // Secret that an Ingress or Gateway in a file requests from cert-manager.
 func usedReferences(s *snapshot.Snapshot) (used map[snapshot.Ref]bool, requested []snapshot.Diagnostic) {
 	used = map[snapshot.Ref]bool{}
-	for _, kind := range []snapshot.GroupKind{ingress.Kind, api.KindGateway, api.KindListenerSet, api.KindBackendTLSPolicy, v3alpha1.KindHost, v3alpha1.KindTLSContext, v1alpha1.KindRoutePolicy} {
+	for _, kind := range secretUsers {
 		for o := range s.List(kind) {
 			a := o.Annotations
 			issued := o.Source.Position.File != "" && o.Group != snapshot.EmissaryGroup &&
@@ -93,81 +97,109 @@ func suppliedSecrets(s *snapshot.Snapshot, used map[snapshot.Ref]bool) (pending 
 	return pending
 }
 
-// withPlaceholders adds a throwaway certificate for each Secret that is in use and pending, or hidden by RBAC, so that
-// everything that depends on it is still checked. The result must never be served.
-func withPlaceholders(s *snapshot.Snapshot) (*snapshot.Snapshot, error) {
+// withPlaceholders adds a placeholder for each Secret that is in use and pending, or hidden by RBAC, so that everything that
+// depends on it is still checked. The result must never be served.
+func (r *Revision) withPlaceholders() (*snapshot.Snapshot, error) {
+	s := r.read
 	used, requested := usedReferences(s)
-	absent := func(r snapshot.Ref) bool { return s.Get(r.GroupKind(), r.Namespace, r.Name) == nil }
 	var found []snapshot.Diagnostic
-	expected := map[snapshot.Ref]bool{}
+	expected := map[snapshot.Ref]string{} // to the digest of what is known about the content
 	for _, d := range slices.Concat(s.Findings(), suppliedSecrets(s, used), requested) {
-		if d.Code == files.PendingSecret && (!absent(d.Object) || expected[d.Object]) {
-			continue
+		if d.Code == files.PendingSecret {
+			if _, repeated := expected[d.Object]; repeated || get(s, d.Object) != nil {
+				continue
+			}
+			expected[d.Object] = d.Document
+			used[d.Object] = used[d.Object] || r.hasModules() // the objects that a Wasm module generates may use any Secret
 		}
-		if found = append(found, d); d.Code == files.PendingSecret {
-			expected[d.Object] = true
-		}
+		found = append(found, d)
 	}
-	credentials, visible := credentialSecrets(s), visibilityOf(s.Findings())
 	var put []*snapshot.Object
-	for r := range used {
-		if !absent(r) || !expected[r] && !visible.hides(r) {
+	for ref, isUsed := range used {
+		version, isPending := expected[ref]
+		isHidden := get(s, ref) == nil && r.visibility.hides(ref)
+		needsPlaceholder := isPending || isHidden
+		if !isUsed || !needsPlaceholder {
 			continue
 		}
-		data, err := placeholderData(r)
+		doc, err := placeholder(ref, version)
 		if err != nil {
-			return nil, fmt.Errorf("creating a placeholder certificate: %w", err)
+			return nil, err
 		}
-		doc := map[string]any{"apiVersion": "v1", "kind": r.Kind, "metadata": map[string]string{"namespace": r.Namespace, "name": r.Name}}
-		if credentials[r] {
-			doc["data"], doc["stringData"] = data, placeholderCredentials(data["tls.key"])
-		} else if r.GroupKind() == snapshot.KindSecret {
-			doc["type"], doc["data"] = "kubernetes.io/tls", data
-		} else {
-			doc["data"] = map[string]string{"ca.crt": string(data["ca.crt"]), api.KeyClientSettings: ""}
-		}
-		text, _ := json.Marshal(doc) // only strings and bytes
-		if o, _ := api.Decode(text, snapshot.Source{}, nil); o != nil {
-			put = append(put, o)
-		}
+		put = appendAssumed(put, doc)
 	}
 	return derive(s, put, nil, found), nil
 }
 
-// credentialSecrets returns the Secrets from which RoutePolicies read credentials.
-func credentialSecrets(s *snapshot.Snapshot) map[snapshot.Ref]bool {
-	secrets := map[snapshot.Ref]bool{}
-	for o := range s.List(v1alpha1.KindRoutePolicy) {
-		for _, r := range references.Of(o) {
-			if r.To.GroupKind() == snapshot.KindSecret && !strings.HasSuffix(r.Path, "caSecretRef") {
-				secrets[r.To] = true
+// assumedSecrets returns a placeholder for each Secret that is in use, although nothing in the input creates it.
+func (r *Revision) assumedSecrets(compiled *snapshot.Snapshot) (put []*snapshot.Object, err error) {
+	missing := map[snapshot.Ref]bool{}
+	for _, kind := range secretUsers {
+		for _, o := range slices.AppendSeq(slices.Collect(r.List(kind)), compiled.List(kind)) {
+			for _, to := range references.Missing(r.Snapshot, o) {
+				if to.To.GroupKind() == snapshot.KindSecret {
+					missing[to.To] = true
+				}
 			}
 		}
 	}
-	return secrets
+	for ref := range missing {
+		o, mayAssume := r.inherited(ref)
+		switch {
+		case o != nil:
+			put = append(put, o)
+		case mayAssume:
+			doc, err := placeholder(ref, "")
+			if err != nil {
+				return nil, err
+			}
+			put = appendAssumed(put, doc)
+		}
+	}
+	return put, nil
+}
+
+// placeholder returns the document of a Secret or ConfigMap that has a throwaway value for each key that Chancery reads.
+func placeholder(ref snapshot.Ref, version string) (fields, error) {
+	data, err := placeholderData(ref.String() + " " + version)
+	if err != nil {
+		return nil, fmt.Errorf("creating a placeholder certificate: %w", err)
+	}
+	doc := fields{"apiVersion": "v1", "kind": ref.Kind, "metadata": fields{"namespace": ref.Namespace, "name": ref.Name}}
+	if ref.GroupKind() == snapshot.KindSecret {
+		doc["data"], doc["stringData"] = data, placeholderCredentials(data["tls.key"])
+	} else {
+		doc["data"] = fields{"ca.crt": string(data["ca.crt"]), api.KeyClientSettings: ""}
+	}
+	return doc, nil
 }
 
 // placeholderCredentials derives a value of each format from random bytes.
 func placeholderCredentials(random []byte) map[string]string {
 	sum := sha256.Sum256(random)
 	token := base64.RawURLEncoding.EncodeToString(sum[:])
+	users := "placeholder:{SHA}" + base64.StdEncoding.EncodeToString(sum[:20])
 	return map[string]string{
 		v1alpha1.KeyClientSecret: token,
 		v1alpha1.KeyAPIKeys:      "placeholder:" + token,
-		v1alpha1.KeyHtpasswd:     "placeholder:{SHA}" + base64.StdEncoding.EncodeToString(sum[:20]),
+		v1alpha1.KeyHtpasswd:     users,
+		"auth":                   users, // the key of ingress-nginx
 		v1alpha1.KeyJWKS:         `{"keys":[{"kty":"oct","alg":"HS256","k":"` + token + `"}]}`,
 	}
 }
 
-// placeholders maps the Ref of an object to the function that returns its content.
+// placeholders maps the name and version of an object to the function that returns its content.
 var placeholders sync.Map
 
 // placeholderData returns the same content for an object on both sides of a diff. Objects differ from each other, so that
 // the diff detects a switch to another CA.
-func placeholderData(r snapshot.Ref) (map[string][]byte, error) {
-	content, _ := placeholders.LoadOrStore(r, sync.OnceValues(newPlaceholder))
+func placeholderData(key string) (map[string][]byte, error) {
+	content, _ := placeholders.LoadOrStore(key, sync.OnceValues(newPlaceholder))
 	return content.(func() (map[string][]byte, error))()
 }
+
+// PlaceholderSubject is the common name of a placeholder's certificate.
+const PlaceholderSubject = "placeholder for a pending Secret"
 
 func newPlaceholder() (map[string][]byte, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -176,7 +208,7 @@ func newPlaceholder() (map[string][]byte, error) {
 	}
 	from, until := time.Now().Add(-time.Hour), time.Now().AddDate(1, 0, 0)
 	ca := &x509.Certificate{
-		Subject: pkix.Name{CommonName: "placeholder for a pending Secret"}, SubjectKeyId: []byte{1}, NotBefore: from, NotAfter: until,
+		Subject: pkix.Name{CommonName: PlaceholderSubject}, SubjectKeyId: []byte{1}, NotBefore: from, NotAfter: until,
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 	}
 	cert, certErr := x509.CreateCertificate(rand.Reader, ca, ca, key.Public(), key)

@@ -30,7 +30,7 @@ spec:
   jwt: {providers: [{jwksSecretRef: {name: sealed}}, {remoteJwks: {url: "https://id.test", caSecretRef: {name: sealed}}}]}
 `))
 	if err == nil {
-		s, err = withPlaceholders(s)
+		s, err = (&Revision{read: s}).withPlaceholders()
 	}
 	if err != nil {
 		t.Fatal(err)

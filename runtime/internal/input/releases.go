@@ -1,30 +1,36 @@
 package input
 
 import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
 	"strings"
+
+	"sigs.k8s.io/yaml"
 
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+var (
+	kindHelmRelease    = snapshot.GroupKind{Group: "helm.toolkit.fluxcd.io", Kind: "HelmRelease"}
+	kindApplication    = snapshot.GroupKind{Group: "argoproj.io", Kind: "Application"}
+	kindApplicationSet = snapshot.GroupKind{Group: "argoproj.io", Kind: "ApplicationSet"}
+	kindKustomization  = snapshot.GroupKind{Group: fluxGroup, Kind: "Kustomization"}
 )
 
 // releaseKinds deploy manifests from a source that Chancery does not render.
 var releaseKinds = []struct {
 	snapshot.GroupKind
 	noun string
-}{
-	{snapshot.GroupKind{Group: "helm.toolkit.fluxcd.io", Kind: "HelmRelease"}, "HelmRelease"},
-	{snapshot.GroupKind{Group: "argoproj.io", Kind: "Application"}, "Argo CD Application"},
-	{snapshot.GroupKind{Group: "argoproj.io", Kind: "ApplicationSet"}, "Argo CD ApplicationSet"},
-}
+}{{kindHelmRelease, "HelmRelease"}, {kindApplication, "Argo CD Application"}, {kindApplicationSet, "Argo CD ApplicationSet"}}
 
 // IsRelease reports whether objects of the kind deploy manifests that are not in the input.
 func IsRelease(kind snapshot.GroupKind) bool {
-	for _, k := range releaseKinds {
-		if k.GroupKind == kind {
-			return true
-		}
-	}
-	return false
+	return kind == kindHelmRelease || kind == kindApplication || kind == kindApplicationSet
 }
 
 // releasesNote returns the single note about the releases of a snapshot and the Helm charts that -k left out, or nothing.
@@ -43,4 +49,217 @@ func releasesNote(s *snapshot.Snapshot, charts int) []snapshot.Diagnostic {
 	}
 	return []snapshot.Diagnostic{{Severity: snapshot.Info, Code: Releases, Help: "pass their rendered manifests too, or use --cluster",
 		Message: "routes that these create from charts or other sources were not seen: " + strings.Join(counts, ", ")}}
+}
+
+var (
+	routingKey = regexp.MustCompile(`(?i)^(ingress(es)?|(http)?routes?)(\[\d+\])?$`)
+	// networkPolicyKey matches the values in which "ingress" means incoming connections.
+	networkPolicyKey = regexp.MustCompile(`(?i)network_?polic|^netpol`)
+	hostKey          = regexp.MustCompile(`(?i)^host(name)?s?$`)
+	// unknownText matches the parts of a host name in a release's values that only rendering reveals.
+	unknownText = regexp.MustCompile(`\{\{.*\}\}|\$\{.*\}|\.\.PLACEHOLDER_[\w-]+\.\.|[\w-]+\.invalid\b`)
+)
+
+// ReleaseGap returns the gap of a HelmRelease or Application that is not rendered, or false if its own values ask for no route.
+func ReleaseGap(o *snapshot.Object) (Gap, bool) { return releaseGap(o, snapshot.Empty()) }
+
+// releaseGap is like ReleaseGap, and also reads the ConfigMaps of s that valuesFrom names.
+func releaseGap(o *snapshot.Object, s *snapshot.Snapshot) (Gap, bool) {
+	spec := specOf(o)
+	values, namespace := releaseValues(o, spec, s), cmp.Or(textAt(spec, "targetNamespace"), o.Namespace)
+	if o.GroupKind() != kindHelmRelease {
+		namespace = textAt(spec, "destination.namespace")
+	}
+	routing, g, field := routingValues(values), Gap{}, ""
+	for _, path := range slices.Sorted(maps.Keys(routing)) {
+		if n := countRoutes(routing[path]); n > 0 {
+			g.Routes, field = g.Routes+n, cmp.Or(field, path)
+			g.Hosts = append(g.Hosts, hostsOf(routing[path])...)
+		}
+	}
+	if g.Routes == 0 {
+		return g, false
+	}
+	g.Diagnostic = o.About(snapshot.Warning, codeRelease, field, "the values ask for "+report.Count(g.Routes, "route")+", but the chart is not rendered",
+		"pass the rendered manifests, and then "+acceptHelp(o.Ref))
+	g.Document = Digest(routing, namespace)
+	if namespace != "" && !unknownText.MatchString(namespace) {
+		g.Namespaces = []string{namespace}
+	}
+	// A route can attach to a Gateway, or use a backend, in another namespace.
+	walk(routing, "", func(_, key string, value any) bool {
+		if other, ok := value.(string); ok && key == "namespace" && g.Namespaces != nil {
+			g.Namespaces = append(g.Namespaces, other)
+		}
+		return true
+	})
+	return g, true
+}
+
+// releaseValues returns the values of a release, by the field that holds them.
+func releaseValues(o *snapshot.Object, spec fields, s *snapshot.Snapshot) fields {
+	values := fields{"spec.values": spec["values"]}
+	for _, from := range listAt(spec, "valuesFrom") {
+		for source := range s.List(snapshot.KindConfigMap) {
+			// Both may get their namespace only when they are deployed.
+			isNamed := textAt(from, "kind") == source.Kind && textAt(from, "name") == source.Name
+			if isNamed && slices.Contains([]string{"", source.Namespace}, o.Namespace) {
+				data, _ := decoded(source.Raw)["data"].(fields)
+				text, _ := data[cmp.Or(textAt(from, "valuesKey"), "values.yaml")].(string)
+				values["spec.valuesFrom."+source.Name] = nested(textAt(from, "targetPath"), parsed(text))
+			}
+		}
+	}
+	for i, source := range sourcesOf(spec) {
+		prefix := "spec.source.helm."
+		if spec["sources"] != nil {
+			prefix = "spec.sources[" + strconv.Itoa(i) + "].helm."
+		}
+		values[prefix+"valuesObject"], values[prefix+"values"] = valueAt(source, "helm.valuesObject"), parsed(textAt(source, "helm.values"))
+		parameters := fields{}
+		for _, parameter := range listAt(source, "helm.parameters") {
+			set(parameters, textAt(parameter, "name"), parsed(textAt(parameter, "value")))
+		}
+		values[prefix+"parameters"] = parameters
+	}
+	return values
+}
+
+// routingValues returns the values below the keys with which charts configure routes, by their paths.
+func routingValues(values any) fields {
+	routing := fields{}
+	walk(values, "", func(path, key string, value any) bool {
+		if routingKey.MatchString(key) {
+			routing[path] = value
+			return false
+		}
+		return !networkPolicyKey.MatchString(key)
+	})
+	return routing
+}
+
+// countRoutes estimates the number of routes that the value of a routing key asks for.
+func countRoutes(value any) int {
+	var entries []any
+	switch value := value.(type) {
+	case fields:
+		if isDisabled(value) {
+			return 0
+		}
+		entries = slices.Collect(maps.Values(value))
+		isMapOfRoutes := !slices.ContainsFunc(entries, func(entry any) bool { return !isRouteEntry(entry) })
+		if !isMapOfRoutes { // as opposed to {main: {...}, api: {...}}
+			return 1
+		}
+	case []any:
+		entries = value
+	case nil:
+		return 0
+	default:
+		entries = []any{value}
+	}
+	return len(slices.DeleteFunc(slices.Clone(entries), isDisabled))
+}
+
+// isDisabled reports whether a value is empty, false, or has "enabled: false".
+func isDisabled(value any) bool {
+	if entry, ok := value.(fields); ok {
+		enabled, hasSwitch := entry["enabled"]
+		return len(entry) == 0 || hasSwitch && enabled != nil && isDisabled(enabled)
+	}
+	return value == nil || value == false || value == "false" || value == ""
+}
+
+func isRouteEntry(value any) bool {
+	entry, _ := value.(fields)
+	return slices.ContainsFunc([]string{"enabled", "parentRefs", "hostnames", "hosts"}, func(key string) bool { return entry[key] != nil })
+}
+
+// hostsOf returns patterns for the host names in the value of a routing key.
+func hostsOf(value any) (hosts []string) {
+	walk(value, "", func(_, key string, value any) bool {
+		if host, _ := value.(string); host != "" && hostKey.MatchString(key) {
+			hosts = append(hosts, strings.ToLower(unknownText.ReplaceAllString(host, "*")))
+		}
+		return true
+	})
+	if len(hosts) < countRoutes(value) {
+		return []string{"*"}
+	}
+	return hosts
+}
+
+// specOf returns the spec of an object of Flux or Argo CD. For an ApplicationSet, it is that of its Applications.
+func specOf(o *snapshot.Object) fields {
+	path := "spec"
+	if o.GroupKind() == kindApplicationSet {
+		path = "spec.template.spec"
+	}
+	spec, _ := valueAt(decoded(o.Raw), path).(fields)
+	return spec
+}
+
+// sourcesOf returns the sources of an Application. Argo CD ignores "source" if there is a list.
+func sourcesOf(spec fields) []any {
+	if sources := listAt(spec, "sources"); len(sources) > 0 || spec["source"] == nil {
+		return sources
+	}
+	return []any{spec["source"]}
+}
+
+func decoded(doc []byte) (object fields) {
+	_ = json.Unmarshal(doc, &object) // nil for anything else
+	return object
+}
+
+// parsed returns the value of YAML text. Text that only a template engine can complete counts as a string.
+func parsed(text string) (value any) {
+	if yaml.Unmarshal([]byte(text), &value) != nil {
+		return text
+	}
+	return value
+}
+
+// valueAt returns the value at a dotted path, or nil.
+func valueAt(value any, path string) any {
+	for key := range strings.SplitSeq(path, ".") {
+		object, _ := value.(fields)
+		value = object[key]
+	}
+	return value
+}
+
+func textAt(value any, path string) string {
+	text, _ := valueAt(value, path).(string)
+	return text
+}
+
+func listAt(value any, path string) []any {
+	list, _ := valueAt(value, path).([]any)
+	return list
+}
+
+// set stores a value at a dotted path, as "helm --set" does.
+func set(object fields, path string, value any) {
+	key, rest, isNested := strings.Cut(path, ".")
+	if !isNested {
+		object[path] = value
+		return
+	}
+	inner, ok := object[key].(fields)
+	if !ok {
+		inner = fields{}
+		object[key] = inner
+	}
+	set(inner, rest, value)
+}
+
+// nested returns a value at a dotted path, or the value itself for the path "".
+func nested(path string, value any) any {
+	if path == "" {
+		return value
+	}
+	object := fields{}
+	set(object, path, value)
+	return object
 }

@@ -103,7 +103,7 @@ func Unchecked(s *snapshot.Snapshot) []snapshot.Diagnostic {
 
 // IsLeftOut reports whether a diagnostic stands for input that was not compiled. Its Document, if any, identifies that input.
 func IsLeftOut(d snapshot.Diagnostic) bool {
-	return d.Code == files.Unrendered || d.Code == UnseenModule
+	return d.Code == files.Unrendered || d.Code == UnseenModule || d.Code == codeRelease || d.Code == codeUnapplied
 }
 
 // IsAssumed reports whether a snapshot from Load has the object only in place of one that RBAC may hide.

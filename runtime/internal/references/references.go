@@ -4,6 +4,7 @@ package references
 import (
 	"cmp"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -120,6 +121,15 @@ func Of(o *snapshot.Object) []Reference {
 		})
 	}
 	return out
+}
+
+// Missing returns the references of an object whose targets are not in the snapshot. For a dotted Secret name, one reading suffices.
+func Missing(s *snapshot.Snapshot, o *snapshot.Object) []Reference {
+	all, resolved := Of(o), map[string]bool{}
+	for _, r := range all {
+		resolved[r.Path] = resolved[r.Path] || s.Get(r.To.GroupKind(), r.To.Namespace, r.To.Name) != nil
+	}
+	return slices.DeleteFunc(all, func(r Reference) bool { return resolved[r.Path] })
 }
 
 // portOf reads the port of a Gateway API or Ingress backend.

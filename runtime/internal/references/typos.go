@@ -61,7 +61,9 @@ func newTargetIndex(s *snapshot.Snapshot) *targetIndex {
 	for _, kind := range s.Kinds() {
 		if (kind != v3alpha1.KindMapping || s.Len(v1alpha1.KindRoutePolicy) > 0) && kind != snapshot.KindEndpointSlice {
 			for o := range s.List(kind) {
-				x.add(o.Ref)
+				if !o.Assumed {
+					x.add(o.Ref)
+				}
 			}
 		}
 	}

@@ -12,10 +12,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// service returns the Service behind a cluster, or nil.
+// service returns the Service behind a cluster, or nil if it is missing or only assumed.
 func (t *Tracker) service(c *ir.Cluster) *snapshot.Service {
 	o := t.result.Admitted.Get(snapshot.KindService, c.Namespace, c.Service)
-	if o == nil {
+	if o == nil || o.Assumed {
 		return nil
 	}
 	spec, _ := o.Spec.(*snapshot.Service)

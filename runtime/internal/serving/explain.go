@@ -114,7 +114,7 @@ func (e *Explainer) addInactive(found *findings, host, path string) {
 			continue
 		}
 		for o := range s.List(kind) {
-			if !slices.ContainsFunc(hostnames(o), func(name string) bool { return hostname.Covers(name, host) }) || !mayMatchPath(o, path) {
+			if !slices.ContainsFunc(Hostnames(o), func(name string) bool { return hostname.Covers(name, host) }) || !mayMatchPath(o, path) {
 				continue
 			}
 			if p := e.t.Problem(o); p.Inactive && (p.Reason == Closed || e.t.diagnostics[o.Ref] != nil) {

@@ -130,7 +130,7 @@ func (x *listeners) addClosedHost(v *ir.VirtualHost, get func(snapshot.Ref) *sna
 	}
 	owners := map[string]snapshot.Ref{} // closed Hosts share a virtual host
 	for _, origin := range v.Origins {
-		for _, name := range hostnames(get(origin)) {
+		for _, name := range Hostnames(get(origin)) {
 			owners[name] = origin
 		}
 	}
@@ -159,7 +159,7 @@ func (x *listeners) closedFor(o *snapshot.Object, u usage) (found []failure) {
 		}
 	case o.Group != gw.GroupName && len(x.closedHosts) > 0:
 		if !routed {
-			u.hostnames = hostnames(o)
+			u.hostnames = Hostnames(o)
 		}
 		for _, name := range u.hostnames {
 			if c, exact := x.closedHosts[name]; exact && !strings.Contains(name, "*") {
@@ -208,8 +208,8 @@ func brokenGuard(chain *ir.FilterChain, r *ir.Route) cause {
 	return cause{}
 }
 
-// hostnames returns the host patterns that a route object or Host names, without ports. o may be nil.
-func hostnames(o *snapshot.Object) (names []string) {
+// Hostnames returns the host patterns that a route object or Host names, without ports. o may be nil.
+func Hostnames(o *snapshot.Object) (names []string) {
 	if o == nil {
 		return nil
 	}

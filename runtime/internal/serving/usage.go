@@ -57,7 +57,7 @@ func summarize(o *snapshot.Object, routes map[*ir.Route]*routeCount, p *ir.Progr
 			continue
 		}
 		if u.hostnames == nil && !ir.IsChallengePath(r.Match.Path) {
-			u.hostnames = hostnames(o)
+			u.hostnames = Hostnames(o)
 		}
 		id := ruleID{r.Name, r.Match.Path}
 		rule := rules[id]

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -75,10 +76,22 @@ type exception struct {
 	State string `json:"state"`
 }
 
-// New returns the audit of an admitter's last compile. gaps are the diagnostics that are not policy decisions.
-func New(a *policies.Admitter, gaps []snapshot.Diagnostic, coverage *report.Coverage, now time.Time) *Report {
+// Input is what an audit reports on.
+type Input struct {
+	// Admitter has the decisions of its last compile, and Decision returns the part of one that counts.
+	Admitter *policies.Admitter
+	Decision func(*policies.Verdict) *policies.Verdict
+	Gaps     []input.Gap
+	// Diagnostics are those that are not policy decisions.
+	Diagnostics []snapshot.Diagnostic
+	Summary     *report.Coverage
+}
+
+// New returns the audit.
+func New(in Input, now time.Time) *Report {
+	a := in.Admitter
 	r := &Report{Version: 1, Time: now.UTC().Truncate(time.Second), Total: newTotals(), Policies: map[string]totals{}, Tenants: map[string]totals{},
-		Results: []result{}, Exceptions: []exception{}, Summary: coverage, Diagnostics: report.NewDocument(gaps).Diagnostics}
+		Results: []result{}, Exceptions: []exception{}, Summary: in.Summary, Diagnostics: report.NewDocument(in.Diagnostics).Diagnostics}
 	byID := map[string]*engine.Policy{}
 	for _, p := range a.Policies() {
 		if !p.IsMerge() {
@@ -86,7 +99,7 @@ func New(a *policies.Admitter, gaps []snapshot.Diagnostic, coverage *report.Cove
 		}
 	}
 	decisions, reasons := a.Verdicts(), map[snapshot.Ref]string{}
-	for _, d := range gaps {
+	for _, d := range in.Diagnostics {
 		if d.Object.Name == "" || reasons[d.Object] != "" {
 			continue
 		}
@@ -95,11 +108,24 @@ func New(a *policies.Admitter, gaps []snapshot.Diagnostic, coverage *report.Cove
 			decisions = append(decisions, &policies.Verdict{Object: &snapshot.Object{Ref: d.Object, Source: snapshot.Source{Position: d.Position}}})
 		}
 	}
+	gaps := map[snapshot.Ref]input.Gap{}
+	for _, g := range slices.Backward(in.Gaps) {
+		gaps[g.Object] = g
+	}
+	hasSkippedRow := map[snapshot.Ref]bool{}
 	for _, v := range decisions {
 		for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Asked, v.Broken, a.Skipped(v.Object))))) {
-			one := resultOf(byID[id], v, reasons[v.Object.Ref])
-			one.Tenant, one.Owner = a.Tenant(v.Object.Namespace), a.TenantOwner(v.Object.Namespace)
-			r.add(one)
+			one := resultOf(byID[id], in.Decision(v), reasons[v.Object.Ref])
+			if g, isGap := gaps[one.ref]; isGap && one.Result == pass {
+				one.Result, one.Message = skipped, whyNotChecked(g)
+			}
+			hasSkippedRow[one.ref] = hasSkippedRow[one.ref] || one.Result == skipped
+			r.add(one, a)
+		}
+	}
+	for _, g := range in.Gaps {
+		if !hasSkippedRow[g.Object] {
+			r.add(result{Object: cmp.Or(g.Object.String(), g.Position.File), Result: skipped, Message: whyNotChecked(g), Position: g.Position.String(), ref: g.Object}, a)
 		}
 	}
 	slices.SortStableFunc(r.Results, func(x, y result) int { return compareUrgency(x.Result, y.Result) })
@@ -155,12 +181,18 @@ func outcomeOf(d snapshot.Diagnostic) string {
 	return pass // a note, such as that of a mutation
 }
 
-func (r *Report) add(one result) {
+func whyNotChecked(g input.Gap) string { return "not checked: " + g.Message + " (" + g.Help + ")" }
+
+// add counts a result. That of a gap can have no policy.
+func (r *Report) add(one result, a *policies.Admitter) {
+	one.Tenant, one.Owner = a.Tenant(one.ref.Namespace), a.TenantOwner(one.ref.Namespace)
 	if r.Tenants[one.Tenant] == nil {
 		r.Tenants[one.Tenant] = newTotals()
 	}
 	r.Total[one.Result]++
-	r.Policies[one.Policy][one.Result]++
+	if one.Policy != "" {
+		r.Policies[one.Policy][one.Result]++
+	}
 	r.Tenants[one.Tenant][one.Result]++
 	r.Results = append(r.Results, one)
 }

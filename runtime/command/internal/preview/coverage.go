@@ -1,4 +1,4 @@
-package command
+package preview
 
 import (
 	"cmp"
@@ -22,26 +22,33 @@ type coverageCounter struct {
 	options  emissary.Options
 	knative  bool
 	view     *snapshot.View
-	// checked has an entry for each route object.
-	checked map[snapshot.Ref]bool
+	// checked has an entry for each route object. routed has those with an HTTP route in the program.
+	checked, routed map[snapshot.Ref]bool
 	// skipped counts the routes of each skipped class.
 	skipped map[snapshot.Ref]int
 }
 
-func (a *app) newCoverageCounter(r *translators.Result) *coverageCounter {
-	front := a.config().FrontEnd()
-	return &coverageCounter{front, ingress.New(front), front.Options(), a.settings.Knative, snapshot.NewView(r.Snapshot), map[snapshot.Ref]bool{}, map[snapshot.Ref]int{}}
-}
-
-// coverage returns how much of its input a result has checked.
-func (a *app) coverage(r *translators.Result) *report.Coverage {
-	c := a.newCoverageCounter(r)
-	out := &report.Coverage{SkippedClasses: []report.SkippedClass{}}
+func newCoverageCounter(r *translators.Result, o Options) *coverageCounter {
+	c := &coverageCounter{emissary: o.FrontEnd, ingress: ingress.New(o.FrontEnd), options: o.FrontEnd.Options(), knative: o.Knative, view: snapshot.NewView(r.Snapshot),
+		checked: map[snapshot.Ref]bool{}, routed: map[snapshot.Ref]bool{}, skipped: map[snapshot.Ref]int{}}
 	for _, kind := range r.Snapshot.Kinds() {
-		out.Objects += r.Snapshot.Len(kind)
 		if isRouteKind(kind) || kind == api.KindGateway {
 			for o := range r.Snapshot.List(kind) {
 				c.count(o)
+			}
+		}
+	}
+	c.countRouted(r)
+	return c
+}
+
+// summary returns how much of its input a result has checked.
+func (c *coverageCounter) summary(r *translators.Result) *report.Coverage {
+	out := &report.Coverage{SkippedClasses: []report.SkippedClass{}}
+	for _, kind := range r.Snapshot.Kinds() {
+		for o := range r.Snapshot.List(kind) {
+			if !o.Assumed {
+				out.Objects++
 			}
 		}
 	}
@@ -51,7 +58,6 @@ func (a *app) coverage(r *translators.Result) *report.Coverage {
 			c.checked[ref] = c.checked[ref] || d.Severity == snapshot.Error
 		}
 	}
-	c.countGenerated(r)
 	for _, checked := range c.checked {
 		if checked {
 			out.RoutesChecked++
@@ -99,12 +105,13 @@ func (c *coverageCounter) count(o *snapshot.Object) {
 	}
 }
 
-// countGenerated records the objects that Wasm modules translated to routes.
-func (c *coverageCounter) countGenerated(r *translators.Result) {
+// countRouted records the objects that have routes in the program, including those that Wasm modules translated.
+func (c *coverageCounter) countRouted(r *translators.Result) {
 	for _, config := range r.Program.RouteConfigs {
 		for _, host := range config.VirtualHosts {
 			for _, route := range host.Routes {
 				ref := cmp.Or(route.Origins...)
+				c.routed[ref] = true
 				if _, counted := c.checked[ref]; counted {
 					continue
 				}

@@ -1,0 +1,155 @@
+package preview
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/kube"
+	"github.com/chancery-gateway/chancery/translators/ingress"
+)
+
+// AccessReport is the output of diff --access.
+type AccessReport struct {
+	access.Report
+	Summary *report.Coverage `json:"summary"`
+	// HasWarnings is set if Unchecked lists input that --allow-unchecked does not accept.
+	HasWarnings bool `json:"-"`
+	// Diagnostics are the added diagnostics that Unchecked does not list.
+	Diagnostics []snapshot.Diagnostic `json:"-"`
+}
+
+// Access adds to an access report the reasons why the cluster can behave differently from the compiled input. added are the
+// diagnostics that only the new side has. With brief, one line counts the listed input that the old side has too.
+func (c *Comparison) Access(r access.Report, added []snapshot.Diagnostic, brief bool) AccessReport {
+	out := AccessReport{Report: r, Summary: c.Summary}
+	listed := map[string]bool{}
+	list := func(d snapshot.Diagnostic, line string) {
+		listed[describe(d)] = true
+		out.Unchecked = append(out.Unchecked, line)
+		out.HasWarnings = out.HasWarnings || !c.now.Input.Accepts(input.Gap{Diagnostic: d})
+	}
+	for i, g := range c.Touched {
+		out.Incomplete = true
+		listed[g.Position.String()+g.Code.ID] = true
+		list(g.Diagnostic, describeGap(g))
+		if mayWiden(g, i < c.editedCount) {
+			out.Widens = true
+			out.Changes = append(out.Changes, access.Change{Kind: access.Weakened, Responsible: []snapshot.Ref{}, Message: g.Message + "; " + g.Help})
+		}
+	}
+	for _, d := range c.uncomparedEdits() {
+		list(d, d.Message)
+	}
+	isAdded := map[string]bool{}
+	for _, d := range added {
+		isAdded[describe(d)] = true
+	}
+	unchanged := 0
+	for _, d := range c.limitingDiagnostics() {
+		// An old problem, such as a listener without its Secret, can be the reason why an edited route opens nothing.
+		explainsResult := !r.Widens && d.Code.Class == snapshot.Unresolved
+		switch line := describe(d); {
+		case listed[line], listed[d.Position.String()+d.Code.ID]:
+		case brief && !isAdded[line] && !explainsResult && d.Code != input.UnseenModule:
+			unchanged++
+		default:
+			list(d, line)
+		}
+	}
+	if unchanged > 0 {
+		out.Unchecked = append(out.Unchecked, report.Count(unchanged, "unchanged part")+" of the input; --format json lists all")
+	}
+	out.Diagnostics = slices.DeleteFunc(slices.Clone(added), func(d snapshot.Diagnostic) bool { return listed[describe(d)] })
+	return out
+}
+
+// mayWiden reports whether a touched gap hides so much that the edit counts as a widening.
+func mayWiden(g input.Gap, isEdited bool) bool {
+	isEditedModuleInput := isEdited && g.Code == input.UnseenModule
+	return !g.Accepted && (g.Code == kube.Hidden || g.Code == engine.CodeBroken || isEditedModuleInput)
+}
+
+// uncomparedEdits returns a note for each edit that Chancery does not compare, although it touches no gap.
+func (c *Comparison) uncomparedEdits() (notes []snapshot.Diagnostic) {
+	changedGroups := map[string]bool{}
+	for _, change := range c.changes {
+		o := cmp.Or(change.New, change.Old)
+		note := func(text string) {
+			notes = append(notes, o.About(snapshot.Info, codeUnserved, "", o.Ref.String()+text, ""))
+		}
+		changedGroups[o.Group] = true
+		switch {
+		case input.IsRelease(o.GroupKind()):
+			note(" changed, but the routes that it creates are not in the input")
+		case mayGuardElsewhere(o.GroupKind()):
+			note(" changed, but Chancery does not compare the rules of another gateway's policy")
+		case o.Assumed && !change.Old.Assumed:
+			note(" is removed but still in use, so it is assumed to exist")
+		}
+	}
+	for _, class := range c.now.Summary.SkippedClasses {
+		group, flag := api.KindGatewayClass.Group, "--adopt-gateway-classes"
+		if class.Kind == ingress.KindClass.Kind {
+			group, flag = ingress.KindClass.Group, "--adopt-ingress-classes"
+		}
+		if class.Routes > 0 && (changedGroups[group] || changedGroups[v1alpha1.KindRoutePolicy.Group]) {
+			notes = append(notes, snapshot.Diagnostic{Code: codeUnserved, Object: snapshot.Ref{Group: group, Kind: class.Kind, Name: class.Name},
+				Message: "the routes of " + class.Kind + " " + class.Name + " were skipped; use " + flag + " " + class.Name})
+		}
+	}
+	return notes
+}
+
+// mayGuardElsewhere reports whether the kind is a policy with which another gateway can limit access.
+func mayGuardElsewhere(k snapshot.GroupKind) bool {
+	extendsEnvoyGateway := k.Group == api.KindSecurityPolicy.Group &&
+		slices.Contains([]string{"ClientTrafficPolicy", "EnvoyExtensionPolicy", "EnvoyPatchPolicy"}, k.Kind)
+	return extendsEnvoyGateway || api.IsForeignPolicy(k)
+}
+
+// limitingDiagnostics returns the diagnostics about unreadable input and about the missing objects on which the edit can depend,
+// followed by those about input that was left out.
+func (c *Comparison) limitingDiagnostics() []snapshot.Diagnostic {
+	changed, routeChanged := map[snapshot.Ref]bool{}, false
+	for _, change := range c.changes {
+		changed[change.Ref()], routeChanged = true, routeChanged || change.Ref().IsRoute()
+	}
+	var missing, leftOut []snapshot.Diagnostic
+	for _, d := range c.now.Diagnostics {
+		// A Host or Gateway can affect each changed route.
+		concernsEdit := changed[d.Object] || routeChanged && !d.Object.IsRoute()
+		isUnresolved := d.Code.Class == snapshot.Unresolved && d.Severity != snapshot.Info
+		isUnreadable := d.Code.Class == snapshot.Unreadable && d.Severity == snapshot.Error
+		switch {
+		case input.IsLeftOut(d):
+			leftOut = append(leftOut, d)
+		case d.Position.File == "":
+		case d.Code == input.RenderFailed, isUnreadable, isUnresolved && concernsEdit:
+			missing = append(missing, d)
+		}
+	}
+	return append(missing, leftOut...)
+}
+
+func describe(d snapshot.Diagnostic) string {
+	return cmp.Or(d.Position.String(), d.Object.String(), "input") + ": " + d.Message + " [" + d.Code.ID + "]"
+}
+
+// describeGap returns one line with the object of a gap, and with the step that closes it.
+func describeGap(g input.Gap) string {
+	d := g.Diagnostic
+	if d.Object.Name != "" && d.Position.File != "" {
+		d.Message = d.Object.String() + ": " + d.Message
+	}
+	if g.Accepted {
+		return describe(d) + "; accepted by --allow-unchecked"
+	}
+	return describe(d) + "; help: " + d.Help
+}

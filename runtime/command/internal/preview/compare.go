@@ -1,0 +1,243 @@
+package preview
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/references"
+	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/kube"
+)
+
+// Comparison describes how an edit relates to the gaps of its two sides.
+type Comparison struct {
+	old, now *Result
+	// changes are those of the objects, in a stable order.
+	changes []snapshot.Change
+	// Touched are the gaps and the unapplied settings that the edit changes, or whose routes it can affect. Their messages name the edit.
+	Touched []input.Gap
+	// editedCount is the number of gaps at the start of Touched whose own input has changed.
+	editedCount int
+	// Summary is that of the new side, with all Touched gaps.
+	Summary *report.Coverage
+}
+
+// Compare finds the gaps that the edit from old to now touches.
+func Compare(old, now *Result) *Comparison {
+	c := &Comparison{old: old, now: now}
+	for _, change := range now.Snapshot.Changes(old.Snapshot) {
+		if isEdit(change) {
+			c.changes = append(c.changes, change)
+		}
+	}
+	slices.SortFunc(c.changes, func(a, b snapshot.Change) int { return a.Ref().Compare(b.Ref()) })
+	// further are the touched gaps that the new side does not have.
+	edited, further := Edited(old, now), Edited(now, old)
+	further = slices.DeleteFunc(further, func(g input.Gap) bool {
+		return slices.ContainsFunc(edited, func(other input.Gap) bool { return old.subjectOf(g) == now.subjectOf(other) })
+	})
+	for i := range further {
+		further[i].Message = "in the old input: " + further[i].Message
+	}
+	further = slices.Concat(further, c.editedSettings(), c.unknownBypasses())
+	c.editedCount = len(edited) + len(further)
+	c.Touched = slices.Concat(edited, further, c.affected(edited))
+	all := Result{Gaps: slices.Concat(now.Gaps, further), Summary: new(*now.Summary)}
+	all.summarizeGaps()
+	c.Summary = all.Summary
+	return c
+}
+
+// isEdit reports whether a change is the user's, as opposed to one of positions or assumptions.
+func isEdit(c snapshot.Change) bool {
+	if c.Old == nil || c.New == nil {
+		return !cmp.Or(c.Old, c.New).Assumed
+	}
+	return c.Old.Hash != c.New.Hash || c.Old.Assumed != c.New.Assumed
+}
+
+// subject is the object of a gap, or else its file, in a form that is the same on both sides.
+type subject struct {
+	object snapshot.Ref
+	file   string
+}
+
+func (r *Result) subjectOf(g input.Gap) subject {
+	if g.Object.Kind != "" || g.Position.File == "" {
+		return subject{object: g.Object}
+	}
+	return subject{file: r.Input.Relative(g.Position.File)}
+}
+
+// Edited returns the gaps of now that old does not have with the same input.
+func Edited(old, now *Result) []input.Gap { return onlyIn(now, now.Gaps, old, old.Gaps) }
+
+func onlyIn(side *Result, gaps []input.Gap, otherSide *Result, others []input.Gap) []input.Gap {
+	type version struct {
+		subject
+		digest string
+	}
+	known := map[version]bool{}
+	for _, g := range others {
+		known[version{otherSide.subjectOf(g), g.Document}] = true
+	}
+	return slices.DeleteFunc(slices.Clone(gaps), func(g input.Gap) bool { return known[version{side.subjectOf(g), g.Document}] })
+}
+
+// editedSettings returns the unapplied input that differs, once for each object or file.
+func (c *Comparison) editedSettings() (edited []input.Gap) {
+	seen := map[subject]bool{}
+	for _, sides := range [][2]*Result{{c.now, c.old}, {c.old, c.now}} {
+		side, other := sides[0], sides[1]
+		gaps := onlyIn(side, side.Input.Unapplied, other, other.Input.Unapplied)
+		slices.SortFunc(gaps, func(a, b input.Gap) int { return a.Compare(b.Diagnostic) })
+		for _, g := range gaps {
+			if !seen[side.subjectOf(g)] {
+				g.Accepted = side.Input.Accepts(g)
+				seen[side.subjectOf(g)], edited = true, append(edited, g)
+			}
+		}
+	}
+	return edited
+}
+
+// unknownBypasses returns the Mappings that start to bypass an AuthService that is not in the input.
+func (c *Comparison) unknownBypasses() (gaps []input.Gap) {
+	for _, change := range c.changes {
+		if o := change.New; bypassesAuth(o) && !bypassesAuth(change.Old) && c.now.lacksAny(v3alpha1.KindAuthService, "") {
+			g := c.now.gapOf(o, o.About(snapshot.Warning, codeUnserved, "spec.bypass_auth", "it sets bypass_auth, but the input has no AuthService",
+				"pass the AuthService with --with PATH, or use --cluster"))
+			g.Accepted = c.now.Input.Accepts(g)
+			gaps = append(gaps, g)
+		}
+	}
+	return gaps
+}
+
+func bypassesAuth(o *snapshot.Object) bool {
+	if o == nil {
+		return false
+	}
+	m, ok := o.Spec.(*v3alpha1.MappingSpec)
+	return ok && m.BypassAuth
+}
+
+// affected returns the gaps whose own input is unchanged, but whose routes may be served differently after the edit.
+func (c *Comparison) affected(edited []input.Gap) (gaps []input.Gap) {
+	isEdited := map[snapshot.Diagnostic]bool{}
+	for _, g := range edited {
+		isEdited[g.Diagnostic] = true
+	}
+	reach := sync.OnceValue(c.reach)
+	removals := sync.OnceValue(func() []access.Removal {
+		removed, _ := access.Removed(c.old.Result, c.now.Result, 0)
+		return removed
+	})
+	for _, g := range c.now.Gaps {
+		if isEdited[g.Diagnostic] || g.Code == input.EmptyInput || len(c.changes) == 0 {
+			continue
+		}
+		cause := reach().causeFor(g)
+		// Without the guarded route for /admin, a chart's route for / may receive its requests.
+		if namesItsHosts := g.Hosts != nil && !slices.Contains(g.Hosts, "*"); cause == "" && namesItsHosts {
+			if i := slices.IndexFunc(removals(), func(r access.Removal) bool { return g.MayServe(r.Request.Host) }); i >= 0 {
+				cause = removals()[i].Object
+			}
+		}
+		if cause != "" {
+			g.Message += "; the edit of " + cause + " can affect it"
+			gaps = append(gaps, g)
+		}
+	}
+	return gaps
+}
+
+// editReach holds a changed object for each scope in which an edit can change how routes are served.
+type editReach struct {
+	// anything is any changed object, and custom is one of a kind that only a Wasm module can read.
+	anything, custom string
+	// everywhere can affect all routes, and somewhere those of at least one namespace.
+	everywhere, somewhere string
+	namespaces            map[string]string
+}
+
+func (e *editReach) causeFor(g input.Gap) string {
+	switch {
+	case g.Code == kube.Hidden, g.Code == engine.CodeBroken:
+		return e.anything
+	case g.Object.GroupKind() == modules.KindTranslator:
+		return cmp.Or(e.everywhere, e.somewhere, e.custom)
+	case g.Namespaces == nil:
+		return cmp.Or(e.everywhere, e.somewhere)
+	}
+	cause := e.everywhere
+	for _, namespace := range g.Namespaces {
+		cause = cmp.Or(cause, e.namespaces[namespace])
+	}
+	return cause
+}
+
+func (c *Comparison) reach() *editReach {
+	e := &editReach{anything: c.changes[0].Ref().String(), namespaces: map[string]string{}}
+	used := c.referencedObjects()
+	for _, change := range c.changes {
+		ref := change.Ref()
+		kind, name, namespace := ref.GroupKind(), ref.String(), ref.Namespace
+		if kind == snapshot.KindNamespace {
+			namespace = ref.Name
+		}
+		isSharedDependency, isUsed := used[ref]
+		hasNoEffect := slices.Contains(dispensableKinds, ref.Kind) && kind != snapshot.KindSecret && !isUsed
+		switch {
+		case !api.Known(kind):
+			if strings.Contains(kind.Group, ".") && !strings.HasSuffix(kind.Group, ".k8s.io") {
+				e.custom = cmp.Or(e.custom, name)
+			}
+		case ref.IsRoute(), hasNoEffect:
+		case isSharedDependency, isGatewayWide(change.Old), isGatewayWide(change.New):
+			e.everywhere = cmp.Or(e.everywhere, name)
+		default:
+			e.somewhere, e.namespaces[namespace] = cmp.Or(e.somewhere, name), cmp.Or(e.namespaces[namespace], name)
+		}
+	}
+	return e
+}
+
+// referencedObjects returns the objects that guards and Gateways refer to. The value is true for those that a gateway-wide object uses.
+func (c *Comparison) referencedObjects() map[snapshot.Ref]bool {
+	used := map[snapshot.Ref]bool{}
+	for _, kind := range c.now.Snapshot.Kinds() {
+		if isRouteKind(kind) || !api.Known(kind) {
+			continue
+		}
+		for o := range c.now.Snapshot.List(kind) {
+			for _, to := range references.Of(o) {
+				used[to.To] = used[to.To] || isGatewayWide(o)
+			}
+		}
+	}
+	return used
+}
+
+func isGatewayWide(o *snapshot.Object) bool { return o != nil && !isNamespaceLocal(o) }
+
+// isNamespaceLocal reports whether an object affects only the routes that are in its namespace, or refer to it.
+func isNamespaceLocal(o *snapshot.Object) bool {
+	if spec, ok := o.Spec.(*v1alpha1.RoutePolicySpec); ok {
+		targetsParent := slices.ContainsFunc(spec.TargetRefs, func(t v1alpha1.TargetRef) bool { return !(snapshot.Ref{Kind: t.Kind}).IsRoute() })
+		selectsNamespaces := slices.ContainsFunc(spec.TargetSelectors, func(s v1alpha1.TargetSelector) bool { return s.NamespaceSelector != nil || s.Tenants != nil })
+		return !targetsParent && !selectsNamespaces
+	}
+	kind := o.GroupKind()
+	return o.IsRoute() || kind.Group == "" || kind == api.KindBackendTLSPolicy || kind == api.KindReferenceGrant
+}

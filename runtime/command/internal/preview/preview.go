@@ -1,0 +1,173 @@
+// Package preview evaluates the input of the commands whose result never carries traffic. It finds the gaps that only the
+// evaluation shows, such as a route whose Gateway is missing, and the gaps that an edit touches.
+package preview
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/references"
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/emissary"
+)
+
+// Options configure Evaluate.
+type Options struct {
+	// Compile evaluates a snapshot. It is called a second time if the first result shows that further objects must be assumed.
+	Compile func(*snapshot.Snapshot) (*translators.Result, *policies.Admitter, error)
+	// FrontEnd and Knative decide which routes belong to the installation.
+	FrontEnd *emissary.FrontEnd
+	Knative  bool
+	// AssumeSecrets evaluates the routes that a missing Secret would close. The error about the Secret stays.
+	AssumeSecrets bool
+}
+
+// Result is the result for one revision. Its Diagnostics include the gaps.
+type Result struct {
+	*translators.Result
+	Input    *input.Revision
+	Admitter *policies.Admitter
+	// Gaps include the accepted ones.
+	Gaps    []input.Gap
+	Summary *report.Coverage
+
+	coverage *coverageCounter
+	// undecided has the policy rules whose results depend on a value that is not in the input.
+	undecided map[ruleOnObject]bool
+}
+
+// Evaluate compiles a revision, and finds its gaps.
+func Evaluate(in *input.Revision, o Options) (*Result, error) {
+	compiled, admitter, err := o.Compile(in.Snapshot)
+	if err != nil {
+		return nil, err
+	}
+	completed, err := in.Completed(compiled.Admitted, o.AssumeSecrets)
+	if err != nil {
+		return nil, err
+	}
+	var aboutMissing []snapshot.Diagnostic
+	if completed != nil {
+		aboutMissing = slices.DeleteFunc(compiled.Diagnostics, func(d snapshot.Diagnostic) bool { return !reportsMissingObject(d) })
+		if compiled, admitter, err = o.Compile(completed); err != nil {
+			return nil, err
+		}
+	}
+	r := &Result{Result: compiled, Input: in, Admitter: admitter, coverage: newCoverageCounter(compiled, o), undecided: map[ruleOnObject]bool{}}
+	r.Diagnostics = slices.Clone(r.Diagnostics)
+	r.findGaps()
+	for _, d := range aboutMissing {
+		if variable := in.VariableIn(d.Message); variable != "" { // the name of a Secret, which may well exist
+			d = withoutValue(d, variable)
+		}
+		r.Diagnostics = append(r.Diagnostics, d)
+	}
+	r.Diagnostics = append(r.Diagnostics, r.assumedServices()...)
+	for i, d := range r.Diagnostics {
+		r.Diagnostics[i] = r.withNamespaceNote(d)
+	}
+	r.Diagnostics = snapshot.SortDiagnostics(r.Diagnostics)
+	r.Summary = r.coverage.summary(r.Result)
+	r.Summary.ReleasesNotRendered, r.Summary.StandIns = in.OtherReleases, in.Variables()
+	r.summarizeGaps()
+	return r, nil
+}
+
+// reportsMissingObject reports whether a diagnostic can be about a missing Secret, or about the routes that close without it.
+func reportsMissingObject(d snapshot.Diagnostic) bool {
+	return d.Policy == "" && (d.Code.Class == snapshot.Unresolved || d.Code.Class == snapshot.Closed)
+}
+
+// Checked reports whether a route object belongs to the installation.
+func (r *Result) Checked(ref snapshot.Ref) bool { return r.coverage.checked[ref] }
+
+func (r *Result) get(ref snapshot.Ref) *snapshot.Object {
+	return r.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+}
+
+// assumedServices returns a warning for each reference to a Service that is only assumed.
+func (r *Result) assumedServices() (warnings []snapshot.Diagnostic) {
+	if !slices.ContainsFunc(slices.Collect(r.Snapshot.List(snapshot.KindService)), isAssumed) {
+		return nil
+	}
+	// A misspelled name is an error already.
+	reported := map[fieldOf]bool{}
+	for _, d := range r.Diagnostics {
+		reported[fieldOf{d.Object, d.Path}] = d.Code.Class == snapshot.Unresolved
+	}
+	for ref, checked := range r.coverage.checked {
+		o := r.get(ref)
+		if !checked || o == nil || o.Group == snapshot.EmissaryGroup {
+			continue
+		}
+		for _, to := range references.Of(o) {
+			if to.To.GroupKind() == snapshot.KindService && isAssumed(r.get(to.To)) && !reported[fieldOf{ref, to.Path}] {
+				d := o.About(snapshot.Warning, codeAssumedService, to.Path, "there is no Service "+to.To.Namespace+"/"+to.To.Name+" in the input, so it is assumed to exist",
+					"if nothing else creates it, add it or correct the name")
+				manifest.Resolve(o.Source, &d)
+				warnings = append(warnings, d)
+			}
+		}
+	}
+	return warnings
+}
+
+// fieldOf is a field of an object.
+type fieldOf struct {
+	object snapshot.Ref
+	path   string
+}
+
+func isAssumed(o *snapshot.Object) bool { return o != nil && o.Assumed }
+
+// withNamespaceNote adds to an error that its object has no namespace, if the error can depend on the namespace.
+func (r *Result) withNamespaceNote(d snapshot.Diagnostic) snapshot.Diagnostic {
+	class := d.Code.Class
+	dependsOnNamespace := class == snapshot.Forbidden || class == snapshot.Denied || class.DependsOnOthers()
+	if o := r.get(d.Object); d.Severity == snapshot.Error && dependsOnNamespace && o != nil && r.Input.LacksNamespace(o) {
+		d.Message += "; the object has no namespace, so it is checked in " + o.Namespace + " (see --default-namespace)"
+	}
+	return d
+}
+
+// summarizeGaps sorts the gaps, and copies them to the summary.
+func (r *Result) summarizeGaps() {
+	slices.SortFunc(r.Gaps, func(a, b input.Gap) int { return cmp.Or(a.Compare(b.Diagnostic), cmp.Compare(a.Document, b.Document)) })
+	r.Summary.Gaps = make([]report.Gap, len(r.Gaps))
+	for i, g := range r.Gaps {
+		r.Summary.Gaps[i] = report.Gap{Object: g.Object.String(), Position: g.Position.String(), Code: g.Code.ID, Reason: g.Message, Help: g.Help,
+			Routes: g.Routes, Accepted: g.Accepted}
+	}
+	r.Summary.Complete = len(r.Gaps) == 0
+}
+
+// RequireRoutes adds a gap for each route if none was checked, whatever the reason is. An audit of no route shows nothing.
+func (r *Result) RequireRoutes() {
+	if r.Summary.RoutesChecked > 0 {
+		return
+	}
+	isGap := r.gapObjects()
+	for ref := range r.coverage.checked {
+		if o := r.get(ref); o != nil && !isGap[ref] {
+			r.report(r.gapOf(o, o.About(snapshot.Warning, codeNoRoutes, "", "no route of the input belongs to this installation", codeNoRoutes.Cure)))
+		}
+	}
+	r.summarizeGaps()
+}
+
+var (
+	codeAssumedService = snapshot.Notice.Code("CH-FILE-303", "A Service is assumed to exist",
+		"A route refers to a Service that is not in the input, as when a Helm chart creates it. The route is checked as if the Service had the port.",
+		"Correct the name, or pass the Service with --with, or use --cluster.")
+	codeUnserved = snapshot.Notice.Code("CH-FILE-304", "A route or guard could not be checked",
+		"The input lacks an object that decides how it is served, such as its Gateway, class, Listener or Host, or a Wasm module is not loaded.",
+		"Pass the missing objects with --with, or use --cluster. Load a Wasm module with --modules.")
+	codeNoRoutes = snapshot.Notice.Code("CH-FILE-305", "The audit evaluated no route",
+		"All routes of the input belong to other controllers or installations.",
+		"Pass --adopt-gateway-classes, --adopt-ingress-classes or --ambassador-id.")
+)

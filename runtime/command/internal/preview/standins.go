@@ -1,0 +1,207 @@
+package preview
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/policies"
+	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file finds the results that depend on a stand-in or a placeholder, and so say nothing about the cluster.
+
+// withoutValue turns a diagnostic that depends on the stand-in of a variable into a warning that names the variable.
+func withoutValue(d snapshot.Diagnostic, variable string) snapshot.Diagnostic {
+	return undecided(d, unknownVariable(variable))
+}
+
+// unknownValue is a value that is not in the input.
+type unknownValue struct{ reason, help string }
+
+func unknownVariable(name string) unknownValue {
+	return unknownValue{"the variable ${" + name + "} is not substituted", "pass --var " + name + "=VALUE"}
+}
+
+func undecided(d snapshot.Diagnostic, value unknownValue) snapshot.Diagnostic {
+	message := "the object is not checked completely, because " + value.reason
+	if d.Message != "" {
+		message += "; with a stand-in: " + d.Message
+	}
+	d.Severity, d.Code, d.Message, d.Help = snapshot.Warning, files.Unrendered, message, value.help
+	return d
+}
+
+// variableBehind returns a variable whose stand-in can be the cause of a diagnostic of the compiler, or "".
+func (f *gapFinder) variableBehind(d snapshot.Diagnostic) string {
+	class := d.Code.Class
+	hidesRoutes := d.Severity == snapshot.Warning && (class == snapshot.Unresolved || class == snapshot.Forbidden)
+	isCandidate := d.Severity == snapshot.Error || hidesRoutes
+	if !f.Input.HasStandIns() || !isCandidate || d.Policy != "" || d.Code == files.Duplicate {
+		return ""
+	}
+	if name := f.Input.VariableIn(d.Message); name != "" {
+		return name
+	}
+	for _, field := range f.Input.FieldsOf(d.Object) {
+		// An error about "spec" as a whole does not show which field is wrong.
+		if overlaps(d.Path, field.Path) && strings.Contains(d.Path, ".") {
+			return field.Variable
+		}
+	}
+	// The host name of a route must match those of other objects, and either side can have the stand-in.
+	var related []snapshot.Ref
+	switch {
+	case class == snapshot.Forbidden:
+		related = []snapshot.Ref{f.tenantOf(d.Object.Namespace)}
+	case d.Code.ID == "CH-LINK-001":
+		for host := range f.Snapshot.List(v3alpha1.KindHost) {
+			related = append(related, host.Ref)
+		}
+	case overlaps(d.Path, "spec.parentRefs"):
+		related = f.parentsWithOtherHosts(d.Object)
+	}
+	for _, ref := range related {
+		for _, field := range slices.Concat(f.Input.FieldsOf(ref), f.Input.FieldsOf(d.Object)) {
+			if strings.Contains(field.Path, "host") || strings.Contains(field.Path, "namespace") {
+				return field.Variable
+			}
+		}
+	}
+	return ""
+}
+
+func (r *Result) tenantOf(namespace string) snapshot.Ref {
+	return snapshot.Ref{Group: policy.KindTenant.Group, Kind: policy.KindTenant.Kind, Name: r.Admitter.Tenant(namespace)}
+}
+
+// parentsWithOtherHosts returns the parents that reject a route because none of their listeners has its host names.
+func (r *Result) parentsWithOtherHosts(route snapshot.Ref) (parents []snapshot.Ref) {
+	i, found := slices.BinarySearchFunc(r.Statuses, route, func(s *ir.Status, ref snapshot.Ref) int { return s.Object.Compare(ref) })
+	if !found {
+		return nil
+	}
+	for _, p := range r.Statuses[i].Parents {
+		if slices.ContainsFunc(p.Conditions, func(c ir.Condition) bool { return c.Reason == string(gw.RouteReasonNoMatchingListenerHostname) }) {
+			parents = append(parents, p.Parent.Ref())
+		}
+	}
+	return parents
+}
+
+// ruleOnObject is a policy's rule as it applies to one object.
+type ruleOnObject struct {
+	object snapshot.Ref
+	policy string
+	rule   snapshot.Position
+}
+
+// addUndecidedRules records a gap for each policy with a deny rule that reads a value that is not in the input. Neither its denial
+// nor its silence counts.
+func (f *gapFinder) addUndecidedRules() {
+	hasPlaceholders := slices.ContainsFunc(slices.Collect(f.Snapshot.List(snapshot.KindSecret)), isAssumed)
+	if !f.Input.HasStandIns() && !hasPlaceholders {
+		return
+	}
+	byID := map[string]*engine.Policy{}
+	for _, p := range f.Admitter.Policies() {
+		byID[p.ID] = p
+	}
+	for _, v := range f.Admitter.Verdicts() {
+		fields := f.unknownFields(v)
+		for _, id := range v.Asked {
+			f.addUndecidedPolicy(v, byID[id], fields)
+		}
+	}
+	f.Diagnostics = slices.DeleteFunc(f.Diagnostics, f.isUndecided)
+}
+
+func (f *gapFinder) addUndecidedPolicy(v *policies.Verdict, p *engine.Policy, fields map[string]unknownValue) {
+	if p.Object != nil {
+		fields = maps.Clone(fields)
+		addFields(fields, "", f.Input.FieldsOf(p.Object.Ref))
+	}
+	var first snapshot.Diagnostic
+	for _, field := range slices.Sorted(maps.Keys(fields)) {
+		for _, rule := range p.Rules {
+			if rule.Name != "deny" || !rule.Reads(field) {
+				continue
+			}
+			f.undecided[ruleOnObject{v.Object.Ref, p.ID, rule.Position}] = true
+			if first.Code != nil {
+				continue
+			}
+			d := v.Object.About(snapshot.Warning, files.Unrendered, "", "", "")
+			d.Policy, d.Rule = p.ID, rule.Position
+			if i := slices.IndexFunc(v.Findings, f.isUndecided); i >= 0 && v.Findings[i].Policy == p.ID {
+				d = v.Findings[i]
+			}
+			first = undecided(d, fields[field])
+		}
+	}
+	if first.Code != nil {
+		f.report(f.gapOf(v.Object, first))
+		f.isGap[v.Object.Ref] = true
+	}
+}
+
+// isUndecided reports whether a diagnostic is the result of a rule that read a stand-in or a placeholder.
+func (r *Result) isUndecided(d snapshot.Diagnostic) bool {
+	return d.Code != files.Unrendered && r.undecided[ruleOnObject{d.Object, d.Policy, d.Rule}]
+}
+
+// unknownFields returns the fields of the policies' input for an object whose real values are unknown.
+func (r *Result) unknownFields(v *policies.Verdict) map[string]unknownValue {
+	fields := map[string]unknownValue{}
+	if len(v.Asked) == 0 {
+		return fields
+	}
+	addFields(fields, "object.", r.Input.StandInFields(v.Object.Raw))
+	addFields(fields, "tenant.", r.Input.FieldsOf(r.tenantOf(v.Object.Namespace)))
+	for _, doc := range v.Inputs {
+		addFields(fields, "", r.Input.StandInFields(doc))
+		if bytes.Contains(doc, []byte(input.PlaceholderSubject)) {
+			fields["host.tls.certificate_details"] = unknownValue{"the policy reads a certificate that is not in the input", "pass its Secret with --with PATH, or use --cluster"}
+		}
+	}
+	return fields
+}
+
+var listIndex = regexp.MustCompile(`\[\d+\]`)
+
+// addFields adds fields with stand-ins by their names in the policies' input. That has the spec of a Policy or Tenant without "spec".
+func addFields(to map[string]unknownValue, prefix string, fields []input.Field) {
+	for _, field := range fields {
+		name := listIndex.ReplaceAllString(field.Path, "")
+		if prefix != "object." {
+			name = strings.TrimPrefix(name, "spec.")
+		}
+		name = prefix + name
+		to[name] = cmp.Or(to[name], unknownVariable(field.Variable))
+	}
+}
+
+// Decision returns the decision of the policies on an object without the results that depend on a stand-in or a placeholder.
+func (r *Result) Decision(v *policies.Verdict) *policies.Verdict {
+	v = new(*v)
+	before := len(v.Findings)
+	v.Findings = slices.DeleteFunc(slices.Clone(v.Findings), r.isUndecided)
+	if len(v.Findings) < before {
+		v.Denied = slices.ContainsFunc(v.Findings, func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error })
+	}
+	for i, d := range v.Findings {
+		v.Findings[i] = r.withNamespaceNote(d)
+	}
+	return v
+}

@@ -1,0 +1,162 @@
+package input
+
+import (
+	"bytes"
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+// A deployer is a Flux or Argo CD object that renders other manifests. This file finds the input that they hide.
+
+// recordDeployer keeps a document if it is a deployer. A snapshot has only one of the versions that several overlays define.
+func (r *Revision) recordDeployer(d *manifest.Document) {
+	if !bytes.Contains(d.JSON, []byte(".toolkit.fluxcd.io/")) && !bytes.Contains(d.JSON, []byte(`"argoproj.io/`)) {
+		return
+	}
+	o, _ := api.Decode(bytes.Clone(d.JSON), snapshot.Source{Position: d.Position, Text: d.Text}, nil)
+	if o == nil {
+		return
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.deployers = append(r.deployers, o)
+}
+
+// recordEncrypted keeps the digest of a Secret that SOPS encrypted, which is not in the snapshot.
+func (r *Revision) recordEncrypted(d *manifest.Document) {
+	if !bytes.Contains(d.JSON, []byte("ENC[")) {
+		return
+	}
+	name := textAt(decoded(d.JSON), "metadata.name")
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.encrypted[name] = append(r.encrypted[name], Digest(d.JSON))
+}
+
+// addDeployerGaps adds the gaps and the unapplied settings of the deployers.
+func (r *Revision) addDeployerGaps() {
+	for _, o := range r.deployers {
+		switch kind := o.GroupKind(); {
+		case kind == kindKustomization:
+			r.addKustomization(o)
+		case IsRelease(kind):
+			r.addRelease(o)
+		}
+	}
+}
+
+// addHidden records input that a deployer hides. With --cluster, its objects were read from there, but its edits are not applied.
+func (r *Revision) addHidden(o *snapshot.Object, g Gap) {
+	manifest.Resolve(o.Source, &g.Diagnostic)
+	if r.options.Cluster != nil {
+		r.Unapplied = append(r.Unapplied, g)
+	} else {
+		r.Gaps = append(r.Gaps, g)
+	}
+}
+
+func (r *Revision) addUnapplied(o *snapshot.Object, message string, content ...any) {
+	d := o.About(snapshot.Warning, codeUnapplied, "", message, "compare the rendered manifests, or review the edit and pass "+acceptHelp(o.Ref))
+	d.Document = Digest(content...)
+	r.Unapplied = append(r.Unapplied, Gap{Diagnostic: d})
+}
+
+func (r *Revision) addRelease(o *snapshot.Object) {
+	spec := specOf(o)
+	isChart := o.GroupKind() == kindHelmRelease
+	var settings []any
+	for _, source := range sourcesOf(spec) {
+		isChart = isChart || valueAt(source, "chart") != nil || valueAt(source, "helm") != nil
+		if valueAt(source, "path") != nil || valueAt(source, "helm.valueFiles") != nil {
+			settings = append(settings, pick(source, "repoURL", "path", "directory", "plugin", "helm.valueFiles"), withoutWorkloadFields(valueAt(source, "kustomize")))
+		}
+	}
+	if settings != nil {
+		generators := valueAt(decoded(o.Raw), "spec.generators")
+		r.addUnapplied(o, "its sources or its destination changed, but Chancery does not apply them", settings, spec["destination"], generators)
+	}
+	if g, asksForRoute := releaseGap(o, r.Snapshot); asksForRoute {
+		r.addHidden(o, g)
+	} else if isChart && r.options.Cluster == nil {
+		r.OtherReleases++
+	}
+}
+
+// overlayFields are the fields of a Flux Kustomization that can add or edit any object.
+var overlayFields = []string{"components", "patches", "patchesStrategicMerge", "patchesJson6902"}
+
+func (r *Revision) addKustomization(o *snapshot.Object) {
+	spec := specOf(o)
+	settings := pick(spec, "sourceRef", "path", "targetNamespace", "namePrefix", "nameSuffix", "commonMetadata", "postBuild")
+	r.addUnapplied(o, "its path, namespace, names or variables changed, but Chancery does not apply them", settings)
+	for _, from := range listAt(spec, "postBuild.substituteFrom") {
+		kind, name := textAt(from, "kind"), textAt(from, "name")
+		for _, source := range r.variableSources(kind, name) {
+			source.Message = "it changed, but Chancery does not apply the variables that a Kustomization takes from it"
+			source.Help = "compare the rendered manifests, or review the edit and pass " + acceptHelp(source.Object)
+			r.Unapplied = append(r.Unapplied, Gap{Diagnostic: source})
+		}
+	}
+	i := slices.IndexFunc(overlayFields, func(field string) bool { return len(listAt(spec, field)) > 0 })
+	if i < 0 {
+		return
+	}
+	g := Gap{Diagnostic: o.About(snapshot.Warning, codeUnapplied, "spec."+overlayFields[i], "the "+overlayFields[i]+" of the Kustomization are not applied",
+		"pass the rendered manifests, and then "+acceptHelp(o.Ref))}
+	g.Document = Digest(pick(spec, overlayFields...))
+	if namespace := textAt(spec, "targetNamespace"); namespace != "" && !unknownText.MatchString(namespace) {
+		g.Namespaces = []string{namespace}
+	}
+	r.addHidden(o, g)
+}
+
+// variableSources returns a diagnostic with a digest for each ConfigMap or Secret of that name. It ignores the namespace, which
+// the files of a Flux repository often lack.
+func (r *Revision) variableSources(kind, name string) (sources []snapshot.Diagnostic) {
+	for o := range r.List(snapshot.GroupKind{Kind: kind}) {
+		// kustomize appends a hash to the name of a generated object.
+		if o.Name == name || generatedSuffix.ReplaceAllString(o.Name, "") == name {
+			d := o.About(snapshot.Warning, codeUnapplied, "", "", "")
+			d.Document = o.Hash.String()
+			sources = append(sources, d)
+		}
+	}
+	for _, d := range r.Findings() {
+		if d.Code == files.PendingSecret && d.Object.Kind == kind && d.Object.Name == name {
+			d.Severity, d.Code, d.Document = snapshot.Warning, codeUnapplied, cmp.Or(d.Document, Digest(slices.Sorted(slices.Values(r.encrypted[name]))))
+			sources = append(sources, d)
+		}
+	}
+	return sources
+}
+
+var generatedSuffix = regexp.MustCompile(`-[a-z0-9]{10}$`)
+
+// pick returns the values at dotted paths. It leaves out empty lists and objects, which mean the same as none.
+func pick(object any, paths ...string) fields {
+	picked := fields{}
+	for _, path := range paths {
+		value := valueAt(object, path)
+		if list, isList := value.([]any); !isDisabled(value) && (!isList || len(list) > 0) {
+			picked[path] = value
+		}
+	}
+	return picked
+}
+
+// withoutWorkloadFields returns the fields of a kustomization that can affect routing, so that a new image tag is not a change.
+func withoutWorkloadFields(kustomization any) fields {
+	all, _ := kustomization.(fields)
+	rest := fields{}
+	maps.Copy(rest, all)
+	delete(rest, "images")
+	delete(rest, "replicas")
+	return rest
+}

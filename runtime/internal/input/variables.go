@@ -1,0 +1,237 @@
+package input
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"os"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/fluxcd/pkg/envsubst"
+	"sigs.k8s.io/yaml"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+const standInSuffix = ".invalid"
+
+var (
+	// variable matches, in JSON text, a variable of envsubst or the placeholder that a Flux renderer writes for an encrypted value.
+	// It includes the quotes around it, if there are any.
+	variable = regexp.MustCompile(`("?)(\$?\$\{([A-Za-z_]\w*)(?:[^{}"\\]|\\.)*\}|\.\.PLACEHOLDER_([\w-]+)\.\.)("?)`)
+	// encodedPlaceholder matches a placeholder in the data of a Secret, which is "..PLACEHOLDER_" in base64.
+	encodedPlaceholder = regexp.MustCompile(`"Li5QTEFDRUhPTERFUl[\w+/=]*"`)
+	// podVariable matches the variables that Emissary's resources take from the environment of the gateway's pod.
+	podVariable = regexp.MustCompile(`^(HOSTNAME|HOST_IP|NODE_NAME|POD_(IP|NAME|NAMESPACE)|(AMBASSADOR|CHANCERY|CONSUL_HTTP)_\w+)$`)
+	// substitutionDisabled is the label or annotation with which an object opts out of Flux's substitution.
+	substitutionDisabled = []byte(`"` + fluxGroup + `/substitute":"disabled"`)
+)
+
+// StandIn returns the text that replaces a variable without a value. It is valid in host names, object names and paths.
+func StandIn(name string) string {
+	return strings.Trim(strings.ToLower(strings.ReplaceAll(name, "_", "-")), "-") + standInSuffix
+}
+
+func mayHaveVariable(doc []byte) bool {
+	return bytes.Contains(doc, []byte("${")) || bytes.Contains(doc, []byte("..PLACEHOLDER_")) || encodedPlaceholder.Match(doc)
+}
+
+// substitution replaces the variables of one document.
+type substitution struct {
+	options *Options
+	doc     *manifest.Document
+	// standIns maps each stand-in that was written to its variable.
+	standIns map[string]string
+}
+
+// substitute replaces the variables of a document. It returns false for a Secret whose content is unknown, which becomes pending.
+func (r *Revision) substitute(d *manifest.Document) bool {
+	if bytes.Contains(d.JSON, substitutionDisabled) {
+		return true
+	}
+	d.JSON = encodedPlaceholder.ReplaceAll(d.JSON, []byte(`"..PLACEHOLDER_DATA.."`))
+	s := substitution{options: &r.options, doc: d, standIns: map[string]string{}}
+	text := s.replace(false)
+	if o, _ := api.Decode(text, snapshot.Source{}, nil); o == nil {
+		text = s.replace(true) // in YAML's flow style, even the variable for a number needs quotes
+	}
+	d.JSON = text
+	var o declaredObject
+	if len(s.standIns) == 0 || json.Unmarshal(text, &o) != nil {
+		return true
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	maps.Copy(r.standIns, s.standIns)
+	fields := r.StandInFields(text)
+	switch ref := o.ref(); {
+	case ref.GroupKind() == snapshot.KindSecret && hasDataField(fields):
+		pending := files.Pending(cmp.Or(o.Metadata.Namespace, r.defaultNamespace), ref.Name, "a variable", d.Position)
+		pending.Document = Digest(text) // so that a diff detects a new key
+		d.Warnings = append(d.Warnings, pending)
+		return false
+	case api.Known(ref.GroupKind()) && ref.GroupKind() != snapshot.KindConfigMap:
+		ref.Namespace = o.Metadata.Namespace
+		r.substituted[ref] = append(r.substituted[ref], fields...)
+	}
+	return true
+}
+
+func hasDataField(fields []Field) bool {
+	return slices.ContainsFunc(fields, func(f Field) bool { return isWithin(f.Path, "data") || isWithin(f.Path, "stringData") })
+}
+
+// replace returns the document without its variables. A value that fills a whole field is read as YAML, as after envsubst, if the
+// field has no quotes in the file or if ignoreQuotes is set.
+func (s *substitution) replace(ignoreQuotes bool) []byte {
+	return variable.ReplaceAllFunc(s.doc.JSON, func(match []byte) []byte {
+		parts := variable.FindStringSubmatch(string(match))
+		opening, expression, name, closing := parts[1], parts[2], parts[3]+parts[4], parts[5]
+		value, ok := s.valueOf(name, expression)
+		if !ok {
+			return match
+		}
+		isWholeField := opening != "" && closing != ""
+		isQuoted := bytes.Contains(s.doc.Text, []byte(`"`+expression+`"`)) || bytes.Contains(s.doc.Text, []byte(`'`+expression+`'`))
+		mayHaveOtherType := isWholeField && value != "" && (ignoreQuotes || !isQuoted)
+		if typed, err := yaml.YAMLToJSON([]byte(value)); mayHaveOtherType && err == nil && s.staysValid(match, typed) {
+			return typed
+		}
+		quoted, _ := json.Marshal(value) // a string
+		return slices.Concat([]byte(opening), quoted[1:len(quoted)-1], []byte(closing))
+	})
+}
+
+// staysValid reports whether a string can be replaced by any JSON value. It cannot if it is a key, or quoted inside another string.
+func (s *substitution) staysValid(match, value []byte) bool {
+	return json.Valid(bytes.ReplaceAll(s.doc.JSON, match, value))
+}
+
+// valueOf returns the replacement for an expression such as ${DOMAIN/./-}, or false if the expression stays.
+func (s *substitution) valueOf(name, expression string) (string, bool) {
+	value, known := s.options.Vars[name]
+	isPlaceholder := !strings.HasPrefix(expression, "$")
+	switch {
+	case strings.HasPrefix(expression, "$$"): // Flux's escape
+		return "", false
+	case known && isPlaceholder:
+		return value, true
+	case known:
+		value, err := envsubst.Eval(expression, func(string) (string, bool) { return value, true })
+		return value, err == nil
+	case !isPlaceholder && s.belongsToGateway(name):
+		return "", false
+	}
+	standIn := StandIn(name)
+	if hasOperator := !isPlaceholder && expression != "${"+name+"}"; hasOperator {
+		standIn = StandIn(name + "-" + Digest(expression)[:6]) // a diff must detect the edit of a default
+	}
+	s.standIns[standIn] = name
+	return standIn, true
+}
+
+// belongsToGateway reports whether the gateway expands a variable itself.
+func (s *substitution) belongsToGateway(name string) bool {
+	_, isSet := os.LookupEnv(name)
+	isEmissary := bytes.Contains(s.doc.JSON, []byte(snapshot.EmissaryGroup+"/"))
+	if isEmissary && (isSet || slices.Contains(s.options.GatewayVariables, name)) {
+		return true
+	}
+	isNginx := name == strings.ToLower(name) && bytes.Contains(s.doc.JSON, []byte("nginx.ingress.kubernetes.io/")) // such as ${host}
+	return isNginx || podVariable.MatchString(name)
+}
+
+// Field is a field whose value has a stand-in.
+type Field struct {
+	// Path is as in a diagnostic, for example "spec.hostnames[0]".
+	Path     string
+	Variable string
+}
+
+// HasStandIns reports whether any variable got a stand-in.
+func (r *Revision) HasStandIns() bool { return len(r.standIns) > 0 }
+
+// VariableIn returns the name of a variable whose stand-in occurs in a text, or "".
+func (r *Revision) VariableIn(text string) string {
+	if !strings.Contains(text, standInSuffix) {
+		return ""
+	}
+	var longest string // "domain.invalid" is also a part of "private-domain.invalid"
+	for standIn := range r.standIns {
+		if strings.Contains(text, standIn) && cmp.Or(len(standIn)-len(longest), strings.Compare(standIn, longest)) > 0 {
+			longest = standIn
+		}
+	}
+	return r.standIns[longest]
+}
+
+// StandInFields returns the fields of a JSON document that have a stand-in.
+func (r *Revision) StandInFields(doc []byte) (found []Field) {
+	var value any
+	if !bytes.Contains(doc, []byte(standInSuffix)) || json.Unmarshal(doc, &value) != nil {
+		return nil
+	}
+	walk(value, "", func(path, _ string, value any) bool {
+		text, _ := value.(string)
+		if name := r.VariableIn(text); name != "" {
+			found = append(found, Field{path, name})
+		}
+		return true
+	})
+	return found
+}
+
+// FieldsOf returns the fields with a stand-in of an object as it was written. The object need not be valid.
+func (r *Revision) FieldsOf(ref snapshot.Ref) []Field {
+	if fields := r.substituted[ref]; fields != nil {
+		return fields
+	}
+	ref.Namespace = ""
+	return r.substituted[ref]
+}
+
+// Variables returns the sorted names of the variables that have a stand-in in an object that Chancery reads.
+func (r *Revision) Variables() []string {
+	names := map[string]bool{}
+	for _, fields := range r.substituted {
+		for _, f := range fields {
+			names[f.Variable] = true
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
+}
+
+// HostPattern returns a pattern for Gap.Hosts that matches a host name with any values of its variables.
+func (r *Revision) HostPattern(host string) string {
+	for _, standIn := range slices.SortedFunc(maps.Keys(r.standIns), func(a, b string) int { return len(b) - len(a) }) {
+		host = strings.ReplaceAll(host, standIn, "*")
+	}
+	return host
+}
+
+// walk calls visit for each value below a decoded JSON value, in the order of the keys. It descends if visit returns true.
+// The items of a list have the key of the list.
+func walk(value any, path string, visit func(path, key string, value any) bool) {
+	switch value := value.(type) {
+	case fields:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			if below := strings.TrimPrefix(path+"."+key, "."); visit(below, key, value[key]) {
+				walk(value[key], below, visit)
+			}
+		}
+	case []any:
+		key := path[strings.LastIndexByte(path, '.')+1:]
+		for i, item := range value {
+			if below := fmt.Sprintf("%s[%d]", path, i); visit(below, key, item) {
+				walk(item, below, visit)
+			}
+		}
+	}
+}
