@@ -2,9 +2,12 @@ package wasm
 
 import (
 	"bytes"
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
 func TestModuleIsInstrumentedOnce(t *testing.T) {
@@ -48,5 +51,18 @@ func TestModuleIsInstrumentedOnce(t *testing.T) {
 				t.Errorf("%s: %d functions instrumented and %d fuel, want %d and %d", name, got, fuel, want, wantFuel)
 			}
 		}
+	}
+}
+
+// Another build's binary is never used, but its file must not count as damaged.
+func TestReleasedMeteredModuleIsReadable(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "module")
+	released, err := os.ReadFile("../testdata/state-f5a302e3/metered-module")
+	if err := errors.Join(err, os.WriteFile(path, released, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	body, err := statefile.Read(meteredFormat, path, func(body []byte) ([]byte, error) { return body, nil })
+	if err != nil || !bytes.Contains(body, []byte("\n\x00asm")) {
+		t.Errorf("got %.100q, %v", body, err)
 	}
 }

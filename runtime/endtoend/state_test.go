@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -34,6 +35,7 @@ const (
 	firstRelease  = "../../testdata/state"
 	secondRelease = "../../testdata/state-bda368b"
 	thirdRelease  = "../../testdata/state-e7dacba3"
+	fourthRelease = "../../testdata/state-f5a302e3"
 )
 
 // releasedRoutes are the paths of each fixture with their status. /legacy is mutated, and kept by onDeny: keepLastGood.
@@ -43,6 +45,11 @@ var releasedRoutes = map[string]map[string]int{
 	secondRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect},
 	thirdRelease: {"/page": http.StatusAccepted, "/moved": http.StatusMovedPermanently, "/embedded": http.StatusMovedPermanently, "/legacy": http.StatusTemporaryRedirect,
 		"/site": http.StatusUnauthorized, "/site/admin": http.StatusServiceUnavailable, "/guarded": http.StatusUnauthorized, "/guarded?key=" + guardKey: http.StatusMovedPermanently},
+}
+
+func init() {
+	releasedRoutes[fourthRelease] = maps.Clone(releasedRoutes[thirdRelease])
+	releasedRoutes[fourthRelease]["/token"] = http.StatusUnauthorized
 }
 
 // releasedState is a copy of a fixture. It is the test's working directory.
@@ -59,6 +66,11 @@ func (s *releasedState) check(err error) {
 	if err != nil {
 		s.t.Fatal(err)
 	}
+}
+
+// hasGuards reports whether the fixture has guards, a lost target and a held Wasm module.
+func (s *releasedState) hasGuards() bool {
+	return s.fixture == thirdRelease || s.fixture == fourthRelease
 }
 
 func copyReleasedState(t *testing.T, fixture string) *releasedState {
@@ -98,9 +110,11 @@ func (s *releasedState) breakSources() {
 // serve runs a command until it serves the fixture's routes from a compiled configuration. It returns the log and the files set aside.
 func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	t, ports, log := s.t, porttest.Free(s.t, 4), &buffer{}
+	_, err := os.Stat("state")
+	hasStateDirectory := err == nil
 	portField := regexp.MustCompile(`"port": (\d+)`)
 	host, port := "127.0.0.1", fmt.Sprint(ports[0])
-	if s.fixture == thirdRelease {
+	if s.hasGuards() {
 		// A lost target is stored with its port, so this run gets its own loopback address instead.
 		host, port = fmt.Sprintf("127.1.%d.%d", ports[0]/256, ports[0]%256), portField.FindStringSubmatch(s.input)[1]
 	}
@@ -109,7 +123,7 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	args := strings.Fields(fmt.Sprintf("chancery %s --state-dir state --policies policies --module-keys keys --bind-address %s "+
 		"--health-address 127.0.0.1 --ads-address 127.0.0.1:0 --envoy-concurrency 1 --shutdown-grace 1s --health-port %d --admin-port %d --ready-port %d",
 		subcommand, host, ports[1], ports[2], ports[3]))
-	if s.fixture == thirdRelease {
+	if s.hasGuards() {
 		args = append(args, "--modules", "modules", "--max-withdrawn-percent", "20")
 	}
 	ctx, stop := context.WithCancel(t.Context())
@@ -124,10 +138,14 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 		}
 	})
 	testenv.Eventually(t, "the first compile", func() bool { return ctx.Err() != nil || strings.Contains(log.String(), "configuration published") })
-	if s.fixture == thirdRelease {
+	if s.hasGuards() {
 		testenv.Eventually(t, "the Wasm module is held", func() bool { return ctx.Err() != nil || confirmationHint.MatchString(log.String()) })
 	}
-	for path, want := range releasedRoutes[s.fixture] {
+	routes := maps.Clone(releasedRoutes[s.fixture])
+	if s.fixture == fourthRelease && hasStateDirectory { // The issuer is down, so only jwt-keys.json has its keys.
+		routes["/token?jwt="+readText(t, "token")] = http.StatusMovedPermanently
+	}
+	for path, want := range routes {
 		testenv.Eventually(t, path, func() bool {
 			if ctx.Err() != nil {
 				t.Fatalf("Chancery exited:\n%s", log)
@@ -179,7 +197,7 @@ func TestReleasedStateLoadsFully(t *testing.T) {
 
 // A new pod has only the Secrets that the released build wrote while the sources were broken.
 func TestReleasedSecretsLoadFully(t *testing.T) {
-	for _, fixture := range []string{secondRelease, thirdRelease} {
+	for _, fixture := range []string{secondRelease, thirdRelease, fourthRelease} {
 		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, fixture) })
 	}
 }
@@ -201,8 +219,14 @@ func testReleasedSecrets(t *testing.T, fixture string) {
 
 // Only entrypoint reads listed-kinds.json.
 func TestReleasedClusterStateLoadsFully(t *testing.T) {
+	for _, fixture := range []string{thirdRelease, fourthRelease} {
+		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedClusterState(t, fixture) })
+	}
+}
+
+func testReleasedClusterState(t *testing.T, fixture string) {
 	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
-	s := copyReleasedState(t, thirdRelease)
+	s := copyReleasedState(t, fixture)
 	sum := sha256.Sum256([]byte(config.Host + "\x00default\x00"))
 	s.check(os.Rename(s.source, "state/cluster-"+hex.EncodeToString(sum[:6])))
 	t.Setenv("KUBECONFIG", kubetest.Kubeconfig(t, config))

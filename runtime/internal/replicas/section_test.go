@@ -1,9 +1,12 @@
 package replicas
 
 import (
+	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -108,5 +111,22 @@ func TestOneNamespaceCannotFillTheSecret(t *testing.T) {
 	kept, omitted := store{secrets: make([]secretdata.Secret, 1)}.fit(entries)
 	if kept["quiet/a"].Data == nil || len(kept) != 17 || len(omitted) != 24 || len(pack(kept)) > chunkSize {
 		t.Errorf("kept %d entries in %d bytes, and omitted %v", len(kept), len(pack(kept)), omitted)
+	}
+}
+
+func TestReleasedLeaseListsItsKinds(t *testing.T) {
+	var lease coordinationv1.Lease
+	text, err := os.ReadFile("../../../testdata/state-f5a302e3/lease.json")
+	if err := errors.Join(err, json.Unmarshal(text, &lease)); err != nil {
+		t.Fatal(err)
+	}
+	r := join(t, "new", "")
+	if _, err := r.leases.Create(t.Context(), &lease, metav1.CreateOptions{}); err != nil {
+		t.Fatal(err)
+	}
+	members, err := Members(t.Context(), r.leases)
+	i := slices.IndexFunc(members, func(m Member) bool { return m.lease == lease.Name })
+	if i < 0 || !slices.Contains(members[i].Kinds, "services") || members[i].ConfigHash == "" {
+		t.Errorf("got %+v, %v", members, err)
 	}
 }
