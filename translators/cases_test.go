@@ -180,7 +180,11 @@ func describe(r *translators.Result) string {
 			flagged(c.HTTP2, " http2"), flagged(c.TLS != nil, " tls"), c.Origins)
 	}
 	for _, e := range p.EndpointSets {
-		w("endpoints %s %v", e.Name, e.Endpoints)
+		var endpoints []string
+		for _, at := range e.Endpoints {
+			endpoints = append(endpoints, fmt.Sprintf("{%s %d %s}", at.Address, at.Port, at.Zone))
+		}
+		w("endpoints %s %v", e.Name, endpoints)
 	}
 	for _, s := range r.Statuses {
 		w("status %s", s.Object)
