@@ -44,7 +44,7 @@ func TestSettingsThatCannotWorkAreReported(t *testing.T) {
 	} {
 		var got []string
 		for _, d := range (routeAPI{object: c.route}).compile(t, "", policyWith("p", c.target, c.field, c.value), c.other).Diagnostics {
-			if d.Code.ID == "CH-ATTACH-050" {
+			if d.Code.ID == "CH-ATTACH-050" && d.Object.Name != "canary" {
 				got = append(got, d.Message+"; "+d.Help)
 			}
 		}

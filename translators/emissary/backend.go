@@ -118,6 +118,9 @@ func (l *translation) useExternalName(c *ir.Cluster, b Backend) {
 // RequestTimeout returns the request timeout that the Module resource sets, in milliseconds, or nil if it sets none.
 func (f *FrontEnd) RequestTimeout(v *snapshot.View) *int64 { return f.module(v).timeout }
 
+// RetryPolicy returns the retry policy that the Module resource sets, or nil.
+func (f *FrontEnd) RetryPolicy(v *snapshot.View) *ir.RetryPolicy { return f.module(v).retry }
+
 // ApplyRouteDefaults fills in the global defaults that the object's routes do not override. It is for routes that were not
 // built as Mappings, and leaves their timeouts alone; see RequestTimeout.
 func (f *FrontEnd) ApplyRouteDefaults(o *snapshot.Object, out *ir.Fragments, v *snapshot.View) {

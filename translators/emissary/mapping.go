@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -125,7 +126,7 @@ const defaultRewrite = "/"
 
 func (l *translation) rewrite(f *ir.Forward, r *ir.Route, spec *api.MappingSpec) {
 	if spec.RegexRewrite != nil {
-		f.RegexRewrite = l.regexMap("spec.regex_rewrite", spec.RegexRewrite)
+		f.RegexRewrite = l.regexRewrite(spec.RegexRewrite, &r.Match)
 		if spec.Rewrite != nil && *spec.Rewrite != "" && *spec.Rewrite != defaultRewrite {
 			l.warn(codeMappingRewrite, "spec.rewrite", "ignored: regex_rewrite is set too", "remove one of the two")
 		}
@@ -145,7 +146,26 @@ func (l *translation) rewrite(f *ir.Forward, r *ir.Route, spec *api.MappingSpec)
 	if err := checkHeaderText(to); err != nil {
 		l.fail(codeMappingValue, "spec.rewrite", err.Error(), "a path")
 	}
-	f.PrefixRewrite = &to
+	if message, help := substitution.CheckQuery(to); message != "" {
+		l.warn(substitution.CodeInvalidPath, "spec.rewrite", message, help)
+	}
+	f.PrefixRewrite = new(substitution.WithSlash(to))
+}
+
+func (l *translation) regexRewrite(from *api.RegexMap, match *ir.Match) *ir.RegexRewrite {
+	const path = "spec.regex_rewrite"
+	written := l.regexMap(path, from)
+	if l.failed {
+		return written
+	}
+	out := substitution.WithLeadingSlash(written, func(pattern string) bool {
+		_, err := checkRegex(pattern, l.set.regexMaxSize)
+		return err == nil
+	})
+	if message, help := substitution.CheckResults(out, match); message != "" {
+		l.warn(substitution.CodeInvalidPath, path, message, help)
+	}
+	return out
 }
 
 // upgrades lists the protocols to upgrade to, each once. The mere presence of use_websocket adds websocket, as in Emissary.

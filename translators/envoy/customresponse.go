@@ -63,7 +63,11 @@ func localResponse(rule ir.ErrorResponse, f *checks.Errors) *localv3.LocalRespon
 	}
 	// The policy ignores the content type of its body format.
 	header := ir.HeaderValue{Name: "content-type", Value: strings.ReplaceAll(cmp.Or(rule.ContentType, contentType), "%", "%%")}
-	return &localv3.LocalResponsePolicy{BodyFormat: body, ResponseHeadersToAdd: build.HeadersToAdd("response", []ir.HeaderValue{header}, f)}
+	return &localv3.LocalResponsePolicy{
+		BodyFormat:           body,
+		StatusCode:           nonZeroUInt32(rule.NewStatus),
+		ResponseHeadersToAdd: build.HeadersToAdd("response", []ir.HeaderValue{header}, f),
+	}
 }
 
 func hasErrorResponses(r *ir.Route) bool {

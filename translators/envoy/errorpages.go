@@ -11,7 +11,10 @@ import (
 	xdscorev3 "github.com/cncf/xds/go/xds/core/v3"
 	xdsmatcherv3 "github.com/cncf/xds/go/xds/type/matcher/v3"
 	xdstypev3 "github.com/cncf/xds/go/xds/type/v3"
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	customv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/custom_response/v3"
+	copyv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/header_to_metadata/v3"
+	hcmv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/network/http_connection_manager/v3"
 	localv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/http/custom_response/local_response_policy/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 
@@ -22,9 +25,45 @@ import (
 
 type matchCondition = xdsmatcherv3.Matcher_MatcherList_Predicate
 
+// keptHeadersFilter copies keptHeaders from a response to the metadata with the filter's name. A page starts with empty headers,
+// and reads them there.
+const keptHeadersFilter = "chancery.kept"
+
+// keptHeaders are those that a client needs to handle an error. Set-Cookie is missing, because Envoy would join several cookies with
+// commas, and because gRPC access logs receive the metadata.
+var keptHeaders = []string{
+	"access-control-allow-credentials", "access-control-allow-origin", "access-control-expose-headers",
+	"retry-after", "vary", "www-authenticate",
+	"ratelimit-limit", "ratelimit-remaining", "ratelimit-reset", "x-envoy-ratelimited",
+	"x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset",
+}
+
+// keepHeaders returns keptHeadersFilter for a listener. A route with pages enables it.
+var keepHeaders = sync.OnceValue(func() *hcmv3.HttpFilter {
+	config := &copyv3.Config{}
+	for _, name := range keptHeaders {
+		entry := &copyv3.Config_KeyValuePair{MetadataNamespace: keptHeadersFilter, Key: name}
+		config.ResponseRules = append(config.ResponseRules, &copyv3.Config_Rule{Header: name, OnHeaderPresent: entry})
+	}
+	return build.DisabledFilter(keptHeadersFilter, build.Pack(config))
+})
+
+// restoreHeaders returns the headers that a page adds. Envoy omits those without a value.
+var restoreHeaders = sync.OnceValue(func() (headers []*corev3.HeaderValueOption) {
+	for _, name := range keptHeaders {
+		headers = append(headers, build.SetHeader(name, "%DYNAMIC_METADATA("+keptHeadersFilter+":"+name+")%").GetAppend())
+	}
+	return headers
+})
+
+// hasPages reports whether the rules are the error pages of a RoutePolicy.
+func hasPages(c *ir.ErrorResponses) bool {
+	return slices.ContainsFunc(c.Rules, func(r ir.ErrorResponse) bool { return r.From != "" })
+}
+
 // routeResponses builds the setting of routeResponseFilter, from a Mapping's overrides or the error pages of a RoutePolicy.
 func routeResponses(c *ir.ErrorResponses, older bool, f *checks.Errors) *customv3.CustomResponse {
-	if !slices.ContainsFunc(c.Rules, func(r ir.ErrorResponse) bool { return r.From != "" }) {
+	if !hasPages(c) {
 		return customResponse(c, f)
 	}
 	var cases []*build.FieldMatcher
@@ -35,6 +74,7 @@ func routeResponses(c *ir.ErrorResponses, older bool, f *checks.Errors) *customv
 			continue // The statuses of a page share one copy of its body.
 		}
 		response := localResponse(page, f)
+		response.ResponseHeadersToAdd = append(response.ResponseHeadersToAdd, restoreHeaders()...)
 		// preserve_response_code_details would keep the cause of the error, but Envoy 1.40 then corrupts long values in the access log.
 		if !older {
 			response.ResponseCodeDetailsAction = &localv3.LocalResponsePolicy_ResponseCodeDetails{ResponseCodeDetails: "error_page"}
@@ -60,7 +100,7 @@ func pageCondition(statuses []uint32, from string) *matchCondition {
 	case "Gateway":
 		all = append(all, negated(isFromBackend()))
 	}
-	// A page drops the headers of the response, and without this one a browser does not ask for a password.
+	// A page would join several challenges into one header, or change the status, and a browser might then not ask for a password.
 	if slices.Contains(statuses, http.StatusUnauthorized) {
 		header := &xdscorev3.TypedExtensionConfig{Name: "header", TypedConfig: build.Pack(&matcherv3.HttpResponseHeaderMatchInput{HeaderName: "www-authenticate"})}
 		basic := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Prefix{Prefix: "basic"}, IgnoreCase: true}
@@ -75,12 +115,21 @@ func pageCondition(statuses []uint32, from string) *matchCondition {
 
 func hasStatus(statuses []uint32) *matchCondition {
 	input := &xdscorev3.TypedExtensionConfig{Name: "status", TypedConfig: build.Pack(&matcherv3.HttpResponseStatusCodeMatchInput{})}
-	list := &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{}
+	var conditions []*build.Predicate
 	for _, status := range statuses {
 		value := &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: strconv.Itoa(int(status))}}
-		list.Predicate = append(list.Predicate, build.When(build.ValueMatches(input, value), nil).Predicate)
+		conditions = append(conditions, build.ValueMatches(input, value))
 	}
-	if len(statuses) == 1 {
+	return anyOf(conditions)
+}
+
+// anyOf needs at least one condition.
+func anyOf(conditions []*build.Predicate) *matchCondition {
+	list := &xdsmatcherv3.Matcher_MatcherList_Predicate_PredicateList{}
+	for _, c := range conditions {
+		list.Predicate = append(list.Predicate, build.When(c, nil).Predicate)
+	}
+	if len(conditions) == 1 {
 		return list.Predicate[0]
 	}
 	return &matchCondition{MatchType: &xdsmatcherv3.Matcher_MatcherList_Predicate_OrMatcher{OrMatcher: list}}

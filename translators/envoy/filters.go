@@ -33,10 +33,11 @@ func httpFilters(list []*ir.Filter, s *ir.HTTPSettings, slots *scope, present fu
 	out := append(make([]*hcmv3.HttpFilter, 0, len(list)+len(middle)+16), traversalFilter())
 	out = append(out, routeCompressors()...)
 	out = append(out, first...)
+	// A response passes the filters in reverse order, so it has its CORS headers before they are kept for a page.
+	out = append(out, routeResponseSource(), keepHeaders(), fixedCORS())
 	if !slices.ContainsFunc(list, func(x *ir.Filter) bool { return x.Name == ir.FilterCORS }) {
 		out = append(out, build.DisabledFilter(ir.FilterCORS, build.Pack(&corsv3.Cors{})))
 	}
-	out = append(out, routeResponseSource())
 	for _, x := range list {
 		if x.Name == ir.FilterRateLimit { // Its descriptors may use headers that a route's authentication sets.
 			out, middle = append(out, middle...), nil
@@ -119,7 +120,9 @@ func routeFilters(r *ir.Route, global globalFilters, features map[string]*anypb.
 		}
 		out[name] = f.Pack("typed_per_filter_config."+name, m)
 	}
-	if r.CORS != nil {
+	if hasFixedCORS(r) {
+		put(fixedCORSFilter, allowedOrigins(r.CORS, f))
+	} else if r.CORS != nil {
 		put(ir.FilterCORS, corsPolicy(r.CORS, f))
 	}
 	if r.Direct != nil && r.Direct.Reason == ir.ReasonMisdirected {
@@ -142,6 +145,9 @@ func routeFilters(r *ir.Route, global globalFilters, features map[string]*anypb.
 				put(name, &routev3.FilterConfig{Disabled: true})
 				if len(c.Rules) > 0 {
 					put(routeResponseFilter, routeResponses(c, global.older, f))
+				}
+				if hasPages(c) {
+					put(keptHeadersFilter, &routev3.FilterConfig{Config: &anypb.Any{}})
 				}
 				continue
 			}

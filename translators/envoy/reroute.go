@@ -17,7 +17,7 @@ import (
 // keepsRoute lists the installation's filters that never change a request's route.
 var keepsRoute = []string{
 	ir.FilterCORS, ir.FilterRateLimit, ir.FilterRBAC, ir.FilterBuffer, ir.FilterCompressor, ir.FilterGRPCWeb, ir.FilterGRPCBridge,
-	ir.FilterGRPCStats, ir.FilterCustomResponse, routeResponseFilter, traversalFilterName, routerFilter,
+	ir.FilterGRPCStats, ir.FilterCustomResponse, routeResponseFilter, keptHeadersFilter, fixedCORSFilter, traversalFilterName, routerFilter,
 }
 
 // mayReroute reports whether a filter can change the route of an unguarded request, as the AuthService, a script or a Wasm module's filter can.

@@ -19,11 +19,14 @@ func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
 	return &out
 }
 
-// withVariants replaces the encoding of a valid route with that of its variants.
-func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
+// variantsOf returns the routes that replace r. It returns fewer than two if r needs none.
+func variantsOf(r *ir.Route) []*ir.Route {
+	if hasFixedCORS(r) {
+		return []*ir.Route{preflightVariant(r), r}
+	}
 	maySplit := len(r.Features) > 0 || hasZstdAmongOthers(r)
-	if r.Forward == nil || !maySplit || p.closed || p.framed == nil {
-		return p
+	if r.Forward == nil || !maySplit {
+		return nil
 	}
 	list := []*ir.Route{r}
 	for _, split := range splits {
@@ -33,14 +36,27 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 			}
 		}
 	}
-	if len(list) == 1 {
+	return list
+}
+
+// withVariants replaces the encoding of a valid route with that of its variants.
+func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
+	if p.closed || p.framed == nil {
+		return p
+	}
+	list := variantsOf(r)
+	if len(list) < 2 {
 		return p
 	}
 	var framed [][]byte
 	var sets []*guards.Set
 	for i, route := range list {
 		v := p
-		if route != r {
+		switch {
+		case route == r:
+		case hasFixedCORS(r):
+			v, p.usesUnavailable = e.buildRoute(r, route, nil, e.routeFeatures(route)), true
+		default:
 			v = e.buildRoute(r, route, e.missingClusters(route), e.routeFeatures(route))
 		}
 		// The requests of a variant whose only cluster is missing go to the next one.

@@ -83,6 +83,7 @@ func (l *translation) filters(g *snapshot.Object, path string, list []gw.HTTPRou
 			if why := checkModifier(e.rewrite.Path); why != "" {
 				reject(codeValue, gw.RouteReasonUnsupportedValue, ".urlRewrite.path", why, "")
 			}
+			l.checkRewriteQuery(at+".urlRewrite.path", e.rewrite.Path)
 		case gw.HTTPRouteFilterRequestMirror:
 			if f.RequestMirror == nil {
 				missing()

@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -8,6 +9,7 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -113,8 +115,8 @@ func (l *translation) timeoutsAndRetries(r *rule, from *gw.HTTPRouteRule) {
 	}
 	retry := from.Retry
 	if retry == nil {
-		if perTry > 0 {
-			r.timeout = perTry
+		if from.Timeouts != nil && from.Timeouts.BackendRequest != nil {
+			l.limitInheritedTries(r, from.Timeouts, perTry)
 		}
 		return
 	}
@@ -146,4 +148,16 @@ func (l *translation) timeoutsAndRetries(r *rule, from *gw.HTTPRouteRule) {
 		l.warn(codeUnsupported, r.path+".retry.backoff", fmt.Sprintf("Envoy cannot enforce a minimum delay: the first retry waits a random time of up to %s, and the limit grows with each retry", *retry.Backoff),
 			"do not rely on a minimum delay, or remove backoff")
 	}
+}
+
+// limitInheritedTries applies backendRequest to a rule without retries of its own. The attach stage does the same for the retries of
+// a RoutePolicy.
+func (l *translation) limitInheritedTries(r *rule, timeouts *gw.HTTPRouteTimeouts, perTry int64) {
+	global := l.f.emissary.RetryPolicy(l.v)
+	if global == nil {
+		r.timeout = cmp.Or(perTry, r.timeout)
+		return
+	}
+	retry, timeout := traffic.LimitEachTry(timeouts, global, l.f.emissary.RequestTimeout(l.v))
+	r.retry, r.timeout = retry, *timeout
 }

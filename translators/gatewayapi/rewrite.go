@@ -8,6 +8,7 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -50,6 +51,16 @@ func translatePathModifier(m *gw.HTTPPathModifier, match *rankedMatch) (c pathCh
 		c.prefix = &to
 	}
 	return c, true
+}
+
+// checkRewriteQuery warns if the modifier of a rewrite, which may be nil, has a query.
+func (l *translation) checkRewriteQuery(path string, m *gw.HTTPPathModifier) {
+	if m == nil {
+		return
+	}
+	if message, help := substitution.CheckQuery(value(cmp.Or(m.ReplaceFullPath, m.ReplacePrefixMatch), "")); message != "" {
+		l.warn(substitution.CodeInvalidPath, path, message, help)
+	}
 }
 
 // fullPathRewrite returns a rewrite that replaces the whole path with c.full.

@@ -100,17 +100,21 @@ func settingSteps(r *ir.Route) (steps []FilterStep) {
 	if c := compressionOf(r); c != nil && len(c.Encodings) > 0 {
 		steps = append(steps, FilterStep{Name: ir.FilterCompressor, Does: "compresses responses with " + strings.Join(c.Encodings, " or ")})
 	}
-	if r != nil && r.CORS != nil && r.Forward != nil {
-		origins := strings.Join(slices.Concat(r.CORS.Origins, r.CORS.OriginRegex), ", ")
-		steps = append(steps, FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")})
-	}
 	if r == nil {
 		return steps
+	}
+	if appliesCORS := r.Forward != nil || r.HasPolicyResponse(); appliesCORS && r.CORS != nil {
+		origins := strings.Join(slices.Concat(r.CORS.Origins, r.CORS.OriginRegex), ", ")
+		steps = append(steps, FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")})
 	}
 	if pages, ok := r.Filters[ir.FilterCustomResponse].(*ir.ErrorResponses); ok && len(pages.Rules) > 0 {
 		var replaced []string
 		for _, page := range pages.Rules {
-			replaced = append(replaced, fmt.Sprintf("%d from %s", page.Status, cmp.Or(page.From, "Any")))
+			text := fmt.Sprintf("%d from %s", page.Status, cmp.Or(page.From, "Any"))
+			if page.NewStatus != 0 {
+				text += fmt.Sprintf(" (sent as %d)", page.NewStatus)
+			}
+			replaced = append(replaced, text)
 		}
 		steps = append(steps, FilterStep{Name: ir.FilterCustomResponse, Does: "has error pages for " + strings.Join(replaced, ", ")})
 	}

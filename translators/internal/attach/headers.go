@@ -40,7 +40,7 @@ func (a *attachedRoute) applyHeaders() {
 
 // headerLayers returns each policy with header changes once. The widest comes last, and within a level the oldest.
 func (a *attachedRoute) headerLayers() (out []layer) {
-	for _, l := range a.layers {
+	for _, l := range a.settings {
 		changesHeaders := l.Settings.RequestHeaders != nil || l.Settings.ResponseHeaders != nil
 		isListed := slices.ContainsFunc(out, func(wider layer) bool { return wider.RoutePolicy == l.RoutePolicy })
 		if changesHeaders && !isListed && l.hasSettingsFor(a.route) {

@@ -14,7 +14,7 @@ func (p *pass) reportRedirectsOnly() {
 	for _, a := range p.routes {
 		if respondsItself(a.route) {
 			for _, l := range a.layers {
-				if l.level > levelSplit && needsBackend(l.RoutePolicy) {
+				if l.level > levelSplit && needsBackend(l.RoutePolicy, a.route) {
 					unused[l.RoutePolicy] = true
 				}
 			}
@@ -24,15 +24,16 @@ func (p *pass) reportRedirectsOnly() {
 		if len(unused) == 0 {
 			return
 		}
-		if !respondsItself(a.route) {
-			for _, l := range a.layers {
+		for _, l := range a.layers {
+			if !respondsItself(a.route) || !needsBackend(l.RoutePolicy, a.route) {
 				delete(unused, l.RoutePolicy)
 			}
 		}
 	}
 	for policy := range unused {
 		p.result.Diagnostics = append(p.result.Diagnostics, policy.Origin.About(snapshot.Warning, traffic.CodeIneffective, "",
-			"globalRateLimit and traffic settings other than response, responseHeaders and errorPages have no effect, because the policy's routes redirect or respond directly",
+			"globalRateLimit and traffic settings other than response, responseHeaders, errorPages and the cors of a response have no effect, "+
+				"because the policy's routes redirect or respond directly",
 			"remove them, or attach the policy to a route with a backend"))
 	}
 }
@@ -40,8 +41,12 @@ func (p *pass) reportRedirectsOnly() {
 // respondsItself is false for a closed route, which may have a backend once it is fixed.
 func respondsItself(r *ir.Route) bool { return r.Forward == nil && !r.Rejects() }
 
-func needsBackend(p *ir.RoutePolicy) bool {
+// needsBackend reports whether the policy has a field that does not apply to r, which responds itself.
+func needsBackend(p *ir.RoutePolicy, r *ir.Route) bool {
 	s := p.Settings
 	s.Response, s.ResponseHeaders, s.ErrorPages = nil, nil, nil
+	if r.HasPolicyResponse() {
+		s.CORS = nil
+	}
 	return s != ir.TrafficSettings{} || slices.ContainsFunc(p.Guards, func(g ir.PolicyGuard) bool { return g.Descriptors != nil })
 }

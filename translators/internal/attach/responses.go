@@ -6,26 +6,32 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// applyResponses applies the fixed response and the error pages. Unlike most settings, they also concern routes without a backend.
+// applyResponses applies the fixed response with its CORS policy, and the error pages. Unlike most settings, they also concern routes without a backend.
 func (a *attachedRoute) applyResponses() {
 	r := a.route
 	var response *ir.Route
 	var pages *ir.ErrorResponses
-	for _, l := range a.layers {
+	var cors *ir.CORS
+	for _, l := range a.settings {
 		if l.level == levelSplit && l.Blocks() { // A client can repeat a request until it reaches the canary.
 			response = l.Settings.Response
 		}
 		if l.hasSettingsFor(r) {
 			response = cmp.Or(l.Settings.Response, response)
 			pages = cmp.Or(l.Settings.ErrorPages, pages)
+			cors = cmp.Or(l.Settings.CORS, cors)
 		}
 	}
 	if response != nil && acceptsResponse(r) {
 		r.Forward, r.Direct = nil, response.Direct
 		r.ResponseHeaders = followedBy(r.ResponseHeaders, response.ResponseHeaders)
+		if !traffic.HasOwnCORS(r) {
+			r.CORS = cmp.Or(cors, r.CORS)
+		}
 	}
 	hasOwnPages := r.Filters[ir.FilterCustomResponse] != nil
 	if pages == nil || hasOwnPages {

@@ -24,16 +24,19 @@ var codeRequired = snapshot.Notice.Code("CH-ATTACH-007", "Inherited guard cannot
 type attachedRoute struct {
 	// layers is allLayers without the replaced policies of other gateways.
 	layers, allLayers []layer
-	route             *ir.Route
-	backends          []*backend
-	diagnostics       []snapshot.Diagnostic
+	// settings are the layers that supply the traffic settings. They differ from allLayers only for a canary.
+	settings    []layer
+	route       *ir.Route
+	backends    []*backend
+	diagnostics []snapshot.Diagnostic
 	// used is set while the current pass refers to the result.
 	used bool
 }
 
-func (p *pass) attach(r *ir.Route, allLayers []layer) *attachedRoute {
+func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	a := withGuards(r, withoutReplaced(allLayers))
 	a.allLayers = allLayers
+	a.useSettings(settings)
 	p.reportReplacements(a)
 	p.reportForeignLayers(a)
 	p.checkCredentials(a)
@@ -165,11 +168,15 @@ func (p *pass) applySettings(a *attachedRoute) {
 	r := a.route
 	var s ir.TrafficSettings
 	var parents []layer
-	for _, l := range a.layers {
+	var rewriter *snapshot.Object
+	for _, l := range a.settings {
 		if !l.hasSettingsFor(r) {
 			continue
 		}
 		s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings))
+		if l.Settings.Rewrite != nil {
+			rewriter = l.Origin
+		}
 		if l.level < levelSplit {
 			parents = append(parents, l)
 		}
@@ -185,7 +192,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 		s.Rewrite = nil
 	}
 	r.Forward = new(*r.Forward)
-	subject := &traffic.Route{Route: r, Source: source}
+	subject := &traffic.Route{Route: r, Source: source, Rewriter: rewriter}
 	switch spec := source.Spec.(type) {
 	case *gw.HTTPRouteSpec:
 		subject.HTTPRule = ruleOf(spec.Rules, r)
@@ -196,6 +203,9 @@ func (p *pass) applySettings(a *attachedRoute) {
 		subject.Cluster = ir.Find(p.linked.Clusters, r.Forward.Clusters[0].Cluster)
 	}
 	s = subject.WithOwnFields(s)
+	if subject.HasBackendRequest() { // Retries can extend the request timeout beyond a ceiling of the Module resource.
+		s = p.bound(a, nil, source, s)
+	}
 	for _, l := range slices.Backward(parents) {
 		s = p.bound(a, l.RoutePolicy, source, s)
 	}

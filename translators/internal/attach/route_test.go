@@ -124,7 +124,7 @@ func TestSettingsPrecedence(t *testing.T) {
 			p.Merger, p.revision = lowerWins{}, 1
 		}
 		r.Forward.TimeoutMillis = 3000
-		if got := p.attach(r, c.layers).route.Forward.TimeoutMillis; got != c.want || r.Forward.TimeoutMillis != 3000 {
+		if got := p.attach(r, c.layers, c.layers).route.Forward.TimeoutMillis; got != c.want || r.Forward.TimeoutMillis != 3000 {
 			t.Errorf("%s: timeout = %d, want %d; the shared route has %d", name, got, c.want, r.Forward.TimeoutMillis)
 		}
 	}
@@ -155,7 +155,8 @@ func TestBackendSettingsDoNotReachOtherRoutes(t *testing.T) {
 	for _, origin := range []ir.Origin{mappingRef, httpRef} {
 		r := forwarding(ir.PathPrefix, "/", origin)
 		r.Forward.Clusters = []ir.WeightedCluster{{Cluster: "web"}}
-		a := p.attach(r, []layer{{RoutePolicy: limit, level: levelHost}})
+		layers := []layer{{RoutePolicy: limit, level: levelHost}}
+		a := p.attach(r, layers, layers)
 		names[a.route.Forward.Clusters[0].Cluster] = true
 		if len(a.backends) != 1 || len(a.backends[0].cluster.CircuitBreakers) != 1 {
 			t.Errorf("%s has no cluster with the circuit breaker", origin)

@@ -175,8 +175,9 @@ func (p *pass) attachList(routes []*ir.Route, inherited []layer) *attachedList {
 				return r
 			}
 			a := p.routes[routeKey{r, key.inherited}]
-			if a == nil || !slices.Equal(a.allLayers, layers) {
-				a = p.attach(r, layers)
+			settings := p.settingLayers(r, layers, inherited)
+			if a == nil || !slices.Equal(a.allLayers, layers) || !slices.Equal(a.settings, settings) {
+				a = p.attach(r, layers, settings)
 				p.routes[routeKey{r, key.inherited}] = a
 				p.result.Attached++
 			}

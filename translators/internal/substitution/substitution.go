@@ -1,4 +1,4 @@
-// Package substitution validates the replacement text of a rewrite by regular expression.
+// Package substitution validates the replacement text of a rewrite, and makes its results valid paths.
 package substitution
 
 import (

@@ -57,7 +57,9 @@ type Route struct {
 	Mapping  v3alpha1.MappingSpec
 	HTTPRule gw.HTTPRouteRule
 	// Cluster is the route's first cluster, or nil. It is shared, and must not be changed.
-	Cluster     *ir.Cluster
+	Cluster *ir.Cluster
+	// Rewriter is the policy whose rewrite the route inherits, or nil.
+	Rewriter    *snapshot.Object
 	Diagnostics []snapshot.Diagnostic
 }
 
@@ -133,8 +135,12 @@ func (d *setting[From, To]) inherit(s, defaults *values) {
 
 // WithOwnFields lets the fields of the route's source object override s. The IR alone does not tell them from global defaults.
 func (r *Route) WithOwnFields(s values) values {
+	inheritedTimeout := s.TimeoutMillis
 	for _, d := range settings {
 		d.useOwn(&s, r)
+	}
+	if r.HasBackendRequest() {
+		r.useBackendRequest(&s, inheritedTimeout)
 	}
 	return s
 }

@@ -31,11 +31,12 @@ var codeUnsafeRewrite = snapshot.Notice.Code("CH-ATTACH-064", "A rewrite lets cl
 	"The rewrite of a RoutePolicy can turn a path such as /pub../admin into /public/../admin. Many backends serve that as /admin, without its guards.",
 	"Require a slash or the end of the path before the group, as in ^/pub(/|$)(.*).")
 
-// groupReference matches \1 in a substitution.
-var groupReference = regexp.MustCompile(`\\([0-9])`)
-
 func setRewrite(r *Route, to *ir.RegexRewrite) {
 	r.Forward.PrefixRewrite, r.Forward.RegexRewrite = nil, to
+	if message, help := substitution.CheckResults(to, &r.Match); message != "" {
+		message = fmt.Sprintf("on %s, %s", r.Source.Ref, message)
+		r.Diagnostics = append(r.Diagnostics, r.Rewriter.About(snapshot.Warning, substitution.CodeInvalidPath, "spec.rewrite", message, help))
+	}
 	// Envoy removes dot segments before it routes, so only a prefix that ends within a segment lets ".." through.
 	if r.Match.PathKind != ir.PathPrefix || strings.HasSuffix(r.Match.Path, "/") {
 		return
@@ -45,7 +46,7 @@ func setRewrite(r *Route, to *ir.RegexRewrite) {
 		return // only RE2 knows this syntax
 	}
 	probe := r.Match.Path + "../x"
-	forwarded := pattern.ReplaceAllString(probe, groupReference.ReplaceAllString(to.Substitution, "$${$1}"))
+	forwarded := substitution.Apply(pattern, to.Substitution, probe)
 	if strings.Index(forwarded, "/../") > 0 {
 		message := fmt.Sprintf("the rewrite of a RoutePolicy forwards %s as %s", probe, forwarded)
 		r.Diagnostics = append(r.Diagnostics, r.Source.About(snapshot.Warning, codeUnsafeRewrite, "", message, codeUnsafeRewrite.Cure))
@@ -66,7 +67,13 @@ func rewrite(t policyfield.Checker, path string, c *v1alpha1.Rewrite) *ir.RegexR
 	if dollarGroup.MatchString(c.Substitution) {
 		t.Invalid(path+".substitution", `"$" does not refer to a group`, `write \1 for the first group, or %24 for a dollar sign`)
 	}
-	return &ir.RegexRewrite{Pattern: c.Pattern, Substitution: c.Substitution}
+	return substitution.WithLeadingSlash(&ir.RegexRewrite{Pattern: c.Pattern, Substitution: c.Substitution}, fitsEveryLimit)
+}
+
+// fitsEveryLimit reports whether a pattern is valid, and within the size that Envoy always accepts.
+func fitsEveryLimit(pattern string) bool {
+	_, err := emissary.CheckRegex(pattern, ir.MinRegexLimit)
+	return err == nil
 }
 
 // dollarGroup matches a reference to a group as nginx writes it, which Envoy would send to the backend literally.

@@ -53,6 +53,9 @@ func corsPolicy(t policyfield.Checker, path string, c *v1alpha1.CORS) *ir.CORS {
 	return out
 }
 
+// HasOwnCORS reports whether the route's source object has a CORS policy, which takes precedence over that of a RoutePolicy.
+func HasOwnCORS(r *ir.Route) bool { return r.CORS != nil && !r.CORS.Global }
+
 var encodings = map[string]string{"Brotli": "br", "Gzip": "gzip", "Zstd": "zstd"}
 
 func compression(t policyfield.Checker, path string, c *v1alpha1.Compression) *ir.CompressorRoute {

@@ -53,6 +53,9 @@ func response(t policyfield.Checker, path string, c *v1alpha1.Response) *ir.Rout
 }
 
 func errorPages(t policyfield.Checker, path string, pages *[]v1alpha1.ErrorPage) *ir.ErrorResponses {
+	if len(*pages) == 0 {
+		return &ir.ErrorResponses{} // overrides the inherited pages
+	}
 	if len(*pages) > maxErrorPages {
 		t.Invalid(path, fmt.Sprintf("there are more than %d pages", maxErrorPages), "list several codes for one page")
 	}
@@ -60,7 +63,7 @@ func errorPages(t policyfield.Checker, path string, pages *[]v1alpha1.ErrorPage)
 		t.Require(path+".codes", c.Codes != nil)
 		t.Require(path+".body", c.Body != "")
 		checkContent(t, path, c.Body, c.ContentType)
-		page := ir.ErrorResponse{Text: literal(c.Body), ContentType: c.ContentType}
+		page := ir.ErrorResponse{Text: literal(c.Body), ContentType: c.ContentType, NewStatus: pageStatus(t, path+".status", c.Status)}
 		page.From = t.OneOf(path+".from", cmp.Or(c.From, "Gateway"), "Gateway", "Backend", "Any")
 		codes := policyfield.Each(t, path+".codes", c.Codes, func(path string, code int64) uint32 { return *t.Number(path, &code, 400, 599) })
 		slices.Sort(codes)
@@ -72,6 +75,18 @@ func errorPages(t policyfield.Checker, path string, pages *[]v1alpha1.ErrorPage)
 		return byStatus
 	})
 	return &ir.ErrorResponses{Rules: slices.Concat(rules...)}
+}
+
+// pageStatus returns 0 if the page keeps the status of the error.
+func pageStatus(t policyfield.Checker, path string, value *int64) uint32 {
+	status := policyfield.ValueOr(t.Number(path, value, 200, 599), 0)
+	switch {
+	case status == http.StatusNoContent, status == http.StatusResetContent:
+		t.Invalid(path, fmt.Sprintf("a response with status %d cannot have a body", status), "use 200, or a status from 400 to 599")
+	case status/100 == 3:
+		t.Invalid(path, "a page cannot redirect", "use 200, or a status from 400 to 599")
+	}
+	return status
 }
 
 func checkContent(t policyfield.Checker, path, body, contentType string) {

@@ -115,7 +115,7 @@ var settings = []declaration{
 		from:      func(s *spec) *v1alpha1.CORS { return s.CORS },
 		to:        func(s *values) **ir.CORS { return &s.CORS },
 		translate: corsPolicy,
-		own:       func(r *Route, _ *ir.CORS) (*ir.CORS, bool) { return nil, r.CORS != nil && !r.CORS.Global },
+		own:       func(r *Route, _ *ir.CORS) (*ir.CORS, bool) { return nil, HasOwnCORS(r.Route) },
 		route:     func(r *Route, c *ir.CORS) { r.CORS = c },
 	},
 	&setting[v1alpha1.Compression, ir.CompressorRoute]{
@@ -154,8 +154,8 @@ func timeout(t policyfield.Checker, path string, value *string) *int64 {
 	return t.Millis(path, *value, 0)
 }
 
-// HasOwnTimeout reports whether the source object sets the request timeout. backendRequest counts only without retries, because it
-// then limits the whole request.
+// HasOwnTimeout reports whether the source object sets the request timeout. backendRequest counts unless the rule has retries,
+// because it then limits the whole request.
 func HasOwnTimeout(r *Route) bool {
 	t := r.HTTPRule.Timeouts
 	return r.Mapping.Timeout != nil || t != nil && (t.Request != nil || t.BackendRequest != nil && r.HTTPRule.Retry == nil)
@@ -198,7 +198,7 @@ func setRetry(r *Route, p *ir.RetryPolicy) {
 		return
 	}
 	const help = "use a shorter duration, or raise timeouts.request"
-	if policyfield.ValueOr(p.PerTryTimeoutMillis, 0) >= limit {
+	if policyfield.ValueOr(p.PerTryTimeoutMillis, 0) >= limit && !r.HasBackendRequest() {
 		r.ineffective("retry.perTryTimeout", fmt.Sprintf("the request timeout of %d ms ends the first try", limit), help)
 	}
 	if policyfield.ValueOr(p.BackoffMillis, 0) >= limit {

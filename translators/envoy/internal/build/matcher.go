@@ -71,9 +71,16 @@ func HeaderContains(name, text string) *Predicate {
 }
 
 // HeaderPresent is the condition that a request header has a value. The matching API has no test for presence.
-func HeaderPresent(name string) *Predicate {
+func HeaderPresent(name string) *Predicate { return HeaderMatches(name, "[ -~]+") }
+
+func HeaderEquals(name, value string) *Predicate {
+	return ValueMatches(headerInput(name), &xdsmatcherv3.StringMatcher{MatchPattern: &xdsmatcherv3.StringMatcher_Exact{Exact: value}})
+}
+
+// HeaderMatches is the condition that a regular expression matches the whole value of a request header.
+func HeaderMatches(name, regex string) *Predicate {
 	engine := &xdsmatcherv3.RegexMatcher_GoogleRe2{GoogleRe2: &xdsmatcherv3.RegexMatcher_GoogleRE2{}}
-	pattern := &xdsmatcherv3.StringMatcher_SafeRegex{SafeRegex: &xdsmatcherv3.RegexMatcher{EngineType: engine, Regex: "[ -~]+"}}
+	pattern := &xdsmatcherv3.StringMatcher_SafeRegex{SafeRegex: &xdsmatcherv3.RegexMatcher{EngineType: engine, Regex: regex}}
 	return ValueMatches(headerInput(name), &xdsmatcherv3.StringMatcher{MatchPattern: pattern})
 }
 
