@@ -104,7 +104,11 @@ func (l *translation) routes(r *rule, m *rankedMatch, a *attachment, name string
 				clusters[i].Weight = uint32(b.weight)
 			}
 		}
-		return []*ir.Route{build(r.effect, ".filters", clusters, statusNoBackend)}
+		e := *r.effect
+		for _, b := range r.branches {
+			e.mirrors = e.mirrorsWithout(b.effect.request)
+		}
+		return []*ir.Route{build(&e, ".filters", clusters, statusNoBackend)}
 	}
 	routes := make([]*ir.Route, len(r.branches))
 	for i, fraction := range r.fractions() {
@@ -152,9 +156,29 @@ func (e *filterEffect) then(b *filterEffect) *filterEffect {
 		rewrite = &gw.HTTPURLRewriteFilter{Hostname: cmp.Or(b.rewrite.Hostname, e.rewrite.Hostname), Path: cmp.Or(b.rewrite.Path, e.rewrite.Path)}
 	}
 	return &filterEffect{
-		request: merged(e.request, b.request), response: merged(e.response, b.response), mirrors: slices.Concat(e.mirrors, b.mirrors),
+		request: merged(e.request, b.request), response: merged(e.response, b.response),
+		mirrors:  slices.Concat(e.mirrorsWithout(b.request), b.mirrors),
 		redirect: b.redirect, rewrite: rewrite, cors: cmp.Or(b.cors, e.cors), rejected: b.rejected, features: slices.Concat(e.features, b.features),
 	}
+}
+
+// mirrorsWithout returns the mirrors of a rule without the headers that a backend's filter writes. Envoy copies a request after all
+// header changes, so each mirror removes those headers, and writes the rule's values for them again.
+func (e *filterEffect) mirrorsWithout(backend ir.HeaderChanges) []ir.Mirror {
+	var undo ir.HeaderChanges
+	for _, h := range backend.Add {
+		undo.Remove = append(undo.Remove, h.Name)
+	}
+	for _, h := range e.request.Add {
+		if changesHeader(backend, h.Name) {
+			undo.Add = append(undo.Add, h)
+		}
+	}
+	mirrors := slices.Clone(e.mirrors)
+	for i := range mirrors {
+		mirrors[i].RequestHeaders = merged(mirrors[i].RequestHeaders, undo)
+	}
+	return mirrors
 }
 
 // forward makes the route forward its requests. It returns false if the path rewrite cannot be used with the match.

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	rulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	previousv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/host/previous_hosts/v3"
@@ -170,6 +171,12 @@ func mirrorPolicy(m *ir.Mirror, f *checks.Errors) *routev3.RouteAction_RequestMi
 	out := &routev3.RouteAction_RequestMirrorPolicy{Cluster: m.Cluster, DisableShadowHostSuffixAppend: m.KeepHost}
 	if m.Fraction != nil {
 		out.RuntimeFraction = runtimeFraction("route.request_mirror_policies.runtime_fraction", m.Fraction, f)
+	}
+	for _, name := range build.HeadersToRemove("request", m.RequestHeaders.Remove, f) {
+		out.RequestHeadersMutations = append(out.RequestHeadersMutations, &rulesv3.HeaderMutation{Action: &rulesv3.HeaderMutation_Remove{Remove: name}})
+	}
+	for _, h := range build.HeadersToAdd("request", m.RequestHeaders.Add, f) {
+		out.RequestHeadersMutations = append(out.RequestHeadersMutations, &rulesv3.HeaderMutation{Action: &rulesv3.HeaderMutation_Append{Append: h}})
 	}
 	return out
 }
