@@ -55,7 +55,12 @@ func (l *translation) bypassDNS(c *ir.Cluster, u upstream) {
 	if !ok {
 		return
 	}
-	enabled := func(v4 bool) bool { return c.DNSFamily == "auto" || v4 == (c.DNSFamily == "v4") }
+	enabled := func(v4 bool) bool {
+		if c.DNSFamily == "v4_preferred" {
+			return v4 || !slices.Contains(s.IPFamilies, "IPv4")
+		}
+		return c.DNSFamily == "auto" || v4 == (c.DNSFamily == "v4")
+	}
 	if ip, err := netip.ParseAddr(s.ClusterIP); err == nil && enabled(ip.Is4()) {
 		c.ClusterIP = ip.String()
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -41,6 +42,8 @@ type upstream struct {
 	outliers     string
 
 	autoHostRewrite bool
+	// ofGuard marks a server that a guard calls. A guard has no field for IP families, so it also uses IPv6 if there is no IPv4.
+	ofGuard bool
 }
 
 // at returns the path of the field that holds the service.
@@ -108,6 +111,9 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 		l.discoverByConsul(c, u, resolver, svc)
 	default:
 		l.discover(c, u, kind, svc)
+	}
+	if tls != nil && tls.SNI == "" && c.Service != "" {
+		tls.SNI = serviceport.ExternalServerName(l.v.Service(c.Namespace, c.Service))
 	}
 	hash := l.balance(c, u, kind, svc)
 	l.healthChecks(c, u.healthChecks)
@@ -185,6 +191,8 @@ func (l *translation) dnsFamily(u upstream) string {
 		return "auto"
 	case v6:
 		return "v6"
+	case u.ofGuard:
+		return "v4_preferred"
 	case !v4 && u.ipv4 != nil:
 		l.warn(codeMappingNoEffect, "spec.enable_ipv4", withoutIPv6, "set enable_ipv6: true")
 	}

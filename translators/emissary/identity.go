@@ -4,6 +4,7 @@ import (
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -55,7 +56,8 @@ func identity(c *ir.Cluster, tag string, buf []byte) [sha256.Size]byte {
 	e.number(uint64(c.ConnectTimeoutMillis))
 	optional(&e, c.IdleTimeoutMillis)
 	optional(&e, c.MaxConnectionMillis)
-	e.text(c.DNSFamily)
+	// The server of a guard keeps the name that earlier releases gave it, and with that its stored keys.
+	e.text(strings.TrimSuffix(c.DNSFamily, "_preferred"))
 	e.flag(c.RespectDNSTTL)
 	e.text(c.LoadBalancer)
 	e.flag(c.HTTP2)

@@ -30,7 +30,7 @@ func (f *FrontEnd) Server(o *snapshot.Object, target *ir.Cluster, v *snapshot.Vi
 			kind = standard
 		}
 	}
-	l.discover(c, upstream{}, kind, svc)
+	l.discover(c, upstream{ofGuard: true}, kind, svc)
 	// The name differs between namespaces, so that they cannot trip each other's circuit breakers.
 	c.StatName = "guard_" + string(appendMangled(nil, o.Namespace)) + "__" + statName("", svc)
 	c.Name = ClusterName(c)

@@ -121,13 +121,15 @@ var dnsFamilies = map[string]dnscommonv3.DnsLookupFamily{
 	"v4":   dnscommonv3.DnsLookupFamily_V4_ONLY,
 	"v6":   dnscommonv3.DnsLookupFamily_V6_ONLY,
 	"auto": dnscommonv3.DnsLookupFamily_AUTO,
+
+	"v4_preferred": dnscommonv3.DnsLookupFamily_V4_PREFERRED,
 }
 
 // dnsCluster builds the cluster extension that replaces the deprecated fields dns_lookup_family and respect_dns_ttl.
 func dnsCluster(c *ir.Cluster, f *checks.Errors) *clusterv3.Cluster_CustomClusterType {
 	family, known := dnsFamilies[c.DNSFamily]
 	if !known {
-		f.Add(checks.CodeValue, "cluster_type.dns_lookup_family", "%q must be one of v4, v6, auto", c.DNSFamily)
+		f.Add(checks.CodeValue, "cluster_type.dns_lookup_family", "%q must be one of v4, v6, auto, v4_preferred", c.DNSFamily)
 	}
 	return &clusterv3.Cluster_CustomClusterType{Name: "envoy.cluster.dns", TypedConfig: f.Pack("cluster_type", &dnsv3.DnsCluster{
 		RespectDnsTtl: c.RespectDNSTTL, DnsLookupFamily: family, AllAddressesInSingleEndpoint: c.Discovery == ir.DiscoveryLogicalDNS,

@@ -143,7 +143,7 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 			// Envoy would resolve a bare name in its own namespace.
 			c.Service, c.Host = c.Host, c.Host+"."+namespace
 		}
-		c.Discovery, c.DNSFamily, sni = ir.DiscoveryStrictDNS, "v4", strings.TrimSuffix(c.Host, ".")
+		c.Discovery, c.DNSFamily, sni = ir.DiscoveryStrictDNS, "v4_preferred", strings.TrimSuffix(c.Host, ".")
 	}
 	if u.Scheme == "https" {
 		c.Port, c.TLS = 443, &ir.UpstreamTLS{SNI: sni, Validation: systemCAName, VerifySAN: []string{cmp.Or(sni, c.Host)}}

@@ -139,7 +139,11 @@ func (r *request) dial(ctx context.Context, targets []ir.Target) (net.Conn, erro
 		if net.ParseIP(targets[i].Host) == nil {
 			network = dnsNetworks[r.cluster.DNSFamily]
 		}
-		conn, err := dialer.DialContext(ctx, network, net.JoinHostPort(targets[i].Host, fmt.Sprint(targets[i].Port)))
+		address := net.JoinHostPort(targets[i].Host, fmt.Sprint(targets[i].Port))
+		conn, err := dialer.DialContext(ctx, network, address)
+		if r.cluster.DNSFamily == "v4_preferred" && lacksAddress(err) {
+			conn, err = dialer.DialContext(ctx, "tcp6", address)
+		}
 		if err == nil {
 			return conn, nil
 		}
@@ -148,8 +152,15 @@ func (r *request) dial(ctx context.Context, targets []ir.Target) (net.Conn, erro
 	return nil, failure
 }
 
+// lacksAddress reports whether a connection failed because the name has no address of the requested IP family.
+func lacksAddress(err error) bool {
+	var lookup *net.DNSError
+	var family *net.AddrError
+	return errors.As(err, &family) || errors.As(err, &lookup)
+}
+
 var (
-	dnsNetworks = map[string]string{"": "tcp4", "v4": "tcp4", "v6": "tcp6", "auto": "tcp"}
+	dnsNetworks = map[string]string{"": "tcp4", "v4": "tcp4", "v4_preferred": "tcp4", "v6": "tcp6", "auto": "tcp"}
 	tlsVersions = map[string]uint16{"1.0": tls.VersionTLS10, "1.1": tls.VersionTLS11, "1.2": tls.VersionTLS12, "1.3": tls.VersionTLS13}
 )
 

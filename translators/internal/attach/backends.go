@@ -2,6 +2,7 @@ package attach
 
 import (
 	"cmp"
+	"reflect"
 	"slices"
 	"strconv"
 	"strings"
@@ -22,6 +23,10 @@ type backend struct {
 	// byEndpoints replaces cluster while the Service exists. It is set if the settings concern single endpoints.
 	byEndpoints *ir.Cluster
 	request     *ir.EndpointRequest
+	// followsService is set if the cluster has backend.tls without a serverName. byExternalName then replaces cluster while the
+	// Service has the type ExternalName.
+	followsService bool
+	byExternalName *ir.Cluster
 }
 
 // separateBackends points the route at copies of its clusters that have the settings.
@@ -36,6 +41,7 @@ func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.Traffic
 		c := new(*shared)
 		r.Apply(s, c)
 		b := newBackend(c, r.Source, traffic.ConcernsEndpoints(s), f.AutoHostRewrite)
+		b.followsService = shared.TLS == nil && s.TLS != nil && s.TLS.SNI == ""
 		b = cmp.Or(p.last.backends[c.Name], p.next.backends[c.Name], b)
 		p.next.backends[c.Name], f.Clusters[i].Cluster, a.backends = b, c.Name, append(a.backends, b)
 	}
@@ -73,12 +79,30 @@ func (p *pass) addBackends() {
 		if b.request != nil && p.hasEndpoints(b.request) {
 			clusters, requests = append(clusters, b.byEndpoints), append(requests, b.request)
 		} else {
-			clusters = append(clusters, b.cluster)
+			clusters = append(clusters, p.withExternalName(b))
 		}
 	}
 	r := &p.result
 	r.Program.Clusters = union(r.Program.Clusters, clusters, func(a, b *ir.Cluster) int { return strings.Compare(a.Name, b.Name) })
 	r.Requests = union(r.Requests, requests, func(a, b *ir.EndpointRequest) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// withExternalName returns the backend's cluster, with the external name of its Service as the default server name. A route's
+// cached result does not depend on the Service, so each pass reads it.
+func (p *pass) withExternalName(b *backend) *ir.Cluster {
+	if !b.followsService {
+		return b.cluster
+	}
+	name := serviceport.ExternalName(p.snapshot.Get(snapshot.KindService, b.cluster.Namespace, b.cluster.Service))
+	if name == "" {
+		return b.cluster
+	}
+	tls := traffic.TLSFor(b.cluster.TLS, name)
+	if b.byExternalName == nil || !reflect.DeepEqual(b.byExternalName.TLS, tls) {
+		b.byExternalName = new(*b.cluster)
+		b.byExternalName.TLS = tls
+	}
+	return b.byExternalName
 }
 
 // hasEndpoints tells a Service from an external name such as "example.com".

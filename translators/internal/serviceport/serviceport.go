@@ -4,6 +4,7 @@ package serviceport
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -79,4 +80,14 @@ func IgnoredEndpoints(v *snapshot.View, service *snapshot.Object) (message, help
 		return fmt.Sprintf("%s has address type FQDN and is ignored", slice.Ref), help
 	}
 	return "", ""
+}
+
+// ExternalServerName returns the TLS server name for an ExternalName Service. It returns "" for another Service or nil, and for an
+// IP address, which is not a valid server name.
+func ExternalServerName(service *snapshot.Object) string {
+	name := strings.TrimSuffix(ExternalName(service), ".")
+	if _, err := netip.ParseAddr(name); err == nil {
+		return ""
+	}
+	return name
 }

@@ -162,14 +162,20 @@ func setTLS(r *Route, c *ir.Cluster, tls *ir.UpstreamTLS) {
 		}
 		return
 	}
-	name := strings.TrimSuffix(cmp.Or(tls.SNI, c.Host, c.Service+"."+c.Namespace), ".")
-	c.TLS = &ir.UpstreamTLS{Validation: tls.Validation}
-	if _, err := netip.ParseAddr(name); err != nil { // an address is not a valid SNI
-		c.TLS.SNI = name
+	c.TLS = TLSFor(tls, cmp.Or(tls.SNI, c.Host, c.Service+"."+c.Namespace))
+}
+
+// TLSFor returns the settings of backend.tls for the server with a DNS name or an IP address.
+func TLSFor(tls *ir.UpstreamTLS, server string) *ir.UpstreamTLS {
+	server = strings.TrimSuffix(server, ".")
+	out := &ir.UpstreamTLS{Validation: tls.Validation}
+	if _, err := netip.ParseAddr(server); err != nil { // an address is not a valid SNI
+		out.SNI = server
 	}
-	if verifies {
-		c.TLS.VerifySAN = []string{name}
+	if tls.Validation != "" {
+		out.VerifySAN = []string{server}
 	}
+	return out
 }
 
 var backendHTTPVersion = &setting[string, string]{
