@@ -7,13 +7,16 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/attach"
 )
 
 func (c *Compiler) attachPolicies(x *compilation) {
+	x.report(attach.CheckAuthServiceBody(x.Admitted, x.linked.Program))
 	r := c.attachments.Apply(x.Admitted, x.linked.Program, x.linked.Requests)
 	x.linked.Program, x.linked.Requests = c.targets.CloseStreams(r.Program, r.Requests, r.ClosedChains)
 	x.Counts.Attached = r.Attached
 	x.linked.Diagnostics = append(slices.Clip(x.linked.Diagnostics), r.Diagnostics...)
+	x.report(ignoredTLSPolicies(x.Admitted, x.linked.Program, x.linked.Requests))
 }
 
 func (c *Compiler) guardWasmRoutes(x *compilation) {

@@ -35,7 +35,8 @@ var (
 		"Chancery recognizes the field but does not support the requested behavior.",
 		"See docs/reference/gateway-api.md for the supported features.")
 	codePolicy = snapshot.Unresolved.Code("CH-GATEWAY-011", "Invalid BackendTLSPolicy",
-		"The policy's CA certificates are invalid, or another policy has the same target. Its backends receive no requests.",
+		"The policy's CA certificates are invalid, or another policy has the same target. With invalid certificates, its backends receive no requests. "+
+			"If sectionName is not the name of a port, the policy does not apply, and requests travel in clear text.",
 		"Correct the reported field.")
 	codeListenerSet = snapshot.Unresolved.Code("CH-GATEWAY-012", "ListenerSet is not attached",
 		"The parent Gateway does not exist or does not allow the ListenerSet.",

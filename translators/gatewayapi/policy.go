@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -178,9 +179,10 @@ func (l *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 			message := fmt.Sprintf("there is no Service %s/%s", service.Namespace, service.Name)
 			state.fail(string(gw.PolicyReasonTargetNotFound), message)
 			l.warn(codePolicy, at, message, "")
-		} else if section != "" && !hasPort(o, section) {
+		} else if section != "" && !serviceport.Has(o, section) {
 			state.fail(string(gw.PolicyReasonTargetNotFound), fmt.Sprintf("no port of Service %s/%s is named %q", service.Namespace, service.Name, section))
-			l.warn(codePolicy, at+".sectionName", state.message, "use the name of a port")
+			l.warn(codePolicy, at+".sectionName", state.message+", so the policy does not apply, and requests travel in clear text unless another policy covers their port",
+				"use the name of a port, not its number, or remove sectionName")
 		}
 		if older := l.conflictingPolicy(service, section); older != nil {
 			state.fail(string(gw.PolicyReasonConflicted), fmt.Sprintf("BackendTLSPolicy %s/%s already targets %s", older.Namespace, older.Name, strings.TrimSuffix(service.Name+" "+section, " ")))
@@ -213,11 +215,6 @@ func (l *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 		})
 	}
 	return true
-}
-
-func hasPort(service *snapshot.Object, name string) bool {
-	s, ok := service.Spec.(*snapshot.Service)
-	return ok && slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Name == name })
 }
 
 // conflictingPolicy returns an older policy with the same Service and section, or nil.

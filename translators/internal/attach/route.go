@@ -42,6 +42,7 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	p.checkCredentials(a)
 	p.checkLogins(a)
 	a.applyResponses()
+	p.checkAuthBody(a)
 	a.applyHeaders()
 	if a.route.Forward != nil && len(r.Origins) > 0 {
 		p.applySettings(a)

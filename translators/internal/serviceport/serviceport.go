@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"fmt"
 	"net/netip"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -90,4 +91,10 @@ func ExternalServerName(service *snapshot.Object) string {
 		return ""
 	}
 	return name
+}
+
+// Has reports whether the Service has a port with the name.
+func Has(service *snapshot.Object, name string) bool {
+	s, ok := service.Spec.(*snapshot.Service)
+	return ok && slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Name == name })
 }
