@@ -41,6 +41,8 @@ type Options struct {
 	Attribution bool
 	// SharedRouteConfigs is the number of route configurations that the certificates of a listener share. 0 gives each its own.
 	SharedRouteConfigs int
+	// ZoneRouting passes the zone hints of EndpointSlices on to the xDS server, and adapts clusters and retries to them.
+	ZoneRouting bool
 	// Now must be the clock of the front ends; nil means time.Now.
 	Now func() time.Time
 }
@@ -79,6 +81,7 @@ type Compiler struct {
 	statuses       statusTracker
 	linker         *linker.Linker
 	endpoints      *endpointTable
+	zones          zoneCopies
 	layout         layout.Layout
 	copies         layout.Copies
 	emitter        *envoy.Emitter
@@ -122,8 +125,8 @@ func New(o Options) *Compiler {
 		statuses:       newStatusTracker(),
 		targets:        targets.NewResolver(),
 		linker:         linker.New(),
-		endpoints:      newEndpointTable(),
-		emitter:        envoy.NewEmitter(envoy.Options{Version: o.EnvoyVersion, ClientTimeouts: o.ClientTimeouts}),
+		endpoints:      newEndpointTable(o.ZoneRouting),
+		emitter:        envoy.NewEmitter(envoy.Options{Version: o.EnvoyVersion, ClientTimeouts: o.ClientTimeouts, ZoneRouting: o.ZoneRouting}),
 	}
 	if o.Grants == nil {
 		c.options.Grants = func() *tenancy.Grants { return nil }
@@ -153,7 +156,7 @@ func New(o Options) *Compiler {
 // Preview returns a compiler with the same front ends, tenancy and Wasm modules that evaluates no policies and stops before
 // the back end. It passes the fragments of each object through adjust.
 func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Fragments) *Compiler {
-	o := Options{FrontEnds: c.options.FrontEnds, Grants: c.options.Grants, WasServed: c.options.WasServed}
+	o := Options{FrontEnds: c.options.FrontEnds, Grants: c.options.Grants, WasServed: c.options.WasServed, ZoneRouting: c.options.ZoneRouting}
 	switch x := c.extender.(type) {
 	case PreviewExtender:
 		o.Extender = x.Preview()

@@ -25,13 +25,16 @@ type endpointTable struct {
 	stale     bool // list is older than sets
 	rebuilt   int
 	// unchecked holds the Services that ignoredDistributions has to read.
-	unchecked map[service]bool
+	unchecked   map[service]bool
+	zoneRouting bool
 }
 
 type service = confine.Service
 
-func newEndpointTable() *endpointTable {
-	return &endpointTable{sets: map[string]*ir.EndpointSet{}, byService: map[service][]*ir.EndpointRequest{}, unchecked: map[service]bool{}}
+func newEndpointTable(zoneRouting bool) *endpointTable {
+	return &endpointTable{
+		sets: map[string]*ir.EndpointSet{}, byService: map[service][]*ir.EndpointRequest{}, unchecked: map[service]bool{}, zoneRouting: zoneRouting,
+	}
 }
 
 // affectedServices returns the Services whose endpoints the changes may affect.
@@ -133,11 +136,11 @@ func (t *endpointTable) refresh(s *snapshot.Snapshot, stale map[service]bool) []
 func (t *endpointTable) build(s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.EndpointSet {
 	t.rebuilt++
 	t.unchecked[confine.ServiceOf(r)] = true
-	return endpointSet(s, s, t.grants, r)
+	return endpointSet(s, s, t.grants, r, t.zoneRouting)
 }
 
 // endpointSet resolves a request with the Service in services and the slices in s.
-func endpointSet(services, s *snapshot.Snapshot, grants *tenancy.Grants, r *ir.EndpointRequest) *ir.EndpointSet {
+func endpointSet(services, s *snapshot.Snapshot, grants *tenancy.Grants, r *ir.EndpointRequest, zoneRouting bool) *ir.EndpointSet {
 	set := &ir.EndpointSet{Name: r.Name, Hostname: r.Hostname}
 	filter := confine.NewEndpointFilter(grants, s, confine.ServiceOf(r))
 	if r.Resolver != (ir.Origin{}) {
@@ -189,6 +192,9 @@ func endpointSet(services, s *snapshot.Snapshot, grants *tenancy.Grants, r *ir.E
 				at := ir.Endpoint{Address: address, Port: number, Zone: e.Zone}
 				switch {
 				case e.Ready:
+					if zoneRouting && !r.AllZones {
+						at.ForZones = strings.Join(e.ForZones, ",")
+					}
 					family.ready = append(family.ready, at)
 				case e.Serving && e.Terminating:
 					family.terminating = append(family.terminating, at)
@@ -228,7 +234,7 @@ func (f *familyEndpoints) usable() []ir.Endpoint {
 	if len(f.ready) == 0 {
 		return distinct(f.terminating)
 	}
-	return distinct(f.ready)
+	return withoutPartialHints(distinct(f.ready))
 }
 
 // ipFamilies returns a Service's IP families in order of preference.
@@ -266,7 +272,7 @@ func resolverEndpoints(s *snapshot.Snapshot, r *ir.EndpointRequest, filter confi
 // distinct sorts endpoints and removes those with a duplicate address and port.
 func distinct(all []ir.Endpoint) []ir.Endpoint {
 	slices.SortFunc(all, func(a, b ir.Endpoint) int {
-		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Zone, b.Zone))
+		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ForZones, b.ForZones))
 	})
 	return slices.CompactFunc(all, func(a, b ir.Endpoint) bool { return a.Address == b.Address && a.Port == b.Port })
 }

@@ -75,7 +75,7 @@ func (r *Result) EndpointUpdates(s *snapshot.Snapshot, changes []snapshot.Change
 			!slices.Equal(slices.Collect(r.Admitted.EndpointSlices(namespace, name)), slices.Collect(r.Snapshot.EndpointSlices(namespace, name))) {
 			continue
 		}
-		if set := endpointSet(r.Admitted, s, r.Intermediate.Grants, request); len(set.Endpoints) > 0 {
+		if set := endpointSet(r.Admitted, s, r.Intermediate.Grants, request, r.zoneRouting); len(set.Endpoints) > 0 {
 			updates = appendEndpoints(updates, set)
 		}
 	}

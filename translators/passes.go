@@ -90,6 +90,10 @@ func (c *Compiler) link(x *compilation) {
 }
 
 func (c *Compiler) addEndpoints(x *compilation) {
+	if c.options.ZoneRouting {
+		x.linked.Program, x.linked.Requests = c.zones.adapt(x.linked.Program, x.linked.Requests)
+		x.zoneRouting = true
+	}
 	x.Program, x.endpointRequests = x.linked.Program, x.linked.Requests
 	x.Program.EndpointSets = c.endpoints.update(x.Admitted, x.linked.Requests, x.stale)
 	x.Counts.EndpointSets = c.endpoints.rebuilt

@@ -52,6 +52,7 @@ type Result struct {
 	Intermediate Intermediate `json:"-"`
 
 	endpointRequests []*ir.EndpointRequest
+	zoneRouting      bool
 }
 
 // Errors returns the number of diagnostics of severity Error.

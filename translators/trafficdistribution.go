@@ -3,12 +3,16 @@ package translators
 import "github.com/chancery-gateway/chancery/snapshot"
 
 var codeTrafficDistribution = snapshot.Notice.Code("CH-CLUSTER-018", "A Service's trafficDistribution is ignored",
-	"Envoy connects to the endpoints of the Service directly, and selects among those of all zones and nodes.",
-	"No action is needed. The field still applies to clients of the cluster IP.")
+	"Envoy connects to the endpoints of the Service directly. Without --zone-routing, it selects among those of all zones and nodes.",
+	"Set --zone-routing to keep traffic in the proxy's zone. The field still applies to clients of the cluster IP.")
 
 // ignoredDistributions reports the Services with a trafficDistribution whose endpoints Envoy uses. The next call reads only those,
 // and the Services whose sets are rebuilt in between.
 func (t *endpointTable) ignoredDistributions(s *snapshot.Snapshot) (notes []snapshot.Diagnostic) {
+	if t.zoneRouting {
+		clear(t.unchecked)
+		return nil
+	}
 	reported := map[service]bool{}
 	for key := range t.unchecked {
 		o := s.Get(snapshot.KindService, key.Namespace, key.Name)
@@ -18,7 +22,8 @@ func (t *endpointTable) ignoredDistributions(s *snapshot.Snapshot) (notes []snap
 		if spec, ok := o.Spec.(*snapshot.Service); ok && spec.TrafficDistribution != "" {
 			reported[key] = true
 			notes = append(notes, o.About(snapshot.Info, codeTrafficDistribution, "spec.trafficDistribution",
-				"trafficDistribution has no effect on the gateway's traffic, because Envoy uses the endpoints of all zones and nodes", ""))
+				"trafficDistribution has no effect on the gateway's traffic, because Envoy uses the endpoints of all zones and nodes",
+				"set --zone-routing to keep traffic in the proxy's zone"))
 		}
 	}
 	t.unchecked = reported

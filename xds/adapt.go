@@ -40,7 +40,10 @@ func (st *stream) adaptCached(typeURL, name string, r *ir.Resource) *ir.Resource
 
 // adapts reports whether resources of the type may have to be adapted to the client.
 func (st *stream) adapts(typeURL string) bool {
-	fits := st.fit != nil && typeURL != ir.TypeEndpoint && typeURL != ir.TypeSecret
+	if typeURL == ir.TypeEndpoint {
+		return st.location.zone != ""
+	}
+	fits := st.fit != nil && typeURL != ir.TypeSecret
 	return fits || st.fitsSockets(typeURL) || st.restrictions.of(typeURL) != nil
 }
 
@@ -48,8 +51,11 @@ func (st *stream) fitsSockets(typeURL string) bool {
 	return typeURL == ir.TypeListener && st.server.fitSockets != nil
 }
 
-// adapt applies the client's Envoy version and restrictions to a resource.
+// adapt applies the client's zone, Envoy version and restrictions to a resource.
 func (st *stream) adapt(typeURL string, r *ir.Resource) adaptation {
+	if typeURL == ir.TypeEndpoint {
+		return adaptation{from: r, to: st.server.zones.prefer(r, st.location.zone)}
+	}
 	f := adaptation{from: r, to: r}
 	if st.fitsSockets(typeURL) {
 		f.to = st.server.fitSockets(r, st.nodeStatus.Features)

@@ -26,6 +26,7 @@ func (st *stream) advance(now time.Time) (time.Time, error) {
 	st.collectWarm()
 	st.adopt(newest)
 	st.markChangedEndpoints(newest)
+	st.followNodeZone()
 	st.expire(now)
 	for _, t := range st.types() {
 		if err := st.send(st.subs[t], now); err != nil {

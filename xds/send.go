@@ -31,8 +31,9 @@ func (st *stream) served(typeURL, name string) *ir.Resource {
 		return st.adaptCached(typeURL, name, ir.Find(st.published(typeURL), name))
 	}
 	st.server.mu.RLock()
-	defer st.server.mu.RUnlock()
-	return st.server.endpoints(name)
+	set := st.server.endpoints(name)
+	st.server.mu.RUnlock()
+	return st.adaptCached(typeURL, name, set)
 }
 
 // publishedAt returns an upper bound for the time at which the current version of a resource was published.

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	core "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	discovery "github.com/envoyproxy/go-control-plane/envoy/service/discovery/v3"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/credentials"
@@ -60,6 +61,10 @@ type Options struct {
 	Fit func(version string) func(*ir.Resource) (fit *ir.Resource, lacks string)
 	// FitSockets, if set, adapts a listener to the client_features of a node, before Fit and with the same rules.
 	FitSockets func(listener *ir.Resource, features []string) *ir.Resource
+	// PreferZone, if set, adapts an endpoint set to the zone of a client, with the rules of Fit. It requires Location, which returns
+	// the zone or the Kubernetes node that a client states. See also Server.SetNodeZones.
+	PreferZone func(set *ir.Resource, zone string) *ir.Resource
+	Location   func(*core.Node) (zone, nodeName string)
 	// MergeExtension, if set, returns an extension configuration that serves the routes written for either version, and the names
 	// by which routes select the entries that old lacks. It must be a pure function, and return an argument that has the merged
 	// content. old has no Value if the client got it from another server.
@@ -98,6 +103,7 @@ type Server struct {
 	merge      func(old, new *ir.Resource) (*ir.Resource, []string)
 	prune      func(*ir.Resource, []string) *ir.Resource
 	counters   lockedCounters
+	zones      zones
 
 	currentFeature, currentFilter string
 
@@ -125,6 +131,7 @@ func New(o Options) *Server {
 		fitSockets: o.FitSockets, merge: o.MergeExtension, prune: o.PruneExtension, currentFeature: o.CurrentFeature, currentFilter: o.CurrentFilter,
 		endpointSetRefs: map[string]int{}, accepted: map[string]map[string]*ir.Resource{}, streams: map[*stream]struct{}{},
 	}
+	s.zones.prefer, s.zones.locate = o.PreferZone, o.Location
 	if s.log == nil {
 		s.log = slog.Default()
 	}

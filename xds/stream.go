@@ -69,7 +69,8 @@ type stream struct {
 	ctx      context.Context
 	warmPoll warmPoll
 	// fit adapts resources to an older Envoy. It is nil if the client needs no changes.
-	fit func(*ir.Resource) (*ir.Resource, string)
+	fit      func(*ir.Resource) (*ir.Resource, string)
+	location location
 
 	restrictions restrictions
 	warnOnce     sync.Once
@@ -341,6 +342,7 @@ func (st *stream) identify(q *request) {
 }
 
 func (st *stream) setNode(n *core.Node) {
+	st.locate(n)
 	v := n.GetUserAgentBuildVersion().GetVersion()
 	st.mu.Lock()
 	defer st.mu.Unlock()

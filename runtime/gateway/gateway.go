@@ -223,7 +223,7 @@ func Run(ctx context.Context, o Options) error {
 		return err
 	}
 	defer g.listenPasswords()()
-	g.server = xds.New(xds.Options{
+	g.server = g.newServer(xds.Options{
 		Logger: o.Log, RemovalGrace: s.DrainTime, Warm: g.warmClusters,
 		Fit: envoy.Fit, FitSockets: envoy.FitSockets, MergeExtension: envoy.MergeSlot, PruneExtension: envoy.PruneSlot,
 		CurrentFeature: envoy.CurrentFeature, CurrentFilter: envoy.CurrentFilter,
@@ -285,6 +285,7 @@ func (g *Gateway) run(ctx context.Context, ads, probes net.Listener, snapshots [
 			if g.newest.Swap(s) == nil && g.options.Replica != nil {
 				g.options.Replica.AwaitState(ctx)
 			}
+			g.followNodeZones(s)
 			g.pipeline.Deliver(s)
 		})
 	})

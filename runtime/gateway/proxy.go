@@ -132,7 +132,7 @@ func (p *proxy) bootstrap(ctx context.Context, shared *ir.Bootstrap, socket stri
 			local.Statsd = s.SendStatistics(sink.address())
 		}
 	}
-	b, err := envoy.Bootstrap(local, envoy.BootstrapOptions{ADSAddress: socket})
+	b, err := envoy.Bootstrap(local, envoy.BootstrapOptions{ADSAddress: socket, Zone: s.Zone, NodeName: s.NodeName})
 	if err != nil {
 		return nil, err
 	}

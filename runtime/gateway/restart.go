@@ -30,7 +30,11 @@ func (g *Gateway) bootstrapOf(r *translators.Result) ([]byte, error) {
 	if at := g.statsd.address(); at.IsValid() {
 		base.Statsd = g.settings.SendStatistics(at)
 	}
-	b, err := envoy.Bootstrap(base, envoy.BootstrapOptions{ADSAddress: g.addresses.ADS.String()})
+	options := envoy.BootstrapOptions{ADSAddress: g.addresses.ADS.String()}
+	if g.settings.ZoneRouting { // The chart always sets the location, which must not change the bootstrap on its own.
+		options.Zone, options.NodeName = g.settings.Zone, g.settings.NodeName
+	}
+	b, err := envoy.Bootstrap(base, options)
 	if err != nil {
 		return nil, fmt.Errorf("cannot build the Envoy bootstrap: %w", err)
 	}

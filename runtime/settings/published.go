@@ -9,7 +9,7 @@ var publishedNames = []string{
 	"gateway-service-template", "gateway-shared-ports", "gateway-addresses", "update-status", "default-listeners",
 	"adopt-gateway-classes", "adopt-ingress-classes", "emissary-ingress-behavior", "disable-strict-label-selectors", "knative-support", "cluster-domain",
 	"default-certificate", "ingress-secret-namespaces", "external-name-backends",
-	"ignore-other-installations", "shared-route-configs", "publish-diagnostics",
+	"ignore-other-installations", "shared-route-configs", "publish-diagnostics", "zone-routing",
 }
 
 // IsSet reports whether a flag, an environment variable, the settings file or Inherit has set the named setting.

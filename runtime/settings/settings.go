@@ -152,6 +152,9 @@ type Settings struct {
 	TrafficAttribution bool
 	// SharedRouteConfigs is the number of route configurations that the certificates of a listener share; 0 for one each.
 	SharedRouteConfigs int
+	// ZoneRouting keeps traffic in the zone of each Envoy. Zone, or else NodeName, locates the Envoy of this process.
+	ZoneRouting    bool
+	Zone, NodeName string
 
 	LogLevel  string
 	LogFormat string

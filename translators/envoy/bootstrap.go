@@ -41,6 +41,8 @@ type BootstrapOptions struct {
 	StateOfTheWorld bool
 	// Loopback is the address of the admin interface and the ready listener; "" means "127.0.0.1".
 	Loopback string
+	// Zone is the proxy's zone, and NodeName its Kubernetes node. The control plane needs one of them for zone routing.
+	Zone, NodeName string
 }
 
 // These identify the arrangement of guards. Its listeners cannot run the routes of another arrangement, nor the reverse.
@@ -72,6 +74,7 @@ func Bootstrap(b *ir.Bootstrap, o BootstrapOptions) (*bootstrapv3.Bootstrap, err
 		ExclusionList: &matcherv3.ListStringMatcher{Patterns: []*matcherv3.StringMatcher{slotStats}},
 	}}
 	out.Node.ClientFeatures = append(out.Node.ClientFeatures, CurrentFeature)
+	setLocation(out.Node, o)
 	server, err := grpcCluster(checks.ADSCluster, o.ADSAddress)
 	if err != nil {
 		return nil, err

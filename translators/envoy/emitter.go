@@ -30,6 +30,8 @@ type Options struct {
 	Version string
 	// ClientTimeouts apply to every listener.
 	ClientTimeouts ClientTimeouts
+	// ZoneRouting makes retries leave the proxy's zone.
+	ZoneRouting bool
 }
 
 // Output is the result of one Emit. It is immutable.
@@ -56,8 +58,9 @@ func (u Units) total() int {
 // Emitter emits successive programs and caches their encodings by node pointer. It is not safe for concurrent use. Its output depends
 // only on the program and on the rejections passed to Refuse.
 type Emitter struct {
-	reserved map[string]bool
-	timeouts ClientTimeouts
+	reserved    map[string]bool
+	timeouts    ClientTimeouts
+	zoneRouting bool
 	// These are set by Attribute.
 	attribution bool
 	tenants     *tenancy.Grants
@@ -98,7 +101,7 @@ func NewEmitter(o Options) *Emitter {
 	if o.ReservedClusters == nil {
 		o.ReservedClusters = checks.ReservedClusters
 	}
-	e := &Emitter{reserved: map[string]bool{}, minor: minor(o.Version), timeouts: o.ClientTimeouts}
+	e := &Emitter{reserved: map[string]bool{}, minor: minor(o.Version), timeouts: o.ClientTimeouts, zoneRouting: o.ZoneRouting}
 	for _, n := range o.ReservedClusters {
 		e.reserved[n] = true
 	}

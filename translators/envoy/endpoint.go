@@ -30,6 +30,7 @@ func endpointMessage(s *ir.EndpointSet, f *checks.Errors) *endpointv3.ClusterLoa
 		}
 		endpoint := lbEndpoint(e.Address, e.Port)
 		endpoint.GetEndpoint().Hostname = s.Hostname
+		endpoint.Metadata = zoneHint(e)
 		group.LbEndpoints = append(group.LbEndpoints, endpoint)
 	}
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: s.Name}

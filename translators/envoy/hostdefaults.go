@@ -101,7 +101,7 @@ func (e *Emitter) hostDefaults(l *routeList) []byte {
 		RequestHeadersToRemove: model.RequestHeaders.Remove,
 	}
 	if model.Forward.Retry != nil {
-		host.RetryPolicy = encode.RetryPolicy(model.Forward.Retry, &f)
+		host.RetryPolicy = encode.RetryPolicy(model.Forward.Retry, e.zoneRouting, &f)
 	}
 	return f.Marshal("", host)
 }

@@ -123,6 +123,7 @@ func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cac
 	}
 	w := &e.encoding
 	w.Reset()
+	w.ZoneRouting = e.zoneRouting
 	start := w.Begin(wire.FieldRoutes)
 	filters := routeFilters(r, e.globalFilters, own, &f)
 	w.Route(r, func(name string) bool { return !slices.Contains(missing, name) }, filters, withCORSValues(e.bucketsOf(src), r), &f)

@@ -289,6 +289,9 @@ metrics:
 # See docs/reference/monitoring.md.
 trafficAttribution: false
 
+# Make each Envoy prefer the endpoints in its own zone, for Services with a trafficDistribution. See docs/reference/endpoints.md.
+zoneRouting: false
+
 # A pod for `helm test` that checks readiness.
 test:
   enabled: false

@@ -87,6 +87,7 @@ func (c Config) NewCompiler() *translators.Compiler {
 	o.WasServed = c.Shared.store().WasServed
 	o.Attribution = s.TrafficAttribution
 	o.SharedRouteConfigs = s.SharedRouteConfigs
+	o.ZoneRouting = s.ZoneRouting
 	return translators.New(o)
 }
 

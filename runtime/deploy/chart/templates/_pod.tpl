@@ -86,6 +86,16 @@ spec:
       valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
       {{- end }}
     {{- end }}
+    {{- if not .controlPlane }}
+    {{- if not (has "CHANCERY_ZONE" $defined) }}
+    - name: CHANCERY_ZONE
+      valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+    {{- end }}
+    {{- if not (has "CHANCERY_NODE_NAME" $defined) }}
+    - name: CHANCERY_NODE_NAME
+      valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
+    {{- end }}
+    {{- end }}
     {{- $env := dict "HOME" "/tmp" "CHANCERY_PUBLISH_DIAGNOSTICS" "false" "CHANCERY_SHUTDOWN_DELAY" "10s" "CHANCERY_SHUTDOWN_GRACE" "30s" "CHANCERY_STATE_DIR" "/var/lib/chancery" }}
     {{- $env = merge $env (fromYaml (include "chancery.gatewayEnv" $)) }}
     {{- $ipv6 := or (hasSuffix "DualStack" (default "" $.Values.service.ipFamilyPolicy)) (has "IPv6" (default list $.Values.service.ipFamilies)) }}
@@ -105,6 +115,9 @@ spec:
     {{- if $webhook }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_ADDRESS" "0.0.0.0:9443" }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_CONFIGURATION" (include "chancery.webhookName" $) }}
+    {{- end }}
+    {{- if $.Values.zoneRouting }}
+    {{- $_ := set $env "CHANCERY_ZONE_ROUTING" "true" }}
     {{- end }}
     {{- if $.Values.trafficAttribution }}
     {{- $_ := set $env "CHANCERY_TRAFFIC_ATTRIBUTION" "true" }}

@@ -18,6 +18,8 @@ import (
 // equal messages have equal bytes. Rarely used fields are appended as generated messages.
 type Writer struct {
 	Buffer []byte
+	// ZoneRouting makes retries leave the proxy's zone.
+	ZoneRouting bool
 	// needsValidation is set once a value was appended that might violate Envoy's protobuf validation rules.
 	needsValidation bool
 	// err is the error from marshalling a message.

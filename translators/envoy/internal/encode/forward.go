@@ -5,12 +5,14 @@ import (
 	"math"
 	"regexp"
 	"strings"
+	"sync"
 	"time"
 
 	rulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
 	previousv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/host/previous_hosts/v3"
+	prioritiesv3 "github.com/envoyproxy/go-control-plane/envoy/extensions/retry/priority/previous_priorities/v3"
 	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/proto"
@@ -32,7 +34,7 @@ func (w *Writer) routeAction(n protowire.Number, to *ir.Forward, m *ir.Match, pr
 	w.text(fieldActionPrefixRewrite, prefix)
 	w.timeout(fieldActionTimeout, "route.timeout", to.TimeoutMillis, f)
 	if to.Retry != nil {
-		w.message(fieldActionRetryPolicy, RetryPolicy(to.Retry, f))
+		w.message(fieldActionRetryPolicy, RetryPolicy(to.Retry, w.ZoneRouting, f))
 	}
 	switch to.Priority {
 	case "", "default":
@@ -151,9 +153,20 @@ var otherHosts = []*routev3.RetryPolicy_RetryHostPredicate{{
 // endpoints, each selection has an even chance.
 const hostSelections = 10
 
-func RetryPolicy(r *ir.RetryPolicy, f *checks.Errors) *routev3.RetryPolicy {
+// otherZones makes a retry use another priority than the try before it. Otherwise all tries would go to the zone's only pod.
+var otherZones = sync.OnceValue(func() *routev3.RetryPolicy_RetryPriority {
+	config := build.Pack(&prioritiesv3.PreviousPrioritiesConfig{UpdateFrequency: 1})
+	return &routev3.RetryPolicy_RetryPriority{
+		Name: "envoy.retry_priorities.previous_priorities", ConfigType: &routev3.RetryPolicy_RetryPriority_TypedConfig{TypedConfig: config},
+	}
+})
+
+func RetryPolicy(r *ir.RetryPolicy, zoneRouting bool, f *checks.Errors) *routev3.RetryPolicy {
 	checks.RetryOn("route.retry_policy.retry_on", r.On, f)
 	out := &routev3.RetryPolicy{RetryOn: r.On, RetryHostPredicate: otherHosts, HostSelectionRetryMaxAttempts: hostSelections}
+	if zoneRouting {
+		out.RetryPriority = otherZones()
+	}
 	if r.NumRetries != nil {
 		out.NumRetries = wrapperspb.UInt32(*r.NumRetries)
 	}
