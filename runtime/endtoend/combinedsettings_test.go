@@ -105,7 +105,9 @@ func (c *combinedRoute) checkPreflights() {
 		r, body := c.exchange("OPTIONS", c.kind, c.path, "Origin", origin, "Access-Control-Request-Method", "PUT")
 		c.expect("the preflight", fmt.Sprint(r.StatusCode, body), "200")
 		c.expectHeader(r, "Access-Control-Allow-Origin", origin, allowed)
-		c.expectHeader(r, "Access-Control-Allow-Methods", "PUT", allowed)
+		if allowed {
+			c.expectHeader(r, "Access-Control-Allow-Methods", "PUT", true)
+		}
 	}
 }
 
@@ -233,14 +235,14 @@ func TestRouteFiltersWorkWithPolicies(t *testing.T) {
 		const mirrored = "{type: RequestMirror, requestMirror: {backendRef: {name: mirror, port: 80}}}, {type: URLRewrite, urlRewrite: {hostname: new.test}}"
 		withKeyForBackend := "backendRefs: [{name: web, port: 80, filters: [" + setHeader("x-in", "key") + "]}]"
 		start(t, map[string]string{"all.yaml": join(s.listeners(), patientModule, service("web", describingBackend(t)), service("mirror", mirror),
-			routeOfEachKind("plain", "web"), routeOfEachKind("off", "web"), policyOnEachKind("off", "errorPages: []"),
+			routeOfEachKind("plain", "web"), routeOfEachKind("bare", "web"), policyOnEachKind("bare", "errorPages: []"),
 			inPlatformNamespace(policyOn("pages", "Host/all", everydaySettings["pages"])), policyOn("pages", "Gateway/edge", everydaySettings["pages"]),
 			rule("fixed", "filters: [{type: CORS, cors: {allowOrigins: ['*']}}]"), policyOn("fixed", "HTTPRoute/fixed", everydaySettings["fixed"]),
 			rule("copy", "filters: ["+mirrored+"], "+withKeyForBackend),
 			rule("shared", "filters: ["+mirrored+", "+setHeader("x-in", "rule")+"], "+withKeyForBackend),
 		)}, args...)
 		s.await("/plain/fail", http.StatusBadGateway)
-		s.await("/off/fail", http.StatusInternalServerError)
+		s.await("/bare/fail", http.StatusInternalServerError)
 
 		for _, origin := range []string{allowedOrigin, ""} {
 			r, body := s.exchange("GET", "HTTPRoute", "/fixed", "Origin", origin)

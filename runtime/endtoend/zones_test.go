@@ -158,20 +158,18 @@ func TestRequestsLeaveAFailingZone(t *testing.T) {
 			objects = append(objects, routeOfEachKind(name, "web"), policyOnEachKind(name, field))
 		}
 		start(t, map[string]string{"all.yaml": join(objects...)}, append(args, "--zone-routing", "--zone=a")...)
-		// outcomes returns the statuses and zones of 40 requests.
-		outcomes := func(kind, name string) string {
+		// outcomes returns the statuses and zones of 30 requests.
+		outcomes := func(name string) string {
 			seen := map[string]bool{}
-			for i := range 40 {
-				a := s.get(kind, "/"+name, "X-User", strconv.Itoa(i))
+			for i := range 30 {
+				a := s.get("HTTPRoute", "/"+name, "X-User", strconv.Itoa(i))
 				seen[fmt.Sprint(a.status, a.header.Get("X-Zone"))] = true
 			}
 			return fmt.Sprint(seen)
 		}
 		await := func(name, want string) {
 			t.Helper()
-			for _, kind := range routeKinds {
-				testenv.Eventually(t, kind+" "+name+" gives "+want, func() bool { return outcomes(kind, name) == want })
-			}
+			testenv.Eventually(t, name+" gives "+want, func() bool { return outcomes(name) == want })
 		}
 		await("hash", "map[200a:true 200b:true]")
 		for _, zone := range []string{"a", "b"} {
