@@ -401,3 +401,21 @@ func TestChartSetsClusterDomain(t *testing.T) {
 		t.Errorf("the value is missing from %s", env)
 	}
 }
+
+func TestChartLocatesProxiesForZoneRouting(t *testing.T) {
+	objects := rendered(t, "chancery", "edge", "{mode: split, zoneRouting: true}")
+	for deployment, entries := range map[string][]string{
+		"chancery-control-plane": {`"CHANCERY_ZONE_ROUTING","value":"true"`},
+		"chancery": {
+			`"CHANCERY_ZONE","valueFrom":{"fieldRef":{"fieldPath":"metadata.labels['topology.kubernetes.io/zone']"}}`,
+			`"CHANCERY_NODE_NAME","valueFrom":{"fieldRef":{"fieldPath":"spec.nodeName"}}`,
+		},
+	} {
+		env := asJSON(t, podTemplate(t, objects, deployment).Spec.Containers[0].Env)
+		for _, entry := range entries {
+			if !strings.Contains(env, entry) {
+				t.Errorf("%s lacks %s: %s", deployment, entry, env)
+			}
+		}
+	}
+}
