@@ -182,6 +182,10 @@ spec:
           valueFrom: {fieldRef: {fieldPath: metadata.namespace}}
         - name: HOST_IP
           valueFrom: {fieldRef: {fieldPath: status.hostIP}}
+        - name: CHANCERY_ZONE
+          valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+        - name: CHANCERY_NODE_NAME
+          valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
         - name: CHANCERY_PUBLISH_DIAGNOSTICS
           value: "false"
         - name: CHANCERY_GATEWAY_SERVICE_TEMPLATE
