@@ -66,7 +66,8 @@ func (r *Revision) inherited(ref snapshot.Ref) (o *snapshot.Object, mayAssume bo
 		return nil, false
 	}
 	for i, other := range r.all {
-		if o = get(other.read, ref); o == nil {
+		o = get(other.read, ref)
+		if o == nil {
 			continue
 		}
 		if i >= slices.Index(r.all, r) || r.options.KeepDeletions {

@@ -164,8 +164,8 @@ func countRoutes(value any) int {
 // isDisabled reports whether a value is empty, false, or has "enabled: false".
 func isDisabled(value any) bool {
 	if entry, ok := value.(fields); ok {
-		enabled, hasSwitch := entry["enabled"]
-		return len(entry) == 0 || hasSwitch && enabled != nil && isDisabled(enabled)
+		isOff := entry["enabled"] != nil && isDisabled(entry["enabled"])
+		return len(entry) == 0 || isOff
 	}
 	return value == nil || value == false || value == "false" || value == ""
 }
@@ -212,12 +212,18 @@ func decoded(doc []byte) (object fields) {
 	return object
 }
 
-// parsed returns the value of YAML text. Text that only a template engine can complete counts as a string.
+// routingLine matches a routing key in YAML text.
+var routingLine = regexp.MustCompile(`(?im)^\s*(ingress(es)?|(http)?routes?):`)
+
+// parsed returns the value of YAML text. Text that only a template engine can complete counts as one value.
 func parsed(text string) (value any) {
-	if yaml.Unmarshal([]byte(text), &value) != nil {
-		return text
+	switch {
+	case yaml.Unmarshal([]byte(text), &value) == nil:
+		return value
+	case routingLine.MatchString(text):
+		return fields{"route": text}
 	}
-	return value
+	return text
 }
 
 // valueAt returns the value at a dotted path, or nil.

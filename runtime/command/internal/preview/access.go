@@ -29,15 +29,13 @@ type AccessReport struct {
 // diagnostics that only the new side has. With brief, one line counts the listed input that the old side has too.
 func (c *Comparison) Access(r access.Report, added []snapshot.Diagnostic, brief bool) AccessReport {
 	out := AccessReport{Report: r, Summary: c.Summary}
-	listed := map[string]bool{}
 	list := func(d snapshot.Diagnostic, line string) {
-		listed[describe(d)] = true
 		out.Unchecked = append(out.Unchecked, line)
 		out.HasWarnings = out.HasWarnings || !c.now.Input.Accepts(input.Gap{Diagnostic: d})
 	}
+	listed, counted := map[place]bool{}, map[place]bool{}
 	for i, g := range c.Touched {
-		out.Incomplete = true
-		listed[g.Position.String()+g.Code.ID] = true
+		out.Incomplete, listed[placeOf(g.Diagnostic)] = true, true
 		list(g.Diagnostic, describeGap(g))
 		if mayWiden(g, i < c.editedCount) {
 			out.Widens = true
@@ -47,27 +45,38 @@ func (c *Comparison) Access(r access.Report, added []snapshot.Diagnostic, brief 
 	for _, d := range c.uncomparedEdits() {
 		list(d, d.Message)
 	}
-	isAdded := map[string]bool{}
+	isAdded := map[place]bool{}
 	for _, d := range added {
-		isAdded[describe(d)] = true
+		isAdded[placeOf(d)] = true
 	}
-	unchanged := 0
 	for _, d := range c.limitingDiagnostics() {
 		// An old problem, such as a listener without its Secret, can be the reason why an edited route opens nothing.
 		explainsResult := !r.Widens && d.Code.Class == snapshot.Unresolved
-		switch line := describe(d); {
-		case listed[line], listed[d.Position.String()+d.Code.ID]:
-		case brief && !isAdded[line] && !explainsResult && d.Code != input.UnseenModule:
-			unchanged++
+		switch at := placeOf(d); {
+		case listed[at]:
+		case brief && !isAdded[at] && !explainsResult && d.Code != input.UnseenModule:
+			counted[at] = true
 		default:
-			list(d, line)
+			listed[at] = true
+			list(d, describe(d))
 		}
 	}
-	if unchanged > 0 {
-		out.Unchecked = append(out.Unchecked, report.Count(unchanged, "unchanged part")+" of the input; --format json lists all")
+	if len(counted) > 0 {
+		out.Unchecked = append(out.Unchecked, report.Count(len(counted), "unchanged part")+" of the input; --format json lists all")
 	}
-	out.Diagnostics = slices.DeleteFunc(slices.Clone(added), func(d snapshot.Diagnostic) bool { return listed[describe(d)] })
+	out.Diagnostics = slices.DeleteFunc(slices.Clone(added), func(d snapshot.Diagnostic) bool { return listed[placeOf(d)] })
 	return out
+}
+
+// place identifies a diagnostic and the gap that it stands for, whose texts can differ.
+type place struct {
+	fieldOf
+	position snapshot.Position
+	code     *snapshot.Code
+}
+
+func placeOf(d snapshot.Diagnostic) place {
+	return place{fieldOf{d.Object, d.Path}, d.Position, d.Code}
 }
 
 // mayWiden reports whether a touched gap hides so much that the edit counts as a widening.
@@ -114,8 +123,8 @@ func mayGuardElsewhere(k snapshot.GroupKind) bool {
 	return extendsEnvoyGateway || api.IsForeignPolicy(k)
 }
 
-// limitingDiagnostics returns the diagnostics about unreadable input and about the missing objects on which the edit can depend,
-// followed by those about input that was left out.
+// limitingDiagnostics returns the diagnostics about the missing objects on which the edit can depend, followed by those about the
+// gaps and other input that was left out.
 func (c *Comparison) limitingDiagnostics() []snapshot.Diagnostic {
 	changed, routeChanged := map[snapshot.Ref]bool{}, false
 	for _, change := range c.changes {
@@ -124,16 +133,20 @@ func (c *Comparison) limitingDiagnostics() []snapshot.Diagnostic {
 	var missing, leftOut []snapshot.Diagnostic
 	for _, d := range c.now.Diagnostics {
 		// A Host or Gateway can affect each changed route.
-		concernsEdit := changed[d.Object] || routeChanged && !d.Object.IsRoute()
+		mayServeEdit := routeChanged && !d.Object.IsRoute()
+		concernsEdit := changed[d.Object] || mayServeEdit
 		isUnresolved := d.Code.Class == snapshot.Unresolved && d.Severity != snapshot.Info
 		isUnreadable := d.Code.Class == snapshot.Unreadable && d.Severity == snapshot.Error
 		switch {
 		case input.IsLeftOut(d):
 			leftOut = append(leftOut, d)
 		case d.Position.File == "":
-		case d.Code == input.RenderFailed, isUnreadable, isUnresolved && concernsEdit:
+		case isUnreadable, isUnresolved && concernsEdit:
 			missing = append(missing, d)
 		}
+	}
+	for _, g := range c.now.Gaps {
+		leftOut = append(leftOut, g.Diagnostic)
 	}
 	return append(missing, leftOut...)
 }

@@ -27,7 +27,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
-const withHelp = "pass it with --with PATH, or use --cluster"
+const (
+	withHelp   = "pass it with --with PATH, or use --cluster"
+	moduleHelp = "to check the routes of the Wasm module, pass it with --modules, or pass a Translator whose source.file is a local file"
+)
 
 // dispensableKinds can be hidden by RBAC without hiding a route or guard. Certificates are replaced by placeholders.
 var dispensableKinds = []string{"Secret", "ConfigMap", "Endpoints", "EndpointSlice", "Pod", "LogService", "TracingService", "DevPortal"}
@@ -56,6 +59,7 @@ func (r *Result) findGaps() {
 			f.add(input.Gap{Diagnostic: d})
 		}
 	}
+	f.addUnknownScopes()
 	f.addMissingParents()
 	f.addUnservedRoutes(compiled)
 	for _, g := range r.Input.Gaps {
@@ -65,7 +69,7 @@ func (r *Result) findGaps() {
 
 // add records a gap whose diagnostic is reported already.
 func (r *Result) add(g input.Gap) input.Gap {
-	g.Accepted = r.Input.Accepts(g)
+	g.Accepted, g.Help = r.Input.Accepts(g), cmp.Or(g.Help, g.Code.Cure)
 	switch {
 	case g.Severity == snapshot.Error:
 	case g.Accepted:
@@ -82,10 +86,8 @@ func (r *Result) report(g input.Gap) { r.Diagnostics = append(r.Diagnostics, r.a
 
 // replace records a gap whose diagnostic takes the place of the one at an index.
 func (f *gapFinder) replace(i int, d snapshot.Diagnostic) {
-	document := d.Document // that of an unreadable object is its text
-	g := f.add(f.gapOf(f.get(d.Object), d))
-	f.Diagnostics[i], f.isGap[d.Object] = g.Diagnostic, true
-	f.Diagnostics[i].Document = document
+	d.Severity = f.add(f.gapOf(f.get(d.Object), d)).Severity
+	f.Diagnostics[i], f.isGap[d.Object] = d, true
 }
 
 func (r *Result) gapObjects() map[snapshot.Ref]bool {
@@ -132,11 +134,12 @@ func (f *gapFinder) classify(i int) {
 	}
 	isUnreadable := isError && d.Position.File != "" && (d.Code.Class == snapshot.Unreadable || d.Code == input.RenderFailed)
 	isUnsubstituted := d.Code == files.Unrendered && d.Path != "" && d.Policy == ""
-	isUnloaded := d.Code == input.UnseenModule || isError && d.Object.GroupKind() == modules.KindTranslator
 	switch {
 	case isUnreadable && f.isGap[d.Object] && d.Object.Name != "": // a further error of the same object
-	case isUnreadable, isUnsubstituted, isUnloaded:
+	case isUnreadable, isUnsubstituted, d.Code == input.UnseenModule:
 		f.replace(i, d)
+	case isError && d.Object.GroupKind() == modules.KindTranslator:
+		f.replace(i, withStep(d, moduleHelp))
 	case d.Code == engine.CodeBroken && isError && !d.KeepServing:
 		f.addBrokenPolicy(d)
 	case isError && f.lacksObject(d) && d.Object.IsRoute():
@@ -157,13 +160,13 @@ func (f *gapFinder) addBrokenPolicy(d snapshot.Diagnostic) {
 // stepFor returns the step that supplies the input whose absence causes an error.
 func stepFor(d snapshot.Diagnostic) string {
 	if d.Missing == snapshot.MissingModule {
-		return "load the Wasm module with --modules, or with a Translator whose source.file is a local file"
+		return moduleHelp
 	}
 	return "if the missing object is kept elsewhere, " + withHelp
 }
 
 func withStep(d snapshot.Diagnostic, step string) snapshot.Diagnostic {
-	d.Help = strings.TrimPrefix(d.Help+"; "+step, "; ")
+	d.Help = strings.TrimPrefix(strings.TrimSuffix(d.Help, ".")+"; "+step, "; ")
 	return d
 }
 
@@ -189,7 +192,8 @@ func (f *gapFinder) lacksObject(d snapshot.Diagnostic) bool {
 			return selectsNamespaces && f.lacks(snapshot.Ref{Kind: snapshot.KindNamespace.Kind, Name: o.Namespace})
 		}
 		needsGrant := o.Group == api.KindGateway.Group && to.To.Namespace != o.Namespace
-		return f.lacks(to.To) || needsGrant && f.lacksAny(api.KindReferenceGrant, to.To.Namespace)
+		lacksGrant := needsGrant && f.lacksAny(api.KindReferenceGrant, to.To.Namespace)
+		return lacksGrant || f.lacks(to.To)
 	})
 }
 
@@ -252,10 +256,8 @@ func (f *gapFinder) missingParent(o *snapshot.Object) (path string, missing snap
 			if overlaps(to.Path, "spec.targetRefs") && f.lacks(to.To) {
 				return to.Path, to.To
 			}
-			if target := f.get(to.To); target != nil && isParent(target.GroupKind()) {
-				if missing = f.missingAbove(to.To); missing.Kind != "" {
-					return to.Path, missing
-				}
+			if above := f.missingAbove(to.To); above.Kind != "" {
+				return to.Path, above
 			}
 		}
 	case nil:
@@ -264,8 +266,8 @@ func (f *gapFinder) missingParent(o *snapshot.Object) (path string, missing snap
 		}
 	default:
 		for i, ref := range gatewayapi.ParentRefs(spec) {
-			if missing = f.missingAbove(gatewayapi.Parent(o, &ref).Ref()); missing.Kind != "" {
-				return "spec.parentRefs[" + strconv.Itoa(i) + "]", missing
+			if above := f.missingAbove(gatewayapi.Parent(o, &ref).Ref()); above.Kind != "" {
+				return "spec.parentRefs[" + strconv.Itoa(i) + "]", above
 			}
 		}
 	}

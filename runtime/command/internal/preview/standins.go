@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -80,6 +81,29 @@ func (f *gapFinder) variableBehind(d snapshot.Diagnostic) string {
 		}
 	}
 	return ""
+}
+
+// scopeField matches the fields that decide, without any diagnostic, whether and where an object applies.
+var scopeField = regexp.MustCompile(`ambassador[-_]id|[cC]lass(Name)?$|^spec\.(controller|targetSelectors)`)
+
+// addUnknownScopes records the objects that a stand-in may take out of the result.
+func (f *gapFinder) addUnknownScopes() {
+	if !f.Input.HasStandIns() {
+		return
+	}
+	for _, kind := range f.Snapshot.Kinds() {
+		for o := range f.Snapshot.List(kind) {
+			fields := f.Input.FieldsOf(o.Ref)
+			i := slices.IndexFunc(fields, func(field input.Field) bool { return scopeField.MatchString(field.Path) })
+			if i < 0 || f.isGap[o.Ref] || kind == snapshot.KindService {
+				continue
+			}
+			d := withoutValue(o.About(snapshot.Warning, files.Unrendered, fields[i].Path, "", ""), fields[i].Variable)
+			manifest.Resolve(o.Source, &d)
+			f.report(f.gapOf(o, d))
+			f.isGap[o.Ref] = true
+		}
+	}
 }
 
 func (r *Result) tenantOf(namespace string) snapshot.Ref {
