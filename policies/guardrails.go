@@ -64,6 +64,9 @@ type evaluation struct {
 	// policies is the key of the policySelection that produced answer; "" if there is no answer yet.
 	policies string
 	answer   engine.Answer
+	// withoutHeaders has the results for the route without its header changes. A RoutePolicy can add a required header, but a
+	// result that only the existing changes cause is no reason to wait for one.
+	withoutHeaders []engine.Result
 }
 
 func (d *routeDecision) selectionFor(e *evaluation) *policySelection {
@@ -244,7 +247,19 @@ func (a *Admitter) evaluateRoutes(pending map[snapshot.Ref]*routeDecision, inter
 		sel.prepare(ps.set, a.guardrails.cache)
 		input := ps.routeInput(j.object, document)
 		j.policies, j.answer = sel.key, sel.checks.About(context.Background(), document, j.object.Namespace, input, ps.store)
+		j.withoutHeaders = j.answer.Results
+		if !slices.ContainsFunc(j.answer.Results, readsHeaderChanges) {
+			return
+		}
+		if text := j.WithoutHeaderChanges(); text != nil {
+			document = index.NewDocument(text)
+			j.withoutHeaders = sel.checks.About(context.Background(), document, j.object.Namespace, ps.routeInput(j.object, document), ps.store).Results
+		}
 	}, interrupted)
+}
+
+func readsHeaderChanges(r engine.Result) bool {
+	return len(r.RouteFields([]string{"header_changes"}, func(string) bool { return true })) > 0
 }
 
 func (ps *policyState) routeInput(o *snapshot.Object, document *index.Document) engine.InputFunc {
@@ -334,8 +349,8 @@ func (e *evaluation) missing(d *snapshot.Diagnostic) snapshot.Missing {
 	if d.Code != engine.CodeDenied || e.Added != nil {
 		return 0
 	}
-	for i := range e.answer.Results {
-		r := &e.answer.Results[i]
+	for i := range e.withoutHeaders {
+		r := &e.withoutHeaders[i]
 		withholds := r.Policy.Spec.At(api.PointCompile) == api.EnforceDeny && r.Policy.Spec.OnDeny != onDenyReport
 		if withholds && r.Policy.ID == d.Policy && r.Rule.Position == d.Rule && r.Path == d.Path && r.Message == d.Message {
 			return e.Missing(r.RouteFields)

@@ -31,13 +31,14 @@ func TestReferencePages(t *testing.T) {
 		t.Fatal(err, stderr)
 	}
 	for name, want := range map[string]string{
-		"cli.md":              docgen.CLI(new(app).root()),
-		"settings.md":         docgen.Settings(),
-		"kinds.md":            kinds,
-		"ir.md":               irPage,
-		"metrics.md":          metrics,
-		"diagnostic-codes.md": codesPage(),
-		"policy-library.md":   library,
+		"cli.md":                 docgen.CLI(new(app).root()),
+		"settings.md":            docgen.Settings(),
+		"kinds.md":               kinds,
+		"route-policy-fields.md": docgen.RoutePolicyFields(),
+		"ir.md":                  irPage,
+		"metrics.md":             metrics,
+		"diagnostic-codes.md":    codesPage(),
+		"policy-library.md":      library,
 	} {
 		path := "../../docs/reference/" + name
 		if *updatePages {

@@ -4,7 +4,9 @@
 package routepolicy
 
 import (
+	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -18,7 +20,8 @@ import (
 var (
 	codeInvalid = snapshot.Invalid.Code("CH-ATTACH-001", "Invalid RoutePolicy",
 		"A field of a RoutePolicy is missing or has an invalid value. The previous version stays active unless it is more open. "+
-			"Otherwise an invalid guard, rewrite, response or requestHeaders closes the targeted routes with 503, and any other invalid setting is ignored.",
+			"Otherwise an invalid guard or strict setting ("+strings.Join(strictSettings, ", ")+") closes the targeted routes with 503, "+
+			"and any other invalid setting is ignored.",
 		"Correct the field that the message names.")
 	codeUnresolved = snapshot.Unresolved.Code("CH-ATTACH-002", "RoutePolicy reference cannot be resolved",
 		"A Secret or the RateLimitService that a RoutePolicy needs is missing or unusable. The targeted routes respond with 503. "+
@@ -105,7 +108,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		t.checkRewriteSize()
 		t.checkIdentityHeaders()
 		t.checkServerHeader()
-		closed = closed || t.lostStrictSetting(spec)
+		closed = closed || slices.ContainsFunc(t.out.Diagnostics, invalidatesStrictSetting)
 	}
 	if closed {
 		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}

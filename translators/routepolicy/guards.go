@@ -48,12 +48,7 @@ func (t *translation) guardsOf(s *v1alpha1.RoutePolicySpec) []guard {
 }
 
 // GuardNames returns the fields of a RoutePolicy's spec that hold guards.
-func GuardNames() (names []string) {
-	for _, g := range new(translation).guardsOf(&v1alpha1.RoutePolicySpec{}) {
-		names = append(names, g.name)
-	}
-	return names
-}
+func GuardNames() []string { return v1alpha1.FieldNames(v1alpha1.ClassGuard) }
 
 func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
 	for _, g := range t.guardsOf(spec) {

@@ -2,6 +2,7 @@ package routepolicy
 
 import (
 	"slices"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -10,19 +11,21 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+var strictSettings = v1alpha1.FieldNames(v1alpha1.ClassStrictSetting)
+
 // hasStrictSetting reports whether the policy has a setting that fails like a guard. Without such a setting, the backend would
 // receive requests, paths or headers that the author meant to keep from it.
 func hasStrictSetting(spec *v1alpha1.RoutePolicySpec) bool {
-	return spec.Rewrite != nil || spec.Response != nil || spec.RequestHeaders != nil
+	return slices.ContainsFunc(v1alpha1.Fields, func(f v1alpha1.Field) bool { return f.Class == v1alpha1.ClassStrictSetting && f.IsSet(spec) })
 }
 
-// lostStrictSetting reports whether such a setting was left out because it is invalid.
-func (t *translation) lostStrictSetting(spec *v1alpha1.RoutePolicySpec) bool {
-	s := t.policy.Settings
-	lostRewrite := spec.Rewrite != nil && s.Rewrite == nil
-	lostResponse := spec.Response != nil && s.Response == nil
-	lostHeaders := spec.RequestHeaders != nil && s.RequestHeaders == nil
-	return lostRewrite || lostResponse || lostHeaders
+// invalidatesStrictSetting reports whether such a setting is left out because of the diagnostic.
+func invalidatesStrictSetting(d snapshot.Diagnostic) bool {
+	name := strings.TrimPrefix(d.Path, "spec.")
+	if end := strings.IndexAny(name, ".["); end >= 0 {
+		name = name[:end]
+	}
+	return d.Severity == snapshot.Error && !d.EntryOnly && slices.Contains(strictSettings, name)
 }
 
 // accumulates reports whether some settings apply in addition to those of an older policy.

@@ -10,20 +10,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// policySettings maps fields of input.route to the RoutePolicy fields that can supply them.
-var policySettings = []struct {
-	set          fieldSet
-	input, field string
-	isSet        func(*ir.TrafficSettings) bool
-}{
-	{timeoutFields, "timeout_ms", "spec.timeouts.request", func(s *ir.TrafficSettings) bool { return s.TimeoutMillis != nil }},
-	{idleFields, "idle_timeout_ms", "spec.timeouts.idle", func(s *ir.TrafficSettings) bool { return s.IdleTimeoutMillis != nil }},
-	{retryFields, "retries", "spec.retry", func(s *ir.TrafficSettings) bool { return s.Retry != nil }},
-	{corsFields, "cors", "spec.cors", func(s *ir.TrafficSettings) bool { return s.CORS != nil }},
-	{breakerFields, "circuit_breaker", "spec.circuitBreaker", func(s *ir.TrafficSettings) bool { return s.CircuitBreaker != nil }},
-	{bodyFields, "body_limit_bytes", "spec.bodyLimit", func(s *ir.TrafficSettings) bool { return s.BodyLimit != nil }},
-}
-
 // settingPolicies returns the RoutePolicies whose traffic settings apply to a route of the object.
 func (b *builder) settingPolicies(node *ir.Route) (policies []*ir.RoutePolicy) {
 	for _, ref := range node.Policies {
@@ -43,25 +29,20 @@ func (b *builder) settingPolicies(node *ir.Route) (policies []*ir.RoutePolicy) {
 func (in *Input) Help(d *snapshot.Diagnostic) string {
 	const annotation = "a RoutePolicy, and name that policy in the route's annotation " + v1alpha1.AnnotationRoutePolicies
 	path := strings.TrimPrefix(strings.TrimPrefix(d.Path, "input."), "route.")
-	name, _, _ := strings.Cut(path, ".")
 	field := in.Source.Field(path)
 	hasField := field != in.Source.Field("")
-	for _, setting := range policySettings {
-		if setting.input != name || in.inherited&setting.set == 0 {
-			continue
+	settings := in.supplyingSettings(path)
+	for _, setting := range settings {
+		if setters := in.policiesWith(setting); len(setters) > 0 {
+			return fmt.Sprintf("the value comes from spec.%s of %s", setting.Path, strings.Join(setters, " or "))
 		}
-		var setters []string
-		for _, p := range in.policies {
-			if setting.isSet(&p.Settings) {
-				setters = append(setters, p.Origin.Ref.String())
-			}
+	}
+	if len(settings) > 0 && !hasField {
+		var names []string
+		for _, setting := range settings {
+			names = append(names, "spec."+setting.Path)
 		}
-		if len(setters) > 0 {
-			return fmt.Sprintf("the value comes from %s of %s", setting.field, strings.Join(setters, " or "))
-		}
-		if !hasField {
-			return fmt.Sprintf("set %s in %s", setting.field, annotation)
-		}
+		return fmt.Sprintf("set %s in %s", strings.Join(names, " or "), annotation)
 	}
 	if d.Missing == snapshot.MissingGuard {
 		return "set the required guard in " + annotation
@@ -72,4 +53,25 @@ func (in *Input) Help(d *snapshot.Diagnostic) string {
 		return fmt.Sprintf("in this object, %s is the field %s", path, field)
 	}
 	return ""
+}
+
+// supplyingSettings returns the settings of a RoutePolicy that can supply the field of input.route at or above the path.
+func (in *Input) supplyingSettings(path string) (settings []v1alpha1.Field) {
+	covers := func(field string) bool { return in.inherited.has(field) && strings.HasPrefix(path+".", field+".") }
+	for _, f := range v1alpha1.Fields {
+		if f.Class != v1alpha1.ClassGuard && slices.ContainsFunc(f.Supplies, covers) {
+			settings = append(settings, f)
+		}
+	}
+	return settings
+}
+
+// policiesWith names the route's RoutePolicies that have the setting.
+func (in *Input) policiesWith(setting v1alpha1.Field) (names []string) {
+	for _, p := range in.policies {
+		if spec, ok := p.Origin.Spec.(*v1alpha1.RoutePolicySpec); ok && setting.IsSet(spec) {
+			names = append(names, p.Origin.Ref.String())
+		}
+	}
+	return names
 }

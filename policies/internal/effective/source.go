@@ -164,9 +164,9 @@ func (s Source) headerField(inMapping string) string {
 
 // sourceRule holds the parts of a Gateway API rule that the IR does not preserve.
 type sourceRule struct {
-	Timeouts    struct{ Request, BackendRequest string }
-	Retry       *struct{}
-	BackendRefs []struct {
+	Timeouts                  struct{ Request, BackendRequest string }
+	Retry, SessionPersistence *struct{}
+	BackendRefs               []struct {
 		Name, Namespace string
 		Port            uint32
 	}

@@ -59,19 +59,7 @@ var (
 		v3alpha1.KindRateLimitService: upstreamFields, v3alpha1.KindLogService: upstreamFields, v3alpha1.KindTracingService: upstreamFields,
 		api.KindListenerSet:      {certificateRefs, {path: "parentRef", kind: api.KindGateway}},
 		api.KindBackendTLSPolicy: {{path: "targetRefs"}, {path: "validation.caCertificateRefs"}},
-		v1alpha1.KindRoutePolicy: {
-			{path: "targetRefs"},
-			{path: "jwt.providers.jwksSecretRef", kind: snapshot.KindSecret},
-			{path: "jwt.providers.remoteJwks.caSecretRef", kind: snapshot.KindSecret},
-			{path: "oidc.clientSecretRef", kind: snapshot.KindSecret},
-			{path: "oidc.idToken.jwksSecretRef", kind: snapshot.KindSecret},
-			{path: "oidc.idToken.remoteJwks.caSecretRef", kind: snapshot.KindSecret},
-			{path: "oidc.token.caSecretRef", kind: snapshot.KindSecret},
-			{path: "apiKey.secretRef", kind: snapshot.KindSecret},
-			{path: "basicAuth.secretRef", kind: snapshot.KindSecret},
-			{path: "externalAuth.http.caSecretRef", kind: snapshot.KindSecret},
-			{path: "externalAuth.grpc.caSecretRef", kind: snapshot.KindSecret},
-		},
+		v1alpha1.KindRoutePolicy: routePolicyFields(),
 		api.KindGateway: {
 			{path: "infrastructure.parametersRef"},
 			certificateRefs,
@@ -99,6 +87,16 @@ var (
 		},
 	}
 )
+
+func routePolicyFields() []referenceField {
+	fields := []referenceField{{path: "targetRefs"}}
+	for _, f := range v1alpha1.Fields {
+		for _, path := range f.Secrets {
+			fields = append(fields, referenceField{path: f.Path + "." + path, kind: snapshot.KindSecret})
+		}
+	}
+	return fields
+}
 
 // Of returns the references of an object. A dotted Secret name yields both of its readings, under one path.
 func Of(o *snapshot.Object) []Reference {

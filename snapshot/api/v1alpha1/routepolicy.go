@@ -68,6 +68,61 @@ type RoutePolicySpec struct {
 	Backend            *Backend            `json:"backend,omitempty"`
 }
 
+// Fields describes each field of RoutePolicySpec. The failure rules, the admission webhook, help texts and the manual read it.
+// A field whose parts supply different values has an entry for each part. Callers must not change the table.
+var Fields = []Field{
+	{Path: "targetRefs", Class: ClassTarget},
+	{Path: "targetSelectors", Class: ClassTarget},
+
+	{Path: "ipAllow", Class: ClassGuard, Supplies: []string{"guards", "ip_rules"}},
+	{Path: "ipDeny", Class: ClassGuard, Supplies: []string{"guards", "ip_rules"}},
+	{Path: "jwt", Class: ClassGuard, Supplies: loginValues, Conditions: tokenConditions,
+		Secrets: []string{"providers.jwksSecretRef", "providers.remoteJwks.caSecretRef"}},
+	{Path: "oidc", Class: ClassGuard, Supplies: loginValues, Conditions: append([]string{"authorizationUrl", "token", "idToken"}, tokenConditions...),
+		Secrets: []string{"clientSecretRef", "idToken.jwksSecretRef", "idToken.remoteJwks.caSecretRef", "token.caSecretRef"}},
+	{Path: "apiKey", Class: ClassGuard, Supplies: loginValues, Secrets: []string{"secretRef"}},
+	{Path: "basicAuth", Class: ClassGuard, Supplies: loginValues, Secrets: []string{"secretRef"}},
+	{Path: "externalAuth", Class: ClassGuard, Supplies: loginValues, Secrets: []string{"http.caSecretRef", "grpc.caSecretRef"}},
+	{Path: "localRateLimit", Class: ClassGuard, Supplies: []string{"guards", "rate_limit"}},
+	{Path: "globalRateLimit", Class: ClassGuard, Supplies: []string{"rate_limit"}},
+
+	{Path: "optionalGuards", Class: ClassExemption},
+	{Path: "skipGuards", Class: ClassExemption},
+	{Path: "skipAuthenticationFrom", Class: ClassExemption},
+
+	{Path: "rewrite", Class: ClassStrictSetting, Supplies: []string{"rewrite"}},
+	{Path: "response", Class: ClassStrictSetting, Supplies: []string{"response", "status"}},
+	{Path: "requestHeaders", Class: ClassStrictSetting, Supplies: []string{"header_changes"}, FreeText: true},
+
+	{Path: "responseHeaders", Class: ClassTrafficSetting, Supplies: []string{"header_changes"}, FreeText: true},
+	{Path: "errorPages", Class: ClassTrafficSetting, Supplies: []string{"error_pages"}, FreeText: true},
+	{Path: "upgrades", Class: ClassTrafficSetting, Supplies: []string{"upgrades"}},
+	{Path: "grpcWeb", Class: ClassTrafficSetting, Supplies: []string{"grpc_web"}},
+	{Path: "timeouts.request", Class: ClassTrafficSetting, Supplies: []string{"timeout_ms", "timeout_omitted"}},
+	{Path: "timeouts.idle", Class: ClassTrafficSetting, Supplies: []string{"idle_timeout_ms"}},
+	{Path: "retry", Class: ClassTrafficSetting, Supplies: []string{"retries"}},
+	{Path: "loadBalancer", Class: ClassTrafficSetting, Supplies: []string{"load_balancer"}},
+	{Path: "sessionPersistence", Class: ClassTrafficSetting, Supplies: []string{"load_balancer.session_persistence"}},
+	{Path: "circuitBreaker", Class: ClassTrafficSetting, Supplies: []string{"circuit_breaker"}},
+	{Path: "healthCheck", Class: ClassTrafficSetting, Supplies: []string{"backends.health_check"}},
+	{Path: "outlierDetection", Class: ClassTrafficSetting},
+	{Path: "cors", Class: ClassTrafficSetting, Supplies: []string{"cors"}},
+	{Path: "compression", Class: ClassTrafficSetting, Supplies: []string{"compression"}},
+	{Path: "bodyLimit", Class: ClassTrafficSetting, Supplies: []string{"body_limit_bytes"}},
+	{Path: "backend.connectTimeout", Class: ClassTrafficSetting, Supplies: []string{"connect_timeout_ms"}},
+	{Path: "backend.idleTimeout", Class: ClassTrafficSetting, Supplies: []string{"backends.idle_timeout_ms"}},
+	{Path: "backend.tcpKeepalive", Class: ClassTrafficSetting, Supplies: []string{"backends.tcp_keepalive"}},
+	{Path: "backend.slowStart", Class: ClassTrafficSetting, Supplies: []string{"backends.slow_start_ms"}},
+	{Path: "backend.proxyProtocol", Class: ClassTrafficSetting, Supplies: []string{"backends.proxy_protocol"}},
+	{Path: "backend.httpVersion", Class: ClassTrafficSetting, Supplies: []string{"backends.http_version"}},
+	{Path: "backend.tls", Class: ClassTrafficSetting, Supplies: []string{"backends.tls", "backends.tls_verified"}},
+}
+
+var (
+	loginValues     = []string{"guards", "auth.required", "auth.methods", "auth.fail_open", "auth.optional"}
+	tokenConditions = []string{"issuer", "audiences", "jwks", "jwksSecretRef", "remoteJwks", "requiredClaims", "claimsToHeaders", "claim"}
+)
+
 // TargetRef names an object in the policy's namespace. SectionName selects one rule or listener.
 type TargetRef struct {
 	Group       string `json:"group"`

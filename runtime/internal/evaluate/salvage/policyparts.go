@@ -13,11 +13,11 @@ import (
 type policyParts struct {
 	// body is the JSON document without its broken traffic settings.
 	body map[string]any
-	// broken holds the text of each remaining part with an error.
+	// broken holds the text of each part with an error, apart from traffic settings.
 	broken []string
 	// repaired is set if there was a broken part that the policy works without.
 	repaired bool
-	// unknown is set if one of those parts is a field of the spec whose purpose is not known.
+	// unknown is set if one of those parts is a field of the spec whose purpose is not known, or a misplaced field of a guard.
 	unknown bool
 }
 
@@ -29,14 +29,16 @@ func (r Rejected) policyParts() (p policyParts) {
 		p.body = decodeJSON(r.Written.Raw)
 	}
 	for _, e := range r.Errors {
-		p.broken = append(p.broken, brokenText(p.body, resolve(p.body, e.Path)))
+		if steps := resolve(p.body, e.Path); !p.isInHarmlessSetting(steps) {
+			p.broken = append(p.broken, brokenText(p.body, steps))
+		}
 	}
 	return p
 }
 
 func (doc *Document) policyParts() policyParts {
 	p := policyParts{body: decodeJSON(doc.json)}
-	if unparsed := doc.skipped + doc.unclosed; isTrafficSetting(unparsed) {
+	if unparsed := doc.skipped + doc.unclosed; looksLikeTrafficSetting(unparsed) {
 		p.repaired = true
 	} else if unparsed != "" {
 		p.broken = append(p.broken, unparsed)
@@ -58,7 +60,7 @@ func (doc *Document) policyParts() policyParts {
 	for _, e := range errors {
 		steps := resolve(p.body, e.Path)
 		p.broken = append(p.broken, brokenText(p.body, steps))
-		p.unknown = p.unknown || hasUnknownPurpose(steps)
+		p.unknown = p.unknown || hasUnknownPurpose(steps) || p.holdsGuardField(steps)
 	}
 	return p
 }
@@ -77,20 +79,39 @@ func hasUnknownPurpose(steps []any) bool {
 	return !isTargetField(name) && !isSelectorField(name)
 }
 
+// holdsGuardField reports whether the broken field is in a traffic setting that has a misplaced field other than a target.
+func (p *policyParts) holdsGuardField(steps []any) bool {
+	name, value := p.outerField(steps)
+	if !slices.Contains(trafficSettings, name) {
+		return false
+	}
+	return slices.ContainsFunc(misplacedFields(name, value), func(field string) bool { return !resembles(field, targetFields...) })
+}
+
+// outerField returns the field of the spec that has the steps, or a field next to the spec that may be indented too little.
+func (p *policyParts) outerField(steps []any) (name string, value any) {
+	isInOtherField := len(steps) > 1 && steps[0] != "spec"
+	if len(steps) == 0 || isInOtherField {
+		return "", nil
+	}
+	outer := steps[:min(len(steps), 2)]
+	return fmt.Sprint(outer[len(outer)-1]), lookup(p.body, outer...)
+}
+
+func (p *policyParts) isInHarmlessSetting(steps []any) bool {
+	name, value := p.outerField(steps)
+	return name != "" && isHarmlessSetting(name, value)
+}
+
 // removeHarmless leaves out a broken field if that lets no further request through. It reports whether it did.
 func (p *policyParts) removeHarmless(steps []any) bool {
-	switch {
-	case len(steps) == 0:
-		return false
-	case len(steps) == 3 && steps[1] == "ipAllow":
+	if len(steps) == 3 && steps[1] == "ipAllow" {
 		return p.disableAllowedAddress(steps)
-	case len(steps) > 1 && steps[0] != "spec":
+	}
+	if !p.isInHarmlessSetting(steps) {
 		return false
 	}
-	setting := steps[:min(len(steps), 2)] // in the spec, or next to it if it is indented too little
-	if !isInTrafficSetting(fieldText(p.body, setting)) {
-		return false
-	}
+	setting := steps[:min(len(steps), 2)]
 	if slices.Equal(steps, []any{"spec", "backend", "tls"}) && lookup(p.body, steps...) != false {
 		store(p.body, steps, map[string]any{}) // The author of "tls: true" does not want GET / sent in clear text.
 		return true
@@ -131,15 +152,9 @@ func brokenText(body map[string]any, steps []any) string {
 
 func namesIn(parts []string) []string { return fieldNames(strings.Join(parts, "\n")) }
 
-// significant returns the broken parts other than traffic settings.
-func (p *policyParts) significant() []string {
-	return slices.DeleteFunc(slices.Clone(p.broken), isInTrafficSetting)
-}
-
 // OnlyTrafficSettingsAreBroken reports whether the targets, guards and strict settings of a RoutePolicy can be taken as written.
 func (r Rejected) OnlyTrafficSettingsAreBroken() bool {
-	p := r.policyParts()
-	return len(p.significant()) == 0
+	return len(r.policyParts().broken) == 0
 }
 
 // asksForNewGuard reports whether a broken part names a restriction that the previous version lacks. If that version has only
@@ -151,7 +166,7 @@ func (p *policyParts) asksForNewGuard(previous *snapshot.Object) bool {
 	spec := specOf(previous)
 	known := fieldNames(string(encodeJSON(spec)))
 	isNew := func(name string) bool { return mayBeGuard(name) && !resembles(name, known...) }
-	return slices.ContainsFunc(namesIn(p.significant()), isNew) || p.asksForNewStrictSetting(spec)
+	return slices.ContainsFunc(namesIn(p.broken), isNew) || p.asksForNewStrictSetting(spec)
 }
 
 func (p *policyParts) asksForNewStrictSetting(previousSpec map[string]any) bool {

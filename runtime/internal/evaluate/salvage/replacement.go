@@ -9,7 +9,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
 
 // HasGuard reports whether o is a RoutePolicy with a guard, or with a setting that fails like one. o may be nil.
@@ -19,7 +18,7 @@ func HasGuard(o *snapshot.Object) bool {
 	}
 	spec := specOf(o)
 	isSet := func(name string) bool { return spec[name] != nil }
-	return slices.ContainsFunc(routepolicy.GuardNames(), isSet) || slices.ContainsFunc(strictSettings, isSet)
+	return slices.ContainsFunc(guardNames, isSet) || slices.ContainsFunc(strictSettings, isSet)
 }
 
 // ReplacementPolicy returns the RoutePolicy to compile in place of a rejected one, or nil. If only traffic settings and entries
@@ -100,22 +99,18 @@ func (r Rejected) withheldSpec(p policyParts) *v1alpha1.RoutePolicySpec {
 // mayHaveGuard reports whether any part of the policy, broken or not, could restrict access. If a policy has only timeouts and
 // a misspelled kind, GET /admin keeps working. With ipAllow, or with a field that Chancery does not know, it gets status 503.
 func (p *policyParts) mayHaveGuard() bool {
-	readable := encodeJSON(withoutFreeText(p.body))
+	readable := encodeJSON(withoutHarmlessParts(p.body))
 	names := append(namesIn(p.broken), fieldNames(string(readable))...)
 	return p.unknown || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
 }
 
-// withoutFreeText returns a copy of a policy without the parts whose keys the author chooses, such as the label "auth" or the
-// response header "content-security-policy".
-func withoutFreeText(body map[string]any) map[string]any {
+// withoutHarmlessParts returns a copy of a policy without its metadata, selectors and traffic settings. A label "auth" or a
+// response header "content-security-policy" is not a guard.
+func withoutHarmlessParts(body map[string]any) map[string]any {
 	body = clone(body).(map[string]any)
 	delete(body, "metadata")
 	delete(body, "status")
 	spec, _ := body["spec"].(map[string]any)
-	maps.DeleteFunc(spec, func(name string, _ any) bool {
-		text := fieldText(spec, []any{name})
-		isFreeForm := isFreeFormSetting(text) && isTrafficSetting(text)
-		return isFreeForm || isSelectorField(name)
-	})
+	maps.DeleteFunc(spec, func(name string, value any) bool { return isHarmlessSetting(name, value) || isSelectorField(name) })
 	return body
 }

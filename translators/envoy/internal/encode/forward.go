@@ -26,6 +26,23 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
+// Protobuf field numbers of RouteAction.
+const (
+	fieldActionCluster          = 1
+	fieldActionWeightedClusters = 3
+	fieldActionPrefixRewrite    = 5
+	fieldActionHostRewrite      = 6
+	fieldActionAutoHostRewrite  = 7
+	fieldActionTimeout          = 8
+	fieldActionRetryPolicy      = 9
+	fieldActionPriority         = 11
+	fieldActionHashPolicy       = 15
+	fieldActionIdleTimeout      = 24
+	fieldActionUpgrades         = 25
+	fieldActionMirrors          = 30
+	fieldActionRegexRewrite     = 32
+)
+
 // routeAction appends a config.route.v3.RouteAction. present reports whether a cluster exists. The unavailable cluster replaces a
 // missing target, and a mirror to a missing cluster is dropped.
 func (w *Writer) routeAction(n protowire.Number, to *ir.Forward, m *ir.Match, present func(string) bool, f *checks.Errors) {

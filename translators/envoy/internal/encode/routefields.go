@@ -20,21 +20,6 @@ const (
 	fieldDirectBody         = 2
 	fieldDirectInlineString = 3
 
-	// RouteAction
-	fieldActionCluster          = 1
-	fieldActionWeightedClusters = 3
-	fieldActionPrefixRewrite    = 5
-	fieldActionHostRewrite      = 6
-	fieldActionAutoHostRewrite  = 7
-	fieldActionTimeout          = 8
-	fieldActionRetryPolicy      = 9
-	fieldActionPriority         = 11
-	fieldActionHashPolicy       = 15
-	fieldActionIdleTimeout      = 24
-	fieldActionUpgrades         = 25
-	fieldActionMirrors          = 30
-	fieldActionRegexRewrite     = 32
-
 	// RedirectAction
 	fieldRedirectHost          = 1
 	fieldRedirectPath          = 2

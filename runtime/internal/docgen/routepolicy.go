@@ -1,0 +1,16 @@
+package docgen
+
+import "github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+
+// RoutePolicyFields returns the page of the table v1alpha1.Fields.
+func RoutePolicyFields() string {
+	p := newPage("RoutePolicy fields by class", "The class of a field decides [what an error in it does](route-policy.md#failures-and-status). "+
+		"[Kinds](kinds.md#routepolicy) describes each field.\n\n"+
+		"The last column lists the values of `input.route` that the field can supply. If a guardrail denies a new route because of such a value,\n"+
+		"the admission webhook only warns, so that the RoutePolicy can arrive after the route. The route is not served until then.")
+	p.table("Field", "Class", "Fields that name a Secret", "Values of `input.route`")
+	for _, f := range v1alpha1.Fields {
+		p.row(code(f.Path), string(f.Class), code(f.Secrets...), code(f.Supplies...))
+	}
+	return p.String()
+}
