@@ -146,6 +146,9 @@ func New(o Options) *Compiler {
 		if r, ok := f.(redactor); ok {
 			c.diagnostics.redactors = append(c.diagnostics.redactors, r)
 		}
+		if p, ok := f.(interface{ IsPlatform(namespace string) bool }); ok {
+			c.attachments.IsPlatform = p.IsPlatform
+		}
 		for _, k := range f.Kinds() {
 			c.byKind[k] = f
 		}

@@ -33,6 +33,7 @@ var policySamples = map[string]policySample{
 	"apiKey":          {a: "{secretRef: {name: s}}", b: "{secretRef: {name: s}, from: [{query: key}]}"},
 	"basicAuth":       {a: "{secretRef: {name: s}, realm: a}", b: "{secretRef: {name: s}, realm: b}"},
 	"externalAuth":    {a: "{http: {url: 'http://a'}}", b: "{grpc: {url: 'http://b'}}"},
+	"authorization":   {a: "{allow: [{addresses: [10.0.0.0/8]}]}", b: "{deny: [{addresses: [10.1.0.0/16]}]}"},
 	"localRateLimit":  {a: "{requests: 1, unit: Second}", b: "{requests: 2, unit: Hour}"},
 	"globalRateLimit": {a: "{descriptors: [{entries: [{key: k, value: a}]}]}", b: "{descriptors: [{entries: [{key: k, value: b}]}]}"},
 

@@ -53,6 +53,8 @@ func withRules(rules []any, more ...any) map[string]any {
 // enum returns a schema that allows only the listed values.
 func enum(of ...any) map[string]any { return map[string]any{"enum": of} }
 
+var nullable = map[string]any{"nullable": true}
+
 // exactName is the schema of a PolicyException's field that must not be empty or have a wildcard.
 var exactName = withRules([]any{celRule(`self.matches('\\S')`, "must not be empty"), celRule(`!self.contains('*')`, "name exactly one policy and one object")})
 
@@ -102,6 +104,9 @@ var definitions = []definition{
 		checks: map[string]map[string]any{
 			"targetRefs": {"minItems": 1}, "targetRefs[]": {"required": []any{"group", "kind", "name"}},
 			"targetSelectors": {"minItems": 1}, "targetSelectors[].kinds": {"minItems": 1}, "targetSelectors[].tenants": {"minItems": 1},
+			// The API server would drop these if they are null, and the guard would admit more. Chancery reports them instead.
+			"authorization": nullable, "authorization.allow": nullable, "authorization.deny": nullable,
+			"authorization.allow[].claims": nullable, "authorization.allow[].headers": nullable, "authorization.allow[].addresses": nullable,
 		},
 		columns: []any{column("Kind", ".spec.targetRefs[0].kind"), column("Target", ".spec.targetRefs[0].name"),
 			column("State", `.status.ancestors[0].conditions[?(@.type=="Accepted")].reason`),

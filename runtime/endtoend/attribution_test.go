@@ -132,6 +132,8 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 	policies := map[string][]string{
 		"open":      nil,
 		"jwt":       {provider.jwt()},
+		"claims":    {provider.jwt(), strings.Replace(allowAdmins, "admins", "owners", 1)},
+		"headers":   {withKey, allowAnn},
 		"addresses": {"ipAllow: [127.0.0.0/8]", officeOnly, "ipDeny: [192.0.2.1]"},
 		"ranges":    {"ipAllow: [127.0.0.0/8]", "ipDeny: [" + longList + "]"},
 		"steps":     {withKey, fmt.Sprintf("externalAuth: {http: {url: 'http://127.0.0.1:%d', timeout: 1m}, requestHeaders: [x-token]}", auth.port)},
@@ -191,6 +193,8 @@ func testTrafficAttribution(t *testing.T, args ...string) {
 		{"/jwt", 401, "jwt", "jwt-0", "jwt_authn_access_denied", []string{"Authorization", "Bearer " + secret}},
 		{"/jwt", 200, "", "", "via_upstream", []string{"Authorization", provider.bearer("api", "admins")}},
 		{"/jwt", 403, "jwt", "jwt-0", "rbac_access_denied_matched_policy[claim-", []string{"Authorization", provider.bearer("api", "guests")}},
+		{"/claims", 403, "authorization", "claims-1", "rbac_access_denied_matched_policy[claim-", []string{"Authorization", provider.bearer("api", "admins")}},
+		{"/headers", 403, "authorization", "headers-1", "rbac_access_denied", []string{"x-api-key", guardKey}},
 		{"/addresses", 403, "addresses", "addresses-1", "rbac_access_denied_matched_policy[address-", nil},
 		{"/ranges", 403, "addresses", "ranges-1", "rbac_access_denied_matched_policy[address-", nil},
 		{"/steps", 401, "apiKey", "steps-0", "", []string{"x-api-key", secret}},

@@ -71,3 +71,45 @@ func TestLongLimitsAreCountedOutsideEnvoy(t *testing.T) {
 		return attributed == 2*buckets
 	})
 }
+
+// Each route has a limit of one request a minute with a burst of 2, and a quota of 10 an hour. An edit of the first limit replaces its buckets.
+func TestRejectedRequestUsesNoQuota(t *testing.T) {
+	t.Parallel()
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		s := guardedSite{t, porttest.Free(t, 2)}
+		scopes := map[string]string{"route": "", "client": "perClientAddress: true", "header": "perHeader: x-id", "target": "perTarget: true"}
+		documents := []string{s.listeners(), patientModule, service("web", newBackend(t, "web", nil))}
+		var short []string
+		for name, scope := range scopes {
+			// The second route has the quota in its usual slot.
+			for _, route := range []string{name, "only-" + name} {
+				documents = append(documents, routeOfEachKind(route, "web"), policyOnEachKind(route, "localRateLimit: {requests: 10, unit: Hour, "+scope+"}"))
+			}
+			short = append(short, policyOn("short-"+name, "Mapping/"+name, "localRateLimit: {requests: 1, unit: Minute, burst: BURST, "+scope+"}"))
+		}
+		g := start(t, map[string]string{"base.yaml": join(documents...), "short.yaml": strings.ReplaceAll(join(short...), "BURST", "2")}, args...)
+		s.await("/only-route", 200)
+		burst := func(name string) (served int, last answer) {
+			for range 20 {
+				last = s.get("Mapping", "/"+name, "x-id", "ann")
+				if last.status == 200 {
+					served++
+				}
+			}
+			return served, last
+		}
+		for name := range scopes {
+			// With a drained quota, the rejection would have the quota's headers.
+			if served, last := burst(name); served != 2 || fmt.Sprint(last.header["X-Ratelimit-Limit"]) != "[2]" {
+				t.Errorf("%s: %d requests were served, and the last got %d with %v", name, served, last.status, last.header)
+			}
+		}
+		g.write("short.yaml", join(strings.ReplaceAll(join(short...), "BURST", "100"), routeOfEachKind("edited", "web")))
+		s.await("/edited", 200)
+		for name := range scopes {
+			if served, last := burst(name); served != 8 || fmt.Sprint(last.header["X-Ratelimit-Limit"]) != "[10]" {
+				t.Errorf("%s: %d requests of the remaining quota were served, and the last got %d with %v", name, served, last.status, last.header)
+			}
+		}
+	})
+}

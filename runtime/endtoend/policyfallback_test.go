@@ -55,7 +55,11 @@ func TestBrokenRoutePolicyWithAGuard(t *testing.T) {
 		// A new guard that cannot be applied closes the targets.
 		{with("ipAlow: [192.0.2.0/24]"), "CH-API-005 spec.ipAlow", "503", "503"},
 		{with("jtw: {}"), "CH-API-005 spec.jtw", "503", "503"},
-		{with("authorization: {}"), "CH-API-005 spec.authorization", "503", "503"},
+		{with("authorization: {}"), "CH-ATTACH-001 spec.authorization", "503", "503"},
+		{with("authorization: {allow: [], deny: [{addresses: [192.0.2.2]}]}"), "CH-ATTACH-001 spec.authorization.allow", "503", "503"},
+		{with("authorization: {allow: null, deny: [{addresses: [192.0.2.2]}]}"), "CH-API-004 spec.authorization.allow", "503", "503"},
+		{with("authorization: {allow: [{claim: [], addresses: [192.0.2.2]}]}"), "CH-API-005 spec.authorization.allow[0].claim", "503", "503"},
+		{with("authorization: {deny: [{addresses: [192.0.2.2, 192.0.2.x]}]}"), "CH-ATTACH-001 spec.authorization.deny[0].addresses[1]", "503", "503"},
 		{with("localRateLimit: {requests: 1, unit: Hour, perClient: true}"), "CH-API-005 spec.localRateLimit.perClient", "503", "503"},
 		{guarded + officeOnly + "\n", "CH-API-005 ipAllow", "503", "503"},
 		{with("timeouts:", "  request: 5s", "  "+officeOnly), "CH-API-005 spec.timeouts.ipAllow", "503", "503"},

@@ -2,9 +2,12 @@ package api
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
+	"maps"
 	"reflect"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/agnivade/levenshtein"
@@ -22,11 +25,32 @@ func decodeRoutePolicy(r *reader) any {
 	}
 	fields, _ := jsonobject.ParseInto(nil, r.body[0].Value)
 	for _, f := range fields {
-		if f.Value.Kind() == 'n' {
-			r.fail(codeType, fieldpath.Member("spec", f.Name), "the field has no value", "set a value or remove the field")
+		switch path := fieldpath.Member("spec", f.Name); {
+		case f.Value.Kind() == 'n':
+			r.rejectNulls(path, nil)
+		case f.Name == "authorization": // Without the content of "allow:" or "claims:", the guard would admit more requests.
+			var rules any
+			_ = json.Unmarshal(f.Value, &rules) // decodeSpec has read the text.
+			r.rejectNulls(path, rules)
 		}
 	}
 	return spec
+}
+
+// rejectNulls reports each null in a JSON value.
+func (r *reader) rejectNulls(path string, value any) {
+	switch v := value.(type) {
+	case nil:
+		r.fail(codeType, path, "the field has no value", "set a value or remove the field")
+	case []any:
+		for i, element := range v {
+			r.rejectNulls(fieldpath.Item(path, i), element)
+		}
+	case map[string]any:
+		for _, name := range slices.Sorted(maps.Keys(v)) {
+			r.rejectNulls(fieldpath.Member(path, name), v[name])
+		}
+	}
 }
 
 // rejectSpecInMetadata reports a RoutePolicy whose line "spec:" is missing or indented. Unknown fields of the metadata are ignored,

@@ -38,7 +38,7 @@ func (e *Emitter) bucketOwner(origins []ir.Origin) string {
 }
 
 // bucketsOf returns the metadata that names a route's buckets, or nil if it has no limit.
-func (e *Emitter) bucketsOf(r *ir.Route) *corev3.Metadata {
+func (e *Emitter) bucketsOf(r *ir.Route, set *guards.Set) *corev3.Metadata {
 	if len(r.Features) == 0 {
 		return nil
 	}
@@ -53,7 +53,7 @@ func (e *Emitter) bucketsOf(r *ir.Route) *corev3.Metadata {
 			subject, owner = routeIdentity(r), r.Origins
 		}
 		// Of two equal limits, the one that more routes share runs out first. Inherited features come first.
-		if id := guards.LimitID(x.LocalRateLimit); buckets[id] == "" || x.LocalRateLimit.PerTarget {
+		if id := set.BucketKey(x.LocalRateLimit); buckets[id] == "" || x.LocalRateLimit.PerTarget {
 			buckets[id] = e.bucketOwner(owner) + "/" + guards.ShortHash(x.Origins, subject)
 		}
 		refillMillis = max(refillMillis, x.LocalRateLimit.IntervalMillis/int64(max(x.LocalRateLimit.Requests, 1)), 1)

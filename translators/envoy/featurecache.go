@@ -3,6 +3,7 @@ package envoy
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"maps"
 	"slices"
 	"strconv"
@@ -19,11 +20,13 @@ import (
 type featureKey struct {
 	feature    *ir.Feature
 	pathPrefix string
+	// identity names the guards that an authorization reads.
+	identity string
 }
 
 func featureKeyOf(x *ir.Feature, m *ir.Match) featureKey {
 	if x != nil && x.OIDC != nil && (m.PathKind == ir.PathPrefix || m.PathKind == ir.PathSegments) {
-		return featureKey{x, strings.TrimSuffix(m.Path, "/")}
+		return featureKey{feature: x, pathPrefix: strings.TrimSuffix(m.Path, "/")}
 	}
 	return featureKey{feature: x}
 }
@@ -31,6 +34,7 @@ func featureKeyOf(x *ir.Feature, m *ir.Match) featureKey {
 // cachedFeature is a translated feature with the inputs that it is valid for.
 type cachedFeature struct {
 	guards.Feature
+	key    featureKey
 	traits ir.Traits
 	// credentials and clusters have an element for each Secret and service of the traits.
 	credentials []*ir.Secret
@@ -74,15 +78,49 @@ func (c *featureCache) setCredentials(secrets []*ir.Secret) {
 // routeFeatures returns the translation of each feature of a route. A translation keeps its pointer while it is valid.
 func (e *Emitter) routeFeatures(r *ir.Route) (list []*cachedFeature) {
 	for _, x := range r.Features {
-		key := featureKeyOf(x, &r.Match)
-		c := e.features.features[key]
-		if c == nil || !e.isCurrent(c) {
-			c = e.translateFeature(key, r.Origins)
-			e.features.features[key] = c
-		}
-		list = append(list, c)
+		list = append(list, e.routeFeature(r, x))
 	}
 	return list
+}
+
+func (e *Emitter) routeFeature(r *ir.Route, x *ir.Feature) *cachedFeature {
+	key := featureKeyOf(x, &r.Match)
+	var identity guards.Identity
+	var untrusted error
+	if x != nil && x.Authorization != nil {
+		identity, untrusted = e.identityOf(r, x)
+		key.identity = fmt.Sprint(identity.Key(), untrusted)
+	}
+	c := e.features.features[key]
+	if c != nil && e.isCurrent(c) {
+		return c
+	}
+	if untrusted == nil {
+		c = e.translateFeature(key, identity, r.Origins)
+	} else {
+		c = &cachedFeature{key: key}
+		c.Errs.Add(checks.CodeMissing, "", "%v", untrusted)
+	}
+	e.features.features[key] = c
+	return c
+}
+
+// identityOf translates the guards that an authorization reads. The attach stage has checked them, unless a Wasm module has changed the route.
+func (e *Emitter) identityOf(r *ir.Route, rules *ir.Feature) (guards.Identity, error) {
+	sources, err := rules.IdentitySources(r.Features)
+	translate := func(list []*ir.Feature) (out []*guards.Feature) {
+		for _, guard := range list {
+			if guard.Authorization == nil { // An invalid feature can have both configurations.
+				out = append(out, &e.routeFeature(r, guard).Feature)
+			}
+		}
+		return out
+	}
+	identity := guards.Identity{Tokens: translate(sources.Tokens), Headers: map[string][]*guards.Feature{}}
+	for name, list := range sources.Headers {
+		identity.Headers[name] = translate(list)
+	}
+	return identity, err
 }
 
 func (e *Emitter) isCurrent(c *cachedFeature) bool {
@@ -91,9 +129,9 @@ func (e *Emitter) isCurrent(c *cachedFeature) bool {
 		slices.EqualFunc(c.traits.Services, c.clusters, func(s *ir.Service, exists bool) bool { return e.clusters.usable.has(s.Cluster) == exists })
 }
 
-func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *cachedFeature {
+func (e *Emitter) translateFeature(key featureKey, identity guards.Identity, routeOrigins []ir.Origin) *cachedFeature {
 	kind, config := key.feature.Config()
-	c := &cachedFeature{traits: key.feature.Traits()}
+	c := &cachedFeature{key: key, traits: key.feature.Traits()}
 	if config == nil {
 		c.Errs.Add(checks.CodeFilter, "features", "a feature must have exactly one configuration")
 	}
@@ -124,7 +162,7 @@ func (e *Emitter) translateFeature(key featureKey, routeOrigins []ir.Origin) *ca
 		c.probes = append(c.probes, id)
 	}
 	c.Feature = guards.Translate(key.feature, guards.Environment{
-		PathPrefix: key.pathPrefix, Credentials: e.features.credentials, Older: e.older(guards.FeatureChainMinor), Submit: submit,
+		PathPrefix: key.pathPrefix, Credentials: e.features.credentials, Identity: identity, Older: e.older(guards.FeatureChainMinor), Submit: submit,
 	})
 	return c
 }
@@ -166,6 +204,7 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 	if !ok {
 		return nil, diagnostics, false
 	}
+	diagnostics = append(diagnostics, identityMatches(r, list)...)
 	set = e.features.sets[key]
 	if set == nil {
 		var f checks.Errors
@@ -189,6 +228,11 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 		f.Add(checks.TooOld, "", "a custom filter, contextExtensions, a second login or this guard after %d other authentication filters on a route requires Envoy 1.%d, but the version in use is 1.%d",
 			guards.Steps, guards.FeatureChainMinor, e.minor)
 		for i, c := range list {
+			if len(c.UncopiedHeaders) > 0 {
+				var dotted checks.Errors
+				dotted.Add(checks.TooOld, "", "copying a claim with a dot in its name requires Envoy 1.40, but the version in use is 1.%d", e.minor)
+				report(r.Features[i], dotted, snapshot.Warning, "do not set "+strings.Join(c.UncopiedHeaders, ", "))
+			}
 			if set.NeedsNewerEnvoy(&c.Feature) {
 				report(r.Features[i], f, snapshot.Error, failClosed)
 			} else if r.Features[i].OIDC != nil {
@@ -199,6 +243,23 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 		}
 	}
 	return set, diagnostics, ok
+}
+
+// identityMatches warns about each header that the route matches although one of its features replaces the client's value.
+func identityMatches(r *ir.Route, list []*cachedFeature) (diagnostics []snapshot.Diagnostic) {
+	for _, header := range r.Match.Headers {
+		i := slices.IndexFunc(list, func(c *cachedFeature) bool { return c.Removes(header.Name) })
+		if i < 0 || len(r.Origins) == 0 {
+			continue
+		}
+		owner := cmp.Or(checks.OrElse(r.Features[i].Origins, r.Origins)...)
+		diagnostics = append(diagnostics, snapshot.Diagnostic{
+			Severity: snapshot.Warning, Code: checks.CodeIdentityMatch, Object: r.Origins[0], Path: RulePath(r), Help: checks.CodeIdentityMatch.Cure,
+			Message: fmt.Sprintf("the match on %s tests the client's value, not the identity header that %s sets, so any client can choose this route; "+
+				"use authorization to restrict it", header.Name, owner),
+		})
+	}
+	return diagnostics
 }
 
 // featureUse is a feature with the first route of a list that has it.
@@ -263,8 +324,8 @@ func (c *featureCache) sweep(m *routeCache) {
 	clear(c.features)
 	for _, l := range m.lists {
 		for _, u := range l.routes {
-			for i, x := range u.features {
-				c.features[featureKeyOf(u.src.Features[i], &u.src.Match)] = x
+			for _, x := range u.features {
+				c.features[x.key] = x
 			}
 		}
 	}

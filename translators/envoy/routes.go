@@ -126,7 +126,7 @@ func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cac
 	w.ZoneRouting = e.zoneRouting
 	start := w.Begin(wire.FieldRoutes)
 	filters := routeFilters(r, e.globalFilters, own, &f)
-	w.Route(r, func(name string) bool { return !slices.Contains(missing, name) }, filters, withCORSValues(e.bucketsOf(src), r), &f)
+	w.Route(r, func(name string) bool { return !slices.Contains(missing, name) }, filters, withCORSValues(e.bucketsOf(src, set), r), &f)
 	if e.attribution {
 		e.attribute(w, r, e.rejectionsOf(r, features, set))
 	}

@@ -18,6 +18,7 @@ type Feature struct {
 	APIKey             *APIKey             `json:"apiKey,omitempty"`
 	BasicAuth          *BasicAuth          `json:"basicAuth,omitempty"`
 	ExternalAuth       *ExternalAuth       `json:"externalAuth,omitempty"`
+	Authorization      *Authorization      `json:"authorization,omitempty"`
 	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitempty"`
 	ReservedHeaders    *ReservedHeaders    `json:"reservedHeaders,omitempty"`
 	Custom             *CustomFilter       `json:"custom,omitempty"`
@@ -43,6 +44,7 @@ type GuardClass string
 // The guard classes. A feature that is not a guard has the empty class.
 const (
 	GuardAuthentication GuardClass = "authentication"
+	GuardAuthorization  GuardClass = "authorization"
 	GuardAddress        GuardClass = "address"
 	GuardRateLimit      GuardClass = "rateLimit"
 	GuardCustom         GuardClass = "custom"
@@ -112,7 +114,14 @@ func (f *Feature) ControlsAccess() bool {
 
 // OnlyDenies reports whether the feature is a guard that admits every client that it does not list, such as ipDeny.
 func (f *Feature) OnlyDenies() bool {
-	return f != nil && f.Addresses != nil && len(f.Addresses.Allow) == 0
+	switch {
+	case f == nil:
+	case f.Addresses != nil:
+		return len(f.Addresses.Allow) == 0
+	case f.Authorization != nil:
+		return len(f.Authorization.Allow) == 0
+	}
+	return false
 }
 
 // AlwaysAuthenticates reports whether the feature requires credentials from every client.

@@ -43,7 +43,7 @@ type CredentialSource struct {
 
 // RequiredClaim matches a claim that equals one of Values, or is a list that contains one. Without values, the claim must be present.
 type RequiredClaim struct {
-	// Name separates nested claims with dots.
+	// Name separates nested claims with dots. A backslash escapes a dot that is part of a name.
 	Name   string   `json:"name"`
 	Values []string `json:"values,omitempty"`
 }

@@ -108,5 +108,5 @@ func readsClientAddress(g ir.Guards) bool {
 
 func featureReadsAddress(f *ir.Feature) bool {
 	limitsEachClient := f.LocalRateLimit != nil && f.LocalRateLimit.PerClientAddress
-	return f.Addresses != nil || len(f.SkipFrom) > 0 || limitsEachClient
+	return f.Addresses != nil || f.Authorization.ReadsAddress() || len(f.SkipFrom) > 0 || limitsEachClient
 }

@@ -160,5 +160,5 @@ func (f *FrontEnd) reaches(policy *snapshot.Object, t *foreignTarget, target sna
 	default:
 		return own
 	}
-	return own || f.isPlatform(policy.Namespace) || gatewayapi.MayRefer(v, policy, target)
+	return own || f.IsPlatform(policy.Namespace) || gatewayapi.MayRefer(v, policy, target)
 }

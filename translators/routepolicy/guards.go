@@ -38,6 +38,9 @@ func (t *translation) guardsOf(s *v1alpha1.RoutePolicySpec) []guard {
 		{"externalAuth", s.ExternalAuth != nil, func(path string) {
 			t.addGuard(path, ir.Feature{ExternalAuth: t.externalAuth(path, s.ExternalAuth)})
 		}},
+		{"authorization", s.Authorization != nil, func(path string) {
+			t.addGuard(path, ir.Feature{Authorization: t.authorization(path, s.Authorization)})
+		}},
 		{"localRateLimit", s.LocalRateLimit != nil, func(path string) {
 			t.addGuard(path, ir.Feature{LocalRateLimit: t.localRateLimit(path, s.LocalRateLimit)})
 		}},
@@ -56,7 +59,13 @@ func (t *translation) guards(spec *v1alpha1.RoutePolicySpec) {
 			g.translate("spec." + g.name)
 		}
 	}
-	if (spec.IPAllow != nil || spec.IPDeny != nil) && t.emissary.HasInvalidProxies(t.view) {
+	readsAddress := func(g ir.PolicyGuard) bool {
+		if g.Feature == nil {
+			return false
+		}
+		return g.Feature.Addresses != nil || g.Feature.Authorization.ReadsAddress()
+	}
+	if slices.ContainsFunc(t.policy.Guards, readsAddress) && t.emissary.HasInvalidProxies(t.view) {
 		t.report(snapshot.Error, codeUnresolved, "spec", "the IP lists need the client address, but the trusted proxies of the Module resource are invalid",
 			"correct its trusted_proxies and client_address_header")
 	}
@@ -168,11 +177,15 @@ func (t *translation) literal(path, value string) string {
 // unescape reports a value that reads as a pattern, unless a backslash marks it as literal. The guard still compares the value
 // exactly, which allows less than the pattern would, and keeps a real scope such as "read:*" working.
 func (t *translation) unescape(path, value string) string {
-	if strings.Count(value, "*") > strings.Count(value, `\*`) || strings.HasPrefix(value, "^") {
+	if readsAsPattern(value) {
 		message := fmt.Sprintf("%q reads as a pattern, but is compared exactly", value)
 		t.dispensable(func() { t.omitted(path, message, `list the exact values, and write \* or \^ for the character itself`) })
 	}
 	return strings.NewReplacer(`\*`, "*", `\^`, "^").Replace(value)
+}
+
+func readsAsPattern(value string) bool {
+	return strings.Count(value, "*") > strings.Count(value, `\*`) || strings.HasPrefix(value, "^")
 }
 
 func (t *translation) credentialSource(path string, c v1alpha1.CredentialSource) ir.CredentialSource {

@@ -50,7 +50,7 @@ func (t *translation) checkTarget(path string, ref v1alpha1.TargetRef) {
 // attach emits the attachments whether or not the targets exist, because the evaluator also compiles drafts of rejected targets.
 // Every object that an invalid target could mean gets the guards, and nothing else.
 func (t *translation) attach(spec *v1alpha1.RoutePolicySpec) {
-	t.policy.Platform = t.isPlatform(t.object.Namespace)
+	t.policy.Platform = t.IsPlatform(t.object.Namespace)
 	t.out.Policy = t.policy
 	guardsOnly := targets.GuardsOnly(t.policy)
 	if !t.object.Withheld {
@@ -74,7 +74,8 @@ func (t *translation) attach(spec *v1alpha1.RoutePolicySpec) {
 	}
 }
 
-func (f *FrontEnd) isPlatform(namespace string) bool {
+// IsPlatform reports whether a namespace is one of the platform's.
+func (f *FrontEnd) IsPlatform(namespace string) bool {
 	return namespace == f.options.Namespace || slices.Contains(f.options.PlatformNamespaces, namespace)
 }
 

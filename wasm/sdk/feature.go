@@ -12,6 +12,7 @@ type Feature struct {
 	APIKey             *APIKey             `json:"apiKey,omitzero"`
 	BasicAuth          *BasicAuth          `json:"basicAuth,omitzero"`
 	ExternalAuth       *ExternalAuth       `json:"externalAuth,omitzero"`
+	Authorization      *Authorization      `json:"authorization,omitzero"`
 	SessionPersistence *SessionPersistence `json:"sessionPersistence,omitzero"`
 	Custom             *CustomFilter       `json:"custom,omitzero"`
 	Origins            []Origin            `json:"origins,omitzero"`
@@ -158,6 +159,30 @@ type ExternalAuth struct {
 	FailOpen           bool     `json:"failOpen,omitzero"`
 	StatusOnError      uint32   `json:"statusOnError,omitzero"`
 	Unknown            `json:"-"`
+}
+
+// Authorization admits or rejects a request by the identity from the route's other guards. Deny is checked first. The route fails
+// closed if a rule reads a claim or header that no trusted guard supplies.
+type Authorization struct {
+	Allow   []AuthorizationRule `json:"allow,omitzero"`
+	Deny    []AuthorizationRule `json:"deny,omitzero"`
+	Unknown `json:"-"`
+}
+
+// AuthorizationRule matches a request that meets all of its conditions.
+type AuthorizationRule struct {
+	Claims    []IdentityCondition `json:"claims,omitzero"`
+	Headers   []IdentityCondition `json:"headers,omitzero"`
+	Addresses []AddressRange      `json:"addresses,omitzero"`
+	Unknown   `json:"-"`
+}
+
+// IdentityCondition matches a claim or an identity header that equals one of Values or ends with one of Suffixes.
+type IdentityCondition struct {
+	Name     string   `json:"name,omitzero"`
+	Values   []string `json:"values,omitzero"`
+	Suffixes []string `json:"suffixes,omitzero"`
+	Unknown  `json:"-"`
 }
 
 // SessionPersistence sends the requests of a session to one endpoint. See Cluster.UseEndpoints.

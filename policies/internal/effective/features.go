@@ -50,6 +50,8 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			}
 		case f.ExternalAuth != nil:
 			guard.Context = f.ExternalAuth.Context
+		case f.Authorization != nil:
+			guard.Allow, guard.Deny = authorizationRules(f.Authorization.Allow), authorizationRules(f.Authorization.Deny)
 		case f.Addresses != nil:
 			r.IPRules.restrict(f.Addresses)
 		case f.LocalRateLimit != nil:
@@ -73,6 +75,19 @@ func jwtProviders(list []ir.JWTProvider) (out []JWTProvider) {
 		out = append(out, provider)
 	}
 	return out
+}
+
+func authorizationRules(list []ir.AuthorizationRule) (rules []AuthorizationRule) {
+	conditions := func(list []ir.IdentityCondition) (out []IdentityCondition) {
+		for _, c := range list {
+			out = append(out, IdentityCondition(c))
+		}
+		return out
+	}
+	for _, r := range list {
+		rules = append(rules, AuthorizationRule{Claims: conditions(r.Claims), Headers: conditions(r.Headers), Addresses: cidrs(r.Addresses)})
+	}
+	return rules
 }
 
 // restrict narrows the rules to the clients that the other rules allow too.

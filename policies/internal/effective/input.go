@@ -124,7 +124,7 @@ type AffinityKey struct {
 
 // Guard is one guard of a single route.
 type Guard struct {
-	Type        string        `json:"type" oneof:"addresses localRateLimit jwt oidc apiKey basicAuth externalAuth custom"`
+	Type        string        `json:"type" oneof:"addresses localRateLimit jwt oidc apiKey basicAuth externalAuth authorization custom"`
 	Description string        `json:"description" doc:"For messages; the wording may change"`
 	FailOpen    bool          `json:"fail_open"`
 	Sources     []GuardSource `json:"sources" doc:"Objects that configure the guard"`
@@ -135,6 +135,23 @@ type Guard struct {
 	SkipFrom             []string          `json:"skip_from,omitzero" doc:"CIDR ranges of the clients that skip the guard. Only in auth.optional"`
 	Context              map[string]string `json:"context_extensions,omitzero" doc:"Context that an externalAuth guard sends"`
 	ClientAuthentication string            `json:"client_authentication,omitzero" oneof:"Basic Post" doc:"How an oidc guard sends its client secret"`
+
+	Allow []AuthorizationRule `json:"allow,omitzero" doc:"Rules of an authorization guard, of which a request must match one. Absent if it needs none"`
+	Deny  []AuthorizationRule `json:"deny,omitzero" doc:"Rules of an authorization guard that reject a request"`
+}
+
+// AuthorizationRule matches a request that meets all of its conditions.
+type AuthorizationRule struct {
+	Claims    []IdentityCondition `json:"claims"`
+	Headers   []IdentityCondition `json:"headers" doc:"Identity headers, with names in lower case"`
+	Addresses []string            `json:"addresses" doc:"CIDR ranges; empty matches every client"`
+}
+
+// IdentityCondition matches a claim or header that has one of the values or suffixes.
+type IdentityCondition struct {
+	Name     string   `json:"name"`
+	Values   []string `json:"values"`
+	Suffixes []string `json:"suffixes"`
 }
 
 // GuardSource identifies the object that configures a guard.

@@ -82,7 +82,8 @@ func isOpen(g ir.Guards) bool {
 	authenticates := g.Auth != nil || requiresCertificate(g) || slices.ContainsFunc(g.Features, needsCredentialsOrAddress)
 	// A deny list or a rate limit still admits GET / from almost anyone.
 	hasAllowList := slices.ContainsFunc(addressRules(g), func(r *ir.AddressRules) bool { return len(r.Allow) > 0 })
-	return !authenticates && !hasAllowList
+	hasAllowRules := slices.ContainsFunc(g.Features, func(f *ir.Feature) bool { return f.Authorization != nil && len(f.Authorization.Allow) > 0 })
+	return !authenticates && !hasAllowList && !hasAllowRules
 }
 
 // lacks returns the guards of another route, which may be on another host or port, that r does not have.

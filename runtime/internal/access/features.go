@@ -37,6 +37,8 @@ func (c *connection) featureWeakenings(was, now ir.Guards, routes ...*ir.Route) 
 				continue
 			}
 			w = c.addressWeakening(addressRules(was), addressRules(now), nil)
+		case ir.GuardAuthorization:
+			w = c.authorizationWeakening(f, successors, was, now)
 		case ir.GuardRateLimit:
 			w = localLimitWeakening(f, successors)
 		default:

@@ -17,6 +17,7 @@ type Guard string
 // The guards that are compared.
 const (
 	Authentication    Guard = "authentication"
+	Authorization     Guard = "authorization"
 	ClientCertificate Guard = "clientCertificate"
 	IPRules           Guard = "ipRules"
 	TLS               Guard = "tls"

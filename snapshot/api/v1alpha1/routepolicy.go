@@ -36,6 +36,7 @@ type RoutePolicySpec struct {
 	APIKey          *APIKey          `json:"apiKey,omitempty"`
 	BasicAuth       *BasicAuth       `json:"basicAuth,omitempty"`
 	ExternalAuth    *ExternalAuth    `json:"externalAuth,omitempty"`
+	Authorization   *Authorization   `json:"authorization,omitempty"`
 	LocalRateLimit  *LocalRateLimit  `json:"localRateLimit,omitempty"`
 	GlobalRateLimit *GlobalRateLimit `json:"globalRateLimit,omitempty"`
 
@@ -83,6 +84,7 @@ var Fields = []Field{
 	{Path: "apiKey", Class: ClassGuard, Supplies: loginValues, Secrets: []string{"secretRef"}},
 	{Path: "basicAuth", Class: ClassGuard, Supplies: loginValues, Secrets: []string{"secretRef"}},
 	{Path: "externalAuth", Class: ClassGuard, Supplies: loginValues, Secrets: []string{"http.caSecretRef", "grpc.caSecretRef"}},
+	{Path: "authorization", Class: ClassGuard, Supplies: []string{"guards"}, Conditions: []string{"allow", "deny", "claims", "headers", "addresses"}},
 	{Path: "localRateLimit", Class: ClassGuard, Supplies: []string{"guards", "rate_limit"}},
 	{Path: "globalRateLimit", Class: ClassGuard, Supplies: []string{"rate_limit"}},
 

@@ -41,7 +41,7 @@ func (p *pass) guardModuleRoute(h *ir.VirtualHost, r *ir.Route, inherited []laye
 	if len(layers) == 0 {
 		return r
 	}
-	guarded := withGuards(r, layers).route
+	guarded := p.withGuards(r, layers).route
 	if guarded.Direct == r.Direct && reflect.DeepEqual(guarded.Features, r.Features) && reflect.DeepEqual(guarded.Filters, r.Filters) {
 		return r
 	}

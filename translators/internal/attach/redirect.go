@@ -88,7 +88,16 @@ func (x redirects) asksForCredentials(r *ir.Route) bool {
 	}
 	toHTTPS, _ := redirectTarget(r)
 	return toHTTPS && (x.clearText || slices.ContainsFunc(r.Match.Headers, matchesClearText)) &&
-		(x.authService || slices.ContainsFunc(r.Features, isAuthentication))
+		(x.authService || slices.ContainsFunc(r.Features, needsIdentity))
+}
+
+// needsIdentity reports whether the feature authenticates clients, or has rules about their claims or headers.
+func needsIdentity(f *ir.Feature) bool {
+	if !isAuthorization(f) {
+		return isAuthentication(f)
+	}
+	readsIdentity := func(rule ir.AuthorizationRule) bool { return len(rule.Claims)+len(rule.Headers) > 0 }
+	return slices.ContainsFunc(slices.Concat(f.Authorization.Allow, f.Authorization.Deny), readsIdentity)
 }
 
 func (x redirects) exempt(last map[*ir.Route]*ir.Route) redirects {
@@ -173,7 +182,7 @@ func withoutAuthentication(r *ir.Route) *ir.Route {
 		perAddress := f.LocalRateLimit != nil && f.LocalRateLimit.PerClientAddress && f.LocalRateLimit.PerHeader == ""
 		limitAfterAuth := f.LocalRateLimit != nil && !perAddress
 		customAfterAuth := f.Custom != nil && f.Custom.Position != ir.BeforeAuth
-		if limitAfterAuth || customAfterAuth || isAuthentication(f) {
+		if limitAfterAuth || customAfterAuth || isAuthentication(f) || isAuthorization(f) {
 			return nil
 		}
 		return f

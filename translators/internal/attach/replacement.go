@@ -70,7 +70,9 @@ func (p *pass) reportReplacements(a *attachedRoute) {
 // reportReplacement warns unless one of the replacements is the route's own guard and as strong in kind as the other gateway's.
 func (p *pass) reportReplacement(foreign *ir.RoutePolicy, found []replacement, route snapshot.Ref) []snapshot.Diagnostic {
 	dropsLogin := func(r replacement) bool {
-		isList := r.guard.Feature.Traits().Guard == ir.GuardAddress || r.guard.Feature.OnlyDenies()
+		f := r.guard.Feature
+		onlyReadsAddress := isAuthorization(f) && !needsIdentity(f)
+		isList := f.Traits().Guard == ir.GuardAddress || f.OnlyDenies() || onlyReadsAddress
 		return isList && hasForeignLogin(foreign)
 	}
 	isDeliberate := func(r replacement) bool { return !r.from.isInherited() && !dropsLogin(r) }

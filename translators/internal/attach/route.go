@@ -34,7 +34,7 @@ type attachedRoute struct {
 }
 
 func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
-	a := withGuards(r, withoutReplaced(allLayers))
+	a := p.withGuards(r, withoutReplaced(allLayers))
 	a.allLayers = allLayers
 	a.useSettings(settings)
 	p.reportReplacements(a)
@@ -50,7 +50,7 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	return a
 }
 
-func withGuards(r *ir.Route, layers []layer) *attachedRoute {
+func (p *pass) withGuards(r *ir.Route, layers []layer) *attachedRoute {
 	a := &attachedRoute{layers: layers}
 	if slices.ContainsFunc(layers, func(l layer) bool { return l.Closed }) {
 		a.route = r.Closed(http.StatusServiceUnavailable, false).Because(ir.ReasonInvalidPolicy)
@@ -60,6 +60,7 @@ func withGuards(r *ir.Route, layers []layer) *attachedRoute {
 	a.route = new(*r)
 	a.route.Policies = policiesOf(layers, false)
 	a.addGuards()
+	p.bindRules(a)
 	return a
 }
 

@@ -56,7 +56,7 @@ func TestGuardsOfLayers(t *testing.T) {
 	} {
 		r := forwarding(ir.PathPrefix, "/", mappingRef)
 		r.Features = []*ir.Feature{policy("own", "x?").Guards[0].Feature}
-		a := withGuards(r, c.layers)
+		a := new(pass).withGuards(r, c.layers)
 		if got := protection(a.route); got != c.want || len(a.diagnostics) != c.warnings {
 			t.Errorf("%s: got %q with %v, want %q with %d warnings", name, got, a.diagnostics, c.want, c.warnings)
 		}
@@ -75,7 +75,7 @@ func TestRateLimitDescriptorsAddUp(t *testing.T) {
 	own := &ir.RateLimitRoute{Descriptors: []ir.RateLimitDescriptor{descriptor("own"), descriptor("parent")}}
 	r.Filters = ir.RouteFilters{ir.FilterRateLimit: own}
 	want := &ir.RateLimitRoute{Descriptors: []ir.RateLimitDescriptor{descriptor("parent"), descriptor("own")}}
-	if got := withGuards(r, []layer{{RoutePolicy: p, level: levelHost}}).route.Filters[ir.FilterRateLimit]; !reflect.DeepEqual(got, want) {
+	if got := new(pass).withGuards(r, []layer{{RoutePolicy: p, level: levelHost}}).route.Filters[ir.FilterRateLimit]; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if r.Filters[ir.FilterRateLimit] != own {

@@ -15,6 +15,8 @@ import (
 type Stage struct {
 	// Merger may be nil.
 	Merger Merger
+	// IsPlatform reports whether a namespace is one of the platform's. It may be nil.
+	IsPlatform func(namespace string) bool
 
 	// byTarget lists the attachments of each target, the newest policy first.
 	byTarget map[snapshot.Ref][]ir.Attachment

@@ -578,6 +578,121 @@ spec:
                       x-kubernetes-preserve-unknown-fields: true
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
+                authorization:
+                  description: Admits or rejects requests by the identity from the route's other guards. A rejected request gets 403. Set allow, deny or both.
+                  nullable: true
+                  properties:
+                    allow:
+                      description: A request must match one of these rules. By default, it needs to match none.
+                      items:
+                        properties:
+                          addresses:
+                            description: Client address ranges, of which one must contain the client. By default, every client matches.
+                            items:
+                              type: string
+                            nullable: true
+                            type: array
+                          claims:
+                            description: Conditions that one token of a trusted jwt or oidc guard must all meet. The default is none.
+                            items:
+                              properties:
+                                name:
+                                  description: Name of the claim. A dot selects a nested claim, and \. is a dot inside a name.
+                                  type: string
+                                suffixes:
+                                  description: Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.
+                                  items:
+                                    type: string
+                                  type: array
+                                values:
+                                  description: The claim, or an element of it, must equal one of these values or have one of the suffixes.
+                                  items:
+                                    type: string
+                                  type: array
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
+                            type: array
+                          headers:
+                            description: Conditions on identity headers of trusted guards, which must all hold. The default is none.
+                            items:
+                              properties:
+                                name:
+                                  description: Name of a header that a guard sets, such as an entry of externalAuth.responseHeaders.
+                                  type: string
+                                suffixes:
+                                  description: Accepted endings of the header, such as @example.com. Set values, suffixes or both.
+                                  items:
+                                    type: string
+                                  type: array
+                                values:
+                                  description: The header must equal one of these values or have one of the suffixes.
+                                  items:
+                                    type: string
+                                  type: array
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            nullable: true
+                            type: array
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
+                      type: array
+                    deny:
+                      description: A request that matches one of these rules is rejected, even if allow admits it. The default is no rules.
+                      items:
+                        properties:
+                          addresses:
+                            description: Client address ranges, of which one must contain the client. By default, every client matches.
+                            items:
+                              type: string
+                            type: array
+                          claims:
+                            description: Conditions that one token of a trusted jwt or oidc guard must all meet. The default is none.
+                            items:
+                              properties:
+                                name:
+                                  description: Name of the claim. A dot selects a nested claim, and \. is a dot inside a name.
+                                  type: string
+                                suffixes:
+                                  description: Accepted endings of the claim or of an element, such as @example.com. Set values, suffixes or both.
+                                  items:
+                                    type: string
+                                  type: array
+                                values:
+                                  description: The claim, or an element of it, must equal one of these values or have one of the suffixes.
+                                  items:
+                                    type: string
+                                  type: array
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            type: array
+                          headers:
+                            description: Conditions on identity headers of trusted guards, which must all hold. The default is none.
+                            items:
+                              properties:
+                                name:
+                                  description: Name of a header that a guard sets, such as an entry of externalAuth.responseHeaders.
+                                  type: string
+                                suffixes:
+                                  description: Accepted endings of the header, such as @example.com. Set values, suffixes or both.
+                                  items:
+                                    type: string
+                                  type: array
+                                values:
+                                  description: The header must equal one of these values or have one of the suffixes.
+                                  items:
+                                    type: string
+                                  type: array
+                              type: object
+                              x-kubernetes-preserve-unknown-fields: true
+                            type: array
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      nullable: true
+                      type: array
+                  type: object
+                  x-kubernetes-preserve-unknown-fields: true
                 backend:
                   description: Configures the connections to the backends. Policies override it field by field.
                   properties:
@@ -918,7 +1033,7 @@ spec:
                             items:
                               properties:
                                 claim:
-                                  description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
+                                  description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
                                   type: string
                                 header:
                                   description: Name of the request header.
@@ -983,7 +1098,7 @@ spec:
                             items:
                               properties:
                                 name:
-                                  description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
+                                  description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
                                   type: string
                                 values:
                                   description: The claim must equal or contain one of these values. By default, it only needs to be present.
@@ -1078,7 +1193,7 @@ spec:
                           items:
                             properties:
                               claim:
-                                description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
+                                description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
                                 type: string
                               header:
                                 description: Name of the request header.
@@ -1124,7 +1239,7 @@ spec:
                           items:
                             properties:
                               name:
-                                description: Name of the claim. A dot selects a nested claim, unless the name is a URI.
+                                description: Name of the claim. A dot selects a nested claim, unless the name is a URI. \. is a dot inside a name.
                                 type: string
                               values:
                                 description: The claim must equal or contain one of these values. By default, it only needs to be present.

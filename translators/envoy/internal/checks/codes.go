@@ -79,6 +79,10 @@ var (
 	CodeNotSkipped = snapshot.Notice.Code("CH-ENVOY-030", "Listed clients cannot skip authentication",
 		"A route has too many guards or lists for skipAuthenticationFrom to work. The listed clients must authenticate like all others.",
 		"Use the same list in the route's policies, or fewer authentication guards.")
+	CodeIdentityMatch = snapshot.Notice.Code("CH-ENVOY-501", "Route matches on an identity header",
+		"Envoy chooses the route before a guard removes the client's value of an identity header and sets its own. The match therefore tests "+
+			"the value that the client sends, so any client can choose the route.",
+		"Remove the match, and restrict the route with authorization in a RoutePolicy.")
 	// TooOld reports a feature that the Envoy version does not support.
 	TooOld = snapshot.Invalid.Code("CH-ENVOY-022", "Feature requires a newer Envoy",
 		"The Envoy version in use would silently ignore the feature or reject the resource that contains it.",

@@ -50,22 +50,24 @@ func counterDescriptor(c *ir.LocalRateLimit, local *routev3.RateLimit) *routev3.
 
 // addCounters adds a call of the counter after each slot in which the route has long limits.
 func (b *setBuilder) addCounters() {
-	clientLimits, laterLimits := b.filtersIn(slotClientLimit), b.filtersIn(slotLimit)
-	if len(laterLimits) == 0 {
-		b.addCounter(slotClientCounter, clientLimits, CounterHeadersDomain)
+	if len(b.laterLimits) == 0 {
+		b.addCounter(slotClientCounter, b.clientLimits, CounterHeadersDomain)
 		return
 	}
 	// The headers of a later limit must not be replaced, because it may have rejected the request.
-	b.addCounter(slotClientCounter, clientLimits, counterDomain)
-	b.addCounter(slotCounter, laterLimits, CounterHeadersDomain)
+	b.addCounter(slotClientCounter, b.clientLimits, counterDomain)
+	b.addCounter(slotCounter, b.laterLimits, CounterHeadersDomain)
 }
 
 func (b *setBuilder) addCounter(id SlotID, limits []*featureFilter, domain string) {
 	var descriptors []*routev3.RateLimit
 	for _, x := range limits {
-		if x.counted != nil {
-			descriptors = append(descriptors, x.counted)
+		if x.counted == nil {
+			continue
 		}
+		counted := proto.CloneOf(x.counted)
+		counted.Actions[0].GetMetadata().MetadataKey = routeMetadataAction(BucketMetadata, b.BucketKey(x.limit), "").GetMetadata().MetadataKey
+		descriptors = append(descriptors, counted)
 	}
 	if len(descriptors) == 0 {
 		return
@@ -88,10 +90,12 @@ func (b *setBuilder) addCounter(id SlotID, limits []*featureFilter, domain strin
 	b.shared[CounterHeadersFilter] = enabled()
 }
 
+var limitHeaders = []string{"x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset"}
+
 // counterHeadersConfig returns CounterHeadersFilter. It changes nothing if the counter has not responded.
 func counterHeadersConfig() *anypb.Any {
 	m := &mutationv3.Mutations{}
-	for _, name := range []string{"x-ratelimit-limit", "x-ratelimit-remaining", "x-ratelimit-reset"} {
+	for _, name := range limitHeaders {
 		m.ResponseMutations = append(m.ResponseMutations, build.SetHeader(name, "%DYNAMIC_METADATA("+ir.FilterRateLimit+":"+name+")%"))
 	}
 	return build.Pack(&mutationv3.HeaderMutation{Mutations: m})

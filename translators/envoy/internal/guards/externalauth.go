@@ -28,6 +28,7 @@ import (
 func init() { registerFeature(translateExternalAuth) }
 
 func translateExternalAuth(b *featureBuilder, c *ir.ExternalAuth) {
+	b.repeatsHeaders = c.Service.GRPC || c.Subrequest
 	u, err := url.Parse(normalURL(c.Service.URL))
 	switch {
 	case err != nil:

@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"reflect"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -41,6 +42,8 @@ const (
 	orderJWT
 	orderCredentials
 	orderExternalAuth
+	orderOneIdentity
+	orderAuthorization
 	orderGRPCWeb
 	orderAfterAuth
 	orderSession
@@ -78,6 +81,10 @@ type featureFilter struct {
 	skipMark      string
 	// exemptions apply if the filter runs in a slot.
 	exemptions []exemption
+	// condition is set for a filter that only checks it.
+	condition *configv3.Principal
+	// limit is set for a local rate limit.
+	limit *ir.LocalRateLimit
 	// counted describes a long rate limit to the counter.
 	counted *routev3.RateLimit
 	// origins are those of the feature.
@@ -87,6 +94,11 @@ type featureFilter struct {
 // mustPass reports whether a request gets 403 if it changes to the filter's route without having passed the filter.
 func (x *featureFilter) mustPass() bool {
 	return x.order != orderClientLimit && x.order != orderRateLimit && x.order != orderSession && x.order != orderGRPCWeb
+}
+
+// followsAuthServers reports whether the filter must run after the auth servers that precede it in the route's features.
+func (x *featureFilter) followsAuthServers() bool {
+	return x.order >= orderExternalAuth && x.order <= orderAuthorization
 }
 
 // identify names the filter. Filters with the same id must have the same configuration.
@@ -110,7 +122,13 @@ type Feature struct {
 	claims, evidence []*configv3.Principal
 	// identityHeaders are removed before authentication, and hiddenHeaders after it.
 	identityHeaders, hiddenHeaders []string
-	Secrets                        []*ir.Resource
+	// claimHeaders are the identity headers to which Envoy adds a value for each token. UncopiedHeaders are those that it cannot set.
+	claimHeaders, UncopiedHeaders []string
+	// repeatsHeaders is set if an auth server can give an identity header several values.
+	repeatsHeaders bool
+	// tokens are the tokens that the feature accepts.
+	tokens  []verifiedToken
+	Secrets []*ir.Resource
 	// RemoteProviders are the JWT providers with remote keys.
 	RemoteProviders []*jwtv3.JwtProvider
 	// Errs close the feature's routes. skipped describes the entries of a Secret that the feature works without.
@@ -123,6 +141,8 @@ type Environment struct {
 	PathPrefix string
 	// Credentials has every Secret that the feature refers to, by the ID of its reference.
 	Credentials map[string]*ir.Secret
+	// Identity has the guards that an authorization reads.
+	Identity Identity
 	// Older is set for an Envoy before 1.40.
 	Older bool
 	// Submit passes a unit to the validator, and adds an error if Envoy has rejected it before.
@@ -174,10 +194,17 @@ func (b *featureBuilder) addIdentityHeader(name string) {
 		b.Errs.Add(checks.CodeHeaderName, "", "%v", err)
 	}
 	name = strings.ToLower(name)
-	// Authorization and Cookie carry the credentials that the guards check.
-	if name != "authorization" && name != "cookie" {
+	if !carriesCredentials(name) {
 		b.identityHeaders = append(b.identityHeaders, headerSpellings(name)...)
 	}
+}
+
+// carriesCredentials reports whether guards read a header in lower case, so that the client's value must stay.
+func carriesCredentials(name string) bool { return name == "authorization" || name == "cookie" }
+
+// Removes reports whether the feature removes the client's value of a header, because that is one of its identity headers.
+func (x *Feature) Removes(header string) bool {
+	return slices.Contains(x.identityHeaders, strings.ToLower(header))
 }
 
 // validateFilter gives the validator one filter alone, so that a rejection is reported on its feature and never fails a slot.

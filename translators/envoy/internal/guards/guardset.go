@@ -27,6 +27,8 @@ type Set struct {
 	shared map[string]*anypb.Any
 	// marks are the filter state of a request that matches the route first, and limited is the route's limitedMetadata.
 	marks, Limited map[string]string
+	// movedLimits has the BucketKey of each limit that is not in its usual slot, by its LimitID.
+	movedLimits map[string]string
 	// uses are the filters that run in slots. entries is what the slots hold for them: the JWT filters are merged.
 	uses, entries []slotUse
 	// ranges are the features with a long address list, which is in the route configuration's rangesFilter.
@@ -41,7 +43,9 @@ type Set struct {
 
 // NeedsNewerEnvoy reports whether the set has a filter of the feature in a place where the Envoy cannot build it.
 func (s *Set) NeedsNewerEnvoy(feature *Feature) bool {
-	return slices.ContainsFunc(s.unsupported, func(x *featureFilter) bool { return strings.Contains(x.name, feature.ID) })
+	return slices.ContainsFunc(s.unsupported, func(x *featureFilter) bool {
+		return strings.Contains(x.name, feature.ID) || slices.Contains(feature.filters, x)
+	})
 }
 
 // RouteSecrets returns the secrets of the confidential filters that are in the route instead of a slot.
@@ -67,6 +71,8 @@ type setBuilder struct {
 	upgrades bool
 	// before and after are the filters of the route's own chains.
 	before, after []*featureFilter
+	// clientLimits and laterLimits are the rate limits before and after authentication.
+	clientLimits, laterLimits []*featureFilter
 	// checks are the conditions of CheckFilter.
 	checks []*configv3.Principal
 	// logins are the features with a login, in order.
@@ -84,15 +90,21 @@ type setBuilder struct {
 func NewSet(key string, features []*Feature, older, upgrades bool, f *checks.Errors) *Set {
 	b := setBuilder{Set: &Set{Key: key, Own: map[string]*anypb.Any{}, shared: map[string]*anypb.Any{}}, errs: f, older: older, upgrades: upgrades}
 	b.positions, b.marks, b.Limited = map[string]string{}, map[string]string{}, map[string]string{}
+	b.movedLimits = map[string]string{}
 	type ownedFilter struct {
 		*featureFilter
 		feature *Feature
 	}
 	var filters []ownedFilter
-	var hidden []string
+	var hidden, claimHeaders []string
 	for _, feature := range features {
 		hidden = append(hidden, feature.hiddenHeaders...)
+		claimHeaders = append(claimHeaders, feature.claimHeaders...)
 		for _, x := range feature.filters {
+			isShared := func(other ownedFilter) bool { return other.name == x.name }
+			if x.order == orderOneIdentity && slices.ContainsFunc(filters, isShared) {
+				continue
+			}
 			filters = append(filters, ownedFilter{x, feature})
 			if x.order == orderLogin && !slices.Contains(b.logins, feature) {
 				b.logins = append(b.logins, feature)
@@ -103,8 +115,9 @@ func NewSet(key string, features []*Feature, older, upgrades bool, f *checks.Err
 	for _, x := range filters {
 		b.place(x.featureFilter, x.feature)
 	}
+	b.placeLimits()
 	b.addConditions(features)
-	b.hide(hidden)
+	b.hide(hidden, claimHeaders)
 	b.addChain(beforeFilter, b.before)
 	b.addChain(chainFilter, b.after)
 	b.OnlyBodyLimit = !slices.ContainsFunc(features, func(x *Feature) bool { return !x.LimitsBody() })
@@ -143,7 +156,7 @@ func (b *setBuilder) selectSlots() {
 		}
 		b.shared[id.FilterName()] = enabled()
 		b.marks[id.markKey()] = filters[0].entry
-		if id.limits() {
+		if filters[0].limit != nil {
 			b.Limited[id.markKey()] = "yes"
 		}
 	}
@@ -214,9 +227,9 @@ func (b *setBuilder) place(x *featureFilter, feature *Feature) {
 		b.place(x.alone, feature)
 	case x.skipMark != "": // placed with the first filter of its pair
 	case x.order == orderClientLimit:
-		use(slotClientLimit)
+		b.clientLimits = append(b.clientLimits, x)
 	case x.order == orderRateLimit:
-		use(slotLimit)
+		b.laterLimits = append(b.laterLimits, x)
 	case x.order == orderBodyLimit:
 		b.bodyLimit = min(cmp.Or(b.bodyLimit, bodyLimitOf(x)), bodyLimitOf(x))
 	case laterLogins == 1:
@@ -239,10 +252,12 @@ func (b *setBuilder) place(x *featureFilter, feature *Feature) {
 	case x.order == orderSession:
 		session := &sessionv3.StatefulSessionPerRoute_StatefulSession{StatefulSession: x.message.(*sessionv3.StatefulSession)}
 		b.Own[sessionFilter] = b.errs.Pack(sessionFilter, &sessionv3.StatefulSessionPerRoute{Override: session})
+	case x.condition != nil && b.older && b.steps >= Steps: // That Envoy cannot build the filter in a route slot.
+		b.checks = append(b.checks, x.condition)
 	case x.order == orderAfterAuth, b.steps == Steps+len(stepRouteSlots):
 		b.after = append(b.after, x)
-	case x.routeConfig != nil, x.order == orderExternalAuth && len(b.after) > 0:
-		// Only a filter of the route's own chain can have route settings. Later auth servers follow it there, to keep their order.
+	case x.routeConfig != nil, x.followsAuthServers() && len(b.after) > 0:
+		// Only a filter of the route's own chain can have route settings. Later auth servers and rules follow it there, to keep their order.
 		b.after = append(b.after, x)
 	case b.steps >= Steps:
 		b.useRouteSlot(stepRouteSlots[b.steps-Steps], x, feature)
@@ -261,18 +276,25 @@ func (b *setBuilder) useRouteSlot(name string, x *featureFilter, feature *Featur
 	}
 }
 
-// hide removes the headers with credentials. Rate limits still see them, unless a custom filter follows authentication: that
-// must not see them, and may set its own.
-func (b *setBuilder) hide(headers []string) {
-	if len(headers) == 0 {
+// hide removes the headers with credentials, and leaves one value in each claim header. Rate limits still see the credentials, unless
+// a custom filter follows authentication: that must not see them, and may set its own.
+func (b *setBuilder) hide(headers, claimHeaders []string) {
+	mutations := removals(headers)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(claimHeaders))) {
+		// A token that is sent in two places sets the header twice. The format yields the first value, and cannot name a header with "%".
+		if !strings.Contains(name, "%") {
+			mutations.RequestMutations = append(mutations.RequestMutations, build.SetHeader(name, "%REQ("+name+")%"))
+		}
+	}
+	if len(mutations.RequestMutations) == 0 {
 		return
 	}
 	if i := slices.IndexFunc(b.after, func(x *featureFilter) bool { return x.order == orderAfterAuth }); i >= 0 {
-		config := b.errs.Pack(hideFilter, &mutationv3.HeaderMutation{Mutations: removals(headers)})
+		config := b.errs.Pack(hideFilter, &mutationv3.HeaderMutation{Mutations: mutations})
 		b.after = slices.Insert(b.after, i, &featureFilter{name: FeaturePrefix + "hide", config: config})
 		return
 	}
-	b.Own[hideFilter] = b.errs.Pack(hideFilter, &mutationv3.HeaderMutationPerRoute{Mutations: removals(headers)})
+	b.Own[hideFilter] = b.errs.Pack(hideFilter, &mutationv3.HeaderMutationPerRoute{Mutations: mutations})
 }
 
 // addChain adds one of the route's own chains. Its last filter records for CheckFilter that Envoy has run the chain.

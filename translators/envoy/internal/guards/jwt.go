@@ -71,9 +71,10 @@ func requireJWT(b *featureBuilder, c *ir.JWT, statPrefix string) (claims []*conf
 		}
 		conditions := []*configv3.Principal{build.HasMetadata(jwtMetadata, []string{name}, build.AnyValue)}
 		for _, claim := range p.RequiredClaims {
-			conditions = append(conditions, build.HasMetadata(jwtMetadata, append([]string{name}, claimPath(claim.Name)...), claimMatcher(claim.Values)))
+			conditions = append(conditions, hasClaim(name, claim.Name, claimMatcher(claim.Values, nil)))
 		}
 		claims = append(claims, build.AllOf(conditions))
+		b.tokens = append(b.tokens, verifiedToken{provider: name, accepted: build.AllOf(conditions)})
 	}
 	// Envoy stops at the first provider that verifies a token. If the token lacks that one's claims, a later one may accept it.
 	var choices []*jwtv3.JwtRequirement
@@ -235,10 +236,16 @@ func jwtProvider(b *featureBuilder, p *ir.JWTProvider, name string) *jwtv3.JwtPr
 	}
 	for _, h := range p.ClaimsToHeaders {
 		header := &jwtv3.JwtClaimToHeader{HeaderName: h.Header}
-		for _, key := range claimPath(h.Claim) {
+		for _, key := range ir.ClaimPath(h.Claim) {
 			header.ClaimPath = append(header.ClaimPath, &jwtv3.JwtClaimToHeader_PathSegment{Key: key})
 		}
 		m.ClaimToHeaders = append(m.ClaimToHeaders, header)
+		switch name := strings.ToLower(h.Header); {
+		case b.Older && hasDottedKey(header):
+			b.UncopiedHeaders = append(b.UncopiedHeaders, name)
+		case !carriesCredentials(name):
+			b.claimHeaders = append(b.claimHeaders, name)
+		}
 	}
 	return m
 }
@@ -258,23 +265,29 @@ func tokenHeaders(name, prefix string) (list []*jwtv3.JwtHeader) {
 	return list
 }
 
-// claimPath splits the name of a nested claim. A URI such as "https://example.com/roles" is a single name.
-func claimPath(name string) []string {
-	if strings.Contains(name, ":") {
-		return []string{name}
-	}
-	return strings.Split(name, ".")
+// hasDottedKey reports whether an Envoy before 1.40 cannot copy a claim, because it splits the claim's name at every dot.
+func hasDottedKey(h *jwtv3.JwtClaimToHeader) bool {
+	return slices.ContainsFunc(h.ClaimPath, func(s *jwtv3.JwtClaimToHeader_PathSegment) bool { return strings.Contains(s.Key, ".") })
 }
 
-// claimMatcher matches a string, boolean or integer that equals one of the values, and a list that contains one.
-func claimMatcher(values []string) *matcherv3.ValueMatcher {
-	if len(values) == 0 {
+// hasClaim is a condition on a claim of the token that the provider has verified.
+func hasClaim(provider, name string, value *matcherv3.ValueMatcher) *configv3.Principal {
+	return build.HasMetadata(jwtMetadata, append([]string{provider}, ir.ClaimPath(name)...), value)
+}
+
+// claimMatcher matches a string, boolean or integer that equals one of the values, a string with one of the suffixes, and a list
+// that contains such a value.
+func claimMatcher(values, suffixes []string) *matcherv3.ValueMatcher {
+	if len(values)+len(suffixes) == 0 {
 		return build.AnyValue
 	}
 	either := &matcherv3.OrMatcher{}
 	add := func(m *matcherv3.ValueMatcher) {
 		inList := &matcherv3.ListMatcher{MatchPattern: &matcherv3.ListMatcher_OneOf{OneOf: m}}
 		either.ValueMatchers = append(either.ValueMatchers, m, &matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_ListMatch{ListMatch: inList}})
+	}
+	for _, suffix := range suffixes {
+		add(&matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_StringMatch{StringMatch: endingWith(suffix)}})
 	}
 	for _, v := range values {
 		add(&matcherv3.ValueMatcher{MatchPattern: &matcherv3.ValueMatcher_StringMatch{StringMatch: build.Exactly(v)}})

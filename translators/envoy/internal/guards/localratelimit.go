@@ -86,7 +86,7 @@ func translateLocalRateLimit(b *featureBuilder, c *ir.LocalRateLimit) {
 	m.RateLimits = []*routev3.RateLimit{limit}
 	x := b.add(order, m)
 	x.identify(id, false)
-	x.counted = counterDescriptor(c, limit)
+	x.limit, x.counted = c, counterDescriptor(c, limit)
 	x.entry = entryPrefix + "limit" + strconv.Itoa(int(status))
 }
 
@@ -98,8 +98,17 @@ func routeMetadataAction(namespace, key, otherwise string) *routev3.RateLimit_Ac
 	}}}
 }
 
-// mergeLimits returns one filter with all limits of a slot for each of their statuses. A route's first limit selects the filter.
-func mergeLimits(limits map[string]*featureFilter, markKey string) map[string]*featureFilter {
+// mergeLimits replaces the limits among a slot's filters with one filter for each of their statuses, which has all the limits.
+// A route's first limit selects the filter.
+func mergeLimits(filters map[string]*featureFilter, markKey string) map[string]*featureFilter {
+	limits, out := map[string]*featureFilter{}, map[string]*featureFilter{}
+	for name, x := range filters {
+		if x.limit != nil {
+			limits[name] = x
+		} else {
+			out[name] = x
+		}
+	}
 	// No limit applies if a filter has changed the request's route to one without limits in this slot.
 	actions := []*routev3.RateLimit{{Actions: []*routev3.RateLimit_Action{routeMetadataAction(limitedMetadata, markKey, "no")}}}
 	descriptors := []*descriptorv3.LocalRateLimitDescriptor{{
@@ -113,7 +122,6 @@ func mergeLimits(limits map[string]*featureFilter, markKey string) map[string]*f
 	}
 	// Envoy takes tokens in the order of the limits' rates. At equal rates, a client over its own limit must not use up a common one.
 	slices.SortStableFunc(actions, func(a, b *routev3.RateLimit) int { return len(b.Actions) - len(a.Actions) })
-	out := map[string]*featureFilter{}
 	for entry, m := range byEntry {
 		m = proto.CloneOf(m)
 		m.RateLimits, m.Descriptors = actions, descriptors

@@ -40,6 +40,7 @@ func fitFilter(m proto.Message) {
 		m.Config.TokenCookieChunking = nil
 	case *jwtv3.JwtAuthentication:
 		for _, p := range m.Providers {
+			p.ClaimToHeaders = slices.DeleteFunc(p.ClaimToHeaders, hasDottedKey) // The joined name would select another claim.
 			for _, h := range p.ClaimToHeaders {
 				for _, segment := range h.ClaimPath {
 					h.ClaimName = strings.TrimPrefix(h.ClaimName+"."+segment.Key, ".")

@@ -40,6 +40,8 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 		use := slices.IndexFunc(set.uses, func(u slotUse) bool { return isPlaced(u.filter) })
 		switch {
 		case x.order == orderGRPCWeb: // not a guard
+		case x.limit != nil:
+			keys = append(keys, set.limitKeys(x)...)
 		case x.order == orderBodyLimit: // The second is lengthFilter.
 			keys = append(keys, "request_payload_too_large", "fault_filter_abort")
 		case slices.ContainsFunc(set.inRoute, isPlaced):
@@ -48,6 +50,24 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 			keys = append(keys, loginRejection)
 		case use >= 0:
 			keys = append(keys, set.uses[use].slot.String())
+		}
+	}
+	return keys
+}
+
+// limitKeys returns the key of a limit's group, which its counter shares, and that of any other slot to which it has moved.
+func (s *Set) limitKeys(x *featureFilter) []string {
+	keys := []string{slotLimit.String()}
+	if x.order == orderClientLimit {
+		keys[0] = slotClientLimit.String()
+	}
+	for _, use := range s.uses {
+		switch {
+		case use.filter.limit != x.limit, use.slot.String() == keys[0]:
+		case use.slot == slotAfterLogin: // RejectionKeyExpression yields the details there.
+			keys = append(keys, "local_rate_limited")
+		default:
+			keys = append(keys, use.slot.String())
 		}
 	}
 	return keys

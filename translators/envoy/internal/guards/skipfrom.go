@@ -67,6 +67,10 @@ func (b *featureBuilder) applySkipList() {
 			conditions[i] = build.AnyOf([]*configv3.Principal{listed, c})
 		}
 	}
+	// Another guard with the same provider may verify the token of a listed client, which must not give it an identity here.
+	for i, token := range b.tokens {
+		b.tokens[i].accepted = build.AllOf([]*configv3.Principal{build.Not(listed), token.accepted})
+	}
 	for _, x := range b.filters {
 		if x.readsSkipList() {
 			continue

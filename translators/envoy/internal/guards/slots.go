@@ -50,8 +50,6 @@ const (
 
 func (id SlotID) String() string { return slotNames[id] }
 
-func (id SlotID) limits() bool { return id == slotClientLimit || id == slotLimit }
-
 // Counts reports whether the slot calls the rate limit counter.
 func (id SlotID) Counts() bool { return id == slotClientCounter || id == slotCounter }
 
@@ -157,11 +155,8 @@ func slotMatcher(id SlotID, filters map[string]*featureFilter) *xdsmatcherv3.Mat
 	if len(filters) == 0 {
 		return unknown
 	}
-	if id.limits() {
-		filters = mergeLimits(filters, id.markKey())
-	}
 	entries := map[string]*xdsmatcherv3.Matcher_OnMatch{}
-	for _, x := range filters {
+	for _, x := range mergeLimits(filters, id.markKey()) {
 		entries[x.entry] = x.slotAction()
 	}
 	if id == SlotLogin { // A route for Envoy 1.40 enables this slot without a mark.

@@ -1,0 +1,173 @@
+package guards
+
+import (
+	_ "embed"
+	"slices"
+	"strings"
+
+	configv3 "github.com/envoyproxy/go-control-plane/envoy/config/rbac/v3"
+	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
+	luav3 "github.com/envoyproxy/go-control-plane/envoy/extensions/filters/http/lua/v3"
+	matcherv3 "github.com/envoyproxy/go-control-plane/envoy/type/matcher/v3"
+	"google.golang.org/protobuf/types/known/wrapperspb"
+
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
+	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+func init() { registerFeature(translateAuthorization) }
+
+// Identity has the translations of the guards that an authorization reads, as ir.IdentitySources lists them.
+type Identity struct {
+	Tokens  []*Feature
+	Headers map[string][]*Feature
+}
+
+// Key is equal for the same guards.
+func (x Identity) Key() string {
+	ids := map[string][]string{}
+	for name, sources := range x.byHeader() {
+		for _, guard := range sources {
+			ids[name] = append(ids[name], guard.ID)
+		}
+	}
+	return ShortHash(ids)
+}
+
+// byHeader returns Headers, with Tokens under the empty name.
+func (x Identity) byHeader() map[string][]*Feature {
+	all := map[string][]*Feature{"": x.Tokens}
+	for name, sources := range x.Headers {
+		all[name] = sources
+	}
+	return all
+}
+
+// verifiedToken is a token that a guard has accepted.
+type verifiedToken struct {
+	// provider is the key of its claims in jwtMetadata.
+	provider string
+	// accepted is the condition that the request has such a token.
+	accepted *configv3.Principal
+}
+
+func translateAuthorization(b *featureBuilder, c *ir.Authorization) {
+	b.ID = ShortHash(b.ID, b.Identity.Key())
+	var conditions []*configv3.Principal
+	if len(c.Deny) > 0 {
+		conditions = append(conditions, build.Not(b.anyRule(c.Deny)))
+	}
+	if len(c.Allow) > 0 {
+		conditions = append(conditions, b.anyRule(c.Allow))
+	}
+	if len(conditions) == 0 {
+		b.invalid("", "at least one rule is required")
+	}
+	if len(b.Errs) > 0 {
+		return
+	}
+	b.requireOneIdentity()
+	if len(b.Identity.Headers) == 0 {
+		// Claims are known before any auth server is called, and their check needs no slot.
+		b.requireClaims(build.AllOf(conditions))
+		return
+	}
+	b.add(orderAuthorization, build.AllowOnly(build.AllOf(conditions))).condition = build.AllOf(conditions)
+}
+
+func (b *featureBuilder) anyRule(rules []ir.AuthorizationRule) *configv3.Principal {
+	var matches []*configv3.Principal
+	for _, rule := range rules {
+		var conditions []*configv3.Principal
+		if len(rule.Claims) > 0 {
+			conditions = append(conditions, b.hasClaims(rule.Claims))
+		}
+		for _, header := range rule.Headers {
+			conditions = append(conditions, b.hasHeader(header))
+		}
+		if len(rule.Addresses) > 0 {
+			conditions = append(conditions, build.AnyOf(principals(rule.Addresses, &b.Errs)))
+		}
+		if len(conditions) == 0 {
+			b.invalid("", "a rule must have a condition")
+		}
+		matches = append(matches, build.AllOf(conditions))
+	}
+	return build.AnyOf(matches)
+}
+
+// hasClaims is the condition that one trusted token has all the claims.
+func (b *featureBuilder) hasClaims(claims []ir.IdentityCondition) *configv3.Principal {
+	var either []*configv3.Principal
+	for _, guard := range b.Identity.Tokens {
+		for _, token := range guard.tokens {
+			conditions := []*configv3.Principal{token.accepted}
+			for _, claim := range claims {
+				b.checkCondition(claim)
+				conditions = append(conditions, hasClaim(token.provider, claim.Name, claimMatcher(claim.Values, claim.Suffixes)))
+			}
+			either = append(either, build.AllOf(conditions))
+		}
+	}
+	return build.AnyOf(either)
+}
+
+func (b *featureBuilder) hasHeader(c ir.IdentityCondition) *configv3.Principal {
+	b.checkCondition(c)
+	for _, guard := range b.Identity.Headers[c.Name] {
+		if slices.Contains(guard.UncopiedHeaders, c.Name) { // A deny rule would match no request.
+			b.Errs.Add(checks.TooOld, "", "the header %s needs a claim with a dot in its name, which requires Envoy 1.%d", c.Name, FeatureChainMinor)
+		}
+	}
+	var either []*configv3.Principal
+	add := func(value *matcherv3.StringMatcher) {
+		header := &routev3.HeaderMatcher{Name: c.Name, HeaderMatchSpecifier: &routev3.HeaderMatcher_StringMatch{StringMatch: value}}
+		either = append(either, &configv3.Principal{Identifier: &configv3.Principal_Header{Header: header}})
+	}
+	for _, value := range c.Values {
+		add(build.Exactly(value))
+	}
+	for _, suffix := range c.Suffixes {
+		add(endingWith(suffix))
+	}
+	return build.AnyOf(either)
+}
+
+func (b *featureBuilder) checkCondition(c ir.IdentityCondition) {
+	if c.Name == "" || len(c.Values)+len(c.Suffixes) == 0 {
+		b.invalid("", "a condition must have a name, and values or suffixes")
+	}
+}
+
+func endingWith(suffix string) *matcherv3.StringMatcher {
+	return &matcherv3.StringMatcher{MatchPattern: &matcherv3.StringMatcher_Suffix{Suffix: suffix}}
+}
+
+// oneIdentityScript leaves one value in each identity header, and rejects a request if the values differ. Envoy adds a value for
+// each token of a request, but keeps only the last token's claims. The rules could then admit one user, and the backend see another.
+//
+//go:embed oneidentity.lua
+var oneIdentityScript []byte
+
+// requireOneIdentity adds oneIdentityScript if a guard that the rules read can repeat a header.
+func (b *featureBuilder) requireOneIdentity() {
+	var names []string
+	for name, sources := range b.Identity.byHeader() {
+		for _, guard := range sources {
+			names = append(names, guard.claimHeaders...)
+			if guard.repeatsHeaders {
+				names = append(names, name)
+			}
+		}
+	}
+	if len(names) == 0 {
+		return
+	}
+	list := strings.Join(slices.Compact(slices.Sorted(slices.Values(names))), " ")
+	x := b.add(orderOneIdentity, &luav3.Lua{
+		DefaultSourceCode: build.DataSource(oneIdentityScript, ""), SharedVmId: "chancery.identity", ClearRouteCache: wrapperspb.Bool(false),
+		FilterContext: build.StringStruct(map[string]string{"headers": list}),
+	})
+	x.identify(ShortHash("identity", list), false) // The rules of all routes share the filter.
+}
