@@ -39,8 +39,10 @@ func TestFetchedKeysRotateAndOutlastTheIssuer(t *testing.T) {
 		return []string{"Authorization", "Bearer " + token}
 	}
 	var current atomic.Value
+	var fetches atomic.Int64
 	current.Store("") // No key is usable.
 	issuer := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fetches.Add(1)
 		fmt.Fprintf(w, `{"keys": [{"kty": "RSA"}, {"kty": "oct", "k": %q}]}`, encode(current.Load().(string)))
 	}))
 	defer issuer.Close()
@@ -72,7 +74,7 @@ func TestFetchedKeysRotateAndOutlastTheIssuer(t *testing.T) {
 	}
 
 	current.Store("")
-	awaitWarning("old (fetched at")
+	testenv.AwaitMore(t, 2, "failed fetches", fetches.Load)
 	g.write("policy.yaml", policy("edited"))
 	s.await("/api", 200, bearer(second, "edited")...)
 
@@ -82,7 +84,6 @@ func TestFetchedKeysRotateAndOutlastTheIssuer(t *testing.T) {
 	g.write("policy.yaml", policy("restarted"))
 	g.run()
 	s.await("/api", 200, bearer(second, "restarted")...)
-	awaitWarning("old (fetched at")
 	_, page := getLocal(t, g.health, "/ambassador/v0/diag/?json=true")
 	if strings.Contains(page+g.log.String(), encode(second)) {
 		t.Error("the page or the log contains the key")

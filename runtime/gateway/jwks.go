@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 
+	"golang.org/x/net/http/httpproxy"
+
 	"github.com/chancery-gateway/chancery/runtime/internal/jwks"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -16,6 +18,7 @@ func (g *Gateway) newKeyCache() *jwks.Cache {
 		Dir: g.options.StateDir, Log: g.log, Served: g.server.Served, Validate: g.validation.validateKeys,
 		Changed: func() { g.pipeline.Reevaluate() },
 		Report:  func(found []snapshot.Diagnostic) { g.pipeline.Add("jwks", found) },
+		Proxy:   jwks.Proxy{URL: g.settings.JWKSProxy, Environment: *httpproxy.FromEnvironment(), ClusterDomain: g.settings.ClusterDomain},
 	})
 }
 

@@ -10,10 +10,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// shareState exchanges fallbacks and status with the other replicas until ctx ends.
+// shareState exchanges fallbacks, JWT keys and status with the other replicas until ctx ends.
 func (g *Gateway) shareState(ctx context.Context) error {
 	r := g.options.Replica
-	r.Objects.Connect(g.exchangeFallbacks)
+	r.Objects.Connect(exchangeData(g.exchangeFallbacks))
+	r.Keys.Connect(exchangeData(g.keys.Exchange))
 	var following sync.WaitGroup
 	defer following.Wait()
 	if g.settings.ControlPlaneOnly {
@@ -23,19 +24,26 @@ func (g *Gateway) shareState(ctx context.Context) error {
 	return nil
 }
 
-func (g *Gateway) exchangeFallbacks(stored replicas.Entries) replicas.Entries {
-	records, own := map[string][]byte{}, replicas.Entries{}
-	for name, e := range stored {
-		records[name] = e.Data
+// exchangeData adapts a component that has no rollback decisions.
+func exchangeData(exchange func(stored map[string][]byte) map[string][]byte) replicas.Exchange {
+	return func(stored replicas.Entries) replicas.Entries {
+		records, own := map[string][]byte{}, replicas.Entries{}
+		for name, e := range stored {
+			records[name] = e.Data
+		}
+		for name, data := range exchange(records) {
+			own[name] = replicas.Entry{Data: data}
+		}
+		return own
 	}
-	records, reevaluate := g.options.Fallbacks.Exchange(records)
+}
+
+func (g *Gateway) exchangeFallbacks(stored map[string][]byte) map[string][]byte {
+	records, reevaluate := g.options.Fallbacks.Exchange(stored)
 	if reevaluate {
 		g.pipeline.Reevaluate()
 	}
-	for name, data := range records {
-		own[name] = replicas.Entry{Data: data}
-	}
-	return own
+	return records
 }
 
 func (g *Gateway) replicaStatus(ctx context.Context) replicas.Status {

@@ -93,10 +93,10 @@ func Load(flags *pflag.FlagSet) (*Settings, error) {
 		if err == nil {
 			err = d.read(s, o.Value)
 		}
+		o.Value = snapshot.RedactURLs(o.Value)
 		if err != nil {
 			problems = append(problems, &Problem{Setting: d.Name, Source: o.Source, Value: o.Value, Reason: err.Error(), Want: d.Want})
 		}
-		o.Value = snapshot.RedactURLs(o.Value)
 		s.origins[d.Name] = o
 	}
 	if len(problems) > 0 {

@@ -59,6 +59,8 @@ type Settings struct {
 	DefaultCertificate string
 	// IngressSecretNamespaces lists, separated by commas, the namespaces whose Secrets the annotations of any Ingress may name.
 	IngressSecretNamespaces string
+	// JWKSProxy is the URL of a forward proxy for fetching JWT keys, or "".
+	JWKSProxy string
 
 	// Envoy is a path, "none", or "" to look for a binary.
 	Envoy            string

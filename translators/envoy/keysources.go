@@ -1,7 +1,6 @@
 package envoy
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -15,9 +14,6 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// defaultKeyLifetime is Envoy's default cache_duration.
-const defaultKeyLifetime = 10 * time.Minute
-
 // KeySource is the remote JSON Web Key Set of one provider of a JWT or OIDC guard.
 type KeySource struct {
 	// Owner is the guard's namespace. Sources with different owners must not share keys.
@@ -26,7 +22,7 @@ type KeySource struct {
 	// Cluster leads to the server. Rewritten means that a Wasm module has changed how Envoy connects to it.
 	Cluster   *ir.Cluster
 	Rewritten bool
-	// Timeout limits one fetch, and Lifetime is the time until the next.
+	// Timeout limits one fetch, and Lifetime is the time until the next, or 0 if the guard does not set it.
 	Timeout, Lifetime time.Duration
 	// Origins and At locate the guard, as in ir.Feature.
 	Origins []ir.Origin
@@ -90,7 +86,7 @@ func newKeySource(p *ir.Program, r *ir.Route, f *ir.Feature, provider *jwtv3.Jwt
 		URL:        remote.HttpUri.Uri,
 		Cluster:    ir.Find(p.Clusters, remote.HttpUri.GetCluster()),
 		Timeout:    remote.HttpUri.Timeout.AsDuration(),
-		Lifetime:   cmp.Or(remote.CacheDuration.AsDuration(), defaultKeyLifetime),
+		Lifetime:   remote.CacheDuration.AsDuration(),
 		Origins:    checks.OrElse(f.Origins, r.Origins),
 		At:         f.At,
 		secretName: guards.KeySecretName(provider),

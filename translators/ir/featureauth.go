@@ -23,7 +23,7 @@ type JWTProvider struct {
 	JWKS       string     `json:"jwks,omitempty"`
 	JWKSSecret *SecretRef `json:"jwksSecret,omitempty"`
 	RemoteJWKS *Service   `json:"remoteJwks,omitempty"`
-	// CacheMillis is the lifetime of fetched keys; 0 means 10 minutes.
+	// CacheMillis is the time between two fetches of the keys; 0 selects the default.
 	CacheMillis int64 `json:"cacheMillis,omitempty"`
 	// From lists the locations of the token. The default is a bearer token in the Authorization header.
 	From []CredentialSource `json:"from,omitempty"`

@@ -123,6 +123,10 @@ hostNetwork: false
 # Set it if the domain is another one and the pod does not use the cluster's DNS.
 clusterDomain: ""
 
+# The URL of a forward proxy for fetching JWT keys, such as http://proxy.example.com:3128. Services of the cluster and the hosts in
+# env.NO_PROXY are reached directly. For a URL with a password, set CHANCERY_JWKS_PROXY from a Secret with envRaw instead.
+jwksProxy: ""
+
 service:
   type: LoadBalancer
   # An entry can also set protocol, nodePort, appProtocol and the container's hostPort.

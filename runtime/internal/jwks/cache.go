@@ -29,6 +29,8 @@ const (
 	// minInterval is the shortest time between two fetches of a key set. After failures, it doubles up to maxBackoff.
 	minInterval = time.Second
 	maxBackoff  = 30 * time.Second
+	// failureGrace is how long fetches may fail without a warning, if there are earlier keys.
+	failureGrace = 2 * time.Minute
 	// parallelFetches is a limit for each owner. Owners share no limit, so a slow server delays only its owner.
 	parallelFetches = 8
 	// After rotationBurst compiles, the rotations of one owner cause one in each rotationInterval.
@@ -52,6 +54,8 @@ type Options struct {
 	// Changed requests a compile. Report receives all current diagnostics.
 	Changed func()
 	Report  func([]snapshot.Diagnostic)
+	// Proxy selects the forward proxy for each server.
+	Proxy Proxy
 }
 
 // Cache holds the last valid keys of each source. It is safe for concurrent use.
@@ -65,6 +69,9 @@ type Cache struct {
 	quotas     map[string]*quota
 	refreshers sync.WaitGroup
 
+	// Only Exchange uses imported.
+	imported map[string]importedEntry
+
 	// mu guards sets and their fields.
 	mu   sync.Mutex
 	sets map[string]*keySet
@@ -73,8 +80,16 @@ type Cache struct {
 // keySet is the state of the sources with one setID.
 type keySet struct {
 	storedKeys
-	// failure is the error of the last fetch.
-	failure error
+	// borrowed means that the keys come from another replica. ownFetch means that this process has fetched them.
+	borrowed, ownFetch bool
+	// offer is what this replica shares with the others.
+	offer storedKeys
+	// failure is the error of the last fetch, and failingSince the time of the first in that series of failures.
+	failure      error
+	failingSince time.Time
+	// namespaces is the number of owners that fetch from the same location. It is not part of request, so that a further
+	// namespace does not make all others fetch at once.
+	namespaces int
 	// stop ends the goroutine that repeats request. It is nil while no guard uses the set.
 	request request
 	stop    context.CancelFunc
@@ -144,6 +159,7 @@ func (c *Cache) Run(ctx context.Context) error {
 		}
 		if c.compileDue.Swap(false) {
 			c.save()
+			c.updateOffers()
 			c.options.Changed()
 		}
 		wakeup.Sleep(ctx, batchPause)
@@ -152,7 +168,8 @@ func (c *Cache) Run(ctx context.Context) error {
 
 // reconcile keeps one goroutine running for each key set that the result uses.
 func (c *Cache) reconcile(ctx context.Context, r *translators.Result) {
-	wanted, quotas := wantedRequests(r), map[string]*quota{}
+	wanted, quotas := c.wantedRequests(r), map[string]*quota{}
+	owners := ownersByLocation(wanted)
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for id, set := range c.sets {
@@ -180,7 +197,9 @@ func (c *Cache) reconcile(ctx context.Context, r *translators.Result) {
 		if c.sets[id] == nil {
 			c.sets[id] = &keySet{}
 		}
-		if set := c.sets[id]; set.stop == nil {
+		set := c.sets[id]
+		set.namespaces = owners[want.location()].Len()
+		if set.stop == nil {
 			ctx, stop := context.WithCancel(ctx)
 			set.request, set.stop = want, stop
 			c.refreshers.Go(func() { c.keepFresh(ctx, set, &want, q) })
@@ -189,18 +208,18 @@ func (c *Cache) reconcile(ctx context.Context, r *translators.Result) {
 	c.quotas = quotas
 }
 
-// wantedRequests returns one request for each setID, with the shortest interval and the longest timeout of its sources.
-func wantedRequests(r *translators.Result) map[string]request {
+// wantedRequests returns one request for each setID, with the combined schedule and the longest timeout of its sources.
+func (c *Cache) wantedRequests(r *translators.Result) map[string]request {
 	wanted := map[string]request{}
 	for _, s := range r.Intermediate.KeySources {
 		want, err := newRequest(r.Program, s)
 		if err != nil {
 			continue
 		}
+		want.proxy = c.options.Proxy.routeTo(s.Cluster, r.Snapshot)
 		id := setID(s)
-		if other, ok := wanted[id]; ok {
-			want.interval, want.timeout = min(want.interval, other.interval), max(want.timeout, other.timeout)
-		}
+		other := wanted[id]
+		want.schedule, want.timeout = other.schedule.with(s.Lifetime), max(want.timeout, other.timeout)
 		wanted[id] = want
 	}
 	return wanted
@@ -214,12 +233,18 @@ func (c *Cache) keepFresh(ctx context.Context, set *keySet, r *request, q *quota
 		q.fetches.Release(1)
 		if err == nil {
 			backoff = minInterval
-			wakeup.Sleep(ctx, r.interval)
+			wakeup.Sleep(ctx, r.schedule.pause(c.namespacesOf(set)))
 		} else {
 			wakeup.Sleep(ctx, wait.Jitter(backoff, 0.2))
 			backoff = min(2*backoff, maxBackoff)
 		}
 	}
+}
+
+func (c *Cache) namespacesOf(set *keySet) int {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return set.namespaces
 }
 
 // refresh fetches a key set once, and records the outcome.
@@ -228,8 +253,7 @@ func (c *Cache) refresh(ctx context.Context, set *keySet, r *request, q *quota) 
 	previous := set.Keys
 	c.mu.Unlock()
 	keys, err := r.fetch(ctx, c.options.Served)
-	changed := err == nil && !bytes.Equal(keys, previous)
-	if changed {
+	if err == nil && !bytes.Equal(keys, previous) {
 		// Compiles use the same validator, so a policy edit must not interrupt it.
 		err = c.options.Validate(context.WithoutCancel(ctx), validationUnit(keys))
 	}
@@ -239,14 +263,14 @@ func (c *Cache) refresh(ctx context.Context, set *keySet, r *request, q *quota) 
 	if ctx.Err() != nil {
 		return ctx.Err() // Another goroutine may own the set by now.
 	}
-	if fmt.Sprint(err) != fmt.Sprint(set.failure) {
-		wakeup.Signal(c.wake)
-	}
-	set.failure = err
+	c.recordFailure(set, err)
 	if err != nil {
 		return err
 	}
+	previous = set.Keys // Exchange may have replaced them during the fetch.
+	changed := !bytes.Equal(keys, previous)
 	set.storedKeys = storedKeys{Keys: keys, Fetched: time.Now()}
+	set.borrowed, set.ownFetch = false, true
 	c.unsaved.Store(true)
 	switch {
 	case previous == nil:
@@ -259,6 +283,18 @@ func (c *Cache) refresh(ctx context.Context, set *keySet, r *request, q *quota) 
 		})
 	}
 	return nil
+}
+
+// recordFailure stores the error of a fetch, or nil, and wakes Run when the diagnostics change.
+func (c *Cache) recordFailure(set *keySet, err error) {
+	if fmt.Sprint(err) != fmt.Sprint(set.failure) {
+		wakeup.Signal(c.wake)
+	}
+	if err != nil && set.failure == nil {
+		set.failingSince = time.Now()
+		time.AfterFunc(failureGrace, func() { wakeup.Signal(c.wake) })
+	}
+	set.failure = err
 }
 
 func (c *Cache) requestCompile() {

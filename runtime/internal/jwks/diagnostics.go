@@ -13,9 +13,10 @@ import (
 
 // CodeNotFetched is a warning for a failed fetch, and information for a source that is left to Envoy.
 var CodeNotFetched = snapshot.Notice.Code("CH-RUN-020", "Chancery cannot fetch a JWKS",
-	"The remote key set of a JWT or OIDC guard is unreachable or invalid. Chancery keeps trying, and serves the keys that it fetched "+
-		"last. Without any, Envoy fetches them, and requests to the guarded routes get 401 if that fails too.",
-	"Check the URL, the server's certificate, and that Chancery can connect to the server.")
+	"The remote key set of a JWT or OIDC guard is unreachable or invalid. Chancery keeps trying, and serves the last keys that it or "+
+		"another replica fetched. With such keys, this warning appears after two minutes. Without any, Envoy fetches them, and requests to "+
+		"the guarded routes get 401 if that fails too.",
+	"Check the URL, the server's certificate, and that Chancery can connect to the server. If it must use a forward proxy, set --jwks-proxy.")
 
 // diagnostics reports the sources of the result that have no current keys.
 func (c *Cache) diagnostics(r *translators.Result) (found []snapshot.Diagnostic) {
@@ -32,16 +33,31 @@ func (c *Cache) diagnostics(r *translators.Result) (found []snapshot.Diagnostic)
 		address, _, _ := strings.Cut(s.URL, "?") // The query can hold a credential.
 		if _, err := newRequest(r.Program, s); err != nil {
 			report(snapshot.Info, fmt.Sprintf("Envoy fetches the JWKS at %s itself, because %v", address, err), "")
-		} else if set := c.sets[setID(s)]; set.failure != nil {
-			report(snapshot.Warning, fmt.Sprintf("cannot fetch the JWKS at %s: %v; %s", address, set.failure, set.effectOfFailure()), CodeNotFetched.Cure)
+		} else if set := c.sets[setID(s)]; set.needsWarning() {
+			message := fmt.Sprintf("cannot fetch the JWKS at %s: %v; %s", address, set.failure, set.effectOfFailure())
+			if set.request.proxy.ignored {
+				message += "; HTTPS_PROXY is set, but only --jwks-proxy applies to this fetch"
+			}
+			report(snapshot.Warning, message, CodeNotFetched.Cure)
 		}
 	}
 	return snapshot.SortDiagnostics(found)
 }
 
+// needsWarning ignores a short series of failures while there are keys, because the status would flap.
+func (s *keySet) needsWarning() bool {
+	if s.failure == nil {
+		return false
+	}
+	return s.Keys == nil || time.Since(s.failingSince) >= failureGrace
+}
+
 func (s *keySet) effectOfFailure() string {
 	if s.Keys == nil {
 		return "there are no earlier keys, so tokens get 401 unless Envoy can fetch it"
+	}
+	if s.borrowed {
+		return "the keys in use come from another replica, which first fetched them at " + s.Fetched.UTC().Format(time.RFC3339)
 	}
 	return fmt.Sprintf("the keys in use are %s old (fetched at %s)", roughAge(time.Since(s.Fetched)), s.Fetched.UTC().Format(time.RFC3339))
 }

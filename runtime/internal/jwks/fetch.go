@@ -29,22 +29,25 @@ import (
 const (
 	maxResponse = 1 << 20
 	maxHeaders  = 64 << 10
+	userAgent   = "chancery"
 	// defaultConnectMillis is Envoy's default connect_timeout.
 	defaultConnectMillis = 5000
 )
 
 // request holds everything that determines how, and how often, a key set is fetched.
 type request struct {
-	owner, url        string
-	timeout, interval time.Duration
-	cluster           ir.Cluster
+	owner, url string
+	timeout    time.Duration
+	schedule   schedule
+	cluster    ir.Cluster
+	proxy      proxyRoute
 	// ca and client are the Secrets of cluster.TLS, or zero.
 	ca, client ir.Secret
 }
 
 // newRequest returns an error if Chancery cannot connect to the source in the way that Envoy would.
 func newRequest(p *ir.Program, s envoy.KeySource) (request, error) {
-	r := request{owner: s.Owner, url: s.URL, timeout: s.Timeout, interval: max(s.Lifetime, minInterval), cluster: *s.Cluster}
+	r := request{owner: s.Owner, url: s.URL, timeout: s.Timeout, cluster: *s.Cluster}
 	t := cmp.Or(s.Cluster.TLS, &ir.UpstreamTLS{})
 	r.ca = *cmp.Or(ir.Find(p.Secrets, t.Validation), &ir.Secret{})
 	r.client = *cmp.Or(ir.Find(p.Secrets, t.Certificate), &ir.Secret{})
@@ -73,8 +76,8 @@ func (r *request) fetch(ctx context.Context, served func() ir.ResourceSet) ([]by
 		return nil, errors.New("the URL is invalid")
 	}
 	get.URL.Scheme = "http" // The cluster decides on TLS, as in Envoy.
-	get.Header.Set("User-Agent", "chancery")
-	conn, err := r.dial(ctx, r.endpoints(served))
+	get.Header.Set("User-Agent", userAgent)
+	conn, err := r.connect(ctx, served)
 	if err != nil {
 		return nil, err
 	}
@@ -85,10 +88,13 @@ func (r *request) fetch(ctx context.Context, served func() ir.ResourceSet) ([]by
 			return nil, err
 		}
 	}
-	// Unlike the default client, this uses no proxy and follows no redirect.
+	// Unlike the default client, this ignores HTTPS_PROXY and follows no redirect.
 	transport := &http.Transport{
 		DialContext:       func(context.Context, string, string) (net.Conn, error) { return conn, nil },
 		DisableKeepAlives: true, DisableCompression: true, MaxResponseHeaderBytes: maxHeaders,
+	}
+	if r.proxy.via != nil && r.cluster.TLS == nil {
+		r.proxy.forward(transport, get)
 	}
 	response, err := transport.RoundTrip(get)
 	if err != nil {
@@ -106,6 +112,14 @@ func (r *request) fetch(ctx context.Context, served func() ir.ResourceSet) ([]by
 		return nil, fmt.Errorf("the response exceeds %d MiB", maxResponse>>20)
 	}
 	return usableKeys(body)
+}
+
+// connect opens a connection to the server, or to the proxy for it.
+func (r *request) connect(ctx context.Context, served func() ir.ResourceSet) (net.Conn, error) {
+	if r.proxy.via != nil {
+		return r.dialProxy(ctx)
+	}
+	return r.dial(ctx, r.endpoints(served), r.cluster.DNSFamily)
 }
 
 // endpoints returns the cluster's addresses. Those of EDS come from the served resources, because they change without a compile.
@@ -130,18 +144,18 @@ func (r *request) endpoints(served func() ir.ResourceSet) (targets []ir.Target) 
 }
 
 // dial tries the targets in random order, so that one broken endpoint does not fail every fetch.
-func (r *request) dial(ctx context.Context, targets []ir.Target) (net.Conn, error) {
+func (r *request) dial(ctx context.Context, targets []ir.Target, dnsFamily string) (net.Conn, error) {
 	timeout := time.Duration(cmp.Or(r.cluster.ConnectTimeoutMillis, defaultConnectMillis)) * time.Millisecond
 	dialer := net.Dialer{Timeout: timeout, Control: fence.MarkSocket}
 	failure := errors.New("the server has no endpoints")
 	for _, i := range rand.Perm(len(targets)) {
 		network := "tcp"
 		if net.ParseIP(targets[i].Host) == nil {
-			network = dnsNetworks[r.cluster.DNSFamily]
+			network = dnsNetworks[dnsFamily]
 		}
 		address := net.JoinHostPort(targets[i].Host, fmt.Sprint(targets[i].Port))
 		conn, err := dialer.DialContext(ctx, network, address)
-		if r.cluster.DNSFamily == "v4_preferred" && lacksAddress(err) {
+		if dnsFamily == "v4_preferred" && lacksAddress(err) {
 			conn, err = dialer.DialContext(ctx, "tcp6", address)
 		}
 		if err == nil {

@@ -33,7 +33,8 @@ func (c *Cache) load() {
 	for id, stored := range state.Sets {
 		// An operator may have edited the file.
 		if keys, err := usableKeys(stored.Keys); err == nil {
-			c.sets[id] = &keySet{storedKeys: storedKeys{Keys: keys, Fetched: stored.Fetched}}
+			stored.Keys = keys
+			c.sets[id] = &keySet{storedKeys: stored, offer: stored}
 		}
 	}
 }
@@ -47,7 +48,7 @@ func (c *Cache) save() {
 	state := storedState{Sets: map[string]storedKeys{}}
 	c.mu.Lock()
 	for id, set := range c.sets {
-		if set.Keys != nil {
+		if set.Keys != nil && !set.borrowed {
 			state.Sets[id] = set.storedKeys
 		}
 	}

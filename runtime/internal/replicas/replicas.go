@@ -1,4 +1,4 @@
-// Package replicas lets the replicas of an installation serve the same configuration. They share last known good versions and
+// Package replicas lets the replicas of an installation serve the same configuration. They share last known good versions, JWT keys and
 // rollback decisions through Secrets, and each publishes its status in a Lease.
 package replicas
 
@@ -27,11 +27,17 @@ import (
 
 var codeNotShared = snapshot.Notice.Code("CH-RUN-010", "Last known good versions are not shared between replicas",
 	"The Secrets that hold them are inaccessible, damaged or full. A new pod drops or closes what older pods serve from a previous version. "+
-		"When the Secret for objects is full, the namespaces that use the most space lose entries first.",
+		"Without the shared JWT keys, it rejects tokens until it reaches their issuer. "+
+		"When the Secrets for objects or keys are full, the namespaces that use the most space lose entries first.",
 	"Apply the Role from the current chart or install manifest, and fix the rejected objects. The leader replaces damaged content.")
 
 // The Secrets of each section. Their names are fixed, so that a Role can list them.
-var objectSecrets, policySecrets, moduleSecrets = secretNames("objects", 1), secretNames("policies", 2), secretNames("modules", 8)
+var (
+	objectSecrets = secretNames("objects", 1)
+	policySecrets = secretNames("policies", 2)
+	moduleSecrets = secretNames("modules", 8)
+	keySecrets    = secretNames("keys", 2)
+)
 
 func secretNames(section string, n int) (names []string) {
 	for i := range n {
@@ -41,11 +47,13 @@ func secretNames(section string, n int) (names []string) {
 }
 
 // SecretNames returns the Secrets that a replica must be able to update and delete.
-func SecretNames() []string { return slices.Concat(objectSecrets, policySecrets, moduleSecrets) }
+func SecretNames() []string {
+	return slices.Concat(objectSecrets, policySecrets, moduleSecrets, keySecrets)
+}
 
 // Replica is this process's part in an installation.
 type Replica struct {
-	Objects, Policies, Modules *Section
+	Objects, Policies, Modules, Keys *Section
 	// Kinds returns the value for Member.Kinds. Replace it before Run.
 	Kinds func() []string
 
@@ -80,7 +88,7 @@ func New(config *rest.Config, self Member, instance string) (*Replica, error) {
 	}
 	self.Started, self.lease = time.Now(), "chancery-replica-"+shortHash(self.Name+"\x00"+instance)
 	return &Replica{
-		Objects: section(objectSecrets), Policies: section(policySecrets), Modules: section(moduleSecrets),
+		Objects: section(objectSecrets), Policies: section(policySecrets), Modules: section(moduleSecrets), Keys: section(keySecrets),
 		Kinds: func() []string { return nil },
 		self:  self, leases: leases.Leases(self.Namespace), loaded: make(chan struct{}),
 		secrets: names.Resource(schema.GroupVersionResource{Version: "v1", Resource: "secrets"}).Namespace(self.Namespace),
@@ -89,7 +97,7 @@ func New(config *rest.Config, self Member, instance string) (*Replica, error) {
 
 func shortHash(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
-func (r *Replica) sections() []*Section { return []*Section{r.Objects, r.Policies, r.Modules} }
+func (r *Replica) sections() []*Section { return []*Section{r.Objects, r.Policies, r.Modules, r.Keys} }
 
 // Load reads the stored state once. It gives up soon, because a restarted container must serve during an API server outage.
 func (r *Replica) Load(ctx context.Context) {
@@ -159,11 +167,17 @@ func (r *Replica) sync(ctx context.Context, status func() Status) (found []snaps
 	for _, s := range r.sections() {
 		s.sync(ctx, isLeader)
 		if problem := s.problem(); problem != "" {
-			found = append(found, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeNotShared, Message: problem,
-				Help: "a new pod may not serve the previous versions that other pods serve"})
+			found = append(found, snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeNotShared, Message: problem, Help: r.effectOfProblem(s)})
 		}
 	}
 	return found
+}
+
+func (r *Replica) effectOfProblem(s *Section) string {
+	if s == r.Keys {
+		return "a new pod rejects JWTs until it reaches their issuer"
+	}
+	return "a new pod may not serve the previous versions that other pods serve"
 }
 
 // watch marks sections as outdated when their Secrets change. If watching fails, that amounts to polling.

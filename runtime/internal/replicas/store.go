@@ -18,7 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/secretdata"
 )
 
-// Entry is the shared state of one object, Wasm module or policy source.
+// Entry is the shared state of one object, Wasm module, policy source or JWT key set.
 type Entry struct {
 	// Data is empty if there is nothing to share.
 	Data []byte

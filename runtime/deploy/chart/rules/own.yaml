@@ -12,7 +12,7 @@
 - apiGroups: [""]
   resources: ["secrets"]
   verbs: ["get", "update", "delete"]
-  resourceNames: ["chancery-last-good-objects-0", "chancery-last-good-policies-0", "chancery-last-good-policies-1", "chancery-last-good-modules-0", "chancery-last-good-modules-1", "chancery-last-good-modules-2", "chancery-last-good-modules-3", "chancery-last-good-modules-4", "chancery-last-good-modules-5", "chancery-last-good-modules-6", "chancery-last-good-modules-7"]
+  resourceNames: ["chancery-last-good-objects-0", "chancery-last-good-policies-0", "chancery-last-good-policies-1", "chancery-last-good-modules-0", "chancery-last-good-modules-1", "chancery-last-good-modules-2", "chancery-last-good-modules-3", "chancery-last-good-modules-4", "chancery-last-good-modules-5", "chancery-last-good-modules-6", "chancery-last-good-modules-7", "chancery-last-good-keys-0", "chancery-last-good-keys-1"]
 - apiGroups: ["coordination.k8s.io"]
   resources: ["leases"]
   verbs: ["list", "delete"]

@@ -112,6 +112,9 @@ spec:
     {{- with $.Values.clusterDomain }}
     {{- $_ := set $env "CHANCERY_CLUSTER_DOMAIN" . }}
     {{- end }}
+    {{- if and $.Values.jwksProxy (not $proxy) }}
+    {{- $_ := set $env "CHANCERY_JWKS_PROXY" $.Values.jwksProxy }}
+    {{- end }}
     {{- if $webhook }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_ADDRESS" "0.0.0.0:9443" }}
     {{- $_ := set $env "CHANCERY_WEBHOOK_CONFIGURATION" (include "chancery.webhookName" $) }}
