@@ -20,7 +20,7 @@ ACTIONLINT := $(CACHE)/bin/actionlint-$(ACTIONLINT_VERSION)
 TOOLS := $(addprefix ./,$(dir $(wildcard .ci/*/main.go)))
 LINT_PACKAGES := $(PACKAGES) $(if $(filter ./...,$(PACKAGES)),$(TOOLS))
 
-.PHONY: lint apidiff api-list govulncheck publish
+.PHONY: lint apidiff api-list module-test govulncheck publish
 
 # The compiler and the linters spend much of their time on garbage collection by default.
 lint apidiff api-list: export GOGC ?= 300
@@ -40,6 +40,9 @@ apidiff: $(APIDIFF) ## compare the exported Go API with each release, and its na
 
 api-list: ## update .ci/api.txt after a deliberate change of the exported Go API
 	names=$$($(GO) run ./.ci/apinames) && echo "$$names" >.ci/api.txt
+
+module-test: ## build the program and an outside Wasm module from the archive that `go install` would download
+	$(GO) run ./.ci/module
 
 govulncheck: $(GOVULNCHECK) ## report the known vulnerabilities that PACKAGES can reach (reads VULN_DB)
 	$(GOVULNCHECK) -db $(VULN_DB) $(PACKAGES)
