@@ -49,8 +49,10 @@ SKIP_RACED ?= false
 TESTFLAGS ?=
 # Many tests wait for a server, so more packages run than there are cores.
 JOBS ?= $(shell echo $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )))
+# Chancery and its tests look on PATH first. Another Envoy there may have another version, or be the Python package's script.
+prefer_downloaded_envoy = if command -v envoy >/dev/null; then PATH=$$(dirname $(ENVOY_BINARY)):$$PATH; fi
 # $(call suite,NAME,FLAGS) runs a suite of .ci/suite, and writes its events to out/TARGET.json. `make lint` runs go vet.
-suite = mkdir -p out && GO="$(GO)" $(GO) run ./.ci/suite -skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
+suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci/suite -skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
 	-json -vet=off -p $(JOBS) -timeout 40m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
 test test-integration race: export GOGC ?= 300
@@ -84,7 +86,7 @@ fuzz: ## run each fuzzer of PACKAGES that matches FUZZ for FUZZTIME
 	    echo "== $$dir $$name"; (cd "$$dir" && $(GO) test -run '^$$' -fuzz "^$$name\$$" -fuzztime $(FUZZTIME) .); done; done; done
 
 soak: envoy servers ## run all tests with all seeds, 5,000 routes in a cluster, and SOAK for each load test
-	CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
+	$(prefer_downloaded_envoy); CHANCERY_SOAK=$(SOAK) DEPLOY_TEST_SCALE=5000 $(GO) test -count=1 -timeout 3h $(TESTFLAGS) $(LINT_PACKAGES)
 
 bench: build modules $(ENVOY) ## measure the figures of docs/performance.md (all Go benchmarks instead: PACKAGES=./...)
 	-@$(MAKE) -s $(CACHE)/bin/chancery-$(RELEASE)
