@@ -23,7 +23,8 @@ func TestRouteStatusAndHealthChecks(t *testing.T) {
 	closed := serving.Problem{Reason: serving.Closed, Message: "why", Inactive: true}
 	partial := serving.Problem{Reason: serving.Shadowed, Message: "why"}
 	for _, ref := range []snapshot.Ref{{Group: snapshot.EmissaryGroup, Kind: "Mapping"}, {Group: gatewayGroup, Kind: "HTTPRoute"}} {
-		o := &unstructured.Unstructured{Object: map[string]any{"kind": ref.Kind}}
+		o := &unstructured.Unstructured{Object: map[string]any{"kind": ref.Kind, "spec": map[string]any{"parentRefs": []any{map[string]any{"name": "edge"}}}}}
+		o.SetNamespace("shop")
 		o.SetGeneration(1)
 		expectHealth := func(want string) {
 			t.Helper()
@@ -33,7 +34,7 @@ func TestRouteStatusAndHealthChecks(t *testing.T) {
 		}
 		expectHealth("Progressing")
 		want := Outcome{Generation: 1, Status: &ir.Status{Object: ref, Parents: []ir.ParentStatus{
-			{Controller: gatewayapi.Controllers[0], Conditions: []ir.Condition{{Type: accepted, True: true, Reason: accepted}}}}}}
+			{Parent: ir.ParentRef{Kind: "Gateway", Name: "edge"}, Controller: gatewayapi.Controllers[0], Conditions: []ir.Condition{{Type: accepted, True: true, Reason: accepted}}}}}}
 		for _, step := range []struct {
 			problem                          serving.Problem
 			falseTypes, state, event, health string
@@ -133,7 +134,7 @@ func luaValue(l *lua.LState, value any) lua.LValue {
 	return table
 }
 
-// fluxCurrent evaluates the expression with the object's fields as variables. Flux keeps waiting after an evaluation error.
+// fluxCurrent evaluates the expression as Flux does: unchecked, and with the object's fields as variables. Flux keeps waiting after an evaluation error.
 func fluxCurrent(t *testing.T, ref snapshot.Ref, o *unstructured.Unstructured) bool {
 	t.Helper()
 	var kustomization struct {
@@ -142,7 +143,7 @@ func fluxCurrent(t *testing.T, ref snapshot.Ref, o *unstructured.Unstructured) b
 		}
 	}
 	readHealthChecks(t, "flux.yaml", &kustomization)
-	env, err := cel.NewEnv(cel.Variable("status", cel.DynType), cel.Variable("metadata", cel.DynType))
+	env, err := cel.NewEnv(cel.HomogeneousAggregateLiterals(), cel.CrossTypeNumericComparisons(true), cel.OptionalTypes())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -150,11 +151,11 @@ func fluxCurrent(t *testing.T, ref snapshot.Ref, o *unstructured.Unstructured) b
 		if check.Kind != ref.Kind {
 			continue
 		}
-		ast, issues := env.Compile(check.Current)
+		ast, issues := env.Parse(check.Current)
 		if issues.Err() != nil {
 			t.Fatal(issues.Err())
 		}
-		program, err := env.Program(ast)
+		program, err := env.Program(ast, cel.EvalOptions(cel.OptOptimize))
 		if err != nil {
 			t.Fatal(err)
 		}

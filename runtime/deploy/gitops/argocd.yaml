@@ -5,16 +5,55 @@ data:
   resource.customizations.health.getambassador.io_Mapping: &check |
     local status = obj.status or {}
     local required = {Accepted = true, ResolvedRefs = true, Programmed = true, Ready = true}
-    local health = {status = "Healthy"}
-    for _, entry in ipairs(status.parents or status.ancestors or {status}) do
-      local current, failure = false, nil
+
+    local function isCurrent(entry)
       for _, c in ipairs(entry.conditions or {}) do
-        current = current or c.observedGeneration == nil or c.observedGeneration == obj.metadata.generation
+        if c.observedGeneration == nil or c.observedGeneration == obj.metadata.generation then
+          return true
+        end
+      end
+      return false
+    end
+
+    local function parentKey(ref)
+      return (ref.kind or "Gateway") .. "/" .. (ref.namespace or obj.metadata.namespace or "") .. "/" .. ref.name
+    end
+
+    -- A route's previous controller can leave its entry. This drops the entries of parents that the route no longer names,
+    -- and outdated entries of parents that also have a current one.
+    local function relevantParents()
+      local named, reported, kept = {}, {}, {}
+      local usesDefaults = (obj.spec.useDefaultGateways or "None") ~= "None"
+      for _, ref in ipairs(obj.spec.parentRefs or {}) do
+        named[parentKey(ref)] = true
+      end
+      for _, entry in ipairs(status.parents) do
+        local key = parentKey(entry.parentRef)
+        reported[key] = reported[key] or isCurrent(entry)
+      end
+      for _, entry in ipairs(status.parents) do
+        local key = parentKey(entry.parentRef)
+        local replaced = reported[key] and not isCurrent(entry)
+        if (named[key] or usesDefaults) and not replaced then
+          kept[#kept + 1] = entry
+        end
+      end
+      return kept
+    end
+
+    local entries = status.ancestors or {status}
+    if status.parents ~= nil then
+      entries = relevantParents()
+    end
+    local health = {status = "Healthy"}
+    for _, entry in ipairs(entries) do
+      local failure = nil
+      for _, c in ipairs(entry.conditions or {}) do
         if failure == nil and required[c.type] and c.status == "False" then
           failure = c
         end
       end
-      if not current then
+      if not isCurrent(entry) then
         health = {status = "Progressing", message = "Waiting for the status of this generation"}
       elseif failure ~= nil and failure.reason == "Pending" then
         health = {status = "Progressing", message = failure.message}
@@ -25,7 +64,7 @@ data:
         return {status = "Degraded", message = failure.message}
       end
     end
-    if #(status.parents or status.ancestors or {status}) == 0 then
+    if #entries == 0 then
       return {status = "Progressing", message = "No controller has reported a status"}
     end
     return health

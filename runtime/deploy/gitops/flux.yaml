@@ -7,12 +7,23 @@ spec:
     current: &mapping >-
       status.conditions.exists(c, c.type == 'Ready' && c.status == 'True' && c.observedGeneration == metadata.generation)
   - {apiVersion: getambassador.io/v3alpha1, kind: TCPMapping, current: *mapping}
+  # A route's previous controller can leave its entry in status.parents. The expression therefore has three steps:
+  # 1. It keeps the entries of the parents that the route names.
+  # 2. It marks each entry as current or outdated, and as good or not.
+  # 3. Each current entry must be good, and each outdated entry must have a current one for the same parent.
   - apiVersion: gateway.networking.k8s.io/v1
     kind: HTTPRoute
     current: &route >-
-      size(status.parents) > 0 && status.parents.all(p, p.conditions.all(c,
-      !(c.type in ['Accepted', 'ResolvedRefs', 'Programmed', 'Ready']) ||
-      c.status == 'True' && c.observedGeneration == metadata.generation))
+      [status.parents.filter(p, spec.?useDefaultGateways.orValue('None') != 'None' || spec.parentRefs.exists(r,
+        r.name == p.parentRef.name && r.?kind.orValue('Gateway') == p.parentRef.?kind.orValue('Gateway') &&
+        r.?namespace.orValue(metadata.namespace) == p.parentRef.?namespace.orValue(metadata.namespace)))
+      .map(p, {
+        'parent': [p.parentRef.?kind.orValue('Gateway'), p.parentRef.?namespace.orValue(metadata.namespace), p.parentRef.name],
+        'current': p.conditions.exists(c, c.?observedGeneration.orValue(0) == metadata.generation),
+        'good': p.conditions.all(c, !(c.type in ['Accepted', 'ResolvedRefs', 'Programmed', 'Ready']) ||
+          c.status == 'True' && c.?observedGeneration.orValue(0) == metadata.generation)})]
+      .all(entries, size(entries) > 0 &&
+        entries.all(e, e.current ? e.good : entries.exists(other, other.current && other.parent == e.parent)))
   - {apiVersion: gateway.networking.k8s.io/v1, kind: GRPCRoute, current: *route}
   - {apiVersion: gateway.networking.k8s.io/v1, kind: TLSRoute, current: *route}
   - {apiVersion: gateway.networking.k8s.io/v1, kind: TCPRoute, current: *route}
