@@ -23,6 +23,7 @@ spec:
   controller: getambassador.io/ingress-controller
 ---
 # The class for standard Ingresses. It also adopts new Ingresses without a class, unless another controller has an IngressClass.
+# GKE's built-in controller has none, so set the annotation to "false" on GKE.
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
 metadata:

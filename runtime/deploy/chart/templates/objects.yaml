@@ -20,7 +20,9 @@ spec:
 ---
 {{- if not (or $id (eq .name "chancery") (include "chancery.existing" (dict "root" $ "kind" "IngressClass" "name" "chancery"))) }}
 {{- /* GKE's built-in controller serves Ingresses without a class, and has no IngressClass that would show it. */}}
-{{- $adopt := and .adoptClassless (not (contains "-gke" $.Capabilities.KubeVersion.Version)) }}
+{{- /* Argo CD removes the suffix of the version, but passes the cluster's APIs. */}}
+{{- $gke := or (contains "-gke" $.Capabilities.KubeVersion.Version) ($.Capabilities.APIVersions.Has "networking.gke.io/v1") ($.Capabilities.APIVersions.Has "cloud.google.com/v1") }}
+{{- $adopt := and .adoptClassless (not $gke) }}
 apiVersion: networking.k8s.io/v1
 kind: IngressClass
 metadata:
