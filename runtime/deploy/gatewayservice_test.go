@@ -249,10 +249,96 @@ func TestServicePerGateway(t *testing.T) {
 	p.awaitService("adopted", func(s corev1.Service) bool { return s.Spec.Type == corev1.ServiceTypeClusterIP })
 	p.awaitStatus("HTTPRoute", "adopted", "parents", "[]")
 
+	p.testHTTP3Ports()
+
 	t.Log("The class reports CRDs of an unknown release.")
 	p.awaitStatus("GatewayClass", "chancery", "conditions", "status:True type:SupportedVersion")
 	p.client.Apply(strings.Replace(kubetest.GatewayAPI(t, "gateways"), "bundle-version: v1.", "bundle-version: v2.", 1))
 	p.awaitStatus("GatewayClass", "chancery", "conditions", "reason:UnsupportedVersion status:False")
+}
+
+// portsOf lists the ports of a Service that have the number, as "PROTOCOL TARGET".
+func portsOf(s corev1.Service, number int32) (ports []string) {
+	for _, port := range s.Spec.Ports {
+		if port.Port == number {
+			ports = append(ports, fmt.Sprint(port.Protocol, " ", port.TargetPort.String()))
+		}
+	}
+	return ports
+}
+
+// testHTTP3Ports continues TestServicePerGateway.
+func (p *provisioning) testHTTP3Ports() {
+	p.t.Log("TCP and UDP of one public port share a target port, also in a Service that had two.")
+	cert, key := testenv.Certificate{Names: []string{"quic.test"}}.Issue()
+	p.client.Apply(fmt.Sprintf(`
+{apiVersion: v1, kind: Secret, metadata: {name: quic, namespace: default}, type: kubernetes.io/tls, stringData: {tls.crt: %q, tls.key: %q}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: quic, namespace: default}, data: {client.yaml: "http3: true"}}
+---
+{apiVersion: gateway.networking.k8s.io/v1, kind: Gateway, metadata: {name: quic, namespace: default}, spec: {gatewayClassName: chancery,
+ infrastructure: {parametersRef: {group: "", kind: ConfigMap, name: quic}}, listeners: [{name: https, port: 443, protocol: HTTPS, tls: {certificateRefs: [{name: quic}]}}]}}`, cert, key))
+	service := p.awaitService("quic", func(s corev1.Service) bool { return len(s.Spec.Ports) == 2 })
+	target := service.Spec.Ports[0].TargetPort.IntValue()
+	shared := func(s corev1.Service) bool {
+		return fmt.Sprint(portsOf(s, 443)) == fmt.Sprintf("[TCP %d UDP %[1]d]", target)
+	}
+	if !shared(service) {
+		p.t.Errorf("a new Service has %v", portsOf(service, 443))
+	}
+	awaitSocket := func(port int) {
+		p.await(fmt.Sprintf("-quic::%s:%d", p.host, port), func() string {
+			_, listeners := (&gateway{host: "127.0.0.1", port: p.admin}).get("/listeners")
+			return listeners
+		})
+	}
+	awaitSocket(target)
+	p.stop()
+	service.Spec.Ports[1].TargetPort.IntVal = 64000
+	p.patchService(service.Name, asJSON(p.t, map[string]any{"spec": map[string]any{"ports": service.Spec.Ports}}))
+	p.start()
+	p.awaitService("quic", shared)
+	awaitSocket(target)
+
+	p.t.Log("The main Service has UDP 443 while its annotation asks for it.")
+	for _, step := range [][2]string{{`"443:8443, 443:1, typo"`, "[TCP https UDP 8443]"}, {"null", "[TCP https]"}} {
+		p.patchService("chancery", `{"metadata": {"annotations": {"chancery.dev/udp-ports": `+step[0]+`}}}`)
+		p.awaitService("", func(s corev1.Service) bool { return fmt.Sprint(portsOf(s, 443)) == step[1] })
+	}
+	p.await(`invalid entry \"typo\"`, p.log.String)
+}
+
+func TestChartLeavesTheHTTP3PortToChancery(t *testing.T) {
+	all := rendered(t, "chancery", "chancery", "{service: {http3: true}, networkPolicy: {enabled: true}}")
+	main := find(t, all, "Service", "chancery")
+	spec := asJSON(t, main.Object["spec"])
+	if main.GetAnnotations()["chancery.dev/udp-ports"] != "443:8443" || strings.Contains(spec, "UDP") || !strings.Contains(spec, `"port":443,"protocol":"TCP"`) {
+		t.Errorf("the main Service is %s", asJSON(t, main))
+	}
+	if policy := asJSON(t, find(t, all, "NetworkPolicy", "chancery")); !strings.Contains(policy, `{"port":8443,"protocol":"UDP"}`) {
+		t.Errorf("the NetworkPolicy is %s", policy)
+	}
+	_, err := helm(t, "template", "r", "chart", "--set", "service.http3=true,gatewayServices=false")
+	if !strings.Contains(fmt.Sprint(err), "service.http3 needs gatewayServices") {
+		t.Errorf("without gatewayServices: %v", err)
+	}
+}
+
+func TestChartAdoptsNoIngressesOnGKE(t *testing.T) {
+	for flag, want := range map[string]string{
+		"--kube-version=1.33.4":               "true",
+		"--api-versions=networking.gke.io/v1": "false",
+		"--api-versions=cloud.google.com/v1":  "false",
+	} {
+		out, err := helm(t, "template", "chancery", "chart", flag)
+		if err != nil {
+			t.Fatal(err)
+		}
+		class := find(t, kubetest.Objects(t, []byte(out)), "IngressClass", "chancery")
+		if got := class.GetAnnotations()["chancery.dev/adopt-classless"]; got != want {
+			t.Errorf("%s: got %q, want %q", flag, got, want)
+		}
+	}
 }
 
 func TestChartListsInheritedAnnotations(t *testing.T) {

@@ -200,5 +200,5 @@ func (l *translation) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.S
 		f.HTTP3.Port = 443
 	}
 	l.report(snapshot.Info, codeClientSetup, f.At, fmt.Sprintf("HTTP/3 needs UDP port %d on the shared Service %s", f.HTTP3.Port, g.services.Template),
-		"add the port to the chart's service.ports")
+		"for port 443, set the chart value service.http3; see the reference on client settings")
 }

@@ -78,6 +78,7 @@ ingressClassResource:
   default: false
   controllerValue: getambassador.io/ingress-controller
   # The chart also creates the class "chancery". It adopts new Ingresses without a class, unless another controller has an IngressClass.
+  # On GKE it adopts none. `helm template` alone cannot detect GKE, so set this to false there.
   adoptClassless: true
 
 # Give each Gateway its own Service, modeled on the main Service. Ignored with hostNetwork.
@@ -137,6 +138,9 @@ service:
   - name: https
     port: 443
     targetPort: 8443
+  # Chancery adds a UDP port for each port whose target is 8443. Do not list UDP 443 in ports: most tools then damage TCP 443.
+  # See docs/reference/gateway-clients.md.
+  http3: false
   annotations: {}
   labels: {}
   selector: {}

@@ -15,11 +15,10 @@ import (
 // cursorAnnotation on the main Service holds the port that was allocated last.
 const cursorAnnotation = "chancery.dev/last-gateway-port"
 
-// reservation identifies a public port of a Gateway.
+// reservation identifies a public port of a Gateway. TCP and UDP share it, because a TCP_UDP listener of AWS has one target port.
 type reservation struct {
-	gateway  types.NamespacedName
-	port     uint32
-	protocol string
+	gateway types.NamespacedName
+	port    uint32
 }
 
 // bindPort returns the target port that the named Service has for a public port, or allocates one.
@@ -27,8 +26,11 @@ type reservation struct {
 // Ports are allocated in rotation, because a proxy that lags behind may still use a port that was just released. The cursor is
 // written with a precondition, so two replicas that both act as leader cannot allocate the same port.
 func (p *Provisioner) bindPort(ctx context.Context, live map[string]*corev1.Service, name string, key reservation) (uint32, error) {
-	if port := findPort(live[name], key.port, key.protocol); port != nil && ir.IsBindPort(port.TargetPort.IntValue()) {
-		return uint32(port.TargetPort.IntValue()), nil
+	// TCP comes first, so that it keeps its target port in a Service to which 0.4.0 has given two.
+	for _, protocol := range []string{"TCP", "UDP"} {
+		if port := findPort(live[name], key.port, protocol); port != nil && ir.IsBindPort(port.TargetPort.IntValue()) {
+			return uint32(port.TargetPort.IntValue()), nil
+		}
 	}
 	if port, ok := p.reserved[key]; ok {
 		return port, nil

@@ -98,7 +98,7 @@ func (p *Provisioner) ensure(ctx context.Context, live map[string]*corev1.Servic
 	}
 	want.Ports = slices.Clone(want.Ports)
 	for i, port := range want.Ports {
-		if want.Ports[i].BindPort, err = p.bindPort(ctx, live, want.Name, reservation{gateway, port.Port, port.Protocol}); err != nil {
+		if want.Ports[i].BindPort, err = p.bindPort(ctx, live, want.Name, reservation{gateway, port.Port}); err != nil {
 			return fmt.Errorf("allocating a port for Service %s: %w", want.Name, err)
 		}
 	}
@@ -109,24 +109,38 @@ func (p *Provisioner) ensure(ctx context.Context, live map[string]*corev1.Servic
 	return nil
 }
 
-// exposeSharedPorts adds the listener ports of shared Gateways to the main Service, and removes those that are no longer used.
+// exposeSharedPorts adds the requested UDP ports and the listener ports of shared Gateways to the main Service, and removes those
+// that are no longer used.
 func (p *Provisioner) exposeSharedPorts(ctx context.Context, live map[string]*corev1.Service, wanted map[types.NamespacedName]ir.GatewayService) error {
 	template := live[p.template]
-	var ports []ir.PortMapping
+	candidates, invalid := requestedUDPPorts(template)
 	for _, want := range wanted {
 		for _, port := range want.Ports {
-			port.BindPort = port.Port
-			existing := findPort(template, port.Port, port.Protocol)
-			sameProtocol := slices.ContainsFunc(template.Spec.Ports, func(p corev1.ServicePort) bool { return string(p.Protocol) == port.Protocol })
-			if want.Shared && sameProtocol && (existing == nil || isProvisioned(*existing)) && !slices.Contains(ports, port) {
-				ports = append(ports, port)
+			// Some load balancers reject a Service with both protocols, so a Gateway alone must not add the second.
+			if want.Shared && listsProtocol(template, port.Protocol) {
+				port.BindPort = port.Port
+				candidates = append(candidates, port)
 			}
 		}
 	}
-	if len(ports) == 0 && !slices.ContainsFunc(template.Spec.Ports, isProvisioned) {
-		return nil
+	var ports []ir.PortMapping
+	for _, port := range candidates {
+		existing := findPort(template, port.Port, port.Protocol)
+		free := existing == nil || isProvisioned(*existing)
+		added := slices.ContainsFunc(ports, func(m ir.PortMapping) bool { return m.Port == port.Port && m.Protocol == port.Protocol })
+		if free && !added {
+			ports = append(ports, port)
+		}
 	}
-	return p.apply(ctx, live, newService(p.template, map[string]any{"ports": servicePorts(ports)}))
+	if len(ports) == 0 && !slices.ContainsFunc(template.Spec.Ports, isProvisioned) {
+		return invalid
+	}
+	return errors.Join(invalid, p.apply(ctx, live, newService(p.template, map[string]any{"ports": servicePorts(ports)})))
+}
+
+// listsProtocol reports whether the Service has a port of the protocol that Chancery has not added.
+func listsProtocol(service *corev1.Service, protocol string) bool {
+	return slices.ContainsFunc(service.Spec.Ports, func(p corev1.ServicePort) bool { return string(p.Protocol) == protocol && !isProvisioned(p) })
 }
 
 // apply writes a manifest unless the Service is unchanged since the same manifest was applied. It updates live.

@@ -18,3 +18,16 @@ CHANCERY_GATEWAY_SERVICE_ANNOTATIONS: {{ join "," . | quote }}
 {{- end }}
 {{- end }}
 {{- end -}}
+
+{{- /* The annotation that makes Chancery add the UDP ports of service.http3 to the main Service, as a YAML map. */ -}}
+{{- define "chancery.http3Annotations" -}}
+{{- if .Values.service.http3 }}
+{{- if not (include "chancery.gatewayServices" .) }}
+{{- fail "service.http3 needs gatewayServices, because Chancery adds the UDP port to the Service. See docs/reference/gateway-clients.md for another way." }}
+{{- end }}
+{{- $ports := list }}
+{{- range .Values.service.ports }}{{ if eq (int .targetPort) 8443 }}{{ $ports = append $ports (printf "%d:8443" (int .port)) }}{{ end }}{{ end }}
+{{- if not $ports }}{{ fail "service.http3 needs an entry of service.ports with targetPort 8443" }}{{ end }}
+chancery.dev/udp-ports: {{ uniq $ports | join "," | quote }}
+{{- end }}
+{{- end -}}

@@ -150,9 +150,7 @@ spec:
     {{- range $.Values.service.ports }}
     - name: {{ .name }}
       containerPort: {{ int .targetPort }}
-      {{- with .protocol }}
-      protocol: {{ . }}
-      {{- end }}
+      protocol: {{ default "TCP" .protocol }}
       {{- with .hostPort }}
       hostPort: {{ . }}
       {{- end }}

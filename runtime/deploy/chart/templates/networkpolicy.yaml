@@ -21,6 +21,9 @@ spec:
     {{- range $.Values.service.ports }}
     - {port: {{ int .targetPort }}, protocol: {{ default "TCP" .protocol }}}
     {{- end }}
+    {{- if $.Values.service.http3 }}
+    - {port: 8443, protocol: UDP}
+    {{- end }}
     {{- if include "chancery.gatewayServices" $ }}
     # The target ports of the Gateways' Services.
     - {port: 62000, endPort: 64999, protocol: TCP}

@@ -3,7 +3,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  {{- include "chancery.metadata" (dict "root" $ "name" .name "labels" (merge (dict "app.kubernetes.io/component" "ambassador-service") $.Values.service.labels) "annotations" $.Values.service.annotations) | nindent 2 }}
+  {{- include "chancery.metadata" (dict "root" $ "name" .name "labels" (merge (dict "app.kubernetes.io/component" "ambassador-service") $.Values.service.labels) "annotations" (merge (dict) (default dict $.Values.service.annotations) (default dict .annotations))) | nindent 2 }}
 spec:
   type: {{ $.Values.service.type }}
   {{- range $field := list "loadBalancerClass" "loadBalancerIP" "loadBalancerSourceRanges" "externalTrafficPolicy" "sessionAffinity" "sessionAffinityConfig" "externalIPs" "ipFamilies" "ipFamilyPolicy" }}
@@ -16,9 +16,7 @@ spec:
   - name: {{ .name }}
     port: {{ int .port }}
     targetPort: {{ .name }}
-    {{- with .protocol }}
-    protocol: {{ . }}
-    {{- end }}
+    protocol: {{ default "TCP" .protocol }}
     {{- with .nodePort }}
     nodePort: {{ . }}
     {{- end }}
@@ -32,7 +30,7 @@ spec:
 {{- $selector := fromYaml (include "chancery.selector" .) -}}
 {{- with .Values.service.selector }}{{- $selector = . }}{{- end }}
 {{- if and (include "chancery.replacesEmissary" .) (not .Values.canary.mixPods) }}{{- $selector = merge (dict "profile" "main") $selector }}{{- end }}
-{{- include "chancery.service" (dict "root" $ "name" (default (include "chancery.fullname" .) .Values.service.nameOverride) "selector" $selector) }}
+{{- include "chancery.service" (dict "root" $ "name" (default (include "chancery.fullname" .) .Values.service.nameOverride) "selector" $selector "annotations" (fromYaml (include "chancery.http3Annotations" .))) }}
 {{- if .Values.canary.enabled }}
 ---
 {{ include "chancery.service" (dict "root" $ "name" (printf "%s-canary" (include "chancery.fullname" .)) "selector" (dict "app.kubernetes.io/instance" .Release.Name "profile" "canary")) }}
