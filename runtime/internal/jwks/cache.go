@@ -293,6 +293,10 @@ func (c *Cache) recordFailure(set *keySet, err error) {
 	if err != nil && set.failure == nil {
 		set.failingSince = time.Now()
 		time.AfterFunc(failureGrace, func() { wakeup.Signal(c.wake) })
+		if set.Keys != nil && !set.ownFetch {
+			// Stored keys would otherwise hide a mistake in a rollout, such as a wrong proxy password, until the warning.
+			c.options.Log.Info("the first fetch of a JWKS failed; serving stored keys", "namespace", set.request.owner, "url", withoutQuery(set.request.url), "error", err)
+		}
 	}
 	set.failure = err
 }

@@ -16,7 +16,7 @@ var CodeNotFetched = snapshot.Notice.Code("CH-RUN-020", "Chancery cannot fetch a
 	"The remote key set of a JWT or OIDC guard is unreachable or invalid. Chancery keeps trying, and serves the last keys that it or "+
 		"another replica fetched. With such keys, this warning appears after two minutes. Without any, Envoy fetches them, and requests to "+
 		"the guarded routes get 401 if that fails too.",
-	"Check the URL, the server's certificate, and that Chancery can connect to the server. If it must use a forward proxy, set --jwks-proxy.")
+	"Check the URL, the server's certificate, and that Chancery can connect to the server.")
 
 // diagnostics reports the sources of the result that have no current keys.
 func (c *Cache) diagnostics(r *translators.Result) (found []snapshot.Diagnostic) {
@@ -30,18 +30,21 @@ func (c *Cache) diagnostics(r *translators.Result) (found []snapshot.Diagnostic)
 				}
 			}
 		}
-		address, _, _ := strings.Cut(s.URL, "?") // The query can hold a credential.
+		address := withoutQuery(s.URL)
 		if _, err := newRequest(r.Program, s); err != nil {
 			report(snapshot.Info, fmt.Sprintf("Envoy fetches the JWKS at %s itself, because %v", address, err), "")
 		} else if set := c.sets[setID(s)]; set.needsWarning() {
 			message := fmt.Sprintf("cannot fetch the JWKS at %s: %v; %s", address, set.failure, set.effectOfFailure())
-			if set.request.proxy.ignored {
-				message += "; HTTPS_PROXY is set, but only --jwks-proxy applies to this fetch"
-			}
-			report(snapshot.Warning, message, CodeNotFetched.Cure)
+			report(snapshot.Warning, message+set.request.proxy.hint(), CodeNotFetched.Cure)
 		}
 	}
 	return snapshot.SortDiagnostics(found)
+}
+
+// withoutQuery removes the part of a URL that can hold a credential.
+func withoutQuery(url string) string {
+	address, _, _ := strings.Cut(url, "?")
+	return address
 }
 
 // needsWarning ignores a short series of failures while there are keys, because the status would flap.

@@ -38,12 +38,27 @@ type proxyRoute struct {
 	server string
 	// ignored means that the connection is direct although HTTPS_PROXY applies to the server.
 	ignored bool
+	// bypassed means that the server is exempt from --jwks-proxy.
+	bypassed bool
+}
+
+// hint continues the message about a failed fetch.
+func (p proxyRoute) hint() string {
+	switch {
+	case p.via != nil:
+		return "; the fetch goes through the proxy " + p.via.Host
+	case p.bypassed:
+		return "; the fetch bypasses --jwks-proxy, because the server is a Service, a loopback address or in NO_PROXY"
+	case p.ignored:
+		return "; HTTPS_PROXY is set, but only --jwks-proxy applies to this fetch"
+	}
+	return ""
 }
 
 func (p Proxy) routeTo(c *ir.Cluster, s *snapshot.Snapshot) proxyRoute {
 	proxyURL := cmp.Or(p.URL, p.Environment.HTTPSProxy)
 	if proxyURL == "" || p.isService(c, s) {
-		return proxyRoute{}
+		return proxyRoute{bypassed: p.URL != ""}
 	}
 	host := strings.TrimSuffix(cmp.Or(c.ClusterIP, c.DNSName, c.Host), ".")
 	server := net.JoinHostPort(host, fmt.Sprint(c.Port))
@@ -51,7 +66,7 @@ func (p Proxy) routeTo(c *ir.Cluster, s *snapshot.Snapshot) proxyRoute {
 	via, _ := config.ProxyFunc()(&url.URL{Scheme: "https", Host: server}) // fails only for plain HTTP in a CGI program
 	switch {
 	case via == nil: // NO_PROXY, or loopback
-		return proxyRoute{}
+		return proxyRoute{bypassed: p.URL != ""}
 	case p.URL == "":
 		return proxyRoute{ignored: true}
 	}

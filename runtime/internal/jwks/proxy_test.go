@@ -29,11 +29,11 @@ func TestProxyIsUsedForExternalServers(t *testing.T) {
 	} {
 		cluster := &ir.Cluster{Host: host, Port: 443}
 		route := Proxy{URL: "http://proxy.test:3128", Environment: environment}.routeTo(cluster, services)
-		if (route.via != nil) != external || route.ignored {
+		if (route.via != nil) != external || strings.Contains(route.hint(), "bypasses") == external {
 			t.Errorf("%s with the setting: %+v", host, route)
 		}
 		route = Proxy{Environment: environment}.routeTo(cluster, services)
-		if route.via != nil || route.ignored != external {
+		if route.via != nil || strings.Contains(route.hint(), "HTTPS_PROXY is set, but only --jwks-proxy") != external {
 			t.Errorf("%s with only HTTPS_PROXY: %+v", host, route)
 		}
 	}
