@@ -72,7 +72,7 @@ var layers = []struct {
 	packages []string
 	reason   string
 }{
-	{"system", []string{"internal/ballast", "internal/envoyversion", "internal/memory"}, "these concern only the process and its machine"},
+	{"system", []string{"internal/ballast", "internal/envoyversion", "internal/helm", "internal/memory"}, "these concern only the process and its machine"},
 	{"foundation", []string{
 		"demo", "deploy/roots", "health", "metrics", "proof", "report", "settings", "supervisor", "watt", "internal/counter", "internal/fence", "internal/fleet",
 		"internal/gatewayschema", "internal/guidetest", "internal/matchtext", "internal/passwords", "internal/provision", "internal/references", "internal/secretdata",
@@ -82,6 +82,8 @@ var layers = []struct {
 		"sources, the webhook and the status writer must agree on the objects of an installation"},
 	{"analysis", []string{"trace", "internal/access", "internal/docgen", "internal/input", "internal/jwks", "internal/replicas", "internal/serving", "internal/wasmroutes"},
 		"these work on one snapshot, program or state file, whichever entry point supplies it"},
+	{"rendering", []string{"internal/gitops"},
+		"following a repository is one way to supply the reader's documents"},
 	{"fallback", []string{"internal/fallback"},
 		"Wasm stages follow the evaluator's rules, also in a compiler without an evaluator"},
 	{"objects", []string{"internal/evaluate/object"},

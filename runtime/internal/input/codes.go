@@ -6,7 +6,7 @@ var (
 	// Releases is the code for Helm releases and Argo CD Applications.
 	Releases = snapshot.Notice.Code("CH-FILE-040", "Routes of Helm releases and Argo CD Applications were not seen",
 		"The input has Flux HelmReleases, Argo CD Applications or kustomize helmCharts. Chancery does not download or render their sources.",
-		"Pass the rendered manifests too, or use --cluster.")
+		"Use --follow or --cluster, or pass the rendered manifests too.")
 	// UnseenModule is the code for a Wasm module of a cluster that a command cannot load, and for the objects that may need it.
 	UnseenModule = snapshot.Notice.Code("CH-KUBE-026", "A Wasm module was not checked",
 		"With --cluster, a command cannot load a Wasm module that only the pods can read or download. The result lacks its routes, guards and edits.",
@@ -21,8 +21,8 @@ var (
 		"Fix that program. If empty input is expected, pass --allow-unchecked -.")
 	codeRelease = snapshot.Notice.Code("CH-FILE-301", "A Helm release asks for a route, but is not rendered",
 		"The values of a HelmRelease or Argo CD Application have a key ingress, route or httpRoute that is neither empty nor disabled.",
-		"Pass the rendered manifests, and accept the release with --allow-unchecked. Or use --cluster.")
+		"Use --follow or --cluster. Or pass the rendered manifests, and accept the release with --allow-unchecked.")
 	codeUnapplied = snapshot.Notice.Code("CH-FILE-302", "Settings of a Kustomization or Application are not applied",
 		"A Flux Kustomization has components or patches, or an edit changes a path, namespace or variable with which Flux or Argo CD renders manifests.",
-		"Pass the rendered manifests, and accept the object with --allow-unchecked.")
+		"Use --follow. Or pass the rendered manifests, and accept the object with --allow-unchecked.")
 )

@@ -63,7 +63,7 @@ func (r *Revision) addHidden(o *snapshot.Object, g Gap) {
 }
 
 func (r *Revision) addUnapplied(o *snapshot.Object, message string, content ...any) {
-	d := o.About(snapshot.Warning, codeUnapplied, "", message, "compare the rendered manifests, or review the edit and pass "+acceptHelp(o.Ref))
+	d := o.About(snapshot.Warning, codeUnapplied, "", message, "use --follow, or review the edit and pass "+acceptHelp(o.Ref))
 	d.Document = Digest(content...)
 	r.Unapplied = append(r.Unapplied, Gap{Diagnostic: d})
 }
@@ -100,7 +100,7 @@ func (r *Revision) addKustomization(o *snapshot.Object) {
 		kind, name := textAt(from, "kind"), textAt(from, "name")
 		for _, source := range r.variableSources(kind, name) {
 			source.Message = "it changed, but Chancery does not apply the variables that a Kustomization takes from it"
-			source.Help = "compare the rendered manifests, or review the edit and pass " + acceptHelp(source.Object)
+			source.Help = "use --follow, or review the edit and pass " + acceptHelp(source.Object)
 			r.Unapplied = append(r.Unapplied, Gap{Diagnostic: source})
 		}
 	}
@@ -109,7 +109,7 @@ func (r *Revision) addKustomization(o *snapshot.Object) {
 		return
 	}
 	g := Gap{Diagnostic: o.About(snapshot.Warning, codeUnapplied, "spec."+overlayFields[i], "the "+overlayFields[i]+" of the Kustomization are not applied",
-		"pass the rendered manifests, and then "+acceptHelp(o.Ref))}
+		"use --follow, or pass the rendered manifests and then "+acceptHelp(o.Ref))}
 	g.Document = Digest(pick(spec, overlayFields...))
 	if namespace := textAt(spec, "targetNamespace"); namespace != "" && !unknownText.MatchString(namespace) {
 		g.Namespaces = []string{namespace}

@@ -83,6 +83,9 @@ func (r *Revision) spellings(file string) []string {
 	}
 	relative := r.Relative(file)
 	paths := []string{file, realPath(file), relative}
+	if inRepository, inside := below(r.root, file); inside && r.root != "" {
+		paths = append(paths, inRepository)
+	}
 	for _, revision := range r.all {
 		for _, root := range revision.Paths {
 			paths = append(paths, filepath.Join(root, relative))

@@ -64,8 +64,12 @@ type Options struct {
 type Rendering struct {
 	Documents []manifest.Document
 	Gaps      []Gap
+	// Unapplied is Revision.Unapplied.
+	Unapplied []Gap
 	// Diagnostics do not repeat the Gaps.
 	Diagnostics []snapshot.Diagnostic
+	// Root is the directory of the repository, which has files outside the paths too.
+	Root string
 }
 
 // Revision is one version of the input. Its snapshot includes the objects that are assumed; see snapshot.Object.Assumed.
@@ -81,6 +85,8 @@ type Revision struct {
 
 	options          Options
 	defaultNamespace string
+	// root is Rendering.Root, or "".
+	root string
 	// all are the revisions of the same Load, and read is the snapshot of this one before any assumption.
 	all        []*Revision
 	read       *snapshot.Snapshot
@@ -180,6 +186,7 @@ func (o Options) load(ctx context.Context, paths []string) (*Revision, int, erro
 		if err != nil {
 			return nil, 0, err
 		}
+		r.Unapplied, r.root = rendering.Unapplied, rendering.Root
 		d.notes, d.gaps, paths = rendering.Diagnostics, rendering.Gaps, []string{renderedPath}
 		reader.Render = func(string) ([]manifest.Document, bool, error) { return rendering.Documents, true, nil }
 	case o.Kustomize:
@@ -227,6 +234,7 @@ func (r *Revision) addGaps(d *discovery) {
 		case note.Code.ID == "CH-FILE-026" && note.Position.File == "<stdin>":
 			note.Code, note.Help = EmptyInput, "fix the program that renders the manifests, or pass --allow-unchecked -"
 			r.Gaps = append(r.Gaps, Gap{Diagnostic: note, Namespaces: []string{}})
+		case note.Code.ID == "CH-FILE-023" && r.options.Render != nil: // it would list the followed objects as skipped
 		default:
 			found = append(found, note)
 		}

@@ -7,9 +7,11 @@ import (
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/go-json-experiment/json"
+	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/krusty"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
@@ -39,6 +41,14 @@ func render(path string) (docs []manifest.Document, ok bool, err error) {
 	return docs, err == nil, err
 }
 
+// KustomizeOn renders a kustomization as Flux does: it may read any file that the file system offers. The remote resources are left
+// out and returned.
+func KustomizeOn(disk filesys.FileSystem, file string) (docs []manifest.Document, remote []string, err error) {
+	fs := &kustomizeFS{FileSystem: disk, localOnly: true, unrestricted: true}
+	docs, err = fs.build(file)
+	return docs, fs.remote, errors.Unwrap(err)
+}
+
 // build renders a kustomization file. It can be called once.
 func (fs *kustomizeFS) build(file string) (docs []manifest.Document, err error) {
 	defer func() {
@@ -50,11 +60,17 @@ func (fs *kustomizeFS) build(file string) (docs []manifest.Document, err error) 
 		}
 	}()
 	dir := filepath.Dir(file)
-	fs.FileSystem, fs.linked = filesys.MakeFsOnDisk(), map[string]string{}
-	if fs.root, err = os.Stat(file); err != nil {
-		return nil, err
+	fs.linked = map[string]string{}
+	options := krusty.MakeDefaultOptions()
+	if fs.unrestricted {
+		options.LoadRestrictions = types.LoadRestrictionsNone
+	} else {
+		fs.FileSystem = filesys.MakeFsOnDisk()
+		if fs.root, err = os.Stat(file); err != nil {
+			return nil, err
+		}
 	}
-	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(fs, dir)
+	built, err := krusty.MakeKustomizer(options).Run(fs, dir)
 	if fs.rejected != nil { // kustomize reports an unreadable kustomization as missing
 		err = fs.rejected
 	}
@@ -65,7 +81,7 @@ func (fs *kustomizeFS) build(file string) (docs []manifest.Document, err error) 
 	for _, r := range built.Resources() {
 		source := snapshot.Source{Position: snapshot.Position{File: file, Line: 1}}
 		if origin, _ := r.GetOrigin(); origin != nil && origin.Repo == "" && origin.Path != "" && !strings.Contains(origin.Path, "://") {
-			source = sources.find(filepath.Join(dir, origin.Path), r.GetKind(), r.GetName())
+			source = sources.find(fs.FileSystem, filepath.Join(dir, origin.Path), r.GetKind(), r.GetName())
 		}
 		if err := r.SetOrigin(nil); err != nil {
 			return nil, err
@@ -90,6 +106,8 @@ type kustomizeFS struct {
 	namespace string
 	// localOnly leaves out Helm charts and remote resources.
 	localOnly bool
+	// unrestricted lifts kustomize's load restrictions. FileSystem must then be set.
+	unrestricted bool
 
 	root     os.FileInfo
 	rejected error
@@ -106,18 +124,15 @@ func (fs *kustomizeFS) needsOtherTools() bool { return len(fs.remote)+fs.charts+
 
 // ReadFile implements filesys.FileSystem.
 func (fs *kustomizeFS) ReadFile(name string) ([]byte, error) {
-	info, err := os.Stat(name)
-	if err != nil {
-		return nil, err
-	}
+	info, err := os.Stat(name) // the file may exist only in FileSystem
 	reject := func(err error) ([]byte, error) {
 		fs.rejected = fmt.Errorf("%s: %w", name, err)
 		return nil, fs.rejected
 	}
-	if info.Size() > manifest.MaxFile {
+	if err == nil && info.Size() > manifest.MaxFile {
 		return reject(fmt.Errorf("the file exceeds the limit of %d bytes", manifest.MaxFile))
 	}
-	data, err := os.ReadFile(name)
+	data, err := fs.FileSystem.ReadFile(name)
 	if err != nil {
 		return nil, err
 	}
@@ -127,6 +142,9 @@ func (fs *kustomizeFS) ReadFile(name string) ([]byte, error) {
 	fs.read = append(fs.read, name)
 	var k types.Kustomization
 	dir, isKustomization := fs.linked[name]
+	if fs.unrestricted { // kustomize then reads a file by the name that it was given
+		dir, isKustomization = filepath.Dir(name), slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(name))
+	}
 	if !isKustomization || k.Unmarshal(data) != nil {
 		return data, nil
 	}
@@ -188,9 +206,9 @@ func (o *declaredObject) ref() snapshot.Ref {
 }
 
 // find returns the source of a rendered object, whose name may have gained a prefix and a suffix.
-func (f resourceFiles) find(file, kind, name string) snapshot.Source {
+func (f resourceFiles) find(disk filesys.FileSystem, file, kind, name string) snapshot.Source {
 	if f[file] == nil {
-		data, _ := os.ReadFile(file) // only the line number depends on it
+		data, _ := disk.ReadFile(file) // only the line number depends on it
 		for _, d := range manifest.Documents(file, data) {
 			o := declaredObject{source: snapshot.Source{Position: d.Position, Text: d.Text}}
 			if json.Unmarshal(d.JSON, &o) == nil {

@@ -47,7 +47,7 @@ func releasesNote(s *snapshot.Snapshot, charts int) []snapshot.Diagnostic {
 	if len(counts) == 0 {
 		return nil
 	}
-	return []snapshot.Diagnostic{{Severity: snapshot.Info, Code: Releases, Help: "pass their rendered manifests too, or use --cluster",
+	return []snapshot.Diagnostic{{Severity: snapshot.Info, Code: Releases, Help: "use --follow or --cluster, or pass their rendered manifests too",
 		Message: "routes that these create from charts or other sources were not seen: " + strings.Join(counts, ", ")}}
 }
 
@@ -81,7 +81,7 @@ func releaseGap(o *snapshot.Object, s *snapshot.Snapshot) (Gap, bool) {
 		return g, false
 	}
 	g.Diagnostic = o.About(snapshot.Warning, codeRelease, field, "the values ask for "+report.Count(g.Routes, "route")+", but the chart is not rendered",
-		"pass the rendered manifests, and then "+acceptHelp(o.Ref))
+		"use --follow, or pass the rendered manifests and then "+acceptHelp(o.Ref))
 	g.Document = Digest(routing, namespace)
 	if namespace != "" && !unknownText.MatchString(namespace) {
 		g.Namespaces = []string{namespace}

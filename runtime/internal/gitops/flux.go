@@ -1,0 +1,216 @@
+package gitops
+
+import (
+	"cmp"
+	"errors"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+const sourceGroup = "source.toolkit.fluxcd.io"
+
+// bootstrapSource is the source that "flux bootstrap" creates for the repository itself.
+var bootstrapSource = snapshot.Ref{Group: sourceGroup, Kind: "GitRepository", Namespace: "flux-system", Name: "flux-system"}
+
+type reference struct {
+	Kind      string `json:"kind"`
+	Namespace string `json:"namespace"`
+	Name      string `json:"name"`
+}
+
+func (r reference) resolve(group string, from *object) snapshot.Ref {
+	return snapshot.Ref{Group: group, Kind: r.Kind, Namespace: cmp.Or(r.Namespace, from.ref.Namespace), Name: r.Name}
+}
+
+type commonMetadata struct {
+	Labels      map[string]any `json:"labels"`
+	Annotations map[string]any `json:"annotations"`
+}
+
+func (m commonMetadata) apply(objects []*object) {
+	fields := map[string]any{}
+	if len(m.Labels) > 0 {
+		fields["labels"] = m.Labels
+	}
+	if len(m.Annotations) > 0 {
+		fields["annotations"] = m.Annotations
+	}
+	for i := 0; i < len(objects) && len(fields) > 0; i++ {
+		objects[i].JSON = withMetadata(objects[i].JSON, fields)
+	}
+}
+
+type kustomizationSpec struct {
+	SourceRef               reference      `json:"sourceRef"`
+	Path                    string         `json:"path"`
+	TargetNamespace         string         `json:"targetNamespace"`
+	NamePrefix              string         `json:"namePrefix"`
+	NameSuffix              string         `json:"nameSuffix"`
+	Components              []string       `json:"components"`
+	IgnoreMissingComponents bool           `json:"ignoreMissingComponents"`
+	Patches                 patchList      `json:"patches"`
+	CommonMetadata          commonMetadata `json:"commonMetadata"`
+	PostBuild               postBuild      `json:"postBuild"`
+	DependsOn               []reference    `json:"dependsOn"`
+	KubeConfig              any            `json:"kubeConfig"`
+}
+
+// sourceSpec has the fields of all kinds of Flux sources.
+type sourceSpec struct {
+	URL        string `json:"url"`
+	Endpoint   string `json:"endpoint"`
+	BucketName string `json:"bucketName"`
+	Insecure   bool   `json:"insecure"`
+	Ignore     string `json:"ignore"`
+	Include    []any  `json:"include"`
+	Ref        struct {
+		Branch string `json:"branch"`
+		Name   string `json:"name"`
+		Commit string `json:"commit"`
+		Tag    any    `json:"tag"`
+		SemVer any    `json:"semver"`
+		Digest string `json:"digest"`
+	} `json:"ref"`
+}
+
+// checkout is the directory that has the files of a Flux source.
+type checkout struct {
+	dir string
+	// ignore has the patterns of the files that the source leaves out.
+	ignore string
+	// isAssumed is set if no file defines the source, so that it could be another repository too.
+	isAssumed bool
+}
+
+var errOtherCluster = &gapError{field: "spec.kubeConfig", message: "it deploys to another cluster", help: "check that cluster's paths in a separate run"}
+
+func (s *step) fluxKustomization() error {
+	spec, err := specOf[kustomizationSpec](s.owner)
+	if err != nil {
+		return err
+	}
+	if spec.KubeConfig != nil {
+		return errOtherCluster
+	}
+	for _, dependency := range spec.DependsOn {
+		dependency.Kind = kindKustomization.Kind
+		s.needs = append(s.needs, dependency.resolve(kindKustomization.Group, s.owner))
+	}
+	variables := s.variablesOf(spec.PostBuild) // first, because they are part of the input of any gap
+	source, err := s.fluxRepository(spec.SourceRef.resolve(sourceGroup, s.owner))
+	if err != nil {
+		return inField("spec.sourceRef", err)
+	}
+	if s.dir, err = s.pathIn(source, spec.Path); err != nil {
+		return inField("spec.path", err)
+	}
+	if !isDir(s.dir) {
+		return inField("spec.path", errors.New("the path "+spec.Path+" is not a directory"))
+	}
+	docs := s.buildFluxPath(source.dir, source.ignore, kustomizeEdit{Namespace: spec.TargetNamespace, NamePrefix: spec.NamePrefix, NameSuffix: spec.NameSuffix,
+		Components: spec.Components, IgnoreMissingComponents: spec.IgnoreMissingComponents, Patches: spec.Patches})
+	if variables == nil {
+		s.add(docs)
+	} else {
+		s.addSubstituted(docs, variables)
+	}
+	spec.CommonMetadata.apply(s.objects)
+	return nil
+}
+
+// lacksInput reports whether a deployer is a Kustomization whose source or variables have not been rendered.
+func (p *pass) lacksInput(o *object) bool {
+	if o.ref.GroupKind() != kindKustomization {
+		return false
+	}
+	spec, _ := specOf[kustomizationSpec](o) // its step reports an invalid spec
+	if source := spec.SourceRef.resolve(sourceGroup, o); source != bootstrapSource && p.find(source) == nil {
+		return true
+	}
+	return slices.ContainsFunc(spec.PostBuild.SubstituteFrom, func(r dataReference) bool { return p.find(r.resolve(o)) == nil })
+}
+
+// fluxRepository returns the files of a source, if it is this repository or has a local copy.
+func (s *step) fluxRepository(ref snapshot.Ref) (checkout, error) {
+	source := s.lookup(ref)
+	if ref.Kind == "ExternalArtifact" {
+		return checkout{}, unchecked(renderElsewhere, "the source %s is assembled in the cluster", ref)
+	}
+	if source == nil {
+		return checkout{dir: s.root, isAssumed: ref != bootstrapSource}, nil
+	}
+	spec, err := specOf[sourceSpec](source)
+	if err != nil {
+		return checkout{}, err
+	}
+	dir, err := s.checkoutOf(cmp.Or(spec.URL, spec.Endpoint+"/"+spec.BucketName))
+	if err != nil {
+		return checkout{}, err
+	}
+	if len(spec.Include) > 0 {
+		s.report(unchecked(renderElsewhere, "the source %s includes other repositories, whose files are not read", ref))
+	}
+	revision := spec.Ref
+	if isDefaultBranch(revision.Branch) {
+		revision.Branch = ""
+	}
+	if revision != (sourceSpec{}).Ref {
+		s.noteUnapplied(source, "the revision is not applied: the files of the checkout are read", encode(revision))
+	}
+	return checkout{dir: dir, ignore: spec.Ignore}, nil
+}
+
+// isDefaultBranch reports whether a revision is the one that a checkout presumably has.
+func isDefaultBranch(revision string) bool {
+	return slices.Contains([]string{"", "HEAD", "main", "master"}, strings.TrimPrefix(revision, "refs/heads/"))
+}
+
+// pathIn returns the real path of a directory or chart in a source.
+func (s *step) pathIn(source checkout, path string) (string, error) {
+	resolved, err := s.existing(filepath.Join(source.dir, path))
+	if errors.Is(err, errMissing) && source.isAssumed && s.variableIn(path) == "" {
+		return "", unchecked("correct the path, or add the source with --with and pass --local-copy URL=DIR", "%v, and no file defines the source", err)
+	}
+	return resolved, err
+}
+
+// buildFluxPath renders s.dir, with or without a kustomization. The source has the directory root and the field ignore.
+func (s *step) buildFluxPath(root, ignore string, edit kustomizeEdit) (docs []manifest.Document) {
+	if files.KustomizationFile(s.dir) != "" {
+		return s.kustomize(s.dir, edit)
+	}
+	resources, err := s.scanFluxPath(root, ignore)
+	s.report(err)
+	// The time of kustomize is quadratic in the number of objects, so plain files avoid it. It also renames the references to the
+	// generated ConfigMaps and Secrets of a subdirectory.
+	if !edit.isEmpty() || slices.ContainsFunc(resources, s.generatesNames) {
+		edit.resources = resources
+		return s.kustomize(s.dir, edit)
+	}
+	for _, path := range resources {
+		if isDir(path) {
+			docs = append(docs, s.kustomize(path, edit)...)
+			continue
+		}
+		written, err := s.readManifests(path)
+		s.report(err)
+		docs = append(docs, written...)
+	}
+	return docs
+}
+
+// generatesNames reports whether a path has a kustomization that generates objects.
+func (s *step) generatesNames(path string) bool {
+	file := files.KustomizationFile(path)
+	if file == "" {
+		return false
+	}
+	data, _ := s.readFile(file) // rendering reports an unreadable file
+	k, _ := parseKustomization(data)
+	return len(k.ConfigMapGenerator)+len(k.SecretGenerator) > 0
+}

@@ -1,0 +1,333 @@
+package gitops
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"sigs.k8s.io/kustomize/api/konfig"
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/yaml"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+// These limit one kustomization, which can include the same directories many times.
+const (
+	maxKustomizeReads = 20000
+	maxKustomizeTime  = 2 * time.Minute
+)
+
+// kustomizeMu serializes kustomize, which keeps its schema in global variables.
+var kustomizeMu sync.Mutex
+
+// patchList is decoded with encoding/json, for which kustomize's types are written.
+type patchList []types.Patch
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (l *patchList) UnmarshalJSON(text []byte) error {
+	return json.Unmarshal(text, (*[]types.Patch)(l))
+}
+
+// kustomizeEdit has the fields that a Flux Kustomization or an Application adds to the kustomization of its path.
+type kustomizeEdit struct {
+	Namespace               string            `json:"namespace"`
+	NamePrefix              string            `json:"namePrefix"`
+	NameSuffix              string            `json:"nameSuffix"`
+	Components              []string          `json:"components"`
+	IgnoreMissingComponents bool              `json:"ignoreMissingComponents"`
+	Patches                 patchList         `json:"patches"`
+	CommonLabels            map[string]string `json:"commonLabels"`
+	LabelWithoutSelector    bool              `json:"labelWithoutSelector"`
+	LabelIncludeTemplates   bool              `json:"labelIncludeTemplates"`
+	CommonAnnotations       map[string]string `json:"commonAnnotations"`
+
+	// resources, if set, are those of a generated kustomization.
+	resources []string
+	// chartNamespace is the namespace of the helmCharts for which no kustomization sets one.
+	chartNamespace string
+}
+
+// isEmpty reports whether the edit changes no object.
+func (e kustomizeEdit) isEmpty() bool {
+	return e.Namespace+e.NamePrefix+e.NameSuffix == "" && len(e.Components)+len(e.Patches)+len(e.CommonLabels)+len(e.CommonAnnotations) == 0
+}
+
+func (e kustomizeEdit) apply(dir string, k *types.Kustomization) {
+	k.Namespace = cmp.Or(e.Namespace, k.Namespace)
+	k.NamePrefix = cmp.Or(e.NamePrefix, k.NamePrefix)
+	k.NameSuffix = cmp.Or(e.NameSuffix, k.NameSuffix)
+	k.Patches = append(k.Patches, e.Patches...)
+	for _, resource := range e.resources {
+		k.Resources = append(k.Resources, "./"+relative(dir, resource))
+	}
+	for _, component := range e.Components {
+		if !e.IgnoreMissingComponents || exists(filepath.Join(dir, component)) {
+			k.Components = append(k.Components, component)
+		}
+	}
+	if len(e.CommonLabels) > 0 {
+		k.Labels = append(k.Labels, types.Label{Pairs: e.CommonLabels, IncludeSelectors: !e.LabelWithoutSelector, IncludeTemplates: e.LabelIncludeTemplates})
+	}
+	annotations := map[string]string{}
+	maps.Copy(annotations, k.CommonAnnotations)
+	maps.Copy(annotations, e.CommonAnnotations)
+	k.CommonAnnotations = annotations
+}
+
+// kustomize renders the kustomization of a directory. After a failure, it returns as much as it can read without it.
+func (s *step) kustomize(dir string, edit kustomizeEdit) []manifest.Document {
+	disk, docs, err := s.build(dir, edit)
+	if len(disk.leftOut) > 0 {
+		help := "pass --local-copy URL=DIR for a remote resource, or " + renderElsewhere
+		gap := unchecked(help, "remote resources and plugins are not rendered: %s", strings.Join(slices.Compact(disk.leftOut), ", "))
+		// The patches of any file that was read can apply to the missing objects.
+		gap.estimate.Document = input.Digest(disk.leftOut, disk.read, edit, s.digestOf(dir))
+		s.report(gap)
+	}
+	if err == nil {
+		return docs
+	}
+	message := describeKustomizeError(err)
+	switch failure := fmt.Errorf("the kustomization in %s cannot be rendered: %s", dir, message); {
+	case disk.denied == nil && len(disk.leftOut)+disk.failedCharts > 0:
+		gap := unchecked("close the other gaps of this object", "the kustomization fails without its missing parts, so its files are checked as written: %s", message)
+		gap.estimate.Document = input.Digest(disk.read, s.inputDigest())
+		s.report(gap)
+	case !edit.isEmpty() && s.buildsWithoutEdit(dir):
+		s.report(failure)
+	default:
+		s.report(s.inFile(disk.rootFile, 1, failure))
+	}
+	return s.asWritten(disk, map[string]bool{dir: true})
+}
+
+// buildsWithoutEdit reports whether a kustomization is valid on its own, so that its failure is due to the owner's fields.
+func (s *step) buildsWithoutEdit(dir string) bool {
+	_, _, err := s.build(dir, kustomizeEdit{})
+	return err == nil
+}
+
+var (
+	// quotedInput matches the parts of kustomize's errors that quote a patch or generator, which can have a Secret's values.
+	quotedInput = regexp.MustCompile("(?s) with config: `.*`|literal sources \\[.*|\\[patch: \".*\"\\]")
+	// outerLevels matches the start of an error, which repeats for each level of a nested kustomization.
+	outerLevels = regexp.MustCompile(`(?s)^.*(recursed accumulation of path|accumulating resources:)( accumulation err=')?`)
+)
+
+func describeKustomizeError(err error) string {
+	message := quotedInput.ReplaceAllString(err.Error(), "")
+	// kustomize tries each invalid file as a directory too.
+	message, _, _ = strings.Cut(outerLevels.ReplaceAllString(message, ""), "': must build at directory")
+	return strings.Join(strings.Fields(message), " ")
+}
+
+func (s *step) build(dir string, edit kustomizeEdit) (*kustomizeDisk, []manifest.Document, error) {
+	disk := &kustomizeDisk{FileSystem: filesys.MakeFsOnDisk(), step: s, edit: edit, rootFile: files.KustomizationFile(dir),
+		virtual: map[string][]byte{}, chartFiles: map[string]snapshot.Position{}, namespaces: map[string]string{dir: edit.chartNamespace}}
+	if disk.rootFile == "" {
+		disk.rootFile = filepath.Join(dir, konfig.DefaultKustomizationFileName())
+		disk.virtual[disk.rootFile] = []byte("resources: []")
+	}
+	kustomizeMu.Lock()
+	defer kustomizeMu.Unlock()
+	disk.deadline = time.Now().Add(maxKustomizeTime)
+	docs, remote, err := input.KustomizeOn(disk, disk.rootFile)
+	disk.leftOut = append(disk.leftOut, remote...)
+	return disk, disk.located(docs), cmp.Or(disk.denied, err)
+}
+
+// asWritten returns the resources of a kustomization that failed, with its namespace but without its other changes.
+func (s *step) asWritten(disk *kustomizeDisk, visited map[string]bool) (docs []manifest.Document) {
+	dir := filepath.Dir(disk.rootFile)
+	for _, resource := range slices.Concat(disk.root.Resources, disk.root.Bases, disk.root.Components) {
+		path := filepath.Join(dir, resource)
+		if data, isChart := disk.virtual[path]; isChart {
+			docs = append(docs, disk.located(manifest.Documents(path, data))...)
+			continue
+		}
+		path, err := s.existing(path)
+		if err != nil || visited[path] || s.ctx.Err() != nil {
+			continue
+		}
+		visited[path] = true
+		if !isDir(path) {
+			written, _ := s.readManifests(path) // the kustomization's error covers this file
+			setNamespace(written, disk.root.Namespace, true)
+			docs = append(docs, written...)
+			continue
+		}
+		inner, rendered, err := s.build(path, kustomizeEdit{Namespace: disk.root.Namespace, chartNamespace: disk.edit.chartNamespace})
+		if err != nil {
+			rendered = s.asWritten(inner, visited)
+		}
+		docs = append(docs, rendered...)
+	}
+	return docs
+}
+
+// kustomizeDisk is the file system of one run of kustomize. It confines kustomize to the repository, and edits kustomizations in memory.
+type kustomizeDisk struct {
+	filesys.FileSystem
+	step     *step
+	edit     kustomizeEdit
+	rootFile string
+	deadline time.Time
+	// virtual has the files that exist only in memory, and chartFiles the position for each of them that is a rendered chart.
+	virtual    map[string][]byte
+	chartFiles map[string]snapshot.Position
+	// namespaces has the namespace that each directory's helmCharts inherit.
+	namespaces map[string]string
+
+	// root is the edited kustomization of rootFile.
+	root types.Kustomization
+	// read has the digests of the files, and leftOut the remote resources and plugins.
+	read         [][sha256.Size]byte
+	leftOut      []string
+	failedCharts int
+	// denied takes precedence over kustomize's error, which can report an unreadable file as missing.
+	denied error
+}
+
+// CleanedAbs implements filesys.FileSystem.
+func (d *kustomizeDisk) CleanedAbs(path string) (filesys.ConfirmedDir, string, error) {
+	if _, err := d.step.existing(path); err != nil {
+		return "", "", d.deny(err)
+	}
+	return d.FileSystem.CleanedAbs(path)
+}
+
+func (d *kustomizeDisk) deny(err error) error {
+	if errors.Is(err, errOutside) {
+		d.denied = err
+	}
+	return err
+}
+
+// ReadFile implements filesys.FileSystem.
+func (d *kustomizeDisk) ReadFile(name string) (data []byte, err error) {
+	if len(d.read) > maxKustomizeReads || time.Now().After(d.deadline) {
+		d.denied = fmt.Errorf("it exceeds the limit of %d files or %s", maxKustomizeReads, maxKustomizeTime)
+	}
+	if err := cmp.Or(d.denied, d.step.ctx.Err()); err != nil {
+		return nil, err
+	}
+	data, isVirtual := d.virtual[name]
+	if !isVirtual {
+		if data, err = d.step.readFile(name); err != nil {
+			return nil, d.deny(err)
+		}
+	}
+	d.read = append(d.read, sha256.Sum256(data))
+	if !slices.Contains(konfig.RecognizedKustomizationFileNames(), filepath.Base(name)) {
+		return data, nil
+	}
+	k, isValid := parseKustomization(data)
+	if !isValid {
+		return data, nil // kustomize reports it
+	}
+	dir := filepath.Dir(name)
+	if name == d.rootFile {
+		d.edit.apply(dir, &k)
+	}
+	d.useLocalCopies(dir, &k)
+	d.omitPlugins(dir, &k)
+	d.inflateCharts(name, data, &k)
+	if name == d.rootFile {
+		d.root = k
+	}
+	return yaml.Marshal(k)
+}
+
+func parseKustomization(data []byte) (k types.Kustomization, isValid bool) {
+	isValid = manifest.CheckExpansion(data) == nil && k.Unmarshal(data) == nil
+	k.FixKustomization()
+	return k, isValid
+}
+
+// isKustomizeFile tells a kustomization from a Flux Kustomization in a file of the same name.
+func (s *step) isKustomizeFile(file string) bool {
+	data, _ := s.readFile(file) // the caller reports an unreadable file
+	_, isValid := parseKustomization(data)
+	return isValid
+}
+
+func (d *kustomizeDisk) useLocalCopies(dir string, k *types.Kustomization) {
+	for _, list := range [][]string{k.Resources, k.Components} {
+		for i, resource := range list {
+			if path, found := d.step.copyOf(resource); found {
+				list[i] = "./" + relative(dir, path)
+			}
+		}
+	}
+}
+
+// omitPlugins removes the generators, transformers and validators that would run a program.
+func (d *kustomizeDisk) omitPlugins(dir string, k *types.Kustomization) {
+	isPlugin := func(entry string) bool {
+		config, err := d.step.readFile(filepath.Join(dir, entry))
+		if err != nil {
+			config = []byte(entry) // an inline configuration
+		}
+		for _, doc := range manifest.Documents("", config) {
+			h := headerOf(doc)
+			isExternal := h.APIVersion != konfig.BuiltinPluginApiVersion || h.Kind == "HelmChartInflationGenerator"
+			if h.Kind != "" && isExternal {
+				d.leftOut, d.read = append(d.leftOut, "the plugin "+h.Kind), append(d.read, sha256.Sum256(config))
+				return true
+			}
+		}
+		return false
+	}
+	k.Generators = slices.DeleteFunc(k.Generators, isPlugin)
+	k.Transformers = slices.DeleteFunc(k.Transformers, isPlugin)
+	k.Validators = slices.DeleteFunc(k.Validators, isPlugin)
+}
+
+// located is step.located, but also points the objects of helmCharts at their kustomization.
+func (d *kustomizeDisk) located(docs []manifest.Document) []manifest.Document {
+	for i, doc := range docs {
+		if at, found := d.chartFiles[doc.Position.File]; found {
+			docs[i] = placed(doc, at)
+		}
+	}
+	return d.step.located(docs)
+}
+
+// patched applies the patches of a post-renderer to the output of helm.
+func patched(manifests []byte, patches patchList) ([]manifest.Document, error) {
+	memory := filesys.MakeFsInMemory()
+	k := types.Kustomization{Resources: []string{"release.yaml"}, Patches: patches}
+	text, err := json.Marshal(k)
+	if err := errors.Join(err, memory.WriteFile("/kustomization.yaml", text), memory.WriteFile("/release.yaml", manifests)); err != nil {
+		return nil, err
+	}
+	kustomizeMu.Lock()
+	defer kustomizeMu.Unlock()
+	docs, _, err := input.KustomizeOn(memory, "/kustomization.yaml")
+	if err != nil {
+		return nil, errors.New(describeKustomizeError(err))
+	}
+	return docs, nil
+}
+
+// joined returns documents as one YAML stream.
+func joined(docs []manifest.Document) (stream []byte) {
+	for _, doc := range docs {
+		stream = append(append(stream, "\n---\n"...), doc.JSON...)
+	}
+	return stream
+}

@@ -1,0 +1,310 @@
+package gitops
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+var (
+	errMissing = errors.New("does not exist")
+	errOutside = errors.New("leaves the repository")
+	// errNotLocal keeps a repository's own settings file from reading other files of the machine.
+	errNotLocal = errors.New("a settings file can name only paths in the repository; pass others as a flag")
+)
+
+// RequireLocal returns an error if one of the paths leaves the repository of the working directory.
+func RequireLocal(paths []string) error {
+	for _, path := range paths {
+		if !isWithin(rootOf("."), absolute(path)) {
+			return fmt.Errorf("%s: %w", path, errNotLocal)
+		}
+	}
+	return nil
+}
+
+// LocalCopy is a directory that replaces another repository or a chart.
+type LocalCopy struct {
+	URL, Dir string
+	// InRepository is set if Dir is relative to the root of each revision, and must not leave it.
+	InRepository bool
+}
+
+// repository is the checkout of one revision. Its methods are the only access to files.
+type repository struct {
+	// root is the absolute path without links, and shown the path that diagnostics use.
+	root, shown string
+	// remotes and the keys of copies are normalized URLs.
+	remotes []string
+	copies  map[string]string
+	// allowed has the root and the local copies outside it. others has the other revisions' roots, if they are below the root.
+	allowed, others []string
+}
+
+func openRepositories(revisions [][]string, copies []LocalCopy) ([]*repository, error) {
+	roots := make([]string, len(revisions))
+	for i, entries := range revisions {
+		roots[i] = rootOf(entries[0])
+	}
+	if len(revisions) == 2 && roots[0] == roots[1] {
+		roots[0], roots[1] = separateRoots(roots[0], lexical(revisions[0][0]), lexical(revisions[1][0]))
+	}
+	var all []*repository
+	var remotes []string
+	for i, entries := range revisions {
+		for _, entry := range entries {
+			if entry != "-" && !isWithin(roots[i], lexical(entry)) {
+				return nil, fmt.Errorf("%s is outside the repository %s; the root is the nearest directory with .git, or else the working directory", entry, roots[i])
+			}
+		}
+		r := &repository{root: absolute(roots[i]), shown: roots[i], copies: map[string]string{}}
+		if relative, err := filepath.Rel(lexical("."), roots[i]); err == nil && !filepath.IsAbs(entries[0]) {
+			r.shown = relative
+		}
+		all, remotes = append(all, r), append(remotes, remotesOf(r.root)...)
+	}
+	for _, r := range all {
+		r.remotes, r.allowed = remotes, []string{r.root} // a clone of the base has only a local remote
+		for _, other := range all {
+			if other.root != r.root && isWithin(r.root, other.root) {
+				r.others = append(r.others, other.root)
+			}
+		}
+		for _, c := range copies {
+			if err := r.addCopy(c, all[len(all)-1].root); err != nil {
+				return nil, fmt.Errorf("--local-copy %s=%s: %w", c.URL, c.Dir, err)
+			}
+		}
+	}
+	return all, nil
+}
+
+// rootOf returns the nearest directory with .git, or else the working directory.
+func rootOf(entry string) string {
+	for dir := lexical(entry); dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if exists(filepath.Join(dir, ".git")) {
+			return dir
+		}
+	}
+	return lexical(".")
+}
+
+// separateRoots returns the roots of two entries that have no .git between them, such as base/clusters/a and clusters/a. With one root,
+// both would lead to the same files, and a diff would find no change.
+func separateRoots(root, a, b string) (string, string) {
+	first, second := a, b
+	for first != second && first != root && second != root && filepath.Base(first) == filepath.Base(second) {
+		first, second = filepath.Dir(first), filepath.Dir(second)
+	}
+	if noCommonPath := first == a; noCommonPath || first == second {
+		return root, root
+	}
+	if first == root || second == root || !exists(filepath.Join(root, ".git")) {
+		return first, second
+	}
+	return root, root
+}
+
+// addCopy registers a local copy. One that is part of the newest revision is taken from each revision that has it.
+func (r *repository) addCopy(c LocalCopy, newest string) error {
+	dir := lexical(c.Dir)
+	switch own := filepath.Join(r.root, relative(newest, dir)); {
+	case c.InRepository && !filepath.IsLocal(c.Dir):
+		return errNotLocal
+	case c.InRepository, filepath.Clean(c.Dir) == ".":
+		dir = filepath.Join(r.root, c.Dir)
+	case !exists(dir):
+		return errMissing
+	case isWithin(newest, dir) && exists(own):
+		dir = own
+	case isWithin(newest, dir) && !isWithin(newest, absolute(dir)):
+		return errOutside
+	default:
+		dir = absolute(dir)
+		r.allowed = append(r.allowed, dir)
+	}
+	r.copies[normalizeURL(c.URL)] = dir
+	if _, err := r.existing(dir); errors.Is(err, errOutside) {
+		return errOutside
+	}
+	return nil
+}
+
+var (
+	remoteURL = regexp.MustCompile(`(?m)^\s*url\s*=\s*"?([^\s"]+)`)
+	// remoteSection matches the settings of one remote. Submodules have a url too.
+	remoteSection = regexp.MustCompile(`\[remote [^\[]*`)
+	// urlParts matches the scheme, user, host, port and path of a URL, also in the form git@host:path.
+	urlParts = regexp.MustCompile(`^(?:git::)?(?:[\w+]+://)?(?:[^@/]*@)?([^:/]*)(?::\d+\b)?[:/]*([^?#]*)`)
+)
+
+// remotesOf returns the URLs of the git remotes of a checkout or worktree, without running git.
+func remotesOf(root string) (urls []string) {
+	dir := filepath.Join(root, ".git")
+	for _, pointer := range []string{"", "commondir"} {
+		if text, err := os.ReadFile(filepath.Join(dir, pointer)); err == nil {
+			target := strings.TrimSpace(strings.TrimPrefix(string(text), "gitdir:"))
+			if !filepath.IsAbs(target) {
+				target = filepath.Join(filepath.Dir(filepath.Join(dir, pointer)), target)
+			}
+			dir = target
+		}
+	}
+	config, _ := os.ReadFile(filepath.Join(dir, "config")) // without it, there are no remotes
+	for _, section := range remoteSection.FindAllString(string(config), -1) {
+		for _, match := range remoteURL.FindAllStringSubmatch(section, -1) {
+			if url := normalizeURL(match[1]); !strings.HasPrefix(url, "/") && !strings.HasPrefix(url, ".") {
+				urls = append(urls, url)
+			}
+		}
+	}
+	return urls
+}
+
+// normalizeURL returns the host and path of a URL, which are the same for the HTTPS and SSH addresses of a repository.
+func normalizeURL(url string) string {
+	parts := urlParts.FindStringSubmatch(url)
+	path := strings.NewReplacer(".git//", "/", ".git/", "/", "//", "/").Replace(parts[2] + "/")
+	return strings.TrimRight(strings.ToLower(parts[1])+"/"+path, "/")
+}
+
+func sameURL(a, b string) bool { return strings.EqualFold(normalizeURL(a), normalizeURL(b)) }
+
+// copyOf returns the local path for a URL that has a local copy, or that is below one.
+func (r *repository) copyOf(url string) (path string, found bool) {
+	url = normalizeURL(url)
+	longest := ""
+	for prefix := range r.copies {
+		if strings.HasPrefix(strings.ToLower(url)+"/", strings.ToLower(prefix)+"/") && len(prefix) > len(longest) {
+			longest = prefix
+		}
+	}
+	return filepath.Join(r.copies[longest], url[min(len(longest), len(url)):]), longest != ""
+}
+
+// existing returns an absolute path without its links. It fails if the path is missing or leaves the repository.
+func (r *repository) existing(path string) (string, error) {
+	resolved, err := filepath.EvalSymlinks(path)
+	switch {
+	case err == nil && r.contains(resolved):
+		return resolved, nil
+	case err == nil || !r.contains(path):
+		return "", fmt.Errorf("the path %s %w", relative(r.root, path), errOutside)
+	case strings.Contains(err.Error(), "too many links"):
+		return "", fmt.Errorf("the links of the path %s form a cycle", relative(r.root, path))
+	}
+	return "", fmt.Errorf("the path %s %w", relative(r.root, path), errMissing)
+}
+
+func (r *repository) contains(path string) bool {
+	return slices.ContainsFunc(r.allowed, func(dir string) bool {
+		isInOther := slices.ContainsFunc(r.others, func(other string) bool { return dir == r.root && isWithin(other, path) })
+		// .git can hold the token of a CI job.
+		isInGit := slices.Contains(strings.Split(strings.ToLower(relative(dir, path)), string(filepath.Separator)), ".git")
+		return isWithin(dir, path) && !isInOther && !isInGit
+	})
+}
+
+func (r *repository) readFile(path string) ([]byte, error) {
+	resolved, err := r.existing(path)
+	if err != nil {
+		return nil, err
+	}
+	if info, err := os.Stat(resolved); err != nil || !info.Mode().IsRegular() || info.Size() > manifest.MaxFile {
+		return nil, fmt.Errorf("%s is not a regular file of at most %d MiB", relative(r.root, path), manifest.MaxFile>>20)
+	}
+	return os.ReadFile(resolved)
+}
+
+// walkDir calls visit for everything below a directory, as filepath.WalkDir does. It skips .git and other checkouts.
+func (r *repository) walkDir(dir string, visit func(path string, entry fs.DirEntry) error) error {
+	return filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		switch {
+		case err != nil || path == dir:
+			return err
+		case entry.IsDir() && (!r.contains(path) || isCheckout(path)):
+			return filepath.SkipDir
+		case entry.Name() == ".git":
+			return nil
+		}
+		return visit(path, entry)
+	})
+}
+
+// isCheckout reports whether a directory is a clone or a worktree. A submodule is part of its parent.
+func isCheckout(dir string) bool {
+	pointer, _ := os.ReadFile(filepath.Join(dir, ".git")) // a clone has a directory instead
+	return exists(filepath.Join(dir, ".git")) && !strings.Contains(string(pointer), "/modules/")
+}
+
+// digestOf identifies the files below a directory, or returns "" for "".
+func (r *repository) digestOf(dir string) string {
+	if dir == "" {
+		return ""
+	}
+	hash := sha256.New()
+	_ = r.walkDir(dir, func(path string, _ fs.DirEntry) error {
+		data, _ := r.readFile(path) // the name is enough for a directory or an unreadable file
+		fmt.Fprintf(hash, "%q %x\n", relative(dir, path), sha256.Sum256(data))
+		return nil
+	})
+	return fmt.Sprintf("%x", hash.Sum(nil))
+}
+
+// shownPath returns the name of a file of the repository in diagnostics.
+func (r *repository) shownPath(file string) string {
+	return filepath.Join(r.shown, relative(r.root, file))
+}
+
+// withoutRoot makes the paths in a message relative to the repository, so that it is the same in each checkout.
+func (r *repository) withoutRoot(message string) string {
+	return strings.NewReplacer(r.root+string(filepath.Separator), "", r.root, ".").Replace(message)
+}
+
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return err == nil
+}
+
+func isDir(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+func isWithin(dir, path string) bool { return filepath.IsLocal(relative(dir, path)) }
+
+// relative returns a path relative to a directory, or the path itself if that is impossible.
+func relative(dir, path string) string {
+	if relative, err := filepath.Rel(dir, path); err == nil {
+		return relative
+	}
+	return path
+}
+
+// lexical returns the absolute form of a path that the user named. It resolves only the links of the working directory.
+func lexical(path string) string {
+	if filepath.IsAbs(path) {
+		return filepath.Clean(path)
+	}
+	dir, _ := os.Getwd() // without it, no relative path can be read
+	if resolved, err := filepath.EvalSymlinks(dir); err == nil {
+		dir = resolved
+	}
+	return filepath.Join(dir, path)
+}
+
+// absolute returns the absolute form of a path, without links if it exists.
+func absolute(path string) string {
+	if resolved, err := filepath.EvalSymlinks(lexical(path)); err == nil {
+		return resolved
+	}
+	return lexical(path)
+}

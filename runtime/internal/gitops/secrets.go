@@ -1,0 +1,141 @@
+package gitops
+
+import (
+	"bytes"
+	"encoding/base64"
+	"html"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+)
+
+const (
+	redacted = "[redacted]"
+	// minSecret is the length of the shortest value that is redacted. Shorter ones occur everywhere.
+	minSecret = 4
+	// minSubstring is the length from which a value is also redacted inside a word.
+	minSubstring = 8
+	// prefixLength is the part of a long value that identifies it in a message that abbreviates it.
+	prefixLength = 24
+)
+
+var (
+	nonWord = regexp.MustCompile(`\W`)
+	// separators split a value into the parts that can appear on their own, such as the items of a list.
+	separators = regexp.MustCompile(`[\s,"'\\\[\]{}*]+`)
+	// jsonNumber matches a line of JSON output whose number was redacted.
+	jsonNumber = regexp.MustCompile(`(?m)^(\s+"\w+": )` + regexp.QuoteMeta(redacted) + `(,?)$`)
+)
+
+// Secrets removes the values from Secrets, which become part of other objects as variables and chart values, from a command's output.
+// The zero value is ready to use.
+type Secrets struct {
+	mu sync.Mutex
+	// patterns has the regular expressions for all values, and compiled their union, or nil after a change.
+	patterns map[string]bool
+	compiled *regexp.Regexp
+}
+
+// addAll registers the scalars of decoded chart values.
+func (s *Secrets) addAll(value any) {
+	switch value := value.(type) {
+	case map[string]any:
+		for _, field := range value {
+			s.addAll(field)
+		}
+	case []any:
+		for _, item := range value {
+			s.addAll(item)
+		}
+	default:
+		s.add(scalarText(value))
+	}
+}
+
+func (s *Secrets) add(value string) {
+	if len(value) < minSecret || value == "true" || value == "false" {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.patterns == nil {
+		s.patterns = map[string]bool{}
+	}
+	known := len(s.patterns)
+	for _, part := range append(separators.Split(value, -1), base64.StdEncoding.EncodeToString([]byte(value))) {
+		part = strings.ToValidUTF8(strings.Trim(part, "./"), "")
+		// These are the forms in HTML, in JSON and in the regular expression of a route.
+		escaped := strings.NewReplacer("<", `\u003c`, ">", `\u003e`, "&", `\u0026`).Replace(part)
+		for _, form := range []string{part, html.EscapeString(part), escaped, regexp.QuoteMeta(part)} {
+			s.addText(form)
+		}
+	}
+	if !strings.Contains(value, "\n") && separators.MatchString(value) { // its parts may be too short
+		s.addText(strings.ToValidUTF8(value, ""))
+	}
+	if len(s.patterns) > known {
+		s.compiled = nil
+	}
+}
+
+func (s *Secrets) addText(text string) {
+	pattern := regexp.QuoteMeta(text)
+	if len(text) < minSecret {
+		return
+	}
+	if len(text) < minSubstring && !nonWord.MatchString(text) {
+		pattern = `\b` + pattern + `\b`
+	}
+	s.patterns[pattern] = true
+	if len(text) > 2*prefixLength {
+		s.patterns[regexp.QuoteMeta(strings.ToValidUTF8(text[:prefixLength], ""))+`[\w+/=.-]*`] = true
+	}
+}
+
+// Redact returns a text without the values.
+func (s *Secrets) Redact(text []byte) []byte {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.patterns) == 0 {
+		return text
+	}
+	if s.compiled == nil {
+		s.compiled = regexp.MustCompile("(?i)" + strings.Join(slices.Sorted(maps.Keys(s.patterns)), "|"))
+		s.compiled.Longest()
+	}
+	return jsonNumber.ReplaceAll(s.compiled.ReplaceAllLiteral(text, []byte(redacted)), []byte("${1}0${2}"))
+}
+
+// Writer redacts its output. It holds back an incomplete line, because a value can be split between two writes.
+type Writer struct {
+	To      io.Writer
+	Secrets *Secrets
+
+	mu      sync.Mutex
+	partial []byte
+}
+
+// Write implements io.Writer.
+func (w *Writer) Write(data []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	end := bytes.LastIndexByte(data, '\n') + 1
+	w.partial = append(w.partial, data[:end]...)
+	if end > 0 {
+		if err := w.Flush(); err != nil {
+			return 0, err
+		}
+	}
+	w.partial = append(w.partial, data[end:]...)
+	return len(data), nil
+}
+
+// Flush writes an incomplete last line. It must not run concurrently with Write.
+func (w *Writer) Flush() error {
+	_, err := w.To.Write(w.Secrets.Redact(w.partial))
+	w.partial = nil
+	return err
+}

@@ -1,0 +1,200 @@
+package gitops
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/go-json-experiment/json"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+// step renders one deployer or entry. It writes only its own fields, so that several steps can run in parallel.
+type step struct {
+	*walk
+	owner *object
+	// dir is the local directory that the owner deploys, if it has one.
+	dir string
+	// lookups has the other objects that the result depends on. A missing one is nil.
+	lookups map[snapshot.Ref]*object
+	// needs lists the objects that must exist before Flux applies the owner.
+	needs []snapshot.Ref
+
+	objects         []*object
+	gaps, unapplied []input.Gap
+	diagnostics     []snapshot.Diagnostic
+}
+
+func (w *walk) newStep(owner *object) *step {
+	return &step{walk: w, owner: owner, lookups: map[snapshot.Ref]*object{}}
+}
+
+// run reports the failure of a step, which does not affect the others.
+func (s *step) run(render func() error) {
+	defer func() {
+		if r := recover(); r != nil { // the parsers of YAML and of variables panic on some input
+			s.report(fmt.Errorf("%v", r))
+		}
+	}()
+	s.report(render())
+}
+
+func (s *step) lookup(ref snapshot.Ref) *object {
+	s.lookups[ref] = s.pass.find(ref)
+	return s.lookups[ref]
+}
+
+// add records rendered documents. It returns their objects.
+func (s *step) add(docs []manifest.Document) []*object {
+	first := len(s.objects)
+	for _, doc := range docs {
+		o := s.newObject(doc)
+		if !o.literal {
+			o = s.withVars(o)
+		}
+		s.keep(o)
+	}
+	return s.objects[first:]
+}
+
+func (s *step) keep(o *object) {
+	s.objects = append(s.objects, o)
+	if s.size.Add(int64(len(o.JSON))) > maxBytes {
+		s.stop(fmt.Errorf("the rendered objects exceed the limit of %d MiB at %s", maxBytes>>20, s.owner.ref))
+	}
+}
+
+// addGenerated records documents that have no file of their own. Their diagnostics point at the owner.
+func (s *step) addGenerated(docs []manifest.Document) []*object {
+	for i := range docs {
+		docs[i] = placed(docs[i], s.owner.Position)
+	}
+	return s.add(docs)
+}
+
+// placed returns a document whose position, and that of its diagnostics, is not in its own text.
+func placed(doc manifest.Document, at snapshot.Position) manifest.Document {
+	doc.Position, doc.Text, doc.Warnings = at, nil, nil
+	if doc.Err != nil {
+		doc.Err.Position = at
+	}
+	return doc
+}
+
+// gapError is the reason for a gap. Any other error of a step means that the cluster cannot deploy the owner either.
+type gapError struct {
+	message, help string
+	// field is the owner's field that causes the gap, if it is known.
+	field string
+	// estimate has the Routes and Hosts of the gap, and its Document if less than all input of the step can affect routing.
+	estimate input.Gap
+}
+
+func (e *gapError) Error() string { return e.message }
+
+func unchecked(help, format string, args ...any) *gapError {
+	return &gapError{message: fmt.Sprintf(format, args...), help: help}
+}
+
+// fieldError is an error that belongs to a field of the owner, or to a position in another file.
+type fieldError struct {
+	field    string
+	position snapshot.Position
+	error
+}
+
+func (e fieldError) Unwrap() error { return e.error }
+
+func inField(field string, err error) error {
+	if err == nil {
+		return nil
+	}
+	return fieldError{field: field, error: err}
+}
+
+// inFile points an error at a line of a file, if that is in the repository.
+func (s *step) inFile(file string, line int, err error) error {
+	if !isWithin(s.root, file) || !exists(file) {
+		return err
+	}
+	return fieldError{position: snapshot.Position{File: s.shownPath(file), Line: line}, error: err}
+}
+
+// describeInvalid turns an error of the JSON decoder into one that names the field, and no Go type or value.
+func describeInvalid(err error) error {
+	var mismatch *json.SemanticError
+	if !errors.As(err, &mismatch) {
+		return err
+	}
+	field := strings.ReplaceAll(strings.TrimPrefix(string(mismatch.JSONPointer), "/"), "/", ".")
+	return inField(field, fmt.Errorf("the value of %s has the wrong type", field))
+}
+
+const renderElsewhere = "render its objects yourself and add them with --with"
+
+// report records the gap that an error causes.
+func (s *step) report(err error) {
+	if err == nil {
+		return
+	}
+	var located fieldError
+	errors.As(err, &located)
+	var reason *gapError
+	if name := s.variableIn(err.Error()); !errors.As(err, &reason) && name != "" {
+		reason = unchecked("pass --var "+name+"=VALUE", "the variable %s has no value: %v", name, err)
+	}
+	if reason == nil {
+		d := s.diagnostic(snapshot.Error, codeInvalid, located.field, err.Error(), "")
+		d.Position = cmp.Or(located.position, d.Position)
+		s.diagnostics = append(s.diagnostics, d)
+		reason = unchecked("fix the error", "its objects are not checked completely, because it has an error")
+	}
+	gap, help := reason.estimate, reason.help+"; or accept the gap with "+s.acceptFlag()
+	digest := gap.Document
+	if digest == "" {
+		digest = s.inputDigest()
+	}
+	gap.Diagnostic = s.diagnostic(snapshot.Warning, codeNotFollowed, cmp.Or(reason.field, located.field), reason.message, help)
+	gap.Document, gap.Position = digest, cmp.Or(located.position, gap.Position)
+	s.gaps = append(s.gaps, gap)
+}
+
+func (s *step) acceptFlag() string {
+	if s.owner.ref.Name == "" {
+		return "--allow-unchecked " + s.owner.Position.File
+	}
+	return "--allow-unchecked " + s.owner.ref.String()
+}
+
+func (s *step) diagnostic(severity snapshot.Severity, code *snapshot.Code, field, message, help string) snapshot.Diagnostic {
+	message = snapshot.RedactURLs(s.withoutRoot(message))
+	return s.owner.about(severity, code, field, message, snapshot.RedactURLs(help))
+}
+
+func (o *object) about(severity snapshot.Severity, code *snapshot.Code, field, message, help string) snapshot.Diagnostic {
+	d := snapshot.Diagnostic{Severity: severity, Code: code, Object: o.ref, APIVersion: headerOf(o.Document).APIVersion, Path: field, Message: message, Help: help}
+	manifest.Resolve(snapshot.Source{Position: o.Position, Text: o.Text}, &d)
+	return d
+}
+
+// inputDigest identifies the input that the step has used so far.
+func (s *step) inputDigest() string {
+	used := map[string]string{}
+	for ref, o := range s.lookups {
+		if o != nil {
+			used[ref.String()] = string(canonical(o.JSON))
+		}
+	}
+	return input.Digest(canonical(s.owner.JSON), used, s.digestOf(s.dir))
+}
+
+// noteUnapplied records input that the rendering ignores. A diff in which it changes is incomplete.
+func (s *step) noteUnapplied(o *object, message string, content []byte) {
+	d := o.about(snapshot.Info, codeNotFollowed, "", message, "review the change, and accept it with --allow-unchecked "+o.ref.String())
+	d.Document = input.Digest(content)
+	s.unapplied = append(s.unapplied, input.Gap{Diagnostic: d})
+}

@@ -1,0 +1,324 @@
+package gitops
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/base64"
+	"errors"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/fluxcd/pkg/envsubst"
+	"github.com/fluxcd/pkg/envsubst/parse"
+	"sigs.k8s.io/yaml"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+const (
+	// substituteKey is the label or annotation with which an object opts out of the substitution.
+	substituteKey = "kustomize.toolkit.fluxcd.io/substitute"
+	// maxSubstituted limits the size of an object after the substitution.
+	maxSubstituted = 16 << 20
+)
+
+// expression matches an escaped dollar sign, or a variable whose arguments have no variables.
+var expression = regexp.MustCompile(`\$\$|\$\{([A-Za-z_]\w*)([^{}]*)\}`)
+
+type postBuild struct {
+	Substitute         map[string]any  `json:"substitute"`
+	SubstituteFrom     []dataReference `json:"substituteFrom"`
+	SubstituteStrategy string          `json:"substituteStrategy"`
+}
+
+// dataReference names a ConfigMap or Secret, which must be in the namespace of the object that refers to it.
+type dataReference struct {
+	Kind     string `json:"kind"`
+	Name     string `json:"name"`
+	Optional bool   `json:"optional"`
+	// These belong to the valuesFrom of a HelmRelease.
+	ValuesKey  string `json:"valuesKey"`
+	TargetPath string `json:"targetPath"`
+	Literal    bool   `json:"literal"`
+}
+
+func (r dataReference) resolve(from *object) snapshot.Ref {
+	return snapshot.Ref{Kind: r.Kind, Namespace: from.ref.Namespace, Name: r.Name}
+}
+
+// variables are those of one Kustomization.
+type variables struct {
+	values map[string]variable
+	// isComplete is set if the names of all variables are known.
+	isComplete bool
+}
+
+type variable struct {
+	value string
+	// isUnknown is set if the variable exists, but its value cannot be read.
+	isUnknown, isSecret bool
+}
+
+// variablesOf returns the variables of a Kustomization, or nil if Flux substitutes nothing.
+func (s *step) variablesOf(spec postBuild) *variables {
+	v := &variables{values: map[string]variable{}, isComplete: true}
+	for _, r := range spec.SubstituteFrom {
+		source := s.lookup(r.resolve(s.owner))
+		if !r.Optional {
+			s.needs = append(s.needs, r.resolve(s.owner))
+		}
+		if source == nil { // even an optional Secret may exist in the cluster
+			v.isComplete = false
+			s.noteSupplier(r)
+			continue
+		}
+		for name, value := range source.data() {
+			v.values[name] = variable{value: value, isUnknown: isEncrypted(value), isSecret: source.isSecret()}
+			if isEncrypted(value) {
+				s.noteUnapplied(source, "the variables are encrypted, so their values are not applied", canonical(source.JSON))
+			}
+		}
+	}
+	for name, value := range spec.Substitute {
+		v.values[name] = variable{value: scalarText(value)}
+	}
+	if len(v.values) == 0 && v.isComplete && spec.SubstituteStrategy != "Always" {
+		return nil
+	}
+	for name, value := range s.Input.Vars {
+		if known, exists := v.values[name]; !exists || known.isUnknown {
+			v.values[name] = variable{value: value}
+		}
+	}
+	return v
+}
+
+// supplierKinds create a Secret, by default with their own name.
+var supplierKinds = []snapshot.GroupKind{{Group: "external-secrets.io", Kind: "ExternalSecret"}, {Group: "bitnami.com", Kind: "SealedSecret"}}
+
+// noteSupplier reports whether a controller will create a missing Secret, and records that the content is not applied.
+func (s *step) noteSupplier(r dataReference) bool {
+	for _, kind := range supplierKinds {
+		supplier := s.lookup(snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: s.owner.ref.Namespace, Name: r.Name})
+		if supplier != nil && r.Kind == snapshot.KindSecret.Kind {
+			s.noteUnapplied(supplier, "the Secret is created in the cluster, so its values are not applied", canonical(supplier.JSON))
+			return true
+		}
+	}
+	return false
+}
+
+// addSubstituted records documents after Flux's substitution.
+func (s *step) addSubstituted(docs []manifest.Document, v *variables) {
+	for _, doc := range docs {
+		o := s.newObject(doc)
+		if !o.literal && bytes.ContainsRune(doc.JSON, '$') && s.ctx.Err() == nil {
+			var err error
+			if o, err = s.substitute(o, v); err != nil {
+				s.report(inField("spec.postBuild", fmt.Errorf("the substitution fails in %s: %w", o.ref, err)))
+				continue
+			}
+		}
+		o.literal = true
+		s.keep(o)
+	}
+}
+
+func (s *step) substitute(o *object, v *variables) (*object, error) {
+	text, err := yaml.JSONToYAML(o.JSON) // as in Flux, this drops the quotes around a variable, which can then be a number
+	if err != nil {
+		return o, err
+	}
+	valueOf := func(name string) string { return strings.ReplaceAll(v.values[name].value, "\n", "") }
+	// An operator could make a stand-in unrecognizable, so it replaces the whole expression.
+	source := expression.ReplaceAllStringFunc(string(text), func(match string) string {
+		parts := expression.FindStringSubmatch(match)
+		name, hasDefault := parts[1], isDefaultOperator(parts[2])
+		known, exists := v.values[name]
+		mayExist := name != "" && !exists && !v.isComplete
+		switch {
+		case known.isUnknown, mayExist && !hasDefault:
+			return s.standIn(name)
+		case known.isSecret && parts[2] != "" && len(match) < 256:
+			derived, _ := envsubst.Eval(match, func(string) (string, bool) { return valueOf(name), true }) // an error recurs below
+			s.Secrets.add(derived)
+		}
+		return match
+	})
+	tree, err := parse.Parse(source)
+	if err != nil {
+		return o, err
+	}
+	var empty []string
+	size := inspect(tree.Root, func(f *parse.FuncNode) int {
+		if _, exists := v.values[f.Param]; !exists && !isDefaultOperator(f.Name) {
+			empty = append(empty, f.Param)
+		}
+		return len(v.values[f.Param].value)
+	})
+	if size > maxSubstituted {
+		return o, fmt.Errorf("the result exceeds the limit of %d MiB", maxSubstituted>>20)
+	}
+	result, err := envsubst.Eval(source, func(name string) (string, bool) {
+		if v.values[name].isUnknown {
+			return s.standIn(name), true
+		}
+		if v.values[name].isSecret {
+			s.Secrets.add(v.values[name].value)
+			s.Secrets.add(valueOf(name))
+		}
+		return valueOf(name), true
+	})
+	if err != nil {
+		return o, err
+	}
+	substituted, err := s.reparsed(o, result)
+	if name := s.variableIn(strings.ReplaceAll(result, "${", "")); err != nil && name != "" {
+		return o, unchecked("pass --var "+name+"=VALUE", "%s is not valid YAML with a stand-in for the variable %s", o.ref, name)
+	}
+	s.warnAboutEmpty(substituted, empty)
+	return substituted, err
+}
+
+func isDefaultOperator(operator string) bool {
+	operator = strings.TrimPrefix(operator, ":")
+	return operator != "" && strings.ContainsRune("-=+?", rune(operator[0]))
+}
+
+// inspect calls sizeOf for each variable, and returns an upper bound of the size of the result.
+func inspect(node parse.Node, sizeOf func(*parse.FuncNode) int) (size int) {
+	switch node := node.(type) {
+	case *parse.TextNode:
+		return len(node.Value)
+	case *parse.ListNode:
+		for _, part := range node.Nodes {
+			size += inspect(part, sizeOf)
+		}
+	case *parse.FuncNode:
+		for _, argument := range node.Args {
+			size += inspect(argument, sizeOf)
+		}
+		value := sizeOf(node)
+		if node.Name == "//" { // each character can be replaced
+			size *= value + 1
+		}
+		size += value
+	}
+	return min(size, maxSubstituted+1)
+}
+
+// warnAboutEmpty reports the variables without a value. It ignores the kinds that often have shell scripts and do not affect routing.
+func (s *step) warnAboutEmpty(o *object, names []string) {
+	kind := o.ref.GroupKind()
+	if !affectsRouting(kind) || kind == snapshot.KindConfigMap {
+		return
+	}
+	slices.Sort(names)
+	for _, name := range slices.Compact(names) {
+		message := "the variable " + name + " has no value in " + s.owner.ref.String() + ", so Flux replaces it with an empty string"
+		d := o.about(snapshot.Warning, codeEmptyVariable, "", message, "define it in postBuild, write $${"+name+"} to keep the text, or pass --var "+name+"=VALUE")
+		if before, _, found := bytes.Cut(o.Text, []byte("${"+name)); found {
+			d.Position.Line += bytes.Count(before, []byte("\n"))
+		}
+		s.diagnostics = append(s.diagnostics, d)
+	}
+}
+
+// reparsed returns the object with new content.
+func (s *step) reparsed(o *object, text string) (*object, error) {
+	docs := manifest.Documents("", []byte(text))
+	if len(docs) != 1 || docs[0].Err != nil {
+		return o, errors.New("the result is not a valid YAML object") // the parser's message could quote a Secret's value
+	}
+	doc := o.Document
+	doc.JSON = docs[0].JSON
+	return s.newObject(doc), nil
+}
+
+// withVars applies --var to an object that no postBuild has substituted, because a webhook in the cluster can add one. The other
+// variables stay, for a later Kustomization or for the reader's stand-ins.
+func (s *step) withVars(o *object) *object {
+	isRead := isDeployer(o.ref.GroupKind()) || o.ref.Group == sourceGroup // the reader handles all other kinds
+	if len(s.Input.Vars) == 0 || !isRead || !bytes.Contains(o.JSON, []byte("${")) {
+		return o
+	}
+	text, _ := yaml.JSONToYAML(o.JSON) // valid JSON
+	substituted, err := s.reparsed(o, expression.ReplaceAllStringFunc(string(text), func(match string) string {
+		value, isGiven := s.Input.Vars[expression.FindStringSubmatch(match)[1]]
+		if result, err := envsubst.Eval(match, func(string) (string, bool) { return value, true }); isGiven && err == nil {
+			return result
+		}
+		return match
+	}))
+	if err != nil {
+		return o
+	}
+	return substituted
+}
+
+func (f *Follower) standIn(name string) string {
+	f.standIns.LoadOrStore(input.StandIn(name), name)
+	return input.StandIn(name)
+}
+
+// knownStandIns returns the variables by their stand-ins, and the stand-ins with the longest first.
+func (f *Follower) knownStandIns() (names map[string]string, standIns []string) {
+	names = map[string]string{}
+	for standIn, name := range f.standIns.Range {
+		names[standIn.(string)] = name.(string)
+	}
+	return names, slices.SortedFunc(maps.Keys(names), func(a, b string) int { return cmp.Or(len(b)-len(a), strings.Compare(a, b)) })
+}
+
+// variableIn returns the name of a variable that a text has as a stand-in or unsubstituted, or "".
+func (f *Follower) variableIn(text string) string {
+	names, standIns := f.knownStandIns()
+	for _, standIn := range standIns {
+		if strings.Contains(text, standIn) {
+			return names[standIn]
+		}
+	}
+	if parts := expression.FindStringSubmatch(text); parts != nil {
+		return parts[1]
+	}
+	return ""
+}
+
+// placeholders turns stand-ins into the form in which the reader recognizes unknown values.
+func (f *Follower) placeholders() *strings.Replacer {
+	names, standIns := f.knownStandIns()
+	var pairs []string
+	for _, standIn := range standIns {
+		pairs = append(pairs, standIn, "..PLACEHOLDER_"+names[standIn]+"..")
+	}
+	return strings.NewReplacer(pairs...)
+}
+
+// forReader returns the document in a form in which the reader substitutes exactly the unknown values.
+func (o *object) forReader(placeholders *strings.Replacer) manifest.Document {
+	text := placeholders.Replace(string(o.JSON))
+	if o.literal {
+		text = strings.ReplaceAll(text, "${", `\u0024{`)
+	}
+	if o.isSecret() { // base64 hides the stand-ins in a chart's Secret, and the encrypted files in a secretGenerator's
+		for _, value := range o.data() {
+			unknown := placeholders.Replace(value)
+			if isEncrypted(value) {
+				unknown = "..PLACEHOLDER_DATA.."
+			}
+			if unknown != value {
+				text = strings.ReplaceAll(text, `"`+base64.StdEncoding.EncodeToString([]byte(value))+`"`, string(encode(unknown)))
+			}
+		}
+	}
+	doc := o.Document
+	if doc.Err == nil {
+		doc.JSON = []byte(text)
+	}
+	return doc
+}

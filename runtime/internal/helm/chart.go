@@ -1,0 +1,124 @@
+package helm
+
+import (
+	"archive/tar"
+	"bytes"
+	"compress/gzip"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+// MaxChart is the greatest size of a chart's files, in bytes.
+const MaxChart = 100 << 20
+
+// Chart holds the files of a chart by their slash-separated paths. helm gets a copy of them, so it never follows a link.
+type Chart map[string][]byte
+
+// Digest identifies the content.
+func (c Chart) Digest() string {
+	hash := sha256.New()
+	for _, name := range slices.Sorted(maps.Keys(c)) {
+		fmt.Fprintf(hash, "%q %d\n", name, len(c[name]))
+		hash.Write(c[name])
+	}
+	return fmt.Sprintf("%x", hash.Sum(nil))
+}
+
+func (c Chart) write(dir string) error {
+	for name, data := range c {
+		if !filepath.IsLocal(name) {
+			return fmt.Errorf("the file %q is outside the chart", name)
+		}
+		file := filepath.Join(dir, name)
+		if err := errors.Join(os.MkdirAll(filepath.Dir(file), 0o700), os.WriteFile(file, data, 0o600)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// Unpack reads a packaged chart.
+func Unpack(packaged []byte) (Chart, error) {
+	unzipped, err := gzip.NewReader(bytes.NewReader(packaged))
+	if err != nil {
+		return nil, fmt.Errorf("the chart is not a valid archive: %w", err)
+	}
+	chart, archive := Chart{}, tar.NewReader(io.LimitReader(unzipped, MaxChart))
+	for size := int64(0); ; {
+		header, err := archive.Next()
+		if errors.Is(err, io.EOF) {
+			delete(chart, ".helmignore") // packaging has applied it
+			return chart, nil
+		}
+		if err == nil && header.Typeflag == tar.TypeReg {
+			size += header.Size // a sparse file is larger than its part of the archive
+			_, name, _ := strings.Cut(header.Name, "/")
+			chart[name], err = io.ReadAll(io.LimitReader(archive, MaxChart))
+		}
+		if err != nil || size > MaxChart {
+			return nil, fmt.Errorf("the chart is not a valid archive of at most %d MiB", MaxChart>>20)
+		}
+	}
+}
+
+// metadata is the content of Chart.yaml and Chart.lock.
+type metadata struct {
+	Name         string   `json:"name"`
+	Dependencies []Source `json:"dependencies"`
+}
+
+func (c Chart) metadata(file string) (m metadata) {
+	if manifest.CheckExpansion(c[file]) == nil {
+		_ = yaml.Unmarshal(c[file], &m) // helm reports an invalid file
+	}
+	return m
+}
+
+// MissingDependencies returns the dependencies that are not in the directory charts, with the versions of Chart.lock if it has them.
+func (c Chart) MissingDependencies() (missing []Source) {
+	locked := c.metadata("Chart.lock").Dependencies
+	for _, d := range slices.Concat(c.metadata("Chart.yaml").Dependencies, c.metadata("requirements.yaml").Dependencies) {
+		i := slices.IndexFunc(locked, func(l Source) bool { return l.Name == d.Name && l.Repository == d.Repository })
+		if i >= 0 && !exactVersion.MatchString(d.Version) {
+			d.Version = locked[i].Version
+		}
+		if d.Repository != "" && !c.hasSubchart(d.Name) && !slices.Contains(missing, d) {
+			missing = append(missing, d)
+		}
+	}
+	return missing
+}
+
+func (c Chart) hasSubchart(name string) bool {
+	for file := range c {
+		version, isPackage := strings.CutPrefix(strings.TrimSuffix(file, ".tgz"), "charts/"+name+"-")
+		if isPackage && exactVersion.MatchString(version) {
+			return true
+		}
+		isSubchart := strings.HasPrefix(file, "charts/") && strings.HasSuffix(file, "/Chart.yaml") && strings.Count(file, "/") == 2
+		if isSubchart && c.metadata(file).Name == name {
+			return true
+		}
+	}
+	return false
+}
+
+// WithSubchart returns a copy of the chart that includes a dependency.
+func (c Chart) WithSubchart(dependency Chart) Chart {
+	whole, dir := maps.Clone(c), "charts/"+dependency.Digest()[:12]+"/"
+	for name, data := range dependency {
+		whole[dir+name] = data
+	}
+	return whole
+}
