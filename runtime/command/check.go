@@ -35,6 +35,7 @@ an installation, pass --gateway-service-template chancery. --cluster reads this 
 		Example: `  chancery check manifests/
   chancery check -k overlays/production
   chancery check -k --adopt-gateway-classes envoy .   # a repository for another controller
+  chancery check --follow clusters/production         # a Flux or Argo CD repository
   chancery check --cluster manifests/                 # merged with the live cluster
   chancery check --format github manifests/           # annotations in a GitHub workflow
   chancery check --format sarif manifests/ > out.sarif

@@ -136,6 +136,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 	root.SetIn(in)
 	root.SetOut(out)
 	root.SetErr(errs)
+	defer a.input.follow.flush()
 	err := a.execute(ctx, root, rest)
 	if err == nil {
 		return exitOK
@@ -145,7 +146,7 @@ func Run(ctx context.Context, args []string, in io.Reader, out, errs io.Writer) 
 		s = &status{exitUsage, err} // cobra's own errors are about usage
 	}
 	if s.err != nil {
-		fmt.Fprintln(errs, "chancery: "+snapshot.RedactURLs(s.err.Error()))
+		fmt.Fprintln(a.err, "chancery: "+snapshot.RedactURLs(s.err.Error()))
 	}
 	return s.code
 }

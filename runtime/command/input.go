@@ -41,6 +41,7 @@ type inputFlags struct {
 	assumeSecrets bool
 	// failOnGaps makes check exit with 2 for a gap that is neither accepted nor in the baseline.
 	failOnGaps bool
+	follow     followFlags
 	// paths are those that were read.
 	paths []string
 }
@@ -65,13 +66,16 @@ func (a *app) withPreviewFlags(c *cobra.Command) *cobra.Command {
 	c.Flags().StringArrayVar(&a.input.AllowUnchecked, "allow-unchecked", nil,
 		"Accept the gaps that match a `pattern`: KIND/NAMESPACE/NAME or a file's path, with * as a wildcard, or - for empty input. Can be repeated.")
 	vars := c.Flags().StringArray("var", nil, "The value of a variable such as ${NAME}, as `NAME=VALUE`. Can be repeated.")
-	c.PreRunE = func(*cobra.Command, []string) (err error) {
+	a.addFollowFlags(c)
+	c.PreRunE = func(c *cobra.Command, _ []string) (err error) {
 		a.input.Preview, a.input.Assume, a.input.separateAdopted = true, true, a.settings.AdoptGatewayClasses != ""
 		if namespace := a.input.DefaultNamespace; namespace != "" && len(validation.IsDNS1123Label(namespace)) > 0 {
 			return usage("--default-namespace %q is not a valid name of a namespace", namespace)
 		}
-		a.input.Vars, err = parseVars(*vars)
-		return err
+		if a.input.Vars, err = parseVars(*vars); err != nil {
+			return err
+		}
+		return a.prepareFollow(c)
 	}
 	return a.withFileFlags(c)
 }
@@ -133,6 +137,9 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 	} else if a.input.kubeconfig != "" || a.input.context != "" {
 		return nil, usage("--kubeconfig and --context require --cluster")
 	}
+	if err := a.input.follow.follow(&o, revisions); err != nil {
+		return nil, err
+	}
 	defer a.progress.begin("reading " + what)()
 	defer a.muteKustomize()()
 	all, err = input.Load(ctx, o, revisions...)
@@ -153,7 +160,7 @@ func (a *app) readRevisions(ctx context.Context, revisions ...[]string) (all []*
 // muteKustomize discards the deprecation warnings that kustomize writes to os.Stderr for each kustomization, without its name.
 // With --cluster they stay, because a kubeconfig's login plugin prompts there.
 func (a *app) muteKustomize() (restore func()) {
-	if !a.input.Kustomize || a.input.cluster || !a.ownsStderr {
+	if runsKustomize := a.input.Kustomize || a.input.follow.enabled; !runsKustomize || a.input.cluster || !a.ownsStderr {
 		return func() {}
 	}
 	original := os.Stderr

@@ -68,7 +68,10 @@ func (a *app) evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snaps
 		front := routepolicy.New(c.FrontEnd())
 		r.Diagnostics = slices.Concat(front.WithOpenRoutes(r.Diagnostics, s, r.Program, moduleKinds), front.LostClientValidation(s))
 		a.downgradeUnseenModuleErrors(r.Diagnostics)
-		r.Diagnostics = input.Review(s, files.DemoteUnread(s, r.Diagnostics, a.input.paths, moduleKinds))
+		if !a.input.follow.enabled { // with --follow, every file is deployed, and a release's file stands for its chart's objects
+			r.Diagnostics = files.DemoteUnread(s, r.Diagnostics, a.input.paths, moduleKinds)
+		}
+		r.Diagnostics = input.Review(s, r.Diagnostics)
 	} else {
 		references.Typos(s, r.Diagnostics)
 	}

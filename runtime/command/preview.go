@@ -125,7 +125,7 @@ func emptyInput(results ...*preview.Result) (gaps []input.Gap) {
 func isSameFile(a, b io.Writer) bool {
 	var infos []os.FileInfo
 	for _, w := range []io.Writer{a, b} {
-		if f, ok := w.(interface{ Stat() (os.FileInfo, error) }); ok {
+		if f, ok := unwrapped(w).(interface{ Stat() (os.FileInfo, error) }); ok {
 			if info, err := f.Stat(); err == nil {
 				infos = append(infos, info)
 			}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/gitops"
 	"github.com/chancery-gateway/chancery/runtime/internal/wakeup"
 )
 
@@ -63,6 +64,16 @@ func (p *progressLine) begin(step string) (end func()) {
 	return func() { p.begin(outer) }
 }
 
+// rename changes the text of the current step, without hiding the line.
+func (p *progressLine) rename(step string) {
+	if p == nil {
+		return
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.step = step
+}
+
 func (p *progressLine) hide() {
 	if p.visible {
 		fmt.Fprint(p.terminal, clearLine)
@@ -101,12 +112,20 @@ func (w progressWriter) Write(data []byte) (int, error) {
 	return w.to.Write(data)
 }
 
-// interactive reports whether w is a terminal that understands control sequences.
-func interactive(w io.Writer) bool {
+// unwrapped returns the writer below the redaction and the progress line.
+func unwrapped(w io.Writer) io.Writer {
+	if redacting, ok := w.(*gitops.Writer); ok {
+		w = redacting.To
+	}
 	if wrapped, ok := w.(progressWriter); ok {
 		w = wrapped.to
 	}
-	f, ok := w.(*os.File)
+	return w
+}
+
+// interactive reports whether w is a terminal that understands control sequences.
+func interactive(w io.Writer) bool {
+	f, ok := unwrapped(w).(*os.File)
 	if !ok || os.Getenv("TERM") == "dumb" {
 		return false
 	}

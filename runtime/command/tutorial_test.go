@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/guidetest"
+	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -58,7 +59,7 @@ func tutorialShell(t *testing.T, guides []*guidetest.Guide) *guidetest.Shell {
 		t.Fatal(err)
 	}
 	port := func() string { return strconv.Itoa(porttest.Free(t, 1)[0]) }
-	shell := guidetest.NewShell(t, guides, map[string]string{"chancery": self})
+	shell := guidetest.NewShell(t, guides, map[string]string{"chancery": self, "helm": kubetest.Program(t, "helm", "helm-3.22.0")})
 	shell.Env = append(shell.Env, "CHANCERY_ENVOY_CONCURRENCY=1", "CHANCERY_SHUTDOWN_GRACE=1s",
 		"CHANCERY_BIND_ADDRESS=127.0.0.1", "CHANCERY_HEALTH_ADDRESS=127.0.0.1", "CHANCERY_ADS_ADDRESS=127.0.0.1:0",
 		"CHANCERY_HEALTH_PORT="+port(), "CHANCERY_ADMIN_PORT="+port(), "CHANCERY_READY_PORT="+port())

@@ -185,7 +185,8 @@ func readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[string]int, file 
 		k := entries[i]
 		at := fmt.Sprintf("%s:%d", file, k.Line)
 		known := slices.IndexFunc(definitions, func(d *Definition) bool { return d.Name == k.Value })
-		if known < 0 {
+		isInputFlag := slices.Contains(inputFlags, k.Value) || k.Value == "helm"
+		if known < 0 && !isInputFlag {
 			problems = append(problems, &Problem{Source: at, Value: k.Value, Reason: "is not a known setting", Want: suggest(k.Value)})
 			continue
 		}
@@ -194,6 +195,12 @@ func readFile(v *viper.Viper, flags *pflag.FlagSet) (lines map[string]int, file 
 			continue
 		}
 		lines[k.Value] = k.Line
+		if isInputFlag {
+			if err := setInputFlag(flags, k.Value, entries[i+1], at); err != nil {
+				problems = append(problems, err)
+			}
+			continue
+		}
 		if err := v.MergeConfigMap(map[string]any{k.Value: definitions[known].fileValue(entries[i+1])}); err != nil {
 			return nil, file, nil, fmt.Errorf("settings file %s: %w", at, err)
 		}

@@ -1,0 +1,97 @@
+package command
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/gitops"
+	"github.com/chancery-gateway/chancery/runtime/internal/helm"
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/settings"
+)
+
+// followFlags are --follow and the flags that depend on it.
+type followFlags struct {
+	enabled, offline  bool
+	helm, destination string
+	localCopies       []string
+
+	// options are shared by all reads of a command, so that helm does its work once.
+	options gitops.Options
+	// writers remove the values from Secrets from the command's output.
+	writers []*gitops.Writer
+}
+
+func (a *app) addFollowFlags(c *cobra.Command) {
+	f, flags := &a.input.follow, c.Flags()
+	flags.BoolVar(&f.enabled, "follow", false, "Treat the paths as the entries of one cluster, and render the Flux Kustomizations, Argo CD Applications and charts that they lead to.")
+	flags.StringVar(&f.helm, "helm", "", "The `path` of the helm program for --follow, or \"none\". If unset, PATH is searched.")
+	flags.BoolVar(&f.offline, "offline", false, "With --follow, download nothing. Charts come from the cache and from --local-copy.")
+	flags.StringArrayVar(&f.localCopies, "local-copy", nil, "With --follow, read a repository or chart from a directory, as `URL=DIR`. URL=. names this repository. Can be repeated.")
+	flags.StringVar(&f.destination, "destination", "", "With --follow, the `cluster` whose Argo CD Applications are checked, by name or server URL. Defaults to Argo CD's own.")
+}
+
+// prepareFollow validates the flags, and starts to redact the output.
+func (a *app) prepareFollow(c *cobra.Command) error {
+	f := &a.input.follow
+	if at := settings.FileSource(c.Flag("with")); at != "" {
+		if err := gitops.RequireLocal(a.input.With); err != nil {
+			return usage("%s: with: %w", at, err)
+		}
+	}
+	if !f.enabled {
+		for _, name := range []string{"helm", "offline", "local-copy", "destination"} {
+			if c.Flags().Changed(name) {
+				return usage("--%s requires --follow", name)
+			}
+		}
+		return nil
+	}
+	program, err := helm.Find(f.helm)
+	if err != nil {
+		return usage("--helm: %w", err)
+	}
+	f.options = gitops.Options{Helm: &helm.Program{Path: program, Offline: f.offline}, Destination: f.destination, Secrets: new(gitops.Secrets)}
+	if cache, err := os.UserCacheDir(); err == nil {
+		f.options.Helm.CacheDir = filepath.Join(cache, "chancery", "charts")
+	}
+	for _, assignment := range f.localCopies {
+		i := strings.LastIndexByte(assignment, '=') // a URL can have a query
+		if i <= 0 || i == len(assignment)-1 {
+			return usage("--local-copy %q must be URL=DIR, such as https://github.com/example/platform=../platform", assignment)
+		}
+		local := gitops.LocalCopy{URL: assignment[:i], Dir: assignment[i+1:], InRepository: settings.FileSource(c.Flag("local-copy")) != ""}
+		f.options.LocalCopies = append(f.options.LocalCopies, local)
+	}
+	f.options.Progress = func(done, total int) {
+		a.progress.rename(fmt.Sprintf("rendered %d of %d Kustomizations, Applications and releases", done, total))
+	}
+	f.writers = []*gitops.Writer{{To: a.out, Secrets: f.options.Secrets}, {To: a.err, Secrets: f.options.Secrets}}
+	a.out, a.err, a.input.failOnGaps = f.writers[0], f.writers[1], true
+	return nil
+}
+
+// follow makes the options render the revisions, if --follow is set.
+func (f *followFlags) follow(o *input.Options, revisions [][]string) error {
+	if !f.enabled {
+		return nil
+	}
+	f.options.Input = *o
+	follower, err := gitops.New(f.options, revisions...)
+	if err != nil {
+		return usage("--follow: %w", err)
+	}
+	o.Render = follower.Render
+	return nil
+}
+
+// flush writes the output that the redaction has held back.
+func (f *followFlags) flush() {
+	for _, w := range f.writers {
+		_ = w.Flush() // the command has ended, and all its formats end with a line break
+	}
+}

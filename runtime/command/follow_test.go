@@ -1,0 +1,170 @@
+package command
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
+)
+
+func officeGuard(route, addresses string) string {
+	return yamlObject("chancery.dev/v1alpha1", "RoutePolicy", "name: "+route,
+		"spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: "+route+"}], ipAllow: ['"+addresses+"']}")
+}
+
+func deployedRoute(name, host string) string {
+	return yamlObject(gatewayV1, "HTTPRoute", "name: "+name, "spec: {parentRefs: [{name: public, namespace: edge}], hostnames: ['"+host+"'], rules: [{backendRefs: [{name: "+name+", port: 80}]}]}") +
+		yamlObject("v1", "Service", "name: "+name, "spec: {ports: [{port: 80}]}")
+}
+
+func fluxObject(kind, name, spec string) string {
+	group := map[string]string{"Kustomization": "kustomize", "HelmRelease": "helm"}[kind]
+	if group == "" {
+		group = "source"
+	}
+	return yamlObject(group+".toolkit.fluxcd.io/v1", kind, "name: "+name+", namespace: flux-system", "spec: {"+spec+"}")
+}
+
+const ownFluxSource = "sourceRef: {kind: GitRepository, name: flux-system}"
+
+// fleet is a repository with two guarded routes: wiki from Flux, and shop from Argo CD.
+var fleet = map[string]string{
+	".git/config": "[remote \"origin\"]\nurl = https://git.example.com/fleet.git\n",
+	"cluster/gateway.yaml": yamlObject(gatewayV1, "Gateway", "name: public, namespace: edge",
+		"spec: {gatewayClassName: chancery, listeners: [{name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]}"),
+	"cluster/wiki.yaml": fluxObject("Kustomization", "wiki", ownFluxSource+
+		", path: ./wiki, targetNamespace: wiki, components: [../office], patches: [], postBuild: {substituteFrom: [{kind: ConfigMap, name: vars}]}"),
+	"cluster/vars.yaml":         yamlObject("v1", "ConfigMap", "name: vars, namespace: flux-system", "data: {DOMAIN: example.com, OFFICE: 192.0.2.0/24}"),
+	"wiki/route.yaml":           deployedRoute("wiki", "wiki.${DOMAIN}"),
+	"office/kustomization.yaml": "{apiVersion: kustomize.config.k8s.io/v1alpha1, kind: Component, resources: [policy.yaml]}",
+	"office/policy.yaml":        officeGuard("wiki", "${OFFICE}"),
+	"cluster/shop.yaml": yamlObject("argoproj.io/v1alpha1", "Application", "name: shop, namespace: argocd",
+		"spec: {source: {repoURL: 'https://git.example.com/fleet', path: shop/guarded}, destination: {name: in-cluster, namespace: shop}}"),
+	"shop/guarded/app.yaml": deployedRoute("shop", "shop.example.com") + officeGuard("shop", "192.0.2.0/24"),
+	"shop/open/app.yaml":    deployedRoute("shop", "shop.example.com"),
+}
+
+// blogChart adds a guarded route to the fleet.
+var blogChart = map[string]string{
+	"cluster/blog.yaml":        fluxObject("HelmRelease", "blog", "chart: {spec: {chart: blog, "+ownFluxSource+"}}, values: {private: true, host: blog.example.com}"),
+	"blog/Chart.yaml":          "{apiVersion: v2, name: blog, version: 1.0.0}",
+	"blog/templates/blog.yaml": deployedRoute("blog", "{{.Values.host}}") + "{{if .Values.private}}\n" + officeGuard("blog", "192.0.2.0/24") + "{{end}}",
+}
+
+// enterFleet makes the working directory a checkout of the fleet with further files, and base a copy of it without .git.
+func enterFleet(t *testing.T, more map[string]string) {
+	all := maps.Clone(fleet)
+	maps.Copy(all, more)
+	var namesAndTexts []string
+	for name, text := range all {
+		namesAndTexts = append(namesAndTexts, name, text)
+		if name != ".git/config" {
+			namesAndTexts = append(namesAndTexts, filepath.Join("base", name), text)
+		}
+	}
+	enterRepository(t, namesAndTexts...)
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+}
+
+func replaceInFile(t *testing.T, name, old, replacement string) {
+	t.Helper()
+	text, err := os.ReadFile(name)
+	if err != nil || !strings.Contains(string(text), old) {
+		t.Fatalf("%s lacks %q (error: %v)", name, old, err)
+	}
+	if err := os.WriteFile(name, []byte(strings.Replace(string(text), old, replacement, 1)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+const followDiff = "diff --access --follow base/cluster cluster"
+
+func TestFollowFindsRoutesThatOpen(t *testing.T) {
+	for name, edit := range map[string]struct{ file, old, replacement, host string }{
+		"a removed component": {"cluster/wiki.yaml", "[../office]", "[]", "wiki.example.com"},
+		"a patch": {"cluster/wiki.yaml", "patches: []",
+			"patches: [{target: {kind: RoutePolicy}, patch: '- {op: add, path: /spec/ipAllow/-, value: 0.0.0.0/0}'}]", "wiki.example.com"},
+		"a variable":            {"cluster/vars.yaml", "192.0.2.0/24", "0.0.0.0/0", "wiki.example.com"},
+		"an Application's path": {"cluster/shop.yaml", "shop/guarded", "shop/open", "shop.example.com"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterFleet(t, nil)
+			expectCommand(t, "", followDiff, 0)
+			replaceInFile(t, edit.file, edit.old, edit.replacement)
+			expectCommand(t, "", followDiff, 1, "GET http://"+edit.host)
+		})
+	}
+}
+
+func TestFollowRendersCharts(t *testing.T) {
+	helm := " --helm " + kubetest.Program(t, "helm", "helm-3.22.0")
+	enterFleet(t, blogChart)
+	expectCommand(t, "", "check --follow cluster"+helm, 0, "3 routes checked")
+	replaceInFile(t, "cluster/blog.yaml", "private: true", "private: false")
+	expectCommand(t, "", followDiff+helm, 1, "GET http://blog.example.com")
+	replaceInFile(t, "cluster/blog.yaml", "blog.example.com", "not_a_host")
+	expectCommand(t, "", "check --follow --format github cluster"+helm, 1, "::error file=cluster/blog.yaml,line=2")
+}
+
+func TestFollowWorksInEveryPreview(t *testing.T) {
+	enterFleet(t, map[string]string{"rules/none.rego": "package chancery.route.none\n\ndeny contains \"no routes\" if input.route\n"})
+	expectCommand(t, "", "check --follow cluster", 0, "2 routes checked")
+	expectCommand(t, fleet["cluster/gateway.yaml"]+fleet["cluster/shop.yaml"], "check --follow -", 0, "1 route checked")
+	expectCommand(t, "", "check --follow -", 2, "INCOMPLETE")
+	expectCommand(t, "", "explain --follow cluster -- GET http://wiki.example.com/", 0, "HTTPRoute/wiki/wiki")
+	expectCommand(t, "", "policy audit rules --follow --from cluster", 1, "no routes", "HTTPRoute/wiki/wiki")
+	expectCommand(t, "", "compile --follow cluster", 2, "unknown flag")
+	expectCommand(t, "", "check --offline cluster", 2, "--offline requires --follow")
+	replaceInFile(t, "wiki/route.yaml", "port: 80", "port: 0")
+	expectCommand(t, "", "check --follow --format github cluster", 1, "::error file=wiki/route.yaml,line=5")
+}
+
+func TestFollowFailsOnAGapThatTheBaselineLacks(t *testing.T) {
+	enterFleet(t, blogChart)
+	const check = "check --follow --helm none cluster"
+	expectCommand(t, "", check, 2, "install helm", "2 routes checked", "INCOMPLETE")
+	expectCommand(t, "", check+" --allow-unchecked HelmRelease/*/blog", 0, "INCOMPLETE")
+	expectCommand(t, "", check+" --baseline base/cluster", 0, "INCOMPLETE")
+	expectCommand(t, "", followDiff+" --helm none", 0)
+	replaceInFile(t, "cluster/blog.yaml", "private: true", "private: false")
+	expectCommand(t, "", check+" --baseline base/cluster", 2, "HelmRelease/flux-system/blog")
+	expectCommand(t, "", followDiff+" --helm none", 2, "HelmRelease/flux-system/blog")
+}
+
+func TestFollowReadsItsFlagsFromTheSettingsFile(t *testing.T) {
+	enterFleet(t, map[string]string{".git/config": "[remote \"origin\"]\nurl = https://git.example.com/fork\n",
+		"chancery.yaml": "follow: yes\noffline: true\nlocal-copy: {'https://git.example.com/fleet': .}\nvar: [A=b]\n",
+		"helm.yaml":     "helm: ./tool", "outside.yaml": "{follow: true, local-copy: ['https://git.example.com/fleet=..']}", "with.yaml": "with: [..]"})
+	expectCommand(t, "", "check cluster", 0, "2 routes checked")
+	expectCommand(t, "", "check --follow=false cluster/gateway.yaml cluster/shop.yaml", 0, "0 routes checked")
+	expectCommand(t, "", "compile cluster/vars.yaml", 0)
+	expectCommand(t, "", "check --config helm.yaml cluster", 2, "must be passed as the flag --helm")
+	expectCommand(t, "", "check --config outside.yaml cluster", 2, "only paths in the repository")
+	expectCommand(t, "", "check --config with.yaml cluster", 2, "only paths in the repository")
+	replaceInFile(t, "shop/guarded/app.yaml", "192.0.2.0/24", "0.0.0.0/0")
+	expectCommand(t, "", "diff --access --config base/chancery.yaml base/cluster cluster", 1, "shop.example.com")
+}
+
+func TestFollowPrintsNoValueOfASecret(t *testing.T) {
+	enterFleet(t, map[string]string{"cluster/wiki.yaml": strings.Replace(fleet["cluster/wiki.yaml"], "ConfigMap", "Secret", 1),
+		"cluster/vars.yaml": yamlObject("v1", "Secret", "name: vars, namespace: flux-system", "stringData: {DOMAIN: hidden.example, OFFICE: 192.0.2.0/24}")})
+	replaceInFile(t, "cluster/wiki.yaml", "[../office]", "[]")
+	output := expectCommand(t, "", followDiff, 1, "GET http://wiki.[redacted]/") + expectCommand(t, "", followDiff+" --format json", 1)
+	replaceInFile(t, "wiki/route.yaml", "wiki.${DOMAIN}", "_.${DOMAIN/./-}")
+	output += expectCommand(t, "", "check --follow --format sarif cluster", 1, "[redacted]")
+	if strings.Contains(output, "hidden") {
+		t.Errorf("the output has the value:\n%s", output)
+	}
+}
+
+func TestFollowFailsADiffOfEncryptedVariables(t *testing.T) {
+	enterFleet(t, map[string]string{"cluster/wiki.yaml": strings.Replace(fleet["cluster/wiki.yaml"], "ConfigMap", "Secret", 1),
+		"cluster/vars.yaml": yamlObject("v1", "Secret", "name: vars, namespace: flux-system", "stringData: {DOMAIN: 'ENC[one]', OFFICE: 'ENC[two]'}\nsops: {}")})
+	expectCommand(t, "", "check --follow cluster", 2, "--var OFFICE=")
+	expectCommand(t, "", "check --follow --var OFFICE=192.0.2.0/24 cluster", 0, "2 routes checked")
+	replaceInFile(t, "cluster/vars.yaml", "ENC[one]", "ENC[three]")
+	expectCommand(t, "", followDiff+" --var OFFICE=192.0.2.0/24", 2, "Secret/flux-system/vars")
+}
