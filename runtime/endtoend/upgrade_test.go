@@ -25,7 +25,7 @@ import (
 // A new Envoy gets the stored resources of the previous release, because the first compile is late.
 func TestUpgradeWithLateCompile(t *testing.T) {
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
-		u := newUpgrade(t, args)
+		u := newUpgrade(t, release030, args)
 		u.serveStoredResources()
 		load := u.startLoad()
 		defer load.finish()
@@ -35,10 +35,14 @@ func TestUpgradeWithLateCompile(t *testing.T) {
 	})
 }
 
-// An Envoy with the bootstrap and the resources of the previous release connects to a new process.
-func TestUpgradeAdoptsEnvoy(t *testing.T) {
+func TestUpgradeAdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release030) }
+
+func TestUpgradeFrom040AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release040) }
+
+// An Envoy with the bootstrap and the resources of a release connects to a new process.
+func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
-		u := newUpgrade(t, args)
+		u := newUpgrade(t, release, args)
 		u.startReleasedEnvoy()
 		u.serveStoredResources() // This process replaces the released binary.
 		load := u.startLoad()
@@ -57,10 +61,13 @@ func TestUpgradeAdoptsEnvoy(t *testing.T) {
 	})
 }
 
+// These are the commits of the releases.
+const release030, release040 = "e7dacba3", "f5a302e3"
+
 // compileBlocker is a file with a Tenant without a name, which delays a process's first compile.
 const compileBlocker = "blocker.yaml"
 
-// upgrade is an editedSite with the state directory that the release e7dacba3 wrote for its first version.
+// upgrade is an editedSite with the state directory that a release wrote for its first version.
 type upgrade struct {
 	*editedSite
 	envoy     string
@@ -70,9 +77,9 @@ type upgrade struct {
 }
 
 // newUpgrade starts no process. envoyArgs come from onBothEnvoys.
-func newUpgrade(t *testing.T, envoyArgs []string) *upgrade {
+func newUpgrade(t *testing.T, release string, envoyArgs []string) *upgrade {
 	u, fixture := prepareUpgrade(t, envoyArgs)
-	archive, err := zip.OpenReader("../../testdata/upgrade-e7dacba3/" + fixture)
+	archive, err := zip.OpenReader("../../testdata/upgrade-" + release + "/" + fixture)
 	u.check(err)
 	defer archive.Close()
 	u.restore(archive)
