@@ -158,6 +158,6 @@ func (l *translation) limitInheritedTries(r *rule, timeouts *gw.HTTPRouteTimeout
 		r.timeout = cmp.Or(perTry, r.timeout)
 		return
 	}
-	retry, timeout := traffic.LimitEachTry(timeouts, global, l.f.emissary.RequestTimeout(l.v))
+	retry, timeout := traffic.LimitEachTry(timeouts, global, nil)
 	r.retry, r.timeout = retry, *timeout
 }

@@ -70,8 +70,11 @@ func warnIfGRPC(warnings []snapshot.Diagnostic, s *snapshot.Snapshot, p *ir.Prog
 
 // forwardsGRPC reports whether the route is meant for gRPC. Other APIs than Gateway API declare that by a backend with HTTP/2.
 func forwardsGRPC(p *ir.Program, r *ir.Route) bool {
-	if r.Forward == nil || len(r.Origins) == 0 || r.Origins[0].Kind == "HTTPRoute" {
+	switch {
+	case len(r.Origins) == 0, r.Origins[0].Kind == "HTTPRoute":
 		return false
+	case r.Forward == nil: // The input may lack the Service.
+		return r.Origins[0].Kind == "GRPCRoute" && r.Direct != nil && r.Direct.Reason == ir.ReasonNoBackend
 	}
 	return slices.ContainsFunc(r.Forward.Clusters, func(target ir.WeightedCluster) bool {
 		c := ir.Find(p.Clusters, target.Cluster)

@@ -27,7 +27,7 @@ func (r *Route) useBackendRequest(s *values, inherited *int64) {
 }
 
 // LimitEachTry returns the retries and the request timeout of a rule that has backendRequest. inherited is the request timeout of
-// a RoutePolicy or the Module resource, or nil.
+// a RoutePolicy, or nil.
 func LimitEachTry(rule *gw.HTTPRouteTimeouts, retry *ir.RetryPolicy, inherited *int64) (limited *ir.RetryPolicy, requestMillis *int64) {
 	perTry := millisOf(rule.BackendRequest)
 	limited = new(*retry)
