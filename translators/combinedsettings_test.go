@@ -73,6 +73,8 @@ func TestBackendRequestLimitsEachTry(t *testing.T) {
 		{onlyTry + ", " + retries, "timeouts: {request: 500ms}", "", 1000, 1000},
 		{onlyTry + ", " + retries, "grpcWeb: false", "", 0, 1000},
 		{"timeouts: {request: 5s, backendRequest: 0s}", "retry: {perTryTimeout: 200ms}", "", 5000, 0},
+		{"timeouts: {backendRequest: 0s}, " + retries, "timeouts: {request: 9s}", "", 9000, 0},
+		{"timeouts: {backendRequest: 0s}", retries + ", timeouts: {request: 9s}", "", 0, 0},
 		{"timeouts: {request: 5s, backendRequest: 0s}", "", global, 5000, 0},
 	} {
 		input := routeOf("HTTPRoute", "r", "rules: [{"+c.rule+", "+toWeb+"}]") + manifestOf("Module", "default/ambassador", "config: {"+c.module+"}")

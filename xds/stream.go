@@ -338,11 +338,11 @@ func (st *stream) types() []string {
 func (st *stream) identify(q *request) {
 	if q.node != nil && st.node() == "" {
 		st.setNode(q.node)
+		st.locate(q.node)
 	}
 }
 
 func (st *stream) setNode(n *core.Node) {
-	st.locate(n)
 	v := n.GetUserAgentBuildVersion().GetVersion()
 	st.mu.Lock()
 	defer st.mu.Unlock()

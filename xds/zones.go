@@ -41,10 +41,13 @@ func (st *stream) locate(n *core.Node) {
 		return
 	}
 	zone, nodeName := st.server.zones.locate(n)
-	if zone == "" {
-		st.location.nodeName = nodeName
-	} else {
+	switch {
+	case zone != "":
 		st.setZone(zone)
+	case nodeName != "":
+		st.location.nodeName = nodeName
+	default:
+		st.server.log.Warn("a proxy states no zone, so it uses the endpoints of all zones", "node", st.node(), "help", "set --zone or --node-name")
 	}
 }
 
@@ -66,7 +69,7 @@ func (st *stream) setZone(zone string) {
 		return
 	}
 	st.location.zone = zone
-	st.server.log.Info("a proxy prefers the endpoints of its zone", "node", st.node(), "zone", zone)
+	st.server.log.Info("zone of a proxy", "node", st.node(), "zone", zone)
 	if sub := st.subs[ir.TypeEndpoint]; sub != nil {
 		clear(sub.adapted)
 		for name := range sub.sent {

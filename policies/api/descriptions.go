@@ -232,7 +232,7 @@ var descriptions = map[string]map[string]string{
 		"outlierDetection.consecutive5xx":     "Number of consecutive 5xx responses that eject an endpoint. The default is 5.",
 		"outlierDetection.interval":           "Time between checks for ejected endpoints to restore, as a duration of at least 100ms. The default is 10s.",
 		"outlierDetection.baseEjectionTime":   "Duration of the first ejection. Repeated ejections last longer. The default is 30s.",
-		"outlierDetection.maxEjectionPercent": "Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10.",
+		"outlierDetection.maxEjectionPercent": "Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing.",
 
 		"cors":                   "Answers preflight requests before authentication, and adds CORS headers to responses.",
 		"cors.allowOrigins":      "Origins to allow, such as https://shop.example.com, https://*.example.com or *.",

@@ -18,9 +18,10 @@ func (r *Route) HasBackendRequest() bool {
 // useBackendRequest lets the rule's backendRequest override the inherited timeouts. inherited may be nil.
 func (r *Route) useBackendRequest(s *values, inherited *int64) {
 	retry := cmp.Or(s.Retry, r.Forward.Retry)
+	mayRaiseTimeout := inherited != nil && millisOf(r.HTTPRule.Timeouts.BackendRequest) > 0
 	switch {
 	case retry == nil: // backendRequest limits the only try, and with it the request.
-	case r.HTTPRule.Retry != nil && inherited == nil: // The rule alone decides.
+	case r.HTTPRule.Retry != nil && !mayRaiseTimeout: // The front end has limited each try.
 	default:
 		s.Retry, s.TimeoutMillis = LimitEachTry(r.HTTPRule.Timeouts, retry, inherited)
 	}
