@@ -1643,7 +1643,7 @@ spec:
                       description: Time between checks for ejected endpoints to restore, as a duration of at least 100ms. The default is 10s.
                       type: string
                     maxEjectionPercent:
-                      description: Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10.
+                      description: Percentage of the endpoints that can be ejected. One endpoint always can. The default is 10, or 50 with --zone-routing.
                       type: integer
                   type: object
                   x-kubernetes-preserve-unknown-fields: true
