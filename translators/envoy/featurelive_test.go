@@ -18,6 +18,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -257,7 +258,15 @@ func testFeatures(t *testing.T, binary, version string) {
 	chain.Settings = &ir.HTTPSettings{UseRemoteAddress: true}
 	chain.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Cluster: "a", URI: "http://a", PathPrefix: "/global", TimeoutMillis: 60_000,
 		RequestHeaders: []string{"x-user", "x-want"}, AnswerHeaders: []string{"x-route", "x-seen-user"}}}}
-	port := serveFeatures(t, binary, prog, func() ir.ResourceSet { return clean(t, NewEmitter(Options{Version: version}).Emit(prog)).Resources })
+	port := serveFeatures(t, binary, prog, func() ir.ResourceSet {
+		out := NewEmitter(Options{Version: version}).Emit(prog)
+		namesUncopiedClaim := func(d snapshot.Diagnostic) bool { return strings.Contains(d.Message, "do not set x-id") }
+		if warns := slices.ContainsFunc(out.Diagnostics, namesUncopiedClaim); warns != (version != "") {
+			t.Errorf("only an older Envoy needs a warning about the claim with dots, got %v", out.Diagnostics)
+		}
+		out.Diagnostics = slices.DeleteFunc(slices.Clone(out.Diagnostics), namesUncopiedClaim)
+		return clean(t, out).Resources
+	})
 
 	transport := &http.Transport{DisableKeepAlives: true}
 	for _, c := range tests {
