@@ -229,13 +229,17 @@ func (s *step) readChart(path string) (helm.Chart, error) {
 	if !isChart(path) {
 		return nil, fmt.Errorf("%s has no Chart.yaml", path)
 	}
+	r := s.repository
+	if !isWithin(s.root, path) { // a chart in the clone of another repository often links to that repository's LICENSE
+		r = &repository{root: s.root, allowed: []string{path, rootOf(path)}}
+	}
 	const costOfEntry = 4096 // limits the number of files and links too
 	chart, size := helm.Chart{}, 0
 	var read func(dir, prefix string, depth int) error
 	read = func(dir, prefix string, depth int) error {
-		return s.walkDir(dir, func(file string, entry fs.DirEntry) error {
+		return r.walkDir(dir, func(file string, entry fs.DirEntry) error {
 			name := prefix + filepath.ToSlash(relative(dir, file))
-			resolved, err := s.existing(file)
+			resolved, err := r.existing(file)
 			size += costOfEntry
 			switch {
 			case err != nil || entry.IsDir():
@@ -247,7 +251,7 @@ func (s *step) readChart(path string) (helm.Chart, error) {
 			case isDir(resolved):
 				return read(resolved, name+"/", depth+1)
 			}
-			chart[name], err = s.readFile(resolved)
+			chart[name], err = r.readFile(resolved)
 			size += len(chart[name])
 			return err
 		})

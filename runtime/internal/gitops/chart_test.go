@@ -86,6 +86,15 @@ func TestChartInADirectoryIsRendered(t *testing.T) {
 	runCases(t, cases)
 }
 
+func TestLocalCopyOfAChartCanLinkWithinItsClone(t *testing.T) {
+	t.Parallel()
+	clone := webChart.with(tree{"LICENSE": "text", "charts/web/LICENSE": "-> ../../LICENSE"}).write(t, t.TempDir())
+	runCases(t, map[string]followCase{"the copy of a chart repository": {
+		files:   tree{"cluster/a.yaml": argoApplication("shop", "source: {repoURL: 'https://127.0.0.1:1', chart: web}")},
+		options: Options{Helm: &helm.Program{Path: realHelm(t)}, LocalCopies: []LocalCopy{{URL: "https://127.0.0.1:1", Dir: filepath.Join(clone, "charts")}}},
+		routes:  []string{"shop/shop a0.b0.c0.e0"}}})
+}
+
 func TestReleaseWithoutHelmIsAGap(t *testing.T) {
 	t.Parallel()
 	digest := func(values string) string {
