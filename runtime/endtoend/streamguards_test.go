@@ -177,6 +177,22 @@ func TestAddressListOutlivesItsStream(t *testing.T) {
 	}
 }
 
+func TestDetachedStreamDoesNotFallToAWildcard(t *testing.T) {
+	t.Parallel()
+	const tlsRoute = "kind: TLSRoute\nmetadata:\n  name: db"
+	for metadata, policy := range map[string]string{namesP: routePolicy("app/p", officeOnly), adminLabel: routePolicy("app/p", byLabel, officeOnly)} {
+		guarded := markedRoutes(t, "").with("streams", markedStreams(metadata)).with("p", policy)
+		plane := newControlPlane(t, "", nil)
+		plane.serve(guarded.load(t))
+		plane.expectNothingLost("a rename keeps the binding", guarded.edited(t, "streams", tlsRoute, tlsRoute+"2"))
+		plane.serve(guarded.load(t))
+		detached := guarded.edited(t, "streams", "hostnames: [db.test]\n  rules: [{"+toWeb+"}]\n  parentRefs: [{name: edge", "hostnames: [db.test]\n  rules: [{"+toWeb+"}]\n  parentRefs: [{name: egde")
+		if got := guardedStreams(plane.serve(detached.load(t))); !strings.Contains(got, ir.ClosedCluster+"/db.test=closed") || strings.Contains(got, "*.test") {
+			t.Errorf("with %s: got %q", metadata, got)
+		}
+	}
+}
+
 func TestGuardedStreamMoveClosesNothing(t *testing.T) {
 	t.Parallel()
 	const tcpRoute = "kind: TCPRoute\nmetadata:\n  name: db"

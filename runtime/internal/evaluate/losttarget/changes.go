@@ -120,9 +120,13 @@ func (in *Round) bindingsTo(policy *ir.RoutePolicy, v *ir.VirtualHost, r *ir.Rou
 	if len(out) > 0 {
 		return out
 	}
+	return []*record{in.newSelectedRecord(policy, route)}
+}
+
+func (in *Round) newSelectedRecord(policy *ir.RoutePolicy, route *snapshot.Object) *record {
 	selected := in.newRecord(policy, target{Object: route.Ref}, bySelector)
 	selected.Labels = route.Labels
-	return []*record{selected}
+	return selected
 }
 
 func (in *Round) newRecord(policy *ir.RoutePolicy, t target, by string) *record {

@@ -45,7 +45,10 @@ func (in *Round) describe(l *record) (problem, help string) {
 	name := l.Target.Object.String()
 	problem = "is no longer attached to all the routes or hosts that it had"
 	help = "correct " + name + " or the objects that it refers to"
-	if in.existing(l.Target.Object) == nil {
+	o := in.existing(l.Target.Object)
+	isListener := isParent(l.Target.Object) && l.Target.Section != ""
+	lacksListener := isListener && !hasListener(o, l.Target.Section)
+	if o == nil || lacksListener {
 		problem, help = "no longer exists", "restore it"
 	}
 	switch l.By {

@@ -7,13 +7,13 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file finds the lost targets among TCP and TLS routes and their listeners. It follows only targetRefs, because an annotation or
-// a selector still applies to a renamed route.
+// This file finds the lost targets among TCP and TLS routes and their listeners.
 
 // newlyLostStreams returns the targets that guarded a TCP chain of the baseline, and that the round loses. It is nil if there are none.
 func (in *Round) newlyLostStreams(before *ir.Program) (lost Set) {
@@ -56,19 +56,35 @@ func keepsTargets(now *ir.Listener, was *ir.FilterChain) bool {
 	})
 }
 
-// streamBindings returns the entries of targetRefs that guarded a chain of the baseline. They have no areas yet.
+// streamBindings returns the bindings through which policies guarded a chain of the baseline. They have no areas yet.
 func (in *Round) streamBindings(l *ir.Listener, c *ir.FilterChain) (out []*record) {
 	for o := range in.Baseline.Admitted.List(v1alpha1.KindRoutePolicy) {
-		policy := in.guardingPolicy(o.Ref)
-		isItsList := func(f *ir.Feature) bool { return slices.Contains(f.Origins, o.Ref) }
-		guardedChain := access.ClosesConnections(c) || slices.ContainsFunc(c.TCP.Features, isItsList)
-		if policy == nil || !guardedChain {
-			continue
+		if policy := in.guardingPolicy(o.Ref); policy != nil {
+			out = append(out, in.streamBindingsTo(policy, l, c)...)
 		}
-		for _, ref := range specOf(policy).TargetRefs {
-			if t, ok := streamTarget(l, c, o.Namespace, ref); ok {
-				out = append(out, in.newRecord(policy, t, byReference))
-			}
+	}
+	return out
+}
+
+// streamBindingsTo works out whether and why a policy guarded a chain. A closed chain does not record its policies.
+func (in *Round) streamBindingsTo(policy *ir.RoutePolicy, l *ir.Listener, c *ir.FilterChain) (out []*record) {
+	hasItsList := slices.ContainsFunc(c.TCP.Features, func(f *ir.Feature) bool { return slices.Contains(f.Origins, policy.Origin.Ref) })
+	if !hasItsList && !access.ClosesConnections(c) {
+		return nil
+	}
+	for _, ref := range specOf(policy).TargetRefs {
+		if t, ok := streamTarget(l, c, policy.Origin.Namespace, ref); ok {
+			out = append(out, in.newRecord(policy, t, byReference))
+		}
+	}
+	isReferenced := len(out) > 0
+	for _, ref := range c.RouteOrigins(l) {
+		switch route := object.Get(in.Baseline.Admitted, ref); {
+		case route == nil, isReferenced:
+		case namesPolicy(route, policy.Origin.Ref):
+			out = append(out, in.newRecord(policy, target{Object: ref}, byAnnotation))
+		case hasItsList:
+			out = append(out, in.newSelectedRecord(policy, route))
 		}
 	}
 	return out
