@@ -141,3 +141,26 @@ func TestAdoptingAnUnknownControllerGivesANote(t *testing.T) {
 		t.Errorf("the notes are about %v", got)
 	}
 }
+
+func TestCopiedGatewayWithoutTheOldGuardsIsReported(t *testing.T) {
+	t.Parallel()
+	object := func(version, kind, name, spec string) string {
+		return fmt.Sprintf("---\n{apiVersion: %s, kind: %s, metadata: {name: %s, namespace: app}, spec: {%s}}\n", version, kind, name, spec)
+	}
+	const v1, old, copied = "gateway.networking.k8s.io/v1", "{group: gateway.networking.k8s.io, kind: Gateway, name: old}", "{group: gateway.networking.k8s.io, kind: Gateway, name: public}"
+	input := gatewayBase + gatewayWith("{name: http, port: 8081, protocol: HTTP}", "") +
+		object(v1, "Gateway", "old", "gatewayClassName: other, listeners: [{name: http, port: 8082, protocol: HTTP}]") +
+		object(v1, "HTTPRoute", "both", "parentRefs: [{name: old}, {name: public}], hostnames: [both.test], rules: [{"+forwardToWeb+"}]") +
+		object(v1, "HTTPRoute", "new", "parentRefs: [{name: public}], hostnames: [new.test], rules: [{"+forwardToWeb+"}]")
+	for policy, want := range map[string]string{
+		"": "",
+		object("chancery.dev/v1alpha1", "RoutePolicy", "p", "targetRefs: ["+old+"], ipAllow: [192.0.2.0/24]"):             "both",
+		object("chancery.dev/v1alpha1", "RoutePolicy", "p", "targetRefs: ["+old+", "+copied+"], ipAllow: [192.0.2.0/24]"): "",
+		object("gateway.envoyproxy.io/v1alpha1", "SecurityPolicy", "p", "targetRefs: ["+old+"], basicAuth: {}"):           "both",
+	} {
+		got := migrationFindings(t, emissary.Options{AdoptGatewayClasses: []string{"other"}}, input+policy, "CH-ATTACH-104")
+		if strings.Join(got, " ") != want {
+			t.Errorf("got %v, want %q with %s", got, want, policy)
+		}
+	}
+}

@@ -84,7 +84,7 @@ func (f *FrontEnd) WithOpenRoutes(compiled []snapshot.Diagnostic, s *snapshot.Sn
 			}
 		}
 	}
-	warnings = append(warnings, f.unknownControllerNotes(v)...)
+	warnings = slices.Concat(warnings, f.unknownControllerNotes(v), f.unguardedCopies(p, v))
 	return snapshot.SortDiagnostics(warnings)
 }
 
