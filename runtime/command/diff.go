@@ -66,8 +66,13 @@ The exit code is then 1 if access widens or may widen, 2 if the edit touches inp
 			if widening {
 				changes := (&access.Comparer{AllowNewRoutes: allowNewRoutes}).Diff(old.Result, now.Result, now.Admitter.Tenant)
 				r := gaps.Access(changes, added, format != "json" && !failOnWarning) // with the flag, each line is a reason for the exit code
-				err, end.gaps = a.writeAccess(r, format, failOnWarning), append(end.gaps, gaps.Touched...)
+				end.gaps = append(end.gaps, gaps.Touched...)
+				err = a.writeAccess(r, format, failOnWarning)
 				fmt.Fprint(a.err, diagnosticChanges(r.Diagnostics, resolved))
+				limitsResult := now.Summary.RoutesChecked == 0 || len(now.Summary.StandIns) > 0
+				if limitsResult && format != "json" {
+					fmt.Fprintln(a.err, now.Summary)
+				}
 			} else {
 				notes := diagnosticChanges(added, resolved) + leftOutNote(now.Diagnostics, added)
 				if now.Summary.RoutesSkipped > 0 {

@@ -29,6 +29,10 @@ func wikiPolicy(fields string) string {
 		"spec: {targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: wiki}], "+fields+"}")
 }
 
+func selectingPolicy(selector string) string {
+	return yamlObject(chanceryV1alpha1, "RoutePolicy", "name: office, namespace: edge", "spec: {targetSelectors: [{"+selector+"}], ipAllow: [192.0.2.1]}")
+}
+
 func helmRelease(values string) string {
 	return yamlObject("helm.toolkit.fluxcd.io/v2", "HelmRelease", "name: blog, namespace: blog", "spec: {values: {"+values+"}}")
 }
@@ -63,6 +67,11 @@ func TestCheckListsGaps(t *testing.T) {
 		"no RoutePolicy":             {input: edit("name: wiki,", "annotations: {chancery.dev/route-policies: p}, name: wiki,"), exit: 1, gaps: []string{route}},
 		"no ReferenceGrant":          {input: edit("name: wiki, port", "name: db, namespace: db, port"), exit: 1, gaps: []string{route}},
 		"no Namespace":               {input: edit("from: All", "from: Selector, selector: {matchLabels: {a: b}}"), exit: 1, gaps: []string{route}},
+		"no Namespace for a policy":  {input: wikiSite + selectingPolicy("namespaceSelector: {matchLabels: {env: prod}}"), flags: "--namespace edge", gaps: []string{route}},
+		"selector by name":           {input: wikiSite + selectingPolicy("namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: wiki}}"), flags: "--namespace edge"},
+		"no Tenant":                  {input: wikiSite + selectingPolicy("tenants: [wiki]"), flags: "--namespace edge", gaps: []string{"RoutePolicy/edge/office"}},
+		"variable in a named guard":  {input: edit("name: wiki,", "annotations: {chancery.dev/route-policies: guard}, name: wiki,") + wikiPolicy("ipAllow: ['${OFFICE}']"), gaps: []string{route, "RoutePolicy/wiki/guard"}},
+		"Ingress next to a Gateway":  {input: wikiSite + ingress("")},
 		"no Secret":                  {input: wikiSite + wikiPolicy("apiKey: {secretRef: {name: keys}}"), exit: 1},
 		"Ingress":                    {input: ingress("ingressClassName: chancery, ")},
 		"Ingress without a class":    {input: ingress("")},
@@ -151,42 +160,45 @@ func TestAccessDiffFailsOnlyIfEditTouchesGap(t *testing.T) {
 	policyIn := func(namespace string) string {
 		return yamlObject(chanceryV1alpha1, "RoutePolicy", "name: p, namespace: "+namespace, "spec: {ipAllow: [192.0.2.1]}")
 	}
+	unknownHost := strings.NewReplacer("name: wiki,", "name: admin,", "'wiki.example.com'", "'${APP}.example.com'").Replace(wikiRoute)
 	translator := yamlObject(chanceryV1alpha1, "Translator", "name: t, namespace: default", "spec: {source: {file: /only/in/pods.wasm}, grant: {phases: [ir], namespaces: ['*']}}")
 	secret := wikiPolicy("apiKey: {secretRef: {name: keys}}") + yamlObject("v1", "Secret", "name: keys, namespace: wiki", "stringData: {api-keys: 'a:${KEY}'}")
 	for name, c := range map[string]struct {
 		input, from, to string
 		exit            int
 	}{
-		"image of a release":          {release, "v1,", "v2,", 0},
-		"host of a release":           {release, "blog.example", "www.example", 2},
-		"new route of a release":      {helmRelease("ingress: {enabled: false}"), "false", "true", 2},
-		"RoutePolicy near a release":  {release + policyIn("blog"), ".2.1", ".2.2", 2},
-		"RoutePolicy of another team": {release + policyIn("shop"), ".2.1", ".2.2", 0},
-		"Tenant":                      {release + yamlObject(chanceryV1alpha1, "Tenant", "name: t", "spec: {owner: anna, namespaces: [blog], hosts: [a.test]}"), "a.test", "b.test", 2},
-		"Namespace":                   {release + yamlObject("v1", "Namespace", "name: blog, labels: {zone: lan}", ""), "lan", "public", 2},
-		"another route":               {release + wikiSite, "port: 80}]}]", "port: 80}], timeouts: {request: 5s}}]", 0},
-		"route on the release's host": {strings.Replace(release, "blog.example", "wiki.example", 1) + wikiSite, wikiRoute, "", 2},
-		"Service of a gap":            {wikiRoute + wikiService, "app: wiki", "app: admin", 2},
-		"path":                        {kustomization, "./a", "./b", 2},
-		"variable":                    {kustomization, "A: b", "A: c", 2},
-		"source of variables":         {kustomization, "one", "1", 2},
-		"encrypted variables":         {kustomization, "three", "3", 2},
-		"other ConfigMap":             {kustomization, "two", "two2", 0},
-		"interval":                    {kustomization, "1m", "5m", 0},
-		"path of an Application":      {argoApplication("path: apps/a, targetRevision: v1", "a"), "apps/a", "apps/b", 2},
-		"revision of an Application":  {argoApplication("path: apps/a, targetRevision: main", "a"), "main", "next", 0},
-		"default of a variable":       {wikiSite + wikiPolicy("ipAllow: ['${OFFICE:=10.0.0.0/8}']"), "/8", "/1", 2},
-		"key next to a variable":      {wikiSite + secret, "${KEY}", "${KEY} b:0123456789abcdef", 1},
-		"unloaded Wasm module":        {wikiSite + translator + wikiPolicy("ipAllow: [192.0.2.1]"), "192.0.2.1", "0.0.0.0/0", 2},
-		"Service moves into a chart":  {wikiSite, wikiService, "", 0},
-		"selector":                    {wikiSite, "app: wiki", "app: admin", 1},
-		"target port":                 {wikiSite, "ports: [{port: 80}]", "ports: [{port: 80, targetPort: 9090}]", 1},
-		"explicit target port":        {wikiSite, "ports: [{port: 80}]", "ports: [{port: 80, targetPort: 80}]", 0},
-		"selector behind a guard":     {wikiSite + wikiPolicy("ipAllow: [192.0.2.1]"), "app: wiki", "app: admin", 0},
-		"external name":               {strings.Replace(working, "127.0.0.1:9000", "web", 1) + yamlObject("v1", "Service", "name: web", "spec: {type: ExternalName, externalName: a.test}"), "a.test", "b.test", 1},
-		"set header":                  {wikiSite + wikiPolicy("requestHeaders: {set: {x-role: guest}}"), "set:", "add:", 1},
-		"value of a header":           {wikiSite + wikiPolicy("requestHeaders: {set: {x-role: guest}}"), "guest", "visitor", 0},
-		"header is set, not removed":  {wikiSite + wikiPolicy("requestHeaders: {remove: [X-Role]}"), "remove: [X-Role]", "set: {x-role: guest}", 0},
+		"image of a release":              {release, "v1,", "v2,", 0},
+		"host of a release":               {release, "blog.example", "www.example", 2},
+		"new route of a release":          {helmRelease("ingress: {enabled: false}"), "false", "true", 2},
+		"RoutePolicy near a release":      {release + policyIn("blog"), ".2.1", ".2.2", 2},
+		"RoutePolicy of another team":     {release + policyIn("shop"), ".2.1", ".2.2", 0},
+		"RoutePolicy without a namespace": {release + policyIn("''"), ".2.1", ".2.2", 2},
+		"Tenant":                          {release + yamlObject(chanceryV1alpha1, "Tenant", "name: t", "spec: {owner: anna, namespaces: [blog], hosts: [a.test]}"), "a.test", "b.test", 2},
+		"Namespace":                       {release + yamlObject("v1", "Namespace", "name: blog, labels: {zone: lan}", ""), "lan", "public", 2},
+		"another route":                   {release + wikiSite, "port: 80}]}]", "port: 80}], timeouts: {request: 5s}}]", 0},
+		"route on the release's host":     {strings.Replace(release, "blog.example", "wiki.example", 1) + wikiSite, wikiRoute, "", 2},
+		"route on an unknown host":        {wikiSite + unknownHost, unknownHost, "", 2},
+		"Service of a gap":                {wikiRoute + wikiService, "app: wiki", "app: admin", 2},
+		"path":                            {kustomization, "./a", "./b", 2},
+		"variable":                        {kustomization, "A: b", "A: c", 2},
+		"source of variables":             {kustomization, "one", "1", 2},
+		"encrypted variables":             {kustomization, "three", "3", 2},
+		"other ConfigMap":                 {kustomization, "two", "two2", 0},
+		"interval":                        {kustomization, "1m", "5m", 0},
+		"path of an Application":          {argoApplication("path: apps/a, targetRevision: v1", "a"), "apps/a", "apps/b", 2},
+		"revision of an Application":      {argoApplication("path: apps/a, targetRevision: main", "a"), "main", "next", 0},
+		"default of a variable":           {wikiSite + wikiPolicy("ipAllow: ['${OFFICE:=10.0.0.0/8}']"), "/8", "/1", 2},
+		"key next to a variable":          {wikiSite + secret, "${KEY}", "${KEY} b:0123456789abcdef", 1},
+		"unloaded Wasm module":            {wikiSite + translator + wikiPolicy("ipAllow: [192.0.2.1]"), "192.0.2.1", "0.0.0.0/0", 2},
+		"Service moves into a chart":      {wikiSite, wikiService, "", 0},
+		"selector":                        {wikiSite, "app: wiki", "app: admin", 1},
+		"target port":                     {wikiSite, "ports: [{port: 80}]", "ports: [{port: 80, targetPort: 9090}]", 1},
+		"explicit target port":            {wikiSite, "ports: [{port: 80}]", "ports: [{port: 80, targetPort: 80}]", 0},
+		"selector behind a guard":         {wikiSite + wikiPolicy("ipAllow: [192.0.2.1]"), "app: wiki", "app: admin", 0},
+		"external name":                   {strings.Replace(working, "127.0.0.1:9000", "web", 1) + yamlObject("v1", "Service", "name: web", "spec: {type: ExternalName, externalName: a.test}"), "a.test", "b.test", 1},
+		"set header":                      {wikiSite + wikiPolicy("requestHeaders: {set: {x-role: guest}}"), "set:", "add:", 1},
+		"value of a header":               {wikiSite + wikiPolicy("requestHeaders: {set: {x-role: guest}}"), "guest", "visitor", 0},
+		"header is set, not removed":      {wikiSite + wikiPolicy("requestHeaders: {remove: [X-Role]}"), "remove: [X-Role]", "set: {x-role: guest}", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if !strings.Contains(c.input, c.from) {
@@ -217,6 +229,7 @@ func TestAuditNeverPassesGapOrAssumption(t *testing.T) {
 		"internal/r.rego", "package chancery.route.internal\ndeny contains \"is internal\" if endswith(input.route.hosts[0], \".internal\")\n",
 		"keys/r.rego", "package chancery.host.keys\ndeny contains \"RSA\" if input.host.tls.certificate_details[_].key_type == \"RSA\"\n",
 		"labels/r.rego", "package chancery.admission.labels\ndeny contains \"no team\" if {\n\tinput.object.kind == \"Service\"\n\tnot input.object.metadata.labels.team\n}\n",
+		"env/r.rego", "package chancery.route.env\ndeny contains \"is in production\" if input.namespace.labels.env == \"prod\"\n",
 		"exists/r.rego", "package chancery.route.exists\ndeny contains \"unknown Service\" if not data.chancery.index.services[\"wiki/wiki\"]\n")
 	expectCommand(t, variable+requireAuth, "policy audit --from -", 1, "1 fail, 0 skipped")
 	expectCommand(t, variable, "policy audit domain --from -", 2, "0 fail, 1 skipped, 0 waived, 0 pass", "--var DOMAIN=")
@@ -227,6 +240,10 @@ func TestAuditNeverPassesGapOrAssumption(t *testing.T) {
 	expectCommand(t, edgeGateway+wikiRoute, "policy audit labels --from -", 0, "0 fail")
 	expectCommand(t, edgeGateway+wikiRoute, "policy audit exists --from -", 1, "unknown Service")
 	expectCommand(t, helmRelease("ingress: {enabled: true}")+requireAuth, "policy audit --format csv --from -", 2, ",HelmRelease/blog/blog,skipped,")
+	expectCommand(t, wikiSite, "policy audit env --from -", 2, "0 pass", "Namespace/wiki")
+	noExternal := yamlObject(chanceryV1alpha1, "Policy", "name: internal", "spec: {library: no_external_backend}")
+	expectCommand(t, edgeGateway+wikiRoute+noExternal, "policy audit --from -", 0, "1 pass")
+	expectCommand(t, edgeGateway+wikiRoute+noExternal, "policy audit --external-name-backends --from -", 2, "0 pass", "Service/wiki/wiki")
 	foreign := wikiSite + requireAuth + yamlObject(gatewayV1, "GatewayClass", "name: chancery", "spec: {controllerName: example.com/other}")
 	expectCommand(t, foreign, "policy audit --from -", 2, "CH-FILE-305")
 }
@@ -259,4 +276,22 @@ func TestVariableOfGatewayGetsNoStandIn(t *testing.T) {
 	quiet(t)
 	t.Setenv("HOST_IP", "192.0.2.7")
 	expectCommand(t, strings.Replace(working, "127.0.0.1", "${HOST_IP}", 1), "explain - -- GET http://shop.example.com/shop/", 0, "192.0.2.7")
+}
+
+func TestValuesFileOfApplicationIsCompared(t *testing.T) {
+	application := argoApplication("chart: c, helm: {valueFiles: [$values/blog/values.yaml]}", "blog")
+	enterRepository(t, "old/apps/a.yaml", application, "old/blog/values.yaml", "tag: v1\ningress: {enabled: false}",
+		"tag/apps/a.yaml", application, "tag/blog/values.yaml", "tag: v2\ningress: {enabled: false}",
+		"route/apps/a.yaml", application, "route/blog/values.yaml", "tag: v1\ningress: {enabled: true}")
+	expectCommand(t, "", "diff --access old tag", 0)
+	expectCommand(t, "", "diff --access old route", 2, "Application/blog")
+}
+
+func TestNewRouteToBackendOfGapIsNotAllowed(t *testing.T) {
+	elsewhere := strings.NewReplacer("name: wiki, namespace", "name: admin, namespace", "name: edge,", "name: lan,").Replace(wikiRoute)
+	added := strings.NewReplacer("name: wiki, namespace", "name: new, namespace", "rules: [{", "rules: [{matches: [{path: {value: /new}}], ").Replace(wikiRoute)
+	site := strings.Replace(wikiSite, "rules: [{", "rules: [{matches: [{path: {value: /old}}], ", 1)
+	enterRepository(t, "old.yaml", site, "new.yaml", site+added, "elsewhere.yaml", elsewhere)
+	expectCommand(t, "", "diff --access --allow-new-routes old.yaml new.yaml", 0)
+	expectCommand(t, "", "diff --access --allow-new-routes old.yaml new.yaml --with elsewhere.yaml", 2, "may bypass its guards")
 }

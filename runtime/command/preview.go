@@ -43,7 +43,8 @@ func (a *app) preview(ctx context.Context, c evaluate.Config, in *input.Revision
 		}
 		return r, a.admitter.Load(), err
 	}
-	return preview.Evaluate(in, preview.Options{Compile: compile, FrontEnd: c.FrontEnd(), Knative: a.settings.Knative, AssumeSecrets: a.input.assumeSecrets})
+	return preview.Evaluate(in, preview.Options{Compile: compile, FrontEnd: c.FrontEnd(), Knative: a.settings.Knative,
+		ExternalNames: a.settings.ExternalNameBackends, AssumeSecrets: a.input.assumeSecrets})
 }
 
 // previewRevisions evaluates the two sides of a diff. With one path, the old side is the cluster alone.

@@ -27,7 +27,9 @@ func (l *Linker) listenerClaims(t *topology) []*ir.ListenerFragment {
 			return slices.ContainsFunc(s.Addresses, func(address string) bool { return competes(lf, s, address) })
 		}
 		if slices.ContainsFunc(claims, func(lf *ir.ListenerFragment) bool {
-			return rival(lf) && (s.Adopted || !createdBefore(s.Origin, lf.Origin))
+			// Files have no creation times, and a default listener must not displace a port that the user has written.
+			yields := createdBefore(s.Origin, lf.Origin) || isUndatedDefault(lf)
+			return rival(lf) && (s.Adopted || !yields)
 		}) {
 			continue
 		}
@@ -41,6 +43,8 @@ func (l *Linker) listenerClaims(t *topology) []*ir.ListenerFragment {
 	}
 	return claims
 }
+
+func isUndatedDefault(lf *ir.ListenerFragment) bool { return lf.Default && lf.Origin.Created.IsZero() }
 
 // rejectTakeover rejects TCP routes without a host that would take the connections of an older HTTP listener, and reports whether
 // it did. A newer route can still join one that has the port already.

@@ -269,20 +269,20 @@ func fluxNamespaces(names []string) map[string]string {
 			if json.Unmarshal(doc.JSON, &o) != nil || !strings.HasPrefix(o.APIVersion, fluxGroup) || o.Spec.Path == "" || strings.Contains(o.Spec.TargetNamespace, "$") {
 				continue
 			}
-			dir := findDirectory(name, o.Spec.Path, func(dir string) bool { return files.KustomizationFile(dir) != "" })
+			dir := findPath(name, o.Spec.Path, func(dir string) bool { return files.KustomizationFile(dir) != "" })
 			namespaces[dir] = cmp.Or(namespaces[dir], o.Spec.TargetNamespace)
 		}
 	}
 	return namespaces
 }
 
-// findDirectory returns the real path of a directory that a file names, or "". The path starts at the root of the repository,
+// findPath returns the real path of a file or directory that a file names, or "". The path starts at the root of the repository,
 // which is the nearest directory above the file for which it leads to a match.
-func findDirectory(file, path string, isMatch func(dir string) bool) string {
+func findPath(file, path string, isMatch func(path string) bool) string {
 	for root := realPath(file); root != filepath.Dir(root); {
 		root = filepath.Dir(root)
-		if dir := realPath(filepath.Join(root, path)); isMatch(dir) {
-			return dir
+		if found := realPath(filepath.Join(root, path)); isMatch(found) {
+			return found
 		}
 	}
 	return ""
@@ -308,7 +308,7 @@ func (d *discovery) addDestinations(names []string) {
 				if path == "." || namespace == "" || unknownText.MatchString(namespace) {
 					continue
 				}
-				if dir := findDirectory(name, path, isDirectory); dir != "" && !slices.Contains(d.destinations[dir], namespace) {
+				if dir := findPath(name, path, isDirectory); dir != "" && !slices.Contains(d.destinations[dir], namespace) {
 					d.destinations[dir] = append(d.destinations[dir], namespace)
 				}
 			}

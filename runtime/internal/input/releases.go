@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"maps"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -63,7 +64,7 @@ var (
 // ReleaseGap returns the gap of a HelmRelease or Application that is not rendered, or false if its own values ask for no route.
 func ReleaseGap(o *snapshot.Object) (Gap, bool) { return releaseGap(o, snapshot.Empty()) }
 
-// releaseGap is like ReleaseGap, and also reads the ConfigMaps of s that valuesFrom names.
+// releaseGap is like ReleaseGap, and also reads the objects of s that valuesFrom names.
 func releaseGap(o *snapshot.Object, s *snapshot.Snapshot) (Gap, bool) {
 	spec := specOf(o)
 	values, namespace := releaseValues(o, spec, s), cmp.Or(textAt(spec, "targetNamespace"), o.Namespace)
@@ -100,12 +101,10 @@ func releaseGap(o *snapshot.Object, s *snapshot.Snapshot) (Gap, bool) {
 func releaseValues(o *snapshot.Object, spec fields, s *snapshot.Snapshot) fields {
 	values := fields{"spec.values": spec["values"]}
 	for _, from := range listAt(spec, "valuesFrom") {
-		for source := range s.List(snapshot.KindConfigMap) {
+		for source := range s.List(snapshot.GroupKind{Kind: textAt(from, "kind")}) {
 			// Both may get their namespace only when they are deployed.
-			isNamed := textAt(from, "kind") == source.Kind && textAt(from, "name") == source.Name
-			if isNamed && slices.Contains([]string{"", source.Namespace}, o.Namespace) {
-				data, _ := decoded(source.Raw)["data"].(fields)
-				text, _ := data[cmp.Or(textAt(from, "valuesKey"), "values.yaml")].(string)
+			if textAt(from, "name") == source.Name && slices.Contains([]string{"", source.Namespace}, o.Namespace) {
+				text := dataOf(source, cmp.Or(textAt(from, "valuesKey"), "values.yaml"))
 				values["spec.valuesFrom."+source.Name] = nested(textAt(from, "targetPath"), parsed(text))
 			}
 		}
@@ -121,8 +120,40 @@ func releaseValues(o *snapshot.Object, spec fields, s *snapshot.Snapshot) fields
 			set(parameters, textAt(parameter, "name"), parsed(textAt(parameter, "value")))
 		}
 		values[prefix+"parameters"] = parameters
+		for j, file := range listAt(source, "helm.valueFiles") {
+			name, _ := file.(string)
+			values[prefix+"valueFiles["+strconv.Itoa(j)+"]"] = valuesFile(o.Source.Position.File, textAt(source, "path"), name)
+		}
 	}
 	return values
+}
+
+func dataOf(o *snapshot.Object, key string) string {
+	switch spec := o.Spec.(type) {
+	case *snapshot.ConfigMap:
+		return spec.Data[key]
+	case *snapshot.Secret:
+		return string(spec.Data[key])
+	}
+	return ""
+}
+
+// valuesFile returns the content of an Application's values file if that is in the same repository, or nil. The name starts at the
+// chart's directory, or with a reference such as "$values/" at the root of a repository.
+func valuesFile(application, chart, name string) any {
+	if strings.HasPrefix(name, "$") {
+		_, name, _ = strings.Cut(name, "/")
+		chart = ""
+	}
+	path := filepath.Join(chart, name)
+	if !filepath.IsLocal(path) {
+		return nil
+	}
+	docs := Documents(findPath(application, path, func(file string) bool { return len(Documents(file)) > 0 }))
+	if len(docs) == 0 {
+		return nil
+	}
+	return decoded(docs[0].JSON)
 }
 
 // routingValues returns the values below the keys with which charts configure routes, by their paths.

@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/references"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -28,6 +29,7 @@ type AccessReport struct {
 // Access adds to an access report the reasons why the cluster can behave differently from the compiled input. added are the
 // diagnostics that only the new side has. With brief, one line counts the listed input that the old side has too.
 func (c *Comparison) Access(r access.Report, added []snapshot.Diagnostic, brief bool) AccessReport {
+	c.addSharedBackends(r.NewRoutes)
 	out := AccessReport{Report: r, Summary: c.Summary}
 	list := func(d snapshot.Diagnostic, line string) {
 		out.Unchecked = append(out.Unchecked, line)
@@ -66,6 +68,39 @@ func (c *Comparison) Access(r access.Report, added []snapshot.Diagnostic, brief 
 	}
 	out.Diagnostics = slices.DeleteFunc(slices.Clone(added), func(d snapshot.Diagnostic) bool { return listed[placeOf(d)] })
 	return out
+}
+
+// addSharedBackends adds to Touched the unchecked routes to a Service that a new route reaches too. --allow-new-routes passed that
+// route without knowing their guards.
+func (c *Comparison) addSharedBackends(newRoutes []access.Change) {
+	reachedBy := map[snapshot.Ref]snapshot.Ref{}
+	for _, change := range newRoutes {
+		for _, route := range change.Route {
+			for _, service := range c.now.servicesOf(route) {
+				reachedBy[service] = route
+			}
+		}
+	}
+	for _, g := range c.now.Gaps {
+		for _, service := range c.now.servicesOf(g.Object) {
+			if route, isShared := reachedBy[service]; isShared && route != g.Object {
+				g.Message += "; the new " + route.String() + " may bypass its guards"
+				c.Touched = append(c.Touched, g)
+				break
+			}
+		}
+	}
+}
+
+func (r *Result) servicesOf(route snapshot.Ref) (services []snapshot.Ref) {
+	if o := r.get(route); o != nil {
+		for _, to := range references.Of(o) {
+			if to.To.GroupKind() == snapshot.KindService {
+				services = append(services, to.To)
+			}
+		}
+	}
+	return services
 }
 
 // place identifies a diagnostic and the gap that it stands for, whose texts can differ.

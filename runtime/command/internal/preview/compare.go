@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/references"
+	"github.com/chancery-gateway/chancery/runtime/internal/serving"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -24,6 +25,8 @@ type Comparison struct {
 	old, now *Result
 	// changes are those of the objects, in a stable order.
 	changes []snapshot.Change
+	// removals returns the requests that the routes of the old side no longer receive.
+	removals func() []access.Removal
 	// Touched are the gaps and the unapplied settings that the edit changes, or whose routes it can affect. Their messages name the edit.
 	Touched []input.Gap
 	// editedCount is the number of gaps at the start of Touched whose own input has changed.
@@ -35,6 +38,10 @@ type Comparison struct {
 // Compare finds the gaps that the edit from old to now touches.
 func Compare(old, now *Result) *Comparison {
 	c := &Comparison{old: old, now: now}
+	c.removals = sync.OnceValue(func() []access.Removal {
+		removed, _ := access.Removed(old.Result, now.Result, 0)
+		return removed
+	})
 	for _, change := range now.Snapshot.Changes(old.Snapshot) {
 		if isEdit(change) {
 			c.changes = append(c.changes, change)
@@ -43,13 +50,15 @@ func Compare(old, now *Result) *Comparison {
 	slices.SortFunc(c.changes, func(a, b snapshot.Change) int { return a.Ref().Compare(b.Ref()) })
 	// further are the touched gaps that the new side does not have.
 	edited, further := Edited(old, now), Edited(now, old)
-	further = slices.DeleteFunc(further, func(g input.Gap) bool {
-		return slices.ContainsFunc(edited, func(other input.Gap) bool { return old.subjectOf(g) == now.subjectOf(other) })
-	})
+	isEdited := map[subject]bool{}
+	for _, g := range edited {
+		isEdited[now.subjectOf(g)] = true
+	}
+	further = slices.DeleteFunc(further, func(g input.Gap) bool { return isEdited[old.subjectOf(g)] })
 	for i := range further {
 		further[i].Message = "in the old input: " + further[i].Message
 	}
-	further = slices.Concat(further, c.editedSettings(), c.unknownBypasses())
+	further = slices.Concat(further, c.editedSettings(), c.unknownBypasses(), c.unknownFallthroughs())
 	c.editedCount = len(edited) + len(further)
 	c.Touched = slices.Concat(edited, further, c.affected(edited))
 	all := Result{Gaps: slices.Concat(now.Gaps, further), Summary: new(*now.Summary)}
@@ -124,6 +133,41 @@ func (c *Comparison) unknownBypasses() (gaps []input.Gap) {
 	return gaps
 }
 
+// unknownFallthroughs returns the routes that may receive the requests of a removed route, if a variable has a certain value.
+// Without the guarded /admin of shop.${DOMAIN}, the route for / of shop.example.com may serve it.
+func (c *Comparison) unknownFallthroughs() (gaps []input.Gap) {
+	if !c.old.Input.HasStandIns() || len(c.changes) == 0 || len(c.removals()) == 0 {
+		return nil
+	}
+	for ref := range c.now.coverage.routed {
+		o := c.now.get(ref)
+		for _, host := range serving.Hostnames(o) {
+			i := slices.IndexFunc(c.removals(), func(r access.Removal) bool { return c.mayBeSameHost(host, r.Request.Host) })
+			if i < 0 {
+				continue
+			}
+			removed := c.removals()[i]
+			d := withoutValue(o.About(snapshot.Warning, codeUnserved, "", "", ""), c.old.Input.VariableIn(host+" "+removed.Request.Host))
+			d.Message += ", and it may receive the requests that " + removed.Object + " no longer does"
+			g := c.now.gapOf(o, d)
+			g.Accepted = c.now.Input.Accepts(g)
+			gaps = append(gaps, g)
+			break
+		}
+	}
+	slices.SortFunc(gaps, func(a, b input.Gap) int { return a.Compare(b.Diagnostic) })
+	return gaps
+}
+
+// mayBeSameHost reports whether two host names differ, but can be equal with the real values of their stand-ins.
+func (c *Comparison) mayBeSameHost(a, b string) bool {
+	covers := func(withStandIn, other string) bool {
+		pattern := c.old.Input.HostPattern(withStandIn)
+		return pattern != withStandIn && input.Gap{Hosts: []string{pattern}}.MayServe(other)
+	}
+	return a != b && (covers(a, b) || covers(b, a))
+}
+
 func bypassesAuth(o *snapshot.Object) bool {
 	if o == nil {
 		return false
@@ -139,10 +183,6 @@ func (c *Comparison) affected(edited []input.Gap) (gaps []input.Gap) {
 		isEdited[g.Diagnostic] = true
 	}
 	reach := sync.OnceValue(c.reach)
-	removals := sync.OnceValue(func() []access.Removal {
-		removed, _ := access.Removed(c.old.Result, c.now.Result, 0)
-		return removed
-	})
 	for _, g := range c.now.Gaps {
 		if isEdited[g.Diagnostic] || g.Code == input.EmptyInput || len(c.changes) == 0 {
 			continue
@@ -150,8 +190,8 @@ func (c *Comparison) affected(edited []input.Gap) (gaps []input.Gap) {
 		cause := reach().causeFor(g)
 		// Without the guarded route for /admin, a chart's route for / may receive its requests.
 		if namesItsHosts := g.Hosts != nil && !slices.Contains(g.Hosts, "*"); cause == "" && namesItsHosts {
-			if i := slices.IndexFunc(removals(), func(r access.Removal) bool { return g.MayServe(r.Request.Host) }); i >= 0 {
-				cause = removals()[i].Object
+			if i := slices.IndexFunc(c.removals(), func(r access.Removal) bool { return g.MayServe(r.Request.Host) }); i >= 0 {
+				cause = c.removals()[i].Object
 			}
 		}
 		if cause != "" {
@@ -204,7 +244,7 @@ func (c *Comparison) reach() *editReach {
 				e.custom = cmp.Or(e.custom, name)
 			}
 		case ref.IsRoute(), hasNoEffect:
-		case isSharedDependency, isGatewayWide(change.Old), isGatewayWide(change.New):
+		case isSharedDependency, isGatewayWide(change.Old), isGatewayWide(change.New), c.now.Input.LacksNamespace(cmp.Or(change.New, change.Old)):
 			e.everywhere = cmp.Or(e.everywhere, name)
 		default:
 			e.somewhere, e.namespaces[namespace] = cmp.Or(e.somewhere, name), cmp.Or(e.namespaces[namespace], name)

@@ -43,24 +43,28 @@ type gapFinder struct {
 	isGap     map[snapshot.Ref]bool
 	// causeHelp is set if missing input may close the routes of other objects. It is the step that supplies that input.
 	causeHelp string
+	// unknownPolicies has a variable for each RoutePolicy that its stand-in makes invalid.
+	unknownPolicies map[snapshot.Ref]string
 }
 
 func (r *Result) findGaps() {
-	f := gapFinder{Result: r, positions: map[snapshot.Ref][]int{}, isGap: map[snapshot.Ref]bool{}}
+	f := gapFinder{Result: r, positions: map[snapshot.Ref][]int{}, isGap: map[snapshot.Ref]bool{}, unknownPolicies: map[snapshot.Ref]string{}}
 	// The tracker explains closed routes with the diagnostics as the compiler wrote them.
 	compiled := slices.Clone(r.Diagnostics)
 	f.addUndecidedRules()
+	for _, d := range r.Diagnostics {
+		if d.Object.GroupKind() == v1alpha1.KindRoutePolicy {
+			f.unknownPolicies[d.Object] = cmp.Or(f.unknownPolicies[d.Object], f.variableBehind(d))
+		}
+	}
 	for i, d := range r.Diagnostics {
 		f.positions[d.Object] = append(f.positions[d.Object], i)
 		f.classify(i)
 	}
-	for _, d := range r.Snapshot.Findings() {
-		if d.Code == kube.Hidden && !slices.Contains(dispensableKinds, d.Object.Kind) {
-			f.add(input.Gap{Diagnostic: d})
-		}
-	}
+	f.addHiddenKinds()
 	f.addUnknownScopes()
 	f.addMissingParents()
+	f.addUnknownSelections()
 	f.addUnservedRoutes(compiled)
 	for _, g := range r.Input.Gaps {
 		r.report(g)
@@ -149,6 +153,19 @@ func (f *gapFinder) classify(i int) {
 	}
 }
 
+// addHiddenKinds records one gap for the kinds that --cluster may not list. The source reports each of them.
+func (f *gapFinder) addHiddenKinds() {
+	var kinds []string
+	for _, d := range f.Snapshot.Findings() {
+		if d.Code == kube.Hidden && !slices.Contains(dispensableKinds, d.Object.Kind) {
+			kinds = append(kinds, d.Object.Kind)
+		}
+	}
+	if len(kinds) > 0 {
+		f.add(input.Gap{Diagnostic: snapshot.Diagnostic{Code: kube.Hidden, Message: "RBAC hides kinds that affect routes or guards: " + strings.Join(kinds, ", ")}})
+	}
+}
+
 // addBrokenPolicy records that a policy removes the objects that it matches, which hides the deletion of their guards.
 func (f *gapFinder) addBrokenPolicy(d snapshot.Diagnostic) {
 	if !slices.ContainsFunc(f.Gaps, func(g input.Gap) bool { return g.Code == d.Code && g.Policy == d.Policy }) {
@@ -189,7 +206,7 @@ func (f *gapFinder) lacksObject(d snapshot.Diagnostic) bool {
 		}
 		if parent := f.get(to.To); parent != nil && isParent(parent.GroupKind()) {
 			selectsNamespaces := bytes.Contains(parent.Raw, []byte(`"from":"Selector"`))
-			return selectsNamespaces && f.lacks(snapshot.Ref{Kind: snapshot.KindNamespace.Kind, Name: o.Namespace})
+			return selectsNamespaces && f.lacks(namespaceOf(o.Ref))
 		}
 		needsGrant := o.Group == api.KindGateway.Group && to.To.Namespace != o.Namespace
 		lacksGrant := needsGrant && f.lacksAny(api.KindReferenceGrant, to.To.Namespace)

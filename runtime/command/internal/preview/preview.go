@@ -23,6 +23,8 @@ type Options struct {
 	// FrontEnd and Knative decide which routes belong to the installation.
 	FrontEnd *emissary.FrontEnd
 	Knative  bool
+	// ExternalNames is set if Gateway API routes may use ExternalName Services.
+	ExternalNames bool
 	// AssumeSecrets evaluates the routes that a missing Secret would close. The error about the Secret stays.
 	AssumeSecrets bool
 }
@@ -36,7 +38,8 @@ type Result struct {
 	Gaps    []input.Gap
 	Summary *report.Coverage
 
-	coverage *coverageCounter
+	coverage      *coverageCounter
+	externalNames bool
 	// undecided has the policy rules whose results depend on a value that is not in the input.
 	undecided map[ruleOnObject]bool
 }
@@ -58,7 +61,8 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 			return nil, err
 		}
 	}
-	r := &Result{Result: compiled, Input: in, Admitter: admitter, coverage: newCoverageCounter(compiled, o), undecided: map[ruleOnObject]bool{}}
+	r := &Result{Result: compiled, Input: in, Admitter: admitter, coverage: newCoverageCounter(compiled, o), externalNames: o.ExternalNames,
+		undecided: map[ruleOnObject]bool{}}
 	r.Diagnostics = slices.Clone(r.Diagnostics)
 	r.findGaps()
 	for _, d := range aboutMissing {

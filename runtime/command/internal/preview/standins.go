@@ -14,10 +14,13 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/references"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -29,10 +32,14 @@ func withoutValue(d snapshot.Diagnostic, variable string) snapshot.Diagnostic {
 }
 
 // unknownValue is a value that is not in the input.
-type unknownValue struct{ reason, help string }
+type unknownValue struct {
+	reason, help string
+	// isAbsent is set if the policy sees no value instead of a stand-in. Its denial then counts, as it would without the object.
+	isAbsent bool
+}
 
 func unknownVariable(name string) unknownValue {
-	return unknownValue{"the variable ${" + name + "} is not substituted", "pass --var " + name + "=VALUE"}
+	return unknownValue{reason: "the variable ${" + name + "} is not substituted", help: "pass --var " + name + "=VALUE"}
 }
 
 func undecided(d snapshot.Diagnostic, value unknownValue) snapshot.Diagnostic {
@@ -66,6 +73,8 @@ func (f *gapFinder) variableBehind(d snapshot.Diagnostic) string {
 	switch {
 	case class == snapshot.Forbidden:
 		related = []snapshot.Ref{f.tenantOf(d.Object.Namespace)}
+	case d.Code.ID == "CH-ATTACH-011": // the route waits for a RoutePolicy that it names
+		return f.variableOfNamedPolicy(f.get(d.Object))
 	case d.Code.ID == "CH-LINK-001":
 		for host := range f.Snapshot.List(v3alpha1.KindHost) {
 			related = append(related, host.Ref)
@@ -81,6 +90,18 @@ func (f *gapFinder) variableBehind(d snapshot.Diagnostic) string {
 		}
 	}
 	return ""
+}
+
+// variableOfNamedPolicy returns the variable that makes a RoutePolicy in a route's annotation invalid, or "". route may be nil.
+func (f *gapFinder) variableOfNamedPolicy(route *snapshot.Object) (variable string) {
+	if route == nil {
+		return ""
+	}
+	for name := range strings.SplitSeq(route.Annotations[v1alpha1.AnnotationRoutePolicies], ",") {
+		kind := v1alpha1.KindRoutePolicy
+		variable = cmp.Or(variable, f.unknownPolicies[snapshot.Ref{Group: kind.Group, Kind: kind.Kind, Namespace: route.Namespace, Name: strings.TrimSpace(name)}])
+	}
+	return variable
 }
 
 // scopeField matches the fields that decide, without any diagnostic, whether and where an object applies.
@@ -131,11 +152,16 @@ type ruleOnObject struct {
 	rule   snapshot.Position
 }
 
+// fieldsOfOtherObjects are the fields of the policies' input that come from objects that the input can lack.
+var fieldsOfOtherObjects = []string{"host.tls.certificate_details", "namespace.labels", "namespace.annotations", "route.backends.external"}
+
 // addUndecidedRules records a gap for each policy with a deny rule that reads a value that is not in the input. Neither its denial
 // nor its silence counts.
 func (f *gapFinder) addUndecidedRules() {
-	hasPlaceholders := slices.ContainsFunc(slices.Collect(f.Snapshot.List(snapshot.KindSecret)), isAssumed)
-	if !f.Input.HasStandIns() && !hasPlaceholders {
+	readsMissingObjects := func(p *engine.Policy) bool {
+		return slices.ContainsFunc(p.Rules, func(rule *engine.Rule) bool { return slices.ContainsFunc(fieldsOfOtherObjects, rule.Reads) })
+	}
+	if !f.Input.HasStandIns() && !slices.ContainsFunc(f.Admitter.Policies(), readsMissingObjects) {
 		return
 	}
 	byID := map[string]*engine.Policy{}
@@ -162,7 +188,9 @@ func (f *gapFinder) addUndecidedPolicy(v *policies.Verdict, p *engine.Policy, fi
 			if rule.Name != "deny" || !rule.Reads(field) {
 				continue
 			}
-			f.undecided[ruleOnObject{v.Object.Ref, p.ID, rule.Position}] = true
+			if !fields[field].isAbsent {
+				f.undecided[ruleOnObject{v.Object.Ref, p.ID, rule.Position}] = true
+			}
 			if first.Code != nil {
 				continue
 			}
@@ -196,7 +224,21 @@ func (r *Result) unknownFields(v *policies.Verdict) map[string]unknownValue {
 	for _, doc := range v.Inputs {
 		addFields(fields, "", r.Input.StandInFields(doc))
 		if bytes.Contains(doc, []byte(input.PlaceholderSubject)) {
-			fields["host.tls.certificate_details"] = unknownValue{"the policy reads a certificate that is not in the input", "pass its Secret with --with PATH, or use --cluster"}
+			fields["host.tls.certificate_details"] = unknownValue{reason: "the policy reads a certificate that is not in the input", help: helpFor(snapshot.Ref{})}
+		}
+	}
+	absent := func(ref snapshot.Ref) unknownValue {
+		return unknownValue{reason: "the policy reads " + ref.String() + ", which is not in the input", help: helpFor(ref), isAbsent: true}
+	}
+	if namespace := namespaceOf(v.Object.Ref); namespace.Name != "" && r.lacks(namespace) {
+		fields["namespace.labels"], fields["namespace.annotations"] = absent(namespace), absent(namespace)
+	}
+	// The real Service can be an ExternalName.
+	if r.externalNames || v.Object.GroupKind() == ingress.Kind {
+		for _, to := range references.Of(v.Object) {
+			if to.To.GroupKind() == snapshot.KindService && isAssumed(r.get(to.To)) {
+				fields["route.backends.external"] = absent(to.To)
+			}
 		}
 	}
 	return fields
