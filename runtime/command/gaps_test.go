@@ -295,3 +295,8 @@ func TestNewRouteToBackendOfGapIsNotAllowed(t *testing.T) {
 	expectCommand(t, "", "diff --access --allow-new-routes old.yaml new.yaml", 0)
 	expectCommand(t, "", "diff --access --allow-new-routes old.yaml new.yaml --with elsewhere.yaml", 2, "may bypass its guards")
 }
+
+func TestServiceIsNotAssumedAfterItsRouteIsRemoved(t *testing.T) {
+	enterRepository(t, "old.yaml", wikiSite, "new.yaml", edgeGateway)
+	expectCommand(t, "", "diff --access --fail-on-warning old.yaml new.yaml", 0, "Access does not widen.")
+}

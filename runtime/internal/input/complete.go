@@ -119,18 +119,20 @@ func (r *Revision) assumedServices(s, routes *snapshot.Snapshot) (put []*snapsho
 			sources = append(sources, other.read)
 		}
 	}
-	ports := map[snapshot.Ref][]string{}
+	ports, isUsed := map[snapshot.Ref][]string{}, map[snapshot.Ref]bool{}
 	for _, source := range sources {
 		for _, to := range referencesOf(source, backendKinds) {
 			if to.To.GroupKind() == snapshot.KindService && to.Port != "" && get(s, to.To) == nil {
 				ports[to.To] = append(ports[to.To], to.Port)
+				isUsed[to.To] = isUsed[to.To] || source == routes
 			}
 		}
 	}
 	for _, ref := range slices.SortedFunc(maps.Keys(ports), snapshot.Ref.Compare) {
-		if o, mayAssume := r.inherited(ref); o != nil {
+		switch o, mayAssume := r.inherited(ref); {
+		case o != nil && isUsed[ref]:
 			put = append(put, o)
-		} else if mayAssume {
+		case o == nil && mayAssume:
 			put = appendAssumed(put, serviceWith(ref, slices.Compact(slices.Sorted(slices.Values(ports[ref])))))
 		}
 	}
