@@ -29,7 +29,12 @@ missing if {
 	not input.parameters.domain in input.route.rate_limit.unused_domains
 }
 
-result := {"msg": sprintf("no rate-limit labels of domain %q", [input.parameters.domain]), "path": "rate_limit"}
+# Only a Mapping has labels. Other routes get their descriptors from a RoutePolicy.
+default setting := "rate-limit labels"
+
+setting := "globalRateLimit descriptors" if input.origin.kind in {"HTTPRoute", "GRPCRoute", "Ingress"}
+
+result := {"msg": sprintf("no %s of domain %q", [setting, input.parameters.domain]), "path": "rate_limit"}
 
 deny contains result if {
 	input.parameters.required

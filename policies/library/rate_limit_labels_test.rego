@@ -28,3 +28,9 @@ test_local_not_accepted if denials({"route": {"rate_limit": {"local": [{}]}}}) =
 test_tcp if denials({"route": {"protocol": "tcp"}}) == 0
 
 test_warns_if_optional if warnings({"parameters": {"required": false}}) == 1
+
+test_names_the_field_of_other_apis if {
+	request := {"origin": {"kind": "Ingress"}, "parameters": {"domain": "a"}}
+	result := data.chancery.route.rate_limit_labels.result with input as request
+	result.msg == `no globalRateLimit descriptors of domain "a"`
+}

@@ -240,7 +240,7 @@ func (l *translation) match(p *networking.HTTPIngressPath, d *emissary.Derived) 
 		return nil
 	}
 	if pattern {
-		l.warn(codePath, d.At+".path", fmt.Sprintf("%q looks like a regular expression, but is matched literally", spec.Prefix), "write a plain prefix, or a Mapping with prefix_regex")
+		l.warn(codePath, d.At+".path", fmt.Sprintf("%q looks like a regular expression, but is matched literally", spec.Prefix), "write a plain prefix, or use an HTTPRoute with a RegularExpression path")
 	}
 	return spec
 }
