@@ -111,7 +111,7 @@ modules: ## build the ingress-nginx Wasm module into bin/modules
 	GOOS=wasip1 GOARCH=wasm $(GO) build -buildmode=c-shared -trimpath -ldflags '-s -w' -o bin/modules/ingress-nginx.wasm ./wasm/ingressnginx
 	$(GO) run ./wasm/sdk/pack -manifest wasm/ingressnginx/manifest.json bin/modules/ingress-nginx.wasm
 
-dist: modules ## build CLI archives for PLATFORMS, the chart package and checksums into out/dist
+dist: modules ## build CLI archives for PLATFORMS, JSON Schemas, the chart package and checksums into out/dist
 	GO="$(GO)" .ci/dist $(VERSION) $(PLATFORMS)
 
 image: out/chancery modules $(if $(ENVOY_IMAGE),,$(ENVOY)) $(CRANE) ## build IMAGE from BASE_IMAGE and ENVOY_IMAGE into out/chancery-image.tar, or push it with PUSH=1

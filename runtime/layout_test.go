@@ -94,7 +94,7 @@ var layers = []struct {
 		"stored formats must not depend on how a fallback is chosen"},
 	{"evaluation", []string{"compare", "modules", "internal/evaluate"},
 		"every entry point must get the same result, so evaluation cannot depend on its caller"},
-	{"consumers", []string{"page", "pipeline", "status", "command/internal/audit", "command/internal/baseline", "command/internal/brake", "command/internal/preview"},
+	{"consumers", []string{"page", "pipeline", "status", "internal/routetest", "command/internal/audit", "command/internal/baseline", "command/internal/brake", "command/internal/preview"},
 		"each runs the evaluator or presents its results, and works without the others"},
 	{"adapters", []string{"quarantine"},
 		"adapters wrap lower layers for outside callers; they are below the webhook only because its API names quarantine.Judge"},
@@ -104,7 +104,7 @@ var layers = []struct {
 		"only a command connects one server to another"},
 	{"programs", []string{"command", "deploy"},
 		"these assemble servers into commands and manifests, and the binary must not embed the manifests"},
-	{"tools", []string{"deploy/generate", "deploy/generate/apiext", "deploy/generate/chart", "endtoend", "internal/gatewayschema/generate", "internal/policymatrix", "internal/scale"},
+	{"tools", []string{"deploy/generate", "deploy/generate/apiext", "deploy/generate/chart", "deploy/generate/schemas", "endtoend", "internal/gatewayschema/generate", "internal/policymatrix", "internal/scale"},
 		"generators and test suites are not part of the binary"},
 }
 

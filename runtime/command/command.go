@@ -182,6 +182,7 @@ func (a *app) root() *cobra.Command {
 		Long:  long,
 		Example: `  chancery demo                        # try tenants, a policy and a Wasm module
   chancery check manifests/            # report problems with file and line
+  chancery test manifests/ --tests t/  # check requests against their expected results
   chancery compile -o out manifests/   # write the Envoy configuration
   chancery serve manifests/            # watch, serve xDS, run Envoy
   chancery explain manifests/ -- GET http://example.com/shop/`,
@@ -198,7 +199,7 @@ func (a *app) root() *cobra.Command {
 		return usage("%w; see %q", err, c.CommandPath()+" --help")
 	})
 	root.AddCommand(a.withFileFlags(a.compileCommand()), a.withPreviewFlags(a.checkCommand()), a.withExcludeFlag(a.serveCommand()),
-		a.withPreviewFlags(a.explainCommand()), a.withPreviewFlags(a.diffCommand()),
+		a.withPreviewFlags(a.explainCommand()), a.withPreviewFlags(a.testCommand()), a.withPreviewFlags(a.diffCommand()),
 		a.statusCommand(), a.settingsCommand(), a.versionCommand(), a.demoCommand(), a.codesCommand(), a.policyCommand(), a.moduleCommand(), a.entrypointCommand(), a.proxyCommand(), a.kubestatusCommand(), a.apiextCommand())
 	return root
 }

@@ -3,11 +3,14 @@ package command
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/routetest"
 	"github.com/chancery-gateway/chancery/runtime/internal/serving"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/trace"
@@ -17,12 +20,15 @@ import (
 )
 
 func (a *app) explainCommand() *cobra.Command {
-	var object, format string
+	var object, format, identity string
+	var request routetest.Request
 	c := &cobra.Command{
 		Use:   "explain PATH... -- [METHOD] URL [-H 'name: value']...",
 		Short: "Trace a request or an object through the compiled configuration",
 		Long: `With a URL, shows the listener, filter chain, virtual host and route that match the request, the backends and their
 weights, the source objects, and why other candidates did not match. No Envoy is needed.
+The line "verdict:" gives the result after the route's guards, as "chancery test" predicts it. It is for a client
+without credentials, unless you pass --as. --format test prints that result as a test.
 
 With --object, shows every listener, virtual host, route and cluster generated from the object.
 
@@ -30,6 +36,7 @@ Lines that start with "problem:" give the reason why a route is closed or not se
 or has no ready endpoints.`,
 		Example: `  chancery explain manifests/ -- GET http://shop.example.com/cart
   chancery explain manifests/ -- POST https://api.example.com:8443/v1 -H 'x-user: anna'
+  chancery explain manifests/ --client-address 192.0.2.7 --as '{claims: {groups: [admins]}}' -- https://shop.example.com/admin
   chancery explain manifests/ --object Mapping/default/shop
   chancery explain manifests/ --object host/shop --format json`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -39,21 +46,32 @@ or has no ready endpoints.`,
 				return usage("explain needs a request after \"--\", or --object KIND/NAMESPACE/NAME; see %q", c.CommandPath()+" --help")
 			case object != "" && dash >= 0 && len(args) > dash:
 				return usage("explain traces a request or an object, not both")
+			case object != "" && slices.ContainsFunc([]string{"client-address", "as", "gateway"}, c.Flags().Changed):
+				return usage("--client-address, --as and --gateway apply to a request, not to --object")
+			case object != "" && format == "test":
+				return usage("--format test needs a request, not --object")
+			case !slices.Contains([]string{"text", "json", "test"}, format):
+				return usage(`--format %q must be "text" or "json", or "test" for a request`, format)
 			case (dash == 0 || len(args) == 0) && !a.input.cluster:
 				return needPaths(c, nil)
 			}
 			return nil
 		},
 		RunE: func(c *cobra.Command, args []string) error {
-			paths := args
-			var request simulator.Request
+			paths, words := args, []string(nil)
 			if dash := c.ArgsLenAtDash(); dash >= 0 {
-				paths = args[:dash]
-				if object == "" {
-					var err error
-					if request, err = parseRequest(args[dash:]); err != nil {
-						return err
-					}
+				paths, words = args[:dash], args[dash:]
+			}
+			var parsed simulator.Request
+			var err error
+			if c.Flags().Changed("as") {
+				if request.As, err = routetest.ParseIdentity(identity); err != nil {
+					return usage("--as: %w", err)
+				}
+			}
+			if object == "" {
+				if parsed, err = parseRequest(&request, words); err != nil {
+					return err
 				}
 			}
 			defer collectRarely()()
@@ -61,57 +79,90 @@ or has no ready endpoints.`,
 			if err != nil {
 				return err
 			}
-			r := previewed.Result
 			a.reportUnchecked(previewed)
 			if object != "" {
-				return a.finish(previewed, format, a.explainObject(r, previewed.Summary, object, format))
+				return a.finish(previewed, format, a.explainObject(previewed.Result, previewed.Summary, object, format))
 			}
-			if n := r.Errors(); n > 0 {
-				fmt.Fprintf(a.err, "note: errors in the input: %d; see \"chancery check\"\n", n)
-			}
-			t := simulator.Simulate(r.Effective(), request)
-			problems := serving.NewExplainer(r).Hiding(input.Hides(r.Snapshot)).Request(&t)
-			unchecked, outcomeUnknown := uncheckedOnPath(r, &t)
-			if outcomeUnknown {
-				t.Outcomes, problems = t.Outcomes[:0], nil
-			}
-			if format == "json" {
-				err = writeJSON(a.out, struct {
-					simulator.Trace
-					Problems  []string         `json:"problems,omitempty"`
-					Unchecked []string         `json:"unchecked,omitempty"`
-					Summary   *report.Coverage `json:"summary"`
-				}{t, problems, unchecked, previewed.Summary})
-			} else {
-				var text string
-				for _, note := range unchecked {
-					text += "not checked: " + note + "\n"
-				}
-				text += t.Text()
-				for _, p := range problems {
-					text += "problem: " + p + "\n"
-				}
-				if _, err = io.WriteString(a.out, text); err == nil {
-					var involved []snapshot.Ref
-					for _, o := range t.Outcomes {
-						involved = append(involved, o.Origins...)
-					}
-					err = a.explainPolicies(involved)
-				}
-			}
-			if err != nil {
-				return failure("writing the response: %w", err)
-			}
-			return a.finish(previewed, format, exitStatus(r.Diagnostics, false))
+			return a.finish(previewed, format, a.explainRequest(previewed, &request, parsed, format))
 		},
 	}
 	c.Flags().StringVar(&object, "object", "", "The `object` to trace: KIND/NAMESPACE/NAME or KIND/NAME.")
-	textOrJSON(c, &format)
+	c.Flags().StringVar(&request.ClientAddress, "client-address", "", "IP `address` from which the client connects.")
+	c.Flags().StringVar(&identity, "as", "", "Give the client valid credentials. The `identity` is '{}', or YAML with claims and headers as in a test.")
+	c.Flags().StringVar(&request.Gateway, "gateway", "", "Gateway that receives the request, as `NAMESPACE/NAME`. The default is the one that serves the host.")
+	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json or test.")
 	return c
 }
 
-// parseRequest parses the arguments after "--": an optional method and a URL, with -H headers in any position, as in curl.
-func parseRequest(args []string) (simulator.Request, error) {
+// noteErrors points to check, for a command that does not print all diagnostics.
+func (a *app) noteErrors(r *translators.Result) {
+	if n := r.Errors(); n > 0 {
+		fmt.Fprintf(a.err, "note: errors in the input: %d; see \"chancery check\"\n", n)
+	}
+}
+
+// requestTrace is the output of explain for a request.
+type requestTrace struct {
+	simulator.Trace
+	Verdict   *routetest.Verdict `json:"verdict"`
+	Problems  []string           `json:"problems,omitempty"`
+	Unchecked []string           `json:"unchecked,omitempty"`
+	Summary   *report.Coverage   `json:"summary"`
+}
+
+func (a *app) explainRequest(r *preview.Result, request *routetest.Request, parsed simulator.Request, format string) error {
+	a.noteErrors(r.Result)
+	predictor := routetest.NewPredictor(r.Result, r.Gaps)
+	prediction, err := predictor.Predict(request, parsed)
+	if err != nil {
+		return usage("--gateway: %w", err)
+	}
+	t := requestTrace{Trace: prediction.Trace, Verdict: predictor.Verdict(prediction), Summary: r.Summary}
+	t.Problems = serving.NewExplainer(r.Result).Hiding(input.Hides(r.Snapshot)).Request(&t.Trace)
+	var outcomeUnknown bool
+	t.Unchecked, outcomeUnknown = uncheckedOnPath(r.Result, &t.Trace)
+	if outcomeUnknown {
+		t.Outcomes, t.Problems = t.Outcomes[:0], nil
+	}
+	switch format {
+	case "json":
+		err = writeJSON(a.out, t)
+	case "test":
+		text, undecided := t.Verdict.AsTest(request)
+		if undecided != nil {
+			return &status{exitUsage, undecided}
+		}
+		_, err = io.WriteString(a.out, text)
+	default:
+		err = a.writeTrace(&t)
+	}
+	if err != nil {
+		return failure("writing the response: %w", err)
+	}
+	return exitStatus(r.Diagnostics, false)
+}
+
+func (a *app) writeTrace(t *requestTrace) error {
+	var text string
+	for _, note := range t.Unchecked {
+		text += "not checked: " + note + "\n"
+	}
+	text += t.Text() + "verdict: " + t.Verdict.String() + "\n"
+	for _, p := range t.Problems {
+		text += "problem: " + p + "\n"
+	}
+	if _, err := io.WriteString(a.out, text); err != nil {
+		return err
+	}
+	var involved []snapshot.Ref
+	for _, o := range t.Outcomes {
+		involved = append(involved, o.Origins...)
+	}
+	return a.explainPolicies(involved)
+}
+
+// parseRequest adds the arguments after "--" to the request: an optional method and a URL, with -H headers in any position, as in curl.
+func parseRequest(request *routetest.Request, args []string) (simulator.Request, error) {
 	var words, headers []string
 	for i := 0; i < len(args); i++ {
 		switch arg := args[i]; {
@@ -131,20 +182,25 @@ func parseRequest(args []string) (simulator.Request, error) {
 			words = append(words, arg)
 		}
 	}
-	method, url := "", ""
 	switch len(words) {
 	case 1:
-		url = words[0]
+		request.URL = words[0]
 	case 2:
-		method, url = words[0], words[1]
+		request.Method, request.URL = words[0], words[1]
 	default:
 		return simulator.Request{}, usage("expected [METHOD] URL after \"--\", for example GET http://example.com/shop/")
 	}
-	r, err := simulator.ParseRequest(method, url, headers)
+	parsed, err := request.Parse(headers...)
 	if err != nil {
-		return r, &status{exitUsage, err}
+		return parsed, &status{exitUsage, err}
 	}
-	return r, nil
+	request.Headers = map[string]string{}
+	for _, line := range headers {
+		name, value, _ := strings.Cut(line, ":")
+		values := []string{request.Headers[name], strings.TrimSpace(value)} // a test has one value for each name
+		request.Headers[name] = strings.TrimPrefix(strings.Join(values, ","), ",")
+	}
+	return parsed, nil
 }
 
 func (a *app) explainObject(r *translators.Result, summary *report.Coverage, name, format string) error {

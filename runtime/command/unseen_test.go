@@ -43,7 +43,7 @@ func TestWasmModuleInPodsIsNotChecked(t *testing.T) {
 		t.Errorf("want no error, got %v", r.Diagnostics)
 	}
 	for path, needsModule := range map[string]bool{"/shop/": false, "/admin": true} {
-		request, _ := parseRequest([]string{"http://shop.example.com" + path})
+		request, _ := simulator.ParseRequest("", "http://shop.example.com"+path, nil)
 		trace := simulator.Simulate(r.Effective(), request)
 		notes, unknown := uncheckedOnPath(r.Result, &trace)
 		if len(notes) == 0 || unknown != needsModule || strings.Contains(trace.Text(), "forwarded") == needsModule {

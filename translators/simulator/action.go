@@ -227,10 +227,12 @@ func allowsUpgrade(route *ir.Route, upgrade string) bool {
 	return route.Forward != nil && slices.ContainsFunc(route.Forward.Upgrades, func(u string) bool { return strings.EqualFold(u, upgrade) })
 }
 
-// preflight reports whether the CORS filter responds to the request itself. It does so only on routes that forward.
+// preflight reports whether the CORS filter responds to the request itself. It does so only on routes that forward, or that have
+// the fixed response of a RoutePolicy.
 func preflight(route *ir.Route, x *normalizedRequest) bool {
 	origin := x.first("origin")
-	if route.CORS == nil || route.Forward == nil || x.method != "OPTIONS" || origin == "" || x.first("access-control-request-method") == "" {
+	runsFilter := route.Forward != nil || route.HasPolicyResponse()
+	if route.CORS == nil || !runsFilter || x.method != "OPTIONS" || origin == "" || x.first("access-control-request-method") == "" {
 		return false
 	}
 	return route.CORS.KeepPreflights || slices.ContainsFunc(route.CORS.Origins, func(o string) bool { return o == "*" || o == origin }) ||

@@ -1,0 +1,105 @@
+package routetest
+
+import (
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// authorization returns the step for the authorization guards among a route's features. Envoy checks a guard with a condition on a
+// header after all logins, and any other guard as soon as the tokens are verified.
+func (c *client) authorization(features []*ir.Feature, withHeaders bool) func(*ir.Feature) *response {
+	return func(f *ir.Feature) *response {
+		if f.Authorization == nil {
+			return nil
+		}
+		sources, err := f.IdentitySources(features)
+		if err != nil {
+			return &response{status: http.StatusServiceUnavailable, rejectedBy: "closed", reason: err.Error()}
+		}
+		if readsHeaders := len(sources.Headers) > 0; readsHeaders != withHeaders {
+			return nil
+		}
+		matches := func(rule ir.AuthorizationRule) bool { return c.matchesRule(rule, sources) }
+		rejection := &response{status: http.StatusForbidden, rejectedBy: "authorization"}
+		if i := slices.IndexFunc(f.Authorization.Deny, matches); i >= 0 {
+			rejection.reason = "the client matches the deny rule " + f.Authorization.Deny[i].String()
+			return rejection
+		}
+		if allow := f.Authorization.Allow; len(allow) > 0 && !slices.ContainsFunc(allow, matches) {
+			rejection.reason = "the client matches no allow rule"
+			return rejection
+		}
+		return nil
+	}
+}
+
+func (c *client) matchesRule(rule ir.AuthorizationRule, sources ir.IdentitySources) bool {
+	if len(rule.Addresses) > 0 && !c.isIn(rule.Addresses) {
+		return false
+	}
+	for _, condition := range rule.Headers {
+		if !meets(condition, c.identityHeader(condition.Name, sources.Headers[condition.Name])) {
+			return false
+		}
+	}
+	hasAllClaims := func(p ir.JWTProvider) bool {
+		return !slices.ContainsFunc(rule.Claims, func(condition ir.IdentityCondition) bool {
+			values, _ := c.claim(&p, condition.Name)
+			return !meets(condition, values)
+		})
+	}
+	return len(rule.Claims) == 0 || slices.ContainsFunc(c.acceptingProviders(sources.Tokens), hasAllClaims)
+}
+
+// meets reports whether one of the values satisfies the condition.
+func meets(condition ir.IdentityCondition, values []any) bool {
+	return slices.ContainsFunc(values, func(value any) bool {
+		text, isText := value.(string)
+		hasSuffix := isText && slices.ContainsFunc(condition.Suffixes, func(suffix string) bool { return strings.HasSuffix(text, suffix) })
+		return hasSuffix || slices.Contains(condition.Values, claimText(value))
+	})
+}
+
+// identifiedBy reports whether a login establishes the client's identity.
+func (c *client) identifiedBy(login *ir.Feature) bool {
+	return c.identity != nil && !c.isIn(login.SkipFrom)
+}
+
+// acceptingProviders returns the providers of the logins that have accepted a token of the client.
+func (c *client) acceptingProviders(logins []*ir.Feature) (providers []ir.JWTProvider) {
+	for _, login := range logins {
+		if !c.identifiedBy(login) {
+			continue
+		}
+		for _, p := range c.issuersOf(login) {
+			if c.missingClaim(&p) == nil {
+				providers = append(providers, p)
+			}
+		}
+	}
+	return providers
+}
+
+// identityHeader returns the value that one of the logins sets, as a list with at most one element. The request's own header never
+// counts, because Envoy removes it.
+func (c *client) identityHeader(name string, logins []*ir.Feature) []any {
+	if !slices.ContainsFunc(logins, c.identifiedBy) {
+		return nil
+	}
+	for listed, value := range c.identity.Headers {
+		if strings.EqualFold(listed, name) {
+			return []any{value}
+		}
+	}
+	for _, p := range c.acceptingProviders(logins) {
+		for _, h := range p.ClaimsToHeaders {
+			if text := claimText(c.claimValue(&p, h.Claim)); text != "" && strings.EqualFold(h.Header, name) {
+				return []any{text}
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,172 @@
+package routetest
+
+import (
+	"cmp"
+	"net/netip"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
+)
+
+// client is the sender of a request, as the guards see it.
+type client struct {
+	request *simulator.Request
+	// path is the normalized path, and query the text after its "?".
+	path, query string
+	// peer is the address of the connection, and address the one that trusted proxies report.
+	peer, address netip.Addr
+	// identity is nil for a client without credentials.
+	identity *Identity
+}
+
+// clientsOf returns the client of a request. Without a client address, it returns one for each part of the address space that
+// the guards could treat differently.
+func clientsOf(r *Request, t *simulator.Trace, chain *ir.FilterChain) (clients []client) {
+	c := client{request: &t.Request, identity: r.As}
+	c.path, c.query, _ = strings.Cut(t.Path, "?")
+	given, _ := netip.ParseAddr(t.Request.Client)
+	peers := []netip.Addr{given}
+	if !given.IsValid() {
+		peers = boundaries(addressRanges(t, chain))
+	}
+	for _, peer := range peers {
+		c.peer = peer
+		c.address = c.reportedAddress(chain.HTTP)
+		clients = append(clients, c)
+	}
+	return clients
+}
+
+// addressRanges returns every range with which the request's address can be compared.
+func addressRanges(t *simulator.Trace, chain *ir.FilterChain) (ranges []netip.Prefix) {
+	add := func(lists ...[]ir.AddressRange) {
+		for _, r := range slices.Concat(lists...) {
+			ranges = append(ranges, prefixOf(r))
+		}
+	}
+	for _, o := range t.Outcomes {
+		guards := ir.GuardsOf(chain, cmp.Or(o.Matched, &ir.Route{}))
+		if guards.Addresses != nil {
+			add(guards.Addresses.Allow, guards.Addresses.Deny)
+		}
+		for _, f := range guards.Features {
+			add(f.SkipFrom)
+			if f.Addresses != nil {
+				add(f.Addresses.Allow, f.Addresses.Deny)
+			}
+			if f.Authorization != nil {
+				for _, rule := range slices.Concat(f.Authorization.Allow, f.Authorization.Deny) {
+					add(rule.Addresses)
+				}
+			}
+		}
+	}
+	return append(ranges, trustedProxies(chain.HTTP)...)
+}
+
+// boundaries returns the addresses at which membership in one of the ranges can change.
+func boundaries(ranges []netip.Prefix) []netip.Addr {
+	addresses := []netip.Addr{netip.IPv4Unspecified()}
+	if len(ranges) > 0 {
+		addresses = append(addresses, netip.IPv6Unspecified())
+	}
+	for _, r := range ranges {
+		last := r.Addr().AsSlice()
+		for bit := max(r.Bits(), 0); bit < len(last)*8; bit++ {
+			last[bit/8] |= 0x80 >> (bit % 8)
+		}
+		end, _ := netip.AddrFromSlice(last)
+		addresses = append(addresses, r.Masked().Addr(), end.Next())
+	}
+	addresses = slices.DeleteFunc(addresses, func(a netip.Addr) bool { return !a.IsValid() })
+	slices.SortFunc(addresses, netip.Addr.Compare)
+	return slices.Compact(addresses)
+}
+
+func prefixOf(r ir.AddressRange) netip.Prefix {
+	address, _ := netip.ParseAddr(r.Prefix) // the back end has checked it
+	return netip.PrefixFrom(address, int(r.Bits))
+}
+
+// trustedProxies returns the ranges of a chain, which may be nil.
+func trustedProxies(chain *ir.HTTPChain) (ranges []netip.Prefix) {
+	if chain == nil {
+		return nil
+	}
+	for text := range strings.SplitSeq(chain.TrustedProxies.Ranges, ",") {
+		if prefix, err := netip.ParsePrefix(text); err == nil {
+			ranges = append(ranges, prefix)
+		}
+	}
+	return ranges
+}
+
+func inRanges(ranges []netip.Prefix, address netip.Addr) bool {
+	return slices.ContainsFunc(ranges, func(r netip.Prefix) bool { return r.Contains(address) })
+}
+
+// reportedAddress returns the address that Envoy takes for the client's (Envoy docs: x-forwarded-for).
+func (c *client) reportedAddress(chain *ir.HTTPChain) netip.Addr {
+	if chain == nil {
+		return c.peer
+	}
+	// The nearest proxy's entry comes first. An entry that is not an address counts as the peer.
+	var reported []netip.Addr
+	for _, entry := range slices.Backward(strings.Split(c.header(cmp.Or(chain.TrustedProxies.Header, "x-forwarded-for")), ",")) {
+		reported = append(reported, cmp.Or(parseForwarded(entry), c.peer))
+	}
+	if proxies := trustedProxies(chain); proxies != nil {
+		address := c.peer
+		for _, next := range reported {
+			if !inRanges(proxies, address) {
+				break
+			}
+			address = next
+		}
+		return address
+	}
+	hops := int(chain.TrustedHops)
+	if !chain.Settings.UseRemoteAddress {
+		hops++
+	}
+	if hops == 0 || hops > len(reported) {
+		return c.peer
+	}
+	return reported[hops-1]
+}
+
+func parseForwarded(entry string) netip.Addr {
+	entry = strings.TrimSpace(entry)
+	if withPort, err := netip.ParseAddrPort(entry); err == nil {
+		return withPort.Addr().Unmap()
+	}
+	address, _ := netip.ParseAddr(entry)
+	return address.Unmap()
+}
+
+// isIn reports whether one of the ranges contains the client.
+func (c *client) isIn(ranges []ir.AddressRange) bool {
+	return slices.ContainsFunc(ranges, func(r ir.AddressRange) bool {
+		if r.Peer {
+			return prefixOf(r).Contains(c.peer)
+		}
+		return prefixOf(r).Contains(c.address)
+	})
+}
+
+// header returns the values of a request header, joined with commas.
+func (c *client) header(name string) string {
+	var values []string
+	for _, h := range c.request.Headers {
+		if strings.EqualFold(h.Name, name) {
+			values = append(values, h.Value)
+		}
+	}
+	return strings.Join(values, ",")
+}
+
+func (c *client) headerStartsWith(name, prefix string) bool {
+	return strings.HasPrefix(strings.ToLower(c.header(name)), prefix)
+}

@@ -1,0 +1,176 @@
+package routetest
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strconv"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+	"github.com/chancery-gateway/chancery/translators/simulator"
+)
+
+// passGuards returns the response of the first guard that rejects the request, or nil. The order is that of
+// docs/reference/route-guards.md. A single request is within every rate limit.
+func (c *client) passGuards(chain *ir.FilterChain, o *simulator.Outcome) *response {
+	if o.Kind == simulator.Refused {
+		return nil
+	}
+	if chain.TLS != nil && chain.TLS.RequireClientCertificate && c.identity == nil {
+		return &response{reason: "the TLS handshake requires a client certificate", by: cmp.Or(chain.Origins...)}
+	}
+	if chain.TCP != nil {
+		rejection := firstResponse(chain.TCP.Features, c.checkAddressList)
+		if rejection != nil {
+			rejection.status = 0
+		}
+		return rejection
+	}
+	// The connection manager and the traversal filter respond before all guards.
+	if o.Kind == simulator.Intercepted && len(o.Filters) == 0 && !isPreflight(o) {
+		if o.Matched == nil && o.Status == http.StatusForbidden {
+			return &response{status: o.Status, rejectedBy: "pathTraversal", reason: o.Reason}
+		}
+		return nil
+	}
+	if c.forgesHTTPS(chain.HTTP) {
+		return &response{status: http.StatusForbidden, reason: "only a trusted proxy may send x-forwarded-proto over plain HTTP"}
+	}
+	var features []*ir.Feature
+	if o.Matched != nil {
+		features = o.Matched.Features
+	}
+	if rejection := firstResponse(features, c.checkAddressList); rejection != nil {
+		return rejection
+	}
+	for _, f := range chain.HTTP.Filters {
+		if f.Name == ir.FilterCORS && isPreflight(o) {
+			return nil
+		}
+		if rejection := c.passChainFilter(chain, f, o); rejection != nil {
+			rejection.by = cmp.Or(f.Origins...)
+			return rejection
+		}
+	}
+	if isPreflight(o) {
+		return nil
+	}
+	return c.passFeatures(features, o)
+}
+
+func isPreflight(o *simulator.Outcome) bool {
+	return o.Kind == simulator.Intercepted && o.Status == http.StatusOK
+}
+
+func (c *client) forgesHTTPS(chain *ir.HTTPChain) bool {
+	proxies, proto := trustedProxies(chain), c.header("x-forwarded-proto")
+	claimsTLS := !c.request.TLS && proto != "" && proto != "http"
+	return claimsTLS && proxies != nil && !inRanges(proxies, c.peer)
+}
+
+// passChainFilter applies one of the gateway-wide filters.
+func (c *client) passChainFilter(chain *ir.FilterChain, f *ir.Filter, o *simulator.Outcome) *response {
+	// The simulator has found that this filter rejects every request.
+	isClosed := o.Kind == simulator.Intercepted && len(o.Filters) > 0 && o.Filters[len(o.Filters)-1].Name == f.Name
+	switch config := f.Config.(type) {
+	case *ir.AddressRules:
+		return c.checkAddress(config)
+	case *ir.Buffer:
+		return c.checkLength(int64(config.MaxRequestBytes))
+	case *ir.Lua:
+		return &response{unknown: unknownRoute, reason: "a Lua script of the Module resource can change or reject the request"}
+	case *ir.ExtAuthz:
+		if isClosed {
+			return &response{status: o.Status, rejectedBy: "authService", reason: o.Reason}
+		}
+		if ir.GuardsOf(chain, o.Matched).Auth != nil && c.identity == nil {
+			return deniedByServer("authService")
+		}
+	}
+	return nil
+}
+
+// passFeatures applies the route's own filters, other than its address lists.
+func (c *client) passFeatures(features []*ir.Feature, o *simulator.Outcome) *response {
+	// A client in skipAuthenticationFrom gets no identity from that guard.
+	applied := slices.DeleteFunc(slices.Clone(features), func(f *ir.Feature) bool { return c.isIn(f.SkipFrom) })
+	steps := []func(*ir.Feature) *response{
+		c.checkBodyLimit,
+		customFilter(ir.BeforeAuth),
+		func(f *ir.Feature) *response { return c.checkSession(f, &o.Matched.Match) },
+		c.checkToken,
+		c.checkClaims,
+		c.authorization(features, false),
+		c.checkPassword,
+		c.checkExternalAuth,
+		c.authorization(features, true),
+		customFilter(ir.AfterAuth),
+	}
+	for _, step := range steps {
+		if rejection := firstResponse(applied, step); rejection != nil {
+			return rejection
+		}
+	}
+	if o.Kind == simulator.Intercepted { // Of the filters that the simulator finds closed, only this one is left.
+		return &response{status: o.Status, rejectedBy: "globalRateLimit", reason: o.Reason, by: cmp.Or(o.Filters[len(o.Filters)-1].Origins...)}
+	}
+	return nil
+}
+
+// firstResponse returns the response of the first feature that has one, attributed to that feature.
+func firstResponse(features []*ir.Feature, check func(*ir.Feature) *response) *response {
+	for _, f := range features {
+		if r := check(f); r != nil {
+			r.by, r.at = cmp.Or(f.Origins...), f.At
+			return r
+		}
+	}
+	return nil
+}
+
+func (c *client) checkAddressList(f *ir.Feature) *response {
+	if f.Addresses == nil {
+		return nil
+	}
+	return c.checkAddress(f.Addresses)
+}
+
+func (c *client) checkAddress(rules *ir.AddressRules) *response {
+	rejection := &response{status: http.StatusForbidden, rejectedBy: "addresses"}
+	switch {
+	case rules.Closed != "":
+		rejection.reason = "the address rules cannot be read"
+	case len(rules.Allow) > 0 && !c.isIn(rules.Allow):
+		rejection.reason = "the client's address is not in the allow list"
+	case c.isIn(rules.Deny):
+		rejection.reason = "the client's address is in the deny list"
+	default:
+		return nil
+	}
+	return rejection
+}
+
+func (c *client) checkBodyLimit(f *ir.Feature) *response {
+	if f.BodyLimit == nil {
+		return nil
+	}
+	return c.checkLength(f.BodyLimit.MaxBytes)
+}
+
+// checkLength assumes a body of the size in the Content-Length header.
+func (c *client) checkLength(limit int64) *response {
+	if length, _ := strconv.ParseInt(c.header("content-length"), 10, 64); length <= limit {
+		return nil
+	}
+	return &response{status: http.StatusRequestEntityTooLarge, rejectedBy: "bodyLimit", reason: "the body exceeds " + strconv.FormatInt(limit, 10) + " bytes"}
+}
+
+// customFilter returns the step for the filters of Wasm modules at a position.
+func customFilter(position ir.FilterPosition) func(*ir.Feature) *response {
+	return func(f *ir.Feature) *response {
+		if f.Custom == nil || cmp.Or(f.Custom.Position, ir.AfterAuth) != position {
+			return nil
+		}
+		return &response{unknown: unknownResponse, reason: "the filter " + f.Custom.Name + " of a Wasm module can change or reject the request"}
+	}
+}

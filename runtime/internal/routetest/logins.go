@@ -1,0 +1,215 @@
+package routetest
+
+import (
+	"cmp"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+const noCredentials = "the client has no credentials"
+
+// deniedByServer is the response of an auth server to a client without credentials.
+func deniedByServer(guard string) *response {
+	return &response{rejectedBy: guard, reason: noCredentials + ", and the auth server chooses the status", unknown: unknownStatus}
+}
+
+func (c *client) checkExternalAuth(f *ir.Feature) *response {
+	if f.ExternalAuth == nil || c.identity != nil {
+		return nil
+	}
+	return deniedByServer("externalAuth")
+}
+
+func (c *client) checkPassword(f *ir.Feature) *response {
+	hasGuard := f.APIKey != nil || f.BasicAuth != nil
+	if !hasGuard || c.identity != nil {
+		return nil
+	}
+	guard, _ := f.Config()
+	return &response{status: http.StatusUnauthorized, rejectedBy: guard, reason: noCredentials}
+}
+
+// checkSession applies the OIDC login of a route with the match.
+func (c *client) checkSession(f *ir.Feature, m *ir.Match) *response {
+	if f.OIDC == nil || c.replacesLogin(f.OIDC) {
+		return nil
+	}
+	callback, logout := f.OIDC.Paths(m)
+	switch {
+	case c.path == logout:
+		home := c.request.Scheme + "://" + c.request.Host + "/"
+		return &response{status: http.StatusFound, location: cmp.Or(f.OIDC.EndSessionURL, home), reason: "the login's logout path"}
+	case c.path == callback:
+		return &response{status: http.StatusUnauthorized, rejectedBy: "oidc", reason: "the login's callback needs a code from the provider"}
+	case c.identity != nil:
+		return nil
+	case c.isScript():
+		return &response{status: http.StatusUnauthorized, rejectedBy: "oidc", reason: noCredentials}
+	}
+	return &response{status: http.StatusFound, location: f.OIDC.AuthorizationURL, rejectedBy: "oidc", reason: noCredentials}
+}
+
+// replacesLogin reports whether the request has a bearer token that the login accepts in place of a session.
+func (c *client) replacesLogin(login *ir.OIDC) bool {
+	return len(login.Bearer) > 0 && c.headerStartsWith("authorization", "bearer ")
+}
+
+// isScript reports whether the request cannot follow a redirect to a login page.
+func (c *client) isScript() bool {
+	prefixes := map[string]string{
+		"x-requested-with": "xmlhttprequest", "accept": "application/json", "authorization": "bearer ",
+		"content-type": "application/grpc", "upgrade": "websocket",
+	}
+	for name, prefix := range prefixes {
+		if c.headerStartsWith(name, prefix) {
+			return true
+		}
+	}
+	return c.header("sec-fetch-mode") != "" && !c.headerStartsWith("sec-fetch-mode", "navigate")
+}
+
+// providersOf returns the providers of which one must accept the client's token. It returns nil if the guard verifies no token.
+func (c *client) providersOf(f *ir.Feature) []ir.JWTProvider {
+	if f.OIDC != nil && c.replacesLogin(f.OIDC) {
+		return f.OIDC.Bearer
+	}
+	return f.TokenProviders()
+}
+
+// checkToken rejects a client without credentials. A token in its request counts as invalid.
+func (c *client) checkToken(f *ir.Feature) *response {
+	providers := c.providersOf(f)
+	if len(providers) == 0 || c.identity != nil {
+		return nil
+	}
+	guard, _ := f.Config()
+	rejection := &response{status: http.StatusUnauthorized, rejectedBy: guard, reason: noCredentials}
+	if slices.ContainsFunc(providers, c.sendsToken) {
+		rejection.reason = `the token in the request counts as invalid, because only "as" gives valid credentials`
+	} else if f.Traits().Anonymous {
+		return nil
+	}
+	return rejection
+}
+
+// sendsToken reports whether the request has a value where the provider reads its token.
+func (c *client) sendsToken(p ir.JWTProvider) bool {
+	sources := p.From
+	if len(sources) == 0 {
+		sources = []ir.CredentialSource{{Header: "authorization", Prefix: "Bearer "}}
+	}
+	return slices.ContainsFunc(sources, func(s ir.CredentialSource) bool {
+		switch {
+		case s.Query != "":
+			query, _ := url.ParseQuery(c.query)
+			return query.Has(s.Query)
+		case s.Cookie != "":
+			cookies, _ := http.ParseCookie(c.header("cookie"))
+			return slices.ContainsFunc(cookies, func(cookie *http.Cookie) bool { return cookie.Name == s.Cookie })
+		}
+		return c.header(s.Header) != "" && c.headerStartsWith(s.Header, strings.ToLower(s.Prefix))
+	})
+}
+
+// checkClaims requires a provider whose required claims the client has.
+func (c *client) checkClaims(f *ir.Feature) *response {
+	if c.identity == nil {
+		return nil
+	}
+	var rejection *response
+	for _, p := range c.issuersOf(f) {
+		claim := c.missingClaim(&p)
+		if claim == nil {
+			return nil
+		}
+		guard, _ := f.Config()
+		reason := "the token lacks the required claim " + claim.Name
+		if len(claim.Values) > 0 {
+			reason += " with the value " + strings.Join(claim.Values, " or ")
+		}
+		rejection = cmp.Or(rejection, &response{status: http.StatusForbidden, rejectedBy: guard, reason: reason})
+	}
+	return rejection
+}
+
+// issuersOf returns the providers of a guard that can have issued the client's token. The claim iss selects among them, if it
+// names one.
+func (c *client) issuersOf(f *ir.Feature) []ir.JWTProvider {
+	providers := c.providersOf(f)
+	issuer, _ := c.identity.Claims["iss"].(string)
+	if issuer == "" || !slices.ContainsFunc(providers, func(p ir.JWTProvider) bool { return p.Issuer == issuer }) {
+		return providers
+	}
+	return slices.DeleteFunc(slices.Clone(providers), func(p ir.JWTProvider) bool { return p.Issuer != "" && p.Issuer != issuer })
+}
+
+// missingClaim returns the first of a provider's required claims that the client lacks, or nil.
+func (c *client) missingClaim(p *ir.JWTProvider) *ir.RequiredClaim {
+	for i, claim := range p.RequiredClaims {
+		values, present := c.claim(p, claim.Name)
+		hasValue := len(claim.Values) == 0 || meets(ir.IdentityCondition{Values: claim.Values}, values)
+		if !present || !hasValue {
+			return &p.RequiredClaims[i]
+		}
+	}
+	return nil
+}
+
+// claim returns the value of a claim, or the elements of a list.
+func (c *client) claim(p *ir.JWTProvider, name string) (values []any, present bool) {
+	switch value := c.claimValue(p, name).(type) {
+	case nil:
+		return nil, false
+	case []any:
+		return value, true
+	case string:
+		if name == "scope" || name == "scp" {
+			return anyList(strings.Fields(value)), true
+		}
+		return []any{value}, true
+	default:
+		return []any{value}, true
+	}
+}
+
+// claimValue returns a claim of the client's token from a provider, or nil. A valid token has the provider's issuer and audience.
+func (c *client) claimValue(p *ir.JWTProvider, name string) any {
+	var value any = c.identity.Claims
+	for _, key := range ir.ClaimPath(name) {
+		object, _ := value.(map[string]any)
+		value = object[key]
+	}
+	switch {
+	case value == nil && name == "iss" && p.Issuer != "":
+		return p.Issuer
+	case value == nil && name == "aud" && p.Audiences != nil:
+		return anyList(p.Audiences)
+	}
+	return value
+}
+
+func anyList(texts []string) (list []any) {
+	for _, text := range texts {
+		list = append(list, text)
+	}
+	return list
+}
+
+// claimText returns a string, boolean or integer as a policy writes it, and "" for other values.
+func claimText(value any) string {
+	switch value := value.(type) {
+	case string, bool, int, int64:
+		return fmt.Sprint(value)
+	case float64:
+		if value == float64(int64(value)) {
+			return strconv.FormatInt(int64(value), 10)
+		}
+	}
+	return ""
+}

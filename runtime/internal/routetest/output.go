@@ -1,0 +1,160 @@
+package routetest
+
+import (
+	"encoding/json"
+	"encoding/xml"
+	"fmt"
+	"io"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/runtime/report"
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// Formats are the output formats of a Report.
+var Formats = []string{"text", "json", "junit", "github"}
+
+var (
+	codeFailed = snapshot.Notice.Code("CH-TEST-601", "Route test failed",
+		"The result of a request differs from the expectation in its test.",
+		"Correct the deciding object, or the test. The `chancery explain` command in the message traces the request.")
+	codeUndecided = snapshot.Notice.Code("CH-TEST-602", "Route test is undecided",
+		"The result of a request depends on something that `chancery test` cannot see, such as a missing client address, a script or a gap in the input.",
+		"Supply the missing part that the message names.")
+	codeUnreached = snapshot.Notice.Code("CH-TEST-603", "Route rule has no test",
+		"No request of a test matches the rule. Only `chancery test --coverage` reports this.",
+		"Add a test, or remove the rule.")
+)
+
+// Write writes the report in one of Formats.
+func (r *Report) Write(w io.Writer, format string) error {
+	switch format {
+	case "json":
+		e := json.NewEncoder(w)
+		e.SetIndent("", "  ")
+		e.SetEscapeHTML(false)
+		return e.Encode(r)
+	case "junit":
+		return r.writeJUnit(w)
+	case "github":
+		return report.Write(w, format, r.diagnostics(), report.Options{})
+	}
+	var b strings.Builder
+	for _, t := range r.Tests {
+		if t.Result != passed {
+			fmt.Fprintf(&b, "%s: %s: %s\n", t.Position, strings.ToUpper(t.Result), t.Name)
+			b.WriteString("  " + strings.Join(t.details(), "\n  ") + "\n")
+		}
+	}
+	_, err := io.WriteString(w, b.String()+r.unreachedText()+r.Headline()+"\n")
+	return err
+}
+
+// Headline returns the counts as one line.
+func (r *Report) Headline() string {
+	s := r.Summary
+	text := fmt.Sprintf("%d of %s passed", s.Passed, report.Count(s.Tests, "test"))
+	if s.Failed > 0 {
+		text += fmt.Sprintf(", %d failed", s.Failed)
+	}
+	if s.Undecided > 0 {
+		text += fmt.Sprintf(", %d undecided", s.Undecided)
+	}
+	if c := r.Coverage; c != nil {
+		text += fmt.Sprintf("; %d of %s reached", c.Rules-len(c.Unreached), report.Count(c.Rules, "route rule"))
+	}
+	return text
+}
+
+// details returns the lines that explain a test that has not passed.
+func (t *TestResult) details() []string {
+	lines := []string{"expected:   " + flowYAML(t.Expected)}
+	if t.Actual != nil {
+		lines = append(lines, "actual:     "+flowYAML(t.Actual))
+	}
+	if t.Reason != "" {
+		lines = append(lines, "reason:     "+t.Reason)
+	}
+	for _, problem := range t.Problems {
+		lines = append(lines, "problem:    "+problem)
+	}
+	if t.DecidedBy != nil {
+		lines = append(lines, "decided by: "+t.DecidedBy.String())
+	}
+	return append(lines, "trace it:   "+t.Explain)
+}
+
+func (r *Report) unreached() []Rule {
+	if r.Coverage == nil {
+		return nil
+	}
+	return r.Coverage.Unreached
+}
+
+func (r *Rule) name() string { return strings.TrimSpace(r.Object + " " + r.Field) }
+
+func (r *Report) unreachedText() string {
+	var b strings.Builder
+	for _, rule := range r.unreached() {
+		if rule.Position != "" {
+			b.WriteString(rule.Position + ": ")
+		}
+		b.WriteString("not reached: " + rule.name() + "\n")
+	}
+	return b.String()
+}
+
+func (r *Report) diagnostics() (list []snapshot.Diagnostic) {
+	codes := map[string]*snapshot.Code{failed: codeFailed, undecided: codeUndecided}
+	for _, t := range r.Tests {
+		if code := codes[t.Result]; code != nil {
+			message := fmt.Sprintf("%s: %s\n%s", strings.ToUpper(t.Result), t.Name, strings.Join(t.details(), "\n"))
+			list = append(list, snapshot.Diagnostic{Severity: snapshot.Error, Code: code, Position: t.position, Message: message})
+		}
+	}
+	for _, rule := range r.unreached() {
+		list = append(list, snapshot.Diagnostic{Severity: snapshot.Info, Code: codeUnreached, Position: rule.position, Message: "no test reaches " + rule.name()})
+	}
+	return list
+}
+
+// writeJUnit reports an undecided test as an error, because CI systems count a skipped test as a success.
+func (r *Report) writeJUnit(w io.Writer) error {
+	type problem struct {
+		Message string `xml:"message,attr"`
+		Text    string `xml:",chardata"`
+	}
+	type testCase struct {
+		Name    string   `xml:"name,attr"`
+		Class   string   `xml:"classname,attr"`
+		File    string   `xml:"file,attr"`
+		Line    int      `xml:"line,attr"`
+		Failure *problem `xml:"failure"`
+		Error   *problem `xml:"error"`
+	}
+	suite := struct {
+		XMLName  xml.Name   `xml:"testsuite"`
+		Name     string     `xml:"name,attr"`
+		Tests    int        `xml:"tests,attr"`
+		Failures int        `xml:"failures,attr"`
+		Errors   int        `xml:"errors,attr"`
+		Cases    []testCase `xml:"testcase"`
+		Output   string     `xml:"system-out,omitempty"`
+	}{Name: "chancery test", Tests: r.Summary.Tests, Failures: r.Summary.Failed, Errors: r.Summary.Undecided, Output: r.unreachedText()}
+	for _, t := range r.Tests {
+		c := testCase{Name: t.Name, Class: t.position.File, File: t.position.File, Line: t.position.Line}
+		switch t.Result {
+		case failed:
+			c.Failure = &problem{"expected " + flowYAML(t.Expected) + ", got " + flowYAML(t.Actual), strings.Join(t.details(), "\n")}
+		case undecided:
+			c.Error = &problem{"undecided: " + t.Reason, strings.Join(t.details(), "\n")}
+		}
+		suite.Cases = append(suite.Cases, c)
+	}
+	text, err := xml.MarshalIndent(suite, "", "  ")
+	if err != nil {
+		return err
+	}
+	_, err = fmt.Fprintf(w, "%s%s\n", xml.Header, text)
+	return err
+}

@@ -1,0 +1,71 @@
+package routetest
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"reflect"
+	"slices"
+	"strings"
+)
+
+// Verdict is the result of a request after its guards, as `chancery explain` shows it.
+type Verdict struct {
+	Expectation
+	// Undecided means that the result cannot be predicted. Reason then gives the cause.
+	Undecided bool    `json:"undecided,omitempty"`
+	Reason    string  `json:"reason,omitempty"`
+	DecidedBy *Source `json:"decidedBy,omitempty"`
+}
+
+// Verdict summarizes a prediction.
+func (p *Predictor) Verdict(prediction *Prediction) *Verdict {
+	shares := prediction.cases[0]
+	if len(prediction.cases) > 1 {
+		shares = []share{*prediction.addressDependence()}
+	}
+	deciding := slices.MaxFunc(shares, func(a, b share) int {
+		return cmp.Or(cmp.Compare(a.unknown, b.unknown), cmp.Compare(a.percent, b.percent))
+	})
+	return &Verdict{
+		Expectation: *summarize(shares), Undecided: deciding.unknown >= unknownResponse,
+		Reason: deciding.reason, DecidedBy: p.decidingObject(&prediction.Trace, &deciding),
+	}
+}
+
+// String returns the verdict as one line.
+func (v *Verdict) String() string {
+	var parts []string
+	add := func(present bool, format string, args ...any) {
+		if present {
+			parts = append(parts, fmt.Sprintf(format, args...))
+		}
+	}
+	add(v.Undecided, "undecided")
+	add(v.Backend != "", "reaches %s", v.Backend)
+	add(v.Backends != nil, "reaches %s", flowYAML(v.Backends))
+	add(v.Status != 0, "status %d", v.Status)
+	add(v.Location != "", "location %s", v.Location)
+	add(v.RejectedBy != "", "rejected by %s", v.RejectedBy)
+	text := cmp.Or(strings.Join(parts, ", "), "no single response")
+	if v.Reason != "" {
+		text += ": " + v.Reason
+	}
+	if v.DecidedBy != nil {
+		text += " (" + v.DecidedBy.String() + ")"
+	}
+	return text
+}
+
+// AsTest returns a test file that expects the verdict for the request. It starts with a separator, so that it can be appended to
+// another.
+func (v *Verdict) AsTest(r *Request) (string, error) {
+	if v.Undecided {
+		return "", errors.New("the result is undecided: " + v.Reason)
+	}
+	if reflect.ValueOf(v.Expectation).IsZero() {
+		return "", errors.New("the request gets no response that a test can expect: " + v.Reason)
+	}
+	name := flowYAML(r.method() + " " + r.URL)
+	return fmt.Sprintf("---\ntests:\n- name: %s\n  request: %s\n  expect: %s\n", name, flowYAML(r), flowYAML(v.Expectation)), nil
+}
