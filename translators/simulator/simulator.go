@@ -51,16 +51,26 @@ func Simulate(p *ir.Program, r Request) Trace {
 	if status != 0 {
 		return t.end(Intercepted, status, reason)
 	}
+	if reason := traversal(x); reason != "" {
+		routed := routeRequest(p, chain.HTTP, x, &Trace{Request: Request{Brief: true}})
+		t.Outcomes = []Outcome{{Share: 100, Kind: Intercepted, Status: 403, Reason: reason, Preempted: routed.Outcomes[0].Matched}}
+		return *t
+	}
+	return routeRequest(p, chain.HTTP, x, t)
+}
+
+// routeRequest completes the trace of a request that the connection manager has accepted.
+func routeRequest(p *ir.Program, chain *ir.HTTPChain, x *normalizedRequest, t *Trace) Trace {
 	t.Host, t.Path = x.authority, x.target
-	rc := findRouteConfig(p, chain.HTTP.RouteConfig)
+	rc := findRouteConfig(p, chain.RouteConfig)
 	if rc == nil {
-		return t.end(NotFound, 404, fmt.Sprintf("route configuration %q does not exist", chain.HTTP.RouteConfig))
+		return t.end(NotFound, 404, fmt.Sprintf("route configuration %q does not exist", chain.RouteConfig))
 	}
 	vhost := pickVirtualHost(rc, x.authority, t)
 	if vhost == nil {
 		return t.end(NotFound, 404, fmt.Sprintf("no virtual host has a domain for %q", x.authority))
 	}
-	matchRoutes(p, chain.HTTP, vhost, x, t)
+	matchRoutes(p, chain, vhost, x, t)
 	return *t
 }
 
@@ -112,9 +122,6 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 	if !ok {
 		return nil, 400, "the path cannot be normalized: it has a NUL"
 	}
-	if hasHiddenDotSegment(path) {
-		return nil, 403, "the path hides a dot segment behind an escaped slash, an escaped backslash or a semicolon"
-	}
 	if settings.MergeSlashes {
 		path = mergeSlashes(path)
 	}
@@ -125,9 +132,6 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 	}
 	if host, _ := splitPort(x.authority); chain.StripTrailingHostDot {
 		x.authority = strings.TrimSuffix(host, ".") + x.authority[len(host):]
-	}
-	if hasInvalidPort(x.authority) {
-		return nil, 403, "the port in the Host header is not a number"
 	}
 	sanitize(x, settings)
 	forwarded(x, chain, settings, r)

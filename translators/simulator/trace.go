@@ -61,6 +61,8 @@ type Outcome struct {
 	Match string `json:"match,omitempty"`
 	// Matched is the route itself, or nil.
 	Matched *ir.Route `json:"-"`
+	// Preempted is the route that Envoy had selected for a request that the path traversal filter rejects. Its error pages apply.
+	Preempted *ir.Route `json:"-"`
 	// Reason explains why no route action runs. It is set for NotFound, Intercepted and Refused.
 	Reason   string         `json:"reason,omitempty"`
 	Clusters []ClusterShare `json:"clusters,omitempty"`

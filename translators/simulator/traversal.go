@@ -4,6 +4,17 @@ import "strings"
 
 var decodeSeparators = strings.NewReplacer("%2f", "/", "%5c", "/")
 
+// traversal returns the reason why the path traversal filter rejects the request, or "".
+func traversal(x *normalizedRequest) string {
+	switch {
+	case hasHiddenDotSegment(x.path):
+		return "the path hides a dot segment behind an escaped slash, an escaped backslash or a semicolon"
+	case hasInvalidPort(x.authority):
+		return "the port in the Host header is not a number"
+	}
+	return ""
+}
+
 // hasHiddenDotSegment reports whether a backend that decodes the normalized path would find a dot segment in it.
 func hasHiddenDotSegment(path string) bool {
 	for segment := range strings.SplitSeq(decodeSeparators.Replace(strings.ToLower(path)), "/") {

@@ -191,22 +191,23 @@ func (p *Predictor) sharesOf(o *simulator.Outcome, decision *response) (shares [
 	if decision != nil {
 		s.response = *decision
 		if s.rejectedBy != "basicAuth" { // No page replaces the request for a password.
-			s.status = statusOfErrorPage(o.Matched, s.status)
+			s.status = statusOfErrorPage(cmp.Or(o.Matched, o.Preempted), s.status)
 		}
 		return []share{s}
 	}
 	for _, c := range o.Clusters {
 		one := s
 		one.percent = c.Share
-		switch cluster := ir.Find(p.program.Clusters, c.Name); {
+		one.backend = backendName(ir.Find(p.program.Clusters, c.Name))
+		switch {
 		case c.Share == 0:
 			continue
-		case c.Name == ir.ClosedCluster && o.Kind == simulator.Proxied:
-			one.rejectedBy, one.reason = "closed", "the route fails closed"
-		case cluster == nil:
-			one.status, one.reason = statusOfErrorPage(o.Matched, http.StatusServiceUnavailable), "the backend is invalid"
+		case one.backend != "":
+			one.path = o.Path
+		case o.Kind == simulator.Proxied:
+			one.rejectedBy, one.reason = "closed", "the route has no usable backend, so Envoy closes the connection"
 		default:
-			one.backend, one.path = backendName(cluster), o.Path
+			one.status, one.reason = statusOfErrorPage(o.Matched, http.StatusServiceUnavailable), "the backend is invalid"
 		}
 		shares = append(shares, one)
 	}
@@ -257,9 +258,16 @@ func ownResponse(o *simulator.Outcome) *response {
 }
 
 // backendName returns SERVICE.NAMESPACE:PORT for a Service, however its route spells it, and otherwise HOST:PORT.
+// It returns "" if the cluster is nil or leads nowhere.
 func backendName(c *ir.Cluster) string {
+	if c == nil {
+		return ""
+	}
 	if c.Host == "" {
-		if parts := strings.Split(c.EndpointSet, "/"); len(parts) >= 4 && parts[0] == "k8s" {
+		switch parts := strings.Split(c.EndpointSet, "/"); {
+		case len(parts) < 4:
+			return ""
+		case parts[0] == "k8s":
 			return parts[2] + "." + parts[1] + ":" + parts[3]
 		}
 		return cmp.Or(c.Service, c.EndpointSet)

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/serving"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -198,7 +199,7 @@ func rulesOf(o *snapshot.Object) (fields []string) {
 	switch {
 	case o.GroupKind() == ingress.Kind:
 		return ingressPaths(o)
-	case o.Kind == "Mapping" || o.GroupKind() == snapshot.KindKnativeIngress:
+	case o.Kind == "Mapping", o.GroupKind() == snapshot.KindKnativeIngress, !api.Known(o.GroupKind()): // or a Wasm module's kind
 		return []string{""}
 	}
 	return fields

@@ -47,7 +47,7 @@ func (v *Verdict) String() string {
 	add(v.Status != 0, "status %d", v.Status)
 	add(v.Location != "", "location %s", v.Location)
 	add(v.RejectedBy != "", "rejected by %s", v.RejectedBy)
-	text := cmp.Or(strings.Join(parts, ", "), "no single response")
+	text := cmp.Or(strings.Join(parts, ", "), "no response")
 	if v.Reason != "" {
 		text += ": " + v.Reason
 	}
