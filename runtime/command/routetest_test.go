@@ -172,11 +172,13 @@ func TestRouteTestIsUndecidedForScriptsAndGaps(t *testing.T) {
 	}
 	enterRepository(t, "in.yaml", openGateway+shopService("web")+route("shop", "public")+shopPolicyOn("shop", "ipDeny: [10.0.0.1]"),
 		"lua.yaml", yamlObject(emissaryV3, "Module", "name: ambassador", "spec: {config: {lua_scripts: 'function envoy_on_request(h) end'}}"),
+		"no-secret.yaml", strings.Replace(openGateway, "protocol: HTTP", "protocol: HTTPS, tls: {certificateRefs: [{name: absent}]}", 1)+route("shop", "public"),
 		"other.yaml", route("other", "elsewhere"),
 		"gap.yaml", strings.Replace(route("shop", "elsewhere"), "name: shop,", "name: lost,", 1),
 		"passes.yaml", oneTest("/ clientAddress: 10.0.0.2", "path: /"), "denied.yaml", oneTest("/ clientAddress: 10.0.0.1", "status: 403"))
 	expectCommand(t, "", "test in.yaml lua.yaml --tests passes.yaml", exitUsage, "Lua script")
 	expectCommand(t, "", "test in.yaml lua.yaml --tests denied.yaml", exitOK)
+	expectCommand(t, "", "test no-secret.yaml --tests passes.yaml", exitUsage, "UNDECIDED", "Gateway/default/public has an error", "default/absent")
 	expectCommand(t, "", "test in.yaml other.yaml --tests passes.yaml", exitOK, "INCOMPLETE")
 	expectCommand(t, "", "test in.yaml gap.yaml --tests passes.yaml", exitUsage, "UNDECIDED", "--allow-unchecked HTTPRoute/shop/lost")
 	expectCommand(t, "", "test in.yaml gap.yaml --tests passes.yaml --allow-unchecked HTTPRoute/shop/lost", exitOK, "1 of 1 test passed")

@@ -42,9 +42,11 @@ func pickListener(p *ir.Program, r Request, t *Trace) *ir.Listener {
 	// By convention, 8443 serves port 443 and 8080 serves port 80.
 	i := max(0, slices.IndexFunc(accepting, func(l *ir.Listener) bool { return l.Port%1000 == r.Port }))
 	// Several Gateways cannot all have that port, so the one that serves the host takes precedence.
-	best := bestForHost(p, r, accepting)
-	if !slices.Contains(best, accepting[i]) && slices.ContainsFunc(best[0].Origins, isGateway) {
-		i = slices.Index(accepting, best[0])
+	if slices.ContainsFunc(accepting, belongsToGateway) {
+		best := bestForHost(p, r, accepting)
+		if !slices.Contains(best, accepting[i]) && belongsToGateway(best[0]) {
+			i = slices.Index(accepting, best[0])
+		}
 	}
 	l := accepting[i]
 	t.Listener = &Step{Name: l.Name, Origins: l.Origins,

@@ -104,6 +104,9 @@ func matchPath(m *ir.Match, path string) (matched string, ok bool) {
 }
 
 func lowerASCII(s string) string {
+	if !strings.ContainsFunc(s, func(c rune) bool { return c >= 'A' && c <= 'Z' }) {
+		return s
+	}
 	b := []byte(s)
 	for i, c := range b {
 		if c >= 'A' && c <= 'Z' {
@@ -141,9 +144,12 @@ func compareValue(m *ir.ValueMatch, value string) bool {
 
 // matchesValues reports whether the request meets all header and query conditions.
 func matchesValues(m *ir.Match, x *normalizedRequest) bool {
-	failsHeader := func(h ir.ValueMatch) bool { return !matchValue(&h, x.header(h.Name)) }
-	failsQuery := func(q ir.ValueMatch) bool { return !matchValue(&q, x.query(q.Name)) }
-	return !slices.ContainsFunc(m.Headers, failsHeader) && !slices.ContainsFunc(m.Query, failsQuery)
+	for i := range m.Headers {
+		if h := &m.Headers[i]; !matchValue(h, x.header(h.Name)) {
+			return false
+		}
+	}
+	return !slices.ContainsFunc(m.Query, func(q ir.ValueMatch) bool { return !matchValue(&q, x.query(q.Name)) })
 }
 
 // comparesClient reports whether the client's address decides if the request meets the header and query conditions.

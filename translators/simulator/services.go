@@ -68,6 +68,8 @@ func onGateway(p *ir.Program, gateway string) *ir.Program {
 
 func isGateway(o ir.Origin) bool { return o.Kind == "Gateway" }
 
+func belongsToGateway(l *ir.Listener) bool { return slices.ContainsFunc(l.Origins, isGateway) }
+
 // bestForHost returns the listeners that serve the request's host most specifically, in their order.
 func bestForHost(p *ir.Program, r Request, listeners []*ir.Listener) (best []*ir.Listener) {
 	if len(listeners) < 2 {
@@ -107,9 +109,13 @@ func hostRank(p *ir.Program, r Request, l *ir.Listener) domainRank {
 		return domainRank{}
 	}
 	// A Mapping or Ingress under a wildcard Host names its host in a condition.
-	namesHost := func(h ir.ValueMatch) bool { return h.Name == ir.HostHeader && !h.Invert && compareValue(&h, host) }
-	if slices.ContainsFunc(vhost.Routes, func(route *ir.Route) bool { return slices.ContainsFunc(route.Match.Headers, namesHost) }) {
-		rank, _ = matchDomain(host, host)
+	for _, route := range vhost.Routes {
+		for i := range route.Match.Headers {
+			if h := &route.Match.Headers[i]; h.Name == ir.HostHeader && !h.Invert && compareValue(h, host) {
+				exact, _ := matchDomain(host, host)
+				return exact
+			}
+		}
 	}
 	return rank
 }

@@ -163,7 +163,7 @@ func (p *Predictor) unseen(t *simulator.Trace) *response {
 			if g.Object.Name != "" {
 				name = g.Object.String()
 			}
-			reason := fmt.Sprintf("%s is not checked and could serve %s: %s; close that gap, or pass --allow-unchecked %[1]s", name, host, g.Message)
+			reason := fmt.Sprintf("the gap %s could serve %s: %s (%s; or accept the gap with --allow-unchecked %[1]s)", name, host, g.Message, g.Help)
 			return &response{unknown: unknownRoute, reason: reason, by: g.Object, at: g.Path}
 		}
 	}

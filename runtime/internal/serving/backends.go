@@ -43,11 +43,30 @@ func (t *Tracker) missingBackend(route snapshot.Ref, c *ir.Cluster) string {
 // hasMissingBackendRef reports whether a Gateway API route refers to a Service or port that does not exist. The program has no
 // cluster for such a reference.
 func (t *Tracker) hasMissingBackendRef(route snapshot.Ref) bool {
-	statuses := t.result.Statuses
-	i, found := slices.BinarySearchFunc(statuses, route, func(s *ir.Status, ref snapshot.Ref) int { return s.Object.Compare(ref) })
-	return found && slices.ContainsFunc(statuses[i].Parents, func(p ir.ParentStatus) bool {
+	return slices.ContainsFunc(t.parents(route), func(p ir.ParentStatus) bool {
 		return slices.ContainsFunc(p.Conditions, func(c ir.Condition) bool { return c.Reason == string(gw.RouteReasonBackendNotFound) })
 	})
+}
+
+// parents returns the status of a Gateway API route for each of its parents.
+func (t *Tracker) parents(route snapshot.Ref) []ir.ParentStatus {
+	statuses := t.result.Statuses
+	i, found := slices.BinarySearchFunc(statuses, route, func(s *ir.Status, ref snapshot.Ref) int { return s.Object.Compare(ref) })
+	if !found {
+		return nil
+	}
+	return statuses[i].Parents
+}
+
+// parentError returns a message if a parent that accepts a route has an error, such as a missing certificate, or else "".
+func (t *Tracker) parentError(route snapshot.Ref) string {
+	for _, p := range t.parents(route) {
+		parent := p.Parent.Ref()
+		if errors := t.diagnostics[parent]; isAccepted(p) && len(errors) > 0 {
+			return notForwardedMessage + ", and " + t.name(route, parent) + " has an error: " + t.quote(route, errors[0])
+		}
+	}
+	return ""
 }
 
 // lacksBackend reports whether the cause is how a Gateway API rule without a usable backend fails: status 500, or a closed connection.

@@ -100,6 +100,9 @@ func (t *Tracker) Problem(o *snapshot.Object) Problem {
 		}
 	}
 	if !u.served && found.reason == "" {
+		found.add(NotAttached, t.parentError(o.Ref))
+	}
+	if !u.served && found.reason == "" {
 		found.add(NotAttached, notForwardedMessage+" ("+notForwardedHelp(o)+")")
 	}
 	if found.reason == "" {
