@@ -26,7 +26,11 @@ func routeOutcome(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched strin
 		o.Kind, o.Status, o.Reason = Intercepted, 200, "the CORS filter responds to the preflight request"
 		return o
 	}
-	steps, status, reason := filterSteps(p, h, route)
+	described := *route
+	if x.brief {
+		described.Features = nil
+	}
+	steps, status, reason := filterSteps(p, h, &described)
 	o.Filters = steps
 	if status != 0 {
 		o.Kind, o.Status, o.Reason = Intercepted, status, reason

@@ -19,6 +19,8 @@ type normalizedRequest struct {
 	headers      map[string][]string
 	// upgrade is the protocol that the client asks to upgrade to, or "".
 	upgrade string
+	// brief is Request.Brief.
+	brief bool
 }
 
 // header returns the values that Envoy's matchers compare, or nil if the header is absent.
@@ -104,9 +106,6 @@ func matchPath(m *ir.Match, path string) (matched string, ok bool) {
 }
 
 func lowerASCII(s string) string {
-	if !strings.ContainsFunc(s, func(c rune) bool { return c >= 'A' && c <= 'Z' }) {
-		return s
-	}
 	b := []byte(s)
 	for i, c := range b {
 		if c >= 'A' && c <= 'Z' {
@@ -128,6 +127,9 @@ func matchValue(m *ir.ValueMatch, values []string) bool {
 
 func compareValue(m *ir.ValueMatch, value string) bool {
 	want := m.Value
+	if m.Kind == ir.ValueExact && !strings.EqualFold(want, value) { // the common case in a large route table, without copies
+		return false
+	}
 	if m.IgnoreCase && m.Kind != ir.ValueRegex {
 		want, value = lowerASCII(want), lowerASCII(value)
 	}

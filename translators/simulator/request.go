@@ -38,7 +38,7 @@ type Request struct {
 	Listener string `json:"listener,omitempty"`
 	// Gateway limits the listeners to those of one Gateway, given as "namespace/name".
 	Gateway string `json:"gateway,omitempty"`
-	// Brief omits the candidates from the trace, which makes it several times faster.
+	// Brief omits the candidates and the descriptions of the route's features, which makes a trace several times faster.
 	Brief bool `json:"-"`
 	// Client is the client's IP address, for x-forwarded-for; "" is 127.0.0.1.
 	Client string `json:"client,omitempty"`

@@ -90,7 +90,7 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 	if settings == nil {
 		settings = &ir.HTTPSettings{}
 	}
-	x = &normalizedRequest{method: r.Method, authority: r.Host, headers: map[string][]string{}}
+	x = &normalizedRequest{method: r.Method, authority: r.Host, headers: map[string][]string{}, brief: r.Brief}
 	for _, h := range r.Headers {
 		name := strings.ToLower(h.Name)
 		if strings.Contains(name, "_") {
