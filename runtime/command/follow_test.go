@@ -99,10 +99,26 @@ func TestFollowFindsRoutesThatOpen(t *testing.T) {
 	}
 }
 
+func TestFollowFailsADiffOfAnotherRevisionOrRepository(t *testing.T) {
+	for name, edit := range map[string]struct{ file, old, replacement, object string }{
+		"a revision":          {"cluster/shop.yaml", "path: shop", "targetRevision: dev, path: shop", "Application/argocd/shop"},
+		"an undefined source": {"cluster/wiki.yaml", "GitRepository", "OCIRepository", "Kustomization/flux-system/wiki"},
+		"the bootstrap URL":   {"cluster/source.yaml", "fleet", "fork", "Kustomization/flux-system/wiki"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterFleet(t, map[string]string{"cluster/source.yaml": fluxObject("GitRepository", "flux-system", "url: 'https://git.example.com/fleet'")})
+			replaceInFile(t, edit.file, edit.old, edit.replacement)
+			expectCommand(t, "", followDiff, 2, edit.object, "is not applied")
+		})
+	}
+}
+
 func TestFollowRendersCharts(t *testing.T) {
 	helm := " --helm " + kubetest.Program(t, "helm", "helm-3.22.0")
 	enterFleet(t, blogChart)
 	expectCommand(t, "", "check --follow cluster"+helm, 0, "3 routes checked")
+	replaceInFile(t, "cluster/blog.yaml", "private: true", "image: v2, private: true")
+	expectCommand(t, "", followDiff+" --fail-on-warning"+helm, 0, "Access does not widen.")
 	replaceInFile(t, "cluster/blog.yaml", "private: true", "private: false")
 	expectCommand(t, "", followDiff+helm, 1, "GET http://blog.example.com")
 	replaceInFile(t, "cluster/blog.yaml", "blog.example.com", "not_a_host")
@@ -117,6 +133,7 @@ func TestFollowWorksInEveryPreview(t *testing.T) {
 	expectCommand(t, "", "explain --follow cluster -- GET http://wiki.example.com/", 0, "HTTPRoute/wiki/wiki")
 	expectCommand(t, "", "policy audit rules --follow --from cluster", 1, "no routes", "HTTPRoute/wiki/wiki")
 	expectCommand(t, "", "compile --follow cluster", 2, "unknown flag")
+	expectCommand(t, "", "check --follow --destination prdo cluster", 2, "the destinations are: in-cluster")
 	expectCommand(t, "", "check --offline cluster", 2, "--offline requires --follow")
 	replaceInFile(t, "wiki/route.yaml", "port: 80", "port: 0")
 	expectCommand(t, "", "check --follow --format github cluster", 1, "::error file=wiki/route.yaml,line=5")

@@ -21,9 +21,6 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
-// inCluster is the name of the cluster that Argo CD runs in.
-const inCluster = "in-cluster"
-
 type applicationSpec struct {
 	Source      *argoSource  `json:"source"`
 	Sources     []argoSource `json:"sources"`
@@ -79,17 +76,6 @@ func (spec applicationSpec) sources() []argoSource {
 	return []argoSource{*spec.Source}
 }
 
-func (spec applicationSpec) cluster() string {
-	return clusterName(cmp.Or(spec.Destination.Name, spec.Destination.Server))
-}
-
-func clusterName(nameOrServer string) string {
-	if nameOrServer == "" || strings.HasPrefix(normalizeURL(nameOrServer), "kubernetes.default.svc") {
-		return inCluster
-	}
-	return strings.TrimSuffix(nameOrServer, "/")
-}
-
 // gitSourcesOf returns the sources with a path of an Application. For an ApplicationSet, it includes its generators' directories.
 func gitSourcesOf(o *object) (sources []argoSource) {
 	spec, _ := specOf[applicationSpec](o) // its step reports an invalid spec
@@ -99,38 +85,20 @@ func gitSourcesOf(o *object) (sources []argoSource) {
 	return slices.DeleteFunc(append(sources, spec.sources()...), func(s argoSource) bool { return s.Path == "" })
 }
 
-// chooseDestination selects the cluster to follow when the first Applications appear: Argo CD's own, or else the first one.
-func (w *walk) chooseDestination(wave []*object) {
-	if w.Destination != "" {
-		w.destination = clusterName(w.Destination)
-	}
-	var clusters []string
-	for _, o := range wave {
-		if w.destination == "" && o.ref.GroupKind() == kindApplication {
-			spec, _ := specOf[applicationSpec](o) // its step reports an invalid spec
-			clusters = append(clusters, spec.cluster())
-		}
-	}
-	if slices.Contains(clusters, inCluster) {
-		w.destination = inCluster
-	} else if len(clusters) > 0 {
-		w.destination = clusters[0]
-	}
-}
-
 func (s *step) application() error {
 	spec, err := specOf[applicationSpec](s.owner)
 	if err != nil {
 		return err
 	}
 	switch cluster := spec.cluster(); {
-	case cluster == s.destination:
+	case slices.Contains(s.destination, cluster):
 	case cluster == inCluster && s.Destination != "": // it can hold the Applications of the selected cluster
+		s.noteOtherCluster(cluster)
 		defer func() {
 			s.objects = slices.DeleteFunc(s.objects, func(o *object) bool { return o.ref.Group != kindApplication.Group })
 		}()
 	case s.Destination != "":
-		s.diagnostics = append(s.diagnostics, s.diagnostic(snapshot.Info, codeNotFollowed, "spec.destination", "it deploys to another cluster, "+cluster, ""))
+		s.noteOtherCluster(cluster)
 		return nil
 	default:
 		for _, source := range gitSourcesOf(s.owner) {
@@ -138,11 +106,11 @@ func (s *step) application() error {
 				s.dir, _ = s.existing(filepath.Join(root, source.Path)) // an edit of its files must not pass a diff
 			}
 		}
-		help := "check each cluster in its own run, with --destination " + s.destination + " and with --destination " + cluster
-		return inField("spec.destination", unchecked(help, "it deploys to another cluster, %s, and only %s is checked", cluster, s.destination))
+		help := "check each cluster in its own run, with --destination " + s.destination[0] + " and with --destination " + cluster
+		return inField("spec.destination", unchecked(help, "it deploys to another cluster, %s, and only %s is checked", cluster, s.destination[0]))
 	}
 	if len(spec.sources()) == 0 {
-		return unchecked(renderElsewhere, "it has neither source nor sources")
+		return unchecked("set one of them, or "+renderElsewhere, "it has neither source nor sources, and a sourceHydrator is not followed")
 	}
 	for i, source := range spec.sources() {
 		field := "spec.source"
@@ -213,12 +181,10 @@ func (s *step) addArgoSource(spec applicationSpec, source argoSource) error {
 	return err
 }
 
-// argoCheckout is checkoutOf. It also records a revision that the checkout may not have.
 func (s *step) argoCheckout(url, revision string) (string, error) {
 	root, err := s.checkoutOf(url)
-	if err == nil && !isDefaultBranch(revision) {
-		pinned := &object{ref: snapshot.Ref{Kind: "Revision", Namespace: s.owner.ref.Namespace, Name: revision}}
-		s.noteUnapplied(pinned, "the targetRevision "+revision+" is not applied: the files of the checkout are read", nil)
+	if err == nil {
+		s.noteOrigin(url, revision)
 	}
 	return root, err
 }

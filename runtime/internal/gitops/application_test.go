@@ -51,7 +51,8 @@ func TestApplicationIsRenderedAsInTheCluster(t *testing.T) {
 			files:  apps.with(tree{"apps/more.jsonnet": "{}", "cluster/a.yaml": argoApplication("a", ownSource("apps", "")) + argoApplication("b", ownSource("apps", ", plugin: {}"))}),
 			routes: []string{"a/a a.test"}, problems: []string{"argocd/a: the Jsonnet file apps/more.jsonnet", "argocd/b: a plugin"}},
 		"another cluster": {files: twoClusters, routes: []string{"here/a a.test", "root/own own.test"}, problems: []string{"gap Application/argocd/there: it deploys to another cluster, edge"}},
-		"--destination":   {files: twoClusters, options: Options{Destination: "edge"}, routes: []string{"edge/b b.test", "edge/c c.test"}},
+		"--destination": {files: twoClusters, options: Options{Destination: "edge"}, routes: []string{"edge/b b.test", "edge/c c.test"},
+			problems: []string{"info Application/argocd/root: it deploys to another cluster, in-cluster", "info Application/argocd/here"}},
 	})
 }
 
@@ -74,6 +75,7 @@ func TestApplicationSetGeneratesApplications(t *testing.T) {
 		"another generator": {
 			files:  with(applicationSet("generators: [{clusters: {}}, {git: {files: [{path: a.json}]}}, {list: {elements: [{app: two}]}}]", "{{app}}", "apps/{{app}}")),
 			routes: []string{"two/a two.test"}, problems: []string{"the clusters generator", "the git generator"}},
+		"no directory":        {files: tree{"cluster/a.yaml": applicationSet(git, "a", "apps")}, problems: []string{"matches no directory"}},
 		"an unknown function": {files: with(applicationSet("goTemplate: true, "+git, "{{.path.basename | sha1sum}}", "apps")), problems: []string{`"sha1sum" not defined`}},
 		"a loop":              {files: with(applicationSet("goTemplate: true, "+git, "{{range 1000000000000}}{{end}}", "apps")), problems: []string{`"range" is not supported`}},
 	})

@@ -20,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/helm"
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
@@ -191,6 +192,9 @@ func (s *step) directoryParameters(spec applicationSetSpec, g generator) (all []
 			return nil, unchecked(renderElsewhere, "the generator's values are not evaluated: %v", err)
 		}
 		all = append(all, parameters)
+	}
+	if len(all) == 0 {
+		s.diagnostics = append(s.diagnostics, s.diagnostic(snapshot.Warning, codeInvalid, "spec.generators", "a git generator matches no directory", "correct its paths"))
 	}
 	return all, nil
 }

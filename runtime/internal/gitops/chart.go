@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -146,10 +147,12 @@ func (s *step) releaseGap(r *release, cause error) *gapError {
 	if gap.estimate.Routes == 0 && r.Namespace != "" {
 		gap.estimate.Namespaces = []string{r.Namespace}
 	}
-	// Only the routing keys of a published chart count, so that a new image tag passes a diff.
+	// If the user does without a published chart, only the routing keys count, so that a new image tag passes a diff. A failed
+	// download must not let an edit pass that would otherwise be checked.
 	gap.estimate.Document = input.Digest(gap.estimate.Document, r.source.URL(), r.Name, r.Namespace, r.patches)
-	if r.dir != "" {
-		gap.estimate.Document = input.Digest(gap.estimate.Document, r.Values, s.digestOf(r.dir))
+	isByChoice := errors.Is(cause, helm.ErrMissing) || errors.Is(cause, helm.ErrOffline)
+	if r.dir != "" || !isByChoice {
+		gap.estimate.Document = input.Digest(gap.estimate.Document, r.source.Version, r.Values, s.digestOf(r.dir))
 	}
 	return gap
 }
@@ -189,6 +192,13 @@ func (s *step) loadChart(dir string, source helm.Source, parents []string, budge
 	chart, err := read.(func() (helm.Chart, error))()
 	if err != nil {
 		return nil, err
+	}
+	if s.artifact != nil && isDir(dir) {
+		chart = maps.Clone(chart)
+		maps.DeleteFunc(chart, func(name string, _ []byte) bool { return s.artifact.lacks(filepath.Join(dir, name)) })
+		if _, isIncluded := chart["Chart.yaml"]; !isIncluded {
+			return nil, errIgnored(filepath.Join(dir, "Chart.yaml"))
+		}
 	}
 	for _, dependency := range chart.MissingDependencies() {
 		path, isLocal := strings.CutPrefix(dependency.Repository, "file://")

@@ -42,6 +42,7 @@ func TestChartInADirectoryIsRendered(t *testing.T) {
 				"cluster/names.yaml": "nameReference: [{kind: ConfigMap, fieldSpecs: [{kind: HelmRelease, path: spec/valuesFrom/name}]}]",
 				"cluster/a.yaml":     helmReleaseOf("web", localChart+", valuesFrom: [{kind: ConfigMap, name: one, valuesKey: e, targetPath: d.e}]")},
 			routes: []string{"flux-system/web a0.b0.c0.e4"}},
+		"an ignored template": {files: tree{"cluster/a.yaml": helmReleaseOf("web", localChart), ".sourceignore": "/charts/web/templates/route.yaml"}},
 		"a post-renderer": {
 			files:  tree{"cluster/a.yaml": helmReleaseOf("web", localChart+", releaseName: other, postRenderers: [{kustomize: {images: []"+replaceHost+"}}]")},
 			routes: []string{"flux-system/other patched.test"}},
@@ -93,6 +94,18 @@ func TestLocalCopyOfAChartCanLinkWithinItsClone(t *testing.T) {
 		files:   tree{"cluster/a.yaml": argoApplication("shop", "source: {repoURL: 'https://127.0.0.1:1', chart: web}")},
 		options: Options{Helm: &helm.Program{Path: realHelm(t)}, LocalCopies: []LocalCopy{{URL: "https://127.0.0.1:1", Dir: filepath.Join(clone, "charts")}}},
 		routes:  []string{"shop/shop a0.b0.c0.e0"}}})
+}
+
+func TestEachValueCountsAfterAFailedDownload(t *testing.T) {
+	t.Parallel()
+	c := followCase{options: Options{Helm: &helm.Program{Path: "false"}}}
+	digest := func(values string) string {
+		files := tree{"cluster/a.yaml": argoApplication("web", "source: {repoURL: 'https://127.0.0.1:1', chart: web, helm: {values: '"+values+"'}}")}
+		return c.render(t, files.write(t, t.TempDir())).Gaps[0].Document
+	}
+	if original := digest("private: true"); digest("private: true") != original || digest("private: false") == original {
+		t.Error("exactly an edit must change the gap's digest")
+	}
 }
 
 func TestReleaseWithoutHelmIsAGap(t *testing.T) {

@@ -5,9 +5,6 @@ import (
 	"io/fs"
 	"path/filepath"
 	"slices"
-	"strings"
-
-	"github.com/gobwas/glob"
 
 	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -61,34 +58,28 @@ func hasManifests(data []byte) bool {
 	})
 }
 
-// fluxIgnores are the YAML files that Flux leaves out of a source by default.
-const fluxIgnores = ".github/\n.circleci/\n.travis.yml\n.gitlab-ci.yml\nappveyor.yml\n.drone.yml\ncloudbuild.yaml\n.goreleaser.yml\n.sops.yaml\n.flux.yaml"
+// toolFiles are the YAML files that Flux leaves out of a source by default.
+var toolFiles = ignoreRules{}.with(string(filepath.Separator), ".github/\n.circleci/\n.travis.yml\n.gitlab-ci.yml\nappveyor.yml\n.drone.yml\ncloudbuild.yaml\n.goreleaser.yml\n.sops.yaml\n.flux.yaml")
 
 // scanFluxPath returns the resources of the kustomization that Flux generates for a directory without one: the YAML files below it,
-// and the directories that have their own. ignore is the field of that name in the source, whose directory is root.
-func (s *step) scanFluxPath(root, ignore string) (resources []string, err error) {
-	rules := ignoreRules{}.with(root, fluxIgnores)
-	for _, dir := range dirsBetween(root, s.dir) {
-		rules = rules.with(dir, s.sourceIgnore(dir))
-	}
-	fromSource := ignoreRules{}.with(root, ignore)
+// and the directories that have their own.
+func (s *step) scanFluxPath() (resources []string, err error) {
 	err = s.walkDir(s.dir, func(path string, entry fs.DirEntry) error {
-		isSkipped := slices.Concat(rules, fromSource).ignores(path, entry.IsDir()) || s.isExcluded(path)
+		isSkipped := toolFiles.ignores(string(filepath.Separator)+relative(s.dir, path), entry.IsDir()) || s.isExcluded(path)
 		extension := filepath.Ext(path)
 		isJSONOfEntry := extension == ".json" && s.owner.ref.Name == "" // Flux itself reads only YAML
 		isManifest := extension == ".yaml" || extension == ".yml" || isJSONOfEntry
 		switch {
 		case entry.IsDir() && isSkipped:
 			return filepath.SkipDir
-		case entry.IsDir() && files.KustomizationFile(path) != "":
+		case entry.IsDir() && s.kustomizationIn(path) != "":
 			resources = append(resources, path)
 			return filepath.SkipDir
-		case entry.IsDir():
-			rules = rules.with(path, s.sourceIgnore(path))
+		case entry.IsDir(), isSkipped, s.artifact.lacks(path):
 		case entry.Type()&fs.ModeSymlink != 0 && isDir(path):
 			_, err := s.existing(path)
 			s.report(err)
-		case isManifest && !isSkipped:
+		case isManifest:
 			data, err := s.readFile(path)
 			s.report(err)
 			if hasManifests(data) {
@@ -100,63 +91,14 @@ func (s *step) scanFluxPath(root, ignore string) (resources []string, err error)
 	return resources, err
 }
 
+// kustomizationIn returns the kustomization file of a directory, or "" if it has none or the source leaves it out.
+func (s *step) kustomizationIn(dir string) string {
+	if file := files.KustomizationFile(dir); file != "" && !s.artifact.lacks(file) {
+		return file
+	}
+	return ""
+}
+
 func (s *step) isExcluded(path string) bool {
 	return s.exclude != nil && s.exclude(s.shown, s.shownPath(path))
-}
-
-func (s *step) sourceIgnore(dir string) string {
-	text, _ := s.readFile(filepath.Join(dir, ".sourceignore")) // most directories have none
-	return string(text)
-}
-
-// dirsBetween returns root, dir, and the directories between them, from the top.
-func dirsBetween(root, dir string) (dirs []string) {
-	for ; isWithin(root, dir) && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-		dirs = append(dirs, dir)
-	}
-	slices.Reverse(dirs)
-	return dirs
-}
-
-// ignoreRules are patterns in the format of .gitignore. The last match decides.
-type ignoreRules []ignoreRule
-
-type ignoreRule struct {
-	dir               string
-	pattern           *glob.Pattern
-	negated, onlyDirs bool
-}
-
-// with returns the rules and those of a file in dir.
-func (rules ignoreRules) with(dir, text string) ignoreRules {
-	for line := range strings.Lines(text) {
-		rule := ignoreRule{dir: dir}
-		line, rule.negated = strings.CutPrefix(strings.TrimSpace(line), "!")
-		line, rule.onlyDirs = strings.CutSuffix(line, "/")
-		if line == "" || line[0] == '#' {
-			continue
-		}
-		if !strings.Contains(line, "/") {
-			line = "**/" + line
-		}
-		line = strings.ReplaceAll("/"+strings.TrimPrefix(line, "/"), "/**/", "{/,/**/}")
-		if pattern, err := glob.Compile(line, '/'); err == nil {
-			rule.pattern = pattern
-			rules = append(rules, rule)
-		}
-	}
-	return rules
-}
-
-// ignores applies the rules to a path. As in Flux, a pattern that matches a directory also matches everything below it.
-func (rules ignoreRules) ignores(path string, isDir bool) bool {
-	for _, rule := range slices.Backward(rules) {
-		for _, part := range dirsBetween(rule.dir, path) {
-			hasRightType := isDir || part != path || !rule.onlyDirs
-			if part != rule.dir && hasRightType && rule.pattern.Match("/"+filepath.ToSlash(relative(rule.dir, part))) {
-				return !rule.negated
-			}
-		}
-	}
-	return false
 }

@@ -22,7 +22,7 @@ func (s *step) addEntry(path string) error {
 	if isChart(path) && files.KustomizationFile(path) == "" {
 		return unchecked("pass the release or Application that deploys it, or pipe the output of helm template", "the entry is a chart, which needs a release's name and values")
 	}
-	s.add(s.buildFluxPath(s.root, "", kustomizeEdit{}))
+	s.add(s.buildFluxPath(kustomizeEdit{}))
 	return nil
 }
 

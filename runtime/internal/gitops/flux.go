@@ -5,10 +5,9 @@ import (
 	"errors"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
@@ -62,13 +61,14 @@ type kustomizationSpec struct {
 
 // sourceSpec has the fields of all kinds of Flux sources.
 type sourceSpec struct {
-	URL        string `json:"url"`
-	Endpoint   string `json:"endpoint"`
-	BucketName string `json:"bucketName"`
-	Insecure   bool   `json:"insecure"`
-	Ignore     string `json:"ignore"`
-	Include    []any  `json:"include"`
-	Ref        struct {
+	URL            string   `json:"url"`
+	Endpoint       string   `json:"endpoint"`
+	BucketName     string   `json:"bucketName"`
+	Insecure       bool     `json:"insecure"`
+	Ignore         string   `json:"ignore"`
+	SparseCheckout []string `json:"sparseCheckout"`
+	Include        []any    `json:"include"`
+	Ref            struct {
 		Branch string `json:"branch"`
 		Name   string `json:"name"`
 		Commit string `json:"commit"`
@@ -81,8 +81,6 @@ type sourceSpec struct {
 // checkout is the directory that has the files of a Flux source.
 type checkout struct {
 	dir string
-	// ignore has the patterns of the files that the source leaves out.
-	ignore string
 	// isAssumed is set if no file defines the source, so that it could be another repository too.
 	isAssumed bool
 }
@@ -112,7 +110,7 @@ func (s *step) fluxKustomization() error {
 	if !isDir(s.dir) {
 		return inField("spec.path", errors.New("the path "+spec.Path+" is not a directory"))
 	}
-	docs := s.buildFluxPath(source.dir, source.ignore, kustomizeEdit{Namespace: spec.TargetNamespace, NamePrefix: spec.NamePrefix, NameSuffix: spec.NameSuffix,
+	docs := s.buildFluxPath(kustomizeEdit{Namespace: spec.TargetNamespace, NamePrefix: spec.NamePrefix, NameSuffix: spec.NameSuffix,
 		Components: spec.Components, IgnoreMissingComponents: spec.IgnoreMissingComponents, Patches: spec.Patches})
 	if variables == nil {
 		s.add(docs)
@@ -120,7 +118,21 @@ func (s *step) fluxKustomization() error {
 		s.addSubstituted(docs, variables)
 	}
 	spec.CommonMetadata.apply(s.objects)
+	for _, o := range s.objects {
+		if o.isSkippedByFlux() {
+			s.report(unchecked("remove the label or annotation", "Flux does not apply %s, so the cluster may lack it or have another version", o.ref))
+		}
+	}
 	return nil
+}
+
+// isSkippedByFlux reports whether a route, guard or listener opts out of being applied.
+func (o *object) isSkippedByFlux() bool {
+	if o.ref.Group == "" || !api.Known(o.ref.GroupKind()) {
+		return false
+	}
+	h := headerOf(o.Document)
+	return h.isMarked(kindKustomization.Group+"/reconcile", "disabled") || h.isMarked(kindKustomization.Group+"/ssa", "ignore")
 }
 
 // lacksInput reports whether a deployer is a Kustomization whose source or variables have not been rendered.
@@ -142,32 +154,29 @@ func (s *step) fluxRepository(ref snapshot.Ref) (checkout, error) {
 		return checkout{}, unchecked(renderElsewhere, "the source %s is assembled in the cluster", ref)
 	}
 	if source == nil {
+		assumed := origin{}
+		if ref != bootstrapSource {
+			assumed.repository = ref.String()
+		}
+		s.origins[assumed], s.artifact = true, newArtifact(s.repository, s.root, "", nil)
 		return checkout{dir: s.root, isAssumed: ref != bootstrapSource}, nil
 	}
 	spec, err := specOf[sourceSpec](source)
 	if err != nil {
 		return checkout{}, err
 	}
-	dir, err := s.checkoutOf(cmp.Or(spec.URL, spec.Endpoint+"/"+spec.BucketName))
+	url := cmp.Or(spec.URL, spec.Endpoint+"/"+spec.BucketName)
+	dir, err := s.checkoutOf(url)
 	if err != nil {
 		return checkout{}, err
 	}
 	if len(spec.Include) > 0 {
 		s.report(unchecked(renderElsewhere, "the source %s includes other repositories, whose files are not read", ref))
 	}
-	revision := spec.Ref
-	if isDefaultBranch(revision.Branch) {
-		revision.Branch = ""
-	}
-	if revision != (sourceSpec{}).Ref {
-		s.noteUnapplied(source, "the revision is not applied: the files of the checkout are read", encode(revision))
-	}
-	return checkout{dir: dir, ignore: spec.Ignore}, nil
-}
-
-// isDefaultBranch reports whether a revision is the one that a checkout presumably has.
-func isDefaultBranch(revision string) bool {
-	return slices.Contains([]string{"", "HEAD", "main", "master"}, strings.TrimPrefix(revision, "refs/heads/"))
+	revision := cmp.Or(spec.Ref.Commit, spec.Ref.Digest, spec.Ref.Name, scalarText(spec.Ref.SemVer), scalarText(spec.Ref.Tag), spec.Ref.Branch)
+	s.noteOrigin(url, revision)
+	s.artifact = newArtifact(s.repository, dir, spec.Ignore, spec.SparseCheckout)
+	return checkout{dir: dir}, nil
 }
 
 // pathIn returns the real path of a directory or chart in a source.
@@ -179,12 +188,12 @@ func (s *step) pathIn(source checkout, path string) (string, error) {
 	return resolved, err
 }
 
-// buildFluxPath renders s.dir, with or without a kustomization. The source has the directory root and the field ignore.
-func (s *step) buildFluxPath(root, ignore string, edit kustomizeEdit) (docs []manifest.Document) {
-	if files.KustomizationFile(s.dir) != "" {
+// buildFluxPath renders s.dir, with or without a kustomization.
+func (s *step) buildFluxPath(edit kustomizeEdit) (docs []manifest.Document) {
+	if s.kustomizationIn(s.dir) != "" {
 		return s.kustomize(s.dir, edit)
 	}
-	resources, err := s.scanFluxPath(root, ignore)
+	resources, err := s.scanFluxPath()
 	s.report(err)
 	// The time of kustomize is quadratic in the number of objects, so plain files avoid it. It also renames the references to the
 	// generated ConfigMaps and Secrets of a subdirectory.
@@ -206,7 +215,7 @@ func (s *step) buildFluxPath(root, ignore string, edit kustomizeEdit) (docs []ma
 
 // generatesNames reports whether a path has a kustomization that generates objects.
 func (s *step) generatesNames(path string) bool {
-	file := files.KustomizationFile(path)
+	file := s.kustomizationIn(path)
 	if file == "" {
 		return false
 	}

@@ -57,6 +57,18 @@ func TestFluxKustomizationIsRenderedAsInTheCluster(t *testing.T) {
 			files: tree{"cluster/a.yaml": fluxKustomization("a", "apps", "") + fluxSource("GitRepository", "flux-system", `url: x, ignore: "/*\n!/apps\nb.yaml"`),
 				"apps/a.yaml": route("a", "a.test"), "apps/b.yaml": route("b", "b.test")},
 			routes: []string{"/a a.test"}},
+		"a kustomization lists an ignored file": {
+			files: tree{"cluster/a.yaml": fluxKustomization("a", "apps", ""), ".sourceignore": "b.yaml", "apps/kustomization.yaml": "resources: [a.yaml, b.yaml]",
+				"apps/a.yaml": route("a", "a.test"), "apps/b.yaml": route("b", "b.test")},
+			routes: []string{"/a a.test"}, problems: []string{"apps/b.yaml does not exist in the source", hasError}},
+		"a sparse checkout": {
+			files: tree{"cluster/a.yaml": fluxKustomization("a", "apps", "") + fluxSource("GitRepository", "flux-system", "url: x, sparseCheckout: [cluster, ./apps/x/y/]"),
+				"apps/x/y/a.yaml": route("a", "a.test"), "apps/z/b.yaml": route("b", "b.test")},
+			routes: []string{"/a a.test"}},
+		"an object that Flux skips": {
+			files: tree{"cluster/a.yaml": fluxKustomization("a", "apps", ""),
+				"apps/a.yaml": manifestOf("chancery.dev/v1alpha1", "RoutePolicy", "name: a, annotations: {kustomize.toolkit.fluxcd.io/ssa: Ignore}", "spec: {}")},
+			problems: []string{"Flux does not apply RoutePolicy/default/a"}},
 		".sourceignore": {
 			files: tree{"cluster/a.yaml": fluxKustomization("a", "apps", ""), ".sourceignore": "# old\n**/old/\n", "apps/.sourceignore": "*.yaml\n!a.yaml",
 				"apps/a.yaml": route("a", "a.test"), "apps/b.yaml": route("b", "b.test"), "apps/x/old/c.yml": route("c", "c.test")},

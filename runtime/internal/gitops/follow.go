@@ -25,7 +25,7 @@ type Options struct {
 	Input       input.Options
 	Helm        *helm.Program
 	LocalCopies []LocalCopy
-	// Destination is the name or server URL of the cluster that Argo CD's Applications are followed to. It is optional.
+	// Destination lists the names and server URLs of the cluster whose Applications are followed, separated by commas. It is optional.
 	Destination string
 	// Secrets receives the values from Secrets that the rendering uses.
 	Secrets *Secrets
@@ -43,6 +43,8 @@ type Follower struct {
 	with map[snapshot.Ref]*object
 	// standIns maps each stand-in that a substitution has written to its variable.
 	standIns sync.Map
+	// previous has the steps of the revision that was rendered last.
+	previous []*step
 }
 
 // New returns a Follower for revisions, each of which is a list of entries.
@@ -65,7 +67,7 @@ func New(o Options, revisions ...[]string) (*Follower, error) {
 	return f, nil
 }
 
-// Render implements input.Options.Render for one of the Follower's revisions.
+// Render implements input.Options.Render for the Follower's revisions, in their order.
 func (f *Follower) Render(ctx context.Context, entries []string) (*input.Rendering, error) {
 	i := slices.IndexFunc(f.revisions, func(revision []string) bool { return slices.Equal(revision, entries) })
 	ctx, stop := context.WithCancelCause(ctx)
@@ -82,7 +84,17 @@ func (f *Follower) Render(ctx context.Context, entries []string) (*input.Renderi
 	if err != nil {
 		return nil, err
 	}
-	return p.rendering(), nil
+	if i == len(f.revisions)-1 {
+		if err := p.checkDestination(); err != nil {
+			return nil, err
+		}
+	}
+	r := p.rendering()
+	if i > 0 {
+		r.Unapplied = append(r.Unapplied, p.changedOrigins(f.previous)...)
+	}
+	f.previous = p.steps
+	return r, nil
 }
 
 // readEntry returns the objects of a path that the user named, before any deployer has rendered them.

@@ -21,7 +21,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
@@ -136,7 +135,7 @@ func describeKustomizeError(err error) string {
 }
 
 func (s *step) build(dir string, edit kustomizeEdit) (*kustomizeDisk, []manifest.Document, error) {
-	disk := &kustomizeDisk{FileSystem: filesys.MakeFsOnDisk(), step: s, edit: edit, rootFile: files.KustomizationFile(dir),
+	disk := &kustomizeDisk{FileSystem: filesys.MakeFsOnDisk(), step: s, edit: edit, rootFile: s.kustomizationIn(dir),
 		virtual: map[string][]byte{}, chartFiles: map[string]snapshot.Position{}, namespaces: map[string]string{dir: edit.chartNamespace}}
 	if disk.rootFile == "" {
 		disk.rootFile = filepath.Join(dir, konfig.DefaultKustomizationFileName())
@@ -164,6 +163,9 @@ func (s *step) asWritten(disk *kustomizeDisk, visited map[string]bool) (docs []m
 			continue
 		}
 		visited[path] = true
+		if !isDir(path) && s.artifact.lacks(path) {
+			continue
+		}
 		if !isDir(path) {
 			written, _ := s.readManifests(path) // the kustomization's error covers this file
 			setNamespace(written, disk.root.Namespace, true)
@@ -229,6 +231,10 @@ func (d *kustomizeDisk) ReadFile(name string) (data []byte, err error) {
 	if !isVirtual {
 		if data, err = d.step.readFile(name); err != nil {
 			return nil, d.deny(err)
+		}
+		if d.step.artifact.lacks(name) {
+			d.denied = errIgnored(name)
+			return nil, d.denied
 		}
 	}
 	d.read = append(d.read, sha256.Sum256(data))

@@ -22,8 +22,7 @@ import (
 type object struct {
 	manifest.Document
 	// ref has no name if the document is not a valid object.
-	ref         snapshot.Ref
-	annotations map[string]any
+	ref snapshot.Ref
 	// deployer rendered the object. It is nil for an object of an entry.
 	deployer *object
 	// literal is set if Flux has substituted the variables or the object opts out, so that a remaining ${NAME} is plain text.
@@ -51,6 +50,11 @@ func headerOf(doc manifest.Document) (h header) {
 	return h
 }
 
+// isMarked reports whether an object has a label or an annotation.
+func (h header) isMarked(key, value string) bool {
+	return strings.EqualFold(scalarText(h.Metadata.Labels[key]), value) || strings.EqualFold(scalarText(h.Metadata.Annotations[key]), value)
+}
+
 func (h header) isClusterScoped() bool {
 	return slices.Contains(clusterKinds, h.Kind) || openapi.IsCertainlyClusterScoped(kyaml.TypeMeta{APIVersion: h.APIVersion, Kind: h.Kind})
 }
@@ -58,7 +62,7 @@ func (h header) isClusterScoped() bool {
 func (f *Follower) newObject(doc manifest.Document) *object {
 	h := headerOf(doc)
 	group, _ := path.Split(h.APIVersion)
-	o := &object{Document: doc, annotations: h.Metadata.Annotations, plain: doc.JSON}
+	o := &object{Document: doc, plain: doc.JSON}
 	o.ref = snapshot.Ref{Group: strings.TrimSuffix(group, "/"), Kind: h.Kind, Name: h.Metadata.Name}
 	if !h.isClusterScoped() {
 		o.ref.Namespace = cmp.Or(h.Metadata.Namespace, f.Input.DefaultNamespace, "default")

@@ -22,7 +22,10 @@ type step struct {
 	// lookups has the other objects that the result depends on. A missing one is nil.
 	lookups map[snapshot.Ref]*object
 	// needs lists the objects that must exist before Flux applies the owner.
-	needs []snapshot.Ref
+	needs   []snapshot.Ref
+	origins map[origin]bool
+	// artifact has the files that the owner's Flux source contains. It is nil for other owners.
+	artifact *artifact
 
 	objects         []*object
 	gaps, unapplied []input.Gap
@@ -30,7 +33,7 @@ type step struct {
 }
 
 func (w *walk) newStep(owner *object) *step {
-	return &step{walk: w, owner: owner, lookups: map[snapshot.Ref]*object{}}
+	return &step{walk: w, owner: owner, lookups: map[snapshot.Ref]*object{}, origins: map[origin]bool{}}
 }
 
 // run reports the failure of a step, which does not affect the others.
@@ -194,7 +197,11 @@ func (s *step) inputDigest() string {
 
 // noteUnapplied records input that the rendering ignores. A diff in which it changes is incomplete.
 func (s *step) noteUnapplied(o *object, message string, content []byte) {
+	s.unapplied = append(s.unapplied, unappliedGap(o, message, content))
+}
+
+func unappliedGap(o *object, message string, content []byte) input.Gap {
 	d := o.about(snapshot.Info, codeNotFollowed, "", message, "review the change, and accept it with --allow-unchecked "+o.ref.String())
 	d.Document = input.Digest(content)
-	s.unapplied = append(s.unapplied, input.Gap{Diagnostic: d})
+	return input.Gap{Diagnostic: d}
 }

@@ -77,8 +77,8 @@ type walk struct {
 	// ownSources are the Flux sources, and ownURLs the Argo CD repositories, with which the entries deploy this repository.
 	ownSources []snapshot.Ref
 	ownURLs    []string
-	// destination is the cluster whose Applications are followed.
-	destination string
+	// destination has the names of the cluster whose Applications are followed.
+	destination []string
 
 	pass     *pass
 	finished map[snapshot.Ref]*step

@@ -76,6 +76,9 @@ func (r *Revision) Accepts(g Gap) bool {
 	})
 }
 
+// IsFollowed reports whether the releases and Applications of the revision were rendered, or else are gaps.
+func (r *Revision) IsFollowed() bool { return r.options.Render != nil }
+
 // spellings returns the paths by which a user may name a file. In a diff, head/app.yaml and app.yaml also name base/app.yaml.
 func (r *Revision) spellings(file string) []string {
 	if file == "" {

@@ -130,7 +130,7 @@ func (c *Comparison) uncomparedEdits() (notes []snapshot.Diagnostic) {
 		}
 		changedGroups[o.Group] = true
 		switch {
-		case input.IsRelease(o.GroupKind()):
+		case input.IsRelease(o.GroupKind()) && !c.now.Input.IsFollowed():
 			note(" changed, but the routes that it creates are not in the input")
 		case mayGuardElsewhere(o.GroupKind()):
 			note(" changed, but Chancery does not compare the rules of another gateway's policy")

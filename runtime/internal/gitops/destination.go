@@ -1,0 +1,68 @@
+package gitops
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// inCluster is the name of the cluster that Argo CD runs in.
+const inCluster = "in-cluster"
+
+func (spec applicationSpec) cluster() string {
+	return clusterName(cmp.Or(spec.Destination.Name, spec.Destination.Server))
+}
+
+func clusterName(nameOrServer string) string {
+	if nameOrServer == "" || strings.HasPrefix(normalizeURL(nameOrServer), "kubernetes.default.svc") {
+		return inCluster
+	}
+	return strings.TrimSuffix(nameOrServer, "/")
+}
+
+// clustersOf returns the destinations of the Applications among the objects.
+func clustersOf(objects []*object) (clusters []string) {
+	for _, o := range objects {
+		if o.ref.GroupKind() == kindApplication {
+			spec, _ := specOf[applicationSpec](o) // its step reports an invalid spec
+			clusters = append(clusters, spec.cluster())
+		}
+	}
+	return clusters
+}
+
+// chooseDestination selects the cluster to follow when the first Applications appear: the user's, Argo CD's own, or else the first one.
+func (w *walk) chooseDestination(wave []*object) {
+	if w.destination != nil {
+		return
+	}
+	switch clusters := clustersOf(wave); {
+	case w.Destination != "":
+		for name := range strings.SplitSeq(w.Destination, ",") {
+			w.destination = append(w.destination, clusterName(name))
+		}
+	case slices.Contains(clusters, inCluster):
+		w.destination = []string{inCluster}
+	case len(clusters) > 0:
+		w.destination = clusters[:1]
+	}
+}
+
+// checkDestination returns an error if --destination selects no Application, so that a misspelled name does not pass every check.
+func (p *pass) checkDestination() error {
+	clusters := slices.Compact(slices.Sorted(slices.Values(clustersOf(p.all))))
+	isSelected := func(cluster string) bool { return slices.Contains(p.destination, cluster) }
+	if p.Destination == "" || slices.ContainsFunc(clusters, isSelected) {
+		return nil
+	}
+	return fmt.Errorf("--destination %s matches no Application; the destinations are: %s", p.Destination, cmp.Or(strings.Join(clusters, ", "), "none"))
+}
+
+// noteOtherCluster lists an Application that --destination leaves out.
+func (s *step) noteOtherCluster(cluster string) {
+	help := "if that is the same cluster, pass --destination " + s.Destination + "," + cluster
+	s.diagnostics = append(s.diagnostics, s.diagnostic(snapshot.Info, codeNotFollowed, "spec.destination", "it deploys to another cluster, "+cluster, help))
+}
