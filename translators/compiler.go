@@ -170,6 +170,7 @@ func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Frag
 	if adjust != nil {
 		preview.adjust = adjust
 	}
+	preview.attachments.Preview = true
 	preview.omit("ignored-guards", "reject-ambiguous", "emit", "wasm-xds")
 	return preview
 }

@@ -290,6 +290,7 @@ func TestAuthorizationReadsOnlyTrustedGuards(t *testing.T) {
 		"office passes deny":         {toWeb, team(tokens, skipOffice, denyBob), "CH-ATTACH-502 skipAuthenticationFrom"},
 		"outage passes deny":         {toWeb, team(replacing("x-other]", "x-user], failOpen: true")(server), denyBob), "CH-ATTACH-502 failOpen"},
 		"allow needs the identity":   {toWeb, join(platform(optional, denyBob), team(allowAdmins)), ""},
+		"domain in a claim's name":   {toWeb, team(tokens, replacing("groups", "example.com/role")(allowAdmins)), "CH-ATTACH-503 example.com/role"},
 		"match on identity header":   {toWeb + ", matches: [{}, {headers: [{name: X-User, value: ann}]}]", team(tokens), "CH-ENVOY-501 shop/p authorization"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -315,6 +316,14 @@ func TestAuthorizationReadsOnlyTrustedGuards(t *testing.T) {
 	}
 }
 
+func TestTeamsRuleLeavesABrokenLoginItsPreviousVersion(t *testing.T) {
+	t.Parallel()
+	base, plane := threeAPIs(t).with("rules", join(guardSecret(guardKey), policyOn("rules", "HTTPRoute/web/admin", allowAnn))), newControlPlane(t, "", nil)
+	plane.serve(base.with("login", policyOn("login", "Gateway/edge", withKey)).load(t))
+	p := plane.serve(base.with("login", policyOn("login", "Gateway/edge", replacing("clientHeader", "clientHeadr")(withKey))).load(t))
+	plane.expectTreatment(p, "a.test:8081/", "login.apiKey", "a.test:8081/admin", "login.apiKey rules.authorization")
+}
+
 func TestInvalidAuthorizationRule(t *testing.T) {
 	t.Parallel()
 	const previous, guard, valid = "p.authorization 5000ms", "p.authorization", "{addresses: [192.0.2.1]}"
@@ -322,6 +331,7 @@ func TestInvalidAuthorizationRule(t *testing.T) {
 	checkBrokenEdits(t, with("allow: ["+valid+"]")+"  timeouts: {request: 5s}\n", previous, []brokenEdit{
 		{with("allow: [" + valid + ", {}]"), "CH-ATTACH-001 spec.authorization.allow[1]", previous, guard},
 		{with("allow: [" + valid + ", {addresses: []}]"), "CH-ATTACH-001 spec.authorization.allow[1].addresses", previous, guard},
+		{with("allow: [" + valid + "], deny: [{claims: [{name: realm., values: [a]}]}]"), "CH-ATTACH-001 spec.authorization.deny[0].claims[0].name", "503", "503"},
 		{with("allow: [{addresses: [192.0.2.1, office]}]"), "CH-ATTACH-001 spec.authorization.allow[0].addresses[1]", guard, guard},
 		{with("allow: [{addresses: [192.0.2.1], claims: []}]"), "CH-ATTACH-001 spec.authorization.allow[0].claims", "503", "503"},
 		{with("allow: [" + valid + "], deny: [{}]"), "CH-ATTACH-001 spec.authorization.deny[0]", "503", "503"},

@@ -50,7 +50,12 @@ func (c *Authorization) String() string {
 func describeRules(rules []AuthorizationRule) string {
 	var texts []string
 	for _, r := range rules {
-		texts = append(texts, r.String())
+		text := r.String()
+		hasSeveralConditions := len(r.Claims)+len(r.Headers)+min(len(r.Addresses), 1) > 1
+		if hasSeveralConditions && len(rules) > 1 {
+			text = "(" + text + ")"
+		}
+		texts = append(texts, text)
 	}
 	return strings.Join(texts, " or ")
 }
@@ -158,8 +163,12 @@ func (f *Feature) headerSources(name string, features []*Feature) (sources []*Fe
 		return nil, fmt.Errorf("%s reads the header %s, which is not an identity header, because the client's value is not removed", f.owner(), name)
 	}
 	isHeader := func(other string) bool { return strings.EqualFold(other, name) }
+	var available []string
 	for _, guard := range features {
 		traits := guard.Traits()
+		if traits.Guard == GuardAuthentication {
+			available = append(available, traits.IdentityHeaders...)
+		}
 		switch {
 		case !f.trusts(guard) && guard.maySet(name):
 			err = fmt.Errorf("%s reads the header %s, but does not trust %s, which can set it", f.owner(), name, guard.owner())
@@ -168,7 +177,8 @@ func (f *Feature) headerSources(name string, features []*Feature) (sources []*Fe
 		}
 	}
 	if err == nil && len(sources) == 0 {
-		err = fmt.Errorf("%s reads the header %s, but no guard of the route sets it as an identity header", f.owner(), name)
+		known := cmp.Or(strings.Join(available, ", "), "none")
+		err = fmt.Errorf("%s reads the header %s, but no guard of the route sets it as an identity header (the guards set %s)", f.owner(), name, known)
 	}
 	return sources, err
 }

@@ -2,11 +2,18 @@ package routepolicy
 
 import (
 	"fmt"
+	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
+
+var codeSplitClaim = snapshot.Notice.Code("CH-ATTACH-503", "Name of a claim is split at a dot",
+	"A rule of authorization names a claim such as example.com/role. A dot selects a nested claim, so the rule does not match a single claim with that name. "+
+		"A deny rule would then reject no request.",
+	"Write a backslash before each dot that is part of the name.")
 
 // authorization leaves out an invalid allow rule, which admits fewer requests. Any error in a deny rule makes the guard invalid.
 func (t *translation) authorization(path string, c *v1alpha1.Authorization) *ir.Authorization {
@@ -30,7 +37,7 @@ func (r ruleReader) rule(path string, c v1alpha1.AuthorizationRule) ir.Authoriza
 		r.invalid(path, "the rule has no condition", "set claims, headers or addresses")
 	}
 	return ir.AuthorizationRule{
-		Claims:    r.conditions(path+".claims", c.Claims, r.exactText),
+		Claims:    r.conditions(path+".claims", c.Claims, r.claim),
 		Headers:   r.conditions(path+".headers", c.Headers, r.Header),
 		Addresses: ruleValues(r, path+".addresses", c.Addresses, r.addressRange),
 	}
@@ -57,12 +64,32 @@ func ruleValues[To any](r ruleReader, path string, list []string, convert func(p
 	return allowList(r.translation, path, list, convert)
 }
 
-// exactText is literal for a rule. A deny rule that compared "*@example.com" exactly would reject no user of that domain.
 func (r ruleReader) exactText(path, value string) string {
-	if r.denies && readsAsPattern(value) {
-		r.invalid(path, fmt.Sprintf("%q reads as a pattern, but rules have no patterns", value),
-			`use suffixes or list the exact values, and write \* or \^ for the character itself`)
+	if r.rejectsPattern(path, value) {
 		return value
 	}
 	return r.literal(path, value)
+}
+
+func (r ruleReader) claim(path, name string) string {
+	if r.rejectsPattern(path, name) {
+		return name
+	}
+	keys := ir.ClaimPath(name)
+	splitsDomain := len(keys) > 1 && strings.Contains(name, "/") && !strings.Contains(name, `\.`)
+	if splitsDomain {
+		r.report(snapshot.Warning, codeSplitClaim, path, fmt.Sprintf("%q selects a claim inside the object %q", name, keys[0]),
+			"for a single claim with that name, write "+strings.ReplaceAll(name, ".", `\.`))
+	}
+	return r.claimName(path, name)
+}
+
+// rejectsPattern reports a pattern in a deny rule. If it compared "*@example.com" exactly, it would reject no user of that domain.
+func (r ruleReader) rejectsPattern(path, value string) bool {
+	if !r.denies || !readsAsPattern(value) {
+		return false
+	}
+	r.invalid(path, fmt.Sprintf("%q reads as a pattern, but rules have no patterns", value),
+		`use suffixes or list the exact values, and write \* or \^ for the character itself`)
+	return true
 }

@@ -149,10 +149,10 @@ func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTPro
 		CacheMillis: policyfield.ValueOr(t.Millis(path+".cacheDuration", c.CacheDuration, time.Second), 0),
 		From:        policyfield.Each(t.Checker, path+".from", c.From, t.credentialSource),
 		RequiredClaims: policyfield.Each(t.Checker, path+".requiredClaims", c.RequiredClaims, func(path string, c v1alpha1.RequiredClaim) ir.RequiredClaim {
-			return ir.RequiredClaim{Name: t.literal(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.literal)}
+			return ir.RequiredClaim{Name: t.claimName(path+".name", c.Name), Values: allowList(t, path+".values", c.Values, t.literal)}
 		}),
 		ClaimsToHeaders: policyfield.Each(t.Checker, path+".claimsToHeaders", c.ClaimsToHeaders, func(path string, c v1alpha1.ClaimHeader) ir.ClaimHeader {
-			return ir.ClaimHeader{Claim: t.literal(path+".claim", c.Claim), Header: t.Header(path+".header", c.Header)}
+			return ir.ClaimHeader{Claim: t.claimName(path+".claim", c.Claim), Header: t.Header(path+".header", c.Header)}
 		}),
 	}
 	if err := feature.CheckPublicKeys(&ir.JWT{Providers: []ir.JWTProvider{out}}); err != nil {
@@ -167,6 +167,14 @@ func (t *translation) jwtProvider(path string, c v1alpha1.JWTProvider) ir.JWTPro
 		t.noEffect(path+".cacheDuration", "only remoteJwks is cached", "remove the field")
 	}
 	return out
+}
+
+// claimName is literal for the name of a claim, which may be nested.
+func (t *translation) claimName(path, name string) string {
+	if name != "" && slices.Contains(ir.ClaimPath(name), "") {
+		t.invalid(path, fmt.Sprintf("%q has an empty part", name), `separate nested claims with single dots, and write \. for a dot inside a name`)
+	}
+	return t.literal(path, name)
 }
 
 // literal checks a required value that Envoy compares exactly.

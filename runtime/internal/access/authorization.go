@@ -133,7 +133,8 @@ func meetsAll(given, required []ir.IdentityCondition) bool {
 			return matchesSuffix || slices.Contains(wide.Values, value)
 		}
 		return slices.ContainsFunc(given, func(narrow ir.IdentityCondition) bool {
-			return narrow.Name == wide.Name && every(narrow.Values, accepts) && every(narrow.Suffixes, hasSuffix)
+			sameName := slices.Equal(ir.ClaimPath(narrow.Name), ir.ClaimPath(wide.Name))
+			return sameName && every(narrow.Values, accepts) && every(narrow.Suffixes, hasSuffix)
 		})
 	})
 }

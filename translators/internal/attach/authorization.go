@@ -15,8 +15,8 @@ var (
 		"A rule of authorization reads a claim or header that no trusted guard of the route supplies, or an untrusted guard of the route can set that header. "+
 			"A rule trusts the guards of its own namespace and of the platform namespaces. Outside the platform namespaces, it also trusts those of the route's Gateway or Host. "+
 			"The route responds with 503.",
-		"Give the route a trusted guard that verifies a token or sets the header, and remove an untrusted guard that can set the header. "+
-			"For chancery check, include the manifests of the Gateway's policies.")
+		"Give the route a trusted guard that verifies a token or sets the header, or remove the untrusted guard. "+
+			"A route that skips its login must skip the rules too. If another repository has the login, include its manifests.")
 	codeAnonymousPasses = snapshot.Notice.Code("CH-ATTACH-502", "A client without an identity passes a deny rule",
 		"A rule of authorization.deny reads an identity that some clients lack, because of an optional JWT, skipAuthenticationFrom or failOpen. "+
 			"Those clients match no condition on claims or headers, so the rule does not reject them.",
@@ -40,6 +40,9 @@ func (p *pass) bindRules(a *attachedRoute) {
 		bound.Authorization.Trusts = p.trustedOrigins(a, f)
 		return &bound
 	})
+	if p.Preview {
+		return
+	}
 	// RedirectFirst removes the rules from such a route, whose listener may have no login. Otherwise the back end closes it.
 	if toHTTPS, isLink := redirectTarget(r); toHTTPS && !isLink {
 		return

@@ -17,6 +17,9 @@ type Stage struct {
 	Merger Merger
 	// IsPlatform reports whether a namespace is one of the platform's. It may be nil.
 	IsPlatform func(namespace string) bool
+	// Preview keeps the guards of a route whose authorization lacks a trusted identity, for a program that is only compared. The draft of
+	// a broken login may lack its identity header. If that closed a team's route, the login's previous version would count as too open.
+	Preview bool
 
 	// byTarget lists the attachments of each target, the newest policy first.
 	byTarget map[snapshot.Ref][]ir.Attachment
