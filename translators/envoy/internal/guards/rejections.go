@@ -27,7 +27,7 @@ func RejectionKeys(c *Feature, set *Set) (keys []string) {
 		keys = append(keys, rbacDetails(addressPolicy(c.ID)))
 	}
 	if len(c.claims) > 0 {
-		keys = append(keys, rbacDetails(claimPolicy(c.ID)))
+		keys = append(keys, rbacDetails(claimPolicy(c)))
 	}
 	for _, x := range c.filters {
 		isPlaced := func(placed *featureFilter) bool {
@@ -75,7 +75,14 @@ func (s *Set) limitKeys(x *featureFilter) []string {
 
 func addressPolicy(feature string) string { return "address-" + feature }
 
-func claimPolicy(feature string) string { return "claim-" + feature }
+// claimPolicy names the policies of logins before those of authorization guards, because Envoy reports the first matching name.
+// A token without its required claims fails both, and the login is the cause.
+func claimPolicy(x *Feature) string {
+	if len(x.tokens) == 0 {
+		return "claim-rule-" + x.ID // an ID has only hexadecimal digits
+	}
+	return "claim-" + x.ID
+}
 
 func rbacDetails(policy string) string { return "rbac_access_denied_matched_policy[" + policy + "]" }
 
@@ -88,7 +95,7 @@ func (s *Set) NamePolicies(features []*Feature) {
 			addresses[addressPolicy(x.ID)] = build.Not(x.clients)
 		}
 		if len(x.claims) > 0 {
-			claims[claimPolicy(x.ID)] = build.Not(build.AllOf(x.claims))
+			claims[claimPolicy(x)] = build.Not(build.AllOf(x.claims))
 		}
 	}
 	if len(addresses) > 0 {
