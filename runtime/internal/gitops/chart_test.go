@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,8 +35,7 @@ func TestChartInADirectoryIsRendered(t *testing.T) {
 			files: tree{"cluster/a.yaml": helmReleaseOf("web", localChart+", targetNamespace: shop, values: {b: b3, d: {e: e3}}, commonMetadata: {labels: {team: shop}}, valuesFrom: "+
 				"[{kind: ConfigMap, name: one}, {kind: ConfigMap, name: absent, optional: true}, {kind: Secret, name: two, valuesKey: e, targetPath: d.e}]") +
 				fluxKustomization("config", "config", ""), "config/a.yaml": dataOf("ConfigMap", "one", "values.yaml: '{a: a2, b: b2}'") + dataOf("Secret", "two", "e: e4")},
-			// With a targetPath, Flux merges the inline values once more at the end.
-			routes:    []string{"shop/shop-web a2.b3.c0.e3"},
+			routes:    []string{"shop/shop-web a2.b3.c0.e4"},
 			documents: []string{`cluster/a.yaml:2 {"apiVersion":"gateway.networking.k8s.io/v1","kind":"HTTPRoute","metadata":{"labels":{"team":"shop"}`}},
 		"a generated ConfigMap and a targetPath": {
 			files: tree{"cluster/kustomization.yaml": "resources: [a.yaml]\nconfigurations: [names.yaml]\nconfigMapGenerator: [{name: one, namespace: flux-system, literals: [e=e4]}]",
@@ -139,12 +139,15 @@ func TestChartsArePulledAndRenderedOnce(t *testing.T) {
 	server := httptest.NewServer(http.FileServer(http.Dir(published)))
 	defer server.Close()
 	registry := strings.TrimSuffix(registrytest.Start(t).Tag, ":latest")
+	var pushed []byte
 	for _, args := range []string{"package charts/web", "repo index .", "push web-1.2.3.tgz " + registry + " --plain-http"} {
 		command := exec.Command(realHelm(t), strings.Fields(args)...)
 		command.Dir, command.Env = published, []string{"HOME=" + t.TempDir()}
-		if output, err := command.CombinedOutput(); err != nil {
+		output, err := command.CombinedOutput()
+		if err != nil {
 			t.Fatalf("helm %s: %v\n%s", args, err, output)
 		}
+		pushed = output
 	}
 	fromRepository := "chart: {spec: {chart: web, version: 1.2.3, sourceRef: {kind: HelmRepository, name: http}}}"
 	files := tree{
@@ -178,5 +181,13 @@ func TestChartsArePulledAndRenderedOnce(t *testing.T) {
 		if got, want := []int{runs("pull"), runs("template")}, []int{run.pulls, run.templates}; !slices.Equal(got, want) {
 			t.Errorf("%s: got %d pulls and renderings in total, want %d", run.name, got, want)
 		}
+	}
+	digest := regexp.MustCompile(`sha256:\w+`).Find(pushed)
+	files["cluster/edited.yaml"] = fluxSource("OCIRepository", "pinned", "url: '"+registry+"/web', ref: {tag: 9.9.9, digest: '"+string(digest)+"'}")
+	files["cluster/a.yaml"] = helmReleaseOf("digest", "chartRef: {kind: OCIRepository, name: pinned}") +
+		argoApplication("range", "source: {repoURL: '"+strings.TrimPrefix(registry, "oci://")+"', chart: web, targetRevision: 1.x}")
+	r := followCase{options: Options{Helm: &helm.Program{Path: path}}}.render(t, files.write(t, t.TempDir()))
+	if len(routesOf(r)) != 2 {
+		t.Errorf("a digest and a range give the problems %q", problemsOf(r))
 	}
 }

@@ -10,6 +10,6 @@ var (
 		"A Kustomization, Application or release is invalid, its path is missing or leaves the repository, or it is part of a cycle.",
 		"Fix the reported object or its files.")
 	codeEmptyVariable = snapshot.Notice.Code("CH-FILE-403", "A Flux variable has no value",
-		"Neither postBuild.substitute nor an object of postBuild.substituteFrom defines the variable, so Flux replaces it with an empty string.",
+		"Neither postBuild.substitute nor an object of postBuild.substituteFrom defines the variable, or that object is missing.",
 		"Define the variable, escape it as $${NAME}, or pass --var if the cluster supplies it in another way.")
 )

@@ -100,7 +100,7 @@ func TestFluxVariables(t *testing.T) {
 		"a source in another namespace does not count": {
 			files: wiki.with(tree{"cluster/a.yaml": fluxKustomization("a", "apps", substituteFrom("ConfigMap", "vars")) +
 				manifestOf("v1", "ConfigMap", "name: vars, namespace: other", "data: {DOMAIN: wrong.test}")}),
-			routes: []string{"/a wiki...PLACEHOLDER_DOMAIN.."}},
+			routes: []string{"/a wiki...PLACEHOLDER_DOMAIN.."}, problems: []string{"ConfigMap/flux-system/vars is not in the input"}},
 		"an encrypted value replaces a default": {
 			files: tree{"apps/a.yaml": route("a", "${DOMAIN:=default.test}"),
 				"cluster/a.yaml": fluxKustomization("a", "apps", substituteFrom("Secret", "vars")) + dataOf("Secret", "vars", "DOMAIN: 'ENC[AES256_GCM,data:x]'")},
@@ -145,6 +145,8 @@ func TestFluxSourceIsThisRepositoryOrAGap(t *testing.T) {
 		"a missing path": {
 			files:  apps.with(tree{"cluster/a.yaml": fluxKustomization("a", "none", "") + kustomizationFrom("undefined", "b", "none", "") + fluxKustomization("c", "apps", "")}),
 			routes: []string{"/a a.test"}, problems: []string{"cluster/a.yaml:5: error Kustomization/flux-system/a: the path none does not exist", hasError, "no file defines the source"}},
+		"a misspelled kind": {
+			files: tree{"cluster/a.yaml": manifestOf("helm.toolkit.fluxcd.io/v2", "Helmrelease", "name: a", "spec: {}")}, problems: []string{"Helmrelease is not a kind of", hasError}},
 		"other clusters and ResourceSets": {
 			files: apps.with(tree{"cluster/a.yaml": fluxKustomization("a", "apps", ", kubeConfig: {secretRef: {name: edge}}") +
 				manifestOf("fluxcd.controlplane.io/v1", "ResourceSet", "name: set", "spec: {}")}),

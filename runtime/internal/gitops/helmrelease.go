@@ -92,6 +92,11 @@ func (spec helmReleaseSpec) releaseName(name string) string {
 // releaseValues combines valuesFrom and values in Flux's order. Values that cannot be read are a gap, and the release is rendered
 // without them.
 func (s *step) releaseValues(spec helmReleaseSpec) (values map[string]any, err error) {
+	type target struct {
+		path  string
+		value any
+	}
+	var targets []target
 	for i, r := range spec.ValuesFrom {
 		ref, key := r.resolve(s.owner), cmp.Or(r.ValuesKey, "values.yaml")
 		source := s.lookup(ref)
@@ -125,7 +130,7 @@ func (s *step) releaseValues(spec helmReleaseSpec) (values map[string]any, err e
 			added, values = parsed, helm.Merge(values, parsed)
 		} else {
 			added = r.valueOf(text)
-			values, err = helm.Set(helm.Merge(values, spec.Values), r.TargetPath, added)
+			targets = append(targets, target{r.TargetPath, added})
 		}
 		if err != nil {
 			return nil, err
@@ -134,7 +139,13 @@ func (s *step) releaseValues(spec helmReleaseSpec) (values map[string]any, err e
 			s.Secrets.addAll(added)
 		}
 	}
-	return helm.Merge(values, spec.Values), nil
+	values = helm.Merge(values, spec.Values)
+	for _, t := range targets { // they take precedence even over the inline values
+		if values, err = helm.Set(values, t.path, t.value); err != nil {
+			return nil, err
+		}
+	}
+	return values, nil
 }
 
 // valueOf converts the text for a targetPath.

@@ -56,6 +56,8 @@ type variables struct {
 	values map[string]variable
 	// isComplete is set if the names of all variables are known.
 	isComplete bool
+	// absent lists the required sources that are not in the input and that no controller creates.
+	absent []snapshot.Ref
 }
 
 type variable struct {
@@ -74,7 +76,9 @@ func (s *step) variablesOf(spec postBuild) *variables {
 		}
 		if source == nil { // even an optional Secret may exist in the cluster
 			v.isComplete = false
-			s.noteSupplier(r)
+			if isSupplied := s.noteSupplier(r); !isSupplied && !r.Optional {
+				v.absent = append(v.absent, r.resolve(s.owner))
+			}
 			continue
 		}
 		for name, value := range source.data() {
@@ -141,6 +145,9 @@ func (s *step) substitute(o *object, v *variables) (*object, error) {
 		name, hasDefault := parts[1], isDefaultOperator(parts[2])
 		known, exists := v.values[name]
 		mayExist := name != "" && !exists && !v.isComplete
+		if mayExist {
+			s.warnAboutAbsent(v)
+		}
 		switch {
 		case known.isUnknown, mayExist && !hasDefault:
 			return s.standIn(name)
@@ -227,6 +234,16 @@ func (s *step) warnAboutEmpty(o *object, names []string) {
 		}
 		s.diagnostics = append(s.diagnostics, d)
 	}
+}
+
+// warnAboutAbsent reports the absent sources once, when a variable could come from them.
+func (s *step) warnAboutAbsent(v *variables) {
+	for _, ref := range v.absent {
+		message := ref.String() + " is not in the input, so its variables get their defaults or stand-ins"
+		help := "define it in the Kustomization's namespace, or pass --with or --var"
+		s.diagnostics = append(s.diagnostics, s.diagnostic(snapshot.Warning, codeEmptyVariable, "spec.postBuild.substituteFrom", message, help))
+	}
+	v.absent = nil
 }
 
 // reparsed returns the object with new content.

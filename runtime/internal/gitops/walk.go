@@ -49,6 +49,9 @@ func rendererOf(kind snapshot.GroupKind) func(*step) error {
 	case kindApplicationSet:
 		return (*step).applicationSet
 	}
+	if kind.Group == kindKustomization.Group || kind.Group == kindHelmRelease.Group { // each has only one kind
+		return (*step).misspelled
+	}
 	if slices.Contains(unsupportedKinds, kind) {
 		return (*step).unsupported
 	}
@@ -58,6 +61,10 @@ func rendererOf(kind snapshot.GroupKind) func(*step) error {
 func isDeployer(kind snapshot.GroupKind) bool { return rendererOf(kind) != nil }
 
 func affectsRouting(kind snapshot.GroupKind) bool { return api.Known(kind) || isDeployer(kind) }
+
+func (s *step) misspelled() error {
+	return inField("kind", fmt.Errorf("%s is not a kind of %s", s.owner.ref.Kind, s.owner.ref.Group))
+}
 
 func (s *step) unsupported() error {
 	return unchecked(renderElsewhere, "a %s is not rendered", s.owner.ref.Kind)
