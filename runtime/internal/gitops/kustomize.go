@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/kustomize/api/konfig"
 	"sigs.k8s.io/kustomize/api/types"
 	"sigs.k8s.io/kustomize/kyaml/filesys"
+	"sigs.k8s.io/kustomize/kyaml/openapi"
 	"sigs.k8s.io/yaml"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
@@ -145,6 +146,9 @@ func (s *step) build(dir string, edit kustomizeEdit) (*kustomizeDisk, []manifest
 	defer kustomizeMu.Unlock()
 	disk.deadline = time.Now().Add(maxKustomizeTime)
 	docs, remote, err := input.KustomizeOn(disk, disk.rootFile)
+	if len(disk.root.OpenAPI) > 0 { // its schema would otherwise apply to all later kustomizations
+		openapi.ResetOpenAPI()
+	}
 	disk.leftOut = append(disk.leftOut, remote...)
 	return disk, disk.located(docs), cmp.Or(disk.denied, err)
 }

@@ -10,8 +10,6 @@ import (
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
-	"sigs.k8s.io/kustomize/kyaml/openapi"
-	kyaml "sigs.k8s.io/kustomize/kyaml/yaml"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/helm"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -31,8 +29,10 @@ type object struct {
 	plain []byte
 }
 
-// clusterKinds are the cluster-scoped kinds that affect routing and that kustomize does not know.
-var clusterKinds = []string{"GatewayClass", "IngressClass", "Tenant", "ClusterExternalSecret"}
+// clusterKinds are the cluster-scoped kinds that affect routing, and other common ones. kustomize has a longer list, but that is not
+// safe to read while a kustomization is rendered.
+var clusterKinds = []string{"Namespace", "GatewayClass", "IngressClass", "Tenant", "ClusterExternalSecret", "ClusterIssuer", "ClusterRole", "ClusterRoleBinding",
+	"CustomResourceDefinition", "PersistentVolume", "StorageClass", "MutatingWebhookConfiguration", "ValidatingWebhookConfiguration"}
 
 type header struct {
 	APIVersion string `json:"apiVersion"`
@@ -56,7 +56,7 @@ func (h header) isMarked(key, value string) bool {
 }
 
 func (h header) isClusterScoped() bool {
-	return slices.Contains(clusterKinds, h.Kind) || openapi.IsCertainlyClusterScoped(kyaml.TypeMeta{APIVersion: h.APIVersion, Kind: h.Kind})
+	return slices.Contains(clusterKinds, h.Kind)
 }
 
 func (f *Follower) newObject(doc manifest.Document) *object {
