@@ -340,3 +340,18 @@ func TestInvalidAuthorizationRule(t *testing.T) {
 		{with("allow: [{addresses: [192.0.2.2]}, {}]"), "CH-ATTACH-001 spec.authorization.allow[1]", guard, guard},
 	})
 }
+
+func TestRegoSeesRulesButNotAsALogin(t *testing.T) {
+	const rule = `{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: show, namespace: default}, spec: {rego: 'package chancery.route.show
+
+  warn contains sprintf("%s %v %s %s", [input.origin.kind, input.route.auth.required, input.route.guards[0].type, input.route.guards[0].deny[0].addresses[0]])'}}
+`
+	file := manifests{"all": join(guardedSite{ports: []int{8080, 8081}}.listeners(), rule, service("web", &backend{port: 1}), routeOfEachKind("admin", "web"),
+		policyOnEachKind("admin", "authorization: {deny: [{addresses: [192.0.2.0/24]}]}"))}.file(t)
+	_, stdout, stderr := runCommand(t, "check", file, "--envoy", "none", "--format", "json")
+	for _, kind := range routeKinds {
+		if want := kind + " false authorization 192.0.2.0/24"; !strings.Contains(stdout, want) {
+			t.Errorf("no warning %q in:\n%s%s", want, stdout, stderr)
+		}
+	}
+}
