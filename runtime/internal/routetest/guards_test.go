@@ -1,0 +1,101 @@
+package routetest
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// site is a program with one route, whose parts a test can change.
+type site struct {
+	chain   ir.FilterChain
+	route   ir.Route
+	written []translators.Written
+}
+
+func (s *site) verdict(t *testing.T, r Request) string {
+	t.Helper()
+	program := &ir.Program{
+		Listeners:    []*ir.Listener{{Name: "l", Port: 443, Chains: []*ir.FilterChain{&s.chain}}},
+		RouteConfigs: []*ir.RouteConfig{{Name: "r", VirtualHosts: []*ir.VirtualHost{{Domains: []string{"*"}, Routes: []*ir.Route{&s.route}}}}},
+		Clusters:     []*ir.Cluster{{Name: "web", Host: "web.test", Port: 80}},
+	}
+	p := NewPredictor(&translators.Result{Snapshot: snapshot.Empty(), Admitted: snapshot.Empty(), Program: program, Written: [][]translators.Written{s.written}}, nil)
+	r.URL = "https://a.test/"
+	parsed, err := r.Parse()
+	if err != nil {
+		t.Fatal(err)
+	}
+	prediction, err := p.Predict(&r, parsed)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return p.Verdict(prediction).String()
+}
+
+func TestVerdictOnFiltersOutsideRoutePolicies(t *testing.T) {
+	t.Parallel()
+	const reaches = "reaches web.test:80"
+	custom := func(position ir.FilterPosition) func(*site) {
+		return func(s *site) {
+			s.route.Features = []*ir.Feature{{Custom: &ir.CustomFilter{Name: "csrf", Position: position}}, {APIKey: &ir.APIKey{}}}
+		}
+	}
+	writes := func(kind, name, path string) func(*site) {
+		return func(s *site) {
+			s.written = []translators.Written{{Module: "m", Phase: "xds", Kind: "xds/envoy.config.v3." + kind, Name: name, Path: path}}
+		}
+	}
+	authService := func(s *site) {
+		s.chain.HTTP.Filters = []*ir.Filter{{Name: ir.FilterExtAuthz, Config: &ir.ExtAuthz{Cluster: "web"}}}
+	}
+	bypassed := func(s *site) {
+		authService(s)
+		s.route.Filters = ir.RouteFilters{ir.FilterExtAuthz: &ir.ExtAuthzRoute{Disabled: true}}
+	}
+	certificate := func(s *site) { s.chain.TLS.RequireClientCertificate = true }
+	behindProxy := func(s *site) {
+		office := &ir.AddressRules{Allow: []ir.AddressRange{{Prefix: "192.0.2.0", Bits: 24}}}
+		s.chain.HTTP.TrustedHops, s.chain.HTTP.Filters = 1, []*ir.Filter{{Name: ir.FilterRBAC, Config: office}}
+	}
+	matchesAddress := func(s *site) {
+		s.route.Match.Headers = []ir.ValueMatch{{Name: "x-forwarded-for", Kind: ir.ValueExact, Value: "192.0.2.7"}}
+	}
+	anonymous, signedIn := Request{}, Request{As: &Identity{}}
+	forwardedFor := func(list string) Request { return Request{Headers: map[string]string{"x-forwarded-for": list}} }
+	for i, c := range []struct {
+		change  func(*site)
+		request Request
+		want    string
+	}{
+		{custom(ir.BeforeAuth), anonymous, "undecided: the filter csrf"},
+		{custom(ir.AfterAuth), anonymous, "status 401, rejected by apiKey"},
+		{custom(ir.AfterAuth), signedIn, "undecided: the filter csrf"},
+		{writes("Listener", "l", "/filter_chains/0/filters/0/typed_config/http_filters/0"), anonymous, "undecided: Wasm module m"},
+		{writes("Listener", "other", ""), anonymous, reaches},
+		{writes("RouteConfiguration", "r", "/virtual_hosts/0/routes/0"), anonymous, "undecided: Wasm module m"},
+		{writes("RouteConfiguration", "r", "/response_headers_to_add"), anonymous, reaches},
+		{authService, anonymous, "rejected by authService"},
+		{authService, signedIn, reaches},
+		{bypassed, anonymous, reaches},
+		{certificate, anonymous, "no response: the TLS handshake requires a client certificate"},
+		{certificate, signedIn, reaches},
+		{behindProxy, forwardedFor("10.0.0.1, 192.0.2.7"), reaches},
+		{behindProxy, forwardedFor("192.0.2.7, 10.0.0.1"), "status 403, rejected by addresses"},
+		{behindProxy, anonymous, "undecided: the result depends on the client's address"},
+		{matchesAddress, anonymous, "undecided: a route matches the client's address"},
+		{matchesAddress, Request{ClientAddress: "192.0.2.7"}, reaches},
+	} {
+		s := &site{
+			chain: ir.FilterChain{TLS: &ir.DownstreamTLS{Certificates: []string{"c"}}, HTTP: &ir.HTTPChain{RouteConfig: "r", Settings: &ir.HTTPSettings{UseRemoteAddress: true}}},
+			route: ir.Route{Match: ir.Match{PathKind: ir.PathPrefix, Path: "/"}, Forward: &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: "web"}}}},
+		}
+		c.change(s)
+		if got := s.verdict(t, c.request); !strings.HasPrefix(got, c.want) {
+			t.Errorf("case %d: got %q, want %q", i, got, c.want)
+		}
+	}
+}
