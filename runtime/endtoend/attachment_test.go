@@ -184,7 +184,7 @@ var attachments = []struct {
 		[]string{adminURLs, "maglev/eds connections=5 checked outliers", otherURLs + " a.test:8080/.well-known/acme-challenge/t", ""}},
 	{"backend without a Service", policyOn("p", "Mapping/site", "loadBalancer: {type: LeastRequest}"), "", []string{"a.test:8080/", "least_request/strict_dns"}},
 	{"canary", join(object("Mapping", "canary", "hostname: a.test, prefix: /admin, service: new, weight: 10"), policyOn("p", "Mapping/admin", officeOnly, "retry: {}")), "",
-		[]string{"a.test:8080/admin", "p.ipAllow | p.ipAllow retry"}},
+		[]string{"a.test:8080/admin", "p.ipAllow retry | p.ipAllow retry"}},
 	{"promoted canary", join(object("Mapping", "canary", "hostname: a.test, prefix: /admin, service: new, weight: 100"), policyOn("p", "Mapping/admin", officeOnly)), "",
 		[]string{"a.test:8080/admin", "p.ipAllow"}},
 	{"global rate limit", join(object("RateLimitService", "r", "service: limits, protocol_version: v3"), policyOn("p", allAdmins, "globalRateLimit: {descriptors: [{entries: [{clientAddress: true}]}]}")), "",
