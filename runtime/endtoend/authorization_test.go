@@ -37,6 +37,7 @@ type userNamer struct {
 func (userNamer) Check(_ context.Context, r *authv3.CheckRequest) (*authv3.CheckResponse, error) {
 	ok := &authv3.OkHttpResponse{}
 	for i, name := range strings.Fields(r.GetAttributes().GetRequest().GetHttp().GetHeaders()["x-token"]) {
+		//lint:ignore SA1019 the auth filter reads only this field
 		ok.Headers = append(ok.Headers, &corev3.HeaderValueOption{Header: &corev3.HeaderValue{Key: "x-user", Value: name}, Append: wrapperspb.Bool(i > 0)})
 	}
 	return &authv3.CheckResponse{HttpResponse: &authv3.CheckResponse_OkResponse{OkResponse: ok}}, nil

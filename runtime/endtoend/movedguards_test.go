@@ -113,7 +113,9 @@ func (r openRequest) bindToChain(t *testing.T) {
 }
 
 func (r openRequest) exchange(request *http.Request) (status int, err error) {
-	r.connection.SetDeadline(time.Now().Add(testenv.Timeout))
+	if err := r.connection.SetDeadline(time.Now().Add(testenv.Timeout)); err != nil {
+		return 0, err
+	}
 	if err := request.Write(r.connection); err != nil {
 		return 0, err
 	}

@@ -60,6 +60,11 @@ func (d diagnostic) about() string {
 func parseDiagnostics(text string) []diagnostic {
 	var doc struct{ Diagnostics []diagnostic }
 	json.Unmarshal([]byte(text), &doc) // no diagnostics never equal the expected ones
+	// Only the commands that preview report gaps, and explain a missing namespace.
+	for i, d := range doc.Diagnostics {
+		doc.Diagnostics[i].Message, _, _ = strings.Cut(d.Message, "; the object has no namespace")
+	}
+	doc.Diagnostics = slices.DeleteFunc(doc.Diagnostics, func(d diagnostic) bool { return d.Code == "CH-FILE-304" })
 	slices.SortFunc(doc.Diagnostics, func(a, b diagnostic) int { return strings.Compare(fmt.Sprint(a), fmt.Sprint(b)) })
 	return slices.DeleteFunc(doc.Diagnostics, func(d diagnostic) bool {
 		return strings.HasPrefix(d.Code, "CH-RUN-") || strings.HasPrefix(d.Code, "CH-KUBE-") || d.Code == "CH-LINK-036"

@@ -255,7 +255,7 @@ var selections = []struct {
 	{"name overrides selector", namesP + "\n  " + adminLabel, join(routePolicy("app/a", byLabel, officeOnly, "optionalGuards: [ipAllow]", "timeouts: {request: 5s}", "retry: {}"),
 		routePolicy("app/p", "skipGuards: [ipAllow]", "timeouts: {request: 7s}")), "", []string{markedURLs, "7000ms retry"}},
 	{"canary", adminLabel, join(routePolicy("app/p", byLabel, officeOnly, "retry: {}"), adminMapping("app/canary", "", "a.test", "weight: 10")), "",
-		[]string{"a.test:8080/admin", "p.ipAllow | p.ipAllow retry"}},
+		[]string{"a.test:8080/admin", "p.ipAllow retry | p.ipAllow retry"}},
 	{"namespaces", adminLabel, routePolicy("app/p", internalZone, officeOnly), "", []string{tenantT, "p.ipAllow", tenantU + " " + markedURLs, ""}},
 	{"namespace by name", "", routePolicy("app/p", "targetSelectors: [{namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: u}}}]", officeOnly), "",
 		[]string{tenantU, "p.ipAllow", tenantT, ""}},

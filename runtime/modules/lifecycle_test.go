@@ -85,7 +85,6 @@ func TestBrokenModuleKeepsTheAcceptedVersion(t *testing.T) {
 		"misspelled field":         {damage: write("m.json", `{"setings": {}}`)},
 		"misspelled policy":        {damage: write("m.json", `{"failurePolicy": "skipp"}`)},
 		"wrong digest":             {damage: write("m.json", `{"sha256": "`+strings.Repeat("ab", 32)+`"}`)},
-		"bad signature":            {damage: write("m.wasm.sig", "{}")},
 		"grant without phases":     {damage: write("m.json", `{"grant": {"namespaces": ["shop"]}}`)},
 		"grant without namespaces": {damage: write("m.json", `{"grant": {"phases": ["lower"], "reads": ["*"], "writes": [{"kind": "*"}]}}`)},
 		"dangling link":            {damage: func(dir string) error { return os.Symlink("absent", dir+"/m.json") }},

@@ -17,7 +17,7 @@ defaults:
 classes:
   ingresses: [{CLASS: other, TLS: cert, TO: missing, PORT: "name: web", PATH: /other}, {CLASS: traefik}]
   requests: [[/other, 503], [/, 404]]
-  report: ["0 error spec.rules[0].http.paths[0].backend.service.port"]
+  report: ["0 warning spec.rules[0].http.paths[0].backend.service", "1 warning spec.ingressClassName"]
 https:
   ingresses: [{TLS: cert}, {PATH: /neighbor}, {PATH: /clear, ssl-redirect: false}, {PATH: /.well-known/acme-challenge}]
   requests:
@@ -71,7 +71,7 @@ redirects:
   - [/found, 302, "< location: https://new.test"]
   - [/other, 307]
   - [/no-service, 301]
-  report: ["5 warning spec.rules[0].http.paths[0]"]
+  report: ["5 warning spec.rules[0].http.paths[0].backend.service"]
 
 backends:
   ingresses:
@@ -349,7 +349,7 @@ canary-header:
   - ["/pattern | x-team: qb", backend b]
   - ["/pattern | x-team: aq", backend a]
   - [/alone, backend a]
-  report: [4 warning spec.rules]
+  report: [4 warning, 4 warning spec.rules]
 canary-policy: # a RoutePolicy targets the canary
   ingresses: [{}, {TO: b, canary: true}]
   report: ["policy warning spec.targetRefs[0].name"]
@@ -363,7 +363,7 @@ canary-weight:
 canary-without-service:
   ingresses: [{}, {TO: missing, PORT: "name: web", canary: true, canary-by-header: X-Canary}]
   requests: [[/, backend a], ["/ | x-canary: always", 503]]
-  report: [0 warning]
+  report: ["1 warning spec.rules[0].http.paths[0].backend.service"]
 
 configuration-snippet:
   ingresses:

@@ -156,6 +156,7 @@ func (s *step) build(dir string, edit kustomizeEdit) (*kustomizeDisk, []manifest
 // asWritten returns the resources of a kustomization that failed, with its namespace but without its other changes.
 func (s *step) asWritten(disk *kustomizeDisk, visited map[string]bool) (docs []manifest.Document) {
 	dir := filepath.Dir(disk.rootFile)
+	//lint:ignore SA1019 repositories still use bases
 	for _, resource := range slices.Concat(disk.root.Resources, disk.root.Bases, disk.root.Components) {
 		path := filepath.Join(dir, resource)
 		if data, isChart := disk.virtual[path]; isChart {

@@ -79,7 +79,10 @@ func (v visibility) hiddenCause(s *snapshot.Snapshot, d snapshot.Diagnostic, ass
 	unresolved := d.Code.Class == snapshot.Unresolved || d.Code.ID == "CH-INGRESS-001"
 	if o := get(s, d.Object); o != nil && unresolved {
 		for _, r := range references.Of(o) {
-			hidden := assumed[r.To] || get(s, r.To) == nil && v.hides(r.To)
+			target := get(s, r.To)
+			isUnseen := target == nil || target.Assumed
+			mayBeHidden := isUnseen && v.hides(r.To)
+			hidden := assumed[r.To] || mayBeHidden
 			if hidden && isWithin(d.Path, r.Path) {
 				return strconv.Quote(r.To.Name)
 			}

@@ -65,7 +65,7 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 		undecided: map[ruleOnObject]bool{}}
 	r.Diagnostics = slices.Clone(r.Diagnostics)
 	r.findGaps()
-	for _, d := range aboutMissing {
+	for _, d := range notIn(r.Diagnostics, aboutMissing) {
 		if variable := in.VariableIn(d.Message); variable != "" { // the name of a Secret, which may well exist
 			d = withoutValue(d, variable)
 		}
@@ -80,6 +80,20 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 	r.Summary.ReleasesNotRendered, r.Summary.StandIns = in.OtherReleases, in.Variables()
 	r.summarizeGaps()
 	return r, nil
+}
+
+// notIn returns the diagnostics that a list lacks. It ignores their help and severity, which a gap changes.
+func notIn(list, diagnostics []snapshot.Diagnostic) []snapshot.Diagnostic {
+	type problem struct {
+		fieldOf
+		code, message string
+	}
+	problemOf := func(d snapshot.Diagnostic) problem { return problem{fieldOf{d.Object, d.Path}, d.Code.ID, d.Message} }
+	listed := map[problem]bool{}
+	for _, d := range list {
+		listed[problemOf(d)] = true
+	}
+	return slices.DeleteFunc(diagnostics, func(d snapshot.Diagnostic) bool { return listed[problemOf(d)] })
 }
 
 // reportsMissingObject reports whether a diagnostic can be about a missing Secret, or about the routes that close without it.
