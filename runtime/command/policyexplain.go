@@ -25,7 +25,8 @@ func (a *app) policyExplainCommand() *cobra.Command {
 		Short:   "Show the policy decisions and mutations for an object",
 		Example: `  chancery policy explain guardrails/ --from manifests/ --object Mapping/shop/cart`,
 		Args: func(c *cobra.Command, args []string) error {
-			if object == "" || len(from) == 0 && !a.input.cluster {
+			hasInput := len(from) > 0 || a.input.cluster
+			if object == "" || !hasInput {
 				return usage("explain needs --from and --object, or --cluster in place of --from; see %q", c.CommandPath()+" --help")
 			}
 			return needPaths(c, args)

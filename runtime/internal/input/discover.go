@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/go-json-experiment/json"
@@ -349,14 +350,21 @@ func inNamespaces(docs []manifest.Document, namespaces []string) (copies []manif
 // Documents parses a file again. It returns nothing for a pipe or an unreadable file.
 func Documents(name string) []manifest.Document { return documentsOf(name, "") }
 
-// DocumentAt returns the JSON of the document that has a position. For a document that does not parse, it returns its text.
-func DocumentAt(p snapshot.Position) string {
-	for _, doc := range slices.Backward(Documents(p.File)) {
-		if doc.Position.Line <= p.Line {
-			return cmp.Or(string(doc.JSON), string(doc.Text))
-		}
+// DocumentCache holds parsed files by name, because one file can have thousands of invalid documents.
+type DocumentCache map[string][]manifest.Document
+
+// At returns the JSON of the document that has a position. For a document that does not parse, it returns its text.
+func (c DocumentCache) At(p snapshot.Position) string {
+	docs, parsed := c[p.File]
+	if !parsed {
+		docs = Documents(p.File)
+		c[p.File] = docs
 	}
-	return ""
+	next := sort.Search(len(docs), func(i int) bool { return docs[i].Position.Line > p.Line })
+	if next == 0 {
+		return ""
+	}
+	return cmp.Or(string(docs[next-1].JSON), string(docs[next-1].Text))
 }
 
 // documentsOf parses a file if it contains the text. Load reports unreadable files.

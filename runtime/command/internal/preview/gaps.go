@@ -109,7 +109,7 @@ func (r *Result) gapOf(o *snapshot.Object, d snapshot.Diagnostic) input.Gap {
 		g.Routes, g.Namespaces = 1, []string{d.Object.Namespace}
 	}
 	if o == nil {
-		g.Document = input.Digest(cmp.Or(d.Document, input.DocumentAt(d.Position)))
+		g.Document = input.Digest(cmp.Or(d.Document, r.documents.At(d.Position)))
 		return g
 	}
 	g.Document = o.Hash.String()

@@ -40,6 +40,7 @@ type Result struct {
 
 	coverage      *coverageCounter
 	externalNames bool
+	documents     input.DocumentCache
 	// undecided has the policy rules whose results depend on a value that is not in the input.
 	undecided map[ruleOnObject]bool
 }
@@ -62,7 +63,7 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 		}
 	}
 	r := &Result{Result: compiled, Input: in, Admitter: admitter, coverage: newCoverageCounter(compiled, o), externalNames: o.ExternalNames,
-		undecided: map[ruleOnObject]bool{}}
+		undecided: map[ruleOnObject]bool{}, documents: input.DocumentCache{}}
 	r.Diagnostics = slices.Clone(r.Diagnostics)
 	r.findGaps()
 	for _, d := range notIn(r.Diagnostics, aboutMissing) {
