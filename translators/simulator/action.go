@@ -70,7 +70,7 @@ func forward(p *ir.Program, f *ir.Forward, m *ir.Match, matched string, taken *d
 	}
 	timeout := f.TimeoutMillis
 	o.TimeoutMillis, o.Priority = &timeout, f.Priority
-	o.Upgrades = f.Upgrades
+	o.Upgrades, o.Retry = f.Upgrades, f.Retry
 	auto := ""
 	if f.AutoHostRewrite {
 		auto = o.Host

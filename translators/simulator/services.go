@@ -120,7 +120,10 @@ func hostRank(p *ir.Program, r Request, l *ir.Listener) domainRank {
 	return rank
 }
 
-// servesRequests is false for the route that sends a client to another connection.
+// servesRequests is false for the routes that a virtual host has even if no object routes its name: the probes of the Module
+// resource, and the route that sends a client to another connection.
 func servesRequests(r *ir.Route) bool {
-	return r.Direct == nil || r.Direct.Reason != ir.ReasonMisdirected
+	isProbe := len(r.Origins) > 0 && r.Origins[0].Kind == "Module"
+	isMisdirected := r.Direct != nil && r.Direct.Reason == ir.ReasonMisdirected
+	return !isProbe && !isMisdirected
 }

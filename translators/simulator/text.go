@@ -100,6 +100,9 @@ func (w *textWriter) outcome(o *Outcome) {
 		} else {
 			w.line(1, "%-13s none", "timeout")
 		}
+		if o.Retry != nil {
+			w.line(1, "%-13s %s", "retries", describeRetry(o.Retry))
+		}
 		if len(o.Upgrades) > 0 && len(o.RoutePolicies) > 0 { // otherwise the route's own object shows them
 			w.line(1, "%-13s %s", "upgrades", strings.Join(o.Upgrades, ", "))
 		}
@@ -112,6 +115,26 @@ func (w *textWriter) outcome(o *Outcome) {
 	}
 	w.headers(1, "request", o.RequestHeaders)
 	w.headers(1, "response", o.ResponseHeaders)
+}
+
+func describeRetry(r *ir.RetryPolicy) string {
+	count := uint32(1) // Envoy's default
+	if r.NumRetries != nil {
+		count = *r.NumRetries
+	}
+	conditions := strings.ReplaceAll(r.On, ",", ", ")
+	conditions = strings.Replace(conditions, "retriable-status-codes", fmt.Sprint("status ", r.StatusCodes), 1)
+	text := fmt.Sprintf("at most %d, on %s", count, conditions)
+	if r.Idempotent {
+		text += "; also on reset, except for POST, PATCH and LOCK"
+	}
+	if r.PerTryTimeoutMillis != nil && *r.PerTryTimeoutMillis > 0 {
+		text += fmt.Sprintf("; %d ms for each try", *r.PerTryTimeoutMillis)
+	}
+	if r.BackoffMillis != nil {
+		text += fmt.Sprintf("; backoff %d ms", *r.BackoffMillis)
+	}
+	return text
 }
 
 func (w *textWriter) headers(indent int, of string, h ir.HeaderChanges) {

@@ -72,6 +72,8 @@ type Outcome struct {
 	// TimeoutMillis is the route's timeout; 0 means none. Set for Forwarded only.
 	TimeoutMillis *int64 `json:"timeoutMillis,omitempty"`
 	Priority      string `json:"priority,omitempty"`
+	// Retry is nil if the route does not retry.
+	Retry *ir.RetryPolicy `json:"retry,omitempty"`
 	// Upgrades are the protocol upgrades that the route allows.
 	Upgrades []string `json:"upgrades,omitempty"`
 	// Status, Location and Body describe the response, if Envoy generates it.
