@@ -9,10 +9,12 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 
 	"go.yaml.in/yaml/v3"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/deploy"
 	"github.com/chancery-gateway/chancery/runtime/internal/routetest"
@@ -81,9 +83,20 @@ func crdSchemas() (map[string]map[string]any, error) {
 			properties := root["properties"].(map[string]any)
 			properties["apiVersion"] = map[string]any{"type": "string", "enum": []string{group + "/" + version.Name}}
 			properties["kind"] = map[string]any{"type": "string", "enum": []string{kind}}
+			properties["metadata"] = metadataSchema()
 			all[group+"/"+strings.ToLower(kind)+"_"+version.Name+".json"] = root
 		}
 	}
+}
+
+// metadataSchema lists the keys of metadata, which a CRD leaves to the API server. It finds a misspelled namespace.
+func metadataSchema() map[string]any {
+	properties := map[string]any{}
+	for _, field := range reflect.VisibleFields(reflect.TypeFor[metav1.ObjectMeta]()) {
+		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
+		properties[name] = map[string]any{"description": metav1.ObjectMeta{}.SwaggerDoc()[name]}
+	}
+	return map[string]any{"type": "object", "properties": properties, "additionalProperties": false}
 }
 
 // convert turns an OpenAPI schema into a JSON Schema. The CRDs preserve unknown fields so that Chancery can report them, but an

@@ -2,6 +2,7 @@ package main
 
 import (
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/santhosh-tekuri/jsonschema/v6"
@@ -30,6 +31,7 @@ func TestSchemasAcceptValidFilesAndRejectTypos(t *testing.T) {
 		{policySchema, policy + "{retry: {attempts: 2}, healthCheck: {tcp: {}}, requestHeaders: {set: {a: b}}}", true},
 		{policySchema, policy + "{retry: {atempts: 2}}", false},
 		{policySchema, policy + "{retry: {attempts: two}}", false},
+		{policySchema, strings.Replace(policy, "labels", "lables", 1) + "{}", false},
 		{"chancery.dev/policy_v1alpha1.json", "spec: {library: a, parameters: {any: 1}}", true},
 		{"chancery.dev/translator_v1alpha1.json", "spec: {source: {file: a}, settings: {any: 1}}", true},
 		{"chancery.dev/tenant_v1alpha1.json", "spec: {namespaces: [a]}", false},
