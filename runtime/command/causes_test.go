@@ -40,14 +40,28 @@ func TestPolicyTestLoadsDataAndCountsSkippedTests(t *testing.T) {
 	expectCommand(t, "", "policy test rules active broken", exitFailure, "data.yaml")
 }
 
+func TestPolicyToolsReportDataThatNoFileProvides(t *testing.T) {
+	enterRepository(t, "in.yaml", openGateway+shopRoute("web", "public", "hostnames: [b.test], rules: ["+ruleTo("/", "web")+"]"),
+		"rules/hosts.rego", "package chancery.route.hosts\ndeny contains h if { some h in input.route.hosts; h in data.company.blocked }\n",
+		"rules/a_test.rego", "package chancery.route.hosts_test\ntest_allowed if count(data.chancery.route.hosts.deny) == 0\n",
+		"rules/company/data.yaml", "blokced: [b.test]\n")
+	for _, command := range []string{"policy test rules", "policy explain rules --from in.yaml --object HTTPRoute/shop/web"} {
+		expectCommand(t, "", command, exitOK, "data.company.blocked is always undefined")
+	}
+}
+
 func TestExplainPrefersTheGatewayThatServesTheHost(t *testing.T) {
 	api := shopService("api") + shopRoute("api", "public", "hostnames: [api.test], rules: ["+ruleTo("/orders", "api")+"]")
 	public := strings.Replace(openGateway, "8080", "80", 1)
+	// The Ingress adds the default listener on 8080, where the tenant's host has only the probes.
+	tenant := yamlObject("chancery.dev/v1alpha1", "Tenant", "name: shop",
+		"spec: {owner: a, namespaces: [shop], hosts: [wiki.test], paths: [{host: api.test, prefix: /orders}]}")
 	enterRepository(t,
+		"tenant/in.yaml", strings.Replace(openGateway, "8080", "8081", 1)+api+tenant+namedPortIngress,
 		"same/in.yaml", public+api+gatewayWith("internal", "port: 80, hostname: '*.corp.test'"),
 		"wide/in.yaml", public+api+gatewayWith("internal", "port: 80")+shopRoute("all", "internal", "rules: ["+ruleTo("/", "api")+"]"),
 		"ports/in.yaml", strings.Replace(openGateway, "8080", "8081", 1)+api+gatewayWith("internal", "port: 8080, hostname: '*.corp.test'"))
-	for _, input := range []string{"same --gateway-service-template chancery", "wide --gateway-service-template chancery", "ports"} {
+	for _, input := range []string{"same --gateway-service-template chancery", "wide --gateway-service-template chancery", "ports", "tenant"} {
 		expectCommand(t, "", "explain "+input+" -- http://api.test/order", exitOK, "404, no route of the virtual host matches")
 		expectCommand(t, "", "explain "+input+" -- http://api.test/orders", exitOK, "100 % forwarded\n  route         shop/api")
 	}

@@ -40,6 +40,7 @@ func (a *app) policyExplainCommand() *cobra.Command {
 				return err
 			}
 			a.reportUnchecked(r)
+			a.reportIneffectiveRules(r.Diagnostics)
 			admitter, found := r.Admitter, trace.Find(r.Snapshot, object)
 			if len(found) == 0 {
 				return usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME", object)
@@ -150,11 +151,14 @@ func (e *explanation) write(w io.Writer) error {
 	}
 	fmt.Fprintf(&b, "%s: %s%s\n", e.Object, e.Verdict, tenant)
 	for _, p := range e.Asked {
-		broken := ""
+		title := p.ID
 		if p.Broken {
-			broken = " (broken)"
+			title += " (broken)"
 		}
-		fmt.Fprintf(&b, "  evaluated %s%s, revision %s\n", p.ID, broken, p.Revision)
+		if p.Revision != "" { // A source that does not load has none.
+			title += ", revision " + p.Revision
+		}
+		fmt.Fprintf(&b, "  evaluated %s\n", title)
 		for _, one := range e.Evaluations {
 			if one.Policy == p.ID {
 				for _, line := range one.Prints {
@@ -164,7 +168,7 @@ func (e *explanation) write(w io.Writer) error {
 		}
 		for _, f := range e.Findings {
 			if f.Policy != nil && f.Policy.ID == p.ID {
-				fmt.Fprintf(&b, "    %s %s: %s\n", f.Severity, f.Policy.Rule, f.Message)
+				fmt.Fprintf(&b, "    %s: %s\n", strings.TrimSpace(fmt.Sprint(f.Severity, " ", f.Policy.Rule)), f.Message)
 			}
 		}
 	}

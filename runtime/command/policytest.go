@@ -13,6 +13,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/library"
 	"github.com/chancery-gateway/chancery/policies/suite"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -66,6 +67,11 @@ Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 us
 					return &status{code: exitFailure}
 				}
 			}
+			if !own {
+				// A test that expects no denial also passes if its rule can never fire.
+				_, found := policies.New(policies.Options{Supply: func() *policies.Supply { return s }}).Admit(snapshot.Empty())
+				a.reportIneffectiveRules(found)
+			}
 			if err := writeTests(a.out, format, r, verbose); err != nil {
 				return failure("writing the response: %w", err)
 			}
@@ -91,6 +97,12 @@ Exit codes: 0 all passed, 1 a test failed or coverage is below --threshold, 2 us
 	c.Flags().BoolVar(&own, "library", false, "Test the built-in policy library.")
 	c.Flags().BoolVarP(&verbose, "verbose", "v", false, "Also list tests that pass.")
 	return c
+}
+
+// reportIneffectiveRules prints the warnings about rules that can never fire, such as one that reads data that no file provides.
+func (a *app) reportIneffectiveRules(all []snapshot.Diagnostic) {
+	found := slices.DeleteFunc(slices.Clone(all), func(d snapshot.Diagnostic) bool { return d.Code != engine.CodeNoEffect })
+	_ = report.Write(a.err, "text", found, report.Options{Colour: terminal(a.err)}) // standard error
 }
 
 // runPolicyTests runs the tests with the sources' data files.

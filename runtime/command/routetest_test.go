@@ -30,6 +30,7 @@ func testedShop() string {
 		"server":   "externalAuth: {http: {url: 'http://web:80'}}",
 		"body":     "bodyLimit: {maxBytes: 10}",
 		"closed":   "ipDeny: [nonsense]",
+		"audience": fmt.Sprintf(token, ", audiences: ['https://shop/']", ""),
 	} {
 		text += shopRoute(name, "public", "hostnames: [shop.test], rules: ["+ruleTo("/"+name, "web")+"]") + shopPolicyOn(name, fields)
 	}
@@ -77,6 +78,10 @@ func TestRouteTestResults(t *testing.T) {
 		{"/staff", web, "undecided"},
 		{"/staff as: {claims: {realm: {roles: [staff]}}}", web, "pass"},
 		{"/staff as: {}, " + away, "status: 403, rejectedBy: jwt", "pass"},
+		{"/audience as: {}", web, "pass"},
+		{"/audience as: {claims: {iss: a, aud: [blog, shop]}}", web, "pass"},
+		{"/audience as: {claims: {iss: b}}", "status: 401, rejectedBy: jwt", "pass"},
+		{"/audience as: {claims: {aud: blog}}", "status: 403, rejectedBy: jwt", "pass"},
 		{"/optional", web, "pass"},
 		{"/optional headers: {authorization: Bearer x}", "status: 401", "pass"},
 		{"/optional as: {claims: {groups: [banned]}}", "status: 403, rejectedBy: authorization", "pass"},
@@ -182,6 +187,40 @@ func TestRouteTestIsUndecidedForScriptsAndGaps(t *testing.T) {
 	expectCommand(t, "", "test in.yaml other.yaml --tests passes.yaml", exitOK, "INCOMPLETE")
 	expectCommand(t, "", "test in.yaml gap.yaml --tests passes.yaml", exitUsage, "UNDECIDED", "--allow-unchecked HTTPRoute/shop/lost")
 	expectCommand(t, "", "test in.yaml gap.yaml --tests passes.yaml --allow-unchecked HTTPRoute/shop/lost", exitOK, "1 of 1 test passed")
+}
+
+func TestRouteTestFailureNamesItsCause(t *testing.T) {
+	mapping := func(name, fields string) string {
+		return yamlObject(emissaryV3, "Mapping", "name: "+name+", namespace: shop", "spec: {hostname: shop.test, prefix: /, service: "+name+", "+fields+"}")
+	}
+	const half = "rules: [{backendRefs: [{name: absent, port: 80}, {name: web, port: 81}]}]"
+	enterRepository(t, "half.yaml", openGateway+shopService("web")+shopRoute("web", "public", half),
+		"canary.yaml", namedPortIngress+mapping("main", "rewrite: /")+mapping("canary", "rewrite: /v2/, weight: 10"),
+		"none.yaml", shopService("web"), "broken/data.yaml", "a: [\n", "t.yaml", oneTest("/", "path: /"))
+	expectCommand(t, "", "test canary.yaml --tests t.yaml", exitErrors, "canary.shop:80 receives the path /v2/")
+	expectCommand(t, "", "test none.yaml --tests t.yaml", exitErrors, "actual:     no response")
+	expectCommand(t, "", "test half.yaml --policies broken --tests t.yaml", exitUsage, "a gap could affect shop.test: the objects that policy broken")
+	_, out, _ := call(t, "", "test", "--envoy", "none", "half.yaml", "--tests", "t.yaml")
+	if !strings.Contains(out, "for 50 % of the requests") || !strings.Contains(out, "has no port 81") || strings.Contains(out, "shop/absent") {
+		t.Errorf("want the wrong port as the only cause\n%s", out)
+	}
+}
+
+var namedPortIngress = yamlObject("networking.k8s.io/v1", "Ingress", "name: wiki, namespace: shop", "spec: {ingressClassName: chancery, rules: "+
+	"[{host: wiki.test, http: {paths: [{path: /, pathType: Prefix, backend: {service: {name: wiki, port: {name: http}}}}]}}]}")
+
+func TestBackendHasThePortNameIfItsNumberIsUnknown(t *testing.T) {
+	enterRepository(t, "in.yaml", namedPortIngress,
+		"service.yaml", yamlObject("v1", "Service", "name: wiki, namespace: shop", "spec: {ports: [{name: http, port: 60001}]}"))
+	expectCommand(t, "", "explain in.yaml --format test -- http://wiki.test/", exitOK, `backend: "wiki.shop:http"`)
+	expectCommand(t, "", "explain in.yaml service.yaml --format test -- http://wiki.test/", exitOK, `backend: "wiki.shop:60001"`)
+}
+
+func TestExplainShowsRetries(t *testing.T) {
+	enterRepository(t, "in.yaml", openGateway+shopRoute("web", "public", "rules: ["+ruleTo("/", "web")+"]")+
+		shopPolicyOn("web", "retry: {attempts: 2, conditions: [connect-failure], codes: [502, 503], perTryTimeout: 1s, backoff: 50ms}"))
+	expectCommand(t, "", "explain in.yaml -- http://shop.test/", exitOK,
+		"retries       at most 2, on connect-failure, status [502 503]; 1000 ms for each try; backoff 50 ms")
 }
 
 func TestRouteTestSelectsAGateway(t *testing.T) {

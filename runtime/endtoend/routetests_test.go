@@ -38,7 +38,8 @@ func (s *predictedSite) policies(authPort int) (policies []string) {
 	}
 	maybe := func(field string) string { return pickOne(s.random, "", "", field) }
 	token := fmt.Sprintf("jwt: {optional: %t, providers: [{issuer: a, jwks: %q, claimsToHeaders: [{claim: email, header: x-email}], %s}]}", s.random.IntN(3) == 0, keys,
-		pickOne(s.random, "", "requiredClaims: [{name: groups, values: [admins, staff]}]", "requiredClaims: [{name: scope, values: [write]}, {name: org.level}]"))
+		pickOne(s.random, "", "audiences: ['https://shop/']", "requiredClaims: [{name: groups, values: [admins, staff]}]",
+			"requiredClaims: [{name: scope, values: [write]}, {name: org.level}]"))
 	byToken := []string{"", "{allow: [{claims: [{name: groups, values: [admins]}]}, {addresses: [192.0.2.0/25]}]}",
 		"{deny: [{claims: [{name: org.level, values: ['2']}], addresses: [198.51.100.0/24]}]}", "{allow: [{headers: [{name: x-email, suffixes: ['@a.test']}]}]}"}
 	byUser := []string{"", "{allow: [{headers: [{name: x-user, values: [ci, alice]}]}]}", "{deny: [{headers: [{name: x-user, values: [ci]}]}]}"}
@@ -98,8 +99,9 @@ func (s *predictedSite) request() (r routetest.Request, kind, path string, heade
 	}
 	headers = []string{"x-forwarded-for", r.ClientAddress}
 	if s.random.IntN(3) > 0 {
-		claims := jwt.MapClaims{"iss": "a", "groups": []string{pickOne(s.random, "admins", "staff", "guests")}, "scope": pickOne(s.random, "read", "read write"),
+		claims := jwt.MapClaims{"groups": []string{pickOne(s.random, "admins", "staff", "guests")}, "scope": pickOne(s.random, "read", "read write"),
 			"org": map[string]any{"level": pickOne(s.random, 1, 2)}, "email": pickOne(s.random, "ann@a.test", "bob@b.test")}
+		claims["iss"], claims["aud"] = pickOne(s.random, "a", "a", "a", "a", "b"), pickOne(s.random, "shop", "https://shop/", "blog")
 		token, err := s.provider.Keypair.SignJWT(claims)
 		if err != nil {
 			s.t.Fatal(err)

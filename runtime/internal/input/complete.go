@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/references"
@@ -150,6 +151,19 @@ func referencesOf(s *snapshot.Snapshot, kinds []snapshot.GroupKind) (all []refer
 
 // firstAssumedPort is the number of the first port that is known only by name.
 const firstAssumedPort = 60001
+
+// AssumedPortName returns the name of a Service's port if its number is only assumed, and otherwise "". service may be nil.
+func AssumedPortName(service *snapshot.Object, number string) string {
+	if service == nil || !service.Assumed {
+		return ""
+	}
+	for _, p := range service.Spec.(*snapshot.Service).Ports {
+		if p.Port >= firstAssumedPort && strconv.Itoa(int(p.Port)) == number && !strings.HasSuffix(p.Name, "-"+number) {
+			return p.Name
+		}
+	}
+	return ""
+}
 
 // serviceWith returns the document of a Service with the ports, which are numbers or names.
 func serviceWith(ref snapshot.Ref, ports []string) fields {

@@ -99,6 +99,7 @@ func (c *client) passFeatures(features []*ir.Feature, o *simulator.Outcome) *res
 		customFilter(ir.BeforeAuth),
 		func(f *ir.Feature) *response { return c.checkSession(f, &o.Matched.Match) },
 		c.checkToken,
+		c.checkIssuer(applied),
 		c.checkClaims,
 		c.authorization(features, false),
 		c.checkPassword,

@@ -138,15 +138,56 @@ func (c *client) checkClaims(f *ir.Feature) *response {
 	return rejection
 }
 
-// issuersOf returns the providers of a guard that can have issued the client's token. The claim iss selects among them, if it
-// names one.
+// checkIssuer returns the step that rejects the claims iss and aud if no login of the route accepts them. One login is enough,
+// because a client of several logins has a token for each.
+func (c *client) checkIssuer(features []*ir.Feature) func(*ir.Feature) *response {
+	return func(f *ir.Feature) *response {
+		if c.identity == nil || len(c.providersOf(f)) == 0 {
+			return nil
+		}
+		var providers []ir.JWTProvider
+		for _, login := range features {
+			providers = append(providers, c.providersOf(login)...)
+		}
+		guard, _ := f.Config()
+		switch {
+		case !slices.ContainsFunc(providers, c.hasIssuerOf):
+			return &response{status: http.StatusUnauthorized, rejectedBy: guard, reason: "no provider accepts the token's issuer"}
+		case !slices.ContainsFunc(providers, c.hasTokenFor):
+			return &response{status: http.StatusForbidden, rejectedBy: guard, reason: "no provider accepts the token's audience"}
+		}
+		return nil
+	}
+}
+
+func (c *client) hasIssuerOf(p ir.JWTProvider) bool {
+	return p.Issuer == "" || claimText(c.claimValue(&p, "iss")) == p.Issuer
+}
+
+// hasTokenFor reports whether a provider accepts the issuer and the audience of the client's token.
+func (c *client) hasTokenFor(p ir.JWTProvider) bool {
+	audiences, _ := c.claim(&p, "aud")
+	isAllowed := func(audience any) bool {
+		return slices.ContainsFunc(p.Audiences, func(allowed string) bool { return bareAudience(allowed) == bareAudience(claimText(audience)) })
+	}
+	hasAudience := len(p.Audiences) == 0 || slices.ContainsFunc(audiences, isAllowed)
+	return hasAudience && c.hasIssuerOf(p)
+}
+
+// bareAudience removes the scheme and the final slash, which Envoy ignores when it compares audiences.
+func bareAudience(audience string) string {
+	audience = strings.TrimPrefix(strings.TrimPrefix(audience, "http://"), "https://")
+	return strings.TrimSuffix(audience, "/")
+}
+
+// issuersOf returns the providers of a guard that can have issued the client's token. The claims iss and aud select among them,
+// unless they are meant for another login.
 func (c *client) issuersOf(f *ir.Feature) []ir.JWTProvider {
 	providers := c.providersOf(f)
-	issuer, _ := c.identity.Claims["iss"].(string)
-	if issuer == "" || !slices.ContainsFunc(providers, func(p ir.JWTProvider) bool { return p.Issuer == issuer }) {
+	if !slices.ContainsFunc(providers, c.hasTokenFor) {
 		return providers
 	}
-	return slices.DeleteFunc(slices.Clone(providers), func(p ir.JWTProvider) bool { return p.Issuer != "" && p.Issuer != issuer })
+	return slices.DeleteFunc(slices.Clone(providers), func(p ir.JWTProvider) bool { return !c.hasTokenFor(p) })
 }
 
 // missingClaim returns the first of a provider's required claims that the client lacks, or nil.

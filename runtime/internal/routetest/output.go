@@ -69,7 +69,11 @@ func (r *Report) Headline() string {
 // details returns the lines that explain a test that has not passed.
 func (t *TestResult) details() []string {
 	lines := []string{"expected:   " + flowYAML(t.Expected)}
-	if t.Actual != nil {
+	switch {
+	case t.Actual == nil:
+	case t.Actual.isEmpty():
+		lines = append(lines, "actual:     no response that a test can expect")
+	default:
 		lines = append(lines, "actual:     "+flowYAML(t.Actual))
 	}
 	if t.Reason != "" {

@@ -6,7 +6,6 @@ import (
 	"net"
 	"net/http"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
@@ -159,12 +158,7 @@ func (p *Predictor) unseen(t *simulator.Trace) *response {
 	host := t.Request.Host
 	for _, g := range p.gaps {
 		if !g.Accepted && g.MayServe(host) {
-			name := g.Position.File
-			if g.Object.Name != "" {
-				name = g.Object.String()
-			}
-			reason := fmt.Sprintf("the gap %s could serve %s: %s (%s; or accept the gap with --allow-unchecked %[1]s)", name, host, g.Message, g.Help)
-			return &response{unknown: unknownRoute, reason: reason, by: g.Object, at: g.Path}
+			return &response{unknown: unknownRoute, reason: describeGap(g, host), by: g.Object, at: g.Path}
 		}
 	}
 	if t.ComparesClient && t.Request.Client == "" {
@@ -177,6 +171,17 @@ func (p *Predictor) unseen(t *simulator.Trace) *response {
 		}
 	}
 	return nil
+}
+
+func describeGap(g input.Gap, host string) string {
+	name := g.Position.File
+	if g.Object.Name != "" {
+		name = g.Object.String()
+	}
+	if name == "" { // such as a broken policy
+		return fmt.Sprintf("a gap could affect %s: %s (%s)", host, g.Message, g.Help)
+	}
+	return fmt.Sprintf("the gap %s could serve %s: %s (%s; or accept the gap with --allow-unchecked %[1]s)", name, host, g.Message, g.Help)
 }
 
 const missingAddress = "which is not given; set clientAddress in a test, or pass --client-address to explain"
@@ -198,7 +203,7 @@ func (p *Predictor) sharesOf(o *simulator.Outcome, decision *response) (shares [
 	for _, c := range o.Clusters {
 		one := s
 		one.percent = c.Share
-		one.backend = backendName(ir.Find(p.program.Clusters, c.Name))
+		one.backend = p.backendName(ir.Find(p.program.Clusters, c.Name))
 		switch {
 		case c.Share == 0:
 			continue
@@ -259,7 +264,7 @@ func ownResponse(o *simulator.Outcome) *response {
 
 // backendName returns SERVICE.NAMESPACE:PORT for a Service, however its route spells it, and otherwise HOST:PORT.
 // It returns "" if the cluster is nil or leads nowhere.
-func backendName(c *ir.Cluster) string {
+func (p *Predictor) backendName(c *ir.Cluster) string {
 	if c == nil {
 		return ""
 	}
@@ -268,7 +273,7 @@ func backendName(c *ir.Cluster) string {
 		case len(parts) < 4:
 			return ""
 		case parts[0] == "k8s":
-			return parts[2] + "." + parts[1] + ":" + parts[3]
+			return parts[2] + "." + parts[1] + ":" + p.portOf(parts[1], parts[2], parts[3])
 		}
 		return cmp.Or(c.Service, c.EndpointSet)
 	}
@@ -276,7 +281,12 @@ func backendName(c *ir.Cluster) string {
 	if d := destination.Parse(host, ""); c.Service != "" && c.Namespace != "" && d.Service == c.Service && d.Pod == "" {
 		host = c.Service + "." + c.Namespace
 	}
-	return net.JoinHostPort(host, strconv.FormatUint(uint64(c.Port), 10))
+	return net.JoinHostPort(host, p.portOf(c.Namespace, c.Service, fmt.Sprint(c.Port)))
+}
+
+// portOf returns the number of a Service's port, or its name if the number is only assumed.
+func (p *Predictor) portOf(namespace, service, number string) string {
+	return cmp.Or(input.AssumedPortName(p.result.Snapshot.Get(snapshot.KindService, namespace, service), number), number)
 }
 
 // Source is an object and the place in its file.

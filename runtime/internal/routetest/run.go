@@ -114,13 +114,19 @@ func (p *Predictor) evaluate(t *Test, prediction *Prediction, explain []string) 
 		return out
 	}
 	out.Actual = summarize(shares)
-	if deciding.backend != "" && t.Expect.Status != 0 {
+	switch {
+	case deciding.backend != "" && t.Expect.Status != 0:
 		out.Reason = "the request is forwarded, so the gateway sends no status of its own"
+	case deciding.backend != "" && out.Actual.Path == "": // The backends of a split get different paths.
+		out.Reason = deciding.backend + " receives the path " + deciding.path
+	case deciding.reason != "" && out.Actual.Backends != nil:
+		out.Reason = fmt.Sprintf("for %.4g %% of the requests, %s", deciding.percent, deciding.reason)
 	}
 	isGuardDecision := deciding.rejectedBy != "" && deciding.rejectedBy != "closed"
 	if deciding.backend == "" && !isGuardDecision {
 		if p.explainer == nil {
-			p.explainer = serving.NewExplainer(p.result)
+			// A test assumes Services and their endpoints, so their absence never causes a failure.
+			p.explainer = serving.NewExplainer(p.result).Hiding(func(snapshot.Ref) bool { return true })
 		}
 		out.Problems = p.explainer.Request(&prediction.Trace)
 	}

@@ -132,9 +132,11 @@ func (r *Request) method() string {
 	return r.Method
 }
 
+func (e *Expectation) isEmpty() bool { return reflect.ValueOf(*e).IsZero() }
+
 // validate reports the values that no result can have.
 func (e *Expectation) validate() error {
-	if reflect.ValueOf(*e).IsZero() {
+	if e.isEmpty() {
 		return errors.New("expect is empty; set route, backend, backends, path, status, location or rejectedBy")
 	}
 	if e.Route != "" && strings.Count(e.Route, "/") != 2 {

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 )
@@ -63,7 +62,7 @@ func (v *Verdict) AsTest(r *Request) (string, error) {
 	if v.Undecided {
 		return "", errors.New("the result is undecided: " + v.Reason)
 	}
-	if reflect.ValueOf(v.Expectation).IsZero() {
+	if v.isEmpty() {
 		return "", errors.New("the request gets no response that a test can expect: " + v.Reason)
 	}
 	name := flowYAML(r.method() + " " + r.URL)
