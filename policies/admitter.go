@@ -1,5 +1,11 @@
-// Package policies applies Rego policies during a compile. It admits, mutates or denies source objects before they are
-// translated, resolves competing claims, and checks the compiled routes and hosts.
+// Package policies applies Rego policies during a compile. The compiler calls an Admitter at three stages:
+//
+//   - Admit mutates or denies source objects before they are translated, and resolves their competing claims.
+//   - Merge resolves the competing claims of route fragments before they are linked.
+//   - Check evaluates route and host policies, the guardrails, on the linked program.
+//
+// A claim is something that only one owner can have, such as a hostname, a port or a route match. Package engine compiles and
+// evaluates the Rego. This package selects the policies for each object and enforces their results.
 package policies
 
 import (
@@ -122,11 +128,19 @@ func New(o Options) *Admitter {
 	return a
 }
 
+// reset drops the state of Admit.
 func (a *Admitter) reset() {
-	a.active, a.last, a.out, a.supply, a.state = false, snapshot.Empty(), snapshot.Empty(), nil, nil
-	a.objects, a.readers, a.withDiags = map[snapshot.Ref]*objectState{}, map[index.Key]map[snapshot.Ref]struct{}{}, map[snapshot.Ref]*objectState{}
+	a.active = false
+	a.last, a.out = snapshot.Empty(), snapshot.Empty()
+	a.supply, a.state = nil, nil
+	a.objects = map[snapshot.Ref]*objectState{}
+	a.readers = map[index.Key]map[snapshot.Ref]struct{}{}
+	a.withDiags = map[snapshot.Ref]*objectState{}
 	a.kept = map[snapshot.Ref]*objectState{}
-	a.expiry, a.claims, a.vacated, a.defaults = time.Time{}, map[claimkey.Key]*claimState{}, map[claimkey.Key]bool{}, &defaults{}
+	a.expiry = time.Time{}
+	a.claims = map[claimkey.Key]*claimState{}
+	a.vacated = map[claimkey.Key]bool{}
+	a.defaults = &defaults{}
 	a.ledger = engine.NewLedger(false)
 }
 
@@ -152,7 +166,9 @@ func (a *Admitter) Expiry() time.Time { return a.expiry }
 // Admit returns the snapshot to compile and the diagnostics of the policies. Without any policy it returns s itself.
 func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.Diagnostic) {
 	supply := a.options.Supply()
-	if supply.Empty() && !api.Any(s) && a.options.Tenancy != tenancy.Strict {
+	// Strict tenancy restricts namespaces even if no Tenant exists.
+	nothingToEnforce := supply.Empty() && !api.Any(s) && a.options.Tenancy != tenancy.Strict
+	if nothingToEnforce {
 		if a.active {
 			a.activeSet.Store(nil)
 			a.reset()
@@ -160,65 +176,92 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 		a.admitted.Store(&Admitted{Objects: s})
 		return s, nil
 	}
+
 	now := a.options.Now()
 	changes := s.Changes(a.last)
-	reload := !a.active || supply != a.supply || slices.ContainsFunc(changes, affectsPolicyState) || !slices.Equal(api.Undecoded(s), a.state.undecoded)
-	if history := a.currentHistory(); history != a.history {
-		a.history, reload = history, reload || history != nil
-	}
 	before := a.state
+	reload := a.policiesChanged(s, supply, changes)
+	if history := a.currentHistory(); history != a.history {
+		a.history = history
+		reload = reload || history != nil
+	}
 	if reload {
-		a.state = a.newPolicyState(s, supply, before)
-		a.activeSet.Store(a.state.set)
-		a.counts.Loaded++
-		a.counts.Compiled = a.loader.Compiled
-		if before != nil && !a.state.sameData(before) {
-			for _, e := range a.objects {
-				e.stale = true
-			}
-		}
-		if before == nil || a.state.index != before.index {
-			a.state.index.Update(a.last.Changes(snapshot.Empty()))
-		}
+		a.reloadPolicies(s, supply)
 	}
 	a.active, a.supply, a.last = true, supply, s
-	keys := a.state.index.Update(changes)
+
+	// Find the decisions that the changes invalidate, including those of the later stages.
+	changedKeys := a.state.index.Update(changes)
 	expired := !a.expiry.IsZero() && !now.Before(a.expiry)
-	a.guardrails.observe(s, changes, keys, expired, a.repeated)
-	a.routeClaims.observe(keys)
-	a.observeForTenants(changes, keys)
-	dirty, claims := a.affectedObjects(changes, keys), a.staleClaims(keys)
+	a.guardrails.observe(s, changes, changedKeys, expired, a.repeated)
+	a.routeClaims.observe(changedKeys)
+	a.observeForTenants(changes, changedKeys)
+	dirty := a.affectedObjects(changes, changedKeys)
+	staleClaims := a.staleClaims(changedKeys)
 	if reload {
 		dirty = addAllObjects(s, dirty)
 	}
+
 	put, remove := a.passThrough(changes)
-	decided := a.evaluateTenantPolicies(a.evaluateObjects(s, dirty))
-	if expired || reload {
+	decided := a.evaluateObjects(s, dirty)
+	decided = a.evaluateTenantPolicies(decided)
+	// Exceptions and enforcement modes can change a decision although the results of the rules are the same.
+	switch {
+	case reload:
 		a.expiry = a.state.nextExpiry(now)
-		decided = append(decided, slices.Collect(maps.Values(a.withDiags))...)
-		if reload {
-			decided = slices.SortedFunc(maps.Values(a.objects), func(x, y *objectState) int { return x.object.Ref.Compare(y.object.Ref) })
-		}
+		decided = slices.SortedFunc(maps.Values(a.objects), compareByRef)
+	case expired:
+		a.expiry = a.state.nextExpiry(now)
+		decided = slices.AppendSeq(decided, maps.Values(a.withDiags))
 	}
-	vacated := len(a.vacated) > 0
+	vacated := len(a.vacated) > 0 // applyDecisions clears it
 	decided = a.decideAll(decided, now)
-	p, r := a.applyDecisions(decided, claims, now)
+	admitted, denied := a.applyDecisions(decided, staleClaims, now)
 	a.recordAdmitted(decided, remove, before)
-	put, remove = append(put, p...), append(remove, r...)
+
+	put = append(put, admitted...)
+	remove = append(remove, denied...)
 	out := a.out.Derive(put, remove, a.guardrails.withDeniedHosts(s))
 	a.out.Forget()
 	a.out = out
-	if reload || vacated || len(decided)+len(dirty)+len(claims) > 0 {
+	if reload || vacated || len(decided)+len(dirty)+len(staleClaims) > 0 {
 		a.diags = a.collectDiagnostics(now)
 	}
 	return out, a.diags
 }
 
+// policiesChanged reports whether the policyState must be built again.
+func (a *Admitter) policiesChanged(s *snapshot.Snapshot, supply *Supply, changes []snapshot.Change) bool {
+	if !a.active || supply != a.supply {
+		return true
+	}
+	// A Policy that cannot be decoded is only a diagnostic of the snapshot, so it is not among the changes.
+	return slices.ContainsFunc(changes, affectsPolicyState) || !slices.Equal(api.Undecoded(s), a.state.undecoded)
+}
+
+// reloadPolicies replaces the policyState. a.last must still be the previous snapshot.
+func (a *Admitter) reloadPolicies(s *snapshot.Snapshot, supply *Supply) {
+	before := a.state
+	a.state = a.newPolicyState(s, supply, before)
+	a.activeSet.Store(a.state.set)
+	a.counts.Loaded++
+	a.counts.Compiled = a.loader.Compiled
+	if before != nil && !a.state.sameData(before) {
+		for _, e := range a.objects {
+			e.stale = true
+		}
+	}
+	if before == nil || a.state.index != before.index {
+		// A new index is empty. Fill it from the previous snapshot, to which Admit then applies the changes.
+		a.state.index.Update(a.last.Changes(snapshot.Empty()))
+	}
+}
+
 // affectsPolicyState reports whether a Policy, Tenant, PolicyException or Namespace changed.
 func affectsPolicyState(c snapshot.Change) bool {
-	k := c.Ref().GroupKind()
-	_, ours := api.Intended(k)
-	return ours || k == snapshot.KindNamespace
+	kind := c.Ref().GroupKind()
+	_, isPolicyKind := api.Intended(kind)
+	return isPolicyKind || kind == snapshot.KindNamespace
 }
 
 // Judged reports whether policies are evaluated on objects of the kind. Secrets are never exposed to rules, endpoints are too
@@ -244,6 +287,7 @@ func (a *Admitter) passThrough(changes []snapshot.Change) (put []*snapshot.Objec
 	return put, remove
 }
 
+// addAllObjects adds every object that policies are evaluated on to a set, and returns the set.
 func addAllObjects(s *snapshot.Snapshot, all map[snapshot.Ref]struct{}) map[snapshot.Ref]struct{} {
 	for _, k := range s.Kinds() {
 		if Judged(k) {
@@ -282,11 +326,7 @@ func (a *Admitter) evaluateObjects(s *snapshot.Snapshot, dirty map[snapshot.Ref]
 	for _, ref := range refs {
 		o := s.Get(ref.GroupKind(), ref.Namespace, ref.Name)
 		if o == nil {
-			if e := a.objects[ref]; e != nil {
-				a.removeClaim(e, a.vacated)
-				delete(a.claims, defaultsKey(ref))
-				a.evict(e)
-			}
+			a.removeDeleted(ref)
 			continue
 		}
 		if e := a.resetIfStale(o); e != nil {
@@ -295,28 +335,44 @@ func (a *Admitter) evaluateObjects(s *snapshot.Snapshot, dirty map[snapshot.Ref]
 	}
 	quarantineChanged := a.objectQuarantine()
 	for quarantineChanged() || !batch.Run(len(todo), func(i int) { a.evaluate(todo[i]) }, quarantineChanged) {
-		// The usable policies have changed for all objects.
-		queued := map[snapshot.Ref]bool{}
-		for _, e := range todo {
-			queued[e.object.Ref] = true
-		}
-		for _, ref := range slices.SortedFunc(maps.Keys(a.objects), snapshot.Ref.Compare) {
-			if !queued[ref] {
-				if e := a.resetIfStale(a.objects[ref].object); e != nil {
-					todo = append(todo, e)
-				}
-			}
-		}
-		for i, e := range todo {
-			if n := a.resetIfStale(e.object); n != nil {
-				todo[i] = n
-			}
-		}
+		todo = a.requeue(todo)
 	}
+	// The parallel evaluations only collect their reads, because a.readers has no lock.
 	for _, e := range todo {
 		reads := e.reads
 		e.reads = nil
 		a.recordReads(e, reads)
+	}
+	return todo
+}
+
+// removeDeleted drops the state of a deleted object and vacates its claim.
+func (a *Admitter) removeDeleted(ref snapshot.Ref) {
+	if e := a.objects[ref]; e != nil {
+		a.removeClaim(e, a.vacated)
+		delete(a.claims, defaultsKey(ref))
+		a.evict(e)
+	}
+}
+
+// requeue returns the objects to evaluate after a quarantine started or ended, which can change the policies of any object.
+func (a *Admitter) requeue(todo []*objectState) []*objectState {
+	queued := map[snapshot.Ref]bool{}
+	for _, e := range todo {
+		queued[e.object.Ref] = true
+	}
+	for _, ref := range slices.SortedFunc(maps.Keys(a.objects), snapshot.Ref.Compare) {
+		if queued[ref] {
+			continue
+		}
+		if e := a.resetIfStale(a.objects[ref].object); e != nil {
+			todo = append(todo, e)
+		}
+	}
+	for i, e := range todo {
+		if replacement := a.resetIfStale(e.object); replacement != nil {
+			todo[i] = replacement
+		}
 	}
 	return todo
 }
@@ -337,7 +393,8 @@ func (a *Admitter) recordReads(e *objectState, keys []index.Key) {
 func (a *Admitter) resetIfStale(o *snapshot.Object) *objectState {
 	old := a.objects[o.Ref]
 	sel := a.state.selectForObject(o)
-	if old != nil && old.object == o && !old.stale && old.selection.key == sel.key {
+	stillValid := old != nil && old.object == o && !old.stale && old.selection.key == sel.key
+	if stillValid {
 		old.selection = sel
 		return nil
 	}
@@ -346,13 +403,16 @@ func (a *Admitter) resetIfStale(o *snapshot.Object) *objectState {
 		if old.object == o {
 			e.document = old.document
 		}
-		e.decision, e.admitted, e.candidate, e.claim, e.withdrawn = old.decision, old.admitted, old.candidate, old.claim, old.withdrawn
+		// The old outcome is needed to log transitions and to release the old claim.
+		e.decision, e.withdrawn = old.decision, old.withdrawn
+		e.admitted, e.candidate, e.claim = old.admitted, old.candidate, old.claim
 		a.evict(old)
 	}
 	a.objects[o.Ref] = e
 	return e
 }
 
+// evict removes an object's state from all maps but the claims.
 func (a *Admitter) evict(e *objectState) {
 	delete(a.objects, e.object.Ref)
 	delete(a.withDiags, e.object.Ref)

@@ -26,7 +26,8 @@ func (a *Admitter) Skipped(o *snapshot.Object) (ids []string) {
 	if a.state == nil || !Judged(o.GroupKind()) {
 		return nil
 	}
-	hasRoutes, hasHosts := o.IsRoute() && kinds.Known(o.GroupKind()), slices.Contains(hostKinds, o.GroupKind())
+	hasRoutes := o.IsRoute() && kinds.Known(o.GroupKind())
+	hasHosts := slices.Contains(hostKinds, o.GroupKind())
 	matching := a.state.selectPolicies(o, "any", func(in engine.Inputs) bool {
 		return in.TakesObject(o.Kind) || (in.Routes && hasRoutes) || (in.Hosts && hasHosts)
 	})

@@ -17,7 +17,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// This file applies merge policies for the kind "Defaults" to RoutePolicies and to routes other than Mappings.
+// This file applies merge policies for the kind "Defaults" to RoutePolicies and to routes other than Mappings. A ceiling is a
+// value of the platform's Module resource, such as a timeout, with which a merge policy bounds a tenant's own value.
 
 // defaultsRevision holds the inputs of MergeDefaults other than its arguments.
 type defaultsRevision struct {
@@ -45,28 +46,37 @@ func (a *Admitter) DefaultsRevision() any {
 func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own map[string]int64) (map[string]int64, []snapshot.Diagnostic) {
 	kind := child.GroupKind()
 	if parent == nil {
-		if parent = a.defaults.module; parent == nil || a.Tenant(child.Namespace) == "" {
+		parent = a.defaults.module
+		if parent == nil || a.Tenant(child.Namespace) == "" {
 			return nil, nil
 		}
 		// A rule that bounds Mappings must also bound a RoutePolicy or another kind of route, which could otherwise lift the bound.
-		inherited, kind = flattenNumbers(a.defaults.fields), v3alpha1.KindMapping
+		kind = v3alpha1.KindMapping
+		inherited = flattenNumbers(a.defaults.fields)
 	}
+	// Only the fields that both sides set can conflict.
 	inherited, own = sharedKeys(inherited, own), sharedKeys(own, inherited)
 	if maps.Equal(inherited, own) {
 		return nil, nil
 	}
 	claims := []*objectState{a.numberClaim(parent, inherited), a.numberClaim(child, own)}
 	for _, p := range a.state.mergePolicies {
-		takesChild := p.Spec.Match.TakesKind(kind) || child.IsRoute() && p.Spec.Match.TakesKind(child.GroupKind())
-		if p.Broken != nil || !p.Spec.Match.TakesKind(parent.GroupKind()) || !takesChild {
+		match := &p.Spec.Match
+		matchesChild := match.TakesKind(kind) || (child.IsRoute() && match.TakesKind(child.GroupKind()))
+		if p.Broken != nil || !match.TakesKind(parent.GroupKind()) || !matchesChild {
 			continue
 		}
 		m := &claimState{key: defaultsKey(child.Ref)}
 		answer, rule, failure := a.state.evaluateMerge(p, m, claims)
-		if a.defaults.readsIndex = a.defaults.readsIndex || len(m.reads) > 0; answer == nil && failure == nil {
-			continue
+		if len(m.reads) > 0 {
+			a.defaults.readsIndex = true
 		}
-		by, numbers := &decidingRule{policy: p, rule: p.Rules[0].Position}, inherited
+		if answer == nil && failure == nil {
+			continue // the policy has no result for these claims
+		}
+
+		by := &decidingRule{policy: p, rule: p.Rules[0].Position}
+		numbers := inherited // if the policy fails
 		if failure == nil {
 			by.rule = rule.Position
 			numbers, failure = mergeNumbers(answer, parent, child, inherited, own)
@@ -76,24 +86,38 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 			if numbers[path] == own[path] {
 				continue
 			}
-			name, unit := fieldName(child, path), ""
-			if name != path && strings.HasSuffix(path, "_ms") {
-				unit = " ms"
-			}
-			message := fmt.Sprintf("%s is %d%s instead of %d%[3]s, as %[5]s sets", name, numbers[path], unit, own[path], parent.Ref)
+			message := describeBound(parent, child, path, numbers[path], own[path])
 			if failure != nil {
 				message += fmt.Sprintf(", because merge policy %s failed: %s", p.ID, failure.Message)
 			}
-			diags = append(diags, by.attribute(child.About(snapshot.Warning, codeBound, "", message, "use a value that the merge policy allows")))
+			warning := child.About(snapshot.Warning, codeBound, "", message, "use a value that the merge policy allows")
+			diags = append(diags, by.attribute(warning))
 		}
 		return numbers, diags
 	}
 	return nil, nil
 }
 
+// describeBound returns the message for a number of the child that a merge policy replaced.
+func describeBound(parent, child *snapshot.Object, path string, bound, own int64) string {
+	name := fieldName(child, path)
+	unit := ""
+	if name != path && strings.HasSuffix(path, "_ms") { // unlike timeout_ms, the name timeouts.request has no unit
+		unit = " ms"
+	}
+	return fmt.Sprintf("%s is %d%s instead of %d%[3]s, as %[5]s sets", name, bound, unit, own, parent.Ref)
+}
+
 // hasCeilings reports whether the platform's Module resource can bound the object's fragments. Mappings are bounded during admission.
 func (a *Admitter) hasCeilings(ref snapshot.Ref) bool {
-	return a.DefaultsRevision() != nil && a.defaults.module != nil && ref.GroupKind() != v3alpha1.KindMapping && a.Tenant(ref.Namespace) != ""
+	hasDefaults := a.DefaultsRevision() != nil && a.defaults.module != nil
+	return hasDefaults && ref.GroupKind() != v3alpha1.KindMapping && a.Tenant(ref.Namespace) != ""
+}
+
+// forwardsForObject reports whether the fragment forwards requests as a source object specifies, and not for Chancery itself.
+func forwardsForObject(f *ir.RouteFragment) bool {
+	hasSource := f.Origin != nil && f.Origin.Raw != nil
+	return hasSource && f.Route.Forward != nil && !f.Route.Own
 }
 
 // applyCeilings returns an object's fragments with the timeouts and retries that merge policies allow.
@@ -108,14 +132,16 @@ func (a *Admitter) applyCeilings(c *routeClaims, ref snapshot.Ref, f *ir.Fragmen
 		numbers  map[string]int64
 		warnings []snapshot.Diagnostic
 	}
-	decisions, out := map[[2]int64]decision{}, *f
+	decisions := map[[2]int64]decision{} // by timeout and number of retries
+	out := *f
 	out.Routes = slices.Clone(f.Routes)
 	for i, fragment := range f.Routes {
-		if fragment.Route.Forward == nil || fragment.Route.Own || fragment.Origin == nil || fragment.Origin.Raw == nil {
+		if !forwardsForObject(fragment) {
 			continue
 		}
 		forward := *fragment.Route.Forward
-		own, key := map[string]int64{timeout: forward.TimeoutMillis}, [2]int64{forward.TimeoutMillis, -1}
+		own := map[string]int64{timeout: forward.TimeoutMillis}
+		key := [2]int64{forward.TimeoutMillis, -1}
 		if forward.Retry != nil {
 			key[1] = int64(*cmp.Or(forward.Retry.NumRetries, new(uint32(1)))) // Envoy's default
 			own[retries] = key[1]
@@ -145,6 +171,7 @@ func (a *Admitter) applyCeilings(c *routeClaims, ref snapshot.Ref, f *ir.Fragmen
 			forward.Retry = new(*forward.Retry)
 			forward.Retry.NumRetries = new(uint32(n))
 		}
+		// The compiler caches the originals, so only copies are changed.
 		out.Routes[i] = new(*fragment)
 		out.Routes[i].Route = new(*fragment.Route)
 		out.Routes[i].Route.Forward = &forward
@@ -162,10 +189,11 @@ func mergeNumbers(answer *resolution, parent, child *snapshot.Object, inherited,
 	rejects := func(id string) bool {
 		return slices.ContainsFunc(answer.Reject, func(r struct{ ID, Msg string }) bool { return r.ID == id })
 	}
+	otherWins := !answer.joins() && answer.Winner != "" && answer.Winner != childID
 	switch {
-	case rejects(childID), !answer.joins() && answer.Winner != "" && answer.Winner != childID:
+	case rejects(childID) || otherWins:
 		return inherited, nil
-	case rejects(parentID), !answer.joins():
+	case rejects(parentID) || !answer.joins():
 		return own, nil
 	}
 	claims := []merge.Claim{{ID: parentID, Parent: true, Spec: nestNumbers(inherited)}, {ID: childID, Spec: nestNumbers(own)}}
@@ -183,6 +211,7 @@ func (a *Admitter) numberClaim(o *snapshot.Object, numbers map[string]int64) *ob
 	return claim
 }
 
+// sharedKeys returns the entries of the first map whose keys are also in the second.
 func sharedKeys(of, with map[string]int64) map[string]int64 {
 	out := map[string]int64{}
 	for path, n := range of {
@@ -193,6 +222,7 @@ func sharedKeys(of, with map[string]int64) map[string]int64 {
 	return out
 }
 
+// nestNumbers turns paths of one or two keys, such as "retry_policy.num_retries", into a spec.
 func nestNumbers(numbers map[string]int64) map[string]any {
 	spec := map[string]any{}
 	for path, n := range numbers {
@@ -201,7 +231,8 @@ func nestNumbers(numbers map[string]int64) map[string]any {
 			if spec[outer] == nil {
 				spec[outer] = map[string]any{}
 			}
-			into, path = spec[outer].(map[string]any), inner
+			into = spec[outer].(map[string]any)
+			path = inner
 		}
 		into[path] = json.Number(strconv.FormatInt(n, 10))
 	}
@@ -216,7 +247,7 @@ func flattenNumbers(spec map[string]any) map[string]int64 {
 		switch v := value.(type) {
 		case json.Number:
 			if n, err := v.Int64(); err == nil && n >= 0 {
-				numbers[path[1:]] = n
+				numbers[path[1:]] = n // without the leading dot
 			}
 		case []any:
 			for _, item := range v {

@@ -78,6 +78,7 @@ func (a *Admitter) addClaim(e *objectState, version *snapshot.Object, dirty map[
 	dirty[key] = true
 }
 
+// removeClaim releases the object's claim, if it has one, and marks the claim as dirty.
 func (a *Admitter) removeClaim(e *objectState, dirty map[claimkey.Key]bool) {
 	if m := a.claims[e.claim]; m != nil {
 		delete(m.members, e.object.Ref)
@@ -89,40 +90,32 @@ func (a *Admitter) removeClaim(e *objectState, dirty map[claimkey.Key]bool) {
 // applyDecisions resolves the affected claims, and returns the changes to the output snapshot. stale are the claims whose
 // merge policies read a changed index entry.
 func (a *Admitter) applyDecisions(decided []*objectState, stale map[claimkey.Key]bool, now time.Time) (put []*snapshot.Object, remove []snapshot.Ref) {
-	contested := a.state.resolvesClaims()
+	resolvesClaims := a.state.resolvesClaims()
+	// An object that has a claim is updated even after the last merge policy and Tenant are gone.
+	tracksClaim := func(e *objectState) bool { return resolvesClaims || e.claim != claimkey.Key{} }
 	dirty := a.vacated
 	a.vacated = map[claimkey.Key]bool{}
 	maps.Copy(dirty, stale)
+
+	// Module resources come first, because the winner's defaults bind tenants' Mappings before those compete.
 	touched := map[snapshot.Ref]*objectState{}
 	for _, e := range decided {
-		e.withdrawn = false
-		delete(a.kept, e.object.Ref)
-		switch previous := a.keptVersion(e, now); {
-		case e.object.Withheld:
-			e.admitted = nil
-		case previous != nil:
-			e.admitted, a.kept[e.object.Ref] = previous, e
-		case !e.decision.denied || isFact(e.object):
-			e.admitted = e.mutated
-		case e.decision.platform:
-			e.admitted = nil
-		default:
-			e.admitted, e.withdrawn = e.mutated, true
-		}
-		e.candidate = e.admitted
+		a.chooseVersion(e, now)
 		touched[e.object.Ref] = e
-		if e.object.Kind == "Module" && (contested || e.claim != claimkey.Key{}) {
+		if e.object.Kind == "Module" && tracksClaim(e) {
 			a.addClaim(e, e.candidate, dirty)
 		}
 	}
 	a.resolveClaims(dirty, "Module")
 	a.bindDefaults(touched, dirty)
 	for _, e := range touched {
-		if e.object.Kind != "Module" && (contested || e.claim != claimkey.Key{}) {
+		if e.object.Kind != "Module" && tracksClaim(e) {
 			a.addClaim(e, e.candidate, dirty)
 		}
 	}
 	a.resolveClaims(dirty, "")
+
+	// The outcome of a claim can change for members that did not change themselves.
 	for key := range dirty {
 		if m := a.claims[key]; m != nil && key.Kind != kindDefaults {
 			maps.Copy(touched, m.members)
@@ -136,6 +129,28 @@ func (a *Admitter) applyDecisions(decided []*objectState, stale map[claimkey.Key
 		}
 	}
 	return put, remove
+}
+
+// chooseVersion sets the version that is admitted for a decided object.
+func (a *Admitter) chooseVersion(e *objectState, now time.Time) {
+	e.withdrawn = false
+	delete(a.kept, e.object.Ref)
+	previous := a.keptVersion(e, now)
+	switch {
+	case e.object.Withheld:
+		e.admitted = nil
+	case previous != nil:
+		e.admitted = previous
+		a.kept[e.object.Ref] = e
+	case !e.decision.denied || describesCluster(e.object):
+		e.admitted = e.mutated
+	case e.decision.platform:
+		e.admitted = nil
+	default: // only the tenant's own policies deny it
+		e.admitted = e.mutated
+		e.withdrawn = true
+	}
+	e.candidate = e.admitted
 }
 
 // finalVersion returns the version of an object that is compiled, or nil.
@@ -155,14 +170,16 @@ func (a *Admitter) finalVersion(e *objectState) *snapshot.Object {
 func (a *Admitter) resolveClaims(dirty map[claimkey.Key]bool, kind string) {
 	for key := range dirty {
 		m := a.claims[key]
-		if m == nil || key.Kind == kindDefaults || kind == "" && key.Kind == "Module" || kind != "" && key.Kind != kind {
+		selected := key.Kind == kind || (kind == "" && key.Kind != "Module")
+		if m == nil || key.Kind == kindDefaults || !selected {
 			continue
 		}
 		if len(m.members) == 0 {
 			delete(a.claims, key)
 			continue
 		}
-		m.overrides, m.diags, m.outcome, m.reads = map[snapshot.Ref]*snapshot.Object{}, nil, nil, nil
+		m.overrides = map[snapshot.Ref]*snapshot.Object{}
+		m.diags, m.outcome, m.reads = nil, nil, nil
 		a.resolveClaim(m)
 	}
 }
@@ -180,29 +197,11 @@ func (a *Admitter) resolveClaim(m *claimState) {
 	if len(m.members) < 2 {
 		return
 	}
-	entries := slices.SortedFunc(maps.Values(m.members), func(x, y *objectState) int {
-		if claimkey.IsSingleton(m.key.Kind) && (x.selection.owner == "") != (y.selection.owner == "") {
-			if x.selection.owner == "" {
-				return -1
-			}
-			return 1
-		}
-		if x.candidate.NewerThan(y.candidate) {
-			return 1
-		}
-		return -1
-	})
+	entries := slices.SortedFunc(maps.Values(m.members), m.comparePrecedence)
 	claims := entries
 	if claimkey.IsShared(m.key.Kind) {
-		// Each owner's first object represents its others.
-		claims = nil
-		owners := map[string]bool{}
-		for _, e := range entries {
-			if o := ownerKey(e); !owners[o] {
-				owners[o] = true
-				claims = append(claims, e)
-			}
-		}
+		// One owner's objects share the claim, as a Mapping and its canary do. The first one represents the others.
+		claims = firstOfEachOwner(entries)
 		if len(claims) < 2 {
 			return
 		}
@@ -210,6 +209,32 @@ func (a *Admitter) resolveClaim(m *claimState) {
 	if !a.applyMergePolicies(m, entries, claims, claims[0].object.GroupKind()) {
 		a.resolveByAge(m, entries, claims)
 	}
+}
+
+// comparePrecedence sorts the oldest object first. For a singleton kind, the platform's objects precede all tenants' objects.
+func (m *claimState) comparePrecedence(x, y *objectState) int {
+	xIsPlatform, yIsPlatform := x.selection.owner == "", y.selection.owner == ""
+	if claimkey.IsSingleton(m.key.Kind) && xIsPlatform != yIsPlatform {
+		if xIsPlatform {
+			return -1
+		}
+		return 1
+	}
+	if x.candidate.NewerThan(y.candidate) {
+		return 1
+	}
+	return -1
+}
+
+func firstOfEachOwner(entries []*objectState) (first []*objectState) {
+	seen := map[string]bool{}
+	for _, e := range entries {
+		if owner := ownerKey(e); !seen[owner] {
+			seen[owner] = true
+			first = append(first, e)
+		}
+	}
+	return first
 }
 
 // resolveByAge applies if no merge policy decides. Between tenants the oldest claim wins, except that the platform wins for
@@ -223,7 +248,8 @@ func (a *Admitter) resolveByAge(m *claimState, entries, claims []*objectState) {
 		if !e.candidate.NewerThan(first.candidate) {
 			why = "takes precedence"
 		}
-		a.rejectClaim(m, e, first, nil, "", fmt.Sprintf("%s of %s has the same claim and %s", first.object.Ref, describeOwner(first), why))
+		message := fmt.Sprintf("%s of %s has the same claim and %s", first.object.Ref, describeOwner(first), why)
+		a.rejectClaim(m, e, first, nil, "", message)
 	}
 	if len(m.overrides) > 0 {
 		m.outcome = &Merged{Kind: m.key.Kind, Claim: m.key.Target, Winner: first.object.Ref, Losers: losers(m)}
@@ -237,6 +263,7 @@ func describeOwner(e *objectState) string {
 	return "tenant " + e.selection.owner
 }
 
+// losers returns the members that the outcome removed, sorted.
 func losers(m *claimState) []snapshot.Ref {
 	var out []snapshot.Ref
 	for r, version := range m.overrides {
@@ -264,6 +291,7 @@ type decidingRule struct {
 	rule   snapshot.Position
 }
 
+// attribute returns the diagnostic with the policy and rule filled in.
 func (s *decidingRule) attribute(d snapshot.Diagnostic) snapshot.Diagnostic {
 	if s != nil {
 		d.Policy, d.Rule = s.policy.ID, s.rule
@@ -280,7 +308,8 @@ func (a *Admitter) Merges() []*Merged {
 		}
 	}
 	slices.SortFunc(out, func(x, y *Merged) int {
-		return cmp.Or(cmp.Compare(slices.Index(claimKinds, x.Kind), slices.Index(claimKinds, y.Kind)), strings.Compare(x.Claim, y.Claim))
+		byKind := cmp.Compare(slices.Index(claimKinds, x.Kind), slices.Index(claimKinds, y.Kind))
+		return cmp.Or(byKind, strings.Compare(x.Claim, y.Claim))
 	})
 	return out
 }
@@ -291,7 +320,7 @@ func (a *Admitter) MergesOf(r snapshot.Ref) (out []*Merged) {
 	if e == nil {
 		return nil
 	}
-	for _, m := range append([]*claimState{a.claims[defaultsKey(r)], a.claims[e.claim]}, a.routeClaims.of(r)...) {
+	for _, m := range a.claimsInvolving(e) {
 		if m != nil && m.outcome != nil {
 			out = append(out, m.outcome)
 		}
@@ -299,16 +328,27 @@ func (a *Admitter) MergesOf(r snapshot.Ref) (out []*Merged) {
 	return out
 }
 
+// claimsInvolving returns an object's claims: against the platform's defaults, as a whole, and for its routes. Entries may be nil.
+func (a *Admitter) claimsInvolving(e *objectState) []*claimState {
+	ref := e.object.Ref
+	return append([]*claimState{a.claims[defaultsKey(ref)], a.claims[e.claim]}, a.routeClaims.of(ref)...)
+}
+
 // staleClaims returns the claims whose merge policies have read one of the index entries.
 func (a *Admitter) staleClaims(keys map[index.Key]struct{}) map[claimkey.Key]bool {
 	out := map[claimkey.Key]bool{}
 	for key, m := range a.claims {
-		for _, k := range m.reads {
-			if _, changed := keys[k]; changed {
-				out[key] = true
-				break
-			}
+		if m.readsAny(keys) {
+			out[key] = true
 		}
 	}
 	return out
+}
+
+// readsAny reports whether the claim's merge policies have read one of the index entries.
+func (m *claimState) readsAny(keys map[index.Key]struct{}) bool {
+	return slices.ContainsFunc(m.reads, func(k index.Key) bool {
+		_, found := keys[k]
+		return found
+	})
 }

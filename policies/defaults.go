@@ -37,6 +37,7 @@ type defaults struct {
 	readsIndex bool
 }
 
+// defaultsKey returns the key of the claim between an object and the platform's defaults.
 func defaultsKey(r snapshot.Ref) claimkey.Key {
 	return claimkey.Key{Kind: kindDefaults, Target: r.String()}
 }
@@ -55,7 +56,7 @@ func readDefaults(module *snapshot.Object) *defaults {
 	}
 	tree, _ := config["defaults"].(map[string]any)
 	mapping, _ := tree["httpmapping"].(map[string]any)
-	for _, level := range []map[string]any{tree, mapping} {
+	for _, level := range []map[string]any{tree, mapping} { // the more specific level wins
 		for _, key := range defaultHeaders {
 			if v, ok := level[key]; ok && v != nil {
 				d.fields[key] = v
@@ -73,7 +74,11 @@ func (a *Admitter) platformModule() *snapshot.Object {
 			continue
 		}
 		for _, e := range m.members {
-			if a.finalVersion(e) != nil && e.selection.owner == "" && (first == nil || e.object.Ref.Compare(first.object.Ref) < 0) {
+			isPlatformWinner := a.finalVersion(e) != nil && e.selection.owner == ""
+			if !isPlatformWinner {
+				continue
+			}
+			if first == nil || compareByRef(e, first) < 0 {
 				first = e
 			}
 		}
@@ -90,7 +95,8 @@ func (a *Admitter) bindDefaults(touched map[snapshot.Ref]*objectState, dirty map
 	if module := a.platformModule(); module != a.defaults.module {
 		a.defaults = readDefaults(module)
 		for ref, e := range a.objects {
-			if takesDefaults(ref) && (e.selection.owner != "" || a.claims[defaultsKey(ref)] != nil) {
+			mayBeBound := e.selection.owner != "" || a.claims[defaultsKey(ref)] != nil
+			if takesDefaults(ref) && mayBeBound {
 				touched[ref] = e
 			}
 		}
@@ -136,9 +142,12 @@ func (a *Admitter) isOurMapping(o *snapshot.Object) bool {
 // resolveDefaults decides between the settings of a tenant's Mapping and the platform's defaults. It returns nil if there is
 // nothing to decide. Without a merge policy the Mapping's settings win, as in Emissary, except for security settings.
 func (a *Admitter) resolveDefaults(e *objectState) *claimState {
-	own, inherited, tcp := specOf(e.admitted), map[string]any{}, e.object.GroupKind() == v3alpha1.KindTCPMapping
+	own := specOf(e.admitted)
+	isTCP := e.object.GroupKind() == v3alpha1.KindTCPMapping
+	inherited := map[string]any{} // the defaults that the Mapping overrides
 	for name, v := range a.defaults.fields {
-		if own[name] != nil && (!tcp || name == breakers.Field) {
+		appliesToKind := !isTCP || name == breakers.Field
+		if own[name] != nil && appliesToKind {
 			inherited[name] = v
 		}
 	}
@@ -151,17 +160,23 @@ func (a *Admitter) resolveDefaults(e *objectState) *claimState {
 	}
 	child := *e
 	child.candidate = e.admitted
-	m := &claimState{key: defaultsKey(e.object.Ref), members: map[snapshot.Ref]*objectState{e.object.Ref: e}, overrides: map[snapshot.Ref]*snapshot.Object{}}
-	b := defaultsMerge{a: a, m: m, e: e, own: own, inherited: inherited}
+	m := &claimState{
+		key:       defaultsKey(e.object.Ref),
+		members:   map[snapshot.Ref]*objectState{e.object.Ref: e},
+		overrides: map[snapshot.Ref]*snapshot.Object{},
+	}
+	b := defaultsMerge{admitter: a, claim: m, mapping: e, own: own, inherited: inherited}
 	for _, p := range a.state.mergePolicies {
-		if p.Broken != nil || !p.Spec.Match.TakesKind(v3alpha1.KindModule) || !p.Spec.Match.TakesKind(v3alpha1.KindMapping) {
+		matches := p.Spec.Match.TakesKind(v3alpha1.KindModule) && p.Spec.Match.TakesKind(v3alpha1.KindMapping)
+		if p.Broken != nil || !matches {
 			continue
 		}
 		answer, rule, failure := a.state.evaluateMerge(p, m, []*objectState{parent, &child})
 		if answer == nil && failure == nil {
 			continue
 		}
-		if (tcp || len(inherited) == 0) && !boundsBreakers(answer) {
+		onlyBreakersApply := isTCP || len(inherited) == 0
+		if onlyBreakersApply && !boundsBreakers(answer) {
 			return nil // other decisions concern only a Mapping that contests a default
 		}
 		b.by = &decidingRule{policy: p, rule: p.Rules[0].Position}
@@ -173,11 +188,16 @@ func (a *Admitter) resolveDefaults(e *objectState) *claimState {
 		}
 		if failure != nil { // fail closed
 			b.set(inherited, nil)
-			m.diags = append(m.diags, b.by.attribute(e.object.About(snapshot.Error, failure.Code, "", fmt.Sprintf("merge policy %s failed, so the platform's defaults apply: %s", p.ID, failure.Message), "")))
+			message := fmt.Sprintf("merge policy %s failed, so the platform's defaults apply: %s", p.ID, failure.Message)
+			m.diags = append(m.diags, b.by.attribute(e.object.About(snapshot.Error, failure.Code, "", message, "")))
 		}
 		return m
 	}
-	if failure := b.join(nil, merge.LastWins); failure != nil || len(m.overrides) == 0 && len(m.diags) == 0 {
+
+	// No merge policy has a result, so the built-in rule applies.
+	failure := b.join(nil, merge.LastWins)
+	unchanged := len(m.overrides) == 0 && len(m.diags) == 0
+	if failure != nil || unchanged {
 		return nil
 	}
 	m.outcome = &Merged{Kind: kindDefaults, Claim: m.key.Target, Winner: e.object.Ref, Losers: losers(m), Fields: b.fields}
@@ -196,16 +216,17 @@ func (d *defaults) claim(inherited map[string]any) (*objectState, error) {
 
 // defaultsMerge merges one Mapping's own settings with those that it would inherit from the platform.
 type defaultsMerge struct {
-	a              *Admitter
-	m              *claimState
-	e              *objectState
+	admitter       *Admitter
+	claim          *claimState
+	mapping        *objectState
 	own, inherited map[string]any
 	by             *decidingRule
 	fields         []merge.Field
 }
 
+// apply carries out the result of a merge policy.
 func (b *defaultsMerge) apply(answer *resolution, platform *objectState) *engine.Failure {
-	childID, parentID := b.e.object.Ref.String(), platform.object.Ref.String()
+	childID, parentID := b.mapping.object.Ref.String(), platform.object.Ref.String()
 	invalid := func(format string, args ...any) *engine.Failure {
 		return &engine.Failure{Policy: b.by.policy, Code: engine.CodeShape, Message: fmt.Sprintf(format, args...)}
 	}
@@ -213,8 +234,8 @@ func (b *defaultsMerge) apply(answer *resolution, platform *objectState) *engine
 	for _, r := range answer.Reject {
 		switch r.ID {
 		case childID:
-			b.a.rejectClaim(b.m, b.e, platform, b.by, "", r.Msg)
-			b.m.outcome.Winner, b.m.outcome.Losers = platform.object.Ref, losers(b.m)
+			b.admitter.rejectClaim(b.claim, b.mapping, platform, b.by, "", r.Msg)
+			b.claim.outcome.Winner, b.claim.outcome.Losers = platform.object.Ref, losers(b.claim)
 			return nil
 		case parentID:
 			parentRejected = true
@@ -223,25 +244,26 @@ func (b *defaultsMerge) apply(answer *resolution, platform *objectState) *engine
 		}
 	}
 	switch {
-	case parentRejected:
+	case parentRejected: // the Mapping's own settings stay
 	case answer.joins():
 		if failure := b.join(answer.Fields, cmp.Or(answer.Default, merge.LastWins)); failure != nil {
 			return failure
 		}
 	case answer.Winner == parentID:
 		b.set(b.inherited, nil)
-		b.m.outcome.Winner = platform.object.Ref
+		b.claim.outcome.Winner = platform.object.Ref
 	case answer.Winner != childID && answer.Winner != "":
 		return invalid("winner %q is not one of the remaining claims", answer.Winner)
 	}
-	b.m.outcome.Losers, b.m.outcome.Fields = losers(b.m), b.fields
+	b.claim.outcome.Losers, b.claim.outcome.Fields = losers(b.claim), b.fields
 	return nil
 }
 
 // join merges the platform's defaults with the Mapping's own settings of the same fields.
 func (b *defaultsMerge) join(fields map[string]merge.Strategy, fallback merge.Strategy) *engine.Failure {
 	inherited, own := maps.Clone(b.inherited), map[string]any{}
-	byLimit := breakers.NamesLimit(fields) && (inherited[breakers.Field] != nil || breakers.Escapes(b.a.defaults.fields, b.own))
+	// A strategy for a single limit, such as circuit_breakers.max_connections, needs the lists of breakers merged by priority.
+	byLimit := breakers.NamesLimit(fields) && (inherited[breakers.Field] != nil || breakers.Escapes(b.admitter.defaults.fields, b.own))
 	if byLimit {
 		delete(inherited, breakers.Field)
 	}
@@ -251,15 +273,17 @@ func (b *defaultsMerge) join(fields map[string]merge.Strategy, fallback merge.St
 	var provenance []merge.Field
 	var rejected []merge.Rejection
 	var failed error
-	parentID, childID := b.a.defaults.module.Ref.String(), b.e.object.Ref.String()
+	parentID, childID := b.admitter.defaults.module.Ref.String(), b.mapping.object.Ref.String()
 	combine := func(inherited, own map[string]any) map[string]any {
 		spec, from, lost, err := merge.Merge([]merge.Claim{{ID: parentID, Parent: true, Spec: inherited}, {ID: childID, Spec: own}}, fields, fallback)
-		provenance, rejected, failed = append(provenance, from...), append(rejected, lost...), cmp.Or(failed, err)
+		provenance = append(provenance, from...)
+		rejected = append(rejected, lost...)
+		failed = cmp.Or(failed, err)
 		return spec
 	}
 	spec := combine(inherited, own)
 	if byLimit && failed == nil {
-		spec[breakers.Field] = breakers.Merge(b.a.defaults.fields, b.own, combine)
+		spec[breakers.Field] = breakers.Merge(b.admitter.defaults.fields, b.own, combine)
 	}
 	if failed != nil {
 		failure := &engine.Failure{Code: engine.CodeShape, Message: failed.Error()}
@@ -270,7 +294,7 @@ func (b *defaultsMerge) join(fields map[string]merge.Strategy, fallback merge.St
 	}
 	b.fields = provenance
 	if len(rejected) > 0 {
-		b.a.rejectClaim(b.m, b.e, nil, b.by, rejected[0].Path, rejected[0].Message)
+		b.admitter.rejectClaim(b.claim, b.mapping, nil, b.by, rejected[0].Path, rejected[0].Message)
 		return nil
 	}
 	b.set(spec, provenance)
@@ -290,23 +314,29 @@ func (b *defaultsMerge) set(values map[string]any, provenance []merge.Field) {
 	if len(changed) == 0 {
 		return
 	}
-	version, err := withSpec(b.e.admitted, spec)
+	version, err := withSpec(b.mapping.admitted, spec)
 	if err != nil {
-		b.a.rejectClaim(b.m, b.e, nil, b.by, "", "it cannot be merged with the platform's defaults: "+err.Error())
+		b.admitter.rejectClaim(b.claim, b.mapping, nil, b.by, "", "it cannot be merged with the platform's defaults: "+err.Error())
 		return
 	}
-	b.m.overrides[b.e.object.Ref] = version
+	b.claim.overrides[b.mapping.object.Ref] = version
 	for _, name := range changed {
-		how := ""
-		for _, f := range provenance {
-			if f.Path == "spec."+name || strings.HasPrefix(f.Path, "spec."+name+".") {
-				how = " (" + string(f.Strategy) + ")"
-				break
-			}
-		}
-		b.m.diags = append(b.m.diags, b.by.attribute(b.e.object.About(snapshot.Warning, codeBound, "spec."+name,
-			fmt.Sprintf("the Mapping's value %s is replaced with %s from the defaults of %s%s", jsonText(b.own[name]), jsonText(values[name]), b.a.defaults.module.Ref, how), "use a value that the platform allows")))
+		path := "spec." + name
+		message := fmt.Sprintf("the Mapping's value %s is replaced with %s from the defaults of %s%s",
+			jsonText(b.own[name]), jsonText(values[name]), b.admitter.defaults.module.Ref, strategyNote(provenance, path))
+		warning := b.mapping.object.About(snapshot.Warning, codeBound, path, message, "use a value that the platform allows")
+		b.claim.diags = append(b.claim.diags, b.by.attribute(warning))
 	}
+}
+
+// strategyNote returns, in parentheses, the strategy that set the field at path or a part of it. It returns "" if none did.
+func strategyNote(provenance []merge.Field, path string) string {
+	for _, f := range provenance {
+		if f.Path == path || strings.HasPrefix(f.Path, path+".") {
+			return " (" + string(f.Strategy) + ")"
+		}
+	}
+	return ""
 }
 
 func jsonText(v any) string {

@@ -15,13 +15,19 @@ type denial struct {
 	reusable bool
 }
 
+// isReplacedBy reports whether an admitted version is only the fallback for the denied one. The denial then remains.
+func (last *denial) isReplacedBy(o *snapshot.Object) bool {
+	return last.decision.keepPrevious && last.admitted == o.Hash && last.object.Hash != o.Hash
+}
+
 // recordDecision stores an object's new decision and logs the transition.
 func (a *Admitter) recordDecision(d *routeDecision, v objectDecision) {
-	g, ref, before := a.guardrails, d.object.Ref, d.decision.diags
+	g, ref := a.guardrails, d.object.Ref
+	before := d.decision.diags
 	d.decision = v
 	last := g.denials[ref]
-	fallback := last != nil && !v.denied && last.decision.keepPrevious && last.admitted == d.object.Hash && last.object.Hash != d.object.Hash
-	if len(d.evaluations) == 0 || fallback {
+	isFallback := last != nil && !v.denied && last.isReplacedBy(d.object)
+	if len(d.evaluations) == 0 || isFallback {
 		return
 	}
 	if last != nil {
@@ -35,8 +41,9 @@ func (a *Admitter) recordDecision(d *routeDecision, v objectDecision) {
 		d.admitted = d.object.Hash
 		return
 	}
-	last = &denial{*d, len(d.reads) == 0}
-	last.evaluations, g.denials[ref] = slices.Clone(d.evaluations), last
+	last = &denial{routeDecision: *d, reusable: len(d.reads) == 0}
+	last.evaluations = slices.Clone(d.evaluations)
+	g.denials[ref] = last
 }
 
 // withDeniedHosts returns the snapshot's diagnostics and those of its withheld Hosts. Without them, denying the last Host

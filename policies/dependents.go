@@ -13,7 +13,8 @@ type dependents[K comparable] map[K]map[snapshot.Ref]bool
 // replace changes the keys that an object depends on.
 func (d dependents[K]) replace(ref snapshot.Ref, before, after []K) {
 	for _, k := range before {
-		if delete(d[k], ref); len(d[k]) == 0 {
+		delete(d[k], ref)
+		if len(d[k]) == 0 {
 			delete(d, k)
 		}
 	}

@@ -28,8 +28,10 @@ type policySelection struct {
 	platform, tenant []*engine.Policy
 	// broken are the matching policies that are invalid or quarantined.
 	broken []*engine.Policy
-	key    string
-	owner  string
+	// key identifies the input, the owner and the revisions of the policies.
+	key string
+	// owner is the object's tenant; "" for the platform.
+	owner string
 
 	prepared          sync.Once
 	checks, mutations *engine.Query
@@ -49,8 +51,10 @@ func (sel *policySelection) prepare(s *engine.Set, m *engine.Memory) {
 type objectState struct {
 	object    *snapshot.Object
 	selection *policySelection
-	stale     bool
-	document  *index.Document
+	// stale means that data which the policies read has changed.
+	stale bool
+	// document caches the object's conversion to an OPA value.
+	document *index.Document
 	// mutated is the object after mutations, or object itself if there were none.
 	mutated  *snapshot.Object
 	mutation mutation
@@ -69,6 +73,8 @@ type objectState struct {
 	// competing object.
 	withdrawn bool
 }
+
+func compareByRef(x, y *objectState) int { return x.object.Ref.Compare(y.object.Ref) }
 
 // objectDecision is the outcome for one object after enforcement modes and exceptions are applied.
 type objectDecision struct {
@@ -89,18 +95,21 @@ func (ps *policyState) selectForObject(o *snapshot.Object) *policySelection {
 // selectPolicies returns the policies that match the object and accept the named input.
 func (ps *policyState) selectPolicies(o *snapshot.Object, input string, accepts func(engine.Inputs) bool) *policySelection {
 	sel := &policySelection{owner: ps.tenancy.Name(o.Namespace)}
-	selects := func(m *api.Match, o *snapshot.Object, tenant string) bool {
-		return !o.Assumed && m.Takes(o, tenant) && m.TakesNamespace(o, ps.labels[o.Namespace])
-	}
 	// An embedded object can name any namespace, so the policies for its author's namespace select it too.
 	var asAuthor *snapshot.Object
 	if author := o.Root().Namespace; author != o.Namespace && author != "" {
 		asAuthor = new(*o)
 		asAuthor.Namespace = author
 	}
+	matches := func(p *engine.Policy) bool {
+		if ps.matches(p, o, sel.owner) {
+			return true
+		}
+		return asAuthor != nil && ps.matches(p, asAuthor, ps.tenancy.Name(asAuthor.Namespace))
+	}
 	pick := func(from []*engine.Policy) (out []*engine.Policy) {
 		for _, p := range from {
-			if !accepts(p.Inputs) || !selects(&p.Spec.Match, o, sel.owner) && (asAuthor == nil || !selects(&p.Spec.Match, asAuthor, ps.tenancy.Name(asAuthor.Namespace))) {
+			if !accepts(p.Inputs) || !matches(p) {
 				continue
 			}
 			if p.Broken == nil && !quarantined(p, input != "object") {
@@ -115,6 +124,18 @@ func (ps *policyState) selectPolicies(o *snapshot.Object, input string, accepts 
 	if sel.owner != "" {
 		sel.tenant = pick(ps.byTenant[sel.owner])
 	}
+	return ps.intern(sel, input)
+}
+
+// matches reports whether the policy's spec.match selects an object of the tenant.
+func (ps *policyState) matches(p *engine.Policy, o *snapshot.Object, tenant string) bool {
+	m := &p.Spec.Match
+	return !o.Assumed && m.Takes(o, tenant) && m.TakesNamespace(o, ps.labels[o.Namespace])
+}
+
+// intern returns the shared selection that equals sel.
+func (ps *policyState) intern(sel *policySelection, input string) *policySelection {
+	// This runs for every object. With a constant capacity the key stays on the stack, and the lookup does not allocate.
 	key := append(make([]byte, 0, 2048), input+"|"+sel.owner+"|"...)
 	for _, list := range [][]*engine.Policy{sel.platform, sel.tenant, sel.broken} {
 		for _, p := range list {
@@ -139,33 +160,51 @@ func (ps *policyState) scopeOf(o *snapshot.Object) inputScope {
 	if cached, ok := ps.scopeByNamespace[o.Namespace]; ok {
 		return cached
 	}
-	value := func(v any) (*ast.Term, string) {
-		text, err := json.Marshal(v)
-		if err != nil {
-			return ast.NullTerm(), ""
-		}
-		parsed, err := index.Value(text)
-		if err != nil {
-			return ast.NullTerm(), ""
-		}
-		parsed.Hash()
-		return ast.NewTerm(parsed), fmt.Sprintf("%x", index.PrintOf(text))
-	}
-	name := ps.tenancy.Name(o.Namespace)
-	s, known := ps.scopeByTenant[name]
+	tenant := ps.tenancy.Name(o.Namespace)
+	scope, known := ps.scopeByTenant[tenant]
 	if !known {
-		owner, namespaces, hosts, paths, limits := "", []string{}, []string{}, []tenancy.Path{}, map[string]int{}
-		if t := ps.tenancy.Of(o.Namespace); t != nil {
-			owner, namespaces, hosts, limits = t.Spec.Owner, ps.tenancy.Namespaces(name), t.Spec.Hosts, t.Spec.Limits
-			paths = append(paths, t.Spec.Paths...)
-		}
-		s.tenant, s.id = value(map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": nonNil(hosts), "paths": paths, "limits": limits})
-		ps.scopeByTenant[name] = s
+		scope.tenant, scope.id = sharedTerm(ps.tenantInput(tenant, o.Namespace))
+		ps.scopeByTenant[tenant] = scope
 	}
-	namespace, scope := value(map[string]any{"name": o.Namespace, "labels": nonNilMap(ps.labels[o.Namespace]), "annotations": nonNilMap(ps.annotations[o.Namespace])})
-	s.namespace, s.id = namespace, s.id+scope
-	ps.scopeByNamespace[o.Namespace] = s
-	return s
+	namespace, namespaceID := sharedTerm(map[string]any{
+		"name":        o.Namespace,
+		"labels":      nonNilMap(ps.labels[o.Namespace]),
+		"annotations": nonNilMap(ps.annotations[o.Namespace]),
+	})
+	scope.namespace = namespace
+	scope.id += namespaceID
+	ps.scopeByNamespace[o.Namespace] = scope
+	return scope
+}
+
+// tenantInput returns input.tenant. Without a Tenant its lists are empty instead of null, so rules can treat both cases alike.
+func (ps *policyState) tenantInput(name, namespace string) map[string]any {
+	owner := ""
+	namespaces, hosts := []string{}, []string{}
+	paths := []tenancy.Path{}
+	limits := map[string]int{}
+	if t := ps.tenancy.Of(namespace); t != nil {
+		owner = t.Spec.Owner
+		namespaces = ps.tenancy.Namespaces(name)
+		hosts = nonNil(t.Spec.Hosts)
+		paths = append(paths, t.Spec.Paths...)
+		limits = t.Spec.Limits
+	}
+	return map[string]any{"name": name, "owner": owner, "namespaces": namespaces, "hosts": hosts, "paths": paths, "limits": limits}
+}
+
+// sharedTerm converts a value to an OPA term that many evaluations use, and returns it with a fingerprint of its content.
+func sharedTerm(v any) (*ast.Term, string) {
+	text, err := json.Marshal(v)
+	if err != nil {
+		return ast.NullTerm(), ""
+	}
+	parsed, err := index.Value(text)
+	if err != nil {
+		return ast.NullTerm(), ""
+	}
+	parsed.Hash()
+	return ast.NewTerm(parsed), fmt.Sprintf("%x", index.PrintOf(text))
 }
 
 func nonNilMap(m map[string]string) map[string]string {
@@ -182,10 +221,13 @@ func nonNil(s []string) []string {
 	return s
 }
 
-// input returns a function that builds the input document for an object. document holds the object's JSON.
+// input returns a function that builds the input document for an object. document holds the object's JSON. If counted is set,
+// its conversion is added to Counts.Converted.
 func (a *Admitter) input(o *snapshot.Object, document *index.Document, counted bool) engine.InputFunc {
 	ps := a.state
-	s, operation, old := ps.scopeOf(o), "CREATE", ast.Value(nil)
+	scope := ps.scopeOf(o)
+	operation := "CREATE" // except in an admission request, every object counts as new
+	var old ast.Value
 	if a.review != nil && a.review.ref == o.Ref {
 		operation, old = a.review.operation, a.review.old
 	}
@@ -201,8 +243,8 @@ func (a *Admitter) input(o *snapshot.Object, document *index.Document, counted b
 			{ast.InternedTerm("object"), ast.NewTerm(object)},
 			{ast.InternedTerm("operation"), ast.InternedTerm(operation)},
 			{ast.InternedTerm("point"), ast.InternedTerm(string(ps.point))},
-			{ast.InternedTerm("namespace"), s.namespace},
-			{ast.InternedTerm("tenant"), s.tenant},
+			{ast.InternedTerm("namespace"), scope.namespace},
+			{ast.InternedTerm("tenant"), scope.tenant},
 			{ast.InternedTerm("parameters"), parameters},
 		}
 		if old != nil {
@@ -216,7 +258,9 @@ func (a *Admitter) input(o *snapshot.Object, document *index.Document, counted b
 // concurrently.
 func (a *Admitter) evaluate(e *objectState) {
 	ps := a.state
-	e.mutated, e.mutation, e.results, e.failures, e.reads, e.stale = e.object, mutation{}, nil, nil, nil, false
+	e.mutated, e.mutation = e.object, mutation{}
+	e.results, e.failures, e.reads = nil, nil, nil
+	e.stale = false
 	if len(e.selection.platform)+len(e.selection.tenant) == 0 {
 		return
 	}
@@ -254,47 +298,17 @@ func policyDiagnostic(o *snapshot.Object, s snapshot.Severity, c *snapshot.Code,
 // enforce applies enforcement modes and exceptions to the results of an evaluation.
 func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision) {
 	for _, r := range e.results {
-		p := r.Policy
-		d := policyDiagnostic(e.object, snapshot.Warning, engine.CodeWarned, p, r.Rule, r.Path, r.Message, "")
-		switch at := ps.enforcement(p); {
-		case at == api.EnforceDryRun || at == api.EnforceAudit:
-			d.Severity, d.Code = snapshot.Info, engine.CodeDryRun
-		case r.Rule.Name == "warn" || at == api.EnforceWarn:
-		default:
-			d.Severity, d.Code = snapshot.Error, engine.CodeDenied
-			if x := ps.exceptionFor(p, e.object, now); x != nil {
-				d.Severity, d.Code = snapshot.Info, engine.CodeWaived
-				d.Help = fmt.Sprintf("waived until %s by %s for %s: %s", x.Spec.Expires, x.Object.Ref, x.Spec.Owner, x.Spec.Reason)
-			} else if ps.onlyReports(p) {
-				ps.reportOnly(&d, p)
-			} else {
-				v.deny(p.Tenant == "", p.Spec.KeepsLastGood())
-			}
-		}
-		v.diags = append(v.diags, d)
-	}
-	fail := func(p *engine.Policy, c *snapshot.Code, message string) {
-		d, mutates := policyDiagnostic(e.object, snapshot.Error, c, p, nil, "", message, failureHelp(p)), len(p.Spec.Writes) > 0
-		switch {
-		case ps.enforcement(p) != api.EnforceDeny || p.Spec.FailsOpen():
-			d.Severity = snapshot.Warning
-		case ps.onlyReports(p) && !mutates:
-			ps.reportOnly(&d, p)
-		default:
-			v.deny(p.Tenant == "", true)
-			v.incomplete = v.incomplete || mutates && p.Tenant == ""
-		}
-		v.diags = append(v.diags, d)
+		ps.enforceResult(&v, e.object, r, now)
 	}
 	for _, f := range e.failures {
-		fail(f.Policy, f.Code, fmt.Sprintf("policy %s: %s", f.Policy.ID, f.Message))
+		ps.enforceFailure(&v, e.object, f.Policy, f.Code, fmt.Sprintf("policy %s: %s", f.Policy.ID, f.Message))
 	}
 	for _, p := range e.selection.broken {
 		why := "it is quarantined"
 		if p.Broken != nil {
 			why = p.Broken.Message
 		}
-		fail(p, engine.CodeBroken, fmt.Sprintf("policy %s cannot evaluate the object: %s", p.ID, why))
+		ps.enforceFailure(&v, e.object, p, engine.CodeBroken, fmt.Sprintf("policy %s cannot evaluate the object: %s", p.ID, why))
 	}
 	for _, f := range e.mutation.errors {
 		v.deny(f.policy.Tenant == "", true)
@@ -302,12 +316,55 @@ func (ps *policyState) enforce(e *objectState, now time.Time) (v objectDecision)
 		v.diags = append(v.diags, f.diag)
 	}
 	for _, n := range e.mutation.notes {
-		if n.Code != codeMutated || ps.point != api.PointCompile { // a running gateway would report it permanently for every object
+		// A running gateway would report each mutation permanently, for every object.
+		suppressed := n.Code == codeMutated && ps.point == api.PointCompile
+		if !suppressed {
 			v.diags = append(v.diags, n)
 		}
 	}
 	v.markErrors(e.object)
 	return v
+}
+
+// enforceResult adds one result of a deny or warn rule to the decision.
+func (ps *policyState) enforceResult(v *objectDecision, o *snapshot.Object, r engine.Result, now time.Time) {
+	p := r.Policy
+	d := policyDiagnostic(o, snapshot.Warning, engine.CodeWarned, p, r.Rule, r.Path, r.Message, "")
+	switch mode := ps.enforcement(p); {
+	case mode == api.EnforceDryRun || mode == api.EnforceAudit:
+		d.Severity, d.Code = snapshot.Info, engine.CodeDryRun
+	case r.Rule.Name == "warn" || mode == api.EnforceWarn: // it stays a warning
+	default:
+		d.Severity, d.Code = snapshot.Error, engine.CodeDenied
+		if x := ps.exceptionFor(p, o, now); x != nil {
+			d.Severity, d.Code = snapshot.Info, engine.CodeWaived
+			d.Help = fmt.Sprintf("waived until %s by %s for %s: %s", x.Spec.Expires, x.Object.Ref, x.Spec.Owner, x.Spec.Reason)
+		} else if ps.onlyReports(p) {
+			ps.reportOnly(&d, p)
+		} else {
+			v.deny(p.Tenant == "", p.Spec.KeepsLastGood())
+		}
+	}
+	v.diags = append(v.diags, d)
+}
+
+// enforceFailure adds a policy that could not evaluate the object to the decision. An enforced policy fails closed by default.
+func (ps *policyState) enforceFailure(v *objectDecision, o *snapshot.Object, p *engine.Policy, c *snapshot.Code, message string) {
+	d := policyDiagnostic(o, snapshot.Error, c, p, nil, "", message, failureHelp(p))
+	mutates := len(p.Spec.Writes) > 0
+	ofPlatform := p.Tenant == ""
+	switch {
+	case ps.enforcement(p) != api.EnforceDeny || p.Spec.FailsOpen():
+		d.Severity = snapshot.Warning
+	case ps.onlyReports(p) && !mutates: // otherwise the object would be served without its mutations
+		ps.reportOnly(&d, p)
+	default:
+		v.deny(ofPlatform, true) // the error is the policy's, so the previous version may keep serving
+		if mutates && ofPlatform {
+			v.incomplete = true
+		}
+	}
+	v.diags = append(v.diags, d)
 }
 
 // failureHelp is for the author of an object that a policy could not evaluate, who often cannot change the policy.
@@ -339,25 +396,14 @@ func (a *Admitter) decide(e *objectState, now time.Time) {
 
 // logTransitions calls Options.Decided for each policy whose most severe diagnostic on the object has changed.
 func (a *Admitter) logTransitions(e *objectState, before, after []snapshot.Diagnostic, now time.Time) {
-	worst := func(ds []snapshot.Diagnostic) map[string]snapshot.Diagnostic {
-		m := map[string]snapshot.Diagnostic{}
-		for _, d := range ds {
-			if d.Policy == "" {
-				continue // inherited from a Service, whose own decision is logged
-			}
-			if current, ok := m[d.Policy]; !ok || d.Severity < current.Severity {
-				m[d.Policy] = d
-			}
-		}
-		return m
-	}
-	was, is := worst(before), worst(after)
+	was, is := mostSevereByPolicy(before), mostSevereByPolicy(after)
 	ids := maps.Clone(was)
 	maps.Copy(ids, is)
 	for _, id := range slices.Sorted(maps.Keys(ids)) {
 		old, had := was[id]
 		d, has := is[id]
-		if had == has && old.Severity == d.Severity && old.Code == d.Code && old.Message == d.Message {
+		unchanged := had == has && old.Severity == d.Severity && old.Code == d.Code && old.Message == d.Message
+		if unchanged {
 			continue
 		}
 		t := decision.Transition{Time: now.UTC(), Object: e.object.Ref.String(), Tenant: e.selection.owner, Policy: id, Set: a.state.set.Digest}
@@ -370,8 +416,22 @@ func (a *Admitter) logTransitions(e *objectState, before, after []snapshot.Diagn
 			t.From = old.Severity.String()
 		}
 		if has {
-			t.To, t.Code, t.Path, t.Rule, t.Message = d.Severity.String(), d.Code.ID, d.Path, d.Rule.String(), d.Message
+			t.To, t.Code = d.Severity.String(), d.Code.ID
+			t.Path, t.Rule, t.Message = d.Path, d.Rule.String(), d.Message
 		}
 		a.options.Decided(t)
 	}
+}
+
+func mostSevereByPolicy(diags []snapshot.Diagnostic) map[string]snapshot.Diagnostic {
+	byPolicy := map[string]snapshot.Diagnostic{}
+	for _, d := range diags {
+		if d.Policy == "" {
+			continue // inherited from a Service, whose own decision is logged
+		}
+		if current, ok := byPolicy[d.Policy]; !ok || d.Severity < current.Severity { // Error is the lowest value
+			byPolicy[d.Policy] = d
+		}
+	}
+	return byPolicy
 }

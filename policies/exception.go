@@ -36,24 +36,29 @@ func (ps *policyState) nextExpiry(now time.Time) (next time.Time) {
 	return next
 }
 
+// exceptionDiagnostics returns warnings about exceptions that have no effect, or will soon have none.
 func (ps *policyState) exceptionDiagnostics(now time.Time) (out []snapshot.Diagnostic) {
 	for _, x := range ps.exceptions {
-		known := slices.ContainsFunc(ps.set.Policies, func(p *engine.Policy) bool { return p.ID == x.Spec.Policy })
+		warn := func(c *snapshot.Code, path, message, help string) {
+			out = append(out, x.Object.About(snapshot.Warning, c, path, message, help))
+		}
 		target := x.Spec.Target
 		if hint := schema.KindHint(target.Kind); hint != "" {
-			out = append(out, x.Object.About(snapshot.Warning, engine.CodeNoEffect, "spec.target.kind", fmt.Sprintf("no object has the kind %q", target.Kind), hint))
+			warn(engine.CodeNoEffect, "spec.target.kind", fmt.Sprintf("no object has the kind %q", target.Kind), hint)
 		}
 		if hint := schema.GroupHint(target.Group); hint != "" {
-			out = append(out, x.Object.About(snapshot.Warning, engine.CodeNoEffect, "spec.target.group", fmt.Sprintf("%q is not a valid API group", target.Group), hint))
+			warn(engine.CodeNoEffect, "spec.target.group", fmt.Sprintf("%q is not a valid API group", target.Group), hint)
 		}
+		policyExists := slices.ContainsFunc(ps.set.Policies, func(p *engine.Policy) bool { return p.ID == x.Spec.Policy })
 		switch {
-		case !known:
-			out = append(out, x.Object.About(snapshot.Warning, codeUnknownPolicy, "spec.policy", fmt.Sprintf("there is no policy %q", x.Spec.Policy), "use the policy ID from the denial, or remove the exception"))
+		case !policyExists:
+			message := fmt.Sprintf("there is no policy %q", x.Spec.Policy)
+			warn(codeUnknownPolicy, "spec.policy", message, "use the policy ID from the denial, or remove the exception")
 		case !now.Before(x.Expiry):
-			out = append(out, x.Object.About(snapshot.Warning, codeExpired, "spec.expires", "the exception expired at "+x.Spec.Expires, "remove or renew the exception"))
+			warn(codeExpired, "spec.expires", "the exception expired at "+x.Spec.Expires, "remove or renew the exception")
 		case !now.Before(x.Expiry.Add(-expiryWarningPeriod)):
-			out = append(out, x.Object.About(snapshot.Warning, codeExpires, "spec.expires",
-				fmt.Sprintf("the exception for %s expires at %s", x.Spec.Owner, x.Spec.Expires), "correct the object before then"))
+			message := fmt.Sprintf("the exception for %s expires at %s", x.Spec.Owner, x.Spec.Expires)
+			warn(codeExpires, "spec.expires", message, "correct the object before then")
 		}
 	}
 	return out

@@ -34,9 +34,15 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 	if e == nil {
 		return nil
 	}
-	v := &Verdict{Object: e.object, Tenant: e.selection.owner, Denied: e.decision.denied, Findings: e.decision.diags, Changes: e.mutation.changes,
-		Form: a.out.Get(r.GroupKind(), r.Namespace, r.Name)}
-	for _, m := range append([]*claimState{a.claims[defaultsKey(r)], a.claims[e.claim]}, a.routeClaims.of(r)...) {
+	v := &Verdict{
+		Object:   e.object,
+		Form:     a.out.Get(r.GroupKind(), r.Namespace, r.Name),
+		Tenant:   e.selection.owner,
+		Denied:   e.decision.denied,
+		Findings: e.decision.diags,
+		Changes:  e.mutation.changes,
+	}
+	for _, m := range a.claimsInvolving(e) {
 		if m == nil {
 			continue
 		}
@@ -46,7 +52,7 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 			}
 		}
 		if version, touched := m.overrides[r]; touched && version == nil {
-			v.Denied = true
+			v.Denied = true // it lost the claim
 		}
 	}
 	for _, p := range slices.Concat(e.selection.platform, e.selection.tenant) {
@@ -56,7 +62,9 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 		v.Broken = append(v.Broken, p.ID)
 	}
 	a.guardrails.addTo(v)
-	v.Denied = v.Denied || slices.ContainsFunc(v.Findings, func(d snapshot.Diagnostic) bool { return d.KeepServing && d.Severity == snapshot.Error })
+	// A denial counts even if the object keeps serving, as it does with onDeny: report.
+	deniesButServes := func(d snapshot.Diagnostic) bool { return d.KeepServing && d.Severity == snapshot.Error }
+	v.Denied = v.Denied || slices.ContainsFunc(v.Findings, deniesButServes)
 	return v
 }
 
@@ -121,7 +129,7 @@ func (a *Admitter) Review(s *snapshot.Snapshot, o, old *snapshot.Object, operati
 		}
 	}
 	if e := a.objects[o.Ref]; e != nil {
-		e.stale = true
+		e.stale = true // input.operation and input.old can change the decision on an unchanged object
 	}
 	a.Admit(s.Derive([]*snapshot.Object{o}, nil, s.Findings()))
 	if v := a.Verdict(o.Ref); v != nil {

@@ -35,7 +35,8 @@ func TestGatewayAPI(t *testing.T) {
 	}
 	// The fields of these kinds are known when rules are loaded.
 	const head = "# METADATA\n# custom:\n#   match: {kinds: [HTTPRoute.gateway.networking.k8s.io]}\npackage chancery.admission.typo\n\n"
-	if _, found = admitter(rules("typo.rego", head+"deny contains \"x\" if input.object.spec.hostname == \"x\"\n")).Admit(snapshotOf(t, tenant)); !strings.Contains(lines(found), "undefined ref: input.object.spec.hostname") {
+	_, found = admitter(rules("typo.rego", head+"deny contains \"x\" if input.object.spec.hostname == \"x\"\n")).Admit(snapshotOf(t, tenant))
+	if !strings.Contains(lines(found), "undefined ref: input.object.spec.hostname") {
 		t.Error(lines(found))
 	}
 }

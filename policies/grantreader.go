@@ -31,15 +31,19 @@ func (r *GrantReader) Read(s *snapshot.Snapshot) *tenancy.Grants {
 		supply = current()
 	}
 	objects := slices.AppendSeq(slices.Collect(s.List(api.KindTenant)), s.List(snapshot.KindNamespace))
-	if supply != r.supply || !slices.Equal(objects, r.objects) || !slices.Equal(s.Findings(), r.diags) {
-		var supplied []*snapshot.Object
-		if supply != nil {
-			supplied = supply.Objects
-		}
-		l := r.admitter.newObjectLoader(&policyState{}, supplied, r.state)
-		l.loadTenants(append(api.Read(snapshot.Empty().Derive(supplied, nil, nil)).Tenants, api.Read(s).Tenants...), s)
-		l.loadGrants(r.state)
-		r.state, r.supply, r.objects, r.diags = l.into, supply, objects, s.Findings()
+	unchanged := supply == r.supply && slices.Equal(objects, r.objects) && slices.Equal(s.Findings(), r.diags)
+	if unchanged {
+		return r.state.grants
 	}
+
+	var supplied []*snapshot.Object
+	if supply != nil {
+		supplied = supply.Objects
+	}
+	l := r.admitter.newObjectLoader(&policyState{}, supplied, r.state)
+	l.loadTenants(append(api.Read(snapshotWith(supplied)).Tenants, api.Read(s).Tenants...), s)
+	l.loadGrants(r.state)
+	r.state = l.into
+	r.supply, r.objects, r.diags = supply, objects, s.Findings()
 	return r.state.grants
 }

@@ -21,16 +21,18 @@ func (a *Admitter) Grants() *tenancy.Grants {
 	return a.state.grants
 }
 
+// loadGrants derives the grants from the tenancy. before may be nil.
 func (l *objectLoader) loadGrants(before *policyState) {
 	ps := l.into
 	if l.options.Tenancy == "" {
 		return
 	}
-	if ps.grants = ps.tenancy.Grants(l.options.Tenancy, l.options.Namespaces); ps.grants != nil {
+	ps.grants = ps.tenancy.Grants(l.options.Tenancy, l.options.Namespaces)
+	if ps.grants != nil {
 		ps.grants.ClusterDomain = l.options.ClusterDomain
 	}
 	if before != nil && reflect.DeepEqual(ps.grants, before.grants) {
-		ps.grants = before.grants
+		ps.grants = before.grants // callers detect a change by the pointer
 	}
 	for _, namespace := range l.options.Namespaces {
 		if t := ps.tenancy.Of(namespace); t != nil {
@@ -52,7 +54,7 @@ func (ps *policyState) claimScope(o *snapshot.Object) string {
 	}
 	owner := g.Owner(o.Namespace)
 	mayClaim := func(domain string) bool { return g.MayClaim(owner, hostname.WithoutPort(strings.ToLower(domain))) }
-	entitled := owner.Tenant == nil
+	entitled := owner.Tenant == nil // claims other than hostnames, such as a Listener's port, are the platform's
 	switch spec := o.Spec.(type) {
 	case *v3alpha1.HostSpec:
 		entitled = mayClaim(spec.Hostname)
@@ -68,6 +70,7 @@ func (ps *policyState) claimScope(o *snapshot.Object) string {
 	return o.Ref.String()
 }
 
+// claimedHost returns the hostname that a Mapping matches, which can also be written as an :authority header.
 func claimedHost(spec *v3alpha1.MappingSpec) string {
 	host := cmp.Or(spec.Hostname, spec.DeprecatedHost)
 	for name, value := range spec.Headers {

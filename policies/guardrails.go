@@ -42,8 +42,9 @@ type guardrails struct {
 	// expired is set when a PolicyException has expired.
 	expired     bool
 	diagnostics []snapshot.Diagnostic
-	closed      map[effective.Node]bool
-	closer      ir.Rewriter[struct{}]
+	// closed are the denied routes and filter chains that Wasm modules added. closer closes them in the program.
+	closed map[effective.Node]bool
+	closer ir.Rewriter[struct{}]
 }
 
 // routeDecision holds the evaluations of one source object's routes and hosts.
@@ -59,6 +60,7 @@ type routeDecision struct {
 	admitted snapshot.Hash
 }
 
+// evaluation holds one route or host, and the policies' results for it.
 type evaluation struct {
 	effective.Input
 	// policies is the key of the policySelection that produced answer; "" if there is no answer yet.
@@ -76,19 +78,33 @@ func (d *routeDecision) selectionFor(e *evaluation) *policySelection {
 	return d.routes
 }
 
+func newGuardrails(clusterDomain string) *guardrails {
+	return &guardrails{
+		tracker:   effective.NewTracker(),
+		services:  effective.Services{ClusterDomain: clusterDomain},
+		ledger:    engine.NewLedger(true),
+		decisions: map[snapshot.Ref]*routeDecision{},
+		denials:   map[snapshot.Ref]*denial{},
+		replaced:  map[snapshot.Ref]*replacedVersion{},
+		reporting: map[snapshot.Ref]*routeDecision{},
+		sources:   dependents[effective.Dependency]{},
+		readers:   dependents[index.Key]{},
+		changed:   map[snapshot.Ref]bool{},
+		stale:     map[snapshot.Ref]bool{},
+	}
+}
+
 // Merge implements translators.Guardrails. Call it after Admit.
 func (a *Admitter) Merge(changes []ir.Change, all iter.Seq2[snapshot.Ref, *ir.Fragments]) []ir.Change {
 	changes = a.mergeRoutes(changes, all)
-	if !slices.ContainsFunc(a.Policies(), func(p *engine.Policy) bool { return p.Inputs.Compiled() }) {
+	needsGuardrails := slices.ContainsFunc(a.Policies(), func(p *engine.Policy) bool { return p.Inputs.Compiled() })
+	if !needsGuardrails {
 		a.guardrails = nil
 		return changes
 	}
 	if a.guardrails == nil {
-		a.guardrails = &guardrails{
-			tracker: effective.NewTracker(), decisions: map[snapshot.Ref]*routeDecision{}, reporting: map[snapshot.Ref]*routeDecision{}, denials: map[snapshot.Ref]*denial{},
-			sources: dependents[effective.Dependency]{}, readers: dependents[index.Key]{}, changed: map[snapshot.Ref]bool{}, stale: map[snapshot.Ref]bool{},
-			ledger: engine.NewLedger(true), replaced: map[snapshot.Ref]*replacedVersion{}, services: effective.Services{ClusterDomain: a.options.ClusterDomain},
-		}
+		// The first such policy applies to all existing routes, not only to the changed ones.
+		a.guardrails = newGuardrails(a.options.ClusterDomain)
 		a.guardrails.services.Update(a.last, nil)
 		for ref, f := range all {
 			a.guardrails.tracker.SetFragments(ref, a.routeClaims.linked(ref, f))
@@ -134,19 +150,40 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 	}
 	pending := g.deriveInputs(s, p)
 	if g.state != ps {
-		if g.state != nil && !ps.sameData(g.state) {
-			for ref := range g.decisions {
-				g.stale[ref] = true
-			}
-			for _, d := range g.denials {
-				d.reusable = false
-			}
-		}
 		maps.Copy(pending, g.decisions)
-		if g.state = ps; !a.options.Forgetful {
+		g.setPolicies(ps)
+		if !a.options.Forgetful {
 			g.cache = engine.NewMemory()
 		}
 	}
+	g.addInvalidated(pending)
+
+	// If a quarantine starts or ends, the policies of any route can change.
+	quarantineChanged := a.routeQuarantine()
+	for quarantineChanged() || !a.evaluateRoutes(pending, quarantineChanged) {
+		maps.Copy(pending, g.decisions)
+	}
+	a.evaluateTenantRoutePolicies(pending)
+	a.reportRoutes(pending)
+	p = g.closeDenied(p)
+	return p, slices.Concat(a.routeClaims.diagnostics(), g.diagnostics, g.ledger.Diagnostics(), ps.quarantineDiagnostics(true))
+}
+
+// setPolicies replaces the policyState. If the data that policies see has changed, no answer can be reused.
+func (g *guardrails) setPolicies(ps *policyState) {
+	if g.state != nil && !ps.sameData(g.state) {
+		for ref := range g.decisions {
+			g.stale[ref] = true
+		}
+		for _, d := range g.denials {
+			d.reusable = false
+		}
+	}
+	g.state = ps
+}
+
+// addInvalidated adds the decisions that are stale, or that an expired exception may affect, to pending.
+func (g *guardrails) addInvalidated(pending map[snapshot.Ref]*routeDecision) {
 	if g.expired {
 		maps.Copy(pending, g.reporting)
 	}
@@ -159,23 +196,22 @@ func (a *Admitter) Check(s *snapshot.Snapshot, p *ir.Program) (*ir.Program, []sn
 		}
 	}
 	g.stale, g.expired = map[snapshot.Ref]bool{}, false
-	quarantineChanged := a.routeQuarantine()
-	for quarantineChanged() || !a.evaluateRoutes(pending, quarantineChanged) {
-		maps.Copy(pending, g.decisions)
-	}
-	a.evaluateTenantRoutePolicies(pending)
-	a.reportRoutes(pending)
+}
+
+// closeDenied closes the denied routes and filter chains that Wasm modules added. Other denied routes are left to the
+// evaluator, which withholds or replaces their source objects.
+func (g *guardrails) closeDenied(p *ir.Program) *ir.Program {
 	if len(g.closed) == 0 {
 		g.closer = ir.Rewriter[struct{}]{}
-	} else {
-		p = g.closer.Close(p, func(_ *ir.RouteConfig, _ *ir.VirtualHost, r *ir.Route) bool {
-			return g.closed[effective.Node{Route: r}]
-		},
-			func(l *ir.Listener, c *ir.FilterChain) bool {
-				return g.closed[effective.Node{Service: l.Service, Port: l.Port, Chain: c.Name}]
-			})
+		return p
 	}
-	return p, slices.Concat(a.routeClaims.diagnostics(), g.diagnostics, g.ledger.Diagnostics(), ps.quarantineDiagnostics(true))
+	routeIsDenied := func(_ *ir.RouteConfig, _ *ir.VirtualHost, r *ir.Route) bool {
+		return g.closed[effective.Node{Route: r}]
+	}
+	chainIsDenied := func(l *ir.Listener, c *ir.FilterChain) bool {
+		return g.closed[effective.Node{Service: l.Service, Port: l.Port, Chain: c.Name}]
+	}
+	return g.closer.Close(p, routeIsDenied, chainIsDenied)
 }
 
 // deriveInputs updates the inputs of changed objects and returns their decisions. Unchanged inputs keep their answers.
@@ -192,23 +228,26 @@ func (g *guardrails) deriveInputs(s *snapshot.Snapshot, p *ir.Program) map[snaps
 		if d == nil {
 			d = &routeDecision{}
 		}
-		if d.object = s.Get(ref.GroupKind(), ref.Namespace, ref.Name); d.object == nil {
+		d.object = s.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+		if d.object == nil {
 			d.object = &snapshot.Object{Ref: ref} // removed or synthesized
 		}
 		inputs, dependencies := g.tracker.Inputs(d.object, &g.services)
 		g.sources.replace(ref, d.dependencies, dependencies)
 		previous := d.evaluations
 		if last := g.denials[ref]; last != nil && last.reusable && len(previous) == 0 {
-			previous = last.evaluations
+			previous = last.evaluations // the evaluator retries a withheld version
 		}
-		d.dependencies, d.evaluations = dependencies, make([]evaluation, len(inputs))
+		d.dependencies = dependencies
+		d.evaluations = make([]evaluation, len(inputs))
 		for i, input := range inputs {
 			if i < len(previous) && bytes.Equal(previous[i].JSON, input.JSON) {
 				d.evaluations[i] = previous[i]
 			}
 			d.evaluations[i].Input = input
 		}
-		g.decisions[ref], pending[ref] = d, d
+		g.decisions[ref] = d
+		pending[ref] = d
 	}
 	return pending
 }
@@ -229,41 +268,53 @@ func (a *Admitter) evaluateRoutes(pending map[snapshot.Ref]*routeDecision, inter
 	}
 	ps := a.state
 	var jobs []job
-	for _, d := range slices.SortedFunc(maps.Values(pending), func(x, y *routeDecision) int { return x.object.Ref.Compare(y.object.Ref) }) {
+	byRef := func(x, y *routeDecision) int { return x.object.Ref.Compare(y.object.Ref) }
+	for _, d := range slices.SortedFunc(maps.Values(pending), byRef) {
 		ps.selectForRoutes(d)
 		for i := range d.evaluations {
 			e := &d.evaluations[i]
-			if sel := d.selectionFor(e); e.policies != sel.key {
-				if e.policies, e.answer = sel.key, (engine.Answer{}); len(sel.platform)+len(sel.tenant) > 0 {
-					e.policies, jobs = "", append(jobs, job{d, e})
-				}
+			sel := d.selectionFor(e)
+			if e.policies == sel.key {
+				continue
 			}
+			e.answer = engine.Answer{}
+			if len(sel.platform)+len(sel.tenant) == 0 {
+				e.policies = sel.key
+				continue
+			}
+			e.policies = "" // until the job has run, because the batch can be interrupted
+			jobs = append(jobs, job{d, e})
 		}
 	}
 	a.counts.Routes.Add(int64(len(jobs)))
 	return batch.Run(len(jobs), func(i int) {
 		j := jobs[i]
-		sel, document := j.selectionFor(j.evaluation), index.NewDocument(j.JSON)
+		sel := j.selectionFor(j.evaluation)
 		sel.prepare(ps.set, a.guardrails.cache)
-		input := ps.routeInput(j.object, document)
-		j.policies, j.answer = sel.key, sel.checks.About(context.Background(), document, j.object.Namespace, input, ps.store)
+		evaluate := func(text []byte) engine.Answer {
+			document := index.NewDocument(text)
+			return sel.checks.About(context.Background(), document, j.object.Namespace, ps.routeInput(j.object, document), ps.store)
+		}
+		j.answer = evaluate(j.JSON)
+		j.policies = sel.key
 		j.withoutHeaders = j.answer.Results
 		if !slices.ContainsFunc(j.answer.Results, readsHeaderChanges) {
 			return
 		}
 		if text := j.WithoutHeaderChanges(); text != nil {
-			document = index.NewDocument(text)
-			j.withoutHeaders = sel.checks.About(context.Background(), document, j.object.Namespace, ps.routeInput(j.object, document), ps.store).Results
+			j.withoutHeaders = evaluate(text).Results
 		}
 	}, interrupted)
 }
 
+// readsHeaderChanges reports whether the result's rule reads input.route.header_changes.
 func readsHeaderChanges(r engine.Result) bool {
 	return len(r.RouteFields([]string{"header_changes"}, func(string) bool { return true })) > 0
 }
 
+// routeInput returns a function that builds the input document for one of the object's routes or hosts.
 func (ps *policyState) routeInput(o *snapshot.Object, document *index.Document) engine.InputFunc {
-	s := ps.scopeOf(o)
+	scope := ps.scopeOf(o)
 	return func(parameters *ast.Term) (ast.Value, error) {
 		value, _, err := document.Value()
 		if err != nil {
@@ -271,8 +322,8 @@ func (ps *policyState) routeInput(o *snapshot.Object, document *index.Document) 
 		}
 		pairs := append(make([][2]*ast.Term, 0, 8), [][2]*ast.Term{
 			{ast.InternedTerm("point"), ast.InternedTerm(string(ps.routePoint))},
-			{ast.InternedTerm("namespace"), s.namespace},
-			{ast.InternedTerm("tenant"), s.tenant},
+			{ast.InternedTerm("namespace"), scope.namespace},
+			{ast.InternedTerm("tenant"), scope.tenant},
 			{ast.InternedTerm("parameters"), parameters},
 		}...)
 		value.(ast.Object).Foreach(func(k, v *ast.Term) { pairs = append(pairs, ast.Item(k, v)) })
@@ -282,21 +333,23 @@ func (ps *policyState) routeInput(o *snapshot.Object, document *index.Document) 
 
 // reportRoutes turns the answers into diagnostics, and evicts objects that have no inputs left.
 func (a *Admitter) reportRoutes(pending map[snapshot.Ref]*routeDecision) {
-	g, differs := a.guardrails, false
+	g := a.guardrails
+	diagnosticsChanged := false
 	for ref, d := range pending {
-		differs = differs || g.reporting[ref] != nil
+		diagnosticsChanged = diagnosticsChanged || g.reporting[ref] != nil
 		reads := d.reads
 		a.decideRoutes(d)
 		g.readers.replace(ref, reads, d.reads)
 		delete(g.reporting, ref)
 		if len(d.decision.diags) > 0 {
-			g.reporting[ref], differs = d, true
+			g.reporting[ref] = d
+			diagnosticsChanged = true
 		}
 		if len(d.evaluations) == 0 {
 			delete(g.decisions, ref)
 		}
 	}
-	if !differs {
+	if !diagnosticsChanged {
 		return
 	}
 	g.diagnostics, g.closed = nil, map[effective.Node]bool{}
@@ -311,32 +364,28 @@ func (a *Admitter) reportRoutes(pending map[snapshot.Ref]*routeDecision) {
 
 // decideRoutes applies enforcement modes and exceptions in the same way as admission does.
 func (a *Admitter) decideRoutes(d *routeDecision) {
-	now, all := a.options.Now(), objectDecision{keepPrevious: true}
+	now := a.options.Now()
+	all := objectDecision{keepPrevious: true}
 	d.reads, d.closed = nil, nil
 	for i := range d.evaluations {
 		e := &d.evaluations[i]
 		d.reads = append(d.reads, e.answer.Reads...)
-		v := a.state.enforce(&objectState{object: d.object, selection: d.selectionFor(e), results: e.answer.Results, failures: e.answer.Failures}, now)
-		for _, f := range v.diags {
-			f.Missing = e.missing(&f)
-			if f.Help == "" && e.Added == nil {
-				f.Help = e.Help(&f)
-			}
-			if f.Path = e.Source.Field(f.Path); e.Added != nil {
-				f.Path, f.Message = "", "route added by a Wasm module: "+f.Message
-				if f.Severity == snapshot.Error && !f.KeepServing {
-					f.Code = codeModuleRoute
-				}
-			}
-			f.Compiled = true
-			all.diags = append(all.diags, f)
+		evaluated := &objectState{object: d.object, selection: d.selectionFor(e), results: e.answer.Results, failures: e.answer.Failures}
+		v := a.state.enforce(evaluated, now)
+		for _, diag := range v.diags {
+			all.diags = append(all.diags, e.forSourceObject(diag))
 		}
-		if v.denied && e.Added != nil {
+		if !v.denied {
+			continue
+		}
+		if e.Added != nil { // a Wasm module added the route, so the object's own routes stay
 			d.closed = append(d.closed, e.Added...)
-		} else if v.denied {
-			all.denied, all.keepPrevious = true, all.keepPrevious && v.keepPrevious
+		} else {
+			all.denied = true
+			all.keepPrevious = all.keepPrevious && v.keepPrevious
 		}
 	}
+	// The previous version may stay only if the denials of all routes allow it.
 	for i := range all.diags {
 		all.diags[i].KeepPrevious = all.diags[i].KeepPrevious && all.keepPrevious
 	}
@@ -344,7 +393,27 @@ func (a *Admitter) decideRoutes(d *routeDecision) {
 	a.recordDecision(d, all)
 }
 
-// missing returns what another object could supply to lift a denial, provided that the gateway withholds the route until then.
+// forSourceObject turns a diagnostic about a compiled route or host into one about the fields of its source object.
+func (e *evaluation) forSourceObject(d snapshot.Diagnostic) snapshot.Diagnostic {
+	addedByWasm := e.Added != nil
+	d.Missing = e.missing(&d)
+	if d.Help == "" && !addedByWasm {
+		d.Help = e.Help(&d)
+	}
+	d.Path = e.Source.Field(d.Path)
+	if addedByWasm {
+		d.Path = ""
+		d.Message = "route added by a Wasm module: " + d.Message
+		if d.Severity == snapshot.Error && !d.KeepServing {
+			d.Code = codeModuleRoute
+		}
+	}
+	d.Compiled = true
+	return d
+}
+
+// missing returns the settings that another object could add to lift a denial, provided that the gateway withholds the route
+// until then.
 func (e *evaluation) missing(d *snapshot.Diagnostic) snapshot.Missing {
 	if d.Code != engine.CodeDenied || e.Added != nil {
 		return 0
@@ -352,7 +421,8 @@ func (e *evaluation) missing(d *snapshot.Diagnostic) snapshot.Missing {
 	for i := range e.withoutHeaders {
 		r := &e.withoutHeaders[i]
 		withholds := r.Policy.Spec.At(api.PointCompile) == api.EnforceDeny && r.Policy.Spec.OnDeny != onDenyReport
-		if withholds && r.Policy.ID == d.Policy && r.Rule.Position == d.Rule && r.Path == d.Path && r.Message == d.Message {
+		causedDiagnostic := r.Policy.ID == d.Policy && r.Rule.Position == d.Rule && r.Path == d.Path && r.Message == d.Message
+		if withholds && causedDiagnostic {
 			return e.Missing(r.RouteFields)
 		}
 	}
@@ -365,7 +435,9 @@ func (g *guardrails) decisionOn(o *snapshot.Object) *routeDecision {
 		return nil
 	}
 	d := g.decisions[o.Ref]
-	if last := g.denials[o.Ref]; d == nil && last != nil && (o.Withheld || o.Parent != nil) {
+	// An object that the evaluator has removed has no routes, so its last denial is the decision.
+	mayBeRemoved := o.Withheld || o.Parent != nil
+	if last := g.denials[o.Ref]; d == nil && last != nil && mayBeRemoved {
 		return &last.routeDecision
 	}
 	return d
@@ -378,7 +450,8 @@ func (g *guardrails) addTo(v *Verdict) {
 	if d == nil {
 		return
 	}
-	v.Denied, v.Findings = v.Denied || d.decision.denied, slices.Concat(v.Findings, d.decision.diags)
+	v.Denied = v.Denied || d.decision.denied
+	v.Findings = slices.Concat(v.Findings, d.decision.diags)
 	add := func(ids []string, policies []*engine.Policy) []string {
 		for _, p := range policies {
 			if !slices.Contains(ids, p.ID) {
@@ -389,7 +462,9 @@ func (g *guardrails) addTo(v *Verdict) {
 	}
 	for i := range d.evaluations {
 		sel := d.selectionFor(&d.evaluations[i])
-		v.Asked, v.Broken = add(add(v.Asked, sel.platform), sel.tenant), add(v.Broken, sel.broken)
+		v.Asked = add(v.Asked, sel.platform)
+		v.Asked = add(v.Asked, sel.tenant)
+		v.Broken = add(v.Broken, sel.broken)
 		v.Inputs = append(v.Inputs, d.evaluations[i].JSON)
 	}
 }

@@ -32,10 +32,12 @@ func (a *Admitter) Admitted() *Admitted { return a.admitted.Load() }
 // recordAdmitted updates Admitted. before is the state of the previous Admit, or nil if there were no policies.
 func (a *Admitter) recordAdmitted(decided []*objectState, deleted []snapshot.Ref, before *policyState) {
 	objects, ps := a.Admitted().Objects, a.state
-	if len(decided)+len(deleted) == 0 && before == ps {
+	reloaded := before != ps
+	if len(decided)+len(deleted) == 0 && !reloaded {
 		return
 	}
-	put, remove := make([]*snapshot.Object, 0, len(decided)), slices.Clone(deleted)
+	put := make([]*snapshot.Object, 0, len(decided))
+	remove := slices.Clone(deleted)
 	if before == nil {
 		objects = snapshot.Empty()
 	}
@@ -55,11 +57,11 @@ func (a *Admitter) recordAdmitted(decided []*objectState, deleted []snapshot.Ref
 		if valid != nil && valid.Ref == o.Ref && valid.Hash != o.Hash {
 			kept[o] = valid
 		}
-		if valid != nil && before != ps {
+		if valid != nil && reloaded {
 			put = append(put, valid)
 		}
 	}
-	if before != ps {
+	if reloaded { // put has the policy objects that still exist
 		for _, kind := range [...]snapshot.GroupKind{api.KindPolicy, api.KindTenant, api.KindException} {
 			for o := range objects.List(kind) {
 				remove = append(remove, o.Ref)
@@ -85,10 +87,15 @@ func (a *Admitter) lastAdmitted(o *snapshot.Object) (previous *snapshot.Object) 
 	} else {
 		previous = a.Admitted().Objects.Get(o.GroupKind(), o.Namespace, o.Name)
 	}
-	if previous == nil || previous.Withheld || previous.UID != "" && o.UID != "" && previous.UID != o.UID {
+	if previous == nil || previous.Withheld || isRecreated(previous, o) {
 		return nil
 	}
 	return previous
+}
+
+// isRecreated reports whether two objects of one name have different UIDs. Objects from files usually have none.
+func isRecreated(previous, o *snapshot.Object) bool {
+	return previous.UID != "" && o.UID != "" && previous.UID != o.UID
 }
 
 // keptVersion returns the previous version that replaces a denied object, or nil. The current platform policies mutate that
@@ -98,7 +105,7 @@ func (a *Admitter) keptVersion(e *objectState, now time.Time) *snapshot.Object {
 		return nil
 	}
 	if a.history != nil && a.history.Admitted[e.object.Ref] == e.mutated.Hash.String() {
-		return e.mutated
+		return e.mutated // another process admitted this very version
 	}
 	previous := a.lastAdmitted(e.object)
 	switch {
@@ -107,17 +114,29 @@ func (a *Admitter) keptVersion(e *objectState, now time.Time) *snapshot.Object {
 	case previous.Hash == e.mutated.Hash:
 		return e.mutated
 	}
-	sel, p := a.state.selectPlatformOnly(previous), e.previous
-	if p == nil || p.selection.key != sel.key || p.object.Hash != previous.Hash && p.mutated.Hash != previous.Hash {
+	sel := a.state.selectPlatformOnly(previous)
+	p := e.previous
+	if !p.isEvaluationOf(previous, sel) {
 		p = &objectState{object: previous, selection: sel}
 		e.previous = p
 		a.evaluate(p)
 		a.recordReads(e, p.reads)
 	}
-	if v := a.state.enforce(p, now); v.denied && !v.keepPrevious && !isFact(previous) {
+	v := a.state.enforce(p, now)
+	mustRemove := v.denied && !v.keepPrevious
+	if mustRemove && !describesCluster(previous) {
 		return nil
 	}
 	return p.mutated
+}
+
+// isEvaluationOf reports whether e, which may be nil, holds the results of the selected policies for a version. The version may
+// be e's own mutated object, because that is the one that was admitted.
+func (e *objectState) isEvaluationOf(version *snapshot.Object, sel *policySelection) bool {
+	if e == nil || e.selection.key != sel.key {
+		return false
+	}
+	return e.object.Hash == version.Hash || e.mutated.Hash == version.Hash
 }
 
 // selectPlatformOnly returns the usable platform policies that match the object.
@@ -162,7 +181,7 @@ func (l *objectLoader) restoreAccepted(current *api.World) {
 			restored = append(restored, previous)
 		}
 	}
-	read := api.Read(snapshot.Empty().Derive(restored, nil, nil))
+	read := api.Read(snapshotWith(restored))
 	for _, p := range read.Policies {
 		l.previous.policies[l.key(p.Object)] = p
 	}
@@ -184,8 +203,9 @@ func (l *objectLoader) storedVersion(o *snapshot.Object) *snapshot.Object {
 		}
 	}
 	if l.previous.get(o) != nil {
-		return nil
+		return nil // this process has a valid version of its own
 	}
+	// A Policy with a mistyped group or kind is stored under the correct ones.
 	intended := *o
 	kind, _ := api.Intended(o.GroupKind())
 	intended.Group, intended.Kind = kind.Group, kind.Kind

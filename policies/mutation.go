@@ -55,10 +55,12 @@ const dottedKeyHelp = "if a key contains dots, use a JSON pointer such as /metad
 
 // parseOperation is patch.Parse with a cache of each rule's last result. Most rules return the same one for every object.
 func (sel *policySelection) parseOperation(r engine.Result) (operation, string) {
-	if last, ok := sel.operations.Load(r.Rule); ok && bytes.Equal(last.(operation).result.Value, r.Value) {
-		o := last.(operation)
-		o.result = r
-		return o, ""
+	if cached, ok := sel.operations.Load(r.Rule); ok {
+		o := cached.(operation)
+		if bytes.Equal(o.result.Value, r.Value) {
+			o.result = r
+			return o, ""
+		}
 	}
 	parsed, problem := patch.Parse(r.Value)
 	o := operation{r, parsed}
@@ -84,12 +86,13 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 	if e.selection.mutations == nil {
 		return e.document
 	}
-	document, doc := e.document, any(nil)
+	document := e.document
+	var before, doc any // the decoded object, as written and as mutated so far
+	var text []byte     // doc as JSON
 	var applied []operation
-	var before any
-	var text []byte
 	for round := 0; ; round++ {
-		answer := e.selection.mutations.About(ctx, document, e.object.Namespace, a.input(e.object, document, document == e.document), ps.store)
+		input := a.input(e.object, document, document == e.document)
+		answer := e.selection.mutations.About(ctx, document, e.object.Namespace, input, ps.store)
 		e.failures = append(e.failures, answer.Failures...)
 		e.reads = append(e.reads, answer.Reads...)
 		ops := a.collectOperations(e, answer.Results)
@@ -104,25 +107,14 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 			before = doc
 		}
 		var effective []operation
-		for _, o := range ops {
-			if wouldCloseGateway(e.object, o) {
-				continue
-			}
-			next, changed, err := patch.Apply(doc, o.Operation)
-			if err != nil {
-				e.rejectMutation(o.result, codeScope, o.DottedPath(), "cannot be applied: "+err.Error(), "")
-				continue
-			}
-			if changed {
-				effective, doc = append(effective, o), next
-			}
-		}
+		doc, effective = e.applyOperations(doc, ops)
 		if len(effective) == 0 || len(e.mutation.errors) > 0 {
 			break
 		}
 		if round == maxRounds {
 			for _, o := range effective {
-				e.rejectMutation(o.result, codeUnstable, o.DottedPath(), fmt.Sprintf("policy %s still changes %s after %d rounds", o.result.Policy.ID, o.DottedPath(), maxRounds), "")
+				message := fmt.Sprintf("policy %s still changes %s after %d rounds", o.result.Policy.ID, o.DottedPath(), maxRounds)
+				e.rejectMutation(o.result, codeUnstable, o.DottedPath(), message, "")
 			}
 			break
 		}
@@ -138,6 +130,25 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 		return e.document
 	}
 	return a.acceptMutation(e, before, doc, text, applied, document)
+}
+
+// applyOperations returns the document after the operations, and the operations that changed it.
+func (e *objectState) applyOperations(doc any, ops []operation) (result any, effective []operation) {
+	for _, o := range ops {
+		if wouldCloseGateway(e.object, o) {
+			continue
+		}
+		next, changed, err := patch.Apply(doc, o.Operation)
+		if err != nil {
+			e.rejectMutation(o.result, codeScope, o.DottedPath(), "cannot be applied: "+err.Error(), "")
+			continue
+		}
+		if changed {
+			doc = next
+			effective = append(effective, o)
+		}
+	}
+	return doc, effective
 }
 
 // wouldCloseGateway reports whether the operation sets a field that a Gateway or ListenerSet does not have, for example because
@@ -157,7 +168,12 @@ func onlyUnusedDefaults(raw []byte, ops []operation) bool {
 	var fields index.Fields
 	for _, o := range ops {
 		var field index.Path
-		if o.Op != "default" || copy(field[:], o.Path) < len(o.Path) || !bytes.Contains(raw, []byte(o.Path[len(o.Path)-1])) {
+		if o.Op != "default" || len(o.Path) > len(field) {
+			return false
+		}
+		copy(field[:], o.Path)
+		// If the key does not occur in the text at all, the field is absent.
+		if lastKey := o.Path[len(o.Path)-1]; !bytes.Contains(raw, []byte(lastKey)) {
 			return false
 		}
 		fields.Add(field)
@@ -168,24 +184,30 @@ func onlyUnusedDefaults(raw []byte, ops []operation) bool {
 
 // rejectMutation records an invalid mutation, which denies the object.
 func (e *objectState) rejectMutation(r engine.Result, c *snapshot.Code, path, message, help string) {
-	e.mutation.errors = append(e.mutation.errors, mutationError{r.Policy, policyDiagnostic(e.object, snapshot.Error, c, r.Policy, r.Rule, path, message, help)})
+	d := policyDiagnostic(e.object, snapshot.Error, c, r.Policy, r.Rule, path, message, help)
+	e.mutation.errors = append(e.mutation.errors, mutationError{r.Policy, d})
 }
 
 // warnMutation reports a problem with a mutation that does not deny the object.
 func (e *objectState) warnMutation(r engine.Result, c *snapshot.Code, path, message, help string) {
-	if d := policyDiagnostic(e.object, snapshot.Warning, c, r.Policy, r.Rule, path, message, help); !slices.Contains(e.mutation.notes, d) {
+	e.addNote(policyDiagnostic(e.object, snapshot.Warning, c, r.Policy, r.Rule, path, message, help))
+}
+
+// addNote adds a diagnostic once, although a rule returns the same result in every round.
+func (e *objectState) addNote(d snapshot.Diagnostic) {
+	if !slices.Contains(e.mutation.notes, d) {
 		e.mutation.notes = append(e.mutation.notes, d)
 	}
 }
 
-// collectOperations returns the operations to apply in one round. It only reports those of policies that are not enforced. In
-// a conflict the higher priority wins, and equal priorities are an error.
+// collectOperations returns the operations to apply in one round. It only reports those of policies that are not enforced.
 func (a *Admitter) collectOperations(e *objectState, results []engine.Result) []operation {
 	ops := make([]operation, 0, len(results))
 	for _, r := range results {
 		o, problem := e.selection.parseOperation(r)
+		enforced := r.Policy.Spec.At(a.state.point) == policy.EnforceDeny
 		report := e.rejectMutation
-		if r.Policy.Spec.At(a.state.point) != policy.EnforceDeny {
+		if !enforced {
 			report = e.warnMutation
 		}
 		switch {
@@ -194,17 +216,20 @@ func (a *Admitter) collectOperations(e *objectState, results []engine.Result) []
 		case !mayWrite(r.Policy, o.Path):
 			report(r, codeScope, o.DottedPath(), fmt.Sprintf("policy %s may not write %s", r.Policy.ID, o.DottedPath()),
 				fmt.Sprintf("its writes are %q", r.Policy.Spec.Writes))
-		case r.Policy.Spec.At(a.state.point) != policy.EnforceDeny:
-			note := policyDiagnostic(e.object, snapshot.Info, engine.CodeDryRun, r.Policy, r.Rule, o.DottedPath(), fmt.Sprintf("policy %s would %s %s: %s", r.Policy.ID, o.Op, o.DottedPath(), r.Value), "")
-			if !slices.Contains(e.mutation.notes, note) {
-				e.mutation.notes = append(e.mutation.notes, note)
-			}
+		case !enforced:
+			message := fmt.Sprintf("policy %s would %s %s: %s", r.Policy.ID, o.Op, o.DottedPath(), r.Value)
+			e.addNote(policyDiagnostic(e.object, snapshot.Info, engine.CodeDryRun, r.Policy, r.Rule, o.DottedPath(), message, ""))
 		default:
 			e.warnIfIneffective(o)
 			ops = append(ops, o)
 		}
 	}
 	slices.SortStableFunc(ops, func(a, b operation) int { return strings.Compare(a.DottedPath(), b.DottedPath()) })
+	return e.resolveConflicts(ops)
+}
+
+// resolveConflicts returns the operations that win all their conflicts. The higher priority wins, and equal priorities are an error.
+func (e *objectState) resolveConflicts(ops []operation) []operation {
 	out := make([]operation, 0, len(ops))
 	for i, o := range ops {
 		wins := true
@@ -218,8 +243,9 @@ func (a *Admitter) collectOperations(e *objectState, results []engine.Result) []
 			}
 			wins = false
 			if priority == otherPriority {
-				e.rejectMutation(o.result, codeMutationConflict, o.DottedPath(), fmt.Sprintf("policies %s (%s) and %s (%s) write different values to %s",
-					o.result.Policy.ID, o.result.Rule.Position, other.result.Policy.ID, other.result.Rule.Position, o.DottedPath()), "give one of them a higher priority")
+				message := fmt.Sprintf("policies %s (%s) and %s (%s) write different values to %s",
+					o.result.Policy.ID, o.result.Rule.Position, other.result.Policy.ID, other.result.Rule.Position, o.DottedPath())
+				e.rejectMutation(o.result, codeMutationConflict, o.DottedPath(), message, "give one of them a higher priority")
 			}
 			break
 		}
@@ -236,15 +262,12 @@ func (a *Admitter) acceptMutation(e *objectState, before, doc any, text []byte, 
 	o, diags := api.Decode(text, e.object.Source, nil)
 	if o == nil {
 		for _, d := range diags {
-			for i := len(applied) - 1; i >= 0; i-- {
-				if strings.HasPrefix(d.Path+".", applied[i].DottedPath()+".") || strings.HasPrefix(applied[i].DottedPath()+".", d.Path+".") || i == 0 {
-					if _, belowValue := applied[i].UnknownField(e.object.GroupKind()); belowValue {
-						d.Help = dottedKeyHelp
-					}
-					e.rejectMutation(applied[i].result, codeInvalidMutation, d.Path, fmt.Sprintf("after policy %s set %s: %s", applied[i].result.Policy.ID, applied[i].DottedPath(), d.Message), d.Help)
-					break
-				}
+			cause := lastOperationOn(applied, d.Path)
+			if _, belowValue := cause.UnknownField(e.object.GroupKind()); belowValue {
+				d.Help = dottedKeyHelp
 			}
+			message := fmt.Sprintf("after policy %s set %s: %s", cause.result.Policy.ID, cause.DottedPath(), d.Message)
+			e.rejectMutation(cause.result, codeInvalidMutation, d.Path, message, d.Help)
 		}
 		return e.document
 	}
@@ -254,22 +277,54 @@ func (a *Admitter) acceptMutation(e *objectState, before, doc any, text []byte, 
 	}
 	o.Parent, o.APIVersion = e.object.Parent, e.object.APIVersion
 	e.mutated = o
-	seen := map[string]bool{}
-	for i := len(applied) - 1; i >= 0; i-- {
-		op := applied[i]
-		path := op.Path
-		for ; len(path) > 1; path = path[:len(path)-1] { // the parent may be new too
-			if _, existed := patch.FieldAt(before, path[:len(path)-1]); existed {
-				break
-			}
+	e.recordChanges(before, doc, applied)
+	return document
+}
+
+// lastOperationOn returns the last operation on the field at path, or on a field above or below it. If there is none, it returns
+// the first operation.
+func lastOperationOn(applied []operation, path string) operation {
+	field := path + "."
+	for _, o := range slices.Backward(applied) {
+		written := o.DottedPath() + "."
+		if strings.HasPrefix(field, written) || strings.HasPrefix(written, field) {
+			return o
 		}
-		c := Change{Path: strings.Join(path, "."), Steps: path, Old: patch.Lookup(before, path), New: patch.Lookup(doc, path), Policy: op.result.Policy.ID, Rule: op.result.Rule.Position.String()}
+	}
+	return applied[0]
+}
+
+// withNewParents shortens a path to its outermost part that the original document lacks, because that part is new as a whole.
+func withNewParents(original any, path []string) []string {
+	for len(path) > 1 {
+		parent := path[:len(path)-1]
+		if _, existed := patch.FieldAt(original, parent); existed {
+			break
+		}
+		path = parent
+	}
+	return path
+}
+
+// recordChanges records each changed field, and attributes it to the last operation on it.
+func (e *objectState) recordChanges(before, after any, applied []operation) {
+	seen := map[string]bool{}
+	for _, op := range slices.Backward(applied) {
+		path := withNewParents(before, op.Path)
+		c := Change{
+			Path:   strings.Join(path, "."),
+			Steps:  path,
+			Old:    patch.Lookup(before, path),
+			New:    patch.Lookup(after, path),
+			Policy: op.result.Policy.ID,
+			Rule:   op.result.Rule.Position.String(),
+		}
 		if seen[c.Path] {
 			continue
 		}
 		seen[c.Path] = true
 		e.mutation.changes = append(e.mutation.changes, c)
-		if field, _ := op.UnknownField(o.GroupKind()); field != "" && len(field) <= len(op.DottedPath()) {
+		if field, _ := op.UnknownField(e.object.GroupKind()); field != "" && len(field) <= len(op.DottedPath()) {
 			continue // it has a warning instead
 		}
 		was := "was absent"
@@ -280,10 +335,10 @@ func (a *Admitter) acceptMutation(e *objectState, before, doc any, text []byte, 
 		if c.New == nil {
 			message = fmt.Sprintf("policy %s removed %s (%s)", c.Policy, c.Path, was)
 		}
-		e.mutation.notes = append(e.mutation.notes, policyDiagnostic(e.object, snapshot.Info, codeMutated, op.result.Policy, op.result.Rule, op.DottedPath(), message, ""))
+		note := policyDiagnostic(e.object, snapshot.Info, codeMutated, op.result.Policy, op.result.Rule, op.DottedPath(), message, "")
+		e.mutation.notes = append(e.mutation.notes, note)
 	}
 	slices.SortFunc(e.mutation.changes, func(a, b Change) int { return strings.Compare(a.Path, b.Path) })
-	return document
 }
 
 // Changes returns the fields that policies changed in the object, sorted by path.
@@ -297,12 +352,14 @@ func (a *Admitter) Changes(r snapshot.Ref) []Change {
 // warnIfIneffective reports an operation on a field that does not exist. Setting a field below a plain value is an error elsewhere.
 func (e *objectState) warnIfIneffective(o operation) {
 	field, belowValue := o.UnknownField(e.object.GroupKind())
-	if field == "" || belowValue && o.Op != "remove" {
+	setsBelowValue := belowValue && o.Op != "remove"
+	if field == "" || setsBelowValue {
 		return
 	}
 	help := "correct the path, or remove the kind from the policy's match.kinds"
 	if belowValue {
 		help = dottedKeyHelp
 	}
-	e.warnMutation(o.result, codeIneffective, o.DottedPath(), fmt.Sprintf("the mutation of policy %s has no effect: %s has no field %s", o.result.Policy.ID, e.object.Kind, field), help)
+	message := fmt.Sprintf("the mutation of policy %s has no effect: %s has no field %s", o.result.Policy.ID, e.object.Kind, field)
+	e.warnMutation(o.result, codeIneffective, o.DottedPath(), message, help)
 }

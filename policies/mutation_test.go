@@ -53,7 +53,8 @@ func TestMutations(t *testing.T) {
 			a := admitter(rules(files...))
 			out, found := a.Admit(snapshotOf(t, mapping("x", "m", ", timeout_ms: 3")))
 			o := out.Get(snapshot.GroupKind{Group: snapshot.EmissaryGroup, Kind: "Mapping"}, "x", "m")
-			if (o != nil) != (c.want != "") || o != nil && !strings.Contains(string(o.Raw), c.want) {
+			lacksMutation := o != nil && !strings.Contains(string(o.Raw), c.want)
+			if (o != nil) != (c.want != "") || lacksMutation {
 				t.Errorf("%v\n%s", o, lines(found))
 			}
 			got := slices.Compact(codes(found))

@@ -27,6 +27,7 @@ func (ps *policyState) noEffectWarnings() []snapshot.Diagnostic {
 	return out
 }
 
+// emptyMatches returns warnings about the values in a policy's spec that select nothing.
 func (ps *policyState) emptyMatches(p *engine.Policy) (out []snapshot.Diagnostic) {
 	warn := func(path, help, format string, args ...any) {
 		d := p.About(engine.CodeNoEffect, path, fmt.Sprintf(format, args...), help)
@@ -38,20 +39,25 @@ func (ps *policyState) emptyMatches(p *engine.Policy) (out []snapshot.Diagnostic
 		if reason := excludedKind(p, name); reason != "" {
 			warn("spec.match.kinds", "correct or remove the kind", "kind %s is never evaluated: %s", name, reason)
 		} else if slices.Contains(unwatchedKinds, name) {
-			warn("spec.match.kinds", "enforce this rule with an admission controller", "kind %s is evaluated only in files: Chancery does not watch it in a cluster", name)
+			warn("spec.match.kinds", "enforce this rule with an admission controller",
+				"kind %s is evaluated only in files: Chancery does not watch it in a cluster", name)
 		}
 	}
 	for _, name := range m.Tenants {
 		// Without any Tenant, the policies are probably being checked apart from the manifests.
-		if all := ps.tenancy.All(); len(all) > 0 && !slices.ContainsFunc(all, func(t *api.Tenant) bool { return t.Object.Name == name }) {
+		all := ps.tenancy.All()
+		exists := slices.ContainsFunc(all, func(t *api.Tenant) bool { return t.Object.Name == name })
+		if len(all) > 0 && !exists {
 			warn("spec.match.tenants", "correct the name, or create the Tenant", "Tenant %q does not exist", name)
 		}
 	}
 	for _, name := range m.Namespaces {
+		excludes := func(pattern string) bool { return api.Glob(pattern, name) }
+		isSelected := func(namespace string) bool { return api.Glob(name, namespace) }
 		switch {
-		case slices.ContainsFunc(m.ExcludedNamespaces, func(pattern string) bool { return api.Glob(pattern, name) }):
+		case slices.ContainsFunc(m.ExcludedNamespaces, excludes):
 			warn("spec.match.namespaces", "remove it from one of the lists", "namespace %q is also excluded", name)
-		case p.Tenant != "" && !slices.ContainsFunc(ps.tenancy.Namespaces(p.Tenant), func(own string) bool { return api.Glob(name, own) }):
+		case p.Tenant != "" && !slices.ContainsFunc(ps.tenancy.Namespaces(p.Tenant), isSelected):
 			warn("spec.match.namespaces", "name a namespace of the tenant", "namespace %q does not belong to tenant %s", name, p.Tenant)
 		}
 	}
@@ -64,7 +70,8 @@ func (ps *policyState) emptyMatches(p *engine.Policy) (out []snapshot.Diagnostic
 		warn("spec.onDeny", "use remove, keepLastGood or report", "onDeny %q is not valid, so denied objects are removed", p.Spec.OnDeny)
 	}
 	if p.IsMerge() && p.Spec.Enforcement != api.EnforceDeny {
-		warn("spec.enforcement", "use deny, and preview the effect with `chancery policy diff`", "a merge policy with enforcement %s is never evaluated", p.Spec.Enforcement)
+		warn("spec.enforcement", "use deny, and preview the effect with `chancery policy diff`",
+			"a merge policy with enforcement %s is never evaluated", p.Spec.Enforcement)
 	}
 	return out
 }
@@ -77,7 +84,10 @@ var unwatchedKinds = strings.Fields(`Pod PodTemplate Deployment ReplicaSet Repli
 // excludedKind returns why the policy never receives objects of a kind, or "". Unknown kinds may belong to a Wasm module.
 func excludedKind(p *engine.Policy, name string) string {
 	match := api.Match{Kinds: []string{name}}
-	if slices.ContainsFunc([]snapshot.GroupKind{snapshot.KindSecret, snapshot.KindEndpoints, snapshot.KindEndpointSlice, api.KindPolicy, api.KindTenant, api.KindException}, match.TakesKind) {
+	neverEvaluated := []snapshot.GroupKind{
+		snapshot.KindSecret, snapshot.KindEndpoints, snapshot.KindEndpointSlice, api.KindPolicy, api.KindTenant, api.KindException,
+	}
+	if slices.ContainsFunc(neverEvaluated, match.TakesKind) {
 		return "policies do not receive it"
 	}
 	kind, _, _ := strings.Cut(name, ".")

@@ -61,7 +61,10 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 		supply.Data = ast.MustParseTerm(`{"teams": {"shop": true}}`).Value.(ast.Object)
 		_, found := admitter(supply).Admit(snapshotOf(t, twoTenants))
 		got := lines(found)
-		if c.want == "" && got != "" || c.want != "" && (len(found) != 1 || !strings.Contains(got, "warning CH-POLICY-037") || !strings.Contains(got, c.want)) {
+		hasWarning := len(found) == 1 && strings.Contains(got, "warning CH-POLICY-037") && strings.Contains(got, c.want)
+		unexpected := c.want == "" && got != ""
+		missing := c.want != "" && !hasWarning
+		if unexpected || missing {
 			t.Errorf("%s\ngot %q, want %q", c.rego, got, c.want)
 		}
 	}

@@ -40,7 +40,8 @@ type objectLoader struct {
 // before, and fails closed if there is none.
 func (a *Admitter) loadObjects(ps *policyState, s *snapshot.Snapshot, supply *Supply, before *policyState) {
 	l := a.newObjectLoader(ps, supply.Objects, before)
-	supplied, inSnapshot := api.Read(snapshot.Empty().Derive(supply.Objects, nil, nil)), api.Read(withoutSupplied(s, supply))
+	supplied := api.Read(snapshotWith(supply.Objects))
+	inSnapshot := api.Read(withoutSupplied(s, supply))
 	l.restoreAccepted(inSnapshot)
 	ps.undecoded = api.Undecoded(s)
 	ps.diags = slices.Concat(supply.Findings, supplied.Findings, inSnapshot.Findings)
@@ -49,8 +50,15 @@ func (a *Admitter) loadObjects(ps *policyState, s *snapshot.Snapshot, supply *Su
 	if supply.Data != nil {
 		ps.tenancyDigest += supply.Digest // cached decisions do not record their reads of bundle data
 	}
-	l.loadExceptions(append(supplied.Exceptions, inSnapshot.Exceptions...), append(supplied.InvalidExceptions, inSnapshot.InvalidExceptions...))
-	l.loadPolicies(l.withoutForeign(slices.Concat(supplied.Policies, supplied.InvalidPolicies, inSnapshot.Policies, inSnapshot.InvalidPolicies)), supply)
+	l.loadExceptions(
+		append(supplied.Exceptions, inSnapshot.Exceptions...),
+		append(supplied.InvalidExceptions, inSnapshot.InvalidExceptions...))
+	policies := slices.Concat(supplied.Policies, supplied.InvalidPolicies, inSnapshot.Policies, inSnapshot.InvalidPolicies)
+	l.loadPolicies(l.withoutForeign(policies), supply)
+}
+
+func snapshotWith(objects []*snapshot.Object) *snapshot.Snapshot {
+	return snapshot.Empty().Derive(objects, nil, nil)
 }
 
 // withoutForeign removes the Policies of other installations that could have no effect here, and the diagnostics about them.
@@ -61,10 +69,12 @@ func (l *objectLoader) withoutForeign(all []*api.Policy) []*api.Policy {
 			return false
 		}
 		note := l.options.Foreign(p.Object)
-		if note != nil {
-			ps.diags = append(slices.DeleteFunc(ps.diags, func(d snapshot.Diagnostic) bool { return d.Object == p.Object.Ref }), *note)
+		if note == nil {
+			return false
 		}
-		return note != nil
+		ps.diags = slices.DeleteFunc(ps.diags, func(d snapshot.Diagnostic) bool { return d.Object == p.Object.Ref })
+		l.report(*note)
+		return true
 	})
 }
 
@@ -94,6 +104,7 @@ func (l *objectLoader) ofPlatform(o *snapshot.Object) bool {
 	return l.supplied[o] || namespace == "" || slices.Contains(l.options.Namespaces, namespace)
 }
 
+// loadTenants builds the tenancy from the Tenants and, where they are invalid, their last accepted versions.
 func (l *objectLoader) loadTenants(tenants []*api.Tenant, s *snapshot.Snapshot) {
 	ps := l.into
 	var active []*api.Tenant
@@ -101,19 +112,22 @@ func (l *objectLoader) loadTenants(tenants []*api.Tenant, s *snapshot.Snapshot) 
 		key := l.key(t.Object)
 		switch previous := l.previous.tenants[key]; {
 		case t.Object.Parent != nil && !l.ofPlatform(t.Object):
-			l.report(t.Object.About(snapshot.Error, codeEmbeddedTenant, "", t.Object.Root().Ref.String()+" is not in a platform namespace and cannot declare a Tenant", "create a Tenant object"))
+			message := t.Object.Root().Ref.String() + " is not in a platform namespace and cannot declare a Tenant"
+			l.report(t.Object.About(snapshot.Error, codeEmbeddedTenant, "", message, "create a Tenant object"))
 			continue
-		case t.Invalid == nil:
+		case t.Invalid == nil: // single entries may still be invalid
 			ps.accepted.tenants[key] = t
 			if extended, retained := t.Retain(cmp.Or(previous, t)); len(retained) > 0 {
 				d := engine.Kept(t.Object.About(snapshot.Warning, nil, "", "", ""))
 				d.Message = "until the invalid entries are fixed, " + strings.Join(retained, ", ")
 				l.report(d)
-				ps.accepted.tenants[key], t = previous, extended
+				ps.accepted.tenants[key] = previous
+				t = extended
 			}
 		case previous != nil:
 			l.report(engine.Kept(*t.Invalid))
-			ps.accepted.tenants[key], t = previous, t.Fallback(previous)
+			ps.accepted.tenants[key] = previous
+			t = t.Fallback(previous)
 		}
 		active = append(active, t)
 	}
@@ -123,25 +137,31 @@ func (l *objectLoader) loadTenants(tenants []*api.Tenant, s *snapshot.Snapshot) 
 	l.report(ps.tenancy.CheckBackends(l.options.ClusterDomain)...)
 }
 
+// loadExceptions keeps the platform's exceptions, and the last accepted versions of invalid ones.
 func (l *objectLoader) loadExceptions(valid, invalid []*api.Exception) {
 	ps := l.into
 	for _, e := range valid {
 		if !l.ofPlatform(e.Object) {
-			l.report(e.Object.About(snapshot.Error, codeException, "metadata.namespace",
-				"namespace "+e.Object.Root().Namespace+" is not authorized to define exceptions", "ask the platform team to create the exception in a platform namespace: "+strings.Join(l.options.Namespaces, ", ")))
+			message := "namespace " + e.Object.Root().Namespace + " is not authorized to define exceptions"
+			help := "ask the platform team to create the exception in a platform namespace: " + strings.Join(l.options.Namespaces, ", ")
+			l.report(e.Object.About(snapshot.Error, codeException, "metadata.namespace", message, help))
 			continue
 		}
-		ps.exceptions, ps.accepted.exceptions[l.key(e.Object)] = append(ps.exceptions, e), e
+		ps.exceptions = append(ps.exceptions, e)
+		ps.accepted.exceptions[l.key(e.Object)] = e
 	}
 	for _, e := range invalid {
 		key := l.key(e.Object)
 		if previous := l.previous.exceptions[key]; previous != nil && l.ofPlatform(e.Object) && e.Fallback(previous) != nil {
 			l.report(engine.Kept(e.Object.About(snapshot.Warning, nil, "", "", "")))
-			ps.exceptions, ps.accepted.exceptions[key] = append(ps.exceptions, previous), previous
+			ps.exceptions = append(ps.exceptions, previous)
+			ps.accepted.exceptions[key] = previous
 		}
 	}
 }
 
+// loadPolicies builds the policy set. Only loading shows whether a Policy is broken, so the set is loaded a second time if a
+// broken Policy has a last accepted version.
 func (l *objectLoader) loadPolicies(policies []*api.Policy, supply *Supply) {
 	ps := l.into
 	load := func() {
@@ -175,7 +195,8 @@ func (l *objectLoader) loadPolicies(policies []*api.Policy, supply *Supply) {
 			ps.accepted.policies[key] = previous
 			if previous.Object.Hash != p.Object.Hash {
 				l.report(engine.Kept(*instance.Broken))
-				policies[i], replaced = &api.Policy{Object: p.Object, Spec: previous.Spec}, true
+				policies[i] = &api.Policy{Object: p.Object, Spec: previous.Spec}
+				replaced = true
 			}
 		}
 	}
@@ -189,26 +210,33 @@ func (l *objectLoader) loadPolicies(policies []*api.Policy, supply *Supply) {
 func (s *Supply) Check() []snapshot.Diagnostic {
 	ps := &policyState{}
 	New(Options{}).loadObjects(ps, snapshot.Empty(), &Supply{Modules: s.Modules, Objects: s.Objects}, nil)
-	tolerated := func(d snapshot.Diagnostic) (ok bool) {
-		for _, p := range ps.set.Policies {
-			if p.Broken == nil || p.Broken.Object != d.Object || p.Broken.Position.File != d.Position.File {
-				continue
-			}
-			if p.Spec.Enforcement == api.EnforceDeny && !p.Spec.FailsOpen() && !p.DependsOnMatch() {
-				return false
-			}
-			ok = true
-		}
-		advisory := func(m engine.Module) bool { return m.Advisory && m.File == d.Position.File }
-		// Hosts, paths and ports are also reservations, which only the accepted revision preserves through a restart.
-		onlyGrants := d.EntryOnly && (strings.HasPrefix(d.Path, "spec.secrets") || strings.HasPrefix(d.Path, "spec.backends"))
-		return ok || onlyGrants || slices.Contains(ps.tenancy.Findings, d) || slices.ContainsFunc(s.Modules, advisory)
-	}
-	diags := slices.DeleteFunc(ps.diags, func(d snapshot.Diagnostic) bool { return d.Severity != snapshot.Error || tolerated(d) })
+	diags := slices.DeleteFunc(ps.diags, func(d snapshot.Diagnostic) bool {
+		return d.Severity != snapshot.Error || s.tolerates(ps, d)
+	})
 	if s.Incomplete != nil {
 		diags = append(diags, *s.Incomplete)
 	}
 	return snapshot.SortDiagnostics(diags)
+}
+
+// tolerates reports whether the supply, loaded into ps, may replace an accepted revision in spite of the error.
+func (s *Supply) tolerates(ps *policyState, d snapshot.Diagnostic) bool {
+	breaksHarmlessPolicy := false
+	for _, p := range ps.set.Policies {
+		brokenByError := p.Broken != nil && p.Broken.Object == d.Object && p.Broken.Position.File == d.Position.File
+		if !brokenByError {
+			continue
+		}
+		blocksObjects := p.Spec.Enforcement == api.EnforceDeny && !p.Spec.FailsOpen() && !p.DependsOnMatch()
+		if blocksObjects {
+			return false
+		}
+		breaksHarmlessPolicy = true
+	}
+	inAdvisoryFile := slices.ContainsFunc(s.Modules, func(m engine.Module) bool { return m.Advisory && m.File == d.Position.File })
+	// Hosts, paths and ports are also reservations, which only the accepted revision preserves through a restart.
+	onlyGrants := d.EntryOnly && (strings.HasPrefix(d.Path, "spec.secrets") || strings.HasPrefix(d.Path, "spec.backends"))
+	return breaksHarmlessPolicy || onlyGrants || inAdvisoryFile || slices.Contains(ps.tenancy.Findings, d)
 }
 
 var codeEmbeddedTenant = snapshot.Forbidden.Code("CH-POLICY-005", "Tenant declared outside the platform",

@@ -23,7 +23,8 @@ func sourceSnapshot(text string) *snapshot.Snapshot {
 				continue
 			}
 			o, diagnostics := decoder.Decode(d.JSON, snapshot.Source{}, parent)
-			if found = append(found, diagnostics...); o != nil {
+			found = append(found, diagnostics...)
+			if o != nil {
 				objects = append(objects, o)
 				add(manifest.Annotations(o), o)
 			}
@@ -86,13 +87,15 @@ func TestInvalidTenantKeepsItsNamespaces(t *testing.T) {
 	const tenant = "apiVersion: chancery.dev/v1alpha1\nkind: Tenant\nmetadata: {name: team}\nspec: {owner: a, namespaces: [x]}\n"
 	for _, edit := range [][2]string{{"namespaces", "namespace"}, {"[x]", "x"}, {"Tenant", "Tennant"}, {"team}", "team, labels: 1}"}} {
 		a := admitter(nil)
-		if a.Admit(sourceSnapshot(strings.Replace(tenant, edit[0], edit[1], 1))); a.Tenant("x") != "team" {
+		a.Admit(sourceSnapshot(strings.Replace(tenant, edit[0], edit[1], 1)))
+		if a.Tenant("x") != "team" {
 			t.Errorf("%s releases the namespace in a new process", edit[1])
 		}
 	}
 	a := admitter(nil)
 	a.Admit(sourceSnapshot(tenant))
-	if a.Admit(sourceSnapshot(strings.Replace(tenant, "namespaces", "members", 1))); a.Tenant("x") != "team" {
+	a.Admit(sourceSnapshot(strings.Replace(tenant, "namespaces", "members", 1)))
+	if a.Tenant("x") != "team" {
 		t.Error("an unknown field releases the namespace in a running process")
 	}
 }

@@ -11,14 +11,16 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
-// This file decides what a denial does to the served configuration.
+// This file decides how a denial affects the served configuration.
 
 const onDenyReport = "report"
 
 // deny adds a denial. The previous version may stay only if every denial allows it.
 func (v *objectDecision) deny(platform, keep bool) {
-	v.keepPrevious = (v.keepPrevious || !v.denied) && keep
-	v.denied, v.platform = true, v.platform || platform
+	allowedSoFar := v.keepPrevious || !v.denied
+	v.keepPrevious = allowedSoFar && keep
+	v.denied = true
+	v.platform = v.platform || platform
 }
 
 // reportOnly marks an error of a policy with onDeny: report. It stays an error for commands and for the webhook, whose dry-run
@@ -26,13 +28,14 @@ func (v *objectDecision) deny(platform, keep bool) {
 func (ps *policyState) reportOnly(d *snapshot.Diagnostic, p *engine.Policy) {
 	d.KeepServing = true
 	if ps.routePoint == api.PointCompile || p.Spec.At(ps.routePoint) != api.EnforceDeny {
-		d.Severity, d.Help = snapshot.Warning, "the object is served because the policy has onDeny: report"
+		d.Severity = snapshot.Warning
+		d.Help = "the object is served because the policy has onDeny: report"
 	}
 }
 
-// isFact reports whether the object only describes the cluster. Compliant routes depend on such an object, so a denial does not
-// remove it. Kinds that grant access or trust, such as ReferenceGrant, IngressClass and ConfigMap, are not facts.
-func isFact(o *snapshot.Object) bool {
+// describesCluster reports whether the object only describes the cluster. Compliant routes depend on such an object, so a denial
+// does not remove it. Kinds that grant access or trust, such as ReferenceGrant, IngressClass and ConfigMap, are removed.
+func describesCluster(o *snapshot.Object) bool {
 	return o.GroupKind() == snapshot.KindNamespace || o.GroupKind() == snapshot.KindService
 }
 
@@ -40,14 +43,15 @@ func isFact(o *snapshot.Object) bool {
 func (v *objectDecision) markErrors(o *snapshot.Object) {
 	for i := range v.diags {
 		if d := &v.diags[i]; d.Severity == snapshot.Error {
-			d.KeepPrevious, d.KeepServing = v.keepPrevious, d.KeepServing || isFact(o)
+			d.KeepPrevious = v.keepPrevious
+			d.KeepServing = d.KeepServing || describesCluster(o)
 		}
 	}
 }
 
 // keepsPrevious reports whether the last admitted version, if there is one, replaces the object.
 func (e *objectState) keepsPrevious() bool {
-	if isFact(e.object) {
+	if describesCluster(e.object) {
 		return e.decision.incomplete
 	}
 	return e.decision.denied && e.decision.keepPrevious && !e.object.Withheld
@@ -57,7 +61,7 @@ func (e *objectState) keepsPrevious() bool {
 // both.
 func (a *Admitter) decideAll(entries []*objectState, now time.Time) []*objectState {
 	changed := map[snapshot.Ref]bool{}
-	var embedded []*objectState
+	var embedded []*objectState // decided last, because they inherit the denial of their Service
 	for _, e := range entries {
 		if e.object.Parent != nil {
 			embedded = append(embedded, e)
@@ -77,10 +81,11 @@ func (a *Admitter) decideAll(entries []*objectState, now time.Time) []*objectSta
 		}
 		for _, e := range a.objects {
 			if e.object.Parent != nil && changed[e.object.Root().Ref] && !listed[e] {
-				embedded, entries = append(embedded, e), append(entries, e)
+				embedded = append(embedded, e)
+				entries = append(entries, e)
 			}
 		}
-		slices.SortFunc(embedded, func(x, y *objectState) int { return x.object.Ref.Compare(y.object.Ref) })
+		slices.SortFunc(embedded, compareByRef)
 	}
 	for _, e := range embedded {
 		a.decide(e, now)
@@ -92,7 +97,11 @@ func (a *Admitter) decideAll(entries []*objectState, now time.Time) []*objectSta
 // which compliant routes would change or close.
 func (a *Admitter) inheritDenial(e *objectState, v *objectDecision) {
 	o, root := e.object, e.object.Root()
-	if root == o || root.GroupKind() != snapshot.KindService || a.Platform(root.Namespace) && !o.IsRoute() {
+	inService := root != o && root.GroupKind() == snapshot.KindService
+	if !inService {
+		return
+	}
+	if isGlobalConfig := a.Platform(root.Namespace) && !o.IsRoute(); isGlobalConfig {
 		return
 	}
 	service := a.objects[root.Ref]

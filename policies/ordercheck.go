@@ -24,9 +24,11 @@ func (ps *policyState) checkOrderIndependence(p *engine.Policy) {
 			continue
 		}
 		claims := syntheticClaims(objectKind)
+		key := claimkey.Key{Kind: kind, Target: "rehearsal"}
 		first := ""
 		for i, order := range [][]int{{0, 1, 2}, {0, 2, 1}, {1, 0, 2}, {1, 2, 0}, {2, 0, 1}, {2, 1, 0}} {
-			answer, _, failure := ps.evaluateInOrder(p, claimkey.Key{Kind: kind, Target: "rehearsal"}, claims, []*objectState{claims[order[0]], claims[order[1]], claims[order[2]]})
+			permuted := []*objectState{claims[order[0]], claims[order[1]], claims[order[2]]}
+			answer, _, failure := ps.evaluateInOrder(p, key, claims, permuted)
 			result := ""
 			switch {
 			case failure != nil && failure.Code != engine.CodeFailed: // synthetic claims can make a correct policy fail with CodeFailed
@@ -38,7 +40,8 @@ func (ps *policyState) checkOrderIndependence(p *engine.Policy) {
 				first = result
 			}
 			if result != first {
-				d := p.About(engine.CodeOrder, "", fmt.Sprintf("merge policy %s returns different results for the same %s claims in different orders", p.ID, kind), "decide by age, tenant or fields, not by the position in the list")
+				message := fmt.Sprintf("merge policy %s returns different results for the same %s claims in different orders", p.ID, kind)
+				d := p.About(engine.CodeOrder, "", message, "decide by age, tenant or fields, not by the position in the list")
 				p.Broken = &d
 				ps.diags = append(ps.diags, d)
 				return
@@ -51,9 +54,13 @@ func (ps *policyState) checkOrderIndependence(p *engine.Policy) {
 func syntheticClaims(kind string) (claims []*objectState) {
 	for i, tenant := range []string{"", "one", "two"} {
 		text := fmt.Sprintf(`{"apiVersion":"getambassador.io/v3alpha1","kind":%q,"metadata":{"name":"n%d","namespace":"ns%d","labels":{"owner":"o%d"}},`+
-			`"spec":{"hostname":"a.example.com","prefix":"/a/","service":"s%d","port":%d,"protocol":"HTTP","securityModel":"XFP","timeout_ms":%d,"weight":%d,"auth_service":"s%d"}}`, kind, i, i, i, i, 8080, 1000*(3-i), 10*i, i)
-		o := &snapshot.Object{Ref: snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: kind, Namespace: fmt.Sprintf("ns%d", i), Name: fmt.Sprintf("n%d", i)}, Raw: []byte(text),
-			Created: time.Unix(int64(1_700_000_000+i), 0)}
+			`"spec":{"hostname":"a.example.com","prefix":"/a/","service":"s%d","port":%d,"protocol":"HTTP","securityModel":"XFP",`+
+			`"timeout_ms":%d,"weight":%d,"auth_service":"s%d"}}`, kind, i, i, i, i, 8080, 1000*(3-i), 10*i, i)
+		o := &snapshot.Object{
+			Ref:     snapshot.Ref{Group: snapshot.EmissaryGroup, Kind: kind, Namespace: fmt.Sprintf("ns%d", i), Name: fmt.Sprintf("n%d", i)},
+			Raw:     []byte(text),
+			Created: time.Unix(int64(1_700_000_000+i), 0),
+		}
 		claims = append(claims, &objectState{object: o, candidate: o, selection: &policySelection{owner: tenant}})
 	}
 	return claims

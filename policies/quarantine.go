@@ -11,19 +11,22 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
+// A platform policy that repeatedly exceeds its deadline or budget is quarantined: it is not evaluated, and counts as broken.
 // This file supplies the subjects from which engine.Ledger.Quarantine decides.
 
 // quarantined reports whether a platform policy is quarantined in a stage. A tenant's policy still matches objects while it is over
-// budget, so that its ledger can tell when the budget suffices again.
+// budget, so that its ledger can detect when the budget suffices again.
 func quarantined(p *engine.Policy, compiled bool) bool {
 	return p.Tenant == "" && p.QuarantinedIn(compiled)
 }
 
+// includes reports whether a platform policy matches, whether or not it is quarantined.
 func (sel *policySelection) includes(p *engine.Policy) bool {
 	return slices.Contains(sel.platform, p) || slices.Contains(sel.broken, p)
 }
 
-// objectQuarantine measures objects before mutation, because mutations depend on which policies are quarantined.
+// objectQuarantine returns a function that updates the quarantines of admission policies and reports whether any changed. It
+// measures objects before mutation, because mutations depend on which policies are quarantined.
 func (a *Admitter) objectQuarantine() func() bool {
 	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return a.input(s.Object, d, false) }
 	return a.ledger.Quarantine(a.round(input), func(p *engine.Policy) (subjects []engine.Subject) {
@@ -36,7 +39,8 @@ func (a *Admitter) objectQuarantine() func() bool {
 	})
 }
 
-// routeQuarantine measures the routes and hosts of denied objects as written. Otherwise their fallback would end the quarantine.
+// routeQuarantine is objectQuarantine for route and host policies. It measures the routes and hosts of denied objects as written.
+// Otherwise their fallback would end the quarantine.
 func (a *Admitter) routeQuarantine() func() bool {
 	g, ps := a.guardrails, a.state
 	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d) }
@@ -67,8 +71,11 @@ type replacedVersion struct {
 // observeFallback updates replaced. In a repeated round, every change starts, alters or ends a fallback.
 func (g *guardrails) observeFallback(c snapshot.Change, repeated bool) {
 	ref := c.Ref()
-	switch r, d := g.replaced[ref], g.decisions[ref]; {
-	case !repeated || c.Old == nil || c.New == nil || r != nil && r.hash == c.New.Hash:
+	r, d := g.replaced[ref], g.decisions[ref]
+	isFallbackStep := repeated && c.Old != nil && c.New != nil
+	writtenIsBack := isFallbackStep && r != nil && r.hash == c.New.Hash
+	switch {
+	case !isFallbackStep || writtenIsBack:
 		delete(g.replaced, ref)
 	case r == nil && d != nil && d.decision.denied:
 		g.replaced[ref] = &replacedVersion{*d, c.Old.Hash}

@@ -51,21 +51,34 @@ func (a *Admitter) applyMerge(m *claimState, p *engine.Policy, entries, claims [
 	if failure == nil && answer == nil {
 		return false
 	}
-	fail := func(c *snapshot.Code, message string) bool {
-		m.overrides, m.diags = map[snapshot.Ref]*snapshot.Object{}, nil
-		for _, e := range entries {
-			if !m.sameSplit(claims[0], e) {
-				a.rejectClaim(m, e, claims[0], by, "", fmt.Sprintf("merge policy %s failed, so the first claim takes precedence: %s", p.ID, message))
-			}
+	if failure == nil {
+		by.rule = rule.Position
+		if err := a.applyResolution(m, by, answer, entries, claims); err != nil {
+			failure = &engine.Failure{Code: engine.CodeShape, Message: err.Error()}
 		}
-		m.diags[0].Code = c
-		m.outcome = &Merged{Kind: m.key.Kind, Claim: m.key.Target, Winner: claims[0].object.Ref, Losers: losers(m)}
-		return true
 	}
 	if failure != nil {
-		return fail(failure.Code, failure.Message)
+		a.keepFirstClaim(m, by, failure, entries, claims[0])
 	}
-	by.rule = rule.Position
+	return true
+}
+
+// keepFirstClaim is the outcome if a merge policy fails. It discards any part of the policy's result that was already applied.
+func (a *Admitter) keepFirstClaim(m *claimState, by *decidingRule, failure *engine.Failure, entries []*objectState, first *objectState) {
+	m.overrides, m.diags = map[snapshot.Ref]*snapshot.Object{}, nil
+	why := fmt.Sprintf("merge policy %s failed, so the first claim takes precedence: %s", by.policy.ID, failure.Message)
+	for _, e := range entries {
+		if !m.sameSplit(first, e) {
+			a.rejectClaim(m, e, first, by, "", why)
+		}
+	}
+	m.diags[0].Code = failure.Code
+	m.outcome = &Merged{Kind: m.key.Kind, Claim: m.key.Target, Winner: first.object.Ref, Losers: losers(m)}
+}
+
+// applyResolution carries out the result of a merge policy. It returns an error if the result is invalid for these claims.
+func (a *Admitter) applyResolution(m *claimState, by *decidingRule, answer *resolution, entries, claims []*objectState) error {
+	p := by.policy
 	byID := map[string]*objectState{}
 	for _, e := range claims {
 		byID[e.object.Ref.String()] = e
@@ -74,32 +87,35 @@ func (a *Admitter) applyMerge(m *claimState, p *engine.Policy, entries, claims [
 	for _, r := range answer.Reject {
 		e := byID[r.ID]
 		if e == nil {
-			return fail(engine.CodeShape, fmt.Sprintf("%q is not one of the claims", r.ID))
+			return fmt.Errorf("%q is not one of the claims", r.ID)
 		}
 		a.rejectClaim(m, e, claims[0], by, "", r.Msg)
 		remaining = slices.DeleteFunc(remaining, func(s *objectState) bool { return s == e })
 	}
 	m.outcome = &Merged{Kind: m.key.Kind, Claim: m.key.Target, Policy: p.ID, Revision: p.Revision, Rule: by.rule.String(), Reason: answer.Reason}
+
 	var winner *objectState
 	if len(remaining) > 0 {
 		winner = remaining[0]
 	}
 	if answer.Winner != "" {
-		if winner = byID[answer.Winner]; winner == nil || !slices.Contains(remaining, winner) {
-			return fail(engine.CodeShape, fmt.Sprintf("winner %q is not one of the remaining claims", answer.Winner))
+		winner = byID[answer.Winner]
+		if winner == nil || !slices.Contains(remaining, winner) {
+			return fmt.Errorf("winner %q is not one of the remaining claims", answer.Winner)
 		}
 	}
 	if winner != nil {
 		m.outcome.Winner = winner.object.Ref
 		if answer.joins() {
 			if err := a.join(m, by, winner, remaining, entries, answer); err != nil {
-				return fail(engine.CodeShape, err.Error())
+				return err
 			}
 		}
 	}
+
 	for _, e := range entries {
 		switch {
-		case winner != nil && m.sameSplit(winner, e):
+		case winner != nil && m.sameSplit(winner, e): // the winner and its canaries stay
 		case winner == nil:
 			a.rejectClaim(m, e, nil, by, "", fmt.Sprintf("policy %s rejects every claim", p.ID))
 		default:
@@ -111,7 +127,7 @@ func (a *Admitter) applyMerge(m *claimState, p *engine.Policy, entries, claims [
 		}
 	}
 	m.outcome.Losers = losers(m)
-	return true
+	return nil
 }
 
 // join merges the fields of the remaining claims into the winner, and into each object that shares the winner's claim.
@@ -137,13 +153,15 @@ func (a *Admitter) join(m *claimState, by *decidingRule, winner *objectState, re
 	if _, lost := m.overrides[winner.object.Ref]; lost {
 		return fmt.Errorf("%s was selected as the winner, but %s", winner.object.Ref, rejected[0].Message)
 	}
-	if m.overrides[winner.object.Ref], err = withSpec(winner.candidate, spec); err != nil {
+	m.overrides[winner.object.Ref], err = withSpec(winner.candidate, spec)
+	if err != nil {
 		return err
 	}
 	m.outcome.Fields = fields
 	at := slices.Index(remaining, winner)
 	for _, e := range entries {
-		if e == winner || !claimkey.IsShared(m.key.Kind) || ownerKey(e) != ownerKey(winner) {
+		isCanary := e != winner && m.sameSplit(winner, e)
+		if !isCanary {
 			continue
 		}
 		// A canary of the winner is merged with the same strategies, in the winner's position.
@@ -154,7 +172,8 @@ func (a *Admitter) join(m *claimState, by *decidingRule, winner *objectState, re
 			return err
 		}
 		if len(rejected) > 0 {
-			a.rejectClaim(m, e, winner, by, rejected[0].Path, fmt.Sprintf("%s conflicts with %s: %s", e.object.Ref, winner.object.Ref, rejected[0].Message))
+			why := fmt.Sprintf("%s conflicts with %s: %s", e.object.Ref, winner.object.Ref, rejected[0].Message)
+			a.rejectClaim(m, e, winner, by, rejected[0].Path, why)
 			continue
 		}
 		for _, own := range []string{"service", "weight"} { // a canary keeps these
@@ -163,7 +182,8 @@ func (a *Admitter) join(m *claimState, by *decidingRule, winner *objectState, re
 				spec[own] = v
 			}
 		}
-		if m.overrides[e.object.Ref], err = withSpec(e.candidate, spec); err != nil {
+		m.overrides[e.object.Ref], err = withSpec(e.candidate, spec)
+		if err != nil {
 			return err
 		}
 	}
@@ -204,12 +224,13 @@ func withSpec(original *snapshot.Object, spec map[string]any) (*snapshot.Object,
 func (ps *policyState) evaluateMerge(p *engine.Policy, m *claimState, claims []*objectState) (*resolution, *engine.Rule, *engine.Failure) {
 	reversed := slices.Clone(claims)
 	slices.Reverse(reversed)
-	rotated := append(slices.Clone(claims[1:]), claims[0])
+	orders := [][]*objectState{claims, reversed}
+	if len(claims) > 2 { // two claims have no third order
+		rotated := append(slices.Clone(claims[1:]), claims[0])
+		orders = append(orders, rotated)
+	}
 	var first *engine.Result
-	for i, order := range [][]*objectState{claims, reversed, rotated} {
-		if i == 2 && len(claims) < 3 {
-			break
-		}
+	for i, order := range orders {
 		result, reads, failure := ps.evaluateInOrder(p, m.key, claims, order)
 		m.reads = append(m.reads, reads...)
 		if failure != nil {
@@ -217,7 +238,7 @@ func (ps *policyState) evaluateMerge(p *engine.Policy, m *claimState, claims []*
 		}
 		if i == 0 {
 			first = result
-		} else if (result == nil) != (first == nil) || result != nil && string(result.Value) != string(first.Value) {
+		} else if !sameResult(result, first) {
 			return nil, nil, &engine.Failure{Policy: p, Code: engine.CodeOrder, Message: "its result depends on the order of the claims"}
 		}
 	}
@@ -226,9 +247,17 @@ func (ps *policyState) evaluateMerge(p *engine.Policy, m *claimState, claims []*
 	}
 	var r resolution
 	if err := json.Unmarshal(first.Value, &r); err != nil {
-		return nil, nil, &engine.Failure{Policy: p, Code: engine.CodeShape, Message: "resolve must return {winner, reason, reject, fields, default}: " + jsonerror.Explain(err).Error()}
+		message := "resolve must return {winner, reason, reject, fields, default}: " + jsonerror.Explain(err).Error()
+		return nil, nil, &engine.Failure{Policy: p, Code: engine.CodeShape, Message: message}
 	}
 	return &r, first.Rule, nil
+}
+
+func sameResult(x, y *engine.Result) bool {
+	if x == nil || y == nil {
+		return x == y
+	}
+	return string(x.Value) == string(y.Value)
 }
 
 // evaluateInOrder evaluates the policy with the claims in the given order. claims is sorted by age.
@@ -239,8 +268,12 @@ func (ps *policyState) evaluateInOrder(p *engine.Policy, key claimkey.Key, claim
 	}
 	q := ps.set.Prepare(engine.Resolve, []*engine.Policy{p})
 	answer := q.Ask(context.Background(), func(parameters *ast.Term) (ast.Value, error) {
-		return ast.NewObject(ast.Item(ast.StringTerm("kind"), ast.StringTerm(key.Kind)), ast.Item(ast.StringTerm("claim"), ast.StringTerm(key.Target)),
-			ast.Item(ast.StringTerm("claims"), ast.ArrayTerm(terms...)), ast.Item(ast.StringTerm("parameters"), parameters)), nil
+		return ast.NewObject(
+			ast.Item(ast.StringTerm("kind"), ast.StringTerm(key.Kind)),
+			ast.Item(ast.StringTerm("claim"), ast.StringTerm(key.Target)),
+			ast.Item(ast.StringTerm("claims"), ast.ArrayTerm(terms...)),
+			ast.Item(ast.StringTerm("parameters"), parameters),
+		), nil
 	}, ps.store)
 	switch {
 	case len(answer.Failures) > 0:
@@ -251,6 +284,7 @@ func (ps *policyState) evaluateInOrder(p *engine.Policy, key claimkey.Key, claim
 	return &answer.Results[0], answer.Reads, nil
 }
 
+// claimValue returns one element of input.claims. age is the claim's rank, starting at 0.
 func claimValue(e *objectState, age int) ast.Value {
 	object, err := index.Value(e.candidate.Raw)
 	if err != nil {
@@ -260,7 +294,11 @@ func claimValue(e *objectState, age int) ast.Value {
 	if !e.object.Created.IsZero() {
 		created = e.object.Created.UTC().Format(time.RFC3339)
 	}
-	return ast.NewObject(ast.Item(ast.StringTerm("object"), ast.NewTerm(object)), ast.Item(ast.StringTerm("id"), ast.StringTerm(e.object.Ref.String())),
-		ast.Item(ast.StringTerm("tenant"), ast.StringTerm(e.selection.owner)), ast.Item(ast.StringTerm("created"), ast.StringTerm(created)),
-		ast.Item(ast.StringTerm("age"), ast.IntNumberTerm(age)))
+	return ast.NewObject(
+		ast.Item(ast.StringTerm("object"), ast.NewTerm(object)),
+		ast.Item(ast.StringTerm("id"), ast.StringTerm(e.object.Ref.String())),
+		ast.Item(ast.StringTerm("tenant"), ast.StringTerm(e.selection.owner)),
+		ast.Item(ast.StringTerm("created"), ast.StringTerm(created)),
+		ast.Item(ast.StringTerm("age"), ast.IntNumberTerm(age)),
+	)
 }

@@ -26,6 +26,7 @@ type routeClaims struct {
 	fragments map[snapshot.Ref]*ir.Fragments
 	// rewritten are the fragments that the linker received in place of the originals.
 	rewritten map[snapshot.Ref]*ir.Fragments
+	// claimants are the objects that make each claim. resolved holds the contested claims, and dirty those to resolve again.
 	claimants dependents[string]
 	resolved  map[string]*claimState
 	dirty     map[string]bool
@@ -34,15 +35,29 @@ type routeClaims struct {
 	defaults any
 }
 
+func newRouteClaims() *routeClaims {
+	return &routeClaims{
+		fragments: map[snapshot.Ref]*ir.Fragments{},
+		rewritten: map[snapshot.Ref]*ir.Fragments{},
+		claimants: dependents[string]{},
+		resolved:  map[string]*claimState{},
+		dirty:     map[string]bool{},
+		bounded:   map[snapshot.Ref][]snapshot.Diagnostic{},
+	}
+}
+
 // httpClaim describes the requests that a route claims; "" if it does not compete. A string prefix and a segment prefix
 // of the same path compete, with or without a trailing slash.
 func httpClaim(f *ir.RouteFragment) string {
-	if f.Origin == nil || f.Shadow || f.Route.Own || f.Hosts.Kind == ir.HostEvery || f.Hosts.Kind == ir.HostNone {
+	isUserRoute := f.Origin != nil && !f.Shadow && !f.Route.Own
+	selectsHosts := f.Hosts.Kind != ir.HostEvery && f.Hosts.Kind != ir.HostNone
+	if !isUserRoute || !selectsHosts {
 		return ""
 	}
 	m := f.Route.Match
 	if m.PathKind == ir.PathPrefix || m.PathKind == ir.PathSegments {
-		m.PathKind, m.Path = ir.PathPrefix, cmp.Or(strings.TrimSuffix(m.Path, "/"), "/")
+		m.PathKind = ir.PathPrefix
+		m.Path = cmp.Or(strings.TrimSuffix(m.Path, "/"), "/")
 	}
 	var conditions []string
 	for part, list := range map[string][]ir.ValueMatch{"header": m.Headers, "query": m.Query} {
@@ -51,7 +66,7 @@ func httpClaim(f *ir.RouteFragment) string {
 			if c.Invert {
 				operator = "not " + operator
 			}
-			if c.Name != ":authority" {
+			if c.Name != ":authority" { // the host is already part of the claim
 				conditions = append(conditions, fmt.Sprintf(" %s %q %s %q", part, c.Name, operator, c.Value))
 			}
 		}
@@ -60,6 +75,7 @@ func httpClaim(f *ir.RouteFragment) string {
 	return fmt.Sprintf("host %q %s %q", f.Hosts.Value+f.Hosts.Port, m.PathKind, m.Path) + strings.Join(conditions, "") + onListener(f.Section)
 }
 
+// streamClaim describes the connections that a TCP or TLS route claims.
 func streamClaim(f *ir.TCPRouteFragment) string {
 	if f.Section == "" {
 		return fmt.Sprintf("server name %q on %s:%d", cmp.Or(f.SNI, "*"), f.Address, f.Port)
@@ -74,6 +90,7 @@ func onListener(section string) string {
 	return fmt.Sprintf(" on listener %q", section)
 }
 
+// claimsOf returns the distinct claims of an object's fragments, sorted.
 func claimsOf(f *ir.Fragments) (claims []string) {
 	if f == nil {
 		return nil
@@ -92,23 +109,24 @@ func claimsOf(f *ir.Fragments) (claims []string) {
 
 // mergeRoutes resolves the claims that the changes affect and returns the changes for the linker.
 func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, *ir.Fragments]) []ir.Change {
-	c, active := a.routeClaims, a.state != nil && len(a.state.mergePolicies) > 0
+	c := a.routeClaims
+	active := a.state != nil && len(a.state.mergePolicies) > 0
 	if c == nil {
 		if !active {
 			return changes
 		}
-		c = &routeClaims{fragments: map[snapshot.Ref]*ir.Fragments{}, rewritten: map[snapshot.Ref]*ir.Fragments{},
-			claimants: dependents[string]{}, resolved: map[string]*claimState{}, dirty: map[string]bool{}, bounded: map[snapshot.Ref][]snapshot.Diagnostic{}}
+		c = newRouteClaims()
 		for ref, f := range all {
 			c.set(ref, f)
 		}
 	}
-	before := map[snapshot.Ref]*ir.Fragments{} // what the linker holds for each affected object
+
+	before := map[snapshot.Ref]*ir.Fragments{} // the fragments that the linker holds for each affected object
 	for _, change := range changes {
 		before[change.Ref] = c.linked(change.Ref, change.Old)
 		c.set(change.Ref, change.New)
 	}
-	if c.state != a.state {
+	if c.state != a.state { // other policies may resolve any claim differently
 		c.state = a.state
 		for claim := range c.claimants {
 			c.dirty[claim] = true
@@ -117,7 +135,8 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 	if revision := a.DefaultsRevision(); revision != c.defaults {
 		c.defaults = revision
 		for ref, f := range c.fragments {
-			if _, known := before[ref]; !known && (c.bounded[ref] != nil || a.hasCeilings(ref)) {
+			mayChange := c.bounded[ref] != nil || a.hasCeilings(ref)
+			if _, known := before[ref]; !known && mayChange {
 				before[ref] = c.linked(ref, f)
 			}
 		}
@@ -135,18 +154,21 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 		}
 	}
 	c.dirty = map[string]bool{}
+
 	var out []ir.Change
 	for _, ref := range slices.SortedFunc(maps.Keys(before), snapshot.Ref.Compare) {
 		if now := a.applyCeilings(c, ref, c.rewrite(ref)); now != before[ref] {
 			out = append(out, ir.Change{Ref: ref, Old: before[ref], New: now})
 		}
 	}
-	if a.routeClaims = c; !active {
+	a.routeClaims = c
+	if !active { // the last merge policy is gone, and out has restored the original fragments
 		a.routeClaims = nil
 	}
 	return out
 }
 
+// set replaces an object's fragments, which may be nil, and marks its old and new claims as dirty.
 func (c *routeClaims) set(ref snapshot.Ref, f *ir.Fragments) {
 	if c.fragments[ref] == f {
 		return
@@ -156,7 +178,8 @@ func (c *routeClaims) set(ref snapshot.Ref, f *ir.Fragments) {
 	for _, claim := range slices.Concat(before, after) {
 		c.dirty[claim] = true
 	}
-	if c.fragments[ref] = f; f == nil {
+	c.fragments[ref] = f
+	if f == nil {
 		delete(c.fragments, ref)
 	}
 }
@@ -175,7 +198,7 @@ func (c *routeClaims) observe(keys map[index.Key]struct{}) {
 		return
 	}
 	for claim, m := range c.resolved {
-		if slices.ContainsFunc(m.reads, func(k index.Key) bool { _, changed := keys[k]; return changed }) {
+		if m.readsAny(keys) {
 			c.dirty[claim] = true
 		}
 	}
@@ -183,7 +206,12 @@ func (c *routeClaims) observe(keys map[index.Key]struct{}) {
 
 // resolveRouteClaim evaluates the merge policies on one claim. If none has a result, the linker's rules apply.
 func (a *Admitter) resolveRouteClaim(c *routeClaims, claim string) {
-	m := &claimState{key: claimkey.Key{Kind: kindRoute, Target: claim}, overrides: map[snapshot.Ref]*snapshot.Object{}, routes: &routeMerge{fragments: map[snapshot.Ref][]*ir.RouteFragment{}}}
+	m := &claimState{
+		key:       claimkey.Key{Kind: kindRoute, Target: claim},
+		overrides: map[snapshot.Ref]*snapshot.Object{},
+		routes:    &routeMerge{fragments: map[snapshot.Ref][]*ir.RouteFragment{}},
+	}
+	hasOtherClaim := func(f *ir.RouteFragment) bool { return httpClaim(f) != claim }
 	var entries, claims []*objectState
 	kinds := map[snapshot.GroupKind]bool{}
 	for ref := range c.claimants[claim] {
@@ -192,18 +220,21 @@ func (a *Admitter) resolveRouteClaim(c *routeClaims, claim string) {
 			continue
 		}
 		kinds[ref.GroupKind()] = true
-		entries = append(entries, &objectState{object: o, candidate: o, selection: &policySelection{owner: a.state.tenancy.Name(o.Namespace)}})
-		m.routes.fragments[ref] = slices.DeleteFunc(slices.Clone(c.fragments[ref].Routes), func(f *ir.RouteFragment) bool { return httpClaim(f) != claim })
+		owner := a.state.tenancy.Name(o.Namespace)
+		entries = append(entries, &objectState{object: o, candidate: o, selection: &policySelection{owner: owner}})
+		m.routes.fragments[ref] = slices.DeleteFunc(slices.Clone(c.fragments[ref].Routes), hasOtherClaim)
 	}
 	slices.SortFunc(entries, func(x, y *objectState) int {
 		return snapshot.OldestFirst(x.object, y.object)
 	})
+	// The oldest object of each traffic split represents the others.
 	for _, e := range entries {
 		if !slices.ContainsFunc(claims, func(first *objectState) bool { return m.sameSplit(first, e) }) {
 			claims = append(claims, e)
 		}
 	}
-	if len(claims) < 2 || len(kinds) == 1 && kinds[v3alpha1.KindMapping] {
+	resolvedInAdmission := len(kinds) == 1 && kinds[v3alpha1.KindMapping]
+	if len(claims) < 2 || resolvedInAdmission {
 		return
 	}
 	if len(kinds) == 1 {
@@ -221,10 +252,16 @@ func (a *Admitter) resolveRouteClaim(c *routeClaims, claim string) {
 
 // sameSplit reports whether two objects share the traffic of a claim instead of competing for it.
 func (m *claimState) sameSplit(x, y *objectState) bool {
-	if m.routes != nil {
-		return x == y || ownerKey(x) == ownerKey(y) && x.object.GroupKind() == y.object.GroupKind() && x.object.Group == snapshot.EmissaryGroup
+	if x == y {
+		return true
 	}
-	return x == y || ownerKey(x) == ownerKey(y) && claimkey.IsShared(m.key.Kind)
+	if ownerKey(x) != ownerKey(y) {
+		return false
+	}
+	if m.routes != nil { // only Emissary's routes split traffic across objects
+		return x.object.GroupKind() == y.object.GroupKind() && x.object.Group == snapshot.EmissaryGroup
+	}
+	return claimkey.IsShared(m.key.Kind)
 }
 
 // rewrite returns an object's fragments without the routes that lost, and with merged fields in those that won.
@@ -246,9 +283,11 @@ func (c *routeClaims) rewrite(ref snapshot.Ref) *ir.Fragments {
 			out.Routes = append(out.Routes, cmp.Or(m.routes.joined[r], r))
 		}
 	}
-	out.TCPRoutes = slices.DeleteFunc(slices.Clone(f.TCPRoutes), func(r *ir.TCPRouteFragment) bool { return lost(c.resolved[streamClaim(r)]) })
+	out.TCPRoutes = slices.DeleteFunc(slices.Clone(f.TCPRoutes), func(r *ir.TCPRouteFragment) bool {
+		return lost(c.resolved[streamClaim(r)])
+	})
 	if slices.Equal(out.Routes, f.Routes) && slices.Equal(out.TCPRoutes, f.TCPRoutes) {
-		return f
+		return f // the same pointer means that the linker has nothing to update
 	}
 	if len(out.Routes)+len(out.TCPRoutes) == 0 {
 		out.Clusters, out.EndpointSets = nil, nil

@@ -31,6 +31,7 @@ type routeFields struct {
 	CORS        *ir.CORS          `json:"cors,omitempty"`
 }
 
+// retryFields is ir.RetryPolicy with a Mapping's field names.
 type retryFields struct {
 	On                  string   `json:"retry_on"`
 	NumRetries          *uint32  `json:"num_retries,omitempty"`
@@ -40,10 +41,12 @@ type retryFields struct {
 	Idempotent          bool     `json:"idempotent,omitempty"`
 }
 
+// routeClaim returns the settings of an object's route in the shape of a Mapping's spec.
 func routeClaim(e *objectState, r *ir.Route) merge.Claim {
 	fields := routeFields{CORS: r.CORS}
 	if f := r.Forward; f != nil {
-		fields.Timeout, fields.IdleTimeout, fields.Retry, fields.Upgrades = &f.TimeoutMillis, f.IdleTimeoutMillis, (*retryFields)(f.Retry), f.Upgrades
+		fields.Timeout, fields.IdleTimeout = &f.TimeoutMillis, f.IdleTimeoutMillis
+		fields.Retry, fields.Upgrades = (*retryFields)(f.Retry), f.Upgrades
 	}
 	if auth, ok := r.Filters[ir.FilterExtAuthz].(*ir.ExtAuthzRoute); ok {
 		fields.BypassAuth, fields.AuthContext = auth.Disabled, auth.Context
@@ -64,7 +67,9 @@ func withFields(f *ir.RouteFragment, spec map[string]any) (*ir.RouteFragment, er
 		return nil, fmt.Errorf("the merged route is invalid: %w", err)
 	}
 	out, r := *f, *f.Route
-	out.Route, r.CORS, r.Filters = &r, fields.CORS, ir.RouteFilters{}
+	out.Route = &r
+	r.CORS = fields.CORS
+	r.Filters = ir.RouteFilters{}
 	maps.Copy(r.Filters, f.Route.Filters)
 	delete(r.Filters, ir.FilterExtAuthz)
 	if fields.BypassAuth || len(fields.AuthContext) > 0 {
@@ -95,6 +100,7 @@ func (a *Admitter) joinRoutes(m *claimState, by *decidingRule, winner *objectSta
 			continue
 		}
 		for _, f := range m.routes.fragments[e.object.Ref] {
+			// Each route of the split is merged on its own, in the winner's position.
 			claims[slices.Index(remaining, winner)] = routeClaim(winner, f.Route)
 			spec, fields, rejected, err := merge.Merge(slices.Clone(claims), answer.Fields, answer.Default)
 			if err != nil {
@@ -108,7 +114,8 @@ func (a *Admitter) joinRoutes(m *claimState, by *decidingRule, winner *objectSta
 				name := fieldName(loser.object, strings.TrimPrefix(r.Path, "spec."))
 				a.rejectClaim(m, loser, winner, by, "", strings.Replace(r.Message, r.Path, name, 1))
 			}
-			if joined[f], err = withFields(f, spec); err != nil {
+			joined[f], err = withFields(f, spec)
+			if err != nil {
 				return err
 			}
 			if e == winner {

@@ -44,13 +44,20 @@ type policyState struct {
 	mu sync.Mutex
 }
 
+// newPolicyState loads the policies, Tenants and exceptions. supply and before may be nil.
 func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *policyState) *policyState {
 	if supply == nil {
 		supply = &Supply{}
 	}
-	ps := &policyState{point: a.options.Point, byTenant: map[string][]*engine.Policy{}, scopeByNamespace: map[string]inputScope{}}
-	ps.labels, ps.selections, ps.scopeByTenant = map[string]map[string]string{}, map[string]*policySelection{}, map[string]inputScope{}
-	ps.annotations = map[string]map[string]string{}
+	ps := &policyState{
+		point:            a.options.Point,
+		byTenant:         map[string][]*engine.Policy{},
+		scopeByNamespace: map[string]inputScope{},
+		scopeByTenant:    map[string]inputScope{},
+		labels:           map[string]map[string]string{},
+		annotations:      map[string]map[string]string{},
+		selections:       map[string]*policySelection{},
+	}
 	for o := range s.List(snapshot.KindNamespace) {
 		if o.Parent == nil { // an annotation cannot label a namespace
 			ps.labels[o.Name], ps.annotations[o.Name] = o.Labels, o.Annotations
@@ -67,13 +74,14 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 			if p.Spec.At(ps.point) == api.EnforceDeny {
 				ps.mergePolicies = append(ps.mergePolicies, p)
 			}
-		case ps.enforcement(p) == "":
+		case ps.enforcement(p) == "": // not evaluated at this enforcement point
 		case p.Tenant == "":
 			ps.platform = append(ps.platform, p)
 		default:
 			ps.byTenant[p.Tenant] = append(ps.byTenant[p.Tenant], p)
 		}
 	}
+	// The index holds all objects, so it is built again only if the tenancy or the bundle data changed.
 	if before != nil && before.tenancyDigest == ps.tenancyDigest {
 		ps.index = before.index
 	} else {
@@ -98,7 +106,13 @@ func (ps *policyState) enforcement(p *engine.Policy) api.Enforcement {
 
 // sameData reports whether policies see the same tenants, namespaces and bundle data in both.
 func (ps *policyState) sameData(other *policyState) bool {
-	return ps.index == other.index && (ps.data == other.data || ps.data != nil && other.data != nil && ps.data.Compare(other.data) == 0)
+	if ps.index != other.index {
+		return false
+	}
+	if ps.data == other.data {
+		return true
+	}
+	return ps.data != nil && other.data != nil && ps.data.Compare(other.data) == 0
 }
 
 // inputScope holds input.namespace and input.tenant.

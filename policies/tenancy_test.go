@@ -97,7 +97,8 @@ func TestKeepLastGood(t *testing.T) {
 		for o := range out.List(snapshot.GroupKind{Group: snapshot.EmissaryGroup, Kind: "Mapping"}) {
 			got = string(o.Raw)
 		}
-		if want == "" && got != "" || !strings.Contains(got, want) || len(found) != 1 {
+		unexpected := want == "" && got != ""
+		if unexpected || !strings.Contains(got, want) || len(found) != 1 {
 			t.Errorf("%s: %s\n%s", onDeny, got, lines(found))
 		}
 	}
@@ -222,7 +223,8 @@ func TestUnchangedObjectsAreNotEvaluated(t *testing.T) {
 		s = s.Derive(put, nil, nil)
 		a.Admit(s)
 		s.Forget()
-		if e, c = a.Counts().Evaluated.Load()-e, a.Counts().Converted.Load()-c; e != evaluated || c != converted {
+		e, c = a.Counts().Evaluated.Load()-e, a.Counts().Converted.Load()-c
+		if e != evaluated || c != converted {
 			t.Errorf("%s: %d evaluated and %d converted, want %d and %d", what, e, c, evaluated, converted)
 		}
 	}
@@ -264,7 +266,8 @@ func TestDenialRemovesLastAdmittedVersion(t *testing.T) {
 		for o := range out.List(snapshot.GroupKind{Group: snapshot.EmissaryGroup, Kind: "Mapping"}) {
 			got = string(o.Raw)
 		}
-		if c.want == "" && got != "" || !strings.Contains(got, c.want) {
+		unexpected := c.want == "" && got != ""
+		if unexpected || !strings.Contains(got, c.want) {
 			t.Errorf("%s: %q is admitted\n%s", name, got, lines(found))
 		}
 	}

@@ -16,10 +16,18 @@ import (
 // BeginRound implements translators.RoundObserver.
 func (a *Admitter) BeginRound(repeated bool) { a.repeated = repeated }
 
+// round returns the arguments for a ledger. input builds the input document of the ledger's stage.
 func (a *Admitter) round(input func(*engine.Subject, *index.Document) engine.InputFunc) engine.Round {
 	ps := a.state
-	return engine.Round{Set: ps.set, Store: ps.store, Policies: ps.byTenant, Input: input, Parallel: batch.Parallel, Repeated: a.repeated,
-		Enforced: func(p *engine.Policy) bool { return ps.enforcement(p) == api.EnforceDeny }}
+	return engine.Round{
+		Set:      ps.set,
+		Store:    ps.store,
+		Policies: ps.byTenant,
+		Input:    input,
+		Parallel: batch.Parallel,
+		Repeated: a.repeated,
+		Enforced: func(p *engine.Policy) bool { return ps.enforcement(p) == api.EnforceDeny },
+	}
 }
 
 // observeForTenants passes changes to the ledgers of both stages.
@@ -32,7 +40,9 @@ func (a *Admitter) observeForTenants(changes []snapshot.Change, keys map[index.K
 		if c.New == nil {
 			a.ledger.Submit(c.Ref(), nil)
 		}
-		if a.guardrails != nil && c.Old != nil && c.Old.Withheld && (c.New == nil || !c.New.Withheld) {
+		wasWithheld := c.Old != nil && c.Old.Withheld
+		isWithheld := c.New != nil && c.New.Withheld
+		if a.guardrails != nil && wasWithheld && !isWithheld {
 			a.guardrails.ledger.Submit(c.Ref(), nil) // Check submits its routes again if it has any
 		}
 	}
@@ -48,16 +58,18 @@ func (a *Admitter) evaluateTenantPolicies(evaluated []*objectState) []*objectSta
 		}
 		a.ledger.Submit(e.object.Ref, subjects)
 	}
-	changed := a.ledger.Settle(a.round(func(s *engine.Subject, d *index.Document) engine.InputFunc { return a.input(s.Object, d, true) }))
+	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return a.input(s.Object, d, true) }
+	changed := a.ledger.Settle(a.round(input))
 	if len(changed) == 0 {
 		return evaluated
 	}
 	for _, ref := range changed {
 		e := a.objects[ref]
 		answer := withTenantAnswer(engine.Answer{Results: e.results, Failures: e.failures}, a.ledger.Answer(ref, 0))
-		e.results, e.failures, evaluated = answer.Results, answer.Failures, append(evaluated, e)
+		e.results, e.failures = answer.Results, answer.Failures
+		evaluated = append(evaluated, e)
 	}
-	slices.SortFunc(evaluated, func(x, y *objectState) int { return x.object.Ref.Compare(y.object.Ref) })
+	slices.SortFunc(evaluated, compareByRef)
 	return slices.Compact(evaluated)
 }
 
@@ -79,7 +91,8 @@ func (a *Admitter) evaluateTenantRoutePolicies(pending map[snapshot.Ref]*routeDe
 			g.ledger.Submit(ref, subjects)
 		}
 	}
-	changed := g.ledger.Settle(a.round(func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d) }))
+	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d) }
+	changed := g.ledger.Settle(a.round(input))
 	for _, ref := range changed {
 		d := g.decisions[ref]
 		if d == nil {
@@ -94,11 +107,14 @@ func (a *Admitter) evaluateTenantRoutePolicies(pending map[snapshot.Ref]*routeDe
 
 // withTenantAnswer returns a copy of an answer in which the decisions of a tenant's policies are replaced.
 func withTenantAnswer(answer, tenant engine.Answer) engine.Answer {
-	answer.Results = append(slices.DeleteFunc(slices.Clone(answer.Results), func(r engine.Result) bool { return r.Policy.Tenant != "" }), tenant.Results...)
-	answer.Failures = append(slices.DeleteFunc(slices.Clone(answer.Failures), func(f engine.Failure) bool { return f.Policy.Tenant != "" }), tenant.Failures...)
+	results := slices.DeleteFunc(slices.Clone(answer.Results), func(r engine.Result) bool { return r.Policy.Tenant != "" })
+	failures := slices.DeleteFunc(slices.Clone(answer.Failures), func(f engine.Failure) bool { return f.Policy.Tenant != "" })
+	answer.Results = append(results, tenant.Results...)
+	answer.Failures = append(failures, tenant.Failures...)
 	return answer
 }
 
+// subject returns an object as the admission ledger receives it.
 func (a *Admitter) subject(o *snapshot.Object, policies []*engine.Policy) engine.Subject {
 	s := engine.Subject{Object: o, JSON: o.Raw, Scope: a.state.scopeOf(o).id, Policies: policies}
 	if r := a.review; r != nil && r.ref == o.Ref {

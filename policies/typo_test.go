@@ -29,8 +29,9 @@ func TestMisspelledNames(t *testing.T) {
 		for _, d := range found {
 			output += d.Help + "\n"
 		}
-		if c.code == "" && (strings.Contains(output, "CH-POLICY-033") || strings.Contains(output, "CH-POLICY-036")) ||
-			c.code != "" && (!slices.Contains(codes(found), c.code) || !strings.Contains(output, c.wantMessage)) {
+		unexpected := c.code == "" && (strings.Contains(output, "CH-POLICY-033") || strings.Contains(output, "CH-POLICY-036"))
+		missing := c.code != "" && (!slices.Contains(codes(found), c.code) || !strings.Contains(output, c.wantMessage))
+		if unexpected || missing {
 			t.Errorf("%s: want %s %s\n%s", name, c.code, c.wantMessage, output)
 		}
 	}
