@@ -20,7 +20,7 @@ type account struct {
 	tenant string
 	// compiled is set for the stage of route and host policies.
 	compiled bool
-	// Policies that are not enforced have a pool of their own, so that they cannot change what is served.
+	// Policies that are not enforced have a pool of their own, so that they cannot change the served configuration.
 	enforced, advisory pool
 	usages             map[string]*policyUsage // by revision
 	fields             *index.Fields           // the input fields that the policies read
@@ -48,12 +48,13 @@ type pool struct {
 // policyUsage holds the cost and the outcomes of one policy revision.
 type policyUsage struct {
 	policy *Policy
-	plan   *plan
+	plan   *plan // compiled on first use
 	pool   *pool // nil once the revision is no longer active
 	steps  int64
 	// invalidated is the part of steps for outcomes that a fallback invalidated by changing the index.
 	invalidated int64
-	stopped     bool
+	// stopped is the value of overBudget after the last update.
+	stopped bool
 	// Subjects that agree in these fields share an outcome, unless the policy reads more than fields can describe.
 	fields               []int
 	readsScope, readsAll bool
@@ -82,122 +83,157 @@ type charge struct {
 }
 
 func newAccount(tenant string, compiled bool) *account {
-	return &account{tenant: tenant, compiled: compiled, usages: map[string]*policyUsage{}, current: map[snapshot.Ref]*submission{}, replaced: map[snapshot.Ref][]*submission{},
-		incomplete: map[snapshot.Ref]bool{}, visible: map[index.Key]ast.Value{}}
+	return &account{
+		tenant:     tenant,
+		compiled:   compiled,
+		usages:     map[string]*policyUsage{},
+		current:    map[snapshot.Ref]*submission{},
+		replaced:   map[snapshot.Ref][]*submission{},
+		incomplete: map[snapshot.Ref]bool{},
+		visible:    map[index.Key]ast.Value{},
+	}
+}
+
+// runsInStage reports whether the policy is evaluated on routes and hosts if compiled is set, and otherwise on source objects.
+// A route or host policy that also receives source objects runs in both stages.
+func (p *Policy) runsInStage(compiled bool) bool {
+	return p.Broken == nil && (p.Inputs.Compiled() == compiled || len(p.Inputs.Kinds) > 0)
 }
 
 // configure divides the tenant's budget among its active policies. Policies with the same revision keep their outcomes.
 func (a *account) configure(r *Round) {
-	inStage := func(p *Policy, compiled bool) bool {
-		return p.Broken == nil && (p.Inputs.Compiled() == compiled || len(p.Inputs.Kinds) > 0)
-	}
-	previous, active := a.usages, r.Policies[a.tenant]
-	a.usages, a.fields, a.dirty = map[string]*policyUsage{}, &index.Fields{}, true
-	advisorySteps := int64(tenantSteps)
-	if slices.ContainsFunc(active, r.Enforced) {
-		advisorySteps -= tenantEnforcedSteps
-	}
+	active := r.Policies[a.tenant]
+	previous := a.usages
+	a.usages = map[string]*policyUsage{}
+	a.fields = &index.Fields{}
+	a.dirty = true
+
 	divide := func(into *pool, enforced bool, limit int64) {
 		inPool := slices.DeleteFunc(slices.Clone(active), func(p *Policy) bool { return r.Enforced(p) != enforced })
-		if slices.ContainsFunc(inPool, func(p *Policy) bool { return inStage(p, !a.compiled) }) {
+		sharedWithOtherStage := slices.ContainsFunc(inPool, func(p *Policy) bool { return p.runsInStage(!a.compiled) })
+		if sharedWithOtherStage {
 			limit /= 2
 		}
-		inPool = slices.DeleteFunc(inPool, func(p *Policy) bool { return !inStage(p, a.compiled) })
+		inPool = slices.DeleteFunc(inPool, func(p *Policy) bool { return !p.runsInStage(a.compiled) })
+		// One half is divided into equal shares, and the other half is common.
 		*into = pool{limit: limit, share: limit / 2 / int64(max(len(inPool), 1)), common: limit / 2}
 		for _, p := range inPool {
-			t := previous[p.Revision]
-			if t == nil {
-				t, a.edited = &policyUsage{outcomes: map[index.Print]*outcome{}}, true
-			}
+			a.activate(p, previous[p.Revision], into)
 			delete(previous, p.Revision)
-			t.policy, t.plan, t.pool, a.usages[p.Revision] = p, nil, into, t
-			t.project(a.fields)
-			into.drawn += t.excess()
 		}
 	}
-	divide(&a.enforced, true, tenantEnforcedSteps)
-	divide(&a.advisory, false, advisorySteps)
-	for _, t := range previous {
-		a.setStopped(t, false)
-		t.pool, t.plan, a.edited = nil, nil, true
+	advisoryLimit := int64(tenantSteps)
+	if slices.ContainsFunc(active, r.Enforced) {
+		advisoryLimit -= tenantEnforcedSteps
 	}
+	divide(&a.enforced, true, tenantEnforcedSteps)
+	divide(&a.advisory, false, advisoryLimit)
+
+	for _, u := range previous { // the revisions that are no longer active
+		a.setStopped(u, false)
+		u.pool, u.plan = nil, nil
+		a.edited = true
+	}
+}
+
+// activate adds a policy to a pool. u is its usage under the previous set, or nil for a new revision.
+func (a *account) activate(p *Policy, u *policyUsage, into *pool) {
+	if u == nil {
+		u = &policyUsage{outcomes: map[index.Print]*outcome{}}
+		a.edited = true
+	}
+	u.policy, u.pool = p, into
+	u.plan = nil // it belongs to the previous set
+	u.project(a.fields)
+	a.usages[p.Revision] = u
+	into.drawn += u.excess()
 }
 
 // project records the fields that the policy can read. Unlike the key of a Memory, they include the fields of rules that
 // will not hold, because OPA's rule index reads them, and equal keys must mean equal costs.
-func (t *policyUsage) project(fields *index.Fields) {
-	reads := t.policy.reads
-	t.fields, t.readsScope, t.readsAll = nil, reads.readsScope, reads.readsAll
+func (u *policyUsage) project(fields *index.Fields) {
+	reads := u.policy.reads
+	u.readsScope, u.readsAll = reads.readsScope, reads.readsAll
+	u.fields = nil
 	for _, path := range reads.paths {
-		t.fields = append(t.fields, fields.Add(path))
+		u.fields = append(u.fields, fields.Add(path))
 	}
 }
 
 // outcome returns the outcome for a subject, which is new if no equivalent subject was evaluated.
-func (t *policyUsage) outcome(s *Subject, fingerprints []index.Print) *outcome {
+func (u *policyUsage) outcome(s *Subject, fingerprints []index.Print) *outcome {
 	buf := make([]byte, 0, 256)
-	if t.readsAll || fingerprints == nil {
+	if u.readsAll || fingerprints == nil {
 		buf = fmt.Appendf(buf, "%q%q%s", s.Scope, s.Request, s.JSON)
 	} else {
-		for _, slot := range t.fields {
-			buf = binary.LittleEndian.AppendUint64(binary.LittleEndian.AppendUint64(buf, fingerprints[slot][0]), fingerprints[slot][1])
+		for _, slot := range u.fields {
+			buf = binary.LittleEndian.AppendUint64(buf, fingerprints[slot][0])
+			buf = binary.LittleEndian.AppendUint64(buf, fingerprints[slot][1])
 		}
-		if t.readsScope {
+		if u.readsScope {
 			buf = append(buf, s.Scope...)
 		}
 	}
 	key := index.PrintOf(buf)
-	if t.outcomes[key] == nil {
-		t.outcomes[key] = &outcome{usage: t}
+	if u.outcomes[key] == nil {
+		u.outcomes[key] = &outcome{usage: u}
 	}
-	return t.outcomes[key]
+	return u.outcomes[key]
 }
 
-func (t *policyUsage) excess() int64 { return max(t.steps-t.pool.share, 0) }
+// excess returns the steps beyond the policy's own share, which it draws from the common steps.
+func (u *policyUsage) excess() int64 { return max(u.steps-u.pool.share, 0) }
 
-func (t *policyUsage) add(steps int64) {
-	if t.pool == nil {
+// add charges steps to the policy, or refunds them if the number is negative.
+func (u *policyUsage) add(steps int64) {
+	if u.pool == nil {
 		return
 	}
-	t.pool.drawn -= t.excess()
-	t.steps += steps
-	t.pool.drawn += t.excess()
+	u.pool.drawn -= u.excess()
+	u.steps += steps
+	u.pool.drawn += u.excess()
 }
 
 // available returns the steps that the policy can still use.
-func (t *policyUsage) available() int64 {
-	return max(t.pool.share-t.steps, 0) + max(t.pool.common-t.pool.drawn, 0)
+func (u *policyUsage) available() int64 {
+	return max(u.pool.share-u.steps, 0) + max(u.pool.common-u.pool.drawn, 0)
 }
 
-func (t *policyUsage) overBudget() bool { return t.excess() > 0 && t.pool.drawn > t.pool.common }
+func (u *policyUsage) overBudget() bool { return u.excess() > 0 && u.pool.drawn > u.pool.common }
 
 // setStopped publishes whether the policy is over budget, and reports whether that changed.
-func (a *account) setStopped(t *policyUsage, stopped bool) (flipped bool) {
-	t.policy.Stats.overBudget(a.compiled).Store(stopped)
-	flipped, t.stopped = t.stopped != stopped, stopped
+func (a *account) setStopped(u *policyUsage, stopped bool) (flipped bool) {
+	u.policy.Stats.overBudget(a.compiled).Store(stopped)
+	flipped = u.stopped != stopped
+	u.stopped = stopped
 	return flipped
 }
 
 // lookupSteps is charged for each subject, even if it shares an outcome.
-func (t *policyUsage) lookupSteps() int64 { return subjectSteps + int64(len(t.fields))/4 }
+func (u *policyUsage) lookupSteps() int64 { return subjectSteps + int64(len(u.fields))/4 }
 
+// attach makes the subject a user of the outcome. Only the first user pays for the evaluation.
 func (c *charge) attach(o *outcome) {
 	if c.outcome == o {
 		return
 	}
 	c.detach()
-	if c.outcome, o.users = o, o.users+1; o.users == 1 {
+	c.outcome = o
+	o.users++
+	if o.users == 1 {
 		c.usage.used++
 		c.usage.add(o.steps)
 	}
 }
 
+// detach undoes attach and chargeResults.
 func (c *charge) detach() {
 	o := c.outcome
 	if o == nil {
 		return
 	}
-	if o.users--; o.users == 0 {
+	o.users--
+	if o.users == 0 {
 		c.usage.used--
 		c.usage.add(-o.steps)
 	}
@@ -205,6 +241,7 @@ func (c *charge) detach() {
 	c.outcome, c.resultSteps = nil, 0
 }
 
+// chargeResults charges for the diagnostics. Each subject gets its own, even if it shares the outcome.
 func (c *charge) chargeResults() {
 	answer := c.outcome.answer
 	c.resultSteps = diagnosticSteps * int64(len(answer.Results)+len(answer.Failures))
@@ -215,6 +252,7 @@ func (c *charge) chargeResults() {
 	c.usage.add(c.resultSteps)
 }
 
+// release refunds all charges of a version.
 func (v *submission) release() {
 	for _, charges := range v.charges {
 		for i := range charges {
@@ -233,24 +271,28 @@ func (a *account) submit(ref snapshot.Ref, subjects []Subject, repeated bool) {
 		}
 		a.replaced[ref] = append(a.replaced[ref], v)
 	}
-	a.dirty, a.edited = true, a.edited || !repeated
+	a.dirty = true
+	a.edited = a.edited || !repeated
 	if len(subjects) == 0 {
 		delete(a.current, ref)
 		delete(a.incomplete, ref)
 		return
 	}
 	a.incomplete[ref] = true
+	// If a fallback ends, the object returns to a version that is still charged.
 	if i := slices.IndexFunc(a.replaced[ref], func(v *submission) bool { return v.equals(subjects, a) }); i >= 0 {
-		a.current[ref] = a.replaced[ref][i]
-		a.current[ref].subjects, a.replaced[ref] = subjects, slices.Delete(a.replaced[ref], i, i+1)
+		restored := a.replaced[ref][i]
+		restored.subjects = subjects
+		a.current[ref] = restored
+		a.replaced[ref] = slices.Delete(a.replaced[ref], i, i+1)
 		return
 	}
 	v := &submission{subjects: subjects, charges: make([][]charge, len(subjects))}
 	for i, s := range subjects {
 		for _, p := range s.Policies {
-			t := a.usages[p.Revision]
-			v.charges[i] = append(v.charges[i], charge{usage: t})
-			t.add(t.lookupSteps())
+			u := a.usages[p.Revision]
+			v.charges[i] = append(v.charges[i], charge{usage: u})
+			u.add(u.lookupSteps())
 		}
 	}
 	a.current[ref] = v
@@ -263,8 +305,7 @@ func (a *account) invalidate(r *Round, mayHaveChanged func(index.Key) bool) {
 		if !mayHaveChanged(key) {
 			continue
 		}
-		now := r.Store.Visible(key, a.tenant)
-		if (now == nil) != (before == nil) || now != nil && now.Compare(before) != 0 {
+		if !sameValue(r.Store.Visible(key, a.tenant), before) {
 			changed[key] = true
 			delete(a.visible, key)
 		}
@@ -272,15 +313,17 @@ func (a *account) invalidate(r *Round, mayHaveChanged func(index.Key) bool) {
 	if len(changed) == 0 {
 		return
 	}
-	for _, t := range a.usages {
-		for key, o := range t.outcomes {
-			if o.stale = slices.ContainsFunc(o.reads, func(k index.Key) bool { return changed[k] }); !o.stale {
+	for _, u := range a.usages {
+		for key, o := range u.outcomes {
+			o.stale = slices.ContainsFunc(o.reads, func(k index.Key) bool { return changed[k] })
+			if !o.stale {
 				continue
 			}
-			delete(t.outcomes, key)
+			delete(u.outcomes, key)
 			if o.users > 0 {
-				t.invalidated += o.steps
-				t.add(o.steps)
+				// detachStale refunds these steps. Charge them again, so that they count until the tenant's next edit.
+				u.invalidated += o.steps
+				u.add(o.steps)
 				a.edited = a.edited || !r.Repeated
 			}
 		}
@@ -297,6 +340,15 @@ func (a *account) invalidate(r *Round, mayHaveChanged func(index.Key) bool) {
 	}
 }
 
+// sameValue reports whether two values, which may be nil, are equal.
+func sameValue(a, b ast.Value) bool {
+	if a == nil || b == nil {
+		return a == nil && b == nil
+	}
+	return a.Compare(b) == 0
+}
+
+// detachStale detaches the version from its stale outcomes, and reports whether it had any.
 func (v *submission) detachStale() (found bool) {
 	for _, charges := range v.charges {
 		for i := range charges {
@@ -312,16 +364,7 @@ func (v *submission) detachStale() (found bool) {
 // update evaluates the incomplete objects as far as the budget allows, and returns those whose answers may have changed.
 func (a *account) update(r *Round) (changed []snapshot.Ref) {
 	if a.edited {
-		for _, versions := range a.replaced {
-			for _, v := range versions {
-				v.release()
-			}
-		}
-		a.replaced = map[snapshot.Ref][]*submission{}
-		for _, t := range a.usages {
-			t.add(-t.invalidated)
-			t.invalidated = 0
-		}
+		a.refundEarlierRounds()
 	}
 	a.dirty, a.edited = false, false
 	for _, ref := range slices.SortedFunc(maps.Keys(a.incomplete), snapshot.Ref.Compare) {
@@ -335,22 +378,38 @@ func (a *account) update(r *Round) (changed []snapshot.Ref) {
 	}
 	a.evict()
 	flipped := false
-	for _, t := range a.usages {
-		flipped = a.setStopped(t, t.overBudget()) || flipped
+	for _, u := range a.usages {
+		if a.setStopped(u, u.overBudget()) {
+			flipped = true
+		}
 	}
-	if flipped {
+	if flipped { // a policy that stops or resumes can change the answer for any object
 		return slices.Collect(maps.Keys(a.current))
 	}
 	return changed
+}
+
+// refundEarlierRounds refunds the versions and outcomes that were replaced or invalidated. See Round.Repeated.
+func (a *account) refundEarlierRounds() {
+	for _, versions := range a.replaced {
+		for _, v := range versions {
+			v.release()
+		}
+	}
+	a.replaced = map[snapshot.Ref][]*submission{}
+	for _, u := range a.usages {
+		u.add(-u.invalidated)
+		u.invalidated = 0
+	}
 }
 
 // evict bounds the outcomes that no subject uses, and the index entries that no outcome read.
 func (a *account) evict() {
 	const spare = 256
 	evicted := false
-	for _, t := range a.usages {
-		if len(t.outcomes) > 2*t.used+spare {
-			maps.DeleteFunc(t.outcomes, func(_ index.Print, o *outcome) bool { return o.users == 0 })
+	for _, u := range a.usages {
+		if len(u.outcomes) > 2*u.used+spare {
+			maps.DeleteFunc(u.outcomes, func(_ index.Print, o *outcome) bool { return o.users == 0 })
 			evicted = true
 		}
 	}
@@ -358,8 +417,8 @@ func (a *account) evict() {
 		return
 	}
 	read := map[index.Key]ast.Value{}
-	for _, t := range a.usages {
-		for _, o := range t.outcomes {
+	for _, u := range a.usages {
+		for _, o := range u.outcomes {
 			for _, key := range o.reads {
 				read[key] = a.visible[key]
 			}
@@ -368,8 +427,9 @@ func (a *account) evict() {
 	a.visible, a.sizeAfterEviction = read, len(read)
 }
 
-func (a *account) overBudgetMessage(t *policyUsage) string {
-	return fmt.Sprintf("the policies of tenant %s exceed their budget of %d steps for all of the tenant's objects, which no deadline raises", a.tenant, t.pool.limit)
+func (a *account) overBudgetMessage(u *policyUsage) string {
+	return fmt.Sprintf("the policies of tenant %s exceed their budget of %d steps for all of the tenant's objects, which no deadline raises",
+		a.tenant, u.pool.limit)
 }
 
 func compareKeys(a, b index.Key) int {

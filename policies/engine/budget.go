@@ -76,11 +76,13 @@ func (s *Set) BeginPass() {
 // Deprecated: The result depends on earlier compiles. Use Ledger.Quarantine.
 func (s *Set) Checkpoint(at api.Point) {
 	for _, p := range s.Policies {
+		if p.Tenant != "" {
+			continue
+		}
 		u := &p.Stats.usage
-		switch {
-		case p.Tenant != "":
-		case u.overruns.Load() > max(toleratedOverruns, u.completed.Load()),
-			p.Spec.At(at) != api.EnforceDeny && u.steps.Load() > advisorySteps:
+		mostlyOverruns := u.overruns.Load() > max(toleratedOverruns, u.completed.Load())
+		exceedsBudget := p.Spec.At(at) != api.EnforceDeny && u.steps.Load() > advisorySteps
+		if mostlyOverruns || exceedsBudget {
 			p.Stats.quarantined.Store(true)
 		}
 	}

@@ -29,9 +29,11 @@ func init() {
 		if inner == nil || strings.HasPrefix(name, "is_") {
 			continue
 		}
-		countsForDeadline, estimate := !declaration.CanSkipBctx, estimator(name)
-		returnsOperand := name == ast.ObjectGet.Name || name == ast.WalkBuiltin.Name
-		declaration.CanSkipBctx = false // otherwise OPA does not pass the meter
+		// The deadline counts only the builtins to which OPA passes the meter by itself. See meter.
+		countsForDeadline := !declaration.CanSkipBctx
+		estimate := estimator(name)
+		returnsOperand := name == ast.ObjectGet.Name || name == ast.WalkBuiltin.Name // so the result allocates nothing
+		declaration.CanSkipBctx = false                                              // otherwise OPA does not pass the meter
 		topdown.RegisterBuiltinFunc(name, func(ctx topdown.BuiltinContext, args []*ast.Term, yield func(*ast.Term) error) error {
 			m, ok := ctx.Cancel.(*meter)
 			if !ok {
@@ -40,7 +42,8 @@ func init() {
 			if countsForDeadline {
 				m.steps += deadlineBytes(name, args, m.deadline*bytesPerStep) / bytesPerStep
 			}
-			if m.cost += callCost + estimate(m, args); m.exhausted() {
+			m.cost += callCost + estimate(m, args)
+			if m.exhausted() {
 				return topdown.Halt{Err: errOverBudget}
 			}
 			return inner(ctx, args, func(result *ast.Term) error {
@@ -138,7 +141,9 @@ func estimator(name string) func(m *meter, args []*ast.Term) int64 {
 		return func(m *meter, args arguments) int64 { return m.matchCost(args[0], args[1]) }
 	case "regex.template_match": // its pattern is compiled for each call
 		return func(_ *meter, args arguments) int64 {
-			return times(programSize(strings.NewReplacer(text(args[2]), "(", text(args[3]), ")").Replace(text(args[0])))+programSize(text(args[0])), 4*instructionCost+textLength(args[1]))
+			template := text(args[0])
+			delimitersAsGroups := strings.NewReplacer(text(args[2]), "(", text(args[3]), ")").Replace(template)
+			return times(programSize(delimitersAsGroups)+programSize(template), 4*instructionCost+textLength(args[1]))
 		}
 	case "regex.split", "regex.find_n", "regex.find_all_string_submatch_n":
 		return func(m *meter, args arguments) int64 { return m.searchCost(args[0], args[1]) }
@@ -153,7 +158,7 @@ func estimator(name string) func(m *meter, args []*ast.Term) int64 {
 	case "graph.reachable":
 		return func(m *meter, args arguments) int64 { return m.reachableCost(args[0], args[1]) }
 	case "graph.reachable_paths":
-		return func(m *meter, args arguments) int64 { return m.pathsCost(args[0], args[1], nil, m.maxCost-m.cost) }
+		return func(m *meter, args arguments) int64 { return m.pathsCost(args[0], args[1], nil, m.remaining()) }
 	case "json.unmarshal", "json.is_valid", "json.marshal", "net.cidr_merge", "strings.any_prefix_match", "strings.any_suffix_match",
 		"urlquery.decode_object", "urlquery.encode_object", "uri.parse", "walk":
 		return linear(16)
@@ -161,7 +166,7 @@ func estimator(name string) func(m *meter, args []*ast.Term) int64 {
 		return func(m *meter, args arguments) int64 {
 			n := m.sizes(args)
 			if text(args[1]) == "" {
-				return times(n, elementCost)
+				return times(n, elementCost) // one element for each character
 			}
 			return 4 * n
 		}
@@ -193,6 +198,7 @@ func (m *meter) searchCost(pattern, subject *ast.Term) int64 {
 	return times(m.matchCost(pattern, subject), 1+textLength(subject)/4) + 2*elementCost*textLength(subject)
 }
 
+// payForPattern records that the evaluation has been charged for compiling the pattern.
 func (m *meter) payForPattern(pattern *ast.Term, size int64) {
 	if m.patterns == nil {
 		m.patterns = map[ast.String]int64{}
@@ -213,7 +219,7 @@ func programSize(pattern string) int64 {
 	if len(pattern) > maxParsed {
 		return times(n, 1000) // the largest repeat count
 	}
-	if !strings.Contains(pattern, "{") {
+	if !strings.Contains(pattern, "{") { // only a counted repetition, such as a{1000}, is much larger than its text
 		return n
 	}
 	programSizes.Lock()
@@ -231,6 +237,7 @@ func programSize(pattern string) int64 {
 	return n + size
 }
 
+// expandedSize returns the size of a regular expression with its counted repetitions written out.
 func expandedSize(r *syntax.Regexp) int64 {
 	n := int64(1)
 	if r.Op == syntax.OpLiteral {
@@ -273,7 +280,8 @@ func (m *meter) globCost(pattern, subject *ast.Term) int64 {
 func intersectionCost(patterns string) int64 {
 	size, ways := int64(len(patterns)), int64(1)
 	for i := range int64(strings.Count(patterns, "*") + strings.Count(patterns, "+")) {
-		if ways = times(ways, size-i); ways == unbounded {
+		ways = times(ways, size-i)
+		if ways == unbounded {
 			break
 		}
 		ways /= i + 1
@@ -303,10 +311,11 @@ func formatCost(format string, arguments int64) int64 {
 // reachableCost repeats the search of graph.reachable, which visits a vertex once for each time that it was queued.
 func (m *meter) reachableCost(graph, initial *ast.Term) (n int64) {
 	reached := ast.NewSet()
-	for queue := elements(initial); len(queue) > 0 && n <= m.maxCost-m.cost; queue = queue[1:] {
+	for queue := elements(initial); len(queue) > 0 && n <= m.remaining(); queue = queue[1:] {
 		n += 2 * (callCost + m.size(queue[0]))
 		for _, next := range elements(graph.Get(queue[0])) {
-			if n += 2 * (elementCost + m.size(next)); n <= m.maxCost-m.cost && !reached.Contains(next) {
+			n += 2 * (elementCost + m.size(next))
+			if n <= m.remaining() && !reached.Contains(next) {
 				queue = append(queue, next)
 			}
 		}
@@ -318,7 +327,8 @@ func (m *meter) reachableCost(graph, initial *ast.Term) (n int64) {
 // pathsCost follows the paths of graph.reachable_paths until their cost exceeds limit.
 func (m *meter) pathsCost(graph, vertices *ast.Term, path []*ast.Term, limit int64) (n int64) {
 	for _, vertex := range elements(vertices) {
-		if n += times(2*callCost+m.size(vertex), int64(1+len(path))); n > limit {
+		n += times(2*callCost+m.size(vertex), int64(1+len(path)))
+		if n > limit {
 			break
 		}
 		if !slices.ContainsFunc(path, vertex.Equal) {
@@ -338,6 +348,7 @@ func elements(t *ast.Term) (out []*ast.Term) {
 	return out
 }
 
+// text returns the value of a string, and "" for other values.
 func text(t *ast.Term) string {
 	s, _ := t.Value.(ast.String)
 	return string(s)

@@ -75,11 +75,17 @@ func (m *Memory) cacheFor(p *plan, ph Phase) *decisionCache {
 	return m.caches[key]
 }
 
+// newDecisionCache returns nil for a policy that uses the input as a whole, because no two objects would share a decision.
 func newDecisionCache(f *fieldFinder) *decisionCache {
 	if f.root.whole {
 		return nil
 	}
-	return &decisionCache{input: f.root, allFields: f.root.descendants(), needsIndex: len(f.rules) > maxRecordedRules, children: map[branch]*decisionNode{}}
+	return &decisionCache{
+		input:      f.root,
+		allFields:  f.root.descendants(),
+		needsIndex: len(f.rules) > maxRecordedRules,
+		children:   map[branch]*decisionNode{},
+	}
 }
 
 // get returns the decision for the input, or nil.
@@ -131,19 +137,19 @@ type cacheInput struct {
 	text  []byte // scratch space
 }
 
-// fingerprint identifies what an evaluation learns from reading the field.
+// fingerprint identifies the value of the field, as far as reading the field reveals it.
 func (in *cacheInput) fingerprint(f *inputField) index.Print {
 	value := in.value
 	for _, name := range f.path {
 		value = value.Get(name)
 		if value == nil {
-			return index.Print{}
+			return index.Print{} // absent
 		}
 	}
 	inScope := f.path[0].Value == ast.String("namespace") || f.path[0].Value == ast.String("tenant")
 	switch {
 	case f.hasRecordedMembers(value):
-		return index.Print{1}
+		return index.Print{1} // any object; the members that are read have fingerprints of their own
 	case inScope && !ast.IsScalar(value.Value): // a tenant's lists can be long
 		in.text = append(append(in.text[:0], '@'), in.scope...)
 	default:
@@ -179,7 +185,8 @@ func (c *decisionCache) decide(ctx context.Context, p *plan, in *cacheInput, sto
 	}
 	// Another error can mean that OPA read more than allFields.
 	readsKnown := err == nil || errors.Is(err, errOverBudget)
-	if readsKnown && len(a.Failures)+len(a.Reads) == 0 {
+	isCacheable := readsKnown && len(a.Failures) == 0 && len(a.Reads) == 0
+	if isCacheable {
 		c.put(in, read, &cachedDecision{a.Results, steps})
 	}
 	return a

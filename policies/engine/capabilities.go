@@ -1,5 +1,8 @@
 // Package engine loads Rego, type-checks it against the published schemas, and evaluates it. It compiles Rego modules and
 // Policy objects into an immutable Set, in which a broken policy affects no unrelated policy.
+//
+// A Loader builds a Set. The platform's policies are evaluated by a Query, whose decisions a Memory caches. Tenants' policies are
+// evaluated by a Ledger, which enforces each tenant's budget. Every evaluation runs under a meter, which counts steps, not time.
 package engine
 
 import (
@@ -44,12 +47,14 @@ var testBuiltins = []string{"print", "internal.print", "internal.test_case"}
 var Capabilities = sync.OnceValue(func() *ast.Capabilities { return restrictedCapabilities(allowedBuiltins) })
 
 // TestCapabilities returns the profile plus print, which tests may use.
-var TestCapabilities = sync.OnceValue(func() *ast.Capabilities { return restrictedCapabilities(slices.Concat(allowedBuiltins, testBuiltins)) })
+var TestCapabilities = sync.OnceValue(func() *ast.Capabilities {
+	return restrictedCapabilities(slices.Concat(allowedBuiltins, testBuiltins))
+})
 
 func restrictedCapabilities(names []string) *ast.Capabilities {
 	c := ast.CapabilitiesForThisVersion()
 	c.Builtins = slices.DeleteFunc(slices.Clone(c.Builtins), func(b *ast.Builtin) bool { return !slices.Contains(names, b.Name) })
-	c.AllowNet = []string{}
+	c.AllowNet = []string{} // nil would allow every host
 	return c
 }
 

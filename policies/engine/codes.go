@@ -94,5 +94,6 @@ var policyErrorCodes = []*snapshot.Code{
 
 // Faulty reports whether the diagnostic is an error in a policy rather than in the evaluated object.
 func Faulty(d snapshot.Diagnostic) bool {
-	return d.Severity == snapshot.Error && (slices.Contains(policyErrorCodes, d.Code) || d.Code == CodeIncomplete || api.InvalidPolicy(d))
+	isPolicyError := slices.Contains(policyErrorCodes, d.Code) || d.Code == CodeIncomplete
+	return d.Severity == snapshot.Error && (isPolicyError || api.InvalidPolicy(d))
 }

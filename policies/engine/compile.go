@@ -30,8 +30,9 @@ type compileUnit struct {
 
 // regoPackage is one Rego package of a compileUnit.
 type regoPackage struct {
-	name         string
-	modules      []*module
+	name    string
+	modules []*module
+	// rules, hasEntry and instrumented are the results of instrument.
 	rules        []*Rule
 	hasEntry     map[string]bool
 	instrumented map[*module]*ast.Module
@@ -50,8 +51,12 @@ type regoPackage struct {
 
 // isPolicy reports whether the package is a policy, as opposed to shared code.
 func (p *regoPackage) isPolicy() bool {
-	return slices.ContainsFunc([]string{admissionRoot, routeRoot, hostRoot, mergeRoot, tenantsRoot}, func(root string) bool { return strings.HasPrefix(p.name, root) })
+	roots := []string{admissionRoot, routeRoot, hostRoot, mergeRoot, tenantsRoot}
+	return slices.ContainsFunc(roots, func(root string) bool { return strings.HasPrefix(p.name, root) })
 }
+
+// packageNames returns the names of the unit's packages, sorted so that diagnostics are the same in every run.
+func (u *compileUnit) packageNames() []string { return slices.Sorted(maps.Keys(u.packages)) }
 
 // compile compiles the unit. It marks the packages that cause errors as broken, and retries without them.
 func (u *compileUnit) compile() []snapshot.Diagnostic {
@@ -62,46 +67,73 @@ func (u *compileUnit) compile() []snapshot.Diagnostic {
 			u.compiler = c
 			return diags
 		}
-		attributed := false
-		byFile := map[string]int{}
-		for _, e := range errs {
-			if e.Location != nil && u.tenant != "" {
-				if byFile[e.Location.File]++; byFile[e.Location.File] > maxTenantErrors {
-					continue
-				}
-			}
-			d, p := u.attributeError(e)
-			if p == nil || slices.Contains(diags, d) {
+		// Each attempt marks at least one more package as broken, so the loop ends.
+		var marked bool
+		diags, marked = u.markByLocation(errs, diags)
+		if marked {
+			continue
+		}
+		found := u.markByCompilingAlone()
+		if len(found) == 0 {
+			found = u.markAll(errs[0])
+		}
+		diags = append(diags, found...)
+	}
+}
+
+// markByLocation marks the packages in which errors are located as broken, and appends the errors that diags lacks. It reports
+// whether it marked a package.
+func (u *compileUnit) markByLocation(errs ast.Errors, diags []snapshot.Diagnostic) ([]snapshot.Diagnostic, bool) {
+	marked := false
+	errorsByFile := map[string]int{}
+	for _, e := range errs {
+		if e.Location != nil && u.tenant != "" {
+			errorsByFile[e.Location.File]++
+			if errorsByFile[e.Location.File] > maxTenantErrors {
 				continue
 			}
-			diags = append(diags, d)
-			if p.broken == nil {
-				p.broken, attributed = &d, true
-			}
 		}
-		if !attributed {
-			// No error points to a package, so exclude each policy package that does not compile alone.
-			for _, name := range slices.Sorted(maps.Keys(u.packages)) {
-				if p := u.packages[name]; p.broken == nil && p.isPolicy() {
-					single := &compileUnit{tenant: u.tenant, packages: map[string]*regoPackage{name: p}}
-					if _, errs := u.compileWithinLimit(single); len(errs) > 0 {
-						d := p.modules[0].diagnostic(codeCompile, errs[0].Location, firstLine(errs[0].Message), "")
-						p.broken, attributed = &d, true
-						diags = append(diags, d)
-					}
-				}
-			}
+		d, p := u.attributeError(e)
+		if p == nil || slices.Contains(diags, d) {
+			continue
 		}
-		if !attributed {
-			for _, name := range slices.Sorted(maps.Keys(u.packages)) {
-				if p := u.packages[name]; p.broken == nil {
-					d := p.modules[0].diagnostic(codeCompile, nil, firstLine(errs[0].Message), "")
-					p.broken = &d
-					diags = append(diags, d)
-				}
-			}
+		diags = append(diags, d)
+		if p.broken == nil {
+			p.broken = &d
+			marked = true
 		}
 	}
+	return diags, marked
+}
+
+// markByCompilingAlone marks each policy package that does not compile alone as broken. It is for errors without a location,
+// such as a timeout.
+func (u *compileUnit) markByCompilingAlone() (diags []snapshot.Diagnostic) {
+	for _, name := range u.packageNames() {
+		p := u.packages[name]
+		if p.broken != nil || !p.isPolicy() {
+			continue
+		}
+		single := &compileUnit{tenant: u.tenant, packages: map[string]*regoPackage{name: p}}
+		if _, errs := u.compileWithinLimit(single); len(errs) > 0 {
+			d := p.modules[0].diagnostic(codeCompile, errs[0].Location, firstLine(errs[0].Message), "")
+			p.broken = &d
+			diags = append(diags, d)
+		}
+	}
+	return diags
+}
+
+// markAll marks all remaining packages as broken by an error that no single package causes.
+func (u *compileUnit) markAll(e *ast.Error) (diags []snapshot.Diagnostic) {
+	for _, name := range u.packageNames() {
+		if p := u.packages[name]; p.broken == nil {
+			d := p.modules[0].diagnostic(codeCompile, nil, firstLine(e.Message), "")
+			p.broken = &d
+			diags = append(diags, d)
+		}
+	}
+	return diags
 }
 
 // maxTenantErrors is the number of compile errors that are reported for one Rego module of a tenant.
@@ -111,7 +143,8 @@ const maxTenantErrors = 20
 func (u *compileUnit) compileWithinLimit(part *compileUnit) (*ast.Compiler, ast.Errors) {
 	steps := part.compileSteps()
 	if steps > 0 && u.spentSteps+steps > tenantAttemptSteps {
-		return nil, ast.Errors{ast.NewError(ast.CompileErr, nil, "not compiled, because the errors in other policies of tenant %s used up its limit for compiling", u.tenant)}
+		const format = "not compiled, because the errors in other policies of tenant %s used up its limit for compiling"
+		return nil, ast.Errors{ast.NewError(ast.CompileErr, nil, format, u.tenant)}
 	}
 	u.spentSteps += steps
 	return part.compileOnce()
@@ -122,42 +155,17 @@ func (u *compileUnit) compileOnce() (*ast.Compiler, ast.Errors) {
 	set := ast.NewSchemaSet()
 	modules := map[string]*ast.Module{}
 	for _, p := range u.packages {
-		if p.broken != nil {
-			continue
-		}
-		annotated := false
-		for _, m := range p.modules {
-			parsed := m.parsed
-			if p.instrumented != nil {
-				parsed = p.instrumented[m]
-			}
-			addExportedSchemas(set, parsed)
-			if p.isPolicy() && !annotated {
-				for _, a := range parsed.Annotations {
-					if a.Scope == "package" {
-						if p.declaredSchemas == nil {
-							p.declaredSchemas = append([]*ast.SchemaAnnotation{}, a.Schemas...)
-						}
-						a.Schemas = append(slices.Clip(p.declaredSchemas), p.schemas(set)...)
-						annotated = true
-						break
-					}
-				}
-			}
-			modules[m.File] = parsed
-		}
-		if p.isPolicy() && !annotated {
-			// The parser binds annotations to their package line, so a generated Rego module carries this one.
-			text := "# METADATA\n# scope: package\n# title: schemas\n" + p.modules[0].parsed.Package.String() + "\n"
-			carrier, err := ast.ParseModuleWithOpts(p.name+" (schemas)", text, ast.ParserOptions{ProcessAnnotation: true, RegoVersion: ast.RegoV1})
-			if err == nil {
-				carrier.Annotations[0].Schemas = p.schemas(set)
-				modules[p.name+" (schemas)"] = carrier
-			}
+		if p.broken == nil {
+			p.addModules(modules, set)
 		}
 	}
-	c := ast.NewCompiler().WithCapabilities(Capabilities()).WithSchemas(set).WithUseTypeCheckAnnotations(true).WithDefaultRegoVersion(ast.RegoV1)
-	c.SetErrorLimit(0)
+	c := ast.NewCompiler().
+		WithCapabilities(Capabilities()).
+		WithSchemas(set).
+		WithUseTypeCheckAnnotations(true).
+		WithDefaultRegoVersion(ast.RegoV1)
+	c.SetErrorLimit(0) // no limit
+
 	// OPA's compiler cannot be interrupted, so its goroutine is abandoned on a timeout.
 	done := make(chan ast.Errors, 1)
 	go func() {
@@ -177,6 +185,49 @@ func (u *compileUnit) compileOnce() (*ast.Compiler, ast.Errors) {
 	case <-timeout.C:
 		return nil, ast.Errors{ast.NewError(ast.CompileErr, nil, "compiling takes longer than %s", compileTimeout)}
 	}
+}
+
+// addModules adds the package's Rego modules and schemas to the compiler's input. OPA's type checker learns the schema of input
+// from the package's METADATA, so a policy's METADATA is completed or generated.
+func (p *regoPackage) addModules(modules map[string]*ast.Module, set *ast.SchemaSet) {
+	needsSchemas := p.isPolicy()
+	for _, m := range p.modules {
+		parsed := m.parsed
+		if p.instrumented != nil {
+			parsed = p.instrumented[m]
+		}
+		addExportedSchemas(set, parsed)
+		if needsSchemas && p.annotate(parsed, set) {
+			needsSchemas = false
+		}
+		modules[m.File] = parsed
+	}
+	if !needsSchemas {
+		return
+	}
+	// The parser binds annotations to their package line, so a generated Rego module carries this one.
+	name := p.name + " (schemas)"
+	text := "# METADATA\n# scope: package\n# title: schemas\n" + p.modules[0].parsed.Package.String() + "\n"
+	carrier, err := ast.ParseModuleWithOpts(name, text, ast.ParserOptions{ProcessAnnotation: true, RegoVersion: ast.RegoV1})
+	if err == nil {
+		carrier.Annotations[0].Schemas = p.schemas(set)
+		modules[name] = carrier
+	}
+}
+
+// annotate adds the package's schemas to the package METADATA of a Rego module. It reports whether the Rego module has any.
+func (p *regoPackage) annotate(m *ast.Module, set *ast.SchemaSet) bool {
+	for _, a := range m.Annotations {
+		if a.Scope != "package" {
+			continue
+		}
+		if p.declaredSchemas == nil { // the next attempt to compile finds the added schemas in a.Schemas too
+			p.declaredSchemas = append([]*ast.SchemaAnnotation{}, a.Schemas...)
+		}
+		a.Schemas = append(slices.Clip(p.declaredSchemas), p.schemas(set)...)
+		return true
+	}
+	return false
 }
 
 // compileTimeout limits the wall-clock time for compiling a unit.
@@ -212,7 +263,8 @@ func (p *regoPackage) schemas(set *ast.SchemaSet) []*ast.SchemaAnnotation {
 		return &ast.SchemaAnnotation{Path: path, Schema: ref}
 	}
 	var out []*ast.SchemaAnnotation
-	if slices.ContainsFunc(p.modules, func(m *module) bool { return m.refersTo("chancery.index") }) { // each schema costs the type checker a walk over all rules
+	// Each schema costs the type checker a walk over all rules, so that of the index is bound only if it is used.
+	if slices.ContainsFunc(p.modules, func(m *module) bool { return m.refersTo(indexPath) }) {
 		path := ast.DefaultRootRef.Append(ast.StringTerm("chancery")).Append(ast.StringTerm("index"))
 		out = append(out, bind(path, "index", schema.Index()))
 	}
@@ -225,15 +277,18 @@ func (u *compileUnit) attributeError(e *ast.Error) (snapshot.Diagnostic, *regoPa
 	if e.Location == nil {
 		return snapshot.Diagnostic{}, nil
 	}
-	for _, name := range slices.Sorted(maps.Keys(u.packages)) {
-		for _, m := range u.packages[name].modules {
-			if m.File == e.Location.File {
-				code, message, help := explainError(e)
-				if code == codeTypes && !u.packages[name].inputs.Compiled() && len(u.packages[name].kinds) == 0 && strings.HasPrefix(message, "undefined ref: input.object") {
-					help += "; to use a kind other than Emissary's, list it in match.kinds"
-				}
-				return m.diagnostic(code, e.Location, message, help), u.packages[name]
+	for _, name := range u.packageNames() {
+		p := u.packages[name]
+		for _, m := range p.modules {
+			if m.File != e.Location.File {
+				continue
 			}
+			code, message, help := explainError(e)
+			usesDefaultKinds := !p.inputs.Compiled() && len(p.kinds) == 0
+			if code == codeTypes && usesDefaultKinds && strings.HasPrefix(message, "undefined ref: input.object") {
+				help += "; to use a kind other than Emissary's, list it in match.kinds"
+			}
+			return m.diagnostic(code, e.Location, message, help), p
 		}
 	}
 	return snapshot.Diagnostic{}, nil
@@ -243,6 +298,7 @@ func (u *compileUnit) attributeError(e *ast.Error) (snapshot.Diagnostic, *regoPa
 func explainError(e *ast.Error) (*snapshot.Code, string, string) {
 	message := strings.ReplaceAll(firstLine(e.Message), entrySuffix, "") // generated rules repeat the errors of the author's rules
 	bad, _ := e.Details.(*ast.RefErrInvalidDetail)
+	isTypeError := func(text string) bool { return e.Code == ast.TypeErr && strings.Contains(message, text) }
 	switch {
 	case bad != nil:
 		help := ""
@@ -250,13 +306,14 @@ func explainError(e *ast.Error) (*snapshot.Code, string, string) {
 			help = "known fields: " + suggestFields(bad)
 		}
 		return codeTypes, message, help
-	case e.Code == ast.TypeErr && strings.Contains(message, "undefined function"):
+	case isTypeError("undefined function"):
 		name := strings.TrimPrefix(message, "undefined function ")
-		if _, exists := ast.BuiltinMap[name]; exists {
-			return codeBuiltin, fmt.Sprintf("rules may not call %s", name), "use only the built-in functions of the profile " + Profile + "; policies can read only input, data files and data.chancery.index"
+		if _, exists := ast.BuiltinMap[name]; exists { // OPA has the function, but the capabilities exclude it
+			help := "use only the built-in functions of the profile " + Profile + "; policies can read only input, data files and data.chancery.index"
+			return codeBuiltin, fmt.Sprintf("rules may not call %s", name), help
 		}
 		return codeNoFunction, message, "correct the name, or define the function"
-	case e.Code == ast.TypeErr && (strings.Contains(message, "undefined ref") || strings.Contains(message, "match error") || strings.Contains(message, "invalid argument")):
+	case isTypeError("undefined ref"), isTypeError("match error"), isTypeError("invalid argument"):
 		return codeTypes, describeTypes(message, e.Details), ""
 	case e.Code == ast.TypeErr && strings.HasPrefix(message, "undefined schema"):
 		return codeCompile, message, "name one of schema." + strings.Join(slices.Sorted(maps.Keys(exportedSchemas())), ", schema.")
@@ -293,7 +350,7 @@ func typeNames(list ...types.Type) string {
 			name = strings.ReplaceAll(typeNames(union...), ", ", " or ")
 		} else if t != nil {
 			name = t.String()
-			name = name[:strings.IndexAny(name+"<", "<[")]
+			name = name[:strings.IndexAny(name+"<", "<[")] // "array" of "array[string]"
 		}
 		names = append(names, name)
 	}

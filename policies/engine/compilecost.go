@@ -31,7 +31,8 @@ func compileSteps(m *ast.Module) int64 {
 func nodeSteps(root any, depth int) (n int64) {
 	var nested int64
 	// A call or a reference with variables becomes a statement of its own, so statements are counted for the whole scope.
-	statements, passes := int64(0), int64(1)
+	statements := int64(0)
+	passes := int64(1)
 	seen := ast.NewVarSet()
 	visit := func(x any) bool {
 		switch x := x.(type) {
@@ -48,7 +49,8 @@ func nodeSteps(root any, depth int) (n int64) {
 			// The compiler reorders a body, and can need one pass for each expression that uses a variable before it is bound.
 			known := len(seen)
 			seen.Update(x.Vars(ast.VarVisitorParams{SkipClosures: true, SkipRefCallHead: true}))
-			if len(seen) > known && !x.IsAssignment() && !x.IsSome() {
+			usesNewVariable := len(seen) > known
+			if usesNewVariable && !x.IsAssignment() && !x.IsSome() {
 				passes++
 			}
 		case ast.Call:

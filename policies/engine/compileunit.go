@@ -4,33 +4,26 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"sync"
 
+	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // compileOrReuse compiles a tenant's unit, unless a cached one has the same sources.
 func (b *builder) compileOrReuse(tenant string) {
 	u := b.set.units[tenant]
-	var parts []string
-	for _, name := range slices.Sorted(maps.Keys(u.packages)) {
-		for _, m := range u.packages[name].modules {
-			parts = append(parts, fmt.Sprintf("%s %x %d", name, m.digest, m.Line))
-		}
-		for _, o := range b.byPackage[tenant+" "+name] {
-			parts = append(parts, fmt.Sprintf("%s %q", name, o.Spec.Match.Kinds))
-		}
-	}
-	slices.Sort(parts)
-	key := strings.Join(parts, "\n")
+	key := b.sourceKey(u)
 	last := b.loader.units[tenant]
 	if tenant != "" && last != nil && last.previous != nil && last.previous.key == key {
+		// The unit before the last one has these sources, so the two change places.
 		earlier := last.previous
-		last.previous, earlier.previous = nil, last
-		last, b.loader.units[tenant] = earlier, earlier
+		last.previous = nil
+		earlier.previous = last
+		last = earlier
+		b.loader.units[tenant] = last
 		b.recordLastGood(last.unit)
 	}
 	if last != nil && last.key == key {
@@ -38,20 +31,36 @@ func (b *builder) compileOrReuse(tenant string) {
 		b.report(last.diags...)
 		return
 	}
-	known := len(b.set.Findings)
+	reportedBefore := len(b.set.Findings)
 	b.compileWithFallback(u)
 	b.loader.Compiled++
 	if last != nil {
-		last.previous = nil
+		last.previous = nil // at most two units are cached
 	}
-	b.loader.units[tenant] = &cachedUnit{key, u, slices.Clone(b.set.Findings[known:]), last}
+	b.loader.units[tenant] = &cachedUnit{key: key, unit: u, diags: slices.Clone(b.set.Findings[reportedBefore:]), previous: last}
+}
+
+// sourceKey identifies the inputs of compiling a unit: its Rego modules with their positions, which appear in diagnostics, and the
+// kinds that its packages are type-checked against.
+func (b *builder) sourceKey(u *compileUnit) string {
+	var parts []string
+	for name, p := range u.packages {
+		for _, m := range p.modules {
+			parts = append(parts, fmt.Sprintf("%s %x %d", name, m.digest, m.Line))
+		}
+		for _, o := range b.byPackage[ownedName(u.tenant, name)] {
+			parts = append(parts, fmt.Sprintf("%s %q", name, o.Spec.Match.Kinds))
+		}
+	}
+	slices.Sort(parts)
+	return strings.Join(parts, "\n")
 }
 
 // recordLastGood records the valid packages of a compiled unit as their last known good versions.
 func (b *builder) recordLastGood(u *compileUnit) {
 	for name, p := range u.packages {
 		if p.broken == nil {
-			b.loader.lastGood[u.tenant+" "+name] = p.modules
+			b.loader.lastGood[ownedName(u.tenant, name)] = p.modules
 		}
 	}
 }
@@ -59,11 +68,11 @@ func (b *builder) recordLastGood(u *compileUnit) {
 // compileWithFallback validates and compiles the packages of a unit. A broken package falls back to its last known good
 // version.
 func (b *builder) compileWithFallback(u *compileUnit) {
-	for _, name := range slices.Sorted(maps.Keys(u.packages)) {
+	for _, name := range u.packageNames() {
 		b.prepare(u, u.packages[name])
 	}
 	sizes := u.expansion()
-	for _, name := range slices.Sorted(maps.Keys(u.packages)) {
+	for _, name := range u.packageNames() {
 		p := u.packages[name]
 		if m, at, message := sizes.findOversized(p); message != "" && p.broken == nil {
 			d := m.diagnostic(codeTooBig, at, message, "avoid nesting repeated copies of a value")
@@ -73,25 +82,17 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	}
 	b.report(u.compile()...)
 	b.recordLastGood(u)
+
 	replaced := false
-	for _, name := range slices.Sorted(maps.Keys(u.packages)) {
-		p, key := u.packages[name], u.tenant+" "+name
-		if p.broken == nil {
-			continue
-		}
-		if last := b.loader.lastGood[key]; last != nil && !slices.EqualFunc(last, p.modules, func(a, b *module) bool { return a.digest == b.digest }) {
-			d := *p.broken
-			d.Severity, d.Code, d.Message = snapshot.Warning, codeLastKnownGood, "the last known good revision of the policy stays active: "+d.Message
-			old := &regoPackage{name: name, modules: last}
-			if b.prepare(u, old); old.broken == nil {
-				b.report(d)
-				u.packages[name], replaced = old, true
-			}
+	for _, name := range u.packageNames() {
+		if b.restoreLastGood(u, u.packages[name]) {
+			replaced = true
 		}
 	}
 	if replaced {
 		b.report(u.compile()...)
 	}
+
 	for _, p := range u.packages {
 		all := u.closure(p)
 		p.digest = digest(all)
@@ -104,46 +105,76 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	}
 }
 
+// restoreLastGood replaces a broken package with its last known good version, and reports whether it did.
+func (b *builder) restoreLastGood(u *compileUnit, p *regoPackage) bool {
+	last := b.loader.lastGood[ownedName(u.tenant, p.name)]
+	sameSource := func(x, y *module) bool { return x.digest == y.digest }
+	if p.broken == nil || last == nil || slices.EqualFunc(last, p.modules, sameSource) {
+		return false
+	}
+	old := &regoPackage{name: p.name, modules: last}
+	b.prepare(u, old)
+	if old.broken != nil {
+		return false
+	}
+	d := *p.broken
+	d.Severity, d.Code = snapshot.Warning, codeLastKnownGood
+	d.Message = "the last known good revision of the policy stays active: " + d.Message
+	b.report(d)
+	u.packages[p.name] = old
+	return true
+}
+
+// prepare reads the METADATA, entry points and inputs of a policy package, and marks it as broken if they are invalid.
 func (b *builder) prepare(u *compileUnit, p *regoPackage) {
-	slices.SortFunc(p.modules, func(a, b *module) int { return strings.Compare(a.File, b.File) })
+	slices.SortFunc(p.modules, func(x, y *module) int { return strings.Compare(x.File, y.File) })
 	if !p.isPolicy() {
 		return
 	}
 	var diags []snapshot.Diagnostic
-	if p.meta, diags = parseMetadata(p.modules); len(diags) == 0 {
+	p.meta, diags = parseMetadata(p.modules)
+	if len(diags) == 0 {
 		p.rules, p.hasEntry, p.instrumented, diags = instrument(p.modules)
 	}
-	if p.inputs = inputsOf(p.name, p.modules); p.inputs.Compiled() && p.hasEntry["mutate"] {
-		diags = append(diags, p.modules[0].diagnostic(codeEntry, p.modules[0].parsed.Package.Location, "route and host policies cannot mutate", "move the rule to a package chancery.admission.<name>"))
+	p.inputs = inputsOf(p.name, p.modules)
+
+	first := p.modules[0]
+	if p.inputs.Compiled() && p.hasEntry["mutate"] {
+		help := "move the rule to a package chancery.admission.<name>"
+		diags = append(diags, first.packageError(codeEntry, "route and host policies cannot mutate", help))
 	}
 	if u.tenant != "" && (p.hasEntry["mutate"] || p.hasEntry["resolve"]) {
-		diags = append(diags, p.modules[0].diagnostic(codeTenantMutation, p.modules[0].parsed.Package.Location, "a tenant's package may not mutate or merge", "keep deny and warn only"))
+		diags = append(diags, first.packageError(codeTenantMutation, "a tenant's package may not mutate or merge", "keep deny and warn only"))
 	}
 	if len(diags) > 0 {
 		b.report(diags...)
 		p.broken = &diags[0]
 	}
+
 	p.kinds = p.meta.Spec.Match.Kinds
 	for _, k := range p.kinds {
 		if message, help := misspelledKind(k); message != "" {
-			d := p.modules[0].diagnostic(codeKind, p.modules[0].parsed.Package.Location, message, help)
+			d := first.packageError(codeKind, message, help)
 			d.Severity = snapshot.Warning
 			b.report(d)
 		}
 	}
-	objects := b.byPackage[u.tenant+" "+p.name]
-	if len(p.kinds) == 0 && len(objects) > 0 {
-		all := true
-		for _, o := range objects {
-			all = all && len(o.Spec.Match.Kinds) > 0
-			p.kinds = append(p.kinds, o.Spec.Match.Kinds...)
-		}
-		if !all {
-			p.kinds = nil
-		}
+	if objects := b.byPackage[ownedName(u.tenant, p.name)]; len(p.kinds) == 0 && len(objects) > 0 {
+		p.kinds = matchedKinds(objects)
 	}
 	slices.Sort(p.kinds)
 	p.kinds = slices.Compact(p.kinds)
+}
+
+// matchedKinds returns the kinds that the Policy objects match. It returns nil if any of them matches all kinds.
+func matchedKinds(objects []*api.Policy) (kinds []string) {
+	for _, o := range objects {
+		if len(o.Spec.Match.Kinds) == 0 {
+			return nil
+		}
+		kinds = append(kinds, o.Spec.Match.Kinds...)
+	}
+	return kinds
 }
 
 // closure returns the modules of the package and of all packages that it refers to, directly or not.
@@ -157,16 +188,16 @@ func (u *compileUnit) closure(p *regoPackage) (out []*module) {
 		seen[current] = true
 		for _, m := range current.modules {
 			for _, to := range m.dataRefs {
-				if strings.HasPrefix(to, "chancery.index.") || to == "chancery.index" {
+				if isWithin(to, indexPath) {
 					continue
 				}
 				for name, other := range u.packages {
-					if to == name || strings.HasPrefix(to, name+".") || strings.HasPrefix(name, to+".") {
+					if overlaps(to, name) {
 						visit(other)
 					}
 				}
 			}
-			if m.dynamicRef != nil {
+			if m.dynamicRef != nil { // data[x] can refer to any package
 				for _, other := range u.packages {
 					visit(other)
 				}
@@ -183,7 +214,7 @@ func (u *compileUnit) closure(p *regoPackage) (out []*module) {
 // modulesAt returns the Rego modules of the packages that a path may refer to, and of their transitive dependencies.
 func (u *compileUnit) modulesAt(path string) (out []*module) {
 	for name, p := range u.packages {
-		if path == name || strings.HasPrefix(path, name+".") || strings.HasPrefix(name, path+".") {
+		if overlaps(path, name) {
 			out = append(out, u.closure(p)...)
 		}
 	}

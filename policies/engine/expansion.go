@@ -78,10 +78,11 @@ func capped(n int) int { return min(n, maxSize) }
 
 // ruleSize returns the size of the largest term in a rule.
 func (x *expansion) ruleSize(r *ast.Rule) int {
-	s := &sizeScope{x: x, pkg: x.moduleOf[r].pkg, vars: map[ast.Var]int{}, aliases: map[ast.Var]ast.Ref{}}
+	s := &sizeScope{expansion: x, pkg: x.moduleOf[r].pkg, vars: map[ast.Var]int{}, aliases: map[ast.Var]ast.Ref{}}
 	for _, i := range x.moduleOf[r].parsed.Imports {
 		if to, ok := i.Path.Value.(ast.Ref); ok && to[0].Equal(ast.InputRootDocument) {
-			s.vars[i.Name()], s.aliases[i.Name()] = s.inputSize(to), to
+			s.vars[i.Name()] = s.inputSize(to)
+			s.aliases[i.Name()] = to
 		}
 	}
 	for branch := r; branch != nil; branch = branch.Else {
@@ -97,13 +98,14 @@ func (x *expansion) ruleSize(r *ast.Rule) int {
 
 // sizeScope tracks the sizes of one rule's variables, and the largest size so far.
 type sizeScope struct {
-	x       *expansion
-	pkg     string
-	vars    map[ast.Var]int
-	aliases map[ast.Var]ast.Ref // variables that are bound only to this part of the input
-	largest int
+	expansion *expansion
+	pkg       string
+	vars      map[ast.Var]int
+	aliases   map[ast.Var]ast.Ref // variables that are bound only to this part of the input
+	largest   int
 }
 
+// body records the sizes of the terms and variables of a rule body.
 func (s *sizeScope) body(b ast.Body) {
 	for _, e := range b {
 		switch terms := e.Terms.(type) {
@@ -117,15 +119,21 @@ func (s *sizeScope) body(b ast.Body) {
 				s.term(t)
 			}
 			if (e.IsAssignment() || e.IsEquality()) && len(terms) == 3 {
-				name, isVar := terms[1].Value.(ast.Var)
-				unbound := isVar && s.vars[name] == 0
-				s.bind(terms[1], s.term(terms[2]))
-				s.bind(terms[2], s.term(terms[1]))
-				if to, ok := terms[2].Value.(ast.Ref); ok && unbound && e.IsAssignment() && s.ruleSize(string(name)) == 1 {
-					s.aliases[name] = s.inputRef(to)
-				}
+				s.unify(e, terms[1], terms[2])
 			}
 		}
+	}
+}
+
+// unify records the variables that an assignment or equality binds, on either side.
+func (s *sizeScope) unify(e *ast.Expr, left, right *ast.Term) {
+	name, isVar := left.Value.(ast.Var)
+	definesVariable := isVar && s.vars[name] == 0 && e.IsAssignment()
+	s.bind(left, s.term(right))
+	s.bind(right, s.term(left))
+	// After `spec := input.object.spec`, spec.prefix has the size of that field, and not of the whole spec.
+	if target, isRef := right.Value.(ast.Ref); isRef && definesVariable && s.ruleSize(string(name)) == 1 {
+		s.aliases[name] = s.inputRef(target)
 	}
 }
 
@@ -152,6 +160,7 @@ func (s *sizeScope) term(t *ast.Term) int {
 	return n
 }
 
+// size is term without the update of largest for t itself.
 func (s *sizeScope) size(t *ast.Term) int {
 	n := 1
 	add := func(t *ast.Term) { n = capped(n + s.term(t)) }
@@ -167,7 +176,7 @@ func (s *sizeScope) size(t *ast.Term) int {
 		}
 		switch {
 		case v[0].Equal(ast.DefaultRootDocument):
-			return s.x.dataSize(dotted(v))
+			return s.expansion.dataSize(dotted(v))
 		case s.inputRef(v) != nil:
 			return s.inputSize(s.inputRef(v))
 		}
@@ -175,7 +184,10 @@ func (s *sizeScope) size(t *ast.Term) int {
 	case *ast.Array:
 		v.Foreach(add)
 	case ast.Object:
-		v.Foreach(func(k, value *ast.Term) { add(k); add(value) })
+		v.Foreach(func(key, value *ast.Term) {
+			add(key)
+			add(value)
+		})
 	case ast.Set:
 		v.Foreach(add)
 	case *ast.ArrayComprehension:
@@ -197,11 +209,12 @@ func (s *sizeScope) size(t *ast.Term) int {
 	return n
 }
 
+// ruleSize returns the size of the package's rules with the name, or 1 if the name is not that of a rule.
 func (s *sizeScope) ruleSize(name string) int {
-	if len(s.x.rules[s.pkg+"."+name]) == 0 {
+	if len(s.expansion.rules[s.pkg+"."+name]) == 0 {
 		return 1
 	}
-	return s.x.ruleSetSize(s.pkg, name)
+	return s.expansion.ruleSetSize(s.pkg, name)
 }
 
 // inputRef returns the part of the input that r refers to, directly or through an alias, or nil.
@@ -221,7 +234,7 @@ func (s *sizeScope) inputSize(r ast.Ref) int {
 		return 1 // only policy packages have an input schema
 	}
 	switch names := len(constantPrefix(r[1:], 4)); names {
-	case 0, 1:
+	case 0, 1: // input or input.object
 		return 1000
 	case 2:
 		if !r[2].Equal(ast.StringTerm("spec")) {
@@ -237,7 +250,7 @@ func (s *sizeScope) inputSize(r ast.Ref) int {
 // dataSize returns the total size of the rules at, above or below a path in data.
 func (x *expansion) dataSize(path string) (n int) {
 	for key := range x.rules {
-		if key == path || strings.HasPrefix(path, key+".") || strings.HasPrefix(key, path+".") {
+		if overlaps(path, key) {
 			i := strings.LastIndexByte(key, '.')
 			n = capped(n + x.ruleSetSize(key[:i], key[i+1:]))
 		}

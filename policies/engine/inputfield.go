@@ -50,7 +50,11 @@ type fieldFinder struct {
 }
 
 func findFields(p *plan) *fieldFinder {
-	f := &fieldFinder{p.moduleCompiler, &inputField{members: map[ast.String]*inputField{}}, map[*ast.Rule]bool{}}
+	f := &fieldFinder{
+		compiler: p.moduleCompiler,
+		root:     &inputField{members: map[ast.String]*inputField{}},
+		rules:    map[*ast.Rule]bool{},
+	}
 	f.walk(p.body)
 	return f
 }
@@ -95,6 +99,7 @@ func (f *fieldFinder) walk(node any) {
 	v.Walk(node)
 }
 
+// walkRules walks, once each, the rules that a reference into data can refer to.
 func (f *fieldFinder) walkRules(r ast.Ref) {
 	for _, rule := range f.compiler.GetRulesDynamicWithOpts(r, ast.RulesOptions{IncludeHiddenModules: true}) {
 		if !f.rules[rule] {
@@ -107,7 +112,8 @@ func (f *fieldFinder) walkRules(r ast.Ref) {
 // aliases returns the variables that name a field, as in `spec := input.object.spec`, and the first such expression for each.
 // If that expression is really a comparison, the variable is bound elsewhere, and that use marks the field as whole.
 func (f *fieldFinder) aliases(node any) (aliases map[ast.Var]*inputField, definitions map[*ast.Expr]bool) {
-	aliases, definitions = map[ast.Var]*inputField{headOf(ast.InputRootRef): f.root}, map[*ast.Expr]bool{}
+	aliases = map[ast.Var]*inputField{headOf(ast.InputRootRef): f.root}
+	definitions = map[*ast.Expr]bool{}
 	ast.WalkExprs(node, func(e *ast.Expr) bool {
 		if !e.IsEquality() {
 			return false
@@ -116,7 +122,8 @@ func (f *fieldFinder) aliases(node any) (aliases map[ast.Var]*inputField, defini
 		target, isRef := e.Operand(1).Value.(ast.Ref)
 		namesField := isRef && isConstantRef(target) && aliases[headOf(target)] != nil
 		if isVar && namesField && aliases[name] == nil {
-			aliases[name], definitions[e] = aliases[headOf(target)].descend(target[1:]), true
+			aliases[name] = aliases[headOf(target)].descend(target[1:])
+			definitions[e] = true
 		}
 		return false
 	})

@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/schema"
 )
 
-// Inputs describes what a policy is evaluated on. The zero value describes an admission policy.
+// Inputs lists the kinds of input that a policy is evaluated on. The zero value describes an admission policy.
 type Inputs struct {
 	// Routes and Hosts select input.route and input.host.
 	Routes, Hosts bool
@@ -33,7 +33,8 @@ func inputsOf(name string, mods []*module) Inputs {
 		if strings.HasPrefix(name, tenantsRoot) {
 			ast.WalkRefs(m.parsed, func(r ast.Ref) bool {
 				if path := inputPath(r); len(path) > 0 {
-					in.Routes, in.Hosts = in.Routes || path[0] == "route", in.Hosts || path[0] == "host"
+					in.Routes = in.Routes || path[0] == "route"
+					in.Hosts = in.Hosts || path[0] == "host"
 				}
 				return false
 			})
@@ -78,7 +79,8 @@ func testedField(r *ast.Rule, m *ast.Module) (field string) {
 			}
 		case ast.Var:
 			for _, other := range m.Rules {
-				if field == "" && !visited[other] && headOf(other.Head.Ref()) == v {
+				isUsedRule := headOf(other.Head.Ref()) == v
+				if isUsedRule && field == "" && !visited[other] {
 					visited[other] = true
 					ast.WalkTerms(other, visit)
 				}
@@ -95,9 +97,11 @@ func (p *regoPackage) inputSchema() (string, schema.Schema) {
 	if strings.HasPrefix(p.name, mergeRoot) {
 		return "merge", schema.MergeInput()
 	}
-	name, parameters := "input "+strings.Join(p.kinds, " "), any(nil)
+	name := "input " + strings.Join(p.kinds, " ")
+	var parameters any
 	if p.meta != nil && p.meta.Parameters != nil {
-		name, parameters = name+" for "+p.name, p.meta.Parameters
+		name += " for " + p.name
+		parameters = p.meta.Parameters
 	}
 	if p.inputs.Compiled() {
 		return p.name, schema.CompiledInput(p.inputs.Routes, p.inputs.Hosts, p.inputs.Kinds, parameters)

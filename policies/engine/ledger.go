@@ -27,29 +27,41 @@ type Subject struct {
 // on the current objects, not on the order of edits, and a new process reaches the same result. Evaluation stops as soon as
 // that result is certain. A Ledger is not safe for concurrent use.
 type Ledger struct {
-	compiled  bool
-	accounts  map[string]*account
-	owners    map[snapshot.Ref]*account
+	// compiled is set for the stage of route and host policies.
+	compiled bool
+	accounts map[string]*account // by tenant
+	owners   map[snapshot.Ref]*account
+	// submitted and changed hold the arguments of Submit and Invalidate until the next Settle.
 	submitted map[snapshot.Ref][]Subject
 	changed   map[index.Key]struct{}
-	store     *index.Store
-	set       *Set
+	// store and set are those of the last Settle.
+	store *index.Store
+	set   *Set
 	// measured belongs to Quarantine. It is valid for store.
 	measured map[*Policy]*measurements
 }
 
 // NewLedger returns an empty ledger for route and host policies if compiled is set, and otherwise for admission policies.
 func NewLedger(compiled bool) *Ledger {
-	return &Ledger{compiled: compiled, accounts: map[string]*account{}, owners: map[snapshot.Ref]*account{},
-		submitted: map[snapshot.Ref][]Subject{}, changed: map[index.Key]struct{}{}}
+	return &Ledger{
+		compiled:  compiled,
+		accounts:  map[string]*account{},
+		owners:    map[snapshot.Ref]*account{},
+		submitted: map[snapshot.Ref][]Subject{},
+		changed:   map[index.Key]struct{}{},
+	}
 }
 
 // Submit replaces the subjects of an object in the next Settle. Their policies must belong to one tenant.
 func (l *Ledger) Submit(ref snapshot.Ref, subjects []Subject) {
-	if slices.ContainsFunc(subjects, func(s Subject) bool { return len(s.Policies) > 0 }) {
+	hasPolicies := slices.ContainsFunc(subjects, func(s Subject) bool { return len(s.Policies) > 0 })
+	switch {
+	case hasPolicies:
 		l.submitted[ref] = subjects
-	} else if delete(l.submitted, ref); l.owners[ref] != nil {
-		l.submitted[ref] = nil
+	case l.owners[ref] != nil:
+		l.submitted[ref] = nil // Settle removes the object from its account
+	default:
+		delete(l.submitted, ref)
 	}
 }
 
@@ -63,7 +75,7 @@ func (l *Ledger) Invalidate(keys map[index.Key]struct{}) {
 	}
 }
 
-// Round holds what one Settle needs in addition to the subjects.
+// Round holds the arguments of one Settle in addition to the subjects.
 type Round struct {
 	Set   *Set
 	Store *index.Store
@@ -78,7 +90,7 @@ type Round struct {
 	Repeated bool
 }
 
-// Settle evaluates what the submissions and invalidations require. It returns the objects whose answers may have changed.
+// Settle evaluates the subjects that were submitted or invalidated. It returns the objects whose answers may have changed.
 func (l *Ledger) Settle(r Round) (changed []snapshot.Ref) {
 	if l.set != r.Set {
 		l.set = r.Set
@@ -92,12 +104,17 @@ func (l *Ledger) Settle(r Round) (changed []snapshot.Ref) {
 		}
 		if owner != nil {
 			owner.submit(ref, subjects, r.Repeated)
-			l.owners[ref], changed = owner, append(changed, ref)
+			l.owners[ref] = owner
+			changed = append(changed, ref)
 		}
 	}
+
+	storeReplaced := l.store != r.Store
+	indexChanged := storeReplaced || len(l.changed) > 0
 	var busy []*account
 	for _, a := range l.accounts {
-		if a.dirty || len(a.visible) > 0 && (len(l.changed) > 0 || l.store != r.Store) {
+		mayBeInvalid := indexChanged && len(a.visible) > 0
+		if a.dirty || mayBeInvalid {
 			busy = append(busy, a)
 		}
 	}
@@ -105,7 +122,7 @@ func (l *Ledger) Settle(r Round) (changed []snapshot.Ref) {
 	r.Parallel(len(busy), func(i int) {
 		busy[i].invalidate(&r, func(key index.Key) bool {
 			_, changed := l.changed[key]
-			return changed || l.store != r.Store
+			return changed || storeReplaced
 		})
 		affected[i] = busy[i].update(&r)
 	})
@@ -118,6 +135,7 @@ func (l *Ledger) Settle(r Round) (changed []snapshot.Ref) {
 	return slices.Compact(changed)
 }
 
+// accountOf returns the account of the tenant whose policies match the subjects, or nil.
 func (l *Ledger) accountOf(subjects []Subject) *account {
 	for _, s := range subjects {
 		if len(s.Policies) > 0 {
@@ -135,7 +153,8 @@ func (l *Ledger) configure(r *Round) {
 		}
 	}
 	for tenant, a := range l.accounts {
-		if a.configure(r); len(a.usages) == 0 {
+		a.configure(r)
+		if len(a.usages) == 0 {
 			delete(l.accounts, tenant)
 			for ref := range a.current {
 				delete(l.owners, ref)
@@ -154,16 +173,19 @@ func (l *Ledger) Answer(ref snapshot.Ref, i int) (answer Answer) {
 	reported := map[bool]bool{}
 	for _, c := range a.current[ref].charges[i] {
 		p := c.usage.policy
-		if denies := c.usage.pool == &a.enforced && !p.Spec.FailsOpen(); c.usage.stopped && !reported[denies] {
+		denies := c.usage.pool == &a.enforced && !p.Spec.FailsOpen()
+		if c.usage.stopped && !reported[denies] {
 			reported[denies] = true
-			answer.Failures = append(answer.Failures, Failure{p, CodeBroken, "cannot evaluate the object: " + a.overBudgetMessage(c.usage)})
+			message := "cannot evaluate the object: " + a.overBudgetMessage(c.usage)
+			answer.Failures = append(answer.Failures, Failure{p, CodeBroken, message})
 		}
 		if c.usage.stopped || c.outcome == nil {
 			continue
 		}
 		// The outcome can come from an earlier set with the same revision of the policy.
 		for _, result := range c.outcome.answer.Results {
-			result.Policy, result.Rule = p, p.Rules[slices.Index(result.Policy.Rules, result.Rule)]
+			result.Rule = p.Rules[slices.Index(result.Policy.Rules, result.Rule)]
+			result.Policy = p
 			answer.Results = append(answer.Results, result)
 		}
 		for _, failure := range c.outcome.answer.Failures {
@@ -177,14 +199,15 @@ func (l *Ledger) Answer(ref snapshot.Ref, i int) (answer Answer) {
 // Diagnostics returns a diagnostic for each policy that is over budget, in no order.
 func (l *Ledger) Diagnostics() (diags []snapshot.Diagnostic) {
 	for _, a := range l.accounts {
-		for _, t := range a.usages {
-			if !t.stopped {
+		for _, u := range a.usages {
+			if !u.stopped {
 				continue
 			}
-			p := t.policy
-			d := p.About(CodeQuarantined, "", fmt.Sprintf("policy %s is not evaluated: %s", p.ID, a.overBudgetMessage(t)),
+			p := u.policy
+			d := p.About(CodeQuarantined, "", fmt.Sprintf("policy %s is not evaluated: %s", p.ID, a.overBudgetMessage(u)),
 				"make the rules cheaper, narrow spec.match, or ask the platform team to run it as a platform Policy with match.tenants")
-			if d.Policy = p.ID; t.pool != &a.enforced {
+			d.Policy = p.ID
+			if u.pool != &a.enforced {
 				d.Severity = snapshot.Warning
 			}
 			diags = append(diags, d)
@@ -208,7 +231,8 @@ func (v *submission) equals(subjects []Subject, a *account) bool {
 	for i, s := range subjects {
 		old := v.subjects[i]
 		samePolicy := func(c charge, p *Policy) bool { return c.usage == a.usages[p.Revision] }
-		if old.Scope != s.Scope || old.Request != s.Request || !bytes.Equal(old.JSON, s.JSON) || !slices.EqualFunc(v.charges[i], s.Policies, samePolicy) {
+		sameInput := old.Scope == s.Scope && old.Request == s.Request && bytes.Equal(old.JSON, s.JSON)
+		if !sameInput || !slices.EqualFunc(v.charges[i], s.Policies, samePolicy) {
 			return false
 		}
 	}
@@ -225,24 +249,24 @@ func (a *account) evaluate(r *Round, v *submission) (progress, complete bool) {
 		var fingerprints []index.Print
 		for j := range v.charges[i] {
 			c := &v.charges[i][j]
-			t := c.usage
-			if t.pool == nil || c.outcome != nil && c.outcome.complete {
+			u := c.usage
+			if u.pool == nil || c.isComplete() {
 				continue
 			}
-			if !t.overBudget() {
+			if !u.overBudget() {
 				if document == nil {
 					document = index.NewDocument(s.JSON)
 					fingerprints = a.fields.Prints(document)
 				}
-				c.attach(t.outcome(s, fingerprints))
+				c.attach(u.outcome(s, fingerprints))
 				progress = true
 				if c.outcome.complete {
-					t.policy.Stats.Remembered.Add(1)
-				} else if !t.overBudget() {
+					u.policy.Stats.Remembered.Add(1)
+				} else if !u.overBudget() { // attach can exhaust the budget with the steps of an earlier, incomplete run
 					a.run(r, c.outcome, r.Input(s, document))
 				}
 			}
-			if c.outcome == nil || !c.outcome.complete {
+			if !c.isComplete() {
 				complete = false
 				continue
 			}
@@ -252,18 +276,23 @@ func (a *account) evaluate(r *Round, v *submission) (progress, complete bool) {
 	return progress, complete
 }
 
+func (c *charge) isComplete() bool { return c.outcome != nil && c.outcome.complete }
+
 // run evaluates a policy until it finishes or is over budget.
 func (a *account) run(r *Round, o *outcome, input InputFunc) {
-	t := o.usage
-	if t.plan == nil {
-		t.plan = r.Set.compile(Judge, t.policy)
+	u := o.usage
+	if u.plan == nil {
+		u.plan = r.Set.compile(Judge, u.policy)
 	}
-	limit := min(o.steps+t.available(), tenantEvaluationSteps)
-	m := newMeter(t.policy, limit)
-	answer := t.plan.evaluateWith(context.Background(), input, r.Store, &index.Reading{Tenant: a.tenant, Visible: a.visible}, m)
+	limit := min(o.steps+u.available(), tenantEvaluationSteps)
+	m := newMeter(u.policy, limit)
+	reading := &index.Reading{Tenant: a.tenant, Visible: a.visible}
+	answer := u.plan.evaluateWith(context.Background(), input, r.Store, reading, m)
 	steps := min(m.costSteps(), tenantEvaluationSteps)
-	t.add(steps - o.steps)
-	o.steps, o.complete = steps, !m.tooCostly() || limit == tenantEvaluationSteps
+	u.add(steps - o.steps)
+	o.steps = steps
+	// An evaluation that the remaining budget stopped is repeated later. One that exceeds the fixed limit has failed for good.
+	o.complete = !m.tooCostly() || limit == tenantEvaluationSteps
 	o.reads = slices.Compact(slices.SortedFunc(slices.Values(answer.Reads), compareKeys))
 	if o.complete {
 		o.answer = Answer{Results: answer.Results, Failures: answer.Failures}

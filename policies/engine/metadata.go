@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -44,11 +45,13 @@ var specFields = []string{"match", "enforcement", "points", "priority", "onDeny"
 func misspelledKind(name string) (message, help string) {
 	var known []string
 	for _, k := range schema.Kinds {
-		if known = append(known, k.Kind); name == k.Kind {
-			return "", ""
-		}
+		known = append(known, k.Kind)
 	}
-	if help = kinds.DidYouMean(name, known); help == "" || strings.Contains(name, ".") {
+	if slices.Contains(known, name) {
+		return "", ""
+	}
+	help = kinds.DidYouMean(name, known)
+	if hasGroup := strings.Contains(name, "."); help == "" || hasGroup {
 		return "", "" // a custom kind
 	}
 	return fmt.Sprintf("match.kinds: unknown kind %q matches no objects", name), help
@@ -63,68 +66,79 @@ func parseMetadata(mods []*module) (*Meta, []snapshot.Diagnostic) {
 			continue
 		}
 		out.Title, out.Description = a.Title, strings.TrimSpace(a.Description)
-		fail := func(format string, args ...any) (*Meta, []snapshot.Diagnostic) {
+		if err := out.readCustom(a.Custom); err != nil {
 			// A mistake in another field must not enforce the policy.
 			mode, _ := a.Custom["enforcement"].(string)
 			if slices.Contains(enforcements, api.Enforcement(mode)) {
 				out.Spec.Enforcement = api.Enforcement(mode)
 			}
-			return out, []snapshot.Diagnostic{m.diagnostic(codeMetadata, a.Location, fmt.Sprintf(format, args...), "")}
-		}
-		custom := map[string]any{}
-		for k, v := range a.Custom {
-			switch k {
-			case "id":
-				out.ID, _ = v.(string)
-			case "severity":
-				out.Severity, _ = v.(string)
-			case "parameters":
-				p, ok := v.(map[string]any)
-				if !ok {
-					return fail("custom.parameters is not a valid JSON schema")
-				}
-				out.Parameters = p
-			case "defaults":
-				p, ok := v.(map[string]any)
-				if !ok {
-					return fail("custom.defaults must be an object")
-				}
-				out.Defaults = p
-			default:
-				if slices.Contains(specFields, k) {
-					custom[k] = v
-				} else if hint := kinds.DidYouMean(k, slices.Concat([]string{"severity", "parameters", "defaults"}, specFields)); hint != "" {
-					return fail("unknown field custom.%s; %s", k, hint)
-				}
-			}
-		}
-		text, err := json.Marshal(custom)
-		if err == nil {
-			err = gojson.Unmarshal(text, &out.Spec, gojson.RejectUnknownMembers(true))
-		}
-		if err != nil {
-			return fail("custom fields cannot be read: %v", jsonerror.Explain(err))
-		}
-		if e := out.Spec.Enforcement; e != "" && !slices.Contains(enforcements, e) {
-			return fail("custom.enforcement %q must be deny, warn, dryrun or audit", e)
-		}
-		if err := out.Spec.Match.ValidateSelector(); err != nil {
-			return fail("custom.match.namespaceSelector is invalid: %v", err)
-		}
-		if out.Parameters != nil {
-			if out.schema, err = compileSchema(out.Parameters); err != nil {
-				return fail("custom.parameters is not a valid JSON schema: %v", err)
-			}
+			return out, []snapshot.Diagnostic{m.diagnostic(codeMetadata, a.Location, err.Error(), "")}
 		}
 	}
 	return out, nil
+}
+
+// readCustom reads and validates the custom fields of a METADATA block.
+func (m *Meta) readCustom(custom map[string]any) error {
+	spec := map[string]any{}
+	for key, value := range custom {
+		switch key {
+		case "id":
+			m.ID, _ = value.(string)
+		case "severity":
+			m.Severity, _ = value.(string)
+		case "parameters":
+			parameters, ok := value.(map[string]any)
+			if !ok {
+				return errors.New("custom.parameters is not a valid JSON schema")
+			}
+			m.Parameters = parameters
+		case "defaults":
+			defaults, ok := value.(map[string]any)
+			if !ok {
+				return errors.New("custom.defaults must be an object")
+			}
+			m.Defaults = defaults
+		default:
+			if slices.Contains(specFields, key) {
+				spec[key] = value
+				continue
+			}
+			known := slices.Concat([]string{"severity", "parameters", "defaults"}, specFields)
+			if hint := kinds.DidYouMean(key, known); hint != "" {
+				return fmt.Errorf("unknown field custom.%s; %s", key, hint)
+			}
+		}
+	}
+
+	text, err := json.Marshal(spec)
+	if err == nil {
+		err = gojson.Unmarshal(text, &m.Spec, gojson.RejectUnknownMembers(true))
+	}
+	if err != nil {
+		return fmt.Errorf("custom fields cannot be read: %w", jsonerror.Explain(err))
+	}
+	if e := m.Spec.Enforcement; e != "" && !slices.Contains(enforcements, e) {
+		return fmt.Errorf("custom.enforcement %q must be deny, warn, dryrun or audit", e)
+	}
+	if err := m.Spec.Match.ValidateSelector(); err != nil {
+		return fmt.Errorf("custom.match.namespaceSelector is invalid: %w", err)
+	}
+	if m.Parameters != nil {
+		m.schema, err = compileSchema(m.Parameters)
+		if err != nil {
+			return fmt.Errorf("custom.parameters is not a valid JSON schema: %w", err)
+		}
+	}
+	return nil
 }
 
 // callBuiltin calls an OPA builtin directly, including one that rules may not call.
 func callBuiltin(b *ast.Builtin, operands ...*ast.Term) (out ast.Value, err error) {
 	caps := ast.CapabilitiesForThisVersion()
 	caps.AllowNet = []string{} // a schema must not be fetched
-	err = topdown.GetBuiltin(b.Name)(topdown.BuiltinContext{Context: context.Background(), Capabilities: caps}, operands, func(t *ast.Term) error {
+	ctx := topdown.BuiltinContext{Context: context.Background(), Capabilities: caps}
+	err = topdown.GetBuiltin(b.Name)(ctx, operands, func(t *ast.Term) error {
 		out = t.Value
 		return nil
 	})
@@ -142,6 +156,7 @@ func compileSchema(doc map[string]any) (*ast.Term, error) {
 	if err != nil {
 		return nil, err
 	}
+	// json.verify_schema returns [true, null] or [false, message].
 	if pair, ok := out.(*ast.Array); ok && pair.Len() == 2 {
 		if s, ok := pair.Elem(1).Value.(ast.String); ok {
 			return nil, errors.New(strings.TrimPrefix(string(s), "jsonschema: "))
@@ -153,27 +168,24 @@ func compileSchema(doc map[string]any) (*ast.Term, error) {
 // parameters merges a Policy's parameters over the defaults and validates the result. path and message describe an error.
 func (m *Meta) parameters(raw []byte) (value *ast.Term, path, message string) {
 	doc := map[string]any{}
-	for k, v := range m.Defaults {
-		doc[k] = v
-	}
+	maps.Copy(doc, m.Defaults)
 	if len(raw) > 0 {
 		var explicit map[string]any
 		if err := json.Unmarshal(raw, &explicit); err != nil {
 			return nil, "spec.parameters", "parameters must be an object"
 		}
-		for k, v := range explicit {
-			doc[k] = v
-		}
+		maps.Copy(doc, explicit)
 	}
 	text, err := json.Marshal(doc)
 	if err != nil {
 		return nil, "spec.parameters", err.Error()
 	}
+	declaresNone := m.Parameters == nil && m.Defaults == nil
 	if m.schema != nil {
 		if path, message := m.validateParameters(text); message != "" {
 			return nil, "spec.parameters" + path, message
 		}
-	} else if len(raw) > 0 && m.Parameters == nil && m.Defaults == nil && len(doc) > 0 {
+	} else if declaresNone && len(doc) > 0 {
 		return nil, "spec.parameters", "the policy declares no parameters"
 	}
 	t, err := ast.ParseTerm(string(text))
@@ -198,6 +210,7 @@ func (m *Meta) validateParameters(text []byte) (path, message string) {
 	if err != nil {
 		return "", err.Error()
 	}
+	// json.match_schema returns [matches, violations].
 	pair, ok := plain.([]any)
 	if !ok || len(pair) != 2 || pair[0] == true {
 		return "", ""

@@ -50,6 +50,9 @@ func (m *meter) pastDeadline() bool { return m.steps > m.deadline }
 func (m *meter) tooCostly() bool    { return m.cost > m.maxCost }
 func (m *meter) exhausted() bool    { return m.pastDeadline() || m.tooCostly() }
 
+// remaining returns the cost that the evaluation can still incur.
+func (m *meter) remaining() int64 { return m.maxCost - m.cost }
+
 // costSteps returns the cost in steps. It is one more than the maximum if the evaluation was stopped there.
 func (m *meter) costSteps() int64 {
 	return (min(m.cost, m.maxCost+1) + bytesPerStep - 1) / bytesPerStep
@@ -67,7 +70,7 @@ func (m *meter) Cancelled() bool {
 
 // size returns the cost of visiting a value. It stops counting where the meter would be exhausted.
 func (m *meter) size(t *ast.Term) int64 {
-	n := sizeOf(t.Value, elementCost, m.maxCost-m.cost)
+	n := sizeOf(t.Value, elementCost, m.remaining())
 	if _, isSet := t.Value.(ast.Set); isSet {
 		return times(n, 1+m.crowding/4)
 	}
@@ -99,23 +102,32 @@ func (m *meter) TraceEvent(e topdown.Event) {
 		if e.Op == topdown.ExitOp {
 			m.chargeVariables(&e, node.Head.Value)
 			m.chargeInsertion(&e, node, node.Head.Key)
+			// The keys of a head such as p[a][b] follow the rule's name.
 			for _, key := range node.Head.Reference[min(1, len(node.Head.Reference)):] {
 				m.chargeInsertion(&e, node, key)
 			}
 		}
 	case ast.Body:
-		if e.Op != topdown.ExitOp || len(node) == 0 {
-			break
-		}
-		if c := m.collections[node[0]]; c != nil && (c.key != nil || c.value != nil) {
-			m.chargeVariables(&e, c.value)
-			if m.chargeInsertion(&e, node[0], c.key) && c.value != nil {
-				m.cost += elementCost * int64(len(c.slots)) // OPA hashes the whole object again if a key repeats
-			}
+		if e.Op == topdown.ExitOp && len(node) > 0 {
+			m.chargeComprehensionElement(&e, node)
 		}
 	}
 	if m.cost > m.maxCost+unpolledCost {
 		panic(errOverBudget) // a tracer cannot return an error; plan.run recovers
+	}
+}
+
+// chargeComprehensionElement charges for the element that a body has just produced, if it is the body of a comprehension.
+func (m *meter) chargeComprehensionElement(e *topdown.Event, body ast.Body) {
+	c := m.collections[body[0]]
+	isComprehension := c != nil && (c.key != nil || c.value != nil)
+	if !isComprehension {
+		return
+	}
+	m.chargeVariables(e, c.value)
+	repeated := m.chargeInsertion(e, body[0], c.key)
+	if repeated && c.value != nil {
+		m.cost += elementCost * int64(len(c.slots)) // OPA hashes the whole object again if a key repeats
 	}
 }
 
@@ -128,15 +140,9 @@ func (m *meter) chargeExpression(e *topdown.Event, expr *ast.Expr) {
 	case *ast.Term:
 		m.chargeOperand(e, terms)
 	case []*ast.Term:
-		if operator, ok := terms[0].Value.(ast.Ref); ok && operator[0].Equal(ast.DefaultRootDocument) {
-			m.cost += expressionCost
-			for _, argument := range terms[1:] { // the arguments are keys of the function's cache
-				if plugged := e.Plug(argument); ast.IsScalar(plugged.Value) || !plugged.IsGround() {
-					m.cost += m.size(plugged)
-				} else {
-					m.chargeInsertion(e, argument, argument)
-				}
-			}
+		operator, isRef := terms[0].Value.(ast.Ref)
+		if callsRegoFunction := isRef && operator[0].Equal(ast.DefaultRootDocument); callsRegoFunction {
+			m.chargeCall(e, terms[1:])
 			return
 		}
 		for _, t := range terms[1:] {
@@ -145,6 +151,21 @@ func (m *meter) chargeExpression(e *topdown.Event, expr *ast.Expr) {
 	}
 }
 
+// chargeCall charges for calling a function that is written in Rego. The arguments are keys of the function's cache.
+func (m *meter) chargeCall(e *topdown.Event, arguments []*ast.Term) {
+	m.cost += expressionCost
+	for _, argument := range arguments {
+		plugged := e.Plug(argument)
+		if ast.IsScalar(plugged.Value) || !plugged.IsGround() {
+			m.cost += m.size(plugged)
+		} else {
+			m.chargeInsertion(e, argument, argument)
+		}
+	}
+}
+
+// chargeOperand charges for looking up or building an operand. A comprehension is only registered here, and is charged for
+// element by element.
 func (m *meter) chargeOperand(e *topdown.Event, t *ast.Term) {
 	collects := func(body ast.Body, key, value *ast.Term) { *m.collection(body[0]) = collection{key: key, value: value} }
 	switch v := t.Value.(type) {
@@ -191,15 +212,18 @@ func (m *meter) chargeInsertion(e *topdown.Event, into ast.Node, key *ast.Term) 
 		return false
 	}
 	key = e.Plug(key)
-	c, size := m.collection(into), elementCost+m.size(key)
+	c := m.collection(into)
+	size := elementCost + m.size(key)
 	if c.slots == nil {
 		c.slots = map[int]*ast.Term{}
 	}
 	m.cost += 2 * size
+	// Repeat OPA's linear probing, in which each collision costs one comparison.
 	for probes := 0; !m.tooCostly(); probes++ {
 		slot := key.Hash() + probes
 		if c.slots[slot] == nil {
-			c.slots[slot], m.crowding = key, max(m.crowding, int64(probes))
+			c.slots[slot] = key
+			m.crowding = max(m.crowding, int64(probes))
 			return false
 		}
 		if c.slots[slot].Equal(key) {

@@ -59,6 +59,15 @@ const (
 	libRoot       = "chancery.lib."
 )
 
+// indexPath is the path below data at which policies read other objects.
+const indexPath = "chancery.index"
+
+// isWithin reports whether a dotted path is root or lies below it.
+func isWithin(path, root string) bool { return path == root || strings.HasPrefix(path, root+".") }
+
+// overlaps reports whether two dotted paths are equal, or one lies below the other.
+func overlaps(a, b string) bool { return isWithin(a, b) || isWithin(b, a) }
+
 // module is a parsed Module.
 type module struct {
 	*Module
@@ -77,7 +86,7 @@ type module struct {
 func (m *Module) position(l *ast.Location) snapshot.Position {
 	p := snapshot.Position{File: m.File, Line: m.Line}
 	if m.Object != nil {
-		p.File, _, _ = strings.Cut(m.File, "#")
+		p.File, _, _ = strings.Cut(m.File, "#") // see inlineName
 	}
 	if l != nil {
 		p.Line += l.Row
@@ -94,37 +103,53 @@ func (m *Module) diagnostic(c *snapshot.Code, l *ast.Location, message, help str
 	return d
 }
 
+// packageError returns an error at the package line.
+func (m *module) packageError(c *snapshot.Code, message, help string) snapshot.Diagnostic {
+	return m.diagnostic(c, m.parsed.Package.Location, message, help)
+}
+
+// parse parses a Rego module within the limits on size and depth. It returns either the result or at least one error.
 func parse(m *Module) (*module, []snapshot.Diagnostic) {
+	fail := func(c *snapshot.Code, at *ast.Location, message, help string) (*module, []snapshot.Diagnostic) {
+		return nil, []snapshot.Diagnostic{m.diagnostic(c, at, message, help)}
+	}
 	limit := maxModule
 	if m.Tenant != "" {
 		limit = maxTenantModule
 	}
 	if len(m.Text) > limit {
-		return nil, []snapshot.Diagnostic{m.diagnostic(codeTooBig, nil, fmt.Sprintf("the Rego module has %d bytes", len(m.Text)), fmt.Sprintf("the limit is %d", limit))}
+		return fail(codeTooBig, nil, fmt.Sprintf("the Rego module has %d bytes", len(m.Text)), fmt.Sprintf("the limit is %d", limit))
 	}
 	if err := checkMetadataExpansion(m); err != nil {
-		return nil, []snapshot.Diagnostic{m.diagnostic(codeTooBig, nil, "METADATA: "+err.Error(), "use fewer YAML aliases")}
+		return fail(codeTooBig, nil, "METADATA: "+err.Error(), "use fewer YAML aliases")
 	}
 	caps := Capabilities()
 	if m.IsTest() {
 		caps = TestCapabilities()
 	}
-	parsed, err := ast.ParseModuleWithOpts(m.File, string(m.Text), ast.ParserOptions{ProcessAnnotation: true, RegoVersion: m.RegoVersion(), Capabilities: caps})
+	options := ast.ParserOptions{ProcessAnnotation: true, RegoVersion: m.RegoVersion(), Capabilities: caps}
+	parsed, err := ast.ParseModuleWithOpts(m.File, string(m.Text), options)
 	if err != nil {
 		return nil, parseErrors(m, err)
 	}
 	if parsed == nil {
-		return nil, []snapshot.Diagnostic{m.diagnostic(codeSyntax, nil, "the Rego module is empty", "start with a package line")}
+		return fail(codeSyntax, nil, "the Rego module is empty", "start with a package line")
 	}
 	for _, t := range parsed.Package.Path[1:] {
 		if s, ok := t.Value.(ast.String); ok && strings.Contains(string(s), ".") { // it would be ambiguous in a dotted path
-			return nil, []snapshot.Diagnostic{m.diagnostic(codePackage, parsed.Package.Location, fmt.Sprintf("the name %q in the package has a dot", string(s)), "use names without dots")}
+			message := fmt.Sprintf("the name %q in the package has a dot", string(s))
+			return fail(codePackage, parsed.Package.Location, message, "use names without dots")
 		}
 	}
 	if at := tooDeep(parsed); at != nil {
-		return nil, []snapshot.Diagnostic{m.diagnostic(codeTooBig, at, fmt.Sprintf("an expression is nested more than %d deep", maxDepth), "split it")}
+		return fail(codeTooBig, at, fmt.Sprintf("an expression is nested more than %d deep", maxDepth), "split it")
 	}
-	out := &module{Module: m, parsed: parsed, pkg: dotted(parsed.Package.Path), digest: sha256.Sum256(slices.Concat([]byte(m.File+"\x00"), m.Text))}
+	out := &module{
+		Module: m,
+		parsed: parsed,
+		pkg:    dotted(parsed.Package.Path),
+		digest: sha256.Sum256(slices.Concat([]byte(m.File+"\x00"), m.Text)),
+	}
 	out.collectDataRefs()
 	if m.Tenant != "" {
 		out.compileSteps = compileSteps(parsed)
@@ -143,14 +168,17 @@ func tooDeep(m *ast.Module) (at *ast.Location) {
 		if r, ok := t.Value.(ast.Ref); ok && len(r) > maxDepth && at == nil {
 			at = t.Location
 		}
-		if depth += by; depth > maxDepth && at == nil {
+		depth += by
+		if depth > maxDepth && at == nil {
 			at = cmp.Or(t.Location, m.Package.Location)
 		}
 	}
-	v := ast.NewBeforeAfterVisitor(func(x any) bool {
+	enter := func(x any) (skip bool) {
 		step(x, 1)
 		return at != nil
-	}, func(x any) { step(x, -1) })
+	}
+	leave := func(x any) { step(x, -1) }
+	v := ast.NewBeforeAfterVisitor(enter, leave)
 	for _, r := range m.Rules {
 		depth = 0
 		v.Walk(r)
@@ -163,11 +191,9 @@ func parseErrors(m *Module, err error) []snapshot.Diagnostic {
 	if !errors.As(err, &list) {
 		return []snapshot.Diagnostic{m.diagnostic(codeSyntax, nil, err.Error(), "")}
 	}
+	const maxReported = 10
 	var out []snapshot.Diagnostic
-	for i, e := range list {
-		if i == 10 {
-			break
-		}
+	for _, e := range list[:min(len(list), maxReported)] {
 		out = append(out, m.diagnostic(codeSyntax, e.Location, parseMessage(e), ""))
 	}
 	return out
@@ -204,23 +230,22 @@ func dotted(r ast.Ref) string {
 
 // collectDataRefs sets dataRefs and dynamicRef.
 func (m *module) collectDataRefs() {
-	record := func(r ast.Ref) bool {
+	record := func(r ast.Ref) {
 		if len(r) == 0 || !r[0].Equal(ast.DefaultRootDocument) {
-			return false
+			return
 		}
 		if to := dotted(r); to != "" {
 			m.dataRefs = append(m.dataRefs, to)
 		} else if m.dynamicRef == nil {
 			m.dynamicRef = cmp.Or(r[0].Location, m.parsed.Package.Location)
 		}
-		return false
 	}
 	for _, i := range m.parsed.Imports {
 		if r, ok := i.Path.Value.(ast.Ref); ok {
 			record(r)
 		}
 	}
-	m.walk(func(r ast.Ref) { record(r) }, func(v ast.Var, at *ast.Location) {
+	m.walk(record, func(v ast.Var, at *ast.Location) {
 		if v == ast.DefaultRootDocument.Value.(ast.Var) && m.dynamicRef == nil {
 			m.dynamicRef = cmp.Or(at, m.parsed.Package.Location)
 		}
@@ -254,28 +279,31 @@ func (m *module) walk(onRef func(ast.Ref), onVar func(ast.Var, *ast.Location)) {
 
 // refersTo reports whether the Rego module refers to the path or to a document below it.
 func (m *module) refersTo(path string) bool {
-	return slices.ContainsFunc(m.dataRefs, func(to string) bool { return to == path || strings.HasPrefix(to, path+".") })
+	return slices.ContainsFunc(m.dataRefs, func(to string) bool { return isWithin(to, path) })
 }
 
 // validatePackage checks that the owner of the Rego module may use its package name. message is "" if so.
 func (m *module) validatePackage() (message, help string) {
-	under := func(root string, parts int) bool {
-		rest, ok := strings.CutPrefix(m.pkg, root)
-		return ok && rest != "" && (parts == 0 || strings.Count(rest, ".") < parts)
-	}
-	switch {
-	case m.Tenant != "":
+	if m.Tenant != "" {
 		own := tenantsRoot + m.Tenant
-		if m.pkg != own && !strings.HasPrefix(m.pkg, own+".") {
+		if !isWithin(m.pkg, own) {
 			return fmt.Sprintf("package %s does not belong to tenant %s", m.pkg, m.Tenant), "use package " + own + " or a subpackage"
 		}
-	case under(admissionRoot, 1), under(routeRoot, 1), under(hostRoot, 1), under(mergeRoot, 1), under(libRoot, 0):
+		return "", ""
+	}
+	isBelow := func(root string) bool { return strings.HasPrefix(m.pkg, root) && m.pkg != root }
+	isChildOf := func(root string) bool { return isBelow(root) && !strings.Contains(m.pkg[len(root):], ".") }
+	switch {
+	case isChildOf(admissionRoot), isChildOf(routeRoot), isChildOf(hostRoot), isChildOf(mergeRoot), isBelow(libRoot):
 	case strings.HasPrefix(m.pkg+".", tenantsRoot):
-		return fmt.Sprintf("package %s belongs to a tenant, but the Rego module comes from the platform", m.pkg), "move the code to a Policy in the tenant's namespace"
-	case strings.HasPrefix(m.pkg+".", "chancery.") || strings.HasPrefix(m.pkg+".", "system."):
-		return fmt.Sprintf("package name %s is not allowed", m.pkg), "use chancery.route.<name>, chancery.host.<name>, chancery.admission.<name>, chancery.merge.<name> or chancery.lib.<name>"
-	case m.Object != nil:
-		return fmt.Sprintf("package %s holds no policy", m.pkg), "use chancery.route.<name>, chancery.host.<name>, chancery.admission.<name> or chancery.merge.<name>"
+		return fmt.Sprintf("package %s belongs to a tenant, but the Rego module comes from the platform", m.pkg),
+			"move the code to a Policy in the tenant's namespace"
+	case isWithin(m.pkg, "chancery"), isWithin(m.pkg, "system"):
+		return fmt.Sprintf("package name %s is not allowed", m.pkg),
+			"use chancery.route.<name>, chancery.host.<name>, chancery.admission.<name>, chancery.merge.<name> or chancery.lib.<name>"
+	case m.Object != nil: // only a file may hold shared code outside chancery
+		return fmt.Sprintf("package %s holds no policy", m.pkg),
+			"use chancery.route.<name>, chancery.host.<name>, chancery.admission.<name> or chancery.merge.<name>"
 	}
 	return "", ""
 }
@@ -284,13 +312,15 @@ func (m *module) validatePackage() (message, help string) {
 func (m *module) foreignReferences() []snapshot.Diagnostic {
 	var out []snapshot.Diagnostic
 	if m.dynamicRef != nil {
-		out = append(out, m.diagnostic(codeForeignReference, m.dynamicRef, "data cannot be referenced as a whole or by a computed key", "refer to a specific table: data.chancery.index.<table>"))
+		out = append(out, m.diagnostic(codeForeignReference, m.dynamicRef,
+			"data cannot be referenced as a whole or by a computed key", "refer to a specific table: data.chancery.index.<table>"))
 	}
 	own := tenantsRoot + m.Tenant
 	for _, to := range m.dataRefs {
-		inside := func(root string) bool { return to == root || strings.HasPrefix(to, root+".") }
-		if !inside(own) && !inside("chancery.index") && !inside("chancery.lib") {
-			out = append(out, m.diagnostic(codeForeignReference, m.locateRef(to), fmt.Sprintf("data.%s is not accessible to tenant %s", to, m.Tenant), "refer to data."+own+" or data.chancery.index only"))
+		accessible := isWithin(to, own) || isWithin(to, indexPath) || isWithin(to, "chancery.lib")
+		if !accessible {
+			message := fmt.Sprintf("data.%s is not accessible to tenant %s", to, m.Tenant)
+			out = append(out, m.diagnostic(codeForeignReference, m.locateRef(to), message, "refer to data."+own+" or data.chancery.index only"))
 		}
 	}
 	return out

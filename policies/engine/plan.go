@@ -37,16 +37,18 @@ type output struct {
 	name   ast.Var
 }
 
-// Limits on the number of results of an entry point, and on the length of a message.
 const (
-	maxResults = 100
-	maxText    = 2000
+	// maxResults limits the results of one entry point, and maxResultSize the JSON of each, in bytes.
+	maxResults, maxResultSize = 100, 64 << 10
+	// A longer message or path is truncated.
+	maxText, maxPath = 2000, 200
 )
 
 func (s *Set) compile(ph Phase, policy *Policy) *plan {
 	return compilePlan(s.units[policy.Tenant].compiler, ph, policy)
 }
 
+// compilePlan builds a query that binds one variable to each entry point of the phase.
 func compilePlan(c *ast.Compiler, ph Phase, policy *Policy) *plan {
 	p := &plan{policy: policy, moduleCompiler: c}
 	add := func(o output, value *ast.Term) {
@@ -68,7 +70,8 @@ func compilePlan(c *ast.Compiler, ph Phase, policy *Policy) *plan {
 		case ph == Resolve: // query each rule separately, in a comprehension that is empty if the rule is undefined
 			for n := range policy.Rules {
 				x := ast.VarTerm("answer_" + strconv.Itoa(n))
-				add(output{policy, e, ast.Var("resolve_" + strconv.Itoa(n))}, ast.ArrayComprehensionTerm(x, ast.NewBody(ast.Equality.Expr(x, rule(resolveName(n))))))
+				answers := ast.ArrayComprehensionTerm(x, ast.NewBody(ast.Equality.Expr(x, rule(resolveName(n)))))
+				add(output{policy, e, ast.Var("resolve_" + strconv.Itoa(n))}, answers)
 			}
 		default:
 			add(output{policy, e, ast.Var(e)}, rule(e+entrySuffix))
@@ -125,32 +128,49 @@ func (p *plan) run(ctx context.Context, input ast.Value, store storage.Store, re
 		a.Reads = reading.Keys
 	}()
 	_, recorded := input.(*recordedObject)
-	query := topdown.NewQuery(p.body)
+	query := topdown.NewQuery(p.body).
+		WithQueryCompiler(p.queryCompiler).
+		WithCompiler(p.moduleCompiler).
+		WithPrintHook(p.prints).
+		WithStore(store).
+		WithTransaction(reading).
+		WithInput(ast.NewTerm(input)).
+		WithIndexing(!recorded). // see maxRecordedRules
+		WithCancel(m).
+		WithMetrics(metrics.NoOp()).
+		WithStrictBuiltinErrors(true). // otherwise an error makes a deny rule undefined, which admits the object
+		WithTime(time.Unix(0, 0))
 	if recorded {
 		query = query.WithVirtualCache(ruleCache{topdown.NewVirtualCache()})
 	}
 	if p.policy.Tenant != "" {
 		query = query.WithQueryTracer(m)
 	}
-	err = query.WithQueryCompiler(p.queryCompiler).WithCompiler(p.moduleCompiler).WithPrintHook(p.prints).WithStore(store).WithTransaction(reading).
-		WithInput(ast.NewTerm(input)).WithIndexing(!recorded).WithCancel(m).WithMetrics(metrics.NoOp()).WithStrictBuiltinErrors(true).WithTime(time.Unix(0, 0)).
-		Iter(ctx, func(r topdown.QueryResult) error {
-			if p.outputs[0].entry == "resolve" {
-				return a.addResolution(p, r)
-			}
-			for _, o := range p.outputs {
-				if t := r[o.name]; t != nil {
-					if m.cost += resultFactor * m.size(t); m.tooCostly() {
-						return errOverBudget
-					}
-					if f := a.addResults(o.policy, o.entry, t.Value); f != nil {
-						a.Failures = append(a.Failures, *f)
-					}
-				}
-			}
-			return nil
-		})
+	err = query.Iter(ctx, func(r topdown.QueryResult) error {
+		if p.outputs[0].entry == "resolve" {
+			return a.addResolution(p, r)
+		}
+		return a.addOutputs(p, r, m)
+	})
 	return a, err
+}
+
+// addOutputs appends the results of the deny, warn and mutate rules, and charges for decoding them.
+func (a *Answer) addOutputs(p *plan, r topdown.QueryResult, m *meter) error {
+	for _, o := range p.outputs {
+		results := r[o.name]
+		if results == nil {
+			continue
+		}
+		m.cost += resultFactor * m.size(results)
+		if m.tooCostly() {
+			return errOverBudget
+		}
+		if f := a.addResults(o.policy, o.entry, results.Value); f != nil {
+			a.Failures = append(a.Failures, *f)
+		}
+	}
+	return nil
 }
 
 // addResults decodes and appends the results of one entry point.
@@ -164,14 +184,14 @@ func (a *Answer) addResults(p *Policy, entry string, v ast.Value) *Failure {
 	}
 	var failure *Failure
 	for _, t := range set.Slice() { // sorted
-		pair, ok := t.Value.(*ast.Array)
+		pair, ok := t.Value.(*ast.Array) // [rule number, result], see numberedCopy
 		if !ok || pair.Len() != 2 {
 			continue
 		}
 		n, _ := pair.Elem(0).Value.(ast.Number).Int()
 		r := Result{Policy: p, Rule: p.Rules[n]}
 		text, err := toJSON(pair.Elem(1).Value)
-		if err != nil || len(text) > 64<<10 {
+		if err != nil || len(text) > maxResultSize {
 			failure = &Failure{p, CodeCaps, fmt.Sprintf("a result of %s is too large", entry)}
 			continue
 		}
@@ -187,10 +207,12 @@ func (a *Answer) addResults(p *Policy, entry string, v ast.Value) *Failure {
 				err = json.Unmarshal(text, &body)
 			}
 			if err != nil || body.Msg == "" {
-				failure = &Failure{p, CodeShape, fmt.Sprintf("%s at %s returned %s; expected a string or an object with msg", entry, r.Rule.Position, truncate(string(text), 80))}
+				message := fmt.Sprintf("%s at %s returned %s; expected a string or an object with msg", entry, r.Rule.Position, truncate(string(text), 80))
+				failure = &Failure{p, CodeShape, message}
 				continue
 			}
-			r.Message, r.Path = truncate(body.Msg, maxText), truncate(cmp.Or(body.Path, r.Rule.field), 200)
+			r.Message = truncate(body.Msg, maxText)
+			r.Path = truncate(cmp.Or(body.Path, r.Rule.field), maxPath)
 		}
 		a.Results = append(a.Results, r)
 	}
@@ -200,17 +222,17 @@ func (a *Answer) addResults(p *Policy, entry string, v ast.Value) *Failure {
 // recordHit counts the result in the statistics of its rule and policy.
 func (r *Result) recordHit() {
 	r.Rule.Hits.Add(1)
-	n := r.Policy.Stats
-	n.LastHit.Store(time.Now().Unix())
+	stats := r.Policy.Stats
+	stats.LastHit.Store(time.Now().Unix())
 	switch r.Rule.Name {
 	case "deny":
-		n.Denials.Add(1)
+		stats.Denials.Add(1)
 	case "warn":
-		n.Warnings.Add(1)
+		stats.Warnings.Add(1)
 	case "mutate":
-		n.Mutations.Add(1)
+		stats.Mutations.Add(1)
 	default:
-		n.Resolved.Add(1)
+		stats.Resolved.Add(1)
 	}
 }
 
@@ -234,12 +256,13 @@ func (a *Answer) addResolution(p *plan, r topdown.QueryResult) error {
 		case chosen == nil:
 			chosen = result
 		case string(chosen.Value) != string(text):
-			a.Failures = append(a.Failures, Failure{o.policy, CodeFailed, fmt.Sprintf("the resolve rules at %s and %s return different results", chosen.Rule.Position, result.Rule.Position)})
+			message := fmt.Sprintf("the resolve rules at %s and %s return different results", chosen.Rule.Position, result.Rule.Position)
+			a.Failures = append(a.Failures, Failure{o.policy, CodeFailed, message})
 			return nil
 		}
 	}
-	if chosen = cmp.Or(chosen, fallback); chosen != nil {
-		a.Results = append(a.Results, *chosen)
+	if result := cmp.Or(chosen, fallback); result != nil {
+		a.Results = append(a.Results, *result)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
@@ -27,7 +28,7 @@ type Policy struct {
 	Tenant string
 	Spec   api.PolicySpec
 	Meta   *Meta
-	// Inputs describes what the policy is evaluated on.
+	// Inputs lists the kinds of input that the policy is evaluated on.
 	Inputs Inputs
 	// Object is the Policy object, or nil for a package that is a policy without one.
 	Object *snapshot.Object
@@ -73,8 +74,11 @@ type Stats struct {
 }
 
 // Bounds are the upper bounds of the buckets of Stats.Times.
-var Bounds = [...]time.Duration{20 * time.Microsecond, 50 * time.Microsecond, 100 * time.Microsecond, 200 * time.Microsecond, 500 * time.Microsecond,
-	time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond, 50 * time.Millisecond, 100 * time.Millisecond, time.Second}
+var Bounds = [...]time.Duration{
+	20 * time.Microsecond, 50 * time.Microsecond, 100 * time.Microsecond, 200 * time.Microsecond, 500 * time.Microsecond,
+	time.Millisecond, 2 * time.Millisecond, 5 * time.Millisecond, 10 * time.Millisecond, 20 * time.Millisecond,
+	50 * time.Millisecond, 100 * time.Millisecond, time.Second,
+}
 
 // observe records the duration of an evaluation.
 func (s *Stats) observe(took time.Duration) {
@@ -133,9 +137,11 @@ func instrument(mods []*module) (rules []*Rule, hasEntry map[string]bool, instru
 		instrumented[m] = copied
 		for _, r := range slices.Clone(copied.Rules) {
 			name := r.Head.Ref()[0].Value.String()
+			hasPlainHead := len(r.Head.Args) == 0 && len(r.Head.Ref()) == 1 // neither deny(x) nor deny.x
+			isSet := r.Head.RuleKind() == ast.MultiValue
 			switch {
 			case merge && name == "resolve":
-				if len(r.Head.Args) > 0 || len(r.Head.Ref()) > 1 || r.Head.RuleKind() == ast.MultiValue {
+				if !hasPlainHead || isSet {
 					diags = append(diags, m.diagnostic(codeEntry, r.Location, "resolve must be a complete rule", `write resolve := {...} if {...}`))
 					continue
 				}
@@ -143,31 +149,37 @@ func instrument(mods []*module) (rules []*Rule, hasEntry map[string]bool, instru
 				copied.Rules = append(copied.Rules, renamedCopy(r, resolveName(len(rules))))
 				rules = append(rules, &Rule{Name: name, Position: m.position(r.Location), Title: titleOf(r), isDefault: r.Default})
 			case !merge && slices.Contains(entryPoints, name):
-				if len(r.Head.Args) > 0 || len(r.Head.Ref()) > 1 || r.Head.RuleKind() != ast.MultiValue || r.Default {
-					diags = append(diags, m.diagnostic(codeEntry, r.Location, fmt.Sprintf("%s must be a set", name), fmt.Sprintf("write %s contains ... if {...}", name)))
+				if !hasPlainHead || !isSet || r.Default {
+					diags = append(diags, m.diagnostic(codeEntry, r.Location, name+" must be a set", "write "+name+" contains ... if {...}"))
 					continue
 				}
 				hasEntry[name] = true
 				copied.Rules = append(copied.Rules, numberedCopy(r, name, len(rules)))
-				rules = append(rules, &Rule{Name: name, Position: m.position(r.Location), Title: titleOf(r), field: testedField(r, m.parsed), source: r})
+				field := testedField(r, m.parsed)
+				rules = append(rules, &Rule{Name: name, Position: m.position(r.Location), Title: titleOf(r), field: field, source: r})
 			default:
 				otherRules = append(otherRules, name)
 			}
 		}
 	}
 	if len(rules) == 0 && len(diags) == 0 {
-		want := "a deny, warn or mutate rule"
-		if merge {
-			want = "a resolve rule"
-		}
-		slices.Sort(otherRules)
-		message := fmt.Sprintf("package %s has no entry point", mods[0].pkg)
-		if otherRules = slices.Compact(otherRules); len(otherRules) > 0 {
-			message += fmt.Sprintf(" (only %s)", strings.Join(otherRules[:min(len(otherRules), 5)], ", "))
-		}
-		diags = append(diags, mods[0].diagnostic(codeEntry, mods[0].parsed.Package.Location, message, "add "+want))
+		diags = append(diags, noEntryPoint(mods[0], merge, otherRules))
 	}
 	return rules, hasEntry, instrumented, diags
+}
+
+// noEntryPoint returns the error for a policy package that has only other rules. It names a few, since one may be misspelled.
+func noEntryPoint(m *module, merge bool, otherRules []string) snapshot.Diagnostic {
+	want := "a deny, warn or mutate rule"
+	if merge {
+		want = "a resolve rule"
+	}
+	names := slices.Compact(slices.Sorted(slices.Values(otherRules)))
+	message := fmt.Sprintf("package %s has no entry point", m.pkg)
+	if len(names) > 0 {
+		message += fmt.Sprintf(" (only %s)", strings.Join(names[:min(len(names), 5)], ", "))
+	}
+	return m.packageError(codeEntry, message, "add "+want)
 }
 
 // numberedCopy copies a rule so that its results are pairs of the rule's number and the result.
@@ -191,7 +203,8 @@ func renamedCopy(r *ast.Rule, name string) *ast.Rule {
 	t := r.Copy()
 	t.Annotations, t.Module = nil, r.Module
 	for branch := t; branch != nil; branch = branch.Else {
-		branch.Head.Name, branch.Head.Reference = ast.Var(name), ast.Ref{ast.VarTerm(name)}
+		branch.Head.Name = ast.Var(name)
+		branch.Head.Reference = ast.Ref{ast.VarTerm(name)}
 		branch.Module = r.Module
 	}
 	return t
@@ -252,25 +265,16 @@ func specWithDefaults(s, meta api.PolicySpec) api.PolicySpec {
 	if s.Match.Tenants == nil {
 		s.Match.Tenants = meta.Match.Tenants
 	}
-	if s.Enforcement == "" {
-		s.Enforcement = meta.Enforcement
-	}
-	if s.Enforcement == "" {
-		s.Enforcement = api.EnforceDeny
-	}
+	s.Enforcement = cmp.Or(s.Enforcement, meta.Enforcement, api.EnforceDeny)
 	if s.Points == nil {
 		s.Points = meta.Points
 	}
 	if s.Writes == nil || s.Library != "" { // A library policy may write more fields after an upgrade.
 		s.Writes = meta.Writes
 	}
-	if s.Priority == 0 {
-		s.Priority = meta.Priority
-	}
-	for _, f := range []struct{ into, from *string }{{&s.OnDeny, &meta.OnDeny}, {&s.OnFailure, &meta.OnFailure}, {&s.Deadline, &meta.Deadline}} {
-		if *f.into == "" {
-			*f.into = *f.from
-		}
-	}
+	s.Priority = cmp.Or(s.Priority, meta.Priority)
+	s.OnDeny = cmp.Or(s.OnDeny, meta.OnDeny)
+	s.OnFailure = cmp.Or(s.OnFailure, meta.OnFailure)
+	s.Deadline = cmp.Or(s.Deadline, meta.Deadline)
 	return s
 }

@@ -2,7 +2,6 @@ package engine
 
 import (
 	"slices"
-	"strings"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
@@ -34,6 +33,7 @@ func project(mods []*module, modulesAt func(path string) []*module) projection {
 	return p.projection
 }
 
+// projector walks rules and collects their projection.
 type projector struct {
 	projection
 	imports      map[ast.Var]ast.Ref
@@ -42,9 +42,11 @@ type projector struct {
 	constantVars map[ast.Var][]string // variables of the current rule that iterate over constant strings
 }
 
+// rule records the reads of one rule.
 func (p *projector) rule(r *ast.Rule) {
 	p.constantVars = constantLists(r)
 	var v *ast.GenericVisitor
+	// object.get(input.object, "spec", {}) reads only input.object.spec, although it receives the whole object.
 	visitObjectGet := func(terms []*ast.Term) bool {
 		if len(terms) != 4 || terms[0].Value.String() != ast.ObjectGet.Name {
 			return false
@@ -104,9 +106,9 @@ func (p *projector) read(r ast.Ref) {
 	switch {
 	case head == ast.DefaultRootDocument.Value.(ast.Var):
 		switch to := dotted(r); {
-		case to == "" || to == "chancery":
+		case isAboveIndex(to):
 			p.readsAll = true
-		case to == "chancery.index" || strings.HasPrefix(to, "chancery.index."):
+		case isWithin(to, indexPath):
 			// The store records each read, and such an evaluation is not cached.
 		case !p.external[to]:
 			p.external[to] = true
@@ -117,6 +119,10 @@ func (p *projector) read(r ast.Ref) {
 	}
 }
 
+// isAboveIndex reports whether a dotted path below data contains the index and every policy package.
+func isAboveIndex(path string) bool { return path == "" || path == "chancery" }
+
+// readInput records the fields that a reference into input reads.
 func (p *projector) readInput(r ast.Ref) {
 	names := constantPrefix(r[1:], 3)
 	if len(names) == 0 {
@@ -131,6 +137,7 @@ func (p *projector) readInput(r ast.Ref) {
 		}
 		var path index.Path
 		copy(path[:], names[1:])
+		// After `some k in ["a", "b"]`, input.object.spec[k] reads only spec.a and spec.b.
 		if len(names) == 2 && len(r) > 3 {
 			if v, ok := r[3].Value.(ast.Var); ok && p.constantVars[v] != nil {
 				for _, name := range p.constantVars[v] {
@@ -173,7 +180,9 @@ func (p *projector) readModules(mods []*module) {
 				p.readInput(r)
 			case r[0].Equal(ast.DefaultRootDocument):
 				to := dotted(r) // other packages are among the modules
-				p.readsAll = p.readsAll || to == "" || to == "chancery" || to == "chancery.index" || strings.HasPrefix(to, "chancery.index.")
+				if isAboveIndex(to) || isWithin(to, indexPath) {
+					p.readsAll = true
+				}
 			}
 		}
 		for _, i := range m.parsed.Imports {
@@ -191,6 +200,7 @@ func (p *projector) readModules(mods []*module) {
 	}
 }
 
+// headOf returns the variable with which a reference starts, or "".
 func headOf(r ast.Ref) ast.Var {
 	v, _ := r[0].Value.(ast.Var)
 	return v
@@ -204,9 +214,8 @@ func isConstantRef(r ast.Ref) bool {
 	})
 }
 
-// constantLists returns the variables that a top-level "some x in [...]" binds to constant strings, unless the rule declares
-// them again.
-func constantLists(r *ast.Rule) map[ast.Var][]string {
+// countDeclarations returns how often a rule declares each variable: as an argument, or with some, every or :=.
+func countDeclarations(r *ast.Rule) map[ast.Var]int {
 	declared := map[ast.Var]int{}
 	declare := func(t *ast.Term) {
 		ast.WalkVars(t, func(v ast.Var) bool {
@@ -221,8 +230,8 @@ func constantLists(r *ast.Rule) map[ast.Var][]string {
 		switch terms := e.Terms.(type) {
 		case *ast.SomeDecl:
 			for _, s := range terms.Symbols {
-				if member, ok := s.Value.(ast.Call); ok {
-					for _, t := range member[1 : len(member)-1] {
+				if member, ok := s.Value.(ast.Call); ok { // some k, v in list
+					for _, t := range member[1 : len(member)-1] { // without the operator and the list
 						declare(t)
 					}
 				} else {
@@ -241,6 +250,13 @@ func constantLists(r *ast.Rule) map[ast.Var][]string {
 		}
 		return false
 	})
+	return declared
+}
+
+// constantLists returns the variables that a top-level "some x in [...]" binds to constant strings, unless the rule declares
+// them again.
+func constantLists(r *ast.Rule) map[ast.Var][]string {
+	declared := countDeclarations(r)
 	out := map[ast.Var][]string{}
 	for _, e := range r.Body {
 		some, ok := e.Terms.(*ast.SomeDecl)

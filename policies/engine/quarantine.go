@@ -28,6 +28,7 @@ type measurements struct {
 	obsolete int64
 }
 
+// subjectCost is the cost of all phases of a policy for one subject.
 type subjectCost struct {
 	// steps excludes freeSteps.
 	steps   int64
@@ -38,6 +39,7 @@ type subjectCost struct {
 // QuarantinedIn reports whether the policy is quarantined for routes and hosts if compiled is set, and otherwise for admission.
 func (p *Policy) QuarantinedIn(compiled bool) bool { return p.Stats.overBudget(compiled).Load() }
 
+// overBudget returns the flag of a stage.
 func (s *Stats) overBudget(compiled bool) *atomic.Bool {
 	if compiled {
 		return &s.routesOverBudget
@@ -54,32 +56,51 @@ func (l *Ledger) Quarantine(r Round, subjects func(*Policy) []Subject) func() (c
 	decided := map[*Policy]bool{}
 	return func() (changed bool) {
 		for _, p := range r.Set.Policies {
-			if p.Tenant != "" || p.Broken != nil || p.IsMerge() || decided[p] {
+			canBeQuarantined := p.Tenant == "" && p.Broken == nil && !p.IsMerge()
+			if !canBeQuarantined || decided[p] {
 				continue
 			}
 			if l.measured[p] == nil {
 				l.measured[p] = &measurements{costs: map[index.Print]subjectCost{}}
 			}
-			m, u, wasQuarantined := l.measured[p], &p.Stats.usage, p.QuarantinedIn(l.compiled)
-			// Half of the budget leaves a margin, because the counter is from recorded evaluations, and the measurement is not.
-			costly := !r.Enforced(p) && u.steps.Load()-m.obsolete > advisorySteps/2
-			if !wasQuarantined && !costly && u.overruns.Load() <= toleratedOverruns {
+			m := l.measured[p]
+			wasQuarantined := p.QuarantinedIn(l.compiled)
+			if !wasQuarantined && !m.isSuspect(&r, p) {
 				continue
 			}
-			all := subjects(p)
-			if len(m.costs) > 2*len(all)+sampleSize {
-				clear(m.costs)
-			}
-			quarantined := m.mostlyOverruns(&r, p, all) || !r.Enforced(p) && m.exceedsBudget(&r, p, all)
+			quarantined := m.needsQuarantine(&r, p, subjects(p))
 			p.Stats.overBudget(l.compiled).Store(quarantined)
-			decided[p], changed = true, changed || quarantined != wasQuarantined
+			decided[p] = true
+			if quarantined != wasQuarantined {
+				changed = true
+			}
 		}
 		return changed
 	}
 }
 
+// isSuspect reports whether the process's counters are high enough to measure the policy.
+func (m *measurements) isSuspect(r *Round, p *Policy) bool {
+	u := &p.Stats.usage
+	// Half of the budget leaves a margin, because the counter is from recorded evaluations, and the measurement is not.
+	costly := !r.Enforced(p) && u.steps.Load()-m.obsolete > advisorySteps/2
+	return costly || u.overruns.Load() > toleratedOverruns
+}
+
+// needsQuarantine measures the policy on the subjects that it matches.
+func (m *measurements) needsQuarantine(r *Round, p *Policy, subjects []Subject) bool {
+	if len(m.costs) > 2*len(subjects)+sampleSize { // most cached costs are those of earlier versions
+		clear(m.costs)
+	}
+	if m.mostlyOverruns(r, p, subjects) {
+		return true
+	}
+	return !r.Enforced(p) && m.exceedsBudget(r, p, subjects)
+}
+
 func (m *measurements) mostlyOverruns(r *Round, p *Policy, subjects []Subject) bool {
-	size, overruns := min(len(subjects), sampleSize), 0
+	size := min(len(subjects), sampleSize)
+	overruns := 0
 	for i := range size {
 		if m.cost(r, p, &subjects[i*len(subjects)/size]).overrun {
 			overruns++
@@ -94,7 +115,8 @@ func (m *measurements) mostlyOverruns(r *Round, p *Policy, subjects []Subject) b
 func (m *measurements) exceedsBudget(r *Round, p *Policy, subjects []Subject) bool {
 	var steps int64
 	for i := range subjects {
-		if steps += m.cost(r, p, &subjects[i]).steps; steps > advisorySteps {
+		steps += m.cost(r, p, &subjects[i]).steps
+		if steps > advisorySteps {
 			return true
 		}
 	}
@@ -118,8 +140,11 @@ func (m *measurements) cost(r *Round, p *Policy, s *Subject) subjectCost {
 	}
 	for _, plan := range m.plans {
 		meter := newMeter(p, p.costLimit())
-		answer := plan.evaluateWith(context.Background(), r.Input(s, index.NewDocument(s.JSON)), r.Store, &index.Reading{}, meter)
-		c = subjectCost{c.steps + max(min(meter.steps, meter.deadline)-freeSteps, 0), c.overrun || meter.exhausted(), append(c.reads, answer.Reads...)}
+		input := r.Input(s, index.NewDocument(s.JSON))
+		answer := plan.evaluateWith(context.Background(), input, r.Store, &index.Reading{}, meter)
+		c.steps += max(min(meter.steps, meter.deadline)-freeSteps, 0)
+		c.overrun = c.overrun || meter.exhausted()
+		c.reads = append(c.reads, answer.Reads...)
 	}
 	m.costs[key] = c
 	return c

@@ -111,21 +111,26 @@ func (a *Answer) merge(b Answer) {
 	for i := range b.Results {
 		b.Results[i].recordHit()
 	}
-	a.Results, a.Failures, a.Reads = append(a.Results, b.Results...), append(a.Failures, b.Failures...), append(a.Reads, b.Reads...)
+	a.Results = append(a.Results, b.Results...)
+	a.Failures = append(a.Failures, b.Failures...)
+	a.Reads = append(a.Reads, b.Reads...)
 }
 
+// failure describes the error of an evaluation for the policy's author.
 func (p *Policy) failure(err error, m *meter) Failure {
 	if errors.Is(err, errOverBudget) {
 		p.Stats.Timeouts.Add(1)
 		if m.tooCostly() && p.Tenant != "" {
-			return Failure{p, CodeTimeout, fmt.Sprintf("exceeded the limit of %d steps for one evaluation of a tenant's policy, which no deadline raises", p.costLimit())}
+			const format = "exceeded the limit of %d steps for one evaluation of a tenant's policy, which no deadline raises"
+			return Failure{p, CodeTimeout, fmt.Sprintf(format, p.costLimit())}
 		}
 		return Failure{p, CodeTimeout, fmt.Sprintf("exceeded its budget of %d steps (deadline %s)", p.stepLimit(), p.Spec.TimeLimit())}
 	}
 	message := firstLine(err.Error())
 	var e *topdown.Error
 	if errors.As(err, &e) {
-		message = strings.Join(strings.Fields(goFunction.ReplaceAllString(e.Message, "")), " ")
+		message = goFunction.ReplaceAllString(e.Message, "")
+		message = strings.Join(strings.Fields(message), " ") // on one line
 		if e.Location != nil {
 			message = fmt.Sprintf("%s (%s)", message, p.position(e.Location))
 		}

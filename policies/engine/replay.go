@@ -52,8 +52,12 @@ func (u *compileUnit) withPrints() *ast.Compiler {
 				}
 			}
 		}
-		u.printCompiler = ast.NewCompiler().WithCapabilities(TestCapabilities()).WithEnablePrintStatements(true).WithDefaultRegoVersion(ast.RegoV1)
-		if u.printCompiler.Compile(modules); u.printCompiler.Failed() {
+		u.printCompiler = ast.NewCompiler().
+			WithCapabilities(TestCapabilities()).
+			WithEnablePrintStatements(true).
+			WithDefaultRegoVersion(ast.RegoV1)
+		u.printCompiler.Compile(modules)
+		if u.printCompiler.Failed() {
 			u.printCompiler = u.compiler
 		}
 	})
@@ -76,7 +80,7 @@ func (r *recorder) Print(c print.Context, text string) error {
 func (r *recorder) Read(ctx context.Context, t storage.Transaction, path storage.Path) (any, error) {
 	// A number may be an index, and the array is then recorded whole.
 	recorded := path
-	if i := slices.IndexFunc(path, func(key string) bool { _, err := strconv.Atoi(key); return err == nil }); i >= 0 {
+	if i := slices.IndexFunc(path, isNumber); i >= 0 {
 		recorded = path[:i]
 	}
 	if v, err := r.Store.Read(ctx, t, recorded); err == nil {
@@ -86,6 +90,12 @@ func (r *recorder) Read(ctx context.Context, t storage.Transaction, path storage
 	return r.Store.Read(ctx, t, path)
 }
 
+func isNumber(key string) bool {
+	_, err := strconv.Atoi(key)
+	return err == nil
+}
+
+// record stores a value at a path of Replay.Data.
 func (r *recorder) record(path storage.Path, value any) {
 	at := r.replay.Data
 	if len(path) == 0 {

@@ -30,19 +30,22 @@ type inputReads struct {
 	absolute, relative map[string]bool
 }
 
-// includes reports whether the references lead to the field, or into it. Reading an object as a whole does not read its fields.
-func (r inputReads) includes(field string) bool { return r.leads(r.absolute, field) }
+// includes reports whether the references reach the field, or a part of it. Reading an object as a whole does not read its fields.
+func (r inputReads) includes(field string) bool { return r.reach(r.absolute, field) }
 
-func (r inputReads) leads(references map[string]bool, field string) bool {
+// reach reports whether one of the references names the field, either alone or continued by relative references. For example,
+// `some b in input.route.backends` and `b.address` together reach "route.backends.address".
+func (r inputReads) reach(references map[string]bool, field string) bool {
 	for name := range references {
 		if name == field || strings.HasPrefix(name, field+".") {
 			return true
 		}
-		if rest, ok := strings.CutPrefix(field, name+"."); ok && r.leads(r.relative, rest) {
+		if rest, ok := strings.CutPrefix(field, name+"."); ok && r.reach(r.relative, rest) {
 			return true
 		}
 	}
-	return references[""] && r.leads(r.relative, field)
+	// "" is the input as a whole, from which any relative reference may start.
+	return references[""] && r.reach(r.relative, field)
 }
 
 // readCollector walks rules and collects their references.
@@ -54,7 +57,10 @@ type readCollector struct {
 
 // collectReads returns the references of a rule. modules are those that it can refer to.
 func collectReads(rule *ast.Rule, modules []*module) inputReads {
-	c := readCollector{inputReads{map[string]bool{}, map[string]bool{}}, map[string][]*ast.Rule{}}
+	c := readCollector{
+		inputReads: inputReads{absolute: map[string]bool{}, relative: map[string]bool{}},
+		pending:    map[string][]*ast.Rule{},
+	}
 	for _, m := range modules {
 		for _, r := range m.parsed.Rules {
 			path := dotted(m.parsed.Package.Path) + "." + string(headOf(r.Head.Ref()))
@@ -62,7 +68,7 @@ func collectReads(rule *ast.Rule, modules []*module) inputReads {
 		}
 	}
 	c.visit(rule)
-	delete(c.relative, "")
+	delete(c.relative, "") // a bare variable adds no step, and would make reach recurse forever
 	return c.inputReads
 }
 
@@ -80,7 +86,8 @@ func (c *readCollector) visit(rule *ast.Rule) {
 			case ast.Var:
 				c.add(rule.Module, ast.Ref{x})
 			case ast.Ref:
-				if c.add(rule.Module, value); headOf(value) == "" {
+				c.add(rule.Module, value)
+				if headOf(value) == "" {
 					v.Walk(value[0])
 				}
 				walkSteps(v, value)
@@ -105,6 +112,7 @@ func (c *readCollector) addKey(call []*ast.Term) {
 	c.relative[strings.Join(stepNames(steps), ".")] = true
 }
 
+// add records a reference in a Rego module, and visits the rules that it refers to.
 func (c *readCollector) add(m *ast.Module, r ast.Ref) {
 	for _, i := range m.Imports {
 		if path, ok := i.Path.Value.(ast.Ref); ok && i.Name() == headOf(r) {
@@ -117,10 +125,13 @@ func (c *readCollector) add(m *ast.Module, r ast.Ref) {
 		c.absolute[strings.Join(names, ".")] = true
 		return
 	}
+	// Split the reference into the path of a rule and the steps into that rule's value.
 	path, rest := dotted(m.Package.Path)+"."+string(headOf(r)), names
 	if r[0].Equal(ast.DefaultRootDocument) {
-		for path = ""; len(rest) > 0 && c.pending[path] == nil; rest = rest[1:] {
+		path = ""
+		for len(rest) > 0 && c.pending[path] == nil {
 			path = strings.TrimPrefix(path+"."+rest[0], ".")
+			rest = rest[1:]
 		}
 	}
 	c.relative[strings.Join(rest, ".")] = true
@@ -132,6 +143,7 @@ func (c *readCollector) add(m *ast.Module, r ast.Ref) {
 	}
 }
 
+// stepNames returns the steps that are constant strings.
 func stepNames(steps []*ast.Term) (names []string) {
 	for _, t := range steps {
 		if s, ok := t.Value.(ast.String); ok {

@@ -29,25 +29,27 @@ func openObject(properties schema.Schema) schema.Schema {
 	return schema.Schema{"properties": properties, "additionalProperties": schema.Schema{}}
 }
 
-// knownInput returns what is certain about the input of a package, or nil. users are the policy packages that evaluate it.
+// knownInput returns the part of a package's input schema that is certain, or nil. users are the policy packages that evaluate it.
 func (s *Set) knownInput(u *compileUnit, p *regoPackage, users []*regoPackage) schema.Schema {
 	kind := schema.Schema{keyKind: true}
 	object := openObject(schema.Schema{"kind": kind})
-	replaced := slices.ContainsFunc(append(slices.Clip(users), p), func(user *regoPackage) bool {
+	inputIsReplaced := slices.ContainsFunc(append(slices.Clip(users), p), func(user *regoPackage) bool {
 		return slices.ContainsFunc(u.closure(user), (*module).replacesInput)
 	})
+	hasAuthoredUser := slices.ContainsFunc(users, func(user *regoPackage) bool { return !user.modules[0].Generated })
 	var input schema.Schema
 	switch {
 	case p.inputs.Compiled():
 		input = schema.CompiledInput(true, true, p.inputs.Kinds, nil)
-		input["properties"].(schema.Schema)["origin"].(schema.Schema)["properties"].(schema.Schema)["kind"] = kind
-	case replaced:
+		origin := input["properties"].(schema.Schema)["origin"].(schema.Schema)
+		origin["properties"].(schema.Schema)["kind"] = kind
+	case inputIsReplaced:
 		return nil
 	case strings.HasPrefix(p.name, mergeRoot):
 		input = openObject(schema.Schema{})
 	case p.isPolicy():
 		input = openObject(schema.Schema{"object": object, "point": schema.Point()})
-	case p.name == "main" && !slices.ContainsFunc(users, func(user *regoPackage) bool { return !user.modules[0].Generated }):
+	case p.name == "main" && !hasAuthoredUser: // a conftest policy
 		for _, name := range []string{"route", "host", "origin", "object", "review"} {
 			object["properties"].(schema.Schema)[name] = schema.Schema{keyAbsent: "in package main, input is the source object; " +
 				"for other input, use chancery.route.<name>, chancery.host.<name> or chancery.admission.<name>"}
@@ -56,7 +58,7 @@ func (s *Set) knownInput(u *compileUnit, p *regoPackage, users []*regoPackage) s
 	default:
 		return sharedInput(users)
 	}
-	if parameters := s.suppliedParameters(u, users); parameters != nil && !replaced {
+	if parameters := s.suppliedParameters(u, users); parameters != nil && !inputIsReplaced {
 		input["properties"].(schema.Schema)["parameters"] = parameters
 	}
 	return input
@@ -89,7 +91,8 @@ func (s *Set) suppliedParameters(u *compileUnit, packages []*regoPackage) schema
 	return schema.Schema{"properties": names, keyHelp: "declare the parameter under custom.defaults or custom.parameters in the METADATA"}
 }
 
-// schemaMismatches covers what OPA's type checker ignores: the entries of maps, the arguments of functions, and impossible values.
+// schemaMismatches reports the mistakes that OPA's type checker ignores: in the entries of maps, in the arguments of functions,
+// and impossible values.
 func (u *compileUnit) schemaMismatches(m *module, compiled *ast.Module, input schema.Schema) []snapshot.Diagnostic {
 	index := openObject(schema.Schema{"chancery": openObject(schema.Schema{"index": schema.Index()})})
 	c := &schemaCheck{module: m, arguments: map[argument]schema.Schema{}}
@@ -112,7 +115,8 @@ func (u *compileUnit) schemaMismatches(m *module, compiled *ast.Module, input sc
 		c.variables = map[ast.Var]schema.Schema{"data": index, "input": input}
 		for i, parameter := range rule.Head.Args {
 			if v, ok := parameter.Value.(ast.Var); ok && callersKnown {
-				c.variables[v] = c.arguments[argument{compiled.Package.Path.Extend(rule.Head.Ref()).String(), i}]
+				function := compiled.Package.Path.Extend(rule.Head.Ref()).String()
+				c.variables[v] = c.arguments[argument{function, i}]
 			}
 		}
 		ast.WalkExprs(rule, c.expression)
@@ -141,14 +145,16 @@ func (c *schemaCheck) warn(at *ast.Location, help, format string, args ...any) {
 	c.diags = append(c.diags, c.noEffect(at, fmt.Sprintf(format, args...), help))
 }
 
+// expression checks the operands of an expression, and records those that it passes to a Rego function.
 func (c *schemaCheck) expression(e *ast.Expr) bool {
 	if t, ok := e.Terms.(*ast.Term); ok {
 		c.schemaOf(t, e.Location)
 	}
 	operands := e.Operands()
 	for i, t := range operands {
-		s, operator := c.schemaOf(t, e.Location), e.Operator().String()
-		if strings.HasPrefix(operator, "data.") {
+		s := c.schemaOf(t, e.Location)
+		operator := e.Operator().String()
+		if callsRegoFunction := strings.HasPrefix(operator, "data."); callsRegoFunction {
 			key := argument{operator, i}
 			if earlier, called := c.arguments[key]; called && !reflect.DeepEqual(earlier, s) {
 				s = nil
@@ -166,12 +172,13 @@ func (c *schemaCheck) comparison(e *ast.Expr, s schema.Schema, position int) {
 	other := e.Operand(1 - position)
 	switch e.Operator().String() {
 	case ast.Equality.Name, ast.NotEqual.Name:
-		if v, ok := other.Value.(ast.Var); ok && e.IsEquality() && !e.Negated && c.variables[v] == nil {
+		mayBind := e.IsEquality() && !e.Negated
+		if v, isVar := other.Value.(ast.Var); isVar && mayBind && c.variables[v] == nil {
 			c.variables[v] = s
 		}
 		c.value(s, other, e.Location)
 	case ast.Member.Name:
-		if position == 1 {
+		if position == 1 { // the field is the list in `"a" in list`
 			items, _ := s["items"].(schema.Schema)
 			c.value(items, other, e.Location)
 		} else if list, ok := other.Value.(interface{ Foreach(func(*ast.Term)) }); ok {
@@ -179,8 +186,12 @@ func (c *schemaCheck) comparison(e *ast.Expr, s schema.Schema, position int) {
 		}
 	case ast.LessThan.Name, ast.LessThanEq.Name, ast.GreaterThan.Name, ast.GreaterThanEq.Name:
 		// Rego orders values of different types by their type.
-		if have, found := s["type"], ast.ValueName(other.Value); have == "number" && found == "string" || have == "string" && found == "number" {
-			c.warn(e.Location, fmt.Sprintf("compare it with a %s", have), "the field is a %s, so comparing it with the %s %s always has the same result", have, found, other)
+		have, found := s["type"], ast.ValueName(other.Value)
+		numberWithString := have == "number" && found == "string"
+		stringWithNumber := have == "string" && found == "number"
+		if numberWithString || stringWithNumber {
+			c.warn(e.Location, fmt.Sprintf("compare it with a %s", have),
+				"the field is a %s, so comparing it with the %s %s always has the same result", have, found, other)
 		}
 	}
 }
@@ -215,14 +226,17 @@ func (c *schemaCheck) schemaOf(t *ast.Term, at *ast.Location) schema.Schema {
 		name, constant := step.Value.(ast.String)
 		properties, _ := s["properties"].(schema.Schema)
 		var next schema.Schema
+		// The last candidate that exists is the most specific one.
 		for _, candidate := range []any{s["items"], s["additionalProperties"], properties[string(name)]} {
 			if found, ok := candidate.(schema.Schema); ok {
 				next = found
 			}
 		}
 		help, absent := next[keyAbsent].(string)
-		if next == nil && constant && properties != nil {
-			if help, absent = kinds.DidYouMean(string(name), slices.Sorted(maps.Keys(properties))), true; help == "" {
+		if isUnknownField := next == nil && constant && properties != nil; isUnknownField {
+			absent = true
+			help = kinds.DidYouMean(string(name), slices.Sorted(maps.Keys(properties)))
+			if help == "" {
 				help, _ = s[keyHelp].(string)
 			}
 		}

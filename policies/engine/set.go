@@ -53,10 +53,10 @@ type Set struct {
 // Loader builds sets. Between loads, it caches parsed Rego modules, compiled units and the last known good version of each
 // package. It is not safe for concurrent use.
 type Loader struct {
-	parsed   map[[32]byte]*module
-	lastGood map[string][]*module   // "tenant package" → modules
+	parsed   map[[32]byte]*module   // by parseKey
+	lastGood map[string][]*module   // by the ownedName of the package
 	stats    map[string]*Stats      // by tenant, id and revision
-	files    map[string]*module     // the last version that parsed
+	files    map[string]*module     // the last version that parsed, by the ownedName of the file
 	units    map[string]*cachedUnit // by tenant
 	// Compiled is the number of units that were compiled: the platform's, and one for each tenant.
 	Compiled int
@@ -74,8 +74,17 @@ type cachedUnit struct {
 
 // NewLoader returns a loader with empty caches.
 func NewLoader() *Loader {
-	return &Loader{parsed: map[[32]byte]*module{}, lastGood: map[string][]*module{}, stats: map[string]*Stats{}, files: map[string]*module{}, units: map[string]*cachedUnit{}}
+	return &Loader{
+		parsed:   map[[32]byte]*module{},
+		lastGood: map[string][]*module{},
+		stats:    map[string]*Stats{},
+		files:    map[string]*module{},
+		units:    map[string]*cachedUnit{},
+	}
 }
+
+// ownedName returns a map key for a package, file or policy of a tenant, or of the platform if tenant is "".
+func ownedName(tenant, name string) string { return tenant + " " + name }
 
 // Load builds a set. Errors are reported in its Findings, and the valid policies are active.
 func (l *Loader) Load(in Input) *Set {
@@ -83,7 +92,7 @@ func (l *Loader) Load(in Input) *Set {
 		clear(l.lastGood)
 		clear(l.files)
 	}
-	b := &builder{loader: l, in: in, set: &Set{units: map[string]*compileUnit{}}, used: map[[32]byte]*module{}, files: map[string]*module{}, packageOf: map[*api.Policy]string{}, byPackage: map[string][]*api.Policy{}}
+	b := newBuilder(l, in)
 	b.collect()
 	for _, tenant := range slices.Sorted(maps.Keys(b.set.units)) {
 		b.compileOrReuse(tenant)
@@ -115,104 +124,149 @@ type builder struct {
 	used        map[[32]byte]*module
 	files       map[string]*module
 	packageOf   map[*api.Policy]string   // the package of each Policy object
-	byPackage   map[string][]*api.Policy // "tenant package" → objects
+	byPackage   map[string][]*api.Policy // by the ownedName of the package
 	tenants     map[*api.Policy]string   // owners
 	policyCount map[string]int           // policies by tenant
-	unparsed    map[*api.Policy]*snapshot.Diagnostic
-	unloaded    []*Policy
+	// unparsed has the error of each Policy object whose rules did not load. unloaded has a broken policy for each such file.
+	unparsed map[*api.Policy]*snapshot.Diagnostic
+	unloaded []*Policy
+	// library has the package of each library file that was added.
+	library map[string]string
 	// compileSteps is the cost of each tenant's modules so far.
 	compileSteps map[string]int64
 	// advisory is set while the modules of policies that are not enforced are added.
 	advisory bool
 }
 
-// advisoryRank returns 1 for a policy that never denies, and 0 otherwise. It is a sort key.
-func advisoryRank(s *api.PolicySpec) int {
-	if cmp.Or(s.Enforcement, api.EnforceDeny) == api.EnforceDeny {
-		return 0
+func newBuilder(l *Loader, in Input) *builder {
+	return &builder{
+		loader:       l,
+		in:           in,
+		set:          &Set{units: map[string]*compileUnit{}},
+		used:         map[[32]byte]*module{},
+		files:        map[string]*module{},
+		packageOf:    map[*api.Policy]string{},
+		byPackage:    map[string][]*api.Policy{},
+		tenants:      map[*api.Policy]string{},
+		policyCount:  map[string]int{},
+		unparsed:     map[*api.Policy]*snapshot.Diagnostic{},
+		library:      map[string]string{},
+		compileSteps: map[string]int64{},
 	}
-	return 1
+}
+
+// isAdvisory reports whether a policy is not enforced, and so never denies.
+func isAdvisory(s *api.PolicySpec) bool {
+	return cmp.Or(s.Enforcement, api.EnforceDeny) != api.EnforceDeny
 }
 
 func (b *builder) report(ds ...snapshot.Diagnostic) { b.set.Findings = append(b.set.Findings, ds...) }
 
-// collect parses every module and puts it into its unit.
+// collect parses every Rego module and puts it into its unit.
 func (b *builder) collect() {
-	b.tenants, b.policyCount, b.unparsed = map[*api.Policy]string{}, map[string]int{}, map[*api.Policy]*snapshot.Diagnostic{}
-	b.compileSteps = map[string]int64{}
-	if len(b.in.Modules) > maxModules {
-		b.report(b.in.Modules[0].diagnostic(codeTooBig, nil, fmt.Sprintf("%d modules", len(b.in.Modules)), fmt.Sprintf("the limit is %d", maxModules)))
+	if n := len(b.in.Modules); n > maxModules {
+		b.report(b.in.Modules[0].diagnostic(codeTooBig, nil, fmt.Sprintf("%d modules", n), fmt.Sprintf("the limit is %d", maxModules)))
 		b.in.Modules = b.in.Modules[:maxModules]
 	}
 	for i := range b.in.Modules {
-		if m := &b.in.Modules[i]; m.Broken != nil {
-			b.report(*m.Broken)
-			b.failClosed(m, m.Broken)
-		} else if !m.IsTest() {
-			if _, failed := b.add(m); failed != nil {
-				b.failClosed(m, failed)
-			}
-		}
+		b.collectFile(&b.in.Modules[i])
 	}
-	library := map[string]string{} // package by file
 	// Enforced policies come first, so that the others cannot take their package or their place in a tenant's limit.
-	for _, p := range slices.SortedStableFunc(slices.Values(b.in.Policies), func(x, y *api.Policy) int { return advisoryRank(&x.Spec) - advisoryRank(&y.Spec) }) {
-		b.advisory = advisoryRank(&p.Spec) > 0
-		tenant, ok := b.in.Owner(p.Object)
-		if !ok {
-			b.report(p.Object.About(snapshot.Error, codeNamespace, "metadata.namespace",
-				fmt.Sprintf("namespace %q is not authorized to define policies", p.Object.Root().Namespace), codeNamespace.Cure))
-			continue
-		}
-		if b.policyCount[tenant]++; tenant != "" && b.policyCount[tenant] > b.in.MaxPolicies(tenant) {
-			b.report(p.Object.About(snapshot.Error, codeTooBig, "", fmt.Sprintf("tenant %s has more than %d policies", tenant, b.in.MaxPolicies(tenant)), "remove a Policy, or raise spec.maxPolicies of the Tenant"))
-			continue
-		}
-		b.tenants[p] = tenant
-		for i, k := range p.Spec.Match.Kinds {
-			if message, help := misspelledKind(k); message != "" {
-				b.report(p.Object.About(snapshot.Warning, codeKind, fmt.Sprintf("spec.match.kinds[%d]", i), message, help))
+	for _, advisory := range []bool{false, true} {
+		b.advisory = advisory
+		for _, p := range b.in.Policies {
+			if isAdvisory(&p.Spec) == advisory {
+				b.collectPolicy(p)
 			}
-		}
-		switch {
-		case p.Spec.Rego != "":
-			m := Module{File: inlineName(p.Object), Text: []byte(p.Spec.Rego), Line: inlineLine(p.Object), Tenant: tenant, Object: p.Object}
-			if parsed, failed := b.add(&m); parsed != nil {
-				b.packageOf[p] = parsed.pkg
-			} else {
-				b.unparsed[p] = failed
-			}
-		case p.Spec.Library != "":
-			mods, ok := b.in.Library(p.Spec.Library)
-			if !ok || tenant != "" {
-				d := p.Object.About(snapshot.Error, codeMissingPackage, "spec.library", fmt.Sprintf("the library has no policy %q", p.Spec.Library), "`chancery policy docs` lists them")
-				if tenant != "" {
-					d.Message, d.Help = "a tenant's Policy cannot use spec.library", "write the rule in spec.rego, or use a platform Policy with match.tenants"
-				}
-				b.report(d)
-				b.unparsed[p] = &d
-				continue
-			}
-			for i := range mods {
-				if library[mods[i].File] == "" {
-					if parsed, _ := b.add(&mods[i]); parsed != nil {
-						library[mods[i].File] = parsed.pkg
-					}
-				}
-			}
-			b.packageOf[p] = library[mods[0].File]
-		case p.Spec.Package == "":
-			b.unparsed[p] = p.Invalid
-		default:
-			b.packageOf[p] = p.Spec.Package
-		}
-		if name := b.packageOf[p]; name != "" {
-			key := tenant + " " + name
-			b.byPackage[key] = append(b.byPackage[key], p)
 		}
 	}
 }
 
+// collectFile adds one of the platform's files, or a broken policy in its place.
+func (b *builder) collectFile(m *Module) {
+	if m.Broken != nil {
+		b.report(*m.Broken)
+		b.failClosed(m, m.Broken)
+		return
+	}
+	if m.IsTest() {
+		return
+	}
+	if _, failed := b.add(m); failed != nil {
+		b.failClosed(m, failed)
+	}
+}
+
+// collectPolicy adds the Rego modules of a Policy object, provided that its owner may define it.
+func (b *builder) collectPolicy(p *api.Policy) {
+	tenant, ok := b.in.Owner(p.Object)
+	if !ok {
+		message := fmt.Sprintf("namespace %q is not authorized to define policies", p.Object.Root().Namespace)
+		b.report(p.Object.About(snapshot.Error, codeNamespace, "metadata.namespace", message, codeNamespace.Cure))
+		return
+	}
+	b.policyCount[tenant]++
+	if tenant != "" && b.policyCount[tenant] > b.in.MaxPolicies(tenant) {
+		message := fmt.Sprintf("tenant %s has more than %d policies", tenant, b.in.MaxPolicies(tenant))
+		b.report(p.Object.About(snapshot.Error, codeTooBig, "", message, "remove a Policy, or raise spec.maxPolicies of the Tenant"))
+		return
+	}
+	b.tenants[p] = tenant
+	for i, k := range p.Spec.Match.Kinds {
+		if message, help := misspelledKind(k); message != "" {
+			b.report(p.Object.About(snapshot.Warning, codeKind, fmt.Sprintf("spec.match.kinds[%d]", i), message, help))
+		}
+	}
+
+	switch {
+	case p.Spec.Rego != "":
+		m := Module{File: inlineName(p.Object), Text: []byte(p.Spec.Rego), Line: inlineLine(p.Object), Tenant: tenant, Object: p.Object}
+		if parsed, failed := b.add(&m); parsed != nil {
+			b.packageOf[p] = parsed.pkg
+		} else {
+			b.unparsed[p] = failed
+		}
+	case p.Spec.Library != "":
+		b.collectLibrary(p, tenant)
+	case p.Spec.Package == "":
+		b.unparsed[p] = p.Invalid
+	default:
+		b.packageOf[p] = p.Spec.Package
+	}
+	if name := b.packageOf[p]; name != "" {
+		key := ownedName(tenant, name)
+		b.byPackage[key] = append(b.byPackage[key], p)
+	}
+}
+
+// collectLibrary adds the library policy that a Policy names, and its dependencies.
+func (b *builder) collectLibrary(p *api.Policy, tenant string) {
+	mods, ok := b.in.Library(p.Spec.Library)
+	if !ok || tenant != "" {
+		message := fmt.Sprintf("the library has no policy %q", p.Spec.Library)
+		help := "`chancery policy docs` lists them"
+		if tenant != "" {
+			message = "a tenant's Policy cannot use spec.library"
+			help = "write the rule in spec.rego, or use a platform Policy with match.tenants"
+		}
+		d := p.Object.About(snapshot.Error, codeMissingPackage, "spec.library", message, help)
+		b.report(d)
+		b.unparsed[p] = &d
+		return
+	}
+	for i := range mods {
+		m := &mods[i]
+		if b.library[m.File] != "" {
+			continue // another Policy uses it too
+		}
+		if parsed, _ := b.add(m); parsed != nil {
+			b.library[m.File] = parsed.pkg
+		}
+	}
+	b.packageOf[p] = b.library[mods[0].File]
+}
+
+// inlineName returns Module.File for the Rego in a Policy's spec. One file can hold many Policies, so it ends in the Policy's name.
 func inlineName(o *snapshot.Object) string {
 	file := o.Source.Position.File
 	if o.Parent != nil && file == "" {
@@ -234,43 +288,16 @@ func parseKey(m *Module) [sha256.Size]byte {
 
 // add parses a Rego module and adds it to its unit. If it is invalid, add returns nil and the first error.
 func (b *builder) add(m *Module) (*module, *snapshot.Diagnostic) {
-	key := parseKey(m)
-	parsed := b.loader.parsed[key]
+	parsed, failed := b.parseOrReuse(m)
 	if parsed == nil {
-		var diags []snapshot.Diagnostic
-		if parsed, diags = parse(m); parsed == nil {
-			b.report(diags...)
-			last := b.loader.files[m.Tenant+" "+m.File]
-			if last == nil {
-				return nil, &diags[0]
-			}
-			warning := diags[0]
-			warning.Severity, warning.Code, warning.Message = snapshot.Warning, codeLastKnownGood, "the last known good revision of the Rego module stays active"
-			b.report(warning)
-			m, parsed = last.Module, last
-			key = parseKey(m)
-		}
+		return nil, failed
 	}
-	parsed.Module = m
-	b.files[m.Tenant+" "+m.File] = parsed
-	b.used[key] = parsed
-	message, help := parsed.validatePackage()
-	var diags []snapshot.Diagnostic
-	if message != "" {
-		diags = append(diags, m.diagnostic(codePackage, parsed.parsed.Package.Location, message, help))
-	}
-	if m.Tenant != "" {
-		diags = append(diags, parsed.foreignReferences()...)
-	}
-	if total := b.compileSteps[m.Tenant] + parsed.compileSteps; total > tenantCompileSteps {
-		diags = append(diags, m.diagnostic(codeTooBig, nil, fmt.Sprintf("compiling the Rego of tenant %s would take %d steps, %d of them for this policy; the limit is %d", m.Tenant, total, parsed.compileSteps, tenantCompileSteps),
-			"remove rules, split long rule bodies, or nest fewer comprehensions"))
-	}
-	if len(diags) > 0 {
+	if diags := b.validate(parsed); len(diags) > 0 {
 		b.report(diags...)
 		return nil, &diags[0]
 	}
 	b.compileSteps[m.Tenant] += parsed.compileSteps
+
 	u := b.set.units[m.Tenant]
 	if u == nil {
 		u = &compileUnit{tenant: m.Tenant, packages: map[string]*regoPackage{}}
@@ -281,13 +308,59 @@ func (b *builder) add(m *Module) (*module, *snapshot.Diagnostic) {
 		p = &regoPackage{name: parsed.pkg}
 		u.packages[parsed.pkg] = p
 	}
-	if b.advisory && p.enforced && m.Object != nil {
-		d := m.diagnostic(codePackage, parsed.parsed.Package.Location, fmt.Sprintf("package %s belongs to another policy, which would enforce these rules", parsed.pkg), "rename the package")
+	if b.advisory && p.enforced && parsed.Object != nil {
+		message := fmt.Sprintf("package %s belongs to another policy, which would enforce these rules", parsed.pkg)
+		d := parsed.packageError(codePackage, message, "rename the package")
 		b.report(d)
 		return nil, &d
 	}
-	p.modules, p.enforced = append(p.modules, parsed), p.enforced || !b.advisory
+	p.modules = append(p.modules, parsed)
+	p.enforced = p.enforced || !b.advisory
 	return parsed, nil
+}
+
+// parseOrReuse returns a parsed Rego module, from the cache if possible. If the text does not parse, it returns the last
+// version of the file that did, or else nil and the first error.
+func (b *builder) parseOrReuse(m *Module) (*module, *snapshot.Diagnostic) {
+	key := parseKey(m)
+	parsed := b.loader.parsed[key]
+	var diags []snapshot.Diagnostic
+	if parsed == nil {
+		parsed, diags = parse(m)
+	}
+	if parsed == nil {
+		b.report(diags...)
+		parsed = b.loader.files[ownedName(m.Tenant, m.File)]
+		if parsed == nil {
+			return nil, &diags[0]
+		}
+		warning := diags[0]
+		warning.Severity, warning.Code = snapshot.Warning, codeLastKnownGood
+		warning.Message = "the last known good revision of the Rego module stays active"
+		b.report(warning)
+		m = parsed.Module
+		key = parseKey(m)
+	}
+	parsed.Module = m // the cached one may refer to an earlier version of the Policy object
+	b.files[ownedName(m.Tenant, m.File)] = parsed
+	b.used[key] = parsed
+	return parsed, nil
+}
+
+// validate checks that the owner of a Rego module may use its package and its references, and can afford to compile it.
+func (b *builder) validate(m *module) (diags []snapshot.Diagnostic) {
+	if message, help := m.validatePackage(); message != "" {
+		diags = append(diags, m.packageError(codePackage, message, help))
+	}
+	if m.Tenant != "" {
+		diags = append(diags, m.foreignReferences()...)
+	}
+	if total := b.compileSteps[m.Tenant] + m.compileSteps; total > tenantCompileSteps {
+		message := fmt.Sprintf("compiling the Rego of tenant %s would take %d steps, %d of them for this policy; the limit is %d",
+			m.Tenant, total, m.compileSteps, tenantCompileSteps)
+		diags = append(diags, m.diagnostic(codeTooBig, nil, message, "remove rules, split long rule bodies, or nest fewer comprehensions"))
+	}
+	return diags
 }
 
 // buildPolicies fills Set.Policies.
@@ -300,23 +373,17 @@ func (b *builder) buildPolicies() {
 			}
 		}
 	}
-	if u := b.set.units[""]; u != nil {
-		for _, name := range slices.Sorted(maps.Keys(u.packages)) {
-			p := u.packages[name]
-			if !p.isPolicy() || len(b.byPackage[" "+name]) > 0 {
-				continue
-			}
-			policy := &Policy{Package: name, Meta: p.meta, ID: cmp.Or(p.meta.ID, name[strings.LastIndexByte(name, '.')+1:]), Spec: specWithDefaults(api.PolicySpec{}, p.meta.Spec)}
-			all = append(all, b.bind(policy, p))
-		}
-	}
-	slices.SortStableFunc(all, func(a, b *Policy) int {
-		return cmp.Or(strings.Compare(a.Tenant, b.Tenant), cmp.Compare(b.Spec.Priority, a.Spec.Priority), strings.Compare(a.ID, b.ID))
+	all = append(all, b.policiesWithoutObject()...)
+	slices.SortStableFunc(all, func(x, y *Policy) int {
+		return cmp.Or(strings.Compare(x.Tenant, y.Tenant), cmp.Compare(y.Spec.Priority, x.Spec.Priority), strings.Compare(x.ID, y.ID))
 	})
+
 	ids, stats := map[string]bool{}, map[string]*Stats{}
 	for _, p := range all {
-		key := p.Tenant + " " + p.ID
-		displaces := advisoryRank(&p.Spec) > 0 && slices.ContainsFunc(all, func(o *Policy) bool { return o.ID == p.ID && advisoryRank(&o.Spec) == 0 })
+		key := ownedName(p.Tenant, p.ID)
+		// A policy that is not enforced must not take the ID of an enforced one, even with a higher priority.
+		enforcesSameID := func(other *Policy) bool { return other.ID == p.ID && !isAdvisory(&other.Spec) }
+		displaces := isAdvisory(&p.Spec) && slices.ContainsFunc(all, enforcesSameID)
 		if ids[key] || displaces {
 			b.report(duplicateID(p, all))
 			continue
@@ -326,7 +393,8 @@ func (b *builder) buildPolicies() {
 			p.Inputs = inputsOf(p.Package, nil)
 		}
 		key += "@" + p.Revision
-		if p.Stats = b.loader.stats[key]; p.Stats == nil {
+		p.Stats = b.loader.stats[key]
+		if p.Stats == nil {
 			p.Stats = &Stats{}
 		}
 		stats[key] = p.Stats
@@ -335,6 +403,25 @@ func (b *builder) buildPolicies() {
 	b.loader.stats = stats
 }
 
+// policiesWithoutObject returns a policy for each of the platform's policy packages that no Policy object names.
+func (b *builder) policiesWithoutObject() (out []*Policy) {
+	u := b.set.units[""]
+	if u == nil {
+		return nil
+	}
+	for _, name := range u.packageNames() {
+		pkg := u.packages[name]
+		if !pkg.isPolicy() || len(b.byPackage[ownedName("", name)]) > 0 {
+			continue
+		}
+		lastSegment := name[strings.LastIndexByte(name, '.')+1:]
+		p := &Policy{ID: cmp.Or(pkg.meta.ID, lastSegment), Package: name, Meta: pkg.meta, Spec: specWithDefaults(api.PolicySpec{}, pkg.meta.Spec)}
+		out = append(out, b.bind(p, pkg))
+	}
+	return out
+}
+
+// buildPolicy returns the policy of a Policy object, which may be broken. It returns nil if a library policy did not load.
 func (b *builder) buildPolicy(o *api.Policy, tenant string) *Policy {
 	p := &Policy{ID: o.Object.Name, Tenant: tenant, Object: o.Object, Spec: o.Spec, Package: b.packageOf[o], Meta: &Meta{}, Broken: o.Invalid}
 	if tenant != "" {
@@ -350,14 +437,16 @@ func (b *builder) buildPolicy(o *api.Policy, tenant string) *Policy {
 		if o.Spec.Library != "" {
 			return nil // reported
 		}
-		d := o.Object.About(snapshot.Error, codeMissingPackage, "spec.package", fmt.Sprintf("no Rego module of package %q was loaded", p.Package), "load it with --policies")
+		message := fmt.Sprintf("no Rego module of package %q was loaded", p.Package)
+		d := o.Object.About(snapshot.Error, codeMissingPackage, "spec.package", message, "load it with --policies")
 		b.report(d)
 		p.Broken = &d
 		return p
 	}
 	pkg := u.packages[p.Package]
 	if !pkg.isPolicy() {
-		d := o.Object.About(snapshot.Error, codePackage, "spec.package", fmt.Sprintf("package %q holds no policy", p.Package), "name a package below chancery.route, chancery.host, chancery.admission or chancery.merge")
+		help := "name a package below chancery.route, chancery.host, chancery.admission or chancery.merge"
+		d := o.Object.About(snapshot.Error, codePackage, "spec.package", fmt.Sprintf("package %q holds no policy", p.Package), help)
 		b.report(d)
 		p.Broken = &d
 		return p
@@ -369,8 +458,10 @@ func (b *builder) buildPolicy(o *api.Policy, tenant string) *Policy {
 
 // bind completes a policy with the rules of its package.
 func (b *builder) bind(p *Policy, pkg *regoPackage) *Policy {
-	p.Rules, p.hasEntry, p.Broken = pkg.rules, pkg.hasEntry, cmp.Or(p.Broken, pkg.broken, b.brokenDependency(b.set.units[p.Tenant], pkg))
-	p.modules, p.reads, p.Inputs, p.selects = pkg.modules, pkg.reads, pkg.inputs, pkg.modules[0].Selects
+	p.Rules, p.hasEntry, p.modules = pkg.rules, pkg.hasEntry, pkg.modules
+	p.Inputs, p.reads = pkg.inputs, pkg.reads
+	p.selects = pkg.modules[0].Selects
+	p.Broken = cmp.Or(p.Broken, pkg.broken, b.brokenDependency(b.set.units[p.Tenant], pkg))
 	if d := p.resolveParameters(pkg.digest); d != nil && p.Broken == nil {
 		b.report(*d)
 		p.Broken = d
@@ -378,6 +469,7 @@ func (b *builder) bind(p *Policy, pkg *regoPackage) *Policy {
 	return p
 }
 
+// digest returns Set.Digest.
 func (b *builder) digest() string {
 	h := sha256.New()
 	fmt.Fprintln(h, ProfileDigest(), version.Version, b.in.Data)

@@ -44,14 +44,17 @@ func (p *regoPackage) takesUnknownKind() bool {
 	})
 }
 
+// anyInputProperties are the top-level fields of the inputs of admission, merge, route and host policies together.
 var anyInputProperties = sync.OnceValue(func() schema.Schema {
 	properties := schema.Schema{}
-	for _, input := range []schema.Schema{schema.Input([]string{"Host"}, nil), schema.MergeInput(), schema.CompiledInput(true, true, nil, nil)} {
+	inputs := []schema.Schema{schema.Input([]string{"Host"}, nil), schema.MergeInput(), schema.CompiledInput(true, true, nil, nil)}
+	for _, input := range inputs {
 		maps.Copy(properties, input["properties"].(schema.Schema))
 	}
 	return properties
 })
 
+// anyKnownObject is a schema with the fields of all kinds that have a schema.
 var anyKnownObject = sync.OnceValue(func() schema.Schema {
 	all := schema.Object(schema.Kinds[0])
 	for _, kind := range schema.Kinds[1:] {

@@ -29,7 +29,9 @@ func parseHeader(m Module) (string, *Meta) {
 	if at == nil {
 		return "", &Meta{}
 	}
-	for _, text := range [][]byte{m.Text[:at[1]], m.Text[at[0]:at[1]]} {
+	// If the METADATA before it is invalid, the package line alone still has the name.
+	withMetadata, lineOnly := m.Text[:at[1]], m.Text[at[0]:at[1]]
+	for _, text := range [][]byte{withMetadata, lineOnly} {
 		m.Text = text
 		if parsed, _ := parse(&m); parsed != nil {
 			meta, _ := parseMetadata([]*module{parsed})
@@ -53,7 +55,14 @@ func (m *Module) PackageError() *snapshot.Diagnostic {
 // failClosed adds a broken policy in place of a file that did not load, so that the objects it matches are not admitted unchecked.
 func (b *builder) failClosed(m *Module, cause *snapshot.Diagnostic) {
 	name, meta := parseHeader(*m)
-	p := &Policy{ID: m.File, Package: name, Meta: meta, Spec: specWithDefaults(api.PolicySpec{}, meta.Spec), Broken: cause, selects: m.Selects}
+	p := &Policy{
+		ID:      m.File,
+		Package: name,
+		Meta:    meta,
+		Spec:    specWithDefaults(api.PolicySpec{}, meta.Spec),
+		Broken:  cause,
+		selects: m.Selects,
+	}
 	if m.Generated {
 		p.ID = cmp.Or(meta.ID, p.ID)
 	}
@@ -63,18 +72,30 @@ func (b *builder) failClosed(m *Module, cause *snapshot.Diagnostic) {
 // placeholders returns the broken policies that replace unloaded files and sources.
 func (b *builder) placeholders() (out []*Policy) {
 	for _, p := range b.unloaded {
-		if name := p.Package; name != "main" && !strings.HasPrefix(name, "chancery.") || strings.HasPrefix(name, libRoot) || strings.HasPrefix(name, mergeRoot) {
+		if !mayDenyObjects(p.Package) {
 			continue // see brokenDependency
 		}
 		// A Policy object that names a missing package fails closed itself, with its own match.
-		if u := b.set.units[""]; len(b.byPackage[" "+p.Package]) == 0 || u != nil && u.packages[p.Package] != nil {
+		platform := b.set.units[""]
+		isPartlyLoaded := platform != nil && platform.packages[p.Package] != nil
+		hasPolicyObject := len(b.byPackage[ownedName("", p.Package)]) > 0
+		if !hasPolicyObject || isPartlyLoaded {
 			out = append(out, p)
 		}
 	}
 	if d := b.in.Incomplete; d != nil {
-		out = append(out, &Policy{ID: cmp.Or(d.Position.File, "--policies"), Meta: &Meta{}, Spec: api.PolicySpec{Enforcement: api.EnforceDeny}, Broken: d})
+		id := cmp.Or(d.Position.File, "--policies")
+		out = append(out, &Policy{ID: id, Meta: &Meta{}, Spec: api.PolicySpec{Enforcement: api.EnforceDeny}, Broken: d})
 	}
 	return out
+}
+
+// mayDenyObjects reports whether a package with this name can be a policy that denies. Package main is that of conftest.
+func mayDenyObjects(name string) bool {
+	if strings.HasPrefix(name, libRoot) || strings.HasPrefix(name, mergeRoot) {
+		return false
+	}
+	return name == "main" || strings.HasPrefix(name, "chancery.")
 }
 
 // brokenDependency returns the error of a package that p refers to, or nil. The rules of such a package are undefined, so p would
@@ -110,21 +131,25 @@ func (b *builder) inferMatch(p *Policy) {
 		return
 	}
 	name, meta := parseHeader(mods[0])
-	if p.Spec = specWithDefaults(p.Spec, meta.Spec); p.Tenant == "" {
+	p.Spec = specWithDefaults(p.Spec, meta.Spec)
+	if p.Tenant == "" {
 		p.Package = name
 	}
 }
 
 // Kept returns the warning that the last accepted version of a policy object or source is enforced because of the error d.
 func Kept(d snapshot.Diagnostic) snapshot.Diagnostic {
-	d.Severity, d.Code, d.Message, d.Help, d.Document = snapshot.Warning, codeLastKnownGood, "the last accepted version stays active", "", ""
+	d.Severity, d.Code = snapshot.Warning, codeLastKnownGood
+	d.Message = "the last accepted version stays active"
+	d.Help, d.Document = "", ""
 	return d
 }
 
 // DependsOnMatch reports whether the policy failed its type check without naming any kinds. A Policy object from another source
 // can supply them.
 func (p *Policy) DependsOnMatch() bool {
-	return p.Broken != nil && p.Broken.Code == codeTypes && strings.Contains(p.Broken.Message, "input.object") && p.Object == nil && len(p.Spec.Match.Kinds) == 0
+	failsOnObjectField := p.Broken != nil && p.Broken.Code == codeTypes && strings.Contains(p.Broken.Message, "input.object")
+	return failsOnObjectField && p.Object == nil && len(p.Spec.Match.Kinds) == 0
 }
 
 // CodeIncomplete reports a file of a policy source that cannot be decoded.

@@ -19,19 +19,12 @@ var CodeNoEffect = snapshot.Notice.Code("CH-POLICY-037", "Policy or rule has no 
 // Unreachable returns warnings about rules that can never fire. hasData reports whether a path below data has a value.
 func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out []snapshot.Diagnostic) {
 	for _, u := range s.units {
-		users := map[*module][]*regoPackage{}
+		users := u.users()
 		for _, p := range u.packages {
-			if p.isPolicy() {
-				for _, m := range u.closure(p) {
-					users[m] = append(users[m], p)
-				}
+			if p.broken != nil {
+				continue
 			}
-		}
-		for _, p := range u.packages {
 			for _, m := range p.modules {
-				if p.broken != nil {
-					continue
-				}
 				if p.isPolicy() || users[m] == nil {
 					out = append(out, u.unevaluatedRules(p, m)...)
 				}
@@ -53,6 +46,19 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 	return snapshot.SortDiagnostics(out)
 }
 
+// users returns the policy packages that evaluate each Rego module, directly or not.
+func (u *compileUnit) users() map[*module][]*regoPackage {
+	users := map[*module][]*regoPackage{}
+	for _, p := range u.packages {
+		if p.isPolicy() {
+			for _, m := range u.closure(p) {
+				users[m] = append(users[m], p)
+			}
+		}
+	}
+	return users
+}
+
 func (m *module) noEffect(at *ast.Location, message, help string) snapshot.Diagnostic {
 	d := m.diagnostic(CodeNoEffect, at, message, help)
 	d.Severity = snapshot.Warning
@@ -61,27 +67,39 @@ func (m *module) noEffect(at *ast.Location, message, help string) snapshot.Diagn
 
 // unevaluatedRules reports rules that look like entry points but are neither that nor used by another rule.
 func (u *compileUnit) unevaluatedRules(p *regoPackage, m *module) (out []snapshot.Diagnostic) {
-	names := []string{"deny", "warn", "mutate", "resolve", "violation", "allow"}
 	for _, r := range m.parsed.Rules {
 		name := string(headOf(r.Head.Ref()))
-		stem, _, _ := strings.Cut(name, "_")
-		similar := r.Head.RuleKind() == ast.MultiValue && (p.isPolicy() || slices.Contains(names, stem))
-		if p.hasEntry[name] || len(r.Head.Args) > 0 || !similar && !slices.Contains(names, name) {
+		if p.hasEntry[name] || !resemblesEntryPoint(r, p) {
 			continue
 		}
 		if !p.isPolicy() {
-			return []snapshot.Diagnostic{m.noEffect(r.Location, fmt.Sprintf("rule %s is never evaluated, because no policy uses package %s", name, p.name),
-				"rename the package to chancery.route.<name>, chancery.host.<name> or chancery.admission.<name>")}
+			message := fmt.Sprintf("rule %s is never evaluated, because no policy uses package %s", name, p.name)
+			help := "rename the package to chancery.route.<name>, chancery.host.<name> or chancery.admission.<name>"
+			return []snapshot.Diagnostic{m.noEffect(r.Location, message, help)}
 		}
-		used := slices.ContainsFunc(u.compiler.GetRulesWithPrefix(m.parsed.Package.Path.Append(ast.StringTerm(name))), func(c *ast.Rule) bool {
-			return len(u.compiler.Graph.Dependents(c)) > 0
-		})
+		compiled := u.compiler.GetRulesWithPrefix(m.parsed.Package.Path.Append(ast.StringTerm(name)))
+		used := slices.ContainsFunc(compiled, func(c *ast.Rule) bool { return len(u.compiler.Graph.Dependents(c)) > 0 })
 		if !used {
-			out = append(out, m.noEffect(r.Location, fmt.Sprintf("rule %s is never evaluated: it is not an entry point of package %s, and no rule uses it", name, p.name),
-				"rename it, or use it in another rule"))
+			message := fmt.Sprintf("rule %s is never evaluated: it is not an entry point of package %s, and no rule uses it", name, p.name)
+			out = append(out, m.noEffect(r.Location, message, "rename it, or use it in another rule"))
 		}
 	}
 	return out
+}
+
+// resemblesEntryPoint reports whether the author probably expects the rule to be evaluated. That holds for the names that
+// Chancery and other OPA tools evaluate, for a set such as deny_root, and for any set in a policy package.
+func resemblesEntryPoint(r *ast.Rule, p *regoPackage) bool {
+	if isFunction := len(r.Head.Args) > 0; isFunction {
+		return false
+	}
+	usualNames := []string{"deny", "warn", "mutate", "resolve", "violation", "allow"}
+	name := string(headOf(r.Head.Ref()))
+	if slices.Contains(usualNames, name) {
+		return true
+	}
+	stem, _, _ := strings.Cut(name, "_")
+	return r.Head.RuleKind() == ast.MultiValue && (p.isPolicy() || slices.Contains(usualNames, stem))
 }
 
 // missingData reports references to data that neither a rule nor a data file provides.
@@ -94,15 +112,16 @@ func (u *compileUnit) missingData(m *module, compiled *ast.Module, hasData func(
 			}
 			path := constantPrefix(r[1:], len(r))
 			// The index and the inventory follow the cluster, so a missing entry may appear later.
-			if strings.HasPrefix(dotted(r)+".", "chancery.index.") || len(path) == 0 {
+			if isWithin(dotted(r), indexPath) || len(path) == 0 {
 				return false
 			}
 			if path[0] == "inventory" {
 				path = path[:1]
 			}
-			if len(u.compiler.GetRules(r[:len(path)+1])) == 0 && !hasData(u.tenant, path) {
-				out = append(out, m.noEffect(t.Location, fmt.Sprintf("data.%s is always undefined: no rule or data file provides it", strings.Join(path, ".")),
-					"correct the name, or load the data with --policies"))
+			hasRule := len(u.compiler.GetRules(r[:len(path)+1])) > 0
+			if !hasRule && !hasData(u.tenant, path) {
+				message := fmt.Sprintf("data.%s is always undefined: no rule or data file provides it", strings.Join(path, "."))
+				out = append(out, m.noEffect(t.Location, message, "correct the name, or load the data with --policies"))
 			}
 			return false
 		})
