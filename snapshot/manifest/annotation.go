@@ -20,7 +20,8 @@ const Annotation = "getambassador.io/config"
 // is a Service or an Ingress.
 func Annotations(parent *snapshot.Object) []Document {
 	text, has := parent.Annotations[Annotation]
-	if !has || parent.Kind != "Service" && parent.Kind != "Ingress" {
+	mayEmbed := parent.Kind == "Service" || parent.Kind == "Ingress"
+	if !has || !mayEmbed {
 		return nil
 	}
 	start, exact := annotationStart(parent.Source)
@@ -28,11 +29,16 @@ func Annotations(parent *snapshot.Object) []Document {
 	// Every object inherits the parent's labels, which is an expansion too.
 	labels := labelsJSON(parent.Labels)
 	if limit := expansionLimit(len(text) + len(labels)); len(docs)*len(labels) > limit {
-		docs = []Document{failed(start.File, 1, []byte(text), problem{code: TooBig, help: "use fewer labels, or move the objects out of the annotation",
-			message: fmt.Sprintf("the labels that %d objects inherit expand the annotation beyond %d bytes, the limit for its size", len(docs), limit)})}
+		message := fmt.Sprintf("the labels that %d objects inherit expand the annotation beyond %d bytes, the limit for its size", len(docs), limit)
+		p := problem{code: TooBig, message: message, help: "use fewer labels, or move the objects out of the annotation"}
+		docs = []Document{failed(start.File, 1, []byte(text), p)}
 	}
+
+	// move converts a position in the annotation to one in the file.
 	move := func(p *snapshot.Position) {
-		if p.Line += start.Line - 1; !exact {
+		if exact {
+			p.Line += start.Line - 1
+		} else {
 			*p = start
 		}
 	}
@@ -42,8 +48,9 @@ func Annotations(parent *snapshot.Object) []Document {
 	}
 	for i := range docs {
 		d := &docs[i]
-		if move(&d.Position); !exact {
-			d.Text = nil
+		move(&d.Position)
+		if !exact {
+			d.Text = nil // its lines would not be those of the file
 		}
 		for j := range d.Warnings {
 			attributeToParent(&d.Warnings[j])
@@ -66,15 +73,15 @@ func annotationStart(source snapshot.Source) (at snapshot.Position, exact bool) 
 		return at, false
 	}
 	if root.Kind == yaml.SequenceNode && len(root.Content) > 0 {
-		root = root.Content[0]
+		root = root.Content[0] // the text is a List item, which starts with "- "
 	}
 	for _, name := range []string{"metadata", "annotations", Annotation} {
-		key := child(keyNode(root), name)
+		key := findKey(unalias(root), name)
 		if key == nil {
 			return at, false
 		}
 		at.Line = source.Position.Line + key.Line - 1
-		root = keyNode(follow(keyNode(root), key))
+		root = unalias(valueOf(unalias(root), key))
 	}
 	if root.Style&yaml.LiteralStyle != 0 {
 		at.Line++
@@ -91,61 +98,88 @@ var metadataFields = map[string]string{
 // unflatten turns a flat object into one with metadata and spec. If the object already has one of the two, its other fields stay
 // where they are, and the decoder joins them.
 func unflatten(flat []byte, parent *snapshot.Object) []byte {
-	meta, spec := make([]byte, 0, 256), make([]byte, 0, len(flat))
-	head := []byte("{")
-	namespace, labels, nested := false, false, false
-	field := func(to, key, value []byte) []byte {
-		if len(to) > 0 && to[len(to)-1] != '{' {
-			to = append(to, ',')
-		}
-		return append(append(append(to, key...), ':'), value...)
-	}
-	metadata := func(key, value []byte) {
-		namespace = namespace || string(key) == `"namespace"` && string(value) != `""`
-		labels = labels || string(key) == `"labels"`
-		if string(key) != `"namespace"` || string(value) != `""` {
-			meta = field(meta, key, value)
-		}
-	}
-	for key, at := range fields(flat) {
-		nested = nested || string(key) == `"metadata"` || string(key) == `"spec"` && flat[at.start] == '{'
-	}
+	nested := isNested(flat)
+	top, spec := []byte("{"), make([]byte, 0, len(flat))
+	meta := metadataBuilder{members: make([]byte, 0, 256)}
 	for key, at := range fields(flat) {
 		value := flat[at.start:at.end]
 		switch k := string(key); {
 		case k == `"apiVersion"`:
-			if v, found := strings.CutPrefix(string(value), `"ambassador/`); found {
-				value = []byte(`"getambassador.io/` + v)
+			if version, found := strings.CutPrefix(string(value), `"ambassador/`); found { // the group's earlier name
+				value = []byte(`"getambassador.io/` + version)
 			}
-			head = field(head, key, value)
-		case k == `"kind"` || nested && k != `"metadata"`:
-			head = field(head, key, value)
-		case nested:
-			if value[0] != '{' {
-				head = field(head, key, value)
-				continue
-			}
+			top = appendMember(top, key, value)
+		case k == `"metadata"` && value[0] == '{':
 			for key, at := range fields(value) {
-				metadata(key, value[at.start:at.end])
+				meta.add(key, value[at.start:at.end])
 			}
+		case k == `"kind"` || nested:
+			top = appendMember(top, key, value)
 		case metadataFields[k] != "":
-			metadata([]byte(metadataFields[k]), value)
+			meta.add([]byte(metadataFields[k]), value)
 		default:
-			spec = field(spec, key, value)
+			spec = appendMember(spec, key, value)
 		}
 	}
-	if !namespace && parent.Namespace != "" {
-		meta = field(meta, []byte(`"namespace"`), appendString(nil, parent.Namespace))
-	}
-	if !labels && len(parent.Labels) > 0 {
-		meta = field(meta, []byte(`"labels"`), labelsJSON(parent.Labels))
-	}
-	head = field(head, []byte(`"metadata"`), append(append([]byte("{"), meta...), '}'))
+	meta.inherit(parent)
+	top = appendMember(top, []byte(`"metadata"`), inBraces(meta.members))
 	if !nested {
-		head = field(head, []byte(`"spec"`), append(append([]byte("{"), spec...), '}'))
+		top = appendMember(top, []byte(`"spec"`), inBraces(spec))
 	}
-	return append(head, '}')
+	return append(top, '}')
 }
+
+// isNested reports whether an object in an annotation already has metadata, or a spec that is an object.
+func isNested(object []byte) bool {
+	for key, at := range fields(object) {
+		isSpec := string(key) == `"spec"` && object[at.start] == '{'
+		if isSpec || string(key) == `"metadata"` {
+			return true
+		}
+	}
+	return false
+}
+
+// metadataBuilder collects the JSON members of an object's metadata.
+type metadataBuilder struct {
+	members                 []byte
+	hasNamespace, hasLabels bool
+}
+
+func (m *metadataBuilder) add(key, value []byte) {
+	switch string(key) {
+	case `"namespace"`:
+		if string(value) == `""` {
+			return // an empty namespace counts as absent
+		}
+		m.hasNamespace = true
+	case `"labels"`:
+		m.hasLabels = true
+	}
+	m.members = appendMember(m.members, key, value)
+}
+
+// inherit adds the parent's namespace and labels, unless the object has its own.
+func (m *metadataBuilder) inherit(parent *snapshot.Object) {
+	if !m.hasNamespace && parent.Namespace != "" {
+		m.members = appendMember(m.members, []byte(`"namespace"`), appendString(nil, parent.Namespace))
+	}
+	if !m.hasLabels && len(parent.Labels) > 0 {
+		m.members = appendMember(m.members, []byte(`"labels"`), labelsJSON(parent.Labels))
+	}
+}
+
+// appendMember appends a key and a value, both in JSON, to the members of an unfinished object.
+func appendMember(members, key, value []byte) []byte {
+	if len(members) > 0 && members[len(members)-1] != '{' {
+		members = append(members, ',')
+	}
+	members = append(members, key...)
+	members = append(members, ':')
+	return append(members, value...)
+}
+
+func inBraces(members []byte) []byte { return slices.Concat([]byte("{"), members, []byte("}")) }
 
 func labelsJSON(labels map[string]string) []byte {
 	out := []byte("{")

@@ -1,5 +1,8 @@
 // Package manifest splits manifests into documents and converts each to JSON. It reads YAML streams, JSON values, List
 // kinds, the snapshot JSON of Emissary-ingress, and objects that are embedded in annotations.
+//
+// The text is first split at document markers, so that a syntax error affects only one document. fastScanner converts the usual
+// block style directly to JSON, and fullParser handles all other YAML and all errors. Both interpret YAML as kubectl does.
 package manifest
 
 import (
@@ -7,7 +10,6 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/unicode"
@@ -29,6 +31,8 @@ const (
 	maxTypeName = 320
 	// maxFailures is the number of invalid documents after which the rest of a file is skipped.
 	maxFailures = 1000
+	// maxExcerpt is the number of bytes of an invalid document that are searched for its kind and kept in its diagnostic.
+	maxExcerpt = 64 << 10
 )
 
 // Document is one object as it was written, or the reason why it could not be read.
@@ -75,7 +79,7 @@ func scan(file string, data []byte, d dialect, afterDocument func(*stream)) []Do
 		data, _ = utf16.NewDecoder().Bytes(data) // fails only without a byte order mark
 	}
 	data = bytes.TrimPrefix(data, byteOrderMark)
-	s := stream{file: file, dialect: d, valid: utf8.Valid(data), left: len(data), size: len(data)}
+	s := stream{file: file, dialect: d, isUTF8: utf8.Valid(data), left: len(data), size: len(data)}
 	split(data, func(line int, text []byte) {
 		s.document(line, text)
 		afterDocument(&s)
@@ -98,19 +102,20 @@ func split(data []byte, each func(line int, text []byte)) {
 	line, start, startLine := 1, 0, 1
 	for at := 0; at < len(data); {
 		next := lineEnd(data, at)
-		if marker(data[at:next]) {
+		if isMarker(data[at:next]) {
 			trim(data[start:at:at], startLine, each)
 			start, startLine = next, line+1
 			// A document may start on the line of its marker.
-			if rest := bytes.TrimLeft(data[at+3:next], " \t"); !blank(rest) && len(bytes.TrimSpace(rest)) > 0 {
+			if rest := bytes.TrimLeft(data[at+3:next], " \t"); !isBlank(rest) && len(bytes.TrimSpace(rest)) > 0 {
 				start, startLine = next-len(rest), line
-				if marker(rest) {
+				if isMarker(rest) {
 					start-- // keep a leading blank, so that this is not read as another marker
 				}
 			}
 		}
 		at = next
 		line++
+		// Skip the lines that cannot be markers.
 		for at < len(data) && data[at] != '-' && data[at] != '.' {
 			at = lineEnd(data, at)
 			line++
@@ -127,18 +132,29 @@ func lineEnd(data []byte, at int) int {
 	return len(data)
 }
 
-func marker(line []byte) bool {
-	if len(line) < 3 || line[0] != line[1] || line[0] != line[2] || line[0] != '-' && line[0] != '.' {
+// isMarker reports whether a line starts with the document marker "---" or "...".
+func isMarker(line []byte) bool {
+	if len(line) < 3 {
 		return false
 	}
-	return len(line) == 3 || strings.IndexByte(" \t\r\n", line[3]) >= 0 ||
-		line[0] == '-' && blank(bytes.TrimSpace(line[3:])) // kubectl also accepts "---#" and Unicode spaces
+	start, rest := line[:3], line[3:]
+	isDashes := string(start) == "---"
+	if !isDashes && string(start) != "..." {
+		return false
+	}
+	if len(rest) == 0 || isSpace(rest[0]) {
+		return true
+	}
+	return isDashes && isBlank(bytes.TrimSpace(rest)) // kubectl also accepts "---#" and Unicode spaces
 }
 
-// blank reports whether a line is empty or only a comment. In YAML, a comment also ends at the rarer line breaks.
-func blank(line []byte) bool {
+// isBlank reports whether a line is empty or only a comment. In YAML, a comment also ends at the rarer line breaks.
+func isBlank(line []byte) bool {
 	line = bytes.Trim(line, " \t\r\n")
-	return len(line) == 0 || line[0] == '#' && !bytes.ContainsAny(line, "\r\u0085\u2028\u2029")
+	if len(line) == 0 {
+		return true
+	}
+	return line[0] == '#' && !bytes.ContainsAny(line, "\r\u0085\u2028\u2029")
 }
 
 var directive = regexp.MustCompile(`^%(YAML|TAG)[ \t][\t -~]*\r?\n?$`)
@@ -147,7 +163,8 @@ var directive = regexp.MustCompile(`^%(YAML|TAG)[ \t][\t -~]*\r?\n?$`)
 func trim(text []byte, line int, each func(int, []byte)) {
 	for len(text) > 0 {
 		end := lineEnd(text, 0)
-		if !blank(text[:end]) && (text[0] != '%' || !directive.Match(text[:end])) {
+		isDirective := text[0] == '%' && directive.Match(text[:end])
+		if !isDirective && !isBlank(text[:end]) {
 			each(line, text)
 			return
 		}
@@ -160,7 +177,7 @@ func trim(text []byte, line int, each func(int, []byte)) {
 type stream struct {
 	file    string
 	dialect dialect
-	valid   bool // the whole file is UTF-8
+	isUTF8  bool // the whole file is valid, so its documents need no check
 	docs    []Document
 
 	failures int
@@ -177,35 +194,40 @@ func (s *stream) document(line int, text []byte) {
 	if s.failures > maxFailures {
 		return
 	}
-	if !s.valid && !utf8.Valid(text) {
+	if !s.isUTF8 && !utf8.Valid(text) {
 		s.fail(line, text, encodingProblem(text))
 		return
 	}
-	if c := bytes.TrimLeft(text, " \t"); c[0] == '{' || c[0] == '[' {
-		if s.json(line, text) {
-			return
-		}
+	first := bytes.TrimLeft(text, " \t")[0]
+	mayBeJSON := first == '{' || first == '['
+	if mayBeJSON && s.addJSON(line, text) {
+		return
 	}
-	s.yaml(line, text)
+	s.addYAML(line, text)
 }
 
+// encodingProblem locates the first invalid byte of a text that is not valid UTF-8.
 func encodingProblem(text []byte) problem {
 	for at := 0; ; {
 		r, n := utf8.DecodeRune(text[at:])
 		if r == utf8.RuneError && n <= 1 {
-			return problem{code: Encoding, line: bytes.Count(text[:at], []byte{'\n'}),
-				message: fmt.Sprintf("byte 0x%02x is not part of UTF-8 text", text[at]), help: "save the file as UTF-8; binary data belongs in base64"}
+			return problem{
+				code:    Encoding,
+				line:    bytes.Count(text[:at], []byte{'\n'}),
+				message: fmt.Sprintf("byte 0x%02x is not part of UTF-8 text", text[at]),
+				help:    "save the file as UTF-8; binary data belongs in base64",
+			}
 		}
 		at += n
 	}
 }
 
-// yaml adds the objects of a YAML document.
-func (s *stream) yaml(line int, text []byte) {
+// addYAML adds the objects of a YAML document.
+func (s *stream) addYAML(line int, text []byte) {
 	if c, p := s.convert(text); p != nil {
 		s.fail(line, text, *p)
 	} else {
-		s.converted(line, text, c)
+		s.addConverted(line, text, c)
 	}
 }
 
@@ -216,11 +238,14 @@ type conversion struct {
 	warnings []problem
 }
 
-func (s *stream) converted(line int, text []byte, c conversion) {
-	if before := len(s.docs); c.out != nil {
-		s.object(line, text, c.out, c.head)
-		attach(s.docs[before:], line, c.warnings)
+// addConverted adds the objects and warnings of a converted YAML document.
+func (s *stream) addConverted(line int, text []byte, c conversion) {
+	if c.out == nil {
+		return
 	}
+	before := len(s.docs)
+	s.object(line, text, c.out, c.head)
+	attachWarnings(s.docs[before:], line, c.warnings)
 }
 
 // convert reads a YAML document with the fast scanner, and with the full parser if the scanner cannot.
@@ -233,6 +258,7 @@ func (s *stream) convert(text []byte) (conversion, *problem) {
 	p := &s.scanner
 	p.reset(text, s.out[len(s.out):])
 	if p.document() {
+		// If the JSON did not fit, append has moved it elsewhere, and the shared buffer is still free.
 		if free := cap(s.out) - len(s.out); len(p.out) <= free {
 			s.out = s.out[:len(s.out)+len(p.out)]
 		}
@@ -242,7 +268,8 @@ func (s *stream) convert(text []byte) (conversion, *problem) {
 	if p := f.document(); p != nil {
 		return conversion{}, p
 	}
-	return conversion{f.out, topLevelFields{kind: f.kind, items: f.list, emissary: f.emissary}, f.warnings}, nil
+	head := topLevelFields{kind: f.kind, items: f.list, emissary: f.emissary}
+	return conversion{out: f.out, head: head, warnings: f.warnings}, nil
 }
 
 // topLevelFields holds the fields that identify a document as an object, a List or an Emissary snapshot.
@@ -258,7 +285,7 @@ func (s *stream) object(line int, text, out []byte, head topLevelFields) {
 	case out[0] != '{':
 		s.fail(line, text, problem{code: NotObject, message: "the document is " + describe(out) + ", not an object",
 			help: "an object starts with apiVersion and kind"})
-	case head.emissary && head.kind == span{}:
+	case head.emissary && head.kind == span{}: // a snapshot has no kind
 		s.emissary(line, text, out)
 	case head.isList(out):
 		s.list(line, text, out, head)
@@ -272,17 +299,21 @@ func (s *stream) object(line int, text, out []byte, head topLevelFields) {
 func (s *stream) add(text []byte, d Document) {
 	s.consumed += len(text)
 	if len(s.docs) == cap(s.docs) {
-		s.docs = slices.Grow(s.docs, min(3*len(s.docs), len(s.docs)*max(0, s.size-s.consumed)/s.consumed)+8)
+		expected := len(s.docs) * max(0, s.size-s.consumed) / s.consumed
+		s.docs = slices.Grow(s.docs, min(expected, 3*len(s.docs))+8)
 	}
 	s.docs = append(s.docs, d)
 }
 
+// fail adds a document that cannot be read. After maxFailures, it adds one last error about the rest of the file.
 func (s *stream) fail(line int, text []byte, p problem) {
-	if s.failures++; s.failures > maxFailures+1 {
+	s.failures++
+	switch {
+	case s.failures > maxFailures+1:
 		return
-	} else if s.failures > maxFailures {
-		p = problem{code: TooBig, line: p.line, message: fmt.Sprintf("more than %d documents in the file are invalid; the rest is not read", maxFailures),
-			help: "fix the first error"}
+	case s.failures > maxFailures:
+		message := fmt.Sprintf("more than %d documents in the file are invalid; the rest is not read", maxFailures)
+		p = problem{code: TooBig, line: p.line, message: message, help: "fix the first error"}
 	}
 	// The YAML parser treats more characters as line breaks than editors do.
 	p.line = min(p.line, bytes.Count(text, []byte{'\n'}))
@@ -296,11 +327,19 @@ type problem struct {
 	message, help string
 }
 
+// failed returns the Document for a text that starts at line and cannot be read.
 func failed(file string, line int, text []byte, p problem) Document {
-	at := snapshot.Position{File: file, Line: line + p.line}
-	return Document{Position: snapshot.Position{File: file, Line: line}, Text: text,
-		Err: &snapshot.Diagnostic{Severity: snapshot.Error, Code: p.code, Object: guessKind(text), Position: at, Message: p.message, Help: p.help,
-			Document: string(text[:min(len(text), 1<<16)])}}
+	excerpt := text[:min(len(text), maxExcerpt)]
+	err := &snapshot.Diagnostic{
+		Severity: snapshot.Error,
+		Code:     p.code,
+		Object:   guessKind(excerpt),
+		Position: snapshot.Position{File: file, Line: line + p.line},
+		Message:  p.message,
+		Help:     p.help,
+		Document: string(excerpt),
+	}
+	return Document{Position: snapshot.Position{File: file, Line: line}, Text: text, Err: err}
 }
 
 var (
@@ -311,7 +350,6 @@ var (
 // guessKind returns the apparent group and kind of an invalid document, without a name. The absence of some kinds, such as
 // AuthService, widens access, so callers must know that such an object was intended.
 func guessKind(text []byte) snapshot.Ref {
-	text = text[:min(len(text), 1<<16)]
 	kind := kindField.FindSubmatch(text)
 	if kind == nil {
 		return snapshot.Ref{}

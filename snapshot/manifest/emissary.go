@@ -32,23 +32,25 @@ var snapshotKinds = map[string]string{
 // emissary adds the objects of an Emissary-ingress snapshot: every list under "Kubernetes", and "Invalid". It skips
 // "annotations", which are expanded again from their Services and Ingresses, and "ConfigMaps", which are unused.
 func (s *stream) emissary(line int, text, out []byte) {
-	shared := len(text) != len(out) || &text[0] != &out[0]
-	at, seen := line, 0
+	// Offsets in out are offsets in text only if the snapshot was written as JSON. Otherwise all objects get its first line.
+	isJSON := len(text) == len(out) && &text[0] == &out[0]
+	at, seen := line, 0 // the line at the offset seen
 	add := func(key []byte, array span) {
 		if out[array.start] != '[' {
 			return
 		}
 		for e := range elements(out[array.start:array.end]) {
 			start, end := array.start+e.start, array.start+e.end
-			d := Document{JSON: withTypeMeta(out[start:end:end], snapshotKinds[string(key)]), Position: snapshot.Position{File: s.file, Line: line}}
-			if !shared {
+			object := withTypeMeta(out[start:end:end], snapshotKinds[string(key)])
+			d := Document{JSON: object, Position: snapshot.Position{File: s.file, Line: line}}
+			if isJSON {
 				at += bytes.Count(text[seen:start], []byte{'\n'})
 				seen = start
 				d.Position.Line, d.Text = at, text[start:end:end]
 			}
 			if d.JSON[0] != '{' {
-				s.fail(d.Position.Line, d.Text, problem{code: NotObject, message: "an element of " + string(key) + " is " + describe(d.JSON) + ", not an object",
-					help: "each element must be a complete object"})
+				message := "an element of " + string(key) + " is " + describe(d.JSON) + ", not an object"
+				s.fail(d.Position.Line, d.Text, problem{code: NotObject, message: message, help: "each element must be a complete object"})
 				continue
 			}
 			s.docs = append(s.docs, d)
@@ -68,13 +70,13 @@ func (s *stream) emissary(line int, text, out []byte) {
 	}
 }
 
-// withTypeMeta adds apiVersion and kind to an object that has no kind.
-func withTypeMeta(object []byte, head string) []byte {
-	if head == "" || object[0] != '{' || hasKind(object) {
+// withTypeMeta adds typeMeta, the JSON members apiVersion and kind, to an object that has no kind.
+func withTypeMeta(object []byte, typeMeta string) []byte {
+	if typeMeta == "" || object[0] != '{' || hasKind(object) {
 		return object
 	}
-	out := append(make([]byte, 0, len(object)+len(head)+2), '{')
-	out = append(out, head...)
+	out := append(make([]byte, 0, len(object)+len(typeMeta)+2), '{')
+	out = append(out, typeMeta...)
 	for key, v := range fields(object) {
 		if k := string(key); k == `"kind"` || k == `"apiVersion"` {
 			continue

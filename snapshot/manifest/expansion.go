@@ -28,6 +28,7 @@ func checkExpansion(root *yaml.Node, size int) *problem {
 	return p
 }
 
+// measure returns the expanded size of a node.
 func (e *expansion) measure(n *yaml.Node) (int, *problem) {
 	if n.Kind == yaml.AliasNode {
 		size, complete := e.anchors[n.Alias]
@@ -43,7 +44,8 @@ func (e *expansion) measure(n *yaml.Node) (int, *problem) {
 		if p != nil {
 			return 0, p
 		}
-		if total += size; total > e.limit {
+		total += size
+		if total > e.limit {
 			return 0, &problem{code: TooBig, line: c.Line - 1, help: "use fewer aliases",
 				message: fmt.Sprintf("aliases and merge keys expand the document beyond %d bytes, the limit for its size", e.limit)}
 		}
@@ -57,7 +59,7 @@ func (e *expansion) measure(n *yaml.Node) (int, *problem) {
 // CheckExpansion returns an error if the aliases of a YAML stream expand beyond the limit for its size. Call it before
 // passing untrusted YAML to another parser. Reporting syntax errors is left to that parser.
 func CheckExpansion(text []byte) (err error) {
-	if !bytes.Contains(text, []byte("*")) {
+	if !bytes.Contains(text, []byte("*")) { // every alias starts with one
 		return nil
 	}
 	defer func() {
@@ -66,7 +68,8 @@ func CheckExpansion(text []byte) (err error) {
 		}
 	}()
 	var all yaml.Node
-	for d := yaml.NewDecoder(bytes.NewReader(text)); ; {
+	d := yaml.NewDecoder(bytes.NewReader(text))
+	for {
 		var doc yaml.Node
 		if d.Decode(&doc) != nil {
 			break

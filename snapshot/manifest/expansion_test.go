@@ -35,7 +35,7 @@ func TestExpansionIsRejected(t *testing.T) {
 	for name, text := range expandingDocuments {
 		text += "---\nb: &b 1\nc: *b\n"
 		for _, docs := range [][]Document{Documents("f", []byte(text)), Annotations(annotated(text))} {
-			if len(docs) != 2 || docs[0].Err == nil || docs[0].Err.Code != TooBig && docs[0].Err.Code != TooDeep || docs[1].Err != nil {
+			if len(docs) != 2 || docs[0].Err == nil || (docs[0].Err.Code != TooBig && docs[0].Err.Code != TooDeep) || docs[1].Err != nil {
 				t.Errorf("%s: %.200s", name, show(docs))
 			}
 		}

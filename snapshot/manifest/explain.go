@@ -13,7 +13,7 @@ var yamlError = regexp.MustCompile(`^yaml: (?:unmarshal errors:\s*)?(?:line (\d+
 // syntax converts a parser error to a problem with a line and a suggested fix.
 func (f *fullParser) syntax(err error) *problem {
 	if at := templateLine(f.text); at >= 0 {
-		return template(at)
+		return templateProblem(at)
 	}
 	text := err.Error()
 	p := &problem{code: SyntaxYAML}
@@ -26,13 +26,14 @@ func (f *fullParser) syntax(err error) *problem {
 	p.message = text
 	switch {
 	case strings.HasPrefix(text, "exceeded max depth"):
-		p.code, p.message, p.help = TooDeep, "mappings and lists are nested deeper than "+strconv.Itoa(MaxDepth)+" levels", "flatten the document"
+		p.code, p.help = TooDeep, "flatten the document"
+		p.message = "mappings and lists are nested deeper than " + strconv.Itoa(MaxDepth) + " levels"
 	case strings.HasPrefix(text, "did not find expected key"), strings.HasPrefix(text, "did not find expected '-' indicator"):
 		p.line = f.errorLine(p.line, text)
 	case strings.HasPrefix(text, "did not find expected"):
 		p.line = min(p.line+1, bytes.Count(f.text, []byte{'\n'})) // these count lines from 0
 	case strings.HasPrefix(text, "control characters"):
-		p.line = f.find(unprintable)
+		p.line = f.find(hasControlCharacter)
 	case strings.HasPrefix(text, "unknown anchor '"):
 		name, _, _ := strings.Cut(strings.TrimPrefix(text, "unknown anchor '"), "'")
 		p.line = f.find(func(l []byte) bool { return bytes.Contains(l, []byte("*"+name)) })
@@ -43,12 +44,14 @@ func (f *fullParser) syntax(err error) *problem {
 			break
 		}
 	}
-	if f.text[0] == '\t' || strings.Contains(text, "cannot start any token") || strings.Contains(text, "found a tab character") {
-		if at := f.find(tabbed); tabbed(f.line(at)) {
+	// The parser's messages for these two common mistakes do not name the cause.
+	mayBeTab := f.text[0] == '\t' || strings.Contains(text, "cannot start any token") || strings.Contains(text, "found a tab character")
+	if mayBeTab {
+		if at := f.find(isTabIndented); isTabIndented(f.line(at)) {
 			p.line, p.message, p.help = at, "the line is indented with a tab", "indent YAML with spaces"
 		}
 	}
-	if at := f.find(conflict); conflict(f.line(at)) {
+	if at := f.find(isConflictMarker); isConflictMarker(f.line(at)) {
 		p.line, p.message, p.help = at, "the file holds an unresolved merge conflict", "resolve the conflict and remove its markers"
 	}
 	return p
@@ -57,11 +60,13 @@ func (f *fullParser) syntax(err error) *problem {
 // errorLine returns the line that causes the error. The parser reports the start of the mapping or list, which may be far
 // above. The text before the offending line parses, so a binary search finds that line.
 func (f *fullParser) errorLine(from int, message string) int {
+	const maxSearched = 256 << 10 // each step of the search parses the text again
 	var ends []int
-	for at := 0; at < len(f.text); ends = append(ends, at) {
+	for at := 0; at < len(f.text); {
 		at = lineEnd(f.text, at)
+		ends = append(ends, at)
 	}
-	if f.skipLineSearch || len(f.text) > 1<<18 || from >= len(ends) {
+	if f.skipLineSearch || len(f.text) > maxSearched || from >= len(ends) {
 		return from
 	}
 	return from + sort.Search(len(ends)-1-from, func(n int) bool {
@@ -107,16 +112,16 @@ func (f *fullParser) line(n int) []byte {
 	return f.text[at:lineEnd(f.text, at)]
 }
 
-func tabbed(line []byte) bool {
+func isTabIndented(line []byte) bool {
 	content := bytes.TrimLeft(line, " ")
 	return len(content) > 0 && content[0] == '\t' && len(bytes.TrimSpace(content)) > 0
 }
 
-func conflict(line []byte) bool { return bytes.HasPrefix(line, []byte("<<<<<<< ")) }
+func isConflictMarker(line []byte) bool { return bytes.HasPrefix(line, []byte("<<<<<<< ")) }
 
-func unprintable(line []byte) bool {
+func hasControlCharacter(line []byte) bool {
 	for _, c := range line {
-		if c < ' ' && c != '\t' && c != '\r' && c != '\n' || c == 0x7f {
+		if isControl(c) && !isSpace(c) {
 			return true
 		}
 	}
@@ -127,7 +132,9 @@ func unprintable(line []byte) bool {
 func templateLine(text []byte) int {
 	n := 0
 	for l := range bytes.Lines(text) {
-		if at := bytes.Index(l, []byte("{{")); at >= 0 && bytes.Contains(l, []byte("}}")) && !bytes.ContainsAny(l[:at], `#"'`) {
+		at := bytes.Index(l, []byte("{{"))
+		hasExpression := at >= 0 && bytes.Contains(l, []byte("}}"))
+		if hasExpression && !bytes.ContainsAny(l[:at], `#"'`) {
 			return n
 		}
 		n++
@@ -135,7 +142,7 @@ func templateLine(text []byte) int {
 	return -1
 }
 
-func template(line int) *problem {
+func templateProblem(line int) *problem {
 	return &problem{code: Template, line: line, message: "the text holds a template expression, {{ }}, that was not rendered",
 		help: "render it first, as in: helm template NAME CHART | chancery check -"}
 }

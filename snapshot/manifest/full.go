@@ -13,15 +13,15 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// fullParser reads any YAML document through the full parser.
+// fullParser converts any YAML document to JSON, by way of the syntax tree of go.yaml.in/yaml.
 type fullParser struct {
 	text           []byte
-	skipLineSearch bool // set after many invalid documents, to skip the search in errorLine
-	out            []byte
-	list           []item
-	kind           span // the value of the top-level "kind", in out
-	emissary       bool // there is a top-level mapping "Kubernetes"
-	empty          bool // nothing but null
+	skipLineSearch bool   // set after many invalid documents, to skip the search in errorLine
+	out            []byte // the JSON
+	list           []item // the top-level "items"; nil if that is not a list
+	kind           span   // the value of the top-level "kind", in out
+	emissary       bool   // there is a top-level mapping "Kubernetes"
+	empty          bool   // nothing but null
 	depth          int
 	dialect        dialect
 	warnings       []problem
@@ -31,8 +31,8 @@ type fullParser struct {
 // document converts the text. The result is in out and list.
 func (f *fullParser) document() *problem {
 	if len(f.text) > maxFullParse {
-		return &problem{code: TooBig, message: fmt.Sprintf("the document has %d bytes; the limit is %d unless it uses plain block style", len(f.text), maxFullParse),
-			help: "split the document"}
+		message := fmt.Sprintf("the document has %d bytes; the limit is %d unless it uses plain block style", len(f.text), maxFullParse)
+		return &problem{code: TooBig, message: message, help: "split the document"}
 	}
 	text := f.text
 	if !bytes.HasSuffix(text, []byte("\n")) {
@@ -42,7 +42,7 @@ func (f *fullParser) document() *problem {
 	if err != nil {
 		return f.syntax(err)
 	}
-	if root == nil || root.Kind == yaml.ScalarNode && root.ShortTag() == "!!null" {
+	if root == nil || isNull(root) {
 		f.empty = true
 		return nil
 	}
@@ -51,13 +51,16 @@ func (f *fullParser) document() *problem {
 	}
 	f.out = make([]byte, 0, len(f.text))
 	if p := f.node(root); p != nil {
+		// An unrendered {{ .Values.x }} is valid YAML: a mapping whose key is a mapping.
 		if at := templateLine(f.text); p.code == KeyNotString && at >= 0 {
-			return template(at)
+			return templateProblem(at)
 		}
 		return p
 	}
 	return nil
 }
+
+func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
 
 // parse returns the root node of a document, nil for an empty one. The parser's panics become errors.
 func parse(text []byte) (root *yaml.Node, err error) {
@@ -82,9 +85,11 @@ func parse(text []byte) (root *yaml.Node, err error) {
 	return doc.Content[0], nil
 }
 
+// node appends the JSON of a node to out.
 func (f *fullParser) node(n *yaml.Node) *problem {
 	if n.Kind == yaml.MappingNode || n.Kind == yaml.SequenceNode {
-		if f.depth++; f.depth > MaxDepth {
+		f.depth++
+		if f.depth > MaxDepth {
 			return &problem{code: TooDeep, line: n.Line - 1, message: fmt.Sprintf("mappings and lists are nested deeper than %d levels", MaxDepth),
 				help: "flatten the document"}
 		}
@@ -106,8 +111,8 @@ func (f *fullParser) node(n *yaml.Node) *problem {
 
 func (f *fullParser) sequence(n *yaml.Node) *problem {
 	items := f.items
-	f.items = false
-	if p := collectionTag(n, "!!seq"); p != nil {
+	f.items = false // not for nested sequences
+	if p := checkCollectionTag(n, "!!seq"); p != nil {
 		return p
 	}
 	f.out = append(f.out, '[')
@@ -121,7 +126,7 @@ func (f *fullParser) sequence(n *yaml.Node) *problem {
 			return p
 		}
 		if items {
-			f.list = append(f.list, item{start: start, end: len(f.out), text: c.Line - 1})
+			f.list = append(f.list, item{start: start, end: len(f.out), text: c.Line - 1}) // see setItemOffsets
 			shared = shared || c.Kind == yaml.AliasNode
 		}
 	}
@@ -146,7 +151,7 @@ func (f *fullParser) setItemOffsets(shared bool) {
 }
 
 func (f *fullParser) mapping(n *yaml.Node) *problem {
-	if p := collectionTag(n, "!!map"); p != nil {
+	if p := checkCollectionTag(n, "!!map"); p != nil {
 		return p
 	}
 	m := mergedMapping{pairs: make([]pair, 0, len(n.Content)/2), index: map[string]int{}}
@@ -160,19 +165,22 @@ func (f *fullParser) mapping(n *yaml.Node) *problem {
 		}
 		f.out = appendString(f.out, e.key)
 		f.out = append(f.out, ':')
-		top, value, start := f.depth == 1, keyNode(e.value), len(f.out)
-		items := top && e.key == "items"
-		f.items = items && value.Kind == yaml.SequenceNode
-		if f.items || items && value.ShortTag() == "!!null" {
+		isTopLevel := f.depth == 1
+		isItems := isTopLevel && e.key == "items"
+		value := unalias(e.value)
+		f.items = isItems && value.Kind == yaml.SequenceNode
+		isEmptyList := isItems && value.ShortTag() == "!!null"
+		if f.items || isEmptyList {
 			f.list = []item{}
 		}
+		start := len(f.out)
 		if p := f.node(e.value); p != nil {
 			return p
 		}
 		switch {
-		case top && e.key == "kind":
+		case isTopLevel && e.key == "kind":
 			f.kind = span{start, len(f.out)}
-		case top && e.key == "Kubernetes":
+		case isTopLevel && e.key == "Kubernetes":
 			f.emissary = value.Kind == yaml.MappingNode
 		}
 	}
@@ -180,18 +188,23 @@ func (f *fullParser) mapping(n *yaml.Node) *problem {
 	return nil
 }
 
-// keyNode follows an alias.
-func keyNode(n *yaml.Node) *yaml.Node {
+// unalias returns the node that an alias refers to, and any other node unchanged.
+func unalias(n *yaml.Node) *yaml.Node {
 	for n.Kind == yaml.AliasNode {
 		n = n.Alias
 	}
 	return n
 }
 
-func collectionTag(n *yaml.Node, tag string) *problem {
+// checkCollectionTag rejects a mapping or sequence with a tag other than the standard one for its kind.
+func checkCollectionTag(n *yaml.Node, tag string) *problem {
 	if n.Tag == "" || n.Tag == "!" || n.ShortTag() == tag {
 		return nil
 	}
+	return unsupportedTag(n)
+}
+
+func unsupportedTag(n *yaml.Node) *problem {
 	return &problem{code: NoJSONForm, line: n.Line - 1, message: "the tag " + n.Tag + " cannot be represented in JSON", help: "remove the tag"}
 }
 
@@ -204,16 +217,16 @@ func (f *fullParser) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *prob
 	switch {
 	case n.Style&yaml.TaggedStyle != 0:
 		tag = n.ShortTag()
-	case n.Style != 0, value == "<<":
+	case n.Style != 0, value == "<<": // a quoted or block scalar, or << as a value
 		tag = "!!str"
 	}
 	switch want, typed := taggedKinds[tag]; {
 	case tag == "" || typed:
 		out, kind, ok := resolve(dst, value)
 		if !ok {
-			return nil, 0, infinite(n)
+			return nil, 0, infiniteNumber(n)
 		}
-		if want == kindFloat && kind == kindInt {
+		if want == kindFloat && kind == kindInt { // !!float 1
 			v, _ := strconv.ParseFloat(string(out[len(dst):]), 64) // a decimal integer
 			out, kind, _ = appendFloat(dst, v)
 		}
@@ -228,16 +241,17 @@ func (f *fullParser) scalar(dst []byte, n *yaml.Node) ([]byte, scalarKind, *prob
 		}
 		value = string(data)
 	case tag != "!!str" && tag != "!!timestamp":
-		return nil, 0, &problem{code: NoJSONForm, line: n.Line - 1, message: "the tag " + n.Tag + " cannot be represented in JSON", help: "remove the tag"}
+		return nil, 0, unsupportedTag(n)
 	}
-	if !validString(value) {
+	if !isValidString(value) {
 		return nil, 0, &problem{code: Encoding, line: n.Line - 1, message: "the value is not valid UTF-8", help: "write the character itself"}
 	}
 	return appendString(dst, value), kindString, nil
 }
 
-func infinite(n *yaml.Node) *problem {
-	return &problem{code: NoJSONForm, line: n.Line - 1, message: "the number " + n.Value + " cannot be represented in JSON", help: "quote the value if it is a string"}
+func infiniteNumber(n *yaml.Node) *problem {
+	message := "the number " + n.Value + " cannot be represented in JSON"
+	return &problem{code: NoJSONForm, line: n.Line - 1, message: message, help: "quote the value if it is a string"}
 }
 
 func describeNode(n *yaml.Node) string {

@@ -12,11 +12,12 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/internal/jsonscan"
 )
 
-// json reads one or more concatenated or newline-delimited JSON values. It returns false if the text is not JSON but may
+// addJSON adds one or more concatenated or newline-delimited JSON values. It returns false if the text is not JSON but may
 // be YAML in flow style.
-func (s *stream) json(line int, text []byte) bool {
-	first := true
-	for at, counted := 0, 0; ; first = false {
+func (s *stream) addJSON(line int, text []byte) bool {
+	at := 0
+	counted := 0 // the offset up to which lines are counted
+	for first := true; ; first = false {
 		at = skipBlank(text, at)
 		if at == len(text) || s.failures > maxFailures {
 			return true
@@ -31,44 +32,60 @@ func (s *stream) json(line int, text []byte) bool {
 			if first && p.code != TooDeep {
 				// kubectl falls back to YAML, which allows comments, trailing commas and unquoted values.
 				if c, p := s.convert(text); p == nil {
-					s.converted(line, text, c)
+					s.addConverted(line, text, c)
 					return true
 				}
 			}
 			next := resync(text, at)
 			if t := templateLine(text[at:next]); t >= 0 {
-				p = template(t)
+				p = templateProblem(t)
 			}
 			s.fail(line, text[at:next:next], *p)
 			at = next
 			continue
 		}
-		if end := skipBlank(text, c.pos); first && end < len(text) && (text[end] == '#' || text[end] == ':') {
-			return false // YAML: a trailing comment, or a flow mapping as a key
+		if first && continuesAsYAML(text[c.pos:]) {
+			return false
 		}
-		own := text[at:c.pos:c.pos]
-		before := len(s.docs)
-		s.object(line, own, own, c.topLevelFields())
-		for i := before; c.floats && i < len(s.docs); i++ {
-			if d := &s.docs[i]; d.Err == nil {
-				d.JSON = wholeNumbers(d.JSON)
-			}
-		}
+		s.addChecked(line, text[at:c.pos:c.pos], &c)
 		at = c.pos
 	}
 }
 
-// looksLikeJSON distinguishes malformed JSON from YAML in flow style.
+// continuesAsYAML reports whether the text after a JSON value is a comment, or a colon that makes the value a key.
+func continuesAsYAML(rest []byte) bool {
+	at := skipBlank(rest, 0)
+	return at < len(rest) && (rest[at] == '#' || rest[at] == ':')
+}
+
+// addChecked adds the objects of a JSON value that c has checked.
+func (s *stream) addChecked(line int, value []byte, c *checker) {
+	before := len(s.docs)
+	s.object(line, value, value, c.topLevelFields())
+	if !c.floats {
+		return
+	}
+	for i := before; i < len(s.docs); i++ {
+		if d := &s.docs[i]; d.Err == nil {
+			d.JSON = wholeNumbers(d.JSON)
+		}
+	}
+}
+
+// looksLikeJSON distinguishes malformed JSON from YAML in flow style, by whether the first key or element is quoted.
 func looksLikeJSON(text []byte) bool {
 	if text[0] != '{' && text[0] != '[' {
 		return true
 	}
 	for {
 		open := text[0]
-		if text = text[skipBlank(text, 1):]; len(text) == 0 {
+		text = text[skipBlank(text, 1):]
+		if len(text) == 0 {
 			return true
 		}
-		if c := text[0]; open != '[' || c != '{' && c != '[' {
+		c := text[0]
+		startsWithCollection := open == '[' && (c == '{' || c == '[')
+		if !startsWithCollection {
 			return c == '"' || c == '}' || c == ']'
 		}
 	}
@@ -82,8 +99,9 @@ func resync(text []byte, at int) int {
 	return len(text)
 }
 
+// skipBlank returns the offset of the first byte from at on that is not white space.
 func skipBlank(text []byte, at int) int {
-	for at < len(text) && (text[at] == ' ' || text[at] == '\n' || text[at] == '\t' || text[at] == '\r') {
+	for at < len(text) && isSpace(text[at]) {
 		at++
 	}
 	return at
@@ -101,7 +119,8 @@ type checker struct {
 }
 
 func (c *checker) problem(at int, message, help string) *problem {
-	return &problem{code: SyntaxJSON, line: bytes.Count(c.data[c.start:min(at, len(c.data))], []byte{'\n'}), message: message, help: help}
+	line := bytes.Count(c.data[c.start:min(at, len(c.data))], []byte{'\n'})
+	return &problem{code: SyntaxJSON, line: line, message: message, help: help}
 }
 
 // check validates the value and records its top-level fields.
@@ -109,14 +128,17 @@ func (c *checker) check() *problem {
 	d := jsonscan.Open(c.data[c.start:])
 	defer d.Close()
 	var name span // of the current top-level field
-	for c.pos = c.start; ; {
-		from := len(c.data) - len(bytes.TrimLeft(c.data[c.pos:], " \t\r\n,:"))
+	c.pos = c.start
+	for {
+		from := len(c.data) - len(bytes.TrimLeft(c.data[c.pos:], " \t\r\n,:")) // the start of the next token
 		token, err := d.ReadToken()
 		if err != nil {
 			return c.explain(err)
 		}
 		c.pos = c.start + int(d.InputOffset())
-		c.floats = c.floats || token.Kind() == '0' && bytes.ContainsAny(c.data[from:c.pos], ".eE")
+		if isNumber := token.Kind() == '0'; isNumber && !c.floats {
+			c.floats = bytes.ContainsAny(c.data[from:c.pos], ".eE")
+		}
 		switch depth := d.StackDepth(); {
 		case depth == 0:
 			return nil
@@ -125,6 +147,7 @@ func (c *checker) check() *problem {
 			p.code = TooDeep
 			return p
 		case depth == 1:
+			// The decoder counts the keys and values of an object, so an odd count means that the token was a key.
 			if kind, read := d.StackIndex(1); read%2 == 1 {
 				name = span{from, c.pos}
 			} else if kind == '{' && read > 0 {
@@ -138,7 +161,8 @@ func (c *checker) check() *problem {
 func (c *checker) explain(err error) *problem {
 	var syntax *jsontext.SyntacticError
 	if !errors.As(err, &syntax) || errors.Is(err, io.ErrUnexpectedEOF) {
-		return c.problem(len(bytes.TrimRight(c.data, " \t\r\n")), "unexpected end of input", "a bracket or quote is not closed: the file may be truncated")
+		end := len(bytes.TrimRight(c.data, " \t\r\n"))
+		return c.problem(end, "unexpected end of input", "a bracket or quote is not closed: the file may be truncated")
 	}
 	p := c.problem(c.start+int(syntax.ByteOffset), syntax.Err.Error(), "")
 	if errors.Is(err, jsontext.ErrDuplicateName) {
@@ -194,7 +218,7 @@ func (c *checker) field(key []byte, value span) {
 	case `"kind"`:
 		c.kind = value
 	case `"items"`:
-		if c.data[value.start] == '[' || c.data[value.start] == 'n' {
+		if first := c.data[value.start]; first == '[' || first == 'n' { // a list or null
 			c.items = value
 		}
 	case `"Kubernetes"`:

@@ -23,12 +23,15 @@ func (h topLevelFields) isList(out []byte) bool {
 
 // itemType returns the apiVersion and kind members that a typed list implies for its items, and "" for a plain List.
 func (h topLevelFields) itemType(out []byte) string {
+	// kind keeps its opening quote. The lengths are limited because each item gets a copy.
 	kind, isList := bytes.CutSuffix(out[h.kind.start:h.kind.end], listSuffix)
-	if isList && len(kind) > 1 && len(kind) <= maxTypeName {
-		for key, v := range fields(out) {
-			if string(key) == `"apiVersion"` && v.end-v.start <= maxTypeName {
-				return fmt.Sprintf(`"apiVersion":%s,"kind":%s"`, out[v.start:v.end], kind)
-			}
+	isTyped := isList && len(kind) > 1
+	if !isTyped || len(kind) > maxTypeName {
+		return ""
+	}
+	for key, v := range fields(out) {
+		if string(key) == `"apiVersion"` && v.end-v.start <= maxTypeName {
+			return fmt.Sprintf(`"apiVersion":%s,"kind":%s"`, out[v.start:v.end], kind)
 		}
 	}
 	return ""
@@ -36,7 +39,8 @@ func (h topLevelFields) itemType(out []byte) string {
 
 // list adds the items of a List, each with its own line. text is nil for a List that is itself an item.
 func (s *stream) list(line int, text, out []byte, head topLevelFields) {
-	itemType, seen := head.itemType(out), 0
+	itemType := head.itemType(out)
+	seen := 0 // the offset up to which lines are counted
 	for i, it := range head.items {
 		var own []byte
 		if text != nil {
@@ -61,7 +65,7 @@ func (s *stream) item(index, line int, text, out []byte) {
 			help: "each item of a List must be a complete object"})
 		return
 	}
-	if bytes.Contains(out, listSuffix) {
+	if bytes.Contains(out, listSuffix) { // spares most items a second scan
 		if c := (checker{data: out}); c.check() == nil {
 			if head := c.topLevelFields(); head.isList(out) {
 				s.list(line, nil, out, head)

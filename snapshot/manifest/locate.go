@@ -15,12 +15,22 @@ import (
 // "spec.cors.origins[1]" or "spec.headers.x-foo", and its keys may contain dots. For a missing field, Locate returns the line of
 // the nearest parent that exists. It returns 0 if the text does not parse.
 func Locate(text []byte, path string) int {
-	if bytes.IndexByte(bytes.TrimRight(text, "\n"), '\n') < 0 {
+	if isOneLine := bytes.IndexByte(bytes.TrimRight(text, "\n"), '\n') < 0; isOneLine {
 		return 0
 	}
-	if line, found := locatePlain(text, path); found || line > 0 && isPlain(text) {
+	// Searching by indentation is cheaper than parsing. It can show that a field is absent only if the text is plain.
+	line, found := locatePlain(text, path)
+	if found {
 		return line
 	}
+	if foundParent := line > 0; foundParent && isPlain(text) {
+		return line
+	}
+	return locateParsed(text, path)
+}
+
+// locateParsed is Locate for any text.
+func locateParsed(text []byte, path string) int {
 	root := parseCached(text)
 	if root == nil {
 		return 0
@@ -31,11 +41,11 @@ func Locate(text []byte, path string) int {
 	line := root.Line
 	// Objects in annotations are flat: the fields of metadata and spec are at the top level.
 	for _, head := range []string{"spec.", "metadata."} {
-		if rest, found := strings.CutPrefix(path, head); found && child(root, strings.TrimSuffix(head, ".")) == nil {
+		if rest, found := strings.CutPrefix(path, head); found && findKey(root, strings.TrimSuffix(head, ".")) == nil {
 			path = rest
 		}
 	}
-	for at := keyNode(root); path != ""; at = keyNode(at) {
+	for at := unalias(root); path != ""; at = unalias(at) {
 		var key, value *yaml.Node
 		key, value, path = step(at, path)
 		if key == nil {
@@ -71,7 +81,11 @@ func parseCached(text []byte) *yaml.Node {
 // locatePlain finds a path of plain keys in block mappings by indentation. For an absent field it returns the line of the
 // nearest parent. It gives up, with line 0, on lists, on keys with dots or quotes, and on text that needs the full parser.
 func locatePlain(text []byte, path string) (line int, found bool) {
-	if strings.ContainsAny(path, "[\"") || bytes.ContainsAny(text, "{|>\t&") && !isPlain(text) {
+	if strings.ContainsAny(path, "[\"") {
+		return 0, false
+	}
+	// These characters can start flow style, block scalars or anchors, or be indentation. Within a scalar they are harmless.
+	if bytes.ContainsAny(text, "{|>\t&") && !isPlain(text) {
 		return 0, false
 	}
 	key, path, more := strings.Cut(path, ".")
@@ -94,12 +108,20 @@ func locatePlain(text []byte, path string) (line int, found bool) {
 		if at != indent {
 			continue
 		}
-		rest, matches := bytes.CutPrefix(body, []byte(key))
-		matches = matches && len(rest) > 0
-		switch {
-		case body[0] == '-' && first, body[0] == '"', body[0] == '\'', matches && (rest[0] == '.' || rest[0] == ' '):
+		isSequence := first && body[0] == '-'
+		isQuotedKey := body[0] == '"' || body[0] == '\''
+		if isSequence || isQuotedKey {
 			return 0, false
-		case !matches || rest[0] != ':' || len(rest) > 1 && rest[1] > ' ':
+		}
+		rest, hasPrefix := bytes.CutPrefix(body, []byte(key))
+		if !hasPrefix || len(rest) == 0 {
+			continue
+		}
+		endsKey := rest[0] == ':' && (len(rest) == 1 || rest[1] <= ' ')
+		switch {
+		case rest[0] == '.' || rest[0] == ' ': // the key may continue, as in "app.kubernetes.io/name"
+			return 0, false
+		case !endsKey:
 			continue
 		case !more:
 			return n, true
@@ -127,27 +149,29 @@ func isPlain(text []byte) bool {
 // step follows the first part of a path. The longest matching key wins, so that keys may contain dots.
 func step(at *yaml.Node, path string) (key, value *yaml.Node, rest string) {
 	if index, rest, found := strings.Cut(strings.TrimPrefix(path, "["), "]"); found && path[0] == '[' {
+		rest = strings.TrimPrefix(rest, ".")
 		n, err := strconv.Atoi(index)
-		if err == nil && at.Kind == yaml.SequenceNode && n >= 0 && n < len(at.Content) {
-			return at.Content[n], at.Content[n], strings.TrimPrefix(rest, ".")
+		if isElement := err == nil && at.Kind == yaml.SequenceNode && n >= 0 && n < len(at.Content); isElement {
+			return at.Content[n], at.Content[n], rest
 		}
-		at = keyNode(at) // ["key"]: a key in brackets
-		if name, err := strconv.Unquote(index); err == nil {
-			if k := child(at, name); k != nil {
-				return k, follow(at, k), strings.TrimPrefix(rest, ".")
+		at = unalias(at)
+		if name, err := strconv.Unquote(index); err == nil { // ["key"]
+			if k := findKey(at, name); k != nil {
+				return k, valueOf(at, k), rest
 			}
 		}
 		return nil, nil, ""
 	}
 	for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
-		if k := child(at, path[:end]); k != nil {
-			return k, follow(at, k), strings.TrimPrefix(path[end:], ".")
+		if k := findKey(at, path[:end]); k != nil {
+			return k, valueOf(at, k), strings.TrimPrefix(path[end:], ".")
 		}
 	}
 	return nil, nil, ""
 }
 
-func child(at *yaml.Node, name string) *yaml.Node {
+// findKey returns the key node with the name, or nil if at is not a mapping or has no such key.
+func findKey(at *yaml.Node, name string) *yaml.Node {
 	if at.Kind != yaml.MappingNode {
 		return nil
 	}
@@ -159,7 +183,8 @@ func child(at *yaml.Node, name string) *yaml.Node {
 	return nil
 }
 
-func follow(at, key *yaml.Node) *yaml.Node {
+// valueOf returns the value node for a key node of a mapping.
+func valueOf(at, key *yaml.Node) *yaml.Node {
 	for i := 0; i+1 < len(at.Content); i += 2 {
 		if at.Content[i] == key {
 			return at.Content[i+1]

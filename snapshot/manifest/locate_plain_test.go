@@ -26,13 +26,13 @@ func TestLocatePlainAgrees(t *testing.T) {
 			if err != nil {
 				continue // there is no result to compare with
 			}
-			want, at, rest := 0, keyNode(root), path
+			want, at, rest := 0, unalias(root), path
 			for rest != "" {
 				key, value, r := step(at, rest)
 				if key == nil {
 					t.Fatalf("%q: %s is not there, yet line %d was given", text, path, line)
 				}
-				want, at, rest = key.Line-1, keyNode(value), r
+				want, at, rest = key.Line-1, unalias(value), r
 			}
 			if line != want {
 				t.Errorf("%q: %s is on line %d, not %d", text, path, want, line)

@@ -27,8 +27,10 @@ func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem
 		return &problem{code: TooDeep, line: n.Line - 1, message: fmt.Sprintf("merge keys (<<) are nested deeper than %d levels", MaxDepth),
 			help: "use fewer merge keys"}
 	}
+	// The first pass gives each key its place in the output, in the order of the text.
 	const mergeKey = -1
-	slots, lines := make([]int, len(n.Content)/2), map[string]int{}
+	slots := make([]int, len(n.Content)/2) // for each entry, its index in m.pairs or mergeKey
+	lines := map[string]int{}
 	for i := range slots {
 		k := n.Content[2*i]
 		if k.Kind == yaml.ScalarNode && k.Value == "<<" && k.ShortTag() == "!!merge" {
@@ -41,7 +43,7 @@ func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem
 		}
 		if before, twice := lines[key]; twice {
 			p := problem{code: DuplicateKey, line: k.Line - 1, help: "remove one of the two",
-				message: fmt.Sprintf("the key %q is already set %s", describeNode(keyNode(k)), describeDistance(k.Line-before))}
+				message: fmt.Sprintf("the key %q is already set %s", describeNode(unalias(k)), describeDistance(k.Line-before))}
 			if f.dialect != annotationDialect {
 				return &p
 			}
@@ -51,11 +53,14 @@ func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem
 		lines[key] = k.Line
 		slot, known := m.index[key]
 		if !known {
-			slot, m.index[key] = len(m.pairs), len(m.pairs)
+			slot = len(m.pairs)
+			m.index[key] = slot
 			m.pairs = append(m.pairs, pair{key: key})
 		}
 		slots[i] = slot
 	}
+
+	// The second pass runs backward, so the first value that a key gets is the one that takes precedence.
 	merged := false
 	for i, slot := range slices.Backward(slots) {
 		k, value := n.Content[2*i], n.Content[2*i+1]
@@ -69,7 +74,7 @@ func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem
 			m.pairs[slot].value = value
 		case merged && depth == 0:
 			f.warn(problem{code: codeMergeOrder, line: k.Line - 1, help: "move << to the top of the mapping",
-				message: fmt.Sprintf("the value of %q is overridden by the merge key (<<) that follows it", describeNode(keyNode(k)))})
+				message: fmt.Sprintf("the value of %q is overridden by the merge key (<<) that follows it", describeNode(unalias(k)))})
 		}
 	}
 	return nil
@@ -77,12 +82,13 @@ func (f *fullParser) collect(m *mergedMapping, n *yaml.Node, depth int) *problem
 
 // merge adds the mapping, or the list of mappings, that is the value of a merge key.
 func (f *fullParser) merge(m *mergedMapping, value *yaml.Node, depth int) *problem {
-	from := []*yaml.Node{keyNode(value)}
+	from := []*yaml.Node{unalias(value)}
 	if from[0].Kind == yaml.SequenceNode {
 		from = from[0].Content
 	}
 	for _, c := range from {
-		if c = keyNode(c); c.Kind != yaml.MappingNode {
+		c = unalias(c)
+		if c.Kind != yaml.MappingNode {
 			return &problem{code: SyntaxYAML, line: value.Line - 1, message: "the value of the merge key (<<) is not a mapping",
 				help: "refer to a mapping, as in <<: *base"}
 		}
@@ -95,7 +101,7 @@ func (f *fullParser) merge(m *mergedMapping, value *yaml.Node, depth int) *probl
 
 // key returns a mapping key as a string. Numbers and booleans are formatted as sigs.k8s.io/yaml formats them.
 func (f *fullParser) key(k *yaml.Node) (string, *problem) {
-	n := keyNode(k)
+	n := unalias(k)
 	if n.Kind == yaml.ScalarNode {
 		// The unused end of the output serves as scratch space.
 		text, kind, p := f.scalar(f.out[len(f.out):], n)

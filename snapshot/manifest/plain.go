@@ -5,6 +5,8 @@ import "bytes"
 // fastScanner reads the most common subset of YAML: block mappings and sequences of single-line scalars. It leaves every
 // error and all other syntax to the full parser: non-empty flow collections, block scalars, anchors, tags, multi-line
 // scalars and tabs. For the text that it accepts, its output is identical to the full parser's.
+//
+// A method that reads returns false if the text needs the full parser.
 type fastScanner struct {
 	src    []byte
 	out    []byte
@@ -16,6 +18,7 @@ type fastScanner struct {
 	head   topLevelFields
 }
 
+// span is a range of offsets.
 type span struct{ start, end int }
 
 // reset makes the scanner ready for a document, whose JSON it will append to out.
@@ -36,9 +39,7 @@ func (p *fastScanner) next() bool {
 	src := p.src
 	for at := p.pos; ; {
 		start := at
-		for at < len(src) && src[at] == ' ' {
-			at++
-		}
+		at = skipSpaces(src, at)
 		if at == len(src) {
 			p.pos, p.indent = at, -1
 			return true
@@ -66,17 +67,36 @@ func (p *fastScanner) next() bool {
 	}
 }
 
+// skipSpaces returns the offset of the first byte from at on that is not a space.
+func skipSpaces(src []byte, at int) int {
+	for at < len(src) && src[at] == ' ' {
+		at++
+	}
+	return at
+}
+
+// separatorAt reports whether a space, a line break or the end of the text is at the offset. Only before those are '-' and ':'
+// indicators, and not part of a scalar.
+func (p *fastScanner) separatorAt(at int) bool {
+	return at == len(p.src) || p.src[at] == ' ' || p.src[at] == '\n' || p.src[at] == '\r'
+}
+
+// contentEndsAt reports whether a comment, a line break or the end of the text is at the offset.
+func (p *fastScanner) contentEndsAt(at int) bool {
+	return at == len(p.src) || p.src[at] == '\n' || p.src[at] == '\r' || p.src[at] == '#'
+}
+
 // comment skips the comment at the offset, and returns the offset of the next line.
 func (p *fastScanner) comment(at int) (int, bool) {
 	for src := p.src; at < len(src); at++ {
 		switch classes[src[at]] {
-		case stop:
+		case classStop:
 			if src[at] == '\t' {
 				continue
 			}
 			return p.eol(at)
-		case multi:
-			if !allowed(src[at:]) {
+		case classMultibyte:
+			if !isAllowedCharacter(src[at:]) {
 				return 0, false
 			}
 		}
@@ -100,11 +120,9 @@ func (p *fastScanner) eol(at int) (int, bool) {
 // endOfLine skips blanks and a comment from the offset to the next content.
 func (p *fastScanner) endOfLine(at int) bool {
 	start := at
-	for at < len(p.src) && p.src[at] == ' ' {
-		at++
-	}
+	at = skipSpaces(p.src, at)
 	var ok bool
-	if at < len(p.src) && p.src[at] == '#' && at > start {
+	if startsComment := at > start && at < len(p.src) && p.src[at] == '#'; startsComment { // '#' needs a space before it
 		at, ok = p.comment(at)
 	} else {
 		at, ok = p.eol(at)
@@ -118,7 +136,8 @@ func (p *fastScanner) endOfLine(at int) bool {
 
 // node reads the mapping or sequence that starts at the position.
 func (p *fastScanner) node() bool {
-	if p.depth++; p.depth > MaxDepth {
+	p.depth++
+	if p.depth > MaxDepth {
 		return false
 	}
 	var ok bool
@@ -132,19 +151,12 @@ func (p *fastScanner) node() bool {
 }
 
 // dash reports whether an entry of a sequence starts at the position.
-func (p *fastScanner) dash() bool {
-	if p.src[p.pos] != '-' {
-		return false
-	}
-	if p.pos+1 == len(p.src) {
-		return true
-	}
-	c := p.src[p.pos+1]
-	return c == ' ' || c == '\n' || c == '\r'
-}
+func (p *fastScanner) dash() bool { return p.src[p.pos] == '-' && p.separatorAt(p.pos+1) }
 
+// sequence reads a block sequence, and records the items of a List.
 func (p *fastScanner) sequence() bool {
-	indent, items := p.indent, p.depth == 2 && p.topLevel(`"items"`)
+	indent := p.indent
+	items := p.depth == 2 && p.topLevel(`"items"`)
 	if items {
 		p.head.items = []item{}
 	}
@@ -156,7 +168,8 @@ func (p *fastScanner) sequence() bool {
 		if items && !p.hasInlineValue() {
 			return false // the full parser finds the item's first content line
 		}
-		start, text := len(p.out), p.pos-indent
+		start := len(p.out)
+		text := p.pos - indent // the start of the line
 		if !p.entry(indent) {
 			return false
 		}
@@ -176,11 +189,8 @@ func (p *fastScanner) hasInlineValue() bool {
 
 // entry reads "- value".
 func (p *fastScanner) entry(indent int) bool {
-	at := p.pos + 1
-	for at < len(p.src) && p.src[at] == ' ' {
-		at++
-	}
-	if at == len(p.src) || p.src[at] == '\n' || p.src[at] == '\r' || p.src[at] == '#' {
+	at := skipSpaces(p.src, p.pos+1)
+	if p.contentEndsAt(at) {
 		return p.endOfLine(p.pos+1) && p.nested(indent, indent+1)
 	}
 	p.indent += at - p.pos
@@ -193,14 +203,15 @@ func (p *fastScanner) entry(indent int) bool {
 	if !ok {
 		return false
 	}
-	if p.colonAt(end) {
+	if p.colonAt(end) { // the scalar is the first key of a mapping, which reads it again
 		p.out = p.out[:mark]
 		return p.node()
 	}
 	return p.endOfLine(end) && p.indent <= indent
 }
 
-// nested reads a value that starts on a later line: a collection indented by at least minIndent, or else null.
+// nested reads a value that starts on a later line: a collection indented by at least minIndent, or else null. Only a sequence
+// may have the indentation of its key.
 func (p *fastScanner) nested(indent, minIndent int) bool {
 	if p.indent >= minIndent && (p.indent > indent || p.dash()) {
 		return p.node()
@@ -209,8 +220,13 @@ func (p *fastScanner) nested(indent, minIndent int) bool {
 	return p.indent <= indent
 }
 
+// maxKeyLength leaves long keys to the full parser, because YAML limits a key without "?" to 1024 characters.
+const maxKeyLength = 1000
+
+// mapping reads a block mapping.
 func (p *fastScanner) mapping() bool {
-	indent, first := p.indent, len(p.keys)
+	indent := p.indent
+	first := len(p.keys) // the index of this mapping's first key
 	p.out = append(p.out, '{')
 	for p.indent == indent {
 		if p.dash() {
@@ -221,15 +237,17 @@ func (p *fastScanner) mapping() bool {
 		}
 		start := len(p.out)
 		end, ok := p.scalar(p.pos)
-		if !ok || !p.colonAt(end) || p.out[start] != '"' || end-p.pos > 1000 || !p.unique(first, start) {
+		if !ok || !p.colonAt(end) {
+			return false
+		}
+		isString := p.out[start] == '"'
+		if !isString || end-p.pos > maxKeyLength || !p.unique(first, start) {
 			return false
 		}
 		if p.depth == 1 {
 			p.key = span{start, len(p.out)}
 		}
-		for p.src[end] == ' ' {
-			end++
-		}
+		end = skipSpaces(p.src, end)
 		p.out = append(p.out, ':')
 		from := len(p.out)
 		if !p.value(end+1, indent) {
@@ -256,6 +274,7 @@ func (p *fastScanner) recordTopLevel(value int) {
 	}
 }
 
+// topLevel reports whether the scanner is in the value of this top-level key, which is given as a JSON string.
 func (p *fastScanner) topLevel(key string) bool { return string(p.out[p.key.start:p.key.end]) == key }
 
 // unique records the key that was just written, and reports false for a duplicate. It also reports false for a large
@@ -277,27 +296,19 @@ func (p *fastScanner) unique(first, start int) bool {
 
 // colonAt reports whether the text at the offset is optional spaces, ':', and then a space or the end of the line.
 func (p *fastScanner) colonAt(at int) bool {
-	for at < len(p.src) && p.src[at] == ' ' {
-		at++
-	}
-	if at == len(p.src) || p.src[at] != ':' {
-		return false
-	}
-	at++
-	return at == len(p.src) || p.src[at] == ' ' || p.src[at] == '\n' || p.src[at] == '\r'
+	at = skipSpaces(p.src, at)
+	return at < len(p.src) && p.src[at] == ':' && p.separatorAt(at+1)
 }
 
 // value reads a key's value, starting at the offset after its colon.
 func (p *fastScanner) value(at, indent int) bool {
 	start := at
-	for at < len(p.src) && p.src[at] == ' ' {
-		at++
-	}
-	if at == len(p.src) || p.src[at] == '\n' || p.src[at] == '\r' || p.src[at] == '#' {
+	at = skipSpaces(p.src, at)
+	if p.contentEndsAt(at) {
 		return p.endOfLine(start) && p.nested(indent, indent)
 	}
-	if p.src[at] == '-' && (at+1 == len(p.src) || p.src[at+1] == ' ' || p.src[at+1] == '\n' || p.src[at+1] == '\r') {
-		return false
+	if p.src[at] == '-' && p.separatorAt(at+1) {
+		return false // "key: - a" is an error
 	}
 	end, ok := p.scalar(at)
 	return ok && !p.colonAt(end) && p.endOfLine(end) && p.indent <= indent

@@ -2,27 +2,38 @@ package manifest
 
 import "bytes"
 
-// classes of bytes.
+// The classes of bytes in a scalar or comment.
 const (
-	other = iota // nothing special
-	esc          // must be escaped in a JSON string: " and \
-	hash         // #
-	colon        // :
-	quote        // '
-	multi        // first byte of a character that YAML may not allow
-	stop         // end of the line, tab, or a byte that YAML does not allow
+	classOther     = iota // nothing special
+	classEscape           // must be escaped in a JSON string: " and \
+	classHash             // #
+	classColon            // :
+	classQuote            // '
+	classMultibyte        // first byte of a character that YAML may not allow
+	classStop             // end of the line, tab, or a byte that YAML does not allow
 )
 
+// classes has the class of each byte.
 var classes = func() (t [256]byte) {
 	for c := range 256 {
-		if c < ' ' || c == 0x7f {
-			t[c] = stop
+		if isControl(byte(c)) {
+			t[c] = classStop
 		}
 	}
-	t['"'], t['\\'], t['#'], t[':'], t['\''] = esc, esc, hash, colon, quote
-	t[0xc2], t[0xe2], t[0xef] = multi, multi, multi
+	t['"'], t['\\'] = classEscape, classEscape
+	t['#'] = classHash
+	t[':'] = classColon
+	t['\''] = classQuote
+	t[0xc2], t[0xe2], t[0xef] = classMultibyte, classMultibyte, classMultibyte
 	return t
 }()
+
+func isControl(c byte) bool { return c < ' ' || c == 0x7f }
+
+func isDigit(c byte) bool { return c >= '0' && c <= '9' }
+
+// isSpace reports whether the byte is white space in JSON and YAML.
+func isSpace(c byte) bool { return c == ' ' || c == '\n' || c == '\t' || c == '\r' }
 
 // startsScalar marks the bytes that can start an unquoted scalar. '-' depends on the next byte and is checked separately.
 var startsScalar = func() (t [256]bool) {
@@ -35,19 +46,27 @@ var startsScalar = func() (t [256]bool) {
 	return t
 }()
 
-// allowed reports whether a character that starts with 0xc2, 0xe2 or 0xef may appear within a line of YAML. Control
+// isAllowedCharacter reports whether a character that starts with 0xc2, 0xe2 or 0xef may appear within a line of YAML. Control
 // characters, Unicode line breaks and the byte order mark may not.
-func allowed(b []byte) bool {
+func isAllowedCharacter(b []byte) bool {
 	if len(b) < 2 {
 		return false
 	}
 	switch b[0] {
 	case 0xc2:
-		return b[1] >= 0xa0
+		return b[1] >= 0xa0 // U+0080 to U+009F are control characters
 	case 0xe2:
-		return b[1] != 0x80 || len(b) > 2 && b[2] != 0xa8 && b[2] != 0xa9
+		if b[1] != 0x80 {
+			return true
+		}
+		return len(b) > 2 && b[2] != 0xa8 && b[2] != 0xa9 // U+2028 and U+2029 are line breaks
 	default:
-		return len(b) > 2 && (b[1] != 0xbb || b[2] != 0xbf) && (b[1] != 0xbf || b[2] < 0xbe)
+		if len(b) < 3 {
+			return false
+		}
+		isByteOrderMark := b[1] == 0xbb && b[2] == 0xbf
+		isNoncharacter := b[1] == 0xbf && b[2] >= 0xbe // U+FFFE and U+FFFF
+		return !isByteOrderMark && !isNoncharacter
 	}
 }
 
@@ -56,12 +75,13 @@ func (p *fastScanner) scalar(at int) (int, bool) {
 	src := p.src
 	switch c := src[at]; {
 	case c == '"':
-		return p.double(at)
+		return p.doubleQuoted(at)
 	case c == '\'':
-		return p.single(at)
+		return p.singleQuoted(at)
 	case c == '[' || c == '{':
-		if at+1 < len(src) && src[at+1] == c+2 {
-			p.out = append(p.out, c, c+2)
+		// Of the flow collections, only [] and {} are read here. In ASCII, each closing bracket is two after its opening one.
+		if closing := c + 2; at+1 < len(src) && src[at+1] == closing {
+			p.out = append(p.out, c, closing)
 			return at + 2, true
 		}
 		return 0, false
@@ -75,26 +95,28 @@ func (p *fastScanner) scalar(at int) (int, bool) {
 	return p.unquoted(at)
 }
 
+// unquoted reads a plain scalar, which ends at ": ", at " #" or with the line.
 func (p *fastScanner) unquoted(at int) (int, bool) {
-	src, start, escapes := p.src, at, false
+	src, start := p.src, at
+	needsEscapes := false
 scan:
 	for ; at < len(src); at++ {
 		switch classes[src[at]] {
-		case colon:
+		case classColon:
 			if at+1 == len(src) || src[at+1] <= ' ' {
 				break scan
 			}
-		case hash:
+		case classHash:
 			if src[at-1] == ' ' {
 				break scan
 			}
-		case esc:
-			escapes = true
-		case multi:
-			if !allowed(src[at:]) {
+		case classEscape:
+			needsEscapes = true
+		case classMultibyte:
+			if !isAllowedCharacter(src[at:]) {
 				return 0, false
 			}
-		case stop:
+		case classStop:
 			if src[at] == '\n' {
 				break scan
 			}
@@ -109,12 +131,11 @@ scan:
 		end--
 	}
 	text := src[start:end]
-	if decimal(text) {
+	if isDecimal(text) {
 		p.out = append(p.out, text...)
 		return end, true
 	}
-	// Text that starts with '/' or a letter is a string unless it is a keyword, and no keyword is longer than "false".
-	if c := text[0] | 0x20; !escapes && (text[0] == '/' || c >= 'a' && c <= 'z' && (len(text) > 5 || !startsKeyword(c))) {
+	if !needsEscapes && isCertainlyString(text) {
 		p.out = append(p.out, '"')
 		p.out = append(p.out, text...)
 		p.out = append(p.out, '"')
@@ -128,11 +149,23 @@ scan:
 	return end, true
 }
 
-func (p *fastScanner) double(at int) (int, bool) {
+// isCertainlyString reports whether a plain scalar needs no call of resolve. Text that starts with '/' or a letter is a string
+// unless it is a keyword, and no keyword is longer than "false".
+func isCertainlyString(text []byte) bool {
+	if text[0] == '/' {
+		return true
+	}
+	lower := text[0] | 0x20
+	isLetter := lower >= 'a' && lower <= 'z'
+	return isLetter && (len(text) > len("false") || !startsKeyword(lower))
+}
+
+// doubleQuoted copies a string in double quotes, provided that it is also valid JSON.
+func (p *fastScanner) doubleQuoted(at int) (int, bool) {
 	src, start := p.src, at
 	for at++; at < len(src); at++ {
 		switch classes[src[at]] {
-		case esc:
+		case classEscape:
 			if src[at] == '"' {
 				at++
 				p.out = append(p.out, src[start:at]...)
@@ -143,39 +176,41 @@ func (p *fastScanner) double(at int) (int, bool) {
 			if at == len(src) || bytes.IndexByte([]byte(`"\nrtbf`), src[at]) < 0 {
 				return 0, false
 			}
-		case multi:
-			if !allowed(src[at:]) {
+		case classMultibyte:
+			if !isAllowedCharacter(src[at:]) {
 				return 0, false
 			}
-		case stop:
+		case classStop:
 			return 0, false
 		}
 	}
 	return 0, false
 }
 
-func (p *fastScanner) single(at int) (int, bool) {
+// singleQuoted reads a string in single quotes, in which a doubled quote is the only escape.
+func (p *fastScanner) singleQuoted(at int) (int, bool) {
 	src := p.src
 	p.out = append(p.out, '"')
 	at++
 	for start := at; at < len(src); at++ {
 		switch classes[src[at]] {
-		case quote:
+		case classQuote:
 			p.out = append(p.out, src[start:at]...)
-			if at++; at == len(src) || src[at] != '\'' {
+			at++
+			if isDoubled := at < len(src) && src[at] == '\''; !isDoubled {
 				p.out = append(p.out, '"')
 				return at, true
 			}
 			start = at
-		case esc:
+		case classEscape:
 			p.out = append(p.out, src[start:at]...)
 			p.out = append(p.out, '\\')
 			start = at
-		case multi:
-			if !allowed(src[at:]) {
+		case classMultibyte:
+			if !isAllowedCharacter(src[at:]) {
 				return 0, false
 			}
-		case stop:
+		case classStop:
 			return 0, false
 		}
 	}

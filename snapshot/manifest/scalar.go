@@ -52,27 +52,28 @@ func resolve(dst []byte, in string) (out []byte, kind scalarKind, ok bool) {
 		if f, err := strconv.ParseFloat(in, 64); err == nil {
 			return appendFloat(dst, f)
 		}
-	case c >= '0' && c <= '9' || c == '-' || c == '+':
-		return number(dst, in)
+	case isDigit(c) || c == '-' || c == '+':
+		return resolveNumber(dst, in)
 	}
 	return appendString(dst, in), kindString, true
 }
 
 // startsKeyword reports whether a boolean or null can start with the letter.
 func startsKeyword(c byte) bool {
-	c |= 0x20
+	c |= 0x20 // to lower case
 	return c == 'n' || c == 't' || c == 'f' || c == 'y' || c == 'o'
 }
 
-func number(dst []byte, in string) ([]byte, scalarKind, bool) {
+// resolveNumber is resolve for a scalar that starts with a digit or a sign. Text such as 1.2.3 is a string.
+func resolveNumber(dst []byte, in string) ([]byte, scalarKind, bool) {
 	switch in {
 	case "+.inf", "+.Inf", "+.INF", "-.inf", "-.Inf", "-.INF":
 		return dst, kindFloat, false
 	}
-	if decimal(in) {
+	if isDecimal(in) {
 		return append(dst, in...), kindInt, true
 	}
-	if timestamp(in) {
+	if isTimestamp(in) {
 		return appendString(dst, in), kindString, true
 	}
 	text := strings.ReplaceAll(in, "_", "")
@@ -95,29 +96,34 @@ func number(dst []byte, in string) ([]byte, scalarKind, bool) {
 	return appendString(dst, in), kindString, true
 }
 
-// decimal reports whether the text is a JSON integer of at most 18 digits, which can be copied without parsing.
-func decimal[T string | []byte](in T) bool {
+// isDecimal reports whether the text is a JSON integer of at most 18 digits, which can be copied without parsing.
+func isDecimal[T string | []byte](in T) bool {
 	at := 0
 	if in[0] == '-' {
 		at = 1
 	}
-	if n := len(in) - at; n == 0 || n > 18 || in[at] == '0' && len(in) > 1 {
+	digits := len(in) - at
+	if digits == 0 || digits > 18 {
+		return false
+	}
+	if in[at] == '0' && len(in) > 1 { // 017 is octal, and -0 becomes 0
 		return false
 	}
 	for ; at < len(in); at++ {
-		if in[at] < '0' || in[at] > '9' {
+		if !isDigit(in[at]) {
 			return false
 		}
 	}
 	return true
 }
 
-func timestamp(in string) bool {
+// isTimestamp reports whether the text is a YAML timestamp, which starts with a year of four digits.
+func isTimestamp(in string) bool {
 	if len(in) < 5 || in[4] != '-' {
 		return false
 	}
 	for i := range 4 {
-		if in[i] < '0' || in[i] > '9' {
+		if !isDigit(in[i]) {
 			return false
 		}
 	}
@@ -139,7 +145,8 @@ func appendFloat(dst []byte, f float64) ([]byte, scalarKind, bool) {
 		format = 'e'
 	}
 	dst = strconv.AppendFloat(dst, f, format, -1, 64)
-	if n := len(dst); format == 'e' && n >= 4 && dst[n-4] == 'e' && dst[n-3] == '-' && dst[n-2] == '0' {
+	// Shorten the exponent e-07 to e-7.
+	if n := len(dst); format == 'e' && n >= 4 && string(dst[n-4:n-1]) == "e-0" {
 		dst[n-2] = dst[n-1]
 		dst = dst[:n-1]
 	}
@@ -181,5 +188,5 @@ func appendString[T string | []byte](dst []byte, s T) []byte {
 	return append(dst, '"')
 }
 
-// validString reports whether a scalar of the full parser is UTF-8: escapes such as "\ud800" can make it something else.
-func validString(s string) bool { return utf8.ValidString(s) }
+// isValidString reports whether a scalar of the full parser is UTF-8: escapes such as "\ud800" can make it something else.
+func isValidString(s string) bool { return utf8.ValidString(s) }

@@ -32,7 +32,7 @@ func Stream(file string, r io.Reader, each func([]Document)) error {
 	}
 	s := &splitter{stream: stream{file: file}, in: in, each: each, line: 1}
 	for s.more() {
-		if jsonStart.Match(s.peek(256)) {
+		if s.atJSONObject() {
 			s.jsonValue()
 		} else {
 			s.yamlDocument()
@@ -64,6 +64,7 @@ type splitter struct {
 	scratch []byte
 }
 
+// peek returns up to n unread bytes. After an error or the end of the input, it returns only those that are buffered.
 func (s *splitter) peek(n int) []byte {
 	if s.err != nil {
 		n = min(n, s.in.Buffered())
@@ -75,7 +76,10 @@ func (s *splitter) peek(n int) []byte {
 	return data
 }
 
+// more reports whether there is input left to read.
 func (s *splitter) more() bool { return !s.stopped && s.failures <= maxFailures && len(s.peek(1)) > 0 }
+
+func (s *splitter) atJSONObject() bool { return jsonStart.Match(s.peek(256)) }
 
 // take appends the next n buffered bytes to text.
 func (s *splitter) take(text []byte, n int) []byte {
@@ -92,10 +96,12 @@ func (s *splitter) take(text []byte, n int) []byte {
 	return text
 }
 
+// takeLine appends the next line to text.
 func (s *splitter) takeLine(text []byte) []byte {
 	for s.more() {
 		data := s.peek(s.in.Buffered())
-		if text = s.take(text, lineEnd(data, 0)); text[len(text)-1] == '\n' {
+		text = s.take(text, lineEnd(data, 0))
+		if text[len(text)-1] == '\n' {
 			break
 		}
 	}
@@ -108,49 +114,75 @@ func (s *splitter) peekLine() []byte {
 	return data[:lineEnd(data, 0)]
 }
 
+// deliver passes the documents on if they make a batch.
 func (s *splitter) deliver() {
 	if s.undelivered >= batchSize {
 		s.each(s.docs)
-		s.docs, s.undelivered, s.left = make([]Document, 0, len(s.docs)+len(s.docs)/8), 0, batchSize
+		s.docs = make([]Document, 0, len(s.docs)+len(s.docs)/8)
+		s.undelivered = 0
+		s.left = batchSize
 	}
 }
 
 // yamlDocument reads up to the next document marker, or up to a JSON value that follows only comments.
 func (s *splitter) yamlDocument() {
-	line, text, empty := s.line, s.scratch[:0], true
+	line, text := s.line, s.scratch[:0]
+	empty := true // so far there are only markers and comments
 	var list openList
 	for s.more() {
-		if len(text) > 0 && (marker(s.peekLine()) || empty && jsonStart.Match(s.peek(256))) {
+		if len(text) > 0 && s.atNextDocument(empty) {
 			break
 		}
 		start := len(text)
 		text = s.takeLine(text)
 		last := text[start:]
-		empty = empty && (blank(last) || marker(last) && blank(last[3:]))
-		if last[0] == 'i' && list.count == 0 && yamlItems.Match(last) && s.open(&list, text) {
+		empty = empty && hasNoContent(last)
+		startsItems := list.count == 0 && last[0] == 'i' && yamlItems.Match(last) // the test of 'i' spares most lines the match
+		if startsItems && s.open(&list, text) {
 			text = s.yamlItems(&list, text)
 		}
 	}
 	s.finish(line, text, &list)
 }
 
+// atNextDocument reports whether the next line starts another document. A JSON object does so only after an empty document.
+func (s *splitter) atNextDocument(empty bool) bool {
+	if isMarker(s.peekLine()) {
+		return true
+	}
+	return empty && s.atJSONObject()
+}
+
+// hasNoContent reports whether a line has nothing but a document marker or a comment.
+func hasNoContent(line []byte) bool {
+	if isMarker(line) {
+		return isBlank(line[3:])
+	}
+	return isBlank(line)
+}
+
 // yamlItems reads a block sequence item by item. It returns the enclosing text, with the comments before the first item.
 func (s *splitter) yamlItems(list *openList, text []byte) []byte {
-	for s.more() && blank(s.peekLine()) {
+	for s.more() && isBlank(s.peekLine()) {
 		text = s.takeLine(text)
 	}
 	indentOf := func(line []byte) int { return len(line) - len(bytes.TrimLeft(line, " ")) }
 	indent := indentOf(s.peekLine())
 	var item []byte
 	for s.more() {
-		if next := s.peekLine(); indentOf(next) != indent || !(&fastScanner{src: next, pos: indent}).dash() {
+		next := s.peekLine()
+		startsItem := indentOf(next) == indent && (&fastScanner{src: next, pos: indent}).dash()
+		if !startsItem {
 			break
 		}
 		line := s.line
-		for item = s.takeLine(item[:0]); s.more(); item = s.takeLine(item) {
-			if next := s.peekLine(); indentOf(next) <= indent && !blank(next) {
+		item = s.takeLine(item[:0])
+		for s.more() {
+			next := s.peekLine()
+			if endsItem := indentOf(next) <= indent && !isBlank(next); endsItem {
 				break
 			}
+			item = s.takeLine(item)
 		}
 		s.listItem(list, line, bytes.Clone(item), true)
 	}
@@ -163,21 +195,13 @@ func (s *splitter) jsonValue() {
 	var list openList
 	for {
 		text, depth = s.takeJSON(text, depth, true)
-		if depth != 2 || !s.more() {
+		if inTopLevelArray := depth == 2; !inTopLevelArray || !s.more() {
 			break
 		}
-		if list.count > 0 || !jsonItems.Match(text[max(0, len(text)-64):]) || !s.open(&list, append(text, "]}"...)) {
-			continue
-		}
-		var item []byte
-		for s.skipSpace() == '{' {
-			at := s.line
-			item, _ = s.takeJSON(item[:0], 0, false)
-			s.listItem(&list, at, bytes.Clone(item), false)
-			if s.skipSpace() != ',' {
-				break
-			}
-			s.take(item[:0], 1)
+		startsItems := list.count == 0 && jsonItems.Match(text[max(0, len(text)-64):])
+		// With its brackets closed, the text so far is a List without items.
+		if startsItems && s.open(&list, append(text, "]}"...)) {
+			s.jsonItems(&list)
 		}
 	}
 	s.finish(line, text, &list)
@@ -186,12 +210,26 @@ func (s *splitter) jsonValue() {
 	}
 }
 
+// jsonItems reads the objects of a JSON array one by one. It stops before the closing bracket.
+func (s *splitter) jsonItems(list *openList) {
+	var item []byte
+	for s.skipSpace() == '{' {
+		line := s.line
+		item, _ = s.takeJSON(item[:0], 0, false)
+		s.listItem(list, line, bytes.Clone(item), false)
+		if s.skipSpace() != ',' {
+			break
+		}
+		s.take(item[:0], 1)
+	}
+}
+
 // skipSpace skips white space and returns the next byte, or 0 at the end.
 func (s *splitter) skipSpace() byte {
 	var discarded [1]byte
 	for s.more() {
-		if next := s.peek(1); skipBlank(next, 0) == 0 {
-			return next[0]
+		if next := s.peek(1)[0]; !isSpace(next) {
+			return next
 		}
 		s.take(discarded[:0], 1)
 	}
@@ -201,7 +239,8 @@ func (s *splitter) skipSpace() byte {
 // takeJSON appends JSON to text until its brackets close, and returns the depth at which it stopped. With atArray it also
 // stops after a bracket that opens an array in the top-level object. A line break inside a string ends the value.
 func (s *splitter) takeJSON(text []byte, depth int, atArray bool) ([]byte, int) {
-	for quoted, escaped := false, false; s.more(); {
+	quoted, escaped := false, false
+	for s.more() {
 		data := s.peek(s.in.Buffered())
 		for i, c := range data {
 			switch {
@@ -214,11 +253,13 @@ func (s *splitter) takeJSON(text []byte, depth int, atArray bool) ([]byte, int) 
 			case quoted:
 				escaped = c == '\\'
 			case c == '{' || c == '[':
-				if depth++; atArray && depth == 2 && c == '[' {
+				depth++
+				if atArray && depth == 2 && c == '[' {
 					return s.take(text, i+1), depth
 				}
 			case c == '}' || c == ']':
-				if depth--; depth == 0 {
+				depth--
+				if depth == 0 {
 					return s.take(text, i+1), 0
 				}
 			}
@@ -266,12 +307,14 @@ func (s *splitter) listItem(list *openList, line int, text []byte, isYAML bool) 
 	}
 	before := len(s.docs)
 	s.item(list.count-1, line, text, withTypeMeta(c.out, list.itemType))
-	attach(s.docs[before:], line, c.warnings)
-	if list.itemType == "" && c.out[0] == '{' && !hasKind(c.out) {
-		list.untyped, s.docs = append(list.untyped, s.docs[before:]...), s.docs[:before]
+	attachWarnings(s.docs[before:], line, c.warnings)
+	if needsListKind := list.itemType == "" && c.out[0] == '{' && !hasKind(c.out); needsListKind {
+		list.untyped = append(list.untyped, s.docs[before:]...)
+		s.docs = s.docs[:before]
 	}
 }
 
+// convertItem returns the JSON of one item.
 func (s *splitter) convertItem(text []byte, isYAML bool) (conversion, *problem) {
 	if !utf8.Valid(text) {
 		return conversion{}, new(encodingProblem(text))
@@ -291,6 +334,7 @@ func (s *splitter) convertItem(text []byte, isYAML bool) (conversion, *problem) 
 		}
 		return c, p
 	}
+	// The result is a list, which must have exactly one element.
 	if end := len(c.out) - 1; jsonscan.ValueEnd(c.out, 1) == end {
 		c.out = c.out[1:end]
 		return c, nil
@@ -304,7 +348,8 @@ func (s *splitter) finish(line int, text []byte, list *openList) {
 		return
 	}
 	defer s.deliver()
-	s.scratch, text = text, bytes.Clone(text)
+	s.scratch = text
+	text = bytes.Clone(text) // documents keep their text, and scratch is reused
 	if list.count > 0 {
 		c := s.envelope(text)
 		itemType := c.head.itemType(c.out)
