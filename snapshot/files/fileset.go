@@ -33,7 +33,12 @@ type candidate struct {
 }
 
 func newFileSet() *fileSet {
-	return &fileSet{files: map[string]*fileContent{}, candidates: map[snapshot.Ref][]candidate{}, duplicates: map[snapshot.Ref]bool{}, last: snapshot.Empty()}
+	return &fileSet{
+		files:      map[string]*fileContent{},
+		candidates: map[snapshot.Ref][]candidate{},
+		duplicates: map[snapshot.Ref]bool{},
+		last:       snapshot.Empty(),
+	}
 }
 
 // compare orders candidates by precedence: current before retained, then by CompareAuthority, file and position.
@@ -44,7 +49,12 @@ func (c candidate) compare(o candidate) int {
 		}
 		return 1
 	}
-	return cmp.Or(c.object.CompareAuthority(o.object), strings.Compare(c.file, o.file), cmp.Compare(c.document, o.document), cmp.Compare(c.part, o.part))
+	return cmp.Or(
+		c.object.CompareAuthority(o.object),
+		strings.Compare(c.file, o.file),
+		cmp.Compare(c.document, o.document),
+		cmp.Compare(c.part, o.part),
+	)
 }
 
 // fill adds many files to an empty set.
@@ -60,42 +70,34 @@ func (f *fileSet) fill(all []*fileContent) {
 	}
 }
 
-// set replaces a file's content; nil removes the file.
+// set replaces a file's content; nil removes the file. It touches only the objects of changed documents, so that a small edit of
+// a large file is cheap.
 func (f *fileSet) set(name string, c *fileContent) {
-	reindex, gone := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
 	old := f.files[name]
-	if old != nil {
-		for i := range old.documents {
-			if c == nil || i >= len(c.documents) || !old.documents[i].same(&c.documents[i]) {
-				for _, p := range old.documents[i].objects {
-					gone[p.object.Ref] = true
-				}
-			}
-		}
-		for _, p := range old.retained {
-			gone[p.object.Ref] = true
-		}
-		for r := range gone {
-			// This also removes candidates of unchanged documents that define the same object. They are added again below.
-			f.candidates[r] = slices.DeleteFunc(f.candidates[r], func(c candidate) bool { return c.file == name })
-			reindex[r] = true
-		}
+	gone := replacedObjects(old, c)
+	reindex := map[snapshot.Ref]bool{}
+	for r := range gone {
+		// This also removes candidates of unchanged documents that define the same object. They are added again below.
+		f.candidates[r] = slices.DeleteFunc(f.candidates[r], func(c candidate) bool { return c.file == name })
+		reindex[r] = true
 	}
+
 	delete(f.files, name)
 	if c != nil {
 		f.files[name] = c
 		for i := range c.documents {
-			unchanged := old != nil && i < len(old.documents) && old.documents[i].same(&c.documents[i])
+			unchanged := old.hasDocumentAt(i, &c.documents[i])
 			for part, p := range c.documents[i].objects {
 				if !unchanged || gone[p.object.Ref] {
-					f.addCandidate(candidate{p, name, i, part, false}, reindex)
+					f.addCandidate(candidate{locatedObject: p, file: name, document: i, part: part}, reindex)
 				}
 			}
 		}
 		for part, p := range c.retained {
-			f.addCandidate(candidate{p, name, len(c.documents), part, true}, reindex)
+			f.addCandidate(candidate{locatedObject: p, file: name, document: len(c.documents), part: part, retained: true}, reindex)
 		}
 	}
+
 	for r := range reindex {
 		f.dirty = append(f.dirty, r)
 		delete(f.duplicates, r)
@@ -109,6 +111,28 @@ func (f *fileSet) set(name string, c *fileContent) {
 	}
 }
 
+// replacedObjects returns the objects of a file's old content whose definitions the new content does not reuse. Either content
+// may be nil.
+func replacedObjects(old, current *fileContent) map[snapshot.Ref]bool {
+	if old == nil {
+		return nil
+	}
+	refs := map[snapshot.Ref]bool{}
+	for i := range old.documents {
+		if current.hasDocumentAt(i, &old.documents[i]) {
+			continue
+		}
+		for _, p := range old.documents[i].objects {
+			refs[p.object.Ref] = true
+		}
+	}
+	for _, p := range old.retained {
+		refs[p.object.Ref] = true
+	}
+	return refs
+}
+
+// addCandidate adds a definition. If the object has several, it is added to reindex so that they are sorted.
 func (f *fileSet) addCandidate(c candidate, reindex map[snapshot.Ref]bool) {
 	r := c.object.Ref
 	candidates := append(f.candidates[r], c)
@@ -126,11 +150,15 @@ func (f *fileSet) snapshot() (s *snapshot.Snapshot, changed bool) {
 	var remove []snapshot.Ref
 	for _, r := range f.dirty {
 		candidates := f.candidates[r]
-		switch previous := f.last.Get(r.GroupKind(), r.Namespace, r.Name); {
-		case len(candidates) == 0 && previous != nil:
-			remove = append(remove, r)
-		case len(candidates) > 0 && (previous == nil || previous.Hash != candidates[0].object.Hash):
-			put = append(put, candidates[0].object)
+		previous := f.last.Get(r.GroupKind(), r.Namespace, r.Name)
+		if len(candidates) == 0 {
+			if previous != nil {
+				remove = append(remove, r)
+			}
+			continue
+		}
+		if winner := candidates[0].object; previous == nil || previous.Hash != winner.Hash {
+			put = append(put, winner)
 		}
 	}
 	f.dirty = nil
@@ -158,8 +186,8 @@ func (f *fileSet) diagnostics() []snapshot.Diagnostic {
 			if r.GroupKind() == snapshot.KindNamespace && c.object.Hash == candidates[0].object.Hash {
 				severity = snapshot.Warning // it is common to repeat the Namespace in each file
 			}
-			d := c.object.About(severity, Duplicate, "", "is already defined at "+candidates[0].source.Position.String()+", which takes precedence",
-				"remove or rename one of the two")
+			message := "is already defined at " + candidates[0].source.Position.String() + ", which takes precedence"
+			d := c.object.About(severity, Duplicate, "", message, "remove or rename one of the two")
 			d.Position = c.source.Position
 			out = append(out, d)
 		}

@@ -11,8 +11,9 @@ import (
 	"strings"
 )
 
-// fingerprint returns a digest of what a kustomization or Helm chart can do to routing once it is rendered, or "" if it can do
-// nothing. It does not depend on where the input is. users are the kustomizations that include it.
+// fingerprint returns a digest of the parts of a kustomization or Helm chart that can affect routing once it is rendered, or "" if
+// it has none. It does not depend on where the input is. owner is the kustomization file or Chart.yaml, and users are the
+// kustomizations that include it.
 func (r *repository) fingerprint(owner string, users []string) string {
 	k := r.parsed[owner]
 	if k == nil {
@@ -36,7 +37,7 @@ func digest(parts []string) string {
 func (r *repository) users() map[string][]string {
 	users := map[string][]string{}
 	for name, k := range r.parsed {
-		for _, resource := range slices.Concat(k.Resources, k.Bases, k.Components) {
+		for _, resource := range k.inputs() {
 			dir := filepath.Join(filepath.Dir(name), resource)
 			user, _ := filepath.Rel(dir, name) // "" for a path outside the input
 			users[dir] = append(users[dir], user)
@@ -67,7 +68,8 @@ func (k *kustomization) patchEffects(dir string) (effects []string) {
 
 // outsideEffects returns the name of a kustomization's resource that is not in the input, and the parts of it that can affect routing.
 func outsideEffects(owner, resource string, seen map[string]bool) []string {
-	path, effects := filepath.Join(filepath.Dir(owner), resource), []string{resource}
+	path := filepath.Join(filepath.Dir(owner), resource)
+	effects := []string{resource}
 	if seen[path] {
 		return effects
 	}
@@ -79,7 +81,7 @@ func outsideEffects(owner, resource string, seen map[string]bool) []string {
 		}
 	} else if k := parseKustomization(name); k != nil {
 		effects = append(effects, k.patchEffects(path)...)
-		for _, inner := range slices.Concat(k.Resources, k.Bases, k.Components) {
+		for _, inner := range k.inputs() {
 			effects = append(effects, outsideEffects(name, inner, seen)...)
 		}
 	}
@@ -100,7 +102,8 @@ func chartEffects(dir string) (effects []string) {
 		case !e.IsDir() && filepath.Ext(name) != ".md":
 			relative, _ := filepath.Rel(dir, name)
 			text := readText(name)
-			relevant = relevant || ourObject().MatchString(text) || anyKind.MatchString(text) || filepath.Ext(name) == ".tgz"
+			isPackedChart := filepath.Ext(name) == ".tgz" // its kinds are not visible
+			relevant = relevant || isPackedChart || ourObject().MatchString(text) || anyKind.MatchString(text)
 			effects = append(effects, relative, digest([]string{text}))
 		}
 		return nil

@@ -23,7 +23,9 @@ var ourObject = sync.OnceValue(func() *regexp.Regexp {
 	for _, k := range api.Kinds() {
 		kinds = append(kinds, k.Kind)
 	}
-	return regexp.MustCompile(`(?i)(ambassador(\.io)?|chancery\.dev|gateway\.networking\.k8s\.io)/v\d|\bkind\W{1,40}(` + strings.Join(kinds, "|") + `)(List)?\b`)
+	group := `(ambassador(\.io)?|chancery\.dev|gateway\.networking\.k8s\.io)/v\d`
+	kind := `\bkind\W{1,40}(` + strings.Join(kinds, "|") + `)(List)?\b`
+	return regexp.MustCompile(`(?i)` + group + `|` + kind)
 })
 
 var (
@@ -43,7 +45,8 @@ func members(doc []byte) (m map[string]jsontext.Value) {
 // kind with a spec stays an error, because a Wasm module may read it.
 func foreignObject(doc []byte, rejection snapshot.Diagnostic) bool {
 	kind := rejection.Object.GroupKind()
-	if kind.Kind == "" || rejection.APIVersion == "" || strings.HasSuffix(kind.Kind, "List") || !isForeign(kind) {
+	hasType := kind.Kind != "" && rejection.APIVersion != ""
+	if !hasType || strings.HasSuffix(kind.Kind, "List") || !isForeign(kind) {
 		return false
 	}
 	top := members(doc)
@@ -58,28 +61,25 @@ func foreignObject(doc []byte, rejection snapshot.Diagnostic) bool {
 // the user named.
 func (c *fileContent) classify(data []byte, before *fileContent) {
 	c.templated = strings.Contains(c.name, "templates") && bytes.Contains(data, []byte("{{"))
-	if c.name == stdinName || len(c.documents) == 0 || before != nil && !before.foreign && (len(before.documents) > 0 || before.failed != nil) ||
-		slices.ContainsFunc(c.documents, func(u document) bool { return !u.unreadable }) || bytes.IndexByte(data, 0) >= 0 {
+	if c.name == stdinName || !c.isAllUnreadable() || before.mayHaveObjects() {
 		return
 	}
-	ours := ourObject().Match(data)
+	if bytes.IndexByte(data, 0) >= 0 {
+		return // the patterns below cannot search binary data or UTF-16
+	}
+	namesOurKind := ourObject().Match(data)
 	var warnings []document
 	for _, d := range manifest.Documents(c.name, data) {
 		if d.Err == nil {
-			top := members(d.JSON)
-			if top["metadata"] != nil && (top["spec"] != nil || top["kind"] != nil || top["apiVersion"] != nil) ||
-				top["apiVersion"] != nil && (top["kind"] != nil || top["spec"] != nil || top["items"] != nil) ||
-				ours && (top["kind"] != nil || bytes.Contains(bytes.ToLower(d.JSON), []byte(`"apiversion"`))) && !toolFile.MatchString(filepath.Base(c.name)) {
+			if c.mayBeIncompleteObject(d.JSON, namesOurKind) {
 				return
 			}
 			continue
 		}
-		switch code := d.Err.Code; {
-		case ours, c.named, code == manifest.Encoding, code == manifest.TooBig, code == manifest.TooDeep:
+		if namesOurKind || c.named || mayBeDamagedObject(&d) {
 			return
-		case manifestKey.Match(d.Text) && code != manifest.NotObject && (code != manifest.Template || !builtIn(d.Err.Object.Group) || d.Err.Object.Kind == ""):
-			return
-		case code == manifest.SyntaxYAML && len(warnings) == 0:
+		}
+		if d.Err.Code == manifest.SyntaxYAML && len(warnings) == 0 {
 			d.Err.Severity = snapshot.Warning
 			d.Err.Message += "; the file is skipped because it names no Kubernetes object"
 			warnings = append(warnings, document{diagnostics: []snapshot.Diagnostic{*d.Err}})
@@ -88,11 +88,61 @@ func (c *fileContent) classify(data []byte, before *fileContent) {
 	c.documents, c.foreign = warnings, true
 }
 
+// isAllUnreadable reports whether the file has documents, and none of them could be decoded.
+func (c *fileContent) isAllUnreadable() bool {
+	isReadable := func(doc document) bool { return !doc.unreadable }
+	return len(c.documents) > 0 && !slices.ContainsFunc(c.documents, isReadable)
+}
+
+// mayHaveObjects reports whether the content, which may be nil, is or may be that of a manifest.
+func (c *fileContent) mayHaveObjects() bool {
+	if c == nil || c.foreign {
+		return false
+	}
+	return len(c.documents) > 0 || c.failed != nil
+}
+
+// mayBeIncompleteObject reports whether a well-formed document of the file resembles a Kubernetes object. It needs two of the
+// usual top-level fields, or one if the file names a known kind.
+func (c *fileContent) mayBeIncompleteObject(doc []byte, namesOurKind bool) bool {
+	top := members(doc)
+	hasAny := func(names ...string) bool {
+		return slices.ContainsFunc(names, func(name string) bool { return top[name] != nil })
+	}
+	if hasAny("metadata") && hasAny("spec", "kind", "apiVersion") {
+		return true
+	}
+	if hasAny("apiVersion") && hasAny("kind", "spec", "items") {
+		return true
+	}
+	if !namesOurKind || toolFile.MatchString(filepath.Base(c.name)) {
+		return false
+	}
+	return hasAny("kind") || bytes.Contains(bytes.ToLower(doc), []byte(`"apiversion"`))
+}
+
+// mayBeDamagedObject reports whether a document with an error may be meant as a Kubernetes object.
+func mayBeDamagedObject(d *manifest.Document) bool {
+	switch d.Err.Code {
+	case manifest.Encoding, manifest.TooBig, manifest.TooDeep:
+		return true // the content is unknown
+	case manifest.NotObject:
+		return false
+	case manifest.Template:
+		// The caller has found no known kind in the file, so this is a template for a kind such as Deployment.
+		if guess := d.Err.Object; guess.Kind != "" && builtIn(guess.Group) {
+			return false
+		}
+	}
+	return manifestKey.Match(d.Text)
+}
+
 const skippedPrefix = "skipped input for other programs: "
 
 // skipped returns one diagnostic for each kind that no built-in stage reads, and one for all other skipped input.
 func skipped(files map[string]*fileContent) []snapshot.Diagnostic {
-	kinds, names := map[snapshot.GroupKind]int{}, []string{}
+	kinds := map[snapshot.GroupKind]int{}
+	var names []string
 	for _, c := range files {
 		if c.foreign {
 			names = append(names, filepath.Base(c.name))
@@ -108,14 +158,21 @@ func skipped(files map[string]*fileContent) []snapshot.Diagnostic {
 	}
 	var out []snapshot.Diagnostic
 	add := func(kind snapshot.GroupKind, what string) {
-		out = append(out, snapshot.Diagnostic{Severity: snapshot.Info, Code: codeNotRead, Object: snapshot.Ref{Group: kind.Group, Kind: kind.Kind}, Message: skippedPrefix + what})
+		out = append(out, snapshot.Diagnostic{
+			Severity: snapshot.Info,
+			Code:     codeNotRead,
+			Object:   snapshot.Ref{Group: kind.Group, Kind: kind.Kind},
+			Message:  skippedPrefix + what,
+		})
 	}
 	for kind, n := range kinds {
 		add(kind, fmt.Sprintf("%d %s", n, kind.Kind))
 	}
-	if slices.Sort(names); len(names) == 1 {
+	slices.Sort(names)
+	switch n := len(names); {
+	case n == 1:
 		add(snapshot.GroupKind{}, "1 file ("+names[0]+")")
-	} else if n := len(names); n > 1 {
+	case n > 1:
 		add(snapshot.GroupKind{}, fmt.Sprintf("%d files (%s)", n, abbreviate(slices.Compact(names), 3)))
 	}
 	return out
@@ -128,13 +185,16 @@ func Summarize(ds []snapshot.Diagnostic) []snapshot.Diagnostic {
 		return ds
 	}
 	var parts []string
-	rest := slices.DeleteFunc(slices.Clone(ds), func(d snapshot.Diagnostic) bool {
+	var rest []snapshot.Diagnostic
+	for _, d := range ds {
 		if d.Code == codeNotRead {
 			parts = append(parts, strings.TrimPrefix(d.Message, skippedPrefix))
+		} else {
+			rest = append(rest, d)
 		}
-		return d.Code == codeNotRead
-	})
-	return slices.Insert(rest, 0, snapshot.Diagnostic{Severity: snapshot.Info, Code: codeNotRead, Message: skippedPrefix + abbreviate(parts, 8)})
+	}
+	summary := snapshot.Diagnostic{Severity: snapshot.Info, Code: codeNotRead, Message: skippedPrefix + abbreviate(parts, 8)}
+	return slices.Insert(rest, 0, summary)
 }
 
 // abbreviate joins the first items of a list and counts the rest.

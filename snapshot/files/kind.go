@@ -27,6 +27,7 @@ var (
 	})
 )
 
+// isKnown reports whether Chancery reads the kind.
 func isKnown(k snapshot.GroupKind) bool {
 	return api.Known(k) && (k.Group != chanceryGroup || slices.Contains(knownKinds(), k))
 }
@@ -39,15 +40,22 @@ func isForeign(k snapshot.GroupKind) bool {
 	if slices.Contains(ourGroups, k.Group) {
 		return k.Group == snapshot.EmissaryGroup && slices.Contains(edgeStackKinds, k.Kind)
 	}
-	// Other programs have kinds such as Gateway and Service too, so the group must also look like a mistake.
-	return !slices.ContainsFunc(knownKinds(), func(c snapshot.GroupKind) bool {
-		if strings.EqualFold(k.Kind, c.Kind) {
-			return !strings.Contains(k.Group, ".") || c.Group != "" && editDistance(k.Group, c.Group, 3) <= 3 ||
-				c.Group == api.KindGateway.Group && builtIn(k.Group)
-		}
-		return k.Group == c.Group && editDistance(k.Kind, c.Kind, 2) <= 2
-	})
+	return !slices.ContainsFunc(knownKinds(), func(known snapshot.GroupKind) bool { return mayBeMistakeFor(k, known) })
 }
+
+// mayBeMistakeFor reports whether k looks like the known kind with a mistake in either its name or its group.
+func mayBeMistakeFor(k, known snapshot.GroupKind) bool {
+	if !strings.EqualFold(k.Kind, known.Kind) {
+		return k.Group == known.Group && editDistance(k.Kind, known.Kind, 2) <= 2
+	}
+	// Other programs have kinds such as Gateway and Service too, so the group must also look like a mistake.
+	lacksDomain := !strings.Contains(k.Group, ".") // the group of a CRD always has a dot
+	isMisspelled := known.Group != "" && isSimilarGroup(k.Group, known.Group)
+	isOtherKubernetesGroup := known.Group == api.KindGateway.Group && builtIn(k.Group) // an HTTPRoute in networking.k8s.io
+	return lacksDomain || isMisspelled || isOtherKubernetesGroup
+}
+
+func isSimilarGroup(a, b string) bool { return editDistance(a, b, 3) <= 3 }
 
 // diagnoseUnknownKind returns the diagnostic for an object of an unknown kind. In one of our API groups, that is an error.
 func diagnoseUnknownKind(o *snapshot.Object) (snapshot.Diagnostic, bool) {
@@ -57,30 +65,48 @@ func diagnoseUnknownKind(o *snapshot.Object) (snapshot.Diagnostic, bool) {
 	}
 	severity, path, help := snapshot.Warning, "kind", "correct apiVersion and kind, or remove the object"
 	if slices.Contains(ourGroups, k.Group) && !isForeign(k) {
-		var kinds []string
-		for _, c := range knownKinds() {
-			if c.Group == k.Group && !slices.Contains(kinds, c.Kind) {
-				kinds = append(kinds, c.Kind)
-			}
-		}
-		severity, help = snapshot.Error, "use one of "+strings.Join(kinds, ", ")
+		severity = snapshot.Error
+		help = "use one of " + strings.Join(kindsInGroup(k.Group), ", ")
 	}
 	var corrected string // lets the evaluator treat a misspelled kind as a broken edit instead of a deletion
-	if near, found := nearest(k, knownKinds()); found && near.Group == k.Group {
+	switch near, found := nearest(k, knownKinds()); {
+	case !found:
+	case near.Group == k.Group:
 		corrected = strings.Replace(string(o.Raw), `"kind":"`+k.Kind+`"`, `"kind":"`+near.Kind+`"`, 1)
 		help = "did you mean " + near.Kind + "?"
-	} else if found {
-		path, help = "apiVersion", "the kind "+near.Kind+" belongs to the group "+groupName(near.Group)
-		misspelled := !builtIn(k.Group) && editDistance(k.Group, near.Group, 3) <= 3
-		confused := slices.Contains(ourGroups, k.Group) || k.Group == "" && near.Group == chanceryGroup
-		if near.Group != "" && near.Kind == k.Kind && (misspelled || confused) {
+	default:
+		path = "apiVersion"
+		help = "the kind " + near.Kind + " belongs to the group " + groupName(near.Group)
+		if hasOnlyWrongGroup(k, near) {
 			version := strings.TrimPrefix(o.APIVersion, k.Group+"/")
 			corrected = strings.Replace(string(o.Raw), `"apiVersion":"`+o.APIVersion+`"`, `"apiVersion":"`+near.Group+"/"+version+`"`, 1)
 		}
 	}
-	d := o.About(severity, codeUnknownKind, path, "the kind "+k.Kind+" of "+groupName(k.Group)+" is unknown; the object has no effect", help)
+	message := "the kind " + k.Kind + " of " + groupName(k.Group) + " is unknown; the object has no effect"
+	d := o.About(severity, codeUnknownKind, path, message, help)
 	d.Document = corrected
 	return d, true
+}
+
+// kindsInGroup returns the names of a group's known kinds.
+func kindsInGroup(group string) (names []string) {
+	for _, k := range knownKinds() {
+		if k.Group == group && !slices.Contains(names, k.Kind) {
+			names = append(names, k.Kind)
+		}
+	}
+	return names
+}
+
+// hasOnlyWrongGroup reports whether k is almost certainly the known kind, with a group that is misspelled, omitted or another
+// of ours.
+func hasOnlyWrongGroup(k, known snapshot.GroupKind) bool {
+	if known.Group == "" || known.Kind != k.Kind {
+		return false
+	}
+	misspelled := !builtIn(k.Group) && isSimilarGroup(k.Group, known.Group)
+	omitted := k.Group == "" && known.Group == chanceryGroup
+	return misspelled || omitted || slices.Contains(ourGroups, k.Group)
 }
 
 func groupName(group string) string {
@@ -105,7 +131,9 @@ func nearest(k snapshot.GroupKind, kinds []snapshot.GroupKind) (best snapshot.Gr
 	bestScore := 2 * (limit + 1)
 	for _, c := range kinds {
 		d := editDistance(strings.ToLower(k.Kind), strings.ToLower(c.Kind), limit)
-		if d > limit || c.Group != k.Group && builtIn(k.Group) && k.Group != "" && d > 0 {
+		// A kind in another of Kubernetes' named groups is suggested only for its exact name.
+		needsExactName := c.Group != k.Group && k.Group != "" && builtIn(k.Group)
+		if d > limit || (needsExactName && d > 0) {
 			continue
 		}
 		score := 2 * d
@@ -138,7 +166,7 @@ func editDistance(a, b string, limit int) int {
 				cost = 0
 			}
 			current[j+1] = min(last[j]+cost, last[j+1]+1, current[j]+1)
-			if i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j] {
+			if transposed := i > 0 && j > 0 && a[i] == b[j-1] && a[i-1] == b[j]; transposed {
 				current[j+1] = min(current[j+1], before[j-1]+1)
 			}
 		}

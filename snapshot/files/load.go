@@ -29,7 +29,7 @@ func (r *Reader) Load(paths []string, stdin io.Reader) (*snapshot.Snapshot, erro
 	set := newFileSet()
 	for i, p := range paths {
 		if slices.Contains(paths[:i], p) {
-			continue
+			continue // a repeated path
 		}
 		c, err := r.generated(p, stdin)
 		switch {
@@ -49,7 +49,7 @@ func (r *Reader) Load(paths []string, stdin io.Reader) (*snapshot.Snapshot, erro
 	files := r.readMany(names, l)
 	set.pathDiagnostics = l.diagnostics()
 	for _, c := range slices.Concat(all, files) {
-		if len(c.documents)+len(c.dropped) == 0 && c.failed == nil && c.named && !c.foreign {
+		if c.named && c.isEmpty() {
 			set.pathDiagnostics = append(set.pathDiagnostics, noManifests(c.name, "there is no document"))
 		}
 	}
@@ -63,6 +63,7 @@ func (r *Reader) Load(paths []string, stdin io.Reader) (*snapshot.Snapshot, erro
 	for _, c := range all {
 		set.files[c.name] = c
 	}
+	// A file that the user named must be readable. One that was found in a directory only gets a diagnostic.
 	for _, root := range roots {
 		if c := set.files[filepath.Clean(root)]; c != nil && c.failed != nil {
 			return nil, fmt.Errorf("%s: %s", root, c.failed.Message)
@@ -87,7 +88,8 @@ func (f *fileSet) withoutDuplicates(all []*fileContent) (*snapshot.Snapshot, boo
 			objects = append(objects, p.object)
 		}
 	}
-	s, distinct := snapshot.Empty().Derive(objects, nil, f.diagnostics()), 0
+	s := snapshot.Empty().Derive(objects, nil, f.diagnostics())
+	distinct := 0
 	for kind := range s.AllKinds() {
 		distinct += s.Len(kind)
 	}
@@ -126,8 +128,13 @@ func parallel(n, step int, do func(i int)) {
 	var done sync.WaitGroup
 	for range min(runtime.GOMAXPROCS(0), (n+step-1)/step) {
 		done.Go(func() {
-			for end := int(next.Add(int64(step))); end-step < n; end = int(next.Add(int64(step))) {
-				for i := end - step; i < min(end, n); i++ {
+			for {
+				end := int(next.Add(int64(step)))
+				start := end - step
+				if start >= n {
+					return
+				}
+				for i := start; i < min(end, n); i++ {
 					do(i)
 				}
 			}
@@ -143,7 +150,8 @@ func Resolve(s *snapshot.Snapshot, ds []snapshot.Diagnostic) {
 		if d.Object.Name == "" || d.Path == "" {
 			continue
 		}
-		if o := s.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name); o != nil && d.Position == o.Source.Position {
+		o := s.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
+		if o != nil && d.Position == o.Source.Position { // otherwise it is already resolved, or about another definition
 			manifest.Resolve(o.Source, d)
 		}
 	}

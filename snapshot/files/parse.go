@@ -51,6 +51,7 @@ type locatedObject struct {
 
 var seed = maphash.MakeSeed()
 
+// sum is a checksum that is valid only within this process.
 func sum(data []byte) uint64 { return maphash.Bytes(seed, data) }
 
 // documentsByText indexes the documents of a file by the checksum of their text. It returns nil for a nil receiver.
@@ -60,8 +61,8 @@ func (c *fileContent) documentsByText() map[uint64]*document {
 	}
 	known := map[uint64]*document{}
 	for i := range c.documents {
-		if u := &c.documents[i]; u.sum != 0 {
-			known[u.sum] = u
+		if doc := &c.documents[i]; doc.sum != 0 {
+			known[doc.sum] = doc
 		}
 	}
 	return known
@@ -72,11 +73,11 @@ func (r *Reader) decode(docs []manifest.Document, known map[uint64]*document) []
 	documents := make([]document, len(docs))
 	parallel(len(docs), 256, func(i int) {
 		d := &docs[i]
-		u := document{line: d.Position.Line}
+		doc := document{line: d.Position.Line}
 		if d.Text != nil {
-			u.sum = sum(d.Text) + 3*sum(d.JSON) // an item of a List also depends on text outside its own
-			if previous := known[u.sum]; previous != nil {
-				documents[i] = previous.moved(u.line - previous.line)
+			doc.sum = sum(d.Text) + 3*sum(d.JSON) // an item of a List also depends on text outside its own
+			if previous := known[doc.sum]; previous != nil {
+				documents[i] = previous.moved(doc.line - previous.line)
 				return
 			}
 		}
@@ -84,56 +85,58 @@ func (r *Reader) decode(docs []manifest.Document, known map[uint64]*document) []
 			// Objects outlive edits of their file, and must not keep each version of its whole text in memory.
 			d.Text, d.JSON = bytes.Clone(d.Text), bytes.Clone(d.JSON)
 		}
-		r.add(&u, d, nil)
-		documents[i] = u
+		r.add(&doc, d, nil)
+		documents[i] = doc
 	})
 	return documents
 }
 
-// add decodes one document into u, followed by the objects in its annotation.
-func (r *Reader) add(u *document, d *manifest.Document, parent *snapshot.Object) {
-	omitted := r.Prepare != nil && parent == nil && d.Err == nil && !r.Prepare(d)
-	u.diagnostics = append(u.diagnostics, d.Warnings...)
+// add decodes one document into doc, followed by the objects in its annotation. parent is nil except for those objects.
+func (r *Reader) add(doc *document, d *manifest.Document, parent *snapshot.Object) {
+	isTopLevel := parent == nil
+	omitted := r.Prepare != nil && isTopLevel && d.Err == nil && !r.Prepare(d)
+	doc.diagnostics = append(doc.diagnostics, d.Warnings...)
 	if omitted {
 		return
 	}
 	if d.Err != nil {
-		u.unreadable, u.malformed = true, d.Err.Code != manifest.NotObject
-		u.diagnostics = append(u.diagnostics, *d.Err)
+		doc.unreadable = true
+		doc.malformed = d.Err.Code != manifest.NotObject
+		doc.diagnostics = append(doc.diagnostics, *d.Err)
 		return
 	}
-	if r.Unrendered && parent == nil {
+	if r.Unrendered && isTopLevel {
 		if note, ok := encrypted(d, cmp.Or(r.Namespace, "default")); ok {
-			u.diagnostics = append(u.diagnostics, note)
+			doc.diagnostics = append(doc.diagnostics, note)
 			return
 		}
 	}
 	source := snapshot.Source{Position: d.Position, Text: d.Text}
 	objects, diagnostics := r.objects(d.JSON, source, parent)
-	if len(objects) == 0 && parent == nil && foreignObject(d.JSON, diagnostics[0]) {
-		u.foreign = new(diagnostics[0].Object.GroupKind())
+	if len(objects) == 0 && isTopLevel && foreignObject(d.JSON, diagnostics[0]) {
+		doc.foreign = new(diagnostics[0].Object.GroupKind())
 		return
 	}
 	for i := range diagnostics {
 		manifest.Resolve(source, &diagnostics[i])
 		if len(objects) == 0 && diagnostics[i].Object.Name != "" {
-			u.refs = append(u.refs, diagnostics[i].Object)
+			doc.refs = append(doc.refs, diagnostics[i].Object)
 		}
 	}
-	u.diagnostics = append(u.diagnostics, diagnostics...)
-	u.unreadable = u.unreadable || len(objects) == 0
+	doc.diagnostics = append(doc.diagnostics, diagnostics...)
+	doc.unreadable = doc.unreadable || len(objects) == 0
 	for _, o := range objects {
-		u.objects = append(u.objects, locatedObject{o, source})
-		if parent == nil && isForeign(o.GroupKind()) {
-			u.foreign = new(o.GroupKind())
+		doc.objects = append(doc.objects, locatedObject{o, source})
+		if isTopLevel && isForeign(o.GroupKind()) {
+			doc.foreign = new(o.GroupKind())
 		} else if diagnostic, found := diagnoseUnknownKind(o); found {
 			manifest.Resolve(source, &diagnostic)
-			u.diagnostics = append(u.diagnostics, diagnostic)
+			doc.diagnostics = append(doc.diagnostics, diagnostic)
 		}
-		if parent == nil {
+		if isTopLevel {
 			children := manifest.Annotations(o)
 			for i := range children {
-				r.add(u, &children[i], o)
+				r.add(doc, &children[i], o)
 			}
 		}
 	}
@@ -153,23 +156,39 @@ func (r *Reader) objects(doc []byte, source snapshot.Source, parent *snapshot.Ob
 	return objects, found
 }
 
-// same reports whether o is u, reused at the same line.
-func (u *document) same(o *document) bool {
-	return u.line == o.line && len(u.objects) == len(o.objects) && (len(u.objects) == 0 || &u.objects[0] == &o.objects[0])
+// hasOurObject reports whether the document defines an object that does not belong to another program.
+func (doc document) hasOurObject() bool { return len(doc.objects) > 0 && doc.foreign == nil }
+
+// same reports whether other is doc, reused at the same line.
+func (doc *document) same(other *document) bool {
+	if doc.line != other.line || len(doc.objects) != len(other.objects) {
+		return false
+	}
+	return len(doc.objects) == 0 || &doc.objects[0] == &other.objects[0] // a reused document shares the slice
+}
+
+// hasDocumentAt reports whether the content, which may be nil, has the same document at index i.
+func (c *fileContent) hasDocumentAt(i int, doc *document) bool {
+	return c != nil && i < len(c.documents) && c.documents[i].same(doc)
+}
+
+// isEmpty reports whether the file was read and has no documents at all, not even skipped ones.
+func (c *fileContent) isEmpty() bool {
+	return len(c.documents)+len(c.dropped) == 0 && c.failed == nil && !c.foreign
 }
 
 // moved returns a copy of the document with its positions shifted by lines.
-func (u *document) moved(lines int) document {
-	n := *u
+func (doc *document) moved(lines int) document {
+	n := *doc
 	if lines == 0 {
 		return n
 	}
 	n.line += lines
-	n.objects = append([]locatedObject(nil), u.objects...)
+	n.objects = append([]locatedObject(nil), doc.objects...)
 	for i := range n.objects {
 		n.objects[i].source.Position.Line += lines
 	}
-	n.diagnostics = append([]snapshot.Diagnostic(nil), u.diagnostics...)
+	n.diagnostics = append([]snapshot.Diagnostic(nil), doc.diagnostics...)
 	for i := range n.diagnostics {
 		n.diagnostics[i].Position.Line += lines
 	}

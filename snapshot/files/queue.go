@@ -73,7 +73,7 @@ func (q *changeQueue) collect(w *fsnotify.Watcher, log *slog.Logger) {
 			if !errors.Is(err, fsnotify.ErrEventOverflow) {
 				log.Warn("watching files failed; all of them are read again", "error", err)
 			}
-			q.add("", true)
+			q.add("", true) // events may be lost
 		}
 	}
 }
@@ -83,19 +83,26 @@ func (q *changeQueue) collect(w *fsnotify.Watcher, log *slog.Logger) {
 func (q *changeQueue) event(e fsnotify.Event) {
 	base := filepath.Base(e.Name)
 	if e.Has(fsnotify.Remove) || e.Has(fsnotify.Rename) {
-		q.mu.Lock()
-		if _, isRoot := q.lost[filepath.Clean(e.Name)]; isRoot {
-			q.lost[filepath.Clean(e.Name)] = true
-		}
-		q.mu.Unlock()
+		q.markIfRoot(filepath.Clean(e.Name))
 	}
+	// Names that start with two dots are not ignored: Kubernetes updates a ConfigMap volume by replacing the symlink ..data.
+	isHidden := strings.HasPrefix(base, ".") && !strings.HasPrefix(base, "..")
 	switch {
-	case strings.HasPrefix(base, ".") && !strings.HasPrefix(base, ".."):
+	case isHidden:
 		// an editor's temporary file
 	case e.Op == fsnotify.Write:
 		q.add(filepath.Clean(e.Name), false)
 	default:
 		q.add("", false)
+	}
+}
+
+// markIfRoot records the loss of a path if it is one of the roots.
+func (q *changeQueue) markIfRoot(path string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	if _, isRoot := q.lost[path]; isRoot {
+		q.lost[path] = true
 	}
 }
 
@@ -121,7 +128,7 @@ func (q *changeQueue) add(name string, force bool) {
 	q.mu.Unlock()
 	select {
 	case q.wake <- struct{}{}:
-	default:
+	default: // a wake-up is already pending
 	}
 }
 
@@ -135,28 +142,30 @@ func (c *change) remaining(now time.Time, maxDelay time.Duration) time.Duration 
 }
 
 // take removes and returns the changes that are due, or all. A suspect file stays queued until clearSuspect.
-func (q *changeQueue) take(now time.Time, maxDelay time.Duration, all bool) (w batch) {
+func (q *changeQueue) take(now time.Time, maxDelay time.Duration, all bool) (due batch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
+	isDue := func(c *change) bool { return all || c.remaining(now, maxDelay) <= 0 }
 	for name, c := range q.files {
-		if all || c.remaining(now, maxDelay) <= 0 {
-			w.files = append(w.files, name)
+		if isDue(c) {
+			due.files = append(due.files, name)
 			if c.suspect == nil {
 				delete(q.files, name)
 			}
 		}
 	}
-	slices.Sort(w.files)
-	if q.scan != nil && (all || q.scan.remaining(now, maxDelay) <= 0) {
-		w.scan, w.force = true, q.force
+	slices.Sort(due.files)
+	if q.scan != nil && isDue(q.scan) {
+		due.scan, due.force = true, q.force
 		q.scan, q.force = nil, false
 		for root, gone := range q.lost {
 			if gone {
-				w.lost, q.lost[root] = append(w.lost, root), false
+				due.lost = append(due.lost, root)
+				q.lost[root] = false
 			}
 		}
 	}
-	return w
+	return due
 }
 
 // next returns the time until the next change is due.
@@ -192,11 +201,13 @@ func (q *changeQueue) shouldRecheck(name string, c *fileContent, now time.Time, 
 	if c != nil {
 		current.sum = c.sum
 	}
-	if previous := queued.suspect; previous != nil && previous.gone == current.gone && previous.sum == current.sum {
-		return now.Sub(previous.at) < recheckDelay && now.Sub(queued.first) < maxDelay
+	mayWait := now.Sub(queued.first) < maxDelay
+	previous := queued.suspect
+	if unchanged := previous != nil && previous.gone == current.gone && previous.sum == current.sum; unchanged {
+		return mayWait && now.Sub(previous.at) < recheckDelay
 	}
 	queued.suspect = &current
-	return now.Sub(queued.first) < maxDelay
+	return mayWait
 }
 
 // clearSuspect removes a file from the queue if it is there only to be checked again.

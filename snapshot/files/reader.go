@@ -50,6 +50,7 @@ func (r *Reader) file(name string, named bool, before *fileContent) *fileContent
 	return r.read(name, named, f, before)
 }
 
+// read is like file for any input.
 func (r *Reader) read(name string, named bool, in io.Reader, before *fileContent) *fileContent {
 	defer snapshot.Parsing.Begin()()
 	head, whole, err := readSmall(in)
@@ -58,12 +59,9 @@ func (r *Reader) read(name string, named bool, in io.Reader, before *fileContent
 	switch {
 	case err != nil:
 	case whole:
-		if c.sum = sum(head); !unchanged() {
-			var batches [][]document
-			known := before.documentsByText()
-			manifest.Batches(name, head, func(docs []manifest.Document) { batches = append(batches, r.decode(docs, known)) })
-			c.documents = slices.Concat(batches...)
-			c.classify(head, before)
+		c.sum = sum(head)
+		if !unchanged() {
+			r.decodeAll(c, head, before)
 		}
 	default:
 		err = r.stream(c, io.MultiReader(bytes.NewReader(head), in), before)
@@ -77,14 +75,24 @@ func (r *Reader) read(name string, named bool, in io.Reader, before *fileContent
 	return c
 }
 
+// decodeAll sets the documents of a file that is held in memory.
+func (r *Reader) decodeAll(c *fileContent, data []byte, before *fileContent) {
+	known := before.documentsByText()
+	var batches [][]document
+	manifest.Batches(c.name, data, func(docs []manifest.Document) { batches = append(batches, r.decode(docs, known)) })
+	c.documents = slices.Concat(batches...)
+	c.classify(data, before)
+}
+
 // readSmall returns all of the input if it is small enough, and otherwise the part that it consumed.
 func readSmall(in io.Reader) (data []byte, whole bool, err error) {
 	var b bytes.Buffer
 	if f, ok := in.(*os.File); ok {
-		if info, err := f.Stat(); err == nil && info.Size() > streamAbove {
-			return nil, false, nil
-		} else if err == nil {
-			b.Grow(int(info.Size()) + bytes.MinRead)
+		if info, err := f.Stat(); err == nil {
+			if info.Size() > streamAbove {
+				return nil, false, nil
+			}
+			b.Grow(int(info.Size()) + bytes.MinRead) // with less free space, ReadFrom would grow the buffer again
 		}
 	}
 	_, err = b.ReadFrom(io.LimitReader(in, streamAbove+1))
@@ -95,30 +103,31 @@ func readSmall(in io.Reader) (data []byte, whole bool, err error) {
 func (r *Reader) stream(c *fileContent, in io.Reader, before *fileContent) error {
 	var hash maphash.Hash
 	hash.SetSeed(seed)
-	known, garbage, retained := before.documentsByText(), 0, 0
+	known := before.documentsByText()
+	garbage, retained := 0, 0 // bytes of JSON
 	c.dropped = map[snapshot.GroupKind]int{}
 	var batches [][]document
 	err := manifest.Stream(c.name, io.TeeReader(in, &hash), func(docs []manifest.Document) {
 		documents := r.decode(docs, known)
 		kept := documents[:0]
-		for i, u := range documents {
-			if len(u.objects) == 1 && len(u.diagnostics) == 0 {
-				o := u.objects[0].object
-				small := r.compact(o)
-				if small != o {
-					garbage += len(docs[i].JSON)
-				} else {
-					retained += len(docs[i].JSON)
-				}
-				if small == nil {
-					c.dropped[o.GroupKind()]++
-					continue
-				}
-				if small != o {
-					u.objects = []locatedObject{{small, snapshot.Source{Position: docs[i].Position}}}
-				}
+		for i, doc := range documents {
+			if len(doc.objects) != 1 || len(doc.diagnostics) > 0 {
+				kept = append(kept, doc)
+				continue
 			}
-			kept = append(kept, u)
+			o := doc.objects[0].object
+			switch small := r.compact(o); small {
+			case o:
+				retained += len(docs[i].JSON)
+			case nil:
+				garbage += len(docs[i].JSON)
+				c.dropped[o.GroupKind()]++
+				continue
+			default:
+				garbage += len(docs[i].JSON)
+				doc.objects = []locatedObject{{small, snapshot.Source{Position: docs[i].Position}}}
+			}
+			kept = append(kept, doc)
 		}
 		if len(kept) < len(documents) {
 			kept = append([]document(nil), kept...) // releases the dropped objects
@@ -133,7 +142,7 @@ func (r *Reader) stream(c *fileContent, in io.Reader, before *fileContent) error
 	return err
 }
 
-// compact returns the part of an object that is worth keeping, or nil. It omits what the cluster source does not read.
+// compact returns the part of an object that is worth keeping, or nil. It omits the data that the cluster source does not read.
 func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 	kind := o.GroupKind()
 	if api.Known(kind) && kind != snapshot.KindSecret && kind != snapshot.KindConfigMap {
@@ -144,7 +153,7 @@ func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 	switch spec := o.Spec.(type) {
 	case *snapshot.Secret:
 		if strings.HasPrefix(spec.Type, "helm.sh/") {
-			return nil
+			return nil // Helm's record of a release
 		}
 		small.Spec = &snapshot.Secret{Type: spec.Type, Data: usedData(kind, spec.Data)}
 	case *snapshot.ConfigMap:
@@ -153,7 +162,8 @@ func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 			break
 		}
 		data := usedData(kind, spec.Data)
-		whole["data"], small.Spec = data, &snapshot.ConfigMap{Data: data}
+		small.Spec = &snapshot.ConfigMap{Data: data}
+		whole["data"] = data
 		delete(whole, "binaryData")
 		small.Raw, _ = json.Marshal(whole, json.Deterministic(true)) // decoded above
 	default:
@@ -166,6 +176,7 @@ func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 	return &small
 }
 
+// usedData returns the entries of a Secret or ConfigMap that Chancery can use.
 func usedData[V any](kind snapshot.GroupKind, data map[string]V) map[string]V {
 	used := map[string]V{}
 	for key, value := range data {

@@ -19,41 +19,76 @@ func (c *fileContent) retainFrom(before *fileContent) {
 	if before == nil || !c.broken() {
 		return
 	}
-	all := c.failed != nil
-	named, present := map[snapshot.Ref]bool{}, map[snapshot.Ref]bool{}
-	words := map[string]bool{} // of the documents with syntax errors
-	truncated := false
+	damage := c.assessDamage()
+	present := map[snapshot.Ref]bool{}
 	for i := range c.documents {
-		u := &c.documents[i]
-		for _, r := range u.refs {
-			named[r] = true
-		}
-		for _, p := range u.objects {
+		for _, p := range c.documents[i].objects {
 			present[p.object.Ref] = true
-		}
-		if truncated = u.unreadable && len(u.refs) == 0; !truncated {
-			continue
-		}
-		var text strings.Builder
-		for _, d := range u.diagnostics {
-			text.WriteString(d.Document + "\n")
-		}
-		all = all || !nameKey.MatchString(text.String()) || strings.Contains(text.String(), "items") || text.Len() >= 1<<16
-		for _, w := range word.FindAllString(text.String(), -1) {
-			words[w] = true
 		}
 	}
 	// If the last document is broken, the file may be cut short, and everything after the last readable object is unknown.
 	earlier := slices.Collect(before.all())
 	tail := len(earlier)
-	for truncated && tail > 0 && !present[earlier[tail-1].object.Ref] {
+	for damage.truncated && tail > 0 && !present[earlier[tail-1].object.Ref] {
 		tail--
 	}
 	for i, p := range earlier {
-		o := p.object
-		if !present[o.Ref] && (all || i >= tail || named[o.Ref] || o.Parent != nil && named[o.Parent.Ref] || words[o.Name] && words[o.Kind]) {
-			present[o.Ref] = true
+		mayStillExist := i >= tail || damage.mayHide(p.object)
+		if mayStillExist && !present[p.object.Ref] {
+			present[p.object.Ref] = true
 			c.retained = append(c.retained, p)
 		}
 	}
+}
+
+// damage describes which objects the broken documents of a file may hold.
+type damage struct {
+	// unknown is set if they may hold any object.
+	unknown bool
+	// named are the objects whose names could be decoded. words are the words of the other broken documents.
+	named map[snapshot.Ref]bool
+	words map[string]bool
+	// truncated is set if the last document is broken and names no object.
+	truncated bool
+}
+
+func (c *fileContent) assessDamage() damage {
+	d := damage{unknown: c.failed != nil, named: map[snapshot.Ref]bool{}, words: map[string]bool{}}
+	for i := range c.documents {
+		doc := &c.documents[i]
+		for _, r := range doc.refs {
+			d.named[r] = true
+		}
+		isAnonymous := doc.unreadable && len(doc.refs) == 0
+		if isAnonymous {
+			d.addText(doc)
+		}
+		d.truncated = isAnonymous // the last document decides
+	}
+	return d
+}
+
+// addText records the text of a broken document that names no object.
+func (d *damage) addText(doc *document) {
+	var b strings.Builder
+	for _, diagnostic := range doc.diagnostics {
+		b.WriteString(diagnostic.Document + "\n")
+	}
+	text := b.String()
+	lostItsName := !nameKey.MatchString(text)
+	mayBeList := strings.Contains(text, "items")
+	isExcerpt := len(text) >= 1<<16 // a diagnostic holds no more of a document
+	if lostItsName || mayBeList || isExcerpt {
+		d.unknown = true
+	}
+	for _, w := range word.FindAllString(text, -1) {
+		d.words[w] = true
+	}
+}
+
+// mayHide reports whether a broken document may hold the object.
+func (d *damage) mayHide(o *snapshot.Object) bool {
+	parentIsNamed := o.Parent != nil && d.named[o.Parent.Ref]
+	isMentioned := d.words[o.Name] && d.words[o.Kind]
+	return d.unknown || d.named[o.Ref] || parentIsNamed || isMentioned
 }

@@ -33,6 +33,10 @@ type kustomization struct {
 	} `json:"secretGenerator"`
 }
 
+// inputs returns the files, directories and URLs whose objects the kustomization includes.
+func (k *kustomization) inputs() []string { return slices.Concat(k.Resources, k.Bases, k.Components) }
+
+// fileReference is an entry of a kustomization's patches or replacements.
 type fileReference struct {
 	Path string `json:"path"`
 	// Patch is the text of an inline patch.
@@ -51,8 +55,8 @@ type fileReference struct {
 // KustomizationFile returns the kustomization file of a directory, or "" if it has none.
 func KustomizationFile(dir string) string {
 	for _, name := range []string{"kustomization.yaml", "kustomization.yml", "Kustomization"} {
-		if name = filepath.Join(dir, name); isRegular(name) {
-			return name
+		if path := filepath.Join(dir, name); isRegular(path) {
+			return path
 		}
 	}
 	return ""
@@ -71,7 +75,7 @@ type repository struct {
 	patches map[string]string
 	// parsed holds the readable kustomizations by file name.
 	parsed map[string]*kustomization
-	// effects holds, by kustomization file, what its fingerprint covers in addition to its patches.
+	// effects holds, by kustomization file, the input of its fingerprint in addition to its patches.
 	effects     map[string][]string
 	diagnostics []snapshot.Diagnostic
 }
@@ -82,9 +86,11 @@ func (r *repository) kustomizationOf(dir string) string {
 	if seen {
 		return name
 	}
-	if name = KustomizationFile(dir); name != "" {
+	name = KustomizationFile(dir)
+	if name != "" {
 		r.readKustomization(name)
 	}
+	// filepath.Dir of ".." is ".", which is not its parent.
 	if parent := filepath.Dir(dir); parent != dir && filepath.Base(dir) != ".." {
 		name = cmp.Or(name, r.kustomizationOf(parent))
 	}
@@ -137,56 +143,82 @@ func chartOf(name string) string {
 // omitUnrendered removes the objects of patches, Helm templates and alternative overlays from the files. It returns
 // diagnostics that name them and explain how to render them.
 func omitUnrendered(all []*fileContent) []snapshot.Diagnostic {
-	r := repository{nearest: map[string]string{}, patches: map[string]string{}, parsed: map[string]*kustomization{}, effects: map[string][]string{}}
+	r := repository{
+		nearest: map[string]string{},
+		patches: map[string]string{},
+		parsed:  map[string]*kustomization{},
+		effects: map[string][]string{},
+	}
 	for _, c := range all {
 		r.kustomizationOf(filepath.Dir(c.name))
 	}
 	omitted := r.unapplied(all)
 	firstOverlay := map[snapshot.Ref]string{}
 	for _, c := range all {
-		chart, overlay := "", r.nearest[filepath.Dir(c.name)]
+		overlay := r.nearest[filepath.Dir(c.name)]
+		chart := ""
 		if c.templated {
 			chart = chartOf(c.name)
 		}
 		if owner := cmp.Or(chart, r.patches[c.name]); owner != "" {
 			// A patch is incomplete, but must still be well formed.
-			c.documents = slices.DeleteFunc(c.documents, func(u document) bool { return chart != "" || !u.malformed })
+			c.documents = slices.DeleteFunc(c.documents, func(doc document) bool { return chart != "" || !doc.malformed })
 			c.foreign = false
 			omitted[owner] = append(omitted[owner], filepath.Base(c.name))
 		} else if overlay != "" {
-			c.documents = slices.DeleteFunc(c.documents, func(u document) bool {
-				if len(u.objects) == 0 || u.foreign != nil || u.unreadable {
+			// Overlays such as staging and production define the same objects. Only the first one's definition is read.
+			c.documents = slices.DeleteFunc(c.documents, func(doc document) bool {
+				if !doc.hasOurObject() || doc.unreadable {
 					return false
 				}
-				ref := u.objects[0].object.Ref
-				if firstOverlay[ref] = cmp.Or(firstOverlay[ref], overlay); firstOverlay[ref] == overlay {
+				o := doc.objects[0].object
+				if firstOverlay[o.Ref] == "" {
+					firstOverlay[o.Ref] = overlay
+				}
+				if firstOverlay[o.Ref] == overlay {
 					return false
 				}
-				omitted[overlay] = append(omitted[overlay], "this overlay's "+ref.String())
-				r.effects[overlay] = append(r.effects[overlay], ref.String()+" "+u.objects[0].object.Hash.String())
-				r.diagnostics = append(r.diagnostics, u.diagnostics...)
+				omitted[overlay] = append(omitted[overlay], "this overlay's "+o.Ref.String())
+				r.effects[overlay] = append(r.effects[overlay], o.Ref.String()+" "+o.Hash.String())
+				r.diagnostics = append(r.diagnostics, doc.diagnostics...)
 				return true
 			})
 		}
 	}
 	users := r.users()
 	for _, owner := range slices.Sorted(maps.Keys(omitted)) {
-		what, command := "kustomize patches and overlays", "chancery check -k "+filepath.Dir(owner)
-		if strings.HasSuffix(owner, "Chart.yaml") {
-			what, command = "Helm templates", "helm template "+filepath.Dir(owner)+" | chancery check -"
-		}
-		r.diagnostics = append(r.diagnostics, snapshot.Diagnostic{Severity: snapshot.Info, Code: Unrendered, Position: snapshot.Position{File: owner},
-			Document: r.fingerprint(owner, users[filepath.Dir(owner)]),
-			Message:  what + " are not checked until they are rendered: " + abbreviate(omitted[owner], 5), Help: "run: " + command})
+		r.diagnostics = append(r.diagnostics, r.unrenderedNote(owner, omitted[owner], users[filepath.Dir(owner)]))
 	}
 	return r.diagnostics
 }
 
+// unrenderedNote returns the diagnostic for the omitted parts of a kustomization or Helm chart.
+func (r *repository) unrenderedNote(owner string, omitted, users []string) snapshot.Diagnostic {
+	dir := filepath.Dir(owner)
+	what, command := "kustomize patches and overlays", "chancery check -k "+dir
+	if strings.HasSuffix(owner, "Chart.yaml") {
+		what, command = "Helm templates", "helm template "+dir+" | chancery check -"
+	}
+	return snapshot.Diagnostic{
+		Severity: snapshot.Info,
+		Code:     Unrendered,
+		Position: snapshot.Position{File: owner},
+		Document: r.fingerprint(owner, users),
+		Message:  what + " are not checked until they are rendered: " + abbreviate(omitted, 5),
+		Help:     "run: " + command,
+	}
+}
+
 // Pending returns the diagnostic for a Secret that the supplier will create.
 func Pending(namespace, name, supplier string, at snapshot.Position) snapshot.Diagnostic {
-	return snapshot.Diagnostic{Severity: snapshot.Info, Code: PendingSecret, APIVersion: "v1", Position: at,
-		Object:  snapshot.Ref{Kind: snapshot.KindSecret.Kind, Namespace: namespace, Name: name},
-		Message: "the Secret is pending: " + supplier + " will supply it, so its content is not checked"}
+	return snapshot.Diagnostic{
+		Severity:   snapshot.Info,
+		Code:       PendingSecret,
+		APIVersion: "v1",
+		Position:   at,
+		Object:     snapshot.Ref{Kind: snapshot.KindSecret.Kind, Namespace: namespace, Name: name},
+		Message:    "the Secret is pending: " + supplier + " will supply it, so its content is not checked",
+	}
 }
 
 // encrypted returns the diagnostic for a Secret, or an object of unreadable kind, that is encrypted with SOPS.
@@ -206,10 +238,17 @@ func encrypted(d *manifest.Document, defaultNamespace string) (snapshot.Diagnost
 		return snapshot.Diagnostic{}, false
 	}
 	if strings.HasPrefix(o.Kind, "ENC[") {
-		return snapshot.Diagnostic{Severity: snapshot.Info, Code: Unrendered, Position: d.Position, Document: digest([]string{string(d.JSON)}),
-			Message: "the object is not checked, because SOPS encrypted all of it", Help: "pass the output of sops --decrypt"}, true
+		return snapshot.Diagnostic{
+			Severity: snapshot.Info,
+			Code:     Unrendered,
+			Position: d.Position,
+			Document: digest([]string{string(d.JSON)}),
+			Message:  "the object is not checked, because SOPS encrypted all of it",
+			Help:     "pass the output of sops --decrypt",
+		}, true
 	}
-	return Pending(cmp.Or(o.Metadata.Namespace, defaultNamespace), o.Metadata.Name, "SOPS", d.Position), o.Kind == snapshot.KindSecret.Kind
+	namespace := cmp.Or(o.Metadata.Namespace, defaultNamespace)
+	return Pending(namespace, o.Metadata.Name, "SOPS", d.Position), o.Kind == snapshot.KindSecret.Kind
 }
 
 var variable = regexp.MustCompile(`\$\{[A-Za-z_]\w*[^{}]*\}`)
@@ -217,12 +256,21 @@ var variable = regexp.MustCompile(`\$\{[A-Za-z_]\w*[^{}]*\}`)
 // Unsubstituted turns an error about a value with a variable, such as "${DOMAIN}", into a warning that the object is not
 // checked. It returns other diagnostics, including those of policies, unchanged.
 func Unsubstituted(d snapshot.Diagnostic) snapshot.Diagnostic {
-	if d.Severity != snapshot.Error || d.Path == "" || d.Policy != "" || d.Code.Class != snapshot.Unreadable && d.Code.Class != snapshot.Invalid {
+	if !isInvalidValue(d) {
 		return d
 	}
 	if name := variable.FindString(d.Message); name != "" {
 		d.Severity, d.Code = snapshot.Warning, Unrendered
-		d.Message, d.Help = "the object is not checked completely, because the variable "+name+" is not substituted", "pipe the manifests through flux envsubst or envsubst"
+		d.Message = "the object is not checked completely, because the variable " + name + " is not substituted"
+		d.Help = "pipe the manifests through flux envsubst or envsubst"
 	}
 	return d
+}
+
+// isInvalidValue reports whether the diagnostic is Chancery's own error about the value of a field.
+func isInvalidValue(d snapshot.Diagnostic) bool {
+	if d.Severity != snapshot.Error || d.Path == "" || d.Policy != "" {
+		return false
+	}
+	return d.Code.Class == snapshot.Unreadable || d.Code.Class == snapshot.Invalid
 }

@@ -49,8 +49,14 @@ var errIrregular = errors.New("it is a pipe, socket or device, not a file")
 // dot are skipped. That includes the internal directories of a ConfigMap mount (..data, ..2024_...), whose files are reached
 // through the symlinks next to them.
 func (r *Reader) walk(roots []string) *listing {
-	l := &listing{files: map[string]fileStamp{}, failed: map[string]error{}, dirs: map[string]bool{}, emptied: map[string]bool{}, roots: map[string]dirID{},
-		named: map[string]bool{}}
+	l := &listing{
+		files:   map[string]fileStamp{},
+		failed:  map[string]error{},
+		dirs:    map[string]bool{},
+		emptied: map[string]bool{},
+		roots:   map[string]dirID{},
+		named:   map[string]bool{},
+	}
 	for _, root := range roots {
 		root = filepath.Clean(root)
 		info, err := os.Stat(root)
@@ -58,15 +64,17 @@ func (r *Reader) walk(roots []string) *listing {
 		switch {
 		case err != nil:
 			l.failed[root] = err
-			l.dirs[filepath.Dir(root)] = true
+			l.dirs[filepath.Dir(root)] = true // to notice when the root appears
 		case info.IsDir():
 			l.roots[root] = identify(info)
-			had := len(l.files) + len(l.failed)
-			if l.dir(root, nil); len(l.files)+len(l.failed) == had {
+			before := len(l.files) + len(l.failed)
+			l.dir(root, nil)
+			if len(l.files)+len(l.failed) == before {
 				l.empty = append(l.empty, root)
 			}
 		case !l.excluded(root):
-			l.dirs[filepath.Dir(root)], l.named[root] = true, true
+			l.named[root] = true
+			l.dirs[filepath.Dir(root)] = true // a watch of the file itself would end when an editor replaces it
 			l.file(root, info)
 		}
 	}
@@ -91,12 +99,12 @@ func (l *listing) rootError(roots []string) error {
 
 // dir lists a directory recursively. ancestors are the resolved paths of its parents, which detect symlink cycles.
 func (l *listing) dir(name string, ancestors []string) {
-	real, err := filepath.EvalSymlinks(name)
+	resolved, err := filepath.EvalSymlinks(name)
 	if err != nil {
 		l.failed[name] = err
 		return
 	}
-	if slices.Contains(ancestors, real) {
+	if slices.Contains(ancestors, resolved) {
 		return
 	}
 	entries, err := os.ReadDir(name)
@@ -119,12 +127,14 @@ func (l *listing) dir(name string, ancestors []string) {
 		}
 		switch {
 		case err != nil:
-			if manifestName(path) && !(errors.Is(err, fs.ErrNotExist) && e.Type()&fs.ModeSymlink == 0) {
+			// A file that was deleted after ReadDir is not an error, but a dangling symlink is.
+			wasDeleted := errors.Is(err, fs.ErrNotExist) && e.Type()&fs.ModeSymlink == 0
+			if hasManifestExtension(path) && !wasDeleted {
 				l.failed[path] = err
 			}
 		case info.IsDir():
-			l.dir(path, append(slices.Clip(ancestors), real))
-		case !manifestName(path):
+			l.dir(path, append(slices.Clip(ancestors), resolved))
+		case !hasManifestExtension(path):
 		case info.Mode().IsRegular():
 			l.file(path, info)
 		default:
@@ -133,14 +143,15 @@ func (l *listing) dir(name string, ancestors []string) {
 	}
 }
 
+// file lists a file. If it is a symlink, the directory of its target is watched too.
 func (l *listing) file(path string, info fs.FileInfo) {
 	l.files[path] = fileStamp{size: info.Size(), mod: info.ModTime(), inode: inode(info)}
-	if real, err := filepath.EvalSymlinks(path); err == nil && filepath.Dir(real) != filepath.Dir(path) {
-		l.dirs[filepath.Dir(real)] = true
+	if resolved, err := filepath.EvalSymlinks(path); err == nil && filepath.Dir(resolved) != filepath.Dir(path) {
+		l.dirs[filepath.Dir(resolved)] = true
 	}
 }
 
-func manifestName(path string) bool {
+func hasManifestExtension(path string) bool {
 	switch strings.ToLower(filepath.Ext(path)) {
 	case ".yaml", ".yml", ".json":
 		return true
@@ -148,17 +159,23 @@ func manifestName(path string) bool {
 	return false
 }
 
+// unreadable returns the error for a file that cannot be opened or read.
 func unreadable(name string, err error) *snapshot.Diagnostic {
 	var path *fs.PathError
 	if errors.As(err, &path) {
-		err = path.Err
+		err = path.Err // the position already has the name
 	}
 	help := "check that it exists and that its permissions allow reading"
 	if errors.Is(err, errIrregular) {
 		help = "pass its path explicitly, or remove it from the directory"
 	}
-	return &snapshot.Diagnostic{Severity: snapshot.Error, Code: codeUnreadable, Position: snapshot.Position{File: name},
-		Message: fmt.Sprintf("the file cannot be read: %v", err), Help: help}
+	return &snapshot.Diagnostic{
+		Severity: snapshot.Error,
+		Code:     codeUnreadable,
+		Position: snapshot.Position{File: name},
+		Message:  fmt.Sprintf("the file cannot be read: %v", err),
+		Help:     help,
+	}
 }
 
 // diagnostics reports the roots that have no manifest.
@@ -167,8 +184,9 @@ func (l *listing) diagnostics() []snapshot.Diagnostic {
 	for _, root := range l.empty {
 		d := noManifests(root, "the directory holds no .yaml, .yml or .json file")
 		if l.emptied[root] {
-			d = snapshot.Diagnostic{Severity: snapshot.Error, Code: codeEmptied, Position: snapshot.Position{File: root},
-				Message: "the directory was replaced by an empty one; its previous contents stay active", Help: "restore the manifests; to remove all objects, add an empty none.yaml"}
+			d.Severity, d.Code = snapshot.Error, codeEmptied
+			d.Message = "the directory was replaced by an empty one; its previous contents stay active"
+			d.Help = "restore the manifests; to remove all objects, add an empty none.yaml"
 		}
 		out = append(out, d)
 	}
@@ -176,5 +194,11 @@ func (l *listing) diagnostics() []snapshot.Diagnostic {
 }
 
 func noManifests(name, message string) snapshot.Diagnostic {
-	return snapshot.Diagnostic{Severity: snapshot.Warning, Code: codeNoManifests, Position: snapshot.Position{File: name}, Message: message, Help: "check the path"}
+	return snapshot.Diagnostic{
+		Severity: snapshot.Warning,
+		Code:     codeNoManifests,
+		Position: snapshot.Position{File: name},
+		Message:  message,
+		Help:     "check the path",
+	}
 }

@@ -47,7 +47,8 @@ type Source struct {
 
 	mu    sync.Mutex // guards state, which Resolve reads; only the goroutine of Run uses the fields after it
 	state *fileSet
-	seen  map[string]fileStamp
+	// seen has the stamp of each file from when it was last read.
+	seen map[string]fileStamp
 	// listing is the result of the last scan.
 	listing *listing
 	// populated identifies each root as it was when it last had manifests. lost marks the roots that have been missing since.
@@ -74,15 +75,25 @@ func New(paths []string, o Options) (*Source, error) {
 	if err := o.Reader.walk(paths).rootError(paths); err != nil {
 		return nil, err
 	}
-	for field, fallback := range map[*time.Duration]time.Duration{&o.MaxDelay: time.Second, &o.Rescan: 30 * time.Second} {
-		if *field <= 0 {
-			*field = fallback
-		}
+	if o.MaxDelay <= 0 {
+		o.MaxDelay = time.Second
+	}
+	if o.Rescan <= 0 {
+		o.Rescan = 30 * time.Second
 	}
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	return &Source{roots: paths, options: o, state: newFileSet(), seen: map[string]fileStamp{}, listing: &listing{}, populated: map[string]dirID{}, lost: map[string]bool{}, watched: map[string]bool{}}, nil
+	return &Source{
+		roots:     paths,
+		options:   o,
+		state:     newFileSet(),
+		seen:      map[string]fileStamp{},
+		listing:   &listing{},
+		populated: map[string]dirID{},
+		lost:      map[string]bool{},
+		watched:   map[string]bool{},
+	}, nil
 }
 
 // Run delivers the first snapshot at once, and another after each change, until the context ends. It then returns nil. A change is
@@ -106,11 +117,13 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 	return s.loop(ctx, pending, deliver)
 }
 
+// loop reads the changes that are due and delivers the result, until the context ends.
 func (s *Source) loop(ctx context.Context, pending *changeQueue, deliver func(*snapshot.Snapshot)) error {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	var delivered time.Time
-	first, scanned := true, time.Now()
+	scanned := time.Now()
+	first := true
 	for {
 		select {
 		case <-ctx.Done():
@@ -129,9 +142,11 @@ func (s *Source) loop(ctx context.Context, pending *changeQueue, deliver func(*s
 			scanned = now
 		}
 		if work.scan || len(work.files) > 0 {
-			if current, changed := s.read(work, first, now, pending); changed || first {
+			current, changed := s.read(work, first, now, pending)
+			if changed || first {
 				deliver(current)
-				delivered, first = time.Now(), false
+				delivered = time.Now()
+				first = false
 			}
 		}
 		wait := time.Until(scanned.Add(s.rescanInterval()))
@@ -164,7 +179,8 @@ func (s *Source) read(work batch, first bool, now time.Time, pending *changeQueu
 	}
 	if work.scan {
 		l := s.options.Reader.walk(s.roots)
-		if s.syncWatches(l) && !first {
+		watchesAdded := s.syncWatches(l)
+		if watchesAdded && !first {
 			pending.add("", false) // finds files that were created in a new directory before it was watched
 		}
 		for _, root := range work.lost {
@@ -195,14 +211,16 @@ func (s *Source) read(work batch, first bool, now time.Time, pending *changeQueu
 
 // applyListing makes l the current listing, and adds the files that need reading to names.
 func (s *Source) applyListing(l *listing, force bool, names map[string]bool) {
-	for name, st := range l.files {
-		if c := s.state.files[name]; force || c == nil || c.failed != nil || s.seen[name] != st {
+	for name, stamp := range l.files {
+		c := s.state.files[name]
+		isUpToDate := c != nil && c.failed == nil && s.seen[name] == stamp
+		if force || !isUpToDate {
 			names[name] = true
 		}
 	}
 	for name := range s.state.files {
 		if _, exists := l.files[name]; !exists {
-			names[name] = true
+			names[name] = true // update finds that it is missing
 		}
 	}
 	for name := range l.failed {
@@ -223,9 +241,13 @@ func (s *Source) markEmptied(l *listing) {
 			delete(s.lost, root)
 			continue
 		}
-		previous, populated := s.populated[root]
+		previous, wasPopulated := s.populated[root]
+		wasReplaced := previous != current || s.lost[root] // a new directory can get the inode of the old one
+		if !wasPopulated || !wasReplaced {
+			continue
+		}
 		for name := range s.state.files {
-			if populated && (previous != current || s.lost[root]) && isBelow(name, root) {
+			if isBelow(name, root) {
 				l.emptied[root] = true
 				break
 			}
@@ -247,7 +269,7 @@ func (s *Source) recordStamp(name string) {
 func (s *Source) update(name string, now time.Time, pending *changeQueue) {
 	before := s.state.files[name]
 	s.recordStamp(name)
-	var c *fileContent
+	var c *fileContent // stays nil if the file was deleted
 	switch read := s.readFile(name, before); {
 	case read == before:
 		pending.clearSuspect(name)
@@ -262,7 +284,8 @@ func (s *Source) update(name string, now time.Time, pending *changeQueue) {
 	case s.fileExists(name):
 		c = read
 	}
-	suspect := c == nil || c.broken() || before != nil && len(c.documents) == 0
+	becameEmpty := c != nil && before != nil && len(c.documents) == 0
+	suspect := c == nil || c.broken() || becameEmpty
 	if suspect && pending.shouldRecheck(name, c, now, s.options.MaxDelay) {
 		return
 	}
@@ -284,7 +307,10 @@ func (s *Source) readFile(name string, before *fileContent) *fileContent {
 // fileExists reports whether name is a file, or may be one that cannot be accessed.
 func (s *Source) fileExists(name string) bool {
 	info, err := os.Stat(name)
-	return err == nil && !info.IsDir() || err != nil && !errors.Is(err, fs.ErrNotExist)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return !info.IsDir()
 }
 
 // isInLostDir reports whether a directory above the file is missing, unreadable or replaced by an empty one. Its objects are
@@ -305,7 +331,8 @@ func (s *Source) isInLostDir(name string) bool {
 
 // isBelow reports whether the file is in dir or one of its subdirectories.
 func isBelow(name, dir string) bool {
-	return dir == "." || strings.HasPrefix(name, strings.TrimSuffix(dir, string(filepath.Separator))+string(filepath.Separator))
+	const separator = string(filepath.Separator)
+	return dir == "." || strings.HasPrefix(name, strings.TrimSuffix(dir, separator)+separator)
 }
 
 // syncWatches watches exactly the directories of the listing. It reports whether any were added.
@@ -340,12 +367,15 @@ func (s *Source) Resolve(ds []snapshot.Diagnostic) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range ds {
-		if ds[i].Object.Name == "" {
+		d := &ds[i]
+		if d.Object.Name == "" {
 			continue
 		}
-		o := s.state.last.Get(ds[i].Object.GroupKind(), ds[i].Object.Namespace, ds[i].Object.Name)
-		if src, known := s.state.source(ds[i].Object); known && o != nil && ds[i].Position.File == o.Source.Position.File {
-			manifest.Resolve(src, &ds[i])
+		// An unchanged object keeps the position at which it was first decoded, although its lines may have moved since.
+		o := s.state.last.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
+		inObjectsFile := o != nil && d.Position.File == o.Source.Position.File
+		if source, known := s.state.source(d.Object); known && inObjectsFile {
+			manifest.Resolve(source, d)
 		}
 	}
 }

@@ -252,7 +252,8 @@ func TestWatchKeepsLastGood(t *testing.T) {
 		t.Errorf("Mappings %q", names(s))
 	}
 	w.write(name, mapping("three", "/3"))
-	if s = w.mappings("three"); len(s.Findings()) > 0 {
+	s = w.mappings("three")
+	if len(s.Findings()) > 0 {
 		t.Errorf("diagnostics remain: %s", lines(s, dir))
 	}
 
@@ -280,7 +281,8 @@ func TestWatchHalfWritten(t *testing.T) {
 		for _, size := range []int{0, 0, 70, 70, 100, 100, len(text)} {
 			write(t, name, text[:size])
 			now = now.Add(25 * time.Millisecond)
-			if s, _ = source.read(batch{files: []string{name}}, false, now, pending); get(s, "one") == nil {
+			s, _ = source.read(batch{files: []string{name}}, false, now, pending)
+			if get(s, "one") == nil {
 				t.Fatalf("a half-written file took an object away: %q, diagnostics:\n%s", names(s), lines(s, dir))
 			}
 		}
