@@ -57,7 +57,7 @@ func Classes(o *snapshot.Object, v *snapshot.View) (names []string) {
 		}
 	default:
 		for _, ref := range ParentRefs(spec) {
-			if to := Parent(o, &ref).Ref(); to.GroupKind() == api.KindGateway || to.GroupKind() == api.KindListenerSet {
+			if to := Parent(o, &ref).Ref(); hasListeners(to) {
 				parents = append(parents, to)
 			}
 		}
@@ -71,6 +71,12 @@ func Classes(o *snapshot.Object, v *snapshot.View) (names []string) {
 	return slices.Compact(names)
 }
 
+// hasListeners reports whether the reference names a kind that routes can attach to.
+func hasListeners(r snapshot.Ref) bool {
+	return r.GroupKind() == api.KindGateway || r.GroupKind() == api.KindListenerSet
+}
+
+// adopts reports whether the installation serves the class although it belongs to another controller.
 func (f *FrontEnd) adopts(class gw.ObjectName, v *snapshot.View) bool {
 	return len(f.options.AdoptGatewayClasses) > 0 && ClassOwnership(string(class), &f.options, v) == Adopted
 }
@@ -87,21 +93,21 @@ func (f *FrontEnd) adoptedPlan(o *snapshot.Object, spec gw.GatewaySpec) *gateway
 }
 
 // reportAdopted notes the fields that adoptedPlan leaves out.
-func (l *translation) reportAdopted(spec *gw.GatewaySpec) {
+func (t *translation) reportAdopted(spec *gw.GatewaySpec) {
 	if len(spec.Addresses) > 0 {
-		l.ignoredForAdoption("spec.addresses", "addresses")
+		t.ignoredForAdoption("spec.addresses", "addresses")
 	}
 	infra := value(spec.Infrastructure, gw.GatewayInfrastructure{})
 	if infra.ParametersRef != nil {
-		l.ignoredForAdoption("spec.infrastructure.parametersRef", "parameters")
+		t.ignoredForAdoption("spec.infrastructure.parametersRef", "parameters")
 	}
 	if len(infra.Labels)+len(infra.Annotations) > 0 {
-		l.ignoredForAdoption("spec.infrastructure", "labels and annotations")
+		t.ignoredForAdoption("spec.infrastructure", "labels and annotations")
 	}
 }
 
-func (l *translation) ignoredForAdoption(path, what string) {
-	l.report(snapshot.Info, codeAdopted, path, "the class is adopted, so the "+what+" for its own controller are ignored", "")
+func (t *translation) ignoredForAdoption(path, what string) {
+	t.report(snapshot.Info, codeAdopted, path, "the class is adopted, so the "+what+" for its own controller are ignored", "")
 }
 
 // adoptedLast orders the installation's own Gateways before adopted ones, so that adopting a class displaces no listener.

@@ -6,7 +6,7 @@ import (
 )
 
 // withoutAnchors removes the leading and trailing anchors of a regular expression, so that it can be part of a larger one.
-// It reports false if an anchor remains. An invalid expression is returned as it is.
+// It reports false if an anchor remains. An invalid regular expression is returned unchanged.
 func withoutAnchors(expr string) (string, bool) {
 	re, err := syntax.Parse(expr, syntax.Perl)
 	if err != nil || !hasAnchor(re) {
@@ -16,6 +16,7 @@ func withoutAnchors(expr string) (string, bool) {
 	return re.String(), !hasAnchor(re)
 }
 
+// stripAnchors removes the anchors that are at the start or end of the whole regular expression. atStart and atEnd are set if re is.
 func stripAnchors(re *syntax.Regexp, atStart, atEnd bool) {
 	switch re.Op {
 	case syntax.OpBeginLine, syntax.OpBeginText:

@@ -3,7 +3,6 @@ package gatewayapi
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
@@ -30,95 +29,135 @@ const (
 )
 
 // backend returns the cluster name of a backend, or "" if the backend is unusable. Its share of the requests then fails.
-func (l *translation) backend(g *snapshot.Object, path string, ref *gw.BackendObjectReference, proto protocol) string {
-	reject := func(reason gw.RouteConditionReason, message, help string) string {
-		l.resolved.fail(string(reason), message)
-		severity := snapshot.Error
-		if reason == gw.RouteReasonBackendNotFound {
-			severity = snapshot.Warning // the Service may be created later
-		}
-		l.report(severity, codeBackend, path, message, help)
+func (t *translation) backend(gateway *snapshot.Object, path string, ref *gw.BackendObjectReference, proto protocol) string {
+	service := t.backendService(path, ref)
+	if service == nil {
 		return ""
+	}
+	port := t.backendPort(path, service, ref.Port, proto)
+	if port == nil {
+		return ""
+	}
+	var tls *ir.UpstreamTLS
+	if proto != protocolTLS && proto != protocolUDP { // passthrough traffic is not wrapped in TLS again
+		var closed bool
+		tls, closed = t.backendTLS(gateway, path, service, port)
+		if closed {
+			return ""
+		}
+	}
+	isHTTP := proto == protocolHTTP || proto == protocolGRPC
+	if isHTTP && tls == nil && serviceport.TLS(port) {
+		const help = "create a BackendTLSPolicy for the Service"
+		message := fmt.Sprintf("port %d of Service %s/%s has appProtocol %s, but no BackendTLSPolicy",
+			port.Port, service.Namespace, service.Name, port.AppProtocol)
+		if serviceport.WebSocket(port) {
+			t.rejectBackend(path, gw.RouteReasonUnsupportedProtocol, message, help)
+			return ""
+		}
+		t.warn(codeBackend, path, message+"; requests are sent in clear text", help)
+	}
+	if message, help := serviceport.IgnoredEndpoints(t.view, service); message != "" && !isExternalName(service) {
+		t.warn(codeBackend, path, message, help)
+	}
+	return t.cluster(service, port, tls, proto)
+}
+
+// rejectBackend reports an unusable backend, and fails the route's ResolvedRefs condition.
+func (t *translation) rejectBackend(path string, reason gw.RouteConditionReason, message, help string) {
+	t.resolved.fail(string(reason), message)
+	severity := snapshot.Error
+	if reason == gw.RouteReasonBackendNotFound {
+		severity = snapshot.Warning // the Service may be created later
+	}
+	t.report(severity, codeBackend, path, message, help)
+}
+
+// backendService returns the Service that a backendRef names. If the route cannot use it, it reports why and returns nil.
+func (t *translation) backendService(path string, ref *gw.BackendObjectReference) *snapshot.Object {
+	reject := func(reason gw.RouteConditionReason, message, help string) *snapshot.Object {
+		t.rejectBackend(path, reason, message, help)
+		return nil
 	}
 	kind := snapshot.GroupKind{Group: string(value(ref.Group, "")), Kind: string(value(ref.Kind, "Service"))}
 	if kind != snapshot.KindService {
 		return reject(gw.RouteReasonInvalidKind, fmt.Sprintf("backends of kind %s are not supported", kind), "refer to a Service")
 	}
-	to := snapshot.Ref{Kind: "Service", Namespace: string(value(ref.Namespace, gw.Namespace(l.o.Namespace))), Name: string(ref.Name)}
-	if !granted(l.v, l.o, to) {
-		return reject(gw.RouteReasonRefNotPermitted, fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to Service %s", to.Namespace, l.o.Kind, l.o.Namespace, to.Name), referenceGrantHelp(l.o, to))
+	to := snapshot.Ref{Kind: "Service", Namespace: namespaceOf(ref.Namespace, t.object), Name: string(ref.Name)}
+	if !granted(t.view, t.object, to) {
+		return reject(gw.RouteReasonRefNotPermitted, notGranted(t.object, to.Namespace, "Service "+to.Name), referenceGrantHelp(t.object, to))
 	}
-	o := l.v.Service(to.Namespace, to.Name)
-	if o == nil {
-		return reject(gw.RouteReasonBackendNotFound, fmt.Sprintf("there is no Service %s/%s", to.Namespace, to.Name), "create it, or correct name and namespace; requests to it fail until then")
+	name := "Service " + to.Namespace + "/" + to.Name
+	service := t.view.Service(to.Namespace, to.Name)
+	if service == nil {
+		return reject(gw.RouteReasonBackendNotFound, "there is no "+name,
+			"create it, or correct name and namespace; requests to it fail until then")
 	}
-	s, ok := o.Spec.(*snapshot.Service)
-	if !ok {
-		return reject(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s cannot be read", to.Namespace, to.Name), "correct the Service")
+	if _, ok := service.Spec.(*snapshot.Service); !ok {
+		return reject(gw.RouteReasonBackendNotFound, name+" cannot be read", "correct the Service")
 	}
-	external := s.Type == "ExternalName"
-	if external && !l.f.externalNames {
-		return reject(gw.RouteReasonInvalidKind, fmt.Sprintf("Service %s/%s has type ExternalName, which is disabled", to.Namespace, to.Name), "refer to a Service with endpoints, or set --external-name-backends")
+	if isExternalName(service) && !t.frontEnd.externalNames {
+		return reject(gw.RouteReasonInvalidKind, name+" has type ExternalName, which is disabled",
+			"refer to a Service with endpoints, or set --external-name-backends")
 	}
-	if ref.Port == nil {
-		return reject(gw.RouteReasonBackendNotFound, "the port of the Service is missing", "it has "+portsOf(s))
+	return service
+}
+
+func isExternalName(service *snapshot.Object) bool {
+	return service.Spec.(*snapshot.Service).Type == "ExternalName"
+}
+
+// backendPort returns the port of a Service that a backendRef names. If the route cannot use it, it reports why and returns nil.
+func (t *translation) backendPort(path string, service *snapshot.Object, number *gw.PortNumber, proto protocol) *snapshot.ServicePort {
+	reject := func(reason gw.RouteConditionReason, message, help string) *snapshot.ServicePort {
+		t.rejectBackend(path, reason, message, help)
+		return nil
+	}
+	spec := service.Spec.(*snapshot.Service)
+	if number == nil {
+		return reject(gw.RouteReasonBackendNotFound, "the port of the Service is missing", "it has "+portsOf(spec))
 	}
 	transport := serviceport.TCP
 	if proto == protocolUDP {
 		transport = serviceport.UDP
 	}
-	port := serviceport.Find(o, *ref.Port, transport)
-	if external {
-		if !l.checkExternalName(path, s.ExternalName, *ref.Port) {
-			return ""
+	port := serviceport.Find(service, *number, transport)
+	if isExternalName(service) {
+		if !t.checkExternalName(path, spec.ExternalName, *number) {
+			return nil
 		}
 		// Such a Service is only an alias in DNS, so it need not list its ports.
-		port = cmp.Or(port, &snapshot.ServicePort{Port: *ref.Port, Protocol: transport})
+		port = cmp.Or(port, &snapshot.ServicePort{Port: *number, Protocol: transport})
 	}
-	if port == nil {
-		if slices.ContainsFunc(s.Ports, func(p snapshot.ServicePort) bool { return p.Port == *ref.Port }) {
-			return reject(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s does not support %s", *ref.Port, to.Namespace, to.Name, transport), "it has "+portsOf(s))
-		}
-		return reject(gw.RouteReasonBackendNotFound, fmt.Sprintf("Service %s/%s has no port %d", to.Namespace, to.Name, *ref.Port), "it has "+portsOf(s)+"; requests to it fail")
+	hasNumber := func(p snapshot.ServicePort) bool { return p.Port == *number }
+	switch {
+	case port == nil && slices.ContainsFunc(spec.Ports, hasNumber):
+		message := fmt.Sprintf("port %d of Service %s/%s does not support %s", *number, service.Namespace, service.Name, transport)
+		return reject(gw.RouteReasonUnsupportedProtocol, message, "it has "+portsOf(spec))
+	case port == nil:
+		message := fmt.Sprintf("Service %s/%s has no port %d", service.Namespace, service.Name, *number)
+		return reject(gw.RouteReasonBackendNotFound, message, "it has "+portsOf(spec)+"; requests to it fail")
+	case proto == protocolGRPC && serviceport.WebSocket(port):
+		message := fmt.Sprintf("port %d of Service %s/%s uses protocol %s", *number, service.Namespace, service.Name, port.AppProtocol)
+		return reject(gw.RouteReasonUnsupportedProtocol, message, "use another port, or correct the Service's appProtocol")
 	}
-	if proto == protocolGRPC && serviceport.WebSocket(port) {
-		return reject(gw.RouteReasonUnsupportedProtocol, fmt.Sprintf("port %d of Service %s/%s uses protocol %s", *ref.Port, to.Namespace, to.Name, port.AppProtocol), "use another port, or correct the Service's appProtocol")
-	}
-	var tls *ir.UpstreamTLS
-	if proto != protocolTLS && proto != protocolUDP { // passthrough traffic is not wrapped in TLS again
-		var closed bool
-		if tls, closed = l.backendTLS(g, path, o, port); closed {
-			return ""
-		}
-	}
-	if tls == nil && serviceport.TLS(port) && (proto == protocolHTTP || proto == protocolGRPC) {
-		const help = "create a BackendTLSPolicy for the Service"
-		message := fmt.Sprintf("port %d of Service %s/%s has appProtocol %s, but no BackendTLSPolicy", port.Port, to.Namespace, to.Name, port.AppProtocol)
-		if serviceport.WebSocket(port) {
-			return reject(gw.RouteReasonUnsupportedProtocol, message, help)
-		}
-		l.warn(codeBackend, path, message+"; requests are sent in clear text", help)
-	}
-	if message, help := serviceport.IgnoredEndpoints(l.v, o); message != "" && !external {
-		l.warn(codeBackend, path, message, help)
-	}
-	return l.cluster(o, port, tls, proto)
+	return port
 }
 
 // checkExternalName reports whether the route may connect to the target of an ExternalName Service. Tenancy checks its grants later.
-func (l *translation) checkExternalName(path, target string, port int32) bool {
-	to := destination.Parse(target, l.f.options.ClusterDomain)
+func (t *translation) checkExternalName(path, target string, port int32) bool {
+	to := destination.Parse(target, t.frontEnd.options.ClusterDomain)
 	validHost := to.IP.IsValid() || len(validation.IsDNS1123Subdomain(to.Name)) == 0
-	if !validHost || port < 1 || port > math.MaxUint16 {
+	if !validHost || !isValidPort(port) {
 		message := fmt.Sprintf("externalName %q with port %d is not a valid address", target, port)
-		l.resolved.fail(string(gw.RouteReasonBackendNotFound), message)
-		l.fail(codeBackend, path, message, "use a DNS name without a scheme, and a port from 1 to 65535")
+		t.resolved.fail(string(gw.RouteReasonBackendNotFound), message)
+		t.fail(codeBackend, path, message, "use a DNS name without a scheme, and a port from 1 to 65535")
 		return false
 	}
-	denials := l.f.emissary.CheckControlPort(l.o, path, &ir.Cluster{Host: target, Port: uint32(port)})
+	denials := t.frontEnd.emissary.CheckControlPort(t.object, path, &ir.Cluster{Host: target, Port: uint32(port)})
 	for _, d := range denials {
-		l.resolved.fail(string(gw.RouteReasonRefNotPermitted), d.Message)
-		l.fail(d.Code, path, d.Message, d.Help)
+		t.resolved.fail(string(gw.RouteReasonRefNotPermitted), d.Message)
+		t.fail(d.Code, path, d.Message, d.Help)
 	}
 	return len(denials) == 0
 }
@@ -140,33 +179,48 @@ func portsOf(s *snapshot.Service) string {
 }
 
 // cluster adds the cluster of a Service's port and returns its name.
-func (l *translation) cluster(service *snapshot.Object, port *snapshot.ServicePort, tls *ir.UpstreamTLS, proto protocol) string {
+func (t *translation) cluster(service *snapshot.Object, port *snapshot.ServicePort, tls *ir.UpstreamTLS, proto protocol) string {
 	declaresHTTP2 := proto == protocolHTTP && serviceport.HTTP2(port)
 	b := emissary.Backend{
-		Namespace: service.Namespace, Service: service.Name, Port: uint32(port.Port), ExternalName: serviceport.ExternalName(service),
-		TLS: tls, HTTP2: proto == protocolGRPC || declaresHTTP2, UDP: proto == protocolUDP,
+		Namespace:    service.Namespace,
+		Service:      service.Name,
+		Port:         uint32(port.Port),
+		ExternalName: serviceport.ExternalName(service),
+		TLS:          tls,
+		HTTP2:        proto == protocolGRPC || declaresHTTP2,
+		UDP:          proto == protocolUDP,
 	}
-	c, request := l.f.emissary.Backend(l.o, b, l.v)
+	c, request := t.frontEnd.emissary.Backend(t.object, b, t.view)
 	if proto == protocolTCP || proto == protocolTLS {
-		c.Name = emissary.StreamClusterName(c, l.o.Ref, "")
+		c.Name = emissary.StreamClusterName(c, t.object.Ref, "")
 	}
-	if !slices.ContainsFunc(l.out.Clusters, func(o *ir.Cluster) bool { return o.Name == c.Name }) {
-		l.out.Clusters = append(l.out.Clusters, c)
+	if !t.hasCluster(c.Name) {
+		t.out.Clusters = append(t.out.Clusters, c)
 	}
-	if b.ExternalName == "" && !slices.Contains(l.out.EndpointSets, request) {
-		l.out.EndpointSets = append(l.out.EndpointSets, request)
+	if b.ExternalName == "" && !slices.Contains(t.out.EndpointSets, request) {
+		t.out.EndpointSets = append(t.out.EndpointSets, request)
 	}
 	return c.Name
 }
 
+func (t *translation) hasCluster(name string) bool {
+	return slices.ContainsFunc(t.out.Clusters, func(c *ir.Cluster) bool { return c.Name == name })
+}
+
 // closedCluster adds a cluster without endpoints and returns its name. Envoy closes the connections that are routed to it.
-func (l *translation) closedCluster() string {
+func (t *translation) closedCluster() string {
 	const set = "gateway/nowhere"
-	c := &ir.Cluster{Discovery: ir.DiscoveryEDS, EndpointSet: set, ConnectTimeoutMillis: emissary.DefaultConnectTimeout, LoadBalancer: "round_robin", Origins: l.refs}
+	c := &ir.Cluster{
+		Discovery:            ir.DiscoveryEDS,
+		EndpointSet:          set,
+		ConnectTimeoutMillis: emissary.DefaultConnectTimeout,
+		LoadBalancer:         "round_robin",
+		Origins:              t.origins,
+	}
 	c.Name = emissary.ClusterName(c)
-	if !slices.ContainsFunc(l.out.Clusters, func(o *ir.Cluster) bool { return o.Name == c.Name }) {
-		l.out.Clusters = append(l.out.Clusters, c)
-		l.out.EndpointSets = append(l.out.EndpointSets, ir.EndpointRequest{Name: set})
+	if !t.hasCluster(c.Name) {
+		t.out.Clusters = append(t.out.Clusters, c)
+		t.out.EndpointSets = append(t.out.EndpointSets, ir.EndpointRequest{Name: set})
 	}
 	return c.Name
 }

@@ -23,28 +23,35 @@ func Ours(class *snapshot.Object, id string) string {
 	if !ok || !slices.Contains(Controllers, string(spec.ControllerName)) {
 		return ""
 	}
-	if own, has := class.Annotations[annotationID]; has && own != id || !has && id != "default" {
+	classID, annotated := class.Annotations[annotationID]
+	if !annotated {
+		classID = "default"
+	}
+	if classID != id {
 		return ""
 	}
 	return string(spec.ControllerName)
 }
 
 // class sets the status of a GatewayClass, and reports whether it belongs to this installation.
-func (l *translation) class(spec *gw.GatewayClassSpec) bool {
-	if Ours(l.o, l.f.options.AmbassadorID) == "" {
-		if spec.ParametersRef != nil && l.f.adopts(gw.ObjectName(l.o.Name), l.v) {
-			l.ignoredForAdoption("spec.parametersRef", "parameters")
+func (t *translation) class(spec *gw.GatewayClassSpec) bool {
+	if Ours(t.object, t.frontEnd.options.AmbassadorID) == "" {
+		if spec.ParametersRef != nil && t.frontEnd.adopts(gw.ObjectName(t.object.Name), t.view) {
+			t.ignoredForAdoption("spec.parametersRef", "parameters")
 		}
 		return false
 	}
-	s := l.status()
-	accepted := trueCondition(string(gw.GatewayClassConditionStatusAccepted), string(gw.GatewayClassReasonAccepted), "the GatewayClass is accepted")
+	s := t.status()
+	accepted := trueCondition(gw.GatewayClassConditionStatusAccepted, gw.GatewayClassReasonAccepted, "the GatewayClass is accepted")
 	if spec.ParametersRef != nil {
-		accepted = falseCondition(accepted.Type, string(gw.GatewayClassReasonInvalidParameters), "parameters are not supported; the installation's settings apply")
-		l.fail(codeClass, "spec.parametersRef", accepted.Message, "remove parametersRef")
+		const message = "parameters are not supported; the installation's settings apply"
+		accepted = falseCondition(accepted.Type, gw.GatewayClassReasonInvalidParameters, message)
+		t.fail(codeClass, "spec.parametersRef", message, "remove parametersRef")
 	}
-	s.Conditions = []ir.Condition{accepted,
-		trueCondition(string(gw.GatewayClassConditionStatusSupportedVersion), string(gw.GatewayClassReasonSupportedVersion), "the API version is supported")}
+	s.Conditions = []ir.Condition{
+		accepted,
+		trueCondition(gw.GatewayClassConditionStatusSupportedVersion, gw.GatewayClassReasonSupportedVersion, "the API version is supported"),
+	}
 	return true
 }
 
@@ -58,7 +65,8 @@ func (f *FrontEnd) controller(class gw.ObjectName, v *snapshot.View) (name strin
 	if o == nil {
 		return "", false
 	}
-	if name = Ours(o, f.options.AmbassadorID); name == "" || o.Spec.(*gw.GatewayClassSpec).ParametersRef != nil {
+	name = Ours(o, f.options.AmbassadorID)
+	if name == "" || o.Spec.(*gw.GatewayClassSpec).ParametersRef != nil { // a class with parameters is not accepted
 		return "", true
 	}
 	return name, true

@@ -60,6 +60,7 @@ func isConfigMap(ref *gw.LocalParametersReference) bool {
 	return ref.Group == "" && ref.Kind == "ConfigMap"
 }
 
+// readClientSettings returns the settings in a Gateway's parameters. A Gateway without parameters has the zero value.
 func readClientSettings(gateway *snapshot.Object, v *snapshot.View) (c clientSettings) {
 	switch ref, source := parametersOf(gateway, v); {
 	case ref == nil:
@@ -74,6 +75,7 @@ func readClientSettings(gateway *snapshot.Object, v *snapshot.View) (c clientSet
 	return c
 }
 
+// parse reads and validates the settings in a ConfigMap.
 func (c *clientSettings) parse(from *snapshot.ConfigMap) (err error) {
 	text, ok := from.Data[api.KeyClientSettings]
 	if !ok {
@@ -91,20 +93,29 @@ func (c *clientSettings) parse(from *snapshot.ConfigMap) (err error) {
 		into any
 		want string
 	}{
-		"proxyProtocol": {&c.ProxyProtocol, boolean}, "stripTrailingHostDot": {&c.StripTrailingHostDot, boolean},
-		"trustedHops": {&c.TrustedHops, count}, "minTLSVersion": {&c.minTLS, versions}, "maxTLSVersion": {&c.maxTLS, versions},
-		"trustedProxies": {&ranges, "a list of CIDR ranges"}, "clientAddressHeader": {&header, "a header name"},
-		"http3": {&c.http3, boolean}, "forwardClientCertificate": {&c.forwardCertificate, boolean},
-		"ciphers": {&c.ciphers, "a list of cipher suites"}, "alpnProtocols": {&c.alpn, "a list of protocols"},
-		"idleTimeout": {&c.limits.idleTimeout, "a duration such as 90s"}, "bufferLimitBytes": {&c.limits.bufferBytes, count},
-		"maxRequestHeaders": {&c.limits.headers, count}, "maxRequestHeadersKB": {&c.limits.headersKB, count},
+		"alpnProtocols":            {&c.alpn, "a list of protocols"},
+		"bufferLimitBytes":         {&c.limits.bufferBytes, count},
+		"ciphers":                  {&c.ciphers, "a list of cipher suites"},
+		"clientAddressHeader":      {&header, "a header name"},
+		"forwardClientCertificate": {&c.forwardCertificate, boolean},
+		"http3":                    {&c.http3, boolean},
+		"idleTimeout":              {&c.limits.idleTimeout, "a duration such as 90s"},
+		"maxRequestHeaders":        {&c.limits.headers, count},
+		"maxRequestHeadersKB":      {&c.limits.headersKB, count},
+		"maxTLSVersion":            {&c.maxTLS, versions},
+		"minTLSVersion":            {&c.minTLS, versions},
+		"proxyProtocol":            {&c.ProxyProtocol, boolean},
+		"stripTrailingHostDot":     {&c.StripTrailingHostDot, boolean},
+		"trustedHops":              {&c.TrustedHops, count},
+		"trustedProxies":           {&ranges, "a list of CIDR ranges"},
 	}
 	for _, name := range slices.Sorted(maps.Keys(fields)) {
 		field, node := known[name], fields[name]
 		if field.into == nil {
 			return fmt.Errorf("unknown client setting %q", name)
 		}
-		if node.Decode(field.into) != nil || field.want == versions && !slices.Contains([]string{"1.0", "1.1", "1.2", "1.3"}, node.Value) {
+		isUnknownVersion := field.want == versions && !slices.Contains([]string{"1.0", "1.1", "1.2", "1.3"}, node.Value)
+		if node.Decode(field.into) != nil || isUnknownVersion {
 			return fmt.Errorf("%s must be %s", name, field.want)
 		}
 	}
@@ -138,7 +149,7 @@ func (c *clientSettings) checkProtocols() error {
 }
 
 // reportClientSettings also reports invalid content on the ConfigMap, so that the evaluator can keep its previous version.
-func (l *translation) reportClientSettings(c *clientSettings) {
+func (t *translation) reportClientSettings(c *clientSettings) {
 	if c.err == nil {
 		return
 	}
@@ -146,14 +157,15 @@ func (l *translation) reportClientSettings(c *clientSettings) {
 	if c.err == errParametersKind {
 		code = codeUnsupported
 	}
-	l.fail(code, "spec.infrastructure.parametersRef", c.err.Error()+"; the Gateway is not served", codeParameters.Cure)
+	t.fail(code, "spec.infrastructure.parametersRef", c.err.Error()+"; the Gateway is not served", codeParameters.Cure)
 	if c.source != nil {
-		l.out.Diagnostics = append(l.out.Diagnostics, c.source.About(snapshot.Error, codeClientSettings, "data", c.err.Error(), codeClientSettings.Cure))
+		d := c.source.About(snapshot.Error, codeClientSettings, "data", c.err.Error(), codeClientSettings.Cure)
+		t.out.Diagnostics = append(t.out.Diagnostics, d)
 	}
 }
 
 // applyClientSettings completes a section whose TLS is known.
-func (l *translation) applyClientSettings(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
+func (t *translation) applyClientSettings(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
 	if f.UDP {
 		return
 	}
@@ -172,33 +184,35 @@ func (l *translation) applyClientSettings(g *gatewayPlan, listener *gw.Listener,
 		params.ALPN = c.alpn
 	}
 	if c.forwardCertificate {
-		l.forwardClientCertificate(f)
+		t.forwardClientCertificate(f)
 	}
 	if c.http3 {
-		l.enableHTTP3(g, listener, f)
+		t.enableHTTP3(g, listener, f)
 	}
 }
 
 // forwardClientCertificate replaces a request's X-Forwarded-Client-Cert header with the certificate of its connection.
-func (l *translation) forwardClientCertificate(f *ir.SectionFragment) {
-	settings := *f.HTTP.Settings
+func (t *translation) forwardClientCertificate(f *ir.SectionFragment) {
+	settings := *f.HTTP.Settings // all Gateways share the original
 	settings.ForwardClientCertDetails = "SANITIZE_SET"
 	settings.SetCurrentClientCertDetails = []string{"subject", "cert", "dns", "uri"}
 	f.HTTP.Settings = &settings
 	if f.TLS.AcceptUntrusted {
-		l.warn(codeClientSetup, f.At, "with AllowInsecureFallback, forwardClientCertificate also forwards certificates that are not trusted",
+		t.warn(codeClientSetup, f.At, "with AllowInsecureFallback, forwardClientCertificate also forwards certificates that are not trusted",
 			"verify the certificate in the backend, or use the mode AllowValidOnly")
 	}
 }
 
-func (l *translation) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
-	f.HTTP3 = new(l.http3Mapping(g, listener))
-	if g.services == nil || g.service != "" {
+// enableHTTP3 adds the UDP port of an HTTPS listener. Chancery does not add that port to the shared Service, so it reports the need.
+func (t *translation) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
+	f.HTTP3 = new(t.http3Mapping(g, listener))
+	if usesSharedService := g.services != nil && g.service == ""; !usesSharedService {
 		return
 	}
 	if f.Port == 8443 { // the main Service's target for 443
 		f.HTTP3.Port = 443
 	}
-	l.report(snapshot.Info, codeClientSetup, f.At, fmt.Sprintf("HTTP/3 needs UDP port %d on the shared Service %s", f.HTTP3.Port, g.services.Template),
-		"for port 443, set the chart value service.http3; see the reference on client settings")
+	message := fmt.Sprintf("HTTP/3 needs UDP port %d on the shared Service %s", f.HTTP3.Port, g.services.Template)
+	help := "for port 443, set the chart value service.http3; see the reference on client settings"
+	t.report(snapshot.Info, codeClientSetup, f.At, message, help)
 }

@@ -25,9 +25,13 @@ type socket struct {
 // unspecified address, and never on an address of the Gateway range.
 func (f *FrontEnd) reserved(address string, port int32) bool {
 	ip, err := netip.ParseAddr(address)
-	if err != nil || f.addresses.IsValid() && !ip.IsUnspecified() && !ip.IsLoopback() {
+	if err != nil {
 		return false
 	}
+	if isFromRange := f.addresses.IsValid() && !ip.IsUnspecified() && !ip.IsLoopback(); isFromRange {
+		return false
+	}
+	// These are the target ports of the Gateways' own Services.
 	if f.services != nil && ir.IsBindPort(int(port)) {
 		return true
 	}
@@ -45,24 +49,25 @@ func (f *FrontEnd) reserved(address string, port int32) bool {
 // If a port is bound on both the unspecified address and a specific one, the kernel gives the connections to the latter.
 // sharedAddresses is set if there is no Gateway address range. Such listeners of different namespaces then conflict, so that one
 // cannot take the other's traffic.
-func (w *listenerPlanSet) findConflicts(byAge []*gatewayPlan, sharedAddresses bool) {
-	// Listeners on one socket conflict if they have the same hostname, or if either uses a protocol without hostnames.
-	first, byName := map[socket]*listenerPlan{}, map[serverName]*listenerPlan{}
-	wide, narrow := map[socket][]*listenerPlan{}, map[socket][]*listenerPlan{} // by port: on the wildcard address, and on a specific address
+func findConflicts(byAge []*gatewayPlan, sharedAddresses bool) {
+	used := usedSockets{
+		first:       map[socket]*listenerPlan{},
+		byName:      map[serverName]*listenerPlan{},
+		unspecified: map[socket][]*listenerPlan{},
+		specific:    map[socket][]*listenerPlan{},
+	}
 	for _, group := range listenerGroups(byAge) {
-		addresses, overlapping := group.gateway.addresses, sharedAddresses
+		addresses, mayOverlap := group.gateway.addresses, sharedAddresses
 		if service := group.gateway.service; service != "" {
-			addresses, overlapping = []string{service}, false
+			// A Gateway's own Service has target ports of its own, so its name serves as the address.
+			addresses, mayOverlap = []string{service}, false
 		}
+
+		// Check against the objects that take precedence, and then within this object.
 		var remaining []*listenerPlan
 		for _, l := range group.listeners {
 			for _, address := range addresses {
-				l.checkConflicts(address, []*listenerPlan{first[l.socket(address)], byName[l.serverName(address)]})
-				if overlapping && isUnspecified(address) {
-					l.checkOverlappingAddresses(narrow[l.socket("")])
-				} else if overlapping {
-					l.checkOverlappingAddresses(wide[l.socket("")])
-				}
+				used.check(l, address, mayOverlap)
 			}
 			if l.conflict.ok() {
 				remaining = append(remaining, l)
@@ -73,26 +78,60 @@ func (w *listenerPlanSet) findConflicts(byAge []*gatewayPlan, sharedAddresses bo
 				l.checkConflicts(address, remaining)
 			}
 		}
+
 		for _, l := range remaining {
 			if !l.conflict.ok() {
 				continue
 			}
 			for _, address := range addresses {
-				first[l.socket(address)], byName[l.serverName(address)] = cmp.Or(first[l.socket(address)], l), l
-				if isUnspecified(address) {
-					wide[l.socket("")] = keepTwoNamespaces(wide[l.socket("")], l)
-				} else if overlapping {
-					narrow[l.socket("")] = keepTwoNamespaces(narrow[l.socket("")], l)
-				}
+				used.add(l, address, mayOverlap)
 			}
 		}
+	}
+}
+
+// usedSockets indexes the listeners without a conflict, so that a new listener is compared with only a few of them.
+type usedSockets struct {
+	// Listeners on one socket conflict if either uses a protocol without hostnames, or if they have the same hostname. The
+	// socket's first listener is enough to find the former, and byName finds the latter.
+	first  map[socket]*listenerPlan
+	byName map[serverName]*listenerPlan
+	// unspecified and specific hold listeners on the two kinds of address, by their socket without its address.
+	unspecified, specific map[socket][]*listenerPlan
+}
+
+// check marks a conflict if the listener cannot use the address.
+func (u *usedSockets) check(l *listenerPlan, address string, mayOverlap bool) {
+	l.checkConflicts(address, []*listenerPlan{u.first[l.socket(address)], u.byName[l.serverName(address)]})
+	if !mayOverlap {
+		return
+	}
+	port := l.socket("")
+	if isUnspecified(address) {
+		l.checkOverlappingAddresses(u.specific[port])
+	} else {
+		l.checkOverlappingAddresses(u.unspecified[port])
+	}
+}
+
+func (u *usedSockets) add(l *listenerPlan, address string, mayOverlap bool) {
+	if s := l.socket(address); u.first[s] == nil {
+		u.first[s] = l
+	}
+	u.byName[l.serverName(address)] = l
+	port := l.socket("")
+	if isUnspecified(address) {
+		u.unspecified[port] = keepTwoNamespaces(u.unspecified[port], l)
+	} else if mayOverlap {
+		u.specific[port] = keepTwoNamespaces(u.specific[port], l)
 	}
 }
 
 // keepTwoNamespaces appends l only if it is the first listener, or the first from a second namespace. Two namespaces are enough to
 // find a conflict: for any later listener, at least one of them is not its own.
 func keepTwoNamespaces(listeners []*listenerPlan, l *listenerPlan) []*listenerPlan {
-	if len(listeners) == 0 || len(listeners) == 1 && listeners[0].owner.Namespace != l.owner.Namespace {
+	isSecondNamespace := len(listeners) == 1 && listeners[0].owner.Namespace != l.owner.Namespace
+	if len(listeners) == 0 || isSecondNamespace {
 		return append(listeners, l)
 	}
 	return listeners
@@ -133,7 +172,8 @@ func isUnspecified(address string) bool {
 func (l *listenerPlan) checkOverlappingAddresses(others []*listenerPlan) {
 	for _, other := range others {
 		if other.owner.Namespace != l.owner.Namespace {
-			l.conflict.fail(string(gw.ListenerReasonPortUnavailable), fmt.Sprintf("%s listener %s uses port %d on an overlapping address", other.owner.Ref, other.spec.Name, l.spec.Port))
+			message := fmt.Sprintf("%s uses port %d on an overlapping address", other.describe(), l.spec.Port)
+			l.conflict.fail(string(gw.ListenerReasonPortUnavailable), message)
 		}
 	}
 }
@@ -168,12 +208,16 @@ func (l *listenerPlan) checkConflicts(address string, others []*listenerPlan) {
 
 // conflictWith returns why two listeners cannot share their port, or "" if they can. Clear text and TLS can share one.
 func (l *listenerPlan) conflictWith(other *listenerPlan) (reason, why string) {
-	name := other.owner.Ref.String() + " listener " + string(other.spec.Name)
-	if (l.spec.Protocol == gw.TCPProtocolType) || (other.spec.Protocol == gw.TCPProtocolType) || l.spec.Protocol == gw.UDPProtocolType {
-		return string(gw.ListenerReasonProtocolConflict), fmt.Sprintf("%s has protocol %s on port %d, which cannot be distinguished from %s", name, other.spec.Protocol, l.spec.Port, l.spec.Protocol)
+	// Both have the same transport protocol, so either both or neither use UDP.
+	if !hasHostnames(l.spec) || other.spec.Protocol == gw.TCPProtocolType {
+		why = fmt.Sprintf("%s has protocol %s on port %d, which cannot be distinguished from %s",
+			other.describe(), other.spec.Protocol, l.spec.Port, l.spec.Protocol)
+		return string(gw.ListenerReasonProtocolConflict), why
 	}
-	if (l.spec.Protocol == gw.HTTPProtocolType) == (other.spec.Protocol == gw.HTTPProtocolType) && l.hostname == other.hostname {
-		return string(gw.ListenerReasonHostnameConflict), fmt.Sprintf("%s has hostname %q on port %d", name, l.hostname, l.spec.Port)
+	sameEncryption := (l.spec.Protocol == gw.HTTPProtocolType) == (other.spec.Protocol == gw.HTTPProtocolType)
+	if sameEncryption && l.hostname == other.hostname {
+		why = fmt.Sprintf("%s has hostname %q on port %d", other.describe(), l.hostname, l.spec.Port)
+		return string(gw.ListenerReasonHostnameConflict), why
 	}
 	return "", ""
 }

@@ -55,27 +55,33 @@ func extensionObject(route *snapshot.Object, ref *gw.LocalObjectReference) snaps
 }
 
 // extensionRef returns the reason why the filter at the path is not supported, or "" if a Wasm module handles it.
-func (l *translation) extensionRef(path string, ref *gw.LocalObjectReference, e *filterEffect) (unsupported string) {
-	object := extensionObject(l.o, ref)
-	switch problem, claimed := l.extensions[object]; {
-	case strings.Contains(path, ".backendRefs["):
+func (t *translation) extensionRef(path string, ref *gw.LocalObjectReference, e *filterEffect) (unsupported string) {
+	object := extensionObject(t.object, ref)
+	switch problem, claimed := t.extensions[object]; {
+	case isBackendFilter(path):
 		unsupported = "ExtensionRef is supported only in the filters of a rule"
 	case !claimed:
 		unsupported = fmt.Sprintf("filters of kind %s are not supported by any live Wasm module", object.GroupKind())
 	case problem != "":
 		e.rejected = true
-		l.resolved.fail("InvalidExtensionRef", problem)
+		t.resolved.fail("InvalidExtensionRef", problem)
 	}
 	if unsupported != "" {
-		l.resolved.fail(string(gw.RouteReasonInvalidKind), unsupported)
+		t.resolved.fail(string(gw.RouteReasonInvalidKind), unsupported)
 	}
 	return unsupported
 }
 
+// isBackendFilter reports whether the path of a filter is below a backendRef, and not directly in a rule.
+func isBackendFilter(path string) bool { return strings.Contains(path, ".backendRefs[") }
+
 // awaitModule marks the error about an ExtensionRef to a custom kind, which a Wasm module can still claim.
-func (l *translation) awaitModule(path string, ref *gw.LocalObjectReference) {
-	for i := range l.out.Diagnostics {
-		if d := &l.out.Diagnostics[i]; d.Path == path+".extensionRef" && ref.Group != "" && !strings.Contains(path, ".backendRefs[") {
+func (t *translation) awaitModule(path string, ref *gw.LocalObjectReference) {
+	if ref.Group == "" || isBackendFilter(path) {
+		return
+	}
+	for i := range t.out.Diagnostics {
+		if d := &t.out.Diagnostics[i]; d.Path == path+".extensionRef" {
 			d.Missing = snapshot.MissingModule
 		}
 	}

@@ -1,6 +1,7 @@
 package gatewayapi
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -32,94 +33,109 @@ func (e *filterEffect) changesOnlyHeaders() bool {
 }
 
 // filters translates a list of filters. The caller converts those of a GRPCRoute with httpFilters.
-func (l *translation) filters(g *snapshot.Object, path string, list []gw.HTTPRouteFilter, proto protocol) *filterEffect {
+func (t *translation) filters(gateway *snapshot.Object, path string, list []gw.HTTPRouteFilter, proto protocol) *filterEffect {
 	e := &filterEffect{}
 	seen := map[gw.HTTPRouteFilterType]bool{}
 	for i := range list {
 		f := &list[i]
 		at := fmt.Sprintf("%s.filters[%d]", path, i)
-		reject := func(code *snapshot.Code, reason gw.RouteConditionReason, field, message, help string) {
-			e.rejected = true
-			l.invalid.fail(string(reason), at+field+": "+message)
-			l.fail(code, at+field, message+"; requests of the rule get status 500", help)
-		}
-		if seen[f.Type] && f.Type != gw.HTTPRouteFilterRequestMirror && f.Type != gw.HTTPRouteFilterExtensionRef && f.Type != gw.HTTPRouteFilterExternalAuth {
-			reject(codeValue, gw.RouteReasonIncompatibleFilters, ".type", fmt.Sprintf("duplicate filter %s", f.Type), "remove one of the two")
-			continue
+		switch {
+		case seen[f.Type] && !isRepeatable(f.Type):
+			message := fmt.Sprintf("duplicate filter %s", f.Type)
+			t.rejectRule(e, codeValue, gw.RouteReasonIncompatibleFilters, at+".type", message, "remove one of the two")
+		case lacksSettings(f):
+			message := fmt.Sprintf("the settings of filter %s are missing", f.Type)
+			t.rejectRule(e, codeValue, gw.RouteReasonUnsupportedValue, at, message, "add the field that corresponds to type")
+		default:
+			t.filter(gateway, at, f, e, proto)
 		}
 		seen[f.Type] = true
-		missing := func() {
-			reject(codeValue, gw.RouteReasonUnsupportedValue, "", fmt.Sprintf("the settings of filter %s are missing", f.Type), "add the field that corresponds to type")
-		}
-		switch f.Type {
-		case gw.HTTPRouteFilterRequestHeaderModifier:
-			if f.RequestHeaderModifier == nil {
-				missing()
-				continue
-			}
-			e.request = l.headerChanges(at+".requestHeaderModifier", f.RequestHeaderModifier, &e.rejected)
-		case gw.HTTPRouteFilterResponseHeaderModifier:
-			if f.ResponseHeaderModifier == nil {
-				missing()
-				continue
-			}
-			e.response = l.headerChanges(at+".responseHeaderModifier", f.ResponseHeaderModifier, &e.rejected)
-			if changesHeader(e.response, "server") {
-				l.ignored(at+".responseHeaderModifier", "Envoy overwrites the Server header of every response", "set server_name in the Module resource")
-			}
-		case gw.HTTPRouteFilterRequestRedirect:
-			if e.redirect = f.RequestRedirect; e.redirect == nil {
-				missing()
-				continue
-			}
-			if why := checkRedirect(e.redirect); why != "" {
-				reject(codeValue, gw.RouteReasonUnsupportedValue, ".requestRedirect", why, "use scheme http or https, and statusCode 301, 302, 303, 307 or 308")
-			}
-		case gw.HTTPRouteFilterURLRewrite:
-			if e.rewrite = f.URLRewrite; e.rewrite == nil {
-				missing()
-				continue
-			}
-			if why := checkModifier(e.rewrite.Path); why != "" {
-				reject(codeValue, gw.RouteReasonUnsupportedValue, ".urlRewrite.path", why, "")
-			}
-			l.checkRewriteQuery(at+".urlRewrite.path", e.rewrite.Path)
-		case gw.HTTPRouteFilterRequestMirror:
-			if f.RequestMirror == nil {
-				missing()
-				continue
-			}
-			l.mirror(g, at+".requestMirror", f.RequestMirror, e, proto)
-		case gw.HTTPRouteFilterExternalAuth:
-			l.externalAuth(g, at+".externalAuth", value(f.ExternalAuth, gw.HTTPExternalAuthFilter{}), e)
-		case gw.HTTPRouteFilterCORS:
-			if f.CORS == nil {
-				missing()
-				continue
-			}
-			if why := checkCORS(f.CORS); why != "" {
-				reject(codeValue, gw.RouteReasonUnsupportedValue, ".cors", why, "")
-				continue
-			}
-			e.cors = l.cors(at+".cors", f.CORS)
-		case gw.HTTPRouteFilterExtensionRef:
-			if f.ExtensionRef == nil {
-				missing()
-			} else if why := l.extensionRef(at, f.ExtensionRef, e); why != "" {
-				reject(codeUnsupported, gw.RouteReasonUnsupportedValue, ".extensionRef", why, knownFilters(proto))
-				l.awaitModule(at, f.ExtensionRef)
-			}
-		default:
-			reject(codeUnsupported, gw.RouteReasonUnsupportedValue, ".type", fmt.Sprintf("filter %s is not supported", f.Type), knownFilters(proto))
-		}
 	}
 	if e.redirect != nil && e.rewrite != nil {
 		e.rejected = true
 		const why = "a rule cannot have both a redirect and a rewrite"
-		l.invalid.fail(string(gw.RouteReasonIncompatibleFilters), path+".filters: "+why)
-		l.fail(codeValue, path+".filters", why+"; its requests get status 500", "remove one of the two")
+		t.invalid.fail(string(gw.RouteReasonIncompatibleFilters), path+".filters: "+why)
+		t.fail(codeValue, path+".filters", why+"; its requests get status 500", "remove one of the two")
 	}
 	return e
+}
+
+// isRepeatable reports whether one list may have several filters of the type.
+func isRepeatable(kind gw.HTTPRouteFilterType) bool {
+	return kind == gw.HTTPRouteFilterRequestMirror || kind == gw.HTTPRouteFilterExtensionRef || kind == gw.HTTPRouteFilterExternalAuth
+}
+
+// lacksSettings reports whether the field for the filter's type is absent. externalAuth reports that for its own type.
+func lacksSettings(f *gw.HTTPRouteFilter) bool {
+	switch f.Type {
+	case gw.HTTPRouteFilterRequestHeaderModifier:
+		return f.RequestHeaderModifier == nil
+	case gw.HTTPRouteFilterResponseHeaderModifier:
+		return f.ResponseHeaderModifier == nil
+	case gw.HTTPRouteFilterRequestRedirect:
+		return f.RequestRedirect == nil
+	case gw.HTTPRouteFilterURLRewrite:
+		return f.URLRewrite == nil
+	case gw.HTTPRouteFilterRequestMirror:
+		return f.RequestMirror == nil
+	case gw.HTTPRouteFilterCORS:
+		return f.CORS == nil
+	case gw.HTTPRouteFilterExtensionRef:
+		return f.ExtensionRef == nil
+	}
+	return false
+}
+
+// rejectRule reports an error in a rule, whose requests then get status 500.
+func (t *translation) rejectRule(e *filterEffect, code *snapshot.Code, reason gw.RouteConditionReason, path, message, help string) {
+	e.rejected = true
+	t.invalid.fail(string(reason), path+": "+message)
+	t.fail(code, path, message+"; requests of the rule get status 500", help)
+}
+
+// filter adds the effect of one filter to e.
+func (t *translation) filter(gateway *snapshot.Object, path string, f *gw.HTTPRouteFilter, e *filterEffect, proto protocol) {
+	reject := func(code *snapshot.Code, field, message, help string) {
+		t.rejectRule(e, code, gw.RouteReasonUnsupportedValue, path+field, message, help)
+	}
+	switch f.Type {
+	case gw.HTTPRouteFilterRequestHeaderModifier:
+		e.request = t.headerChanges(path+".requestHeaderModifier", f.RequestHeaderModifier, e)
+	case gw.HTTPRouteFilterResponseHeaderModifier:
+		at := path + ".responseHeaderModifier"
+		e.response = t.headerChanges(at, f.ResponseHeaderModifier, e)
+		if changesHeader(e.response, "server") {
+			t.ignored(at, "Envoy overwrites the Server header of every response", "set server_name in the Module resource")
+		}
+	case gw.HTTPRouteFilterRequestRedirect:
+		e.redirect = f.RequestRedirect
+		if why := checkRedirect(e.redirect); why != "" {
+			reject(codeValue, ".requestRedirect", why, "use scheme http or https, and statusCode 301, 302, 303, 307 or 308")
+		}
+	case gw.HTTPRouteFilterURLRewrite:
+		e.rewrite = f.URLRewrite
+		if why := checkModifier(e.rewrite.Path); why != "" {
+			reject(codeValue, ".urlRewrite.path", why, "")
+		}
+		t.checkRewriteQuery(path+".urlRewrite.path", e.rewrite.Path)
+	case gw.HTTPRouteFilterRequestMirror:
+		t.mirror(gateway, path+".requestMirror", f.RequestMirror, e, proto)
+	case gw.HTTPRouteFilterExternalAuth:
+		t.externalAuth(gateway, path+".externalAuth", value(f.ExternalAuth, gw.HTTPExternalAuthFilter{}), e)
+	case gw.HTTPRouteFilterCORS:
+		if why := checkCORS(f.CORS); why != "" {
+			reject(codeValue, ".cors", why, "")
+			return
+		}
+		e.cors = t.cors(path+".cors", f.CORS)
+	case gw.HTTPRouteFilterExtensionRef:
+		if why := t.extensionRef(path, f.ExtensionRef, e); why != "" {
+			reject(codeUnsupported, ".extensionRef", why, knownFilters(proto))
+			t.awaitModule(path, f.ExtensionRef)
+		}
+	default:
+		reject(codeUnsupported, ".type", fmt.Sprintf("filter %s is not supported", f.Type), knownFilters(proto))
+	}
 }
 
 func knownFilters(proto protocol) string {
@@ -130,45 +146,42 @@ func knownFilters(proto protocol) string {
 }
 
 // headerChanges translates a header filter. Values are literal, so "%" is escaped to keep Envoy from expanding variables.
-func (l *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, invalidFilter *bool) (out ir.HeaderChanges) {
-	check := func(at string, errs ...error) bool {
-		for _, err := range errs {
-			if err != nil {
-				*invalidFilter = true
-				l.invalid.fail(string(gw.RouteReasonUnsupportedValue), at+": "+err.Error())
-				l.fail(codeValue, at, err.Error()+"; requests of the rule get status 500", "")
-				return false
-			}
-		}
-		return true
+func (t *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, e *filterEffect) (out ir.HeaderChanges) {
+	reject := func(at string, err error) {
+		t.rejectRule(e, codeValue, gw.RouteReasonUnsupportedValue, at, err.Error(), "")
 	}
-	repeated := func(at, name string) {
+	warnIfRepeated := func(at, name string) {
 		if changesHeader(out, name) {
-			l.warn(codeValue, at, fmt.Sprintf("a filter permits only one action for header %q; they are applied in the order remove, set, add", name), "keep one action")
+			message := fmt.Sprintf("a filter permits only one action for header %q; they are applied in the order remove, set, add", name)
+			t.warn(codeValue, at, message, "keep one action")
 		}
 	}
-	for _, list := range []struct {
-		field   string
-		headers []gw.HTTPHeader
-		add     bool
-	}{{"set", f.Set, false}, {"add", f.Add, true}} {
-		for i, h := range list.headers {
-			at := fmt.Sprintf("%s.%s[%d]", path, list.field, i)
-			if slices.ContainsFunc(list.headers[:i], func(o gw.HTTPHeader) bool { return strings.EqualFold(string(o.Name), string(h.Name)) }) {
-				l.ignored(at, "an earlier entry has the same header name", "separate multiple values with commas")
+	addValues := func(field string, headers []gw.HTTPHeader) {
+		for i, h := range headers {
+			at := fmt.Sprintf("%s.%s[%d]", path, field, i)
+			name := string(h.Name)
+			hasSameName := func(other gw.HTTPHeader) bool { return strings.EqualFold(string(other.Name), name) }
+			if slices.ContainsFunc(headers[:i], hasSameName) {
+				t.ignored(at, "an earlier entry has the same header name", "separate multiple values with commas")
 				continue
 			}
-			repeated(at, string(h.Name))
-			l.noteVariable(at+".value", h.Value)
-			if check(at, emissary.CheckHeaderName(string(h.Name)), emissary.CheckHeaderText(h.Value)) {
-				out.Add = append(out.Add, ir.HeaderValue{Name: string(h.Name), Value: strings.ReplaceAll(h.Value, "%", "%%"), Append: list.add})
+			warnIfRepeated(at, name)
+			t.noteVariable(at+".value", h.Value)
+			if err := cmp.Or(emissary.CheckHeaderName(name), emissary.CheckHeaderText(h.Value)); err != nil {
+				reject(at, err)
+				continue
 			}
+			out.Add = append(out.Add, ir.HeaderValue{Name: name, Value: strings.ReplaceAll(h.Value, "%", "%%"), Append: field == "add"})
 		}
 	}
+	addValues("set", f.Set)
+	addValues("add", f.Add)
 	for i, name := range f.Remove {
 		at := fmt.Sprintf("%s.remove[%d]", path, i)
-		repeated(at, name)
-		if check(at, emissary.CheckHeaderName(name)) {
+		warnIfRepeated(at, name)
+		if err := emissary.CheckHeaderName(name); err != nil {
+			reject(at, err)
+		} else {
 			out.Remove = append(out.Remove, name)
 		}
 	}
@@ -176,8 +189,8 @@ func (l *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, invalid
 }
 
 // mirror adds a request mirror. A mirror with an unusable backend is skipped, because responses do not depend on it.
-func (l *translation) mirror(g *snapshot.Object, path string, f *gw.HTTPRequestMirrorFilter, e *filterEffect, proto protocol) {
-	m := ir.Mirror{Cluster: l.backend(g, path+".backendRef", &f.BackendRef, proto), Origins: l.refs, KeepHost: true}
+func (t *translation) mirror(gateway *snapshot.Object, path string, f *gw.HTTPRequestMirrorFilter, e *filterEffect, proto protocol) {
+	m := ir.Mirror{Cluster: t.backend(gateway, path+".backendRef", &f.BackendRef, proto), Origins: t.origins, KeepHost: true}
 	if m.Cluster == "" {
 		return
 	}
@@ -193,8 +206,8 @@ func (l *translation) mirror(g *snapshot.Object, path string, f *gw.HTTPRequestM
 	e.mirrors = append(e.mirrors, m)
 }
 
-// cors makes a cross-origin policy.
-func (l *translation) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
+// cors translates a CORS filter.
+func (t *translation) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
 	out := &ir.CORS{Credentials: f.AllowCredentials, MaxAge: "5", KeepPreflights: true} // the age is the specification's default
 	if f.MaxAge > 0 {
 		out.MaxAge = fmt.Sprint(f.MaxAge)
@@ -204,18 +217,25 @@ func (l *translation) cors(path string, f *gw.HTTPCORSFilter) *ir.CORS {
 	}
 	expose := f.ExposeHeaders
 	if i := slices.Index(expose, "*"); i >= 0 && value(f.AllowCredentials, false) {
-		l.ignored(fmt.Sprintf("%s.exposeHeaders[%d]", path, i), `"*" cannot be used with allowCredentials`, "list the headers")
+		t.ignored(fmt.Sprintf("%s.exposeHeaders[%d]", path, i), `"*" cannot be used with allowCredentials`, "list the headers")
 		expose = slices.Delete(slices.Clone(expose), i, i+1)
 	}
-	out.Methods, out.Headers, out.ExposeHeaders = joined(f.AllowMethods), joined(f.AllowHeaders), joined(expose)
+	out.Methods = joined(f.AllowMethods)
+	out.Headers = joined(f.AllowHeaders)
+	out.ExposeHeaders = joined(expose)
 	return out
 }
 
 // checkCORS returns an error message if a value is invalid in a response header, and "" otherwise.
 func checkCORS(f *gw.HTTPCORSFilter) string {
-	for _, list := range [][2]string{{"allowMethods", joined(f.AllowMethods)}, {"allowHeaders", joined(f.AllowHeaders)}, {"exposeHeaders", joined(f.ExposeHeaders)}} {
-		if emissary.CheckHeaderText(list[1]) != nil {
-			return list[0] + " has control characters"
+	lists := []struct{ field, text string }{
+		{"allowMethods", joined(f.AllowMethods)},
+		{"allowHeaders", joined(f.AllowHeaders)},
+		{"exposeHeaders", joined(f.ExposeHeaders)},
+	}
+	for _, list := range lists {
+		if emissary.CheckHeaderText(list.text) != nil {
+			return list.field + " has control characters"
 		}
 	}
 	return ""
@@ -229,6 +249,7 @@ func joined[T ~string](list []T) string {
 	return strings.Join(out, ", ")
 }
 
+// checkRedirect returns an error message for an invalid redirect, and "" otherwise.
 func checkRedirect(r *gw.HTTPRequestRedirectFilter) string {
 	if code := value(r.StatusCode, 302); !slices.Contains([]int{301, 302, 303, 307, 308}, code) {
 		return fmt.Sprintf("%d is not a valid redirect status code", code)
@@ -236,15 +257,16 @@ func checkRedirect(r *gw.HTTPRequestRedirectFilter) string {
 	if s := value(r.Scheme, "http"); s != "http" && s != "https" {
 		return fmt.Sprintf("%q is not a valid redirect scheme", s)
 	}
-	if h := string(value(r.Hostname, "a")); emissary.CheckHostname(h) != nil {
-		return fmt.Sprintf("%q is not a valid host name", h)
+	if r.Hostname != nil && emissary.CheckHostname(string(*r.Hostname)) != nil {
+		return fmt.Sprintf("%q is not a valid host name", *r.Hostname)
 	}
-	if p := value(r.Port, 80); p < 1 || p > 65535 {
-		return fmt.Sprintf("%d is not a valid port", p)
+	if r.Port != nil && !isValidPort(*r.Port) {
+		return fmt.Sprintf("%d is not a valid port", *r.Port)
 	}
 	return checkModifier(r.Path)
 }
 
+// checkModifier returns an error message for an invalid path modifier, and "" otherwise. m may be nil.
 func checkModifier(m *gw.HTTPPathModifier) string {
 	if m == nil {
 		return ""

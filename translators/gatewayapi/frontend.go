@@ -2,6 +2,10 @@
 // sections (ir.SectionFragment), and HTTPRoutes, GRPCRoutes, TLSRoutes, TCPRoutes and UDPRoutes to routes on those
 // sections. It also computes each object's status. docs/reference/gateway-api.md lists the supported features and the
 // implementation-specific choices.
+//
+// Each object is translated on its own, by a translation. Only addresses and listener conflicts depend on all Gateways, so
+// planListeners computes them once for each snapshot. A method that translates a whole object reports whether the object
+// belongs to this installation.
 package gatewayapi
 
 import (
@@ -43,8 +47,14 @@ type FrontEnd struct {
 
 // New returns the Gateway API front end. f supplies the installation's options, Module resource and gateway-wide services.
 func New(f *emissary.FrontEnd, o Options) *FrontEnd {
-	front := &FrontEnd{emissary: f, options: f.Options(), addresses: o.Addresses, services: o.Services, adoptedServices: o.Services}
-	front.externalNames = o.ExternalNameBackends
+	front := &FrontEnd{
+		emissary:        f,
+		options:         f.Options(),
+		addresses:       o.Addresses,
+		services:        o.Services,
+		adoptedServices: o.Services,
+		externalNames:   o.ExternalNameBackends,
+	}
 	if o.SeparateAdopted && o.Services == nil && !o.Addresses.IsValid() {
 		front.adoptedServices = &Services{}
 	}
@@ -67,74 +77,91 @@ func (*FrontEnd) Ambient(*snapshot.View) *ir.Fragments { return nil }
 
 // LowerWith is like Lower, but extensions lists the route's ExtensionRefs that Wasm modules apply.
 func (f *FrontEnd) LowerWith(o *snapshot.Object, v *snapshot.View, extensions Extensions) *ir.Fragments {
-	if f.options.SingleNamespace && o.Namespace != "" && o.Namespace != f.options.Namespace {
+	if o.Namespace != "" && !f.watches(o.Namespace) {
 		return nil
 	}
-	l := &translation{f: f, o: o, v: v, out: &ir.Fragments{}, refs: []ir.Origin{o.Ref}, extensions: extensions}
+	t := f.newTranslation(o, v)
+	t.extensions = extensions
 	owned := false
 	switch spec := o.Spec.(type) {
 	case *gw.GatewayClassSpec:
-		owned = l.class(spec)
+		owned = t.class(spec)
 	case *gw.GatewaySpec:
-		owned = l.gateway(spec)
+		owned = t.gateway(spec)
 	case *gw.ListenerSetSpec:
-		owned = l.listenerSet(spec)
+		owned = t.listenerSet(spec)
 	case *gw.HTTPRouteSpec:
-		owned = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.httpRule)
+		owned = translateRules(t, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, t.httpRule)
 	case *gw.GRPCRouteSpec:
-		owned = translateRules(l, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, l.grpcRule)
+		owned = translateRules(t, &spec.CommonRouteSpec, spec.Hostnames, spec.Rules, t.grpcRule)
 	case *gw.TLSRouteSpec:
-		owned = l.streamRoute(&spec.CommonRouteSpec, spec.Hostnames, streamRules(spec))
+		owned = t.streamRoute(&spec.CommonRouteSpec, spec.Hostnames, streamRules(spec))
 	case *gw.TCPRouteSpec:
-		owned = l.streamRoute(&spec.CommonRouteSpec, nil, streamRules(spec))
+		owned = t.streamRoute(&spec.CommonRouteSpec, nil, streamRules(spec))
 	case *gw.UDPRouteSpec:
-		owned = l.streamRoute(&spec.CommonRouteSpec, nil, streamRules(spec))
+		owned = t.streamRoute(&spec.CommonRouteSpec, nil, streamRules(spec))
 	case *gw.BackendTLSPolicySpec:
-		owned = l.backendTLSPolicy(spec)
+		owned = t.backendTLSPolicy(spec)
 	}
-	if !owned && len(l.out.Diagnostics) == 0 {
+	if !owned && len(t.out.Diagnostics) == 0 {
 		return nil
 	}
-	f.emissary.ApplyRouteDefaults(o, l.out, v)
-	return l.out
+	f.emissary.ApplyRouteDefaults(o, t.out, v)
+	return t.out
+}
+
+// watches reports whether the installation reads the objects of a namespace.
+func (f *FrontEnd) watches(namespace string) bool {
+	return !f.options.SingleNamespace || namespace == f.options.Namespace
 }
 
 // translation holds the state of one object's translation.
 type translation struct {
-	f          *FrontEnd
-	o          *snapshot.Object
-	v          *snapshot.View
+	frontEnd   *FrontEnd
+	object     *snapshot.Object
+	view       *snapshot.View
 	out        *ir.Fragments
 	extensions Extensions
-	// refs is the origin list; nodes share it.
-	refs []ir.Origin
+	// origins names the object. All nodes in out share the slice.
+	origins []ir.Origin
 	// resolved is a route's ResolvedRefs condition. invalid records the errors in its rules.
 	resolved, invalid conditionState
 	// clientCertificateErrors holds, by Gateway, why its client certificate for backends is unusable.
 	clientCertificateErrors map[*snapshot.Object]string
 }
 
-// report adds a diagnostic, unless it was already added, for example for another parent.
-func (l *translation) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
-	if d := l.o.About(s, c, path, message, help); !slices.Contains(l.out.Diagnostics, d) {
-		l.out.Diagnostics = append(l.out.Diagnostics, d)
+func (f *FrontEnd) newTranslation(o *snapshot.Object, v *snapshot.View) *translation {
+	return &translation{frontEnd: f, object: o, view: v, out: &ir.Fragments{}, origins: []ir.Origin{o.Ref}}
+}
+
+// addDiagnostics adds the diagnostics that were not already added, for example for another parent.
+func (t *translation) addDiagnostics(diagnostics ...snapshot.Diagnostic) {
+	for _, d := range diagnostics {
+		if !slices.Contains(t.out.Diagnostics, d) {
+			t.out.Diagnostics = append(t.out.Diagnostics, d)
+		}
 	}
 }
 
+// report adds a diagnostic about the object.
+func (t *translation) report(s snapshot.Severity, c *snapshot.Code, path, message, help string) {
+	t.addDiagnostics(t.object.About(s, c, path, message, help))
+}
+
 // fail reports an error for a part of the object that is not served.
-func (l *translation) fail(c *snapshot.Code, path, message, help string) {
-	l.report(snapshot.Error, c, path, message, help)
+func (t *translation) fail(c *snapshot.Code, path, message, help string) {
+	t.report(snapshot.Error, c, path, message, help)
 }
 
 // warn reports a problem that does not prevent serving, or that creating another object may fix.
-func (l *translation) warn(c *snapshot.Code, path, message, help string) {
-	l.report(snapshot.Warning, c, path, message, help)
+func (t *translation) warn(c *snapshot.Code, path, message, help string) {
+	t.report(snapshot.Warning, c, path, message, help)
 }
 
 // status initializes and returns the object's status.
-func (l *translation) status() *ir.Status {
-	l.out.Status = &ir.Status{Object: l.o.Ref, APIVersion: l.o.APIVersion, Generation: l.o.Generation}
-	return l.out.Status
+func (t *translation) status() *ir.Status {
+	t.out.Status = &ir.Status{Object: t.object.Ref, APIVersion: t.object.APIVersion, Generation: t.object.Generation}
+	return t.out.Status
 }
 
 // value returns *p, or absent if p is nil.

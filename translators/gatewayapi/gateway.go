@@ -11,161 +11,214 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// gateway makes the sections of a Gateway's own listeners.
-func (l *translation) gateway(spec *gw.GatewaySpec) bool {
-	ref := l.o.Ref
-	g := planned(l.f, l.v, func(w *listenerPlanSet) *gatewayPlan { return w.gateways[ref] })
+// gateway makes the sections of a Gateway's own listeners, and sets its status.
+func (t *translation) gateway(spec *gw.GatewaySpec) bool {
+	ref := t.object.Ref
+	g := planned(t.frontEnd, t.view, func(plans *listenerPlanSet) *gatewayPlan { return plans.gateways[ref] })
 	if g == nil {
-		if _, exists := l.f.controller(spec.GatewayClassName, l.v); !exists {
-			l.warn(codeClass, "spec.gatewayClassName", fmt.Sprintf("GatewayClass %q does not exist, so the Gateway is not served", spec.GatewayClassName),
-				"create it, or correct the name")
-		} else if Ours(l.v.Get(api.KindGatewayClass, "", string(spec.GatewayClassName)), l.f.options.AmbassadorID) != "" {
-			l.fail(codeClass, "spec.gatewayClassName", fmt.Sprintf("GatewayClass %q is not accepted, so the Gateway is not served", spec.GatewayClassName), "fix the GatewayClass")
-		}
+		t.reportUnservedClass(spec.GatewayClassName)
 		return false
 	}
-	s := l.status()
-	if s.Adopted = g.adopted; g.adopted {
-		l.reportAdopted(spec)
+	status := t.status()
+	status.Adopted = g.adopted
+	if g.adopted {
+		t.reportAdopted(spec)
 	}
-	accepted, programmed := g.accepted, conditionState{}
-	l.reportClientSettings(&g.client)
-	l.ignoredGatewayFields(g)
+	t.reportClientSettings(&g.client)
+	t.ignoredGatewayFields(g)
 	if g.accepted.reason == string(gw.GatewayReasonUnsupportedAddress) {
-		l.fail(codeAddress, "spec.addresses", g.accepted.message, "use an IP address, or remove addresses")
+		t.fail(codeAddress, "spec.addresses", g.accepted.message, "use an IP address, or remove addresses")
 	}
 	if !g.usable.ok() {
-		l.warn(codeAddress, "spec.addresses", g.usable.message, "use an address in the range, or remove addresses")
-		programmed.fail(g.usable.reason, g.usable.message)
+		t.warn(codeAddress, "spec.addresses", g.usable.message, "use an address in the range, or remove addresses")
 	}
-	resolved := l.clientCertificate(g)
+
+	resolved := t.clientCertificate(g)
 	var sections []*section
 	for _, p := range g.listeners {
-		sections = append(sections, l.listener(g, p))
-	}
-	valid, invalid := 0, []string(nil)
-	for _, x := range sections {
-		s.Listeners = append(s.Listeners, x.status)
-		if !x.resolved.ok() {
-			resolved.fail(string(gw.GatewayReasonListenersNotResolved), "listener "+x.status.Name+": "+x.resolved.message)
+		s := t.listener(g, p)
+		sections = append(sections, s)
+		status.Listeners = append(status.Listeners, s.status)
+		if !s.resolved.ok() {
+			resolved.fail(string(gw.GatewayReasonListenersNotResolved), "listener "+s.status.Name+": "+s.resolved.message)
 		}
-		if x.accepted.ok() {
-			valid++
-		} else {
-			invalid = append(invalid, string(x.plan.spec.Name))
-		}
-	}
-	switch why := "not accepted: " + strings.Join(invalid, ", "); {
-	case len(sections) == 0:
-		accepted.fail(string(gw.GatewayReasonListenersNotValid), "the Gateway has no listeners")
-		fallthrough
-	case valid == 0:
-		accepted.fail(string(gw.GatewayReasonListenersNotValid), why)
-		s.Conditions = append(s.Conditions, accepted.condition(string(gw.GatewayConditionAccepted), "", ""))
-	case len(invalid) > 0:
-		s.Conditions = append(s.Conditions, accepted.condition(string(gw.GatewayConditionAccepted), string(gw.GatewayReasonListenersNotValid), why))
-	default:
-		s.Conditions = append(s.Conditions, accepted.condition(string(gw.GatewayConditionAccepted), string(gw.GatewayReasonAccepted), "the Gateway is accepted"))
-	}
-	if !accepted.ok() {
-		programmed.fail(string(gw.GatewayReasonInvalid), accepted.message)
 	}
 	if g.accepted.ok() { // a closed listener keeps its hostname even if it is the Gateway's only one
-		l.sections(sections)
+		t.sections(sections)
 	}
-	s.Conditions = append(s.Conditions, programmed.condition(string(gw.GatewayConditionProgrammed), string(gw.GatewayReasonProgrammed), "the configuration is sent to Envoy"))
-	if !resolved.ok() || g.spec.TLS != nil && g.spec.TLS.Backend != nil {
-		s.Conditions = append(s.Conditions, resolved.condition(string(gw.GatewayConditionResolvedRefs), string(gw.GatewayReasonResolvedRefs), "all references are resolved"))
-	}
-	if g.insecureValidation() {
-		s.Conditions = append(s.Conditions, trueCondition(string(gw.GatewayConditionInsecureFrontendValidationMode), string(gw.GatewayReasonConfigurationChanged),
-			"clients without a valid certificate are also served"))
-	}
-	s.Service = l.service(g)
-	for _, a := range g.statusAddresses {
-		s.Addresses = append(s.Addresses, ir.StatusAddress{Type: string(gw.IPAddressType), Value: a})
+
+	status.Conditions = g.conditions(sections, resolved)
+	status.Service = t.service(g)
+	for _, address := range g.statusAddresses {
+		status.Addresses = append(status.Addresses, ir.StatusAddress{Type: string(gw.IPAddressType), Value: address})
 	}
 	return true
 }
 
+// reportUnservedClass reports why a Gateway is not served, unless its class belongs to another controller.
+func (t *translation) reportUnservedClass(class gw.ObjectName) {
+	const path = "spec.gatewayClassName"
+	if _, exists := t.frontEnd.controller(class, t.view); !exists {
+		message := fmt.Sprintf("GatewayClass %q does not exist, so the Gateway is not served", class)
+		t.warn(codeClass, path, message, "create it, or correct the name")
+	} else if Ours(t.view.Get(api.KindGatewayClass, "", string(class)), t.frontEnd.options.AmbassadorID) != "" {
+		message := fmt.Sprintf("GatewayClass %q is not accepted, so the Gateway is not served", class)
+		t.fail(codeClass, path, message, "fix the GatewayClass")
+	}
+}
+
+// conditions returns the status conditions of a Gateway with these listeners.
+func (g *gatewayPlan) conditions(sections []*section, resolved conditionState) []ir.Condition {
+	accepted := g.acceptedCondition(sections)
+	programmed := g.usable
+	if !accepted.True {
+		programmed.fail(string(gw.GatewayReasonInvalid), accepted.Message)
+	}
+	out := []ir.Condition{
+		accepted,
+		programmed.condition(string(gw.GatewayConditionProgrammed), string(gw.GatewayReasonProgrammed), messageProgrammed),
+	}
+	hasBackendTLS := g.spec.TLS != nil && g.spec.TLS.Backend != nil
+	if hasBackendTLS || !resolved.ok() {
+		out = append(out, resolved.condition(string(gw.GatewayConditionResolvedRefs), string(gw.GatewayReasonResolvedRefs), messageResolved))
+	}
+	if g.insecureValidation() {
+		const message = "clients without a valid certificate are also served"
+		out = append(out, trueCondition(gw.GatewayConditionInsecureFrontendValidationMode, gw.GatewayReasonConfigurationChanged, message))
+	}
+	return out
+}
+
+// acceptedCondition returns a Gateway's Accepted condition. One accepted listener is enough for it to be true.
+func (g *gatewayPlan) acceptedCondition(sections []*section) ir.Condition {
+	var invalid []string
+	for _, s := range sections {
+		if !s.accepted.ok() {
+			invalid = append(invalid, s.status.Name)
+		}
+	}
+	const accepted, notValid = gw.GatewayConditionAccepted, gw.GatewayReasonListenersNotValid
+	switch {
+	case !g.accepted.ok():
+		return falseCondition(accepted, g.accepted.reason, g.accepted.message)
+	case len(sections) == 0:
+		return falseCondition(accepted, notValid, "the Gateway has no listeners")
+	case len(invalid) == len(sections):
+		return falseCondition(accepted, notValid, notAccepted(invalid))
+	case len(invalid) > 0:
+		return trueCondition(accepted, notValid, notAccepted(invalid))
+	}
+	return trueCondition(accepted, gw.GatewayReasonAccepted, "the Gateway is accepted")
+}
+
+func notAccepted(listeners []string) string { return "not accepted: " + strings.Join(listeners, ", ") }
+
 // sections emits the fragments of the accepted listeners and their Secrets.
-func (l *translation) sections(all []*section) {
-	for _, x := range all {
-		if x.fragment == nil {
+func (t *translation) sections(all []*section) {
+	for _, s := range all {
+		if s.fragment == nil {
 			continue
 		}
-		l.out.Sections = append(l.out.Sections, x.fragment)
-		for _, s := range x.secrets {
-			l.addSecret(s)
+		t.out.Sections = append(t.out.Sections, s.fragment)
+		for _, secret := range s.secrets {
+			t.addSecret(secret)
 		}
 	}
 }
 
-func (l *translation) addSecret(s *ir.Secret) {
-	l.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
+func (t *translation) addSecret(s *ir.Secret) {
+	t.out.Join(&ir.Fragments{Secrets: []*ir.Secret{s}})
 }
 
-// listenerSet makes the sections of a ListenerSet's listeners.
-func (l *translation) listenerSet(spec *gw.ListenerSetSpec) bool {
-	ref := l.o.Ref
-	set := planned(l.f, l.v, func(w *listenerPlanSet) *setPlan { return w.sets[ref] })
+// listenerSet makes the sections of a ListenerSet's listeners, and sets its status.
+func (t *translation) listenerSet(spec *gw.ListenerSetSpec) bool {
+	ref := t.object.Ref
+	set := planned(t.frontEnd, t.view, func(plans *listenerPlanSet) *setPlan { return plans.sets[ref] })
 	if set == nil {
-		if parent := ParentGateway(l.o, spec); parent.GroupKind() != api.KindGateway || l.v.Get(api.KindGateway, parent.Namespace, parent.Name) == nil {
-			l.warn(codeListenerSet, "spec.parentRef", fmt.Sprintf("%s does not exist or was rejected, so the ListenerSet is not served", parent), "create the Gateway, or correct the name")
+		parent := ParentGateway(t.object, spec)
+		parentExists := parent.GroupKind() == api.KindGateway && t.view.Get(api.KindGateway, parent.Namespace, parent.Name) != nil
+		if !parentExists { // otherwise the Gateway is not served by this installation
+			message := fmt.Sprintf("%s does not exist or was rejected, so the ListenerSet is not served", parent)
+			t.warn(codeListenerSet, "spec.parentRef", message, "create the Gateway, or correct the name")
 		}
 		return false
 	}
-	s := l.status()
-	s.Adopted = set.gateway.adopted
-	const accepted, programmed = string(gw.ListenerSetConditionAccepted), string(gw.ListenerSetConditionProgrammed)
-	acceptance := set.accepted
+	status := t.status()
+	status.Adopted = set.gateway.adopted
+	accepted := set.accepted
 	if !set.gateway.accepted.ok() {
-		acceptance.fail(string(gw.ListenerSetReasonParentNotAccepted), "the Gateway is not accepted")
+		accepted.fail(string(gw.ListenerSetReasonParentNotAccepted), "the Gateway is not accepted")
 	}
-	if !acceptance.ok() {
-		l.fail(codeListenerSet, "spec.parentRef", acceptance.message, "allow the namespace in the Gateway's allowedListeners")
-		s.Conditions = []ir.Condition{falseCondition(accepted, acceptance.reason, acceptance.message), falseCondition(programmed, acceptance.reason, acceptance.message)}
+	if !accepted.ok() {
+		t.fail(codeListenerSet, "spec.parentRef", accepted.message, "allow the namespace in the Gateway's allowedListeners")
+		status.Conditions = rejectedSetConditions(accepted.reason, accepted.message)
 		return true
 	}
-	s.Gateway = set.gateway.object.Ref
+
+	status.Gateway = set.gateway.object.Ref
 	var sections []*section
-	valid, invalid := 0, []string(nil)
 	for _, p := range set.listeners {
-		x := l.listener(set.gateway, p)
-		sections = append(sections, x)
-		s.Listeners = append(s.Listeners, x.status)
-		if x.accepted.ok() && x.fragment.Closed == "" { // a listener without a usable certificate is not served
-			valid++
-		} else {
-			invalid = append(invalid, string(p.spec.Name))
+		s := t.listener(set.gateway, p)
+		sections = append(sections, s)
+		status.Listeners = append(status.Listeners, s.status)
+	}
+	t.sections(sections)
+	status.Conditions = attachedSetConditions(sections)
+	return true
+}
+
+// attachedSetConditions returns the conditions of a ListenerSet that its Gateway allows. One served listener is enough for
+// them to be true.
+func attachedSetConditions(sections []*section) []ir.Condition {
+	var invalid []string
+	for _, s := range sections {
+		isServed := s.accepted.ok() && s.fragment.Closed == "" // a listener without a usable certificate is accepted, but closed
+		if !isServed {
+			invalid = append(invalid, s.status.Name)
 		}
 	}
-	l.sections(sections)
-	reason, why := string(gw.ListenerSetReasonAccepted), "the listeners are accepted"
+	reason, message := gw.ListenerSetReasonAccepted, "the listeners are accepted"
 	if len(invalid) > 0 {
-		reason, why = string(gw.ListenerSetReasonListenersNotValid), "not accepted: "+strings.Join(invalid, ", ")
+		reason, message = gw.ListenerSetReasonListenersNotValid, notAccepted(invalid)
 	}
-	if valid == 0 {
-		s.Conditions = []ir.Condition{falseCondition(accepted, string(gw.ListenerSetReasonListenersNotValid), why), falseCondition(programmed, string(gw.ListenerSetReasonListenersNotValid), why)}
-		return true
+	if len(invalid) == len(sections) {
+		return rejectedSetConditions(string(gw.ListenerSetReasonListenersNotValid), message)
 	}
-	s.Conditions = []ir.Condition{trueCondition(accepted, reason, why), trueCondition(programmed, string(gw.ListenerSetReasonProgrammed), "the configuration is sent to Envoy")}
-	return true
+	return []ir.Condition{
+		trueCondition(gw.ListenerSetConditionAccepted, reason, message),
+		trueCondition(gw.ListenerSetConditionProgrammed, gw.ListenerSetReasonProgrammed, messageProgrammed),
+	}
+}
+
+func rejectedSetConditions(reason, message string) []ir.Condition {
+	return []ir.Condition{
+		falseCondition(gw.ListenerSetConditionAccepted, reason, message),
+		falseCondition(gw.ListenerSetConditionProgrammed, reason, message),
+	}
+}
+
+// clientCertificateRef returns the certificate that a Gateway presents to backends, or nil.
+func clientCertificateRef(spec *gw.GatewaySpec) *gw.SecretObjectReference {
+	if spec.TLS == nil || spec.TLS.Backend == nil {
+		return nil
+	}
+	return spec.TLS.Backend.ClientCertificateRef
 }
 
 // clientCertificate validates the certificate that the Gateway presents to backends. The routes emit its Secret.
-func (l *translation) clientCertificate(g *gatewayPlan) (resolved conditionState) {
-	if g.spec.TLS == nil || g.spec.TLS.Backend == nil || g.spec.TLS.Backend.ClientCertificateRef == nil {
+func (t *translation) clientCertificate(g *gatewayPlan) (resolved conditionState) {
+	ref := clientCertificateRef(g.spec)
+	if ref == nil {
 		return resolved
 	}
 	const path = "spec.tls.backend.clientCertificateRef"
-	_, reason, why := l.certificate(g.object, path, g.spec.TLS.Backend.ClientCertificateRef)
+	_, reason, why := t.certificate(g.object, path, ref)
 	if reason == string(gw.ListenerReasonInvalidCertificateRef) {
 		reason = string(gw.GatewayReasonInvalidClientCertificateRef)
 	}
 	if reason != "" {
 		resolved.fail(reason, why)
-		l.fail(codeCertificate, path, why+"; backends that require TLS receive no requests", certificateHelp(reason, g.object, g.spec.TLS.Backend.ClientCertificateRef))
+		t.fail(codeCertificate, path, why+"; backends that require TLS receive no requests", certificateHelp(reason, g.object, ref))
 	}
 	return resolved
 }

@@ -20,14 +20,21 @@ func granted(v *snapshot.View, from *snapshot.Object, to snapshot.Ref) bool {
 		return string(f.Group) == from.Group && string(f.Kind) == from.Kind && string(f.Namespace) == from.Namespace
 	}
 	isTarget := func(t gw.ReferenceGrantTo) bool {
-		return string(t.Group) == to.Group && string(t.Kind) == to.Kind && (value(t.Name, "") == "" || string(*t.Name) == to.Name)
+		name := string(value(t.Name, "")) // "" allows all objects of the kind
+		return string(t.Group) == to.Group && string(t.Kind) == to.Kind && (name == "" || name == to.Name)
 	}
 	for o := range v.Lookup(grantsByNamespaces, to.Namespace+"/"+from.Namespace) {
-		if spec, ok := o.Spec.(*gw.ReferenceGrantSpec); ok && slices.ContainsFunc(spec.From, isSource) && slices.ContainsFunc(spec.To, isTarget) {
+		spec, ok := o.Spec.(*gw.ReferenceGrantSpec)
+		if ok && slices.ContainsFunc(spec.From, isSource) && slices.ContainsFunc(spec.To, isTarget) {
 			return true
 		}
 	}
 	return false
+}
+
+// notGranted returns the message for a reference to a target in another namespace that no ReferenceGrant allows.
+func notGranted(from *snapshot.Object, namespace, target string) string {
+	return fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to %s", namespace, from.Kind, from.Namespace, target)
 }
 
 // referenceGrantHelp returns help text with the ReferenceGrant that would allow the reference.

@@ -23,7 +23,7 @@ var policiesByService = snapshot.NewIndex("gatewayapi/policies", func(o *snapsho
 var routesByService = snapshot.NewIndex("gatewayapi/routes", func(o *snapshot.Object) (keys []string) {
 	for _, b := range referencedBackends(o.Spec) {
 		if value(b.Group, "") == "" && value(b.Kind, "Service") == "Service" {
-			keys = append(keys, serviceKey(string(value(b.Namespace, gw.Namespace(o.Namespace))), string(b.Name)))
+			keys = append(keys, serviceKey(namespaceOf(b.Namespace, o), string(b.Name)))
 		}
 	}
 	return keys

@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"fmt"
+	"math"
 	"net/netip"
 	"slices"
 	"strings"
@@ -35,216 +36,286 @@ var routeKindsByProtocol = map[gw.ProtocolType][]snapshot.GroupKind{
 	gw.UDPProtocolType:   {api.KindUDPRoute},
 }
 
+// usesTLS reports whether the listener's clients connect with TLS.
+func usesTLS(l *gw.Listener) bool {
+	return l.Protocol == gw.HTTPSProtocolType || l.Protocol == gw.TLSProtocolType
+}
+
+// hasHostnames reports whether the listener's protocol can distinguish hostnames.
+func hasHostnames(l *gw.Listener) bool {
+	return l.Protocol != gw.TCPProtocolType && l.Protocol != gw.UDPProtocolType
+}
+
+// isTLSWithMode reports whether the listener has protocol TLS, as opposed to HTTPS, and the mode.
+func isTLSWithMode(l *gw.Listener, mode gw.TLSModeType) bool {
+	return l.Protocol == gw.TLSProtocolType && l.TLS != nil && value(l.TLS.Mode, gw.TLSModeTerminate) == mode
+}
+
+func isValidPort(port int32) bool { return port >= 1 && port <= math.MaxUint16 }
+
 // listener checks a listener and makes its section.
-func (l *translation) listener(g *gatewayPlan, p *listenerPlan) *section {
-	x := &section{plan: p, accepted: p.conflict}
-	spec := p.spec
-	resolved := &x.resolved
-	l.ignoredListenerFields(g, p)
-	if !p.conflict.ok() {
-		help := "use another port or hostname"
-		if p.conflictsWithOther && p.owner == g.object && l.f.services == nil && !l.f.addresses.IsValid() && isStandardPort(spec.Port) {
-			help += ", or give each Gateway its own Service with --gateway-service-template, as the chart does"
-		}
-		l.fail(codeConflict, p.path, p.conflict.message+"; listener "+string(spec.Name)+" is not served", help)
+func (t *translation) listener(g *gatewayPlan, p *listenerPlan) *section {
+	s := &section{plan: p, accepted: p.conflict}
+	t.ignoredListenerFields(g, p)
+	t.reportConflict(g, p)
+	s.status.Name = string(p.spec.Name)
+	s.status.SupportedKinds = t.kinds(p, &s.resolved)
+	t.validateListener(g, s)
+
+	f := t.sectionFragment(g, p)
+	t.terminateTLS(g, s, f)
+	t.applyClientSettings(g, p.spec, f)
+	if p.spec.TLS != nil && !usesTLS(p.spec) {
+		t.warn(codeListener, p.path+".tls", fmt.Sprintf("ignored: protocol %s has no TLS", p.spec.Protocol), "use HTTPS or TLS")
 	}
-	reject := func(reason, path, message, help string) {
-		x.accepted.fail(reason, message)
-		l.fail(codeListener, p.path+path, message, help)
+	// A listener without a valid CA certificate is closed. It keeps its hostname, which must not fall through to a wildcard listener.
+	if s.accepted.ok() || s.accepted.reason == string(gw.ListenerReasonNoValidCACertificate) {
+		s.fragment = f
 	}
-	x.status.Name = string(spec.Name)
-	x.status.SupportedKinds = l.kinds(p, resolved)
-	if p.duplicateName {
-		reject(string(gw.ListenerReasonUnsupportedValue), ".name", fmt.Sprintf("duplicate listener name %q", spec.Name), "use a unique name")
+	t.closeForUnknownGuard(g, s, f)
+	if s.fragment == nil || !g.accepted.ok() {
+		rejected := *f
+		rejected.TLS = nil // its Secrets are not in the program
+		t.out.RejectedSections = append(t.out.RejectedSections, &rejected)
+	}
+	s.status.Conditions = s.conditions(t.listenerProgrammed(g, s, f))
+	return s
+}
+
+// reportConflict reports the conflict of a listener, if it has one.
+func (t *translation) reportConflict(g *gatewayPlan, p *listenerPlan) {
+	if p.conflict.ok() {
+		return
+	}
+	help := "use another port or hostname"
+	gatewaysShareAddress := t.frontEnd.services == nil && !t.frontEnd.addresses.IsValid()
+	gatewayLosesPort := p.conflictsWithOther && p.owner == g.object
+	if gatewaysShareAddress && gatewayLosesPort && isStandardPort(p.spec.Port) {
+		help += ", or give each Gateway its own Service with --gateway-service-template, as the chart does"
+	}
+	t.fail(codeConflict, p.path, p.conflict.message+"; listener "+string(p.spec.Name)+" is not served", help)
+}
+
+// rejectListener reports an invalid field of a listener, and fails its Accepted condition.
+func (t *translation) rejectListener(s *section, reason gw.ListenerConditionReason, field, message, help string) {
+	s.accepted.fail(string(reason), message)
+	t.fail(codeListener, s.plan.path+field, message, help)
+}
+
+// validateListener checks a listener's name, protocol, port and hostname.
+func (t *translation) validateListener(g *gatewayPlan, s *section) {
+	spec := s.plan.spec
+	if s.plan.duplicateName {
+		t.rejectListener(s, gw.ListenerReasonUnsupportedValue, ".name", fmt.Sprintf("duplicate listener name %q", spec.Name), "use a unique name")
 	}
 	if routeKindsByProtocol[spec.Protocol] == nil {
-		reject(string(gw.ListenerReasonUnsupportedProtocol), ".protocol", fmt.Sprintf("protocol %q is not supported", spec.Protocol), "use HTTP, HTTPS, TLS, TCP or UDP")
+		message := fmt.Sprintf("protocol %q is not supported", spec.Protocol)
+		t.rejectListener(s, gw.ListenerReasonUnsupportedProtocol, ".protocol", message, "use HTTP, HTTPS, TLS, TCP or UDP")
 	}
-	if spec.Port < 1 || spec.Port > 65535 {
-		reject(string(gw.ListenerReasonPortUnavailable), ".port", fmt.Sprintf("%d is not a valid port", spec.Port), "1 to 65535")
-	} else if g.service == "" && slices.ContainsFunc(g.addresses, func(a string) bool { return l.f.reserved(a, spec.Port) }) {
-		reject(string(gw.ListenerReasonPortUnavailable), ".port", fmt.Sprintf("port %d is reserved for Chancery", spec.Port), "use another port")
+	isReservedOn := func(address string) bool { return t.frontEnd.reserved(address, spec.Port) }
+	switch {
+	case !isValidPort(spec.Port):
+		t.rejectListener(s, gw.ListenerReasonPortUnavailable, ".port", fmt.Sprintf("%d is not a valid port", spec.Port), "1 to 65535")
+	case g.service == "" && slices.ContainsFunc(g.addresses, isReservedOn): // behind its own Service, it binds another port
+		message := fmt.Sprintf("port %d is reserved for Chancery", spec.Port)
+		t.rejectListener(s, gw.ListenerReasonPortUnavailable, ".port", message, "use another port")
 	}
-	if err := checkWildcard(p.hostname); err != nil {
-		reject(string(gw.ListenerReasonUnsupportedValue), ".hostname", err.Error(), "use an exact name or a wildcard such as \"*.example.com\"")
+	if err := checkWildcard(s.plan.hostname); err != nil {
+		t.rejectListener(s, gw.ListenerReasonUnsupportedValue, ".hostname", err.Error(), hostnameHelp)
 	}
-	f := &ir.SectionFragment{Origin: l.o, Name: sectionName(p.owner, spec.Name), Listener: string(spec.Name), At: p.path, Addresses: g.addresses, Port: uint32(max(spec.Port, 0)), Apart: l.f.addresses.IsValid(), Hostname: p.hostname}
-	f.Service, f.BindPort = g.service, l.mapping(g, spec).BindPort
-	f.Gateway, f.Adopted, f.UDP = g.object.Ref, g.adopted, spec.Protocol == gw.UDPProtocolType
+}
+
+// sectionFragment returns the fragment of a listener, without TLS and client settings.
+func (t *translation) sectionFragment(g *gatewayPlan, p *listenerPlan) *ir.SectionFragment {
+	spec := p.spec
+	f := &ir.SectionFragment{
+		Origin:    t.object,
+		Name:      sectionName(p.owner, spec.Name),
+		Listener:  string(spec.Name),
+		At:        p.path,
+		Gateway:   g.object.Ref,
+		Adopted:   g.adopted,
+		Addresses: g.addresses,
+		Apart:     t.frontEnd.addresses.IsValid(),
+		Service:   g.service,
+		Port:      uint32(max(spec.Port, 0)),
+		BindPort:  t.mapping(g, spec).BindPort,
+		UDP:       spec.Protocol == gw.UDPProtocolType,
+		Hostname:  p.hostname,
+	}
 	if validation, _ := g.clientValidation(spec.Port); validation != nil {
 		f.Demanding = spec.Protocol == gw.HTTPSProtocolType && validation.Mode != gw.AllowInsecureFallback
 	}
-	frame := l.f.emissary.Frame(l.o, l.v)
+	// The frame has the installation's global settings, such as access logs.
+	frame := t.frontEnd.emissary.Frame(t.object, t.view)
 	f.BufferLimit, f.TCPAccessLogs = frame.BufferLimit, frame.TCPAccessLogs
-	f.TCPStatPrefix = fmt.Sprintf("ingress_%s_%d", strings.ToLower(string(spec.Protocol)), spec.Port)
-	switch spec.Protocol {
-	case gw.HTTPProtocolType, gw.HTTPSProtocolType:
+	statPrefix := "ingress_" + strings.ToLower(string(spec.Protocol))
+	f.TCPStatPrefix = fmt.Sprintf("%s_%d", statPrefix, spec.Port)
+	if spec.Protocol == gw.HTTPProtocolType || spec.Protocol == gw.HTTPSProtocolType {
 		chain := frame.Chain
-		chain.StatPrefix = "ingress_" + strings.ToLower(string(spec.Protocol))
+		chain.StatPrefix = statPrefix
 		f.HTTP = &chain
-		for _, d := range frame.Diagnostics {
-			if !slices.Contains(l.out.Diagnostics, d) {
-				l.out.Diagnostics = append(l.out.Diagnostics, d)
-			}
-		}
+		t.addDiagnostics(frame.Diagnostics...)
 	}
-	l.terminateTLS(g, x, f, resolved, reject)
-	l.applyClientSettings(g, spec, f)
-	if spec.TLS != nil && spec.Protocol != gw.HTTPSProtocolType && spec.Protocol != gw.TLSProtocolType {
-		l.warn(codeListener, p.path+".tls", fmt.Sprintf("ignored: protocol %s has no TLS", spec.Protocol), "use HTTPS or TLS")
-	}
-	if x.accepted.ok() || x.accepted.reason == string(gw.ListenerReasonNoValidCACertificate) {
-		x.fragment = f
-	}
-	l.closeForUnknownGuard(g, x, f)
-	var programmed conditionState
+	return f
+}
+
+// listenerProgrammed returns the state of a listener's Programmed condition.
+func (t *translation) listenerProgrammed(g *gatewayPlan, s *section, f *ir.SectionFragment) (programmed conditionState) {
+	const invalid, pending = string(gw.ListenerReasonInvalid), string(gw.ListenerReasonPending)
+	// The Services of SeparateAdopted are only assumed, so their ports never appear.
+	awaitsTargetPort := f.Service != "" && f.BindPort == 0 && t.frontEnd.services != nil
 	switch {
-	case !x.accepted.ok():
-		reason := string(gw.ListenerReasonInvalid)
-		if !p.conflict.ok() {
-			reason = p.conflict.reason
-		}
-		programmed.fail(reason, x.accepted.message)
+	case !s.plan.conflict.ok():
+		programmed.fail(s.plan.conflict.reason, s.accepted.message)
+	case !s.accepted.ok():
+		programmed.fail(invalid, s.accepted.message)
 	case f.Closed != "":
-		programmed.fail(string(gw.ListenerReasonInvalid), f.Closed)
-	case len(x.status.SupportedKinds) == 0:
-		programmed.fail(string(gw.ListenerReasonInvalid), "no supported route kind is allowed")
+		programmed.fail(invalid, f.Closed)
+	case len(s.status.SupportedKinds) == 0:
+		programmed.fail(invalid, "no supported route kind is allowed")
 	case !g.accepted.ok():
-		programmed.fail(string(gw.ListenerReasonInvalid), "the Gateway is not accepted")
-	case f.Service != "" && f.BindPort == 0 && l.f.services != nil: // the Services of SeparateAdopted are only assumed
-		programmed.fail(string(gw.ListenerReasonPending), fmt.Sprintf("waiting for port %d of Service %s/%s", spec.Port, l.f.options.Namespace, f.Service))
+		programmed.fail(invalid, "the Gateway is not accepted")
+	case awaitsTargetPort:
+		programmed.fail(pending, fmt.Sprintf("waiting for port %d of Service %s/%s", s.plan.spec.Port, t.frontEnd.options.Namespace, f.Service))
 	case len(g.addresses) == 0:
-		programmed.fail(string(gw.ListenerReasonPending), "the Gateway has no address")
+		programmed.fail(pending, "the Gateway has no address")
 	}
-	if x.fragment == nil || !g.accepted.ok() {
-		rejected := *f
-		rejected.TLS = nil // its Secrets are not in the program
-		l.out.RejectedSections = append(l.out.RejectedSections, &rejected)
+	return programmed
+}
+
+// conditions returns the listener's status conditions.
+func (s *section) conditions(programmed conditionState) []ir.Condition {
+	conflicted := falseCondition(gw.ListenerConditionConflicted, gw.ListenerReasonNoConflicts, "the listener has no conflicts")
+	if conflict := s.plan.conflict; !conflict.ok() {
+		conflicted = trueCondition(conflicted.Type, conflict.reason, conflict.message)
 	}
-	conflict := falseCondition(string(gw.ListenerConditionConflicted), string(gw.ListenerReasonNoConflicts), "the listener has no conflicts")
-	if !p.conflict.ok() {
-		conflict = trueCondition(conflict.Type, p.conflict.reason, p.conflict.message)
+	out := []ir.Condition{
+		s.accepted.condition(string(gw.ListenerConditionAccepted), string(gw.ListenerReasonAccepted), "the listener is accepted"),
+		programmed.condition(string(gw.ListenerConditionProgrammed), string(gw.ListenerReasonProgrammed), messageProgrammed),
+		s.resolved.condition(string(gw.ListenerConditionResolvedRefs), string(gw.ListenerReasonResolvedRefs), messageResolved),
+		conflicted,
 	}
-	x.status.Conditions = []ir.Condition{
-		x.accepted.condition(string(gw.ListenerConditionAccepted), string(gw.ListenerReasonAccepted), "the listener is accepted"),
-		programmed.condition(string(gw.ListenerConditionProgrammed), string(gw.ListenerReasonProgrammed), "the configuration is sent to Envoy"),
-		resolved.condition(string(gw.ListenerConditionResolvedRefs), string(gw.ListenerReasonResolvedRefs), "all references are resolved"),
-		conflict,
+	if s.plan.overlap != nil {
+		out = append(out, *s.plan.overlap)
 	}
-	if p.overlap != nil {
-		x.status.Conditions = append(x.status.Conditions, *p.overlap)
-	}
-	return x
+	return out
 }
 
 // kinds returns the kinds of routes that may attach.
-func (l *translation) kinds(p *listenerPlan, resolved *conditionState) []snapshot.GroupKind {
+func (t *translation) kinds(p *listenerPlan, resolved *conditionState) []snapshot.GroupKind {
 	supported := routeKindsByProtocol[p.spec.Protocol]
 	if p.spec.AllowedRoutes == nil || len(p.spec.AllowedRoutes.Kinds) == 0 {
 		return supported
 	}
-	out, first := []snapshot.GroupKind{}, len(l.out.Diagnostics)
+	out := []snapshot.GroupKind{}
+	first := len(t.out.Diagnostics)
 	for i, k := range p.spec.AllowedRoutes.Kinds {
 		kind := snapshot.GroupKind{Group: string(value(k.Group, gw.GroupName)), Kind: string(k.Kind)}
 		if !slices.Contains(supported, kind) {
 			why := fmt.Sprintf("protocol %s does not support routes of kind %s", p.spec.Protocol, kind)
 			resolved.fail(string(gw.ListenerReasonInvalidRouteKinds), why)
-			l.fail(codeKinds, fmt.Sprintf("%s.allowedRoutes.kinds[%d]", p.path, i), why, "")
+			t.fail(codeKinds, fmt.Sprintf("%s.allowedRoutes.kinds[%d]", p.path, i), why, "")
 			continue
 		}
 		if !slices.Contains(out, kind) {
 			out = append(out, kind)
 		}
 	}
-	for i := first; i < len(l.out.Diagnostics); i++ {
-		l.out.Diagnostics[i].EntryOnly = len(out) > 0
+	// If another kind is left, the errors affect only their own entries, and not the listener.
+	for i := first; i < len(t.out.Diagnostics); i++ {
+		t.out.Diagnostics[i].EntryOnly = len(out) > 0
 	}
 	return out
 }
 
 // terminateTLS applies a listener's TLS settings. A listener without a usable certificate fails closed: it is not served, and
 // its hostname does not fall through to a wildcard listener.
-func (l *translation) terminateTLS(g *gatewayPlan, x *section, f *ir.SectionFragment, resolved *conditionState, reject func(reason, path, message, help string)) {
-	spec, path := x.plan.spec, x.plan.path+".tls"
-	if spec.Protocol != gw.HTTPSProtocolType && spec.Protocol != gw.TLSProtocolType {
+func (t *translation) terminateTLS(g *gatewayPlan, s *section, f *ir.SectionFragment) {
+	spec, path := s.plan.spec, s.plan.path+".tls"
+	if !usesTLS(spec) {
 		return
 	}
 	f.ReadTLS = true
 	if spec.TLS == nil {
-		reject(string(gw.ListenerReasonUnsupportedValue), ".tls", fmt.Sprintf("protocol %s needs tls", spec.Protocol), "set tls.certificateRefs")
+		t.rejectListener(s, gw.ListenerReasonUnsupportedValue, ".tls", fmt.Sprintf("protocol %s needs tls", spec.Protocol), "set tls.certificateRefs")
 		return
 	}
 	for _, option := range sortedKeys(spec.TLS.Options) {
-		l.warn(codeUnsupported, path+".options["+string(option)+"]", "ignored: TLS options are not supported", "")
+		t.warn(codeUnsupported, path+".options["+string(option)+"]", "ignored: TLS options are not supported", "")
 	}
 	switch mode := value(spec.TLS.Mode, gw.TLSModeTerminate); {
-	case mode == gw.TLSModePassthrough && spec.Protocol == gw.TLSProtocolType:
+	case isTLSWithMode(spec, gw.TLSModePassthrough):
 		if len(spec.TLS.CertificateRefs) > 0 {
-			l.warn(codeListener, path+".certificateRefs", "ignored: the TLS mode is Passthrough", "use mode: Terminate")
+			t.warn(codeListener, path+".certificateRefs", "ignored: the TLS mode is Passthrough", "use mode: Terminate")
 		}
 		return
 	case mode != gw.TLSModeTerminate:
-		reject(string(gw.ListenerReasonUnsupportedValue), ".tls.mode", fmt.Sprintf("mode %q cannot be used with protocol %s", mode, spec.Protocol), "Terminate")
+		message := fmt.Sprintf("mode %q cannot be used with protocol %s", mode, spec.Protocol)
+		t.rejectListener(s, gw.ListenerReasonUnsupportedValue, ".tls.mode", message, "Terminate")
 		return
 	}
-	tls := &ir.DownstreamTLS{}
-	if len(spec.TLS.CertificateRefs) == 0 {
-		why := "no certificate is specified"
-		resolved.fail(string(gw.ListenerReasonInvalidCertificateRef), why)
-		l.fail(codeCertificate, path+".certificateRefs", why, "certificateRefs: [{name: a-secret}]")
-	}
-	for i := range spec.TLS.CertificateRefs {
-		at := fmt.Sprintf("%s.certificateRefs[%d]", path, i)
-		c, reason, why := l.certificate(x.plan.owner, at, &spec.TLS.CertificateRefs[i])
-		if reason != "" {
-			resolved.fail(reason, why)
-			l.fail(codeCertificate, at, why, certificateHelp(reason, x.plan.owner, &spec.TLS.CertificateRefs[i]))
-			continue
-		}
-		if !slices.Contains(tls.Certificates, c.Secret.Name) {
-			tls.Certificates = append(tls.Certificates, c.Secret.Name)
-			x.secrets = append(x.secrets, c.Secret)
-		}
-	}
+
+	tls := &ir.DownstreamTLS{Certificates: t.serverCertificates(s)}
 	if len(tls.Certificates) == 0 {
 		f.Closed = "none of its certificates can be used"
 		return
 	}
-	l.applyClientValidation(g, x, f, tls, resolved)
-	if f.Closed == "" {
-		f.TLS = tls
-		if spec.Protocol == gw.HTTPSProtocolType {
-			tls.Params.ALPN = []string{"h2", "http/1.1"}
-		}
-	} else {
-		x.secrets = nil
+	t.applyClientValidation(g, s, f, tls)
+	if f.Closed != "" {
+		s.secrets = nil
+		return
 	}
+	if spec.Protocol == gw.HTTPSProtocolType {
+		tls.Params.ALPN = []string{"h2", "http/1.1"}
+	}
+	f.TLS = tls
+}
+
+// serverCertificates adds the Secrets of a listener's usable certificates to its section, and returns their names.
+func (t *translation) serverCertificates(s *section) (names []string) {
+	refs, path := s.plan.spec.TLS.CertificateRefs, s.plan.path+".tls.certificateRefs"
+	if len(refs) == 0 {
+		const why = "no certificate is specified"
+		s.resolved.fail(string(gw.ListenerReasonInvalidCertificateRef), why)
+		t.fail(codeCertificate, path, why, "certificateRefs: [{name: a-secret}]")
+	}
+	for i := range refs {
+		at := fmt.Sprintf("%s[%d]", path, i)
+		c, reason, why := t.certificate(s.plan.owner, at, &refs[i])
+		if reason != "" {
+			s.resolved.fail(reason, why)
+			t.fail(codeCertificate, at, why, certificateHelp(reason, s.plan.owner, &refs[i]))
+			continue
+		}
+		if !slices.Contains(names, c.Secret.Name) {
+			names = append(names, c.Secret.Name)
+			s.secrets = append(s.secrets, c.Secret)
+		}
+	}
+	return names
 }
 
 // certificate resolves a certificate reference of owner. reason is empty if the certificate is usable.
-func (l *translation) certificate(owner *snapshot.Object, path string, ref *gw.SecretObjectReference) (c *emissary.Certificate, reason, why string) {
-	group, kind := value(ref.Group, ""), value(ref.Kind, "Secret")
-	if group != "" || kind != "Secret" {
-		return nil, string(gw.ListenerReasonInvalidCertificateRef), fmt.Sprintf("a certificate must be in a Secret, not in a %s", snapshot.GroupKind{Group: string(group), Kind: string(kind)})
+func (t *translation) certificate(owner *snapshot.Object, path string, ref *gw.SecretObjectReference) (c *emissary.Certificate, reason, why string) {
+	kind := snapshot.GroupKind{Group: string(value(ref.Group, "")), Kind: string(value(ref.Kind, "Secret"))}
+	if kind != snapshot.KindSecret {
+		return nil, string(gw.ListenerReasonInvalidCertificateRef), fmt.Sprintf("a certificate must be in a Secret, not in a %s", kind)
 	}
 	to := secretRef(owner, ref)
-	if !granted(l.v, owner, to) {
-		return nil, string(gw.ListenerReasonRefNotPermitted), fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to Secret %s", to.Namespace, owner.Kind, owner.Namespace, to.Name)
+	if !granted(t.view, owner, to) {
+		return nil, string(gw.ListenerReasonRefNotPermitted), notGranted(owner, to.Namespace, "Secret "+to.Name)
 	}
-	c, err := l.f.emissary.Certificate(l.o, path, to.Namespace, to.Name, l.v)
+	c, err := t.frontEnd.emissary.Certificate(t.object, path, to.Namespace, to.Name, t.view)
 	if err != nil {
 		return nil, string(gw.ListenerReasonInvalidCertificateRef), err.Error()
 	}
-	for _, d := range c.Diagnostics {
-		if !slices.Contains(l.out.Diagnostics, d) {
-			l.out.Diagnostics = append(l.out.Diagnostics, d)
-		}
-	}
+	t.addDiagnostics(c.Diagnostics...)
 	return c, "", ""
 }
 
 func secretRef(owner *snapshot.Object, ref *gw.SecretObjectReference) snapshot.Ref {
-	return snapshot.Ref{Kind: "Secret", Namespace: string(value(ref.Namespace, gw.Namespace(owner.Namespace))), Name: string(ref.Name)}
+	return snapshot.Ref{Kind: "Secret", Namespace: namespaceOf(ref.Namespace, owner), Name: string(ref.Name)}
 }
 
 // certificateHelp returns the help text for an unusable certificate reference.
@@ -254,6 +325,8 @@ func certificateHelp(reason string, owner *snapshot.Object, ref *gw.SecretObject
 	}
 	return "refer to a Secret of type kubernetes.io/tls with tls.crt and tls.key"
 }
+
+const hostnameHelp = `use an exact name or a wildcard such as "*.example.com"`
 
 // checkWildcard accepts only "*", or a DNS name with an optional "*." prefix (Gateway API: Hostname).
 func checkWildcard(name string) error {

@@ -14,24 +14,42 @@ import (
 // value takes precedence.
 type rank [6]uint32
 
+// The positions in a rank.
+const (
+	rankPathType = iota
+	rankPathLength
+	rankHasMethod
+	// rankHeaders and rankQueryParams count the matches of that kind.
+	rankHeaders
+	rankQueryParams
+	// rankExactValues breaks ties. Its upper half counts the exact header matches, and its lower half the exact query matches.
+	rankExactValues
+
+	// A GRPCRoute has these in place of the path.
+	rankServiceLength = rankPathType
+	rankMethodLength  = rankPathLength
+)
+
 // orderKey returns a key whose descending order is the route precedence of Gateway API (HTTPRouteSpec.hostnames,
 // HTTPRouteRule.matches, and their GRPCRoute equivalents). It compares the length of an exact hostname, the length of any
 // hostname, the rank, the object's age and name, and finally the position within the object.
 func orderKey(name string, r *rank, o *snapshot.Object, position ...int) string {
-	precise, length := uint32(0), uint32(len(name))
+	length := uint32(len(name))
+	exactLength := uint32(0)
 	if !strings.HasPrefix(name, "*") {
-		precise = length
+		exactLength = length
 	}
-	k := binary.BigEndian.AppendUint32(nil, precise)
+	k := binary.BigEndian.AppendUint32(nil, exactLength)
 	k = binary.BigEndian.AppendUint32(k, length)
 	for _, n := range r {
 		k = binary.BigEndian.AppendUint32(k, n)
 	}
-	seconds := uint64(0) // an object without a creation time is the oldest
+	created := uint64(0) // an object without a creation time is the oldest
 	if !o.Created.IsZero() {
-		seconds = uint64(o.Created.UnixNano()) ^ 1<<63
+		created = uint64(o.Created.UnixNano()) ^ 1<<63 // flipping the sign bit keeps the order of signed numbers
 	}
-	k = binary.BigEndian.AppendUint64(k, ^seconds)
+	// From here on the lesser value takes precedence, so the bits are inverted.
+	k = binary.BigEndian.AppendUint64(k, ^created)
 	k = appendInverted(k, o.Namespace+"/"+o.Name)
 	k = appendInverted(k, o.Kind)
 	for _, n := range position {
@@ -45,15 +63,20 @@ func appendInverted(k []byte, s string) []byte {
 	for i := range len(s) {
 		k = append(k, ^s[i])
 	}
-	return append(k, 0xff)
+	return append(k, 0xff) // so that "a" precedes "ab"
 }
 
 // fragment emits a route for one hostname of one listener.
-func (l *translation) fragment(a *attachment, name string, r *ir.Route, rk *rank, position ...int) {
-	order := orderKey(a.matchingHostname(name), rk, l.o, position...)
-	l.out.Routes = append(l.out.Routes, &ir.RouteFragment{
-		Origin: l.o, Section: a.section(), Hosts: ir.HostPattern{Kind: ir.HostGlob, Value: name}, Group: order, Order: order, Route: r,
-		Always: r.Match.PathKind != ir.PathRegex && ir.IsChallengePath(r.Match.Path),
+func (t *translation) fragment(a *attachment, name string, r *ir.Route, rk *rank, position ...int) {
+	order := orderKey(a.matchingHostname(name), rk, t.object, position...)
+	t.out.Routes = append(t.out.Routes, &ir.RouteFragment{
+		Origin:  t.object,
+		Section: a.section(),
+		Hosts:   ir.HostPattern{Kind: ir.HostGlob, Value: name},
+		Group:   order,
+		Order:   order,
+		Route:   r,
+		Always:  r.Match.PathKind != ir.PathRegex && ir.IsChallengePath(r.Match.Path),
 	})
 }
 

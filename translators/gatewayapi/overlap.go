@@ -10,7 +10,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
-	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // findOverlaps sets OverlappingTLSConfig on each listener whose connections a client may reuse for another listener of the Gateway,
@@ -19,12 +18,11 @@ import (
 func (f *FrontEnd) findOverlaps(g *gatewayPlan, v *snapshot.View) {
 	byPort := map[int32][]*listenerPlan{}
 	for _, p := range g.allListeners() {
-		if usesTLS := p.spec.Protocol == gw.HTTPSProtocolType || p.spec.Protocol == gw.TLSProtocolType; usesTLS && p.conflict.ok() {
+		if usesTLS(p.spec) && p.conflict.ok() {
 			byPort[p.spec.Port] = append(byPort[p.spec.Port], p)
 		}
 	}
-	const condition = string(gw.ListenerConditionOverlappingTLSConfig)
-	describe := func(p *listenerPlan) string { return p.owner.Ref.String() + " listener " + string(p.spec.Name) }
+	const condition = gw.ListenerConditionOverlappingTLSConfig
 	for _, listeners := range byPort {
 		if len(listeners) < 2 {
 			continue
@@ -33,9 +31,11 @@ func (f *FrontEnd) findOverlaps(g *gatewayPlan, v *snapshot.View) {
 		byHostname := firstOverlaps(listeners, func(p *listenerPlan) []string { return []string{p.hostname} })
 		for i, p := range listeners {
 			if other := byCertificate[i]; other != nil {
-				p.overlap = new(trueCondition(condition, string(gw.ListenerReasonOverlappingCertificates), "a certificate also covers names of "+describe(other)))
+				message := "a certificate also covers names of " + other.describe()
+				p.overlap = new(trueCondition(condition, gw.ListenerReasonOverlappingCertificates, message))
 			} else if other := byHostname[i]; other != nil {
-				p.overlap = new(trueCondition(condition, string(gw.ListenerReasonOverlappingHostnames), fmt.Sprintf("hostnames %q and %q (%s) overlap", p.hostname, other.hostname, describe(other))))
+				message := fmt.Sprintf("hostnames %q and %q (%s) overlap", p.hostname, other.hostname, other.describe())
+				p.overlap = new(trueCondition(condition, gw.ListenerReasonOverlappingHostnames, message))
 			}
 		}
 	}
@@ -49,14 +49,16 @@ func firstOverlaps(listeners []*listenerPlan, namesOf func(*listenerPlan) []stri
 		positions = slices.Compact(positions)
 		return positions[:min(2, len(positions))]
 	}
-	names, holders := make([][]string, len(listeners)), map[string][]int{}
+	names := make([][]string, len(listeners))
+	holders := map[string][]int{} // the listeners that have each name
 	for i, p := range listeners {
 		names[i] = namesOf(p)
 		for _, name := range names[i] {
 			holders[name] = firstTwo(append(holders[name], i))
 		}
 	}
-	index, overlapping := hostname.NewIndex(slices.Collect(maps.Keys(holders)), func(name string) string { return name }), map[string][]int{}
+	index := hostname.NewIndex(slices.Collect(maps.Keys(holders)), func(name string) string { return name })
+	overlapping := map[string][]int{} // the listeners that have a name which overlaps each name
 	for name := range holders {
 		for _, other := range append(index.Covering(name), index.Covered(name)...) {
 			overlapping[name] = firstTwo(append(overlapping[name], holders[other]...))
@@ -68,7 +70,8 @@ func firstOverlaps(listeners []*listenerPlan, namesOf func(*listenerPlan) []stri
 		for _, name := range names[i] {
 			others = append(others, overlapping[name]...)
 		}
-		if others = slices.DeleteFunc(others, func(j int) bool { return j == i }); len(others) > 0 {
+		others = slices.DeleteFunc(others, func(j int) bool { return j == i })
+		if len(others) > 0 {
 			out[i] = listeners[slices.Min(others)]
 		}
 	}
@@ -80,9 +83,9 @@ func (f *FrontEnd) certificateNames(p *listenerPlan, v *snapshot.View) (names []
 	if p.spec.TLS == nil {
 		return nil
 	}
-	l := &translation{f: f, o: p.owner, v: v, out: &ir.Fragments{}} // the listener's own translation reports the errors
+	t := f.newTranslation(p.owner, v) // discarded, because the listener's own translation reports the errors
 	for i := range p.spec.TLS.CertificateRefs {
-		if c, reason, _ := l.certificate(p.owner, "", &p.spec.TLS.CertificateRefs[i]); reason == "" {
+		if c, reason, _ := t.certificate(p.owner, "", &p.spec.TLS.CertificateRefs[i]); reason == "" {
 			for _, name := range c.Names {
 				names = append(names, strings.ToLower(name))
 			}

@@ -2,6 +2,7 @@ package gatewayapi
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -10,7 +11,6 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -33,36 +33,44 @@ func (a *attachment) section() string { return sectionName(a.owner, a.spec.Name)
 
 // parents returns the distinct listeners that the route attaches to, and initializes its status for each parent that this
 // installation serves. A route without hostnames inherits the hostname of each listener.
-func (l *translation) parents(spec *gw.CommonRouteSpec, hostnames []gw.Hostname) (all []*attachment, owned bool) {
+func (t *translation) parents(spec *gw.CommonRouteSpec, hostnames []gw.Hostname) (all []*attachment, owned bool) {
 	var parents []ir.ParentStatus
 	refs, names := spec.ParentRefs, validHostnames(hostnames)
 	for i := range refs {
-		p, got := l.parent(fmt.Sprintf("spec.parentRefs[%d]", i), &refs[i], names)
+		p, attachments := t.parent(fmt.Sprintf("spec.parentRefs[%d]", i), &refs[i], names)
 		if p == nil {
 			continue
 		}
 		parents = append(parents, *p)
-		for _, a := range got {
+		for _, a := range attachments {
 			if !slices.ContainsFunc(all, func(o *attachment) bool { return o.section() == a.section() }) {
 				all = append(all, a)
 			}
 		}
 	}
-	hasGateways := func(w *listenerPlanSet) bool { return len(w.gateways) > 0 }
-	if spec.UseDefaultGateways == gw.GatewayDefaultScopeAll && (len(parents) > 0 || len(refs) == 0 && planned(l.f, l.v, hasGateways)) {
-		l.ignored("spec.useDefaultGateways", "default Gateways are not supported", "name the Gateway in parentRefs")
+	if spec.UseDefaultGateways == gw.GatewayDefaultScopeAll && t.mayBeOurs(len(refs), len(parents)) {
+		t.ignored("spec.useDefaultGateways", "default Gateways are not supported", "name the Gateway in parentRefs")
 	}
 	if len(parents) == 0 {
 		return nil, false
 	}
 	for i, h := range hostnames {
 		if err := checkRouteName(h); err != nil {
-			l.invalid.fail(string(gw.RouteReasonUnsupportedValue), err.Error())
-			l.fail(codeValue, fmt.Sprintf("spec.hostnames[%d]", i), err.Error(), "use an exact name or a wildcard such as \"*.example.com\"")
+			t.invalid.fail(string(gw.RouteReasonUnsupportedValue), err.Error())
+			t.fail(codeValue, fmt.Sprintf("spec.hostnames[%d]", i), err.Error(), hostnameHelp)
 		}
 	}
-	l.status().Parents = parents
+	t.status().Parents = parents
 	return all, true
+}
+
+// mayBeOurs reports whether a route that asks for default Gateways may be meant for this installation. refs is the number of
+// its parentRefs, and served the number of those that this installation serves.
+func (t *translation) mayBeOurs(refs, served int) bool {
+	if refs > 0 {
+		return served > 0
+	}
+	return planned(t.frontEnd, t.view, func(plans *listenerPlanSet) bool { return len(plans.gateways) > 0 })
 }
 
 // validHostnames returns the valid hostnames in lower case. It returns nil only for a route without hostnames, which inherits the
@@ -80,6 +88,7 @@ func validHostnames(hostnames []gw.Hostname) []string {
 	return out
 }
 
+// checkRouteName validates an entry of a route's spec.hostnames.
 func checkRouteName(h gw.Hostname) error {
 	if h == "*" {
 		return fmt.Errorf("%q is not a valid host name", h)
@@ -88,117 +97,154 @@ func checkRouteName(h gw.Hostname) error {
 }
 
 // parent resolves one parentRef. It returns nil if this installation does not serve the parent.
-func (l *translation) parent(path string, ref *gw.ParentReference, hostnames []string) (*ir.ParentStatus, []*attachment) {
-	p := &ir.ParentStatus{Parent: Parent(l.o, ref)}
+func (t *translation) parent(path string, ref *gw.ParentReference, hostnames []string) (*ir.ParentStatus, []*attachment) {
+	p := &ir.ParentStatus{Parent: Parent(t.object, ref)}
 	to := p.Parent.Ref()
-	if to.GroupKind() != api.KindGateway && to.GroupKind() != api.KindListenerSet {
+	if !hasListeners(to) || !t.frontEnd.watches(to.Namespace) {
 		return nil, nil
 	}
-	if l.f.options.SingleNamespace && to.Namespace != l.f.options.Namespace {
-		return nil, nil
-	}
-	o := l.v.Get(to.GroupKind(), to.Namespace, to.Name)
+	o := t.view.Get(to.GroupKind(), to.Namespace, to.Name)
 	if o == nil {
 		help := "create it, or correct the name"
-		if namespace := l.findParentNamespace(to); namespace != "" {
+		if namespace := t.findParentNamespace(to); namespace != "" {
 			help = "to use the one in namespace " + namespace + ", set namespace in the parentRef"
 		}
-		l.warn(codeParent, path, to.String()+" does not exist or was rejected", help)
+		t.warn(codeParent, path, to.String()+" does not exist or was rejected", help)
 		return nil, nil
 	}
-	gateway, listeners, rejection := o, []gw.Listener(nil), ""
-	if set, is := o.Spec.(*gw.ListenerSetSpec); is {
+	gateway := o
+	set, isSet := o.Spec.(*gw.ListenerSetSpec)
+	if isSet {
 		parent := ParentGateway(o, set)
-		if gateway = l.v.Get(parent.GroupKind(), parent.Namespace, parent.Name); gateway == nil {
+		gateway = t.view.Get(parent.GroupKind(), parent.Namespace, parent.Name)
+		if gateway == nil {
 			return nil, nil
-		}
-		for _, e := range set.Listeners {
-			listeners = append(listeners, gw.Listener(e))
 		}
 	}
 	spec, ok := gateway.Spec.(*gw.GatewaySpec)
 	if !ok {
 		return nil, nil
 	}
-	if p.Controller, _ = l.f.controller(spec.GatewayClassName, l.v); p.Controller == "" {
+	p.Controller, _ = t.frontEnd.controller(spec.GatewayClassName, t.view)
+	if p.Controller == "" {
 		return nil, nil
 	}
-	p.Adopted = l.f.adopts(spec.GatewayClassName, l.v)
-	if gateway == o {
-		listeners = spec.Listeners
-	} else if !l.setAllowed(spec, gateway, o) {
-		rejection = gateway.Ref.String() + " does not allow the ListenerSet"
+	p.Adopted = t.frontEnd.adopts(spec.GatewayClassName, t.view)
+
+	listeners := spec.Listeners
+	if isSet {
+		listeners = setListeners(set)
 	}
-	got, reason, why, help := l.listeners(o, gateway, listeners, &p.Parent, hostnames)
-	if rejection != "" {
-		got, reason, why, help = nil, string(gw.RouteReasonNotAllowedByListeners), rejection, "check spec.allowedListeners of the Gateway"
+	setRejected := isSet && !allowsListenerSet(t.view, spec, gateway, o)
+	attachments, rejection := t.selectListeners(o, gateway, listeners, &p.Parent, hostnames)
+	if setRejected {
+		rejection = &parentRejection{
+			reason:  gw.RouteReasonNotAllowedByListeners,
+			message: gateway.Ref.String() + " does not allow the ListenerSet",
+			help:    "check spec.allowedListeners of the Gateway",
+		}
 	}
-	if reason != "" {
-		l.fail(codeParent, path, why, help)
-		p.Conditions = []ir.Condition{falseCondition(string(gw.RouteConditionAccepted), reason, why)}
+	if rejection != nil {
+		t.fail(codeParent, path, rejection.message, rejection.help)
+		p.Conditions = []ir.Condition{falseCondition(gw.RouteConditionAccepted, rejection.reason, rejection.message)}
 		return p, nil
 	}
-	for _, a := range got {
+	for _, a := range attachments {
 		p.Attached = append(p.Attached, string(a.spec.Name))
-		l.reportUnknownGuard(path, a, p.Adopted)
+		t.reportUnknownGuard(path, a, p.Adopted)
 	}
-	return p, got
+	return p, attachments
 }
 
-func (l *translation) setAllowed(spec *gw.GatewaySpec, gateway, set *snapshot.Object) bool {
+// parentRejection is the reason why a route is not attached to a parent.
+type parentRejection struct {
+	reason        gw.RouteConditionReason
+	message, help string
+}
+
+// setListeners returns the listeners of a ListenerSet in the type of a Gateway's.
+func setListeners(spec *gw.ListenerSetSpec) []gw.Listener {
+	listeners := make([]gw.Listener, len(spec.Listeners))
+	for i, entry := range spec.Listeners {
+		listeners[i] = gw.Listener(entry)
+	}
+	return listeners
+}
+
+// allowsListenerSet reports whether a Gateway allows the ListenerSet's namespace. By default it allows none.
+func allowsListenerSet(v *snapshot.View, spec *gw.GatewaySpec, gateway, set *snapshot.Object) bool {
 	if spec.AllowedListeners == nil || spec.AllowedListeners.Namespaces == nil {
 		return false
 	}
 	n := spec.AllowedListeners.Namespaces
-	return namespaceAllowed(l.v, value(n.From, gw.NamespacesFromNone), n.Selector, gateway.Namespace, set.Namespace)
+	return namespaceAllowed(v, value(n.From, gw.NamespacesFromNone), n.Selector, gateway.Namespace, set.Namespace)
 }
 
 // findParentNamespace returns a namespace that has a parent of this kind and name, or "".
-func (l *translation) findParentNamespace(to snapshot.Ref) string {
-	for o := range l.v.Lookup(parentsByName, to.Kind+"/"+to.Name) {
+func (t *translation) findParentNamespace(to snapshot.Ref) string {
+	for o := range t.view.Lookup(parentsByName, to.Kind+"/"+to.Name) {
 		return o.Namespace
 	}
 	return ""
 }
 
-// listeners returns the listeners of a parent that accept the route. reason is empty if there is at least one.
-func (l *translation) listeners(owner, gateway *snapshot.Object, all []gw.Listener, ref *ir.ParentRef, hostnames []string) (got []*attachment, reason, why, help string) {
-	named, kindAllowed, allowed := 0, 0, 0
-	var available, hosts []string
+// selectListeners returns the listeners of a parent that accept the route. If there are none, it returns the first requirement
+// that no listener meets.
+func (t *translation) selectListeners(owner, gateway *snapshot.Object, all []gw.Listener, ref *ir.ParentRef,
+	hostnames []string) ([]*attachment, *parentRejection) {
+	var attachments []*attachment
+	var anySelected, anyAllowsKind bool
+	var available, allowedHosts []string
 	for i := range all {
 		s := &all[i]
 		available = append(available, fmt.Sprintf("%s (port %d)", s.Name, s.Port))
-		if ref.SectionName != "" && ref.SectionName != string(s.Name) || ref.Port != 0 && ref.Port != s.Port {
+		if !selectsListener(ref, s) {
 			continue
 		}
-		named++
-		if !l.allowsKind(s) {
+		anySelected = true
+		if !t.allowsKind(s) {
 			continue
 		}
-		kindAllowed++
-		if !l.allowsNamespace(s, owner) {
+		anyAllowsKind = true
+		if !t.allowsNamespace(s, owner) {
 			continue
 		}
-		allowed++
-		hosts = append(hosts, fmt.Sprintf("%q", hostnameOf(s)))
+		allowedHosts = append(allowedHosts, fmt.Sprintf("%q", hostnameOf(s)))
 		if names := intersect(hostnameOf(s), hostnames); len(names) > 0 {
-			got = append(got, &attachment{gateway: gateway, owner: owner, spec: s, index: i, names: names, hostnames: hostnames})
+			attachments = append(attachments, &attachment{gateway: gateway, owner: owner, spec: s, index: i, names: names, hostnames: hostnames})
 		}
 	}
-	switch {
-	case named == 0:
-		return nil, string(gw.RouteReasonNoMatchingParent), fmt.Sprintf("%s has no listener%s", ref.Ref(), describeSelection(ref)), "it has " + strings.Join(available, ", ")
-	case kindAllowed == 0:
-		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of kind %s", ref.Ref(), describeSelection(ref), l.o.Kind),
-			"check the listener's protocol and allowedRoutes.kinds"
-	case allowed == 0:
-		return nil, string(gw.RouteReasonNotAllowedByListeners), fmt.Sprintf("no listener of %s%s allows routes of namespace %s", ref.Ref(), describeSelection(ref), l.o.Namespace),
-			fmt.Sprintf("ask the Gateway's owner to select namespace %s in allowedRoutes.namespaces; by default, a listener allows only routes in its own namespace, %s", l.o.Namespace, owner.Namespace)
-	case len(got) == 0:
-		return nil, string(gw.RouteReasonNoMatchingListenerHostname), fmt.Sprintf("no listener of %s%s matches a hostname of the route", ref.Ref(), describeSelection(ref)),
-			"spec.hostnames must intersect " + strings.Join(hosts, " or ")
+	if len(attachments) > 0 {
+		return attachments, nil
 	}
-	return got, "", "", ""
+
+	noListener := fmt.Sprintf("no listener of %s%s", ref.Ref(), describeSelection(ref))
+	r := &parentRejection{reason: gw.RouteReasonNotAllowedByListeners}
+	switch {
+	case !anySelected:
+		r.reason = gw.RouteReasonNoMatchingParent
+		r.message = fmt.Sprintf("%s has no listener%s", ref.Ref(), describeSelection(ref))
+		r.help = "it has " + strings.Join(available, ", ")
+	case !anyAllowsKind:
+		r.message = noListener + " allows routes of kind " + t.object.Kind
+		r.help = "check the listener's protocol and allowedRoutes.kinds"
+	case len(allowedHosts) == 0:
+		r.message = noListener + " allows routes of namespace " + t.object.Namespace
+		r.help = fmt.Sprintf("ask the Gateway's owner to select namespace %s in allowedRoutes.namespaces; "+
+			"by default, a listener allows only routes in its own namespace, %s", t.object.Namespace, owner.Namespace)
+	default:
+		r.reason = gw.RouteReasonNoMatchingListenerHostname
+		r.message = noListener + " matches a hostname of the route"
+		r.help = "spec.hostnames must intersect " + strings.Join(allowedHosts, " or ")
+	}
+	return nil, r
+}
+
+// selectsListener reports whether a parentRef's sectionName and port, where they are set, are those of the listener.
+func selectsListener(ref *ir.ParentRef, s *gw.Listener) bool {
+	nameMatches := ref.SectionName == "" || ref.SectionName == string(s.Name)
+	portMatches := ref.Port == 0 || ref.Port == s.Port
+	return nameMatches && portMatches
 }
 
 func describeSelection(ref *ir.ParentRef) string {
@@ -213,23 +259,26 @@ func describeSelection(ref *ir.ParentRef) string {
 }
 
 // allowsKind reports whether the listener allows routes of the object's kind.
-func (l *translation) allowsKind(s *gw.Listener) bool {
-	kind := l.o.GroupKind()
+func (t *translation) allowsKind(s *gw.Listener) bool {
+	kind := t.object.GroupKind()
 	if !slices.Contains(routeKindsByProtocol[s.Protocol], kind) {
 		return false
 	}
-	return s.AllowedRoutes == nil || len(s.AllowedRoutes.Kinds) == 0 || slices.ContainsFunc(s.AllowedRoutes.Kinds, func(k gw.RouteGroupKind) bool {
+	if s.AllowedRoutes == nil || len(s.AllowedRoutes.Kinds) == 0 {
+		return true
+	}
+	return slices.ContainsFunc(s.AllowedRoutes.Kinds, func(k gw.RouteGroupKind) bool {
 		return string(value(k.Group, gw.GroupName)) == kind.Group && string(k.Kind) == kind.Kind
 	})
 }
 
 // allowsNamespace reports whether the listener allows routes from the object's namespace.
-func (l *translation) allowsNamespace(s *gw.Listener, owner *snapshot.Object) bool {
-	from, selector := gw.NamespacesFromSame, (*labelSelector)(nil)
-	if a := s.AllowedRoutes; a != nil && a.Namespaces != nil {
-		from, selector = value(a.Namespaces.From, gw.NamespacesFromSame), a.Namespaces.Selector
+func (t *translation) allowsNamespace(s *gw.Listener, owner *snapshot.Object) bool {
+	var allowed gw.RouteNamespaces
+	if s.AllowedRoutes != nil && s.AllowedRoutes.Namespaces != nil {
+		allowed = *s.AllowedRoutes.Namespaces
 	}
-	return namespaceAllowed(l.v, from, selector, owner.Namespace, l.o.Namespace)
+	return namespaceAllowed(t.view, value(allowed.From, gw.NamespacesFromSame), allowed.Selector, owner.Namespace, t.object.Namespace)
 }
 
 // namespaceAllowed reports whether from and selector, on an object in the namespace own, allow the namespace other.
@@ -246,9 +295,7 @@ func namespaceAllowed(v *snapshot.View, from gw.FromNamespaces, selector *labelS
 		}
 		set := labels.Set{"kubernetes.io/metadata.name": other} // Kubernetes sets this label on every namespace
 		if o := v.Get(snapshot.KindNamespace, "", other); o != nil {
-			for k, v := range o.Labels {
-				set[k] = v
-			}
+			maps.Copy(set, o.Labels)
 		}
 		return s.Matches(set)
 	}

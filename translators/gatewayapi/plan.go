@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"net/netip"
 	"slices"
 	"strings"
@@ -68,8 +69,14 @@ type listenerPlan struct {
 	overlap *ir.Condition
 }
 
+// describe names the listener in a message.
+func (l *listenerPlan) describe() string {
+	return l.owner.Ref.String() + " listener " + string(l.spec.Name)
+}
+
+// hostnameOf returns a listener's hostname in lower case, or "*" if it accepts all names.
 func hostnameOf(l *gw.Listener) string {
-	if h := strings.ToLower(string(value(l.Hostname, ""))); h != "" && l.Protocol != gw.TCPProtocolType && l.Protocol != gw.UDPProtocolType {
+	if h := strings.ToLower(string(value(l.Hostname, ""))); h != "" && hasHostnames(l) {
 		return h
 	}
 	return "*"
@@ -78,8 +85,14 @@ func hostnameOf(l *gw.Listener) string {
 func listenerPlans(o *snapshot.Object, listeners []gw.Listener) []*listenerPlan {
 	out := make([]*listenerPlan, len(listeners))
 	for i := range listeners {
-		out[i] = &listenerPlan{owner: o, spec: &listeners[i], path: fmt.Sprintf("spec.listeners[%d]", i), hostname: hostnameOf(&listeners[i])}
-		out[i].duplicateName = slices.ContainsFunc(listeners[:i], func(l gw.Listener) bool { return l.Name == listeners[i].Name })
+		spec := &listeners[i]
+		out[i] = &listenerPlan{
+			owner:         o,
+			spec:          spec,
+			path:          fmt.Sprintf("spec.listeners[%d]", i),
+			hostname:      hostnameOf(spec),
+			duplicateName: slices.ContainsFunc(listeners[:i], func(earlier gw.Listener) bool { return earlier.Name == spec.Name }),
+		}
 	}
 	return out
 }
@@ -89,11 +102,12 @@ func planned[P any](f *FrontEnd, v *snapshot.View, part func(*listenerPlanSet) P
 	return snapshot.Shared(v, f, "gatewayapi/listeners", f.planListeners, part)
 }
 
+// planListeners plans all Gateways that this installation serves, and their ListenerSets.
 func (f *FrontEnd) planListeners(v *snapshot.View) *listenerPlanSet {
-	w := &listenerPlanSet{gateways: map[snapshot.Ref]*gatewayPlan{}, sets: map[snapshot.Ref]*setPlan{}}
+	plans := &listenerPlanSet{gateways: map[snapshot.Ref]*gatewayPlan{}, sets: map[snapshot.Ref]*setPlan{}}
 	list := func(k snapshot.GroupKind) []*snapshot.Object {
 		return slices.DeleteFunc(slices.Collect(v.List(k)), func(o *snapshot.Object) bool {
-			return f.options.SingleNamespace && o.Namespace != "" && o.Namespace != f.options.Namespace
+			return o.Namespace != "" && !f.watches(o.Namespace)
 		})
 	}
 	gateways, sets := list(api.KindGateway), list(api.KindListenerSet)
@@ -103,54 +117,49 @@ func (f *FrontEnd) planListeners(v *snapshot.View) *listenerPlanSet {
 			continue
 		}
 		if f.adopts(spec.GatewayClassName, v) {
-			w.gateways[o.Ref] = f.adoptedPlan(o, *spec)
+			plans.gateways[o.Ref] = f.adoptedPlan(o, *spec)
 		} else if controller, _ := f.controller(spec.GatewayClassName, v); controller != "" {
-			w.gateways[o.Ref] = &gatewayPlan{object: o, spec: spec, client: readClientSettings(o, v), listeners: listenerPlans(o, spec.Listeners),
-				services: f.services, service: f.services.nameFor(o, spec)}
+			plans.gateways[o.Ref] = &gatewayPlan{
+				object:    o,
+				spec:      spec,
+				client:    readClientSettings(o, v),
+				listeners: listenerPlans(o, spec.Listeners),
+				services:  f.services,
+				service:   f.services.nameFor(o, spec),
+			}
 		}
 	}
-	byAge := make([]*gatewayPlan, 0, len(w.gateways))
-	for _, g := range w.gateways {
-		byAge = append(byAge, g)
-	}
-	slices.SortFunc(byAge, func(a, b *gatewayPlan) int {
+	byAge := slices.SortedFunc(maps.Values(plans.gateways), func(a, b *gatewayPlan) int {
 		return cmp.Or(adoptedLast(a, b), snapshot.OldestFirst(a.object, b.object))
 	})
 	f.assignAddresses(byAge)
 	slices.SortFunc(sets, snapshot.OldestFirst)
 	for _, o := range sets {
-		w.attach(o, v)
+		plans.attach(o, v)
 	}
-	w.findConflicts(byAge, !f.addresses.IsValid())
+	findConflicts(byAge, !f.addresses.IsValid())
 	for _, g := range byAge {
 		f.findOverlaps(g, v)
 	}
-	return w
+	return plans
 }
 
 // attach adds a ListenerSet to the Gateway that it names.
-func (w *listenerPlanSet) attach(o *snapshot.Object, v *snapshot.View) {
+func (plans *listenerPlanSet) attach(o *snapshot.Object, v *snapshot.View) {
 	spec, ok := o.Spec.(*gw.ListenerSetSpec)
 	if !ok {
 		return
 	}
-	g := w.gateways[ParentGateway(o, spec)]
+	g := plans.gateways[ParentGateway(o, spec)]
 	if g == nil {
 		return
 	}
-	listeners := make([]gw.Listener, len(spec.Listeners))
-	for i, e := range spec.Listeners {
-		listeners[i] = gw.Listener(e)
-	}
-	s := &setPlan{object: o, gateway: new(*g), listeners: listenerPlans(o, listeners)}
+	s := &setPlan{object: o, gateway: new(*g), listeners: listenerPlans(o, setListeners(spec))}
 	s.gateway.listeners, s.gateway.sets = nil, nil
-	w.sets[o.Ref] = s
-	from, selector := gw.NamespacesFromNone, (*labelSelector)(nil)
-	if a := g.spec.AllowedListeners; a != nil && a.Namespaces != nil {
-		from, selector = value(a.Namespaces.From, gw.NamespacesFromNone), a.Namespaces.Selector
-	}
-	if !namespaceAllowed(v, from, selector, g.object.Namespace, o.Namespace) {
-		s.accepted.fail(string(gw.ListenerSetReasonNotAllowed), "Gateway "+g.object.Namespace+"/"+g.object.Name+" does not allow ListenerSets of this namespace")
+	plans.sets[o.Ref] = s
+	if !allowsListenerSet(v, g.spec, g.object, o) {
+		message := "Gateway " + g.object.Namespace + "/" + g.object.Name + " does not allow ListenerSets of this namespace"
+		s.accepted.fail(string(gw.ListenerSetReasonNotAllowed), message)
 		return
 	}
 	g.sets = append(g.sets, s)
@@ -160,34 +169,12 @@ func (w *listenerPlanSet) attach(o *snapshot.Object, v *snapshot.View) {
 // were assigned to an older one from the range. Without a request, it gets an address from the range, which is stable until an
 // older Gateway needs it, or the global bind address if there is no range.
 func (f *FrontEnd) assignAddresses(byAge []*gatewayPlan) {
-	taken, assigned := map[netip.Addr]bool{}, map[netip.Addr]*gatewayPlan{} // Gateways that request the same address share it
+	taken := map[netip.Addr]bool{}
+	// assigned has only the addresses that were chosen from the range. Gateways that request the same address share it.
+	assigned := map[netip.Addr]*gatewayPlan{}
 	for _, g := range byAge {
 		g.rejectUnknownNetwork()
-		needsAddress := len(g.spec.Addresses) == 0
-		var requested []netip.Addr
-		for i := range g.spec.Addresses {
-			a := &g.spec.Addresses[i]
-			if kind := value(a.Type, gw.IPAddressType); kind != gw.IPAddressType {
-				g.accepted.fail(string(gw.GatewayReasonUnsupportedAddress), fmt.Sprintf("addresses of type %s are not supported", kind))
-				continue
-			}
-			if a.Value == "" {
-				needsAddress = true
-				continue
-			}
-			ip, err := netip.ParseAddr(a.Value)
-			ip = ip.Unmap() // ::ffff:192.0.2.1 is 192.0.2.1
-			switch {
-			case err != nil || ip.Zone() != "" || ip.IsMulticast():
-				g.accepted.fail(string(gw.GatewayReasonUnsupportedAddress), fmt.Sprintf("%q is not a valid IP address to listen on", a.Value))
-			case f.addresses.IsValid() && !f.addresses.Contains(ip):
-				g.usable.fail(string(gw.GatewayReasonAddressNotUsable), fmt.Sprintf("%s is outside the Gateway address range %s", a.Value, f.addresses))
-			case assigned[ip] != nil:
-				g.usable.fail(string(gw.GatewayReasonAddressNotUsable), fmt.Sprintf("%s is already assigned to %s", a.Value, assigned[ip].object.Ref))
-			case !slices.Contains(requested, ip):
-				requested = append(requested, ip)
-			}
-		}
+		requested, needsAddress := f.requestedAddresses(g, assigned)
 		if err := g.client.err; err != nil {
 			g.accepted.fail(string(gw.GatewayReasonInvalidParameters), "infrastructure.parametersRef: "+err.Error())
 		}
@@ -198,41 +185,77 @@ func (f *FrontEnd) assignAddresses(byAge []*gatewayPlan) {
 			taken[ip] = true
 			g.addresses = append(g.addresses, ip.String())
 		}
-		if g.service != "" {
-			g.requested, g.addresses = g.addresses, []string{f.options.BindAddress}
+		if g.service != "" { // the requested addresses are those of its load balancer, not of Envoy
+			g.requested = g.addresses
+			g.addresses = []string{f.options.BindAddress}
 			continue
 		}
 		g.statusAddresses = slices.Clone(g.addresses)
-		switch {
-		case !needsAddress:
-		case !f.addresses.IsValid():
+		if !needsAddress {
+			continue
+		}
+		if !f.addresses.IsValid() {
 			g.addresses = append(g.addresses, f.options.BindAddress)
-		default:
-			if ip, free := freeAddress(f.addresses, g.object.Namespace+"/"+g.object.Name, taken); free {
-				taken[ip], assigned[ip] = true, g
-				g.addresses, g.statusAddresses = append(g.addresses, ip.String()), append(g.statusAddresses, ip.String())
-			} else {
-				g.usable.fail(string(gw.GatewayReasonAddressNotAssigned), fmt.Sprintf("all addresses in the range %s are in use", f.addresses))
-			}
+			continue
+		}
+		ip, free := freeAddress(f.addresses, g.object.Namespace+"/"+g.object.Name, taken)
+		if !free {
+			g.usable.fail(string(gw.GatewayReasonAddressNotAssigned), fmt.Sprintf("all addresses in the range %s are in use", f.addresses))
+			continue
+		}
+		taken[ip] = true
+		assigned[ip] = g
+		g.addresses = append(g.addresses, ip.String())
+		g.statusAddresses = append(g.statusAddresses, ip.String())
+	}
+}
+
+// requestedAddresses returns the usable entries of a Gateway's spec.addresses, and fails its conditions for the others.
+// needsAddress is set if the Gateway leaves the choice of an address to Chancery.
+func (f *FrontEnd) requestedAddresses(g *gatewayPlan, assigned map[netip.Addr]*gatewayPlan) (requested []netip.Addr, needsAddress bool) {
+	const unsupported, notUsable = string(gw.GatewayReasonUnsupportedAddress), string(gw.GatewayReasonAddressNotUsable)
+	needsAddress = len(g.spec.Addresses) == 0
+	for _, a := range g.spec.Addresses {
+		if kind := value(a.Type, gw.IPAddressType); kind != gw.IPAddressType {
+			g.accepted.fail(unsupported, fmt.Sprintf("addresses of type %s are not supported", kind))
+			continue
+		}
+		if a.Value == "" {
+			needsAddress = true
+			continue
+		}
+		ip, err := netip.ParseAddr(a.Value)
+		ip = ip.Unmap() // ::ffff:192.0.2.1 is 192.0.2.1
+		switch {
+		case err != nil || ip.Zone() != "" || ip.IsMulticast():
+			g.accepted.fail(unsupported, fmt.Sprintf("%q is not a valid IP address to listen on", a.Value))
+		case f.addresses.IsValid() && !f.addresses.Contains(ip):
+			g.usable.fail(notUsable, fmt.Sprintf("%s is outside the Gateway address range %s", a.Value, f.addresses))
+		case assigned[ip] != nil:
+			g.usable.fail(notUsable, fmt.Sprintf("%s is already assigned to %s", a.Value, assigned[ip].object.Ref))
+		case !slices.Contains(requested, ip):
+			requested = append(requested, ip)
 		}
 	}
+	return requested, needsAddress
 }
 
 // freeAddress returns the first free address of the range, starting at a hash of the name. It skips the first and last addresses,
 // which are the network and broadcast addresses.
 func freeAddress(p netip.Prefix, name string, taken map[netip.Addr]bool) (netip.Addr, bool) {
-	bits := min(p.Addr().BitLen()-p.Bits(), 31)
-	n := uint32(1)<<bits - 2
-	if bits < 2 {
+	hostBits := min(p.Addr().BitLen()-p.Bits(), 31) // of a larger range, only the start is used
+	if hostBits < 2 {
 		return netip.Addr{}, false
 	}
+	n := uint32(1)<<hostBits - 2
 	h := fnv.New32a()
 	h.Write([]byte(name))
 	base := p.Masked().Addr().AsSlice()
 	for i := range n {
 		raw := slices.Clone(base)
 		tail := raw[len(raw)-4:]
-		binary.BigEndian.PutUint32(tail, binary.BigEndian.Uint32(tail)|(1+(h.Sum32()+i)%n))
+		host := 1 + (h.Sum32()+i)%n
+		binary.BigEndian.PutUint32(tail, binary.BigEndian.Uint32(tail)|host)
 		if ip, _ := netip.AddrFromSlice(raw); !taken[ip] {
 			return ip, true
 		}

@@ -24,82 +24,89 @@ const reasonInvalidBackendTLS = "InvalidBackendTLS"
 // policyFor returns the active BackendTLSPolicy for a Service port, or nil. A policy for the port takes precedence over a
 // policy for the whole Service, and then the oldest does (Gateway API: BackendTLSPolicySpec.targetRefs).
 func policyFor(v *snapshot.View, service *snapshot.Object, port string) *snapshot.Object {
-	var best *snapshot.Object
-	narrow := false
+	var forPort, forService *snapshot.Object
 	for o := range v.Lookup(policiesByService, serviceKey(service.Namespace, service.Name)) {
-		spec, ok := o.Spec.(*gw.BackendTLSPolicySpec)
-		if !ok {
-			continue
+		if port != "" && hasTarget(o, service.Name, port) {
+			forPort = older(forPort, o)
 		}
-		for _, t := range spec.TargetRefs {
-			section := string(value(t.SectionName, ""))
-			if t.Group != "" || t.Kind != "Service" || string(t.Name) != service.Name || section != "" && section != port {
-				continue
-			}
-			if best == nil || section != "" && !narrow || (section != "") == narrow && best.NewerThan(o) {
-				best, narrow = o, section != ""
-			}
+		if hasTarget(o, service.Name, "") {
+			forService = older(forService, o)
 		}
 	}
-	return best
+	return cmp.Or(forPort, forService)
+}
+
+// older returns the older of two objects. The first may be nil.
+func older(a, b *snapshot.Object) *snapshot.Object {
+	if a == nil || a.NewerThan(b) {
+		return b
+	}
+	return a
+}
+
+// hasTarget reports whether a BackendTLSPolicy targets the Service with exactly this sectionName, which is "" for all ports.
+func hasTarget(policy *snapshot.Object, service, section string) bool {
+	spec, ok := policy.Spec.(*gw.BackendTLSPolicySpec)
+	return ok && slices.ContainsFunc(spec.TargetRefs, func(target gw.LocalPolicyTargetReferenceWithSectionName) bool {
+		isService := target.Group == "" && target.Kind == "Service"
+		return isService && string(target.Name) == service && string(value(target.SectionName, "")) == section
+	})
 }
 
 // backendTLS returns the TLS settings for a Service port, or nil for clear text. If the policy is unusable, the backend
 // fails closed.
-func (l *translation) backendTLS(g *snapshot.Object, path string, service *snapshot.Object, port *snapshot.ServicePort) (tls *ir.UpstreamTLS, closed bool) {
-	p := policyFor(l.v, service, port.Name)
+func (t *translation) backendTLS(gateway *snapshot.Object, path string, service *snapshot.Object,
+	port *snapshot.ServicePort) (tls *ir.UpstreamTLS, closed bool) {
+	p := policyFor(t.view, service, port.Name)
 	if p == nil {
 		return nil, false
 	}
-	dryRun := &translation{f: l.f, o: p, v: l.v, out: &ir.Fragments{}, refs: []ir.Origin{p.Ref}}
+	dryRun := t.frontEnd.newTranslation(p, t.view) // the policy's own translation reports its errors
 	tls, secret, resolved, accepted := dryRun.policyTLS(p.Spec.(*gw.BackendTLSPolicySpec))
 	if !accepted.ok() { // one valid CA certificate is enough
-		message := fmt.Sprintf("BackendTLSPolicy %s/%s cannot be used, so its backend receives no requests: %s", p.Namespace, p.Name, cmp.Or(resolved.message, accepted.message))
-		l.resolved.fail(reasonInvalidBackendTLS, message)
-		l.warn(codePolicy, path, message, "")
+		message := fmt.Sprintf("BackendTLSPolicy %s/%s cannot be used, so its backend receives no requests: %s",
+			p.Namespace, p.Name, cmp.Or(resolved.message, accepted.message))
+		t.resolved.fail(reasonInvalidBackendTLS, message)
+		t.warn(codePolicy, path, message, "")
 		return nil, true
 	}
-	l.addSecret(secret)
-	spec, ok := g.Spec.(*gw.GatewaySpec)
-	if !ok || spec.TLS == nil || spec.TLS.Backend == nil || spec.TLS.Backend.ClientCertificateRef == nil {
+	t.addSecret(secret)
+	spec, ok := gateway.Spec.(*gw.GatewaySpec)
+	if !ok || clientCertificateRef(spec) == nil {
 		return tls, false
 	}
-	quiet := *l
+	quiet := *t // the Gateway's own translation reports the diagnostics of its certificate
 	quiet.out = &ir.Fragments{}
-	c, reason, why := quiet.certificate(g, path, spec.TLS.Backend.ClientCertificateRef)
+	c, reason, why := quiet.certificate(gateway, path, clientCertificateRef(spec))
 	if reason != "" {
-		message := fmt.Sprintf("the client certificate of %s cannot be used, so the backend receives no requests: %s", g.Ref, why)
-		if l.clientCertificateErrors == nil {
-			l.clientCertificateErrors = map[*snapshot.Object]string{}
+		message := fmt.Sprintf("the client certificate of %s cannot be used, so the backend receives no requests: %s", gateway.Ref, why)
+		if t.clientCertificateErrors == nil {
+			t.clientCertificateErrors = map[*snapshot.Object]string{}
 		}
-		l.clientCertificateErrors[g] = message
-		l.warn(codePolicy, path, message, "")
+		t.clientCertificateErrors[gateway] = message
+		t.warn(codePolicy, path, message, "")
 		return nil, true
 	}
-	l.addSecret(c.Secret)
+	t.addSecret(c.Secret)
 	tls.Certificate = c.Secret.Name
 	return tls, false
 }
 
 // policyTLS translates the TLS settings of a BackendTLSPolicy.
-func (l *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS, secret *ir.Secret, resolved, accepted conditionState) {
+func (t *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.UpstreamTLS, secret *ir.Secret, resolved, accepted conditionState) {
 	const path = "spec.validation"
 	v := &spec.Validation
-	fail := func(d *conditionState, reason, at, message string) {
-		d.fail(reason, message)
-		code := codeValue
-		if d == &resolved {
-			code = codePolicy
-		}
-		l.fail(code, path+at, message, "")
+	rejectValue := func(field, message string) {
+		accepted.fail(string(gw.PolicyReasonInvalid), message)
+		t.fail(codeValue, path+field, message, "")
 	}
 	host := strings.ToLower(string(v.Hostname))
 	if err := emissary.CheckHostname(host); err != nil {
-		fail(&accepted, string(gw.PolicyReasonInvalid), ".hostname", err.Error())
+		rejectValue(".hostname", err.Error())
 	}
 	tls = &ir.UpstreamTLS{SNI: host, VerifySAN: []string{host}}
 	if len(v.SubjectAltNames) > 0 {
-		tls.VerifySAN = nil
+		tls.VerifySAN = nil // the hostname is then used only for SNI
 	}
 	for i, n := range v.SubjectAltNames {
 		name := string(n.Hostname)
@@ -108,48 +115,46 @@ func (l *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.Upstream
 		case gw.URISubjectAltNameType:
 			name = string(n.URI)
 		default:
-			fail(&accepted, string(gw.PolicyReasonInvalid), fmt.Sprintf(".subjectAltNames[%d].type", i), fmt.Sprintf("unknown type %q", n.Type))
+			rejectValue(fmt.Sprintf(".subjectAltNames[%d].type", i), fmt.Sprintf("unknown type %q", n.Type))
 			continue
 		}
 		if name == "" {
-			fail(&accepted, string(gw.PolicyReasonInvalid), fmt.Sprintf(".subjectAltNames[%d]", i), "the name is missing")
+			rejectValue(fmt.Sprintf(".subjectAltNames[%d]", i), "the name is missing")
 		}
 		tls.VerifySAN = append(tls.VerifySAN, name)
 	}
 	for _, option := range sortedKeys(spec.Options) {
-		l.warn(codeUnsupported, "spec.options["+string(option)+"]", "ignored: TLS options are not supported", "")
+		t.warn(codeUnsupported, "spec.options["+string(option)+"]", "ignored: TLS options are not supported", "")
 	}
-	var text []byte
-	var names []string
-	origins := slices.Clone(l.refs)
+
+	bundle := t.newCABundle()
 	for i, ref := range v.CACertificateRefs {
-		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: l.o.Namespace, Name: string(ref.Name)}
-		at := fmt.Sprintf(".caCertificateRefs[%d]", i)
-		pem, reason, why := l.caCertificates(path+at, l.o, to)
+		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: t.object.Namespace, Name: string(ref.Name)}
+		at := fmt.Sprintf("%s.caCertificateRefs[%d]", path, i)
+		pem, reason, why := t.caCertificates(at, t.object, to)
+		if reason == string(gw.ListenerReasonInvalidCACertificateKind) {
+			reason = string(gw.BackendTLSPolicyReasonInvalidKind)
+		}
 		if reason != "" {
-			if reason == string(gw.ListenerReasonInvalidCACertificateKind) {
-				reason = string(gw.BackendTLSPolicyReasonInvalidKind)
-			}
-			fail(&resolved, reason, at, why)
+			resolved.fail(reason, why)
+			t.fail(codePolicy, at, why, "")
 			continue
 		}
-		text = append(append(text, pem...), '\n')
-		names = append(names, to.Kind+"/"+to.Namespace+"/"+to.Name)
-		origins = append(origins, to)
+		bundle.add(to, pem)
 	}
 	switch wellKnown := value(v.WellKnownCACertificates, ""); {
 	case len(v.CACertificateRefs) > 0 && wellKnown != "":
-		fail(&accepted, string(gw.PolicyReasonInvalid), "", "caCertificateRefs and wellKnownCACertificates are mutually exclusive")
+		rejectValue("", "caCertificateRefs and wellKnownCACertificates are mutually exclusive")
 	case wellKnown == gw.WellKnownCACertificatesSystem:
-		secret = &ir.Secret{Name: "gateway/system/ca", CAFile: systemCABundle, Origins: l.refs}
+		secret = &ir.Secret{Name: "gateway/system/ca", CAFile: systemCABundle, Origins: t.origins}
 	case wellKnown != "":
-		fail(&accepted, string(gw.PolicyReasonInvalid), ".wellKnownCACertificates", fmt.Sprintf("unknown set of CA certificates %q", wellKnown))
+		rejectValue(".wellKnownCACertificates", fmt.Sprintf("unknown set of CA certificates %q", wellKnown))
 	case len(v.CACertificateRefs) == 0:
-		fail(&accepted, string(gw.PolicyReasonInvalid), "", "one of caCertificateRefs and wellKnownCACertificates is required")
-	case len(names) > 0:
-		secret, _ = emissary.Anchors(strings.Join(names, "+")+"/ca", text, origins...)
+		rejectValue("", "one of caCertificateRefs and wellKnownCACertificates is required")
+	case !bundle.isEmpty():
+		secret, _ = bundle.secret() // each certificate was validated above
 	}
-	if !resolved.ok() && len(names) == 0 {
+	if !resolved.ok() && bundle.isEmpty() {
 		accepted.fail(string(gw.BackendTLSPolicyReasonNoValidCACertificate), "a CA certificate is invalid")
 	}
 	if secret != nil {
@@ -159,36 +164,22 @@ func (l *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.Upstream
 }
 
 // backendTLSPolicy sets a policy's status for each Gateway that has a route to one of the policy's targets.
-func (l *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
-	_, _, resolved, accepted := l.policyTLS(spec)
+func (t *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
+	_, _, resolved, accepted := t.policyTLS(spec)
 	type ancestor struct {
 		gateway  ownGateway
 		accepted conditionState
 	}
 	var all []*ancestor
-	for i, t := range spec.TargetRefs {
+	for i, target := range spec.TargetRefs {
 		at := fmt.Sprintf("spec.targetRefs[%d]", i)
-		if t.Group != "" || t.Kind != "Service" {
-			l.fail(codePolicy, at, fmt.Sprintf("targets of kind %s are not supported", t.Kind), "a Service")
+		if target.Group != "" || target.Kind != "Service" {
+			t.fail(codePolicy, at, fmt.Sprintf("targets of kind %s are not supported", target.Kind), "a Service")
 			continue
 		}
-		service := snapshot.Ref{Kind: "Service", Namespace: l.o.Namespace, Name: string(t.Name)}
-		section := string(value(t.SectionName, ""))
-		state := accepted
-		if o := l.v.Service(service.Namespace, service.Name); o == nil {
-			message := fmt.Sprintf("there is no Service %s/%s", service.Namespace, service.Name)
-			state.fail(string(gw.PolicyReasonTargetNotFound), message)
-			l.warn(codePolicy, at, message, "")
-		} else if section != "" && !serviceport.Has(o, section) {
-			state.fail(string(gw.PolicyReasonTargetNotFound), fmt.Sprintf("no port of Service %s/%s is named %q", service.Namespace, service.Name, section))
-			l.warn(codePolicy, at+".sectionName", state.message+", so the policy does not apply, and requests travel in clear text unless another policy covers their port",
-				"use the name of a port, not its number, or remove sectionName")
-		}
-		if older := l.conflictingPolicy(service, section); older != nil {
-			state.fail(string(gw.PolicyReasonConflicted), fmt.Sprintf("BackendTLSPolicy %s/%s already targets %s", older.Namespace, older.Name, strings.TrimSuffix(service.Name+" "+section, " ")))
-			l.fail(codePolicy, at, state.message, "remove one of the two")
-		}
-		for _, g := range l.ancestors(service) {
+		service := snapshot.Ref{Kind: "Service", Namespace: t.object.Namespace, Name: string(target.Name)}
+		state := t.checkTarget(at, service, string(value(target.SectionName, "")), accepted)
+		for _, g := range t.ancestors(service) {
 			k := slices.IndexFunc(all, func(a *ancestor) bool { return a.gateway == g })
 			if k < 0 {
 				all = append(all, &ancestor{g, state})
@@ -201,7 +192,7 @@ func (l *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 		return false
 	}
 	slices.SortFunc(all, func(a, b *ancestor) int { return a.gateway.object.Compare(b.gateway.object.Ref) })
-	s := l.status()
+	s := t.status()
 	for _, a := range all {
 		o := a.gateway.object
 		s.Parents = append(s.Parents, ir.ParentStatus{
@@ -210,24 +201,37 @@ func (l *translation) backendTLSPolicy(spec *gw.BackendTLSPolicySpec) bool {
 			Adopted:    a.gateway.adopted,
 			Conditions: []ir.Condition{
 				a.accepted.condition(string(gw.PolicyConditionAccepted), string(gw.PolicyReasonAccepted), "the policy is in effect"),
-				resolved.condition(string(gw.BackendTLSPolicyConditionResolvedRefs), string(gw.BackendTLSPolicyReasonResolvedRefs), "all references are resolved"),
+				resolved.condition(string(gw.BackendTLSPolicyConditionResolvedRefs), string(gw.BackendTLSPolicyReasonResolvedRefs), messageResolved),
 			},
 		})
 	}
 	return true
 }
 
+// checkTarget returns the policy's Accepted condition for one target. state is that condition regardless of targets.
+func (t *translation) checkTarget(path string, service snapshot.Ref, section string, state conditionState) conditionState {
+	if o := t.view.Service(service.Namespace, service.Name); o == nil {
+		message := fmt.Sprintf("there is no Service %s/%s", service.Namespace, service.Name)
+		state.fail(string(gw.PolicyReasonTargetNotFound), message)
+		t.warn(codePolicy, path, message, "")
+	} else if section != "" && !serviceport.Has(o, section) {
+		state.fail(string(gw.PolicyReasonTargetNotFound), fmt.Sprintf("no port of Service %s/%s is named %q", service.Namespace, service.Name, section))
+		const effect = ", so the policy does not apply, and requests travel in clear text unless another policy covers their port"
+		t.warn(codePolicy, path+".sectionName", state.message+effect, "use the name of a port, not its number, or remove sectionName")
+	}
+	if winner := t.conflictingPolicy(service, section); winner != nil {
+		target := strings.TrimSuffix(service.Name+" "+section, " ")
+		state.fail(string(gw.PolicyReasonConflicted), fmt.Sprintf("BackendTLSPolicy %s/%s already targets %s", winner.Namespace, winner.Name, target))
+		t.fail(codePolicy, path, state.message, "remove one of the two")
+	}
+	return state
+}
+
 // conflictingPolicy returns an older policy with the same Service and section, or nil.
-func (l *translation) conflictingPolicy(service snapshot.Ref, section string) *snapshot.Object {
-	for o := range l.v.Lookup(policiesByService, serviceKey(service.Namespace, service.Name)) {
-		spec, ok := o.Spec.(*gw.BackendTLSPolicySpec)
-		if !ok || o == l.o || !l.o.NewerThan(o) {
-			continue
-		}
-		for _, t := range spec.TargetRefs {
-			if t.Group == "" && t.Kind == "Service" && string(t.Name) == service.Name && string(value(t.SectionName, "")) == section {
-				return o
-			}
+func (t *translation) conflictingPolicy(service snapshot.Ref, section string) *snapshot.Object {
+	for o := range t.view.Lookup(policiesByService, serviceKey(service.Namespace, service.Name)) {
+		if o != t.object && t.object.NewerThan(o) && hasTarget(o, service.Name, section) {
+			return o
 		}
 	}
 	return nil
@@ -241,15 +245,15 @@ type ownGateway struct {
 }
 
 // ancestors returns the Gateways of the routes that refer to the Service. A Gateway can appear more than once.
-func (l *translation) ancestors(service snapshot.Ref) []ownGateway {
+func (t *translation) ancestors(service snapshot.Ref) []ownGateway {
 	var out []ownGateway
 	seen := map[snapshot.Ref]bool{}
-	for route := range l.v.Lookup(routesByService, serviceKey(service.Namespace, service.Name)) {
+	for route := range t.view.Lookup(routesByService, serviceKey(service.Namespace, service.Name)) {
 		refs := ParentRefs(route.Spec)
 		for i := range refs {
 			if to := Parent(route, &refs[i]).Ref(); !seen[to] {
 				seen[to] = true
-				if g := l.gatewayOf(to); g.controller != "" {
+				if g := t.gatewayOf(to); g.controller != "" {
 					out = append(out, g)
 				}
 			}
@@ -260,18 +264,18 @@ func (l *translation) ancestors(service snapshot.Ref) []ownGateway {
 
 // gatewayOf resolves a reference to a Gateway or ListenerSet. The controller is empty if this installation does not serve
 // the Gateway.
-func (l *translation) gatewayOf(parent snapshot.Ref) ownGateway {
-	o := l.v.Get(parent.GroupKind(), parent.Namespace, parent.Name)
-	if o == nil || l.f.options.SingleNamespace && o.Namespace != l.f.options.Namespace {
+func (t *translation) gatewayOf(parent snapshot.Ref) ownGateway {
+	o := t.view.Get(parent.GroupKind(), parent.Namespace, parent.Name)
+	if o == nil || !t.frontEnd.watches(o.Namespace) {
 		return ownGateway{}
 	}
 	switch spec := o.Spec.(type) {
 	case *gw.GatewaySpec:
-		controller, _ := l.f.controller(spec.GatewayClassName, l.v)
-		return ownGateway{o, controller, l.f.adopts(spec.GatewayClassName, l.v)}
+		controller, _ := t.frontEnd.controller(spec.GatewayClassName, t.view)
+		return ownGateway{o, controller, t.frontEnd.adopts(spec.GatewayClassName, t.view)}
 	case *gw.ListenerSetSpec:
 		if to := ParentGateway(o, spec); to.GroupKind() == api.KindGateway {
-			return l.gatewayOf(to)
+			return t.gatewayOf(to)
 		}
 	}
 	return ownGateway{}

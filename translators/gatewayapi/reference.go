@@ -11,9 +11,18 @@ import (
 // namespace.
 func Parent(of *snapshot.Object, r *gw.ParentReference) ir.ParentRef {
 	return ir.ParentRef{
-		Group: string(value(r.Group, gw.GroupName)), Kind: string(value(r.Kind, "Gateway")), Namespace: string(value(r.Namespace, gw.Namespace(of.Namespace))),
-		Name: string(r.Name), SectionName: string(value(r.SectionName, "")), Port: value(r.Port, 0),
+		Group:       string(value(r.Group, gw.GroupName)),
+		Kind:        string(value(r.Kind, "Gateway")),
+		Namespace:   namespaceOf(r.Namespace, of),
+		Name:        string(r.Name),
+		SectionName: string(value(r.SectionName, "")),
+		Port:        value(r.Port, 0),
 	}
+}
+
+// namespaceOf returns the namespace of a reference, which defaults to that of the object that has the reference.
+func namespaceOf(namespace *gw.Namespace, from *snapshot.Object) string {
+	return string(value(namespace, gw.Namespace(from.Namespace)))
 }
 
 // ParentGateway returns the Gateway that a ListenerSet names.

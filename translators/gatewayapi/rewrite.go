@@ -44,7 +44,7 @@ func translatePathModifier(m *gw.HTTPPathModifier, match *rankedMatch) (c pathCh
 		// Replacing "/" with "/" changes nothing.
 	case to == "": // the rest of the path must start with exactly one "/"
 		c.regex = &ir.RegexRewrite{Pattern: "^" + regexp.QuoteMeta(*match.prefix) + "/*", Substitution: "/"}
-	case *match.prefix == "":
+	case *match.prefix == "": // the match is "/", and Envoy replaces that slash too
 		to += "/"
 		c.prefix = &to
 	default:
@@ -54,12 +54,12 @@ func translatePathModifier(m *gw.HTTPPathModifier, match *rankedMatch) (c pathCh
 }
 
 // checkRewriteQuery warns if the modifier of a rewrite, which may be nil, has a query.
-func (l *translation) checkRewriteQuery(path string, m *gw.HTTPPathModifier) {
+func (t *translation) checkRewriteQuery(path string, m *gw.HTTPPathModifier) {
 	if m == nil {
 		return
 	}
 	if message, help := substitution.CheckQuery(value(cmp.Or(m.ReplaceFullPath, m.ReplacePrefixMatch), "")); message != "" {
-		l.warn(substitution.CodeInvalidPath, path, message, help)
+		t.warn(substitution.CodeInvalidPath, path, message, help)
 	}
 }
 
@@ -71,7 +71,12 @@ func (c *pathChange) fullPathRewrite() *ir.RegexRewrite {
 // redirect builds the redirect for requests on the listener. Parts of the URL that the filter omits are kept, except for
 // the port, which defaults to that of the scheme or of the listener (Gateway API: HTTPRequestRedirectFilter.port).
 func redirect(f *gw.HTTPRequestRedirectFilter, l *gw.Listener, match *rankedMatch) (*ir.Redirect, bool) {
-	out := &ir.Redirect{Scheme: value(f.Scheme, ""), Host: string(value(f.Hostname, "")), Port: uint32(value(f.Port, 0)), Code: uint32(value(f.StatusCode, 302))}
+	out := &ir.Redirect{
+		Scheme: value(f.Scheme, ""),
+		Host:   string(value(f.Hostname, "")),
+		Port:   uint32(value(f.Port, 0)),
+		Code:   uint32(value(f.StatusCode, 302)),
+	}
 	switch {
 	case out.Port != 0:
 	case out.Scheme == "":
@@ -98,11 +103,17 @@ var schemePorts = map[string]uint32{"http": 80, "https": 443}
 // the request's Host header, which may be wrong. An exact hostname is therefore written into the redirect. For a wildcard,
 // an additional route sets the correct port if the Host header has a port.
 func withRedirectPort(r *ir.Route, name string, l *gw.Listener) []*ir.Route {
-	if r.Redirect == nil || r.Redirect.Port != schemePorts[cmp.Or(r.Redirect.Scheme, strings.ToLower(string(l.Protocol)))] {
+	if r.Redirect == nil {
 		return []*ir.Route{r}
 	}
-	withoutPort, to := *r, *r.Redirect
-	withoutPort.Redirect, to.Port = &to, 0
+	scheme := cmp.Or(r.Redirect.Scheme, strings.ToLower(string(l.Protocol)))
+	if r.Redirect.Port != schemePorts[scheme] {
+		return []*ir.Route{r}
+	}
+	to := *r.Redirect
+	to.Port = 0
+	withoutPort := *r
+	withoutPort.Redirect = &to
 	if to.Host != "" {
 		return []*ir.Route{&withoutPort}
 	}
@@ -111,7 +122,8 @@ func withRedirectPort(r *ir.Route, name string, l *gw.Listener) []*ir.Route {
 		return []*ir.Route{&withoutPort}
 	}
 	withPort := *r
-	withPort.Match.Headers = append(slices.Clone(r.Match.Headers), ir.ValueMatch{Name: ":authority", Kind: ir.ValueRegex, Value: ".*:[0-9]+"})
+	hostHasPort := ir.ValueMatch{Name: ":authority", Kind: ir.ValueRegex, Value: ".*:[0-9]+"}
+	withPort.Match.Headers = append(slices.Clone(r.Match.Headers), hostHasPort)
 	sortMatches(withPort.Match.Headers)
 	return []*ir.Route{&withPort, &withoutPort}
 }

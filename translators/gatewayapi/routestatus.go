@@ -11,59 +11,66 @@ import (
 )
 
 // forEachRule calls translate for each rule on each listener, and then sets the route's conditions.
-func (l *translation) forEachRule(at []*attachment, rules int, translate func(a *attachment, path string, i int)) {
-	all, implemented := l.invalid, false
+func (t *translation) forEachRule(attachments []*attachment, rules int, translate func(a *attachment, path string, i int)) {
+	all := t.invalid // the errors outside the rules, such as in hostnames
+	implemented := false
+	isServed := func(f *ir.RouteFragment) bool { return f.Route.Direct == nil }
 	for i := range rules {
-		l.invalid = conditionState{}
-		first, path := len(l.out.Routes), fmt.Sprintf("spec.rules[%d]", i)
-		for _, a := range at {
+		t.invalid = conditionState{}
+		first := len(t.out.Routes)
+		path := fmt.Sprintf("spec.rules[%d]", i)
+		for _, a := range attachments {
 			translate(a, path, i)
 		}
-		if l.invalid.ok() || slices.ContainsFunc(l.out.Routes[first:], func(f *ir.RouteFragment) bool { return f.Route.Direct == nil }) {
+		// A rule with an error counts if some of its routes still forward or redirect.
+		if t.invalid.ok() || slices.ContainsFunc(t.out.Routes[first:], isServed) {
 			implemented = true
 		}
 		if all.ok() {
-			all = l.invalid
-		} else if !l.invalid.ok() {
-			all.message += "; " + l.invalid.message
+			all = t.invalid
+		} else if !t.invalid.ok() {
+			all.message += "; " + t.invalid.message
 		}
 	}
-	l.invalid = all
-	l.setRouteConditions(at, implemented)
+	t.invalid = all
+	t.setRouteConditions(attachments, implemented)
 }
 
 // setRouteConditions sets the conditions of a route at its parents. A route is accepted if at least one rule is implemented.
-func (l *translation) setRouteConditions(at []*attachment, implemented bool) {
-	const accepted = string(gw.RouteConditionAccepted)
-	for i := range l.out.Status.Parents {
-		p := &l.out.Status.Parents[i]
+func (t *translation) setRouteConditions(attachments []*attachment, implemented bool) {
+	const accepted = gw.RouteConditionAccepted
+	for i := range t.out.Status.Parents {
+		p := &t.out.Status.Parents[i]
 		switch {
 		case len(p.Conditions) > 0: // the parent does not allow the route
 		case !implemented:
-			p.Conditions, p.Attached = []ir.Condition{falseCondition(accepted, l.invalid.reason, l.invalid.message)}, nil
+			p.Conditions = []ir.Condition{falseCondition(accepted, t.invalid.reason, t.invalid.message)}
+			p.Attached = nil
 		default:
-			p.Conditions = []ir.Condition{trueCondition(accepted, string(gw.RouteReasonAccepted), "the route is attached")}
-			if !l.invalid.ok() {
-				p.Conditions = append(p.Conditions, trueCondition(string(gw.RouteConditionPartiallyInvalid), string(gw.RouteReasonUnsupportedValue), "Dropped Rule: "+l.invalid.message))
+			p.Conditions = []ir.Condition{trueCondition(accepted, gw.RouteReasonAccepted, "the route is attached")}
+			if !t.invalid.ok() {
+				message := "Dropped Rule: " + t.invalid.message // Gateway API requires this prefix
+				p.Conditions = append(p.Conditions, trueCondition(gw.RouteConditionPartiallyInvalid, gw.RouteReasonUnsupportedValue, message))
 			}
 		}
-		resolved := l.resolved
-		if len(at) == 0 {
-			resolved = l.resolveUnattached()
+		resolved := t.resolved
+		if len(attachments) == 0 {
+			resolved = t.resolveUnattached()
 		}
-		for _, a := range at {
-			if why := l.clientCertificateErrors[a.gateway]; why != "" && a.owner.Ref == p.Parent.Ref() {
+		for _, a := range attachments {
+			if why := t.clientCertificateErrors[a.gateway]; why != "" && a.owner.Ref == p.Parent.Ref() {
 				resolved.fail(reasonInvalidBackendTLS, why)
 			}
 		}
-		p.Conditions = append(p.Conditions, resolved.condition(string(gw.RouteConditionResolvedRefs), string(gw.RouteReasonResolvedRefs), "all references are resolved"))
+		resolvedRefs := resolved.condition(string(gw.RouteConditionResolvedRefs), string(gw.RouteReasonResolvedRefs), messageResolved)
+		p.Conditions = append(p.Conditions, resolvedRefs)
 	}
 }
 
 // resolveUnattached checks the backends of a route that no listener allows. It produces no fragments.
-func (l *translation) resolveUnattached() conditionState {
+func (t *translation) resolveUnattached() conditionState {
 	proto := protocolHTTP
-	switch l.o.Spec.(type) {
+	switch t.object.Spec.(type) {
 	case *gw.GRPCRouteSpec:
 		proto = protocolGRPC
 	case *gw.TLSRouteSpec, *gw.TCPRouteSpec:
@@ -71,9 +78,10 @@ func (l *translation) resolveUnattached() conditionState {
 	case *gw.UDPRouteSpec:
 		proto = protocolUDP
 	}
-	scratch := &translation{f: l.f, o: l.o, v: l.v, out: &ir.Fragments{}, refs: l.refs}
-	for _, ref := range referencedBackends(l.o.Spec) {
-		scratch.backend(&snapshot.Object{}, "", ref, proto)
+	scratch := t.frontEnd.newTranslation(t.object, t.view)
+	noGateway := &snapshot.Object{}
+	for _, ref := range referencedBackends(t.object.Spec) {
+		scratch.backend(noGateway, "", ref, proto)
 	}
 	return scratch.resolved
 }

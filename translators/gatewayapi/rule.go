@@ -20,7 +20,7 @@ type rule struct {
 	branches []branch
 	// noBackend is the status for the share of an unusable backend.
 	noBackend uint32
-	timeout   int64
+	timeout   int64 // in milliseconds
 	retry     *ir.RetryPolicy
 	upgrades  []string
 	// idle overrides the stream idle timeout.
@@ -40,20 +40,26 @@ type backendRef struct {
 	filters []gw.HTTPRouteFilter
 }
 
-// branches reads the backends of a rule.
-func (l *translation) branches(g *snapshot.Object, r *rule, refs []backendRef, proto protocol) {
+// isValidWeight reports whether a backend's weight is in the range that the CRDs allow.
+func isValidWeight(weight int32) bool { return weight >= 0 && weight <= 1_000_000 }
+
+// branches translates the backends of a rule. Those that need a route of their own come first.
+func (t *translation) branches(gateway *snapshot.Object, r *rule, refs []backendRef, proto protocol) {
 	var weighted []branch
 	for i := range refs {
 		at := fmt.Sprintf("%s.backendRefs[%d]", r.path, i)
-		b := branch{weight: int64(value(refs[i].Weight, 1)), cluster: l.backend(g, at, &refs[i].BackendObjectReference, proto), effect: l.filters(g, at, refs[i].filters, proto)}
-		if b.weight < 0 || b.weight > 1_000_000 {
-			l.invalid.fail(string(gw.RouteReasonUnsupportedValue), fmt.Sprintf("%s.weight: %d is out of range", at, b.weight))
-			l.fail(codeValue, at+".weight", fmt.Sprintf("%d is not a valid weight; the backend gets no requests", b.weight), "0 to 1000000")
-			continue
-		}
-		if b.weight > 0 && r.needsOwnRoute(b) {
+		weight := value(refs[i].Weight, 1)
+		b := branch{weight: int64(weight)}
+		b.cluster = t.backend(gateway, at, &refs[i].BackendObjectReference, proto)
+		b.effect = t.filters(gateway, at, refs[i].filters, proto)
+		switch {
+		case !isValidWeight(weight):
+			t.invalid.fail(string(gw.RouteReasonUnsupportedValue), fmt.Sprintf("%s.weight: %d is out of range", at, weight))
+			t.fail(codeValue, at+".weight", fmt.Sprintf("%d is not a valid weight; the backend gets no requests", weight), "0 to 1000000")
+		case weight == 0: // it gets no requests, but its errors were reported
+		case r.needsOwnRoute(b):
 			r.branches = append(r.branches, b)
-		} else if b.weight > 0 {
+		default:
 			weighted = append(weighted, b)
 		}
 	}
@@ -69,13 +75,15 @@ const (
 
 // routes returns the routes for one match of a rule. That is one route with weighted clusters if possible, and otherwise
 // one route for each backend. The two forms cannot be mixed: Envoy decides both with the same random number.
-func (l *translation) routes(r *rule, m *rankedMatch, a *attachment, name string, backends int) []*ir.Route {
+func (t *translation) routes(r *rule, m *rankedMatch, a *attachment, name string, backends int) []*ir.Route {
+	// build makes one route. field is the path for an error in its filters, and withoutClusters its status if it has no clusters.
 	build := func(e *filterEffect, field string, clusters []ir.WeightedCluster, withoutClusters uint32) *ir.Route {
-		route := &ir.Route{Name: name, Match: m.match, Origins: l.refs, CORS: e.cors, Features: e.features}
+		route := &ir.Route{Name: name, Match: m.match, Origins: t.origins, CORS: e.cors, Features: e.features}
 		pathValid := true
 		switch {
 		case e.rejected:
-			route.Direct, route.Features = &ir.DirectResponse{Status: statusInvalidRoute, Reason: ir.ReasonInvalidRoute}, nil
+			route.Direct = invalidRouteResponse()
+			route.Features = nil
 		case e.redirect != nil:
 			route.Redirect, pathValid = redirect(e.redirect, a.spec, m)
 			route.ResponseHeaders = e.response
@@ -87,28 +95,23 @@ func (l *translation) routes(r *rule, m *rankedMatch, a *attachment, name string
 		}
 		if !pathValid {
 			const why = "a prefix can be replaced only where the match has a PathPrefix"
-			l.invalid.fail(string(gw.RouteReasonUnsupportedValue), r.path+field+": "+why)
-			l.fail(codeValue, r.path+field, why+"; its requests get status 500", "use ReplaceFullPath, or matches of type PathPrefix")
-			route.Redirect, route.Direct = nil, &ir.DirectResponse{Status: statusInvalidRoute, Reason: ir.ReasonInvalidRoute}
+			t.invalid.fail(string(gw.RouteReasonUnsupportedValue), r.path+field+": "+why)
+			t.fail(codeValue, r.path+field, why+"; its requests get status 500", "use ReplaceFullPath, or matches of type PathPrefix")
+			route.Redirect = nil
+			route.Direct = invalidRouteResponse()
 		}
 		return route
 	}
-	if r.effect.rejected || r.effect.redirect != nil || backends == 0 {
+	usesNoBackend := r.effect.rejected || r.effect.redirect != nil || backends == 0
+	if usesNoBackend {
 		return []*ir.Route{build(r.effect, ".filters", nil, r.noBackend)}
 	}
 	if !slices.ContainsFunc(r.branches, r.needsOwnRoute) {
-		clusters := make([]ir.WeightedCluster, len(r.branches))
-		for i, b := range r.branches {
-			clusters[i] = ir.WeightedCluster{Cluster: b.cluster, RequestHeaders: b.effect.request, ResponseHeaders: b.effect.response}
-			if len(clusters) > 1 {
-				clusters[i].Weight = uint32(b.weight)
-			}
-		}
 		e := *r.effect
 		for _, b := range r.branches {
 			e.mirrors = e.mirrorsWithout(b.effect.request)
 		}
-		return []*ir.Route{build(&e, ".filters", clusters, statusNoBackend)}
+		return []*ir.Route{build(&e, ".filters", r.weightedClusters(), statusNoBackend)}
 	}
 	routes := make([]*ir.Route, len(r.branches))
 	for i, fraction := range r.fractions() {
@@ -127,17 +130,38 @@ func (l *translation) routes(r *rule, m *rankedMatch, a *attachment, name string
 	return routes
 }
 
+func invalidRouteResponse() *ir.DirectResponse {
+	return &ir.DirectResponse{Status: statusInvalidRoute, Reason: ir.ReasonInvalidRoute}
+}
+
+// weightedClusters returns the rule's backends for a single route. A single backend has no weight.
+func (r *rule) weightedClusters() []ir.WeightedCluster {
+	clusters := make([]ir.WeightedCluster, len(r.branches))
+	for i, b := range r.branches {
+		clusters[i] = ir.WeightedCluster{Cluster: b.cluster, RequestHeaders: b.effect.request, ResponseHeaders: b.effect.response}
+		if len(clusters) > 1 {
+			clusters[i].Weight = uint32(b.weight)
+		}
+	}
+	return clusters
+}
+
 // needsOwnRoute reports whether a weighted cluster cannot express the backend. Envoy applies a route's header changes after
 // a weighted cluster's, so that includes a backend that overrides a header of the rule.
 func (r *rule) needsOwnRoute(b branch) bool {
-	return b.cluster == "" || !b.effect.changesOnlyHeaders() || shareHeader(r.effect.request, b.effect.request) || shareHeader(r.effect.response, b.effect.response)
+	if b.cluster == "" || !b.effect.changesOnlyHeaders() {
+		return true
+	}
+	return shareHeader(r.effect.request, b.effect.request) || shareHeader(r.effect.response, b.effect.response)
 }
 
+// fractions returns the runtime fraction of each backend's own route.
 func (r *rule) fractions() []*ir.Fraction {
 	all := make([]int64, len(r.branches))
 	mirrored := len(r.effect.mirrors) > 0
 	for i, b := range r.branches {
-		all[i], mirrored = b.weight, mirrored || len(b.effect.mirrors) > 0
+		all[i] = b.weight
+		mirrored = mirrored || len(b.effect.mirrors) > 0
 	}
 	fractions := weights.Fractions(all)
 	for _, f := range fractions {
@@ -153,12 +177,21 @@ func (r *rule) fractions() []*ir.Fraction {
 func (e *filterEffect) then(b *filterEffect) *filterEffect {
 	rewrite := cmp.Or(b.rewrite, e.rewrite)
 	if b.rewrite != nil && e.rewrite != nil {
-		rewrite = &gw.HTTPURLRewriteFilter{Hostname: cmp.Or(b.rewrite.Hostname, e.rewrite.Hostname), Path: cmp.Or(b.rewrite.Path, e.rewrite.Path)}
+		rewrite = &gw.HTTPURLRewriteFilter{
+			Hostname: cmp.Or(b.rewrite.Hostname, e.rewrite.Hostname),
+			Path:     cmp.Or(b.rewrite.Path, e.rewrite.Path),
+		}
 	}
 	return &filterEffect{
-		request: merged(e.request, b.request), response: merged(e.response, b.response),
+		request:  merged(e.request, b.request),
+		response: merged(e.response, b.response),
 		mirrors:  slices.Concat(e.mirrorsWithout(b.request), b.mirrors),
-		redirect: b.redirect, rewrite: rewrite, cors: cmp.Or(b.cors, e.cors), rejected: b.rejected, features: slices.Concat(e.features, b.features),
+		rewrite:  rewrite,
+		cors:     cmp.Or(b.cors, e.cors),
+		features: slices.Concat(e.features, b.features),
+		// A rule that redirects or is rejected never reaches its backends.
+		redirect: b.redirect,
+		rejected: b.rejected,
 	}
 }
 
@@ -183,7 +216,14 @@ func (e *filterEffect) mirrorsWithout(backend ir.HeaderChanges) []ir.Mirror {
 
 // forward makes the route forward its requests. It returns false if the path rewrite cannot be used with the match.
 func forward(to *ir.Route, r *rule, e *filterEffect, m *rankedMatch, clusters []ir.WeightedCluster) bool {
-	f := &ir.Forward{Clusters: clusters, TimeoutMillis: r.timeout, IdleTimeoutMillis: r.idle, Retry: r.retry, Upgrades: r.upgrades, Mirrors: e.mirrors}
+	f := &ir.Forward{
+		Clusters:          clusters,
+		TimeoutMillis:     r.timeout,
+		IdleTimeoutMillis: r.idle,
+		Retry:             r.retry,
+		Upgrades:          r.upgrades,
+		Mirrors:           e.mirrors,
+	}
 	if e.rewrite != nil {
 		f.HostRewrite = string(value(e.rewrite.Hostname, ""))
 		c, pathValid := translatePathModifier(e.rewrite.Path, m)
@@ -196,14 +236,16 @@ func forward(to *ir.Route, r *rule, e *filterEffect, m *rankedMatch, clusters []
 			f.PrefixRewrite, f.RegexRewrite = c.prefix, c.regex
 		}
 	}
-	to.Forward, to.RequestHeaders, to.ResponseHeaders = f, e.request, e.response
+	to.Forward = f
+	to.RequestHeaders, to.ResponseHeaders = e.request, e.response
 	return true
 }
 
 // merged returns the changes of a followed by those of b. Envoy removes, then sets, then appends, so the values of a that b
 // removes or replaces are left out.
 func merged(a, b ir.HeaderChanges) ir.HeaderChanges {
-	overrides := ir.HeaderChanges{Remove: b.Remove, Add: slices.DeleteFunc(slices.Clone(b.Add), func(h ir.HeaderValue) bool { return h.Append })}
+	replaced := slices.DeleteFunc(slices.Clone(b.Add), func(h ir.HeaderValue) bool { return h.Append })
+	overrides := ir.HeaderChanges{Remove: b.Remove, Add: replaced}
 	kept := slices.DeleteFunc(slices.Clone(a.Add), func(h ir.HeaderValue) bool { return changesHeader(overrides, h.Name) })
 	return ir.HeaderChanges{Add: slices.Concat(kept, b.Add), Remove: slices.Concat(a.Remove, b.Remove)}
 }
@@ -213,6 +255,7 @@ func changesHeader(c ir.HeaderChanges, name string) bool {
 		slices.ContainsFunc(c.Remove, func(removed string) bool { return strings.EqualFold(removed, name) })
 }
 
+// shareHeader reports whether a and b change the same header.
 func shareHeader(a, b ir.HeaderChanges) bool {
 	return slices.ContainsFunc(a.Add, func(h ir.HeaderValue) bool { return changesHeader(b, h.Name) }) ||
 		slices.ContainsFunc(a.Remove, func(name string) bool { return changesHeader(b, name) })

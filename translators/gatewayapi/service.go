@@ -33,6 +33,7 @@ func (s *Services) nameFor(o *snapshot.Object, spec *gw.GatewaySpec) string {
 	return s.ownName(o)
 }
 
+// ownName returns a Service name of at most 63 characters. The hash keeps it unique although the Gateway's name is shortened.
 func (s *Services) ownName(o *snapshot.Object) string {
 	sum := sha256.Sum256([]byte(s.Template + "/" + o.Namespace + "/" + o.Name))
 	return fmt.Sprintf("gateway-%.42s-%x", strings.ReplaceAll(o.Namespace+"-"+o.Name, ".", "-"), sum[:6])
@@ -62,7 +63,7 @@ func needsLoadBalancer(a gw.GatewaySpecAddress) bool {
 func isStandardPort(port int32) bool { return port == 80 || port == 443 }
 
 // mapping returns the listener's port mapping, as the Gateway's own Service records it.
-func (l *translation) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
+func (t *translation) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
 	m := ir.PortMapping{Port: uint32(listener.Port), Protocol: serviceport.TCP}
 	if listener.Protocol == gw.UDPProtocolType {
 		m.Protocol = serviceport.UDP
@@ -70,8 +71,8 @@ func (l *translation) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapp
 	if g.service == "" {
 		return m
 	}
-	service := l.v.Service(l.f.options.Namespace, g.service)
-	if service == nil || service.Parent != nil {
+	service := t.view.Service(t.frontEnd.options.Namespace, g.service)
+	if service == nil || service.Parent != nil { // a Service in an annotation does not exist in the cluster
 		return m
 	}
 	if port := serviceport.Find(service, listener.Port, m.Protocol); port != nil {
@@ -83,8 +84,8 @@ func (l *translation) mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapp
 }
 
 // http3Mapping returns the mapping of the UDP port that has the number of an HTTPS listener.
-func (l *translation) http3Mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
-	return l.mapping(g, &gw.Listener{Port: listener.Port, Protocol: gw.UDPProtocolType})
+func (t *translation) http3Mapping(g *gatewayPlan, listener *gw.Listener) ir.PortMapping {
+	return t.mapping(g, &gw.Listener{Port: listener.Port, Protocol: gw.UDPProtocolType})
 }
 
 // exposes reports whether a Service routes to the port of a Gateway's listener.
@@ -93,22 +94,28 @@ func (s *Services) exposes(g *gatewayPlan, port int32) bool {
 }
 
 // service describes the Service for the listeners of a Gateway and of its ListenerSets; nil if Services are not provisioned.
-func (l *translation) service(g *gatewayPlan) *ir.GatewayService {
+func (t *translation) service(g *gatewayPlan) *ir.GatewayService {
 	services := g.services
 	if services == nil {
 		return nil
 	}
-	s := &ir.GatewayService{Name: cmp.Or(g.service, services.Template), Shared: g.service == "", Class: string(g.spec.GatewayClassName), Addresses: g.requested}
+	s := &ir.GatewayService{
+		Name:      cmp.Or(g.service, services.Template),
+		Shared:    g.service == "",
+		Class:     string(g.spec.GatewayClassName),
+		Addresses: g.requested,
+	}
 	if g.adopted {
 		// The annotations that keep a load balancer private are ignored, so the Gateway must not get one. Without a class, the
 		// Service is deleted as soon as the Gateway is not served.
 		s.Internal, s.Class = true, ""
 	}
 	for _, p := range g.allListeners() {
-		usable := g.accepted.ok() && p.conflict.ok() && routeKindsByProtocol[p.spec.Protocol] != nil && services.exposes(g, p.spec.Port)
-		mappings := []ir.PortMapping{l.mapping(g, p.spec)}
+		isValid := p.conflict.ok() && routeKindsByProtocol[p.spec.Protocol] != nil
+		usable := g.accepted.ok() && isValid && services.exposes(g, p.spec.Port)
+		mappings := []ir.PortMapping{t.mapping(g, p.spec)}
 		if g.client.http3 && p.spec.Protocol == gw.HTTPSProtocolType {
-			mappings = append(mappings, l.http3Mapping(g, p.spec))
+			mappings = append(mappings, t.http3Mapping(g, p.spec))
 		}
 		for _, m := range mappings {
 			if usable && !slices.Contains(s.Ports, m) {
@@ -117,21 +124,19 @@ func (l *translation) service(g *gatewayPlan) *ir.GatewayService {
 		}
 	}
 	if infra := g.spec.Infrastructure; infra != nil && !s.Shared {
-		s.Labels = serviceMetadata(l, "spec.infrastructure.labels", infra.Labels)
-		s.Annotations = serviceMetadata(l, "spec.infrastructure.annotations", infra.Annotations)
+		s.Labels = serviceMetadata(t, "spec.infrastructure.labels", infra.Labels)
+		s.Annotations = serviceMetadata(t, "spec.infrastructure.annotations", infra.Annotations)
 	}
 	return s
 }
 
 // serviceMetadata copies labels or annotations, except for those that Chancery or Helm would act on. The Service is in a platform
 // namespace, where getambassador.io/config would have the platform's authority.
-func serviceMetadata[K, V ~string](l *translation, path string, in map[K]V) map[string]string {
+func serviceMetadata[K, V ~string](t *translation, path string, in map[K]V) map[string]string {
 	out := make(map[string]string, len(in))
 	for _, key := range sortedKeys(in) {
-		domain, _, _ := strings.Cut(string(key), "/")
-		within := func(reserved string) bool { return strings.HasSuffix("."+domain, "."+reserved) }
-		if within("getambassador.io") || within("chancery.dev") || within("helm.sh") || key == "app.kubernetes.io/component" && in[key] == "ambassador-service" {
-			l.ignored(fmt.Sprintf("%s[%s]", path, key), "this entry is reserved and is not copied to the Gateway's Service", "remove it")
+		if isReservedMetadata(string(key), string(in[key])) {
+			t.ignored(fmt.Sprintf("%s[%s]", path, key), "this entry is reserved and is not copied to the Gateway's Service", "remove it")
 			continue
 		}
 		out[string(key)] = string(in[key])
@@ -139,6 +144,15 @@ func serviceMetadata[K, V ~string](l *translation, path string, in map[K]V) map[
 	return out
 }
 
+// isReservedMetadata reports whether Chancery or Helm would act on a label or annotation.
+func isReservedMetadata(key, value string) bool {
+	domain, _, _ := strings.Cut(key, "/")
+	within := func(reserved string) bool { return strings.HasSuffix("."+domain, "."+reserved) }
+	marksMainService := key == "app.kubernetes.io/component" && value == "ambassador-service"
+	return marksMainService || within("getambassador.io") || within("chancery.dev") || within("helm.sh")
+}
+
+// allListeners returns the listeners of the Gateway and of its attached ListenerSets.
 func (g *gatewayPlan) allListeners() []*listenerPlan {
 	all := slices.Clone(g.listeners)
 	for _, s := range g.sets {

@@ -31,58 +31,59 @@ func streamRules(route any) (rules [][]gw.BackendRef) {
 
 // streamRoute translates a TLSRoute, TCPRoute or UDPRoute. Its rules have no matches, so the first rule receives every
 // connection.
-func (l *translation) streamRoute(parents *gw.CommonRouteSpec, hostnames []gw.Hostname, rules [][]gw.BackendRef) bool {
-	at, owned := l.parents(parents, hostnames)
+func (t *translation) streamRoute(parents *gw.CommonRouteSpec, hostnames []gw.Hostname, rules [][]gw.BackendRef) bool {
+	attachments, owned := t.parents(parents, hostnames)
 	if !owned {
 		return false
 	}
 	for i := 1; i < len(rules); i++ {
-		l.warn(codeUnsupported, fmt.Sprintf("spec.rules[%d]", i), "has no effect: the first rule receives every connection", "keep one rule")
+		t.warn(codeUnsupported, fmt.Sprintf("spec.rules[%d]", i), "has no effect: the first rule receives every connection", "keep one rule")
 	}
-	for _, a := range at {
+	for _, a := range attachments {
 		proto := protocolTCP
-		if a.spec.Protocol == gw.TLSProtocolType && a.spec.TLS != nil && value(a.spec.TLS.Mode, gw.TLSModeTerminate) == gw.TLSModePassthrough {
+		if isTLSWithMode(a.spec, gw.TLSModePassthrough) {
 			proto = protocolTLS
 		} else if a.spec.Protocol == gw.UDPProtocolType {
 			proto = protocolUDP
 		}
-		clusters := l.streamClusters(a.gateway, rules, proto)
+		clusters := t.streamClusters(a.gateway, rules, proto)
 		for _, name := range a.names {
-			f := &ir.TCPRouteFragment{Origin: l.o, Section: a.section(), Order: orderKey(name, &rank{}, l.o), Clusters: clusters}
+			f := &ir.TCPRouteFragment{Origin: t.object, Section: a.section(), Order: orderKey(name, &rank{}, t.object), Clusters: clusters}
 			if a.spec.Protocol == gw.TLSProtocolType {
 				f.SNI = name
 			}
-			l.out.TCPRoutes = append(l.out.TCPRoutes, f)
+			t.out.TCPRoutes = append(t.out.TCPRoutes, f)
 		}
 	}
-	l.setRouteConditions(at, true)
+	t.setRouteConditions(attachments, true)
 	return true
 }
 
 // streamClusters returns the weighted clusters of the first rule. Unusable backends keep their share of the connections, which
 // Envoy closes.
-func (l *translation) streamClusters(g *snapshot.Object, rules [][]gw.BackendRef, proto protocol) []ir.WeightedCluster {
+func (t *translation) streamClusters(gateway *snapshot.Object, rules [][]gw.BackendRef, proto protocol) []ir.WeightedCluster {
+	var refs []gw.BackendRef
+	if len(rules) > 0 {
+		refs = rules[0]
+	}
 	var out []ir.WeightedCluster
 	unusableWeight := uint64(0)
-	if len(rules) > 0 {
-		for i := range rules[0] {
-			at := fmt.Sprintf("spec.rules[0].backendRefs[%d]", i)
-			b := &rules[0][i]
-			weight := value(b.Weight, 1)
-			cluster := l.backend(g, at, &b.BackendObjectReference, proto)
-			if weight < 0 || weight > 1_000_000 {
-				l.fail(codeValue, at+".weight", fmt.Sprintf("%d is not a valid weight; the backend gets no connections", weight), "0 to 1000000")
-				continue
-			}
-			if cluster == "" {
-				unusableWeight += uint64(weight)
-			} else if weight > 0 {
-				out = append(out, ir.WeightedCluster{Cluster: cluster, Weight: uint32(weight)})
-			}
+	for i := range refs {
+		at := fmt.Sprintf("spec.rules[0].backendRefs[%d]", i)
+		weight := value(refs[i].Weight, 1)
+		cluster := t.backend(gateway, at, &refs[i].BackendObjectReference, proto)
+		switch {
+		case !isValidWeight(weight):
+			t.fail(codeValue, at+".weight", fmt.Sprintf("%d is not a valid weight; the backend gets no connections", weight), "0 to 1000000")
+		case cluster == "":
+			unusableWeight += uint64(weight)
+		case weight > 0:
+			out = append(out, ir.WeightedCluster{Cluster: cluster, Weight: uint32(weight)})
 		}
 	}
 	if unusableWeight > 0 || len(out) == 0 {
-		out = append(out, ir.WeightedCluster{Cluster: l.closedCluster(), Weight: uint32(min(max(unusableWeight, 1), math.MaxUint32))})
+		weight := min(max(unusableWeight, 1), math.MaxUint32)
+		out = append(out, ir.WeightedCluster{Cluster: t.closedCluster(), Weight: uint32(weight)})
 	}
 	return out
 }

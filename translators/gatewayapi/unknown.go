@@ -15,6 +15,7 @@ import (
 
 const unknownFieldHelp = "correct or remove the field; a RoutePolicy can guard a listener"
 
+// selectsNetwork reports whether an unknown field could decide on which network the Gateway is reachable.
 func selectsNetwork(field string) bool {
 	return strings.HasPrefix(field, "spec.addresses[") || strings.HasPrefix(field, "spec.infrastructure.")
 }
@@ -51,27 +52,28 @@ func unknownGuard(gateway, owner *snapshot.Object, path string, protocol gw.Prot
 
 // closeForUnknownGuard closes a listener that an unknown field covers. Its hostname does not fall through to a wildcard
 // listener.
-func (l *translation) closeForUnknownGuard(g *gatewayPlan, x *section, f *ir.SectionFragment) {
-	reason := unknownGuard(g.object, l.o, x.plan.path, x.plan.spec.Protocol, g.adopted)
+func (t *translation) closeForUnknownGuard(g *gatewayPlan, s *section, f *ir.SectionFragment) {
+	reason := unknownGuard(g.object, t.object, s.plan.path, s.plan.spec.Protocol, g.adopted)
 	if reason == "" {
 		return
 	}
-	x.accepted.fail(string(gw.ListenerReasonUnsupportedValue), reason)
-	l.fail(codeUnknownGuard, x.plan.path, reason+"; listener "+f.Listener+" fails closed", unknownFieldHelp)
+	s.accepted.fail(string(gw.ListenerReasonUnsupportedValue), reason)
+	t.fail(codeUnknownGuard, s.plan.path, reason+"; listener "+f.Listener+" fails closed", unknownFieldHelp)
 	if f.HTTP == nil {
 		f.Closed = reason
 	}
 	// As a policy, the closure also reaches the tenants' listeners that inherit the guards of this one.
-	l.out.Attachments = append(l.out.Attachments, ir.Attachment{Target: l.o.Ref, Section: f.Listener, Policy: &ir.RoutePolicy{Origin: l.o, Closed: true}})
+	closed := ir.Attachment{Target: t.object.Ref, Section: f.Listener, Policy: &ir.RoutePolicy{Origin: t.object, Closed: true}}
+	t.out.Attachments = append(t.out.Attachments, closed)
 }
 
 // reportUnknownGuard warns if the route is attached to a listener that closeForUnknownGuard closes.
-func (l *translation) reportUnknownGuard(path string, a *attachment, adopted bool) {
+func (t *translation) reportUnknownGuard(path string, a *attachment, adopted bool) {
 	if a.gateway.Undecoded == nil && a.owner.Undecoded == nil {
 		return
 	}
 	reason := unknownGuard(a.gateway, a.owner, fmt.Sprintf("spec.listeners[%d]", a.index), a.spec.Protocol, adopted)
 	if reason != "" {
-		l.warn(codeUnknownGuard, path, fmt.Sprintf("%s, so this route fails closed on listener %s", reason, a.spec.Name), unknownFieldHelp)
+		t.warn(codeUnknownGuard, path, fmt.Sprintf("%s, so this route fails closed on listener %s", reason, a.spec.Name), unknownFieldHelp)
 	}
 }

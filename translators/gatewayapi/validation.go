@@ -29,65 +29,83 @@ func (g *gatewayPlan) clientValidation(port int32) (*gw.FrontendTLSValidation, s
 
 // applyClientValidation applies client certificate validation to a listener. Without a usable CA certificate, the listener fails closed
 // instead of accepting every client.
-func (l *translation) applyClientValidation(g *gatewayPlan, x *section, f *ir.SectionFragment, tls *ir.DownstreamTLS, resolved *conditionState) {
-	config, path := g.clientValidation(x.plan.spec.Port)
-	if config == nil || x.plan.spec.Protocol != gw.HTTPSProtocolType {
+func (t *translation) applyClientValidation(g *gatewayPlan, s *section, f *ir.SectionFragment, tls *ir.DownstreamTLS) {
+	config, path := g.clientValidation(s.plan.spec.Port)
+	if config == nil || s.plan.spec.Protocol != gw.HTTPSProtocolType {
 		return
 	}
-	if x.plan.owner != g.object {
+	if s.plan.owner != g.object {
 		path = "spec.parentRef" // the field is in the Gateway, not in this ListenerSet
 	}
-	var text []byte
-	var names []string
-	origins := slices.Clone(l.refs)
-	for i := range config.CACertificateRefs {
-		ref := &config.CACertificateRefs[i]
+	const configMapHelp = "refer to a ConfigMap with PEM certificates in ca.crt"
+	bundle := t.newCABundle()
+	for i, ref := range config.CACertificateRefs {
 		at := fmt.Sprintf("%s.caCertificateRefs[%d]", path, i)
-		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: string(value(ref.Namespace, gw.Namespace(g.object.Namespace))), Name: string(ref.Name)}
-		pem, reason, why := l.caCertificates(at, g.object, to)
+		to := snapshot.Ref{Group: string(ref.Group), Kind: string(ref.Kind), Namespace: namespaceOf(ref.Namespace, g.object), Name: string(ref.Name)}
+		pem, reason, why := t.caCertificates(at, g.object, to)
 		if reason != "" {
-			resolved.fail(reason, why)
-			help := "refer to a ConfigMap with PEM certificates in ca.crt"
+			s.resolved.fail(reason, why)
+			help := configMapHelp
 			if reason == string(gw.ListenerReasonRefNotPermitted) {
 				help = referenceGrantHelp(g.object, to)
 			}
-			l.fail(codeCertificate, at, why, help)
+			t.fail(codeCertificate, at, why, help)
 			continue
 		}
-		text = append(append(text, pem...), '\n')
-		names = append(names, to.Kind+"/"+to.Namespace+"/"+to.Name)
-		origins = append(origins, to)
+		bundle.add(to, pem)
 	}
 	if len(config.CACertificateRefs) == 0 {
-		l.fail(codeCertificate, path+".caCertificateRefs", "no CA certificate is specified; the listener is not served", "refer to a ConfigMap with PEM certificates in ca.crt")
+		t.fail(codeCertificate, path+".caCertificateRefs", "no CA certificate is specified; the listener is not served", configMapHelp)
 	}
-	if len(names) == 0 {
-		why := "no valid CA certificate for client validation"
-		x.accepted.fail(string(gw.ListenerReasonNoValidCACertificate), why)
+	if bundle.isEmpty() {
+		const why = "no valid CA certificate for client validation"
+		s.accepted.fail(string(gw.ListenerReasonNoValidCACertificate), why)
 		f.Closed = why
 		return
 	}
-	s, err := emissary.Anchors(strings.Join(names, "+")+"/ca", text, origins...)
+	secret, err := bundle.secret()
 	if err != nil { // not expected: each certificate was validated above
 		f.Closed = err.Error()
 		return
 	}
-	x.secrets = append(x.secrets, s)
-	tls.Validation = s.Name
+	s.secrets = append(s.secrets, secret)
+	tls.Validation = secret.Name
 	tls.RequireClientCertificate = config.Mode != gw.AllowInsecureFallback
 	tls.AcceptUntrusted = config.Mode == gw.AllowInsecureFallback
 }
 
+// caBundle joins the CA certificates of several ConfigMaps or Secrets into one Secret for Envoy.
+type caBundle struct {
+	pem     []byte
+	names   []string
+	origins []ir.Origin
+}
+
+func (t *translation) newCABundle() *caBundle { return &caBundle{origins: slices.Clone(t.origins)} }
+
+func (b *caBundle) add(from snapshot.Ref, pem []byte) {
+	b.pem = append(b.pem, pem...)
+	b.pem = append(b.pem, '\n')
+	b.names = append(b.names, from.Kind+"/"+from.Namespace+"/"+from.Name)
+	b.origins = append(b.origins, from)
+}
+
+func (b *caBundle) isEmpty() bool { return len(b.names) == 0 }
+
+func (b *caBundle) secret() (*ir.Secret, error) {
+	return emissary.Anchors(strings.Join(b.names, "+")+"/ca", b.pem, b.origins...)
+}
+
 // caCertificates reads the CA certificates in the key ca.crt of a ConfigMap or Secret. reason is empty if they are usable.
-func (l *translation) caCertificates(path string, from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
-	if to.Group != "" || to.Kind != "ConfigMap" && to.Kind != "Secret" {
-		return nil, string(gw.ListenerReasonInvalidCACertificateKind), fmt.Sprintf("CA certificates must be in a ConfigMap, not in a %s", to.GroupKind())
+func (t *translation) caCertificates(path string, from *snapshot.Object, to snapshot.Ref) (pem []byte, reason, why string) {
+	if kind := to.GroupKind(); kind != snapshot.KindConfigMap && kind != snapshot.KindSecret {
+		return nil, string(gw.ListenerReasonInvalidCACertificateKind), fmt.Sprintf("CA certificates must be in a ConfigMap, not in a %s", kind)
 	}
-	if !granted(l.v, from, to) {
-		return nil, string(gw.ListenerReasonRefNotPermitted), fmt.Sprintf("no ReferenceGrant in namespace %s allows %ss in namespace %s to refer to %s", to.Namespace, from.Kind, from.Namespace, to)
+	if !granted(t.view, from, to) {
+		return nil, string(gw.ListenerReasonRefNotPermitted), notGranted(from, to.Namespace, to.String())
 	}
 	const invalid = string(gw.ListenerReasonInvalidCACertificateRef)
-	o := l.v.Get(to.GroupKind(), to.Namespace, to.Name)
+	o := t.view.Get(to.GroupKind(), to.Namespace, to.Name)
 	if o == nil {
 		return nil, invalid, "there is no " + to.String()
 	}
@@ -99,7 +117,7 @@ func (l *translation) caCertificates(path string, from *snapshot.Object, to snap
 	}
 	pem, problem := allowlist.Certificates(pem)
 	if problem != "" {
-		l.warn(codeCertificate, path, fmt.Sprintf("the key ca.crt of %s %s", to, problem), "")
+		t.warn(codeCertificate, path, fmt.Sprintf("the key ca.crt of %s %s", to, problem), "")
 	}
 	if _, err := emissary.Anchors("", pem); err != nil {
 		return nil, invalid, fmt.Sprintf("the key ca.crt of %s %s", to, err)
