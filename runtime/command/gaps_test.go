@@ -111,7 +111,8 @@ func TestCheckListsGaps(t *testing.T) {
 					t.Errorf("incomplete gap: %+v", g)
 				}
 			}
-			if slices.Sort(gaps); !slices.Equal(gaps, c.gaps) || doc.Summary.Complete != (gaps == nil) {
+			slices.Sort(gaps)
+			if !slices.Equal(gaps, c.gaps) || doc.Summary.Complete != (gaps == nil) {
 				t.Errorf("got the gaps %q, want %q\n%s", gaps, c.gaps, out)
 			}
 		})

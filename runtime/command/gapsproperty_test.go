@@ -102,7 +102,9 @@ func TestLeftOutObjectsNeverHideOpeningOrViolation(t *testing.T) {
 			}
 			isServed := !slices.Contains(kinds, "Gateway")
 			for i, edited := range openings {
-				if code, out := diff(edited); code == exitOK || isServed && code != exitErrors {
+				code, out := diff(edited)
+				missesOpening := isServed && code != exitErrors
+				if code == exitOK || missesOpening {
 					t.Errorf("seed %d without %v: opening %d exits with %d\n%s", seed, kinds, i, code, out)
 				}
 			}
@@ -116,7 +118,8 @@ func TestLeftOutObjectsNeverHideOpeningOrViolation(t *testing.T) {
 				}
 			}
 			result, code := auditRoute(t, openings[0].without(kinds), site.route)
-			if result == "pass" || code == exitOK || isServed && result != "fail" {
+			missesOpenRoute := isServed && result != "fail"
+			if result == "pass" || code == exitOK || missesOpenRoute {
 				t.Errorf("seed %d without %v: the open route has the result %q, and the audit exits with %d", seed, kinds, result, code)
 			}
 			if result, code := auditRoute(t, site.without(kinds), site.route); isServed && (result != "pass" || code != exitOK) {
