@@ -73,6 +73,17 @@ func (s *subscription) applied(name string) *ir.Resource {
 	return s.sent[name] // accepted on an earlier stream
 }
 
+// recoverReportedExtensions supplies the content of the versions that a reconnecting client reports, if they are the last accepted
+// ones. After a restart, the first compile can precede the reconnect. The next filter would then lack the entries that the
+// client's routes still select.
+func (st *stream) recoverReportedExtensions(sub *subscription) {
+	for name, reported := range sub.sent {
+		if held := st.lastAccepted(sub.typeURL, name); held != nil && held.Version == reported.Version {
+			sub.sent[name] = held
+		}
+	}
+}
+
 // continueExtensionUpdates sends the next step of each unfinished update, if it is due.
 func (st *stream) continueExtensionUpdates(now time.Time) error {
 	sub := st.subs[ir.TypeExtension]

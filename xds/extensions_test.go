@@ -215,3 +215,29 @@ func TestSpliceKeepsGuards(t *testing.T) {
 		}
 	}
 }
+
+func TestClientThatReconnectsAfterAnEditKeepsItsEntries(t *testing.T) {
+	// Like the real functions, these need the content of the old filter, and change its version.
+	merge := func(old, new *ir.Resource) (*ir.Resource, []string) {
+		if old.Value == nil {
+			return new, nil
+		}
+		return mergeLetters(old, new)
+	}
+	fit := func(r *ir.Resource) (*ir.Resource, string) { return slot(r.Name, strings.ToLower(r.Version)), "" }
+	for reported, want := range map[string]string{"a": "ab", "unknown": "b"} {
+		t.Run(reported, func(t *testing.T) {
+			s := newServer(Options{MergeExtension: merge})
+			s.Restore(setOf(slot("jwt", "A")))
+			s.Publish(setOf(slot("jwt", "B")))
+			sub := newSubscription(ir.TypeExtension)
+			st := &stream{server: s, goal: s.newest(), fit: fit, subs: map[string]*subscription{ir.TypeExtension: sub}}
+			q := &request{subscribe: []string{"jwt"}, initialVersions: map[string]string{"jwt": reported}}
+			sub.subscribeDelta(q, true)
+			st.handleFirstRequest(sub, q, s.timing.now())
+			if got := st.desired(sub, "jwt").Version; got != want {
+				t.Errorf("the next filter has the entries %q, want %q", got, want)
+			}
+		})
+	}
+}

@@ -69,6 +69,17 @@ func (st *stream) recordAccepted(sub *subscription, resources []*ir.Resource) {
 	st.server.keepAccepted(sub.typeURL, published)
 }
 
+// lastAccepted returns the last version of a resource that any client has ACKed, as adapted to this client, or nil.
+func (st *stream) lastAccepted(typeURL, name string) *ir.Resource {
+	st.server.mu.RLock()
+	accepted := st.server.accepted[typeURL][name]
+	st.server.mu.RUnlock()
+	if accepted != nil && st.adapts(typeURL) {
+		return st.adapt(typeURL, accepted).to
+	}
+	return accepted
+}
+
 // fallback returns the version to send in place of a rejected one, or nil if there is none or the client keeps its own.
 func (st *stream) fallback(sub *subscription, rejected *ir.Resource) *ir.Resource {
 	// Envoy stores a secret even if it rejects it, and then rejects valid listener updates, so a secret is always replaced.
@@ -77,12 +88,7 @@ func (st *stream) fallback(sub *subscription, rejected *ir.Resource) *ir.Resourc
 	}
 	good := sub.acked[rejected.Name]
 	if good == nil {
-		st.server.mu.RLock()
-		good = st.server.accepted[sub.typeURL][rejected.Name]
-		st.server.mu.RUnlock()
-		if good != nil && st.adapts(sub.typeURL) {
-			good = st.adapt(sub.typeURL, good).to
-		}
+		good = st.lastAccepted(sub.typeURL, rejected.Name)
 	}
 	if good == nil || good.Version == rejected.Version {
 		return nil

@@ -297,6 +297,9 @@ func (st *stream) handleFirstRequest(sub *subscription, q *request, now time.Tim
 	if sub.typeURL == ir.TypeRouteConfig {
 		st.hasOwnListeners = st.subs[ir.TypeListener] == nil
 	}
+	if sub.typeURL == ir.TypeExtension {
+		st.recoverReportedExtensions(sub)
+	}
 	if sub.typeURL == ir.TypeEndpoint {
 		for name := range st.endpointsToResend {
 			sub.markDirty(name, true)
