@@ -58,3 +58,21 @@ func TestMetadataCanNameAnExportedSchema(t *testing.T) {
 		}
 	}
 }
+
+func TestFieldsOfTheOldObjectAreTypeChecked(t *testing.T) {
+	t.Parallel()
+	const header = "# METADATA\n# custom: {match: {kinds: [Mapping]}}\npackage chancery.admission."
+	// This policy has the same kinds, and does not read the old object.
+	const other = header + "other\ndeny contains 1 if input.object.spec.weight == 1"
+	for _, rego := range []string{
+		`deny contains 1 if input.old.spec.prefx`,
+		`deny contains 1 if input["old"].spec.prefx`,
+		`deny contains 1 if { all := input; all.old.spec.prefx }`,
+		"import input.old as before\ndeny contains 1 if before.spec.prefx",
+	} {
+		_, found := admitter(rules("other.rego", other, "p.rego", header+"p\n"+rego)).Admit(snapshotOf(t, twoTenants))
+		if got := lines(found); !strings.Contains(got, "undefined ref") || !strings.Contains(got, "prefx") {
+			t.Errorf("%s\ngot %q, want an error about prefx", rego, got)
+		}
+	}
+}

@@ -106,5 +106,21 @@ func (p *regoPackage) inputSchema() (string, schema.Schema) {
 	if p.inputs.Compiled() {
 		return p.name, schema.CompiledInput(p.inputs.Routes, p.inputs.Hosts, p.inputs.Kinds, parameters)
 	}
-	return name, schema.Input(p.kinds, parameters)
+	input := schema.Input(p.kinds, parameters)
+	if slices.ContainsFunc(p.modules, namesOld) {
+		return name + " with old", input
+	}
+	// Loading the schema is most of the work of compiling a policy, and input.old is half of the schema.
+	input["properties"].(schema.Schema)["old"] = schema.Schema{}
+	return name, input
+}
+
+// namesOld reports whether the Rego module has the key "old" anywhere, since input can be read through a variable or an import.
+func namesOld(m *module) (found bool) {
+	old := ast.InternedTerm("old")
+	ast.WalkTerms(m.parsed, func(t *ast.Term) bool {
+		found = found || t.Equal(old)
+		return found
+	})
+	return found
 }
