@@ -79,8 +79,28 @@ func (c *Client) clean() {
 	}
 }
 
+// parsedCRDs maps the streams that have CRDs to their objects. Most tests start with the same few, which are large.
+var parsedCRDs sync.Map
+
 // Objects splits a YAML stream.
 func Objects(t testing.TB, stream []byte) []*unstructured.Unstructured {
+	t.Helper()
+	if !bytes.Contains(stream, []byte("CustomResourceDefinition")) {
+		return parseObjects(t, stream)
+	}
+	parsed, found := parsedCRDs.Load(string(stream))
+	if !found {
+		parsed = parseObjects(t, stream)
+		parsedCRDs.Store(string(stream), parsed)
+	}
+	var copies []*unstructured.Unstructured
+	for _, o := range parsed.([]*unstructured.Unstructured) {
+		copies = append(copies, o.DeepCopy())
+	}
+	return copies
+}
+
+func parseObjects(t testing.TB, stream []byte) []*unstructured.Unstructured {
 	t.Helper()
 	var out []*unstructured.Unstructured
 	for d := yaml.NewDecoder(bytes.NewReader(stream)); ; {
