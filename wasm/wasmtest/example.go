@@ -56,7 +56,8 @@ func Example(t testing.TB, name, version string, replacements ...string) []byte 
 	if err := errors.Join(os.WriteFile(main, []byte(changed), 0o600), os.WriteFile(overlay, replace, 0o600)); err != nil {
 		t.Fatal(err)
 	}
-	build := exec.Command("go", "build", "-overlay", overlay, "-buildmode=c-shared", "-trimpath", "-ldflags", "-s -w", "-o", out, ".")
+	// With the revision in it, the module would be linked and compiled again after each commit.
+	build := exec.Command("go", "build", "-buildvcs=false", "-overlay", overlay, "-buildmode=c-shared", "-trimpath", "-ldflags", "-s -w", "-o", out, ".")
 	build.Dir, build.Env = from, append(os.Environ(), "GOOS=wasip1", "GOARCH=wasm")
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, text)
