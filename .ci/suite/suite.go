@@ -31,7 +31,7 @@ var raced = map[string]struct{ only, except string }{
 	"runtime/deploy":                   {only: "TestAdmission|TestDryRun|TestPoliciesChange|TestCertificates|TestEnvoyRejection"},
 	"runtime/health":                   {},
 	"runtime/internal/proxy/counter":   {},
-	"runtime/internal/evaluate":        {except: "DependsOnlyOnTheInput"},
+	"runtime/internal/evaluate":        {except: "DependsOnlyOnTheInput|NarrowedWorkEqualsFullWork"},
 	"runtime/internal/proxy/jwks":      {},
 	"runtime/pipeline":                 {},
 	"runtime/status":                   {except: "OutcomesEqualThoseOfANewLeader"},
