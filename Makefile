@@ -6,6 +6,8 @@ SHELL := /bin/bash
 GO ?= go
 # Without this tag kustomize imports package plugin, which makes the binary a third larger and slower to start.
 export GOFLAGS += -tags=kustomize_disable_go_plugin_support
+# Tests and releases are linked without debug information, so the compiler need not generate it.
+export GOFLAGS += -gcflags=all=-dwarf=false
 # The same as in a release, so that the packages are compiled once. Only the race detector needs cgo.
 export CGO_ENABLED := 0
 PYTHON ?= python3
@@ -47,14 +49,18 @@ SHORT ?= -short
 SKIP_RACED ?= false
 # More flags for go test, such as -count=1 or -run.
 TESTFLAGS ?=
-# Test binaries are linked without debug information, so the compiler need not generate it.
-RACE_FLAGS := -race -gcflags=all=-dwarf=false
+# The suites link only the test binaries that differ from those in this directory. With TEST_BINARIES= they keep none.
+TEST_BINARIES ?= out/test-binaries
+# Its binaries would replace those of the other suites.
+race: TEST_BINARIES :=
+RACE_FLAGS := -race
 # Many tests wait for a server, so more packages run than there are cores.
 JOBS ?= $(shell echo $$(( $$(getconf _NPROCESSORS_ONLN) + 1 )))
 # Chancery and its tests look on PATH first. Another Envoy there may have another version, or be the Python package's script.
 prefer_downloaded_envoy = if command -v envoy >/dev/null; then PATH=$$(dirname $(ENVOY_BINARY)):$$PATH; fi
 # $(call suite,NAME,FLAGS) runs a suite of .ci/suite, and writes its events to out/TARGET.json. `make lint` runs go vet.
-suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci/suite -skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
+suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci/suite \
+	-skip-raced=$(SKIP_RACED) -keep-binaries '$(TEST_BINARIES)' -packages '$(LINT_PACKAGES)' $(1) \
 	-json -vet=off -p $(JOBS) -timeout 40m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
 test test-integration race servers: export GOGC ?= 300
