@@ -18,12 +18,12 @@ const (
 // ManifestSection is the name of the custom section that holds a module's manifest.
 const ManifestSection = "chancery.manifest"
 
-// HostModule is the module whose functions guests may import: log and fail.
+// HostModule is the module whose functions guests may import: log, fail and lookup.
 const HostModule = "chancery"
 
 // Features that this version of the host knows. A module lists those that it can't do without; the host lists all of
 // its own when it configures a module.
-var Features = []string{"json", "log", "patch", "attach", "fields", "defaults"}
+var Features = []string{"json", "log", "patch", "attach", "fields", "defaults", FeatureLookup}
 
 // Phase is a place in the compiler where modules run.
 type Phase string
@@ -111,6 +111,8 @@ type Request struct {
 	// Unit names the unit: a virtual host, a listener, a set of clusters, or a kind of objects.
 	Unit  string `json:"unit"`
 	Items []Item `json:"items"`
+	// Lookup is set if the module can look objects up during this call.
+	Lookup bool `json:"lookup,omitempty"`
 }
 
 // Item is one object, node or resource.

@@ -10,6 +10,8 @@ type Kinds struct {
 type LowerOptions struct {
 	// Guards is false if objects of the kind never limit access. The default is true.
 	Guards *bool `json:"guards,omitempty"`
+	// Unit is UnitObject or UnitNamespace, and requires FeatureLookup. With that feature, a kind without a Unit gets no call.
+	Unit string `json:"unit,omitempty"`
 }
 
 // MayGuard reports whether objects of a kind can limit access, so that a failure to translate one must close its targets.

@@ -65,3 +65,20 @@ func Log(level int32, text string) {
 		hostLog(level, unsafe.Pointer(unsafe.StringData(text)), uint32(len(text)))
 	}
 }
+
+//go:wasmimport chancery lookup
+func hostLookup(query unsafe.Pointer, size uint32, buffer unsafe.Pointer, capacity uint32) uint32
+
+// hostLookups returns a function whose result is valid until its next call.
+func hostLookups() func([]byte) []byte {
+	buffer := make([]byte, 16<<10)
+	return func(query []byte) []byte {
+		for {
+			size := hostLookup(unsafe.Pointer(&query[0]), uint32(len(query)), unsafe.Pointer(&buffer[0]), uint32(len(buffer)))
+			if int(size) <= len(buffer) {
+				return buffer[:size]
+			}
+			buffer = make([]byte, size)
+		}
+	}
+}

@@ -84,16 +84,6 @@ func (in *Input) Of(kind string) []Item {
 	return out
 }
 
-// Find returns one item.
-func (in *Input) Find(kind, namespace, name string) (Item, bool) {
-	for _, i := range in.Items {
-		if i.Kind == kind && i.Namespace == namespace && i.Name == name {
-			return i, true
-		}
-	}
-	return Item{}, false
-}
-
 // Output collects operations and diagnostics. Reasons are for people: they show in `chancery explain`.
 type Output struct {
 	response abi.Response

@@ -109,9 +109,9 @@ func translate(do func(*Input, *Output) error, text []byte) []byte {
 		if err := decode(text, &r); err != nil {
 			return failure(err)
 		}
-		in, out := &Input{Phase: r.Phase, Unit: r.Unit, Items: make([]Item, len(r.Items))}, &Output{}
-		for i, item := range r.Items {
-			in.Items[i] = Item{item}
+		in, out := &Input{Phase: r.Phase, Unit: r.Unit, Items: wrapItems(r.Items)}, &Output{}
+		if askHost != nil {
+			hostAnswers = r.Lookup
 		}
 		if do == nil {
 			return nil

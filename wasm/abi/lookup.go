@@ -1,0 +1,22 @@
+package abi
+
+// FeatureLookup in a manifest selects look-ups for phase Lower: a request has only the objects to translate, and the module
+// gets other objects from the host function lookup. It requires ABI 1.1.
+const FeatureLookup = "lookup"
+
+// The values of LowerOptions.Unit.
+const (
+	// UnitObject is one call for each object.
+	UnitObject = "object"
+	// UnitNamespace is one call for the objects of each namespace.
+	UnitNamespace = "namespace"
+)
+
+// Query is the argument of the host function lookup. The answer is a JSON list of Items, sorted by name.
+type Query struct {
+	Kind string `json:"kind"`
+	// Namespace is empty for a cluster-scoped kind. It then equals "default", because a file can omit an object's namespace.
+	Namespace string `json:"namespace,omitempty"`
+	// Name selects one object. If it is empty, the query lists the namespace.
+	Name string `json:"name,omitempty"`
+}
