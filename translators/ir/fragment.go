@@ -135,6 +135,8 @@ type ListenerFragment struct {
 	Synthesized bool
 	// Default marks a listener whose Origin is not part of the input.
 	Default bool `json:",omitempty"`
+	// ServeWithoutSNI also serves the other hosts on the TLS connections of the host "*".
+	ServeWithoutSNI bool `json:",omitempty"`
 }
 
 // SectionFragment is one listener of a Gateway or ListenerSet, which serves one hostname on one port. All sections with
@@ -183,6 +185,8 @@ type SectionFragment struct {
 	Translated *TranslatedSettings `json:"-"`
 	// HTTP3 is the UDP port of an HTTPS section that also serves HTTP/3. Its Port is advertised to clients.
 	HTTP3 *PortMapping `json:",omitempty"`
+	// ServeWithoutSNI gives an HTTPS section the connections without a server name, on which it serves all hosts of its Gateway.
+	ServeWithoutSNI bool `json:",omitempty"`
 }
 
 // PortSettings are the client settings on which all sections of one address and port must agree.
@@ -192,6 +196,7 @@ type PortSettings struct {
 	StripTrailingHostDot bool
 	TrustedProxies       TrustedProxies `json:",omitzero"`
 	TLSTerminated        bool           `json:",omitempty"`
+	ForwardedPort        uint32         `json:",omitempty"`
 	Normalization        `json:"Normalization,omitzero"`
 	// Limits identifies the connection limits that replace those of the Module resource. It is only compared.
 	Limits string `json:",omitempty"`

@@ -180,6 +180,8 @@ type HTTPChain struct {
 	TrustedProxies TrustedProxies `json:"trustedProxies,omitzero"`
 	// TLSTerminated gives every request the scheme https, because a load balancer has ended its TLS. The connection is still clear text.
 	TLSTerminated bool `json:"tlsTerminated,omitempty"`
+	// ForwardedPort, unless it is 0, replaces x-forwarded-port before routing. The request's host then replaces x-forwarded-host.
+	ForwardedPort uint32 `json:"forwardedPort,omitempty"`
 	// StripTrailingHostDot routes "example.com." as "example.com".
 	StripTrailingHostDot bool `json:"stripTrailingHostDot,omitempty"`
 	// MaxConcurrentStreams of HTTP/2; 0 means Envoy's default.
