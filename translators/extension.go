@@ -45,7 +45,7 @@ type Extension interface {
 	Emit(s *snapshot.Snapshot, set ir.ResourceSet) (ir.ResourceSet, []snapshot.Diagnostic)
 	// Refused is called with the error message when a resource from Emit is rejected. The unmodified resource is served instead.
 	Refused(r *ir.Resource, text string) []snapshot.Diagnostic
-	// End finishes the compile and returns every field that was written, in one list for each unit.
+	// End finishes the compile and returns every field that was written, in one list for each unit or custom object.
 	End() [][]Written
 }
 
@@ -211,8 +211,7 @@ func (c *Compiler) addGenerated(x Extension, s *snapshot.Snapshot) (*snapshot.Sn
 		return s, lowered
 	}
 	now := make(map[snapshot.Ref]*snapshot.Object, len(lowered.Objects))
-	put := make([]*snapshot.Object, 0, len(lowered.Objects))
-	var lost []*snapshot.Object
+	var changed, lost []*snapshot.Object
 	for _, o := range lowered.Objects {
 		if o.Withheld {
 			lost = append(lost, o)
@@ -235,9 +234,13 @@ func (c *Compiler) addGenerated(x Extension, s *snapshot.Snapshot) (*snapshot.Sn
 			lowered.Diagnostics = append(lowered.Diagnostics, *d)
 			continue
 		}
-		now[o.Ref] = o
-		put = append(put, o)
+		if last := e.objects[o.Ref]; last != nil && last.Hash == o.Hash {
+			now[o.Ref] = last
+		} else {
+			now[o.Ref], changed = o, append(changed, o)
+		}
 	}
+	put := slices.Clone(changed)
 	var removed []snapshot.Ref
 	for ref := range e.objects {
 		if now[ref] == nil && s.Get(ref.GroupKind(), ref.Namespace, ref.Name) == nil {
@@ -253,12 +256,15 @@ func (c *Compiler) addGenerated(x Extension, s *snapshot.Snapshot) (*snapshot.Sn
 	}
 	slices.SortFunc(removed, snapshot.Ref.Compare)
 	e.snapshot = e.snapshot.Derive(put, slices.Compact(removed), s.Findings())
-	for ref := range now {
-		now[ref] = e.snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
+	for _, o := range changed {
+		now[o.Ref] = e.snapshot.Get(o.GroupKind(), o.Namespace, o.Name)
 	}
 	e.objects, e.standIns = now, c.standInsFor(lost)
-	withStandIns := maps.Clone(now)
-	maps.Copy(withStandIns, e.standIns)
+	withStandIns := now
+	if len(e.standIns) > 0 {
+		withStandIns = maps.Clone(now)
+		maps.Copy(withStandIns, e.standIns)
+	}
 	c.diagnostics.setGenerated(withStandIns)
 	return e.snapshot, lowered
 }

@@ -149,7 +149,7 @@ func TestHostFunctionsMatchTheAllowlist(t *testing.T) {
 			}
 		}
 	}
-	if found != len(sandbox.Functions) || found != 18 {
+	if found != len(sandbox.Functions) || found != 19 {
 		t.Errorf("the runtime has %d functions, the list %d", found, len(sandbox.Functions))
 	}
 	own := c.runtime.Module(fuel.ImportModule).ExportedFunctionDefinitions()

@@ -97,6 +97,9 @@ func inspect(module []byte, digest Digest, metered []byte) (*Info, error) {
 	if err := checkInterface(info.Interface); err != nil {
 		return nil, err
 	}
+	if err := checkLookupImport(info); err != nil {
+		return nil, err
+	}
 	return info, nil
 }
 

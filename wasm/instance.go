@@ -36,6 +36,8 @@ type usage struct {
 	fuel              int64
 	cpuTime, wallTime time.Duration
 	pages             uint32
+	// lookups are in the order in which they were made. A failed call has them too.
+	lookups []recordedLookup
 }
 
 // instantiate creates an instance, and runs its start section and _initialize within the budget.
@@ -87,9 +89,15 @@ func (i *instance) call(ctx context.Context, name string, input []byte, b budget
 		if i.code.guard == GuardFuel {
 			m.Begin(i.mod)
 		}
+		if b.lookups != nil {
+			i.sandbox.Lookup = func(query []byte) ([]byte, error) { return b.lookups.answer(query, m) }
+		}
 		output, err = i.exchange(ctx, name, input, b.output)
 		return err
 	})
+	if b.lookups != nil {
+		i.sandbox.Lookup, spent.lookups = nil, b.lookups.recorded
+	}
 	return output, spent, err
 }
 
@@ -188,6 +196,9 @@ func (i *instance) run(ctx context.Context, b budget, guest func(context.Context
 // classify adds a diagnostic code to an error from guest code. callErr is the error of the call's own context. callerErr is the
 // error of the caller's context, whose cancellation is not the module's failure.
 func (i *instance) classify(err, callErr, callerErr error, spent usage) error {
+	if e, ok := errors.AsType[*sandbox.LookupFailure](err); ok {
+		err = e.Err
+	}
 	if fault.CodeOf(err) != nil {
 		return err
 	}

@@ -61,4 +61,6 @@ type budget struct {
 	fuel          int64
 	time          time.Duration
 	input, output int
+	// lookups is nil for a call without look-ups.
+	lookups *callLookups
 }

@@ -1,6 +1,7 @@
 package wasm
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
@@ -126,13 +127,15 @@ const (
 )
 
 // exchange calls an exported function and parses its response. An instance is reused only after a call without any error.
-func (m *module) exchange(ctx context.Context, name string, input []byte, use instanceUse) (*abi.Response, usage, error) {
+func (m *module) exchange(ctx context.Context, name string, input []byte, lookups *callLookups, use instanceUse) (*abi.Response, usage, error) {
 	i, err := m.pool.lease(ctx, use != pooledInstance || m.spec.Fresh)
 	if err != nil {
 		return nil, usage{}, err
 	}
 	var response *abi.Response
-	output, spent, err := i.call(ctx, name, input, budgetOf(m.limits))
+	b := budgetOf(m.limits)
+	b.lookups = lookups
+	output, spent, err := i.call(ctx, name, input, b)
 	if err == nil {
 		response, err = parseResponse(output)
 	}
@@ -148,18 +151,23 @@ func (m *module) visible(i *abi.Item) bool {
 }
 
 // translate runs the module on one unit, without caching the result.
-func (m *module) translate(ctx context.Context, phase abi.Phase, unit string, in snapshot.Hash, items []abi.Item, use instanceUse) (*unitResult, usage, error) {
+func (m *module) translate(ctx context.Context, phase abi.Phase, unit *Unit, in snapshot.Hash, items []abi.Item, use instanceUse) (*unitResult, usage, error) {
 	a := &unitResult{in: in, out: in, before: items}
 	input, err := m.request(phase, unit, items)
 	if input == nil || err != nil {
 		return a, usage{}, err
 	}
-	response, spent, err := m.exchange(ctx, exportTranslate, input, use)
+	response, spent, err := m.exchange(ctx, exportTranslate, input, m.lookupsFor(phase, unit, input), use)
 	if err != nil {
 		return nil, spent, err
 	}
 	if err := checkUnresolved(response.Diagnostics, m.manifest, phase); err != nil {
 		return nil, spent, err
+	}
+	if m.looksUp(phase) {
+		if err := attributeDiagnostics(response.Diagnostics, items); err != nil {
+			return nil, spent, err
+		}
 	}
 	a.diagnostics = response.Diagnostics
 	if len(response.Operations) == 0 {
@@ -180,15 +188,28 @@ func (m *module) translate(ctx context.Context, phase abi.Phase, unit string, in
 }
 
 // validate returns the diagnostics of the module's validate function for a unit, or nil if it does not export one.
-func (m *module) validate(ctx context.Context, phase abi.Phase, unit string, items []abi.Item) ([]abi.Diagnostic, error) {
+func (m *module) validate(ctx context.Context, phase abi.Phase, unit *Unit, items []abi.Item) (found []abi.Diagnostic, err error) {
 	if !m.validates() {
 		return nil, nil
 	}
+	if !m.looksUp(phase) {
+		return m.validateItems(ctx, phase, unit, items)
+	}
+	requests, _ := m.callInputs(unit, items)
+	for _, objects := range requests {
+		diagnostics, callErr := m.validateItems(ctx, phase, unit, objects)
+		err = cmp.Or(err, callErr, attributeDiagnostics(diagnostics, objects))
+		found = append(found, diagnostics...)
+	}
+	return found, err
+}
+
+func (m *module) validateItems(ctx context.Context, phase abi.Phase, unit *Unit, items []abi.Item) ([]abi.Diagnostic, error) {
 	input, err := m.request(phase, unit, items)
 	if input == nil || err != nil {
 		return nil, err
 	}
-	response, _, err := m.exchange(ctx, exportValidate, input, pooledInstance)
+	response, _, err := m.exchange(ctx, exportValidate, input, m.lookupsFor(phase, unit, input), pooledInstance)
 	if err != nil {
 		return nil, err
 	}
@@ -200,7 +221,8 @@ func (m *module) validates() bool {
 	return slices.ContainsFunc(m.code.info.Interface.Exports, func(e fuel.Export) bool { return e.Name == exportValidate })
 }
 
-func encodeRequest(r *abi.Request) ([]byte, error) {
+// encodeRequest encodes a request, or the answer to a look-up.
+func encodeRequest(r any) ([]byte, error) {
 	text, err := jsonv2.Marshal(r, jsonv1.DefaultOptionsV1(), jsontext.EscapeForHTML(false))
 	if err != nil {
 		return nil, fault.New(fault.Host, "cannot encode the unit: %w", err)

@@ -32,7 +32,7 @@ func checkKindOptions(m *abi.Manifest, v abiVersion) error {
 	if checkInputs(required) != nil {
 		return fault.New(fault.Manifest, "optional.reads: must not include a kind that attach needs")
 	}
-	return nil
+	return checkLookups(m)
 }
 
 func (g Grant) allowsRead(kind string) bool {

@@ -93,11 +93,11 @@ func (mh *moduleHistory) promote(m *module) {
 	now := h.config.Now()
 	mh.live, mh.since, mh.watch = m, now, nil
 	if old != nil {
-		m.results.copyFrom(old.results)
+		m.results.copyFrom(old.results, sameUnits(old, m))
 		mh.retain(old)
 		if counts, _ := old.stats.read(); h.config.Watch.Time > 0 && !m.reverted {
 			w := &watchPeriod{module: m, until: now.Add(h.config.Watch.Time)}
-			if counts.Calls > 0 {
+			if counts.Calls > 0 && sameUnits(old, m) { // A call for a whole kind is not comparable with one for an object.
 				w.baseFuel, w.baseTime = float64(counts.Fuel)/float64(counts.Calls), float64(counts.Time)/float64(counts.Calls)
 			}
 			mh.watch = w

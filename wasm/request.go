@@ -27,8 +27,20 @@ func declaredFields(m *abi.Manifest) map[string][]jsonpatch.Pointer {
 }
 
 // request encodes what the module may see of a unit. It returns nil if that is nothing.
-func (m *module) request(phase abi.Phase, unit string, items []abi.Item) ([]byte, error) {
-	r := abi.Request{Phase: phase, Unit: unit, Items: make([]abi.Item, 0, len(items))}
+func (m *module) request(phase abi.Phase, u *Unit, items []abi.Item) ([]byte, error) {
+	r := abi.Request{Phase: phase, Unit: u.Key, Items: m.visibleParts(items), Lookup: m.looksUp(phase)}
+	if len(r.Items) == 0 {
+		return nil, nil
+	}
+	if r.Lookup {
+		r.Unit = u.kind()
+	}
+	return encodeRequest(&r)
+}
+
+// visibleParts returns the items that the module may read, with only their declared fields.
+func (m *module) visibleParts(items []abi.Item) []abi.Item {
+	parts := make([]abi.Item, 0, len(items))
 	for _, item := range items {
 		if !m.visible(&item) {
 			continue
@@ -36,10 +48,7 @@ func (m *module) request(phase abi.Phase, unit string, items []abi.Item) ([]byte
 		if fields, limited := m.fields[item.Kind]; limited {
 			item.Value = jsonpatch.AppendProjection(make([]byte, 0, len(item.Value)/2), &rawjson.Reader{Text: string(item.Value)}, fields)
 		}
-		r.Items = append(r.Items, item)
+		parts = append(parts, item)
 	}
-	if len(r.Items) == 0 {
-		return nil, nil
-	}
-	return encodeRequest(&r)
+	return parts
 }

@@ -17,7 +17,8 @@ type unitKey struct {
 	preview bool
 }
 
-// unitResult is a module's result for one unit. It is a pure function of the module's digest, its settings and the unit's content.
+// unitResult is a module's result for one unit. It is a pure function of the module's digest, its settings, the unit's content
+// and the answers to its look-ups.
 type unitResult struct {
 	// in and out are the unit's hashes before and after the module ran. They are equal if nothing changed.
 	in, out snapshot.Hash
@@ -27,6 +28,7 @@ type unitResult struct {
 	before      []abi.Item
 	writes      []Write
 	diagnostics []abi.Diagnostic
+	lookups     []recordedLookup
 	// excluded are the members that the module failed on. division is set if the unit was translated in parts.
 	excluded []Exclusion
 	division *division
@@ -79,12 +81,15 @@ func (m *resultCache) put(k unitKey, a *unitResult) {
 }
 
 // copyFrom imports the results of the previous version, marked as stale. If the first calls of the new version fail, the units keep
-// the previous version's output.
-func (m *resultCache) copyFrom(o *resultCache) {
+// the previous version's output. If phase lower has other units now, its results would never be replaced, so they are left out.
+func (m *resultCache) copyFrom(o *resultCache, withLower bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	for e := o.order.Back(); e != nil; e = e.Prev() {
 		old := e.Value.(*resultCacheEntry)
+		if old.key.phase == abi.Lower && !withLower {
+			continue
+		}
 		a := *old.answer
 		a.stale = true
 		m.put(old.key, &a)

@@ -126,7 +126,7 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 		return all
 	})
 	for _, m := range modules {
-		if m.covers(u) == coversNone {
+		if !m.receives(p, u) {
 			continue
 		}
 		current := func() []abi.Item {
@@ -170,7 +170,8 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 		k.preview = true
 		a = m.results.get(k)
 	}
-	if a != nil && !a.stale && a.in == soFar.Hash && !a.division.expired(s.host.config.Now()) {
+	isReusable := a != nil && !a.stale && !a.division.expired(s.host.config.Now())
+	if isReusable && a.in == soFar.Hash && m.sameAnswers(u, a.lookups) {
 		if !s.dryRun {
 			m.stats.update(func(c *Counts) { c.Remembered++ })
 		}
@@ -193,7 +194,7 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 	}()
 	input := items()
 	t := &translation{host: s.host, module: m, phase: p, unit: u, earlier: soFar.Writes, skip: s.preview && p != abi.Lower}
-	if a != nil && !a.stale && !a.division.expired(s.host.config.Now()) {
+	if isReusable {
 		t.previous = a.division
 	}
 	a, err = t.run(ctx, soFar.Hash, input, pooledInstance)
@@ -220,7 +221,9 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 		return nil, err
 	}
 	m.results.put(k, a)
-	m.recorder.add(p, u, soFar.Hash, input, a, spent)
+	if !m.looksUp(p) {
+		m.recorder.add(p, u, soFar.Hash, input, a, spent)
+	}
 	return a, nil
 }
 
@@ -272,7 +275,7 @@ func (s *Set) Validate(ctx context.Context, p abi.Phase, u Unit) ([]Finding, []F
 	var diagnostics []Finding
 	var failures []Failure
 	for _, m := range s.phase(p) {
-		found, err := m.validate(ctx, p, u.Key, m.grantedItems(&u))
+		found, err := m.validate(ctx, p, &u, m.grantedItems(&u))
 		if err != nil {
 			failures = append(failures, Failure{Module: m.spec.Name, Digest: m.code.info.Digest, Err: err, Action: OnFailureSkip})
 		}

@@ -112,6 +112,7 @@ func (h *Host) shadow(ctx context.Context, candidate, live *module) (*ShadowRepo
 		report.Units++
 		t := translation{host: h, module: candidate, phase: r.phase, unit: &r.unit}
 		repeat := t
+		repeat.reversed = true
 		first, err := t.run(ctx, r.in, r.items, freshInstance)
 		if err == nil && live != nil && !candidate.reverted {
 			err = newExclusion(r.result, first)
@@ -173,6 +174,9 @@ func inUnit(unit string, err error) error {
 // sameInput reports whether the inputs that one module recorded have everything that the other reads.
 func sameInput(a, b *module) bool {
 	x, y := a.manifest, b.manifest
+	if x.UsesLookups() || y.UsesLookups() {
+		return false // The other version may ask for other objects.
+	}
 	return slices.Equal(a.phases, b.phases) && slices.Equal(x.Reads, y.Reads) && reflect.DeepEqual(x.Attach, y.Attach)
 }
 
@@ -206,7 +210,7 @@ func (h *Host) samples(m *module) []recordedCall {
 			if len(out) == recordUnits {
 				return out
 			}
-			if m.covers(&u) != coversNone {
+			if m.receives(p, &u) {
 				items := slices.Clone(u.Items())
 				sortItems(items)
 				out = append(out, recordedCall{phase: p, unit: u, in: u.Hash, items: items, result: &unitResult{in: u.Hash, out: u.Hash}})

@@ -37,6 +37,10 @@ type translation struct {
 	spent    usage
 	// shared is set if the module is granted only some members. Parts are then the normal case, and pooled lets them reuse instances.
 	shared, pooled bool
+	// reversed makes a module with look-ups translate the objects backwards in a new instance, which shows state that it keeps.
+	reversed bool
+	// taken marks the items that earlier modules added, which a module with look-ups does not receive.
+	taken map[itemKey]bool
 
 	batch    *Batch
 	current  *division
@@ -56,8 +60,9 @@ type division struct {
 }
 
 type callResult struct {
-	result *unitResult
-	err    error
+	result  *unitResult
+	err     error
+	lookups []recordedLookup
 }
 
 // translatedPart is the result for some members.
@@ -83,6 +88,9 @@ func exhausted(err error) bool {
 func (t *translation) run(ctx context.Context, in snapshot.Hash, items []abi.Item, use instanceUse) (*unitResult, error) {
 	if t.phase == abi.Attach {
 		return t.runObject(ctx, in, items, use)
+	}
+	if t.module.looksUp(t.phase) {
+		return t.runWithLookups(ctx, in, items, use)
 	}
 	shared := t.module.covers(t.unit) == coversSome
 	if (shared || t.phase == abi.Lower) && !slices.ContainsFunc(items, func(i abi.Item) bool { return !i.ReadOnly && t.module.visible(&i) }) {
@@ -149,7 +157,8 @@ func (t *translation) divide(items []abi.Item) bool {
 
 // call runs the module once and validates the result.
 func (t *translation) call(ctx context.Context, in snapshot.Hash, items []abi.Item, use instanceUse) (*unitResult, error) {
-	a, spent, err := t.module.translate(ctx, t.phase, t.unit.Key, in, items, use)
+	a, spent, err := t.module.translate(ctx, t.phase, t.unit, in, items, use)
+	t.spent.lookups = append(t.spent.lookups, spent.lookups...)
 	t.spent.fuel += spent.fuel
 	t.spent.cpuTime += spent.cpuTime
 	t.spent.pages = max(t.spent.pages, spent.pages)
@@ -169,10 +178,8 @@ func (t *translation) call(ctx context.Context, in snapshot.Hash, items []abi.It
 func (t *translation) cachedCall(ctx context.Context, items []abi.Item) (*unitResult, error) {
 	hash := hashItems(items)
 	r, found := t.current.calls[hash]
-	if !found && t.previous != nil {
-		if r, found = t.previous.calls[hash]; fault.Is(r.err, fault.Deadline) {
-			t.current.retryAt = t.previous.retryAt
-		}
+	if !found {
+		r, found = t.previousCall(hash)
 	}
 	if !found {
 		if t.pooled {
@@ -182,11 +189,30 @@ func (t *translation) cachedCall(ctx context.Context, items []abi.Item) (*unitRe
 			r.result, r.err = t.call(ctx, hash, items, throwawayInstance)
 		}
 	}
+	t.recordCall(hash, r)
+	return r.result, r.err
+}
+
+// previousCall returns a call of the unit's last translation that is still valid.
+func (t *translation) previousCall(hash snapshot.Hash) (callResult, bool) {
+	if t.previous == nil {
+		return callResult{}, false
+	}
+	r, found := t.previous.calls[hash]
+	if !found || !t.module.sameAnswers(t.unit, r.lookups) {
+		return callResult{}, false
+	}
+	if fault.Is(r.err, fault.Deadline) {
+		t.current.retryAt = t.previous.retryAt
+	}
+	return r, true
+}
+
+func (t *translation) recordCall(hash snapshot.Hash, r callResult) {
 	if fault.Is(r.err, fault.Deadline) && t.current.retryAt.IsZero() {
 		t.current.retryAt = t.host.config.Now().Add(deadlineRetry)
 	}
 	t.current.calls[hash] = r
-	return r.result, r.err
 }
 
 func (t *translation) callMembers(ctx context.Context, members []int) (*unitResult, error) {
@@ -318,21 +344,28 @@ func (t *translation) bisect(ctx context.Context, members []int) []translatedPar
 		return []translatedPart{{members, a}}
 	}
 	if len(members) == 1 {
-		cost := 1
-		if exhausted(err) {
-			cost = exhaustionCost
-		}
 		t.failed[members[0]] = err
-		t.cost[t.batch.Members[members[0]].Object.Namespace] += cost
+		t.cost[t.batch.Members[members[0]].Object.Namespace] += searchCost(err)
 		return nil
 	}
 	for _, i := range members {
 		if tenant := t.batch.Members[i].Object.Namespace; t.cost[tenant] >= searchBudget {
-			t.failed[i] = fault.New(fault.Open, "the module failed on too many objects in namespace %q; fix those first", tenant)
+			t.failed[i] = tooManyFailures(tenant)
 		}
 	}
 	half := len(members) / 2
 	return append(t.translateAll(ctx, members[:half]), t.translateAll(ctx, members[half:])...)
+}
+
+func searchCost(err error) int {
+	if exhausted(err) {
+		return exhaustionCost
+	}
+	return 1
+}
+
+func tooManyFailures(tenant string) error {
+	return fault.New(fault.Open, "the module failed on too many objects in namespace %q; fix those first", tenant)
 }
 
 func (a *unitResult) items() []abi.Item {

@@ -3,6 +3,7 @@ package wasm
 import (
 	"context"
 	"encoding/json"
+	"slices"
 	"time"
 
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -89,15 +90,25 @@ func tryGuard(ctx context.Context, binary []byte, info *Info, spec Spec, guard G
 // Settings returns the module's settings.
 func (t *Trial) Settings() json.RawMessage { return t.module.spec.Settings }
 
-// Translate runs the module on one unit and applies its operations.
+// Translate runs the module on one unit and applies its operations. Without Unit.Lookup, look-ups search the unit's own items.
 func (t *Trial) Translate(ctx context.Context, p abi.Phase, u Unit) (Outcome, Usage, error) {
 	items := u.Items()
 	sortItems(items)
-	a, spent, err := t.module.translate(ctx, p, u.Key, u.Hash, items, pooledInstance)
+	var readOnly []abi.Item
+	if t.module.looksUp(p) && u.Lookup == nil {
+		u.Lookup = lookupAmong(items)
+		readOnly = slices.DeleteFunc(slices.Clone(items), func(i abi.Item) bool { return !i.ReadOnly })
+		items = slices.DeleteFunc(slices.Clone(items), func(i abi.Item) bool { return i.ReadOnly })
+	}
+	a, spent, err := t.module.translate(ctx, p, &u, u.Hash, items, pooledInstance)
 	if err != nil {
 		return Outcome{}, usageOf(spent), err
 	}
 	o := Outcome{Hash: a.out, Changed: a.after != nil, Items: a.after, Writes: a.writes}
+	if o.Changed {
+		o.Items = append(o.Items, readOnly...)
+		sortItems(o.Items)
+	}
 	for _, d := range a.diagnostics {
 		o.Findings = append(o.Findings, Finding{t.module.spec.Name, d})
 	}
@@ -106,7 +117,7 @@ func (t *Trial) Translate(ctx context.Context, p abi.Phase, u Unit) (Outcome, Us
 
 // Validate returns the diagnostics of the module's validate function for a unit, or nil if it does not export one.
 func (t *Trial) Validate(ctx context.Context, p abi.Phase, u Unit) ([]abi.Diagnostic, error) {
-	return t.module.validate(ctx, p, u.Key, u.Items())
+	return t.module.validate(ctx, p, &u, u.Items())
 }
 
 // SelfTest runs the module's self-test, if it has one.

@@ -3,15 +3,17 @@ package wasm
 import (
 	"crypto/sha256"
 	"encoding/binary"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"
 )
 
-// Unit is the input of one module call: a virtual host, a listener, a set of clusters, or all objects of a kind.
+// Unit is the input of one module call: a virtual host, a listener, a set of clusters, or objects of one kind.
 type Unit struct {
-	// Key identifies the unit within its phase. It does not change with the content.
+	// Key identifies the unit within its phase. It does not change with the content. In phase lower it is a kind. For a part of
+	// that kind, which only modules with look-ups receive, a space and the part's name follow.
 	Key string
 	// Tenant is the namespace that the unit belongs to, "" for one that belongs to the platform. Only modules that were
 	// granted the namespace see the unit. A shared unit joins its namespaces with "+"; see Batch.Confined.
@@ -23,6 +25,27 @@ type Unit struct {
 	// Divide, if set, lets the host cut a unit that is too large and confine a failure to the members that cause it. It
 	// receives the items as earlier modules left them, and returns nil if they cannot be divided.
 	Divide func([]abi.Item) *Batch
+	// Lookup returns the objects that a query selects, as read-only items sorted by name. The host applies the grant. It repeats
+	// the queries of a cached result, so the calls of Lookup show everything that the outcome depends on.
+	Lookup func(abi.Query) []abi.Item
+}
+
+// kind returns the kind of a unit of phase lower.
+func (u *Unit) kind() string {
+	kind, _, _ := strings.Cut(u.Key, " ")
+	return kind
+}
+
+// receives reports whether the module runs on a unit.
+func (m *module) receives(p abi.Phase, u *Unit) bool {
+	switch {
+	case m.covers(u) == coversNone:
+		return false
+	case m.looksUp(p):
+		return m.manifest.Lower[u.kind()].Unit != ""
+	}
+	isPartOfKind := u.Lookup != nil && u.Key != u.kind()
+	return !isPartOfKind
 }
 
 // Outcome is the result of passing a unit through the modules of a phase.

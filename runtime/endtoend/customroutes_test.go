@@ -85,8 +85,11 @@ func claimScenarios(s customSite) map[string][]customStep {
 }
 
 func TestFailedCustomObjectClosesItsClaim(t *testing.T) {
-	t.Parallel()
-	loaded := startCustomPlane(t, customModuleFolder(t, ""), "")
+	forEachUnit(t, testFailedCustomObjectClosesItsClaim)
+}
+
+func testFailedCustomObjectClosesItsClaim(t *testing.T, members string) {
+	loaded := startCustomPlane(t, customModuleFolder(t, members), "")
 	for _, api := range customRouteAPIs[:testenv.Effort(1, 3, 3)] {
 		s := customSite{api, "unresolved", 8080, 9000}
 		for name, steps := range claimScenarios(s) {
@@ -215,8 +218,11 @@ func checkCustomEdits(t *testing.T, r *rand.Rand, s customSite, steps int, serve
 }
 
 func TestCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T) {
-	t.Parallel()
-	loaded := startCustomPlane(t, customModuleFolder(t, ""), "")
+	forEachUnit(t, testCustomRouteAdmitsNoMoreThanHandWrittenOne)
+}
+
+func testCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T, members string) {
+	loaded := startCustomPlane(t, customModuleFolder(t, members), "")
 	for seed := range testenv.Effort(3, 9, 90) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 1))

@@ -19,9 +19,27 @@ const wideRange, narrowRange = "0.0.0.0/0", "192.0.2.0/24"
 
 var customRouteAPIs = []string{"HTTPRoute", "Mapping", "Ingress"}
 
+// withLookups are the members of a manifest that select look-ups.
+const withLookups = `, "features": ["lookup"], "lower": {"App.example.com": {"unit": "object"}, "AllowList.example.com": {"unit": "object"}}`
+
+// forEachUnit runs a test with one call for each kind, object and namespace.
+func forEachUnit(t *testing.T, test func(t *testing.T, members string)) {
+	t.Parallel()
+	for unit, members := range map[string]string{"kind": "", "object": withLookups, "namespace": strings.ReplaceAll(withLookups, "object", "namespace")} {
+		t.Run(unit, func(t *testing.T) {
+			t.Parallel()
+			test(t, members)
+		})
+	}
+}
+
 // customRoutesModule builds testdata/customroutes. members are added to its manifest.
 func customRoutesModule(t *testing.T, members string) []byte {
-	built := wasmtest.Example(t, "app", "1.0.0", readText(t, "../../wasm/sdk/examples/app/main.go"), readText(t, "testdata/customroutes/main.go"))
+	source := readText(t, "testdata/customroutes/main.go")
+	if strings.Contains(members, "lookup") {
+		source += "\nfunc init() { sdk.UseLookups() }\n"
+	}
+	built := wasmtest.Example(t, "app", "1.0.0", readText(t, "../../wasm/sdk/examples/app/main.go"), source)
 	module, err := fuel.DropSections(built, abi.ManifestSection)
 	if err != nil {
 		t.Fatal(err)

@@ -12,18 +12,33 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
 
-// kindInput is the input of phase lower for one custom kind: its objects, and those of the other kinds that Wasm modules read.
-type kindInput struct {
-	kind             snapshot.GroupKind
+// unitInput is the input of one unit of phase lower.
+type unitInput struct {
+	// id is the unit's object. It has the name "*" for a namespace, and no name for a whole kind.
+	id snapshot.Ref
+	// related are the objects of the other kinds that Wasm modules without look-ups read. Only a whole kind has them.
 	members, related []*snapshot.Object
+}
+
+func (in unitInput) isWholeKind() bool { return in.id.Name == "" }
+
+func (in unitInput) key() string {
+	if in.isWholeKind() {
+		return in.id.GroupKind().String()
+	}
+	return in.id.GroupKind().String() + " " + in.id.Namespace + "/" + in.id.Name
+}
+
+func isBuiltIn(known func(snapshot.GroupKind) bool, k snapshot.GroupKind) bool {
+	hasFrontEnd := known != nil && known(k)
+	isCore := k.Group == "" && api.Known(k)
+	return hasFrontEnd || isCore || k.Group == groupChancery
 }
 
 // lowerable reports whether modules translate objects of the kind. No front end may read the kind, and its objects must have raw
 // JSON.
 func lowerable(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, k snapshot.GroupKind) bool {
-	hasFrontEnd := known != nil && known(k)
-	isCore := k.Group == "" && api.Known(k)
-	if hasFrontEnd || isCore || k.Group == groupChancery {
+	if isBuiltIn(known, k) {
 		return false
 	}
 	for o := range s.List(k) {
@@ -33,7 +48,7 @@ func lowerable(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, k snap
 }
 
 // kindInputs returns the input for each lowerable kind that modules read.
-func kindInputs(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, read readSet) (inputs []kindInput) {
+func kindInputs(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, read readSet) (inputs []unitInput) {
 	appendKind := func(objects []*snapshot.Object, k snapshot.GroupKind) []*snapshot.Object {
 		for o := range s.List(k) {
 			if exposable(o) {
@@ -46,7 +61,7 @@ func kindInputs(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, read 
 		if !read.has(k.String()) || !lowerable(s, known, k) {
 			continue
 		}
-		in := kindInput{kind: k, members: appendKind(nil, k)}
+		in := unitInput{id: snapshot.Ref{Group: k.Group, Kind: k.Kind}, members: appendKind(nil, k)}
 		for _, other := range read.objects {
 			if other != k {
 				in.related = appendKind(in.related, other)
@@ -57,15 +72,15 @@ func kindInputs(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool, read 
 	return inputs
 }
 
-func kindUnits(inputs []kindInput) (units []wasm.Unit) {
+func lowerUnits(s *snapshot.Snapshot, inputs []unitInput) (units []wasm.Unit) {
 	for _, in := range inputs {
-		units = append(units, in.unit())
+		units = append(units, in.unit(lookupSource{snapshot: s}, new([]abi.Query)))
 	}
 	return units
 }
 
-// unit has the related objects as read-only items.
-func (in kindInput) unit() wasm.Unit {
+// unit has the related objects as read-only items. It appends its look-ups to queries.
+func (in unitInput) unit(from lookupSource, queries *[]abi.Query) wasm.Unit {
 	var h hasher
 	for _, o := range slices.Concat(in.members, in.related) {
 		content := o.Hash
@@ -75,7 +90,7 @@ func (in kindInput) unit() wasm.Unit {
 	divide := func(items []abi.Item) *wasm.Batch {
 		return divideItems(items, func(i abi.Item) snapshot.Ref { return refOf(keyOf(i)) })
 	}
-	return wasm.Unit{Key: in.kind.String(), Hash: h.hash(), Divide: divide, Items: func() (items []abi.Item) {
+	return wasm.Unit{Key: in.key(), Tenant: in.id.Namespace, Hash: h.hash(), Divide: divide, Lookup: from.recording(queries), Items: func() (items []abi.Item) {
 		for _, o := range in.members {
 			items = append(items, objectItem(o, false))
 		}
@@ -86,15 +101,15 @@ func (in kindInput) unit() wasm.Unit {
 	}}
 }
 
-func (in kindInput) without(hidden map[snapshot.Ref]bool) kindInput {
+func (in unitInput) without(hidden map[snapshot.Ref]bool) unitInput {
 	isHidden := func(o *snapshot.Object) bool { return hidden[o.Ref] }
-	return kindInput{in.kind, slices.DeleteFunc(slices.Clone(in.members), isHidden), slices.DeleteFunc(slices.Clone(in.related), isHidden)}
+	return unitInput{in.id, slices.DeleteFunc(slices.Clone(in.members), isHidden), slices.DeleteFunc(slices.Clone(in.related), isHidden)}
 }
 
 // inputVersions identifies, for each namespace, the related objects from which its members may take a guard. A failed call does not
 // show what it read, so these are the custom objects and ConfigMaps of that namespace, of the platform, and of each namespace that
 // its custom objects mention.
-func (l *lowering) inputVersions(k *loweredKind) map[string]string {
+func (l *lowering) inputVersions(k *loweredUnit) map[string]string {
 	contents := map[string]snapshot.Hash{}
 	custom := slices.Clone(k.input.members)
 	for _, o := range k.input.related {

@@ -20,27 +20,41 @@ import (
 type lowering struct {
 	*run
 	snapshot *snapshot.Snapshot
-	kinds    []*loweredKind
+	handles  []wasm.Handle
+	units    []*loweredUnit
 	isCustom map[snapshot.GroupKind]bool
 	out      translators.Lowered
-	// generated has the names that the output uses.
+	// generated has the names that the output uses. It is nil until a claim needs it.
 	generated map[snapshot.Ref]bool
 }
 
-// loweredKind is the state of one custom kind. All but input and sources is a cache for the next compile.
-type loweredKind struct {
-	input   kindInput
+// lowerCache has the units of the last compile, and the snapshot and Wasm modules that they are valid for.
+type lowerCache struct {
+	snapshot *snapshot.Snapshot
+	set      *wasm.Set
+	units    map[snapshot.Ref]*loweredUnit
+}
+
+// loweredUnit is the state of one unit. It is also a cache for the next compile.
+type loweredUnit struct {
+	input   unitInput
 	sources []*sourceObject
+	// latest is the outcome for input, and queries are its look-ups.
+	latest  *wasm.Outcome
+	queries []abi.Query
+	// isSettled means that nothing failed, so that sources do not depend on the history and stay valid with latest.
+	isSettled bool
+	// otherDiagnostics are about none of the sources.
+	otherDiagnostics []snapshot.Diagnostic
 	// outcome is the last one that was not blocked, or nil. results are derived from it.
 	outcome *wasm.Outcome
 	results sourceResults
 	// inputVersions belongs to input.
 	inputVersions map[string]string
-	decoded       map[snapshot.Ref]*decodedOutput
 	probes        map[probePurpose]cachedProbe
 }
 
-func (k *loweredKind) where(selects func(*sourceObject) bool) (selected []*sourceObject) {
+func (k *loweredUnit) where(selects func(*sourceObject) bool) (selected []*sourceObject) {
 	for _, s := range k.sources {
 		if selects(s) {
 			selected = append(selected, s)
@@ -54,10 +68,10 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 	r.inputs.snapshot, r.inputs.known = s, known
 	read, attached := phaseReads(r.set, abi.Lower), phaseReads(r.set, abi.Attach)
 	if read.none() && attached.none() {
-		r.modules.kinds, r.modules.outputs, r.modules.fragments = nil, nil, nil
+		r.modules.lowered, r.modules.outputs, r.modules.fragments = lowerCache{}, nil, nil
 		return translators.Lowered{}
 	}
-	l := &lowering{run: r, snapshot: s, isCustom: map[snapshot.GroupKind]bool{}, generated: map[snapshot.Ref]bool{}}
+	l := &lowering{run: r, snapshot: s, handles: r.set.Handles(abi.Lower), isCustom: map[snapshot.GroupKind]bool{}}
 	r.fragments, r.discarded = map[snapshot.Ref]*ir.Fragments{}, map[snapshot.Ref]bool{}
 	l.out = translators.Lowered{Fragments: r.fragments, Untranslated: map[snapshot.Ref]bool{}}
 	l.out.Answered = func(d snapshot.Diagnostic) bool {
@@ -66,12 +80,16 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 		isRead := l.isCustom[kind] || attached.has(kind.String())
 		return isAboutKind && isRead
 	}
-	l.translate(kindInputs(s, known, read))
+	l.translate(unitInputs(s, known, l.handles))
 	crashing := l.isolateCrashes()
 	l.restoreBystanders(crashing)
 	rejected := l.rejectedInputs(crashing)
-	for _, k := range l.kinds {
-		l.failReaders(k, rejected)
+	index := queryIndex{}
+	for ref := range rejected {
+		index.add(ref)
+	}
+	for _, k := range l.units {
+		l.failReaders(k, k.inputsAmong(rejected, index), rejected)
 		l.recoverLastOutputs(k)
 		l.addOutput(k)
 	}
@@ -84,31 +102,66 @@ func (l *lowering) isContext(unit snapshot.GroupKind, ref snapshot.Ref) bool {
 	return ref.GroupKind() != unit && l.isCustom[ref.GroupKind()]
 }
 
-// translate calls the Wasm modules for each kind.
-func (l *lowering) translate(inputs []kindInput) {
-	for _, in := range inputs {
-		l.isCustom[in.kind] = true
+// translate calls the Wasm modules for each unit whose inputs have changed, and sets the sources of all units.
+func (l *lowering) translate(inputs []unitInput) {
+	outdated := l.updateUnits(inputs)
+	units := make([]wasm.Unit, len(outdated))
+	for i, k := range outdated {
+		k.queries, k.isSettled, k.inputVersions = nil, false, l.inputVersions(k)
+		units[i] = k.input.unit(lookupSource{snapshot: l.snapshot}, &k.queries)
 	}
-	cached := l.modules.kinds
-	l.modules.kinds = map[snapshot.GroupKind]*loweredKind{}
-	for i, o := range l.runUnits(abi.Lower, kindUnits(inputs)) {
-		in := inputs[i]
-		k := cmp.Or(cached[in.kind], &loweredKind{probes: map[probePurpose]cachedProbe{}})
-		if !slices.Equal(in.members, k.input.members) || !slices.Equal(in.related, k.input.related) {
-			k.input = in
-			k.inputVersions = l.inputVersions(k)
-		}
-		diagnostics := l.reportOutcome(k, &o)
+	for i, o := range l.runUnits(abi.Lower, units) {
+		k := outdated[i]
+		k.latest, k.queries = &o, distinctQueries(k.queries)
 		if !o.Blocked && !sameOutcome(k.outcome, &o) {
-			k.outcome, k.results = &o, l.resultsOf(in.kind, &o)
+			k.outcome, k.results = &o, l.resultsOf(k.input.id.GroupKind(), &o)
 		}
-		l.setSources(k, diagnostics, slices.ContainsFunc(o.Failures, failsClosed))
-		l.kinds, l.modules.kinds[in.kind] = append(l.kinds, k), k
+	}
+	l.modules.lowered.snapshot, l.modules.lowered.set = l.snapshot, l.set
+	for _, k := range l.units {
+		if !k.isSettled {
+			l.setSources(k, l.reportOutcome(k, k.latest), slices.ContainsFunc(k.latest.Failures, failsClosed))
+		}
 	}
 }
 
+// updateUnits sets l.units, and returns those whose last outcome may no longer be valid.
+func (l *lowering) updateUnits(inputs []unitInput) (outdated []*loweredUnit) {
+	cache, changed := l.modules.lowered, l.changedObjects()
+	l.units = make([]*loweredUnit, len(inputs))
+	hasSameUnits := len(inputs) == len(cache.units)
+	for i, in := range inputs {
+		l.isCustom[in.id.GroupKind()] = true
+		k := cache.units[in.id]
+		if k == nil {
+			k, hasSameUnits = &loweredUnit{}, false
+		}
+		if cache.set != l.set || !k.isValidFor(in, changed) {
+			outdated = append(outdated, k)
+		}
+		k.input, l.units[i] = in, k
+	}
+	if !hasSameUnits {
+		cache.units = make(map[snapshot.Ref]*loweredUnit, len(inputs))
+		for _, k := range l.units {
+			cache.units[k.input.id] = k
+		}
+	}
+	l.modules.lowered = lowerCache{units: cache.units} // They are not valid until the calls have returned.
+	return outdated
+}
+
+func (k *loweredUnit) isValidFor(in unitInput, changed queryIndex) bool {
+	if k.latest == nil || mayPassLater(k.latest) {
+		return false
+	}
+	hasSameObjects := slices.Equal(in.members, k.input.members) && slices.Equal(in.related, k.input.related)
+	return hasSameObjects && len(changed.selectedBy(k.queries)) == 0
+}
+
+func hasFailure(o *wasm.Outcome) bool { return len(o.Failures)+len(o.Excluded) > 0 }
+
 func sameOutcome(last, o *wasm.Outcome) bool {
-	hasFailure := func(o *wasm.Outcome) bool { return len(o.Failures)+len(o.Excluded) > 0 }
 	return last != nil && !hasFailure(last) && !hasFailure(o) && last.Hash == o.Hash && reflect.DeepEqual(last.Findings, o.Findings)
 }
 
@@ -118,7 +171,7 @@ func mayPassLater(o *wasm.Outcome) bool {
 }
 
 // reportOutcome closes what a failed global guard could guard, and returns the diagnostics of a unit by object.
-func (l *lowering) reportOutcome(k *loweredKind, o *wasm.Outcome) map[snapshot.Ref][]snapshot.Diagnostic {
+func (l *lowering) reportOutcome(k *loweredUnit, o *wasm.Outcome) map[snapshot.Ref][]snapshot.Diagnostic {
 	action := codeFailed.Class.Fallback(k.outcome != nil)
 	l.closeGlobalGuards(o, action)
 	firstMember := func() []snapshot.Ref {
@@ -129,8 +182,8 @@ func (l *lowering) reportOutcome(k *loweredKind, o *wasm.Outcome) map[snapshot.R
 	}
 	byObject := map[snapshot.Ref][]snapshot.Diagnostic{}
 	l.reported = nil // Another unit may have dropped the diagnostic about an object.
-	for _, d := range l.diagnostics(o, k.input.kind.String(), blockedEffect(abi.Lower, action), firstMember) {
-		if !l.isContext(k.input.kind, d.Object) {
+	for _, d := range l.diagnostics(o, k.input.key(), blockedEffect(abi.Lower, action), firstMember) {
+		if !l.isContext(k.input.id.GroupKind(), d.Object) {
 			byObject[d.Object] = append(byObject[d.Object], d)
 		}
 	}
@@ -138,12 +191,21 @@ func (l *lowering) reportOutcome(k *loweredKind, o *wasm.Outcome) map[snapshot.R
 }
 
 // setSources starts the state of each object of a unit. isOutdated means that the results are those of an earlier input.
-func (l *lowering) setSources(k *loweredKind, diagnostics map[snapshot.Ref][]snapshot.Diagnostic, isOutdated bool) {
-	readers := slices.DeleteFunc(l.set.Handles(abi.Lower), func(h wasm.Handle) bool { return !readsOf(h.Manifest.Reads).has(k.input.kind.String()) })
-	k.sources = nil
+func (l *lowering) setSources(k *loweredUnit, diagnostics map[snapshot.Ref][]snapshot.Diagnostic, isOutdated bool) {
+	kind := k.input.id.GroupKind().String()
+	readers := slices.DeleteFunc(slices.Clone(l.handles), func(h wasm.Handle) bool { return !slices.Contains(h.Manifest.Reads, kind) })
+	lookups := ""
+	if slices.ContainsFunc(readers, func(h wasm.Handle) bool { return h.Manifest.Lower[kind].Unit != "" }) {
+		lookups = l.lookupVersion(l.guardQueries(k))
+	}
+	decoded := map[snapshot.Ref]*decodedOutput{}
+	for _, s := range k.sources {
+		decoded[s.Ref] = s.decoded
+	}
+	k.sources, k.otherDiagnostics = nil, nil
 	for _, o := range slices.Concat(k.input.members, l.builtInOrigins(k)) {
 		s := &sourceObject{Object: o, sourceResult: k.results[o.Ref], diagnostics: diagnostics[o.Ref],
-			isCustom: l.isCustom[o.GroupKind()], inputs: k.inputVersions[o.Namespace]}
+			isCustom: l.isCustom[o.GroupKind()], inputs: k.inputVersions[o.Namespace] + lookups, decoded: decoded[o.Ref]}
 		delete(diagnostics, o.Ref)
 		s.classify(readers)
 		s.loadHistory(l.modules)
@@ -154,16 +216,16 @@ func (l *lowering) setSources(k *loweredKind, diagnostics map[snapshot.Ref][]sna
 		default:
 			s.failure = unitFailed
 		}
-		s.keepIfUnchanged()
+		l.keepIfUnchanged(k, s)
 		k.sources = append(k.sources, s)
 	}
 	for _, ref := range slices.SortedFunc(maps.Keys(diagnostics), snapshot.Ref.Compare) {
-		l.out.Diagnostics = append(l.out.Diagnostics, diagnostics[ref]...)
+		k.otherDiagnostics = append(k.otherDiagnostics, diagnostics[ref]...)
 	}
 }
 
 // builtInOrigins returns the objects of built-in kinds that have output in a unit.
-func (l *lowering) builtInOrigins(k *loweredKind) (origins []*snapshot.Object) {
+func (l *lowering) builtInOrigins(k *loweredUnit) (origins []*snapshot.Object) {
 	for ref, r := range k.results {
 		if l.isCustom[ref.GroupKind()] || len(r.items)+len(r.conflicts) == 0 {
 			continue
@@ -177,46 +239,44 @@ func (l *lowering) builtInOrigins(k *loweredKind) (origins []*snapshot.Object) {
 }
 
 // addOutput adds the output of the objects that have not failed.
-func (l *lowering) addOutput(k *loweredKind) {
-	cached := k.decoded
-	k.decoded = make(map[snapshot.Ref]*decodedOutput, len(cached))
-	var writes []translators.Written
+func (l *lowering) addOutput(k *loweredUnit) {
+	l.out.Diagnostics = append(l.out.Diagnostics, k.otherDiagnostics...)
 	for _, s := range k.sources {
 		if s.failure != noFailure || len(s.items) == 0 {
 			continue
 		}
-		d := cached[s.Ref]
+		d := s.decoded
 		if d == nil || d.source != s.Object || !sameItems(d.items, s.items) {
 			d = decodeOutput(s.Object, s.items)
 		}
-		k.decoded[s.Ref] = d
+		s.decoded = d
 		l.out.Objects = append(l.out.Objects, d.objects...)
 		l.out.Diagnostics = append(l.out.Diagnostics, d.diagnostics...)
 		for _, f := range d.fragments {
 			l.addFragment(f)
 		}
-		writes = append(writes, s.writes...)
+		l.recordWrites(s.writes)
 	}
-	l.recordWrites(writes)
 }
 
 // finish adds the claims and diagnostics. The claims come last, so that they take no name from a translated object.
 func (l *lowering) finish() {
-	for _, o := range l.out.Objects {
-		l.generated[o.Ref] = true
-	}
 	outputs := make(lastgood.Outputs, len(l.modules.outputs))
-	for _, k := range l.kinds {
+	for _, k := range l.units {
+		wasSettled := k.isSettled
+		k.isSettled = !hasFailure(k.latest) && !slices.ContainsFunc(k.sources, (*sourceObject).needsHistory)
 		for _, s := range k.sources {
 			if s.failure != noFailure {
 				l.closeClaim(s)
 			}
+			if !wasSettled || !k.isSettled {
+				s.record = s.output()
+			}
 			if s.isCustom {
-				outputs[s.Ref] = s.output()
+				outputs[s.Ref] = s.record
 			}
 			l.out.Diagnostics = append(l.out.Diagnostics, s.finalDiagnostics()...)
 		}
-		k.sources = nil
 	}
 	slices.SortStableFunc(l.out.Objects, func(a, b *snapshot.Object) int { return a.Compare(b.Ref) })
 	for ref, f := range l.fragments {

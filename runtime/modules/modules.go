@@ -6,6 +6,7 @@ import (
 	"context"
 	"log/slog"
 	"math"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -59,7 +60,7 @@ type Modules struct {
 	readsEndpoints atomic.Bool
 
 	// The running compile owns this group of fields, so they need no lock.
-	kinds       map[snapshot.GroupKind]*loweredKind
+	lowered     lowerCache
 	nodes       nodeCache
 	resources   resourceCache
 	validations map[validationKey]validation
@@ -158,7 +159,9 @@ func (m *Modules) Begin() translators.Extension {
 	} else if m.isDryRun {
 		r.runner = set.Aside()
 	}
-	m.readsEndpoints.Store(phaseReads(set, abi.XDS).has(kindPrefixXDS + endpointMessage))
+	lowered := phaseReads(set, abi.Lower)
+	readsObjects := lowered.has(snapshot.KindEndpointSlice.String()) || lowered.has(snapshot.KindEndpoints.String())
+	m.readsEndpoints.Store(readsObjects || phaseReads(set, abi.XDS).has(kindPrefixXDS+endpointMessage))
 	return r
 }
 
@@ -231,7 +234,7 @@ func (r *run) End() [][]translators.Written {
 // maxSamples limits the number of units in a new module's shadow run.
 const maxSamples = 64
 
-// sample returns units of the last compile.
+// sample returns units of the last compile. Those of phase lower are whole kinds, which versions with and without look-ups can run.
 func (m *Modules) sample(h wasm.Handle, p abi.Phase) []wasm.Unit {
 	m.mu.Lock()
 	last := m.last
@@ -255,7 +258,7 @@ func (last compileInputs) unitsFor(h wasm.Handle, p abi.Phase, limit int) []wasm
 func (last compileInputs) units(p abi.Phase, read readSet) []wasm.Unit {
 	switch {
 	case p == abi.Lower:
-		return kindUnits(kindInputs(last.snapshot, last.known, read))
+		return lowerUnits(last.snapshot, kindInputs(last.snapshot, last.known, read))
 	case p == abi.IR && last.program != nil:
 		return plainUnits(new(nodeCache).units(last.snapshot, last.program, read))
 	case p == abi.XDS:
@@ -271,6 +274,10 @@ func Units(r *translators.Result, known func(snapshot.GroupKind) bool, p abi.Pha
 
 // UnitsFor returns the units of a phase that the compile of a result would give the module.
 func UnitsFor(r *translators.Result, fronts []translators.FrontEnd, known func(snapshot.GroupKind) bool, h wasm.Handle, p abi.Phase) []wasm.Unit {
+	if p == abi.Lower && h.Manifest.UsesLookups() {
+		getsNoCall := func(in unitInput) bool { return h.Manifest.Lower[in.id.GroupKind().String()].Unit == "" }
+		return lowerUnits(r.Admitted, slices.DeleteFunc(unitInputs(r.Admitted, known, []wasm.Handle{h}), getsNoCall))
+	}
 	return compileInputs{r.Admitted, known, fronts, r.Program, r.Resources}.unitsFor(h, p, math.MaxInt)
 }
 

@@ -35,7 +35,8 @@ func (r *run) addValidations(p abi.Phase, units []wasm.Unit, outcomes []wasm.Out
 		k := validationKey{p, u.Key}
 		current[k] = true
 		a, cached := m.validations[k]
-		if !cached || a.hash != u.Hash || a.set != r.set {
+		// The hash does not cover look-ups. Phase lower has its own cache, and runs only the units that may have changed.
+		if !cached || p == abi.Lower || a.hash != u.Hash || a.set != r.set {
 			found, _ := r.runner.Validate(context.Background(), p, *u)
 			a = validation{r.set, u.Hash, found}
 			m.validations[k] = a

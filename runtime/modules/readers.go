@@ -3,7 +3,6 @@ package modules
 import (
 	"bytes"
 	"context"
-	"maps"
 	"slices"
 	"strconv"
 
@@ -16,10 +15,10 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/abi"
 )
 
-// A call has many objects, and the host does not see which of them a Wasm module reads. After a failure, this file finds that out
-// with probes: further calls that leave some objects out.
+// The host does not see which objects of a request or of a listed namespace affect an output. After a failure, this file finds that
+// out with probes: further calls that leave some objects out.
 
-// probePurpose separates the cached probes of a kind.
+// probePurpose separates the cached probes of a unit.
 type probePurpose uint8
 
 const (
@@ -33,19 +32,26 @@ type cachedProbe struct {
 	set     *wasm.Set
 	hash    snapshot.Hash
 	results sourceResults
+	// answers is the version of the objects that the queries found.
+	queries []abi.Query
+	answers snapshot.Hash
 }
 
 // probe translates some objects without affecting the status of the Wasm modules.
-func (l *lowering) probe(k *loweredKind, purpose probePurpose, in kindInput) sourceResults {
+func (l *lowering) probe(k *loweredUnit, purpose probePurpose, in unitInput, from lookupSource) sourceResults {
+	if from.hidden != nil {
+		in = in.without(from.hidden)
+	}
 	if len(in.members) == 0 {
 		return nil
 	}
-	u := in.unit()
-	if cached := k.probes[purpose]; cached.set == l.set && cached.hash == u.Hash {
+	var queries []abi.Query
+	u := in.unit(from, &queries)
+	if cached := k.probes[purpose]; cached.set == l.set && cached.hash == u.Hash && cached.answers == from.version(cached.queries) {
 		return cached.results
 	}
 	o := &l.set.Aside().Run(context.Background(), abi.Lower, []wasm.Unit{u})[0]
-	results := l.resultsOf(in.kind, o)
+	results := l.resultsOf(in.id.GroupKind(), o)
 	if slices.ContainsFunc(o.Failures, failsClosed) {
 		results = sourceResults{} // The outcome is that of an earlier input.
 		for _, member := range in.members {
@@ -54,9 +60,13 @@ func (l *lowering) probe(k *loweredKind, purpose probePurpose, in kindInput) sou
 	}
 	if mayPassLater(o) {
 		l.failed = true
-	} else {
-		k.probes[purpose] = cachedProbe{l.set, u.Hash, results}
+		return results
 	}
+	if k.probes == nil {
+		k.probes = map[probePurpose]cachedProbe{}
+	}
+	queries = distinctQueries(queries)
+	k.probes[purpose] = cachedProbe{l.set, u.Hash, results, queries, from.version(queries)}
 	return results
 }
 
@@ -64,9 +74,9 @@ func (l *lowering) probe(k *loweredKind, purpose probePurpose, in kindInput) sou
 // Middleware causes the crash. It returns the objects that crash by themselves.
 func (l *lowering) isolateCrashes() (crashing map[snapshot.Ref]bool) {
 	crashing = map[snapshot.Ref]bool{}
-	for _, k := range l.kinds {
+	for _, k := range l.units {
 		affected := k.where(func(s *sourceObject) bool { return s.failure == crashed })
-		alone := l.probe(k, crashedAlone, kindInput{kind: k.input.kind, members: objectsOf(affected)})
+		alone := l.probe(k, crashedAlone, unitInput{id: k.input.id, members: objectsOf(affected)}, lookupSource{})
 		for _, s := range affected {
 			s.items = alone[s.Ref].items
 			if f := alone[s.Ref].failure; f == crashed || f == unitFailed {
@@ -80,12 +90,12 @@ func (l *lowering) isolateCrashes() (crashing map[snapshot.Ref]bool) {
 // restoreBystanders lifts the failures of the objects that only shared a call with a crashing one. Passing without it is not
 // enough, because a Wasm module may ignore a missing guard. The object and its output must also be unchanged.
 func (l *lowering) restoreBystanders(crashing map[snapshot.Ref]bool) {
-	for _, k := range l.kinds {
+	for _, k := range l.units {
 		failed := k.where(func(s *sourceObject) bool { return s.failure > unitFailed && !crashing[s.Ref] })
-		if len(failed) == 0 || len(crashing) == 0 {
+		if len(failed) == 0 || len(crashing) == 0 || l.askedByName(k, crashing) {
 			continue
 		}
-		without := l.probe(k, withoutCrashing, k.input.without(crashing))
+		without := l.probe(k, withoutCrashing, k.input, lookupSource{l.snapshot, crashing})
 		for _, s := range failed {
 			r := without[s.Ref]
 			cannotLoseGuard := s.isUnchanged() || len(r.items) == 0
@@ -96,12 +106,38 @@ func (l *lowering) restoreBystanders(crashing map[snapshot.Ref]bool) {
 	}
 }
 
+// askedByName reports whether the only object of a unit looked up one of the objects. It is then a reader, and not a bystander.
+func (l *lowering) askedByName(k *loweredUnit, objects map[snapshot.Ref]bool) bool {
+	isAmong := func(o *snapshot.Object) bool { return objects[o.Ref] }
+	return len(k.input.members) == 1 && slices.ContainsFunc(k.queries, func(q abi.Query) bool {
+		return q.Name != "" && slices.ContainsFunc(lookupSource{snapshot: l.snapshot}.find(q), isAmong)
+	})
+}
+
+// inputsAmong returns those of the indexed objects that the unit's calls received, sorted.
+func (k *loweredUnit) inputsAmong(objects map[snapshot.Ref]bool, index queryIndex) []snapshot.Ref {
+	if len(objects) == 0 {
+		return nil
+	}
+	refs := index.selectedBy(k.queries)
+	for _, o := range slices.Concat(k.input.members, k.input.related) {
+		if objects[o.Ref] {
+			refs = append(refs, o.Ref)
+		}
+	}
+	slices.SortFunc(refs, snapshot.Ref.Compare)
+	return refs
+}
+
 // rejectedInputs returns the custom objects that must not affect the output of others.
 func (l *lowering) rejectedInputs(crashing map[snapshot.Ref]bool) map[snapshot.Ref]bool {
 	rejected := map[snapshot.Ref]bool{}
-	for _, k := range l.kinds {
+	for _, k := range l.units {
+		if k.isSettled {
+			continue
+		}
 		// A failed policy of another gateway still takes precedence there, and the policies that override it keep working.
-		competes := api.IsForeignPolicy(k.input.kind) || api.HasOnlyTrafficSettings(k.input.kind)
+		competes := api.IsForeignPolicy(k.input.id.GroupKind()) || api.HasOnlyTrafficSettings(k.input.id.GroupKind())
 		for _, s := range k.sources {
 			hasOwnFailure := s.failure == invalid || s.failure == unresolved || crashing[s.Ref]
 			failsReaders := hasOwnFailure && s.isCustom && !competes
@@ -115,23 +151,24 @@ func (l *lowering) rejectedInputs(crashing map[snapshot.Ref]bool) map[snapshot.R
 }
 
 // failReaders fails the objects whose output differs without the rejected ones. Only hiding those would open the routes of a
-// Wasm module that ignores a missing guard.
-func (l *lowering) failReaders(k *loweredKind, rejected map[snapshot.Ref]bool) {
-	if len(rejected) == 0 {
+// Wasm module that ignores a missing guard. causes are the rejected objects that the unit received.
+func (l *lowering) failReaders(k *loweredUnit, causes []snapshot.Ref, rejected map[snapshot.Ref]bool) {
+	if len(causes) == 0 {
 		return
 	}
 	candidates := k.where(func(s *sourceObject) bool { return s.failure == noFailure && s.hasCurrentOutput() && !rejected[s.Ref] })
 	if len(candidates) == 0 {
 		return
 	}
-	causes := slices.SortedFunc(maps.Keys(rejected), snapshot.Ref.Compare)
 	// A Wasm module knows the errors that it reports in the same call, so a crash without those objects shows nothing.
 	isUnknownToModule := func(ref snapshot.Ref) bool {
-		return ref.GroupKind() != k.input.kind || object.Get(l.snapshot, ref).Withheld
+		isMember := slices.ContainsFunc(k.input.members, func(o *snapshot.Object) bool { return o.Ref == ref })
+		return !isMember || object.Get(l.snapshot, ref).Withheld
 	}
 	crashShowsReader := slices.ContainsFunc(causes, isUnknownToModule)
-	without := l.probe(k, withoutRejected, k.input.without(rejected))
+	without := l.probe(k, withoutRejected, k.input, lookupSource{l.snapshot, rejected})
 	for _, s := range candidates {
+		s.loadHistory(l.modules) // A settled unit has that of an earlier compile.
 		r := without[s.Ref]
 		hasNoResult := r.failure == crashed || r.failure == unitFailed
 		switch {
@@ -140,7 +177,7 @@ func (l *lowering) failReaders(k *loweredKind, rejected map[snapshot.Ref]bool) {
 		case hasNoResult && !crashShowsReader:
 		case r.failure == unitFailed:
 			s.failure = unitFailed
-			s.keepIfUnchanged()
+			l.keepIfUnchanged(k, s)
 		default:
 			s.failure = unresolved
 			s.diagnostics = append(s.diagnostics, readerError(s.Object, causes))
@@ -163,15 +200,15 @@ func readerError(reader *snapshot.Object, rejected []snapshot.Ref) snapshot.Diag
 }
 
 // recoverLastOutputs translates the previous versions of the failed objects that have no stored output, as after an upgrade from 0.6.0.
-func (l *lowering) recoverLastOutputs(k *loweredKind) {
+func (l *lowering) recoverLastOutputs(k *loweredUnit) {
 	unknown := k.where(func(s *sourceObject) bool {
 		return s.failure > unitFailed && s.last.Version == "" && s.previous != nil && s.previous.Hash != s.Hash
 	})
-	in := kindInput{kind: k.input.kind, related: k.input.related}
+	in := unitInput{id: k.input.id, related: k.input.related}
 	for _, s := range unknown {
 		in.members = append(in.members, s.previous)
 	}
-	results := l.probe(k, previousVersions, in)
+	results := l.probe(k, previousVersions, in, lookupSource{snapshot: l.snapshot})
 	for _, s := range unknown {
 		s.last.Good = results[s.Ref].items
 	}

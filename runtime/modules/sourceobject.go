@@ -24,11 +24,18 @@ type sourceObject struct {
 	mayGuard, neverGuards bool
 	// isBystander means that the errors in diagnostics are caused by another object.
 	isBystander bool
-	// inputs is the object's entry of inputVersions.
+	// inputs is the object's entry of inputVersions, followed by the lookupVersion of its unit.
 	inputs string
 	// last and previous come from the history.
 	last     lastgood.Output
 	previous *snapshot.Object
+	// decoded and record cache the results of decodeOutput and output.
+	decoded *decodedOutput
+	record  *lastgood.Output
+}
+
+func (s *sourceObject) needsHistory() bool {
+	return s.failure != noFailure || s.state != lastgood.Translated || s.Withheld
 }
 
 // UseHistory makes later compiles take the last outputs from the served configuration, instead of from the compile before.
@@ -38,6 +45,7 @@ func (m *Modules) UseHistory(h lastgood.History) { m.history = h }
 func (m *Modules) Outputs() lastgood.Outputs { return m.outputs }
 
 func (s *sourceObject) loadHistory(m *Modules) {
+	s.last = lastgood.Output{}
 	last := m.outputs[s.Ref]
 	if m.history != nil {
 		last, s.previous = m.history(s.Object)
@@ -73,11 +81,11 @@ func (s *sourceObject) hasCurrentOutput() bool {
 }
 
 // keepIfUnchanged lifts the failure of a call if the last good output is still valid.
-func (s *sourceObject) keepIfUnchanged() {
+func (l *lowering) keepIfUnchanged(k *loweredUnit, s *sourceObject) {
 	if s.failure != crashed && s.failure != unitFailed {
 		return
 	}
-	cannotLoseGuard := s.last.Inputs == s.inputs || s.neverGuards
+	cannotLoseGuard := s.neverGuards || l.hasSameInputs(k, s)
 	if s.isUnchanged() && cannotLoseGuard {
 		s.items, s.failure, s.state = s.last.Good, noFailure, lastgood.Kept
 	}

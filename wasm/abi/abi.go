@@ -1,6 +1,6 @@
 // Package abi is the contract between Chancery and its modules: the manifest, and the documents that pass between them.
 // docs/reference/wasm-abi.md describes it for authors of any language. The package is shared by host and guests, so it imports nothing but
-// encoding/json.
+// the standard library.
 package abi
 
 import "encoding/json"

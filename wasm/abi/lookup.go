@@ -1,5 +1,7 @@
 package abi
 
+import "slices"
+
 // FeatureLookup in a manifest selects look-ups for phase Lower: a request has only the objects to translate, and the module
 // gets other objects from the host function lookup. It requires ABI 1.1.
 const FeatureLookup = "lookup"
@@ -20,3 +22,6 @@ type Query struct {
 	// Name selects one object. If it is empty, the query lists the namespace.
 	Name string `json:"name,omitempty"`
 }
+
+// UsesLookups reports whether the manifest has FeatureLookup.
+func (m *Manifest) UsesLookups() bool { return slices.Contains(m.Features, FeatureLookup) }

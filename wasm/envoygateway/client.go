@@ -14,7 +14,7 @@ import (
 // This file gives each Gateway the client settings on which the ClientTrafficPolicies of its listeners agree. Chancery itself closes
 // the routes of a listener that then lacks client certificates or the client's address.
 
-// clientTranslation is the work on all ClientTrafficPolicies of a call.
+// clientTranslation is the work on all ClientTrafficPolicies of a namespace.
 type clientTranslation struct {
 	*index
 	settings map[*policy]map[string]clientSetting
@@ -32,17 +32,20 @@ type clientListener struct {
 
 func lowerClients(in *sdk.Input, out *sdk.Output) {
 	t := clientTranslation{newIndex(in), map[*policy]map[string]clientSetting{}, map[*policy][]routePolicy{}, map[target]bool{}}
-	for _, p := range readPolicies(in, kindTrafficPolicy) {
+	requested := t.readRequest()
+	if len(requested) == 0 {
+		return
+	}
+	namespace := requested[0].Namespace
+	for _, p := range readPolicies(in.List(kindTrafficPolicy, namespace)) {
 		if p.sets("timeout", "http", "streamIdleTimeout") {
 			for _, at := range p.readTargets(t.index) {
 				t.hasIdleTimeout[at] = true
 			}
 		}
 	}
-	policies := readPolicies(in, in.Unit)
-	t.resolveTargets(policies)
 	var gateways []target
-	for _, p := range policies {
+	for _, p := range t.policiesIn(namespace) {
 		p.checkClientValidation()
 		won, _ := p.resolveConflicts(t.index)
 		for _, at := range won {
@@ -59,7 +62,7 @@ func lowerClients(in *sdk.Input, out *sdk.Output) {
 		t.translateGateway(gateway, out)
 	}
 	var sources []*source
-	for _, p := range policies {
+	for _, p := range requested {
 		p.emit(out, t.generated[p])
 		sources = append(sources, p.source)
 	}
@@ -95,7 +98,7 @@ func (t *clientTranslation) clientListeners(gateway target) (listeners []clientL
 			if l.At("tls", "mode").Text() == "Passthrough" {
 				protocol = "TCP"
 			}
-			listeners = append(listeners, clientListener{protocol, cmp.Or(t.winners[at], t.closestAbove(at))})
+			listeners = append(listeners, clientListener{protocol, cmp.Or(t.winner(at), t.closestAbove(at))})
 		}
 	}
 	return listeners
@@ -131,7 +134,7 @@ func (t *clientTranslation) translateGateway(gateway target, out *sdk.Output) {
 		t.generated[p] = addTargets(t.generated[p], object{"timeouts": object{"idle": idle}}, []target{gateway})
 	}
 	delete(values, streamIdleTimeout)
-	if len(values) == 0 {
+	if len(values) == 0 || !slices.Contains(t.requested, p) {
 		return
 	}
 	if !sdk.MayWrite("ConfigMap") {

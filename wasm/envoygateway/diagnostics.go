@@ -7,7 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
-// maxDiagnostics is the host's limit for one call. Above it, the host divides the call, which separates policies from their parents.
+// maxDiagnostics is the host's limit for one call. If more policies than that have a diagnostic, the host divides the call.
 const maxDiagnostics = 1000
 
 type diagnostic struct{ path, message, help string }

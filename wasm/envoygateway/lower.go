@@ -39,13 +39,11 @@ type routePolicy struct {
 	targets []target
 }
 
-// lower adds the RoutePolicies for all policies of the unit's kind.
+// lower adds the RoutePolicies for the policies of the request.
 func lower(in *sdk.Input, out *sdk.Output, translateSpec func(*translation) []object) {
 	x := newIndex(in)
-	policies := readPolicies(in, in.Unit)
 	var sources []*source
-	x.resolveTargets(policies)
-	for _, p := range policies {
+	for _, p := range x.readRequest() {
 		won, lost := p.resolveConflicts(x)
 		guarded, overruled := p.impliedListeners(x)
 		var generated []routePolicy
@@ -67,21 +65,11 @@ func lower(in *sdk.Input, out *sdk.Output, translateSpec func(*translation) []ob
 	sendDiagnostics(out, sources)
 }
 
-// resolveTargets sets the targets of the policies, and the winner of each target.
-func (x *index) resolveTargets(policies []*policy) {
-	for _, p := range policies {
-		p.targets = p.readTargets(x)
-		for _, t := range p.targets {
-			x.winners[t] = cmp.Or(x.winners[t], p)
-		}
-	}
-}
-
-// readPolicies returns the policies of a kind in order of precedence.
-func readPolicies(in *sdk.Input, kind string) (policies []*policy) {
+// readPolicies returns the policies in order of precedence.
+func readPolicies(items []sdk.Item) (policies []*policy) {
 	// A manifest that is not yet in the cluster sorts after every timestamp.
 	const notCreated = "~"
-	for _, item := range in.Of(kind) {
+	for _, item := range items {
 		root := item.Field()
 		p := &policy{source: newSource(item), spec: root.At("spec")}
 		p.created = cmp.Or(root.At("metadata", "creationTimestamp").Text(), notCreated)
@@ -90,16 +78,18 @@ func readPolicies(in *sdk.Input, kind string) (policies []*policy) {
 		}
 		policies = append(policies, p)
 	}
-	slices.SortStableFunc(policies, func(a, b *policy) int {
-		return cmp.Or(cmp.Compare(a.created, b.created), cmp.Compare(a.Name, b.Name))
-	})
+	slices.SortStableFunc(policies, byPrecedence)
 	return policies
+}
+
+func byPrecedence(a, b *policy) int {
+	return cmp.Or(cmp.Compare(a.created, b.created), cmp.Compare(a.Name, b.Name))
 }
 
 // resolveConflicts separates the targets on which another policy takes precedence, and warns about them.
 func (p *policy) resolveConflicts(x *index) (won, lost []target) {
 	for _, t := range p.targets {
-		winner := x.winners[t]
+		winner := x.winner(t)
 		if winner == p {
 			won = append(won, t)
 			continue

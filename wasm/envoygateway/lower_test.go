@@ -99,18 +99,7 @@ func TestMergeType(t *testing.T) {
 			other: manifest(kindSecurityPolicy, "shop/a", "", "targetRef: {kind: Gateway, name: edge, sectionName: other}, authorization: {defaultAction: Allow}"),
 			want:  "{skipGuards: null}",
 		},
-		{
-			name:    "parent may be in another call",
-			spec:    "targetRef: {kind: HTTPRoute, name: guest}, mergeType: JSONMerge, " + token,
-			want:    "{skipGuards: null}",
-			reports: "warning mergeType",
-		},
-		{
-			name:    "rule would lose a parent in another call",
-			spec:    "targetRef: {kind: HTTPRoute, name: guest, sectionName: a}, mergeType: JSONMerge",
-			other:   manifest(kindSecurityPolicy, "shop/route", "", "targetRef: {kind: HTTPRoute, name: guest}"),
-			reports: "error mergeType",
-		},
+		{name: "no parent in another namespace", spec: "targetRef: {kind: HTTPRoute, name: guest}, mergeType: JSONMerge, " + token, want: "{skipGuards: null}"},
 		{name: "on a listener", spec: onListener + "mergeType: JSONMerge", reports: "error mergeType"},
 	})
 }

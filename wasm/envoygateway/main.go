@@ -42,6 +42,7 @@ type issuerEndpoints struct {
 func main() {}
 
 func init() {
+	sdk.UseLookups()
 	sdk.Register(sdk.Translator{Configure: configure, Translate: translate})
 }
 

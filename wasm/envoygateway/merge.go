@@ -36,7 +36,6 @@ func (t *translation) mergeParent(mergeType string) {
 	// A rule's policy is merged with the Gateway's, and not with the route's. The route's RoutePolicy may skip the Gateway's guards,
 	// so the rule cannot inherit them, and needs a copy of every field.
 	t.merges = t.ofRoute == nil
-	t.reportUnseenParents()
 	var merged object
 	for _, parent := range t.parents {
 		next := t.mergedWith(parent, mergeType)
@@ -52,34 +51,6 @@ func (t *translation) mergeParent(mergeType string) {
 		item.Value, _ = json.Marshal(object{"spec": merged}) // It was decoded from JSON.
 		t.spec = item.Field("spec")
 	}
-}
-
-// reportUnseenParents covers a large input, whose namespaces the host divides over several calls. A call cannot distinguish a parent
-// in another call from a parent that does not exist.
-func (t *translation) reportUnseenParents() {
-	if t.Kind != kindSecurityPolicy || !slices.ContainsFunc(t.targets, t.index.mayLackParent) {
-		return
-	}
-	const reason = "found no SecurityPolicy in the namespace of the route's Gateway or ListenerSet"
-	const help = "remove mergeType and write all fields in this policy; if there is such a SecurityPolicy, add it to the input or raise grant.limits"
-	if t.merges {
-		// An unseen parent's guards still apply, but this policy's guards lack its fields, such as the path of an auth server.
-		t.warn(t.spec.At("mergeType"), reason+", so nothing is merged from there", help)
-		return
-	}
-	t.unsupported(t.spec.At("mergeType"), reason+", and the rule cannot inherit guards past the route's policy", help)
-}
-
-// mayLackParent reports whether the route's closest policy could be in a namespace of which the call has no policies.
-func (x *index) mayLackParent(route target) bool {
-	isUnseen := func(t target) bool { return len(x.objects[kindInNamespace{x.kind, t.Namespace}]) == 0 }
-	return slices.ContainsFunc(x.listenersOf(route), func(listener target) bool {
-		hasPolicy := x.winners[listener] != nil || x.winners[listener.whole()] != nil
-		if listener.Kind != "ListenerSet" || hasPolicy {
-			return isUnseen(listener)
-		}
-		return isUnseen(listener) || isUnseen(parentOf(listener, x.specOf(listener).At("parentRef")))
-	})
 }
 
 func (t *translation) mergedWith(parent *policy, mergeType string) object {

@@ -45,10 +45,10 @@ func (x *index) positionOf(t target) position {
 	}
 	at := position{isStream: t.Kind == "TCPRoute"}
 	if t.Section != "" {
-		at.ofRoute = x.winners[t.whole()]
+		at.ofRoute = x.winner(t.whole())
 	}
 	for _, listener := range x.listenersOf(t) {
-		parent := cmp.Or(x.winners[listener], x.closestAbove(listener))
+		parent := cmp.Or(x.winner(listener), x.closestAbove(listener))
 		if !slices.Contains(at.parents, parent) {
 			at.parents = append(at.parents, parent)
 		}
@@ -60,9 +60,9 @@ func (x *index) positionOf(t target) position {
 func (x *index) closestAbove(t target) *policy {
 	switch {
 	case t.Section != "":
-		return cmp.Or(x.winners[t.whole()], x.closestAbove(t.whole()))
+		return cmp.Or(x.winner(t.whole()), x.closestAbove(t.whole()))
 	case t.Kind == "ListenerSet":
-		return x.winners[parentOf(t, x.specOf(t).At("parentRef"))]
+		return x.winner(parentOf(t, x.specOf(t).At("parentRef")))
 	}
 	return nil
 }
@@ -135,7 +135,7 @@ func (p *policy) impliedListeners(x *index) (guarded, overruled []target) {
 		}
 		for _, listener := range x.streamListeners(t) {
 			switch {
-			case x.winners[t] == p && !x.winners[listener].sets("authorization"):
+			case x.winner(t) == p && !x.winner(listener).sets("authorization"):
 				guarded = append(guarded, listener)
 			case !slices.Contains(p.targets, listener):
 				overruled = append(overruled, listener)

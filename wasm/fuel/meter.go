@@ -70,6 +70,18 @@ func (m *Meter) Used() int64 {
 	return m.granted - int64(m.fuel.Get())
 }
 
+// Charge adds the work of a host function to the call. It returns an error if the call must be aborted.
+func (m *Meter) Charge(units int64) error {
+	m.granted += units
+	switch {
+	case m.Used() > m.Budget:
+		return ErrExhausted
+	case m.deadlineExceeded():
+		return ErrDeadline
+	}
+	return nil
+}
+
 func (m *Meter) bind(mod api.Module) {
 	if m.module != mod {
 		m.module, m.fuel, m.stack = mod, mod.ExportedGlobal(exportFuel), mod.ExportedGlobal(exportStack)

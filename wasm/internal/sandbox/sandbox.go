@@ -44,7 +44,7 @@ const (
 // Name identifies an import.
 type Name struct{ Module, Field string }
 
-// Function is a function that guests may import. If it has a result, that is a WASI errno.
+// Function is a function that guests may import. The result of a WASI function is an errno.
 type Function struct {
 	Params, Results []api.ValueType
 	call            func(s *State, mem api.Memory, args []uint64) uint64
@@ -73,6 +73,8 @@ type State struct {
 	LostLogs int // log lines beyond the limit
 	random   *rand.ChaCha8
 	elapsed  uint64 // nanoseconds of the fake monotonic clock; grows over the life of an instance
+	// Lookup answers a query. It is nil during a call without look-ups.
+	Lookup func(query []byte) ([]byte, error)
 }
 
 // LogEntry is one escaped line of a guest's log.
@@ -124,7 +126,7 @@ func i32s(n int) []api.ValueType { return values(n, api.ValueTypeI32) }
 var errno = i32s(1)
 
 // Functions lists every function that guests may import: the fifteen functions of WASI preview 1 that Go guests import,
-// AssemblyScript's abort, and Chancery's log and fail.
+// AssemblyScript's abort, and Chancery's log, fail and lookup.
 var Functions = map[Name]Function{
 	{WASI, "sched_yield"}:         {nil, errno, func(*State, api.Memory, []uint64) uint64 { return errnoSuccess }},
 	{WASI, "proc_exit"}:           {i32s(1), nil, exit},
@@ -144,6 +146,7 @@ var Functions = map[Name]Function{
 	{"env", "abort"}:              {i32s(4), nil, abort},
 	{abi.HostModule, "log"}:       {i32s(3), nil, guestLog},
 	{abi.HostModule, "fail"}:      {i32s(2), nil, fail},
+	{abi.HostModule, "lookup"}:    {i32s(4), i32s(1), lookup},
 }
 
 // Install adds the host functions and the metering import to a runtime.
@@ -171,7 +174,7 @@ func (h Function) Call(ctx context.Context, mod api.Module, stack []uint64) {
 		reason := recover()
 		switch reason.(type) {
 		case nil:
-		case *GuestFailure, *sys.ExitError:
+		case *GuestFailure, *LookupFailure, *sys.ExitError:
 			panic(reason)
 		default:
 			panic(&HostFailure{reason})
