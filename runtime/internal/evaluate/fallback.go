@@ -40,7 +40,7 @@ type Fallback struct {
 	reopen        atomic.Bool
 	held          atomic.Int64
 	state         atomic.Pointer[lastgood.State]
-	saved         atomic.Pointer[lastgood.State] // the state on the disk
+	saver         lastgood.Saver
 	substitutions atomic.Pointer[[]substitution]
 
 	// gateway and live are set by Follow.

@@ -18,17 +18,7 @@ func (f *Fallback) setState(state *lastgood.State) {
 }
 
 // Save writes the previous versions to the state directory, unless they are unchanged since the last call.
-func (f *Fallback) Save() error {
-	state := f.state.Load()
-	if f.saved.Swap(state) == state {
-		return nil
-	}
-	err := state.Save(f.options.Dir)
-	if err != nil {
-		f.saved.Store(nil)
-	}
-	return err
-}
+func (f *Fallback) Save() error { return f.saver.Save(f.options.Dir, f.state.Load()) }
 
 // accept records a final round as the history of later rejections. A version that Envoy has not validated is not known to be good.
 func (f *Fallback) accept(in *round, outputs lastgood.Outputs, validated bool) {

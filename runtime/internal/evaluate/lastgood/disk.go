@@ -4,19 +4,20 @@ import (
 	"bytes"
 	"compress/gzip"
 	"errors"
-	"fmt"
 	"io"
 	"io/fs"
 	"path/filepath"
+	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/losttarget"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
-// file holds the last known good objects as gzip of one JSON object per line. Records follow in lines that start with
-// recordPrefix, and then lost targets and outputs. Builds that do not know them skip those lines.
+// file holds the last known good objects as gzip of one JSON object per line. Other lines are records, which start with
+// recordPrefix, lost targets and outputs. Builds that do not know them skip those lines.
 const (
 	file         = "last-good.objects"
 	recordPrefix = `{"object":`
@@ -24,51 +25,22 @@ const (
 
 var fileFormat = statefile.Format{Name: "last good objects", Version: 1, Layout: statefile.BinaryHeader}
 
-// Save stores the state, unless dir is "". Only the owner can read the file, because it holds private keys.
-func (s *State) Save(dir string) error {
-	if dir == "" {
-		return nil
+// linesOf returns the lines of the file that are about one object.
+func (s *State) linesOf(ref snapshot.Ref) (lines [][]byte) {
+	// Only a record has the parent. Without it, an object from another namespace's annotation would come back as genuine.
+	if o := object.Get(s.Accepted, ref); o != nil && o.Root().Namespace == o.Namespace {
+		lines = append(lines, encodeObject(o))
 	}
-	if err := fileFormat.Stream(filepath.Join(dir, file), s.encode); err != nil {
-		return fmt.Errorf("save last good objects: %w", err)
+	if r, needed := s.recordOf(ref); needed {
+		lines = append(lines, r.encode())
 	}
-	return nil
+	if o := s.Outputs[ref]; o != nil && o.hasContent() {
+		lines = append(lines, o.encode())
+	}
+	return slices.DeleteFunc(lines, func(line []byte) bool { return line == nil })
 }
 
-func (s *State) encode(w io.Writer) error {
-	z, _ := gzip.NewWriterLevel(w, gzip.BestSpeed) // the level is valid
-	newline := []byte{'\n'}
-	writeLine := func(line []byte) {
-		if line != nil { // Close returns any error
-			_, _ = z.Write(line)
-			_, _ = z.Write(newline)
-		}
-	}
-	for _, k := range s.Accepted.Kinds() {
-		for o := range s.Accepted.List(k) {
-			line, err := encodeObject(o)
-			if err != nil {
-				return err
-			}
-			// Only a record has the parent. Without it, an object from another namespace's annotation would come back as genuine.
-			if o.Root().Namespace == o.Namespace {
-				writeLine(line)
-			}
-		}
-	}
-	for _, r := range s.records() {
-		writeLine(r.encode())
-	}
-	for _, l := range s.Lost.Encode() {
-		writeLine(l.Data)
-	}
-	for _, o := range s.Outputs.stored() {
-		writeLine(o.encode())
-	}
-	return z.Close()
-}
-
-// Load returns what Save wrote. If there is no usable file, it returns an empty state, also together with an error.
+// Load returns what a Saver wrote. If there is no usable file, it returns an empty state, also together with an error.
 func Load(dir string) (*State, error) {
 	if dir == "" {
 		return restoreState(nil, nil), nil

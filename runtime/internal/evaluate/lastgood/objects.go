@@ -38,25 +38,27 @@ type metadata struct {
 var tlsKeys = []string{"tls.crt", "tls.key", "ca.crt", "user.key", "crl.pem", "cert-chain.pem", "key.pem", "root-cert.pem", "cert_required"}
 
 // encodeObject returns the object as JSON, or nil if it never falls back to a previous version.
-func encodeObject(o *snapshot.Object) ([]byte, error) {
+func encodeObject(o *snapshot.Object) []byte {
 	switch spec := o.Spec.(type) {
 	case *snapshot.EndpointSlice:
-		return nil, nil
+		return nil
 	case *snapshot.Secret:
 		data := maps.Clone(spec.Data)
 		maps.DeleteFunc(data, func(key string, _ []byte) bool { return !slices.Contains(tlsKeys, key) })
 		if len(data) == 0 {
-			return nil, nil
+			return nil
 		}
-		return json.Marshal(storedSecret{"v1", "Secret", metadata{o.Name, o.Namespace, o.Labels, o.Annotations, o.UID, o.Created}, spec.Type, data})
+		stored := storedSecret{"v1", "Secret", metadata{o.Name, o.Namespace, o.Labels, o.Annotations, o.UID, o.Created}, spec.Type, data}
+		text, _ := json.Marshal(stored) // Its values were decoded from JSON.
+		return text
 	}
-	return o.Raw, nil
+	return o.Raw
 }
 
 func encodeWithParents(o *snapshot.Object) (chain []storedObject) {
 	for ; o != nil; o = o.Parent {
-		data, err := encodeObject(o)
-		if err != nil || data == nil {
+		data := encodeObject(o)
+		if data == nil {
 			return nil
 		}
 		chain = slices.Insert(chain, 0, storedObject{o.APIVersion, data})

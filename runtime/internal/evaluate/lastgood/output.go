@@ -70,12 +70,14 @@ const outputPrefix = "module-output/1 "
 // stored returns the outputs that have any content, in a stable order.
 func (all Outputs) stored() (list []*Output) {
 	for _, source := range slices.SortedFunc(maps.Keys(all), snapshot.Ref.Compare) {
-		if o := all[source]; len(o.Good)+len(o.Failed) > 0 {
+		if o := all[source]; o.hasContent() {
 			list = append(list, o)
 		}
 	}
 	return list
 }
+
+func (o *Output) hasContent() bool { return len(o.Good)+len(o.Failed) > 0 }
 
 func (o *Output) encode() []byte {
 	data, _ := json.Marshal(o) // The items are valid JSON.

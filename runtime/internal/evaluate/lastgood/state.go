@@ -1,7 +1,7 @@
 // Package lastgood stores the last known good version of each object, so that a restarted process and another replica choose
 // the same fallbacks as the process that saw the broken edit.
 //
-//   - A [State] is the history of one process. [State.Save] and [Load] keep it in the state directory.
+//   - A [State] is the history of one process. A [Saver] and [Load] keep it in the state directory.
 //   - A [Record] is the fallback for one rejected version. Replicas exchange only records, because they can read every valid
 //     object from the cluster.
 //   - A [Store] passes both between the evaluator, the admission stage and the goroutine that contacts other replicas.
@@ -43,32 +43,17 @@ func Served(admitted *snapshot.Snapshot, ref snapshot.Ref) *snapshot.Object {
 // Serves reports whether any version of the object is in the last served configuration.
 func (s *State) Serves(ref snapshot.Ref) bool { return Served(s.Admitted, ref) != nil }
 
-// records returns what the text of the accepted objects lacks: parents, withdrawals and the effects of admission.
-func (s *State) records() (out []Record) {
-	for _, kind := range s.Accepted.Kinds() {
-		for o := range s.Accepted.List(kind) {
-			if r, needed := s.recordOf(o); needed {
-				out = append(out, r)
-			}
-		}
+// recordOf returns what the text of an accepted object lacks: its parents, its withdrawal and the effects of admission.
+func (s *State) recordOf(ref snapshot.Ref) (r Record, needed bool) {
+	accepted, admitted := object.Get(s.Accepted, ref), Served(s.Admitted, ref)
+	if accepted == nil {
+		// An object is admitted but not accepted if a Wasm module generated it, or if it was served without validation.
+		return Record{Object: ref, Admitted: admitted}, admitted != nil && isSubjectToAdmission(ref)
 	}
-	for _, kind := range s.Admitted.Kinds() {
-		for o := range s.Admitted.List(kind) {
-			// An object is admitted but not accepted if a Wasm module generated it, or if it was served without validation.
-			if isSubjectToAdmission(o.Ref) && !o.Withheld && object.Get(s.Accepted, o.Ref) == nil {
-				out = append(out, Record{Object: o.Ref, Admitted: o})
-			}
-		}
-	}
-	return out
-}
-
-func (s *State) recordOf(accepted *snapshot.Object) (r Record, needed bool) {
-	r = Record{Object: accepted.Ref, Withdrawn: s.Withdrawn[accepted.Ref]}
+	r = Record{Object: ref, Withdrawn: s.Withdrawn[ref]}
 	if accepted.Parent != nil {
 		r.Previous = accepted
 	}
-	admitted := Served(s.Admitted, accepted.Ref)
 	changedByAdmission := isSubjectToAdmission(accepted.Ref) && object.Hash(admitted) != accepted.Hash
 	if changedByAdmission {
 		r.Admitted = admitted
@@ -82,7 +67,7 @@ func isSubjectToAdmission(ref snapshot.Ref) bool {
 	return policies.Judged(ref.GroupKind()) || object.ConfiguresEvaluation(ref)
 }
 
-// restoreState is the inverse of records.
+// restoreState is the inverse of recordOf.
 func restoreState(objects []*snapshot.Object, records []*Record) *State {
 	s := &State{Withdrawn: map[snapshot.Ref]bool{}}
 	embedded := map[snapshot.Ref]bool{}
