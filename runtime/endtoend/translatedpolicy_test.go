@@ -111,14 +111,15 @@ func TestRejectedSecurityPolicyClosesMisspelledTarget(t *testing.T) {
 	t.Run("group of a new policy", func(t *testing.T) { runOfficeSteps(t, securityGuest(), false, misspelled("k8s.io")) })
 }
 
-func TestBasicAuthReadsEnvoyGatewaysKey(t *testing.T) {
+func TestBasicAuthReadsKeysOfOtherGateways(t *testing.T) {
 	t.Parallel()
 	const user = `.htpasswd: "u:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M="`
 	with := func(data string) string {
 		return officePolicy("USER", adminTarget) + "---\n{apiVersion: v1, kind: Secret, metadata: {name: users, namespace: app}, stringData: {" + data + "}}\n"
 	}
-	runOfficeSteps(t, securityGuest(), false, officeStep{with(user), "guarded open"}, officeStep{with(user + `, htpasswd: ""`), "closed open"})
-	if !api.UsesDataKey(snapshot.KindSecret, ".htpasswd") {
+	runOfficeSteps(t, securityGuest(), false, officeStep{with(user), "guarded open"},
+		officeStep{with(strings.Replace(user, ".htpasswd", "users", 1)), "guarded open"}, officeStep{with(user + `, htpasswd: ""`), "closed open"})
+	if !api.UsesDataKey(snapshot.KindSecret, ".htpasswd") || !api.UsesDataKey(snapshot.KindSecret, "users") {
 		t.Error("the Kubernetes source discards the key")
 	}
 }

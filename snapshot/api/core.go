@@ -234,6 +234,7 @@ var secretKeys = map[string]bool{
 	v1alpha1.KeyJWKS: true, v1alpha1.KeyClientSecret: true, v1alpha1.KeyAPIKeys: true, v1alpha1.KeyHtpasswd: true,
 	"auth":      true, // ingress-nginx's htpasswd file
 	".htpasswd": true, // Envoy Gateway's
+	"users":     true, // Traefik's
 }
 
 // KeyClientSettings is the key of a Gateway's client settings in a ConfigMap.

@@ -220,15 +220,16 @@ func (t *translation) apiKey(path string, c *v1alpha1.APIKey) *ir.APIKey {
 	}
 }
 
-// htpasswdKey returns Envoy Gateway's key if the Secret has only that one.
+// htpasswdKey returns the first key that the Secret has: Chancery's, Envoy Gateway's or Traefik's.
 func (t *translation) htpasswdKey(from v1alpha1.SecretRef) string {
-	const ofEnvoyGateway = ".htpasswd"
 	s, err := feature.ReadSecret(ir.SecretRef{Namespace: t.object.Namespace, Name: from.Name}, t.view)
 	if err != nil {
 		return v1alpha1.KeyHtpasswd
 	}
-	if _, hasOwn := s.Data[v1alpha1.KeyHtpasswd]; !hasOwn && s.Data[ofEnvoyGateway] != nil {
-		return ofEnvoyGateway
+	for _, key := range []string{v1alpha1.KeyHtpasswd, ".htpasswd", "users"} {
+		if _, found := s.Data[key]; found {
+			return key
+		}
 	}
 	return v1alpha1.KeyHtpasswd
 }
