@@ -39,7 +39,7 @@ apidiff: ## compare the exported Go API with each release, and its names with .c
 api-list: ## update .ci/api.txt after a deliberate change of the exported Go API
 	$(GO) run ./.ci/api -write
 
-module-test: ## build the program and an outside Wasm module from the archive that `go install` would download
+module-test: ## build the program, an outside Wasm module and an embedding program from the archive that `go install` would download
 	$(GO) run ./.ci/module
 
 govulncheck: $(GOVULNCHECK) ## report the known vulnerabilities that PACKAGES can reach (reads VULN_DB)

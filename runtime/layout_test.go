@@ -78,7 +78,7 @@ var layers = []struct {
 		"these work on snapshots and programs, whichever entry point supplies them"},
 	{"evaluation", []string{"modules", "internal/evaluate"},
 		"every entry point must get the same result, so evaluation cannot depend on its caller"},
-	{"consumers", []string{"page", "pipeline", "quarantine", "status"},
+	{"consumers", []string{"compiler", "page", "pipeline", "quarantine", "status", "internal/load"},
 		"these run the evaluator or present its results, in any server"},
 	{"servers", []string{"apiext", "gateway", "webhook"},
 		"a server takes options, and knows nothing of the command line"},
@@ -190,6 +190,7 @@ func TestLayoutRuntimeLayers(t *testing.T) {
 			case !ok, theirs < 0:
 			case theirs > own:
 				t.Errorf("%s (%s) imports %s (%s): %s", name, layers[own].name, other, layers[theirs].name, layers[own].reason)
+			case name == "internal/load" && other == "modules": // It is internal only to keep it out of the API.
 			case below(name, "internal") && !below(other, "internal") && layers[theirs].name != "foundation":
 				t.Errorf("%s imports %s: public packages build on runtime/internal, which may use only those of the foundation", name, other)
 			case layers[theirs].name == "commands" && name != "command" && other != "command" && !below(other, name):

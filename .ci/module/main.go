@@ -1,5 +1,6 @@
 // Command module checks that `go install` and `go get` would work for a release of the working tree. It packs the files that git
-// tracks into a module archive, and builds the program and an outside Wasm module from that archive. `make module-test` runs it.
+// tracks into a module archive, and builds the program, an outside Wasm module and a program that embeds the compiler from that
+// archive. `make module-test` runs it.
 package main
 
 import (
@@ -33,7 +34,7 @@ func main() {
 	if err := errors.Join(check(work), os.RemoveAll(work)); err != nil {
 		log.Fatal(err)
 	}
-	fmt.Println("The program and an outside Wasm module build from the module archive.")
+	fmt.Println("The program, an outside Wasm module and a program that embeds the compiler build from the module archive.")
 }
 
 // release is the working tree as a version of its module.
@@ -72,7 +73,10 @@ func check(work string) error {
 	if err := r.buildOutsideModule(); err != nil {
 		return err
 	}
-	return r.buildProgram()
+	if err := r.buildProgram(); err != nil {
+		return err
+	}
+	return r.compareEmbeddingProgram()
 }
 
 // trackedFile is a path relative to the module's root.
@@ -132,7 +136,11 @@ func (r release) buildProgram() error {
 		if _, err := os.Stat(downloaded); err != nil {
 			downloaded = ""
 		}
-		replace[filepath.Clean(path)] = downloaded
+		absolute, err := filepath.Abs(path)
+		if err != nil {
+			return err
+		}
+		replace[absolute] = downloaded
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
 	if err != nil {

@@ -14,8 +14,6 @@ import (
 	"github.com/spf13/pflag"
 	"github.com/spf13/viper"
 	"go.yaml.in/yaml/v3"
-
-	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // File is the name of the settings file that is read from the working directory when --config names none.
@@ -93,17 +91,9 @@ func Load(flags *pflag.FlagSet) (*Settings, error) {
 		if err == nil {
 			err = d.read(s, o.Value)
 		}
-		o.Value = snapshot.RedactURLs(o.Value)
-		if err != nil {
-			problems = append(problems, &Problem{Setting: d.Name, Source: o.Source, Value: o.Value, Reason: err.Error(), Want: d.Want})
-		}
-		s.origins[d.Name] = o
+		problems = append(problems, s.record(d, o, err))
 	}
-	if len(problems) > 0 {
-		return nil, errors.Join(problems...)
-	}
-	s.ShutdownGrace = min(s.ShutdownGrace, s.DrainTime)
-	return s, nil
+	return s.finish(problems)
 }
 
 // Origins returns every setting with its text and source, in the documented order.

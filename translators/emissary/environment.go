@@ -36,6 +36,14 @@ func (f *FrontEnd) checkVariable(namespace, name string) error {
 	return nil
 }
 
+func (f *FrontEnd) variable(name string) (value string, set bool) {
+	if f.options.Environment == nil {
+		return os.LookupEnv(name)
+	}
+	value, set = f.options.Environment[name]
+	return value, set
+}
+
 // author returns the namespace whose users wrote the object. An annotation can name any namespace for the objects in it.
 func author(o *snapshot.Object) string { return o.Root().Namespace }
 
@@ -110,7 +118,7 @@ func (x *expansion) lookup(path, reference string) string {
 	name := strings.Trim(reference, "${}")
 	err := x.f.checkVariable(author(x.o), name)
 	if err == nil {
-		if value, set := os.LookupEnv(name); set {
+		if value, set := x.f.variable(name); set {
 			d := x.o.About(snapshot.Info, codeExpanded, path, name+" is taken from the environment", "")
 			d.Detail = name // for Redact
 			x.diagnostics = append(x.diagnostics, d)
@@ -131,14 +139,14 @@ var (
 )
 
 // Redact removes the values of expanded environment variables from the diagnostics of all stages, in place.
-func (*FrontEnd) Redact(diagnostics []snapshot.Diagnostic) {
+func (f *FrontEnd) Redact(diagnostics []snapshot.Diagnostic) {
 	const minLength = 4 // Shorter values would match unrelated text.
 	fields := map[snapshot.Ref][]string{}
 	var values []string
 	for i := range diagnostics {
 		if d := &diagnostics[i]; d.Code == codeExpanded {
 			fields[d.Object] = append(fields[d.Object], indexes.Replace(d.Path)+".")
-			if value := os.Getenv(d.Detail); len(value) >= minLength {
+			if value, _ := f.variable(d.Detail); len(value) >= minLength {
 				values = append(values, value, strings.ToLower(value), string(appendMangled(nil, strings.ToLower(value))))
 			}
 		}

@@ -26,6 +26,8 @@ type Options struct {
 	ClusterDomain string
 	// TenantVariables are the environment variables that objects of all other namespaces may expand.
 	TenantVariables []string
+	// Environment, unless it is nil, replaces the environment variables of the process.
+	Environment map[string]string
 	// SingleNamespace ignores objects of other namespaces [AMBASSADOR_SINGLE_NAMESPACE].
 	SingleNamespace bool
 	// CertsSingleNamespace reads Secrets only from Namespace [AMBASSADOR_CERTS_SINGLE_NAMESPACE].

@@ -26,6 +26,8 @@ type Config struct {
 	Settings *settings.Settings
 	// EnvoyVersion is the version to generate configuration for; "" means the newest.
 	EnvoyVersion string
+	// Environment is emissary.Options.Environment.
+	Environment map[string]string
 	// SeparateAdopted is gatewayapi.Options.SeparateAdopted.
 	SeparateAdopted bool
 	// Policies returns the active revision of the policy sources; nil for none. Point is the enforcement point.
@@ -115,7 +117,7 @@ func (c Config) FrontEnd() *emissary.FrontEnd {
 	s := c.Settings
 	return emissary.New(emissary.Options{
 		AmbassadorID: s.AmbassadorID, Namespace: s.Namespace, PlatformNamespaces: s.PlatformNamespaces(), ClusterDomain: s.ClusterDomain,
-		SingleNamespace: s.SingleNamespace, CertsSingleNamespace: s.CertsSingleNamespace, TenantVariables: s.TenantVariables(),
+		SingleNamespace: s.SingleNamespace, CertsSingleNamespace: s.CertsSingleNamespace, TenantVariables: s.TenantVariables(), Environment: c.Environment,
 		BindAddress: s.BindAddress, ReadyPort: uint32(s.ReadyPort), DiagService: s.DiagnosticsAddress(), LooseLabelSelectors: s.LooseLabelSelectors,
 		EmissaryIngress: s.EmissaryIngress, DefaultListeners: s.DefaultListeners, ReserveBindPorts: s.ProvisionsServices(),
 		AdoptIngressClasses: strings.Fields(strings.ReplaceAll(s.AdoptIngressClasses, ",", " ")),

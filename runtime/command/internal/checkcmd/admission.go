@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 )
 
@@ -34,7 +35,7 @@ func reviewAdmission(ctx context.Context, sess *session.Session, file string, pa
 	}
 	defer end()
 	sess.Fallbacks = evaluate.Serving(cluster)
-	e, err := sess.Offline(ctx, sess.Config())
+	e, err := load.Evaluator(ctx, sess.Config())
 	if err != nil {
 		return err
 	}

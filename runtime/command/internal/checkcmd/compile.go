@@ -11,10 +11,8 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
-	"github.com/chancery-gateway/chancery/runtime/internal/proxy/passwords"
-	"github.com/chancery-gateway/chancery/runtime/proof"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/report"
-	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -55,9 +53,6 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			if err != nil {
 				return err
 			}
-			if dir != "" || emit == "static" {
-				r.Diagnostics = snapshot.SortDiagnostics(slices.Concat(r.Diagnostics, passwords.Unverified(r, "the static configuration")))
-			}
 			// Release the source objects and the compiler, so that writing reuses their memory.
 			r = &translators.Result{Program: r.Program, Resources: r.Resources, Diagnostics: r.Diagnostics}
 			begun := time.Now()
@@ -65,7 +60,7 @@ static.json and ads.json hold private keys and are readable by their owner only.
 			o := output{result: r, settings: sess.Settings}
 			written := sess.Progress.Begin("writing")
 			switch {
-			case slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code == proof.Refused }) && emit == "static":
+			case load.EnvoyRejects(r) && emit == "static":
 				fmt.Fprintln(sess.Err, "note: nothing is written, because Envoy rejects the configuration")
 			case dir != "":
 				err = o.writeAll(dir)

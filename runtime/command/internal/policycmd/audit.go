@@ -11,7 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/audit"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -38,7 +38,7 @@ Exit codes: 0 success, 1 an object is denied or unreadable, 2 a gap or a usage e
 				return cli.Usage("--format %q must be one of %s", format, formats)
 			}
 			if len(paths) == 0 {
-				paths = setup.List(sess.Settings.Policies)
+				paths = load.List(sess.Settings.Policies)
 			}
 			sess.Point = policy.PointAudit
 			r, err := previewPolicies(c.Context(), sess, paths, from)

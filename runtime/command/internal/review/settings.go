@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/pflag"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 )
 
@@ -28,7 +28,7 @@ func (r *reviewer) loadSettings(ctx context.Context) error {
 	if settings.FileSource(r.command.Flag("with")) != "" {
 		r.sess.Input.With = startingAt(dir, r.sess.Input.With)
 	}
-	r.policySources = setup.List(r.sess.Settings.Policies)
+	r.policySources = load.List(r.sess.Settings.Policies)
 	r.proposedSources = r.policySources
 	r.modules, r.proposedModules = r.sess.Settings.Modules, r.sess.Settings.Modules
 	if len(r.changedFiles(ctx, file)) == 0 {
@@ -44,7 +44,7 @@ func (r *reviewer) loadSettings(ctx context.Context) error {
 		return nil
 	}
 	// The change must not make the review read the machine's files, or send a token to a URL.
-	r.proposedSources = slices.DeleteFunc(setup.List(proposed.Policies), func(source string) bool {
+	r.proposedSources = slices.DeleteFunc(load.List(proposed.Policies), func(source string) bool {
 		_, inside := r.repository.Locate(source)
 		isElsewhere := !inside || strings.Contains(source, "://")
 		return isElsewhere && !slices.Contains(r.policySources, source)
@@ -88,7 +88,7 @@ func loadFile(flags *pflag.FlagSet, file, dir string) (*settings.Settings, error
 	paths := map[string]*string{"policies": &s.Policies, "policy-key": &s.PolicyKey, "modules": &s.Modules, "module-keys": &s.ModuleKeys, "source-ca": &s.SourceCA}
 	for name, value := range paths {
 		if !withoutFile.IsSet(name) {
-			*value = strings.Join(startingAt(dir, setup.List(*value)), ",")
+			*value = strings.Join(startingAt(dir, load.List(*value)), ",")
 		}
 	}
 	return s, nil

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	state "github.com/chancery-gateway/chancery/runtime/status"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
 )
@@ -56,7 +57,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 	}
 	if s.UpdateStatus {
 		options := state.Options{Config: config, ID: s.AmbassadorID, Namespace: setup.OwnNamespace(s), Log: log,
-			PublishService: s.PublishService, PublishAddresses: setup.List(s.PublishAddresses), Knative: s.Knative, ClusterDomain: s.ClusterDomain,
+			PublishService: s.PublishService, PublishAddresses: load.List(s.PublishAddresses), Knative: s.Knative, ClusterDomain: s.ClusterDomain,
 			PlatformNamespaces: s.PlatformNamespaces(), SingleNamespace: s.SingleNamespace, Settings: s.Published()}
 		options.WatchesServices = func(namespace string) bool {
 			return s.LabelSelector == "" && s.FieldSelector == "" && (!s.SingleNamespace || namespace == s.Namespace)
@@ -66,7 +67,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 				return cli.Usage("--gateway-service-template requires --namespace=%s, the namespace of this pod", options.Namespace)
 			}
 			options.ServiceTemplate, options.LabelSelector = s.GatewayServiceTemplate, s.LabelSelector
-			options.ServiceAnnotations = setup.List(s.GatewayServiceAnnotations)
+			options.ServiceAnnotations = load.List(s.GatewayServiceAnnotations)
 		}
 		writer, err := state.New(options)
 		if err != nil {

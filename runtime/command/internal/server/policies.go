@@ -12,23 +12,23 @@ import (
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/control"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // watchPolicies loads and watches --policies, and stores their revisions in dir. It returns nil if the flag is not set.
 func (srv *process) watchPolicies(ctx context.Context, dir string, replica *replicas.Replica, log *slog.Logger) (*supply.Watcher, error) {
-	paths := setup.List(srv.Settings.Policies)
+	paths := load.List(srv.Settings.Policies)
 	if len(paths) == 0 {
 		return nil, nil
 	}
-	key, err := setup.PolicyKey(srv.Env)
+	key, err := load.PolicyKey(srv.Settings)
 	if err != nil {
 		return nil, err
 	}
-	remote, err := setup.Remote(srv.Env)
+	remote, err := load.Remote(srv.Settings)
 	if err != nil {
 		return nil, err
 	}

@@ -9,7 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/decision"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 )
 
 // PolicyMetrics collects the metrics of the active policies on each scrape.
@@ -84,5 +84,5 @@ func (srv *process) decisionLog() (*decision.Log, io.Closer, error) {
 	if err != nil {
 		return nil, nil, cli.Usage("--policy-log: %w", err)
 	}
-	return decision.New(f, 4096, setup.List(srv.Settings.PolicyLogMask)), f, nil
+	return decision.New(f, 4096, load.List(srv.Settings.PolicyLogMask)), f, nil
 }

@@ -15,10 +15,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/settings"
@@ -132,7 +132,7 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 	if watcher != nil {
 		o.PolicyActions = srv.policyActions()
 	}
-	if srv.modules, err = setup.NewModules(srv.Env, o.StateDir, moduleOptions); err != nil {
+	if srv.modules, err = load.Modules(srv.Settings, o.StateDir, moduleOptions); err != nil {
 		return err
 	}
 	defer srv.modules.Close()

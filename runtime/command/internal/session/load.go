@@ -3,7 +3,6 @@ package session
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -12,11 +11,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
-	"github.com/chancery-gateway/chancery/runtime/supervisor"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/files"
@@ -35,15 +33,6 @@ func (sess *Session) Config() evaluate.Config {
 	return c
 }
 
-// Offline returns an evaluator that validates with the Envoy of the settings, if one is found.
-func (sess *Session) Offline(ctx context.Context, c evaluate.Config) (*evaluate.Offline, error) {
-	path, err := supervisor.Find(sess.Settings.Envoy)
-	if err != nil && !errors.Is(err, supervisor.ErrNotFound) {
-		return nil, &cli.Status{Code: cli.ExitUsage, Err: err}
-	}
-	return evaluate.NewOffline(ctx, c, path), nil
-}
-
 // Evaluate evaluates a snapshot once, with the Wasm modules that it and the settings configure unless c has its own.
 // For static, see evaluate.Offline.
 func (sess *Session) Evaluate(ctx context.Context, c evaluate.Config, s *snapshot.Snapshot, static bool) (r *translators.Result, validating time.Duration, err error) {
@@ -55,7 +44,7 @@ func (sess *Session) Evaluate(ctx context.Context, c evaluate.Config, s *snapsho
 		defer end()
 		c.Extender = sess.Config().Extender
 	}
-	e, err := sess.Offline(ctx, c)
+	e, err := load.Evaluator(ctx, c)
 	if err != nil {
 		return nil, 0, err
 	}
@@ -77,11 +66,10 @@ func (sess *Session) Evaluate(ctx context.Context, c evaluate.Config, s *snapsho
 		if !sess.Input.follow.enabled { // with --follow, every file is deployed, and a release's file stands for its chart's objects
 			r.Diagnostics = files.DemoteUnread(s, r.Diagnostics, sess.Input.paths, moduleKinds)
 		}
-		r.Diagnostics = input.Review(s, r.Diagnostics)
+		r.Diagnostics = files.Summarize(input.Review(s, r.Diagnostics))
 	} else {
-		references.Typos(s, r.Diagnostics)
+		r.Diagnostics = load.Diagnostics(s, r, static)
 	}
-	r.Diagnostics = files.Summarize(r.Diagnostics)
 	return r, e.Validating, nil
 }
 

@@ -2,28 +2,23 @@ package session
 
 import (
 	"context"
-	"log/slog"
-	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm"
 )
 
-// settleTime is how long a command waits for Wasm modules to be fetched, compiled and validated.
-const settleTime = 10 * time.Minute
-
 // ModulesOnce returns the Wasm modules for a single compile: those in specs if there are any, or else the configured ones.
 func (sess *Session) ModulesOnce(specs ...wasm.Spec) (*modules.Modules, error) {
-	return setup.NewModules(sess.Env, sess.Settings.StateDir, modules.Options{Specs: specs, Once: true, Ask: sess.Input.Checking, Log: slog.New(slog.DiscardHandler)})
+	return load.ModulesOnce(sess.Settings, modules.Options{Specs: specs, Ask: sess.Input.Checking})
 }
 
 // LoadModules loads a snapshot's Wasm modules for a compile from scratch. The returned function closes them.
 func (sess *Session) LoadModules(ctx context.Context, s *snapshot.Snapshot) (end func(), err error) {
-	if sess.Settings.Modules == "" && !modules.Configures(s) {
+	if !load.HasModules(sess.Settings, s) {
 		return func() {}, nil
 	}
 	m, err := sess.ModulesOnce()
@@ -42,10 +37,8 @@ func (sess *Session) LoadModules(ctx context.Context, s *snapshot.Snapshot) (end
 
 // AwaitModules waits until each Wasm module is live or rejected.
 func (sess *Session) AwaitModules(ctx context.Context, m *modules.Modules) error {
-	ctx, cancel := context.WithTimeout(ctx, settleTime)
-	defer cancel()
 	defer sess.Progress.Begin("loading Wasm modules (new ones are compiled into --state-dir)")()
-	return m.Settle(ctx)
+	return load.AwaitModules(ctx, m)
 }
 
 // ConfigWithModules returns Config with the Wasm modules of a directory, which can be "", and of a snapshot. The session does not keep

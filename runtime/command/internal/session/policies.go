@@ -6,13 +6,12 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/supply"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/setup"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 )
 
 // LoadPolicies reads --policies once.
 func (sess *Session) LoadPolicies(ctx context.Context) error {
-	paths := setup.List(sess.Settings.Policies)
+	paths := load.List(sess.Settings.Policies)
 	if len(paths) == 0 || sess.activePolicies != nil {
 		return nil
 	}
@@ -26,21 +25,9 @@ func (sess *Session) LoadPolicies(ctx context.Context) error {
 
 // ReadPolicies reads policy sources, without making them active.
 func (sess *Session) ReadPolicies(ctx context.Context, paths []string) (*policies.Supply, error) {
-	key, err := setup.PolicyKey(sess.Env)
-	if err != nil {
-		return nil, err
-	}
-	remote, err := setup.Remote(sess.Env)
-	if err != nil {
-		return nil, err
-	}
 	sess.Input.PolicySources = append(sess.Input.PolicySources, paths...)
 	defer sess.Progress.Begin("reading policies")()
-	s, err := remote.Read(ctx, paths, key)
-	if err != nil {
-		return nil, cli.Usage("--policies: %w", err)
-	}
-	return s, nil
+	return load.Policies(ctx, sess.Settings, paths)
 }
 
 // ReadOldPolicies reads the old side of a comparison, which is empty before the first rollout.

@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/oci"
 )
@@ -19,7 +20,7 @@ func Push(env *cli.Env, reference string, upload func(supply.Remote) (string, er
 	if err := oci.CheckReference(reference); err != nil {
 		return cli.Usage("%w", err)
 	}
-	remote, err := Remote(env)
+	remote, err := load.Remote(env.Settings)
 	if err != nil {
 		return err
 	}
