@@ -63,14 +63,15 @@ func TestRustExample(t *testing.T) {
 	}
 	module, _ := buildWith(t, "sdk/examples/rust", `cargo build --locked --target wasm32-unknown-unknown --target-dir "$OUT"
 		cp "$OUT/wasm32-unknown-unknown/debug/maintenance.wasm" "$OUT/module.wasm"`)
-	e := example{phase: abi.Attach, want: []string{`"route":{"direct":{"body":"Back at noon.","status":503}}`}, items: []abi.Item{
-		node("Mapping.getambassador.io", "m", `,"metadata":{"annotations":{"example.com/maintenance":"Back at noon."}}`),
-		node(abi.KindTarget, "m", `,"kind":"Mapping.getambassador.io","routes":[{"id":1,"route":{"forward":{}}}]`),
+	notice := node("Notice.example.com", "noon", `,"spec":{"text":"Back at noon."}`)
+	notice.ReadOnly = true
+	e := example{phase: abi.Lower, want: []string{`"response":{"body":"Back at noon.","status":503}`}, items: []abi.Item{
+		notice, node("Maintenance.example.com", "shop", `,"spec":{"host":"shop.example.com","notice":"noon"}`),
 	}}
 	trial := e.try(t, module)
 	e.items = e.items[:1]
 	_, _, err := trial.Translate(t.Context(), e.phase, e.unit())
-	if want := regexp.MustCompile(`src/lib.rs:\d+.*the request has no target`); err == nil || !want.MatchString(err.Error()) {
+	if want := regexp.MustCompile(`src/lib.rs:\d+.*the request has no object`); err == nil || !want.MatchString(err.Error()) {
 		t.Errorf("got the error %v, want %s", err, want)
 	}
 }

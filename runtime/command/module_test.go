@@ -37,23 +37,6 @@ func runText(t *testing.T, args ...string) (int, string) {
 	return code, out.String()
 }
 
-const greeting = `
-apiVersion: getambassador.io/v3alpha1
-kind: Listener
-metadata: {name: l, namespace: default}
-spec: {port: 8080, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}}
----
-apiVersion: getambassador.io/v3alpha1
-kind: Host
-metadata: {name: h, namespace: default}
-spec: {hostname: "*", requestPolicy: {insecure: {action: Route}}}
----
-apiVersion: example.com/v1
-kind: Greeting
-metadata: {name: hello, namespace: default}
-spec: {path: /hello, text: Good morning.}
-`
-
 // TestModuleCommands follows an author's workflow, with its error cases: new, build, inspect, verify, test, run, bench,
 // sign.
 func TestModuleCommands(t *testing.T) {
@@ -61,10 +44,7 @@ func TestModuleCommands(t *testing.T) {
 	dir := newModule(t, "greeter")
 	module := filepath.Join(dir, "module.wasm")
 	t.Setenv("CHANCERY_STATE_DIR", t.TempDir())
-	in := filepath.Join(t.TempDir(), "in.yaml")
-	if err := os.WriteFile(in, []byte(greeting), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	in := filepath.Join(dir, "testdata", "first", "input.yaml")
 	broken := filepath.Join(t.TempDir(), "broken.wasm")
 	if err := os.WriteFile(broken, []byte("\x00asm\x01\x00\x00\x00"), 0o600); err != nil {
 		t.Fatal(err)
@@ -92,7 +72,7 @@ func TestModuleCommands(t *testing.T) {
 		{[]string{"module", "verify", module, "--translator", narrow}, 1, []string{"CH-WASM-030", "phase lower"}},
 		{[]string{"module", "test", dir}, 0, []string{"ok", "1 case, 0 failed"}},
 		{[]string{"module", "test", keys}, 2, []string{"no module"}},
-		{[]string{"module", "run", module, "--from", in}, 0, []string{"add ir/RouteFragment default/greeting-hello", "prefix /hello", "answer 200", "no connection would be drained"}},
+		{[]string{"module", "run", module, "--from", in}, 0, []string{"add HTTPRoute.gateway.networking.k8s.io default/greeting-hello", "/hello", "answer 200", "no connection would be drained"}},
 		{[]string{"module", "run", module}, 2, []string{"--from"}},
 		{[]string{"module", "run", module, "--from", in, "--settings", "{"}, 2, []string{"not valid JSON"}},
 		{[]string{"module", "run", module, "--from", in, "--settings", `{"x": 1}`}, 1, []string{"settings"}},
@@ -103,7 +83,7 @@ func TestModuleCommands(t *testing.T) {
 		{[]string{"module", "sign", module, "--generate", filepath.Join(keys, "me")}, 2, []string{"exists"}},
 		{[]string{"module", "sign", module, "--generate", filepath.Join(t.TempDir(), "keys", "me")}, 0, []string{".sig"}},
 		{[]string{"module", "verify", module, "--module-keys", keys}, 0, []string{"signature good"}},
-		{[]string{"explain", in, "--modules", dir, "--module-keys", keys, "--object", "Greeting/default/hello"}, 0, []string{"greeting-hello", "module module", "phase lower", "the response for Greeting hello"}},
+		{[]string{"explain", in, "--modules", dir, "--module-keys", keys, "--object", "Greeting/default/hello"}, 0, []string{"greeting-hello", "module module", "phase lower", "generated from Greeting hello"}},
 		{[]string{"check", in, "--envoy", "none"}, 0, []string{"skipped input for other programs: 1 Greeting"}},
 		{[]string{"module", "rollback", "x", "--health-port", "1"}, 3, []string{"cannot reach Chancery"}},
 	} {
@@ -152,7 +132,7 @@ func TestScaffolds(t *testing.T) {
 			t.Errorf("%s: %v\n%s", phase, err, text)
 		}
 		names := []string{"manifest.json", "testdata/first/want.json"}
-		if phase != "attach" { // see TestGoldenCaseOfManifests
+		if phase == "ir" || phase == "xds" { // The others have an input.yaml.
 			names = append(names, "testdata/first/request.json")
 		}
 		for _, name := range names {

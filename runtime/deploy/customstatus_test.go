@@ -79,7 +79,7 @@ spec: {cidr: 127.0.0.0/8}`)},
 	invalid := kubetest.Objects(t, []byte(strings.Replace(app, "keysSecret", "other", 1)))[0]
 	kubetest.Eventually(t, waitTimeout, "the webhook rejects an error", func(ctx context.Context) bool {
 		_, err := client.Of(invalid).Create(ctx, invalid, metav1.CreateOptions{DryRun: []string{"All"}})
-		return err != nil && strings.Contains(err.Error(), "the Secret is missing")
+		return err != nil && strings.Contains(err.Error(), "the field is not supported")
 	})
 
 	kubeconfig := []string{"--kubeconfig", kubetest.Kubeconfig(t, c.Config()), "--namespace", "default"}

@@ -96,6 +96,14 @@ func (f *Field) Text() string {
 	return rawjson.Unquote(f.JSON())
 }
 
+// Texts reads a list of strings.
+func (f *Field) Texts() (texts []string) {
+	for _, element := range f.List() {
+		texts = append(texts, element.Text())
+	}
+	return texts
+}
+
 // Bool reads a boolean.
 func (f *Field) Bool() bool {
 	if f.text != "true" && f.text != "false" {
@@ -119,6 +127,9 @@ func (f *Field) JSON() string {
 	f.read = true
 	return f.text
 }
+
+// Ignore marks the field as read, with everything in it. Use it for a field that does not affect routing.
+func (f *Field) Ignore() { f.read = true }
 
 // Path returns the path for a diagnostic, such as "spec.rules[0].name".
 func (f *Field) Path() string {

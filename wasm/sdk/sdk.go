@@ -1,31 +1,3 @@
-// Package sdk makes translators for Chancery in Go, with the standard toolchain:
-//
-//	package main
-//
-//	import "github.com/chancery-gateway/chancery/wasm/sdk"
-//
-//	func main() {} // never runs: the module is a library
-//
-//	func init() {
-//		sdk.Register(sdk.Translator{Translate: translate})
-//	}
-//
-//	func translate(in *sdk.Input, out *sdk.Output) error {
-//		for _, host := range in.Of("ir/VirtualHost") {
-//			out.Patch(host, "why", sdk.Add("/responseHeaders", …))
-//		}
-//		return nil
-//	}
-//
-// Edit changes IR nodes through Go types, and Attach serves phase attach.
-//
-// Build it and put its manifest in:
-//
-//	GOOS=wasip1 GOARCH=wasm go build -buildmode=c-shared -ldflags "-s -w" -o module.wasm .
-//	go run github.com/chancery-gateway/chancery/wasm/sdk/pack -manifest manifest.json module.wasm
-//
-// The package knows no global state but the translator. Nothing here needs WebAssembly, so that a translator is tested
-// like any other Go code: see Run.
 package sdk
 
 import (

@@ -27,58 +27,63 @@ type scaffold struct {
 	reads, writes, code string
 	// request is the request.json of the golden case.
 	request string
-	// attach is the manifest's "attach" field, and test replaces requestTest. Both are for a golden case with an input.yaml.
-	attach, test string
+	// test replaces requestTest if the golden case has an input.yaml.
+	test string
+	// These members of the manifest are optional. options is the member that has the name of the phase.
+	abi, features, options string
 }
 
 var scaffolds = map[string]scaffold{
 	"lower": {
-		reads:  `"Greeting.example.com"`,
-		writes: `{"kind": "ir/RouteFragment", "operations": ["add"], "namePrefix": "greeting-"}`,
-		code: `// translate turns every Greeting into a route that responds with its text:
-//
-//	apiVersion: example.com/v1
-//	kind: Greeting
-//	metadata: {name: hello, namespace: default}
-//	spec: {path: /hello, text: "Good morning."}
-func translate(in *sdk.Input, out *sdk.Output) error {
-	for _, item := range in.Of("Greeting.example.com") {
-		var g struct {
-			Spec struct {
-				Path string ` + "`json:\"path\"`" + `
-				Text string ` + "`json:\"text\"`" + `
-			} ` + "`json:\"spec\"`" + `
-		}
-		if err := item.Decode(&g); err != nil {
-			return err
-		}
-		if g.Spec.Path == "" {
-			out.Error(item, "spec.path", "the path is missing", "set a path such as /hello")
-			continue
-		}
-		name := "greeting-" + item.Name
-		out.Add("ir/RouteFragment", item.Namespace, name, map[string]any{
-			"name": name, "hostname": "*",
-			"route": map[string]any{
-				"name":   name,
-				"match":  map[string]any{"pathKind": "prefix", "path": g.Spec.Path},
-				"direct": map[string]any{"status": 200, "body": g.Spec.Text},
-			},
-		}, item, "the response for Greeting "+item.Name)
+		reads: `"Greeting.example.com"`,
+		writes: `
+    {"kind": "HTTPRoute.gateway.networking.k8s.io", "operations": ["add"], "namePrefix": "greeting-"},
+    {"kind": "RoutePolicy.chancery.dev", "operations": ["add"], "namePrefix": "greeting-"}
+  `,
+		abi:      "1.1",
+		features: `"json", "lookup"`,
+		options:  `{"Greeting.example.com": {"unit": "object"}}`,
+		code: `// translate turns a Greeting into an HTTPRoute that responds with its text. See testdata/first/input.yaml.
+// A field that it does not read is an error. To read another object, call greeting.Require.
+var translate = sdk.Lower(func(greeting *sdk.Object) {
+	path := greeting.Spec.At("path")
+	text := greeting.Spec.At("text").Text()
+	if path.Text() == "" {
+		greeting.Error(path, "the path is missing", "set a path such as /hello")
+		return // After any other error, still add the route, so that it returns 503.
 	}
-	return nil
-}
+	match := sdk.HTTPMatch{Path: sdk.PathMatch{Value: path.Text()}}
+	greeting.AddRoute(sdk.HTTPRoute{
+		Name:     "greeting-" + greeting.Name,
+		Parents:  []sdk.ParentRef{{Namespace: "chancery", Name: "public"}},
+		Rules:    []sdk.HTTPRule{{Matches: []sdk.HTTPMatch{match}}},
+		Policies: []sdk.RoutePolicy{sdk.RoutePolicy{}.Response(200, text)},
+	})
+})
 `,
-		request: `{"phase": "lower", "unit": "Greeting.example.com", "items": [
-  {"kind": "Greeting.example.com", "namespace": "default", "name": "hello",
-   "value": {"apiVersion": "example.com/v1", "kind": "Greeting", "metadata": {"name": "hello", "namespace": "default"}, "spec": {"path": "/hello", "text": "Good morning."}}}
-]}
+		test: `package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/wasm/sdk"
+)
+
+// TestMissingPath runs natively, without WebAssembly.
+func TestMissingPath(t *testing.T) {
+	request := ` + "`" + `{"phase": "lower", "items": [{"kind": "Greeting.example.com", "name": "hello", "value": {"spec": {}}}]}` + "`" + `
+	if response := string(sdk.Run([]byte(request))); !strings.Contains(response, "the path is missing") {
+		t.Errorf("the response has no error: %s", response)
+	}
+}
 `,
 	},
 	"attach": {
-		reads:  `"ir/Target", "ResponseHeader.example.com"`,
-		writes: `{"kind": "ir/Target", "operations": ["patch"], "fields": ["/routes/*/route/responseHeaders"]}`,
-		attach: `{"extensionRefs": ["ResponseHeader.example.com"], "targetRefs": ["ResponseHeader.example.com"]}`,
+		reads:    `"ir/Target", "ResponseHeader.example.com"`,
+		writes:   `{"kind": "ir/Target", "operations": ["patch"], "fields": ["/routes/*/route/responseHeaders"]}`,
+		features: `"json", "patch", "attach"`,
+		options:  `{"extensionRefs": ["ResponseHeader.example.com"], "targetRefs": ["ResponseHeader.example.com"]}`,
 		code: `// translate applies each ResponseHeader to the routes that name it in an ExtensionRef, or that it names in spec.targetRefs.
 // See testdata/first/input.yaml.
 var translate = sdk.Attach("a ResponseHeader is attached to the route", func(t *sdk.Target, out *sdk.Output) error {
@@ -234,9 +239,9 @@ func (s scaffold) write(dir, name, phase, self, version string) error {
 	if err != nil {
 		return err
 	}
-	features, attach := `"json"`, ""
-	if s.attach != "" {
-		features, attach = `"json", "patch", "attach"`, ",\n  \"attach\": "+s.attach
+	options := ""
+	if s.options != "" {
+		options = fmt.Sprintf(",\n  %q: %s", phase, s.options)
 	}
 	files := map[string]string{
 		"testdata/first/want.json": strings.ReplaceAll(string(want), "NAME", name),
@@ -244,7 +249,7 @@ func (s scaffold) write(dir, name, phase, self, version string) error {
 			"func main() {} // never runs: the module is a library\n\nfunc init() {\n\tsdk.Register(sdk.Translator{Translate: translate})\n}\n\n" + strings.ReplaceAll(s.code, "NAME", name),
 		"main_test.go": cmp.Or(s.test, requestTest),
 		"manifest.json": fmt.Sprintf(`{
-  "abi": "1.0",
+  "abi": %q,
   "name": %q,
   "version": "0.1.0",
   "description": "Describe the Wasm module here.",
@@ -253,7 +258,7 @@ func (s scaffold) write(dir, name, phase, self, version string) error {
   "reads": [%s],
   "writes": [%s]%s
 }
-`, name, features, phase, s.reads, s.writes, attach),
+`, cmp.Or(s.abi, "1.0"), name, cmp.Or(s.features, `"json"`), phase, s.reads, s.writes, options),
 		"Makefile": `CHANCERY ?= ` + self + `
 
 module.wasm: $(wildcard *.go) manifest.json chancery/VERSION

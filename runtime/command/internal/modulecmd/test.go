@@ -22,6 +22,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -31,13 +32,14 @@ import (
 type fixture struct {
 	// Items are the items that the Wasm module added or changed. Removed are the items that it removed.
 	Items []abi.Item `json:"items,omitempty"`
-	// In a case with manifests, Routes and Clusters replace Items, and Diagnostics replaces Findings.
-	Routes      []*ir.Route      `json:"routes,omitempty"`
-	Clusters    []*ir.Cluster    `json:"clusters,omitempty"`
-	Diagnostics []string         `json:"diagnostics,omitempty"`
-	Removed     []string         `json:"removed,omitempty"`
-	Written     []fixtureWrite   `json:"written,omitempty"`
-	Findings    []wasmDiagnostic `json:"findings,omitempty"`
+	// In a case with manifests, Objects or else Routes and Clusters replace Items, and Diagnostics replaces Findings.
+	Objects     []json.RawMessage `json:"objects,omitempty"`
+	Routes      []*ir.Route       `json:"routes,omitempty"`
+	Clusters    []*ir.Cluster     `json:"clusters,omitempty"`
+	Diagnostics []string          `json:"diagnostics,omitempty"`
+	Removed     []string          `json:"removed,omitempty"`
+	Written     []fixtureWrite    `json:"written,omitempty"`
+	Findings    []wasmDiagnostic  `json:"findings,omitempty"`
 	// Error is the diagnostic code if the case fails.
 	Error string `json:"error,omitempty"`
 }
@@ -68,7 +70,7 @@ both results must match want.json. --update rewrites want.json; review the chang
   input.yaml     manifests, which are compiled with and without the Wasm module
   request.json   {"phase": "lower", "unit": "any name", "items": [{"kind", "namespace", "name", "value"}]}
   settings.json  optional settings for the Wasm module
-  want.json      routes and clusters, or items, that are new or changed; fields that were written with their reasons; diagnostics`,
+  want.json      diagnostics, and the generated objects of a module with look-ups; otherwise the new or changed routes, clusters or items`,
 		Example: `  chancery module test .
   chancery module test testdata --module module.wasm --update`,
 		Args: func(c *cobra.Command, args []string) error {
@@ -227,6 +229,29 @@ func runManifests(ctx context.Context, sess *session.Session, binary []byte, spe
 	if err != nil {
 		return f, err
 	}
+	if onlyGeneratesObjects(info.Manifest) {
+		for _, generated := range generatedObjects(extended) {
+			f.Objects = append(f.Objects, generated.Object)
+		}
+	} else {
+		f = changesOf(plain, extended)
+	}
+	for _, d := range extended.Diagnostics {
+		if d.Severity != snapshot.Info {
+			message := strings.ReplaceAll(d.Message, " ("+info.Digest.Short()+")", "") // it changes with every build
+			f.Diagnostics = append(f.Diagnostics, fmt.Sprintf("%s %s %s: %s", d.Severity, d.Code.ID, strings.TrimSpace(d.Object.String()+" "+d.Path), message))
+		}
+	}
+	return f, nil
+}
+
+// onlyGeneratesObjects requires look-ups, because the stored golden files of older modules hold routes.
+func onlyGeneratesObjects(m *abi.Manifest) bool {
+	writesIR := slices.ContainsFunc(m.Writes, func(w abi.Scope) bool { return strings.HasPrefix(w.Kind, "ir/") })
+	return slices.Contains(m.Features, abi.FeatureLookup) && len(m.Phases) == 1 && !writesIR
+}
+
+func changesOf(plain, extended *translators.Result) (f fixture) {
 	before, after := slices.Collect(ir.AllRoutes(plain.Program.RouteConfigs)), slices.Collect(ir.AllRoutes(extended.Program.RouteConfigs))
 	f.Routes, f.Clusters = missingFrom(before, after), missingFrom(plain.Program.Clusters, extended.Program.Clusters)
 	for _, r := range missingFrom(after, before) {
@@ -237,13 +262,7 @@ func runManifests(ctx context.Context, sess *session.Session, binary []byte, spe
 	for _, w := range slices.Concat(extended.Written...) {
 		f.Written = append(f.Written, fixtureWrite{abi.Op(w.Op), w.Kind, w.Name, w.Path, w.Reason})
 	}
-	for _, d := range extended.Diagnostics {
-		if d.Severity != snapshot.Info {
-			message := strings.ReplaceAll(d.Message, " ("+info.Digest.Short()+")", "") // it changes with every build
-			f.Diagnostics = append(f.Diagnostics, fmt.Sprintf("%s %s %s: %s", d.Severity, d.Code.ID, strings.TrimSpace(d.Object.String()+" "+d.Path), message))
-		}
-	}
-	return f, nil
+	return f
 }
 
 // missingFrom returns the distinct nodes whose JSON form no node of list has.

@@ -1,0 +1,113 @@
+package sdk
+
+import "strings"
+
+// Lower returns a Translator.Translate for phase lower. It calls translate once for each custom object.
+//
+// The manifest needs "abi": "1.1", the feature "lookup", and "lower": {"KIND": {"unit": "object"}} for each kind to translate.
+// After an edit, Chancery then translates only the edited object, and the objects that looked for it.
+//
+// A field of a spec that translate does not read is an error, because it could be a misspelled guard. See [Field.Ignore].
+//
+//go:noinline
+func Lower(translate func(o *Object)) func(*Input, *Output) error {
+	// If inlined, the closure would be named after the caller and appear in the location of a panic.
+	UseLookups()
+	return func(in *Input, out *Output) error {
+		for _, item := range in.Items {
+			if item.ReadOnly {
+				continue
+			}
+			o := &Object{Item: item, Spec: item.Field("spec"), In: in, Out: out}
+			added := len(out.response.Operations)
+			translate(o)
+			if o.hasError && len(out.response.Operations) == added {
+				continue // It has returned early, so the unread fields may be valid.
+			}
+			o.reportUnread(o.Spec)
+			for _, r := range o.required {
+				o.reportUnread(r.root.At("spec"))
+			}
+		}
+		return nil
+	}
+}
+
+// Object is the custom object that [Lower] translates. After an error, still add its routes: they then return 503, so their
+// requests cannot reach a wider route.
+type Object struct {
+	Item
+	Spec *Field
+	// In looks up optional objects, and Out adds objects of any kind.
+	In  *Input
+	Out *Output
+
+	required []requiredObject
+	hasError bool
+}
+
+type requiredObject struct {
+	// label is the kind and name, and reference the field that has the name.
+	label           string
+	reference, root *Field
+	found           bool
+}
+
+// Require looks up the object whose name is in a field, and returns all of its fields.
+//
+// If the object is missing, Require reports an unresolved reference, and all returned fields are unset. The routes then return
+// 503 until it appears, but the admission webhook accepts the two objects in any order.
+func (o *Object) Require(kind, namespace string, name *Field) *Field {
+	item, found := o.In.Find(kind, namespace, name.Text())
+	r := requiredObject{label: shortKind(kind) + " " + name.Text(), reference: name, root: &Field{}, found: found}
+	path, prefix, exists := o.locate(name)
+	switch {
+	case found:
+		r.root = item.Field()
+	case name.Text() == "":
+		o.Error(name, "the name is missing", "name an object of kind "+shortKind(kind))
+	case exists:
+		o.Out.Unresolved(o.Item, path, prefix+r.label)
+	}
+	o.required = append(o.required, r)
+	return r.root
+}
+
+// Error reports an invalid field of the object, or of an object that it requires. It ignores the fields of a missing object.
+func (o *Object) Error(f *Field, message, help string) {
+	f.Ignore() // One error for the field is enough.
+	if path, prefix, exists := o.locate(f); exists {
+		o.Out.Error(o.Item, path, prefix+message, help)
+		o.hasError = true
+	}
+}
+
+// locate returns the path of a diagnostic about a field. For a field of a required object, that is the path of the reference,
+// and prefix names the field.
+func (o *Object) locate(f *Field) (path, prefix string, exists bool) {
+	root := f
+	for root.parent != nil {
+		root = root.parent
+	}
+	for _, r := range o.required {
+		if r.root == root {
+			path, prefix, _ = o.locate(r.reference)
+			return path, prefix + r.label + ", " + f.Path() + ": ", r.found
+		}
+	}
+	return f.Path(), "", true
+}
+
+func (o *Object) reportUnread(spec *Field) {
+	if spec.startsWith('{') && !spec.entered {
+		return // The module reads this object in another way, such as Decode.
+	}
+	for _, f := range spec.Unread() {
+		o.Error(f, "the field is not supported, or its value has the wrong type", "correct or remove it")
+	}
+}
+
+func shortKind(kind string) string {
+	short, _, _ := strings.Cut(kind, ".")
+	return short
+}

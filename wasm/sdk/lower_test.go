@@ -1,0 +1,50 @@
+package sdk
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/wasm/abi"
+)
+
+func TestLowerReportsProblemsAndKeepsTheRoute(t *testing.T) {
+	translate := Lower(func(o *Object) {
+		o.Spec.At("image").Ignore()
+		ranges := o.Require("List.example.com", o.Namespace, o.Spec.At("list")).At("spec", "ranges")
+		if len(ranges.Texts()) == 0 {
+			o.Error(ranges, "empty", "")
+		}
+		o.AddRoute(HTTPRoute{Name: "r", Policies: []RoutePolicy{RoutePolicy{}.IPAllow(ranges.Texts()...)}})
+	})
+	const valid, unread = `{"ranges": ["192.0.2.0/24"]}`, "the field is not supported, or its value has the wrong type"
+	for name, c := range map[string]struct{ app, list, want string }{
+		"valid":               {`{"list": "office", "image": {"tag": 1}}`, valid, ""},
+		"missing object":      {`{"list": "home"}`, valid, "spec.list: List home does not exist (true)"},
+		"missing name":        {`{}`, valid, "spec.list: the name is missing (false)"},
+		"unknown field":       {`{"list": "office", "jwt": {}}`, valid, "spec.jwt: " + unread + " (false)"},
+		"error in the list":   {`{"list": "office"}`, `{}`, "spec.list: List office, spec.ranges: empty (false)"},
+		"wrong type of range": {`{"list": "office"}`, `{"ranges": [7]}`, "spec.list: List office, spec.ranges[0]: " + unread + " (false)"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			in, out := &Input{Items: []Item{
+				{abi.Item{Kind: "App.example.com", Name: "web", Value: []byte(`{"spec": ` + c.app + `}`)}},
+				{abi.Item{Kind: "List.example.com", Name: "office", ReadOnly: true, Value: []byte(`{"spec": ` + c.list + `}`)}},
+			}}, &Output{}
+			if err := translate(in, out); err != nil {
+				t.Fatal(err)
+			}
+			got := ""
+			for _, d := range out.response.Diagnostics {
+				got += fmt.Sprintf("%s: %s (%v)", d.Path, d.Message, d.Unresolved)
+			}
+			if got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+			added := out.response.Operations
+			if len(added) != 2 || !strings.Contains(string(added[0].Value), `"ipAllow":[`) || !strings.Contains(string(added[1].Value), `route-policies":"r-0"`) {
+				t.Errorf("the route or its guard is missing: %s", reply(&out.response))
+			}
+		})
+	}
+}
