@@ -1,3 +1,2 @@
-// Package runtime holds no code of its own: its folders are the parts of the running program, and its test keeps the
-// layout of the whole repository.
+// Package runtime has no code. Its subdirectories are the parts of the program, and its tests check the layout of the repository.
 package runtime

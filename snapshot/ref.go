@@ -1,5 +1,5 @@
-// Package snapshot holds the immutable view of the world that Chancery compiles: every source object with its content
-// hash and position, the diagnostics that speak of objects, and the set operations that derive one snapshot from the last.
+// Package snapshot defines the compiler's immutable input: the source objects with their content hashes and positions, and their
+// diagnostics. Each snapshot is derived from the previous one.
 package snapshot
 
 import (

@@ -1,5 +1,4 @@
-// Package api holds the objects of the group chancery.dev/v1alpha1 with which platform teams govern the compiler: Policy,
-// Tenant and PolicyException, how they are read and what makes one wrong.
+// Package api defines, decodes and validates the kinds Policy, Tenant and PolicyException of chancery.dev/v1alpha1.
 package api
 
 import (

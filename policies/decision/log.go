@@ -1,4 +1,4 @@
-// Package decision writes what policies decide, one line of JSON for each verdict that changes, never for each evaluation.
+// Package decision writes the decision log, with one line of JSON for each policy decision that changes.
 package decision
 
 import (

@@ -1,5 +1,5 @@
-// Package index keeps what rules may ask about other objects (data.chancery.index): it follows the changes of snapshots
-// instead of being built anew, and records which of its entries a rule has read.
+// Package index maintains data.chancery.index, through which rules read other objects. It updates the index incrementally, and
+// records the entries that each rule has read.
 package index
 
 import (

@@ -1,5 +1,5 @@
-// Package schema says in JSON schema what rules are given: the input document and data.chancery.index. Rules are
-// type-checked against these when they are loaded, and people read them with `chancery policy schema`.
+// Package schema defines the JSON Schemas of the Rego input and of data.chancery.index. Rules are type-checked against these when
+// they are loaded, and people read them with `chancery policy schema`.
 package schema
 
 import (

@@ -1,4 +1,4 @@
-// Package suite runs the tests of rules: every rule test_... of the files ..._test.rego, with what of the rules they covered.
+// Package suite runs the tests in *_test.rego files, and reports their coverage.
 package suite
 
 import (

@@ -1,5 +1,5 @@
-// Package supply brings rules from where they are kept: files, folders, archives, OPA bundles, OCI image layouts and web
-// addresses; checks their signatures; and keeps the last good revision of each.
+// Package supply loads Rego policies from files, directories, archives, OPA bundles, OCI images and URLs. It verifies their
+// signatures, and keeps the last known good revision of each source.
 package supply
 
 import (

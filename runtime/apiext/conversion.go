@@ -1,5 +1,4 @@
-// Package apiext lets the API server read and write Emissary's objects in all their versions: it answers its conversion
-// reviews over HTTPS, and keeps the custom resource definitions pointed at itself.
+// Package apiext implements the conversion webhook for Emissary's CRDs, and keeps the CRDs configured to use it.
 package apiext
 
 import (

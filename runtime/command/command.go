@@ -1,5 +1,5 @@
-// Package command assembles the command line from the packages in internal. Results go to standard output, and diagnostics
-// and progress to standard error.
+// Package command runs the chancery command line, also inside another program. Results go to standard output, and diagnostics and
+// progress to standard error.
 package command
 
 import (

@@ -1,5 +1,4 @@
-// Package demo is what the quickstart needs besides Chancery: small backends that say who they are, and a self-signed
-// certificate made on the spot.
+// Package demo provides the backends and the self-signed certificate of the demo.
 package demo
 
 import (

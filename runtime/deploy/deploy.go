@@ -1,5 +1,5 @@
-// Package deploy holds what is applied to a cluster: the custom resource definitions (crds.yaml) and the install
-// manifest (install.yaml), whose permissions are made from the list of kinds that the program reads and writes.
+// Package deploy holds the CRDs (crds.yaml) and the install manifest (install.yaml). Their RBAC rules are generated from the kinds
+// that Chancery reads and writes.
 package deploy
 
 import (

@@ -1,5 +1,4 @@
-// Package health serves what kubelet, operators and Prometheus ask of a running Chancery: liveness, readiness,
-// diagnostics, metrics and profiles.
+// Package health serves the endpoints for liveness, readiness, diagnostics, metrics and profiles.
 package health
 
 import (

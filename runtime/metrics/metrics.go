@@ -1,4 +1,4 @@
-// Package metrics holds Chancery's own measurements in Prometheus form. Names start with "chancery_", times are seconds.
+// Package metrics defines Chancery's Prometheus metrics. Names start with "chancery_", times are seconds.
 package metrics
 
 import (

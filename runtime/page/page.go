@@ -1,5 +1,5 @@
-// Package page renders the diagnostics page, /ambassador/v0/diag/: what an author needs to see at once why an object does not
-// route, in HTML that needs no script and fetches nothing. Every text on it is somebody's input: html/template escapes it.
+// Package page renders the diagnostics page, /ambassador/v0/diag/, which shows why an object is not served. The page needs no
+// scripts or other resources. Every text on it is somebody's input: html/template escapes it.
 package page
 
 import (

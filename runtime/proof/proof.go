@@ -1,5 +1,5 @@
-// Package proof asks Envoy itself: `envoy --mode validate` over a whole static configuration, and which source objects
-// a text of Envoy's is about.
+// Package proof validates a static configuration with `envoy --mode validate`, and attributes Envoy's error messages to source
+// objects.
 package proof
 
 import (

@@ -1,5 +1,5 @@
-// Package settings reads what an operator sets: flags, environment variables (CHANCERY_* and Emissary's AMBASSADOR_*
-// names with their meaning) and chancery.yaml, in that order of precedence, and remembers where each value came from.
+// Package settings reads settings from flags, environment variables and chancery.yaml, in that order of precedence. It accepts
+// Emissary's AMBASSADOR_* variables, and records the source of each value.
 package settings
 
 import (

@@ -1,5 +1,5 @@
-// Package watt speaks Emissary-ingress' own snapshot format, for tools that know it: it writes what Chancery knows of the
-// world in that form, and takes such a snapshot as a source. Secrets are never written: their keys are there, without values.
+// Package watt reads and writes the snapshot format of Emissary-ingress, for the tools that use it. Secrets are never written:
+// their keys are there, without values.
 package watt
 
 import (

@@ -1,6 +1,5 @@
-// Package api turns the JSON text of one object into a snapshot.Object: old versions of Emissary's resources become
-// v3alpha1, the spec is decoded into its Go type and checked against the structural rules of its CRD, and the rest is put
-// into one canonical form that is hashed and given to policies and modules.
+// Package api decodes the JSON of one object into a snapshot.Object. It converts old versions of Emissary's resources to v3alpha1,
+// validates the spec against its CRD, and keeps a canonical form for hashing, policies and Wasm modules.
 package api
 
 import (

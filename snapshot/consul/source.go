@@ -1,6 +1,6 @@
-// Package consul adds what Consul knows to the snapshots of another source: the healthy instances of each service that is
-// asked for through a ConsulResolver. They become EndpointSlices that no cluster could hold, so that a change of them takes
-// the way of endpoints, without a compile.
+// Package consul adds the healthy instances of Consul services to the snapshots of another source. It watches the services that
+// routes name through a ConsulResolver. They become EndpointSlices that no cluster could hold, so that a change of them takes the
+// way of endpoints, without a compile.
 package consul
 
 import (

@@ -1,5 +1,5 @@
-// Package istio is the source of one Secret: the certificate that Istio's agent keeps in a folder, cert-chain.pem with
-// key.pem and, where it is there, root-cert.pem.
+// Package istio provides the certificate of Istio's agent as a Secret. It reads cert-chain.pem, key.pem and the optional
+// root-cert.pem from a directory.
 package istio
 
 import (

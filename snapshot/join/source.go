@@ -1,5 +1,5 @@
-// Package join makes one source of several: a cluster and a folder of manifests, for example. Where two of them have an
-// object of one name, the source that stands first counts.
+// Package join combines several snapshot sources, such as a cluster and a directory of manifests. Where two of them have an object
+// of one name, the source that stands first counts.
 package join
 
 import (

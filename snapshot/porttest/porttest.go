@@ -1,5 +1,5 @@
-// Package porttest gives tests numbers of ports for the programs that they start. A number that the kernel chooses and that is given
-// back is soon another's: of a test that runs beside this one, or of a connection. These lie below what the kernel chooses from, and
+// Package porttest allocates free ports for the programs that tests start. A number that the kernel chooses and that is given back
+// is soon another's: of a test that runs beside this one, or of a connection. These lie below what the kernel chooses from, and
 // nobody else who asks here gets one before the test is over.
 package porttest
 

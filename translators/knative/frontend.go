@@ -1,5 +1,5 @@
-// Package knative is the front end for Knative's Ingresses (networking.internal.knative.dev/v1alpha1): each split of each path
-// on each host is lowered as the Mapping that Emissary-ingress would make of it.
+// Package knative is the front end for Knative's Ingresses (networking.internal.knative.dev/v1alpha1). Like Emissary-ingress, it
+// translates each traffic split of a path and host to a Mapping.
 package knative
 
 import (

@@ -1,5 +1,4 @@
-// Package fault holds the errors of the room wasm: each has a stable code, so that status, metrics and command line name
-// the same thing by the same name.
+// Package fault defines the errors of the Wasm host. Each has a stable code, which statuses, metrics and commands share.
 package fault
 
 import (

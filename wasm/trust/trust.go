@@ -1,5 +1,5 @@
-// Package trust signs modules and checks their signatures: detached ed25519 signatures over what a module is (digest,
-// name, version, manifest), judged by a local set of public keys. It works offline and asks nobody.
+// Package trust signs Wasm modules, and verifies their signatures with local public keys. A detached Ed25519 signature covers a
+// module's digest, name, version and manifest. It works offline and asks nobody.
 package trust
 
 import (

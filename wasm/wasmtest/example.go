@@ -1,4 +1,4 @@
-// Package wasmtest makes modules for tests: the SDK's examples, and small ones of hand-written code.
+// Package wasmtest builds Wasm modules for tests: the SDK's examples, and small modules from raw instructions.
 package wasmtest
 
 import (

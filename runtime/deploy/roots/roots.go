@@ -1,5 +1,5 @@
-// Package roots declares the custom resources as whole objects, with metadata and status, for the generator of the
-// CustomResourceDefinitions alone: the compiler works on their specs and must not link Kubernetes' own types.
+// Package roots declares the custom resources with their metadata and status, for the CRD generator. The compiler uses only their
+// specs, and must not link Kubernetes' types.
 //
 // +groupName=getambassador.io
 // +versionName=v3alpha1
