@@ -14,6 +14,17 @@ permissions:
 
 jobs:
   test:
+    name: ${{ matrix.name }}
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - {name: static, stages: lint apidiff module}
+          - {name: quick, stages: test fuzz image}
+          - {name: race, stages: race, servers: true}
+          # These two divide the packages by one pattern, so each package is in exactly one.
+          - {name: cluster, stages: integration, servers: true, select: grep -E}
+          - {name: integration, stages: integration, servers: true, select: grep -vE}
     # This image has Python, a C compiler, rustup, Chromium, nginx, ip and curl.
     runs-on: ubuntu-24.04
     timeout-minutes: 120
@@ -24,21 +35,37 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - uses: actions/setup-go@b7ad1dad31e06c5925ef5d2fc7ad053ef454303e # v7.0.0
+        id: go
         with:
           # go-version-file would select the release in go.mod, without its security fixes.
           go-version: 1.26.x
           check-latest: true
+          # Its key would be the same for all jobs, although they compile different code.
+          cache: false
+      - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        with:
+          path: |
+            ~/.cache/go-build
+            ~/go/pkg/mod
+          key: go-${{ matrix.name }}-${{ steps.go.outputs.go-version }}-${{ hashFiles('go.sum') }}
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
         with:
           init-shell: none
       - uses: actions/cache@27d5ce7f107fe9357f9df03efb73ab90386fccae # v5.0.5
+        if: matrix.servers
         with:
           path: ~/.cache/chancery/servers
-          key: servers-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus') }}
+          key: servers-${{ hashFiles('.ci/servers', '.ci/oldest-kube', '.ci/cluster-clients', '.ci/helm', '.ci/consul', '.ci/oauth2-proxy', '.ci/prometheus', '.ci/helmfile') }}
       - name: Allow the user namespaces that the validator, the cluster tests and Chromium need
         run: sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
-      - run: .ci/run
+      - name: Select the packages
+        if: matrix.select
+        run: |
+          packages=$(dirname ./.ci/*/main.go | xargs go list ./... | ${{ matrix.select }} '/runtime/deploy|/snapshot' | xargs)
+          echo "PACKAGES=$packages" >> "$GITHUB_ENV"
+      - run: .ci/run ${{ matrix.stages }}
       - name: Test the image, which .ci/run does only as root
+        if: matrix.name == 'quick'
         run: sudo env "PATH=$PATH" "HOME=$HOME" make image-test
 
   govulncheck:
@@ -52,6 +79,4 @@ jobs:
         with:
           go-version: 1.26.x
           check-latest: true
-          # This job ends first, and would save an almost empty build cache under the test job's key.
-          cache: false
       - run: make govulncheck
