@@ -4,6 +4,8 @@ import (
 	"context"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm/abi"
@@ -12,6 +14,22 @@ import (
 
 // This file calls a module with look-ups. A unit usually needs one call. It needs more if it has a whole kind, as in a shadow run
 // or next to a module without look-ups, and if the call for a namespace fails.
+
+// maxStoppedCalls limits the units of one tenant that use up their fuel or time in one compile. Its remaining units fail until
+// a later compile. One huge Middleware with 500 readers would otherwise delay every other tenant by minutes.
+const maxStoppedCalls = searchBudget / exhaustionCost
+
+// stoppedCalls counts those units by module and tenant.
+type stoppedCalls struct{ counts sync.Map }
+
+func (s *stoppedCalls) of(m *module, tenant string) *atomic.Int32 {
+	count, _ := s.counts.LoadOrStore([2]string{m.spec.Name, tenant}, new(atomic.Int32))
+	return count.(*atomic.Int32)
+}
+
+func wasStopped(e Exclusion) bool {
+	return fault.Is(e.Err, fault.Fuel) || fault.Is(e.Err, fault.Deadline)
+}
 
 // callInputs divides sorted items into the requests that the manifest asks for, and the items that the module does not translate.
 func (m *module) callInputs(u *Unit, items []abi.Item) (requests [][]abi.Item, others []abi.Item) {

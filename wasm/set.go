@@ -25,6 +25,8 @@ type Set struct {
 	dryRun bool
 	// preview leaves failing members unchanged.
 	preview bool
+	// stopped is set in the view that one call of Run uses.
+	stopped *stoppedCalls
 }
 
 // Aside returns a view of the set for dry runs. Modules behave as usual, but their results are not cached or counted, and failures
@@ -95,6 +97,7 @@ func (s *Set) Digests() []Digest {
 // Run passes the units through the modules of a phase in parallel, and returns the outcomes in the order of the units. A failure
 // affects only its unit, where the module's failure policy applies.
 func (s *Set) Run(ctx context.Context, p abi.Phase, units []Unit) []Outcome {
+	s = &Set{host: s.host, modules: s.modules, dryRun: s.dryRun, preview: s.preview, stopped: &stoppedCalls{}}
 	out := make([]Outcome, len(units))
 	modules := s.phase(p)
 	workers := min(runtime.GOMAXPROCS(0), len(units))
@@ -177,6 +180,9 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 		}
 		return a, conflicts(soFar.Writes, a.writes)
 	}
+	if m.looksUp(p) && s.stopped.of(m, u.Tenant).Load() >= maxStoppedCalls {
+		return nil, tooManyFailures(u.Tenant)
+	}
 	breaker := m.breakers.of(u.Tenant)
 	if !s.dryRun && !breaker.allow() {
 		_, until := breaker.status()
@@ -199,6 +205,9 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 	}
 	a, err = t.run(ctx, soFar.Hash, input, pooledInstance)
 	spent := t.spent
+	if err == nil && m.looksUp(p) && slices.ContainsFunc(a.excluded, wasStopped) {
+		s.stopped.of(m, u.Tenant).Add(1)
+	}
 	if s.dryRun {
 		if err != nil {
 			return nil, err

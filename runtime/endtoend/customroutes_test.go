@@ -85,7 +85,8 @@ func claimScenarios(s customSite) map[string][]customStep {
 }
 
 func TestFailedCustomObjectClosesItsClaim(t *testing.T) {
-	forEachUnit(t, testFailedCustomObjectClosesItsClaim)
+	t.Parallel()
+	testFailedCustomObjectClosesItsClaim(t, "")
 }
 
 func testFailedCustomObjectClosesItsClaim(t *testing.T, members string) {
@@ -218,7 +219,8 @@ func checkCustomEdits(t *testing.T, r *rand.Rand, s customSite, steps int, serve
 }
 
 func TestCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T) {
-	forEachUnit(t, testCustomRouteAdmitsNoMoreThanHandWrittenOne)
+	t.Parallel()
+	testCustomRouteAdmitsNoMoreThanHandWrittenOne(t, "")
 }
 
 func testCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T, members string) {

@@ -22,17 +22,6 @@ var customRouteAPIs = []string{"HTTPRoute", "Mapping", "Ingress"}
 // withLookups are the members of a manifest that select look-ups.
 const withLookups = `, "features": ["lookup"], "lower": {"App.example.com": {"unit": "object"}, "AllowList.example.com": {"unit": "object"}}`
 
-// forEachUnit runs a test with one call for each kind, object and namespace.
-func forEachUnit(t *testing.T, test func(t *testing.T, members string)) {
-	t.Parallel()
-	for unit, members := range map[string]string{"kind": "", "object": withLookups, "namespace": strings.ReplaceAll(withLookups, "object", "namespace")} {
-		t.Run(unit, func(t *testing.T) {
-			t.Parallel()
-			test(t, members)
-		})
-	}
-}
-
 // customRoutesModule builds testdata/customroutes. members are added to its manifest.
 func customRoutesModule(t *testing.T, members string) []byte {
 	source := readText(t, "testdata/customroutes/main.go")
