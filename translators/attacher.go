@@ -2,6 +2,7 @@ package translators
 
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -18,6 +19,9 @@ type Attacher interface {
 	// Lower returns false for an object that it leaves to the front end.
 	Lower(o *snapshot.Object, v *snapshot.View) (*ir.Fragments, bool)
 }
+
+// grantsUser is an Attacher that depends on the tenants' grants. All objects are translated again when those change.
+type grantsUser interface{ SetGrants(*tenancy.Grants) }
 
 // FrontEnds returns the front ends of the compiler.
 func (c *Compiler) FrontEnds() []FrontEnd { return c.options.FrontEnds }

@@ -27,6 +27,9 @@ func (c *Compiler) translateObjects(x *compilation) {
 	if a, ok := x.extension.(AttachingExtension); ok {
 		c.extensionState.attacher, c.extensionState.stale = a.Attach(x.Admitted, c.options.FrontEnds, c.extensionState.attacher)
 	}
+	if a, ok := c.extensionState.attacher.(grantsUser); ok {
+		a.SetGrants(c.tenancy.Grants())
+	}
 	x.changes = x.Admitted.Changes(c.lastAdmitted)
 	x.stale = affectedServices(x.changes)
 	x.edits = append(c.translateChanged(x.Admitted, x.changes), c.extensionEdits(x.generated.Fragments)...)

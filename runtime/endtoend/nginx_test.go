@@ -120,6 +120,8 @@ func (c nginxClient) roundTrip(name, request string) (*http.Response, error) {
 		case "TLS":
 			r.URL.Scheme, r.URL.Host = "https", fmt.Sprint("127.0.0.1:", c.secure)
 			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return new(c.certificates[value]), nil }
+		case "NAME":
+			r.Host, config.ServerName = value, value
 		case "METHOD":
 			r.Method = value
 		case "BODY", "CHUNKED":

@@ -35,7 +35,7 @@ var nginxDifferences = []struct{ message, help string }{
 	{"a failed connection to a backend returns 503 instead of 502, and a request that timed out is not retried", ""},
 	{"a request that matches no path returns 404 without the redirects of its host, and the redirect to HTTPS keeps a trailing slash", ""},
 	{"the TLS handshake fails for a host without a certificate, unless default-certificate is set; nginx presents a self-signed certificate", ""},
-	{"a request on another host's connection gets 421 unless both hosts use the same Secret", ""},
+	{"a request on another host's connection gets 421 unless both hosts use the same Secret", "set serve-without-sni for a load balancer that sends no server name"},
 	{"header names are lower case, X-Request-ID is replaced, X-Original-Forwarded-For is not set, and X-Forwarded-Port is set only on routes that redirect to HTTPS",
 		"see proper_case and preserve_external_request_id in the Module resource"},
 }

@@ -32,6 +32,8 @@ type sharedHost struct {
 	annotated []*snapshot.Object
 	// guards has one Ingress for each distinct set of guards for the whole host.
 	guards []*snapshot.Object
+	// added are the names that annotations add to the host, without repetitions.
+	added []addedHost
 }
 
 // lookupHost records the reads behind a cached result, which every view that uses the result must do.
@@ -50,6 +52,7 @@ func (c *HostCache) host(f *FrontEnd, namespace, name string, v *snapshot.View) 
 				continue
 			}
 			h.annotated = append(h.annotated, o)
+			h.collectAdded(o)
 			guards := hostGuardValues(o)
 			id := strings.Join(guards, "\x00") + "\x00" + o.Annotations[annotations.IgnoreKey]
 			if len(guards) > 0 && !seen[id] && rulePaths(o)[name] != nil {

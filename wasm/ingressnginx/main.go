@@ -37,6 +37,9 @@ func translate(t *sdk.Target, out *sdk.Output) error {
 		return nil
 	}
 	own.reportWithoutEffect()
+	// Chancery adds these hosts to the result, because the manifest lists them as peer annotations. Reading marks them as applied.
+	own.text("server-alias")
+	own.flag("from-to-www-redirect", false)
 	t.Defaults = own.defaults()
 	for _, c := range t.Clusters {
 		own.configureCluster(c)

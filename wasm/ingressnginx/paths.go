@@ -73,10 +73,13 @@ func (l *location) rejectOtherSpellings(match sdk.Match) {
 func (l *location) rewrite() {
 	const name = "rewrite-target"
 	target, f := l.text(name), l.route.Forward
-	if f == nil {
+	isURL := strings.HasPrefix(target, "http://") || strings.HasPrefix(target, "https://")
+	lacksPaths := l.route.Direct != nil && l.route.Direct.Status == 404
+	if f != nil {
+		f.PrefixRewrite, f.RegexRewrite = nil, nil
+	} else if !isURL || !lacksPaths {
 		return
 	}
-	f.PrefixRewrite, f.RegexRewrite = nil, nil
 	if target == "" || target == l.path.Path {
 		return
 	}

@@ -35,6 +35,27 @@ https-without-certificate:
   requests: [[/, 308], [/pending, 308]]
   report: ["1 error spec.tls[0].secretName"]
 
+alias:
+  ingresses:
+  - {TLS: cert, server-alias: "alias-2.test, *.alias.test"}
+  - {PATH: /admin, auth-type: basic, auth-secret: apr1}
+  requests:
+  - ["/x | NAME: alias-2.test", 308, "< location: https://alias-2.test/x"]
+  - ["/x | NAME: alias-2.test | TLS", 200]
+  - ["/admin | NAME: alias-2.test | TLS", 401]
+  - ["//admin | NAME: alias-2.test | TLS", 400]
+  report: [0 warning server-alias]
+alias-certificate:
+  ingresses: [{TLS: cert, server-alias: alias-3.test, auth-tls-secret: app/ca}]
+  requests:
+  - ["/ | NAME: alias-3.test | TLS: trusted", 200]
+  - ["/ | NAME: alias-3.test | TLS: untrusted", no response]
+from-www:
+  ingresses: [{TLS: cert, PATH: /app, from-to-www-redirect: true}]
+  requests:
+  - ["/x?q=1 | NAME: www.from-www.test", 308, "< location: http://from-www.test/x?q=1"]
+  - ["/x | NAME: www.from-www.test | TLS", 308, "< location: https://from-www.test/x"]
+
 rewrite:
   ingresses:
   - {PATH: "/api(/|$)(.*)", TYPE: ImplementationSpecific, rewrite-target: /$2, x-forwarded-prefix: /api}

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
@@ -51,6 +52,7 @@ type Stage struct {
 	targets  targetIndex
 	linked   ir.Rewriter[string] // with the trust anchors of each virtual host
 	hosts    *ingress.HostCache
+	grants   *tenancy.Grants
 
 	mu sync.Mutex
 	// records are sorted by object.
@@ -119,6 +121,9 @@ func (s *Stage) Begin(given, now *snapshot.Snapshot, modules []wasm.Handle, call
 	return slices.DeleteFunc(append(stale, s.targets.update(given, now, modules)...), func(ref snapshot.Ref) bool { return !slices.Contains(s.kinds, ref.GroupKind()) })
 }
 
+// SetGrants sets the tenants, or nil for none. The compiler calls it after Begin.
+func (s *Stage) SetGrants(g *tenancy.Grants) { s.grants = g }
+
 // Lower implements translators.Attacher.
 func (s *Stage) Lower(o *snapshot.Object, v *snapshot.View) (*ir.Fragments, bool) {
 	if !slices.Contains(s.kinds, o.GroupKind()) {
@@ -141,6 +146,15 @@ func (s *Stage) Lower(o *snapshot.Object, v *snapshot.View) (*ir.Fragments, bool
 		return nil, false
 	}
 	t := s.translate(o, v, outline, selections)
+	if outline != nil {
+		isEnabled := func(key string) bool {
+			return slices.ContainsFunc(selections, func(x *selection) bool {
+				// An alias needs the routes of every Ingress of its host.
+				return x.Manifest.Attach.PeerAnnotations[key] != "" && slices.Contains(x.Manifest.Attach.Always, ingress.Kind.String())
+			})
+		}
+		s.ingress.AddHosts(t.fragments, outline, v, s.grants, isEnabled)
+	}
 	s.store(o.Ref, t.record)
 	return t.fragments, true
 }
