@@ -28,7 +28,7 @@ func TestInvalidClientSettingsAreRejected(t *testing.T) {
 	t.Parallel()
 	for _, settings := range []string{"idleTimeout: 5", "idleTimeout: -1s", "idleTimeout: 1us", "bufferLimitBytes: 1Mi", "bufferLimitBytes: 4000000000",
 		"maxRequestHeaders: -1", "maxRequestHeadersKB: 8193", "ciphers: [ROT13]", "alpnProtocols: [h3]", "http3: true, proxyProtocol: true",
-		"mergeSlashes: 2", "escapedSlashes: Forward", "headersWithUnderscores: true"} {
+		"mergeSlashes: 2", "escapedSlashes: Forward", "headersWithUnderscores: true", "forwardedHeaders: 2", "defaultListener: [a]"} {
 		if r := compileAsInstalled(t, gatewayWithClients(port443, settings)); !reportsCode(r, "CH-GATEWAY-021") {
 			t.Errorf("%s: got %v", settings, r.Diagnostics)
 		}
@@ -63,6 +63,25 @@ func TestHTTP3UsesTheUDPPortOfTheService(t *testing.T) {
 		if got, port := socketsAndErrors(r), r.Program.RouteConfigs[0].VirtualHosts[0].HTTP3Port; got != c.sockets || port != c.advertised {
 			t.Errorf("%+v: got %s, and alt-svc has port %d", c, got, port)
 		}
+	}
+}
+
+func TestForwardedPortIsThePublicPort(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		port, service string
+		want          uint32
+	}{
+		"own Service":                    {"9443", "", 9443},
+		"shared Service":                 {"8443", "", 443},
+		"shared Service on another port": {"8443", manifestOf("Service", "edge/main", "ports: [{port: 444, targetPort: 8443}]"), 444},
+	} {
+		t.Run(name, func(t *testing.T) {
+			r := compileAsInstalled(t, gatewayWithClients(strings.Replace(port443, "443", c.port, 1), "forwardedHeaders: true")+c.service)
+			if got := r.Program.Listeners[0].Chains[0].HTTP.ForwardedPort; got != c.want {
+				t.Errorf("got port %d, want %d", got, c.want)
+			}
+		})
 	}
 }
 

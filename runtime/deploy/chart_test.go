@@ -419,6 +419,12 @@ func TestChartSetsClusterDomain(t *testing.T) {
 	}
 }
 
+func TestChartServesWithoutSNI(t *testing.T) {
+	if text := fmt.Sprint(find(t, rendered(t, "chancery", "edge", "{serveWithoutSNI: true}"), "Deployment", "chancery")); !strings.Contains(text, "CHANCERY_SERVE_WITHOUT_SNI") {
+		t.Error("the pods lack the setting")
+	}
+}
+
 func TestChartLocatesProxiesForZoneRouting(t *testing.T) {
 	objects := rendered(t, "chancery", "edge", "{mode: split, zoneRouting: true}")
 	for deployment, entries := range map[string][]string{

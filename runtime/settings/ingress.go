@@ -19,6 +19,8 @@ func init() {
 			s.DefaultCertificate = v
 			return nil
 		}})
+	register(flag("serve-without-sni", "Serve every host of Ingresses and Mappings on the TLS connections of the default certificate, unless it has client certificates or stricter TLS settings.",
+		func(s *Settings) *bool { return &s.ServeWithoutSNI }))
 	register(text("ingress-secret-namespaces", "", "Comma-separated `list` of namespaces whose Secrets the annotations of any Ingress may name, such as auth-secret of ingress-nginx.",
 		func(s *Settings) *string { return &s.IngressSecretNamespaces }))
 }

@@ -8,7 +8,7 @@ var publishedNames = []string{
 	"namespace", "policy-namespaces", "tenancy", "single-namespace", "certs-single-namespace", "label-selector", "field-selector",
 	"gateway-service-template", "gateway-shared-ports", "gateway-addresses", "update-status", "default-listeners",
 	"adopt-gateway-classes", "adopt-ingress-classes", "emissary-ingress-behavior", "disable-strict-label-selectors", "knative-support", "cluster-domain",
-	"default-certificate", "ingress-secret-namespaces", "external-name-backends",
+	"default-certificate", "serve-without-sni", "ingress-secret-namespaces", "external-name-backends",
 	"ignore-other-installations", "shared-route-configs", "publish-diagnostics", "zone-routing",
 }
 

@@ -57,6 +57,8 @@ type Settings struct {
 	ExternalNameBackends bool
 	// DefaultCertificate names the Secret of the default host, as "namespace/name".
 	DefaultCertificate string
+	// ServeWithoutSNI serves the other hosts on the TLS connections of the default host too.
+	ServeWithoutSNI bool
 	// IngressSecretNamespaces lists, separated by commas, the namespaces whose Secrets the annotations of any Ingress may name.
 	IngressSecretNamespaces string
 	// JWKSProxy is the URL of a forward proxy for fetching JWT keys, or "".

@@ -60,6 +60,8 @@ type Options struct {
 	AdoptGatewayClasses []string
 	// DefaultCertificate names the Secret of the default host, as "namespace/name".
 	DefaultCertificate string
+	// ServeWithoutSNI serves the other hosts on the TLS connections of the default host too.
+	ServeWithoutSNI bool
 	// IngressSecretNamespaces are the namespaces whose Secrets a Wasm module may name for any Ingress.
 	IngressSecretNamespaces []string
 	// NodeID and NodeCluster name Envoy to its control plane and in traces; "" means "chancery" and, as in Emissary,

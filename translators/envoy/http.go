@@ -1,6 +1,8 @@
 package envoy
 
 import (
+	"fmt"
+
 	rulesv3 "github.com/envoyproxy/go-control-plane/envoy/config/common/mutation_rules/v3"
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	listenerv3 "github.com/envoyproxy/go-control-plane/envoy/config/listener/v3"
@@ -66,6 +68,11 @@ func httpManager(c *ir.HTTPChain, quic bool, timeouts ClientTimeouts, slots *sco
 		filters.TrustProxies(m, c, f)
 	} else if entries := filters.ForwardedEntries(c); entries > 0 {
 		filters.MutateEarly(m, filters.PlainAddresses(entries), f)
+	}
+	if c.ForwardedPort != 0 {
+		// Envoy's own settings for these headers keep a client's host, and send the pod's port.
+		host, port := build.SetHeader("x-forwarded-host", "%REQ(:authority)%"), build.SetHeader("x-forwarded-port", fmt.Sprint(c.ForwardedPort))
+		filters.MutateEarly(m, []*rulesv3.HeaderMutation{host, port}, f)
 	}
 	if c.Label != "" {
 		filters.MutateEarly(m, []*rulesv3.HeaderMutation{build.SetHeader(ir.LabelHeader, c.Label)}, f)

@@ -39,6 +39,8 @@ type clientSettings struct {
 	ciphers, alpn             []string
 	http3, forwardCertificate bool
 	tlsTerminatedPorts        []uint16
+	defaultListener           string
+	forwardedHeaders          bool
 	// source is the ConfigMap, and err is the reason why the Gateway's parameters cannot be used. Both may be nil.
 	source *snapshot.Object
 	err    error
@@ -119,8 +121,10 @@ func (c *clientSettings) decode(fields map[string]yaml.Node) (err error) {
 		"bufferLimitBytes":         {&c.limits.bufferBytes, count},
 		"ciphers":                  {&c.ciphers, "a list of cipher suites"},
 		"clientAddressHeader":      {&header, "a header name"},
+		"defaultListener":          {&c.defaultListener, "the name of an HTTPS listener"},
 		"escapedSlashes":           {&slashes, slashActions},
 		"forwardClientCertificate": {&c.forwardCertificate, boolean},
+		"forwardedHeaders":         {&c.forwardedHeaders, boolean},
 		"headersWithUnderscores":   {&underscores, underscoreActions},
 		"http3":                    {&c.http3, boolean},
 		"idleTimeout":              {&c.limits.idleTimeout, "a duration such as 90s"},
@@ -213,6 +217,37 @@ func (t *translation) reportUnusedTerminatedPorts(g *gatewayPlan) {
 	}
 }
 
+func (c *clientSettings) isDefault(l *gw.Listener) bool {
+	return c.defaultListener != "" && string(l.Name) == c.defaultListener && l.Protocol == gw.HTTPSProtocolType
+}
+
+func (t *translation) reportUnknownDefaultListener(g *gatewayPlan) {
+	isDefault := func(l *listenerPlan) bool { return g.client.isDefault(l.spec) }
+	if g.client.defaultListener != "" && !slices.ContainsFunc(g.listeners, isDefault) {
+		why := fmt.Sprintf("defaultListener %q is not an HTTPS listener of this Gateway", g.client.defaultListener)
+		t.ignored("spec.infrastructure.parametersRef", why, "write the name of an entry of spec.listeners with the protocol HTTPS")
+	}
+}
+
+func (g *gatewayPlan) usesSharedService() bool { return g.services != nil && g.service == "" }
+
+// publicPort returns the port on which clients reach a listener. Only the shared Service publishes it under another number.
+func (t *translation) publicPort(g *gatewayPlan, port uint32) uint32 {
+	if !g.usesSharedService() {
+		return port
+	}
+	if o := t.view.Service(t.frontEnd.options.Namespace, g.services.Template); o != nil {
+		for _, p := range o.Spec.(*snapshot.Service).Ports {
+			if cmp.Or(p.TargetPort, fmt.Sprint(p.Port)) == fmt.Sprint(port) {
+				return uint32(p.Port)
+			}
+		}
+	}
+	// The Service is not in the input, or names its target ports.
+	chartDefaults := map[uint32]uint32{8080: 80, 8443: 443}
+	return cmp.Or(chartDefaults[port], port)
+}
+
 // schemeOf returns the scheme that the clients of a listener use.
 func (t *translation) schemeOf(a *attachment) string {
 	gateway, listener := a.gateway.Ref, a.spec
@@ -235,6 +270,10 @@ func (t *translation) applyClientSettings(g *gatewayPlan, listener *gw.Listener,
 	c.markTranslated(f)
 	f.Settings = c.PortSettings
 	f.Settings.TLSTerminated = c.isTLSTerminated(listener)
+	if c.forwardedHeaders {
+		f.Settings.ForwardedPort = t.publicPort(g, f.Port)
+	}
+	f.ServeWithoutSNI = t.object.Ref == g.object.Ref && c.isDefault(listener) // a ListenerSet can repeat the name
 	c.limits.apply(f)
 	if f.TLS == nil {
 		return
@@ -270,7 +309,7 @@ func (t *translation) forwardClientCertificate(f *ir.SectionFragment) {
 // enableHTTP3 adds the UDP port of an HTTPS listener. Chancery does not add that port to the shared Service, so it reports the need.
 func (t *translation) enableHTTP3(g *gatewayPlan, listener *gw.Listener, f *ir.SectionFragment) {
 	f.HTTP3 = new(t.http3Mapping(g, listener))
-	if usesSharedService := g.services != nil && g.service == ""; !usesSharedService {
+	if !g.usesSharedService() {
 		return
 	}
 	if f.Port == 8443 { // the main Service's target for 443

@@ -25,6 +25,7 @@ func (t *translation) gateway(spec *gw.GatewaySpec) bool {
 	}
 	t.reportClientSettings(&g.client)
 	t.reportUnusedTerminatedPorts(g)
+	t.reportUnknownDefaultListener(g)
 	t.ignoredGatewayFields(g)
 	if g.accepted.reason == string(gw.GatewayReasonUnsupportedAddress) {
 		t.fail(codeAddress, "spec.addresses", g.accepted.message, "use an IP address, or remove addresses")

@@ -102,8 +102,9 @@ func (p *httpPlan) planTLS(tlsOnly []*ir.HostFragment) {
 		}
 		p.addChain("tls/"+sni, ir.ChainMatch{ServerNames: serverNames(sni), Transport: transport}, c.hosts, tls, tlsConfigName(p.listener.Name, c.hosts[0].TLS))
 	}
+	guests := p.guestsByConfig(byConfig)
 	for name, hosts := range byConfig {
-		p.planTLSConfig(name, hosts)
+		p.planTLSConfig(name, hosts, guests[name])
 	}
 }
 
@@ -120,8 +121,9 @@ func serverNames(sni string) []string {
 }
 
 // planTLSConfig plans the route configuration for the hosts of one TLS identity. A request for another host, with or without a port,
-// gets 421 instead of falling through to a wildcard host.
-func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
+// gets 421 instead of falling through to a wildcard host. guests have another TLS identity, and are served too.
+func (p *httpPlan) planTLSConfig(name string, hosts, guests []*ir.HostFragment) {
+	hosts = append(slices.Clip(hosts), guests...)
 	plan := &configPlan{name: name}
 	own := map[string]bool{}
 	for _, h := range hosts {
@@ -129,10 +131,9 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 		p.addHost(plan, h, true)
 	}
 	var foreign []string
-	var excluded []*ir.HostFragment
+	excluded := slices.Clone(guests) // "Host: a.guest.test:1" must not reach a wider host
 	wide := slices.DeleteFunc(slices.Clone(hosts), func(m *ir.HostFragment) bool { return !strings.Contains(m.Domain, "*") })
 	if len(wide) > 0 { // An exact name covers no other.
-		unassigned := slices.ContainsFunc(wide, p.linker.unassignedHost)
 		seen := map[*ir.HostFragment]bool{}
 		for _, m := range wide {
 			for _, h := range p.index.Covered(m.SNI) {
@@ -140,7 +141,7 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 					continue
 				}
 				if p.topology.borrowsTLS(h) {
-					reserved := unassigned && p.linker.reserved(h.SNI)
+					reserved := p.linker.unassignedHost(m) && p.linker.reserved(h.SNI)
 					if !reserved {
 						continue
 					}
@@ -156,14 +157,12 @@ func (p *httpPlan) planTLSConfig(name string, hosts []*ir.HostFragment) {
 			}
 		}
 	}
-	plan.isolateHosts = len(foreign) > 0
+	plan.isolateHosts = len(excluded) > 0
 	if !own["*"] {
 		foreign = append(foreign, "*")
 	}
-	if len(foreign) > 0 {
-		slices.Sort(foreign)
-		plan.hosts = append(plan.hosts, &hostPlan{domains: slices.Compact(foreign), fixed: misdirected})
-	}
+	slices.Sort(foreign)
+	plan.addMisdirected(slices.Compact(foreign))
 	plan.addPortDomains()
 	plan.excludeWildcards(excluded, func(h *hostPlan) bool { return h.fixed == nil }, p.linker, p.topology)
 	p.protectGuarded(plan, hosts)

@@ -60,6 +60,13 @@ func (m misdirectedNames) domains(own string) []string {
 	return out
 }
 
+// addMisdirected adds the virtual host that responds to the domains with 421, unless there are none.
+func (p *configPlan) addMisdirected(domains []string) {
+	if len(domains) > 0 {
+		p.hosts = append(p.hosts, &hostPlan{domains: domains, fixed: misdirected})
+	}
+}
+
 // withLastLabels replaces all but the last n labels of a name with a wildcard.
 func withLastLabels(name string, n int) string {
 	labels := strings.Split(name, ".")

@@ -141,15 +141,23 @@ func (p *sectionPlan) owner(name string, tls bool) *ir.SectionFragment {
 // planTLS adds a filter chain and a route configuration for each section that terminates TLS and serves HTTP.
 func (p *sectionPlan) planTLS(used map[*routeSet]bool) {
 	others := newMisdirectedNames(filter(p.sections, func(s *ir.SectionFragment) bool { return s.ReadTLS }))
+	byDefault := p.defaultSection()
+	if byDefault != nil && byDefault.Hostname != "*" {
+		plan := &configPlan{name: p.out.Name + "/tls/*", isolateHosts: true}
+		p.addGatewayDomains(plan, byDefault, used)
+		p.addChain(byDefault, "tls/*", ir.ChainMatch{Transport: "tls"}, plan)
+	}
 	for _, s := range p.sections {
 		if !s.ReadTLS || s.HTTP == nil || s.Closed != "" {
 			continue
 		}
 		name := "tls/" + s.Hostname
 		plan := &configPlan{name: p.out.Name + "/" + name, isolateHosts: true}
-		p.addDomains(plan, s, used)
-		if domains := others.domains(s.Hostname); len(domains) > 0 {
-			plan.hosts = append(plan.hosts, &hostPlan{domains: domains, fixed: misdirected})
+		if s == byDefault && s.Hostname == "*" {
+			p.addGatewayDomains(plan, s, used)
+		} else {
+			p.addDomains(plan, s, used)
+			plan.addMisdirected(others.domains(s.Hostname))
 		}
 		chain := p.addChain(s, name, ir.ChainMatch{ServerNames: serverNames(s.Hostname), Transport: "tls"}, plan)
 		if s.HTTP3 != nil {
@@ -185,7 +193,7 @@ func (p *sectionPlan) planClear(used map[*routeSet]bool) {
 func (p *sectionPlan) addChain(s *ir.SectionFragment, name string, m ir.ChainMatch, plan *configPlan) *ir.FilterChain {
 	http := *s.HTTP
 	http.RouteConfig, http.TrustedHops, http.StripTrailingHostDot = plan.name, s.Settings.TrustedHops, s.Settings.StripTrailingHostDot
-	http.TLSTerminated = s.Settings.TLSTerminated
+	http.TLSTerminated, http.ForwardedPort = s.Settings.TLSTerminated, s.Settings.ForwardedPort
 	http.Settings = s.Settings.Tighten(http.Settings)
 	if s.Settings.TrustedHops > 0 || s.Settings.TrustedProxies.Ranges != "" {
 		http.TrustedProxies = s.Settings.TrustedProxies // replaces that of the Module resource

@@ -30,6 +30,7 @@ var portSettings = []struct {
 	}},
 	{"trailing dots", func(to, from *ir.PortSettings) { to.StripTrailingHostDot = from.StripTrailingHostDot }},
 	{"terminated TLS", func(to, from *ir.PortSettings) { to.TLSTerminated = from.TLSTerminated }},
+	{"forwarded headers", func(to, from *ir.PortSettings) { to.ForwardedPort = from.ForwardedPort }},
 	{"connection limits", func(to, from *ir.PortSettings) { to.Limits = from.Limits }},
 	{"repeated slashes", func(to, from *ir.PortSettings) { to.MergeSlashes = from.MergeSlashes }},
 	{"escaped slashes", func(to, from *ir.PortSettings) {

@@ -1,6 +1,7 @@
 package simulator
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -62,7 +63,7 @@ func requestedUpgrade(x *normalizedRequest) string {
 	return ""
 }
 
-// forwarded sets x-forwarded-for, x-forwarded-proto, x-request-id and the scheme (Envoy docs: use_remote_address,
+// forwarded sets the x-forwarded headers, x-request-id and the scheme (Envoy docs: use_remote_address,
 // xff_num_trusted_hops).
 func forwarded(x *normalizedRequest, chain *ir.HTTPChain, settings *ir.HTTPSettings, r Request) {
 	proto := "http"
@@ -78,6 +79,10 @@ func forwarded(x *normalizedRequest, chain *ir.HTTPChain, settings *ir.HTTPSetti
 			client = "127.0.0.1"
 		}
 		x.headers["x-forwarded-for"] = []string{strings.Join(append(x.header("x-forwarded-for"), client), ",")}
+	}
+	if chain.ForwardedPort != 0 {
+		x.headers["x-forwarded-host"] = []string{x.authority}
+		x.headers["x-forwarded-port"] = []string{fmt.Sprint(chain.ForwardedPort)}
 	}
 	sent := x.first("x-forwarded-proto")
 	if _, present := x.headers["x-forwarded-proto"]; !present || chain.OverwritesForwardedProto() || chain.TLSTerminated {

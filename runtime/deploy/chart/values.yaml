@@ -326,6 +326,9 @@ routeMetrics: false
 # Make each Envoy prefer the endpoints in its own zone, for Services with a trafficDistribution. See docs/reference/endpoints.md.
 zoneRouting: false
 
+# Serve Ingresses and Mappings to a load balancer that sends no TLS server name. See docs/guides/load-balancer.md.
+serveWithoutSNI: false
+
 # A pod for `helm test` that checks readiness.
 test:
   enabled: false

@@ -44,6 +44,8 @@ type certificate struct {
 	// not be all that keeps other clients from a host. mixed is set if the chains differ in it.
 	clients string
 	mixed   bool
+	// isDefault marks the chain without server names. It can repeat the hosts of other chains, and would displace them from a shard.
+	isDefault bool
 	// source is nil if the route configuration is missing. at is its index in the program.
 	source *ir.RouteConfig
 	at     int
@@ -70,7 +72,7 @@ func (s *certificates) update(p *ir.Program) {
 	for _, port := range s.ports {
 		for _, c := range port.certificates {
 			s.setSource(c, c.findSource(p.RouteConfigs))
-			if c.part != nil && !c.mixed {
+			if c.part != nil && !c.mixed && !c.isDefault {
 				parts[c.shard] = append(parts[c.shard], c.part)
 			}
 		}
@@ -103,7 +105,7 @@ func (s *certificates) findPorts(listeners []*ir.Listener) {
 			if c == nil || c.port != port || c.clients != clients {
 				c = &certificate{name: name, shard: s.shardName(l.Name, name, clients), port: port, clients: clients}
 			}
-			c.mixed = false
+			c.mixed, c.isDefault = false, len(chain.Match.ServerNames) == 0
 			s.byConfig[name] = c
 			port.certificates = append(port.certificates, c)
 		}

@@ -122,6 +122,9 @@ spec:
     {{- if $.Values.zoneRouting }}
     {{- $_ := set $env "CHANCERY_ZONE_ROUTING" "true" }}
     {{- end }}
+    {{- if $.Values.serveWithoutSNI }}
+    {{- $_ := set $env "CHANCERY_SERVE_WITHOUT_SNI" "true" }}
+    {{- end }}
     {{- if $.Values.routeMetrics }}
     {{- $_ := set $env "CHANCERY_ROUTE_METRICS" "true" }}
     {{- end }}

@@ -106,6 +106,9 @@ func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 		now := side{program: next, listener: l}
 		for _, conn := range connections(was, now) {
 			conn.newCredentials, conn.changedBackends = credentials, backends
+			if c.detailed { // It needs a review, but is no reason to close a port.
+				conn.weakenings = appendFound(conn.weakenings, conn.forwardedWeakening())
+			}
 			conn.sameChainGuards = conn.keepsChainGuards()
 			conn.removal = c.removal
 			conn.detailed, conn.baseObjects = c.detailed, c.baseObjects

@@ -19,8 +19,8 @@ type connection struct {
 	tls        bool
 	serverName string // exact, "*.suffix", or "" for any other
 	// serverNames are all names whose chains are like this one's.
-	serverNames []string
-	baseChains  chainIndex
+	serverNames            []string
+	baseChains, nextChains chainIndex
 	// weakenings are those of the filter chain. They apply to all its routes.
 	weakenings []Weakening
 	// newCredentials names the Secrets that accept more than in the baseline.
@@ -49,7 +49,7 @@ func connections(base, next side) []*connection {
 		c := &connection{
 			base: base.with(was.pick(tls, name)),
 			next: next.with(now.pick(tls, name)),
-			tls:  tls, serverName: name, serverNames: []string{name}, baseChains: was,
+			tls:  tls, serverName: name, serverNames: []string{name}, baseChains: was, nextChains: now,
 		}
 		if c.next.chain == nil {
 			return
@@ -161,6 +161,15 @@ func (c *connection) schemeWeakening() *Weakening {
 		}
 	}
 	return nil
+}
+
+// forwardedWeakening reports that the client setting forwardedHeaders is turned off.
+func (c *connection) forwardedWeakening() *Weakening {
+	if !c.bothHTTP() || c.base.chain.HTTP.ForwardedPort == 0 || c.next.chain.HTTP.ForwardedPort != 0 {
+		return nil
+	}
+	const detail = "a client's X-Forwarded-Host and X-Forwarded-Port are no longer replaced"
+	return &Weakening{Guard: RequestHeaders, Replaced: true, Detail: detail, Origins: c.origins()}
 }
 
 func (c *connection) scheme() string {

@@ -155,9 +155,12 @@ func (c *Comparer) scopes(conn *connection, p domainPair, x *candidate) (out [][
 	// Status 421 protects a host only if the client cannot repeat the request on a better connection.
 	var names []string
 	switch name := hostname.WithoutPort(p.base); {
+	case conn.nextChains.hasOtherRoutes(hostname.WithoutPort(p.next), conn.next.config):
+		// The host is also served without a server name. Closing it on its own connection would leave this copy open.
+		return unscoped
 	case p.base == "*":
 		names = conn.serverNames // with a port that their virtual host does not accept, as in "Host: a.test:1"
-	case conn.hasOtherChainFor(name):
+	case conn.baseChains.hasOtherRoutes(name, conn.base.config):
 		return nil
 	default:
 		names = []string{name} // a closed host, for which there is no right connection
@@ -175,10 +178,10 @@ func isMisdirected(r *ir.Route) bool {
 	return r != nil && r.Own && r.Direct != nil && r.Direct.Status == http.StatusMisdirectedRequest
 }
 
-// hasOtherChainFor reports whether the baseline serves a TLS server name with other routes than those of this connection.
-func (c *connection) hasOtherChainFor(serverName string) bool {
-	chain := c.baseChains.pick(true, serverName)
-	return chain != nil && chain.HTTP != nil && chain.HTTP.RouteConfig != c.base.config.Name
+// hasOtherRoutes reports whether a TLS server name is served with another route configuration.
+func (index chainIndex) hasOtherRoutes(serverName string, than *ir.RouteConfig) bool {
+	chain := index.pick(true, serverName)
+	return chain != nil && chain.HTTP != nil && chain.HTTP.RouteConfig != than.Name
 }
 
 // site is a candidate on one class of hosts. For a TCP route, it has only the connection.
