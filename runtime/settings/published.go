@@ -1,6 +1,9 @@
 package settings
 
-import "slices"
+import (
+	"maps"
+	"slices"
+)
 
 // publishedNames are the settings that a replica publishes for --cluster. They decide how objects are compiled. None may name a
 // file, a program, a URL or an environment variable, because the reader would use it on another machine.
@@ -32,6 +35,7 @@ func (s *Settings) Published() map[string]string {
 
 // Inherit applies published values to the settings that are not set. The receiver must come from Load.
 func (s *Settings) Inherit(values map[string]string, source string) error {
+	s.origins = maps.Clone(s.origins) // A copy of the settings shares the map.
 	for _, d := range definitions {
 		value, found := values[d.Name]
 		if !found || s.IsSet(d.Name) || !slices.Contains(publishedNames, d.Name) {

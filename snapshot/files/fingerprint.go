@@ -104,7 +104,7 @@ func chartEffects(dir string) (effects []string) {
 			text := readText(name)
 			isPackedChart := filepath.Ext(name) == ".tgz" // its kinds are not visible
 			relevant = relevant || isPackedChart || ourObject().MatchString(text) || anyKind.MatchString(text)
-			effects = append(effects, relative, digest([]string{text}))
+			effects = append(effects, relative, digest([]string{string(WithoutImages(relative, []byte(text)))}))
 		}
 		return nil
 	})

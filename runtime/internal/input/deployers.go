@@ -186,7 +186,7 @@ func hasProductKind(value any) bool {
 	text, _ := value.(string)
 	group, _, hasGroup := strings.Cut(textAt(value, "apiVersion"), "/")
 	isProducts := hasGroup && IsProductKind(snapshot.GroupKind{Group: group, Kind: textAt(value, "kind")})
-	return isProducts || declaresRouting([]byte(text))
+	return isProducts || DeclaresRouting([]byte(text))
 }
 
 // unseenValues returns the entries of valuesFrom that can set a routing key, and whose content is unknown.

@@ -37,10 +37,50 @@ var (
 )
 
 // EditedFiles returns the gaps for the edits of files that can configure a route, but that nothing has rendered.
-func EditedFiles(old, now *Revision) (gaps []Gap) {
+func EditedFiles(old, now *Revision) []Gap {
+	if now.options.IsPart {
+		return nil
+	}
 	if len(old.Paths) == 0 && old.options.Cluster != nil { // A cluster has no files to compare.
 		return nil
 	}
+	return editedFiles(old, now, fileGaps)
+}
+
+// UndeployedEdits is EditedFiles for revisions whose Rendering has the files of all environments. No other manifest was read.
+func UndeployedEdits(old, now *Revision) []Gap {
+	return editedFiles(old, now, func(was, is sourceFile) []Gap {
+		path, both := cmp.Or(is.path, was.path), slices.Concat(was.text, []byte("\n"), is.text)
+		isManifest := kindLine.Match(both) || filepath.Ext(path) == ".json"
+		switch {
+		case is.isCovered && isManifest: // Its objects are compared as new ones.
+			return nil
+		case isManifest && DeclaresRouting(both):
+			return lineGaps(was, is, "the file has a route or guard, but no environment renders it")
+		case !isManifest && isValuesOfChart(path): // Its templates can use any key for a route.
+			return lineGaps(was, is, "no environment has these values; name them with --values")
+		}
+		return fileGaps(was, is)
+	})
+}
+
+func isValuesOfChart(path string) bool {
+	dir := filepath.Dir(path)
+	isChart := func(dir string) bool { return len(Documents(filepath.Join(dir, "Chart.yaml"))) > 0 }
+	isOtherFile := filepath.Base(path) == "Chart.yaml" || slices.Contains([]string{"templates", "tests", "ci"}, filepath.Base(dir))
+	return !isOtherFile && slices.ContainsFunc([]string{dir, filepath.Dir(dir)}, isChart)
+}
+
+// IsRouteTemplate reports whether a file of a chart is a template with a route or guard, and not a helper.
+func IsRouteTemplate(name string, text []byte) bool {
+	return strings.Contains(name, "templates/") && !strings.HasPrefix(filepath.Base(name), "_") && DeclaresRouting(text)
+}
+
+// IsNeverDeployed reports whether a file or directory of that name belongs to a tool such as git.
+func IsNeverDeployed(name string) bool { return neverDeployed.MatchString(name) }
+
+// editedFiles calls gapsOf for each edited file that a side has not accounted for.
+func editedFiles(old, now *Revision, gapsOf func(was, is sourceFile) []Gap) (gaps []Gap) {
 	before, after := old.deployableFiles(), now.deployableFiles()
 	for _, name := range sortedKeys(before, after) {
 		was, is := before[name], after[name]
@@ -54,7 +94,7 @@ func EditedFiles(old, now *Revision) (gaps []Gap) {
 		was.read()
 		is.read()
 		if !bytes.Equal(was.text, is.text) {
-			gaps = append(gaps, fileGaps(was, is)...)
+			gaps = append(gaps, gapsOf(was, is)...)
 		}
 	}
 	return gaps
@@ -149,7 +189,7 @@ func fileGaps(was, is sourceFile) []Gap {
 		// The reader has a gap for an invalid manifest of a kind that it knows.
 		isReadable := isYAML || routingKind.Match(both)
 		isRead := isListed && isReadable
-		if isRead || !declaresRouting(both) {
+		if isRead || !DeclaresRouting(both) {
 			return nil
 		}
 		return lineGaps(was, is, "the file has a route or guard, but is a template or in a hidden directory")
@@ -189,8 +229,8 @@ func (f sourceFile) asObject() *snapshot.Object {
 	return &snapshot.Object{Source: snapshot.Source{Position: snapshot.Position{File: f.path, Line: 1}, Text: f.text}}
 }
 
-// declaresRouting reports whether a text, which need not parse, has an object of a gateway or load balancer.
-func declaresRouting(text []byte) bool {
+// DeclaresRouting reports whether a text, which need not parse, has an object of a gateway or load balancer.
+func DeclaresRouting(text []byte) bool {
 	isRoute := func(match [][]byte) bool { return routeKind.Match(match[1]) }
 	isProduct := func(match [][]byte) bool { return productsOf(string(match[1]), "") != nil }
 	return routingKind.Match(text) || bytes.Contains(text, []byte("type: LoadBalancer")) ||

@@ -34,6 +34,8 @@ type Options struct {
 	Kustomize bool
 	// Render, if set, replaces the reading of each revision's paths. It must report the gaps of releases and Kustomizations.
 	Render func(ctx context.Context, paths []string) (*Rendering, error)
+	// IsPart is set if Render covers only a part of the paths. The caller must then report UndeployedEdits.
+	IsPart bool
 	// KeepUnused is files.Reader.KeepUnused.
 	KeepUnused bool
 	// Cluster, if set, supplies the objects over which the files are laid.
@@ -82,6 +84,8 @@ type Rendering struct {
 	Root string
 	// Files has the real paths of the files that were rendered.
 	Files map[string]bool
+	// MayReadMore is set if a gap can deploy any other file.
+	MayReadMore bool
 }
 
 // Revision is one version of the input. Its snapshot includes the objects that are assumed; see snapshot.Object.Assumed.

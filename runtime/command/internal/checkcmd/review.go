@@ -5,6 +5,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
@@ -26,10 +27,12 @@ type reviewFlags struct {
 func reviewCommand(sess *session.Session) *cobra.Command {
 	var f reviewFlags
 	c := &cobra.Command{
-		Use:   "review --base REF PATH...",
+		Use:   "review --base REF [PATH...]",
 		Short: "Review a pull request for wider access and new errors",
 		Long: `Compares the working tree with the merge base of REF and HEAD. It reports access that widens, new errors and denials,
 failed route tests, edits of gateways and load balancers that it cannot compare, changed rules and changed routes.
+
+PATH defaults to the working directory. Its clusters, overlays and charts are rendered, and each environment is compared.
 
 chancery.yaml, --policies and --modules come from the tip of REF, so that a change cannot relax its own review.
 Unless they are set, review follows Flux and Argo CD, assumes the chart's installation, adopts the classes of other
@@ -37,7 +40,8 @@ gateways, and loads their Wasm modules from the directory "modules" beside the e
 
 Exit codes: 1 access widens, there is a new error, or a test fails; otherwise 2 if an edit is not compared, a test is
 undecided, or missing input hides all routes.`,
-		Example: `  chancery review --base origin/main clusters/production
+		Example: `  chancery review --base origin/main
+  chancery review --base origin/main --render 'helmfile template'
   chancery review --base HEAD manifests/               # the changes that are not committed
   chancery review --base origin/main --policies guardrails/ --tests tests/ manifests/
   chancery review --base origin/main --fail-on none --format github --markdown comment.md manifests/`,
@@ -46,7 +50,10 @@ undecided, or missing input hides all routes.`,
 		PersistentPreRun: func(*cobra.Command, []string) {},
 		RunE: func(c *cobra.Command, paths []string) error {
 			defer heap.CollectRarely()()
-			f.Paths, f.Explain = paths, explainCommandLine(c, paths)
+			if len(paths) == 0 {
+				paths = []string{"."}
+			}
+			f.Paths, f.Explain = paths, explainCommandLine(c, nil)
 			r, err := review.Run(c, sess, f.Options)
 			if err != nil {
 				_, message := redact.Fields(sess.Out, snapshot.RedactURLs(err.Error()))
@@ -60,21 +67,26 @@ undecided, or missing input hides all routes.`,
 	}
 	c.Flags().StringVar(&f.Base, "base", "", "The git `ref` that the change will be merged into, such as origin/main.")
 	c.Flags().StringArrayVar(&f.Tests, "tests", nil, "Route test `file`, or a directory of them. Can be repeated.")
+	c.Flags().StringArrayVar(&f.Values, "values", nil, "Render each chart with this values `file`. Can be repeated; the last takes precedence.")
+	c.Flags().StringVar(&f.Render, "render", "", "Shell `command` that prints the manifests. It runs in PATH on each side, so it runs the change's code.")
+	c.Flags().DurationVar(&f.RenderTimeout, "render-timeout", 5*time.Minute, "Time limit of each run of --render.")
 	c.Flags().StringVar(&f.format, "format", "text", "Output `format`: "+strings.Join(review.Formats, ", ")+".")
 	c.Flags().StringVar(&f.markdown, "markdown", "", "Also write the pull request comment to this `file`.")
 	c.Flags().StringSliceVar(&f.FailOn, "fail-on", review.Checks, "The `checks` that decide the exit code, or none.")
 	return sess.AddPreviewFlags(c)
 }
 
-func (f *reviewFlags) validate(c *cobra.Command, paths []string) error {
+func (f *reviewFlags) validate(c *cobra.Command, _ []string) error {
 	isUnknown := func(check string) bool { return !slices.Contains(review.Checks, check) }
 	// An empty list is more likely an unset shell variable than a choice.
 	selectsChecks := len(f.FailOn) > 0 && !slices.ContainsFunc(f.FailOn, isUnknown)
 	switch {
 	case f.Base == "":
 		return cli.Usage("review needs --base REF, such as --base origin/main; see %q", c.CommandPath()+" --help")
-	case len(paths) == 0:
-		return cli.Usage("review needs at least one PATH: the manifests, or the entry of a Flux or Argo CD cluster; see %q", c.CommandPath()+" --help")
+	case c.Flags().Changed("render") && f.Render == "":
+		return cli.Usage("--render needs a command that prints manifests, such as 'helmfile template'")
+	case f.Render != "" && len(f.Values) > 0:
+		return cli.Usage("--values has no effect with --render; pass the files in the command")
 	case !slices.Contains(review.Formats, f.format):
 		return cli.Usage("--format %q must be one of %s", f.format, strings.Join(review.Formats, ", "))
 	case !selectsChecks && !slices.Equal(f.FailOn, []string{"none"}):

@@ -96,7 +96,7 @@ func testStatus(s routetest.Summary) error {
 func explainCommandLine(test *cobra.Command, paths []string) []string {
 	words := slices.Concat([]string{"chancery", "explain"}, paths)
 	test.Flags().Visit(func(f *pflag.Flag) {
-		if slices.Contains([]string{"tests", "format", "coverage", "base", "markdown", "fail-on"}, f.Name) {
+		if slices.Contains([]string{"tests", "format", "coverage", "base", "markdown", "fail-on", "values", "render", "render-timeout"}, f.Name) {
 			return
 		}
 		values := []string{f.Value.String()}

@@ -8,6 +8,7 @@ import (
 	"sync"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -175,6 +176,17 @@ func (r *Result) isAboutMissingSecret(d snapshot.Diagnostic) bool {
 // Checked reports whether a route object belongs to the installation.
 func (r *Result) Checked(ref snapshot.Ref) bool { return r.coverage.checked[ref] }
 
+// NamesHost reports whether a route is for a host, or for all hosts.
+func (r *Result) NamesHost(host string) bool {
+	for ref := range r.coverage.checked {
+		route := input.Gap{Hosts: hostnames.Of(r.get(ref))}
+		if route.MayServe(host) {
+			return true
+		}
+	}
+	return false
+}
+
 func (r *Result) get(ref snapshot.Ref) *snapshot.Object {
 	return r.Snapshot.Get(ref.GroupKind(), ref.Namespace, ref.Name)
 }
@@ -208,10 +220,15 @@ func (r *Result) summarizeGaps() {
 	})
 	r.Summary.Gaps = make([]report.Gap, len(r.Gaps))
 	for i, g := range r.Gaps {
-		r.Summary.Gaps[i] = report.Gap{Object: g.Object.String(), Position: g.Position.String(), Code: g.Code.ID, Reason: g.Message, Help: g.Help,
-			Routes: g.Routes, Accepted: g.Accepted}
+		r.Summary.Gaps[i] = SummaryOf(g)
 	}
 	r.Summary.Complete = len(r.Gaps) == 0
+}
+
+// SummaryOf returns the entry of a gap in a summary.
+func SummaryOf(g input.Gap) report.Gap {
+	return report.Gap{Object: g.Object.String(), Position: g.Position.String(), Code: g.Code.ID, Reason: g.Message, Help: g.Help,
+		Routes: g.Routes, Accepted: g.Accepted}
 }
 
 func acceptedLast(a, b input.Gap) int {

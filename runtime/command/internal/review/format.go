@@ -24,7 +24,7 @@ var Formats = []string{"text", "markdown", "json", "github"}
 const (
 	// A comment has at most eight sections and a footer. These limits, in bytes, keep it below 60,000 characters, and keep a long
 	// section from hiding the others.
-	maxSection, maxItem = 6500, 2000
+	maxSection, maxItem = 5500, 2000
 	// maxRoutes and maxWarnings limit the sections that do not decide the verdict.
 	maxRoutes, maxWarnings = 20, 5
 )
@@ -158,6 +158,18 @@ func (s section) shown() []item { return s.items[:min(cmp.Or(s.limit, len(s.item
 
 // sections returns those that have items.
 func (r *Report) sections() []section {
+	all := r.allSections()
+	for i := range all {
+		for j, it := range locate(r, func(r *Report) []item { return r.allSections()[i].items }) {
+			if it.environments != nil {
+				all[i].items[j].text = strings.TrimSpace(it.finding.text) + "\nenvironments: " + strings.Join(it.environments, ", ")
+			}
+		}
+	}
+	return slices.DeleteFunc(all, func(s section) bool { return len(s.items) == 0 })
+}
+
+func (r *Report) allSections() []section {
 	line := func(d snapshot.Diagnostic) item { return item{report.Line(d, false), d.Position} }
 	test := func(d snapshot.Diagnostic) item {
 		return item{strings.TrimPrefix(d.Position.String()+": "+d.Message, ": "), d.Position}
@@ -166,8 +178,8 @@ func (r *Report) sections() []section {
 		return item{text: cmp.Or(d.Object.String(), d.Position.File, d.Code.ID) + ": " + d.Message}
 	}
 	rule := func(c compare.Change) item { return item{text: c.Change + ": " + c.Name} }
-	return slices.DeleteFunc([]section{
-		{title: "Access that widens", items: itemsOf(access.Describe(r.Access.Changes), r.widening), fails: true},
+	return []section{
+		{title: "Access that widens", items: r.widenings(), fails: true},
 		{title: "New errors and denials", items: itemsOf(r.Errors, line), fails: true},
 		{title: "Failed route tests", items: itemsOf(r.TestFailures, test), fails: true},
 		{title: "Not compared", items: append(itemsOf(r.Gaps, line), r.whyNoneChecked()...), fails: true},
@@ -175,12 +187,25 @@ func (r *Report) sections() []section {
 		{title: "Changed rules", items: itemsOf(r.Rules, rule)},
 		{title: "Changed routes", items: itemsOf(r.Routes, changedRoute), limit: maxRoutes},
 		{title: "New warnings", items: itemsOf(r.Warnings, line), limit: maxWarnings},
-	}, func(s section) bool { return len(s.items) == 0 })
+	}
 }
 
 func itemsOf[T any](list []T, describe func(T) item) (items []item) {
 	for _, x := range list {
 		items = append(items, describe(x))
+	}
+	return items
+}
+
+// widenings describes each environment on its own, because a description joins the changes of one route.
+func (r *Report) widenings() (items []item) {
+	if r.Environments == nil {
+		return itemsOf(access.Describe(r.Access.Changes), r.widening)
+	}
+	for _, e := range r.Environments {
+		if e.Report != nil {
+			items = union(items, e.Report.widenings())
+		}
 	}
 	return items
 }
@@ -221,37 +246,70 @@ func changedRoute(c preview.RouteChange) item {
 	return item{text: text}
 }
 
-// document is the JSON form of a Report.
-type document struct {
-	Verdict        string                `json:"verdict"`
-	ExitCode       int                   `json:"exitCode"`
-	MergeBase      string                `json:"mergeBase"`
-	Access         access.Report         `json:"access"`
-	Errors         []report.Finding      `json:"errors"`
-	Tests          *routetest.Summary    `json:"tests,omitempty"`
-	FailedTests    []report.Finding      `json:"failedTests"`
-	Gaps           []report.Finding      `json:"gaps"`
-	AcceptedGaps   []report.Finding      `json:"acceptedGaps"`
-	Rules          []compare.Change      `json:"rules"`
-	Routes         []preview.RouteChange `json:"routes"`
-	RouteCounts    preview.RouteCounts   `json:"routeCounts"`
-	Warnings       []report.Finding      `json:"warnings"`
-	Existing       Counts                `json:"existing"`
-	Defaults       []string              `json:"defaults"`
-	Modules        []string              `json:"modules"`
-	MissingModules []string              `json:"missingModules"`
-	Summary        *report.Coverage      `json:"summary"`
+// reportDocument is the JSON form of a Report.
+type reportDocument struct {
+	Verdict        string                         `json:"verdict"`
+	ExitCode       int                            `json:"exitCode"`
+	MergeBase      string                         `json:"mergeBase"`
+	Access         accessDocument                 `json:"access"`
+	Errors         findings                       `json:"errors"`
+	Tests          *routetest.Summary             `json:"tests,omitempty"`
+	FailedTests    findings                       `json:"failedTests"`
+	Gaps           findings                       `json:"gaps"`
+	AcceptedGaps   findings                       `json:"acceptedGaps"`
+	Rules          []compare.Change               `json:"rules"`
+	Routes         []located[preview.RouteChange] `json:"routes"`
+	RouteCounts    preview.RouteCounts            `json:"routeCounts"`
+	Warnings       findings                       `json:"warnings"`
+	Existing       Counts                         `json:"existing"`
+	Defaults       []string                       `json:"defaults"`
+	Modules        []string                       `json:"modules"`
+	MissingModules []string                       `json:"missingModules"`
+	Summary        *report.Coverage               `json:"summary"`
+	Environments   []environmentDocument          `json:"environments,omitempty"`
 }
 
-func (r *Report) document() document {
-	findings := func(ds []snapshot.Diagnostic) []report.Finding { return report.NewDocument(ds).Diagnostics }
-	return document{
+type findings = []located[report.Finding]
+
+type accessDocument struct {
+	Widens    bool                     `json:"widens"`
+	Changes   []located[access.Change] `json:"changes"`
+	NewRoutes []located[access.Change] `json:"newRoutes,omitempty"`
+}
+
+type environmentDocument struct {
+	Name    string   `json:"name"`
+	Verdict string   `json:"verdict"`
+	Paths   []string `json:"paths"`
+}
+
+func (r *Report) document() reportDocument {
+	list := func(pick func(*Report) []snapshot.Diagnostic) findings {
+		return locate(r, func(r *Report) []report.Finding { return report.NewDocument(pick(r)).Diagnostics })
+	}
+	d := reportDocument{
 		Verdict: strings.ToLower(r.verdict()), ExitCode: r.ExitCode(), MergeBase: r.MergeBase,
-		Access: r.Access, Errors: findings(r.Errors), Tests: r.Tests, FailedTests: findings(r.TestFailures),
-		Gaps: findings(r.Gaps), AcceptedGaps: findings(r.AcceptedGaps), Rules: notNull(r.Rules), Routes: notNull(r.Routes),
-		Warnings: findings(r.Warnings), Existing: r.Existing, RouteCounts: r.RouteCounts,
+		Access: accessDocument{
+			Widens:    r.Access.Widens,
+			Changes:   locate(r, func(r *Report) []access.Change { return r.Access.Changes }),
+			NewRoutes: locate(r, func(r *Report) []access.Change { return r.Access.NewRoutes }),
+		},
+		Errors:       list(func(r *Report) []snapshot.Diagnostic { return r.Errors }),
+		FailedTests:  list(func(r *Report) []snapshot.Diagnostic { return r.TestFailures }),
+		Gaps:         list(func(r *Report) []snapshot.Diagnostic { return r.Gaps }),
+		AcceptedGaps: list(func(r *Report) []snapshot.Diagnostic { return r.AcceptedGaps }),
+		Warnings:     list(func(r *Report) []snapshot.Diagnostic { return r.Warnings }),
+		Routes:       locate(r, func(r *Report) []preview.RouteChange { return r.Routes }),
+
+		Tests: r.Tests, Rules: notNull(r.Rules), Existing: r.Existing, RouteCounts: r.RouteCounts,
 		Defaults: notNull(r.Defaults), Modules: notNull(r.Modules), MissingModules: notNull(r.MissingModules), Summary: r.Summary,
 	}
+	if len(r.Environments) > 1 {
+		for _, e := range r.Environments {
+			d.Environments = append(d.Environments, environmentDocument{e.Name, e.verdict(), e.Paths})
+		}
+	}
+	return d
 }
 
 func notNull[T any](list []T) []T { return append([]T{}, list...) }

@@ -23,7 +23,10 @@ func (r *reviewer) addGap(g input.Gap) {
 	g.Severity = snapshot.Warning
 	// The help of such a gap is for check, which compares nothing.
 	if file := g.Position.File; g.Code == files.Unrendered && g.Object.Name == "" && isPackageIndex(file) {
-		g.Help = "review the overlay or cluster that deploys it, compare its rendered output with diff --access, or pass --allow-unchecked " + file
+		g.Help = "review the overlay or cluster that deploys it, render it with --render COMMAND, or pass --allow-unchecked " + file
+	}
+	if g.Object.Name == "" && r.Render == "" {
+		g.Help = r.helmfileHelp(g.Position.File) + g.Help
 	}
 	r.report.Gaps = append(r.report.Gaps, g.Diagnostic)
 }

@@ -37,7 +37,11 @@ type Report struct {
 	OtherClusters string
 	// Defaults are the flags that the review has assumed. Modules and MissingModules name the bundled Wasm modules that the input needs.
 	Defaults, Modules, MissingModules []string
+	// Environments is nil if the paths were read as they are.
+	Environments []Environment
 
+	// isSearched is set if the review has chosen the input. A part that cannot be rendered then counts only if the change touches it.
+	isSearched bool
 	// positions has the places of the objects in Access.
 	positions map[snapshot.Ref]snapshot.Position
 }
@@ -82,10 +86,14 @@ func (r *Report) failures() (all []failure) {
 
 // seesNoRoute reports whether missing input or settings hide all routes. The edits of routes of other kinds are listed, so those are seen.
 func (r *Report) seesNoRoute() bool {
+	if r.Environments != nil {
+		return slices.ContainsFunc(r.Environments, func(e Environment) bool { return e.Report != nil && e.Report.seesNoRoute() })
+	}
 	if r.Summary.RoutesChecked+r.RouteCounts.Partly+len(r.Summary.SkippedKinds) > 0 {
 		return false
 	}
-	return r.Summary.RoutesSkipped > 0 || slices.ContainsFunc(r.Summary.Gaps, mayHideRoutes)
+	areHidden := !r.isSearched && slices.ContainsFunc(r.Summary.Gaps, mayHideRoutes)
+	return r.Summary.RoutesSkipped > 0 || areHidden
 }
 
 // mayHideRoutes includes a gap of unknown size, such as a root Application whose repoURL is not a remote of this clone.
@@ -133,8 +141,15 @@ func (r *Report) headline() string {
 	return line + "."
 }
 
-// footer returns a line about the input that the change does not affect, and a line with the defaults. Either can be missing.
+// footer returns lines with the environments, the input that the change does not affect, and the defaults. Each can be missing.
 func (r *Report) footer() (lines []string) {
+	lines = r.environmentLines()
+	// A review that passes without a route must show the reason.
+	isBlind := r.isSearched && r.RouteCounts.Compared+r.RouteCounts.Partly+len(r.Gaps) == 0
+	if i := slices.IndexFunc(r.Summary.Gaps, mayHideRoutes); isBlind && i >= 0 {
+		g := r.Summary.Gaps[i]
+		lines = append(lines, "Not checked: "+cmp.Or(g.Object, g.Position)+": "+g.Reason+"; "+g.Help)
+	}
 	var unchanged []string
 	for i, count := range []int{r.Existing.Errors, r.Existing.Warnings, r.Existing.Gaps} {
 		if count > 0 {

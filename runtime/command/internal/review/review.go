@@ -1,5 +1,5 @@
 // Package review compares the working tree of a git repository with its base branch. It composes check, diff --access and test,
-// and reads each side once.
+// for each environment of the paths.
 package review
 
 import (
@@ -9,15 +9,18 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -26,9 +29,14 @@ type Options struct {
 	// Base is the ref of the base branch.
 	Base         string
 	Paths, Tests []string
+	// Values replaces the values files of each chart.
+	Values []string
+	// Render is a shell command that prints the manifests, or "".
+	Render        string
+	RenderTimeout time.Duration
 	// FailOn lists the Checks that decide the exit code.
 	FailOn []string
-	// Explain is the start of the command that traces the request of a failed test.
+	// Explain is the start of the command that traces the request of a failed test, without the paths.
 	Explain []string
 }
 
@@ -49,9 +57,20 @@ type reviewer struct {
 	bundled []bundledModule
 	// staged maps each temporary directory of Wasm modules to the directory that it stands for.
 	staged map[string]string
+	// trustedPolicies are those of the tip, or nil.
+	trustedPolicies *policies.Supply
+	// follower renders the environments.
+	follower *gitops.Follower
+	// explained are the paths for Explain.
+	explained []string
+	// hasRunTest has the indexes of the tests that any environment has run. hasSuccessor is set for all environments but the last.
+	hasRunTest   map[int]bool
+	hasSuccessor bool
 	// closers release the loaded Wasm modules.
 	closers []func()
-	report  Report
+	// report lacks the findings of the environments until the review ends.
+	report       Report
+	environments []Environment
 }
 
 // Run reviews the working tree. It loads the session's settings and validates the input flags of the command, because both
@@ -62,12 +81,7 @@ func Run(c *cobra.Command, sess *session.Session, o Options) (*Report, error) {
 		return nil, cli.Failure("%w", err)
 	}
 	defer func() { _ = os.RemoveAll(temp) }() // a leftover does not affect the result
-	r := &reviewer{Options: o, sess: sess, command: c, staged: map[string]string{}, report: Report{FailOn: o.FailOn}}
-	defer func() {
-		for _, end := range r.closers {
-			end()
-		}
-	}()
+	r := &reviewer{Options: o, sess: sess, command: c, staged: map[string]string{}, hasRunTest: map[int]bool{}, report: Report{FailOn: o.FailOn}}
 	// kustomize quotes paths without their links.
 	if r.temp, err = filepath.EvalSymlinks(temp); err != nil {
 		return nil, cli.Failure("%w", err)
@@ -82,6 +96,9 @@ func Run(c *cobra.Command, sess *session.Session, o Options) (*Report, error) {
 		return nil, err
 	}
 	r.relocateReport()
+	for _, e := range r.environments {
+		r.report.addEnvironment(e)
+	}
 	return &r.report, nil
 }
 
@@ -89,7 +106,35 @@ func (r *reviewer) run(ctx context.Context) error {
 	if err := r.loadRules(ctx); err != nil {
 		return err
 	}
-	sides, err := r.readSides(ctx)
+	r.prepareInput(ctx)
+	layout, err := r.findEnvironments(ctx)
+	if err != nil {
+		return err
+	}
+	if layout != nil {
+		return r.reviewEnvironments(ctx, layout)
+	}
+	if err := r.followByDefault(r.basePaths()); err != nil {
+		return err
+	}
+	if err := r.sess.PreparePreview(r.command); err != nil {
+		return err
+	}
+	r.explained = r.Paths
+	return r.review(ctx, [][]string{r.basePaths(), r.Paths})
+}
+
+// review compares one environment, given the paths of its two sides.
+func (r *reviewer) review(ctx context.Context, paths [][]string) error {
+	defer func() {
+		for _, end := range r.closers {
+			end()
+		}
+	}()
+	if r.trustedPolicies != nil {
+		r.sess.UsePolicies(r.trustedPolicies)
+	}
+	sides, err := r.sess.ReadRevisions(ctx, paths...)
 	if err != nil {
 		return err
 	}
@@ -108,13 +153,16 @@ func (r *reviewer) run(ctx context.Context) error {
 	if err := r.compare(old, now); err != nil {
 		return err
 	}
-	r.runTests(now)
+	r.runTests(old, now)
 	r.addRuleObjects(old, now)
 	if err := r.checkChangedRules(ctx, old, now); err != nil {
 		return err
 	}
 	r.locateWidenings(now)
-	return r.addUnseenSubmodules(ctx, now)
+	if r.sess.Input.IsPart {
+		return nil
+	}
+	return r.addUnseenSubmodules(ctx, now.Input)
 }
 
 // preview evaluates one side with the session's policies and a directory of Wasm modules. Those stay loaded, because a missing Secret
@@ -172,14 +220,15 @@ func (r *reviewer) locateWidenings(now *preview.Result) {
 	}
 }
 
-func (r *reviewer) runTests(now *preview.Result) {
+func (r *reviewer) runTests(old, now *preview.Result) {
 	if len(r.Tests) == 0 {
 		return
 	}
 	var result *routetest.Report
 	tests, err := routetest.Read(r.Tests)
 	if err == nil {
-		result, err = routetest.NewPredictor(now.Result, now.Gaps).Run(tests, routetest.Options{Explain: slices.Concat(r.Explain, r.report.Defaults)})
+		explain := slices.Concat(r.Explain, r.explained, r.report.Defaults)
+		result, err = routetest.NewPredictor(now.Result, now.Gaps).Run(r.testsFor(tests, old, now), routetest.Options{Explain: explain})
 	}
 	if err != nil { // The other results still hold, and --fail-on decides about this one.
 		r.report.Tests = &routetest.Summary{Undecided: 1}
@@ -189,7 +238,7 @@ func (r *reviewer) runTests(now *preview.Result) {
 	r.report.Tests, r.report.TestFailures = &result.Summary, result.Diagnostics()
 }
 
-func (r *reviewer) addUnseenSubmodules(ctx context.Context, now *preview.Result) error {
+func (r *reviewer) addUnseenSubmodules(ctx context.Context, now *input.Revision) error {
 	paths, err := r.repository.UnseenSubmodules(ctx, r.base)
 	if err != nil {
 		return cli.Failure("%w", err)
@@ -198,7 +247,7 @@ func (r *reviewer) addUnseenSubmodules(ctx context.Context, now *preview.Result)
 		path = r.fromWorkingDirectory(path)
 		g := input.Gap{Diagnostic: snapshot.Diagnostic{Code: codeSubmodule, Position: snapshot.Position{File: path},
 			Message: "the submodule changes, but is not checked out", Help: "run git submodule update --init --recursive, or pass --allow-unchecked " + path}}
-		g.Accepted = now.Input.Accepts(g)
+		g.Accepted = now.Accepts(g)
 		r.addGap(g)
 	}
 	return nil

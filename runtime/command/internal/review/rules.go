@@ -48,8 +48,7 @@ func (r *reviewer) loadRules(ctx context.Context) error {
 	if err != nil || len(sources) == 0 {
 		return err
 	}
-	trusted, err := r.readOldPolicies(ctx, sources)
-	r.sess.UsePolicies(trusted)
+	r.trustedPolicies, err = r.readOldPolicies(ctx, sources)
 	return err
 }
 

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
-	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -79,21 +78,24 @@ func exists(path string) bool {
 	return err == nil
 }
 
-// readSides reads the merge base and the working tree.
-func (r *reviewer) readSides(ctx context.Context) ([]*input.Revision, error) {
-	baseDir := filepath.Join(r.base.Dir, r.repository.Prefix)
-	var basePaths []string
+func isDirectory(path string) bool {
+	info, err := os.Stat(path)
+	return err == nil && info.IsDir()
+}
+
+// basePaths returns the merge base's versions of the paths, without those that it lacks.
+func (r *reviewer) basePaths() (paths []string) {
 	for _, path := range r.Paths {
-		if version := filepath.Join(baseDir, path); exists(version) {
-			basePaths = append(basePaths, version)
+		if version := filepath.Join(r.base.Dir, r.repository.Prefix, path); exists(version) {
+			paths = append(paths, version)
 		}
 	}
-	if err := r.followByDefault(basePaths); err != nil {
-		return nil, err
-	}
-	if err := r.sess.PreparePreview(r.command); err != nil {
-		return nil, err
-	}
+	return paths
+}
+
+// prepareInput makes the input flags apply to both sides.
+func (r *reviewer) prepareInput(ctx context.Context) {
+	baseDir := filepath.Join(r.base.Dir, r.repository.Prefix)
 	in := &r.sess.Input
 	in.Checking, in.AssumeSecrets = true, true
 	in.HasModules = true // the input decides later whether a bundled one is loaded
@@ -104,7 +106,6 @@ func (r *reviewer) readSides(ctx context.Context) ([]*input.Revision, error) {
 			*patterns = append(*patterns, filepath.Join(baseDir, pattern))
 		}
 	}
-	return r.sess.ReadRevisions(ctx, basePaths, r.Paths)
 }
 
 // replaceTrees replaces the temporary directories in the paths that a text quotes.
@@ -121,7 +122,7 @@ func (r *reviewer) replaceTrees(text, with string) string {
 
 // shownPath returns the path of a file from the root of its tree.
 func (r *reviewer) shownPath(file string) string {
-	if file == "" || strings.Contains(file, "://") || strings.HasPrefix(file, r.temp) {
+	if file == "" || file == renderedName || strings.Contains(file, "://") || strings.HasPrefix(file, r.temp) {
 		return r.replaceTrees(file, "")
 	}
 	if relative, inside := r.repository.Locate(file); inside {

@@ -53,7 +53,7 @@ func (sess *Session) prepareFollow(c *cobra.Command) error {
 			return cli.Usage("%s: with: %w", at, err)
 		}
 	}
-	if !f.enabled {
+	if !f.enabled || f.options.Helm != nil { // review can prepare twice
 		return nil
 	}
 	program, err := helm.Find(f.helm)
@@ -82,7 +82,7 @@ func (sess *Session) prepareFollow(c *cobra.Command) error {
 
 // follow makes the options render the revisions, if --follow is set.
 func (f *followFlags) follow(o *input.Options, revisions [][]string) error {
-	if !f.enabled {
+	if !f.enabled || o.Render != nil {
 		return nil
 	}
 	f.options.Input = *o

@@ -18,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
@@ -41,6 +42,8 @@ type release struct {
 	reloadsByVersion bool
 	// chart has as many of the files as could be loaded.
 	chart helm.Chart
+	// output is that of helm.
+	output []byte
 }
 
 // apiVersions returns the APIs that a cluster with Chancery has, by which charts choose the kind and version of a route. Charts also
@@ -91,12 +94,17 @@ func (s *step) template(r *release) ([]manifest.Document, error) {
 	if err != nil {
 		return nil, err
 	}
+	return s.runTemplate(r, chart)
+}
+
+func (s *step) runTemplate(r *release, chart helm.Chart) ([]manifest.Document, error) {
 	r.Namespace = cmp.Or(r.Namespace, s.Input.DefaultNamespace, "default")
 	r.APIVersions = slices.Concat(apiVersions(), r.APIVersions)
 	output, err := s.Helm.Template(s.ctx, chart, r.Release)
 	if err != nil {
 		return nil, err
 	}
+	r.output = output
 	docs := manifest.Documents("", output)
 	for i, doc := range docs {
 		if doc.Err != nil {
@@ -120,7 +128,7 @@ func lenient(doc manifest.Document) (manifest.Document, error) {
 	if err != nil || fields == nil {
 		return doc, errors.New("the output of helm is not valid YAML")
 	}
-	return manifest.Document{JSON: document.Encode(fields)}, nil
+	return manifest.Document{JSON: document.Encode(fields), Position: doc.Position}, nil
 }
 
 // isTransient reports whether an object is a hook that does not exist while its release or Application runs.
@@ -139,9 +147,14 @@ func (s *step) isTransient(doc manifest.Document) bool {
 	return hooks != "" && !stays
 }
 
+const (
+	chartNotRendered = "the chart is not rendered: "
+	fixChart         = "fix the chart or its values"
+)
+
 // releaseGap returns the gap of a release that was not rendered.
 func (s *step) releaseGap(r *release, cause error) *gapError {
-	gap := unchecked("fix the chart or its values", "the chart is not rendered: %v", cause)
+	gap := unchecked(fixChart, chartNotRendered+"%v", cause)
 	var inner *gapError
 	var download downloadError
 	switch name := s.variableIn(cause.Error()); {
@@ -168,7 +181,13 @@ func (s *step) releaseGap(r *release, cause error) *gapError {
 	// download must not let an edit pass that would otherwise be checked.
 	gap.estimate.Digest = input.Digest(gap.estimate.Digest, r.source.URL(), r.Name, r.Namespace, r.patches)
 	isByChoice := errors.Is(cause, helm.ErrMissing) || errors.Is(cause, helm.ErrOffline)
-	if r.dir != "" || !isByChoice {
+	if r.dir != "" && r.chart != nil {
+		contents := helm.Chart{}
+		for name, text := range r.chart {
+			contents[name] = files.WithoutImages(name, text)
+		}
+		gap.estimate.Digest = input.Digest(gap.estimate.Digest, r.source.Version, files.WithoutImages("values.json", values), contents.Digest())
+	} else if r.dir != "" || !isByChoice {
 		gap.estimate.Digest = input.Digest(gap.estimate.Digest, r.source.Version, r.Values, s.digestOf(r.dir), r.chart.Digest())
 	}
 	if inner != nil { // such as the tag of another repository

@@ -16,7 +16,7 @@ func (s *step) cycle() error {
 		names[o.ref.Name] = true
 	}
 	for _, o := range s.objects {
-		if !isDeployer(o.ref.GroupKind()) {
+		if !IsDeployer(o.ref.GroupKind()) {
 			continue
 		}
 		ancestry := o.ancestry()

@@ -132,7 +132,7 @@ func (o *object) lacksNamespace() bool {
 	kind := o.ref.GroupKind()
 	isBuiltIn := !strings.Contains(kind.Group, ".") || strings.HasSuffix(kind.Group, ".k8s.io")
 	isCommon := isBuiltIn && slices.Contains(namespacedKinds, kind.Kind)
-	hasKnownScope := isCommon || input.RoleOf(kind) != input.NoRole || isDeployer(kind) || kind.Group == sourceGroup
+	hasKnownScope := isCommon || input.RoleOf(kind) != input.NoRole || IsDeployer(kind) || kind.Group == sourceGroup
 	return hasKnownScope && o.ref.Namespace != "" && document.HeaderOf(o.Document).Metadata.Namespace == ""
 }
 

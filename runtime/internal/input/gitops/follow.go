@@ -82,17 +82,27 @@ func (f *Follower) readWith(paths []string) {
 // Render implements input.Options.Render for the Follower's revisions, in their order.
 func (f *Follower) Render(ctx context.Context, entries []string) (*input.Rendering, error) {
 	i := slices.IndexFunc(f.revisions, func(revision []string) bool { return slices.Equal(revision, entries) })
+	return f.render(ctx, i, func(w *walk) error {
+		for _, entry := range entries {
+			s, err := w.readEntry(entry)
+			if err != nil {
+				return err
+			}
+			w.entries = append(w.entries, s)
+		}
+		return nil
+	})
+}
+
+// render renders the revision at an index.
+func (f *Follower) render(ctx context.Context, i int, readEntries func(*walk) error) (*input.Rendering, error) {
 	f.readWith(f.Input.WithOf(i == len(f.revisions)-1))
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	w := &walk{Follower: f, repository: f.repositories[i], ctx: ctx, stop: stop, finished: map[snapshot.Ref]*step{}}
 	defer func() { _ = os.RemoveAll(w.staging) }() // a leftover does not affect the result
-	for _, entry := range entries {
-		s, err := w.readEntry(entry)
-		if err != nil {
-			return nil, err
-		}
-		w.entries = append(w.entries, s)
+	if err := readEntries(w); err != nil {
+		return nil, err
 	}
 	p, err := w.run()
 	if err != nil {
@@ -108,7 +118,7 @@ func (f *Follower) Render(ctx context.Context, entries []string) (*input.Renderi
 	p.addProvidedInputs()
 	old := f.previous
 	f.previous = p
-	if i == 0 {
+	if i == 0 || old == nil {
 		return p.rendering(), nil
 	}
 	p.touchUnlocatedGaps(old)

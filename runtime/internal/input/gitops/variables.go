@@ -264,7 +264,7 @@ func (s *step) reparsed(o *object, text string) (*object, error) {
 // withVars applies --var to an object that no postBuild has substituted, because a webhook in the cluster can add one. The other
 // variables stay, for a later Kustomization or for the reader's stand-ins.
 func (s *step) withVars(o *object) *object {
-	isRead := isDeployer(o.ref.GroupKind()) || o.ref.Group == sourceGroup // the reader handles all other kinds
+	isRead := IsDeployer(o.ref.GroupKind()) || o.ref.Group == sourceGroup // the reader handles all other kinds
 	if len(s.Input.Vars) == 0 || !isRead || !bytes.Contains(o.JSON, []byte("${")) {
 		return o
 	}

@@ -56,9 +56,10 @@ func rendererOf(kind snapshot.GroupKind) func(*step) error {
 	return nil
 }
 
-func isDeployer(kind snapshot.GroupKind) bool { return rendererOf(kind) != nil }
+// IsDeployer reports whether the objects of a kind deploy others.
+func IsDeployer(kind snapshot.GroupKind) bool { return rendererOf(kind) != nil }
 
-func affectsRouting(kind snapshot.GroupKind) bool { return api.Known(kind) || isDeployer(kind) }
+func affectsRouting(kind snapshot.GroupKind) bool { return api.Known(kind) || IsDeployer(kind) }
 
 func (s *step) misspelled() error {
 	return inField("kind", fmt.Errorf("%s is not a kind of %s", s.owner.ref.Kind, s.owner.ref.Group))
@@ -361,7 +362,7 @@ func (p *pass) adopt(s *step, written, rendered *object) {
 
 // admit adds an object, unless it is an identical copy. The reader reports conflicting copies of the kinds that it knows.
 func (p *pass) admit(o *object) {
-	first, deploys := p.objects[o.ref], isDeployer(o.ref.GroupKind())
+	first, deploys := p.objects[o.ref], IsDeployer(o.ref.GroupKind())
 	switch {
 	case o.ref.Name == "":
 	case first == nil:
@@ -424,6 +425,7 @@ func (p *pass) rendering() *input.Rendering {
 		r.Gaps = append(r.Gaps, slices.DeleteFunc(s.gaps, isRepeated)...)
 		r.Unapplied = append(r.Unapplied, slices.DeleteFunc(s.unapplied, isRepeated)...)
 		r.Diagnostics = append(r.Diagnostics, s.diagnostics...)
+		r.MayReadMore = r.MayReadMore || len(s.unlocated) > 0
 	}
 	return r
 }

@@ -126,3 +126,18 @@ func (c Chart) WithSubchart(dependency Chart) Chart {
 	}
 	return whole
 }
+
+// Name returns the name in Chart.yaml.
+func (c Chart) Name() string { return c.metadata("Chart.yaml").Name }
+
+// DependencyValues returns the list of dependencies, and those of a release's values that can configure or enable one.
+func (c Chart) DependencyValues(values map[string]any) map[string]any {
+	// helm reports an invalid file.
+	defaults, _ := ParseValues(c["values.yaml"])
+	index, _ := ParseValues(c["Chart.yaml"])
+	// An entry names such keys as its name, alias or condition.
+	list := fmt.Sprint("global tags ", index["dependencies"], string(c["requirements.yaml"]))
+	values = Merge(defaults, values)
+	maps.DeleteFunc(values, func(key string, _ any) bool { return !strings.Contains(list, key) })
+	return map[string]any{"dependencies": list, "values": values}
+}

@@ -136,7 +136,7 @@ func (p *Program) run(ctx context.Context, dir string, args ...string) ([]byte, 
 	defer cancel()
 	ctx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
-	out, errs := &limitedOutput{limit: maxOutput, stop: stop}, &limitedOutput{limit: maxErrorOutput, stop: stop}
+	out, errs := NewOutput("helm", maxOutput, stop), NewOutput("helm", maxErrorOutput, stop)
 	cmd := exec.CommandContext(ctx, p.Path, args...)
 	cmd.Dir, cmd.Env, cmd.Stdout, cmd.Stderr = dir, environment(dir), out, errs
 	cmd.WaitDelay = time.Second // the child of a wrapper script can keep the pipes open
@@ -174,16 +174,25 @@ func errorMessage(output string) string {
 	return strings.Join(words[:min(len(words), maxWords)], " ")
 }
 
-// limitedOutput stops helm when it has written too much.
-type limitedOutput struct {
-	data  bytes.Buffer
-	limit int
-	stop  context.CancelCauseFunc
+// Output stops a program when it has written too much.
+type Output struct {
+	program string
+	data    bytes.Buffer
+	limit   int
+	stop    context.CancelCauseFunc
 }
 
-func (o *limitedOutput) Write(data []byte) (int, error) {
+// NewOutput returns an Output with a limit in bytes.
+func NewOutput(program string, limit int, stop context.CancelCauseFunc) *Output {
+	return &Output{program: program, limit: limit, stop: stop}
+}
+
+// Bytes returns the output so far.
+func (o *Output) Bytes() []byte { return o.data.Bytes() }
+
+func (o *Output) Write(data []byte) (int, error) {
 	if o.data.Len()+len(data) > o.limit {
-		err := fmt.Errorf("the output of helm exceeds the limit of %d MiB", o.limit>>20)
+		err := fmt.Errorf("the output of %s exceeds the limit of %d MiB", o.program, o.limit>>20)
 		o.stop(err)
 		return 0, err
 	}

@@ -1,0 +1,124 @@
+// Package environment finds what the paths of a repository deploy, on both sides of a change, and divides it into environments.
+//
+// scan.go lists the candidates, targets.go keeps those that no other includes or deploys, and alternatives.go groups them.
+// All paths start at the root of the repository.
+package environment
+
+import (
+	"context"
+	"errors"
+	"path/filepath"
+	"slices"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
+)
+
+// The sides of a change are the revisions of the Follower.
+const (
+	Base = iota
+	Head
+)
+
+// Options are the arguments of Find.
+type Options struct {
+	Follower *gitops.Follower
+	Paths    []string
+	// Values, if set, replaces the values files of each chart.
+	Values []string
+	// Excludes reports whether to skip a path below one of Paths.
+	Excludes func(root, path string) bool
+}
+
+// Environment is a set of objects that are deployed together.
+type Environment struct {
+	Name string
+	// Sources has those of each side. They are nil on a side that lacks the environment.
+	Sources [2][]gitops.Source
+	// IsUnchanged is set if both sides certainly render the same objects and gaps.
+	IsUnchanged bool
+	// Gaps counts the parts of the Head that cannot be rendered.
+	Gaps int
+}
+
+// Layout is the result of Find.
+type Layout struct {
+	// Environments is nil if the paths can be read as they are, because they are one cluster or only plain manifests.
+	Environments []Environment
+	// Rendered has the real paths of the files that any environment uses, on either side.
+	Rendered map[string]bool
+}
+
+// Find returns the environments of the paths.
+func Find(ctx context.Context, o Options) (*Layout, error) {
+	base := newTree(o, Base, nil)
+	head := newTree(o, Head, base)
+	if len(o.Values) > 0 && !slices.ContainsFunc(head.targets, (*target).isChart) {
+		return nil, errors.New("--values needs a chart, but the paths have no Chart.yaml; pass the chart's directory as PATH")
+	}
+	layout := &Layout{Rendered: map[string]bool{}}
+	// The base decides, so that a change cannot turn the search off.
+	if !slices.ContainsFunc(o.Paths, func(path string) bool { return !base.deploysItself(path) }) {
+		return layout, nil
+	}
+	found := alternatives{}
+	for _, t := range []*tree{base, head} {
+		if err := t.selectTargets(ctx); err != nil {
+			return nil, err
+		}
+		found.add(t.targets)
+		for _, each := range t.targets {
+			for file := range each.files {
+				layout.Rendered[filepath.Join(t.root, file)] = true
+			}
+		}
+	}
+	if len(found) == 0 && base.isReadableAsWhole() && head.isReadableAsWhole() {
+		return layout, nil
+	}
+	for _, g := range found.groups(slices.Concat(base.targets, head.targets)) {
+		layout.Environments = append(layout.Environments, g.environment())
+	}
+	return layout, nil
+}
+
+// isReadableAsWhole reports whether reading the paths, with --follow if they have a deployer, gives the objects of the targets.
+func (t *tree) isReadableAsWhole() bool {
+	if t.hasHiddenFiles {
+		return false
+	}
+	if !slices.ContainsFunc(t.targets, func(each *target) bool { return each.hasDeployer }) {
+		return len(t.packages) == 0
+	}
+	hasOtherFiles := t.hasIndirectFiles || slices.Contains(t.Paths, ".")
+	return !hasOtherFiles && !slices.ContainsFunc(t.targets, (*target).isChart)
+}
+
+func (g group) environment() Environment {
+	e := Environment{Name: g.name}
+	var digests [2][]string
+	all := slices.Concat(g.own, g.shared)
+	for _, t := range all {
+		if g.existsOn(t.side) {
+			e.Sources[t.side] = append(e.Sources[t.side], t.sources...)
+			digests[t.side] = append(digests[t.side], t.digest)
+		}
+		if t.side == Head {
+			e.Gaps += t.gaps
+		}
+	}
+	mayReadMore := func(t *target) bool {
+		// Another target can close the gap, as when it has the GitRepository of a release.
+		mayBeCompleted := t.hasDeployer && t.gaps > 0 && len(digests[t.side]) > 1
+		return t.mayReadMore || mayBeCompleted
+	}
+	e.IsUnchanged = slices.Equal(digests[Base], digests[Head]) && !slices.ContainsFunc(all, mayReadMore)
+	return e
+}
+
+func (g group) existsOn(side int) bool {
+	if slices.ContainsFunc(g.own, func(t *target) bool { return t.side == side }) {
+		return true
+	}
+	// Deleting a directory such as guards/prod leaves the shared routes of that environment without their guards.
+	return side == Head && !slices.ContainsFunc(g.own, (*target).serves)
+}

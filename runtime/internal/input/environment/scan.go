@@ -1,0 +1,229 @@
+package environment
+
+import (
+	"bytes"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+)
+
+// tree is one side of the change.
+type tree struct {
+	Options
+	side int
+	root string
+	// base is the other side of the Head, and nil for the Base.
+	base *tree
+	// packages has the directories with a kustomization or chart.
+	packages map[string]bool
+	// targets are only candidates until selectTargets has run.
+	targets []*target
+	// consumed has the files that count only through the target that includes or deploys them.
+	consumed map[string]bool
+	// hasIndirectFiles is set if a candidate was dropped for that reason.
+	hasIndirectFiles bool
+	hasHiddenFiles   bool
+	parsed           map[string]*file
+}
+
+// file is a parsed file of a tree.
+type file struct {
+	text    []byte
+	err     error
+	docs    []manifest.Document
+	objects []snapshot.Ref
+}
+
+func newTree(o Options, side int, base *tree) *tree {
+	t := &tree{Options: o, side: side, root: o.Follower.Root(side), base: base,
+		packages: map[string]bool{}, consumed: map[string]bool{}, parsed: map[string]*file{}}
+	for _, path := range o.Paths {
+		if t.isDir(path) {
+			t.scan(path, path, nil)
+		} else if t.has(path) {
+			t.addManifests(filepath.Dir(path), []string{path})
+		}
+	}
+	return t
+}
+
+func (t *tree) has(path string) bool {
+	_, err := os.Lstat(filepath.Join(t.root, path))
+	return err == nil
+}
+
+func (t *tree) isDir(path string) bool {
+	info, err := os.Stat(filepath.Join(t.root, path))
+	return err == nil && info.IsDir()
+}
+
+// resolved returns a path without its links. The result is not local if the path is missing or leaves the repository.
+func (t *tree) resolved(path string) string {
+	absolute, _ := filepath.EvalSymlinks(filepath.Join(t.root, path))
+	relative, _ := filepath.Rel(t.root, absolute)
+	return relative
+}
+
+func (t *tree) read(path string) *file {
+	if f := t.parsed[path]; f != nil {
+		return f
+	}
+	f := &file{}
+	f.text, f.err = t.Follower.ReadFile(t.side, path)
+	if bytes.Contains(f.text, []byte("kind")) {
+		f.docs = manifest.Documents(path, f.text)
+	}
+	for _, doc := range f.docs {
+		if h := document.HeaderOf(doc); h.Kind != "" && h.APIVersion != "" {
+			f.objects = append(f.objects, h.Ref(t.Follower.Input.DefaultNamespace))
+		}
+	}
+	t.parsed[path] = f
+	return f
+}
+
+// scan adds the candidates in and below a directory. parents are the real paths above it, which detect a cycle of links.
+func (t *tree) scan(start, dir string, parents []string) {
+	resolved := t.resolved(dir)
+	if !filepath.IsLocal(resolved) || slices.Contains(parents, resolved) {
+		return
+	}
+	isNested := slices.ContainsFunc(parents, func(parent string) bool { return t.packages[parent] })
+	switch index := t.kustomizationIn(dir); {
+	case index != "":
+		t.packages[resolved] = true
+		t.addKustomization(index, isNested)
+	case t.has(filepath.Join(dir, "Chart.yaml")):
+		t.packages[resolved] = true
+		if !isNested {
+			t.addChart(dir)
+		}
+		return
+	}
+	var manifests []string
+	entries, _ := os.ReadDir(filepath.Join(t.root, dir)) // An unreadable directory is not in git.
+	for _, entry := range entries {
+		switch path := filepath.Join(dir, entry.Name()); {
+		case t.Excludes(start, path), t.belongsToTool(path):
+		case t.isDir(path):
+			t.scan(start, path, append(slices.Clip(parents), resolved))
+		case isNested, t.packages[resolved]:
+		case isHidden(start, path) && !deploymentDir.MatchString(path):
+		case t.isManifest(path):
+			t.hasHiddenFiles = t.hasHiddenFiles || isHidden(start, path)
+			manifests = append(manifests, path)
+		}
+	}
+	t.addManifests(dir, manifests)
+}
+
+// belongsToTool includes a hidden directory or a clone that only the working tree has.
+func (t *tree) belongsToTool(path string) bool {
+	name := filepath.Base(path)
+	if input.IsNeverDeployed(name) {
+		return true
+	}
+	if t.base == nil || t.base.has(path) {
+		return false
+	}
+	return strings.HasPrefix(name, ".") || t.isDir(filepath.Join(path, ".git"))
+}
+
+// deploymentDir matches the hidden directories in which applications keep their manifests. Others can hold disabled files.
+var deploymentDir = regexp.MustCompile(`^\.(k8s|kube|deploy)\w*(/[^.][^/]*)+$`)
+
+// isHidden reports whether the reader of plain manifests would skip a path.
+func isHidden(start, path string) bool {
+	relative, _ := filepath.Rel(start, path) // path lies below start
+	return strings.Contains("/"+relative, "/.")
+}
+
+var manifestName = regexp.MustCompile(`(?i)\.(ya?ml|json)$`)
+
+// isManifest includes a file that may route or guard but cannot be read, so that rendering reports it.
+func (t *tree) isManifest(path string) bool {
+	if !manifestName.MatchString(path) {
+		return false
+	}
+	f := t.read(path)
+	isBinary := bytes.IndexByte(f.text, 0) >= 0 // UTF-16 or git-crypt
+	if f.err != nil || isBinary {
+		return true
+	}
+	isBroken := func(doc manifest.Document) bool { return doc.Err != nil && doc.Err.Code != manifest.NotObject }
+	if slices.ContainsFunc(f.docs, isBroken) {
+		isTemplate := bytes.Contains(f.text, []byte("{{"))
+		isDamaged := !isTemplate && bytes.Contains(f.text, []byte("apiVersion"))
+		return isDamaged || input.DeclaresRouting(f.text)
+	}
+	return len(f.objects) > 0
+}
+
+// addManifests adds the plain files of a directory as one candidate. A file with Applications is its own, because the entries of
+// several clusters often share a directory.
+func (t *tree) addManifests(dir string, paths []string) {
+	rest := &target{location: filepath.Join(dir, ownFiles), isPlain: true}
+	for _, path := range paths {
+		owner, objects := rest, t.read(path).objects
+		if slices.ContainsFunc(objects, isApplication) {
+			owner = &target{location: path, isPlain: true, isEntry: true}
+			t.targets = append(t.targets, owner)
+		}
+		owner.sources = append(owner.sources, gitops.Source{Path: path})
+		rest.isEntry = rest.isEntry || slices.ContainsFunc(objects, isEntry)
+	}
+	if len(rest.sources) > 0 {
+		t.targets = append(t.targets, rest)
+	}
+}
+
+var (
+	valuesName   = regexp.MustCompile(`^values[-./](.+)\.ya?ml$`)
+	libraryChart = regexp.MustCompile(`(?m)^type: *["']?library`)
+)
+
+// addChart adds a candidate for each values file of a chart.
+func (t *tree) addChart(dir string) {
+	index := filepath.Join(dir, "Chart.yaml")
+	if libraryChart.Match(t.read(index).text) {
+		return
+	}
+	add := func(name string, values ...string) {
+		source := gitops.Source{Path: dir, IsChart: true, Values: values}
+		t.targets = append(t.targets, &target{location: filepath.Join(dir, name), index: index, sources: []gitops.Source{source}})
+	}
+	valuesDir, parent := dir, filepath.Dir(dir)
+	// The values files of a directory's only chart are often next to it.
+	if len(t.valuesIn(dir)) == 0 && len(t.glob(parent, "*/Chart.yaml")) == 1 {
+		valuesDir = parent
+	}
+	names := t.valuesIn(valuesDir)
+	if len(t.Values) > 0 || len(names) == 0 {
+		isMissing := func(path string) bool { return !filepath.IsAbs(path) && !t.has(path) }
+		add(ownFiles, slices.DeleteFunc(slices.Clone(t.Values), isMissing)...)
+		return
+	}
+	for _, name := range names {
+		add(valuesName.FindStringSubmatch(name)[1], filepath.Join(valuesDir, name))
+	}
+}
+
+func (t *tree) valuesIn(dir string) []string {
+	return slices.DeleteFunc(slices.Concat(t.glob(dir, "values*"), t.glob(dir, "values/*")), func(name string) bool {
+		return !valuesName.MatchString(name) || name == "values.schema.yaml" || t.Excludes(dir, filepath.Join(dir, name))
+	})
+}
+
+func (t *tree) glob(dir, pattern string) []string {
+	names, _ := fs.Glob(os.DirFS(filepath.Join(t.root, dir)), pattern) // The patterns are valid.
+	return names
+}
