@@ -3,6 +3,7 @@ package reportformat
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"encoding/xml"
 	"fmt"
@@ -15,19 +16,20 @@ import (
 
 // JSON writes a value as indented JSON.
 func JSON(w io.Writer, v any) error {
-	if redacting, ok := w.(*redact.Writer); ok {
-		var document bytes.Buffer
-		if err := JSON(&document, v); err != nil {
-			return err
-		}
-		return redacting.JSON(&document)
-	}
 	var text bytes.Buffer
 	e := json.NewEncoder(&text)
 	e.SetEscapeHTML(false)
 	e.SetIndent("", "  ")
 	if err := e.Encode(v); err != nil {
 		return err
+	}
+	if redacting, ok := w.(*redact.Writer); ok { // It encodes each string again, so it must come before the escaping.
+		var redacted bytes.Buffer
+		buffered := redact.Writer{To: &redacted, Secrets: redacting.Secrets}
+		if err := cmp.Or(redacting.Flush(), buffered.JSON(&text)); err != nil {
+			return err
+		}
+		w, text = redacting.To, redacted
 	}
 	_, err := w.Write(bytes.ReplaceAll(text.Bytes(), []byte("##["), []byte(`##\u005b`))) // see WithoutCommands
 	return err
