@@ -40,6 +40,10 @@ func (c *Compiler) rejectAmbiguous(x *compilation) {
 	x.update(c.attachments.RejectAmbiguous(x.Program))
 }
 
+func (c *Compiler) answerPreflights(x *compilation) {
+	x.Program = c.attachments.AnswerPreflights(x.Admitted, x.Program)
+}
+
 // withholdPolicies records the RoutePolicies and other gateways' policies that admission or tenancy removed, and calls changed for
 // each that differs from the last compile. Their front end still receives them, marked as Withheld, and closes their targets.
 func (c *Compiler) withholdPolicies(admitted *snapshot.Snapshot, changed func(snapshot.Ref)) {

@@ -176,7 +176,7 @@ func (c *Compiler) Preview(adjust func(*snapshot.Object, *ir.Fragments) *ir.Frag
 		preview.adjust = adjust
 	}
 	preview.attachments.Preview = true
-	preview.omit("ignored-guards", "reject-ambiguous", "emit", "wasm-xds")
+	preview.omit("ignored-guards", "reject-ambiguous", "answer-preflights", "emit", "wasm-xds")
 	return preview
 }
 

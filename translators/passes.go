@@ -35,6 +35,7 @@ func pipeline() []pass {
 		{"redirect-first", (*Compiler).redirectFirst, emitTime},
 		{"fail-closed", (*Compiler).failClosed, emitTime},
 		{"reject-ambiguous", (*Compiler).rejectAmbiguous, emitTime},
+		{"answer-preflights", (*Compiler).answerPreflights, emitTime},
 		{"emit", (*Compiler).emit, emitTime},
 		{"wasm-xds", (*Compiler).wasmXDS, emitTime},
 		{"report", (*Compiler).finish, emitTime},

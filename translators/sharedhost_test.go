@@ -75,3 +75,25 @@ func TestSharedServiceWithoutTheGuardsGetsAWarning(t *testing.T) {
 		})
 	}
 }
+
+func TestServicesWithTheSamePodsGetAWarning(t *testing.T) {
+	t.Parallel()
+	service := func(name, selector string) string {
+		return strings.Replace(manifestOf("Service", name, "ports: [{port: 80}], selector: {"+selector+"}"), "gateway.networking.k8s.io/v1", "v1", 1)
+	}
+	route := func(kind, backend string) string {
+		return routeOf(kind, "r", "hostnames: [a.test], rules: [{backendRefs: [{name: "+backend+", port: 80}]}]")
+	}
+	policy := manifestOf("RoutePolicy", "p", "targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: r}], ipAllow: [192.0.2.0/24]")
+	site := gatewayBase + gatewayWith(httpListener, "") + route("HTTPRoute", "pages") + route("GRPCRoute", "api") + service("pages", "app: a, tier: b") +
+		service("api", "app: other") + strings.Replace(policy, "gateway.networking.k8s.io/v1", "chancery.dev/v1alpha1", 1)
+	for selector, want := range map[string]bool{"app: a, tier: b": true, "app: a": true, "app: a, tier: b, track: c": true, "app: a, tier: c": false, "": false} {
+		t.Run(selector, func(t *testing.T) {
+			t.Parallel()
+			_, r := newScenario(t, site).edit(service("api", selector))
+			if got := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-ATTACH-710" }); got != want {
+				t.Errorf("want a warning: %t\n%v", want, r.Diagnostics)
+			}
+		})
+	}
+}

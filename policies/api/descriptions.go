@@ -165,6 +165,7 @@ var descriptions = map[string]map[string]string{
 		"localRateLimit.burst":            "Number of requests allowed at once. The default is the value of requests.",
 		"localRateLimit.perClientAddress": "Counts each client address separately. The default is false.",
 		"localRateLimit.perHeader":        "Counts each value of this request header separately. By default, all requests are counted together.",
+		"localRateLimit.skipFrom":         "Client addresses or CIDR ranges that skip this limit, and no other. By default, all clients are limited.",
 		"localRateLimit.perTarget":        "Counts all routes of a target together. The default is false, which counts each path match separately.",
 
 		"globalRateLimit":                                       "Sends descriptors to the RateLimitService, which holds the limits.",
@@ -195,7 +196,7 @@ var descriptions = map[string]map[string]string{
 
 		"timeouts":            "Request and idle timeouts.",
 		"timeouts.request":    "Time for the whole response, as a duration such as 30s. 0s disables it. The default is that of the route's API, or of the Module resource.",
-		"timeouts.idle":       "Time that a request may carry no data, as a duration such as 30s. 0s disables it. The default is 5m.",
+		"timeouts.idle":       "Time that a request or TCP connection may carry no data, as a duration such as 30s. 0s disables it. The default is 5m, or 1h for TCP.",
 		"retry":               "Retries failed requests.",
 		"retry.attempts":      "Number of retries after the first try, from 0 to 1000. The default is 1.",
 		"retry.conditions":    "Conditions of Envoy's retry_on, such as 5xx. The default is connect-failure, refused-stream and reset.",

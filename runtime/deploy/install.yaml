@@ -1511,6 +1511,11 @@ spec:
                     requests:
                       description: Number of requests allowed in each unit of time.
                       type: integer
+                    skipFrom:
+                      description: Client addresses or CIDR ranges that skip this limit, and no other. By default, all clients are limited.
+                      items:
+                        type: string
+                      type: array
                     unit:
                       description: 'Unit of time: Second, Minute or Hour.'
                       type: string
@@ -1889,7 +1894,7 @@ spec:
                   description: Request and idle timeouts.
                   properties:
                     idle:
-                      description: Time that a request may carry no data, as a duration such as 30s. 0s disables it. The default is 5m.
+                      description: Time that a request or TCP connection may carry no data, as a duration such as 30s. 0s disables it. The default is 5m, or 1h for TCP.
                       type: string
                     request:
                       description: Time for the whole response, as a duration such as 30s. 0s disables it. The default is that of the route's API, or of the Module resource.

@@ -148,8 +148,9 @@ func (s *editedSite) guardFields(version int, names string) (fields []string) {
 		"oidc": "oidc: {authorizationUrl: 'https://id.test/authorize', token: {url: 'http://id/token/', timeout: 1m}, logoutPath: /login/out-$N, " +
 			"clientId: $CLIENT, clientSecretRef: {name: credentials}}",
 		"hour-limit":   "localRateLimit: {requests: 9000$N, unit: Hour}",
-		"second-limit": "localRateLimit: {requests: 9000$N, unit: Second, perHeader: x-quota}",
+		"second-limit": "localRateLimit: {requests: 9000$N, unit: Second, perHeader: x-quota, skipFrom: ['2001:db8:$N::/48']}",
 		"client-limit": "localRateLimit: {requests: 9000$N, unit: Minute, perClientAddress: true}",
+		"exempt-limit": "localRateLimit: {requests: 1, unit: Hour, skipFrom: [127.0.0.0/8, '2001:db8:$N::/48']}",
 		"global-limit": "globalRateLimit: {descriptors: [{entries: [{key: version, value: v$N}, {key: hold, header: x-hold}, {key: quota, header: x-quota}]}]}",
 		"body":         "bodyLimit: {maxBytes: 100$N}",
 		"session":      "sessionPersistence: {cookie: session-$N}",
@@ -179,7 +180,7 @@ func (s *editedSite) tenantA() string {
 	add("salted", "client-limit salted grpc-auth")
 	add("remote", "remote-jwt key second-limit")
 	add("login", "key hour-limit", s.guardFields(s.versions[partLogin], "oidc")...)
-	add("wasm", "key http-auth")
+	add("wasm", "key http-auth exempt-limit")
 	add("office", "office")
 	add("open", "", fmt.Sprintf("sessionPersistence: {header: x-keys-%d}", s.versions[partKeyURL]))
 	add(fmt.Sprint("moving-", routes), "key http-auth hour-limit")

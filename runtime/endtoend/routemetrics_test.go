@@ -1,9 +1,16 @@
 package endtoend
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
+
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/credentials/insecure"
+	grpcstatus "google.golang.org/grpc/status"
+	"google.golang.org/protobuf/types/known/emptypb"
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -81,4 +88,66 @@ func TestRouteMetricsWarnOnOldestEnvoy(t *testing.T) {
 		"--route-metrics", "--envoy", testenv.OldestEnvoy(t))
 	s.await("/api", 200)
 	testenv.Eventually(t, "the warning", func() bool { return strings.Contains(g.log.String(), "--route-metrics has no effect") })
+}
+
+func TestRouteMetricsTellFailuresFromSuccesses(t *testing.T) {
+	t.Parallel()
+	testenv.Integration(t)
+	// The name of a call's service selects its route and its outcome.
+	classes := map[string]string{"ok": "2", "notfound": "grpc4", "internal": "grpc5", "late": "grpc5", "closed": "grpc5", "limited": "grpc4", "hanging": "0", "left": "2"}
+	impatient, giveUp := context.WithCancel(t.Context())
+	defer giveUp()
+	handle := func(name string, stream grpc.ServerStream) error {
+		if name == "late" || name == "left" {
+			_ = stream.SendMsg(&emptypb.Empty{})
+		}
+		if name == "hanging" {
+			giveUp()
+		}
+		if name == "hanging" || name == "left" {
+			<-stream.Context().Done()
+		}
+		return grpcstatus.Error(map[string]codes.Code{"notfound": codes.NotFound, "internal": codes.Internal, "late": codes.DataLoss}[name], "")
+	}
+	method := grpc.StreamDesc{StreamName: "M", ServerStreams: true, Handler: func(name any, s grpc.ServerStream) error { return handle(name.(string), s) }}
+	s := guardedSite{t, porttest.Free(t, 2)}
+	site := join(s.listeners(), patientModule, service("pages", newBackend(t, "pages", nil)), routeOfEachKind("ready", "pages"),
+		policyOn("closed", "GRPCRoute/closed", "basicAuth: {secretRef: {name: absent}}"), policyOn("limited", "GRPCRoute/limited", "localRateLimit: {requests: 1, unit: Hour}"))
+	port := grpcServer(t, func(server *grpc.Server) {
+		for name := range classes {
+			server.RegisterService(&grpc.ServiceDesc{ServiceName: name, HandlerType: new(any), Streams: []grpc.StreamDesc{method}}, name)
+			site = join(site, gatewayRoute("GRPCRoute", name, "", "http", "rules: [{matches: [{method: {service: "+name+"}}], "+toWeb+"}]"))
+		}
+	})
+	g := start(t, map[string]string{"site.yaml": join(site, service("web", &backend{port: port}))}, "--route-metrics")
+	s.await("/ready", 200)
+	client, err := grpc.NewClient(fmt.Sprint("127.0.0.1:", s.ports[1]), grpc.WithTransportCredentials(insecure.NewCredentials()))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	call := func(ctx context.Context, name string) {
+		ctx, leave := context.WithCancel(ctx)
+		defer leave()
+		stream, err := client.NewStream(ctx, &method, "/"+name+"/M")
+		for err == nil {
+			err = stream.RecvMsg(&emptypb.Empty{})
+			if name == "left" {
+				return
+			}
+		}
+	}
+	call(t.Context(), "limited")
+	for name, class := range classes {
+		t.Run(name, func(t *testing.T) {
+			ctx := t.Context()
+			if name == "hanging" {
+				ctx = impatient
+			}
+			call(ctx, name)
+			route := fmt.Sprintf(`envoy_route_requests_total{tenant="",route_namespace="app",route_kind="GRPCRoute",route_name=%q`, name)
+			defer func() { t.Log(g.series(t, route)) }()
+			testenv.Eventually(t, "the class "+class, func() bool { return g.series(t, fmt.Sprintf("%s,envoy_response_code_class=%q", route, class)) != "" })
+		})
+	}
 }

@@ -15,7 +15,7 @@ import (
 var (
 	descByCode = prometheus.NewDesc("chancery_diagnostics_by_code", "Current diagnostics. The tenant is empty for an object outside the namespaces of Tenants.",
 		[]string{"code", "severity", "tenant"}, nil)
-	descEndpoints = prometheus.NewDesc("chancery_backend_ready_endpoints", "Ready endpoints in the EndpointSlices of each Service that a served route uses. The tenant is that of the route.",
+	descEndpoints = prometheus.NewDesc("chancery_backend_ready_endpoints", "Ready endpoints in the EndpointSlices of each Service that a served route or its guard uses. The tenant is that of the route or guard.",
 		[]string{"tenant", "service_namespace", "service_name"}, nil)
 )
 

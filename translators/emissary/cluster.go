@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -112,8 +113,8 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 	default:
 		l.discover(c, u, kind, svc)
 	}
-	if tls != nil && tls.SNI == "" && c.Service != "" {
-		tls.SNI = serviceport.ExternalServerName(l.v.Service(c.Namespace, c.Service))
+	if tls != nil {
+		tls.SNI = l.serverName(c, u)
 	}
 	hash := l.balance(c, u, kind, svc)
 	l.healthChecks(c, u.healthChecks)
@@ -127,6 +128,22 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 	c.Name = clusterName(c, u.tag, l.scratch[:0])
 	l.out.Clusters = append(l.out.Clusters, c)
 	return c, hash, svc
+}
+
+// serverName returns the SNI of a cluster with TLS, or "".
+func (l *translation) serverName(c *ir.Cluster, u upstream) string {
+	if c.TLS.SNI != "" {
+		return hostname.WithoutPort(c.TLS.SNI) // host_rewrite can have a port
+	}
+	if c.Service != "" {
+		if o := l.v.Service(c.Namespace, c.Service); o != nil {
+			return serviceport.ExternalServerName(o)
+		}
+	}
+	if u.autoHostRewrite && c.Discovery != ir.DiscoveryStatic {
+		return strings.TrimSuffix(c.Host, ".")
+	}
+	return ""
 }
 
 // discover decides how the endpoints are found.

@@ -54,7 +54,7 @@ func (e *Emitter) bucketsOf(r *ir.Route, set *guards.Set) *corev3.Metadata {
 			subject, owner = routeIdentity(r), r.Origins
 		}
 		// Of two equal limits, the one that more routes share runs out first. Inherited features come first.
-		if id := set.BucketKey(x.LocalRateLimit); buckets[id] == "" || x.LocalRateLimit.PerTarget {
+		if id := set.BucketKey(guards.LimitID(x)); buckets[id] == "" || x.LocalRateLimit.PerTarget {
 			buckets[id] = e.bucketOwner(owner) + "/" + guards.ShortHash(x.Origins, subject)
 		}
 		refillMillis = max(refillMillis, x.LocalRateLimit.IntervalMillis/int64(max(x.LocalRateLimit.Requests, 1)), 1)

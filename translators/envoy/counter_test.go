@@ -17,7 +17,7 @@ func TestBucketsBelongToTheTenantOfTheirRoute(t *testing.T) {
 	prog, e := featureProgram(own, common), NewEmitter(Options{})
 	owners := func() (list []string) {
 		for i, r := range tableOf(t, e.Emit(prog).Resources, prog.RouteConfigs[0].Name).VirtualHosts[0].Routes {
-			id := guards.LimitID([]*ir.Route{own, common}[i].Features[0].LocalRateLimit)
+			id := guards.LimitID([]*ir.Route{own, common}[i].Features[0])
 			owner, _, _ := strings.Cut(r.Metadata.FilterMetadata[guards.BucketMetadata].Fields[id].GetStringValue(), "/")
 			list = append(list, owner)
 		}

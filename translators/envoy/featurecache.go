@@ -220,7 +220,7 @@ func (e *Emitter) routeGuards(r *ir.Route, list []*cachedFeature) (set *guards.S
 	}
 	for i, c := range list {
 		if f := set.CheckSkipList(&c.Feature); len(f) > 0 {
-			report(r.Features[i], f, snapshot.Warning, "authenticate every client")
+			report(r.Features[i], f, snapshot.Warning, "apply it to every client")
 		}
 	}
 	if e.older(guards.FeatureChainMinor) {

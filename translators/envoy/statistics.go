@@ -27,7 +27,7 @@ func isStatistics(l *accesslogv3.AccessLog) bool {
 
 // tenantStatistics returns the logger that counts the requests of each tenant.
 func tenantStatistics(f *checks.Errors) *accesslogv3.AccessLog {
-	return statistics(&typev3.Scope{Prefix: "tenant", SharingName: tenantStatsLogger}, nil, nil, f)
+	return statistics(&typev3.Scope{Prefix: "tenant", SharingName: tenantStatsLogger}, statusClass, nil, nil, f)
 }
 
 // routeStatistics returns the logger that counts the requests of each route object. rejection is the chain's rejectionExpression.
@@ -38,14 +38,30 @@ func routeStatistics(rejection string, f *checks.Errors) *accesslogv3.AccessLog 
 	}
 	// Most responses come from a backend, and skip the search for a guard.
 	guard := &statsv3.Config_Tag{Name: "guard", ValueFormat: "%CEL(" + guards.CELDetails + " == 'via_upstream' ? '' : (" + rejection + ").guard)%"}
-	return statistics(&typev3.Scope{Prefix: "route", SharingName: routeStatsLogger}, route, []*statsv3.Config_Tag{guard}, f)
+	return statistics(&typev3.Scope{Prefix: "route", SharingName: routeStatsLogger}, outcomeClass(), route, []*statsv3.Config_Tag{guard}, f)
+}
+
+const statusClass = "response.code / 100"
+
+// outcomeClass returns a CEL expression like statusClass, which also finds the failures without an error status. A request without
+// a response has the class 0. A failed gRPC call has the status 200, and the class grpc4 or grpc5 for a client's or server's error.
+func outcomeClass() string {
+	const (
+		// Without a status, Envoy reports UNKNOWN. That is right if the backend resets the stream, but not if the client ends it.
+		hasStatus = "'grpc-status' in response.trailers || 'grpc-status' in response.headers || " + guards.CELDetails + ".startsWith('upstream_reset')"
+		isGRPC    = "'content-type' in response.headers && response.headers['content-type'].startsWith('application/grpc')"
+		// These are UNKNOWN, DEADLINE_EXCEEDED, INTERNAL, UNAVAILABLE and DATA_LOSS. Envoy turns a rate limit's 429 into UNAVAILABLE too.
+		isServerError = "response.grpc_status in [2, 4, 13, 14, 15] && !" + guards.CELDetails + ".endsWith('rate_limited')"
+	)
+	callFailed := isGRPC + " && response.code == 200 && response.grpc_status != 0 && (" + hasStatus + ")"
+	return fmt.Sprintf("!has(response.code) ? 0 : %s ? (%s ? 'grpc5' : 'grpc4') : %s", callFailed, isServerError, statusClass)
 }
 
 // statistics returns a logger with a counter and a histogram. Both have the tenant and the tags. The counter also has the status
 // class and counterTags.
-func statistics(scope *typev3.Scope, tags, counterTags []*statsv3.Config_Tag, f *checks.Errors) *accesslogv3.AccessLog {
+func statistics(scope *typev3.Scope, classExpression string, tags, counterTags []*statsv3.Config_Tag, f *checks.Errors) *accesslogv3.AccessLog {
 	tenant := []*statsv3.Config_Tag{{Name: "tenant", ValueFormat: tenantFormat}}
-	class := []*statsv3.Config_Tag{{Name: "envoy_response_code_class", ValueFormat: "%CEL(response.code / 100)%"}}
+	class := []*statsv3.Config_Tag{{Name: "envoy_response_code_class", ValueFormat: "%CEL(" + classExpression + ")%"}}
 	config := &statsv3.Config{
 		StatsScope: scope,
 		Counters: []*statsv3.Config_Counter{{

@@ -24,7 +24,7 @@ func (e *Emitter) withVariants(r *ir.Route, p *encodedRoute) *encodedRoute {
 		v := p
 		switch {
 		case route == r:
-		case filters.HasFixedCORS(r):
+		case r.HasFixedCORS():
 			v, p.usesUnavailable = e.buildRoute(r, route, nil, e.routeFeatures(route)), true
 		default:
 			v = e.buildRoute(r, route, e.missingClusters(route), e.routeFeatures(route))

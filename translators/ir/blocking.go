@@ -35,3 +35,12 @@ func (r *Route) Blocking() Blocking {
 
 // HasPolicyResponse reports whether the fixed response of a RoutePolicy, such as a maintenance page, replaces the route's backends.
 func (r *Route) HasPolicyResponse() bool { return r.Direct != nil && r.Direct.FromPolicy }
+
+// HasFixedCORS reports whether the route's CORS policy applies although the route does not forward. That holds for the fixed response
+// of a RoutePolicy, and for a route that responds to the preflight requests of another.
+func (r *Route) HasFixedCORS() bool {
+	if r.CORS == nil || r.Direct == nil {
+		return false
+	}
+	return r.Direct.FromPolicy || r.Direct.Replaces != nil
+}

@@ -27,7 +27,7 @@ type Feature struct {
 	Origins []Origin `json:"origins,omitempty"`
 	// At is the field of the origin that configures the feature, such as "spec.jwt".
 	At string `json:"at,omitempty"`
-	// SkipFrom lists the clients that skip this guard, which must authenticate. Their identity headers are still removed.
+	// SkipFrom lists the clients that skip this guard, which must be authentication or a rate limit. Their identity headers are still removed.
 	SkipFrom []AddressRange `json:"skipFrom,omitempty"`
 }
 

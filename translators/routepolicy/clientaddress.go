@@ -109,5 +109,5 @@ func readsClientAddress(g ir.Guards) bool {
 
 func featureReadsAddress(f *ir.Feature) bool {
 	limitsEachClient := f.LocalRateLimit != nil && f.LocalRateLimit.PerClientAddress
-	return targets.GuardsByAddress(f) || limitsEachClient
+	return targets.GuardsByAddress(f) || limitsEachClient || len(f.SkipFrom) > 0
 }

@@ -103,6 +103,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	} else {
 		t.exemptions(spec)
 		t.skipAuthentication(spec.SkipAuthenticationFrom)
+		t.skipLimit(spec.LocalRateLimit)
 		t.policy.Settings = traffic.Translate(t.Checker, spec)
 		t.checkBodyLimit()
 		t.addBackendCA()

@@ -5,6 +5,7 @@ import (
 	"net/netip"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -12,14 +13,8 @@ import (
 // the targets do not close.
 func (t *translation) skipAuthentication(list []string) {
 	const path = "spec.skipAuthenticationFrom"
-	ranges := allowList(t, path, list, t.skippingRange)
+	ranges := t.skipList(path, list, "every client must authenticate")
 	if len(ranges) == 0 {
-		return
-	}
-	if t.emissary.HasInvalidProxies(t.view) {
-		// Every client could have the address of a proxy, which may be in the list.
-		t.report(snapshot.Warning, codeNoEffect, path, "every client must authenticate, because the trusted proxies of the Module resource are invalid",
-			"correct its trusted_proxies and client_address_header")
 		return
 	}
 	applied := false
@@ -34,6 +29,27 @@ func (t *translation) skipAuthentication(list []string) {
 	if !applied {
 		t.noEffect(path, "this policy has no authentication", "move the field to the policy that has the login")
 	}
+}
+
+// skipLimit exempts clients from the policy's local rate limit, which may be nil.
+func (t *translation) skipLimit(c *v1alpha1.LocalRateLimit) {
+	for _, g := range t.policy.Guards {
+		if g.Feature.Traits().Guard == ir.GuardRateLimit {
+			g.Feature.SkipFrom = t.skipList("spec.localRateLimit.skipFrom", c.SkipFrom, "every client is limited")
+		}
+	}
+}
+
+// skipList returns the ranges of the clients that skip a guard. otherwise describes the guard without the list.
+func (t *translation) skipList(path string, list []string, otherwise string) []ir.AddressRange {
+	ranges := allowList(t, path, list, t.skippingRange)
+	if len(ranges) > 0 && t.emissary.HasInvalidProxies(t.view) {
+		// Every client could have the address of a proxy, which may be in the list.
+		t.report(snapshot.Warning, codeNoEffect, path, otherwise+", because the trusted proxies of the Module resource are invalid",
+			"correct its trusted_proxies and client_address_header")
+		return nil
+	}
+	return ranges
 }
 
 // skippingRange rejects a range with host bits. "192.0.2.7/3" for "192.0.2.7/32" would exempt an eighth of all addresses.

@@ -231,11 +231,10 @@ func allowsUpgrade(route *ir.Route, upgrade string) bool {
 	return route.Forward != nil && slices.ContainsFunc(route.Forward.Upgrades, func(u string) bool { return strings.EqualFold(u, upgrade) })
 }
 
-// preflight reports whether the CORS filter responds to the request itself. It does so only on routes that forward, or that have
-// the fixed response of a RoutePolicy.
+// preflight reports whether the CORS filter responds to the request itself.
 func preflight(route *ir.Route, x *normalizedRequest) bool {
 	origin := x.first("origin")
-	runsFilter := route.Forward != nil || route.HasPolicyResponse()
+	runsFilter := route.Forward != nil || route.HasFixedCORS()
 	if route.CORS == nil || !runsFilter || x.method != "OPTIONS" || origin == "" || x.first("access-control-request-method") == "" {
 		return false
 	}

@@ -103,7 +103,7 @@ func settingSteps(r *ir.Route) (steps []FilterStep) {
 	if r == nil {
 		return steps
 	}
-	if appliesCORS := r.Forward != nil || r.HasPolicyResponse(); appliesCORS && r.CORS != nil {
+	if appliesCORS := r.Forward != nil || r.HasFixedCORS(); appliesCORS && r.CORS != nil {
 		origins := strings.Join(slices.Concat(r.CORS.Origins, r.CORS.OriginRegex), ", ")
 		steps = append(steps, FilterStep{Name: ir.FilterCORS, Does: "allows the origins " + cmp.Or(origins, "(none)")})
 	}

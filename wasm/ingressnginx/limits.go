@@ -2,7 +2,9 @@ package main
 
 import (
 	"cmp"
+	"fmt"
 	"math"
+	"strings"
 
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
@@ -11,8 +13,9 @@ func (l *location) limit() {
 	if size := l.size("proxy-body-size", 1<<20); size > 0 {
 		l.addFeature("proxy-body-size", sdk.Feature{BodyLimit: &sdk.BodyLimit{MaxBytes: size}})
 	}
-	l.limitRequests("limit-rps", 1000)
-	l.limitRequests("limit-rpm", 60_000)
+	exempt := l.unlimitedClients()
+	l.limitRequests("limit-rps", 1000, exempt)
+	l.limitRequests("limit-rpm", 60_000, exempt)
 	if rate := l.number("limit-rate", 0); rate > 0 {
 		// The fault filter limits each response, as nginx does. The bandwidth limit filter would limit their sum.
 		config := sdk.Message("envoy.extensions.filters.http.fault.v3.HTTPFault", map[string]any{"response_rate_limit": map[string]any{
@@ -22,14 +25,31 @@ func (l *location) limit() {
 	}
 }
 
-func (l *location) limitRequests(name string, intervalMillis int64) {
+// unlimitedClients reads the allow list of the limits. Without an invalid entry more clients are limited, so the route does not close.
+func (l *location) unlimitedClients() (list []sdk.AddressRange) {
+	name := "limit-allowlist"
+	if older := "limit-whitelist"; l.text(older) != "" && l.text(name) == "" {
+		name = older
+	}
+	for i, text := range strings.Split(l.text(name), ",") {
+		text = strings.TrimSpace(text)
+		if r, ok := parseRange(text); ok {
+			list = append(list, r)
+		} else if text != "" {
+			l.warn(name, fmt.Sprintf("entry %d is not a valid IP address or CIDR range, so it is ignored", i+1), "write a list such as 10.0.0.0/8,192.0.2.7")
+		}
+	}
+	return list
+}
+
+func (l *location) limitRequests(name string, intervalMillis int64, exempt []sdk.AddressRange) {
 	rate := l.number(name, 0)
 	if rate == 0 {
 		return
 	}
 	// nginx admits one request in addition to the burst.
 	burst := uint64(rate)*uint64(cmp.Or(l.number("limit-burst-multiplier", 5), 5)) + 1
-	l.addGuard(name, sdk.Feature{LocalRateLimit: &sdk.LocalRateLimit{
+	l.addGuard(name, sdk.Feature{SkipFrom: exempt, LocalRateLimit: &sdk.LocalRateLimit{
 		Requests: rate, IntervalMillis: intervalMillis, Burst: uint32(min(burst, math.MaxUint32)),
 		PerClientAddress: true, Status: l.number("limit-req-status-code", 503),
 	}})

@@ -17,7 +17,7 @@ type Feature struct {
 	Custom             *CustomFilter       `json:"custom,omitzero"`
 	Origins            []Origin            `json:"origins,omitzero"`
 	At                 string              `json:"at,omitzero"`
-	// SkipFrom lists the clients that skip this feature, which must authenticate.
+	// SkipFrom lists the clients that skip this feature, which must be authentication or a rate limit.
 	SkipFrom []AddressRange `json:"skipFrom,omitzero"`
 	Unknown  `json:"-"`
 }

@@ -55,9 +55,9 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			guard.Allow, guard.Deny = authorizationRules(f.Authorization.Allow), authorizationRules(f.Authorization.Deny)
 		case f.LocalRateLimit != nil:
 			l := f.LocalRateLimit
-			r.RateLimit.Local = append(r.RateLimit.Local, LocalRateLimit{l.Requests, l.IntervalMillis, cmp.Or(l.Burst, l.Requests), l.PerClientAddress, l.PerHeader})
+			r.RateLimit.Local = append(r.RateLimit.Local, LocalRateLimit{l.Requests, l.IntervalMillis, cmp.Or(l.Burst, l.Requests), l.PerClientAddress, l.PerHeader, guard.SkipFrom})
 		}
-		if guard.Anonymous || len(guard.SkipFrom) > 0 {
+		if traits.Guard == ir.GuardAuthentication && !f.AlwaysAuthenticates() {
 			r.Auth.Optional = append(r.Auth.Optional, guard)
 		} else {
 			r.Guards = append(r.Guards, guard)

@@ -145,7 +145,7 @@ type Guard struct {
 	Providers   []JWTProvider `json:"providers" doc:"Accepted issuers of a jwt guard, or of the ID token of an oidc guard"`
 
 	Anonymous            bool              `json:"anonymous,omitzero" doc:"True for an optional JWT, which admits requests without a token. Only in auth.optional"`
-	SkipFrom             []string          `json:"skip_from,omitzero" doc:"CIDR ranges of the clients that skip the guard. Only in auth.optional"`
+	SkipFrom             []string          `json:"skip_from,omitzero" doc:"CIDR ranges of the clients that skip the guard. Only in auth.optional, and for a rate limit"`
 	Context              map[string]string `json:"context_extensions,omitzero" doc:"Context that an externalAuth guard sends"`
 	ClientAuthentication string            `json:"client_authentication,omitzero" oneof:"Basic Post" doc:"How an oidc guard sends its client secret"`
 
@@ -296,11 +296,12 @@ type RateLimit struct {
 
 // LocalRateLimit is one token bucket.
 type LocalRateLimit struct {
-	Requests         uint32 `json:"requests"`
-	Interval         int64  `json:"interval_ms"`
-	Burst            uint32 `json:"burst"`
-	PerClientAddress bool   `json:"per_client_address"`
-	PerHeader        string `json:"per_header"`
+	Requests         uint32   `json:"requests"`
+	Interval         int64    `json:"interval_ms"`
+	Burst            uint32   `json:"burst"`
+	PerClientAddress bool     `json:"per_client_address"`
+	PerHeader        string   `json:"per_header"`
+	SkipFrom         []string `json:"skip_from,omitzero" doc:"CIDR ranges of the clients that skip the limit"`
 }
 
 // Host is input.host.

@@ -188,6 +188,12 @@ rate:
   ingresses: [{PATH: /second, limit-rps: 1}, {PATH: /minute, limit-rpm: 1, limit-burst-multiplier: 1}, {limit-rate: 100, limit-connections: 1}]
   requests: [[/second, 200], [/second, 200], [/second, 200], [/minute, 200], [/minute, 200], [/, 200, backend a]]
   report: [2 warning limit-connections]
+unlimited:
+  ingresses:
+  - {limit-rpm: 1, limit-burst-multiplier: 1, limit-allowlist: "192.0.2.1, 127.0.0.0/8"}
+  - {PATH: /old, limit-rpm: 1, limit-burst-multiplier: 1, limit-whitelist: "127.0.0.1,office"}
+  requests: [[/, 200], [/, 200], [/, 200], [/, 200], [/old, 200], [/old, 200], [/old, 200], [/old, 200]]
+  report: [1 warning limit-whitelist]
 cors:
   ingresses:
   - {enable-cors: true, auth-url: AUTH_URL}

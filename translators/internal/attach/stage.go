@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -43,7 +44,10 @@ type Stage struct {
 	redirects ir.Rewriter[redirects]
 	chains    chainFacts
 	// sharedHosts caches CheckSharedHosts.
-	sharedHosts ir.Rewriter[[]missingGuard]
+	sharedHosts ir.Rewriter[sharedHost]
+	// preflights and preflightRoutes cache AnswerPreflights.
+	preflights      ir.Rewriter[struct{}]
+	preflightRoutes routecache.Cache[*ir.Route]
 }
 
 type routeKey struct {
@@ -134,8 +138,8 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 		return false
 	})
 	p.reportRedirectsOnly()
-	p.addBackends()
 	p.result.Program = s.tables.Listeners(p.result.Program, p.guardStreams)
+	p.addBackends()
 	p.findClosedChains()
 	s.lastBackends = p.backends
 	p.result.Diagnostics = snapshot.SortDiagnostics(p.result.Diagnostics)

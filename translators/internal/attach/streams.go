@@ -13,7 +13,7 @@ var codeOpenStream = snapshot.Notice.Code("CH-ATTACH-015", "A Gateway's guards d
 	"A RoutePolicy on a whole Gateway or ListenerSet applies only to its HTTP and HTTPS listeners. The named route accepts clients without its guards.",
 	"Target the TCP or TLS route, or its listener, with ipAllow or ipDeny. If the route is public, name the HTTP listeners in sectionName.")
 
-// guardStreams adds the policies' IP lists to the TCP chains of a listener, and records the chains whose guards cannot be applied.
+// guardStreams adds the policies' IP lists and settings to the TCP chains of a listener, and records the chains whose guards cannot be applied.
 func (p *pass) guardStreams(l *ir.Listener) *ir.Listener {
 	chains := ir.Replace(l.Chains, func(c *ir.FilterChain) *ir.FilterChain {
 		if c.TCP == nil {
@@ -52,6 +52,7 @@ func (p *pass) guardStream(l *ir.Listener, c *ir.FilterChain) *ir.FilterChain {
 		p.reportOpenStream(c, route, own)
 		lists = append(lists, own...)
 	}
+	c = p.withStreamSettings(l, c)
 	if len(lists) == 0 {
 		return c
 	}
@@ -72,9 +73,7 @@ func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (li
 			p.reportStream(route, l, snapshot.Error, "is rejected, so the route closes its connections")
 			return nil, false
 		}
-		if !targets.LimitsAccess(l.RoutePolicy) && len(l.Skip) == 0 {
-			p.reportStream(route, l, snapshot.Warning, targets.NoStreamEffect)
-		}
+		p.reportIgnoredSettings(route, l)
 		for _, g := range l.Guards {
 			switch {
 			case a.skips(l, g):

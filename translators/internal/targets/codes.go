@@ -10,8 +10,9 @@ var CodeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting 
 // CodeStream reports a policy that closes a stream route, or has no effect on it.
 var CodeStream = snapshot.Unresolved.Code("CH-ATTACH-012", "A guard cannot be applied to a TCP, TLS or UDP route",
 	"A RoutePolicy applies to a route that forwards whole connections, or names its listener. TCP and TLS routes support only ipAllow and "+
-		"ipDeny, and UDP routes no guard. With another guard, the route closes its connections. Rate limits and traffic settings are only ignored.",
-	"Use a valid policy with only IP lists for a TCP or TLS route, or change the annotation, targetRefs or selector that binds the policy.")
+		"ipDeny, and UDP routes no guard. With another guard, the route closes its connections. Rate limits and traffic settings are only ignored, "+
+		"except timeouts.idle and backend.proxyProtocol of a policy that names only TCPRoutes and TLSRoutes.",
+	"Give TCP and TLS routes their own policy, with targetRefs and only IP lists, timeouts.idle or backend.proxyProtocol, or change the binding.")
 
 var (
 	codeUnavailable = snapshot.Unresolved.Code("CH-ATTACH-011", "A route waits for a RoutePolicy",

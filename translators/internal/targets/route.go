@@ -220,6 +220,7 @@ func (r *resolution) attach(p *policy, applied *ir.RoutePolicy, binding ir.Bindi
 		r.closesStream = true
 		r.diagnose(p.ref, snapshot.Error, CodeStream, path, p.ref.String()+" "+UnusableStreamGuard, CodeStream.Cure)
 	case LimitsAccess(applied) || len(applied.Skip) > 0: // The attach package applies IP lists and exemptions.
+	case StreamSettings(applied, r.object.Ref) != ir.TrafficSettings{}:
 	case binding == ir.ByName || listsKind(p.spec(), r.object.Kind):
 		r.diagnose(p.ref, snapshot.Warning, CodeStream, path, p.ref.String()+" "+NoStreamEffect, CodeStream.Cure)
 	}

@@ -3,6 +3,7 @@ package targets
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -22,10 +23,25 @@ func ClosesStream(g ir.PolicyGuard, udp bool) bool {
 
 // GuardsByAddress reports whether a feature, which may be nil, admits or rejects clients by their address. A rate limit does not.
 func GuardsByAddress(f *ir.Feature) bool {
-	if f == nil {
+	if f == nil || f.LocalRateLimit != nil {
 		return false
 	}
 	return f.Addresses != nil || f.Authorization.ReadsAddress() || len(f.SkipFrom) > 0
+}
+
+// StreamSettings returns the traffic settings that a policy gives a TCPRoute or TLSRoute in its targetRefs. A policy with any other
+// target gives none: its idle timeout is meant for requests, and a PROXY header breaks a server that does not expect it.
+func StreamSettings(p *ir.RoutePolicy, route ir.Origin) ir.TrafficSettings {
+	spec, ok := p.Origin.Spec.(*v1alpha1.RoutePolicySpec)
+	if !ok || len(spec.TargetSelectors) > 0 {
+		return ir.TrafficSettings{}
+	}
+	isOtherKind := func(ref v1alpha1.TargetRef) bool { return ref.Kind != "TCPRoute" && ref.Kind != "TLSRoute" }
+	isRoute := func(ref v1alpha1.TargetRef) bool { return ref.Kind == route.Kind && ref.Name == route.Name }
+	if slices.ContainsFunc(spec.TargetRefs, isOtherKind) || !slices.ContainsFunc(spec.TargetRefs, isRoute) {
+		return ir.TrafficSettings{}
+	}
+	return ir.TrafficSettings{IdleTimeoutMillis: p.Settings.IdleTimeoutMillis, BackendSettings: ir.BackendSettings{ProxyProtocol: p.Settings.ProxyProtocol}}
 }
 
 var closedRequest = &ir.EndpointRequest{Name: ir.ClosedCluster}

@@ -107,9 +107,12 @@ func (a *Reviewer) Review(ctx context.Context, mutate bool, text []byte) (respon
 	if !mutate {
 		a.warnAboutInstallation(q, r)
 	}
-	if !r.Allowed {
+	switch {
+	case ctx.Err() != nil && outcome != webhook.Passed:
+		outcome = webhook.Skipped // The API server may have stopped waiting, so even a rejection may have no effect.
+	case !r.Allowed:
 		outcome = webhook.Refused
-	} else if r.skipped {
+	case r.skipped:
 		outcome = webhook.Skipped
 	}
 	r.limitWarnings()

@@ -1,6 +1,7 @@
 package admission
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"strings"
@@ -51,6 +52,11 @@ func TestReviewsThatSkipValidation(t *testing.T) {
 			var got admissionReview
 			if err := json.Unmarshal(response, &got); err != nil {
 				t.Fatal(err)
+			}
+			late, cancel := context.WithTimeout(t.Context(), 0)
+			defer cancel()
+			if _, outcome, _ := a.Review(late, x.mutate, []byte(x.review)); (outcome == webhook.Skipped) == (x.outcome == webhook.Passed) {
+				t.Errorf("after the deadline, the result is %s", outcome)
 			}
 			r := got.Response
 			if outcome != x.outcome || r == nil || r.UID != "u-1" || r.Allowed != (x.outcome != webhook.Refused) || got.Request != nil {

@@ -19,12 +19,12 @@ groups:
     for: 5m
     labels: {severity: warning, audience: tenant}
     annotations:
-      summary: 'Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has no ready endpoints, so the requests of its routes fail.'
+      summary: 'Service {{ $labels.service_namespace }}/{{ $labels.service_name }} has no ready endpoints, so the requests that it serves or checks can fail.'
   - alert: ChanceryTenantRouteErrorRateHigh
     expr: >-
-      (sum by (namespace, job, tenant, route_namespace, route_kind, route_name) (rate(envoy_route_requests_total{tenant!="",route_name!="",envoy_response_code_class="5"}[5m])) > 1 / 60)
+      (sum by (namespace, job, tenant, route_namespace, route_kind, route_name) (rate(envoy_route_requests_total{tenant!="",route_name!="",envoy_response_code_class=~"5|grpc5|0"}[5m])) > 1 / 60)
       / sum by (namespace, job, tenant, route_namespace, route_kind, route_name) (rate(envoy_route_requests_total[5m])) > 0.05
     for: 5m
     labels: {severity: warning, audience: tenant}
     annotations:
-      summary: '{{ $labels.route_kind }} {{ $labels.route_namespace }}/{{ $labels.route_name }} responds to {{ $value | humanizePercentage }} of its requests with 5xx.'
+      summary: '{{ $labels.route_kind }} {{ $labels.route_namespace }}/{{ $labels.route_name }} fails {{ $value | humanizePercentage }} of its requests with 5xx, a gRPC server error or no response.'

@@ -321,8 +321,12 @@ func (c areaCandidate) confirm(s *solver, scope hostScope) searchResult {
 		return searchResult{}
 	}
 	further := slices.Concat(wanted.on(served.host), scope.conditions)
+	requests := closeRoute(c.table.config, c.table.host, served.idOf(c.route), further)
+	if c.area.takesGRPCBefore(c.wanted, served) {
+		requests = requests.exceptGRPC()
+	}
 	return searchResult{
-		closing: closeRoute(c.table.config, c.table.host, served.idOf(c.route), further),
+		closing: requests,
 		method:  cmp.Or(r[methodField], "GET"),
 		host:    cmp.Or(r[hostField], unlistedHost),
 		path:    cmp.Or(r[pathField], "/"),

@@ -24,6 +24,8 @@ type closing struct {
 	conditions []condition
 	// key is that of the conditions.
 	key string
+	// next, which may be nil, closes further requests of the same widening.
+	next *closing
 
 	listener, chain, serverName string
 }
@@ -50,8 +52,12 @@ func (r *rule) idOf(route *ir.Route) string {
 }
 
 func closeRoute(config *ir.RouteConfig, host *ir.VirtualHost, routeID string, further []condition) *closing {
-	parts := []string{config.Name, host.Name, routeID, key(further), ""}
-	return &closing{id: strings.Join(parts, "\x01"), table: tableName{config.Name, host.Name}, route: parts[2], conditions: further, key: parts[3]}
+	return closeRouteIn(tableName{config.Name, host.Name}, routeID, further)
+}
+
+func closeRouteIn(table tableName, routeID string, further []condition) *closing {
+	parts := []string{table.config, table.host, routeID, key(further), ""}
+	return &closing{id: strings.Join(parts, "\x01"), table: table, route: parts[2], conditions: further, key: parts[3]}
 }
 
 func closeChain(listener, chain, serverName string) *closing {
@@ -107,12 +113,14 @@ func (c *Closer) Set(widenings []Widening, omitted []*ir.Route) (changed bool) {
 	closings, rejected := make(map[string]activeClosing, len(c.closings)), c.idsOf(omitted)
 	for i := range widenings {
 		w := &widenings[i]
-		id := w.closing.id
-		// Of several causes, the smallest is kept, so that the result does not depend on their order.
-		if other, ok := closings[id]; !ok || w.Cause.Compare(other.cause) < 0 {
-			// A closing stays coarse, because its exact match would be rejected again.
-			coarse := rejected[id] || c.closings[id].coarse
-			closings[id] = activeClosing{w.closing, w.Cause, coarse}
+		for x := w.closing; x != nil; x = x.next {
+			id := x.id
+			// Of several causes, the smallest is kept, so that the result does not depend on their order.
+			if other, ok := closings[id]; !ok || w.Cause.Compare(other.cause) < 0 {
+				// A closing stays coarse, because its exact match would be rejected again.
+				coarse := rejected[id] || c.closings[id].coarse
+				closings[id] = activeClosing{x, w.Cause, coarse}
+			}
 		}
 	}
 	if maps.EqualFunc(closings, c.closings, func(a, b activeClosing) bool { return a.cause == b.cause && a.coarse == b.coarse }) {

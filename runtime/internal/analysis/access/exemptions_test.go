@@ -12,6 +12,7 @@ func TestDiffComparesRequestsWithoutCredentials(t *testing.T) {
 		required  = "jwt: {" + providers + "}"
 		optional  = "jwt: {optional: true, " + providers + "}"
 		skipped   = required + ", skipAuthenticationFrom: [192.0.2.0/24]"
+		limit     = "localRateLimit: {requests: 1, unit: Hour"
 		external  = "externalAuth: {grpc: {url: 'http://other'}, contextExtensions: "
 	)
 	// want is "" if access does not widen.
@@ -25,6 +26,8 @@ func TestDiffComparesRequestsWithoutCredentials(t *testing.T) {
 		{external + "{a: b}}", skipped, "is no longer required"},
 		{external + "{a: b}}", external + "{a: c}}", "is changed or replaced"},
 		{"backend: {tls: {}}", "backend: {tls: {insecureSkipVerify: true}}", "no longer encrypted or verified"},
+		{limit + "}", limit + ", skipFrom: [192.0.2.7]}", "client address 192.0.2.7 skips the local rate limit"},
+		{limit + ", skipFrom: [192.0.2.0/24]}", limit + ", skipFrom: [192.0.2.7]}", ""},
 		{optional, required, ""},
 		{skipped, required, ""},
 		{skipped, office, ""},

@@ -40,7 +40,7 @@ func (c *connection) featureWeakenings(was, now ir.Guards, routes ...*ir.Route) 
 		case ir.GuardAuthorization:
 			w = c.authorizationWeakening(f, successors, was, now)
 		case ir.GuardRateLimit:
-			w = localLimitWeakening(f, successors)
+			w = c.localLimitWeakening(f, successors)
 		default:
 			w = c.credentialWeakening(f, successors, was, now)
 		}
@@ -241,12 +241,20 @@ func acceptsFewerTokens(now, was ir.JWTProvider) bool {
 }
 
 // localLimitWeakening returns nil if one of the successors limits requests at least as much as f does.
-func localLimitWeakening(f *ir.Feature, successors []*ir.Feature) *Weakening {
-	keepsLimit := func(x *ir.Feature) bool { return limitsAtLeast(x.LocalRateLimit, f.LocalRateLimit) }
-	if slices.ContainsFunc(successors, keepsLimit) {
-		return nil
+func (c *connection) localLimitWeakening(f *ir.Feature, successors []*ir.Feature) *Weakening {
+	w := &Weakening{Guard: RateLimit, Detail: "the " + f.String() + " is raised or removed"}
+	for _, x := range successors {
+		switch client := newlySkipping(f, x); {
+		case !limitsAtLeast(x.LocalRateLimit, f.LocalRateLimit):
+		case client.exists():
+			w.client, w.Detail = client, "client address "+client.String()+" skips the "+f.String()
+		case len(x.SkipFrom) > 0 && c.clientAddressDiffers():
+			w.Detail, w.Origins = differentHop, slices.Concat(c.base.chain.Origins, c.next.chain.Origins)
+		default:
+			return nil
+		}
 	}
-	return &Weakening{Guard: RateLimit, Detail: "the " + f.String() + " is raised or removed"}
+	return w
 }
 
 // limitsAtLeast reports whether now has no higher rate, no larger burst and no more buckets than was.

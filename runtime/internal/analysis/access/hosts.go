@@ -225,7 +225,11 @@ func (at *site) closing(selector *exclusionIndex, scope []condition) *closing {
 	base, next := at.tables.base.rules[at.candidate.base], at.rule()
 	host := cmp.Or(base.host, next.host)
 	further := slices.Concat(base.on(host), selector.on(host), scope)
-	return closeRoute(at.conn.next.config, at.hosts.next.hosts[at.domains.next], next.idOf(at.candidate.Route), further)
+	requests := closeRoute(at.conn.next.config, at.hosts.next.hosts[at.domains.next], next.idOf(at.candidate.Route), further)
+	if at.tables.base.takesGRPCBefore(at.candidate.base, next) {
+		return requests.exceptGRPC()
+	}
+	return requests
 }
 
 // confirm looks for a request that both sides really send to the candidate's routes. If exclude is set, it returns the

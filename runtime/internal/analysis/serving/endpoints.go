@@ -9,13 +9,13 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Backend is a cluster to which a route object forwards requests or connections.
+// Backend is a cluster to which a route object forwards requests or connections, or which a guard calls.
 type Backend struct {
 	Route   snapshot.Ref
 	Cluster *ir.Cluster
 }
 
-// Backends returns the backends of all served routes, in no order.
+// Backends returns the backends of all served routes and the servers of their guards, in no order.
 func (t *Tracker) Backends() (all []Backend) {
 	routes := slices.AppendSeq(slices.Collect(maps.Keys(t.tables.objects)), maps.Keys(t.listeners.streams))
 	for _, ref := range routes {
@@ -27,7 +27,7 @@ func (t *Tracker) Backends() (all []Backend) {
 			all = append(all, Backend{ref, c})
 		}
 	}
-	return all
+	return slices.AppendSeq(all, maps.Keys(t.guardServers()))
 }
 
 // Ready returns the number of endpoints in r that accept the backend's requests. known is false if the backend is not a Service

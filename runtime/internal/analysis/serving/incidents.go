@@ -48,6 +48,7 @@ func (t *Tracker) Incidents(routes map[snapshot.Ref]*snapshot.Object, now time.T
 		t.addBackendIncidents(found, o, invalid)
 		t.addFailingIssuers(found, o.Ref)
 	}
+	t.addGuardServerIncidents(found, routes)
 	for _, l := range t.program.Listeners {
 		for _, chain := range l.Chains {
 			t.addServerCertificates(found, l, chain, routes, invalid)

@@ -48,6 +48,12 @@ func TestIncidents(t *testing.T) {
 	ready, unready := webSlice("ready: true"), webSlice("ready: false")
 	secrets := secretUntil("old", time.Now().Add(-time.Minute)) + secretUntil("new", time.Time{})
 	eachAPI := mapping("m", "a.test", "/m/", "") + ingressFor("i", "web", "a.test") + httpRoute("h", "a.test", "/") + objecttest.Manifest("TCPMapping", "t", "port: 9000, service: 'web:80'")
+	external := func(name, fields string) string {
+		return mapping(name, "a.test", "/"+name+"/", "service: 192.0.2.1, "+fields)
+	}
+	login := external("m", "") + external("o", "") +
+		objecttest.Manifest("RoutePolicy", "p", "targetRefs: [{group: getambassador.io, kind: Mapping, name: m}], externalAuth: {http: {url: 'http://web'}}")
+	const deadServer = "no endpoints: Service app/web has no ready endpoints, so it cannot check requests: m;"
 	for name, c := range map[string]struct {
 		// before and now are the slices of the compile, and of a later snapshot.
 		manifests, before, now string
@@ -61,6 +67,12 @@ func TestIncidents(t *testing.T) {
 		"a shadowed route has no backend":   {httpRoute("a", "a.test", "/") + httpRoute("b", "a.test", "/"), unready, unready, "no endpoints: .*: a;"},
 		"a backend without weight": {objecttest.Manifest("Service", "idle", "ports: [{port: 80}]") +
 			strings.Replace(httpRoute("h", "a.test", "/"), "port: 80}", "port: 80}, {name: idle, port: 80, weight: 0}", 1), ready, ready, ""},
+		"an auth server fails":    {login, ready, unready, deadServer},
+		"an auth server recovers": {login, unready, ready, ""},
+		"the AuthService fails": {external("m", "") + external("o", "bypass_auth: true") +
+			objecttest.Manifest("AuthService", "default/auth", "auth_service: web.app"), ready, unready, deadServer},
+		"the RateLimitService fails": {external("m", "labels: {ambassador: [{g: [{remote_address: {key: remote_address}}]}]}") + external("o", "") +
+			objecttest.Manifest("RateLimitService", "default/limits", "service: web.app, protocol_version: v3"), ready, unready, deadServer},
 		"a missing Service": {mapping("m", "a.test", "/", "service: absent"), "", "", "no backend: Service app/absent .*: m;"},
 		"one policy closes two routes": {mapping("m", "a.test", "/m/", "") + mapping("o", "a.test", "/o/", "") + brokenPolicy("p", emissaryGroup, "Host", "a"),
 			unready, unready, "closed: requests get status 503 because of RoutePolicy/app/p: .*: mo;"},

@@ -76,8 +76,8 @@ var (
 	_ = snapshot.Notice.Code("CH-ENVOY-024", "Tenants share guard state",
 		"Only version 0.3.0 reports this. There, one tenant's policy edit can reset another's rate limits or fetched keys.",
 		"Upgrade Chancery.")
-	CodeNotSkipped = snapshot.Notice.Code("CH-ENVOY-030", "Listed clients cannot skip authentication",
-		"A route has too many guards or lists for skipAuthenticationFrom to work. The listed clients must authenticate like all others. "+
+	CodeNotSkipped = snapshot.Notice.Code("CH-ENVOY-030", "Listed clients cannot skip a guard",
+		"A route has too many guards or lists for skipAuthenticationFrom or localRateLimit.skipFrom to work. The guard applies to every client. "+
 			"The limits are three different lists, and three API key or basic auth guards.",
 		"Use the same list in the route's policies, or fewer authentication guards.")
 	CodeIdentityMatch = snapshot.Notice.Code("CH-ENVOY-501", "Route matches on an identity header",

@@ -121,7 +121,7 @@ func OfRoute(r *ir.Route, global Global, features map[string]*anypb.Any, f *chec
 		}
 		out[name] = f.Pack("typed_per_filter_config."+name, m)
 	}
-	if HasFixedCORS(r) {
+	if r.HasFixedCORS() {
 		put(FixedCORSFilter, allowedOrigins(r.CORS, f))
 	} else if r.CORS != nil {
 		put(ir.FilterCORS, corsPolicy(r.CORS, f))

@@ -23,8 +23,6 @@ import (
 // route, because Envoy 1.36 cannot build it there.
 const FixedCORSFilter = "chancery.fixed_cors"
 
-func HasFixedCORS(r *ir.Route) bool { return r.CORS != nil && r.HasPolicyResponse() }
-
 // fixedCORS returns FixedCORSFilter for a listener. Envoy omits the headers without a value.
 var fixedCORS = sync.OnceValue(func() *hcmv3.HttpFilter {
 	headers := []*rulesv3.HeaderMutation{
@@ -59,7 +57,7 @@ func allowedOrigins(c *ir.CORS, f *checks.Errors) *matchingv3.ExtensionWithMatch
 
 // WithCORSValues adds the values that FixedCORSFilter reads to a route's metadata, which may be nil.
 func WithCORSValues(metadata *corev3.Metadata, r *ir.Route) *corev3.Metadata {
-	if !HasFixedCORS(r) {
+	if !r.HasFixedCORS() {
 		return metadata
 	}
 	values := map[string]string{}

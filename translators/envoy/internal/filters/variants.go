@@ -19,7 +19,7 @@ func variant(r *ir.Route, header ir.ValueMatch) *ir.Route {
 
 // VariantsOf returns the routes that replace r. It returns fewer than two if r needs none.
 func VariantsOf(r *ir.Route) []*ir.Route {
-	if HasFixedCORS(r) {
+	if r.HasFixedCORS() {
 		return []*ir.Route{preflightVariant(r), r}
 	}
 	maySplit := len(r.Features) > 0 || hasZstdAmongOthers(r)

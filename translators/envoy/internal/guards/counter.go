@@ -44,7 +44,8 @@ func counterDescriptor(c *ir.LocalRateLimit, local *routev3.RateLimit) *routev3.
 	}
 	out := proto.CloneOf(local)
 	bucket := out.Actions[0].GetMetadata()
-	bucket.DescriptorKey = fmt.Sprintf("%d/%d/%d/%s", c.Requests, c.IntervalMillis, cmp.Or(c.Burst, c.Requests), bucket.DescriptorKey)
+	// The ID leaves out the skip list, so that an edit of the list keeps the counts.
+	bucket.DescriptorKey = fmt.Sprintf("%d/%d/%d/%s", c.Requests, c.IntervalMillis, cmp.Or(c.Burst, c.Requests), limitID(c, ""))
 	return out
 }
 
@@ -66,7 +67,7 @@ func (b *setBuilder) addCounter(id SlotID, limits []*featureFilter, domain strin
 			continue
 		}
 		counted := proto.CloneOf(x.counted)
-		counted.Actions[0].GetMetadata().MetadataKey = routeMetadataAction(BucketMetadata, b.BucketKey(x.limit), "").GetMetadata().MetadataKey
+		counted.Actions[0].GetMetadata().MetadataKey = routeMetadataAction(BucketMetadata, b.BucketKey(x.limitID), "").GetMetadata().MetadataKey
 		descriptors = append(descriptors, counted)
 	}
 	if len(descriptors) == 0 {

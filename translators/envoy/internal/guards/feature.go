@@ -83,8 +83,9 @@ type featureFilter struct {
 	exemptions []exemption
 	// condition is set for a filter that only checks it.
 	condition *configv3.Principal
-	// limit is set for a local rate limit.
-	limit *ir.LocalRateLimit
+	// limit and limitID are set for a local rate limit.
+	limit   *ir.LocalRateLimit
+	limitID string
 	// counted describes a long rate limit to the counter.
 	counted *routev3.RateLimit
 	// origins are those of the feature.

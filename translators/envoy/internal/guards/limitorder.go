@@ -98,11 +98,13 @@ func rate(c *ir.LocalRateLimit) float64 { return float64(c.Requests) / float64(c
 // moved returns a limit for another slot. It reads its bucket from another key of the route's metadata, because the usual slot
 // would otherwise apply the limit too, as soon as another route has it there.
 func (b *setBuilder) moved(x *featureFilter, to SlotID) *featureFilter {
-	id := LimitID(x.limit)
+	id := x.limitID
 	key := id + "-" + to.String()
 	b.movedLimits[id] = key
 	m := proto.CloneOf(x.message.(*limitv3.LocalRateLimit))
-	m.RateLimits[0].Actions[0] = routeMetadataAction(BucketMetadata, key, "")
+	for _, limit := range m.RateLimits {
+		limit.Actions[0] = routeMetadataAction(BucketMetadata, key, "")
+	}
 	for _, d := range m.Descriptors {
 		d.Entries[0].Key = key
 	}
@@ -111,9 +113,8 @@ func (b *setBuilder) moved(x *featureFilter, to SlotID) *featureFilter {
 	return &out
 }
 
-// BucketKey returns the key of BucketMetadata under which the routes of the set name their bucket of a limit. s may be nil.
-func (s *Set) BucketKey(c *ir.LocalRateLimit) string {
-	id := LimitID(c)
+// BucketKey returns the key of BucketMetadata under which the routes of the set name their bucket for a LimitID. s may be nil.
+func (s *Set) BucketKey(id string) string {
 	if s == nil {
 		return id
 	}

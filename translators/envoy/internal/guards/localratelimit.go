@@ -44,15 +44,21 @@ const (
 
 // LimitID is equal for limits that differ only in their buckets. They share descriptors, because a limited request reads all those
 // of its slot.
-func LimitID(c *ir.LocalRateLimit) string {
-	return ShortHash(c.Requests, c.IntervalMillis, c.Burst, c.PerClientAddress, c.PerHeader, c.Status)
+func LimitID(f *ir.Feature) string { return limitID(f.LocalRateLimit, skipListID(f)) }
+
+func limitID(c *ir.LocalRateLimit, skipList string) string {
+	id := ShortHash(c.Requests, c.IntervalMillis, c.Burst, c.PerClientAddress, c.PerHeader, c.Status)
+	if skipList == "" {
+		return id
+	}
+	return ShortHash(id, skipList)
 }
 
 func translateLocalRateLimit(b *featureBuilder, c *ir.LocalRateLimit) {
 	if c.IntervalMillis < minIntervalMillis || c.IntervalMillis > maxIntervalMillis {
 		b.invalid("intervalMillis", "must be between %d ms and one year", minIntervalMillis)
 	}
-	id, status := LimitID(c), cmp.Or(c.Status, http.StatusTooManyRequests)
+	id, status := limitID(c, b.skip.id), cmp.Or(c.Status, http.StatusTooManyRequests)
 	// A request that matches no descriptor is rejected: its route names a limit that the slot lacks.
 	m := limitFilter("route", status, 0)
 	m.AlwaysConsumeDefaultTokenBucket, m.MaxDynamicDescriptors = wrapperspb.Bool(false), wrapperspb.UInt32(maxBuckets)
@@ -84,9 +90,10 @@ func translateLocalRateLimit(b *featureBuilder, c *ir.LocalRateLimit) {
 		order = orderRateLimit
 	}
 	m.RateLimits = []*routev3.RateLimit{limit}
+	b.skip.exemptFromLimit(m)
 	x := b.add(order, m)
 	x.identify(id, false)
-	x.limit, x.counted = c, counterDescriptor(c, limit)
+	x.limit, x.limitID, x.counted = c, id, counterDescriptor(c, limit)
 	x.entry = entryPrefix + "limit" + strconv.Itoa(int(status))
 }
 
@@ -113,7 +120,7 @@ func mergeLimits(filters map[string]*featureFilter, markKey string) map[string]*
 	actions := []*routev3.RateLimit{{Actions: []*routev3.RateLimit_Action{routeMetadataAction(limitedMetadata, markKey, "no")}}}
 	descriptors := []*descriptorv3.LocalRateLimitDescriptor{{
 		Entries:     []*descriptorv3.RateLimitDescriptor_Entry{{Key: markKey, Value: "no"}},
-		TokenBucket: &typev3.TokenBucket{MaxTokens: math.MaxInt32, TokensPerFill: wrapperspb.UInt32(math.MaxInt32), FillInterval: build.Millis(minIntervalMillis)},
+		TokenBucket: unlimitedBucket(),
 	}}
 	byEntry := map[string]*limitv3.LocalRateLimit{}
 	for _, name := range wire.SortedKeys(limits) {
@@ -121,13 +128,17 @@ func mergeLimits(filters map[string]*featureFilter, markKey string) map[string]*
 		actions, descriptors, byEntry[limits[name].entry] = append(actions, m.RateLimits...), append(descriptors, m.Descriptors...), m
 	}
 	// Envoy takes tokens in the order of the limits' rates. At equal rates, a client over its own limit must not use up a common one.
-	slices.SortStableFunc(actions, func(a, b *routev3.RateLimit) int { return len(b.Actions) - len(a.Actions) })
+	slices.SortStableFunc(actions, func(a, b *routev3.RateLimit) int { return bucketDimensions(b) - bucketDimensions(a) })
 	for entry, m := range byEntry {
 		m = proto.CloneOf(m)
 		m.RateLimits, m.Descriptors = actions, descriptors
 		out[entry] = &featureFilter{name: FeaturePrefix + entry, entry: entry, config: build.Pack(m)}
 	}
 	return out
+}
+
+func unlimitedBucket() *typev3.TokenBucket {
+	return &typev3.TokenBucket{MaxTokens: math.MaxInt32, TokensPerFill: wrapperspb.UInt32(math.MaxInt32), FillInterval: build.Millis(minIntervalMillis)}
 }
 
 // limitFilter returns a filter whose default bucket has the tokens, and is practically never refilled.

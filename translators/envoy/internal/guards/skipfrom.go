@@ -44,15 +44,23 @@ type exemption struct {
 	instead *featureFilter
 }
 
+// skipListID returns "" for a feature without a list.
+func skipListID(f *ir.Feature) string {
+	if len(f.SkipFrom) == 0 {
+		return ""
+	}
+	return ShortHash(f.SkipFrom)
+}
+
 // setSkipList is called before the feature's translator.
 func (b *featureBuilder) setSkipList(f *ir.Feature) {
 	if len(f.SkipFrom) == 0 {
 		return
 	}
-	if f.Traits().Guard != ir.GuardAuthentication {
-		b.invalid("skipFrom", "only authentication can be skipped")
+	if f.Traits().Guard != ir.GuardAuthentication && f.LocalRateLimit == nil {
+		b.invalid("skipFrom", "only authentication and rate limits can be skipped")
 	}
-	b.skip = skipList{id: ShortHash(f.SkipFrom), clients: build.AnyOf(principals(f.SkipFrom, &b.Errs))}
+	b.skip = skipList{id: skipListID(f), clients: build.AnyOf(principals(f.SkipFrom, &b.Errs))}
 	b.ID = ShortHash(b.ID, b.skip.id)
 }
 
@@ -82,10 +90,10 @@ func (b *featureBuilder) applySkipList() {
 	}
 }
 
-// readsSkipList reports whether the filter exempts clients by itself, so that it needs no slot. The filters of a login do.
+// readsSkipList reports whether the filter exempts clients by itself, so that it needs no slot. Logins and rate limits do.
 func (x *featureFilter) readsSkipList() bool {
 	auth, _ := x.message.(*authzv3.ExtAuthz)
-	return x.order == orderLogin || x.order == orderBeforeAuth || auth.GetFilterEnabledMetadata() != nil
+	return x.limit != nil || x.order == orderLogin || x.order == orderBeforeAuth || auth.GetFilterEnabledMetadata() != nil
 }
 
 // namesList matches the values of skipListsKey that have the id.
@@ -151,7 +159,7 @@ func (s *Set) CheckSkipList(feature *Feature) (f checks.Errors) {
 	switch {
 	case feature.skip.id == "":
 	case !s.recordsSkipLists:
-		f.Add(checks.CodeNotSkipped, "", "a route has more than %d different lists of clients that skip authentication", maxSkipLists)
+		f.Add(checks.CodeNotSkipped, "", "a route has more than %d different lists of clients that skip a guard", maxSkipLists)
 	case slices.ContainsFunc(s.inRoute, lacksSlot):
 		f.Add(checks.CodeNotSkipped, "", "the guard follows %d other authentication filters, or one with context extensions", Steps)
 	}

@@ -1,0 +1,111 @@
+package attach
+
+import (
+	"cmp"
+	"net/http"
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/internal/routecache"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// A browser sends OPTIONS /cart before PUT /cart, which a rule for PUT does not match. This file adds a route for that preflight
+// request. It reads the final routes, so a closed route gets none, and guardrails and statuses see only the rules as written.
+
+// AnswerPreflights adds a route for each HTTPRoute rule that has a CORS policy and matches a method.
+func (s *Stage) AnswerPreflights(objects *snapshot.Snapshot, p *ir.Program) *ir.Program {
+	if objects.Len(api.KindHTTPRoute) == 0 {
+		s.preflights, s.preflightRoutes.Entries = ir.Rewriter[struct{}]{}, nil
+		return p
+	}
+	if s.preflightRoutes.Entries == nil {
+		s.preflightRoutes = routecache.New[*ir.Route]()
+	}
+	shared := map[listKey][]*ir.Route{}
+	out := s.preflights.Routes(p, func(t *ir.RouteTable[struct{}]) {
+		if !t.Changed || !slices.ContainsFunc(t.Routes, missesPreflight) {
+			return
+		}
+		key := listKey{first: &t.Routes[0], length: len(t.Routes)}
+		if shared[key] == nil {
+			shared[key] = s.withPreflights(t.Routes)
+		}
+		t.Routes = shared[key]
+	})
+	s.preflightRoutes.Sweep(p.RouteConfigs)
+	return out
+}
+
+// withPreflights puts each added route after its rule, and after the rules for OPTIONS that could lose requests to it.
+func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
+	var forOptions []int
+	for i, r := range routes {
+		if matchedMethod(r) == http.MethodOptions && r.Name != ir.AmbiguousRouteName {
+			forOptions = append(forOptions, i)
+		}
+	}
+	following := map[int][]*ir.Route{}
+	for i, r := range routes {
+		if missesPreflight(r) {
+			position := i
+			for _, other := range forOptions {
+				if other > i && routes[other].Match.MayOverlap(&r.Match) {
+					position = other
+				}
+			}
+			if s.preflightRoutes.Entries[r] == nil {
+				s.preflightRoutes.Entries[r] = preflightRoute(r)
+			}
+			following[position] = append(following[position], s.preflightRoutes.Entries[r])
+		}
+		out = append(out, r)
+		out = append(out, following[i]...)
+	}
+	return out
+}
+
+// missesPreflight is false for the default policy of the Module resource, which leaves some preflight requests to the backend.
+func missesPreflight(r *ir.Route) bool {
+	if r.CORS == nil || !r.CORS.KeepPreflights || cmp.Or(r.Origins...).Kind != "HTTPRoute" {
+		return false
+	}
+	appliesCORS := r.Forward != nil || r.HasFixedCORS()
+	method := matchedMethod(r)
+	return appliesCORS && method != "" && method != http.MethodOptions
+}
+
+func matchedMethod(r *ir.Route) string {
+	for _, h := range r.Match.Headers {
+		if h.Name == ":method" && h.Kind == ir.ValueExact && !h.Invert {
+			return h.Value
+		}
+	}
+	return ""
+}
+
+func preflightRoute(r *ir.Route) *ir.Route {
+	match := r.Match
+	match.Fraction = nil
+	match.Headers = append(slices.DeleteFunc(slices.Clone(match.Headers), differsInPreflight),
+		ir.ValueMatch{Name: ":method", Kind: ir.ValueExact, Value: http.MethodOptions},
+		ir.ValueMatch{Name: "access-control-request-method", Kind: ir.ValueExact, Value: matchedMethod(r)},
+		ir.ValueMatch{Name: "origin", Kind: ir.ValuePresent})
+	// As on a rule without a method, only the IP lists precede the CORS filter.
+	lists := slices.DeleteFunc(slices.Clone(r.Features), func(f *ir.Feature) bool { return f == nil || f.Addresses == nil })
+	return &ir.Route{
+		Name: "chancery/preflight", Match: match, Own: true, Origins: []ir.Origin{},
+		Direct: &ir.DirectResponse{Status: http.StatusOK, Replaces: r},
+		CORS:   r.CORS, ResponseHeaders: r.ResponseHeaders, Features: lists,
+	}
+}
+
+// differsInPreflight is true for the method, and for a header such as X-Version, which a browser sends only with the request itself.
+func differsInPreflight(h ir.ValueMatch) bool {
+	if strings.HasPrefix(h.Name, ":") {
+		return h.Name == ":method"
+	}
+	return !slices.Contains([]string{"host", "origin", "x-forwarded-proto"}, h.Name)
+}
