@@ -33,9 +33,12 @@ func (t *translation) skipAuthentication(list []string) {
 
 // skipLimit exempts clients from the policy's local rate limit, which may be nil.
 func (t *translation) skipLimit(c *v1alpha1.LocalRateLimit) {
+	if c == nil || c.SkipFrom == nil {
+		return
+	}
 	for _, g := range t.policy.Guards {
 		if g.Feature.Traits().Guard == ir.GuardRateLimit {
-			g.Feature.SkipFrom = t.skipList("spec.localRateLimit.skipFrom", c.SkipFrom, "every client is limited")
+			g.Feature.SkipFrom = t.skipList("spec.localRateLimit.skipFrom", *c.SkipFrom, "every client is limited")
 		}
 	}
 }

@@ -271,8 +271,8 @@ type LocalRateLimit struct {
 	PerClientAddress bool   `json:"perClientAddress,omitempty"`
 	PerHeader        string `json:"perHeader,omitempty"`
 	PerTarget        bool   `json:"perTarget,omitempty"`
-	// SkipFrom lists the client address ranges that skip this limit, and no other.
-	SkipFrom []string `json:"skipFrom,omitempty"`
+	// SkipFrom lists the client address ranges that skip this limit, and no other. A pointer keeps the released type comparable.
+	SkipFrom *[]string `json:"skipFrom,omitempty"`
 }
 
 // GlobalRateLimit sends descriptors to the RateLimitService.
