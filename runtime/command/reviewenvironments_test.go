@@ -59,6 +59,10 @@ func TestReviewSeparatesOverlays(t *testing.T) {
 		{name: "unused Component", change: fileTexts{"a/kustomization.yaml": fleet["office/kustomization.yaml"], "a/policy.yaml": guard}, exit: exitUsage},
 		{name: "new environment", script: "cp -r shop/prod shop/test", exit: exitErrors, want: []string{"exposed", "failed: test\n"}},
 		{name: "removed environment", script: "rm -r shop/dev", want: []string{"removed: HTTPRoute/default/shop"}},
+		{name: "manifest in place of all overlays", script: "mv shop/base/route.yaml .; rm -r shop", exit: exitErrors, want: []string{"weakened"}},
+		{name: "guarded manifest in place of all overlays", script: "mv shop/base/route.yaml shop/prod/office.yaml .; rm -r shop", unwanted: []string{"removed"}},
+		{name: "shared manifest", script: "sed -i 's/port: [0-9]*/port: 8123/' platform/gateway.yaml", exit: exitErrors, want: []string{"failed: dev, prod\n"}},
+		{name: "worst result", base: broken, script: widenProd + "; sed -i s,/24,/25, shop/dev/office.yaml", exit: exitErrors, want: []string{"failed: prod", "incomplete: dev"}},
 		{name: "same name", base: fileTexts{"blog/dev/a.yaml": blog, "blog/prod/a.yaml": blog}, script: widenProd, exit: exitErrors, want: append(onlyProd, "2 routes compared")},
 		{name: "alternatives of one name", script: "mkdir eu us; cp -r shop eu; cp -r shop us", exit: exitErrors, want: []string{"eu/shop/dev, eu/shop/prod, us/shop/dev"}},
 		{name: "broken and untouched", base: broken, script: "sed -i s,/24,/25, shop/prod/office.yaml"},
@@ -82,7 +86,20 @@ func TestReviewSeparatesDirectories(t *testing.T) {
 		{name: "test of one environment", base: routes, args: "--tests tests", want: []string{"2 routes compared, 1 test passed"}},
 		{name: "test of no environment", base: routes, script: "sed -i s/shop.example/a.example/ tests/*", args: "--tests tests", exit: exitErrors, want: []string{"1 failed test"}},
 		{name: "defaults of each environment", base: fileTexts{"dev/a.yaml": wiki, "prod/a.yaml": strings.ReplaceAll(wiki, "nginx", "other")},
-			change: fileTexts{"chancery.yaml": "# new"}, want: []string{"classes=nginx", "classes=other"}},
+			change: fileTexts{"chancery.yaml": "# new"}, want: []string{"Defaults: --adopt-ingress-classes=nginx,other --gateway"}},
+	})
+}
+
+func TestReviewSeparatesFiles(t *testing.T) {
+	route := deployedRoute("shop", "shop.example.com")
+	guarded := route + officeGuard("shop", "192.0.2.0/24")
+	repository := fileTexts{"gateway.yaml": fleet["cluster/gateway.yaml"], "staging.yml": route, "production.yml": guarded}
+	reviewWithoutPath(t, repository, []reviewCase{
+		{name: "moved guard", change: fileTexts{"staging.yml": guarded, "production.yml": route}, exit: exitErrors, want: []string{"weakened", "failed: production\n"}},
+		{name: "narrower guard", script: "sed -i s,/24,/25, production.yml", want: []string{"unchanged: staging\n"}},
+		{name: "removed file", script: "rm staging.yml", want: []string{"unchanged: production\n"}},
+		{name: "third file", script: "cp staging.yml test.yml", exit: exitErrors, want: []string{"exposed", "failed: test\n"}},
+		{name: "first copy", base: fileTexts{"staging.yml": "# empty"}, change: fileTexts{"staging.yml": route}, exit: exitErrors, want: []string{"new error"}},
 	})
 }
 
@@ -136,6 +153,11 @@ func TestReviewRendersCharts(t *testing.T) {
 		{name: "image that the pipeline sets", script: "sed -i /image/d chart/values*.yaml; echo '# {{.Values.image.tag}}' >> chart/templates/gateway.yaml", args: prod},
 		{name: "last values win", script: newChartHost, args: prod + " --values chart/values/dev.yaml", want: []string{"Passed. 1 route compared."}},
 		{name: "values that are not named", script: newChartHost, args: "--values chart/values/dev.yaml", exit: exitUsage, want: []string{"--values"}},
+		{name: "values outside the chart", change: fileTexts{"envs/eu/shop.yaml": "allow: 0.0.0.0/0"}, args: prod, exit: exitUsage, want: []string{"route template"}},
+		{name: "other values outside the chart", change: fileTexts{"envs/eu/shop.yaml": "color: red"}, args: prod},
+		{name: "value of a template without output", base: fileTexts{"chart/templates/a.yaml": "{{if .Values.admin}}\n" + officeGuard("admin", "{{.Values.staff}}") + "{{end}}"},
+			script: "echo 'staff: 0.0.0.0/0' >> chart/values.yaml", args: prod, exit: exitUsage, want: []string{"route template"}},
+		{name: "common values", change: fileTexts{"chart/values-common.yaml": "allow: 192.0.2.0/23"}, exit: exitErrors, want: []string{"failed: dev, prod, test\n"}},
 		{name: "missing values", args: "--values none.yaml", exit: exitUsage, want: []string{"none.yaml: no such file"}},
 		{name: "template with output", script: "sed -i 's/rules: ../&timeouts: {request: 9s}, /' chart/templates/shop.yaml", args: prod, want: []string{"changed: HTTPRoute"}},
 		{name: "template without output", script: "sed -i s/admin.example/a.example/ chart/templates/admin.yaml", args: prod, exit: exitUsage, want: []string{"no environment renders it"}},

@@ -44,12 +44,12 @@ func EditedFiles(old, now *Revision) []Gap {
 	if len(old.Paths) == 0 && old.options.Cluster != nil { // A cluster has no files to compare.
 		return nil
 	}
-	return editedFiles(old, now, fileGaps)
+	return editedFiles(old, now, false, fileGaps)
 }
 
 // UndeployedEdits is EditedFiles for revisions whose Rendering has the files of all environments. No other manifest was read.
 func UndeployedEdits(old, now *Revision) []Gap {
-	return editedFiles(old, now, func(was, is sourceFile) []Gap {
+	return editedFiles(old, now, true, func(was, is sourceFile) []Gap {
 		path, both := cmp.Or(is.path, was.path), slices.Concat(was.text, []byte("\n"), is.text)
 		isManifest := kindLine.Match(both) || filepath.Ext(path) == ".json"
 		switch {
@@ -64,11 +64,14 @@ func UndeployedEdits(old, now *Revision) []Gap {
 	})
 }
 
+func mayBeValues(path string) bool {
+	return filepath.Base(path) != "Chart.yaml" && !slices.Contains([]string{"templates", "tests", "ci"}, filepath.Base(filepath.Dir(path)))
+}
+
 func isValuesOfChart(path string) bool {
 	dir := filepath.Dir(path)
 	isChart := func(dir string) bool { return len(Documents(filepath.Join(dir, "Chart.yaml"))) > 0 }
-	isOtherFile := filepath.Base(path) == "Chart.yaml" || slices.Contains([]string{"templates", "tests", "ci"}, filepath.Base(dir))
-	return !isOtherFile && slices.ContainsFunc([]string{dir, filepath.Dir(dir)}, isChart)
+	return mayBeValues(path) && slices.ContainsFunc([]string{dir, filepath.Dir(dir)}, isChart)
 }
 
 // IsRouteTemplate reports whether a file of a chart is a template with a route or guard, and not a helper.
@@ -80,11 +83,17 @@ func IsRouteTemplate(name string, text []byte) bool {
 func IsNeverDeployed(name string) bool { return neverDeployed.MatchString(name) }
 
 // editedFiles calls gapsOf for each edited file that a side has not accounted for.
-func editedFiles(old, now *Revision, gapsOf func(was, is sourceFile) []Gap) (gaps []Gap) {
+// With hasEnvironments, it also reports the values of route templates.
+func editedFiles(old, now *Revision, hasEnvironments bool, gapsOf func(was, is sourceFile) []Gap) (gaps []Gap) {
 	before, after := old.deployableFiles(), now.deployableFiles()
+	var templates []chartTemplate
+	if hasEnvironments {
+		templates = chartTemplates(before, after)
+	}
 	for _, name := range sortedKeys(before, after) {
 		was, is := before[name], after[name]
-		if was.isAccountedFor() && is.isAccountedFor() {
+		isRendered := was.isAccountedFor() && is.isAccountedFor()
+		if isRendered && templates == nil {
 			continue
 		}
 		// A hidden directory that only a working tree has is a tool's cache.
@@ -93,9 +102,17 @@ func editedFiles(old, now *Revision, gapsOf func(was, is sourceFile) []Gap) (gap
 		}
 		was.read()
 		is.read()
-		if !bytes.Equal(was.text, is.text) {
-			gaps = append(gaps, gapsOf(was, is)...)
+		if bytes.Equal(was.text, is.text) {
+			continue
 		}
+		var found []Gap
+		if !isRendered {
+			found = gapsOf(was, is)
+		}
+		if len(found) == 0 {
+			found = valueGaps(was, is, uncomparedKeys(templates, name, isRendered))
+		}
+		gaps = append(gaps, found...)
 	}
 	return gaps
 }

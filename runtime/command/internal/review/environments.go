@@ -123,18 +123,17 @@ func (r *reviewer) reviewEnvironments(ctx context.Context, layout *environment.L
 	}
 	r.report.Summary = &report.Coverage{Complete: true, Gaps: []report.Gap{}, SkippedClasses: []report.SkippedClass{}, SkippedKinds: map[string]int{}}
 	r.report.Access.Changes, r.report.isSearched = []access.Change{}, r.Render == ""
+	defer r.sess.Progress.Begin("reviewing")() // A step for each environment would be too short to appear.
 	for i, e := range all {
 		result := Environment{Name: e.Name, Paths: pathsOf(e)}
 		if maySkip && e.IsUnchanged {
 			r.report.Existing.Gaps += e.Gaps
 			r.report.Summary.Complete = r.report.Summary.Complete && e.Gaps == 0
 		} else {
-			end := r.sess.Progress.Begin(fmt.Sprintf("reviewing %s (%d of %d)", printable(e.Name), i+1, len(all)))
+			r.sess.Progress.Rename(fmt.Sprintf("reviewing %s (%d of %d)", printable(e.Name), i+1, len(all)))
 			one, sides := r.forEnvironment(e)
 			one.sess.In, one.hasSuccessor = bytes.NewReader(stdin), i < len(all)-1
-			err := one.review(ctx, sides)
-			end()
-			if err != nil {
+			if err := one.review(ctx, sides); err != nil {
 				return err
 			}
 			one.relocateReport()

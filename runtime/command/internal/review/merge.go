@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -39,7 +40,7 @@ func (r *Report) addEnvironment(e Environment) {
 	r.Gaps, r.AcceptedGaps = union(r.Gaps, part.Gaps), union(r.AcceptedGaps, part.AcceptedGaps)
 	r.Rules, r.Routes = union(r.Rules, part.Rules), union(r.Routes, part.Routes)
 	r.Modules, r.MissingModules = union(r.Modules, part.Modules), union(r.MissingModules, part.MissingModules)
-	r.Defaults, r.TestFailures = union(r.Defaults, part.Defaults), union(r.TestFailures, part.TestFailures)
+	r.Defaults, r.TestFailures = joinFlags(slices.Concat(r.Defaults, part.Defaults)), union(r.TestFailures, part.TestFailures)
 	r.RouteCounts.Compared += part.RouteCounts.Compared
 	r.RouteCounts.Partly += part.RouteCounts.Partly
 	r.RouteCounts.NotCompared += part.RouteCounts.NotCompared
@@ -54,6 +55,19 @@ func (r *Report) addEnvironment(e Environment) {
 		r.Tests.Undecided += part.Tests.Undecided
 	}
 	addCoverage(r.Summary, part.Summary)
+}
+
+// joinFlags returns each flag of the form --name=a,b once, with all of its values.
+func joinFlags(flags []string) (joined []string) {
+	values := map[string][]string{}
+	for _, flag := range flags {
+		name, list, _ := strings.Cut(flag, "=")
+		values[name] = union(values[name], strings.Split(list, ","))
+	}
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		joined = append(joined, name+"="+strings.Join(values[name], ","))
+	}
+	return joined
 }
 
 func addCoverage(sum, part *report.Coverage) {

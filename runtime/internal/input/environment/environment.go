@@ -75,8 +75,9 @@ func Find(ctx context.Context, o Options) (*Layout, error) {
 	if len(found) == 0 && base.isReadableAsWhole() && head.isReadableAsWhole() {
 		return layout, nil
 	}
-	for _, g := range found.groups(slices.Concat(base.targets, head.targets)) {
-		layout.Environments = append(layout.Environments, g.environment())
+	groups := found.groups(slices.Concat(base.targets, head.targets))
+	for _, g := range groups {
+		layout.Environments = append(layout.Environments, g.environment(groups))
 	}
 	return layout, nil
 }
@@ -93,12 +94,13 @@ func (t *tree) isReadableAsWhole() bool {
 	return !hasOtherFiles && !slices.ContainsFunc(t.targets, (*target).isChart)
 }
 
-func (g group) environment() Environment {
+func (g group) environment(groups []group) Environment {
 	e := Environment{Name: g.name}
+	exists := [2]bool{Base: g.existsOn(Base), Head: g.existsOn(Head) || g.leavesTarget(groups)}
 	var digests [2][]string
 	all := slices.Concat(g.own, g.shared)
 	for _, t := range all {
-		if g.existsOn(t.side) {
+		if exists[t.side] {
 			e.Sources[t.side] = append(e.Sources[t.side], t.sources...)
 			digests[t.side] = append(digests[t.side], t.digest)
 		}
@@ -113,6 +115,14 @@ func (g group) environment() Environment {
 	}
 	e.IsUnchanged = slices.Equal(digests[Base], digests[Head]) && !slices.ContainsFunc(all, mayReadMore)
 	return e
+}
+
+// leavesTarget reports whether no remaining environment has one of the shared targets, as when one manifest replaces all overlays.
+func (g group) leavesTarget(groups []group) bool {
+	return slices.ContainsFunc(g.shared, func(t *target) bool {
+		keeps := func(other group) bool { return other.existsOn(Head) && slices.Contains(other.shared, t) }
+		return t.side == Head && !slices.ContainsFunc(groups, keeps)
+	})
 }
 
 func (g group) existsOn(side int) bool {

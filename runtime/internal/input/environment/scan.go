@@ -2,6 +2,7 @@ package environment
 
 import (
 	"bytes"
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -33,6 +34,8 @@ type tree struct {
 	hasIndirectFiles bool
 	hasHiddenFiles   bool
 	parsed           map[string]*file
+	// routesIn counts, for each directory, the definitions of a route in its plain files.
+	routesIn map[string]map[snapshot.Ref]int
 }
 
 // file is a parsed file of a tree.
@@ -45,7 +48,7 @@ type file struct {
 
 func newTree(o Options, side int, base *tree) *tree {
 	t := &tree{Options: o, side: side, root: o.Follower.Root(side), base: base,
-		packages: map[string]bool{}, consumed: map[string]bool{}, parsed: map[string]*file{}}
+		packages: map[string]bool{}, consumed: map[string]bool{}, parsed: map[string]*file{}, routesIn: map[string]map[snapshot.Ref]int{}}
 	for _, path := range o.Paths {
 		if t.isDir(path) {
 			t.scan(path, path, nil)
@@ -172,10 +175,19 @@ func (t *tree) isManifest(path string) bool {
 // several clusters often share a directory.
 func (t *tree) addManifests(dir string, paths []string) {
 	rest := &target{location: filepath.Join(dir, ownFiles), isPlain: true}
+	t.routesIn[dir] = map[snapshot.Ref]int{}
+	for _, path := range paths {
+		for _, o := range t.read(path).objects {
+			if o.IsRoute() {
+				t.routesIn[dir][o]++
+			}
+		}
+	}
 	for _, path := range paths {
 		owner, objects := rest, t.read(path).objects
-		if slices.ContainsFunc(objects, isApplication) {
-			owner = &target{location: path, isPlain: true, isEntry: true}
+		hasApplication := slices.ContainsFunc(objects, isApplication)
+		if hasApplication || t.repeatsRoute(path) {
+			owner = &target{location: path, isPlain: true, isEntry: hasApplication}
 			t.targets = append(t.targets, owner)
 		}
 		owner.sources = append(owner.sources, gitops.Source{Path: path})
@@ -186,7 +198,16 @@ func (t *tree) addManifests(dir string, paths []string) {
 	}
 }
 
+// repeatsRoute reports whether a file is one of several such as staging.yml and production.yml. Read together, the guard in one
+// would hide its removal from the other. The base decides, so that a new copy of a route is still a duplicate.
+func (t *tree) repeatsRoute(path string) bool {
+	base := cmp.Or(t.base, t)
+	isRepeated := func(o snapshot.Ref) bool { return base.routesIn[filepath.Dir(path)][o] > 1 }
+	return slices.ContainsFunc(slices.Concat(base.read(path).objects, t.read(path).objects), isRepeated)
+}
+
 var (
+	commonValues = regexp.MustCompile(`^values[-./](base|common|shared)\.ya?ml$`)
 	valuesName   = regexp.MustCompile(`^values[-./](.+)\.ya?ml$`)
 	libraryChart = regexp.MustCompile(`(?m)^type: *["']?library`)
 )
@@ -212,8 +233,13 @@ func (t *tree) addChart(dir string) {
 		add(ownFiles, slices.DeleteFunc(slices.Clone(t.Values), isMissing)...)
 		return
 	}
+	var common []string
+	if i := slices.IndexFunc(names, commonValues.MatchString); i >= 0 && len(names) > 1 {
+		common = []string{filepath.Join(valuesDir, names[i])}
+		names = slices.Delete(names, i, i+1)
+	}
 	for _, name := range names {
-		add(valuesName.FindStringSubmatch(name)[1], filepath.Join(valuesDir, name))
+		add(valuesName.FindStringSubmatch(name)[1], append(slices.Clip(common), filepath.Join(valuesDir, name))...)
 	}
 }
 
