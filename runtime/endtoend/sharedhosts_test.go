@@ -60,9 +60,17 @@ func TestRuleWithAMethodAnswersItsPreflight(t *testing.T) {
 	route := func(name string, rules ...string) string {
 		return gatewayRoute("HTTPRoute", name, "", "http", "rules: ["+strings.Join(rules, ", ")+"]")
 	}
+	withHeader := func(path, name, value string) string {
+		return rule(path, "method: PUT, headers: [{name: "+name+", value: "+value+"}]", "b.test")
+	}
 	routes := join(routeOfEachKind("ready", "web"),
 		route("cart", rule("/cart", "method: PUT", "a.test"), rule("/cart", "method: DELETE", "b.test"), rule("/own/cart", "method: PUT", "a.test"),
 			rule("/versioned", "method: PUT, headers: [{name: x-version, value: two}]", "a.test")),
+		route("narrow", withHeader("/wide/listed", "X-Version", "two"), withHeader("/wide/other", "x-v", "two"),
+			withHeader("/wide/json", "content-type", "application/json"), withHeader("/wide/text", "content-type", "text/plain"),
+			withHeader("/wide/cookie", "cookie", "a"), withHeader("/put/cookie", "cookie", "a"), withHeader("/cookie", "cookie", "a"),
+			withHeader("/wide/long", strings.Repeat("x", 64), "a"), withHeader("/wide/long", strings.Repeat("x", 250), "a")),
+		route("wide", rule("/wide", "", "a.test"), rule("/put", "method: PUT", "a.test")),
 		route("rest", rule("/own", "method: OPTIONS", ""), rule("/", "", "")),
 		route("office", rule("/office", "method: PUT", "a.test")), policyOn("office", "HTTPRoute/office", officeOnly),
 		route("login", rule("/login", "method: PUT", "")),
@@ -78,12 +86,21 @@ func TestRuleWithAMethodAnswersItsPreflight(t *testing.T) {
 			{"the method of a wider rule", "POST", "/cart", "200 web"},
 			{"a wider rule for OPTIONS", "PUT", "/own/cart", "200 web"},
 			{"a header match", "PUT", "/versioned", "200 https://a.test"},
+			{"a listed header", "PUT", "/wide/listed", "200 "},
+			{"a header that is not listed", "PUT", "/wide/other", "200 https://a.test"},
+			{"a long header name", "PUT", "/wide/long", "200 https://a.test"},
+			{"a listed content type", "PUT", "/wide/json", "200 "},
+			{"a safelisted content type", "PUT", "/wide/text", "200 https://a.test"},
+			{"a cookie and a wider rule", "PUT", "/wide/cookie", "200 https://a.test"},
+			{"a cookie and a wider rule for the method", "PUT", "/put/cookie", "200 https://a.test"},
+			{"a cookie alone", "PUT", "/cookie", "200 "},
 			{"an IP list", "PUT", "/office", "403 "},
 			{"a RoutePolicy with a login", "PUT", "/login", "200 https://a.test"},
 		} {
 			t.Run(c.name, func(t *testing.T) {
 				url, host := s.address("HTTPRoute", c.path)
-				a, err := sendRequest(t, "OPTIONS", url, host, nil, "Origin", "https://a.test", "Access-Control-Request-Method", c.method)
+				a, err := sendRequest(t, "OPTIONS", url, host, nil, "Origin", "https://a.test", "Access-Control-Request-Method", c.method,
+					"Access-Control-Request-Headers", "content-type,x-version,x-z")
 				if got := fmt.Sprint(a.status, " ", a.header.Get("Access-Control-Allow-Origin"), a.echo.Backend); got != c.want {
 					t.Errorf("got %q and error %v, want %q", got, err, c.want)
 				}

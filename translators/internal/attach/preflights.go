@@ -3,6 +3,7 @@ package attach
 import (
 	"cmp"
 	"net/http"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -47,7 +48,7 @@ func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 			forOptions = append(forOptions, i)
 		}
 	}
-	following := map[int][]*ir.Route{}
+	following, yielding := map[int][]*ir.Route{}, map[int][]*ir.Route{}
 	for i, r := range routes {
 		if missesPreflight(r) {
 			position := i
@@ -59,12 +60,29 @@ func (s *Stage) withPreflights(routes []*ir.Route) (out []*ir.Route) {
 			if s.preflightRoutes.Entries[r] == nil {
 				s.preflightRoutes.Entries[r] = preflightRoute(r)
 			}
-			following[position] = append(following[position], s.preflightRoutes.Entries[r])
+			queue := following
+			if slices.ContainsFunc(r.Match.Headers, isHiddenInPreflight) {
+				// The request may lack the cookie that the rule matches, so wider CORS rules keep their preflights.
+				queue, position = yielding, max(position, lastCORSRival(routes, i))
+			}
+			queue[position] = append(queue[position], s.preflightRoutes.Entries[r])
 		}
 		out = append(out, r)
 		out = append(out, following[i]...)
+		out = append(out, yielding[i]...)
 	}
 	return out
+}
+
+// lastCORSRival returns the index of the last route with a CORS policy for the method and paths of routes[i], which may be i.
+func lastCORSRival(routes []*ir.Route, i int) int {
+	methods := []string{"", matchedMethod(routes[i])}
+	for n := len(routes) - 1; n > i; n-- {
+		if r := routes[n]; r.CORS != nil && slices.Contains(methods, matchedMethod(r)) && r.Match.MayOverlap(&routes[i].Match) {
+			return n
+		}
+	}
+	return i
 }
 
 // missesPreflight is false for the default policy of the Module resource, which leaves some preflight requests to the backend.
@@ -93,6 +111,13 @@ func preflightRoute(r *ir.Route) *ir.Route {
 		ir.ValueMatch{Name: ":method", Kind: ir.ValueExact, Value: http.MethodOptions},
 		ir.ValueMatch{Name: "access-control-request-method", Kind: ir.ValueExact, Value: matchedMethod(r)},
 		ir.ValueMatch{Name: "origin", Kind: ir.ValuePresent})
+	for _, h := range r.Match.Headers {
+		if isListedInPreflight(h) {
+			// Browsers send the names in lower case. Unlike ".", the ASCII range keeps the RE2 program small.
+			listed := "(?:[ -~]*[ ,])?" + regexp.QuoteMeta(h.Name) + "(?:[ ,][ -~]*)?"
+			match.Headers = append(match.Headers, ir.ValueMatch{Name: "access-control-request-headers", Kind: ir.ValueRegex, Value: listed})
+		}
+	}
 	// As on a rule without a method, only the IP lists precede the CORS filter.
 	lists := slices.DeleteFunc(slices.Clone(r.Features), func(f *ir.Feature) bool { return f == nil || f.Addresses == nil })
 	return &ir.Route{
@@ -108,4 +133,30 @@ func differsInPreflight(h ir.ValueMatch) bool {
 		return h.Name == ":method"
 	}
 	return !slices.Contains([]string{"host", "origin", "x-forwarded-proto"}, h.Name)
+}
+
+// unlistedHeader matches the headers that a request can have although its preflight did not name them: those that CORS safelists,
+// and those that the browser or a proxy sets.
+var unlistedHeader = regexp.MustCompile(`^(accept(-charset|-encoding|-language)?|content-(language|length|type)|range|` +
+	`cache-control|connection|cookie|date|dnt|expect|pragma|priority|referer|te|upgrade|user-agent|` +
+	`forwarded|via|x-real-ip|x-request-id|(if|proxy|sec|x-envoy|x-forwarded)-.*)$`)
+
+var safelistedContentType = regexp.MustCompile(`(?i)^(application/x-www-form-urlencoded|multipart/form-data|text/plain)`)
+
+// maxListedName keeps the regular expression for a header name within Envoy's size limit.
+const maxListedName = 64
+
+// isListedInPreflight reports whether Access-Control-Request-Headers names the header before each request that meets the condition.
+func isListedInPreflight(h ir.ValueMatch) bool {
+	if h.Name == ":method" || !differsInPreflight(h) || h.Invert || len(h.Name) > maxListedName {
+		return false
+	}
+	if h.Name == "content-type" && h.Kind == ir.ValueExact {
+		return !safelistedContentType.MatchString(h.Value)
+	}
+	return !unlistedHeader.MatchString(h.Name)
+}
+
+func isHiddenInPreflight(h ir.ValueMatch) bool {
+	return h.Name != ":method" && differsInPreflight(h) && !isListedInPreflight(h)
 }
