@@ -62,6 +62,11 @@ func TestAliasIsSkippedOnConflicts(t *testing.T) {
 			if served != (c.warning == "") || !strings.Contains(fmt.Sprint(out.Diagnostics), c.warning) {
 				t.Errorf("served: %t, with %v", served, out.Diagnostics)
 			}
+			for _, d := range out.Diagnostics {
+				if strings.Contains(d.Message, "is not added") && !strings.Contains(d.Help, "remove the annotation") {
+					t.Errorf("the help %q does not fit every obstacle", d.Help)
+				}
+			}
 		})
 	}
 }

@@ -247,6 +247,7 @@ func TestIngressNginx(t *testing.T) {
 		t.Errorf("the backend does not receive the client's certificate:%s", got)
 	}
 	t.Run("library", func(t *testing.T) { testNginxLibrary(t, append(flags, "--state-dir", g.state), ca) })
+	t.Run("guardrails on added hosts", func(t *testing.T) { testNginxAddedHosts(t, append(flags, "--state-dir", g.state), ca) })
 	t.Run("size", func(t *testing.T) { testNginxConfigSize(t, modules, g.state) })
 	t.Run("balancing", func(t *testing.T) { testNginxBalancing(t, c) })
 	t.Run("limits", func(t *testing.T) { testNginxLimits(t, c, g) })
@@ -310,6 +311,48 @@ func testNginxLibrary(t *testing.T, flags []string, ca *testCA) {
 			t.Errorf("%s: got %q, want admitted: %t", name, report[name], admitted)
 		}
 	}
+}
+
+// testNginxAddedHosts checks that guardrails deny an added host only for its name.
+func testNginxAddedHosts(t *testing.T, flags []string, ca *testCA) {
+	policy := func(name, spec string) string {
+		return fmt.Sprintf("apiVersion: chancery.dev/v1alpha1\nkind: Policy\nmetadata: {name: %s}\nspec: {%s}\n", name, spec)
+	}
+	denying := func(input, condition string) string {
+		return policy(input, fmt.Sprintf("rego: %q", "package chancery."+input+".names\ndeny contains \"reserved\" if "+condition))
+	}
+	policies := []string{
+		denying("route", `"www.route.test" in input.route.hosts`), denying("host", `input.host.name == "www.host.test"`),
+	}
+	for _, name := range strings.Fields("tls_floor require_auth no_bypass_auth header_safety timeouts_bounded retries_bounded safe_regex " +
+		"no_wildcard_hosts no_external_backend no_cross_namespace_backend canary_weights") {
+		policies = append(policies, policy(strings.ReplaceAll(name, "_", "-"), "library: "+name))
+	}
+	docs := []string{service("a", &backend{port: 80}), ca.secret("cert", "*.test")}
+	denied := map[string]bool{"implied": false, "listed": false, "route": true, "host": true, "clear": true}
+	for name := range denied {
+		ingresses := []map[string]string{{"from-to-www-redirect": "true", "server-alias": name + "-2.test"}, {"PATH": "/peer"}}
+		for _, fields := range ingresses {
+			fields["TLS"], fields["limit-rps"], fields["auth-url"] = "cert", "5", "http://a.app.svc.cluster.local/auth"
+			fields["ssl-redirect"] = strconv.FormatBool(name != "clear")
+		}
+		docs = append(docs, nginxCase{Ingresses: ingresses}.manifests(name)...)
+	}
+	dir := t.TempDir()
+	put(t, filepath.Join(dir, "in.yaml"), []byte(strings.ReplaceAll(join(docs...), "[listed.test]", "[listed.test, www.listed.test, listed-2.test]")))
+	expect := func(denied map[string]bool, policies ...string) {
+		file := filepath.Join(dir, "policies.yaml")
+		put(t, file, []byte(join(policies...)))
+		report := migrationReport(t, append(flags, "--envoy", "none", "--default-listeners", "--policies", file, filepath.Join(dir, "in.yaml")))
+		for name, want := range denied {
+			if got := strings.Contains(fmt.Sprint(report[name]), " error"); got != want {
+				t.Errorf("%s: got %q, want denied: %t", name, report[name], want)
+			}
+		}
+	}
+	expect(denied, policies...)
+	// The Wasm module's redirect to HTTPS has no limit, so only the host without one passes this policy.
+	expect(map[string]bool{"clear": false, "route": true}, policies[0], policy("limits", "library: rate_limit_labels, parameters: {local: true}"))
 }
 
 func testNginxBalancing(t *testing.T, c nginxClient) {

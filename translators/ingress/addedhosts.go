@@ -80,7 +80,8 @@ func (l *translation) addHost(a addedHost, grants *tenancy.Grants) {
 	obstacle := snapshot.Shared(l.v, l.f, "ingress/host-users", l.f.hostUsers, func(users *hostUsers) string { return users.obstacle(a, grants) })
 	if obstacle != "" {
 		if isOwn {
-			l.warn(codeAnnotation, at, fmt.Sprintf("host %q is not added: %s", a.name, obstacle), "write a rule for the host instead")
+			l.warn(codeAnnotation, at, fmt.Sprintf("host %q is not added: %s", a.name, obstacle),
+				"fix that, or remove the annotation; see \"Added hosts\" in docs/reference/ingress-nginx.md")
 		}
 		return
 	}
@@ -89,7 +90,14 @@ func (l *translation) addHost(a addedHost, grants *tenancy.Grants) {
 	l.copyTLS(a)
 	if a.key == aliasKey {
 		l.copyRoutes(a)
-	} else if isOwn {
+		return
+	}
+	for _, h := range l.out.Hosts {
+		if h.SNI == a.name {
+			h.At = at // By this field, guardrails recognize a host that only redirects.
+		}
+	}
+	if isOwn {
 		first := len(l.out.Routes)
 		d := &emissary.Derived{Name: "from-" + a.name, At: at, Status: http.StatusPermanentRedirect}
 		l.route(a.name, d, &api.MappingSpec{Prefix: "/"}, nil, "")

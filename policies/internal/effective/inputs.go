@@ -62,6 +62,7 @@ func (t *Tracker) Inputs(o *snapshot.Object, services *Services) ([]Input, []Dep
 	b.httpRoutes()
 	b.streamRoutes()
 	inputs := b.hosts()
+	b.foldWWWRedirects()
 	for _, r := range combine(b.routes) {
 		r.Hosts, r.RequestedHosts, r.Ports = sortedSet(r.Hosts), sortedSet(r.RequestedHosts), sortedSet(r.Ports)
 		r.Parents = sortedParents(r.Parents)
