@@ -47,7 +47,7 @@ import (
 type Options struct {
 	// Paths are files or directories with manifests.
 	Paths []string
-	// Manifests are further YAML or JSON documents.
+	// Manifests are further YAML or JSON documents. Diagnostics give their positions as <stdin>:LINE.
 	Manifests []byte
 	// Policies are files, directories or bundles with Rego policies, as in --policies. The manifests can also hold Policy objects.
 	Policies []string
@@ -132,8 +132,8 @@ func (o Options) read(ctx context.Context, s *settings.Settings) (*snapshot.Snap
 	if len(o.Manifests) > 0 {
 		paths = append(paths, "-")
 	}
-	if len(paths) == 0 {
-		return nil, errors.New("there is no input; set Options.Paths or Options.Manifests")
+	if len(paths) == 0 || slices.Contains(paths, "") {
+		return nil, errors.New("there is no input, or a path is empty; set Options.Paths or Options.Manifests")
 	}
 	options := input.Options{Stdin: bytes.NewReader(o.Manifests), PolicySources: o.Policies}
 	revisions, err := input.Load(ctx, load.InputOptions(s, options), paths)

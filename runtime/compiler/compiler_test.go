@@ -37,6 +37,7 @@ func TestCompileIgnoresTheEnvironmentAndTheSettingsFile(t *testing.T) {
 func TestCompileRejectsInvalidOptions(t *testing.T) {
 	for want, o := range map[string]Options{
 		"there is no input":        {},
+		"a path is empty":          {Paths: []string{""}},
 		"absent.yaml":              {Paths: []string{"absent.yaml"}},
 		"absent.rego":              {Manifests: mapping, Policies: []string{"absent.rego"}},
 		"is not a directory":       {Manifests: mapping, Modules: "absent"},

@@ -3,6 +3,7 @@ package sdk
 import (
 	"cmp"
 	"maps"
+	"slices"
 	"strconv"
 	"strings"
 )
@@ -52,17 +53,31 @@ type BackendRef struct {
 }
 
 // RoutePolicy builds the spec of a RoutePolicy. The zero value is empty, and each method returns a copy with one more field.
-// An empty argument is kept, so that Chancery rejects the guard instead of leaving it out.
-type RoutePolicy struct{ spec members }
+// An empty argument is kept, so that Chancery rejects the guard instead of leaving it out. Setting a field again starts
+// another policy, so a request must pass both guards.
+type RoutePolicy struct {
+	spec    members
+	earlier []members
+}
 
 type members = map[string]any
 
 // With sets any field of the spec, such as "jwt".
 func (p RoutePolicy) With(field string, value any) RoutePolicy {
+	if _, isSet := p.spec[field]; isSet {
+		p = RoutePolicy{earlier: p.specs()}
+	}
 	spec := members{}
 	maps.Copy(spec, p.spec)
 	spec[field] = value
-	return RoutePolicy{spec}
+	return RoutePolicy{spec, p.earlier}
+}
+
+func (p RoutePolicy) specs() []members {
+	if len(p.spec) == 0 {
+		return nil
+	}
+	return append(slices.Clip(p.earlier), p.spec)
 }
 
 // IPAllow admits only clients in the address ranges.
@@ -98,10 +113,10 @@ func (p RoutePolicy) Response(status int, body string) RoutePolicy {
 // The route names its policies, so it returns 503 while one of them is unusable.
 func (o *Object) AddRoute(r HTTPRoute) {
 	var policies []string
-	for i, p := range r.Policies {
-		if len(p.spec) > 0 {
-			name := r.Name + "-" + strconv.Itoa(i)
-			o.add("chancery.dev/v1alpha1", "RoutePolicy", objectMeta{Name: name}, p.spec)
+	for _, p := range r.Policies {
+		for _, spec := range p.specs() {
+			name := r.Name + "-" + strconv.Itoa(len(policies))
+			o.add("chancery.dev/v1alpha1", "RoutePolicy", objectMeta{Name: name}, spec)
 			policies = append(policies, name)
 		}
 	}

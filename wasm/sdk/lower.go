@@ -7,7 +7,8 @@ import "strings"
 // The manifest needs "abi": "1.1", the feature "lookup", and "lower": {"KIND": {"unit": "object"}} for each kind to translate.
 // After an edit, Chancery then translates only the edited object, and the objects that looked for it.
 //
-// A field of a spec that translate does not read is an error, because it could be a misspelled guard. See [Field.Ignore].
+// A field that translate does not read is an error, because it could be a misspelled guard. That covers the object and those of
+// [Object.Require] and [Object.Find], apart from their metadata and status. See [Field.Ignore].
 //
 //go:noinline
 func Lower(translate func(o *Object)) func(*Input, *Output) error {
@@ -18,15 +19,16 @@ func Lower(translate func(o *Object)) func(*Input, *Output) error {
 			if item.ReadOnly {
 				continue
 			}
-			o := &Object{Item: item, Spec: item.Field("spec"), In: in, Out: out}
+			root := item.Field()
+			o := &Object{Item: item, Spec: root.At("spec"), In: in, Out: out, root: root}
 			added := len(out.response.Operations)
 			translate(o)
 			if o.hasError && len(out.response.Operations) == added {
 				continue // It has returned early, so the unread fields may be valid.
 			}
-			o.reportUnread(o.Spec)
-			for _, r := range o.required {
-				o.reportUnread(r.root.At("spec"))
+			o.reportUnread(root)
+			for _, r := range o.others {
+				o.reportUnread(r.root)
 			}
 		}
 		return nil
@@ -38,19 +40,38 @@ func Lower(translate func(o *Object)) func(*Input, *Output) error {
 type Object struct {
 	Item
 	Spec *Field
-	// In looks up optional objects, and Out adds objects of any kind.
+	// In lists objects, without the check for unread fields. Out adds objects of any kind.
 	In  *Input
 	Out *Output
 
-	required []requiredObject
+	root     *Field
+	others   []otherObject
 	hasError bool
 }
 
-type requiredObject struct {
+type otherObject struct {
 	// label is the kind and name, and reference the field that has the name.
 	label           string
 	reference, root *Field
 	found           bool
+}
+
+// Field returns a nested member, such as an annotation. Unlike with Item.Field, reading it counts for the whole call.
+func (o *Object) Field(names ...string) *Field { return o.root.At(names...) }
+
+// Find looks up an optional object, and returns all of its fields. They are unset if it is missing. Deleting it is not an error,
+// so use Require for a guard.
+func (o *Object) Find(kind, namespace, name string) *Field {
+	return o.lookUp(kind, namespace, name, o.root).root
+}
+
+func (o *Object) lookUp(kind, namespace, name string, reference *Field) otherObject {
+	r := otherObject{label: shortKind(kind) + " " + name, reference: reference, root: &Field{}}
+	if item, found := o.In.Find(kind, namespace, name); found {
+		r.root, r.found = item.Field(), true
+	}
+	o.others = append(o.others, r)
+	return r
 }
 
 // Require looks up the object whose name is in a field, and returns all of its fields.
@@ -58,22 +79,19 @@ type requiredObject struct {
 // If the object is missing, Require reports an unresolved reference, and all returned fields are unset. The routes then return
 // 503 until it appears, but the admission webhook accepts the two objects in any order.
 func (o *Object) Require(kind, namespace string, name *Field) *Field {
-	item, found := o.In.Find(kind, namespace, name.Text())
-	r := requiredObject{label: shortKind(kind) + " " + name.Text(), reference: name, root: &Field{}, found: found}
+	r := o.lookUp(kind, namespace, name.Text(), name)
 	path, prefix, exists := o.locate(name)
 	switch {
-	case found:
-		r.root = item.Field()
+	case r.found:
 	case name.Text() == "":
 		o.Error(name, "the name is missing", "name an object of kind "+shortKind(kind))
 	case exists:
 		o.Out.Unresolved(o.Item, path, prefix+r.label)
 	}
-	o.required = append(o.required, r)
 	return r.root
 }
 
-// Error reports an invalid field of the object, or of an object that it requires. It ignores the fields of a missing object.
+// Error reports an invalid field of the object, or of an object that it has looked up. It ignores the fields of a missing object.
 func (o *Object) Error(f *Field, message, help string) {
 	f.Ignore() // One error for the field is enough.
 	if path, prefix, exists := o.locate(f); exists {
@@ -82,14 +100,14 @@ func (o *Object) Error(f *Field, message, help string) {
 	}
 }
 
-// locate returns the path of a diagnostic about a field. For a field of a required object, that is the path of the reference,
+// locate returns the path of a diagnostic about a field. For a field of another object, that is the path of the reference,
 // and prefix names the field.
 func (o *Object) locate(f *Field) (path, prefix string, exists bool) {
 	root := f
 	for root.parent != nil {
 		root = root.parent
 	}
-	for _, r := range o.required {
+	for _, r := range o.others {
 		if r.root == root {
 			path, prefix, _ = o.locate(r.reference)
 			return path, prefix + r.label + ", " + f.Path() + ": ", r.found
@@ -98,11 +116,15 @@ func (o *Object) locate(f *Field) (path, prefix string, exists bool) {
 	return f.Path(), "", true
 }
 
-func (o *Object) reportUnread(spec *Field) {
-	if spec.startsWith('{') && !spec.entered {
+func (o *Object) reportUnread(root *Field) {
+	if spec := root.At("spec"); spec.startsWith('{') && !spec.entered {
 		return // The module reads this object in another way, such as Decode.
 	}
-	for _, f := range spec.Unread() {
+	// A ConfigMap often has keys for other programs.
+	for _, name := range []string{"apiVersion", "kind", "metadata", "status", "data", "binaryData", "immutable"} {
+		root.At(name).Ignore()
+	}
+	for _, f := range root.Unread() {
 		o.Error(f, "the field is not supported, or its value has the wrong type", "correct or remove it")
 	}
 }

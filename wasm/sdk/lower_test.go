@@ -23,6 +23,7 @@ func TestLowerReportsProblemsAndKeepsTheRoute(t *testing.T) {
 		"missing object":      {`{"list": "home"}`, valid, "spec.list: List home does not exist (true)"},
 		"missing name":        {`{}`, valid, "spec.list: the name is missing (false)"},
 		"unknown field":       {`{"list": "office", "jwt": {}}`, valid, "spec.jwt: " + unread + " (false)"},
+		"field next to spec":  {`{"list": "office"}, "jwt": {}`, valid, "jwt: " + unread + " (false)"},
 		"error in the list":   {`{"list": "office"}`, `{}`, "spec.list: List office, spec.ranges: empty (false)"},
 		"wrong type of range": {`{"list": "office"}`, `{"ranges": [7]}`, "spec.list: List office, spec.ranges[0]: " + unread + " (false)"},
 	} {
@@ -46,5 +47,26 @@ func TestLowerReportsProblemsAndKeepsTheRoute(t *testing.T) {
 				t.Errorf("the route or its guard is missing: %s", reply(&out.response))
 			}
 		})
+	}
+}
+
+func TestFindReportsUnreadFields(t *testing.T) {
+	in, out := &Input{Items: []Item{
+		{abi.Item{Kind: "App.example.com", Name: "web", Value: []byte(`{"spec": {}}`)}},
+		{abi.Item{Kind: "Lock.example.com", Name: "web", ReadOnly: true, Value: []byte(`{"spec": {"range": "192.0.2.0/24"}}`)}},
+	}}, &Output{}
+	_ = Lower(func(o *Object) {
+		o.Find("Lock.example.com", "", "absent").At("spec", "ranges").Texts()
+		o.Find("Lock.example.com", "", o.Name).At("spec", "ranges").Texts()
+	})(in, out)
+	if all := out.response.Diagnostics; len(all) != 1 || !strings.HasPrefix(all[0].Message, "Lock web, spec.range: ") {
+		t.Errorf("got %+v", all)
+	}
+}
+
+func TestRepeatedGuardKeepsBoth(t *testing.T) {
+	specs := RoutePolicy{}.IPAllow("10.0.0.0/8").IPAllow("10.1.0.0/16").specs()
+	if got, want := fmt.Sprint(specs), "[map[ipAllow:[10.0.0.0/8]] map[ipAllow:[10.1.0.0/16]]]"; got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }

@@ -4,7 +4,7 @@
 //	kind: IngressRoute
 //	metadata: {name: web, namespace: shop}
 //	spec:
-//	  entryPoints: [web]
+//	  entryPoints: [http]
 //	  routes:
 //	  - match: Host(`shop.example.com`) && PathPrefix(`/admin`)
 //	    middlewares: [{name: office}]
@@ -16,7 +16,8 @@
 //	spec: {ipAllowList: {sourceRange: [192.0.2.0/24]}}
 //
 // It supports the matchers Host, Path and PathPrefix, and the Middlewares ipAllowList, basicAuth, stripPrefix and addPrefix.
-// Anything else is an error, and the IngressRoute's routes return 503.
+// Anything else is an error, and the IngressRoute's routes return 503. If a rule has no valid Host or entry point, though, another
+// route can serve its requests.
 //
 // It differs from Traefik in these ways:
 //
@@ -88,7 +89,7 @@ func parentsOf(entryPoints []string) (parents []sdk.ParentRef) {
 func backendsOf(o *sdk.Object, services *sdk.Field) (backends []sdk.BackendRef) {
 	for _, service := range services.List() {
 		expect(o, service.At("kind"), "Service")
-		expect(o, service.At("namespace"), o.Namespace)
+		expect(o, service.At("namespace"), cmp.Or(o.Namespace, "default"))
 		backend := sdk.BackendRef{Name: service.At("name").Text()}
 		if weight, isSet := service.At("weight").Int(); isSet {
 			backend.Weight = &weight
@@ -107,7 +108,7 @@ func backendsOf(o *sdk.Object, services *sdk.Field) (backends []sdk.BackendRef) 
 func policiesOf(o *sdk.Object, references *sdk.Field) (policies []sdk.RoutePolicy) {
 	rewrites := 0
 	for _, reference := range references.List() {
-		expect(o, reference.At("namespace"), o.Namespace)
+		expect(o, reference.At("namespace"), cmp.Or(o.Namespace, "default"))
 		spec := o.Require("Middleware.traefik.io", o.Namespace, reference.At("name")).At("spec")
 		var p sdk.RoutePolicy
 		switch strings.Join(spec.Keys(), ",") {
