@@ -151,12 +151,19 @@ func (c *Compiler) arrange(x *compilation) *ir.Program {
 	return arranged
 }
 
+// codeDuplicateCustom is reported by the file source, which does not know the kinds that Wasm modules read.
+const codeDuplicateCustom = "CH-FILE-031"
+
 func (c *Compiler) finish(x *compilation) {
 	x.Written = x.extension.End()
 	x.Resources, x.Changed, x.Counts.Emitted = x.output.Resources, x.output.Changed, x.output.Emitted
 	fromSources := x.Snapshot.Findings()
-	if x.generated.Answered != nil {
-		fromSources = slices.DeleteFunc(slices.Clone(fromSources), x.generated.Answered)
+	isAnswered := x.generated.Answered
+	if isAnswered == nil { // No Wasm module reads a custom kind.
+		isAnswered = func(d snapshot.Diagnostic) bool { return d.Code != nil && d.Code.ID == codeDuplicateCustom }
+	}
+	if slices.ContainsFunc(fromSources, isAnswered) {
+		fromSources = slices.DeleteFunc(slices.Clone(fromSources), isAnswered)
 	}
 	c.statuses.setRejectedListeners(x.linked.Refused)
 	c.statuses.setShadowedRoutes(x.linked.RefusedRoutes)

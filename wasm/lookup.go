@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"strings"
 
 	"github.com/go-json-experiment/json"
 
@@ -25,6 +26,9 @@ func checkLookups(m *abi.Manifest) error {
 		switch unit := m.Lower[kind].Unit; unit {
 		case "":
 		case abi.UnitObject, abi.UnitNamespace:
+			if !isCustomKind(kind) {
+				return fault.New(fault.Manifest, "lower: %s cannot have a unit; name a custom kind with its API group, such as App.example.com", kind)
+			}
 			hasUnit = true
 		default:
 			return fault.New(fault.Manifest, "lower: the unit %q of %s must be object or namespace", safetext.Escape(unit, 100), kind)
@@ -37,6 +41,12 @@ func checkLookups(m *abi.Manifest) error {
 		return fault.New(fault.Manifest, `lower: the feature "lookup" needs a kind to translate, as in {"App.example.com": {"unit": "object"}}`)
 	}
 	return nil
+}
+
+// isCustomKind is false for the kinds that a front end translates. A module would get no call for them.
+func isCustomKind(kind string) bool {
+	_, group, _ := strings.Cut(kind, ".")
+	return !slices.Contains([]string{"", "networking.k8s.io", "gateway.networking.k8s.io", "chancery.dev"}, group) && kind != "Mapping.getambassador.io"
 }
 
 // checkLookupImport rejects a module that would search its request for objects that are no longer in it.

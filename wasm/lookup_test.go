@@ -217,6 +217,10 @@ func TestInvalidModuleWithLookupsIsRejected(t *testing.T) {
 		"must be object or namespace": func(g *wasmtest.Guest) { g.Manifest.Lower[kindApp] = abi.LowerOptions{Unit: "kind"} },
 		`must be "1.1"`:               func(g *wasmtest.Guest) { g.Manifest.ABI = "1.0" },
 		"only in phase lower":         func(g *wasmtest.Guest) { g.Configure = Code(ask(officeQuery), Put(0), Const64(0)) },
+		"Service cannot have a unit": func(g *wasmtest.Guest) {
+			g.Manifest.Reads = append(g.Manifest.Reads, "Service")
+			g.Manifest.Lower["Service"] = abi.LowerOptions{Unit: abi.UnitObject}
+		},
 		"two runs on one input differ": func(g *wasmtest.Guest) {
 			g.Answer = `{"diagnostics":[{"severity":"info","message":"0"}]}`
 			g.Translate = wasmtest.Counting(g.Answer, strings.Index(g.Answer, "0"))

@@ -34,13 +34,14 @@ func TestTraefikExample(t *testing.T) {
 		"negation":      {admin + " && !Path(`/admin/y`)", service, "", closed},
 		"syntax":        {admin + " &&", service, "", closed},
 		"misspelled":    {admin, service + ", middleware: [{name: x}]", "", closed},
+		"taken-name":    {admin, uses, "ipAllowList: {sourceRange: [192.0.2.0/24]}", closed},
 		"named-port":    {admin, "services: [{name: b, port: http}]", "", closed},
 	}
 	object := func(kind, name, spec string) string {
 		return customDocument("traefik.io/v1alpha1", kind, "app/"+name, "", spec)
 	}
 	port, b := porttest.Free(t, 1)[0], newBackend(t, "b", nil)
-	site := officeSite(port, b.port) + `---
+	site := officeSite(port, b.port) + officeRoute("traefik-taken-name-0-0") + `---
 {apiVersion: v1, kind: Secret, metadata: {name: users, namespace: app}, stringData: {users: "u:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M="}}
 `
 	for name, c := range cases {

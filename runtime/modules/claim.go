@@ -148,20 +148,9 @@ func (s *sourceObject) keepsParent(i abi.Item) bool {
 
 // withFreeName renames a claimed item if its name is in use, as it is if both outputs have a version of one route.
 func (l *lowering) withFreeName(i abi.Item, s *sourceObject) abi.Item {
-	if l.generated == nil {
-		l.generated = map[snapshot.Ref]bool{}
-		for _, o := range l.out.Objects {
-			l.generated[o.Ref] = !o.Withheld
-		}
-	}
-	isTaken := func(ref snapshot.Ref) bool {
-		existing := object.Get(l.snapshot, ref) // The input of a preview has the claim itself.
-		isOthers := existing != nil && existing.Root().Ref != s.Ref
-		return isOthers || l.generated[ref]
-	}
 	ref := refOf(keyOf(i))
 	ref.Namespace = cmp.Or(ref.Namespace, "default")
-	for isTaken(ref) {
+	for l.isTaken(ref, s) {
 		ref.Name += ".closed"
 	}
 	l.generated[ref] = true

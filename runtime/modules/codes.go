@@ -41,3 +41,6 @@ var (
 
 // The diagnostics of the file source about kinds that no built-in stage reads. A Wasm module may read them.
 const codeUnknownKind, codeSkippedKind = "CH-FILE-022", "CH-FILE-023"
+
+// codeDuplicateCustom applies only to the kinds that a Wasm module reads.
+const codeDuplicateCustom = "CH-FILE-031"

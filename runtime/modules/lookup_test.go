@@ -6,11 +6,13 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -132,6 +134,25 @@ func TestLookups(t *testing.T) {
 		denied := parse(t, naming("Text", "a", "", ""))
 		denied[0].Withheld = true
 		expectStatus(t, newCompiler(m.fork()).Compile(site.Derive(denied, nil, nil)), map[string]uint32{"/a": 503, "/b": 202})
+	})
+	fromFile := func(text string) *snapshot.Snapshot {
+		s, err := files.Load([]string{"-"}, strings.NewReader(base+naming("Page", "a", "", "")+naming("Page", "b", "", "")+text))
+		must(t, err)
+		return s
+	}
+	t.Run("an unreadable optional object fails its reader", func(t *testing.T) {
+		c := newCompiler(m.fork())
+		c.Compile(fromFile(""))
+		expectStatus(t, c.Compile(fromFile(naming("Text", "optional-a, labels: {v: 1}", "", ""))), map[string]uint32{"/a": 503, "/b": 202})
+		expectStatus(t, c.Compile(fromFile("")), map[string]uint32{"/a": 202})
+	})
+	t.Run("a duplicate is reported only if a module reads it", func(t *testing.T) {
+		for kind, want := range map[string]bool{"Text": true, "Other": false} {
+			r := newCompiler(m.fork()).Compile(fromFile(naming(kind, "t", "", "first") + naming(kind, "t", "", "second")))
+			if got := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == codeDuplicateCustom }); got != want {
+				t.Errorf("%s: got the diagnostics %v", kind, r.Diagnostics)
+			}
+		}
 	})
 	t.Run("the webhook's validation has its own look-ups", func(t *testing.T) {
 		c := newCompiler(m.Aside().(*Modules))

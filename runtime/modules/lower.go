@@ -24,7 +24,7 @@ type lowering struct {
 	units    []*loweredUnit
 	isCustom map[snapshot.GroupKind]bool
 	out      translators.Lowered
-	// generated has the names that the output uses. It is nil until a claim needs it.
+	// generated has the names that the output uses.
 	generated map[snapshot.Ref]bool
 }
 
@@ -76,20 +76,25 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 	l.out = translators.Lowered{Fragments: r.fragments, Untranslated: map[snapshot.Ref]bool{}}
 	l.out.Answered = func(d snapshot.Diagnostic) bool {
 		kind := d.Object.GroupKind()
+		if d.Code.ID == codeDuplicateCustom {
+			return !read.has(kind.String()) && !attached.has(kind.String())
+		}
 		isAboutKind := d.Code.ID == codeUnknownKind || d.Code.ID == codeSkippedKind
 		isRead := l.isCustom[kind] || attached.has(kind.String())
 		return isAboutKind && isRead
 	}
 	l.translate(unitInputs(s, known, l.handles))
+	l.generated = make(map[snapshot.Ref]bool, len(l.modules.outputs))
 	crashing := l.isolateCrashes()
 	l.restoreBystanders(crashing)
 	rejected := l.rejectedInputs(crashing)
-	index := queryIndex{}
+	index, unreadable := queryIndex{}, l.unreadableObjects()
 	for ref := range rejected {
 		index.add(ref)
 	}
 	for _, k := range l.units {
 		l.failReaders(k, k.inputsAmong(rejected, index), rejected)
+		l.failSeekers(k, unreadable)
 		l.recoverLastOutputs(k)
 		l.addOutput(k)
 	}
@@ -250,6 +255,13 @@ func (l *lowering) addOutput(k *loweredUnit) {
 			d = decodeOutput(s.Object, s.items)
 		}
 		s.decoded = d
+		if conflict := l.takenRoute(s); conflict != nil {
+			l.fail(s, invalid, *conflict)
+			continue
+		}
+		for _, o := range d.objects {
+			l.generated[o.Ref] = true
+		}
 		l.out.Objects = append(l.out.Objects, d.objects...)
 		l.out.Diagnostics = append(l.out.Diagnostics, d.diagnostics...)
 		for _, f := range d.fragments {

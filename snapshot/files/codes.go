@@ -6,6 +6,10 @@ var (
 	codeUnreadable = snapshot.Unreadable.Code("CH-FILE-020", "Cannot read a file",
 		"The file is missing, is a broken symbolic link, or lacks read permission.",
 		"Restore the file or its permissions, or remove the link.")
+	// codeDuplicateCustom is like Duplicate for a kind that Chancery does not know. The compiler drops it unless a Wasm module reads the kind.
+	codeDuplicateCustom = snapshot.Notice.Code("CH-FILE-031", "Duplicate custom object",
+		"The files have different definitions of an object that a Wasm module reads. Chancery uses the first, but kubectl would keep the last.",
+		"Remove or rename one of the two.")
 	// Duplicate is the code for a second definition of an object.
 	Duplicate = snapshot.Conflict.Code("CH-FILE-021", "Duplicate object",
 		"Two documents have the same group, kind, namespace and name. The first one, by file name and line, takes precedence. In an Argo CD Application, the last one does.",

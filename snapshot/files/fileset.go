@@ -175,19 +175,20 @@ func (f *fileSet) diagnostics() []snapshot.Diagnostic {
 	}
 	for _, r := range slices.SortedFunc(maps.Keys(f.duplicates), snapshot.Ref.Compare) {
 		candidates := f.candidates[r]
-		if !api.Known(r.GroupKind()) {
-			continue // no stage reads either definition
-		}
+		isCustom := !api.Known(r.GroupKind())
 		for _, c := range candidates[1:] {
-			if c.retained {
+			isCopy := c.object.Hash == candidates[0].object.Hash
+			severity, code := snapshot.Error, Duplicate
+			switch {
+			case c.retained, isCustom && isCopy:
 				continue
-			}
-			severity := snapshot.Error
-			if r.GroupKind() == snapshot.KindNamespace && c.object.Hash == candidates[0].object.Hash {
+			case isCustom:
+				severity, code = snapshot.Warning, codeDuplicateCustom
+			case r.GroupKind() == snapshot.KindNamespace && isCopy:
 				severity = snapshot.Warning // it is common to repeat the Namespace in each file
 			}
 			message := "is already defined at " + candidates[0].source.Position.String() + ", which takes precedence"
-			d := c.object.About(severity, Duplicate, "", message, "remove or rename one of the two")
+			d := c.object.About(severity, code, "", message, "remove or rename one of the two")
 			d.Position = c.source.Position
 			out = append(out, d)
 		}

@@ -29,6 +29,7 @@ func validate(in *sdk.Input, out *sdk.Output) error {
 
 func translate(in *sdk.Input, out *sdk.Output) error {
 	page := in.Items[0]
+	in.Find("Text.example.com", page.Namespace, "optional-"+page.Name)
 	at := page
 	for range 3 {
 		kind, name := at.Field("spec", "kind").Text(), at.Field("spec", "name").Text()
