@@ -69,9 +69,10 @@ func TestRustExample(t *testing.T) {
 		notice, node("Maintenance.example.com", "shop", `,"spec":{"host":"shop.example.com","notice":"noon"}`),
 	}}
 	trial := e.try(t, module)
-	e.items = e.items[:1]
+	// serde_json does not parse this depth, so the module panics.
+	e.items[1] = node("Maintenance.example.com", "deep", `,"spec":`+strings.Repeat("[", 150)+strings.Repeat("]", 150))
 	_, _, err := trial.Translate(t.Context(), e.phase, e.unit())
-	if want := regexp.MustCompile(`src/lib.rs:\d+.*the request has no object`); err == nil || !want.MatchString(err.Error()) {
+	if want := regexp.MustCompile(`src/lib.rs:\d+.*the request is not JSON`); err == nil || !want.MatchString(err.Error()) {
 		t.Errorf("got the error %v, want %s", err, want)
 	}
 }
