@@ -21,7 +21,8 @@ var (
 		"A Wasm module translates a kind that the API server does not serve.",
 		"Apply the kind's CustomResourceDefinition. Chancery watches the kind as soon as it is served.")
 	codeOutage = snapshot.Notice.Code("CH-KUBE-007", "The API server is unavailable",
-		"The API server does not respond, rejects Chancery's credentials or fails discovery. The last known objects and endpoints stay active, and changes in the cluster have no effect.",
+		"The API server does not respond, rejects Chancery's credentials, fails discovery, or fails its own liveness check, as it does "+
+			"without etcd. The last known objects and endpoints stay active, and changes in the cluster may have no effect.",
 		"Check the API server, the network path to it and the service account token. Chancery keeps retrying.")
 	codeTerminating = snapshot.Notice.Code("CH-KUBE-008", "A namespace is terminating",
 		"Kubernetes deletes the objects of a namespace in no fixed order. Chancery removes them in one step, so that "+

@@ -2,12 +2,17 @@ package kube
 
 import (
 	"context"
+	"errors"
 	"maps"
+	"net/http"
+	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	utilnet "k8s.io/apimachinery/pkg/util/net"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -15,6 +20,8 @@ import (
 const (
 	probeInterval = 5 * time.Second
 	probeTimeout  = 10 * time.Second
+	// probeLateAfter is the time without a response after which the connection may be dropping packets.
+	probeLateAfter = time.Second
 	// staleAfter is how long requests may fail before Stale reports that.
 	staleAfter = 5 * time.Second
 )
@@ -25,16 +32,31 @@ type failure struct {
 	err   error
 }
 
-// continued returns the series after another error. f may be nil. One connection error does not replace another: their
-// texts contain ports and URLs, so diagnostics would change with each retry.
+// continued returns the series after another error. f may be nil. A connection error does not replace one with the same cause:
+// their texts contain ports and URLs, so diagnostics would change with each retry.
 func (f *failure) continued(err error) *failure {
 	switch {
 	case f == nil:
 		return &failure{time.Now(), err}
-	case isStatus(err) || isStatus(f.err):
+	case isStatus(err) || rootCause(err) != rootCause(f.err):
 		return &failure{f.since, err}
 	}
 	return f
+}
+
+var numbers = regexp.MustCompile(`[0-9]+`)
+
+// rootCause returns a text that is equal for the repetitions of an error.
+func rootCause(err error) string {
+	for errors.Unwrap(err) != nil {
+		err = errors.Unwrap(err)
+	}
+	// A load balancer without backends closes some connections, and resets others.
+	if utilnet.IsProbableEOF(err) {
+		return "EOF"
+	}
+	// An error of DNS has a port, and that of an expired certificate the current time.
+	return numbers.ReplaceAllString(err.Error(), "")
 }
 
 func isStatus(err error) bool { return apierrors.ReasonForError(err) != metav1.StatusReasonUnknown }
@@ -78,7 +100,7 @@ func (s *Source) allowCatchUp(outage time.Duration) {
 // errors. It ignores those of the last few seconds. Snapshots do not carry the diagnostics, so they cannot affect the configuration.
 func (s *Source) Stale() (longest time.Duration, found []snapshot.Diagnostic) {
 	s.mu.Lock()
-	outage, discovery := s.outage, s.discoveryFailure
+	outage, liveness, discovery := s.outage, s.livenessFailure, s.discoveryFailure
 	s.mu.Unlock()
 	consequence := "; the last known state stays active"
 	if !s.started.Load() {
@@ -104,6 +126,7 @@ func (s *Source) Stale() (longest time.Duration, found []snapshot.Diagnostic) {
 		add(outage, serverError("the API server is unavailable"))
 		return longest, found
 	}
+	add(liveness, serverError("the API server is unhealthy, and may not report changes"))
 	add(discovery, serverError("discovery on the API server fails"))
 	cs := s.state
 	cs.mu.Lock()
@@ -131,7 +154,9 @@ func (s *Source) Stale() (longest time.Duration, found []snapshot.Diagnostic) {
 func (s *Source) probe(ctx context.Context) {
 	for {
 		request, cancel := context.WithTimeout(ctx, probeTimeout)
+		late := time.AfterFunc(probeLateAfter, s.state.recordLateProbe)
 		err := s.discovery.RESTClient().Get().AbsPath("/version").MaxRetries(0).Do(request).Error()
+		late.Stop()
 		cancel()
 		if ctx.Err() != nil {
 			return
@@ -152,6 +177,37 @@ func (s *Source) probe(ctx context.Context) {
 	}
 }
 
+// probeLiveness checks that the API server passes its own health checks, until ctx ends. Without etcd, it still serves /version
+// and keeps its watches open. Only Stale uses the result: a slow etcd fails the check too, although writes succeed.
+func (s *Source) probeLiveness(ctx context.Context) {
+	for ; ctx.Err() == nil; sleep(ctx, probeInterval) {
+		request, cancel := context.WithTimeout(ctx, probeTimeout)
+		var status int
+		// The error repeats the status and the body, and probe reports a failed connection.
+		body, _ := s.discovery.RESTClient().Get().AbsPath("/livez").MaxRetries(0).Do(request).StatusCode(&status).Raw()
+		cancel()
+		s.mu.Lock()
+		if status == http.StatusInternalServerError {
+			s.livenessFailure = s.livenessFailure.continued(livenessError(string(body)))
+		} else {
+			s.livenessFailure = nil
+		}
+		s.mu.Unlock()
+	}
+}
+
+// livenessError names the failed checks in a response of /livez, whose lines look like "[-]etcd failed: reason withheld".
+func livenessError(body string) error {
+	text := "/livez returns 500"
+	for line := range strings.Lines(body) {
+		if check, failed := strings.CutPrefix(line, "[-]"); failed {
+			name, _, _ := strings.Cut(check, ":")
+			text += ", " + strings.TrimSpace(name)
+		}
+	}
+	return errors.New(text)
+}
+
 // probeSoon brings the next probe forward.
 func (s *Source) probeSoon() { trySend(s.ping) }
 
@@ -164,7 +220,13 @@ func (s *Source) recordProbe(err error) {
 		s.outage, s.discoveryFailure = nil, nil
 		s.allowCatchUp(before.age())
 	}
+	outage := s.outage
 	s.mu.Unlock()
+	if outage != nil {
+		s.state.recordFailedProbe(outage.since)
+	} else {
+		s.recordProbeResponse()
+	}
 	switch {
 	case err != nil && before == nil:
 		s.log.Warn("the API server is unavailable; serving the last known cluster state", "error", err)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -42,6 +43,9 @@ type query struct {
 	problem *snapshot.Diagnostic
 	// failure is set while requests fail.
 	failure *failure
+	// following is set from a list or a resumed watch until the watch ends. interruptedAt is then the time of that end.
+	following     bool
+	interruptedAt time.Time
 	startup
 }
 
@@ -64,26 +68,33 @@ func (q *query) listAndWatch(ctx context.Context, of runtime.Object, list func(c
 	watcher func(context.Context, metav1.ListOptions) (watch.Interface, error)) {
 	lw := &cache.ListWatch{
 		ListWithContextFunc: func(ctx context.Context, o metav1.ListOptions) (runtime.Object, error) {
-			request, cancel := context.WithTimeout(context.WithValue(ctx, noRetries{}, true), listTimeout)
+			var attempt singleAttempt
+			request, cancel := context.WithTimeout(attempt.in(ctx), listTimeout)
 			defer cancel()
 			l, err := list(request, q.withSelectors(o))
 			if err != nil && !isOrdinaryExpiry(o, err) {
 				q.recordError(ctx, err)
-				honorRetryAfter(ctx, err)
+				attempt.honorRetryAfter(ctx, err)
 			}
 			return l, err
 		},
 		WatchFuncWithContext: func(ctx context.Context, o metav1.ListOptions) (watch.Interface, error) {
-			w, err := watchWithTimeout(context.WithValue(ctx, noRetries{}, true), q.withSelectors(o), watcher)
-			switch streamsList := o.SendInitialEvents != nil; {
-			case err == nil && !streamsList:
-				q.recordResumed()
-			case err == nil, isOrdinaryExpiry(o, err), streamsList && fallsBackToList(err):
-			default:
-				q.recordError(ctx, err)
-				honorRetryAfter(ctx, err)
+			var attempt singleAttempt
+			w, err := watchWithTimeout(attempt.in(ctx), q.withSelectors(o), watcher)
+			streamsList := o.SendInitialEvents != nil
+			if err == nil {
+				if !streamsList && attempt.accepted {
+					q.recordResumed()
+				}
+				return &notifyingWatch{w, q.recordInterrupted}, nil
 			}
-			return w, err
+			q.recordInterrupted()
+			isHandledByReflector := isOrdinaryExpiry(o, err) || streamsList && fallsBackToList(err)
+			if !isHandledByReflector {
+				q.recordError(ctx, err)
+				attempt.honorRetryAfter(ctx, err)
+			}
+			return nil, err
 		},
 	}
 	runReflector(ctx, lw, q.source.client, of, q, q.resource)
@@ -108,11 +119,11 @@ func (q *query) withSelectors(o metav1.ListOptions) metav1.ListOptions {
 	return o
 }
 
-// recordResumed clears the failure, because a watch continues from the last known resourceVersion.
+// recordResumed records that a watch continues from the last known resourceVersion.
 func (q *query) recordResumed() {
 	q.source.state.mu.Lock()
 	defer q.source.state.mu.Unlock()
-	q.failure = nil
+	q.markFollowing()
 }
 
 // recordError records a failed list or watch request. A kind that has been listed keeps its content, and snapshots do not change.
@@ -208,6 +219,7 @@ func (q *query) Update(obj any) error {
 	}
 	cs.replace(q.objects[k], updated)
 	q.objects[k] = updated
+	cs.resumption.recordActivity(q.kind)
 	q.source.notify()
 	return nil
 }
@@ -223,6 +235,7 @@ func (q *query) Delete(obj any) error {
 	}
 	cs.replace(q.objects[k], nil)
 	delete(q.objects, k)
+	cs.resumption.recordActivity(q.kind)
 	q.source.notify()
 	return nil
 }
@@ -268,8 +281,8 @@ func (q *query) Replace(list []any, _ string) error {
 	if q.kind == pods && !q.synced {
 		cs.markPodsListed()
 	}
-	q.objects, q.inherited, q.synced, q.problem, q.failure, q.startup = listed, false, true, nil, nil, startup{}
-	q.source.notify()
+	q.objects, q.inherited, q.synced, q.problem, q.startup = listed, false, true, nil, startup{}
+	q.markFollowing()
 	return nil
 }
 

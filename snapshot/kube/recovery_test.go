@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -266,4 +267,24 @@ func TestCoalescing(t *testing.T) {
 		t.Fatal(err)
 	}
 	w.until("none", func(s *snapshot.Snapshot) bool { return s.Len(v3alpha1.KindMapping) == 0 })
+}
+
+func TestAPIServerWithoutEtcdIsOnlyReported(t *testing.T) {
+	c, _ := dedicatedCluster(t)
+	w := start(t, kube.Options{Config: c.Config()})
+	w.first()
+	c.KillEtcd()
+	kubetest.Eventually(t, waitTimeout, "the error names etcd", func(context.Context) bool {
+		age, found := w.Stale()
+		return age > 0 && slices.ContainsFunc(found, func(d snapshot.Diagnostic) bool {
+			return d.Code.ID == "CH-KUBE-007" && strings.Contains(d.Message, "/livez returns 500, etcd failed")
+		})
+	})
+	if w.Behind() || w.Outage() > 0 || codes(w.now()) != "" {
+		t.Errorf("behind: %t, outage: %s, diagnostics of the snapshot: %q", w.Behind(), w.Outage(), codes(w.now()))
+	}
+	if err := c.StartEtcd(); err != nil {
+		t.Fatal(err)
+	}
+	kubetest.Eventually(t, waitTimeout, "the recovery", func(context.Context) bool { age, found := w.Stale(); return age == 0 && found == nil })
 }

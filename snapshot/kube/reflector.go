@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strconv"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -51,27 +52,47 @@ func runReflector(ctx context.Context, lw *cache.ListWatch, client any, of runti
 	}
 }
 
-// noRetries is the context key of requests that the client must not repeat. It would wait for Retry-After up to ten times, which
-// hides the API server's error for minutes and can exceed the request's timeout. The caller uses honorRetryAfter instead.
-type noRetries struct{}
+// maxRetryAfter is the longest delay that Priority and Fairness asks for.
+const maxRetryAfter = 32 * time.Second
 
-// retryFilter removes Retry-After from the responses to requests with noRetries.
+// singleAttempt describes the response to a request that the client must not repeat. The client would wait for Retry-After up to
+// ten times, which hides the API server's error for minutes and can exceed the request's timeout.
+type singleAttempt struct {
+	// accepted is set by a 200. If a watch request times out or loses its connection, client-go returns an empty watch and no error.
+	accepted bool
+	// retryAfter is the delay in the header of a 429, in seconds.
+	retryAfter int
+}
+
+type singleAttemptKey struct{}
+
+// in returns the context for the request.
+func (a *singleAttempt) in(ctx context.Context) context.Context {
+	return context.WithValue(ctx, singleAttemptKey{}, a)
+}
+
+// honorRetryAfter waits for as long as the response asks, within a limit. Priority and Fairness sends its delay only in the header.
+func (a *singleAttempt) honorRetryAfter(ctx context.Context, err error) {
+	inBody, _ := apierrors.SuggestsClientDelay(err)
+	sleep(ctx, min(time.Duration(max(inBody, a.retryAfter))*time.Second, maxRetryAfter))
+}
+
+// retryFilter fills in the singleAttempt of a request, and then hides Retry-After from the client.
 type retryFilter struct{ http.RoundTripper }
 
 // RoundTrip implements http.RoundTripper.
 func (f retryFilter) RoundTrip(r *http.Request) (*http.Response, error) {
 	response, err := f.RoundTripper.RoundTrip(r)
-	if err == nil && r.Context().Value(noRetries{}) != nil {
-		response.Header.Del("Retry-After")
+	attempt, isSingle := r.Context().Value(singleAttemptKey{}).(*singleAttempt)
+	if err != nil || !isSingle {
+		return response, err
 	}
-	return response, err
-}
-
-// honorRetryAfter waits for as long as an error asks, within a limit.
-func honorRetryAfter(ctx context.Context, err error) {
-	if seconds, ok := apierrors.SuggestsClientDelay(err); ok {
-		sleep(ctx, min(time.Duration(seconds)*time.Second, relistBackoff.Cap))
+	attempt.accepted = response.StatusCode == http.StatusOK
+	if response.StatusCode == http.StatusTooManyRequests {
+		attempt.retryAfter, _ = strconv.Atoi(response.Header.Get("Retry-After")) // without a number, only the backoff applies
 	}
+	response.Header.Del("Retry-After")
+	return response, nil
 }
 
 // isExpiry reports whether the API server no longer has the requested resourceVersion.
@@ -113,17 +134,17 @@ func watchWithTimeout(ctx context.Context, o metav1.ListOptions, start func(cont
 	if o.TimeoutSeconds != nil {
 		timer.Reset(time.Duration(*o.TimeoutSeconds)*time.Second + requestTimeout)
 	}
-	return &cancelingWatch{w, func() { timer.Stop(); cancel() }}, nil
+	return &notifyingWatch{w, func() { timer.Stop(); cancel() }}, nil
 }
 
-// cancelingWatch releases the context of its request when it stops.
-type cancelingWatch struct {
+// notifyingWatch calls a function when it is stopped. The reflector stops every watch that has ended.
+type notifyingWatch struct {
 	watch.Interface
-	cancel func()
+	stopped func()
 }
 
 // Stop implements watch.Interface.
-func (w *cancelingWatch) Stop() {
+func (w *notifyingWatch) Stop() {
 	w.Interface.Stop()
-	w.cancel()
+	w.stopped()
 }

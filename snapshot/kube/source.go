@@ -83,6 +83,8 @@ type Source struct {
 
 	// listedBefore has the kinds, as "plural.group", that the previous process had listed.
 	listedBefore []string
+	// listedWarning limits the log of a failed write of those kinds, which every snapshot repeats.
+	listedWarning sync.Once
 	// servedElsewhere is the argument of RequireKinds, or nil.
 	servedElsewhere func(ctx context.Context, kind string) bool
 	// statusChanged is the argument of OnStatusChange, or nil.
@@ -90,10 +92,10 @@ type Source struct {
 	// started is set once a snapshot has been delivered.
 	started atomic.Bool
 
-	// mu guards outage, discoveryFailure, caughtUpAt and extra. It is never held together with state.mu.
+	// mu guards the failures, caughtUpAt and extra. It is never held together with state.mu.
 	mu sync.Mutex
-	// outage and discoveryFailure are set while the probe and discovery fail.
-	outage, discoveryFailure *failure
+	// outage, livenessFailure and discoveryFailure are set while /version, /livez and discovery fail.
+	outage, livenessFailure, discoveryFailure *failure
 	// caughtUpAt is the time by which the watches have resumed after the last outage.
 	caughtUpAt time.Time
 
@@ -137,13 +139,15 @@ func New(o Options) (*Source, error) {
 }
 
 // Run delivers a first snapshot once every kind has been listed, and another after each change, until the context ends. It then
-// returns nil. An error about a kind that has been listed does not cause a snapshot; see Stale.
+// returns nil. An error about a kind that has been listed does not cause a snapshot; see Stale. After an outage of the API server,
+// the next snapshot waits for the interrupted watches, but at most 20 s after the first has resumed.
 func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
 	ctx, cancel := context.WithCancel(klog.NewContext(ctx, logr.FromSlogHandler(debugOnlyHandler{s.log.Handler()})))
 	defer s.running.Wait()
 	defer cancel()
 	s.running.Go(func() { s.watchPodsOnRequest(ctx) })
 	s.running.Go(func() { s.probe(ctx) })
+	s.running.Go(func() { s.probeLiveness(ctx) })
 	discovered := make(chan struct{})
 	s.running.Go(func() { s.discover(ctx, func() { close(discovered) }) })
 	select {
@@ -176,6 +180,10 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 		}
 		if wait := s.state.secretWait(s.options.Patience); wait > 0 {
 			timer.Reset(wait)
+			continue
+		}
+		if s.state.isResuming() {
+			timer.Reset(resumePoll)
 			continue
 		}
 		recorded = s.recordListed(recorded)

@@ -252,7 +252,7 @@ func (s *Source) readListed() []string {
 	return stored.Kinds
 }
 
-// recordListed stores the listed kinds if they differ from the recorded ones, and returns them.
+// recordListed stores the listed kinds if they differ from the recorded ones, and returns the kinds that the file then has.
 func (s *Source) recordListed(recorded []string) []string {
 	dir := s.options.StateDir
 	if dir == "" {
@@ -263,7 +263,8 @@ func (s *Source) recordListed(recorded []string) []string {
 		return recorded
 	}
 	if err := listedFormat.WriteJSON(filepath.Join(dir, listedFile), listedKinds{kinds}); err != nil {
-		s.log.Warn("cannot record the listed kinds", "error", err)
+		s.listedWarning.Do(func() { s.log.Warn("cannot record the listed kinds; retrying", "error", err) })
+		return recorded
 	}
 	return kinds
 }

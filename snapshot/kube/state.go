@@ -30,6 +30,7 @@ type clusterState struct {
 	// terminating has the namespaces that are being deleted, and ownNamespace is Options.OwnNamespace.
 	terminating  map[string]bool
 	ownNamespace string
+	resumption   resumption
 	mentions
 }
 
@@ -136,10 +137,7 @@ func (cs *clusterState) reindex(r snapshot.Ref) {
 func (cs *clusterState) endpointsOnly() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	return len(cs.dirty) > 0 && !slices.ContainsFunc(cs.dirty, func(r snapshot.Ref) bool {
-		k := r.GroupKind()
-		return k != snapshot.KindEndpointSlice && k != snapshot.KindEndpoints
-	})
+	return len(cs.dirty) > 0 && !slices.ContainsFunc(cs.dirty, func(r snapshot.Ref) bool { return !isEndpointKind(r.GroupKind()) })
 }
 
 // snapshot derives the snapshot of the current state. changed is false if it equals the previous one.

@@ -219,6 +219,9 @@ func (c *Cluster) StartAPIServer() (err error) {
 	}
 }
 
+// KillEtcd ends etcd at once. The API server keeps running.
+func (c *Cluster) KillEtcd() { c.etcdProcess.kill() }
+
 // KillAPIServer ends the API server at once.
 func (c *Cluster) KillAPIServer() { c.apiProcess.kill() }
 
