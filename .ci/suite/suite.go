@@ -25,6 +25,7 @@ const comparesManyCompiles = "DependsOnlyOnTheInput|TestNarrowedWork|EqualAFresh
 
 // raced selects the race suite: the tests of concurrent code. Its patterns match within test names.
 var raced = map[string]struct{ only, except string }{
+	"policies/supply":                  {},
 	"runtime/apiext":                   {},
 	"runtime/command":                  {except: slowOneShotCommands + "|" + compilesGoModule},
 	"runtime/command/internal/cli":     {},

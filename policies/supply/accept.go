@@ -54,22 +54,68 @@ func (w *Watcher) check(s *policies.Supply) []snapshot.Diagnostic {
 	return w.rejections
 }
 
-// look reads the sources that may have changed and reports whether Current changed. With retry, it also reads URLs and failed sources.
-func (w *Watcher) look(ctx context.Context, retry bool) bool {
-	read := false
+// startUnread makes the stored revision current, if there is one, without reading any source.
+func (w *Watcher) startUnread(ctx context.Context) {
 	for _, s := range w.sources {
-		due := retry && (s.remote() || s.failure != nil) && !time.Now().Before(s.notBefore)
-		if !s.remote() {
-			root, _, _ := splitLayout(s.path)
-			now := stamp(root)
-			due, s.stamp = due || now != s.stamp, now
+		s.fail(codeUnreadable, errNoResponse)
+	}
+	if w.accepted != nil {
+		w.update(ctx)
+		return
+	}
+	// update would log an error, although no source has failed.
+	w.current.Store(&policies.Supply{Incomplete: w.sources[0].failure})
+}
+
+// readAll reads all sources at once, and reports whether Current changed. A remote source that takes longer than patience keeps
+// its content, and a later look takes its response.
+func (w *Watcher) readAll(ctx context.Context, patience time.Duration) bool {
+	w.sendRequests(ctx)
+	for _, s := range w.sources {
+		if s.request == nil {
+			continue
 		}
-		if due {
-			s.refresh(ctx)
-			read = true
+		select {
+		case <-s.request.done:
+		case <-time.After(patience - time.Since(s.request.sent)):
 		}
 	}
+	w.takeResponses()
+	w.readFiles(ctx, true)
+	return w.update(ctx)
+}
+
+// look takes the changes of files and the responses of remote sources, and reports whether Current changed. With retry, it also
+// reads failed files and sends new requests. Once a revision has been accepted, it waits for no remote source.
+func (w *Watcher) look(ctx context.Context, retry bool) bool {
+	read := w.readFiles(ctx, retry)
+	if !w.awaitsResponse() {
+		read = w.takeResponses() || read
+		if w.resumeShared() {
+			return w.readAll(ctx, w.patience)
+		}
+	}
+	if retry {
+		w.sendRequests(ctx)
+	}
 	return read && w.update(ctx)
+}
+
+// readFiles reads the local sources that have changed, and with retry those that failed. It reports whether there were any.
+func (w *Watcher) readFiles(ctx context.Context, retry bool) (read bool) {
+	for _, s := range w.sources {
+		if s.remote() {
+			continue
+		}
+		root, _, _ := splitLayout(s.path)
+		now := stamp(root)
+		retries := retry && s.failure != nil
+		if now != s.stamp || retries {
+			s.stamp, read = now, true
+			s.setResult(s.load(ctx))
+		}
+	}
+	return read
 }
 
 // update accepts or rejects the content of the sources as a whole, and reports whether Current changed.

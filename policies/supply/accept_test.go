@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/bundle"
@@ -208,7 +209,7 @@ func TestURLCredentialsAreNotReported(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.Write(body) }))
 	w := run(t, strings.Replace(server.URL, "//", "//hunter2:hunter2@", 1)+"/b.tar.gz?token=hunter2", "", nil)
 	server.Close()
-	w.look(t.Context(), true)
+	w.readAll(t.Context(), time.Hour)
 	if s := w.Current(); found(s) != "CH-POLICY-080" || strings.Contains(fmt.Sprint(s.Findings, s.Modules[0].File), "hunter2") {
 		t.Error(s.Findings, s.Modules[0].File)
 	}

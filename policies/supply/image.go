@@ -214,7 +214,7 @@ func (s *source) schedule() {
 
 // Push uploads the policies at a path as an OPA bundle and returns the reference by digest.
 func Push(ctx context.Context, path, reference string, r Remote) (string, error) {
-	t, err := (&source{path: path, access: r}).load(ctx)
+	t, err := (&source{path: path, access: r, cache: &oci.Cache{}}).load(ctx)
 	if err != nil {
 		return "", err
 	}

@@ -38,7 +38,7 @@ func TestRegistryPolling(t *testing.T) {
 		for _, s := range w.sources {
 			s.notBefore = time.Time{}
 		}
-		w.look(t.Context(), true)
+		w.readAll(t.Context(), time.Hour)
 		return r.Requests()
 	}
 	if requests := poll(); w.sources[0].good || strings.Contains(requests, "blobs") {

@@ -35,7 +35,7 @@ func Read(ctx context.Context, paths []string, key *Key) (*policies.Supply, erro
 func (r Remote) Read(ctx context.Context, paths []string, key *Key) (*policies.Supply, error) {
 	sources := newSources(paths, key, r)
 	for _, s := range sources {
-		s.refresh(ctx)
+		s.setResult(s.load(ctx))
 	}
 	s, err := join(sources)
 	if err != nil {
@@ -52,7 +52,10 @@ type source struct {
 	access Remote
 	// image is the image that tree came from, and pulled the last one pulled. Both are kept only if there is a key.
 	image, pulled *bundleImage
-	cache         oci.Cache
+	cache         *oci.Cache
+	// request is the read whose result has not been taken yet, or nil. wasLate is set if the last one outlasted Watcher.patience.
+	request *request
+	wasLate bool
 	// notBefore and backoff pace the pulls from a registry.
 	notBefore time.Time
 	backoff   time.Duration
@@ -84,7 +87,7 @@ func (s *source) name() string {
 func newSources(paths []string, key *Key, access Remote) []*source {
 	out := make([]*source, len(paths))
 	for i, p := range paths {
-		out[i] = &source{path: p, key: key, access: access}
+		out[i] = &source{path: p, key: key, access: access, cache: &oci.Cache{}}
 	}
 	return out
 }
@@ -111,10 +114,9 @@ func (s *source) fail(c *snapshot.Code, err error) {
 	s.cause, s.failure = err, &snapshot.Diagnostic{Severity: snapshot.Error, Code: c, Position: snapshot.Position{File: s.label()}, Message: err.Error()}
 }
 
-// refresh reads the source again. On failure, it keeps the previous content.
-func (s *source) refresh(ctx context.Context) {
+// setResult records the result of load. On failure, the source keeps its previous content.
+func (s *source) setResult(t tree, err error) {
 	defer s.schedule()
-	t, err := s.load(ctx)
 	var pathErr *os.PathError
 	var urlErr *url.Error
 	switch {

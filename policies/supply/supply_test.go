@@ -258,11 +258,11 @@ func TestHTTP(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if w.look(context.Background(), true) || unchanged.Load() != 1 || len(w.Current().Modules) != 1 {
+	if w.readAll(t.Context(), time.Hour) || unchanged.Load() != 1 || len(w.Current().Modules) != 1 {
 		t.Errorf("%d requests, %d unchanged", requestCount.Load(), unchanged.Load())
 	}
 	server.Close()
-	if w.look(context.Background(), true); len(w.Current().Modules) != 1 {
+	if w.readAll(t.Context(), time.Hour); len(w.Current().Modules) != 1 {
 		t.Error("the policies are lost when the server is down")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"slices"
 	"strings"
 	"sync"
@@ -23,6 +24,9 @@ type Watcher struct {
 	current atomic.Pointer[policies.Supply]
 	woken   chan struct{}
 	review  Reviewer
+	// background is Options.Background, and patience is defaultPatience except in tests.
+	background bool
+	patience   time.Duration
 	// rejections are the errors of the revision with the digest checked.
 	checked    string
 	rejections []snapshot.Diagnostic
@@ -44,6 +48,9 @@ type Options struct {
 	Dir string
 	// Wait makes New return a watcher that is not Ready, in place of an error, if the paths do not load.
 	Wait bool
+	// Background implies Wait, and keeps New from waiting for remote sources: if there are any, Current is the stored revision.
+	// Run then reads the sources, waits at most three seconds for them, and calls changed whatever the result.
+	Background bool
 	// Remote applies to registries and HTTP servers.
 	Remote Remote
 	// Shared is the state of other replicas at startup; see Watcher.Exchange.
@@ -62,6 +69,7 @@ func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
 	w := &Watcher{sources: newSources(paths, o.Key, o.Remote), log: o.Log, store: store{o.Dir, o.Log}, woken: make(chan struct{}, 1), review: o.Review}
+	w.background, w.patience = o.Background, defaultPatience
 	w.record = w.store.load()
 	for _, s := range w.sources {
 		s.order.highest = w.record.Highest[s.name()]
@@ -69,11 +77,13 @@ func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
 	w.resume(o.Key)
 	w.receive(o.Shared)
 	w.resumeShared()
-	if !w.look(ctx, true) {
-		w.update(ctx)
+	if o.Background && slices.ContainsFunc(w.sources, (*source).remote) {
+		w.startUnread(ctx)
+	} else {
+		w.readAll(ctx, math.MaxInt64) // Each request has its own timeout.
 	}
 	w.followRollback()
-	if d := w.Current().Incomplete; d != nil && !o.Wait {
+	if d := w.Current().Incomplete; d != nil && !o.Wait && !o.Background {
 		return nil, &Unusable{Path: d.Position.File, Finding: *d}
 	}
 	return w, nil
@@ -84,6 +94,11 @@ func (w *Watcher) Current() *policies.Supply { return w.current.Load() }
 
 // Run looks at the paths until ctx ends, and calls changed after each switch to another revision.
 func (w *Watcher) Run(ctx context.Context, changed func()) {
+	if w.background {
+		w.readAll(ctx, w.patience)
+		w.followRollback()
+		changed()
+	}
 	tick := time.NewTicker(Interval)
 	defer tick.Stop()
 	for n := 1; ; n++ {
@@ -95,7 +110,9 @@ func (w *Watcher) Run(ctx context.Context, changed func()) {
 			continue
 		case <-tick.C:
 		}
-		if updated := w.look(ctx, w.resumeShared() || n%10 == 0) || w.reviewAgain(ctx); w.followRollback() || updated {
+		updated := w.look(ctx, n%10 == 0) || w.reviewAgain(ctx)
+		followed := w.followRollback()
+		if updated || followed {
 			changed()
 		}
 	}
@@ -136,6 +153,9 @@ func (w *Watcher) Revisions() []Revision {
 func (w *Watcher) Rollback(which string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if !w.Ready() {
+		return errors.New("the policy sources have not loaded yet")
+	}
 	if err := w.rollback(which); err != nil {
 		return err
 	}
@@ -150,9 +170,6 @@ func (w *Watcher) Rollback(which string) error {
 }
 
 func (w *Watcher) rollback(which string) error {
-	if w.accepted == nil {
-		return errors.New("the policy sources have not loaded yet")
-	}
 	r, err := w.find(which)
 	if err != nil {
 		return err

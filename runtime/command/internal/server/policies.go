@@ -32,7 +32,7 @@ func (srv *process) watchPolicies(ctx context.Context, dir string, replica *repl
 	if err != nil {
 		return nil, err
 	}
-	o := supply.Options{Key: key, Remote: remote, Log: log, Dir: filepath.Join(dir, "policies"), Wait: true}
+	o := supply.Options{Key: key, Remote: remote, Log: log, Dir: filepath.Join(dir, "policies"), Background: true}
 	if replica != nil {
 		o.Shared = sharedPolicies(replica.Policies.Stored())
 	}
@@ -79,7 +79,17 @@ func (g *policyUpdateSource) Run(ctx context.Context, deliver func(*snapshot.Sna
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var watching sync.WaitGroup
-	watching.Go(func() { g.watcher.Run(ctx, func() { forward(nil) }) })
+	firstRead := make(chan struct{})
+	markRead := sync.OnceFunc(func() { close(firstRead) })
+	watching.Go(func() {
+		g.watcher.Run(ctx, func() {
+			forward(nil)
+			markRead()
+		})
+	})
+	// Before its first read, the watcher has the stored revision, which may admit a route that the policy sources now deny.
+	// Source must not even start, because the brake evaluates its first snapshot with the active policies.
+	<-firstRead
 	err := g.Source.Run(ctx, forward)
 	cancel()
 	watching.Wait()
