@@ -98,6 +98,86 @@ func TestHeaderCanaryGetsTheGuardsOfItsOriginal(t *testing.T) {
 	}
 }
 
+func TestHeaderCanaryReplacesOnlyTheBorrowedRateLimit(t *testing.T) {
+	t.Parallel()
+	const (
+		list, paths      = "ipAllow: [10.0.0.0/8]", "restrictedPaths: {prefixes: [/metrics]}"
+		local, global    = "localRateLimit: {requests: 5, unit: Second}", "globalRateLimit: {descriptors: [{entries: [{key: k, value: v}]}]}"
+		original, copied = "HTTPRoute/r, sectionName: admin", "HTTPRoute/r, sectionName: copy"
+		alsoOn           = original + "}, {group: gateway.networking.k8s.io, "
+	)
+	site := gatewayBase + gatewayWith(httpListener, "") + servicesNamed("next") +
+		"---\n{apiVersion: getambassador.io/v3alpha1, kind: RateLimitService, metadata: {name: r}, spec: {service: limits, protocol_version: v3}}\n" +
+		routeOf("HTTPRoute", "r", "rules: [{name: admin, backendRefs: [{name: web, port: 80}, {name: next, port: 80, weight: 0}]}, "+
+			"{name: copy, matches: [{headers: [{name: x-canary, value: a}]}], backendRefs: [{name: next, port: 80}]}]")
+	for name, c := range map[string]struct{ target, borrowed, own, ownTarget, want string }{
+		"local for local":     {borrowed: local, own: local, want: "own.localRateLimit of own"},
+		"local for global":    {borrowed: global, own: local, want: "own.localRateLimit of own"},
+		"global for local":    {borrowed: local, own: global, want: "globalRateLimit of own"},
+		"access guard stays":  {borrowed: local + ", " + list, own: local, want: "p.ipAllow own.localRateLimit of p own"},
+		"restriction stays":   {borrowed: local + ", " + paths, own: local, want: "p.restrictedPaths own.localRateLimit of p own"},
+		"403 stays":           {borrowed: local + ", response: {status: 403}", own: local, want: "403"},
+		"closed stays":        {borrowed: local + ", apiKey: {secretRef: {name: absent}}", own: local, want: "503"},
+		"no own limit":        {borrowed: local, own: paths, want: "p.localRateLimit own.restrictedPaths of p own"},
+		"own access guard":    {borrowed: local + ", " + list, own: list, want: "own.ipAllow of own"},
+		"limit of the route":  {borrowed: local, own: local, ownTarget: "HTTPRoute/r", want: "own.localRateLimit p.localRateLimit of own p"},
+		"also on the route":   {target: alsoOn + "kind: HTTPRoute, name: r", borrowed: local, own: local, want: "p.localRateLimit own.localRateLimit of p own"},
+		"also on the Gateway": {target: alsoOn + "kind: Gateway, name: public", borrowed: local, own: local, want: "p.localRateLimit own.localRateLimit of p own"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			st := newScenario(t, site+policyManifest("p", cmp.Or(c.target, original), c.borrowed)+policyManifest("own", cmp.Or(c.ownTarget, copied), c.own))
+			if got := guardsAndPolicies(routeOfRule(t, st.last, 2)); got != c.want {
+				t.Errorf("the copy has %q, want %q: %v", got, c.want, st.last.Diagnostics)
+			}
+			if r := routeOfRule(t, st.last, 1); r.Direct == nil && !strings.Contains(guardsAndPolicies(r), "RateLimit") {
+				t.Errorf("the original has %q, want its rate limit", guardsAndPolicies(r))
+			}
+		})
+	}
+}
+
+// guardsAndPolicies returns the status of a route's direct response, or else its guards and the policies that it lists.
+func guardsAndPolicies(r *ir.Route) string {
+	if r.Direct != nil {
+		return fmt.Sprint(r.Direct.Status)
+	}
+	var words []string
+	for _, f := range r.Features {
+		words = append(words, f.Origins[0].Name+strings.TrimPrefix(f.At, "spec"))
+	}
+	if r.Filters[ir.FilterRateLimit] != nil {
+		words = append(words, "globalRateLimit")
+	}
+	words = append(words, "of")
+	for _, policy := range r.Policies {
+		words = append(words, policy.Name)
+	}
+	return strings.Join(words, " ")
+}
+
+func TestSolverPathGetsNoStandby(t *testing.T) {
+	t.Parallel()
+	path := func(path, service string) string {
+		return fmt.Sprintf("{path: %s, pathType: Exact, backend: {service: {name: %s, port: {number: 80}}}},", path, service)
+	}
+	st := newScenario(t, ingressBase+servicesNamed(solverService, "spare")+
+		manifestOf("Ingress", "web", "ingressClassName: chancery, rules: [{host: a.test, http: {paths: ["+path(solverPath, solverService)+path("/admin", "web")+"]}}]")+
+		policyManifest("p", "Ingress/web", "ipAllow: [10.0.0.0/8], backend: {connectTimeout: 7s, standby: {name: spare, port: 80}}"))
+	for name, c := range map[string]struct {
+		path       string
+		hasStandby bool
+	}{"solver": {solverPath, false}, "other path": {"/admin", true}} {
+		t.Run(name, func(t *testing.T) {
+			route := simulator.Simulate(st.last.Program, simulator.Request{Method: "GET", Scheme: "http", Host: "a.test", Path: c.path, Port: 8080}).Outcomes[0].Matched
+			cluster := ir.Find(st.last.Program.Clusters, route.Forward.Clusters[0].Cluster)
+			if _, standby := cluster.SplitStandby(); (standby != nil) != c.hasStandby || cluster.ConnectTimeoutMillis != 7000 {
+				t.Errorf("the cluster is %+v, want a standby: %t", cluster, c.hasStandby)
+			}
+		})
+	}
+}
+
 func TestSolverPathSkipsOnlyTheGuardsOfItsIngress(t *testing.T) {
 	t.Parallel()
 	const settings = "timeouts: {request: 7s}, requestHeaders: {set: {a: b}}"

@@ -33,6 +33,27 @@ func (p *pass) originalLayers(r *ir.Route, origin ir.Origin, own []layer) (layer
 	return layers
 }
 
+// guardsFrom returns the guards that the route gets from a layer. A copy's own rate limit replaces those of its original.
+func (a *attachedRoute) guardsFrom(l layer) []ir.PolicyGuard {
+	if l.level != levelOriginalRule {
+		return l.Guards
+	}
+	isOwnLimit := func(other layer) bool {
+		return other.level == levelRule && slices.ContainsFunc(other.Guards, isRateLimit)
+	}
+	// The policy can also target the whole route or its Gateway, and addGuards applies only its narrowest layer.
+	appliesAnyway := func(other layer) bool { return other.RoutePolicy == l.RoutePolicy && other.level != levelOriginalRule }
+	if !slices.ContainsFunc(a.layers, isOwnLimit) || slices.ContainsFunc(a.layers, appliesAnyway) {
+		return l.Guards
+	}
+	return slices.DeleteFunc(slices.Clone(l.Guards), isRateLimit)
+}
+
+func isRateLimit(g ir.PolicyGuard) bool {
+	isLocal := g.Feature != nil && g.Feature.LocalRateLimit != nil
+	return isLocal || len(g.Descriptors) > 0
+}
+
 // ruleOutline is a rule of an HTTPRoute or GRPCRoute with the API's defaults, which a file can omit.
 type ruleOutline struct {
 	name     string

@@ -78,7 +78,7 @@ func (a *attachedRoute) isClosedBy(l layer) bool {
 func (a *attachedRoute) policies(closed bool) (refs []ir.Origin) {
 	for _, l := range a.layers {
 		ref := targets.ReportedRef(l.Origin)
-		hasEffect := !l.guardsOnly() || l.Restricts()
+		hasEffect := !l.guardsOnly() || l.Closed || len(a.guardsFrom(l)) > 0
 		if a.isClosedBy(l) == closed && hasEffect && !slices.Contains(refs, ref) {
 			refs = append(refs, ref)
 		}
@@ -96,7 +96,7 @@ func (a *attachedRoute) addGuards() {
 			continue // the policy also has a narrower target
 		}
 		var applied []ir.PolicyGuard
-		for _, g := range l.Guards {
+		for _, g := range a.guardsFrom(l) {
 			if a.skips(l, g) {
 				if g.Feature == nil { // a global rate limit
 					continue
@@ -208,6 +208,9 @@ func (p *pass) applySettings(a *attachedRoute) {
 	}
 	if keepsDestination(r) {
 		s.Rewrite = nil
+	}
+	if p.isSolverPath(r) { // The path skips the guards of its Ingress, so it must reach no other Service.
+		s.Standby = nil
 	}
 	r.Forward = new(*r.Forward)
 	subject := &traffic.Route{Route: r, Source: source, Rewriter: rewriter}
