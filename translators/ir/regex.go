@@ -18,6 +18,7 @@ var (
 	regexHost    = cached(parseRegexHost, maxCachedRegexes)
 	regexPrefix  = cached(parseRegexPrefix, maxCachedRegexes)
 	regexCoverOf = cached(parseRegexCover, maxCompiledRegexes)
+	regexProgram = cached(parseRegexProgram, maxCompiledRegexes)
 )
 
 const (
@@ -45,6 +46,16 @@ func parseRegexPrefix(pattern string) string {
 	}
 	prefix, _ := re.LiteralPrefix()
 	return prefix
+}
+
+// parseRegexProgram returns nil for an invalid pattern.
+func parseRegexProgram(pattern string) *syntax.Prog {
+	re, err := syntax.Parse(pattern, syntax.Perl)
+	if err != nil {
+		return nil
+	}
+	program, _ := syntax.Compile(re.Simplify()) // never fails
+	return program
 }
 
 // parseRegexHost reads the syntax tree from its end: ports, an optional dot, and the name.

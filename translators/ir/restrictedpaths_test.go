@@ -48,15 +48,30 @@ func TestRegexRewriteToRestrictedPathIsFound(t *testing.T) {
 		{`/foo/.*`, `^/foo/([a-z]+)/list$`, `/\1`, "/foo/metrics/list"},
 		{`(?i)/listed(/|$)(.*)`, `(?i)^/listed(/|$)(.*)`, `/\2`, ""},
 		{`/app/.*`, `^/app/`, `/static/`, ""},
-		{`/app/.*\.css`, `^/app/`, `/`, ""},
+		{`/app/.*\.css`, `^/app/`, `/`, "/app/metrics/x.css"},
+		{`/app/(health|.*\.png)`, `^/app/`, `/`, "/app/metrics/x.png"},
+		{`/app/[^/]+/.+`, `^/app/`, `/`, "/app/metrics/x"},
+		{`/app/[a-z]+/[0-9]{3}`, `^/app/`, `/`, "/app/metrics/111"},
+		{`/app/[a-z]+/`, `^/app/`, `/`, "/app/metrics/"},
+		{`/app/[0-9]+`, `^/app`, `/metrics`, "/app/1"},
+		{`/static/.*`, `^/static/(.*\.css)$`, `/\1`, "/static/metrics/x.css"},
+		{`/app/[0-9]+`, `^/app/`, `/`, ""},
+		{`/app/(orders|cart)/.*`, `^/app/`, `/`, ""},
+		{`/app/[^/]+\.css`, `^/app/`, `/`, ""},
+		{`/app/.*\.css`, `^/app/`, `/static/`, ""},
+		{`/app/metrics/\b\.css`, `^/app/`, `/`, ""},
+		{`/listed/.*\.css`, `^/listed/`, `/`, ""},
 		{`/shop/.*`, `^/app/`, `/`, ""},
 		{`/.*`, `^/(.*)`, `/\1`, ""},
 		{`/(`, `^/app/`, `/`, ""},
 	} {
-		r := &Route{Match: Match{PathKind: PathRegex, Path: c.match}, Forward: &Forward{RegexRewrite: &RegexRewrite{Pattern: c.pattern, Substitution: c.to}},
-			Features: []*Feature{{RestrictedPaths: &RestrictedPaths{Prefixes: []string{"/metrics", "/listed/metrics"}}}}}
-		if got, _ := r.RewrittenToRestricted(); got != c.want {
-			t.Errorf("%+v: got %q", c, got)
-		}
+		t.Run(c.match+" "+c.pattern+" "+c.to, func(t *testing.T) {
+			t.Parallel()
+			r := &Route{Match: Match{PathKind: PathRegex, Path: c.match}, Forward: &Forward{RegexRewrite: &RegexRewrite{Pattern: c.pattern, Substitution: c.to}},
+				Features: []*Feature{{RestrictedPaths: &RestrictedPaths{Prefixes: []string{"/metrics", "/listed/metrics"}}}}}
+			if got, _ := r.RewrittenToRestricted(); got != c.want {
+				t.Errorf("got %q, want %q", got, c.want)
+			}
+		})
 	}
 }

@@ -8,7 +8,7 @@ import (
 )
 
 // RewrittenToRestricted returns an unrestricted path that the route forwards as a restricted one, and that result. With a rewrite of
-// /shop/ to /, they are /shop/metrics and /metrics. It returns "" if it finds none; it tries only the replacedFrames.
+// /shop/ to /, they are /shop/metrics and /metrics. It returns "" if it finds none; it tries only examples.
 func (r *Route) RewrittenToRestricted() (path, forwarded string) {
 	var all RestrictedPaths
 	for _, f := range r.Features {
@@ -21,27 +21,126 @@ func (r *Route) RewrittenToRestricted() (path, forwarded string) {
 	if rewrite == nil {
 		return "", ""
 	}
-	frames := r.replacedFrames()
-	for _, prefix := range all.Prefixes {
-		// Next to /metrics, /shop/metrics is listed because of such a rewrite. Asking for /shop/shop/metrics too would never end.
-		endsWith := func(other string) bool {
-			return other != prefix && strings.HasSuffix(prefix, strings.TrimPrefix(other, "/"))
+	bypasses := func(path string) bool {
+		return all.Covers(rewrite(path)) && !all.Covers(path) && r.Match.acceptsPath(path)
+	}
+	candidates := all.clientPaths(r.replacedFrames(), rewrite)
+	for _, c := range candidates {
+		if path = c.start + c.end; bypasses(path) {
+			return path, rewrite(path)
 		}
-		minStart := 0
-		if slices.ContainsFunc(all.Prefixes, endsWith) {
-			minStart = len("/") + 1
+	}
+	// A pattern such as `/shop/.*\.css` matches only paths below the prefix.
+	for _, c := range candidates {
+		if c.end != "" {
+			continue
 		}
-		// The rewrite supplies the start of the prefix, and the client the rest.
-		for start := len(prefix); start >= minStart; start-- {
-			for _, frame := range frames {
-				path = frame.start + prefix[start:] + frame.end
-				if all.Covers(rewrite(path)) && !all.Covers(path) && r.Match.acceptsPath(path) {
-					return path, rewrite(path)
-				}
+		// Searching for an ending is slow, and cannot help if the rewrite already moves this directory to an unrestricted place.
+		parent := strings.TrimSuffix(c.start, "/")
+		if moved := rewrite(parent + "/x"); moved != parent+"/x" && !all.Covers(moved) {
+			continue
+		}
+		for _, path := range r.pathsBelow(parent) {
+			if bypasses(path) {
+				return path, rewrite(path)
 			}
 		}
 	}
 	return "", ""
+}
+
+// clientPaths returns the frames with each end of a prefix after their start. The rewrite must supply the rest of the prefix.
+func (c *RestrictedPaths) clientPaths(frames []pathFrame, rewrite func(string) string) (paths []pathFrame) {
+	for _, prefix := range c.Prefixes {
+		// Next to /metrics, /shop/metrics is listed because of such a rewrite. Asking for /shop/shop/metrics too would never end.
+		endsWith := func(other string) bool {
+			return other != prefix && strings.HasSuffix(prefix, strings.TrimPrefix(other, "/"))
+		}
+		if endsWith(rewrite(prefix)) && slices.Contains(c.Prefixes, rewrite(prefix)) {
+			continue
+		}
+		minStart := 0
+		if slices.ContainsFunc(c.Prefixes, endsWith) { // It may be listed for another route's rewrite.
+			minStart = len("/") + 1
+		}
+		for start := len(prefix); start >= minStart; start-- {
+			for _, frame := range frames {
+				paths = append(paths, pathFrame{frame.start + prefix[start:], frame.end})
+			}
+		}
+	}
+	return paths
+}
+
+// pathsBelow returns an example below the parent for the pattern of the match, and one for that of the rewrite.
+func (r *Route) pathsBelow(parent string) (paths []string) {
+	var patterns []string
+	if r.Match.PathKind == PathRegex {
+		patterns = append(patterns, r.Match.Path)
+	}
+	if rewrite := r.Forward.RegexRewrite; rewrite != nil {
+		patterns = append(patterns, rewrite.Pattern)
+	}
+	for _, pattern := range patterns {
+		path := completePath(pattern, parent+"/x") // x.css is a more plausible example than .css
+		if path == "" {
+			path = completePath(pattern, parent+"/")
+		}
+		if path != "" {
+			paths = append(paths, path)
+		}
+	}
+	return paths
+}
+
+// pathCharacters need no escaping. The most readable come first.
+const pathCharacters = "xabcdefghijklmnopqrstuvwyz1234567890-_/.ABCDEFGHIJKLMNOPQRSTUVWXYZ~:@,=+"
+
+// completePath returns a short match of the pattern that begins with start, or "". It ignores assertions such as \b, so the
+// caller must check the result.
+func completePath(pattern, start string) string {
+	program := regexProgram(pattern)
+	if program == nil {
+		return ""
+	}
+	// A thread is at an instruction, and has read some bytes of start. After all of them, it adds text.
+	type position struct{ pc, read uint32 }
+	type thread struct {
+		position
+		added string
+	}
+	seen := map[position]bool{}
+	for queue := []thread{{position{uint32(program.Start), 0}, ""}}; len(queue) > 0; queue = queue[1:] {
+		at := queue[0]
+		if seen[at.position] {
+			continue
+		}
+		seen[at.position] = true
+		inst, unread := &program.Inst[at.pc], start[at.read:]
+		at.pc = inst.Out
+		switch inst.Op {
+		case syntax.InstMatch:
+			if unread == "" {
+				return start + at.added
+			}
+		case syntax.InstAlt, syntax.InstAltMatch:
+			queue = append(queue, at, thread{position{inst.Arg, at.read}, at.added})
+		case syntax.InstCapture, syntax.InstNop, syntax.InstEmptyWidth:
+			needsEnd := inst.Op == syntax.InstEmptyWidth && syntax.EmptyOp(inst.Arg) == syntax.EmptyEndText
+			if !needsEnd || unread == "" {
+				queue = append(queue, at)
+			}
+		case syntax.InstRune, syntax.InstRune1, syntax.InstRuneAny, syntax.InstRuneAnyNotNL:
+			if unread != "" {
+				if inst.MatchRune(rune(unread[0])) {
+					queue = append(queue, thread{position{at.pc, at.read + 1}, ""})
+				}
+			} else if i := strings.IndexFunc(pathCharacters, inst.MatchRune); i >= 0 {
+				queue = append(queue, thread{at.position, at.added + pathCharacters[i:i+1]})
+			}
+		}
+	}
+	return ""
 }
 
 // acceptsPath can miss a path in another letter case.

@@ -2,9 +2,11 @@ package attach
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 var codeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite reaches a restricted path",
@@ -18,11 +20,29 @@ func (p *pass) checkRestrictedRewrite(a *attachedRoute) {
 	}
 	if o := p.get(a.route.Origins[0]); o != nil {
 		message := fmt.Sprintf("%s is not restricted, but the backend receives it as the restricted path %s", path, forwarded)
-		help := "add " + path + " to restrictedPaths.prefixes in a RoutePolicy for this route, or change the rewrite"
+		help := "add " + prefixToList(a.route, path, forwarded) + " to restrictedPaths.prefixes in a RoutePolicy for this route, or change the rewrite"
 		// The pattern of an HTTPRoute's ReplacePrefixMatch has none of these characters.
 		if regex := a.route.Forward.RegexRewrite; regex != nil && strings.ContainsAny(regex.Pattern, "([+") {
 			help += "; a pattern with a variable part, such as /v[0-9]+/, has more paths than a list can cover"
 		}
 		a.diagnostics = append(a.diagnostics, o.About(snapshot.Warning, codeRestrictedRewrite, "", message, help))
+	}
+}
+
+// prefixToList removes the segments that the client chooses below the restricted prefix. Listing the example /shop/metrics/x.css
+// would end the warning, and leave the rest of /shop/metrics open.
+func prefixToList(r *ir.Route, path, forwarded string) string {
+	matched := strings.TrimSuffix(r.Match.CommonPrefix(), "/")
+	for {
+		end := strings.LastIndex(path, "/")
+		if end <= 0 || end < len(matched) {
+			return path
+		}
+		parent, keepsSegment := strings.CutSuffix(forwarded, path[end:])
+		restrictsParent := func(f *ir.Feature) bool { return f.RestrictedPaths.Covers(parent) }
+		if !keepsSegment || !slices.ContainsFunc(r.Features, restrictsParent) {
+			return path
+		}
+		path, forwarded = path[:end], parent
 	}
 }
