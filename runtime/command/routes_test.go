@@ -59,6 +59,7 @@ func TestRoutesListsGuardsWithoutValues(t *testing.T) {
 	}
 	expectCommand(t, twoPortGateway+listedRoute("a", "")+policyFor("HTTPRoute", "a", "ipAllow: [x]"), "routes --public --format wide -", 1, "closed 503  unknown")
 	expectCommand(t, "", "routes --format wide", 2, "redirect 302")
+	expectCommand(t, "", "routes --public =a.yaml", 0, "tcp:83")
 	oneListener := strings.Replace(policyFor("Gateway", "g", "jwt: {"+providers+"}"), "name: g}]", "name: g, sectionName: a}]", 1)
 	expectCommand(t, twoPortGateway+listedRoute("a", "")+oneListener, "routes --format csv -", 0,
 		"http:81,/,,web.default:80,authenticated", "http:82,/,,web.default:80,public")

@@ -52,23 +52,40 @@ func (r *Report) Write(w io.Writer, format string) error {
 	return err
 }
 
-// narrowTable leaves out columns and the health probes, so that a row fits a terminal.
+// narrowTable leaves out columns and the health probes, so that a row fits a terminal. It names the ports only where they
+// identify a row.
 func (r *Report) narrowTable() string {
+	routes := slices.DeleteFunc(slices.Clone(r.Routes), func(route Route) bool { return route.isProbe })
+	portsOfAlike := map[string][]string{}
+	for _, route := range routes {
+		key := rowKey(route.narrowCells(""))
+		portsOfAlike[key] = append(portsOfAlike[key], list(route.Ports))
+	}
 	var rows [][]string
 	isListed := map[string]bool{}
-	for _, route := range r.Routes {
-		access := route.Access
-		if access == unknown {
-			access += " (" + route.whyUnknown + ")"
+	for _, route := range routes {
+		row, ports := route.narrowCells(""), list(route.Ports)
+		differsInPorts := slices.ContainsFunc(portsOfAlike[rowKey(row)], func(other string) bool { return other != ports })
+		if route.isStream || differsInPorts {
+			row = route.narrowCells(ports)
 		}
-		row := []string{route.Host, route.Path, list(route.Match), access, list(route.Guards), strings.Join(route.Addresses, "; "),
-			route.Object, list(route.Environments)}
-		key := strings.Join(row, "\n") // Two routes can differ only in a port or backend.
-		if !route.isProbe && !isListed[key] {
+		key := rowKey(row) // Two routes can differ only in a backend.
+		if !isListed[key] {
 			rows, isListed[key] = append(rows, row), true
 		}
 	}
-	return reportformat.Table("HOST PATH MATCH ACCESS GUARDS ADDRESSES OBJECT ENVIRONMENTS", rows)
+	return reportformat.Table("HOST PORTS PATH MATCH ACCESS GUARDS ADDRESSES OBJECT ENVIRONMENTS", rows)
 }
+
+func (r Route) narrowCells(ports string) []string {
+	access := r.Access
+	if access == unknown {
+		access += " (" + r.whyUnknown + ")"
+	}
+	return []string{r.Host, ports, r.Path, list(r.Match), access, list(r.Guards), strings.Join(r.Addresses, "; "),
+		r.Object, list(r.Environments)}
+}
+
+func rowKey(cells []string) string { return strings.Join(cells, "\n") }
 
 func list(items []string) string { return strings.Join(items, ", ") }

@@ -47,9 +47,9 @@ type Route struct {
 	Environments []string `json:"environments,omitempty"`
 
 	ref snapshot.Ref
-	// whyUnknown and isProbe affect only the text format.
-	whyUnknown string
-	isProbe    bool
+	// These fields affect only the text format.
+	whyUnknown        string
+	isProbe, isStream bool
 }
 
 // MayBePublic reports whether a client without credentials can get content from the route, or whether that is unknown.
@@ -200,6 +200,7 @@ func (l lister) streams() (rows []Route) {
 				protocol = "tls:"
 			}
 			row := Route{Host: cmp.Or(strings.Join(c.Match.ServerNames, ", "), "*"), Ports: []string{fmt.Sprint(protocol, listener.Port)}, Backends: l.backends(c.TCP.Clusters)}
+			row.isStream = true
 			row.setGuards(ir.GuardsOf(c, nil))
 			origins := c.RouteOrigins(listener)
 			if access.ClosesConnections(c) {
