@@ -2,12 +2,16 @@ package admission
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
 // withAppliedNulls returns the request with the empty guards of its manifest. A client-side apply removes "ipAllow: null" from the
@@ -23,27 +27,48 @@ func withAppliedNulls(q *admissionRequest) *admissionRequest {
 		return q // The annotation describes an earlier write, which must not block a patch.
 	}
 	applied, _ := readVersion([]byte(manifest))
+	spec, _ := o.Object["spec"].(map[string]any)
+	_, hasDenyList := spec["ipDeny"]
 	for _, path := range policy.NullableFields(o.GetKind()) {
-		restoreNull(o.Object["spec"], applied.content["spec"], path)
+		restoreNull(spec, applied.content["spec"], path)
+	}
+	restored := *q
+	// Rejecting a new policy would leave its targets without its other guards. After a rejected update, the stored guards still apply.
+	_, hasRestoredList := spec["ipDeny"]
+	if q.Operation == "CREATE" && hasRestoredList && !hasDenyList && hasAccessGuard(spec) {
+		delete(spec, "ipDeny")
+		restored.hasDroppedDenyList = true
 	}
 	text, err := json.Marshal(o.Object)
 	if err != nil { // not expected: o was decoded from JSON
 		return q
 	}
-	restored := *q
 	restored.Object = text
 	return &restored
 }
 
+// hasAccessGuard reports whether the spec of a RoutePolicy has a guard that decides which clients reach its targets.
+func hasAccessGuard(spec map[string]any) bool {
+	return slices.ContainsFunc(v1alpha1.FieldNames(v1alpha1.ClassGuard), func(name string) bool {
+		admitsEveryClient := name == "restrictedPaths" || strings.HasSuffix(name, "RateLimit")
+		return spec[name] != nil && !admitsEveryClient
+	})
+}
+
+func droppedDenyListWarning(o *snapshot.Object) snapshot.Diagnostic {
+	return o.About(snapshot.Warning, api.CodeNoValue, "spec.ipDeny", "the field has no value, so the policy is stored without it",
+		"set a value or remove the field, or the next edit of the manifest is rejected")
+}
+
 // restoreNull copies a null at a path of policy.NullableFields, unless the object has a value there.
 func restoreNull(object, applied any, path string) {
-	to, isMapping := object.(map[string]any)
+	to, _ := object.(map[string]any)
 	from, _ := applied.(map[string]any)
 	step, rest, _ := strings.Cut(path, ".")
 	name, isList := strings.CutSuffix(step, "[]")
 	value, isWritten := from[name]
 	switch {
-	case !isMapping, !isWritten:
+	case to == nil, !isWritten:
 	case isList:
 		items, _ := to[name].([]any)
 		appliedItems, _ := value.([]any)

@@ -35,6 +35,52 @@ func TestEmptyGuardOfClientSideApplyIsRejected(t *testing.T) {
 	}
 }
 
+func TestNewPolicyKeepsItsGuardsDespiteAnEmptyDenyList(t *testing.T) {
+	t.Parallel()
+	const (
+		office, login = "ipAllow: [192.0.2.1], ", "basicAuth: {secretRef: {name: users}}, "
+		warning       = "spec.ipDeny: the field has no value, so the policy is stored without it"
+		noValue       = ": the field has no value"
+	)
+	for name, x := range map[string]struct {
+		sent, dropped string
+		allowed       bool
+		want          string
+	}{
+		"allow list":            {office, "ipDeny: null", true, warning},
+		"login":                 {login, "ipDeny: null", true, warning},
+		"no other guard":        {"", "ipDeny: null", false, "spec.ipDeny" + noValue},
+		"only a rate limit":     {"localRateLimit: {requests: 1, unit: Second}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
+		"only restricted paths": {"restrictedPaths: {prefixes: [/a]}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
+		"invalid allow list":    {"ipAllow: [x], ", "ipDeny: null", false, "spec.ipAllow"},
+		"allow list of nothing": {"ipAllow: [], ", "ipDeny: null", false, "spec.ipAllow"},
+		"null in the object":    {office + "ipDeny: null, ", "", false, "spec.ipDeny" + noValue},
+		"empty allow list":      {"ipDeny: [192.0.2.1], ", "ipAllow: null", false, "spec.ipAllow" + noValue},
+		"both lists empty":      {login, "ipAllow: null, ipDeny: null", false, "spec.ipAllow" + noValue},
+		"empty login":           {office, "jwt: null, ipDeny: null", false, "spec.jwt" + noValue},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, mappings.route("name: m, namespace: shop", "/"))
+			apply := func(labels string) string {
+				spec := "targetRefs: [{group: getambassador.io, kind: Mapping, name: m}], " + x.sent
+				manifest := c.json(ownObject("RoutePolicy", "namespace: shop, "+labels, spec+x.dropped))
+				annotations := fmt.Sprintf("annotations: {kubectl.kubernetes.io/last-applied-configuration: %q}, ", manifest)
+				return ownObject("RoutePolicy", "namespace: shop, "+annotations+labels, spec)
+			}
+			stored := apply("")
+			c.expect(stored, "", x.allowed, x.want)
+			if !x.allowed {
+				return
+			}
+			c.store(stored)
+			c.expect(stored, stored, true, "")
+			c.expect(strings.Replace(stored, "name: p,", "name: p, labels: {a: b},", 1), stored, true, "")
+			c.expect(apply("labels: {a: b}"), stored, false, "spec.ipDeny"+noValue)
+		})
+	}
+}
+
 func TestRejectionSaysHowToGoOn(t *testing.T) {
 	const target = "targetRefs: [{group: getambassador.io, kind: Mapping, name: m}], "
 	policy := func(spec string) string { return ownObject("RoutePolicy", "namespace: shop", spec) }

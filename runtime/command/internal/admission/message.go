@@ -34,6 +34,8 @@ type admissionRequest struct {
 
 	// cluster, which may be nil, is more current than the live snapshot.
 	cluster *snapshot.Snapshot
+	// hasDroppedDenyList is set if withAppliedNulls has not restored an empty ipDeny.
+	hasDroppedDenyList bool
 }
 
 type admissionResponse struct {
