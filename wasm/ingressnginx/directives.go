@@ -12,6 +12,8 @@ type directive struct {
 	block []directive
 	// contentType is set on a return by withReturnSettings.
 	contentType string
+	// isEmptied is set on a location from which withoutHarmless has removed every directive.
+	isEmptied bool
 }
 
 const maxDepth = 4

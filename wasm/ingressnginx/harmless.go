@@ -22,6 +22,7 @@ var tuning = map[string]string{
 	"proxy_request_buffering": "proxy-request-buffering",
 	"proxy_buffers":           "proxy-buffers-number",
 	"proxy_buffer_size":       "proxy-buffer-size",
+	"proxy_busy_buffers_size": "proxy-busy-buffers-size",
 	"proxy_connect_timeout":   "proxy-connect-timeout",
 	"proxy_read_timeout":      "proxy-read-timeout",
 	"proxy_send_timeout":      "proxy-send-timeout",
@@ -51,7 +52,7 @@ func (in *ingress) withoutHarmless(annotation string, block []directive) (kept [
 			d.block = in.withoutHarmless(annotation, d.block)
 			if len(d.block) == 0 { // Without proxy_pass, nginx looks for a file.
 				in.warn(annotation, "has a location without a response, so its requests get 404", "remove the location, or add a return")
-				d.block = []directive{{name: "return", args: []string{"404"}}}
+				d.block, d.isEmptied = []directive{{name: "return", args: []string{"404"}}}, true
 			}
 			kept = append(kept, d)
 		default:

@@ -21,6 +21,7 @@ func TestHarmlessDirectivesChangeNothing(t *testing.T) {
 		"server_tokens off;":                 `"server_tokens" is ignored`,
 		"client_max_body_size 8m;":           annotationPrefix + "proxy-body-size",
 		"proxy_buffers 4 256k;":              annotationPrefix + "proxy-buffers-number",
+		"proxy_busy_buffers_size 256k;":      annotationPrefix + "proxy-busy-buffers-size",
 		"gzip_types text/css\n text/plain;":  "gzip_types",
 		"gzip_proxied expired auth;":         "gzip_proxied",
 		"access_log /log main gzip if=$a;":   "access_log",

@@ -22,7 +22,10 @@ type response struct {
 	// match is set for a literal path, which is served even if no path of the Ingress covers it.
 	match    *sdk.Match
 	fromPeer bool
-	status   uint32
+	// modifier and isEmptied are those of a location block.
+	modifier  string
+	isEmptied bool
+	status    uint32
 	// url may contain Envoy's %COMMANDS%.
 	url, body   string
 	contentType string
@@ -68,6 +71,10 @@ func (l *location) redirect() {
 func (l *location) applyResponses() {
 	l.guarded = l.guarded || len(l.snippet.responses) > 0
 	for _, a := range slices.Concat(l.server.snippet.responses, l.snippet.responses) {
+		if a.isEmptied {
+			l.applyEmptied(a)
+			continue
+		}
 		if a.match != nil && !a.fromPeer {
 			l.addToHost(a)
 		}
@@ -89,9 +96,19 @@ func (l *location) redirectRoot() {
 
 // addToHost adds a route for the response's own path, once for each host of a rule.
 func (l *location) addToHost(a response) {
-	if (l.path.host != "" || l.route.Hostname != "*") && l.first(l.route.Hostname+" "+a.match.PathKind+a.match.Path) {
-		r := l.insertIf()
-		r.Standalone, r.Match.PathKind, r.Match.Path, r.Match.IgnoreCase = true, a.match.PathKind, a.match.Path, false
-		a.applyTo(r)
+	if l.isFirstOnHost(a.match.PathKind + a.match.Path) {
+		a.applyTo(l.insertStandalone(*a.match))
 	}
+}
+
+func (l *location) isFirstOnHost(key string) bool {
+	hasHost := l.path.host != "" || l.route.Hostname != "*"
+	return hasHost && l.first(l.route.Hostname+" "+key)
+}
+
+// insertStandalone adds a route that is ordered among those of all Ingresses by its own path.
+func (l *location) insertStandalone(m sdk.Match, conditions ...sdk.ValueMatch) *sdk.TargetRoute {
+	r := l.insertIf(conditions...)
+	r.Standalone, r.Match.PathKind, r.Match.Path, r.Match.IgnoreCase = true, m.PathKind, m.Path, false
+	return r
 }

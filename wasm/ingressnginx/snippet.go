@@ -180,6 +180,7 @@ func parseLocation(d directive) (a response, err error) {
 		return a, errUnsupported
 	}
 	a.conditions = []sdk.ValueMatch{pathCondition(pattern)}
+	a.modifier, a.isEmptied = modifier, d.isEmptied
 	_, err = compile(pattern)
 	return a, err
 }

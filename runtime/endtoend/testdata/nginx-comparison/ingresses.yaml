@@ -193,3 +193,79 @@ spec:
     http:
       paths:
       - {path: /, pathType: Prefix, backend: {service: {name: a, port: {number: 80}}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: tuned
+  namespace: app
+  annotations:
+    nginx.ingress.kubernetes.io/server-snippet: |
+      location /api { client_max_body_size 100m; }
+      location /peer { gzip on; }
+      location ^~ /docs { gzip on; }
+      location /files { gzip on; }
+      location = /api/one { gzip on; }
+      location ~ \.css$ { gzip on; }
+      location ~* \.png$ { gzip on; }
+      location ~ \.key$ { deny all; }
+      location ~ /old { return 410; }
+      location /files/moved { return 204; }
+      location /files/locked { deny all; }
+spec:
+  ingressClassName: nginx
+  rules:
+  - host: tuned.test
+    http:
+      paths:
+      - {path: /, pathType: Prefix, backend: {service: {name: b, port: {number: 80}}}}
+      - {path: /api, pathType: Prefix, backend: {service: {name: a, port: {number: 80}}}}
+      - {path: /files/exact, pathType: Exact, backend: {service: {name: a, port: {number: 80}}}}
+      - {path: /files/plain, pathType: ImplementationSpecific, backend: {service: {name: a, port: {number: 80}}}}
+      - {path: /exact.css, pathType: Exact, backend: {service: {name: a, port: {number: 80}}}}
+      - {path: /prefix.css, pathType: Prefix, backend: {service: {name: a, port: {number: 80}}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: tuned-neighbor, namespace: app}
+spec:
+  ingressClassName: nginx
+  rules:
+  - host: tuned.test
+    http:
+      paths:
+      - {path: /peer, pathType: Prefix, backend: {service: {name: c, port: {number: 80}}}}
+      - {path: /docs/v1, pathType: Prefix, backend: {service: {name: c, port: {number: 80}}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  name: tuned-regex
+  namespace: app
+  annotations:
+    nginx.ingress.kubernetes.io/use-regex: "true"
+    nginx.ingress.kubernetes.io/server-snippet: |
+      location /api { gzip on; }
+      location /none { gzip on; }
+      location ^~ /api/docs { gzip on; }
+      location = /api/one { gzip on; }
+      location ~ \.css$ { gzip on; }
+spec:
+  ingressClassName: nginx
+  rules:
+  - host: tuned-regex.test
+    http:
+      paths:
+      - {path: /a, pathType: ImplementationSpecific, backend: {service: {name: a, port: {number: 80}}}}
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata: {name: tuned-regex-neighbor, namespace: app}
+spec:
+  ingressClassName: nginx
+  rules:
+  - host: tuned-regex.test
+    http:
+      paths:
+      - {path: "/api/docs/v[12]", pathType: ImplementationSpecific, backend: {service: {name: c, port: {number: 80}}}}
+      - {path: /app.css, pathType: Prefix, backend: {service: {name: c, port: {number: 80}}}}
