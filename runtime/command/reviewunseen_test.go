@@ -72,7 +72,7 @@ func TestReviewReportsEditsOutsideASparseCheckout(t *testing.T) {
 	cases := []reviewCase{
 		{name: "edited", script: "sed -i s,/24,/23, tools/guard.yaml" + sparse, exit: exitUsage, want: isGap},
 		{name: "removed", script: "rm tools/guard.yaml" + sparse, exit: exitUsage, want: isGap},
-		{name: "added", script: "touch tools/new.yaml" + sparse, exit: exitUsage, want: isGap},
+		{name: "added", script: "cp tools/guard.yaml tools/new.yaml" + sparse, exit: exitUsage, want: isGap},
 		{name: "sparse index", script: "rm tools/guard.yaml" + sparse + " --sparse-index", exit: exitUsage, want: isGap},
 		{name: "unedited", script: narrowOffice + sparse, want: []string{"1 gap"}},
 		{name: "unedited with a sparse index", script: narrowOffice + sparse + " --sparse-index"},
@@ -80,6 +80,14 @@ func TestReviewReportsEditsOutsideASparseCheckout(t *testing.T) {
 		{name: "accepted", script: "rm tools/guard.yaml" + sparse, args: "--allow-unchecked tools"},
 		{name: "source code outside the path", script: "touch tools/main.go" + sparse, args: "base"},
 		{name: "rules outside", script: slowRoute + sparse, args: "--policies rules", exit: exitErrors, want: []string{"too long"}},
+		{name: "rules outside a later tip", script: onMain("touch later") + slowRoute + sparse, args: "--policies rules",
+			exit: exitErrors, want: []string{"too long"}},
+		{name: "rules behind a link", script: "mkdir base/rules; ln -s ../../rules/a.rego base/rules" + intoBase + slowRoute + sparse,
+			args: "--policies base/rules", exit: exitErrors, want: []string{"too long"}},
+		{name: "settings outside", script: "echo 'policies: rules' > chancery.yaml" + intoBase + slowRoute + sparse + " --no-cone",
+			exit: exitErrors, want: []string{"too long"}},
+		{name: "data of the rules", script: "echo {} > rules/data.json" + sparse, args: "--policies rules", exit: exitUsage, want: []string{"CH-FILE-506"}},
+		{name: "input of --render", script: "echo {} > tools/a.json" + sparse, args: "base --render cat<shop.yaml", exit: exitUsage, want: isGap},
 		{name: "skip-worktree on a present file", script: "git update-index --skip-worktree base/office.yaml; " + narrowOffice},
 	}
 	for i := range cases {
@@ -88,6 +96,89 @@ func TestReviewReportsEditsOutsideASparseCheckout(t *testing.T) {
 			"tools/guard.yaml": officeGuard("admin", "192.0.2.0/24"), "rules/a.rego": timeoutGuardrail}
 	}
 	reviewWithoutPath(t, reviewedShop, cases)
+}
+
+// Each edit is reviewed in a full checkout, and then in one that has only the directory base.
+func TestSparseReviewPassesOnlyHarmlessEdits(t *testing.T) {
+	const (
+		compose  = "services: {web: {image: web, ports: ['80:80']}}\n"
+		generate = "resources: [gateway.yaml, shop.yaml, office.yaml, ../tools]"
+	)
+	guard := officeGuard("shop", "192.0.2.0/24")
+	web := fileTexts{"web/package.json": `{"version": "1.0"}`, "web/docker-compose.yml": compose, "web/main.go": "// 1.0", "web/.env": "A=1.0"}
+	chart := fileTexts{"chart/Chart.yaml": "{apiVersion: v2, name: blog, version: 1.0.0}", "chart/values.yaml": "site: blog.example.com",
+		"chart/templates/route.yaml": deployedRoute("blog", "'{{ .Values.site }}'"), "envs/prod.yaml": "site: a.example.com"}
+	// replaced takes the address range of the route's guard from a generated ConfigMap.
+	replaced := func(generator, file, text string) fileTexts {
+		return fileTexts{file: text, "tools/kustomization.yaml": "configMapGenerator: [{name: office, " + generator + "}]",
+			"base/kustomization.yaml": generate + "\nreplacements: [{source: {kind: ConfigMap, fieldPath: data.range}, " +
+				"targets: [{select: {kind: RoutePolicy}, fieldPaths: [spec.ipAllow.0]}]}]"}
+	}
+	for _, c := range []struct {
+		name         string
+		base         fileTexts
+		script, args string
+		full, sparse int
+	}{
+		{name: "package.json", script: "sed -i s/1.0/1.1/ web/package.json", args: "base"},
+		{name: "whole application", script: "sed -i s/1.0/1.1/ web/* web/.env; sed -i s/80/81/ web/*.yml"},
+		{name: "application next to a chart", base: chart, script: "sed -i s/1.0/1.1/ web/*; sed -i s/80/81/ web/*.yml; touch chart/README.md"},
+		{name: "renamed application", script: "mv web site"},
+		{name: "JSON with comments", script: `printf '{\\n// a\\n"b": [1,],\\n}' > web/tsconfig.json`, args: "base"},
+		{name: "workload", script: "echo '{apiVersion: apps/v1, kind: Deployment, metadata: {name: a}}' > web/a.yaml"},
+		{name: "guard outside the path", base: fileTexts{"tools/a.yaml": guard}, script: "sed -i s,/24,/23, tools/a.yaml", args: "base", sparse: exitUsage},
+		{name: "guard replaced by other data", script: "mv base/office.yaml web" + intoBase + "echo 'a: b' > web/office.yaml", full: exitErrors, sparse: exitUsage},
+		{name: "guard renamed to a text file", script: "mv base/office.yaml web" + intoBase + "mv web/office.yaml web/a.txt", full: exitErrors, sparse: exitUsage},
+		{name: "values of an unknown chart", script: "echo 'ingress: {enabled: true}' > web/values.yaml", full: exitUsage, sparse: exitUsage},
+		{name: "values of a chart", base: chart, script: "sed -i s/a.example/b.example/ envs/prod.yaml", args: "--helm none", full: exitUsage, sparse: exitUsage},
+		{name: "defaults of a chart", base: chart, script: "sed -i s/blog/news/ chart/values.yaml", args: "--helm none", full: exitUsage, sparse: exitUsage},
+		{name: "patch", base: fileTexts{"tools/a.json": `[{"op": "add", "path": "/spec/ipAllow/0", "value": "192.0.2.0/24"}]`,
+			"tools/kustomization.yaml": "{kind: Component, apiVersion: kustomize.config.k8s.io/v1alpha1, patches: [{path: a.json, target: {kind: RoutePolicy}}]}",
+			"base/kustomization.yaml":  "{resources: [gateway.yaml, shop.yaml, office.yaml], components: [../tools]}"},
+			script: "sed -i s,/24,/23, tools/a.json", args: "base", full: exitErrors, sparse: exitUsage},
+		{name: "variables", base: replaced("envs: [.env]", "tools/.env", "range=192.0.2.0/24"),
+			script: "sed -i s,/24,/23, tools/.env", args: "base", full: exitErrors, sparse: exitUsage},
+		{name: "text file of a generator", base: replaced("files: [range=my office]", "tools/my office", "192.0.2.0/24"),
+			script: "sed -i s,/24,/23, tools/my*", args: "base", full: exitErrors, sparse: exitUsage},
+		{name: "text file of an unrelated generator", base: fileTexts{"web/kustomization.yaml": "configMapGenerator: [{name: a, files: [main.go]}]"},
+			script: "echo >> web/main.go", args: "base"},
+		{name: "target of a link", script: "mv base/office.yaml web/a.txt; ln -s ../web/a.txt web/a.yaml" + intoBase + "sed -i s,/24,/23, web/a.txt",
+			full: exitErrors, sparse: exitUsage},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			enterBranch(t, reviewedShop, web, c.base)
+			runShell(t, c.script+"; git add -A; git commit -qm edit")
+			expectCommand(t, "", "review --base main "+c.args, c.full)
+			runShell(t, "git sparse-checkout set base")
+			out := expectCommand(t, "", "review --base main "+c.args, c.sparse)
+			if hasGap := strings.Contains(out, "CH-FILE-506"); hasGap != (c.sparse == exitUsage) {
+				t.Errorf("the report is:\n%s", out)
+			}
+		})
+	}
+}
+
+func TestReviewFetchesNoFileOutsideASparseCheckout(t *testing.T) {
+	// The clone records each fetch in a file.
+	const clone = `; git add -A; git commit -qm edit; git config uploadpack.allowFilter true
+git clone -q --filter=blob:none --sparse "file://$PWD" ../clone; cd ../clone; git sparse-checkout set base
+git config remote.origin.uploadpack 'touch fetched; false'`
+	for name, c := range map[string]struct {
+		script string
+		exit   int
+		want   string
+	}{
+		"missing content": {"echo {} > web/package.json", exitUsage, "CH-FILE-506"},
+		"source code":     {"touch web/main.go", exitOK, "Passed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			enterBranch(t, reviewedShop, fileTexts{"web/package.json": `{"version": "1.0"}`, "chancery.yaml": "# no settings"})
+			runShell(t, c.script+clone)
+			t.Chdir("../clone")
+			expectCommand(t, "", "review --base origin/main base", c.exit, c.want)
+			runShell(t, "test ! -e fetched")
+		})
+	}
 }
 
 func TestFirstSIGTERMEndsABlockedReview(t *testing.T) {

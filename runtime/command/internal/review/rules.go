@@ -56,6 +56,9 @@ func (r *reviewer) loadRules(ctx context.Context) error {
 // fromTip returns the tip's versions of the paths of rules, and lists the edits of those paths.
 func (r *reviewer) fromTip(ctx context.Context, paths ...string) ([]string, error) {
 	for _, path := range paths {
+		if err := r.completeTip(ctx, path); err != nil {
+			return nil, cli.Usage("--base %s: %w", r.Base, err)
+		}
 		relative, isVersioned := r.inRepository(ctx, path)
 		if isVersioned && checkout.Containing(r.tip.EmptySubmodules, relative) != "" {
 			return nil, cli.Usage("%s is in a submodule that is not checked out; run: git submodule update --init --recursive", path)

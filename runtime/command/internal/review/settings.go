@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/settings"
@@ -61,9 +62,10 @@ func (r *reviewer) settingsFile() (file, dir string) {
 	if named := cli.NamedSettingsFile(r.command); named != "" {
 		return named, "."
 	}
-	for _, tree := range []string{r.tip.Dir, r.repository.Root} {
+	for _, tree := range []*checkout.Tree{r.tip, {Dir: r.repository.Root}} {
 		for _, dir := range []string{".", r.repository.FromWorkingDirectory(".")} {
-			if find.Exists(filepath.Join(tree, r.repository.Prefix, dir, settings.File)) {
+			path := filepath.Join(r.repository.Prefix, dir, settings.File)
+			if find.Exists(filepath.Join(tree.Dir, path)) || tree.Omitted[path] != "" {
 				return filepath.Join(dir, settings.File), dir
 			}
 		}

@@ -2,6 +2,7 @@ package review
 
 import (
 	"context"
+	"os"
 	"path/filepath"
 	"strings"
 
@@ -31,16 +32,28 @@ func (r *reviewer) checkOut(ctx context.Context) (err error) {
 		r.base, err = r.repository.ExportSparse(ctx, mergeBase, filepath.Join(r.temp, "base"))
 		r.tip = r.base
 	}
-	// The rules apply even if a sparse checkout leaves them out.
-	isBaseEnough := err == nil && tip == mergeBase && len(r.base.Omitted) == 0
-	if err == nil && !isBaseEnough {
-		r.tip, err = r.repository.Export(ctx, tip, filepath.Join(r.temp, "tip"))
+	if err == nil && tip != mergeBase {
+		r.tip, err = r.repository.ExportSparse(ctx, tip, filepath.Join(r.temp, "tip"))
 	}
 	if err != nil {
 		return cli.Usage("--base %s: %w", r.Base, err)
 	}
 	r.report.MergeBase = mergeBase
 	return nil
+}
+
+// completeTip exports the whole tip if it may lack a rule of a path, because the rules apply even outside a sparse checkout.
+// A partial clone then fetches every file, so the other reviews avoid this.
+func (r *reviewer) completeTip(ctx context.Context, path string) (err error) {
+	relative, inside := r.repository.Locate(path)
+	if !inside || path == "" || strings.Contains(path, "://") || !r.tip.MayLack(relative) {
+		return nil
+	}
+	dir := filepath.Join(r.temp, "tip")
+	if err = os.RemoveAll(dir); err == nil {
+		r.tip, err = r.repository.Export(ctx, r.tip.Commit, dir)
+	}
+	return err
 }
 
 // inRepository returns a path relative to the repository's root, and whether a change can edit it. That is not so for a URL, or

@@ -7,7 +7,6 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -25,11 +24,18 @@ import (
 // addUnseenEdits must run after all input is read.
 func (r *reviewer) addUnseenEdits(ctx context.Context, now *input.Revision) error {
 	submodules, submodulesErr := r.repository.UnseenSubmodules(ctx, r.base)
-	sparseFiles, filesErr := r.repository.UnseenFiles(ctx, r.base)
+	head, filesErr := r.repository.WorkingTree(ctx)
 	excludes, patternErr := find.Excluder(r.sess.Input.Exclude)
 	if err := cmp.Or(submodulesErr, filesErr, patternErr); err != nil {
 		return cli.Failure("%w", err)
 	}
+	isExcluded := func(file string) bool {
+		matches := func(root string) bool {
+			return excludes != nil && excludes(root, r.repository.FromWorkingDirectory(file))
+		}
+		return slices.ContainsFunc(strings.Split(file, "/"), classify.IsNeverDeployed) || slices.ContainsFunc(r.Paths, matches)
+	}
+	sparseFiles := r.withoutHarmlessEdits(ctx, head, slices.DeleteFunc(head.UnseenFiles(r.base), isExcluded))
 	add := func(g input.Gap, isEdited bool) {
 		g.Accepted = now.Accepts(g)
 		r.report.Summary.Gaps, r.report.Summary.Complete = append(r.report.Summary.Gaps, preview.SummaryOf(g)), false
@@ -47,17 +53,11 @@ func (r *reviewer) addUnseenEdits(ctx context.Context, now *input.Revision) erro
 		path = r.repository.FromWorkingDirectory(path)
 		addEdit(codeSubmodule, path, "the submodule changes, but is not checked out", "git submodule update --init --recursive")
 	}
-	counts := func(file string) bool {
-		matches := func(root string) bool {
-			return excludes != nil && excludes(root, r.repository.FromWorkingDirectory(file))
-		}
-		return r.mayBeInput(file) && !slices.ContainsFunc(r.Paths, matches)
-	}
 	for _, file := range sparseFiles {
-		if path := r.repository.FromWorkingDirectory(file); counts(file) {
-			addEdit(codeSparse, path, "the file changes, but is outside the sparse checkout", "git sparse-checkout disable")
-		}
+		path := r.repository.FromWorkingDirectory(file)
+		addEdit(codeSparse, path, "the file changes, but is outside the sparse checkout", "git sparse-checkout disable")
 	}
+	counts := func(file string) bool { return r.mayBeInput(file) && !isExcluded(file) }
 	if slices.ContainsFunc(slices.Collect(maps.Keys(r.base.Omitted)), counts) { // An unedited file can hold the guard of an edited route.
 		add(input.Gap{Diagnostic: snapshot.Diagnostic{Code: codeSparse, Position: snapshot.Position{File: "."},
 			Message: "the files outside the sparse checkout are not read", Help: codeSparse.Cure}}, false)
@@ -67,19 +67,6 @@ func (r *reviewer) addUnseenEdits(ctx context.Context, now *input.Revision) erro
 		add(g, r.isEditedLink(link))
 	}
 	return nil
-}
-
-var configurationFile = regexp.MustCompile(`(?i)\.(ya?ml|json|jsonnet|libsonnet|tpl|gotmpl|tgz|env|rego|wasm)$`)
-
-// mayBeInput reports whether a file, from the root, lies in the paths, or has a type that an overlay, chart or setting there can refer to.
-func (r *reviewer) mayBeInput(file string) bool {
-	if slices.ContainsFunc(strings.Split(file, "/"), classify.IsNeverDeployed) {
-		return false
-	}
-	return configurationFile.MatchString(file) || slices.ContainsFunc(r.Paths, func(path string) bool {
-		dir, _ := r.repository.Locate(path) // checkOut has rejected a path outside.
-		return dir == "." || find.HasAnyPrefix(file, []string{dir})
-	})
 }
 
 // isEditedLink reports whether a path, from the root, leaves the repository on only one side, or has another target.

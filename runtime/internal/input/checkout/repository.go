@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -107,9 +108,13 @@ func IsIgnored(ctx context.Context, path string) bool {
 
 // git runs git with further environment variables, and returns its output without the last line break.
 func git(ctx context.Context, env []string, args ...string) (string, error) {
+	return gitWithInput(ctx, env, nil, args...)
+}
+
+func gitWithInput(ctx context.Context, env []string, input io.Reader, args ...string) (string, error) {
 	// The file system monitor is a hook that runs whenever git reads an index.
 	cmd := exec.CommandContext(ctx, "git", append([]string{"-c", "core.fsmonitor="}, args...)...)
-	cmd.Env = append(os.Environ(), env...)
+	cmd.Env, cmd.Stdin = append(os.Environ(), env...), input
 	out, err := cmd.Output()
 	if exit, failed := errors.AsType[*exec.ExitError](err); failed && len(exit.Stderr) > 0 {
 		err = fmt.Errorf("git: %.1000s", bytes.TrimSpace(exit.Stderr))

@@ -3,6 +3,7 @@ package checkout
 import (
 	"context"
 	"fmt"
+	"io/fs"
 	"maps"
 	"os"
 	"path/filepath"
@@ -15,7 +16,7 @@ import (
 
 // Tree is a directory with the files of a commit.
 type Tree struct {
-	Dir string
+	Dir, Commit string
 	// EmptySubmodules has the commits of the submodules that the working tree has not checked out, by their paths below Dir.
 	EmptySubmodules map[string]string
 	// Omitted has the mode and object ID of each file that a sparse checkout leaves out.
@@ -24,13 +25,13 @@ type Tree struct {
 
 // Export writes a commit and its submodules to a new directory. Unlike git archive, it includes files that have export-ignore.
 func (r *Repository) Export(ctx context.Context, commit, dir string) (*Tree, error) {
-	t := &Tree{Dir: dir, EmptySubmodules: map[string]string{}}
+	t := &Tree{Dir: dir, Commit: commit, EmptySubmodules: map[string]string{}}
 	return t, r.export(ctx, t, ".", r.gitDir, commit)
 }
 
 // ExportSparse is Export without the files that the working tree's sparse checkout leaves out. Those would count as removed.
 func (r *Repository) ExportSparse(ctx context.Context, commit, dir string) (*Tree, error) {
-	t := &Tree{Dir: dir, EmptySubmodules: map[string]string{}, Omitted: map[string]string{}}
+	t := &Tree{Dir: dir, Commit: commit, EmptySubmodules: map[string]string{}, Omitted: map[string]string{}}
 	return t, r.export(ctx, t, ".", r.gitDir, commit)
 }
 
@@ -136,11 +137,34 @@ func omittedFrom(ctx context.Context, env []string, dir string) (map[string]stri
 	return omitted, err
 }
 
+// WorkingTree returns the working tree, without its EmptySubmodules.
+func (r *Repository) WorkingTree(ctx context.Context) (*Tree, error) {
+	omitted, err := omittedFrom(ctx, nil, r.Root)
+	return &Tree{Dir: r.Root, Omitted: omitted}, err
+}
+
 // UnseenFiles returns the files outside the sparse checkout that were added, edited or removed since a tree of ExportSparse.
-func (r *Repository) UnseenFiles(ctx context.Context, since *Tree) ([]string, error) {
-	current, err := omittedFrom(ctx, nil, r.Root)
-	isUnedited := func(path string) bool { return current[path] == since.Omitted[path] }
-	return slices.DeleteFunc(plain.SortedKeys(current, since.Omitted), isUnedited), err
+func (t *Tree) UnseenFiles(since *Tree) []string {
+	isUnedited := func(path string) bool { return t.Omitted[path] == since.Omitted[path] }
+	return slices.DeleteFunc(plain.SortedKeys(t.Omitted, since.Omitted), isUnedited)
+}
+
+// MayLack reports whether the sparse checkout may leave out a file of a relative path. A link can lead to such a file.
+func (t *Tree) MayLack(path string) bool {
+	if len(t.Omitted) == 0 {
+		return false
+	}
+	start := filepath.Join(t.Dir, path)
+	isUncertain := find.RealPath(start) != start
+	err := filepath.WalkDir(start, func(_ string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		isUncertain = isUncertain || entry.Type() == fs.ModeSymlink
+		return nil
+	})
+	isInPath := func(file string) bool { return path == "." || find.HasAnyPrefix(file, []string{path}) }
+	return err != nil || isUncertain || slices.ContainsFunc(slices.Collect(maps.Keys(t.Omitted)), isInPath)
 }
 
 // Containing returns the submodule that is, or contains, a relative path. It returns "" if there is none.
