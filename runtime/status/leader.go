@@ -38,7 +38,8 @@ func (w *Writer) leaseTimes() (duration, renewDeadline, retryPeriod time.Duratio
 	return 15 * step, 10 * step, 2 * step
 }
 
-// Run takes part in leader election until ctx ends, and writes statuses while this replica is the leader.
+// Run takes part in leader election until ctx ends, and writes statuses while this replica is the leader. It joins the
+// election after the first observation: a pod that never gets a configuration would hold the Lease and write nothing.
 func (w *Writer) Run(ctx context.Context) error {
 	ctx = klog.NewContext(ctx, logr.Discard()) // the relevant events are logged below
 	duration, renewDeadline, retryPeriod := w.leaseTimes()
@@ -55,6 +56,13 @@ func (w *Writer) Run(ctx context.Context) error {
 	}
 	if _, err := leases.Leases(lock.LeaseMeta.Namespace).Get(ctx, lock.LeaseMeta.Name, metav1.GetOptions{}); apierrors.IsForbidden(err) {
 		w.options.Log.Warn("cannot write statuses without permission to read and update the Lease", "lease", lock.LeaseMeta.Namespace+"/"+lock.LeaseMeta.Name, "error", err)
+	}
+	for !w.hasObservation() {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-w.changed:
+		}
 	}
 	for ctx.Err() == nil {
 		elector, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{

@@ -203,7 +203,7 @@ const (
 	roundBudget = 500 * time.Millisecond
 )
 
-// lead writes until ctx ends.
+// lead writes until ctx ends. There must be an observation.
 func (w *Writer) lead(ctx context.Context) {
 	w.mu.Lock()
 	w.stored, w.stray, w.held = map[snapshot.Ref]Outcome{}, map[snapshot.Ref]bool{}, map[snapshot.Ref]time.Time{}
@@ -218,13 +218,6 @@ func (w *Writer) lead(ctx context.Context) {
 	defer cancel()
 	tasks.Go(func() { w.followAddresses(ctx) })
 	tasks.Go(func() { w.followBundleVersion(ctx) })
-	for !w.hasObservation() { // the desired statuses are unknown until then
-		select {
-		case <-ctx.Done():
-			return
-		case <-w.changed:
-		}
-	}
 	tasks.Go(func() { w.writePolicyReports(ctx) })
 	tasks.Go(func() { w.writeTenantReports(ctx) })
 	tasks.Go(func() { w.announceOutages(ctx) })
