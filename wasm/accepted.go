@@ -63,8 +63,10 @@ func (c *cache) saveAcceptedState() {
 	if !c.durable {
 		return
 	}
-	if err := acceptedFormat.WriteJSON(c.acceptedFile(), acceptedState{c.accepted}); err != nil {
-		c.log.Warn("accepted Wasm module versions will not survive a restart", "error", err)
+	write := func() error { return acceptedFormat.WriteJSON(c.acceptedFile(), acceptedState{c.accepted}) }
+	if err := write(); err != nil {
+		c.failedWrites[c.acceptedFile()] = write
+		c.log.Warn("cannot store the accepted Wasm module versions; retrying", "error", err)
 	}
 }
 

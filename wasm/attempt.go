@@ -155,8 +155,13 @@ func (a *attempt) load(ctx context.Context) (m *module, err error) {
 		return nil, err
 	}
 	if h.config.Durable {
-		if err := h.cache.store(a.digest, artifact.Module, artifact.Signature); err != nil {
-			h.log.Warn("the accepted Wasm module will not survive a restart", "module", a.spec.Name, "error", err)
+		digest := a.digest
+		write := func() error { return h.cache.store(digest, artifact.Module, artifact.Signature) }
+		if err := write(); err != nil {
+			h.log.Warn("cannot store the accepted Wasm module; retrying", "module", a.spec.Name, "error", err)
+			h.mu.Lock()
+			defer h.mu.Unlock()
+			h.cache.failedWrites["module "+a.spec.Name] = write
 		}
 	}
 	return m, nil

@@ -33,6 +33,8 @@ type cache struct {
 	accepted map[string]acceptedVersion
 	// unrecorded are the modules that were stored without a usable accepted.json, as by 0.1.0. A pinned spec may need any of them.
 	unrecorded []Digest
+	// failedWrites has the writes that must be repeated, by their subject. Host.mu guards it.
+	failedWrites map[string]func() error
 
 	// mu guards promoted, the highest promoted version by manifest name.
 	mu       sync.Mutex
@@ -44,6 +46,7 @@ var promotedFormat = statefile.Format{Name: "promoted modules", Version: 1, Layo
 func openCache(config Config) (*cache, error) {
 	dir := config.CacheDir
 	c := &cache{dir: dir, now: config.Now, log: config.Logger, promoted: map[string]string{}, accepted: map[string]acceptedVersion{}}
+	c.failedWrites = map[string]func() error{}
 	if dir == "" {
 		return c, nil
 	}
@@ -143,6 +146,11 @@ func (c *cache) load(d Digest) (module, signature []byte) {
 	return module, signature
 }
 
+// repeatWrites runs the failed writes again, so that a restart does not bring back a replaced version. It requires Host.mu.
+func (c *cache) repeatWrites() {
+	maps.DeleteFunc(c.failedWrites, func(_ string, write func() error) bool { return write() == nil })
+}
+
 // store saves a fetched module. An error is not fatal, because the module can be fetched again.
 func (c *cache) store(d Digest, module, signature []byte) error {
 	if c.dir == "" {
@@ -185,5 +193,12 @@ func (c *cache) recordPromotion(name, promoted string, mayLower bool) error {
 	if c.dir == "" {
 		return nil
 	}
+	return promotedFormat.WriteJSON(c.promotedFile(), c.promoted)
+}
+
+// savePromoted writes promoted.json after recordPromotion has failed to.
+func (c *cache) savePromoted() error {
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	return promotedFormat.WriteJSON(c.promotedFile(), c.promoted)
 }

@@ -55,6 +55,7 @@ func (mh *moduleHistory) hasEditedSource() bool {
 func (mh *moduleHistory) acceptSource(isChosen bool) {
 	h, m := mh.host, mh.live.manifest
 	if err := h.cache.recordPromotion(m.Name, m.Version, isChosen); err != nil {
+		h.cache.failedWrites[h.cache.promotedFile()] = h.cache.savePromoted
 		h.log.Warn("promotion not recorded", "module", mh.spec.Name, "error", err.Error())
 	}
 	mh.acceptedSource = mh.spec.Source.String()

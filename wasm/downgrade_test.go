@@ -1,7 +1,9 @@
 package wasm
 
 import (
+	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"regexp"
 	"testing"
@@ -122,4 +124,23 @@ func TestStateKeepsOnlyVersionsForRollbacks(t *testing.T) {
 	expectVersions(1)
 	r.Apply(nil)
 	expectVersions(0)
+}
+
+func TestFailedWritesOfTheStateAreRepeated(t *testing.T) {
+	t.Parallel()
+	r := newReplica(t)
+	r.expect("latest", "1.0.0", "1.0.0")
+	// No user can create a file below a file.
+	dir := r.config.CacheDir
+	if err := errors.Join(os.Rename(dir, dir+".away"), os.WriteFile(dir, nil, 0o600)); err != nil {
+		t.Fatal(err)
+	}
+	r.expect("latest", "2.0.0", "2.0.0")
+	if err := errors.Join(os.Remove(dir), os.Rename(dir+".away", dir)); err != nil {
+		t.Fatal(err)
+	}
+	r.Look()
+	settle(t, r.Host)
+	r.restart()
+	r.expect("latest", "1.0.0", "2.0.0")
 }

@@ -159,6 +159,7 @@ func (mh *moduleHistory) run() {
 		err := mh.loadOnce()
 		var timer <-chan time.Time
 		mh.host.mu.Lock()
+		mh.host.cache.repeatWrites()
 		if mh.busy = len(mh.wakeups) > 0; fault.IsTemporary(err) {
 			pause = min(max(2*pause, mh.host.config.backoff), maxBackoff)
 			if mh.live == nil && !mh.optional {

@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"maps"
+	"os"
 	"path/filepath"
 	"slices"
 
@@ -42,6 +44,15 @@ func Save(dir string, set ir.ResourceSet) error {
 		return fmt.Errorf("save last good state: %w", err)
 	}
 	return nil
+}
+
+// Discard removes the resources that Save wrote, if there are any.
+func Discard(dir string) error {
+	err := os.Remove(filepath.Join(dir, lastGoodFile))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return err
 }
 
 // Load reads the resources that Save wrote. It returns fs.ErrNotExist if there is no file, and a *DamagedError if the file

@@ -16,6 +16,8 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 	"github.com/open-policy-agent/opa/v1/bundle"
 	"github.com/open-policy-agent/opa/v1/compile"
+
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 const policyObject = "apiVersion: chancery.dev/v1alpha1\nkind: Policy\nmetadata: {name: floor}\nspec: {library: tls_floor}\n"
@@ -212,5 +214,23 @@ func TestURLCredentialsAreNotReported(t *testing.T) {
 	w.readAll(t.Context(), time.Hour)
 	if s := w.Current(); found(s) != "CH-POLICY-080" || strings.Contains(fmt.Sprint(s.Findings, s.Modules[0].File), "hunter2") {
 		t.Error(s.Findings, s.Modules[0].File)
+	}
+}
+
+func TestFailedSaveIsRepeated(t *testing.T) {
+	t.Parallel()
+	dir, state := writeDir(t, map[string]string{"a.rego": rego}), filepath.Join(t.TempDir(), "state")
+	must(t, os.WriteFile(state, nil, 0o600)) // No user can create a file below a file.
+	w := run(t, dir, filepath.Join(state, "policies"), nil)
+	must(t, os.Remove(state))
+	_, stop := runWatcher(t, w)
+	testenv.Eventually(t, "the record is stored", func() bool {
+		_, err := os.Stat(filepath.Join(state, "policies", recordName))
+		return err == nil
+	})
+	stop()
+	put(t, dir, "a.rego", "not Rego")
+	if got := run(t, dir, filepath.Join(state, "policies"), nil).Current(); got.Digest != w.Current().Digest {
+		t.Errorf("a restart has the revision %q, want %q", got.Digest, w.Current().Digest)
 	}
 }

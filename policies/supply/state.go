@@ -61,6 +61,8 @@ type record struct {
 type store struct {
 	dir string
 	log *slog.Logger
+	// outdated is set while the last save has failed. Watcher.mu guards it.
+	outdated bool
 }
 
 const recordName = "record.json"
@@ -112,12 +114,23 @@ func decodeContent(body []byte) (out []content, err error) {
 }
 
 // save writes the record and what is new, and removes what is not kept any more. A failure costs only what outlives the process.
-func (s store) save(r *record) {
+func (s *store) save(r *record) {
 	if s.dir == "" {
 		return
 	}
-	if err := s.write(r); err != nil {
-		s.log.Warn("cannot store policy revisions on disk", "error", err)
+	err := s.write(r)
+	if err != nil && !s.outdated {
+		s.log.Warn("cannot store policy revisions on disk; retrying", "error", err)
+	}
+	s.outdated = err != nil
+}
+
+// repeatFailedSave keeps a restart without the sources from bringing back replaced policies.
+func (w *Watcher) repeatFailedSave() {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	if w.store.outdated {
+		w.store.save(w.record)
 	}
 }
 

@@ -68,7 +68,7 @@ func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	w := &Watcher{sources: newSources(paths, o.Key, o.Remote), log: o.Log, store: store{o.Dir, o.Log}, woken: make(chan struct{}, 1), review: o.Review}
+	w := &Watcher{sources: newSources(paths, o.Key, o.Remote), log: o.Log, store: store{dir: o.Dir, log: o.Log}, woken: make(chan struct{}, 1), review: o.Review}
 	w.background, w.patience = o.Background, defaultPatience
 	w.record = w.store.load()
 	for _, s := range w.sources {
@@ -110,10 +110,14 @@ func (w *Watcher) Run(ctx context.Context, changed func()) {
 			continue
 		case <-tick.C:
 		}
-		updated := w.look(ctx, n%10 == 0) || w.reviewAgain(ctx)
+		retry := n%10 == 0
+		updated := w.look(ctx, retry) || w.reviewAgain(ctx)
 		followed := w.followRollback()
 		if updated || followed {
 			changed()
+		}
+		if retry {
+			w.repeatFailedSave()
 		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
 )
 
@@ -66,9 +67,26 @@ func (g *Gateway) loadBootstrap() []byte {
 	return saved.Bootstrap
 }
 
+// saveBootstrap stores the bootstrap of the running Envoy. After a failure, keepLastGood reports the error and retries.
 func (g *Gateway) saveBootstrap(data []byte) {
-	err := bootstrapFormat.WriteJSON(g.bootstrapFile(), savedBootstrap{ADS: g.addresses.ADS.String(), Bootstrap: data})
-	if err != nil {
-		g.log.Warn("cannot save the bootstrap", "error", err)
+	g.bootstrapMu.Lock()
+	g.unsavedBootstrap = data
+	g.bootstrapMu.Unlock()
+	if g.writeBootstrap() != nil {
+		wakeup.Signal(g.saveDue)
 	}
+}
+
+// writeBootstrap writes the last argument of saveBootstrap, unless it is stored already.
+func (g *Gateway) writeBootstrap() error {
+	g.bootstrapMu.Lock()
+	defer g.bootstrapMu.Unlock()
+	if g.unsavedBootstrap == nil {
+		return nil
+	}
+	err := bootstrapFormat.WriteJSON(g.bootstrapFile(), savedBootstrap{ADS: g.addresses.ADS.String(), Bootstrap: g.unsavedBootstrap})
+	if err == nil {
+		g.unsavedBootstrap = nil
+	}
+	return err
 }

@@ -27,6 +27,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/passwords"
 	"github.com/chancery-gateway/chancery/runtime/internal/replicas"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/memory"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/runtime/metrics"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
@@ -132,7 +133,7 @@ type Gateway struct {
 	stale          atomic.Bool  // the served configuration is from an earlier run
 	updated        atomic.Int64 // time of the last publication, Unix nanoseconds
 	acksChanged    chan struct{}
-	saveDue        chan uint64
+	saveDue        chan struct{}
 	lastQueued     chan uint64
 	newest         atomic.Pointer[snapshot.Snapshot]
 	peers          atomic.Pointer[[]replicas.Status]
@@ -142,8 +143,12 @@ type Gateway struct {
 	validation     *validation                 // also set without a validator; see validation.enabled
 	statsd         *statsdSink                 // nil unless the StatsD host is a name to resolve
 
-	// saved is the content of the last known good file, or nil. Only saveLastGood uses it.
+	// saved is the content of the last known good file, or nil. After loadLastGood, only saveLastGood uses it.
 	saved ir.ResourceSet
+
+	// bootstrapMu guards unsavedBootstrap, which is nil unless its last write has failed.
+	bootstrapMu      sync.Mutex
+	unsavedBootstrap []byte
 
 	// Only checkRemoteBootstrap uses these.
 	startupRuntime  map[string]any
@@ -188,7 +193,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	g := &Gateway{
 		binary: binary, options: o, settings: s, log: o.Log, booted: time.Now(), metrics: metrics.New(o.Version), passwords: passwords.New(),
-		firstPublished: make(chan struct{}), acksChanged: make(chan struct{}, 1), saveDue: make(chan uint64, 1), lastQueued: make(chan uint64, 1), bootstrapDue: make(chan struct{}, 1),
+		firstPublished: make(chan struct{}), acksChanged: make(chan struct{}, 1), saveDue: make(chan struct{}, 1), lastQueued: make(chan uint64, 1), bootstrapDue: make(chan struct{}, 1),
 		connectedPools: map[string]bool{},
 	}
 	g.statsd = newStatsdSink(s.StatsdHost, s.Statsd && o.Envoy != "")
@@ -427,5 +432,5 @@ func (g *Gateway) onPublished(r *translators.Result, publication uint64) {
 		g.stale.Store(false)
 		close(g.firstPublished)
 	})
-	sendLatest(g.saveDue, publication)
+	wakeup.Signal(g.saveDue)
 }

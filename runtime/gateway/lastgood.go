@@ -25,18 +25,32 @@ func (g *Gateway) loadLastGood() {
 	default:
 		g.passwords.Update(envoy.PasswordFiles(set))
 		g.server.Restore(set)
+		g.saved = set
 		g.stale.Store(true)
 		g.log.Info("serving the last known good configuration until the first compile", "dir", g.options.StateDir)
 	}
 }
 
 // keepLastGood stores the served configuration after each change, with pauses in between, and during shutdown if it has changed.
+// It repeats a failed save after each pause.
 func (g *Gateway) keepLastGood(ctx context.Context) error {
+	failing := false
 	for ctx.Err() == nil || len(g.saveDue) > 0 {
 		select {
 		case <-ctx.Done():
 		case <-g.saveDue:
-			g.saveLastGood(ctx)
+			isLastAttempt := ctx.Err() != nil
+			err := g.saveLastGood(ctx)
+			switch {
+			case err != nil && !failing:
+				g.log.Warn("cannot store the last known good configuration; retrying", "error", err)
+			case err == nil && failing && g.saved != nil:
+				g.log.Info("the last known good configuration is stored again")
+			}
+			failing = err != nil
+			if failing && !isLastAttempt {
+				wakeup.Signal(g.saveDue)
+			}
 		}
 		wakeup.Sleep(ctx, savePause(g.server.Served()))
 	}
@@ -54,8 +68,8 @@ func savePause(set ir.ResourceSet) time.Duration {
 	return time.Second * time.Duration(min(max(size/(4<<20), 1), 10))
 }
 
-// saveLastGood stores the objects' last known good versions, and the xDS resources if Envoy has accepted them.
-func (g *Gateway) saveLastGood(ctx context.Context) {
+// saveLastGood stores the objects' last known good versions, the bootstrap, and the xDS resources if Envoy has accepted them.
+func (g *Gateway) saveLastGood(ctx context.Context) error {
 	served := g.server.Served()
 	g.mu.Lock()
 	publication := g.programs.publication // An endpoint update has no publication of its own.
@@ -64,15 +78,24 @@ func (g *Gateway) saveLastGood(ctx context.Context) {
 	defer cancel()
 	accepted := g.options.Envoy == "" || g.server.Acknowledged(ctx, publication) == nil
 	started := time.Now()
+	var err error
 	if accepted && !g.isSaved(served) {
-		g.saved = served
-		if err := xds.Save(g.options.StateDir, served); err != nil {
-			g.saved = nil
-			g.log.Warn("cannot store the last known good configuration", "error", err)
-		}
+		err = g.saveResources(served)
 	}
-	g.validation.save()
+	err = errors.Join(err, g.validation.save(), g.writeBootstrap())
 	g.metrics.Stage("save", time.Since(started))
+	return err
+}
+
+// saveResources replaces the last known good file. If that fails, it removes the file, because a restart would otherwise serve
+// routes without the guards that they have got since.
+func (g *Gateway) saveResources(set ir.ResourceSet) error {
+	if err := xds.Save(g.options.StateDir, set); err != nil {
+		g.saved = nil
+		return errors.Join(err, xds.Discard(g.options.StateDir))
+	}
+	g.saved = set
+	return nil
 }
 
 // isSaved reports whether the last known good file already has these resources.

@@ -23,11 +23,11 @@ func TestShutdownStoresOnlyAcceptedConfiguration(t *testing.T) {
 	stopped, cancel := context.WithCancel(t.Context())
 	cancel()
 	for unacknowledged, want := range map[uint64]bool{0: true, 1: false} {
-		g := &Gateway{options: Options{Envoy: "envoy", StateDir: t.TempDir()}, server: xds.New(xds.Options{}), metrics: metrics.New("test"), saveDue: make(chan uint64, 1)}
+		g := &Gateway{options: Options{Envoy: "envoy", StateDir: t.TempDir()}, server: xds.New(xds.Options{}), metrics: metrics.New("test"), saveDue: make(chan struct{}, 1)}
 		g.validation = &validation{gateway: g}
 		g.validation.fallback, _ = evaluate.NewFallback(evaluate.FallbackOptions{})
 		g.programs.publication = unacknowledged
-		g.saveDue <- 0 // an endpoint update
+		g.saveDue <- struct{}{} // an endpoint update
 		if err := g.keepLastGood(stopped); err != nil {
 			t.Fatal(err)
 		}
@@ -72,7 +72,9 @@ func TestOnlyChangedResourcesAreSaved(t *testing.T) {
 		want    bool
 	}{{"1", true}, {"1", false}, {"2", true}, {"1", true}} {
 		g.server.Publish(ir.ResourceSet{ir.TypeSecret: {{Type: ir.TypeSecret, Name: "s", Version: step.version}}})
-		g.saveLastGood(t.Context())
+		if err := g.saveLastGood(t.Context()); err != nil {
+			t.Fatal(err)
+		}
 		if saved := os.Remove(filepath.Join(g.options.StateDir, "last-good.xds")) == nil; saved != step.want {
 			t.Errorf("step %d: saved = %t", i, saved)
 		}

@@ -89,12 +89,12 @@ func (p *validation) status() validator.Status {
 	return p.validator.Status()
 }
 
-// save writes the last known good versions and the validation results to the disk.
-func (p *validation) save() {
-	if err := p.fallback.Save(); err != nil {
-		p.gateway.log.Warn("cannot store the last known good versions of objects", "error", err)
-	}
+// save writes the last known good versions and the validation results to the disk. The results are only a cache, so their error
+// is logged instead of returned.
+func (p *validation) save() error {
+	err := p.fallback.Save()
 	p.storeResults((*validator.Validator).Save)
+	return err
 }
 
 func (p *validation) close() { p.storeResults((*validator.Validator).Close) }

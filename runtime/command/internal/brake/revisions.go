@@ -201,6 +201,7 @@ func (w *watched) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) err
 // followModules retries held Wasm modules and stores Unloaded, until ctx ends.
 func (w *watched) followModules(ctx context.Context) {
 	var stored []string
+	failing := false
 	interval := idleInterval
 	if w.brake.hasLimit {
 		interval = pollInterval
@@ -215,10 +216,13 @@ func (w *watched) followModules(ctx context.Context) {
 			w.modules.Host().Look(due...)
 		}
 		if names := w.brake.Unloaded(); !slices.Equal(names, stored) {
-			if err := unloadedFormat.WriteJSON(w.brake.unloadedFile, storedNames{names}); err != nil {
-				w.log.Warn("cannot store the list of held Wasm modules", "error", err)
+			err := unloadedFormat.WriteJSON(w.brake.unloadedFile, storedNames{names})
+			if err == nil {
+				stored = names
+			} else if !failing {
+				w.log.Warn("cannot store the list of held Wasm modules; retrying", "error", err)
 			}
-			stored = names
+			failing = err != nil
 		}
 	}
 }
