@@ -41,6 +41,7 @@ const (
 	seventhRelease = "../../testdata/state-3dbe85b0"
 	eighthRelease  = "../../testdata/state-0fa94501"
 	ninthRelease   = "../../testdata/state-68154118"
+	tenthRelease   = "../../testdata/state-24ab4c92"
 )
 
 // releasedRoutes are the paths of each fixture with their status. /legacy is mutated, and kept by onDeny: keepLastGood.
@@ -71,6 +72,9 @@ func init() {
 	releasedRoutes[ninthRelease]["/site/shop/metrics"] = http.StatusServiceUnavailable
 	// The file of the Wasm module "webs" admits every address. Only its stored version rejects this client.
 	releasedRoutes[ninthRelease]["/moved/web"] = http.StatusForbidden
+	// Only the newer of the two stored policy revisions denies this route.
+	releasedRoutes[tenthRelease] = maps.Clone(releasedRoutes[ninthRelease])
+	releasedRoutes[tenthRelease]["/large"] = http.StatusNotFound
 }
 
 // releasedState is a copy of a fixture. It is the test's working directory.
@@ -170,7 +174,7 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	}
 	// The issuer is down, so only jwt-keys.json has its keys. Later releases also share them in a Secret.
 	hasKeyFile := s.fixture == fourthRelease && hasStateDirectory
-	sharesKeys := slices.Contains([]string{fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease}, s.fixture)
+	sharesKeys := slices.Contains([]string{fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease}, s.fixture)
 	if hasKeyFile || sharesKeys {
 		routes["/token?jwt="+readText(t, "token")] = http.StatusMovedPermanently
 	}
@@ -230,7 +234,7 @@ func TestReleasedStateLoadsFully(t *testing.T) {
 // A new pod has only the Secrets that the released build wrote while the sources were broken.
 func TestReleasedSecretsLoadFully(t *testing.T) {
 	for _, fixture := range []string{
-		secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease,
+		secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
 	} {
 		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, fixture) })
 	}
@@ -254,7 +258,7 @@ func testReleasedSecrets(t *testing.T, fixture string) {
 // Only entrypoint reads listed-kinds.json.
 func TestReleasedClusterStateLoadsFully(t *testing.T) {
 	for _, fixture := range []string{
-		thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease,
+		thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
 	} {
 		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedClusterState(t, fixture) })
 	}

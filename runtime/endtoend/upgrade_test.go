@@ -49,6 +49,8 @@ func TestUpgradeFrom080AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, rel
 
 func TestUpgradeFrom090AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release090) }
 
+func TestUpgradeFrom0100AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release0100) }
+
 // An Envoy with the bootstrap and the resources of a release connects to a new process.
 func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
@@ -73,13 +75,14 @@ func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 
 // These are the commits of the releases.
 const (
-	release030 = "e7dacba3"
-	release040 = "f5a302e3"
-	release050 = "0e00aea1"
-	release060 = "bf11dd74"
-	release070 = "3dbe85b0"
-	release080 = "0fa94501"
-	release090 = "68154118"
+	release030  = "e7dacba3"
+	release040  = "f5a302e3"
+	release050  = "0e00aea1"
+	release060  = "bf11dd74"
+	release070  = "3dbe85b0"
+	release080  = "0fa94501"
+	release090  = "68154118"
+	release0100 = "24ab4c92"
 )
 
 // compileBlocker is a file with a Tenant without a name, which delays a process's first compile.
