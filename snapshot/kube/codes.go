@@ -23,7 +23,7 @@ var (
 	codeOutage = snapshot.Notice.Code("CH-KUBE-007", "The API server is unavailable",
 		"The API server does not respond, rejects Chancery's credentials, fails discovery, or fails its own liveness check, as it does "+
 			"without etcd. The last known objects and endpoints stay active, and changes in the cluster may have no effect.",
-		"Check the API server, the network path to it and the service account token. Chancery keeps retrying.")
+		"Check the API server, its etcd, the network path to it and the service account token. Chancery keeps retrying.")
 	codeTerminating = snapshot.Notice.Code("CH-KUBE-008", "A namespace is terminating",
 		"Kubernetes deletes the objects of a namespace in no fixed order. Chancery removes them in one step, so that "+
 			"no route outlasts its guard. Only Services and endpoints stay in use until Kubernetes deletes them. If "+

@@ -154,7 +154,7 @@ func (s *Source) Stale() (longest time.Duration, found []snapshot.Diagnostic) {
 func (s *Source) probe(ctx context.Context) {
 	for {
 		request, cancel := context.WithTimeout(ctx, probeTimeout)
-		late := time.AfterFunc(probeLateAfter, s.state.recordLateProbe)
+		late := time.AfterFunc(probeLateAfter, s.recordLateProbe)
 		err := s.discovery.RESTClient().Get().AbsPath("/version").MaxRetries(0).Do(request).Error()
 		late.Stop()
 		cancel()

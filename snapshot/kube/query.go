@@ -219,7 +219,7 @@ func (q *query) Update(obj any) error {
 	}
 	cs.replace(q.objects[k], updated)
 	q.objects[k] = updated
-	cs.resumption.recordActivity(q.kind)
+	cs.resumption.recordEvent(q.kind)
 	q.source.notify()
 	return nil
 }
@@ -235,7 +235,7 @@ func (q *query) Delete(obj any) error {
 	}
 	cs.replace(q.objects[k], nil)
 	delete(q.objects, k)
-	cs.resumption.recordActivity(q.kind)
+	cs.resumption.recordEvent(q.kind)
 	q.source.notify()
 	return nil
 }

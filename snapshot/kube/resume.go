@@ -13,6 +13,8 @@ const (
 	resumeLimit = 20 * time.Second
 	// replayPause is the time without events after which the missed ones count as delivered. A watch does not mark their end.
 	replayPause = 300 * time.Millisecond
+	// longReplayPause replaces it after longReplay, because a kind with steady edits never pauses that long. A backlog has no gaps.
+	longReplayPause, longReplay = 25 * time.Millisecond, time.Second
 	// outageMargin allows for watches that end before their outage is noticed. A watch that ended earlier fails on its own.
 	outageMargin = 5 * time.Second
 	// resumePoll is the interval at which Run checks for the end of the wait.
@@ -23,8 +25,10 @@ const (
 type resumption struct {
 	// since is the start of the outage.
 	since time.Time
-	// deadline is the end of the wait, and quietAt the end of the replay. Both are zero until a watch has resumed.
-	deadline, quietAt time.Time
+	// deadline is the end of the wait, and resumedAt the last time that a watch resumed. Both are zero until one has.
+	deadline, resumedAt time.Time
+	// quietAt is the end of the replay, unless another event arrives.
+	quietAt time.Time
 }
 
 // begin starts the wait for the watches that have ended since the given time, or that end before the wait does.
@@ -34,41 +38,60 @@ func (r *resumption) begin(since time.Time) {
 	}
 }
 
-// recordActivity records that a kind has been listed, has resumed its watch or has delivered an event.
-func (r *resumption) recordActivity(kind *Resource) {
+// recordResumed records that a kind has been listed, or has resumed its watch.
+func (r *resumption) recordResumed() {
 	if r.since.IsZero() {
 		return
 	}
-	isFirst := r.deadline.IsZero()
-	if isFirst {
-		r.deadline = time.Now().Add(resumeLimit)
-	}
-	// In a large cluster, the addresses of Pods never stop changing.
-	if isFirst || !hasPodAddresses(kind) {
-		r.quietAt = time.Now().Add(replayPause)
+	r.resumedAt = time.Now()
+	r.expectEventsFor(replayPause)
+	if r.deadline.IsZero() {
+		r.deadline = r.resumedAt.Add(resumeLimit)
 	}
 }
 
-func hasPodAddresses(kind *Resource) bool { return kind == pods || isEndpointKind(kind.GroupKind()) }
+// recordEvent prolongs the replay.
+func (r *resumption) recordEvent(kind *Resource) {
+	// In a large cluster, these never stop changing. The Secrets that are in use are awaited while they are read.
+	isBusy := kind == pods || kind.metadataOnly || isEndpointKind(kind.GroupKind())
+	switch {
+	case r.resumedAt.IsZero(): // The watch has stayed open.
+		r.recordResumed()
+	case isBusy:
+	case time.Since(r.resumedAt) < longReplay:
+		r.expectEventsFor(replayPause)
+	default:
+		r.expectEventsFor(longReplayPause)
+	}
+}
+
+func (r *resumption) expectEventsFor(d time.Duration) {
+	if end := time.Now().Add(d); end.After(r.quietAt) {
+		r.quietAt = end
+	}
+}
 
 func isEndpointKind(k snapshot.GroupKind) bool {
 	return k == snapshot.KindEndpointSlice || k == snapshot.KindEndpoints
 }
 
 // recordLateProbe expects a burst of events: a connection that drops packets for a while ends no watch.
-func (cs *clusterState) recordLateProbe() {
-	cs.mu.Lock()
-	defer cs.mu.Unlock()
-	cs.resumption.begin(time.Now())
+func (s *Source) recordLateProbe() {
+	if !s.started.Load() {
+		return // The first lists slow down the probe, and the first snapshot waits for them anyway.
+	}
+	s.state.mu.Lock()
+	defer s.state.mu.Unlock()
+	s.state.resumption.begin(time.Now())
 }
 
-// recordFailedProbe starts or prolongs the wait, because the outage that began at the given time is not over.
+// recordFailedProbe starts the wait for an outage that began at the given time. If the outage has returned, so does the limit.
 func (cs *clusterState) recordFailedProbe(since time.Time) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	r := &cs.resumption
 	r.begin(since.Add(-outageMargin))
-	if !r.deadline.IsZero() {
+	if !r.deadline.IsZero() && !cs.followsAnyKind() {
 		r.deadline = time.Now().Add(resumeLimit)
 	}
 }
@@ -78,7 +101,7 @@ func (s *Source) recordProbeResponse() {
 	s.state.mu.Lock()
 	defer s.state.mu.Unlock()
 	if r := &s.state.resumption; !r.since.IsZero() {
-		r.quietAt = time.Now().Add(replayPause)
+		r.expectEventsFor(replayPause)
 		s.notify()
 	}
 }
@@ -86,7 +109,7 @@ func (s *Source) recordProbeResponse() {
 // markFollowing records that the query has been listed or has resumed its watch. The caller holds clusterState.mu.
 func (q *query) markFollowing() {
 	q.following, q.interruptedAt, q.failure = true, time.Time{}, nil
-	q.source.state.resumption.recordActivity(q.kind)
+	q.source.state.resumption.recordResumed()
 	q.source.notify()
 }
 
@@ -100,12 +123,18 @@ func (q *query) recordInterrupted() {
 		return
 	}
 	q.following, q.interruptedAt = false, time.Now()
-	for other := range cs.queries {
-		if other.following && other.cancel != nil {
-			return
+	if !cs.followsAnyKind() {
+		cs.resumption.begin(time.Now().Add(-outageMargin))
+	}
+}
+
+func (cs *clusterState) followsAnyKind() bool {
+	for q := range cs.queries {
+		if q.following && q.cancel != nil {
+			return true
 		}
 	}
-	cs.resumption.begin(time.Now().Add(-outageMargin))
+	return false
 }
 
 // isResuming reports whether snapshots must wait, because some kinds may lack changes from an outage that others have. It ends
@@ -119,22 +148,23 @@ func (cs *clusterState) isResuming() bool {
 	}
 	isOverdue := !r.deadline.IsZero() && time.Now().After(r.deadline)
 	isReplaying := time.Now().Before(r.quietAt)
-	if !isOverdue && (isReplaying || cs.lacksChangesSince(r.since)) {
+	if !isOverdue && (isReplaying || cs.lacksMissedChanges()) {
 		return true
 	}
 	cs.resumption = resumption{}
 	return false
 }
 
-// lacksChangesSince reports whether a watch that has ended, or a Secret that has changed, since that time is still outstanding.
-func (cs *clusterState) lacksChangesSince(t time.Time) bool {
+// lacksMissedChanges reports whether an interrupted watch has not resumed, or a Secret that changed meanwhile has not been read.
+func (cs *clusterState) lacksMissedChanges() bool {
+	r := cs.resumption
 	for q := range cs.queries {
-		if q.cancel != nil && q.interruptedAt.After(t) {
+		if q.cancel != nil && q.interruptedAt.After(r.since) {
 			return true
 		}
 	}
 	for _, started := range cs.mentions.reading {
-		if started.After(t) {
+		if started.After(r.since) && started.Before(r.resumedAt.Add(replayPause)) {
 			return true
 		}
 	}

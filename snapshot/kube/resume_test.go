@@ -114,9 +114,9 @@ func TestSnapshotsWaitForInterruptedWatches(t *testing.T) {
 		"for a long replay of events": func(s *threeKinds) {
 			s.cut()
 			s.resume(s.routes, s.guards, s.endpoints)
-			for range 30 {
+			for range 500 {
 				s.event(s.guards)
-				s.waitsAfter(100*time.Millisecond, true)
+				s.waitsAfter(10*time.Millisecond, true)
 			}
 			s.waitsAfter(time.Second, false)
 		},
@@ -137,7 +137,8 @@ func TestSnapshotsWaitForInterruptedWatches(t *testing.T) {
 			s.waitsAfter(time.Second, true)
 		},
 		"for the burst after dropped packets": func(s *threeKinds) {
-			s.state.recordLateProbe()
+			s.started.Store(true)
+			s.recordLateProbe()
 			time.Sleep(3 * time.Second)
 			s.event(s.routes)
 			s.waitsAfter(0, true)
@@ -150,6 +151,38 @@ func TestSnapshotsWaitForInterruptedWatches(t *testing.T) {
 				time.Sleep(100 * time.Millisecond)
 				s.event(s.endpoints)
 			}
+			s.waitsAfter(0, false)
+		},
+		"not for steady edits": func(s *threeKinds) {
+			s.cut()
+			s.resume(s.routes, s.guards, s.endpoints)
+			for range 15 {
+				time.Sleep(100 * time.Millisecond)
+				s.event(s.routes)
+			}
+			s.waitsAfter(50*time.Millisecond, false)
+		},
+		"not for Secrets that keep changing": func(s *threeKinds) {
+			s.guards.kind.metadataOnly = true
+			s.cut()
+			s.resume(s.routes, s.guards, s.endpoints)
+			for range 50 {
+				time.Sleep(10 * time.Millisecond)
+				s.event(s.guards)
+			}
+			s.state.mentions.reading[&decodedObject{}] = time.Now()
+			s.waitsAfter(0, false)
+		},
+		"not for a slow probe at the start": func(s *threeKinds) {
+			s.recordLateProbe()
+			s.resume(s.routes)
+			s.waitsAfter(0, false)
+		},
+		"at most 20 s while only the probe and one kind fail": func(s *threeKinds) {
+			s.guards.recordInterrupted()
+			s.recordProbe(errors.New("service unavailable"))
+			s.event(s.routes)
+			s.failProbes(21)
 			s.waitsAfter(0, false)
 		},
 		"not for a kind that fails alone": func(s *threeKinds) {
