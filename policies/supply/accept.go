@@ -55,15 +55,16 @@ func (w *Watcher) check(s *policies.Supply) []snapshot.Diagnostic {
 }
 
 // startUnread makes the stored revision current, if there is one, without reading any source.
-func (w *Watcher) startUnread(ctx context.Context) {
+func (w *Watcher) startUnread() {
 	for _, s := range w.sources {
 		s.fail(codeUnreadable, errNoResponse)
 	}
 	if w.accepted != nil {
-		w.update(ctx)
+		// update would record a new revision if a path has been removed, and a rollback could then select that one.
+		w.apply(nil, []snapshot.Diagnostic{*w.sources[0].failure}, nil)
 		return
 	}
-	// update would log an error, although no source has failed.
+	// apply would log an error, although no source has failed.
 	w.current.Store(&policies.Supply{Incomplete: w.sources[0].failure})
 }
 

@@ -4,7 +4,8 @@ import "github.com/chancery-gateway/chancery/snapshot"
 
 var (
 	codeUnreadable = snapshot.Notice.Code("CH-POLICY-080", "Cannot read a policy source",
-		"A file, directory, archive or URL in --policies is unreadable or truncated.", "Correct the path or the archive. The previous policies stay active.")
+		"A file, directory, archive or URL in --policies is unreadable or truncated, or its server does not respond.",
+		"Correct the path or the archive, or check the server. The previous policies stay active.")
 	codeUnsigned = snapshot.Notice.Code("CH-POLICY-081", "Bundle has no valid signature",
 		"--policy-key requires a signature. The bundle is unsigned, was signed with another key, or changed after signing.", "Sign the bundle with `chancery policy sign` and the matching private key.")
 	codeDelta = snapshot.Notice.Code("CH-POLICY-082", "Delta bundles are not supported",

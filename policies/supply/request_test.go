@@ -248,6 +248,18 @@ func TestBackgroundStart(t *testing.T) {
 			t.Errorf("got %q", got)
 		}
 	})
+	t.Run("the stored content of the remaining paths is no revision", func(t *testing.T) {
+		t.Parallel()
+		a, b, o := serveBundle(t, "a1"), serveBundle(t, "b1"), Options{Dir: t.TempDir()}
+		watchPaths(t, o, a.url, b.url)
+		b.publish("b2")
+		o.Background = true
+		w := watchPaths(t, o, b.url)
+		w.readAll(t.Context(), w.patience)
+		expectCurrent(t, w, "b2")
+		must(t, w.Rollback(""))
+		expectCurrent(t, w, "a1 b1 CH-POLICY-085")
+	})
 	t.Run("without a revision the watcher is not ready, and logs the source", func(t *testing.T) {
 		t.Parallel()
 		var log bytes.Buffer

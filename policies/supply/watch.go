@@ -78,7 +78,7 @@ func New(ctx context.Context, paths []string, o Options) (*Watcher, error) {
 	w.receive(o.Shared)
 	w.resumeShared()
 	if o.Background && slices.ContainsFunc(w.sources, (*source).remote) {
-		w.startUnread(ctx)
+		w.startUnread()
 	} else {
 		w.readAll(ctx, math.MaxInt64) // Each request has its own timeout.
 	}
