@@ -18,17 +18,7 @@ func TestHelpForARestrictedRewriteNamesTheWholePrefix(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			route := routeOf("HTTPRoute", "r", "rules: [{matches: [{path: {type: RegularExpression, value: '"+c.match+"'}}], "+toWeb+"}]")
-			help := func(prefixes string) string {
-				fields := fmt.Sprintf("restrictedPaths: {prefixes: [%s]}, rewrite: {pattern: '%s', substitution: '%s'}", prefixes, c.pattern, c.to)
-				st := newScenario(t, gatewayBase+gatewayWith(httpListener, "")+route+policyManifest("p", "HTTPRoute/r", fields))
-				for _, d := range st.last.Diagnostics {
-					if d.Code.ID == "CH-ATTACH-120" {
-						return d.Help
-					}
-				}
-				return ""
-			}
+			help := func(prefixes string) string { return rewriteHelp(t, c.match, c.pattern, c.to, prefixes) }
 			if got := help("/actuator"); !strings.HasPrefix(got, "add "+c.want+" to ") {
 				t.Errorf("the help is %q, want the prefix %s", got, c.want)
 			}
@@ -37,4 +27,32 @@ func TestHelpForARestrictedRewriteNamesTheWholePrefix(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestListingOneExampleKeepsTheRewriteWarning(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct{ match, pattern, listed, want string }{
+		"one file":    {`/app/.*\.css`, `^/app/`, "/app/metrics/x.css", "/app/metrics"},
+		"one version": {`/.*`, `^/v[0-9]+/`, "/v1/metrics", "/v11/metrics"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if got := rewriteHelp(t, c.match, c.pattern, "/", "/metrics, "+c.listed); !strings.HasPrefix(got, "add "+c.want+" to ") {
+				t.Errorf("the help is %q, want the prefix %s", got, c.want)
+			}
+		})
+	}
+}
+
+// rewriteHelp returns the help of CH-ATTACH-120 for a route with a regular expression, or "".
+func rewriteHelp(t *testing.T, match, pattern, to, prefixes string) string {
+	route := routeOf("HTTPRoute", "r", "rules: [{matches: [{path: {type: RegularExpression, value: '"+match+"'}}], "+toWeb+"}]")
+	fields := fmt.Sprintf("restrictedPaths: {prefixes: [%s]}, rewrite: {pattern: '%s', substitution: '%s'}", prefixes, pattern, to)
+	st := newScenario(t, gatewayBase+gatewayWith(httpListener, "")+route+policyManifest("p", "HTTPRoute/r", fields))
+	for _, d := range st.last.Diagnostics {
+		if d.Code.ID == "CH-ATTACH-120" {
+			return d.Help
+		}
+	}
+	return ""
 }

@@ -21,10 +21,15 @@ func (r *Route) RewrittenToRestricted() (path, forwarded string) {
 	if rewrite == nil {
 		return "", ""
 	}
+	// Next to /metrics, /shop/metrics is listed because of this rewrite. Asking for /shop/shop/metrics too would never end.
+	backend := RestrictedPaths{Prefixes: slices.DeleteFunc(slices.Clone(all.Prefixes), func(prefix string) bool {
+		moved := rewrite(prefix)
+		return len(moved) < len(prefix) && endsWithOther(prefix, moved) && all.Covers(moved)
+	})}
 	bypasses := func(path string) bool {
-		return all.Covers(rewrite(path)) && !all.Covers(path) && r.Match.acceptsPath(path)
+		return backend.Covers(rewrite(path)) && !all.Covers(path) && r.Match.acceptsPath(path)
 	}
-	candidates := all.clientPaths(r.replacedFrames(), rewrite)
+	candidates := all.clientPaths(r.replacedFrames())
 	for _, c := range candidates {
 		if path = c.start + c.end; bypasses(path) {
 			return path, rewrite(path)
@@ -40,7 +45,7 @@ func (r *Route) RewrittenToRestricted() (path, forwarded string) {
 		if moved := rewrite(parent + "/x"); moved != parent+"/x" && !all.Covers(moved) {
 			continue
 		}
-		for _, path := range r.pathsBelow(parent) {
+		for _, path := range r.pathsBelow(parent, all.Prefixes) {
 			if bypasses(path) {
 				return path, rewrite(path)
 			}
@@ -50,15 +55,9 @@ func (r *Route) RewrittenToRestricted() (path, forwarded string) {
 }
 
 // clientPaths returns the frames with each end of a prefix after their start. The rewrite must supply the rest of the prefix.
-func (c *RestrictedPaths) clientPaths(frames []pathFrame, rewrite func(string) string) (paths []pathFrame) {
+func (c *RestrictedPaths) clientPaths(frames []pathFrame) (paths []pathFrame) {
 	for _, prefix := range c.Prefixes {
-		// Next to /metrics, /shop/metrics is listed because of such a rewrite. Asking for /shop/shop/metrics too would never end.
-		endsWith := func(other string) bool {
-			return other != prefix && strings.HasSuffix(prefix, strings.TrimPrefix(other, "/"))
-		}
-		if endsWith(rewrite(prefix)) && slices.Contains(c.Prefixes, rewrite(prefix)) {
-			continue
-		}
+		endsWith := func(other string) bool { return endsWithOther(prefix, other) }
 		minStart := 0
 		if slices.ContainsFunc(c.Prefixes, endsWith) { // It may be listed for another route's rewrite.
 			minStart = len("/") + 1
@@ -72,8 +71,17 @@ func (c *RestrictedPaths) clientPaths(frames []pathFrame, rewrite func(string) s
 	return paths
 }
 
-// pathsBelow returns an example below the parent for the pattern of the match, and one for that of the rewrite.
-func (r *Route) pathsBelow(parent string) (paths []string) {
+func endsWithOther(path, other string) bool {
+	return other != path && strings.HasSuffix(path, strings.TrimPrefix(other, "/"))
+}
+
+// pathsBelow returns an example below the parent for the pattern of the match, and one for that of the rewrite. It avoids the
+// listed prefixes, because listing an earlier example leaves its siblings open.
+func (r *Route) pathsBelow(parent string, listed []string) (paths []string) {
+	start := parent + "/x" // x.css is a more plausible example than .css
+	for slices.ContainsFunc(listed, func(prefix string) bool { return strings.HasPrefix(prefix, start) }) {
+		start += "x"
+	}
 	var patterns []string
 	if r.Match.PathKind == PathRegex {
 		patterns = append(patterns, r.Match.Path)
@@ -82,7 +90,7 @@ func (r *Route) pathsBelow(parent string) (paths []string) {
 		patterns = append(patterns, rewrite.Pattern)
 	}
 	for _, pattern := range patterns {
-		path := completePath(pattern, parent+"/x") // x.css is a more plausible example than .css
+		path := completePath(pattern, start)
 		if path == "" {
 			path = completePath(pattern, parent+"/")
 		}

@@ -11,7 +11,7 @@ import (
 
 var codeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite reaches a restricted path",
 	"restrictedPaths compares the client's path. The route rewrites a path that is not restricted to a restricted one, so any of its clients reaches that.",
-	"Add the client's path to restrictedPaths.prefixes in any RoutePolicy of the route, or change the rewrite.")
+	"Add the prefix that the warning's help names to restrictedPaths.prefixes in any RoutePolicy of the route, or change the rewrite.")
 
 func (p *pass) checkRestrictedRewrite(a *attachedRoute) {
 	path, forwarded := a.route.RewrittenToRestricted()
