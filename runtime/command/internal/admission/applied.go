@@ -50,7 +50,8 @@ func withAppliedNulls(q *admissionRequest) *admissionRequest {
 // hasAccessGuard reports whether the spec of a RoutePolicy has a guard that decides which clients reach its targets.
 func hasAccessGuard(spec map[string]any) bool {
 	return slices.ContainsFunc(v1alpha1.FieldNames(v1alpha1.ClassGuard), func(name string) bool {
-		admitsEveryClient := name == "restrictedPaths" || strings.HasSuffix(name, "RateLimit")
+		fields, _ := spec[name].(map[string]any)
+		admitsEveryClient := name == "restrictedPaths" || strings.HasSuffix(name, "RateLimit") || fields["optional"] == true
 		return spec[name] != nil && !admitsEveryClient
 	})
 }

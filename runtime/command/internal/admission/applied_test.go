@@ -52,6 +52,7 @@ func TestNewPolicyKeepsItsGuardsDespiteAnEmptyDenyList(t *testing.T) {
 		"no other guard":        {"", "ipDeny: null", false, "spec.ipDeny" + noValue},
 		"only a rate limit":     {"localRateLimit: {requests: 1, unit: Second}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
 		"only restricted paths": {"restrictedPaths: {prefixes: [/a]}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
+		"only an optional JWT":  {"jwt: {optional: true}, ", "ipDeny: null", false, "spec.ipDeny" + noValue},
 		"invalid allow list":    {"ipAllow: [x], ", "ipDeny: null", false, "spec.ipAllow"},
 		"allow list of nothing": {"ipAllow: [], ", "ipDeny: null", false, "spec.ipAllow"},
 		"null in the object":    {office + "ipDeny: null, ", "", false, "spec.ipDeny" + noValue},
