@@ -142,6 +142,9 @@ func TestSparseReviewPassesOnlyHarmlessEdits(t *testing.T) {
 			script: "sed -i s,/24,/23, tools/my*", args: "base", full: exitErrors, sparse: exitUsage},
 		{name: "text file of an unrelated generator", base: fileTexts{"web/kustomization.yaml": "configMapGenerator: [{name: a, files: [main.go]}]"},
 			script: "echo >> web/main.go", args: "base"},
+		{name: "source code that another file mentions", base: fileTexts{"base/kustomization.yaml": generate,
+			"tools/kustomization.yaml": "resources: [] # See main.go"},
+			script: "echo >> web/main.go", args: "base"},
 		{name: "target of a link", script: "mv base/office.yaml web/a.txt; ln -s ../web/a.txt web/a.yaml" + intoBase + "sed -i s,/24,/23, web/a.txt",
 			full: exitErrors, sparse: exitUsage},
 	} {

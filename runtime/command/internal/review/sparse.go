@@ -37,7 +37,7 @@ func (r *reviewer) withoutHarmlessEdits(ctx context.Context, head *checkout.Tree
 	named = append(named, r.modules, r.proposedModules, cli.NamedSettingsFile(r.command))
 	return slices.DeleteFunc(edited, func(file string) bool {
 		if !r.mayBeInput(file) {
-			return !readers.MayRead(file)
+			return !readers.GeneratesFrom(file)
 		}
 		return !r.isInAny(named, file) && !readers.MayRoute(file, before[file], after[file])
 	})

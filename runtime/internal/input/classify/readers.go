@@ -7,6 +7,9 @@ import (
 	"slices"
 	"strings"
 
+	"sigs.k8s.io/kustomize/api/types"
+	"sigs.k8s.io/yaml"
+
 	"github.com/chancery-gateway/chancery/runtime/internal/input/document"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/helm"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
@@ -30,11 +33,15 @@ var (
 		`helmfile[^/]*\.(ya?ml|gotmpl)$|helmfile\.d/|\.(jsonnet|libsonnet)$`)
 	// readerKind matches the manifests that can name files: those of Argo CD, Flux and kustomize's transformers.
 	readerKind = regexp.MustCompile(`argoproj\.io/|fluxcd\.|apiVersion["']?: *["']?builtin`)
+	pluginKey  = regexp.MustCompile(`\bplugin["']?:`)
+	pathValue  = regexp.MustCompile(`\bpath["']?: *["']?([^\s"',}]+)`)
 	dataName   = regexp.MustCompile(`(?i)\.(ya?ml|json)$`)
 	// opaqueName matches the formats whose content is not classified.
 	opaqueName = regexp.MustCompile(`(?i)\.(tgz|rego|wasm)$`)
 	delimiter  = regexp.MustCompile(`[\s"',=:\[\]{}()]+`)
 	wildcard   = regexp.MustCompile(`\{\{.*?\}\}|\$\{.*?\}|\*\*/|\?`)
+	// alternatives matches the [0-9] or {a,b} inside a path, as opposed to a list or mapping of YAML.
+	alternatives = regexp.MustCompile(`([\w/.*-])(\[[^\]\s]*\]|\{[^}\s]*\})`)
 	// pathStart matches the part of a path that depends on its reader, such as ../ or Argo CD's $values/.
 	pathStart = regexp.MustCompile(`^(\$\w+/|\.*/)+`)
 )
@@ -52,11 +59,13 @@ type Readers struct {
 	// charts has the function Inputs of each chart, by its directory with a trailing slash.
 	charts map[string]func(name string) bool
 	values helm.References
+	// generatorFiles has the files of the kustomizations' generators.
+	generatorFiles map[string]bool
 }
 
 // NewReaders takes the links of a repository, and the files for which NeedsText holds.
 func NewReaders(files Files) *Readers {
-	r := &Readers{charts: map[string]func(string) bool{}}
+	r := &Readers{charts: map[string]func(string) bool{}, generatorFiles: map[string]bool{}}
 	for path, f := range files {
 		switch dir, name := filepath.Split(path); {
 		case slices.ContainsFunc(strings.Split(path, "/"), IsNeverDeployed):
@@ -67,6 +76,7 @@ func NewReaders(files Files) *Readers {
 			r.addChart(dir, files)
 		case readerName.MatchString(path), readerKind.Match(f.Text):
 			r.addWords(string(f.Text))
+			r.addGenerators(dir, f.Text)
 		}
 	}
 	r.patterns = slices.Compact(slices.Sorted(slices.Values(r.patterns)))
@@ -86,17 +96,45 @@ func (r *Readers) addChart(dir string, files Files) {
 // addWords takes each word for the end of a path, because the text can be a template or program.
 func (r *Readers) addWords(text string) {
 	hasValueFiles := strings.Contains(text, "valueFiles")
-	for _, word := range delimiter.Split(wildcard.ReplaceAllString(text, "*"), -1) {
+	hasPlugin := pluginKey.MatchString(text)
+	text = alternatives.ReplaceAllString(wildcard.ReplaceAllString(text, "*"), "${1}*")
+	if hasPlugin { // A plugin of Argo CD can read every file of its directory.
+		for _, match := range pathValue.FindAllStringSubmatch(text, -1) {
+			r.patterns = append(r.patterns, filepath.Join("/", match[1], "*"))
+		}
+	}
+	for _, word := range delimiter.Split(text, -1) {
 		word = pathStart.ReplaceAllString(filepath.Clean(word), "")
 		switch isBare := strings.Trim(word, "*/.") == ""; {
 		case isBare && !hasValueFiles: // It is a wildcard host or a generated name.
-		case strings.HasSuffix(word, "*"): // A generator's apps/* does not read the source code below apps.
+		case strings.HasSuffix(word, "*") && !strings.HasSuffix(word, ".*"): // A generator's apps/* does not read the source code below apps.
 			r.patterns = append(r.patterns, "*/"+word+".y*ml", "*/"+word+".json")
 		default:
 			r.patterns = append(r.patterns, "*/"+word)
 		}
 	}
 }
+
+func (r *Readers) addGenerators(dir string, text []byte) {
+	var k types.Kustomization
+	if yaml.Unmarshal(text, &k) != nil {
+		return // It is another kind of reader, or kustomize would reject it too.
+	}
+	var names []string
+	for _, g := range k.ConfigMapGenerator {
+		names = slices.Concat(names, g.FileSources, g.EnvSources)
+	}
+	for _, g := range k.SecretGenerator {
+		names = slices.Concat(names, g.FileSources, g.EnvSources)
+	}
+	for _, name := range names {
+		path := name[strings.Index(name, "=")+1:] // KEY=PATH or PATH
+		r.generatorFiles[filepath.Join(dir, path)] = true
+	}
+}
+
+// GeneratesFrom reports whether a kustomization's generator names the file. Unlike MayRead, it is exact enough for source code.
+func (r *Readers) GeneratesFrom(path string) bool { return r.generatorFiles[path] }
 
 // MayRead reports whether a file is a reader, or may be read by one.
 func (r *Readers) MayRead(path string) bool {
