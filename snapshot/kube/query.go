@@ -89,8 +89,8 @@ func (q *query) listAndWatch(ctx context.Context, of runtime.Object, list func(c
 				return &notifyingWatch{w, q.recordInterrupted}, nil
 			}
 			q.recordInterrupted()
-			isHandledByReflector := isOrdinaryExpiry(o, err) || streamsList && fallsBackToList(err)
-			if !isHandledByReflector {
+			listFollows := streamsList && fallsBackToList(err)
+			if !listFollows && !isOrdinaryExpiry(o, err) {
 				q.recordError(ctx, err)
 				attempt.honorRetryAfter(ctx, err)
 			}

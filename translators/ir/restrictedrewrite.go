@@ -31,7 +31,7 @@ func (r *Route) RewrittenToRestricted() (path, forwarded string) {
 	}
 	candidates := all.clientPaths(r.replacedFrames())
 	for _, c := range candidates {
-		if path = c.start + c.end; bypasses(path) {
+		if path := c.start + c.end; bypasses(path) {
 			return path, rewrite(path)
 		}
 	}
