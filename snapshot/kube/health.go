@@ -24,6 +24,8 @@ const (
 	probeLateAfter = time.Second
 	// staleAfter is how long requests may fail before Stale reports that.
 	staleAfter = 5 * time.Second
+	// listAndCompile is the time from a watch's last attempt until its changes are served.
+	listAndCompile = 5 * time.Second
 )
 
 // failure is an unbroken series of failed requests. It is immutable.
@@ -91,9 +93,18 @@ func (s *Source) allowCatchUp(outage time.Duration) {
 	}
 	// A watch's backoff doubles, so it grows with the outage until it reaches its cap.
 	longestBackoff := time.Duration(float64(relistBackoff.Cap) * (1 + relistBackoff.Jitter))
-	const listAndCompile = 5 * time.Second
 	needed := min(2*outage, longestBackoff) + listAndCompile
 	s.caughtUpAt = time.Now().Add(max(needed, time.Until(s.caughtUpAt)))
+}
+
+// prolongCatchUp keeps Behind true while snapshots wait for an interrupted watch. A proxy could otherwise move to this replica,
+// and lose a guard that it got from another. It never makes Behind true, which only the probe does.
+func (s *Source) prolongCatchUp() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if left := time.Until(s.caughtUpAt); left > 0 {
+		s.caughtUpAt = time.Now().Add(max(left, listAndCompile))
+	}
 }
 
 // Stale returns for how long errors have kept the source from following the cluster or a part of it, and diagnostics for these

@@ -215,3 +215,27 @@ func TestSnapshotsWaitForInterruptedWatches(t *testing.T) {
 		})
 	}
 }
+
+func TestWaitProlongsButNeverStartsBehind(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		s := newThreeKinds(t)
+		s.started.Store(true)
+		s.prolongCatchUp()
+		if s.Behind() {
+			t.Error("behind without a failed probe")
+		}
+		s.failProbes(1)
+		for range 20 {
+			time.Sleep(time.Second)
+			s.prolongCatchUp()
+		}
+		if !s.Behind() {
+			t.Error("not behind at the end of the wait")
+		}
+		time.Sleep(listAndCompile)
+		if s.Behind() {
+			t.Error("still behind after the compile")
+		}
+	})
+}

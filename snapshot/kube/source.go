@@ -183,6 +183,7 @@ func (s *Source) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) erro
 			continue
 		}
 		if s.state.isResuming() {
+			s.prolongCatchUp()
 			timer.Reset(resumePoll)
 			continue
 		}
