@@ -9,6 +9,7 @@ import (
 	"go.yaml.in/yaml/v3"
 
 	"github.com/chancery-gateway/chancery/policies/schema"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
@@ -126,12 +127,6 @@ func ClusterScoped() []string {
 	return out
 }
 
-// neverPruned keeps Argo CD and Flux from deleting a CRD, and with it all objects of its kind.
-var neverPruned = map[string]any{
-	"argocd.argoproj.io/sync-options":   "Prune=false,Delete=false",
-	"kustomize.toolkit.fluxcd.io/prune": "disabled",
-}
-
 // Definitions returns the CustomResourceDefinitions of this package's kinds and of RoutePolicy as YAML, made from the Go types.
 func Definitions() ([]byte, error) {
 	out := &bytes.Buffer{}
@@ -162,7 +157,7 @@ func Definitions() ([]byte, error) {
 		maps.Copy(labels, d.labels)
 		crd := map[string]any{
 			"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
-			"metadata": map[string]any{"name": d.plural + "." + Group, "labels": labels, "annotations": neverPruned},
+			"metadata": map[string]any{"name": d.plural + "." + Group, "labels": labels, "annotations": api.NeverPruned()},
 			"spec": map[string]any{
 				"group": Group, "scope": d.scope,
 				"names": map[string]any{"kind": d.kind, "listKind": d.kind + "List", "plural": d.plural, "singular": strings.ToLower(d.kind)},

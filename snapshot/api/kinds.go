@@ -138,3 +138,8 @@ func splitVersion(apiVersion string) (group, version string) {
 	}
 	return group, version
 }
+
+// NeverPruned returns the annotations that keep Argo CD and Flux from deleting a CRD, and with it all objects of its kind.
+func NeverPruned() map[string]any {
+	return map[string]any{"argocd.argoproj.io/sync-options": "Prune=false,Delete=false", "kustomize.toolkit.fluxcd.io/prune": "disabled"}
+}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"k8s.io/utils/ptr"
 	gateway "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -34,17 +35,10 @@ func GatewayOf(o *snapshot.Object) (parent snapshot.Ref, isGateway bool) {
 	}
 	if spec, isSet := o.Spec.(*gateway.ListenerSetSpec); isSet {
 		to := spec.ParentRef
-		parent = snapshot.Ref{Group: textOr(to.Group, groupGateway), Kind: textOr(to.Kind, KindGateway.Kind),
-			Namespace: textOr(to.Namespace, o.Namespace), Name: string(to.Name)}
+		parent = snapshot.Ref{Group: string(ptr.Deref(to.Group, groupGateway)), Kind: string(ptr.Deref(to.Kind, "Gateway")),
+			Namespace: string(ptr.Deref(to.Namespace, gateway.Namespace(o.Namespace))), Name: string(to.Name)}
 	}
 	return parent, parent.GroupKind() == KindGateway
-}
-
-func textOr[T ~string](field *T, fallback string) string {
-	if field == nil {
-		return fallback
-	}
-	return string(*field)
 }
 
 // ParentRefs returns the parentRefs of a route's spec, or nil for any other spec.

@@ -10,6 +10,7 @@ import (
 	_ "embed"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -19,6 +20,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
+	"github.com/chancery-gateway/chancery/snapshot/api"
 )
 
 const controllerGen = "sigs.k8s.io/controller-tools/cmd/controller-gen@v0.23.0"
@@ -95,10 +97,7 @@ func definitions(file string) error {
 func addOlderVersions(crd map[string]any) {
 	meta := crd["metadata"].(map[string]any)
 	meta["labels"] = map[string]any{"app.kubernetes.io/part-of": "chancery", "app.kubernetes.io/component": "crds"}
-	// Pruning a CRD would delete all objects of its kind.
-	annotations := meta["annotations"].(map[string]any)
-	annotations["argocd.argoproj.io/sync-options"] = "Prune=false,Delete=false"
-	annotations["kustomize.toolkit.fluxcd.io/prune"] = "disabled"
+	maps.Copy(meta["annotations"].(map[string]any), api.NeverPruned())
 	spec := crd["spec"].(map[string]any)
 	kind := spec["names"].(map[string]any)["kind"].(string)
 	current := spec["versions"].([]any)[0].(map[string]any)

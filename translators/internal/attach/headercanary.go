@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"k8s.io/utils/ptr"
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -96,7 +97,7 @@ func outlinesOf(o *snapshot.Object) (rules []ruleOutline) {
 	switch spec := o.Spec.(type) {
 	case *gw.HTTPRouteSpec:
 		for _, from := range spec.Rules {
-			rule := ruleOutline{name: textOr(from.Name, ""), matches: outlineMatches(from.Matches, outlineHTTPMatch)}
+			rule := ruleOutline{name: string(ptr.Deref(from.Name, "")), matches: outlineMatches(from.Matches, outlineHTTPMatch)}
 			for _, b := range from.BackendRefs {
 				rule.backends = append(rule.backends, identifyBackend(b.BackendRef, o.Namespace))
 			}
@@ -109,7 +110,7 @@ func outlinesOf(o *snapshot.Object) (rules []ruleOutline) {
 		}
 	case *gw.GRPCRouteSpec:
 		for _, from := range spec.Rules {
-			rule := ruleOutline{name: textOr(from.Name, ""), matches: outlineMatches(from.Matches, outlineGRPCMatch)}
+			rule := ruleOutline{name: string(ptr.Deref(from.Name, "")), matches: outlineMatches(from.Matches, outlineGRPCMatch)}
 			for _, b := range from.BackendRefs {
 				rule.backends = append(rule.backends, identifyBackend(b.BackendRef, o.Namespace))
 			}
@@ -133,42 +134,35 @@ func outlineHTTPMatch(m gw.HTTPRouteMatch) (out matchOutline) {
 	if m.Path == nil {
 		m.Path = &gw.HTTPPathMatch{}
 	}
-	path := condition{":path", textOr(m.Path.Type, "PathPrefix"), textOr(m.Path.Value, "/")}
+	path := condition{":path", string(ptr.Deref(m.Path.Type, "PathPrefix")), string(ptr.Deref(m.Path.Value, "/"))}
 	if path.kind == "PathPrefix" {
 		path.value = strings.TrimRight(path.value, "/")
 	}
-	out.others = []condition{path, {":method", "Exact", textOr(m.Method, "")}}
+	out.others = []condition{path, {":method", "Exact", string(ptr.Deref(m.Method, ""))}}
 	for _, q := range m.QueryParams {
-		out.others = append(out.others, condition{string(q.Name), textOr(q.Type, "Exact"), q.Value})
+		out.others = append(out.others, condition{string(q.Name), string(ptr.Deref(q.Type, "Exact")), q.Value})
 	}
 	for _, h := range m.Headers {
-		out.headers = append(out.headers, condition{strings.ToLower(string(h.Name)), textOr(h.Type, "Exact"), h.Value})
+		out.headers = append(out.headers, condition{strings.ToLower(string(h.Name)), string(ptr.Deref(h.Type, "Exact")), h.Value})
 	}
 	return out
 }
 
 func outlineGRPCMatch(m gw.GRPCRouteMatch) (out matchOutline) {
 	if to := m.Method; to != nil {
-		out.others = []condition{{textOr(to.Service, ""), textOr(to.Type, "Exact"), textOr(to.Method, "")}}
+		out.others = []condition{{string(ptr.Deref(to.Service, "")), string(ptr.Deref(to.Type, "Exact")), string(ptr.Deref(to.Method, ""))}}
 	}
 	for _, h := range m.Headers {
-		out.headers = append(out.headers, condition{strings.ToLower(string(h.Name)), textOr(h.Type, "Exact"), h.Value})
+		out.headers = append(out.headers, condition{strings.ToLower(string(h.Name)), string(ptr.Deref(h.Type, "Exact")), h.Value})
 	}
 	return out
 }
 
 func identifyBackend(b gw.BackendRef, namespace string) (id backendID) {
-	id.Group, id.Kind = textOr(b.Group, ""), textOr(b.Kind, "Service")
-	id.Namespace, id.Name = textOr(b.Namespace, namespace), string(b.Name)
+	id.Group, id.Kind = string(ptr.Deref(b.Group, "")), string(ptr.Deref(b.Kind, "Service"))
+	id.Namespace, id.Name = string(ptr.Deref(b.Namespace, gw.Namespace(namespace))), string(b.Name)
 	if b.Port != nil {
 		id.port = *b.Port
 	}
 	return id
-}
-
-func textOr[T ~string](field *T, fallback string) string {
-	if field == nil {
-		return fallback
-	}
-	return string(*field)
 }
