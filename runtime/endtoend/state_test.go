@@ -23,6 +23,10 @@ import (
 	"testing"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/rest"
+
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
@@ -233,17 +237,31 @@ func TestReleasedStateLoadsFully(t *testing.T) {
 
 // A new pod has only the Secrets that the released build wrote while the sources were broken.
 func TestReleasedSecretsLoadFully(t *testing.T) {
+	config := kubetest.Dedicated(t).Config()
 	for _, fixture := range []string{
 		secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
 	} {
-		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, fixture) })
+		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, config, fixture) })
 	}
 }
 
 const releasedEntrypoint = "entrypoint --namespace default --update-status=false --config-dir input.yaml"
 
-func testReleasedSecrets(t *testing.T, fixture string) {
-	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
+// removeSharedState deletes the Secrets and Leases of earlier pods, from which a pod could take what its fixture lacks.
+func removeSharedState(t *testing.T, config *rest.Config) {
+	client := kubetest.NewClient(t, config)
+	for _, resource := range []schema.GroupVersionResource{
+		{Version: "v1", Resource: "secrets"}, {Group: "coordination.k8s.io", Version: "v1", Resource: "leases"},
+	} {
+		if err := client.Resource(resource).Namespace("default").DeleteCollection(t.Context(), metav1.DeleteOptions{}, metav1.ListOptions{}); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func testReleasedSecrets(t *testing.T, config *rest.Config, fixture string) {
+	envoy := testenv.Envoy(t)
+	removeSharedState(t, config)
 	s := copyReleasedState(t, fixture)
 	secrets, err := os.ReadFile("secrets.yaml")
 	s.check(errors.Join(err, os.RemoveAll("state")))
@@ -257,15 +275,17 @@ func testReleasedSecrets(t *testing.T, fixture string) {
 
 // Only entrypoint reads listed-kinds.json.
 func TestReleasedClusterStateLoadsFully(t *testing.T) {
+	config := kubetest.Dedicated(t).Config()
 	for _, fixture := range []string{
 		thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
 	} {
-		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedClusterState(t, fixture) })
+		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedClusterState(t, config, fixture) })
 	}
 }
 
-func testReleasedClusterState(t *testing.T, fixture string) {
-	envoy, config := testenv.Envoy(t), kubetest.Dedicated(t).Config()
+func testReleasedClusterState(t *testing.T, config *rest.Config, fixture string) {
+	envoy := testenv.Envoy(t)
+	removeSharedState(t, config)
 	s := copyReleasedState(t, fixture)
 	sum := sha256.Sum256([]byte(config.Host + "\x00default\x00"))
 	s.check(os.Rename(s.source, "state/cluster-"+hex.EncodeToString(sum[:6])))
