@@ -13,12 +13,16 @@ const (
 	race        = "race"
 )
 
-// slowOneShotCommands take ten times as long under the race detector. Quicker tests run the same commands there.
-const slowOneShotCommands = "TenantNonInterference$|Corpus|ExitCodes|HostilePolicies|ModuleCommands|Tutorials|GoldenCaseOfManifests|" +
-	"PoliciesOnModules|UnassignedNamespacesLeave|PolicyTools|MergeKinds|LeftOutObjects|RoutePolicyOnWasmOutput|CompileWithEachSetting|TestReview"
+// servingCommands are the tests of runtime/command that keep a gateway running, or that run or interrupt commands concurrently.
+const servingCommands = "TestServe|TestReadme|TestPolicySwap|TestPolicyRollout|UnreadyUntilPoliciesLoad|EnforcedRulesRead|" +
+	"RoutePolicyKeepsPreviousVersion|TestDiagnosticsPageInBrowser|TestPageOpens|TenantNonInterferenceOnEnvoy|TenantEndpointFastPath|" +
+	"TenantBackendsInACluster|TestAdmissionReview|ConcurrentEmbeddedCompiles|InterruptedCompile|FirstSIGTERM"
 
-// compilesGoModule waits for wazero's compiler, which can take minutes under the race detector.
-const compilesGoModule = "AppExampleRequiresKey|EditsWithBundledModules|NewcomersLeaveServedRequests"
+// oneShotSamples run each one-shot command once. The other tests of these commands vary only the input, and take ten times as long
+// under the race detector.
+const oneShotSamples = "CheckWithRealEnvoy|CompileWritesAllParts|TestAccessReport|DiffOfOneRoute|DiscoverReadsEachEnvironment|" +
+	"FollowFindsRoutesThatOpen|RouteTestResults|ReplayReports|RoutesListsGuards|ExplainShowsRetries|AuditReportsEachPolicy|" +
+	"PolicyTestReports$|PolicyDiffFailsWhen|TestPolicyExport|TestValidateExport"
 
 // comparesManyCompiles repeat one sequence of steps for minutes under the race detector. Quicker tests run the same steps there.
 const comparesManyCompiles = "DependsOnlyOnTheInput|TestNarrowedWork|EqualAFreshCompile|MovedNamespaceUpdates"
@@ -27,7 +31,7 @@ const comparesManyCompiles = "DependsOnlyOnTheInput|TestNarrowedWork|EqualAFresh
 var raced = map[string]struct{ only, except string }{
 	"policies/supply":                  {},
 	"runtime/apiext":                   {},
-	"runtime/command":                  {except: slowOneShotCommands + "|" + compilesGoModule},
+	"runtime/command":                  {only: servingCommands + "|" + oneShotSamples},
 	"runtime/command/internal/cli":     {},
 	"runtime/command/internal/heap":    {},
 	"runtime/command/internal/server":  {},

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -47,7 +49,7 @@ func TestRacePatternsMatch(t *testing.T) {
 			t.Errorf("%s has no tests (%v)", dir, err)
 		}
 		for part := range strings.SplitSeq(rule.only, "|") {
-			if !strings.Contains(strings.Join(tests, " "), part) {
+			if !slices.ContainsFunc(tests, regexp.MustCompile(part).MatchString) {
 				t.Errorf("no test of %s matches %s", dir, part)
 			}
 		}
