@@ -22,6 +22,10 @@ updates:
 
   - package-ecosystem: pip
     directory: /.ci/site
+    ignore:
+      # requirements.txt has the reason.
+      - dependency-name: pymdown-extensions
+        versions: [">=13"]
     schedule:
       interval: monthly
     groups:
