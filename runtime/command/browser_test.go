@@ -2,6 +2,9 @@ package command
 
 import (
 	"fmt"
+	"net/http"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -11,7 +14,7 @@ import (
 
 func TestDiagnosticsPageInBrowser(t *testing.T) {
 	b := browser.Start(t)
-	s := followTour(t)
+	s := startEditedDemo(t)
 	section := func(name string) string {
 		b.Eval(`document.querySelectorAll(".host").forEach(e => e.open = true)`)
 		return strings.Join(strings.Fields(b.Eval(`document.querySelector("[aria-labelledby=`+name+`]").innerText`)), " ")
@@ -58,4 +61,40 @@ func TestDiagnosticsPageInBrowser(t *testing.T) {
 		}
 		b.Screenshot(fmt.Sprint("tenant-", width))
 	}
+}
+
+// startEditedDemo gives each tenant of the demo a rejected route, and the Wasm module a second version.
+func startEditedDemo(t *testing.T) *served {
+	d := startDemo(t)
+	add := func(from, to string) {
+		data, err := os.ReadFile(filepath.Join("../demo", from))
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := os.WriteFile(filepath.Join(d.tourDir, to), data, 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	add("testdata/slow-route.yaml", "manifests/slow-route.yaml")
+	add("tour/.try/other-host.yaml", "manifests/other-host.yaml")
+	testenv.Eventually(t, "both routes are rejected", func() bool {
+		log := d.errs.String()
+		return strings.Contains(log, "[CH-POLICY-040]") && strings.Contains(log, "[CH-TENANT-001]")
+	})
+	add("testdata/greeter-v2.wasm", "modules/greeter.wasm")
+	testenv.Eventually(t, "the second version", func() bool {
+		status, body := d.get("books.localhost", "/greeting")
+		if status != http.StatusOK {
+			t.Fatalf("a request failed during the swap: %d %s", status, body)
+		}
+		return strings.Contains(body, "Welcome from greeter v2")
+	})
+	// Envoy now serves a configuration that was compiled after both rejected objects were added.
+	if status, _ := d.get("books.localhost", "/export/"); status != http.StatusNotFound {
+		t.Errorf("the denied route returns %d", status)
+	}
+	if _, body := d.get("books.localhost", "/store/checkout"); !strings.HasPrefix(body, "books ") {
+		t.Errorf("the claimed path returns %q", body)
+	}
+	return d.served
 }

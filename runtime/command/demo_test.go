@@ -2,12 +2,8 @@ package command
 
 import (
 	"context"
-	"fmt"
-	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,12 +15,16 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-func TestDemoTour(t *testing.T) { followTour(t) }
-
 // TestReadme follows the README's examples in the directory of a running demo.
 func TestReadme(t *testing.T) {
 	testenv.Integration(t)
 	d := startDemo(t)
+	otherAPIs := &served{t: t, clear: d.ingressPort}
+	for _, path := range []string{"/albums/", "/radio/"} {
+		if _, body := otherAPIs.get("music.localhost", path); !strings.HasPrefix(body, "music got GET "+path) {
+			t.Errorf("%s returns %q", path, body)
+		}
+	}
 	// Without a path, the demo writes the quickstart there itself, but with fixed ports.
 	if err := os.CopyFS(filepath.Join(d.tourDir, "quickstart"), os.DirFS(d.dir)); err != nil {
 		t.Fatal(err)
@@ -37,8 +37,8 @@ func TestReadme(t *testing.T) {
 // runningDemo is the demo on free ports.
 type runningDemo struct {
 	*served
-	ingressPort           int
-	tourDir, instructions string
+	ingressPort int
+	tourDir     string
 }
 
 func startDemo(t *testing.T) runningDemo {
@@ -88,52 +88,5 @@ func startDemo(t *testing.T) runningDemo {
 
 	_, guide, _ := strings.Cut(out.String(), `  cd "`)
 	dir, _, _ := strings.Cut(guide, `"`)
-	return runningDemo{served: s, ingressPort: ports[5], tourDir: dir, instructions: guide}
-}
-
-// followTour follows the instructions that the demo prints, and expects the output printed below each command.
-func followTour(t *testing.T) *served {
-	d := startDemo(t)
-	s := d.served
-	byPort := map[string]*served{"8080": s, "8081": {t: t, clear: d.ingressPort}}
-	steps := regexp.MustCompile(`(?m)^  (\S.*)\n      (.+)$`).FindAllStringSubmatch(d.instructions, -1)
-	if len(steps) != 9 {
-		t.Fatalf("found %d steps, want 9:\n%s", len(steps), d.instructions)
-	}
-	var host, path string
-	for _, step := range steps {
-		command, want := step[1], step[2]
-		if url := regexp.MustCompile(`http://(\S+):(808[01])([^\s;]*)`).FindStringSubmatch(command); url != nil {
-			host, path = url[1], url[3]
-			listener := byPort[url[2]]
-			status, body := listener.get(fmt.Sprintf("%s:%d", host, listener.clear), path)
-			if got := fmt.Sprintln(status, http.StatusText(status), body); !strings.Contains(got, want) {
-				t.Fatalf("%s: got %q, want %q", command, got, want)
-			}
-			continue
-		}
-		shell := exec.Command("sh", "-c", command)
-		shell.Dir = d.tourDir
-		if output, err := shell.CombinedOutput(); err != nil {
-			t.Fatalf("%s: %v: %s", command, err, output)
-		}
-		testenv.Eventually(t, want, func() bool {
-			if message, ok := strings.CutPrefix(want, "logged here: "); ok {
-				return strings.Contains(s.errs.String(), message)
-			}
-			status, body := s.get(host, path)
-			if status != http.StatusOK {
-				t.Fatalf("a request failed during the swap: %d %s", status, body)
-			}
-			return strings.Contains(body, want)
-		})
-	}
-	// Envoy now serves a configuration that was compiled after both rejected objects were added.
-	if status, _ := s.get("books.localhost", "/export/"); status != http.StatusNotFound {
-		t.Errorf("the denied route returns %d", status)
-	}
-	if _, body := s.get("books.localhost", "/store/checkout"); !strings.HasPrefix(body, "books ") {
-		t.Errorf("the claimed path returns %q", body)
-	}
-	return s
+	return runningDemo{served: s, ingressPort: ports[5], tourDir: dir}
 }

@@ -36,41 +36,42 @@ func WriteTour(dir string) error {
 	})
 }
 
-// TourGuide returns the things to try with the files that WriteTour wrote to dir.
+// TourGuide returns the steps of the README, which use the files that WriteTour wrote to dir.
 func TourGuide(dir string) string {
-	return fmt.Sprintf(`Two teams, the tenants books and music, share this gateway. Their files are temporary. In a second terminal:
+	return fmt.Sprintf(`The README explains these steps. Run them in a second terminal, which starts in Chancery's checkout:
 
+  export PATH="$PWD/bin:$(echo "$PWD"/.cache/venv/lib/python3*/site-packages/envoy/_bin):$PATH"
   cd %q
+
+1. Send a request, and list the routes that need no authentication:
+
   curl http://music.localhost:8080/store/
-      music got GET /
+  chancery routes --public
 
-That is an HTTPRoute. Music also has an Ingress and an Emissary Mapping, on another port:
+2. Check a Rego guardrail. It denies an HTTPRoute, an Ingress and a Mapping:
 
-  curl http://music.localhost:8081/albums/
-      music got GET /albums/
-  curl http://music.localhost:8081/radio/
-      music got GET /radio/
+  chancery check --policies quick.rego
 
-1. The guardrail policies/timeouts.rego checks routes of all three kinds. It denies a 10-minute timeout:
-
-  cp .try/slow-route.yaml manifests/
-      logged here: the timeout must be between 1 ms and 30 s [CH-POLICY-040]
-  curl -i http://books.localhost:8080/export/
-      404 Not Found
-
-2. Let music claim a path on the host of books. Books keeps its traffic:
+3. Let the tenant music claim a path on the host of books. The route is rejected, and books keeps its traffic:
 
   cp .try/other-host.yaml manifests/
-      logged here: [CH-TENANT-001]
+  chancery check
   curl http://books.localhost:8080/store/checkout
-      books got GET /checkout
+  rm manifests/other-host.yaml
 
-3. Swap the Wasm module that serves /greeting, under traffic. No request fails:
+4. Review a change that deletes a list of allowed addresses. The review fails:
 
-  for i in $(seq 40); do curl -sS http://books.localhost:8080/greeting; sleep 0.25; done &
-      Welcome from greeter v1
-  cp .try/greeter-v2.wasm modules/greeter.wasm
-      Welcome from greeter v2
+  chancery check
+  git init -q && git add . && git commit -qm 'Add the demo'
+  rm manifests/local-only.yaml
+  chancery review --base HEAD
+
+5. Add a kind with a Wasm module. The demo loads it within a few seconds:
+
+  cp .try/hello.yaml manifests/
+  chancery module new hello && make -C hello
+  cp hello/module.wasm modules/hello.wasm
+  curl http://localhost:8080/hello
 
 `, dir)
 }

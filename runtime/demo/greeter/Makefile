@@ -1,13 +1,13 @@
-# Builds both versions of the demo's Wasm module. They are committed, because the chancery binary embeds them.
+# Builds both versions of the demo's Wasm module. They are committed: the chancery binary embeds the first, and a test swaps in the second.
 WAT2WASM ?= npx --yes --package=wabt@1.0.39 wat2wasm
 
 .PHONY: all
-all: ../tour/modules/greeter.wasm ../tour/.try/greeter-v2.wasm
+all: ../tour/modules/greeter.wasm ../testdata/greeter-v2.wasm
 
 ../tour/modules/greeter.wasm: VERSION = 1
-../tour/.try/greeter-v2.wasm: VERSION = 2
+../testdata/greeter-v2.wasm: VERSION = 2
 
-../tour/%.wasm: greeter.wat manifest.json
+../%.wasm: greeter.wat manifest.json
 	sed s/VERSION/$(VERSION)/ greeter.wat > $@.wat
 	sed s/VERSION/$(VERSION)/ manifest.json > $@.json
 	$(WAT2WASM) $@.wat -o $@

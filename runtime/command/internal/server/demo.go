@@ -67,7 +67,7 @@ func (srv *process) demoCommand() *cobra.Command {
 		},
 	}
 	c.Flags().StringVar(&dir, "certificate-dir", filepath.Join(".cache", "quickstart"), "Output `directory` for the certificate.")
-	c.Flags().BoolVar(&tour, "tour", false, "Add two tenants, a guardrail and a Wasm module. This is the default without PATH.")
+	c.Flags().BoolVar(&tour, "tour", false, "Add two tenants, a guardrail and a Wasm module, and print the README's steps. This is the default without PATH.")
 	return c
 }
 
@@ -100,15 +100,6 @@ Chancery and Envoy are up, serving %[1]s.
   http://shop.localhost:8080       clear text; one request in five goes to the canary
   https://account.localhost:8443   TLS with a self-signed certificate
   http://%-25[2]s diagnostics page: routes, tenants, policies, Wasm modules
-
-Try:
-
-  curl http://shop.localhost:8080/cart
-      shop v1 got GET /cart for shop.localhost          (in one of five: shop v2 (canary))
-  curl -k https://account.localhost:8443/
-      account got GET / for account.localhost
-  curl -i http://shop.localhost:8080/old/
-      HTTP/1.1 302 Found, location: http://shop.localhost:8080/new/
 
 %[3]sEdits in %[1]s take effect while the demo runs. Press Ctrl-C to stop.
 

@@ -1,4 +1,4 @@
-# policies/timeouts.rego denies this route. Lower the timeout to have it served.
+# The demo's policies/timeouts.rego denies this route.
 apiVersion: gateway.networking.k8s.io/v1
 kind: HTTPRoute
 metadata: {name: export, namespace: books}
