@@ -103,9 +103,10 @@ var flagGroups = []struct{ title, names string }{
 	{"Flux and Argo CD", "destination follow helm local-copy offline"},
 	{"Live clusters", "cluster context kubeconfig"},
 	{"Other flags", "admission-review baseline baseline-policies help timings"},
+	{"Related settings", ""}, // flagsUsage fills the last group with namedSettings.
 }
 
-// flagsUsage formats a command's own flags, and the settings that most of its users need.
+// flagsUsage formats a command's own flags, the settings that most of its users need, and those that its help names.
 func flagsUsage(c *cobra.Command) string {
 	groups := make([]pflag.FlagSet, len(flagGroups))
 	readsRepositories := c.Flag("follow") != nil
@@ -122,11 +123,13 @@ func flagsUsage(c *cobra.Command) string {
 		}
 		groups[group].AddFlag(&shown)
 	})
-	if readsRepositories {
-		groups[0].AddFlag(c.Flag("modules"))
-		groups[0].AddFlag(c.Flag("namespace"))
-		if c.Parent() == c.Root() { // The policy commands take their policies as arguments.
-			groups[0].AddFlag(c.Flag("policies"))
+	common := commonSettings(c)
+	for _, name := range common {
+		groups[0].AddFlag(c.Flag(name))
+	}
+	for _, d := range namedSettings(c) {
+		if !slices.Contains(common, d.Name) {
+			groups[len(groups)-1].Var(helpValue{d}, d.Name, d.Usage)
 		}
 	}
 	var b strings.Builder
@@ -136,6 +139,34 @@ func flagsUsage(c *cobra.Command) string {
 		}
 	}
 	return strings.TrimSpace(b.String())
+}
+
+// commonSettings returns the settings that most users of a command need.
+func commonSettings(c *cobra.Command) []string {
+	compilesManifests := c.Flag("kustomize") != nil
+	switch {
+	case !compilesManifests:
+		return nil
+	case c.Parent() != c.Root(): // The policy commands take their policies as arguments.
+		return []string{"modules", "namespace"}
+	}
+	return []string{"envoy", "modules", "namespace", "policies"}
+}
+
+// namedSettings returns the settings that a command's description, examples or flags name.
+func namedSettings(c *cobra.Command) (named []*settings.Definition) {
+	if c.Annotations[cli.SettingsHelp] != "" { // Its help lists every setting.
+		return nil
+	}
+	text := c.Long + "\n" + c.Example + "\n" + c.LocalNonPersistentFlags().FlagUsages()
+	words := strings.FieldsFunc(text, func(r rune) bool { return r != '-' && !unicode.IsLetter(r) && !unicode.IsDigit(r) })
+	for _, d := range settings.Definitions() {
+		isInherited := c.InheritedFlags().Lookup(d.Name) != nil // kubestatus has its own --namespace.
+		if isInherited && slices.Contains(words, "--"+d.Name) {
+			named = append(named, d)
+		}
+	}
+	return named
 }
 
 // wrapText breaks the lines that exceed helpWidth. The rest of a line joins the next one if that continues its sentence.

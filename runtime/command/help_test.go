@@ -91,10 +91,33 @@ func TestHelpStartsWithTheCommonFlags(t *testing.T) {
 		_, out, _ := call(t, "", command, "--help")
 		_, common, _ := strings.Cut(out, "\nFlags:\n")
 		common, _, _ = strings.Cut(common, "\n\n")
-		for flag, want := range map[string]bool{"policies": true, "modules": true, "namespace": true, "format": true, "helm": false} {
+		for flag, want := range map[string]bool{"policies": true, "modules": true, "namespace": true, "envoy": true, "format": true, "helm": false} {
 			if strings.Contains(common, "  --"+flag+" ") != want {
 				t.Errorf("%s: --%s is listed first: %t, want %t\n%s", command, flag, !want, want, common)
 			}
+		}
+	}
+}
+
+func TestHelpListsTheSettingsThatACommandUses(t *testing.T) {
+	quiet(t)
+	for _, c := range []struct {
+		command, flag string
+		want          int
+	}{
+		{"check", "envoy", 1},
+		{"check", "adopt-gateway-classes", 1},
+		{"check", "drain-time", 0},
+		{"compile", "policies", 1},
+		{"status", "health-port", 1},
+		{"module push", "source-ca", 1},
+		{"module verify", "module-keys", 1},
+		{"policy rollback", "state-dir", 1},
+		{"kubestatus", "label-selector", 1},
+	} {
+		_, out, _ := call(t, "", append(strings.Fields(c.command), "--help")...)
+		if got := len(regexp.MustCompile(`(?m)^  (-\w,|   ) --`+c.flag+" ").FindAllString(out, -1)); got != c.want {
+			t.Errorf("%s lists --%s %d times, want %d:\n%s", c.command, c.flag, got, c.want, out)
 		}
 	}
 }

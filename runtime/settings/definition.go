@@ -37,7 +37,7 @@ type Variable struct {
 // definitions in the order in which `settings` prints them.
 var definitions = []*Definition{
 	text("ambassador-id", "default", "Process only objects with this ambassador_id.", func(s *Settings) *string { return &s.AmbassadorID }, "AMBASSADOR_ID"),
-	text("namespace", "default", "Namespace that Chancery runs in.", func(s *Settings) *string { return &s.Namespace }, "AMBASSADOR_NAMESPACE"),
+	text("namespace", "default", "Namespace that Chancery runs in. With --cluster, a tenant passes its own namespace instead.", func(s *Settings) *string { return &s.Namespace }, "AMBASSADOR_NAMESPACE"),
 	flag("single-namespace", "Read objects only from Chancery's namespace.", func(s *Settings) *bool { return &s.SingleNamespace }, Variable{"AMBASSADOR_SINGLE_NAMESPACE", anyText}),
 	flag("certs-single-namespace", "Read Secrets only from Chancery's namespace.", func(s *Settings) *bool { return &s.CertsSingleNamespace }, Variable{"AMBASSADOR_CERTS_SINGLE_NAMESPACE", anyText}),
 	text("label-selector", "", "Label `selector` for the Kubernetes objects to read.", func(s *Settings) *string { return &s.LabelSelector }, "AMBASSADOR_LABEL_SELECTOR"),
