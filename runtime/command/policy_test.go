@@ -321,6 +321,11 @@ func TestAdmissionReview(t *testing.T) {
 }
 
 func TestAuditOfManifestsInPlaceOfPoliciesIsAUsageError(t *testing.T) {
-	enterBranch(t, reviewedShop, fileTexts{"base/rule.rego": timeoutGuardrail})
-	expectCommand(t, "", "policy audit base", exitUsage, "pass manifests with --from")
+	enterBranch(t, reviewedShop, fileTexts{
+		"base/rule.rego":          timeoutGuardrail,
+		"guardrails/fixture.yaml": deployedRoute("fixture", "fixture.example.com"),
+		"guardrails/rule.rego":    "# METADATA\n# custom: {match: {kinds: [Ingress]}}\npackage chancery.admission.none\ndeny contains \"no Ingress\"\n",
+	})
+	expectCommand(t, "", "policy audit guardrails", exitOK, "1 policy: 0 fail")
+	expectCommand(t, "", "policy audit base guardrails", exitUsage, "pass manifests with --from")
 }

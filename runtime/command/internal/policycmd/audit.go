@@ -79,7 +79,9 @@ func runAudit(ctx context.Context, in *discover.Reader, format string, sources [
 		return cli.Usage("there is no policy to audit; pass a file or directory with Policy objects or Rego, as in: chancery policy audit guardrails/")
 	}
 	r := builder.Report(in.Summary)
-	if hasMisplacedRoutes && len(r.Results) == 0 && !slices.ContainsFunc(found, engine.Faulty) {
+	// If other routes were checked, those among the policies are test data, and the policies only match no object.
+	sawNothing := len(r.Results) == 0 && in.Summary.RoutesChecked == 0
+	if hasMisplacedRoutes && sawNothing && !slices.ContainsFunc(found, engine.Faulty) {
 		return cli.Usage("no object was audited, because the arguments are read as policies; pass manifests with --from, as in: " +
 			"chancery policy audit guardrails/ --from manifests/")
 	}
