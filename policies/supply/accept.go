@@ -26,7 +26,7 @@ func (w *Watcher) resume(key *Key) {
 		}
 		for _, s := range w.sources {
 			if at := slices.IndexFunc(old, func(o *source) bool { return o.name() == s.name() }); at >= 0 {
-				s.image, s.skipsHidden, s.hasUnsignedHidden = old[at].image, old[at].skipsHidden, old[at].hasUnsignedHidden
+				s.image, s.hasUnsignedHidden = old[at].image, old[at].hasUnsignedHidden
 				s.tree, s.revision, s.order.last, s.good = old[at].tree, old[at].revision, old[at].revision, true
 			}
 		}
@@ -203,18 +203,12 @@ func (w *Watcher) fallback(rejected *policies.Supply, rejections []snapshot.Diag
 // remember adds a revision to the history. Only the latest rejected revision stays, so rejections cannot evict accepted ones.
 func (w *Watcher) remember(s *policies.Supply, rejected bool) {
 	all := w.record.Revisions
-	r := &Revision{Digest: s.Digest, Bundle: s.Revision, Taken: time.Now().UTC(), Rejected: rejected, supply: s, unsaved: true}
-	for _, one := range w.sources {
-		r.sources = append(r.sources, content{one.path, one.revision, one.etag, one.tree, one.image, one.skipsHidden})
+	if n := len(all); n > 0 && all[n-1].Digest == s.Digest && all[n-1].Rejected == rejected {
+		return
 	}
-	// An earlier release stored the same digest with its hidden directories loaded.
-	skipsAlike := func(a, b content) bool { return a.SkipsHidden == b.SkipsHidden }
-	if len(all) > 0 {
-		last := all[len(all)-1]
-		sameContent := last.Digest == s.Digest && slices.EqualFunc(last.sources, r.sources, skipsAlike)
-		if sameContent && last.Rejected == rejected {
-			return
-		}
+	r := &Revision{Digest: s.Digest, Bundle: s.Revision, Taken: time.Now().UTC(), Rejected: rejected, supply: s}
+	for _, one := range w.sources {
+		r.sources = append(r.sources, content{one.path, one.revision, one.etag, one.tree, one.image})
 	}
 	all = append(slices.DeleteFunc(all, func(o *Revision) bool { return o.Digest == s.Digest || rejected && o.Rejected }), r)
 	if len(all) > kept {

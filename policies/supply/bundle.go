@@ -16,6 +16,8 @@ import (
 
 func isData(name string) bool { return path.Base(name) == "data.json" || bundle.IsYAMLDataFile(name) }
 
+func isTest(name string) bool { return strings.HasSuffix(name, "_test.rego") }
+
 func isManifest(name string) bool {
 	return name == bundle.ManifestExt || name == bundle.ManifestProtoExt
 }
@@ -66,7 +68,7 @@ func (t tree) checkExpansion() error {
 
 // manifest returns the bundle's manifest, or an empty one. It fails if some rules exist only as compiled Wasm.
 func (t tree) manifest() (*bundle.Bundle, error) {
-	b, err := t.visible().readBundle(func(name string) bool { return isManifest(name) || name == bundle.WasmFile })
+	b, err := t.readBundle(func(name string) bool { return isManifest(name) || name == bundle.WasmFile })
 	if err != nil {
 		return nil, err
 	}
@@ -93,7 +95,7 @@ func (t tree) hasPackageUnder(root string) bool {
 
 // packageOf returns the package of a Rego module as a slash-separated path. It returns "" for a test and for another file.
 func (t tree) packageOf(name string) string {
-	if path.Ext(name) != ".rego" || strings.HasSuffix(name, "_test.rego") {
+	if path.Ext(name) != ".rego" || isTest(name) {
 		return ""
 	}
 	m := packageLine.FindSubmatch(t[name])

@@ -1,42 +1,90 @@
 package supply
 
 import (
+	"bytes"
 	"maps"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
 )
 
-// An archive gives the result of its directory, so its hidden directories are skipped. They stay in the source's tree, because a
-// signature can cover them, and because replicas of earlier releases must compute the same digest.
+// This file selects the files in an archive's hidden directories that no policy can depend on. They stay in the source's tree,
+// because a signature can cover them, and because replicas of earlier releases must compute the same digest.
 
 func inHiddenDirectory(name string) bool {
 	directory, _ := path.Split(name)
 	return strings.Contains("/"+directory, "/.")
 }
 
-// visible returns the files outside hidden directories.
-func (t tree) visible() tree {
+// withoutHidden returns a copy without the files in hidden directories that match.
+func (t tree) withoutHidden(match func(name string) bool) tree {
 	out := maps.Clone(t)
-	maps.DeleteFunc(out, func(name string, _ []byte) bool { return inHiddenDirectory(name) })
+	maps.DeleteFunc(out, func(name string, _ []byte) bool { return inHiddenDirectory(name) && match(name) })
 	return out
 }
 
-func (t tree) hiddenNames() []string {
-	return slices.DeleteFunc(t.names(), func(name string) bool { return !inHiddenDirectory(name) })
-}
+// visible returns the files outside hidden directories.
+func (t tree) visible() tree { return t.withoutHidden(func(string) bool { return true }) }
 
-// loaded returns the files that policies are loaded from.
-func (s *source) loaded() tree {
-	if s.skipsHidden {
+// loaded returns the files that policies are loaded from. all has the sources of the revision.
+func (s *source) loaded(all []*source) tree {
+	if s.hasUnsignedHidden {
 		return s.tree.visible()
 	}
-	return s.tree
+	if !slices.ContainsFunc(s.tree.names(), inHiddenDirectory) {
+		return s.tree
+	}
+	files := s.tree.withoutHidden(s.tree.belongsToTool)
+	if files.checkEmpty(nil) != nil { // addSource then warns that the source has no policy.
+		return s.tree
+	}
+	// `opa build` always writes data.json, and keeps the paths of its arguments, such as .github/policies.
+	_, isBuilt := files["data.json"]
+	if isBuilt || !files.visible().hasPolicy() {
+		return files
+	}
+	// The hidden policies are drafts, unless another file extends, reads or configures one of them.
+	rest := files.withoutHidden(func(name string) bool { return files.isRegoPolicy(name) || isTest(name) })
+	for name := range files {
+		if _, stays := rest[name]; stays || isTest(name) {
+			continue
+		}
+		pkg := files.packageOf(name)
+		if rest.refersTo(pkg) || slices.ContainsFunc(all, func(other *source) bool { return other.tree.visible().refersTo(pkg) }) {
+			return files
+		}
+	}
+	return rest
+}
+
+// belongsToTool reports whether a file is a rule for Regal, or has settings such as those of an editor.
+func (t tree) belongsToTool(name string) bool {
+	if path.Ext(name) == ".rego" {
+		return strings.Contains("/"+name, "/.regal/")
+	}
+	mayBeDamagedManifest := bytes.Contains(t[name], []byte("apiVersion"))
+	return !isData(name) && !mayBeDamagedManifest && len(t.objectsIn(name)) == 0
+}
+
+// isRegoPolicy reports whether a file belongs to a package that is enforced, including that of conftest.
+func (t tree) isRegoPolicy(name string) bool {
+	pkg := t.packageOf(name)
+	return isPolicyPackage(pkg) || pkg == "main"
+}
+
+// hasPolicy reports whether the files have a policy, or none.yaml instead.
+func (t tree) hasPolicy() bool {
+	isPolicy := func(o *snapshot.Object) bool {
+		return o.GroupKind() == policy.KindPolicy || o.Group == "constraints.gatekeeper.sh"
+	}
+	return slices.ContainsFunc(t.names(), func(name string) bool {
+		return t.isRegoPolicy(name) || path.Base(name) == "none.yaml" || slices.ContainsFunc(t.objectsIn(name), isPolicy)
+	})
 }
 
 // objectsIn returns the objects of a manifest that belong in a policy source.
@@ -51,71 +99,23 @@ func (t tree) objectsIn(name string) []*snapshot.Object {
 	return append(j.Objects, j.gatekeeper...)
 }
 
-// packsVisiblePolicy reports whether a packed directory has a policy outside its hidden directories, or none.yaml instead.
-func (f sourceFiles) packsVisiblePolicy() bool {
-	isPolicy := func(o *snapshot.Object) bool {
-		return o.GroupKind() == policy.KindPolicy || o.Group == "constraints.gatekeeper.sh"
+// refersTo reports whether a file has the name of a package, or reads its parent, as "import data.chancery.route" does.
+func (t tree) refersTo(pkg string) bool {
+	reference, err := regexp.Compile(`\b` + regexp.QuoteMeta(pkg) + `\b|\bdata/` + regexp.QuoteMeta(path.Dir(pkg)) + `[^\w/]`)
+	if err != nil { // The name is not valid UTF-8, so no file can use the package.
+		return false
 	}
-	return f.packed && slices.ContainsFunc(f.tree.visible().names(), func(name string) bool {
-		pkg := f.tree.packageOf(name)
-		return isPolicyPackage(pkg) || pkg == "main" || path.Base(name) == "none.yaml" || slices.ContainsFunc(f.tree.objectsIn(name), isPolicy)
+	return slices.ContainsFunc(t.names(), func(name string) bool {
+		return reference.MatchString(packageToPath.Replace(string(t[name])))
 	})
 }
 
-// maySkipHidden reports whether the files are a source without their hidden directories.
-func (f sourceFiles) maySkipHidden() bool {
-	hidden := f.tree.hiddenNames()
-	if !f.packed || len(hidden) == 0 {
-		return false
-	}
-	isContent := func(name string) bool {
-		return path.Ext(name) == ".rego" || isData(name) || len(f.tree.objectsIn(name)) > 0
-	}
-	if !slices.ContainsFunc(hidden, isContent) { // only the settings of tools
-		return f.tree.visible().checkEmpty(nil) == nil
-	}
-	return f.packsVisiblePolicy()
-}
-
-// join combines the last readable content of all sources. It returns an error if a source has never been readable.
-// A policy of any source can call a hidden function, so the hidden directories are loaded if the revision has more errors without them.
-func join(sources []*source) (*policies.Supply, *Unusable) {
-	visible, unusable := joinLoaded(sources)
-	if unusable != nil || !slices.ContainsFunc(sources, (*source).mayLoadHidden) {
-		return visible, unusable
-	}
-	errorsWithout := len(visible.Check())
-	if errorsWithout == 0 {
-		return visible, nil
-	}
-	var copies []*source
-	for _, s := range sources {
-		whole := *s
-		whole.skipsHidden = s.skipsHidden && !s.mayLoadHidden()
-		copies = append(copies, &whole)
-	}
-	if all, _ := joinLoaded(copies); len(all.Check()) < errorsWithout { // The sources were readable above.
-		return all, nil
-	}
-	return visible, nil
-}
-
-// mayLoadHidden reports whether the source skips Rego modules that it could load.
-func (s *source) mayLoadHidden() bool {
-	isRego := func(name string) bool { return path.Ext(name) == ".rego" }
-	return s.skipsHidden && !s.hasUnsignedHidden && slices.ContainsFunc(s.tree.hiddenNames(), isRego)
-}
-
-// warnAboutHidden reports the skipped files that can have changed a decision. A policy can read any package, but not Regal's rules.
-func (j *joiner) warnAboutHidden(s *source) {
-	var skipped []string
-	for _, name := range s.tree.hiddenNames() {
-		pkg := s.tree.packageOf(name)
-		isReadable := pkg != "" && !strings.HasPrefix(pkg, "custom/regal/")
-		if isReadable || len(s.tree.objectsIn(name)) > 0 {
-			skipped = append(skipped, name)
-		}
-	}
+// warnAboutHidden reports the skipped files that would have changed a decision.
+func (j *joiner) warnAboutHidden(s *source, loaded tree) {
+	skipped := slices.DeleteFunc(s.tree.names(), func(name string) bool {
+		_, isLoaded := loaded[name]
+		return isLoaded || isTest(name) || s.tree.belongsToTool(name)
+	})
 	if len(skipped) > 0 {
 		j.warn(codeHidden, s.label(), "policies in hidden directories are skipped: "+strings.Join(skipped, ", "),
 			"move them to a visible directory, or leave them out of the archive")

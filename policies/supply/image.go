@@ -110,40 +110,38 @@ func readImage(image *oci.Image) (*bundleImage, error) {
 	return b, nil
 }
 
-func (b *bundleImage) files() (sourceFiles, error) {
+func (b *bundleImage) files() (tree, error) {
 	pushed := tree{}
 	for i, layer := range b.Layers {
 		if title := b.Titles[i]; wanted(title) {
 			if err := pushed.add(title, bytes.NewReader(layer)); err != nil {
-				return sourceFiles{}, err
+				return nil, err
 			}
 		}
 	}
 	all, err := conftestBundle(pushed)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
-	packed := len(pushed) == 0
 	for i, layer := range b.Layers {
 		if b.Titles[i] != "" {
 			continue
 		}
-		archive, err := readArchive(layer)
+		t, err := readArchive(layer)
 		if err != nil {
-			return sourceFiles{}, err
+			return nil, err
 		}
-		packed = packed && archive.packed
-		for name, data := range archive.tree {
+		for name, data := range t {
 			delete(all, name) // a later layer replaces the file
 			if err := all.add(name, bytes.NewReader(data)); err != nil {
-				return sourceFiles{}, err
+				return nil, err
 			}
 		}
 	}
 	if len(all) == 0 {
-		return sourceFiles{}, errors.New("the image has no layer with policies; " + howToPush)
+		return nil, errors.New("the image has no layer with policies; " + howToPush)
 	}
-	return sourceFiles{tree: all, packed: packed}, nil
+	return all, nil
 }
 
 // splitLayout returns the directory and the tag of DIRECTORY or DIRECTORY:TAG, and whether that is an OCI image layout.
@@ -157,17 +155,17 @@ func splitLayout(source string) (dir, tag string, ok bool) {
 }
 
 // readLayout reads the image with the tag, or the only image, of an OCI image layout.
-func readLayout(dir, tag string) (sourceFiles, error) {
+func readLayout(dir, tag string) (tree, error) {
 	image, matches, err := oci.FromLayout(dir, tag)
 	if matches > 1 && tag == "" {
-		return sourceFiles{}, fmt.Errorf("%w, as in %s:TAG", err, dir)
+		return nil, fmt.Errorf("%w, as in %s:TAG", err, dir)
 	}
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	b, err := readImage(image)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	return b.files()
 }
@@ -185,44 +183,44 @@ func (b *bundleImage) isSigned(t tree, k Key) bool {
 		key, _ := x509.ParsePKIXPublicKey(block.Bytes) // an invalid key covers nothing
 		if !slices.ContainsFunc(b.Layers, func(layer []byte) bool { return !b.Cosign.Covers(key, layer) }) {
 			files, err := b.files()
-			return err == nil && maps.EqualFunc(files.tree, t, bytes.Equal)
+			return err == nil && maps.EqualFunc(files, t, bytes.Equal)
 		}
 	}
 	return false
 }
 
 // pull reads the source from its registry.
-func (s *source) pull(ctx context.Context) (sourceFiles, error) {
+func (s *source) pull(ctx context.Context) (tree, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	access, err := s.access.pullAccess()
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	image, err := s.cache.Pull(ctx, s.path, access)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	unsigned := s.refused != nil && s.refused.Code == codeUnsigned // It may have been signed since.
 	if image.Digest.String() == s.etag && !unsigned {
-		return sourceFiles{}, errUnchanged
+		return nil, errUnchanged
 	}
 	b, err := readImage(image)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
-	files, err := b.files()
+	t, err := b.files()
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	if s.key != nil {
-		if b.Cosign, err = image.Signatures(); err != nil && files.tree[signatures] == nil {
-			return sourceFiles{}, err
+		if b.Cosign, err = image.Signatures(); err != nil && t[signatures] == nil {
+			return nil, err
 		}
 		s.pulled = b
 	}
 	s.etag = image.Digest.String()
-	return files, nil
+	return t, nil
 }
 
 // schedule sets the earliest time for the next pull from a registry.
@@ -239,19 +237,15 @@ func (s *source) schedule() {
 
 // Push uploads the policies at a path as an OPA bundle and returns the reference by digest.
 func Push(ctx context.Context, path, reference string, r Remote) (string, error) {
-	files, err := (&source{path: path, access: r, cache: &oci.Cache{}}).load(ctx)
+	t, err := (&source{path: path, access: r, cache: &oci.Cache{}}).load(ctx)
 	if err != nil {
 		return "", err
-	}
-	t, prefix := files.tree, ""
-	if !files.packed && len(t.hiddenNames()) > 0 {
-		prefix = "/" // The hidden directories of a bundle from `opa build` must stay active.
 	}
 	var archive bytes.Buffer
 	z := gzip.NewWriter(&archive)
 	w := tar.NewWriter(z)
 	for _, name := range t.names() {
-		if err := w.WriteHeader(&tar.Header{Name: prefix + cmp.Or(name, filepath.Base(path)), Mode: 0o644, Size: int64(len(t[name]))}); err != nil {
+		if err := w.WriteHeader(&tar.Header{Name: cmp.Or(name, filepath.Base(path)), Mode: 0o644, Size: int64(len(t[name]))}); err != nil {
 			return "", err
 		}
 		if _, err := w.Write(t[name]); err != nil {

@@ -27,8 +27,8 @@ type joiner struct {
 	gatekeeper []*snapshot.Object
 }
 
-// joinLoaded is join for the files that each source loads.
-func joinLoaded(sources []*source) (*policies.Supply, *Unusable) {
+// join combines the last readable content of all sources. It returns an error if a source has never been readable.
+func join(sources []*source) (*policies.Supply, *Unusable) {
 	j := &joiner{data: map[string]any{}}
 	var digests, revisions []string
 	labels := map[string]int{}
@@ -48,7 +48,7 @@ func joinLoaded(sources []*source) (*policies.Supply, *Unusable) {
 		for _, name := range s.tree.names() {
 			digests = append(digests, fileName(s.path, name)+" "+sum(s.tree[name]))
 		}
-		j.addSource(s)
+		j.addSource(s, s.loaded(sources))
 	}
 	j.adapt()
 	for i := range j.Modules {
@@ -100,8 +100,7 @@ func (j *joiner) warn(c *snapshot.Code, file, message, help string) {
 	j.Findings = append(j.Findings, snapshot.Diagnostic{Severity: snapshot.Warning, Code: c, Position: at, Message: message, Help: help})
 }
 
-func (j *joiner) addSource(s *source) {
-	loaded := s.loaded()
+func (j *joiner) addSource(s *source, loaded tree) {
 	files, at := loaded, snapshot.Position{File: s.label()}
 	if text, single := files[""]; single {
 		files = tree{filepath.Base(s.path): text}
@@ -132,9 +131,7 @@ func (j *joiner) addSource(s *source) {
 	if documents > 0 && j.size() == before && len(b.Data) == 0 {
 		j.warn(codeEmptied, at.File, "the source has manifests, but none of them is a policy", "check the path in --policies")
 	}
-	if s.skipsHidden {
-		j.warnAboutHidden(s)
-	}
+	j.warnAboutHidden(s, loaded)
 	if packages := loaded.mayLackMetadata(b.Manifest); len(packages) > 0 {
 		names := strings.ReplaceAll(strings.Join(packages, ", "), "/", ".")
 		const format = "`opa build` may have removed the METADATA of %s, so options such as enforcement, match and defaults may be gone"

@@ -238,36 +238,54 @@ func TestDataBelowChancery(t *testing.T) {
 
 func TestHiddenDirectoriesOfAnArchive(t *testing.T) {
 	t.Parallel()
+	type files = map[string]string
 	open, draft := denying("open", `deny contains "open"`), denying("draft", `deny contains "draft"`)
+	reading := func(value string) string { return denying("a", "deny contains "+value) }
 	const helper = "package helper\ntext(x) := x\n"
+	const list = "package chancery.admission.list\nnames contains \"listed\"\ndeny contains 1 if false\n"
+	const settings = `{"apiVersion": "chancery.dev/v1alpha1", "kind": "Policy", "metadata": {"name": "p"},
+		"spec": {"package": "chancery.admission.%s", "match": {"kinds": ["Service"]}, "enforcement": "warn"}}`
 	for name, c := range map[string]struct {
-		files map[string]string
+		files files
 		want  string
 	}{
-		"draft":             {map[string]string{"a.rego": open, "a/.drafts/b.rego": draft}, "CH-POLICY-090, error: open"},
-		"Policy object":     {map[string]string{"a.rego": open, ".drafts/p.yaml": policyObject}, "CH-POLICY-090, error: open"},
-		"broken draft":      {map[string]string{"a.rego": open, ".drafts/b.rego": draft + "{"}, "CH-POLICY-090, error: open"},
-		"rule for Regal":    {map[string]string{"a.rego": open, ".regal/rules/b.rego": "package custom.regal.rules.b\n"}, "error: open"},
-		"oversized file":    {map[string]string{"a.rego": open, ".cache/a.json": strings.Repeat(" ", maxFile+1)}, "error: open"},
-		"none.yaml":         {map[string]string{"none.yaml": "", ".drafts/b.rego": draft}, "CH-POLICY-090"},
-		"only data":         {map[string]string{"data.yaml": "a: 1", ".vscode/settings.json": "{ // not JSON\n"}, ""},
-		"no other policy":   {map[string]string{"lib.rego": "package chancery.lib.a\n", ".github/policies/b.rego": draft}, "error: draft"},
-		"needed by a rule":  {map[string]string{"a.rego": denying("a", `deny contains data.helper.text("a")`), ".lib/h.rego": helper}, "error: a"},
-		"hidden set":        {map[string]string{"a.rego": open, ".gen/h.rego": "package company\nfrozen contains 1\n"}, "CH-POLICY-090, error: open"},
-		"only a hidden lib": {map[string]string{".lib/h.rego": helper}, ""},
+		"draft":                       {files{"a.rego": open, "a/.drafts/b.rego": draft}, "CH-POLICY-090, error: open"},
+		"broken draft":                {files{"a.rego": open, ".drafts/b.rego": draft + "{"}, "CH-POLICY-090, error: open"},
+		"draft with a test":           {files{"a.rego": open, ".drafts/b.rego": draft, ".drafts/b_test.rego": denying("draft", "test_b if deny")}, "CH-POLICY-090, error: open"},
+		"draft with a like name":      {files{"a.rego": denying("drafted", `deny contains "a"`), ".drafts/b.rego": draft}, "CH-POLICY-090, error: a"},
+		"rule for Regal":              {files{"a.rego": open, ".regal/rules/b.rego": "package custom.regal.rules.b\nb := regal.last([])\n"}, "error: open"},
+		"none.yaml":                   {files{"none.yaml": "", ".drafts/b.rego": draft}, "CH-POLICY-090"},
+		"only data":                   {files{"data.yaml": "a: 1", ".vscode/settings.json": "{ // not JSON\n"}, ""},
+		"only settings":               {files{".regal/config.yaml": "rules: {}"}, "CH-POLICY-086"},
+		"no other policy":             {files{"lib.rego": "package chancery.lib.a\n", ".github/policies/b.rego": draft}, "error: draft"},
+		"opa build, pushed by 0.10.0": {files{"data.json": "{}", "a.rego": open, ".github/b.rego": draft}, "error: draft, error: open"},
+		"function":                    {files{"a.rego": reading(`data.helper.text("a")`), ".lib/h.rego": helper}, "error: a"},
+		"set, and a draft":            {files{"a.rego": reading("data.company.names[_]"), ".gen/h.rego": "package company\nnames contains \"listed\"\n", ".drafts/b.rego": draft}, "CH-POLICY-090, error: listed"},
+		"data file":                   {files{"a.rego": reading("data.gen.names[_]"), ".gen/data.yaml": "names: [listed]"}, "error: listed"},
+		"part of a package":           {files{"a.rego": reading("names[_]\nnames contains 1 if false"), ".gen/h.rego": "package chancery.admission.a\nnames contains \"listed\"\n"}, "error: listed"},
+		"set of a policy":             {files{"a.rego": reading(`data.chancery.admission["list"].names[_]`), ".gen/h.rego": list}, "error: listed"},
+		"import of the parent":        {files{"a.rego": denying("a", "import data.chancery.admission\ndeny contains admission.list.names[_]"), ".gen/h.rego": list}, "error: listed"},
+		"options of a package":        {files{"a.rego": reading(`"a"`), ".prod/p.json": fmt.Sprintf(settings, "a")}, "warning: a"},
+		"package of a Policy":         {files{"p.json": fmt.Sprintf(settings, "draft"), ".rules/b.rego": draft}, "warning: draft"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			expectDecisions(t, writeBundle(t, archive(t, c.files)), nil, c.want)
 		})
 	}
-	t.Run("needed by another source", func(t *testing.T) {
-		shared := writeBundle(t, archive(t, map[string]string{"a.rego": open, ".lib/h.rego": helper}))
-		own := writeDir(t, map[string]string{"b.rego": denying("b", `deny contains data.helper.text("b")`)})
-		s, err := Read(t.Context(), []string{shared, own}, nil)
+	t.Run("read by another source", func(t *testing.T) {
+		shared := writeBundle(t, archive(t, files{"open.rego": open, ".gen/h.rego": list}))
+		s, err := Read(t.Context(), []string{shared, writeDir(t, files{"a.rego": reading("data.chancery.admission.list.names[_]")})}, nil)
 		must(t, err)
-		if rejections := s.Check(); len(rejections) > 0 {
-			t.Errorf("the sources are rejected: %v", rejections)
+		if got, want := decide(t, admitterOf(func() *policies.Supply { return s })), "error: listed, error: open"; got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	})
+	t.Run("damaged Policy object", func(t *testing.T) {
+		s, err := Read(t.Context(), []string{writeBundle(t, archive(t, files{"a.rego": open, ".prod/p.yaml": policyObject + "{"}))}, nil)
+		must(t, err)
+		if s.Incomplete == nil {
+			t.Error("the revision is complete without the Policy")
 		}
 	})
 }
@@ -329,21 +347,4 @@ func TestHiddenDirectoriesAndSignatures(t *testing.T) {
 	if _, err := Read(t.Context(), []string{tarOf(t, unpacked)}, &public); code(t, err) != "CH-POLICY-081" {
 		t.Errorf("without a signed hidden policy: %v", err)
 	}
-}
-
-func TestStoredRevisionOfAnEarlierReleaseKeepsItsHiddenPolicies(t *testing.T) {
-	t.Parallel()
-	state, content := t.TempDir(), archive(t, map[string]string{"a.rego": rego, ".github/b.rego": rego})
-	source := writeBundle(t, content)
-	earlier := run(t, source, state, nil)
-	stored := earlier.record.Revisions[0]
-	stored.sources[0].SkipsHidden, stored.unsaved = false, true
-	earlier.store.save(earlier.record)
-
-	must(t, os.Remove(source))
-	expectCurrent(t, run(t, source, state, nil), "b a CH-POLICY-080")
-	must(t, os.WriteFile(source, content, 0o600))
-	expectCurrent(t, run(t, source, state, nil), "a CH-POLICY-090")
-	must(t, os.Remove(source))
-	expectCurrent(t, run(t, source, state, nil), "a CH-POLICY-080 CH-POLICY-090")
 }

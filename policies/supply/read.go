@@ -50,8 +50,8 @@ type source struct {
 	key    *Key
 	tree   tree
 	access Remote
-	// skipsHidden is set if the hidden directories of tree are not loaded. With hasUnsignedHidden, they never may be.
-	skipsHidden, hasUnsignedHidden bool
+	// hasUnsignedHidden is set if the signature leaves out the hidden directories of tree, which then must not be loaded.
+	hasUnsignedHidden bool
 	// image is the image that tree came from, and pulled the last one pulled. Both are kept only if there is a key.
 	image, pulled *bundleImage
 	cache         *oci.Cache
@@ -117,7 +117,7 @@ func (s *source) fail(c *snapshot.Code, err error) {
 }
 
 // setResult records the result of load. On failure, the source keeps its previous content.
-func (s *source) setResult(f sourceFiles, err error) {
+func (s *source) setResult(t tree, err error) {
 	defer s.schedule()
 	var pathErr *os.PathError
 	var urlErr *url.Error
@@ -133,23 +133,22 @@ func (s *source) setResult(f sourceFiles, err error) {
 	case err != nil:
 		s.fail(codeUnreadable, err)
 	default:
-		if code, err := s.replace(f); err != nil {
+		if code, err := s.replace(t); err != nil {
 			s.fail(code, err)
 		}
 		s.refused = s.failure
 	}
 }
 
-// replace makes the files the content of the source if they are complete, correctly signed and not a downgrade.
-func (s *source) replace(f sourceFiles) (*snapshot.Code, error) {
-	t := f.tree
-	if err := t.checkEmpty(s.loaded()); err != nil && filepath.Base(s.path) != "none.yaml" {
+// replace makes t the content of the source if it is complete, correctly signed and not a downgrade.
+func (s *source) replace(t tree) (*snapshot.Code, error) {
+	if err := t.checkEmpty(s.tree); err != nil && filepath.Base(s.path) != "none.yaml" {
 		return codeEmptied, err
 	}
 	if _, delta := t["patch.json"]; delta {
 		return codeDelta, errors.New("delta bundles cannot be signed and are not supported")
 	}
-	signed, err := s.key.verify(f, s.pulled)
+	hasUnsignedHidden, err := s.key.verify(t, s.pulled)
 	if err != nil {
 		return codeUnsigned, err
 	}
@@ -160,19 +159,14 @@ func (s *source) replace(f sourceFiles) (*snapshot.Code, error) {
 	if err := s.order.check(b.Manifest.Revision); err != nil {
 		return codeOlder, err
 	}
-	s.hasUnsignedHidden = signed == forbidsHidden
-	s.skipsHidden = s.hasUnsignedHidden
-	if signed == permitsHidden {
-		s.skipsHidden = f.maySkipHidden()
-	}
-	s.image = s.pulled
+	s.image, s.hasUnsignedHidden = s.pulled, hasUnsignedHidden
 	s.tree, s.revision, s.failure, s.good = t, b.Manifest.Revision, nil, true
 	return nil, nil
 }
 
 var errUnchanged = errors.New("unchanged")
 
-func (s *source) load(ctx context.Context) (sourceFiles, error) {
+func (s *source) load(ctx context.Context) (tree, error) {
 	if strings.HasPrefix(s.path, "http://") || strings.HasPrefix(s.path, "https://") {
 		return s.fetch(ctx)
 	}
@@ -184,19 +178,18 @@ func (s *source) load(ctx context.Context) (sourceFiles, error) {
 	}
 	info, err := os.Stat(s.path)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	if info.IsDir() {
-		t, err := readDir(s.path)
-		return sourceFiles{tree: t}, err
+		return readDir(s.path)
 	}
 	data, err := os.ReadFile(s.path)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	switch filepath.Ext(s.path) {
 	case ".rego", ".yaml", ".yml", ".json":
-		return sourceFiles{tree: tree{"": data}}, nil
+		return tree{"": data}, nil
 	}
 	return readArchive(data)
 }
@@ -204,38 +197,38 @@ func (s *source) load(ctx context.Context) (sourceFiles, error) {
 const requestTimeout = 30 * time.Second
 
 // fetch asks a web address, with the entity tag of what is there already.
-func (s *source) fetch(ctx context.Context) (sourceFiles, error) {
+func (s *source) fetch(ctx context.Context) (tree, error) {
 	r, err := http.NewRequestWithContext(ctx, http.MethodGet, s.path, nil)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	if s.etag != "" {
 		r.Header.Set("If-None-Match", s.etag)
 	}
 	answer, err := s.access.do(r)
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
 	defer answer.Body.Close()
 	switch answer.StatusCode {
 	case http.StatusNotModified:
 		if s.etag == "" {
-			return sourceFiles{}, errors.New("the server returned 304 to an unconditional request")
+			return nil, errors.New("the server returned 304 to an unconditional request")
 		}
-		return sourceFiles{}, errUnchanged
+		return nil, errUnchanged
 	case http.StatusOK:
 	default:
-		return sourceFiles{}, fmt.Errorf("the server returned %s", answer.Status)
+		return nil, fmt.Errorf("the server returned %s", answer.Status)
 	}
 	data, err := io.ReadAll(io.LimitReader(answer.Body, maxTotal+1))
 	if err != nil {
-		return sourceFiles{}, err
+		return nil, err
 	}
-	files, err := readArchive(data)
+	t, err := readArchive(data)
 	if err == nil {
 		s.etag = answer.Header.Get("ETag")
 	}
-	return files, err
+	return t, err
 }
 
 // Unusable is the error of a path of which nothing can be used.

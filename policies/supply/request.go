@@ -20,7 +20,7 @@ type request struct {
 
 	// The goroutine owns these until it closes done. reader is a copy of the source, which the watcher keeps using meanwhile.
 	reader source
-	files  sourceFiles
+	files  tree
 	err    error
 	took   time.Duration
 }

@@ -103,32 +103,20 @@ func (k Key) signedFiles(config bundle.SignaturesConfig, named string) (map[stri
 	return nil, first
 }
 
-// signedScope is the effect of a signature on the hidden directories of an archive.
-type signedScope int
-
-const (
-	permitsHidden  signedScope = iota
-	forbidsHidden              // They are not signed.
-	requiresHidden             // `opa build` signed them.
-)
-
 // verify checks that the key signed the files, either as an image with cosign or as an OPA bundle. k and image may be nil.
-func (k *Key) verify(f sourceFiles, image *bundleImage) (signedScope, error) {
-	if k == nil || image.isSigned(f.tree, *k) {
-		return permitsHidden, nil
+// The signature can leave out the hidden directories, as that of an archive's directory does.
+func (k *Key) verify(t tree, image *bundleImage) (hasUnsignedHidden bool, err error) {
+	if k == nil || image.isSigned(t, *k) {
+		return false, nil
 	}
-	scope, err := permitsHidden, f.tree.verify(*k)
-	switch {
-	case err == nil && f.tree["data.json"] != nil:
-		// `opa build` always writes data.json. The "/" of its names is not signed, so packing the files again must not drop a policy.
-		scope = requiresHidden
-	case err != nil && f.packed && len(f.tree.hiddenNames()) > 0:
-		scope, err = forbidsHidden, f.tree.visible().verify(*k)
+	err = t.verify(*k)
+	if err != nil && t.visible().verify(*k) == nil {
+		return true, nil
 	}
 	if err != nil && image != nil {
 		err = fmt.Errorf("the image has no cosign signature by the key, and %w", err)
 	}
-	return scope, err
+	return false, err
 }
 
 // verify checks that the key signed every file, and that no signed policy file is missing.

@@ -35,8 +35,6 @@ type Revision struct {
 
 	sources []content
 	supply  *policies.Supply
-	// unsaved is set until sources has been written. A file with the same digest may exist before that.
-	unsaved bool
 }
 
 // content is what one path held.
@@ -46,8 +44,6 @@ type content struct {
 	ETag     string       `json:"etag,omitempty"`
 	Files    tree         `json:"files"`
 	Image    *bundleImage `json:"image,omitempty"`
-	// SkipsHidden is source.skipsHidden.
-	SkipsHidden bool `json:"skipsHidden,omitempty"`
 }
 
 // record is what outlives the process.
@@ -143,7 +139,7 @@ func (s store) write(r *record) error {
 	for _, one := range r.Revisions {
 		name := s.file(one.Digest)
 		wanted[filepath.Base(name)] = true
-		if _, err := os.Stat(name); err == nil && !one.unsaved {
+		if _, err := os.Stat(name); err == nil {
 			continue
 		}
 		var b bytes.Buffer
@@ -151,7 +147,6 @@ func (s store) write(r *record) error {
 		if err := errors.Join(json.NewEncoder(z).Encode(one.sources), z.Close(), statefile.Raw.Write(name, b.Bytes())); err != nil {
 			return err
 		}
-		one.unsaved = false
 	}
 	if err := recordFormat.WriteJSON(filepath.Join(s.dir, recordName), r); err != nil {
 		return err
@@ -170,11 +165,11 @@ func (r *Revision) restore(key *Key) ([]*source, error) {
 	var out []*source
 	for _, c := range r.sources {
 		s := &source{path: c.Path, key: key, tree: c.Files, image: c.Image, revision: c.Revision, etag: c.ETag, good: true}
-		signed, err := key.verify(sourceFiles{tree: c.Files, packed: c.SkipsHidden}, c.Image)
+		hasUnsignedHidden, err := key.verify(c.Files, c.Image)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", s.label(), err)
 		}
-		s.skipsHidden, s.hasUnsignedHidden = c.SkipsHidden && signed != requiresHidden, signed == forbidsHidden
+		s.hasUnsignedHidden = hasUnsignedHidden
 		out = append(out, s)
 	}
 	return out, nil

@@ -5,7 +5,6 @@ package supply
 import (
 	"archive/tar"
 	"bytes"
-	"cmp"
 	"compress/gzip"
 	"errors"
 	"fmt"
@@ -91,62 +90,34 @@ func wanted(name string) bool {
 	return false
 }
 
-// sourceFiles is the result of reading a source.
-type sourceFiles struct {
-	tree tree
-	// packed is set for an archive of a directory. Unlike a bundle of `opa build`, it may have hidden directories by accident.
-	packed bool
-}
-
 // readArchive reads a tar archive, compressed with gzip or not.
-func readArchive(data []byte) (sourceFiles, error) {
+func readArchive(data []byte) (tree, error) {
 	var r io.Reader = bytes.NewReader(data)
 	if bytes.HasPrefix(data, []byte{0x1f, 0x8b}) {
 		z, err := gzip.NewReader(r)
 		if err != nil {
-			return sourceFiles{}, fmt.Errorf("the archive is not a gzip file: %w", err)
+			return nil, fmt.Errorf("the archive is not a gzip file: %w", err)
 		}
 		r = io.LimitReader(z, maxTotal+1<<20)
 	}
-	// Hidden files have their own limits and errors, which count only if those files may be loaded.
-	files, hidden := sourceFiles{tree: tree{}, packed: true}, tree{}
-	var hiddenErr error
+	t := tree{}
 	for a := tar.NewReader(r); ; {
 		h, err := a.Next()
 		if errors.Is(err, io.EOF) {
-			break
+			return t, nil
 		}
 		if err != nil {
-			return sourceFiles{}, fmt.Errorf("the archive is damaged or truncated: %w", err)
+			return nil, fmt.Errorf("the archive is damaged or truncated: %w", err)
 		}
-		if strings.HasPrefix(h.Name, "/") { // as `opa build` writes it
-			files.packed = false
+		name := cleanName(h.Name)
+		if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeDir && wanted(name) {
+			return nil, fmt.Errorf("%s is not a regular file; create the archive with `tar --dereference --hard-dereference`", name)
 		}
-		if inHiddenDirectory(cleanName(h.Name)) {
-			hiddenErr = cmp.Or(hiddenErr, hidden.addEntry(h, a))
-		} else if err := files.tree.addEntry(h, a); err != nil {
-			return sourceFiles{}, err
+		if h.Typeflag != tar.TypeReg || !wanted(name) && name != bundle.WasmFile {
+			continue
+		}
+		if err := t.add(name, a); err != nil {
+			return nil, fmt.Errorf("the archive is damaged or too large: %w", err)
 		}
 	}
-	if hiddenErr != nil && !files.packsVisiblePolicy() {
-		return sourceFiles{}, hiddenErr
-	}
-	maps.Copy(files.tree, hidden)
-	return files, nil
-}
-
-// addEntry adds an entry of an archive, if it is wanted.
-func (t tree) addEntry(h *tar.Header, content io.Reader) error {
-	name := cleanName(h.Name)
-	if h.Typeflag != tar.TypeReg && h.Typeflag != tar.TypeDir && wanted(name) {
-		return fmt.Errorf("%s is not a regular file; create the archive with `tar --dereference --hard-dereference`", name)
-	}
-	isNeeded := wanted(name) || name == bundle.WasmFile
-	if h.Typeflag != tar.TypeReg || !isNeeded {
-		return nil
-	}
-	if err := t.add(name, content); err != nil {
-		return fmt.Errorf("the archive is damaged or too large: %w", err)
-	}
-	return nil
 }
