@@ -68,17 +68,13 @@ func (w *Watcher) startUnread() {
 	w.current.Store(&policies.Supply{Incomplete: w.sources[0].failure})
 }
 
-// readAll reads all sources at once, and reports whether Current changed. A remote source that takes longer than patience keeps
+// readAll reads all sources at once, and reports whether Current changed. A remote source that is silent for longer than patience keeps
 // its content, and a later look takes its response.
 func (w *Watcher) readAll(ctx context.Context, patience time.Duration) bool {
 	w.sendRequests(ctx)
 	for _, s := range w.sources {
-		if s.request == nil {
-			continue
-		}
-		select {
-		case <-s.request.done:
-		case <-time.After(patience - time.Since(s.request.sent)):
+		if s.request != nil {
+			s.request.wait(patience)
 		}
 	}
 	w.takeResponses()

@@ -3,7 +3,9 @@ package supply
 import (
 	"context"
 	"errors"
+	"net/http/httptrace"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,6 +19,8 @@ type request struct {
 	sent time.Time
 	etag string // of the source, when the request was sent
 	done chan struct{}
+	// lastResponse is the time from sent to the start of the server's latest response. A pull from a registry gets several.
+	lastResponse atomic.Int64
 
 	// The goroutine owns these until it closes done. reader is a copy of the source, which the watcher keeps using meanwhile.
 	reader source
@@ -34,6 +38,22 @@ func (r *request) isDone() bool {
 	}
 }
 
+// wait returns when the request is done, or its server has not responded for the duration of patience. A distant registry can need
+// longer for a whole pull, and the stored revision would meanwhile admit the routes that only its newest policies deny.
+func (r *request) wait(patience time.Duration) {
+	for {
+		silence := time.Since(r.sent) - time.Duration(r.lastResponse.Load())
+		if silence >= patience {
+			return
+		}
+		select {
+		case <-r.done:
+			return
+		case <-time.After(patience - silence):
+		}
+	}
+}
+
 // sendRequests starts to read each remote source that is due and has no request yet.
 func (w *Watcher) sendRequests(ctx context.Context) {
 	for _, s := range w.sources {
@@ -42,9 +62,10 @@ func (w *Watcher) sendRequests(ctx context.Context) {
 		}
 		r := &request{sent: time.Now(), etag: s.etag, done: make(chan struct{}), reader: *s}
 		s.request = r
+		trace := &httptrace.ClientTrace{GotFirstResponseByte: func() { r.lastResponse.Store(int64(time.Since(r.sent))) }}
 		go func() {
 			defer close(r.done)
-			r.files, r.err = r.reader.load(ctx)
+			r.files, r.err = r.reader.load(httptrace.WithClientTrace(ctx, trace))
 			r.took = time.Since(r.sent)
 		}()
 	}

@@ -13,9 +13,11 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
+	"github.com/chancery-gateway/chancery/snapshot/testenv/registrytest"
 )
 
 // bundleServer serves a bundle with one Rego module, and can hold its responses.
@@ -306,4 +308,43 @@ func TestSharedRevisionOutdatesRequestInFlight(t *testing.T) {
 	lookAfterResponse(t, w, 0)
 	w.readAll(t.Context(), time.Hour)
 	expectCurrent(t, w, "a2 b CH-POLICY-086")
+}
+
+func TestStartWaitsForASourceThatKeepsResponding(t *testing.T) {
+	t.Run("a pull records its responses", func(t *testing.T) {
+		image := registrytest.Start(t).Push(conftestLayer(mediaConftestPolicy, "a.rego", rego))
+		w := watchPaths(t, Options{Background: true}, image)
+		w.sendRequests(t.Context())
+		r := w.sources[0].request
+		<-r.done
+		if r.err != nil || r.lastResponse.Load() == 0 {
+			t.Errorf("no response is recorded; error: %v", r.err)
+		}
+	})
+	for name, c := range map[string]struct {
+		pauses   []time.Duration // before each response, in seconds of synctest's clock
+		wantDone bool
+	}{
+		"several responses":    {[]time.Duration{2, 2, 2, 2}, true},
+		"silent":               {[]time.Duration{4}, false},
+		"silent after a while": {[]time.Duration{2, 2, 4}, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				r := &request{sent: time.Now(), done: make(chan struct{})}
+				go func() {
+					defer close(r.done)
+					for _, pause := range c.pauses {
+						time.Sleep(pause * time.Second)
+						r.lastResponse.Store(int64(time.Since(r.sent)))
+					}
+				}()
+				r.wait(defaultPatience)
+				if got := r.isDone(); got != c.wantDone {
+					t.Errorf("done after the wait: %v, want %v", got, c.wantDone)
+				}
+				<-r.done
+			})
+		})
+	}
 }

@@ -52,7 +52,7 @@ type Options struct {
 	// Wait makes New return a watcher that is not Ready, in place of an error, if the paths do not load.
 	Wait bool
 	// Background implies Wait, and keeps New from waiting for remote sources: if there are any, Current is the stored revision.
-	// Run then reads the sources, waits at most three seconds for them, and calls changed whatever the result.
+	// Run then reads the sources, waits until they are read or silent for three seconds, and calls changed whatever the result.
 	Background bool
 	// Remote applies to registries and HTTP servers.
 	Remote Remote
