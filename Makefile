@@ -167,6 +167,7 @@ servers: ## build the kube-apiserver, etcd, Helm, Consul and oauth2-proxy that t
 	@.ci/prometheus
 	@.ci/helmfile
 	@GO="$(GO)" .ci/flux/build
+	@GO="$(GO)" .ci/previous-release
 
 clean: ## remove the build output, but keep downloads
 	rm -rf bin out

@@ -2,6 +2,7 @@ package deploy_test
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"flag"
@@ -89,6 +90,7 @@ type gateway struct {
 	port, health int
 	admin        int
 	state        string // the state directory, which outlives the process
+	program      string // empty for the test binary
 	args         []string
 	env          []string
 	log          *buffer
@@ -136,7 +138,7 @@ func newGateway(t testing.TB, config *rest.Config, port int, args ...string) *ga
 // start starts the program.
 func (g *gateway) start() {
 	g.t.Helper()
-	g.process = exec.Command(os.Args[0], g.args...)
+	g.process = exec.Command(cmp.Or(g.program, os.Args[0]), g.args...)
 	g.process.Env = append(os.Environ(), g.env...)
 	g.process.Stdout, g.process.Stderr = g.stdout, g.log
 	if err := g.process.Start(); err != nil {

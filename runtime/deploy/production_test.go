@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	corev1 "k8s.io/api/core/v1"
 	networking "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -56,24 +57,7 @@ func startRelease(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, na
 // startPod is startRelease for the applied objects of a chart.
 func startPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, all objectList, name, deployment string, flags ...string) *release {
 	t.Helper()
-	pod := podTemplate(t, all, deployment).Spec
-	env := []string{"AMBASSADOR_NAMESPACE=" + name}
-	for _, e := range pod.Containers[0].Env {
-		if e.ValueFrom == nil && e.Name != "HOME" {
-			env = append(env, e.Name+"="+e.Value)
-		}
-	}
-	config := c.Config()
-	config.Impersonate.UserName = "system:serviceaccount:" + name + ":" + pod.ServiceAccountName
-	client.Allows(config.Impersonate.UserName, "", "watch", "getambassador.io", "mappings")
-	client.Allows(config.Impersonate.UserName, name, "update", "coordination.k8s.io", "leases")
-	for _, crd := range []string{"policies", "routepolicies", "tenants", "translators", "tenantreports.reports"} {
-		served := kubetest.Objects(t, []byte("{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition}"))[0]
-		testenv.Eventually(t, crd+" are established", func() bool {
-			o, err := client.Of(served).Get(t.Context(), crd+".chancery.dev", metav1.GetOptions{})
-			return err == nil && strings.Contains(asJSON(t, o.Object["status"]), `"status":"True","type":"Established"`)
-		})
-	}
+	awaitOwnCRDs(t, client)
 
 	// The API server cannot reach a Service here, so it calls the process directly.
 	ports := porttest.Free(t, 2)
@@ -86,16 +70,44 @@ func startPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, all ob
 			client.Apply(asJSON(t, o.Object))
 		}
 	}
+	r := newPod(t, c, client, podTemplate(t, all, deployment).Spec, name, ports[0], ports[1], flags...)
+	r.start()
+	return r
+}
+
+func awaitOwnCRDs(t *testing.T, client *kubetest.Client) {
+	t.Helper()
+	for _, crd := range []string{"policies", "routepolicies", "tenants", "translators", "tenantreports.reports"} {
+		served := kubetest.Objects(t, []byte("{apiVersion: apiextensions.k8s.io/v1, kind: CustomResourceDefinition}"))[0]
+		testenv.Eventually(t, crd+" are established", func() bool {
+			o, err := client.Of(served).Get(t.Context(), crd+".chancery.dev", metav1.GetOptions{})
+			return err == nil && strings.Contains(asJSON(t, o.Object["status"]), `"status":"True","type":"Established"`)
+		})
+	}
+}
+
+// newPod prepares a process with the environment and service account of a pod in the namespace name. It does not start it.
+func newPod(t *testing.T, c *kubetest.Cluster, client *kubetest.Client, pod corev1.PodSpec, name string, port, webhookPort int, flags ...string) *release {
+	t.Helper()
+	env := []string{"AMBASSADOR_NAMESPACE=" + name}
+	for _, e := range pod.Containers[0].Env {
+		if e.ValueFrom == nil && e.Name != "HOME" {
+			env = append(env, e.Name+"="+e.Value)
+		}
+	}
+	config := c.Config()
+	config.Impersonate.UserName = "system:serviceaccount:" + name + ":" + pod.ServiceAccountName
+	client.Allows(config.Impersonate.UserName, "", "watch", "getambassador.io", "mappings")
+	client.Allows(config.Impersonate.UserName, name, "update", "coordination.k8s.io", "leases")
 	r := &release{accessLog: filepath.Join(t.TempDir(), "access.log")}
-	flags = append(flags, "--shutdown-delay", "0s", "--snapshot-address=", "--webhook-address", fmt.Sprint("127.0.0.1:", ports[1]))
-	r.gateway = newGateway(t, config, ports[0], flags...)
+	flags = append(flags, "--shutdown-delay", "0s", "--snapshot-address=", "--webhook-address", fmt.Sprint("127.0.0.1:", webhookPort))
+	r.gateway = newGateway(t, config, port, flags...)
 	out, err := os.Create(r.accessLog)
 	if err != nil {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() { out.Close() })
 	r.env, r.stdout = append(r.env, env...), out
-	r.start()
 	return r
 }
 
