@@ -18,11 +18,13 @@ var (
 		"A policy mutated the object during admission.", "No action is needed if the change is intended. Otherwise, make the object comply with the policy.")
 	codeException = snapshot.Forbidden.Code("CH-POLICY-065", "Exception outside the platform namespaces",
 		"A PolicyException takes effect only in a platform namespace.", "Ask the platform team to create the exception in a platform namespace.")
-	codeExpired = snapshot.Notice.Code("CH-POLICY-066", "Exception has expired",
+	// CodeExpired reports a PolicyException after its expiry.
+	CodeExpired = snapshot.Notice.Code("CH-POLICY-066", "Exception has expired",
 		"The PolicyException has expired, so the policy applies again.", "Remove or renew the exception.")
 	codeExpires = snapshot.Notice.Code("CH-POLICY-067", "Exception expires soon",
 		"Within a week the policy will apply to the object again.", "Correct the object, or renew the exception.")
-	codeUnknownPolicy = snapshot.Notice.Code("CH-POLICY-068", "Exception for an unknown policy",
+	// CodeUnknownPolicy reports a PolicyException whose policy does not exist.
+	CodeUnknownPolicy = snapshot.Notice.Code("CH-POLICY-068", "Exception for an unknown policy",
 		"No policy has the id that the exception names.", "Correct spec.policy, or remove the exception.")
 	codeIneffective = snapshot.Notice.Code("CH-POLICY-069", "Mutation has no effect",
 		"A policy mutates a field that objects of this kind do not have.",

@@ -114,12 +114,12 @@ func (ps *policyState) exceptionDiagnostics(s *snapshot.Snapshot, now time.Time)
 		switch {
 		case i < 0:
 			message := fmt.Sprintf("there is no policy %q", x.Spec.Policy)
-			warn(codeUnknownPolicy, "spec.policy", message, "use the policy ID from the denial, or remove the exception")
+			warn(CodeUnknownPolicy, "spec.policy", message, "use the policy ID from the denial, or remove the exception")
 		case target.Scope() != "" && !ps.set.Policies[i].Inputs.Routes:
 			message := fmt.Sprintf("policy %q does not evaluate routes, so an exception with hosts or paths waives nothing", x.Spec.Policy)
 			warn(engine.CodeNoEffect, "spec.target", message, "remove hosts and paths to waive the policy for the whole object")
 		case !now.Before(x.Expiry):
-			warn(codeExpired, "spec.expires", "the exception expired at "+x.Spec.Expires, "remove or renew the exception")
+			warn(CodeExpired, "spec.expires", "the exception expired at "+x.Spec.Expires, "remove or renew the exception")
 		case ps.lacksTarget(s, x):
 			ref := snapshot.Ref{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name}
 			message := fmt.Sprintf("%s was not found, so the exception waives nothing", ref)

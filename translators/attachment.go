@@ -10,6 +10,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/attach"
 )
 
+// CodeRestrictedRewrite warns about a rewrite that bypasses a RoutePolicy's restrictedPaths.
+var CodeRestrictedRewrite = attach.CodeRestrictedRewrite
+
 // platformChecker is a front end that recognizes the platform's namespaces.
 type platformChecker interface{ IsPlatform(namespace string) bool }
 

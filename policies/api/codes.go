@@ -29,3 +29,6 @@ var (
 		"The expires field of a PolicyException is missing or is not a valid timestamp.",
 		"Set spec.expires to a time such as 2026-12-31T00:00:00Z.")
 )
+
+// IsFieldError reports whether the code is about the fields of one Policy, Tenant or PolicyException, whatever other objects exist.
+func IsFieldError(c *snapshot.Code) bool { return c == codeShape || c == codeValue || c == codeExpiry }

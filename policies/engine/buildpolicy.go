@@ -94,7 +94,7 @@ func (b *builder) buildPolicy(o *api.Policy, tenant string) *Policy {
 	pkg := u.packages[cmp.Or(b.movedTo[o], p.Package)]
 	if !pkg.isPolicy() {
 		help := "name a package below chancery.route, chancery.host, chancery.admission or chancery.merge"
-		d := o.Object.About(snapshot.Error, codePackage, "spec.package", fmt.Sprintf("package %q holds no policy", p.Package), help)
+		d := o.Object.About(snapshot.Error, CodePackage, "spec.package", fmt.Sprintf("package %q holds no policy", p.Package), help)
 		b.report(d)
 		p.Broken = &d
 		return p

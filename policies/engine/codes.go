@@ -11,7 +11,8 @@ import (
 var (
 	codeSyntax = snapshot.Notice.Code("CH-POLICY-020", "Rego syntax error",
 		"The file is not valid Rego v1.", "Correct the syntax at the reported position.")
-	codePackage = snapshot.Notice.Code("CH-POLICY-021", "Rego package name is not allowed",
+	// CodePackage reports a Rego package in a place where its name is not allowed.
+	CodePackage = snapshot.Notice.Code("CH-POLICY-021", "Rego package name is not allowed",
 		"Policies belong in chancery.route.<name>, chancery.host.<name>, chancery.admission.<name> or chancery.merge.<name>, and tenant policies below chancery.tenants.<tenant>. Shared code belongs in chancery.lib.<name> or outside chancery.",
 		"Rename the package.")
 	codeSamePackage = snapshot.Notice.Code("CH-POLICY-039", "Rego package is defined twice",
@@ -105,7 +106,7 @@ var (
 
 // policyErrorCodes are the codes that indicate an error in a policy, not in an object.
 var policyErrorCodes = []*snapshot.Code{
-	codeSyntax, codePackage, codeBuiltin, codeNoFunction, codeTypes, codeCompile, codeEntry, codeForeignReference, codeParameters, codeMissingPackage, codeDuplicateID,
+	codeSyntax, CodePackage, codeBuiltin, codeNoFunction, codeTypes, codeCompile, codeEntry, codeForeignReference, codeParameters, codeMissingPackage, codeDuplicateID,
 	codeTooBig, codeTenantMutation, codeMetadata, CodeTimeout, CodeFailed, CodeCaps, CodeShape, CodeBroken, CodeQuarantined, CodeOrder,
 }
 

@@ -145,7 +145,7 @@ func parse(m *Module) (*module, []snapshot.Diagnostic) {
 	for _, t := range parsed.Package.Path[1:] {
 		if s, ok := t.Value.(ast.String); ok && strings.Contains(string(s), ".") { // it would be ambiguous in a dotted path
 			message := fmt.Sprintf("the name %q in the package has a dot", string(s))
-			return fail(codePackage, parsed.Package.Location, message, "use names without dots")
+			return fail(CodePackage, parsed.Package.Location, message, "use names without dots")
 		}
 	}
 	if at := tooDeep(parsed); at != nil {

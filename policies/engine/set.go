@@ -344,7 +344,7 @@ func (b *builder) add(m *Module) (*module, *snapshot.Diagnostic) {
 	changesSharedCode := parsed.Object != nil && !p.isPolicy() // see separateInlineModules for policy packages
 	if b.advisory && p.enforced && changesSharedCode {
 		message := fmt.Sprintf("package %s belongs to another policy, which would enforce these rules", parsed.pkg)
-		d := parsed.packageError(codePackage, message, "rename the package")
+		d := parsed.packageError(CodePackage, message, "rename the package")
 		b.report(d)
 		return nil, &d
 	}
@@ -384,7 +384,7 @@ func (b *builder) parseOrReuse(m *Module) (*module, *snapshot.Diagnostic) {
 // validate checks that the owner of a Rego module may use its package and its references, and can afford to compile it.
 func (b *builder) validate(m *module) (diags []snapshot.Diagnostic) {
 	if message, help := m.validatePackage(); message != "" {
-		diags = append(diags, m.packageError(codePackage, message, help))
+		diags = append(diags, m.packageError(CodePackage, message, help))
 	}
 	if m.Tenant != "" {
 		diags = append(diags, m.foreignReferences()...)

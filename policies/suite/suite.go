@@ -130,7 +130,7 @@ func check(modules []engine.Module, set *engine.Set) (found []snapshot.Diagnosti
 			continue
 		}
 		// A tenant's Policy has a package that is invalid in a policy source. It must not stop the directory's other tests.
-		if d.Object.Kind != "" && d.Code.ID == "CH-POLICY-021" {
+		if d.Object.Kind != "" && d.Code == engine.CodePackage {
 			d.Severity = snapshot.Warning
 		}
 		found = append(found, d)

@@ -23,7 +23,8 @@ var (
 	codeRejected = snapshot.Notice.Code("CH-EXTEND-005", "A Wasm module's change was rejected",
 		"The validator rejected a resource that a Wasm module changed, or the resource has a dangling reference.",
 		"Fix the module. The rejected part fails closed; with failure policy skip, it is served without the change.")
-	codeSpec = snapshot.Notice.Code("CH-EXTEND-006", "Invalid Translator",
+	// CodeSpec reports an invalid field of a Translator.
+	CodeSpec = snapshot.Notice.Code("CH-EXTEND-006", "Invalid Translator",
 		"A Translator object, or a NAME.json file in --modules, is invalid.",
 		"Correct the reported field. The previous version stays active until then.")
 	codeCandidate = snapshot.Notice.Code("CH-EXTEND-007", "A Wasm module was rejected",

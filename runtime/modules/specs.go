@@ -310,7 +310,7 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 	}
 	for _, errs := range []map[string]error{m.specs.ignored, m.specs.invalid} {
 		for _, name := range slices.Sorted(maps.Keys(errs)) {
-			add(name, codeSpec, "module "+name+": "+fault.Text(errs[name]), errs[name])
+			add(name, CodeSpec, "module "+name+": "+fault.Text(errs[name]), errs[name])
 		}
 	}
 	for _, s := range status {

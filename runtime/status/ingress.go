@@ -15,6 +15,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
+	emissaryfrontend "github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
@@ -55,7 +56,7 @@ func onlyLacksSecrets(diagnostics []snapshot.Diagnostic) map[snapshot.Ref]bool {
 			continue
 		}
 		if soFar, seen := only[d.Object]; soFar || !seen {
-			only[d.Object] = d.Code.ID == "CH-TLS-001"
+			only[d.Object] = d.Code == emissaryfrontend.CodeTLSMissing
 		}
 	}
 	return only

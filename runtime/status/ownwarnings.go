@@ -1,6 +1,7 @@
 package status
 
 import (
+	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
@@ -11,7 +12,7 @@ import (
 const reasonWarning = "ConfigurationWarning"
 
 // unusedReasons has the reason of a PolicyException's condition Active, by the code of its warning.
-var unusedReasons = map[string]string{"CH-POLICY-066": "Expired", "CH-POLICY-068": "NoEffect", engine.CodeNoEffect.ID: "NoEffect"}
+var unusedReasons = map[*snapshot.Code]string{policies.CodeExpired: "Expired", policies.CodeUnknownPolicy: "NoEffect", engine.CodeNoEffect: "NoEffect"}
 
 // addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true.
 func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
@@ -27,7 +28,7 @@ func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Di
 			continue
 		}
 		outcome.ownWarnings = join(outcome.ownWarnings, serving.Sentence(d))
-		if reason := unusedReasons[d.Code.ID]; reason != "" && kind == policy.KindException {
+		if reason := unusedReasons[d.Code]; reason != "" && kind == policy.KindException {
 			outcome.unused = notice{reason, d.Message}
 		}
 		outcomes[d.Object] = outcome

@@ -66,7 +66,8 @@ var (
 
 // Codes of diagnostics about TLS settings and Secrets.
 var (
-	codeTLSMissing = snapshot.Unresolved.Code("CH-TLS-001", "A Secret is missing or out of reach",
+	// CodeTLSMissing reports a TLS Secret that is absent or cannot be used from the namespace.
+	CodeTLSMissing = snapshot.Unresolved.Code("CH-TLS-001", "A Secret is missing or out of reach",
 		"The Secret does not exist in the namespace, or Chancery is not allowed to read it. With certs-single-namespace, it reads only its own namespace.",
 		"Create the Secret, or correct name and namespace.")
 	codeTLSType = snapshot.Unresolved.Code("CH-TLS-002", "A Secret has the wrong type",

@@ -51,7 +51,7 @@ func splitSecret(text, namespace string, namespacing bool) secretName {
 // suggestFullName extends the error about a missing Secret, if the text was split at a dot although a Secret has it as its name.
 func (l *translation) suggestFullName(err *secretError, text string, t *tlsSettings) *secretError {
 	split := splitSecret(text, t.namespace, t.namespacing)
-	if err.code != codeTLSMissing || split.name == text || l.v.Get(snapshot.KindSecret, t.namespace, text) == nil {
+	if err.code != CodeTLSMissing || split.name == text || l.v.Get(snapshot.KindSecret, t.namespace, text) == nil {
 		return err
 	}
 	return newSecretError(err.code, "%s; the part after the last dot is a namespace, so write %q to use Secret %s",
@@ -71,18 +71,18 @@ func (f *FrontEnd) CheckSecretReach(namespace, name string) error {
 // secret reads a Secret of an accepted type.
 func (l *translation) secret(n secretName) (*snapshot.Object, *snapshot.Secret, *secretError) {
 	if err := l.f.CheckSecretReach(n.namespace, n.name); err != nil {
-		return nil, nil, newSecretError(codeTLSMissing, "%v", err)
+		return nil, nil, newSecretError(CodeTLSMissing, "%v", err)
 	}
 	o := l.v.Get(snapshot.KindSecret, n.namespace, n.name)
 	if o == nil {
 		if why := l.v.Refusal(snapshot.KindSecret, n.namespace, n.name); why != nil {
-			return nil, nil, newSecretError(codeTLSMissing, "Secret %s was rejected: %s", n, why.Message)
+			return nil, nil, newSecretError(CodeTLSMissing, "Secret %s was rejected: %s", n, why.Message)
 		}
-		return nil, nil, newSecretError(codeTLSMissing, "there is no Secret %s", n)
+		return nil, nil, newSecretError(CodeTLSMissing, "there is no Secret %s", n)
 	}
 	s, ok := o.Spec.(*snapshot.Secret)
 	if !ok {
-		return nil, nil, newSecretError(codeTLSMissing, "Secret %s cannot be read", n)
+		return nil, nil, newSecretError(CodeTLSMissing, "Secret %s cannot be read", n)
 	}
 	switch s.Type {
 	case "", "Opaque", "kubernetes.io/tls", "istio.io/key-and-cert":

@@ -9,7 +9,8 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-var codeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite reaches a restricted path",
+// CodeRestrictedRewrite warns about a rewrite that bypasses restrictedPaths.
+var CodeRestrictedRewrite = snapshot.Notice.Code("CH-ATTACH-120", "A rewrite reaches a restricted path",
 	"restrictedPaths compares the client's path. The route rewrites a path that is not restricted to a restricted one, so any of its clients reaches that.",
 	"Add the prefix that the warning's help names to restrictedPaths.prefixes in any RoutePolicy of the route, or change the rewrite.")
 
@@ -25,7 +26,7 @@ func (p *pass) checkRestrictedRewrite(a *attachedRoute) {
 		if regex := a.route.Forward.RegexRewrite; regex != nil && strings.ContainsAny(regex.Pattern, "([+") {
 			help += "; a pattern with a variable part, such as /v[0-9]+/, has more paths than a list can cover"
 		}
-		a.diagnostics = append(a.diagnostics, o.About(snapshot.Warning, codeRestrictedRewrite, "", message, help))
+		a.diagnostics = append(a.diagnostics, o.About(snapshot.Warning, CodeRestrictedRewrite, "", message, help))
 	}
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
+	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -132,16 +133,13 @@ func (r *admissionResponse) addDiagnostic(d *snapshot.Diagnostic) {
 	}
 }
 
-// invalidSpecCodes are the errors in the fields of a Policy, Tenant, PolicyException or Translator.
-var invalidSpecCodes = []string{"CH-POLICY-001", "CH-POLICY-002", "CH-POLICY-004", "CH-EXTEND-006"}
-
 // isAboutContent reports whether an error stays whatever other objects the API server has.
 func isAboutContent(d *snapshot.Diagnostic) bool {
 	switch d.Code.Class {
 	case snapshot.Invalid, snapshot.Unreadable:
 		return true
 	case snapshot.Notice:
-		if slices.Contains(invalidSpecCodes, d.Code.ID) {
+		if policy.IsFieldError(d.Code) || d.Code == modules.CodeSpec {
 			return true
 		}
 		// Errors in Rego have this class. So have a tenant's limit of Policies and the brake, which do not name this field.

@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/review"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
 )
 
 func routesCommand(in *discover.Reader) *cobra.Command {
@@ -49,7 +50,7 @@ Errors, gaps and rewrites that reach a restricted path go to standard error. The
 
 // qualifiesList reports whether the list would mislead without the diagnostic.
 func qualifiesList(d snapshot.Diagnostic) bool {
-	bypassesListedGuard := d.Code.ID == "CH-ATTACH-120"
+	bypassesListedGuard := d.Code == translators.CodeRestrictedRewrite
 	return d.Severity == snapshot.Error || bypassesListedGuard
 }
 

@@ -4,6 +4,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/listdiff"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -80,7 +81,7 @@ func (t *Tracker) denialsByHost(ref snapshot.Ref, f failure) (found []*snapshot.
 	ref = t.sourceOf(ref)
 	t.reads = append(t.reads, ref)
 	for _, d := range t.byObject[ref] {
-		if d.Code.ID == "CH-POLICY-040" && d.Severity == snapshot.Warning && !d.KeepServing {
+		if d.Code == engine.CodeDenied && d.Severity == snapshot.Warning && !d.KeepServing {
 			found = append(found, &d)
 		}
 	}
