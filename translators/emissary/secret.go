@@ -194,11 +194,14 @@ func parsePair(cert, key []byte) checkedPair {
 // chainBlock matches a certificate of a chain, with the dashes of a BEGIN line that follows without a newline.
 var chainBlock = regexp.MustCompile(`(?m)^-----BEGIN CERTIFICATE-----\r?\n[^-]*(-----END CERTIFICATE-----+)?`)
 
+var lineEndPadding = regexp.MustCompile(`(?m)[^!-~\n]+$`)
+
 // damagedCertificate returns the position of the first certificate that starts but does not decode, or 0. pem.Decode skips such a
 // block, but Envoy rejects the chain. Both skip other text, such as a block that is commented out.
 func damagedCertificate(chain []byte) int {
 	for i, text := range chainBlock.FindAll(chain, -1) {
-		if block, _ := pem.Decode(text); block == nil {
+		// Envoy ignores more characters at the end of a line than Go does, such as the no-break spaces of text from a web page.
+		if block, _ := pem.Decode(lineEndPadding.ReplaceAll(text, nil)); block == nil {
 			return i + 1
 		}
 	}

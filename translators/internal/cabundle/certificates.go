@@ -57,8 +57,10 @@ func Certificates(bundle []byte, now time.Time, v *snapshot.View) (usable []byte
 		// Envoy rejects a whole bundle for one block with an empty line, or without a final newline.
 		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})
 	})
+	// Envoy also reads the blocks of "openssl x509 -trustout", which certificateBlock does not match.
+	hasOtherCAs := bytes.Contains(bundle, []byte("BEGIN TRUSTED CERTIFICATE"))
 	switch {
-	case len(currentNames) == 0:
+	case len(currentNames) == 0 && !hasOtherCAs:
 		problem = "has only CA certificates that are expired or not yet valid, so they verify no peer"
 	case len(problems) > 0:
 		problem = allowlist.Summary(problems) + "; only the valid certificates are trusted"

@@ -23,6 +23,7 @@ func TestCertificates(t *testing.T) {
 	}
 	good, twin, bad, crl := newCA("a", now.Add(time.Hour)), newCA("a", now.Add(2*time.Hour)), block("CERTIFICATE"), block("X509 CRL")
 	expired, otherExpired := newCA("a", now.Add(-time.Hour)), newCA("b", now.Add(-time.Hour))
+	trusted := strings.ReplaceAll(good, " CERTIFICATE", " TRUSTED CERTIFICATE")
 	for _, c := range []struct{ name, bundle, want, problem string }{
 		{"two current CAs with one name", good + twin, good + twin, ""},
 		{"only invalid", bad, bad, ""},
@@ -32,6 +33,7 @@ func TestCertificates(t *testing.T) {
 		{"no newline", strings.TrimSpace(good) + twin, good + twin, ""},
 		{"renewed", expired + good, good, ""},
 		{"expired without a renewal", otherExpired + good, otherExpired + good, ""},
+		{"current CA with another label", trusted + otherExpired, trusted + otherExpired, ""},
 		{"only expired", expired + otherExpired, expired + otherExpired, "expired"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
