@@ -9,8 +9,8 @@ import (
 )
 
 // CheckRenewal returns an error if the previous version of a Secret has a key pair or CA bundle that the front ends can use, and
-// the next version does not. servesCA is true if the next version is in use as a CA bundle, which needs no key.
-func CheckRenewal(previous, next *snapshot.Object, servesCA bool) error {
+// the next version does not. mayBeCA is true if the next version can be meant as a CA bundle, which needs no key.
+func CheckRenewal(previous, next *snapshot.Object, mayBeCA bool) error {
 	before, wasSecret := previous.Spec.(*snapshot.Secret)
 	after, isSecret := next.Spec.(*snapshot.Secret)
 	if !wasSecret || !isSecret {
@@ -18,15 +18,16 @@ func CheckRenewal(previous, next *snapshot.Object, servesCA bool) error {
 	}
 	check := checkCABundle
 	if hasKey(before) {
-		becameCA := servesCA && !hasKey(after) && after.Type != "kubernetes.io/tls"
-		if becameCA {
-			return nil
-		}
 		check = checkKeyPair
 	}
 	name := secretName{next.Namespace, next.Name}
 	if check(before, name) != nil {
 		return nil
+	}
+	// A backend's client certificate is optional, so a Secret can give it up although its CA is not in use.
+	isCA := mayBeCA || hasOnlyCA(after)
+	if isCA && !hasKey(after) && after.Type != "kubernetes.io/tls" {
+		check = checkCABundle
 	}
 	return check(after, name)
 }
@@ -34,6 +35,12 @@ func CheckRenewal(previous, next *snapshot.Object, servesCA bool) error {
 func hasKey(s *snapshot.Secret) bool {
 	_, key := keyPairOf(s)
 	return len(key) > 0
+}
+
+// hasOnlyCA is false if tls.crt is empty, because that is the result of a failed renewal.
+func hasOnlyCA(s *snapshot.Secret) bool {
+	_, hasCertificate := s.Data["tls.crt"]
+	return !hasCertificate && len(s.Data["ca.crt"]) > 0
 }
 
 func checkKeyPair(s *snapshot.Secret, name secretName) error {

@@ -30,7 +30,7 @@ func TestCheckRenewal(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		previous, next data
-		servesCA       bool
+		mayBeCA        bool
 		want           string
 	}{
 		{"byte order marks", pair, data{"tls.crt": "\ufeff" + cert + "\ufeff" + other, "tls.key": "\ufeff" + key}, false, ""},
@@ -41,6 +41,9 @@ func TestCheckRenewal(t *testing.T) {
 		{"wrong label", pair, data{"tls.crt": cert, "tls.key": labeled("PRIVATE KEY")}, false, "wrong PEM label"},
 		{"lost key", pair, data{"tls.crt": cert}, false, "is empty or missing"},
 		{"key removed from a CA", pair, data{"tls.crt": cert}, true, ""},
+		{"client certificate removed", pair, ca, false, ""},
+		{"key pair emptied", pair, data{"ca.crt": cert, "tls.crt": "", "tls.key": ""}, false, "is empty or missing"},
+		{"no-break spaces", pair, data{"tls.crt": cert + strings.Replace(other, "\n-----END", "\u00a0\n-----END", 1), "tls.key": key}, false, ""},
 		{"Istio", data{"cert-chain.pem": cert, "key.pem": key}, data{"cert-chain.pem": other, "key.pem": key}, false, "does not match"},
 		{"unusable before", data{"tls.crt": other, "tls.key": key}, data{"tls.key": key}, false, ""},
 		{"one invalid CA", ca, data{"ca.crt": cert[:99] + "\n" + other}, true, ""},
@@ -55,7 +58,7 @@ func TestCheckRenewal(t *testing.T) {
 				}
 				return &snapshot.Object{Ref: snapshot.Ref{Namespace: "app", Name: "s"}, Spec: s}
 			}
-			err := CheckRenewal(secret(c.previous), secret(c.next), c.servesCA)
+			err := CheckRenewal(secret(c.previous), secret(c.next), c.mayBeCA)
 			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

@@ -22,7 +22,11 @@ func (f *Fallback) collectSecrets(in *round) {
 		if previous == nil || previous.Hash == o.Hash {
 			continue
 		}
-		if err := emissary.CheckRenewal(previous, o, in.servesCA(o.Ref)); err != nil {
+		servesCA, pairIsUnused := in.servesCA(o.Ref), !f.mayServeKeyPair(o.Ref)
+		if servesCA && pairIsUnused {
+			continue // Damage to an unused key pair must not keep a removed CA trusted.
+		}
+		if err := emissary.CheckRenewal(previous, o, servesCA || pairIsUnused); err != nil {
 			f.reject(in, o.Ref).markInvalid("the new certificate cannot be used: "+err.Error(), "")
 		}
 	}
@@ -32,6 +36,14 @@ func (f *Fallback) collectSecrets(in *round) {
 func (in *round) servesCA(secret snapshot.Ref) bool {
 	return slices.ContainsFunc(in.result.Program.Secrets, func(s *ir.Secret) bool {
 		return len(s.CA) > 0 && slices.Contains(s.Sources, secret)
+	})
+}
+
+// mayServeKeyPair reports whether the last served configuration has the key pair of a Secret. After a restart, that is unknown.
+func (f *Fallback) mayServeKeyPair(secret snapshot.Ref) bool {
+	served := f.state.Load().Baseline.Program
+	return served == nil || slices.ContainsFunc(served.Secrets, func(s *ir.Secret) bool {
+		return len(s.Key) > 0 && slices.Contains(s.Sources, secret)
 	})
 }
 

@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -63,6 +64,46 @@ func TestOnlyUsedSecretsAreStored(t *testing.T) {
 				t.Errorf("the restarted process serves\n%s\nwant\n%s", got, served)
 			}
 			check("restarted", restarted)
+		})
+	}
+}
+
+func TestDamageToAnUnusedKeyPairKeepsNoPreviousSecret(t *testing.T) {
+	t.Parallel()
+	cert, key := testenv.Certificate{Names: []string{"example.com"}}.Issue()
+	next, nextKey := testenv.Certificate{Names: []string{"example.com"}}.Issue()
+	secret := func(name string, chain, key []byte) string {
+		const line = "{apiVersion: v1, kind: Secret, metadata: {name: %s, namespace: default, uid: first}, stringData: {tls.crt: %q, tls.key: %q}}\n"
+		return fmt.Sprintf(line, name, chain, key)
+	}
+	// Secrets are checked only while some reference is unresolved, here that of an unrelated Host.
+	common := emissaryLine("Listener", "tls", "port: 8443, protocol: HTTPS, securityModel: SECURE, hostBinding: {namespace: {from: ALL}}") +
+		emissaryLine("Host", "other", "hostname: other.example.com, tlsSecret: {name: missing}") + secret("server", cert, key)
+	const asCA = "tlsSecret: {name: server}, tls: {ca_secret: s}"
+	cutOff := slices.Concat(next, cert[:99])
+	for name, c := range map[string]struct {
+		host, edit    string
+		keepsPrevious bool
+	}{
+		"CA with a damaged chain":  {asCA, secret("s", cutOff, nextKey), false},
+		"CA with a wrong key":      {asCA, secret("s", next, key), false},
+		"CA without a certificate": {asCA, secret("s", cert[:99], nil), true},
+		"CA and served key pair":   {"tlsSecret: {name: s}, tls: {ca_secret: s}", secret("s", cutOff, nextKey), true},
+		"served without a key":     {"tlsSecret: {name: s}", secret("s", next, nil), true},
+		"unused without a key":     {"tlsSecret: {name: server}", secret("s", next, nil), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			objects := common + emissaryLine("Host", "secure", "hostname: example.com, "+c.host)
+			r := newTestProcess(t, nil, t.TempDir())
+			r.serve(clusterState(t, objects+secret("s", cert, key)))
+			r.serve(clusterState(t, objects+c.edit))
+			isRejected := slices.ContainsFunc(r.diagnostics, func(d snapshot.Diagnostic) bool {
+				return d.Object.Name == "s" && d.Severity == snapshot.Error
+			})
+			if isRejected != c.keepsPrevious {
+				t.Errorf("the edit is rejected: %t, want %t: %v", isRejected, c.keepsPrevious, r.diagnostics)
+			}
 		})
 	}
 }
