@@ -1,13 +1,15 @@
 package endtoend
 
 import (
+	"fmt"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 )
 
-func TestHashOrLimitOnAnUnseenHeaderWarns(t *testing.T) {
+func TestHashOrLimitOnAnUnseenHeaderIsReported(t *testing.T) {
 	t.Parallel()
 	const (
 		split   = "backendRefs: [{name: web, port: 80, weight: 1}, {name: next, port: 80, weight: 1}]"
@@ -22,23 +24,23 @@ func TestHashOrLimitOnAnUnseenHeaderWarns(t *testing.T) {
 	}
 	for name, c := range map[string]struct{ rule, first, second, want string }{
 		"hash of an identity":                {toWeb, withKey, hash("x-user"), ""},
-		"hash of an identity with weights":   {split, withKey, hash("X-User"), "weighted backends"},
+		"hash of an identity with weights":   {split, withKey, hash("X-User"), "warning.*weighted backends"},
 		"hash with one weight above 0":       {drained, withKey, hash("x-user"), ""},
 		"hash of another header":             {split, withKey, hash("x-cart"), ""},
-		"hash of an API key":                 {toWeb, withKey, hash("x-api-key"), "removes credentials"},
-		"hash of a password":                 {toWeb, "basicAuth: {secretRef: {name: credentials}}", hash("authorization"), "removes credentials"},
-		"hash of a removed header":           {toWeb, noPlan, hash("x-plan"), "the route removes it"},
+		"hash of an API key":                 {toWeb, withKey, hash("x-api-key"), "warning.*removes credentials"},
+		"hash of a password":                 {toWeb, "basicAuth: {secretRef: {name: credentials}}", hash("authorization"), "warning.*removes credentials"},
+		"hash of a removed header":           {toWeb, noPlan, hash("x-plan"), "warning.*the route removes it"},
 		"hash of a set header":               {toWeb, setPlan, hash("x-plan"), ""},
-		"hash of a set header with weights":  {split, setPlan, hash("x-plan"), "weighted backends"},
-		"hash of a skipped guard's identity": {toWeb, skipKey, hash("x-user"), "none of its guards"},
+		"hash of a set header with weights":  {split, setPlan, hash("x-plan"), "info.*weighted backends"},
+		"hash of a skipped guard's identity": {toWeb, skipKey, hash("x-user"), "info.*none of its guards"},
 		"limit by an identity":               {toWeb, withKey, limit("x-user"), ""},
 		"limit by an API key":                {toWeb, withKey, limit("x-api-key"), ""},
 		"limit by a removed header":          {toWeb, noPlan, limit("x-plan"), ""},
-		"limit by a set header":              {toWeb, setPlan, limit("x-plan"), "after its limits"},
+		"limit by a set header":              {toWeb, setPlan, limit("x-plan"), "info.*after its limits"},
 		"limit by a matched and set header":  {toWeb + ", matches: [{headers: [{name: x-plan, value: a}]}]", setPlan, limit("x-plan"), ""},
 		"limit by a replaced token":          {toWeb, "requestHeaders: {set: {authorization: a}}", limit("authorization"), ""},
-		"limit by a skipped identity":        {toWeb, skipKey, limit("x-user"), "none of its guards"},
-		"global limit by a set header":       {toWeb, setPlan, "globalRateLimit: {descriptors: [{entries: [{key: k, header: x-plan}]}]}", "after its limits"},
+		"limit by a skipped identity":        {toWeb, skipKey, limit("x-user"), "info.*none of its guards"},
+		"global limit by a set header":       {toWeb, setPlan, "globalRateLimit: {descriptors: [{entries: [{key: k, header: x-plan}]}]}", "info.*after its limits"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -56,10 +58,10 @@ func TestHashOrLimitOnAnUnseenHeaderWarns(t *testing.T) {
 			var messages []string
 			for _, d := range plane.result.Diagnostics {
 				if d.Code.ID == "CH-ENVOY-501" {
-					messages = append(messages, d.Message)
+					messages = append(messages, fmt.Sprint(d.Severity, ": ", d.Message))
 				}
 			}
-			if got := strings.Join(messages, "\n"); (got == "") != (c.want == "") || !strings.Contains(got, c.want) {
+			if got := strings.Join(messages, "\n"); (got == "") != (c.want == "") || !regexp.MustCompile("^"+c.want).MatchString(got) {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})

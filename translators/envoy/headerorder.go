@@ -26,26 +26,26 @@ type headerOrder struct {
 	set *guards.Set
 }
 
-func (o headerOrder) warnings() (diagnostics []snapshot.Diagnostic) {
+func (o headerOrder) check() (diagnostics []snapshot.Diagnostic) {
 	r := o.route
 	if len(r.Origins) == 0 {
 		return nil
 	}
-	warn := func(message, help string) {
+	report := func(severity snapshot.Severity, message, help string) {
 		diagnostics = append(diagnostics, snapshot.Diagnostic{
-			Severity: snapshot.Warning, Code: checks.CodeIdentityMatch, Object: r.Origins[0], Path: RulePath(r), Message: message, Help: help,
+			Severity: severity, Code: checks.CodeIdentityMatch, Object: r.Origins[0], Path: RulePath(r), Message: message, Help: help,
 		})
 	}
 	for _, header := range r.Match.Headers {
 		if guard := o.remover(header.Name); guard != nil {
-			warn(fmt.Sprintf("the match on %s tests the client's value, not the identity header that %s sets, so any client can choose this route; "+
+			report(snapshot.Warning, fmt.Sprintf("the match on %s tests the client's value, not the identity header that %s sets, so any client can choose this route; "+
 				"use authorization to restrict it", header.Name, cmp.Or(checks.OrElse(guard.Origins, r.Origins)...)),
 				"Remove the match, and restrict the route with authorization in a RoutePolicy.")
 		}
 	}
 	for _, name := range limitedHeaders(r) {
 		if cause := o.unseenByLimit(name); cause != "" {
-			warn(fmt.Sprintf("a rate limit cannot count by the header %s, because %s", name, cause),
+			report(o.severity(name), fmt.Sprintf("a rate limit cannot count by the header %s, because %s", name, cause),
 				"count by the client's address, by an identity header of one of the route's guards, or by a header that the client sends")
 		}
 	}
@@ -54,12 +54,22 @@ func (o headerOrder) warnings() (diagnostics []snapshot.Diagnostic) {
 	}
 	for _, hash := range r.Forward.Hash {
 		if cause := o.unseenByHash(hash.Header); cause != "" {
-			warn(fmt.Sprintf("the hash of the header %s does not keep a client in place, because %s", hash.Header, cause),
+			report(o.severity(hash.Header), fmt.Sprintf("the hash of the header %s does not keep a client in place, because %s", hash.Header, cause),
 				"hash a cookie, the client's address, or a header that reaches the backend as the client sent it; "+
 					"with a single backend, an identity header works too")
 		}
 	}
 	return diagnostics
+}
+
+// severity is Info for an unseen header that a correct configuration can have. Clients may send a header that the route also sets,
+// and a public route that skips its Gateway's login still inherits the limit for each user.
+func (o headerOrder) severity(name string) snapshot.Severity {
+	mayBeIntended := o.isOnlySetByRoute(name) || o.remover(name) != nil
+	if mayBeIntended && !o.isSetByGuard(name) {
+		return snapshot.Info
+	}
+	return snapshot.Warning
 }
 
 // limitedHeaders returns the headers by which the route's local and global rate limits count.

@@ -87,7 +87,7 @@ func (e *Emitter) buildRoute(src, r *ir.Route, missing []string, features []*cac
 	if !ok {
 		return e.buildClosedRoute(r, p, nil)
 	}
-	p.diagnostics = append(p.diagnostics, headerOrder{r, features, set}.warnings()...)
+	p.diagnostics = append(p.diagnostics, headerOrder{r, features, set}.check()...)
 	own := set.OwnSettings(r.ResponseHeaders.Add)
 	var f checks.Errors
 	targets, mirrors := 0, 0
