@@ -13,7 +13,8 @@ func TestLoginRedirectsHaveTheResponseHeaders(t *testing.T) {
 	t.Parallel()
 	onBothEnvoys(t, func(t *testing.T, args ...string) {
 		s, provider := guardedSite{t, porttest.Free(t, 2)}, newIdentityProvider(t)
-		const unsafe = "cache-control: public, cdn-cache-control: public, expires: never, location: /elsewhere, set-cookie: a=1"
+		const unsafe = "cache-control: public, cdn-cache-control: public, expires: never, location: /elsewhere, set-cookie: a=1, " +
+			`clear-site-data: '"cookies"'`
 		start(t, map[string]string{"all.yaml": join(s.listeners(), patientModule, guardSecret(guardKey), service("web", newBackend(t, "web", nil)),
 			routeOfEachKind("app", "web"), policyOnEachKind("app", provider.oidc("idToken: {"+provider.admins()+"}"),
 				"responseHeaders: {set: {x-set: '%REQ(:method)%', x-both: a, "+unsafe+"}, add: {x-added: a, x-both: b}}"))}, args...)
@@ -37,7 +38,7 @@ func TestLoginRedirectsHaveTheResponseHeaders(t *testing.T) {
 				}
 				for _, hasUnsafe := range []bool{
 					h.Get("cache-control") != "", h.Get("cdn-cache-control") != "", h.Get("expires") != "",
-					h.Get("location") == "/elsewhere", slices.Contains(h.Values("set-cookie"), "a=1"),
+					h.Get("location") == "/elsewhere", slices.Contains(h.Values("set-cookie"), "a=1"), h.Get("clear-site-data") != "",
 				} {
 					if hasUnsafe != (name == "page") {
 						t.Errorf("%s: the %s response has %v", kind, name, h)
