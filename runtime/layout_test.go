@@ -52,7 +52,7 @@ var rules = []struct {
 		"the linker joins fragments of every front end, so it must know none of them, and nothing of Envoy's encoding"},
 	{"translators/envoy", []string{"snapshot", "translators/ir", "translators/internal/irname", "translators/envoy", "translators/internal/parallel", "translators/internal/allowlist", "translators/internal/credentials"}, nil,
 		"the back end reads the linked program alone; a look at a source object would make its bytes depend on more than the IR"},
-	{"translators/simulator", []string{"snapshot", "translators/ir", "translators/simulator"}, []string{"github.com/envoyproxy/go-control-plane"},
+	{"translators/simulator", []string{"snapshot", "translators/ir", "translators/internal/re2match", "translators/simulator"}, []string{"github.com/envoyproxy/go-control-plane"},
 		"the simulator is a second opinion on the program, so it must not share code with the back end"},
 	{"translators", []string{"snapshot", "translators"}, nil,
 		"data flows one way: the compiler does not know who serves its result"},

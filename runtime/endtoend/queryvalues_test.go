@@ -108,32 +108,46 @@ func TestAccessDiffSeesEncodedQueryValues(t *testing.T) {
 
 func TestRejectedRouteClosesOnlyItsQueryValues(t *testing.T) {
 	t.Parallel()
-	site := manifests{"site": join(guardedSite{ports: []int{8080, 8081}}.listeners(), service("web", &backend{port: 1})),
+	single := manifests{"site": join(guardedSite{ports: []int{8080, 8081}}.listeners(), service("web", &backend{port: 1})),
 		"value": queryRoute("value", "/", "a@b", "web"), "wider": queryRoute("wider", "/", "", "web")}
-	// want lists whether the written value, the encoded value and another value get a backend.
-	for rejected, want := range map[string]string{"wider": "true false false", "value": "false false true"} {
-		t.Run(rejected, func(t *testing.T) {
-			t.Parallel()
-			input := site.edited(t, rejected, "backendRefs:", "timeouts: soon, backendRefs:").with("p", policyOn("p", "HTTPRoute/"+rejected, officeOnly))
-			p := newControlPlane(t, "", nil).serve(input.load(t))
-			var got []string
-			for _, value := range []string{"a@b", "a%40b", "c"} {
-				request, err := simulator.ParseRequest("GET", "http://a.test:8081/?q="+value, nil)
-				if err != nil {
-					t.Fatal(err)
+	// A backend with a rewrite needs its own route.
+	split := single.edited(t, "value", "port: 80}", "port: 80}, {name: web, port: 80, filters: [{type: URLRewrite, urlRewrite: {hostname: b.test}}]}")
+	for name, c := range map[string]struct {
+		site   manifests
+		routes int
+	}{"single": {single, 1}, "split": {split, 2}} {
+		// want lists whether the written value, the encoded value and another value get a backend.
+		for rejected, want := range map[string]string{"wider": "true false false", "value": "false false true"} {
+			t.Run(name+" "+rejected, func(t *testing.T) {
+				t.Parallel()
+				input := c.site.edited(t, rejected, "backendRefs:", "timeouts: soon, backendRefs:").with("p", policyOn("p", "HTTPRoute/"+rejected, officeOnly))
+				p := newControlPlane(t, "", nil).serve(input.load(t))
+				var got []string
+				for _, value := range []string{"a@b", "a%40b", "c"} {
+					request, err := simulator.ParseRequest("GET", "http://a.test:8081/?q="+value, nil)
+					if err != nil {
+						t.Fatal(err)
+					}
+					outcomes := simulator.Simulate(p, request).Outcomes
+					isServed := len(outcomes[0].Clusters) > 0
+					for _, o := range outcomes {
+						if isServed != (len(o.Clusters) > 0) {
+							t.Errorf("only a share of the requests for %s gets a backend", value)
+						}
+					}
+					got = append(got, fmt.Sprint(isServed))
 				}
-				got = append(got, fmt.Sprint(len(simulator.Simulate(p, request).Outcomes[0].Clusters) > 0))
-			}
-			if strings.Join(got, " ") != want {
-				t.Errorf("got %v, want %s", got, want)
-			}
-		})
-	}
-	var routes int
-	for r := range ir.AllRoutes(newControlPlane(t, "", nil).serve(site.load(t)).RouteConfigs) {
-		routes += len(r.Match.Query)
-	}
-	if routes != 1 {
-		t.Errorf("without a rejection, %d routes match the query, want 1", routes)
+				if strings.Join(got, " ") != want {
+					t.Errorf("got %v, want %s", got, want)
+				}
+			})
+		}
+		var routes int
+		for r := range ir.AllRoutes(newControlPlane(t, "", nil).serve(c.site.load(t)).RouteConfigs) {
+			routes += len(r.Match.Query)
+		}
+		if routes != c.routes {
+			t.Errorf("%s: without a rejection, %d routes match the query, want %d", name, routes, c.routes)
+		}
 	}
 }

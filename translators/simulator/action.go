@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/translators/internal/re2match"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -253,5 +254,5 @@ func preflight(route *ir.Route, x *normalizedRequest) bool {
 		return false
 	}
 	return route.CORS.KeepPreflights || slices.ContainsFunc(route.CORS.Origins, func(o string) bool { return o == "*" || o == origin }) ||
-		slices.ContainsFunc(route.CORS.OriginRegex, func(e string) bool { return fullMatch(e, origin) || fullMatch(e, "*") })
+		slices.ContainsFunc(route.CORS.OriginRegex, func(e string) bool { return re2match.Full(e, origin) || re2match.Full(e, "*") })
 }

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
+	"github.com/chancery-gateway/chancery/translators/internal/re2match"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -62,21 +62,6 @@ func (x *normalizedRequest) query(name string) []string {
 	return nil
 }
 
-// fullMatch reports whether the RE2 regular expression matches all of s. An invalid regular expression matches nothing.
-func fullMatch(expression, s string) bool {
-	compiled := compiledExpressions.Get().(map[string]*regexp.Regexp)
-	defer compiledExpressions.Put(compiled)
-	re, known := compiled[expression]
-	if !known {
-		re, _ = regexp.Compile(`\A(?:` + expression + `)\z`)
-		compiled[expression] = re
-	}
-	return re != nil && re.MatchString(s)
-}
-
-// compiledExpressions holds caches for fullMatch. The garbage collector drops a cache that is no longer in use.
-var compiledExpressions = sync.Pool{New: func() any { return map[string]*regexp.Regexp{} }}
-
 // matchPath compares the path and returns the part of it that a prefix rewrite replaces.
 func matchPath(m *ir.Match, path string) (matched string, ok bool) {
 	want, have := m.Path, path
@@ -87,7 +72,7 @@ func matchPath(m *ir.Match, path string) (matched string, ok bool) {
 	case ir.PathExact:
 		return path, have == want
 	case ir.PathRegex:
-		return path, fullMatch(m.Path, path)
+		return path, re2match.Full(m.Path, path)
 	case ir.PathSegments:
 		want = strings.TrimRight(want, "/")
 		if want == "" {
@@ -129,7 +114,7 @@ func compareValue(m *ir.ValueMatch, value string) bool {
 	length := min(len(m.Value), len(value))
 	switch m.Kind {
 	case ir.ValueRegex:
-		return fullMatch(m.Value, value)
+		return re2match.Full(m.Value, value)
 	case ir.ValuePrefix:
 		value = value[:length]
 	case ir.ValueSuffix:

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/re2match"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -100,7 +101,7 @@ func browserRequest(path string) *ir.Match {
 // mayServe reports whether the route may match a GET request for the path.
 func mayServe(r *ir.Route, request *ir.Match) bool {
 	// The literal prefix of a regular expression tells too little: "(?i)/app/.*" has none.
-	if r.Match.PathKind == ir.PathRegex && !fullMatch(r.Match.Path, request.Path) {
+	if r.Match.PathKind == ir.PathRegex && !re2match.Full(r.Match.Path, request.Path) {
 		return false
 	}
 	return r.Match.MayOverlap(request) && !slices.ContainsFunc(r.Match.Headers, func(h ir.ValueMatch) bool {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/internal/re2match"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -33,8 +34,8 @@ type queryCache struct {
 }
 
 // MatchEncodedQueries lets the exact query matches of HTTPRoutes also match their percent-encoded values.
-// It leaves each written route before its replacement, so that the evaluator can close the encoded requests alone. It must do so
-// if a rejected route would have guarded them.
+// It leaves the written routes of each match before their replacements, so that the evaluator can close the encoded requests alone.
+// It must do so if a rejected route would have guarded them.
 func (s *Stage) MatchEncodedQueries(objects *snapshot.Snapshot, p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	c := &s.queries
 	if objects.Len(api.KindHTTPRoute) == 0 {
@@ -77,14 +78,26 @@ func (s *Stage) DropWrittenQueries(p *ir.Program) *ir.Program {
 		}
 		key := listKey{first: &t.Routes[0], length: len(t.Routes)}
 		if shared[key] == nil {
-			for i, r := range t.Routes {
-				if i+1 == len(t.Routes) || t.Routes[i+1] != c.routes.Entries[r] {
-					shared[key] = append(shared[key], r)
-				}
-			}
+			shared[key] = c.withoutWritten(t.Routes)
 		}
 		t.Routes = shared[key]
 	})
+}
+
+func (c *queryCache) withoutWritten(routes []*ir.Route) (out []*ir.Route) {
+	isReplacedBy := func(written, wide *ir.Route) bool { return c.routes.Entries[written] == wide }
+	start := 0
+	for i := range routes {
+		if !endsSplit(routes, i) {
+			continue
+		}
+		split, later := routes[start:i+1], routes[i+1:]
+		if len(later) < len(split) || !slices.EqualFunc(split, later[:len(split)], isReplacedBy) {
+			out = append(out, split...)
+		}
+		start = i + 1
+	}
+	return out
 }
 
 func hasEncodableQuery(r *ir.Route) bool {
@@ -96,6 +109,7 @@ func isEncodable(q ir.ValueMatch) bool { return isExact(q) && url.QueryEscape(q.
 func isExact(v ir.ValueMatch) bool { return v.Kind == ir.ValueExact && !v.Invert && !v.IgnoreCase }
 
 func (c *queryCache) widen(routes []*ir.Route) (out rewrittenList) {
+	var replacements []*ir.Route
 	for i, r := range routes {
 		out.routes = append(out.routes, r)
 		if !hasEncodableQuery(r) {
@@ -107,21 +121,23 @@ func (c *queryCache) widen(routes []*ir.Route) (out rewrittenList) {
 		wide := c.routes.Entries[r]
 		switch keeper := keeperOfEncoded(r, wide, routes[i+1:]); {
 		case keeper == nil:
-			if wide == r || isBranch(routes, i) {
-				out.routes = out.routes[:len(out.routes)-1]
+			if wide != r {
+				replacements = append(replacements, wide)
 			}
-			out.routes = append(out.routes, wide)
 			out.diagnostics = append(out.diagnostics, noteUnencoded(wide, "the regular expression would exceed regex_max_size")...)
 		case !sameRule(keeper, r): // A rule can list the encoded value itself.
 			out.diagnostics = append(out.diagnostics, noteUnencoded(r, "a later route keeps those requests")...)
+		}
+		if endsSplit(routes, i) {
+			out.routes, replacements = append(out.routes, replacements...), nil
 		}
 	}
 	return out
 }
 
-// isBranch reports whether routes[i] may be part of a traffic split, whose routes must stay adjacent.
-func isBranch(routes []*ir.Route, i int) bool {
-	return routes[i].Match.Fraction != nil || routes[max(i-1, 0)].Match.Fraction != nil
+// endsSplit is false if the next route belongs to the same traffic split, whose routes must stay adjacent.
+func endsSplit(routes []*ir.Route, i int) bool {
+	return routes[i].Match.Fraction == nil || i+1 == len(routes) || !sameRule(routes[i], routes[i+1])
 }
 
 // withEncodedQuery returns a copy of the route with a regular expression for each encodable value, if that fits the limit.
@@ -203,7 +219,7 @@ func gainsRequestsOf(written, wide, other *ir.Match) (overlaps, namesEncoded boo
 // isEncoding reports whether text is an encoded form among those of the pattern. A host can have thousands of rules for one
 // parameter, so the first test spares most pairs the regular expression.
 func isEncoding(text, pattern string) bool {
-	return strings.ContainsAny(text, "%+") && fullMatch(pattern, text)
+	return strings.ContainsAny(text, "%+") && re2match.Full(pattern, text)
 }
 
 // protectsMore reports whether a request would lose protection by moving from one route to another. It does not if the second

@@ -7,8 +7,6 @@ import (
 	"slices"
 	"strings"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -73,19 +71,6 @@ func hostNameAt(m *ir.Match) int {
 		}
 	}
 	return -1
-}
-
-// compiledPatterns is shared by all compilers. Each entry takes kilobytes.
-var compiledPatterns, _ = lru.New[string, *regexp.Regexp](1 << 10) // fails only for a size below 1
-
-// fullMatch reports whether the pattern matches all of the text, as in Envoy. An invalid pattern matches nothing.
-func fullMatch(pattern, text string) bool {
-	re, known := compiledPatterns.Get(pattern)
-	if !known {
-		re, _ = regexp.Compile(`\A(?:` + pattern + `)\z`) // The back end reports an invalid pattern.
-		compiledPatterns.Add(pattern, re)
-	}
-	return re != nil && re.MatchString(text)
 }
 
 func fits(pattern string, limit uint32) bool {
