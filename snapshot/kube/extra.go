@@ -58,7 +58,8 @@ func (s *Source) discovered() bool {
 // takeDueDelivery reports, once, that the kinds of Also have been listed and a snapshot must be delivered.
 func (s *Source) takeDueDelivery() bool {
 	_, calls := s.requestedKinds()
-	if !s.discovered() || !s.settled() {
+	// A new pod becomes ready with this snapshot, so it must have the CA that a ClientTrafficPolicy names, for example.
+	if !s.discovered() || !s.settled() || !s.state.secretsSettled() {
 		return false
 	}
 	s.mu.Lock()

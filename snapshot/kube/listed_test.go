@@ -2,6 +2,7 @@ package kube
 
 import (
 	"testing"
+	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -19,6 +20,12 @@ func TestKindsAreNotListedBeforeTheirSnapshot(t *testing.T) {
 	if source.Listed() {
 		t.Error("the kind counts as listed, but the last snapshot is older")
 	}
+	unread := &decodedObject{content: &secretContent{}}
+	source.state.mentions.reading[unread] = time.Time{}
+	if source.takeDueDelivery() {
+		t.Fatal("a snapshot is due before the Secrets that the kind's objects name have been read")
+	}
+	delete(source.state.mentions.reading, unread)
 	if !source.takeDueDelivery() || !source.Listed() {
 		t.Error("the kind does not count as listed with the next snapshot")
 	}

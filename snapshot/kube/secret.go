@@ -249,7 +249,9 @@ func (s *Source) readSecret(u *decodedObject) {
 		}
 		// A 404 is retried too. If the Secret was deleted, the watch reports that and ends this loop.
 		wait := unlimited
-		if apierrors.IsForbidden(err) && !s.started.Load() {
+		if apierrors.IsForbidden(err) && s.started.Load() {
+			wait = confirmedWait
+		} else if apierrors.IsForbidden(err) {
 			wait = s.waitAfterDenial(ctx, "get", c.query.resource, c.namespace, c.name)
 		}
 		cs.mu.Lock()
@@ -280,7 +282,7 @@ func (cs *clusterState) storeSecret(u, read *decodedObject, readVersion string) 
 	cs.recount(u.content, u.objects)
 }
 
-// secretsSettled reports whether the first snapshot need not wait for the content of any Secret.
+// secretsSettled reports whether the first snapshot, or the first with the kinds of Also, need not wait for any Secret's content.
 func (cs *clusterState) secretsSettled() bool {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
