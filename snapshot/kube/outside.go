@@ -57,9 +57,10 @@ func (s *Source) replaceMentions(added, removed []*snapshot.Object) {
 }
 
 // ReadAllSecretsWhile has the effect of Options.AllSecrets while computesNames selects an object of the cluster or of Mentions.
-// Its result must depend only on the object. Call it before Run and before the first report to Mentions.
+// Its result must depend only on the object. At other times, a Secret that is no longer mentioned stays until it changes.
+// Call it before Run and before the first report to Mentions.
 func (s *Source) ReadAllSecretsWhile(computesNames func(*snapshot.Object) bool) {
-	s.state.mentions.computesNames = computesNames
+	s.state.mentions.computesNames, s.state.mentions.keepsSecrets = computesNames, true
 }
 
 // BeforeFirstSnapshot sets a function that Run calls once every kind has been listed. The first snapshot has the Secrets of all

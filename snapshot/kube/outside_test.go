@@ -91,12 +91,15 @@ func TestObjectsOutsideTheClusterNameSecrets(t *testing.T) {
 		t.Run(secret, func(t *testing.T) {
 			report(outside(t, document))
 			w.AwaitSecrets(t.Context())
-			if got := secretsOf(w.now()); got != "ambassador-certs "+secret {
+			want[secret] = 1
+			// The Secrets of earlier reports stay, because one of their objects may become a previous version.
+			if got := secretsOf(w.now()); got != strings.Join(slices.Sorted(maps.Keys(want)), " ") {
 				t.Errorf("the delivered snapshot has the Secrets %q", got)
 			}
-			want[secret] = 1
 		})
 	}
+	client.Apply(fmt.Sprintf(oneSecret, "early", ns, "Opaque", "renewed"))
+	w.until("a change evicts a Secret that is no longer named", func(s *snapshot.Snapshot) bool { return crt(s, ns, "early") == "" })
 	if got := counted.secrets(); !maps.Equal(got, want) {
 		t.Errorf("requests for Secrets: got %v, want %v", got, want)
 	}

@@ -30,6 +30,8 @@ type mentions struct {
 	// computesNames is the argument of ReadAllSecretsWhile, and computing is the number of objects that it selects.
 	computesNames func(*snapshot.Object) bool
 	computing     int
+	// keepsSecrets is set by ReadAllSecretsWhile. A Secret that loses its last mention then stays until it changes.
+	keepsSecrets bool
 }
 
 // secretContent is the state of reading a Secret's content.
@@ -163,7 +165,11 @@ func (cs *clusterState) countMentionsIn(raw []byte, delta int) {
 		}
 		if n == 1 && delta == 1 || n == 0 {
 			for u := range cs.mentions.secrets[text] {
-				cs.reconcileSecret(u)
+				// A version that is still being compiled can become the previous version of the edit that dropped the name.
+				isKept := n == 0 && cs.mentions.keepsSecrets && u.content.isSecret() && u.content.readVersion == u.version
+				if !isKept {
+					cs.reconcileSecret(u)
+				}
 			}
 		}
 	})
