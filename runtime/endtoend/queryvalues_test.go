@@ -151,3 +151,42 @@ func TestRejectedRouteClosesOnlyItsQueryValues(t *testing.T) {
 		}
 	}
 }
+
+// While a guarded route is rejected, each request goes where it would go next to the valid route, or fails if that route would get it.
+func TestRejectedRouteLeavesEncodedRequestsToLaterRules(t *testing.T) {
+	t.Parallel()
+	site := manifests{"site": join(guardedSite{ports: []int{8080, 8081}}.listeners(), service("web", &backend{port: 1})),
+		"value": queryRoute("a-value", "/", "a@b", "web"), "rest": queryRoute("z-rest", "/", "", "web"),
+		"other": strings.Replace(queryRoute("c-other", "/", "1", "web"), "name: q", "name: x", 1)}
+	const plain = "a-value c-other "
+	// want has the route that forwards each request, or "-".
+	for guarded, want := range map[string]string{"": plain + "c-other - -", "a%40b": plain + "- - z-rest"} {
+		t.Run("guarded value "+guarded, func(t *testing.T) {
+			t.Parallel()
+			broken := strings.Replace(queryRoute("b-guarded", "/", guarded, "web"), "backendRefs:", "timeouts: soon, backendRefs:", 1)
+			plane := newControlPlane(t, "", nil)
+			routesOf := func(input manifests) string {
+				p := plane.serve(input.load(t))
+				var names []string
+				for _, query := range []string{"q=a@b&x=1", "x=1", "q=a%40b&x=1", "q=a%40b", "q=c"} {
+					request, err := simulator.ParseRequest("GET", "http://a.test:8081/?"+query, nil)
+					if err != nil {
+						t.Fatal(err)
+					}
+					name := "-"
+					if o := simulator.Simulate(p, request).Outcomes[0]; len(o.Clusters) > 0 {
+						name = o.Matched.Origins[0].Name
+					}
+					names = append(names, name)
+				}
+				return strings.Join(names, " ")
+			}
+			if got := routesOf(site.with("guarded", broken).with("p", policyOn("p", "HTTPRoute/b-guarded", officeOnly))); got != want {
+				t.Errorf("got %s, want %s", got, want)
+			}
+			if got, want := routesOf(site), plain+"a-value a-value z-rest"; got != want {
+				t.Errorf("without the rejected route: got %s, want %s", got, want)
+			}
+		})
+	}
+}

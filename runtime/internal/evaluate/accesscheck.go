@@ -20,6 +20,7 @@ type accessCheck struct {
 	// unguarded is the comparer of closeUnguarded.
 	unguarded   access.Comparer
 	closer      access.Closer
+	copies      unintendedCopies
 	lostTargets losttarget.Tracker
 	// overLimit are the rejections of the objects over a Tenant's limit, in a stable order.
 	overLimit []*rejection
@@ -36,7 +37,9 @@ func (f *Fallback) attach(c *translators.Compiler) (isNew bool) {
 		return false
 	}
 	f.access = accessCheck{compiler: c}
-	c.Restrict(func(p *ir.Program) *ir.Program { return f.cascade.apply(f.access.closer.Apply(p)) })
+	c.Restrict(func(p *ir.Program) *ir.Program {
+		return f.cascade.apply(f.access.closer.Apply(f.access.copies.remove(p)))
+	})
 	if t := customTranslatorOf(c); t != nil {
 		t.UseHistory(f.outputHistory)
 	}
@@ -58,6 +61,8 @@ type comparison struct {
 	requested []ir.Closure
 	// closing collects the requests to close.
 	closing []access.Widening
+	// copiesChanged is set if the compiler must remove other unintendedCopies than in the last round.
+	copiesChanged bool
 }
 
 // checkAccess withdraws each fallback that is more open than its object asks for, and closes the requests that remain too open.
@@ -86,7 +91,8 @@ func (f *Fallback) checkAccess(in *round) (again bool) {
 	c.closeLostTargets(f.baseline(), f.imported.Lost)
 	c.closeDefaulted(widenings)
 	c.closeRequested()
-	return f.access.closer.Set(c.closing, in.result.Intermediate.Degraded.Omitted)
+	closuresChanged := f.access.closer.Set(c.closing, in.result.Intermediate.Degraded.Omitted)
+	return closuresChanged || c.copiesChanged
 }
 
 func (f *Fallback) newComparison(in *round) *comparison {
@@ -106,11 +112,14 @@ func (f *Fallback) newComparison(in *round) *comparison {
 	c.drafted = append(c.drafted, f.access.overLimit...)
 	if len(c.drafted) == 0 {
 		f.access.countIdleRound()
+		c.copiesChanged, f.access.copies.routes = len(f.access.copies.routes) > 0, nil
 		return c
 	}
 	f.access.idle = 0
 	intended := f.access.intent.compile(in, c.drafted)
 	c.intended, c.intendedDiagnostics = f.access.intent.aligner.align(intended.Program, c.served), intended.Diagnostics
+	c.copiesChanged = f.access.copies.update(c.intended, c.served)
+	c.served = f.access.copies.remove(c.served)
 	c.requested = append(c.requested, closuresNotIn(stages.Closures, intended.Intermediate.Closures)...)
 	return c
 }

@@ -19,7 +19,7 @@
 //  1. Validate the changed resources on Envoy (validation.go).
 //  2. Turn the errors of the source, the compiler and Envoy into rejections (unreadable.go, collect.go, units.go, secret.go).
 //  3. Choose an action for each rejection (choose.go), or retry it if its cause may be gone (retry.go). A change ends the round.
-//  4. Compile the intended configuration (intent.go, limits.go) and find the widenings (accesscheck.go). Find the rejections that explain
+//  4. Compile the intended configuration (intent.go, limits.go, queries.go) and find the widenings (accesscheck.go). Find the rejections that explain
 //     each one (causes.go) and have authority over its requests (authority.go).
 //  5. Withdraw the previous versions that are too open, or else close the requests. A change ends the round.
 //  6. Report the fallbacks (report.go), record the served versions (history.go), and offer them to other replicas (shared.go).
