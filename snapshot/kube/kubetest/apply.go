@@ -174,9 +174,10 @@ func (c *Client) TryApply(o *unstructured.Unstructured) (*unstructured.Unstructu
 // Apply applies every object of a YAML stream, and waits until its CRDs are served.
 func (c *Client) Apply(stream string) {
 	c.t.Helper()
+	storedVersions := sync.OnceValue(c.storedVersions)
 	for _, o := range Objects(c.t, []byte(stream)) {
 		if o.GetKind() == "CustomResourceDefinition" {
-			c.applyCRD(o)
+			c.applyCRD(o, storedVersions()[o.GetName()])
 		} else {
 			c.mustApply(o)
 		}
@@ -190,31 +191,41 @@ func (c *Client) mustApply(o *unstructured.Unstructured) {
 	}
 }
 
-// appliedCRDs maps the result of storedVersion to the manifest that produced that version.
+// appliedCRDs maps the result of versionOf to the manifest that produced that version.
 var appliedCRDs sync.Map
 
 // applyCRD skips a CRD that is unchanged since the same manifest was applied. Most tests of a shared cluster start with the same
 // CRDs, which take the API server seconds.
-func (c *Client) applyCRD(o *unstructured.Unstructured) {
+func (c *Client) applyCRD(o *unstructured.Unstructured, stored string) {
 	c.t.Helper()
-	if manifest, found := appliedCRDs.Load(c.storedVersion(o)); found && reflect.DeepEqual(manifest, o) {
+	if manifest, found := appliedCRDs.Load(stored); found && reflect.DeepEqual(manifest, o) {
 		return
 	}
 	c.mustApply(o)
 	c.served(o)
-	if version := c.storedVersion(o); version != "" {
-		appliedCRDs.Store(version, o)
+	if crd, err := c.metadata.Resource(crdResource).Get(context.Background(), o.GetName(), metav1.GetOptions{}); err == nil {
+		appliedCRDs.Store(versionOf(crd), o)
 	}
 }
 
-// storedVersion returns the UID and resourceVersion of a CRD, or "" if it cannot be read.
-func (c *Client) storedVersion(crd *unstructured.Unstructured) string {
-	crds := c.metadata.Resource(crd.GroupVersionKind().GroupVersion().WithResource("customresourcedefinitions"))
-	stored, err := crds.Get(context.Background(), crd.GetName(), metav1.GetOptions{})
+var crdResource = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
+
+func versionOf(crd metav1.Object) string {
+	return string(crd.GetUID()) + "/" + crd.GetResourceVersion()
+}
+
+// storedVersions returns the version of each CRD by its name, or nil if they cannot be read. The API server lists them from its
+// cache, but decodes a whole CRD from etcd for each get.
+func (c *Client) storedVersions() map[string]string {
+	list, err := c.metadata.Resource(crdResource).List(context.Background(), metav1.ListOptions{})
 	if err != nil {
-		return ""
+		return nil
 	}
-	return string(stored.UID) + "/" + stored.ResourceVersion
+	versions := map[string]string{}
+	for _, crd := range list.Items {
+		versions[crd.Name] = versionOf(&crd)
+	}
+	return versions
 }
 
 func (c *Client) served(o *unstructured.Unstructured) {
