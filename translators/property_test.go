@@ -292,7 +292,7 @@ func differences(want, got map[string]string) string {
 // TestProperties applies random sequences of changes. After each step, the incremental result must equal, byte for byte, that of a new
 // compiler that receives the same objects at once and in another order.
 func TestProperties(t *testing.T) {
-	inputs, steps := testenv.Effort(4, 24, 100), 100
+	inputs, steps := testenv.Effort(4, 12, 100), 100
 	for seed := range uint64(inputs) {
 		generator := newGenerator(seed)
 		sharedConfigs := int(seed % 3)

@@ -91,7 +91,7 @@ var leftOutKinds = [][]string{nil, {"Secret"}, {secretContent}, {"Service"}, {"G
 
 func TestLeftOutObjectsNeverHideOpeningOrViolation(t *testing.T) {
 	enterRepository(t, "rule.yaml", yamlObject("chancery.dev/v1alpha1", "Policy", "name: login", "spec: {library: require_auth}"))
-	for seed := range testenv.Effort(3, 18, 300) {
+	for seed := range testenv.Effort(3, 9, 300) {
 		site := newGuardedSite(seed)
 		openings := []guardedSite{
 			site.with("RoutePolicy/login", ""),

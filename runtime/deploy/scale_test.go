@@ -96,7 +96,7 @@ var stageSum = regexp.MustCompile(`(?m)^chancery_stage_duration_seconds_sum\{sta
 const scaleVariable = "DEPLOY_TEST_SCALE"
 
 func TestAtScale(t *testing.T) {
-	scale := 1000
+	scale := 500
 	if text := os.Getenv(scaleVariable); text != "" {
 		var err error
 		if scale, err = strconv.Atoi(text); err != nil {

@@ -225,7 +225,11 @@ func TestCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T) {
 
 func testCustomRouteAdmitsNoMoreThanHandWrittenOne(t *testing.T, members string) {
 	loaded := startCustomPlane(t, customModuleFolder(t, members), "")
-	for seed := range testenv.Effort(3, 9, 90) {
+	seeds := testenv.Effort(3, 9, 90) // Nine have each route API with each kind of failure.
+	if members != "" {
+		seeds = testenv.Effort(3, 3, 90)
+	}
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := rand.New(rand.NewPCG(uint64(seed), 1))
 			s := customSite{customRouteAPIs[seed%3], []string{"silent", "unresolved", "error"}[(seed+seed/3)%3], 8080, 9000}

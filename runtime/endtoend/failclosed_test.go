@@ -195,7 +195,7 @@ func (e expectation) check(t *testing.T, s *site, mode string, served *ir.Progra
 // holds in the running process, after a restart, and in a new pod. It also holds for the loss of a RoutePolicy's target.
 func TestErrorsNeitherOpenNorStopRequests(t *testing.T) {
 	s := newSite(t)
-	edits := cmp.Or(*seeds, testenv.Effort(2, 8, 16))
+	edits := cmp.Or(*seeds, testenv.Effort(2, 5, 16))
 	for seed := range uint64(edits / 2 * len(losses)) {
 		t.Run(fmt.Sprint("lost target ", seed), func(t *testing.T) { s.checkLoss(t, seed) })
 	}

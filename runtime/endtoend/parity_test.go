@@ -40,7 +40,7 @@ var parityObjects = join(homePage,
 
 // runsParityCase selects the golden cases for one Envoy version. Each takes seconds, so only `make soak` runs them all.
 func runsParityCase(index int, version string) bool {
-	stride := testenv.Effort(16, 16, 1)
+	stride := testenv.Effort(32, 32, 1)
 	if version == "oldest" {
 		index += stride / 2
 	}

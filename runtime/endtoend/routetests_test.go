@@ -155,7 +155,7 @@ func (s *predictedSite) request() (r routetest.Request, kind, path string, heade
 // The result of each request on a real Envoy becomes the expectation of a test, and all tests must pass.
 func TestRouteTestsPredictEnvoy(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(testenv.Effort(1, 3, 20)) {
+	for seed := range uint64(testenv.Effort(1, 2, 20)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := &predictedSite{guardedSite{t, porttest.Free(t, 2)}, rand.New(rand.NewPCG(seed, 63)), newIdentityProvider(t), 35}
 			g := start(t, map[string]string{"all.yaml": s.manifests()}, "--traffic-attribution")

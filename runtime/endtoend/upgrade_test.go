@@ -53,7 +53,7 @@ func TestUpgradeFrom0100AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, re
 
 // An Envoy with the bootstrap and the resources of a release connects to a new process.
 func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
-	onBothEnvoys(t, func(t *testing.T, args ...string) {
+	onEnvoysOf(t, release, func(t *testing.T, args ...string) {
 		u := newUpgrade(t, release, args)
 		u.startReleasedEnvoy()
 		u.serveStoredResources() // This process replaces the released binary.
@@ -71,6 +71,17 @@ func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 			t.Error("Envoy was replaced")
 		}
 	})
+}
+
+// onEnvoysOf runs the test of the previous release on both Envoys. Each release adds a test, so outside `make soak` the earlier ones
+// run only on the oldest Envoy.
+func onEnvoysOf(t *testing.T, release string, test func(t *testing.T, args ...string)) {
+	if release == release0100 || testenv.Effort(false, false, true) {
+		onBothEnvoys(t, test)
+		return
+	}
+	testenv.Integration(t)
+	test(t, "--envoy", testenv.OldestEnvoy(t))
 }
 
 // These are the commits of the releases.

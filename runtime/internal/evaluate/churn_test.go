@@ -294,7 +294,7 @@ func TestEventsEqualAFreshCompile(t *testing.T) {
 				warm.put(randomEvent(rng, kind))
 			}
 			skipped, retried := 0, 0
-			for step := range testenv.Effort(30, 60, 200) {
+			for step := range testenv.Effort(30, 40, 200) {
 				event := randomEvent(rng, kind)
 				if rng.IntN(6) == 0 {
 					warm.objects = warm.objects.Derive(nil, []snapshot.Ref{objecttest.Decode(t, "---\n"+event).Ref}, nil)

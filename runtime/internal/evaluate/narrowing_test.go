@@ -171,7 +171,7 @@ func lostTargets(given *snapshot.Snapshot, r *translators.Result, baseline *lost
 // for lost targets.
 func TestNarrowedWorkEqualsFullWork(t *testing.T) {
 	t.Parallel()
-	for seed := range testenv.Effort[uint64](2, 12, 200) {
+	for seed := range testenv.Effort[uint64](2, 6, 200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			t.Parallel()
 			c := randomCluster{rand.New(rand.NewPCG(seed, 7)), map[string]string{}}

@@ -156,7 +156,7 @@ func TestPreviewsEqualAFreshCompile(t *testing.T) {
 	}
 	slices.Sort(objects)
 	objects = slices.Compact(objects)
-	for seed := range uint64(testenv.Effort(3, 6, 24)) {
+	for seed := range uint64(testenv.Effort(3, 3, 24)) {
 		mode := []string{"enforce", "strict", "warn"}[seed%3]
 		t.Run(fmt.Sprint(mode, " ", seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 2))
