@@ -16,11 +16,13 @@ func CheckRenewal(previous, next *snapshot.Object, mayBeCA bool) error {
 	if !wasSecret || !isSecret {
 		return nil
 	}
+	name := secretName{next.Namespace, next.Name}
+	// If the key pair is unusable in both versions, the Secret can serve only as a CA bundle.
+	isOnlyCA := mayBeCA && checkKeyPair(before, name) != nil && checkKeyPair(after, name) != nil
 	check := checkCABundle
-	if hasKey(before) {
+	if hasKey(before) && !isOnlyCA {
 		check = checkKeyPair
 	}
-	name := secretName{next.Namespace, next.Name}
 	if check(before, name) != nil {
 		return nil
 	}
