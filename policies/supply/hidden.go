@@ -65,7 +65,7 @@ func (s *source) loaded(all []*source) tree {
 // belongsToTool reports whether a file is a rule for Regal, or has settings such as those of an editor.
 func (t tree) belongsToTool(name string) bool {
 	if path.Ext(name) == ".rego" {
-		return strings.Contains("/"+name, "/.regal/")
+		return strings.Contains("/"+name, "/.regal/") && !t.isRegoPolicy(name)
 	}
 	mayBeDamagedManifest := bytes.Contains(t[name], []byte("apiVersion"))
 	return !isData(name) && !mayBeDamagedManifest && len(t.objectsIn(name)) == 0
@@ -99,9 +99,13 @@ func (t tree) objectsIn(name string) []*snapshot.Object {
 	return append(j.Objects, j.gatekeeper...)
 }
 
-// refersTo reports whether a file has the name of a package, or reads its parent, as "import data.chancery.route" does.
+// refersTo reports whether a file has the name of a package, or reads an ancestor, as "import data.chancery.route" does.
 func (t tree) refersTo(pkg string) bool {
-	reference, err := regexp.Compile(`\b` + regexp.QuoteMeta(pkg) + `\b|\bdata/` + regexp.QuoteMeta(path.Dir(pkg)) + `[^\w/]`)
+	pattern := `\b` + regexp.QuoteMeta(pkg) + `\b`
+	for parent := path.Dir(pkg); parent != "." && parent != "/"; parent = path.Dir(parent) {
+		pattern += `|\bdata/` + regexp.QuoteMeta(parent) + `[^\w/]`
+	}
+	reference, err := regexp.Compile(pattern)
 	if err != nil { // The name is not valid UTF-8, so no file can use the package.
 		return false
 	}

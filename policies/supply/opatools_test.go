@@ -254,6 +254,8 @@ func TestHiddenDirectoriesOfAnArchive(t *testing.T) {
 		"draft with a test":           {files{"a.rego": open, ".drafts/b.rego": draft, ".drafts/b_test.rego": denying("draft", "test_b if deny")}, "CH-POLICY-090, error: open"},
 		"draft with a like name":      {files{"a.rego": denying("drafted", `deny contains "a"`), ".drafts/b.rego": draft}, "CH-POLICY-090, error: a"},
 		"rule for Regal":              {files{"a.rego": open, ".regal/rules/b.rego": "package custom.regal.rules.b\nb := regal.last([])\n"}, "error: open"},
+		"policy among Regal's rules":  {files{"a.rego": open, ".regal/b.rego": draft}, "CH-POLICY-090, error: open"},
+		"import of an ancestor":       {files{"a.rego": denying("a", "import data.chancery as c\ndeny contains c.admission.list.names[_]"), ".gen/h.rego": list}, "error: listed"},
 		"none.yaml":                   {files{"none.yaml": "", ".drafts/b.rego": draft}, "CH-POLICY-090"},
 		"only data":                   {files{"data.yaml": "a: 1", ".vscode/settings.json": "{ // not JSON\n"}, ""},
 		"only settings":               {files{".regal/config.yaml": "rules: {}"}, "CH-POLICY-086"},
