@@ -190,3 +190,26 @@ func TestRejectedRouteLeavesEncodedRequestsToLaterRules(t *testing.T) {
 		})
 	}
 }
+
+func TestClosedBranchTakesNoEncodedRequestsFromAGuardedRoute(t *testing.T) {
+	t.Parallel()
+	const unknownFilter = "filters: [{type: ExtensionRef, extensionRef: {group: example.com, kind: X, name: x}}]"
+	input := manifests{"site": join(guardedSite{ports: []int{8080, 8081}}.listeners(), service("web", &backend{port: 1})),
+		"value": queryRoute("value", "/", "a@b", "web"), "wider": queryRoute("wider", "/", "", "web"),
+		"p": policyOn("p", "HTTPRoute/wider", officeOnly)}
+	input = input.edited(t, "value", "port: 80}", "port: 80}, {name: web, port: 80, "+unknownFilter+"}")
+	p := newControlPlane(t, "", nil).serve(input.load(t))
+	for value, want := range map[string]string{"a@b": "value value", "a%40b": "wider"} {
+		request, err := simulator.ParseRequest("GET", "http://a.test:8081/?q="+value, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var got []string
+		for _, o := range simulator.Simulate(p, request).Outcomes {
+			got = append(got, o.Matched.Origins[0].Name)
+		}
+		if strings.Join(got, " ") != want {
+			t.Errorf("%s reaches %v, want %s", value, got, want)
+		}
+	}
+}

@@ -110,6 +110,7 @@ func isExact(v ir.ValueMatch) bool { return v.Kind == ir.ValueExact && !v.Invert
 
 func (c *queryCache) widen(routes []*ir.Route) (out rewrittenList) {
 	var replacements []*ir.Route
+	hasKeeper := false
 	for i, r := range routes {
 		out.routes = append(out.routes, r)
 		if !hasEncodableQuery(r) {
@@ -119,7 +120,9 @@ func (c *queryCache) widen(routes []*ir.Route) (out rewrittenList) {
 			c.routes.Entries[r] = withEncodedQuery(r, c.limit)
 		}
 		wide := c.routes.Entries[r]
-		switch keeper := keeperOfEncoded(r, wide, routes[i+1:]); {
+		keeper := keeperOfEncoded(r, wide, routes[i+1:])
+		hasKeeper = hasKeeper || keeper != nil
+		switch {
 		case keeper == nil:
 			if wide != r {
 				replacements = append(replacements, wide)
@@ -128,9 +131,14 @@ func (c *queryCache) widen(routes []*ir.Route) (out rewrittenList) {
 		case !sameRule(keeper, r): // A rule can list the encoded value itself.
 			out.diagnostics = append(out.diagnostics, noteUnencoded(r, "a later route keeps those requests")...)
 		}
-		if endsSplit(routes, i) {
-			out.routes, replacements = append(out.routes, replacements...), nil
+		if !endsSplit(routes, i) {
+			continue
 		}
+		// A closed branch alone must not take its share of the requests that a later route keeps.
+		if !hasKeeper {
+			out.routes = append(out.routes, replacements...)
+		}
+		replacements, hasKeeper = nil, false
 	}
 	return out
 }
