@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -58,7 +59,7 @@ func (srv *process) demoCommand() *cobra.Command {
 				end()
 				return &cli.Status{Code: cli.ExitUsage, Err: err}
 			}
-			err := srv.serve(ctx, append(paths, dir), func(at gateway.Addresses) { srv.greet(paths[0], guide, at) })
+			err := srv.serve(ctx, append(paths, dir), func(at gateway.Addresses) { srv.greet(strings.Join(paths, " and "), guide, at) })
 			end()
 			if failed := <-backends; err == nil && failed != nil {
 				err = cli.Failure("%w", failed)
@@ -101,7 +102,7 @@ Chancery and Envoy are up, serving %[1]s.
   https://account.localhost:8443   TLS with a self-signed certificate
   http://%-25[2]s diagnostics page: routes, tenants, policies, Wasm modules
 
-%[3]sEdits in %[1]s take effect while the demo runs. Press Ctrl-C to stop.
+%[3]sEdits of those files take effect while the demo runs. Press Ctrl-C to stop.
 
 `, path, at.Health, guide)
 }
