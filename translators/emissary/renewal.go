@@ -19,6 +19,11 @@ func CheckRenewal(previous, next *snapshot.Object, mayBeCA bool) error {
 	name := secretName{next.Namespace, next.Name}
 	// If the key pair is unusable in both versions, the Secret can serve only as a CA bundle.
 	isOnlyCA := mayBeCA && checkKeyPair(before, name) != nil && checkKeyPair(after, name) != nil
+	if isOnlyCA && hasKey(before) && checkCAEntry(before, name) == nil {
+		if err := checkCAEntry(after, name); err != nil {
+			return err
+		}
+	}
 	check := checkCABundle
 	if hasKey(before) && !isOnlyCA {
 		check = checkKeyPair
@@ -50,6 +55,11 @@ func checkKeyPair(s *snapshot.Secret, name secretName) error {
 		return newSecretError(pair.code, pair.text, name)
 	}
 	return nil
+}
+
+// checkCAEntry checks only ca.crt, which is the entry that Gateway API reads. checkCABundle prefers tls.crt.
+func checkCAEntry(s *snapshot.Secret, name secretName) error {
+	return checkCABundle(&snapshot.Secret{Data: map[string][]byte{"ca.crt": s.Data["ca.crt"]}}, name)
 }
 
 func checkCABundle(s *snapshot.Secret, name secretName) error {

@@ -47,6 +47,7 @@ func TestCheckRenewal(t *testing.T) {
 		{"Istio", data{"cert-chain.pem": cert, "key.pem": key}, data{"cert-chain.pem": other, "key.pem": key}, false, "does not match"},
 		{"unusable before", data{"tls.crt": other, "tls.key": key}, data{"tls.key": key}, false, ""},
 		{"CA next to an unusable pair", data{"tls.key": "a", "ca.crt": cert}, data{"tls.key": "a", "ca.crt": "a"}, true, "holds no PEM block"},
+		{"ca.crt next to a valid tls.crt", data{"tls.crt": cert, "tls.key": "a", "ca.crt": cert}, data{"tls.crt": cert, "tls.key": "a", "ca.crt": "a"}, true, "holds no PEM block"},
 		{"repaired pair", data{"tls.key": "a", "ca.crt": cert}, data{"tls.crt": cert, "tls.key": key, "ca.crt": "a"}, true, ""},
 		{"one invalid CA", ca, data{"ca.crt": cert[:99] + "\n" + other}, true, ""},
 		{"no valid CA", ca, data{"ca.crt": cert[:99]}, false, "holds no PEM block"},
