@@ -8,65 +8,63 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
 )
 
-// CheckRenewal returns an error if the previous version of a Secret has a key pair or CA bundle that the front ends can use, and
-// the next version does not. mayBeCA is true if the next version can be meant as a CA bundle, which needs no key.
-func CheckRenewal(previous, next *snapshot.Object, mayBeCA bool) error {
-	before, wasSecret := previous.Spec.(*snapshot.Secret)
-	after, isSecret := next.Spec.(*snapshot.Secret)
-	if !wasSecret || !isSecret {
+// kindKeyPair has no objects. A translation reads it to record that it needs the key pair of a Secret, and cannot use it.
+var kindKeyPair = snapshot.GroupKind{Group: "chancery.dev/unusable", Kind: "KeyPair"}
+
+// UnusableKeyPair returns the reference that a translation reads if it fails for the key pair of the Secret.
+func UnusableKeyPair(secret snapshot.Ref) snapshot.Ref {
+	return snapshot.Ref{Group: kindKeyPair.Group, Kind: kindKeyPair.Kind, Namespace: secret.Namespace, Name: secret.Name}
+}
+
+// CheckKeyPairRenewal returns an error if the previous version of a Secret has a usable key pair, and the next version does not.
+func CheckKeyPairRenewal(previous, next *snapshot.Object) error {
+	return checkRenewal(previous, next, checkKeyPair)
+}
+
+// CheckCARenewal is CheckKeyPairRenewal for the CA bundle. A version with a usable key pair passes, so that a certificate's renewal
+// is never held back.
+func CheckCARenewal(previous, next *snapshot.Object) error {
+	if checkKeyPair(next) == nil {
 		return nil
 	}
-	name := secretName{next.Namespace, next.Name}
-	// If the key pair is unusable in both versions, the Secret can serve only as a CA bundle.
-	isOnlyCA := mayBeCA && checkKeyPair(before, name) != nil && checkKeyPair(after, name) != nil
-	if isOnlyCA && hasKey(before) && checkCAEntry(before, name) == nil {
-		if err := checkCAEntry(after, name); err != nil {
-			return err
-		}
+	if err := checkRenewal(previous, next, checkCABundle); err != nil {
+		return err
 	}
-	check := checkCABundle
-	if hasKey(before) && !isOnlyCA {
-		check = checkKeyPair
-	}
-	if check(before, name) != nil {
+	return checkRenewal(previous, next, checkCAEntry)
+}
+
+func checkRenewal(previous, next *snapshot.Object, check func(*snapshot.Object) error) error {
+	if check(previous) != nil {
 		return nil
 	}
-	// A backend's client certificate is optional, so a Secret can give it up although its CA is not in use.
-	isCA := mayBeCA || hasOnlyCA(after)
-	if isCA && !hasKey(after) && after.Type != "kubernetes.io/tls" {
-		check = checkCABundle
-	}
-	return check(after, name)
+	return check(next)
 }
 
-func hasKey(s *snapshot.Secret) bool {
-	_, key := keyPairOf(s)
-	return len(key) > 0
-}
-
-// hasOnlyCA is false if tls.crt is empty, because that is the result of a failed renewal.
-func hasOnlyCA(s *snapshot.Secret) bool {
-	_, hasCertificate := s.Data["tls.crt"]
-	return !hasCertificate && len(s.Data["ca.crt"]) > 0
-}
-
-func checkKeyPair(s *snapshot.Secret, name secretName) error {
-	if pair := parsePair(keyPairOf(s)); pair.code != nil {
-		return newSecretError(pair.code, pair.text, name)
+func checkKeyPair(o *snapshot.Object) error {
+	if pair := parsePair(keyPairOf(contentOf(o))); pair.code != nil {
+		return newSecretError(pair.code, pair.text, secretName{o.Namespace, o.Name})
 	}
 	return nil
 }
 
-// checkCAEntry checks only ca.crt, which is the entry that Gateway API reads. checkCABundle prefers tls.crt.
-func checkCAEntry(s *snapshot.Secret, name secretName) error {
-	return checkCABundle(&snapshot.Secret{Data: map[string][]byte{"ca.crt": s.Data["ca.crt"]}}, name)
-}
+// checkCABundle checks the entry that Emissary's resources read, which is tls.crt if the Secret has both.
+func checkCABundle(o *snapshot.Object) error { return checkAnchors(o, caBundleOf(contentOf(o))) }
 
-func checkCABundle(s *snapshot.Secret, name secretName) error {
+// checkCAEntry checks the entry that all other resources read.
+func checkCAEntry(o *snapshot.Object) error { return checkAnchors(o, contentOf(o).Data["ca.crt"]) }
+
+func checkAnchors(o *snapshot.Object, text []byte) error {
 	// An expired bundle is usable too, so neither the time nor the warning matters.
-	bundle, _ := cabundle.Certificates(caBundleOf(s), time.Time{}, &snapshot.View{})
+	bundle, _ := cabundle.Certificates(text, time.Time{}, &snapshot.View{})
 	if _, err := parseCertificates(bundle); err != nil {
-		return fmt.Errorf("the CA certificate (ca.crt or tls.crt) of Secret %s %w", name, err)
+		return fmt.Errorf("the CA certificate (ca.crt or tls.crt) of Secret %s %w", secretName{o.Namespace, o.Name}, err)
 	}
 	return nil
+}
+
+func contentOf(o *snapshot.Object) *snapshot.Secret {
+	if s, ok := o.Spec.(*snapshot.Secret); ok {
+		return s
+	}
+	return &snapshot.Secret{}
 }

@@ -30,7 +30,7 @@ func TestCheckRenewal(t *testing.T) {
 	for _, c := range []struct {
 		name           string
 		previous, next data
-		mayBeCA        bool
+		asCA           bool
 		want           string
 	}{
 		{"byte order marks", pair, data{"tls.crt": "\ufeff" + cert + "\ufeff" + other, "tls.key": "\ufeff" + key}, false, ""},
@@ -41,7 +41,8 @@ func TestCheckRenewal(t *testing.T) {
 		{"wrong label", pair, data{"tls.crt": cert, "tls.key": labeled("PRIVATE KEY")}, false, "wrong PEM label"},
 		{"lost key", pair, data{"tls.crt": cert}, false, "is empty or missing"},
 		{"key removed from a CA", pair, data{"tls.crt": cert}, true, ""},
-		{"client certificate removed", pair, ca, false, ""},
+		{"client certificate removed", pair, ca, true, ""},
+		{"ca.crt next to a renewed pair", data{"tls.crt": cert, "tls.key": key, "ca.crt": cert}, pair, true, ""},
 		{"key pair emptied", pair, data{"ca.crt": cert, "tls.crt": "", "tls.key": ""}, false, "is empty or missing"},
 		{"no-break spaces", pair, data{"tls.crt": cert + strings.Replace(other, "\n-----END", "\u00a0\n-----END", 1), "tls.key": key}, false, ""},
 		{"Istio", data{"cert-chain.pem": cert, "key.pem": key}, data{"cert-chain.pem": other, "key.pem": key}, false, "does not match"},
@@ -50,8 +51,8 @@ func TestCheckRenewal(t *testing.T) {
 		{"ca.crt next to a valid tls.crt", data{"tls.crt": cert, "tls.key": "a", "ca.crt": cert}, data{"tls.crt": cert, "tls.key": "a", "ca.crt": "a"}, true, "holds no PEM block"},
 		{"repaired pair", data{"tls.key": "a", "ca.crt": cert}, data{"tls.crt": cert, "tls.key": key, "ca.crt": "a"}, true, ""},
 		{"one invalid CA", ca, data{"ca.crt": cert[:99] + "\n" + other}, true, ""},
-		{"no valid CA", ca, data{"ca.crt": cert[:99]}, false, "holds no PEM block"},
-		{"credentials", data{"auth": "a"}, data{}, false, ""},
+		{"no valid CA", ca, data{"ca.crt": cert[:99]}, true, "holds no PEM block"},
+		{"credentials", data{"auth": "a"}, data{}, true, ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			secret := func(d data) *snapshot.Object {
@@ -61,7 +62,11 @@ func TestCheckRenewal(t *testing.T) {
 				}
 				return &snapshot.Object{Ref: snapshot.Ref{Namespace: "app", Name: "s"}, Spec: s}
 			}
-			err := CheckRenewal(secret(c.previous), secret(c.next), c.mayBeCA)
+			check := CheckKeyPairRenewal
+			if c.asCA {
+				check = CheckCARenewal
+			}
+			err := check(secret(c.previous), secret(c.next))
 			if (err == nil) != (c.want == "") || !strings.Contains(fmt.Sprint(err), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

@@ -101,6 +101,7 @@ func (l *translation) certificate(path string, n secretName) (name string, withC
 	cert, key := keyPairOf(s)
 	pair := l.f.pairs.check(cert, key)
 	if pair.code != nil {
+		l.v.Get(kindKeyPair, n.namespace, n.name)
 		return "", false, newSecretError(pair.code, pair.text, n)
 	}
 	now := l.f.options.Now()

@@ -22,28 +22,33 @@ func (f *Fallback) collectSecrets(in *round) {
 		if previous == nil || previous.Hash == o.Hash {
 			continue
 		}
-		servesCA, pairIsUnused := in.servesCA(o.Ref), !f.mayServeKeyPair(o.Ref)
-		if servesCA && pairIsUnused {
-			continue // Damage to an unused key pair must not keep a removed CA trusted.
-		}
-		if err := emissary.CheckRenewal(previous, o, servesCA || pairIsUnused); err != nil {
+		if err := in.checkRenewal(previous, o); err != nil {
 			f.reject(in, o.Ref).markInvalid("the new certificate cannot be used: "+err.Error(), "")
 		}
 	}
 }
 
+// checkRenewal returns an error if the edit of a Secret damaged a part that the round needs. Damage to another part does not count:
+// an unused key pair must not keep a removed CA trusted.
+func (in *round) checkRenewal(previous, next *snapshot.Object) error {
+	if in.mayRead(emissary.UnusableKeyPair(next.Ref)) {
+		if err := emissary.CheckKeyPairRenewal(previous, next); err != nil {
+			return err
+		}
+	}
+	if mayLackCA := in.mayRead(next.Ref) && !in.servesCA(next.Ref); mayLackCA {
+		return emissary.CheckCARenewal(previous, next)
+	}
+	return nil
+}
+
+// mayRead is false if no translation of the round has read the reference.
+func (in *round) mayRead(ref snapshot.Ref) bool { return in.compiler == nil || in.compiler.Reads(ref) }
+
 // servesCA reports whether the compiled configuration takes CA certificates from a Secret.
 func (in *round) servesCA(secret snapshot.Ref) bool {
 	return slices.ContainsFunc(in.result.Program.Secrets, func(s *ir.Secret) bool {
 		return len(s.CA) > 0 && slices.Contains(s.Sources, secret)
-	})
-}
-
-// mayServeKeyPair reports whether the last served configuration has the key pair of a Secret. After a restart, that is unknown.
-func (f *Fallback) mayServeKeyPair(secret snapshot.Ref) bool {
-	served := f.state.Load().Baseline.Program
-	return served == nil || slices.ContainsFunc(served.Secrets, func(s *ir.Secret) bool {
-		return len(s.Key) > 0 && slices.Contains(s.Sources, secret)
 	})
 }
 

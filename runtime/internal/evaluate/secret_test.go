@@ -90,19 +90,27 @@ func TestDamageToAnUnusedKeyPairKeepsNoPreviousSecret(t *testing.T) {
 		"CA without a certificate": {asCA, secret("s", cert[:99], nil), true},
 		"CA and served key pair":   {"tlsSecret: {name: s}, tls: {ca_secret: s}", secret("s", cutOff, nextKey), true},
 		"served without a key":     {"tlsSecret: {name: s}", secret("s", next, nil), true},
+		"served with a wrong key":  {"tlsSecret: {name: s}", secret("s", next, key), true},
+		"unused with a wrong key":  {"tlsSecret: {name: server}", secret("s", next, key), false},
 		"unused without a key":     {"tlsSecret: {name: server}", secret("s", next, nil), false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			objects := common + emissaryLine("Host", "secure", "hostname: example.com, "+c.host)
-			r := newTestProcess(t, nil, t.TempDir())
-			r.serve(clusterState(t, objects+secret("s", cert, key)))
-			r.serve(clusterState(t, objects+c.edit))
-			isRejected := slices.ContainsFunc(r.diagnostics, func(d snapshot.Diagnostic) bool {
-				return d.Object.Name == "s" && d.Severity == snapshot.Error
-			})
-			if isRejected != c.keepsPrevious {
-				t.Errorf("the edit is rejected: %t, want %t: %v", isRejected, c.keepsPrevious, r.diagnostics)
+			for _, restarts := range []bool{false, true} {
+				dir := t.TempDir()
+				r := newTestProcess(t, nil, dir)
+				r.serve(clusterState(t, objects+secret("s", cert, key)))
+				if restarts {
+					r = newTestProcess(t, nil, dir)
+				}
+				r.serve(clusterState(t, objects+c.edit))
+				isRejected := slices.ContainsFunc(r.diagnostics, func(d snapshot.Diagnostic) bool {
+					return d.Object.Name == "s" && d.Severity == snapshot.Error
+				})
+				if isRejected != c.keepsPrevious {
+					t.Errorf("with a restart: %t, the edit is rejected: %t, want %t: %v", restarts, isRejected, c.keepsPrevious, r.diagnostics)
+				}
 			}
 		})
 	}
