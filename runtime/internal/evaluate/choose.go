@@ -132,7 +132,7 @@ func (x *rejection) hidesTargets() bool {
 
 // reviewPrevious returns the action for an object whose previous version the round compiled.
 func (in *round) reviewPrevious(x *rejection) action {
-	if in.previousIsDenied(x) || in.previousIsNoBetter(x) {
+	if in.previousIsDenied(x) || in.previousIsNoBetter(x) || in.previousRestoresNoPart(x) {
 		x.previousFailed = true
 	}
 	if x.hasUsablePrevious() {

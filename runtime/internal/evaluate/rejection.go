@@ -54,6 +54,8 @@ type rejection struct {
 	document *salvage.Document
 	// generated are the objects that a Wasm module made of written.
 	generated []*snapshot.Object
+	// intactParts are the key pairs and CA bundles that written still serves, if it is a damaged Secret.
+	intactParts []string
 	// claimIsClosed means that a Wasm module cannot translate written, and that no other version may replace it.
 	claimIsClosed bool
 

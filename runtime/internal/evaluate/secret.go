@@ -15,7 +15,7 @@ import (
 // with a revoked API key would pass.
 func (f *Fallback) collectSecrets(in *round) {
 	for o := range in.given.List(snapshot.KindSecret) {
-		if x := f.rejections[o.Ref]; x != nil && x.class != notRejected {
+		if x := f.rejections[o.Ref]; x != nil && (x.class != notRejected || x.previousFailed) {
 			continue
 		}
 		previous := f.previousOf(o)
@@ -23,33 +23,54 @@ func (f *Fallback) collectSecrets(in *round) {
 			continue
 		}
 		if err := in.checkRenewal(previous, o); err != nil {
-			f.reject(in, o.Ref).markInvalid("the new certificate cannot be used: "+err.Error(), "")
+			x := f.reject(in, o.Ref)
+			x.markInvalid("the new certificate cannot be used: "+err.Error(), "")
+			x.intactParts = in.servedParts(o.Ref)
 		}
 	}
 }
 
-// checkRenewal returns an error if the edit of a Secret damaged a part that the round needs. Damage to another part does not count:
-// an unused key pair must not keep a removed CA trusted.
+// checkRenewal returns an error if the edit of a Secret damaged a part that the round may need.
 func (in *round) checkRenewal(previous, next *snapshot.Object) error {
-	if in.mayRead(emissary.UnusableKeyPair(next.Ref)) {
+	if in.mayRead(emissary.UnusableKeyPair(next.Ref)) && !in.becameCABundle(next) {
 		if err := emissary.CheckKeyPairRenewal(previous, next); err != nil {
 			return err
 		}
 	}
-	if mayLackCA := in.mayRead(next.Ref) && !in.servesCA(next.Ref); mayLackCA {
+	if in.mayRead(next.Ref) {
 		return emissary.CheckCARenewal(previous, next)
 	}
 	return nil
 }
 
+// becameCABundle reports whether a Secret that is served has given up its key. Its previous version could trust a removed CA.
+func (in *round) becameCABundle(o *snapshot.Object) bool {
+	s, ok := o.Spec.(*snapshot.Secret)
+	if !ok || s.Type == "kubernetes.io/tls" {
+		return false
+	}
+	hasKey := len(s.Data["tls.key"]) > 0 || len(s.Data["key.pem"]) > 0
+	return !hasKey && len(in.servedParts(o.Ref)) > 0
+}
+
 // mayRead is false if no translation of the round has read the reference.
 func (in *round) mayRead(ref snapshot.Ref) bool { return in.compiler == nil || in.compiler.Reads(ref) }
 
-// servesCA reports whether the compiled configuration takes CA certificates from a Secret.
-func (in *round) servesCA(secret snapshot.Ref) bool {
-	return slices.ContainsFunc(in.result.Program.Secrets, func(s *ir.Secret) bool {
-		return len(s.CA) > 0 && slices.Contains(s.Sources, secret)
-	})
+// servedParts returns the names of the key pairs and CA bundles that the compiled configuration takes from a Secret.
+func (in *round) servedParts(secret snapshot.Ref) (names []string) {
+	for _, s := range in.result.Program.Secrets {
+		if slices.Contains(s.Sources, secret) {
+			names = append(names, s.Name)
+		}
+	}
+	return names
+}
+
+// previousRestoresNoPart reports whether the previous version of a Secret only holds back the intact parts of the new one.
+// Damage to an unused key pair must not keep a removed CA trusted.
+func (in *round) previousRestoresNoPart(x *rejection) bool {
+	isRestored := func(name string) bool { return !slices.Contains(x.intactParts, name) }
+	return len(x.intactParts) > 0 && !slices.ContainsFunc(in.servedParts(x.ref), isRestored)
 }
 
 // renewedSecrets returns the edited Secrets behind a certificate that Envoy rejected, if they have a previous version. The unit's
