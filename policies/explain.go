@@ -28,6 +28,8 @@ type Verdict struct {
 	Findings      []snapshot.Diagnostic
 	// Changes are the fields that policies set.
 	Changes []Change
+	// Mutated is the object's JSON after the Changes, including the fields that Chancery does not read. Only Review sets it.
+	Mutated json.RawMessage
 	// Inputs are the object's routes and hosts as route and host policies receive them.
 	Inputs []json.RawMessage
 }
@@ -46,6 +48,7 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 		Denied:   e.decision.denied,
 		Findings: e.decision.diags,
 		Changes:  e.mutation.changes,
+		Mutated:  e.mutation.text,
 	}
 	for _, m := range a.claimsInvolving(e) {
 		if m == nil {

@@ -25,6 +25,8 @@ type mutation struct {
 	changes []Change
 	notes   []snapshot.Diagnostic
 	errors  []mutationError
+	// text is Verdict.Mutated.
+	text []byte
 }
 
 // mutationError is an invalid mutation, which denies the object.
@@ -37,6 +39,7 @@ type mutationError struct {
 type Change struct {
 	Path string `json:"path"`
 	// Steps are the keys and indexes of the path. If a parent was absent, the change is that parent with all its content.
+	// An index is that of the object as written, and an appended item follows the written ones.
 	Steps []string `json:"-"`
 	// Old and New are JSON; nil for a field that is absent.
 	Old    json.RawMessage `json:"old,omitempty"`
@@ -49,6 +52,8 @@ type Change struct {
 type operation struct {
 	result engine.Result
 	patch.Operation
+	// place is set once the operation has changed the object.
+	place patch.Place
 }
 
 const dottedKeyHelp = "if a key contains dots, use a JSON pointer such as /metadata/labels/app.kubernetes.io~1name"
@@ -63,7 +68,7 @@ func (sel *policySelection) parseOperation(r engine.Result) (operation, string) 
 		}
 	}
 	parsed, problem := patch.Parse(r.Value)
-	o := operation{r, parsed}
+	o := operation{result: r, Operation: parsed}
 	if problem == "" {
 		sel.operations.Store(r.Rule, o)
 	}
@@ -87,8 +92,8 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 		return e.document
 	}
 	document := e.document
-	var before, doc any // the decoded object, as written and as mutated so far
-	var text []byte     // doc as JSON
+	var draft *patch.Draft
+	var text []byte // draft as JSON
 	var applied []operation
 	for round := 0; ; round++ {
 		input := a.input(e.object, document, document == e.document)
@@ -99,16 +104,14 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 		if len(ops) == 0 || len(e.mutation.errors) > 0 {
 			break
 		}
-		if doc == nil {
+		if draft == nil {
 			original := a.textOf(e.object)
 			if onlyUnusedDefaults(original, ops) {
 				break
 			}
-			doc = patch.Decode(original)
-			before = doc
+			draft = patch.NewDraft(original)
 		}
-		var effective []operation
-		doc, effective = e.applyOperations(doc, ops)
+		effective := e.applyOperations(draft, ops)
 		if len(effective) == 0 || len(e.mutation.errors) > 0 {
 			break
 		}
@@ -121,7 +124,7 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 		}
 		applied = append(applied, effective...)
 		var err error
-		if text, err = json.Marshal(doc); err != nil {
+		if text, err = draft.EndRound(); err != nil {
 			e.rejectMutation(effective[0].result, codeInvalidMutation, "", err.Error(), "")
 			break
 		}
@@ -130,26 +133,26 @@ func (a *Admitter) mutate(ctx context.Context, e *objectState) *index.Document {
 	if len(applied) == 0 || len(e.mutation.errors) > 0 {
 		return e.document
 	}
-	return a.acceptMutation(e, before, doc, text, applied, document)
+	return a.acceptMutation(e, draft, text, applied, document)
 }
 
-// applyOperations returns the document after the operations, and the operations that changed it.
-func (e *objectState) applyOperations(doc any, ops []operation) (result any, effective []operation) {
+// applyOperations returns the operations that changed the draft.
+func (e *objectState) applyOperations(draft *patch.Draft, ops []operation) (effective []operation) {
 	for _, o := range ops {
 		if wouldCloseGateway(e.object, o) {
 			continue
 		}
-		next, changed, err := patch.Apply(doc, o.Operation)
+		place, changed, err := draft.Apply(o.Operation)
 		if err != nil {
 			e.rejectMutation(o.result, codeScope, o.DottedPath(), "cannot be applied: "+err.Error(), "")
 			continue
 		}
 		if changed {
-			doc = next
+			o.place = place
 			effective = append(effective, o)
 		}
 	}
-	return doc, effective
+	return effective
 }
 
 // wouldCloseGateway reports whether the operation sets a field that a Gateway or ListenerSet does not have, for example because
@@ -229,7 +232,8 @@ func (a *Admitter) collectOperations(e *objectState, results []engine.Result) []
 	return e.resolveConflicts(ops)
 }
 
-// resolveConflicts returns the operations that win all their conflicts. The higher priority wins, and equal priorities are an error.
+// resolveConflicts returns the operations that win all their conflicts. The higher priority wins, and equal priorities are an error,
+// except between appends. An append of a lower priority waits for the next round, so that its rule sees the other item.
 func (e *objectState) resolveConflicts(ops []operation) []operation {
 	out := make([]operation, 0, len(ops))
 	for i, o := range ops {
@@ -239,7 +243,8 @@ func (e *objectState) resolveConflicts(ops []operation) []operation {
 				continue
 			}
 			priority, otherPriority := o.result.Policy.Spec.Priority, other.result.Policy.Spec.Priority
-			if priority > otherPriority {
+			appendTogether := priority == otherPriority && o.IsAppend() && other.IsAppend()
+			if priority > otherPriority || appendTogether {
 				continue
 			}
 			wins = false
@@ -259,7 +264,7 @@ func (e *objectState) resolveConflicts(ops []operation) []operation {
 
 // acceptMutation decodes and validates the mutated document, and records the changes. It returns the original document if the
 // result is invalid.
-func (a *Admitter) acceptMutation(e *objectState, before, doc any, text []byte, applied []operation, document *index.Document) *index.Document {
+func (a *Admitter) acceptMutation(e *objectState, draft *patch.Draft, text []byte, applied []operation, document *index.Document) *index.Document {
 	o, diags := api.Decode(text, e.object.Source, nil)
 	if o == nil {
 		for _, d := range diags {
@@ -278,7 +283,10 @@ func (a *Admitter) acceptMutation(e *objectState, before, doc any, text []byte, 
 	}
 	o.Parent, o.APIVersion = e.object.Parent, e.object.APIVersion
 	e.mutated = o
-	e.recordChanges(before, doc, applied)
+	if a.review != nil && a.review.ref == o.Ref {
+		e.mutation.text = text
+	}
+	e.recordChanges(draft, applied)
 	return document
 }
 
@@ -295,32 +303,18 @@ func lastOperationOn(applied []operation, path string) operation {
 	return applied[0]
 }
 
-// withNewParents shortens a path to its outermost part that the original document lacks, because that part is new as a whole.
-func withNewParents(original any, path []string) []string {
-	for len(path) > 1 {
-		parent := path[:len(path)-1]
-		if _, existed := patch.FieldAt(original, parent); existed {
-			break
-		}
-		path = parent
-	}
-	return path
-}
-
 // recordChanges records each changed field, and attributes it to the last operation on it.
-func (e *objectState) recordChanges(before, after any, applied []operation) {
+func (e *objectState) recordChanges(draft *patch.Draft, applied []operation) {
 	seen := map[string]bool{}
 	for _, op := range slices.Backward(applied) {
-		path := withNewParents(before, op.Path)
-		c := Change{
-			Path:   strings.Join(path, "."),
-			Steps:  path,
-			Old:    patch.Lookup(before, path),
-			New:    patch.Lookup(after, path),
-			Policy: op.result.Policy.ID,
-			Rule:   op.result.Rule.Position.String(),
+		// If another round replaces the whole list, an index does not name the same item before and after.
+		if op.place.InList && slices.ContainsFunc(applied, op.isBelow) {
+			continue
 		}
-		if seen[c.Path] {
+		c := Change{Policy: op.result.Policy.ID, Rule: op.result.Rule.Position.String()}
+		c.Steps, c.Old, c.New = draft.Change(op.place)
+		c.Path = strings.Join(c.Steps, ".")
+		if seen[c.Path] || bytes.Equal(c.Old, c.New) {
 			continue
 		}
 		seen[c.Path] = true
@@ -328,18 +322,30 @@ func (e *objectState) recordChanges(before, after any, applied []operation) {
 		if field, _ := op.UnknownField(e.object.GroupKind()); field != "" && len(field) <= len(op.DottedPath()) {
 			continue // it has a warning instead
 		}
-		was := "was absent"
-		if c.Old != nil {
-			was = "was " + string(c.Old)
-		}
-		message := fmt.Sprintf("policy %s set %s to %s (%s)", c.Policy, c.Path, c.New, was)
-		if c.New == nil {
-			message = fmt.Sprintf("policy %s removed %s (%s)", c.Policy, c.Path, was)
-		}
-		note := policyDiagnostic(e.object, snapshot.Info, codeMutated, op.result.Policy, op.result.Rule, op.DottedPath(), message, "")
+		path := strings.Join(op.place.Path, ".")
+		note := policyDiagnostic(e.object, snapshot.Info, codeMutated, op.result.Policy, op.result.Rule, path, op.describe(c), "")
 		e.mutation.notes = append(e.mutation.notes, note)
 	}
 	slices.SortFunc(e.mutation.changes, func(a, b Change) int { return strings.Compare(a.Path, b.Path) })
+}
+
+// isBelow reports whether the other operation has changed a parent of this one's place.
+func (o operation) isBelow(other operation) bool {
+	path, parent := o.place.Path, other.place.Path
+	return len(parent) < len(path) && slices.Equal(parent, path[:len(parent)])
+}
+
+// describe returns the message for the operation's change.
+func (o operation) describe(c Change) string {
+	switch {
+	case c.New == nil:
+		return fmt.Sprintf("policy %s removed %s (was %s)", c.Policy, c.Path, c.Old)
+	case c.Old != nil:
+		return fmt.Sprintf("policy %s set %s to %s (was %s)", c.Policy, c.Path, c.New, c.Old)
+	case o.IsAppend() && len(c.Steps) == len(o.Path):
+		return fmt.Sprintf("policy %s appended %s to %s", c.Policy, c.New, strings.Join(c.Steps[:len(c.Steps)-1], "."))
+	}
+	return fmt.Sprintf("policy %s set %s to %s (was absent)", c.Policy, c.Path, c.New)
 }
 
 // Changes returns the fields that policies changed in the object, sorted by path.

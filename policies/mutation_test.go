@@ -150,3 +150,42 @@ mutate contains {"op": "set", "path": "metadata.labels.timeout", "value": sprint
 		}
 	}
 }
+
+func TestListMutationsNameTheItemsThatChange(t *testing.T) {
+	const head = `# METADATA
+# custom:
+#   match: {kinds: [Mapping]}
+#   writes: [spec.allow_upgrade]
+package chancery.admission.p
+list := input.object.spec.allow_upgrade
+`
+	remove := func(condition string) string {
+		return `mutate contains {"op": "remove", "path": sprintf("spec.allow_upgrade[%d]", [i])} if { some i, item in list; ` + condition + " }\n"
+	}
+	const appendD = `mutate contains {"op": "set", "path": "/spec/allow_upgrade/-", "value": "d"} if not "d" in list` + "\n"
+	const replace = `mutate contains {"op": "set", "path": "spec.allow_upgrade", "value": ["x", "y"]} if "a" in list` + "\n"
+	for name, c := range map[string]struct{ rules, want, notes string }{
+		"two removals":       {remove(`item != "c"`), `["c"]`, `removed L.0 (was "a"); removed L.1 (was "b")`},
+		"one item twice":     {remove(`item == "a"`) + remove(`item < "b"`), `["b","c"]`, `removed L.0 (was "a")`},
+		"two rounds":         {remove(`i == 0; item != "c"`), `["c"]`, `removed L.0 (was "a"); removed L.1 (was "b")`},
+		"removal and append": {remove(`item == "b"`) + appendD, `["a","c","d"]`, `appended "d" to L; removed L.1 (was "b")`},
+		"one append twice":   {appendD + appendD, `["a","b","c","d"]`, `appended "d" to L`},
+		"a replaced list":    {replace + remove(`item == "x"`), `["y"]`, `set L to ["y"] (was ["a","b","c"])`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, found := admitter(rules("p.rego", head+c.rules)).Admit(snapshotOf(t, mapping("x", "m", ", allow_upgrade: [a, b, c]")))
+			o := out.Get(snapshot.GroupKind{Group: snapshot.EmissaryGroup, Kind: "Mapping"}, "x", "m")
+			if o == nil || !strings.Contains(string(o.Raw), c.want) {
+				t.Fatalf("the list is not %s\n%s", c.want, lines(found))
+			}
+			var notes []string
+			for _, d := range found {
+				notes = append(notes, strings.NewReplacer("policy p ", "", "spec.allow_upgrade", "L").Replace(d.Message))
+			}
+			slices.Sort(notes)
+			if got := strings.Join(notes, "; "); got != c.notes {
+				t.Errorf("got %s, want %s", got, c.notes)
+			}
+		})
+	}
+}

@@ -49,6 +49,9 @@ func Parse(result []byte) (Operation, string) {
 // DottedPath returns the path for messages. It is ambiguous if a key contains dots.
 func (o Operation) DottedPath() string { return strings.Join(o.Path, ".") }
 
+// IsAppend reports whether the operation adds an item to the end of a list.
+func (o Operation) IsAppend() bool { return o.Op == "set" && o.Path[len(o.Path)-1] == "-" }
+
 // Conflicts reports whether two operations overlap and are not identical.
 func Conflicts(a, b Operation) bool {
 	n := min(len(a.Path), len(b.Path))
@@ -58,12 +61,8 @@ func Conflicts(a, b Operation) bool {
 	return len(a.Path) != len(b.Path) || a.Op != b.Op || !reflect.DeepEqual(a.Value, b.Value)
 }
 
-// Apply performs one operation and reports whether it changed the document. It copies the nodes on the path, so doc is
+// descend performs an operation below a node, and reports whether that changed it. It copies the nodes on the path, so at is
 // unchanged.
-func Apply(doc any, o Operation) (any, bool, error) {
-	return descend(doc, o.Path, o)
-}
-
 func descend(at any, path []string, o Operation) (any, bool, error) {
 	step, last := path[0], len(path) == 1
 	switch node := at.(type) {
@@ -85,7 +84,9 @@ func descend(at any, path []string, o Operation) (any, bool, error) {
 			return next, true, nil
 		case !exists && o.Op == "remove":
 			return at, false, nil
-		case !exists || child == nil:
+		case child == nil && len(path) == 2 && o.IsAppend():
+			child = []any{}
+		case child == nil:
 			child = map[string]any{}
 		}
 		changed, modified, err := descend(child, path[1:], o)
@@ -97,16 +98,17 @@ func descend(at any, path []string, o Operation) (any, bool, error) {
 		return next, true, nil
 	case []any:
 		i, err := strconv.Atoi(step)
-		if step == "-" && last && o.Op == "set" {
+		if last && o.IsAppend() {
 			return append(slices.Clip(node), o.Value), true, nil
 		}
 		if err != nil || i < 0 || i >= len(node) {
-			return at, false, fmt.Errorf("%q is not a valid index for a list of length %d", step, len(node))
+			return at, false, indexError(step, len(node))
 		}
 		next := slices.Clone(node)
 		if last {
 			if o.Op == "remove" {
-				return slices.Delete(next, i, i+1), true, nil
+				next[i] = removedItem{}
+				return next, !isRemoved(node[i]), nil
 			}
 			if o.Op == "default" || reflect.DeepEqual(node[i], o.Value) {
 				return at, false, nil
@@ -119,6 +121,10 @@ func descend(at any, path []string, o Operation) (any, bool, error) {
 		return next, modified, err
 	}
 	return at, false, fmt.Errorf("cannot access field %q of a value that is not an object", step)
+}
+
+func indexError(step string, length int) error {
+	return fmt.Errorf("%q is not a valid index for a list of length %d", step, length)
 }
 
 func copied(m map[string]any) map[string]any {
@@ -164,10 +170,10 @@ func FieldAt(at any, path []string) (value any, found bool) {
 // Lookup returns the JSON of a field, or nil if it is absent.
 func Lookup(doc any, path []string) json.RawMessage {
 	at, found := FieldAt(doc, path)
-	if !found {
+	if !found || isRemoved(at) {
 		return nil
 	}
-	text, err := json.Marshal(at)
+	text, err := json.Marshal(withoutRemoved(at))
 	if err != nil {
 		return nil
 	}

@@ -1,7 +1,6 @@
 package patch
 
 import (
-	"encoding/json"
 	"testing"
 )
 
@@ -21,12 +20,12 @@ func TestApply(t *testing.T) {
 		if problem != "" {
 			t.Fatalf("%s: %s", operation, problem)
 		}
-		doc := Decode([]byte(original))
-		out, changed, err := Apply(doc, o)
-		if got, _ := json.Marshal(out); err != nil || string(got) != want || changed != (want != original) {
+		draft := NewDraft([]byte(original))
+		_, changed, err := draft.Apply(o)
+		if got, _ := draft.EndRound(); err != nil || string(got) != want || changed != (want != original) {
 			t.Errorf("%s: got %s, %t, %v; want %s", operation, got, changed, err, want)
 		}
-		if after := Lookup(doc, nil); string(after) != original {
+		if after := Lookup(draft.original, nil); string(after) != original {
 			t.Errorf("%s changed its argument to %s", operation, after)
 		}
 	}
