@@ -76,7 +76,7 @@ func (f *FrontEnd) ClientCAWithWarning(o *snapshot.Object, name string, v *snaps
 		return nil, "", problem
 	}
 	ca, warning := cabundle.Certificates(secret.Data["ca.crt"], f.options.Now(), v)
-	if _, err := parseCertificates(ca); err != nil {
+	if err := cabundle.Validate(ca); err != nil {
 		return nil, "", fmt.Errorf("key ca.crt of Secret %s: %w", id, err)
 	}
 	crl, from := secret.Data["ca.crl"], []ir.Origin{source.Ref}

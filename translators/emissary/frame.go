@@ -2,6 +2,7 @@ package emissary
 
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -59,7 +60,7 @@ func (f *FrontEnd) Certificate(o *snapshot.Object, path, namespace, name string,
 // Anchors builds an IR Secret from PEM CA certificates. An error message has no subject, as in "is empty or missing", so
 // that the caller can add one.
 func Anchors(name string, text []byte, origins ...ir.Origin) (*ir.Secret, error) {
-	if _, err := parseCertificates(text); err != nil {
+	if err := cabundle.Validate(text); err != nil {
 		return nil, err
 	}
 	return &ir.Secret{Name: name, CA: text, Fingerprint: fingerprint(text, nil), Origins: origins}, nil

@@ -56,7 +56,7 @@ func checkCAEntry(o *snapshot.Object) error { return checkAnchors(o, contentOf(o
 func checkAnchors(o *snapshot.Object, text []byte) error {
 	// An expired bundle is usable too, so neither the time nor the warning matters.
 	bundle, _ := cabundle.Certificates(text, time.Time{}, &snapshot.View{})
-	if _, err := parseCertificates(bundle); err != nil {
+	if err := cabundle.Validate(bundle); err != nil {
 		return fmt.Errorf("the CA certificate (ca.crt or tls.crt) of Secret %s %w", secretName{o.Namespace, o.Name}, err)
 	}
 	return nil

@@ -173,7 +173,7 @@ func (p *keyPairCache) check(cert, key []byte) checkedPair {
 }
 
 func parsePair(cert, key []byte) checkedPair {
-	leaf, err := parseCertificates(cert)
+	leaf, err := cabundle.ParseChain(cert)
 	if err != nil {
 		return checkedPair{code: codeTLSMaterial, text: "the certificate (tls.crt) of Secret %s " + err.Error()}
 	}
@@ -211,33 +211,6 @@ func damagedCertificate(chain []byte) int {
 
 // comparableKey is implemented by all public keys of the standard library.
 type comparableKey interface{ Equal(crypto.PublicKey) bool }
-
-// parseCertificates checks a PEM chain and returns its first certificate.
-func parseCertificates(text []byte) (first *x509.Certificate, err error) {
-	if len(bytes.TrimSpace(text)) == 0 {
-		return nil, errors.New("is empty or missing")
-	}
-	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
-			break
-		}
-		if block.Type != "CERTIFICATE" && block.Type != "TRUSTED CERTIFICATE" {
-			continue
-		}
-		cert, err := x509.ParseCertificate(block.Bytes)
-		if err != nil {
-			return nil, errors.New("holds a PEM block that is not a valid certificate")
-		}
-		if first == nil {
-			first = cert
-		}
-	}
-	if first == nil {
-		return nil, errors.New("holds no PEM block of type CERTIFICATE")
-	}
-	return first, nil
-}
 
 func parseKey(text []byte) (crypto.Signer, error) {
 	if len(bytes.TrimSpace(text)) == 0 {
@@ -329,7 +302,7 @@ func (l *translation) caCertificates(ca secretName, crl *secretName) (name strin
 	if problem != "" {
 		l.warn(codeTLSMaterial, "", fmt.Sprintf("the CA bundle of Secret %s %s", ca, problem), "")
 	}
-	if _, err := parseCertificates(text); err != nil {
+	if err := cabundle.Validate(text); err != nil {
 		return "", nil, newSecretError(codeTLSMaterial, "the CA certificate (ca.crt or tls.crt) of Secret %s %s", ca, err)
 	}
 	if flag, has := s.Data["cert_required"]; has {

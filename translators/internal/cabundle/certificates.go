@@ -3,18 +3,13 @@ package cabundle
 
 import (
 	"bytes"
-	"crypto/x509"
-	"encoding/pem"
 	"fmt"
-	"regexp"
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
-
-var certificateBlock = regexp.MustCompile(`-----BEGIN CERTIFICATE-----[^-]*(-----END CERTIFICATE-----\r?\n?)?`)
 
 // Certificates returns a CA bundle in a form in which Envoy trusts every valid CA, and a message about its problems that follows
 // the name of the bundle. It keeps other PEM blocks, because they can be revocation lists. A bundle without a readable certificate
@@ -25,38 +20,39 @@ var certificateBlock = regexp.MustCompile(`-----BEGIN CERTIFICATE-----[^-]*(----
 // cross-signed CA also has the name and key of another.
 func Certificates(bundle []byte, now time.Time, v *snapshot.View) (usable []byte, problem string) {
 	bundle = ir.WithoutByteOrderMarks(bundle)
+	blocks := blocksOf(bundle)
 	var problems []string
-	readable := map[string]*x509.Certificate{} // by the text of the block
 	currentNames := map[string]bool{}
-	for i, text := range certificateBlock.FindAll(bundle, -1) {
-		ca := ir.FirstCertificate(text)
-		if ca == nil {
-			problems = append(problems, fmt.Sprintf("has an invalid certificate at position %d", i+1))
-			continue
-		}
-		readable[string(text)] = ca
+	for i, ca := range blocks {
 		switch {
-		case isCurrent(ca, now):
-			currentNames[ca.Subject.String()] = true
-			v.ExpireAt(ca.NotAfter.Add(time.Nanosecond))
-		case now.Before(ca.NotBefore):
-			v.ExpireAt(ca.NotBefore)
+		case !ca.isReadable:
+			problems = append(problems, fmt.Sprintf("has an invalid certificate at position %d", i+1))
+		case ca.isCurrent(now):
+			currentNames[ca.subject] = true
+			v.ExpireAt(ca.notAfter.Add(time.Nanosecond))
+		case now.Before(ca.notBefore):
+			v.ExpireAt(ca.notBefore)
 		}
 	}
-	if len(readable) == 0 {
+	if len(problems) == len(blocks) {
 		return bundle, ""
 	}
-	usable = certificateBlock.ReplaceAllFunc(bundle, func(text []byte) []byte {
-		ca := readable[string(text)]
-		if ca == nil {
-			return []byte("\n")
+	usable = make([]byte, 0, len(bundle))
+	copied := 0
+	for _, ca := range blocks {
+		usable = append(usable, bundle[copied:ca.start]...)
+		copied = ca.end
+		hidesRenewal := !ca.isCurrent(now) && currentNames[ca.subject]
+		switch {
+		case !ca.isReadable, hidesRenewal:
+			usable = append(usable, '\n')
+		case ca.rewritten != nil:
+			usable = append(usable, ca.rewritten...)
+		default:
+			usable = append(usable, bundle[ca.start:ca.end]...)
 		}
-		if hidesRenewal := !isCurrent(ca, now) && currentNames[ca.Subject.String()]; hidesRenewal {
-			return []byte("\n")
-		}
-		// Envoy rejects a whole bundle for one block with an empty line, or without a final newline.
-		return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: ca.Raw})
-	})
+	}
+	usable = append(usable, bundle[copied:]...)
 	// Envoy also reads the blocks of "openssl x509 -trustout", which certificateBlock does not match.
 	hasOtherCAs := bytes.Contains(bundle, []byte("BEGIN TRUSTED CERTIFICATE"))
 	switch {
@@ -66,8 +62,4 @@ func Certificates(bundle []byte, now time.Time, v *snapshot.View) (usable []byte
 		problem = allowlist.Summary(problems) + "; only the valid certificates are trusted"
 	}
 	return bytes.TrimLeft(usable, "\r\n"), problem
-}
-
-func isCurrent(c *x509.Certificate, now time.Time) bool {
-	return !now.Before(c.NotBefore) && !now.After(c.NotAfter)
 }

@@ -60,3 +60,21 @@ func TestBundleChangesWhenItsCAExpires(t *testing.T) {
 		t.Errorf("after the expiry, got\n%s", got)
 	}
 }
+
+func TestKnownBundleIsNotParsedAgain(t *testing.T) {
+	const size = 50
+	var bundle []byte
+	for range size {
+		bundle = append(bundle, newCA("a", time.Now().Add(time.Hour))...)
+	}
+	// Parsing one certificate takes dozens of allocations. AllocsPerRun does not count its first run.
+	allocations := testing.AllocsPerRun(3, func() {
+		usable, _ := Certificates(bundle, time.Now(), &snapshot.View{})
+		if err := Validate(usable); err != nil {
+			t.Error(err)
+		}
+	})
+	if allocations >= size {
+		t.Errorf("a known bundle of %d CAs takes %.0f allocations", size, allocations)
+	}
+}
