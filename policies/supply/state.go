@@ -32,6 +32,8 @@ type Revision struct {
 	RolledBack bool `json:"rolledBack,omitempty"`
 	// Rejected is set for a revision that did not load and was never active.
 	Rejected bool `json:"rejected,omitempty"`
+	// Undone is set if a rollback has returned to an earlier revision, and this one has not been active since.
+	Undone bool `json:"undone,omitempty"`
 
 	sources []content
 	supply  *policies.Supply

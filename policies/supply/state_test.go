@@ -131,3 +131,47 @@ func TestRollback(t *testing.T) {
 		t.Errorf("the next change does not end the rollback: %q", found(w.Current()))
 	}
 }
+
+func TestRollbackSkipsUndoneRevisions(t *testing.T) {
+	// A number publishes that revision, and "<" rolls back. want is the result of a further rollback, or "" for an error.
+	for steps, want := range map[string]string{
+		"2 < 3":         "1",
+		"2 < 3 restart": "1",
+		"2 < 3 <":       "",
+		"2 3 <":         "1",
+		"2 < 3 4 <":     "1",
+		"2 3 <1 4":      "1",
+		"2 3 <1 <3":     "1",
+		"2 < <2 3":      "2",
+		"2 < 3 <2 4":    "2",
+	} {
+		t.Run(steps, func(t *testing.T) {
+			dir, state := writeDir(t, map[string]string{"a.rego": rego, ".manifest": `{"revision": "v1"}`}), t.TempDir()
+			w := run(t, dir, state, nil)
+			for i, step := range strings.Fields(steps) {
+				var err error
+				switch {
+				case step == "restart":
+					w = run(t, dir, state, nil)
+				case step == "<":
+					err = w.Rollback("")
+				case step[0] == '<':
+					err = w.Rollback("v" + step[1:])
+				default: // The size changes too, because the time of two writes can be equal.
+					put(t, dir, ".manifest", `{"revision": "v`+step+`"}`+strings.Repeat(" ", i+1))
+					w.look(t.Context(), false)
+				}
+				if err != nil {
+					t.Fatal(err)
+				}
+			}
+			got := ""
+			if w.Rollback("") == nil {
+				got = w.Current().Revision[1:]
+			}
+			if got != want {
+				t.Errorf("got revision %q, want %q", got, want)
+			}
+		})
+	}
+}

@@ -168,7 +168,7 @@ func (w *Watcher) Revisions() []Revision {
 }
 
 // Rollback puts a kept revision back in force, until the paths hold something else than now. It is named by its digest, the
-// begin of that, or its bundle's revision; "" is the one before the one in force.
+// begin of that, or its bundle's revision; "" is the last one before the active one that no rollback has undone.
 func (w *Watcher) Rollback(which string) error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -208,6 +208,10 @@ func (w *Watcher) rollback(which string) error {
 		r.supply = s
 	}
 	w.prepare(r.supply)
+	r.Undone = false
+	for _, later := range w.record.Revisions[slices.Index(w.record.Revisions, r)+1:] {
+		later.Undone = !later.Rejected
+	}
 	if r.Digest == w.newest.Digest {
 		w.record.Chosen, w.record.Instead = "", ""
 		w.current.Store(w.newest)
@@ -226,7 +230,12 @@ func (w *Watcher) find(which string) (*Revision, error) {
 		if at <= 0 {
 			return nil, errors.New("no revision before the active one is stored")
 		}
-		return all[at-1], nil
+		for _, r := range slices.Backward(all[:at]) {
+			if !r.Undone {
+				return r, nil
+			}
+		}
+		return nil, errors.New("rollbacks have undone all earlier revisions; to activate one again, name it as `chancery status` does")
 	}
 	var found []*Revision
 	for _, r := range all {

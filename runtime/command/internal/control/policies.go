@@ -41,7 +41,8 @@ func PolicyRollbackCommand(env *cli.Env) *cobra.Command {
 		Short: "Activate an earlier policy revision in a running Chancery",
 		Long: `Activates a stored revision of --policies in the Chancery on this machine (see --health-port and --state-dir).
 The rollback takes effect immediately and persists across restarts until the policies change. REVISION is a bundle
-revision or a digest prefix from "chancery status". The default is the revision before the active one.
+revision or a digest prefix from "chancery status". The default is the most recently active earlier revision that no
+rollback has undone.
 
 Exit codes: 0 success, 1 revision not found, 3 Chancery is unreachable.`,
 		Example: `  chancery policy rollback
@@ -101,6 +102,8 @@ func writeRevisions(out io.Writer, all []supply.Revision) error {
 			state = "rejected"
 		case r.InForce:
 			state = "active"
+		case r.Undone:
+			state = "undone"
 		}
 		bundle := r.Bundle
 		if bundle == "" {
