@@ -72,6 +72,7 @@ func TestClusterFlag(t *testing.T) {
 		t.Helper()
 		return againstCluster(t, c.Config(), ns, stdin, line, exit, texts...)
 	}
+	run("", "check --cluster", 1, "note: namespace "+ns+" has no running installation")
 
 	g := entrypoint(t, c.Config(), port, "--namespace", ns, "--single-namespace")
 	g.ready()

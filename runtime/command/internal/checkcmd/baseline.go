@@ -43,12 +43,12 @@ func compileBaseline(ctx context.Context, in *discover.Reader, basePolicies []st
 	if err != nil {
 		return nil, err
 	}
-	noteUnreachable(base)
+	noteUnreachable(base, sess.Input.FromCluster)
 	head, err := sess.Preview(ctx, sess.Config(), sides[1], t)
 	if err != nil {
 		return nil, err
 	}
-	noteUnreachable(head)
+	noteUnreachable(head, sess.Input.FromCluster)
 	found := baseline.Unexcused(baseline.Revision{Result: base.Result, Paths: sess.Input.Baseline}, baseline.Revision{Result: head.Result, Paths: paths})
 	note := "the baseline excuses " + report.Count(len(head.Diagnostics)-len(found), "diagnostic")
 	if sess.Settings.Policies != "" && len(basePolicies) == 0 {

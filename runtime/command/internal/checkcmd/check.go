@@ -120,7 +120,7 @@ func check(ctx context.Context, in *discover.Reader, basePolicies []string) (*ch
 	}
 	r := &checkResult{diagnostics: discover.NewDiagnostics()}
 	err := in.Each(ctx, func(p discover.Part) error {
-		noteUnreachable(p.Result)
+		noteUnreachable(p.Result, in.Input.FromCluster)
 		r.diagnostics.Add(p.Name, p.Diagnostics...)
 		r.timings = append(r.timings, p.Timings)
 		return nil
@@ -129,9 +129,14 @@ func check(ctx context.Context, in *discover.Reader, basePolicies []string) (*ch
 	return r, err
 }
 
-// noteUnreachable adds the notes on routes that receive no requests. The server reports those in each route's status instead.
-func noteUnreachable(r *preview.Result) {
-	notes := serving.NewExplainer(r.Result).Unreachable(func(o *snapshot.Object) bool { return r.Checked(o.Ref) })
+// noteUnreachable adds the notes on routes that receive no requests, or reach no pod of a cluster. The server reports those
+// in each route's status and Events instead.
+func noteUnreachable(r *preview.Result, fromCluster bool) {
+	explainer := serving.NewExplainer(r.Result)
+	notes := explainer.Unreachable(func(o *snapshot.Object) bool { return r.Checked(o.Ref) })
+	if fromCluster {
+		notes = append(notes, explainer.MissingPodPorts()...)
+	}
 	if len(notes) > 0 {
 		evaluate.Locate(notes, r.Snapshot)
 		r.Diagnostics = snapshot.SortDiagnostics(slices.Concat(r.Diagnostics, notes))

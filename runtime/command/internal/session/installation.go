@@ -96,6 +96,7 @@ func (sess *Session) inheritFromReplicas(members []replicas.Member) error {
 		members = slices.DeleteFunc(members, func(m replicas.Member) bool { return m.Unresponsive })
 	}
 	if len(members) == 0 {
+		sess.noteNoInstallation()
 		return nil
 	}
 	newest := members[len(members)-1]
@@ -105,4 +106,18 @@ func (sess *Session) inheritFromReplicas(members []replicas.Member) error {
 	source := "the installation in namespace " + newest.Namespace
 	sess.noteInstallation("the settings of " + source)
 	return sess.Settings.Inherit(newest.Settings, source)
+}
+
+// noteNoInstallation reports that the flags select no installation. That is not an error, because a check can precede it.
+func (sess *Session) noteNoInstallation() {
+	s := sess.Settings
+	where := "the cluster"
+	switch {
+	case s.IsSet("namespace"):
+		where = "namespace " + s.Namespace
+	case !s.IsSet("ambassador-id"):
+		return
+	}
+	fmt.Fprintf(sess.Err, "note: %s has no running installation with the ID %q, so the default settings apply; "+
+		"check --namespace and --ambassador-id\n", where, s.AmbassadorID)
 }
