@@ -112,3 +112,25 @@ func TestReviewComparesLookedUpObjects(t *testing.T) {
 				exit: exitUsage, want: []string{"Chancery does not apply it"}},
 		})
 }
+
+func appDefinition(version, list string) string {
+	return yamlObject("apiextensions.k8s.io/v1", "CustomResourceDefinition", "name: apps.example.com", `spec: {group: example.com, names: {kind: App},
+ versions: [{name: `+version+`, schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, required: [other],
+ properties: {allowList: {type: string, default: `+list+`}}}}}}}]}`)
+}
+
+func TestReviewUsesTheDefaultsOfEachSidesCRD(t *testing.T) {
+	testenv.Integration(t)
+	const args, widen = "base --modules modules", "sed -i s,/24,/23, base/list.yaml"
+	app, widens := strings.Replace(appWithList, ", allowList: default", "", 1), []string{"access widens"}
+	runReviews(t, fileTexts{"modules/app.wasm": listModule(t), "modules/app.json": patientGrant, "base/app.yaml": app,
+		"base/crd.yaml": appDefinition("v1", "default"), "base/list.yaml": listIn("default", validList) + listIn("all", "cidr: 0.0.0.0/0")},
+		[]reviewCase{
+			{name: "the default is written", args: args, change: fileTexts{"base/app.yaml": appWithList}},
+			{name: "wider default list", args: args, script: widen, exit: exitErrors, want: widens},
+			{name: "another default", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v1", "all")}, exit: exitErrors, want: widens},
+			{name: "default of another version", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v2", "default")}, exit: exitErrors, want: widens},
+			{name: "a stored object", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v1", "all")},
+				base: fileTexts{"base/app.yaml": strings.Replace(app, "App, metadata: {", "App, metadata: {uid: 1-2-3, ", 1)}},
+		})
+}

@@ -8,6 +8,8 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/modules"
+	"github.com/chancery-gateway/chancery/snapshot/porttest"
+	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fuel"
@@ -181,4 +183,26 @@ func (c *controlPlane) predict(port int, address string) int {
 		return 403
 	}
 	return 200
+}
+
+func TestServeAppliesTheDefaultsOfACRD(t *testing.T) {
+	t.Parallel()
+	testenv.Integration(t)
+	s := customSite{"HTTPRoute", "error", porttest.Free(t, 1)[0], newBackend(t, "b", nil).port}
+	definition := func(guard string) string {
+		return customDocument("apiextensions.k8s.io/v1", "CustomResourceDefinition", "/apps.example.com", "", `group: example.com, names: {kind: App},
+ versions: [{name: v1, schema: {openAPIV3Schema: {type: object, properties: {spec: {type: object, properties: {guard: {default: `+guard+`}}}}}}}]`)
+	}
+	site := s.base() + strings.Replace(s.app("shop/admin", "shop.test/admin", "", ""), `guard: "", `, "", 1) +
+		customAllowList("shop/office", narrowRange, "") + customAllowList("shop/all", wideRange, "")
+	g := start(t, map[string]string{"site.yaml": site, "crd.yaml": definition("office")}, "--namespace", "app", "--modules", customModuleFolder(t, ""))
+	status := func() int {
+		response, _ := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/admin", s.port), "shop.test", nil)
+		return response.status
+	}
+	if got := status(); got != 403 {
+		t.Errorf("got status %d, want 403", got)
+	}
+	g.write("crd.yaml", definition("all"))
+	testenv.Eventually(t, "the new default applies", func() bool { return status() == 200 })
 }

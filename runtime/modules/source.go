@@ -172,7 +172,10 @@ func (e *extendedSource) updateWatchedKinds() (more bool) {
 
 // Kinds returns the kinds of objects that the live modules read in the phases lower and attach.
 func (m *Modules) Kinds() []snapshot.GroupKind {
-	set := m.host.Acquire()
-	defer set.Release()
+	set := m.fixed
+	if set == nil {
+		set = m.host.Acquire()
+		defer set.Release()
+	}
 	return append(phaseReads(set, abi.Lower).objects, phaseReads(set, abi.Attach).objects...)
 }

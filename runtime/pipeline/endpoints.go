@@ -16,7 +16,7 @@ func (p *Pipeline) tryFastPath(s *snapshot.Snapshot) bool {
 	if published == nil || p.compiler == nil || p.options.Cold || !slices.Equal(p.sourceDiagnostics, s.Findings()) {
 		return false
 	}
-	changed, ok := p.compiler.Endpoints(p.substitute(s))
+	changed, ok := p.compiler.Endpoints(p.substitute(p.defaults.Apply(s, p.compiler)))
 	if !ok {
 		return false
 	}

@@ -17,10 +17,12 @@ func (p *Pipeline) evaluate(ctx context.Context) (r *translators.Result, decisio
 	if p.compiler == nil || o.Cold {
 		p.compiler = o.NewCompiler()
 	}
-	var substituted *snapshot.Snapshot
+	var delivered, substituted *snapshot.Snapshot
 	var start time.Time
 	input := func() *snapshot.Snapshot {
-		start, substituted = time.Now(), p.substitute(p.last)
+		start = time.Now()
+		delivered = p.defaults.Apply(p.last, p.compiler)
+		substituted = p.substitute(delivered)
 		return substituted
 	}
 	r, decision, err := evaluate.Loop(ctx, backgroundCompiler{p.compiler, p}, input, func(r *translators.Result) evaluate.Decision {
@@ -35,8 +37,10 @@ func (p *Pipeline) evaluate(ctx context.Context) (r *translators.Result, decisio
 			return evaluate.Decision{}
 		}
 		defer func(start time.Time) { o.Metrics.Stage("prove", time.Since(start)) }(time.Now())
-		delivered := p.last
+		// A Wasm module that went live just before the compile has read its objects without their defaults.
+		lacksDefaults := p.defaults.Apply(p.last, p.compiler) != delivered
 		p.whileRunning(func() { decision = o.Fallback.Decide(ctx, delivered, r) }, p.receive)
+		decision.Again = decision.Again || lacksDefaults
 		return decision
 	})
 	if errors.Is(err, evaluate.ErrUnstable) {

@@ -80,6 +80,7 @@ type Pipeline struct {
 	awaitingACK       chan batch // publications that await an ACK
 	pacer             pacer
 	compiler          Compiler
+	defaults          evaluate.CRDDefaults
 	sourceDiagnostics []snapshot.Diagnostic // the source's diagnostics at the last compile
 	last              *snapshot.Snapshot    // the last snapshot that was processed, without fallbacks
 	retry             <-chan time.Time      // fires when validation is to be retried; nil if no retry is planned

@@ -170,7 +170,8 @@ func (r *Reader) compact(o *snapshot.Object) *snapshot.Object {
 	default:
 		// A policy of an experimental API, such as gateway.networking.x-k8s.io, can target a served route.
 		mayTargetRoutes := strings.HasSuffix(o.Group, ".x-k8s.io") && strings.HasSuffix(o.Kind, "Policy")
-		if builtIn(o.Group) && !r.KeepUnused && !mayTargetRoutes {
+		mayHaveDefaults := o.Kind == "CustomResourceDefinition" // for the Wasm module of a Translator
+		if builtIn(o.Group) && !r.KeepUnused && !mayTargetRoutes && !mayHaveDefaults {
 			return nil
 		}
 	}

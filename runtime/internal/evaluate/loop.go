@@ -71,10 +71,13 @@ type Evaluator struct {
 	// Rounds counts the compiles so far, and Deciding is the time spent on validation and fallbacks.
 	Rounds   int64
 	Deciding time.Duration
+
+	defaults CRDDefaults
 }
 
 // Evaluate returns the final result for the snapshot, with all diagnostics. Its counts and timings are those of the first round.
 func (e *Evaluator) Evaluate(ctx context.Context, s *snapshot.Snapshot) (*translators.Result, error) {
+	s = e.defaults.Apply(s, e.Compiler)
 	var first *translators.Result
 	input := func() *snapshot.Snapshot { return e.Fallback.Substitute(s) }
 	r, d, err := Loop(ctx, e.Compiler, input, func(r *translators.Result) Decision {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
@@ -13,8 +14,9 @@ import (
 )
 
 var (
-	_ evaluate.ModuleHost = (*modules.Modules)(nil)
-	_ modules.Watcher     = (*kube.Source)(nil)
+	_ evaluate.ModuleHost      = (*modules.Modules)(nil)
+	_ gatewayschema.KindReader = (*modules.Modules)(nil)
+	_ modules.Watcher          = (*kube.Source)(nil)
 )
 
 // validateModules makes each promotion depend on a dry run. The run has its own Envoy, because it can precede the first compile.

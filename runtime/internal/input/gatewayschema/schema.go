@@ -1,5 +1,5 @@
 // Package gatewayschema validates Gateway API objects as an API server does: against the OpenAPI schemas and CEL rules of
-// their CRDs. Schemas and rules are compiled once, on first use.
+// their CRDs. Schemas and rules are compiled once, on first use. It also fills in the defaults of custom kinds.
 package gatewayschema
 
 //go:generate go run ./generate
@@ -83,14 +83,11 @@ func WithDefaults(o *snapshot.Object) []byte {
 	if !isUnstored(o) || o.Parent != nil { // A generated object gets no defaults in a cluster either.
 		return o.Raw
 	}
-	var object map[string]any
 	v, err := validatorOf(o)
-	if err != nil || json.Unmarshal(o.Raw, &object) != nil {
+	if err != nil {
 		return o.Raw // Validate reports the error.
 	}
-	defaulting.Default(object, v.structural)
-	text, _ := json.Marshal(object) // decoded JSON
-	return text
+	return fillDefaults(o.Raw, v.structural)
 }
 
 // quotedPath matches the errors of oneOf and anyOf, which name their field only in the message.
@@ -126,24 +123,31 @@ func load(file string) (*validator, error) {
 		return nil, err
 	}
 	allowZeroAttempts(&external)
-	var props apiextensions.JSONSchemaProps
-	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(&external, &props, nil); err != nil {
+	props, structural, err := convertSchema(&external)
+	if err != nil {
 		return nil, err
 	}
-	v := &validator{}
-	if v.structural, err = schema.NewStructural(&props); err != nil {
-		return nil, err
-	}
+	v := &validator{structural: structural}
 	v.rules = extractRules(v.structural)
 	if file == "HTTPRoute.v1.json" {
 		v.rules.pathMatch().isPathMatch = true
 	}
-	openAPI, converted, err := validation.NewSchemaValidator(&props)
+	openAPI, converted, err := validation.NewSchemaValidator(props)
 	if err != nil {
 		return nil, err
 	}
 	v.openAPI, v.precheck = openAPI, schemaPrecheck(*converted, *v.structural)
 	return v, nil
+}
+
+// convertSchema returns the two forms of a schema that the API server's code uses.
+func convertSchema(external *apiextensionsv1.JSONSchemaProps) (*apiextensions.JSONSchemaProps, *schema.Structural, error) {
+	var props apiextensions.JSONSchemaProps
+	if err := apiextensionsv1.Convert_v1_JSONSchemaProps_To_apiextensions_JSONSchemaProps(external, &props, nil); err != nil {
+		return nil, nil, err
+	}
+	structural, err := schema.NewStructural(&props)
+	return &props, structural, err
 }
 
 // allowZeroAttempts accepts retry.attempts: 0, as Gateway API 1.7 does. The new fields of 1.7 pass because they are pruned.
