@@ -94,6 +94,8 @@ type Outcome struct {
 	Own, Others []snapshot.Diagnostic
 	// Caused are the violations of other objects that reject the edit.
 	Caused []snapshot.Diagnostic
+	// KeepsGuards means that no served route would lose a guard. It is set only with Edit.CompareGuards.
+	KeepsGuards bool
 	// Extends means that the object gets further parents, hosts or matches, or other targets.
 	Extends bool
 	// Effects describes how the configuration would change.
@@ -146,6 +148,8 @@ type Edit struct {
 	Object *snapshot.Object
 	// Update lets the object keep the violations with which its stored version is served.
 	Update, Deletion, DryRun bool
+	// CompareGuards asks for Outcome.KeepsGuards, which takes two more compiles.
+	CompareGuards bool
 	// Cluster, which may be nil, replaces the live snapshot.
 	Cluster *snapshot.Snapshot
 }
@@ -246,6 +250,7 @@ func (t *Trial) diagnose(ctx context.Context, e Edit, put []*snapshot.Object) (*
 		return nil, nil, err
 	}
 	out := &Outcome{Caused: caused}
+	out.KeepsGuards = e.CompareGuards && keepsGuards(t.base, r, put)
 	if len(put) > 0 {
 		out.Own = evictions(t.base, r, put[0])
 	}

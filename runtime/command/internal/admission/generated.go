@@ -2,10 +2,12 @@ package admission
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -26,12 +28,14 @@ func (a *Reviewer) evaluateGenerated(q *admissionRequest, r *admissionResponse) 
 	}
 	cluster := cmp.Or(q.cluster, a.live())
 	stored := map[snapshot.Ref]*snapshot.Object{}
-	if old, _ := decodeRequest(q.OldObject); old != nil {
-		for _, o := range a.generate(cluster, old) {
+	oldSource, _ := decodeRequest(q.OldObject)
+	if oldSource != nil {
+		for _, o := range a.generate(cluster, oldSource) {
 			stored[o.Ref] = o
 		}
 	}
 	generated := a.generate(cluster, source)
+	guardsMore := isOtherGatewaysPolicy(source) && keepsSettings(oldSource, source) && addsGuard(slices.Collect(maps.Values(stored)), generated)
 	// A policy can read the other objects, such as the RoutePolicy of a route.
 	cluster = cluster.Derive(append(slices.Clone(generated), source), nil, cluster.Findings())
 	for _, o := range generated {
@@ -49,12 +53,20 @@ func (a *Reviewer) evaluateGenerated(q *admissionRequest, r *admissionResponse) 
 				}
 			}
 		}
-		r.addPolicyResults(results, known)
+		if guardsMore && o.GroupKind() == v1alpha1.KindRoutePolicy {
+			r.holdDenials(results)
+		} else {
+			r.addPolicyResults(results, known)
+		}
 	}
 }
 
 // isBuiltIn reports whether a kind is closed to Wasm modules. Other gateways' policies are known kinds, but are translated.
 func isBuiltIn(k snapshot.GroupKind) bool { return api.Known(k) && !api.IsForeignPolicy(k) }
+
+func isOtherGatewaysPolicy(o *snapshot.Object) bool {
+	return api.IsForeignPolicy(o.GroupKind()) || o.Group == api.KindSecurityPolicy.Group
+}
 
 func (a *Reviewer) hasAdmissionPolicy() bool {
 	a.mu.Lock()
@@ -74,7 +86,11 @@ func (a *Reviewer) generate(cluster *snapshot.Snapshot, source *snapshot.Object)
 		return nil
 	}
 	defer run.End()
-	lowered := run.Lower(cluster.Derive([]*snapshot.Object{source}, nil, cluster.Findings()), isBuiltIn)
+	objects := cluster.Derive([]*snapshot.Object{source}, nil, cluster.Findings())
+	if modules, listsKinds := a.extender.(gatewayschema.KindReader); listsKinds {
+		objects = a.defaults.Apply(objects, modules)
+	}
+	lowered := run.Lower(objects, isBuiltIn)
 	if lowered.Untranslated[source.Ref] { // The output may be that of an earlier review.
 		return nil
 	}
@@ -90,8 +106,7 @@ func (a *Reviewer) generate(cluster *snapshot.Snapshot, source *snapshot.Object)
 // isOfOtherController reports whether the denial of a generated object would block only a change of another controller's traffic.
 func (a *Reviewer) isOfOtherController(cluster *snapshot.Snapshot, o *snapshot.Object) bool {
 	policy, isPolicy := o.Spec.(*v1alpha1.RoutePolicySpec)
-	hasOtherReader := api.IsForeignPolicy(o.Root().GroupKind()) || o.Root().Group == api.KindSecurityPolicy.Group
-	if !isPolicy || !hasOtherReader {
+	if !isPolicy || !isOtherGatewaysPolicy(o.Root()) {
 		return a.isOtherIngress(cluster, o) || a.onlyAdopted(cluster, o.Raw)
 	}
 	options := a.config().FrontEnd().Options()

@@ -58,7 +58,7 @@ func TestCustomObjectIsDecidedLikeItsGeneratedObjects(t *testing.T) {
 		"input.old differs":               {[]string{rule("", "HTTPRoute", newHost)}, moved, plain, false, denial},
 		"input.old is absent":             {[]string{rule("", "HTTPRoute", newHost)}, moved, "", true, ""},
 		"an update is not a creation":     {[]string{rule("", "HTTPRoute", `input.operation == "CREATE"`)}, moved, plain, true, ""},
-		"the guard of a route":            {[]string{rule("", "RoutePolicy", unlabeled)}, security("r"), "", false, "set oncall"},
+		"the guard of a route":            {[]string{rule("", "RoutePolicy", unlabeled)}, security("r"), "", true, "set oncall"},
 		"the guard of another controller": {[]string{rule("", "RoutePolicy", unlabeled)}, security("other"), "", true, ""},
 	} {
 		t.Run(name, func(t *testing.T) {

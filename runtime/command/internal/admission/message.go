@@ -1,14 +1,12 @@
 package admission
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"slices"
 	"strings"
 
-	"github.com/chancery-gateway/chancery/policies"
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
 	"github.com/chancery-gateway/chancery/runtime/modules"
@@ -60,6 +58,8 @@ type admissionResponse struct {
 	invalid bool
 	// oldViolations are the results of admission policies that reject the edit only if it extends the object.
 	oldViolations []snapshot.Diagnostic
+	// heldDenials are those that reject the edit only if it takes a guard from a served route.
+	heldDenials []snapshot.Diagnostic
 }
 
 type admissionStatus struct {
@@ -160,14 +160,10 @@ func decodeRequest(text []byte) (*snapshot.Object, []snapshot.Diagnostic) {
 		}
 	}
 	if json.Unmarshal(text, &named) == nil && named.Metadata.Name == "" && named.Metadata.GenerateName != "" {
-		var whole map[string]any
-		d := json.NewDecoder(bytes.NewReader(text))
-		d.UseNumber()
-		if d.Decode(&whole) == nil {
-			whole["metadata"].(map[string]any)["name"] = named.Metadata.GenerateName + "new"
-			if completed, err := json.Marshal(whole); err == nil {
-				text = completed
-			}
+		whole := parseObject(text)
+		if metadata, isObject := whole["metadata"].(jsonObject); isObject {
+			metadata["name"] = named.Metadata.GenerateName + "new"
+			text = encode(whole)
 		}
 	}
 	o, found := api.Decode(text, snapshot.Source{}, nil)
@@ -178,30 +174,4 @@ func decodeRequest(text []byte) (*snapshot.Object, []snapshot.Diagnostic) {
 		}
 	}
 	return o, found
-}
-
-type patchOperation struct {
-	Op    string          `json:"op"`
-	Path  string          `json:"path"`
-	Value json.RawMessage `json:"value,omitempty"`
-}
-
-// patchOf writes changes as a JSON patch (RFC 6902).
-func patchOf(changes []policies.Change) []patchOperation {
-	var out []patchOperation
-	escape := strings.NewReplacer("~", "~0", "/", "~1")
-	for _, c := range changes {
-		op := patchOperation{Op: "add", Value: c.New}
-		switch {
-		case c.New == nil:
-			op = patchOperation{Op: "remove"}
-		case c.Old != nil:
-			op.Op = "replace"
-		}
-		for _, step := range c.Steps {
-			op.Path += "/" + escape.Replace(step)
-		}
-		out = append(out, op)
-	}
-	return out
 }

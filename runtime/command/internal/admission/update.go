@@ -1,7 +1,6 @@
 package admission
 
 import (
-	"bytes"
 	"encoding/json"
 	"maps"
 	"reflect"
@@ -35,9 +34,8 @@ type objectVersion struct {
 }
 
 func readVersion(text []byte) (v objectVersion, ok bool) {
-	d := json.NewDecoder(bytes.NewReader(text))
-	d.UseNumber()
-	if d.Decode(&v.content) != nil || v.content == nil || json.Unmarshal(text, &v) != nil {
+	v.content = parseObject(text)
+	if v.content == nil || json.Unmarshal(text, &v) != nil {
 		return v, false
 	}
 	delete(v.content, "metadata")

@@ -1,0 +1,50 @@
+package webhook
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// keepsGuards reports whether every served route keeps its guards with the objects in put. A route's SecurityPolicy replaces that
+// of its Gateway, for example. A denial or a missing Secret closes the route and hides that loss for a while, so this also
+// compares the configurations that the objects ask for.
+func keepsGuards(base, edited *translators.Result, put []*snapshot.Object) bool {
+	if edited.Intermediate.Compiler == nil || losesGuard(base, base.Program, edited.Program) {
+		return false
+	}
+	preview := edited.Intermediate.Compiler.Preview(withoutUnusableGuards)
+	before := preview.Compile(base.Snapshot)
+	after := preview.Compile(base.Snapshot.Derive(put, nil, base.Snapshot.Findings()))
+	return !losesGuard(base, before.Program, after.Program)
+}
+
+// losesGuard reports whether a route that base serves has a weaker guard after than before.
+func losesGuard(base *translators.Result, before, after *ir.Program) bool {
+	// A login often comes with a CORS policy, which admits no client that a guard rejects.
+	isGuard := func(w access.Weakening) bool { return w.Guard != access.CORS }
+	isServed := func(o ir.Origin) bool { return access.Serving(base, o) > 0 }
+	return slices.ContainsFunc(new(access.Comparer).Compare(before, after), func(w access.Widening) bool {
+		return slices.ContainsFunc(w.Weakenings, isGuard) && slices.ContainsFunc(w.BaselineOrigins, isServed)
+	})
+}
+
+// withoutUnusableGuards keeps the targets of a RoutePolicy open, so that its exemptions show.
+func withoutUnusableGuards(_ *snapshot.Object, f *ir.Fragments) *ir.Fragments {
+	if f == nil || f.Policy == nil || !f.Policy.HasUnusableGuard() {
+		return f
+	}
+	open := *f.Policy
+	open.Closed = false
+	open.Guards = slices.DeleteFunc(slices.Clone(open.Guards), func(g ir.PolicyGuard) bool { return g.Unusable })
+	f = new(*f)
+	f.Policy = &open
+	f.Attachments = slices.Clone(f.Attachments)
+	for i := range f.Attachments {
+		f.Attachments[i].Policy = &open
+	}
+	return f
+}
