@@ -5,6 +5,8 @@
 // `go test -run` has one pattern for all packages, and test names repeat. So this command also wraps each test binary, through
 // `go test -exec`, and gives it the pattern for its own package.
 // That turns off Go's test cache, so outside CI the quick suite has no wrapper, and SKIP_INTEGRATION skips the other tests.
+//
+// If EARLIER_RESULTS names a file with the output of `go test -json`, the tests that have passed there are left out.
 package main
 
 import (
@@ -37,6 +39,9 @@ func main() {
 	s := suite{name: flag.Arg(0), skipRaced: *skipRaced}
 	if !slices.Contains([]string{quick, integration, race}, s.name) {
 		log.Fatalf("suite %q must be quick, integration or race", s.name)
+	}
+	if file := os.Getenv("EARLIER_RESULTS"); file != "" {
+		s.earlier = parseResults(must(os.ReadFile(file)))
 	}
 
 	if *root != "" {

@@ -67,6 +67,8 @@ func isRaced(dir, test string) bool {
 type suite struct {
 	name      string
 	skipRaced bool
+	// earlier, if set, has the tests to leave out because they have passed.
+	earlier *results
 }
 
 // tests returns the names of the suite's tests in dir, which is relative to the module's root.
@@ -81,6 +83,9 @@ func (s suite) tests(root, dir string) ([]string, error) {
 		if s.includes(isRaced(dir, name), slices.Contains(integrationTests, name)) {
 			names = append(names, name)
 		}
+	}
+	if s.earlier != nil {
+		names = s.earlier.unpassed(dir, names)
 	}
 	return names, nil
 }

@@ -29,11 +29,11 @@ func (fixture) start(t *testing.T) { kubetest.Oldest(t) }
 		t.Fatal(err)
 	}
 	for s, want := range map[suite]string{
-		{quick, false}:       "TestUnit FuzzReader ExampleNew TestHotSwaps",
-		{integration, false}: "TestCluster TestHostileSoak",
-		{quick, true}:        "TestUnit FuzzReader ExampleNew",
-		{integration, true}:  "TestCluster",
-		{race, true}:         "TestHotSwaps TestHostileSoak",
+		{quick, false, nil}:       "TestUnit FuzzReader ExampleNew TestHotSwaps",
+		{integration, false, nil}: "TestCluster TestHostileSoak",
+		{quick, true, nil}:        "TestUnit FuzzReader ExampleNew",
+		{integration, true, nil}:  "TestCluster",
+		{race, true, nil}:         "TestHotSwaps TestHostileSoak",
 	} {
 		if got, err := s.tests(root, "wasm"); err != nil || strings.Join(got, " ") != want {
 			t.Errorf("%+v has %v (%v), want %s", s, got, err, want)
@@ -64,6 +64,28 @@ func TestKeptBinariesHaveDistinctNames(t *testing.T) {
 	} {
 		if got := fmt.Sprint(suite{name: name}.splitKept(dirs)); got != want {
 			t.Errorf("%s: got %s, want %s", name, got, want)
+		}
+	}
+}
+
+func TestOnlyUnpassedTestsRunAgain(t *testing.T) {
+	for name, c := range map[string]struct{ events, want string }{
+		"no run":            {"", "A B"},
+		"all pass":          {"pass:A pass:B pass:", ""},
+		"one fails":         {"pass:A pass:B/x fail:B fail:", "B"},
+		"a panic":           {"fail:A fail:", "A B"},
+		"an interruption":   {"pass:A run:B pass:B/x", "B"},
+		"a skipped subtest": {"skip:A/x run:A/y pass:A pass:B pass:", "A"},
+		"TestMain fails":    {"pass:A pass:B fail:", "A B"},
+		"a second run":      {"skip:A fail:B fail: run:A pass:A run:B fail:B fail:", "B"},
+	} {
+		var events []byte
+		for event := range strings.FieldsSeq(c.events) {
+			action, test, _ := strings.Cut(event, ":")
+			events = fmt.Appendf(events, "{\"Action\":%q,\"Package\":%q,\"Test\":%q}\n", action, modulePrefix+"xds", test)
+		}
+		if got := strings.Join(parseResults(events).unpassed("xds", []string{"A", "B"}), " "); got != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
