@@ -133,6 +133,12 @@ func (m objectMerge) members(pointer string, before, after, sent jsonObject) jso
 
 func (m objectMerge) items(pointer string, before, after, sent []any) []any {
 	merged := slices.Clone(after)
+	if before == nil { // Policies have not seen the list, as with metadata.finalizers, so they only add to it.
+		isSent := func(item any) bool {
+			return slices.ContainsFunc(sent, func(other any) bool { return reflect.DeepEqual(item, other) })
+		}
+		return append(slices.Clip(sent), slices.DeleteFunc(merged, isSent)...)
+	}
 	if len(before) != len(sent) { // The conversion has split or joined items.
 		return merged
 	}

@@ -213,3 +213,12 @@ func TestPatchFitsTheSentObject(t *testing.T) {
 	c := newCluster(t, mutationPolicy("package chancery.admission.rule\nmutate contains "+set("spec.host", `"b.test"`)))
 	c.expect(fmt.Sprintf(older, "host: a.test"), "", true, "the mutations are not stored")
 }
+
+// Only a policy from --policies may write metadata.finalizers.
+func TestPatchKeepsTheItemsThatPoliciesCannotSee(t *testing.T) {
+	withFinalizers := func(names ...any) jsonObject { return jsonObject{"metadata": jsonObject{"finalizers": names}} }
+	m := objectMerge{before: jsonObject{"metadata": jsonObject{}}, after: withFinalizers("b", "c")}
+	if got := m.into(withFinalizers("a", "b")); !reflect.DeepEqual(got, withFinalizers("a", "b", "c")) {
+		t.Errorf("got %v", got)
+	}
+}
