@@ -21,9 +21,9 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
-// previousRelease returns the binary of 0.10.0. .ci/previous-release puts its chart and CRDs next to it.
+// previousRelease returns the binary of 0.11.0. .ci/previous-release puts its chart and CRDs next to it.
 func previousRelease(t *testing.T) string {
-	return kubetest.Program(t, "chancery", "chancery-24ab4c92")
+	return kubetest.Program(t, "chancery", "chancery-3032c010")
 }
 
 // upgradedSite has a route without a guard, and one that rejects the test's client.
@@ -47,7 +47,19 @@ const upgradedRoute = `
 // startupPath is requested until the first pod serves the site, so its logged responses can differ.
 const startupPath = "/cart/startup"
 
-// retiredPaths is a policy that 0.10.0 never applies, because it does not load data below chancery/.
+// withoutDrafts removes two of the earlyMatches. 0.11.0 also removes the third, so only the new version finds a retired path.
+const withoutDrafts = `# METADATA
+# custom: {match: {kinds: [HTTPRoute]}, writes: [spec.rules]}
+package chancery.admission.drafts
+
+mutate contains {"op": "remove", "path": sprintf("/spec/rules/0/matches/%d", [i])} if {
+	some i, match in input.object.spec.rules[0].matches
+	startswith(match.path.value, "/draft")
+}
+`
+
+const earlyMatches = "matches: [{path: {value: /draft1}}, {path: {value: /draft2}}, {path: {value: /trolley}}, "
+
 const retiredPaths = `package chancery.route.paths
 
 deny contains "the path is retired" if input.route.match.path in data.chancery.retired.paths
@@ -125,7 +137,8 @@ func installPreviousRelease(t *testing.T) *upgradeCluster {
 	released := filepath.Dir(previousRelease(t))
 	u.write("values.yaml", u.read(released+"/"+gatewayAPIValues))
 	u.write("policies/paths.rego", retiredPaths)
-	u.write("policies/chancery/retired/data.yaml", "paths: [/cart]")
+	u.write("policies/chancery/retired/data.yaml", "paths: [/trolley]")
+	u.write("policies/drafts.rego", withoutDrafts)
 
 	u.client.Apply(kubetest.GatewayAPI(t, "gatewayclasses", "gateways", "httproutes"))
 	u.execute("kubectl apply --server-side -f "+released+"/crds.yaml", 0)
@@ -133,7 +146,7 @@ func installPreviousRelease(t *testing.T) *upgradeCluster {
 	awaitOwnCRDs(t, u.client)
 	u.client.Apply(upgradedSite)
 	u.client.Apply(fmt.Sprintf(shopEndpoints, backendPort, address))
-	u.client.Apply(fmt.Sprintf(upgradedRoute, "cart"))
+	u.client.Apply(strings.Replace(fmt.Sprintf(upgradedRoute, "cart"), "matches: [", earlyMatches, 1))
 	u.client.Apply(fmt.Sprintf(upgradedRoute, "admin"))
 
 	u.pod = u.startPod()
@@ -155,7 +168,7 @@ func (u *upgradeCluster) startPod() *upgradePod {
 	address := fmt.Sprintf("127.89.%d.%d", ports[0]/256, ports[0]%256) // Gateways' bind ports are fixed.
 	pod := newPod(t, u.cluster, u.client, template, "chancery", u.port, ports[1],
 		"--bind-address", address, "--policies", filepath.Join(u.shell.Dir, "policies"))
-	if strings.Contains(template.Containers[0].Image, ":0.10.0") {
+	if strings.Contains(template.Containers[0].Image, ":0.11.0") {
 		pod.program = previousRelease(t)
 	}
 	pod.start()

@@ -36,16 +36,17 @@ import (
 
 // The fixtures that released builds wrote.
 const (
-	firstRelease   = "../../testdata/state"
-	secondRelease  = "../../testdata/state-bda368b"
-	thirdRelease   = "../../testdata/state-e7dacba3"
-	fourthRelease  = "../../testdata/state-f5a302e3"
-	fifthRelease   = "../../testdata/state-0e00aea1"
-	sixthRelease   = "../../testdata/state-bf11dd74"
-	seventhRelease = "../../testdata/state-3dbe85b0"
-	eighthRelease  = "../../testdata/state-0fa94501"
-	ninthRelease   = "../../testdata/state-68154118"
-	tenthRelease   = "../../testdata/state-24ab4c92"
+	firstRelease    = "../../testdata/state"
+	secondRelease   = "../../testdata/state-bda368b"
+	thirdRelease    = "../../testdata/state-e7dacba3"
+	fourthRelease   = "../../testdata/state-f5a302e3"
+	fifthRelease    = "../../testdata/state-0e00aea1"
+	sixthRelease    = "../../testdata/state-bf11dd74"
+	seventhRelease  = "../../testdata/state-3dbe85b0"
+	eighthRelease   = "../../testdata/state-0fa94501"
+	ninthRelease    = "../../testdata/state-68154118"
+	tenthRelease    = "../../testdata/state-24ab4c92"
+	eleventhRelease = "../../testdata/state-3032c010"
 )
 
 // releasedRoutes are the paths of each fixture with their status. /legacy is mutated, and kept by onDeny: keepLastGood.
@@ -79,6 +80,8 @@ func init() {
 	// Only the newer of the two stored policy revisions denies this route.
 	releasedRoutes[tenthRelease] = maps.Clone(releasedRoutes[ninthRelease])
 	releasedRoutes[tenthRelease]["/large"] = http.StatusNotFound
+	// A rollback has undone the newest revision, which admits that route.
+	releasedRoutes[eleventhRelease] = releasedRoutes[tenthRelease]
 }
 
 // releasedState is a copy of a fixture. It is the test's working directory.
@@ -178,7 +181,7 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	}
 	// The issuer is down, so only jwt-keys.json has its keys. Later releases also share them in a Secret.
 	hasKeyFile := s.fixture == fourthRelease && hasStateDirectory
-	sharesKeys := slices.Contains([]string{fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease}, s.fixture)
+	sharesKeys := slices.Contains([]string{fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease, eleventhRelease}, s.fixture)
 	if hasKeyFile || sharesKeys {
 		routes["/token?jwt="+readText(t, "token")] = http.StatusMovedPermanently
 	}
@@ -240,6 +243,7 @@ func TestReleasedSecretsLoadFully(t *testing.T) {
 	config := kubetest.Dedicated(t).Config()
 	for _, fixture := range []string{
 		secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
+		eleventhRelease,
 	} {
 		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedSecrets(t, config, fixture) })
 	}
@@ -278,6 +282,7 @@ func TestReleasedClusterStateLoadsFully(t *testing.T) {
 	config := kubetest.Dedicated(t).Config()
 	for _, fixture := range []string{
 		thirdRelease, fourthRelease, fifthRelease, sixthRelease, seventhRelease, eighthRelease, ninthRelease, tenthRelease,
+		eleventhRelease,
 	} {
 		t.Run(filepath.Base(fixture), func(t *testing.T) { testReleasedClusterState(t, config, fixture) })
 	}

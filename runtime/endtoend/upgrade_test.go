@@ -51,6 +51,8 @@ func TestUpgradeFrom090AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, rel
 
 func TestUpgradeFrom0100AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release0100) }
 
+func TestUpgradeFrom0110AdoptsEnvoy(t *testing.T) { testUpgradeAdoptsEnvoy(t, release0110) }
+
 // An Envoy with the bootstrap and the resources of a release connects to a new process.
 func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 	onEnvoysOf(t, release, func(t *testing.T, args ...string) {
@@ -76,7 +78,7 @@ func testUpgradeAdoptsEnvoy(t *testing.T, release string) {
 // onEnvoysOf runs the test of the previous release on both Envoys. Each release adds a test, so outside `make soak` the earlier ones
 // run only on the oldest Envoy.
 func onEnvoysOf(t *testing.T, release string, test func(t *testing.T, args ...string)) {
-	if release == release0100 || testenv.Effort(false, false, true) {
+	if release == release0110 || testenv.Effort(false, false, true) {
 		onBothEnvoys(t, test)
 		return
 	}
@@ -94,6 +96,7 @@ const (
 	release080  = "0fa94501"
 	release090  = "68154118"
 	release0100 = "24ab4c92"
+	release0110 = "3032c010"
 )
 
 // compileBlocker is a file with a Tenant without a name, which delays a process's first compile.
