@@ -1,10 +1,12 @@
 package gateway
 
 import (
+	"bufio"
 	"context"
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"io"
 	"net/netip"
 	"os"
 	"path/filepath"
@@ -36,12 +38,16 @@ func (g *Gateway) watchPortConflicts(ctx context.Context) error {
 		return nil
 	}
 	var last, reported []snapshot.Diagnostic
+	var sockets socketOwners
 	for wakeup.Sleep(ctx, portCheckInterval) {
 		var current []snapshot.Diagnostic
 		if status, _, ok := g.envoyProcess(); ok && status.State == supervisor.Running && status.PID > 0 {
 			if r := g.pipeline.Result(); r != nil {
-				current = portConflicts(status.PID, r)
+				current = portConflicts(sockets.foreignTo(status.PID), r)
 			}
+		}
+		if len(current) > 0 { // A new Envoy may still be taking over its sockets.
+			sockets = socketOwners{}
 		}
 		if slices.Equal(current, last) && !slices.Equal(current, reported) {
 			g.pipeline.Add("sockets", current)
@@ -58,18 +64,29 @@ type socket struct {
 	inode   string
 }
 
-// portConflicts returns a diagnostic for each other socket on a listener's port. It returns nil if /proc is unavailable.
-func portConflicts(envoyPID int, r *translators.Result) []snapshot.Diagnostic {
-	own := socketInodes(envoyPID)
+// socketOwners saves reading a descriptor for each of Envoy's connections while the listening sockets stay the same.
+type socketOwners struct {
+	pid                int
+	listening, foreign []socket
+}
+
+// foreignTo returns the listening sockets that a process does not have, or nil if /proc is unavailable.
+func (o *socketOwners) foreignTo(pid int) []socket {
+	listening := slices.Concat(listeningSockets(pid, "tcp"), listeningSockets(pid, "tcp6"))
+	if pid == o.pid && slices.Equal(listening, o.listening) {
+		return o.foreign
+	}
+	own := socketInodes(pid)
 	if len(own) == 0 {
 		return nil
 	}
-	var foreign []socket
-	for _, s := range listeningSockets(envoyPID) {
-		if !slices.Contains(own, s.inode) {
-			foreign = append(foreign, s)
-		}
-	}
+	foreign := slices.DeleteFunc(slices.Clone(listening), func(s socket) bool { return slices.Contains(own, s.inode) })
+	*o = socketOwners{pid, listening, foreign}
+	return foreign
+}
+
+// portConflicts returns a diagnostic for each other socket on a listener's port.
+func portConflicts(foreign []socket, r *translators.Result) []snapshot.Diagnostic {
 	var found []snapshot.Diagnostic
 	for _, l := range r.Program.Listeners {
 		host, port := l.Socket()
@@ -121,25 +138,30 @@ func socketInodes(pid int) []string {
 	return out
 }
 
-// listeningSockets returns the listening TCP sockets in the network namespace of a process.
-func listeningSockets(pid int) []socket {
-	var out []socket
-	for _, name := range []string{"tcp", "tcp6"} {
-		text, err := os.ReadFile(fmt.Sprintf("/proc/%d/net/%s", pid, name))
-		if err != nil {
-			continue
+// listeningSockets returns the listening sockets of a protocol in the network namespace of a process.
+func listeningSockets(pid int, protocol string) []socket {
+	table, err := os.Open(fmt.Sprintf("/proc/%d/net/%s", pid, protocol))
+	if err != nil {
+		return nil
+	}
+	defer table.Close()
+	return readListening(table)
+}
+
+// readListening stops at the first connection, because Linux lists all listening sockets before those.
+func readListening(table io.Reader) (sockets []socket) {
+	lines := bufio.NewScanner(table)
+	lines.Scan() // the headings
+	for lines.Scan() {
+		fields := strings.Fields(lines.Text())
+		if len(fields) < 10 || fields[3] != "0A" { // TCP_LISTEN
+			break
 		}
-		for line := range strings.Lines(string(text)) {
-			fields := strings.Fields(line)
-			if len(fields) < 10 || fields[3] != "0A" { // TCP_LISTEN
-				continue
-			}
-			if at, ok := socketAddress(fields[1]); ok {
-				out = append(out, socket{at, fields[9]})
-			}
+		if at, ok := socketAddress(fields[1]); ok {
+			sockets = append(sockets, socket{at, fields[9]})
 		}
 	}
-	return out
+	return sockets
 }
 
 // socketAddress parses an address from /proc/net: hexadecimal 32-bit words in host byte order.
