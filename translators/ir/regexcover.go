@@ -1,9 +1,11 @@
 package ir
 
 import (
+	"fmt"
 	"regexp"
 	"regexp/syntax"
 	"slices"
+	"strings"
 )
 
 // regexCover decides whether a regular expression matches all requests of a literal condition.
@@ -28,8 +30,31 @@ func parseRegexCover(pattern string) (c regexCover) {
 	return c
 }
 
+// printRegex is like re.String, which takes milliseconds for a class such as [^/] because it folds the case of each character.
+func printRegex(re *syntax.Regexp) string {
+	var parts []string
+	for _, sub := range re.Sub {
+		parts = append(parts, "(?:"+printRegex(sub)+")")
+	}
+	switch {
+	case re.Op == syntax.OpCharClass && len(re.Rune) > 0:
+		for bounds := range slices.Chunk(re.Rune, 2) {
+			parts = append(parts, fmt.Sprintf(`\x{%x}-\x{%x}`, bounds[0], bounds[1]))
+		}
+		return "[" + strings.Join(parts, "") + "]"
+	case len(parts) == 0:
+		return re.String()
+	case re.Op == syntax.OpAlternate:
+		return strings.Join(parts, "|")
+	case re.Op == syntax.OpConcat, re.Op == syntax.OpCapture:
+		return strings.Join(parts, "")
+	}
+	repetition := syntax.Regexp{Op: re.Op, Min: re.Min, Max: re.Max, Sub: []*syntax.Regexp{{Op: syntax.OpLiteral, Rune: []rune("x")}}}
+	return parts[0] + strings.TrimPrefix(repetition.String(), "x")
+}
+
 func compileWhole(re *syntax.Regexp) *regexp.Regexp {
-	compiled, _ := regexp.Compile(`\A(?:` + re.String() + `)\z`) // nil if it is too large
+	compiled, _ := regexp.Compile(`\A(?:` + printRegex(re) + `)\z`) // nil if it is too large
 	return compiled
 }
 
