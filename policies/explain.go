@@ -108,7 +108,7 @@ func (a *Admitter) Replays(ctx context.Context, r snapshot.Ref) (out []engine.Re
 	}
 	if d := a.guardrails.decisionOn(e.object); d != nil {
 		for _, eval := range d.evaluations {
-			replay(d.selectionFor(&eval), engine.Judge, ps.routeInput(d.object, index.NewDocument(eval.JSON)))
+			replay(d.selectionFor(&eval), engine.Judge, ps.routeInput(d.object, index.NewDocument(eval.JSON), eval.JSON))
 		}
 	}
 	replay(e.selection, engine.Judge, a.input(e.mutated, index.NewDocument(a.textOf(e.mutated)), false))

@@ -43,7 +43,7 @@ func (a *Admitter) objectQuarantine() func() bool {
 // Otherwise their fallback would end the quarantine.
 func (a *Admitter) routeQuarantine() func() bool {
 	g, ps := a.guardrails, a.state
-	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d) }
+	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d, s.JSON) }
 	return g.ledger.Quarantine(a.round(input), func(p *engine.Policy) (subjects []engine.Subject) {
 		written := maps.Clone(g.decisions)
 		for ref, r := range g.replaced {

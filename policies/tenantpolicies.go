@@ -91,7 +91,7 @@ func (a *Admitter) evaluateTenantRoutePolicies(pending map[snapshot.Ref]*routeDe
 			g.ledger.Submit(ref, subjects)
 		}
 	}
-	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d) }
+	input := func(s *engine.Subject, d *index.Document) engine.InputFunc { return ps.routeInput(s.Object, d, s.JSON) }
 	changed := g.ledger.Settle(a.round(input))
 	for _, ref := range changed {
 		d := g.decisions[ref]

@@ -8,6 +8,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/chancery-gateway/chancery/policies/index"
+	"github.com/chancery-gateway/chancery/policies/internal/part"
 )
 
 // Memory caches policy decisions by the input fields that an evaluation read, so that objects that agree in those fields share
@@ -153,7 +154,7 @@ func (in *cacheInput) fingerprint(f *inputField) index.Print {
 	case inScope && !ast.IsScalar(value.Value): // a tenant's lists can be long
 		in.text = append(append(in.text[:0], '@'), in.scope...)
 	default:
-		in.text, _ = value.AppendText(in.text[:0]) // never fails for JSON values
+		in.text = part.AppendKey(in.text[:0], value)
 	}
 	return index.PrintOf(in.text)
 }

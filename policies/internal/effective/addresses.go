@@ -2,6 +2,7 @@ package effective
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -30,21 +31,52 @@ func ipRules(all []*ir.AddressRules, proxied bool) (out IPRules) {
 
 // intersect returns the ranges of the clients that can pass both allow lists.
 func intersect(first, second []ir.AddressRange, proxied bool) []ir.AddressRange {
-	limits := func(r, other ir.AddressRange) bool {
-		if proxied && r.Peer != other.Peer {
-			return other.Peer // a proxy in 10.0.0.0/8 can forward for any client in 192.0.2.0/24
-		}
-		return r.Bits >= other.Bits && r.CIDR().Overlaps(other.CIDR())
-	}
 	both := map[ir.AddressRange]bool{}
-	for _, a := range first {
-		for _, b := range second {
-			if limits(b, a) {
-				both[b] = true
-			} else if limits(a, b) {
-				both[a] = true
-			}
+	inFirst, inSecond := indexRanges(first, proxied), indexRanges(second, proxied)
+	for _, r := range second {
+		if inFirst.admits(r, int(r.Bits)) {
+			both[r] = true
+		}
+	}
+	for _, r := range first { // Of two equal ranges, the result has the second.
+		if inSecond.admits(r, int(r.Bits)-1) {
+			both[r] = true
 		}
 	}
 	return slices.Collect(maps.Keys(both))
+}
+
+// rangeIndex is an allow list. Without a proxy, the peer is the client, so peers stays empty.
+type rangeIndex struct {
+	clients, peers map[netip.Prefix]bool
+	proxied        bool
+}
+
+func indexRanges(ranges []ir.AddressRange, proxied bool) rangeIndex {
+	x := rangeIndex{clients: map[netip.Prefix]bool{}, peers: map[netip.Prefix]bool{}, proxied: proxied}
+	for _, r := range ranges {
+		x.sideOf(r)[r.CIDR()] = true
+	}
+	return x
+}
+
+func (x rangeIndex) sideOf(r ir.AddressRange) map[netip.Prefix]bool {
+	if x.proxied && r.Peer {
+		return x.peers
+	}
+	return x.clients
+}
+
+// admits reports whether all of r can pass through an entry with at most maxBits.
+func (x rangeIndex) admits(r ir.AddressRange, maxBits int) bool {
+	if !r.Peer && len(x.peers) > 0 {
+		return true // a proxy in 10.0.0.0/8 can forward for any client in 192.0.2.0/24
+	}
+	own := r.CIDR()
+	for bits := 0; own.IsValid() && bits <= maxBits; bits++ {
+		if x.sideOf(r)[netip.PrefixFrom(own.Addr(), bits).Masked()] {
+			return true
+		}
+	}
+	return false
 }

@@ -21,12 +21,13 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 		}
 		kind, _ := f.Config()
 		traits := f.Traits()
-		guard := Guard{Type: kind, Description: f.String(), FailOpen: traits.FailOpen, Anonymous: traits.Anonymous, SkipFrom: cidrs(f.SkipFrom)}
+		guard := Guard{Type: kind, Description: b.sharedDescription(f), FailOpen: traits.FailOpen, Anonymous: traits.Anonymous}
+		guard.SkipFrom = b.sharedRanges(f.SkipFrom)
 		for _, o := range f.Origins {
 			guard.Sources = append(guard.Sources, GuardSource{o.Kind, o.Namespace, o.Name})
 		}
 		if c := f.RestrictedPaths; c != nil {
-			r.RestrictedPaths = append(r.RestrictedPaths, RestrictedPaths{c.Prefixes, cidrs(c.Allow), guard.Sources})
+			r.RestrictedPaths = append(r.RestrictedPaths, RestrictedPaths{c.Prefixes, b.sharedRanges(c.Allow), guard.Sources})
 			continue
 		}
 		services := builtRoute{Route: &Route{}}
@@ -56,7 +57,7 @@ func (b *builder) addFeatures(r *Route, features []*ir.Feature) {
 			guard.Context, guard.PathPrefix, guard.KeepMethodAndHost = c.Context, c.PathPrefix, c.KeepMethodAndHost
 			guard.Require200, guard.StatusOnError, guard.SignInURL = c.Require200, c.StatusOnError, c.SignInURL
 		case f.Authorization != nil:
-			guard.Allow, guard.Deny = authorizationRules(f.Authorization.Allow), authorizationRules(f.Authorization.Deny)
+			guard.Allow, guard.Deny = b.authorizationRules(f.Authorization.Allow), b.authorizationRules(f.Authorization.Deny)
 		case f.LocalRateLimit != nil:
 			l := f.LocalRateLimit
 			r.RateLimit.Local = append(r.RateLimit.Local, LocalRateLimit{l.Requests, l.IntervalMillis, cmp.Or(l.Burst, l.Requests), l.PerClientAddress, l.PerHeader, guard.SkipFrom})
@@ -80,7 +81,7 @@ func jwtProviders(list []ir.JWTProvider) (out []JWTProvider) {
 	return out
 }
 
-func authorizationRules(list []ir.AuthorizationRule) (rules []AuthorizationRule) {
+func (b *builder) authorizationRules(list []ir.AuthorizationRule) (rules []AuthorizationRule) {
 	conditions := func(list []ir.IdentityCondition) (out []IdentityCondition) {
 		for _, c := range list {
 			out = append(out, IdentityCondition(c))
@@ -88,7 +89,7 @@ func authorizationRules(list []ir.AuthorizationRule) (rules []AuthorizationRule)
 		return out
 	}
 	for _, r := range list {
-		rules = append(rules, AuthorizationRule{Claims: conditions(r.Claims), Headers: conditions(r.Headers), Addresses: cidrs(r.Addresses)})
+		rules = append(rules, AuthorizationRule{Claims: conditions(r.Claims), Headers: conditions(r.Headers), Addresses: b.sharedRanges(r.Addresses)})
 	}
 	return rules
 }

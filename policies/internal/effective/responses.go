@@ -9,11 +9,11 @@ import (
 )
 
 // policyResponse returns nil unless the route's direct response is that of a RoutePolicy.
-func policyResponse(route *ir.Route) *Response {
+func (b *builder) policyResponse(route *ir.Route) *Response {
 	if !route.Direct.FromPolicy {
 		return nil
 	}
-	out := &Response{Status: route.Direct.Status, Body: route.Direct.Body}
+	out := &Response{Status: route.Direct.Status, Body: b.sharedText(route.Direct.Body)}
 	for _, h := range route.ResponseHeaders.Add {
 		if strings.EqualFold(h.Name, "content-type") {
 			out.ContentType = h.Value
@@ -23,7 +23,7 @@ func policyResponse(route *ir.Route) *Response {
 }
 
 // errorPages returns the route's pages, or else those of its chain.
-func errorPages(chain *ir.HTTPChain, route *ir.Route) (out []ErrorPage) {
+func (b *builder) errorPages(chain *ir.HTTPChain, route *ir.Route) (out []ErrorPage) {
 	pages, _ := route.Filters[ir.FilterCustomResponse].(*ir.ErrorResponses)
 	for _, f := range chain.Filters {
 		if global, ok := f.Config.(*ir.ErrorResponses); ok {
@@ -34,7 +34,7 @@ func errorPages(chain *ir.HTTPChain, route *ir.Route) (out []ErrorPage) {
 		return nil
 	}
 	for _, p := range pages.Rules {
-		out = append(out, ErrorPage{p.Status, cmp.Or(p.From, "Any"), strings.ReplaceAll(p.Text, "%%", "%"), p.ContentType})
+		out = append(out, ErrorPage{p.Status, cmp.Or(p.From, "Any"), b.sharedText(strings.ReplaceAll(p.Text, "%%", "%")), p.ContentType})
 	}
 	return out
 }
