@@ -152,6 +152,9 @@ func (w *World) checkTenant(t *Tenant) {
 	if n := len(t.Spec.Hosts); n > maxHosts {
 		w.fail(t.Object, codeValue, "spec.hosts", fmt.Sprintf("%d host names", n), fmt.Sprintf("list at most %d; a wildcard covers all subdomains", maxHosts))
 	}
+	if size := t.Spec.MaxRouteSize; size != nil && *size < 1 {
+		w.fail(t.Object, codeValue, "spec.maxRouteSize", "the limit would allow no route", "use 1 or more, or remove the field")
+	}
 	for _, k := range slices.Sorted(maps.Keys(t.Spec.Limits)) {
 		if t.Spec.Limits[k] < 0 {
 			w.fail(t.Object, codeValue, "spec.limits."+k, "the limit is negative", "use 0 or more")

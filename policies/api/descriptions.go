@@ -72,6 +72,7 @@ var descriptions = map[string]map[string]string{
 		"infrastructure.labels":       "Labels that a Gateway may set in spec.infrastructure: a key, key=value, or a prefix followed by *.",
 		"infrastructure.annotations":  "Annotations that a Gateway may set in spec.infrastructure, in the same forms.",
 		"limits":                      "Maximum number of objects by kind, such as {Mapping: 100}.",
+		"maxRouteSize":                "Maximum of one route object's hosts times matches, including aliases. By default, there is no limit.",
 		"maxPolicies":                 "Maximum number of the tenant's own policies. The default is 20.",
 	},
 	"RoutePolicy": {

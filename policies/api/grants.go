@@ -196,7 +196,8 @@ func (t *Tenancy) Grants(mode tenancy.Mode, platformNamespaces []string) *tenanc
 		})
 		tenants = append(tenants, &tenancy.Tenant{Name: one.Object.Name, Namespaces: t.Namespaces(one.Object.Name), Hosts: slices.Compact(hosts),
 			Paths: s.Paths, Ports: s.Ports, Secrets: filter(s.Secrets, objectGrant.MatchString), Backends: filter(s.Backends, validBackend), Limits: s.Limits,
-			Gateways: filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
+			MaxRouteSize: s.MaxRouteSize,
+			Gateways:     filter(s.Gateways, objectGrant.MatchString), Infrastructure: s.Infrastructure}) // an invalid entry matches no valid key
 		reserved := one.reserved
 		reserved.Name, reserved.Hosts = one.Object.Name, filter(reserved.Hosts, func(host string) bool {
 			owner, _ := t.holder(host)

@@ -213,6 +213,8 @@ type TenantSpec struct {
 	Infrastructure tenancy.Infrastructure `json:"infrastructure,omitzero"`
 	// Limits are most numbers of objects by kind, for example {"Mapping": 100, "Host": 5}.
 	Limits map[string]int `json:"limits,omitzero"`
+	// MaxRouteSize limits the hosts times matches of one route object. There is no default.
+	MaxRouteSize *int `json:"maxRouteSize,omitzero"`
 	// MaxPolicies is how many policies of its own the tenant may have; 20 when absent.
 	MaxPolicies *int `json:"maxPolicies,omitzero"`
 }

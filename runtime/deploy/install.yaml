@@ -807,6 +807,9 @@ spec:
                 maxPolicies:
                   description: Maximum number of the tenant's own policies. The default is 20.
                   type: integer
+                maxRouteSize:
+                  description: Maximum of one route object's hosts times matches, including aliases. By default, there is no limit.
+                  type: integer
                 namespaceSelector:
                   additionalProperties:
                     type: string

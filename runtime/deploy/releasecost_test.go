@@ -58,6 +58,6 @@ func BenchmarkRelease(b *testing.B) {
 	report := func(unit string, total float64) { b.ReportMetric(total/float64(b.N), fmt.Sprint(unit, "/op")) }
 	report("skipped", g.metric(skipped)-skippedBefore)
 	report("wrong", float64(wrong.Load()))
-	report("abridged", float64(strings.Count(a.warned.take(), "other reviews are waiting")))
+	report("abridged", float64(strings.Count(a.warned.take(), "short of time")))
 	report("cpu-s", (g.usage().chancery.cpu - cpuBefore).Seconds())
 }

@@ -72,6 +72,8 @@ type Tenant struct {
 	// Limits are the maximum numbers of objects by kind.
 	Limits         map[string]int
 	Infrastructure Infrastructure
+	// MaxRouteSize, if set and positive, limits the hosts times matches of one route object.
+	MaxRouteSize *int
 }
 
 // String names the tenant in a message.

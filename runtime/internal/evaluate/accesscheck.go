@@ -220,7 +220,7 @@ func (in *round) ruleOutFallback(x *rejection, w *access.Widening) {
 // route with several rules is different, because its valid rules could serve /new.
 func (x *rejection) noFallbackServes(w *access.Widening) bool {
 	reachesOtherRoute := w.Route != nil && !slices.Contains(w.Origins, x.ref)
-	mayHaveValidRules := x.class == snapshot.Invalid && !object.IsMapping(x.ref)
+	mayHaveValidRules := x.class == snapshot.Invalid && !object.IsMapping(x.ref) && !slices.ContainsFunc(x.errors, isTooLarge)
 	return x.ref.IsRoute() && reachesOtherRoute && !mayHaveValidRules
 }
 

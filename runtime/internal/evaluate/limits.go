@@ -6,6 +6,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
 // This file adds the objects over a Tenant's limit to the intended configuration, so that GET /admin does not fall through from such
@@ -58,6 +59,8 @@ func (c *comparison) hasDrafts(o *snapshot.Object) bool {
 
 func (x *rejection) isOverLimit() bool { return x.class == snapshot.Forbidden }
 
+func isTooLarge(d snapshot.Diagnostic) bool { return d.Code == tenancy.CodeRouteSize }
+
 // withoutHarmlessExcess removes the objects over a limit from the causes of a widening in which no guard is weaker. A copy of
 // a served Ingress must not stop GET /, although it displaces the original in the intended configuration.
 func withoutHarmlessExcess(causes []*rejection, w *access.Widening) []*rejection {
@@ -65,7 +68,10 @@ func withoutHarmlessExcess(causes []*rejection, w *access.Widening) []*rejection
 	if losesProtection || len(w.Weakenings) > 0 {
 		return causes
 	}
-	return filter(causes, func(x *rejection) bool { return !x.isOverLimit() })
+	return filter(causes, func(x *rejection) bool {
+		isUnservedExcess := x.action != usePrevious && slices.ContainsFunc(x.errors, isTooLarge)
+		return !x.isOverLimit() && !isUnservedExcess
+	})
 }
 
 // reportOverLimit reports the closed requests. A generated object is in no manifest, so its source gets the warning.

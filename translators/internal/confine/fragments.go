@@ -55,7 +55,7 @@ func (s *Stage) Fragments(o *snapshot.Object, f *ir.Fragments, v *snapshot.View)
 		c.addHost(h)
 	}
 	routes, streams := c.routesOnGrantedGateways(f)
-	for _, r := range routes {
+	for _, r := range c.withinSizeLimit(routes) {
 		c.addRoute(r)
 	}
 	if c.inherited != nil && len(out.Routes) == 0 {

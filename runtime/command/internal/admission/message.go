@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 )
 
 // admissionReview holds the fields of Kubernetes' AdmissionReview (admission.k8s.io/v1) that Chancery uses.
@@ -137,7 +138,7 @@ func (r *admissionResponse) addDiagnostic(d *snapshot.Diagnostic) {
 func isAboutContent(d *snapshot.Diagnostic) bool {
 	switch d.Code.Class {
 	case snapshot.Invalid, snapshot.Unreadable:
-		return true
+		return d.Code != tenancy.CodeRouteSize // One apply can also raise the limit.
 	case snapshot.Notice:
 		if policy.IsFieldError(d.Code) || d.Code == modules.CodeSpec {
 			return true
