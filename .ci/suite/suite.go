@@ -44,7 +44,7 @@ var raced = map[string]struct{ only, except string }{
 	"runtime/pipeline":                 {},
 	"runtime/status":                   {except: "OutcomesEqualThoseOfANewLeader"},
 	"runtime/supervisor":               {},
-	"runtime/webhook":                  {},
+	"runtime/webhook":                  {except: "ScopedReview"},
 	"snapshot":                         {},
 	"snapshot/consul":                  {},
 	"snapshot/files":                   {except: "TestBig|LargeListIsStreamed"},

@@ -48,6 +48,9 @@ type regoPackage struct {
 	replaces *snapshot.Diagnostic
 	digest   string
 	reads    projection
+
+	readsOtherRoutes bool
+
 	// declaredSchemas are the schemas that the package's own METADATA declares.
 	declaredSchemas []*ast.SchemaAnnotation
 }

@@ -96,6 +96,7 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 	for _, p := range u.packages {
 		all := u.closure(p)
 		p.digest = digest(all)
+		p.readsOtherRoutes = slices.ContainsFunc(all, (*module).readsOtherRoutes)
 		if p.isPolicy() && u.tenant != "" {
 			p.reads = project(p.modules, u.modulesAt)
 		}

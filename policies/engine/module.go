@@ -11,6 +11,7 @@ import (
 	"github.com/open-policy-agent/opa/v1/ast"
 
 	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/index"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -236,6 +237,18 @@ func dotted(r ast.Ref) string {
 		parts = append(parts, string(s))
 	}
 	return strings.Join(parts, ".")
+}
+
+// tablesWithoutRoutes are the tables of the index that do not depend on routes or RoutePolicies.
+var tablesWithoutRoutes = []string{index.Grants, index.Hosts, index.Namespaces, index.Services, index.Tenants}
+
+func (m *module) readsOtherRoutes() bool {
+	return m.dynamicRef != nil || slices.ContainsFunc(m.dataRefs, func(to string) bool {
+		if slices.ContainsFunc(tablesWithoutRoutes, func(table string) bool { return isWithin(to, indexPath+"."+table) }) {
+			return false
+		}
+		return overlaps(to, indexPath) || isWithin(to, "inventory")
+	})
 }
 
 // collectDataRefs sets dataRefs and dynamicRef.

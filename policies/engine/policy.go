@@ -30,6 +30,8 @@ type Policy struct {
 	Meta   *Meta
 	// Inputs lists the kinds of input that the policy is evaluated on.
 	Inputs Inputs
+	// ReadsOtherRoutes is set if the rules can read routes or RoutePolicies through data.inventory or the index.
+	ReadsOtherRoutes bool
 	// Object is the Policy object, or nil for a package that is a policy without one.
 	Object *snapshot.Object
 	// Rules are the deny, warn, mutate and resolve rules of the package, in the order of file and line.

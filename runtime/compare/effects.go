@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
@@ -102,6 +101,7 @@ func (g *group) sentence(kind effectKind) string {
 
 // effectCollector is the state of one call to Of.
 type effectCollector struct {
+	routes ir.RouteComparer
 	about  snapshot.Ref
 	out    Effects
 	groups map[string]*group
@@ -254,7 +254,7 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 	}
 	isAdded := map[*ir.Route]bool{}
 	for key, routes := range added {
-		if len(removed[key]) == 0 {
+		if e.addsObject(removed[key], routes) {
 			e.out.Added++
 		}
 		for _, r := range routes {
@@ -275,6 +275,19 @@ func (e *effectCollector) compareVirtualHosts(domain string, a, b *ir.VirtualHos
 			e.checkPrecedence(domain, rivals[host], slices.Index(rivals[host].Routes, r))
 		}
 	}
+}
+
+// addsObject reports whether a further object gets a route for a match, next to unchanged ones. Those are in both lists or in
+// neither, depending on whether the compiler had cached them.
+func (e *effectCollector) addsObject(removed, added []*ir.Route) bool {
+	others := slices.Clone(added)
+	for _, old := range removed {
+		if len(added) <= len(removed) || !slices.ContainsFunc(added, func(r *ir.Route) bool { return e.routes.Equal(r, old) }) {
+			return false
+		}
+		others = slices.DeleteFunc(others, func(r *ir.Route) bool { return slices.Equal(r.Origins, old.Origins) })
+	}
+	return len(others) > 0
 }
 
 // exactHost returns the only host name that a route matches, or "".
@@ -316,7 +329,7 @@ func forOtherHost(r *ir.Route, v *ir.VirtualHost, domain string) bool {
 
 // compareRoute records how the change of one match's route affects the other objects that defined it.
 func (e *effectCollector) compareRoute(subject string, before, after *ir.Route) {
-	if reflect.DeepEqual(before, after) {
+	if e.routes.Equal(before, after) {
 		return
 	}
 	e.out.Changed++
@@ -347,9 +360,12 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 	search := ir.NewShadowSearch(&ir.VirtualHost{Domains: v.Domains}, true, nil)
 	subject := matchText(r) + " on " + domain
 	for _, before := range all[:i] {
+		if slices.Contains(before.Origins, e.about) {
+			continue
+		}
 		whole, part := search.Covers(before, r), before.Match.Fraction != nil && matchKey(before) == matchKey(r)
 		competes := whole || part
-		if !competes || slices.Contains(before.Origins, e.about) {
+		if !competes {
 			continue
 		}
 		others := e.otherObjects(before.Origins)
@@ -363,9 +379,12 @@ func (e *effectCollector) checkPrecedence(domain string, v *ir.VirtualHost, i in
 		}
 	}
 	for _, after := range all[i+1:] {
+		if after.Own || slices.Contains(after.Origins, e.about) {
+			continue
+		}
 		whole, part := search.Covers(r, after), r.Match.Fraction != nil && matchKey(after) == matchKey(r)
 		competes := whole || part
-		if !competes || after.Own || slices.Contains(after.Origins, e.about) {
+		if !competes {
 			continue
 		}
 		others := e.otherObjects(after.Origins)

@@ -13,21 +13,21 @@ import (
 
 // assumeBackends replaces a route's violations under onDeny: report with those that it has once its Services exist. Until then,
 // it responds with 500, which require_auth does not deny, and the arrival of a Service gets no review.
-func (t *Trial) assumeBackends(ctx context.Context, e Edit, r *translators.Result, out *Outcome) error {
-	live, o := t.baseSnapshot, e.Object
+func (w *workspace) assumeBackends(ctx context.Context, e Edit, r *translators.Result, out *Outcome) error {
+	live, o := w.baseSnapshot, e.Object
 	if e.Deletion || !hasReportingPolicy(r) {
 		return nil
 	}
 	// The stored version counts too, or the correction of a misspelled backend would be a new violation.
-	services := assume.MissingServices(live, o, t.stored(o))
+	services := assume.MissingServices(live, o, w.stored(o))
 	if len(services) == 0 {
 		return nil
 	}
-	before, err := t.evaluate(ctx, live.Derive(services, nil, live.Findings()))
+	before, err := w.evaluate(ctx, live.Derive(services, nil, live.Findings()))
 	if err != nil {
 		return err
 	}
-	after, err := t.evaluate(ctx, live.Derive(append(services, o), nil, live.Findings()))
+	after, err := w.evaluate(ctx, live.Derive(append(services, o), nil, live.Findings()))
 	if err != nil {
 		return err
 	}

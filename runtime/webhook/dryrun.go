@@ -1,22 +1,19 @@
 package webhook
 
 import (
-	"cmp"
 	"context"
 	"errors"
-	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/compare"
-	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/scope"
 	"github.com/chancery-gateway/chancery/runtime/pipeline"
 	"github.com/chancery-gateway/chancery/runtime/quarantine"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -31,7 +28,8 @@ type Trial struct {
 	OpenValidator func(context.Context, *ir.Bootstrap) (quarantine.Judge, error)
 	// Gateway, which may be nil, returns the gateway's previous versions. Without them, every stored object counts as served.
 	Gateway func() *evaluate.Shared
-	// Idle is the time without reviews after which the compiler is released; default 10 minutes.
+	// Idle is the time without reviews after which the compiler is released; default 10 minutes. A compiler that takes
+	// more than a second to prepare is kept.
 	Idle time.Duration
 
 	compiles atomic.Int64
@@ -43,14 +41,10 @@ type Trial struct {
 	validatorChanged bool // validator changed since the last review
 
 	// queue is locked during a review. It guards the remaining fields.
-	queue           reviewQueue
-	evaluator       *evaluate.Evaluator
-	baseSnapshot    *snapshot.Snapshot  // live at the last review
-	base            *translators.Result // the result for baseSnapshot
-	baseDiagnostics map[diagnosticKey]bool
-	baseViolations  map[violation]bool
-	comparer        access.Comparer
-	idleTimer       *time.Timer
+	queue reviewQueue
+	// whole compiles the live snapshot, and scoped the part of it that an edit can affect.
+	whole, scoped workspace
+	scopes        scope.Index
 }
 
 // diagnosticKey identifies a diagnostic by the fields that do not change when other objects do.
@@ -106,7 +100,7 @@ type Outcome struct {
 	// Removed describes how the requests of removed routes would be handled, one line per response, for the first few routes.
 	// It starts with the Services and source ranges that Gateways would lose, and ends with the advice for a Policy.
 	Removed []string
-	// Abridged means that Access and Removed were left out, so that the waiting reviews are decided in time.
+	// Abridged means that Access and Removed are incomplete, so that this review and the waiting ones are decided in time.
 	Abridged bool
 }
 
@@ -165,7 +159,7 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 		return nil, err
 	}
 	defer t.queue.unlock()
-	r, out, err := t.diagnose(ctx, e, put)
+	w, r, out, err := t.diagnoseInScope(ctx, e, put)
 	if err != nil {
 		return nil, err
 	}
@@ -173,156 +167,31 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 		return out, nil
 	}
 
-	out.Effects = compare.Of(t.base.Program, r.Program, o.Ref)
+	out.Effects = compare.Of(w.base.Program, r.Program, o.Ref)
 	out.Extends = out.Effects.Added > 0
 	if strings.HasSuffix(o.Kind, "Policy") { // A guard adds routes too, which reject other spellings of a path.
-		out.Extends = withTargetsOf(t.stored(o), o) != nil
+		out.Extends = withTargetsOf(w.stored(o), o) != nil
 	}
 
 	// The remaining steps only add warnings.
 	out.Removed = describeServiceLoss(r, o, e.Deletion)
-	out.Abridged = t.queue.isShortOfTime(ctx, arrival)
+	deadline := &warningDeadline{ctx: ctx, queue: &t.queue, arrival: arrival}
+	w.comparer.Stop = deadline
+	out.Abridged = deadline.ShouldStop()
 	if out.Abridged {
 		return out, nil
 	}
-	reportsExposure := e.DryRun || t.stored(o) != nil
+	reportsExposure := e.DryRun || w.stored(o) != nil
 	if reportsExposure {
-		out.Access = describeLostControl(t.base, r, o.Ref, e.Deletion, out.Effects.Added)
+		out.Access = describeLostControl(w.base, r, o.Ref, e.Deletion, out.Effects.Added)
 	}
-	out.Access = append(out.Access, t.comparer.Warnings(t.base, r, reportsExposure)...)
+	out.Access = append(out.Access, w.comparer.Warnings(w.base, r, reportsExposure)...)
 	if e := out.Effects; e.Removed+e.Changed+len(e.Drains) > 0 {
-		out.Removed = append(out.Removed, describeRemoved(t.base, r, o.Ref, out)...)
+		out.Removed = append(out.Removed, describeRemoved(w.base, r, o.Ref, out, deadline)...)
 	}
-	out.Removed = append(out.Removed, adviseReporting(t.base, r, e, out.Effects)...)
+	out.Removed = append(out.Removed, adviseReporting(w.base, r, e, out.Effects)...)
+	out.Abridged = deadline.passed
 	return out, nil
-}
-
-// codeLookedUp reports a field that fails the objects that refer to this one. It rejects only the edit that adds it, because the
-// object may have other users that work.
-const codeLookedUp = "CH-EXTEND-032"
-
-// diagnose compiles the edit, and runs every check that can reject it. put starts with the object, and is empty for a deletion.
-func (t *Trial) diagnose(ctx context.Context, e Edit, put []*snapshot.Object) (*translators.Result, *Outcome, error) {
-	about := e.Object.Ref
-	t.mu.Lock()
-	live, validator := t.live, t.validator
-	if t.validatorChanged {
-		t.evaluator, t.validatorChanged = nil, false
-	}
-	t.mu.Unlock()
-	if live == nil {
-		return nil, nil, ErrEarly
-	}
-	live = cmp.Or(e.Cluster, live)
-	if err := t.prepareBase(ctx, live, validator); err != nil {
-		return nil, nil, err
-	}
-	var remove []snapshot.Ref
-	if len(put) == 0 {
-		remove = append(remove, about)
-	}
-	// The object replaces its stored version, together with the embedded objects and the source's diagnostics.
-	own := map[snapshot.Ref]bool{about: true}
-	replaced, obsolete := embedded(live, live.Get(about.GroupKind(), about.Namespace, about.Name))
-	for _, o := range replaced {
-		remove, own[o.Ref] = append(remove, o.Ref), true
-	}
-	diagnostics := slices.DeleteFunc(slices.Clone(live.Findings()), func(d snapshot.Diagnostic) bool { return own[d.Object] || slices.Contains(obsolete, d) })
-	if len(put) > 0 {
-		children, found := embedded(live, put[0])
-		for _, o := range children {
-			put, own[o.Ref] = append(put, o), true
-		}
-		for _, d := range found {
-			own[d.Object] = own[d.Object] || live.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name) == nil
-		}
-		diagnostics = append(diagnostics, found...)
-	}
-	r, err := t.evaluate(ctx, live.Derive(put, remove, diagnostics))
-	if err != nil {
-		return nil, nil, err
-	}
-	if err := t.confirmBase(ctx, e, r, own); err != nil {
-		return nil, nil, err
-	}
-	caused, err := t.caused(ctx, e, r, own)
-	if err != nil {
-		return nil, nil, err
-	}
-	out := &Outcome{Caused: caused}
-	out.KeepsGuards = e.CompareGuards && keepsGuards(t.base, r, put)
-	if len(put) > 0 {
-		out.Own = evictions(t.base, r, put[0])
-	}
-	for _, d := range r.Diagnostics {
-		switch {
-		case own[d.Object]:
-			if d.Code.ID == codeLookedUp && t.baseDiagnostics[keyOf(&d)] {
-				d.Severity = max(d.Severity, snapshot.Warning)
-			}
-			out.Own = append(out.Own, e.tolerate(d, t.baseViolations))
-		case !t.baseDiagnostics[keyOf(&d)]:
-			out.Others = append(out.Others, d)
-		}
-	}
-	deferErrors(out.Own, func() bool { return access.Serving(r, about) < access.Serving(t.base, about) })
-	return r, out, t.assumeBackends(ctx, e, r, out)
-}
-
-// prepareBase compiles the live snapshot as the base for comparisons, unless that has been done. It also restarts the idle timer.
-func (t *Trial) prepareBase(ctx context.Context, live *snapshot.Snapshot, validator evaluate.Validator) error {
-	if t.evaluator == nil {
-		t.baseSnapshot = nil
-		t.evaluator = evaluate.DryRun(t.NewCompiler(), func(ctx context.Context, b *ir.Bootstrap) (evaluate.Validator, error) {
-			if validator == nil && t.OpenValidator != nil {
-				return t.OpenValidator(ctx, b)
-			}
-			return validator, nil
-		})
-	}
-	idle := t.Idle
-	if idle <= 0 {
-		idle = 10 * time.Minute
-	}
-	if t.idleTimer == nil {
-		t.idleTimer = time.AfterFunc(idle, t.releaseCompiler)
-	}
-	t.idleTimer.Reset(idle)
-	if t.baseSnapshot == live {
-		return nil
-	}
-	return t.compileBase(ctx, live)
-}
-
-func (t *Trial) compileBase(ctx context.Context, live *snapshot.Snapshot) error {
-	var gateway *evaluate.Shared
-	if t.Gateway != nil {
-		gateway = t.Gateway()
-	}
-	t.evaluator.Fallback.Follow(gateway, live)
-	base, err := t.evaluate(ctx, live)
-	if err != nil {
-		return err
-	}
-	t.baseSnapshot, t.base, t.baseViolations = live, base, violationsOf(base)
-	t.baseDiagnostics = make(map[diagnosticKey]bool, len(t.base.Diagnostics))
-	for i := range t.base.Diagnostics {
-		t.baseDiagnostics[keyOf(&t.base.Diagnostics[i])] = true
-	}
-	return nil
-}
-
-func (t *Trial) evaluate(ctx context.Context, s *snapshot.Snapshot) (*translators.Result, error) {
-	defer func(before int64) { t.compiles.Add(t.evaluator.Rounds - before) }(t.evaluator.Rounds)
-	return t.evaluator.Evaluate(ctx, s)
-}
-
-// releaseCompiler frees the compiler and its results.
-func (t *Trial) releaseCompiler() {
-	_ = t.queue.lock(context.Background()) // This context never ends.
-	defer t.queue.unlock()
-	t.evaluator, t.baseSnapshot, t.base, t.baseDiagnostics, t.comparer = nil, nil, nil, nil, access.Comparer{}
-	t.baseViolations = nil
 }
 
 // Sentence formats a diagnostic for the user who applies an object: the object, the field, the error and how to fix it.

@@ -48,3 +48,20 @@ func (q *reviewQueue) isShortOfTime(ctx context.Context, arrival time.Time) bool
 	deadline, hasDeadline := ctx.Deadline()
 	return hasDeadline && q.waiting.Load() > 0 && time.Since(arrival) > deadline.Sub(arrival)/4
 }
+
+// warningDeadline ends the search for the warnings of a review that is decided.
+type warningDeadline struct {
+	ctx     context.Context
+	queue   *reviewQueue
+	arrival time.Time
+	// passed is set once ShouldStop has returned true.
+	passed bool
+}
+
+// ShouldStop implements access.Stopper. It leaves a third of the review's time for the step that is running, and for the response.
+func (d *warningDeadline) ShouldStop() bool {
+	deadline, hasDeadline := d.ctx.Deadline()
+	isLate := hasDeadline && time.Until(deadline) < deadline.Sub(d.arrival)/3
+	d.passed = d.passed || isLate || d.ctx.Err() != nil || d.queue.isShortOfTime(d.ctx, d.arrival)
+	return d.passed
+}

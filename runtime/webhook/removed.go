@@ -18,8 +18,8 @@ const (
 
 // describeRemoved returns the lines of Outcome.Removed. The edit of an exception has no other effect, so these lines replace
 // the denials and sentences of its outcome.
-func describeRemoved(before, after *translators.Result, edited snapshot.Ref, out *Outcome) (lines []string) {
-	removals, more := access.Removed(before, after, maxRemovedRoutes)
+func describeRemoved(before, after *translators.Result, edited snapshot.Ref, out *Outcome, stop access.Stopper) (lines []string) {
+	removals, more := access.Removed(before, after, maxRemovedRoutes, stop)
 	for _, r := range removals[:min(len(removals), maxRemovedLines)] {
 		r.Object = writtenName(before, r.Object)
 		line := "removes a route of " + r.String()

@@ -47,17 +47,17 @@ func withTargetsOf(stored, edited *snapshot.Object) *snapshot.Object {
 // violationsOfRemovedTargets returns the violations that arise because a policy no longer applies to a route. Helm updates the
 // policy before it deletes the route, so they must not reject. They are those that the change of targets alone would cause, and
 // the policy's deletion too: the first excludes other edits of the policy, and the second excludes its new targets.
-func (t *Trial) violationsOfRemovedTargets(ctx context.Context, o *snapshot.Object) (map[violation]bool, error) {
-	live := t.baseSnapshot
-	retargeted := withTargetsOf(t.stored(o), o)
+func (w *workspace) violationsOfRemovedTargets(ctx context.Context, o *snapshot.Object) (map[violation]bool, error) {
+	live := w.baseSnapshot
+	retargeted := withTargetsOf(w.stored(o), o)
 	if retargeted == nil {
 		return nil, nil
 	}
-	moved, err := t.evaluate(ctx, live.Derive([]*snapshot.Object{retargeted}, nil, live.Findings()))
+	moved, err := w.evaluate(ctx, live.Derive([]*snapshot.Object{retargeted}, nil, live.Findings()))
 	if err != nil {
 		return nil, err
 	}
-	deleted, err := t.evaluate(ctx, live.Derive(nil, []snapshot.Ref{o.Ref}, live.Findings()))
+	deleted, err := w.evaluate(ctx, live.Derive(nil, []snapshot.Ref{o.Ref}, live.Findings()))
 	if err != nil {
 		return nil, err
 	}
@@ -67,6 +67,6 @@ func (t *Trial) violationsOfRemovedTargets(ctx context.Context, o *snapshot.Obje
 }
 
 // stored returns the version of an object in the base, or nil.
-func (t *Trial) stored(o *snapshot.Object) *snapshot.Object {
-	return t.baseSnapshot.Get(o.GroupKind(), o.Namespace, o.Name)
+func (w *workspace) stored(o *snapshot.Object) *snapshot.Object {
+	return w.baseSnapshot.Get(o.GroupKind(), o.Namespace, o.Name)
 }

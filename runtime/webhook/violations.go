@@ -63,26 +63,26 @@ func violationsOf(r *translators.Result) map[violation]bool {
 
 // confirmBase compiles the base again if a comparison with it can reject the edit. A reload of the policies and the expiry of an
 // exception add violations although the snapshot stays the same.
-func (t *Trial) confirmBase(ctx context.Context, e Edit, r *translators.Result, own map[snapshot.Ref]bool) error {
+func (w *workspace) confirmBase(ctx context.Context, e Edit, r *translators.Result, own map[snapshot.Ref]bool) error {
 	if e.Deletion {
 		return nil
 	}
 	for i := range r.Diagnostics {
 		d := &r.Diagnostics[i]
-		if !isDenial(d) || t.baseViolations[violationOf(d)] {
+		if !isDenial(d) || w.baseViolations[violationOf(d)] {
 			continue
 		}
 		mayBeOld := own[d.Object] && e.Update && leavesObjectActive(d)
 		mayBeCaused := !own[d.Object] && !mayDenyRoutes(r, e.Object)
 		if mayBeOld || mayBeCaused {
-			return t.compileBase(ctx, t.baseSnapshot)
+			return w.compileBase(ctx, w.baseSnapshot)
 		}
 	}
 	return nil
 }
 
 // caused returns the errors of other objects that reject the edit. own has the edited object and those that it embeds.
-func (t *Trial) caused(ctx context.Context, e Edit, r *translators.Result, own map[snapshot.Ref]bool) ([]snapshot.Diagnostic, error) {
+func (w *workspace) caused(ctx context.Context, e Edit, r *translators.Result, own map[snapshot.Ref]bool) ([]snapshot.Diagnostic, error) {
 	counts := isDenial
 	switch {
 	case e.Deletion:
@@ -95,15 +95,15 @@ func (t *Trial) caused(ctx context.Context, e Edit, r *translators.Result, own m
 	var found []snapshot.Diagnostic
 	for i := range r.Diagnostics {
 		d := &r.Diagnostics[i]
-		isNew := counts(d) && !own[d.Object] && !t.baseViolations[violationOf(d)]
-		if isNew && affectsTraffic(t.base, r, d.Object) {
+		isNew := counts(d) && !own[d.Object] && !w.baseViolations[violationOf(d)]
+		if isNew && affectsTraffic(w.base, r, d.Object) {
 			found = append(found, *d)
 		}
 	}
 	if len(found) == 0 {
 		return nil, nil
 	}
-	released, err := t.violationsOfRemovedTargets(ctx, e.Object)
+	released, err := w.violationsOfRemovedTargets(ctx, e.Object)
 	found = slices.DeleteFunc(found, func(d snapshot.Diagnostic) bool { return released[violationOf(&d)] })
 	for i := range found {
 		found[i] = blame(e.Object, found[i])

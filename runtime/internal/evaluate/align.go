@@ -3,7 +3,6 @@ package evaluate
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -18,6 +17,7 @@ type alignedRoutes struct{ intended, served, result []*ir.Route }
 
 // align returns a program that equals intended.
 func (a *aligner) align(intended, served *ir.Program) *ir.Program {
+	var comparer ir.RouteComparer
 	var config *ir.RouteConfig
 	var hosts []*ir.VirtualHost // the served ones that are left; both sides are sorted by name
 	return a.tables.Routes(intended, func(t *ir.RouteTable[alignedRoutes]) {
@@ -29,7 +29,7 @@ func (a *aligner) align(intended, served *ir.Program) *ir.Program {
 			hosts = hosts[1:]
 		}
 		if len(hosts) > 0 && hosts[0].Name == t.Host.Name {
-			t.State.update(t.Host.Routes, hosts[0].Routes)
+			t.State.update(t.Host.Routes, hosts[0].Routes, &comparer)
 			t.Routes = t.State.result
 		}
 	})
@@ -42,7 +42,7 @@ func keyOfRoute(r *ir.Route) routeKey {
 	return routeKey{r.Name, r.Match.Path, r.Match.Domain, fmt.Sprint(r.Match.Headers)}
 }
 
-func (last *alignedRoutes) update(intended, served []*ir.Route) {
+func (last *alignedRoutes) update(intended, served []*ir.Route, comparer *ir.RouteComparer) {
 	if ir.SameNodes(intended, last.intended) && ir.SameNodes(served, last.served) {
 		return
 	}
@@ -69,7 +69,7 @@ func (last *alignedRoutes) update(intended, served []*ir.Route) {
 	for _, i := range unmatched {
 		k := keyOfRoute(result[i])
 		// Several routes can have one key. They are in the same order on both sides, so the search continues after the last match.
-		if j := slices.IndexFunc(candidates[k], func(r *ir.Route) bool { return reflect.DeepEqual(r, result[i]) }); j >= 0 {
+		if j := slices.IndexFunc(candidates[k], func(r *ir.Route) bool { return comparer.Equal(r, result[i]) }); j >= 0 {
 			result[i], candidates[k] = candidates[k][j], candidates[k][j+1:]
 		}
 	}

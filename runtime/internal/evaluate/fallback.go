@@ -46,6 +46,8 @@ type Fallback struct {
 	// gateway and live are set by Follow.
 	gateway *lastgood.Store
 	live    *snapshot.Snapshot
+	// part is set by CompareWith.
+	part *ir.Program
 
 	validation validation
 	imported   *lastgood.Imported                        // fixed for one round

@@ -7,6 +7,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/losttarget"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/scope"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -49,7 +50,32 @@ func (f *Fallback) Follow(gateway *Shared, live *snapshot.Snapshot) {
 
 // baseline returns the last served configuration. For a dry run that follows a gateway, it is the gateway's.
 func (f *Fallback) baseline() *losttarget.Baseline {
-	return &cmp.Or(f.gateway.Local(), f.state.Load()).Baseline
+	served := &cmp.Or(f.gateway.Local(), f.state.Load()).Baseline
+	if f.part == nil {
+		return served
+	}
+	return &losttarget.Baseline{Admitted: served.Admitted, Program: f.part, Lost: served.Lost}
+}
+
+// CompareWith replaces the gateway's program for a dry run that has only some of the routes. The others would count as deleted.
+func (f *Fallback) CompareWith(part *ir.Program) { f.part = part }
+
+// History returns nil until this process has served a configuration of its own. s may be nil.
+func (s *Shared) History() *scope.History {
+	state := s.store().Local()
+	if state == nil || state.Rules == nil {
+		return nil
+	}
+	history := &scope.History{Accepted: state.Accepted, Admitted: state.Admitted, Rules: state.Rules}
+	history.Lost = map[snapshot.Ref][]string{}
+	for binding, lost := range state.Lost {
+		for _, area := range lost.Areas {
+			hosts := area.RuleHosts()
+			history.Lost[binding.Policy] = append(history.Lost[binding.Policy], hosts...)
+			history.Lost[binding.Target.Object] = append(history.Lost[binding.Target.Object], hosts...)
+		}
+	}
+	return history
 }
 
 // historyOf returns the state from which a rejected version of an object takes its previous version.

@@ -4,6 +4,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/losttarget"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/scope"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -22,7 +23,7 @@ func (f *Fallback) Save() error { return f.saver.Save(f.options.Dir, f.state.Loa
 
 // accept records a final round as the history of later rejections. A version that Envoy has not validated is not known to be good.
 func (f *Fallback) accept(in *round, outputs lastgood.Outputs, unusedSecrets map[snapshot.Ref]bool, validated bool) {
-	state := &lastgood.State{Withdrawn: map[snapshot.Ref]bool{}, Outputs: outputs}
+	state := &lastgood.State{Withdrawn: map[snapshot.Ref]bool{}, Outputs: outputs, Rules: scope.RulesOf(in.result)}
 	if validated {
 		state.Accepted, state.Unused = f.goodVersions(in), unusedSecrets
 	} else {

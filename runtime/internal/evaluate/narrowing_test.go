@@ -148,7 +148,7 @@ func (c *comparers) findings(before, after *translators.Result) map[string]any {
 	c.evaluator.IgnoreServerName, c.evaluator.PolicyChanges = true, true
 	noTenant := func(string) string { return "" }
 	warnings, _ := c.webhook.DiffWithin(before, after, noTenant, 0)
-	removals, _ := access.Removed(before, after, 0)
+	removals, _ := access.Removed(before, after, 0, nil)
 	return map[string]any{
 		"widenings": c.evaluator.Compare(before.Program, after.Program),
 		"warnings":  warnings,

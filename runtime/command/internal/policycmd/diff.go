@@ -92,7 +92,7 @@ Exit codes: 0 no new denials, 1 new denials, 2 usage error, 3 a policy is invali
 			}
 			d := &policyDiff{Verdicts: []decisionChange{}, Tenants: map[string]int{}}
 			d.compare(decisions[0], decisions[1])
-			removed, _ := access.Removed(results[0].Result, results[1].Result, 0)
+			removed, _ := access.Removed(results[0].Result, results[1].Result, 0, nil)
 			d.Removed = append([]access.Removal{}, removed...)
 			config := compare.Results(results[0].Result, results[1].Result)
 			d.Config, d.Summary = config, results[1].Summary

@@ -152,7 +152,7 @@ func (c *Comparison) editedFiles() []input.Gap { return input.EditedFiles(c.old.
 
 // findRemovals corrects access.Removed for the routes that only Chancery closes. They receive requests for as long as they exist.
 func (c *Comparison) findRemovals() []access.Removal {
-	removed, _ := access.Removed(c.old.compared, c.now.compared, 0)
+	removed, _ := access.Removed(c.old.compared, c.now.compared, 0, nil)
 	stays := map[string]bool{}
 	for ref := range c.now.untranslated {
 		stays[ref.String()] = true

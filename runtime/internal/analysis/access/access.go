@@ -81,6 +81,8 @@ type Comparer struct {
 	MayBeSameBackend func(a, b *ir.Cluster) bool
 	// HasUnknownResponse, if set, reports whether another gateway may forward the requests that a baseline route of the object rejects.
 	HasUnknownResponse func(ir.Origin) bool
+	// Stop, if set, can end a comparison early. The result is then incomplete, so it must not decide about access.
+	Stop Stopper
 	// Tables counts the pairs of route tables that were compared and not found in the cache.
 	Tables int
 
@@ -93,12 +95,17 @@ type Comparer struct {
 	indexed         routesByHost             // the last result of indexByHost
 }
 
+// Stopper is asked between the steps of a comparison.
+type Stopper interface {
+	ShouldStop() bool
+}
+
 // Compare returns the widenings from base to next in a stable order.
 func (c *Comparer) Compare(base, next *ir.Program) []Widening {
 	// The caches keep only the entries that this comparison uses.
 	c.previous = c.cache
 	c.cache = make(map[tableKey]*tablePair, len(c.previous))
-	c.solver = solver{earlier: c.solver.values, maxWork: c.solver.maxWork}
+	c.solver = solver{earlier: c.solver.values, maxWork: c.solver.maxWork, stop: c.Stop}
 	c.rules = map[hostRules]*ruleTable{}
 
 	var out []Widening

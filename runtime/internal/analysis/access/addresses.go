@@ -76,9 +76,9 @@ func (c clientAddress) String() string {
 	return fmt.Sprintf("%s via %s", c.remote, c.peer)
 }
 
-// newlyAllowed returns a client address that now allows and was rejects, if one exists. The answer changes only at the boundaries of
+// searchNewlyAllowed is newlyAllowed without the cache. The answer changes only at the boundaries of
 // ranges, so those are the only addresses to test.
-func newlyAllowed(was, now []*ir.AddressRules) clientAddress {
+func searchNewlyAllowed(was, now []*ir.AddressRules) clientAddress {
 	if reflect.DeepEqual(was, now) {
 		return clientAddress{}
 	}
@@ -99,8 +99,9 @@ func newlyAllowed(was, now []*ir.AddressRules) clientAddress {
 	}
 	lowest := []netip.Addr{netip.IPv4Unspecified(), netip.IPv6Unspecified()}
 	peers, remotes = append(peers, lowest...), append(remotes, lowest...)
+	before, after := indexRules(was), indexRules(now)
 	widens := func(peer, remote netip.Addr) bool {
-		return peer.IsValid() && remote.IsValid() && allows(now, peer, remote) && !allows(was, peer, remote)
+		return peer.IsValid() && remote.IsValid() && after.admit(peer, remote) && !before.admit(peer, remote)
 	}
 	// Prefer a client that connects directly to one behind a proxy.
 	for _, a := range slices.Concat(peers, remotes) {
@@ -116,10 +117,6 @@ func newlyAllowed(was, now []*ir.AddressRules) clientAddress {
 		}
 	}
 	return clientAddress{}
-}
-
-func allows(all []*ir.AddressRules, peer, remote netip.Addr) bool {
-	return every(all, func(rules *ir.AddressRules) bool { return rules.Admits(peer, remote) })
 }
 
 // exampleClient returns an address that only the weaker IP rules allow, or "".

@@ -40,6 +40,17 @@ type AreaRule struct {
 // isException reports whether the rule takes requests out of the area, like an open /admin/health before a guarded /admin.
 func (r AreaRule) isException() bool { return r.Object == ir.Origin{} }
 
+// RuleHosts returns the area's Hosts, narrowed to those that its rules match. Many Ingresses can share the virtual host "*".
+func (a Area) RuleHosts() (hosts []string) {
+	for _, r := range a.Rules {
+		if !r.isException() {
+			hosts = append(hosts, r.Match.HostsOn(a.Hosts)...)
+		}
+	}
+	slices.Sort(hosts)
+	return slices.Compact(hosts)
+}
+
 // Keep returns the area with only the rules of the objects that keep accepts, and whether any remain.
 func (a Area) Keep(keep func(ir.Origin) bool) (Area, bool) {
 	a.Rules = slices.DeleteFunc(slices.Clone(a.Rules), func(r AreaRule) bool { return !r.isException() && !keep(r.Object) })

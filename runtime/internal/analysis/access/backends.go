@@ -48,7 +48,7 @@ type servedRoute struct {
 
 func (r servedRoute) guards() ir.Guards { return ir.GuardsOf(r.chain, r.route) }
 
-// guardKey is equal for routes whose guards have the same settings.
+// guardKey is equal only for routes whose guards have the same settings.
 func (r servedRoute) guardKey() string {
 	g := r.guards()
 	parts := []any{g.Auth, g.AuthContext, g.Addresses, g.RateLimit}
@@ -57,6 +57,10 @@ func (r servedRoute) guardKey() string {
 	}
 	for _, f := range g.Features {
 		kind, config := f.Config()
+		if f.Addresses != nil && isLong(f.Addresses) { // Its routes share it, and need not repeat its text.
+			parts = append(parts, fmt.Sprintf("%p", f))
+			continue
+		}
 		parts = append(parts, kind, config, f.SkipFrom)
 	}
 	text, _ := json.Marshal(parts) // the IR is plain data

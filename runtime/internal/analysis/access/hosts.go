@@ -111,7 +111,7 @@ func (c *Comparer) compareHosts(out []Widening, conn *connection) []Widening {
 	m := mapHosts(conn)
 	for _, now := range conn.next.config.VirtualHosts {
 		pairs := m.pairs[now]
-		if len(pairs) == 0 {
+		if len(pairs) == 0 || c.solver.stopped {
 			continue
 		}
 		// If all its hosts share one virtual host in the baseline too, one widening stands for all of them.

@@ -41,9 +41,10 @@ const workPerRoute = 10
 
 // Removed returns what would answer the requests of each route that old serves and now does not. Answers by a backend come
 // first. If limit is positive, it examines at most that many routes with bounded work, and more reports whether it stopped early.
-func Removed(old, now *translators.Result, limit int) (removals []Removal, more bool) {
+// stop is Comparer.Stop.
+func Removed(old, now *translators.Result, limit int, stop Stopper) (removals []Removal, more bool) {
 	before := old.Effective()
-	c := Comparer{IgnoreServerName: true, removal: &removalSearch{limit: limit, examined: map[routeKey]bool{}}}
+	c := Comparer{IgnoreServerName: true, Stop: stop, removal: &removalSearch{limit: limit, examined: map[routeKey]bool{}}}
 	c.solver.maxWork = limit * workPerRoute
 	seen := map[[3]string]bool{}
 	// With the programs swapped, a removed route is one that the baseline lacks.

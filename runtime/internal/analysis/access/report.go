@@ -95,7 +95,7 @@ func (d *differ) report() Report {
 	for _, uncertain := range []bool{false, true} {
 		for i := range widenings {
 			w := &widenings[i]
-			if w.Uncertain != uncertain {
+			if w.Uncertain != uncertain || d.comparer.solver.isStopped() {
 				continue
 			}
 			change, widens := d.describe(w)

@@ -57,7 +57,9 @@ func (c *Comparer) tables(conn *connection, was, now *ir.VirtualHost) *tablePair
 	if t == nil {
 		t = c.compareTables(conn, was, now)
 	}
-	c.cache[k] = t
+	if !c.solver.stopped { // Otherwise the result is partial.
+		c.cache[k] = t
+	}
 	return t
 }
 
@@ -112,7 +114,11 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 		twins[r.key] = i
 	}
 	open := newOpenRules(t.base)
+	moves := pathMoves{connection: c, solver: s, tables: t}
 	for _, n := range positions {
+		if s.isStopped() {
+			return &tablePair{}
+		}
 		r := now.rules[n]
 		if open.passed[r.key] {
 			continue // An earlier rule with the same match takes all its requests.
@@ -127,7 +133,7 @@ func (c *connection) compareRules(s *solver, was []*rule, now *ruleTable, positi
 				continue
 			}
 			isNew := !twin.hasRouteOf(route)
-			moved := isNew && c.removal == nil && route.Forward != nil && c.pathMoved(s, t, r, route)
+			moved := isNew && moves.includes(r, route)
 			for _, b := range open.overlapping(r, last) {
 				if !base[b].isBaselineFor(r) {
 					continue
@@ -242,34 +248,6 @@ func (c *connection) keepsDestination(was, now *ir.Route) bool {
 	sameClusters := !c.detailed && every(now.Forward.Clusters, func(x ir.WeightedCluster) bool { return hasCluster(was.Forward.Clusters, x.Cluster) })
 	// Two clusters with different settings can have the same backend.
 	return sameClusters || subset(c.next.backends(now.Forward.Clusters), c.base.backends(was.Forward.Clusters))
-}
-
-// pathMoved reports whether the baseline serves the route's object under another path instead. A baseline with /v2 in place of /v1
-// has moved the path. One with /api/public in place of /api has restricted it, so GET /api/private must not stay open.
-func (c *connection) pathMoved(s *solver, t *tablePair, r *rule, route *ir.Route) bool {
-	isOwn := func(x *ir.Route) bool { return x.Forward != nil && sameObject(x, route) }
-	for _, other := range t.base.of(route) {
-		i := slices.IndexFunc(other.routes, isOwn)
-		if i < 0 {
-			continue
-		}
-		// A baseline that also requires a further header or guard is a restriction too.
-		hasFurtherCondition := !subset(other.conditions[1:], r.conditions[1:])
-		if hasFurtherCondition || c.isWeaker(other.routes[i], route) {
-			continue
-		}
-		// Look for a path of the baseline rule that lies outside all of the object's paths in the next table.
-		outside := []constraint{{other.conditions[0], true}}
-		for _, x := range t.next.of(route) {
-			if slices.ContainsFunc(x.routes, isOwn) {
-				outside = append(outside, constraint{x.conditions[0], false})
-			}
-		}
-		if s.assign(request{}, pathField, outside) == found {
-			return true
-		}
-	}
-	return false
 }
 
 // lostNormalization returns rules for the paths that only the baseline rewrites or rejects before routing. Without that step

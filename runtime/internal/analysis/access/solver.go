@@ -56,6 +56,9 @@ type solver struct {
 	largeStates int
 	// work counts the constraints of the values that no simple candidate supplied. Above a positive maxWork, these are undecided.
 	work, maxWork int
+	// stop is Comparer.Stop, and stopped is set once it has returned true.
+	stop    Stopper
+	stopped bool
 	// values caches constructed values; earlier holds those of the comparison before.
 	values, earlier map[string]constructed
 }
@@ -65,7 +68,17 @@ type constructed struct {
 	result outcome
 }
 
-func (s *solver) exhausted() bool { return s.maxWork > 0 && s.work > s.maxWork }
+func (s *solver) exhausted() bool {
+	isOverworked := s.maxWork > 0 && s.work > s.maxWork
+	return isOverworked || s.isStopped()
+}
+
+func (s *solver) isStopped() bool {
+	if s.stop != nil && !s.stopped {
+		s.stopped = s.stop.ShouldStop()
+	}
+	return s.stopped
+}
 
 func (s *solver) regexp(pattern string) *regexp.Regexp {
 	re, ok := s.regexps[pattern]
@@ -135,7 +148,7 @@ func (s *solver) refine(r request, constraints []constraint, intercept func(requ
 		return r, found
 	}
 	s.branches++
-	if s.branches > maxBranches {
+	if s.branches > maxBranches || s.isStopped() {
 		return r, undecided
 	}
 	best, required := impossible, membership(constraints)

@@ -178,7 +178,7 @@ func (x routesByHost) addRelatedHosts(related, objects map[nameID]bool) {
 		if !r.isRule {
 			continue
 		}
-		// pathMoved and routesWithResponse read an object's routes on its other hosts too.
+		// pathMoves and routesWithResponse read an object's routes on its other hosts too.
 		isRead := objects[r.owner]
 		// Without this route, the branches before and after it could form one split.
 		endsSplit := !previous.takesAllRequests && previous.host != r.host

@@ -16,6 +16,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/losttarget"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/scope"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -29,6 +30,8 @@ type State struct {
 	Unused map[snapshot.Ref]bool
 	// Outputs are what Wasm modules generated from the custom objects.
 	Outputs Outputs
+	// Rules are those of the last served configuration. They are not saved.
+	Rules *scope.Rules
 	// Baseline is the last served configuration. Its objects include the mutations of policies, and exclude those over a
 	// tenant's limit.
 	losttarget.Baseline

@@ -1,0 +1,37 @@
+package ir
+
+import (
+	"reflect"
+	"slices"
+)
+
+// RouteComparer compares routes by content. It compares each pair of features once, because many routes can share a long list of
+// addresses. It keeps those features, so use it for one pass. The zero value is ready for use.
+type RouteComparer struct{ features map[[2]*Feature]bool }
+
+// Equal reports whether two routes have the same content.
+func (c *RouteComparer) Equal(a, b *Route) bool {
+	if a == b {
+		return true
+	}
+	if len(a.Features) == 0 {
+		return reflect.DeepEqual(a, b)
+	}
+	if !slices.EqualFunc(a.Features, b.Features, c.equalFeatures) {
+		return false
+	}
+	rest := *a
+	rest.Features = b.Features
+	return reflect.DeepEqual(&rest, b)
+}
+
+func (c *RouteComparer) equalFeatures(a, b *Feature) bool {
+	pair := [2]*Feature{a, b}
+	if _, isKnown := c.features[pair]; !isKnown {
+		if c.features == nil {
+			c.features = map[[2]*Feature]bool{}
+		}
+		c.features[pair] = reflect.DeepEqual(a, b)
+	}
+	return c.features[pair]
+}
