@@ -130,6 +130,8 @@ func TestReviewUsesTheDefaultsOfEachSidesCRD(t *testing.T) {
 			{name: "wider default list", args: args, script: widen, exit: exitErrors, want: widens},
 			{name: "another default", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v1", "all")}, exit: exitErrors, want: widens},
 			{name: "default of another version", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v2", "default")}, exit: exitErrors, want: widens},
+			{name: "a new CRD edits no object", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v1", "default")},
+				base: fileTexts{"base/crd.yaml": "", "base/app.yaml": strings.Replace(app, "host:", "typo: 1, host:", 1)}},
 			{name: "a stored object", args: args, change: fileTexts{"base/crd.yaml": appDefinition("v1", "all")},
 				base: fileTexts{"base/app.yaml": strings.Replace(app, "App, metadata: {", "App, metadata: {uid: 1-2-3, ", 1)}},
 		})

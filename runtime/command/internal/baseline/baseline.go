@@ -22,6 +22,8 @@ type Revision struct {
 	*translators.Result
 	// Paths are the files and directories that were read.
 	Paths []string
+	// Written, which may be nil, has the custom objects without the defaults of their CRDs. A new CRD does not edit them.
+	Written *snapshot.Snapshot
 }
 
 // subject is a diagnostic's object, or its file if it names no object.
@@ -102,6 +104,9 @@ func (r Revision) contents() func(snapshot.Diagnostic) string {
 	parsed := map[string][]manifest.Document{}
 	return func(d snapshot.Diagnostic) string {
 		o := r.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
+		if o != nil && o.Spec == nil && r.Written != nil {
+			o = cmp.Or(r.Written.Get(o.GroupKind(), o.Namespace, o.Name), o)
+		}
 		if o != nil && d.Code != files.Duplicate { // the snapshot has only the first of two definitions
 			return o.Hash.String()
 		}

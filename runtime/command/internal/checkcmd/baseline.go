@@ -49,7 +49,8 @@ func compileBaseline(ctx context.Context, in *discover.Reader, basePolicies []st
 		return nil, err
 	}
 	noteUnreachable(head, sess.Input.FromCluster)
-	found := baseline.Unexcused(baseline.Revision{Result: base.Result, Paths: sess.Input.Baseline}, baseline.Revision{Result: head.Result, Paths: paths})
+	found := baseline.Unexcused(baseline.Revision{Result: base.Result, Paths: sess.Input.Baseline, Written: base.Input.Snapshot},
+		baseline.Revision{Result: head.Result, Paths: paths, Written: head.Input.Snapshot})
 	note := "the baseline excuses " + report.Count(len(head.Diagnostics)-len(found), "diagnostic")
 	if sess.Settings.Policies != "" && len(basePolicies) == 0 {
 		note += "; changes to --policies were not checked (pass --baseline-policies)"

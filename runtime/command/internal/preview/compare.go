@@ -105,7 +105,8 @@ func newComparison(old, now *Result, scope Scope) *Comparison {
 	maps.Copy(c.partial, now.untranslated)
 	c.removals = sync.OnceValue(c.findRemovals)
 	for _, change := range now.Snapshot.Changes(old.Snapshot) {
-		if isEdit(change) {
+		written := snapshot.Change{Old: old.withoutCRDDefaults(change.Old), New: now.withoutCRDDefaults(change.New)}
+		if isEdit(change) && isEdit(written) {
 			c.changes = append(c.changes, change)
 		}
 	}

@@ -76,7 +76,8 @@ func (c *Comparison) writtenChanges() []snapshot.Change {
 	}
 	for _, kind := range c.now.Snapshot.Kinds() {
 		for o := range c.now.Snapshot.List(kind) {
-			old, now := c.old.Input.AsWritten(c.old.get(o.Ref)), c.now.Input.AsWritten(o)
+			old := c.old.Input.AsWritten(c.old.withoutCRDDefaults(c.old.get(o.Ref)))
+			now := c.now.Input.AsWritten(c.now.withoutCRDDefaults(o))
 			// An object from a cluster has the API server's defaults, so only its hash counts.
 			isEdited := old != nil && old.Source.Position.File != "" && !bytes.Equal(old.Raw, now.Raw)
 			if isEdited || old == nil {
@@ -90,6 +91,15 @@ func (c *Comparison) writtenChanges() []snapshot.Change {
 		isOtherBuiltIn := !api.Known(kind) && !isCustom(kind)
 		return isOtherBuiltIn || isAssumed(change.New)
 	})
+}
+
+// withoutCRDDefaults returns the input's version of a custom object, which may be nil. The programs show the effect of a default,
+// and a commit that vendors CRDs does not edit the fields that Chancery ignores.
+func (r *Result) withoutCRDDefaults(o *snapshot.Object) *snapshot.Object {
+	if o == nil || !isCustom(o.GroupKind()) {
+		return o
+	}
+	return cmp.Or(r.Input.Get(o.GroupKind(), o.Namespace, o.Name), o)
 }
 
 func (c *Comparison) newEditedObject(change snapshot.Change) *editedObject {

@@ -120,7 +120,8 @@ func (r *reviewer) addProblems(c *preview.Comparison, old, now *preview.Result) 
 func (r *reviewer) newDiagnostics(old, now *preview.Result) []snapshot.Diagnostic {
 	prefix := r.repository.Prefix
 	roots := []string{filepath.Join(r.base.Dir, prefix), filepath.Join(r.tip.Dir, prefix), "."}
-	base, head := baseline.Revision{Result: old.Result, Paths: roots}, baseline.Revision{Result: now.Result, Paths: roots}
+	base := baseline.Revision{Result: old.Result, Paths: roots, Written: old.Input.Snapshot}
+	head := baseline.Revision{Result: now.Result, Paths: roots, Written: now.Input.Snapshot}
 	added, _ := baseline.Changes(base, head)
 	if !slices.ContainsFunc(now.Diagnostics, isPolicyError) {
 		return added
