@@ -44,7 +44,11 @@ func specOf(o jsonObject) jsonObject {
 
 // asV2 returns a copy of an object with the spec of v2. Only a conversion webhook marks ambassador_id; see v2.Marker.
 func asV2(o jsonObject, kind string, isMarked bool) jsonObject {
-	spec := parseObject(v2.Revert(kind, encode(o["spec"])))
+	newer := maps.Clone(specOf(o))
+	if _, namesContext := newer["tls"].(string); namesContext { // A mutation has replaced the "tls: true" that this records.
+		delete(newer, "v2ExplicitTLS")
+	}
+	spec := parseObject(v2.Revert(kind, encode(newer)))
 	if spec == nil {
 		return o
 	}
