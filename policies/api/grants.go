@@ -180,7 +180,11 @@ func (t *Tenancy) checkLimits(one *Tenant) {
 		known = append(known, k.Kind)
 	}
 	for _, kind := range slices.Sorted(maps.Keys(one.Spec.Limits)) {
-		if help := kinds.DidYouMean(kind, known); help != "" && !slices.Contains(known, kind) {
+		help := kinds.DidYouMean(kind, known)
+		if kind == "maxRouteSize" {
+			help = "move it out of limits, to spec.maxRouteSize"
+		}
+		if help != "" && !slices.Contains(known, kind) {
 			t.Findings = append(t.Findings, one.Object.About(snapshot.Warning, codeValue, "spec.limits."+kind, fmt.Sprintf("%q is not a built-in kind", kind), help))
 		}
 	}

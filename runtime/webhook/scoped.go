@@ -9,6 +9,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/scope"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // diagnoseInScope diagnoses an edit without the routes that it cannot affect, if possible. It also returns the workspace that has
@@ -21,25 +22,22 @@ func (t *Trial) diagnoseInScope(ctx context.Context, e Edit, put []*snapshot.Obj
 	live = cmp.Or(e.Cluster, live)
 	if history := t.gateway().History(); history != nil {
 		t.scopes.Update(live, history)
-		// A Tenant, policy or Wasm module can be newer than the gateway's last compile. The first attempt then finds its rules.
-		rules := history.Rules
-		for range 2 {
-			part := t.scopes.Select(e.Object, e.Deletion, rules)
-			if part == nil {
-				break
-			}
+		part := t.scopes.Select(e.Object, e.Deletion, history.Rules, &ir.Program{})
+		for attempt := 0; part != nil && attempt < 2; attempt++ {
 			r, out, err := t.scoped.diagnose(ctx, part.Snapshot(), e, put)
 			if err != nil {
 				return nil, nil, nil, err
 			}
-			rules = scope.RulesOf(r)
-			if !part.Includes(t.scopes.Select(e.Object, e.Deletion, rules)) {
+			// Only a compile shows the real backends, and the Tenants and policies that are newer than the gateway's.
+			rules := scope.RulesOf(r)
+			if needed := t.scopes.Select(e.Object, e.Deletion, rules, r.Program); !part.Includes(needed) {
+				part = needed
 				continue
 			}
-			if part.Suffices(r, rules, slices.Concat(out.Others, out.Caused)) {
-				return &t.scoped, r, out, nil
+			if !part.Suffices(r, rules, slices.Concat(out.Others, out.Caused)) {
+				break
 			}
-			break
+			return &t.scoped, r, out, nil
 		}
 	}
 	r, out, err := t.whole.diagnose(ctx, live, e, put)

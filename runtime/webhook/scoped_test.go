@@ -21,6 +21,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/snapshot/testenv/objecttest"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
@@ -155,7 +156,9 @@ func (c *comparedCluster) review(text string) (outcome string, isScoped bool) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		lines := slices.Concat(out.Access, out.Removed, out.Effects.Sentences, []string{fmt.Sprint("extends: ", out.Extends)})
+		// The match of a wildcard Ingress lists the hosts of all others.
+		effects := slices.DeleteFunc(out.Effects.Sentences, func(s string) bool { return strings.Contains(s, "header not :authority") })
+		lines := slices.Concat(out.Access, out.Removed, effects, []string{fmt.Sprint("extends: ", out.Extends)})
 		for _, d := range slices.Concat(out.Own, out.Caused, out.Others) {
 			lines = append(lines, fmt.Sprint(d.Severity, " ", Sentence(&d)))
 		}
@@ -222,6 +225,11 @@ func TestScopedReviewEqualsTheWholeOne(t *testing.T) {
 	a, b := testRoute{name: "a"}, testRoute{name: "b"}
 	admin, guard := testRoute{name: "b", host: "a.test", path: "/admin"}, guardOf("Ingress", "b", office)
 	everywhere := testRoute{kind: "Mapping", name: "b", host: "*", path: "/admin"}
+	selected := func(name string) string {
+		return strings.Replace(testRoute{name: name}.String(), "annotations: {}", "labels: {x: z}", 1)
+	}
+	// A mutated object has only the age that is in its text.
+	dated := strings.Replace(b.String(), "annotations: {}", "creationTimestamp: '2020-01-01T00:00:00Z'", 1)
 	rival := testRoute{name: "b", host: "a.test"}
 	tenant := func(fields string) string {
 		return objecttest.Manifest("Tenant", "/app", "owner: o, namespaces: [app], hosts: ['*.test'], "+fields)
@@ -238,6 +246,7 @@ mutate contains {"op": "set", "path": "spec.rules.0.host", "value": "a.test"} if
 		return g.Bytes()
 	}
 	nginx := wasmtest.Example(t, "../../ingressnginx", "1.0.0")
+	const secondPath = "{path: /2, pathType: Prefix, backend: {service: {name: a, port: {number: 80}}}}, "
 	const prefix = "nginx.ingress.kubernetes.io/"
 	for name, c := range map[string]struct {
 		stored  steps
@@ -245,26 +254,35 @@ mutate contains {"op": "set", "path": "spec.rules.0.host", "value": "a.test"} if
 		want    string
 		isWhole bool
 		module  []byte
+		// related is an Ingress that must be in the scope, although this outcome does not show it.
+		related string
 	}{
-		"first Ingress": {edit: a, want: "exposed"},
+		"first Ingress": {edit: a, want: "exposed", related: "old1"},
 		"host":          {stored: steps{a, admin, guard, forbids("")}, edit: deleted + admin.String(), want: "would reach Ingress/app/a"},
 		"target":        {stored: steps{b, guard, forbids("onDeny: report,")}, edit: deleted + guard, want: "weakened"},
 		"named policy":  {stored: steps{testRoute{name: "a", annotations: namesOffice}, forbids("onDeny: keepLastGood,")}, edit: a, want: "weakened"},
 		"backend":       {stored: steps{a, b, guard}, edit: testRoute{name: "a", service: "b"}, want: "Ingress/app/b"},
 		"outside backend": {stored: steps{testRoute{kind: "Mapping", name: "b", service: "192.0.2.1"}, guardOf("Mapping", "b", office), testRoute{kind: "Mapping", name: "a"}},
 			edit: testRoute{kind: "Mapping", name: "a", service: "192.0.2.1"}, want: "Mapping/app/b"},
-		"Secret":                {stored: steps{testRoute{name: "b", secret: "a"}}, edit: testRoute{name: "a", secret: "a"}, want: "exposed"},
-		"lost target":           {stored: steps{a, admin, guard, deleted + admin.String()}, edit: deleted + guard, want: "/admin"},
-		"host of a lost target": {stored: steps{admin, guard, deleted + admin.String()}, edit: a, want: "CH-PROOF-017"},
-		"previous version":      {stored: steps{a, admin, guard, testRoute{name: "b", path: "/invalid?"}}, edit: deleted + b.String(), want: "a.test/admin"},
-		"wildcard":              {stored: steps{testRoute{name: "b", host: "*.test"}, guard}, edit: a, want: "weakened"},
-		"alias":                 {stored: steps{testRoute{name: "b", annotations: prefix + "server-alias: a.test"}}, edit: a, want: "not added", module: nginx},
+		"backend of a wildcard": {stored: steps{a, b, guard, testRoute{kind: "Mapping", name: "c", host: "*.test", service: "b"}},
+			edit: deleted + a.String(), want: "Ingress/app/b"},
+		"ExternalName": {stored: steps{a, b, guard, objecttest.Manifest("Service", "alias", "type: ExternalName, externalName: b.app.svc.cluster.local")},
+			edit: testRoute{name: "a", service: "alias"}, want: "Ingress/app/b", module: nginx},
+		"enlarged neighbor": {stored: steps{tenant("maxRouteSize: 2"), strings.Replace(a.String(), "paths: [", "paths: ["+secondPath, 1)},
+			edit: testRoute{name: "b", host: "a.test", path: "/b", annotations: prefix + "server-alias: c.test"}, want: "adds a violation", module: nginx},
+		"Secret":                    {stored: steps{testRoute{name: "b", secret: "a"}}, edit: testRoute{name: "a", secret: "a"}, related: "b"},
+		"lost target":               {stored: steps{a, admin, guard, deleted + admin.String()}, edit: deleted + guard, want: "/admin"},
+		"host of a lost target":     {stored: steps{admin, guard, deleted + admin.String()}, edit: a, want: "CH-PROOF-017"},
+		"previous version":          {stored: steps{a, admin, guard, testRoute{name: "b", path: "/invalid?"}}, edit: deleted + b.String(), want: "a.test/admin"},
+		"unserved previous version": {stored: steps{forbids(""), admin, testRoute{name: "b", path: "/forbidden"}}, edit: a, related: "b"},
+		"wildcard":                  {stored: steps{testRoute{name: "b", host: "*.test"}, guard}, edit: a, want: "weakened"},
+		"alias":                     {stored: steps{testRoute{name: "b", annotations: prefix + "server-alias: a.test"}}, edit: a, want: "not added", module: nginx},
 		"www": {stored: steps{testRoute{name: "b", host: "www.a.test", annotations: prefix + "from-to-www-redirect: 'true'"}}, edit: a, want: "not added",
 			module: nginx},
 		"limit": {stored: steps{b, tenant("limits: {Ingress: 5}")}, edit: a, want: "CH-TENANT-007"},
 		"tenant's policy": {stored: steps{b, tenant(""), regoPolicy("app/own", "match: {kinds: [Ingress]},", `tenants.app.own
 deny contains "crowded" if { input.object.metadata.name == "a"; data.chancery.index.counts.app.Ingress > 5 }`)}, edit: a, want: "crowded"},
-		"moved neighbor": {stored: steps{movesB, b}, edit: a, want: "Ingress/app/b"},
+		"moved neighbor": {stored: steps{movesB, dated}, edit: a, want: "Ingress/app/b"},
 
 		"moved edit":            {stored: steps{movesB, a}, edit: b, want: "Ingress/app/a", isWhole: true},
 		"moved denied neighbor": {stored: steps{movesB, deniesB, guard, testRoute{name: "b", path: "/admin"}}, edit: a, isWhole: true},
@@ -284,6 +302,8 @@ deny contains "claimed" if { input.origin.name == "b"; data.chancery.index.host_
 		"hosts of a wildcard": {stored: steps{testRoute{kind: "HTTPRoute", name: "b"}, testRoute{kind: "HTTPRoute", name: "c", host: "*.test", path: "/c"},
 			regoPolicy("edge/rule", "", "route.rule\ndeny contains \"both\" if { \"a.test\" in input.route.hosts; \"b.test\" in input.route.hosts }")},
 			edit: testRoute{kind: "HTTPRoute", name: "a"}, want: "both", isWhole: true},
+		"last selected route": {stored: steps{selected("a"), selected("b"), objecttest.Manifest("RoutePolicy", "all", "targetSelectors: [{matchLabels: {x: z}}], "+office)},
+			edit: deleted + selected("a"), isWhole: true},
 		"other gateway's policy": {stored: steps{"{apiVersion: gateway.envoyproxy.io/v1alpha1, kind: SecurityPolicy, metadata: {name: s, namespace: app}, " +
 			"spec: {targetSelectors: [{kind: HTTPRoute}], basicAuth: {}}}"}, edit: a, isWhole: true},
 		"phase lower": {edit: a, isWhole: true, module: inPhase(abi.Lower)},
@@ -303,6 +323,9 @@ deny contains "claimed" if { input.origin.name == "b"; data.chancery.index.host_
 			}
 			if outcome, isScoped := cluster.review(fmt.Sprint(c.edit)); isScoped == c.isWhole || !strings.Contains(outcome, c.want) {
 				t.Errorf("the review is scoped: %t; its outcome should have %q:\n%s", isScoped, c.want, outcome)
+			}
+			if c.related != "" && cluster.scoped.scoped.baseSnapshot.Get(ingress.Kind, "app", c.related) == nil {
+				t.Errorf("the scope lacks the Ingress %s", c.related)
 			}
 			cluster.editAtRandom(rand.New(rand.NewPCG(uint64(len(name)), uint64(name[0]))), testenv.Effort(10, 40, 300))
 		})

@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
 )
 
@@ -33,6 +34,12 @@ func isDenial(d *snapshot.Diagnostic) bool {
 	return denies && d.Severity == snapshot.Error
 }
 
+// breaksRule also covers the size limit, because the alias of one Ingress enlarges the others of its host.
+func breaksRule(d *snapshot.Diagnostic) bool {
+	isTooLarge := d.Code == tenancy.CodeRouteSize && d.Severity == snapshot.Error
+	return isTooLarge || isDenial(d)
+}
+
 func isOverlap(d *snapshot.Diagnostic) bool {
 	return d.Code.ID == codeOverlap && d.Severity == snapshot.Error
 }
@@ -54,7 +61,7 @@ func (e Edit) tolerate(d snapshot.Diagnostic, old map[violation]bool) snapshot.D
 func violationsOf(r *translators.Result) map[violation]bool {
 	found := map[violation]bool{}
 	for i := range r.Diagnostics {
-		if d := &r.Diagnostics[i]; isDenial(d) || isOverlap(d) {
+		if d := &r.Diagnostics[i]; breaksRule(d) || isOverlap(d) {
 			found[violationOf(d)] = true
 		}
 	}
@@ -83,7 +90,7 @@ func (w *workspace) confirmBase(ctx context.Context, e Edit, r *translators.Resu
 
 // caused returns the errors of other objects that reject the edit. own has the edited object and those that it embeds.
 func (w *workspace) caused(ctx context.Context, e Edit, r *translators.Result, own map[snapshot.Ref]bool) ([]snapshot.Diagnostic, error) {
-	counts := isDenial
+	counts := breaksRule
 	switch {
 	case e.Deletion:
 		return nil, nil

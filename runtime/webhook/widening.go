@@ -2,9 +2,12 @@ package webhook
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+
+	"k8s.io/apimachinery/pkg/util/sets"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -33,10 +36,33 @@ func describeLostControl(before, after *translators.Result, about snapshot.Ref, 
 	case about.Kind == "Translator": // A review runs the Wasm modules that the gateway has loaded.
 		lines = append(lines, "may widen: the guards that the Wasm module generates or adds are removed with it")
 	}
-	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && addedRoutes > 0 {
+	if about.Group == policy.Group && about.GroupKind() != v1alpha1.KindRoutePolicy && addedRoutes > 0 && servesMore(before, after) {
 		lines = append(lines, "widens: "+report.Count(addedRoutes, "rejected route")+" would be served")
 	}
 	return lines
+}
+
+// servesMore reports whether an object gains a route that does not reject. Closing requests adds routes too.
+func servesMore(before, after *translators.Result) bool {
+	type place struct {
+		object snapshot.Ref
+		host   string
+		path   string
+	}
+	served := func(p *ir.Program) sets.Set[place] {
+		places := sets.New[place]()
+		for _, config := range p.RouteConfigs {
+			for _, v := range config.VirtualHosts {
+				for _, r := range v.Routes {
+					if !r.Own && !r.Rejects() && len(r.Origins) > 0 {
+						places.Insert(place{r.Origins[0], fmt.Sprint(config.Name, v.Name, r.Match.Headers), r.Match.Path})
+					}
+				}
+			}
+		}
+		return places
+	}
+	return !served(before.Program).IsSuperset(served(after.Program))
 }
 
 // changesSpec reports whether the object exists in both snapshots, with different specs.

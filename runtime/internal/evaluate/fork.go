@@ -66,7 +66,7 @@ func (s *Shared) History() *scope.History {
 	if state == nil || state.Rules == nil {
 		return nil
 	}
-	history := &scope.History{Accepted: state.Accepted, Admitted: state.Admitted, Rules: state.Rules}
+	history := &scope.History{Accepted: state.Accepted, Admitted: state.Admitted, Clusters: state.Program.Clusters, Rules: state.Rules}
 	history.Lost = map[snapshot.Ref][]string{}
 	for binding, lost := range state.Lost {
 		for _, area := range lost.Areas {

@@ -21,7 +21,7 @@ func (c *confinement) withinSizeLimit(routes []*ir.RouteFragment) []*ir.RouteFra
 		return routes
 	}
 	message := fmt.Sprintf("the route has %d combinations of a host and a match, but %s may have at most %d in one object", size, tenant, limit)
-	c.reject(&violation{tenancy.CodeRouteSize, "spec.rules", message, "split the object, or raise spec.maxRouteSize of the Tenant"}, "")
+	c.reject(&violation{tenancy.CodeRouteSize, "spec.rules", message, "split the object, remove aliases of its hosts, or raise spec.maxRouteSize of the Tenant"}, "")
 	return nil
 }
 

@@ -47,6 +47,9 @@ func TestMaxRouteSize(t *testing.T) {
 			c.serves(api.port, "/p2", "503")
 			c.store(tenant(6))
 			c.serves(api.port, "/p2", "big")
+			if _, text := c.review(tenant(2), tenant(6)); strings.Contains(text, "would be served") || !strings.Contains(text, "CH-TENANT-014") {
+				t.Errorf("a lower limit gets the warnings %s", text)
+			}
 			c.store(tenant(2))
 			c.serves(api.port, "/p0", "503")
 			c.serves(api.port, "/other", "home")

@@ -16,7 +16,7 @@ import (
 func TestBusyWebhookLeavesOutOnlyWarnings(t *testing.T) {
 	t.Parallel()
 	const timeout = 4 * time.Second
-	const widens, removes, abridged, denied, skipped = "access exposed", "removes a route", "are left out", "no secrets", "cannot determine"
+	const widens, removes, abridged, denied, skipped = "access exposed", "removes a route", "are incomplete", "no secrets", "cannot determine"
 	for _, c := range []struct {
 		name, path string
 		delay      time.Duration

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // maxObjects bounds the routes and RoutePolicies of a scope. A larger one is cheaper on the warm compiler of the whole snapshot.
@@ -18,8 +19,9 @@ type History struct {
 	// Accepted has the previous versions, and Admitted the mutated ones. Both can have other hosts than the live version.
 	Accepted, Admitted *snapshot.Snapshot
 	// Lost has the hosts on which requests stay closed, by lost target and by its policy. No object may name them any more.
-	Lost  map[snapshot.Ref][]string
-	Rules *Rules
+	Lost     map[snapshot.Ref][]string
+	Clusters []*ir.Cluster
+	Rules    *Rules
 }
 
 // Index follows the live snapshot. The zero value is ready for use. It is not safe for concurrent use.

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // Scope is the part of a snapshot for one edit. It is valid until the next Update of its Index.
@@ -24,8 +25,9 @@ type Scope struct {
 	backends []tie
 }
 
-// Select returns the scope of an edit, or nil if its review needs the whole snapshot.
-func (x *Index) Select(edited *snapshot.Object, isDeletion bool, rules *Rules) *Scope {
+// Select returns the scope of an edit, or nil if its review needs the whole snapshot. compiled is the result of the edit in
+// an earlier scope, or an empty program.
+func (x *Index) Select(edited *snapshot.Object, isDeletion bool, rules *Rules, compiled *ir.Program) *Scope {
 	// Another gateway's policy names and selects routes in its own way.
 	if x.live == nil || rules.tiesAll || slices.ContainsFunc(x.live.Kinds(), api.IsForeignPolicy) {
 		return nil
@@ -44,10 +46,8 @@ func (x *Index) Select(edited *snapshot.Object, isDeletion bool, rules *Rules) *
 	if !edited.IsRoute() && x.shared.HasAny(s.members.UnsortedList()...) {
 		return nil
 	}
-	// The warnings about access name the guards that a backend has on other hosts. The backends of those routes do not matter.
-	for _, backend := range s.backends {
-		s.follow(backend)
-	}
+	s.addWildcardsOf(slices.Concat(own.hosts, x.reaches[edited.Ref].hosts))
+	s.addBackendUsers(compiled)
 	if !s.addLostTargets() {
 		return nil
 	}
@@ -79,6 +79,40 @@ func (x *Index) changesHostsOfWildcard(edited *snapshot.Object, isDeletion bool)
 		}
 	}
 	return false
+}
+
+// addWildcardsOf adds the routes to which the requests of the hosts can fall through.
+func (s *Scope) addWildcardsOf(hosts []string) {
+	for ref := range s.index.shared {
+		if ref.IsRoute() && hostnames.Overlap(s.index.reaches[ref].hosts, hosts) {
+			s.add(ref)
+		}
+	}
+}
+
+// addBackendUsers adds the other routes of the members' backends, because the warnings about access name their guards. The
+// further backends of those routes do not matter.
+func (s *Scope) addBackendUsers(compiled *ir.Program) {
+	// An ExternalName Service or a Wasm module can lead to a backend that the route does not name.
+	destinations := sets.New[tie]()
+	for _, c := range compiled.Clusters {
+		if s.members.HasAny(c.Origins...) {
+			destinations.Insert(destinationsOf(c)...)
+		}
+	}
+	for _, backend := range s.backends {
+		s.follow(backend)
+	}
+	for _, c := range s.index.history.Clusters {
+		if len(destinations) == 0 || !destinations.HasAny(destinationsOf(c)...) {
+			continue
+		}
+		for _, user := range c.Origins {
+			if mayBeLocal(user) {
+				s.add(user)
+			}
+		}
+	}
 }
 
 // addLostTargets adds those that close the hosts of the scope. It reports false if the edit can reopen other hosts too.

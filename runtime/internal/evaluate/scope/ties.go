@@ -18,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // tie is the reference of an object, or a host name in that form.
@@ -78,9 +79,6 @@ func (r *reach) add(o *snapshot.Object) {
 		return
 	}
 	r.hosts = append(r.hosts, hostsOf(o)...)
-	if spec, isMapping := o.Spec.(*v3alpha1.MappingSpec); isMapping && !slices.ContainsFunc(r.ties, isBackend) {
-		r.ties = append(r.ties, tie{Kind: snapshot.KindService.Kind, Name: addressOf(spec.Service)})
-	}
 	for _, values := range []map[string]string{o.Annotations, o.Labels} {
 		for key, value := range values {
 			if api.MeansRoutePolicies(key) {
@@ -108,12 +106,24 @@ func (r *reach) addPolicies(namespace, names string) {
 
 func splitList(text string) []string { return strings.Fields(strings.ReplaceAll(text, ",", " ")) }
 
-// addressOf returns the host of a backend outside the cluster.
-func addressOf(service string) string {
-	if _, rest, hasScheme := strings.Cut(service, "://"); hasScheme {
-		service = rest
+// destinationsOf returns the Services and addresses to which a cluster connects.
+func destinationsOf(c *ir.Cluster) (destinations []tie) {
+	if _, standby := c.SplitStandby(); standby != nil {
+		destinations = destinationsOf(standby)
 	}
-	return hostname.WithoutPort(strings.ToLower(service))
+	if c.Service != "" {
+		destinations = append(destinations, tie{Namespace: c.Namespace, Name: c.Service})
+	}
+	names := []string{c.Host, c.DNSName, c.ClusterIP, c.EndpointSet}
+	for _, target := range c.More {
+		names = append(names, target.Host)
+	}
+	for _, name := range names {
+		if name != "" {
+			destinations = append(destinations, tie{Name: strings.ToLower(strings.TrimSuffix(name, "."))})
+		}
+	}
+	return destinations
 }
 
 // hostsOf returns the hosts that a route can serve or secure. "*" stands for those that it does not name.
