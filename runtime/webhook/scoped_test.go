@@ -156,8 +156,10 @@ func (c *comparedCluster) review(text string) (outcome string, isScoped bool) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		// The match of a wildcard Ingress lists the hosts of all others.
-		effects := slices.DeleteFunc(out.Effects.Sentences, func(s string) bool { return strings.Contains(s, "header not :authority") })
+		// The match of a wildcard Ingress lists the hosts of all others. A takeover is told only of routes from the compiler's cache.
+		effects := slices.DeleteFunc(out.Effects.Sentences, func(s string) bool {
+			return strings.Contains(s, "header not :authority") || strings.Contains(s, "takes over")
+		})
 		lines := slices.Concat(out.Access, out.Removed, effects, []string{fmt.Sprint("extends: ", out.Extends)})
 		for _, d := range slices.Concat(out.Own, out.Caused, out.Others) {
 			lines = append(lines, fmt.Sprint(d.Severity, " ", Sentence(&d)))

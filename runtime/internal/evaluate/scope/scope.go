@@ -212,9 +212,7 @@ func (s *Scope) Includes(other *Scope) bool {
 // Suffices reports whether the result of the edit in this scope holds for the whole snapshot. rules are those of the result, and
 // added are its new diagnostics about other objects.
 func (s *Scope) Suffices(r *translators.Result, rules *Rules, added []snapshot.Diagnostic) bool {
-	// A RoutePolicy's selector can match routes outside the scope, for example.
-	dependsOnOutside := func(d snapshot.Diagnostic) bool { return !mayBeLocal(d.Object) || s.index.shared.Has(d.Object) }
-	if slices.ContainsFunc(added, dependsOnOutside) {
+	if slices.ContainsFunc(added, s.dependsOnOutside) {
 		return false
 	}
 	if !rules.mutates {
@@ -236,3 +234,9 @@ func (s *Scope) Suffices(r *translators.Result, rules *Rules, added []snapshot.D
 }
 
 func (s *Scope) leadsOutside(t tie) bool { return !s.members.IsSuperset(s.index.byTie[t]) }
+
+// dependsOnOutside reports whether routes outside the scope can change a diagnostic, such as those that a RoutePolicy selects.
+func (s *Scope) dependsOnOutside(d snapshot.Diagnostic) bool {
+	isLostWildcard := slices.ContainsFunc(s.index.history.Lost[d.Object], isPattern)
+	return !mayBeLocal(d.Object) || s.index.shared.Has(d.Object) || isLostWildcard
+}
