@@ -156,7 +156,7 @@ func (c *comparedCluster) review(text string) (outcome string, isScoped bool) {
 		if err != nil {
 			c.t.Fatal(err)
 		}
-		// The match of a wildcard Ingress lists the hosts of all others. A takeover is told only of routes from the compiler's cache.
+		// The match of a wildcard Ingress lists the hosts of all others. The sentence about a takeover depends on the compiler's cache.
 		effects := slices.DeleteFunc(out.Effects.Sentences, func(s string) bool {
 			return strings.Contains(s, "header not :authority") || strings.Contains(s, "takes over")
 		})
