@@ -140,7 +140,9 @@ func (w *workspace) compileBase(ctx context.Context, live *snapshot.Snapshot) er
 		fallback.CompareWith(base.Intermediate.Unrestricted)
 	}
 	w.isSlow = w.isSlow || time.Since(start) > slowPreparation
-	w.baseSnapshot, w.base, w.baseViolations = live, base, violationsOf(base)
+	w.baseSnapshot = live
+	w.base = base
+	w.baseViolations = violationsOf(base)
 	w.baseDiagnostics = make(map[diagnosticKey]bool, len(w.base.Diagnostics))
 	for i := range w.base.Diagnostics {
 		w.baseDiagnostics[keyOf(&w.base.Diagnostics[i])] = true

@@ -87,10 +87,11 @@ func ParseChain(text []byte) (first *x509.Certificate, err error) {
 		return nil, errors.New("is empty or missing")
 	}
 	for {
-		var block *pem.Block
-		if block, text = pem.Decode(text); block == nil {
+		block, rest := pem.Decode(text)
+		if block == nil {
 			break
 		}
+		text = rest
 		if block.Type != "CERTIFICATE" && block.Type != "TRUSTED CERTIFICATE" {
 			continue
 		}
