@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
@@ -123,7 +124,8 @@ func (s *Shell) expect(command, want string, anyExitCode bool) (got string) {
 		got, s.exitCode = string(output), process.ProcessState.ExitCode()
 		mismatch = fmt.Sprintf("$ %s\n%s\n(error: %v), want:\n%s", command, got, err, want)
 		exitedAsShown := anyExitCode || (err != nil) == mustFail
-		if exitedAsShown && matches(got, want) {
+		isAsShown := matches(got, want) || matches(withoutLagWarnings(got), want)
+		if exitedAsShown && isAsShown {
 			mismatch = ""
 		}
 		if s.After != nil {
@@ -132,6 +134,24 @@ func (s *Shell) expect(command, want string, anyExitCode bool) (got string) {
 		return mismatch == "" || !query.MatchString(command)
 	})
 	return got
+}
+
+// withoutLagWarnings removes the webhook's warnings about a missing object, if the same kubectl apply has just stored an object.
+// The webhook's watch can lag behind that write, for example for a Service that is followed by its route.
+func withoutLagWarnings(output string) string {
+	var kept strings.Builder
+	hasStored := false
+	for line := range strings.Lines(output) {
+		isAboutMissing := func(c *snapshot.Code) bool {
+			return c.Class == snapshot.Unresolved && strings.Contains(line, "["+c.ID+"]")
+		}
+		if hasStored && strings.HasPrefix(line, "Warning: ") && slices.ContainsFunc(snapshot.Codes(), isAboutMissing) {
+			continue
+		}
+		hasStored = hasStored || strings.HasSuffix(line, " created\n")
+		kept.WriteString(line)
+	}
+	return kept.String()
 }
 
 // startJob runs a command that ends in "&" until the test ends.
