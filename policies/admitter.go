@@ -98,6 +98,10 @@ type Admitter struct {
 	vacated  map[claimkey.Key]bool
 	defaults *defaults
 	review   *review
+	// reselections counts the expiries and Namespace edits that have changed the objects to which merge policies apply.
+	reselections int
+	// bounded returns the diagnostics of SetBounded by object.
+	bounded func() map[snapshot.Ref][]snapshot.Diagnostic
 	// ledger evaluates tenants' admission policies. repeated is the argument of the last BeginRound.
 	ledger   *engine.Ledger
 	repeated bool
@@ -147,6 +151,7 @@ func (a *Admitter) reset() {
 	a.claims = map[claimkey.Key]*claimState{}
 	a.vacated = map[claimkey.Key]bool{}
 	a.defaults = &defaults{}
+	a.SetBounded(nil)
 	a.ledger = engine.NewLedger(false)
 }
 
@@ -203,6 +208,10 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 	changedKeys := a.state.index.Update(changes)
 	maps.Copy(changedKeys, moved.keys)
 	expired := !a.expiry.IsZero() && !now.Before(a.expiry)
+	mergeExceptionExpired := expired && slices.ContainsFunc(a.state.mergePolicies, a.state.hasException)
+	if mergeExceptionExpired || slices.ContainsFunc(changes, a.state.changesMergeSelection) {
+		a.reselections++
+	}
 	a.admittedChanges = dataChanges{reloaded: reload, keys: changedKeys, namespaces: a.state.updateNamespaces(changes)}
 	maps.Copy(a.admittedChanges.namespaces, moved.namespaces)
 	a.guardrails.observe(s, changes, &a.admittedChanges, expired, a.repeated)
@@ -220,7 +229,7 @@ func (a *Admitter) Admit(s *snapshot.Snapshot) (*snapshot.Snapshot, []snapshot.D
 	decided = a.evaluateTenantPolicies(decided)
 	// Exceptions and enforcement modes can change a decision although the results of the rules are the same.
 	switch {
-	case reload:
+	case reload, mergeExceptionExpired:
 		a.expiry = a.state.nextExpiry(now)
 		decided = a.withRevisable(decided)
 	case expired:
@@ -473,6 +482,7 @@ func (a *Admitter) collectDiagnostics(now time.Time) []snapshot.Diagnostic {
 	for _, m := range a.claims {
 		out = append(out, m.diags...)
 	}
+	out = append(out, a.misdirectedCeilings()...)
 	out = append(out, a.ledger.Diagnostics()...)
 	out = append(out, a.state.quarantineDiagnostics(false)...)
 	return snapshot.SortDiagnostics(out)

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/internal/effective"
@@ -20,38 +21,48 @@ import (
 // This file applies merge policies for the kind "Defaults" to RoutePolicies and to routes other than Mappings. A ceiling is a
 // value of the platform's Module resource, such as a timeout, with which a merge policy bounds a tenant's own value.
 
-// defaultsRevision holds the inputs of MergeDefaults other than its arguments.
+// mergeRevision identifies the merge policies, and the objects that they select and waive.
+type mergeRevision struct {
+	state        *policyState
+	reselections int
+}
+
+func (a *Admitter) mergeRevision() mergeRevision { return mergeRevision{a.state, a.reselections} }
+
+// defaultsRevision holds the inputs of BoundRoute other than its arguments.
 type defaultsRevision struct {
-	state    *policyState
-	defaults *defaults
+	selection mergeRevision
+	defaults  *defaults
 	// objects is set once a merge policy has read other objects.
 	objects *snapshot.Snapshot
 }
 
-// DefaultsRevision returns a comparable value that changes whenever MergeDefaults could give other results. It returns nil if
+// DefaultsRevision returns a comparable value that changes whenever BoundRoute could give other results. It returns nil if
 // there are no merge policies. Call it after Admit.
 func (a *Admitter) DefaultsRevision() any {
 	if !a.active || len(a.state.mergePolicies) == 0 {
 		return nil
 	}
-	r := defaultsRevision{state: a.state, defaults: a.defaults}
+	r := defaultsRevision{selection: a.mergeRevision(), defaults: a.defaults}
 	if a.defaults.readsIndex {
 		r.objects = a.last
 	}
 	return r
 }
 
-// MergeDefaults returns the numbers that merge policies put in place of the child's own. The keys are field paths below a Mapping's
-// spec. A nil parent selects the platform's Module resource and its defaults, which bind only tenants.
+// MergeDefaults is BoundRoute for a child that is the route itself.
 func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own map[string]int64) (map[string]int64, []snapshot.Diagnostic) {
-	kind := child.GroupKind()
+	return a.BoundRoute(child, parent, child, inherited, own)
+}
+
+// BoundRoute returns the numbers that merge policies put in place of those of the child, which is the route or one of its RoutePolicies.
+// The keys are field paths below a Mapping's spec. A nil parent selects the platform's Module resource, which binds only tenants.
+func (a *Admitter) BoundRoute(route, parent, child *snapshot.Object, inherited, own map[string]int64) (map[string]int64, []snapshot.Diagnostic) {
 	if parent == nil {
 		parent = a.defaults.module
 		if parent == nil || a.Tenant(child.Namespace) == "" {
 			return nil, nil
 		}
-		// A rule that bounds Mappings must also bound a RoutePolicy or another kind of route, which could otherwise lift the bound.
-		kind = v3alpha1.KindMapping
 		inherited = flattenNumbers(a.defaults.fields)
 	}
 	// Only the fields that both sides set can conflict.
@@ -59,44 +70,65 @@ func (a *Admitter) MergeDefaults(parent, child *snapshot.Object, inherited, own 
 	if maps.Equal(inherited, own) {
 		return nil, nil
 	}
-	claims := []*objectState{a.numberClaim(parent, inherited), a.numberClaim(child, own)}
-	for _, p := range a.state.mergePolicies {
-		match := &p.Spec.Match
-		matchesChild := match.TakesKind(kind) || (child.IsRoute() && match.TakesKind(child.GroupKind()))
-		if p.Broken != nil || !match.TakesKind(parent.GroupKind()) || !matchesChild {
+	asked := &claimState{key: defaultsKey(child.Ref)}
+	results := a.askDefaults(asked, route, []*objectState{a.numberClaim(parent, inherited), a.numberClaim(child, own)})
+	if len(asked.reads) > 0 {
+		a.defaults.readsIndex = true
+	}
+	if len(results) == 0 {
+		return nil, nil
+	}
+	m := a.decideMerge(results, child, func(results []mergeResult) *claimState {
+		plan := planDefaults(results)
+		m := &claimState{key: asked.key, numbers: maps.Clone(own), diags: plan.warnings}
+		if plan.first != nil {
+			m.boundNumbers(*plan.first, parent, child, inherited)
+		}
+		for _, r := range plan.added {
+			m.boundNumbers(r, parent, child, r.namedNumbers(inherited))
+		}
+		return m
+	})
+	for i := range m.diags {
+		m.diags[i].Compiled = m.diags[i].Policy != ""
+	}
+	return m.numbers, append(m.diags, asked.diags...)
+}
+
+// boundNumbers applies one result to m.numbers.
+func (m *claimState) boundNumbers(r mergeResult, parent, child *snapshot.Object, inherited map[string]int64) {
+	numbers := inherited // if the policy fails
+	var failure *engine.Failure
+	if r.answer != nil {
+		numbers, failure = mergeNumbers(r.answer, parent, child, inherited, sharedKeys(m.numbers, inherited))
+	}
+	m.failure = cmp.Or(r.failure, failure)
+	for _, path := range slices.Sorted(maps.Keys(numbers)) {
+		if numbers[path] == m.numbers[path] {
 			continue
 		}
-		m := &claimState{key: defaultsKey(child.Ref)}
-		answer, rule, failure := a.state.evaluateMerge(p, m, claims)
-		if len(m.reads) > 0 {
-			a.defaults.readsIndex = true
+		message := describeBound(parent, child, path, numbers[path], m.numbers[path])
+		if m.failure != nil {
+			message += fmt.Sprintf(", because merge policy %s failed: %s", r.by.policy.ID, m.failure.Message)
 		}
-		if answer == nil && failure == nil {
-			continue // the policy has no result for these claims
-		}
-
-		by := &decidingRule{policy: p, rule: p.Rules[0].Position}
-		numbers := inherited // if the policy fails
-		if failure == nil {
-			by.rule = rule.Position
-			numbers, failure = mergeNumbers(answer, parent, child, inherited, own)
-		}
-		var diags []snapshot.Diagnostic
-		for _, path := range slices.Sorted(maps.Keys(numbers)) {
-			if numbers[path] == own[path] {
-				continue
-			}
-			message := describeBound(parent, child, path, numbers[path], own[path])
-			if failure != nil {
-				message += fmt.Sprintf(", because merge policy %s failed: %s", p.ID, failure.Message)
-			}
-			warning := child.About(snapshot.Warning, codeBound, "", message, "use a value that the merge policy allows")
-			warning.Detail = path
-			diags = append(diags, by.attribute(warning))
-		}
-		return numbers, diags
+		warning := child.About(snapshot.Warning, CodeBound, "", message, "use a value that the merge policy allows")
+		warning.Detail = path
+		m.diags = append(m.diags, r.by.attribute(warning))
+		m.numbers[path] = numbers[path]
 	}
-	return nil, nil
+}
+
+// SetBounded records the diagnostics of BoundRoute that are current, for Verdict. It ignores those of no policy.
+func (a *Admitter) SetBounded(diagnostics []snapshot.Diagnostic) {
+	a.bounded = sync.OnceValue(func() map[snapshot.Ref][]snapshot.Diagnostic {
+		byObject := map[snapshot.Ref][]snapshot.Diagnostic{}
+		for _, d := range diagnostics {
+			if d.Policy != "" {
+				byObject[d.Object] = append(byObject[d.Object], d)
+			}
+		}
+		return byObject
+	})
 }
 
 // describeBound returns the message for a number of the child that a merge policy replaced.
@@ -160,7 +192,9 @@ func (a *Admitter) applyCeilings(c *routeClaims, ref snapshot.Ref, f *ir.Fragmen
 			if w.Detail == timeout {
 				field = timeout
 			}
-			w.Path, w.Compiled = effective.SourceField(fragment, field), true
+			if w.Policy != "" { // The others are about a Policy.
+				w.Path = effective.SourceField(fragment, field)
+			}
 			if !slices.Contains(c.bounded[ref], w) {
 				c.bounded[ref] = append(c.bounded[ref], w)
 			}

@@ -49,6 +49,15 @@ type claimState struct {
 	reads []index.Key
 	// routes is set if route fragments compete instead of whole objects.
 	routes *routeMerge
+	// numbers is the outcome of BoundRoute.
+	numbers map[string]int64
+	// failure is that of the last policy that was applied, or nil.
+	failure *engine.Failure
+}
+
+func (m *claimState) removes(ref snapshot.Ref) bool {
+	version, isOverridden := m.overrides[ref]
+	return isOverridden && version == nil
 }
 
 // resolvesClaims reports whether there are merge policies or Tenants. Otherwise the linker resolves all conflicts.
@@ -206,9 +215,7 @@ func (a *Admitter) resolveClaim(m *claimState) {
 			return
 		}
 	}
-	if !a.applyMergePolicies(m, entries, claims, claims[0].object.GroupKind()) {
-		a.resolveByAge(m, entries, claims)
-	}
+	a.applyMergePolicies(m, entries, claims, claims[0].object.GroupKind())
 }
 
 // comparePrecedence sorts the oldest object first. For a singleton kind, the platform's objects precede all tenants' objects.
@@ -239,8 +246,11 @@ func firstOfEachOwner(entries []*objectState) (first []*objectState) {
 
 // resolveByAge applies if no merge policy decides. Between tenants the oldest claim wins, except that the platform wins for
 // singleton kinds. Conflicts within one tenant, or among namespaces without a tenant, are left to the linker.
-func (a *Admitter) resolveByAge(m *claimState, entries, claims []*objectState) {
-	first, why := claims[0], "is older"
+func (a *Admitter) resolveByAge(m *claimState, entries []*objectState) {
+	if m.routes != nil { // The route API's own precedence applies.
+		return
+	}
+	first, why := entries[0], "is older"
 	for _, e := range entries {
 		if e.selection.owner == first.selection.owner {
 			continue
@@ -249,9 +259,10 @@ func (a *Admitter) resolveByAge(m *claimState, entries, claims []*objectState) {
 			why = "takes precedence"
 		}
 		message := fmt.Sprintf("%s of %s has the same claim and %s", first.object.Ref, describeOwner(first), why)
+		delete(m.overrides, e.object.Ref) // A merge policy may have made it the winner.
 		a.rejectClaim(m, e, first, nil, "", message)
 	}
-	if len(m.overrides) > 0 {
+	if len(m.overrides) > 0 && m.outcome == nil {
 		m.outcome = &Merged{Kind: m.key.Kind, Claim: m.key.Target, Winner: first.object.Ref, Losers: losers(m)}
 	}
 }
@@ -281,7 +292,7 @@ func (a *Admitter) rejectClaim(m *claimState, e, winner *objectState, by *decidi
 		return
 	}
 	m.overrides[e.object.Ref] = nil
-	d := e.object.About(snapshot.Error, codeLost, path, why, "resolve the conflict with the owner of the other object, or change the claim")
+	d := e.object.About(snapshot.Error, CodeLost, path, why, "resolve the conflict with the owner of the other object, or change the claim")
 	m.diags = append(m.diags, by.attribute(d))
 }
 

@@ -29,7 +29,8 @@ var (
 	codeIneffective = snapshot.Notice.Code("CH-POLICY-069", "Mutation has no effect",
 		"A policy mutates a field that objects of this kind do not have.",
 		"Correct the path, or limit the policy with match.kinds. If a key contains dots, write the path as a JSON pointer.")
-	codeLost = snapshot.Conflict.Code("CH-POLICY-070", "Claim lost to another object",
+	// CodeLost reports an object that lost a claim.
+	CodeLost = snapshot.Conflict.Code("CH-POLICY-070", "Claim lost to another object",
 		"Another object claims the same hostname, match or port and takes precedence. A merge policy decides; by default, the oldest "+
 			"claim wins between tenants. Mappings of one Tenant or namespace share the traffic by weight, and no merge policy chooses "+
 			"between them. Among AuthServices, RateLimitServices, LogServices or TracingServices, a tenant's object loses to any other by "+
@@ -38,7 +39,12 @@ var (
 		"Resolve the conflict with the owner of the other object, or use another hostname, match or port.")
 	codeJoined = snapshot.Notice.Code("CH-POLICY-071", "Object merged with another object",
 		"A merge policy merged the fields of this object into another object.", "No action is needed if the merge is intended. `chancery policy explain` shows the source of each field.")
-	codeBound = snapshot.Notice.Code("CH-POLICY-073", "Setting limited by a platform default",
+	codeOverruled = snapshot.Notice.Code("CH-POLICY-074", "Merge policy is overruled",
+		"Two merge policies have different results for the same claims. The higher priority comes first, and then the lower ID. "+
+			"For Defaults, a later policy only adds the numbers that no earlier one names.",
+		"Separate the policies with match or input.kind, or combine their rules. To exempt a route from a ceiling, use a PolicyException.")
+	// CodeBound reports a value that a ceiling replaced.
+	CodeBound = snapshot.Notice.Code("CH-POLICY-073", "Setting limited by a platform default",
 		"A tenant's route or RoutePolicy overrides a default of the platform's Module resource. A merge policy, or the built-in rule for security fields, limits the value.",
 		"Use a value that the platform allows. `chancery policy explain` shows the source of each field.")
 )

@@ -15,13 +15,14 @@ import (
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/knative"
+	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
 
 // compiler has every front end. It has no built-in tenancy, so that only policies deny.
 func compiler(a *policies.Admitter) *translators.Compiler {
 	front := emissary.New(emissary.Options{Namespace: "platform"})
 	return translators.New(translators.Options{Admitter: a, Guardrails: a, FrontEnds: []translators.FrontEnd{
-		front, ingress.New(front), gatewayapi.New(front, gatewayapi.Options{}), knative.New(front, "default"),
+		front, ingress.New(front), gatewayapi.New(front, gatewayapi.Options{}), knative.New(front, "default"), routepolicy.New(front),
 	}})
 }
 

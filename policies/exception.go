@@ -120,6 +120,12 @@ func (ps *policyState) exceptionDiagnostics(s *snapshot.Snapshot, now time.Time)
 			warn(engine.CodeNoEffect, "spec.target", message, "remove hosts and paths to waive the policy for the whole object")
 		case !now.Before(x.Expiry):
 			warn(CodeExpired, "spec.expires", "the exception expired at "+x.Spec.Expires, "remove or renew the exception")
+		case onlyMutates(ps.set.Policies[i]):
+			message := fmt.Sprintf("policy %q has no deny rule, and an exception waives no mutation", x.Spec.Policy)
+			warn(engine.CodeNoEffect, "spec.policy", message, "exclude the object with the policy's match, or set the field in the object")
+		case ps.set.Policies[i].IsMerge() && slices.Contains([]string{"RoutePolicy", "Gateway"}, target.Kind):
+			message := fmt.Sprintf("a ceiling matches the route, so an exception for a %s waives nothing", target.Kind)
+			warn(engine.CodeNoEffect, "spec.target.kind", message, "name the route")
 		case ps.lacksTarget(s, x):
 			ref := snapshot.Ref{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name}
 			message := fmt.Sprintf("%s was not found, so the exception waives nothing", ref)
@@ -130,6 +136,10 @@ func (ps *policyState) exceptionDiagnostics(s *snapshot.Snapshot, now time.Time)
 		}
 	}
 	return out
+}
+
+func onlyMutates(p *engine.Policy) bool {
+	return p.Has(engine.Mutate) && !slices.ContainsFunc(p.Rules, func(r *engine.Rule) bool { return r.Name == "deny" })
 }
 
 // lacksTarget reports whether an exception in the cluster names no object there. A command may have only a part of the objects,

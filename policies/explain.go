@@ -59,7 +59,7 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 				v.Findings = append(slices.Clip(v.Findings), d)
 			}
 		}
-		if version, touched := m.overrides[r]; touched && version == nil {
+		if m.removes(r) {
 			v.Denied = true // it lost the claim
 		}
 	}
@@ -69,11 +69,31 @@ func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
 	for _, p := range e.selection.broken {
 		v.Broken = append(v.Broken, p.ID)
 	}
+	a.addMergePolicies(v, e)
 	a.guardrails.addTo(v)
 	// A denial counts even if the object keeps serving, as it does with onDeny: report.
 	deniesButServes := func(d snapshot.Diagnostic) bool { return d.KeepServing && d.Severity == snapshot.Error }
 	v.Denied = v.Denied || slices.ContainsFunc(v.Findings, deniesButServes)
 	return v
+}
+
+// addMergePolicies adds the diagnostics of ceilings, and the merge policies that match the object or have an effect on it.
+func (a *Admitter) addMergePolicies(v *Verdict, e *objectState) {
+	ref := e.object.Ref
+	if a.routeClaims != nil {
+		for _, d := range slices.Concat(a.routeClaims.bounded[ref], a.bounded()[ref]) {
+			if d.Object == ref {
+				v.Findings = append(slices.Clip(v.Findings), d)
+			}
+		}
+	}
+	for _, p := range a.state.mergePolicies {
+		hasEffect := slices.ContainsFunc(v.Findings, func(d snapshot.Diagnostic) bool { return d.Policy == p.ID })
+		applies := hasEffect || a.state.mergeSelects(p, e.mutated)
+		if applies && p.Broken == nil {
+			v.Asked = append(v.Asked, p.ID)
+		}
+	}
 }
 
 // Reads returns the entries of the index and of the inventory that the decision on an object depends on, whether or not they exist.
@@ -99,8 +119,8 @@ func (a *Admitter) Replays(ctx context.Context, r snapshot.Ref) (out []engine.Re
 	if e == nil {
 		return nil
 	}
-	replay := func(sel *policySelection, ph engine.Phase, input engine.InputFunc) {
-		for _, p := range slices.Concat(sel.platform, sel.tenant) {
+	replay := func(policies []*engine.Policy, ph engine.Phase, input engine.InputFunc) {
+		for _, p := range policies {
 			if p.Has(ph) {
 				out = append(out, ps.set.Replay(ctx, ph, p, input, ps.store))
 			}
@@ -108,11 +128,14 @@ func (a *Admitter) Replays(ctx context.Context, r snapshot.Ref) (out []engine.Re
 	}
 	if d := a.guardrails.decisionOn(e.object); d != nil {
 		for _, eval := range d.evaluations {
-			replay(d.selectionFor(&eval), engine.Judge, ps.routeInput(d.object, index.NewDocument(eval.JSON), eval.JSON))
+			sel := d.selectionFor(&eval)
+			replay(sel.platform, engine.Judge, ps.routeInput(d.object, index.NewDocument(eval.JSON), eval.JSON))
+			replay(sel.tenant, engine.Judge, ps.routeInput(d.object, index.NewDocument(eval.ForTenants), eval.ForTenants))
 		}
 	}
-	replay(e.selection, engine.Judge, a.input(e.mutated, index.NewDocument(a.textOf(e.mutated)), false))
-	replay(e.selection, engine.Mutate, a.input(e.object, index.NewDocument(a.textOf(e.object)), false))
+	matching := slices.Concat(e.selection.platform, e.selection.tenant)
+	replay(matching, engine.Judge, a.input(e.mutated, index.NewDocument(a.textOf(e.mutated)), false))
+	replay(matching, engine.Mutate, a.input(e.object, index.NewDocument(a.textOf(e.object)), false))
 	for _, m := range ps.mergeInputs[r] {
 		out = append(out, ps.set.Replay(ctx, engine.Resolve, m.policy, m.input, ps.store))
 	}

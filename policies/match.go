@@ -80,6 +80,10 @@ func (a *Admitter) WhySkipped(p *engine.Policy, o *snapshot.Object) string {
 		return part
 	}
 	switch {
+	case p.IsMerge() && p.Broken != nil:
+		return "it has an error, so it is off"
+	case p.IsMerge():
+		return "it is a merge policy, and the object has no claim"
 	case p.Inputs.Routes:
 		return "it evaluates routes, and none was compiled from this object"
 	case p.Inputs.Hosts:

@@ -22,6 +22,7 @@ func (ps *policyState) noEffectWarnings() []snapshot.Diagnostic {
 	for _, p := range ps.set.Policies {
 		if p.Broken == nil {
 			out = append(out, ps.emptyMatches(p)...)
+			out = append(out, unsupportedOptions(p)...)
 		}
 	}
 	return out
@@ -30,9 +31,7 @@ func (ps *policyState) noEffectWarnings() []snapshot.Diagnostic {
 // emptyMatches returns warnings about the values in a policy's spec that select nothing.
 func (ps *policyState) emptyMatches(p *engine.Policy) (out []snapshot.Diagnostic) {
 	warn := func(path, help, format string, args ...any) {
-		d := p.About(engine.CodeNoEffect, path, fmt.Sprintf(format, args...), help)
-		d.Severity = snapshot.Warning
-		out = append(out, d)
+		out = append(out, warningAbout(p, engine.CodeNoEffect, path, fmt.Sprintf(format, args...), help))
 	}
 	m := &p.Spec.Match
 	for _, name := range m.Kinds {
@@ -72,11 +71,44 @@ func (ps *policyState) emptyMatches(p *engine.Policy) (out []snapshot.Diagnostic
 	if !slices.Contains([]string{"", "remove", "keepLastGood", onDenyReport}, p.Spec.OnDeny) {
 		warn("spec.onDeny", "use remove, keepLastGood or report", "onDeny %q is not valid, so denied objects are removed", p.Spec.OnDeny)
 	}
-	if p.IsMerge() && p.Spec.Enforcement != api.EnforceDeny {
-		warn("spec.enforcement", "use deny, and preview the effect with `chancery policy diff`",
-			"a merge policy with enforcement %s is never evaluated", p.Spec.Enforcement)
+	return out
+}
+
+// unsupportedOptions returns warnings about the options that this type of policy cannot honor.
+func unsupportedOptions(p *engine.Policy) (out []snapshot.Diagnostic) {
+	warn := func(path, message, help string) {
+		out = append(out, warningAbout(p, engine.CodeNoEffect, path, message, help))
+	}
+	s := &p.Spec
+	if p.IsMerge() && s.KeepsLastGood() {
+		warn("spec.onDeny", "a merge policy keeps no previous version, so an object that loses its claim is removed", "use remove or report")
+	}
+	if len(s.Writes) > 0 && !p.Has(engine.Mutate) {
+		warn("spec.writes", "the policy has no mutate rule, so writes limits nothing", "remove the field")
+	}
+	if s.Match.Sources != nil && *s.Match.Sources && !p.Inputs.Compiled() {
+		warn("spec.match.sources", "match.sources applies only to route and host policies", "remove the field")
+	}
+	if p.Tenant != "" && readsTakesFrom(p) {
+		warn("spec.rego", "input.route.takes_from is hidden from a tenant's policy", "ask the platform team for this rule")
+	}
+	if slices.Contains(s.Points, api.PointWebhook) && !slices.Contains(s.Points, api.PointCompile) {
+		if p.IsMerge() {
+			warn("spec.points", "without the point compile, the gateway merges nothing, and the webhook checks only Emissary's objects", "add compile")
+		}
+		if p.Has(engine.Mutate) && takesUnstoredKind(&s.Match) {
+			warn("spec.points", "without the point compile, only the kinds of getambassador.io and chancery.dev are mutated",
+				"add compile, or list only such kinds in match.kinds")
+		}
 	}
 	return out
+}
+
+// takesUnstoredKind reports whether a match selects a kind whose mutations the webhook does not store.
+func takesUnstoredKind(m *api.Match) bool {
+	return slices.ContainsFunc(schema.Kinds, func(k snapshot.GroupKind) bool {
+		return k.Group != snapshot.EmissaryGroup && k.Group != api.Group && m.TakesKind(k)
+	})
 }
 
 // unwatchedKinds are the built-in Kubernetes kinds that policies written for an admission controller usually match.

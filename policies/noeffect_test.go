@@ -57,7 +57,7 @@ func TestRulesWithoutEffectAreReported(t *testing.T) {
 		{custom("match: {tenants: [shpo]}", route), `Tenant "shpo" does not exist`},
 		{custom("match: {namespaces: [a], excludedNamespaces: ['*']}", route), "also excluded"},
 		{custom("points: [admission]", route), "not an enforcement point"},
-		{"# METADATA\n# custom: {enforcement: dryrun}\npackage chancery.merge.p\nresolve := {}", "merge policy with enforcement dryrun"},
+		{"# METADATA\n# custom: {onDeny: keepLastGood}\npackage chancery.merge.p\nresolve := {}", "merge policy keeps no previous version"},
 
 		{route + deny + `input.point == "audit"`, ""},
 		{admission + deny + `input.point == "audit"`, ""},

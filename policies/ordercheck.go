@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/internal/claimkey"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -34,7 +35,7 @@ func (ps *policyState) checkOrderIndependence(p *engine.Policy) {
 			case failure != nil && failure.Code != engine.CodeFailed: // synthetic claims can make a correct policy fail with CodeFailed
 				result = failure.Code.ID
 			case failure == nil && answer != nil:
-				result = string(answer.Value)
+				result = withSortedRejections(answer.Value)
 			}
 			if i == 0 {
 				first = result
@@ -42,6 +43,9 @@ func (ps *policyState) checkOrderIndependence(p *engine.Policy) {
 			if result != first {
 				message := fmt.Sprintf("merge policy %s returns different results for the same %s claims in different orders", p.ID, kind)
 				d := p.About(engine.CodeOrder, "", message, "decide by age, tenant or fields, not by the position in the list")
+				if ps.enforcement(p) != api.EnforceDeny {
+					d.Severity = snapshot.Warning
+				}
 				p.Broken = &d
 				ps.diags = append(ps.diags, d)
 				return

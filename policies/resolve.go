@@ -1,14 +1,17 @@
 package policies
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"time"
 
 	"github.com/open-policy-agent/opa/v1/ast"
 
+	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/index"
 	"github.com/chancery-gateway/chancery/policies/internal/claimkey"
@@ -31,36 +34,106 @@ type resolution struct {
 // joins reports whether the competing objects are merged field by field.
 func (r *resolution) joins() bool { return len(r.Fields) > 0 || r.Default != "" }
 
-// applyMergePolicies applies the first merge policy that matches all the kinds and has a result. It reports whether there was
-// one. entries are all competing objects, and claims has one for each group that shares the claim.
-func (a *Admitter) applyMergePolicies(m *claimState, entries, claims []*objectState, kinds ...snapshot.GroupKind) bool {
-	for _, p := range a.state.mergePolicies {
-		matches := !slices.ContainsFunc(kinds, func(k snapshot.GroupKind) bool { return !p.Spec.Match.TakesKind(k) })
-		if p.Broken == nil && matches && a.applyMerge(m, p, entries, claims) {
-			return true
+// applyMergePolicies decides a claim with the merge policies that match all the kinds and one of the objects, or else with the built-in
+// rule. entries are all competing objects, and claims has one for each group that shares the claim.
+func (a *Admitter) applyMergePolicies(m *claimState, entries, claims []*objectState, kinds ...snapshot.GroupKind) {
+	ps := a.state
+	var objects []*snapshot.Object
+	for _, e := range entries {
+		objects = append(objects, e.candidate)
+	}
+	var results []mergeResult
+	for _, p := range ps.mergePolicies {
+		takesKinds := !slices.ContainsFunc(kinds, func(k snapshot.GroupKind) bool { return !p.Spec.Match.TakesKind(k) })
+		selects := func(o *snapshot.Object) bool { return ps.selectsAnyKind(p.Spec.Match, o) }
+		if p.Broken != nil || !takesKinds || !slices.ContainsFunc(objects, selects) {
+			continue
+		}
+		r, hasResult := a.askMerge(p, m, claims, objects...)
+		if ps.point == policy.PointWebhook { // Under onDeny: report, the built-in rule must not reject the policy's winner.
+			r.isActive = ps.enforcement(p) == policy.EnforceDeny
+		}
+		if hasResult {
+			results = append(results, r)
 		}
 	}
-	return false
+	*m = *a.decideMerge(results, objects[len(objects)-1], func(results []mergeResult) *claimState {
+		return a.decideClaim(m, results, entries, claims)
+	})
 }
 
-// applyMerge evaluates one merge policy, and reports whether it returned a result or failed. If it fails, all claims but the
-// first are rejected.
-func (a *Admitter) applyMerge(m *claimState, p *engine.Policy, entries, claims []*objectState) bool {
-	by := &decidingRule{policy: p, rule: p.Rules[0].Position}
-	answer, rule, failure := a.state.evaluateMerge(p, m, claims)
-	if failure == nil && answer == nil {
-		return false
+// undecided returns a copy of the claim without an outcome.
+func (m *claimState) undecided() *claimState {
+	out := &claimState{key: m.key, members: m.members, reads: m.reads, overrides: map[snapshot.Ref]*snapshot.Object{}}
+	if m.routes != nil {
+		out.routes = &routeMerge{fragments: m.routes.fragments}
 	}
-	if failure == nil {
-		by.rule = rule.Position
-		if err := a.applyResolution(m, by, answer, entries, claims); err != nil {
-			failure = &engine.Failure{Code: engine.CodeShape, Message: err.Error()}
+	return out
+}
+
+// decideClaim returns the outcome of the first result that does not abstain. If all do, the oldest claim wins.
+func (a *Admitter) decideClaim(claim *claimState, results []mergeResult, entries, claims []*objectState) *claimState {
+	if len(results) == 0 {
+		m := claim.undecided()
+		a.resolveByAge(m, entries)
+		return m
+	}
+	first := max(0, slices.IndexFunc(results, func(r mergeResult) bool { return !r.abstains() }))
+	m := a.applyMerge(claim, results[first], entries, claims)
+	for _, later := range results[first+1:] {
+		if later.abstains() {
+			continue
+		}
+		other := a.applyMerge(claim, later, entries, claims).outcome
+		agrees := slices.Equal(other.Losers, m.outcome.Losers) && reflect.DeepEqual(other.Fields, m.outcome.Fields)
+		if !agrees {
+			m.diags = append(m.diags, overruledWarning(later, results[first], m.key.Kind))
 		}
 	}
-	if failure != nil {
-		a.keepFirstClaim(m, by, failure, entries, claims[0])
+	return m
+}
+
+// applyMerge returns the outcome of one result. If the policy fails, all claims but the first are rejected.
+func (a *Admitter) applyMerge(claim *claimState, r mergeResult, entries, claims []*objectState) *claimState {
+	m := claim.undecided()
+	m.failure = r.failure
+	if m.failure == nil {
+		if err := a.applyResolution(m, r.by, r.answer, entries, claims); err != nil {
+			m.failure = &engine.Failure{Code: engine.CodeShape, Message: err.Error()}
+		}
 	}
-	return true
+	if m.failure != nil {
+		a.keepFirstClaim(m, r.by, m.failure, entries, claims[0])
+	}
+	a.restoreExempt(m, r, entries)
+	return m
+}
+
+// restoreExempt returns the objects that the policy may not remove to the claim, for the built-in rule.
+func (a *Admitter) restoreExempt(m *claimState, r mergeResult, entries []*objectState) {
+	// A newcomer chooses its own labels, and must not use them to displace an object that the policy was not meant for.
+	sparesOldest := !a.state.selectsAnyKind(policy.Match{Labels: r.by.policy.Spec.Match.Labels}, entries[0].candidate)
+	var left []*objectState
+	hasRestored := false
+	for _, e := range entries {
+		ref := e.object.Ref
+		isSpared := sparesOldest && m.sameSplit(entries[0], e)
+		isExempt := isSpared || r.waives(ref)
+		if isExempt && m.removes(ref) {
+			hasRestored = true
+			delete(m.overrides, ref)
+			m.diags = slices.DeleteFunc(m.diags, func(d snapshot.Diagnostic) bool { return d.Object == ref })
+		}
+		if !m.removes(ref) {
+			left = append(left, e)
+		}
+	}
+	if hasRestored {
+		a.resolveByAge(m, left)
+		m.outcome.Winner = left[0].object.Ref
+		m.outcome.Losers = losers(m)
+		m.outcome.Reason = "the policy may not remove an object, so the built-in rule decides among those left"
+	}
 }
 
 // keepFirstClaim is the outcome if a merge policy fails. It discards any part of the policy's result that was already applied.
@@ -257,7 +330,19 @@ func sameResult(x, y *engine.Result) bool {
 	if x == nil || y == nil {
 		return x == y
 	}
-	return string(x.Value) == string(y.Value)
+	return string(x.Value) == string(y.Value) || withSortedRejections(x.Value) == withSortedRejections(y.Value)
+}
+
+// withSortedRejections returns a result for comparison. An array comprehension lists the rejections in the order of the claims.
+func withSortedRejections(result []byte) string {
+	var r resolution
+	if json.Unmarshal(result, &r) != nil {
+		return string(result)
+	}
+	slices.SortFunc(r.Reject, func(x, y struct{ ID, Msg string }) int {
+		return cmp.Or(cmp.Compare(x.ID, y.ID), cmp.Compare(x.Msg, y.Msg))
+	})
+	return jsonText(r)
 }
 
 // evaluateInOrder evaluates the policy with the claims in the given order. claims is sorted by age.

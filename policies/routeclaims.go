@@ -22,7 +22,7 @@ const kindRoute = "Route"
 // routeClaims applies merge policies to competing route fragments. Conflicts among Mappings alone are resolved during
 // admission instead, where every field of the spec can be merged. It exists only while there are merge policies.
 type routeClaims struct {
-	state     *policyState
+	revision  mergeRevision
 	fragments map[snapshot.Ref]*ir.Fragments
 	// rewritten are the fragments that the linker received in place of the originals.
 	rewritten map[snapshot.Ref]*ir.Fragments
@@ -126,8 +126,8 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 		before[change.Ref] = c.linked(change.Ref, change.Old)
 		c.set(change.Ref, change.New)
 	}
-	if c.state != a.state { // other policies may resolve any claim differently
-		c.state = a.state
+	if c.revision != a.mergeRevision() { // other policies may resolve any claim differently
+		c.revision = a.mergeRevision()
 		for claim := range c.claimants {
 			c.dirty[claim] = true
 		}
@@ -242,7 +242,7 @@ func (a *Admitter) resolveRouteClaim(c *routeClaims, claim string) {
 	}
 	a.applyMergePolicies(m, entries, claims, slices.Collect(maps.Keys(kinds))...)
 	for i := range m.diags {
-		m.diags[i].Compiled = true
+		m.diags[i].Compiled = m.diags[i].Policy != ""
 		if own := m.routes.fragments[m.diags[i].Object]; len(own) > 0 {
 			m.diags[i].Path = effective.SourceField(own[0], "match")
 		}
@@ -296,21 +296,21 @@ func (c *routeClaims) rewrite(ref snapshot.Ref) *ir.Fragments {
 	return &out
 }
 
-// all returns the claims that a policy decided, in no order.
+// all returns the contested claims, in no order.
 func (c *routeClaims) all() []*claimState {
 	if c == nil {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Collect(maps.Values(c.resolved)), func(m *claimState) bool { return m.outcome == nil })
+	return slices.Collect(maps.Values(c.resolved))
 }
 
-// of returns the decided claims that an object takes part in.
+// of returns the contested claims that an object takes part in.
 func (c *routeClaims) of(ref snapshot.Ref) (out []*claimState) {
 	if c == nil {
 		return nil
 	}
 	for _, claim := range claimsOf(c.fragments[ref]) {
-		if m := c.resolved[claim]; m != nil && m.outcome != nil {
+		if m := c.resolved[claim]; m != nil {
 			out = append(out, m)
 		}
 	}

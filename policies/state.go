@@ -74,11 +74,9 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 	}
 	for _, p := range ps.set.Policies {
 		switch {
-		case p.IsMerge():
-			if p.Spec.At(ps.point) == api.EnforceDeny {
-				ps.mergePolicies = append(ps.mergePolicies, p)
-			}
 		case ps.enforcement(p) == "": // not evaluated at this enforcement point
+		case p.IsMerge():
+			ps.mergePolicies = append(ps.mergePolicies, p)
 		case p.Tenant == "":
 			ps.platform = append(ps.platform, p)
 		default:
@@ -96,7 +94,7 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 	ps.diags = append(ps.diags, skipped...)
 	ps.diags = append(ps.diags, ps.noEffectWarnings()...)
 	for _, p := range ps.mergePolicies {
-		ps.checkOrderIndependence(p)
+		ps.checkMergePolicy(p)
 	}
 	return ps
 }

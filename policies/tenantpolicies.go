@@ -83,7 +83,7 @@ func (a *Admitter) evaluateTenantRoutePolicies(pending map[snapshot.Ref]*routeDe
 			scope := ps.scopeOf(d.object).id
 			for i := range d.evaluations {
 				e := &d.evaluations[i]
-				subjects = append(subjects, engine.Subject{Object: d.object, JSON: e.JSON, Scope: scope, Policies: d.selectionFor(e).tenant})
+				subjects = append(subjects, engine.Subject{Object: d.object, JSON: e.ForTenants, Scope: scope, Policies: d.selectionFor(e).tenant})
 			}
 		}
 		// A withheld object has no routes. It stays charged, because a new process would evaluate them.

@@ -119,6 +119,7 @@ func (b *builder) bind(p *Policy, pkg *regoPackage) *Policy {
 	p.Rules, p.hasEntry, p.modules = pkg.rules, pkg.hasEntry, pkg.modules
 	p.Inputs, p.reads, p.compiledAs = pkg.inputs, pkg.reads, pkg.name
 	p.ReadsOtherRoutes = pkg.readsOtherRoutes
+	p.strings = pkg.strings
 	p.selects = pkg.modules[0].Selects
 	p.Broken = cmp.Or(p.Broken, pkg.broken, b.brokenDependency(b.set.units[p.Tenant], pkg))
 	if d := p.resolveParameters(pkg.digest); d != nil && p.Broken == nil {

@@ -50,6 +50,8 @@ type regoPackage struct {
 	reads    projection
 
 	readsOtherRoutes bool
+	// strings has those of the package and of its dependencies.
+	strings map[string]bool
 
 	// declaredSchemas are the schemas that the package's own METADATA declares.
 	declaredSchemas []*ast.SchemaAnnotation

@@ -97,6 +97,7 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 		all := u.closure(p)
 		p.digest = digest(all)
 		p.readsOtherRoutes = slices.ContainsFunc(all, (*module).readsOtherRoutes)
+		p.strings = stringsOf(all)
 		if p.isPolicy() && u.tenant != "" {
 			p.reads = project(p.modules, u.modulesAt)
 		}

@@ -51,6 +51,8 @@ type Policy struct {
 	hasEntry   map[string]bool // names of entry points
 	modules    []*module
 	selects    func(*snapshot.Object, map[string]string) bool
+	// strings and parameterStrings serve Mentions.
+	strings, parameterStrings map[string]bool
 }
 
 // FailsFor reports whether a broken or quarantined policy affects an object that Spec.Match selects.
@@ -252,6 +254,7 @@ func (p *Policy) resolveParameters(digest string) *snapshot.Diagnostic {
 		return &d
 	}
 	p.parameters = value
+	p.parameterStrings = collectStrings(value)
 	spec, _ := json.Marshal(p.Spec)
 	sum := sha256.Sum256([]byte(digest + "\x00" + p.ID + "\x00" + string(spec) + "\x00" + value.String()))
 	p.Revision = hex.EncodeToString(sum[:8])

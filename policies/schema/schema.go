@@ -237,7 +237,7 @@ var Index = sync.OnceValue(func() Schema {
 // MergeInput returns the schema of the input of merge rules.
 var MergeInput = sync.OnceValue(func() Schema {
 	return object(Schema{
-		"kind":       described("kind of the claims: Host, Listener, Mapping or another route kind, Route for routes of different kinds, AuthService, RateLimitService, LogService, TracingService, Module, or Defaults: the platform's Module against a tenant's Mapping", text),
+		"kind":       described("kind of the claims: Host, Listener, Mapping or another route kind, Route for routes of different kinds, AuthService, RateLimitService, LogService, TracingService, Module, or Defaults: a route against the RoutePolicy or Module resource that it inherits from", text),
 		"claim":      described("The claimed resource, for example a hostname", text),
 		"claims":     described("The competing objects, in no particular order", array(object(Schema{"object": Schema{}, "id": text, "tenant": text, "created": text, "age": described("Rank by age; 0 is the oldest", number)}))),
 		"parameters": Schema{},

@@ -14,6 +14,7 @@ type Origin struct {
 	Labels          map[string]string `json:"labels"`
 	Annotations     map[string]string `json:"annotations"`
 	AuthorNamespace string            `json:"author_namespace" doc:"Namespace of the annotated object, or of the input of a Wasm module, that defines the source object; otherwise equal to namespace"`
+	Platform        bool              `json:"platform,omitzero" doc:"True if author_namespace is a platform namespace"`
 
 	Source SourceObject `json:"source" doc:"The custom object from which a Wasm module generated the object; otherwise the object itself"`
 }
@@ -76,6 +77,20 @@ type Route struct {
 	Guards        []Guard        `json:"guards" doc:"Guards from RoutePolicies, Gateway API filters and Wasm modules; a request must pass all of them"`
 
 	RestrictedPaths []RestrictedPaths `json:"restricted_paths" doc:"Guards that cover only some paths. They do not count for guards or ip_rules"`
+
+	TakesFrom []OtherRoute `json:"takes_from,omitzero" doc:"Routes of other owners that would get some of this route's requests without its object. An owner is a tenant, or else a namespace. Absent in a tenant's policy"`
+}
+
+// OtherRoute is a route of another owner.
+type OtherRoute struct {
+	Kind        string            `json:"kind"`
+	Namespace   string            `json:"namespace"`
+	Name        string            `json:"name"`
+	Tenant      string            `json:"tenant" doc:"Empty without a Tenant"`
+	Platform    bool              `json:"platform" doc:"True in a platform namespace"`
+	Annotations map[string]string `json:"annotations" doc:"For a generated object, also those of its custom object"`
+	Host        string            `json:"host" doc:"Host name or wildcard that the other route asks for"`
+	Path        string            `json:"path" doc:"Its match.path; empty for tcp, tls and udp"`
 }
 
 // RestrictedPaths is one restrictedPaths guard.

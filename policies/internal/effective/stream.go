@@ -22,6 +22,7 @@ func (b *builder) streamRoutes() {
 		r := b.streamRoute(e.stream, 100)
 		r.Served, r.Ports, r.Cleartext = true, []uint32{e.port}, r.Protocol != "tls" && e.tls == nil
 		r.Parents = b.streamParents(e)
+		r.successors = b.streamSuccessors(e)
 		if !declares(b.object.Ref) {
 			r.added = []Node{{Service: e.service, Port: e.port, Chain: e.stream.Name}}
 		}

@@ -1,6 +1,8 @@
 package attach
 
 import (
+	"cmp"
+
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -8,23 +10,25 @@ import (
 
 // Merger lets merge policies bound the numbers with which an object overrides its parent's defaults.
 type Merger interface {
-	// DefaultsRevision returns a comparable value that changes whenever MergeDefaults could give other results. It returns nil
+	// DefaultsRevision returns a comparable value that changes whenever BoundRoute could give other results. It returns nil
 	// if there are no merge policies.
 	DefaultsRevision() any
-	// MergeDefaults returns the numbers that replace the child's own. The keys are field paths below a Mapping's spec.
+	// BoundRoute returns the numbers that replace the child's own. The keys are field paths below a Mapping's spec.
 	// A nil parent selects the platform's Module resource and its defaults.
-	MergeDefaults(parent, child *snapshot.Object, defaults, own map[string]int64) (map[string]int64, []snapshot.Diagnostic)
+	BoundRoute(route, parent, child *snapshot.Object, defaults, own map[string]int64) (map[string]int64, []snapshot.Diagnostic)
+	// SetBounded receives the diagnostics of each pass, which include the cached ones of BoundRoute.
+	SetBounded([]snapshot.Diagnostic)
 }
 
-// bound returns the settings of the child within the bounds of the parent.
-func (p *pass) bound(a *attachedRoute, parent *ir.RoutePolicy, child *snapshot.Object, s ir.TrafficSettings) ir.TrafficSettings {
+// bound returns the settings of the child within the bounds of the parent. route is nil for a route without a source object.
+func (p *pass) bound(a *attachedRoute, route *snapshot.Object, parent *ir.RoutePolicy, child *snapshot.Object, s ir.TrafficSettings) ir.TrafficSettings {
 	if p.revision == nil {
 		return s
 	}
 	if parent == nil {
 		parent = &ir.RoutePolicy{}
 	}
-	bounded, diagnostics := p.Merger.MergeDefaults(parent.Origin, child, numbersOf(parent.Settings), numbersOf(s))
+	bounded, diagnostics := p.Merger.BoundRoute(cmp.Or(route, child), parent.Origin, child, numbersOf(parent.Settings), numbersOf(s))
 	a.diagnostics = append(a.diagnostics, diagnostics...)
 	return traffic.MapNumbers(s, func(path string, n int64) int64 {
 		if replacement, ok := bounded[path]; ok {

@@ -184,6 +184,7 @@ func (a *attachedRoute) skips(from layer, g ir.PolicyGuard) bool {
 
 func (p *pass) applySettings(a *attachedRoute) {
 	r := a.route
+	source := p.get(r.Origins[0])
 	var s ir.TrafficSettings
 	var parents []layer
 	var rewriter *snapshot.Object
@@ -191,7 +192,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 		if !l.hasSettingsFor(r) {
 			continue
 		}
-		s = traffic.Override(s, p.bound(a, nil, l.Origin, l.Settings))
+		s = traffic.Override(s, p.bound(a, source, nil, l.Origin, l.Settings))
 		if l.Settings.Rewrite != nil {
 			rewriter = l.Origin
 		}
@@ -202,7 +203,6 @@ func (p *pass) applySettings(a *attachedRoute) {
 	if s == (ir.TrafficSettings{}) {
 		return
 	}
-	source := p.get(r.Origins[0])
 	if source == nil {
 		return // the diagnostics route
 	}
@@ -225,10 +225,10 @@ func (p *pass) applySettings(a *attachedRoute) {
 	}
 	s = subject.WithOwnFields(s)
 	if subject.HasBackendRequest() { // Retries can extend the request timeout beyond a ceiling of the Module resource.
-		s = p.bound(a, nil, source, s)
+		s = p.bound(a, source, nil, source, s)
 	}
 	for _, l := range slices.Backward(parents) {
-		s = p.bound(a, l.RoutePolicy, source, s)
+		s = p.bound(a, source, l.RoutePolicy, source, s)
 	}
 	subject.Apply(s, nil)
 	if s.BackendSettings != (ir.BackendSettings{}) {

@@ -88,7 +88,9 @@ type lowerWins struct{}
 
 func (lowerWins) DefaultsRevision() any { return 1 }
 
-func (lowerWins) MergeDefaults(_, _ *snapshot.Object, defaults, own map[string]int64) (map[string]int64, []snapshot.Diagnostic) {
+func (lowerWins) SetBounded([]snapshot.Diagnostic) {}
+
+func (lowerWins) BoundRoute(_, _, _ *snapshot.Object, defaults, own map[string]int64) (map[string]int64, []snapshot.Diagnostic) {
 	bounded := map[string]int64{}
 	for path, n := range own {
 		if ceiling, ok := defaults[path]; ok {
@@ -138,7 +140,7 @@ func TestCeilingsBoundEveryNumber(t *testing.T) {
 	}
 	p, child := newPass(), settings(9)
 	p.Merger, p.revision = lowerWins{}, 1
-	if got := p.bound(&attachedRoute{}, &ir.RoutePolicy{Settings: settings(5)}, nil, child); !reflect.DeepEqual(got, settings(5)) {
+	if got := p.bound(&attachedRoute{}, nil, &ir.RoutePolicy{Settings: settings(5)}, nil, child); !reflect.DeepEqual(got, settings(5)) {
 		t.Errorf("got %v", numbersOf(got))
 	}
 	if !reflect.DeepEqual(child, settings(9)) {

@@ -111,7 +111,10 @@ type pass struct {
 }
 
 // Apply returns the linked program with the policies applied. objects are the admitted objects, and requests are the linker's.
-func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests []*ir.EndpointRequest) Result {
+func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests []*ir.EndpointRequest) (result Result) {
+	if s.Merger != nil {
+		defer func() { s.Merger.SetBounded(result.Diagnostics) }()
+	}
 	if len(s.changed) > 0 {
 		s.updates++
 		defer func() { s.changed = map[snapshot.Ref]bool{} }()

@@ -186,7 +186,7 @@ func outcomeOf(d snapshot.Diagnostic) string {
 	switch d.Code {
 	case engine.CodeWaived:
 		return waived
-	case engine.CodeDenied, engine.CodeWarned, engine.CodeDryRun:
+	case engine.CodeDenied, engine.CodeWarned, engine.CodeDryRun, policies.CodeLost, policies.CodeBound:
 		return fail
 	}
 	if d.Code.Class == snapshot.Denied { // the policy is broken, or its evaluation failed

@@ -43,9 +43,7 @@ func resultKey(r result) string {
 // Add audits an environment, given its diagnostics about the input and those of policy decisions.
 func (b *Builder) Add(p discover.Part, aboutInput, decisions []snapshot.Diagnostic) {
 	for _, loaded := range p.Admitter.Policies() {
-		if !loaded.IsMerge() {
-			b.report.Policies[loaded.ID] = newTotals()
-		}
+		b.report.Policies[loaded.ID] = newTotals()
 	}
 	results, verdicts := resultsOf(p.Result, aboutInput)
 	for _, v := range verdicts {
@@ -64,7 +62,6 @@ func (b *Builder) Add(p discover.Part, aboutInput, decisions []snapshot.Diagnost
 		}
 	}
 	b.Diagnostics.Add(p.Name, aboutInput...)
-	// A merge policy, for example, has errors but no results.
 	shown := map[[2]string]bool{}
 	for _, one := range results {
 		shown[[2]string{one.Policy, one.Object}] = len(one.diagnostics) > 0

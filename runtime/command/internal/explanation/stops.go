@@ -19,7 +19,7 @@ type skippedPolicy struct {
 func (e *Object) AddSkipped(a *policies.Admitter, o *snapshot.Object) {
 	for _, p := range a.Policies() {
 		wasAsked := slices.ContainsFunc(e.Asked, func(asked evaluatedPolicy) bool { return asked.ID == p.ID })
-		if !wasAsked && !p.IsMerge() {
+		if !wasAsked {
 			e.Skipped = append(e.Skipped, skippedPolicy{p.ID, a.WhySkipped(p, o)})
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -39,7 +40,7 @@ func (x *example) check(byID map[string]*engine.Policy) (result string, problems
 			}
 			if failed {
 				problems = append(problems, d.Message)
-			} else if len(fired) > 0 && !isExpected {
+			} else if len(fired) > 0 && !isExpected && needsAnnotation(d, byID[d.Policy]) {
 				problems = append(problems, fmt.Sprintf("policy %s was not expected to %s: %s", d.Policy, fired[0], d.Message))
 			}
 		}
@@ -77,6 +78,11 @@ func (x *example) expectations(byID map[string]*engine.Policy) (expected []expec
 	return expected, problems
 }
 
+// needsAnnotation reports whether an unexpected result fails a test. Like a mutation, a merge policy may adjust the examples of other rules.
+func needsAnnotation(d snapshot.Diagnostic, p *engine.Policy) bool {
+	return !p.IsMerge() || d.Severity == snapshot.Error
+}
+
 // effectOf returns the actions that a diagnostic of the policy counts as, or whether the policy could not be evaluated. p may be nil.
 func effectOf(d snapshot.Diagnostic, p *engine.Policy) (fired []string, failed bool) {
 	if p == nil {
@@ -85,11 +91,13 @@ func effectOf(d snapshot.Diagnostic, p *engine.Policy) (fired []string, failed b
 	switch d.Code {
 	case engine.CodeWaived:
 		return nil, false
+	case policies.CodeBound:
+		return []string{"warn"}, false
 	case engine.CodeDenied:
 		return []string{"deny"}, false
 	case engine.CodeWarned, engine.CodeDryRun:
 		// A deny rule that is not enforced yet counts as either, so that one example lasts through the rollout.
-		if slices.ContainsFunc(p.Rules, func(r *engine.Rule) bool { return r.Name == "deny" && r.Position == d.Rule }) {
+		if slices.ContainsFunc(p.Rules, func(r *engine.Rule) bool { return r.Name != "warn" && r.Name != "mutate" && r.Position == d.Rule }) {
 			return []string{"deny", "warn"}, false
 		}
 		return []string{"warn"}, false

@@ -17,11 +17,11 @@ import (
 type Rules struct {
 	// tiesAll is set if any route can depend on any other.
 	tiesAll bool
-	// readsHosts is set if a rule reads input.route.hosts.
-	readsHosts          bool
-	mutates             bool
-	tenantsWithPolicies sets.Set[string]
-	grants              *tenancy.Grants
+	// readsHosts is set if a rule reads input.route.hosts, and readsTakesFrom likewise.
+	readsHosts, readsTakesFrom bool
+	mutates                    bool
+	tenantsWithPolicies        sets.Set[string]
+	grants                     *tenancy.Grants
 }
 
 // RulesOf returns the rules of a compile. Call it before the compiler's next one.
@@ -50,6 +50,7 @@ func (r *Rules) addPolicy(p *engine.Policy) {
 	// A quarantine depends on the cost for all objects.
 	r.tiesAll = r.tiesAll || p.ReadsOtherRoutes || p.QuarantinedIn(true) || p.QuarantinedIn(false)
 	if p.Inputs.Routes {
+		r.readsTakesFrom = r.readsTakesFrom || p.Mentions("takes_from")
 		r.readsHosts = r.readsHosts || slices.ContainsFunc(p.Rules, func(rule *engine.Rule) bool { return rule.Reads("route.hosts") })
 	}
 }

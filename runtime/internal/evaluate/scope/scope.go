@@ -47,6 +47,10 @@ func (x *Index) Select(edited *snapshot.Object, isDeletion bool, rules *Rules, c
 		return nil
 	}
 	s.addWildcardsOf(slices.Concat(own.hosts, x.reaches[edited.Ref].hosts))
+	// The edit can change takes_from of a wildcard route, which also lists routes outside the scope.
+	if rules.readsTakesFrom && x.shared.HasAny(s.members.UnsortedList()...) {
+		return nil
+	}
 	s.addBackendUsers(compiled)
 	if !s.addLostTargets() {
 		return nil
