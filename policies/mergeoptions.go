@@ -121,9 +121,16 @@ func (a *Admitter) describeWithheld(r mergeResult, actual, assumed *claimState) 
 			out = append(out, d)
 		}
 	}
-	if r.isActive || len(r.waived) > 0 {
+	// A new winner would count as failing, and the diagnostic about the loser already shows the change.
+	hasNewLoser := len(out) > 0 && actual.key.Kind != kindDefaults
+	if r.isActive || len(r.waived) > 0 || hasNewLoser {
 		return out
 	}
+	return append(out, a.describeLifted(r, actual, assumed)...)
+}
+
+// describeLifted returns the limits and rejections that would end if r were enforced.
+func (a *Admitter) describeLifted(r mergeResult, actual, assumed *claimState) (out []snapshot.Diagnostic) {
 	for _, d := range actual.diags {
 		stays := slices.ContainsFunc(assumed.diags, func(other snapshot.Diagnostic) bool {
 			isSameSetting := other.Path == d.Path && other.Detail == d.Detail
@@ -133,7 +140,7 @@ func (a *Admitter) describeWithheld(r mergeResult, actual, assumed *claimState) 
 			d.Severity = snapshot.Warning
 			d.Message = "if enforced, this no longer applies: " + d.Message
 			d.Help = "no action is needed"
-			out = append(out, a.state.onTrial(r.by.attribute(d), p))
+			out = append(out, a.state.onTrial(r.by.attribute(d), r.by.policy))
 		}
 	}
 	return out

@@ -145,3 +145,48 @@ func diagnosticsOf(t *testing.T, guardrails, manifests string) []report.Finding 
 	}
 	return doc.Diagnostics
 }
+
+func TestCommandsCoverMergePolicies(t *testing.T) {
+	quiet(t)
+	const limits = "---\n{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: limits, namespace: platform}, " +
+		"spec: {targetRefs: [{group: getambassador.io, kind: Host, name: entry}], timeouts: {request: 5s}}}\n"
+	const mapping = `{"apiVersion": "getambassador.io/v3alpha1", "kind": "Mapping", "metadata": {"name": "m", "namespace": "shop", "annotations": {}},
+		"spec": {"hostname": "a.example.com", "prefix": "/", "service": "web:80", "timeout_ms": 9000}}`
+	const ceiling = `resolve := {"fields": {"spec.timeout_ms": "parent-ceiling"}} if input.kind == "Defaults"`
+	const newcomerLoses = `resolve := {"reject": [{"id": "Mapping/shop/m", "msg": "taken"}]} if input.kind == "Mapping"`
+	rival := object("Mapping", "bank", "m", "2020", "hostname: a.example.com, prefix: /, service: 'web:80'")
+	for name, c := range map[string]struct {
+		objects, options, rule, expect, message string
+		exit                                    int
+	}{
+		"ceiling":            {limits, "", ceiling, "warn", "5000 instead of 9000", 0},
+		"ceiling on trial":   {limits, "enforcement: warn", ceiling, "warn", "if enforced: timeout_ms", 0},
+		"rejection on trial": {rival, "enforcement: warn", newcomerLoses, "deny", "if enforced: taken", 0},
+		"reported rejection": {rival, "onDeny: report", newcomerLoses, "deny", "taken", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			file := func(name, text string) string {
+				path := filepath.Join(t.TempDir(), name)
+				if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+					t.Fatal(err)
+				}
+				return path
+			}
+			expect := func(exit int, text string, args ...string) {
+				t.Helper()
+				if code, out, errs := call(t, "", append(args, "--namespace=platform")...); code != exit || !strings.Contains(out+errs, text) {
+					t.Errorf("%s: exit code %d, want %d and %q in\n%s%s", args[:2], code, exit, text, out, errs)
+				}
+			}
+			rules := file("p.rego", "# METADATA\n# custom: {"+c.options+"}\npackage chancery.merge.p\n"+c.rule)
+			others, route := file("others.yaml", mergeEntry+c.objects), file("route.json", mapping)
+			annotated := file("route.json", strings.Replace(mapping, "{}", `{"chancery.dev/expect-`+c.expect+`": "p"}`, 1))
+			review := file("review.json", `{"kind": "AdmissionReview", "request": {"operation": "CREATE", "object": `+mapping+`}}`)
+			expect(c.exit, c.message, "check", others, route, "--policies", rules)
+			expect(c.exit, c.message, "check", others, "--policies", rules, "--admission-review", review)
+			expect(c.exit, "p,Mapping/shop/m,fail", "policy", "audit", rules, "--from", others+","+route, "--format=csv")
+			expect(c.exit, "", "policy", "test", rules, "--with", others, "--from", route)
+			expect(0, "", "policy", "test", rules, "--with", others, "--from", annotated)
+		})
+	}
+}
