@@ -13,6 +13,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/sets"
 	coreclient "k8s.io/client-go/kubernetes/typed/core/v1"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
@@ -87,8 +88,12 @@ func TestHelm4UpgradesFromThePreviousReleaseAndRollsBack(t *testing.T) {
 		return caBundle != ""
 	})
 	u.run("kubectl apply", 0)
+	releasedStatus := u.statusKeys(previousRelease(t))
 	u.run("helm upgrade", 0)
 	u.replacePod("upgraded")
+	testenv.Eventually(t, fmt.Sprint("the JSON of status has ", releasedStatus), func() bool {
+		return sets.KeySet(u.statusKeys("chancery")).IsSuperset(sets.KeySet(releasedStatus))
+	})
 	if u.pod.program != "" {
 		t.Errorf("the upgrade started %s", u.pod.program)
 	}
@@ -135,14 +140,13 @@ func installPreviousRelease(t *testing.T) *upgradeCluster {
 	})
 	u.shell.Env = append(u.shell.Env, asProgram+"=1", "HOME="+t.TempDir(), "KUBECONFIG="+kubetest.Kubeconfig(t, config), "CHANCERY_POLICIES=policies")
 	released := filepath.Dir(previousRelease(t))
-	u.write("values.yaml", u.read(released+"/"+gatewayAPIValues))
 	u.write("policies/paths.rego", retiredPaths)
 	u.write("policies/chancery/retired/data.yaml", "paths: [/trolley]")
 	u.write("policies/drafts.rego", withoutDrafts)
 
 	u.client.Apply(kubetest.GatewayAPI(t, "gatewayclasses", "gateways", "httproutes"))
 	u.execute("kubectl apply --server-side -f "+released+"/crds.yaml", 0)
-	u.execute("helm install chancery "+released+"/chart --namespace chancery --create-namespace --values values.yaml", 0)
+	u.execute("helm install chancery "+released+"/chart --namespace chancery --create-namespace --values "+released+"/"+gatewayAPIValues, 0)
 	awaitOwnCRDs(t, u.client)
 	u.client.Apply(upgradedSite)
 	u.client.Apply(fmt.Sprintf(shopEndpoints, backendPort, address))
@@ -252,6 +256,15 @@ func (u *upgradeCluster) execute(command string, exit int) string {
 		u.t.Fatalf("$ %s\n%s\ngot the error %v, want the exit code %d", command, output, err, exit)
 	}
 	return string(output)
+}
+
+// statusKeys returns the JSON keys that a program's status command prints for the pod.
+func (u *upgradeCluster) statusKeys(program string) map[string]bool {
+	var document any
+	u.check(json.Unmarshal([]byte(u.execute(fmt.Sprintf("%s status --format=json --health-port=%d", program, u.pod.health), 0)), &document))
+	found := map[string]bool{}
+	collectKeys(found, "", document)
+	return found
 }
 
 func (u *upgradeCluster) webhookCA() string {
