@@ -8,7 +8,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
@@ -29,6 +28,7 @@ type Commit struct {
 	ref        string
 	repository *checkout.Repository
 	dir        string
+	tree       *checkout.Tree
 	// reader, input and settings are copies from before the working tree was read, which changes them.
 	reader   Reader
 	input    session.InputFlags
@@ -59,7 +59,7 @@ func (c *Commit) export(ctx context.Context) (err error) {
 		return err
 	}
 	c.dir = find.RealPath(temp) // kustomize quotes paths without their links.
-	_, err = c.repository.ExportSparse(ctx, commit, c.dir)
+	c.tree, err = c.repository.ExportSparse(ctx, commit, c.dir)
 	return err
 }
 
@@ -94,7 +94,8 @@ func (c *Commit) selectInput(ctx context.Context) (err error) {
 	in := &c.reader
 	in.Input, in.Settings = c.input, &c.settings
 	file := cmp.Or(in.settingsFile, settings.File)
-	if version, isTracked := c.locate(ctx, file); isTracked {
+	if relative, isTracked := c.repository.Versioned(ctx, file, c.tree); isTracked {
+		version := filepath.Join(c.dir, relative)
 		if !find.Exists(version) {
 			version = ""
 		}
@@ -110,12 +111,8 @@ func (c *Commit) selectInput(ctx context.Context) (err error) {
 	for _, paths := range []*string{&in.Settings.Policies, &in.Settings.Modules} {
 		*paths = strings.Join(c.versions(ctx, load.List(*paths)), ",")
 	}
-	// A pattern such as apps/drafts must also match the commit's copy of that directory.
-	for _, patterns := range []*[]string{&in.Input.Exclude, &in.Input.AllowUnchecked} {
-		for _, pattern := range *patterns {
-			*patterns = append(slices.Clip(*patterns), filepath.Join(c.dir, c.repository.Prefix, pattern))
-		}
-	}
+	in.Input.Exclude = c.repository.ExtendPatterns(c.tree, in.Input.Exclude)
+	in.Input.AllowUnchecked = c.repository.ExtendPatterns(c.tree, in.Input.AllowUnchecked)
 	return c.loadPolicies(ctx)
 }
 
@@ -127,27 +124,11 @@ func (c *Commit) loadPolicies(ctx context.Context) error {
 	return err
 }
 
-// locate returns the commit's version of a path, which may not exist, and whether git tracks the path on either side.
-func (c *Commit) locate(ctx context.Context, path string) (version string, isTracked bool) {
-	relative, inside := c.repository.Locate(path)
-	if !inside || strings.Contains(path, "://") {
-		return "", false
-	}
-	version = filepath.Join(c.dir, relative)
-	return version, find.Exists(version) || c.repository.MayCommit(ctx, relative)
-}
-
 // versions returns the commit's versions of the paths, without those that it lacks.
-func (c *Commit) versions(ctx context.Context, paths []string) (versions []string) {
-	for _, path := range paths {
-		version, isTracked := c.locate(ctx, path)
-		switch {
-		case !isTracked:
-			versions = append(versions, path)
-			c.Notes = append(c.Notes, fmt.Sprintf("git does not track %s, so the base uses it too. To find its changes, leave out --base.", snapshot.RedactURLs(path)))
-		case find.Exists(version):
-			versions = append(versions, version)
-		}
+func (c *Commit) versions(ctx context.Context, paths []string) []string {
+	versions, untracked := c.repository.Versions(ctx, paths, c.tree)
+	for _, path := range untracked {
+		c.Notes = append(c.Notes, fmt.Sprintf("git does not track %s, so the base uses it too. To find its changes, leave out --base.", snapshot.RedactURLs(path)))
 	}
 	return versions
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/checkout"
-	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -56,45 +55,24 @@ func (r *reviewer) completeTip(ctx context.Context, path string) (err error) {
 	return err
 }
 
-// inRepository returns a path relative to the repository's root, and whether a change can edit it. That is not so for a URL, or
-// for a path that a workflow adds to the working tree, such as an ignored directory or the clone of another repository.
+// inRepository returns a path relative to the repository's root, and whether a change can edit it.
 func (r *reviewer) inRepository(ctx context.Context, path string) (string, bool) {
-	relative, inside := r.repository.Locate(path)
-	if !inside || path == "" || strings.Contains(path, "://") {
-		return "", false
-	}
-	isIn := func(tree *checkout.Tree) bool {
-		return find.Exists(filepath.Join(tree.Dir, relative)) || checkout.Containing(tree.EmptySubmodules, relative) != ""
-	}
-	return relative, isIn(r.base) || isIn(r.tip) || r.repository.MayCommit(ctx, relative)
+	return r.repository.Versioned(ctx, path, r.base, r.tip)
 }
 
 // versionsIn returns a tree's versions of the paths, without those that it lacks. Paths outside the repository stay as they are.
 func (r *reviewer) versionsIn(ctx context.Context, tree *checkout.Tree, paths ...string) []string {
-	versions := []string{}
-	for _, path := range paths {
-		relative, isVersioned := r.inRepository(ctx, path)
-		if version := filepath.Join(tree.Dir, relative); !isVersioned {
-			versions = append(versions, path)
-		} else if find.Exists(version) {
-			versions = append(versions, version)
-		}
-	}
+	versions, _ := r.repository.Versions(ctx, paths, tree, r.base, r.tip)
 	return versions
 }
 
 // prepareInput makes the input flags apply to both sides.
 func (r *reviewer) prepareInput(ctx context.Context) {
-	baseDir := filepath.Join(r.base.Dir, r.repository.Prefix)
 	in := &r.sess.Input
 	in.IsReview = true
 	in.OldWith = r.versionsIn(ctx, r.base, in.With...)
-	// A pattern such as apps/drafts must also match the base's copy of that directory.
-	for _, patterns := range []*[]string{&in.Exclude, &in.AllowUnchecked} {
-		for _, pattern := range *patterns {
-			*patterns = append(*patterns, filepath.Join(baseDir, pattern))
-		}
-	}
+	in.Exclude = r.repository.ExtendPatterns(r.base, in.Exclude)
+	in.AllowUnchecked = r.repository.ExtendPatterns(r.base, in.AllowUnchecked)
 }
 
 // replaceTrees replaces the temporary directories in the paths that a text quotes.
