@@ -71,7 +71,7 @@ func (v *Overview) describeProgram(r *translators.Result, served ir.ResourceSet)
 	byEnvoyName, byOrigin := map[string]*ClusterInfo{}, map[ir.Origin]*ClusterInfo{}
 	for _, c := range r.Program.Clusters {
 		info := &ClusterInfo{
-			Name: emissaryClusterName(c, r.Admitted), EnvoyName: c.Name, StatsName: cmp.Or(c.StatName, c.Name), Type: c.Discovery,
+			Name: emissaryClusterName(c, r.Admitted), EnvoyName: c.Name, StatsName: c.ObservedName(), Type: c.Discovery,
 			LoadBalancer: c.LoadBalancer, ConnectTimeout: c.ConnectTimeoutMillis,
 			Service: c.EndpointSet, Targets: append([]ClusterTarget{}, endpoints[c.EndpointSet]...),
 		}

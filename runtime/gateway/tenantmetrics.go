@@ -1,7 +1,6 @@
 package gateway
 
 import (
-	"cmp"
 	"fmt"
 	"sync"
 	"weak"
@@ -74,7 +73,7 @@ func clusterServices(r *translators.Result) map[[4]string]bool {
 		if !usesEndpoints {
 			port = fmt.Sprint(c.Port)
 		}
-		labels[[4]string{cmp.Or(c.StatName, c.Name), c.Namespace, c.Service, port}] = true
+		labels[[4]string{c.ObservedName(), c.Namespace, c.Service, port}] = true
 	}
 	return labels
 }

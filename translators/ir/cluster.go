@@ -1,5 +1,7 @@
 package ir
 
+import "cmp"
+
 // Discovery selects how Envoy finds the endpoints of a cluster.
 type Discovery string
 
@@ -73,6 +75,9 @@ type Cluster struct {
 	HeaderCase []string `json:"headerCase,omitempty"`
 	Origins    []Origin `json:"origins,omitempty"`
 }
+
+// ObservedName returns the name of the cluster in Envoy's statistics and access logs.
+func (c *Cluster) ObservedName() string { return cmp.Or(c.StatName, c.Name) }
 
 // HTTPVersion is a way to select the HTTP version of a cluster's connections. The empty value means a fixed version.
 type HTTPVersion string

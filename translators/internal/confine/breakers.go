@@ -30,7 +30,7 @@ func (c *confinement) separateClusters() {
 			return shared
 		}
 		own := *shared
-		own.Name, own.StatName = shared.Name+"-"+c.owner.Tenant.Name, cmp.Or(shared.StatName, shared.Name)
+		own.Name, own.StatName = shared.Name+"-"+c.owner.Tenant.Name, shared.ObservedName()
 		renamed[shared.Name] = own.Name
 		return &own
 	})

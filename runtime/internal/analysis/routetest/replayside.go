@@ -78,7 +78,9 @@ func (s *Side) findNewPaths() {
 		}
 		if to := r.Forward; to != nil && (to.PrefixRewrite != nil || to.RegexRewrite != nil) {
 			for _, target := range to.Clusters {
-				s.newPaths[statName(ir.Find(s.program.Clusters, target.Cluster))] = true
+				if c := ir.Find(s.program.Clusters, target.Cluster); c != nil {
+					s.newPaths[c.ObservedName()] = true
+				}
 			}
 		}
 	}
@@ -143,17 +145,9 @@ func (s *Side) isLoggedBackend(l *accesslog.Line, one *share) bool {
 		written, isService := strings.CutPrefix(l.Upstream, one.cluster.Namespace+"-"+one.cluster.Service+"-")
 		return isService && (written == port || s.mayNamePort(one, written, port))
 	case l.Cluster != "":
-		return l.Cluster == statName(one.cluster) || spellsService(l.Cluster, one.cluster, port)
+		return l.Cluster == one.cluster.ObservedName() || spellsService(l.Cluster, one.cluster, port)
 	}
 	return true
-}
-
-// statName returns the name under which Envoy logs a cluster, which may be nil.
-func statName(c *ir.Cluster) string {
-	if c == nil {
-		return ""
-	}
-	return cmp.Or(c.StatName, c.Name)
 }
 
 // spellsService reports whether a statistics name is that of a Mapping for the cluster's Service, such as web or web_shop_svc_80.

@@ -118,7 +118,7 @@ func New(o Options) *Cache {
 func setID(s envoy.KeySource) string {
 	c := s.Cluster
 	// The cluster's name would also change with its timeouts, or when the issuer's Service is deleted.
-	server := cmp.Or(c.StatName, c.Name)
+	server := c.ObservedName()
 	text, _ := json.Marshal([]any{cmp.Or(s.Owner, c.Name), cmp.Or(s.Issuer, s.URL), server, c.TLS}) // cannot fail for plain data
 	id := fmt.Sprintf("%x", sha256.Sum256(text))
 	if s.Issuer != "" {
