@@ -129,6 +129,8 @@ type CustomFilter struct {
 	RouteConfig json.RawMessage `json:"routeConfig,omitempty"`
 	// Guard declares that the filter restricts access, so that removing or changing it counts as widening access.
 	Guard bool `json:"guard,omitempty"`
+	// ResponseOnly declares that the filter never rejects, changes or routes a request, so that a replay can decide its requests.
+	ResponseOnly bool `json:"responseOnly,omitempty"`
 	// Services lists the clusters that the configuration names. The route fails closed if one is missing.
 	Services []Service `json:"services,omitempty"`
 	// IdentityHeaders are removed from the client's request first.

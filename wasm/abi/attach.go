@@ -6,6 +6,9 @@ const KindTarget = "ir/Target"
 // FeatureStandby in a Configuration means that the host accepts a standby in the backend of a cluster.
 const FeatureStandby = "standby"
 
+// FeatureResponseOnly in a Configuration means that the host accepts responseOnly in a custom filter.
+const FeatureResponseOnly = "response-only"
+
 // FeatureBuffer means that the host accepts "buffer" in a body limit, and FeatureQueryHash that it accepts "query" in a hash policy.
 const (
 	FeatureBuffer    = "buffer"

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/sdk"
 )
 
@@ -73,6 +74,7 @@ func (l *location) replaceErrors() {
 		l.warn(name, "has no default-backend, so the error pages contain only the status", "name a Service in the annotation default-backend")
 	}
 	filter := luaFilter(errorScript)
+	filter.ResponseOnly = sdk.HostHas(abi.FeatureResponseOnly)
 	filter.RouteConfig = sdk.Message("envoy.extensions.filters.http.lua.v3.LuaPerRoute", map[string]any{"filter_context": context})
 	l.addFeature(name, sdk.Feature{Custom: filter})
 }

@@ -206,5 +206,7 @@ type CustomFilter struct {
 	Guard           bool            `json:"guard,omitzero"`
 	Services        []Service       `json:"services,omitzero"`
 	IdentityHeaders []string        `json:"identityHeaders,omitzero"`
-	Unknown         `json:"-"`
+	// ResponseOnly declares that the filter never rejects, changes or routes a request. It requires the host feature "response-only".
+	ResponseOnly bool `json:"responseOnly,omitzero"`
+	Unknown      `json:"-"`
 }
