@@ -54,6 +54,16 @@ func TestReplayReports(t *testing.T) {
 			`targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web}], externalAuth: {http: {url: "http://auth:80"}}}}' >> m/route.yaml`
 	)
 	cart := nginxLine("http", "/cart/7?key=SECRET")
+	ownLog := jsonLine("shop.test", "web_shop_80")
+	hostless := strings.Replace(cart, " http://shop.test", "", 1)
+	ingress := func(host, path string) string {
+		return fmt.Sprintf("rm -f m/gateway.yaml m/route.yaml && echo '{apiVersion: networking.k8s.io/v1, kind: Ingress, metadata: {name: %s, namespace: shop}, "+
+			"spec: {ingressClassName: nginx, rules: [{host: %[1]s.test, http: {paths: [{path: %s, pathType: Prefix, "+
+			"backend: {service: {name: web, port: {number: 80}}}}]}}]}}' > m/%[1]s.yaml", host, path)
+	}
+	const adopt = "--adopt-ingress-classes nginx "
+	shared := ingress("a", "/") + " && " + ingress("b", "/")
+	condition := func(text string) string { return "sed -i 's|/cart}|/cart}, " + text + "|' m/route.yaml" }
 	for name, c := range map[string]struct {
 		script, args, log string
 		exit              int
@@ -61,10 +71,10 @@ func TestReplayReports(t *testing.T) {
 	}{
 		"no change":             {log: cart + "starting\n", want: []string{"2 lines: 0 changed, 1 same, 0 undecided, 1 unreadable", "Without --base"}},
 		"empty log":             {exit: 2, want: []string{"Nothing was compared. 0 lines"}},
-		"nginx's default":       {log: strings.Replace(cart, " http://shop.test", "", 1), exit: 2, want: []string{accesslog.NginxSetting}},
+		"nginx's default":       {log: hostless, exit: 2, want: []string{accesslog.NginxSetting}},
 		"redirect":              {script: redirect, log: cart, exit: 1, want: []string{"1 rerouted: redirects with 302 to http://new.test:8080/cart/7\n"}},
 		"redirect in JSON":      {script: redirect, args: "--format json", log: cart, exit: 1, want: []string{`"url": "http://shop.test/cart/7"`}},
-		"Markdown":              {args: "--format markdown", log: nginxLine("http", "/```@all"), exit: 1, want: []string{"**1 line: 1 changed", "/'''@all\n```\n"}},
+		"Markdown":              {args: "--format markdown", log: nginxLine("http", "/```@all"), exit: 1, want: []string{"**1 line: 1 changed", "/'''@all\n    which got 200 from shop-web-80\n```\n"}},
 		"coverage":              {args: "--coverage", log: nginxLine("http", "/x"), exit: 1, want: []string{"m/route.yaml:8: not reached: HTTPRoute/shop/web spec.rules[0]"}},
 		"two logs":              {script: "printf %s '" + cart + "' | gzip > old.gz", args: "--log old.gz", log: cart, want: []string{"2 same"}},
 		"move from a Mapping":   {log: jsonLine("shop.test", "web") + jsonLine("shop.test", "web_shop_svc_cluster_local_80"), want: []string{"2 same"}},
@@ -86,11 +96,41 @@ func TestReplayReports(t *testing.T) {
 		"misspelled canary": {script: service + " && sed -i 's/{name: web, port: 80}/{name: web, port: 80}, {name: next, port: 80}/' m/route.yaml" + commit + "sed -i s/next/nxt/ m/route.yaml",
 			args: "--base HEAD", log: jsonLine("shop.test", "next_shop_80"), exit: 1, want: []string{"1 fails: the Service of nxt.shop:80"}},
 		"new settings file":      {script: guardrail + " && echo 'policies: rules' > chancery.yaml", args: "--base HEAD", log: cart, exit: 1, want: []string{"1 fails: no"}},
-		"ignored guardrail":      {script: guardrail + " && echo rules > .gitignore", args: "--base HEAD --policies rules", log: cart, exit: 2, want: []string{"git does not track rules"}},
-		"base that is ahead":     {script: "git tag old && " + redirect + commit + "git tag new && git checkout -q old", args: "--base new", log: cart, exit: 2, want: []string{"the base does not give"}},
+		"ignored guardrail":      {script: guardrail + " && echo rules > .gitignore", args: "--base HEAD --policies rules", log: ownLog, exit: 2, want: []string{"git does not track rules"}},
+		"base that is ahead":     {script: "git tag old && " + redirect + commit + "git tag new && git checkout -q old", args: "--base new", log: ownLog, exit: 2, want: []string{"the base does not give"}},
 		"discovered environment": {script: "echo 'resources: [gateway.yaml, route.yaml]' > m/kustomization.yaml" + commit + redirect, args: "--discover --base HEAD", log: cart, exit: 1, want: []string{"1 rerouted"}},
 		"deleted Service": {script: service + commit + "rm m/web.yaml",
 			args: "--base HEAD", log: cart, exit: 1, want: []string{"1 fails: the Service of web.shop:80 is not in the input"}},
+
+		"hosts that agree": {script: shared, args: adopt, log: hostless, want: []string{"1 same", "hides new HTTPS redirects", "hides removed hosts"}},
+		"change on one of two hosts": {script: shared + " && " + ingress("b", "/x"), args: adopt, log: hostless + strings.Replace(hostless, "/cart", "/x", 1),
+			exit: 2, want: []string{"1 same, 1 undecided", accesslog.NginxSetting}},
+		"host with another path": {script: shared + " && " + ingress("b", "/x") + commit + "true", args: adopt + "--base HEAD", log: hostless, want: []string{"1 same"}},
+		"removed host":           {script: shared + commit + "rm m/b.yaml", args: adopt + "--base HEAD", log: hostless, exit: 2, want: []string{"differs among the hosts"}},
+		"change and unknown upstream": {script: ingress("a", "/x"), args: adopt, log: hostless + strings.Replace(hostless, "web-80", "old-80", 1),
+			exit: 1, want: []string{"1 fails", "no Ingress rule", accesslog.NginxSetting}},
+		"unrouted line without a host": {script: shared, args: adopt, want: []string{"1 same, 1 undecided"},
+			log: hostless + strings.NewReplacer("200", "404", "shop-web-80", "upstream-default-backend").Replace(hostless)},
+		"move with a base": {args: "--base HEAD", log: cart + nginxLine("http", "/x"), exit: 1, want: []string{"1 changed, 1 same"}},
+		"format without a client": {script: login + " && sed -i 's|externalAuth: .*|ipAllow: [10.0.0.0/8]}}|' m/route.yaml", exit: 2, want: []string{"add $remote_addr"},
+			args: "--nginx-log-format $host|$request|$status|$upstream_addr", log: "shop.test|GET /cart HTTP/1.1|200|10.0.0.9:80"},
+		"format without a target": {args: "--nginx-log-format $uri", exit: 2, want: []string{"lacks $request or $request_uri"}},
+
+		"logged header": {script: condition("headers: [{name: User-Agent, value: curl}]"), args: "--base HEAD", log: cart + strings.Replace(cart, "curl", "app", 1),
+			exit: 1, want: []string{"1 changed, 1 same", "from web.shop:80\nThe log runs"}},
+		"unlogged query": {script: condition("queryParams: [{name: v, value: a}]") + commit + "sed -i 's/value: a/value: b/' m/route.yaml", args: "--base HEAD",
+			log:  `{"method":"GET","path":"/x","host":"shop.test","port":8080,"client":"192.0.2.7","status":404,"flags":"NR"}`,
+			want: []string{"HTTPRoute/shop/web spec.rules[0] has changed, but the log lacks the query"}},
+		"unchanged rule with an unlogged header": {script: condition("headers: [{name: x-beta, value: a}]") + commit + "sed -i 's/rules:/&\\n  - matches: [{path: {value: \\/y}}]/' m/route.yaml",
+			args: "--base HEAD --format markdown", log: cart + "x", want: []string{"1 same", "--log -\n```"}},
+		"times and line numbers": {log: cart + "\nstarting\nready\n" + strings.Replace(cart, "+0000", "+0100", 1),
+			want: []string{"from 2026-01-02T14:04:05Z to 2026-01-02T15:04:05Z", "first in line 3 of --log -"}},
+		"successful example": {log: strings.ReplaceAll(nginxLine("http", "/.env"), "200", "404") + nginxLine("http", "/x"), exit: 1,
+			want: []string{"2 fails", "http://shop.test/x\n    which got 200 from shop-web-80\n"}},
+		"redirect to HTTPS":           {script: strings.Replace(redirect, "hostname: new.test", "scheme: https", 1), log: cart, exit: 1, want: []string{"loops", "trustedProxies"}},
+		"coverage of an aborted line": {args: "--coverage", log: strings.NewReplacer("200", "499", "10.0.0.9:80", "-").Replace(cart), exit: 2, want: []string{"1 of 1 route rule"}},
+		"coverage without a Secret":   {script: secure, args: "--coverage", log: nginxLine("https", "/cart"), exit: 2, want: []string{"1 of 1 route rule"}},
+		"coverage without a host":     {args: "--coverage", log: hostless, exit: 2, want: []string{"1 of 1 route rule"}},
 
 		"missing log":    {args: "--log absent.log", exit: 2, want: []string{"--log absent.log: no such file"}},
 		"cut-off log":    {script: "seq 1000 | gzip | head -c 100 > cut.gz", args: "--log cut.gz", log: cart, exit: 2, want: []string{"--log cut.gz: the gzip stream is cut off"}},

@@ -1,11 +1,15 @@
 package endtoend
 
 import (
+	"bufio"
 	"fmt"
 	"io"
 	"maps"
+	"net"
+	"net/http"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"syscall"
 	"testing"
@@ -18,16 +22,20 @@ import (
 	"github.com/chancery-gateway/chancery/wasm/wasmtest"
 )
 
-// expectEffects replays the lines of each real effect separately, so that the counts identify the requests. With mayMiss, changed lines
-// may also count as the same.
-func expectEffects(t *testing.T, dir string, old recording, now []string, mayMiss bool, args ...string) (causes []routetest.Change) {
-	t.Helper()
+func linesByEffect(old recording, now []string) map[routetest.Effect][]string {
 	byEffect := map[routetest.Effect][]string{}
 	for i, line := range old.lines {
 		effect := realEffect(old.outcomes[i], now[i])
 		byEffect[effect] = append(byEffect[effect], line)
 	}
-	for effect, lines := range byEffect {
+	return byEffect
+}
+
+// expectEffects replays the lines of each real effect separately, so that the counts identify the requests. With mayMiss, changed lines
+// may also count as the same.
+func expectEffects(t *testing.T, dir string, old recording, now []string, mayMiss bool, args ...string) (causes []routetest.Change) {
+	t.Helper()
+	for effect, lines := range linesByEffect(old, now) {
 		if effect != "" && mayMiss {
 			continue
 		}
@@ -112,41 +120,56 @@ func TestReplayAgreesWithEnvoy(t *testing.T) {
 	}
 }
 
-// replayedNginx has the locations that ingress-nginx generates for the Ingresses of the test. Its arguments are the log format and
-// the ports of nginx and of the backends.
+// replayedNginx has the locations that ingress-nginx generates for the Ingresses of the test. Its arguments are the logs, the port
+// and the servers.
 const replayedNginx = `daemon off; master_process off; pid nginx.pid; events {}
 http {
   client_body_temp_path temp; proxy_temp_path temp; fastcgi_temp_path temp; scgi_temp_path temp; uwsgi_temp_path temp;
-  log_format main %[1]s;
-  access_log access.log main;
+  %[1]s
   map $host $req_id { default $request_id; }
   map $host $proxy_alternative_upstream_name { default ""; }
   server { listen 127.0.0.1:%[2]d default_server; set $proxy_upstream_name upstream-default-backend; return 404; }
   %[3]s
 }`
 
+const customNginxFormat = `{"time": "$time_iso8601", "client": "$remote_addr", "url": "$scheme://$host$request_uri", "path": "$uri", ` +
+	`"method": "$request_method", "status": $status, "agent": "$http_user_agent", "upstream": {"name": "$proxy_upstream_name", "status": $upstream_status}}`
+
 func TestReplayAgreesWithAMoveFromNginx(t *testing.T) {
 	t.Parallel()
 	testenv.Integration(t)
 	a, b, ports, modules := newBackend(t, "a", nil), newBackend(t, "b", nil), porttest.Free(t, 2), t.TempDir()
 	proxy := fmt.Sprintf("proxy_pass http://127.0.0.1:%d;", a.port)
+	// The server pages.test stands for the backend of the error pages, and for an application that responds with 404.
+	toPages := func(status int) string {
+		return fmt.Sprintf("rewrite .* /%d break; proxy_set_header Host pages.test; proxy_pass http://127.0.0.1:%d;", status, ports[0])
+	}
+	pages := "error_page 403 = @403; error_page 404 = @404; "
+	for _, status := range []int{403, 404} {
+		pages += fmt.Sprintf("location @%d { set $proxy_upstream_name custom-default-backend-app-b; %s } ", status, toPages(status))
+	}
+	const withPages, snippet = "custom-http-errors", "access_by_lua_block { ngx.exit(403) }"
 	hosts := map[string]struct {
 		fields    map[string]string
 		locations string
 	}{
-		"plain":    {nil, "location / { " + proxy + " }"},
-		"named":    {map[string]string{"PORT": "name: web"}, "location / { set $proxy_upstream_name app-a-web; " + proxy + " }"},
-		"rewrite":  {map[string]string{"PATH": "/api/(.*)", "TYPE": "ImplementationSpecific", "rewrite-target": "/$1"}, "location /api/ { rewrite /api/(.*) /$1 break; " + proxy + " } location / { set $proxy_upstream_name upstream-default-backend; return 404; }"},
-		"office":   {map[string]string{"whitelist-source-range": "192.0.2.0/24"}, "location / { allow 192.0.2.0/24; deny all; " + proxy + " }"},
-		"password": {map[string]string{"auth-type": "basic", "auth-secret": "users"}, "location / { auth_basic x; auth_basic_user_file users; " + proxy + " }"},
-		"redirect": {map[string]string{"permanent-redirect": "https://new.test/"}, "location / { return 301 https://new.test/; }"},
-		// The move closes the first of these. The manifests of the others differ from what nginx serves.
-		"snippet": {map[string]string{"configuration-snippet": "access_by_lua_block { ngx.exit(403) }"}, "location / { " + proxy + " }"},
-		"moved":   {map[string]string{"TO": "b"}, "location / { " + proxy + " }"},
+		"plain":        {nil, "location / { " + proxy + " }"},
+		"named":        {map[string]string{"PORT": "name: web"}, "location / { set $proxy_upstream_name app-a-web; " + proxy + " }"},
+		"rewrite":      {map[string]string{"PATH": "/api/(.*)", "TYPE": "ImplementationSpecific", "rewrite-target": "/$1"}, "location /api/ { rewrite /api/(.*) /$1 break; " + proxy + " } location / { set $proxy_upstream_name upstream-default-backend; return 404; }"},
+		"office":       {map[string]string{"whitelist-source-range": "192.0.2.0/24"}, "location / { allow 192.0.2.0/24; deny all; " + proxy + " }"},
+		"password":     {map[string]string{"auth-type": "basic", "auth-secret": "users"}, "location / { auth_basic x; auth_basic_user_file users; " + proxy + " }"},
+		"redirect":     {map[string]string{"permanent-redirect": "https://new.test/"}, "location / { return 301 https://new.test/; }"},
+		"paged":        {map[string]string{withPages: "403,404"}, pages + "location / { " + proxy + " } location /gone { proxy_intercept_errors on; " + toPages(404) + " }"},
+		"paged-office": {map[string]string{withPages: "403,404", "whitelist-source-range": "192.0.2.0/24"}, pages + "location / { deny all; " + proxy + " }"},
+		"named-too":    {map[string]string{"PORT": "name: web"}, "location / { set $proxy_upstream_name app-a-web; " + proxy + " }"},
+		// The move closes the first two of these. The manifests of the others differ from what nginx serves.
+		"alone":   {map[string]string{"configuration-snippet": snippet, "TO": "c"}, "location / { set $proxy_upstream_name app-c-80; " + proxy + " }"},
+		"snippet": {map[string]string{"configuration-snippet": snippet}, "location / { " + proxy + " }"},
+		"moved":   {map[string]string{"TO": "b", withPages: "403,404"}, pages + "location / { " + proxy + " }"},
 		"opened":  {nil, "location / { deny all; " + proxy + " }"},
 	}
 	users := "ann:{SHA}" + guardHash
-	documents := []string{clearTextListener(ports[1]), patientModule, service("a", a), service("b", b),
+	documents := []string{clearTextListener(ports[1]), patientModule, service("a", a), service("b", b), service("c", a),
 		fmt.Sprintf("{apiVersion: v1, kind: Secret, metadata: {name: users, namespace: app}, stringData: {auth: %q}}\n", users)}
 	site, traffic, servers := &replayedSite{}, map[string][][]string{"GET unknown.test/": {nil}}, ""
 	for name, host := range hosts {
@@ -155,8 +178,14 @@ func TestReplayAgreesWithAMoveFromNginx(t *testing.T) {
 		traffic["GET "+name+".test/"], traffic["GET "+name+".test/api/N?key=SECRET"] = [][]string{nil}, [][]string{nil, basicLogin("ann", "password")}
 	}
 	site.generate(1, traffic)
-	format := strings.TrimPrefix(accesslog.NginxSetting, "log-format-upstream: ")
-	nginx := runNginx(t, map[string][]byte{"nginx.conf": fmt.Appendf(nil, replayedNginx, format, ports[0], servers), "users": []byte(users)})
+	servers += fmt.Sprintf("server { listen 127.0.0.1:%d; server_name pages.test; access_log off; location /403 { return 403; } location /404 { return 404; } }", ports[0])
+	withHost := strings.TrimPrefix(accesslog.NginxSetting, "log-format-upstream: ")
+	formats := map[string]string{"host": withHost, "default": strings.Replace(withHost, " $scheme://$host", "", 1), "json": "escape=json '" + customNginxFormat + "'"}
+	logs := ""
+	for name, format := range formats {
+		logs += fmt.Sprintf("log_format %s %s; access_log %[1]s.log %[1]s;\n", name, format)
+	}
+	nginx := runNginx(t, map[string][]byte{"nginx.conf": fmt.Appendf(nil, replayedNginx, logs, ports[0], servers), "users": []byte(users)})
 	put(t, filepath.Join(modules, "ingress-nginx.wasm"), wasmtest.Example(t, "../../ingressnginx", "1.0.0"))
 	g := start(t, map[string]string{"all.yaml": join(documents...)}, "--modules", modules, "--adopt-ingress-classes", "nginx")
 	for _, port := range ports {
@@ -168,18 +197,76 @@ func TestReplayAgreesWithAMoveFromNginx(t *testing.T) {
 	for i, r := range site.requests {
 		old.outcomes, now = append(old.outcomes, r.send(t, ports[:1], fmt.Sprint("request-", i))), append(now, r.send(t, ports[1:], "new"))
 	}
-	testenv.Eventually(t, "the log is complete", func() bool {
-		old.lines = slices.Collect(strings.Lines(readText(t, filepath.Join(nginx, "access.log"))))
-		old.lines = slices.DeleteFunc(old.lines, func(line string) bool { return !numberedAgent.MatchString(line) })
-		return len(old.lines) == len(site.requests)
-	})
-	causes := map[string]routetest.Effect{}
-	for _, c := range expectEffects(t, g.dir, old, now, false, ".", "--modules", modules, "--adopt-ingress-classes", "nginx", "--state-dir", g.state) {
-		causes[c.DecidedBy.Object] = c.Effect
+	// Both proxies forward this request, and replace the application's 404 with a page.
+	replayedRequest{method: "GET", host: "paged.test", path: "/gone"}.send(t, ports[:1], "request-0")
+	old.outcomes = append(old.outcomes, "fails")
+	now = append(now, "fails")
+	logged := func(format string) recording {
+		testenv.Eventually(t, "the log is complete", func() bool {
+			old.lines = slices.Collect(strings.Lines(readText(t, filepath.Join(nginx, format+".log"))))
+			old.lines = slices.DeleteFunc(old.lines, func(line string) bool { return !numberedAgent.MatchString(line) || !strings.HasSuffix(line, "\n") })
+			return len(old.lines) == len(now)
+		})
+		return old
 	}
-	want := map[string]routetest.Effect{"Ingress/app/snippet.0": "fails", "Ingress/app/moved.0": "rerouted", "Ingress/app/opened.0": "admitted"}
-	if !maps.Equal(causes, want) {
-		t.Errorf("got %v, want %v", causes, want)
+	args := []string{".", "--modules", modules, "--adopt-ingress-classes", "nginx", "--state-dir", g.state}
+	want := map[string]routetest.Effect{"Ingress/app/alone.0": "fails", "Ingress/app/snippet.0": "fails", "Ingress/app/moved.0": "rerouted", "Ingress/app/opened.0": "admitted"}
+	for format, flags := range map[string][]string{"host": nil, "json": {"--nginx-log-format", customNginxFormat}} {
+		causes := map[string]routetest.Effect{}
+		for _, c := range expectEffects(t, g.dir, logged(format), now, false, slices.Concat(args, flags)...) {
+			causes[c.DecidedBy.Object] = c.Effect
+		}
+		if !maps.Equal(causes, want) {
+			t.Errorf("%s: got %v, want %v", format, causes, want)
+		}
+	}
+	// Without a host, the lines of the Service c change, and those of the two hosts with a named port agree. The others are undecided.
+	const linesPerHost = 9
+	decided := map[routetest.Effect]routetest.ReplaySummary{"": {Same: 2 * linesPerHost}, routetest.Fails: {Changed: linesPerHost}}
+	for effect, lines := range linesByEffect(logged("default"), now) {
+		got := replayLines(t, g.dir, lines, args...).Summary
+		if got.Same != decided[effect].Same || got.Changed != decided[effect].Changed || got.Unreadable > 0 {
+			t.Errorf("the default format gives %+v for the effect %q", got, effect)
+		}
+	}
+}
+
+func TestReplayRejectsTheRequestLinesThatEnvoyRejects(t *testing.T) {
+	t.Parallel()
+	testenv.Integration(t)
+	port := porttest.Free(t, 1)[0]
+	mapping := object("Mapping", "web", fmt.Sprintf("hostname: shop.test, prefix: /, service: '127.0.0.1:%d', timeout_ms: 60000", newBackend(t, "a", nil).port))
+	g := start(t, map[string]string{"all.yaml": join(clearTextListener(port), mapping)})
+	isServed := func(request string) bool {
+		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			return false
+		}
+		defer conn.Close()
+		fmt.Fprintf(conn, "%s\r\nhost: shop.test\r\n\r\n", request)
+		response, err := http.ReadResponse(bufio.NewReader(conn), nil)
+		if err != nil {
+			return false
+		}
+		defer response.Body.Close()
+		return response.StatusCode == http.StatusOK
+	}
+	testenv.Eventually(t, "the route is served", func() bool { return isServed("GET / HTTP/1.1") })
+	lines := map[bool][]string{}
+	for _, request := range []string{"GET / HTTP/1.0", "GET /é HTTP/1.1", "GET /?q=é HTTP/1.1", "GET /%C3%A9 HTTP/1.1", `GET /"a"?{|} HTTP/1.1`,
+		"GET /a#b HTTP/1.1", "LIST / HTTP/1.1", "PROPFIND / HTTP/1.1", "M-SEARCH / HTTP/1.1", "QUERY / HTTP/1.1"} {
+		served := isServed(request)
+		lines[served] = append(lines[served], "http://shop.test "+strconv.Quote(request)+" 200 200\n")
+	}
+	for _, served := range []bool{true, false} {
+		report := replayLines(t, g.dir, lines[served], ".", "--nginx-log-format", `$scheme://$host "$request" $status $upstream_status`)
+		got := report.Summary.Changed
+		if served {
+			got = report.Summary.Same
+		}
+		if got == 0 || got != len(lines[served]) {
+			t.Errorf("Envoy serves %q: %t; got %+v", lines[served], served, report)
+		}
 	}
 }
 
@@ -206,7 +293,7 @@ func TestAttributionLogsTheHostOfTheClient(t *testing.T) {
 
 // BenchmarkReplay reports the CPU time and the peak memory of a process that replays a log against 1,000 routes.
 func BenchmarkReplay(b *testing.B) {
-	const hosts, paths = 250, 4
+	const hosts, paths, agents = 250, 4, 5000
 	for _, shape := range []shapes.Shape{{API: "httproute", TLS: "own"}, {API: "ingress", TLS: "clear"}} {
 		dir, serverName := b.TempDir(), "%[1]s"
 		put(b, filepath.Join(dir, "all.yaml"), []byte(shape.Manifests(hosts)))
@@ -216,7 +303,7 @@ func BenchmarkReplay(b *testing.B) {
 		format := `{"time":"2026-01-02T15:04:05.000Z","method":"GET","host":"%[1]s","server_name":"` + serverName + `","path":"/p%[2]d/%[3]d","port":%[4]d,` +
 			`"protocol":"HTTP/2","client":"203.0.113.7","status":200,"flags":"-","reason":"via_upstream","duration_ms":3,"bytes_received":0,"bytes_sent":512,` +
 			`"cluster":"app_%[5]d_team_%[6]d_80","endpoint":"10.0.0.1:9001","namespace":"team-%[6]d","route_kind":"HTTPRoute","route_name":"app-%[5]d",` +
-			`"rule":"spec.rules[%[2]d]","request_id":"6f1d2a52-7b0e-4a53-9a0c-0d4f6b3c9e11","user_agent":"Mozilla/5.0 (X11; Linux x86_64) Firefox/140.0"}` + "\n"
+			`"rule":"spec.rules[%[2]d]","request_id":"6f1d2a52-7b0e-4a53-9a0c-0d4f6b3c9e11","user_agent":"Mozilla/5.0 (X11; Linux x86_64) Firefox/%[7]d.0"}` + "\n"
 		for _, size := range []struct{ lines, distinct int }{{100_000, 10_000}, {1_000_000, 10_000}, {1_000_000, 1_000_000}} {
 			b.Run(fmt.Sprintf("%s/%d lines/%d distinct", shape, size.lines, size.distinct), func(b *testing.B) {
 				for b.Loop() {
@@ -225,7 +312,7 @@ func BenchmarkReplay(b *testing.B) {
 						defer w.Close()
 						for line := range size.lines {
 							n := line % size.distinct
-							fmt.Fprintf(w, format, shapes.Hostname(n%hosts), n/hosts%paths, n, shape.Port(), n%hosts, n%hosts/10)
+							fmt.Fprintf(w, format, shapes.Hostname(n%hosts), n/hosts%paths, n, shape.Port(), n%hosts, n%hosts/10, (line+line/agents)%agents)
 						}
 					}()
 					process, out, errs := replayIn(b, dir, log, ".", "--log", "-")

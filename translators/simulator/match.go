@@ -100,6 +100,9 @@ func lowerASCII(s string) string {
 	return string(b)
 }
 
+// MatchesValue reports whether a header or query parameter with this value meets a condition.
+func MatchesValue(m *ir.ValueMatch, value string) bool { return matchValue(m, []string{value}) }
+
 // matchValue compares the values of a header or query parameter. At least one value must match, or none if m is inverted
 // (measured on Envoy 1.40). An absent header fails every condition, inverted or not, except an inverted presence check
 // (Envoy docs: HeaderMatcher invert_match, treat_missing_header_as_empty).

@@ -22,6 +22,9 @@ type replayFlags struct {
 	logs         []string
 	base, format string
 	coverage     bool
+	// nginxFormat is compiled from nginxFormatText. It is nil without that flag.
+	nginxFormatText string
+	nginxFormat     *accesslog.NginxFormat
 }
 
 func replayCommand(in *discover.Reader) *cobra.Command {
@@ -33,10 +36,11 @@ func replayCommand(in *discover.Reader) *cobra.Command {
 		Long: `Reads manifests as check does, and predicts the result of each request in an access log. It reports the requests that
 would fail, be rejected, be rerouted or be newly admitted, grouped by cause. It sends no request.
 
-The log is one of Chancery's, or that of ingress-nginx with " $scheme://$host" appended to its default format.
+The log is one of Chancery's, Emissary's or ingress-nginx's. A custom format of ingress-nginx needs --nginx-log-format.
 With --base, the command compares with the commit that wrote the log, and also finds a new login or a changed rewrite.
 
-Exit codes: 0 no line changes, 1 a line changes, 2 no line is decided or a log cannot be read.`,
+Exit codes: 0 no line changes, 1 a line changes, 2 no line is decided, a served request needs the host that the log lacks,
+or a log cannot be read.`,
 		Example: `  chancery replay manifests/ --log access.log --base origin/main
   kubectl logs -n chancery deployment/chancery | chancery replay --cluster --log -
   chancery replay manifests/ --policies guardrails/ --log monday.log.gz --log tuesday.log.gz --format markdown`,
@@ -51,6 +55,7 @@ Exit codes: 0 no line changes, 1 a line changes, 2 no line is decided or a log c
 	c.Flags().StringArrayVar(&f.logs, "log", nil, "Access log `file`, which can be compressed with gzip, or - for standard input. Can be repeated.")
 	c.Flags().StringVar(&f.base, "base", "", "The git `ref` of the manifests, policies and Wasm modules that served the logged requests.")
 	c.Flags().StringVar(&f.format, "format", "text", "Output `format`: "+strings.Join(routetest.ReplayFormats, ", ")+".")
+	c.Flags().StringVar(&f.nginxFormatText, "nginx-log-format", "", "The `text` of log-format-upstream in the ConfigMap of ingress-nginx, if it is not the default.")
 	c.Flags().BoolVar(&f.coverage, "coverage", false, "List the route rules that no logged request reaches.")
 	return c
 }
@@ -74,6 +79,14 @@ func (f *replayFlags) validate(c *cobra.Command, manifests []string) error {
 			return cli.Usage("--log %s: no such file; pass an access log, or - for standard input", name)
 		}
 	}
+	if f.nginxFormatText == "" { // as kubectl prints it for a ConfigMap without that entry
+		return nil
+	}
+	format, err := accesslog.NewNginxFormat(f.nginxFormatText)
+	if err != nil {
+		return cli.Usage("--nginx-log-format: %w", err)
+	}
+	f.nginxFormat = format
 	return nil
 }
 
@@ -85,18 +98,18 @@ func (f *replayFlags) run(ctx context.Context, in *discover.Reader) (err error) 
 		}
 		defer base.Remove()
 	}
-	replay, err := newReplay(ctx, in, base)
+	replay, err := f.newReplay(ctx, in, base)
 	if err != nil {
 		return err
 	}
 	for _, name := range f.logs {
-		if err := replayLog(ctx, in.Env, name, replay); ctx.Err() != nil {
+		if err := f.replayLog(ctx, in.Env, name, replay); ctx.Err() != nil {
 			return cli.Failure("interrupted")
 		} else if err != nil {
 			return cli.Usage("--log %s: %w", name, err)
 		}
 	}
-	report := replay.Report(f.coverage)
+	report := replay.Report()
 	report.Input = in.Summary
 	if base != nil {
 		report.Notes = append(report.Notes, base.Notes...)
@@ -105,11 +118,11 @@ func (f *replayFlags) run(ctx context.Context, in *discover.Reader) (err error) 
 	if err := report.Write(in.Out, f.format); err != nil {
 		return cli.Failure("writing the report: %w", err)
 	}
-	return in.End(f.format, replayStatus(report.Summary))
+	return in.End(f.format, replayStatus(report))
 }
 
 // newReplay evaluates the input, and the base unless that is nil.
-func newReplay(ctx context.Context, in *discover.Reader, base *discover.Commit) (*routetest.Replay, error) {
+func (f *replayFlags) newReplay(ctx context.Context, in *discover.Reader, base *discover.Commit) (*routetest.Replay, error) {
 	defer heap.CollectRarely()()
 	var now, old *routetest.Side
 	err := in.Each(ctx, func(p discover.Part) error {
@@ -124,14 +137,17 @@ func newReplay(ctx context.Context, in *discover.Reader, base *discover.Commit) 
 			return nil
 		})
 	}
-	return routetest.NewReplay(now, old), err
+	if err != nil {
+		return nil, err
+	}
+	return routetest.NewReplay(now, old, f.coverage), nil
 }
 
 func sideOf(p discover.Part) *routetest.Side {
 	return routetest.NewSide(p.Result.Result, p.Gaps, p.MissingSecrets())
 }
 
-func replayLog(ctx context.Context, env *cli.Env, name string, replay *routetest.Replay) error {
+func (f *replayFlags) replayLog(ctx context.Context, env *cli.Env, name string, replay *routetest.Replay) error {
 	var log io.Reader = env.In
 	if name != "-" {
 		file, err := os.Open(name)
@@ -144,8 +160,12 @@ func replayLog(ctx context.Context, env *cli.Env, name string, replay *routetest
 	const linesPerUpdate = 1000
 	step, lines := "replaying "+cli.Printable(name), 0
 	defer env.Progress.Begin(step)()
-	return accesslog.Read(log, func(l accesslog.Line, unreadable error) error {
-		replay.Add(l, unreadable)
+	return accesslog.Read(log, f.nginxFormat, func(l accesslog.Line, unreadable error) error {
+		if unreadable != nil {
+			replay.AddUnreadable(name, l.Number, unreadable)
+		} else {
+			replay.Add(l)
+		}
 		lines++
 		if lines%linesPerUpdate == 0 {
 			env.Progress.Rename(fmt.Sprintf("%s (%d lines)", step, lines))
@@ -154,11 +174,11 @@ func replayLog(ctx context.Context, env *cli.Env, name string, replay *routetest
 	})
 }
 
-func replayStatus(s routetest.ReplaySummary) error {
+func replayStatus(r *routetest.ReplayReport) error {
 	switch {
-	case s.Changed > 0:
+	case r.Summary.Changed > 0:
 		return &cli.Status{Code: cli.ExitErrors}
-	case s.Same == 0:
+	case r.Summary.Same == 0, r.NeedsHost:
 		return &cli.Status{Code: cli.ExitUsage}
 	}
 	return nil

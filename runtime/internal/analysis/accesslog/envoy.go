@@ -2,9 +2,11 @@ package accesslog
 
 import (
 	"cmp"
+	"errors"
 	"net/netip"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/go-json-experiment/json"
 	"github.com/go-json-experiment/json/jsontext"
@@ -15,7 +17,7 @@ const textMarker = "ACCESS ["
 
 // parseText reads: ACCESS [TIME] "METHOD PATH PROTOCOL" STATUS FLAGS RECEIVED SENT DURATION TIME "XFF" "AGENT" "ID" "HOST" "ENDPOINT"
 func parseText(text string) (Line, error) {
-	_, text, _ = strings.Cut(text, `] "`)
+	start, text, _ := strings.Cut(text, `] "`)
 	words := strings.SplitN(text, " ", 10)
 	if len(words) != 10 || !strings.HasSuffix(text, `"`) {
 		return Line{}, errOtherLine
@@ -25,8 +27,11 @@ func parseText(text string) (Line, error) {
 	if len(quoted) != 5 || err != nil {
 		return Line{}, errOtherLine
 	}
-	l := Line{Method: orEmpty(words[0]), Target: words[1], LogsQuery: true, Status: uint32(status), BodyBytes: number(words[5]),
-		ForwardedFor: orEmpty(quoted[0]), Host: orEmpty(quoted[3])}
+	var l Line
+	l.Exchange = Exchange{Method: orEmpty(words[0]), Target: words[1], LogsQuery: true, Status: uint32(status), BodyBytes: number(words[5]),
+		ForwardedFor: orEmpty(quoted[0]), Host: orEmpty(quoted[3]), Protocol: strings.TrimSuffix(words[2], `"`)}
+	l.Headers = []Header{{"user-agent", orEmpty(quoted[1])}}
+	l.Time = parseTime(time.RFC3339, start[strings.LastIndexByte(start, '[')+1:])
 	l.setHandling(words[4], orEmpty(quoted[4]))
 	return l, nil
 }
@@ -56,8 +61,11 @@ type jsonLine struct {
 	Path          scalar `json:"path"`
 	BytesReceived scalar `json:"bytes_received"`
 	Reason        scalar `json:"reason"`
+	Protocol      scalar `json:"protocol"`
+	UserAgent     scalar `json:"user_agent"`
 
 	// These belong to traffic attribution.
+	Time       scalar `json:"time"`
 	Host       scalar `json:"host"`
 	Port       scalar `json:"port"`
 	ServerName scalar `json:"server_name"`
@@ -75,6 +83,7 @@ type jsonLine struct {
 	} `json:"rejection"`
 
 	// These belong to the JSON format.
+	StartTime           scalar `json:"start_time"`
 	Authority           scalar `json:"authority"`
 	LocalAddress        scalar `json:"downstream_local_address"`
 	RemoteAddress       scalar `json:"downstream_remote_address"`
@@ -89,17 +98,29 @@ type jsonLine struct {
 	VirtualHost scalar `json:"vhost"`
 }
 
+var errEnvoyFields = errors.New(`the line is an Envoy log in JSON, but lacks the key "authority" or "path"`)
+
 func parseJSON(text string) (Line, error) {
 	var j jsonLine
 	// Envoy copies the bytes of a header such as User-Agent.
 	if json.Unmarshal([]byte(text), &j, jsontext.AllowInvalidUTF8(true)) != nil {
 		return Line{}, errOtherLine
 	}
-	l := Line{Method: j.Method.text, Target: j.Path.text, BodyBytes: number(j.BytesReceived.text), AsksUpgrade: j.Reason.text == "upgrade_failed"}
+	var l Line
+	l.Exchange = Exchange{Method: j.Method.text, Target: j.Path.text, BodyBytes: number(j.BytesReceived.text), AsksUpgrade: j.Reason.text == "upgrade_failed"}
+	l.Protocol = j.Protocol.text
+	l.Time = parseTime(time.RFC3339, cmp.Or(j.StartTime.text, j.Time.text))
+	if j.UserAgent.isPresent {
+		l.Headers = []Header{{"user-agent", j.UserAgent.text}}
+	}
 	switch {
 	case j.Client.isPresent && j.Port.isPresent && j.Flags.isPresent:
 		j.readAttribution(&l)
 	case j.ResponseCode.isPresent && j.ResponseFlags.isPresent && j.UpstreamHost.isPresent:
+		hasURL := j.Authority.isPresent && j.Path.isPresent
+		if l.Method != "" && !hasURL { // such as the format of Envoy Gateway
+			return Line{}, errEnvoyFields
+		}
 		j.readEnvoyFields(&l)
 	case j.Client.isPresent && j.Port.isPresent && !j.Method.isPresent: // a failed TLS handshake
 		return Line{}, errNoRequest
@@ -159,6 +180,9 @@ func (l *Line) setHandling(flags, endpoint string) {
 
 // number returns 0 for an absent value. A log pipeline can rewrite 200 as 200.0.
 func number(text string) int64 {
+	if text == "" { // ParseFloat would allocate an error.
+		return 0
+	}
 	n, err := strconv.ParseFloat(text, 64)
 	if err != nil {
 		return 0

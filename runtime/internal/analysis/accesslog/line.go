@@ -5,17 +5,39 @@ import (
 	"errors"
 	"net/http"
 	"net/netip"
+	"slices"
 	"strings"
+	"time"
 
 	"golang.org/x/net/http/httpguts"
 )
 
 // Line is a logged request and its outcome. A field is empty if the format lacks it.
 type Line struct {
-	Method, Scheme string
+	Exchange
+	// Headers has the request headers that the format records, other than those in Exchange.
+	Headers []Header
+	Time    time.Time
+	// Number is the position in the log, starting at 1. An unreadable line has it too.
+	Number int
+}
+
+// Header has a name in lower case. Its value is empty if the request lacked the header.
+type Header struct{ Name, Value string }
+
+// Records reports whether the line shows if the request had a header.
+func (l *Line) Records(header string) bool {
+	return slices.ContainsFunc(l.Headers, func(h Header) bool { return h.Name == header })
+}
+
+// Exchange is the part of a Line that repeats in a log.
+type Exchange struct {
+	Method, Scheme, Protocol string
 	// Host can be the value after a host rewrite.
 	Host string
-	// Target is the path. It includes the query if LogsQuery is set.
+	// LacksHost is set if the format has no host.
+	LacksHost bool
+	// Target is the path, with the bytes that the client sent. It includes the query if LogsQuery is set.
 	Target    string
 	LogsQuery bool
 	// Port is the pod's port. A format with a port also has the ServerName of a TLS connection.
@@ -35,7 +57,7 @@ type Line struct {
 	Route string
 	// Cluster is the statistics name of Envoy's cluster, and Upstream is ingress-nginx's NAMESPACE-SERVICE-PORT.
 	Cluster, Upstream string
-	// HasDefaultBackend is set if no rule of an Ingress matched.
+	// HasDefaultBackend is set if no rule of an Ingress matched, or if that backend sent an error page.
 	HasDefaultBackend bool
 	IsNginx           bool
 }
@@ -56,27 +78,53 @@ const (
 
 // The errors of unreadable lines never quote the line, which can hold a secret.
 var (
-	errOtherLine  = errors.New("the line has no known access log format")
+	errOtherLine  = errors.New("the line has no known access log format; a custom format of ingress-nginx needs --nginx-log-format")
 	errNoRequest  = errors.New("the line is not about an HTTP request with a valid method, host and path")
 	errLineLength = errors.New("the line is longer than 64 KiB")
 )
 
-// Parse reads one line of any format.
-func Parse(text string) (l Line, err error) {
-	text = withoutKubectlPrefix(strings.TrimSpace(text))
+// Parse reads one line of a built-in format, or of the custom format unless that is nil.
+func Parse(text string, custom *NginxFormat) (Line, error) {
+	if custom == nil {
+		return parseWrapped(text, parseBuiltIn)
+	}
+	l, err := parseWrapped(text, custom.parse)
+	if err == errOtherLine {
+		err = errNginxFormat
+	}
+	return l, err
+}
+
+func parseWrapped(text string, parse func(string) (Line, error)) (Line, error) {
+	for range maxWrappers {
+		text = strings.TrimSpace(text)
+		l, err := parse(text)
+		if err == nil {
+			return validated(l)
+		}
+		if err == errOtherLine {
+			text, err = unwrap(text)
+		}
+		if err != nil {
+			return Line{}, err
+		}
+	}
+	return Line{}, errOtherLine
+}
+
+func parseBuiltIn(text string) (Line, error) {
 	switch {
 	case strings.HasPrefix(text, "{"):
-		l, err = parseJSON(text)
+		return parseJSON(text)
 	case strings.HasPrefix(text, textMarker), strings.HasPrefix(text, "["):
-		l, err = parseText(text)
-	default:
-		l, err = parseNginx(text)
+		return parseText(text)
 	}
-	if err != nil {
-		return Line{}, err
-	}
-	hasHost := l.Host != "" && httpguts.ValidHostHeader(l.Host)
-	if !hasHost || !httpguts.ValidHeaderFieldName(l.Method) || !strings.HasPrefix(l.Target, "/") {
+	return parseNginx(text)
+}
+
+func validated(l Line) (Line, error) {
+	hasHost := l.Host != "" || l.LacksHost
+	if !hasHost || !httpguts.ValidHostHeader(l.Host) || !httpguts.ValidHeaderFieldName(l.Method) || !strings.HasPrefix(l.Target, "/") {
 		return Line{}, errNoRequest
 	}
 	if l.Status == http.StatusSwitchingProtocols {
@@ -85,17 +133,13 @@ func Parse(text string) (l Line, err error) {
 	return l, nil
 }
 
-// withoutKubectlPrefix removes the parts that kubectl logs adds for --prefix and --timestamps.
-func withoutKubectlPrefix(text string) string {
-	if strings.HasPrefix(text, "[pod/") {
-		_, text, _ = strings.Cut(text, "] ")
+// parseTime returns the zero time for an invalid text, because no prediction depends on it.
+func parseTime(layout, text string) time.Time {
+	parsed, err := time.Parse(layout, text)
+	if err != nil {
+		return time.Time{}
 	}
-	word, rest, _ := strings.Cut(text, " ")
-	isTimestamp := len(word) >= len("2006-01-02T15:04:05Z") && word[4] == '-' && word[10] == 'T'
-	if isTimestamp {
-		return rest
-	}
-	return text
+	return parsed.UTC()
 }
 
 // isMalformed reports whether a proxy's own status is about the form or the end of a request, and not about its route.
@@ -111,11 +155,11 @@ func isMalformed(status uint32) bool {
 
 // address returns the IP address of a text that can have a port, or "".
 func address(text string) string {
-	if withPort, err := netip.ParseAddrPort(text); err == nil {
-		return withPort.Addr().Unmap().String()
-	}
 	if plain, err := netip.ParseAddr(text); err == nil {
 		return plain.Unmap().String()
+	}
+	if withPort, err := netip.ParseAddrPort(text); err == nil {
+		return withPort.Addr().Unmap().String()
 	}
 	return ""
 }

@@ -1,70 +1,96 @@
 package accesslog
 
 import (
-	"cmp"
 	"errors"
 	"net/http"
-	"regexp"
+	"slices"
 	"strings"
+	"time"
 )
 
-// NginxSetting is the entry in the ConfigMap of ingress-nginx that adds the scheme and the host to its default format.
-const NginxSetting = `log-format-upstream: '$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent "$http_referer" ` +
+// nginxFields is the default format of ingress-nginx, without its last field.
+const nginxFields = `$remote_addr - $remote_user [$time_local] "$request" $status $body_bytes_sent "$http_referer" ` +
 	`"$http_user_agent" $request_length $request_time [$proxy_upstream_name] [$proxy_alternative_upstream_name] $upstream_addr ` +
-	`$upstream_response_length $upstream_response_time $upstream_status $req_id $scheme://$host'`
+	`$upstream_response_length $upstream_response_time $upstream_status `
 
-const addSetting = "; add this to the ConfigMap of ingress-nginx, and record a new log:\n" + NginxSetting
+// NginxSetting is the entry in the ConfigMap of ingress-nginx that adds the scheme and the host to its default format.
+const NginxSetting = `log-format-upstream: '` + nginxFields + `$req_id $scheme://$host'`
+
+// $further_fields stands for $req_id and the fields that an installation has appended.
+var (
+	nginxDefault  = compileFormat(nginxFields + "$further_fields")
+	nginxWithHost = compileFormat(nginxFields + "$further_fields $scheme://$host")
+)
 
 var (
-	errNginxHost = errors.New("the line has no host" + addSetting)
-	errNginxJSON = errors.New("the line has the path after a rewrite; remove log-format-escape-json" + addSetting)
+	errNginxJSON   = errors.New("the line has a custom format of ingress-nginx; pass its log-format-upstream with --nginx-log-format")
+	errNginxFormat = errors.New("the line does not match --nginx-log-format")
 )
 
 // nginxHeaderBytes is more than the headers of most requests, which $request_length includes.
 const nginxHeaderBytes = 32 << 10
 
-// parseNginx reads the format of NginxSetting. nginx escapes the quotes in values, so those separate the fields reliably.
+// parseNginx reads the built-in formats.
 func parseNginx(text string) (Line, error) {
-	parts := strings.Split(text, `"`)
-	if len(parts) != 7 {
+	lastWord := text[strings.LastIndexByte(text, ' ')+1:]
+	if strings.Contains(lastWord, "://") {
+		return nginxWithHost.parse(text)
+	}
+	return nginxDefault.parse(text)
+}
+
+func (f *NginxFormat) parse(text string) (l Line, err error) {
+	v, matches := f.match(text)
+	if !matches {
 		return Line{}, errOtherLine
 	}
-	client, _, _ := strings.Cut(parts[0], " - ")
-	status, _, _ := strings.Cut(strings.TrimSpace(parts[2]), " ")
-	// The list of upstream addresses can be empty, or have several words after a retry.
-	words := strings.Split(strings.TrimSpace(parts[6]), " ")
-	if address(client) == "" || len(words) < 9 || !strings.HasPrefix(words[2], "[") || !strings.HasPrefix(words[3], "[") {
-		return Line{}, errOtherLine
+	l.IsNginx = true
+	l.LogsQuery = true
+	l.Client = address(v.get("remote_addr", "proxy_protocol_addr"))
+	l.Scheme = v.get("scheme")
+	l.Host = v.get(hostVariables...)
+	l.LacksHost = l.Host == "" && !slices.ContainsFunc(hostVariables, f.has)
+	if request := strings.Split(v.get("request"), " "); len(request) == 3 {
+		l.Method = request[0]
+		l.Target = request[1]
+		l.Protocol = request[2]
+	} else {
+		l.Method = v.get("request_method")
+		l.Target = v.get("request_uri")
+		l.Protocol = v.get("server_protocol")
 	}
-	l := Line{IsNginx: true, LogsQuery: true, Client: address(client), Status: uint32(number(status))}
-	l.Scheme, l.Host, _ = strings.Cut(words[len(words)-1], "://")
-	if l.Scheme != "http" && l.Scheme != "https" {
-		return Line{}, errNginxHost
+	l.Headers = slices.Clone(f.headers)
+	for i, h := range f.headers {
+		l.Headers[i].Value = v.get(h.Value)
 	}
-	request := strings.Split(parts[1], " ")
-	if len(request) != 3 {
-		return Line{}, errNoRequest
-	}
-	l.Method, l.Target = request[0], request[1]
-	if strings.Contains(l.Target, `\x`) {
-		l.Target = escapedByte.ReplaceAllString(l.Target, "%$1")
-	}
-	l.BodyBytes = max(0, number(words[0])-nginxHeaderBytes)
-	mainUpstream, canary := strings.Trim(words[2], "[]"), strings.Trim(words[3], "[]")
-	l.setUpstream(cmp.Or(orEmpty(canary), orEmpty(mainUpstream)), orEmpty(words[4]))
+	l.BodyBytes = max(number(v.get("content_length", "http_content_length")), number(v.get("request_length"))-nginxHeaderBytes)
+	l.Status = uint32(number(v.get("status")))
+	l.Time = v.time()
+	l.setUpstream(v.get("proxy_alternative_upstream_name", "proxy_upstream_name"), v.get(f.endpoints))
 	return l, nil
 }
 
-var escapedByte = regexp.MustCompile(`\\x([0-9A-F]{2})`)
+func (v nginxValues) time() time.Time {
+	if local := v.get("time_local"); local != "" {
+		return parseTime("02/Jan/2006:15:04:05 -0700", local)
+	}
+	if seconds := number(v.get("msec")); seconds > 0 {
+		return time.Unix(seconds, 0).UTC()
+	}
+	return parseTime(time.RFC3339, v.get("time_iso8601"))
+}
 
-func (l *Line) setUpstream(name, endpoint string) {
+// setUpstream interprets the name of the last upstream, and the list of the endpoints that nginx has tried.
+func (l *Line) setUpstream(name, endpoints string) {
 	l.HasDefaultBackend = name == "upstream-default-backend"
-	if !l.HasDefaultBackend {
+	// The backend of an error page replaces the name of the request's own. Its endpoint follows a colon, unless it is the only one.
+	servesPages := l.HasDefaultBackend || strings.HasPrefix(name, "custom-default-backend-")
+	isOwnError := servesPages && l.Status >= http.StatusBadRequest && !strings.Contains(endpoints, " : ")
+	if !servesPages {
 		l.Upstream = name
 	}
 	switch {
-	case l.HasDefaultBackend && l.Status == http.StatusNotFound: // The controller's own backend responds.
-	case endpoint != "":
+	case endpoints != "" && !isOwnError:
 		l.Handling = Forwarded
 	case l.Status == http.StatusTooManyRequests, l.Status == http.StatusServiceUnavailable:
 		l.Handling = Limited

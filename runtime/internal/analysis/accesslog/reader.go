@@ -16,30 +16,32 @@ const maxLineBytes = 64 << 10
 var gzipMagic = []byte{0x1f, 0x8b}
 
 // Read passes each line that is not blank to use, with the reason if it is unreadable. The log can be compressed with gzip.
-// An error of use ends the reading.
-func Read(log io.Reader, use func(l Line, unreadable error) error) error {
-	err := read(log, use)
+// An error of use ends the reading. custom is nil for the built-in formats.
+func Read(log io.Reader, custom *NginxFormat, use func(l Line, unreadable error) error) error {
+	err := read(log, custom, use)
 	if errors.Is(err, io.ErrUnexpectedEOF) {
 		return errors.New("the gzip stream is cut off; copy the file again")
 	}
 	return err
 }
 
-func read(log io.Reader, use func(Line, error) error) error {
+func read(log io.Reader, custom *NginxFormat, use func(Line, error) error) error {
 	lines, err := decode(log)
 	if err != nil {
 		return err
 	}
-	for {
+	for number := 1; ; number++ {
 		text, isTooLong, err := nextLine(lines)
 		if err != nil && err != io.EOF {
 			return err
 		}
 		var stop error
 		if isTooLong {
-			stop = use(Line{}, errLineLength)
+			stop = use(Line{Number: number}, errLineLength)
 		} else if len(text) > 0 {
-			stop = use(Parse(string(text)))
+			l, unreadable := Parse(string(text), custom)
+			l.Number = number
+			stop = use(l, unreadable)
 		}
 		if stop != nil || err == io.EOF {
 			return stop

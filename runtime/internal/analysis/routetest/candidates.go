@@ -21,6 +21,7 @@ import (
 
 // guess is such a request.
 type guess struct {
+	line     *accesslog.Line
 	request  simulator.Request
 	identity *Identity
 	// podPort selects the listener, unless it is 0.
@@ -85,7 +86,15 @@ func (s *Side) plainGuesses(l *accesslog.Line) (guesses []guess) {
 				continue
 			}
 			request.Host, request.SNI, request.Brief = host, cmp.Or(l.ServerName, request.SNI), true
-			g := guess{request: request}
+			if strings.Contains(l.Target, "#") { // ParseRequest drops a fragment, as most clients do.
+				request.Path += "#"
+			}
+			for _, h := range l.Headers {
+				if h.Value != "" {
+					request.Headers = append(request.Headers, simulator.Header(h))
+				}
+			}
+			g := guess{line: l, request: request}
 			if s.connections.listeners[l.Port] != "" {
 				g.podPort = l.Port
 			}
@@ -136,6 +145,14 @@ func (g guess) with(name, value string) guess {
 	others := slices.DeleteFunc(slices.Clone(g.request.Headers), func(h simulator.Header) bool { return h.Name == name })
 	g.request.Headers = append(others, simulator.Header{Name: name, Value: value})
 	return g
+}
+
+// assuming is with for a header that the line does not record.
+func (g guess) assuming(name, value string) guess {
+	if g.line.Records(name) {
+		return g
+	}
+	return g.with(name, value)
 }
 
 func (g guess) withParameter(name, value string) guess {
@@ -195,7 +212,7 @@ func (s *Side) behindProxy(l *accesslog.Line, c *candidate) (guesses []guess) {
 	peer, _ := netip.ParseAddr(g.request.Client) // An unknown peer is in no range.
 	isTrusted := proxies == nil || inRanges(proxies, peer)
 	if isTrusted && !g.request.TLS {
-		guesses = append(guesses, g.with("x-forwarded-proto", "https"))
+		guesses = append(guesses, g.assuming("x-forwarded-proto", "https"))
 	}
 	return guesses
 }
@@ -214,7 +231,7 @@ func (s *Side) meetingConditions(l *accesslog.Line, c *candidate) (guesses []gue
 		}
 		g := c.guess
 		for name, value := range values.headers {
-			g = g.with(name, value)
+			g = g.assuming(name, value)
 		}
 		if !l.LogsQuery {
 			for _, name := range slices.Sorted(maps.Keys(values.query)) {
@@ -237,14 +254,14 @@ func (s *Side) asPreflight(l *accesslog.Line, c *candidate) (guesses []guess) {
 	const methodHeader = "access-control-request-method"
 	g := c.guess
 	if !slices.ContainsFunc(g.request.Headers, func(h simulator.Header) bool { return h.Name == methodHeader }) {
-		g = g.with(methodHeader, http.MethodGet)
+		g = g.assuming(methodHeader, http.MethodGet)
 	}
 	for _, origin := range route.CORS.Origins {
-		guesses = append(guesses, g.with("origin", origin))
+		guesses = append(guesses, g.assuming("origin", origin))
 	}
 	for _, pattern := range route.CORS.OriginRegex {
 		values := access.ExampleValues([]ir.ValueMatch{{Name: "origin", Kind: ir.ValueRegex, Value: pattern}})
-		guesses = append(guesses, g.with("origin", cmp.Or(values["origin"], "https://example.com")))
+		guesses = append(guesses, g.assuming("origin", cmp.Or(values["origin"], "https://example.com")))
 	}
 	return guesses
 }

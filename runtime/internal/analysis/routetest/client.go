@@ -22,6 +22,8 @@ type client struct {
 	// authStatus is Request.AuthStatus, and authRequest the last call to an HTTP auth server.
 	authStatus  uint32
 	authRequest string
+	// ignoresResponseFilters is that of the Predictor.
+	ignoresResponseFilters bool
 }
 
 // clientsOf returns the client of a request. Without a client address, it returns one for each part of the address space that

@@ -31,6 +31,14 @@ func (s *Side) evaluateWith(p *Predictor, g guess) *candidate {
 			c.shares = append(c.shares, &shares[i])
 		}
 	}
+	if g.line.IsNginx && g.line.Client == "" && len(c.cases) > 1 {
+		const reason = "the result depends on the client's address; add $remote_addr to log-format-upstream"
+		c.shares = []*share{{response: response{unknown: unknownResponse, reason: reason}}}
+	}
+	// A gap can hide the settings.
+	if rejection := checkRequestLine(g.line, s.filterChain(&c.Trace).HTTP); rejection != nil && c.shares[0].gap == nil {
+		c.shares = []*share{{response: *rejection}}
+	}
 	if first := c.Trace.Outcomes[0]; request.TLS && s.missingSecret.Name != "" && lacksCertificate(&first) {
 		reason := "the input lacks " + s.missingSecret.String() + "; pass one with test values in --with PATH, or use --cluster or --discover"
 		c.shares[0].response = response{unknown: unknownResponse, lacksSecret: true, reason: reason}

@@ -96,7 +96,7 @@ func (c *client) passFeatures(features []*ir.Feature, o *simulator.Outcome) *res
 	applied := slices.DeleteFunc(slices.Clone(features), func(f *ir.Feature) bool { return c.isIn(f.SkipFrom) })
 	steps := []func(*ir.Feature) *response{
 		c.checkBodyLimit,
-		customFilter(ir.BeforeAuth),
+		c.customFilter(ir.BeforeAuth),
 		func(f *ir.Feature) *response { return c.checkSession(f, &o.Matched.Match) },
 		c.checkToken,
 		c.checkIssuer(applied),
@@ -106,7 +106,7 @@ func (c *client) passFeatures(features []*ir.Feature, o *simulator.Outcome) *res
 		c.checkExternalAuth,
 		c.checkOneIdentity(features),
 		c.authorization(features, true),
-		customFilter(ir.AfterAuth),
+		c.customFilter(ir.AfterAuth),
 	}
 	for _, step := range steps {
 		if rejection := firstResponse(applied, step); rejection != nil {
@@ -173,9 +173,12 @@ func (c *client) checkLength(limit int64) *response {
 }
 
 // customFilter returns the step for the filters of Wasm modules at a position.
-func customFilter(position ir.FilterPosition) func(*ir.Feature) *response {
+func (c *client) customFilter(position ir.FilterPosition) func(*ir.Feature) *response {
 	return func(f *ir.Feature) *response {
 		if f.Custom == nil || cmp.Or(f.Custom.Position, ir.AfterAuth) != position {
+			return nil
+		}
+		if c.ignoresResponseFilters && f.Custom.ResponseOnly && !f.Custom.Guard {
 			return nil
 		}
 		return &response{unknown: unknownResponse, reason: "the filter " + f.Custom.Name + " of a Wasm module can change or reject the request"}

@@ -27,14 +27,18 @@ func newSite() *site {
 	}
 }
 
-func (s *site) verdict(t *testing.T, r Request) string {
-	t.Helper()
+func (s *site) result() *translators.Result {
 	program := &ir.Program{
 		Listeners:    []*ir.Listener{{Name: "l", Port: 443, Chains: []*ir.FilterChain{&s.chain}}},
 		RouteConfigs: []*ir.RouteConfig{{Name: "r", VirtualHosts: []*ir.VirtualHost{{Domains: []string{"*"}, Routes: []*ir.Route{&s.route}}}}},
 		Clusters:     []*ir.Cluster{{Name: "web", Host: "web.test", Port: 80}},
 	}
-	p := NewPredictor(&translators.Result{Snapshot: snapshot.Empty(), Admitted: snapshot.Empty(), Program: program, Written: [][]translators.Written{s.written}}, nil)
+	return &translators.Result{Snapshot: snapshot.Empty(), Admitted: snapshot.Empty(), Program: program, Written: [][]translators.Written{s.written}}
+}
+
+func (s *site) verdict(t *testing.T, r Request) string {
+	t.Helper()
+	p := NewPredictor(s.result(), nil)
 	r.URL = "https://a.test/"
 	parsed, err := r.Parse()
 	if err != nil {

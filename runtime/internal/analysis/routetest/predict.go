@@ -27,6 +27,8 @@ type Predictor struct {
 	gaps    []input.Gap
 	// opaqueWrites are the changes of Wasm modules to Envoy's filters and routes, which the program does not show.
 	opaqueWrites []translators.Written
+	// ignoresResponseFilters is set for a replay, which does not compare the responses of backends.
+	ignoresResponseFilters bool
 	// explainer is created on first use.
 	explainer *serving.Explainer
 }
@@ -77,6 +79,8 @@ type response struct {
 	location, rejectedBy string
 	// byAddress is set if an address list rejects the client. Those lists precede the other guards.
 	byAddress bool
+	// byRequestLine is set if Envoy rejects the method, the target or the protocol version, whatever the routes are.
+	byRequestLine bool
 	// bodyLimit is the size that the rejected body exceeds.
 	bodyLimit int64
 	// reason explains the response, or why it is unknown. It names no value of the client, so that equal results compare equal.
@@ -121,6 +125,7 @@ func (p *Predictor) predictTraced(r *Request, parsed simulator.Request, withAuth
 	chain := p.filterChain(&out.Trace)
 	unseen := p.unseen(&out.Trace)
 	for _, c := range clientsOf(r, &out.Trace, chain) {
+		c.ignoresResponseFilters = p.ignoresResponseFilters
 		var shares []share
 		for i := range out.Trace.Outcomes {
 			outcome := &out.Trace.Outcomes[i]
@@ -270,6 +275,10 @@ func sourceOf(o *simulator.Outcome) (snapshot.Ref, string) {
 		}
 		return o.Origins[i], ""
 	}
+	return sourceOfRoute(r)
+}
+
+func sourceOfRoute(r *ir.Route) (snapshot.Ref, string) {
 	if r.Direct != nil && r.Direct.Replaces != nil {
 		r = r.Direct.Replaces
 	}

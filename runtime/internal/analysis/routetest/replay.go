@@ -2,13 +2,16 @@ package routetest
 
 import (
 	"cmp"
-	"hash/maphash"
 	"net/http"
 	"slices"
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/ingress"
 )
 
 // This file decides whether the outcome of a logged request changes. A line lacks most headers, so several requests could have
@@ -26,31 +29,59 @@ type Replay struct {
 	// undecided and unreadable have no example, so that a report prints as few paths as possible.
 	undecided  tally[undecidedKey, Reason]
 	unreadable tally[error, Reason]
-	reached    map[ruleID]bool
+	seen       observations
+	headers    *headerUses
+	upstreams  upstreamRules
 	// counters has the count to which a line with a hash adds.
 	counters map[uint64]*int
-	seed     maphash.Seed
+
+	withCoverage bool
+	reached      map[ruleID]bool
+	// unmarked has the hosts of the route objects that markObjects has not marked yet.
+	unmarked map[snapshot.Ref][]string
 }
 
 // NewReplay returns a replay without lines. base may be nil.
-func NewReplay(now, base *Side) *Replay {
-	return &Replay{now: now, base: base, reached: map[ruleID]bool{}, counters: map[uint64]*int{}, seed: maphash.MakeSeed()}
+func NewReplay(now, base *Side, withCoverage bool) *Replay {
+	r := &Replay{now: now, base: base, headers: newHeaderUses(), upstreams: upstreamRules{}, counters: map[uint64]*int{},
+		withCoverage: withCoverage, reached: map[ruleID]bool{}, unmarked: map[snapshot.Ref][]string{}}
+	r.seen.lacksHeader = map[string]bool{}
+	for _, s := range []*Side{now, base} {
+		if s == nil {
+			continue
+		}
+		r.headers.add(s)
+		for o := range s.result.Snapshot.List(ingress.Kind) {
+			r.upstreams.addIngress(o)
+		}
+	}
+	if withCoverage {
+		for _, rule := range now.coverage(nil).Unreached {
+			r.unmarked[rule.id.object] = hostnames.Of(now.object(rule.id.object))
+		}
+	}
+	return r
 }
 
-// Add counts a line, or the reason why it is unreadable.
-func (r *Replay) Add(l accesslog.Line, unreadable error) {
-	if unreadable != nil {
-		r.unreadable.group(unreadable, func() Reason { return Reason{Reason: unreadable.Error()} }).Count++
-		return
-	}
-	hash := maphash.Comparable(r.seed, l)
-	if r.counters[hash] == nil {
+// AddUnreadable counts the line with a number in a log.
+func (r *Replay) AddUnreadable(log string, number int, reason error) {
+	r.unreadable.group(reason, func() Reason { return Reason{Reason: reason.Error(), Log: log, FirstLine: number} }).Count++
+}
+
+// Add counts a line. It changes the line's list of headers.
+func (r *Replay) Add(l accesslog.Line) {
+	r.seen.addTime(l.Time)
+	r.headers.dropUnused(&l)
+	hash := r.headers.hash(&l)
+	counter := r.counters[hash]
+	if counter == nil {
 		if len(r.counters) == maxCachedLines {
 			clear(r.counters)
 		}
-		r.counters[hash] = r.counterOf(r.decide(&l))
+		counter = r.counterOf(r.decide(l))
+		r.counters[hash] = counter
 	}
-	*r.counters[hash]++
+	*counter++
 }
 
 // difference is the decision about a line. The zero value means that its outcome stays the same.
@@ -70,14 +101,46 @@ func undecidedBecause(reason string) difference {
 
 const logsNewPath = "with envoyHeaders: false, the log has the path after a rewrite or redirect"
 
-func (r *Replay) decide(l *accesslog.Line) difference {
+// decide takes a copy, so that a line with a cached result is not moved to the heap.
+func (r *Replay) decide(l accesslog.Line) difference {
+	r.seen.addFormat(&l, r.headers)
+	if l.LacksHost {
+		return r.decideWithoutHost(&l)
+	}
+	return r.decideOnHost(&l)
+}
+
+func (r *Replay) decideOnHost(l *accesslog.Line) difference {
+	d := r.compare(l)
+	if d.unknown != nil {
+		r.markUndecided(l)
+	}
+	return d
+}
+
+// notOnBase is the reason for a line whose outcome differs from the base's prediction.
+var notOnBase = &response{reason: "the base does not give the logged outcome; pass the commit and the settings that were deployed"}
+
+func (r *Replay) compare(l *accesslog.Line) difference {
 	if l.Handling == accesslog.Aborted {
 		return undecidedBecause("the request was malformed or misdirected, or ended before the gateway had decided it")
 	}
-	if r.base != nil {
-		return r.compareWithBase(l)
+	if r.base == nil {
+		return r.compareWithLog(l)
 	}
-	return r.compareWithLog(l)
+	d := r.compareWithBase(l)
+	if d.unknown == nil || !l.IsNginx {
+		return d
+	}
+	// No commit describes nginx, so the move itself can change a line.
+	moved := r.compareWithLog(l)
+	if moved.effect == "" && d.unknown != notOnBase {
+		return d
+	}
+	if moved.effect == "" && moved.unknown == nil {
+		r.seen.skipsBase = true
+	}
+	return moved
 }
 
 // compareWithLog finds no change if any candidate has the logged outcome.
@@ -127,11 +190,11 @@ func (r *Replay) compareWithBase(l *accesslog.Line) difference {
 		}
 	}
 	if len(results) == 0 {
-		reason := "the base does not give the logged outcome; pass the commit and the settings that were deployed"
+		reason := notOnBase
 		if r.base.mayLogNewPath(l) {
-			reason = logsNewPath
+			reason = &response{reason: logsNewPath}
 		}
-		return difference{unknown: cmp.Or(firstUnknown(all...), &response{reason: reason})}
+		return difference{unknown: cmp.Or(firstUnknown(all...), reason)}
 	}
 	for _, d := range results {
 		if d.unknown != nil {
@@ -218,9 +281,7 @@ func likeliest(l *accesslog.Line, was outcome, candidates []*candidate) differen
 // then has no route, or is redirected to HTTPS.
 func (c *candidate) distance(was outcome, s *share) int {
 	now, hasRoute := s.outcome(), s.route.Name != ""
-	path, _, _ := strings.Cut(c.request.Path, "?")
-	target, _, _ := strings.Cut(s.location, "?")
-	redirectsToHTTPS := !c.request.TLS && strings.HasPrefix(target, "https://"+c.hostname()) && strings.HasSuffix(target, path)
+	redirectsToHTTPS := c.redirectsToHTTPS(s)
 	ranks := []bool{
 		hasRoute && was.isRefusal() && now.isRefusal(),
 		now == forwarded,
@@ -231,6 +292,14 @@ func (c *candidate) distance(was outcome, s *share) int {
 		true,
 	}
 	return slices.Index(ranks, true)
+}
+
+// redirectsToHTTPS reports whether a share's redirect changes only the scheme and its port.
+func (c *candidate) redirectsToHTTPS(s *share) bool {
+	target, isHTTPS := strings.CutPrefix(withoutQuery(s.location), "https://")
+	host, path, _ := strings.Cut(target, "/")
+	keepsPath := "/"+path == withoutQuery(c.Trace.Path) || "/"+path == withoutQuery(c.request.Path)
+	return isHTTPS && !c.request.TLS && keepsPath && strings.EqualFold(hostname.WithoutPort(host), c.hostname())
 }
 
 // outcome classifies the result of a request.

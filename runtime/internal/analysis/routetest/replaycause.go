@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/accesslog"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -25,6 +26,21 @@ type changeKey struct {
 
 // changeOf returns the group of a changed line.
 func (r *Replay) changeOf(d difference) *Change {
+	key := r.keyOf(d)
+	c := r.changes.group(key, func() Change { return r.describe(key, d) })
+	// A scanner's request that got 404 would make the change look harmless.
+	if isSuccess(d.line.Status) && !isSuccess(c.Before.Status) {
+		count := c.Count
+		*c = r.describe(key, d)
+		c.Count = count
+	}
+	return c
+}
+
+func (r *Replay) keyOf(d difference) changeKey {
+	if d.now.byRequestLine {
+		return changeKey{effect: d.effect, result: d.now.reason}
+	}
 	key := changeKey{effect: d.effect, cause: r.now.errorBehind(d)}
 	if key.cause != nil {
 		key.rule = ruleID{key.cause.Object, key.cause.Path}
@@ -35,7 +51,7 @@ func (r *Replay) changeOf(d difference) *Change {
 	if key.rule.object.Name == "" && len(r.changes.groups) < maxGroups {
 		key.result = cmp.Or(d.line.Upstream, d.line.Cluster, d.request.hostname())
 	}
-	return r.changes.group(key, func() Change { return r.describe(key, d) })
+	return key
 }
 
 // oldRule returns the rule that has served a line. It is empty if neither the base nor the log shows it.
@@ -104,6 +120,12 @@ func (r *Replay) describe(key changeKey, d difference) Change {
 	request := d.request.request
 	c := Change{Effect: d.effect, Reason: r.reasonOf(d), DecidedBy: r.sourceOf(key.rule, d),
 		Example: Example{Method: request.Method, URL: request.Scheme + "://" + request.Host + withoutQuery(request.Path)}}
+	c.Before.Status = d.line.Status
+	if d.was != nil {
+		c.Before.Backend = d.was.backend
+	} else if d.line.Handling == accesslog.Forwarded {
+		c.Before.Backend = cmp.Or(d.line.Upstream, d.line.Cluster)
+	}
 	if cause := key.cause; cause != nil {
 		c.Reason, c.Code, c.Policy, c.PolicyPosition = cause.Message, cause.Code.ID, cause.Policy, cause.Rule.String()
 	}
@@ -140,6 +162,9 @@ func (r *Replay) reasonOf(d difference) string {
 		return "reaches " + now.backend
 	case now.rejectedBy != "" && now.rejectedBy != "closed":
 		return now.rejectedBy + ": " + now.reason
+	case d.request.redirectsToHTTPS(now) && !d.wasRedirectToHTTPS():
+		return fmt.Sprintf("redirects with %d to %s, which loops behind a proxy that terminates TLS and is not in trustedProxies",
+			now.status, withoutQuery(now.location))
 	case now.location != "":
 		return fmt.Sprintf("redirects with %d to %s", now.status, withoutQuery(now.location))
 	case now.status == http.StatusNotFound && now.route.Name == "":
@@ -148,6 +173,14 @@ func (r *Replay) reasonOf(d difference) string {
 		return "no response: " + now.reason
 	}
 	return strings.TrimSuffix(fmt.Sprintf("status %d: %s", now.status, withoutQuery(now.reason)), ": ")
+}
+
+// wasRedirectToHTTPS assumes that for every logged redirect if there is no base.
+func (d difference) wasRedirectToHTTPS() bool {
+	if d.was != nil {
+		return d.request.redirectsToHTTPS(d.was)
+	}
+	return d.line.Handling == accesslog.Answered && d.line.Status/100 == 3
 }
 
 func withoutQuery(target string) string {

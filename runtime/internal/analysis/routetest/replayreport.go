@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
@@ -21,6 +22,11 @@ type ReplayReport struct {
 	Changes    []Change      `json:"changes"`
 	Undecided  []Reason      `json:"undecided"`
 	Unreadable []Reason      `json:"unreadable"`
+	// FirstTime and LastTime are those of the earliest and the latest readable line, in RFC 3339 format.
+	FirstTime string `json:"firstTime,omitempty"`
+	LastTime  string `json:"lastTime,omitempty"`
+	// NeedsHost is set if a served request is undecided because the log has no host.
+	NeedsHost bool `json:"needsHost,omitempty"`
 	// Notes name the changes that the comparison cannot see.
 	Notes []string `json:"notes,omitempty"`
 	// Coverage is nil unless it was asked for.
@@ -47,9 +53,16 @@ type Change struct {
 	Code      string  `json:"code,omitempty"`
 	DecidedBy *Source `json:"decidedBy,omitempty"`
 	// Policy is the one that denies the object, and PolicyPosition the place of its rule.
-	Policy         string  `json:"policy,omitempty"`
-	PolicyPosition string  `json:"policyPosition,omitempty"`
-	Example        Example `json:"example"`
+	Policy         string     `json:"policy,omitempty"`
+	PolicyPosition string     `json:"policyPosition,omitempty"`
+	Example        Example    `json:"example"`
+	Before         OldOutcome `json:"before"`
+}
+
+// OldOutcome is the logged outcome of an example. Backend is empty if it had none, or if neither the log nor the base shows it.
+type OldOutcome struct {
+	Status  uint32 `json:"status"`
+	Backend string `json:"backend,omitempty"`
 }
 
 // Example is a changed request, without its query.
@@ -62,21 +75,24 @@ type Example struct {
 type Reason struct {
 	Count  int    `json:"count"`
 	Reason string `json:"reason"`
+	// Log and FirstLine locate the first unreadable line.
+	Log       string `json:"log,omitempty"`
+	FirstLine int    `json:"firstLine,omitempty"`
 }
 
 // Report returns the result of the lines so far.
-func (r *Replay) Report(withCoverage bool) *ReplayReport {
-	out := &ReplayReport{Summary: ReplaySummary{Same: r.same}}
+func (r *Replay) Report() *ReplayReport {
+	out := &ReplayReport{Summary: ReplaySummary{Same: r.same}, Notes: r.notes(), NeedsHost: r.seen.needsHost}
 	s, countOf := &out.Summary, func(reason Reason) int { return reason.Count }
 	out.Changes, s.Changed = r.changes.sorted(func(c Change) int { return c.Count })
 	out.Undecided, s.Undecided = r.undecided.sorted(countOf)
 	out.Unreadable, s.Unreadable = r.unreadable.sorted(countOf)
 	s.Lines = s.Same + s.Changed + s.Undecided + s.Unreadable
-	if r.base == nil && s.Same > 0 {
-		out.Notes = append(out.Notes, "Without --base, these changes are not found: a new login or header condition, a changed rewrite or "+
-			"redirect target, and in a Text log another backend.")
+	if !r.seen.first.IsZero() {
+		out.FirstTime = r.seen.first.Format(time.RFC3339)
+		out.LastTime = r.seen.last.Format(time.RFC3339)
 	}
-	if withCoverage {
+	if r.withCoverage {
 		out.Coverage = r.now.coverage(r.reached)
 	}
 	return out
@@ -96,20 +112,39 @@ func (r *ReplayReport) Relabel(paths *strings.Replacer) {
 
 // Write writes the report in one of ReplayFormats.
 func (r *ReplayReport) Write(w io.Writer, format string) error {
-	const changesOnScreen, changesInComment = 5, 50
+	const changesOnScreen = 5
 	w, r = redact.Fields(w, r)
 	if format == "json" {
 		return reportformat.JSON(w, r)
 	}
-	text := r.details(changesOnScreen) + r.headline() + "\n"
-	if format == "markdown" { // In a code block, a logged path cannot become a link or a mention.
-		text = "**" + r.headline() + "**\n"
-		if details := r.details(changesInComment); details != "" {
-			text += "\n" + reportformat.Fenced(details)
-		}
+	text := r.Coverage.unreachedText() + r.details(changesOnScreen) + r.period() + r.headline() + "\n"
+	if format == "markdown" {
+		text = r.markdown()
 	}
 	_, err := io.WriteString(w, reportformat.WithoutCommands(text))
 	return err
+}
+
+func (r *ReplayReport) markdown() string {
+	const maxChanges = 50
+	const maxBytes = 60_000 // GitHub accepts 65,536 characters in a comment.
+	text := "**" + r.headline() + "**\n" + r.period()
+	details := r.details(maxChanges) + r.Coverage.unreachedText()
+	if len(details) > maxBytes {
+		details = strings.ToValidUTF8(details[:maxBytes], "") + "\n... the rest is not shown; --format json lists all\n"
+	}
+	if details == "" {
+		return text
+	}
+	// In a code block, a logged path cannot become a link or a mention.
+	return text + "\n" + reportformat.Fenced(details)
+}
+
+func (r *ReplayReport) period() string {
+	if r.FirstTime == "" {
+		return ""
+	}
+	return "The log runs from " + r.FirstTime + " to " + r.LastTime + ".\n"
 }
 
 func (r *ReplayReport) headline() string {
@@ -123,9 +158,7 @@ func (r *ReplayReport) headline() string {
 }
 
 func (r *ReplayReport) details(maxChanges int) string {
-	const maxReasons = 3
 	var b strings.Builder
-	b.WriteString(r.Coverage.unreachedText())
 	for _, c := range r.Changes[:min(len(r.Changes), maxChanges)] {
 		b.WriteString(indented(c.lines()))
 	}
@@ -133,14 +166,15 @@ func (r *ReplayReport) details(maxChanges int) string {
 	for _, list := range []struct {
 		title   string
 		reasons []Reason
-	}{{"undecided", r.Undecided}, {"unreadable", r.Unreadable}} {
-		for _, reason := range list.reasons[:min(len(list.reasons), maxReasons)] {
-			b.WriteString(indented(strings.Split(fmt.Sprintf("%d %s: %s", reason.Count, list.title, reason.Reason), "\n")))
+		limit   int
+	}{{"undecided", r.Undecided, 3}, {"unreadable", r.Unreadable, len(r.Unreadable)}} {
+		for _, reason := range list.reasons[:min(len(list.reasons), list.limit)] {
+			b.WriteString(indented(reason.lines(list.title)))
 		}
-		b.WriteString(omitted(len(list.reasons)-maxReasons, list.title+" lines"))
+		b.WriteString(omitted(len(list.reasons)-list.limit, list.title+" lines"))
 	}
 	for _, note := range r.Notes {
-		b.WriteString(indented([]string{note}))
+		b.WriteString(indented(strings.Split(note, "\n")))
 	}
 	return b.String()
 }
@@ -156,7 +190,19 @@ func (c Change) lines() []string {
 	if c.Policy != "" {
 		lines = append(lines, strings.TrimSuffix("denied by "+c.Policy+" at "+c.PolicyPosition, " at "))
 	}
-	return append(lines, fmt.Sprintf("for example %s %.200s", c.Example.Method, c.Example.URL))
+	before := fmt.Sprintf("which got %d", c.Before.Status)
+	if c.Before.Backend != "" {
+		before += " from " + c.Before.Backend
+	}
+	return append(lines, fmt.Sprintf("for example %s %.200s", c.Example.Method, c.Example.URL), before)
+}
+
+func (r Reason) lines(title string) []string {
+	lines := strings.Split(fmt.Sprintf("%d %s: %s", r.Count, title, r.Reason), "\n")
+	if r.FirstLine > 0 {
+		lines = append(lines, fmt.Sprintf("first in line %d of --log %s", r.FirstLine, r.Log))
+	}
+	return lines
 }
 
 // indented joins the lines of one item. A message of a tenant cannot start another item.

@@ -40,6 +40,7 @@ func NewSide(r *translators.Result, gaps []input.Gap, missingSecrets []snapshot.
 	unseen := slices.DeleteFunc(slices.Clone(gaps), func(g input.Gap) bool { return g.IsUnsupported })
 	s := &Side{Predictor: NewPredictor(r, unseen), missingSecret: cmp.Or(missingSecrets...), errors: map[snapshot.Ref]*snapshot.Diagnostic{},
 		hasServices: map[string]bool{}, newPaths: map[string]bool{}, examples: map[*ir.Match]conditionValues{}}
+	s.ignoresResponseFilters = true
 	for i, d := range r.Diagnostics {
 		if d.Severity == snapshot.Error && !d.KeepServing {
 			s.addError(&r.Diagnostics[i])
@@ -111,6 +112,8 @@ func (s *Side) explaining(l *accesslog.Line, c *candidate) (shares []*share) {
 
 func (s *Side) explains(l *accesslog.Line, one *share) bool {
 	switch {
+	case hidesUpstream(l) && l.Status == http.StatusNotFound: // nginx also forwards a request without a route, to its default backend.
+		return one.backend != "" || one.status == l.Status
 	case l.Handling == accesslog.Forwarded:
 		return s.isLoggedBackend(l, one)
 	case l.Handling == accesslog.Limited: // The limit precedes the route's own response.
