@@ -96,7 +96,8 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	}
 	closed := !t.guards(spec)
 	if o.Withheld {
-		closed = closed || len(t.policy.Guards) > 0 || hasStrictSetting(spec)
+		_, namesLists := o.Annotations[v1alpha1.AnnotationAllowLists] // A withheld policy lacks its mutations.
+		closed = closed || len(t.policy.Guards) > 0 || namesLists || hasStrictSetting(spec)
 		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
 	} else {
 		t.exemptions(spec)

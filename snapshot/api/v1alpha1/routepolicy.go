@@ -14,6 +14,10 @@ var KindRoutePolicy = snapshot.GroupKind{Group: "chancery.dev", Kind: "RoutePoli
 // AnnotationRoutePolicies is the annotation in which a route names RoutePolicies of its namespace, separated by commas.
 const AnnotationRoutePolicies = "chancery.dev/route-policies"
 
+// AnnotationAllowLists on a RoutePolicy names the lists that the library policy address_lists adds to its ipAllow. It counts as a guard
+// if the RoutePolicy is rejected.
+const AnnotationAllowLists = "chancery.dev/allow-lists"
+
 // The keys that a RoutePolicy reads from Secrets. They are fixed, so that a policy cannot send other entries to a server.
 const (
 	KeyJWKS         = "jwks"
@@ -372,6 +376,8 @@ type SessionPersistence struct {
 	TTL    string `json:"ttl,omitempty"`
 	// SameSite is Lax, Strict or None. The default is Lax on HTTPS.
 	SameSite string `json:"sameSite,omitempty"`
+	// Drain keeps the sessions of a terminating pod on that pod while it serves.
+	Drain bool `json:"drain,omitempty"`
 }
 
 // CircuitBreaker limits the load that each Envoy puts on a backend.

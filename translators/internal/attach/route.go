@@ -41,6 +41,7 @@ func (p *pass) attach(r *ir.Route, allLayers, settings []layer) *attachedRoute {
 	p.reportReplacements(a)
 	p.reportForeignLayers(a)
 	p.checkCredentials(a)
+	p.checkAllowLists(a)
 	p.checkLogins(a)
 	a.applyResponses()
 	p.checkAuthBody(a)

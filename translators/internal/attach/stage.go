@@ -108,6 +108,8 @@ type pass struct {
 	// lastHost and lastLayers are the last argument and result of inheritedLayers. Neighbors usually have the same parents.
 	lastHost   *ir.VirtualHost
 	lastLayers []layer
+	// listWarnings caches checkAllowLists.
+	listWarnings map[string][]snapshot.Diagnostic
 }
 
 // Apply returns the linked program with the policies applied. objects are the admitted objects, and requests are the linker's.
@@ -132,6 +134,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 		s.lists, s.tables = map[listKey]*attachedList{}, ir.Rewriter[*attachedList]{}
 	}
 	p := &pass{Stage: s, snapshot: objects, linked: linked, result: Result{Requests: requests}, backends: make(map[string]*backend, len(s.lastBackends))}
+	p.listWarnings = map[string][]snapshot.Diagnostic{}
 	p.result.Program = s.tables.Routes(new(*linked), p.attachTable)
 	p.evictLists()
 	maps.DeleteFunc(s.routes, func(_ routeKey, a *attachedRoute) bool {

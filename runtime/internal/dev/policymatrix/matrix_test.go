@@ -97,6 +97,7 @@ func matrixRows() map[string]matrixRow {
 	ownerFields := maps.Clone(hostFields)
 	ownerFields["TCPRoute UDPRoute"] = "metadata.namespace"
 	return map[string]matrixRow{
+		"address_lists": {exempt: byForm[string]{strings.Join(slices.Collect(maps.Keys(routeForms)), " "): "it changes only RoutePolicies"}},
 		"canary_weights": {
 			inputs: inputs{violating: traits{labels: canary, weight: 80}, correct: traits{labels: canary, weight: 10}},
 			// An Ingress has no weights, so it cannot be a canary.

@@ -18,7 +18,8 @@ func HasGuard(o *snapshot.Object) bool {
 	}
 	spec := specOf(o)
 	isSet := func(name string) bool { return spec[name] != nil }
-	return slices.ContainsFunc(guardNames, isSet) || slices.ContainsFunc(strictSettings, isSet)
+	_, namesLists := o.Annotations[v1alpha1.AnnotationAllowLists]
+	return namesLists || slices.ContainsFunc(guardNames, isSet) || slices.ContainsFunc(strictSettings, isSet)
 }
 
 // ReplacementPolicy returns the RoutePolicy to compile in place of a rejected one, or nil. If only traffic settings and entries
@@ -101,7 +102,8 @@ func (r Rejected) withheldSpec(p policyParts) *v1alpha1.RoutePolicySpec {
 func (p *policyParts) mayHaveGuard() bool {
 	readable := encodeJSON(withoutHarmlessParts(p.body))
 	names := append(namesIn(p.broken), fieldNames(string(readable))...)
-	return p.unknown || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
+	namesLists := lookup(p.body, "metadata", "annotations", v1alpha1.AnnotationAllowLists) != nil
+	return p.unknown || namesLists || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
 }
 
 // withoutHarmlessParts returns a copy of a policy without its metadata, selectors and traffic settings. A label "auth" or a
