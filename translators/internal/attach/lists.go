@@ -108,6 +108,7 @@ func (p *pass) newList(key listKey, routes []*ir.Route, inherited []layer, previ
 		return r
 	})
 	p.checkLoginPaths(l)
+	p.checkGRPCPreflights(l)
 	return l
 }
 

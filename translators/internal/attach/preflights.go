@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/internal/routecache"
+	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -99,6 +100,26 @@ func missesPreflight(r *ir.Route) bool {
 		return appliesCORS && method != http.MethodOptions
 	}
 	return appliesCORS && slices.ContainsFunc(r.Match.Headers, isMissingInPreflight)
+}
+
+// checkGRPCPreflights warns about a GRPCRoute with a RoutePolicy's cors whose preflights reach no route with a CORS policy.
+func (p *pass) checkGRPCPreflights(l *attachedList) {
+	for i, r := range l.routes {
+		hasPolicyCORS := r.CORS != nil && r.CORS != l.linked[i].CORS
+		if !hasPolicyCORS || cmp.Or(r.Origins...).Kind != "GRPCRoute" {
+			continue
+		}
+		at := slices.IndexFunc(r.Match.Headers, isMissingInPreflight)
+		if at < 0 {
+			continue
+		}
+		preflight := preflightRoute(r).Match
+		responds := func(other *ir.Route) bool { return other.CORS != nil && other.Match.Covers(&preflight) }
+		if source := p.get(r.Origins[0]); source != nil && !slices.ContainsFunc(l.routes, responds) {
+			reason := "a browser's preflight request lacks the header " + r.Match.Headers[at].Name + ", so it does not match the rule"
+			l.diagnostics = append(l.diagnostics, traffic.Ineffective(source, "cors", reason, "add a rule without the header match, or use an HTTPRoute"))
+		}
+	}
 }
 
 func isMissingInPreflight(h ir.ValueMatch) bool {
