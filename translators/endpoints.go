@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators/internal/confine"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
+	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -124,7 +125,7 @@ func (t *endpointTable) refresh(s *snapshot.Snapshot, stale map[service]bool) []
 		for _, r := range t.byService[k] {
 			prev := t.sets[r.Name]
 			now := t.build(s, r)
-			if prev != nil && prev.FromStandby == now.FromStandby && slices.Equal(prev.Endpoints, now.Endpoints) && slices.Equal(prev.Origins, now.Origins) {
+			if prev != nil && sameEndpoints(prev, now) {
 				continue
 			}
 			t.sets[r.Name], t.stale = now, true
@@ -134,6 +135,27 @@ func (t *endpointTable) refresh(s *snapshot.Snapshot, stale map[service]bool) []
 	slices.SortFunc(changed, func(a, b *ir.EndpointSet) int { return cmp.Compare(a.Name, b.Name) })
 	return changed
 }
+
+func sameEndpoints(a, b *ir.EndpointSet) bool {
+	samePods := slices.Equal(a.Endpoints, b.Endpoints) && slices.Equal(a.Draining, b.Draining)
+	return samePods && a.FromStandby == b.FromStandby && slices.Equal(a.Origins, b.Origins)
+}
+
+// addDraining adds terminating endpoints to a set that keeps their sessions. It leaves out those that take new requests, because
+// no pod is ready or a new pod has the address.
+func addDraining(set *ir.EndpointSet, terminating []ir.Endpoint) {
+	if !sessions.IsDrainingSet(set.Name) {
+		return
+	}
+	for _, e := range terminating {
+		if !slices.ContainsFunc(set.Endpoints, func(other ir.Endpoint) bool { return sameAddress(e, other) }) {
+			set.Draining = append(set.Draining, e)
+		}
+	}
+	set.Draining = distinct(set.Draining)
+}
+
+func sameAddress(a, b ir.Endpoint) bool { return a.Address == b.Address && a.Port == b.Port }
 
 func (t *endpointTable) build(s *snapshot.Snapshot, r *ir.EndpointRequest) *ir.EndpointSet {
 	t.rebuilt++
@@ -158,6 +180,7 @@ func endpointSet(services, s *snapshot.Snapshot, grants *tenancy.Grants, r *ir.E
 		return set
 	}
 	standby.FromStandby = true
+	addDraining(standby, set.Endpoints)
 	return standby
 }
 
@@ -234,6 +257,7 @@ func ownEndpoints(services, s *snapshot.Snapshot, grants *tenancy.Grants, r *ir.
 		}
 		if family.listed {
 			set.Endpoints = family.usable()
+			addDraining(set, family.terminating)
 			return set, len(family.ready) > 0
 		}
 	}
@@ -257,7 +281,7 @@ type familyEndpoints struct {
 // usable returns the ready endpoints or, as kube-proxy does, the terminating ones if none is ready.
 func (f *familyEndpoints) usable() []ir.Endpoint {
 	if len(f.ready) == 0 {
-		return distinct(f.terminating)
+		return distinct(slices.Clone(f.terminating))
 	}
 	return withoutPartialHints(distinct(f.ready))
 }
@@ -299,7 +323,7 @@ func distinct(all []ir.Endpoint) []ir.Endpoint {
 	slices.SortFunc(all, func(a, b ir.Endpoint) int {
 		return cmp.Or(cmp.Compare(a.Address, b.Address), cmp.Compare(a.Port, b.Port), cmp.Compare(a.Zone, b.Zone), cmp.Compare(a.ForZones, b.ForZones))
 	})
-	return slices.CompactFunc(all, func(a, b ir.Endpoint) bool { return a.Address == b.Address && a.Port == b.Port })
+	return slices.CompactFunc(all, sameAddress)
 }
 
 // servicePort finds the Service's port by number or by name, among those of the requested protocol.

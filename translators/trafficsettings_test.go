@@ -15,7 +15,9 @@ func TestSettingsThatCannotWorkAreReported(t *testing.T) {
 	httpRoute := func(rules string) string {
 		return "{apiVersion: gateway.networking.k8s.io/v1, kind: HTTPRoute, metadata: {name: x}, spec: {parentRefs: [{name: x}], rules: [" + rules + "]}}"
 	}
+	grpcRoute := func(rules string) string { return strings.Replace(httpRoute(rules), "HTTPRoute", "GRPCRoute", 1) }
 	const (
+		byHeader = "{matches: [{headers: [{name: x-version, value: '2'}]}], backendRefs: [{name: web, port: 80}]}"
 		redirect = "{matches: [{path: {value: /old}}], filters: [{type: RequestRedirect, requestRedirect: {hostname: b.test}}]}"
 		weighted = "{backendRefs: [{name: web, port: 80}, {name: web, port: 80, weight: 2}]}"
 		buffer   = "{apiVersion: getambassador.io/v3alpha1, kind: Module, metadata: {name: ambassador}, spec: {config: {buffer: {max_request_bytes: 100}}}}"
@@ -29,6 +31,12 @@ func TestSettingsThatCannotWorkAreReported(t *testing.T) {
 		{"Mapping", plain, "", "sessionPersistence", "{cookie: s, path: /cart}", "sessionPersistence.path"},
 		{"Mapping", plain, "", "sessionPersistence", "{cookie: s, path: /shop/cart}", ""},
 		{"Mapping", plain, mapping("canary", "service: other, weight: 10"), "sessionPersistence", "{cookie: s}", "between backends"},
+		{"Mapping", plain, mapping("canary", "service: other, weight: 10"), "loadBalancer", "{type: RingHash, header: a}", "on one backend"},
+		{"Mapping", plain, mapping("canary", "service: other, weight: 10"), "loadBalancer", "{type: LeastRequest}", ""},
+		{"HTTPRoute", httpRoute(weighted), "", "loadBalancer", "{type: RingHash, header: a}", ""},
+		{"GRPCRoute", grpcRoute(byHeader), "", "cors", "{allowOrigins: ['*']}", "lacks the header x-version"},
+		{"GRPCRoute", grpcRoute(byHeader + ", " + weighted), "", "cors", "{allowOrigins: ['*']}", ""},
+		{"HTTPRoute", httpRoute(byHeader), "", "cors", "{allowOrigins: ['*']}", ""},
 		{"Mapping", plain, "", "healthCheck", "{http: {path: /, host: 'http://web'}}", "healthCheck.http.host"},
 		{"Mapping", plain, buffer, "bodyLimit", "{maxBytes: 101}", "100 bytes"},
 		{"Mapping", plain, buffer, "bodyLimit", "{maxBytes: 100}", ""},
@@ -84,6 +92,34 @@ func TestSettingsOnTCPRoutesAreReported(t *testing.T) {
 		r := api.compile(t, "", "{apiVersion: chancery.dev/v1alpha1, kind: RoutePolicy, metadata: {name: p}, spec: {targetSelectors: ["+selector+"], retry: {}}}")
 		if got := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-ATTACH-012" }); got != want {
 			t.Errorf("%s: got %v", selector, r.Diagnostics)
+		}
+	}
+}
+
+func TestDrainingPodIsNotReady(t *testing.T) {
+	t.Parallel()
+	service := func(name, endpoints string) string {
+		return "{apiVersion: v1, kind: Service, metadata: {name: " + name + "}, spec: {ports: [{port: 80}]}}\n---\n" +
+			"{apiVersion: discovery.k8s.io/v1, kind: EndpointSlice, metadata: {name: " + name + ", labels: {kubernetes.io/service-name: " + name + "}}, " +
+			"addressType: IPv4, ports: [{port: 80}], endpoints: [" + endpoints + "]}"
+	}
+	const terminating = "{addresses: [10.0.0.1], conditions: {ready: false, serving: true, terminating: true}}, "
+	const ready = "{addresses: [10.0.0.2]}"
+	api := routeAPI{object: "{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: x}, spec: {hostname: a.test, prefix: /, service: shop}}"}
+	policy := policyWith("p", "Mapping", "sessionPersistence", "{cookie: s, drain: true}, backend: {standby: {name: sorry, port: 80}}")
+	for name, c := range map[string]struct {
+		own, standby, serving string
+		draining              int
+	}{
+		"ready pod":      {terminating + ready, "", "10.0.0.2", 1},
+		"ready standby":  {terminating, ready, "10.0.0.2", 1},
+		"no ready pod":   {terminating, "", "10.0.0.1", 0},
+		"reused address": {terminating + "{addresses: [10.0.0.1]}", "", "10.0.0.1", 0},
+	} {
+		sets := api.compile(t, "", policy, service("shop", c.own), service("sorry", c.standby)).Program.EndpointSets
+		set := sets[len(sets)-1]
+		if len(set.Endpoints) != 1 || set.Endpoints[0].Address != c.serving || len(set.Draining) != c.draining {
+			t.Errorf("%s: got %+v", name, set)
 		}
 	}
 }

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -13,9 +14,6 @@ import (
 // zoneEjectionPercent is the default of MaxEjectionPercent. Envoy's default of 10 ejects one pod of a small Service, and the zone's
 // other failing pods would keep its traffic.
 const zoneEjectionPercent = 50
-
-// allZonesSuffix ends the name of an endpoint set without hints.
-const allZonesSuffix = "/all-zones"
 
 // withoutPartialHints removes the hints unless every endpoint has some, as kube-proxy does. It changes the slice in place.
 func withoutPartialHints(endpoints []ir.Endpoint) []ir.Endpoint {
@@ -62,7 +60,7 @@ func (z *zoneCopies) adapt(p *ir.Program, requests []*ir.EndpointRequest) (*ir.P
 		copied := last.requests[r]
 		if copied == nil {
 			copied = new(*r)
-			copied.Name, copied.AllZones = r.Name+allZonesSuffix, true
+			copied.Name, copied.AllZones = r.Name+sessions.AllZonesSuffix, true
 		}
 		z.requests[r], all = copied, append(all, copied)
 	}
@@ -83,7 +81,7 @@ func hasDefaultEjection(c *ir.Cluster) bool {
 func clusterForZones(c *ir.Cluster) *ir.Cluster {
 	out := *c
 	if hashesEndpoints(c) {
-		out.EndpointSet += allZonesSuffix
+		out.EndpointSet += sessions.AllZonesSuffix
 	}
 	if hasDefaultEjection(c) {
 		out.OutlierDetection = new(*c.OutlierDetection)

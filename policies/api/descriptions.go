@@ -287,6 +287,7 @@ var descriptions = map[string]map[string]string{
 		"sessionPersistence.cookie": "Name of the cookie that Envoy sets. If a namespace's routes on a host have different " +
 			"backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of " +
 			"one rule count as one.",
+		"sessionPersistence.drain":    "Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods.",
 		"sessionPersistence.header":   "Name of the response header that Envoy sets, and that the client must send back.",
 		"sessionPersistence.path":     "Path of the cookie. The default is /.",
 		"sessionPersistence.ttl":      "Lifetime of the cookie, as a duration such as 1h. By default, it lasts until the browser closes.",

@@ -131,7 +131,8 @@ func TestGatewayFieldsOnEnvoy(t *testing.T) {
 		for path, names := range map[string][2]string{"/cookie": {"Set-Cookie", "Cookie"}, "/header": {"X-Session", "X-Session"}} {
 			first := await(t, path, 200)
 			testenv.Eventually(t, "new sessions reach both endpoints", func() bool { return await(t, path, 200).echo.Backend != first.echo.Backend })
-			session, attributes, _ := strings.Cut(first.header.Get(names[0]), ";")
+			values := first.header.Values(names[0]) // Envoy's cookie follows the backend cookie.
+			session, attributes, _ := strings.Cut(values[len(values)-1], ";")
 			if path == "/cookie" && !strings.Contains(attributes, "Max-Age=3600") {
 				t.Errorf("the cookie has the attributes %q", attributes)
 			}

@@ -212,9 +212,13 @@ func TestSessionCookieOnEnvoy(t *testing.T) {
 			}
 		}
 		for _, kind := range routeKinds {
+			count := 2
+			if kind == "Mapping" { // It has no backend cookie.
+				count = 1
+			}
 			for path, sameSite := range map[string]http.SameSite{"/default": http.SameSiteLaxMode, "/none": http.SameSiteNoneMode} {
-				expect(s.get(kind, path), 1, false, 0)
-				expect(s.get(kind, path, "X-Forwarded-Proto", "https"), 1, true, sameSite)
+				expect(s.get(kind, path), count, false, 0)
+				expect(s.get(kind, path, "X-Forwarded-Proto", "https"), count, true, sameSite)
 			}
 		}
 		for _, path := range []string{"/", "/own"} {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
 	"google.golang.org/protobuf/proto"
 
@@ -140,6 +141,9 @@ func endpointTargets(resources []*ir.Resource) map[string][]ClusterTarget {
 		}
 		for _, locality := range assignment.Endpoints {
 			for _, e := range locality.LbEndpoints {
+				if e.HealthStatus == corev3.HealthStatus_DRAINING {
+					continue
+				}
 				at := e.GetEndpoint().GetAddress().GetSocketAddress()
 				targets[r.Name] = append(targets[r.Name], ClusterTarget{at.GetAddress(), at.GetPortValue()})
 			}

@@ -2,6 +2,7 @@ package envoy
 
 import (
 	"net/netip"
+	"slices"
 
 	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
 	endpointv3 "github.com/envoyproxy/go-control-plane/envoy/config/endpoint/v3"
@@ -16,8 +17,9 @@ import (
 // endpointMessage builds one EDS resource with a locality for each zone, sorted by zone.
 func endpointMessage(s *ir.EndpointSet, f *checks.Errors) *endpointv3.ClusterLoadAssignment {
 	byZone := map[string]*endpointv3.LocalityLbEndpoints{}
-	for i := range s.Endpoints {
-		e := &s.Endpoints[i]
+	all := append(slices.Clip(s.Endpoints), s.Draining...)
+	for i := range all {
+		e := &all[i]
 		if _, err := netip.ParseAddr(e.Address); err != nil {
 			f.Add(checks.CodeValue, "endpoints", "%q is not a valid IP address", e.Address)
 		}
@@ -32,6 +34,9 @@ func endpointMessage(s *ir.EndpointSet, f *checks.Errors) *endpointv3.ClusterLoa
 		endpoint := clusters.Endpoint(e.Address, e.Port)
 		endpoint.GetEndpoint().Hostname = s.Hostname
 		endpoint.Metadata = zoneHint(e)
+		if i >= len(s.Endpoints) {
+			endpoint.HealthStatus = corev3.HealthStatus_DRAINING
+		}
 		group.LbEndpoints = append(group.LbEndpoints, endpoint)
 	}
 	out := &endpointv3.ClusterLoadAssignment{ClusterName: s.Name}

@@ -186,6 +186,8 @@ type EndpointSet struct {
 	// Endpoints are the ready endpoints, sorted by address and port and without duplicates. If no endpoint is ready, they
 	// are the terminating endpoints that still serve.
 	Endpoints []Endpoint `json:"endpoints,omitempty"`
+	// Draining are terminating endpoints that serve only their sticky sessions. Only a set for sessionPersistence.drain has them.
+	Draining []Endpoint `json:"draining,omitempty"`
 	// FromStandby is set while Endpoints are those of the standby Service.
 	FromStandby bool `json:"fromStandby,omitempty"`
 	// Hostname is the name of every endpoint, for automatic host rewrites; "" for none.

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 )
 
 // String implements FeatureConfig.
@@ -96,6 +98,10 @@ type SessionPersistence struct {
 	Attributes []string `json:"attributes,omitempty"`
 	// HTTPSAttributes, if set, replace Attributes for HTTPS requests.
 	HTTPSAttributes []string `json:"httpsAttributes,omitempty"`
+	// Drain is the field of a RoutePolicy. It takes effect through the endpoint sets of the route's clusters.
+	Drain bool `json:"-"`
+	// Group is set by the compiler for the back end, after all Wasm modules have changed the program.
+	Group *sessions.Group `json:"-"`
 }
 
 // String implements FeatureConfig.

@@ -3,6 +3,8 @@ package ir
 import (
 	"strconv"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 )
 
 // Standby is the backend.standby of a RoutePolicy: a port of a Service in the policy's namespace.
@@ -25,7 +27,12 @@ func (r EndpointRequest) WithStandby(service string, port uint32) EndpointReques
 }
 
 // SplitStandby returns one cluster for the backend alone and one for its standby. Without a standby, it returns c and nil.
+// Draining does not make another backend, so the results name the plain endpoint sets.
 func (c *Cluster) SplitStandby() (backend, standby *Cluster) {
+	if sessions.IsDrainingSet(c.EndpointSet) {
+		c = new(*c)
+		c.EndpointSet = sessions.WithoutDraining(c.EndpointSet)
+	}
 	own, other, found := strings.Cut(c.EndpointSet, standbySeparator)
 	if !found {
 		return c, nil
@@ -41,7 +48,7 @@ func (c *Cluster) SplitStandby() (backend, standby *Cluster) {
 func (c *Cluster) MapBackends(f func(*Cluster) *Cluster) *Cluster {
 	backend, standby := c.SplitStandby()
 	if standby == nil {
-		return f(c)
+		return f(backend)
 	}
 	joined := *f(backend)
 	joined.EndpointSet += standbySeparator + f(standby).EndpointSet

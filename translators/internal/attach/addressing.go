@@ -21,15 +21,18 @@ var codeStandby = snapshot.Notice.Code("CH-ATTACH-051", "A standby cannot take a
 		"500.",
 	"Name an existing port of a Service, with the same appProtocol and BackendTLSPolicy as the backend.")
 
-// addressing holds the backend.standby and backend.routing of one backend. At most one field is set.
+// addressing holds the backend.standby, backend.routing and sessionPersistence.drain of one backend. byClusterIP excludes the others.
 type addressing struct {
 	standby     *ir.Standby
 	byClusterIP bool
+	drains      bool
 }
 
 // key is a part of the cluster's name. It is empty for the zero value.
 func (a addressing) key() string {
 	switch {
+	case a.drains:
+		return addressing{standby: a.standby}.key() + " drains"
 	case a.standby != nil:
 		return fmt.Sprint(" standby ", *a.standby)
 	case a.byClusterIP:

@@ -33,6 +33,7 @@ type backend struct {
 	// adapted and adaptedRequest are the last results of the addressing, so that unchanged ones keep their pointers.
 	adapted        *ir.Cluster
 	adaptedRequest *ir.EndpointRequest
+	draining       drainingCopy
 }
 
 // separateBackends points the route at copies of its clusters that have the settings.
@@ -50,6 +51,7 @@ func (p *pass) separateBackends(a *attachedRoute, r *traffic.Route, s ir.Traffic
 		applied := s
 		applied.Standby = r.StandbyFor(s.Standby, c)
 		how := addressing{standby: applied.Standby, byClusterIP: r.UsesClusterIP(applied, c)}
+		how.drains = s.SessionPersistence != nil && s.SessionPersistence.SessionPersistence.Drain
 		b := newBackend(c, r.Source, how, traffic.ConcernsEndpoints(applied), f.AutoHostRewrite)
 		b.adjustRetries(&a.route.Defaults)
 		b.followsService = shared.TLS == nil && s.TLS != nil && s.TLS.SNI == ""
@@ -102,21 +104,31 @@ func (p *pass) addBackends() {
 	var clusters []*ir.Cluster
 	var requests []*ir.EndpointRequest
 	for _, b := range p.backends {
-		switch {
-		case b.standby != nil && p.checkStandby(b):
-			c, request := p.withStandby(b)
-			clusters, requests = append(clusters, c), append(requests, request)
-		case b.byClusterIP && p.checkClusterIP(b):
-			clusters = append(clusters, p.withClusterIP(b))
-		case b.request != nil && p.hasEndpoints(b.request):
-			clusters, requests = append(clusters, b.byEndpoints), append(requests, b.request)
-		default:
-			clusters = append(clusters, p.withExternalName(b))
+		c, request := p.resolveBackend(b)
+		if b.drains {
+			c, request = p.withDraining(b, c, request)
+		}
+		clusters = append(clusters, c)
+		if request != nil {
+			requests = append(requests, request)
 		}
 	}
 	r := &p.result
 	r.Program.Clusters = union(r.Program.Clusters, clusters, func(a, b *ir.Cluster) int { return strings.Compare(a.Name, b.Name) })
 	r.Requests = union(r.Requests, requests, func(a, b *ir.EndpointRequest) int { return strings.Compare(a.Name, b.Name) })
+}
+
+// resolveBackend returns the cluster for the present Services, and the request for its endpoint set if the linker may lack that.
+func (p *pass) resolveBackend(b *backend) (*ir.Cluster, *ir.EndpointRequest) {
+	switch {
+	case b.standby != nil && p.checkStandby(b):
+		return p.withStandby(b)
+	case b.byClusterIP && p.checkClusterIP(b):
+		return p.withClusterIP(b), nil
+	case b.request != nil && p.hasEndpoints(b.request):
+		return b.byEndpoints, b.request
+	}
+	return p.withExternalName(b), nil
 }
 
 // ServicesOf returns the Services that the last pass may have read for the backends of an object.

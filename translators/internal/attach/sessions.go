@@ -1,11 +1,14 @@
 package attach
 
 import (
+	"cmp"
 	"fmt"
 	"hash/crc32"
+	"reflect"
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,19 +27,24 @@ type sessionTable struct {
 	routes     []*ir.Route
 	hasCookies bool
 	// renamed lets the changed routes keep their pointers.
-	renamed map[renamedCookie]*ir.Route
-}
-
-type renamedCookie struct {
-	route *ir.Route
-	name  string
+	renamed map[*ir.Route]*ir.Route
 }
 
 // cookieScope is equal for the routes of a virtual host that write the same cookie. It includes the namespace that configures the
 // cookie, so that one tenant cannot rename another's.
-type cookieScope struct{ name, path, host, namespace string }
+type cookieScope struct {
+	name, path, host, namespace string
+	// keepsName is set for the cookie of an Ingress annotation, which has the same name as in ingress-nginx.
+	keepsName bool
+}
 
-// Separate returns the program with the conflicting cookies renamed.
+// groupKey identifies a sessions.Group.
+type groupKey struct {
+	scope    cookieScope
+	backends string
+}
+
+// Separate returns the program with the conflicting cookies renamed, and with the group of each cookie.
 func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 	// Most gateways have no sessions, and a visit to every virtual host would add a sixth to each of their edits.
 	if !s.active && !addsCookie(s.searched, p.RouteConfigs) {
@@ -63,9 +71,9 @@ func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 	})
 }
 
-// addsCookie reports whether a route of now has a separable cookie. No route of before has one.
+// addsCookie reports whether a route of now has a session cookie. No route of before has one.
 func addsCookie(before, now []*ir.RouteConfig) bool {
-	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSeparableCookie) }
+	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSessionCookie) }
 	searched := map[listKey]bool{}
 	for _, host := range ir.HostChanges(before, now) {
 		if host == nil || len(host.Routes) == 0 {
@@ -83,42 +91,107 @@ func addsCookie(before, now []*ir.RouteConfig) bool {
 // separate leaves the configured name to the backend of the last route, so that a new route for /api does not end the sessions of /.
 func (s *Sessions) separate(routes []*ir.Route, last sessionTable) sessionTable {
 	next := sessionTable{routes: routes}
-	owners := map[cookieScope]string{}
+	owners := map[cookieScope]*sessions.Group{}
+	groups := map[groupKey]*sessions.Group{}
 	for i, r := range slices.Backward(routes) {
-		at := slices.IndexFunc(r.Features, isSeparableCookie)
+		at := slices.IndexFunc(r.Features, isSessionCookie)
 		if at < 0 || r.Forward == nil {
 			continue
 		}
-		next.hasCookies = true
-		scope, backends := scopeOfCookie(r, r.Features[at]), s.backendsOf(r.Forward)
-		if owners[scope] == "" {
-			owners[scope] = backends
+		if !next.hasCookies {
+			next = sessionTable{routes: slices.Clone(routes), hasCookies: true, renamed: map[*ir.Route]*ir.Route{}}
 		}
-		if owners[scope] == backends {
-			continue
+		key := groupKey{scopeOfCookie(r, r.Features[at]), s.backendsOf(r.Forward)}
+		isLast := groups[key] == nil
+		if isLast {
+			groups[key] = newGroup(key, r, owners[key.scope] == nil)
 		}
-		if next.renamed == nil {
-			next.routes, next.renamed = slices.Clone(routes), map[renamedCookie]*ir.Route{}
+		group := s.withBackends(*groups[key], r.Forward, owners[key.scope])
+		if !isLast {
+			group.RouteName = nameByMatch(key.scope.name, &r.Match)
 		}
-		key := renamedCookie{r, fmt.Sprintf("%s-%08x", scope.name, crc32.ChecksumIEEE([]byte(backends)))}
-		renamed := last.renamed[key]
-		if renamed == nil {
-			renamed = withCookieName(r, at, key.name)
+		owners[key.scope] = cmp.Or(owners[key.scope], group)
+		session := sessionInGroup(r, r.Features[at].SessionPersistence, group)
+		renamed := last.renamed[r]
+		if renamed == nil || !reflect.DeepEqual(renamed.Features[at].SessionPersistence, session) {
+			renamed = withSession(r, at, session)
 		}
-		next.routes[i], next.renamed[key] = renamed, renamed
+		next.routes[i] = renamed
+		next.renamed[r] = renamed
 	}
 	return next
 }
 
-// isSeparableCookie excludes the cookie of an Ingress annotation, which keeps the name that it has in ingress-nginx.
-func isSeparableCookie(f *ir.Feature) bool {
-	hasCookie := f != nil && f.SessionPersistence != nil && f.SessionPersistence.Cookie != ""
-	return hasCookie && len(f.Origins) > 0 && f.Origins[0].Kind != "Ingress"
+// newGroup names a group after the match of its last route, which a rollout does not change. The owner keeps the configured name.
+func newGroup(key groupKey, last *ir.Route, isOwner bool) *sessions.Group {
+	name := key.scope.name
+	byMatch := nameByMatch(name, &last.Match)
+	switch {
+	case key.scope.keepsName:
+		return &sessions.Group{Name: byMatch, WeightedCookie: name, FormerCookie: name}
+	case isOwner:
+		return &sessions.Group{Name: name, WeightedCookie: name, FormerCookie: name}
+	}
+	return &sessions.Group{Name: byMatch, WeightedCookie: byMatch, FormerCookie: withChecksum(name, key.backends)}
+}
+
+// withBackends adds the backends of one route, because the routes of a group can have different clusters for one Service.
+// owner is nil for the last route of a scope.
+func (s *Sessions) withBackends(group sessions.Group, f *ir.Forward, owner *sessions.Group) *sessions.Group {
+	group.Backends = map[string]sessions.Backend{}
+	for _, target := range f.Clusters {
+		endpoints, id := s.identify(target.Cluster)
+		b := sessions.Backend{ID: id}
+		if owner != nil && owner.WeightedCookie != group.WeightedCookie {
+			b.Cookie = withChecksum(owner.Name, id)
+			b.FormerCookie = withChecksum(owner.Name, endpoints)
+			for _, other := range owner.Backends {
+				if other.ID == id {
+					b.SharedCookie = owner.Name
+				}
+			}
+		}
+		group.Backends[target.Cluster] = b
+	}
+	return &group
+}
+
+// sessionInGroup returns the settings of a route with the pod cookie for its new sessions.
+func sessionInGroup(r *ir.Route, configured *ir.SessionPersistence, group *sessions.Group) *ir.SessionPersistence {
+	session := *configured
+	// The canary of a Mapping is another route, which a backend cookie cannot select.
+	if cmp.Or(r.Origins...).Kind == "Mapping" {
+		session.Cookie = group.FormerCookie
+		return &session
+	}
+	session.Group = group
+	session.Cookie = group.WeightedCookie
+	if targets := r.Forward.Clusters; len(targets) == 1 {
+		session.Cookie = cmp.Or(group.Backends[targets[0].Cluster].Cookie, session.Cookie)
+	}
+	return &session
+}
+
+func nameByMatch(name string, m *ir.Match) string {
+	text := fmt.Sprint(m.PathKind, m.Path)
+	for _, condition := range slices.Concat(m.Headers, m.Query) {
+		text += " " + condition.Name + "=" + condition.Value
+	}
+	return withChecksum(name, text)
+}
+
+func withChecksum(name, text string) string {
+	return fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(text)))
+}
+
+func isSessionCookie(f *ir.Feature) bool {
+	return f != nil && f.SessionPersistence != nil && f.SessionPersistence.Cookie != "" && len(f.Origins) > 0
 }
 
 func scopeOfCookie(r *ir.Route, f *ir.Feature) cookieScope {
 	session := f.SessionPersistence
 	scope := cookieScope{name: session.Cookie, path: strings.TrimPrefix(session.Path, "/"), namespace: f.Origins[0].Namespace}
+	scope.keepsName = f.Origins[0].Kind == "Ingress"
 	for _, h := range r.Match.RequiredHosts() { // a wildcard Host has the routes of several names
 		scope.host = h.Name
 	}
@@ -132,21 +205,29 @@ func (s *Sessions) backendsOf(f *ir.Forward) string {
 		names = append(names, target.Cluster)
 	}
 	if len(names) == 1 {
-		// A cluster's name changes with its settings, and its endpoints do not.
-		if c := ir.Find(s.clusters, names[0]); c != nil {
-			return fmt.Sprint(c.EndpointSet, " ", c.Host, " ", c.Port)
-		}
+		endpoints, _ := s.identify(names[0])
+		return endpoints
 	}
-	// With several backends, a second cookie refers to a cluster by its name.
 	slices.Sort(names)
 	return strings.Join(names, " ")
 }
 
-// withCookieName returns a copy of the route in which the feature at an index has another cookie.
-func withCookieName(r *ir.Route, at int, name string) *ir.Route {
+// identify returns a text for the endpoints of a cluster, whose name changes with every setting. id does not change with a
+// standby or a hash either.
+func (s *Sessions) identify(cluster string) (endpoints, id string) {
+	c := ir.Find(s.clusters, cluster)
+	if c == nil {
+		return cluster, cluster
+	}
+	address := fmt.Sprint(" ", c.Host, " ", c.Port)
+	own, _ := c.SplitStandby()
+	return sessions.WithoutDraining(c.EndpointSet) + address, strings.TrimSuffix(own.EndpointSet, sessions.AllZonesSuffix) + address
+}
+
+// withSession returns a copy of the route in which the feature at an index has other settings.
+func withSession(r *ir.Route, at int, session *ir.SessionPersistence) *ir.Route {
 	feature := *r.Features[at]
-	feature.SessionPersistence = new(*feature.SessionPersistence)
-	feature.SessionPersistence.Cookie = name
+	feature.SessionPersistence = session
 	out := *r
 	out.Features = slices.Clone(r.Features)
 	out.Features[at] = &feature

@@ -22,6 +22,7 @@ func sessionPersistence(t policyfield.Checker, path string, c *v1alpha1.SessionP
 		Header:     policyfield.Optional(t.Header, path+".header", c.Header),
 		Path:       policyfield.Optional(t.URLPath, path+".path", c.Path),
 		TTLSeconds: policyfield.ValueOr(t.Millis(path+".ttl", c.TTL, time.Second), 0) / 1000,
+		Drain:      c.Drain,
 	}
 	if c.Cookie != "" {
 		sameSite := "SameSite=" + t.OneOf(path+".sameSite", cmp.Or(c.SameSite, "Lax"), "Lax", "Strict", "None")
@@ -38,13 +39,27 @@ func addSession(r *Route, f *ir.Feature) {
 	const field, moves = "sessionPersistence", "the weights select a backend for each request, so a session can move between backends"
 	s := f.SessionPersistence
 	switch {
-	case r.Match.Fraction != nil || slices.ContainsFunc(r.Split, func(member ir.Origin) bool { return member != r.Source.Ref }):
-		r.ineffective(field, moves, "use one backend, or the backendRefs of one HTTPRoute rule without filters of their own")
+	case r.isChosenByWeight():
+		r.ineffective(field, moves, oneRuleHelp)
 	case s.Header != "" && len(r.Forward.Clusters) > 1:
 		r.ineffective(field+".header", moves, "use a cookie")
 	}
 	if !sendsCookie(&r.Match, s.Path) {
 		r.ineffective(field+".path", fmt.Sprintf("browsers do not send a cookie for %s to %s", s.Path, r.Match.Path), "use a path that covers the route")
+	}
+}
+
+const oneRuleHelp = "use one backend, or the backendRefs of one HTTPRoute rule without filters of their own"
+
+// isChosenByWeight reports whether Envoy chooses between the route and others at random, before it reads a cookie or a hash.
+func (r *Route) isChosenByWeight() bool {
+	return r.Match.Fraction != nil || slices.ContainsFunc(r.Split, func(member ir.Origin) bool { return member != r.Source.Ref })
+}
+
+func setHash(r *Route, b *ir.LoadBalancer) {
+	r.Forward.Hash = b.Hash
+	if len(b.Hash) > 0 && r.isChosenByWeight() {
+		r.ineffective("loadBalancer", "the weights select a backend for each request, so the hash does not keep a client on one backend", oneRuleHelp)
 	}
 }
 

@@ -52,7 +52,7 @@ var settings = []declaration{
 		to:        func(s *values) **ir.LoadBalancer { return &s.LoadBalancer },
 		translate: loadBalancer,
 		own:       func(r *Route, _ *ir.LoadBalancer) (*ir.LoadBalancer, bool) { return nil, r.Mapping.LoadBalancer != nil },
-		route:     func(r *Route, b *ir.LoadBalancer) { r.Forward.Hash = b.Hash },
+		route:     setHash,
 		cluster:   setLoadBalancer,
 	},
 	&setting[v1alpha1.SessionPersistence, ir.Feature]{

@@ -1516,6 +1516,9 @@ spec:
                     cookie:
                       description: Name of the cookie that Envoy sets. If a namespace's routes on a host have different backends, the route that is matched last keeps this name, and the others get a suffix. The weighted backends of one rule count as one.
                       type: string
+                    drain:
+                      description: Keeps the sessions of a terminating pod on that pod while it serves. New sessions go to ready pods.
+                      type: boolean
                     header:
                       description: Name of the response header that Envoy sets, and that the client must send back.
                       type: string

@@ -15,6 +15,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/build"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
+	"github.com/chancery-gateway/chancery/translators/internal/sessions"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -39,6 +40,13 @@ func Message(c *ir.Cluster, f *checks.Errors) *clusterv3.Cluster {
 		out.IgnoreHealthOnHostRemoval = len(c.HealthChecks) > 0
 	} else {
 		out.LoadAssignment = loadAssignment(c)
+	}
+	if sessions.IsDrainingSet(c.EndpointSet) {
+		out.CommonLbConfig = cmp.Or(out.CommonLbConfig, &clusterv3.Cluster_CommonLbConfig{})
+		// A session can select an endpoint in these states. All but the last are Envoy's default.
+		out.CommonLbConfig.OverrideHostStatus = &corev3.HealthStatusSet{Statuses: []corev3.HealthStatus{
+			corev3.HealthStatus_UNKNOWN, corev3.HealthStatus_HEALTHY, corev3.HealthStatus_DEGRADED, corev3.HealthStatus_DRAINING,
+		}}
 	}
 	if c.ConnectTimeoutMillis != 0 {
 		out.ConnectTimeout = build.Millis(c.ConnectTimeoutMillis)
