@@ -52,6 +52,8 @@ type Options struct {
 	HoldsOnlyWidening bool
 	// CompareAccess, if set, describes how an accepted replacement of a live version widens access. Findings reports each line.
 	CompareAccess func(context.Context, Change) []string
+	// Compare, if set, replaces CompareAccess, and also finds the routes that the replacement stops.
+	Compare func(context.Context, Change) Comparison
 }
 
 // Modules implements translators.Extender with a wasm.Host. Only one compiler may use it at a time.
@@ -91,8 +93,8 @@ type Modules struct {
 	last  compileInputs
 	specs specs
 	retry *time.Timer
-	// widenings holds the last result of Options.CompareAccess, by module name.
-	widenings map[string]widening
+	// replacements holds the last accepted replacement of each module, by name.
+	replacements map[string]replacement
 }
 
 // compileInputs holds the inputs of a compile's phases, for the shadow runs of new modules.
@@ -109,7 +111,7 @@ func New(o Options) (*Modules, error) {
 	if o.Log == nil {
 		o.Log = slog.New(slog.DiscardHandler)
 	}
-	m := &Modules{options: o, changed: make(chan struct{}, 1), baseline: new(atomic.Pointer[baseline]), widenings: map[string]widening{}}
+	m := &Modules{options: o, changed: make(chan struct{}, 1), baseline: new(atomic.Pointer[baseline]), replacements: map[string]replacement{}}
 	host, err := wasm.NewHost(wasm.Config{
 		Logger: o.Log, Trust: o.Trust, CacheDir: o.CacheDir, Poll: o.Poll, Validate: validate, SampleFor: m.sample,
 		Durable: o.Durable, Review: m.review, ShareLive: o.Review != nil && !o.HoldsOnlyWidening,

@@ -31,6 +31,8 @@ type Report struct {
 	Idle      int         `json:"idle"`
 	Counts    wasm.Counts `json:"counts"`
 	Log       []string    `json:"log,omitempty"`
+	// Stopped describes the served routes that the live version stopped when it replaced another.
+	Stopped string `json:"stopped,omitempty"`
 }
 
 // Version is one version of a module.
@@ -72,6 +74,9 @@ func (m *Modules) Reports() []Report {
 	var out []Report
 	for _, s := range m.host.Status() {
 		r := Report{Name: s.Name, Source: s.Source, Breaker: string(s.Breaker), ProbeAt: optionalTime(s.ProbeAt), Instances: s.Made, Idle: s.Idle, Counts: s.Counts}
+		m.mu.Lock()
+		r.Stopped = m.describeStopped(&s)
+		m.mu.Unlock()
 		if s.SpecErr != nil {
 			r.Error = s.SpecErr.Error()
 		}

@@ -30,32 +30,21 @@ func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
 	if err := m.rejectErrors(ctx, p); err != nil {
 		return err
 	}
-	compare := sync.OnceValue(func() []string {
-		if !p.Replaces || m.options.CompareAccess == nil {
-			return nil
-		}
-		return m.options.CompareAccess(ctx, m.change(p))
-	})
+	compare := sync.OnceValue(func() Comparison { return m.compare(ctx, p) })
 	if m.options.Review != nil {
 		c := m.change(p)
 		if p.HoldWidening {
-			c.Widening = cmp.Or(compare()...)
+			c.Widening = cmp.Or(compare().Widenings...)
 		}
 		if err := m.options.Review(ctx, c); err != nil {
 			return err
 		}
 	}
-	w := widening{p.Revision, compare()}
+	accepted := replacement{p.Revision, compare()}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.widenings[p.Name] = w
+	m.replacements[p.Name] = accepted
 	return nil
-}
-
-// widening describes the requests that a revision of a Wasm module opened when it replaced another.
-type widening struct {
-	revision string
-	lines    []string
 }
 
 // rejectErrors rejects a candidate that introduces errors.

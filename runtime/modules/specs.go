@@ -318,11 +318,15 @@ func (m *Modules) Findings() []snapshot.Diagnostic {
 			add(s.Name, codeReported, "module "+s.Name+": "+w.Message, nil)
 			out[len(out)-1].Severity, out[len(out)-1].Help = snapshot.Warning, w.Help
 		}
-		if w := m.widenings[s.Name]; s.Live != nil && w.revision == s.Revision {
-			for _, line := range w.lines {
-				add(s.Name, codeWidened, fmt.Sprintf("module %s: version %s (%s): access %s", s.Name, s.Live.Version, s.Live.Digest.Short(), line), nil)
-				out[len(out)-1].Severity, out[len(out)-1].Help = snapshot.Warning, "if that is not intended, run `chancery module rollback "+s.Name+"`"
-			}
+		if stopped := m.describeStopped(&s); stopped != "" {
+			add(s.Name, codeStopped, "module "+s.Name+": "+stopped, nil)
+			out[len(out)-1].Severity = snapshot.Warning
+			out[len(out)-1].Path = "" // It then comes first in the Translator's Event, whose length is limited.
+		}
+		for _, line := range m.liveComparison(&s).Widenings {
+			add(s.Name, codeWidened, fmt.Sprintf("module %s: version %s (%s): access %s", s.Name, s.Live.Version, s.Live.Digest.Short(), line), nil)
+			out[len(out)-1].Severity = snapshot.Warning
+			out[len(out)-1].Help = rollbackAdvice(s.Name)
 		}
 		c := s.Candidate
 		if c.Err == nil {

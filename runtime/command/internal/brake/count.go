@@ -54,6 +54,12 @@ func count(before, after *translators.Result) (w withdrawal) {
 	return w
 }
 
+// Stopped returns the object of each route that a change stops, and the number of routes that were served before it.
+func Stopped(before, after *translators.Result) (stopped []snapshot.Ref, served int) {
+	w := count(before, after)
+	return w.stopped, w.served
+}
+
 // routeID identifies a route within one result.
 type routeID struct {
 	object snapshot.Ref

@@ -53,6 +53,9 @@ func writeModules(out io.Writer, all []modules.Report) error {
 			fmt.Fprint(w, ": no version is live")
 		}
 		fmt.Fprintln(w)
+		if r.Stopped != "" {
+			fmt.Fprintf(w, "  warning: %s\n", r.Stopped)
+		}
 		if r.Error != "" {
 			fmt.Fprintf(w, "  configuration: %s\n", r.Error)
 		}

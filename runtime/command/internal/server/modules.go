@@ -4,6 +4,7 @@ import (
 	"context"
 	"sync"
 
+	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
@@ -39,9 +40,9 @@ func (srv *process) validateModules(envoy string) {
 	})
 }
 
-// compareModuleAccess implements modules.Options.CompareAccess. Both dry runs use the same snapshot, so that edits of objects are
+// compareModule implements modules.Options.Compare. Both dry runs use the same snapshot, so that edits of objects are
 // not attributed to the Wasm module.
-func (srv *process) compareModuleAccess(ctx context.Context, c modules.Change) []string {
+func (srv *process) compareModule(ctx context.Context, c modules.Change) modules.Comparison {
 	var results []*translators.Result
 	for _, extender := range []translators.Extender{c.Without, c.With} {
 		config, fallback := srv.config().ForDryRun().Fork(nil)
@@ -49,9 +50,11 @@ func (srv *process) compareModuleAccess(ctx context.Context, c modules.Change) [
 		evaluator := evaluate.Evaluator{Compiler: config.NewCompiler(), Fallback: fallback}
 		r, err := evaluator.Evaluate(ctx, c.Snapshot)
 		if err != nil {
-			return []string{"may widen: the versions cannot be compared: " + err.Error()}
+			return modules.Comparison{Widenings: []string{"may widen: the versions cannot be compared: " + err.Error()}}
 		}
 		results = append(results, r)
 	}
-	return new(access.Comparer).Warnings(results[0], results[1], true)
+	widenings := new(access.Comparer).Warnings(results[0], results[1], true)
+	stopped, served := brake.Stopped(results[0], results[1])
+	return modules.Comparison{Widenings: widenings, Stopped: stopped, Served: served}
 }

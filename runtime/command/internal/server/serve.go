@@ -100,7 +100,7 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 	for _, line := range settings.Unused() {
 		log.Warn(line)
 	}
-	moduleOptions := modules.Options{Log: log, CompareAccess: srv.compareModuleAccess, Review: srv.brakeFor(&o).ReviewModule}
+	moduleOptions := modules.Options{Log: log, Compare: srv.compareModule, Review: srv.brakeFor(&o).ReviewModule}
 	moduleOptions.HoldsOnlyWidening = !srv.brake.HasLimit()
 	if s.Validator {
 		srv.brake.Envoy = envoy

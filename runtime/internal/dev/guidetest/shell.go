@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -32,6 +33,8 @@ type Shell struct {
 	guides   []*Guide
 	followed []*Guide
 	exitCode int
+	// jobs has a function that stops each background job.
+	jobs []func()
 }
 
 var (
@@ -100,6 +103,9 @@ func (s *Shell) run(command, want string, showsExitCode bool) {
 		s.Env = append(s.Env, name+"="+normalize(value))
 	case command == "echo $?":
 		s.expect("echo "+strconv.Itoa(s.exitCode), want, false)
+	case command == "kill %1 && wait":
+		s.jobs[0]()
+		s.jobs = s.jobs[1:]
 	case strings.HasSuffix(command, "&"):
 		s.startJob(command)
 	default:
@@ -162,10 +168,12 @@ func (s *Shell) startJob(command string) {
 	input, err := job.StdinPipe()
 	s.check(err)
 	s.check(job.Start())
-	s.t.Cleanup(func() {
+	stop := sync.OnceFunc(func() {
 		s.check(input.Close())
 		s.check(job.Wait())
 	})
+	s.jobs = append(s.jobs, stop)
+	s.t.Cleanup(stop)
 }
 
 func (s *Shell) command(line string) *exec.Cmd {
