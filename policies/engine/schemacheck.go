@@ -103,7 +103,14 @@ func (s *Set) suppliedParameters(u *compileUnit, packages []*regoPackage) schema
 // and impossible values.
 func (u *compileUnit) schemaMismatches(m *module, compiled *ast.Module, input schema.Schema) []snapshot.Diagnostic {
 	index := openObject(schema.Schema{"chancery": openObject(schema.Schema{"index": schema.Index()}), "inventory": inventorySchema()})
-	c := &schemaCheck{module: m, arguments: map[argument]schema.Schema{}}
+	c := &schemaCheck{module: m}
+	u.checkRules(c, compiled, map[ast.Var]schema.Schema{"data": index, "input": input})
+	return c.diags
+}
+
+// checkRules runs a check on each rule of a Rego module, given the schemas of the root documents.
+func (u *compileUnit) checkRules(c *schemaCheck, compiled *ast.Module, roots map[ast.Var]schema.Schema) {
+	c.arguments = map[argument]schema.Schema{}
 	visited := map[*ast.Rule]bool{}
 	var visit func(*ast.Rule)
 	visit = func(rule *ast.Rule) {
@@ -120,7 +127,7 @@ func (u *compileUnit) schemaMismatches(m *module, compiled *ast.Module, input sc
 				callersKnown = false
 			}
 		}
-		c.variables = map[ast.Var]schema.Schema{"data": index, "input": input}
+		c.variables = maps.Clone(roots)
 		for i, parameter := range rule.Head.Args {
 			if v, ok := parameter.Value.(ast.Var); ok && callersKnown {
 				function := compiled.Package.Path.Extend(rule.Head.Ref()).String()
@@ -132,7 +139,6 @@ func (u *compileUnit) schemaMismatches(m *module, compiled *ast.Module, input sc
 	for _, rule := range compiled.Rules {
 		visit(rule)
 	}
-	return c.diags
 }
 
 // schemaCheck follows schemas through the variables of compiled rules.
@@ -142,6 +148,9 @@ type schemaCheck struct {
 	// arguments holds the schema on which all calls agree, or nil.
 	arguments map[argument]schema.Schema
 	diags     []snapshot.Diagnostic
+	// With checksKeys, keyDiags receives the diagnostics about the keys in object.get.
+	checksKeys bool
+	keyDiags   []snapshot.Diagnostic
 }
 
 type argument struct {
@@ -160,6 +169,9 @@ func (c *schemaCheck) expression(e *ast.Expr) bool {
 		if e.Negated {
 			c.negation(t, e.Location)
 		}
+	}
+	if c.checksKeys && e.IsCall() && e.Operator().Equal(ast.ObjectGet.Ref()) {
+		c.objectGet(e)
 	}
 	operands := e.Operands()
 	for i, t := range operands {
@@ -229,8 +241,12 @@ func (c *schemaCheck) value(s schema.Schema, t *ast.Term, at *ast.Location) {
 // schemaOf returns the schema of a variable or reference, or nil if it is unknown. It reports fields that do not exist.
 func (c *schemaCheck) schemaOf(t *ast.Term, at *ast.Location) schema.Schema {
 	r := asRef(t)
-	s := c.variables[headOf(r)]
-	for _, step := range r[1:] {
+	return c.descend(c.variables[headOf(r)], r[1:], at, "the reference is always undefined")
+}
+
+// descend returns the schema at a path below s, or nil. It reports a field that does not exist, together with the effect.
+func (c *schemaCheck) descend(s schema.Schema, path ast.Ref, at *ast.Location, effect string) schema.Schema {
+	for _, step := range path {
 		name, constant := step.Value.(ast.String)
 		properties, _ := s["properties"].(schema.Schema)
 		var next schema.Schema
@@ -251,7 +267,7 @@ func (c *schemaCheck) schemaOf(t *ast.Term, at *ast.Location) schema.Schema {
 		if message, ok := next[keyMessage].(string); ok {
 			c.warn(at, help, "%s", message)
 		} else if absent {
-			c.warn(at, help, "field %s does not exist, so the reference is always undefined", name)
+			c.warn(at, help, "field %s does not exist, so %s", name, effect)
 		}
 		s = next
 	}

@@ -39,7 +39,9 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 				// The platform can publish a shared package before any policy uses it.
 				isOwnLibrary := strings.HasPrefix(p.name, libRoot) && m.Tenant == u.tenant
 				if users[m] != nil || isOwnLibrary {
-					out = append(out, u.schemaMismatches(m, compiled, s.knownInput(u, p, users[m]))...)
+					input := s.knownInput(u, p, users[m])
+					out = append(out, u.schemaMismatches(m, compiled, input)...)
+					out = append(out, u.unknownKeys(p, m, compiled, input)...)
 				}
 			}
 		}
