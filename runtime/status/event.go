@@ -75,10 +75,10 @@ func (w *Writer) announceChange(ctx context.Context, o *unstructured.Unstructure
 func (w *Writer) event(ctx context.Context, o *unstructured.Unstructured, n notice) {
 	e := w.newEvent(o, n)
 	if n.reason == reasonPolicyWarning {
-		e.SetName(eventName("chancery-policy", e))
-	} else {
-		e.SetGenerateName(o.GetName() + ".")
+		w.logEventError(ctx, o, renewEvent(ctx, w.client, e))
+		return
 	}
+	e.SetGenerateName(o.GetName() + ".")
 	_, err := w.client.Resource(eventResource).Namespace(e.GetNamespace()).Create(ctx, e, metav1.CreateOptions{})
 	w.logEventError(ctx, o, err)
 }
@@ -87,14 +87,14 @@ var eventResource = schema.GroupVersionResource{Version: "v1", Resource: "events
 
 // eventName returns a name that depends only on the object and the message. No status records that such an Event exists, so a new
 // leader and each renewal write it again.
-func eventName(prefix string, e *unstructured.Unstructured) string {
+func eventName(e *unstructured.Unstructured) string {
 	uid, _, _ := unstructured.NestedString(e.Object, "involvedObject", "uid")
-	return fmt.Sprintf("%s.%.12x", prefix, sha256.Sum256(fmt.Append(nil, uid, e.Object["message"])))
+	return fmt.Sprintf("chancery.%.12x", sha256.Sum256(fmt.Append(nil, uid, e.Object["message"])))
 }
 
 // renewEvent keeps one Event for an object and a message. It creates the Event, or else updates its time, which delays its expiry.
 func renewEvent(ctx context.Context, client dynamic.Interface, e *unstructured.Unstructured) error {
-	e.SetName(eventName("chancery", e))
+	e.SetName(eventName(e))
 	events := client.Resource(eventResource).Namespace(e.GetNamespace())
 	if _, err := events.Create(ctx, e, metav1.CreateOptions{}); !apierrors.IsAlreadyExists(err) {
 		return err

@@ -1,12 +1,14 @@
 package status
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -49,6 +51,28 @@ type policyResult struct {
 	Message    string              `json:"message"`
 	Resources  []map[string]string `json:"resources"`
 	Properties map[string]string   `json:"properties"`
+	// Timestamp is the time at which the result appeared or changed. Only withTimes sets it.
+	Timestamp metav1.Timestamp `json:"timestamp,omitzero"`
+}
+
+// timedReport is a report whose times depend on its stored version, so that they outlast a leader.
+type timedReport[T any] interface {
+	withTimes(stored T, now time.Time) T
+}
+
+// withTimes returns a copy in which the unchanged results keep their stored time.
+func (r policyReport) withTimes(stored policyReport, now time.Time) policyReport {
+	times := map[string]int64{}
+	for _, result := range stored.Results {
+		seconds := result.Timestamp.Seconds
+		result.Timestamp = metav1.Timestamp{}
+		times[toJSON(result)] = seconds
+	}
+	r.Results = slices.Clone(r.Results)
+	for i, result := range r.Results {
+		r.Results[i].Timestamp.Seconds = cmp.Or(times[toJSON(result)], now.Unix())
+	}
+	return r
 }
 
 // policyReports returns the violations of served objects by namespace: the results of audit and dryrun policies, and the denials
@@ -134,17 +158,24 @@ func syncReports[T any](ctx context.Context, w *Writer, kind string, resource sc
 	if err != nil {
 		return err
 	}
-	current := map[string]bool{}
+	current := map[string]T{}
 	for _, item := range list.Items {
 		var stored T
-		if report, ok := wanted[item.GetNamespace()]; !ok {
+		if _, ok := wanted[item.GetNamespace()]; !ok {
 			err = errors.Join(err, client.Namespace(item.GetNamespace()).Delete(ctx, name, metav1.DeleteOptions{}))
 		} else if json.Unmarshal([]byte(toJSON(item.Object)), &stored) == nil {
-			current[item.GetNamespace()] = toJSON(stored) == toJSON(report)
+			current[item.GetNamespace()] = stored
 		}
 	}
 	for namespace, report := range wanted {
-		if (namespace != "") == namespaced && !current[namespace] {
+		if (namespace != "") != namespaced {
+			continue
+		}
+		stored, exists := current[namespace]
+		if timed, ok := any(report).(timedReport[T]); ok {
+			report = timed.withTimes(stored, time.Now())
+		}
+		if !exists || toJSON(stored) != toJSON(report) {
 			err = errors.Join(err, applyReport(ctx, client.Namespace(namespace), resource.GroupVersion().WithKind(kind), name, report))
 		}
 	}

@@ -44,7 +44,7 @@ func TestPolicyReports(t *testing.T) {
 	r.more <- []snapshot.Diagnostic{result(engine.CodeDryRun, "too slow"), result(engine.CodeWaived, "waived")}
 	expect(1, "fail:1", "message:too slow", "policy:timeouts", "kind:Mapping name:m", "field:spec.timeout_ms")
 	r.more <- []snapshot.Diagnostic{result(engine.CodeDryRun, "one"), result(engine.CodeDryRun, "two")}
-	expect(1, "fail:2", "message:two")
+	expect(1, "fail:2", "message:two", "timestamp:map[nanos:0 seconds:")
 	r.more <- nil
 	expect(0)
 }
