@@ -31,6 +31,9 @@ func TestReadme(t *testing.T) {
 	}
 	shell := tutorialShell(t, nil)
 	shell.Dir, shell.Replacer = d.tourDir, strings.NewReplacer("8080", strconv.Itoa(d.clear), "8443", strconv.Itoa(d.tls))
+	if _, out, errs := call(t, "", "check", "--envoy", "none", d.tourDir); strings.Contains(out+errs, "chancery.yaml") {
+		t.Errorf("chancery.yaml counts as another program's: %s%s", out, errs)
+	}
 	shell.Follow(guidetest.Find(t, guidetest.Read(t, "../.."), "README"))
 }
 

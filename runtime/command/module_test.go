@@ -23,7 +23,7 @@ func newModule(t *testing.T, name string, flags ...string) string {
 	if text, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("go build: %v\n%s", err, text)
 	}
-	if code, out := runText(t, "module", "pack", filepath.Join(dir, "module.wasm"), "--manifest", filepath.Join(dir, "manifest.json")); code != 0 {
+	if code, out := runText(t, "module", "pack", filepath.Join(dir, "module.wasm"), "--manifest", filepath.Join(dir, "manifest.json")); code != 0 || strings.Contains(out, "\nimport") {
 		t.Fatalf("module pack exits with %d\n%s", code, out)
 	}
 	return dir

@@ -137,6 +137,9 @@ func mayBeDamagedObject(d *manifest.Document) bool {
 	return manifestKey.Match(d.Text)
 }
 
+// settingsFile has no objects, but belongs to Chancery.
+const settingsFile = "chancery.yaml"
+
 const skippedPrefix = "skipped input for other programs: "
 
 // skipped returns one diagnostic for each kind that no built-in stage reads, and one for all other skipped input.
@@ -144,7 +147,7 @@ func skipped(files map[string]*fileContent) []snapshot.Diagnostic {
 	kinds := map[snapshot.GroupKind]int{}
 	var names []string
 	for _, c := range files {
-		if c.foreign {
+		if c.foreign && filepath.Base(c.name) != settingsFile {
 			names = append(names, filepath.Base(c.name))
 		}
 		for kind, n := range c.dropped {

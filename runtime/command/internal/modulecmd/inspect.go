@@ -42,14 +42,14 @@ func inspectCommand(env *cli.Env) *cobra.Command {
 				return reportformat.JSON(env.Out, map[string]any{"digest": info.Digest, "manifestDigest": info.ManifestDigest, "size": info.Size, "manifest": info.Manifest,
 					"imports": info.Interface.Imports, "exports": info.Interface.Exports, "metered": info.Unmetered == nil, "unmetered": unmetered})
 			}
-			return writeInfo(env.Out, info)
+			return writeInfo(env.Out, info, true)
 		},
 	}
 	cli.TextOrJSON(c, &format)
 	return c
 }
 
-func writeInfo(out io.Writer, i *wasm.Info) error {
+func writeInfo(out io.Writer, i *wasm.Info, withImports bool) error {
 	w := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	m := i.Manifest
 	fmt.Fprintf(w, "%s %s\n", m.Name, m.Version)
@@ -74,8 +74,10 @@ func writeInfo(out io.Writer, i *wasm.Info) error {
 	if len(m.Settings) > 0 {
 		fmt.Fprintf(w, "settings\t%s\n", m.Settings)
 	}
-	for _, im := range i.Interface.Imports {
-		fmt.Fprintf(w, "import\t%s.%s\n", im.Module, im.Name)
+	if withImports {
+		for _, im := range i.Interface.Imports {
+			fmt.Fprintf(w, "import\t%s.%s\n", im.Module, im.Name)
+		}
 	}
 	if i.Unmetered != nil {
 		fmt.Fprintf(w, "guard\tnone: %s; only \"interpreter\": true runs it\n", i.Unmetered)
@@ -269,7 +271,7 @@ func packCommand(env *cli.Env) *cobra.Command {
 			if err := os.WriteFile(args[0], packed, 0o644); err != nil {
 				return cli.Failure("%w", err)
 			}
-			return writeInfo(env.Out, info)
+			return writeInfo(env.Out, info, false)
 		},
 	}
 	c.Flags().StringVar(&manifest, "manifest", "manifest.json", "Manifest `file`.")
