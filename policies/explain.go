@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/policies/index"
+	"github.com/chancery-gateway/chancery/policies/internal/part"
 	"github.com/chancery-gateway/chancery/snapshot"
 	kinds "github.com/chancery-gateway/chancery/snapshot/api"
 )
@@ -36,6 +37,19 @@ type Verdict struct {
 
 // Verdict returns the decision of the last Admit on the object, or nil if the object was not subject to policies.
 func (a *Admitter) Verdict(r snapshot.Ref) *Verdict {
+	v := a.verdictWithoutInputs(r)
+	if v == nil {
+		return nil
+	}
+	if d := a.guardrails.decisionOn(v.Object); d != nil {
+		for i := range d.evaluations {
+			v.Inputs = append(v.Inputs, part.ExpandJSON(d.evaluations[i].JSON))
+		}
+	}
+	return v
+}
+
+func (a *Admitter) verdictWithoutInputs(r snapshot.Ref) *Verdict {
 	e := a.objects[r]
 	if e == nil {
 		return nil

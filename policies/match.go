@@ -94,25 +94,45 @@ func (a *Admitter) WhySkipped(p *engine.Policy, o *snapshot.Object) string {
 
 // unmatchedPart describes the first field of the policy's match that does not select the object, or returns "".
 func (ps *policyState) unmatchedPart(p *engine.Policy, o *snapshot.Object) string {
-	m, tenant := &p.Spec.Match, ps.tenancy.Name(o.Namespace)
-	for _, part := range []struct {
-		field         string
-		alone         api.Match
-		wanted, found any
-	}{
-		{"kinds", api.Match{Kinds: m.Kinds}, m.Kinds, o.GroupKind().String()},
-		{"namespaces", api.Match{Namespaces: m.Namespaces}, m.Namespaces, o.Namespace},
-		{"excludedNamespaces", api.Match{ExcludedNamespaces: m.ExcludedNamespaces}, m.ExcludedNamespaces, o.Namespace},
-		{"namespaceSelector", api.Match{NamespaceSelector: m.NamespaceSelector}, m.NamespaceSelector, nonNilMap(ps.labels[o.Namespace])},
-		{"labels", api.Match{Labels: m.Labels}, m.Labels, nonNilMap(o.Labels)},
-		{"tenants", api.Match{Tenants: m.Tenants}, m.Tenants, tenant},
-	} {
-		bySource := p.Inputs.Compiled() && ps.matchesSource(&part.alone, o, tenant)
-		if !bySource && !ps.matches(&part.alone, o, tenant) {
-			return fmt.Sprintf("match.%s is %s, found %s", part.field, compactJSON(part.wanted), compactJSON(part.found))
+	tenant := ps.tenancy.Name(o.Namespace)
+	found := map[string]any{
+		"kinds":              o.GroupKind().String(),
+		"namespaces":         o.Namespace,
+		"excludedNamespaces": o.Namespace,
+		"namespaceSelector":  nonNilMap(ps.labels[o.Namespace]),
+		"labels":             nonNilMap(o.Labels),
+		"tenants":            tenant,
+	}
+	for _, key := range matchKeys(&p.Spec.Match) {
+		if !ps.matchesKey(p, &key, o, tenant) {
+			return fmt.Sprintf("match.%s is %s, found %s", key.name, compactJSON(key.value), compactJSON(found[key.name]))
 		}
 	}
 	return ""
+}
+
+// matchKey is one key of a match. alone is a match with only that key.
+type matchKey struct {
+	name  string
+	alone api.Match
+	value any
+}
+
+func matchKeys(m *api.Match) []matchKey {
+	return []matchKey{
+		{"kinds", api.Match{Kinds: m.Kinds}, m.Kinds},
+		{"namespaces", api.Match{Namespaces: m.Namespaces}, m.Namespaces},
+		{"excludedNamespaces", api.Match{ExcludedNamespaces: m.ExcludedNamespaces}, m.ExcludedNamespaces},
+		{"namespaceSelector", api.Match{NamespaceSelector: m.NamespaceSelector}, m.NamespaceSelector},
+		{"labels", api.Match{Labels: m.Labels}, m.Labels},
+		{"tenants", api.Match{Tenants: m.Tenants}, m.Tenants},
+	}
+}
+
+// matchesKey reports whether one key of the policy's match selects an object of the tenant.
+func (ps *policyState) matchesKey(p *engine.Policy, key *matchKey, o *snapshot.Object, tenant string) bool {
+	bySource := p.Inputs.Compiled() && ps.matchesSource(&key.alone, o, tenant)
+	return bySource || ps.matches(&key.alone, o, tenant)
 }
 
 func compactJSON(v any) []byte {

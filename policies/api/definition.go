@@ -32,6 +32,11 @@ func column(name, path string) any {
 	return map[string]any{"name": name, "type": "string", "jsonPath": path}
 }
 
+// countColumn prints a field of status.objects.
+func countColumn(name string) any {
+	return map[string]any{"name": name, "type": "integer", "jsonPath": ".status.objects." + strings.ToLower(name)}
+}
+
 // withStatusColumns appends the columns for the Programmed condition and the age.
 func withStatusColumns(columns ...any) []any {
 	return append(columns, column("Programmed", `.status.conditions[?(@.type=="Programmed")].status`),
@@ -77,7 +82,7 @@ var definitions = []definition{
 				"must be a path below spec, metadata.labels or metadata.annotations")}, "maxLength", maxPath),
 		},
 		columns: withStatusColumns(column("Library", ".spec.library"), column("Package", ".spec.package"), column("Enforcement", ".spec.enforcement"),
-			column("OnDeny", ".spec.onDeny"))},
+			column("OnDeny", ".status.onDeny"), countColumn("Matched"), countColumn("Failing"), countColumn("Waived"))},
 	{kind: "PolicyException", plural: "policyexceptions", scope: "Namespaced", spec: reflect.TypeFor[ExceptionSpec](),
 		required: []string{"policy", "target", "owner", "reason", "expires"},
 		checks: map[string]map[string]any{

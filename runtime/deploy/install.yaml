@@ -380,9 +380,18 @@ spec:
         - jsonPath: .spec.enforcement
           name: Enforcement
           type: string
-        - jsonPath: .spec.onDeny
+        - jsonPath: .status.onDeny
           name: OnDeny
           type: string
+        - jsonPath: .status.objects.matched
+          name: Matched
+          type: integer
+        - jsonPath: .status.objects.failing
+          name: Failing
+          type: integer
+        - jsonPath: .status.objects.waived
+          name: Waived
+          type: integer
         - jsonPath: .status.conditions[?(@.type=="Programmed")].status
           name: Programmed
           type: string

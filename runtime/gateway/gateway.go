@@ -21,6 +21,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"github.com/chancery-gateway/chancery/runtime/health"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/fence"
 	"github.com/chancery-gateway/chancery/runtime/internal/proxy/jwks"
@@ -70,6 +71,8 @@ type Options struct {
 	Ready   func(at Addresses)
 	// Observe, which may be nil, receives the current state after each change. Calls do not overlap.
 	Observe func(Observation)
+	// Coverage, which may be nil, receives the objects of each policy.
+	Coverage *coverage.Live
 	// Validating, which may be nil, receives the validator each time that one starts.
 	Validating func(quarantine.Judge)
 	// Collectors add metrics to /metrics. Policies, which may be nil, returns the policy status for /ambassador/v0/diag/.
@@ -262,7 +265,7 @@ func Run(ctx context.Context, o Options) error {
 	g.pipeline = pipeline.New(pipeline.Options{
 		NewCompiler: g.newCompiler, Cold: !s.FastReconfigure, Publisher: g.server, Fallback: g.validation.fallback, Metrics: g.metrics, Log: o.Log,
 		Resolve: o.Source.Resolve, Changed: g.onDiagnosticsChanged, Published: g.onPublished,
-		Acknowledged: g.server.Acknowledged, MaxDelay: s.ReconfigMaxDelay,
+		Acknowledged: g.server.Acknowledged, MaxDelay: s.ReconfigMaxDelay, Coverage: o.Coverage,
 	})
 	if fleet != nil {
 		g.fleet = func(ctx context.Context) error { return g.serveFleet(ctx, fleet) }

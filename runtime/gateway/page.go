@@ -28,5 +28,6 @@ func (g *Gateway) pageState(ctx context.Context) page.State {
 	if text, err := json.Marshal(v.Policies); err == nil && json.Unmarshal(text, &active) == nil { // the same data as in the JSON overview
 		s.Policies = active.Policies
 	}
+	s.Coverage = g.options.Coverage.Report()
 	return s
 }

@@ -123,12 +123,13 @@ type followed struct {
 	Findings []finding
 }
 
-func follow(r *translators.Result, name string) *object {
+// follow takes the diagnostics of all stages, because the result lacks the denial of a removed route.
+func follow(r *translators.Result, diagnostics []snapshot.Diagnostic, name string) *object {
 	o := &object{Asked: name}
 	for _, found := range trace.Find(r.Snapshot, name) {
 		f := followed{Object: trace.Follow(r, found), Name: found.Ref.String()}
 		var about []snapshot.Diagnostic
-		for _, d := range r.Diagnostics {
+		for _, d := range diagnostics {
 			if d.Object == found.Ref {
 				about = append(about, d)
 			}

@@ -17,6 +17,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -50,6 +51,8 @@ type State struct {
 	Validator *validator.Status
 	Policies  []Policy
 	Modules   []modules.Report
+	// Coverage has the objects of the Policies.
+	Coverage coverage.Report
 }
 
 // Policy is one policy in force.
@@ -121,6 +124,9 @@ type view struct {
 	Tenants    []*tenantRow
 	Isolated   bool
 	PolicyRows []policyRow
+	// FirstPolicies are in the summary. Matched is nil unless the query names a policy.
+	FirstPolicies []policyRow
+	Matched       *matchedObjects
 }
 
 type count struct {
@@ -161,7 +167,10 @@ func compose(s State, q url.Values) *view {
 		tenant.grants = s.Result.Intermediate.Grants
 	}
 	selected := slices.DeleteFunc(slices.Clone(s.Findings), func(d snapshot.Diagnostic) bool { return !tenant.selects(d.Object) })
-	v.Listed, v.PolicyRows = list(selected, v.Query, q), policyRows(s.Policies, v.Tenant, selected)
+	v.Listed = list(selected, v.Query, q)
+	v.PolicyRows = policyRows(&s, tenant, selected)
+	v.FirstPolicies = v.PolicyRows[:min(len(v.PolicyRows), summaryPolicies)]
+	v.Matched = listMatched(v.PolicyRows, q)
 	errors := slices.DeleteFunc(slices.Clone(selected), func(d snapshot.Diagnostic) bool { return d.Severity != snapshot.Error })
 	groups := grouped(errors)
 	v.FirstErrors = groups[:min(len(groups), summaryErrors)]
@@ -192,7 +201,7 @@ func compose(s State, q url.Values) *view {
 	v.Routes = v.findRoutes(tenant, q)
 	v.Ask = answer(&s, q)
 	if name := strings.TrimSpace(q.Get("object")); name != "" {
-		v.Object = follow(s.Result, name)
+		v.Object = follow(s.Result, s.Findings, name)
 	}
 	return v
 }

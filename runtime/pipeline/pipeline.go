@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
@@ -67,6 +68,8 @@ type Options struct {
 	MaxDelay time.Duration
 	// StallAfter is the duration after which a step is logged as stalled; 0 means 30 seconds.
 	StallAfter time.Duration
+	// Coverage, if set, is updated on request between two compiles.
+	Coverage *coverage.Live
 }
 
 // Pipeline turns snapshots into publications. Its methods are safe for concurrent use, but only one Run may be active.
@@ -114,6 +117,9 @@ type delivery struct {
 
 // New returns a pipeline. Call Run to start it.
 func New(o Options) *Pipeline {
+	if o.Coverage == nil {
+		o.Coverage = coverage.NewLive()
+	}
 	if o.Fallback == nil && o.Prover != nil {
 		o.Fallback = proverAdapter{o.Prover}
 	}
@@ -150,6 +156,12 @@ func (p *Pipeline) Run(ctx context.Context) {
 		background.Go(func() { p.followACKs(ctx) })
 	}
 	for ctx.Err() == nil {
+		// During a stream of edits, the loop may never reach its second select.
+		select {
+		case <-p.options.Coverage.Requests():
+			p.options.Coverage.Update(p.Result(), p.Findings())
+		default:
+		}
 		var due <-chan time.Time
 		if p.pending != nil {
 			wait := p.pacer.delay()
@@ -163,6 +175,8 @@ func (p *Pipeline) Run(ctx context.Context) {
 		case <-ctx.Done():
 		case <-due:
 		case <-p.pacer.wake:
+		case <-p.options.Coverage.Requests():
+			p.options.Coverage.Update(p.Result(), p.Findings())
 		case d := <-p.next:
 			if p.pending == nil && p.pacer.delay() <= 0 {
 				p.step(ctx, d)
@@ -265,6 +279,7 @@ func (p *Pipeline) compileStep(ctx context.Context, d delivery) {
 		p.reportDiagnostics()
 		return
 	}
+	o.Coverage.Invalidate(r)
 	at := time.Now()
 	publication := o.Publisher.PublishSince(p.credentials.Inline(r.Resources), mark)
 	o.Metrics.Stage("publish", time.Since(at))

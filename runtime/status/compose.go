@@ -70,6 +70,8 @@ func compose(o *unstructured.Unstructured, r snapshot.Ref, want Outcome, now tim
 		if message != "" {
 			status["reason"] = message
 		}
+	case policy.KindPolicy:
+		want.policy.addTo(status)
 	case kindTranslator:
 		if status["liveDigest"] = nil; want.LiveDigest != "" {
 			status["liveDigest"] = want.LiveDigest

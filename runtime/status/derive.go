@@ -108,6 +108,7 @@ func (w *Writer) derive(o selection) {
 			outcomes[ref] = out
 		}
 	}
+	w.addPolicyCounts(outcomes)
 	addExpiredCertificates(outcomes, o.Findings)
 	addPolicyWarnings(outcomes, o.Findings)
 	addOwnWarnings(outcomes, o.Findings)

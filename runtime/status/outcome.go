@@ -66,6 +66,7 @@ type Outcome struct {
 	// problem describes the requests that a route does not serve.
 	problem serving.Problem
 	custom  customOutcome
+	policy  policyStatus
 }
 
 // Outcomes returns the outcome of each standalone object of Emissary's and Chancery's kinds that belongs to the installation id.

@@ -7,6 +7,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	policyapi "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -36,6 +37,9 @@ func (w *Writer) composeWithdrawal(o *unstructured.Unstructured, r snapshot.Ref,
 	} else {
 		kept := slices.DeleteFunc(parseConditions(before), func(c metav1.Condition) bool { return isOwnCondition(r, c) })
 		status, needed = map[string]any{"conditions": kept, "observedGeneration": nil, writerField: nil}, before[writerField] == w.signature()
+		if r.GroupKind() == policyapi.KindPolicy {
+			policyStatus{}.addTo(status)
+		}
 		if r.GroupKind() == kindTranslator {
 			status["liveDigest"] = nil
 		}

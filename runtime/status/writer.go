@@ -24,6 +24,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -72,6 +73,8 @@ type Options struct {
 	Settings         map[string]string
 	HasPolicySources bool
 	Log              *slog.Logger
+	// Coverage, which may be nil, supplies the counts of Policies.
+	Coverage *coverage.Live
 }
 
 // Writer writes statuses while it is the leader.
@@ -108,6 +111,8 @@ type Writer struct {
 	// secretWarnings and knativeDomain are the results of previousSecrets and serviceDomain for the observation.
 	secretWarnings map[snapshot.Ref]string
 	knativeDomain  string
+	// policyCounts follow the observations with a delay.
+	policyCounts map[snapshot.Ref]countedPolicy
 	// pending are the objects whose wanted outcome may differ from the stored one.
 	pending map[snapshot.Ref]bool
 	// derived counts the derived outcomes, for tests.
@@ -241,6 +246,10 @@ func (w *Writer) lead(ctx context.Context) {
 		tasks.Go(func() { w.watchServices(ctx, changed) })
 		tasks.Go(func() { w.provisionServices(ctx, changed) })
 	}
+	// Without the counts, the first round would remove those of the previous leader.
+	counts := w.options.Coverage.Report()
+	w.setPolicyCounts(counts, time.Now())
+	tasks.Go(func() { w.followPolicyCounts(ctx, counts) })
 	w.loadStored(ctx)
 	retry := time.NewTimer(0)
 	defer retry.Stop()

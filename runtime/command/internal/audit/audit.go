@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/inventory"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
@@ -26,6 +27,8 @@ const (
 	waived  = "waived"
 	pass    = "pass"
 )
+
+var outcomeNames = map[coverage.Outcome]string{coverage.Failing: fail, coverage.Undecided: skipped, coverage.Waived: waived, coverage.Passing: pass}
 
 // byUrgency orders the results. If a policy has several outcomes on one object, the first takes precedence.
 var byUrgency = []string{fail, skipped, waived, pass}
@@ -159,7 +162,7 @@ func resultOf(p *engine.Policy, v *policies.Verdict, whySkipped string) result {
 		ref: v.Object.Ref, source: v.Source, meta: p.Meta}
 	var messages []string
 	for _, d := range v.Findings {
-		outcome := outcomeOf(d)
+		outcome := outcomeNames[coverage.OutcomeOf(&d)]
 		if d.Policy != p.ID || outcome == pass {
 			continue
 		}
@@ -180,19 +183,6 @@ func resultOf(p *engine.Policy, v *policies.Verdict, whySkipped string) result {
 		r.Message = "not checked: " + cmp.Or(whySkipped, "this installation compiles no route or host from the object")
 	}
 	return r
-}
-
-func outcomeOf(d snapshot.Diagnostic) string {
-	switch d.Code {
-	case engine.CodeWaived:
-		return waived
-	case engine.CodeDenied, engine.CodeWarned, engine.CodeDryRun, policies.CodeLost, policies.CodeBound:
-		return fail
-	}
-	if d.Code.Class == snapshot.Denied { // the policy is broken, or its evaluation failed
-		return skipped
-	}
-	return pass // a note, such as that of a mutation
 }
 
 func whyNotChecked(g input.Gap) string {

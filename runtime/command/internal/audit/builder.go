@@ -2,10 +2,12 @@ package audit
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/discover"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
@@ -25,11 +27,15 @@ type Builder struct {
 	variants   map[string][]result
 	exceptions []*api.Exception
 	objects    []snapshot.Ref
+	// emptyMatches has the notes about the policies that match nothing, and matching the IDs of those that do in some environment.
+	emptyMatches map[string]snapshot.Diagnostic
+	matching     map[string]bool
 }
 
 // NewBuilder starts an audit.
 func NewBuilder(now time.Time) *Builder {
 	return &Builder{Diagnostics: discover.NewDiagnostics(), results: discover.Findings[result]{Key: resultKey}, variants: map[string][]result{},
+		emptyMatches: map[string]snapshot.Diagnostic{}, matching: map[string]bool{},
 		report: Report{Version: 1, Time: now.UTC().Truncate(time.Second),
 			Total: newTotals(), Policies: map[string]totals{}, Tenants: map[string]totals{}, Results: []result{}, Exceptions: []exception{}}}
 }
@@ -54,6 +60,7 @@ func (b *Builder) Add(p discover.Part, aboutInput, decisions []snapshot.Diagnost
 		key := resultKey(one)
 		b.variants[key] = append(b.variants[key], one)
 	}
+	b.addEmptyMatches(p, results)
 	isMember := assume.IsTenantView(p.Snapshot)
 	for _, x := range p.Admitter.Exceptions() {
 		// A member cannot read the target of another team's exception, which would appear to be unused.
@@ -73,8 +80,27 @@ func (b *Builder) Add(p discover.Part, aboutInput, decisions []snapshot.Diagnost
 	}
 }
 
+// addEmptyMatches records which policies match nothing in an environment with these results.
+func (b *Builder) addEmptyMatches(p discover.Part, results []result) {
+	for _, one := range results {
+		b.matching[one.Policy] = true
+	}
+	unused := slices.DeleteFunc(slices.Clone(p.Admitter.Policies()), func(x *engine.Policy) bool { return b.matching[x.ID] })
+	notes := p.Admitter.EmptyMatches(unused...)
+	maps.Copy(b.emptyMatches, notes)
+	for _, x := range unused {
+		_, isEmpty := notes[x.ID]
+		b.matching[x.ID] = !isEmpty
+	}
+}
+
 // Report ends the audit.
 func (b *Builder) Report(summary *report.Coverage) *Report {
+	for _, id := range slices.Sorted(maps.Keys(b.emptyMatches)) {
+		if !b.matching[id] {
+			b.Diagnostics.Add("", b.emptyMatches[id])
+		}
+	}
 	r := &b.report
 	r.Summary, r.Diagnostics = summary, b.Diagnostics.JSON()
 	for _, one := range b.results.All {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 )
 
 // PolicyStatus is the policies section of the diagnostics page.
@@ -32,6 +33,8 @@ type ActivePolicy struct {
 	Enforcement string `json:"enforcement"`
 	Status      string `json:"status"`
 	Why         string `json:"why,omitempty"`
+	// Objects is nil if the gateway does not evaluate the policy.
+	Objects *coverage.Counts `json:"objects,omitempty"`
 }
 
 // PolicyRollbackCommand returns `chancery policy rollback`.
@@ -84,8 +87,13 @@ func writePolicies(out io.Writer, report any) error {
 	}
 	fmt.Fprintf(out, "policies: %d active, %d failed, set %s\n", len(s.Policies)-failed, failed, short(s.Digest))
 	for _, p := range s.Policies {
-		if p.Status != "accepted" {
+		switch c := p.Objects; {
+		case p.Status != "accepted":
 			fmt.Fprintf(out, "  %s is %s: %s\n", p.ID, p.Status, p.Why)
+		case c == nil:
+			fmt.Fprintf(out, "  %s has no counts: the gateway has not evaluated it\n", p.ID)
+		default:
+			fmt.Fprintf(out, "  %s: %d matched, %d failing, %d waived\n", p.ID, c.Matched, c.Failing, c.Waived)
 		}
 	}
 	return writeRevisions(out, s.Revisions)

@@ -68,6 +68,7 @@ func (srv *process) entrypoint(ctx context.Context, ready func(gateway.Addresses
 			PublishService: s.PublishService, PublishAddresses: load.List(s.PublishAddresses), Knative: s.Knative, ClusterDomain: s.ClusterDomain,
 			PlatformNamespaces: s.PlatformNamespaces(), SingleNamespace: s.SingleNamespace, Settings: s.Published()}
 		options.HasPolicySources, options.Statuses = s.Policies != "", source.Statuses
+		options.Coverage = srv.coverage
 		options.WatchesServices = func(namespace string) bool {
 			return s.LabelSelector == "" && s.FieldSelector == "" && (!s.SingleNamespace || namespace == s.Namespace)
 		}

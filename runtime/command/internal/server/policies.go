@@ -125,8 +125,10 @@ func (srv *process) policyReport(s *engine.Set) any {
 	if srv.activePolicies != nil {
 		r.Bundle = srv.activePolicies().Revision
 	}
+	covered := srv.coverage.Report().Policies
 	for _, p := range s.Policies {
 		one := control.ActivePolicy{ID: p.ID, Tenant: p.Tenant, Package: p.Package, Revision: p.Revision, Enforcement: string(p.Spec.Enforcement), Status: "accepted"}
+		one.Objects = covered[p.ID].Counts()
 		switch {
 		case p.Broken != nil:
 			one.Status, one.Why = "broken", p.Broken.String()

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/decision"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 )
 
@@ -18,6 +19,7 @@ type PolicyMetrics struct {
 	set        func() *engine.Set
 	log        *decision.Log
 	exceptions func() []*api.Exception
+	coverage   *coverage.Live
 }
 
 var (
@@ -29,12 +31,15 @@ var (
 	descPolicyHit         = prometheus.NewDesc("chancery_policy_last_hit_timestamp_seconds", "Time of a rule's last result. Absent if the rule has returned none.", []string{"policy", "tenant"}, nil)
 	descPolicyBroken      = prometheus.NewDesc("chancery_policy_out_of_order", "1 if the policy is invalid or quarantined.", []string{"policy", "tenant"}, nil)
 	descExceptionExpiry   = prometheus.NewDesc("chancery_policy_exception_expiry_timestamp_seconds", "Time at which a PolicyException expires.", []string{"exception", "policy"}, nil)
-	descPolicyLog         = prometheus.NewDesc("chancery_policy_log_transitions_total", "Decision changes submitted to the decision log.", []string{"outcome"}, nil)
+	descPolicyObjects     = prometheus.NewDesc("chancery_policy_objects",
+		"Objects of a policy, by state: matched, failing or waived. Matched includes the others. Absent if the gateway does not evaluate the policy.",
+		[]string{"policy", "tenant", "state"}, nil)
+	descPolicyLog = prometheus.NewDesc("chancery_policy_log_transitions_total", "Decision changes submitted to the decision log.", []string{"outcome"}, nil)
 )
 
 // Describe implements prometheus.Collector.
 func (m *PolicyMetrics) Describe(out chan<- *prometheus.Desc) {
-	for _, d := range []*prometheus.Desc{descPolicySet, descPolicyEvaluations, descPolicySeconds, descPolicyLatency, descPolicyResults, descPolicyHit, descPolicyBroken, descExceptionExpiry, descPolicyLog} {
+	for _, d := range []*prometheus.Desc{descPolicySet, descPolicyEvaluations, descPolicySeconds, descPolicyLatency, descPolicyResults, descPolicyHit, descPolicyBroken, descPolicyObjects, descExceptionExpiry, descPolicyLog} {
 		out <- d
 	}
 }
@@ -60,7 +65,13 @@ func (m *PolicyMetrics) Collect(out chan<- prometheus.Metric) {
 	for labels, at := range expiries {
 		out <- prometheus.MustNewConstMetric(descExceptionExpiry, prometheus.GaugeValue, float64(at), labels[:]...)
 	}
+	covered := m.coverage.Report().Policies
 	for _, p := range s.Policies {
+		if c := covered[p.ID].Counts(); c != nil {
+			for state, count := range map[string]int{"matched": c.Matched, "failing": c.Failing, "waived": c.Waived} {
+				out <- prometheus.MustNewConstMetric(descPolicyObjects, prometheus.GaugeValue, float64(count), p.ID, p.Tenant, state)
+			}
+		}
 		n := p.Stats
 		out <- prometheus.MustNewConstMetric(descPolicyEvaluations, prometheus.CounterValue, float64(n.Evaluations.Load()), p.ID, p.Tenant, "evaluated")
 		out <- prometheus.MustNewConstMetric(descPolicyEvaluations, prometheus.CounterValue, float64(n.Remembered.Load()), p.ID, p.Tenant, "remembered")

@@ -118,7 +118,8 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 		defer closer.Close()
 		defer decisions.Close()
 	}
-	o.Collectors = append(o.Collectors, &PolicyMetrics{set: srv.activeSet, log: decisions, exceptions: srv.exceptions})
+	o.Collectors = append(o.Collectors, &PolicyMetrics{set: srv.activeSet, log: decisions, exceptions: srv.exceptions, coverage: srv.coverage})
+	o.Coverage = srv.coverage
 	o.Policies = func() any { return srv.policyReport(srv.activeSet()) }
 	if watcher != nil {
 		o.PolicyActions = srv.policyActions()

@@ -12,13 +12,14 @@ import (
 	"github.com/chancery-gateway/chancery/policies/supply"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/brake"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 )
 
 // Commands returns the commands of this package.
 func Commands(env *cli.Env) []*cobra.Command {
-	srv := &process{Env: env}
+	srv := &process{Env: env, coverage: coverage.NewLive()}
 	serve := srv.serveCommand()
 	cli.AddExcludeFlag(serve, &srv.exclude)
 	return []*cobra.Command{serve, srv.entrypointCommand(), srv.demoCommand(), proxyCommand(env), apiextCommand(env)}
@@ -36,6 +37,7 @@ type process struct {
 	brake *brake.Brake
 	// admitter belongs to the newest compiler.
 	admitter atomic.Pointer[policies.Admitter]
+	coverage *coverage.Live
 	// decisions is the policy decision log; nil if it is disabled.
 	decisions *decision.Log
 	modules   *modules.Modules

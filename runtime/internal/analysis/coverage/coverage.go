@@ -1,0 +1,157 @@
+// Package coverage lists the objects that pass, fail or are waived for each policy of a running gateway.
+package coverage
+
+import (
+	"slices"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators"
+)
+
+// Outcome is a policy's result for an object. If there are several, the greatest takes precedence.
+type Outcome int
+
+// The outcomes.
+const (
+	Passing Outcome = iota
+	Waived
+	// Undecided means that the policy could not evaluate the object. A Report lists such an object as Failing.
+	Undecided
+	Failing
+)
+
+// OutcomeOf returns the meaning of a policy's diagnostic about an object.
+func OutcomeOf(d *snapshot.Diagnostic) Outcome {
+	switch d.Code {
+	case engine.CodeWaived:
+		return Waived
+	case engine.CodeDenied, engine.CodeWarned, engine.CodeDryRun, policies.CodeLost, policies.CodeBound:
+		return Failing
+	}
+	if d.Code.Class == snapshot.Denied {
+		return Undecided
+	}
+	return Passing // a note, such as that of a mutation
+}
+
+// Counts are the numbers of a policy's objects. Matched includes the other two.
+type Counts struct {
+	Matched int `json:"matched"`
+	Failing int `json:"failing"`
+	Waived  int `json:"waived"`
+}
+
+// Object is a matched object. Source is the custom object from which it was generated, or else the object itself.
+type Object struct{ Ref, Source snapshot.Ref }
+
+// Policy has the objects of one policy.
+type Policy struct {
+	// Objects are in no order.
+	Objects map[Outcome][]*Object
+	// EmptyMatch is set if the policy's match selects no object.
+	EmptyMatch *snapshot.Diagnostic
+}
+
+// Counts returns nil for a nil Policy.
+func (p *Policy) Counts() *Counts {
+	if p == nil {
+		return nil
+	}
+	c := &Counts{Failing: len(p.Objects[Failing]), Waived: len(p.Objects[Waived])}
+	c.Matched = len(p.Objects[Passing]) + c.Failing + c.Waived
+	return c
+}
+
+// Report describes one compile. It is immutable.
+type Report struct {
+	// Set is nil without policies.
+	Set *engine.Set
+	// Policies has the evaluated policies by ID.
+	Policies map[string]*Policy
+}
+
+// AdmitterOf returns the policy stage that produced a result, or nil. Its state is that of its compiler's last compile.
+func AdmitterOf(r *translators.Result) *policies.Admitter {
+	if r.Intermediate.Compiler == nil {
+		return nil
+	}
+	a, _ := r.Intermediate.Compiler.Admitter().(*policies.Admitter)
+	return a
+}
+
+// Of returns the report for a compiler's last result, given the diagnostics of all stages. It evaluates no policy.
+func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
+	a := AdmitterOf(r)
+	if a == nil || len(a.Policies()) == 0 {
+		return Report{}
+	}
+	report := Report{Set: a.Set(), Policies: map[string]*Policy{}}
+	for _, p := range a.Policies() {
+		if a.Evaluates(p) {
+			report.Policies[p.ID] = &Policy{Objects: map[Outcome][]*Object{}}
+		}
+	}
+	for v := range a.Decisions() {
+		report.addDecision(v)
+	}
+	report.addReplaced(diagnostics)
+	var unused []*engine.Policy
+	for _, p := range a.Policies() {
+		if c := report.Policies[p.ID].Counts(); c != nil && c.Matched == 0 {
+			unused = append(unused, p)
+		}
+	}
+	for id, note := range a.EmptyMatches(unused...) {
+		report.Policies[id].EmptyMatch = &note
+	}
+	return report
+}
+
+func (r Report) addDecision(v *policies.Verdict) {
+	object := &Object{Ref: v.Object.Ref, Source: v.Source}
+	for _, id := range v.Asked {
+		outcome := Passing
+		for i := range v.Findings {
+			if d := &v.Findings[i]; d.Policy == id {
+				outcome = max(outcome, OutcomeOf(d))
+			}
+		}
+		if outcome == Undecided {
+			outcome = Failing
+		}
+		if p := r.Policies[id]; p != nil {
+			p.Objects[outcome] = append(p.Objects[outcome], object)
+		}
+	}
+}
+
+// addReplaced lists the denied objects that the last compile has not seen, because the evaluator dropped them or put their
+// previous version in their place. Only the diagnostics have those denials.
+func (r Report) addReplaced(diagnostics []snapshot.Diagnostic) {
+	denied := map[*Policy]map[snapshot.Ref]bool{}
+	for i := range diagnostics {
+		d := &diagnostics[i]
+		p := r.Policies[d.Policy]
+		if p == nil || d.Code.Class != snapshot.Denied || !policies.Judged(d.Object.GroupKind()) {
+			continue
+		}
+		if denied[p] == nil {
+			denied[p] = map[snapshot.Ref]bool{}
+		}
+		denied[p][d.Object] = true
+	}
+	for p, refs := range denied {
+		for _, o := range p.Objects[Failing] {
+			delete(refs, o.Ref)
+			delete(refs, o.Source)
+		}
+		isReplaced := func(o *Object) bool { return refs[o.Ref] || refs[o.Source] }
+		p.Objects[Passing] = slices.DeleteFunc(p.Objects[Passing], isReplaced)
+		p.Objects[Waived] = slices.DeleteFunc(p.Objects[Waived], isReplaced)
+		for ref := range refs {
+			p.Objects[Failing] = append(p.Objects[Failing], &Object{Ref: ref, Source: ref})
+		}
+	}
+}
