@@ -100,6 +100,8 @@ type Outcome struct {
 	// Removed describes how the requests of removed routes would be handled, one line per response, for the first few routes.
 	// It starts with the Services and source ranges that Gateways would lose, and ends with the advice for a Policy.
 	Removed []string
+	// Unevaluated is the ID of the edited Policy, or of the edited exception's policy, if Effects lacks the decisions of that policy.
+	Unevaluated string
 	// Abridged means that Access and Removed are incomplete, so that this review and the waiting ones are decided in time.
 	Abridged bool
 }

@@ -36,6 +36,7 @@ type prepared struct {
 	base            *translators.Result // the result for baseSnapshot
 	baseDiagnostics map[diagnosticKey]bool
 	baseViolations  map[violation]bool
+	baseUnevaluated map[snapshot.Ref]string
 	comparer        access.Comparer
 	isSlow          bool
 }
@@ -75,6 +76,11 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	if err != nil {
 		return nil, nil, err
 	}
+	emptyMatch := emptyMatchWarnings(r, about)
+	unevaluated := unevaluatedPolicies(r)
+	if e.Deletion {
+		unevaluated = w.baseUnevaluated
+	}
 	if err := w.confirmBase(ctx, e, r, own); err != nil {
 		return nil, nil, err
 	}
@@ -82,7 +88,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	if err != nil {
 		return nil, nil, err
 	}
-	out := &Outcome{Caused: caused}
+	out := &Outcome{Caused: caused, Unevaluated: unevaluated[about]}
 	out.KeepsGuards = e.CompareGuards && keepsGuards(w.base, r, put)
 	if len(put) > 0 {
 		out.Own = evictions(w.base, r, put[0])
@@ -98,6 +104,7 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 			out.Others = append(out.Others, d)
 		}
 	}
+	out.Own = append(out.Own, emptyMatch...)
 	deferErrors(out.Own, func() bool { return access.Serving(r, about) < access.Serving(w.base, about) })
 	return r, out, w.assumeBackends(ctx, e, r, out)
 }
@@ -142,6 +149,7 @@ func (w *workspace) compileBase(ctx context.Context, live *snapshot.Snapshot) er
 	w.isSlow = w.isSlow || time.Since(start) > slowPreparation
 	w.baseSnapshot = live
 	w.base = base
+	w.baseUnevaluated = unevaluatedPolicies(base)
 	w.baseViolations = violationsOf(base)
 	w.baseDiagnostics = make(map[diagnosticKey]bool, len(w.base.Diagnostics))
 	for i := range w.base.Diagnostics {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"unicode"
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
@@ -81,6 +82,8 @@ const (
 func (r *admissionResponse) limitWarnings() {
 	total := 0
 	for i, text := range r.Warnings {
+		text = asHeaderText(text)
+		r.Warnings[i] = text
 		if len(text) > maxWarningBytes {
 			r.Warnings[i] = strings.ToValidUTF8(text[:maxWarningBytes], "") + "…"
 		}
@@ -90,6 +93,12 @@ func (r *admissionResponse) limitWarnings() {
 			return
 		}
 	}
+}
+
+// asHeaderText replaces control characters, such as the line breaks in a rule's message, and invalid UTF-8. The API server drops a
+// warning that has either.
+func asHeaderText(text string) string {
+	return strings.Join(strings.FieldsFunc(strings.ToValidUTF8(text, "?"), unicode.IsControl), " ")
 }
 
 // reject rejects the object. Each distinct message adds one line.
