@@ -343,8 +343,14 @@ func (ps *policyState) enforceResult(v *objectDecision, e *objectState, r engine
 	d := policyDiagnostic(o, snapshot.Warning, engine.CodeWarned, p, r.Rule, r.Path, r.Message, "")
 	switch mode := ps.enforcement(p); {
 	case mode == api.EnforceDryRun || mode == api.EnforceAudit:
-		d.Severity, d.Code = snapshot.Info, engine.CodeDryRun
-	case r.Rule.Name == "warn" || mode == api.EnforceWarn: // it stays a warning
+		d.Code = engine.CodeDryRun
+		if r.Rule.Name != "warn" {
+			ps.waive(&d, p, e, now)
+		}
+		d.Severity = snapshot.Info // even if the exception expires soon
+	case r.Rule.Name == "warn": // it stays a warning
+	case mode == api.EnforceWarn:
+		ps.waive(&d, p, e, now)
 	default:
 		d.Severity, d.Code = snapshot.Error, engine.CodeDenied
 		switch {

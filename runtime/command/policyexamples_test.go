@@ -26,6 +26,9 @@ func TestManifestsAreTests(t *testing.T) {
 	policy := func(spec string) string {
 		return yamlObject("chancery.dev/v1alpha1", "Policy", "name: own, namespace: default", "spec: {"+spec+"}")
 	}
+	waivedTrial := policy("package: chancery.route.slow, enforcement: warn") + yamlObject("chancery.dev/v1alpha1", "PolicyException",
+		"name: x, namespace: default",
+		`spec: {policy: own, target: {kind: HTTPRoute, namespace: default, name: "*"}, owner: a, reason: b, expires: "2099-01-01T00:00:00Z"}`)
 	for name, c := range map[string]struct {
 		examples, flags string
 		exit            int
@@ -39,6 +42,8 @@ func TestManifestsAreTests(t *testing.T) {
 		"only warns":          {exampleRoute("a", deny+"slow", "9s"), "--format github", 1, "policy slow did not deny"},
 		"denies":              {exampleRoute("a", warn+"slow", "1m"), "--format tap", 1, "not ok 1"},
 		"trial":               {policy("package: chancery.route.slow, enforcement: warn") + exampleRoute("a", deny+"own", "1m") + exampleRoute("b", warn+"own", "1m"), "", 0, "3 of 3"},
+		"waived trial":        {waivedTrial + exampleRoute("a", deny+"own", "1m") + exampleRoute("b", warn+"own", "1m") + exampleRoute("c", "", "1m"), "", 0, "5 of 5"},
+		"denied Gateway":      {good, "", 0, "supporting object, which fails no test: bad name"},
 		"unknown policy":      {exampleRoute("a", deny+"slwo", "1s"), "", 1, `there is no policy "slwo"`},
 		"unknown annotation":  {exampleRoute("a", "chancery.dev/expect-denied: slow", "1s"), "", 1, "unknown annotation"},
 		"missing Gateway":     {orphan, "", 1, "orphan: not evaluated"},

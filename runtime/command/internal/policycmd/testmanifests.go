@@ -42,6 +42,7 @@ func addManifestTests(ctx context.Context, in *discover.Reader, tests *suite.Rep
 		printed.Add(p.Name, snapshot.SortDiagnostics(slices.Concat(gaps, mutationWarnings(p.Result)))...)
 		isEmpty = isEmpty || len(session.EmptyInput(p.Result)) > 0
 		o := policytest.Options{Run: filter, IsContext: isContext, Diagnostics: gaps, HasFired: hasFired, Files: s.Modules}
+		printed.Add(p.Name, policytest.ContextDenials(p.Result, o)...)
 		outcomes.Add(p.Name, policytest.Run(ctx, tests, p.Result, o)...)
 		return nil
 	})

@@ -8,6 +8,7 @@ import (
 	"unicode"
 
 	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -33,7 +34,7 @@ func (x *example) check(byID map[string]*engine.Policy) (result string, problems
 	for _, v := range x.decisions {
 		for _, d := range v.Findings {
 			fired, failed := effectOf(d, byID[d.Policy])
-			isExpected := false
+			isExpected := d.Code == engine.CodeWaived
 			for _, action := range fired {
 				met[expectation{d.Policy, action}] = true
 				isExpected = isExpected || slices.Contains(expected, expectation{d.Policy, action})
@@ -90,6 +91,9 @@ func effectOf(d snapshot.Diagnostic, p *engine.Policy) (fired []string, failed b
 	}
 	switch d.Code {
 	case engine.CodeWaived:
+		if p.Spec.Enforcement != api.EnforceDeny { // An exception for a rule on trial must not fail that rule's examples.
+			return []string{"deny", "warn"}, false
+		}
 		return nil, false
 	case policies.CodeBound:
 		return []string{"warn"}, false

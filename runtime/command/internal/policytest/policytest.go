@@ -91,6 +91,29 @@ func Run(ctx context.Context, report *suite.Report, r *preview.Result, o Options
 	return tests
 }
 
+// ContextDenials returns a warning for each denial of an object that only supports the examples. A denied Gateway, for example,
+// would serve none of them.
+func ContextDenials(r *preview.Result, o Options) (warnings []snapshot.Diagnostic) {
+	byID := map[string]*engine.Policy{}
+	for _, p := range r.Admitter.Policies() {
+		byID[p.ID] = p
+	}
+	for v := range r.Admitter.Decisions() {
+		if !o.IsContext(v.Object.Root().Source.Position.File) {
+			continue
+		}
+		for _, d := range r.Decision(v).Findings {
+			fired, _ := effectOf(d, byID[d.Policy])
+			if slices.Contains(fired, "deny") && d.Code != engine.CodeWaived {
+				d.Severity = snapshot.Warning
+				d.Message = "a rule denies this supporting object, which fails no test: " + d.Message
+				warnings = append(warnings, d)
+			}
+		}
+	}
+	return snapshot.SortDiagnostics(warnings)
+}
+
 // collect returns the examples by their names.
 func collect(r *preview.Result, o Options) map[string]*example {
 	examples := map[string]*example{}
