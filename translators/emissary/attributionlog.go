@@ -4,6 +4,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -39,7 +40,7 @@ func (r *reader) addedLogFields(key string, reserved []string) map[string]string
 	for _, name := range sortedKeys(object.values) {
 		format := ""
 		object.text(name, &format)
-		switch err := checkFormat(format); {
+		switch err := httptext.CheckFormat(format); {
 		case slices.Contains(reserved, name):
 			object.invalid(name, "the attribution log already has this field", "use another name")
 		case err != nil:

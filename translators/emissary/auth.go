@@ -10,6 +10,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -182,7 +184,7 @@ func (l *translation) shareLoad(c *ir.Cluster, all []*snapshot.Object) {
 	})
 	slices.SortFunc(c.Origins, ir.Origin.Compare)
 	if len(c.More) > 0 {
-		c.Name = clusterName(c, "", l.scratch[:0])
+		c.Name = clustername.Tagged(c, "", l.scratch[:0])
 	}
 }
 
@@ -191,14 +193,14 @@ func (l *translation) httpAuthSettings(out *ir.ExtAuthz, spec *api.AuthServiceSp
 	out.RequestHeaders = l.headerNames("spec.allowed_request_headers", spec.AllowedRequestHeaders, authRequestHeaders, l.omit)
 	// If a pattern were skipped, the client's values of the matching headers would reach the backend.
 	out.AnswerHeaders = l.headerNames("spec.allowed_authorization_headers", spec.AllowedAuthorizationHeaders, authResponseHeaders, l.fail)
-	if p := spec.PathPrefix; p != "" && (!strings.HasPrefix(p, "/") || checkHeaderText(p) != nil) {
+	if p := spec.PathPrefix; p != "" && (!strings.HasPrefix(p, "/") || httptext.CheckHeaderText(p) != nil) {
 		l.fail(codeServiceValue, "spec.path_prefix", fmt.Sprintf("%q is not a valid path", p), "start the path with \"/\"")
 	}
 	for _, name := range sortedKeys(spec.AddAuthHeaders) {
 		at, value := "spec.add_auth_headers["+name+"]", spec.AddAuthHeaders[name]
-		if err := checkHeaderName(name); err != nil {
+		if err := httptext.CheckHeaderName(name); err != nil {
 			l.fail(codeServiceValue, at, err.Error(), "")
-		} else if err := checkHeaderText(value); err != nil {
+		} else if err := httptext.CheckHeaderText(value); err != nil {
 			l.fail(codeServiceValue, at, err.Error(), "")
 		}
 		out.AddHeaders = append(out.AddHeaders, ir.HeaderValue{Name: name, Value: value})
@@ -213,7 +215,7 @@ func (l *translation) headerNames(path string, list, always []string, reportPatt
 		at := fmt.Sprintf("%s[%d]", path, i)
 		if err := allowlist.CheckLiteralHeader(name); err != nil {
 			reportPattern(codeServiceValue, at, err.Error(), "name each header")
-		} else if err := checkMatchName(name); err == nil {
+		} else if err := httptext.CheckMatchName(name); err == nil {
 			out = append(out, strings.ToLower(name))
 		} else if intended := allowlist.IntendedHeaders(name); len(intended) > 0 {
 			l.omit(codeServiceValue, at, err.Error(), "correct it; until then it is read as "+strings.Join(intended, ", "))

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -132,7 +133,7 @@ func (f *FrontEnd) Backend(o *snapshot.Object, b Backend, v *snapshot.View) (*ir
 		request.Name, request.UDP = c.EndpointSet, true
 	}
 	c.StatName = statName("", service{host: b.Service + "." + b.Namespace, port: b.Port})
-	c.Name = clusterName(c, "", l.scratch[:0])
+	c.Name = clustername.Tagged(c, "", l.scratch[:0])
 	return c, request
 }
 

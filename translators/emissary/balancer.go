@@ -7,6 +7,7 @@ import (
 	"time"
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -49,7 +50,7 @@ func checkBalancer(b *api.LoadBalancer) (*balancer, error) {
 	if b.Cookie != nil {
 		keys++
 		cookie := &ir.HashCookie{Name: b.Cookie.Name, Path: b.Cookie.Path}
-		if err := checkToken(b.Cookie.Name); err != nil {
+		if err := httptext.CheckToken(b.Cookie.Name); err != nil {
 			return nil, fmt.Errorf("cookie.name: %q is not a valid cookie name", b.Cookie.Name)
 		}
 		if b.Cookie.TTL != "" {
@@ -64,7 +65,7 @@ func checkBalancer(b *api.LoadBalancer) (*balancer, error) {
 	}
 	if b.Header != "" {
 		keys++
-		if err := checkMatchName(b.Header); err != nil {
+		if err := httptext.CheckMatchName(b.Header); err != nil {
 			return nil, fmt.Errorf("header: %w", err)
 		}
 		hash.Header = strings.ToLower(b.Header)
@@ -132,7 +133,7 @@ func (l *translation) httpHealthCheck(path string, h *api.HTTPHealthCheck) *ir.H
 	if !strings.HasPrefix(h.Path, "/") {
 		l.fail(codeClusterLimit, path+".path", "\""+h.Path+"\" is not a valid path", "start the path with \"/\"")
 	}
-	if err := checkHeaderText(h.Hostname); err != nil {
+	if err := httptext.CheckHeaderText(h.Hostname); err != nil {
 		l.fail(codeClusterLimit, path+".hostname", err.Error(), "")
 	}
 	out.RequestHeaders.Add = l.addedHeaders(path+".add_request_headers", h.AddRequestHeaders)

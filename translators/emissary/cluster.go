@@ -12,6 +12,7 @@ import (
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -125,7 +126,7 @@ func (l *translation) cluster(u upstream) (*ir.Cluster, []ir.HashPolicy, service
 		return nil, nil, svc
 	}
 	c.StatName = statName(u.statsName, written)
-	c.Name = clusterName(c, u.tag, l.scratch[:0])
+	c.Name = clustername.Tagged(c, u.tag, l.scratch[:0])
 	l.out.Clusters = append(l.out.Clusters, c)
 	return c, hash, svc
 }
@@ -264,20 +265,7 @@ func statName(user string, svc service) string {
 	if svc.port != 0 || svc.ip {
 		name = strings.TrimSuffix(svc.hostPort(), ":0")
 	}
-	return string(appendMangled(make([]byte, 0, 64), name))
-}
-
-// appendMangled appends s with everything but letters and digits as "_".
-func appendMangled(b []byte, s string) []byte {
-	for i := range len(s) {
-		c := s[i]
-		if c >= '0' && c <= '9' || c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' {
-			b = append(b, c)
-		} else {
-			b = append(b, '_')
-		}
-	}
-	return b
+	return string(clustername.AppendMangled(make([]byte, 0, 64), name))
 }
 
 // checkNumber converts an optional number to uint32, and reports an error if it is out of range.

@@ -72,10 +72,6 @@ var (
 		"Create the Secret, or correct name and namespace.")
 	codeTLSType = snapshot.Unresolved.Code("CH-TLS-002", "A Secret has the wrong type",
 		"Certificates come from Secrets of type kubernetes.io/tls, Opaque or istio.io/key-and-cert.", "Use a Secret of one of these types.")
-	codeTLSMaterial = snapshot.Unresolved.Code("CH-TLS-003", "A Secret's content is unusable",
-		"A key is empty or missing, or its PEM does not parse.", "Put a PEM certificate chain in tls.crt and its key in tls.key.")
-	codeTLSMismatch = snapshot.Unresolved.Code("CH-TLS-004", "Certificate and key do not match",
-		"The private key does not match the certificate.", "Replace both with a matching pair.")
 	codeTLSExpired = snapshot.Unresolved.Code("CH-TLS-005", "Certificate is expired or not yet valid",
 		"The current time is outside the certificate's validity period.", "Renew the certificate.")
 	codeTLSSetting = snapshot.Invalid.Code("CH-TLS-006", "A TLS setting is invalid",

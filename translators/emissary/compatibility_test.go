@@ -11,6 +11,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 )
 
 func TestEnvironmentExpansion(t *testing.T) {
@@ -109,7 +110,7 @@ func TestNegativeSerialNumber(t *testing.T) {
 	if leaf, err := x509.ParseCertificate(block.Bytes); err != nil || leaf.SerialNumber.Sign() >= 0 {
 		t.Fatalf("no certificate with a negative serial number: %v", err)
 	}
-	if pair := parsePair(pem.EncodeToMemory(block), []byte(key)); pair.code != nil {
-		t.Error(pair.text)
+	if pair := new(tlssecret.Cache).Check(pem.EncodeToMemory(block), []byte(key)); pair.Code != nil {
+		t.Error(pair.Text)
 	}
 }

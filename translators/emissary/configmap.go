@@ -11,6 +11,7 @@ import (
 	decoder "github.com/chancery-gateway/chancery/snapshot/api"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -127,7 +128,7 @@ func (r defaultsReader) readHTTP() {
 	if r.applies("serverName", "server_name") {
 		name := ""
 		r.text("serverName", &name)
-		if err := checkHeaderText(name); err != nil {
+		if err := httptext.CheckHeaderText(name); err != nil {
 			r.invalid("serverName", err.Error(), "")
 		} else {
 			h.ServerName = cmp.Or(name, h.ServerName)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -88,7 +89,7 @@ func (l *translation) yieldToProbes(m *ir.Match, precedence int64) {
 // mayMatchPath is false only if the match cannot accept the path.
 func mayMatchPath(m *ir.Match, path string) bool {
 	if m.PathKind == ir.PathRegex {
-		if !strings.HasPrefix(path, analyses.of(m.Path).prefix) {
+		if !strings.HasPrefix(path, re2check.Prefix(m.Path)) {
 			return false
 		}
 		matched, err := regexp.MatchString("^(?:"+m.Path+")$", path)

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -60,7 +61,7 @@ func (r *reader) removedHeaders(key string, into *[]string) {
 	if names, ok := r.texts(key); ok {
 		// An invalid name must not let the other headers through.
 		r.validate(key, func(l *translation, path string) { l.removedHeaders(path, names) })
-		*into = slices.DeleteFunc(names, func(name string) bool { return checkHeaderName(name) != nil })
+		*into = slices.DeleteFunc(names, func(name string) bool { return httptext.CheckHeaderName(name) != nil })
 	}
 }
 

@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	decoder "github.com/chancery-gateway/chancery/snapshot/api"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 )
 
 var (
@@ -149,7 +150,7 @@ func (f *FrontEnd) Redact(diagnostics []snapshot.Diagnostic) {
 		if d := &diagnostics[i]; d.Code == codeExpanded {
 			fields[d.Object] = append(fields[d.Object], indexes.Replace(d.Path)+".")
 			if value, _ := f.variable(d.Detail); len(value) >= minLength {
-				values = append(values, value, strings.ToLower(value), string(appendMangled(nil, strings.ToLower(value))))
+				values = append(values, value, strings.ToLower(value), string(clustername.AppendMangled(nil, strings.ToLower(value))))
 			}
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -57,9 +58,9 @@ func (l *translation) errorResponse(o api.ErrorResponseOverride) (ir.ErrorRespon
 	case rule.File != "" && !l.f.platform(author(l.o)):
 		return rule, errors.New("only platform namespaces may serve a file with text_format_source")
 	}
-	err := cmp.Or(checkHeaderText(rule.ContentType), checkFormat(rule.Text))
+	err := cmp.Or(httptext.CheckHeaderText(rule.ContentType), httptext.CheckFormat(rule.Text))
 	for _, key := range sortedKeys(rule.JSON) {
-		err = cmp.Or(err, checkFormat(rule.JSON[key]))
+		err = cmp.Or(err, httptext.CheckFormat(rule.JSON[key]))
 	}
 	return rule, err
 }

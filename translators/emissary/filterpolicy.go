@@ -13,6 +13,7 @@ import (
 	v2 "github.com/chancery-gateway/chancery/snapshot/api/v2"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -191,7 +192,7 @@ func globContains(outer, inner string) bool {
 // globRegex translates a glob, replacing "*" with star and appending tail. ok is false if Envoy cannot evaluate the result.
 func (l *translation) globRegex(glob, star, tail string) (expr string, ok bool) {
 	expr = strings.ReplaceAll(regexp.QuoteMeta(glob), `\*`, star) + tail
-	_, err := checkRegex(expr, l.set.regexMaxSize)
+	_, err := re2check.Validate(expr, l.set.regexMaxSize)
 	return expr, err == nil && !strings.ContainsAny(glob, unsupportedGlob)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -80,7 +81,7 @@ func (f *FrontEnd) ClientCAWithWarning(o *snapshot.Object, name string, v *snaps
 		return nil, "", fmt.Errorf("key ca.crt of Secret %s: %w", id, err)
 	}
 	crl, from := secret.Data["ca.crl"], []ir.Origin{source.Ref}
-	return &ir.Secret{Name: id.String() + "/client-ca", CA: ca, CRL: crl, Fingerprint: fingerprint(ca, crl), Origins: from, Sources: from}, warning, nil
+	return &ir.Secret{Name: id.String() + "/client-ca", CA: ca, CRL: crl, Fingerprint: tlssecret.Fingerprint(ca, crl), Origins: from, Sources: from}, warning, nil
 }
 
 // ClientCertificate returns the key pair in a Secret, or nil if the Secret has none. name may be "namespace/name".

@@ -2,7 +2,6 @@ package emissary
 
 import (
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -54,38 +53,8 @@ func (f *FrontEnd) Certificate(o *snapshot.Object, path, namespace, name string,
 		return nil, problem
 	}
 	s := l.out.Secrets[0]
-	return &Certificate{Secret: s, Names: f.pairs.check(s.Certificate, s.Key).names, Diagnostics: l.out.Diagnostics}, nil
+	return &Certificate{Secret: s, Names: f.pairs.Check(s.Certificate, s.Key).Names, Diagnostics: l.out.Diagnostics}, nil
 }
-
-// Anchors builds an IR Secret from PEM CA certificates. An error message has no subject, as in "is empty or missing", so
-// that the caller can add one.
-func Anchors(name string, text []byte, origins ...ir.Origin) (*ir.Secret, error) {
-	if err := cabundle.Validate(text); err != nil {
-		return nil, err
-	}
-	return &ir.Secret{Name: name, CA: text, Fingerprint: fingerprint(text, nil), Origins: origins}, nil
-}
-
-// ClusterName derives a name from all fields of the cluster except Name and Origins.
-func ClusterName(c *ir.Cluster) string { return clusterName(c, "", make([]byte, 0, 512)) }
 
 // DefaultConnectTimeout is in milliseconds.
 const DefaultConnectTimeout = defaultConnectTimeout
-
-// CheckRegex validates the syntax and size of a regular expression as Envoy does, and returns the number of capture
-// groups.
-func CheckRegex(expr string, maxSize uint32) (groups int, err error) {
-	return checkRegex(expr, maxSize)
-}
-
-// CheckHeaderName rejects the names of headers that a route cannot modify: invalid tokens, pseudo-headers and Host.
-func CheckHeaderName(name string) error { return checkHeaderName(name) }
-
-// CheckMatchName rejects a header name that is not valid in a match. Pseudo-headers are allowed.
-func CheckMatchName(name string) error { return checkMatchName(name) }
-
-// CheckHeaderText rejects a header value with control characters.
-func CheckHeaderText(value string) error { return checkHeaderText(value) }
-
-// CheckHostname rejects an invalid DNS name.
-func CheckHostname(name string) error { return checkHostname(name) }

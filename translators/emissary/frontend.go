@@ -2,6 +2,10 @@
 // Mappings, TCPMappings and TLSContexts to IR fragments, with the defaults of the Module resource "ambassador". Each
 // fragment depends only on its object and on the objects read through the snapshot.View. docs/reference/emissary.md and README.md
 // list the differences from Emissary.
+//
+// The package also reads the gateway-wide settings of every route API, including the ConfigMap chancery-defaults, because they share
+// their state with the Module resource. Other front ends get them from FrontEnd, which also looks up TLS Secrets within those
+// settings. The other shared parts are in translators/internal: tlssecret, re2check, httptext and clustername.
 package emissary
 
 import (
@@ -11,6 +15,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -78,7 +83,7 @@ type FrontEnd struct {
 	options  Options
 	settings atomic.Pointer[settings]
 	reading  sync.Mutex // makes concurrent translations share one settings value
-	pairs    keyPairCache
+	pairs    tlssecret.Cache
 	self     *snapshot.Object
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -121,7 +122,7 @@ func (l *translation) probe(p probe) {
 	if tls {
 		c.TLS = &ir.UpstreamTLS{}
 	}
-	c.Name = clusterName(c, "", l.scratch[:0])
+	c.Name = clustername.Tagged(c, "", l.scratch[:0])
 	l.out.Join(&ir.Fragments{Clusters: []*ir.Cluster{c}})
 	r := &ir.Route{
 		Name: p.name, Match: ir.Match{PathKind: ir.PathPrefix, Path: p.prefix}, Origins: l.origins(),

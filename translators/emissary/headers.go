@@ -8,6 +8,7 @@ import (
 	"time"
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -23,11 +24,11 @@ func (l *translation) addedHeaders(path string, headers map[string]api.AddedHead
 	slices.SortFunc(out, func(a, b ir.HeaderValue) int { return strings.Compare(a.Name, b.Name) })
 	for i := range out {
 		at := path + "[" + out[i].Name + "]"
-		if err := checkHeaderName(out[i].Name); err != nil {
+		if err := httptext.CheckHeaderName(out[i].Name); err != nil {
 			l.fail(codeMappingHeader, at, err.Error(), "")
-		} else if err := checkHeaderText(out[i].Value); err != nil {
+		} else if err := httptext.CheckHeaderText(out[i].Value); err != nil {
 			l.fail(codeMappingHeader, at+".value", err.Error(), "")
-		} else if err := checkFormat(out[i].Value); err != nil {
+		} else if err := httptext.CheckFormat(out[i].Value); err != nil {
 			l.fail(codeMappingHeader, at+".value", err.Error(), "")
 		}
 	}
@@ -36,7 +37,7 @@ func (l *translation) addedHeaders(path string, headers map[string]api.AddedHead
 
 func (l *translation) removedHeaders(path string, names []string) []string {
 	for i, name := range names {
-		if err := checkHeaderName(name); err != nil {
+		if err := httptext.CheckHeaderName(name); err != nil {
 			l.fail(codeMappingHeader, path+"["+strconv.Itoa(i)+"]", err.Error(), "")
 		}
 	}
@@ -66,7 +67,7 @@ func (l *translation) cors(path string, c *api.CORS) *ir.CORS {
 	join := func(field string, list []string) string {
 		var valid []string
 		for i, entry := range list {
-			if err := checkHeaderText(entry); err != nil {
+			if err := httptext.CheckHeaderText(entry); err != nil {
 				l.omit(codeMappingValue, fmt.Sprintf("%s.%s[%d]", path, field, i), err.Error(), "")
 			} else {
 				valid = append(valid, entry)
@@ -79,13 +80,13 @@ func (l *translation) cors(path string, c *api.CORS) *ir.CORS {
 		ExposeHeaders: join("exposed_headers", c.ExposedHeaders), MaxAge: c.MaxAge, Credentials: c.Credentials,
 	}
 	for i, origin := range c.Origins {
-		if origin == "" || checkHeaderText(origin) != nil {
+		if origin == "" || httptext.CheckHeaderText(origin) != nil {
 			l.omit(codeMappingValue, path+".origins["+strconv.Itoa(i)+"]", fmt.Sprintf("%q is not a valid origin", origin), "use an origin such as https://example.com, or \"*\" for all")
 			continue
 		}
 		out.Origins = append(out.Origins, origin)
 	}
-	if err := checkHeaderText(out.MaxAge); err != nil {
+	if err := httptext.CheckHeaderText(out.MaxAge); err != nil {
 		l.fail(codeMappingValue, path+".max_age", err.Error(), "")
 	}
 	return out

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/internal/proxies"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -55,7 +56,7 @@ func (r *reader) trustedProxies() {
 
 func (r *reader) headerCase(names []string) {
 	for _, name := range names {
-		if err := checkToken(name); err != nil {
+		if err := httptext.CheckToken(name); err != nil {
 			r.invalid("header_case_overrides", err.Error(), "")
 			return
 		}
@@ -137,7 +138,7 @@ func (r *reader) logText() string {
 	if format == "" {
 		return accessLogText
 	}
-	if err := checkFormat(format); err != nil {
+	if err := httptext.CheckFormat(format); err != nil {
 		r.invalid("envoy_log_format", err.Error(), "")
 		return accessLogText
 	}

@@ -10,6 +10,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -97,7 +99,7 @@ func (l *translation) forward(r *ir.Route, spec *api.MappingSpec) *ir.Forward {
 		}
 	}
 	l.rewrite(f, r, spec)
-	if err := checkHeaderText(spec.HostRewrite); err != nil {
+	if err := httptext.CheckHeaderText(spec.HostRewrite); err != nil {
 		l.fail(codeMappingValue, "spec.host_rewrite", err.Error(), "use a hostname")
 	}
 	if spec.AutoHostRewrite != nil && *spec.AutoHostRewrite {
@@ -143,7 +145,7 @@ func (l *translation) rewrite(f *ir.Forward, r *ir.Route, spec *api.MappingSpec)
 	if to == "" {
 		return
 	}
-	if err := checkHeaderText(to); err != nil {
+	if err := httptext.CheckHeaderText(to); err != nil {
 		l.fail(codeMappingValue, "spec.rewrite", err.Error(), "a path")
 	}
 	if message, help := substitution.CheckQuery(to); message != "" {
@@ -159,7 +161,7 @@ func (l *translation) regexRewrite(from *api.RegexMap, match *ir.Match) *ir.Rege
 		return written
 	}
 	out := substitution.WithLeadingSlash(written, func(pattern string) bool {
-		_, err := checkRegex(pattern, l.set.regexMaxSize)
+		_, err := re2check.Validate(pattern, l.set.regexMaxSize)
 		return err == nil
 	})
 	if message, help := substitution.CheckResults(out, match); message != "" {
@@ -179,7 +181,7 @@ func (l *translation) upgrades(spec *api.MappingSpec) []string {
 	}
 	out := make([]string, 0, len(list))
 	for i, name := range list {
-		if name == "" || checkHeaderText(name) != nil {
+		if name == "" || httptext.CheckHeaderText(name) != nil {
 			l.omit(codeMappingValue, "spec.allow_upgrade["+strconv.Itoa(i)+"]", fmt.Sprintf("%q is not a valid protocol", name), "use a protocol such as websocket")
 			continue
 		}
@@ -245,7 +247,7 @@ func (l *translation) redirect(spec *api.MappingSpec) *ir.Redirect {
 	case spec.RegexRedirect != nil:
 		out.RegexRewrite = l.regexMap("spec.regex_redirect", spec.RegexRedirect)
 	}
-	if checkHeaderText(path) != nil || checkHeaderText(prefix) != nil {
+	if httptext.CheckHeaderText(path) != nil || httptext.CheckHeaderText(prefix) != nil {
 		l.fail(codeMappingValue, "spec", "a redirect has control characters", "")
 	}
 	return out

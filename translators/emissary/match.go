@@ -10,6 +10,9 @@ import (
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
+	"github.com/chancery-gateway/chancery/translators/internal/keybytes"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -82,7 +85,7 @@ func (l *translation) headerMatches(out []ir.ValueMatch, spec *api.MappingSpec) 
 			field = "spec.regex_headers["
 			l.regex(field+out[i].Name+"]", out[i].Value)
 		}
-		if err := checkMatchName(out[i].Name); err != nil {
+		if err := httptext.CheckMatchName(out[i].Name); err != nil {
 			l.fail(codeMappingHeader, field+out[i].Name+"]", err.Error(), "")
 		}
 	}
@@ -97,9 +100,9 @@ func sortMatches(ms []ir.ValueMatch) {
 
 // regex validates a regular expression and returns the number of capture groups.
 func (l *translation) regex(path, expr string) int {
-	groups, err := checkRegex(expr, l.set.regexMaxSize)
+	groups, err := re2check.Validate(expr, l.set.regexMaxSize)
 	if err != nil {
-		l.fail(codeMappingRegex, path, fmt.Sprintf("%q is not a valid regular expression: %s", clip(expr), err), "use RE2 syntax; for a larger size, raise regex_max_size in the Module resource")
+		l.fail(codeMappingRegex, path, fmt.Sprintf("%q is not a valid regular expression: %s", httptext.Clip(expr), err), "use RE2 syntax; for a larger size, raise regex_max_size in the Module resource")
 	}
 	return groups
 }
@@ -209,7 +212,7 @@ func checkGlob(name string) error {
 	if rest == "" {
 		return fmt.Errorf("%q is not a valid host name", name)
 	}
-	if err := checkHostname(strings.TrimSuffix(rest, ".")); err != nil {
+	if err := httptext.CheckHostname(strings.TrimSuffix(rest, ".")); err != nil {
 		return errors.New("\"" + name + "\": " + err.Error())
 	}
 	return nil
@@ -218,20 +221,20 @@ func checkGlob(name string) error {
 // groupKey encodes the conditions that select a route's requests. As in Emissary, it leaves out case_sensitive. buf is a
 // scratch buffer.
 func groupKey(p ir.HostPattern, m *ir.Match, precedence int64, buf []byte) string {
-	e := encoder(buf)
-	e.number(uint64(p.Kind))
-	e.text(p.Value)
-	e.text(p.Port)
-	e.text(string(m.PathKind))
-	e.text(m.Path)
-	e.number(uint64(precedence))
+	e := keybytes.Encoder(buf)
+	e.Number(uint64(p.Kind))
+	e.Text(p.Value)
+	e.Text(p.Port)
+	e.Text(string(m.PathKind))
+	e.Text(m.Path)
+	e.Number(uint64(precedence))
 	for _, list := range [...][]ir.ValueMatch{m.Headers, m.Query} {
-		e.number(uint64(len(list)))
+		e.Number(uint64(len(list)))
 		for i := range list {
-			e.text(list[i].Name)
-			e.text(string(list[i].Kind))
-			e.text(list[i].Value)
-			e.flag(list[i].Invert)
+			e.Text(list[i].Name)
+			e.Text(string(list[i].Kind))
+			e.Text(list[i].Value)
+			e.Flag(list[i].Invert)
 		}
 	}
 	return string(e)

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -26,11 +27,11 @@ func TestModuleDefaults(t *testing.T) {
 	if !strings.HasPrefix(s.http.AccessLogs[0].Format, "ACCESS [%START_TIME%] ") || !strings.HasSuffix(s.http.AccessLogs[0].Format, "\"%UPSTREAM_HOST%\"\n") {
 		t.Errorf("format %q", s.http.AccessLogs[0].Format)
 	}
-	if checkFormat(s.http.AccessLogs[0].Format) != nil {
+	if httptext.CheckFormat(s.http.AccessLogs[0].Format) != nil {
 		t.Error("the default format does not pass our own check")
 	}
 	for _, text := range accessLogFields {
-		if err := checkFormat(text); err != nil {
+		if err := httptext.CheckFormat(text); err != nil {
 			t.Error(err)
 		}
 	}

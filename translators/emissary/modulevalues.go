@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -86,7 +87,7 @@ func (r *reader) cors() *ir.CORS {
 func checkFormats(value any) (err error) {
 	switch v := value.(type) {
 	case string:
-		return checkFormat(v)
+		return httptext.CheckFormat(v)
 	case []any:
 		for _, item := range v {
 			err = cmp.Or(err, checkFormats(item))

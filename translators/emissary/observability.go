@@ -10,6 +10,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -81,7 +82,7 @@ func (l *translation) loggedHeaders(out *ir.AccessLog, list []api.AdditionalLogH
 		return
 	}
 	for i, h := range list {
-		if err := checkMatchName(h.HeaderName); err != nil {
+		if err := httptext.CheckMatchName(h.HeaderName); err != nil {
 			l.report(snapshot.Error, codeServiceValue, fmt.Sprintf("spec.driver_config.additional_log_headers[%d].header_name", i), err.Error(), "")
 			continue
 		}
@@ -132,7 +133,7 @@ func (l *translation) tracing(spec *api.TracingServiceSpec) *ir.Tracing {
 		if v := out.EndpointVersion; v != "HTTP_JSON" && v != "HTTP_PROTO" {
 			l.fail(codeServiceValue, "spec.config.collector_endpoint_version", v+" is no longer supported by Envoy", "use HTTP_JSON or HTTP_PROTO")
 		}
-		if !strings.HasPrefix(out.Endpoint, "/") || checkHeaderText(out.Endpoint) != nil {
+		if !strings.HasPrefix(out.Endpoint, "/") || httptext.CheckHeaderText(out.Endpoint) != nil {
 			l.fail(codeServiceValue, "spec.config.collector_endpoint", fmt.Sprintf("%q is not a valid path", out.Endpoint), "use a path such as /api/v2/spans")
 		}
 	case "datadog":
@@ -197,7 +198,7 @@ func (l *translation) spanTags(out *ir.Tracing, spec *api.TracingServiceSpec) {
 			if s.DefaultValue != nil {
 				tag.Value = *s.DefaultValue
 			}
-			if s.Name == "" || kind == "request_header" && checkMatchName(s.Name) != nil {
+			if s.Name == "" || kind == "request_header" && httptext.CheckMatchName(s.Name) != nil {
 				l.fail(codeServiceValue, at+"."+kind+".name", fmt.Sprintf("%q is not a valid name", s.Name), "")
 			}
 			out.Tags = append(out.Tags, tag)

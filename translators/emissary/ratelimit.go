@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -136,7 +137,7 @@ func (l *translation) labelAction(path string, s *api.MappingLabelSpecifier) (ir
 		return ir.RateLimitAction{Kind: ir.RateLimitGeneric, Key: s.GenericKey.Key, Value: s.GenericKey.Value}, true
 	case s.RequestHeaders != nil:
 		h := s.RequestHeaders
-		if err := checkMatchName(h.HeaderName); err != nil {
+		if err := httptext.CheckMatchName(h.HeaderName); err != nil {
 			l.fail(codeMappingLabels, path+".request_headers.header_name", err.Error(), "")
 			return ir.RateLimitAction{}, false
 		}

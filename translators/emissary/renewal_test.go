@@ -2,6 +2,7 @@ package emissary
 
 import (
 	"crypto/ecdsa"
+	"crypto/tls"
 	"crypto/x509"
 	"encoding/pem"
 	"fmt"
@@ -16,11 +17,11 @@ func TestCheckRenewal(t *testing.T) {
 	t.Parallel()
 	cert, key := newPair(time.Now().Add(time.Hour))
 	other, _ := newPair(time.Now().Add(time.Hour))
-	signer, err := parseKey([]byte(key))
+	parsed, err := tls.X509KeyPair([]byte(cert), []byte(key))
 	if err != nil {
 		t.Fatal(err)
 	}
-	sec1, err := x509.MarshalECPrivateKey(signer.(*ecdsa.PrivateKey))
+	sec1, err := x509.MarshalECPrivateKey(parsed.PrivateKey.(*ecdsa.PrivateKey))
 	if err != nil {
 		t.Fatal(err)
 	}

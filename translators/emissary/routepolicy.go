@@ -4,6 +4,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -32,7 +33,7 @@ func (f *FrontEnd) Server(o *snapshot.Object, target *ir.Cluster, v *snapshot.Vi
 	}
 	l.discover(c, upstream{ofGuard: true}, kind, svc)
 	// The name differs between namespaces, so that they cannot trip each other's circuit breakers.
-	c.StatName = "guard_" + string(appendMangled(nil, o.Namespace)) + "__" + statName("", svc)
+	c.StatName = "guard_" + string(clustername.AppendMangled(nil, o.Namespace)) + "__" + statName("", svc)
 	c.Name = ClusterName(c)
 	c.RaiseRetryLimit() // This follows the name, so that the cluster keeps the name that earlier releases gave it.
 	return &ir.Fragments{Clusters: []*ir.Cluster{c}, EndpointSets: l.out.EndpointSets}

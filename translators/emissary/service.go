@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/destination"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 )
 
 // service is a parsed "[scheme://]host[:port]" address, as in the service field of a Mapping.
@@ -76,7 +77,7 @@ func parseService(text string) (service, error) {
 		}
 	}
 	s.host = strings.ToLower(s.host)
-	return s, checkHostname(s.host)
+	return s, httptext.CheckHostname(s.host)
 }
 
 // splitPort splits "host", "host:port", "[v6]" or "[v6]:port".
@@ -106,35 +107,6 @@ func splitPort(text string) (host, port string, err error) {
 		return "", "", errors.New("invalid host: an IPv6 address must be in brackets")
 	}
 	return host, port, nil
-}
-
-// checkHostname rejects an invalid DNS name. It allows underscores, because DNS resolvers accept them.
-func checkHostname(host string) error {
-	if host == "" {
-		return errors.New("invalid host: the host is empty")
-	}
-	if len(host) > 253 {
-		return errors.New("invalid host: longer than 253 characters")
-	}
-	label := 0
-	for i := 0; i < len(host); i++ {
-		c := host[i]
-		switch {
-		case c == '.':
-			if label == 0 {
-				return fmt.Errorf("invalid host: %q has an empty label", host)
-			}
-			label = 0
-			continue
-		case c >= 'a' && c <= 'z', c >= '0' && c <= '9', c == '-', c == '_', c >= 'A' && c <= 'Z':
-		default:
-			return fmt.Errorf("invalid host: character %q in %q", rune(c), host)
-		}
-		if label++; label > 63 {
-			return fmt.Errorf("invalid host: a label of %q is longer than 63 characters", host)
-		}
-	}
-	return nil
 }
 
 // qualify adds the namespace to an unqualified host, as Emissary does: not to dotted names, addresses and localhost, and

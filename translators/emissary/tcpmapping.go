@@ -9,6 +9,7 @@ import (
 
 	api "github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -50,7 +51,7 @@ func (l *translation) tcpMapping(spec *api.TCPMappingSpec) {
 	if c.DNSFamily == "" {
 		l.warnIfSet(codeMappingNoEffect, "spec", spec, "enable_ipv4 enable_ipv6", withoutDNS)
 	}
-	c.Name = StreamClusterName(c, l.o.Ref, spec.ClusterTag)
+	c.Name = clustername.OfStream(c, l.o.Ref, spec.ClusterTag)
 	f.Cluster = c.Name
 	l.out.TCPRoutes = append(l.out.TCPRoutes, f)
 	l.out.Listeners = append(l.out.Listeners, l.tcpListener(address, spec.Port))

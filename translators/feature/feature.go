@@ -15,6 +15,8 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -136,7 +138,7 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 	if ip, err := netip.ParseAddr(c.Host); err == nil {
 		c.Host = ip.String() // Envoy compares the addresses of a certificate as text
 	} else {
-		if err := emissary.CheckHostname(strings.TrimSuffix(c.Host, ".")); err != nil {
+		if err := httptext.CheckHostname(strings.TrimSuffix(c.Host, ".")); err != nil {
 			return nil, fmt.Errorf("the URL has an %w", err)
 		}
 		if destination.Parse(c.Host, "").Form == destination.Bare {
@@ -155,6 +157,6 @@ func ClusterFor(s *ir.Service, namespace string) (*ir.Cluster, error) {
 		}
 		c.Port = uint32(port)
 	}
-	c.Name = emissary.ClusterName(c)
+	c.Name = clustername.Of(c)
 	return c, nil
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/annotations"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -208,7 +209,7 @@ func portsOf(s *snapshot.Service) string {
 func (t *translation) cluster(b emissary.Backend, proto protocol) string {
 	c, request := t.frontEnd.emissary.Backend(t.object, b, t.view)
 	if proto == protocolTCP || proto == protocolTLS {
-		c.Name = emissary.StreamClusterName(c, t.object.Ref, "")
+		c.Name = clustername.OfStream(c, t.object.Ref, "")
 	}
 	if !t.hasCluster(c.Name) {
 		t.out.Clusters = append(t.out.Clusters, c)
@@ -233,7 +234,7 @@ func (t *translation) closedCluster() string {
 		LoadBalancer:         "round_robin",
 		Origins:              t.origins,
 	}
-	c.Name = emissary.ClusterName(c)
+	c.Name = clustername.Of(c)
 	if !t.hasCluster(c.Name) {
 		t.out.Clusters = append(t.out.Clusters, c)
 		t.out.EndpointSets = append(t.out.EndpointSets, ir.EndpointRequest{Name: set})

@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/clustername"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -130,9 +131,9 @@ func (t *translation) externalCluster(source snapshot.Ref, targets []emissary.Ba
 	// Tenancy checks the addresses against the grants of both origins.
 	c.Origins = append(slices.Clone(c.Origins), source)
 	slices.SortFunc(c.Origins, ir.Origin.Compare)
-	c.Name = emissary.ClusterName(c)
+	c.Name = clustername.Of(c)
 	if proto == protocolTCP || proto == protocolTLS {
-		c.Name = emissary.StreamClusterName(c, t.object.Ref, c.StatName)
+		c.Name = clustername.OfStream(c, t.object.Ref, c.StatName)
 	}
 	if !t.hasCluster(c.Name) {
 		t.out.Clusters = append(t.out.Clusters, c)

@@ -9,8 +9,8 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/cors"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/weights"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -167,7 +167,7 @@ func (t *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, e *filt
 			}
 			warnIfRepeated(at, name)
 			t.noteVariable(at+".value", h.Value)
-			if err := cmp.Or(emissary.CheckHeaderName(name), emissary.CheckHeaderText(h.Value)); err != nil {
+			if err := cmp.Or(httptext.CheckHeaderName(name), httptext.CheckHeaderText(h.Value)); err != nil {
 				reject(at, err)
 				continue
 			}
@@ -179,7 +179,7 @@ func (t *translation) headerChanges(path string, f *gw.HTTPHeaderFilter, e *filt
 	for i, name := range f.Remove {
 		at := fmt.Sprintf("%s.remove[%d]", path, i)
 		warnIfRepeated(at, name)
-		if err := emissary.CheckHeaderName(name); err != nil {
+		if err := httptext.CheckHeaderName(name); err != nil {
 			reject(at, err)
 		} else {
 			out.Remove = append(out.Remove, name)
@@ -234,7 +234,7 @@ func checkCORS(f *gw.HTTPCORSFilter) string {
 		{"exposeHeaders", joined(f.ExposeHeaders)},
 	}
 	for _, list := range lists {
-		if emissary.CheckHeaderText(list.text) != nil {
+		if httptext.CheckHeaderText(list.text) != nil {
 			return list.field + " has control characters"
 		}
 	}
@@ -257,7 +257,7 @@ func checkRedirect(r *gw.HTTPRequestRedirectFilter) string {
 	if s := value(r.Scheme, "http"); s != "http" && s != "https" {
 		return fmt.Sprintf("%q is not a valid redirect scheme", s)
 	}
-	if r.Hostname != nil && emissary.CheckHostname(string(*r.Hostname)) != nil {
+	if r.Hostname != nil && httptext.CheckHostname(string(*r.Hostname)) != nil {
 		return fmt.Sprintf("%q is not a valid host name", *r.Hostname)
 	}
 	if r.Port != nil && !isValidPort(*r.Port) {
@@ -273,11 +273,11 @@ func checkModifier(m *gw.HTTPPathModifier) string {
 	}
 	switch m.Type {
 	case gw.FullPathHTTPPathModifier:
-		if p := value(m.ReplaceFullPath, ""); emissary.CheckHeaderText(p) != nil {
+		if p := value(m.ReplaceFullPath, ""); httptext.CheckHeaderText(p) != nil {
 			return "the path has control characters"
 		}
 	case gw.PrefixMatchHTTPPathModifier:
-		if p := value(m.ReplacePrefixMatch, ""); emissary.CheckHeaderText(p) != nil {
+		if p := value(m.ReplacePrefixMatch, ""); httptext.CheckHeaderText(p) != nil {
 			return "the path has control characters"
 		}
 	default:

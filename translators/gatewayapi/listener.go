@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/irname"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -344,7 +345,7 @@ func checkWildcard(name string) error {
 	if _, err := netip.ParseAddr(rest); err == nil {
 		return fmt.Errorf("%q is an IP address, not a host name", name)
 	}
-	if err := emissary.CheckHostname(rest); err != nil {
+	if err := httptext.CheckHostname(rest); err != nil {
 		return err
 	}
 	if len(validation.IsDNS1123Subdomain(rest)) > 0 {

@@ -10,7 +10,8 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -104,7 +105,7 @@ func (b *matchBuilder) queryParams(from []gw.HTTPQueryParamMatch, r *rank) []ir.
 			b.translation.ignored(b.path+at, "an earlier entry matches the same parameter", "use a separate match for each value")
 			continue
 		}
-		if v.Name != "" && emissary.CheckMatchName(v.Name) != nil {
+		if v.Name != "" && httptext.CheckMatchName(v.Name) != nil {
 			b.fail(at+".name", fmt.Sprintf("%q is not a valid query parameter name", v.Name), "use only characters that are valid in a header name")
 		}
 		b.value(at, &v, string(value(q.Type, gw.QueryParamMatchExact)))
@@ -158,11 +159,11 @@ func (b *matchBuilder) fail(field, message, help string) {
 
 // regex validates a regular expression.
 func (b *matchBuilder) regex(field, expr string) {
-	_, err := emissary.CheckRegex(expr, b.translation.frontEnd.emissary.RegexMaxSize(b.translation.view))
+	_, err := re2check.Validate(expr, b.translation.frontEnd.emissary.RegexMaxSize(b.translation.view))
 	if err == nil {
 		return
 	}
-	if _, syntaxErr := emissary.CheckRegex(expr, math.MaxUint32); syntaxErr != nil {
+	if _, syntaxErr := re2check.Validate(expr, math.MaxUint32); syntaxErr != nil {
 		b.fail(field, fmt.Sprintf("%q is not a valid regular expression: %s", expr, err), "RE2 syntax")
 		return
 	}
@@ -197,7 +198,7 @@ func (b *matchBuilder) headers(from []headerMatch, r *rank) []ir.ValueMatch {
 			b.translation.ignored(b.path+at, "an earlier entry matches the same header", "use a separate match for each value")
 			continue
 		}
-		if err := emissary.CheckMatchName(v.Name); v.Name != "" && err != nil {
+		if err := httptext.CheckMatchName(v.Name); v.Name != "" && err != nil {
 			b.fail(at+".name", err.Error(), "")
 		} else if strings.HasPrefix(v.Name, ":") {
 			b.fail(at+".name", fmt.Sprintf("header %q cannot be used in a match", h.name), "use the route's method, path or hostnames")

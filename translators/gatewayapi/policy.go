@@ -12,7 +12,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -139,7 +139,7 @@ func (t *translation) policyTLS(spec *gw.BackendTLSPolicySpec) (tls *ir.Upstream
 		t.fail(codeValue, path+field, message, "")
 	}
 	host := strings.ToLower(string(v.Hostname))
-	if err := emissary.CheckHostname(host); err != nil {
+	if err := httptext.CheckHostname(host); err != nil {
 		rejectValue(".hostname", err.Error())
 	}
 	tls = &ir.UpstreamTLS{SNI: host, VerifySAN: []string{host}}

@@ -13,8 +13,8 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -83,7 +83,7 @@ func (t *translation) authHeaders(path, field string, names []string, e *filterE
 			out = append(out, "authorization") // It is always sent. With an empty list, a gRPC server would get every header.
 			continue
 		}
-		err := emissary.CheckMatchName(name)
+		err := httptext.CheckMatchName(name)
 		if err == nil {
 			out = append(out, strings.ToLower(name))
 			continue
@@ -156,7 +156,7 @@ func (t *translation) sessionPersistence(r *rule, from *gw.SessionPersistence) {
 	if later.Name != "" {
 		name, namePath = later.Name, laterPath+".name"
 	}
-	if emissary.CheckHeaderName(name) != nil {
+	if httptext.CheckHeaderName(name) != nil {
 		t.rejectValue(e, codeValue, namePath, fmt.Sprintf("%q is not a valid cookie or header name", name), `use letters, digits and "-"`)
 	}
 

@@ -8,8 +8,8 @@ import (
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -112,7 +112,7 @@ func (b *caBundle) isEmpty() bool { return len(b.names) == 0 }
 func (t *translation) caSecret(b *caBundle) (*ir.Secret, error) {
 	// An expired CA can hide its renewal in another ConfigMap. caCertificates has reported the problems of each.
 	pem, _ := cabundle.Certificates(b.pem, t.frontEnd.emissary.Options().Now(), t.view)
-	s, err := emissary.Anchors(strings.Join(b.names, "+")+"/ca", pem, b.origins...)
+	s, err := tlssecret.Anchors(strings.Join(b.names, "+")+"/ca", pem, b.origins...)
 	if err == nil {
 		s.Sources = b.sources
 	}
@@ -147,7 +147,7 @@ func (t *translation) caCertificates(path string, from *snapshot.Object, to snap
 	if problem != "" {
 		t.warn(codeCertificate, path, fmt.Sprintf("the key ca.crt of %s %s", to, problem), "")
 	}
-	if _, err := emissary.Anchors("", pem); err != nil {
+	if _, err := tlssecret.Anchors("", pem); err != nil {
 		return nil, invalid, fmt.Sprintf("the key ca.crt of %s %s", to, err)
 	}
 	return pem, "", ""

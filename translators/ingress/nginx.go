@@ -11,8 +11,8 @@ import (
 	networking "k8s.io/api/networking/v1"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/annotations"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -171,7 +171,7 @@ func (l *translation) nginxPattern(p *networking.HTTPIngressPath) *ir.Match {
 	prefix := p.Path
 	if first >= 0 {
 		pattern := "(?i)(?:" + p.Path + ").*"
-		if _, err := emissary.CheckRegex(pattern, l.f.emissary.RegexMaxSize(l.v)); err == nil {
+		if _, err := re2check.Validate(pattern, l.f.emissary.RegexMaxSize(l.v)); err == nil {
 			return &ir.Match{PathKind: ir.PathRegex, Path: pattern}
 		}
 		// Envoy cannot run the pattern, so match the literal text that it starts with.

@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -68,7 +68,7 @@ func (t *translation) requestHeader(path, name string) []string {
 // authHeader replaces an invalid name with those that it could mean. If there are none, the guard is invalid.
 func (t *translation) authHeader(path, name string) []string {
 	intended := allowlist.IntendedHeaders(name)
-	if len(intended) == 0 || emissary.CheckHeaderName(name) == nil {
+	if len(intended) == 0 || httptext.CheckHeaderName(name) == nil {
 		return []string{t.Header(path, name)}
 	}
 	t.dispensable(func() { t.Header(path, name) })

@@ -10,10 +10,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
 	"github.com/chancery-gateway/chancery/translators/internal/credentials"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -161,7 +161,7 @@ func isHeaderPattern(name string) bool { return allowlist.CheckLiteralHeader(nam
 func claimHeaders(c *v1alpha1.JWT) (names []string) {
 	for _, p := range c.Providers {
 		for _, h := range p.ClaimsToHeaders {
-			if name := strings.ToLower(strings.TrimSpace(h.Header)); emissary.CheckHeaderName(name) == nil || isHeaderPattern(name) {
+			if name := strings.ToLower(strings.TrimSpace(h.Header)); httptext.CheckHeaderName(name) == nil || isHeaderPattern(name) {
 				names = append(names, name)
 			}
 		}

@@ -13,8 +13,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -73,7 +73,7 @@ func (t *translation) storedClientID(path string, ref ir.SecretRef) string {
 	if s, err := feature.ReadSecret(ref, t.view); err == nil {
 		id = strings.TrimSpace(string(s.Data[ref.Key]))
 	}
-	if id == "" || !utf8.ValidString(id) || emissary.CheckHeaderText(id) != nil {
+	if id == "" || !utf8.ValidString(id) || httptext.CheckHeaderText(id) != nil {
 		message := fmt.Sprintf("the key %q of the Secret %s/%s is missing or is not one line of text", ref.Key, ref.Namespace, ref.Name)
 		t.report(snapshot.Error, codeUnresolved, path, message, "store the client's ID under that key, or set clientId")
 	}
@@ -151,7 +151,7 @@ func isRequestPath(path string) bool {
 func (t *translation) cookieDomain(path, value string) string {
 	domain := strings.ToLower(strings.TrimPrefix(value, "."))
 	_, notAddress := netip.ParseAddr(domain)
-	if emissary.CheckHostname(domain) != nil || notAddress == nil || strings.HasSuffix(domain, ".") {
+	if httptext.CheckHostname(domain) != nil || notAddress == nil || strings.HasSuffix(domain, ".") {
 		t.invalid(path, fmt.Sprintf("%q is not a valid domain", value), "use a name such as example.com, without a wildcard or port")
 	} else if suffix, _ := publicsuffix.PublicSuffix(domain); suffix == domain {
 		t.invalid(path, fmt.Sprintf("browsers reject cookies for the public suffix %q", domain), "use a domain that you own")

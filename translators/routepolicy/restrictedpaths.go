@@ -5,8 +5,8 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -24,7 +24,7 @@ func (t *translation) restrictedPrefix(path, value string) string {
 	if !valid {
 		t.invalid(path, fmt.Sprintf("%q is not a valid path prefix", value),
 			"use segments of letters, digits and -._~ such as /metrics; to restrict all paths, use spec.ipAllow")
-	} else if _, err := emissary.CheckRegex(m.PathSpellings(), limit); err != nil {
+	} else if _, err := re2check.Validate(m.PathSpellings(), limit); err != nil {
 		t.invalid(path, fmt.Sprintf("the regular expression for the spellings of %q is too large", value),
 			"use a prefix with fewer segments, or raise regex_max_size in the Module resource")
 	}

@@ -8,10 +8,10 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
 	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/tlssecret"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -95,7 +95,7 @@ func (t *translation) authority(path, name string) string {
 	if problem != "" {
 		t.report(snapshot.Warning, codeUnresolved, path, "ca.crt of the Secret "+name+" "+problem, help)
 	}
-	s, err := emissary.Anchors(id, pem, t.object.Ref)
+	s, err := tlssecret.Anchors(id, pem, t.object.Ref)
 	if err != nil {
 		err = fmt.Errorf("ca.crt of the Secret %s %w", name, err)
 	} else {

@@ -6,7 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -38,7 +38,7 @@ func (t *translation) checkRewriteSize() {
 	if rewrite == nil {
 		return
 	}
-	if _, err := emissary.CheckRegex(rewrite.Pattern, t.emissary.RegexMaxSize(t.view)); err != nil {
+	if _, err := re2check.Validate(rewrite.Pattern, t.emissary.RegexMaxSize(t.view)); err != nil {
 		t.invalid("spec.rewrite.pattern", err.Error(), "shorten the pattern, or raise regex_max_size in the Module resource")
 		t.policy.Settings.Rewrite = nil
 	}

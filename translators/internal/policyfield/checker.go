@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/allowlist"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 )
 
 // Checker validates the fields of one policy. Each method takes the field's path, and reports an invalid value to Invalid.
@@ -42,7 +42,7 @@ func (c Checker) Require(path string, present bool) bool {
 }
 
 func (c Checker) Text(path, value string) string {
-	if c.Require(path, value != "") && emissary.CheckHeaderText(value) != nil {
+	if c.Require(path, value != "") && httptext.CheckHeaderText(value) != nil {
 		c.Invalid(path, "the value contains a control character", "remove the character")
 	}
 	return value
@@ -71,7 +71,7 @@ func (c Checker) OneOf(path, value string, allowed ...string) string {
 
 // Token checks the name of a cookie or header.
 func (c Checker) Token(path, name string) string {
-	if c.Require(path, name != "") && emissary.CheckHeaderName(name) != nil {
+	if c.Require(path, name != "") && httptext.CheckHeaderName(name) != nil {
 		c.Invalid(path, fmt.Sprintf("%q is not a valid name", name), `use letters, digits and "-"; Host and pseudo-headers are not allowed`)
 	}
 	return name

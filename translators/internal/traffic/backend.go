@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/feature"
+	"github.com/chancery-gateway/chancery/translators/internal/httptext"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -143,7 +143,7 @@ var backendTLS = &setting[v1alpha1.BackendTLS, ir.UpstreamTLS]{
 
 func upstreamTLS(t policyfield.Checker, path string, c *v1alpha1.BackendTLS) *ir.UpstreamTLS {
 	out := &ir.UpstreamTLS{SNI: c.ServerName}
-	if c.ServerName != "" && emissary.CheckHostname(c.ServerName) != nil {
+	if c.ServerName != "" && httptext.CheckHostname(c.ServerName) != nil {
 		// Without the whole setting, requests would travel in clear text.
 		out.SNI = ""
 		t.Omitted(path+".serverName", fmt.Sprintf("%q is not a valid DNS name", c.ServerName), "use a name such as shop.example.com")

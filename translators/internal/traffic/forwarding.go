@@ -10,8 +10,8 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
-	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
+	"github.com/chancery-gateway/chancery/translators/internal/re2check"
 	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -55,7 +55,7 @@ func setRewrite(r *Route, to *ir.RegexRewrite) {
 
 func rewrite(t policyfield.Checker, path string, c *v1alpha1.Rewrite) *ir.RegexRewrite {
 	t.Require(path+".pattern", c.Pattern != "")
-	groups, err := emissary.CheckRegex(c.Pattern, math.MaxUint32) // The front end knows the size limit.
+	groups, err := re2check.Validate(c.Pattern, math.MaxUint32) // The front end knows the size limit.
 	if err != nil {
 		t.Invalid(path+".pattern", err.Error(), "use RE2 syntax")
 	} else if err := substitution.Check(c.Substitution, groups); err != nil {
@@ -72,7 +72,7 @@ func rewrite(t policyfield.Checker, path string, c *v1alpha1.Rewrite) *ir.RegexR
 
 // fitsEveryLimit reports whether a pattern is valid, and within the size that Envoy always accepts.
 func fitsEveryLimit(pattern string) bool {
-	_, err := emissary.CheckRegex(pattern, ir.MinRegexLimit)
+	_, err := re2check.Validate(pattern, ir.MinRegexLimit)
 	return err == nil
 }
 

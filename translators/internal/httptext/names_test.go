@@ -1,4 +1,4 @@
-package emissary
+package httptext
 
 import (
 	"fmt"
@@ -7,7 +7,6 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
-	"github.com/chancery-gateway/chancery/translators/internal/substitution"
 )
 
 func TestCheckFormat(t *testing.T) {
@@ -15,18 +14,18 @@ func TestCheckFormat(t *testing.T) {
 		"%PROTOCOL% and %RESPONSE_CODE%", "%DYNAMIC_METADATA(istio.mixer:status)%", "%DOWNSTREAM_REMOTE_ADDRESS_WITHOUT_PORT%"}
 	bad := []string{"50%", "% ", "%foo%", "%REQ%", "%REQ(", "%REQ(A)", "%REQ(A):x%", "%BAD(", "%UNKNOWN%", "a%20b"}
 	for _, text := range good {
-		if err := checkFormat(text); err != nil {
+		if err := CheckFormat(text); err != nil {
 			t.Errorf("%q: %v", text, err)
 		}
 	}
 	for _, text := range bad {
-		if checkFormat(text) == nil {
+		if CheckFormat(text) == nil {
 			t.Errorf("%q is accepted", text)
 		}
 	}
 }
 
-// checkFormat accepts the same format strings as Envoy.
+// CheckFormat accepts the same format strings as Envoy.
 func TestCheckFormatMatchesEnvoy(t *testing.T) {
 	envoy := testenv.Envoy(t)
 	const config = `{"static_resources":{"listeners":[{"name":"l","address":{"socket_address":{"address":"127.0.0.1","port_value":1}},"filter_chains":[{"filters":[{"name":"h",
@@ -37,7 +36,7 @@ func TestCheckFormatMatchesEnvoy(t *testing.T) {
 	for _, text := range []string{"100%%", "50%", "%REQ(X-Foo)%", "%REQ%", "%UNKNOWN%", "%foo%", "a%20b", "%START_TIME(%s.%3f)%", "%REQ(A):10%", "%REQ(A):x%", "%UPSTREAM_HOST%"} {
 		t.Run(text, func(t *testing.T) {
 			out, err := exec.Command(envoy, "--mode", "validate", "-l", "error", "--config-yaml", fmt.Sprintf(config, strconv.Quote(text))).CombinedOutput()
-			if ours := checkFormat(text); (err == nil) != (ours == nil) {
+			if ours := CheckFormat(text); (err == nil) != (ours == nil) {
 				t.Errorf("Chancery reports %v, Envoy reports %v: %s", ours, err, out)
 			}
 		})
@@ -48,16 +47,8 @@ func TestCheckHeaderName(t *testing.T) {
 	for name, good := range map[string]bool{
 		"x-foo": true, "X_Foo.1": true, "host": false, "Host": false, ":path": false, ":authority": false, "": false, "x foo": false, "x:y": false, "é": false,
 	} {
-		if (checkHeaderName(name) == nil) != good {
-			t.Errorf("%q: %v", name, checkHeaderName(name))
-		}
-	}
-}
-
-func TestCheckSubstitution(t *testing.T) {
-	for text, good := range map[string]bool{`/a/\1`: true, `\0\2`: true, `\3`: false, `a\\b`: true, `a\`: false, `\x`: false, "$1": true} {
-		if (substitution.Check(text, 2) == nil) != good {
-			t.Errorf("%q: %v", text, substitution.Check(text, 2))
+		if (CheckHeaderName(name) == nil) != good {
+			t.Errorf("%q: %v", name, CheckHeaderName(name))
 		}
 	}
 }

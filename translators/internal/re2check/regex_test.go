@@ -1,4 +1,4 @@
-package emissary
+package re2check
 
 import (
 	"fmt"

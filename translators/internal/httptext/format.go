@@ -1,54 +1,12 @@
-package emissary
+package httptext
 
 import (
-	"errors"
 	"fmt"
 	"strings"
-
-	"golang.org/x/net/http/httpguts"
 )
 
-// checkHeaderName rejects a name that is not an RFC 9110 token, and the headers that Envoy does not let routes modify:
-// Host and pseudo-headers.
-func checkHeaderName(name string) error {
-	if name == "" {
-		return errors.New("a header name is missing")
-	}
-	if name[0] == ':' || strings.EqualFold(name, "host") {
-		return fmt.Errorf("header %q cannot be changed here", name)
-	}
-	return checkToken(name)
-}
-
-// checkMatchName is checkHeaderName for conditions, where pseudo headers are fine.
-func checkMatchName(name string) error {
-	return checkToken(strings.TrimPrefix(name, ":"))
-}
-
-func checkToken(name string) error {
-	if name == "" {
-		return errors.New("a header name is missing")
-	}
-	for i := 0; i < len(name); i++ {
-		if !httpguts.IsTokenRune(rune(name[i])) {
-			return fmt.Errorf("%q is not a valid header name: character %q", name, rune(name[i]))
-		}
-	}
-	return nil
-}
-
-// checkHeaderText rejects control characters, which are invalid in a header value.
-func checkHeaderText(value string) error {
-	for i := 0; i < len(value); i++ {
-		if c := value[i]; c < ' ' && c != '\t' || c == 0x7f {
-			return fmt.Errorf("control character %q in a header value", rune(c))
-		}
-	}
-	return nil
-}
-
-// checkFormat checks the %COMMANDS% of a header value or log format (Envoy docs: configuration/advanced/substitution_formatter).
-func checkFormat(text string) error {
+// CheckFormat checks the %COMMANDS% of a header value or log format (Envoy docs: configuration/advanced/substitution_formatter).
+func CheckFormat(text string) error {
 	for i := 0; i < len(text); i++ {
 		if text[i] != '%' {
 			continue
@@ -74,13 +32,13 @@ func checkCommand(text string) (int, error) {
 	}
 	name := text[1:i]
 	if name == "" {
-		return 0, fmt.Errorf("%q does not start a command operator; write a literal percent sign as %%%%", clip(text))
+		return 0, fmt.Errorf("%q does not start a command operator; write a literal percent sign as %%%%", Clip(text))
 	}
 	arguments := false
 	if i < len(text) && text[i] == '(' {
 		end := strings.IndexByte(text[i:], ')')
 		if end < 0 {
-			return 0, fmt.Errorf("command %q lacks its ')'", clip(text))
+			return 0, fmt.Errorf("command %q lacks its ')'", Clip(text))
 		}
 		arguments = end > 1
 		i += end + 1
@@ -90,11 +48,11 @@ func checkCommand(text string) (int, error) {
 		for i = from; i < len(text) && text[i] >= '0' && text[i] <= '9'; i++ {
 		}
 		if i == from {
-			return 0, fmt.Errorf("command %q: expected a maximum length after ':'", clip(text))
+			return 0, fmt.Errorf("command %q: expected a maximum length after ':'", Clip(text))
 		}
 	}
 	if i >= len(text) || text[i] != '%' {
-		return 0, fmt.Errorf("command %q lacks its closing %%", clip(text))
+		return 0, fmt.Errorf("command %q lacks its closing %%", Clip(text))
 	}
 	needs, known := commands[name]
 	if !known {
@@ -106,7 +64,8 @@ func checkCommand(text string) (int, error) {
 	return i, nil
 }
 
-func clip(text string) string {
+// Clip shortens a text for an error message.
+func Clip(text string) string {
 	if len(text) > 30 {
 		return text[:30] + "..."
 	}

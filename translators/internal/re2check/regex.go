@@ -1,4 +1,5 @@
-package emissary
+// Package re2check validates the regular expressions of every route API as Envoy does.
+package re2check
 
 import (
 	"errors"
@@ -13,9 +14,9 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/re2size"
 )
 
-// checkRegex validates a regular expression as Envoy does: it must have RE2 syntax and a program size of at most limit. It
+// Validate validates a regular expression as Envoy does: it must have RE2 syntax and a program size of at most limit. It
 // returns the number of capture groups.
-func checkRegex(expr string, limit uint32) (groups int, err error) {
+func Validate(expr string, limit uint32) (groups int, err error) {
 	r := analyses.of(expr)
 	if r.err != nil {
 		return 0, r.err
@@ -28,6 +29,9 @@ func checkRegex(expr string, limit uint32) (groups int, err error) {
 	}
 	return r.groups, nil
 }
+
+// Prefix returns a literal that every match starts with, which can be empty.
+func Prefix(expr string) string { return analyses.of(expr).prefix }
 
 // analysis describes one regular expression. size is the RE2 program size if exact is set, and an upper bound otherwise.
 type analysis struct {

@@ -1,4 +1,4 @@
-package emissary
+package tlssecret
 
 import (
 	"fmt"
@@ -8,12 +8,12 @@ import (
 	"github.com/chancery-gateway/chancery/translators/internal/cabundle"
 )
 
-// kindKeyPair has no objects. A translation reads it to record that it needs the key pair of a Secret, and cannot use it.
-var kindKeyPair = snapshot.GroupKind{Group: "chancery.dev/unusable", Kind: "KeyPair"}
+// KindKeyPair has no objects. A translation reads it to record that it needs the key pair of a Secret, and cannot use it.
+var KindKeyPair = snapshot.GroupKind{Group: "chancery.dev/unusable", Kind: "KeyPair"}
 
 // UnusableKeyPair returns the reference that a translation reads if it fails for the key pair of the Secret.
 func UnusableKeyPair(secret snapshot.Ref) snapshot.Ref {
-	return snapshot.Ref{Group: kindKeyPair.Group, Kind: kindKeyPair.Kind, Namespace: secret.Namespace, Name: secret.Name}
+	return snapshot.Ref{Group: KindKeyPair.Group, Kind: KindKeyPair.Kind, Namespace: secret.Namespace, Name: secret.Name}
 }
 
 // CheckKeyPairRenewal returns an error if the previous version of a Secret has a usable key pair, and the next version does not.
@@ -41,14 +41,14 @@ func checkRenewal(previous, next *snapshot.Object, check func(*snapshot.Object) 
 }
 
 func checkKeyPair(o *snapshot.Object) error {
-	if pair := parsePair(keyPairOf(contentOf(o))); pair.code != nil {
-		return newSecretError(pair.code, pair.text, secretName{o.Namespace, o.Name})
+	if pair := parsePair(KeyPairOf(contentOf(o))); pair.Code != nil {
+		return fmt.Errorf(pair.Text, o.Namespace+"/"+o.Name)
 	}
 	return nil
 }
 
 // checkCABundle checks the entry that Emissary's resources read, which is tls.crt if the Secret has both.
-func checkCABundle(o *snapshot.Object) error { return checkAnchors(o, caBundleOf(contentOf(o))) }
+func checkCABundle(o *snapshot.Object) error { return checkAnchors(o, CABundleOf(contentOf(o))) }
 
 // checkCAEntry checks the entry that all other resources read.
 func checkCAEntry(o *snapshot.Object) error { return checkAnchors(o, contentOf(o).Data["ca.crt"]) }
@@ -57,7 +57,7 @@ func checkAnchors(o *snapshot.Object, text []byte) error {
 	// An expired bundle is usable too, so neither the time nor the warning matters.
 	bundle, _ := cabundle.Certificates(text, time.Time{}, &snapshot.View{})
 	if err := cabundle.Validate(bundle); err != nil {
-		return fmt.Errorf("the CA certificate (ca.crt or tls.crt) of Secret %s %w", secretName{o.Namespace, o.Name}, err)
+		return fmt.Errorf("the CA certificate (ca.crt or tls.crt) of Secret %s %w", o.Namespace+"/"+o.Name, err)
 	}
 	return nil
 }
