@@ -15,24 +15,24 @@ import (
 
 // joinSources combines the gateway's source with the other configured sources: Istio's certificate, snapshots that local
 // programs post, and, for a cluster, the manifest directories.
-func (srv *process) joinSources(o *gateway.Options) (gateway.Source, error) {
+func (srv *process) joinSources(source gateway.Source, o *gateway.Options) (gateway.Source, error) {
 	s := srv.Settings
 	var parts []join.Part
 	if s.IstioDir != "" {
 		parts = append(parts, join.Part{Source: istio.New(istio.Options{Dir: s.IstioDir, Namespace: s.Namespace, Logger: o.Log}), Name: "Istio", Overrides: true})
 	}
-	main := join.Part{Source: o.Source, Name: "the files"}
+	main := join.Part{Source: source, Name: "the files"}
 	if o.Snapshots { // a cluster
 		main.Name = "the cluster"
 	}
 	parts = append(parts, main)
 	if o.Snapshots {
 		if dirs := setup.ConfigDirs(srv.Env); len(dirs) > 0 {
-			source, err := srv.watchFiles(dirs, o.Log)
+			manifests, err := srv.watchFiles(dirs, o.Log)
 			if err != nil {
 				return nil, &cli.Status{Code: cli.ExitUsage, Err: err}
 			}
-			parts = append(parts, join.Part{Source: srv.secrets.ofFiles(source), Name: "the manifest directory"})
+			parts = append(parts, join.Part{Source: srv.secrets.ofFiles(manifests), Name: "the manifest directory"})
 		}
 	}
 	if s.AcceptSnapshots {

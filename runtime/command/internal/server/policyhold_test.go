@@ -38,7 +38,7 @@ func TestNamelessPolicyObjectHoldsOnlyTheStart(t *testing.T) {
 		"kind: PolicyException\n\"\n":                3,
 	} {
 		source, delivered := manifestSequence{texts: []string{text, "kind: Tenant\nmetadata: {name: a}\n", text}}, 0
-		err := policyHold{source, []string{"edge"}, slog.New(slog.DiscardHandler)}.Run(t.Context(), func(*snapshot.Snapshot) { delivered++ })
+		err := startHold{source, policyHold{[]string{"edge"}, slog.New(slog.DiscardHandler)}}.Run(t.Context(), func(*snapshot.Snapshot) { delivered++ })
 		if err != nil || delivered != want {
 			t.Errorf("%q: %d snapshots, want %d; error %v", text, delivered, want, err)
 		}

@@ -15,7 +15,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command/internal/cli"
 	"github.com/chancery-gateway/chancery/runtime/gateway"
-	"github.com/chancery-gateway/chancery/runtime/internal/cluster/installation"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
 	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/modules"
@@ -23,8 +22,6 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/snapshot/consul"
-	"github.com/chancery-gateway/chancery/snapshot/kube"
 )
 
 func (srv *process) serveCommand() *cobra.Command {
@@ -133,14 +130,11 @@ func (srv *process) gateway(ctx context.Context, o gateway.Options) error {
 	if o.Replica != nil {
 		srv.shareRevisions(o.Replica)
 	}
-	cluster, _ := o.Source.(*kube.Source)
-	if o.Source, err = srv.joinSources(&o); err != nil {
+	o.Source, err = chainSources(o.Source, srv.sourceStages(&o))
+	if err != nil {
 		return err
 	}
-	held := policyHold{srv.modules.Extend(installation.Of(s).Filter(o.Source)), srv.Settings.PlatformNamespaces(), log}
-	// Consul comes last, because Tenants from --policies affect its watches.
-	withConsul := consul.New(srv.withPods(srv.withPolicyUpdates(srv.withBrake(held, log), watcher), cluster, log), srv.config().ConsulOptions(log))
-	o.Settings, o.Version, o.Source, o.Envoy, o.EnvoyOutput = s, srv.Version, withConsul, envoy, srv.Out
+	o.Settings, o.Version, o.Envoy, o.EnvoyOutput = s, srv.Version, envoy, srv.Out
 	o.NewCompiler = func() pipeline.Compiler { return srv.config().NewCompiler() }
 	o.Changed = func(appeared, vanished []snapshot.Diagnostic) { srv.logDiagnostics(log, appeared, vanished) }
 	return gatewayStatus(gateway.Run(ctx, o))

@@ -1,7 +1,6 @@
 package server
 
 import (
-	"context"
 	"log/slog"
 	"sync/atomic"
 
@@ -18,13 +17,13 @@ func (srv *process) withPods(s gateway.Source, cluster *kube.Source, log *slog.L
 	if cluster == nil || srv.Settings.SingleNamespace {
 		return s
 	}
-	return &podHold{Source: s, cluster: cluster, hasTenants: srv.hasTenants, enforced: tenancy.Mode(srv.Settings.Tenancy) != tenancy.Warn, log: log}
+	enforced := tenancy.Mode(srv.Settings.Tenancy) != tenancy.Warn
+	return startHold{s, &podHold{cluster: cluster, hasTenants: srv.hasTenants, enforced: enforced, log: log}}
 }
 
 // podHold starts the watch of Pods when it sees a Tenant. It keeps a new process unready until they are listed, because tenants'
 // endpoints cannot be checked before that.
 type podHold struct {
-	gateway.Source
 	cluster    *kube.Source
 	hasTenants func(*snapshot.Snapshot) bool
 	enforced   bool
@@ -33,19 +32,16 @@ type podHold struct {
 	reported atomic.Bool
 }
 
-// Run runs the source until ctx ends.
-func (h *podHold) Run(ctx context.Context, deliver func(*snapshot.Snapshot)) error {
-	var started atomic.Bool
-	return h.Source.Run(ctx, func(s *snapshot.Snapshot) {
-		if !s.PodsListed() && h.hasTenants(s) {
-			if h.cluster.WatchPods(); h.enforced && !started.Load() {
-				h.logWaiting(s)
-				return
-			}
-		}
-		started.Store(true)
-		deliver(s)
-	})
+func (h *podHold) holds(s *snapshot.Snapshot, starting bool) bool {
+	if s.PodsListed() || !h.hasTenants(s) {
+		return false
+	}
+	h.cluster.WatchPods()
+	if !h.enforced || !starting {
+		return false
+	}
+	h.logWaiting(s)
+	return true
 }
 
 // logWaiting logs why the source cannot list the Pods, if it has reported that.
