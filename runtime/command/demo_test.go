@@ -1,7 +1,6 @@
 package command
 
 import (
-	"context"
 	"os"
 	"path/filepath"
 	"slices"
@@ -10,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/demo"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/internal/dev/guidetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -50,7 +50,7 @@ func startDemo(t *testing.T) runningDemo {
 	original := slices.Clone(demo.Backends)
 	t.Cleanup(func() { demo.Backends = original })
 	ports := porttest.Free(t, 6+len(original))
-	s := &served{t: t, dir: t.TempDir(), clear: ports[0], tls: ports[1], health: ports[2], errs: &text{}, code: make(chan int, 1)}
+	s := &served{t: t, dir: t.TempDir(), clear: ports[0], tls: ports[1], health: ports[2], errs: &text{}}
 	moved := []string{"port: 8080", "port: PORT_CLEAR", "port: 8443", "port: PORT_TLS", "port: 8081", "port: " + strconv.Itoa(ports[5])}
 	for i, b := range original {
 		demo.Backends[i].Port = ports[6+i]
@@ -69,20 +69,12 @@ func startDemo(t *testing.T) runningDemo {
 		s.write(e.Name(), strings.NewReplacer(moved...).Replace(string(data)))
 	}
 	var out text
-	ctx, cancel := context.WithCancelCause(context.Background())
-	s.end = cancel
-	go func() {
-		s.code <- Run(ctx, []string{"chancery", "demo", "--tour", s.dir, "--envoy", envoy, "--health-port", strconv.Itoa(ports[2]),
-			"--admin-port", strconv.Itoa(ports[3]), "--ready-port", strconv.Itoa(ports[4]), "--ads-address", "127.0.0.1:0",
-			"--envoy-concurrency", "1", "--shutdown-grace", "1s"}, strings.NewReader(""), &out, s.errs)
-	}()
-	t.Cleanup(func() {
-		if code := s.stop(nil); code != 0 || t.Failed() {
-			t.Errorf("exit code %d:\n%s", code, s.errs)
-		}
-	})
-	testenv.Eventually(t, "the instructions", func() bool { return strings.Contains(out.String(), "Ctrl-C") || len(s.code) > 0 })
-	if strings.Contains(s.errs.String(), "error: ") || len(s.code) > 0 {
+	s.process = gatewaytest.Run(t, Run, []string{"demo", "--tour", s.dir, "--envoy", envoy, "--health-port", strconv.Itoa(ports[2]),
+		"--admin-port", strconv.Itoa(ports[3]), "--ready-port", strconv.Itoa(ports[4]), "--ads-address", "127.0.0.1:0",
+		"--envoy-concurrency", "1", "--shutdown-grace", "1s"}, &out, s.errs)
+	t.Cleanup(s.process.StopCleanly)
+	testenv.Eventually(t, "the instructions", func() bool { return strings.Contains(out.String(), "Ctrl-C") })
+	if strings.Contains(s.errs.String(), "error: ") {
 		t.Fatal("the demo does not start cleanly")
 	}
 	if _, body := s.get("shop.localhost", "/cart"); !strings.Contains(body, "got GET /cart") {

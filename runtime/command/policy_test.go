@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -110,9 +111,9 @@ func TestPolicySwap(t *testing.T) {
 	quiet(t)
 	p, upstream := porttest.Free(t, 5), backend(t, "up")
 	manifests, guardrails := copyTeams(t, p[0], upstream)
-	s := &served{t: t, dir: manifests, clear: p[0], tls: p[1], admin: p[2], health: p[3], errs: &text{}, code: make(chan int, 1)}
-	s.args = []string{"chancery", "serve", s.dir, "--policies", guardrails, "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(s.health),
-		"--admin-port", strconv.Itoa(s.admin), "--ready-port", strconv.Itoa(p[4]), "--ads-address", "127.0.0.1:0", "--envoy-concurrency", "1", "--shutdown-grace", "1s", "--policy-log", filepath.Join(t.TempDir(), "decisions.json")}
+	s := &served{t: t, dir: manifests, clear: p[0], tls: p[1], admin: p[2], health: p[3], errs: &text{}}
+	s.args = gatewaytest.Ports{Health: s.health, Admin: s.admin, Ready: p[4]}.Args([]string{"serve", s.dir},
+		"--policies", guardrails, "--policy-log", filepath.Join(t.TempDir(), "decisions.json"))
 	s.run()
 	responds := func(host, path string, want int) func() bool {
 		return func() bool { code, _ := s.get(host, path); return code == want }

@@ -1,9 +1,7 @@
 package command
 
 import (
-	"context"
 	"errors"
-	"io"
 	"net/http"
 	"os"
 	"path/filepath"
@@ -21,11 +19,8 @@ func TestUnreadyUntilPoliciesLoad(t *testing.T) {
 	s.stop(nil)
 
 	source, target := filepath.Join(t.TempDir(), "current"), t.TempDir()
-	args := append(s.args, "--policies", source, "--state-dir", t.TempDir())
-	ctx, cancel := context.WithCancelCause(t.Context())
-	s.end = cancel
-	go func() { s.code <- Run(ctx, args, strings.NewReader(""), io.Discard, s.errs) }()
-	defer s.stop(nil)
+	s.args = append(s.args, "--policies", source, "--state-dir", t.TempDir())
+	s.launch()
 	testenv.Eventually(t, "the health server", func() bool { return s.probe("check_ready") != 0 })
 	if s.probe("check_ready") == http.StatusOK || !strings.Contains(s.errs.String(), "cannot load --policies") {
 		t.Fatalf("ready without policies, or no reason in the log:\n%s", s.errs)

@@ -1,7 +1,6 @@
 package command
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -21,6 +20,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/demo"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -33,23 +33,7 @@ func certificate(t *testing.T, dir string) {
 	}
 }
 
-// text is a buffer that one goroutine fills while another reads.
-type text struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (x *text) Write(p []byte) (int, error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.b.Write(p)
-}
-
-func (x *text) String() string {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.b.String()
-}
+type text = gatewaytest.Log
 
 // served is one running `chancery serve` with a real Envoy.
 type served struct {
@@ -60,8 +44,7 @@ type served struct {
 	admin      int
 	args       []string
 	errs       *text
-	end        context.CancelCauseFunc
-	code       chan int
+	process    *gatewaytest.Process
 }
 
 // backend starts a server that responds with its name.
@@ -85,77 +68,38 @@ func start(t *testing.T, manifests map[string]string) *served {
 	testenv.Envoy(t)
 	quiet(t)
 	p := porttest.Free(t, 5)
-	s := &served{t: t, dir: t.TempDir(), clear: p[0], tls: p[1], admin: p[2], health: p[3], errs: &text{}, code: make(chan int, 1)}
+	s := &served{t: t, dir: t.TempDir(), clear: p[0], tls: p[1], admin: p[2], health: p[3], errs: &text{}}
 	for name, content := range manifests {
 		s.write(name, content)
 	}
 	certificate(t, s.dir)
-	s.args = []string{"chancery", "serve", s.dir, "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(s.health),
-		"--admin-port", strconv.Itoa(s.admin), "--ready-port", strconv.Itoa(p[4]), "--ads-address", "127.0.0.1:0", "--envoy-concurrency", "1", "--shutdown-grace", "5s"}
+	s.args = gatewaytest.Ports{Health: s.health, Admin: s.admin, Ready: p[4]}.Args([]string{"serve", s.dir}, "--shutdown-grace", "5s")
 	s.run()
 	return s
 }
 
+// launch starts the program, and does not wait until it is ready.
+func (s *served) launch() { s.process = gatewaytest.Run(s.t, Run, s.args, io.Discard, s.errs) }
+
 func (s *served) run() {
 	s.t.Helper()
-	ctx, cancel := context.WithCancelCause(context.Background())
-	s.end = cancel
-	ended := make(chan struct{})
-	go func() {
-		code := Run(ctx, s.args, strings.NewReader(""), io.Discard, s.errs)
-		close(ended)
-		s.code <- code
-	}()
-	s.t.Cleanup(func() {
-		cancel(nil)
-		<-ended // It writes to the state directory during shutdown.
-		if s.t.Failed() {
-			s.t.Logf("standard error:\n%s", s.errs.String())
-		}
-	})
-	testenv.Eventually(s.t, "ready", func() bool {
-		select {
-		case code := <-s.code:
-			s.t.Fatalf("ended with %d before it was ready", code)
-		default:
-		}
-		return s.probe("check_ready") == http.StatusOK
-	})
+	s.launch()
+	gatewaytest.AwaitReady(s.t, s.health)
 }
 
 // stop ends it and returns the exit code.
 func (s *served) stop(cause error) int {
 	s.t.Helper()
-	s.end(cause)
-	select {
-	case code := <-s.code:
-		return code
-	case <-time.After(2 * time.Minute):
-		s.t.Fatal("serve does not end")
-		return -1
-	}
+	return s.process.StopWithCause(cause)
 }
 
 func (s *served) write(name, content string) {
 	s.t.Helper()
 	content = strings.NewReplacer("PORT_CLEAR", strconv.Itoa(s.clear), "PORT_TLS", strconv.Itoa(s.tls)).Replace(content)
-	temp := filepath.Join(s.dir, "."+name+".new")
-	if err := os.WriteFile(temp, []byte(content), 0o600); err != nil {
-		s.t.Fatal(err)
-	}
-	if err := os.Rename(temp, filepath.Join(s.dir, name)); err != nil {
-		s.t.Fatal(err)
-	}
+	gatewaytest.WriteManifest(s.t, s.dir, name, content)
 }
 
-func (s *served) probe(name string) int {
-	resp, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/%s", s.health, name))
-	if err != nil {
-		return 0
-	}
-	defer resp.Body.Close()
-	return resp.StatusCode
-}
+func (s *served) probe(name string) int { return gatewaytest.Probe(s.health, name) }
 
 // get sends Envoy a clear-text request for a host.
 func (s *served) get(host, path string) (status int, body string) {
@@ -359,8 +303,7 @@ func TestServe(t *testing.T) {
 		}
 	})
 	t.Run("port in use", func(t *testing.T) {
-		args := append([]string{}, s.args[1:]...)
-		code, _, errs := call(t, "", args...)
+		code, _, errs := call(t, "", s.args...)
 		if code != exitUsage || !strings.Contains(errs, "is in use by another program") || !strings.Contains(errs, "--health-port") {
 			t.Errorf("exit code %d: %s", code, errs)
 		}
@@ -410,27 +353,23 @@ func TestServeRestarts(t *testing.T) {
 	s.stop(supervisor.ErrHurry)
 }
 
+func launchWithoutEnvoy(t *testing.T, args ...string) *served {
+	s := &served{t: t, health: porttest.Free(t, 1)[0], errs: &text{}}
+	s.args = append([]string{"serve", "--envoy", "none", "--ads-address", "127.0.0.1:0", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(s.health)}, args...)
+	s.launch()
+	return s
+}
+
 func TestServeWithoutEnvoy(t *testing.T) {
 	quiet(t)
 	dir := t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte(working+brokenMapping), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	health := porttest.Free(t, 1)[0]
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	var errs text
-	code := make(chan int, 1)
-	go func() {
-		code <- Run(ctx, []string{"chancery", "serve", "--envoy", "none", "--log-format", "json", "--ads-address", "127.0.0.1:0", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(health), dir}, strings.NewReader(""), io.Discard, &errs)
-	}()
-	s := &served{t: t, health: health}
+	s := launchWithoutEnvoy(t, dir, "--log-format", "json")
 	testenv.Eventually(t, "ready", func() bool { return s.probe("check_ready") == http.StatusOK })
-	testenv.Eventually(t, "the diagnostic is a log record", func() bool { return strings.Contains(errs.String(), `"msg":"finding","code":"CH-`) })
-	cancel()
-	if c := <-code; c != exitOK {
-		t.Errorf("exit code %d: %s", c, errs.String())
-	}
+	testenv.Eventually(t, "the diagnostic is a log record", func() bool { return strings.Contains(s.errs.String(), `"msg":"finding","code":"CH-`) })
+	s.process.StopCleanly()
 }
 
 // Without usable input, serve is alive but not ready, and reports the reason.
@@ -440,21 +379,10 @@ func TestServeWithoutUsableInput(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("a: [\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
-	health := porttest.Free(t, 1)[0]
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	var errs text
-	code := make(chan int, 1)
-	go func() {
-		code <- Run(ctx, []string{"chancery", "serve", "--envoy", "none", "--ads-address", "127.0.0.1:0", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(health), dir}, strings.NewReader(""), io.Discard, &errs)
-	}()
-	s := &served{t: t, health: health}
-	testenv.Eventually(t, "the diagnostic is printed", func() bool { return strings.Contains(errs.String(), "a.yaml:") })
+	s := launchWithoutEnvoy(t, dir)
+	testenv.Eventually(t, "the diagnostic is printed", func() bool { return strings.Contains(s.errs.String(), "a.yaml:") })
 	if s.probe("check_alive") != http.StatusOK || s.probe("check_ready") != http.StatusServiceUnavailable {
 		t.Errorf("check_alive %d, check_ready %d", s.probe("check_alive"), s.probe("check_ready"))
 	}
-	cancel()
-	if c := <-code; c != exitOK {
-		t.Errorf("exit code %d: %s", c, errs.String())
-	}
+	s.process.StopCleanly()
 }

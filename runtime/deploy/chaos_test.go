@@ -260,7 +260,7 @@ func TestChaosChangesNothing(t *testing.T) {
 	var first int
 	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool {
 		pid := leader(t, client, "edge")
-		first = slices.IndexFunc(pods, func(p *chaosPod) bool { return p.process.Process.Pid == pid })
+		first = slices.IndexFunc(pods, func(p *chaosPod) bool { return p.process.PID() == pid })
 		return first >= 0
 	})
 	replaced, restarted := pods[first], pods[1-first]
@@ -280,7 +280,7 @@ func TestChaosChangesNothing(t *testing.T) {
 	stopTraffic[first] = replaced.sendTraffic()
 	kubetest.Eventually(t, waitTimeout, "another leader", func(context.Context) bool {
 		pid := leader(t, client, "edge")
-		return pid == restarted.process.Process.Pid || pid == replaced.process.Process.Pid
+		return pid == restarted.process.PID() || pid == replaced.process.PID()
 	})
 
 	t.Log("The other process crashes. Its successor serves the stored configuration during errors.")

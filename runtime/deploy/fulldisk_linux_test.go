@@ -13,7 +13,7 @@ import (
 
 // fillDisk makes every write of the program to a file fail. As on a full disk, it can still create and remove files.
 func (g *gateway) fillDisk() (free func()) {
-	pid := g.process.Process.Pid
+	pid := g.process.PID()
 	var before unix.Rlimit
 	if err := unix.Prlimit(pid, unix.RLIMIT_FSIZE, nil, &before); err != nil {
 		g.t.Fatal(err)

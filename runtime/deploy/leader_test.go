@@ -103,7 +103,7 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	kubetest.Eventually(t, waitTimeout, "a leader", func(context.Context) bool {
 		pid := leader(t, client, ns)
 		for i, g := range replicas {
-			if g.process.Process.Pid == pid {
+			if g.process.PID() == pid {
 				one, other = g, replicas[1-i]
 			}
 		}
@@ -123,8 +123,8 @@ func TestLeaderIsKilledAndTheOtherTakesOver(t *testing.T) {
 	kubetest.Eventually(t, waitTimeout, "the other replica becomes the leader and writes the status", func(context.Context) bool { return statusChanges.of("orphan") == 1 })
 	took := time.Since(begun)
 	t.Logf("a Mapping made after the leader's death is live after %s and has a status after %s", live.Round(time.Millisecond), took.Round(time.Millisecond))
-	if pid := leader(t, client, ns); pid != other.process.Process.Pid {
-		t.Errorf("process %d leads, not %d", pid, other.process.Process.Pid)
+	if pid := leader(t, client, ns); pid != other.process.PID() {
+		t.Errorf("process %d leads, not %d", pid, other.process.PID())
 	}
 	for _, g := range replicas {
 		testenv.AwaitMore(t, 100, "requests under the new leader", g.requests.Load)

@@ -16,9 +16,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
-	"syscall"
 	"testing"
 	"time"
 
@@ -30,6 +28,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/command"
 	"github.com/chancery-gateway/chancery/runtime/deploy"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -61,23 +60,7 @@ func exitWithParent() {
 	os.Exit(1)
 }
 
-// buffer is written by the program while the test reads.
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
-
-func (x *buffer) Write(p []byte) (int, error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.b.Write(p)
-}
-
-func (x *buffer) String() string {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.b.String()
-}
+type buffer = gatewaytest.Log
 
 // waitTimeout is the timeout for expected events.
 const waitTimeout = 2 * time.Minute
@@ -95,13 +78,12 @@ type gateway struct {
 	env          []string
 	log          *buffer
 	stdout       io.Writer // nil discards Envoy's access log
-	process      *exec.Cmd
+	process      *gatewaytest.Process
 	requests     atomic.Int64 // sent by traffic
 }
 
 // entrypoint runs the program over the cluster, as the user of the configuration, until the test ends. Its Envoy listens
 // on port, which a Listener of the caller's names.
-// Envoy has one worker, because several would each apply an update at their own time.
 func entrypoint(t testing.TB, config *rest.Config, port int, args ...string) *gateway {
 	t.Helper()
 	g := newGateway(t, config, port, args...)
@@ -115,9 +97,8 @@ func newGateway(t testing.TB, config *rest.Config, port int, args ...string) *ga
 	testenv.Envoy(t)
 	p := porttest.Free(t, 4)
 	g := &gateway{t: t, host: "127.0.0.1", port: port, health: p[0], admin: p[1], state: t.TempDir(), log: &buffer{}}
-	g.args = append([]string{"entrypoint", "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(g.health),
-		"--admin-port", strconv.Itoa(p[1]), "--ready-port", strconv.Itoa(p[2]), "--ads-address", fmt.Sprintf("127.0.0.1:%d", p[3]), "--envoy-concurrency", "1",
-		"--shutdown-grace", "1s", "--state-dir", g.state}, args...)
+	ports := gatewaytest.Ports{Health: g.health, Admin: g.admin, Ready: p[2], ADS: p[3]}
+	g.args = append(ports.Args([]string{"entrypoint"}, "--state-dir", g.state), args...)
 	for i, arg := range args {
 		if arg == "--bind-address" {
 			g.host = args[i+1]
@@ -127,10 +108,7 @@ func newGateway(t testing.TB, config *rest.Config, port int, args ...string) *ga
 	g.env = []string{asProgram + "=1", "GOGC=", "KUBECONFIG=" + kubetest.Kubeconfig(t, config)}
 	t.Cleanup(func() {
 		g.stop()
-		if t.Failed() {
-			text := g.log.String()
-			t.Logf("log:\n%s", text[max(0, len(text)-8000):])
-		}
+		gatewaytest.PrintIfFailed(t, g.log.String())
 	})
 	return g
 }
@@ -138,30 +116,18 @@ func newGateway(t testing.TB, config *rest.Config, port int, args ...string) *ga
 // start starts the program.
 func (g *gateway) start() {
 	g.t.Helper()
-	g.process = exec.Command(cmp.Or(g.program, os.Args[0]), g.args...)
-	g.process.Env = append(os.Environ(), g.env...)
-	g.process.Stdout, g.process.Stderr = g.stdout, g.log
-	if err := g.process.Start(); err != nil {
-		g.t.Fatal(err)
-	}
+	cmd := exec.Command(cmp.Or(g.program, os.Args[0]), g.args...)
+	cmd.Env = append(os.Environ(), g.env...)
+	cmd.Stdout = g.stdout
+	cmd.Stderr = g.log
+	g.process = gatewaytest.Exec(g.t, cmd)
 }
 
 // stop shuts the program down gracefully.
 func (g *gateway) stop() {
-	if g.process == nil {
-		return
+	if g.process != nil {
+		g.process.Stop()
 	}
-	_ = g.process.Process.Signal(syscall.SIGTERM) // it may have ended by itself
-	late := time.AfterFunc(waitTimeout, func() {
-		g.t.Error("the program does not end")
-		_ = g.process.Process.Kill()
-	})
-	_ = g.process.Wait() // by a signal, in most cases
-	late.Stop()
-	if code := g.process.ProcessState.ExitCode(); code == 66 {
-		g.t.Error("the race detector found something; the log has it")
-	}
-	g.process = nil
 }
 
 // restart waits until a new process serves the first configuration that it has compiled. It removes the stored configuration,
@@ -180,19 +146,12 @@ func (g *gateway) restart() {
 }
 
 // kill ends the program without warning.
-func (g *gateway) kill() {
-	g.t.Helper()
-	if err := g.process.Process.Kill(); err != nil {
-		g.t.Fatal(err)
-	}
-	_ = g.process.Wait()
-	g.process = nil
-}
+func (g *gateway) kill() { g.process.Kill() }
 
 // memory returns the resident megabytes of the program, without its Envoy.
 func (g *gateway) memory() int {
 	g.t.Helper()
-	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.process.Process.Pid))
+	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", g.process.PID()))
 	if err != nil {
 		g.t.Skip(err)
 	}
@@ -207,14 +166,7 @@ func (g *gateway) memory() int {
 // ready waits until requests are answered.
 func (g *gateway) ready() {
 	g.t.Helper()
-	kubetest.Eventually(g.t, waitTimeout, "ready", func(context.Context) bool {
-		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", g.health))
-		if err != nil {
-			return false
-		}
-		r.Body.Close()
-		return r.StatusCode == http.StatusOK
-	})
+	gatewaytest.AwaitReady(g.t, g.health)
 }
 
 // get requests a path from Envoy and returns the status and body.

@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
 	core "k8s.io/api/core/v1"
@@ -167,9 +166,7 @@ func TestSplitMode(t *testing.T) {
 	contains(health, "/metrics", "\nchancery_envoy_restarts 0")
 
 	t.Log("During the shutdown delay, it is unready, accepts connections and receives updates.")
-	if err := proxy.process.Process.Signal(syscall.SIGTERM); err != nil {
-		t.Fatal(err)
-	}
+	proxy.process.Interrupt()
 	health.awaitResponse("/ambassador/v0/check_ready", 503, "Chancery is shutting down")
 	route("third", web.URL)
 	proxy.awaitResponse("/third/", 200, "web")

@@ -58,7 +58,7 @@ type podUsage struct{ chancery, envoys processUsage }
 
 func (g *gateway) usage() (u podUsage) {
 	g.t.Helper()
-	own := strconv.Itoa(g.process.Process.Pid)
+	own := strconv.Itoa(g.process.PID())
 	files, _ := filepath.Glob("/proc/[0-9]*/stat") // the pattern is valid
 	for _, file := range files {
 		text, err := os.ReadFile(file)
@@ -73,7 +73,7 @@ func (g *gateway) usage() (u podUsage) {
 		sum := &u.envoys
 		if filepath.Base(filepath.Dir(file)) == own {
 			sum = &u.chancery
-		} else if number(4) != g.process.Process.Pid {
+		} else if number(4) != g.process.PID() {
 			continue
 		}
 		sum.cpu += time.Duration(number(14)+number(15)) * 10 * time.Millisecond

@@ -51,8 +51,7 @@ func (s *brakeSite) start(t *testing.T, routes string, args ...string) {
 
 // restart starts a new process with the same manifests and state directory.
 func (s *brakeSite) restart() {
-	s.end()
-	s.code <- <-s.code
+	s.process.Stop()
 	s.run(s.args...)
 	testenv.Eventually(s.t, "the first compile", func() bool { return strings.Contains(s.page("/metrics?envoy=false"), "chancery_config_stale 0") })
 }

@@ -12,7 +12,6 @@ import (
 	"os"
 	"os/exec"
 	"os/signal"
-	"strconv"
 	"strings"
 	"sync"
 	"syscall"
@@ -20,6 +19,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -37,11 +37,10 @@ func TestMain(m *testing.M) {
 // gatewayProcess is a gateway that runs as a separate process, and whose Envoy outlives it.
 type gatewayProcess struct {
 	*gateway
-	args    []string
-	state   string // the directory
-	ads     int    // the port
-	process *exec.Cmd
-	output  *os.File // no pipe, which the Envoy that outlives the program would hold
+	args   []string
+	state  string   // the directory
+	ads    int      // the port
+	output *os.File // no pipe, which the Envoy that outlives the program would hold
 }
 
 func startGatewayProcess(t *testing.T, files map[string]string) *gatewayProcess {
@@ -58,18 +57,12 @@ func startGatewayProcess(t *testing.T, files map[string]string) *gatewayProcess 
 	}
 	m.state = t.TempDir()
 	t.Cleanup(m.expectNoEnvoyRemains)
-	m.args = []string{"serve", m.dir, "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(m.health), "--admin-port", strconv.Itoa(m.admin),
-		"--ready-port", strconv.Itoa(p[2]), "--ads-address", fmt.Sprint("127.0.0.1:", p[3]), "--envoy-concurrency", "2", "--shutdown-grace", "1s",
-		"--state-dir", m.state, "--envoy", envoy, "--envoy-outlives"}
+	ports := gatewaytest.Ports{Health: m.health, Admin: m.admin, Ready: p[2], ADS: m.ads}
+	m.args = ports.Args([]string{"serve", m.dir}, "--envoy-concurrency", "2", "--state-dir", m.state, "--envoy", envoy, "--envoy-outlives")
 	m.launch()
 	t.Cleanup(func() {
-		if err := m.shutDown(); err != nil {
-			t.Errorf("the program ends with %v", err)
-		}
-		if t.Failed() {
-			text := m.logText()
-			t.Logf("log:\n%s", text[max(0, len(text)-12000):])
-		}
+		m.process.StopCleanly()
+		gatewaytest.PrintIfFailed(t, m.logText())
 	})
 	m.ready()
 	return m
@@ -81,12 +74,10 @@ func (m *gatewayProcess) launch() {
 	if err != nil {
 		m.t.Fatal(err)
 	}
-	m.process = exec.Command(self, m.args...)
-	m.process.Env = append(os.Environ(), "CHANCERY_TEST_PROGRAM=1")
-	m.process.Stderr = m.output
-	if err := m.process.Start(); err != nil {
-		m.t.Fatal(err)
-	}
+	cmd := exec.Command(self, m.args...)
+	cmd.Env = append(os.Environ(), "CHANCERY_TEST_PROGRAM=1")
+	cmd.Stderr = m.output
+	m.process = gatewaytest.Exec(m.t, cmd)
 }
 
 // logText returns the log of all runs.
@@ -99,32 +90,8 @@ func (m *gatewayProcess) logText() string {
 	return string(text)
 }
 
-func (m *gatewayProcess) ready() {
-	m.t.Helper()
-	testenv.Eventually(m.t, "ready", func() bool {
-		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", m.health))
-		if err != nil {
-			return false
-		}
-		r.Body.Close()
-		return r.StatusCode == http.StatusOK
-	})
-}
-
-// shutDown ends the program gracefully, unless it has already ended in that way.
-func (m *gatewayProcess) shutDown() error {
-	if state := m.process.ProcessState; state != nil && state.Success() {
-		return nil
-	}
-	_ = m.process.Process.Signal(syscall.SIGTERM) // Wait reports an earlier exit.
-	return m.process.Wait()
-}
-
 // kill ends the program without a warning.
-func (m *gatewayProcess) kill() {
-	m.process.Process.Kill()
-	m.process.Wait() // by the signal
-}
+func (m *gatewayProcess) kill() { m.process.Kill() }
 
 // killAndRestart kills the program and starts it again.
 func (m *gatewayProcess) killAndRestart(pause time.Duration) {

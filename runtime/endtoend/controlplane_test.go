@@ -132,8 +132,7 @@ func TestSecretsGoOnlyToTheSupervisedEnvoy(t *testing.T) {
 		t.Error("/config_dump does not redact the xDS credential")
 	}
 
-	m.process.Process.Kill()
-	m.process.Wait()
+	m.kill()
 	m.write("secret.yaml", ca.secret("tls", "renewed.test", "a.test"))
 	m.launch()
 	m.ready()

@@ -272,8 +272,7 @@ func TestCustomRouteAdmitsNoMoreThanHandWrittenOneOnEnvoy(t *testing.T) {
 				marker := fmt.Sprintf("blog.test/step-%02d", step) // It shows when Envoy has the step's configuration.
 				restarts := step == 6
 				if restarts {
-					g.end()
-					g.code <- <-g.code
+					g.process.Stop()
 				}
 				g.write("site.yaml", objects+s.route("blog/step", marker, ""))
 				if restarts {

@@ -16,12 +16,12 @@ func (m *gatewayProcess) disconnect() int {
 	if len(ends) == 0 {
 		return 0
 	}
-	process, err := unix.PidfdOpen(m.process.Process.Pid, 0)
+	process, err := unix.PidfdOpen(m.process.PID(), 0)
 	if err != nil {
 		m.t.Fatalf("open the program's process: %v", err)
 	}
 	defer unix.Close(process)
-	found, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", m.process.Process.Pid))
+	found, _ := filepath.Glob(fmt.Sprintf("/proc/%d/fd/*", m.process.PID()))
 	broken := 0
 	for _, path := range found {
 		target, err := os.Readlink(path)

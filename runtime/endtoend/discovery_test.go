@@ -64,8 +64,7 @@ func TestDiscoveredGuardsWaitForAndOutlastTheIssuer(t *testing.T) {
 
 	// The stored xDS resources lack this audience, so the document must come from its own file.
 	isUp.Store(false)
-	g.end()
-	g.code <- <-g.code
+	g.process.Stop()
 	g.write("policy.yaml", policies("restarted", ""))
 	g.run()
 	awaitGuards("restarted")

@@ -3,7 +3,6 @@
 package endtoend
 
 import (
-	"bytes"
 	"context"
 	"crypto/tls"
 	"crypto/x509"
@@ -16,28 +15,26 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
 
 // gateway is one running `chancery serve` over a directory.
 type gateway struct {
-	t      testing.TB
-	dir    string
-	state  string
-	health int
-	admin  int
-	log    *buffer
-	end    context.CancelFunc
-	code   chan int
+	t       testing.TB
+	dir     string
+	state   string
+	health  int
+	admin   int
+	log     *buffer
+	process *gatewaytest.Process
 	// source replaces "serve DIR". stdout has the access log if that is the structured one.
 	source   []string
 	stdout   buffer
@@ -46,26 +43,9 @@ type gateway struct {
 	keepsAccessLog bool
 }
 
-// buffer is written by the program while the test reads.
-type buffer struct {
-	mu sync.Mutex
-	b  bytes.Buffer
-}
+type buffer = gatewaytest.Log
 
-func (x *buffer) Write(p []byte) (int, error) {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.b.Write(p)
-}
-
-func (x *buffer) String() string {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	return x.b.String()
-}
-
-// start serves a new directory with these files and additional arguments, and waits until Chancery is ready. Envoy has one
-// worker, because several would each apply an update at their own time.
+// start serves a new directory with these files and additional arguments, and waits until Chancery is ready.
 func start(t testing.TB, files map[string]string, more ...string) *gateway {
 	t.Helper()
 	testenv.Envoy(t)
@@ -79,13 +59,10 @@ func start(t testing.TB, files map[string]string, more ...string) *gateway {
 
 // run starts a process and waits until it is ready.
 func (g *gateway) run(more ...string) {
-	t := g.t
-	t.Helper()
-	p, code := porttest.Free(t, 3), make(chan int, 1)
-	g.health, g.admin, g.code = p[0], p[1], code
-	args := []string{"--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(g.health),
-		"--admin-port", strconv.Itoa(g.admin), "--ready-port", strconv.Itoa(p[2]), "--ads-address", "127.0.0.1:0", "--envoy-concurrency", "1",
-		"--shutdown-grace", "1s", "--state-dir", g.state}
+	g.t.Helper()
+	p := porttest.Free(g.t, 3)
+	g.health = p[0]
+	g.admin = p[1]
 	source, stdout := g.source, io.Discard
 	if source == nil {
 		source = []string{"serve", g.dir}
@@ -93,42 +70,23 @@ func (g *gateway) run(more ...string) {
 	if g.keepsAccessLog || slices.Contains(more, "--traffic-attribution") {
 		stdout = &g.stdout
 	}
-	args = slices.Concat([]string{"chancery"}, source, args, more)
-	ctx, cancel := context.WithCancel(context.Background())
-	g.end = cancel
-	go func() { code <- command.Run(ctx, args, strings.NewReader(""), stdout, g.log) }()
-	t.Cleanup(func() {
-		cancel()
-		select {
-		case <-code:
-		case <-time.After(2 * time.Minute):
-			t.Error("the program does not end")
-		}
-		if t.Failed() {
-			text := g.log.String()
-			t.Logf("log:\n%s", text[max(0, len(text)-8000):])
-		}
-	})
-	testenv.Eventually(t, "ready", func() bool {
-		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", g.health))
-		if err != nil {
-			return false
-		}
-		r.Body.Close()
-		return r.StatusCode == http.StatusOK
-	})
+	args := gatewaytest.Ports{Health: g.health, Admin: g.admin, Ready: p[2]}.Args(source, "--state-dir", g.state)
+	g.process = gatewaytest.Run(g.t, command.Run, append(args, more...), stdout, g.log)
+	g.ready()
 }
+
+func (g *gateway) ready() {
+	g.t.Helper()
+	gatewaytest.AwaitReady(g.t, g.health)
+}
+
+// end begins the shutdown, and does not wait for it.
+func (g *gateway) end() { g.process.Interrupt() }
 
 // write replaces a file atomically, as an editor does.
 func (g *gateway) write(name, content string) {
 	g.t.Helper()
-	temp := filepath.Join(g.dir, "."+name+".new")
-	if err := os.WriteFile(temp, []byte(content), 0o600); err != nil {
-		g.t.Fatal(err)
-	}
-	if err := os.Rename(temp, filepath.Join(g.dir, name)); err != nil {
-		g.t.Fatal(err)
-	}
+	gatewaytest.WriteManifest(g.t, g.dir, name, content)
 }
 
 func (g *gateway) remove(name string) {

@@ -135,8 +135,7 @@ func TestGeneratedGuardFailsClosed(t *testing.T) {
 				}
 			}
 			restart := func() {
-				g.end()
-				g.code <- <-g.code
+				g.process.Stop()
 				g.run(flags...)
 			}
 			failed := []int{503}

@@ -1,20 +1,19 @@
 package endtoend
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
 	"os"
 	"path/filepath"
-	"strconv"
 	"strings"
 	"syscall"
 	"testing"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -58,17 +57,13 @@ func TestAliveAndReady(t *testing.T) {
 	}
 	p := porttest.Free(t, 4)
 	b := newBackend(t, "b", nil)
-	g := &gateway{t: t, dir: t.TempDir(), health: p[0], admin: p[1], log: &buffer{}, code: make(chan int, 1)}
+	g := &gateway{t: t, dir: t.TempDir(), health: p[0], admin: p[1], log: &buffer{}}
 	g.write("base.yaml", join(object("Listener", "l", fmt.Sprintf("port: %d, protocol: HTTP, securityModel: XFP, hostBinding: {namespace: {from: ALL}}", p[2])),
 		object("Host", "h", `hostname: "*", requestPolicy: {insecure: {action: Route}}`),
 		object("Mapping", "m", fmt.Sprintf(`hostname: "*", prefix: /, service: "127.0.0.1:%d", timeout_ms: 60000`, b.port))))
-	ctx, end := context.WithCancel(context.Background())
-	defer end()
-	go func() {
-		g.code <- command.Run(ctx, []string{"chancery", "serve", g.dir, "--bind-address", "127.0.0.1", "--health-address", "127.0.0.1", "--health-port", strconv.Itoa(g.health),
-			"--admin-port", strconv.Itoa(g.admin), "--ready-port", strconv.Itoa(p[3]), "--ads-address", "127.0.0.1:0", "--envoy-concurrency", "1", "--envoy", script,
-			"--drain-time", "60s", "--shutdown-grace", "50s", "--state-dir", t.TempDir()}, strings.NewReader(""), io.Discard, g.log)
-	}()
+	ports := gatewaytest.Ports{Health: g.health, Admin: g.admin, Ready: p[3]}
+	args := ports.Args([]string{"serve", g.dir}, "--envoy", script, "--drain-time", "60s", "--shutdown-grace", "50s", "--state-dir", t.TempDir())
+	g.process = gatewaytest.Run(t, command.Run, args, io.Discard, g.log)
 	is := func(alive, ready int, why string) func() bool {
 		return func() bool {
 			a, _ := g.probeOf("alive")
@@ -135,7 +130,7 @@ func TestAliveAndReady(t *testing.T) {
 	}
 	io.Copy(io.Discard, r.Body)
 	r.Body.Close()
-	end()
+	g.end()
 	testenv.Eventually(t, "not ready, with the reason", is(200, 503, "shutting down"))
 	testenv.Eventually(t, "Envoy's own check fails", func() bool {
 		r, err := http.Get(fmt.Sprintf("http://127.0.0.1:%d/ready", p[3]))
@@ -160,14 +155,7 @@ func TestAliveAndReady(t *testing.T) {
 	case <-time.After(2 * time.Minute):
 		t.Error("the request in flight never ends")
 	}
-	select {
-	case code := <-g.code:
-		if code != 0 {
-			t.Errorf("the program ends with %d", code)
-		}
-	case <-time.After(2 * time.Minute):
-		t.Fatal("the program does not end")
-	}
+	g.process.StopCleanly()
 	if text := g.log.String(); strings.Contains(text, "killing it") {
 		t.Errorf("log:\n%s", text)
 	}

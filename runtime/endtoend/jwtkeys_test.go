@@ -79,8 +79,7 @@ func TestFetchedKeysRotateAndOutlastTheIssuer(t *testing.T) {
 	s.await("/api", 200, bearer(second, "edited")...)
 
 	// The stored xDS resources lack this audience, so the keys must come from their own file.
-	g.end()
-	g.code <- <-g.code
+	g.process.Stop()
 	g.write("policy.yaml", policy("restarted"))
 	g.run()
 	s.await("/api", 200, bearer(second, "restarted")...)

@@ -56,9 +56,7 @@ func TestShutdownBeforeAdoptionStopsEnvoy(t *testing.T) {
 	if plainStatus(m.admin, "/server_info") != 200 {
 		t.Fatal("Envoy did not outlive the first run")
 	}
-	if err := m.shutDown(); err != nil {
-		t.Fatal(err)
-	}
+	m.process.StopCleanly()
 	if plainStatus(m.admin, "/server_info") != 0 {
 		t.Error("Envoy still runs")
 	}

@@ -2,7 +2,6 @@ package endtoend
 
 import (
 	"bytes"
-	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
@@ -22,6 +21,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/supervisor"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -243,7 +243,6 @@ func (p *parity) commands(permissive, policies, module string) {
 
 // server starts a new process, compares its diagnostics, and calls then while it still runs.
 func (p *parity) server(then func(), args ...string) {
-	ctx, cancel := context.WithCancelCause(p.t.Context())
 	// A child that another test forks holds the earlier server's socket until it calls exec.
 	testenv.Eventually(p.t, "the health port is free", func() bool {
 		c, err := net.Dial("tcp", p.health)
@@ -252,12 +251,10 @@ func (p *parity) server(then func(), args ...string) {
 		}
 		return errors.Is(err, syscall.ECONNREFUSED)
 	})
-	log, done := &buffer{}, make(chan int, 1)
-	go func() {
-		done <- command.Run(ctx, slices.Concat([]string{"chancery"}, args, p.flags, []string{"--shutdown-grace", "10ms"}), strings.NewReader(""), io.Discard, log)
-	}()
-	defer func() { cancel(supervisor.ErrHurry); <-done }()
-	testenv.Eventually(p.t, args[0]+" publishes", func() bool { return len(done) > 0 || strings.Contains(log.String(), "configuration published") })
+	log := &buffer{}
+	process := gatewaytest.Run(p.t, command.Run, slices.Concat(args, p.flags, []string{"--shutdown-grace", "10ms"}), io.Discard, log)
+	defer process.StopWithCause(supervisor.ErrHurry)
+	testenv.Eventually(p.t, args[0]+" publishes", func() bool { return strings.Contains(log.String(), "configuration published") })
 	text, err := fetch("http://"+p.health+"/ambassador/v0/diag/?json=true", nil)
 	if err != nil {
 		p.t.Fatalf("%v\n%s", err, log)

@@ -137,8 +137,7 @@ func TestPasswordsWhileChanceryRestarts(t *testing.T) {
 	s := guardedSite{t, porttest.Free(t, 2)}
 	m := startGatewayProcess(t, passwordFiles(t, s))
 	s.await("/salted", 200, basicLogin("ann", "first")...)
-	m.process.Process.Kill()
-	m.process.Wait()
+	m.kill()
 	s.awaitWithoutVerifier()
 	m.launch()
 	testenv.Eventually(t, "Envoy is adopted", func() bool { return strings.Contains(m.logText(), "adopted the Envoy") })

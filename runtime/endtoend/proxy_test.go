@@ -1,6 +1,7 @@
 package endtoend
 
 import (
+	"context"
 	"fmt"
 	"io"
 	"path/filepath"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -23,16 +25,7 @@ func TestProxy(t *testing.T) {
 		put(t, filepath.Join(dir, flag), content)
 		files = append(files, "--"+flag, filepath.Join(dir, flag))
 	}
-	log, code := &buffer{}, make(chan int)
-	args := strings.Fields(fmt.Sprintf("chancery proxy localhost:%d --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d --envoy-concurrency 1 --shutdown-grace 0s", xds, health, admin, p[4]))
-	go func() {
-		code <- command.Run(t.Context(), append(args, files...), strings.NewReader(""), io.Discard, log)
-	}()
-	t.Cleanup(func() {
-		if got := <-code; got != 0 || t.Failed() {
-			t.Errorf("the proxy exits with %d:\n%s", got, log)
-		}
-	})
+	runProxy(t, gatewaytest.Ports{Health: health, Admin: admin, Ready: p[4], ADS: xds}, files...)
 	await := func(port int, path string, want int, headers ...string) {
 		t.Helper()
 		testenv.Eventually(t, fmt.Sprint(path, " returns ", want), func() bool {
@@ -77,4 +70,13 @@ func TestProxy(t *testing.T) {
 
 	g.write("module.yaml", inPlatformNamespace(object("Module", "ambassador", "config: {regex_max_size: 5000}")))
 	testenv.Eventually(t, "the need for a restart is reported", func() bool { return strings.Contains(g.log.String(), "CH-RUN-001") })
+}
+
+// runProxy runs `chancery proxy` until the test ends. Its control plane listens on the ADS port.
+func runProxy(t *testing.T, p gatewaytest.Ports, more ...string) {
+	args := strings.Fields(fmt.Sprintf("proxy localhost:%d --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d "+
+		"--envoy-concurrency 1 --shutdown-grace 0s", p.ADS, p.Health, p.Admin, p.Ready))
+	proxy := gatewaytest.Run(t, command.Run, append(args, more...), io.Discard, &buffer{})
+	context.AfterFunc(t.Context(), proxy.Interrupt) // All proxies of the test shut down at the same time.
+	t.Cleanup(proxy.StopCleanly)
 }

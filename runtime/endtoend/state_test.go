@@ -1,7 +1,6 @@
 package endtoend
 
 import (
-	"context"
 	"crypto/sha256"
 	"crypto/tls"
 	"encoding/hex"
@@ -18,7 +17,6 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -28,6 +26,7 @@ import (
 	"k8s.io/client-go/rest"
 
 	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/kube/kubetest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/statefile"
@@ -152,31 +151,21 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	}
 	address := net.JoinHostPort(host, port)
 	put(t, "input.yaml", []byte(portField.ReplaceAllString(s.input, `"port": `+port)))
-	args := strings.Fields(fmt.Sprintf("chancery %s --state-dir state --policies policies --module-keys keys --bind-address %s "+
-		"--health-address 127.0.0.1 --ads-address 127.0.0.1:0 --envoy-concurrency 1 --shutdown-grace 1s --health-port %d --admin-port %d --ready-port %d",
-		subcommand, host, ports[1], ports[2], ports[3]))
+	own := gatewaytest.Ports{Health: ports[1], Admin: ports[2], Ready: ports[3]}
+	args := own.Args(strings.Fields(subcommand), "--state-dir", "state", "--policies", "policies", "--module-keys", "keys", "--bind-address", host)
 	if s.hasGuards() {
 		args = append(args, "--modules", "modules", "--max-withdrawn-percent", "20")
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	var running sync.WaitGroup
-	defer running.Wait()
-	defer stop()
-	running.Go(func() {
-		command.Run(ctx, append(args, "--envoy", envoy), strings.NewReader(""), io.Discard, log)
-		stop()
-		if t.Failed() {
-			t.Log(log)
-		}
-	})
-	testenv.Eventually(t, "the first compile", func() bool { return ctx.Err() != nil || strings.Contains(log.String(), "configuration published") })
+	process := gatewaytest.Run(t, command.Run, append(args, "--envoy", envoy), io.Discard, log)
+	defer process.Stop()
+	testenv.Eventually(t, "the first compile", func() bool { return strings.Contains(log.String(), "configuration published") })
 	if s.hasGuards() {
-		testenv.Eventually(t, "the Wasm module is held", func() bool { return ctx.Err() != nil || confirmationHint.MatchString(log.String()) })
+		testenv.Eventually(t, "the Wasm module is held", func() bool { return confirmationHint.MatchString(log.String()) })
 	}
 	routes := maps.Clone(releasedRoutes[s.fixture])
 	if _, holdsWidening := routes["/moved/web"]; holdsWidening {
 		testenv.Eventually(t, "the version that widens access is held", func() bool {
-			return ctx.Err() != nil || strings.Contains(log.String(), "shadow.holdWidening is set")
+			return strings.Contains(log.String(), "shadow.holdWidening is set")
 		})
 	}
 	// The issuer is down, so only jwt-keys.json has its keys. Later releases also share them in a Secret.
@@ -190,9 +179,6 @@ func (s *releasedState) serve(envoy, subcommand string) (string, []string) {
 	}
 	for path, want := range routes {
 		testenv.Eventually(t, path, func() bool {
-			if ctx.Err() != nil {
-				t.Fatalf("Chancery exited:\n%s", log)
-			}
 			a, _ := sendRequest(t, http.MethodGet, "http://"+address+path, address, nil)
 			return a.status == want
 		})

@@ -13,9 +13,9 @@ import (
 	"regexp"
 	"slices"
 	"strings"
-	"syscall"
 	"testing"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -138,9 +138,8 @@ func prepareUpgrade(t *testing.T, envoyArgs []string) (u *upgrade, fixture strin
 	u.check(err)
 	m := &gatewayProcess{gateway: &gateway{t: t, dir: t.TempDir(), health: ports[5], admin: ports[6]}, ads: ports[7], state: t.TempDir(), output: output}
 	t.Cleanup(m.expectNoEnvoyRemains)
-	m.args = append([]string{"serve", m.dir, "--state-dir", m.state, "--envoy", u.envoy}, strings.Fields(fmt.Sprintf(
-		"--bind-address 127.0.0.1 --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d --ads-address 127.0.0.1:%d "+
-			"--envoy-concurrency 2 --shutdown-grace 0s --envoy-outlives", m.health, m.admin, u.readyPort, m.ads))...)
+	own := gatewaytest.Ports{Health: m.health, Admin: m.admin, Ready: u.readyPort, ADS: m.ads}
+	m.args = own.Args([]string{"serve", m.dir}, "--state-dir", m.state, "--envoy", u.envoy, "--envoy-concurrency", "2", "--shutdown-grace", "0s", "--envoy-outlives")
 	for name, content := range u.files() {
 		m.write(name, content)
 	}
@@ -226,12 +225,8 @@ func (u *upgrade) serveStoredResources() {
 }
 
 func (u *upgrade) stop() {
-	_ = u.chancery.process.Process.Signal(syscall.SIGTERM)
-	_ = u.chancery.process.Wait()
-	if u.t.Failed() {
-		log := u.chancery.logText()
-		u.t.Logf("log:\n%s", log[max(0, len(log)-8000):])
-	}
+	u.chancery.process.Stop()
+	gatewaytest.PrintIfFailed(u.t, u.chancery.logText())
 }
 
 // awaitUpgrade waits until Envoy has the first compiled configuration, and then an edit of it.

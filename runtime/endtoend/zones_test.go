@@ -2,7 +2,6 @@ package endtoend
 
 import (
 	"fmt"
-	"io"
 	"net/http"
 	"path/filepath"
 	"regexp"
@@ -12,7 +11,7 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"github.com/chancery-gateway/chancery/runtime/command"
+	"github.com/chancery-gateway/chancery/runtime/internal/dev/gatewaytest"
 	"github.com/chancery-gateway/chancery/snapshot/porttest"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 )
@@ -54,21 +53,9 @@ func zoneService(hinted bool, pods ...*zonePod) string {
 
 // startZoneProxy runs `chancery proxy`, and returns the admin port of its Envoy.
 func startZoneProxy(t *testing.T, xdsPort int, more ...string) int {
-	p, log, code := porttest.Free(t, 3), &buffer{}, make(chan int)
-	args := strings.Fields(fmt.Sprintf("chancery proxy localhost:%d --health-address 127.0.0.1 --health-port %d --admin-port %d --ready-port %d "+
-		"--envoy-concurrency 1 --shutdown-grace 0s", xdsPort, p[0], p[1], p[2]))
-	go func() {
-		code <- command.Run(t.Context(), append(args, more...), strings.NewReader(""), io.Discard, log)
-	}()
-	t.Cleanup(func() {
-		if got := <-code; got != 0 || t.Failed() {
-			t.Errorf("the proxy exits with %d:\n%s", got, log)
-		}
-	})
-	testenv.Eventually(t, "the proxy is ready", func() bool {
-		a, err := sendRequest(t, "GET", fmt.Sprintf("http://127.0.0.1:%d/ambassador/v0/check_ready", p[0]), "", nil)
-		return err == nil && a.status == http.StatusOK
-	})
+	p := porttest.Free(t, 3)
+	runProxy(t, gatewaytest.Ports{Health: p[0], Admin: p[1], Ready: p[2], ADS: xdsPort}, more...)
+	gatewaytest.AwaitReady(t, p[0])
 	return p[1]
 }
 

@@ -19,11 +19,16 @@ const Timeout = 2 * time.Minute
 func Eventually(t testing.TB, what string, ok func() bool) {
 	t.Helper()
 	for begun := time.Now(); !ok(); poll.Pause(begun) {
+		poll.CheckPreconditions(t, what)
 		if time.Since(begun) > Timeout {
 			t.Fatalf("timed out waiting until: %s", what)
 		}
 	}
 }
+
+// FailWaitsOn makes the waits of a test and of its subtests fail as soon as check returns an error, such as for a server that has
+// exited. That includes kubetest.Eventually. check must be fast and safe for concurrent use.
+func FailWaitsOn(t testing.TB, check func() error) { poll.Require(t, check) }
 
 // AwaitMore waits until a counter has grown by n. Use it in place of a sleep, in which a busy machine may do nothing.
 func AwaitMore(t testing.TB, n int64, what string, count func() int64) {

@@ -404,6 +404,7 @@ func eventually(ctx context.Context, t testing.TB, within time.Duration, what st
 		if ok(ctx) {
 			return time.Since(begun)
 		}
+		poll.CheckPreconditions(t, what)
 		if ctx.Err() != nil {
 			t.Fatalf("not within %s: %s", within, what)
 		}
