@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"strings"
 	"testing"
 )
 
@@ -22,6 +23,9 @@ func TestEveryCodeIDInTheSourceIsDeclared(t *testing.T) {
 				id := match[2]
 				isDeclared[id] = isDeclared[id] || match[1] != ""
 				usedIn[id] = filepath.Join(p.ImportPath, name)
+				if match[1] == "" && strings.HasPrefix(p.ImportPath, module+"/runtime") && p.Name != "problem" {
+					t.Errorf("%s names %s; use a predicate of package problem", usedIn[id], id)
+				}
 			}
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/wasmroutes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -39,9 +40,6 @@ func (r *run) finishAttach(p *ir.Program) (*ir.Program, []snapshot.Diagnostic) {
 	return p, slices.Concat(restricted, diagnostics, closedHosts, proxied)
 }
 
-// codeAbsentKind is the cluster source's diagnostic for a kind without a CRD.
-const codeAbsentKind = "CH-KUBE-006"
-
 // unusable returns the granted namespaces, by name, of the required modules that cannot apply their guards: those without a usable
 // version, and those that attach a kind by targetRefs which the API server does not let Chancery list. s may be nil.
 func unusable(set *wasm.Set, s *snapshot.Snapshot) map[string][]string {
@@ -49,7 +47,7 @@ func unusable(set *wasm.Set, s *snapshot.Snapshot) map[string][]string {
 	for _, h := range set.Handles(abi.Attach) {
 		unlisted := func(d snapshot.Diagnostic) bool {
 			kind := d.Object.GroupKind()
-			return d.Object.Name == "" && d.Code.Class == snapshot.Unresolved && d.Code.ID != codeAbsentKind && s.Len(kind) == 0 &&
+			return d.Object.Name == "" && d.Code.Class == snapshot.Unresolved && !problem.IsAbsentKind(d.Code) && s.Len(kind) == 0 &&
 				slices.Contains(h.Manifest.Attach.TargetRefs, kind.String())
 		}
 		if s != nil && h.Required() && slices.ContainsFunc(s.Findings(), unlisted) {

@@ -53,9 +53,3 @@ var (
 		"An ir/RouteFragment attaches to Listener and Host resources like a Mapping. It does not attach to a Gateway.",
 		"Add a Listener and a Host that cover the hostname, or have the module make an HTTPRoute.")
 )
-
-// The diagnostics of the file source about kinds that no built-in stage reads. A Wasm module may read them.
-const codeUnknownKind, codeSkippedKind = "CH-FILE-022", "CH-FILE-023"
-
-// codeDuplicateCustom applies only to the kinds that a Wasm module reads.
-const codeDuplicateCustom = "CH-FILE-031"

@@ -3,6 +3,7 @@ package modules
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
@@ -33,6 +34,6 @@ func replacesEnvoyGateway(m *abi.Manifest) bool {
 func isUnlisted(s *snapshot.Snapshot, kind snapshot.GroupKind) bool {
 	return s.Len(kind) == 0 && slices.ContainsFunc(s.Findings(), func(d snapshot.Diagnostic) bool {
 		isAboutKind := d.Object.Name == "" && d.Object.GroupKind() == kind
-		return isAboutKind && d.Code.Class == snapshot.Unresolved && d.Code.ID != codeAbsentKind
+		return isAboutKind && d.Code.Class == snapshot.Unresolved && !problem.IsAbsentKind(d.Code)
 	})
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
@@ -149,7 +150,7 @@ func TestLookups(t *testing.T) {
 	t.Run("a duplicate is reported only if a module reads it", func(t *testing.T) {
 		for kind, want := range map[string]bool{"Text": true, "Other": false} {
 			r := newCompiler(m.fork()).Compile(fromFile(naming(kind, "t", "", "first") + naming(kind, "t", "", "second")))
-			if got := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return d.Code.ID == codeDuplicateCustom }); got != want {
+			if got := slices.ContainsFunc(r.Diagnostics, func(d snapshot.Diagnostic) bool { return problem.IsDuplicateCustom(d.Code) }); got != want {
 				t.Errorf("%s: got the diagnostics %v", kind, r.Diagnostics)
 			}
 		}

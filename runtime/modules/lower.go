@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/lastgood"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -76,10 +77,10 @@ func (r *run) Lower(s *snapshot.Snapshot, known func(snapshot.GroupKind) bool) t
 	l.out = translators.Lowered{Fragments: r.fragments, Untranslated: map[snapshot.Ref]bool{}}
 	l.out.Answered = func(d snapshot.Diagnostic) bool {
 		kind := d.Object.GroupKind()
-		if d.Code.ID == codeDuplicateCustom {
+		if problem.IsDuplicateCustom(d.Code) {
 			return !read.has(kind.String()) && !attached.has(kind.String())
 		}
-		isAboutKind := d.Code.ID == codeUnknownKind || d.Code.ID == codeSkippedKind
+		isAboutKind := problem.IsUnknownKind(d.Code) || problem.IsSkippedKind(d.Code)
 		isRead := l.isCustom[kind] || attached.has(kind.String())
 		return isAboutKind && isRead
 	}

@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm"
@@ -109,7 +110,7 @@ func (m *Modules) Take(s *snapshot.Snapshot) bool {
 
 // misspelled reports whether a diagnostic is about a Translator with a typo in its kind or group. Its document has the correction.
 func misspelled(d snapshot.Diagnostic) bool {
-	return d.Code.ID == codeUnknownKind && strings.Contains(d.Document, `"kind":"`+KindTranslator.Kind+`"`)
+	return problem.IsUnknownKind(d.Code) && strings.Contains(d.Document, `"kind":"`+KindTranslator.Kind+`"`)
 }
 
 // cannotList reports whether a diagnostic means that the API server does not list Translators.

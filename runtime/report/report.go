@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/listdiff"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -198,27 +199,8 @@ func Count(n int, noun string) string {
 // Transitions returns what appeared and what vanished between two sets of diagnostics, in the order of each.
 func Transitions(before, after []snapshot.Diagnostic) (appeared, vanished []snapshot.Diagnostic) {
 	before, after = listdiff.Of(before, after, snapshot.Diagnostic.Compare) // most stay the same, and need no hashing
-	key := func(d snapshot.Diagnostic) snapshot.Diagnostic {
-		d.Position.Line = 0 // an edit above an object moves it; that is no news
-		if d.Object != (snapshot.Ref{}) {
-			d.Position.File = "" // nor is it another file that holds the same object
-		}
-		return d
-	}
-	missing := func(from, in []snapshot.Diagnostic) []snapshot.Diagnostic {
-		have := make(map[snapshot.Diagnostic]int, len(in))
-		for _, d := range in {
-			have[key(d)]++
-		}
-		var out []snapshot.Diagnostic
-		for _, d := range from {
-			if have[key(d)]--; have[key(d)] < 0 {
-				out = append(out, d)
-			}
-		}
-		return out
-	}
-	return missing(after, before), missing(before, after)
+	old, now := problem.LogKeys(before), problem.LogKeys(after)
+	return problem.Unmatched(after, now, old), problem.Unmatched(before, old, now)
 }
 
 // codesOf returns the codes that occur, sorted by identifier.

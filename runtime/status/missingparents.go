@@ -4,12 +4,10 @@ import (
 	"fmt"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 )
-
-// codeNotAttached is the front end's diagnostic for a parentRef without effect.
-const codeNotAttached = "CH-GATEWAY-007"
 
 // addMissingParents records the parents of each route that do not exist. No controller owns such a parent, so none may write a
 // condition for it, and only an Event can report it. The caller holds w.mu.
@@ -31,7 +29,7 @@ func (w *Writer) addMissingParents(o selection) {
 // reportsMissingParent is false for a parent that exists but was rejected, which addOrphans reports.
 func reportsMissingParent(s *snapshot.Snapshot, d *snapshot.Diagnostic) bool {
 	route := s.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
-	if route == nil || d.Code.ID != codeNotAttached {
+	if route == nil || !problem.IsNotAttached(d.Code) {
 		return false
 	}
 	for i, ref := range gatewayapi.ParentRefs(route.Spec) {

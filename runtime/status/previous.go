@@ -2,10 +2,10 @@ package status
 
 import (
 	"cmp"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -37,7 +37,7 @@ func fallbackErrors(diagnostics []snapshot.Diagnostic) map[snapshot.Ref]string {
 func addPolicyErrors(messages map[snapshot.Ref]string, diagnostics []snapshot.Diagnostic) {
 	served := previousServed(diagnostics) // fallbackErrors has all their errors
 	for i := range diagnostics {
-		if d := &diagnostics[i]; d.Severity == snapshot.Error && strings.HasPrefix(d.Code.ID, "CH-ATTACH-") && !served[d.Object] {
+		if d := &diagnostics[i]; d.Severity == snapshot.Error && problem.InFamily(d.Code, "ATTACH") && !served[d.Object] {
 			messages[d.Object] = join(messages[d.Object], serving.Sentence(d))
 		}
 	}

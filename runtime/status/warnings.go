@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -13,13 +14,10 @@ const (
 	reasonCertificateExpired = "CertificateExpired"
 )
 
-// codeCertificateExpired is the front ends' warning for a certificate outside its validity period.
-const codeCertificateExpired = "CH-TLS-005"
-
 func addExpiredCertificates(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
-		if d.Code.ID != codeCertificateExpired {
+		if !problem.IsExpiredCertificate(d.Code) {
 			continue
 		}
 		if outcome, ok := outcomes[d.Object]; ok && !outcome.Foreign {

@@ -47,17 +47,6 @@ type Trial struct {
 	scopes        scope.Index
 }
 
-// diagnosticKey identifies a diagnostic by the fields that do not change when other objects do.
-type diagnosticKey struct {
-	code          *snapshot.Code
-	object        snapshot.Ref
-	path, message string
-}
-
-func keyOf(d *snapshot.Diagnostic) diagnosticKey {
-	return diagnosticKey{d.Code, d.Object, d.Path, d.Message}
-}
-
 // Observe sets the live snapshot. It does not compile.
 func (t *Trial) Observe(s *snapshot.Snapshot) {
 	t.mu.Lock()

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"reflect"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
@@ -47,7 +48,7 @@ func withTargetsOf(stored, edited *snapshot.Object) *snapshot.Object {
 // violationsOfRemovedTargets returns the violations that arise because a policy no longer applies to a route. Helm updates the
 // policy before it deletes the route, so they must not reject. They are those that the change of targets alone would cause, and
 // the policy's deletion too: the first excludes other edits of the policy, and the second excludes its new targets.
-func (w *workspace) violationsOfRemovedTargets(ctx context.Context, o *snapshot.Object) (map[violation]bool, error) {
+func (w *workspace) violationsOfRemovedTargets(ctx context.Context, o *snapshot.Object) (map[problem.ViolationKey]bool, error) {
 	live := w.baseSnapshot
 	retargeted := withTargetsOf(w.stored(o), o)
 	if retargeted == nil {
@@ -62,7 +63,7 @@ func (w *workspace) violationsOfRemovedTargets(ctx context.Context, o *snapshot.
 		return nil, err
 	}
 	found, afterDeletion := violationsOf(moved), violationsOf(deleted)
-	maps.DeleteFunc(found, func(v violation, _ bool) bool { return !afterDeletion[v] })
+	maps.DeleteFunc(found, func(v problem.ViolationKey, _ bool) bool { return !afterDeletion[v] })
 	return found, nil
 }
 

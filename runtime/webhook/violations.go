@@ -7,6 +7,7 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
 	"github.com/chancery-gateway/chancery/translators"
@@ -14,23 +15,8 @@ import (
 
 // This file finds the violations that an edit adds, whichever object their diagnostics name.
 
-const (
-	codeOverlap           = "CH-POLICY-003"
-	codeDeniedModuleRoute = "CH-POLICY-038"
-)
-
-// violation identifies a denial, or an overlap of Tenants, without the index of its rule. place is set under onDeny: report.
-type violation struct {
-	object                 snapshot.Ref
-	policy, message, place string
-}
-
-func violationOf(d *snapshot.Diagnostic) violation {
-	return violation{d.Object, d.Policy, d.Message, d.Detail}
-}
-
 func isDenial(d *snapshot.Diagnostic) bool {
-	denies := d.Code.Class == snapshot.Denied || d.Code.ID == codeDeniedModuleRoute
+	denies := d.Code.Class == snapshot.Denied || problem.IsDeniedModuleRoute(d.Code)
 	return denies && d.Severity == snapshot.Error
 }
 
@@ -41,7 +27,7 @@ func breaksRule(d *snapshot.Diagnostic) bool {
 }
 
 func isOverlap(d *snapshot.Diagnostic) bool {
-	return d.Code.ID == codeOverlap && d.Severity == snapshot.Error
+	return problem.IsTenantOverlap(d.Code) && d.Severity == snapshot.Error
 }
 
 // leavesObjectActive reports whether the gateway uses an object in spite of this violation, so that its owner still has to edit it.
@@ -51,18 +37,18 @@ func leavesObjectActive(d *snapshot.Diagnostic) bool {
 }
 
 // tolerate turns an error of the edited object into a warning, if its stored version is active with the same violation.
-func (e Edit) tolerate(d snapshot.Diagnostic, old map[violation]bool) snapshot.Diagnostic {
-	if e.Update && leavesObjectActive(&d) && old[violationOf(&d)] {
+func (e Edit) tolerate(d snapshot.Diagnostic, old map[problem.ViolationKey]bool) snapshot.Diagnostic {
+	if e.Update && leavesObjectActive(&d) && old[problem.ViolationKeyOf(&d)] {
 		d.Severity = max(d.Severity, snapshot.Warning)
 	}
 	return d
 }
 
-func violationsOf(r *translators.Result) map[violation]bool {
-	found := map[violation]bool{}
+func violationsOf(r *translators.Result) map[problem.ViolationKey]bool {
+	found := map[problem.ViolationKey]bool{}
 	for i := range r.Diagnostics {
 		if d := &r.Diagnostics[i]; breaksRule(d) || isOverlap(d) {
-			found[violationOf(d)] = true
+			found[problem.ViolationKeyOf(d)] = true
 		}
 	}
 	return found
@@ -76,7 +62,7 @@ func (w *workspace) confirmBase(ctx context.Context, e Edit, r *translators.Resu
 	}
 	for i := range r.Diagnostics {
 		d := &r.Diagnostics[i]
-		if !isDenial(d) || w.baseViolations[violationOf(d)] {
+		if !isDenial(d) || w.baseViolations[problem.ViolationKeyOf(d)] {
 			continue
 		}
 		mayBeOld := own[d.Object] && e.Update && leavesObjectActive(d)
@@ -102,7 +88,7 @@ func (w *workspace) caused(ctx context.Context, e Edit, r *translators.Result, o
 	var found []snapshot.Diagnostic
 	for i := range r.Diagnostics {
 		d := &r.Diagnostics[i]
-		isNew := counts(d) && !own[d.Object] && !w.baseViolations[violationOf(d)]
+		isNew := counts(d) && !own[d.Object] && !w.baseViolations[problem.ViolationKeyOf(d)]
 		if isNew && affectsTraffic(w.base, r, d.Object) {
 			found = append(found, *d)
 		}
@@ -111,7 +97,7 @@ func (w *workspace) caused(ctx context.Context, e Edit, r *translators.Result, o
 		return nil, nil
 	}
 	released, err := w.violationsOfRemovedTargets(ctx, e.Object)
-	found = slices.DeleteFunc(found, func(d snapshot.Diagnostic) bool { return released[violationOf(&d)] })
+	found = slices.DeleteFunc(found, func(d snapshot.Diagnostic) bool { return released[problem.ViolationKeyOf(&d)] })
 	for i := range found {
 		found[i] = blame(e.Object, found[i])
 	}

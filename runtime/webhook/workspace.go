@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -34,16 +35,12 @@ type prepared struct {
 	evaluator       *evaluate.Evaluator
 	baseSnapshot    *snapshot.Snapshot  // live at the last review
 	base            *translators.Result // the result for baseSnapshot
-	baseDiagnostics map[diagnosticKey]bool
-	baseViolations  map[violation]bool
+	baseDiagnostics map[problem.FieldKey]bool
+	baseViolations  map[problem.ViolationKey]bool
 	baseUnevaluated map[snapshot.Ref]string
 	comparer        access.Comparer
 	isSlow          bool
 }
-
-// codeLookedUp reports a field that fails the objects that refer to this one. It rejects only the edit that adds it, because the
-// object may have other users that work.
-const codeLookedUp = "CH-EXTEND-032"
 
 // diagnose compiles the edit, and runs every check that can reject it. put starts with the object, and is empty for a deletion.
 func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edit, put []*snapshot.Object) (*translators.Result, *Outcome, error) {
@@ -96,11 +93,13 @@ func (w *workspace) diagnose(ctx context.Context, live *snapshot.Snapshot, e Edi
 	for _, d := range r.Diagnostics {
 		switch {
 		case own[d.Object]:
-			if d.Code.ID == codeLookedUp && w.baseDiagnostics[keyOf(&d)] {
+			// Such a field rejects only the edit that adds it, because the
+			// object may have other users that work.
+			if problem.IsLookedUpField(d.Code) && w.baseDiagnostics[problem.FieldKeyOf(&d)] {
 				d.Severity = max(d.Severity, snapshot.Warning)
 			}
 			out.Own = append(out.Own, e.tolerate(d, w.baseViolations))
-		case !w.baseDiagnostics[keyOf(&d)]:
+		case !w.baseDiagnostics[problem.FieldKeyOf(&d)]:
 			out.Others = append(out.Others, d)
 		}
 	}
@@ -151,9 +150,9 @@ func (w *workspace) compileBase(ctx context.Context, live *snapshot.Snapshot) er
 	w.base = base
 	w.baseUnevaluated = unevaluatedPolicies(base)
 	w.baseViolations = violationsOf(base)
-	w.baseDiagnostics = make(map[diagnosticKey]bool, len(w.base.Diagnostics))
+	w.baseDiagnostics = make(map[problem.FieldKey]bool, len(w.base.Diagnostics))
 	for i := range w.base.Diagnostics {
-		w.baseDiagnostics[keyOf(&w.base.Diagnostics[i])] = true
+		w.baseDiagnostics[problem.FieldKeyOf(&w.base.Diagnostics[i])] = true
 	}
 	return context.Cause(ctx)
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/hostname"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -68,15 +69,12 @@ func (c *comparison) routingCauses(w *access.Widening) []*rejection {
 	return meant
 }
 
-// codeSkippedHost is the warning about an alias that is not added. Its Detail is the name, and Related the object in its way.
-const codeSkippedHost = "CH-INGRESS-011"
-
 // addedHostCauses explains the requests for an Ingress' alias that only the intended configuration skips, as it does if a broken
 // Mapping has the original host.
 func (c *comparison) addedHostCauses(w *access.Widening) []*rejection {
 	var obstacles []ir.Origin
 	for _, d := range c.intendedDiagnostics {
-		if d.Code.ID == codeSkippedHost && d.Detail == hostname.WithoutPort(w.Request.Host) {
+		if problem.IsIgnoredAnnotation(d.Code) && d.Detail == hostname.WithoutPort(w.Request.Host) {
 			obstacles = append(obstacles, d.Related)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/object"
 	"github.com/chancery-gateway/chancery/runtime/internal/evaluate/salvage"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -154,7 +155,7 @@ func (in *round) previousIsNoBetter(x *rejection) bool {
 	if x.class != snapshot.Invalid || !hasClass(previousErrors, snapshot.Invalid) {
 		return false
 	}
-	isNew := func(d snapshot.Diagnostic) bool { return !hasMessage(previousErrors, d.Message) }
+	isNew := func(d snapshot.Diagnostic) bool { return !problem.HasMessage(previousErrors, d.Message) }
 	return x.ref.IsRoute() || !slices.ContainsFunc(x.errors, isNew)
 }
 

@@ -7,6 +7,7 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 )
@@ -30,7 +31,7 @@ func (x *rejection) hasInvalidClientSettings() bool {
 }
 
 func isClientSettingsError(d snapshot.Diagnostic) bool {
-	return d.Code != nil && d.Code.ID == "CH-GATEWAY-021"
+	return d.Code != nil && problem.IsInvalidClientSettings(d.Code)
 }
 
 // fitsPreviousClientSettings reports whether a Gateway does not match its client settings, although its listeners are unchanged.

@@ -3,18 +3,16 @@ package evaluate
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
-
-// followUpCodes are the warnings that a generated RoutePolicy gets when its routes are missing or closed.
-var followUpCodes = []string{"CH-ATTACH-003", "CH-ATTACH-005", "CH-ATTACH-013"}
 
 // omitFollowUps removes the diagnostics that only describe the missing output of a failed custom object. Its author did not write
 // that output, and needs the object's own error. further are the evaluator's diagnostics.
 func omitFollowUps(r *translators.Result, further []snapshot.Diagnostic) {
 	mayFollow := func(d snapshot.Diagnostic) bool {
-		return d.Code.ID == codeMissingPolicy || slices.Contains(followUpCodes, d.Code.ID)
+		return problem.IsMissingPolicy(d.Code) || problem.IsPolicyFollowUp(d.Code)
 	}
 	if len(r.Intermediate.Generated) == 0 || !slices.ContainsFunc(r.Diagnostics, mayFollow) {
 		return
@@ -32,7 +30,7 @@ func omitFollowUps(r *translators.Result, further []snapshot.Diagnostic) {
 		}
 	}
 	r.Diagnostics = slices.DeleteFunc(slices.Clone(r.Diagnostics), func(d snapshot.Diagnostic) bool {
-		lacksWrittenPolicy := d.Code.ID == codeMissingPolicy && sources[d.Related] != d.Object
+		lacksWrittenPolicy := problem.IsMissingPolicy(d.Code) && sources[d.Related] != d.Object
 		return hasRoutes[d.Object] && mayFollow(d) && !lacksWrittenPolicy
 	})
 }

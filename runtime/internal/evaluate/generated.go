@@ -83,9 +83,6 @@ func (x *rejection) claimsOnlyTargets() bool {
 	return x.claimIsClosed && x.class != snapshot.Denied && len(x.generated) == 0 && !slices.ContainsFunc(x.errors, hasDocument)
 }
 
-// codeMissingPolicy is the error of a route that names an absent RoutePolicy. A claimed route lacks its generated policy on purpose.
-const codeMissingPolicy = "CH-ATTACH-011"
-
 // modulesReadDenied reports whether Wasm modules received a version that admission denied. They run first, so a denied Middleware
 // would take effect through the Apps that use it. Under `onDeny: keepLastGood`, the version that is already served may do so.
 func (in *round) modulesReadDenied(x *rejection) bool {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
@@ -106,7 +107,7 @@ func (f *Fallback) completeResult(r *translators.Result) {
 		switch x := f.rejections[d.Object]; {
 		case x == nil:
 			return false
-		case d.Code.ID == codeMissingPolicy:
+		case problem.IsMissingPolicy(d.Code):
 			return x.claimIsClosed
 		default:
 			return d.Code.Class == snapshot.Retained && x.action == drop

@@ -60,10 +60,6 @@ func hasClass(errors []snapshot.Diagnostic, class snapshot.Class) bool {
 	return slices.ContainsFunc(errors, func(d snapshot.Diagnostic) bool { return d.Code.Class == class })
 }
 
-func hasMessage(errors []snapshot.Diagnostic, message string) bool {
-	return slices.ContainsFunc(errors, func(d snapshot.Diagnostic) bool { return d.Message == message })
-}
-
 // forbidsPrevious reports whether a policy wants the object dropped.
 func forbidsPrevious(errors []snapshot.Diagnostic) bool {
 	return slices.ContainsFunc(errors, func(d snapshot.Diagnostic) bool { return d.Code.Class == snapshot.Denied && !d.KeepPrevious })

@@ -27,6 +27,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/render"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/files"
@@ -350,11 +351,11 @@ func (r *Revision) addGaps(d *render.Kustomizations) {
 		switch {
 		case note.Code == files.Unrendered && note.Digest != "":
 			r.Gaps = append(r.Gaps, Gap{Diagnostic: note, AffectsRoutes: true})
-		case note.Code.ID == "CH-FILE-026" && note.Position.File == "<stdin>":
+		case problem.IsEmptyInput(note.Code) && note.Position.File == "<stdin>":
 			note.Code, note.Help = gap.EmptyInput, "fix the program that renders the manifests, or pass --allow-unchecked -"
 			r.Gaps = append(r.Gaps, Gap{Diagnostic: note, Namespaces: []string{}})
-		case note.Code.ID == "CH-FILE-026" && r.options.IsPart: // a gap has the reason, or the environment's chart has no output
-		case note.Code.ID == "CH-FILE-023" && r.options.Render != nil: // it would list the followed objects as skipped
+		case problem.IsEmptyInput(note.Code) && r.options.IsPart: // a gap has the reason, or the environment's chart has no output
+		case problem.IsSkippedKind(note.Code) && r.options.Render != nil: // it would list the followed objects as skipped
 		default:
 			found = append(found, note)
 		}

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
@@ -249,11 +250,8 @@ func (t *translation) finish() {
 	t.pruneClusters()
 }
 
-// codeUnappliedAnnotation is the front ends' warning about another product's guard. Its Detail is the key.
-const codeUnappliedAnnotation = "CH-ATTACH-023"
-
 func (t *translation) isAboutAppliedAnnotation(d snapshot.Diagnostic) bool {
-	return d.Code.ID == codeUnappliedAnnotation && d.Object == t.object && slices.Contains(t.applied, d.Detail+"="+t.source.Annotations[d.Detail])
+	return problem.IsUnappliedAnnotation(d.Code) && d.Object == t.object && slices.Contains(t.applied, d.Detail+"="+t.source.Annotations[d.Detail])
 }
 
 // finishIngress drops or closes the paths that the front end rejects, given what the modules handled.

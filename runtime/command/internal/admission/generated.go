@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -48,7 +49,7 @@ func (a *Reviewer) evaluateGenerated(q *admissionRequest, r *admissionResponse) 
 		keepsContent := old != nil && classify(&admissionRequest{Operation: "UPDATE", Object: o.Raw, OldObject: old.Raw}) != contentChange
 		if keepsContent || classify(q) == metadataChange {
 			for i, d := range results {
-				if slices.ContainsFunc(known, func(k snapshot.Diagnostic) bool { return identify(&k) == identify(&d) }) {
+				if slices.ContainsFunc(known, func(k snapshot.Diagnostic) bool { return problem.VersionKeyOf(&k) == problem.VersionKeyOf(&d) }) {
 					results[i].Severity = max(d.Severity, snapshot.Warning)
 				}
 			}

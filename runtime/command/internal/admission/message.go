@@ -10,6 +10,7 @@ import (
 
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gatewayschema"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -47,7 +48,7 @@ type admissionResponse struct {
 	PatchType string           `json:"patchType,omitempty"`
 	Patch     string           `json:"patch,omitempty"`
 
-	tolerate func(errorID) bool
+	tolerate func(problem.VersionKey) bool
 	// policyWarnings counts the leading warnings, which hold without the cluster's Listeners and Hosts too.
 	policyWarnings int
 	warned         map[string]bool
@@ -132,7 +133,7 @@ func (r *admissionResponse) warn(text string) {
 // addDiagnostic rejects the object for an error that is not tolerated, and adds a warning for other errors and for warnings.
 func (r *admissionResponse) addDiagnostic(d *snapshot.Diagnostic) {
 	switch {
-	case d.Severity == snapshot.Error && (r.tolerate == nil || !r.tolerate(identify(d))):
+	case d.Severity == snapshot.Error && (r.tolerate == nil || !r.tolerate(problem.VersionKeyOf(d))):
 		r.reject(webhook.Sentence(d))
 		r.invalid = r.invalid || isAboutContent(d)
 	case d.Severity != snapshot.Info:

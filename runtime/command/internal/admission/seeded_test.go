@@ -117,15 +117,15 @@ func startModules(t *testing.T) *modules.Modules {
 }
 
 // denials returns the gateway's result and its denials.
-func (c *cluster) denials() (*translators.Result, map[errorID]bool) {
+func (c *cluster) denials() (*translators.Result, map[denialID]bool) {
 	r, err := c.gateway.Evaluate(c.t.Context(), c.objects)
 	if err != nil {
 		c.t.Fatal(err)
 	}
-	found := map[errorID]bool{}
+	found := map[denialID]bool{}
 	for _, d := range r.Diagnostics {
 		if d.Code == engine.CodeDenied {
-			found[errorID{object: d.Object, policy: d.Policy, message: d.Message}] = true
+			found[denialID{object: d.Object, policy: d.Policy, message: d.Message}] = true
 		}
 	}
 	return r, found
@@ -210,4 +210,9 @@ func editAtRandom(t *testing.T, x translators.Extender, objects [][]string, seed
 		t.Errorf("only %d edits were admitted, and %d rejected for other objects", admitted, caused)
 	}
 	return rejected
+}
+
+type denialID struct {
+	object          snapshot.Ref
+	policy, message string
 }

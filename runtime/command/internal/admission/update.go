@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -65,19 +66,6 @@ func classify(q *admissionRequest) change {
 	return metadataChange
 }
 
-// errorID identifies an error across versions of an object.
-type errorID struct {
-	code                  *snapshot.Code
-	object                snapshot.Ref
-	policy, path, message string
-	// detail has the parent, host and match of a violation under onDeny: report.
-	detail string
-}
-
-func identify(d *snapshot.Diagnostic) errorID {
-	return errorID{d.Code, d.Object, d.Policy, d.Path, d.Message, d.Detail}
-}
-
 // isOnlyReported reports whether a diagnostic is a denial under onDeny: report.
 func isOnlyReported(d snapshot.Diagnostic) bool {
 	return d.Code == engine.CodeDenied && d.Severity == snapshot.Error && d.KeepServing
@@ -89,7 +77,7 @@ func (r *admissionResponse) addPolicyResults(results, stored []snapshot.Diagnost
 	stored = slices.Clone(stored)
 	for _, d := range results {
 		i := slices.IndexFunc(stored, func(old snapshot.Diagnostic) bool {
-			return isOnlyReported(old) && old.Policy == d.Policy && old.Message == d.Message
+			return isOnlyReported(old) && problem.SameResult(&old, &d)
 		})
 		if i >= 0 && isOnlyReported(d) {
 			stored = slices.Delete(stored, i, i+1)

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -26,66 +27,35 @@ type Revision struct {
 	Written *snapshot.Snapshot
 }
 
-// subject is a diagnostic's object, or its file if it names no object.
-type subject struct {
-	object snapshot.Ref
-	file   string
-}
-
-// identity is equal for the same diagnostic in two revisions.
-type identity struct {
-	subject
-	severity                        snapshot.Severity
-	code                            *snapshot.Code
-	field, policy, message, content string
-	// keepServing differs after the removal of onDeny: report, which stops routes with the same diagnostic.
-	keepServing bool
-}
-
 // location matches the positions that messages quote, as in "is already defined at base/shop.yaml:12".
 var location = regexp.MustCompile(`\S+\.(ya?ml|json|rego):\d+|\blines? \d+`)
 
 // identities returns the identity of each diagnostic. content returns the input that must also be equal.
-func (r Revision) identities(content func(snapshot.Diagnostic) string) []identity {
+func (r Revision) identities(content func(snapshot.Diagnostic) string) []problem.RevisionKey {
 	var prefixes []string
 	for _, path := range r.Paths {
 		absolute, _ := filepath.Abs(path) // kustomize quotes absolute paths
 		prefixes = append(prefixes, absolute+string(filepath.Separator), "", " "+filepath.Clean(path)+string(filepath.Separator), " ")
 	}
 	withoutRoots := strings.NewReplacer(prefixes...)
-	ids := make([]identity, len(r.Diagnostics))
+	ids := make([]problem.RevisionKey, len(r.Diagnostics))
 	for i, d := range r.Diagnostics {
 		message := withoutRoots.Replace(location.ReplaceAllString(d.Message, ""))
-		ids[i] = identity{r.subjectOf(d), d.Severity, d.Code, d.Path, d.Policy, message, content(d), d.KeepServing}
+		ids[i] = problem.RevisionKeyOf(&d, r.subjectOf(d), message, content(d))
 	}
 	return ids
 }
 
-func (r Revision) subjectOf(d snapshot.Diagnostic) subject {
+func (r Revision) subjectOf(d snapshot.Diagnostic) problem.Subject {
 	if d.Object.Name != "" || d.Position.File == "" {
-		return subject{object: d.Object}
+		return problem.Subject{Object: d.Object}
 	}
 	for _, path := range r.Paths {
 		if relative, err := filepath.Rel(path, d.Position.File); err == nil && filepath.IsLocal(relative) {
-			return subject{file: relative}
+			return problem.Subject{File: relative}
 		}
 	}
-	return subject{file: filepath.Base(d.Position.File)} // a policy source, or a kustomize base outside the paths
-}
-
-// unmatched returns the diagnostics, whose identities are ids, that have no counterpart in others.
-func unmatched(ds []snapshot.Diagnostic, ids, others []identity) (out []snapshot.Diagnostic) {
-	available := map[identity]int{}
-	for _, id := range others {
-		available[id]++
-	}
-	for i, id := range ids {
-		available[id]--
-		if available[id] < 0 {
-			out = append(out, ds[i])
-		}
-	}
-	return out
+	return problem.Subject{File: filepath.Base(d.Position.File)} // a policy source, or a kustomize base outside the paths
 }
 
 // Unexcused returns the diagnostics of head, except those that base has for the same version of the same object.
@@ -93,10 +63,10 @@ func Unexcused(base, head Revision) []snapshot.Diagnostic {
 	old := base.identities(base.contents())
 	for i, d := range base.Diagnostics {
 		if engine.Faulty(d) { // a broken policy has not checked the change
-			old[i] = identity{}
+			old[i] = problem.RevisionKey{}
 		}
 	}
-	return unmatched(head.Diagnostics, head.identities(head.contents()), old)
+	return problem.Unmatched(head.Diagnostics, head.identities(head.contents()), old)
 }
 
 // contents returns a function that identifies the version of a diagnostic's object.
@@ -136,15 +106,15 @@ func Changes(base, head Revision) (added, resolved []snapshot.Diagnostic) {
 		return ""
 	}
 	old, now := base.identities(uncheckedInput), head.identities(uncheckedInput)
-	added = unmatched(head.Diagnostics, now, old)
+	added = problem.Unmatched(head.Diagnostics, now, old)
 	// A new problem can reword or mask an old one: an unreadable route has no missing backend.
-	masked := map[subject]bool{}
+	masked := map[problem.Subject]bool{}
 	for _, d := range added {
 		if d.Severity != snapshot.Info {
 			masked[head.subjectOf(d)] = true
 		}
 	}
-	resolved = slices.DeleteFunc(unmatched(base.Diagnostics, old, now), func(d snapshot.Diagnostic) bool {
+	resolved = slices.DeleteFunc(problem.Unmatched(base.Diagnostics, old, now), func(d snapshot.Diagnostic) bool {
 		file := base.subjectOf(snapshot.Diagnostic{Position: d.Position})
 		return d.Severity == snapshot.Info || masked[base.subjectOf(d)] || masked[file]
 	})

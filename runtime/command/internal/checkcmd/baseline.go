@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -74,7 +75,7 @@ func compileBaseline(ctx context.Context, in *discover.Reader, basePolicies []st
 func leftOutNote(all, printed []snapshot.Diagnostic) string {
 	count := 0
 	for _, d := range all {
-		unchecked := gap.IsLeftOut(d) || session.InFamily(d, "KUBE")
+		unchecked := gap.IsLeftOut(d) || problem.InFamily(d.Code, "KUBE")
 		if unchecked && !slices.Contains(printed, d) {
 			count++
 		}

@@ -17,6 +17,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -135,7 +136,7 @@ func policyDiagnostics(sess *session.Session, r *preview.Result) []snapshot.Diag
 	return slices.DeleteFunc(slices.Clone(r.Diagnostics), func(d snapshot.Diagnostic) bool {
 		d.Digest = ""
 		ofSource := slices.ContainsFunc(sess.Policies().Findings, func(own snapshot.Diagnostic) bool { return own.Code == d.Code && own.Message == d.Message })
-		ofPolicy := d.Policy != "" || session.InFamily(d, "POLICY", "TENANT")
+		ofPolicy := d.Policy != "" || problem.InFamily(d.Code, "POLICY", "TENANT")
 		isGapError := needsGapErrors && r.IsGapError(d)
 		return !isGapError && !ofSource && !ofPolicy && !limitsPolicies[d] && !hidesFromPolicies(sess, r, d)
 	})
@@ -155,7 +156,7 @@ func hidesFromPolicies(sess *session.Session, r *preview.Result, d snapshot.Diag
 	if d.Severity == snapshot.Info {
 		return gap.IsLeftOut(d) || d.Code == gap.Releases
 	}
-	if d.Code.Class == snapshot.Unreadable || session.InFamily(d, "FILE", "KUBE", "EXTEND") {
+	if d.Code.Class == snapshot.Unreadable || problem.InFamily(d.Code, "FILE", "KUBE", "EXTEND") {
 		return true
 	}
 	o := cmp.Or(r.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name), &snapshot.Object{Ref: d.Object})

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/hostnames"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -104,10 +105,10 @@ func isUntranslated(d snapshot.Diagnostic) bool {
 	switch {
 	case d.Policy != "" || d.KeepServing || d.Code.Class == snapshot.Conflict:
 		return false
-	case d.Code.ID == "CH-INGRESS-011":
+	case problem.IsIgnoredAnnotation(d.Code):
 		return routingAnnotation.MatchString(d.Path)
 	}
-	return d.Severity == snapshot.Error || d.Code.ID == "CH-ATTACH-020"
+	return d.Severity == snapshot.Error || problem.IsUnappliedGuard(d.Code)
 }
 
 // isOnlyChancerys reports whether a route has a problem that it need not have on its own gateway.
@@ -132,13 +133,13 @@ func hostsOf(route *snapshot.Object) []string {
 func (r *Result) defaultCertificateWarnings() (warnings []snapshot.Diagnostic) {
 	for o := range r.Snapshot.List(ingress.Kind) {
 		for _, d := range cmp.Or(r.coverage.ingress.Lower(o, r.coverage.view), &ir.Fragments{}).Diagnostics {
-			lacksSecretName := d.Code.ID == "CH-INGRESS-007" && overlaps(d.Path, "spec.tls")
-			isUnlistedHost := d.Code.ID == "CH-INGRESS-020" && strings.HasSuffix(d.Path, ".host")
+			lacksSecretName := problem.IsIneffectiveIngressField(d.Code) && overlaps(d.Path, "spec.tls")
+			isUnlistedHost := problem.IsUnlikeNginx(d.Code) && strings.HasSuffix(d.Path, ".host")
 			if lacksSecretName || isUnlistedHost {
 				manifest.Resolve(o.Source, &d)
 				warnings = append(warnings, d)
 			}
 		}
 	}
-	return notIn(r.Diagnostics, warnings)
+	return problem.NotIn(r.Diagnostics, warnings)
 }

@@ -3,11 +3,11 @@ package preview
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -15,16 +15,6 @@ import (
 )
 
 // This file separates the mistakes in another gateway's objects from the features that only Chancery lacks.
-
-// invalidEverywhere are the codes of the errors that every gateway has.
-var invalidEverywhere = []string{
-	"CH-GATEWAY-004", // conflicting listeners
-	"CH-GATEWAY-007", // a route that no listener accepts
-	"CH-GATEWAY-012", // a ListenerSet that its Gateway does not accept
-	"CH-INGRESS-002", // an invalid field
-	"CH-INGRESS-003", // an invalid host
-	"CH-INGRESS-009", // a port name that the Service lacks
-}
 
 // GapForError returns the gap for an error of the new side that another gateway need not have. It returns false for any other.
 func (c *Comparison) GapForError(d snapshot.Diagnostic) (input.Gap, bool) {
@@ -72,14 +62,14 @@ func (c *Comparison) WithoutStatus(d snapshot.Diagnostic) snapshot.Diagnostic {
 }
 
 func isMistake(o *snapshot.Object, d snapshot.Diagnostic) bool {
-	if d.Code.ID == "CH-GATEWAY-008" { // It covers both an unsupported kind of backend and a missing ReferenceGrant.
+	if problem.IsInvalidBackend(d.Code) { // It covers both an unsupported kind of backend and a missing ReferenceGrant.
 		return slices.ContainsFunc(references.Of(o), func(to references.Reference) bool {
 			return overlaps(d.Path, to.Path) && to.To.GroupKind() == snapshot.KindService && to.To.Namespace != o.Namespace
 		})
 	}
 	class := d.Code.Class
-	isAboutFiles := class == snapshot.Unreadable || strings.HasPrefix(d.Code.ID, "CH-FILE-")
-	return isAboutFiles || class == snapshot.Denied || slices.Contains(invalidEverywhere, d.Code.ID)
+	isAboutFiles := class == snapshot.Unreadable || problem.InFamily(d.Code, "FILE")
+	return isAboutFiles || class == snapshot.Denied || problem.IsInvalidEverywhere(d.Code)
 }
 
 // isForOtherGateway reports whether an object has an adopted class, or may configure the gateway of one.

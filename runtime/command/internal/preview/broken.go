@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -30,7 +31,7 @@ func (c *Comparison) BrokenRoutes() (errs []snapshot.Diagnostic) {
 			errs = append(errs, c.lostPorts(was, is)...)
 		}
 	}
-	for _, d := range notIn(c.old.unknownRouteFields(), c.now.unknownRouteFields()) {
+	for _, d := range problem.NotIn(c.old.unknownRouteFields(), c.now.unknownRouteFields()) {
 		if lost := c.lostNextTo(d); lost != "" {
 			d.Severity, d.Code = snapshot.Error, codeBroken
 			d.Message = "the route loses " + lost + ": " + d.Message
@@ -111,7 +112,7 @@ func mappingPort(mapping *snapshot.Object) string {
 
 func (r *Result) unknownRouteFields() []snapshot.Diagnostic {
 	return slices.DeleteFunc(slices.Clone(r.Diagnostics), func(d snapshot.Diagnostic) bool {
-		isUnknown := d.Code.ID == "CH-API-005" || d.Code.ID == "CH-INGRESS-002"
+		isUnknown := problem.IsUnknownField(d.Code) || problem.IsInvalidIngressField(d.Code)
 		return !isUnknown || !d.Object.IsRoute()
 	})
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/modules"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
@@ -174,7 +175,7 @@ func (f *gapFinder) classify(i int) {
 
 // lacksCustomTarget reports whether a RoutePolicy names a custom object, and the input lacks that object or its Wasm module.
 func (f *gapFinder) lacksCustomTarget(d snapshot.Diagnostic) bool {
-	if d.Code.ID != "CH-ATTACH-003" || d.Related.Kind == "" || d.Object.GroupKind() != v1alpha1.KindRoutePolicy {
+	if !problem.IsMissingTarget(d.Code) || d.Related.Kind == "" || d.Object.GroupKind() != v1alpha1.KindRoutePolicy {
 		return false
 	}
 	lacksObject := f.get(d.Related) == nil && f.Input.MayExist(d.Related)
@@ -224,7 +225,7 @@ func (f *gapFinder) lacksObject(d snapshot.Diagnostic) bool {
 		return true
 	case d.Code.Class != snapshot.Unresolved || o == nil:
 		return false
-	case d.Code.ID == "CH-ATTACH-011", d.Code.ID == "CH-EXTEND-012": // a RoutePolicy that a route names, or an object of a Wasm module
+	case problem.IsMissingPolicy(d.Code), problem.IsUnusableForWasmModule(d.Code): // a RoutePolicy that a route names, or an object of a Wasm module
 		return f.Input.MayExist(refTo(v1alpha1.KindRoutePolicy, o.Namespace, ""))
 	case strings.HasPrefix(d.Path, "spec.globalRateLimit"):
 		mayHaveOtherServer := f.Snapshot.Len(v3alpha1.KindRateLimitService) == 0 && f.mayLackDefaults()
@@ -343,7 +344,7 @@ func (f *gapFinder) missingAbove(ref snapshot.Ref) snapshot.Ref {
 func (f *gapFinder) missingIngressClass(o *snapshot.Object) snapshot.Ref {
 	class := refTo(ingress.KindClass, "", ingress.ClassOf(o))
 	isOurs := cmp.Or(o.Annotations[installation.Annotation], "default") == f.coverage.options.AmbassadorID
-	lacksDefault := slices.ContainsFunc(f.positions[o.Ref], func(i int) bool { return f.Diagnostics[i].Code.ID == "CH-INGRESS-001" })
+	lacksDefault := slices.ContainsFunc(f.positions[o.Ref], func(i int) bool { return problem.IsUnknownIngressClass(f.Diagnostics[i].Code) })
 	if isOurs && f.lacks(class) && (class.Name != "" || lacksDefault) {
 		return class
 	}
@@ -357,7 +358,7 @@ func (f *gapFinder) addUnserved(o *snapshot.Object, path, reason, help string) {
 	}
 	for _, i := range f.positions[o.Ref] {
 		d := f.Diagnostics[i]
-		isAboutParent := overlaps(d.Path, path) || d.Code.ID == "CH-LINK-001"
+		isAboutParent := overlaps(d.Path, path) || problem.IsWithoutHost(d.Code)
 		if d.Severity != snapshot.Info && d.Policy == "" && isAboutParent {
 			f.replace(i, withStep(d, help))
 			return

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/find"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -85,7 +86,7 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 			break
 		}
 		reported := slices.DeleteFunc(compiled.Diagnostics, func(d snapshot.Diagnostic) bool { return !reportsMissingObject(d) })
-		aboutMissing = append(aboutMissing, notIn(aboutMissing, reported)...)
+		aboutMissing = append(aboutMissing, problem.NotIn(aboutMissing, reported)...)
 		if compiled, admitter, err = o.Compile(completed); err != nil {
 			return nil, err
 		}
@@ -100,7 +101,7 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 	r.compilerDiagnostics, r.Diagnostics = r.Diagnostics, slices.Clone(r.Diagnostics)
 	r.Program = r.withNamedPorts(r.Program)
 	r.findGaps()
-	for _, d := range notIn(r.Diagnostics, aboutMissing) {
+	for _, d := range problem.NotIn(r.Diagnostics, aboutMissing) {
 		if variable := in.VariableIn(d.Message); variable != "" { // the name of a Secret, which may well exist
 			d = withoutValue(d, variable)
 		} else if r.isAboutMissingSecret(d) {
@@ -121,20 +122,6 @@ func Evaluate(in *input.Revision, o Options) (*Result, error) {
 	r.countOtherKinds()
 	r.summarizeGaps()
 	return r, nil
-}
-
-// notIn returns the diagnostics that a list lacks. It ignores their help and severity, which a gap changes.
-func notIn(list, diagnostics []snapshot.Diagnostic) []snapshot.Diagnostic {
-	type problem struct {
-		fieldOf
-		code, message string
-	}
-	problemOf := func(d snapshot.Diagnostic) problem { return problem{fieldOf{d.Object, d.Path}, d.Code.ID, d.Message} }
-	listed := map[problem]bool{}
-	for _, d := range list {
-		listed[problemOf(d)] = true
-	}
-	return slices.DeleteFunc(diagnostics, func(d snapshot.Diagnostic) bool { return listed[problemOf(d)] })
 }
 
 // reportsMissingObject reports whether a diagnostic can be about a missing or unusable Secret, or about the routes that close without it.

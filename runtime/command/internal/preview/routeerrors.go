@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
-	"strings"
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
@@ -15,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -82,7 +82,7 @@ func (r *Result) RouteErrors() map[snapshot.Ref][]snapshot.Diagnostic {
 func (r *Result) remainingErrors() map[gapKey]bool {
 	remains := map[gapKey]bool{}
 	for _, d := range r.compilerDiagnostics {
-		if d.Severity == snapshot.Error && !strings.HasPrefix(d.Code.ID, "CH-POLICY-") {
+		if d.Severity == snapshot.Error && !problem.InFamily(d.Code, "POLICY") {
 			remains[gapKeyOf(d)] = true
 		}
 	}
@@ -130,7 +130,7 @@ func (r *Result) isOfOtherListener(d snapshot.Diagnostic, parent ir.ParentRef, r
 // IsAboutMutation reports whether a diagnostic is about a field that a policy has set, or has tried to set.
 func (r *Result) IsAboutMutation(d snapshot.Diagnostic) bool {
 	isChanged := func(c policies.Change) bool { return overlaps(d.Path, c.Path) }
-	return d.Code.ID == "CH-POLICY-069" || slices.ContainsFunc(r.Admitter.Changes(d.Object), isChanged)
+	return problem.IsIneffectiveMutation(d.Code) || slices.ContainsFunc(r.Admitter.Changes(d.Object), isChanged)
 }
 
 // IsGapError reports whether a diagnostic is a route's error, and also a gap that is not accepted.

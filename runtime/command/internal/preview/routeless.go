@@ -13,6 +13,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -178,7 +179,7 @@ func usageOf(r *Result) *routeUsage {
 		}
 	}
 	for _, d := range r.Diagnostics {
-		if d.Code.ID == "CH-ATTACH-013" && d.Path == "" {
+		if problem.IsUnusedPolicy(d.Code) && d.Path == "" {
 			u.unbound[d.Object] = true
 		}
 	}

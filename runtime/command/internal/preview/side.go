@@ -8,6 +8,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/classify"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators"
@@ -43,7 +44,7 @@ func (s *side) findUnapplied() map[snapshot.Ref][]string {
 func unappliedFields(diagnostics []snapshot.Diagnostic) map[snapshot.Ref][]string {
 	paths := map[snapshot.Ref][]string{}
 	for _, d := range diagnostics {
-		isAboutLookedUp := d.Code.ID == "CH-EXTEND-002" && d.Related != snapshot.Ref{}
+		isAboutLookedUp := problem.IsFromWasmModule(d.Code) && d.Related != snapshot.Ref{}
 		if isAboutLookedUp && d.Severity != snapshot.Info {
 			paths[d.Related] = append(paths[d.Related], d.Detail)
 		}

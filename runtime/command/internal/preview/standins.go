@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
@@ -73,9 +74,9 @@ func (f *gapFinder) variableBehind(d snapshot.Diagnostic) string {
 	switch {
 	case class == snapshot.Forbidden:
 		related = []snapshot.Ref{f.tenantOf(d.Object.Namespace)}
-	case d.Code.ID == "CH-ATTACH-011": // the route waits for a RoutePolicy that it names
+	case problem.IsMissingPolicy(d.Code): // the route waits for a RoutePolicy that it names
 		return f.variableOfNamedPolicy(f.get(d.Object))
-	case d.Code.ID == "CH-LINK-001":
+	case problem.IsWithoutHost(d.Code):
 		for host := range f.Snapshot.List(v3alpha1.KindHost) {
 			related = append(related, host.Ref)
 		}

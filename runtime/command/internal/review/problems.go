@@ -9,12 +9,12 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/baseline"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
-	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/access"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/environment"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gitops"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/files"
@@ -78,7 +78,7 @@ func (r *reviewer) addProblems(c *preview.Comparison, old, now *preview.Result) 
 		isError, at := d.Severity == snapshot.Error && !isLacking, subjectOf(d)
 		// The report has one entry for the gap of an object, in place of Chancery's warnings about it.
 		belongsToGap := !isError && d.Policy == ""
-		isDetached := d.Code.ID == "CH-GATEWAY-007" && d.Severity == snapshot.Warning && old.Checked(d.Object)
+		isDetached := problem.IsNotAttached(d.Code) && d.Severity == snapshot.Warning && old.Checked(d.Object)
 		switch {
 		case isNew[d] && isDetached: // Its help can name the Gateway that was meant, so it comes first.
 			r.report.Warnings = slices.Insert(r.report.Warnings, 0, d)
@@ -133,7 +133,7 @@ func (r *reviewer) newDiagnostics(old, now *preview.Result) []snapshot.Diagnosti
 // isModuleFailure reports whether a whole Wasm module cannot be loaded or has crashed. It has not checked the change, so the same
 // error in the base is no excuse.
 func isModuleFailure(d snapshot.Diagnostic) bool {
-	return d.Severity == snapshot.Error && d.Object.Name == "" && d.Missing == 0 && session.InFamily(d, "EXTEND")
+	return d.Severity == snapshot.Error && d.Object.Name == "" && d.Missing == 0 && problem.InFamily(d.Code, "EXTEND")
 }
 
 func isPolicyError(d snapshot.Diagnostic) bool {

@@ -54,25 +54,31 @@ func (sess *Session) Evaluate(ctx context.Context, c evaluate.Config, s *snapsho
 		return nil, 0, cli.Failure("%w", err)
 	}
 	if sess.Input.Preview {
-		var moduleKinds []snapshot.GroupKind
-		if sess.modules != nil {
-			moduleKinds = sess.modules.Kinds()
-		}
-		front := routepolicy.New(c.FrontEnd())
-		r.Diagnostics = slices.Concat(r.Diagnostics, loops.Find(r.Admitted, r.Program))
-		r.Diagnostics = front.WithOpenRoutes(r.Diagnostics, s, r.Program, moduleKinds)
-		if !slices.Contains(moduleKinds, api.KindClientTrafficPolicy) {
-			r.Diagnostics = append(r.Diagnostics, front.LostClientValidation(s)...)
-		}
-		sess.downgradeUnseenModuleErrors(r.Diagnostics)
-		if !sess.Input.follow.enabled { // with --follow, every file is deployed, and a release's file stands for its chart's objects
-			r.Diagnostics = files.DemoteUnread(s, r.Diagnostics, sess.Input.paths, moduleKinds)
-		}
-		r.Diagnostics = files.Summarize(input.Review(s, r.Diagnostics))
+		r.Diagnostics = sess.previewDiagnostics(c, s, r)
 	} else {
 		r.Diagnostics = load.Diagnostics(s, r, static)
 	}
 	return r, e.Validating, nil
+}
+
+// previewDiagnostics first adds the diagnostics that only commands report, then lowers those that a partial input can cause, and then
+// summarizes them.
+func (sess *Session) previewDiagnostics(c evaluate.Config, s *snapshot.Snapshot, r *translators.Result) []snapshot.Diagnostic {
+	var moduleKinds []snapshot.GroupKind
+	if sess.modules != nil {
+		moduleKinds = sess.modules.Kinds()
+	}
+	front := routepolicy.New(c.FrontEnd())
+	all := slices.Concat(r.Diagnostics, loops.Find(r.Admitted, r.Program))
+	all = front.WithOpenRoutes(all, s, r.Program, moduleKinds)
+	if !slices.Contains(moduleKinds, api.KindClientTrafficPolicy) {
+		all = append(all, front.LostClientValidation(s)...)
+	}
+	sess.downgradeUnseenModuleErrors(all)
+	if !sess.Input.follow.enabled { // with --follow, every file is deployed, and a release's file stands for its chart's objects
+		all = files.DemoteUnread(s, all, sess.Input.paths, moduleKinds)
+	}
+	return files.Summarize(input.Review(s, all))
 }
 
 // Timings is the output of --timings: one line of JSON, with times in nanoseconds.

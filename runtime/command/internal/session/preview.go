@@ -166,8 +166,3 @@ func SummaryFormat(format string) string {
 	}
 	return format
 }
-
-// InFamily reports whether a diagnostic's code is in one of the families, such as KUBE for CH-KUBE-001.
-func InFamily(d snapshot.Diagnostic, families ...string) bool {
-	return slices.ContainsFunc(families, func(family string) bool { return strings.HasPrefix(d.Code.ID, "CH-"+family+"-") })
-}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
@@ -204,15 +205,12 @@ func AllTypos(s *snapshot.Snapshot, ds []snapshot.Diagnostic) []snapshot.Diagnos
 	return ds
 }
 
-// missingNotices are the codes for a missing IngressClass and a missing target of a RoutePolicy, which need no fallback.
-var missingNotices = []string{"CH-INGRESS-001", "CH-ATTACH-003"}
-
 // reportedBy reports whether the compiler's diagnostic is about the failure to resolve this reference.
 func (r Reference) reportedBy(d snapshot.Diagnostic) bool {
 	if d.Related == r.To { // an Ingress reports a missing Service on the whole path
 		return strings.HasPrefix(r.Path, d.Path)
 	}
-	unresolved := d.Code.Class == snapshot.Unresolved || slices.Contains(missingNotices, d.Code.ID)
+	unresolved := d.Code.Class == snapshot.Unresolved || problem.IsMissingWithoutFallback(d.Code)
 	return unresolved && d.Policy == "" && strings.HasPrefix(d.Path+".", r.Path+".")
 }
 

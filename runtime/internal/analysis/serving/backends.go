@@ -7,6 +7,7 @@ import (
 
 	gw "sigs.k8s.io/gateway-api/apis/v1"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -47,7 +48,7 @@ func (t *Tracker) missingBackend(route snapshot.Ref, c *ir.Cluster) string {
 func (t *Tracker) missingEndpointPort(route snapshot.Ref, c *ir.Cluster) string {
 	service := snapshot.Ref{Kind: snapshot.KindService.Kind, Namespace: c.Namespace, Name: c.Service}
 	for _, d := range t.explanations(route) {
-		if namesPort := d.Code.ID == "CH-CLUSTER-009" && d.Detail != ""; namesPort && d.Related == service {
+		if namesPort := problem.IsMissingService(d.Code) && d.Detail != ""; namesPort && d.Related == service {
 			return d.Message
 		}
 	}

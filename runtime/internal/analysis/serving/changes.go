@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/listdiff"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -91,7 +92,7 @@ func (t *Tracker) denialsByHost(ref snapshot.Ref, f failure) (found []*snapshot.
 // mergeNote returns the diagnostic with which a merge policy gave an object's requests to another object, or nil.
 func (t *Tracker) mergeNote(ref snapshot.Ref) *snapshot.Diagnostic {
 	all := t.byObject[ref]
-	if i := slices.IndexFunc(all, func(d snapshot.Diagnostic) bool { return d.Code.ID == "CH-POLICY-071" }); i >= 0 {
+	if i := slices.IndexFunc(all, func(d snapshot.Diagnostic) bool { return problem.IsMerged(d.Code) }); i >= 0 {
 		return &all[i]
 	}
 	return nil

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -44,15 +45,12 @@ func (f *findings) String() string {
 	return text
 }
 
-// closureWarnings are the codes with which the evaluator, a failed Wasm module and a tenant's grant close or drop requests.
-var closureWarnings = []string{"CH-PROOF-015", "CH-PROOF-017", "CH-EXTEND-003", "CH-TENANT-601"}
-
 // explainsFailure reports whether a diagnostic can be the reason why requests are not served.
 func explainsFailure(d *snapshot.Diagnostic) bool {
 	switch {
 	case d.Severity == snapshot.Info || d.EntryOnly || d.KeepServing:
 		return false
-	case dropsPart(d) || slices.Contains(closureWarnings, d.Code.ID):
+	case dropsPart(d) || problem.IsClosure(d.Code):
 		return true
 	}
 	return d.Code.Class.DependsOnOthers() || d.Code.Class == snapshot.Closed
@@ -65,18 +63,18 @@ func relevance(d *snapshot.Diagnostic) int {
 
 // dropsPart reports whether the diagnostic means that a part of its object is missing from the program, which therefore cannot show it.
 func dropsPart(d *snapshot.Diagnostic) bool {
-	noHost := d.Code.ID == "CH-LINK-001"
+	noHost := problem.IsWithoutHost(d.Code)
 	return d.Severity == snapshot.Error || noHost || IsUnusedCanary(d)
 }
 
 // IsUnusedCanary reports whether the diagnostic is about a canary Ingress that has no main one.
 func IsUnusedCanary(d *snapshot.Diagnostic) bool {
-	return d.Code.ID == "CH-EXTEND-014" && d.Path == "spec.rules"
+	return problem.IsUnsharedAnnotation(d.Code) && d.Path == "spec.rules"
 }
 
 // RejectedByEnvoy reports whether the code is that of a validation result or a NACK.
 func RejectedByEnvoy(c *snapshot.Code) bool {
-	return strings.HasPrefix(c.ID, "CH-PROOF-") || strings.HasPrefix(c.ID, "CH-VALIDATOR-")
+	return problem.InFamily(c, "PROOF", "VALIDATOR")
 }
 
 func reasonOf(d *snapshot.Diagnostic) string {

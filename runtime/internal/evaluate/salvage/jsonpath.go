@@ -6,6 +6,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
@@ -89,7 +90,7 @@ func exactPaths(body map[string]any, e snapshot.Diagnostic) (paths []string) {
 			paths = append(paths, path[1:])
 		}
 	}
-	if e.Code.ID == "CH-INGRESS-002" {
+	if problem.IsInvalidIngressField(e.Code) {
 		visit("", body, strings.Split(e.Path, "."))
 	}
 	if paths == nil {

@@ -12,6 +12,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/objects"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/plain"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 	"github.com/chancery-gateway/chancery/snapshot/kube"
@@ -106,7 +107,7 @@ func (v visibility) hiddenCause(s *snapshot.Snapshot, d snapshot.Diagnostic, ass
 	if tenantsUnknown && d.Code.Class == snapshot.Forbidden && d.Object.GroupKind() == policy.KindPolicy {
 		return "a Tenant for the namespace"
 	}
-	unresolved := d.Code.Class == snapshot.Unresolved || d.Code.ID == "CH-INGRESS-001"
+	unresolved := d.Code.Class == snapshot.Unresolved || problem.IsUnknownIngressClass(d.Code)
 	if o := objects.Get(s, d.Object); o != nil && unresolved {
 		for _, r := range references.WithSettings(s, o) {
 			target := objects.Get(s, r.To)

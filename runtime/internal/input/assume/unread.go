@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/references"
 	"github.com/chancery-gateway/chancery/runtime/internal/cluster/tenantreport"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
@@ -97,9 +98,6 @@ func unreadCause(s *snapshot.Snapshot, d snapshot.Diagnostic) string {
 	return ""
 }
 
-// codeNoIdentity is the error of an authorization rule on a route without a login.
-const codeNoIdentity = "CH-ATTACH-501"
-
 // mayLift reports whether a platform object of the kind can lift the error.
 func mayLift(k snapshot.GroupKind, d snapshot.Diagnostic) bool {
 	switch {
@@ -112,7 +110,7 @@ func mayLift(k snapshot.GroupKind, d snapshot.Diagnostic) bool {
 		isReported := d.Compiled && d.KeepServing
 		return d.Missing != 0 || isReported
 	}
-	return d.Code.ID == codeNoIdentity
+	return problem.IsMissingIdentity(d.Code)
 }
 
 // mergeUnread returns one diagnostic for each namespace with unread kinds, which names the missing permission.

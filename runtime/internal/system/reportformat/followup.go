@@ -3,11 +3,9 @@ package reportformat
 import (
 	"slices"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
-
-// missingObjectCodes are the warnings that an object "does not exist or was rejected". Their Detail is that object.
-var missingObjectCodes = []string{"CH-ATTACH-003", "CH-ATTACH-013", "CH-GATEWAY-001", "CH-GATEWAY-007", "CH-GATEWAY-012"}
 
 // WithoutFollowUps returns ds without the warnings about a missing object whose own error is among the printed diagnostics.
 // Their help, to create the object, would lead away from that error.
@@ -19,6 +17,6 @@ func WithoutFollowUps(ds, printed []snapshot.Diagnostic) []snapshot.Diagnostic {
 		}
 	}
 	return slices.DeleteFunc(slices.Clone(ds), func(d snapshot.Diagnostic) bool {
-		return d.Severity == snapshot.Warning && hasError[d.Detail] && slices.Contains(missingObjectCodes, d.Code.ID)
+		return d.Severity == snapshot.Warning && hasError[d.Detail] && problem.IsMissingOrRejected(d.Code)
 	})
 }

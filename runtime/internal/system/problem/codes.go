@@ -1,0 +1,140 @@
+// Package problem has the decisions about diagnostics: predicates for the codes that other packages do not export, and the
+// definitions of "the same problem".
+package problem
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// InFamily reports whether a code is in one of the families, such as KUBE for CH-KUBE-001.
+func InFamily(c *snapshot.Code, families ...string) bool {
+	return slices.ContainsFunc(families, func(family string) bool { return strings.HasPrefix(c.ID, "CH-"+family+"-") })
+}
+
+// IsUnknownField selects a field that the kind does not have.
+func IsUnknownField(c *snapshot.Code) bool { return c.ID == "CH-API-005" }
+
+// IsMissingTarget selects a RoutePolicy's target that does not exist.
+func IsMissingTarget(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-003" }
+
+// IsMissingPolicy selects a route that names an absent RoutePolicy. A claimed route lacks its generated policy on purpose.
+func IsMissingPolicy(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-011" }
+
+// IsUnusedPolicy selects a RoutePolicy that applies to no route.
+func IsUnusedPolicy(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-013" }
+
+// IsUnappliedGuard selects another gateway's guard that cannot be applied.
+func IsUnappliedGuard(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-020" }
+
+// IsUnappliedAnnotation selects another product's guard annotation. Detail is its key.
+func IsUnappliedAnnotation(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-023" }
+
+// IsMissingIdentity selects an authorization rule on a route without a login.
+func IsMissingIdentity(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-501" }
+
+// IsMissingService selects a Service, or with a Detail its port, that does not exist.
+func IsMissingService(c *snapshot.Code) bool { return c.ID == "CH-CLUSTER-009" }
+
+// IsFromWasmModule selects a diagnostic that a Wasm module wrote.
+func IsFromWasmModule(c *snapshot.Code) bool { return c.ID == "CH-EXTEND-002" }
+
+// IsUnusableForWasmModule selects an unusable object that a Wasm module needs for a route.
+func IsUnusableForWasmModule(c *snapshot.Code) bool { return c.ID == "CH-EXTEND-012" }
+
+// IsUnsharedAnnotation selects an annotation that does not reach another Ingress.
+func IsUnsharedAnnotation(c *snapshot.Code) bool { return c.ID == "CH-EXTEND-014" }
+
+// IsLookedUpField selects a field that fails the objects that refer to this one.
+func IsLookedUpField(c *snapshot.Code) bool { return c.ID == "CH-EXTEND-032" }
+
+// IsUnknownKind selects a manifest of an unknown kind.
+func IsUnknownKind(c *snapshot.Code) bool { return c.ID == "CH-FILE-022" }
+
+// IsSkippedKind selects the note about input for other programs.
+func IsSkippedKind(c *snapshot.Code) bool { return c.ID == "CH-FILE-023" }
+
+// IsEmptyInput selects input without manifests.
+func IsEmptyInput(c *snapshot.Code) bool { return c.ID == "CH-FILE-026" }
+
+// IsDuplicateCustom selects a duplicate of a custom object. It applies only to the kinds that a Wasm module reads.
+func IsDuplicateCustom(c *snapshot.Code) bool { return c.ID == "CH-FILE-031" }
+
+// IsNotAttached selects a parentRef without effect.
+func IsNotAttached(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-007" }
+
+// IsInvalidBackend selects a backendRef that cannot be used.
+func IsInvalidBackend(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-008" }
+
+// IsInvalidClientSettings selects an error in a Gateway's client settings.
+func IsInvalidClientSettings(c *snapshot.Code) bool { return c.ID == "CH-GATEWAY-021" }
+
+// IsUnknownIngressClass selects an Ingress whose class does not exist.
+func IsUnknownIngressClass(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-001" }
+
+// IsInvalidIngressField selects an invalid or unknown field of an Ingress.
+func IsInvalidIngressField(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-002" }
+
+// IsIneffectiveIngressField selects a field of an Ingress without effect.
+func IsIneffectiveIngressField(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-007" }
+
+// IsIgnoredAnnotation selects another controller's annotation. For an alias, Detail is the name, and Related the object in its way.
+func IsIgnoredAnnotation(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-011" }
+
+// IsUnlikeNginx selects an Ingress that ingress-nginx serves differently.
+func IsUnlikeNginx(c *snapshot.Code) bool { return c.ID == "CH-INGRESS-020" }
+
+// IsAbsentKind selects a Wasm module's kind without a CRD.
+func IsAbsentKind(c *snapshot.Code) bool { return c.ID == "CH-KUBE-006" }
+
+// IsWithoutHost selects a route that matches no Host.
+func IsWithoutHost(c *snapshot.Code) bool { return c.ID == "CH-LINK-001" }
+
+// IsTenantOverlap selects Tenants that overlap.
+func IsTenantOverlap(c *snapshot.Code) bool { return c.ID == "CH-POLICY-003" }
+
+// IsDeniedModuleRoute selects the denial of a route that a Wasm module added.
+func IsDeniedModuleRoute(c *snapshot.Code) bool { return c.ID == "CH-POLICY-038" }
+
+// IsIneffectiveMutation selects a mutation of a field that the kind does not have.
+func IsIneffectiveMutation(c *snapshot.Code) bool { return c.ID == "CH-POLICY-069" }
+
+// IsMerged selects an object that a merge policy merged into another.
+func IsMerged(c *snapshot.Code) bool { return c.ID == "CH-POLICY-071" }
+
+// IsExpiredCertificate selects a certificate outside its validity period.
+func IsExpiredCertificate(c *snapshot.Code) bool { return c.ID == "CH-TLS-005" }
+
+// IsInvalidEverywhere selects the errors that every gateway has.
+func IsInvalidEverywhere(c *snapshot.Code) bool {
+	return slices.Contains([]string{
+		"CH-GATEWAY-004", // conflicting listeners
+		"CH-GATEWAY-007", // a route that no listener accepts
+		"CH-GATEWAY-012", // a ListenerSet that its Gateway does not accept
+		"CH-INGRESS-002", // an invalid field
+		"CH-INGRESS-003", // an invalid host
+		"CH-INGRESS-009", // a port name that the Service lacks
+	}, c.ID)
+}
+
+// IsMissingWithoutFallback selects a missing IngressClass or target of a RoutePolicy.
+func IsMissingWithoutFallback(c *snapshot.Code) bool {
+	return slices.Contains([]string{"CH-INGRESS-001", "CH-ATTACH-003"}, c.ID)
+}
+
+// IsClosure selects the warnings with which the evaluator, a failed Wasm module and a tenant's grant close or drop requests.
+func IsClosure(c *snapshot.Code) bool {
+	return slices.Contains([]string{"CH-PROOF-015", "CH-PROOF-017", "CH-EXTEND-003", "CH-TENANT-601"}, c.ID)
+}
+
+// IsPolicyFollowUp selects the warnings that a generated RoutePolicy gets when its routes are missing or closed.
+func IsPolicyFollowUp(c *snapshot.Code) bool {
+	return slices.Contains([]string{"CH-ATTACH-003", "CH-ATTACH-005", "CH-ATTACH-013"}, c.ID)
+}
+
+// IsMissingOrRejected selects the warnings that an object "does not exist or was rejected". Detail is that object.
+func IsMissingOrRejected(c *snapshot.Code) bool {
+	return slices.Contains([]string{"CH-ATTACH-003", "CH-ATTACH-013", "CH-GATEWAY-001", "CH-GATEWAY-007", "CH-GATEWAY-012"}, c.ID)
+}
