@@ -22,7 +22,13 @@ consents(other) if {
 	trim_space(entry) in {"*", owner, input.origin.author_namespace}
 }
 
-deny contains {"msg": message, "path": "match"} if {
+field := "match" if {
+	input.route.match
+} else := "hosts" if {
+	input.route.protocol == "tls"
+} else := "parents"
+
+deny contains {"msg": message, "path": field} if {
 	not input.origin.platform
 	not input.route.challenge
 	some other in input.route.takes_from

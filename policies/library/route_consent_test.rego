@@ -15,7 +15,9 @@ denials(other, change) := n if {
 
 shared(names) := {"annotations": {"chancery.dev/share-with": names}}
 
-test_no_consent if denials({}, {}) == 1
+test_no_consent if denials({}, {"route": {"match": {"path": "/"}}}) == 1
+
+test_server_name if denials({}, {"route": {"protocol": "tls"}}) == 1
 
 test_tenant if denials(shared("wiki, media"), {}) == 0
 

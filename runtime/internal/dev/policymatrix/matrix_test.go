@@ -44,8 +44,8 @@ type inputs struct {
 	violating, correct traits
 	// source is the route that an ir-phase Wasm module turns into the correct one; by default, the violating route.
 	source *traits
-	// parameters and match are added to the Policy.
-	parameters, match string
+	// parameters, match and options are added to the Policy.
+	parameters, match, options string
 	// code and object are those of the denial, if it is not the policy's denial of the route's own object.
 	code, object string
 }
@@ -96,6 +96,17 @@ func matrixRows() map[string]matrixRow {
 		"Knative": rule + ".hosts", gatewayHTTP + " TLSRoute": "spec.hostnames", "module-fragment": "spec"}
 	ownerFields := maps.Clone(hostFields)
 	ownerFields["TCPRoute UDPRoute"] = "metadata.namespace"
+	bankRoot := doc(emissaryV3, "Mapping", "bank/root", "hostname: bank.test, prefix: /, service: web")
+	// neighbor has a wider or newer route of another team for each listener.
+	neighbor := func(sharedWith string) traits {
+		id := "bank/wide, creationTimestamp: '2099-01-01T00:00:00Z', annotations: {chancery.dev/share-with: " + sharedWith + "}"
+		with := doc(emissaryV3, "Mapping", id, "hostname: '*', prefix: /, precedence: -1, service: web") +
+			doc(emissaryV3, "TCPMapping", id, "port: 8443, host: '*.test', service: web")
+		for _, route := range [][2]string{{"HTTPRoute", "http}]"}, {"TLSRoute", "tls}], hostnames: ['*.test']"}, {"TCPRoute", "tcp}]"}, {"UDPRoute", "udp}]"}} {
+			with += doc(gatewayV1, route[0], id, "parentRefs: [{name: gw, namespace: platform, sectionName: "+route[1]+", rules: [{backendRefs: [{name: web, port: 80}]}]")
+		}
+		return traits{with: with}
+	}
 	return map[string]matrixRow{
 		"address_lists": {exempt: byForm[string]{strings.Join(slices.Collect(maps.Keys(routeForms)), " "): "it changes only RoutePolicies"}},
 		"canary_weights": {
@@ -180,6 +191,12 @@ func matrixRows() map[string]matrixRow {
 				"GRPCRoute": rule, "module-fragment": "spec"},
 			exempt: byForm[string]{streams: notHTTP},
 		},
+		"route_consent": {
+			inputs:  inputs{violating: neighbor("wiki"), correct: neighbor("shop"), options: "onDeny: remove"},
+			special: byForm[inputs]{"ir-change": {violating: traits{host: "bank.test", with: bankRoot}, correct: traits{with: bankRoot}, options: "onDeny: remove"}},
+			fields: byForm[string]{mappings: "spec.prefix", "Ingress Knative": path + ".path", gatewayHTTP: rule + ".matches",
+				"TCPMapping": "spec.host", "TLSRoute": "spec.hostnames", "TCPRoute UDPRoute": "spec.parentRefs", "module-fragment": "spec"},
+		},
 		"safe_regex": {
 			inputs: inputs{violating: traits{regex: "/a{120}"}, correct: traits{regex: "/a{2}"}},
 			fields: byForm[string]{mappings: "spec.prefix", gatewayHTTP: rule + ".matches", "module-fragment": "spec"},
@@ -254,7 +271,7 @@ func checkCell(t *testing.T, f fixture, name, form string, row matrixRow) {
 	if !special {
 		in = row.inputs
 	}
-	policy := shopPolicy("library: "+name+opt(", parameters: {%s}", in.parameters), in.match)
+	policy := shopPolicy("library: "+name+opt(", parameters: {%s}", in.parameters)+opt(", %s", in.options), in.match)
 
 	r := f.route(t, policy, form, in.violating, in.correct)
 	want := cmp.Or(in.code, denied) + " " + cmp.Or(in.object, sourceObject(form)) + " " + field
