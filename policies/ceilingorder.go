@@ -32,6 +32,9 @@ func (a *Admitter) askDefaults(m *claimState, route *snapshot.Object, claims []*
 			r.boundsOnly = !takesBoth
 			results = append(results, r)
 			m.diags = append(m.diags, a.state.checkDefaultsFields(p, r.answer)...)
+			if r.failure != nil && isCeiling(p) {
+				m.diags = append(m.diags, failedCeilingWarning(p, r.failure.Message))
+			}
 		}
 	}
 	return results
@@ -112,8 +115,8 @@ func (r mergeResult) decidesMoreThanNumbers() bool {
 	if r.boundsOnly || r.failure != nil {
 		return false
 	}
-	for path := range r.answer.Fields {
-		if !slices.Contains(numberFields, strings.TrimPrefix(path, "spec.")) {
+	for path, s := range r.answer.Fields {
+		if !isBound(s) && !slices.Contains(numberFields, strings.TrimPrefix(path, "spec.")) {
 			return true
 		}
 	}

@@ -108,10 +108,12 @@ func (m *claimState) boundNumbers(r mergeResult, parent, child *snapshot.Object,
 			continue
 		}
 		message := describeBound(parent, child, path, numbers[path], m.numbers[path])
+		help := "use a value that the merge policy allows"
 		if m.failure != nil {
+			help = failureHelp(r.by.policy)
 			message += fmt.Sprintf(", because merge policy %s failed: %s", r.by.policy.ID, m.failure.Message)
 		}
-		warning := child.About(snapshot.Warning, CodeBound, "", message, "use a value that the merge policy allows")
+		warning := child.About(snapshot.Warning, CodeBound, "", message, help)
 		warning.Detail = path
 		m.diags = append(m.diags, r.by.attribute(warning))
 		m.numbers[path] = numbers[path]
@@ -192,7 +194,7 @@ func (a *Admitter) applyCeilings(c *routeClaims, ref snapshot.Ref, f *ir.Fragmen
 			if w.Detail == timeout {
 				field = timeout
 			}
-			if w.Policy != "" { // The others are about a Policy.
+			if w.Detail != "" { // The others are about a Policy or its failure.
 				w.Path = effective.SourceField(fragment, field)
 			}
 			if !slices.Contains(c.bounded[ref], w) {

@@ -292,6 +292,7 @@ func (a *Admitter) rejectClaim(m *claimState, e, winner *objectState, by *decidi
 		return
 	}
 	m.overrides[e.object.Ref] = nil
+	why = cmp.Or(why, "a merge policy rejects the claim, and gives no msg")
 	d := e.object.About(snapshot.Error, CodeLost, path, why, "resolve the conflict with the owner of the other object, or change the claim")
 	m.diags = append(m.diags, by.attribute(d))
 }

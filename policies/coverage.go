@@ -13,7 +13,6 @@ import (
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/snapshot"
 	kinds "github.com/chancery-gateway/chancery/snapshot/api"
-	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
 
 // This file reports which objects a policy covers, and why it covers none.
@@ -90,9 +89,7 @@ func (a *Admitter) emptyMatch(p *engine.Policy, visible []*objectState) *snapsho
 func (ps *policyState) keySelects(p *engine.Policy, key *matchKey, e *objectState) bool {
 	switch {
 	case p.IsMerge():
-		// A ceiling for the kind RoutePolicy bounds routes of every kind.
-		isBoundedRoute := key.alone.Kinds != nil && key.alone.TakesKind(v1alpha1.KindRoutePolicy) && e.object.IsRoute()
-		return isBoundedRoute || ps.mergeSelects(&engine.Policy{Spec: api.PolicySpec{Match: key.alone}}, e.mutated)
+		return ps.mergeSelects(&engine.Policy{Spec: api.PolicySpec{Match: key.alone}}, e.mutated)
 	case p.Inputs.Compiled():
 		return ps.matchesKey(p, key, e.mutated, e.selection.owner)
 	}

@@ -109,6 +109,9 @@ func TestMergePoliciesTogether(t *testing.T) {
 		"a newcomer's own label": {twoTenants + rootMapping("bank/x"+older, "") + rootMapping("shop/x"+newer+", labels: {a: b}", "") +
 			mergePolicy("a", newestWins, byLabel), "bank 3s", "is older"},
 		"a field of the RoutePolicy": {mergePolicy("t", strings.Replace(timeoutCeiling, "timeout_ms", "timeouts.request", 1), ""), "", "use spec.timeout_ms"},
+		"a misspelled kind":          {mergePolicy("t", strings.Replace(timeoutCeiling, "Defaults", "Default", 1), ""), "", "another spelling"},
+		"a misspelled strategy":      {mergePolicy("t", strings.Replace(timeoutCeiling, "ceiling", "cieling", 1), ""), "", "Policy/platform/t: the policy fails"},
+		"two rules in one policy":    {gatewayLimits + slowRoute("shop/x") + mergePolicy("t", timeoutCeiling+"\nresolve := "+retryCeiling, ""), "shop 30s 2", "Policy/platform/t: the policy fails"},
 		"a syntax error":             {mergePolicy("t", "{", ""), "", "the merge policy is off"},
 	}
 	for parent, objects := range map[string]string{

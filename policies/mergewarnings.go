@@ -42,6 +42,9 @@ func (ps *policyState) checkMergePolicy(p *engine.Policy) {
 		}
 		return
 	}
+	if !p.Mentions(kindDefaults) && slices.ContainsFunc([]string{"Default", "defaults"}, p.Mentions) && isCeiling(p) {
+		ps.diags = append(ps.diags, warningAbout(p, engine.CodeNoEffect, "", `input.kind is "Defaults" for a ceiling, but the rule has another spelling`, "correct it"))
+	}
 	if isCeiling(p) {
 		// A failure on synthetic claims means nothing.
 		answer, _, _ := ps.evaluateMerge(p, &claimState{key: defaultsKey(snapshot.Ref{})}, syntheticClaims("Mapping")[:2])
@@ -63,6 +66,8 @@ func (ps *policyState) checkDefaultsFields(p *engine.Policy, answer *resolution)
 		name := strings.TrimPrefix(path, "spec.")
 		isOfModule := strings.HasPrefix(name, "config.") // for competing Module resources
 		switch {
+		case !slices.Contains(merge.Strategies, answer.Fields[path]):
+			out = append(out, failedCeilingWarning(p, fmt.Sprintf("strategy %q of %s must be one of %q", answer.Fields[path], path, merge.Strategies)))
 		case isBound(answer.Fields[path]) && !slices.Contains(numberFields, name) && !isOfModule:
 			message := fmt.Sprintf("%s is not a number that routes inherit, so it has no ceiling or floor", path)
 			out = append(out, warningAbout(p, engine.CodeNoEffect, "", message, suggestNumberField(name)))
@@ -71,6 +76,12 @@ func (ps *policyState) checkDefaultsFields(p *engine.Policy, answer *resolution)
 		}
 	}
 	return out
+}
+
+// failedCeilingWarning is for the Policy's owner. The warnings about the replaced numbers reach only the teams.
+func failedCeilingWarning(p *engine.Policy, reason string) snapshot.Diagnostic {
+	return warningAbout(p, engine.CodeNoEffect, "", "the policy fails for Defaults: "+reason,
+		"correct the rule; while an enforced ceiling fails, the inherited numbers replace those of the routes")
 }
 
 // securityWarning is for a policy that decides a security field of Defaults.

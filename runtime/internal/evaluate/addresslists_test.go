@@ -55,6 +55,7 @@ func TestNamedListsDoNotOpenARouteSilently(t *testing.T) {
 		"only a list":      {[]string{office + guard("")}, "192.0.2.0/24", "only as long as the Policy"},
 		"empty list":       {[]string{office + guard(""), lists("null", "")}, "0.0.0.0/32", "unknown or empty"},
 		"no Policy":        {[]string{guard("")}, "all", "admits every address"},
+		"misspelled key":   {[]string{office + strings.Replace(guard(""), "allow-lists", "allow-list", 1)}, "all", "its key must be"},
 		"dry run":          {[]string{office + guard(partner), lists("[192.0.2.0/24]", "enforcement: dryrun")}, "203.0.113.0/24", "only the ranges in spec.ipAllow"},
 		"invalid Policy":   {[]string{lists("7", "") + guard("")}, "503", "cannot evaluate"},
 		"denied":           {[]string{office + denial("remove") + denied}, "503", "is rejected"},

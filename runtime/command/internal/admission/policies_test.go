@@ -68,7 +68,7 @@ func TestCeilingMatchesRoutesOfOtherKinds(t *testing.T) {
 	c := newCluster(t, httpRoutes.route("name: a, namespace: shop", "/a/"))
 	for match, isEmpty := range map[string]bool{
 		"kinds: [Module, Mapping], namespaces: [shop]": false,
-		"kinds: [RoutePolicy], namespaces: [shop]":     false,
+		"kinds: [RoutePolicy], namespaces: [shop]":     true,
 		"kinds: [Module, Mapping], namespaces: [shpo]": true,
 		"kinds: [Ingress]":                             true,
 	} {

@@ -71,7 +71,7 @@ func (r *Replay) notes() (notes []string) {
 		"ConfigMap of ingress-nginx, and record a new log:\n"+accesslog.NginxSetting)
 	add(r.seen.lacksScheme, "This log has no scheme, so it hides new HTTPS redirects.")
 	add(r.seen.lacksHost && r.base == nil, "This log has no host, so without --base it hides removed hosts: those that no longer "+
-		"route to a Service that other hosts still use.")
+		"route to a Service, if another or a renamed host does.")
 	add(r.seen.lacksBackend && r.base == nil, "Some lines do not name their backend, as after an error page, so they hide another backend.")
 	add(r.base == nil && r.same > 0, "Without --base, "+needBase+", and in a Text log another backend.")
 	add(r.seen.skipsBase, "The base does not give the outcome of some lines of nginx. For those, "+needBase+".")
