@@ -40,12 +40,15 @@ func parseText(text string) (Line, error) {
 type scalar struct {
 	text      string
 	isPresent bool
+	// isObject is set if a log pipeline has replaced the value with its parts.
+	isObject bool
 }
 
 // UnmarshalJSONFrom implements json.UnmarshalerFrom.
 func (s *scalar) UnmarshalJSONFrom(d *jsontext.Decoder) error {
 	s.isPresent = true
 	if kind := d.PeekKind(); kind != '"' && kind != '0' {
+		s.isObject = kind == '{'
 		return d.SkipValue()
 	}
 	token, err := d.ReadToken()
@@ -110,7 +113,7 @@ func parseJSON(text string) (Line, error) {
 	l.Exchange = Exchange{Method: j.Method.text, Target: j.Path.text, BodyBytes: number(j.BytesReceived.text), AsksUpgrade: j.Reason.text == "upgrade_failed"}
 	l.Protocol = j.Protocol.text
 	l.Time = parseTime(time.RFC3339, cmp.Or(j.StartTime.text, j.Time.text))
-	if j.UserAgent.isPresent {
+	if j.UserAgent.isPresent && !j.UserAgent.isObject {
 		l.Headers = []Header{{"user-agent", j.UserAgent.text}}
 	}
 	switch {

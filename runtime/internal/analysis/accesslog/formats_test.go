@@ -85,3 +85,18 @@ func TestMissingVariableIsNamed(t *testing.T) {
 		}
 	}
 }
+
+func TestHostMayReplaceTheRequestID(t *testing.T) {
+	l, err := Parse(`192.0.2.1 - - [02/Jan/2027:10:00:00 +0000] "GET / HTTP/1.1" 200 5 "-" "curl" 80 0.001 [shop-web-80] [] 10.0.0.1:80 5 0.001 200 http://a.test`, nil)
+	if err != nil || l.Host != "a.test" {
+		t.Errorf("got %+v, error %v", l, err)
+	}
+}
+
+func TestParsedUserAgentIsNotAnAbsentHeader(t *testing.T) {
+	l, err := Parse(`{"method": "GET", "path": "/", "authority": "a.test", "response_code": 200, "response_flags": "-", "upstream_host": "10.0.0.1:80", `+
+		`"user_agent": {"original": "curl"}}`, nil)
+	if err != nil || l.Records("user-agent") {
+		t.Errorf("got %+v, error %v", l, err)
+	}
+}

@@ -114,6 +114,8 @@ func parseWrapped(text string, parse func(string) (Line, error)) (Line, error) {
 
 func parseBuiltIn(text string) (Line, error) {
 	switch {
+	case strings.HasPrefix(text, "[pod/"): // the prefix of kubectl
+		return Line{}, errOtherLine
 	case strings.HasPrefix(text, "{"):
 		return parseJSON(text)
 	case strings.HasPrefix(text, textMarker), strings.HasPrefix(text, "["):

@@ -18,8 +18,9 @@ const NginxSetting = `log-format-upstream: '` + nginxFields + `$req_id $scheme:/
 
 // $further_fields stands for $req_id and the fields that an installation has appended.
 var (
-	nginxDefault  = compileFormat(nginxFields + "$further_fields")
-	nginxWithHost = compileFormat(nginxFields + "$further_fields $scheme://$host")
+	nginxDefault   = compileFormat(nginxFields + "$further_fields")
+	nginxWithHost  = compileFormat(nginxFields + "$further_fields $scheme://$host")
+	nginxHostForID = compileFormat(nginxFields + "$scheme://$host")
 )
 
 var (
@@ -32,11 +33,18 @@ const nginxHeaderBytes = 32 << 10
 
 // parseNginx reads the built-in formats.
 func parseNginx(text string) (Line, error) {
-	lastWord := text[strings.LastIndexByte(text, ' ')+1:]
-	if strings.Contains(lastWord, "://") {
-		return nginxWithHost.parse(text)
+	// Each word of a log store's prefix gets an attempt, so that must fail early.
+	if _, rest, _ := strings.Cut(text, " "); !strings.HasPrefix(rest, "- ") {
+		return Line{}, errOtherLine
 	}
-	return nginxDefault.parse(text)
+	lastWord := text[strings.LastIndexByte(text, ' ')+1:]
+	if !strings.Contains(lastWord, "://") {
+		return nginxDefault.parse(text)
+	}
+	if l, err := nginxWithHost.parse(text); err == nil {
+		return l, nil
+	}
+	return nginxHostForID.parse(text)
 }
 
 func (f *NginxFormat) parse(text string) (l Line, err error) {
