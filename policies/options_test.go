@@ -103,7 +103,7 @@ func TestNoOptionIsSilent(t *testing.T) {
 			got := "idle"
 			switch {
 			case has(func(d snapshot.Diagnostic) bool {
-				return d.Code.ID == "CH-POLICY-037" && d.Severity == snapshot.Warning
+				return d.Code.ID == "CH-POLICY-037" && d.Path != ""
 			}):
 				got = "warns"
 			case forwarded(r) != without, has(func(d snapshot.Diagnostic) bool {

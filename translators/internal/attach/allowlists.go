@@ -49,11 +49,11 @@ func isClientAllowList(f *ir.Feature) bool {
 
 // warnIfDisjoint reports the first list that leaves no address.
 func (p *pass) warnIfDisjoint(lists []*ir.Feature) []snapshot.Diagnostic {
-	common := sortedPrefixes(lists[0])
+	common := p.sortedPrefixes(lists[0])
 	var owners []string
 	for i, f := range lists[1:] {
 		owners = append(owners, cmp.Or(lists[i].Origins...).String())
-		common = intersectPrefixes(common, sortedPrefixes(f))
+		common = intersectPrefixes(common, p.sortedPrefixes(f))
 		if len(common) == 0 {
 			message := fmt.Sprintf("no address of this list is also allowed by %s, so their common routes respond with 403", strings.Join(owners, " and "))
 			return p.warn(f, codeDisjointLists, "", message, codeDisjointLists.Cure)
@@ -63,7 +63,11 @@ func (p *pass) warnIfDisjoint(lists []*ir.Feature) []snapshot.Diagnostic {
 }
 
 // sortedPrefixes returns the allowed ranges in ascending order, without those that another one contains.
-func sortedPrefixes(f *ir.Feature) (outermost []netip.Prefix) {
+func (p *pass) sortedPrefixes(f *ir.Feature) []netip.Prefix {
+	outermost, isCached := p.listPrefixes[f.Addresses]
+	if isCached {
+		return outermost
+	}
 	var all []netip.Prefix
 	for _, r := range f.Addresses.Allow {
 		all = append(all, r.CIDR())
@@ -74,6 +78,7 @@ func sortedPrefixes(f *ir.Feature) (outermost []netip.Prefix) {
 			outermost = append(outermost, prefix)
 		}
 	}
+	p.listPrefixes[f.Addresses] = outermost
 	return outermost
 }
 

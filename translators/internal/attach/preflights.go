@@ -113,8 +113,20 @@ func (p *pass) checkGRPCPreflights(l *attachedList) {
 		if at < 0 {
 			continue
 		}
+		// A Gateway's cors also reaches the gRPC routes that no browser calls.
+		servesBrowsers := slices.ContainsFunc(r.Features, func(f *ir.Feature) bool { return f.GRPCWeb != nil })
+		if !servesBrowsers && len(p.byTarget[r.Origins[0]]) == 0 {
+			continue
+		}
 		preflight := preflightRoute(r).Match
-		responds := func(other *ir.Route) bool { return other.CORS != nil && other.Match.Covers(&preflight) }
+		responds := func(other *ir.Route) bool {
+			match := other.Match
+			if match.PathKind == ir.PathRegex && match.MayOverlap(&preflight) { // such as a rule for a method of any service
+				match.PathKind = ir.PathPrefix
+				match.Path = "/"
+			}
+			return other.CORS != nil && match.Covers(&preflight)
+		}
 		if source := p.get(r.Origins[0]); source != nil && !slices.ContainsFunc(l.routes, responds) {
 			reason := "a browser's preflight request lacks the header " + r.Match.Headers[at].Name + ", so it does not match the rule"
 			l.diagnostics = append(l.diagnostics, traffic.Ineffective(source, "cors", reason, "add a rule without the header match, or use an HTTPRoute"))

@@ -5,6 +5,7 @@ package attach
 
 import (
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -108,8 +109,9 @@ type pass struct {
 	// lastHost and lastLayers are the last argument and result of inheritedLayers. Neighbors usually have the same parents.
 	lastHost   *ir.VirtualHost
 	lastLayers []layer
-	// listWarnings caches checkAllowLists.
+	// listWarnings and listPrefixes cache checkAllowLists.
 	listWarnings map[string][]snapshot.Diagnostic
+	listPrefixes map[*ir.AddressRules][]netip.Prefix
 }
 
 // Apply returns the linked program with the policies applied. objects are the admitted objects, and requests are the linker's.
@@ -134,6 +136,7 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 		s.lists, s.tables = map[listKey]*attachedList{}, ir.Rewriter[*attachedList]{}
 	}
 	p := &pass{Stage: s, snapshot: objects, linked: linked, result: Result{Requests: requests}, backends: make(map[string]*backend, len(s.lastBackends))}
+	p.listPrefixes = map[*ir.AddressRules][]netip.Prefix{}
 	p.listWarnings = map[string][]snapshot.Diagnostic{}
 	p.result.Program = s.tables.Routes(new(*linked), p.attachTable)
 	p.evictLists()

@@ -58,7 +58,7 @@ func (r *Route) isChosenByWeight() bool {
 
 func setHash(r *Route, b *ir.LoadBalancer) {
 	r.Forward.Hash = b.Hash
-	if len(b.Hash) > 0 && r.isChosenByWeight() {
+	if len(b.Hash) > 0 && r.Match.Fraction != nil { // A canary with a weight of 0 or 100 leaves one backend, and no fraction.
 		r.ineffective("loadBalancer", "the weights select a backend for each request, so the hash does not keep a client on one backend", oneRuleHelp)
 	}
 }

@@ -70,6 +70,7 @@ func TestCeilingMatchesRoutesOfOtherKinds(t *testing.T) {
 		"kinds: [Module, Mapping], namespaces: [shop]": false,
 		"kinds: [RoutePolicy], namespaces: [shop]":     true,
 		"kinds: [Module, Mapping], namespaces: [shpo]": true,
+		"kinds: [RoutePolicy, HTTPRoute]":              false,
 		"kinds: [Ingress]":                             true,
 	} {
 		allowed, text := c.review(policyWith(`rego: "package chancery.merge.p\nresolve := {}", match: {`+match+"}"), "")
