@@ -379,7 +379,7 @@ func testNginxAddedHosts(t *testing.T, flags []string, ca *testCA) {
 
 func testNginxBalancing(t *testing.T, c nginxClient) {
 	first := c.send("affinity", "/shop")
-	_, cookie, _ := strings.Cut(lineAfter(first, "< set-cookie: "), ",") // It follows the backend cookie.
+	cookie := lineAfter(first, "< set-cookie: ")
 	for _, want := range []string{"route=", "Max-Age=3600", "Path=/shop", "SameSite=Lax", "Domain=affinity.test", "Secure", "HttpOnly"} {
 		if !strings.Contains(cookie, want) {
 			t.Fatalf("the cookie lacks %s:%s", want, first)

@@ -30,12 +30,17 @@ func newStickySite(t *testing.T, args []string) *stickySite {
 
 // rollOut gives / and /api a canary with the weight. /cart and /v2 stay on their stable Services.
 func (s *stickySite) rollOut(weight int, settings string) {
-	rule := func(path, service string, weight int) string {
-		const text = "{matches: [{path: {value: %s}}], backendRefs: [{name: %s-next, port: 80, weight: %d}, {name: %[2]s, port: 80, weight: %[4]d}]}, "
-		return fmt.Sprintf(text, path, service, weight, 100-weight)
-	}
+	s.serve(stickyRule("/", "web", weight)+stickyRule("/cart", "web", 0)+stickyRule("/api", "api", weight)+stickyRule("/v2", "api", 0), settings)
+}
+
+// stickyRule returns a rule whose canary has the weight.
+func stickyRule(path, service string, weight int) string {
+	const text = "{matches: [{path: {value: %s}}], backendRefs: [{name: %s-next, port: 80, weight: %d}, {name: %[2]s, port: 80, weight: %[4]d}]}, "
+	return fmt.Sprintf(text, path, service, weight, 100-weight)
+}
+
+func (s *stickySite) serve(rules, settings string) {
 	s.version++
-	rules := rule("/", "web", weight) + rule("/cart", "web", 0) + rule("/api", "api", weight) + rule("/v2", "api", 0)
 	s.gateway.write("route.yaml", join(v1Object("HTTPRoute", "shop", "parentRefs: [{name: edge}], rules: ["+rules+"]"),
 		policyOn("shop", "HTTPRoute/shop", "sessionPersistence: {cookie: s}", fmt.Sprintf("responseHeaders: {set: {x-version: '%d'}}", s.version), settings)))
 	for _, path := range stickyPaths {
@@ -100,7 +105,7 @@ func TestWeightsDecideOnlyForNewSessions(t *testing.T) {
 		early("a canary starts")
 
 		client := s.clientOfCanaries()
-		late := s.keepsPods(client, stickyPaths...)
+		late := s.keepsPods(client, "/") // The cookie of /api has the name of its weighted clusters.
 		s.rollOut(10, "backend: {connectTimeout: 7s, standby: {name: web, port: 80}}")
 		early("the settings change")
 		late("the settings change")
@@ -111,7 +116,7 @@ func TestWeightsDecideOnlyForNewSessions(t *testing.T) {
 		if pod := s.visit(client, "/api"); !strings.HasPrefix(pod, "api.") {
 			t.Errorf("%q keeps a session at the weight 0", pod)
 		}
-		returned := s.keepsPods(client, stickyPaths...)
+		returned := s.keepsPods(client, "/", "/cart", "/v2")
 		s.rollOut(90, "")
 		returned("the next canary starts")
 
@@ -129,6 +134,45 @@ func TestWeightsDecideOnlyForNewSessions(t *testing.T) {
 			if pod := s.visit(stickyClient{"s-backend": "91404b0e5abc0aec"}, "/"); !strings.HasPrefix(pod, "web-next") {
 				t.Fatalf("a session of 0.11.0 left its canary for %q", pod)
 			}
+		}
+	})
+}
+
+func TestSessionsOfSecondRuleSurviveEdits(t *testing.T) {
+	t.Parallel()
+	onBothEnvoys(t, func(t *testing.T, args ...string) {
+		s := newStickySite(t, args)
+		root := stickyRule("/", "web", 90)
+		canary := root + stickyRule("/api", "api", 90)
+		s.serve(root+stickyRule("/api/v1", "api", 90), "")
+		client := stickyClient{}
+		kept := s.keepsPods(client, "/api/v1")
+		for _, edit := range []struct{ event, sibling string }{
+			{"the path changes", ""},
+			{"a sibling is added", stickyRule("/v2", "api", 90)},
+			{"the sibling is promoted", stickyRule("/v2", "api", 100)},
+			{"the sibling is removed", ""},
+		} {
+			s.serve(canary+edit.sibling, "")
+			s.visit(client, "/v2")
+			kept(edit.event)
+		}
+
+		client = s.clientOfCanaries()
+		s.serve(root+stickyRule("/api", "api", 0), "")
+		returned := s.keepsPods(client, "/api")
+		s.serve(canary, "")
+		returned("the next canary starts")
+
+		// 0.11.0 reads these cookies. A visit to /v2 must neither replace them nor keep the client from the canary.
+		s.rollOut(90, "")
+		testenv.Eventually(t, "a client of /v2 reaches the canary of /api", func() bool {
+			client = stickyClient{}
+			s.visit(client, "/v2")
+			return strings.HasPrefix(s.visit(client, "/api"), "api-next")
+		})
+		if client["s-8f22935e"] == "" || !strings.HasPrefix(client["s-8f22935e-backend"], "8f9dc2a62ae51cc2") {
+			t.Errorf("0.11.0 cannot continue the session %v", client)
 		}
 	})
 }

@@ -32,16 +32,13 @@ type sessionTable struct {
 
 // cookieScope is equal for the routes of a virtual host that write the same cookie. It includes the namespace that configures the
 // cookie, so that one tenant cannot rename another's.
-type cookieScope struct {
-	name, path, host, namespace string
-	// keepsName is set for the cookie of an Ingress annotation, which has the same name as in ingress-nginx.
-	keepsName bool
-}
+type cookieScope struct{ name, path, host, namespace string }
 
-// groupKey identifies a sessions.Group.
-type groupKey struct {
-	scope    cookieScope
-	backends string
+// cookieUsers describes the groups of one cookieScope. The result of backendsOf identifies a group.
+type cookieUsers struct {
+	owner string
+	// groups has the groups of each backend ID.
+	groups map[string][]string
 }
 
 // Separate returns the program with the conflicting cookies renamed, and with the group of each cookie.
@@ -73,7 +70,7 @@ func (s *Sessions) Separate(p *ir.Program) *ir.Program {
 
 // addsCookie reports whether a route of now has a session cookie. No route of before has one.
 func addsCookie(before, now []*ir.RouteConfig) bool {
-	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSessionCookie) }
+	hasCookie := func(r *ir.Route) bool { return slices.ContainsFunc(r.Features, isSeparableCookie) }
 	searched := map[listKey]bool{}
 	for _, host := range ir.HostChanges(before, now) {
 		if host == nil || len(host.Routes) == 0 {
@@ -88,30 +85,19 @@ func addsCookie(before, now []*ir.RouteConfig) bool {
 	return false
 }
 
-// separate leaves the configured name to the backend of the last route, so that a new route for /api does not end the sessions of /.
+// separate names the cookies of one virtual host.
 func (s *Sessions) separate(routes []*ir.Route, last sessionTable) sessionTable {
-	next := sessionTable{routes: routes}
-	owners := map[cookieScope]*sessions.Group{}
-	groups := map[groupKey]*sessions.Group{}
-	for i, r := range slices.Backward(routes) {
-		at := slices.IndexFunc(r.Features, isSessionCookie)
+	users := s.usersOfCookies(routes)
+	if len(users) == 0 {
+		return sessionTable{routes: routes}
+	}
+	next := sessionTable{routes: slices.Clone(routes), hasCookies: true, renamed: map[*ir.Route]*ir.Route{}}
+	for i, r := range routes {
+		at := slices.IndexFunc(r.Features, isSeparableCookie)
 		if at < 0 || r.Forward == nil {
 			continue
 		}
-		if !next.hasCookies {
-			next = sessionTable{routes: slices.Clone(routes), hasCookies: true, renamed: map[*ir.Route]*ir.Route{}}
-		}
-		key := groupKey{scopeOfCookie(r, r.Features[at]), s.backendsOf(r.Forward)}
-		isLast := groups[key] == nil
-		if isLast {
-			groups[key] = newGroup(key, r, owners[key.scope] == nil)
-		}
-		group := s.withBackends(*groups[key], r.Forward, owners[key.scope])
-		if !isLast {
-			group.RouteName = nameByMatch(key.scope.name, &r.Match)
-		}
-		owners[key.scope] = cmp.Or(owners[key.scope], group)
-		session := sessionInGroup(r, r.Features[at].SessionPersistence, group)
+		session := s.sessionInGroup(r, r.Features[at].SessionPersistence, users[scopeOfCookie(r, r.Features[at])])
 		renamed := last.renamed[r]
 		if renamed == nil || !reflect.DeepEqual(renamed.Features[at].SessionPersistence, session) {
 			renamed = withSession(r, at, session)
@@ -122,76 +108,67 @@ func (s *Sessions) separate(routes []*ir.Route, last sessionTable) sessionTable 
 	return next
 }
 
-// newGroup names a group after the match of its last route, which a rollout does not change. The owner keeps the configured name.
-func newGroup(key groupKey, last *ir.Route, isOwner bool) *sessions.Group {
-	name := key.scope.name
-	byMatch := nameByMatch(name, &last.Match)
-	switch {
-	case key.scope.keepsName:
-		return &sessions.Group{Name: byMatch, WeightedCookie: name, FormerCookie: name}
-	case isOwner:
-		return &sessions.Group{Name: name, WeightedCookie: name, FormerCookie: name}
-	}
-	return &sessions.Group{Name: byMatch, WeightedCookie: byMatch, FormerCookie: withChecksum(name, key.backends)}
-}
-
-// withBackends adds the backends of one route, because the routes of a group can have different clusters for one Service.
-// owner is nil for the last route of a scope.
-func (s *Sessions) withBackends(group sessions.Group, f *ir.Forward, owner *sessions.Group) *sessions.Group {
-	group.Backends = map[string]sessions.Backend{}
-	for _, target := range f.Clusters {
-		endpoints, id := s.identify(target.Cluster)
-		b := sessions.Backend{ID: id}
-		if owner != nil && owner.WeightedCookie != group.WeightedCookie {
-			b.Cookie = withChecksum(owner.Name, id)
-			b.FormerCookie = withChecksum(owner.Name, endpoints)
-			for _, other := range owner.Backends {
-				if other.ID == id {
-					b.SharedCookie = owner.Name
-				}
+// usersOfCookies makes the group of the last route the owner, so that a new route for /api does not end the sessions of /.
+func (s *Sessions) usersOfCookies(routes []*ir.Route) map[cookieScope]*cookieUsers {
+	users := map[cookieScope]*cookieUsers{}
+	for _, r := range slices.Backward(routes) {
+		at := slices.IndexFunc(r.Features, isSeparableCookie)
+		if at < 0 || r.Forward == nil {
+			continue
+		}
+		scope := scopeOfCookie(r, r.Features[at])
+		group := s.backendsOf(r.Forward)
+		if users[scope] == nil {
+			users[scope] = &cookieUsers{owner: group, groups: map[string][]string{}}
+		}
+		groups := users[scope].groups
+		for _, target := range r.Forward.Clusters {
+			_, id := s.identify(target.Cluster)
+			if !slices.Contains(groups[id], group) {
+				groups[id] = append(groups[id], group)
 			}
 		}
-		group.Backends[target.Cluster] = b
 	}
-	return &group
+	return users
 }
 
 // sessionInGroup returns the settings of a route with the pod cookie for its new sessions.
-func sessionInGroup(r *ir.Route, configured *ir.SessionPersistence, group *sessions.Group) *ir.SessionPersistence {
+func (s *Sessions) sessionInGroup(r *ir.Route, configured *ir.SessionPersistence, users *cookieUsers) *ir.SessionPersistence {
 	session := *configured
+	if group := s.backendsOf(r.Forward); group != users.owner {
+		session.Cookie = withChecksum(configured.Cookie, group)
+	}
 	// The canary of a Mapping is another route, which a backend cookie cannot select.
 	if cmp.Or(r.Origins...).Kind == "Mapping" {
-		session.Cookie = group.FormerCookie
 		return &session
 	}
-	session.Group = group
-	session.Cookie = group.WeightedCookie
-	if targets := r.Forward.Clusters; len(targets) == 1 {
-		session.Cookie = cmp.Or(group.Backends[targets[0].Cluster].Cookie, session.Cookie)
+	session.Group = &sessions.Group{Configured: configured.Cookie, Backends: map[string]sessions.Backend{}}
+	for _, target := range r.Forward.Clusters {
+		endpoints, id := s.identify(target.Cluster)
+		b := sessions.Backend{ID: id, Shared: len(users.groups[id]) > 1, InOwner: slices.Contains(users.groups[id], users.owner)}
+		for _, text := range slices.Compact([]string{endpoints, id}) { // id gives the name from before a standby or a hash.
+			if name := withChecksum(configured.Cookie, text); name != session.Cookie {
+				b.EarlierCookies = append(b.EarlierCookies, name)
+			}
+		}
+		session.Group.Backends[target.Cluster] = b
 	}
 	return &session
-}
-
-func nameByMatch(name string, m *ir.Match) string {
-	text := fmt.Sprint(m.PathKind, m.Path)
-	for _, condition := range slices.Concat(m.Headers, m.Query) {
-		text += " " + condition.Name + "=" + condition.Value
-	}
-	return withChecksum(name, text)
 }
 
 func withChecksum(name, text string) string {
 	return fmt.Sprintf("%s-%08x", name, crc32.ChecksumIEEE([]byte(text)))
 }
 
-func isSessionCookie(f *ir.Feature) bool {
-	return f != nil && f.SessionPersistence != nil && f.SessionPersistence.Cookie != "" && len(f.Origins) > 0
+// isSeparableCookie excludes the cookie of an Ingress annotation, which keeps the name that it has in ingress-nginx.
+func isSeparableCookie(f *ir.Feature) bool {
+	hasCookie := f != nil && f.SessionPersistence != nil && f.SessionPersistence.Cookie != ""
+	return hasCookie && len(f.Origins) > 0 && f.Origins[0].Kind != "Ingress"
 }
 
 func scopeOfCookie(r *ir.Route, f *ir.Feature) cookieScope {
 	session := f.SessionPersistence
 	scope := cookieScope{name: session.Cookie, path: strings.TrimPrefix(session.Path, "/"), namespace: f.Origins[0].Namespace}
-	scope.keepsName = f.Origins[0].Kind == "Ingress"
 	for _, h := range r.Match.RequiredHosts() { // a wildcard Host has the routes of several names
 		scope.host = h.Name
 	}

@@ -1,19 +1,16 @@
 // Package sessions describes the cookies of sticky sessions, which the attach stage names and the back end reads and writes.
 //
 // Envoy's cookie, the pod cookie, holds one endpoint. Envoy selects a weighted cluster before it reads that, so a second cookie,
-// the backend cookie, identifies the session's backend and its pod cookie.
+// the backend cookie, identifies the session's backend.
+//
+// New sessions get the cookie names of 0.11.0, whose pods serve the same clients during an upgrade. Most of those names change
+// with a route's backends, so a route also continues the sessions that have an earlier name.
 package sessions
 
 // Group describes the routes of a host that have the same configured cookie and the same backends.
 type Group struct {
-	// Name starts the name of the backend cookie. It does not change with the backends, so each value replaces the last one.
-	Name string
-	// RouteName is the Name that one route has while a canary separates it from the others. It is empty for the last route.
-	RouteName string
-	// WeightedCookie is the pod cookie of the sessions that start while the group has several backends.
-	WeightedCookie string
-	// FormerCookie is the group's pod cookie in 0.11.0.
-	FormerCookie string
+	// Configured is the configured cookie name. Only one group, the owner, uses it for new sessions.
+	Configured string
 	// Backends has cluster names as keys.
 	Backends map[string]Backend
 }
@@ -22,9 +19,10 @@ type Group struct {
 type Backend struct {
 	// ID identifies the Service and port, whatever their settings are.
 	ID string
-	// Cookie is the pod cookie of the sessions that start while this is the only backend, and FormerCookie is that of 0.11.0.
-	// Both are empty if the group uses the configured name.
-	Cookie, FormerCookie string
-	// SharedCookie is the configured name if another group uses that name, and has this backend too.
-	SharedCookie string
+	// EarlierCookies are the pod cookies of a route with only this backend, except for the group's own cookie.
+	EarlierCookies []string
+	// Shared is set if several groups have this backend.
+	Shared bool
+	// InOwner is set if the owner has this backend.
+	InOwner bool
 }

@@ -31,31 +31,33 @@ func secureSessionCookie(r *ir.Route) []*ir.Route {
 }
 
 // pinSessionBackend keeps a session on the backend that the weights selected first. Each pair of a backend and a pod cookie has a
-// variant. A route with one backend writes the backend cookie too, because a canary can start at any time.
+// variant.
 func pinSessionBackend(r *ir.Route) []*ir.Route {
 	i := slices.IndexFunc(r.Features, hasSessionCookie)
-	if i < 0 {
+	if i < 0 || len(r.Forward.Clusters) == 0 {
 		return nil
 	}
-	session := r.Features[i].SessionPersistence
-	s := sessionRoute{Route: r, feature: i, session: session, group: session.Group}
-	isWeighted := len(r.Forward.Clusters) > 1
-	if s.group == nil { // The route is a Mapping's, or its program is not from the compiler.
-		if !isWeighted {
-			return nil
-		}
-		s.group = &sessions.Group{Name: session.Cookie, WeightedCookie: session.Cookie, FormerCookie: session.Cookie}
+	s := sessionRoute{Route: r, feature: i, session: r.Features[i].SessionPersistence}
+	if s.session.Group != nil { // Mappings and Ingress annotations have none.
+		s.group = *s.session.Group
 	}
-	// A browser can have cookies for several backends, so the more specific evidence comes first.
-	out := s.replaceOutdatedCookie()
-	for _, variants := range []func(ir.WeightedCluster) []*ir.Route{s.byBackendCookie, s.byFormerValue, s.bySharedCookie} {
-		for _, target := range r.Forward.Clusters {
-			if target.Weight > 0 || !isWeighted {
-				out = append(out, variants(target)...)
-			}
+	var earlier, current []*ir.Route
+	for _, target := range r.Forward.Clusters {
+		if target.Weight == 0 && s.isWeighted() {
+			continue
+		}
+		if !s.isOwner() {
+			earlier = append(earlier, s.earlierSessions(target)...)
+		}
+		if pattern := s.currentSession(target); pattern != "" {
+			current = append(current, s.pinned(pattern, s.session.Cookie, target))
 		}
 	}
-	return append(out, s.withBackendCookie(s.group.Name, r))
+	if len(current) > 0 {
+		r = s.withBackendCookie()
+	}
+	// A cookie from between two canaries takes precedence over the backend cookie of the first.
+	return slices.Concat(earlier, current, []*ir.Route{r})
 }
 
 // sessionRoute is a route with a session cookie in the feature at an index.
@@ -63,94 +65,116 @@ type sessionRoute struct {
 	*ir.Route
 	feature int
 	session *ir.SessionPersistence
-	group   *sessions.Group
+	group   sessions.Group
 }
 
-// replaceOutdatedCookie returns the variant for a route that has joined a group after its canary. The backend cookie from that
-// time would otherwise select the next canary.
-func (s sessionRoute) replaceOutdatedCookie() []*ir.Route {
-	name := s.group.RouteName
-	if name == "" || name == s.group.Name || len(s.Forward.Clusters) != 1 {
-		return nil
+func (s sessionRoute) isWeighted() bool { return len(s.Forward.Clusters) > 1 }
+
+func (s sessionRoute) isOwner() bool { return s.session.Cookie == s.group.Configured }
+
+func (s sessionRoute) sharesBackend() bool {
+	return slices.ContainsFunc(s.Forward.Clusters, func(c ir.WeightedCluster) bool { return s.group.Backends[c.Cluster].Shared })
+}
+
+// currentSession returns a pattern for the sessions on the target that need no new backend cookie, or "" if the route sets none.
+func (s sessionRoute) currentSession(target ir.WeightedCluster) string {
+	switch {
+	case s.isOwner() && s.isWeighted():
+		return "(=" + s.clusterValue(target) + "|" + s.serviceValue(target) + ")"
+	case s.isOwner() && s.sharesBackend():
+		return s.serviceValue(target)
+	case s.isOwner():
+		return s.serviceValue(target) + beforeSplit
+	case s.isWeighted():
+		return "=" + s.clusterValue(target)
+	case s.sharesBackend():
+		return namePattern(s.session.Cookie) + "="
 	}
-	target := s.Forward.Clusters[0]
-	isOutdated := cookieContains(s.value(name, s.session.Cookie, target))
-	isOutdated.Invert = true
-	replacing := variant(s.pinned(name+"-backend=", s.session.Cookie, target), isOutdated)
-	return []*ir.Route{s.withBackendCookie(name, s.withBackendCookie(s.group.Name, replacing))}
+	return "" // The name of the pod cookie identifies the backend.
 }
 
-// byBackendCookie returns the variants for the sessions that this group has started, with or without a canary.
-func (s sessionRoute) byBackendCookie(target ir.WeightedCluster) (out []*ir.Route) {
+// earlierSessions returns the variants for the sessions that started on the target before the route got its cookie name.
+func (s sessionRoute) earlierSessions(target ir.WeightedCluster) (out []*ir.Route) {
 	b := s.group.Backends[target.Cluster]
-	for _, cookie := range []string{s.group.WeightedCookie, b.Cookie} {
-		if cookie != "" {
-			out = append(out, s.pinned(s.value(s.group.Name, cookie, target), cookie, target))
+	own := namePattern(s.session.Cookie)
+	if b.InOwner {
+		pinned := s.pinned(s.serviceValue(target)+beforeSplit, s.group.Configured, target)
+		out = append(out, unlessCookie(pinned, own+"=.*"))
+	}
+	for _, cookie := range b.EarlierCookies {
+		pinned := s.pinned(namePattern(cookie)+"=", cookie, target)
+		pinned = unlessCookie(pinned, own+plainBackendCookie)
+		pinned = unlessCookie(pinned, namePattern(cookie)+plainBackendCookie)
+		for _, rival := range s.rivalCookies(b) {
+			pinned = unlessCookie(pinned, namePattern(rival)+"=.*")
+		}
+		out = append(out, pinned)
+	}
+	return out
+}
+
+// rivalCookies returns the pod cookies that can be newer than the earlier cookies of a backend.
+func (s sessionRoute) rivalCookies(b sessions.Backend) (out []string) {
+	if !s.isWeighted() {
+		return []string{s.session.Cookie}
+	}
+	for _, target := range s.Forward.Clusters {
+		if other := s.group.Backends[target.Cluster]; other.ID != b.ID {
+			out = append(out, other.EarlierCookies...)
 		}
 	}
-	if b.SharedCookie != "" { // replaceOutdatedCookie writes this value.
-		out = append(out, variant(s.pinnedByOwner(target), cookieContains(s.value(s.group.Name, b.SharedCookie, target))))
-	}
 	return out
 }
 
-// pinnedByOwner returns the variant for the sessions that the group with the configured name has on the backend.
-func (s sessionRoute) pinnedByOwner(target ir.WeightedCluster) *ir.Route {
-	name := s.group.Backends[target.Cluster].SharedCookie
-	return s.pinned(s.value(name, name, target), name, target)
-}
+const (
+	// beforeSplit ends the owner's backend cookie while all routes to its only backend share the session.
+	beforeSplit = "-all"
+	// plainBackendCookie matches a value with only a clusterValue. Such a session stays apart from those of other groups, because
+	// a pod of 0.11.0 would separate them again.
+	plainBackendCookie = "-backend=[0-9a-f]+(;.*)?"
+)
 
-// byFormerValue returns the variant for the sessions that 0.11.0 has started during a canary.
-func (s sessionRoute) byFormerValue(target ir.WeightedCluster) []*ir.Route {
-	if len(s.Forward.Clusters) == 1 {
-		return nil
+// backendValue returns the value of the backend cookie for a new session on the target.
+func (s sessionRoute) backendValue(target ir.WeightedCluster) string {
+	staysApart := !s.isOwner() && s.sharesBackend()
+	if staysApart || s.session.Group == nil {
+		return s.clusterValue(target)
 	}
-	pinned := s.pinned("="+s.formerValue(target), s.group.FormerCookie, target)
-	if s.group.FormerCookie == s.session.Cookie {
-		pinned = s.withBackendCookie(s.group.Name, pinned)
+	if !s.isOwner() {
+		return s.clusterValue(target) + ".canary" // It is not plain, so a request after this canary supersedes it.
 	}
-	return []*ir.Route{pinned}
-}
-
-// bySharedCookie returns the variants for the sessions that another route to the backend has started. If /v1 and /v2 share a
-// Service, a canary on one of them splits their group.
-func (s sessionRoute) bySharedCookie(target ir.WeightedCluster) (out []*ir.Route) {
-	b := s.group.Backends[target.Cluster]
-	if b.FormerCookie != b.Cookie {
-		out = append(out, s.pinned(b.FormerCookie+"=", b.FormerCookie, target))
+	value := s.clusterValue(target) + "." + s.serviceValue(target)
+	if s.isWeighted() || s.sharesBackend() {
+		return value
 	}
-	equalsLastVariant := b.Cookie == s.session.Cookie && b.SharedCookie == ""
-	if b.Cookie != "" && !equalsLastVariant {
-		out = append(out, s.withBackendCookie(s.group.Name, s.pinned(b.Cookie+"=", b.Cookie, target)))
-	}
-	if b.SharedCookie != "" {
-		out = append(out, s.pinnedByOwner(target))
-	}
-	return out
+	return value + beforeSplit
 }
 
-// value returns the text by which a group's backend cookie identifies a pod cookie and a backend.
-func (s sessionRoute) value(group, podCookie string, target ir.WeightedCluster) string {
-	backend := cmp.Or(s.group.Backends[target.Cluster].ID, target.Cluster)
-	return guards.ShortHash(group, podCookie, cmp.Or(s.session.Path, "/"), backend)[:16]
+// clusterValue starts each backend cookie. It is the part that 0.11.0 reads and writes.
+func (s sessionRoute) clusterValue(target ir.WeightedCluster) string {
+	return guards.ShortHash(s.session.Cookie, target.Cluster)[:16]
 }
 
-// formerValue returns the value of the backend cookie in 0.11.0.
-func (s sessionRoute) formerValue(target ir.WeightedCluster) string {
-	return guards.ShortHash(s.group.FormerCookie, target.Cluster)[:16]
+// serviceValue is the part of the owner's backend cookie that does not change with the target's settings.
+func (s sessionRoute) serviceValue(target ir.WeightedCluster) string {
+	return guards.ShortHash(s.group.Configured, cmp.Or(s.session.Path, "/"), s.group.Backends[target.Cluster].ID)[:16]
 }
 
-// maxCookieText keeps the regular expression for a long cookie name within Envoy's size limit.
-const maxCookieText = 48
-
-func cookieContains(text string) ir.ValueMatch {
-	text = text[max(0, len(text)-maxCookieText):]
-	return ir.ValueMatch{Name: "cookie", Kind: ir.ValueRegex, Value: ".*" + regexp.QuoteMeta(text) + ".*"}
+// namePattern returns a pattern for the end of a cookie name. A whole name could exceed Envoy's size limit for regular expressions.
+func namePattern(cookie string) string {
+	return regexp.QuoteMeta(cookie[max(0, len(cookie)-maxNameInPattern):])
 }
 
-// pinned returns the variant that uses one pod cookie and one backend if the Cookie header contains the text.
-func (s sessionRoute) pinned(text, podCookie string, target ir.WeightedCluster) *ir.Route {
-	out := variant(s.Route, cookieContains(text))
+const maxNameInPattern = 48
+
+// unlessCookie excludes the requests whose Cookie header ends with the pattern.
+func unlessCookie(r *ir.Route, pattern string) *ir.Route {
+	return variant(r, ir.ValueMatch{Name: "cookie", Kind: ir.ValueRegex, Value: ".*" + pattern, Invert: true})
+}
+
+// pinned returns the variant that uses one pod cookie and one backend if the Cookie header contains the pattern.
+func (s sessionRoute) pinned(pattern, podCookie string, target ir.WeightedCluster) *ir.Route {
+	out := variant(s.Route, ir.ValueMatch{Name: "cookie", Kind: ir.ValueRegex, Value: ".*" + pattern + ".*"})
 	out.Forward = new(*s.Forward)
 	out.Forward.Clusters = []ir.WeightedCluster{target}
 	if podCookie != s.session.Cookie {
@@ -163,22 +187,20 @@ func (s sessionRoute) pinned(text, podCookie string, target ir.WeightedCluster) 
 	return out
 }
 
-// withBackendCookie returns a copy of a variant whose responses set the backend cookie of a group.
-func (s sessionRoute) withBackendCookie(group string, r *ir.Route) *ir.Route {
+// withBackendCookie returns a copy of the route whose responses set the backend cookie.
+func (s sessionRoute) withBackendCookie() *ir.Route {
 	attributes := append([]string{"Path=" + cmp.Or(s.session.Path, "/"), "HttpOnly"}, s.session.Attributes...)
 	if s.session.TTLSeconds > 0 {
 		attributes = append(attributes, "Max-Age="+strconv.FormatInt(s.session.TTLSeconds, 10))
 	}
-	podCookie := r.Features[s.feature].SessionPersistence.Cookie
-	out := *r
-	out.Forward = new(*r.Forward)
-	out.Forward.Clusters = slices.Clone(r.Forward.Clusters)
-	for n, target := range r.Forward.Clusters {
-		// A pod of 0.11.0 reads the first part, during an upgrade and after a rollback.
-		value := s.formerValue(target) + "." + s.value(group, podCookie, target)
-		cookie := strings.ReplaceAll(group+"-backend="+value+"; "+strings.Join(attributes, "; "), "%", "%%")
+	out := *s.Route
+	out.Forward = new(*s.Forward)
+	out.Forward.Clusters = slices.Clone(s.Forward.Clusters)
+	for n, target := range s.Forward.Clusters {
+		cookie := s.session.Cookie + "-backend=" + s.backendValue(target) + "; " + strings.Join(attributes, "; ")
+		cookie = strings.ReplaceAll(cookie, "%", "%%")
 		headers := &out.Forward.Clusters[n].ResponseHeaders
-		if len(r.Forward.Clusters) == 1 { // Headers of its own would turn the backend into a weighted cluster.
+		if !s.isWeighted() { // Headers of its own would turn the backend into a weighted cluster.
 			headers = &out.ResponseHeaders
 		}
 		headers.Add = append(slices.Clip(headers.Add), ir.HeaderValue{Name: "set-cookie", Value: cookie, Append: true})
