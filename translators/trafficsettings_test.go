@@ -55,7 +55,8 @@ func TestSettingsThatCannotWorkAreReported(t *testing.T) {
 	} {
 		var got []string
 		for _, d := range (routeAPI{object: c.route}).compile(t, "", policyWith("p", c.target, c.field, c.value), c.other).Diagnostics {
-			if d.Code.ID == "CH-ATTACH-050" && d.Object.Name != "canary" {
+			isRepeated := d.Object.Name == "canary" && c.field != "loadBalancer" // Only the Mapping with the weight gets the warning about a hash.
+			if d.Code.ID == "CH-ATTACH-050" && !isRepeated {
 				got = append(got, d.Message+"; "+d.Help)
 			}
 		}

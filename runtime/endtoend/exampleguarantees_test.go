@@ -182,11 +182,18 @@ func (d deviation) concernsRequest() bool {
 			return !isAnonymous && slices.ContainsFunc(f.Traits().Secrets, func(s *ir.SecretRef) bool { return s.Name == d.object.Name })
 		}
 		return strings.Contains(fmt.Sprint(chain.TLS), d.object.Name) || slices.ContainsFunc(route.Features, needsSecret)
+	case d.object.Kind == "HTTPRoute" && d.field == "spec.rules" && d.namesHost():
+		return true // Unreadable rules could have had any path of a shared host.
 	case d.object.Kind == "Tenant":
 		return route.Origins[0].Namespace != "team"
 	}
 	isShared := d.object.Namespace == "" || d.object.Namespace == "app" || d.object.Kind == "Listener" || d.object.Kind == "Host"
 	return isShared || route.Origins[0].Namespace == d.object.Namespace
+}
+
+// namesHost reports whether the broken object names the request's host.
+func (d deviation) namesHost() bool {
+	return strings.Contains(d.broken, submatches(`//([\w.]+)`, d.request.URL)[0])
 }
 
 func (d deviation) settingConcernsRequest() bool {

@@ -28,7 +28,7 @@ func TestPoliciesFollowTheCustomObject(t *testing.T) {
 		"failure":              {rule("route", fails, "kinds: [Page]"), "04", true, true},
 		"enforced failure":     {rule("route", fails, "kinds: [Page], sources: true"), "04", false, false},
 		"broken policy":        {rule("route", "input.route.absent", "kinds: [Page]"), "048", true, true},
-		"admission policy":     {rule("admission", `input.object.kind == "HTTPRoute"`, "kinds: [Page], sources: true"), "", true, false},
+		"admission policy":     {rule("admission", `input.object.kind == "HTTPRoute"`, "kinds: [Page], sources: true"), "037", true, false},
 		"input":                {rule("route", `[input.origin.kind, input.origin.source.labels.tier] == ["HTTPRoute", "staff"]`, ""), "040", false, false},
 		"exception":            {rule("route", "true", "") + exception("x"), "043", true, false},
 		"exception of another": {rule("route", "true", "") + exception("other"), "040", false, false},
