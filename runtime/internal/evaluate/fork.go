@@ -12,18 +12,27 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// Fork returns a configuration and a Fallback that start from the previous versions in c.Shared. They keep further versions to
-// themselves. open may be nil.
-func (c Config) Fork(open func(context.Context, *ir.Bootstrap) (Validator, error)) (Config, *Fallback) {
-	parent := c.Shared
+// Detach returns a configuration that starts from the previous versions in c.Shared, and keeps further versions to itself.
+func (c Config) Detach() Config {
+	parent := c.Shared.store()
 	c.Shared = &Shared{}
-	c.Shared.store().ImportFrom(parent.store())
-	return c, resume(parent, FallbackOptions{OpenValidator: open, Shared: c.Shared})
+	c.Shared.store().ImportFrom(parent)
+	if state := parent.Local(); state != nil {
+		c.Shared.store().SetLocal(state)
+	}
+	return c
 }
 
-// resume returns a Fallback that starts from the previous versions in from, which may be nil.
-func resume(from *Shared, o FallbackOptions) *Fallback {
-	state := from.store().Local()
+// Fork returns the result of Detach with a Fallback for it. open may be nil.
+func (c Config) Fork(open func(context.Context, *ir.Bootstrap) (Validator, error)) (Config, *Fallback) {
+	c = c.Detach()
+	return c, resume(FallbackOptions{OpenValidator: open, Shared: c.Shared})
+}
+
+// resume returns a Fallback that starts from the previous versions in o.Shared, which may be nil. It writes to o.Shared, so no
+// gateway may use that.
+func resume(o FallbackOptions) *Fallback {
+	state := o.Shared.store().Local()
 	f, _ := NewFallback(o) // Nothing is loaded.
 	if state != nil {
 		f.setState(state)

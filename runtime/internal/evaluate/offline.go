@@ -66,7 +66,7 @@ func (o *Offline) Evaluate(ctx context.Context, s *snapshot.Snapshot, static boo
 		// Nothing fetches a discovery document for a static configuration, so the routes that need one are closed and reported.
 		compiler.UseKeys(func(*ir.Program, envoy.KeySource) []byte { return nil })
 	}
-	e := &Evaluator{Compiler: compiler, Fallback: resume(o.Shared, options)}
+	e := &Evaluator{Compiler: compiler, Fallback: resume(options)}
 	r, err := e.Evaluate(ctx, s)
 	o.Close()
 	if err != nil {

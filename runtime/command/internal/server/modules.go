@@ -30,7 +30,8 @@ func (srv *process) validateModules(envoy string) {
 	m.ValidateWith(func(ctx context.Context, candidate translators.Extender) ([]snapshot.Diagnostic, error) {
 		one.Lock()
 		defer one.Unlock()
-		config := base
+		// The candidate's results must not become the previous versions of the gateway, of other replicas or of other reviews.
+		config := base.Detach()
 		config.Extender = candidate
 		r, err := evaluate.NewOffline(ctx, config, envoy).Evaluate(ctx, m.Snapshot(), false)
 		if err != nil {
