@@ -65,6 +65,8 @@ type Modules struct {
 	// so that changes to them need a full compile.
 	stale          atomic.Bool
 	readsEndpoints atomic.Bool
+	// started is set once the source of Extend has delivered a snapshot.
+	started atomic.Bool
 
 	// The running compile owns this group of fields, so they need no lock.
 	lowered     lowerCache

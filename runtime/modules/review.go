@@ -27,6 +27,7 @@ func (m *Modules) ValidateWith(dryRun func(ctx context.Context, candidate transl
 func (m *Modules) Snapshot() *snapshot.Snapshot { return m.lastSnapshot.Load() }
 
 func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
+	hadStarted := m.started.Load()
 	if err := m.rejectErrors(ctx, p); err != nil {
 		return err
 	}
@@ -39,6 +40,10 @@ func (m *Modules) review(ctx context.Context, p wasm.Promotion) error {
 		if err := m.options.Review(ctx, c); err != nil {
 			return err
 		}
+	}
+	// Options.Review takes a snapshot for complete once the process has started, but this one may lack the kinds that modules read.
+	if p.Replaces && !hadStarted && m.started.Load() {
+		return m.review(ctx, p)
 	}
 	accepted := replacement{p.Revision, compare()}
 	m.mu.Lock()

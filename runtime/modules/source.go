@@ -61,8 +61,7 @@ type extendedSource struct {
 	lacksKinds bool
 	// listDeadline bounds the wait of a running process for new kinds.
 	listDeadline time.Time
-	// started is set once a snapshot has been delivered, and waiting is the last logged reason for withholding it.
-	started bool
+	// waiting is the last logged reason for withholding the first snapshot.
 	waiting string
 }
 
@@ -100,7 +99,8 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 	if s != nil || more {
 		e.lacksKinds = len(e.watchedKinds) > 0 && (more || !e.watcher.Listed())
 	}
-	if !e.started {
+	isStarting := !e.modules.started.Load()
+	if isStarting {
 		if missing := e.modules.missing(); len(missing) > 0 {
 			e.logWaiting(missing)
 			return
@@ -111,11 +111,12 @@ func (e *extendedSource) forward(ctx context.Context, s *snapshot.Snapshot, deli
 		e.listDeadline = time.Now().Add(loadWait)
 		time.AfterFunc(loadWait, e.modules.wake)
 	}
-	if (!e.started || time.Now().Before(e.listDeadline)) && len(e.watchedKinds) > 0 && e.lacksKinds {
+	mayWait := isStarting || time.Now().Before(e.listDeadline)
+	if mayWait && len(e.watchedKinds) > 0 && e.lacksKinds {
 		e.modules.options.Log.Info("waiting for the objects that Wasm modules read", "kinds", e.watchedKinds)
 		return
 	}
-	e.started = true
+	e.modules.started.Store(true)
 	deliver(e.last)
 }
 
