@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"path"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -114,7 +115,7 @@ func take(e event, output map[test][]string, verdict map[test]string, parents ma
 			}
 			if e.Action == "fail" {
 				failedIn[e.Package] = true
-				fmt.Printf("%s", strings.Join(output[t], ""))
+				printFailure(output[t])
 			} else if e.Action == "pass" {
 				delete(output, t)
 			}
@@ -130,5 +131,17 @@ func take(e event, output map[test][]string, verdict map[test]string, parents ma
 		}
 	case "build-fail":
 		fmt.Printf("%s", strings.Join(output[test{pkg: e.ImportPath}], ""))
+	}
+}
+
+var testMessage = regexp.MustCompile(`^ +\w+\.go:\d+: `)
+
+// printFailure prints a test's output. After a long one, it repeats the test's last messages, which a server's log would hide.
+func printFailure(lines []string) {
+	const long, repeated = 30, 5
+	fmt.Print(strings.Join(lines, ""))
+	if len(lines) > long {
+		messages := slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !testMessage.MatchString(line) })
+		fmt.Print(strings.Join(messages[max(0, len(messages)-repeated):], ""))
 	}
 }
