@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/policies/internal/claimkey"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v3alpha1"
 )
@@ -77,6 +78,33 @@ func (r mergeResult) enforced() mergeResult {
 	r.isActive = true
 	r.waived = nil
 	return r
+}
+
+// preventsConflict reports whether onDeny or an exception would withhold a join of objects that cannot be served side by side, such
+// as two Hosts with one hostname. The built-in rule would then reject the newer object, and lose its security fields.
+func (a *Admitter) preventsConflict(m *claimState, r mergeResult, entries, claims []*objectState) bool {
+	isWithheld := !r.isActive || len(r.waived) > 0
+	isEnforcedJoin := r.failure == nil && r.answer.joins() && a.state.enforcement(r.by.policy) == api.EnforceDeny
+	if !isWithheld || !isEnforcedJoin || m.canCoexist(entries) {
+		return false
+	}
+	joined := a.applyMerge(m, r.enforced(), entries, claims)
+	isRejection := func(d snapshot.Diagnostic) bool { return d.Severity == snapshot.Error }
+	return joined.outcome.Winner == entries[0].object.Ref && !slices.ContainsFunc(joined.diags, isRejection)
+}
+
+// canCoexist reports whether the built-in rule and the linker reject none of the competing objects.
+func (m *claimState) canCoexist(entries []*objectState) bool {
+	if m.routes != nil {
+		return true
+	}
+	hasOtherTenant := func(e *objectState) bool { return e.selection.owner != entries[0].selection.owner }
+	return claimkey.IsShared(m.key.Kind) && !slices.ContainsFunc(entries, hasOtherTenant)
+}
+
+func joinWarning(p *engine.Policy) snapshot.Diagnostic {
+	const message = "this policy merges objects that would otherwise conflict: exceptions and onDeny do not apply to that merge"
+	return warningAbout(p, engine.CodeNoEffect, "", message, "use enforcement: warn to try the policy, or exempt objects in the rule")
 }
 
 // skipFailures replaces the failures that must not change anything with warnings.

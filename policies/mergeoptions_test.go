@@ -100,6 +100,8 @@ func TestMergePoliciesTogether(t *testing.T) {
 		"CORS after an empty reject":      {cors + mergePolicy("a", `{"reject": []}`, "") + timeouts, "shop 30s 9 [own]", "073"},
 		"a later policy opens no CORS":    {cors + mergePolicy("t", timeoutCeiling, inBank) + mergePolicy("z", newestWins, ""), "", "must be equal"},
 		"a merge that matches one side":   {rivals + mergePolicy("a", `{"default": "first-wins"}`, inShop), "bank 3s", "merged into"},
+		"a merge with onDeny":             {rivals + mergePolicy("a", `{"default": "first-wins"}`, "onDeny: report"), "bank 3s open; shop 3s", "if enforced: merged"},
+		"a merge of tenants with onDeny":  {twoTenants + rivals + mergePolicy("a", `{"default": "first-wins"}`, "onDeny: report"), "bank 3s", "otherwise conflict"},
 		"a winner that matches alone":     {rivals + mergePolicy("a", newestWins, inShop), "shop 3s", "takes precedence"},
 		"an unlabeled newcomer":           {rivals + mergePolicy("a", onlyOldest, byLabel), "bank 3s open", "duplicate"},
 		"an empty reject alone":           {rivals + mergePolicy("a", `{"reject": []}`, ""), "bank 3s open", "takes precedence"},
@@ -142,6 +144,34 @@ func TestMergePoliciesTogether(t *testing.T) {
 			r := compiler(admitter(nil)).Compile(snapshotOf(t, platform()+c.manifest))
 			if got := forwarded(r); got != c.served || !strings.Contains(lines(r.Diagnostics), c.reported) {
 				t.Errorf("served %q, want %q and %q in\n%s", got, c.served, c.reported, lines(r.Diagnostics))
+			}
+		})
+	}
+}
+
+func TestOptionsEndNoJoinOfHosts(t *testing.T) {
+	t.Parallel()
+	host := func(id, action string) string {
+		return doc(emissaryV3, "Host", id, "hostname: both.test, requestPolicy: {insecure: {action: "+action+"}}")
+	}
+	const strictest = `{"fields": {"spec.requestPolicy.insecure.action": "deny-overrides"}, "default": "first-wins"}`
+	for name, c := range map[string]struct {
+		policy string
+		joins  bool
+	}{
+		"onDeny":                  {mergePolicy("a", strictest, "onDeny: report"), true},
+		"an exception":            {mergePolicy("a", strictest, "") + waiver("a", "Host", "shop"), true},
+		"a trial":                 {mergePolicy("a", strictest, "enforcement: warn"), false},
+		"onDeny with a rejection": {mergePolicy("a", strings.Replace(strictest, "deny-overrides", "require-equal", 1), "onDeny: report"), false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			out, found := admitter(nil).Admit(snapshotOf(t, host("bank/h"+older, "Route")+host("shop/h"+newer, "Reject")+c.policy))
+			kind := snapshot.GroupKind{Group: snapshot.EmissaryGroup, Kind: "Host"}
+			isStrict := strings.Contains(string(out.Get(kind, "bank", "h").Raw), "Reject")
+			isMerged := out.Get(kind, "shop", "h") == nil
+			warns := strings.Contains(lines(found), "would otherwise conflict")
+			if isStrict != c.joins || isMerged != c.joins || warns != c.joins {
+				t.Errorf("strict: %v, merged: %v, want %v\n%s", isStrict, isMerged, c.joins, lines(found))
 			}
 		})
 	}

@@ -43,6 +43,7 @@ func (a *Admitter) applyMergePolicies(m *claimState, entries, claims []*objectSt
 		objects = append(objects, e.candidate)
 	}
 	var results []mergeResult
+	var warnings []snapshot.Diagnostic
 	for _, p := range ps.mergePolicies {
 		takesKinds := !slices.ContainsFunc(kinds, func(k snapshot.GroupKind) bool { return !p.Spec.Match.TakesKind(k) })
 		selects := func(o *snapshot.Object) bool { return ps.selectsAnyKind(p.Spec.Match, o) }
@@ -50,16 +51,22 @@ func (a *Admitter) applyMergePolicies(m *claimState, entries, claims []*objectSt
 			continue
 		}
 		r, hasResult := a.askMerge(p, m, claims, objects...)
+		if !hasResult {
+			continue
+		}
+		if a.preventsConflict(m, r, entries, claims) {
+			warnings = append(warnings, joinWarning(p))
+			r = r.enforced()
+		}
 		if ps.point == policy.PointWebhook { // Under onDeny: report, the built-in rule must not reject the policy's winner.
 			r.isActive = ps.enforcement(p) == policy.EnforceDeny
 		}
-		if hasResult {
-			results = append(results, r)
-		}
+		results = append(results, r)
 	}
 	*m = *a.decideMerge(results, objects[len(objects)-1], func(results []mergeResult) *claimState {
 		return a.decideClaim(m, results, entries, claims)
 	})
+	m.diags = append(m.diags, warnings...)
 }
 
 // undecided returns a copy of the claim without an outcome.
