@@ -39,6 +39,7 @@ func TestSettingsThatCannotWorkAreReported(t *testing.T) {
 		{"GRPCRoute", grpcRoute(byHeader + ", {matches: [{method: {method: Get}}], backendRefs: [{name: web, port: 80}]}"), "", "cors", "{allowOrigins: ['*']}", ""},
 		{"Gateway", grpcRoute(byHeader), "", "cors", "{allowOrigins: ['*']}", ""},
 		{"Mapping", plain, mapping("canary", "service: other, weight: 0"), "loadBalancer", "{type: RingHash, header: a}", ""},
+		{"Mapping", plain, mapping("canary", "service: web, weight: 10"), "loadBalancer", "{type: RingHash, header: a}", ""},
 		{"HTTPRoute", httpRoute(byHeader), "", "cors", "{allowOrigins: ['*']}", ""},
 		{"Mapping", plain, "", "healthCheck", "{http: {path: /, host: 'http://web'}}", "healthCheck.http.host"},
 		{"Mapping", plain, buffer, "bodyLimit", "{maxBytes: 101}", "100 bytes"},

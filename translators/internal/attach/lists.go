@@ -109,6 +109,7 @@ func (p *pass) newList(key listKey, routes []*ir.Route, inherited []layer, previ
 	})
 	p.checkLoginPaths(l)
 	p.checkGRPCPreflights(l)
+	p.checkHashes(l)
 	return l
 }
 

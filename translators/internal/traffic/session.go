@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 	"github.com/chancery-gateway/chancery/translators/internal/policyfield"
 	"github.com/chancery-gateway/chancery/translators/ir"
@@ -56,11 +57,12 @@ func (r *Route) isChosenByWeight() bool {
 	return r.Match.Fraction != nil || slices.ContainsFunc(r.Split, func(member ir.Origin) bool { return member != r.Source.Ref })
 }
 
-func setHash(r *Route, b *ir.LoadBalancer) {
-	r.Forward.Hash = b.Hash
-	if len(b.Hash) > 0 && r.Match.Fraction != nil { // A canary with a weight of 0 or 100 leaves one backend, and no fraction.
-		r.ineffective("loadBalancer", "the weights select a backend for each request, so the hash does not keep a client on one backend", oneRuleHelp)
-	}
+func setHash(r *Route, b *ir.LoadBalancer) { r.Forward.Hash = b.Hash }
+
+// SplitHash returns the warning for a hash on a route that shares its requests with another backend.
+func SplitHash(source *snapshot.Object) snapshot.Diagnostic {
+	const reason = "the weights select a backend for each request, so the hash does not keep a client on one backend"
+	return Ineffective(source, "loadBalancer", reason, oneRuleHelp)
 }
 
 // sendsCookie reports whether some requests of the match can carry a cookie with the path.
