@@ -11,19 +11,11 @@ import (
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/testenv"
 	"github.com/chancery-gateway/chancery/translators"
-	"github.com/chancery-gateway/chancery/translators/emissary"
-	"github.com/chancery-gateway/chancery/translators/gatewayapi"
-	"github.com/chancery-gateway/chancery/translators/ingress"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/knative"
-	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
 
 func policyCompiler(supply *policies.Supply) *translators.Compiler {
-	a, front := admitter(supply), emissary.New(emissary.Options{Namespace: "platform"})
-	return translators.New(translators.Options{Admitter: a, Guardrails: a, FrontEnds: []translators.FrontEnd{
-		front, ingress.New(front), gatewayapi.New(front, gatewayapi.Options{}), knative.New(front, "default"), routepolicy.New(front),
-	}})
+	return compiler(admitter(supply))
 }
 
 // printing returns a policy that warns with the value of an expression. kind is route, host or admission.

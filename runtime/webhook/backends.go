@@ -4,8 +4,8 @@ import (
 	"context"
 	"slices"
 
-	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -43,9 +43,6 @@ func (w *workspace) assumeBackends(ctx context.Context, e Edit, r *translators.R
 }
 
 func hasReportingPolicy(r *translators.Result) bool {
-	if r.Intermediate.Compiler == nil {
-		return false
-	}
-	a, ok := r.Intermediate.Compiler.Admitter().(*policies.Admitter)
-	return ok && slices.ContainsFunc(a.Policies(), func(p *engine.Policy) bool { return p.Spec.OnDeny == "report" })
+	a := coverage.AdmitterOf(r)
+	return a != nil && slices.ContainsFunc(a.Policies(), func(p *engine.Policy) bool { return p.Spec.OnDeny == "report" })
 }

@@ -100,3 +100,13 @@ func TestParsedUserAgentIsNotAnAbsentHeader(t *testing.T) {
 		t.Errorf("got %+v, error %v", l, err)
 	}
 }
+
+func BenchmarkParseNginx(b *testing.B) {
+	const line = `192.0.2.1 - - [02/Jan/2027:10:00:00 +0000] "GET /cart HTTP/1.1" 200 5 "-" "Mozilla/5.0 (X11)" 80 0.001 [shop-web-80] [] ` +
+		`10.0.0.1:80 5 0.001 200 abc http://shop.example.com`
+	for b.Loop() {
+		if _, err := Parse(line, nil); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
