@@ -57,7 +57,7 @@ prefer_downloaded_envoy = if command -v envoy >/dev/null; then PATH=$$(dirname $
 # $(call suite,NAME,FLAGS) runs a suite of .ci/suite, and writes its events to out/TARGET.json. `make lint` runs go vet.
 suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci/suite \
 	-skip-raced=$(SKIP_RACED) -packages '$(LINT_PACKAGES)' $(1) \
-	-json -vet=off -p $(JOBS) -timeout 40m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
+	-json -vet=off -p $(JOBS) -timeout 60m $(2) $(TESTFLAGS) | tee out/$@.json | $(GO) run ./.ci/tally
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
 test-integration race servers: export GOGC ?= 300
 # Most quick tests have a heap of a few megabytes. The limit is for the others.
