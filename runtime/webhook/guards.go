@@ -65,19 +65,20 @@ func awaitsBackend(p *ir.Program, object ir.Origin) bool {
 	return false
 }
 
-// withAssumedBackends lets the routes without a backend forward, because only then are their guards compared.
+// withAssumedBackends lets redirects and the routes without a backend forward, because only then are their guards compared.
 func withAssumedBackends(f *ir.Fragments) *ir.Fragments {
 	if f == nil {
 		return nil
 	}
 	f = new(*f)
 	f.Routes = ir.Replace(f.Routes, func(r *ir.RouteFragment) *ir.RouteFragment {
-		if !lacksBackend(r.Route) {
+		if !lacksBackend(r.Route) && r.Route.Redirect == nil {
 			return r
 		}
 		r = new(*r)
 		r.Route = new(*r.Route)
 		r.Route.Direct = nil
+		r.Route.Redirect = nil
 		r.Route.Forward = &ir.Forward{Clusters: []ir.WeightedCluster{{Cluster: "assumed"}}}
 		return r
 	})

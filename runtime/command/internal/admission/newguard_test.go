@@ -46,6 +46,8 @@ func TestDeniedPolicyOfAnotherGatewayIsAdmittedIfItOnlyAddsGuards(t *testing.T) 
 		"a guard before the route's Service":  {"", "", security(office, "early"), true},
 		"a narrower list before that Service": {ofGateway, "", security(allow("192.0.2.0/25"), "early"), true},
 		"a wider list before that Service":    {ofGateway, "", security(allow("0.0.0.0/0"), "early"), false},
+		"a guard for a redirect":              {"", "", security(office, "moved"), true},
+		"a wider list for a redirect":         {ofGateway, "", security(allow("0.0.0.0/0"), "moved"), false},
 		"another target":                      {"", security(office, "a"), security(office, "b"), false},
 		"a further target and setting":        {"", security(office, "a"), security(office+", "+login, "a", "b"), false},
 		"a further target without a label":    {"", security(office, "a"), strings.Replace(security(office, "a", "b"), "a: b", "", 1), false},
@@ -56,6 +58,8 @@ func TestDeniedPolicyOfAnotherGatewayIsAdmittedIfItOnlyAddsGuards(t *testing.T) 
 				cluster := newExtendedCluster(t, x)
 				cluster.store(httpRoutes.route("name: a, namespace: shop", "/a"), httpRoutes.route("name: b, namespace: shop", "/b"),
 					strings.Replace(httpRoutes.route("name: early, namespace: shop", "/early"), "name: web", "name: absent", 1),
+					strings.Replace(httpRoutes.route("name: moved, namespace: shop", "/moved"), "backendRefs: [{name: web, port: 80}]",
+						"filters: [{type: RequestRedirect, requestRedirect: {hostname: b.test}}]", 1),
 					policyWith(fmt.Sprintf("onDeny: %s, match: {kinds: [RoutePolicy], namespaces: [shop]}, rego: %q", onDeny, rego)))
 				for _, document := range []string{c.stored, c.old} {
 					if document != "" {
