@@ -82,7 +82,7 @@ func newSharedCluster(t testing.TB, withoutHistory bool) *sharedCluster {
 	}
 	c := &sharedCluster{t: t, objects: snapshot.Empty().Derive([]*snapshot.Object{snapshot.PodList()}, nil, nil)}
 	c.config = Config{Settings: s, Point: policy.PointCompile, Shared: &Shared{}, Admitting: func(a *policies.Admitter) { c.counts = a.Counts() }}
-	c.Compiler, c.Fallback = c.config.NewCompiler(), resume(nil, FallbackOptions{Shared: c.config.Shared, DryRun: withoutHistory})
+	c.Compiler, c.Fallback = c.config.NewCompiler(), resume(FallbackOptions{Shared: c.config.Shared, DryRun: withoutHistory})
 	c.put(line("GatewayClass", "/c", "controllerName: chancery.dev/gateway-controller") +
 		line("Gateway", "default/edge", "gatewayClassName: c, listeners: [{name: http, port: 8081, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}]") +
 		line("IngressClass", "/c", "controller: chancery.dev/ingress-controller") +
