@@ -1,0 +1,88 @@
+package reportformat
+
+import (
+	"strings"
+	"unicode/utf8"
+)
+
+// Width is the number of columns at which the text formats wrap.
+const Width = 200
+
+// Color is a text style of a terminal.
+type Color string
+
+// The colors of results and signs.
+const (
+	Bold   Color = "1"
+	Red    Color = "1;31"
+	Green  Color = "1;32"
+	Yellow Color = "1;33"
+	Cyan   Color = "1;36"
+)
+
+const (
+	colorStart = "\x1b["
+	colorReset = colorStart + "0m"
+)
+
+// Paint returns the text in the color if enabled is set, which callers take from cli.WantsColor. The empty color changes nothing.
+func (c Color) Paint(text string, enabled bool) string {
+	if !enabled || c == "" || text == "" {
+		return text
+	}
+	return colorStart + string(c) + "m" + text + colorReset
+}
+
+// Wrap breaks the lines that are wider than Width, at a space if possible. The rest of a line is indented by four more columns.
+// Colors have no width. Redact the text first, because a secret that is split across lines would not be found.
+func Wrap(text string) string {
+	var out strings.Builder
+	for line := range strings.Lines(text) {
+		hanging := strings.Repeat(" ", min(indentOf(line)+4, Width/2))
+		for {
+			head, rest := cutLine(line)
+			out.WriteString(head)
+			if rest == "" {
+				break
+			}
+			// GitHub Actions runs an indented line that starts with "::" as a command.
+			if strings.HasPrefix(rest, "::") {
+				rest = `\` + rest
+			}
+			out.WriteString("\n")
+			line = hanging + rest
+		}
+	}
+	return out.String()
+}
+
+func indentOf(line string) int { return len(line) - len(strings.TrimLeft(line, " ")) }
+
+// cutLine returns the part of a line that fits into Width, and the rest without its leading spaces.
+func cutLine(line string) (head, rest string) {
+	end := endOfColumns(line, Width)
+	if strings.TrimSpace(line[end:]) == "" {
+		return line[:end] + strings.TrimLeft(line[end:], " "), ""
+	}
+	if space := strings.LastIndexByte(line[:end+1], ' '); space > indentOf(line) {
+		end = space
+	}
+	return strings.TrimRight(line[:end], " "), strings.TrimLeft(line[end:], " ")
+}
+
+// endOfColumns returns the offset of the first character beyond that many columns, or the length of the line.
+func endOfColumns(line string, columns int) int {
+	for i := 0; i < len(line); {
+		if strings.HasPrefix(line[i:], colorStart) {
+			i += max(strings.IndexByte(line[i:], 'm'), 0) + 1
+			continue
+		}
+		if columns == 0 {
+			return i
+		}
+		_, size := utf8.DecodeRuneInString(line[i:])
+		i += size
+		columns--
+	}
+	return len(line)
+}
