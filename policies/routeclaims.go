@@ -157,7 +157,12 @@ func (a *Admitter) mergeRoutes(changes []ir.Change, all iter.Seq2[snapshot.Ref, 
 
 	var out []ir.Change
 	for _, ref := range slices.SortedFunc(maps.Keys(before), snapshot.Ref.Compare) {
-		if now := a.applyCeilings(c, ref, c.rewrite(ref)); now != before[ref] {
+		asked := c.rewrite(ref)
+		now := a.applyCeilings(c, ref, asked)
+		if now != asked {
+			a.recordCeilings(asked, now, c.bounded[ref])
+		}
+		if now != before[ref] {
 			out = append(out, ir.Change{Ref: ref, Old: before[ref], New: now})
 		}
 	}

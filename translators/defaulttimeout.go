@@ -45,6 +45,7 @@ func withDefaultTimeout(o *snapshot.Object, f *ir.Fragments, plain func() *ir.Fr
 	if plain != nil {
 		original = plain()
 	}
+	annotation := []ir.Source{{Field: "timeouts.request", Object: o.Ref, At: "metadata.annotations." + defaultTimeoutAnnotation}}
 	out.Routes = slices.Clone(f.Routes)
 	for i, r := range f.Routes {
 		if r.Route.Forward == nil || setsTimeout(o, r) || changedTimeout(original, r.Route) {
@@ -53,6 +54,7 @@ func withDefaultTimeout(o *snapshot.Object, f *ir.Fragments, plain func() *ir.Fr
 		route, forward := *r.Route, *r.Route.Forward
 		route.Forward, forward.TimeoutMillis = &forward, millis
 		route.Defaults.TimeoutMillis = 0
+		route.Sources = route.Sources.With(annotation...)
 		out.Routes[i] = new(*r)
 		out.Routes[i].Route = &route
 	}

@@ -154,6 +154,7 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 			default:
 				r.Origins, r.Rule, r.Split, r.Policies = old.Origins, old.Rule, old.Split, old.Policies
 				r.Defaults = old.Defaults
+				r.Sources = old.Sources
 				r.RestoreReason(old)
 				if reflect.DeepEqual(old, r) {
 					v.Routes[k] = old
@@ -179,6 +180,9 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 				c.Origins = origins
 			} else {
 				c.Origins = old.Origins
+				if hasHTTPSettings(c) && hasHTTPSettings(old) {
+					c.HTTP.Settings.Sources = old.HTTP.Settings.Sources
+				}
 				if bytes.Equal(encode(old), encode(c)) {
 					l.Chains[k] = old
 				}
@@ -198,6 +202,8 @@ func decodeNode(i abi.Item, original node, origins []ir.Origin, kept bool) (node
 	}
 	return fail(fmt.Errorf("a Wasm module cannot create nodes of this kind"))
 }
+
+func hasHTTPSettings(c *ir.FilterChain) bool { return c.HTTP != nil && c.HTTP.Settings != nil }
 
 // join returns a copy of the program with the changed units. Parts that equal the previous copy keep their pointers.
 func (n *nodeCache) join(p *ir.Program, units []cachedUnit[node], found *[]snapshot.Diagnostic) *ir.Program {

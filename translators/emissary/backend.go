@@ -165,10 +165,17 @@ func (f *FrontEnd) ApplyRouteDefaults(o *snapshot.Object, out *ir.Fragments, v *
 		return
 	}
 	s := f.module(v)
-	if s.object == nil {
-		return
+	if s.object != nil {
+		(&translation{f: f, o: o, v: v, set: s, out: &ir.Fragments{}}).applyRouteDefaults(out)
 	}
-	l := &translation{f: f, o: o, v: v, set: s, out: &ir.Fragments{}}
+	for _, fragment := range out.Routes {
+		fragment.Route.Sources = s.sources.of(fragment.Route, out.Clusters, ownFieldsOf(o, fragment.Route))
+	}
+}
+
+// applyRouteDefaults replaces the routes with copies that have the defaults of the Module resource.
+func (l *translation) applyRouteDefaults(out *ir.Fragments) {
+	s := l.set
 	copies := map[*ir.Route]*ir.Route{} // Fragments may share a route.
 	for _, fragment := range out.Routes {
 		if done := copies[fragment.Route]; done != nil {

@@ -125,7 +125,14 @@ func (r defaultsReader) applies(field string, moduleKeys ...string) bool {
 
 func (r defaultsReader) readHTTP() {
 	h := r.s.http
-	if r.applies("serverName", "server_name") {
+	applies := func(field, moduleKey string) bool {
+		if !r.applies(field, moduleKey) {
+			return false
+		}
+		h.Sources = h.Sources.With(r.s.defaultsSource(field, field))
+		return true
+	}
+	if applies("serverName", "server_name") {
 		name := ""
 		r.text("serverName", &name)
 		if err := httptext.CheckHeaderText(name); err != nil {
@@ -134,15 +141,15 @@ func (r defaultsReader) readHTTP() {
 			h.ServerName = cmp.Or(name, h.ServerName)
 		}
 	}
-	if r.applies("envoyHeaders", "suppress_envoy_headers") {
+	if applies("envoyHeaders", "suppress_envoy_headers") {
 		enabled := true
 		r.flag("envoyHeaders", &enabled)
 		h.SuppressEnvoyHeaders = !enabled
 	}
-	if r.applies("keepRequestId", "preserve_external_request_id") {
+	if applies("keepRequestId", "preserve_external_request_id") {
 		r.flag("keepRequestId", &h.PreserveExternalRequestID)
 	}
-	if r.applies("http10", "enable_http10") {
+	if applies("http10", "enable_http10") {
 		r.flag("http10", &h.AcceptHTTP10)
 	}
 }

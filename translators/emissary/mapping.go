@@ -59,6 +59,9 @@ func (l *translation) mapping(spec *api.MappingSpec) {
 	if r.Forward != nil {
 		l.linkerd(r, spec)
 	}
+	r.Sources = l.set.sources.of(r, l.out.Clusters, ownFields{
+		timeout: spec.Timeout != nil, retry: spec.RetryPolicy != nil, balancer: spec.LoadBalancer != nil, resolver: spec.Resolver != "",
+	})
 	if l.derived != nil {
 		l.derive(frag)
 	}

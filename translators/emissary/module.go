@@ -21,6 +21,7 @@ type settings struct {
 	object      *snapshot.Object
 	diagnostics []snapshot.Diagnostic
 	defaults    configMapDefaults
+	sources     globalSources
 
 	http      *ir.HTTPSettings
 	bootstrap *ir.Bootstrap
@@ -131,6 +132,7 @@ func (f *FrontEnd) newSettings(object, defaults *snapshot.Object) *settings {
 		f.readDefaults(s, defaults, r.values)
 	}
 	r.config()
+	s.recordSources(r.values)
 	s.diagnostics = r.l.out.Diagnostics
 	return s
 }

@@ -3,6 +3,7 @@ package ingress
 import (
 	"slices"
 
+	decoder "github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/translators/internal/serviceport"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
@@ -24,10 +25,14 @@ func (l *translation) useTrafficDefaults(part *ir.Fragments) {
 	for _, fragment := range part.Routes {
 		r := fragment.Route
 		r.Defaults = ir.TrafficDefaults{Backends: true, Retry: true, ByClusterIP: byClusterIP}
+		if likeHTTPRoute && !byClusterIP {
+			r.Sources = r.Sources.With(l.ingressDefaultsSource("backend.routing"))
+		}
 		switch {
 		case r.Forward == nil, hasGlobalTimeout:
 		case likeHTTPRoute: // Unlike a written timeout of 0, this keeps the idle timeout.
 			r.Forward.TimeoutMillis, r.Defaults.NoTimeout = 0, true
+			r.Sources = r.Sources.With(l.ingressDefaultsSource("timeouts.request"))
 		default:
 			r.Defaults.TimeoutMillis = int32(r.Forward.TimeoutMillis)
 		}
@@ -35,6 +40,12 @@ func (l *translation) useTrafficDefaults(part *ir.Fragments) {
 	for _, c := range part.Clusters {
 		c.TrafficDefaults = true
 	}
+}
+
+// ingressDefaultsSource attributes a setting to ingressDefaults: HTTPRoute.
+func (l *translation) ingressDefaultsSource(field string) ir.Source {
+	defaults := decoder.Defaults(l.v, l.f.options.Namespace)
+	return ir.Source{Field: field, Object: defaults.Ref, At: "data." + decoder.KeyDefaults + ".ingressDefaults"}
 }
 
 // usesClusterIP is also true if Envoy finds the cluster IP through DNS.

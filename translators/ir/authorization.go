@@ -50,6 +50,10 @@ func (c *Authorization) String() string {
 func describeRules(rules []AuthorizationRule) string {
 	var texts []string
 	for _, r := range rules {
+		r.Headers = slices.Clone(r.Headers)
+		for i, h := range r.Headers { // The value of a header can be a token.
+			r.Headers[i] = IdentityCondition{Name: h.Name, Values: []string{"xxxxx"}}
+		}
 		text := r.String()
 		hasSeveralConditions := len(r.Claims)+len(r.Headers)+min(len(r.Addresses), 1) > 1
 		if hasSeveralConditions && len(rules) > 1 {

@@ -9,12 +9,12 @@ import (
 // addresses. It keeps those features, so use it for one pass. The zero value is ready for use.
 type RouteComparer struct{ features map[[2]*Feature]bool }
 
-// Equal reports whether two routes have the same content.
+// Equal reports whether two routes have the same content. It ignores Sources.
 func (c *RouteComparer) Equal(a, b *Route) bool {
 	if a == b {
 		return true
 	}
-	if len(a.Features) == 0 {
+	if len(a.Features) == 0 && a.Sources == b.Sources {
 		return reflect.DeepEqual(a, b)
 	}
 	if !slices.EqualFunc(a.Features, b.Features, c.equalFeatures) {
@@ -22,6 +22,7 @@ func (c *RouteComparer) Equal(a, b *Route) bool {
 	}
 	rest := *a
 	rest.Features = b.Features
+	rest.Sources = b.Sources
 	return reflect.DeepEqual(&rest, b)
 }
 

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"slices"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // Feature is one filter of a single route. Exactly one configuration field is set. A route may have several features of one kind,
@@ -124,7 +126,7 @@ func (f *Feature) Traits() Traits {
 // String describes the feature in one line, without secret values.
 func (f *Feature) String() string {
 	if _, c := f.Config(); c != nil {
-		return c.String() + describeRanges(", except for clients in", f.SkipFrom)
+		return snapshot.RedactURLs(c.String()) + describeRanges(", except for clients in", f.SkipFrom)
 	}
 	return "invalid feature"
 }

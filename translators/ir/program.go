@@ -249,6 +249,8 @@ type HTTPSettings struct {
 	SetCurrentClientCertDetails  []string    `json:"setCurrentClientCertDetails,omitempty"`
 	AccessLogs                   []AccessLog `json:"accessLogs,omitempty"`
 	Origins                      []Origin    `json:"origins,omitempty"`
+	// Sources has the settings that defaults.yaml of the ConfigMap chancery-defaults supplies.
+	Sources *Sources `json:"-"`
 	// LenientHTTP1 makes AcceptHTTP10 also accept a request without a Host header.
 	LenientHTTP1 bool `json:"lenientHttp1,omitempty"`
 	// RedirectEscapedSlashes redirects a path with %2F or %5C to its unescaped form, unless RejectEscapedSlashes is set.

@@ -24,6 +24,8 @@ type Route struct {
 	Split []Origin `json:"-"`
 	// Policies are the RoutePolicies that apply to the route. If some of them close it, only those are listed.
 	Policies []Origin `json:"-"`
+	// Sources names the objects that supply the route's inherited settings, including those of its clusters.
+	Sources *Sources `json:"-"`
 	// Filters are further per-route filter settings by filter name.
 	Filters RouteFilters `json:"filters,omitempty"`
 	// Features are the route's own filters, such as the guards of a RoutePolicy. The back end orders them by kind.

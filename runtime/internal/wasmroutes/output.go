@@ -155,6 +155,7 @@ func routeErrors(r *ir.Route) []snapshot.Diagnostic {
 func (t *translation) complete(r, original *ir.Route, bindings []binding, clusters map[string]*resolvedCluster) {
 	r.Name, r.Origins, r.Rule, r.Own = original.Name, original.Origins, original.Rule, r.Own && r.Forward == nil
 	r.RestoreReason(original)
+	r.Sources = original.Sources.With(replacedSettings(r, original)...)
 	use := func(name *string) {
 		if c := clusters[*name]; c != nil && c.err != nil {
 			t.fail(bindings, CodeUnresolved, "", c.err.Error(), "")

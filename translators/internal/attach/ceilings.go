@@ -31,11 +31,30 @@ func (p *pass) bound(a *attachedRoute, route *snapshot.Object, parent *ir.RouteP
 	bounded, diagnostics := p.Merger.BoundRoute(cmp.Or(route, child), parent.Origin, child, numbersOf(parent.Settings), numbersOf(s))
 	a.diagnostics = append(a.diagnostics, diagnostics...)
 	return traffic.MapNumbers(s, func(path string, n int64) int64 {
-		if replacement, ok := bounded[path]; ok {
-			return replacement
+		replacement, ok := bounded[path]
+		if !ok || replacement == n {
+			return n
 		}
-		return n
+		a.route.Sources = a.route.Sources.With(p.ceilingSource(parent, path, n, diagnostics))
+		return replacement
 	})
+}
+
+// ceilingSource returns the record of a number that BoundRoute has replaced. Its diagnostics name the merge policy.
+func (p *pass) ceilingSource(parent *ir.RoutePolicy, path string, asked int64, diagnostics []snapshot.Diagnostic) ir.Source {
+	source := ir.Source{Field: ir.RoutePolicyField(path), Asked: asked}
+	if parent.Origin != nil {
+		source.Object = parent.Origin.Ref
+		source.At = "spec." + source.Field
+	} else if p.linked.Bootstrap != nil { // It comes from the active Module resource.
+		source.Object = cmp.Or(p.linked.Bootstrap.Origins...)
+	}
+	for _, d := range diagnostics {
+		if d.Detail == path {
+			source.Ceiling = d.Policy
+		}
+	}
+	return source
 }
 
 func numbersOf(s ir.TrafficSettings) map[string]int64 {

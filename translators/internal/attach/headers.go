@@ -24,6 +24,7 @@ func (a *attachedRoute) applyHeaders() {
 	for _, l := range a.headerLayers() {
 		if changes := l.Settings.ResponseHeaders; changes != nil {
 			r.ResponseHeaders = followedBy(r.ResponseHeaders, *changes)
+			a.recordHeaders(l, "responseHeaders", *changes)
 		}
 		if l.Settings.RequestHeaders == nil || r.Forward == nil {
 			continue
@@ -35,7 +36,19 @@ func (a *attachedRoute) applyHeaders() {
 			return
 		}
 		r.RequestHeaders = followedBy(r.RequestHeaders, changes)
+		a.recordHeaders(l, "requestHeaders", changes)
 	}
+}
+
+// recordHeaders makes the layer's policy the source of each entry of the changes.
+func (a *attachedRoute) recordHeaders(l layer, setting string, changes ir.HeaderChanges) {
+	fields := changes.Fields(setting)
+	records := make([]ir.Source, len(fields))
+	at := "spec." + setting
+	for i, field := range fields {
+		records[i] = ir.Source{Field: field, Object: l.Origin.Ref, At: at}
+	}
+	a.route.Sources = a.route.Sources.With(records...)
 }
 
 // headerLayers returns each policy with header changes once. The widest comes last, and within a level the oldest.

@@ -27,16 +27,19 @@ func (a *attachedRoute) applyResponses() {
 		}
 	}
 	if response != nil && acceptsResponse(r) {
+		a.recordSetting("response", func(s *ir.TrafficSettings) bool { return s.Response == response })
 		r.Forward, r.Direct = nil, response.Direct
 		r.ResponseHeaders = followedBy(r.ResponseHeaders, response.ResponseHeaders)
 		if !traffic.HasOwnCORS(r) {
 			r.CORS = cmp.Or(cors, r.CORS)
+			a.recordSetting("cors", func(s *ir.TrafficSettings) bool { return cors != nil && s.CORS == cors })
 		}
 	}
 	hasOwnPages := r.Filters[ir.FilterCustomResponse] != nil
 	if pages == nil || hasOwnPages {
 		return
 	}
+	a.recordSetting("errorPages", func(s *ir.TrafficSettings) bool { return s.ErrorPages == pages })
 	if r.Direct != nil && r.Direct.Body != "" { // A general page for 503 must not replace a maintenance notice.
 		hasSameStatus := func(page ir.ErrorResponse) bool { return page.Status == r.Direct.Status }
 		pages = &ir.ErrorResponses{Rules: slices.DeleteFunc(slices.Clone(pages.Rules), hasSameStatus)}
@@ -44,6 +47,16 @@ func (a *attachedRoute) applyResponses() {
 	filters := ir.RouteFilters{ir.FilterCustomResponse: pages}
 	maps.Copy(filters, r.Filters)
 	r.Filters = filters
+}
+
+// recordSetting makes the policy that has the applied value the source of a setting.
+func (a *attachedRoute) recordSetting(field string, hasValue func(*ir.TrafficSettings) bool) {
+	for _, l := range a.settings {
+		if hasValue(&l.Settings) {
+			a.route.Sources = a.route.Sources.With(ir.Source{Field: field, Object: l.Origin.Ref, At: "spec." + field})
+			return
+		}
+	}
 }
 
 // acceptsResponse is false for a route with its own redirect or response, and for a closed route, which has lost its guards.

@@ -193,6 +193,7 @@ func (p *pass) applySettings(a *attachedRoute) {
 		if !l.hasSettingsFor(r) {
 			continue
 		}
+		r.Sources = r.Sources.With(traffic.SourcesOf(l.RoutePolicy)...)
 		s = traffic.Override(s, p.bound(a, source, nil, l.Origin, l.Settings))
 		if l.Settings.Rewrite != nil {
 			rewriter = l.Origin

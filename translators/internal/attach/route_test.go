@@ -140,7 +140,7 @@ func TestCeilingsBoundEveryNumber(t *testing.T) {
 	}
 	p, child := newPass(), settings(9)
 	p.Merger, p.revision = lowerWins{}, 1
-	if got := p.bound(&attachedRoute{}, nil, &ir.RoutePolicy{Settings: settings(5)}, nil, child); !reflect.DeepEqual(got, settings(5)) {
+	if got := p.bound(&attachedRoute{route: &ir.Route{}}, nil, &ir.RoutePolicy{Settings: settings(5)}, nil, child); !reflect.DeepEqual(got, settings(5)) {
 		t.Errorf("got %v", numbersOf(got))
 	}
 	if !reflect.DeepEqual(child, settings(9)) {
@@ -217,5 +217,18 @@ func TestWasmModulesCannotRemoveGuards(t *testing.T) {
 		if protection(got) != c.want || (got == c.route) != c.same {
 			t.Errorf("%s: got %q, want %q; same pointer: %t", name, protection(got), c.want, got == c.route)
 		}
+	}
+}
+
+func TestSourcesNameTheParentOfACeiling(t *testing.T) {
+	parent, child := policy("parent"), policy("child")
+	parent.Settings.TimeoutMillis = new(int64(5))
+	child.Settings.TimeoutMillis = new(int64(9))
+	layers := []layer{{RoutePolicy: parent, level: levelHost}, {RoutePolicy: child, level: levelRoute}}
+	p := newPass()
+	p.Merger, p.revision = lowerWins{}, 1
+	got, _ := p.attach(forwarding(ir.PathPrefix, "/", mappingRef), layers, layers).route.Sources.Of("timeouts.request")
+	if want := (ir.Source{Field: "timeouts.request", Object: parent.Origin.Ref, At: "spec.timeouts.request", Asked: 9}); got != want {
+		t.Errorf("got %+v, want %+v", got, want)
 	}
 }

@@ -42,6 +42,7 @@ type setting[From, To any] struct {
 // declaration is a setting of any type.
 type declaration interface {
 	appendPaths([]string, *spec, *values) []string
+	appendValues([]fieldValue, *values) []fieldValue
 	read(policyfield.Checker, *spec, *values)
 	inherit(s, defaults *values)
 	useOwn(*values, *Route)
@@ -135,12 +136,15 @@ func (d *setting[From, To]) inherit(s, defaults *values) {
 
 // WithOwnFields lets the fields of the route's source object override s. The IR alone does not tell them from global defaults.
 func (r *Route) WithOwnFields(s values) values {
-	inheritedTimeout := s.TimeoutMillis
+	inherited := s
 	for _, d := range settings {
 		d.useOwn(&s, r)
 	}
+	timeoutSource, _ := r.Sources.Of("timeouts.request")
+	r.recordOwnFields(&inherited, &s)
 	if r.HasBackendRequest() {
-		r.useBackendRequest(&s, inheritedTimeout)
+		r.useBackendRequest(&s, inherited.TimeoutMillis)
+		r.recordBackendRequest(&inherited, &s, timeoutSource)
 	}
 	return s
 }

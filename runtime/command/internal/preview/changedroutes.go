@@ -114,8 +114,9 @@ func includesRoutes(all, some map[*ir.Route]bool) bool {
 	for route := range all {
 		byName[route.Name] = append(byName[route.Name], route)
 	}
+	var comparer ir.RouteComparer
 	for route := range some {
-		if !slices.ContainsFunc(byName[route.Name], func(other *ir.Route) bool { return reflect.DeepEqual(route, other) }) {
+		if !slices.ContainsFunc(byName[route.Name], func(other *ir.Route) bool { return comparer.Equal(route, other) }) {
 			return false
 		}
 	}
