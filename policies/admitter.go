@@ -9,6 +9,7 @@
 package policies
 
 import (
+	"iter"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -22,6 +23,7 @@ import (
 	"github.com/chancery-gateway/chancery/policies/internal/claimkey"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/tenancy"
+	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
 // Options configure an Admitter.
@@ -102,6 +104,8 @@ type Admitter struct {
 	reselections int
 	// bounded returns the diagnostics of SetBounded by object.
 	bounded func() map[snapshot.Ref][]snapshot.Diagnostic
+	// inheritance is the argument of SetInheritance, or nil.
+	inheritance iter.Seq2[*ir.Route, map[string]int64]
 	// ledger evaluates tenants' admission policies. repeated is the argument of the last BeginRound.
 	ledger   *engine.Ledger
 	repeated bool

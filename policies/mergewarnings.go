@@ -49,6 +49,7 @@ func (ps *policyState) checkMergePolicy(p *engine.Policy) {
 		// A failure on synthetic claims means nothing.
 		answer, _, _ := ps.evaluateMerge(p, &claimState{key: defaultsKey(snapshot.Ref{})}, syntheticClaims("Mapping")[:2])
 		ps.diags = append(ps.diags, ps.checkDefaultsFields(p, answer)...)
+		ps.limitedFields[p.ID] = limitedFields(p, answer)
 	}
 }
 

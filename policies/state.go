@@ -40,6 +40,8 @@ type policyState struct {
 	scopeByTenant    map[string]inputScope // without the namespace
 	labels           map[string]map[string]string
 	annotations      map[string]map[string]string // by namespace
+	// limitedFields has the numbers that each ceiling decides, by policy ID.
+	limitedFields map[string][]string
 	// selections is used only outside parallel evaluations, so it needs no lock.
 	selections map[string]*policySelection
 	// mergeInputs has the evaluations of merge policies by competing object. Only an audit keeps them, for Replays.
@@ -60,6 +62,7 @@ func (a *Admitter) newPolicyState(s *snapshot.Snapshot, supply *Supply, before *
 		scopeByTenant:    map[string]inputScope{},
 		labels:           map[string]map[string]string{},
 		annotations:      map[string]map[string]string{},
+		limitedFields:    map[string][]string{},
 		selections:       map[string]*policySelection{},
 	}
 	for o := range s.List(snapshot.KindNamespace) {

@@ -82,7 +82,7 @@ var definitions = []definition{
 				"must be a path below spec, metadata.labels or metadata.annotations")}, "maxLength", maxPath),
 		},
 		columns: withStatusColumns(column("Library", ".spec.library"), column("Package", ".spec.package"), column("Enforcement", ".spec.enforcement"),
-			column("OnDeny", ".status.onDeny"), countColumn("Matched"), countColumn("Failing"), countColumn("Waived"))},
+			column("OnDeny", ".status.onDeny"), countColumn("Matched"), countColumn("Failing"), countColumn("Waived"), countColumn("Skipped"))},
 	{kind: "PolicyException", plural: "policyexceptions", scope: "Namespaced", spec: reflect.TypeFor[ExceptionSpec](),
 		required: []string{"policy", "target", "owner", "reason", "expires"},
 		checks: map[string]map[string]any{

@@ -103,13 +103,15 @@ func TestLiveCountsEqualTheAudit(t *testing.T) {
 		}
 		var lines []string
 		for id, n := range audit.Policies {
-			lines = append(lines, fmt.Sprintf("%s: %d matched, %d failing, %d waived", id, n["pass"]+n["fail"]+n["waived"], n["fail"], n["waived"]))
+			matched := n["pass"] + n["fail"] + n["waived"] + n["skipped"]
+			lines = append(lines, fmt.Sprintf("%s: %d matched, %d failing, %d waived, %d skipped", id, matched, n["fail"], n["waived"], n["skipped"]))
 			seen[id] += n["fail"]
 			seen["waived"] += n["waived"]
+			seen["skipped"] += n["skipped"]
 		}
 		s.awaitStatus(t, lines...)
 	}
-	for _, name := range []string{"routes", "objects", "ceiling", "shop/own", "waived"} {
+	for _, name := range []string{"routes", "objects", "ceiling", "shop/own", "waived", "skipped"} {
 		if seen[name] == 0 {
 			t.Errorf("the series has no violation for %q: %v", name, seen)
 		}

@@ -50,7 +50,7 @@ func TestColumns(t *testing.T) {
 		t.Fatal(err)
 	}
 	counted := kubetest.Objects(t, []byte(`{apiVersion: chancery.dev/v1alpha1, kind: Policy, metadata: {name: m, namespace: columns},
-  status: {onDeny: report, objects: {matched: 3, failing: 1, waived: 0}}}`))[0]
+  status: {onDeny: report, objects: {matched: 3, failing: 1, waived: 0, skipped: 2}}}`))[0]
 	if err := client.PatchStatus(counted); err != nil {
 		t.Fatal(err)
 	}
@@ -63,7 +63,7 @@ func TestColumns(t *testing.T) {
 		"getambassador.io/v2 mappings":           {"Name": "m", "Source Host": "a.example.com"}, // the version that kubectl prefers
 		"getambassador.io/v3alpha1 tcpmappings":  {"Name": "m", "Port": float64(9000), "Host": "a.example.com", "Service": "s"},
 		"getambassador.io/v3alpha1 authservices": {"Name": "m", "Service": "s", "Protocol": "grpc"},
-		"chancery.dev/v1alpha1 policies":         {"Name": "m", "Library": "tls_floor", "Enforcement": "warn", "OnDeny": "report", "Matched": 3.0, "Failing": 1.0, "Waived": 0.0},
+		"chancery.dev/v1alpha1 policies":         {"Name": "m", "Library": "tls_floor", "Enforcement": "warn", "OnDeny": "report", "Matched": 3.0, "Failing": 1.0, "Waived": 0.0, "Skipped": 2.0},
 		"chancery.dev/v1alpha1 policyexceptions": {"Name": "m", "Policy": "p", "Kind": "Mapping", "Object": "a", "Owner": "me", "Expires": "2099-01-01T00:00:00Z"},
 		"chancery.dev/v1alpha1 routepolicies":    {"Name": "m", "State": "Accepted", "Keys": "FetchFailed"},
 		"chancery.dev/v1alpha1 translators":      {"Name": "m", "Failure": "skip", "Programmed": "False", "Reason": "no such file"},

@@ -28,12 +28,12 @@ func TestPolicyCountsFollowEditsWithAPause(t *testing.T) {
 					edit, want string
 					writes     int
 				}{
-					{0, route("b", 1), `{"matched":2,"failing":0,"waived":0}`, 1},
-					{29, route("b", 9), `{"matched":2,"failing":0,"waived":0}`, 0},
-					{30, route("a", 2), `{"matched":2,"failing":1,"waived":0}`, 1},
-					{70, route("a", 3), `{"matched":2,"failing":1,"waived":0}`, 0},
-					{71, route("b", 1), `{"matched":2,"failing":0,"waived":0}`, 1},
-					{110, route("c", 9), `{"matched":3,"failing":1,"waived":0}`, 1},
+					{0, route("b", 1), `{"matched":2,"failing":0,"waived":0,"skipped":0}`, 1},
+					{29, route("b", 9), `{"matched":2,"failing":0,"waived":0,"skipped":0}`, 0},
+					{30, route("a", 2), `{"matched":2,"failing":1,"waived":0,"skipped":0}`, 1},
+					{70, route("a", 3), `{"matched":2,"failing":1,"waived":0,"skipped":0}`, 0},
+					{71, route("b", 1), `{"matched":2,"failing":0,"waived":0,"skipped":0}`, 1},
+					{110, route("c", 9), `{"matched":3,"failing":1,"waived":0,"skipped":0}`, 1},
 					{111, policy + ", points: [cli]", "null", 1},
 				} {
 					cluster.put(step.edit)

@@ -119,6 +119,9 @@ func (s *Stage) Apply(objects *snapshot.Snapshot, linked *ir.Program, requests [
 	if s.Merger != nil {
 		defer func() { s.Merger.SetBounded(result.Diagnostics) }()
 	}
+	if reader, ok := s.Merger.(inheritanceReader); ok {
+		reader.SetInheritance(s.inheritance(objects, linked))
+	}
 	if len(s.changed) > 0 {
 		s.updates++
 		defer func() { s.changed = map[snapshot.Ref]bool{} }()

@@ -128,6 +128,7 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 		gaps[g.Object] = g
 	}
 	routeErrors := in.RouteErrors()
+	unchecked := a.Unchecked()
 	hasSkippedRow := map[snapshot.Ref]bool{}
 	for _, v := range decisions {
 		for _, id := range slices.Compact(slices.Sorted(slices.Values(slices.Concat(v.Asked, v.Broken, a.Skipped(v.Object))))) {
@@ -139,6 +140,11 @@ func resultsOf(in *preview.Result, diagnostics []snapshot.Diagnostic) (results [
 			}
 			if errs := routeErrors[one.ref]; errs != nil && one.Result == pass {
 				one.Result, one.Message = skipped, "not checked: "+errs[0].Object.String()+" has an error: "+errs[0].Message
+			}
+			// An exception can cover one rule of a route and leave the unchecked one out.
+			if reason := unchecked[id][one.ref]; reason != "" && compareUrgency(skipped, one.Result) < 0 {
+				one.Result = skipped
+				one.Message = "not checked: " + reason
 			}
 			hasSkippedRow[one.ref] = hasSkippedRow[one.ref] || one.Result == skipped
 			add(one)

@@ -93,7 +93,7 @@ func writePolicies(out io.Writer, report any) error {
 		case c == nil:
 			fmt.Fprintf(out, "  %s has no counts: the gateway has not evaluated it\n", p.ID)
 		default:
-			fmt.Fprintf(out, "  %s: %d matched, %d failing, %d waived\n", p.ID, c.Matched, c.Failing, c.Waived)
+			fmt.Fprintf(out, "  %s: %d matched, %d failing, %d waived, %d skipped\n", p.ID, c.Matched, c.Failing, c.Waived, c.Skipped)
 		}
 	}
 	return writeRevisions(out, s.Revisions)

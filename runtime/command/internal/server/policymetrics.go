@@ -32,7 +32,7 @@ var (
 	descPolicyBroken      = prometheus.NewDesc("chancery_policy_out_of_order", "1 if the policy is invalid or quarantined.", []string{"policy", "tenant"}, nil)
 	descExceptionExpiry   = prometheus.NewDesc("chancery_policy_exception_expiry_timestamp_seconds", "Time at which a PolicyException expires.", []string{"exception", "policy"}, nil)
 	descPolicyObjects     = prometheus.NewDesc("chancery_policy_objects",
-		"Objects of a policy, by state: matched, failing or waived. Matched includes the others. Absent if the gateway does not evaluate the policy.",
+		"Objects of a policy, by state: matched, failing, waived or skipped. Matched includes the others. Absent if the gateway does not evaluate the policy.",
 		[]string{"policy", "tenant", "state"}, nil)
 	descPolicyLog = prometheus.NewDesc("chancery_policy_log_transitions_total", "Decision changes submitted to the decision log.", []string{"outcome"}, nil)
 )
@@ -68,7 +68,7 @@ func (m *PolicyMetrics) Collect(out chan<- prometheus.Metric) {
 	covered := m.coverage.Report().Policies
 	for _, p := range s.Policies {
 		if c := covered[p.ID].Counts(); c != nil {
-			for state, count := range map[string]int{"matched": c.Matched, "failing": c.Failing, "waived": c.Waived} {
+			for state, count := range map[string]int{"matched": c.Matched, "failing": c.Failing, "waived": c.Waived, "skipped": c.Skipped} {
 				out <- prometheus.MustNewConstMetric(descPolicyObjects, prometheus.GaugeValue, float64(count), p.ID, p.Tenant, state)
 			}
 		}

@@ -41,6 +41,9 @@ spec:
         - jsonPath: .status.objects.waived
           name: Waived
           type: integer
+        - jsonPath: .status.objects.skipped
+          name: Skipped
+          type: integer
         - jsonPath: .status.conditions[?(@.type=="Programmed")].status
           name: Programmed
           type: string

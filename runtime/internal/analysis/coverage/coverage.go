@@ -1,4 +1,4 @@
-// Package coverage lists the objects that pass, fail or are waived for each policy of a running gateway.
+// Package coverage lists the objects that pass, fail, are waived or are skipped for each policy of a running gateway.
 package coverage
 
 import (
@@ -6,6 +6,7 @@ import (
 
 	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/classes"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
 )
@@ -17,6 +18,8 @@ type Outcome int
 const (
 	Passing Outcome = iota
 	Waived
+	// Skipped means that the policy has not checked the whole object. Object.Reason has the cause.
+	Skipped
 	// Undecided means that the policy could not evaluate the object. A Report lists such an object as Failing.
 	Undecided
 	Failing
@@ -36,15 +39,20 @@ func OutcomeOf(d *snapshot.Diagnostic) Outcome {
 	return Passing // a note, such as that of a mutation
 }
 
-// Counts are the numbers of a policy's objects. Matched includes the other two.
+// Counts are the numbers of a policy's objects. Matched includes the others.
 type Counts struct {
 	Matched int `json:"matched"`
 	Failing int `json:"failing"`
 	Waived  int `json:"waived"`
+	Skipped int `json:"skipped"`
 }
 
 // Object is a matched object. Source is the custom object from which it was generated, or else the object itself.
-type Object struct{ Ref, Source snapshot.Ref }
+type Object struct {
+	Ref, Source snapshot.Ref
+	// Reason explains why the object is Skipped. The policy's diagnostics explain the other outcomes.
+	Reason string
+}
 
 // Policy has the objects of one policy.
 type Policy struct {
@@ -59,8 +67,8 @@ func (p *Policy) Counts() *Counts {
 	if p == nil {
 		return nil
 	}
-	c := &Counts{Failing: len(p.Objects[Failing]), Waived: len(p.Objects[Waived])}
-	c.Matched = len(p.Objects[Passing]) + c.Failing + c.Waived
+	c := &Counts{Failing: len(p.Objects[Failing]), Waived: len(p.Objects[Waived]), Skipped: len(p.Objects[Skipped])}
+	c.Matched = len(p.Objects[Passing]) + c.Failing + c.Waived + c.Skipped
 	return c
 }
 
@@ -93,8 +101,10 @@ func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
 			report.Policies[p.ID] = &Policy{Objects: map[Outcome][]*Object{}}
 		}
 	}
+	unchecked := a.Unchecked()
+	served := classes.Of(r)
 	for v := range a.Decisions() {
-		report.addDecision(v)
+		report.addDecision(v, unchecked, served)
 	}
 	report.addReplaced(diagnostics)
 	var unused []*engine.Policy
@@ -109,7 +119,7 @@ func Of(r *translators.Result, diagnostics []snapshot.Diagnostic) Report {
 	return report
 }
 
-func (r Report) addDecision(v *policies.Verdict) {
+func (r Report) addDecision(v *policies.Verdict, unchecked map[string]map[snapshot.Ref]string, served *classes.Lookup) {
 	object := &Object{Ref: v.Object.Ref, Source: v.Source}
 	for _, id := range v.Asked {
 		outcome := Passing
@@ -121,8 +131,14 @@ func (r Report) addDecision(v *policies.Verdict) {
 		if outcome == Undecided {
 			outcome = Failing
 		}
-		if p := r.Policies[id]; p != nil {
+		reason := unchecked[id][object.Ref]
+		switch p := r.Policies[id]; {
+		case p == nil:
+		case reason == "" || outcome == Failing:
 			p.Objects[outcome] = append(p.Objects[outcome], object)
+		case served.IsForeign(v.Object): // A ceiling also matches other controllers' routes, which would stay skipped forever.
+		default:
+			p.Objects[Skipped] = append(p.Objects[Skipped], &Object{Ref: object.Ref, Source: object.Source, Reason: reason})
 		}
 	}
 }
@@ -148,8 +164,9 @@ func (r Report) addReplaced(diagnostics []snapshot.Diagnostic) {
 			delete(refs, o.Source)
 		}
 		isReplaced := func(o *Object) bool { return refs[o.Ref] || refs[o.Source] }
-		p.Objects[Passing] = slices.DeleteFunc(p.Objects[Passing], isReplaced)
-		p.Objects[Waived] = slices.DeleteFunc(p.Objects[Waived], isReplaced)
+		for _, outcome := range []Outcome{Passing, Waived, Skipped} {
+			p.Objects[outcome] = slices.DeleteFunc(p.Objects[outcome], isReplaced)
+		}
 		for ref := range refs {
 			p.Objects[Failing] = append(p.Objects[Failing], &Object{Ref: ref, Source: ref})
 		}
