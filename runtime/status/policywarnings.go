@@ -1,6 +1,7 @@
 package status
 
 import (
+	"github.com/chancery-gateway/chancery/policies"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -9,13 +10,20 @@ import (
 // reasonPolicyWarning is the reason of the Event for an object that violates a policy, but is still served.
 const reasonPolicyWarning = "PolicyWarning"
 
-// addPolicyWarnings records the results of warn rules, of policies with enforcement: warn or onDeny: report, and those whose
-// exception expires soon.
+func exceedsCeiling(d *snapshot.Diagnostic) bool {
+	return d.Code == policies.CodeBound && d.Policy != ""
+}
+
+// addPolicyWarnings records the results of warn rules, of policies with enforcement: warn or onDeny: report, those whose
+// exception expires soon, and the values that a ceiling has replaced.
 func addPolicyWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
 		isViolation := d.Code == engine.CodeWarned || d.Code == engine.CodeDenied || d.Code == engine.CodeWaived
-		if !isViolation || d.Severity != snapshot.Warning {
+		if d.Severity != snapshot.Warning {
+			continue
+		}
+		if !isViolation && !exceedsCeiling(d) {
 			continue
 		}
 		if outcome, ok := outcomes[d.Object]; ok && !outcome.Foreign {

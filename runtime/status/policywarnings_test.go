@@ -61,3 +61,18 @@ func TestExpiringExceptionGivesTheRouteAnEvent(t *testing.T) {
 		}
 	}
 }
+
+func TestCeilingGivesTheRouteAnEvent(t *testing.T) {
+	t.Parallel()
+	const route = "HTTPRoute app/r parentRefs: [{name: g, namespace: default}], rules: [{backendRefs: [{name: web, port: 80}], timeouts: {request: 90s}}]"
+	const ceiling = "package chancery.merge.c\n" + `resolve := {"fields": {"spec.timeout_ms": "parent-ceiling"}} if input.kind == "Defaults"`
+	cluster := newObserver(t, platform...)
+	cluster.put(route, "Service app/web ports: [{port: 80}]",
+		"RoutePolicy default/limit targetRefs: [{group: gateway.networking.k8s.io, kind: Gateway, name: g}], timeouts: {request: 30s}")
+	w := newDeriver().refreshed(cluster.observe())
+	cluster.put(fmt.Sprintf("Policy default/c rego: %q", ceiling))
+	events := newWarnings(Outcome{}, w.refreshed(cluster.observe()).wanted[cluster.decode(route).Ref])
+	if len(events) != 1 || events[0].reason != reasonPolicyWarning || !strings.Contains(events[0].message, "is 30000 ms instead of 90000 ms") {
+		t.Errorf("got %v", events)
+	}
+}
