@@ -18,6 +18,8 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/chancery-gateway/chancery/policies/engine"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/classes"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/coverage"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/wakeup"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
@@ -38,6 +40,7 @@ const (
 type policyReport struct {
 	Summary struct {
 		Fail int `json:"fail"`
+		Warn int `json:"warn,omitzero"`
 	} `json:"summary"`
 	Results []policyResult `json:"results"`
 }
@@ -75,24 +78,40 @@ func (r policyReport) withTimes(stored policyReport, now time.Time) policyReport
 	return r
 }
 
-// policyReports returns the violations of served objects by namespace: the results of audit and dryrun policies, and the denials
-// that are only reported.
+// policyReports returns the violations of served objects by namespace: the results of audit and dryrun policies, the denials that
+// are only reported, and all violations of the objects of adopted classes, which get no status and no Event.
 func policyReports(o Observation) map[string]policyReport {
 	reports, severities := map[string]policyReport{}, reportSeverities(o.Policies)
+	served := classes.Of(o.Result)
 	for i := range o.Findings {
 		d := &o.Findings[i]
-		if d.Code != engine.CodeDryRun && (d.Code != engine.CodeDenied || !d.KeepServing) {
+		if !isViolation(d) {
 			continue
 		}
 		object := o.Snapshot.Get(d.Object.GroupKind(), d.Object.Namespace, d.Object.Name)
 		if object == nil || object.Root().UID == "" { // not an object of the cluster
 			continue
 		}
+		if !isOnlyReported(d) && !served.IsAdopted(object) {
+			continue
+		}
 		root := object.Root()
 		report := reports[root.Namespace]
-		if report.Summary.Fail++; len(report.Results) < maxReportResults {
+		result := "fail"
+		if d.Code == engine.CodeWarned {
+			result = "warn"
+			report.Summary.Warn++
+		} else {
+			report.Summary.Fail++
+		}
+		if len(report.Results) < maxReportResults {
+			policy, rule := d.Policy, d.Rule.String()
+			if policy == "" { // a Tenant's grant
+				policy = "tenancy"
+				rule = d.Code.ID
+			}
 			report.Results = append(report.Results, policyResult{
-				Source: "chancery", Policy: d.Policy, Rule: d.Rule.String(), Result: "fail", Message: fmt.Sprintf("%.*s", maxReportMessage, d.Message),
+				Source: "chancery", Policy: policy, Rule: rule, Result: result, Message: fmt.Sprintf("%.*s", maxReportMessage, d.Message),
 				Resources: []map[string]string{objectReference(root)}, Properties: map[string]string{"object": d.Object.String(), "field": d.Path},
 				Severity: severities[d.Policy],
 			})
@@ -100,6 +119,20 @@ func policyReports(o Observation) map[string]policyReport {
 		reports[root.Namespace] = report
 	}
 	return reports
+}
+
+// isViolation reports whether a diagnostic is about a violation of a policy or of a Tenant's grant.
+func isViolation(d *snapshot.Diagnostic) bool {
+	if d.Policy == "" {
+		return d.Code.Class == snapshot.Forbidden
+	}
+	return coverage.OutcomeOf(d) > coverage.Waived
+}
+
+// isOnlyReported reports whether Chancery serves the object in spite of the violation, and that is meant for a PolicyReport.
+func isOnlyReported(d *snapshot.Diagnostic) bool {
+	keepsServing := d.Code == engine.CodeDenied && d.KeepServing
+	return keepsServing || d.Code == engine.CodeDryRun
 }
 
 // reportSeverities returns the severities by policy ID. It leaves out those for which the CRD would reject the whole report.

@@ -158,7 +158,8 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 		return out, nil
 	}
 
-	out.Effects = compare.Of(w.base.Program, r.Program, o.Ref)
+	adopted := findAdoptedViolators(w.base, r)
+	out.Effects = compare.Of(adopted.omitFrom(w.base.Program), adopted.omitFrom(r.Program), o.Ref)
 	out.Extends = out.Effects.Added > 0
 	if strings.HasSuffix(o.Kind, "Policy") { // A guard adds routes too, which reject other spellings of a path.
 		out.Extends = withTargetsOf(w.stored(o), o) != nil
@@ -178,9 +179,10 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 	}
 	out.Access = append(out.Access, w.comparer.Warnings(w.base, r, reportsExposure)...)
 	if e := out.Effects; e.Removed+e.Changed+len(e.Drains) > 0 {
-		out.Removed = append(out.Removed, describeRemoved(w.base, r, o.Ref, out, deadline)...)
+		out.Removed = append(out.Removed, describeRemoved(w.base, r, o.Ref, out, adopted, deadline)...)
 	}
-	out.Removed = append(out.Removed, adviseReporting(w.base, r, e, out.Effects)...)
+	out.Removed = append(out.Removed, adopted.describe()...)
+	out.Removed = append(out.Removed, adviseReporting(w.base, r, e, out.Effects, adopted)...)
 	out.Abridged = deadline.passed
 	return out, nil
 }

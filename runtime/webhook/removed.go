@@ -18,8 +18,14 @@ const (
 
 // describeRemoved returns the lines of Outcome.Removed. The edit of an exception has no other effect, so these lines replace
 // the denials and sentences of its outcome.
-func describeRemoved(before, after *translators.Result, edited snapshot.Ref, out *Outcome, stop access.Stopper) (lines []string) {
+func describeRemoved(before, after *translators.Result, edited snapshot.Ref, out *Outcome, adopted adoptedViolators,
+	stop access.Stopper) (lines []string) {
 	removals, more := access.Removed(before, after, maxRemovedRoutes, stop)
+	isAdopted := map[string]bool{}
+	for ref := range adopted {
+		isAdopted[ref.String()] = true
+	}
+	removals = slices.DeleteFunc(removals, func(r access.Removal) bool { return isAdopted[r.Object] })
 	for _, r := range removals[:min(len(removals), maxRemovedLines)] {
 		r.Object = writtenName(before, r.Object)
 		line := "removes a route of " + r.String()
@@ -37,14 +43,14 @@ func describeRemoved(before, after *translators.Result, edited snapshot.Ref, out
 }
 
 // adviseReporting returns a line if the denials of an edited Policy stop served routes.
-func adviseReporting(before, after *translators.Result, e Edit, effects *compare.Effects) []string {
+func adviseReporting(before, after *translators.Result, e Edit, effects *compare.Effects, adopted adoptedViolators) []string {
 	if e.Deletion || e.Object.GroupKind() != policy.KindPolicy || effects.Removed+effects.Changed == 0 {
 		return nil
 	}
 	// A step from report to remove adds no diagnostic, so Outcome.Others cannot show it.
-	stopped := stoppedObjects(before)
-	for ref := range stoppedObjects(after) {
-		if !stopped[ref] {
+	stopped := stoppedObjects(before, isDenial)
+	for ref := range stoppedObjects(after, isDenial) {
+		if !stopped[ref] && !adopted[ref] {
 			return []string{e.Object.String() + ": the gateway stops serving the routes that this policy denies; " +
 				"to keep them and reject only new violations, set onDeny: report"}
 		}
@@ -52,11 +58,11 @@ func adviseReporting(before, after *translators.Result, e Edit, effects *compare
 	return nil
 }
 
-// stoppedObjects returns the objects that a denial under onDeny: remove takes out of service.
-func stoppedObjects(r *translators.Result) map[snapshot.Ref]bool {
+// stoppedObjects returns the objects that one of the selected errors takes out of service, as a denial under onDeny: remove does.
+func stoppedObjects(r *translators.Result, selects func(*snapshot.Diagnostic) bool) map[snapshot.Ref]bool {
 	stopped := map[snapshot.Ref]bool{}
 	for i := range r.Diagnostics {
-		if d := &r.Diagnostics[i]; isDenial(d) && !d.KeepServing && !d.KeepPrevious {
+		if d := &r.Diagnostics[i]; selects(d) && !d.KeepServing && !d.KeepPrevious {
 			stopped[d.Object] = true
 		}
 	}
