@@ -39,19 +39,13 @@ listed contains entry if {
 	is_range(entry)
 }
 
-# The policy records its effect, such as "extended 192.0.2.0/24", because it also receives objects that it has mutated: in the warn
-# rules, and when a previous version stays active after a range has left its list. The compiler warns if there is no record.
+# The policy records its effect, such as "extended 192.0.2.0/24", because it also receives objects that it has mutated, as when a
+# previous version stays active after a range has left its list. Without a record, the compiler reports the lists as missing.
 default record := []
 
 record := split(input.object.metadata.annotations["chancery.dev/allow-lists-applied"], " ")
 
 recorded := {entry | some entry in record}
-
-effect := record[0] if {
-	record[0] in {"created", "extended"}
-} else := "extended" if {
-	is_array(input.object.spec.ipAllow)
-} else := "created"
 
 present := [entry | some entry in input.object.spec.ipAllow]
 
@@ -76,7 +70,7 @@ mutate contains {"op": "set", "path": "/spec/ipAllow", "value": allowed} if {
 
 mutate contains {"op": "set", "path": "/metadata/annotations/chancery.dev~1allow-lists-applied", "value": value} if {
 	applies
-	value := concat(" ", array.concat([effect], added))
+	value := concat(" ", array.concat(["extended"], added))
 }
 
 warn contains {"msg": msg, "path": field} if {
@@ -95,13 +89,4 @@ warn contains {"msg": msg, "path": field} if {
 	some entry in input.parameters.lists[name]
 	not is_range(entry)
 	msg := sprintf("%q in list %q is not a valid IP address or CIDR range, so it adds no client; correct it in the Policy", [entry, name])
-}
-
-warn contains {"msg": msg, "path": field} if {
-	annotation
-	effect == "created"
-	msg := concat("", [
-		"without spec.ipAllow, the restriction lasts only as long as the Policy with the lists; ",
-		"add ipAllow: [0.0.0.0/32], which admits no further client",
-	])
 }

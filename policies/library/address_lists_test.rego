@@ -26,12 +26,12 @@ test_list_without_ranges_adds_no_client if {
 	}
 }
 
-test_created_list_gets_a_warning if {
+test_lists_need_no_written_ranges if {
 	given := request("office", {})
 	ops := p.mutate with input as given
 	mutated := json.patch(given.object, [object.union(op, {"op": "add"}) | some op in ops])
 	mutated.spec.ipAllow == ["192.0.2.0/24"]
-	count(p.warn) == 1 with input as object.union(given, {"object": mutated})
+	count(p.warn) == 0 with input as object.union(given, {"object": mutated})
 }
 
 test_webhook_stores_nothing if {

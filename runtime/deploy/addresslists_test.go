@@ -41,7 +41,7 @@ func TestRangeThatLeavesAListLeavesEveryRoute(t *testing.T) {
 			return err == nil && strings.Contains(warnings, text)
 		})
 	}
-	awaitWarning(policy("staff"), "only as long as the Policy")
+	awaitWarning(strings.Replace(policy("staff"), "office", "ofice", 1), "unknown or empty")
 	for name := range fields {
 		author.Apply(policy(name))
 	}

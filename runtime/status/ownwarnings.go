@@ -5,22 +5,24 @@ import (
 	policy "github.com/chancery-gateway/chancery/policies/api"
 	"github.com/chancery-gateway/chancery/policies/engine"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 )
 
-// reasonWarning is the reason of the Event for the warnings about a Policy, PolicyException or Translator.
+// reasonWarning is the reason of the Event for the warnings about a Policy, PolicyException or Translator, and about ignored address lists.
 const reasonWarning = "ConfigurationWarning"
 
 // unusedReasons has the reason of a PolicyException's condition Active, by the code of its warning.
 var unusedReasons = map[*snapshot.Code]string{policies.CodeExpired: "Expired", policies.CodeUnknownPolicy: "NoEffect", engine.CodeNoEffect: "NoEffect"}
 
-// addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true.
+// addOwnWarnings records the warnings about Chancery's kinds whose conditions stay true, and those about ignored address lists.
 func addOwnWarnings(outcomes map[snapshot.Ref]Outcome, diagnostics []snapshot.Diagnostic) {
 	for i := range diagnostics {
 		d := &diagnostics[i]
 		kind := d.Object.GroupKind()
 		isOwnKind := kind == policy.KindPolicy || kind == policy.KindException || kind == kindTranslator
-		if !isOwnKind || d.Severity != snapshot.Warning {
+		needsEvent := isOwnKind || problem.IsIgnoredLists(d.Code)
+		if !needsEvent || d.Severity != snapshot.Warning {
 			continue
 		}
 		outcome, ok := outcomes[d.Object]

@@ -180,6 +180,7 @@ func (r *reader) readHeader(doc []byte) bool {
 	r.body = o
 	if metaText != nil && (meta.readNamesAndLabels(metaText) || r.decode(metaText, "metadata", meta)) {
 		r.recoverPolicyNames(metaText, meta)
+		r.recoverListNames(metaText, meta)
 		r.copyMetadata(meta)
 	} else { // decoding may have stopped before these
 		meta.Name, _ = jsonobject.Text(member(metaText, "name"))

@@ -57,15 +57,22 @@ func (r *reader) rejectSpecInMetadata(metadata []byte) {
 // MeansRoutePolicies reports whether a key is v1alpha1.AnnotationRoutePolicies or a misspelling of it in Chancery's domain.
 // Ignoring a misspelling would serve the route without its guards.
 func MeansRoutePolicies(key string) bool {
-	if len(key) < 2 || len(key) > 100 || !strings.EqualFold(key[:2], "ch") {
-		return false
-	}
 	const want = "routepolicies"
-	domain, name, _ := strings.Cut(plain(key), "/")
-	if !strings.HasPrefix(domain, "chancery") && levenshtein.ComputeDistance(domain, groupChancery) > 2 {
+	domain, name, isOwn := splitOwnKey(key)
+	if !isOwn {
 		return false
 	}
 	return strings.Contains(domain+name, "routepolic") || name == "policy" || name == "policies" || levenshtein.ComputeDistance(name, want) <= len(want)/3
+}
+
+// splitOwnKey returns the parts of a key in plain form, if its domain is Chancery's or a misspelling of it.
+func splitOwnKey(key string) (domain, name string, isOwn bool) {
+	// The prefix keeps the comparison away from the many keys of other programs.
+	if len(key) < 2 || len(key) > 100 || !strings.EqualFold(key[:2], "ch") {
+		return "", "", false
+	}
+	domain, name, _ = strings.Cut(plain(key), "/")
+	return domain, name, strings.HasPrefix(domain, "chancery") || levenshtein.ComputeDistance(domain, groupChancery) <= 2
 }
 
 var policyNamesMember = regexp.MustCompile(`"((?:getambassador.io/|chancery.dev/)?route-policies)"\s*:\s*"([^"\\]*)"`)

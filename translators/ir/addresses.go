@@ -11,6 +11,13 @@ func (r AddressRange) CIDR() netip.Prefix {
 	return netip.PrefixFrom(address, int(r.Bits)).Masked()
 }
 
+// IsPlaceholder reports whether the range is 0.0.0.0/32. No client has that address, so it stands for an allow list without clients.
+func (r AddressRange) IsPlaceholder() bool { return r.Prefix == "0.0.0.0" && r.Bits == 32 }
+
+// AwaitsLists reports whether the feature is a RoutePolicy's allow list that still lacks its named lists.
+// It admits further clients as soon as a Policy supplies them.
+func (f *Feature) AwaitsLists() bool { return f.At == "metadata.annotations.chancery.dev/allow-lists" }
+
 // InRanges reports whether one of the ranges contains a request's address. peer is the address of the connection, and client is the
 // one that trusted proxies report.
 func InRanges(ranges []AddressRange, peer, client netip.Addr) bool {

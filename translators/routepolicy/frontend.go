@@ -96,8 +96,7 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 	}
 	closed := !t.guards(spec)
 	if o.Withheld {
-		_, namesLists := o.Annotations[v1alpha1.AnnotationAllowLists] // A withheld policy lacks its mutations.
-		closed = closed || len(t.policy.Guards) > 0 || namesLists || hasStrictSetting(spec)
+		closed = closed || len(t.policy.Guards) > 0 || hasStrictSetting(spec)
 		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
 	} else {
 		t.exemptions(spec)

@@ -27,9 +27,7 @@ type guard struct {
 
 func (t *translation) guardsOf(s *v1alpha1.RoutePolicySpec) []guard {
 	return []guard{
-		{"ipAllow", s.IPAllow != nil, func(path string) {
-			t.addGuard(path, ir.Feature{Addresses: &ir.AddressRules{Allow: allowList(t, path, s.IPAllow, t.addressRange)}})
-		}},
+		{"ipAllow", t.hasAllowList(s), func(path string) { t.ipAllow(path, s) }},
 		{"ipDeny", s.IPDeny != nil, func(path string) {
 			t.addGuard(path, ir.Feature{Addresses: &ir.AddressRules{Deny: policyfield.Each(t.Checker, path, s.IPDeny, t.addressRange)}})
 		}},

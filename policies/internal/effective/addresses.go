@@ -17,9 +17,10 @@ func ipRules(all []*ir.AddressRules, proxied bool) (out IPRules) {
 	var allowed []ir.AddressRange
 	for _, rules := range all {
 		out.Deny = append(out.Deny, cidrs(rules.Deny)...)
-		switch both := intersect(allowed, rules.Allow, proxied); {
+		own := withoutPlaceholder(rules.Allow)
+		switch both := intersect(allowed, own, proxied); {
 		case len(allowed) == 0:
-			allowed, out.Allow = rules.Allow, cidrs(rules.Allow)
+			allowed, out.Allow = own, cidrs(own)
 		case len(both) > 0:
 			allowed, out.Allow = both, sortedSet(cidrs(both))
 		case len(rules.Allow) > 0:
@@ -27,6 +28,15 @@ func ipRules(all []*ir.AddressRules, proxied bool) (out IPRules) {
 		}
 	}
 	return out
+}
+
+// withoutPlaceholder leaves 0.0.0.0/32 only in a list without other ranges, because an empty list would mean every client.
+func withoutPlaceholder(allow []ir.AddressRange) []ir.AddressRange {
+	others := slices.DeleteFunc(slices.Clone(allow), ir.AddressRange.IsPlaceholder)
+	if len(others) == 0 {
+		return allow
+	}
+	return others
 }
 
 // intersect returns the ranges of the clients that can pass both allow lists.

@@ -14,8 +14,8 @@ var KindRoutePolicy = snapshot.GroupKind{Group: "chancery.dev", Kind: "RoutePoli
 // AnnotationRoutePolicies is the annotation in which a route names RoutePolicies of its namespace, separated by commas.
 const AnnotationRoutePolicies = "chancery.dev/route-policies"
 
-// AnnotationAllowLists on a RoutePolicy names the lists that the library policy address_lists adds to its ipAllow. It counts as a guard
-// if the RoutePolicy is rejected.
+// AnnotationAllowLists on a RoutePolicy names the lists that the library policy address_lists adds to its ipAllow. It is a guard:
+// until a Policy supplies the lists, a RoutePolicy without ipAllow admits no client.
 const AnnotationAllowLists = "chancery.dev/allow-lists"
 
 // The keys that a RoutePolicy reads from Secrets. They are fixed, so that a policy cannot send other entries to a server.

@@ -19,7 +19,7 @@ var codeDisjointLists = snapshot.Notice.Code("CH-ATTACH-070", "Allow lists of a 
 func (p *pass) checkAllowLists(a *attachedRoute) {
 	var lists []*ir.Feature
 	for _, f := range a.route.Features {
-		if isClientAllowList(f) {
+		if isClientAllowList(f) && !f.AwaitsLists() { // The missing lists have their own warning.
 			lists = append(lists, f)
 		}
 	}

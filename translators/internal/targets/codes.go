@@ -2,6 +2,13 @@ package targets
 
 import "github.com/chancery-gateway/chancery/snapshot"
 
+// CodeListsIgnored reports the names of address lists that add no client.
+var CodeListsIgnored = snapshot.Notice.Code("CH-ATTACH-071", "Named address lists are not applied",
+	"An object names address lists, but no enforced Policy with the library policy address_lists supplies them, or the names are in a label "+
+		"or under a misspelled key. A RoutePolicy then admits only its own ipAllow. Without one, every client gets 403. "+
+		"On another kind, the names restrict no client.",
+	"Put the annotation chancery.dev/allow-lists on a RoutePolicy, and create an enforced Policy as in docs/guides/address-lists.md.")
+
 // CodeConflict reports a traffic setting that an older policy overrides.
 var CodeConflict = snapshot.Conflict.Code("CH-ATTACH-004", "RoutePolicy setting conflicts with an older policy",
 	"Two policies have the same traffic setting for one target. The older one takes precedence. The guards of both apply.",

@@ -72,6 +72,7 @@ var detectors = []func(*Comparison) []input.Gap{
 	(*Comparison).editedModuleSources,
 	(*Comparison).unknownBypasses,
 	(*Comparison).unknownSkips,
+	(*Comparison).editedUnknownLists,
 	(*Comparison).fallthroughs,
 	(*Comparison).unknownFallthroughs,
 	(*Comparison).guardsWithoutRoutes,

@@ -73,6 +73,7 @@ func (r *Result) findGaps() {
 		f.positions[d.Object] = append(f.positions[d.Object], i)
 		f.classify(i)
 	}
+	f.markUnknownLists()
 	f.addHiddenKinds()
 	f.addUnknownScopes()
 	f.addMissingParents()

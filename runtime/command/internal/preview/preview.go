@@ -58,6 +58,8 @@ type Result struct {
 	documents     find.DocumentCache
 	// undecided has the policy rules whose results depend on a value that is not in the input.
 	undecided map[ruleOnObject]bool
+	// unknownLists has the RoutePolicies whose named lists may be in a Policy that the input lacks.
+	unknownLists map[snapshot.Ref]bool
 	// namedPorts has the names of the clusters whose port is known only by its name.
 	namedPorts map[string]bool
 	// untranslated has the routes of adopted classes that Chancery cannot serve as written. Each is a gap.

@@ -145,8 +145,8 @@ func policyFields(o *snapshot.Object, classes ...v1alpha1.FieldClass) map[string
 	spec, names := specOf(o), v1alpha1.FieldNames(classes...)
 	maps.DeleteFunc(spec, func(name string, _ any) bool { return !slices.Contains(names, name) })
 	if o != nil && slices.Contains(classes, v1alpha1.ClassGuard) {
-		if lists, namesLists := o.Annotations[v1alpha1.AnnotationAllowLists]; namesLists {
-			spec[v1alpha1.AnnotationAllowLists] = lists
+		if field, names := api.AllowListsOf(o); field != "" {
+			spec[field] = names
 		}
 	}
 	return spec

@@ -54,12 +54,13 @@ func (c *connection) routeKeepsAddressRules(was, now ir.Guards) bool {
 	if len(now.Features) == 0 || c.clientAddressDiffers() {
 		return false
 	}
+	was, now = withoutSharedAwaitedLists(was, now)
 	return !newlyAllowed(was.AddressRules(), now.AddressRules()).exists()
 }
 
 // allowsSomeClient is false if the route's IP rules leave no address, as two disjoint allow lists do. Such a route opens nothing.
 func allowsSomeClient(g ir.Guards) bool {
-	return len(g.Features) == 0 || newlyAllowed(noClient, g.AddressRules()).exists()
+	return len(g.Features) == 0 || newlyAllowed(noClient, withoutAwaitedLists(g).AddressRules()).exists()
 }
 
 func isIPRules(w Weakening) bool { return w.Guard == IPRules }

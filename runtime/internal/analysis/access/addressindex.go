@@ -76,9 +76,11 @@ type rangeSet struct{ peers, remotes []netip.Prefix }
 
 func newRangeSet(ranges []ir.AddressRange) (s rangeSet) {
 	for _, r := range ranges {
-		if r.Peer {
+		switch {
+		case r.IsPlaceholder(): // It contains no client.
+		case r.Peer:
 			s.peers = append(s.peers, r.CIDR())
-		} else {
+		default:
 			s.remotes = append(s.remotes, r.CIDR())
 		}
 	}

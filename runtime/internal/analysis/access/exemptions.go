@@ -40,7 +40,7 @@ func (c *connection) admitsOnlySkipping(was *ir.Feature, now ir.Guards) bool {
 	if len(was.SkipFrom) == 0 || c.clientAddressDiffers() {
 		return false
 	}
-	return !newlyAllowed(skippingClients(was), now.AddressRules()).exists()
+	return !newlyAllowed(skippingClients(was), withoutAwaitedLists(now).AddressRules()).exists()
 }
 
 // describeExemption makes w more exact if a successor checks the same credentials as was, but for fewer requests.

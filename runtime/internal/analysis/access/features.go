@@ -36,7 +36,7 @@ func (c *connection) featureWeakenings(was, now ir.Guards, routes ...*ir.Route) 
 				out[i].Origins = append(out[i].Origins, f.Origins...)
 				continue
 			}
-			w = c.addressWeakening(was.AddressRules(), now.AddressRules(), nil)
+			w = c.routeAddressWeakening(was, now)
 		case ir.GuardPaths: // It concerns only some requests of the routes; see restrictedpaths.go.
 		case ir.GuardAuthorization:
 			w = c.authorizationWeakening(f, successors, was, now)

@@ -70,7 +70,8 @@ func (r servedRoute) newClient(was ir.Guards, prefix string) clientAddress {
 	if endsAtSegment && len(m.Path) > len(prefix) {
 		prefix = m.Path
 	}
-	return newlyAllowed(rulesBelow(was, prefix), rulesBelow(r.guards(), prefix))
+	was, now := withoutSharedAwaitedLists(was, r.guards())
+	return newlyAllowed(rulesBelow(was, prefix), rulesBelow(now, prefix))
 }
 
 // rulesBelow returns the address rules that every request below a prefix must pass.

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/simulator"
 )
@@ -24,6 +25,8 @@ type client struct {
 	authRequest string
 	// ignoresResponseFilters is that of the Predictor.
 	ignoresResponseFilters bool
+	// unknownLists is that of the Predictor too.
+	unknownLists map[snapshot.Ref]bool
 }
 
 // clientsOf returns the client of a request. Without a client address, it returns one for each part of the address space that
@@ -75,7 +78,12 @@ func boundaries(ranges []netip.Prefix) []netip.Addr {
 	for _, r := range ranges {
 		addresses = append(addresses, r.Masked().Addr(), ir.AddressAfter(r))
 	}
-	addresses = slices.DeleteFunc(addresses, func(a netip.Addr) bool { return !a.IsValid() })
+	// The range 0.0.0.0/32 admits no client. The address after it stands for the lowest part of the address space.
+	hasPlaceholder := slices.Contains(ranges, netip.PrefixFrom(netip.IPv4Unspecified(), 32))
+	addresses = slices.DeleteFunc(addresses, func(a netip.Addr) bool {
+		isPlaceholder := hasPlaceholder && a == netip.IPv4Unspecified()
+		return isPlaceholder || !a.IsValid()
+	})
 	slices.SortFunc(addresses, netip.Addr.Compare)
 	return slices.Compact(addresses)
 }

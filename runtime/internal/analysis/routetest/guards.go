@@ -2,6 +2,7 @@ package routetest
 
 import (
 	"cmp"
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -20,7 +21,7 @@ func (c *client) passGuards(chain *ir.FilterChain, o *simulator.Outcome) *respon
 		return &response{rejectedBy: "clientCertificate", reason: "the TLS handshake requires a client certificate", by: cmp.Or(chain.Origins...)}
 	}
 	if chain.TCP != nil {
-		rejection := firstResponse(chain.TCP.Features, c.checkAddressList)
+		rejection := c.passAddressLists(chain.TCP.Features)
 		if rejection != nil {
 			rejection.status = 0
 		}
@@ -40,7 +41,7 @@ func (c *client) passGuards(chain *ir.FilterChain, o *simulator.Outcome) *respon
 	if o.Matched != nil {
 		features = o.Matched.Features
 	}
-	if rejection := firstResponse(features, c.checkAddressList); rejection != nil {
+	if rejection := c.passAddressLists(features); rejection != nil {
 		return rejection
 	}
 	for _, f := range chain.HTTP.Filters {
@@ -128,6 +129,21 @@ func firstResponse(features []*ir.Feature, check func(*ir.Feature) *response) *r
 		}
 	}
 	return nil
+}
+
+// passAddressLists prefers a certain rejection, as by ipDeny, to one that depends on unknown lists.
+func (c *client) passAddressLists(features []*ir.Feature) *response {
+	isUnknown := func(f *ir.Feature) bool { return f.AwaitsLists() && c.unknownLists[cmp.Or(f.Origins...)] }
+	known := slices.DeleteFunc(slices.Clone(features), isUnknown)
+	if rejection := firstResponse(known, c.checkAddressList); rejection != nil {
+		return rejection
+	}
+	rejection := firstResponse(features, c.checkAddressList)
+	if rejection == nil {
+		return nil
+	}
+	reason := fmt.Sprintf("the input lacks the Policy with the address lists of %s; pass it with --with PATH, or use --cluster", rejection.by)
+	return &response{unknown: unknownResponse, reason: reason, by: rejection.by, at: rejection.at}
 }
 
 func (c *client) checkAddressList(f *ir.Feature) *response {

@@ -11,6 +11,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/xdswrites"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/destination"
@@ -30,13 +31,22 @@ type Predictor struct {
 	opaqueWrites []translators.Written
 	// ignoresResponseFilters is set for a replay, which does not compare the responses of backends.
 	ignoresResponseFilters bool
+	// unknownLists has the RoutePolicies whose named lists may be in a Policy that the input lacks.
+	unknownLists map[snapshot.Ref]bool
 	// explainer is created on first use.
 	explainer *serving.Explainer
 }
 
 // NewPredictor returns a predictor for a result whose input has the gaps.
 func NewPredictor(r *translators.Result, gaps []input.Gap) *Predictor {
-	return &Predictor{result: r, program: r.Effective(), gaps: gaps, opaqueWrites: xdswrites.MayChangePredictions(r)}
+	p := &Predictor{result: r, program: r.Effective(), gaps: gaps, opaqueWrites: xdswrites.MayChangePredictions(r)}
+	p.unknownLists = map[snapshot.Ref]bool{}
+	for _, d := range r.Diagnostics {
+		if problem.IsIgnoredLists(d.Code) && d.Related.Kind != "" {
+			p.unknownLists[d.Object] = true
+		}
+	}
+	return p
 }
 
 // Prediction is the result of a request.
@@ -113,6 +123,7 @@ func (p *Predictor) predictTraced(r *Request, parsed simulator.Request, withAuth
 	unseen := p.unseen(&out.Trace)
 	for _, c := range clientsOf(r, &out.Trace, chain) {
 		c.ignoresResponseFilters = p.ignoresResponseFilters
+		c.unknownLists = p.unknownLists
 		var shares []share
 		for i := range out.Trace.Outcomes {
 			outcome := &out.Trace.Outcomes[i]

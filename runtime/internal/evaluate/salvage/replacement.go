@@ -18,8 +18,8 @@ func HasGuard(o *snapshot.Object) bool {
 	}
 	spec := specOf(o)
 	isSet := func(name string) bool { return spec[name] != nil }
-	_, namesLists := o.Annotations[v1alpha1.AnnotationAllowLists]
-	return namesLists || slices.ContainsFunc(guardNames, isSet) || slices.ContainsFunc(strictSettings, isSet)
+	listsField, _ := api.AllowListsOf(o)
+	return listsField != "" || slices.ContainsFunc(guardNames, isSet) || slices.ContainsFunc(strictSettings, isSet)
 }
 
 // ReplacementPolicy returns the RoutePolicy to compile in place of a rejected one, or nil. If only traffic settings and entries
@@ -102,8 +102,18 @@ func (r Rejected) withheldSpec(p policyParts) *v1alpha1.RoutePolicySpec {
 func (p *policyParts) mayHaveGuard() bool {
 	readable := encodeJSON(withoutHarmlessParts(p.body))
 	names := append(namesIn(p.broken), fieldNames(string(readable))...)
-	namesLists := lookup(p.body, "metadata", "annotations", v1alpha1.AnnotationAllowLists) != nil
-	return p.unknown || namesLists || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
+	return p.unknown || namesLists(p.body["metadata"]) || slices.ContainsFunc(names, mayBeGuard) || slices.ContainsFunc(names, mayBeStrictSetting)
+}
+
+// namesLists reports whether the metadata has a key for address lists at any depth.
+func namesLists(metadata any) bool {
+	fields, _ := metadata.(map[string]any)
+	for key, value := range fields {
+		if api.MeansAllowLists(key) || namesLists(value) {
+			return true
+		}
+	}
+	return false
 }
 
 // withoutHarmlessParts returns a copy of a policy without its metadata, selectors and traffic settings. A label "auth" or a

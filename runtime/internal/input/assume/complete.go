@@ -87,6 +87,13 @@ func (r *Revision) MayExist(ref snapshot.Ref) bool {
 	return !r.options.HasCluster || r.visibility.hides(ref)
 }
 
+// WasRead reports whether any revision of the command has an object of the kind that matches.
+func (r *Revision) WasRead(kind snapshot.GroupKind, matches func(*snapshot.Object) bool) bool {
+	return slices.ContainsFunc(r.all, func(other *Revision) bool {
+		return slices.ContainsFunc(slices.Collect(other.read.List(kind)), matches)
+	})
+}
+
 // inherited returns the earlier revision's version of an object that this revision lacks, and whether the object may be assumed.
 // If an edit moves a Service into a chart, the Service stays. If an edit adds a Service, the routes to it are new.
 func (r *Revision) inherited(ref snapshot.Ref) (o *snapshot.Object, mayAssume bool) {

@@ -32,6 +32,9 @@ func IsUnappliedGuard(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-020" }
 // IsUnappliedAnnotation selects another product's guard annotation. Detail is its key.
 func IsUnappliedAnnotation(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-023" }
 
+// IsIgnoredLists selects named address lists that are not applied. A command sets Related if its input may only lack their Policy.
+func IsIgnoredLists(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-071" }
+
 // IsMissingIdentity selects an authorization rule on a route without a login.
 func IsMissingIdentity(c *snapshot.Code) bool { return c.ID == "CH-ATTACH-501" }
 

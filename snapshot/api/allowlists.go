@@ -1,0 +1,64 @@
+package api
+
+import (
+	"strings"
+
+	"github.com/agnivade/levenshtein"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api/internal/jsonobject"
+	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
+)
+
+// MeansAllowLists reports whether a key is v1alpha1.AnnotationAllowLists or a misspelling of it in Chancery's domain.
+// Ignoring a misspelling would admit every client.
+func MeansAllowLists(key string) bool {
+	const maxEdits = 3
+	domain, name, isOwn := splitOwnKey(key)
+	if !isOwn {
+		return false
+	}
+	if name == "" { // as in chancery.dev.allow-lists
+		return strings.Contains(domain, "allowlist")
+	}
+	// The second name is that of the library policy.
+	return levenshtein.ComputeDistance(name, "allowlists") <= maxEdits || levenshtein.ComputeDistance(name, "addresslists") <= maxEdits
+}
+
+// AllowListsOf returns the field in which an object names address lists, and its value. The field is "" if there is none.
+// It can be a label or have a misspelled key, unless the object has v1alpha1.AnnotationAllowLists too.
+func AllowListsOf(o *snapshot.Object) (field, names string) {
+	const annotations = "metadata.annotations."
+	if value, isPresent := o.Annotations[v1alpha1.AnnotationAllowLists]; isPresent {
+		return annotations + v1alpha1.AnnotationAllowLists, value
+	}
+	search := func(parent string, values map[string]string) {
+		for key, value := range values {
+			if MeansAllowLists(key) && parent+key > field { // The result must not depend on the order of the map.
+				field, names = parent+key, value
+			}
+		}
+	}
+	search(annotations, o.Annotations)
+	search("metadata.labels.", o.Labels)
+	return field, names
+}
+
+// recoverListNames moves a key for address lists that is directly in a RoutePolicy's metadata to its annotations.
+// Unknown fields of the metadata are otherwise ignored.
+func (r *reader) recoverListNames(text []byte, meta *metadata) {
+	if r.object.GroupKind() != v1alpha1.KindRoutePolicy {
+		return
+	}
+	for name, value := range jsonobject.Members(text) {
+		key := string(name)
+		if _, isAnnotated := meta.Annotations[key]; isAnnotated || !MeansAllowLists(key) {
+			continue
+		}
+		r.warn(codeUnknownField, "metadata", key+" is outside metadata.annotations, but is read as an annotation", "move it below metadata.annotations")
+		if meta.Annotations == nil {
+			meta.Annotations = map[string]string{}
+		}
+		meta.Annotations[key], _ = jsonobject.Text(value) // A value of another type names no list, which admits no client.
+	}
+}
