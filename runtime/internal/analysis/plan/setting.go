@@ -66,7 +66,7 @@ func (s Setting) SameValue(other Setting) bool {
 }
 
 // Source returns the cause of the value. It reads the text of source objects, so call it only for the settings of a report.
-func (s Setting) Source() Source { return s.origin.resolve() }
+func (s Setting) Source() Source { return s.origin.describer.sourceOf(s) }
 
 // Source is the cause of a setting's value. The zero value is a default.
 type Source struct {

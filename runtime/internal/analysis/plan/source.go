@@ -1,8 +1,340 @@
 package plan
 
-import "github.com/chancery-gateway/chancery/snapshot"
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/snapshot/manifest"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
 
 // origin has the facts from which a setting's Source is computed on demand.
-type origin struct{ object snapshot.Ref }
+type origin struct {
+	describer *Describer
+	// field is Setting.Field without the name of a backend.
+	field string
+	// object is set if the node names its own origin, as a guard does. at is then the node's field in that object, or "".
+	object snapshot.Ref
+	at     string
+	// The nodes that hold the setting; each can be nil.
+	route   *ir.Route
+	cluster *ir.Cluster
+	global  *ir.HTTPSettings
+	// isDefault is set for a value that the back end or Envoy adds.
+	isDefault bool
+}
 
-func (o origin) resolve() Source { return Source{Object: o.object} }
+// from returns the place of a node with these origins. A node without any belongs to the enclosing one.
+func (p place) from(origins []ir.Origin) place {
+	if len(origins) > 0 {
+		p.origin = origin{describer: p.origin.describer, object: origins[0]}
+	}
+	return p
+}
+
+// usualValues are the values that the front ends give a field that no object sets.
+var usualValues = map[string][]string{
+	"timeouts.request":                   {"0s (no limit)", "3s", "3s" + untilHeaders},
+	"statPrefix":                         {"ingress_http", "ingress_https"},
+	"filters.cors":                       {"true"},
+	"upgrades":                           {"websocket"},
+	"urlRewrite.path.replacePrefixMatch": {"/"},
+	"loadBalancer.type":                  {"RoundRobin"},
+	"backend.connectTimeout":             {"3s"},
+	"backend.httpVersion":                {"HTTP1"},
+	"backend.ipFamilies":                 {"IPv4"},
+	"backend.routing":                    {"Service", "Endpoints", "Address"},
+}
+
+func isUsual(field, value string) bool { return slices.Contains(usualValues[field], value) }
+
+// sourceIndex holds the parts of a result that sources are looked up in.
+type sourceIndex struct {
+	documents map[*snapshot.Object]any
+	mutations map[snapshot.Ref][]snapshot.Diagnostic
+	// translators has the name of the last translator that wrote an object's routes.
+	translators map[snapshot.Ref]string
+}
+
+// mutationCodes are the codes with which package policies reports a field that a mutation or a ceiling has set.
+var mutationCodes = []string{"CH-POLICY-064", "CH-POLICY-073"}
+
+func (d *Describer) index() *sourceIndex {
+	x := &d.sources
+	if x.documents != nil {
+		return x
+	}
+	*x = sourceIndex{map[*snapshot.Object]any{}, map[snapshot.Ref][]snapshot.Diagnostic{}, map[snapshot.Ref]string{}}
+	for _, diagnostic := range d.result.Diagnostics {
+		if diagnostic.Code != nil && slices.Contains(mutationCodes, diagnostic.Code.ID) {
+			x.mutations[diagnostic.Object] = append(x.mutations[diagnostic.Object], diagnostic)
+		}
+	}
+	for _, written := range slices.Concat(d.result.Written...) {
+		for _, ref := range written.Objects {
+			x.translators[ref] = "translator " + written.Module
+		}
+	}
+	return x
+}
+
+// object returns the version of an object that the front ends have read, or nil.
+func (d *Describer) object(ref snapshot.Ref) *snapshot.Object {
+	for _, s := range []*snapshot.Snapshot{d.result.Admitted, d.result.Snapshot} {
+		if s == nil {
+			continue
+		}
+		if o := s.Get(ref.GroupKind(), ref.Namespace, ref.Name); o != nil {
+			return o
+		}
+	}
+	return nil
+}
+
+// document returns the decoded JSON of an object, or nil.
+func (d *Describer) document(ref snapshot.Ref) any {
+	o := d.object(ref)
+	document, isKnown := d.index().documents[o]
+	if o != nil && !isKnown {
+		_ = json.Unmarshal(o.Raw, &document) // A Secret has no JSON, and so no fields.
+		d.index().documents[o] = document
+	}
+	return document
+}
+
+// sourceOf accepts a nil Describer, which a Setting has that this package did not make.
+func (d *Describer) sourceOf(s Setting) Source {
+	if d == nil || s.origin.isDefault {
+		return Source{}
+	}
+	var source Source
+	switch o := s.origin; {
+	case o.global != nil:
+		source = d.globalSource(o)
+	case o.hasCeiling():
+		source = d.routeSource(s)
+	case o.at != "":
+		source = d.featureSource(o)
+	case o.route == nil && isUsual(o.field, s.Value):
+	case o.object != snapshot.Ref{}:
+		source = Source{Object: o.object}
+	case o.route != nil:
+		source = d.routeSource(s)
+	}
+	return d.located(source)
+}
+
+// located adds the position of a source's field, and the policy that has set that field.
+func (d *Describer) located(source Source) Source {
+	o := d.object(source.Object)
+	if o == nil {
+		return source
+	}
+	for _, mutation := range d.index().mutations[o.Ref] {
+		if source.By == "" && overlaps(mutation.Path, source.Field) {
+			source.By = "policy " + mutation.Policy
+		}
+	}
+	if written := api.SourceOf(o); written != o { // The user cannot edit a generated object.
+		o = written
+		source.Object = o.Ref
+		source.Field = ""
+		source.By = cmp.Or(source.By, d.index().translators[o.Ref])
+	}
+	at := snapshot.Diagnostic{Path: source.Field}
+	manifest.Resolve(o.Source, &at)
+	source.Position = at.Position.String()
+	return source
+}
+
+// overlaps reports whether one of two fields contains the other. The path of a mutation has dots around an index.
+func overlaps(mutated, field string) bool {
+	dotted := strings.NewReplacer("[", ".", "]", "")
+	a := dotted.Replace(mutated) + "."
+	b := dotted.Replace(field) + "."
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
+}
+
+func (d *Describer) featureSource(o origin) Source {
+	if o.object == (snapshot.Ref{}) && o.route != nil {
+		o.object = first(o.route.Origins)
+	}
+	document := d.document(o.object)
+	if path, exists := find(document, o.at); !exists && strings.HasPrefix(path, "metadata") {
+		// A translator's default names the annotation that would replace it.
+		return Source{By: strings.TrimSuffix("default of "+d.index().translators[o.object], " of ")}
+	}
+	return Source{Object: o.object, Field: refined(document, o.at, o.field)}
+}
+
+// refined returns the path of a setting's field in a RoutePolicy, if that is below at, and else at.
+func refined(document any, at, field string) string {
+	path, _ := find(document, "spec."+field)
+	isBesideGuard := path == "spec.skipAuthenticationFrom"
+	if strings.HasPrefix(path, at) || isBesideGuard {
+		return path
+	}
+	return at
+}
+
+// globalSource returns the source of a listener's setting that the Module resource or chancery-defaults can set.
+func (d *Describer) globalSource(o origin) Source {
+	module := first(o.global.Origins)
+	i := slices.IndexFunc(moduleFields, func(row moduleField) bool { return isBelow(o.field, row.field) })
+	if i < 0 {
+		return Source{Object: module}
+	}
+	if path, exists := findAny(d.document(module), "spec.config.", moduleFields[i].keys); exists {
+		return Source{Object: module, Field: path}
+	}
+	// Each record names the active ConfigMap, whether or not that has the record's key.
+	for _, row := range moduleFields {
+		record, isRecorded := o.global.Sources.Of(row.field)
+		if key := moduleFields[i].field; isRecorded && d.hasDefault(record.Object, key) {
+			return Source{Object: record.Object, Field: "data." + api.KeyDefaults + "." + key}
+		}
+	}
+	return Source{}
+}
+
+// hasDefault reports whether defaults.yaml of a ConfigMap has a top-level key.
+func (d *Describer) hasDefault(ref snapshot.Ref, key string) bool {
+	o := d.object(ref)
+	if o == nil {
+		return false
+	}
+	configMap, isConfigMap := o.Spec.(*snapshot.ConfigMap)
+	var values map[string]any
+	return isConfigMap && manifest.DecodeSettings(configMap.Data[api.KeyDefaults], &values) == nil && values[key] != nil
+}
+
+// hasCeiling reports whether a merge policy has replaced the value. That includes the values of features, such as a body limit.
+func (o origin) hasCeiling() bool {
+	if o.route == nil {
+		return false
+	}
+	record, _ := o.route.Sources.Of(o.field)
+	return record.Ceiling != ""
+}
+
+func (d *Describer) routeSource(s Setting) Source {
+	o := s.origin
+	own := first(o.route.Origins)
+	if isBelow(o.field, "backend.tls") && o.cluster != nil {
+		// A backend's own settings take precedence over those of a RoutePolicy.
+		for _, ref := range o.cluster.Origins {
+			if ref.Kind == "BackendTLSPolicy" {
+				return Source{Object: ref, Field: "spec.validation"}
+			}
+		}
+	}
+	record, isRecorded := o.route.Sources.Of(strings.Replace(o.field, ".highPriority", "", 1))
+	if isRecorded {
+		source := Source{Object: record.Object, Field: refined(d.document(record.Object), record.At, o.field)}
+		if record.Ceiling != "" {
+			source.By = "policy " + record.Ceiling
+			source.Asked = askedText(record)
+		}
+		return source
+	}
+	if path, exists := d.ownField(o.route, o.field); exists {
+		return Source{Object: own, Field: path}
+	}
+	if isUsual(o.field, s.Value) {
+		return Source{}
+	}
+	return Source{Object: own, By: d.index().translators[own]}
+}
+
+func askedText(record ir.Source) string {
+	switch {
+	case record.Asked < 0:
+		return ""
+	case strings.Contains(strings.ToLower(record.Field), "timeout"):
+		return durationText(time.Duration(record.Asked) * time.Millisecond)
+	}
+	return strconv.FormatInt(record.Asked, 10)
+}
+
+// ownField returns the field of a route's object that sets a setting.
+func (d *Describer) ownField(r *ir.Route, field string) (path string, exists bool) {
+	own := first(r.Origins)
+	document := d.document(own)
+	for _, row := range routeFields {
+		switch {
+		case !isBelow(field, row.field):
+			continue
+		case own.Group == snapshot.EmissaryGroup:
+			return findAny(document, "spec.", row.mapping)
+		case own.Kind == "Ingress" && row.ingress != "":
+			return findAny(document, "spec.", row.ingress)
+		case own.Kind == "Ingress" && d.index().translators[own] != "":
+			return findAny(document, nginxAnnotation, row.nginx)
+		case r.Rule > 0:
+			path, exists = findAny(document, fmt.Sprintf("spec.rules[%d].", r.Rule-1), row.rule)
+			if exists && row.rule == row.field {
+				path, _ = find(document, path+field[len(row.field):])
+			}
+		}
+		return path, exists
+	}
+	return "", false
+}
+
+// isBelow reports whether a field is the parent or a part of it.
+func isBelow(field, parent string) bool {
+	rest, hasPrefix := strings.CutPrefix(field, parent)
+	return hasPrefix && (rest == "" || rest[0] == '.' || rest[0] == '[')
+}
+
+// findAny returns the first field of a space-separated list that a document has.
+func findAny(document any, prefix, fields string) (path string, exists bool) {
+	for field := range strings.FieldsSeq(fields) {
+		if path, exists = find(document, prefix+field); exists {
+			return path, true
+		}
+	}
+	return "", false
+}
+
+// find returns the longest start of a path that a decoded JSON value has, and whether that is all of it. Keys can contain dots.
+// If the path has no index for a list, find takes the first element that has the rest, and adds its index.
+func find(value any, path string) (found string, exists bool) {
+	path = strings.TrimPrefix(path, ".")
+	if path == "" {
+		return "", value != nil
+	}
+	join := func(step string, child any, rest string) (string, bool) {
+		tail, exists := find(child, rest)
+		if tail != "" && tail[0] != '[' {
+			step += "."
+		}
+		return step + tail, exists
+	}
+	switch value := value.(type) {
+	case map[string]any:
+		for end := len(path); end > 0; end = strings.LastIndexAny(path[:end], ".[") {
+			if child := value[path[:end]]; child != nil {
+				return join(path[:end], child, path[end:])
+			}
+		}
+	case []any:
+		for i, child := range value {
+			step := "[" + strconv.Itoa(i) + "]"
+			if rest, hasIndex := strings.CutPrefix(path, step); hasIndex {
+				return join(step, child, rest)
+			}
+			if found, exists := join(step, child, path); exists {
+				return found, true
+			}
+		}
+	}
+	return "", false
+}

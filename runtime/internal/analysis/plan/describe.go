@@ -1,0 +1,224 @@
+package plan
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/translators"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// Describer describes the routes and listeners of one compile result. It is not safe for concurrent use.
+type Describer struct {
+	// ShowValues turns off hiding, except for the content of Secrets. Set it before the first description.
+	ShowValues bool
+
+	result  *translators.Result
+	program *ir.Program
+	// These cache the nodes that routes share.
+	features map[*ir.Feature][]Setting
+	clusters map[*ir.Cluster][]Setting
+	digests  map[*ir.Secret]string
+	sources  sourceIndex
+}
+
+// New returns a Describer for the nodes of r.Program.
+func New(r *translators.Result) *Describer {
+	return &Describer{result: r, program: cmp.Or(r.Program, &ir.Program{}),
+		features: map[*ir.Feature][]Setting{}, clusters: map[*ir.Cluster][]Setting{}, digests: map[*ir.Secret]string{}}
+}
+
+// start returns an empty collector, and the place of a node with these origins.
+func (d *Describer) start(origins []ir.Origin) (*collector, place) {
+	return &collector{Describer: d}, place{origin: origin{describer: d}}.from(origins)
+}
+
+// Route returns the settings of a route: its match without the hosts, backends, guards and traffic settings.
+func (d *Describer) Route(r *ir.Route) []Setting {
+	c, p := d.start(nil)
+	c.match(p.below(field{name: "matches", effect: Match}), &r.Match)
+	if r.Forward != nil {
+		c.backendRefs(p, r.Forward.Clusters, first(r.Origins).Namespace)
+	}
+	c.routeFeatures(r.Features)
+	for _, name := range slices.Sorted(maps.Keys(r.Filters)) {
+		c.filter(p, name, r.Filters[name])
+	}
+	c.members(p, r)
+	if r.Forward != nil {
+		c.forward(p, r)
+		c.backendSettings(r.Forward.Clusters, first(r.Origins).Namespace)
+	}
+	for i := range c.settings {
+		c.settings[i].origin.route = r
+	}
+	return c.finish()
+}
+
+// Stream returns the settings of the route of a TCP or UDP filter chain. It returns nil for an HTTP chain.
+func (d *Describer) Stream(l *ir.Listener, chain *ir.FilterChain) []Setting {
+	if chain.TCP == nil {
+		return nil
+	}
+	route := &ir.Route{Origins: streamOrigins(l, chain), Rule: 1}
+	c, p := d.start(nil)
+	c.backendRefs(p, chain.TCP.Clusters, first(route.Origins).Namespace)
+	c.routeFeatures(chain.TCP.Features)
+	c.members(p, chain.TCP)
+	c.backendSettings(chain.TCP.Clusters, first(route.Origins).Namespace)
+	for i := range c.settings {
+		c.settings[i].origin.route = route
+	}
+	return c.finish()
+}
+
+func streamOrigins(l *ir.Listener, chain *ir.FilterChain) []ir.Origin {
+	if origins := chain.RouteOrigins(l); len(origins) > 0 {
+		return origins
+	}
+	return chain.Origins
+}
+
+// Listener returns the settings of a listener and one of its filter chains, which apply to all routes of that chain.
+func (d *Describer) Listener(l *ir.Listener, chain *ir.FilterChain) []Setting {
+	c, p := d.start(l.Origins)
+	c.members(p, l)
+	p = p.from(chain.Origins)
+	c.members(p, chain)
+	if chain.TCP != nil {
+		c.value(p.named("accessLog"), chain.TCP.AccessLogs)
+	}
+	return c.finish()
+}
+
+// Match returns a text such as `path /cart, header x-user = "(hidden)"`. It omits the conditions that only select the route's hosts.
+func (d *Describer) Match(m *ir.Match) string {
+	shown := *m
+	shown.Headers = d.withoutValues(slices.DeleteFunc(slices.Clone(m.Headers), selectsHosts), isPublicHeader)
+	shown.Query = d.withoutValues(slices.Clone(m.Query), func(string) bool { return false })
+	return printable(matchtext.ForReading(shown))
+}
+
+func (d *Describer) withoutValues(conditions []ir.ValueMatch, isPublic func(name string) bool) []ir.ValueMatch {
+	for i, condition := range conditions {
+		if !d.ShowValues && !isPublic(condition.Name) {
+			conditions[i].Value = HiddenValue
+		}
+	}
+	return conditions
+}
+
+func isPublicHeader(name string) bool {
+	return name == ":method" || name == ir.HostHeader || name == "x-forwarded-proto"
+}
+
+// selectsHosts reports whether ir.Match.HostsOn expresses a condition, or the linker has added it to exclude another route's hosts.
+func selectsHosts(condition ir.ValueMatch) bool {
+	if condition.Name != ir.HostHeader {
+		return false
+	}
+	host := condition.Host()
+	hasOnePort := host.Port != "" && host.Port != ir.AnyPort
+	return condition.Invert || !host.Approximate && !hasOnePort
+}
+
+var pathTypes = map[ir.PathKind]string{ir.PathSegments: "PathPrefix", ir.PathPrefix: "Prefix", ir.PathExact: "Exact", ir.PathRegex: "RegularExpression"}
+
+func (c *collector) match(p place, m *ir.Match) {
+	path := cmp.Or(pathTypes[m.PathKind], string(m.PathKind)) + " " + m.Path
+	if m.IgnoreCase {
+		path += " (case-insensitive)"
+	}
+	c.add(p.named("path"), path)
+	for _, h := range m.Headers {
+		switch {
+		case selectsHosts(h):
+		case h.Name == ":method":
+			c.condition(p.named("method"), h, true)
+		default:
+			c.condition(p.named("headers."+h.Name), h, isPublicHeader(h.Name))
+		}
+	}
+	for _, q := range m.Query {
+		c.condition(p.named("queryParams."+q.Name), q, false)
+	}
+	if m.Fraction != nil { // The other members of the route's group serve the rest.
+		c.value(p.below(field{name: "share", form: cannotReject}), m.Fraction)
+	}
+}
+
+func (c *collector) condition(p place, m ir.ValueMatch, isPublic bool) {
+	text := func(value string) string {
+		if m.Kind != ir.ValueExact {
+			value = strings.TrimSpace(string(m.Kind) + " " + value)
+		}
+		if m.Invert {
+			value = "not " + value
+		}
+		if m.IgnoreCase {
+			value += " (case-insensitive)"
+		}
+		return value
+	}
+	if isPublic || m.Kind == ir.ValuePresent {
+		c.add(p, text(m.Value))
+		return
+	}
+	c.addHidden(p, text(HiddenValue), text(m.Value))
+}
+
+func (c *collector) routeFeatures(features []*ir.Feature) {
+	for _, f := range features {
+		settings, isKnown := c.features[f]
+		if !isKnown {
+			settings = c.feature(f)
+			c.features[f] = settings
+		}
+		c.settings = append(c.settings, settings...)
+	}
+}
+
+func (d *Describer) feature(f *ir.Feature) []Setting {
+	c, p := d.start(f.Origins)
+	p.origin.at = f.At
+	p.instance = p.origin.object.String() + " " + f.At
+	c.members(p, f)
+	skip := field{name: "skipAuthenticationFrom", effect: Exemption}
+	if f.LocalRateLimit != nil {
+		skip.name = "localRateLimit.skipFrom"
+	}
+	c.value(p.below(skip), f.SkipFrom)
+	return c.settings
+}
+
+func (c *collector) forward(p place, r *ir.Route) {
+	written := r.Forward
+	effective := *r.EffectiveForward()
+	timeout := p.below(field{name: "timeouts.request", effect: Limit, unit: time.Millisecond})
+	c.value(timeout, written.TimeoutMillis)
+	if effective.TimeoutMillis != written.TimeoutMillis { // The back end has made it the timeout of a try.
+		c.settings[len(c.settings)-1].Value += untilHeaders
+		effective.Retry = new(*effective.Retry)
+		effective.Retry.PerTryTimeoutMillis = cmp.Or(written.Retry, &ir.RetryPolicy{}).PerTryTimeoutMillis
+	}
+	if written.Retry == nil && effective.Retry != nil {
+		retry := p.named("retry")
+		retry.origin.isDefault = true
+		c.value(retry, effective.Retry)
+		effective.Retry = nil
+	}
+	c.members(p, &effective)
+}
+
+const untilHeaders = " until the response headers"
+
+func first(origins []ir.Origin) ir.Origin {
+	if len(origins) == 0 {
+		return ir.Origin{}
+	}
+	return origins[0]
+}
