@@ -5,7 +5,8 @@
 #   not affect the routes that would inherit it. The request headers x-envoy-retry-on, x-envoy-retry-grpc-on and
 #   x-envoy-max-retries count if the route adds them. A number that depends on the request counts as unlimited.
 #   The default of a Wasm module is allowed. With maxBodyBytes, the policy also limits retry.maxBodyBytes of a
-#   RoutePolicy, which Envoy keeps in memory for each request in flight.
+#   RoutePolicy, which Envoy keeps in memory for each request in flight. Retries without a per-try timeout
+#   get a warning.
 # custom:
 #   severity: medium
 #   inputs: [route, Module]
