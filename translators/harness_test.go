@@ -15,6 +15,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/ingress"
+	"github.com/chancery-gateway/chancery/translators/ir"
 	"github.com/chancery-gateway/chancery/translators/routepolicy"
 )
 
@@ -81,3 +82,22 @@ func newCompiler() *translators.Compiler {
 }
 
 func locate(o *snapshot.Object, d *snapshot.Diagnostic) { manifest.Resolve(o.Source, d) }
+
+// conditions renders conditions by their reasons; one that is false has a "not" before it.
+func conditions(all []ir.Condition) []string {
+	out := make([]string, len(all))
+	for i, c := range all {
+		out[i] = flagged(!c.True, "not ") + c.Type
+		if c.Reason != c.Type {
+			out[i] += " (" + c.Reason + ")"
+		}
+	}
+	return out
+}
+
+func flagged(b bool, s string) string {
+	if b {
+		return s
+	}
+	return ""
+}

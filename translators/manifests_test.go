@@ -54,7 +54,7 @@ func expectRoutes(t *testing.T, r *translators.Result, lines ...string) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := outcomes(simulator.Simulate(r.Program, request), strings.Contains(want, " path ")); got != want {
+		if got := simtest.Outcomes(simulator.Simulate(r.Program, request), strings.Contains(want, " path ")); got != want {
 			t.Errorf("%s: got %s, want %s\n%v", target, got, want, r.Diagnostics)
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/chancery-gateway/chancery/translators/emissary"
 	"github.com/chancery-gateway/chancery/translators/gatewayapi"
 	"github.com/chancery-gateway/chancery/translators/simulator"
+	"github.com/chancery-gateway/chancery/translators/simulator/simtest"
 )
 
 // expectWithoutSNI checks lines of the form "host => outcome" on port 8443.
@@ -18,7 +19,7 @@ func expectWithoutSNI(t *testing.T, r *translators.Result, lines ...string) {
 	for _, line := range lines {
 		host, want, _ := strings.Cut(line, " => ")
 		request := simulator.Request{Method: "GET", Scheme: "https", TLS: true, Port: 8443, Host: host, Path: "/"}
-		if got := outcomes(simulator.Simulate(r.Program, request), false); got != want {
+		if got := simtest.Outcomes(simulator.Simulate(r.Program, request), false); got != want {
 			t.Errorf("%s: got %s, want %s\n%v", host, got, want, r.Diagnostics)
 		}
 	}

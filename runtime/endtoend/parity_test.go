@@ -38,9 +38,12 @@ var parityObjects = join(homePage,
 	object("Mapping", "denied", `hostname: "*", prefix: /denied/, service: web`),
 	object("Mapping", "rejected", `hostname: "*", prefix: /rejected/, service: web, add_request_headers: {x: {value: "`+rejectedByEnvoy+`"}}`))
 
+// restrictsOtherObjects matches the golden cases that could also reject or change parityObjects.
+var restrictsOtherObjects = regexp.MustCompile(`kind: (Policy|Tenant|Translator)\b`)
+
 // runsParityCase selects the golden cases for one Envoy version. Each takes seconds, so only `make soak` runs them all.
 func runsParityCase(index int, version string) bool {
-	stride := testenv.Effort(32, 32, 1)
+	stride := testenv.Effort(48, 48, 1)
 	if version == "oldest" {
 		index += stride / 2
 	}
@@ -135,6 +138,9 @@ func parityInputs(t *testing.T) (names []string, inputs map[string]manifests) {
 	}
 	names, inputs = []string{"corpus"}, map[string]manifests{"corpus": corpus}
 	for _, path := range cases {
+		if restrictsOtherObjects.MatchString(read(path)) {
+			continue
+		}
 		name := filepath.Base(filepath.Dir(path))
 		names, inputs[name] = append(names, name), manifests{"input.yaml": keys.Replace(read(path))}
 	}

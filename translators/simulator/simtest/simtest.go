@@ -193,3 +193,58 @@ func Lost(candidate, reason string) Check {
 		return fmt.Sprintf("no candidate %q lost because of %q", candidate, reason)
 	}
 }
+
+// Outcomes renders a trace as one line, such as "10% next.shop:80, 90% web.shop:80" or "302 https://shop.test/".
+// With path, a forwarded request also shows the path that the backend receives.
+func Outcomes(tr simulator.Trace, path bool) string {
+	var parts []string
+	for _, o := range tr.Outcomes {
+		if o.Share == 0 {
+			continue
+		}
+		var s string
+		switch o.Kind {
+		case simulator.Forwarded, simulator.Proxied:
+			for i, c := range o.Clusters {
+				_, target, dns := strings.Cut(c.Target, "://")
+				if !dns {
+					_, target, _ = strings.Cut(c.Target, " to ")
+				}
+				if i > 0 {
+					s += " or "
+				}
+				if len(o.Clusters) > 1 {
+					s += fmt.Sprintf("%.4g%% ", c.Share)
+				}
+				s += target
+			}
+			if o.Kind == simulator.Proxied {
+				s = "tcp " + s
+			}
+			for _, m := range o.Mirrors {
+				s += fmt.Sprintf(" (copy %g%% %s)", m.Share, m.Name)
+			}
+			if path {
+				s += " path " + o.Path
+			}
+		case simulator.Redirected:
+			s = fmt.Sprintf("%d %s", o.Status, o.Location)
+		case simulator.NotFound:
+			s = "404"
+		case simulator.Refused:
+			s = "refused"
+		default:
+			s = fmt.Sprint(o.Status)
+		}
+		for _, f := range o.Filters {
+			if strings.HasPrefix(f.Does, "calls ") {
+				s = "asked " + s
+			}
+		}
+		if o.Share < 99.999 {
+			s = fmt.Sprintf("%.4g%% %s", o.Share, s)
+		}
+		parts = append(parts, s)
+	}
+	return strings.Join(parts, ", ")
+}

@@ -1,147 +1,16 @@
-package translators_test
+package golden
 
 import (
 	"encoding/json"
-	"flag"
 	"fmt"
-	"os"
-	"path/filepath"
 	"strings"
-	"testing"
-
-	"github.com/google/go-cmp/cmp"
 
 	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/translators/ir"
-	"github.com/chancery-gateway/chancery/translators/simulator"
 )
 
-var update = flag.Bool("update", false, "rewrite the expected parts of testdata/cases")
-
-// TestCases compiles each directory of testdata/cases. requests.txt lists requests with their expected outcomes and is never
-// generated. want.txt is the whole result as text, which -update rewrites.
-func TestCases(t *testing.T) {
-	caseDirs, err := filepath.Glob("../testdata/cases/*")
-	if err != nil || len(caseDirs) == 0 {
-		t.Fatalf("no cases: %v", err)
-	}
-	for _, caseDir := range caseDirs {
-		t.Run(filepath.Base(caseDir), func(t *testing.T) {
-			input, err := os.ReadFile(filepath.Join(caseDir, "input.yaml"))
-			if err != nil {
-				t.Fatal(err)
-			}
-			r := newCompiler().Compile(load(t, "input.yaml", string(input)))
-			checkRequests(t, filepath.Join(caseDir, "requests.txt"), r.Program)
-			golden(t, filepath.Join(caseDir, "want.txt"), describe(r))
-		})
-	}
-}
-
-func checkRequests(t *testing.T, file string, p *ir.Program) {
-	t.Helper()
-	text, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
-	for n, line := range strings.Split(string(text), "\n") {
-		if line = strings.TrimSpace(line); line == "" || strings.HasPrefix(line, "#") {
-			continue
-		}
-		requestText, want, ok := strings.Cut(line, " => ")
-		if !ok {
-			t.Fatalf("%s:%d: no =>", file, n+1)
-		}
-		words := strings.Split(requestText, " -H ")
-		method, url, _ := strings.Cut(words[0], " ")
-		var headers []string
-		for _, h := range words[1:] {
-			headers = append(headers, strings.Trim(strings.TrimSpace(h), `"`))
-		}
-		q, err := simulator.ParseRequest(method, url, headers)
-		if err != nil {
-			t.Fatalf("%s:%d: %v", file, n+1, err)
-		}
-		trace := simulator.Simulate(p, q)
-		if got := outcomes(trace, strings.Contains(want, " path ")); got != want {
-			t.Errorf("%s:%d: %s\n got  %s\n want %s\n%s", file, n+1, requestText, got, want, trace.Text())
-		}
-	}
-}
-
-// outcomes renders a trace in the form of requests.txt.
-func outcomes(tr simulator.Trace, path bool) string {
-	var parts []string
-	for _, o := range tr.Outcomes {
-		if o.Share == 0 {
-			continue
-		}
-		var s string
-		switch o.Kind {
-		case simulator.Forwarded, simulator.Proxied:
-			for i, c := range o.Clusters {
-				_, target, dns := strings.Cut(c.Target, "://")
-				if !dns {
-					_, target, _ = strings.Cut(c.Target, " to ")
-				}
-				if i > 0 {
-					s += " or "
-				}
-				if len(o.Clusters) > 1 {
-					s += fmt.Sprintf("%.4g%% ", c.Share)
-				}
-				s += target
-			}
-			if o.Kind == simulator.Proxied {
-				s = "tcp " + s
-			}
-			for _, m := range o.Mirrors {
-				s += fmt.Sprintf(" (copy %g%% %s)", m.Share, m.Name)
-			}
-			if path {
-				s += " path " + o.Path
-			}
-		case simulator.Redirected:
-			s = fmt.Sprintf("%d %s", o.Status, o.Location)
-		case simulator.NotFound:
-			s = "404"
-		case simulator.Refused:
-			s = "refused"
-		default:
-			s = fmt.Sprint(o.Status)
-		}
-		for _, f := range o.Filters {
-			if strings.HasPrefix(f.Does, "calls ") {
-				s = "asked " + s
-			}
-		}
-		if o.Share < 99.999 {
-			s = fmt.Sprintf("%.4g%% %s", o.Share, s)
-		}
-		parts = append(parts, s)
-	}
-	return strings.Join(parts, ", ")
-}
-
-func golden(t *testing.T, file, got string) {
-	t.Helper()
-	if *update {
-		if err := os.WriteFile(file, []byte(got), 0o644); err != nil {
-			t.Fatal(err)
-		}
-		return
-	}
-	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatalf("%v (run the test with -update)", err)
-	}
-	if d := cmp.Diff(string(want), got); d != "" {
-		t.Errorf("%s differs (-want +got):\n%s", file, d)
-	}
-}
-
-// describe renders the relevant parts of a result as readable text.
-func describe(r *translators.Result) string {
+// summary renders want.txt: the diagnostics, the listeners, the order of the routes, the clusters and the statuses.
+func summary(r *translators.Result) string {
 	var b strings.Builder
 	w := func(format string, args ...any) { fmt.Fprintf(&b, format+"\n", args...) }
 	for _, d := range r.Diagnostics {
@@ -283,7 +152,7 @@ func routeLine(r *ir.Route) string {
 		}
 		s += fmt.Sprintf(" timeout %d", r.Forward.TimeoutMillis)
 	case r.Redirect != nil:
-		s += fmt.Sprintf(" redirect %d %s%s%s", r.Redirect.Code, flagged(r.Redirect.HTTPS, "https "), r.Redirect.Scheme, r.Redirect.Host)
+		s += fmt.Sprintf(" redirect %d %s%s%s", r.Redirect.Code, flagged(r.Redirect.HTTPS, "https "), flagged(r.Redirect.Scheme != "", r.Redirect.Scheme+"://"), r.Redirect.Host)
 	case r.Direct != nil:
 		s += fmt.Sprintf(" answer %d", r.Direct.Status)
 	}

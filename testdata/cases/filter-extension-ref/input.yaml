@@ -1,0 +1,26 @@
+# No Wasm module handles the filter, so its rule responds with 500. The other rule is served.
+{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: edge, namespace: default}
+spec:
+  gatewayClassName: chancery
+  listeners:
+  - {name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 80}]}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: web, namespace: shop}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - matches: [{path: {value: /a}}]
+    filters:
+    - type: ExtensionRef
+      extensionRef: {group: example.com, kind: Firewall, name: strict}
+    backendRefs: [{name: web, port: 80}]
+  - {matches: [{path: {value: /b}}], backendRefs: [{name: web, port: 80}]}

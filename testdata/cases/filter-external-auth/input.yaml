@@ -1,0 +1,32 @@
+# Rule a asks an HTTP server, and rule b a gRPC server that also gets the body.
+{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: edge, namespace: default}
+spec:
+  gatewayClassName: chancery
+  listeners:
+  - {name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 80}]}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: web, namespace: shop}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - matches: [{path: {value: /a}}]
+    filters:
+    - type: ExternalAuth
+      externalAuth: {protocol: HTTP, backendRef: {name: auth, port: 80}, http: {path: /check, allowedResponseHeaders: [x-user]}}
+    backendRefs: [{name: web, port: 80}]
+  - matches: [{path: {value: /b}}]
+    filters:
+    - type: ExternalAuth
+      externalAuth: {protocol: GRPC, backendRef: {name: auth, port: 80}, grpc: {}, forwardBody: {maxSize: 1024}}
+    backendRefs: [{name: web, port: 80}]
+---
+{apiVersion: v1, kind: Service, metadata: {name: auth, namespace: shop}, spec: {ports: [{port: 80}]}}

@@ -1,0 +1,44 @@
+# The rules share a Service, but need a cluster each. Rule c connects to the cluster IP.
+{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: edge, namespace: default}
+spec:
+  gatewayClassName: chancery
+  listeners:
+  - {name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 80}]}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: web, namespace: shop}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {name: a, matches: [{path: {value: /a}}], backendRefs: [{name: web, port: 80}]}
+  - {name: b, matches: [{path: {value: /b}}], backendRefs: [{name: web, port: 80}]}
+  - {name: c, matches: [{path: {value: /c}}], backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: a, namespace: shop}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: a}]
+  backend: {connectTimeout: 1s, idleTimeout: 30s, slowStart: 20s, tcpKeepalive: {idleTime: 60s, interval: 10s, probes: 3}}
+---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: b, namespace: shop}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: b}]
+  backend: {httpVersion: Negotiated, tls: {serverName: web.internal}}
+---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: c, namespace: shop}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: c}]
+  backend: {routing: Service, proxyProtocol: V2}

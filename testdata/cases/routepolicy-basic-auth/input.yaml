@@ -1,0 +1,40 @@
+# Each rule has its own users.
+{apiVersion: gateway.networking.k8s.io/v1, kind: GatewayClass, metadata: {name: chancery}, spec: {controllerName: chancery.dev/gateway-controller}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: Gateway
+metadata: {name: edge, namespace: default}
+spec:
+  gatewayClassName: chancery
+  listeners:
+  - {name: http, port: 80, protocol: HTTP, allowedRoutes: {namespaces: {from: All}}}
+---
+{apiVersion: v1, kind: Service, metadata: {name: web, namespace: shop}, spec: {ports: [{port: 80}]}}
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: HTTPRoute
+metadata: {name: web, namespace: shop}
+spec:
+  parentRefs: [{name: edge, namespace: default}]
+  hostnames: [shop.test]
+  rules:
+  - {name: a, matches: [{path: {value: /a}}], backendRefs: [{name: web, port: 80}]}
+  - {name: b, matches: [{path: {value: /b}}], backendRefs: [{name: web, port: 80}]}
+---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: a, namespace: shop}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: a}]
+  basicAuth: {secretRef: {name: users}, userHeader: x-user}
+---
+apiVersion: chancery.dev/v1alpha1
+kind: RoutePolicy
+metadata: {name: b, namespace: shop}
+spec:
+  targetRefs: [{group: gateway.networking.k8s.io, kind: HTTPRoute, name: web, sectionName: b}]
+  basicAuth: {secretRef: {name: admins}, realm: Admins}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: users, namespace: shop}, stringData: {htpasswd: "anna:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: admins, namespace: shop}, stringData: {htpasswd: "ben:{SHA}5en6G6MezRroT3XKqkdPOmY/BfQ="}}
