@@ -38,7 +38,9 @@ func TestCases(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	common := newBaseline(envoyResources(t, goldenCase(baselineCase).evaluate(t)))
+	base := goldenCase(baselineCase).evaluate(t)
+	common := newBaseline(envoyResources(t, base))
+	defaults := defaultsIn(describeRoutes(base, nil))
 	for _, entry := range entries {
 		t.Run(entry.Name(), func(t *testing.T) {
 			t.Parallel()
@@ -47,9 +49,12 @@ func TestCases(t *testing.T) {
 			checkRequests(t, c, r)
 			c.expect(t, "want.txt", summary(r))
 			resources := envoyResources(t, r)
+			var omitted []string
 			if c != baselineCase {
 				resources = common.abbreviate(resources, map[string]string{})
+				omitted = defaults
 			}
+			c.expect(t, "routes.txt", describeRoutes(r, omitted))
 			c.expect(t, "envoy.json", formatJSON(resources, "", 0)+"\n")
 		})
 	}

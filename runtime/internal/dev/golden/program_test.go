@@ -34,8 +34,8 @@ func summary(r *translators.Result) string {
 		for _, v := range c.VirtualHosts {
 			w("  host %s %v from %v%s", v.Name, v.Domains, v.Origins, map[bool]string{true: fmt.Sprintf(" http3 on %d", v.HTTP3Port)}[v.HTTP3Port != 0])
 			for _, route := range v.Routes {
-				if strings.Contains(route.Match.Path, "/ambassador/v0/") {
-					continue // the probes, on every host
+				if isProbe(route) {
+					continue
 				}
 				w("    %s", routeLine(route))
 			}
