@@ -95,6 +95,14 @@ func (a *Admitter) BoundRoute(route, parent, child *snapshot.Object, inherited, 
 	return m.numbers, append(m.diags, asked.diags...)
 }
 
+// ModuleNumbers returns the numbers of the platform's Module resource that can bound the route. Only a tenant's route has any.
+func (a *Admitter) ModuleNumbers(route *snapshot.Object) map[string]int64 {
+	if a.Tenant(route.Namespace) == "" {
+		return nil
+	}
+	return flattenNumbers(a.defaults.fields)
+}
+
 // boundNumbers applies one result to m.numbers.
 func (m *claimState) boundNumbers(r mergeResult, parent, child *snapshot.Object, inherited map[string]int64) {
 	numbers := inherited // if the policy fails

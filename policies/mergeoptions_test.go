@@ -224,3 +224,30 @@ func TestMergesAndTakesFromWarmEqualCold(t *testing.T) {
 		}
 	}
 }
+
+func TestTeamsDefaultIsACeilingOnlyWithoutAnotherParent(t *testing.T) {
+	t.Parallel()
+	objects := mergePolicy("t", timeoutCeiling, "") + mergePolicy("u", retryCeiling, "") +
+		doc(ownV1, "RoutePolicy", "shop/defaults", "targetSelectors: [{kinds: [HTTPRoute, Mapping]}], timeouts: {request: 2s}, retry: {attempts: 1}")
+	module := twoTenants + platformModule(moduleLimits)
+	below := strings.Replace(slowRoute("shop/x"), "90s", "20s", 1)
+	for name, c := range map[string]struct{ manifest, served string }{
+		"no other parent":             {below, "shop 2s 1"},
+		"below the Gateway's number":  {gatewayLimits + below, "shop 20s 2"},
+		"above the Gateway's number":  {gatewayLimits + slowRoute("shop/x"), "shop 30s 2"},
+		"the Gateway has one number":  {strings.Replace(gatewayLimits, ", retry: {attempts: 2}", "", 1) + below, "shop 20s 1"},
+		"below the Module's number":   {module + below, "shop 20s 2"},
+		"above the Module's number":   {module + slowRoute("shop/x"), "shop 30s 2"},
+		"a Mapping and the Module":    {module + rootMapping("shop/x", aboveLimits), "shop 30s 2"},
+		"the Module without a Tenant": {platformModule(moduleLimits) + below, "shop 2s 1"},
+		"the default still applies":   {gatewayLimits + gatewayRoute("HTTPRoute", "shop/x", "http", "rules: [{backendRefs: [{name: web, port: 80}]}]"), "shop 2s 1"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r := compiler(admitter(nil)).Compile(snapshotOf(t, platform()+objects+c.manifest))
+			if got := forwarded(r); got != c.served {
+				t.Errorf("served %q, want %q; diagnostics:\n%s", got, c.served, lines(r.Diagnostics))
+			}
+		})
+	}
+}

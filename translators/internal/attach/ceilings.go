@@ -2,6 +2,7 @@ package attach
 
 import (
 	"cmp"
+	"maps"
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/internal/traffic"
@@ -20,15 +21,42 @@ type Merger interface {
 	SetBounded([]snapshot.Diagnostic)
 }
 
+// limits are the numbers of a parent that merge policies can make ceilings. The zero value selects those of the Module resource.
+type limits struct {
+	origin  *snapshot.Object
+	numbers map[string]int64
+}
+
+// limitsOf returns the limits of a route's parents, in their order. A selector policy in the route's namespace keeps only the numbers
+// that no other parent has. Otherwise a team's default of 2 s would replace the platform's limit of 60 s.
+func (p *pass) limitsOf(route *snapshot.Object, parents []layer) (all []limits) {
+	if p.revision == nil {
+		return nil
+	}
+	ofOthers := map[string]int64{}
+	if reader, ok := p.Merger.(inheritanceReader); ok {
+		maps.Copy(ofOthers, reader.ModuleNumbers(route))
+	}
+	for _, l := range parents { // The selector policies come last.
+		numbers := numbersOf(l.Settings)
+		if l.level == levelSelector {
+			for path := range ofOthers {
+				delete(numbers, path)
+			}
+		} else {
+			maps.Copy(ofOthers, numbers)
+		}
+		all = append(all, limits{l.Origin, numbers})
+	}
+	return all
+}
+
 // bound returns the settings of the child within the bounds of the parent. route is nil for a route without a source object.
-func (p *pass) bound(a *attachedRoute, route *snapshot.Object, parent *ir.RoutePolicy, child *snapshot.Object, s ir.TrafficSettings) ir.TrafficSettings {
+func (p *pass) bound(a *attachedRoute, route *snapshot.Object, parent limits, child *snapshot.Object, s ir.TrafficSettings) ir.TrafficSettings {
 	if p.revision == nil {
 		return s
 	}
-	if parent == nil {
-		parent = &ir.RoutePolicy{}
-	}
-	bounded, diagnostics := p.Merger.BoundRoute(cmp.Or(route, child), parent.Origin, child, numbersOf(parent.Settings), numbersOf(s))
+	bounded, diagnostics := p.Merger.BoundRoute(cmp.Or(route, child), parent.origin, child, parent.numbers, numbersOf(s))
 	a.diagnostics = append(a.diagnostics, diagnostics...)
 	return traffic.MapNumbers(s, func(path string, n int64) int64 {
 		replacement, ok := bounded[path]
@@ -41,10 +69,10 @@ func (p *pass) bound(a *attachedRoute, route *snapshot.Object, parent *ir.RouteP
 }
 
 // ceilingSource returns the record of a number that BoundRoute has replaced. Its diagnostics name the merge policy.
-func (p *pass) ceilingSource(parent *ir.RoutePolicy, path string, asked int64, diagnostics []snapshot.Diagnostic) ir.Source {
+func (p *pass) ceilingSource(parent limits, path string, asked int64, diagnostics []snapshot.Diagnostic) ir.Source {
 	source := ir.Source{Field: ir.RoutePolicyField(path), Asked: asked}
-	if parent.Origin != nil {
-		source.Object = parent.Origin.Ref
+	if parent.origin != nil {
+		source.Object = parent.origin.Ref
 		source.At = "spec." + source.Field
 	} else if p.linked.Bootstrap != nil { // It comes from the active Module resource.
 		source.Object = cmp.Or(p.linked.Bootstrap.Origins...)

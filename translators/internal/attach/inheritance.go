@@ -8,8 +8,10 @@ import (
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
-// inheritanceReader is a Merger that reports the routes for which a ceiling has no number.
+// inheritanceReader is a Merger that combines the numbers of RoutePolicies with those of the Module resource.
 type inheritanceReader interface {
+	// ModuleNumbers returns the numbers of the Module resource that can be ceilings for the route.
+	ModuleNumbers(route *snapshot.Object) map[string]int64
 	// SetInheritance receives the routes of each pass with the numbers of their parents. The sequence is valid until the next compile.
 	SetInheritance(iter.Seq2[*ir.Route, map[string]int64])
 }

@@ -194,11 +194,11 @@ func (p *pass) applySettings(a *attachedRoute) {
 			continue
 		}
 		r.Sources = r.Sources.With(traffic.SourcesOf(l.RoutePolicy)...)
-		s = traffic.Override(s, p.bound(a, source, nil, l.Origin, l.Settings))
+		s = traffic.Override(s, p.bound(a, source, limits{}, l.Origin, l.Settings))
 		if l.Settings.Rewrite != nil {
 			rewriter = l.Origin
 		}
-		if l.level < levelSplit {
+		if l.isParent() {
 			parents = append(parents, l)
 		}
 	}
@@ -227,10 +227,10 @@ func (p *pass) applySettings(a *attachedRoute) {
 	}
 	s = subject.WithOwnFields(s)
 	if subject.HasBackendRequest() { // Retries can extend the request timeout beyond a ceiling of the Module resource.
-		s = p.bound(a, source, nil, source, s)
+		s = p.bound(a, source, limits{}, source, s)
 	}
-	for _, l := range slices.Backward(parents) {
-		s = p.bound(a, source, l.RoutePolicy, source, s)
+	for _, parent := range slices.Backward(p.limitsOf(source, parents)) {
+		s = p.bound(a, source, parent, source, s)
 	}
 	subject.Apply(s, nil)
 	if s.BackendSettings != (ir.BackendSettings{}) {

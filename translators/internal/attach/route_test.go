@@ -140,7 +140,7 @@ func TestCeilingsBoundEveryNumber(t *testing.T) {
 	}
 	p, child := newPass(), settings(9)
 	p.Merger, p.revision = lowerWins{}, 1
-	if got := p.bound(&attachedRoute{route: &ir.Route{}}, nil, &ir.RoutePolicy{Settings: settings(5)}, nil, child); !reflect.DeepEqual(got, settings(5)) {
+	if got := p.bound(&attachedRoute{route: &ir.Route{}}, nil, limits{numbers: numbersOf(settings(5))}, nil, child); !reflect.DeepEqual(got, settings(5)) {
 		t.Errorf("got %v", numbersOf(got))
 	}
 	if !reflect.DeepEqual(child, settings(9)) {

@@ -17,7 +17,7 @@ func (p *pass) withStreamSettings(l *ir.Listener, c *ir.FilterChain) *ir.FilterC
 	var s ir.TrafficSettings
 	for _, attachment := range p.byTarget[route] {
 		if own := targets.StreamSettings(attachment.Policy, route); own != (ir.TrafficSettings{}) {
-			s = traffic.Override(s, p.bound(&a, p.get(route), nil, attachment.Policy.Origin, own))
+			s = traffic.Override(s, p.bound(&a, p.get(route), limits{}, attachment.Policy.Origin, own))
 		}
 	}
 	source := p.get(route)
