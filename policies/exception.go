@@ -126,6 +126,9 @@ func (ps *policyState) exceptionDiagnostics(s *snapshot.Snapshot, now time.Time)
 		case ps.set.Policies[i].IsMerge() && slices.Contains([]string{"RoutePolicy", "Gateway"}, target.Kind):
 			message := fmt.Sprintf("a ceiling matches the route, so an exception for a %s waives nothing", target.Kind)
 			warn(engine.CodeNoEffect, "spec.target.kind", message, "name the route")
+		case target.Namespace == "" && isNamespaced(s, target):
+			message := fmt.Sprintf("the target has no namespace, but each %s has one, so the exception waives nothing", target.Kind)
+			warn(engine.CodeNoEffect, "spec.target", message, "set spec.target.namespace; it does not default to the exception's own")
 		case ps.lacksTarget(s, x):
 			ref := snapshot.Ref{Kind: target.Kind, Namespace: target.Namespace, Name: target.Name}
 			message := fmt.Sprintf("%s was not found, so the exception waives nothing", ref)
@@ -140,6 +143,23 @@ func (ps *policyState) exceptionDiagnostics(s *snapshot.Snapshot, now time.Time)
 
 func onlyMutates(p *engine.Policy) bool {
 	return p.Has(engine.Mutate) && !slices.ContainsFunc(p.Rules, func(r *engine.Rule) bool { return r.Name == "deny" })
+}
+
+// isNamespaced reports whether the objects of the target's kind have a namespace. For a custom kind, only its objects show that.
+func isNamespaced(s *snapshot.Snapshot, t api.Target) bool {
+	namespaced := snapshot.Ref{Kind: t.Kind}.IsRoute()
+	for k := range s.AllKinds() {
+		if k.Kind != t.Kind {
+			continue
+		}
+		for o := range s.List(k) {
+			if t.Is(o.Ref) { // A file can omit the namespace of a kind that Chancery does not know.
+				return false
+			}
+			namespaced = namespaced || o.Namespace != ""
+		}
+	}
+	return namespaced
 }
 
 // lacksTarget reports whether an exception in the cluster names no object there. A command may have only a part of the objects,

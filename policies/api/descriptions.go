@@ -46,7 +46,7 @@ var descriptions = map[string]map[string]string{
 		"target":           "The exempt objects.",
 		"target.group":     "API group of the object.",
 		"target.kind":      "Kind of the object.",
-		"target.namespace": "Namespace of the object.",
+		"target.namespace": "Namespace of the object. Always set it, unless the kind has no namespace. It does not default to the exception's own.",
 		"target.name":      `Name of the object, or "*" for every object of the kind in the namespace, which is then required. Other wildcards are not allowed.`,
 		"target.hosts":     "Limits the exception to the routes whose hosts are all among these names or wildcards. Only for route policies.",
 		"target.paths":     "Limits the exception to the routes that match only within these prefixes of whole path segments. The route must not use a regular expression, ignore case or rewrite the path. Only for route policies.",

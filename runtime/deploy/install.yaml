@@ -682,7 +682,7 @@ spec:
                         - message: name exactly one policy and one object, or use the target name "*" for one kind in one namespace
                           rule: self == '*' || !self.contains('*')
                     namespace:
-                      description: Namespace of the object.
+                      description: Namespace of the object. Always set it, unless the kind has no namespace. It does not default to the exception's own.
                       type: string
                     paths:
                       description: Limits the exception to the routes that match only within these prefixes of whole path segments. The route must not use a regular expression, ignore case or rewrite the path. Only for route policies.

@@ -12,11 +12,13 @@ import (
 const (
 	// maxRepeats is how often identical diagnostics may occur before the text format groups them.
 	maxRepeats = 3
+	// maxErrorLocations is the number of locations that the text format lists for one error.
+	maxErrorLocations = 10
 	// maxVariants is the number of different warnings or notes that the text format prints for one code.
 	maxVariants = 20
 )
 
-// text prints repeated diagnostics once. It lists every location of an error, and abbreviates warnings and notes.
+// text prints repeated diagnostics once. It prints every different error, and abbreviates the lists of locations, warnings and notes.
 func text(w io.Writer, all []snapshot.Diagnostic, o Options) error {
 	ds := reportformat.WithoutFollowUps(all, all)
 	type category struct {
@@ -47,9 +49,13 @@ func text(w io.Writer, all []snapshot.Diagnostic, o Options) error {
 			continue
 		}
 		b.WriteString(Line(d, o.Colour))
+		listed := maxErrorLocations
+		if abbreviate {
+			listed = maxRepeats
+		}
 		for n, j := range group[1:] {
-			if abbreviate && n == maxRepeats-1 {
-				fmt.Fprintf(&b, "    and %d more (%d in total); --format json lists all\n", len(group)-maxRepeats, len(group))
+			if n == listed-1 {
+				fmt.Fprintf(&b, "    and %d more (%d in total); --format json lists all\n", len(group)-listed, len(group))
 				break
 			}
 			fmt.Fprintf(&b, "    also %s\n", clean(strings.TrimSpace(ds[j].Position.String()+" "+about(ds[j]))))

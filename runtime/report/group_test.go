@@ -16,7 +16,7 @@ func TestTextGroupsRepeats(t *testing.T) {
 	}{
 		{snapshot.Info, 1, 1, 3, "and 857 more (860 in total)"},
 		{snapshot.Warning, 860, 20, 20, "and 840 more with code X"},
-		{snapshot.Error, 1, 1, 860, "also a.yaml:860"},
+		{snapshot.Error, 1, 1, 10, "also a.yaml:10\n    and 850 more (860 in total)"},
 		{snapshot.Error, 860, 860, 860, "message 859"},
 	} {
 		var ds []snapshot.Diagnostic

@@ -16,7 +16,7 @@ import (
 // matches.
 func routeOutcome(p *ir.Program, h *ir.HTTPChain, route *ir.Route, matched string, taken *drawSet, x *normalizedRequest) Outcome {
 	o := Outcome{
-		Share: taken.percent(), Route: route.Name, Match: describeMatch(&route.Match), Origins: route.Origins,
+		Share: taken.percent(), Route: route.Name, Match: x.describeMatch(&route.Match), Origins: route.Origins,
 		RequestHeaders: route.RequestHeaders, ResponseHeaders: route.ResponseHeaders, Matched: route, RoutePolicies: route.Policies,
 	}
 	if x.upgrade != "" && !allowsUpgrade(route, x.upgrade) {

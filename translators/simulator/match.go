@@ -19,8 +19,14 @@ type normalizedRequest struct {
 	headers      map[string][]string
 	// upgrade is the protocol that the client asks to upgrade to, or "".
 	upgrade string
-	// brief is Request.Brief.
-	brief bool
+	// brief is Request.Brief, and hidesValues is Request.HideValues.
+	brief, hidesValues bool
+}
+
+// hides reports whether a description must omit the value of a condition, which can be a token.
+func (x *normalizedRequest) hides(m *ir.ValueMatch) bool {
+	isPublic := m.Name == ":method" || m.Name == ir.HostHeader || m.Name == "x-forwarded-proto"
+	return x.hidesValues && !isPublic && m.Kind != ir.ValuePresent
 }
 
 // header returns the values that Envoy's matchers compare, or nil if the header is absent.
@@ -172,19 +178,19 @@ func mismatch(m *ir.Match, x *normalizedRequest) string {
 	for i := range m.Headers {
 		h := &m.Headers[i]
 		if values := x.header(h.Name); !matchValue(h, values) {
-			return explainValue("header "+h.Name, h, values)
+			return x.explainValue("header "+h.Name, h, values)
 		}
 	}
 	for i := range m.Query {
 		q := &m.Query[i]
 		if values := x.query(q.Name); !matchValue(q, values) {
-			return explainValue("query parameter "+q.Name, q, values)
+			return x.explainValue("query parameter "+q.Name, q, values)
 		}
 	}
 	return ""
 }
 
-func explainValue(what string, m *ir.ValueMatch, values []string) string {
+func (x *normalizedRequest) explainValue(what string, m *ir.ValueMatch, values []string) string {
 	switch what {
 	case "header :method":
 		what = "method"
@@ -192,18 +198,28 @@ func explainValue(what string, m *ir.ValueMatch, values []string) string {
 		what = "host"
 	}
 	is := "is absent"
-	if len(values) > 0 {
+	switch {
+	case len(values) == 0:
+	case x.hides(m):
+		return what + " does not have the expected value"
+	case x.hidesValues && m.Kind == ir.ValuePresent:
+		is = "is present"
+	default:
 		quoted := make([]string, len(values))
 		for i, v := range values {
 			quoted[i] = strconv.Quote(v)
 		}
 		is = "is " + strings.Join(quoted, " and ")
 	}
-	return fmt.Sprintf("%s %s, expected %s", what, is, describeValue(m))
+	return fmt.Sprintf("%s %s, expected %s", what, is, x.describeValue(m))
 }
 
 // describeValue describes the value that a condition expects.
-func describeValue(m *ir.ValueMatch) string {
+func (x *normalizedRequest) describeValue(m *ir.ValueMatch) string {
+	value := "(hidden)"
+	if !x.hides(m) {
+		value = strconv.Quote(m.Value)
+	}
 	var s string
 	switch m.Kind {
 	case ir.ValuePresent:
@@ -212,13 +228,13 @@ func describeValue(m *ir.ValueMatch) string {
 		}
 		return "present"
 	case ir.ValueRegex:
-		s = fmt.Sprintf("a match of %q", m.Value)
+		s = "a match of " + value
 	case ir.ValuePrefix:
-		s = fmt.Sprintf("%q at its start", m.Value)
+		s = value + " at its start"
 	case ir.ValueSuffix:
-		s = fmt.Sprintf("%q at its end", m.Value)
+		s = value + " at its end"
 	default:
-		s = fmt.Sprintf("%q", m.Value)
+		s = value
 	}
 	if m.Invert {
 		s = "anything but " + s
@@ -227,7 +243,7 @@ func describeValue(m *ir.ValueMatch) string {
 }
 
 // describeMatch describes a route's match conditions.
-func describeMatch(m *ir.Match) string {
+func (x *normalizedRequest) describeMatch(m *ir.Match) string {
 	var b strings.Builder
 	kind := string(m.PathKind)
 	switch m.PathKind {
@@ -249,10 +265,10 @@ func describeMatch(m *ir.Match) string {
 		case ":authority":
 			name = "host"
 		}
-		fmt.Fprintf(&b, ", %s %s", name, describeValue(h))
+		fmt.Fprintf(&b, ", %s %s", name, x.describeValue(h))
 	}
 	for i := range m.Query {
-		fmt.Fprintf(&b, ", query parameter %s %s", m.Query[i].Name, describeValue(&m.Query[i]))
+		fmt.Fprintf(&b, ", query parameter %s %s", m.Query[i].Name, x.describeValue(&m.Query[i]))
 	}
 	if f := m.Fraction; f != nil {
 		fmt.Fprintf(&b, ", %d of %d requests", f.Numerator, f.Denominator)

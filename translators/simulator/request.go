@@ -42,6 +42,8 @@ type Request struct {
 	Gateway string `json:"gateway,omitempty"`
 	// Brief omits the candidates and the descriptions of the route's features, which makes a trace several times faster.
 	Brief bool `json:"-"`
+	// HideValues omits the values of headers and query parameters from the descriptions of matches and mismatches.
+	HideValues bool `json:"-"`
 	// Client is the client's IP address, for x-forwarded-for; "" is 127.0.0.1.
 	Client string `json:"client,omitempty"`
 }

@@ -98,7 +98,7 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 	if settings == nil {
 		settings = &ir.HTTPSettings{}
 	}
-	x = &normalizedRequest{method: r.Method, authority: r.Host, headers: map[string][]string{}, brief: r.Brief}
+	x = &normalizedRequest{method: r.Method, authority: r.Host, headers: map[string][]string{}, brief: r.Brief, hidesValues: r.HideValues}
 	for _, h := range r.Headers {
 		name := strings.ToLower(h.Name)
 		if strings.Contains(name, "_") {
@@ -160,7 +160,7 @@ func receive(chain *ir.HTTPChain, l *ir.Listener, r Request) (x *normalizedReque
 func matchRoutes(p *ir.Program, h *ir.HTTPChain, vhost *ir.VirtualHost, x *normalizedRequest, t *Trace) {
 	remaining := allDraws()
 	addCandidate := func(r *ir.Route, reason string) {
-		t.addCandidate(Candidate{Kind: "route", Name: r.Name, Match: describeMatch(&r.Match), Reason: reason, Origins: r.Origins})
+		t.addCandidate(Candidate{Kind: "route", Name: r.Name, Match: x.describeMatch(&r.Match), Reason: reason, Origins: r.Origins})
 	}
 	for _, route := range vhost.Routes {
 		isDecided := t.Request.Brief && len(t.Outcomes) > 0 && remaining.size() == 0

@@ -31,6 +31,7 @@ import (
 func explainCommand(in *discover.Reader) *cobra.Command {
 	var object, format, identity string
 	var headers []string
+	var showValues bool
 	var request routetest.Request
 	c := &cobra.Command{
 		Use:   "explain [PATH...] [METHOD] URL [-H 'name: value']...",
@@ -45,7 +46,10 @@ With only a diagnostic code, prints its cause and fix.
 Without PATH, it reads the working directory with --discover. --environment selects one of several environments.
 
 Lines that start with "problem:" give the reason why a route is closed or not served, and report a Service that is missing
-or has no ready endpoints. If --cluster can read only some namespaces, the verdict and these lines come first.`,
+or has no ready endpoints. For a 404, they name the nearest paths or hosts.
+If --cluster can read only some namespaces, the verdict and these lines come first.
+
+Header values, URL queries and bodies can be credentials, so only --show-values and --format test print them.`,
 		Example: `  chancery explain manifests/ http://shop.example.com/cart
   chancery explain manifests/ POST https://api.example.com:8443/v1 -H 'x-user: anna'
   chancery explain --client-address 192.0.2.7 --as '{claims: {groups: [admins]}}' https://shop.example.com/admin
@@ -75,6 +79,9 @@ or has no ready endpoints. If --cluster can read only some namespaces, the verdi
 		},
 		RunE: func(c *cobra.Command, args []string) error {
 			start := requestStart(c, args)
+			if format == "text" {
+				in.WrapLines()
+			}
 			if object == "" && start < 0 {
 				return explainCode(in.Out, args[0], format)
 			}
@@ -89,6 +96,7 @@ or has no ready endpoints. If --cluster can read only some namespaces, the verdi
 				if parsed, err = parseRequest(&request, args[start:], headers); err != nil {
 					return err
 				}
+				parsed.HideValues = !showValues && format != "test" // A test needs the real values to pass.
 			}
 			defer heap.CollectRarely()()
 			in.NeedsOne = true
@@ -118,6 +126,7 @@ or has no ready endpoints. If --cluster can read only some namespaces, the verdi
 	c.Flags().StringVar(&identity, "as", "", "Give the client valid credentials. The `identity` is '{}', or YAML with claims and headers as in a test.")
 	c.Flags().Uint32Var(&request.AuthStatus, "auth-status", 0, "The `status` with which the HTTP servers of externalAuth guards respond.")
 	c.Flags().StringVar(&request.Gateway, "gateway", "", "Gateway that receives the request, as `NAMESPACE/NAME`. The default is the one that serves the host.")
+	c.Flags().BoolVar(&showValues, "show-values", false, "Print the header values, URL queries and bodies of the input. The content of Secrets stays hidden.")
 	c.Flags().StringVar(&format, "format", "text", "Output `format`: text, json or test.")
 	return c
 }
@@ -179,11 +188,9 @@ func noteMemberGaps(sess *session.Session, r *preview.Result) {
 
 // requestTrace is the output of explain for a request.
 type requestTrace struct {
-	simulator.Trace
-	Verdict   *routetest.Verdict `json:"verdict"`
-	Problems  []string           `json:"problems,omitempty"`
-	Unchecked []string           `json:"unchecked,omitempty"`
-	Summary   *report.Coverage   `json:"summary"`
+	routetest.Explanation
+	Unchecked []string         `json:"unchecked,omitempty"`
+	Summary   *report.Coverage `json:"summary"`
 }
 
 func explainRequest(sess *session.Session, r *preview.Result, request *routetest.Request, parsed simulator.Request, format string) error {
@@ -193,13 +200,12 @@ func explainRequest(sess *session.Session, r *preview.Result, request *routetest
 	} else {
 		noteErrors(sess.Env, r.Result)
 	}
-	predictor := routetest.NewPredictor(r.Result, r.Gaps)
-	prediction, err := predictor.Predict(request, parsed)
+	explainer := serving.NewExplainer(r.Result).Hiding(assume.Hides(r.Snapshot))
+	result, err := routetest.NewPredictor(r.Result, r.Gaps).Explain(request, parsed, explainer)
 	if err != nil {
 		return cli.Usage("--gateway: %w", err)
 	}
-	t := requestTrace{Trace: prediction.Trace, Verdict: predictor.Verdict(prediction), Summary: r.Summary}
-	t.Problems = serving.NewExplainer(r.Result).Hiding(assume.Hides(r.Snapshot)).Request(&t.Trace)
+	t := requestTrace{Explanation: *result, Summary: r.Summary}
 	var outcomeUnknown bool
 	t.Unchecked, outcomeUnknown = session.UncheckedOnPath(r.Result, &t.Trace)
 	if outcomeUnknown {
@@ -226,13 +232,14 @@ func explainRequest(sess *session.Session, r *preview.Result, request *routetest
 }
 
 func writeTrace(sess *session.Session, t *requestTrace, answersFirst bool) error {
+	colored := cli.WantsColor(sess.Out)
 	var text string
 	for _, note := range t.Unchecked {
-		text += "not checked: " + note + "\n"
+		text += reportformat.Yellow.Paint("not checked: ", colored) + note + "\n"
 	}
-	answer := "verdict: " + t.Verdict.String() + "\n"
+	answer := verdictColor(t).Paint("verdict: ", colored) + t.Verdict.String() + "\n"
 	for _, p := range t.Problems {
-		answer += "problem: " + p + "\n"
+		answer += reportformat.Red.Paint("problem: ", colored) + p + "\n"
 	}
 	if answersFirst {
 		text = answer + text + t.Text()
@@ -247,6 +254,18 @@ func writeTrace(sess *session.Session, t *requestTrace, answersFirst bool) error
 		involved = append(involved, o.Origins...)
 	}
 	return explainPolicies(sess, involved)
+}
+
+func verdictColor(t *requestTrace) reportformat.Color {
+	switch {
+	case len(t.Problems) > 0:
+		return reportformat.Red
+	case t.Verdict.Undecided:
+		return reportformat.Yellow
+	case t.Verdict.Succeeds():
+		return reportformat.Green
+	}
+	return reportformat.Red
 }
 
 // parseRequest adds an optional method, a URL and the headers to the request. After "--", args can also have -H in any position.

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/redact"
+	"github.com/chancery-gateway/chancery/runtime/internal/system/reportformat"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/runtime/settings"
 	"github.com/chancery-gateway/chancery/snapshot/files"
@@ -34,6 +35,27 @@ type Env struct {
 func (env *Env) Redact(secrets *redact.Secrets) {
 	env.redacting = []*redact.Writer{{To: env.Out, Secrets: secrets}, {To: env.Err, Secrets: secrets}}
 	env.Out, env.Err = env.redacting[0], env.redacting[1]
+}
+
+// WrapLines breaks the long lines of all further output. It does so after the redaction, which would miss a value that is split.
+func (env *Env) WrapLines() {
+	if env.redacting == nil {
+		env.Out = wrappingWriter{env.Out}
+		env.Err = wrappingWriter{env.Err}
+	}
+	for _, w := range env.redacting {
+		w.To = wrappingWriter{w.To}
+	}
+}
+
+// wrappingWriter expects each line in one write.
+type wrappingWriter struct{ to io.Writer }
+
+func (w wrappingWriter) Write(data []byte) (int, error) {
+	if _, err := io.WriteString(w.to, reportformat.Wrap(string(data))); err != nil {
+		return 0, err
+	}
+	return len(data), nil
 }
 
 // Flush writes the output that the redaction has held back.

@@ -109,10 +109,13 @@ func (w progressWriter) Write(data []byte) (int, error) {
 	return w.to.Write(data)
 }
 
-// unwrapped returns the writer below the redaction and the progress line.
+// unwrapped returns the writer below the redaction, the line breaks and the progress line.
 func unwrapped(w io.Writer) io.Writer {
 	if redacting, ok := w.(*redact.Writer); ok {
 		w = redacting.To
+	}
+	if wrapping, ok := w.(wrappingWriter); ok {
+		w = wrapping.to
 	}
 	if wrapped, ok := w.(progressWriter); ok {
 		w = wrapped.to

@@ -41,9 +41,13 @@ Exit codes: 0 success, 1 an object is denied or has an error, 2 a gap or a usage
 			if !slices.Contains(audit.Formats, format) {
 				return cli.Usage("--format %q must be one of %s", format, formats)
 			}
+			if format == "text" {
+				sess.WrapLines()
+			}
 			if len(paths) == 0 {
 				paths = load.List(sess.Settings.Policies)
 			}
+			noteOverriddenPolicies(sess, paths)
 			sess.Point = policy.PointAudit
 			if err := readPolicies(c.Context(), sess, paths); err != nil {
 				return err

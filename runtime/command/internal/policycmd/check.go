@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"strings"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
 	"github.com/chancery-gateway/chancery/runtime/internal/input"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/gap"
+	"github.com/chancery-gateway/chancery/runtime/internal/load"
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
@@ -41,6 +43,7 @@ Exit codes: 0 success, 1 an object is denied or has an error, 2 usage error, 3 a
 			if !slices.Contains(report.Formats(), format) {
 				return cli.Usage("--format %q must be one of %s", format, strings.Join(report.Formats(), ", "))
 			}
+			noteOverriddenPolicies(sess, paths)
 			if err := readPolicies(c.Context(), sess, paths); err != nil {
 				return err
 			}
@@ -88,6 +91,25 @@ func readPolicies(ctx context.Context, sess *session.Session, sources []string) 
 		usePolicies(sess, s)
 	}
 	return err
+}
+
+// noteOverriddenPolicies names the sources of --policies that a command does not read, because its arguments replace them.
+func noteOverriddenPolicies(sess *session.Session, paths []string) {
+	isRead := func(source string) bool {
+		return slices.ContainsFunc(paths, func(path string) bool { return absolute(path) == absolute(source) })
+	}
+	if unread := slices.DeleteFunc(load.List(sess.Settings.Policies), isRead); len(unread) > 0 {
+		fmt.Fprintf(sess.Err, "note: the arguments are read as policies, and replace --policies %s; pass manifests with --from\n",
+			snapshot.RedactURLs(strings.Join(unread, ",")))
+	}
+}
+
+// absolute lets a path of chancery.yaml equal the same path on the command line.
+func absolute(path string) string {
+	if full, err := filepath.Abs(path); err == nil {
+		return full
+	}
+	return path
 }
 
 // noteMisplacedRoutes names --from if a command got manifests in place of policies. With other input, they are probably test data.

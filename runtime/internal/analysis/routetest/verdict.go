@@ -4,8 +4,11 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
+
+	"github.com/chancery-gateway/chancery/snapshot"
 )
 
 // Verdict is the result of a request after its guards, as `chancery explain` shows it.
@@ -15,6 +18,9 @@ type Verdict struct {
 	Undecided bool    `json:"undecided,omitempty"`
 	Reason    string  `json:"reason,omitempty"`
 	DecidedBy *Source `json:"decidedBy,omitempty"`
+
+	// lacksRoute is set for a 404 that no route decides. DecidedBy is then only the host or listener, which is rarely the cause.
+	lacksRoute bool
 }
 
 // Verdict summarizes a prediction.
@@ -29,6 +35,7 @@ func (p *Predictor) Verdict(prediction *Prediction) *Verdict {
 	return &Verdict{
 		Expectation: *summarize(shares), Undecided: deciding.unknown >= unknownResponse,
 		Reason: deciding.reason, DecidedBy: p.decidingObject(&prediction.Trace, &deciding),
+		lacksRoute: deciding.status == http.StatusNotFound && deciding.route == snapshot.Ref{} && deciding.by == snapshot.Ref{},
 	}
 }
 
@@ -50,10 +57,16 @@ func (v *Verdict) String() string {
 	if v.Reason != "" {
 		text += ": " + v.Reason
 	}
-	if v.DecidedBy != nil {
+	if v.DecidedBy != nil && !v.lacksRoute {
 		text += " (" + v.DecidedBy.String() + ")"
 	}
 	return text
+}
+
+// Succeeds reports whether the request reaches a backend, or gets a response that is not an error.
+func (v *Verdict) Succeeds() bool {
+	isAnswered := v.Backend != "" || v.Backends != nil || v.Status != 0
+	return isAnswered && !v.Undecided && v.RejectedBy == "" && v.Status < http.StatusBadRequest
 }
 
 // AsTest returns a test file that expects the verdict for the request. It starts with a separator, so that it can be appended to

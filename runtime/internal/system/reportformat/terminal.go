@@ -8,6 +8,9 @@ import (
 // Width is the number of columns at which the text formats wrap.
 const Width = 200
 
+// hangingIndent is the number of columns by which the rest of a line is indented.
+const hangingIndent = 4
+
 // Color is a text style of a terminal.
 type Color string
 
@@ -38,7 +41,7 @@ func (c Color) Paint(text string, enabled bool) string {
 func Wrap(text string) string {
 	var out strings.Builder
 	for line := range strings.Lines(text) {
-		hanging := strings.Repeat(" ", min(indentOf(line)+4, Width/2))
+		hanging := strings.Repeat(" ", min(indentOf(line)+hangingIndent, Width/2))
 		for {
 			head, rest := cutLine(line)
 			out.WriteString(head)
@@ -64,6 +67,13 @@ func cutLine(line string) (head, rest string) {
 	if strings.TrimSpace(line[end:]) == "" {
 		return line[:end] + strings.TrimLeft(line[end:], " "), ""
 	}
+	// The last cell of a table's row is easier to read in one piece.
+	if gap := strings.LastIndex(line[:end], "  "); gap > indentOf(line) {
+		cell := strings.TrimSpace(line[gap:])
+		if endOfColumns(cell, Width-indentOf(line)-hangingIndent) == len(cell) {
+			end = gap
+		}
+	}
 	if space := strings.LastIndexByte(line[:end+1], ' '); space > indentOf(line) {
 		end = space
 	}
@@ -77,7 +87,7 @@ func endOfColumns(line string, columns int) int {
 			i += max(strings.IndexByte(line[i:], 'm'), 0) + 1
 			continue
 		}
-		if columns == 0 {
+		if columns <= 0 {
 			return i
 		}
 		_, size := utf8.DecodeRuneInString(line[i:])
