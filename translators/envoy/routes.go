@@ -3,13 +3,8 @@ package envoy
 import (
 	"slices"
 
-	corev3 "github.com/envoyproxy/go-control-plane/envoy/config/core/v3"
-	routev3 "github.com/envoyproxy/go-control-plane/envoy/config/route/v3"
-	"google.golang.org/protobuf/types/known/wrapperspb"
-
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/checks"
-	"github.com/chancery-gateway/chancery/translators/envoy/internal/encode"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/filters"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/guards"
 	"github.com/chancery-gateway/chancery/translators/envoy/internal/wire"
@@ -179,118 +174,4 @@ func (e *Emitter) buildClosedRoute(r *ir.Route, p *encodedRoute, reasons checks.
 	}
 	p.diagnostics = append(p.diagnostics, reasons.Diagnostics(checks.UnitName("route", r.Name), effect, r.Origins)...)
 	return p
-}
-
-// configState is the cached state of a route configuration, in addition to its cachedResource.
-type configState struct {
-	hosts []*cachedHost
-	// revisions are those of the hosts' lists.
-	revisions []uint64
-	// owners maps each domain, in lower case, to the name of its virtual host. The next state takes the map over.
-	owners map[string]string
-	// lostDomains holds, by host index, the domains that an earlier virtual host already has. It is nil if there are none.
-	lostDomains map[int][]string
-	diagnostics []snapshot.Diagnostic
-	// scopes are those for which the guards were placed.
-	scopes []*scope
-	slots  guards.SlotSet
-	// inheritedSize has the bytes that guards added to the last encoding, less those that shared defaults saved, and a margin for an edit.
-	inheritedSize int
-	// rewritten is the last output of an extension, and restored is that with the slots.
-	rewritten, restored *ir.Resource
-}
-
-// routeConfig emits one route configuration.
-func (e *Emitter) routeConfig(rc *ir.RouteConfig, old *cachedResource[ir.RouteConfig]) *cachedResource[ir.RouteConfig] {
-	prev := e.routeCache.configs[rc.Name]
-	if prev == nil {
-		prev = &configState{}
-	}
-	now := &configState{hosts: make([]*cachedHost, len(rc.VirtualHosts)), revisions: make([]uint64, len(rc.VirtualHosts))}
-	now.findDomainConflicts(rc, prev)
-	changed := old == nil || old.src != rc || old.resource == nil
-	size := 0
-	inherits := false // whether any route has guards or defaults to inherit
-	var headers []*corev3.HeaderValueOption
-	before := prev.hosts
-	for i, v := range rc.VirtualHosts {
-		for len(before) > 0 && before[0].src.Name < v.Name {
-			before = before[1:]
-		}
-		var previous *cachedHost
-		if len(before) > 0 && before[0].src.Name == v.Name {
-			previous = before[0]
-		}
-		u := e.host(v, now.lostDomains[i], previous)
-		now.hosts[i], now.revisions[i] = u, u.list.revision
-		changed = changed || i >= len(prev.hosts) || prev.hosts[i] != u || prev.revisions[i] != u.list.revision
-		e.refreshHost(u)
-		size += len(u.head) + u.list.size() + 16
-		inherits = inherits || len(u.list.guards().sets) > 0 || u.list.defaults != nil
-		if u.list.idempotent > 0 {
-			headers = encode.RetryMarkedRequests
-		}
-	}
-	now.scopes = e.slots.ofHosts(rc.Name)
-	if inherits {
-		now.slots, now.inheritedSize = prev.slots, prev.inheritedSize
-		changed = changed || !slices.Equal(now.scopes, prev.scopes)
-	}
-	e.routeCache.replace(rc.Name, now)
-	if !changed {
-		return old
-	}
-	e.units.RouteConfigs++
-	var f checks.Errors
-	m := &routev3.RouteConfiguration{Name: rc.Name}
-	f.Check("", m)
-	if rc.Name == "" {
-		f.Add(checks.CodeValue, "name", "a route configuration must have a name")
-	}
-	head := f.Marshal("", m)
-	m = &routev3.RouteConfiguration{ValidateClusters: wrapperspb.Bool(false), IgnorePortInHostMatching: rc.IgnorePort, RequestHeadersToAdd: headers}
-	if rc.Sources != nil {
-		m.RequestHeadersToRemove = []string{ir.LabelHeader}
-	}
-	tail := f.Marshal("", m)
-	size += len(head) + len(tail)
-	value := make([]byte, 0, max(0, size+prev.inheritedSize))
-	value = append(value, head...)
-	hash := wire.NewHashCombiner()
-	hash.Add(wire.Hash(head))
-	hash.Add(wire.Hash(tail))
-	diagnostics := now.diagnostics
-	for _, h := range now.hosts {
-		diagnostics = append(append(diagnostics, h.diagnostics...), h.list.diagnostics...)
-		if h.head == nil {
-			continue
-		}
-		hash.Add(h.hash)
-		if inherits {
-			continue
-		}
-		h.assembled, h.assembledFrom = nil, assemblyInputs{} // It would keep an old buffer alive.
-		value = h.appendHead(value, h.list.size())
-		value = h.list.appendTo(value)
-	}
-	if inherits {
-		value = e.appendInheritingHosts(value, now)
-		hash.Add(wire.Hash(value))
-	}
-	if inherits && rc.Sources != nil {
-		e.fillSharedScopes(rc, now)
-	} else {
-		e.fillScopes(now.slots, now.scopes...)
-	}
-	value = append(value, tail...)
-	if inherits {
-		now.inheritedSize = len(value) + len(value)/64 - size
-	}
-	if len(f) > 0 {
-		return &cachedResource[ir.RouteConfig]{diagnostics: append(diagnostics, f.Diagnostics(checks.UnitName("route configuration", rc.Name), checks.EffectOmitted, rc.Origins)...)}
-	}
-	return &cachedResource[ir.RouteConfig]{
-		resource:    &ir.Resource{Type: ir.TypeRouteConfig, Name: rc.Name, Version: wire.Version(hash.Sum()), Value: value, Origins: rc.Origins},
-		diagnostics: diagnostics,
-	}
 }
