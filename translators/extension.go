@@ -395,11 +395,7 @@ func (c *Compiler) rejection(r *ir.Resource, units []*ir.Unit, around *envoy.Sur
 // restoreReferenced restores the resources that the extension removed although they are still referenced.
 func (c *Compiler) restoreReferenced(x Extension, before, now ir.ResourceSet) (diagnostics []snapshot.Diagnostic) {
 	restorable := []string{ir.TypeEndpoint, ir.TypeCluster, ir.TypeRouteConfig}
-	lacks := func(url string) bool {
-		isAbsent := func(r *ir.Resource) bool { return ir.Find(now[url], r.Name) == nil }
-		hasSameName := func(a, b *ir.Resource) bool { return a.Name == b.Name }
-		return !slices.EqualFunc(before[url], now[url], hasSameName) && slices.ContainsFunc(before[url], isAbsent)
-	}
+	lacks := func(url string) bool { return !hasAllNames(now[url], before[url]) }
 	if !slices.ContainsFunc(restorable, lacks) {
 		return nil // without decoding every resource
 	}
@@ -425,6 +421,19 @@ func (c *Compiler) restoreReferenced(x Extension, before, now ir.ResourceSet) (d
 		}
 	}
 	return diagnostics
+}
+
+// hasAllNames reports whether each of the wanted resources has a namesake in the list. Both are sorted by name.
+func hasAllNames(list, wanted []*ir.Resource) bool {
+	for _, r := range wanted {
+		for len(list) > 0 && list[0].Name != r.Name {
+			list = list[1:]
+		}
+		if len(list) == 0 {
+			return false
+		}
+	}
+	return true
 }
 
 // sameSet reports whether two sets have the same resources, by pointer.

@@ -117,6 +117,35 @@ func TestOrderAndConflicts(t *testing.T) {
 	}
 }
 
+// The third run has both results from the cache, already checked against each other.
+func TestCachedResultsReuseTheirWritesUntilAPriorityChanges(t *testing.T) {
+	h := newTestHost(t, nil)
+	first, second := &memorySource{module: guest{Answer: setHeader("a")}.Bytes()}, &memorySource{module: guest{Answer: setField("/note", "b")}.Bytes()}
+	apply := func(priorityOfFirst int) {
+		specs := []Spec{
+			{Name: "a", Source: first, Grant: grantAll(), Priority: priorityOfFirst},
+			{Name: "b", Source: second, Grant: grantAll(), Failure: OnFailureSkip},
+		}
+		if errs := h.Apply(specs); len(errs) > 0 {
+			t.Fatal(errs)
+		}
+		h.Look()
+		settle(t, h)
+	}
+	apply(-1)
+	runOne(h, unitOf("u", "a"))
+	earlier, later := runOne(h, unitOf("u", "a")), runOne(h, unitOf("u", "a"))
+	if len(later.Writes) != 2 || later.Writes[0].Module != "a" || &earlier.Writes[0] != &later.Writes[0] {
+		t.Errorf("the writes are not those of the run before: %+v", later.Writes)
+	}
+	apply(0)
+	for range 3 {
+		if o := runOne(h, unitOf("u", "a")); len(o.Failures) != 1 || !fault.Is(o.Failures[0].Err, fault.Conflict) {
+			t.Errorf("equal priorities on one field: %+v", o)
+		}
+	}
+}
+
 func TestTenancy(t *testing.T) {
 	h := newTestHost(t, nil)
 	grant := grantAll()

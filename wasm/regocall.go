@@ -104,7 +104,8 @@ type regoCall struct {
 
 // callRules evaluates the rules once for each writable item. It returns no response if the module may see none.
 func (m *module) callRules(ctx context.Context, phase abi.Phase, unit *Unit, items []abi.Item) (_ *abi.Response, spent usage, err error) {
-	if items = m.visibleParts(items); len(items) == 0 {
+	items = m.visibleParts(items)
+	if len(items) == 0 {
 		return nil, spent, nil
 	}
 	if size := inputSize(items); size > m.limits.InputBytes {

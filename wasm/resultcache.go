@@ -31,6 +31,8 @@ type unitResult struct {
 	writes      []Write
 	diagnostics []abi.Diagnostic
 	lookups     []recordedLookup
+	// checked links the writes to those of earlier modules that they do not conflict with. It is nil before the first reuse.
+	checked *writeChain
 	// excluded are the members that the module failed on. division is set if the unit was translated in parts.
 	excluded []Exclusion
 	division *division

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"
 )
@@ -128,6 +129,7 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 		sortItems(all)
 		return all
 	})
+	var written *writeChain
 	for _, m := range modules {
 		if !m.receives(p, u) {
 			continue
@@ -138,11 +140,11 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 			}
 			return items()
 		}
-		a, err := s.resultFor(ctx, m, p, u, &out, current)
+		a, err := s.resultFor(ctx, m, p, u, out.Hash, written, current)
 		if err != nil {
 			a = m.applyFailurePolicy(p, u, err, &out, s.dryRun)
 			if out.Blocked {
-				return out
+				break
 			}
 			if a == nil {
 				continue
@@ -150,11 +152,7 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 		}
 		if a.after != nil {
 			out.Changed, out.Items = true, a.after
-			if out.Writes == nil {
-				out.Writes = slices.Clip(a.writes) // later appends must not write to the cached slice
-			} else {
-				out.Writes = append(out.Writes, a.writes...)
-			}
+			written = a.writesAfter(written)
 		}
 		out.Hash = a.out
 		out.Excluded = append(out.Excluded, a.excluded...)
@@ -162,24 +160,25 @@ func (s *Set) runUnit(ctx context.Context, p abi.Phase, modules []*module, u *Un
 			out.Findings = append(out.Findings, Finding{m.spec.Name, d})
 		}
 	}
+	out.Writes = written.cachedList()
 	return out
 }
 
-// resultFor returns the module's result for the unit's current content, from the cache if that content is unchanged.
-func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, soFar *Outcome, items func() []abi.Item) (a *unitResult, err error) {
+// resultFor returns the module's result for the unit's current content, which has the hash in, from the cache if that is unchanged.
+func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, in snapshot.Hash, earlier *writeChain, items func() []abi.Item) (a *unitResult, err error) {
 	k := unitKey{phase: p, key: u.Key}
 	a = m.results.get(k)
-	if s.preview && (a == nil || a.in != soFar.Hash || len(a.excluded) > 0) {
+	if s.preview && (a == nil || a.in != in || len(a.excluded) > 0) {
 		k.preview = true
 		a = m.results.get(k)
 	}
 	origins := m.originsOf(u).Hash
 	isReusable := a != nil && !a.stale && a.origins == origins && !a.division.expired(s.host.config.Now())
-	if isReusable && a.in == soFar.Hash && m.sameAnswers(u, a.lookups) {
+	if isReusable && a.in == in && m.sameAnswers(u, a.lookups) {
 		if !s.dryRun {
 			m.stats.update(func(c *Counts) { c.Remembered++ })
 		}
-		return a, conflicts(soFar.Writes, a.writes)
+		return s.reuse(m, k, a, earlier)
 	}
 	if m.looksUp(p) && s.stopped.of(m, u.Tenant).Load() >= maxStoppedCalls {
 		return nil, tooManyFailures(u.Tenant)
@@ -200,11 +199,11 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 		}
 	}()
 	input := items()
-	t := &translation{host: s.host, module: m, phase: p, unit: u, earlier: soFar.Writes, skip: s.preview && p != abi.Lower}
+	t := &translation{host: s.host, module: m, phase: p, unit: u, earlier: earlier.list(), skip: s.preview && p != abi.Lower}
 	if isReusable {
 		t.previous = a.division
 	}
-	a, err = t.run(ctx, soFar.Hash, input, pooledInstance)
+	a, err = t.run(ctx, in, input, pooledInstance)
 	spent := t.spent
 	if err == nil && m.looksUp(p) && slices.ContainsFunc(a.excluded, wasStopped) {
 		s.stopped.of(m, u.Tenant).Add(1)
@@ -238,7 +237,7 @@ func (s *Set) resultFor(ctx context.Context, m *module, p abi.Phase, u *Unit, so
 	}
 	m.results.put(k, a)
 	if !m.looksUp(p) {
-		m.recorder.add(p, m.withFixedOrigins(u), soFar.Hash, input, a, spent)
+		m.recorder.add(p, m.withFixedOrigins(u), in, input, a, spent)
 	}
 	return a, nil
 }

@@ -7,7 +7,6 @@ import (
 
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/wasm/abi"
-	"github.com/chancery-gateway/chancery/wasm/fault"
 )
 
 // Unit is the input of one module call: a virtual host, a listener, a set of clusters, or objects of one kind.
@@ -113,42 +112,4 @@ func chainHashes(a, b snapshot.Hash) snapshot.Hash {
 	var out snapshot.Hash
 	copy(out[:], sum[:])
 	return out
-}
-
-// conflicts returns an error if writes overlaps a field that an earlier module of equal priority wrote.
-func conflicts(earlier, writes []Write) error {
-	if len(earlier) == 0 || len(writes) == 0 {
-		return nil
-	}
-	type place struct {
-		item itemKey
-		path string
-	}
-	written, above := map[place]*Write{}, map[place]*Write{} // above holds the ancestors of the written fields
-	for i := range earlier {
-		w := &earlier[i]
-		if w.priority != writes[0].priority {
-			continue
-		}
-		k := itemKey{w.Kind, w.Namespace, w.Name}
-		written[place{k, w.path.String()}] = w
-		for n := range w.path {
-			above[place{k, w.path[:n].String()}] = w
-		}
-	}
-	if len(written) == 0 {
-		return nil
-	}
-	for i := range writes {
-		w := &writes[i]
-		k := itemKey{w.Kind, w.Namespace, w.Name}
-		e := above[place{k, w.path.String()}]
-		for n := 0; e == nil && n <= len(w.path); n++ {
-			e = written[place{k, w.path[:n].String()}]
-		}
-		if e != nil {
-			return fault.New(fault.Conflict, "%s%s was written by %s, which has priority %d too", k, atField(w.path), e.Module, e.priority)
-		}
-	}
-	return nil
 }

@@ -127,7 +127,8 @@ func (t *Translator) compile() *snapshot.Diagnostic {
 		return new(m.diagnostic(codeTooBig, at, message, "avoid nesting repeated copies of a value"))
 	}
 	var errs ast.Errors
-	if t.compiler, errs = u.compileOnce(); len(errs) == 0 {
+	t.compiler, errs = u.compileOnce()
+	if len(errs) == 0 {
 		return nil
 	}
 	code, message, help := explainError(errs[0])

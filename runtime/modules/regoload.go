@@ -47,7 +47,8 @@ func (m *Modules) takeWithRego(ctx context.Context, s *snapshot.Snapshot) (chang
 	before := m.host.Acquire()
 	defer before.Release()
 	m.holdSet(before)
-	if changed = m.Take(s); changed {
+	changed = m.Take(s)
+	if changed {
 		ctx, cancel := context.WithTimeout(ctx, regoWait)
 		defer cancel()
 		if m.host.SettleNewRego(ctx) != nil {

@@ -24,7 +24,8 @@ func descend(doc any, at Pointer) (_ any, exists bool) {
 	for _, key := range at {
 		switch c := doc.(type) {
 		case Object:
-			if doc, exists = c.Get(key); !exists {
+			doc, exists = c.Get(key)
+			if !exists {
 				return nil, false
 			}
 		case []any:

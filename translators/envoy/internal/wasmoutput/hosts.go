@@ -13,16 +13,23 @@ import (
 // This file separates a route configuration's virtual hosts from its other fields, the head, without decoding either.
 
 // cutHosts returns the encoded fields of a route configuration: those that precede the virtual hosts in a canonical encoding, the
-// virtual hosts, and the rest.
+// virtual hosts, and the rest. Adjacent virtual hosts are one piece, because each edit cuts a table with thousands of them.
 func cutHosts(config *ir.Resource) (before, hosts, after [][]byte) {
+	start, end := 0, 0 // of the current run of virtual hosts
 	for f := range protofield.All(config.Value) {
+		isFirstOfRun := start == end
+		end += len(f.Raw)
 		switch {
 		case f.Number < wire.FieldVirtualHosts:
 			before = append(before, f.Raw)
-		case f.Number == wire.FieldVirtualHosts:
+			start = end
+		case f.Number > wire.FieldVirtualHosts:
+			after = append(after, f.Raw)
+			start = end
+		case isFirstOfRun:
 			hosts = append(hosts, f.Raw)
 		default:
-			after = append(after, f.Raw)
+			hosts[len(hosts)-1] = config.Value[start:end]
 		}
 	}
 	return before, hosts, after
