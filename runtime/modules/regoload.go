@@ -5,11 +5,11 @@ import (
 	"encoding/json"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
-	"github.com/chancery-gateway/chancery/translators"
 	"github.com/chancery-gateway/chancery/wasm"
 	"github.com/chancery-gateway/chancery/wasm/abi"
 	"github.com/chancery-gateway/chancery/wasm/fault"
@@ -154,16 +154,28 @@ func (r *run) hasFailed(module string) bool {
 // recordIdleRego records the Rego translators that may write, but have neither written nor failed in this compile.
 func (r *run) recordIdleRego() {
 	var idle []string
+	writers := sync.OnceValue(r.activeModules)
 	for _, h := range slices.Concat(r.set.Handles(abi.Attach), r.set.Handles(abi.XDS)) {
-		isOwn := func(w translators.Written) bool { return w.Module == h.Name }
-		hasOwn := func(unit []translators.Written) bool { return slices.ContainsFunc(unit, isOwn) }
-		if h.IsRego() && len(h.Manifest.Writes) > 0 && !slices.ContainsFunc(r.writes, hasOwn) && !r.hasFailed(h.Name) {
+		if h.IsRego() && len(h.Manifest.Writes) > 0 && !writers()[h.Name] && !r.hasFailed(h.Name) {
 			idle = append(idle, h.Name)
 		}
 	}
 	r.modules.mu.Lock()
 	defer r.modules.mu.Unlock()
 	r.modules.specs.idle = idle
+}
+
+// activeModules returns the names of the modules that have written a field in this compile.
+func (r *run) activeModules() map[string]bool {
+	names := map[string]bool{}
+	for _, unit := range r.writes {
+		for i := range unit {
+			if isFirstOfModule := i == 0 || unit[i].Module != unit[i-1].Module; isFirstOfModule {
+				names[unit[i].Module] = true
+			}
+		}
+	}
+	return names
 }
 
 // idleWarnings returns the warnings about the results of recordIdleRego. It requires Modules.mu.
