@@ -94,31 +94,14 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		t.report(snapshot.Error, codeEmbedded, "metadata.namespace", root.Ref.String()+" cannot define a RoutePolicy in another namespace", codeEmbedded.Cure)
 		return t.out
 	}
-	closed := !t.guards(spec)
-	if o.Withheld {
-		closed = closed || len(t.policy.Guards) > 0 || hasStrictSetting(spec)
-		t.policy, t.out = &ir.RoutePolicy{Origin: o}, &ir.Fragments{}
-	} else {
-		t.exemptions(spec)
-		t.skipAuthentication(spec.SkipAuthenticationFrom)
-		t.skipLimit(spec.LocalRateLimit)
-		t.policy.Settings = traffic.Translate(t.Checker, spec)
-		t.checkBodyLimit()
-		t.addBackendCA()
-		t.checkRewriteSize()
-		t.checkIdentityHeaders()
-		t.checkServerHeader()
-		t.noteZstd()
-		closed = closed || slices.ContainsFunc(t.out.Diagnostics, invalidatesStrictSetting)
-	}
-	if closed {
-		t.policy, t.out = &ir.RoutePolicy{Origin: o, Closed: true}, &ir.Fragments{Diagnostics: t.out.Diagnostics}
-		message, help := describeClosure(spec), codeClosed.Cure
-		if isGenerated := o.Root().Spec == nil; targets.IsStandIn(o) || isGenerated {
-			message, help = "the routes that this object guards fail closed (503 for HTTP)", "fix the error that is reported for the object"
-		}
-		t.report(snapshot.Warning, codeClosed, "", message, help)
-	} else if t.policy.HasUnusableGuard() {
+	switch t.translate(spec) {
+	case applied:
+	case dropped:
+		t.replaceWith(&ir.RoutePolicy{Origin: o})
+	case closesTargets:
+		t.replaceWith(&ir.RoutePolicy{Origin: o, Closed: true})
+		t.reportClosure(spec)
+	case closesUnlessSkipped:
 		t.policy.Closed = true
 		t.report(snapshot.Warning, codeClosed, "", "a guard cannot be applied, so the routes that do not skip it respond with 503", codeClosed.Cure)
 	}
@@ -127,6 +110,68 @@ func (f *FrontEnd) Lower(o *snapshot.Object, v *snapshot.View) *ir.Fragments {
 		t.status(spec)
 	}
 	return t.out
+}
+
+// outcome is the effect of a policy on its targets.
+type outcome uint8
+
+const (
+	// applied gives the targets the policy's guards and its valid settings.
+	applied outcome = iota
+	// dropped leaves the targets as they are, because a withheld policy has nothing that protects them.
+	dropped
+	// closesTargets makes all targets respond with 503.
+	closesTargets
+	// closesUnlessSkipped closes the routes that do not skip an unusable guard, and applies to the others.
+	closesUnlessSkipped
+)
+
+// translate fills t.policy, and decides whether it can be used.
+func (t *translation) translate(spec *v1alpha1.RoutePolicySpec) outcome {
+	hasValidGuards := t.guards(spec)
+	if t.object.Withheld {
+		t.out.Diagnostics = nil // The reason for withholding the policy is reported instead.
+		if !hasValidGuards || len(t.policy.Guards) > 0 || hasStrictSetting(spec) {
+			return closesTargets
+		}
+		return dropped
+	}
+	t.exemptions(spec)
+	t.skipAuthentication(spec.SkipAuthenticationFrom)
+	t.skipLimit(spec.LocalRateLimit)
+	t.settings(spec)
+	switch {
+	case !hasValidGuards, slices.ContainsFunc(t.out.Diagnostics, invalidatesStrictSetting):
+		return closesTargets
+	case t.policy.HasUnusableGuard():
+		return closesUnlessSkipped
+	}
+	return applied
+}
+
+// settings translates the traffic settings, and checks them against the guards and the installation.
+func (t *translation) settings(spec *v1alpha1.RoutePolicySpec) {
+	t.policy.Settings = traffic.Translate(t.Checker, spec)
+	t.checkBodyLimit()
+	t.addBackendCA()
+	t.checkRewriteSize()
+	t.checkIdentityHeaders()
+	t.checkServerHeader()
+	t.noteZstd()
+}
+
+// replaceWith discards the translated policy with its clusters and Secrets, and keeps the diagnostics.
+func (t *translation) replaceWith(empty *ir.RoutePolicy) {
+	t.policy = empty
+	t.out = &ir.Fragments{Diagnostics: t.out.Diagnostics}
+}
+
+func (t *translation) reportClosure(spec *v1alpha1.RoutePolicySpec) {
+	message, help := describeClosure(spec), codeClosed.Cure
+	if isGenerated := t.object.Root().Spec == nil; targets.IsStandIn(t.object) || isGenerated {
+		message, help = "the routes that this object guards fail closed (503 for HTTP)", "fix the error that is reported for the object"
+	}
+	t.report(snapshot.Warning, codeClosed, "", message, help)
 }
 
 // checkBodyLimit warns if the global buffer rejects bodies that the policy allows.
