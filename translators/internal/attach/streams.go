@@ -75,6 +75,7 @@ func (p *pass) addressLists(route snapshot.Ref, inherited []layer, udp bool) (li
 		}
 		p.reportIgnoredSettings(route, l)
 		for _, g := range l.Guards {
+			a.reportIfRequired(l, g)
 			switch {
 			case a.skips(l, g):
 			case targets.ClosesStream(g, udp):
