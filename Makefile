@@ -61,12 +61,12 @@ suite = mkdir -p out && $(prefer_downloaded_envoy) && GO="$(GO)" $(GO) run ./.ci
 # The compiler, the linker and the tests spend much of their time on garbage collection by default.
 test-integration race servers: export GOGC ?= 300
 # Most quick tests have a heap of a few megabytes. The limit is for the others.
-test: export GOGC ?= 800
-test: export GOMEMLIMIT ?= 1500MiB
+test mutation-test: export GOGC ?= 800
+test mutation-test: export GOMEMLIMIT ?= 1500MiB
 # go.mod has the version of wazero, whose compiled code is kept there. Inside the tree, its changes would invalidate cached test results.
-test test-integration race: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
+test mutation-test test-integration race: export WASMTEST_DIR := $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/chancery/wasmtest/$(firstword $(shell grep wazero go.mod | cksum))
 
-.PHONY: help run test test-changed test-integration conformance dist race fuzz soak bench sizing generate docs build modules image image-test out/chancery out/machine-code envoy servers clean
+.PHONY: help run test test-changed mutation-test test-integration conformance dist race fuzz soak bench sizing generate docs build modules image image-test out/chancery out/machine-code envoy servers clean
 
 help: ## list the targets
 	@grep -hE '^[a-z-]+:.*## ' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## /  make \1\t/' | expand -t 26
@@ -77,8 +77,11 @@ run: build $(ENVOY) ## build, then serve a copy of testdata/quickstart, two tena
 test: envoy ## run the quick tests, which need no server but Envoy
 	@export SKIP_INTEGRATION=1; $(call suite,quick,$(SHORT))
 
-test-changed: ## run the quick tests of the packages that differ from BASE (default: the upstream branch), and the golden cases
+test-changed: ## run the quick tests of the packages that differ from BASE (default: the upstream branch), their parents, and the golden cases
 	@packages=$$(.ci/changed-packages $(BASE)) && $(MAKE) --no-print-directory test PACKAGES="$$packages"
+
+mutation-test: envoy ## remove clauses from a sample of the conditions in PACKAGES, and report those that test-changed would miss
+	@$(prefer_downloaded_envoy); GO="$(GO)" $(GO) run ./.ci/mutate $(MUTATION_FLAGS) $(PACKAGES)
 
 test-integration: envoy servers ## run the other tests: API server, Helm, Consul, Chromium and long runs
 	@$(call suite,integration)
