@@ -46,7 +46,7 @@ func (b *builder) sourceKey(u *compileUnit) string {
 	var parts []string
 	for name, p := range u.packages {
 		for _, m := range p.modules {
-			parts = append(parts, fmt.Sprintf("%s %x %d", name, m.digest, m.Line))
+			parts = append(parts, fmt.Sprintf("%s %x %d %t", name, m.digest, m.Line, p.broken != nil))
 		}
 		for _, o := range b.byPackage[ownedName(u.tenant, name)] {
 			parts = append(parts, fmt.Sprintf("%s %q", name, o.Spec.Match.Kinds))
@@ -59,7 +59,7 @@ func (b *builder) sourceKey(u *compileUnit) string {
 // recordLastGood records the valid packages of a compiled unit as their last known good versions.
 func (b *builder) recordLastGood(u *compileUnit) {
 	for name, p := range u.packages {
-		if p.broken == nil {
+		if p.broken == nil && !u.isImported(name) { // The platform's unit has the fallback of an imported package.
 			b.loader.lastGood[ownedName(u.tenant, name)] = p.modules
 		}
 	}
@@ -80,7 +80,8 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 			b.report(d)
 		}
 	}
-	b.report(u.compile()...)
+	u.followInputs()
+	b.compileAndReport(u)
 	b.recordLastGood(u)
 
 	replaced := false
@@ -90,7 +91,8 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 		}
 	}
 	if replaced {
-		b.report(u.compile()...)
+		u.followInputs()
+		b.compileAndReport(u)
 	}
 
 	for _, p := range u.packages {
@@ -102,7 +104,7 @@ func (b *builder) compileWithFallback(u *compileUnit) {
 			p.reads = project(p.modules, u.modulesAt)
 		}
 		for _, r := range p.rules {
-			r.reads = new(sync.OnceValue(func() inputReads { return collectReads(r.source, all) }))
+			r.reads = new(sync.OnceValue(func() inputReads { return collectReads(all, r.source) }))
 		}
 	}
 }

@@ -59,6 +59,31 @@ func inputsOf(name string, mods []*module) Inputs {
 	return in
 }
 
+// followInputs completes the inputs of a tenant's packages with those that they read through the rules of other packages. It follows
+// rules and not imports, so that an admission policy can take a constant from a package for routes.
+func (u *compileUnit) followInputs() {
+	for _, p := range u.packages {
+		if u.tenant == "" || !p.isPolicy() {
+			continue
+		}
+		p.inputs = inputsOf(p.name, p.modules)
+		all := u.closure(p)
+		if len(all) == len(p.modules) {
+			continue
+		}
+		var rules []*ast.Rule
+		for _, m := range p.modules {
+			rules = append(rules, m.parsed.Rules...)
+		}
+		reads := collectReads(all, rules...)
+		if reads.includes("object") || reads.includes("old") { // As a route policy, it would no longer receive them.
+			continue
+		}
+		p.inputs.Routes = p.inputs.Routes || reads.includes("route")
+		p.inputs.Hosts = p.inputs.Hosts || reads.includes("host")
+	}
+}
+
 // inputPath returns the constant steps of a reference below input.
 func inputPath(r ast.Ref) []string {
 	if !r[0].Equal(ast.InputRootDocument) {

@@ -70,8 +70,8 @@ type readCollector struct {
 	pending map[string][]*ast.Rule
 }
 
-// collectReads returns the references of a rule. modules are those that it can refer to.
-func collectReads(rule *ast.Rule, modules []*module) inputReads {
+// collectReads returns the references of some rules. modules are those that they can refer to.
+func collectReads(modules []*module, rules ...*ast.Rule) inputReads {
 	c := readCollector{
 		inputReads: inputReads{absolute: map[string]bool{}, relative: map[string]bool{}},
 		pending:    map[string][]*ast.Rule{},
@@ -82,7 +82,9 @@ func collectReads(rule *ast.Rule, modules []*module) inputReads {
 			c.pending[path] = append(c.pending[path], r)
 		}
 	}
-	c.visit(rule)
+	for _, rule := range rules {
+		c.visit(rule)
+	}
 	delete(c.relative, "") // a bare variable adds no step, and would make reach recurse forever
 	return c.inputReads
 }

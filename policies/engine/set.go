@@ -115,6 +115,7 @@ func (l *Loader) Load(in Input) *Set {
 	b.collect()
 	for _, tenant := range slices.Sorted(maps.Keys(b.set.units)) {
 		b.separateInlineModules(b.set.units[tenant])
+		b.importLibraries(b.set.units[tenant]) // The platform's name is empty, so its unit comes first.
 		b.compileOrReuse(tenant)
 	}
 	maps.DeleteFunc(l.units, func(tenant string, _ *cachedUnit) bool { return b.set.units[tenant] == nil })

@@ -110,7 +110,8 @@ func (b *builder) brokenDependency(u *compileUnit, p *regoPackage) *snapshot.Dia
 			causes = append(causes, other.broken)
 		}
 		for _, missing := range b.unloaded {
-			if u.tenant == "" && m.refersTo(missing.Package) {
+			isReachable := u.tenant == "" || u.isImported(missing.Package)
+			if isReachable && m.refersTo(missing.Package) {
 				causes = append(causes, missing.Broken)
 			}
 		}

@@ -21,9 +21,10 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 	for _, u := range s.units {
 		users := u.users()
 		for _, p := range u.packages {
-			if p.broken != nil {
+			if p.broken != nil || u.isImported(p.name) { // The platform's unit has the warnings of an imported package.
 				continue
 			}
+			out = append(out, u.hiddenData(p)...)
 			for _, m := range p.modules {
 				if p.isPolicy() || users[m] == nil {
 					out = append(out, u.unevaluatedRules(p, m)...)
@@ -37,8 +38,7 @@ func (s *Set) Unreachable(hasData func(tenant string, path []string) bool) (out 
 					out = append(out, u.missingData(m, compiled, hasData)...)
 				}
 				// The platform can publish a shared package before any policy uses it.
-				isOwnLibrary := strings.HasPrefix(p.name, libRoot) && m.Tenant == u.tenant
-				if users[m] != nil || isOwnLibrary {
+				if users[m] != nil || strings.HasPrefix(p.name, libRoot) {
 					input := s.knownInput(u, p, users[m])
 					out = append(out, u.schemaMismatches(m, compiled, input)...)
 					out = append(out, u.unknownKeys(p, m, compiled, input)...)

@@ -1,0 +1,96 @@
+package engine
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/open-policy-agent/opa/v1/ast"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+)
+
+// This file gives a tenant the platform's packages below chancery.lib. They are compiled into the tenant's unit, so they read data
+// with the tenant's rights. Their Rego modules have no compileSteps, so they are outside the tenant's limit.
+
+// isImported reports whether a package of the unit is a copy of the platform's.
+func (u *compileUnit) isImported(name string) bool {
+	return u.tenant != "" && strings.HasPrefix(name, libRoot)
+}
+
+// importLibraries adds the packages that a tenant's unit refers to, directly or not. The platform's unit must be compiled.
+func (b *builder) importLibraries(u *compileUnit) {
+	platform := b.set.units[""]
+	if u.tenant == "" || platform == nil {
+		return
+	}
+	var pending []*module
+	for name, p := range u.packages {
+		// A last known good version can replace the package, and import other ones.
+		pending = slices.Concat(pending, p.modules, b.loader.lastGood[ownedName(u.tenant, name)])
+	}
+	for len(pending) > 0 {
+		m := pending[0]
+		pending = pending[1:]
+		for name, p := range platform.packages {
+			isUsed := func(to string) bool { return overlaps(to, name) }
+			if u.isImported(name) && u.packages[name] == nil && slices.ContainsFunc(m.dataRefs, isUsed) {
+				u.packages[name] = &regoPackage{name: name, modules: slices.Clone(p.modules), broken: p.broken}
+				pending = append(pending, p.modules...)
+			}
+		}
+	}
+}
+
+// compileAndReport compiles a unit. An error in an imported package goes to the tenant's Policies that use it, because the
+// platform's file can be valid, as when it calls a function outside chancery.lib.
+func (b *builder) compileAndReport(u *compileUnit) {
+	diags := u.compile()
+	if u.tenant == "" {
+		b.report(diags...)
+		return
+	}
+	b.report(slices.DeleteFunc(diags, func(d snapshot.Diagnostic) bool { return d.Object == snapshot.Ref{} })...)
+	for _, name := range u.packageNames() {
+		p := u.packages[name]
+		if !p.isPolicy() {
+			continue
+		}
+		for _, m := range u.closure(p) {
+			if u.isImported(m.pkg) && b.failsOnlyForTenant(u, m.pkg) {
+				message := fmt.Sprintf("package %s does not compile for tenant %s: %s", m.pkg, u.tenant, u.packages[m.pkg].broken.Message)
+				b.report(p.modules[0].packageError(codeForeignReference, message, "ask the platform team to move the code that it needs to chancery.lib"))
+			}
+		}
+	}
+}
+
+func (b *builder) failsOnlyForTenant(u *compileUnit, name string) bool {
+	return u.packages[name].broken != nil && b.set.units[""].packages[name].broken == nil
+}
+
+// hiddenData warns about the rules of a tenant's package that use shared code which reads the platform's data.
+func (u *compileUnit) hiddenData(p *regoPackage) (out []snapshot.Diagnostic) {
+	all := u.closure(p)
+	if !slices.ContainsFunc(all, func(m *module) bool { return u.isImported(m.pkg) }) {
+		return nil
+	}
+	for _, m := range p.modules {
+		for _, path := range collectReads(all, m.parsed.Rules...).data {
+			if path == "" || overlaps(path, indexPath) || isWithin(path, tenantsRoot+u.tenant) || u.hasRuleAt(path) {
+				continue
+			}
+			message := fmt.Sprintf("data.%s is always undefined for tenant %s, also in chancery.lib", path, u.tenant)
+			out = append(out, m.noEffect(m.parsed.Package.Location, message, "ask the platform team to define the value as a rule in chancery.lib"))
+		}
+	}
+	return out
+}
+
+func (u *compileUnit) hasRuleAt(path string) bool {
+	ref := ast.DefaultRootRef
+	for name := range strings.SplitSeq(path, ".") {
+		ref = ref.Append(ast.StringTerm(name))
+	}
+	return len(u.compiler.GetRules(ref)) > 0
+}

@@ -1,0 +1,101 @@
+package policies_test
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/chancery-gateway/chancery/policies"
+	"github.com/chancery-gateway/chancery/policies/api"
+	"github.com/chancery-gateway/chancery/policies/engine"
+)
+
+const tenantMapping = "---\n{apiVersion: getambassador.io/v3alpha1, kind: Mapping, metadata: {name: m, namespace: shop}, " +
+	"spec: {prefix: /m/, hostname: shop.example.com, service: web}}\n"
+
+func shopMappingPolicy(name, rego string) string {
+	return inlinePolicy("shop", name, "  match: {kinds: [Mapping]}\n", "package chancery.tenants.shop."+name+"\n"+rego)
+}
+
+func TestTenantUsesSharedPackagesWithItsOwnRights(t *testing.T) {
+	t.Parallel()
+	const isPrefix = `deny contains "bad prefix" if input.object.spec.prefix == l.prefix`
+	const services = "---\n{apiVersion: v1, kind: Service, metadata: {name: own, namespace: shop}, spec: {ports: [{port: 80}]}}\n" +
+		"---\n{apiVersion: v1, kind: Service, metadata: {name: vault, namespace: bank}, spec: {ports: [{port: 80}]}}\n"
+	for name, c := range map[string]struct {
+		lib, rule string
+		admitted  bool
+		want      string
+	}{
+		"constant":               {`prefix := "/m/"`, isPrefix, false, "bad prefix"},
+		"other value":            {`prefix := "/other/"`, isPrefix, true, ""},
+		"function":               {`bad(o) if o.spec.prefix == "/m/"`, `deny contains "bad prefix" if l.bad(input.object)`, false, "bad prefix"},
+		"second shared package":  {`prefix := data.chancery.lib.base.prefix`, isPrefix, false, "bad prefix"},
+		"index":                  {`seen := object.keys(data.chancery.index.services)`, `deny contains sprintf("sees %v.", [l.seen]) if true`, false, `sees {"shop/own"}.`},
+		"value of the platform":  {`prefix := data.private.prefix`, isPrefix, true, "data.private.prefix is always undefined for tenant shop"},
+		"unused platform value":  {"prefix := \"/other/\"\nother := data.private.prefix", isPrefix, true, ""},
+		"function outside":       {`prefix := data.private.same("/other/")`, isPrefix, false, "package chancery.lib.l does not compile for tenant shop"},
+		"package with an error":  {`prefix := missing(1)`, isPrefix, false, "cannot evaluate"},
+		"package without syntax": {`prefix := := 1`, isPrefix, false, "cannot evaluate"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			supply := rules("l.rego", "package chancery.lib.l\n"+c.lib, "base.rego", "package chancery.lib.base\nprefix := \"/m/\"",
+				"private.rego", "package private\nprefix := \"/m/\"\nsame(x) := x",
+				"unused.rego", "package chancery.lib.unused\nvalue := data.private.same(1)")
+			out, found := admitter(supply).Admit(snapshotOf(t, twoTenants+tenantMapping+services+shopMappingPolicy("p", "import data.chancery.lib.l\n"+c.rule)))
+			got := lines(found)
+			if admitted := mappings(out) == "shop/m"; admitted != c.admitted || !strings.Contains(got, c.want) || c.want == "" && got != "" {
+				t.Errorf("admitted is %t with %q; want %t with %q", admitted, got, c.admitted, c.want)
+			}
+			for _, d := range found {
+				if d.Position.File == "l.rego" && !strings.HasPrefix(name, "package ") {
+					t.Errorf("the tenant causes a diagnostic in the platform's valid file: %v", d)
+				}
+			}
+		})
+	}
+}
+
+func TestEditOfASharedPackageReachesTheTenant(t *testing.T) {
+	t.Parallel()
+	var current *policies.Supply
+	a := policies.New(policies.Options{Point: api.PointCLI, Supply: func() *policies.Supply { return current }})
+	s := snapshotOf(t, twoTenants+tenantMapping+shopMappingPolicy("p", `deny contains "bad prefix" if input.object.spec.prefix == data.chancery.lib.l.prefix`))
+	for _, prefix := range []string{"/other/", "/m/", "/other/"} {
+		current = rules("l.rego", "package chancery.lib.l\nprefix := \""+prefix+"\"")
+		if _, found := a.Admit(s); strings.Contains(lines(found), "bad prefix") != (prefix == "/m/") {
+			t.Errorf("with %s: got %q", prefix, lines(found))
+		}
+	}
+}
+
+func TestTenantInputsFollowTheRulesThatItUses(t *testing.T) {
+	t.Parallel()
+	const helpers = `limit := 5
+slow if input.route.timeout_ms > limit
+very_slow if slow
+plain if not input.host.tls
+slow_in(all) if all.route.timeout_ms > limit
+named if input.object.metadata.name`
+	routes, hosts, objects := engine.Inputs{Routes: true}, engine.Inputs{Hosts: true}, engine.Inputs{}
+	for condition, want := range map[string]engine.Inputs{
+		"h.slow":                                 routes,
+		"h.very_slow":                            routes,
+		"h.slow_in(input)":                       routes,
+		"h.plain":                                hosts,
+		"count(input.namespace.name) > h.limit":  objects,
+		"{ input.object.metadata.name; h.slow }": objects,
+		"{ h.named; h.slow }":                    objects,
+	} {
+		for _, source := range []string{"tenants.shop.h", "lib.h"} {
+			a := admitter(rules("h.rego", "package chancery.lib.h\n"+helpers))
+			a.Admit(snapshotOf(t, twoTenants+inlinePolicy("shop", "h", "", "package chancery.tenants.shop.h\nwarn contains \"slow\" if slow\n"+helpers)+
+				inlinePolicy("shop", "p", "", "package chancery.tenants.shop.p\nimport data.chancery."+source+"\ndeny contains \"no\" if "+condition)))
+			all := a.Policies()
+			p := all[len(all)-1]
+			if p.ID != "shop/p" || p.Broken != nil || p.Inputs.Routes != want.Routes || p.Inputs.Hosts != want.Hosts {
+				t.Errorf("%s from %s: %s has the inputs %+v and the error %v, want %+v", condition, source, p.ID, p.Inputs, p.Broken, want)
+			}
+		}
+	}
+}
