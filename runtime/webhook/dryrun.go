@@ -167,6 +167,7 @@ func (t *Trial) DecideEdit(ctx context.Context, e Edit, admits func(*Outcome) bo
 
 	// The remaining steps only add warnings.
 	out.Removed = describeServiceLoss(r, o, e.Deletion)
+	out.Removed = append(out.Removed, describeSecondLists(w.base, r, e, out.Others)...)
 	deadline := &warningDeadline{ctx: ctx, queue: &t.queue, arrival: arrival}
 	w.comparer.Stop = deadline
 	out.Abridged = deadline.ShouldStop()

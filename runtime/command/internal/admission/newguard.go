@@ -6,6 +6,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/sets"
 
+	"github.com/chancery-gateway/chancery/runtime/webhook"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api/v1alpha1"
 )
@@ -69,4 +70,17 @@ func (r *admissionResponse) releaseDenials(keepsGuards bool) {
 		r.addDiagnostic(&d)
 	}
 	r.heldDenials = nil
+}
+
+// warnAboutLists adds a result of an admission policy that a RoutePolicy gets only in the dry run, where it has its named lists.
+// It does not reject the object, because a rejected guard guards nothing.
+func (r *admissionResponse) warnAboutLists(d snapshot.Diagnostic) {
+	if d.Severity == snapshot.Info || r.warned[webhook.Sentence(&d)] {
+		return
+	}
+	if d.Severity == snapshot.Error {
+		d.Severity = snapshot.Warning
+		d.Message = "with its address lists, the gateway denies the object: " + d.Message
+	}
+	r.addDiagnostic(&d)
 }

@@ -104,6 +104,9 @@ func IsTenantOverlap(c *snapshot.Code) bool { return c.ID == "CH-POLICY-003" }
 // IsDeniedModuleRoute selects the denial of a route that a Wasm module added.
 func IsDeniedModuleRoute(c *snapshot.Code) bool { return c.ID == "CH-POLICY-038" }
 
+// IsMutationConflict selects two policies that write different values to a field.
+func IsMutationConflict(c *snapshot.Code) bool { return c.ID == "CH-POLICY-061" }
+
 // IsIneffectiveMutation selects a mutation of a field that the kind does not have.
 func IsIneffectiveMutation(c *snapshot.Code) bool { return c.ID == "CH-POLICY-069" }
 
