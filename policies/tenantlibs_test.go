@@ -75,8 +75,7 @@ func TestTenantInputsFollowTheRulesThatItUses(t *testing.T) {
 slow if input.route.timeout_ms > limit
 very_slow if slow
 plain if not input.host.tls
-slow_in(all) if all.route.timeout_ms > limit
-named if input.object.metadata.name`
+slow_in(all) if all.route.timeout_ms > limit`
 	routes, hosts, objects := engine.Inputs{Routes: true}, engine.Inputs{Hosts: true}, engine.Inputs{}
 	for condition, want := range map[string]engine.Inputs{
 		"h.slow":                                 routes,
@@ -85,10 +84,10 @@ named if input.object.metadata.name`
 		"h.plain":                                hosts,
 		"count(input.namespace.name) > h.limit":  objects,
 		"{ input.object.metadata.name; h.slow }": objects,
-		"{ h.named; h.slow }":                    objects,
+		"{ data.chancery.lib.o.named; h.slow }":  objects,
 	} {
 		for _, source := range []string{"tenants.shop.h", "lib.h"} {
-			a := admitter(rules("h.rego", "package chancery.lib.h\n"+helpers))
+			a := admitter(rules("h.rego", "package chancery.lib.h\n"+helpers, "o.rego", "package chancery.lib.o\nnamed if input.object.metadata.name"))
 			a.Admit(snapshotOf(t, twoTenants+inlinePolicy("shop", "h", "", "package chancery.tenants.shop.h\nwarn contains \"slow\" if slow\n"+helpers)+
 				inlinePolicy("shop", "p", "", "package chancery.tenants.shop.p\nimport data.chancery."+source+"\ndeny contains \"no\" if "+condition)))
 			all := a.Policies()

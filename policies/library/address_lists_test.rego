@@ -34,6 +34,12 @@ test_lists_need_no_written_ranges if {
 	count(p.warn) == 0 with input as object.union(given, {"object": mutated})
 }
 
+test_recorded_range_that_left_its_list_is_removed if {
+	record := {"chancery.dev/allow-lists-applied": "extended 198.51.100.0/24"}
+	given := request("office", {"ipAllow": ["198.51.100.0/24"]})
+	ranges(object.union(given, {"object": {"metadata": {"annotations": record}}})) == [["192.0.2.0/24"]]
+}
+
 test_webhook_stores_nothing if {
 	count(p.mutate) == 0 with input as object.union(request("office", {}), {"point": "webhook"})
 }

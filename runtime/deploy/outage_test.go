@@ -26,7 +26,7 @@ import (
 // traffic requests a path continuously and counts the wrong responses.
 func (g *gateway) traffic(path string) (wrong func() int64) { return g.trafficWithStatus(path, 200) }
 
-func (g *gateway) trafficWithStatus(path string, want int) (wrong func() int64) {
+func (g *gateway) trafficWithStatus(path string, want ...int) (wrong func() int64) {
 	var all, bad atomic.Int64
 	done, ended := make(chan struct{}), make(chan struct{})
 	go func() {
@@ -37,7 +37,7 @@ func (g *gateway) trafficWithStatus(path string, want int) (wrong func() int64) 
 				return
 			default:
 			}
-			if status, body := g.get(path); status != want {
+			if status, body := g.get(path); !slices.Contains(want, status) {
 				if bad.Add(1) == 1 {
 					g.t.Logf("the first wrong response: %d %q", status, body)
 				}
