@@ -136,7 +136,9 @@ func (m *claimState) reportJoined(by *decidingRule, winner *objectState, claims 
 		if _, done := m.overrides[e.object.Ref]; !done && e != winner {
 			m.overrides[e.object.Ref] = nil
 			message := fmt.Sprintf("merged into %s by policy %s", winner.object.Ref, by.policy.ID)
-			m.diags = append(m.diags, by.attribute(e.object.About(snapshot.Info, codeJoined, "", message, "")))
+			note := e.object.About(snapshot.Info, codeJoined, "", message, "")
+			note.Related = winner.object.Ref
+			m.diags = append(m.diags, by.attribute(note))
 		}
 	}
 }

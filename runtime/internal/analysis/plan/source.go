@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/system/problem"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/snapshot/api"
 	"github.com/chancery-gateway/chancery/snapshot/manifest"
@@ -61,20 +62,23 @@ type sourceIndex struct {
 	mutations map[snapshot.Ref][]snapshot.Diagnostic
 	// translators has the name of the last translator that wrote an object's routes.
 	translators map[snapshot.Ref]string
+	// merges has the name of the policy that merged other objects into an object.
+	merges map[snapshot.Ref]string
 }
-
-// mutationCodes are the codes with which package policies reports a field that a mutation or a ceiling has set.
-var mutationCodes = []string{"CH-POLICY-064", "CH-POLICY-073"}
 
 func (d *Describer) index() *sourceIndex {
 	x := &d.sources
 	if x.documents != nil {
 		return x
 	}
-	*x = sourceIndex{map[*snapshot.Object]any{}, map[snapshot.Ref][]snapshot.Diagnostic{}, map[snapshot.Ref]string{}}
+	*x = sourceIndex{map[*snapshot.Object]any{}, map[snapshot.Ref][]snapshot.Diagnostic{}, map[snapshot.Ref]string{}, map[snapshot.Ref]string{}}
 	for _, diagnostic := range d.result.Diagnostics {
-		if diagnostic.Code != nil && slices.Contains(mutationCodes, diagnostic.Code.ID) {
+		switch {
+		case diagnostic.Code == nil:
+		case problem.IsFieldSetByPolicy(diagnostic.Code):
 			x.mutations[diagnostic.Object] = append(x.mutations[diagnostic.Object], diagnostic)
+		case problem.IsMerged(diagnostic.Code):
+			x.merges[diagnostic.Related] = "policy " + diagnostic.Policy
 		}
 	}
 	for _, written := range slices.Concat(d.result.Written...) {
@@ -123,6 +127,8 @@ func (d *Describer) sourceOf(s Setting) Source {
 	case o.at != "":
 		source = d.featureSource(o)
 	case o.route == nil && isUsual(o.field, s.Value):
+	case isBelow(o.field, "customFilter") && o.object != snapshot.Ref{}:
+		source = Source{Object: o.object, By: d.index().translators[o.object]}
 	case o.object != snapshot.Ref{}:
 		source = Source{Object: o.object}
 	case o.route != nil:
@@ -227,12 +233,12 @@ func (o origin) hasCeiling() bool {
 func (d *Describer) routeSource(s Setting) Source {
 	o := s.origin
 	own := first(o.route.Origins)
-	if isBelow(o.field, "backend.tls") && o.cluster != nil {
+	// The Gateway sets the client certificate, and the routes of other APIs ignore a BackendTLSPolicy.
+	isValidation := isBelow(o.field, "backend.tls") && !isBelow(o.field, "backend.tls.clientCertificate")
+	if isValidation && own.Group == api.KindBackendTLSPolicy.Group {
 		// A backend's own settings take precedence over those of a RoutePolicy.
-		for _, ref := range o.cluster.Origins {
-			if ref.Kind == "BackendTLSPolicy" {
-				return Source{Object: ref, Field: "spec.validation"}
-			}
+		if policy := d.backendTLSPolicy(o.cluster); policy != (snapshot.Ref{}) {
+			return Source{Object: policy, Field: "spec.validation"}
 		}
 	}
 	record, isRecorded := o.route.Sources.Of(strings.Replace(o.field, ".highPriority", "", 1))
@@ -245,12 +251,15 @@ func (d *Describer) routeSource(s Setting) Source {
 		return source
 	}
 	if path, exists := d.ownField(o.route, o.field); exists {
-		return Source{Object: own, Field: path}
+		return Source{Object: own, Field: path, By: d.mergedBy(own, o.field)}
+	}
+	if source, exists := d.policySource(o.route, o.field); exists {
+		return source
 	}
 	if isUsual(o.field, s.Value) {
 		return Source{}
 	}
-	return Source{Object: own, By: d.index().translators[own]}
+	return Source{Object: own, By: cmp.Or(d.index().translators[own], d.mergedBy(own, o.field))}
 }
 
 func askedText(record ir.Source) string {

@@ -1,0 +1,64 @@
+package plan
+
+import (
+	"slices"
+
+	gw "sigs.k8s.io/gateway-api/apis/v1"
+
+	"github.com/chancery-gateway/chancery/snapshot"
+	"github.com/chancery-gateway/chancery/snapshot/api"
+	"github.com/chancery-gateway/chancery/translators/ir"
+)
+
+// This file finds the sources that neither a route's object nor ir.Sources has.
+
+// backendTLSPolicy returns the policy that sets the TLS of a cluster, or the zero value. Cluster.Origins has only routes.
+func (d *Describer) backendTLSPolicy(c *ir.Cluster) snapshot.Ref {
+	if c == nil || c.TLS == nil || d.result.Snapshot == nil {
+		return snapshot.Ref{}
+	}
+	namesService := func(target gw.LocalPolicyTargetReferenceWithSectionName) bool {
+		return string(target.Name) == c.Service
+	}
+	var found []snapshot.Ref
+	for o := range d.result.Snapshot.List(api.KindBackendTLSPolicy) {
+		spec, isRead := o.Spec.(*gw.BackendTLSPolicySpec)
+		if !isRead || o.Namespace != c.Namespace {
+			continue
+		}
+		// The host name tells apart the policies for several ports, and those that have lost a conflict.
+		if string(spec.Validation.Hostname) == c.TLS.SNI && slices.ContainsFunc(spec.TargetRefs, namesService) {
+			found = append(found, o.Ref)
+		}
+	}
+	slices.SortFunc(found, snapshot.Ref.Compare)
+	return first(found)
+}
+
+// policySource returns the RoutePolicy behind a setting that has no record in ir.Sources.
+func (d *Describer) policySource(r *ir.Route, field string) (source Source, exists bool) {
+	isClosed := r.Direct != nil && r.Direct.Reason == ir.ReasonInvalidPolicy
+	switch {
+	case isClosed && isBelow(field, "response") && len(r.Policies) > 0:
+		return Source{Object: r.Policies[0]}, true // A closed route lists only the policies that close it.
+	case r.HasPolicyResponse() && field == "responseHeaders.set.content-type":
+		record, isRecorded := r.Sources.Of("response")
+		return Source{Object: record.Object, Field: refined(d.document(record.Object), record.At, "response.contentType")}, isRecorded
+	case isBelow(field, "globalRateLimit"):
+		const path = "spec.globalRateLimit"
+		for _, policy := range r.Policies {
+			if _, hasLimit := find(d.document(policy), path); hasLimit {
+				return Source{Object: policy, Field: path}, true
+			}
+		}
+	}
+	return Source{}, false
+}
+
+// mergedBy names the merge policy that may have taken a setting of the route's object from another object, or returns "".
+func (d *Describer) mergedBy(own snapshot.Ref, field string) string {
+	if isBelow(field, "matches") || isBelow(field, "backendRefs") {
+		return ""
+	}
+	return d.index().merges[own]
+}
