@@ -138,7 +138,7 @@ func TestExitCodes(t *testing.T) {
 		{"explain header without value", []string{"explain", good, "--", "http://x/", "-H"}, 2, "", "-H needs a value"},
 		{"explain option", []string{"explain", good, "--", "-k", "http://x/"}, 2, "", `unknown option "-k"`},
 		{"explain too much", []string{"explain", good, "--", "a", "b", "c"}, 2, "", "[METHOD] URL"},
-		{"explain object", []string{"explain", good, "--object", "mapping/default/shop"}, 0, "prefix /shop/ → forward to", ""},
+		{"explain object", []string{"explain", good, "--object", "mapping/default/shop"}, 0, "prefix /shop/, on ", ""},
 		{"explain object JSON", []string{"explain", good, "--object", "Host/shop", "--format", "json"}, 0, `"kind": "virtual host"`, ""},
 		{"explain no object", []string{"explain", good, "--object", "Mapping/x"}, 2, "", `no object "Mapping/x"`},
 		{"explain both", []string{"explain", good, "--object", "Mapping/x", "--", "http://x/"}, 2, "", "not both"},

@@ -104,7 +104,7 @@ func TestExplainLinksRoutesAndRoutePolicies(t *testing.T) {
 		}
 		_, stdout, _ = runCommand(t, "explain", file, "--envoy", "none", "--object", "RoutePolicy/app/admin")
 		for _, kind := range routeKinds {
-			if !strings.Contains(stdout, "with "+kind+"/app/admin") {
+			if !strings.Contains(stdout, "\n  "+kind+"/app/admin: ") {
 				t.Errorf("%s: no route of the %s in:\n%s", field, kind, stdout)
 			}
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/matchtext"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/translators/ir"
 )
 
@@ -18,6 +19,9 @@ func Action(r *ir.Route) string {
 	case r.Redirect != nil:
 		to := []string{}
 		add := func(what, v string) {
+			if path, _, hasQuery := strings.Cut(v, "?"); hasQuery { // It can hold a token.
+				v = path + "?" + plan.HiddenValue
+			}
 			if v != "" {
 				to = append(to, what+" "+v)
 			}

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/report"
 	"github.com/chancery-gateway/chancery/snapshot"
 	"github.com/chancery-gateway/chancery/translators"
@@ -32,6 +33,8 @@ type Object struct {
 	APIVersion string       `json:"apiVersion,omitempty"`
 	Position   string       `json:"position,omitempty"`
 	Nodes      []Node       `json:"nodes"`
+	// Settings are the effective settings of the object's routes and of their listeners. Follow does not set them.
+	Settings []plan.Section `json:"settings,omitempty"`
 	// Problems are the reasons why a route does not serve all its requests. Follow does not set them.
 	Problems []string `json:"problems,omitempty"`
 	// Made are the objects that modules made of it, Written the fields that modules wrote in what became of it.
@@ -66,6 +69,7 @@ func Find(s *snapshot.Snapshot, name string) []*snapshot.Object {
 func Follow(r *translators.Result, o *snapshot.Object) *Object {
 	t := &Object{Object: o.Ref, APIVersion: o.APIVersion, Position: o.Source.Position.String(), Nodes: []Node{}, refs: map[snapshot.Ref]bool{o.Ref: true}}
 	t.modules(r)
+	describer := plan.New(r)
 	p := r.Program
 	if p == nil {
 		p = &ir.Program{}
@@ -80,7 +84,9 @@ func Follow(r *translators.Result, o *snapshot.Object) *Object {
 		for _, v := range rc.VirtualHosts {
 			t.add("virtual host", v.Name, []string{rc.Name}, strings.Join(v.Domains, ", "), v.Origins)
 			for _, route := range v.Routes {
-				t.add("route", route.Name, []string{rc.Name, strings.Join(v.Domains, ",")}, Match(&route.Match)+" → "+Action(route), slices.Concat(route.Origins, route.Policies))
+				if origins := slices.Concat(route.Origins, route.Policies); t.isAmong(origins) {
+					t.add("route", route.Name, []string{rc.Name, strings.Join(v.Domains, ",")}, describer.Match(&route.Match)+" → "+Action(route), origins)
+				}
 			}
 		}
 	}
@@ -126,7 +132,7 @@ func (t *Object) modules(r *translators.Result) {
 		}
 	}
 	for _, w := range slices.Concat(r.Written...) {
-		if slices.ContainsFunc(w.Objects, func(o snapshot.Ref) bool { return t.refs[o] }) {
+		if t.isAmong(w.Objects) {
 			t.Written = append(t.Written, w)
 		}
 	}
@@ -151,8 +157,13 @@ func chain(c *ir.FilterChain) string {
 	return strings.Join(parts, "; ")
 }
 
+// isAmong reports whether the origins have the object, or one that was generated from it.
+func (t *Object) isAmong(origins []ir.Origin) bool {
+	return slices.ContainsFunc(origins, func(o ir.Origin) bool { return t.refs[o] })
+}
+
 func (t *Object) add(kind, name string, within []string, detail string, origins []ir.Origin) {
-	if !slices.ContainsFunc(origins, func(o ir.Origin) bool { return t.refs[o] }) {
+	if !t.isAmong(origins) {
 		return
 	}
 	n := Node{Kind: kind, Name: name, Within: within, Detail: detail}
@@ -175,7 +186,11 @@ func (t *Object) Write(w io.Writer, colour bool) error {
 	for _, p := range t.Problems {
 		b.WriteString("  problem: " + p + "\n")
 	}
+	b.WriteString(plan.TextWithin(t.Object, t.Settings))
 	for i, n := range t.Nodes {
+		if n.Kind == "route" && len(t.Settings) > 0 { // The settings describe it.
+			continue
+		}
 		if i == 0 || t.Nodes[i-1].Kind != n.Kind {
 			b.WriteString("  " + n.Kind + "\n")
 		}

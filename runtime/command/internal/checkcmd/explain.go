@@ -14,6 +14,7 @@ import (
 	"github.com/chancery-gateway/chancery/runtime/command/internal/heap"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/preview"
 	"github.com/chancery-gateway/chancery/runtime/command/internal/session"
+	"github.com/chancery-gateway/chancery/runtime/internal/analysis/plan"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/routetest"
 	"github.com/chancery-gateway/chancery/runtime/internal/analysis/serving"
 	"github.com/chancery-gateway/chancery/runtime/internal/input/assume"
@@ -41,7 +42,8 @@ weights, the source objects, and why other candidates did not match. No Envoy is
 The line "verdict:" gives the result after the route's guards, as "chancery test" predicts it. It is for a client
 without credentials, unless you pass --as. --format test prints that result as a test.
 
-With --object, shows every listener, virtual host, route and cluster generated from the object.
+With --object, lists the effective settings of the object's routes and listeners, each with its source, and the
+Envoy resources generated from the object.
 With only a diagnostic code, prints its cause and fix.
 Without PATH, it reads the working directory with --discover. --environment selects one of several environments.
 
@@ -108,7 +110,7 @@ Header values, URL queries and bodies can be credentials, so only --show-values 
 					in.ReportUnchecked(p.Result)
 				}
 				if object != "" {
-					status = explainObject(p.Session, p.Result.Result, p.Summary, object, format)
+					status = explainObject(p.Session, p.Result.Result, p.Summary, object, format, showValues)
 				} else {
 					status = explainRequest(p.Session, p.Result, &request, parsed, format)
 				}
@@ -310,14 +312,23 @@ func parseRequest(request *routetest.Request, args, headers []string) (simulator
 	return parsed, nil
 }
 
-func explainObject(sess *session.Session, r *translators.Result, summary *report.Coverage, name, format string) error {
+func explainObject(sess *session.Session, r *translators.Result, summary *report.Coverage, name, format string, showValues bool) error {
 	found := trace.Find(r.Snapshot, name)
 	if len(found) == 0 {
 		return cli.Usage("there is no object %q in the input; write it as KIND/NAMESPACE/NAME, for example Mapping/default/shop", name)
 	}
 	explainer := serving.NewExplainer(r).Hiding(assume.Hides(r.Snapshot))
+	describer := plan.New(r)
+	describer.ShowValues = showValues
 	for i, o := range found {
+		refs := []snapshot.Ref{o.Ref}
+		for _, generated := range r.Intermediate.Generated {
+			if generated.Root().Ref == o.Ref && !generated.Withheld {
+				refs = append(refs, generated.Ref)
+			}
+		}
 		t := trace.Follow(r, o)
+		t.Settings = describer.Object(refs...)
 		t.Problems = explainer.Object(o)
 		if format == "json" {
 			withSummary := struct {
@@ -334,12 +345,6 @@ func explainObject(sess *session.Session, r *translators.Result, summary *report
 		}
 		if err := t.Write(sess.Out, cli.WantsColor(sess.Out)); err != nil {
 			return cli.Failure("writing the response: %w", err)
-		}
-		refs := []snapshot.Ref{o.Ref}
-		for _, generated := range r.Intermediate.Generated {
-			if generated.Root().Ref == o.Ref && !generated.Withheld {
-				refs = append(refs, generated.Ref)
-			}
 		}
 		if err := explainPolicies(sess, refs); err != nil {
 			return cli.Failure("writing the response: %w", err)
